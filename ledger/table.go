@@ -17,9 +17,14 @@ import (
 // A value put into a table is never changed in place again: a slice inside it
 // is replaced, not written to. The tree holds pointers, since a write copies
 // the nodes on its way and most values are larger than all their keys.
-type table[K cmp.Ordered, V any] struct {
-	m      *btree.Map[K, *V] // nil: empty
-	shared bool              // somebody else may see the nodes: they are copied before a write
+type table[K cmp.Ordered, V any] struct{ tree[K] }
+
+// tree is all of a table but the type of its values. Why not one type for both:
+// each package that names State compiles every method of its fifty tables anew,
+// and those of fifty B-trees took it longer than its own code.
+type tree[K cmp.Ordered] struct {
+	m      *btree.Map[K, any] // of *V; nil: empty
+	shared bool               // somebody else may see the nodes: they are copied before a write
 }
 
 // Get, All, From and Len are for readers of a view.
@@ -34,6 +39,56 @@ func (t *table[K, V]) get(k K) (v V, ok bool) {
 
 // row is the value of k, only to be read, or nil.
 func (t *table[K, V]) row(k K) *V {
+	if p := t.find(k); p != nil {
+		return p.(*V) // of another type it would be a fault, and no missing row
+	}
+	return nil
+}
+
+// at returns the value of k, or the zero value.
+func (t *table[K, V]) at(k K) V { v, _ := t.get(k); return v }
+
+func (t *table[K, V]) put(k K, v V) { t.set(k, &v) }
+
+// All walks in ascending order of keys. The table must not change meanwhile.
+func (t *table[K, V]) All() iter.Seq2[K, V] {
+	return func(yield func(K, V) bool) {
+		t.scan(func(k K, p any) bool { return yield(k, *p.(*V)) })
+	}
+}
+
+func (t *table[K, V]) all() iter.Seq2[K, V] { return t.All() }
+
+// first is the row of the smallest key.
+func (t *table[K, V]) first() (k K, v V, ok bool) {
+	k, p, ok := t.min()
+	if ok {
+		v = *p.(*V)
+	}
+	return k, v, ok
+}
+
+// From walks in ascending order beginning at the first key ≥ k.
+func (t *table[K, V]) From(k K) iter.Seq2[K, V] {
+	return func(yield func(K, V) bool) {
+		t.ascend(k, func(k K, p any) bool { return yield(k, *p.(*V)) })
+	}
+}
+
+// UnmarshalCBOR reads what MarshalCBOR wrote. Unmarshal of the whole compares
+// bytes afterwards, which catches rows in another order or doubled.
+func (t *table[K, V]) UnmarshalCBOR(b []byte) error {
+	return t.unmarshal(b, func(b []byte) (K, any, []byte, error) {
+		var r row[K, *V]
+		b, err := decMode.UnmarshalFirst(b, &r)
+		if err == nil && r.V == nil {
+			err = ErrNotCanonical
+		}
+		return r.K, r.V, b, err
+	})
+}
+
+func (t *tree[K]) find(k K) any {
 	if t.m == nil {
 		return nil
 	}
@@ -41,18 +96,15 @@ func (t *table[K, V]) row(k K) *V {
 	return p
 }
 
-// at returns the value of k, or the zero value.
-func (t *table[K, V]) at(k K) V { v, _ := t.get(k); return v }
-
-func (t *table[K, V]) has(k K) bool { return t.row(k) != nil }
-func (t *table[K, V]) put(k K, v V) { t.part(); t.m.Set(k, &v) }
-func (t *table[K, V]) delete(k K)   { t.part(); t.m.Delete(k) }
-func (t *table[K, V]) Len() int     { return t.len() }
+func (t *tree[K]) has(k K) bool   { return t.find(k) != nil }
+func (t *tree[K]) set(k K, p any) { t.part(); t.m.Set(k, p) }
+func (t *tree[K]) delete(k K)     { t.part(); t.m.Delete(k) }
+func (t *tree[K]) Len() int       { return t.len() }
 
 // IsZero has an empty table left out where its field says omitzero.
-func (t table[K, V]) IsZero() bool { return t.len() == 0 }
+func (t tree[K]) IsZero() bool { return t.len() == 0 }
 
-func (t *table[K, V]) len() int {
+func (t *tree[K]) len() int {
 	if t.m == nil {
 		return 0
 	}
@@ -61,14 +113,14 @@ func (t *table[K, V]) len() int {
 
 // share marks the table, after which it may be copied by assignment: whichever
 // is written to parts from the others.
-func (t *table[K, V]) share() { t.shared = true }
+func (t *tree[K]) share() { t.shared = true }
 
 // part gives the table a tree of its own, which copies every node of another
 // before it writes to it.
-func (t *table[K, V]) part() {
+func (t *tree[K]) part() {
 	switch {
 	case t.m == nil:
-		t.m = btree.NewMap[K, *V](nodeDegree)
+		t.m = btree.NewMap[K, any](nodeDegree)
 	case t.shared:
 		m := *t.m // others may be doing the same: what is shared is only read
 		t.m = m.Copy()
@@ -79,51 +131,27 @@ func (t *table[K, V]) part() {
 // nodeDegree keeps nodes small, since a command copies some of each table.
 const nodeDegree = 8
 
-// All walks in ascending order of keys. The table must not change meanwhile.
-func (t *table[K, V]) All() iter.Seq2[K, V] {
-	return func(yield func(K, V) bool) {
-		for k, p := range t.rows() {
-			if !yield(k, *p) {
-				return
-			}
-		}
-	}
-}
-
-// first is the row of the smallest key.
-func (t *table[K, V]) first() (k K, v V, ok bool) {
+func (t *tree[K]) scan(yield func(K, any) bool) {
 	if t.m != nil {
-		var p *V
-		if k, p, ok = t.m.Min(); ok {
-			v = *p
-		}
-	}
-	return k, v, ok
-}
-
-// rows is all without copying values, which are only to be read.
-func (t *table[K, V]) rows() iter.Seq2[K, *V] {
-	return func(yield func(K, *V) bool) {
-		if t.m != nil {
-			t.m.Scan(yield)
-		}
+		t.m.Scan(yield)
 	}
 }
 
-func (t *table[K, V]) all() iter.Seq2[K, V] { return t.All() }
+func (t *tree[K]) min() (k K, p any, ok bool) {
+	if t.m == nil {
+		return k, nil, false
+	}
+	return t.m.Min()
+}
 
-// From walks in ascending order beginning at the first key ≥ k.
-func (t *table[K, V]) From(k K) iter.Seq2[K, V] {
-	return func(yield func(K, V) bool) {
-		if t.m == nil {
-			return
-		}
-		t.m.Ascend(k, func(k K, p *V) bool { return yield(k, *p) })
+func (t *tree[K]) ascend(k K, yield func(K, any) bool) {
+	if t.m != nil {
+		t.m.Ascend(k, yield)
 	}
 }
 
 // keys returns all keys, ascending; for loops that change the table.
-func (t *table[K, V]) keys() []K {
+func (t *tree[K]) keys() []K {
 	if t.m == nil {
 		return nil
 	}
@@ -137,34 +165,30 @@ type row[K cmp.Ordered, V any] struct {
 }
 
 // MarshalCBOR writes the rows in ascending order, so equal tables are equal bytes.
-func (t table[K, V]) MarshalCBOR() ([]byte, error) {
-	list := make([]row[K, *V], 0, t.len())
-	for k, p := range t.rows() {
-		list = append(list, row[K, *V]{K: k, V: p})
-	}
+func (t tree[K]) MarshalCBOR() ([]byte, error) {
+	list := make([]row[K, any], 0, t.len())
+	t.scan(func(k K, p any) bool {
+		list = append(list, row[K, any]{K: k, V: p})
+		return true
+	})
 	return encMode.Marshal(list)
 }
 
-// UnmarshalCBOR reads what MarshalCBOR wrote. Unmarshal of the whole compares
-// bytes afterwards, which catches rows in another order or doubled.
-//
-// Row by row: a list is many times larger than the bytes that a stranger needs
-// to promise one.
-func (t *table[K, V]) UnmarshalCBOR(b []byte) error {
+// unmarshal reads row by row: a list is many times larger than the bytes that a
+// stranger needs to promise one.
+func (t *tree[K]) unmarshal(b []byte, first func([]byte) (K, any, []byte, error)) error {
 	n, b, err := arrayOf(b)
 	if err != nil {
 		return err
 	}
-	*t = table[K, V]{m: btree.NewMap[K, *V](nodeDegree)}
+	*t = tree[K]{m: btree.NewMap[K, any](nodeDegree)}
 	for range n {
-		var r row[K, *V]
-		if b, err = decMode.UnmarshalFirst(b, &r); err != nil {
+		var k K
+		var p any
+		if k, p, b, err = first(b); err != nil {
 			return err
 		}
-		if r.V == nil {
-			return ErrNotCanonical
-		}
-		t.m.Load(r.K, r.V)
+		t.m.Load(k, p)
 	}
 	if len(b) > 0 {
 		return ErrNotCanonical
