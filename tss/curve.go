@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
-	"sync"
 
 	"filippo.io/edwards25519"
 	"github.com/bnb-chain/tss-lib/v2/crypto"
@@ -17,15 +16,12 @@ import (
 // t shares reveal nothing, t+1 sign.
 func libThreshold(m int) int { return m - 1 }
 
-// edwards is made once: the library computes its base point anew for whoever asks.
-var edwards = sync.OnceValue(lib.Edwards)
-
 func ellipticCurve(c Curve) elliptic.Curve {
 	switch c {
 	case Secp256k1:
 		return lib.S256()
 	case Ed25519:
-		return edwards()
+		return edwards
 	}
 	return nil
 }
@@ -130,25 +126,11 @@ func onCurve(c Curve, x, y *big.Int) bool {
 	if c == Secp256k1 {
 		return lib.S256().IsOnCurve(x, y)
 	}
-	enc := edwardsBytes(x, y)
-	p, err := new(edwards25519.Point).SetBytes(enc)
-	if err != nil {
-		return false
-	}
-	// Decoding recovers x from y: it has to be the x that was claimed.
-	if recovered := edwardsX(p); recovered.Cmp(x) != 0 {
-		return false
-	}
-	if p.Equal(edwards25519.NewIdentityPoint()) == 1 {
+	p := edwardsPoint(x, y)
+	if p == nil || p.Equal(edwards25519.NewIdentityPoint()) == 1 {
 		return false
 	}
 	// 8·(P/8) drops whatever part of P lies outside the prime-order subgroup.
 	q := new(edwards25519.Point).ScalarMult(invEight, p)
 	return q.MultByCofactor(q).Equal(p) == 1
-}
-
-func edwardsX(p *edwards25519.Point) *big.Int {
-	x, _, z, _ := p.ExtendedCoordinates()
-	zInv := z.Invert(z)
-	return new(big.Int).SetBytes(reversed(x.Multiply(x, zInv).Bytes()))
 }

@@ -35,6 +35,10 @@ func RawSign(ctx context.Context, cluster [32]byte, shares []keystore.KeyShare, 
 	if err != nil {
 		return err
 	}
+	curve := ellipticCurve(r.Key.Curve)
+	if ours, ok := curve.(edwardsCurve); ok {
+		curve = ours.Curve
+	}
 	n := len(ids)
 	msg := new(big.Int).SetBytes(digest)
 	inbox := make([]chan lib.Message, n)
@@ -47,7 +51,7 @@ func RawSign(ctx context.Context, cluster [32]byte, shares []keystore.KeyShare, 
 		if err != nil {
 			return fmt.Errorf("raw sign: %w", err)
 		}
-		params := lib.NewParameters(ellipticCurve(r.Key.Curve), lib.NewPeerContext(ids), ids[i], n, libThreshold(n))
+		params := lib.NewParameters(curve, lib.NewPeerContext(ids), ids[i], n, libThreshold(n))
 		out, end := make(chan lib.Message, 40*n), make(chan *common.SignatureData, 1)
 		var party lib.Party
 		switch d := data.(type) {

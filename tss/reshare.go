@@ -173,7 +173,7 @@ func decompress(c Curve, b []byte) (*crypto.ECPoint, error) {
 		if err != nil {
 			return nil, err
 		}
-		x = edwardsX(p)
+		x, _ = edwardsAffine(p)
 		le := reversed(b)
 		le[0] &= 0x7f
 		y = new(big.Int).SetBytes(le)
