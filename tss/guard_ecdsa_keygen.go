@@ -9,6 +9,8 @@ import (
 	"github.com/bnb-chain/tss-lib/v2/crypto/modproof"
 	"github.com/bnb-chain/tss-lib/v2/crypto/paillier"
 	"github.com/bnb-chain/tss-lib/v2/ecdsa/keygen"
+
+	"github.com/coffer-network/coffer/tss/preparams"
 )
 
 const (
@@ -55,12 +57,11 @@ func auditModulus(name string, n *big.Int) error {
 	return nil
 }
 
-// hasSmallFactor divides by every odd number below the limit; composites cost
-// little beside one exponentiation.
+// hasSmallFactor divides by every odd prime below the limit.
 func hasSmallFactor(n *big.Int) bool {
-	var rem, d big.Int
-	for f := uint64(3); f < smallFactorLimit; f += 2 {
-		if rem.Mod(n, d.SetUint64(f)).Sign() == 0 {
+	var quo, rem, d big.Int
+	for _, f := range preparams.OddPrimes(smallFactorLimit) {
+		if quo.QuoRem(n, d.SetUint64(uint64(f)), &rem); rem.Sign() == 0 {
 			return true
 		}
 	}

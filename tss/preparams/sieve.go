@@ -10,10 +10,10 @@ import (
 const (
 	// window is how many candidates q0 + 2k are sieved at once. Two safe
 	// primes of one window would be close to each other, so a window gives one.
-	window = 1 << 14
+	window = 1 << 16
 	// sieveLimit: striking multiples of all primes below it leaves about one
-	// candidate in 130; a larger table costs more per window than it saves.
-	sieveLimit = 1 << 16
+	// candidate in 230; a larger table costs more per window than it saves.
+	sieveLimit = 1 << 20
 	// millerRabinRounds of ProbablyPrime on the survivor of both Fermat tests.
 	millerRabinRounds = 30
 )
@@ -27,10 +27,11 @@ type sieve struct {
 }
 
 func newSieve(bits int) *sieve {
-	return &sieve{bits: bits, primes: oddPrimes(sieveLimit), struck: make([]bool, window)}
+	return &sieve{bits: bits, primes: OddPrimes(sieveLimit), struck: make([]bool, window)}
 }
 
-func oddPrimes(limit int) []uint32 {
+// OddPrimes returns those below a limit, ascending.
+func OddPrimes(limit int) []uint32 {
 	composite := make([]bool, limit)
 	var ps []uint32
 	for i := 3; i < limit; i += 2 {
