@@ -333,6 +333,10 @@ func TestHandleApproval(t *testing.T) {
 				t.Errorf("member %d: %v, want %v", b.from, err, b.want)
 			}
 		}
+		// What is held is not verified again, and vouches for nothing else. Seen failing where any signature did.
+		if err := m.HandleApproval(id(2), ledger.Marshal(signedApproval{good, ledger.MemberSig{Member: id(2)}})); !errors.Is(err, errSignature) {
+			t.Errorf("a held approval under a false signature: %v", err)
+		}
 		if _, ok := m.Certificate(0); ok {
 			t.Fatal("an equivocating member counted")
 		}

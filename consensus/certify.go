@@ -106,10 +106,19 @@ func (c *Consensus) HandleApproval(from ledger.MemberID, body []byte) error {
 	if s.Signature.Member != from {
 		return fmt.Errorf("approval of %s: %w", s.Signature.Member, errSignature)
 	}
-	if !ledger.VerifyApproval(s.Approval, s.Signature) {
+	if !c.pool.knows(s) && !ledger.VerifyApproval(s.Approval, s.Signature) {
 		return errSignature
 	}
 	return c.pool.add(s, c)
+}
+
+// knows reports whether this very signature was verified before: members repeat their last
+// approval every second.
+func (p *pool) knows(s signedApproval) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	held, ok := p.sigs[s.Approval][s.Signature.Member]
+	return ok && held == s.Signature
 }
 
 func (p *pool) allow(from ledger.MemberID, now time.Time) bool {

@@ -507,13 +507,25 @@ func (m *member) takeApproval(a ledger.Approval, sig ledger.MemberSig) {
 	at, found := slices.BinarySearchFunc(m.pool[i].sigs, sig.Member, func(s ledger.MemberSig, id ledger.MemberID) int {
 		return slices.Compare(s.Member[:], id[:])
 	})
-	if found || !ledger.VerifyApproval(a, sig) {
+	if found || !m.s.approves(a, sig) {
 		return
 	}
 	m.pool[i].sigs = slices.Insert(m.pool[i].sigs, at, sig)
 	if len(m.pool[i].sigs) == e.Q() && (m.cert == nil || m.cert.Approval.Height < a.Height) {
 		m.cert = m.certify(m.pool[i])
 	}
+}
+
+type signedApproval struct {
+	approval ledger.Approval
+	sig      ledger.MemberSig
+}
+
+// approves is ledger.VerifyApproval, once for all members.
+func (s *sim) approves(a ledger.Approval, sig ledger.MemberSig) bool {
+	k := signedApproval{a, sig}
+	s.approved[k] = s.approved[k] || ledger.VerifyApproval(a, sig)
+	return s.approved[k]
 }
 
 func (m *member) certify(h heldApproval) *ledger.Certificate {

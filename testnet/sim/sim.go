@@ -157,6 +157,7 @@ type sim struct {
 	reference *ledger.State // never killed, never behind
 	log       order
 	judged    judged
+	approved  map[signedApproval]bool
 	mail      map[int][]func() // by step
 	members   []*member
 	dealer    *dealer
@@ -188,7 +189,7 @@ func Log(cfg Config) (ledger.Genesis, [][]byte, error) {
 func newRun(cfg Config) *sim {
 	s := &sim{
 		cfg: cfg, rng: rand.New(rand.NewPCG(cfg.Seed, 0xc0ffe4)), now: startMillis,
-		mail: map[int][]func(){}, sessions: map[sessionName]*session{}, weighed: map[string]uint64{}, judged: judged{},
+		mail: map[int][]func(){}, sessions: map[sessionName]*session{}, weighed: map[string]uint64{}, judged: judged{}, approved: map[signedApproval]bool{},
 		rep: Report{Seed: cfg.Seed, Steps: cfg.Steps, Codes: map[ledger.Code]int{}},
 	}
 	s.found()
