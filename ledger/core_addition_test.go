@@ -121,9 +121,10 @@ func TestChainByVote(t *testing.T) {
 	}
 	replayed := newCluster(t, twoChains, soon)
 	var again bytes.Buffer
+	taken := heightOf(t, whole)
 	for _, raw := range c.log {
 		replayed.s.Execute(raw)
-		if replayed.s.Height == heightOf(t, whole) {
+		if replayed.s.Height == taken {
 			if err := replayed.s.Encode(&again); err != nil {
 				t.Fatal(err)
 			}

@@ -185,7 +185,7 @@ func TestLeaveHoldFork(t *testing.T) {
 		c, _, o, b := planned(t)
 		c.all(KindSpent, c.spentFact(b))
 		c.all(KindDeepFork, DeepForkFact{Chain: Bitcoin})
-		c.tick(86_500_000) // draws of a batch on HOLD are kept
+		c.pass(86_500) // draws of a batch on HOLD are kept
 		a := OutflowAct{Batch: b.ID, Outcome: how}
 		if how == VotePaid {
 			a.TxID, a.Height = c.finalFact(b, OutcomePaid).TxID, c.s.Tips.at(Bitcoin).Height

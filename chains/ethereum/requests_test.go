@@ -3,6 +3,7 @@ package ethereum
 import (
 	"bytes"
 	"encoding/json"
+	"flag"
 	"fmt"
 	"io"
 	"math/big"
@@ -23,7 +24,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
-// rented is an endpoint of a network as busy as the main one, which counts what it is asked.
+// rented is an endpoint of a network with the main one's pace, which counts what it is asked.
 type rented struct {
 	now    time.Duration // since its first block
 	blocks []*types.Header
@@ -37,14 +38,16 @@ type rented struct {
 const (
 	slot   = 12 * time.Second
 	before = 200 // blocks that were there when the test began
-	busy   = 150 // transactions of a block
 )
+
+// Requests do not depend on it; megabytes do, and the time that the test takes.
+var busy = flag.Uint64("busy", 3, "transactions in a block of TestRequestsADay; the main network has 150")
 
 func newRented(t *testing.T, w *rented) *httptest.Server {
 	t.Helper()
 	key := ecdsaKey(secp256k1.PrivKeyFromBytes([]byte("a stranger who fills all blocks.")))
 	var hashes []common.Hash
-	for n := range uint64(busy) {
+	for n := range *busy {
 		tx, err := types.SignNewTx(key, types.LatestSignerForChainID(big.NewInt(1)), &types.DynamicFeeTx{
 			ChainID: big.NewInt(1), Nonce: n, GasTipCap: big.NewInt(gwei), GasFeeCap: big.NewInt(9 * gwei), Gas: 100_000, To: &common.Address{1}, Value: new(big.Int), Data: make([]byte, 68),
 		})

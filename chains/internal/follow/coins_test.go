@@ -4,8 +4,8 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
-	"maps"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/coffer-network/coffer/chains"
@@ -56,14 +56,11 @@ func (p *purse) mine(branch string, addresses int) {
 }
 
 // unspent is the truth: what is there after the blocks up to, and with, a height.
-func (p *purse) unspent(height uint64) map[string]purseCoin {
-	out := map[string]purseCoin{}
+func (p *purse) unspent(height uint64) (out []purseCoin) {
 	for h := uint64(0); h <= height && h < uint64(len(p.blocks)); h++ {
-		for _, k := range p.blocks[h].coins {
-			out[k.Name()] = k
-		}
+		out = append(out, p.blocks[h].coins...)
 		for _, k := range p.blocks[h].gone {
-			delete(out, k.Name())
+			out = slices.DeleteFunc(out, func(held purseCoin) bool { return held.TxID == k.TxID })
 		}
 	}
 	return out
@@ -120,11 +117,12 @@ func TestCoins(t *testing.T) {
 			t.Helper()
 			head, _ := s.Head()
 			for h := head.Height - min(head.Height, Window); h <= head.Height; h += 1 + uint64(rng.IntN(20)) {
-				want := p.unspent(h)
-				maps.DeleteFunc(want, func(_ string, k purseCoin) bool {
-					from, ok := list.From(k.addr)
-					return !ok || k.Height < from
-				})
+				want := map[string]purseCoin{}
+				for _, k := range p.unspent(h) {
+					if from, ok := list.From(k.addr); ok && k.Height >= from {
+						want[k.Name()] = k
+					}
+				}
 				s.Coins.Unspent(h, func(k Coin) {
 					if from, _ := list.From(string(k.Program[:1])); k.Height < from {
 						return
