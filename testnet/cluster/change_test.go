@@ -62,7 +62,7 @@ func deposited(t *testing.T, program string, chains ...string) *change {
 	})
 }
 
-// givePrimes puts public pre-parameters into the keystore of node-i, which does not run.
+// givePrimes puts the i-th of eight lots of public pre-parameters into the keystore of a node that does not run.
 func givePrimes(dir string, passphrase []byte, id ledger.MemberID, i int) error {
 	const each = 8 // keys that one test makes, and tries that fail
 	ks, err := keystore.Open(filepath.Join(dir, "keystore"), passphrase, keystore.Options{Node: id})

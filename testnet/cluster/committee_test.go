@@ -28,6 +28,7 @@ import (
 // as operators have them, under the systemd unit of the first release and today's.
 func TestCommittee(t *testing.T) {
 	c := deposited(t, confined(t))
+	c.quench() // first: it needs all four to sign, and after the rollback node-4 does not
 	c.lossAndReturn()
 	c.pays(0)
 	c.deals()
@@ -47,10 +48,10 @@ func TestCommittee(t *testing.T) {
 // tested in package tss (TestECDSAReshareAndMixedShares, TestEd25519MixedShares).
 func (c *change) deals() {
 	c.t.Helper()
-	all := []int{0, 1, 2, 3}
+	all, was := []int{0, 1, 2, 3}, c.answer(0).Epoch
 	c.vote([]int{1, 2, 3}, "refresh", "--text", "node-4 came back from its backup")
 	c.pays(1)
-	c.inForce(2, 2, all...)
+	c.inForce(was+1, was+1, all...)
 	c.stay(3)
 
 	// Three of four sign: without node-3 the restored one must.
@@ -61,15 +62,16 @@ func (c *change) deals() {
 
 	// Back to what was there before; what was made stays unused.
 	c.vote([]int{4, 3, 2}, "rollback", "--text", "for the test's sake")
-	c.inForce(3, 1, all...)
+	c.inForce(was+2, was, all...)
 	for _, i := range all {
 		held, err := c.held(i)
+		held = slices.DeleteFunc(held, func(s client.KeyShare) bool { return s.Epoch < was }) // these go in their own time
 		if err != nil || len(held) != 4 || slices.ContainsFunc(held, func(s client.KeyShare) bool { return s.State != "active" && s.Kept == "" }) {
 			c.t.Errorf("node-%d soon after a rollback: %+v, %v", i+1, held, err)
 		}
 	}
 	// What signs now can be recovered, and the ledger hears of it; payouts go on meanwhile.
-	drill := c.drill(3, 1, 0, 1, 2)
+	drill := c.drill(was+2, was, 0, 1, 2)
 	c.pays(2)
 	c.stay(3)
 	c.drilled(<-drill, 0, 3)
@@ -375,14 +377,20 @@ func (c *change) join(i int) client.Newcomer {
 	if err := json.Unmarshal(cmd.out.Bytes(), &doc); err != nil {
 		c.t.Fatal(err)
 	}
-	var id ledger.MemberID
-	pass, err := os.ReadFile(filepath.Join(c.dir, "passphrase"))
-	if err := errors.Join(err, id.UnmarshalText([]byte(doc.Seat.ID)), givePrimes(c.home(i), bytes.TrimSpace(pass), id, i)); err != nil {
-		c.t.Fatal(err)
-	}
+	c.primes(i, doc.Seat.ID, i)
 	c.start(i)
 	c.add("http://" + api)
 	return doc.Seat
+}
+
+// primes gives node-i, which does not run, those of a lot that no keystore had before.
+func (c *change) primes(i int, member string, lot int) {
+	c.t.Helper()
+	var id ledger.MemberID
+	pass, err := os.ReadFile(filepath.Join(c.dir, "passphrase"))
+	if err := errors.Join(err, id.UnmarshalText([]byte(member)), givePrimes(c.home(i), bytes.TrimSpace(pass), id, lot)); err != nil {
+		c.t.Fatal(err)
+	}
 }
 
 func (c *change) kill(i int) {

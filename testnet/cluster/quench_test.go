@@ -31,12 +31,12 @@ import (
 	"github.com/coffer-network/coffer/testnet"
 )
 
-// TestQuench goes from two dead disks of four to the next payout, by what the manual says.
+// quench goes from two dead disks of four to the next payout, by what the manual says.
 // One of the two members that are left is a traitor: he hides that while the other one was
 // away the cluster made two payments, one of which landed, and keeps the other one back
 // until the cluster pays again. Nobody is paid twice.
-func TestQuench(t *testing.T) {
-	c := deposited(t, binary)
+func (c *change) quench() {
+	t, epoch := c.t, c.answer(0).Epoch
 	keeper := &keeper{t: t}
 	home, pass := c.home, filepath.Join(c.dir, "passphrase")
 	stop := func(i int, how ...string) {
@@ -48,12 +48,14 @@ func TestQuench(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	opens := filepath.Join(c.dir, "backups.age")
+	opens := filepath.Join(c.dir, "quench.age")
 	if err := os.WriteFile(opens, []byte(id.String()+"\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	backup := func(i int) string { return filepath.Join(c.dir, fmt.Sprint("node-", i, ".backup")) }
+	backup := func(i int) string { return filepath.Join(c.dir, fmt.Sprint("node-", i, ".quench.backup")) }
+	members := map[int]string{}
 	for i := 1; i <= 4; i++ {
+		members[i] = c.answer(i - 1).Member
 		stop(i)
 		keeper.between(home(i))
 		if i > 2 {
@@ -91,6 +93,7 @@ func TestQuench(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.run(&struct{}{}, nil, "node", "restore", "--dir", home(i), "--from", backup(i), "--identity-file", opens, "--passphrase-file", pass, "--no-cluster")
+		c.primes(i, members[i], i+4)
 	}
 	if err := os.Rename(home(1), filepath.Join(c.dir, "hidden")); err != nil {
 		t.Fatal(err)
@@ -141,7 +144,9 @@ func TestQuench(t *testing.T) {
 	wait := func(what string, ok func(*client.Status) bool) {
 		t.Helper()
 		c.until(what, func() bool {
-			if asked++; asked%5 == 0 { // a deposit that too few members have seen holds payouts up for 120 blocks
+			// A deposit that too few members have seen holds payouts up for 120 blocks. No quicker:
+			// reading blocks takes the processors from those who sign.
+			if asked++; asked%25 == 0 {
 				c.cli(0, "testnet", "mine", "12", "--dir", c.dir)
 			}
 			st := c.status(1)
@@ -153,7 +158,7 @@ func TestQuench(t *testing.T) {
 			return st.Member != "" && ok(st)
 		})
 	}
-	wait("new key shares", func(st *client.Status) bool { return st.Epoch >= 3 })
+	wait("new key shares", func(st *client.Status) bool { return st.Epoch >= epoch+2 })
 	c.step("new key shares")
 	wait("payouts go on", func(st *client.Status) bool { return st.Halted == "" })
 	c.step(fmt.Sprintf("payouts go on; %d halts were lifted", looked))
