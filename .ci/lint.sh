@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Lints what is new since the last release, with golangci-lint's usual set. Of a file that was
-# moved only what changed is new.
+# moved only what changed is new. `lint.sh install` only fetches the linter.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 version=2.12.2 since=6dae4d2
@@ -15,4 +15,5 @@ if ! lint=$(command -v golangci-lint); then
 		exit 0
 	fi
 fi
-"$lint" run --config .ci/golangci.yml --new-from-rev "$since" --timeout 30m --max-issues-per-linter 0 --max-same-issues 0 ./...
+[ "${1:-}" != install ] || exit 0
+"$lint" run --config .ci/golangci.yml --new-from-rev "$since" --max-issues-per-linter 0 --max-same-issues 0 ./...

@@ -91,8 +91,10 @@ func (t tool) goCommand(ctx context.Context, dir string, args ...string) *exec.C
 	cmd.Dir = dir
 	// A workspace or flags of the user's could pick other versions than the pinned ones.
 	flags := "GOFLAGS=-mod=readonly"
-	if strings.Contains(os.Getenv("GOFLAGS"), "-trimpath") { // as Coffer's own build: what both have in common is compiled once
-		flags += " -trimpath"
+	for _, flag := range []string{"-trimpath", "-gcflags=all=-dwarf=false", "-ldflags=-w"} {
+		if strings.Contains(os.Getenv("GOFLAGS"), flag) { // as Coffer's own build: what both have in common is compiled once
+			flags += " " + flag
+		}
 	}
 	cmd.Env = append(os.Environ(), "GOWORK=off", flags)
 	if t.cgo {

@@ -36,7 +36,9 @@ for install in "${installs[@]}"; do wait "$install"; done
 
 step "lint, types, unit tests, build"
 (cd sdk && npm run -s lint && npm run -s types && npm run -s build)
-(cd web && npm run -s build && npm run -s check && npm run -s unit)
+(cd web && npm run -s build -- --outDir "$tmp/dist" --emptyOutDir && npm run -s check && npm run -s unit)
+# Not in place: Go embeds web/dist, and may be compiling.
+diff -rq "$tmp/dist" web/dist || fail "web/dist is not what its sources give: npm run build, in web"
 changed=$(git ls-files --modified --deleted --others --exclude-standard sdk/src/api.ts web/dist | sort -u)
 [ -z "$changed" ] || fail "built anew, and not as committed: add them to the commit" "$changed"
 

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
@@ -41,19 +42,25 @@ func released(t *testing.T) string {
 		t.Skipf(why, release[:7], err, out)
 	}
 	source := t.TempDir()
-	run := func(dir, name string, args ...string) {
+	run := func(dir, name string, args ...string) string {
 		t.Helper()
 		cmd := exec.Command(name, args...)
-		cmd.Dir = dir
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("%s %s: %v\n%s", name, strings.Join(args, " "), err, out)
+		var wrong strings.Builder
+		cmd.Dir, cmd.Stderr = dir, &wrong
+		out, err := cmd.Output()
+		if err != nil {
+			t.Fatalf("%s %s: %v\n%s", name, args[0], err, wrong.String())
 		}
+		return string(out)
 	}
 	tar := filepath.Join(source, "source.tar")
 	run("../..", "git", "archive", "--output", tar, release)
 	run(source, "tar", "-xf", tar)
 	// The flags of this program's own build, so that what both have in common is compiled once.
-	run(source, "go", "build", "-o", filepath.Join(source, "coffer"), "./cmd/coffer")
+	// What the cache lacks is the release's alone, and takes half as long without inlining.
+	const lacks = `{{if and .Stale (not .Standard)}}-gcflags={{.ImportPath}}=-l -dwarf=false{{end}}`
+	flags := strings.FieldsFunc(run(source, "go", "list", "-deps", "-f", lacks, "./cmd/coffer"), func(r rune) bool { return r == '\n' })
+	run(source, "go", slices.Concat([]string{"build", "-o", filepath.Join(source, "coffer")}, flags, []string{"./cmd/coffer"})...)
 	if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), copyProgram(filepath.Join(source, "coffer"), path)); err != nil {
 		t.Fatal(err)
 	}

@@ -13,6 +13,7 @@ const (
 	window = 1 << 16
 	// sieveLimit: striking multiples of all primes below it leaves about one
 	// candidate in 230; a larger table costs more per window than it saves.
+	// Why not 2^16: a prime then takes half as long again.
 	sieveLimit = 1 << 20
 	// millerRabinRounds of ProbablyPrime on the survivor of both Fermat tests.
 	millerRabinRounds = 30

@@ -1,0 +1,16 @@
+#!/usr/bin/env bash
+# What .ci/run does with processors that its tests leave idle. It may stand still for minutes,
+# so nothing here has a deadline or uses the network.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+# Why not nice: nodes make their keys at its lowest priority. And Linux divides time among sessions
+# first, a browser's among them, so this script is started as a session and lowers that too.
+chrt --idle --pid 0 $$
+read -r _ _ _ _ _ session _ </proc/$$/stat
+if [ "$session" = $$ ] && [ -w /proc/self/autogroup ]; then echo 19 >/proc/self/autogroup || true; fi
+
+for job in "go vet ./..." "go mod verify" "bash .ci/lint.sh" "bash .ci/race.sh build" "bash .ci/fuzz.sh build"; do
+	TIMEFORMAT="$job: %0U + %0S s of processor time"
+	time $job
+done
