@@ -254,7 +254,17 @@ const maxRepaySteps = 240
 // secondsAhead from now, if nobody else moves the rates: it ticks as the ledger
 // will. What is paid beyond the debt becomes supply, so a payer may round up.
 func (s *State) FullRepay(id AccountID, pool string, secondsAhead uint64) (fixed.Int, Code) {
+	a, p, code := s.book(id, pool)
+	if code != OK {
+		return fixed.Int{}, code
+	}
+	shares := a.position(pool).Debt
+	if shares.IsZero() {
+		return fixed.Int{}, NoDebt
+	}
 	v := s.scratch(id)
+	v.Pools = Pools{} // no pool's interest depends on another's
+	v.Pools.put(pool, p)
 	step := max(accrualSeconds, secondsAhead/maxRepaySteps+1)
 	for {
 		v.sync()
@@ -266,16 +276,9 @@ func (s *State) FullRepay(id AccountID, pool string, secondsAhead uint64) (fixed
 		secondsAhead -= n
 		v.Millis += n * 1000
 	}
-	a, p, code := v.book(id, pool)
-	if code != OK {
-		return fixed.Int{}, code
-	}
-	debt, err := fixed.MulDivCeil(a.position(pool).Debt, p.BorrowIndex, fixed.Ray)
+	debt, err := fixed.MulDivCeil(shares, v.Pools.at(pool).BorrowIndex, fixed.Ray)
 	if err != nil {
 		return fixed.Int{}, Arith
-	}
-	if debt.IsZero() {
-		return fixed.Int{}, NoDebt
 	}
 	return debt, OK
 }
