@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -69,11 +70,13 @@ func TestLendingInvariants(t *testing.T) {
 			s = w
 		}
 	}
-	for range 4 {
+	ops := []string{"supply", "repay", "borrow", "withdraw", "liquidate", "fail", "revert", "done", "claim", "price", "socialise", "cover"}
+	rare := func(op string) bool { return accepted[op] == 0 }
+	for i := 0; i < 4 || i < 40 && slices.ContainsFunc(ops, rare); i++ { // with -short four are often too few
 		rapid.Check(t, run)
 	}
-	for _, op := range []string{"supply", "repay", "borrow", "withdraw", "liquidate", "fail", "revert", "done", "claim", "price", "socialise", "cover"} {
-		if accepted[op] == 0 {
+	for _, op := range ops {
+		if rare(op) {
 			t.Errorf("no %s was ever accepted: the test proves nothing about it", op)
 		}
 	}
