@@ -65,6 +65,9 @@ const (
 	disputeWait = time.Second
 	// outboxLength: Joins, one frame per type and two of a dispute per party.
 	outboxLength = 64
+	// joinsWaiting: no Join is put behind so many frames. On the way to a party that cannot
+	// be reached they would take the place of what it needs once it can.
+	joinsWaiting = 8
 )
 
 func newSession(s *Signer, r Request, p *protocol, self int) *session {
@@ -391,6 +394,8 @@ func (x *session) sendJoinsLocked(due bool) (missing []int) {
 		}
 		state := joinUnheard
 		switch {
+		case len(x.out[i].ch) >= joinsWaiting:
+			continue
 		case x.reply[i]:
 			state = joinHeard
 		case x.joined[i] || !due:

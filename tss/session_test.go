@@ -176,6 +176,36 @@ func lostJoinIsAskedForAgain(t *testing.T, kind tss.Kind) {
 	}
 }
 
+// A member that cannot be reached for longer than Joins take to fill a queue still signs.
+// Seen failing, with the one that had waited for it named as silent, when none were held back.
+func TestJoinsDoNotPileUp(t *testing.T) {
+	answered, reached := make(chan struct{}), make(chan struct{})
+	net, nodes, ids := eddsaCluster(t, 3, func(_ int, c *tss.Config) { c.JoinWait = time.Minute })
+	answer := sync.OnceFunc(func() { close(answered) })
+	net.Filter = func(from, to tss.PartyID, frame []byte) []byte {
+		if from == ids[2] && to == ids[0] {
+			answer()
+		}
+		if from == ids[0] && to == ids[2] {
+			<-reached
+		}
+		return frame
+	}
+	r := signRequest(eddsaKey, []byte("m"), ids...)
+	var early, late []error
+	var wg sync.WaitGroup
+	wg.Go(func() { _, early = signAll(nodes[:2], r) })
+	time.Sleep(7 * time.Second)
+	wg.Go(func() { _, late = signAll(nodes[2:], r) })
+	<-answered
+	time.Sleep(300 * time.Millisecond) // the first one begins, and its first round has to wait
+	close(reached)
+	wg.Wait()
+	if err := errors.Join(append(early, late...)...); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestLostConnectionFailsTheSessionAtOnce(t *testing.T) {
 	seen := make(chan tss.PartyID, 1000)
 	net, nodes, ids := eddsaCluster(t, 3, func(i int, c *tss.Config) {
