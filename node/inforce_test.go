@@ -29,7 +29,7 @@ func (c *cluster) rollBack() {
 // A node notes which KeyShares the ledger has in force, at each flip and after a
 // rollback the older ones; a log that is replayed, or a note that cannot be read,
 // does not lead it back; and without a seat it notes none. Seen failing with the
-// note left out of the keeper's round (TestCommittee), with the newest
+// note left out of the keeper's round (TestNetworks), with the newest
 // epoch's KeyShares noted ("after a rollback") and with any epoch noted that is
 // passed through ("a replay").
 func TestWhatIsInForceIsNoted(t *testing.T) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"flag"
 	"fmt"
 	"log/slog"
 	"os"
@@ -21,8 +20,6 @@ import (
 	"github.com/coffer-network/coffer/tss/keystore"
 	"github.com/coffer-network/coffer/tss/tsstest"
 )
-
-var committee = flag.Bool("committee", false, "run the tests in which a running network changes its committee or its program: a quarter of an hour")
 
 // change is a running network that changes while it pays.
 type change struct {
@@ -79,9 +76,6 @@ func depositedIn(t *testing.T, start func(ctx context.Context, dir string)) *cha
 // depositedBy is one whose users have a program of their own.
 func depositedBy(t *testing.T, program string, start func(ctx context.Context, dir string)) *change {
 	t.Helper()
-	if !*committee {
-		t.Skip("starts a whole network and makes its key shares anew, more than once: give -committee")
-	}
 	ctx := inTime(t)
 	c := &change{t: t, ctx: ctx, program: program, own: map[int]*coffer{}, dir: filepath.Join(t.TempDir(), "net"), began: time.Now()}
 	start(ctx, c.dir)

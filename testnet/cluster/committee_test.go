@@ -22,18 +22,18 @@ import (
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
-// TestCommittee has the committee of one running network change in every way, by the
+// committeeChanges has the committee of one running network change in every way, by the
 // commands of operators, with real processes and chains: payouts go on all the while, no
 // address changes, and what nothing needs is wiped from disk, no sooner. Its first nodes run
 // as operators have them, under the systemd unit of the first release and today's.
-func TestCommittee(t *testing.T) {
+func committeeChanges(t *testing.T, rests func()) {
 	c := deposited(t, confined(t))
 	c.quench() // first: it needs all four to sign, and after the rollback node-4 does not
 	c.lossAndReturn()
 	c.pays(0)
 	c.deals()
 	c.seats()
-	c.evicts(0, 3, 4, 5)
+	c.evicts(rests, 0, 3, 4, 5)
 
 	// Who left has followed the log, over other epochs too, until it wiped what it held.
 	c.until("node-2 holds no key shares", func() bool {
@@ -168,7 +168,7 @@ func (c *change) seats() {
 
 // evicts has a committee of four throw out the member that leads it, against its will, and
 // m and f fall with n.
-func (c *change) evicts(all ...int) {
+func (c *change) evicts(rests func(), all ...int) {
 	c.t.Helper()
 	epoch := c.answer(all[0]).Epoch + 1
 	leads := -1
@@ -207,6 +207,7 @@ func (c *change) evicts(all ...int) {
 		return led != "" && time.Since(since) > 10*time.Second
 	})
 
+	rests() // until there is no way back
 	c.until("the newest key shares alone are left", func() bool {
 		return !slices.ContainsFunc(rest, func(i int) bool {
 			held, err := c.held(i)

@@ -3,6 +3,7 @@ package cluster
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http/httptest"
 	"os"
 	"os/exec"
@@ -10,6 +11,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger"
@@ -73,7 +75,11 @@ func copyProgram(from, to string) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(os.WriteFile(to+".new", b, 0o755), os.Rename(to+".new", to))
+	// A child that began meanwhile would hold the file open, and it could not be run.
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+	own := fmt.Sprint(to, ".", os.Getpid()) // two tests may build the release at once
+	return errors.Join(os.WriteFile(own, b, 0o755), os.Rename(own, to))
 }
 
 // TestReleasedClientWithTaproot: the last release's client derives P2WPKH addresses and refuses nodes that name others. Where

@@ -22,13 +22,10 @@ import (
 	"github.com/coffer-network/coffer/testnet"
 )
 
-// TestManualLeadsToTheFirstLoan types what docs/start.md says, on four machines that are four
+// manualLeadsToTheFirstLoan types what docs/start.md says, on four machines that are four
 // folders: from nothing to a loan that is paid, on a signet of its own and a chain with
 // Sepolia's rules. Only delays are shortened, in the model, as an operator could.
-func TestManualLeadsToTheFirstLoan(t *testing.T) {
-	if !*committee {
-		t.Skip("starts a whole network: give -committee")
-	}
+func manualLeadsToTheFirstLoan(t *testing.T, _ func()) {
 	m := readManual(t)
 	ctx := m.ctx
 	btc, eth := startSignet(t, ctx, m.dir), startSepolia(t)

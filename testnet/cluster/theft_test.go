@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"path/filepath"
@@ -12,16 +13,19 @@ import (
 	"github.com/coffer-network/coffer/testnet"
 )
 
-// TestTheft: three of four operators put their key shares together and take everything. Guardians prove it
+// theft: three of four operators put their key shares together and take everything. Guardians prove it
 // by their own Bitcoin node and pay every depositor from the bonds of all.
-func TestTheft(t *testing.T) {
-	if !*committee {
-		t.Skip("starts a network and robs it, two minutes: -committee runs it")
-	}
+func theft(t *testing.T, rests func()) {
 	dir := filepath.Join(t.TempDir(), "net")
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
 	c := command(ctx, "testnet", "--demo=insurance", "--json", "--dir", dir)
+	c.Stderr = writerFunc(func(b []byte) (int, error) {
+		if bytes.Contains(b, []byte("operators locked")) {
+			rests() // guardians wait for books, which members approve once a minute
+		}
+		return c.err.Write(b)
+	})
 	if err := c.Run(); err != nil {
 		t.Fatalf("demo: %v\n%s\n%s%s", err, c.out.String(), c.err.String(), logs(dir))
 	}
@@ -44,3 +48,7 @@ func TestTheft(t *testing.T) {
 	}
 	noSecrets(t, dir)
 }
+
+type writerFunc func([]byte) (int, error)
+
+func (f writerFunc) Write(b []byte) (int, error) { return f(b) }

@@ -21,12 +21,9 @@ import (
 	"github.com/coffer-network/coffer/testnet"
 )
 
-// TestRollingUpgrade has a running network of the last release go over to this program, a node at a time and one of them
+// rollingUpgrade has a running network of the last release go over to this program, a node at a time and one of them
 // back and forth, while it pays; then all of it is stopped, goes on with this program alone, and takes in a further chain.
-func TestRollingUpgrade(t *testing.T) {
-	if !*committee {
-		t.Skip("starts a whole network and makes its key shares anew: give -committee")
-	}
+func rollingUpgrade(t *testing.T, rests func()) {
 	old := released(t)
 	btcd, err := testnet.FindBTCD(t.Context(), testnet.NoProgress)
 	if err != nil {
@@ -76,6 +73,7 @@ func TestRollingUpgrade(t *testing.T) {
 
 	interrupt(t, u.net, c.dir)
 	u.opens(backup)
+	rests() // for confirmations, votes' delays and a suspect price
 	u.guide()
 	liquidated := byHand(t, c.ctx, c.dir)
 	c.step("a fall of the price, which is suspect for a minute")

@@ -1,0 +1,38 @@
+package cluster
+
+import (
+	"flag"
+	"sync"
+	"testing"
+)
+
+var committee = flag.Bool("committee", false, "run the tests in which a running network changes its committee or its program: a quarter of an hour")
+
+// TestNetworks runs the networks that change while they run. Each calls rests when what is left of it mostly waits
+// for a delay to pass, and then the next one begins.
+//
+// Why not t.Parallel: two networks that make keys or many signatures at once have sessions late by the dozen.
+func TestNetworks(t *testing.T) {
+	if !*committee {
+		t.Skip("starts whole networks and makes their key shares anew: give -committee")
+	}
+	var all sync.WaitGroup
+	for _, network := range []struct {
+		name string
+		test func(t *testing.T, rests func())
+	}{
+		{"committee", committeeChanges},
+		{"upgrade", rollingUpgrade},
+		{"theft", theft},
+		{"manual", manualLeadsToTheFirstLoan}, // last, since it never rests
+	} {
+		next := make(chan struct{})
+		rests := sync.OnceFunc(func() { close(next) })
+		all.Go(func() {
+			defer rests()
+			t.Run(network.name, func(t *testing.T) { network.test(t, rests) })
+		})
+		<-next
+	}
+	all.Wait()
+}
