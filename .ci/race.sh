@@ -5,14 +5,15 @@ cd "$(dirname "$0")/.."
 
 # What tests build themselves is as everywhere else. The detector need not wait a second for more at each end.
 plain="env CGO_ENABLED=0 'GOFLAGS=${GOFLAGS:=}' GORACE=atexit_sleep_ms=50"
-export GOFLAGS CGO_ENABLED=1 CGO_CFLAGS=-O1
+export GOFLAGS CGO_ENABLED=1 CGO_CFLAGS=-O0
 # These compute on values of their own; watched, they take up to four times as long as all else. Not so the
 # curves whose points our code holds: they change them in place, where goroutines could meet.
 for alone in github.com/agl/ed25519 github.com/decred/dcrd/dcrec/edwards crypto/internal/fips140/edwards25519 golang.org/x/crypto/scrypt; do
 	GOFLAGS+=" -gcflags=$alone/...=-race=false"
 done
 # Large, and little of them runs: watched like all else, but not optimised.
-for large in github.com/ethereum/go-ethereum github.com/cockroachdb github.com/gogo github.com/pion go.mongodb.org golang.org/x/tools; do
+for large in github.com/{coffer-network/coffer/node,ethereum,cockroachdb,gogo,goccy,pion,libp2p,prometheus,syndtr,huin,stretchr} \
+	go.mongodb.org go.opentelemetry.io golang.org/x/tools google.golang.org; do
 	GOFLAGS+=" '-gcflags=$large/...=-N -l -dwarf=false'"
 done
 # testnet/sim is one goroutine, and so is node/released.

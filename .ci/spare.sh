@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # What .ci/run does with processors that its tests leave idle. It may stand still for minutes,
-# so nothing here has a deadline or uses the network.
+# so no check here has a deadline or uses the network.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -10,7 +10,13 @@ chrt --idle --pid 0 $$
 read -r _ _ _ _ _ session _ </proc/$$/stat
 if [ "$session" = $$ ] && [ -w /proc/self/autogroup ]; then echo 19 >/proc/self/autogroup || true; fi
 
-for job in "go vet ./..." "go mod verify" "bash .ci/lint.sh" "bash .ci/race.sh build" "bash .ci/fuzz.sh build"; do
+# ahead does what a later step does anyway, so that step says what is wrong. The first job builds the last release.
+ahead() { "$@" >/dev/null 2>&1 || echo "left to a later step: $*"; }
+
+for job in \
+	"ahead go test -timeout 0 -run TestReleasedClient ./testnet/cluster" \
+	"ahead go list -export -test ./..." \
+	"bash .ci/race.sh build" "bash .ci/fuzz.sh build" "go mod verify" "bash .ci/lint.sh"; do
 	TIMEFORMAT="$job: %0U + %0S s of processor time"
 	time $job
 done

@@ -4,8 +4,8 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 tmp=$(mktemp -d)
-installs=()
-trap '{ kill $(jobs -p); wait; } 2>/dev/null || true; rm -rf "$tmp"' EXIT
+installs=() sdk=
+trap '{ kill -- $(jobs -p) ${sdk:+-$sdk}; wait; } 2>/dev/null || true; rm -rf "$tmp"' EXIT
 trap 'exit 143' TERM INT HUP
 
 step() { printf '\n%4d s  %s\n' "$SECONDS" "$*"; }
@@ -18,7 +18,7 @@ node -e 'const [a, b] = process.versions.node.split("."); process.exit(a > 20 ||
 	fail "Node.js $(node --version) is too old: want 20.19 or later"
 if [ -z "${CHROMIUM:-}" ] && ! command -v chromium chromium-browser google-chrome >/dev/null; then
 	step "install chromium"
-	{ apt-get -qq update && apt-get -qq install -y chromium >/dev/null; } ||
+	{ apt-get -qq update && apt-get -qq install -y --no-install-recommends chromium fonts-liberation >/dev/null; } ||
 		fail "chromium is missing and cannot be installed here: name a browser in CHROMIUM"
 fi
 
@@ -60,16 +60,19 @@ until link=$(grep -om1 'http://127.0.0.1:[0-9]*/#/?t=[0-9a-f]*' "$tmp/log"); do
 	sleep 1
 done
 
-step "the SDK on it"
-(cd sdk && COFFER_TESTNET=$tmp/net npm test -s)
-
-step "the app in a browser, and the example that borrows what the SDK's test has lent"
+step "the app in a browser; meanwhile the SDK's tests, and the example that borrows what they have lent"
 api=$(node -p 'JSON.parse(fs.readFileSync(process.argv[1])).api.join()' "$tmp/net/network.json")
-COFFER_API=$api node "$tmp/app/examples/borrow.js" | while read -r line; do
-	echo "$line"
-	[[ $line != "send 0.5 BTC to "* ]] || "$tmp/coffer" testnet faucet BTC "${line##* }" 0.5 --dir "$tmp/net"
-done &
-example=$!
+set -m # a group of its own, so that all of it can be ended
+{
+	(cd sdk && COFFER_TESTNET=$tmp/net npm test -s)
+	COFFER_API=$api node "$tmp/app/examples/borrow.js" | while read -r line; do
+		echo "$line"
+		[[ $line != "send 0.5 BTC to "* ]] || "$tmp/coffer" testnet faucet BTC "${line##* }" 0.5 --dir "$tmp/net"
+	done
+} </dev/null &
+sdk=$!
+set +m
 (cd web && COFFER_APP=$link npm run -s browser)
-wait "$example"
+wait "$sdk"
+sdk=
 step "all of it"
