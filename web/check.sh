@@ -4,8 +4,8 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 tmp=$(mktemp -d)
-installs=() sdk=
-trap '{ kill -- $(jobs -p) ${sdk:+-$sdk}; wait; } 2>/dev/null || true; rm -rf "$tmp"' EXIT
+installs=()
+trap '{ kill $(jobs -p); wait; } 2>/dev/null || true; rm -rf "$tmp"' EXIT
 trap 'exit 143' TERM INT HUP
 
 step() { printf '\n%4d s  %s\n' "$SECONDS" "$*"; }
@@ -60,19 +60,16 @@ until link=$(grep -om1 'http://127.0.0.1:[0-9]*/#/?t=[0-9a-f]*' "$tmp/log"); do
 	sleep 1
 done
 
-step "the app in a browser; meanwhile the SDK's tests, and the example that borrows what they have lent"
+step "the SDK on it"
+(cd sdk && COFFER_TESTNET=$tmp/net npm test -s)
+
+step "the app in a browser, and the example that borrows what the SDK's test has lent"
 api=$(node -p 'JSON.parse(fs.readFileSync(process.argv[1])).api.join()' "$tmp/net/network.json")
-set -m # a group of its own, so that all of it can be ended
-{
-	(cd sdk && COFFER_TESTNET=$tmp/net npm test -s)
-	COFFER_API=$api node "$tmp/app/examples/borrow.js" | while read -r line; do
-		echo "$line"
-		[[ $line != "send 0.5 BTC to "* ]] || "$tmp/coffer" testnet faucet BTC "${line##* }" 0.5 --dir "$tmp/net"
-	done
-} </dev/null &
-sdk=$!
-set +m
+COFFER_API=$api node "$tmp/app/examples/borrow.js" | while read -r line; do
+	echo "$line"
+	[[ $line != "send 0.5 BTC to "* ]] || "$tmp/coffer" testnet faucet BTC "${line##* }" 0.5 --dir "$tmp/net"
+done &
+example=$!
 (cd web && COFFER_APP=$link npm run -s browser)
-wait "$sdk"
-sdk=
+wait "$example"
 step "all of it"
