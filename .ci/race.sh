@@ -25,5 +25,5 @@ fi
 bash .ci/race-bubbles.sh ./consensus
 go test -race -short -timeout 30m -exec "$plain" ./tss/... # alone: its sessions have deadlines
 go test -race -short -timeout 30m -exec "$plain" $others
-# The only build with cgo: libsecp256k1 agrees with what is without.
-go test -race -run 'TestWalletSignatureVectors|TestLendingVectors' ./ledger ./ledger/address
+# Readers share a view of the ledger. And in the only build with cgo libsecp256k1 agrees with what is without.
+go test -race -run 'TestReadersChangeNothing|TestWalletSignatureVectors|TestLendingVectors' ./ledger ./ledger/address

@@ -16,7 +16,9 @@ ahead() { "$@" >/dev/null 2>&1 || echo "left to a later step: $*"; }
 for job in \
 	"ahead go test -timeout 0 -run TestReleasedClient ./testnet/cluster" \
 	"ahead go list -export -test ./..." \
-	"bash .ci/race.sh build" "bash .ci/fuzz.sh build" "go mod verify" "bash .ci/lint.sh"; do
+	"bash .ci/race.sh build" "bash .ci/fuzz.sh build" \
+	"ahead go run $(sed -n 's/^nfpm=//p' .ci/release) --version" \
+	"go mod verify" "bash .ci/lint.sh"; do
 	TIMEFORMAT="$job: %0U + %0S s of processor time"
 	time $job
 done
