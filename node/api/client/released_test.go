@@ -8,9 +8,6 @@ import (
 
 // What Go programs call, and the file that holds a user's keys, stay.
 func TestReleased(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compares tables, in one goroutine")
-	}
 	released.CheckGo(t, "node/api/client")
 	f := released.Facts{}
 	if err := released.Load(t, "node/api/client").Type(f, "wallet file", "walletFile", "json"); err != nil {
