@@ -195,3 +195,19 @@ func TestBrokenSums(t *testing.T) {
 		t.Errorf("nothing: %s", code)
 	}
 }
+
+// Each figure of a pool fits 128 bits; two together need not. Rules 1 took that for broken books, so
+// interest in a pool that somebody had filled to the brim stopped the interest and payouts of all.
+func TestFullPoolIsNotBroken(t *testing.T) {
+	for version, breaks := range map[uint64]bool{FirstRules: true, 2: false} {
+		c, lender, borrower := lent(t, func(g *Genesis) { g.Version = version })
+		room := must(fixed.Sub(fixed.Max, c.s.Pools.at("usdt.eth").SupplyShares))
+		c.deposit(accountOf(c, lender), "usdt.eth", PurposeSupply, room.String())
+		c.accepts(borrower, c.borrowUSDT("30000000000"))
+		c.broken = breaks
+		c.tick(3_600_000)
+		if halted, behind := c.s.OutflowsHalt != "", c.s.Pools.at("btc").LastSync+3000 < c.s.Time(); halted != breaks || behind != breaks {
+			t.Errorf("rules %d: halt %q, another pool stands still: %v", version, c.s.OutflowsHalt, behind)
+		}
+	}
+}

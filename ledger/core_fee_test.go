@@ -20,7 +20,7 @@ func TestFeeLossBeyondCash(t *testing.T) {
 	if !p.Cash.IsZero() || !p.TreasuryShares.IsZero() || p.Deficit != fixed.New(260) {
 		t.Errorf("cash %s, treasury %s, deficit %s", p.Cash, p.TreasuryShares, p.Deficit)
 	}
-	if err := checkBook(&p); err != nil {
+	if err := x.s.checkBook(&p); err != nil {
 		t.Error(err)
 	}
 }

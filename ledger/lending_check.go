@@ -13,16 +13,24 @@ import (
 // treasury may claim is covered by cash, debt and recognised deficit, exactly;
 // and every unit ever credited is in cash, reserved, in suspense, paid out, or
 // was lost to a chain's fee.
-func checkBook(p *Pool) error {
+func (s *State) checkBook(p *Pool) error {
 	var c fixed.Calc
-	claims := fixed.Product(c.Add(p.SupplyShares, p.TreasuryShares), p.SupplyIndex)
-	assets := c.AddMul(fixed.Product(c.Add(p.Cash, p.Deficit), fixed.Ray), p.DebtShares, p.BorrowIndex)
+	sum := func(figures ...fixed.Int) (w fixed.Wide) {
+		for _, f := range figures {
+			w = c.Wide(w.Add(f.Wide()))
+		}
+		if s.Version < 2 { // a sum had to fit as its parts do, which no operation saw to
+			c.Narrow(w, nil)
+		}
+		return w
+	}
+	claims := c.Wide(sum(p.SupplyShares, p.TreasuryShares).Mul(p.SupplyIndex.Wide()))
+	assets := c.AddMul(c.Wide(sum(p.Cash, p.Deficit).Mul(fixed.Ray.Wide())), p.DebtShares, p.BorrowIndex)
+	from, to := sum(p.Credited, p.FeeGains, p.Missing), sum(p.Cash, p.Reserved, p.Suspended, p.PaidOut, p.FeeLosses)
 	if c.Err() != nil {
 		return fmt.Errorf("%w: I4, pool %s: %w", errLending, p.Param.Asset, c.Err())
 	}
-	from := c.Add(c.Add(p.Credited, p.FeeGains), p.Missing)
-	to := c.Add(c.Add(p.Cash, p.Reserved), c.Add(c.Add(p.Suspended, p.PaidOut), p.FeeLosses))
-	if c.Err() != nil || from != to {
+	if from != to {
 		return fmt.Errorf("%w: I7, pool %s: credited %s, fees won %s and missing %s, but cash %s, reserved %s, suspended %s, paid %s and fees lost %s",
 			errLending, p.Param.Asset, p.Credited, p.FeeGains, p.Missing, p.Cash, p.Reserved, p.Suspended, p.PaidOut, p.FeeLosses)
 	}
@@ -55,7 +63,7 @@ func (s *State) checkTouched(before *State) error {
 		if was := before.Pools.list; i < len(was) && was[i].pool == r.pool && !slices.Contains(moved, r.id) {
 			continue
 		}
-		if err := errors.Join(checkBook(r.pool), s.checkSums(r.id, r.pool)); err != nil {
+		if err := errors.Join(s.checkBook(r.pool), s.checkSums(r.id, r.pool)); err != nil {
 			return err
 		}
 	}
@@ -90,7 +98,7 @@ func (s *State) checkSums(id string, p *Pool) error {
 // all below 2¹²⁸, is what fixed.Int is.
 func (s *State) checkLending() error {
 	for id, p := range s.Pools.rows() {
-		if err := errors.Join(checkBook(p), s.checkSums(id, p)); err != nil {
+		if err := errors.Join(s.checkBook(p), s.checkSums(id, p)); err != nil {
 			return err
 		}
 	}

@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
@@ -20,6 +21,7 @@ func TestLendingInvariants(t *testing.T) {
 	pools := []string{"btc", "eth", "usdt.eth"}
 	run := func(r *rapid.T) {
 		s := lendingState(t)
+		s.Version = rapid.Uint64Range(FirstRules, NewestRules).Draw(r, "rules")
 		for _, p := range pools {
 			q := s.Pools.at(p)
 			q.Param.SameAsset = rapid.Bool().Draw(r, "same asset")
@@ -60,10 +62,10 @@ func TestLendingInvariants(t *testing.T) {
 			if code != OK {
 				continue
 			}
-			accepted[op]++
-			if err := w.checkLending(); err != nil {
-				r.Fatalf("%s: %v", op, err)
+			if !stands(r, w, op) {
+				continue
 			}
+			accepted[op]++
 			if err := monotone(before, w, op, who); err != nil {
 				r.Fatalf("%s by %s in %s of %s: %v", op, who, pool, amount, err)
 			}
@@ -73,7 +75,7 @@ func TestLendingInvariants(t *testing.T) {
 	ops := []string{"supply", "repay", "borrow", "withdraw", "liquidate", "fail", "revert", "done", "claim", "price", "socialise", "cover"}
 	rare := func(op string) bool { return accepted[op] == 0 }
 	for i := 0; i < 4 || i < 40 && slices.ContainsFunc(ops, rare); i++ { // with -short four are often too few
-		rapid.Check(t, run)
+		checkRound(t, i, run)
 	}
 	for _, op := range ops {
 		if rare(op) {
@@ -81,6 +83,24 @@ func TestLendingInvariants(t *testing.T) {
 		}
 	}
 	t.Log(accepted)
+}
+
+// checkRound gives each round cases of its own, also when all begin with one seed.
+func checkRound(t *testing.T, round int, property func(*rapid.T)) {
+	t.Helper()
+	rapid.Check(t, func(r *rapid.T) {
+		rapid.SliceOfN(rapid.Uint64(), round, round).Draw(r, "passed over")
+		property(r)
+	})
+}
+
+// stands demands that the books hold. Rules 1 drop what makes a pool too full (TestFullPoolIsNotBroken).
+func stands(r *rapid.T, s *State, op string) bool {
+	err := s.checkLending()
+	if err != nil && (s.Version != FirstRules || !errors.Is(err, fixed.ErrOverflow)) {
+		r.Fatalf("%s: %v", op, err)
+	}
+	return err == nil
 }
 
 func randomOp(r *rapid.T, s *State, who, pool string, amount fixed.Int) (string, Code) {

@@ -31,6 +31,7 @@ func TestLendingLaws(t *testing.T) {
 	pools := []string{"btc", "eth", "usdt.eth"}
 	run := func(r *rapid.T) {
 		s := lendingState(t)
+		s.Version = rapid.Uint64Range(FirstRules, NewestRules).Draw(r, "rules")
 		s.Params.NotClosing = rapid.Bool().Draw(r, "not closing")
 		s.Params.FirstDipSeconds = rapid.SampledFrom([]uint64{0, 15, 60}).Draw(r, "first dip")
 		s.Params.TargetHF = n(rapid.SampledFrom([]string{"0", "1050000000000000000"}).Draw(r, "target"))
@@ -93,10 +94,10 @@ func TestLendingLaws(t *testing.T) {
 				refused[st.op+" "+string(code)]++
 				continue
 			}
-			accepted[st.op]++
-			if err := w.checkLending(); err != nil {
-				r.Fatalf("%s: %v", st.op, err)
+			if !stands(r, w, st.op) {
+				continue
 			}
+			accepted[st.op]++
 			if err := st.law(before, w); err != nil {
 				r.Fatalf("%s by %s in %s of %s: %v", st.op, st.who, st.pool, st.amount, err)
 			}
@@ -107,8 +108,8 @@ func TestLendingLaws(t *testing.T) {
 	if *long {
 		times = 200
 	}
-	for range times {
-		rapid.Check(t, run)
+	for round := range times {
+		checkRound(t, round, run)
 	}
 	if least := enough(10_000); ran < least {
 		t.Errorf("%d operations, want %d", ran, least)
