@@ -286,7 +286,7 @@ func TestEd25519Lies(t *testing.T) {
 		{"Schnorr t is the order", "D3", "E2", spoil(func(m k2) { m.ProofT = l }), nil},
 	} {
 		r := keygenRequest(eddsaKey, 2, 2)
-		r.Batch = uint64(100 + i)
+		r.Batch, r.Try = uint64(100+i), uint64(100+i) // a try each: who lies in the last round may get a key share
 		r.Session = tss.SessionName(r)
 		expectLie(t, nodes, c, func(ctx context.Context, n tsstest.Node) error { _, err := n.Signer.Keygen(ctx, r); return err })
 	}
