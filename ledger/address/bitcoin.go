@@ -222,6 +222,10 @@ func decodeWitness(addr string) (program, bool) {
 }
 
 func (n bitcoinNetwork) decodeBase58(addr string) (program, bool) {
+	const longest = 35 // digits of 25 bytes: another network's bech32 is not worth dividing
+	if len(addr) > longest {
+		return program{}, false
+	}
 	hash, version, err := base58.CheckDecode(addr)
 	if err != nil || len(hash) != 20 {
 		return program{}, false
