@@ -8,6 +8,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/coffer-network/coffer/testnet/unit"
 )
@@ -102,6 +103,9 @@ func (c *change) lossAndReturn() {
 		err := restore.Run()
 		if err != nil && !strings.Contains(restore.err.String(), "is live") {
 			c.t.Fatalf("restore: %v\n%s", err, restore.err.String())
+		}
+		if err != nil {
+			time.Sleep(3 * time.Second) // each try keeps a processor busy with the passphrase
 		}
 		return err == nil
 	})
