@@ -1,7 +1,6 @@
 package ledger
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"testing"
@@ -94,13 +93,18 @@ func checkRound(t *testing.T, round int, property func(*rapid.T)) {
 	})
 }
 
-// stands demands that the books hold. Rules 1 drop what makes a pool too full (TestFullPoolIsNotBroken).
+// stands demands that the books hold, added exactly, and reports whether the rules in force keep
+// them: rules 1 drop what makes a pool too full (TestFullPoolIsNotBroken).
 func stands(r *rapid.T, s *State, op string) bool {
-	err := s.checkLending()
-	if err != nil && (s.Version != FirstRules || !errors.Is(err, fixed.ErrOverflow)) {
+	if s.checkLending() == nil {
+		return true
+	}
+	exact := s.View()
+	exact.Version = NewestRules
+	if err := exact.checkLending(); err != nil {
 		r.Fatalf("%s: %v", op, err)
 	}
-	return err == nil
+	return false
 }
 
 func randomOp(r *rapid.T, s *State, who, pool string, amount fixed.Int) (string, Code) {
