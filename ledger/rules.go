@@ -13,17 +13,18 @@ import (
 // programs that know a version compute the same under it, for ever.
 //
 //	1  what release 6dae4d2 computes
-//	2  open, it may change until a release contains it: causes are typed (cause.go),
+//	2  what release aa717f2 computes: causes are typed (cause.go),
 //	   and what a sweep of the native coin leaves of its gas is no longer the pool's (native.go);
 //	   votes list chains and assets (addition.go); losses are borne by insurance accounts and
 //	   bonds before they are Deficit (bond.go)
+//	3  open until a release contains it; docs/upgrade.md lists what it changes
 //
 // Whatever changes one of these asks State.Version. An attempt keeps the rules that
 // planned it until it is final: what reads its bytes back, or settles it, must not ask
 // for today's version. New fields of the state are left out while they are unused.
 const (
 	FirstRules  uint64 = 1
-	NewestRules uint64 = 2 // that this program knows; new clusters begin with it
+	NewestRules uint64 = 3 // that this program knows; new clusters begin with it
 )
 
 // KnowsRules reports whether this program can apply commands under version v.
