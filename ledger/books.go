@@ -49,7 +49,8 @@ func (s *State) CheckBooks(genesis Hash, c Certificate) error {
 	return nil
 }
 
-// lastEpoch follows the committees by their certificates, from the genesis' on.
+// lastEpoch follows the committees by their certificates, from the genesis' on. Numbers
+// may be skipped, because an aborted epoch uses its number up.
 func lastEpoch(genesis Hash, epochs []Epoch, flips []Certificate) (e Epoch, err error) {
 	if len(epochs) != len(flips)+1 {
 		return e, fmt.Errorf("%d epochs under %d certificates", len(epochs), len(flips))
@@ -59,7 +60,7 @@ func lastEpoch(genesis Hash, epochs []Epoch, flips []Certificate) (e Epoch, err 
 		if err := flips[i].Verify(genesis, e); err != nil {
 			return e, fmt.Errorf("members of epoch %d: %w", next.Number, err)
 		}
-		if next.Number != e.Number+1 || flips[i].Approval.Members != next.MembersHash() {
+		if next.Number <= e.Number || flips[i].Approval.Members != next.MembersHash() {
 			return e, fmt.Errorf("members of epoch %d are not those that epoch %d certified", next.Number, e.Number)
 		}
 		e = next

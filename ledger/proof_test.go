@@ -223,3 +223,53 @@ func TestProofLeafLeftOut(t *testing.T) {
 		t.Errorf("a lowered leaf: %v", err)
 	}
 }
+
+// An aborted refresh uses its epoch number up, so the next one skips a number.
+func TestBooksAndProofsAfterAbortedEpoch(t *testing.T) {
+	c := seated(t, func(g *Genesis) { g.Version = 2 }) // a fixed version keeps the vector stable
+	id := c.open(btcWallet(2))
+	c.deposit(id, "btc", PurposeSupply, "100000000")
+	refresh := func(text string) {
+		p := seatProposal(ProposeRefresh, Seats{Row: c.s.Epoch().Row()})
+		p.Text = text
+		c.decide(p, c.members())
+		c.wait(10_000)
+	}
+	refresh("first")
+	c.decide(seatProposal(ProposeAbort, Seats{Epoch: c.s.Next.Epoch.Number}), c.members())
+	refresh("second")
+	c.reshare()
+	c.inForce(c.members())
+	c.proveTests()
+	c.wait(70_000) // over a root
+
+	cert := Certificate{Approval: c.certified().Approval}
+	for _, k := range c.keys {
+		cert.Signatures = append(cert.Signatures, SignApproval(k, cert.Approval))
+	}
+	books, err := c.s.BooksUnder(cert)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := books.View().CheckBooks(c.s.Cluster, cert); err != nil {
+		t.Errorf("books that all four members approved: %v", err)
+	}
+	proof, err := c.s.Prove(id, cert)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := proof.Verify(c.s.Cluster); err != nil {
+		t.Errorf("a depositor's proof: %v", err)
+	}
+
+	want := append(must(json.MarshalIndent(map[string]string{"genesis": c.s.Cluster.String(), "proof": hex.EncodeToString(Marshal(proof))}, "", " ")), '\n')
+	path := filepath.Join("..", "sdk", "testdata", "proof-aborted-epoch.json")
+	if *update {
+		if err := os.WriteFile(path, want, 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got, err := os.ReadFile(path); err != nil || !bytes.Equal(got, want) {
+		t.Errorf("%s has another proof (%v): -update writes it again", path, err)
+	}
+}

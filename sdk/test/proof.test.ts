@@ -39,3 +39,9 @@ test('a spoilt one is refused, whatever was changed', () => {
   )
   assert.throws(() => verifyProof(v.genesis, v.proof.slice(0, -2)), /ends too early/)
 })
+
+test('a proof verifies after an aborted epoch has used its number up', () => {
+  const file = new URL('../../testdata/proof-aborted-epoch.json', import.meta.url)
+  const { genesis, proof } = JSON.parse(readFileSync(file, 'utf8'))
+  assert.equal(verifyProof(genesis, proof).pools.find(p => p.pool === 'btc')?.supplied, '1')
+})

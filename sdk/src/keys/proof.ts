@@ -52,7 +52,7 @@ function verify(genesis: string, p: Cbor): Proven {
   if (epochs.length !== flips.length) refuse('an epoch comes without its certificate')
   epochs.forEach((next, i) => {
     const a = certified(genesis, flips[i], epoch)
-    const follows = number(field(next, 1)) === number(field(epoch, 1)) + 1n
+    const follows = number(field(next, 1)) > number(field(epoch, 1)) // An aborted epoch uses its number up.
     if (!follows || !same(octets(field(a, 7)), membersHash(next))) refuse('members are not those that the epoch before certified')
     epoch = next
   })
