@@ -24,6 +24,8 @@ type Accounts struct {
 	own    bool      // nobody else sees the arrays of recent and held
 	busy   bool      // in the middle of a command: nobody else reads it, so that get may write to recent
 	n      int
+
+	written *write // by the current command, for checkWritten; nil between commands
 }
 
 // book is what a fold leaves behind: rows, and where the finder looks (risk.go).
@@ -93,7 +95,9 @@ func (t *Accounts) begin() (was Accounts) {
 // nobody can see any more.
 func (t *Accounts) end(was *Accounts) {
 	t.mine = t.mine || was.mine && t.book == was.book
-	t.busy = was.busy
+	if t.busy = was.busy; !t.busy {
+		t.written = nil
+	}
 }
 
 func (t *Accounts) touched(id AccountID) int {
@@ -169,6 +173,9 @@ func (t *Accounts) delete(id AccountID) {
 }
 
 func (t *Accounts) change(id AccountID, c change) {
+	if t.busy {
+		t.written = &write{id: id, before: t.written}
+	}
 	i := t.touched(id)
 	var old []Position
 	was := false

@@ -205,7 +205,9 @@ func (x *execution) addressAccounts() {
 			next = id
 			break
 		}
-		x.watchAccountOn(id, at.Chain)
+		if s.Version < 3 || !s.Bonds.has(id) {
+			x.watchAccountOn(id, at.Chain)
+		}
 		left--
 	}
 	if added.Unaddressed = slices.Clone(added.Unaddressed); next != "" {

@@ -91,6 +91,7 @@ func (x *execution) lockBond(r Request) Code {
 		return code
 	}
 	s.Bonds.put(id, Bond{Owner: r.account, Member: m, Pool: r.Pool})
+	x.forwardDeposits(id, s.Bonds.at(id))
 	if code := x.payOwed(m, r.Pool); code != OK {
 		return code
 	}
@@ -146,6 +147,7 @@ func (x *execution) endBond(id AccountID, b Bond) Code {
 	if s.Accounts.at(id).indebted() {
 		return HasDebt
 	}
+	x.forwardDeposits(id, b)
 	shares := s.supplyShares(id, b.Pool)
 	if code := s.moveSupply(id, b.Owner, b.Pool, shares); code != OK {
 		return code
@@ -292,11 +294,20 @@ func partBps(c *fixed.Calc, part, of fixed.Int) uint64 {
 // checkBonds: each bond supplies one pool, of an account that nobody controls.
 func (s *State) checkBonds() error {
 	for id, b := range s.Bonds.all() {
-		a := s.Accounts.at(id)
-		if id != s.BondID(b.Member, b.Pool) || len(a.Wallets) != 0 || a.position(b.Pool).Supply.IsZero() ||
-			slices.ContainsFunc(a.Positions, func(at Position) bool { return at.Pool != b.Pool && !at.Supply.IsZero() }) {
-			return fmt.Errorf("bond %s: %+v in %+v", id, b, a)
+		if err := s.checkBond(id, b); err != nil {
+			return err
 		}
+	}
+	return nil
+}
+
+// checkBond verifies one bond. A bond that has paid the debt of another one may have only
+// its own debt left. Rules version 2 also let deposits and their reversals reach a bond.
+func (s *State) checkBond(id AccountID, b Bond) error {
+	a, ok := s.Accounts.get(id)
+	foreign := slices.ContainsFunc(a.Positions, func(at Position) bool { return at.Pool != b.Pool && !at.Supply.IsZero() })
+	if !ok || id != s.BondID(b.Member, b.Pool) || len(a.Wallets) != 0 || s.converted(id) && (foreign || len(a.Positions) == 0) {
+		return fmt.Errorf("bond %s: %+v in %+v", id, b, a)
 	}
 	return nil
 }

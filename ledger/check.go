@@ -51,6 +51,9 @@ func (s *State) Check() error {
 	if err := s.checkIdle(); err != nil {
 		return err
 	}
+	if s.Converting != nil && s.Version < 3 {
+		return fmt.Errorf("accounts are being converted under rules version %d", s.Version)
+	}
 	if err := s.checkAdded(); err != nil {
 		return err
 	}
@@ -177,8 +180,8 @@ func (s *State) checkAttempts(b Batch) error {
 func (s *State) checkWallets() error {
 	linked := 0
 	for id, a := range s.Accounts.all() {
-		if len(a.Wallets) > maxWallets {
-			return fmt.Errorf("account %s: %d wallets", id, len(a.Wallets))
+		if err := s.checkLists(a); err != nil {
+			return err
 		}
 		for _, w := range a.Wallets {
 			listed := s.Linked.at(w) == id
@@ -210,22 +213,29 @@ func (s *State) checkWallets() error {
 // settled are looked at.
 func (s *State) checkLoans() error {
 	for id, l := range s.Loans.all() {
-		a, ok := s.Accounts.get(id)
-		if !ok || l.Phase < LoanWaiting || l.Phase > LoanReturned {
-			return fmt.Errorf("loan %s: account %v, phase %d", id, ok, l.Phase)
-		}
-		until, ready := s.LoansReady.get(id)
-		if open := l.Phase == LoanWaiting || l.Phase == LoanOver; ready != (open && a.Credited) || ready && until != l.Until {
-			return fmt.Errorf("loan %s: %s, credited %v, looked at %v until %d", id, l.Phase, a.Credited, ready, until)
-		}
-		if (l.Phase == LoanGranted) != (l.Outflow != 0) {
-			return fmt.Errorf("loan %s: %s with outflow %d", id, l.Phase, l.Outflow)
+		if err := s.checkLoan(id, l); err != nil {
+			return err
 		}
 	}
 	for id := range s.LoansReady.all() {
 		if !s.Loans.has(id) {
 			return fmt.Errorf("account %s is looked at for a loan that it has not", id)
 		}
+	}
+	return nil
+}
+
+func (s *State) checkLoan(id AccountID, l Loan) error {
+	a, ok := s.Accounts.get(id)
+	if !ok || l.Phase < LoanWaiting || l.Phase > LoanReturned {
+		return fmt.Errorf("loan %s: account %v, phase %d", id, ok, l.Phase)
+	}
+	until, ready := s.LoansReady.get(id)
+	if ready && (!l.open() || !a.Credited || until != l.Until) || s.converted(id) && s.loanUnindexed(a, l) {
+		return fmt.Errorf("loan %s: %s, credited %v, looked at %v until %d", id, l.Phase, a.Credited, ready, until)
+	}
+	if (l.Phase == LoanGranted) != (l.Outflow != 0) {
+		return fmt.Errorf("loan %s: %s with outflow %d", id, l.Phase, l.Outflow)
 	}
 	return nil
 }

@@ -14,12 +14,15 @@ type ethers struct {
 	wei map[string]fixed.Int
 }
 
-func newEthers(t testing.TB) *ethers {
+func newEthers(t testing.TB, change ...func(*Genesis)) *ethers {
 	t.Helper()
 	c := running(t, func(g *Genesis) {
 		p := g.Pools[0]
 		p.Asset, p.MinSupply, p.MinBorrow, p.MinWithdraw = "eth", fixed.New(gweiCore), fixed.New(gweiCore), fixed.New(gweiCore)
 		g.Pools = []PoolParam{g.Pools[0], p, g.Pools[1]}
+		for _, f := range change {
+			f(g)
+		}
 	})
 	e := &ethers{c, map[string]fixed.Int{}}
 	for _, role := range address.ChainOf(Ethereum).Vaults {

@@ -271,8 +271,17 @@ func (x *execution) avoid(o Outflow) {
 	acc := s.Accounts.at(o.Account)
 	recent := slices.DeleteFunc(slices.Clone(acc.Refused), func(r Refused) bool { return s.Millis-r.Millis >= refusedDestinationMillis })
 	acc.Refused = append(recent, Refused{To: o.To, Millis: s.Millis})
+	if s.Version >= 3 {
+		acc.Refused = newestRefused(acc.Refused)
+	}
 	s.Accounts.put(acc.ID, acc)
 }
+
+// maxRefused is how many refused destinations an account remembers from rules version 3
+// on: one for each payout that it can have open.
+const maxRefused = MaxAccountOpen
+
+func newestRefused(list []Refused) []Refused { return list[max(len(list)-maxRefused, 0):] }
 
 // refusedByToken reports whether a queued payout is one that its token would not take
 // now: then it may be given back even if it was planned before.

@@ -96,6 +96,7 @@ func (x *execution) credit(in Inflow) {
 	repays := in.Purpose == PurposeRepay || in.State == InflowUndone
 	in.State = InflowCredited
 	s.Seen.delete(seenKey(in.Account, in.ID))
+	in.Account = s.beneficiary(in.Account)
 	before := s.supplyShares(in.Account, in.Asset)
 	var reason string
 	left := in.Amount

@@ -42,7 +42,8 @@ func (s *State) checkBook(p *Pool) error {
 
 // checkTouched verifies what a command could have broken since before: I1, I2,
 // I3, I5 and I7 of each pool that it touched, be it on one side only. It walks no
-// accounts and no outflows: their tables know what they add up to.
+// accounts and no outflows: their tables know what they add up to. From rules version 3
+// on it also verifies each account that the command wrote.
 //
 // The lists only grow: what is not in its place of before was touched, or
 // something was put in before it, and is checked too.
@@ -67,7 +68,7 @@ func (s *State) checkTouched(before *State) error {
 			return err
 		}
 	}
-	return nil
+	return s.checkWritten(before)
 }
 
 // sums is what the rows of other tables say of a pool.

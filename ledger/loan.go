@@ -133,6 +133,15 @@ func (x *execution) tryTerms(id AccountID, l Loan) (Loan, Code) {
 	return l, s.affordable(Outflow{Asset: l.CollateralPool, To: to.Address, Gross: l.Collateral, MaxFee: l.RefundFee})
 }
 
+// open reports whether the loan is neither granted nor returned.
+func (l Loan) open() bool { return l.Phase == LoanWaiting || l.Phase == LoanOver }
+
+// loanUnindexed reports whether an open loan holds coins and is never looked at. Before
+// rules version 3, pruning could leave a loan in this state.
+func (s *State) loanUnindexed(a Account, l Loan) bool {
+	return l.open() && a.Credited && !s.LoansReady.has(a.ID)
+}
+
 // borrow is the payment that the terms ask for.
 func (l Loan) borrow(id AccountID) payment {
 	return payment{

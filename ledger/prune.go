@@ -98,6 +98,9 @@ func (x *execution) prune(id AccountID) {
 	if s.valued(a) {
 		a.Credited = true
 		s.Accounts.put(id, a)
+		if l, ok := s.Loans.get(id); ok && s.Version >= 3 {
+			s.LoansReady.put(id, l.Until)
+		}
 		return
 	}
 	s.Accounts.delete(id)
@@ -140,18 +143,28 @@ func (x *execution) reopen(r Request) Account {
 // checkIdle: the indexes have exactly the accounts never credited.
 func (s *State) checkIdle() error {
 	idle := 0
-	for id, a := range s.Accounts.all() {
+	for _, a := range s.Accounts.all() {
 		if !a.idle() {
 			continue
 		}
 		idle++
-		in, key := s.idleIn(a)
-		if in.at(key) != id {
-			return fmt.Errorf("account %s: never credited and in no index", id)
+		if err := s.checkIdleIndex(a); err != nil {
+			return err
 		}
 	}
 	if n := s.Idle.len() + s.IdleLoans.len(); n != idle {
 		return fmt.Errorf("%d accounts were never credited, %d in the indexes", idle, n)
+	}
+	return nil
+}
+
+// checkIdleIndex verifies that an account is in its index if it is idle.
+func (s *State) checkIdleIndex(a Account) error {
+	if !a.idle() {
+		return nil
+	}
+	if in, key := s.idleIn(a); in.at(key) != a.ID {
+		return fmt.Errorf("account %s: never credited and in no index", a.ID)
 	}
 	return nil
 }

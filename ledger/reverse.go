@@ -94,6 +94,9 @@ func (x *execution) reversed(m MemberID, f ReversedFact) Code {
 	if code := s.clawBack(in); code != OK {
 		panic("claw back " + f.ID + ": " + string(code))
 	}
+	if s.Version >= 3 {
+		s.dropEmpty(in.Account)
+	}
 	in.State, in.Reason = InflowUndone, ""
 	s.Inflows.put(f.ID, in)
 	s.refreshRates()

@@ -182,7 +182,11 @@ func (x *execution) renew() bool {
 	if s.NewRules == nil || s.Millis < s.NewRules.Due || s.Next != nil || s.Opening != nil {
 		return false
 	}
+	from := s.Version
 	s.Version, s.NewRules = s.NewRules.To, nil
 	x.emit(Event{Name: "rules", Amount: strconv.FormatUint(s.Version, 10)})
+	if from < 3 && s.Version >= 3 {
+		x.enterRules3()
+	}
 	return true
 }

@@ -20,6 +20,10 @@ const (
 	// answers, a position and a note in each pool, 32 deposits: some 10 kB.
 	chunkBytes = 1 << 20
 	maxChunk   = 4 << 20
+	// maxUnconvertedChunk replaces maxChunk for accounts until all are converted to rules
+	// version 3. Older rules keep every destination that refused a payout within a day:
+	// 49 bytes a second, or 4.2 MB, for each node whose API accepts the account's requests.
+	maxUnconvertedChunk = 128 << 20
 	// maxFrame bounds what is read as everything but accounts and addresses.
 	maxFrame = 1 << 30
 )
@@ -108,8 +112,12 @@ func readState(r io.Reader) (*State, error) {
 		return nil, err
 	}
 	l := newAccountLoading(&s.Accounts)
+	most := uint32(maxChunk)
+	if s.Version < 3 || s.Converting != nil {
+		most = maxUnconvertedChunk
+	}
 	for last := false; ; {
-		b, err := readFrame(r, maxChunk)
+		b, err := readFrame(r, most)
 		if err != nil {
 			return nil, err
 		}

@@ -123,6 +123,8 @@ type State struct {
 	External table[string, ExternalBond] `cbor:"107,keyasint,omitzero"` // by outpoint
 	Faults   table[string, Fault]        `cbor:"108,keyasint,omitzero"` // by "member/epoch"
 
+	Converting *Conversion `cbor:"120,keyasint,omitempty"` // accounts are being converted to rules version 3 (rules3.go); replaced, never written to
+
 	Listing `cbor:"-"` // in force, from these two (list)
 
 	frozen bool // readers share it; nobody writes to it

@@ -52,6 +52,9 @@ func (x *execution) tick() {
 	if x.s.Added != nil && len(x.s.Added.Unaddressed) > 0 {
 		x.task("addresses", (*execution).addressAccounts)
 	}
+	if x.s.Converting != nil {
+		x.task("convert", (*execution).convertAccounts)
+	}
 	x.task("solvency", (*execution).askBalances)
 	if s = x.s; s.Opening != nil {
 		return // an epoch is flipping: nothing is planned

@@ -1,0 +1,96 @@
+package ledger
+
+import (
+	"testing"
+
+	"github.com/coffer-network/coffer/ledger/fixed"
+)
+
+// bondBeforeListing has a bond of 1 USDT that was locked before ICP and Taproot were
+// listed. Its rival has enough to replace it.
+func bondBeforeListing(t *testing.T, version uint64) (c numbered, bond, owner AccountID, rival wallet) {
+	t.Helper()
+	x, _, _ := lent(t, twoChains, soon, underRules(version))
+	c, rival = numbered{x, 1_000}, ethWallet(9)
+	owner = c.open(ethWallet(8))
+	c.deposit(owner, "usdt.eth", PurposeSupply, "100000000")
+	c.deposit(c.open(rival), "usdt.eth", PurposeSupply, "100000000")
+	c.accepts(ethWallet(8), c.lock(0, "usdt.eth", "1000000"))
+	taproot, _ := c.s.Chain(Bitcoin)
+	taproot.Taproot = true
+	c.carried(Proposal{Kind: ProposeChain, Text: "cheaper signatures", Add: &Addition{Chain: &taproot}})
+	c.carried(addChain())
+	c.carried(addAsset())
+	c.tick(80_000)
+	c.gas = func(GasAsk) uint64 { return icpFee }
+	return c, c.s.BondID(c.s.Epoch().Members[0].ID, "usdt.eth"), owner, rival
+}
+
+// sendICP has a deposit attested and swept.
+func (c *numbered) sendICP(id AccountID, units string) {
+	c.t.Helper()
+	c.all(KindHeight, []HeightReport{{Chain: ICP, Height: c.block, Hash: "i"}})
+	c.all(KindInflow, c.inflowTo(id, "icp", PurposeSupply, units))
+	c.tick(2_000)
+	c.lands(c.payment(), icpFee)
+}
+
+func TestBondGetsNoDepositAddresses(t *testing.T) {
+	c, bond, owner, _ := bondBeforeListing(t, 3)
+	for _, chain := range []string{ICP, Bitcoin} {
+		_, ofBond := c.s.AddressOf(bond, chain, PurposeSupply)
+		if _, ofOwner := c.s.AddressOf(owner, chain, PurposeSupply); ofBond || !ofOwner {
+			t.Errorf("%s: the bond has an address: %v, its owner: %v", chain, ofBond, ofOwner)
+		}
+	}
+}
+
+func TestDepositsInBondGoToItsOwnerUnderRules3(t *testing.T) {
+	c, bond, owner, rival := bondBeforeListing(t, 2)
+	c.sendICP(bond, "200000")
+	c.all(KindInflow, c.inflowTo(bond, "btc", PurposeSupply, "5000")) // below the minimum, so it goes to suspense
+	supplied, suspended := c.s.supplyShares(bond, "icp"), c.s.Suspense.at(bond+"/btc").Amount
+	if supplied.IsZero() || suspended.IsZero() || !c.failsUnderRules3() {
+		t.Fatalf("under rules 2 the bond holds %s and has %s in suspense", supplied, suspended)
+	}
+	c.restart()
+	if code := c.apart().ask(rival, c.lock(0, "usdt.eth", "2000000")); code != Broken {
+		t.Errorf("a larger bond under rules 2: %s", code)
+	}
+
+	c.voteRules3()
+	c.restart()
+	if got, claimable := c.s.supplyShares(owner, "icp"), c.s.Suspense.at(owner+"/btc").Amount; got != supplied || claimable != suspended {
+		t.Errorf("the owner has %s and %s in suspense, want %s and %s", got, claimable, supplied, suspended)
+	}
+	c.sendICP(bond, "200000")
+	if got := c.s.supplyShares(owner, "icp"); got != must(fixed.Add(supplied, supplied)) {
+		t.Errorf("after a further deposit to the bond's address the owner has %s", got)
+	}
+	c.accepts(rival, c.lock(0, "usdt.eth", "2000000"))
+}
+
+func TestBondReplacedBeforeItsConversion(t *testing.T) {
+	c, bond, owner, rival := bondBeforeListing(t, 2)
+	c.sendICP(bond, "200000")
+	c.s.Version, c.s.Converting = 3, &Conversion{From: bond}
+	c.accepts(rival, c.lock(0, "usdt.eth", "2000000"))
+	if c.s.supplyShares(owner, "icp").IsZero() {
+		t.Error("the previous owner lost the deposit")
+	}
+}
+
+func TestForwardedDepositStaysReversible(t *testing.T) {
+	c, bond, owner, _ := bondBeforeListing(t, 2)
+	f := c.inflowTo(bond, "btc", PurposeSupply, "1000000")
+	c.all(KindInflow, f)
+	c.voteRules3()
+	a := c.s.Accounts.at(owner)
+	if at := a.position("btc"); at.Supply != n("1000000") || !c.s.collateral(a, at).IsZero() {
+		t.Fatalf("the owner has %s, of which %s is collateral before it is final", at.Supply, c.s.collateral(a, at))
+	}
+	c.undo(f)
+	if !c.s.supplyShares(owner, "btc").IsZero() || c.s.Accounts.at(bond).indebted() {
+		t.Errorf("after the reversal the owner has %+v and the bond %+v", c.s.Accounts.at(owner).Positions, c.s.Accounts.at(bond).Positions)
+	}
+}

@@ -1,0 +1,64 @@
+package ledger
+
+// Conversion is the progress of the walk over all accounts that begins when rules
+// version 3 takes effect. The walk repairs what older rules could write, and Check
+// accepts those defects only in accounts that it has not reached.
+type Conversion struct {
+	From AccountID `cbor:"1,keyasint"` // the first account that is not converted yet
+}
+
+// conversionSlice is how many accounts are converted at one advance of ledger time.
+// Nearly all of them are only read, at about 2 µs each.
+const conversionSlice = 1000
+
+// enterRules3 converts a state of rules version 1 or 2, and is called once, when Version
+// has become 3 or higher. It runs outside the guard of a command, so every step that
+// could panic must be a task. Steps that concern every account belong in convertAccount.
+func (x *execution) enterRules3() {
+	x.s.Converting = &Conversion{From: hex16([16]byte{})}
+	x.task("convert", (*execution).convertAccounts)
+}
+
+// convertAccounts converts the next slice of accounts.
+func (x *execution) convertAccounts() {
+	s := x.s
+	ids := make([]AccountID, 0, conversionSlice)
+	var rest *Conversion
+	for id := range s.Accounts.From(s.Converting.From) {
+		if len(ids) == conversionSlice {
+			rest = &Conversion{From: id}
+			break
+		}
+		ids = append(ids, id)
+	}
+	s.Converting = rest
+	for _, id := range ids {
+		x.convertAccount(id)
+	}
+	if rest == nil {
+		x.emit(Event{Name: "accounts-converted"})
+	}
+}
+
+// convertAccount establishes the invariants of rules version 3 for one account. It
+// changes nothing in an account that meets them.
+func (x *execution) convertAccount(id AccountID) {
+	s := x.s
+	a := s.Accounts.at(id)
+	if len(a.Refused) > maxRefused {
+		a.Refused = newestRefused(a.Refused)
+		s.Accounts.put(id, a)
+	}
+	if l, ok := s.Loans.get(id); ok && s.loanUnindexed(a, l) {
+		s.LoansReady.put(id, l.Until)
+	}
+	if b, ok := s.Bonds.get(id); ok {
+		x.forwardDeposits(id, b)
+		s.dropEmpty(id)
+	}
+}
+
+// converted reports whether the invariants of rules version 3 hold for an account.
+func (s *State) converted(id AccountID) bool {
+	return s.Version >= 3 && (s.Converting == nil || id < s.Converting.From)
+}
