@@ -16,7 +16,7 @@ import (
 // provable is a ledger with a root, and the certificate over it.
 func provable(t *testing.T) (c *cluster, id AccountID, cert Certificate) {
 	t.Helper()
-	c, _, borrower := lent(t)
+	c, _, borrower := lent(t, func(g *Genesis) { g.Version = 2 }) // a fixed version keeps the vectors stable
 	c.ask(borrower, c.borrowUSDT("20000000000"))
 	for i := range 300 { // neighbours, in its own bucket and elsewhere
 		n := scaleID(i)
