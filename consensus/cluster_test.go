@@ -52,6 +52,8 @@ type toy struct {
 	adopted    func()                        // under mu; if set, Adopt calls it
 	errs       bool                          // a program with an error: it refuses "judge …"
 	decided    atomic.Bool                   // "fact to decide" is void by now
+	encoded    atomic.Int64                  // snapshots taken
+	lenient    bool                          // it loads states that are "unloadable"
 }
 
 // hold makes Apply wait until the returned function is called.
@@ -202,8 +204,22 @@ func (b toyBytes) Encode(w io.Writer) error {
 func (a *toy) Snapshot() (Snapshot, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	a.encoded.Add(1)
+	if a.s.suffers("unencodable") {
+		return panicking{}, nil
+	}
 	return toyBytes(ledger.Marshal(a.s)), nil
 }
+
+// suffers reports whether the state has a defect, which the command of that name causes and
+// the command "repair" removes.
+func (s *toyState) suffers(defect string) bool {
+	return slices.Contains(s.Texts, defect) && !slices.Contains(s.Texts, "repair")
+}
+
+type panicking struct{}
+
+func (panicking) Encode(io.Writer) error { panic("the state cannot be encoded") }
 
 type toyBody struct {
 	s toyState
@@ -232,6 +248,9 @@ func (a *toy) Decode(r io.Reader) (Body, error) {
 	var s toyState
 	if err := ledger.Unmarshal(b, &s); err != nil {
 		return nil, err
+	}
+	if s.suffers("unloadable") && !a.lenient {
+		return nil, errors.New("the state fails its checks")
 	}
 	return toyBody{s, a}, nil
 }
@@ -308,6 +327,7 @@ type member struct {
 	checkpoints []Checkpoint
 	eager       bool // it tells nothing and promises at once, as 6dae4d2 does
 	errs        bool // its program has an error: toy.errs
+	lenient     bool // see toy.lenient
 	undone      atomic.Uint64
 	asked       atomic.Int64 // requests of this node that a leader answered
 
@@ -595,7 +615,7 @@ func (c *cluster) start(ms ...*member) {
 func (c *cluster) tryStart(m *member) error {
 	_, m.net = raft.NewInmemTransport(raft.ServerAddress(address(m.id)))
 	m.liar = &malice.Liar{Transport: m.net, Sign: func(term uint64, e *malice.Entry) { c.signsSlot(m, term, e) }}
-	m.app = &toy{cluster: c.id, s: toyState{Head: c.id, Epoch: c.epoch}, next: epochOf(1, 0, 1, 2, 4), errs: m.errs}
+	m.app = &toy{cluster: c.id, s: toyState{Head: c.id, Epoch: c.epoch}, next: epochOf(1, 0, 1, 2, 4), errs: m.errs, lenient: m.lenient}
 	var genesis []ledger.MemberID
 	for _, s := range c.epoch.Members {
 		genesis = append(genesis, s.ID)

@@ -195,6 +195,9 @@ func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	if err := c.Err(); err != nil {
 		return nil, err
 	}
+	if c.snaps.failures.backingOff() {
+		return nil, raft.ErrNothingNewToSnapshot // the only error that raft does not log
+	}
 	state, err := c.cfg.App.Snapshot()
 	if err != nil {
 		return nil, fmt.Errorf("snapshot state: %w", err)
@@ -245,6 +248,11 @@ func (c *Consensus) restore(r io.Reader) error {
 	own := c.Height()
 	if s.Height < own {
 		return fmt.Errorf("snapshot of height %d, applied is %d", s.Height, own)
+	}
+	if c.unread != nil {
+		if err := c.logContinues(s.Index); err != nil {
+			return err
+		}
 	}
 	start, head := s.start()
 	if start > own || own == 0 { // at a start, a snapshot that failed may have left its headers

@@ -528,6 +528,10 @@ type Status struct {
 	Complaints   []HeardComplaint
 	Shunned      []Shunned
 	Proofs       []Proof // that a member of the epoch in force signed two entries for one slot; one for each such member
+
+	// SnapshotFailures is the number of this node's snapshots that could not be written or read
+	// back since one was last stored. While it is above 0, the log is not compacted.
+	SnapshotFailures uint64
 }
 
 // Status describes this node now.
@@ -544,6 +548,7 @@ func (c *Consensus) Status() Status {
 	s.Unproven, s.Ahead, s.Again = c.unproven.Load(), c.ahead(), c.guard.again.Load()
 	s.Confirmed, s.Contradicted = c.confirmed(at), c.contradicted()
 	s.Complaints, s.Shunned = c.grieve.alarms(time.Now())
+	s.SnapshotFailures = c.snaps.failures.consecutive()
 	s.Proofs = c.witness.list(at.Epoch)
 	return s
 }

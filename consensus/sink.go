@@ -50,20 +50,23 @@ func (s *snapshots) Create(version raft.SnapshotVersion, index, term uint64, con
 
 func (k *sink) ID() string { return k.id }
 
+// own reports whether the snapshot is of this node's state and not received from another member.
+func (k *sink) own() bool { return k.pipe == nil }
+
 // persist writes this node's own state.
 func (k *sink) persist(s *fsmSnapshot) error {
 	hash := sha256.New()
 	buf := bufio.NewWriterSize(k.file, 1<<20)
 	n := &counter{w: io.MultiWriter(buf, hash)}
-	if err := s.state.Encode(n); err != nil {
-		return fmt.Errorf("encode snapshot: %w", err)
+	if err := encode(s.state, n); err != nil {
+		return k.failed(fmt.Errorf("encode snapshot: %w", err))
 	}
 	if err := buf.Flush(); err != nil {
-		return fmt.Errorf("write snapshot: %w", err)
+		return k.failed(fmt.Errorf("write snapshot: %w", err))
 	}
 	// The file's headers are the chain's: they must be as durable as it.
 	if err := k.store.c.chain.sync(); err != nil {
-		return fmt.Errorf("write snapshot: %w", err)
+		return k.failed(fmt.Errorf("write snapshot: %w", err))
 	}
 	k.meta.Stream = streamHead{Cluster: k.store.c.cfg.Cluster, Height: s.height, Head: s.head, Index: k.index,
 		Length: n.n, SHA256: ledger.Hash(hash.Sum(nil))}
@@ -77,6 +80,17 @@ func (k *sink) persist(s *fsmSnapshot) error {
 	k.meta.Unproven = k.store.c.unproven.Load()
 	k.whole = true
 	return nil
+}
+
+// encode turns a panic into an error. Every node holds the same state, so a panic here would
+// stop all of them, and again after each restart.
+func encode(state Snapshot, w io.Writer) (err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			err = fmt.Errorf("panic: %v", p)
+		}
+	}()
+	return state.Encode(w)
 }
 
 type counter struct {
@@ -220,11 +234,12 @@ func (k *sink) Close() error {
 		return errors.Join(fmt.Errorf("%w: incomplete", errSnapshot), k.discard())
 	}
 	if err := k.finish(); err != nil {
-		return errors.Join(fmt.Errorf("store snapshot: %w", err), k.discard())
+		return errors.Join(k.failed(fmt.Errorf("store snapshot: %w", err)), k.discard())
 	}
 	k.closed = true
 	k.store.add(snapshotFile{k.id, k.meta})
-	if k.pipe == nil {
+	k.store.failures.reset()
+	if k.own() {
 		if err := k.store.trim(); err != nil { // the snapshot is whole all the same
 			k.store.log.Warn("old headers stay on disk", "reason", err)
 		}
@@ -246,12 +261,17 @@ func (k *sink) finish() error {
 		if err := errors.Join(k.headers.Sync(), k.headers.Close()); err != nil {
 			return err
 		}
-		if err := os.Rename(k.headers.Name(), k.store.headersPath(k.id)); err != nil {
-			return err
-		}
 	}
 	if err := errors.Join(k.file.Sync(), k.file.Close()); err != nil {
 		return err
+	}
+	if err := k.readBack(); err != nil {
+		return fmt.Errorf("it cannot be read back, so the older snapshots and the log are kept: %w", err)
+	}
+	if k.headers != nil {
+		if err := os.Rename(k.headers.Name(), k.store.headersPath(k.id)); err != nil {
+			return err
+		}
 	}
 	if err := os.Rename(k.file.Name(), k.store.path(k.id)); err != nil {
 		return err

@@ -168,6 +168,8 @@ type snapshots struct {
 
 	barred uint64 // newest rules of which a bar lay here at the start
 
+	failures snapshotFailures
+
 	mu   sync.Mutex
 	list []snapshotFile // newest first
 }
@@ -206,7 +208,7 @@ func openSnapshots(dir string, c *Consensus) (*snapshots, error) {
 			s.barred = max(s.barred, rules)
 			continue
 		}
-		meta, err := s.verify(id)
+		meta, err := s.verify(s.path(id))
 		if _, old := errors.AsType[*ledger.RulesError](err); old || errors.Is(err, ErrSnapshotFormat) {
 			return nil, fmt.Errorf("open snapshot %s: %w", id, err)
 		}
@@ -226,8 +228,8 @@ func openSnapshots(dir string, c *Consensus) (*snapshots, error) {
 func (s *snapshots) path(id string) string        { return filepath.Join(s.dir, id+".snap") }
 func (s *snapshots) headersPath(id string) string { return filepath.Join(s.dir, id+".heads") }
 
-func (s *snapshots) verify(id string) (fileMeta, error) {
-	f, err := os.Open(s.path(id))
+func (s *snapshots) verify(path string) (fileMeta, error) {
+	f, err := os.Open(path)
 	if err != nil {
 		return fileMeta{}, err
 	}

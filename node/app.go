@@ -146,7 +146,7 @@ func (a *app) Decode(r io.Reader) (consensus.Body, error) {
 	if _, err := io.ReadFull(r, make([]byte, 1)); err != io.EOF {
 		return nil, errors.New("bytes after the state")
 	}
-	if s.Cluster != a.state.Cluster {
+	if v, _ := a.now(); s.Cluster != v.Cluster { // Decode runs concurrently with Apply, which owns a.state
 		return nil, errors.New("snapshot of another cluster")
 	}
 	return body{a, s}, nil

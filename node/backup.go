@@ -162,6 +162,12 @@ func sealBackup(ks *keystore.Keystore, key ed25519.PrivateKey, g ledger.Genesis,
 	c.Header = sha256.Sum256(header)
 	plain := ledger.Marshal(c)
 	defer clear(plain)
+	// Only the recipients can decrypt the file, so the content is checked before it is encrypted.
+	read, err := decodeBackup(h, header, plain)
+	if err != nil {
+		return h, nil, fmt.Errorf("backup: it could not be restored: %w", err)
+	}
+	read.wipe()
 	out, err = packBackup(header, plain, to)
 	return h, out, err
 }
@@ -349,15 +355,21 @@ func openBackup(path string, by []age.Identity) (h BackupHeader, c *backupConten
 		return h, nil, fmt.Errorf("%w: %w", ErrBackup, err)
 	}
 	defer clear(plain)
-	c = new(backupContent)
+	c, err = decodeBackup(h, header, plain)
+	return h, c, err
+}
+
+// decodeBackup decodes the decrypted content of a backup and checks it as a restore does.
+func decodeBackup(h BackupHeader, header, plain []byte) (*backupContent, error) {
+	c := new(backupContent)
 	if err := ledger.Unmarshal(plain, c); err != nil {
-		return h, nil, fmt.Errorf("%w: content does not decode", ErrBackup) // the decoder's words might quote it
+		return nil, fmt.Errorf("%w: content does not decode", ErrBackup) // the decoder's words might quote it
 	}
 	if err := c.check(h, header); err != nil {
 		c.wipe()
-		return h, nil, err
+		return nil, err
 	}
-	return h, c, nil
+	return c, nil
 }
 
 func (c *backupContent) check(h BackupHeader, header []byte) error {

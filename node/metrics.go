@@ -120,6 +120,8 @@ func watchConsensus(r prometheus.Registerer, status func() consensus.Status) {
 		func(s consensus.Status) float64 { return float64(s.Unproven) })
 	gauge("coffer_contradicted_height", "Height of a promise that this node's history contradicts: it approves and signs nothing until others certify that history above.",
 		func(s consensus.Status) float64 { return float64(s.Contradicted) })
+	gauge("coffer_snapshots_failed", "Snapshots that this node could not write or read back since it last stored one. The log is not compacted meanwhile.",
+		func(s consensus.Status) float64 { return float64(s.SnapshotFailures) })
 }
 
 // watchChildren exports the child processes that sessions run in.

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"os"
@@ -19,7 +20,18 @@ func mayWrite(path string) error {
 // path is whole, and syncs it and its folder. A stick or a share may know no modes, no hard
 // links, and no way to sync a folder; the file is on it all the same.
 func writeNewFile(path string, b []byte) error {
-	return writeCheckedFile(path, b, func(string) error { return nil })
+	return writeCheckedFile(path, b, holdsExactly(b))
+}
+
+// holdsExactly returns a check that reads a file back and compares it with want.
+func holdsExactly(want []byte) func(path string) error {
+	return func(path string) error {
+		got, err := os.ReadFile(path)
+		if err == nil && !bytes.Equal(got, want) {
+			return errors.New("the content differs")
+		}
+		return err
+	}
 }
 
 // writeCheckedFile gives the file its name only if check, which is told where it lies until

@@ -36,6 +36,9 @@ groups:
         expr: coffer_contradicted_height > 0
         for: 10m
         labels: {severity: page}
+      - alert: SnapshotFailed
+        expr: coffer_snapshots_failed > 0
+        labels: {severity: page}
       - alert: Shunned
         expr: coffer_complaints > 1 or coffer_shunned_members > 0
         labels: {severity: ticket}
