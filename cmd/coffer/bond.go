@@ -26,6 +26,7 @@ back what is left.
 Outside: Bitcoin under a script, for a theft by members, who would take the bonds in
 the pool with all the rest. Its operator alone has it back after 90 days, and guardians,
 who are no operators, can take it at any time to pay the depositors: coffer guardian.
+This insurance does not yet withstand colluding operators.
 
 Without a command, all bonds are listed.`
 
@@ -79,7 +80,7 @@ func printBonds(p *printer, all *client.Bonds) {
 		}
 	}
 	p.row("")
-	p.row("Members who steal together lose " + bps(all.TheftCoverBps) + " of what they would find, at least.")
+	p.row("Theft cover: " + bps(all.TheftCoverBps) + " of the funds in custody. This insurance does not yet withstand colluding operators.")
 	if len(all.External) > 0 {
 		p.row("MEMBER", "OUTSIDE", "COUNTS", "COIN")
 	}

@@ -28,6 +28,9 @@ that more members approved than can steal together, and follows Bitcoin by a nod
 own. If coins of the pool are spent and no books planned it, a quorum of guardians takes
 the bonds of all operators and pays the depositors on Bitcoin.
 
+This insurance does not yet withstand colluding operators: they can forge the books and
+claim most of the bonds for themselves. See docs/security.md.
+
 An order (slash, roll) is a file that each guardian signs in turn, on a machine without a
 network if he likes: it needs the folder's books and key alone.`,
 		Example: "  coffer guardian init --dir ./g1 --genesis 9f2c… --node https://node-1.example.org --bitcoin http://127.0.0.1:8332 --cookie-file ~/.bitcoin/.cookie\n  coffer guardian watch --dir ./g1",

@@ -79,8 +79,9 @@ const explained = $state<Record<number, ReturnType<typeof explain>>>({})
         <h3>Members steal together</h3>
         <p>
           {#if v.external.length > 0}
-            Guardians pay from Bitcoin that operators locked outside the pool. Thieves lose at least
-            <strong>{bps(v.theftCoverBps, 'down')}</strong> of what they find.
+            Guardians pay from Bitcoin that operators locked outside the pool. The theft cover is
+            <strong>{bps(v.theftCoverBps, 'down')}</strong> of the funds in custody. Do not rely on it: this insurance does not yet
+            withstand colluding operators.
           {:else}
             Nobody pays: nothing is locked outside the pool.
           {/if}
