@@ -86,7 +86,7 @@ func (c *numbered) time(ms uint64) {
 		c.block += RecentEvery
 		c.all(KindHeight, []HeightReport{{Chain: ICP, Height: c.block, Hash: "i"}, {Chain: Solana, Height: c.block, Hash: "s"}})
 		c.all(KindFee, []FeeReport{{Chain: ICP, Rate: 1}, {Chain: Solana, Rate: 1_000, Tip: markerFor}})
-		c.all(KindRecent, RecentFact{Chain: Solana, Height: c.block, Hash: fmt.Sprint("block-", c.block)})
+		c.all(KindRecent, RecentFact{Chain: Solana, Height: c.block, Hash: address.SolanaAddress(seedOf("block", int(c.block)))})
 		c.tick(step)
 		ms -= step
 		if round := c.s.Time() / 15; c.s.Prices.at("icp").Round < round {

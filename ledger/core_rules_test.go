@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"crypto/ed25519"
 	"errors"
+	"fmt"
 	"slices"
 	"testing"
 
+	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/fxamacker/cbor/v2"
 )
 
@@ -185,5 +187,66 @@ func TestTooOldForTheRules(t *testing.T) {
 	}
 	if _, err := ReadState(&b); !errors.As(err, &old) {
 		t.Errorf("a state of unknown rules: %v", err)
+	}
+}
+
+// A cluster votes from any version directly for any newer one. Payouts and a sweep that were
+// planned before the change complete after it, and new payouts follow the rules of version 2
+// even if the vote skipped that version.
+func TestRulesChangeWhilePaying(t *testing.T) {
+	for from := FirstRules; from < *rules; from++ {
+		for to := from + 1; to <= *rules; to++ {
+			t.Run(fmt.Sprintf("%d to %d", from, to), func(t *testing.T) {
+				c, lender, borrower := lent(t, quick, func(g *Genesis) { g.Version = from })
+				var payouts []uint64
+				asks := func() {
+					t.Helper()
+					payouts = append(payouts, c.s.NextOutflow)
+					c.accepts(borrower, c.borrowUSDT("1000000000"))
+					payouts = append(payouts, c.s.NextOutflow)
+					c.accepts(borrower, c.payout(address.ActionWithdraw, "btc", "1000000", payeeBTC(1), "10000"))
+				}
+				asks()
+				deposit := c.inflowTo(accountOf(c, lender), "usdt.eth", PurposeSupply, "5000000000")
+				c.all(KindInflow, deposit)
+				c.mine(Ethereum, 12)
+				c.tick(1000)
+				if code := c.decide(c.rulesChange(to, false)); code != OK {
+					t.Fatalf("decision: %s", code)
+				}
+				if open := len(c.payments()); open != 3 || c.s.Version != from {
+					t.Fatalf("%d payments are open under version %d, want 3 under %d", open, c.s.Version, from)
+				}
+				c.tick(6_000)
+				if c.s.Version != to || c.s.Needs() != to {
+					t.Fatalf("version %d is in force, and the log needs %d", c.s.Version, c.s.Needs())
+				}
+				c.settle()
+
+				estimates := 0
+				c.gas = func(GasAsk) uint64 { estimates++; return 80_000 }
+				c.refresh()
+				asks()
+				c.settle()
+				if estimates == 0 {
+					t.Error("a new payout was planned without a gas estimate, as under version 1")
+				}
+				for _, id := range payouts {
+					if o := c.s.Outflows.at(id); o.State != Paid {
+						t.Errorf("payout %d of %s is %s", id, o.Asset, o.State)
+					}
+				}
+				if in := c.s.Inflows.at(deposit.ID); in.State != InflowCredited {
+					t.Errorf("the deposit is in state %d, want it credited", in.State)
+				}
+				var b bytes.Buffer
+				if err := c.s.Encode(&b); err != nil {
+					t.Fatal(err)
+				}
+				if _, err := ReadState(&b); err != nil {
+					t.Errorf("the state does not load: %v", err)
+				}
+			})
+		}
 	}
 }

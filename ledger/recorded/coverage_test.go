@@ -19,32 +19,33 @@ type coverage struct {
 	kinds     map[ledger.Kind]int         // accepted
 	proposals map[ledger.ProposalKind]int // carried out
 	attempts  map[string]int              // whose bytes are recorded
+	upgrades  map[uint64]int              // to the recorded version, by the version before
 }
 
 func newCoverage() *coverage {
 	return &coverage{
 		codes: map[ledger.Code]int{}, actions: map[string]int{}, schemes: map[string]int{}, kinds: map[ledger.Kind]int{},
-		proposals: map[ledger.ProposalKind]int{}, attempts: map[string]int{},
+		proposals: map[ledger.ProposalKind]int{}, attempts: map[string]int{}, upgrades: map[uint64]int{},
 	}
 }
 
 func (c *coverage) String() string {
-	return fmt.Sprintf("%d commands\ncodes %v\nactions %v\nschemes %v\nattestations %v\nproposals %v\nattempts %v",
-		c.commands, c.codes, c.actions, c.schemes, c.kinds, c.proposals, c.attempts)
+	return fmt.Sprintf("%d commands\ncodes %v\nactions %v\nschemes %v\nattestations %v\nproposals %v\nattempts %v\nupgrades %v",
+		c.commands, c.codes, c.actions, c.schemes, c.kinds, c.proposals, c.attempts, c.upgrades)
 }
 
 // add counts a command that left s.
-func (c *coverage) add(s *ledger.State, raw []byte, res ledger.Result) {
+func (c *coverage) add(s *ledger.State, st Step, res ledger.Result) {
 	c.commands++
 	c.codes[res.Code]++
-	for _, a := range planned(s) {
+	for _, a := range planned(s, st.Plans) {
 		c.attempts[a]++
 	}
 	for _, k := range carriedOut(s, res) {
 		c.proposals[k]++
 	}
 	var cmd ledger.Command
-	if res.Code != ledger.OK || ledger.Unmarshal(raw, &cmd) != nil {
+	if res.Code != ledger.OK || ledger.Unmarshal(st.Command, &cmd) != nil {
 		return
 	}
 	if cmd.Attestation != nil {
@@ -61,12 +62,27 @@ func (c *coverage) add(s *ledger.State, raw []byte, res ledger.Result) {
 }
 
 // planned says of the payments that the newest command planned on which chain, how the
-// attempt came about, and what it pays.
-func planned(s *ledger.State) (attempts []string) {
-	for id, height := range s.Live.All() {
-		if b, _ := s.Batches.Get(id); height == s.Height && b.Kind == ledger.BatchPay {
-			o, _ := s.Outflows.Get(b.Outflows[0])
-			attempts = append(attempts, b.Chain+" "+b.Newest().Kind.String(), b.Chain+" "+o.Kind.String())
+// attempt came about, and what it pays. Only transactions that a member would sign count.
+func planned(s *ledger.State, plans []Plan) (attempts []string) {
+	for _, p := range plans {
+		if len(p.Bytes) == 0 || p.Refused {
+			continue
+		}
+		b, _ := s.Batches.Get(p.Batch)
+		o, _ := s.Outflows.Get(b.Outflows[0])
+		a := b.Newest()
+		attempts = append(attempts, b.Chain+" "+a.Kind.String(), b.Chain+" "+o.Kind.String())
+		switch asset, _ := s.Asset(o.Asset); {
+		case a.Bitcoin != nil:
+			for _, in := range a.Bitcoin.Inputs {
+				if in.Taproot {
+					attempts = append(attempts, b.Chain+" taproot")
+				}
+			}
+		case asset.Token == "":
+			attempts = append(attempts, b.Chain+" native "+o.Kind.String())
+		default:
+			attempts = append(attempts, b.Chain+" token "+o.Kind.String())
 		}
 	}
 	slices.Sort(attempts)
@@ -98,6 +114,7 @@ type known struct {
 	kinds     []ledger.Kind
 	proposals []ledger.ProposalKind
 	attempts  []string
+	upgrades  []uint64 // versions from which a cluster votes for this one
 }
 
 var versions = map[uint64]known{
@@ -129,7 +146,27 @@ var versions = map[uint64]known{
 			"eth first", "eth retry", "eth bump", "eth reprice", "eth cancel", "eth borrow", "eth withdraw", "eth sweep", "eth gas",
 		},
 	},
-	2: {codes: []ledger.Code{ledger.Uncovered}, byHand: []ledger.Code{ledger.Lost}, waits: []ledger.Code{ledger.GasUnknown}, kinds: []ledger.Kind{ledger.KindGas}},
+	2: {
+		codes: []ledger.Code{ledger.Uncovered}, byHand: []ledger.Code{ledger.Lost}, waits: []ledger.Code{ledger.GasUnknown},
+		actions:   []string{address.ActionLockBond, address.ActionReleaseBond, address.ActionObject},
+		kinds:     []ledger.Kind{ledger.KindGas, ledger.KindRecent, ledger.KindBondKey, ledger.KindEvidence},
+		proposals: []ledger.ProposalKind{ledger.ProposeWaive, ledger.ProposeChain, ledger.ProposeAsset},
+		attempts: []string{
+			"btc taproot",
+			"eth native sweep", "eth native borrow", "eth native withdraw", "eth token refund",
+			"sol first", "sol reprice",
+			"sol native sweep", "sol native borrow", "sol native withdraw", "sol native refund",
+			"sol token sweep", "sol token borrow", "sol token withdraw", "sol token refund",
+			"icp first", "icp reprice",
+			"icp native sweep", "icp native borrow", "icp native withdraw", "icp native refund",
+			"icp token sweep", "icp token borrow", "icp token withdraw", "icp token refund",
+		},
+		upgrades: []uint64{1},
+	},
+	// Version 3 is open. Add what it introduces here; its logs are recorded when it is released.
+	3: {
+		upgrades: []uint64{1, 2},
+	},
 }
 
 // Whoever adds a code or a scheme says here with which version, and so that its logs must
@@ -163,7 +200,7 @@ func (c *coverage) gaps(version uint64) []string {
 		gaps = append(gaps, missing("proposal is carried out of kind", k.proposals, c.proposals)...)
 		gaps = append(gaps, missing("payment is planned:", k.attempts, c.attempts)...)
 	}
-	return gaps
+	return append(gaps, missing("cluster upgrades from version", versions[version].upgrades, c.upgrades)...)
 }
 
 func missing[K comparable](what string, wanted []K, have map[K]int) []string {

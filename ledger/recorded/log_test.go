@@ -17,7 +17,7 @@ import (
 )
 
 // released is the newest rules version that a release contains. Its logs stand for ever.
-const released = 1
+const released = 2
 
 // stateEvery is after how many commands the state is recorded too.
 const stateEvery = 100
@@ -44,8 +44,8 @@ type Step struct {
 type Plan struct {
 	Batch   uint64   `cbor:"1,keyasint"`
 	Attempt uint64   `cbor:"2,keyasint"`
-	Bytes   []byte   `cbor:"3,keyasint"` // the unsigned transaction; empty: a test signature, or none that can be built
-	Digests [][]byte `cbor:"4,keyasint"`
+	Bytes   []byte   `cbor:"3,keyasint"`           // the unsigned transaction; empty: a test signature, or none that can be built
+	Digests [][]byte `cbor:"4,keyasint"`           // what each key signs: a digest, or the whole message on Solana and ICP
 	Refused bool     `cbor:"5,keyasint,omitempty"` // VerifySpend bars its way to a session
 }
 

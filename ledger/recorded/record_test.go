@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -16,7 +17,11 @@ import (
 	"github.com/coffer-network/coffer/testnet/sim"
 )
 
-var record = flag.Uint64("record", 0, "rules version whose logs are to be recorded")
+var (
+	record = flag.Uint64("record", 0, "rules version whose logs are to be recorded")
+	taped  = flag.String("tapes", "", "folder that the tests of package ledger already filled with -tapes; empty: run them now")
+	whole  = flag.String("whole", "^TestRules", "regular expression for tests that are recorded to their end, and not only up to their last new answer")
+)
 
 // enough is how often the logs look for an answer of one kind. More of them would be
 // more clocks.
@@ -40,7 +45,12 @@ func TestRecord(t *testing.T) {
 		t.Fatalf("a release contains rules version %d: what it computes stands for ever, and so does %s", v, fileOf(v))
 	}
 	r := recorder{reached: map[ledger.Hash]reached{}, answers: map[string]int{}}
+	kept, err := regexp.Compile(*whole)
+	if err != nil {
+		t.Fatal(err)
+	}
 	for _, p := range append(paths(tapes(t, v)), simulated(t, v)) {
+		p.whole = p.whole || kept.MatchString(p.name)
 		if err := r.play(p); err != nil {
 			t.Fatalf("%s: %v", p.name, err)
 		}
@@ -68,10 +78,13 @@ type taping struct {
 
 func tapes(t *testing.T, version uint64) []tape {
 	t.Helper()
-	dir := t.TempDir()
-	cmd := exec.Command("go", "test", "-count=1", "-short", "-timeout=30m", "..", "-rules", fmt.Sprint(version), "-tapes", dir, "-rapid.seed", "1")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %v\n%s", cmd, err, out)
+	dir := *taped
+	if dir == "" {
+		dir = t.TempDir()
+		cmd := exec.Command("go", "test", "-count=1", "-short", "-timeout=30m", "..", "-rules", fmt.Sprint(version), "-tapes", dir, "-rapid.seed", "1")
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("%v: %v\n%s", cmd, err, out)
+		}
 	}
 	files, err := filepath.Glob(filepath.Join(dir, "*.cbor"))
 	if err != nil || len(files) == 0 {
@@ -98,17 +111,18 @@ type path struct {
 	genesis []byte
 	told    []taping
 	whole   bool // kept to its end, whatever it shows
+	untaped bool // a simulator run: it has no heads to compare, and no limit on its length
 }
 
 // simulated is a run long enough to fold a state root at its regular height.
 func simulated(t *testing.T, version uint64) path {
 	t.Helper()
 	const length = ledger.RootInterval + 100
-	g, log, err := sim.Log(sim.Config{Seed: 3, Steps: 800, Rules: version})
+	g, log, err := sim.Log(sim.Config{Seed: 3, Steps: 800, Rules: version, Chains: 4})
 	if err != nil || len(log) < length {
 		t.Fatalf("simulator: %d commands: %v", len(log), err)
 	}
-	p := path{name: "simulator", genesis: ledger.Marshal(g), whole: true}
+	p := path{name: "simulator", genesis: ledger.Marshal(g), whole: true, untaped: true}
 	for _, c := range log[:length] {
 		p.told = append(p.told, taping{Command: c})
 	}
@@ -187,14 +201,14 @@ func (r *recorder) play(p path) error {
 	fresh := map[string]int{}
 	keep := 0
 	for _, x := range told {
-		if !p.whole && replica.s.Height == longest {
+		if !p.untaped && replica.s.Height >= longest {
 			break
 		}
 		st, res := replica.step(x.Command, false)
-		if !p.whole && replica.s.Head != x.After {
+		if !p.untaped && replica.s.Head != x.After {
 			break
 		}
-		kind := kindOf(replica.s, x.Command, res)
+		kind := kindOf(replica.s, st, res)
 		l.Steps, kinds = append(l.Steps, st), append(kinds, kind)
 		states = append(states, reached{place{uint64(len(r.logs)), replica.s.Height}, replica.s.View()})
 		if p.whole || r.answers[kind]+fresh[kind] < enough {
@@ -217,7 +231,8 @@ func (r *recorder) play(p path) error {
 
 // kindOf is what a command was, its code, and its effects with the words in them. Whatever
 // cannot be read is of a kind of its own: a later program may learn to read it.
-func kindOf(s *ledger.State, command []byte, res ledger.Result) string {
+func kindOf(s *ledger.State, st Step, res ledger.Result) string {
+	command := st.Command
 	switch res.Code {
 	case ledger.Malformed, ledger.BadParam, ledger.SchemeUnsupported, ledger.DestinationRefused:
 		return string(command)
@@ -238,7 +253,7 @@ func kindOf(s *ledger.State, command []byte, res ledger.Result) string {
 	effects := map[string]bool{}
 	for _, e := range res.Events {
 		words := slices.DeleteFunc(strings.Fields(e.Note), func(w string) bool { return strings.ContainsAny(w, "0123456789") })
-		effects[e.Name+" "+strings.Join(words, " ")] = true
+		effects[e.Name+" "+e.Asset+" "+strings.Join(words, " ")] = true
 	}
-	return fmt.Sprint(what, res.Code, planned(s), slices.Sorted(maps.Keys(effects)))
+	return fmt.Sprint(s.Version, what, res.Code, planned(s, st.Plans), slices.Sorted(maps.Keys(effects)))
 }

@@ -62,7 +62,7 @@ func replay(logs []Log, version uint64, seen *coverage) error {
 		if err != nil {
 			return fmt.Errorf("%s: %w", l.Name, err)
 		}
-		if r.s.Genesis.Version != version {
+		if r.s.Genesis.Version > version {
 			return fmt.Errorf("%s: begins with rules version %d", l.Name, r.s.Genesis.Version)
 		}
 		compared := l.Shared
@@ -73,6 +73,7 @@ func replay(logs []Log, version uint64, seen *coverage) error {
 				}
 			}
 			what := words(r.s, want.Command)
+			under := r.s.Version
 			got, res := r.step(want.Command, want.State != nil)
 			if d := difference(want, got); d != "" {
 				return fmt.Errorf("%s: height %d, %s: %s", l.Name, r.s.Height, what, d)
@@ -84,7 +85,11 @@ func replay(logs []Log, version uint64, seen *coverage) error {
 			if want.State != nil {
 				compared = r.s.Height
 			}
-			seen.add(r.s, want.Command, res)
+			if under == version {
+				seen.add(r.s, got, res)
+			} else if r.s.Version == version {
+				seen.upgrades[under]++
+			}
 			here := place{uint64(i), r.s.Height}
 			if _, ok := snapshots[here]; ok {
 				snapshots[here] = snapshot(r.s)

@@ -9,14 +9,13 @@ import (
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/chains/bitcoin"
 	"github.com/coffer-network/coffer/chains/ethereum"
+	"github.com/coffer-network/coffer/chains/icp"
+	"github.com/coffer-network/coffer/chains/solana"
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// replica is a ledger with the chains that build what it plans.
-type replica struct {
-	s      *ledger.State
-	chains map[string]chains.Chain
-}
+// replica is a ledger whose planned transactions are built as a node builds them.
+type replica struct{ s *ledger.State }
 
 // nowhere is the node of the adapters: Build and Reads ask none.
 const nowhere = "http://127.0.0.1:0"
@@ -27,35 +26,29 @@ func newReplica(genesis []byte) (*replica, error) {
 		return nil, fmt.Errorf("genesis: %w", err)
 	}
 	s, err := ledger.NewState(g)
-	if err != nil {
-		return nil, err
-	}
-	return withChains(s)
-}
-
-func withChains(s *ledger.State) (*replica, error) {
-	r := &replica{s: s, chains: map[string]chains.Chain{}}
-	for _, c := range s.Chains {
-		var err error
-		if c.Name == ledger.Bitcoin {
-			r.chains[c.Name], err = bitcoin.New(bitcoin.Config{Chain: c, URL: nowhere})
-		} else {
-			r.chains[c.Name], err = ethereum.New(ethereum.Config{Chain: c, Assets: s.Assets, URL: nowhere})
-		}
-		if err != nil {
-			return nil, err
-		}
-	}
-	return r, nil
+	return &replica{s}, err
 }
 
 // restored is the replica that reads a snapshot.
 func restored(snapshot []byte) (*replica, error) {
 	s, err := ledger.ReadState(bytes.NewReader(snapshot))
-	if err != nil {
-		return nil, err
+	return &replica{s}, err
+}
+
+// adapter returns a chain's adapter for the current listing, which votes can extend.
+func (r *replica) adapter(name string) (chains.Chain, error) {
+	c, _ := r.s.Chain(name)
+	switch name {
+	case ledger.Bitcoin:
+		return bitcoin.New(bitcoin.Config{Chain: c, URL: nowhere})
+	case ledger.Ethereum:
+		return ethereum.New(ethereum.Config{Chain: c, Assets: r.s.Assets, URL: nowhere})
+	case ledger.Solana:
+		return solana.New(solana.Config{Chain: c, Assets: r.s.Assets, URL: nowhere})
+	case ledger.ICP:
+		return icp.New(icp.Config{Chain: c, Assets: r.s.Assets, URL: nowhere})
 	}
-	return withChains(s)
+	return nil, fmt.Errorf("no adapter for chain %q", name)
 }
 
 func snapshot(s *ledger.State) []byte {
@@ -98,15 +91,28 @@ func (r *replica) plans() []Plan {
 		p := Plan{Batch: b.ID, Attempt: a.K}
 		if b.Kind == ledger.BatchTest {
 			p.Digests = [][]byte{slices.Clone(b.Digest[:])}
-		} else if u, err := r.chains[b.Chain].Build(a); err == nil {
-			p.Bytes = u.Bytes
-			for _, in := range u.Inputs {
-				p.Digests = append(p.Digests, slices.Clone(in.Digest[:]))
-			}
-			spends, pays, err := r.chains[b.Chain].Reads(u)
-			p.Refused = err != nil || r.s.VerifySpend(b.ID, a.K, spends, pays) != nil
+		} else {
+			r.build(&p, b.Chain, a)
 		}
 		plans = append(plans, p)
 	}
 	return plans
+}
+
+// build fills in the transaction of an attempt, if one can be built.
+func (r *replica) build(p *Plan, chain string, a ledger.Attempt) {
+	c, err := r.adapter(chain)
+	if err != nil {
+		panic(err) // the ledger lists only chains and assets that adapters accept
+	}
+	u, err := c.Build(a)
+	if err != nil {
+		return
+	}
+	p.Bytes = u.Bytes
+	for _, in := range u.Inputs {
+		p.Digests = append(p.Digests, slices.Clone(in.Signed()))
+	}
+	spends, pays, err := c.Reads(u)
+	p.Refused = err != nil || r.s.VerifySpend(p.Batch, a.K, spends, pays) != nil
 }
