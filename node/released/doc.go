@@ -1,6 +1,7 @@
 // Package released keeps what programs rely on: for each release the routes and
 // fields of the HTTP API, the commands and flags of the binary, the exported Go
-// names of the client, and the keys of files that people write.
+// names of the client, the exported names of the TypeScript SDK, and the keys of files
+// that people write.
 //
 // It promises that a test names whatever a release had and today's program lacks
 // or has otherwise. What is new passes.
@@ -10,7 +11,7 @@
 //
 // Before a release is tagged, write its own record:
 //
-//	go test ./node ./node/api ./node/api/client ./cmd/coffer -run TestReleased -record=RELEASE
+//	go test ./node ./node/api ./node/api/client ./node/released ./cmd/coffer -run TestReleased -record=RELEASE
 //
 // A record is never changed. What has to differ because the old answer was wrong
 // stands in corrected.txt with its reason.
