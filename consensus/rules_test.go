@@ -77,6 +77,36 @@ func TestRules_RefusedDecisionBarsNobody(t *testing.T) {
 	})
 }
 
+// Every later decision sets a bar of its own, which is what stops a program that knows the rules
+// in force and no newer ones. A refused decision removes only its own bar.
+func TestRules_EachDecisionHasItsBar(t *testing.T) {
+	virtual(t, 4, Settings{}, func(t *testing.T, c *cluster) {
+		c.start(c.members...)
+		l := c.leader()
+		c.submit(l, newRulesTx(2, "new"))
+		c.submit(l, newRulesTx(3, "refused"))
+		c.agree(c.submit(l, "x").Height, c.members...)
+		for _, m := range c.members {
+			c.eventually("only the bar of version 2 is left", func() bool { return m.barred(2) && !m.barred(3) && m.needs() == 2 })
+		}
+
+		at := c.submit(l, newRulesTx(3, "newer")).Height
+		c.agree(at, c.members...)
+		for _, m := range c.members {
+			if !m.barred(3) || m.needs() != 3 {
+				t.Errorf("member %d: barred from version 3: %t, its log needs version %d", m.n, m.barred(3), m.needs())
+			}
+		}
+		c.snapshotAt(l, at)
+		if s := l.snaps.list[0].meta.Stream; s.format() != rulesFormat || s.Rules != 3 {
+			t.Errorf("snapshot of format %d, rules %d", s.format(), s.Rules)
+		}
+		c.stop(l)
+		c.start(l)
+		c.agree(c.submit(c.leader(), "y").Height, c.members...)
+	})
+}
+
 func TestRules_TooOldToStart(t *testing.T) {
 	virtual(t, 4, Settings{}, func(t *testing.T, c *cluster) {
 		c.start(c.members...)

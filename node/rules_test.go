@@ -12,13 +12,13 @@ import (
 // hall is where the members of a cluster tell one another what their operators want.
 type hall struct {
 	polls []*rulesPoll
-	old   bool // the last one's program knows the first rules alone
+	old   bool // the last one's program is of the release before this one
 }
 
 func (h *hall) Agent(m p2p.ID) (string, bool) {
 	r := Release{Version: Version, Rules: ledger.NewestRules}
 	if last := h.polls[len(h.polls)-1]; h.old && ledger.MemberID(m) == last.self {
-		r.Rules = ledger.FirstRules
+		r.Rules = ledger.NewestRules - 1
 	}
 	return r.agent(), true
 }

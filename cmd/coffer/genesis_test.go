@@ -72,7 +72,7 @@ func TestGenesisRefusals(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, change := range map[string][2]string{
-		"an unknown key":        {"Version = 2", "Version = 2\nVersoin = 2"},
+		"an unknown key":        {"Version = ", "Versoin = 2\nVersion = "},
 		"a threshold of all":    {"M = 3", "M = 4"},
 		"an id that is none":    {"0100000000", "01000000"},
 		"two of one operator":   {"'o-b'", "'o-a'"},

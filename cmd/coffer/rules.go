@@ -24,12 +24,12 @@ cluster: exchange the programs first, as coffer status shows them.
 
 With --no your yes is taken back, or, once the change is decided and waits, you vote
 to call it off.`,
-		Example: "  coffer vote rules 2 --dir ./n1\n  coffer vote rules 2 --no --text 'a fault was found' --dir ./n1",
+		Example: "  coffer vote rules 3 --dir ./n1\n  coffer vote rules 3 --no --text 'a fault was found' --dir ./n1",
 		Args:    args(cobra.ExactArgs(1)),
 	}, func(ctx context.Context, s *session, c *client.Control, a []string) error {
 		to, err := strconv.ParseUint(strings.TrimSpace(a[0]), 10, 32)
 		if err != nil || to == 0 {
-			return usagef("%q: want a version as coffer status shows it, such as 2", a[0])
+			return usagef("%q: want a version as coffer status shows it, such as 3", a[0])
 		}
 		r, err := c.VoteRules(ctx, client.RulesWord{To: to, Yes: !no, Text: text})
 		if err != nil {

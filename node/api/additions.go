@@ -27,7 +27,7 @@ func addition(v *ledger.State, kind ledger.ProposalKind, p client.Proposal) (*le
 	case p.Add == nil:
 		return nil, "add: say what is to be listed"
 	case v.Version < 2:
-		return nil, fmt.Sprintf("chains and assets are listed by vote from rules version 2 on, and this cluster has version %d: coffer vote rules 2 comes first", v.Version)
+		return nil, fmt.Sprintf("chains and assets are listed by vote from rules version 2 on, and this cluster has version %d: coffer vote rules %d comes first", v.Version, ledger.NewestRules)
 	}
 	out := &ledger.Addition{}
 	if p.Add.Chain != nil {
