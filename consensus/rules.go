@@ -80,13 +80,13 @@ func (g *guardedLog) storeLogs(ls []*raft.Log) error {
 // unbar removes a bar whose command was refused, or taken back by another leader: the
 // whole log is applied, and no such rules were decided.
 func (g *guardedLog) unbar(v View, index uint64) error {
-	to := g.bars.stored.Load()
-	if to == 0 {
+	if g.bars.stored.Load() == 0 {
 		return nil
 	}
 	g.bars.mu.Lock()
 	defer g.bars.mu.Unlock()
-	if v.Rules < to {
+	// Read it again under the lock: a decision for newer rules may have been stored meanwhile.
+	if v.Rules < g.bars.stored.Load() {
 		last, err := g.Store.LastIndex()
 		if err != nil || index < last {
 			return err

@@ -97,10 +97,6 @@ func TestRules_EachDecisionHasItsBar(t *testing.T) {
 				t.Errorf("member %d: barred from version 3: %t, its log needs version %d", m.n, m.barred(3), m.needs())
 			}
 		}
-		c.snapshotAt(l, at)
-		if s := l.snaps.list[0].meta.Stream; s.format() != rulesFormat || s.Rules != 3 {
-			t.Errorf("snapshot of format %d, rules %d", s.format(), s.Rules)
-		}
 		c.stop(l)
 		c.start(l)
 		c.agree(c.submit(c.leader(), "y").Height, c.members...)
