@@ -137,6 +137,25 @@ func TestRulesCalledOff(t *testing.T) {
 	}
 }
 
+// A log that holds a decision for version 3 needs a program that knows it, even if the members
+// call it off and decide on version 2 instead.
+func TestRulesNeededNeverFall(t *testing.T) {
+	c := running(t, oldRules)
+	for _, off := range []bool{false, true} {
+		if code := c.decide(c.rulesChange(3, off)); code != OK {
+			t.Fatalf("version 3, called off %t: %s", off, code)
+		}
+	}
+	c.tick(1_000)
+	if code := c.decide(c.rulesChange(2, false)); code != OK {
+		t.Fatalf("version 2: %s", code)
+	}
+	c.tick(60_000)
+	if c.s.Version != 2 || c.s.Needs() != 3 {
+		t.Errorf("version %d is in force and the log needs %d, want 2 and 3", c.s.Version, c.s.Needs())
+	}
+}
+
 func TestRulesWaitForAnEpoch(t *testing.T) {
 	c := newCluster(t, oldRules)
 	c.tick(1000)

@@ -169,7 +169,7 @@ func (x *execution) decideRules(d *RulesDecision) Code {
 		s.RulesOff = max(s.RulesOff, s.Millis+RulesVoteMillis)
 	} else {
 		s.NewRules = &RulesWait{To: d.Change.To, Text: d.Change.Text, Decided: s.Millis, Due: s.Millis + s.Params.SetSeconds*1000}
-		s.RulesSeen, e.Name = d.Change.To, "rules-decided"
+		s.RulesSeen, e.Name = max(s.RulesSeen, d.Change.To), "rules-decided"
 	}
 	x.emit(e)
 	return OK
