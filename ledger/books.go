@@ -110,6 +110,8 @@ func (s *State) Claims(paid ...uint64) (list []Claim, err error) {
 			delete(more, id)
 			continue
 		}
+		// Dust of an asset that has no price yet must not keep guardians from paying anybody.
+		a.Positions = slices.DeleteFunc(slices.Clone(a.Positions), func(at Position) bool { return at.Debt.IsZero() && !s.Prices.has(at.Pool) })
 		legs, code := s.legs(a, asClosed)
 		if code != OK {
 			return nil, fmt.Errorf("account %s cannot be valued: %s", id, code)

@@ -222,7 +222,7 @@ func (s *State) checkLoans() error {
 			return fmt.Errorf("account %s is looked at for a loan that it has not", id)
 		}
 	}
-	return nil
+	return s.checkDeferredLoans()
 }
 
 func (s *State) checkLoan(id AccountID, l Loan) error {
@@ -233,6 +233,9 @@ func (s *State) checkLoan(id AccountID, l Loan) error {
 	until, ready := s.LoansReady.get(id)
 	if ready && (!l.open() || !a.Credited || until != l.Until) || s.converted(id) && s.loanUnindexed(a, l) {
 		return fmt.Errorf("loan %s: %s, credited %v, looked at %v until %d", id, l.Phase, a.Credited, ready, until)
+	}
+	if l.Due != 0 && (ready || !l.open() || !a.Credited || s.LoansDeferred.at(idleKey(l.Due, id)) != id) {
+		return fmt.Errorf("loan %s: %s, credited %v, looked at %v, deferred until %d", id, l.Phase, a.Credited, ready, l.Due)
 	}
 	if (l.Phase == LoanGranted) != (l.Outflow != 0) {
 		return fmt.Errorf("loan %s: %s with outflow %d", id, l.Phase, l.Outflow)

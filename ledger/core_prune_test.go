@@ -221,7 +221,7 @@ func TestIdleLimit(t *testing.T) {
 		t.Errorf("%d dropped in one beat, want %d", got, maxPruned)
 	}
 
-	l, _, _ := lent(t)
+	l, _, _ := lent(t, underRules(2)) // prune_test.go has the limits of loans under rules 3
 	l.broken = true
 	loan := Command{Intent: btcWallet(50).sign(l.loanText(btcWallet(50), 1))}
 	for i := range uint64(MaxOpenLoans) {

@@ -77,6 +77,7 @@ type AtRisk struct {
 	CollValue fixed.Int  // USD · 10⁸
 	Since     uint64     // ledger time of the evaluation that found it, ms
 	Code      Code       // why a liquidation would be refused now whatever its amount; OK: it would not
+	BadDebt   fixed.Int  // USD · 10⁸ that anybody may have written off now; always 0 before rules version 3
 }
 
 // AtRisk returns the accounts in Dips after the given one, ascending, at most
@@ -95,11 +96,35 @@ func (s *State) AtRisk(after AccountID, limit int) []AtRisk {
 		h, code := v.weighAccount(a, asClosed)
 		r := AtRisk{Account: id, HF: h.HF, DebtValue: h.DebtValue, CollValue: h.CollValue, Since: d.Since, Code: code}
 		if code == OK {
-			if r.Code = v.spared(a); r.Code == OK && h.Healthy() {
+			if r.Code, r.BadDebt = v.exposure(a); r.Code == OK && h.Healthy() {
 				r.Code = Healthy
 			}
 		}
 		out = append(out, r)
 	}
 	return out
+}
+
+// exposure is OK if spared lets some request liquidate the account or write its debt off,
+// and also returns the value of its bad debt.
+func (s *State) exposure(a Account) (code Code, bad fixed.Int) {
+	legs, _ := s.legs(a, generous)
+	if b, err := backingOf(legs); err == nil && s.Version >= 3 && s.insolvent(legs, b) {
+		bad = must(fixed.Sub(b.debt, b.supply))
+	}
+	// The pair that is tried has reliable prices if any has.
+	var debtPool, collPool string
+	for _, l := range legs {
+		reliable := s.liquidationPriceCode(l.Pool) == OK
+		if !l.Debt.IsZero() && (reliable || debtPool == "") {
+			debtPool = l.Pool
+		}
+		if !l.Collateral.IsZero() && bad.IsZero() && (reliable || collPool == "") {
+			collPool = l.Pool
+		}
+	}
+	if code = s.spared(a, debtPool, collPool); code != OK {
+		return code, fixed.Int{}
+	}
+	return OK, bad
 }

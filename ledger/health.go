@@ -105,6 +105,7 @@ type pricing uint8
 const (
 	asClosed pricing = iota // of the newest closed round
 	cautious                // while suspect, the worse of old and new (spec: lending §8.4)
+	generous                // for liquidations: from rules version 3 on, an unreliable price favors the borrower
 )
 
 // legs returns the account's positions as balances at the pools' indices.
@@ -113,7 +114,7 @@ func (s *State) legs(a Account, how pricing) ([]leg, Code) {
 	legs := make([]leg, 0, len(a.Positions))
 	for _, at := range a.Positions {
 		price, ok := s.Prices.get(at.Pool)
-		if !ok {
+		if !ok && !s.worthlessUnpriced(at) {
 			return nil, PriceStale
 		}
 		l, err := s.leg(a, at, price, how)
@@ -131,7 +132,13 @@ func (s *State) leg(a Account, at Position, price Price, how pricing) (leg, erro
 		p = &Pool{Param: PoolParam{Asset: at.Pool}}
 	}
 	q := s.quote(p, price, how)
-	return q.leg(s, &a, at)
+	l, err := q.leg(s, &a, at)
+	if how == cautious && s.Version >= 3 && p.Impaired.Open { // Nobody borrows against their part of a deficit.
+		if left, limited := s.mayWithdraw(a, *p); limited {
+			l.Collateral = l.Collateral.Min(left)
+		}
+	}
+	return l, err
 }
 
 // quote is what legs in one pool have in common.
@@ -151,6 +158,9 @@ func (s *State) quote(p *Pool, price Price, how pricing) quote {
 	}
 	if how == cautious && s.Suspected(price) {
 		q.empty.Low, q.empty.High = price.Low.Min(price.SusLow), price.High.Max(price.SusHigh)
+	}
+	if how == generous && s.Version >= 3 && s.liquidationPriceCode(p.Param.Asset) != OK {
+		q.empty.Low, q.empty.High = s.generousPrices(price)
 	}
 	if asset, ok := s.Asset(p.Param.Asset); ok && asset.Stable {
 		q.empty.Low = q.empty.Low.Min(oneUSD)
@@ -216,14 +226,7 @@ func (s *State) gates(id AccountID) Code {
 	if !a.indebted() {
 		return OK
 	}
-	if code := s.fresh(a, s.Params.PriceMaxAge); code != OK {
-		return code
-	}
-	h, code := s.weighAccount(a, cautious)
-	if code != OK {
-		return code
-	}
-	return h.gate()
+	return s.passGates(a, s.Params.PriceMaxAge, Health.gate)
 }
 
 // indebted reports whether the account owes anything.

@@ -94,6 +94,7 @@ func (x *execution) credit(in Inflow) {
 	s := x.s
 	// One that was undone and is back pays what its undoing left owed, first of all.
 	repays := in.Purpose == PurposeRepay || in.State == InflowUndone
+	repayment := x.recoverWrittenOff(in)
 	in.State = InflowCredited
 	s.Seen.delete(seenKey(in.Account, in.ID))
 	in.Account = s.beneficiary(in.Account)
@@ -102,7 +103,7 @@ func (x *execution) credit(in Inflow) {
 	left := in.Amount
 	if repays {
 		reason = x.lend(func(s *State) (why string, code Code) {
-			left, why, code = s.repay(in.Account, in.Asset, in.Amount)
+			left, why, code = s.repay(in.Account, in.Asset, repayment)
 			return why, code
 		})
 	} else {

@@ -198,7 +198,7 @@ func (s *State) withdraw(id AccountID, pool string, amount fixed.Int, max bool) 
 		return gross, code
 	}
 	if a.indebted() {
-		if code := s.fresh(a, s.Params.PriceMaxAge); code != OK {
+		if code := s.fresh(s.withoutStaleSupply(a, s.Params.PriceMaxAge), s.Params.PriceMaxAge); code != OK {
 			return gross, code
 		}
 	}
@@ -276,7 +276,7 @@ func (s *State) borrow(id AccountID, pool string, amount fixed.Int) (minted fixe
 	if code := s.borrowable(p, amount); code != OK {
 		return minted, code
 	}
-	if code := s.fresh(a, s.Params.PriceMaxAge, pool); code != OK {
+	if code := s.fresh(s.withoutStaleSupply(a, s.Params.PriceMaxAge), s.Params.PriceMaxAge, pool); code != OK {
 		return minted, code
 	}
 	s.sync()
@@ -303,14 +303,13 @@ func (s *State) borrow(id AccountID, pool string, amount fixed.Int) (minted fixe
 	if code := s.store(&c, a, at, p); code != OK {
 		return minted, code
 	}
-	h, code := s.weighAccount(s.Accounts.at(id), cautious)
+	code = s.passGates(s.Accounts.at(id), s.Params.PriceMaxAge, func(h Health) Code {
+		if h.SumLTV.IsZero() {
+			return NoCollateral
+		}
+		return h.gate()
+	})
 	if code != OK {
-		return minted, code
-	}
-	if h.SumLTV.IsZero() {
-		return minted, NoCollateral
-	}
-	if code := h.gate(); code != OK {
 		return minted, code
 	}
 	return mint, OK

@@ -3,6 +3,7 @@ package ledger
 import (
 	"flag"
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -283,7 +284,7 @@ func (st *step) law(before, after *State) error {
 	}
 	switch st.op {
 	case "borrow", "withdraw": // I27
-		if a := after.Accounts.at(st.who); a.indebted() && after.fresh(a, after.Params.PriceMaxAge) != OK {
+		if a := after.Accounts.at(st.who); a.indebted() && after.fresh(after.withoutStaleSupply(a, after.Params.PriceMaxAge), after.Params.PriceMaxAge) != OK {
 			return fmt.Errorf("I27: accepted at a stale price")
 		}
 	case "liquidate":
@@ -302,12 +303,21 @@ func (st *step) law(before, after *State) error {
 // seizureLaw is I15 to I21 and I27.
 func (st *step) seizureLaw(before, after *State) error {
 	b, a := before.Accounts.at(st.borrower), after.Accounts.at(st.borrower)
-	h, code := before.weighAccount(b, asClosed)
-	if code != OK || h.Healthy() || before.fresh(b, before.Params.LiquidationAge) != OK {
+	h, code := before.weighAccount(b, generous)
+	relied := Account{Positions: slices.DeleteFunc(slices.Clone(b.Positions), func(at Position) bool {
+		return before.Version >= 3 && at.Pool != st.pool && at.Pool != st.coll
+	})}
+	if code != OK || h.Healthy() || before.fresh(relied, before.Params.LiquidationAge) != OK {
 		return fmt.Errorf("I15: HF %v, %s", h.HF, code)
 	}
 	if st.who == st.borrower {
 		return fmt.Errorf("I21")
+	}
+	if err := writeOffLaw(after, a, st.l); err != nil || st.l.writeOffOnly {
+		return err
+	}
+	if before.Version >= 3 && st.l.Repaid.IsZero() {
+		return fmt.Errorf("I16: seized %s for nothing", st.l.Seized)
 	}
 	coll, debt := st.l.legs[st.l.coll], st.l.legs[st.l.debt]
 	if st.l.MaxDebt.Less(st.l.Repaid) || debt.Debt.Less(st.l.Repaid) || coll.Collateral.Less(st.l.Seized) {
@@ -323,7 +333,7 @@ func (st *step) seizureLaw(before, after *State) error {
 		c.Sub(debt.Debt, st.l.Repaid).Less(covered.Min(debt.Debt)) {
 		return fmt.Errorf("repay grace: repaid %s of %s, %s of it is on its way", st.l.Repaid, debt.Debt, covered)
 	}
-	after18, code := after.weighAccount(a, asClosed)
+	after18, code := after.weighAccount(a, generous)
 	big := fixed.New(10_000) // base units, and units of value: 10⁴ wei are worth none
 	repaidWorth := c.Int(debt.debtValue(st.l.Repaid))
 	if code == OK && after18.HF != nil && after18.HF.Less(*h.HF) && !st.l.Repaid.Less(big) && !st.l.Seized.Less(big) && !repaidWorth.Less(big) &&
@@ -354,8 +364,8 @@ func (st *step) seizureLaw(before, after *State) error {
 	}
 	for id, q := range after.Pools.all() {
 		if p := before.Pools.at(id); p.Deficit.Less(q.Deficit) {
-			if a.indebted() {
-				return fmt.Errorf("I20: a deficit of %s while debt is left", id)
+			if len(st.l.BadDebt) == 0 {
+				return fmt.Errorf("I20: a deficit of %s without bad debt", id)
 			}
 		}
 	}
@@ -365,6 +375,31 @@ func (st *step) seizureLaw(before, after *State) error {
 	}
 	_, err := ExplainLiquidation(must(ParseLiquidation(r.Note())))
 	return err
+}
+
+// writeOffLaw is I20: after a write-off the borrower a still owes what the remaining supply
+// is worth, apart from the rounding of one share of each debt.
+func writeOffLaw(after *State, a Account, l liquidation) error {
+	if len(l.BadDebt) == 0 {
+		return nil
+	}
+	legs, _ := after.legs(a, generous)
+	var c fixed.Calc
+	var has, owes, rounding fixed.Int
+	for _, g := range legs {
+		if owes = c.Add(owes, c.Int(g.debtValue(g.Debt))); g.LT > 0 {
+			has = c.Add(has, c.Int(g.collValue(g.Supply)))
+		}
+	}
+	for _, bad := range l.BadDebt {
+		p := after.Pools.at(bad.Pool)
+		share := c.Add(c.MulDivCeil(fixed.New(1), p.BorrowIndex, fixed.Ray), fixed.New(1))
+		rounding = c.Add(rounding, c.Add(c.MulDivCeil(share, after.Prices.at(bad.Pool).High, c.Pow10(p.Decimals)), fixed.New(2)))
+	}
+	if c.Add(owes, rounding).Less(has) || c.Add(has, rounding).Less(owes) || after.Version < 3 && a.indebted() {
+		return fmt.Errorf("I20: after a write-off the borrower has %s and owes %s", has, owes)
+	}
+	return nil
 }
 
 // "deposit then max withdraw ≤ deposit; borrow then full repay ≥ borrow;

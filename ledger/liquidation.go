@@ -184,6 +184,8 @@ type liquidation struct {
 	rules      seizeRules
 	legs       []leg // of the borrower before, as weighed
 	coll, debt int   // their indices
+
+	writeOffOnly bool // nothing was repaid or seized, and only BadDebt is filled
 }
 
 // BadDebt is what one pool lost by a liquidation, in base units.
@@ -191,6 +193,8 @@ type BadDebt struct {
 	Pool    string    `json:"pool"`
 	Debt    fixed.Int `json:"debt"`
 	Covered fixed.Int `json:"coveredByTreasury"`
+
+	Shares fixed.Int `json:"debtShares,omitzero"` // DebtShares that were written off if some are left; 0: all
 }
 
 // liquidate repays a borrower's debt out of the liquidator's supply and gives
@@ -215,10 +219,10 @@ func (s *State) liquidate(actor, borrower AccountID, debtPool, collPool string, 
 	case now < dp.LiqGraceUntil || now < cp.LiqGraceUntil:
 		return l, Grace
 	}
-	if code := s.spared(debtor); code != OK {
+	if code := s.spared(debtor, debtPool, collPool); code != OK {
 		return l, code
 	}
-	legs, code := s.legs(debtor, asClosed)
+	legs, code := s.legs(debtor, generous)
 	if code != OK {
 		return l, code
 	}
@@ -236,7 +240,11 @@ func (s *State) liquidate(actor, borrower AccountID, debtPool, collPool string, 
 		Bonus: cp.Param.Bonus, Fee: cp.Param.LiqFee, Target: s.Params.TargetHF, Closing: s.Params.NotClosing,
 		Covered: s.onTheWay(borrower, debtPool),
 	}
-	if l.seizure, code = seize(legs, coll, debt, amount, l.rules); code != OK {
+	l.seizure, code = seize(legs, coll, debt, amount, l.rules)
+	if s.Version >= 3 && (code == NoCollateral || code == OK && l.Repaid.IsZero()) {
+		return s.writeOffAlone(borrower, debtPool)
+	}
+	if code != OK {
 		return l, code
 	}
 	if code := s.settleClaims(&l, actor, debtor, legs[coll], legs[debt]); code != OK {
@@ -252,19 +260,22 @@ func (s *State) liquidate(actor, borrower AccountID, debtPool, collPool string, 
 // spared is the first code of layer 2 and of the prices that keeps a borrower
 // from being liquidated, whoever asks and for however much: GRACE, PRICE_STALE,
 // PRICE_SUSPECT (spec: lending §6.6, steps 4 and 5).
-func (s *State) spared(debtor Account) Code {
-	if h, code := s.weighAccount(debtor, asClosed); code == OK && s.graced(debtor, h) {
+//
+// From rules version 3 on, only the prices of what is repaid and seized must be reliable,
+// if the borrower is below HF 1 even with generous values for the other positions.
+func (s *State) spared(debtor Account, debtPool, collPool string) Code {
+	h, weighed := s.weighAccount(debtor, generous)
+	if weighed == OK && s.graced(debtor, h) {
 		return Grace
 	}
-	if code := s.fresh(debtor, s.Params.LiquidationAge); code != OK {
-		return code
-	}
+	decisive := s.Version < 3 || weighed != OK || h.Healthy()
+	var assets []string
 	for _, at := range debtor.Positions {
-		if s.Suspected(s.Prices.at(at.Pool)) {
-			return PriceSuspect
+		if decisive || at.Pool == debtPool || at.Pool == collPool {
+			assets = append(assets, at.Pool)
 		}
 	}
-	return OK
+	return s.liquidationPriceCode(assets...)
 }
 
 // settleClaims moves the claims of a liquidation: first those of the debt, then
@@ -282,6 +293,15 @@ func (s *State) settleClaims(l *liquidation, actor AccountID, debtor Account, co
 	}
 	if own.Supply.Less(l.LiquidatorBurnt) {
 		return InsufficientBalance
+	}
+	if s.Version >= 3 { // Supply that repays a debt leaves the pool at par, as in a withdrawal.
+		if left, limited := s.mayWithdraw(liquidator, p); limited && left.Less(l.Repaid) {
+			return DeficitLimit
+		}
+		var err error
+		if liquidator, err = liquidator.withdrew(p, l.Repaid); err != nil {
+			return Arith
+		}
 	}
 	own.Supply = c.Sub(own.Supply, l.LiquidatorBurnt)
 	owed.Debt = c.Sub(owed.Debt, l.DebtBurnt)
@@ -326,30 +346,35 @@ func (s *State) actorGates(id AccountID) Code {
 	if !a.indebted() {
 		return OK
 	}
-	if code := s.fresh(a, s.Params.LiquidationAge); code != OK {
-		return code
-	}
-	h, code := s.weighAccount(a, cautious)
-	if code != OK {
-		return code
-	}
-	return h.gate()
+	return s.passGates(a, s.Params.LiquidationAge, Health.gate)
 }
 
 // writeOff recognises the debt of an account whose collateral is worth nothing
 // any more: TreasuryShares bear it first, the rest is Deficit (spec: lending
 // §9). Supply that is not final yet counts here, or a deposit on its way would
-// be forgiven.
+// be forgiven. From rules version 3 on, a little supply no longer prevents the
+// write-off of the debt that exceeds it (insolvent).
 func (s *State) writeOff(id AccountID) (lost []BadDebt, code Code) {
 	a := s.Accounts.at(id)
-	legs, code := s.legs(a, asClosed)
+	legs, code := s.legs(a, generous)
 	if code != OK {
 		return nil, code
 	}
 	var c fixed.Calc
-	for _, l := range legs {
-		if l.LT > 0 && !c.Int(l.collValue(l.Supply)).IsZero() {
+	var backed backing
+	if s.Version >= 3 {
+		var err error
+		if backed, err = backingOf(legs); err != nil {
+			return nil, Arith
+		}
+		if !s.insolvent(legs, backed) {
 			return nil, OK
+		}
+	} else {
+		for _, l := range legs {
+			if l.LT > 0 && !c.Int(l.collValue(l.Supply)).IsZero() {
+				return nil, OK
+			}
 		}
 	}
 	for _, at := range a.Positions {
@@ -357,17 +382,23 @@ func (s *State) writeOff(id AccountID) (lost []BadDebt, code Code) {
 			continue
 		}
 		p := s.Pools.at(at.Pool)
-		left := c.MulDivCeil(at.Debt, p.BorrowIndex, fixed.Ray)
+		shares := backed.excess(&c, at.Debt)
+		left := c.MulDivCeil(shares, p.BorrowIndex, fixed.Ray)
 		covered := left.Min(c.MulDivFloor(p.TreasuryShares, p.SupplyIndex, fixed.Ray))
 		burn := p.TreasuryShares.Min(c.MulDivCeil(covered, fixed.Ray, p.SupplyIndex))
-		p.DebtShares = c.Sub(p.DebtShares, at.Debt)
+		p.DebtShares = c.Sub(p.DebtShares, shares)
 		p.TreasuryShares = c.Sub(p.TreasuryShares, burn)
 		p.Deficit = c.Add(p.Deficit, c.Sub(left, covered))
-		at.Debt = fixed.Int{}
+		at.Debt = c.Sub(at.Debt, shares)
+		s.noteWrittenOff(&c, id, at.Pool, left)
 		if code := s.store(&c, s.Accounts.at(id), at, p); code != OK {
 			return nil, code
 		}
-		lost = append(lost, BadDebt{Pool: at.Pool, Debt: left, Covered: covered})
+		bad := BadDebt{Pool: at.Pool, Debt: left, Covered: covered}
+		if !at.Debt.IsZero() {
+			bad.Shares = shares
+		}
+		lost = append(lost, bad)
 	}
 	if c.Err() != nil {
 		return nil, Arith

@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -90,7 +91,7 @@ func (l liquidation) record(before, after *State, actor, borrower AccountID, deb
 			Supply: at.Supply, Collateral: before.collateral(a, at), Debt: at.Debt, LT: l.legs[i].LT, LTV: l.legs[i].LTV,
 		})
 	}
-	h, code := after.weighAccount(after.Accounts.at(borrower), asClosed)
+	h, code := after.weighAccount(after.Accounts.at(borrower), generous)
 	r.HFAfter = h.HF
 	return r, code
 }
@@ -180,19 +181,29 @@ func (r LiquidationRecord) after(legs []leg, coll, debt int, z Seizure) (*fixed.
 	left[debt].Debt = c.Sub(left[debt].Debt, z.DebtBurnt)
 	left[coll].Supply = c.Sub(left[coll].Supply, z.SharesSeized)
 	left[coll].Collateral = c.Sub(left[coll].Collateral, z.SharesSeized)
-	lost := map[string]fixed.Int{}
-	for _, b := range r.BadDebt {
-		lost[b.Pool] = b.Debt
-	}
 	for i, g := range left {
+		legs[i].Supply = c.MulDivFloor(g.Supply, g.SupplyIndex, fixed.Ray)
 		legs[i].Collateral = c.MulDivFloor(g.Collateral, g.SupplyIndex, fixed.Ray)
 		legs[i].Debt = c.MulDivCeil(g.Debt, g.BorrowIndex, fixed.Ray)
-		if bad, ok := lost[g.Pool]; ok {
-			if bad != legs[i].Debt {
-				return nil, fmt.Errorf("bad debt of %s is %s, recorded %s", g.Pool, legs[i].Debt, bad)
-			}
-			legs[i].Debt = fixed.Int{}
+	}
+	lost := map[string]BadDebt{}
+	for _, b := range r.BadDebt {
+		lost[b.Pool] = b
+	}
+	backed, err := backingOf(legs)
+	for i, g := range left {
+		bad, ok := lost[g.Pool]
+		if !ok {
+			continue
 		}
+		if err != nil || backed.debt.Less(backed.supply) {
+			return nil, fmt.Errorf("bad debt of %s is recorded for a borrower whose supply exceeds the debt", g.Pool)
+		}
+		shares := backed.excess(&c, g.Debt)
+		if amount := c.MulDivCeil(shares, g.BorrowIndex, fixed.Ray); bad.Debt != amount || shares != cmp.Or(bad.Shares, g.Debt) {
+			return nil, fmt.Errorf("bad debt of %s is %s, recorded %s", g.Pool, amount, bad.Debt)
+		}
+		legs[i].Debt = c.MulDivCeil(c.Sub(g.Debt, shares), g.BorrowIndex, fixed.Ray)
 	}
 	h, err := weigh(legs)
 	if err != nil || c.Err() != nil {
@@ -224,6 +235,13 @@ func (x *execution) liquidate(r Request) Code {
 	if code != OK {
 		return code
 	}
+	if l.writeOffOnly {
+		for _, b := range l.BadDebt {
+			x.emit(Event{Name: EventWrittenOff, Account: borrower, Asset: b.Pool, Amount: b.Debt.String(), Note: r.account})
+		}
+		x.bearBadDebt(borrower, l.BadDebt)
+		return OK
+	}
 	rec, code := l.record(before, s, r.account, borrower, r.Pool, r.CollateralPool, amount)
 	if code != OK {
 		return code
@@ -231,11 +249,7 @@ func (x *execution) liquidate(r Request) Code {
 	a := s.Accounts.at(r.account)
 	a.Liquidated = s.Millis
 	s.Accounts.put(a.ID, a)
-	s.dropEmpty(borrower)
-	for _, b := range l.BadDebt {
-		x.bear(b.Pool, must(fixed.Sub(b.Debt, b.Covered)))
-	}
-	s.refreshRates()
+	x.bearBadDebt(borrower, l.BadDebt)
 	if r.AutoWithdrawTo.Address != "" {
 		rec.Outflow = s.NextOutflow
 		if code := x.autoWithdraw(r, l); code != OK {

@@ -46,6 +46,8 @@ type Loan struct {
 	Phase          LoanPhase `cbor:"12,keyasint"`
 	Outflow        uint64    `cbor:"13,keyasint"` // of the borrow; 0: none
 	Code           Code      `cbor:"14,keyasint"` // why the last look at it changed nothing; "": not looked at, or it did
+
+	Due uint64 `cbor:"15,keyasint,omitempty"` // ledger time, ms, of the next look while it is deferred (loan_defer.go); 0: it is not
 }
 
 const (
@@ -92,6 +94,7 @@ func (x *execution) openLoan(r Request) Code {
 	if l, code = trial.tryTerms(r.account, l); code != OK {
 		return code
 	}
+	x.makeLoanRoom()
 	s.Loans.put(r.account, l)
 	s.putActive(acc)
 	if acc.Credited {
@@ -139,7 +142,7 @@ func (l Loan) open() bool { return l.Phase == LoanWaiting || l.Phase == LoanOver
 // loanUnindexed reports whether an open loan holds coins and is never looked at. Before
 // rules version 3, pruning could leave a loan in this state.
 func (s *State) loanUnindexed(a Account, l Loan) bool {
-	return l.open() && a.Credited && !s.LoansReady.has(a.ID)
+	return l.open() && a.Credited && l.Due == 0 && !s.LoansReady.has(a.ID)
 }
 
 // borrow is the payment that the terms ask for.
@@ -166,7 +169,7 @@ func (x *execution) loanCoins(id AccountID) {
 		l.Phase = LoanOver
 		s.Loans.put(id, l)
 	}
-	s.LoansReady.put(id, l.Until)
+	s.resumeLoan(id)
 	if !s.Catching && s.Opening == nil {
 		x.lookAtLoan(id)
 	}
@@ -184,6 +187,7 @@ func (x *execution) lookAtLoans() {
 	for i := range min(len(ids), maxLoansLooked) {
 		x.lookAtLoan(ids[(start+i)%len(ids)])
 	}
+	x.lookAtDeferredLoans()
 }
 
 func (x *execution) lookAtLoan(id AccountID) {
@@ -201,6 +205,9 @@ func (x *execution) lookAtLoan(id AccountID) {
 	if code != OK && code != l.Code {
 		l.Code = code
 		x.s.Loans.put(id, l)
+	}
+	if x.s.Version >= 3 && x.s.waitsForOwner(id, l, code) {
+		x.s.deferLoan(id)
 	}
 }
 
@@ -225,12 +232,14 @@ func (x *execution) grantLoan(id AccountID, l Loan) Code {
 		return code
 	}
 	s = x.s
-	h, code := s.weighAccount(s.Accounts.at(id), cautious)
+	code = s.passGates(s.Accounts.at(id), s.Params.PriceMaxAge, func(h Health) Code {
+		if fixed.Product(h.CollValue, fixed.New(l.LTV+s.Params.LoanSlippageBps)).Less(h.debt()) {
+			return MaxLTV
+		}
+		return OK
+	})
 	if code != OK {
 		return code
-	}
-	if fixed.Product(h.CollValue, fixed.New(l.LTV+s.Params.LoanSlippageBps)).Less(h.debt()) {
-		return MaxLTV
 	}
 	l.Phase, l.Outflow, l.Code = LoanGranted, o.ID, ""
 	s.Loans.put(id, l)

@@ -11,6 +11,10 @@ import (
 // maxPayees bounds an account's payout list: every payment looks through it.
 const maxPayees = 64
 
+// maxIdlePayees is the bound, from rules version 3 on, until the account is credited. Such
+// accounts are free, and 200,000 full lists would exceed the 1 GiB of a snapshot frame.
+const maxIdlePayees = 4
+
 // Payouts are an account's rules about where its coins may go (spec: requests
 // §4.3).
 type Payouts struct {
@@ -66,7 +70,7 @@ func (x *execution) addPayee(r Request) Code {
 	if p.find(to) >= 0 {
 		return OK
 	}
-	if len(p.Payees) >= maxPayees {
+	if len(p.Payees) >= maxPayees || s.Version >= 3 && len(p.Payees) >= maxIdlePayees && s.Accounts.at(r.account).idle() {
 		return NotAllowed
 	}
 	p.Payees = append(slices.Clone(p.Payees), Payee{To: to, From: s.Millis + s.Params.PayoutDelaySeconds*1000})

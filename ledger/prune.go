@@ -15,12 +15,14 @@ const (
 	pruneMillis = 172_800_000
 	// maxIdle is how many accounts never credited there may be, and how many such
 	// loans. One account more takes the place of the idlest, if that was idle for
-	// ExpirySeconds; otherwise, and for a loan, it is LIMIT.
+	// ExpirySeconds; otherwise it is LIMIT. From rules version 3 on, one loan more takes
+	// the place of the oldest in the same way; before, it is always LIMIT.
 	maxIdle = 100_000
 	// maxPruned bounds what one 15 s beat drops.
 	maxPruned = 512
 	// MaxOpenLoans is how many simple loans may hold coins and not be settled
-	// before a further one is LIMIT: each is looked at again and again.
+	// before a further one is LIMIT: each is looked at again and again. From rules
+	// version 3 on there is no such limit, because dust could reach it (loan_defer.go).
 	MaxOpenLoans = 10_000
 )
 
@@ -58,6 +60,10 @@ func (s *State) room(loan bool) bool {
 	switch {
 	case s.Accounts.len() >= maxAccounts:
 		return false
+	case loan && s.Version >= 3:
+		// By its age, not its activity: its owner could keep the oldest loan active for free.
+		_, id, _ := s.IdleLoans.first()
+		return s.IdleLoans.len() < maxIdle || s.Accounts.at(id).Opened+s.Params.ExpirySeconds*1000 < s.Millis
 	case loan:
 		return s.IdleLoans.len() < maxIdle && s.LoansReady.len() < MaxOpenLoans
 	case s.Idle.len() < maxIdle:
@@ -70,6 +76,13 @@ func (s *State) room(loan bool) bool {
 // makeRoom drops the idlest account where room found no other.
 func (x *execution) makeRoom() {
 	if _, id, ok := x.s.Idle.first(); ok && x.s.Idle.len() >= maxIdle {
+		x.prune(id)
+	}
+}
+
+// makeLoanRoom drops the oldest empty loan if their table is full.
+func (x *execution) makeLoanRoom() {
+	if _, id, ok := x.s.IdleLoans.first(); ok && x.s.Version >= 3 && x.s.IdleLoans.len() >= maxIdle {
 		x.prune(id)
 	}
 }

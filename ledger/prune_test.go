@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/address"
@@ -66,4 +67,70 @@ func TestPruningLoanThatHoldsDust(t *testing.T) {
 		c.later(73 * hourMillis)
 		settled(t, c)
 	})
+}
+
+func TestEmptyLoansKeepNobodyOut(t *testing.T) {
+	c, _, _ := lent(t, underRules(3))
+	c.broken = true // Check would walk all of them after every command.
+	flooder, other := btcWallet(50), btcWallet(51)
+	oldest := c.openLoan(flooder, 1)
+	c.tick(1000)
+	model := c.openLoan(flooder, 2)
+	for i := 0; c.s.IdleLoans.len() < maxIdle; i++ { // The others are copies, for speed.
+		a := c.s.Accounts.at(model)
+		a.ID = fmt.Sprintf("%032x", i)
+		c.s.Loans.put(a.ID, c.loan(model))
+		c.s.Accounts.put(a.ID, a)
+		c.s.IdleLoans.put(idleKey(c.loan(model).Until, a.ID), a.ID)
+	}
+	c.s.Accounts.fold()
+	open := func(s *State) Code { return s.Apply(Command{Intent: other.sign(c.loanText(other, 1))}) }
+	if code := open(c.s); code != Limit {
+		t.Errorf("while the text that opened the oldest loan may be valid: %s", code)
+	}
+
+	c.later(c.s.Params.ExpirySeconds * 1000)
+	c.refreshFees()
+	c.refresh()
+	c.accepts(flooder, address.Command{Action: address.ActionCancel}, func(a *address.Command) { // Activity does not protect it.
+		a.Account, a.Nonce = must(hexBytes16(oldest)), c.s.Accounts.at(oldest).Nonce
+	})
+	older := c.s.View()
+	older.Version = 2
+	if code := open(older); code != Limit {
+		t.Errorf("under rules 2: %s", code)
+	}
+	if code := open(c.s); code != OK || c.s.Accounts.has(oldest) || c.s.IdleLoans.len() != maxIdle {
+		t.Errorf("%s; the oldest loan is kept: %v; %d empty loans", code, c.s.Accounts.has(oldest), c.s.IdleLoans.len())
+	}
+}
+
+func TestFundedLoansKeepNobodyOut(t *testing.T) {
+	c, _, _ := lent(t, underRules(3))
+	for i := range MaxOpenLoans {
+		c.s.LoansReady.put(fmt.Sprintf("%032x", i), 1)
+	}
+	if code := c.s.Apply(Command{Intent: btcWallet(50).sign(c.loanText(btcWallet(50), 1))}); code != OK {
+		t.Errorf("with %d loans that hold coins: %s", MaxOpenLoans, code)
+	}
+}
+
+func TestFreeAccountsListFewPayees(t *testing.T) {
+	for version, want := range map[uint64]Code{2: OK, 3: NotAllowed} {
+		c, w := running(t, underRules(version)), ethWallet(31)
+		id := c.open(w)
+		add := func(i int) Code { return c.payees(w, address.ActionAddPayoutAddress, ethWallet(100+i).id) }
+		for i := range maxIdlePayees {
+			if code := add(i); code != OK {
+				t.Fatalf("rules %d: payee %d: %s", version, i, code)
+			}
+		}
+		if code := add(maxIdlePayees); code != want {
+			t.Errorf("rules %d: one more: %s, want %s", version, code, want)
+		}
+		c.send(id, "100000")
+		if code := add(maxIdlePayees); code != OK {
+			t.Errorf("rules %d: one more after a deposit: %s", version, code)
+		}
+	}
 }

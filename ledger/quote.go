@@ -111,7 +111,7 @@ func (s *State) PositionOf(id AccountID) ([]PositionView, HealthView) {
 		if err != nil {
 			return nil, HealthView{Code: Arith}
 		}
-		all = all && priced
+		all = all && (priced || v.worthlessUnpriced(at))
 		legs = append(legs, l)
 		p := PositionView{
 			Pool: l.Pool, Decimals: l.Decimals, Supplied: l.Supply, Collateral: l.Collateral, Owed: l.Debt, Priced: priced,

@@ -138,7 +138,7 @@ func (s *State) refusalNumbers(r Request, code Code) (limit, found string) {
 		case address.ActionOpenAccount:
 			return strconv.Itoa(maxIdle), strconv.Itoa(s.Idle.len())
 		case address.ActionOpenLoan:
-			if s.LoansReady.len() >= MaxOpenLoans {
+			if s.Version < 3 && s.LoansReady.len() >= MaxOpenLoans {
 				return strconv.Itoa(MaxOpenLoans), strconv.Itoa(s.LoansReady.len())
 			} else if s.IdleLoans.len() >= maxIdle {
 				return strconv.Itoa(maxIdle), strconv.Itoa(s.IdleLoans.len())
@@ -214,7 +214,7 @@ func (s *State) minimumNumbers(c *address.Command, amount fixed.Int) (limit, fou
 func (s *State) seizureNumbers(c *address.Command, code Code, amount fixed.Int) (limit, found string) {
 	v := s.synced(hex16(c.Borrower))
 	debtor := v.Accounts.at(hex16(c.Borrower))
-	legs, ok := v.legs(debtor, asClosed)
+	legs, ok := v.legs(debtor, generous)
 	h, err := weigh(legs)
 	p := v.Pools.at(c.CollateralPool).Param
 	coll := slices.IndexFunc(legs, func(g leg) bool { return g.Pool == c.CollateralPool })

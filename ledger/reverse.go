@@ -131,6 +131,7 @@ func (s *State) clawBack(in Inflow) Code {
 	at.Supply, p.SupplyShares = c.Sub(at.Supply, burn), c.Sub(p.SupplyShares, burn)
 	owes := c.MulDivCeil(c.Sub(left, part), fixed.Ray, p.BorrowIndex)
 	at.Debt, p.DebtShares = c.Add(at.Debt, owes), c.Add(p.DebtShares, owes)
+	s.noteReversalDebt(&c, in.Account, in.Asset, c.Sub(left, part))
 	p.Missing, p.Credited = c.Add(p.Missing, left), c.Sub(p.Credited, left)
 	return s.store(&c, a, at, p)
 }

@@ -292,6 +292,9 @@ func (f *finder) weighLegs(a *Account) (o outcome, below bool) {
 	f.legs, f.at = f.legs[:0], f.at[:0]
 	for _, at := range a.Positions {
 		i := f.number(at.Pool)
+		if i >= 0 && !f.quotes[i].priced && f.s.worthlessUnpriced(at) {
+			continue // Its first price can only raise HF, so the marks will hold.
+		}
 		if i < 0 || !f.quotes[i].priced {
 			return everyTime, false
 		}

@@ -125,6 +125,9 @@ type State struct {
 
 	Converting *Conversion `cbor:"120,keyasint,omitempty"` // accounts are being converted to rules version 3 (rules3.go); replaced, never written to
 
+	LoansDeferred table[string, AccountID]    `cbor:"121,keyasint,omitzero"` // simple loans that wait for their owners, by when they are due (loan_defer.go)
+	ReversalDebts table[string, ReversalDebt] `cbor:"122,keyasint,omitzero"` // by "account/asset" (liquidation_writeoff.go)
+
 	Listing `cbor:"-"` // in force, from these two (list)
 
 	frozen bool // readers share it; nobody writes to it
@@ -427,6 +430,8 @@ func (s *State) share() {
 	s.Payouts.share()
 	s.Loans.share()
 	s.LoansReady.share()
+	s.LoansDeferred.share()
+	s.ReversalDebts.share()
 	s.Idle.share()
 	s.IdleLoans.share()
 	s.Wanted.share()

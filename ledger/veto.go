@@ -45,7 +45,7 @@ func (x *execution) object(r Request) Code {
 	}
 	list := slices.DeleteFunc(slices.Clone(b.Objections), func(o Objection) bool { return o.Account == r.account })
 	if len(list) == maxObjections {
-		least := slices.MinFunc(list, func(a, b Objection) int { return a.Value.Cmp(b.Value) })
+		least := s.leastObjection(list)
 		if !least.Value.Less(own) {
 			return Limit
 		}
@@ -55,6 +55,20 @@ func (x *execution) object(r Request) Code {
 	s.Ballots.put(key, b)
 	x.emit(Event{Name: "objection", Account: r.account, Amount: own.String(), Note: key})
 	return OK
+}
+
+// leastObjection is the one that gives way in a full list. From rules version 3 on it is
+// chosen by what each counts for now: otherwise the same coins, moved from account to
+// account, could fill the list with objections that count for nothing.
+func (s *State) leastObjection(list []Objection) Objection {
+	if s.Version >= 3 {
+		list = slices.Clone(list)
+		for i, o := range list {
+			now, _ := s.stake(o.Account)
+			list[i].Value = lesser(o.Value, now)
+		}
+	}
+	return slices.MinFunc(list, func(a, b Objection) int { return a.Value.Cmp(b.Value) })
 }
 
 // stake is what an account has in the pools beyond what it owes, USD · 10⁸.
