@@ -268,6 +268,9 @@ func (b *bot) words(e botEvent) string {
 		return s
 	case "liquidated":
 		l := e.Liquidated
+		if l.WrittenOff != "" {
+			return fmt.Sprintf("had bad debt of %s written off: %s", l.Borrower, usd(l.WrittenOff))
+		}
 		s := fmt.Sprintf("liquidated %s: repaid %s, gained %s, profit %s", l.Borrower, amount(l.Debt, l.Repaid), amount(l.Collateral, l.Gained), usd(l.Profit))
 		if l.Outflow != 0 {
 			s += fmt.Sprintf("; outflow %d withdraws it, for %s at most", l.Outflow, amount(l.Collateral, l.MaxFee))

@@ -141,7 +141,7 @@ var advice = map[ledger.Code]string{
 	ledger.Arith:               "the numbers do not fit: ask for another amount",
 	ledger.Grace:               "the borrower has only just become unhealthy, or his repayment is on its way: try again after the next price round",
 	ledger.NotClosing:          "the liquidation does not close the position as it must",
-	ledger.DeficitLimit:        "the pool has a deficit, and the account has withdrawn its part of what is left: ask for less, or wait",
+	ledger.DeficitLimit:        "the pool has a deficit, and the account has withdrawn or spent its part of what is left: ask for less, or wait",
 	ledger.FeeTooHigh:          "the fee quote is above Max fee: see the pool's suggested one and sign again",
 	ledger.OutflowCap:          "too much is on its way out: wait for open outflows, or ask for less",
 	ledger.Limit:               "the ledger is at a stated limit: send the same text again later",

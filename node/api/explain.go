@@ -311,7 +311,13 @@ func (v view) explainAfter(step stepper, r recorded, z ledger.Seizure) {
 	}
 	for _, b := range r.BadDebt {
 		for i, g := range legs {
-			if g.Pool == b.Pool {
+			if g.Pool == b.Pool && !b.Shares.IsZero() {
+				part := c.MulDivCeil(b.Shares, g.BorrowIndex, fixed.Ray)
+				step("bad debt of "+b.Pool, part.String(), b.Debt.String(),
+					"of the %s still owed, %s exceed what the remaining supply is worth and are written off; the treasury covers %s of them",
+					g.amount(g.debt), g.amount(part), g.amount(b.Covered))
+				left[i].Debt = c.Sub(left[i].Debt, b.Shares)
+			} else if g.Pool == b.Pool {
 				step("bad debt of "+b.Pool, g.debt.String(), b.Debt.String(), "no collateral is left, so the %s still owed are written off; the treasury covers %s of them", g.amount(g.debt), g.amount(b.Covered))
 				left[i].Debt = fixed.Int{}
 			}

@@ -223,7 +223,8 @@ func (v view) rows(r history.Record, account ledger.AccountID) []client.HistoryR
 // payout has an event for each of its states, and a deposit one when it is seen.
 func moves(e ledger.Event) bool {
 	switch e.Name {
-	case "credited", "suspended", "reversed", "repaid-from-supply", "covered", "bond-locked", "bond-released", ledger.EventLiquidated, ledger.EventLiquidates:
+	case "credited", "suspended", "reversed", "repaid-from-supply", "covered", "bond-locked", "bond-released", ledger.EventLiquidated, ledger.EventLiquidates,
+		"bond-deposit-forwarded", ledger.EventWrittenOff:
 		return true
 	}
 	return e.Name == "outflow-state" && e.Note == ledger.Paid.String()

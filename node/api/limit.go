@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
@@ -21,6 +22,10 @@ const (
 	accountPerSecond, accountBurst = 1, 20   // a person signs slower; a bot gets 3,600 an hour
 	probesPerSecond, probesBurst   = 10, 100 // of their own: a busy node is not to be restarted for it
 	asksPerSecond, asksBurst       = 5, 50   // of the node's chain endpoint, by all callers together: some are paid by the call
+	// Opening an account or a simple loan is free, and adds up to ten addresses that are
+	// watched for ever. At this rate one address opens 4,420 in the three days that an
+	// empty loan is kept, far from the 100,000 that fill the ledger's table.
+	opensPerMinute, opensBurst = 1, 100
 	// maxBuckets bounds the memory of one kind. When all are taken, those that
 	// are full again are forgotten; when none is, strangers share one.
 	maxBuckets = 16_384
@@ -92,6 +97,19 @@ func (b *buckets) filled(x bucket, now time.Time) float64 {
 type callerKey struct{}
 
 func hasLimits(ctx context.Context) bool { return ctx.Value(callerKey{}) != nil }
+
+// limitOpens counts a request that opens an account or a loan against its caller, and
+// returns the problem if the caller has opened too many.
+func (s *server) limitOpens(ctx context.Context, action string) *client.Problem {
+	who, limited := ctx.Value(callerKey{}).(string)
+	if !limited || action != address.ActionOpenAccount && action != address.ActionOpenLoan {
+		return nil
+	}
+	if after, ok := s.opens.take(who, time.Now()); !ok {
+		return s.tooMany(fmt.Sprintf("%d new account or loan a minute of one address", opensPerMinute), after)
+	}
+	return nil
+}
 
 // limited sheds what one address asks too much of.
 func (s *server) limited(next http.Handler) http.Handler {

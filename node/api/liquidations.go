@@ -41,6 +41,9 @@ func (s *server) atRisk(_ context.Context, v view, in *atRiskInput) (*client.AtR
 		a := client.AtRiskAccount{
 			ID: r.Account, Debt: r.DebtValue.String(), Collateral: r.CollValue.String(), Since: at(r.Since), Code: string(r.Code),
 		}
+		if !r.BadDebt.IsZero() {
+			a.BadDebt = r.BadDebt.String()
+		}
 		if r.HF != nil {
 			exact, shown := r.HF.String(), ledger.DisplayHF(r.HF)
 			a.HealthFactor, a.HealthFactorShown = &exact, &shown

@@ -84,11 +84,17 @@ func (s *server) postRequest(ctx context.Context, in *postInput) (*postReply, er
 		return nil, s.notLogged(v, r, intent, refused)
 	}
 	id, account := r.ID, accountID(r.Command)
+	if why := v.Shield(r); why != "" {
+		return nil, s.withID(s.shielded(v, why), id)
+	}
 	// Counted behind the signature: before it, anybody could use up another's.
 	if hasLimits(ctx) {
 		if after, ok := s.byAccount.take(account, time.Now()); !ok {
 			return nil, s.withID(s.tooMany(fmt.Sprintf("%d requests a second of one account", accountPerSecond), after), id)
 		}
+	}
+	if p := s.limitOpens(ctx, r.Action); p != nil {
+		return nil, s.withID(p, id)
 	}
 	s.posted.add(id, waiting{account: account, nonce: r.Nonce})
 	f, err := s.fly(ctx, id, intent)
@@ -107,6 +113,13 @@ func (s *server) postRequest(ctx context.Context, in *postInput) (*postReply, er
 		return nil, s.withID(s.answer(f.err), id)
 	}
 	return s.applied(s.view(), r, f.outcome)
+}
+
+// shielded is the answer to a request that would harm a cluster under older rules.
+func (s *server) shielded(v view, why string) *client.Problem {
+	p := s.problem(ledger.NotAllowed, "")
+	p.Detail, p.AsOf = why, v.Height
+	return p
 }
 
 // intentOf is the command that a submission asks for, in its one spelling.
@@ -543,6 +556,9 @@ func (s *server) previewRequest(ctx context.Context, in *previewInput) (*reply[c
 		return nil, s.problem(ledger.Malformed, "render it again: "+err.Error())
 	}
 	state, refused := v.Preview(c)
+	if v.Shield(c) != "" {
+		state, refused = v.State, ledger.RefusalRecord{Code: ledger.NotAllowed}
+	}
 	after, code := view{state}, refused.Code
 	out := client.Preview{Code: string(code), Limit: refused.Limit, Found: refused.Found}
 	out.AsOf = v.Height

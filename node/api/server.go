@@ -60,7 +60,7 @@ type server struct {
 	history *history.Store
 	posted  *posted
 
-	calls, posts, byAccount, probed, asked *buckets
+	calls, posts, opens, byAccount, probed, asked *buckets
 
 	proxies Proxies
 	closing <-chan struct{} // ends streams; nil: never
@@ -128,6 +128,7 @@ func build(b Backend, cfg Config, title string) (*server, *http.ServeMux, huma.A
 	s := &server{
 		b: b, log: cfg.Log, history: cfg.History, posted: newPosted(), closing: cfg.Closing,
 		calls: newBuckets(callsPerSecond, callsBurst), posts: newBuckets(postsPerSecond, postsBurst),
+		opens:     newBuckets(opensPerMinute/60.0, opensBurst),
 		byAccount: newBuckets(accountPerSecond, accountBurst), probed: newBuckets(probesPerSecond, probesBurst),
 		asked: newBuckets(asksPerSecond, asksBurst), proxies: cfg.Proxies,
 		reading: make(chan struct{}, booksAtOnce), flights: map[ledger.Hash]*flight{}, streams: map[string]int{},

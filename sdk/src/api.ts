@@ -932,6 +932,8 @@ export interface components {
             next?: string;
         };
         AtRiskAccount: {
+            /** @description USD · 10⁸ of debt that anybody may have written off now, by a Liquidate request that names a collateral pool in which the account has nothing to seize */
+            badDebtValue?: string;
             /**
              * @description OK, or why nobody may liquidate it now, such as GRACE or PRICE_SUSPECT
              * @enum {string}

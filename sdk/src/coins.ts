@@ -20,9 +20,9 @@ const words = (text: string): string[] => text.split(' ')
 
 /** Decimals of fields that are no coins: USD, WAD and RAY. */
 const scales = new Map([
-  ...words('low high twap price priceHigh liquidationPrice collateralValue debtValue borrowableValue suppliedValue owedValue').map(
-    f => [f, 8] as const,
-  ),
+  ...words(
+    'low high twap price priceHigh liquidationPrice collateralValue debtValue badDebtValue borrowableValue suppliedValue owedValue',
+  ).map(f => [f, 8] as const),
   ...words('healthFactor healthFactorBefore healthFactorAfter').map(f => [f, 18] as const),
   ...words('utilisation supplyRate borrowRate supplyApy borrowApy clearingRate supplyIndex borrowIndex').map(f => [f, 27] as const),
 ])

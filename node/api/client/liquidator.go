@@ -69,6 +69,10 @@ type Liquidated struct {
 	Outflow    uint64 `json:"outflow,omitempty"` // that withdraws what was gained
 	MaxFee     string `json:"maxFee,omitempty"`  // of that, in the collateral
 	Kept       string `json:"kept,omitempty"`    // code that kept what was gained from leaving at once
+
+	// WrittenOff is the value of bad debt, USD · 10⁸, if the request only had that written
+	// off. Nothing was repaid or gained then.
+	WrittenOff string `json:"writtenOff,omitempty"`
 }
 
 // Skipped is a borrower who is left alone, and why: a code of the ledger, or one
@@ -86,6 +90,7 @@ type offer struct {
 	profit         *big.Int // USD · 10⁸
 	unit           *big.Rat // value of a base unit of the collateral, USD · 10⁸
 	fresh          bool     // weighed since the last liquidation
+	limit          *big.Int // of a liquidation that was refused: the bound that the refusal names
 }
 
 // round is what one round reads once.
@@ -129,6 +134,9 @@ func (l *Liquidator) Round(ctx context.Context, took func(Liquidated), skipped f
 		return err
 	}
 	offers, err := r.offers(ctx, page.Accounts, skipped)
+	if err == nil {
+		err = r.writeOffAll(ctx, page.Accounts, offers, took, skipped)
+	}
 	if err == nil {
 		err = r.takeAll(ctx, offers, took, skipped)
 	}
@@ -208,11 +216,7 @@ func (r *round) takeAll(ctx context.Context, offers []offer, took func(Liquidate
 		var refused *Problem
 		if errors.As(err, &refused) && refused.LogIndex != 0 {
 			offers = slices.Delete(offers, i, i+1)
-			r.skip(Skipped{Borrower: o.Borrower, Code: refused.Code, Detail: refused.Detail}, skipped)
-			if r.resting == nil {
-				r.resting = map[string]time.Time{}
-			}
-			r.resting[o.Borrower] = r.cluster.LedgerTime.Add(restAfter)
+			r.rest(o.Borrower, refused, skipped)
 			continue
 		}
 		if err != nil {
@@ -226,6 +230,15 @@ func (r *round) takeAll(ctx context.Context, offers []offer, took func(Liquidate
 		}
 	}
 	return nil
+}
+
+// rest leaves a borrower alone for a while after the ledger refused a request about them.
+func (r *round) rest(borrower string, refused *Problem, skipped func(Skipped)) {
+	r.skip(Skipped{Borrower: borrower, Code: refused.Code, Detail: refused.Detail}, skipped)
+	if r.resting == nil {
+		r.resting = map[string]time.Time{}
+	}
+	r.resting[borrower] = r.cluster.LedgerTime.Add(restAfter)
 }
 
 // best is the index of the most profitable offer.
@@ -253,6 +266,10 @@ func (r *round) weigh(ctx context.Context, borrower string) (found offer, code s
 	pairs, code := pairsOf(own.Health.Positions, his.Health.Positions)
 	for _, p := range pairs {
 		o, refused, err := r.try(ctx, Liquidation{Borrower: borrower, Debt: p.debt.Pool, Collateral: p.coll.Pool, Amount: p.amount()})
+		if err == nil && refused == "DEFICIT_LIMIT" && o.limit.Sign() > 0 { // Only that much of the supply may be spent.
+			p.own.Supplied = o.limit.String()
+			o, refused, err = r.try(ctx, Liquidation{Borrower: borrower, Debt: p.debt.Pool, Collateral: p.coll.Pool, Amount: p.amount()})
+		}
 		if err != nil {
 			return found, "", err
 		}
@@ -297,7 +314,7 @@ func (r *round) pool(id string) Pool {
 func (r *round) try(ctx context.Context, ask Liquidation) (o offer, code string, err error) {
 	p, err := r.preview(ctx, ask)
 	if err != nil || p.Code != "OK" {
-		return o, p.Code, err
+		return offer{limit: number(p.Limit)}, p.Code, err
 	}
 	o = offer{Liquidation: ask, fresh: true, repaid: new(big.Int), gained: new(big.Int), profit: new(big.Int), unit: new(big.Rat)}
 	before := map[string]Position{}

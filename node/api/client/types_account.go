@@ -212,6 +212,7 @@ type AtRiskAccount struct {
 	Debt              string    `json:"debtValue"`
 	Since             time.Time `json:"since" doc:"when the ledger first found it there"`
 	Code              string    `json:"code" doc:"OK, or why nobody may liquidate it now, such as GRACE or PRICE_SUSPECT"`
+	BadDebt           string    `json:"badDebtValue,omitempty" doc:"USD · 10⁸ of debt that anybody may have written off now, by a Liquidate request that names a collateral pool in which the account has nothing to seize"`
 }
 
 // Proof is an account's place under a certified root, for coffer verify-proof.

@@ -1,0 +1,78 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"math/big"
+	"slices"
+)
+
+// leastWriteOff is 1 USD. Interest adds a little bad debt at every accrual, and each
+// write-off costs a place in the log.
+var leastWriteOff = big.NewInt(100_000_000)
+
+// writeOffAll has the bad debt of the borrowers written off whom no offer liquidates. It
+// gains nothing, but it keeps other lenders from withdrawing ahead of the loss.
+func (r *round) writeOffAll(ctx context.Context, list []AtRiskAccount, offers []offer, took func(Liquidated), skipped func(Skipped)) error {
+	for _, a := range list {
+		_, resting := r.resting[a.ID]
+		if number(a.BadDebt).Cmp(leastWriteOff) < 0 || a.ID == r.Account || resting || slices.ContainsFunc(offers, func(o offer) bool { return o.Borrower == a.ID }) {
+			continue
+		}
+		ask, ok, err := r.writeOffRequest(ctx, a.ID)
+		if err != nil {
+			return err
+		}
+		if !ok {
+			continue
+		}
+		done, err := r.submitWriteOff(ctx, ask)
+		var refused *Problem
+		switch {
+		case errors.As(err, &refused) && refused.LogIndex != 0:
+			r.rest(a.ID, refused, skipped)
+		case err != nil:
+			return err
+		default:
+			took(Liquidated{
+				Borrower: a.ID, Debt: ask.Debt, Collateral: ask.Collateral, Repaid: "0", Gained: "0", Profit: "0",
+				Request: done.ID, LogIndex: done.LogIndex, WrittenOff: a.BadDebt,
+			})
+		}
+	}
+	return nil
+}
+
+// writeOffRequest finds a request that the node previews as accepted. It offers one base
+// unit, so a node that lies about the borrower cannot make it spend more than that.
+func (r *round) writeOffRequest(ctx context.Context, borrower string) (ask Liquidation, ok bool, err error) {
+	account, err := r.Client.Account(ctx, borrower)
+	if err != nil {
+		return ask, false, err
+	}
+	positions := account.Health.Positions
+	empty := slices.IndexFunc(r.pools, func(pool Pool) bool {
+		return !slices.ContainsFunc(positions, func(p Position) bool { return p.Pool == pool.ID && number(p.Collateral).Sign() > 0 })
+	})
+	for _, debt := range positions {
+		if number(debt.Owed).Sign() == 0 {
+			continue
+		}
+		ask = Liquidation{Borrower: borrower, Debt: debt.Pool, Collateral: debt.Pool, Amount: "1"}
+		if number(debt.Collateral).Sign() > 0 && empty >= 0 {
+			ask.Collateral = r.pools[empty].ID
+		}
+		if p, err := r.preview(ctx, ask); err != nil || p.Code == "OK" {
+			return ask, err == nil, err
+		}
+	}
+	return ask, false, nil
+}
+
+func (r *round) submitWriteOff(ctx context.Context, ask Liquidation) (*Request, error) {
+	a, err := r.Client.PrepareLiquidation(ctx, r.Signer.ID(), r.Account, ask)
+	if err != nil {
+		return nil, err
+	}
+	return r.Client.Submit(ctx, r.Signer, a)
+}
