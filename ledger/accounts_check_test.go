@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
 // A command that leaves an account which Check would reject is undone at once.
@@ -98,5 +99,38 @@ func TestOversizedAccountLoadsUntilItIsConverted(t *testing.T) {
 	c.restart()
 	if got := c.s.Accounts.at(a.ID).Refused; len(got) != maxRefused || got[maxRefused-1] != a.Refused[len(a.Refused)-1] {
 		t.Errorf("%d refused destinations are left, want the newest %d", len(got), maxRefused)
+	}
+}
+
+// Two bonds of one member each owe the other's asset. Adding to one pays the other's debt
+// with all of it, and leaves it with nothing but its own debt.
+func TestBondWithOnlyDebtLoadsAndIsWrittenOff(t *testing.T) {
+	c, lender, saver := lent(t, underRules(2))
+	member := c.s.Epoch().Members[0].ID
+	c.accepts(lender, c.lock(0, "usdt.eth", "100000000"))
+	c.accepts(saver, c.lock(0, "btc", "10000000"))
+	for _, loss := range []struct{ pool, units string }{{"btc", "1000"}, {"usdt.eth", "500000000"}} {
+		p := c.s.Pools.at(loss.pool)
+		p.Cash, p.Deficit, p.FeeLosses = must(fixed.Sub(p.Cash, n(loss.units))), n(loss.units), must(fixed.Add(p.FeeLosses, n(loss.units)))
+		c.s.Pools.put(loss.pool, p)
+		(&execution{s: c.s}).takeOver(loss.pool, n(loss.units))
+	}
+	outpoint, coin, _ := c.s.Coins.first() // Custody has lost the same 1,000 sat.
+	coin.Sats -= 1000
+	c.s.Coins.put(outpoint, coin)
+	c.accepts(lender, c.lock(0, "usdt.eth", "1000000"))
+	bond := c.s.BondID(member, "usdt.eth")
+	if a := c.s.Accounts.at(bond); !c.s.supplyShares(bond, "usdt.eth").IsZero() || !a.indebted() {
+		t.Fatalf("the bond has %+v", a.Positions)
+	}
+	c.restart()
+
+	c.voteRules3()
+	c.restart()
+	cmd := c.liquidate(saver, "max", "", "0")
+	cmd.Borrower, cmd.Pool, cmd.Amount = must(hexBytes16(bond)), "btc", c.s.Grammar().MaxAmount("btc")
+	c.accepts(lender, cmd)
+	if c.s.Bonds.has(bond) {
+		t.Errorf("after the write-off the bond has %+v", c.s.Accounts.at(bond).Positions)
 	}
 }
