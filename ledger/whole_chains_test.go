@@ -1,0 +1,510 @@
+package ledger
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/fixed"
+)
+
+// This file is the whole-ledger test's model of time, markets and chains. It derives its facts
+// from what the ledger has planned and asks for.
+
+// wholePayee is how an address behaves when it is paid.
+type wholePayee uint8
+
+const (
+	payeePlain     wholePayee = iota
+	payeeRefuses              // estimates say that the payment would fail
+	payeeSilent               // no estimate is ever answered
+	payeeReverts              // estimates succeed, and the payment then fails
+	payeeCostly               // the payment costs the most that is allowed
+	payeeTooCostly            // the payment costs one unit more than that
+	payeeBehaviours
+)
+
+// pass lets time pass. A long gap is skipped in one step, as by cluster.later.
+func (w *wholeWorld) pass(ms uint64) {
+	const attested = 15_000
+	if ms > attested {
+		w.note("   %d ms pass", ms)
+		w.s.Millis += ms - attested
+		w.s.Raw, ms = w.s.Millis, attested
+		w.reportFees()
+	}
+	w.catchUp(w.s.Millis + ms)
+}
+
+// catchUp has all nodes attest their clocks until ledger time has reached a moment, and then
+// report what they see.
+func (w *wholeWorld) catchUp(millis uint64) {
+	w.reportBlocks()
+	for again := true; again; again = w.s.Millis < millis {
+		for _, m := range slices.Concat(w.s.Epoch().Members, w.s.Followers()) {
+			w.say(m.ID, KindClock, Clock{Millis: millis})
+		}
+	}
+	w.reportFees()
+	w.reportPrices()
+}
+
+func (w *wholeWorld) reportBlocks() {
+	var reports []HeightReport
+	for _, c := range w.s.Chains {
+		if w.outages[c.Name] {
+			continue
+		}
+		if address.ChainOf(c.Name).Recent {
+			w.heights[c.Name] += RecentEvery
+		}
+		if h := w.heights[c.Name]; h > w.s.Tips.at(c.Name).Height {
+			reports = append(reports, HeightReport{Chain: c.Name, Height: h, Hash: w.block(c.Name)})
+		}
+	}
+	if len(reports) > 0 {
+		w.agree(KindHeight, reports)
+	}
+}
+
+// reportRecent names a recent block where a queued or open transaction may need one.
+func (w *wholeWorld) reportRecent() {
+	for _, c := range w.s.Chains {
+		if address.ChainOf(c.Name).Recent && !w.outages[c.Name] && w.s.Queue.len()+w.s.Live.len()+w.s.Waiting.len() > 0 {
+			w.heights[c.Name] += RecentEvery
+			w.agree(KindRecent, RecentFact{Chain: c.Name, Height: w.heights[c.Name] / RecentEvery * RecentEvery, Hash: w.block(c.Name)})
+		}
+	}
+}
+
+func (w *wholeWorld) block(chain string) string { return fmt.Sprint(chain, "-", w.heights[chain]) }
+
+func (w *wholeWorld) reportFees() {
+	usual := map[string]FeeReport{
+		Bitcoin: {Rate: 2_000}, Ethereum: {Rate: gweiCore, Tip: gweiCore}, ICP: {Rate: 1}, Solana: {Rate: 1_000, Tip: markerFor},
+	}
+	var reports []FeeReport
+	for _, c := range w.s.Chains {
+		r, agreed := usual[c.Name], w.s.Rates.at(c.Name)
+		r.Chain, r.Rate = c.Name, min(r.Rate*w.feeScale[c.Name], c.MaxRate)
+		if !w.outages[c.Name] && (r.Rate != agreed.Rate || w.s.Millis-agreed.Millis > w.s.Params.FeeMaxAgeMillis/2) {
+			reports = append(reports, r)
+		}
+	}
+	if len(reports) > 0 {
+		w.agree(KindFee, reports)
+	}
+}
+
+// reportPrices closes a round for every price that has changed, is suspect or is getting old.
+func (w *wholeWorld) reportPrices() {
+	var reports []PriceReport
+	round := w.s.Time() / w.s.Params.RoundSeconds
+	for _, a := range w.s.Assets {
+		p, price := w.s.Prices.at(a.ID), fixed.New(w.prices[a.ID])
+		due := p.Low != price || p.Suspect != 0 || w.s.Millis-p.Millis > w.s.Params.PriceMaxAge*1000/2
+		if due && p.Round < round && !w.unpriced[a.ID] {
+			reports = append(reports, PriceReport{Asset: a.ID, Round: round, Price: price, Observed: w.s.Millis})
+		}
+	}
+	if len(reports) > 0 {
+		w.agree(KindPrice, reports)
+	}
+}
+
+// progress is one round in which members and chains do their ordinary work.
+func (w *wholeWorld) progress(ms uint64) {
+	w.pass(ms)
+	w.bringFloats()
+	w.countEther()
+	w.reportRecent()
+	w.pass(1_000)
+	w.estimate()
+	for _, b := range w.payments() {
+		w.confirm(b, true)
+	}
+	w.heights[Bitcoin] += 6
+	w.reportBlocks()
+}
+
+// settle gives a deposit the time to be swept and to become final.
+func (w *wholeWorld) settle() {
+	for range 3 {
+		w.progress(1_000)
+	}
+}
+
+// bringFloats funds the vaults that still wait for their first float.
+func (w *wholeWorld) bringFloats() {
+	for _, c := range w.s.Chains {
+		for _, role := range address.ChainOf(c.Name).Vaults {
+			switch v, ok := w.s.Vault(c.Name, role); {
+			case !ok || w.outages[c.Name]:
+			case w.s.FloatWanted(v):
+				w.transfer(v, btcAsset, must(fixed.MulDivCeil(c.Float, fixed.New(1), fixed.New(2))))
+			case address.ChainOf(c.Name).Float && !w.s.Senders.at(v.Address).Booked:
+				w.agree(KindFloat, FloatFact{Chain: c.Name, Address: v.Address, Amount: c.Float})
+			}
+		}
+	}
+}
+
+func (w *wholeWorld) txID() string { return fmt.Sprintf("%064x", w.next()) }
+
+// transfer sends coins to an address that the cluster watches.
+func (w *wholeWorld) transfer(to Watch, asset string, amount fixed.Int) {
+	w.transferAs(w.txID()+":0", to, asset, amount)
+}
+
+func (w *wholeWorld) transferAs(id string, to Watch, asset string, amount fixed.Int) {
+	w.note("   %s %s arrive at %.12s (account %.6s, purpose %d)", amount, asset, to.Address, to.Account, to.Purpose)
+	w.heights[to.Chain]++
+	if a, _ := w.s.Asset(asset); a.isNative() {
+		w.received[to.Address] = must(fixed.Add(w.received[to.Address], amount))
+		w.countEther()
+		return
+	}
+	if to.Purpose == PurposeRepay && w.s.Params.RepayGraceSec > 0 {
+		w.agree(KindRepaySeen, RepaySeenFact{Chain: to.Chain, ID: id, Address: to.Address, Asset: asset, Amount: amount})
+	}
+	w.agree(KindInflow, InflowFact{
+		Chain: to.Chain, ID: id, Address: to.Address, Asset: asset, Amount: amount, Height: w.heights[to.Chain], Block: w.block(to.Chain),
+	})
+}
+
+// countEther attests the balances of deposit addresses that the ledger is ready to count.
+func (w *wholeWorld) countEther() {
+	native, _ := w.s.Native(Ethereum)
+	for _, at := range slices.Sorted(maps.Keys(w.received)) {
+		from, height := w.s.Senders.at(at), w.heights[Ethereum]
+		balance, err := fixed.Sub(must(fixed.Add(w.received[at], from.Gas)), from.Spent)
+		if total, word := w.s.NativeReceived(at, height, balance); err == nil && word == NativeMore && !w.outages[Ethereum] {
+			w.agree(KindInflow, InflowFact{
+				Chain: Ethereum, ID: NativeID(at, height), Address: at, Asset: native.ID, Amount: total, Height: height, Block: w.block(Ethereum),
+			})
+		}
+	}
+}
+
+// estimate answers the estimates that the ledger asks for.
+func (w *wholeWorld) estimate() {
+	asks := w.s.GasAsks()
+	var reports []GasReport
+	for _, of := range slices.Sorted(maps.Keys(asks)) {
+		if gas, answered := w.costOf(asks[of]); answered {
+			reports = append(reports, GasReport{Of: of, Gas: gas})
+		}
+	}
+	for part := range slices.Chunk(reports, maxReports) {
+		w.agree(KindGas, part)
+	}
+}
+
+// costOf is what members' nodes estimate for a transaction; 0 means that it would fail.
+func (w *wholeWorld) costOf(ask GasAsk) (cost uint64, answered bool) {
+	chain, token, payee := ask.Chain, string(ask.Data), w.payees[ask.To]
+	if chain == "" {
+		chain = Ethereum
+		if token != "" { // a token never runs its payee's code
+			token, payee = ask.To, payeePlain
+		}
+	}
+	switch {
+	case w.outages[chain] || payee == payeeSilent:
+		return 0, false
+	case w.paused[token] || payee == payeeRefuses:
+		return 0, true
+	case payee == payeeCostly && chain != ICP:
+		return ask.most(), true
+	case payee == payeeTooCostly && chain != ICP:
+		return ask.most() + 1, true
+	}
+	return w.usualCost(chain, token), true
+}
+
+func (w *wholeWorld) usualCost(chain, token string) uint64 {
+	switch {
+	case chain == Solana:
+		r := w.s.Rates.at(Solana)
+		return address.ChainOf(Solana).Cost(r.Rate, r.Tip)
+	case chain == ICP && token != "":
+		return tokenFee
+	case chain == ICP:
+		return icpFee
+	case token != "":
+		return 80_000
+	}
+	return transferGas
+}
+
+// payments are the open batches that pay, on chains that work.
+func (w *wholeWorld) payments() []Batch {
+	return slices.DeleteFunc((&cluster{s: w.s}).payments(), func(b Batch) bool { return w.outages[b.Chain] })
+}
+
+// confirm has a transaction of a batch mined, and perhaps become final.
+func (w *wholeWorld) confirm(b Batch, final bool) {
+	if b = w.s.Batches.at(b.ID); b.Done {
+		return
+	}
+	a, mined := b.bodySpent()
+	if !mined {
+		if a = b.Newest(); w.oneIn(4) { // an older transaction wins the race
+			a = pickOne(w, b.Attempts...)
+		}
+		if a.Bitcoin != nil && !w.s.holdsAll(b, a) {
+			return
+		}
+	}
+	f := w.finalFact(b, a)
+	if b.Spent == nil && f.Outcome != OutcomeExpired && (!final || w.oneIn(3)) {
+		w.agree(KindSpent, SpentFact{Batch: b.ID, Body: a.Body, Height: f.Height, Block: f.Block})
+	}
+	if final {
+		w.note("   batch %d is final with outcome %d and fee %s", b.ID, f.Outcome, f.Fee)
+		w.settling = b.Outflows[0]
+		w.agree(KindFinal, f)
+		w.settling = 0
+	}
+}
+
+// finalFact is what the chain makes of a planned transaction.
+func (w *wholeWorld) finalFact(b Batch, a Attempt) FinalFact {
+	w.heights[b.Chain]++
+	f := FinalFact{Batch: b.ID, Body: a.Body, Outcome: OutcomePaid, TxID: w.txID(), Height: w.heights[b.Chain], Block: w.block(b.Chain)}
+	if b.Spent != nil {
+		f.Height, f.Block = b.Spent.Height, b.Spent.Block
+	}
+	o := w.s.Outflows.at(b.Outflows[0])
+	asset, _ := w.s.Asset(o.Asset)
+	payee := w.payees[o.To]
+	if asset.Chain == Ethereum && asset.Token != "" {
+		payee = payeePlain
+	}
+	fails := w.paused[asset.Token] || payee == payeeReverts || payee == payeeRefuses || payee == payeeSilent
+	switch {
+	case a.Bitcoin != nil:
+		f.TxID, f.Fee = a.Bitcoin.TxID(), fixed.New(a.Bitcoin.Fee)
+	case a.Ethereum != nil:
+		tx := a.Ethereum
+		gas, price := min(tx.Gas, w.usualCost(Ethereum, asset.Token)), min(tx.FeeCap, tx.Tip+w.s.Rates.at(Ethereum).Rate)
+		if fails || payee == payeeCostly || w.oneIn(4) {
+			gas, price = tx.Gas, tx.FeeCap
+		}
+		f.Fee = fixed.New(gas * price)
+		kept := must(fixed.MulDivFloor(o.Gross, fixed.New(1), fixed.New(1_000)))
+		if fails {
+			f.Outcome = OutcomeReverted
+		} else if w.tokenFee && o.Kind == OutflowSweep && asset.Token != "" && !kept.IsZero() && !a.Cancels() {
+			f.Kept = &kept
+		}
+	case fails && b.Spent == nil:
+		f.Outcome = OutcomeExpired
+	case address.ChainOf(b.Chain).Float:
+		f.Fee = fixed.New(address.ChainOf(b.Chain).Cost(a.Numbered.Price, a.Numbered.Tip))
+	default:
+		f.Fee = a.Numbered.Fee
+	}
+	if a.Cancels() {
+		f.Outcome = OutcomeSelf
+	}
+	return f
+}
+
+// reportBalance attests that custody holds what the books say, plus a surplus at the vault of
+// a role and minus a shortfall.
+func (w *wholeWorld) reportBalance(asset, role string, surplus, shortfall fixed.Int) {
+	a, _ := w.s.Asset(asset)
+	w.say(w.member(), KindBalance, BalanceFact{Asset: asset})
+	row := w.s.Solvency.at(asset)
+	if row.Open == nil {
+		return
+	}
+	books, _, _ := w.s.booksAt(a, *row.Open)
+	f := BalanceFact{Asset: asset, Asked: row.Open.Asked, Height: row.Open.Height, Block: w.block(a.Chain), Amount: books, Waiting: row.Open.Owed}
+	if a.Chain == Bitcoin {
+		f.Strangers = surplus
+	} else {
+		f.Amount = must(fixed.Add(f.Amount, must(fixed.Add(row.Unattributed, surplus))))
+	}
+	if gas, ok := w.s.Vault(a.Chain, address.RoleGas); ok && a.isNative() {
+		f.AtGas = must(fixed.Add(w.s.Senders.at(gas.Address).Float, row.AtGas))
+		if role == address.RoleGas {
+			f.AtGas = must(fixed.Add(f.AtGas, surplus))
+		}
+	}
+	f.Amount = lessOrZero(f.Amount, shortfall)
+	w.attest(KindBalance, f)
+}
+
+// The operations below are what chains and markets do out of the ordinary.
+
+func (w *wholeWorld) chain() string {
+	a, _ := w.s.Asset(w.asset())
+	return a.Chain
+}
+
+// waitForDeadline lets time pass until just before, at or just after a deadline.
+func (w *wholeWorld) waitForDeadline() {
+	s, p := w.s, w.s.Params
+	deadlines := []uint64{s.Millis + p.AttemptMillis, s.Millis + p.QueueSeconds*1000, s.Millis + pruneMillis + p.LoanWindowSeconds*1000}
+	for _, l := range s.Loans.all() {
+		deadlines = append(deadlines, l.Until, l.Until+pruneMillis)
+	}
+	for _, created := range s.Queue.all() {
+		deadlines = append(deadlines, created+p.QueueSeconds*1000)
+	}
+	for _, b := range s.Bonds.all() {
+		deadlines = append(deadlines, s.BondOpens(b.Member))
+	}
+	deadline, _ := pickWhere(w, deadlines, func(at uint64) bool { return at > s.Millis+1 })
+	w.pass(deadline - s.Millis - 1 + w.rng.Uint64N(3))
+}
+
+// stall stops all members for a while, after which ledger time catches up in its own steps.
+func (w *wholeWorld) stall() {
+	ms := pickOne[uint64](w, 30_000, 30_000, 200_000, 200_000, 200_000, hourMillis, hourMillis, 3*dayMillis)
+	w.note("   the cluster stands still for %d ms", ms)
+	w.catchUp(w.s.Millis + ms)
+}
+
+// movePrices usually moves the prices of the weakest borrower's collateral, so that the health
+// factor ends near 1 or far below it.
+func (w *wholeWorld) movePrices() {
+	assets, bps := []string{w.asset()}, pickOne[uint64](w, 3_000, 9_499, 9_501, 10_501, 15_000)
+	lowest := must(fixed.Mul(fixed.Wad, fixed.New(100)))
+	for _, u := range w.users {
+		h, _ := w.s.Health(u.id)
+		collateral := slices.DeleteFunc(w.s.Pools.keys(), func(pool string) bool {
+			at := w.s.Accounts.at(u.id).position(pool)
+			return at.Supply.IsZero() || !at.Debt.IsZero()
+		})
+		if len(collateral) > 0 && h.HF != nil && h.HF.Less(lowest) && !w.awkward(4) {
+			hfBps, _ := must(fixed.MulDivFloor(*h.HF, fixed.Bps, fixed.Wad)).Uint64()
+			lowest, assets, bps = *h.HF, collateral, pickOne[uint64](w, 10_001, 9_990, 9_400, 7_000, 5_000)*bpsScale/max(hfBps, 1)
+		}
+	}
+	for _, asset := range assets {
+		usual := wholePrices[asset]
+		w.prices[asset] = min(max(w.prices[asset]/100*min(bps, 30_000)/100, usual/50), usual*20)
+		w.note("   the price of %s becomes %d", asset, w.prices[asset])
+	}
+	w.losses = true
+	w.pass(15_000)
+	if !w.awkward(3) { // a later round confirms the jump, and the grace for a first dip ends
+		w.pass(65_000)
+	}
+}
+
+func (w *wholeWorld) toggle(what string, set map[string]bool, key string) {
+	set[key] = !set[key]
+	w.note("   %s %s: %v", what, key, set[key])
+}
+
+func (w *wholeWorld) togglePriceFeed() { w.toggle("price feed stopped,", w.unpriced, w.asset()) }
+
+func (w *wholeWorld) toggleOutage() { w.toggle("outage,", w.outages, w.chain()) }
+
+func (w *wholeWorld) toggleToken() {
+	if a, _ := w.s.Asset(w.asset()); a.Token != "" {
+		w.toggle("token paused,", w.paused, a.Token)
+	}
+}
+
+func (w *wholeWorld) moveFees() {
+	chain := w.chain()
+	w.feeScale[chain], w.losses = pickOne[uint64](w, 1, 2, 5, 100), true
+	w.note("   fees on %s become %d times the usual", chain, w.feeScale[chain])
+	w.pass(feeWindowMillis)
+}
+
+// openPayment returns an open payment, after giving the ledger time to plan one.
+func (w *wholeWorld) openPayment() (Batch, bool) {
+	w.prepare(func() bool { return len(w.payments()) > 0 }, func() {
+		w.withdraw()
+		w.reportRecent()
+		w.pass(1_000)
+		w.estimate()
+	})
+	b := pickOne(w, w.payments()...)
+	return b, b.ID != 0
+}
+
+// onPayment makes an operation of something that happens to an open payment.
+func onPayment(f func(*wholeWorld, Batch)) func(*wholeWorld) {
+	return func(w *wholeWorld) {
+		if b, ok := w.openPayment(); ok {
+			f(w, b)
+		}
+	}
+}
+
+func (w *wholeWorld) mine(b Batch) { w.confirm(b, false) }
+
+func (w *wholeWorld) unmine(b Batch) {
+	w.mine(b)
+	if spent := w.s.Batches.at(b.ID).Spent; spent != nil && !Numbered(b.Chain) {
+		w.attest(KindUnmined, UnminedFact{Batch: b.ID, Block: spent.Block})
+	}
+}
+
+// leaveUnmined lets the chain go on without a payment, so that the ledger replaces it.
+func (w *wholeWorld) leaveUnmined(b Batch) {
+	if b.Chain == Bitcoin {
+		w.attest(KindDescendants, Descendants{Batch: b.ID, Sats: pickOne[uint64](w, 0, 1, 50_000, maxDescendantSats)})
+	}
+	w.heights[Bitcoin] += firstBumpBlocks
+	w.pass(w.s.Params.AttemptMillis + 1)
+}
+
+// contradict has a payment end in a way that puts it on hold.
+func (w *wholeWorld) contradict(b Batch) {
+	w.losses = true
+	switch f := w.finalFact(b, b.Newest()); {
+	case b.Chain == Ethereum && f.Outcome == OutcomePaid && w.oneIn(2):
+		f.Outcome, f.Kept = OutcomeUnclear, nil
+		w.attest(KindFinal, f)
+	case w.oneIn(2):
+		w.mine(b)
+		w.attest(KindDeepFork, DeepForkFact{Chain: b.Chain})
+	default:
+		w.attest(KindSpent, SpentFact{Batch: b.ID, Foreign: true, Height: f.Height, Block: f.Block})
+	}
+}
+
+// spendUnplanned has a transaction that the ledger never planned consume a coin or a nonce.
+func (w *wholeWorld) spendUnplanned() {
+	hot, _ := w.s.Vault(Ethereum, address.RoleHot)
+	f := ForeignFact{Chain: Ethereum, Resource: EthereumAnchor(hot.Address, w.s.Senders.at(hot.Address).Next), TxID: w.txID()}
+	if coin := pickOne(w, slices.Concat(w.s.Coins.keys(), w.s.External.keys())...); coin != "" && !w.oneIn(4) {
+		f.Chain, f.Resource = Bitcoin, coin
+	}
+	f.Height, f.Block, w.losses = w.heights[f.Chain], w.block(f.Chain), true
+	w.attest(KindForeign, f)
+}
+
+// reorganise takes a Bitcoin deposit out of the chain, and may mine it again.
+func (w *wholeWorld) reorganise() {
+	r := pickOne(w, w.s.RecentInflows(Bitcoin)...)
+	if r.ID == "" {
+		return
+	}
+	in := w.s.Inflows.at(r.ID)
+	w.losses = true
+	w.attest(KindReversed, ReversedFact{ID: r.ID, Block: r.Block})
+	if w.oneIn(3) {
+		w.transferAs(r.ID, w.s.Watched.at(Bitcoin+"/"+in.Address), in.Asset, in.Amount)
+	}
+}
+
+func (w *wholeWorld) checkCustody() {
+	var surplus, shortfall fixed.Int
+	asset := w.asset()
+	if w.oneIn(4) {
+		shortfall = w.amount(asset)
+	} else if w.oneIn(2) {
+		surplus = w.amount(asset)
+	}
+	w.reportBalance(asset, address.RoleHot, surplus, shortfall)
+}

@@ -1,0 +1,106 @@
+package ledger
+
+import (
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+// This file says what the runs of the whole-ledger test must reach together.
+
+// wholeCoverage is the set of commands that succeeded, and of events and defects that occurred.
+type wholeCoverage map[string]bool
+
+func actionCovered(action string) string    { return "action " + action }
+func attestationCovered(k Kind) string      { return fmt.Sprint("attestation ", uint8(k)) }
+func proposalCovered(k ProposalKind) string { return fmt.Sprint("proposal ", uint8(k)) }
+func rulesCovered(from, to uint64) string   { return fmt.Sprintf("rules %d to %d", from, to) }
+
+// tookEffect reports whether an attestation did more than add a word to a tally. The code OK does
+// not show that, because it also answers a fact that is out of date.
+func tookEffect(before, after *State) bool {
+	withoutTallies := func(s *State) {
+		for _, key := range s.Tally.keys() {
+			s.dropTally(key)
+		}
+	}
+	return frame(before, withoutTallies) != frame(after, withoutTallies)
+}
+
+// wantedCoverage maps everything that must be reached to its name. The kinds of commands come
+// from the constants in the source, so a new one fails the test until an operation draws it.
+func wantedCoverage(t *testing.T) map[string]string {
+	wanted := map[string]string{}
+	for _, c := range declaredConstants(t, "address") {
+		if strings.HasPrefix(c.name, "Action") {
+			wanted[actionCovered(must(strconv.Unquote(c.literal)))] = c.name
+		}
+	}
+	for _, c := range declaredConstants(t, ".") {
+		if c.typeName != "Kind" && c.typeName != "ProposalKind" {
+			continue
+		}
+		number, err := strconv.ParseUint(c.literal, 0, 8)
+		if err != nil {
+			t.Fatalf("the constant %s needs an explicit number: %v", c.name, err)
+		}
+		if c.typeName == "Kind" {
+			wanted[attestationCovered(Kind(number))] = c.name
+		} else {
+			wanted[proposalCovered(ProposalKind(number))] = c.name
+		}
+	}
+	for from := FirstRules; from < NewestRules; from++ {
+		for to := from + 1; to <= NewestRules; to++ {
+			wanted[rulesCovered(from, to)] = rulesCovered(from, to)
+		}
+	}
+	for _, name := range []string{"account-pruned", "epoch-dropped", "loan-returned", "rules-called-off"} {
+		wanted["event "+name] = "event " + name
+	}
+	return wanted
+}
+
+type declaredConstant struct{ name, typeName, literal string }
+
+// declaredConstants lists the constants of the package in a directory.
+func declaredConstants(t *testing.T, dir string) (all []declaredConstant) {
+	for _, path := range must(filepath.Glob(filepath.Join(dir, "*.go"))) {
+		if strings.HasSuffix(path, "_test.go") {
+			continue
+		}
+		for _, d := range must(parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)).Decls {
+			if d, ok := d.(*ast.GenDecl); ok && d.Tok == token.CONST {
+				all = append(all, constantsOf(d)...)
+			}
+		}
+	}
+	if len(all) == 0 {
+		t.Fatalf("no constants found in %s", dir)
+	}
+	return all
+}
+
+func constantsOf(d *ast.GenDecl) (all []declaredConstant) {
+	for _, spec := range d.Specs {
+		v := spec.(*ast.ValueSpec)
+		for i, name := range v.Names {
+			c := declaredConstant{name: name.Name}
+			if typ, ok := v.Type.(*ast.Ident); ok {
+				c.typeName = typ.Name
+			}
+			if i < len(v.Values) {
+				if literal, ok := v.Values[i].(*ast.BasicLit); ok {
+					c.literal = literal.Value
+				}
+			}
+			all = append(all, c)
+		}
+	}
+	return all
+}

@@ -1,0 +1,211 @@
+package ledger
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/fixed"
+)
+
+// This file ends a run of the whole-ledger test: members lift what they and the chains caused,
+// and honest users must then be served on every chain.
+
+const (
+	// honestMillis bounds each stage of an honest user's business. It leaves room for a few
+	// rounds of batched Bitcoin payouts, and is far below the day after which other users'
+	// queued payouts expire.
+	honestMillis = hourMillis
+	// repairRounds bounds the rounds of votes with which members repair the cluster.
+	repairRounds = 12
+)
+
+// repair ends every outage and has members vote until nothing that they or a chain caused is left.
+// It neither cancels a user's payout, nor refills a float, nor touches a deposit.
+func (w *wholeWorld) repair() {
+	clear(w.outages)
+	clear(w.paused)
+	clear(w.unpriced)
+	for chain := range w.feeScale {
+		w.feeScale[chain] = 1
+	}
+	for range repairRounds {
+		w.pass(w.s.Params.LowerSeconds * 1000)
+		if w.s.Next != nil || w.s.QuarantineUntil() > 0 {
+			w.finishEpoch()
+			continue
+		}
+		if w.s.Version < NewestRules {
+			if w.s.NewRules == nil {
+				w.decideRules(NewestRules, false)
+			}
+			continue
+		}
+		for _, key := range w.s.Ballots.keys() {
+			if b := w.s.Ballots.at(key); b.Passed == 0 {
+				w.voteOn(b.Proposal.Hash(), b.First != 0)
+			}
+		}
+		if w.s.Ballots.len() > 0 {
+			continue
+		}
+		repairs := w.repairs()
+		if len(repairs) == 0 {
+			return
+		}
+		for _, p := range repairs {
+			w.propose(p)
+		}
+		w.checkState()
+	}
+	var left []string
+	for _, p := range w.repairs() {
+		left = append(left, describeProposal(p))
+	}
+	w.fail("members cannot repair the cluster", "rules %d, %d ballots, still needed: %q", w.s.Version, w.s.Ballots.len(), left)
+}
+
+// repairs are the proposals that members still need.
+func (w *wholeWorld) repairs() []Proposal {
+	s := w.s
+	all := append(w.listings(), slices.DeleteFunc(w.lifts(), func(p Proposal) bool {
+		return p.Flag == FlagFrozen && s.Pools.at(p.Pool).Impaired.Epoch > 0 && !w.losses // users alone caused the deficit
+	})...)
+	if _, _, paused := s.PausedBy(); paused {
+		all = append(all, Proposal{Kind: ProposeResume})
+	}
+	for _, id := range s.OnHold.keys() {
+		exits := w.holdExits(s.Batches.at(id))
+		if len(exits) == 0 {
+			w.fail("no vote ends a hold", "%+v", s.Batches.at(id))
+		}
+		all = append(all, pickOne(w, exits...))
+	}
+	for _, pool := range s.Pools.keys() {
+		if w.losses && s.Pools.at(pool).Impaired.Open {
+			all = append(all, w.writeDown(pool))
+		}
+	}
+	return append(all, w.usualSettings()...)
+}
+
+// writeDown proposes to socialise a deficit. If that exceeds all claims, the operators first
+// supply enough to bear it.
+func (w *wholeWorld) writeDown(pool string) Proposal {
+	p := Proposal{Kind: ProposeSocialise, Pool: pool}
+	if w.s.possible(p) != OK && !w.s.Pools.at(pool).Frozen {
+		operator, _ := w.openAs(ethWallet(99).id)
+		w.supply(operator.id, pool, must(fixed.Add(w.s.Pools.at(pool).Deficit, w.worth(pool, 100_000))))
+		w.settle()
+	}
+	return p
+}
+
+// usualSettings are the proposals that would restore the settings of the catalog. Risk
+// parameters stay as members set them.
+func (w *wholeWorld) usualSettings() (all []Proposal) {
+	for _, pool := range append(w.s.Pools.keys(), "") {
+		usual := w.catalog.Params.settings()
+		if i := slices.IndexFunc(w.catalog.Pools, func(p PoolParam) bool { return p.Asset == pool }); i >= 0 {
+			usual = w.catalog.Pools[i].settings()
+		}
+		p := Proposal{Kind: ProposeSet}
+		for _, v := range usual {
+			c := Change{pool, v.Name, v.text()}
+			stays := c.stepped() || slices.Contains([]string{"bonus", settingGuardians, settingGuardianQuorum, settingDepositorVeto}, c.Name)
+			if now, _ := w.s.setting(c); now.text() != c.Value && !stays {
+				p.Changes = append(p.Changes, c)
+			}
+		}
+		if slices.SortFunc(p.Changes, func(a, b Change) int { return strings.Compare(a.Name, b.Name) }); len(p.Changes) > 0 {
+			all = append(all, p)
+		}
+	}
+	return all
+}
+
+// serveHonestUsers has one new user for each asset deposit it, borrow the next asset and withdraw
+// a part of the deposit. A further user takes a simple loan.
+func (w *wholeWorld) serveHonestUsers() {
+	const loanUSD = 1_000
+	assets, users := w.s.Pools.keys(), map[string]wholeUser{}
+	w.progress(65_000)
+	for i, asset := range assets {
+		u, code := w.openAs(ethWallet(100 + i).id)
+		w.accepted("account", code)
+		users[asset] = u
+		w.supply(u.id, asset, w.ampleDeposit(asset))
+	}
+	w.within("deposit", func() string {
+		for _, asset := range assets {
+			if a := w.s.Accounts.at(users[asset].id); w.s.collateral(a, a.position(asset)).IsZero() {
+				return fmt.Sprintf("%s of %.6s is not credited", asset, users[asset].id)
+			}
+		}
+		return ""
+	})
+
+	var outflows []uint64
+	for i, asset := range assets {
+		other := assets[(i+1)%len(assets)]
+		outflows = append(outflows, w.s.NextOutflow, w.s.NextOutflow+1)
+		w.accepted("loan", w.ask(users[asset], w.plainPayout(address.ActionBorrow, other, w.worth(other, loanUSD), payeePlain)))
+		w.accepted("withdrawal", w.ask(users[asset], w.plainPayout(address.ActionWithdraw, asset, w.worth(asset, pickOne[uint64](w, 200, loanUSD)), payeePlain)))
+	}
+	i := w.rng.IntN(len(assets))
+	pool, collateralPool := assets[i], assets[(i+1)%len(assets)]
+	collateral := w.worth(collateralPool, 20*loanUSD)
+	terms := w.plainPayout(address.ActionBorrow, pool, w.worth(pool, loanUSD), payeePlain)
+	loan, code := w.openLoanAs(btcWallet(100).id, terms, collateralPool, collateral, w.newPayee(collateralPool, payeePlain))
+	w.accepted("simple loan", code)
+	w.supply(loan.id, collateralPool, must(fixed.Add(collateral, w.worth(collateralPool, loanUSD)))) // with room for the sweep's fee
+
+	w.within("payout", func() string {
+		l := w.s.Loans.at(loan.id)
+		if l.Phase != LoanGranted {
+			return fmt.Sprintf("the simple loan %.6s is %s: %s", loan.id, l.Phase, l.Code)
+		}
+		for _, id := range append(outflows, l.Outflow) {
+			if o := w.s.Outflows.at(id); o.State == Queued {
+				return fmt.Sprintf("outflow %d of %s is queued: %+v", id, o.Asset, w.s.WaitsForPlan(o))
+			} else if o.State != Paid {
+				return fmt.Sprintf("outflow %d of %s is %s", id, o.Asset, o.State)
+			}
+		}
+		return ""
+	})
+}
+
+// ampleDeposit is so large that liquidity and outflow caps suffice for the honest users and for
+// everything that others are already entitled to.
+func (w *wholeWorld) ampleDeposit(asset string) fixed.Int {
+	var c fixed.Calc
+	p := w.s.Pools.at(asset)
+	owed := c.Add(p.Reserved, p.Missing)
+	for _, l := range w.s.Loans.all() {
+		if l.Pool == asset && l.Phase == LoanWaiting {
+			owed = c.Add(owed, l.Amount)
+		}
+	}
+	return must(c.Add(w.worth(asset, 500_000), c.Mul(owed, fixed.New(bpsScale/DefaultCapHourBps))), c.Err())
+}
+
+func (w *wholeWorld) accepted(what string, code Code) {
+	if code != OK {
+		w.fail("an honest "+what+" is rejected with "+string(code), "see the last request")
+	}
+}
+
+// within lets members and chains work until nothing is missing.
+func (w *wholeWorld) within(what string, missing func() string) {
+	began := w.s.Millis
+	for round := uint64(1); missing() != ""; round++ {
+		if w.s.Millis-began > honestMillis {
+			w.fail("an honest "+what+" does not complete", "after %d s: %s", (w.s.Millis-began)/1000, missing())
+		}
+		w.advanceEpoch()
+		w.progress(min(round*10_000, 60_000))
+	}
+	w.checkState()
+}

@@ -1,0 +1,95 @@
+package ledger
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// This file is what the whole-ledger test demands after every command and step.
+
+// wholeFailure ends a run. Failures of the same kind have the same cause, as far as the test can tell.
+type wholeFailure struct{ kind, detail string }
+
+func (w *wholeWorld) fail(kind, format string, args ...any) {
+	panic(wholeFailure{kind, fmt.Sprintf(format, args...)})
+}
+
+// repairedRules is the first version without the defects below. The earlier versions keep them,
+// because their results are fixed.
+const repairedRules = 3
+
+const (
+	defectBondDeposit  = "a bond holds a deposit"
+	defectLoanUnlisted = "a pruned loan holds coins and is in no index"
+	defectSweepBreaks  = "the final fact of a sweep breaks the ledger"
+)
+
+// violate reports a violation that only the repaired rules must be free of. Under earlier rules
+// the run goes on, and the cluster must recover once it has voted for the newest rules.
+func (w *wholeWorld) violate(version uint64, kind, format string, args ...any) {
+	if version >= repairedRules {
+		w.fail(kind, format, args...)
+	}
+	w.reached[kind] = true
+}
+
+// checkResult verifies that a command, applied under the given rules, broke nothing.
+func (w *wholeWorld) checkResult(what string, version uint64, r Result) {
+	if r.Code != Broken && !slices.ContainsFunc(r.Events, func(e Event) bool { return e.Name == "broken" }) {
+		return
+	}
+	kind := what + " breaks the ledger"
+	if o := w.s.Outflows.at(w.settling); o.Kind == OutflowSweep && r.Code == Broken {
+		kind = defectSweepBreaks
+	}
+	w.violate(version, kind, "%s under rules %d: %+v", r.Code, version, r.Events)
+	w.brokeEarlier = true
+}
+
+// checkDefects looks for the states that Check must tolerate under earlier rules.
+func (w *wholeWorld) checkDefects() {
+	s := w.s
+	if s.Converting != nil {
+		return // the accounts are being repaired
+	}
+	for id, b := range s.Bonds.all() {
+		if a := s.Accounts.at(id); slices.ContainsFunc(a.Positions, func(p Position) bool { return p.Pool != b.Pool && !p.Supply.IsZero() }) {
+			w.violate(s.Version, defectBondDeposit, "bond %+v: %+v", b, a.Positions)
+		}
+	}
+	for id, l := range s.Loans.all() {
+		if s.loanUnindexed(s.Accounts.at(id), l) {
+			w.violate(s.Version, defectLoanUnlisted, "loan %s: %+v", id, l)
+		}
+	}
+}
+
+func (w *wholeWorld) checkInvariants() {
+	w.checkDefects()
+	if err := w.s.Check(); err != nil {
+		w.fail("Check fails", "%v", err)
+	}
+	for _, asset := range append(w.s.Pools.keys(), "") {
+		if cause := w.s.HaltCause(asset); strings.Contains(cause, string(Broken)) && !w.brokeEarlier {
+			w.fail("a halt is BROKEN", "%q: %s", asset, cause)
+		}
+	}
+}
+
+// checkState verifies the invariants, and that a node could restart from a snapshot.
+func (w *wholeWorld) checkState() {
+	w.checkInvariants()
+	var snapshot bytes.Buffer
+	if err := w.s.Encode(&snapshot); err != nil {
+		w.fail("the state does not encode", "%v", err)
+	}
+	loaded, err := ReadState(&snapshot)
+	if err != nil {
+		w.fail("the state does not load", "%v", err)
+	}
+	if got, want := loaded.root(), w.s.View().root(); got != want {
+		w.fail("the loaded state has another root", "%s, want %s", got, want)
+	}
+}

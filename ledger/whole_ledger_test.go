@@ -1,0 +1,101 @@
+package ledger
+
+import (
+	"flag"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+)
+
+var (
+	wholeFor  = flag.Duration("whole.for", 0, "run TestWholeLedger on new seeds for this long")
+	wholeSeed = flag.Uint64("whole.seed", 0, "replay one run of TestWholeLedger, and shrink it if it fails")
+)
+
+// Both tests go on until they have reached their goals, so a change of the ledger that reshuffles
+// the runs changes only how long they take. The limits are many times what they usually need.
+const (
+	leastWholeRuns = 16
+	mostWholeRuns  = 1_000
+	mostDefectRuns = 5_000
+)
+
+// firstWholeSeed is fixed unless RAPID_SEED selects another series.
+func firstWholeSeed() uint64 {
+	series, _ := strconv.ParseUint(os.Getenv("RAPID_SEED"), 10, 64)
+	return max(series, 1) * 1_000_000
+}
+
+// TestWholeLedger draws from every action, attestation and proposal on all chains. Nothing may
+// break, every state must load again, and honest users must be served in the end.
+func TestWholeLedger(t *testing.T) {
+	reached, failed := wholeCoverage{}, map[string]bool{}
+	play := func(r wholeRun) {
+		trace, failure := r.play(reached)
+		switch {
+		case failure.kind == "":
+		case failed[failure.kind]:
+			t.Errorf("seed %d: %s: %s", r.seed, failure.kind, failure.detail)
+		default:
+			failed[failure.kind] = true
+			t.Errorf("seed %d: %s: %s\nreplay and shrink it with: go test ./ledger -run 'TestWholeLedger$' -whole.seed %d\n%s",
+				r.seed, failure.kind, failure.detail, r.seed, strings.Join(trace, "\n"))
+		}
+	}
+	if *wholeSeed != 0 {
+		r := wholeRun{seed: *wholeSeed}
+		if _, failure := r.play(reached); failure.kind != "" {
+			play(r.shrink(failure.kind))
+		}
+		return
+	}
+
+	wanted := wantedCoverage(t)
+	missing := func() (names []string) {
+		for key, name := range wanted {
+			if !reached[key] {
+				names = append(names, name)
+			}
+		}
+		slices.Sort(names)
+		return names
+	}
+	first, runs, deadline := firstWholeSeed(), uint64(0), time.Now().Add(*wholeFor)
+	if *wholeFor > 0 {
+		first = rand.Uint64N(1 << 40)
+	}
+	for ; time.Now().Before(deadline) || !t.Failed() && (runs < leastWholeRuns || runs < mostWholeRuns && len(missing()) > 0); runs++ {
+		// Reloading takes most of the time, so the runs that only complete the coverage do less of it.
+		play(wholeRun{seed: first + runs, quick: runs >= leastWholeRuns && *wholeFor == 0})
+	}
+	t.Logf("%d runs from seed %d", runs, first)
+	if names := missing(); len(names) > 0 && !t.Failed() {
+		t.Errorf("these never succeeded in %d runs; add an operation to wholeTopics that draws them: %s", runs, strings.Join(names, ", "))
+	}
+}
+
+// TestWholeLedgerFindsKnownDefects proves the reach of the generator. Rules version 2 keeps three
+// defects that each need a sequence of several users' and members' commands, and the generator
+// must find them without a script.
+func TestWholeLedgerFindsKnownDefects(t *testing.T) {
+	reached, first := wholeCoverage{}, firstWholeSeed()
+	missing := []string{defectBondDeposit, defectLoanUnlisted, defectSweepBreaks}
+	for run := uint64(0); run < mostDefectRuns && len(missing) > 0; run++ {
+		if trace, failure := (wholeRun{seed: first + run, frozenRules: 2}).play(reached); failure.kind != "" {
+			t.Fatalf("seed %d: %s: %s\n%s", first+run, failure.kind, failure.detail, strings.Join(trace, "\n"))
+		}
+		missing = slices.DeleteFunc(missing, func(defect string) bool {
+			if reached[defect] {
+				t.Logf("run %d: %s", run+1, defect)
+			}
+			return reached[defect]
+		})
+	}
+	if len(missing) > 0 {
+		t.Errorf("%d runs did not find: %q", mostDefectRuns, missing)
+	}
+}

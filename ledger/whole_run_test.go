@@ -1,0 +1,196 @@
+package ledger
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"runtime/debug"
+	"slices"
+)
+
+// This file turns a seed into one run of the whole-ledger test. It uses swarm testing: each run
+// enables a random subset of the operations, for a few users and assets, so that the enabled
+// operations meet each other often.
+
+type wholeOperation func(*wholeWorld)
+
+// wholeTopics are all operations. The first topic is part of every run.
+var wholeTopics = [][]wholeOperation{
+	{ // deposits and payouts
+		(*wholeWorld).deposit, (*wholeWorld).deposit, (*wholeWorld).depositPlainly, (*wholeWorld).withdraw, (*wholeWorld).withdraw,
+		(*wholeWorld).depositToMany, (*wholeWorld).claim,
+	},
+	{ // credit
+		(*wholeWorld).borrow, (*wholeWorld).borrow, (*wholeWorld).movePrices, (*wholeWorld).liquidate, (*wholeWorld).liquidate,
+		(*wholeWorld).leaveDust, (*wholeWorld).openLoan,
+	},
+	{ // repayments and losses
+		(*wholeWorld).borrow, (*wholeWorld).openLoan, (*wholeWorld).fundLoan, (*wholeWorld).repay, (*wholeWorld).repayFromSupply,
+		(*wholeWorld).coverDeficit, (*wholeWorld).socialise,
+	},
+	{ // accounts and the queue
+		(*wholeWorld).openAccount, (*wholeWorld).linkWallet, (*wholeWorld).unlinkWallet, (*wholeWorld).requirePayoutList,
+		(*wholeWorld).addPayee, (*wholeWorld).removePayee, (*wholeWorld).redeem,
+		(*wholeWorld).withdrawMany, (*wholeWorld).cancelOutflow, (*wholeWorld).cancel, (*wholeWorld).misbehave,
+	},
+	{ // bonds and listings
+		(*wholeWorld).lockBond, (*wholeWorld).lockBond, (*wholeWorld).releaseBond, (*wholeWorld).lockExternalBond,
+		(*wholeWorld).equivocate, (*wholeWorld).waive, (*wholeWorld).list,
+	},
+	{ // governance
+		(*wholeWorld).changeSetting, (*wholeWorld).changeSetting, (*wholeWorld).stopSomething,
+		(*wholeWorld).pause, (*wholeWorld).resume, (*wholeWorld).voteAgain, (*wholeWorld).object,
+		(*wholeWorld).topUp, (*wholeWorld).refillFloat, (*wholeWorld).bookCoins, (*wholeWorld).list,
+	},
+	{ // the committee
+		(*wholeWorld).changeCommittee, (*wholeWorld).changeCommittee, (*wholeWorld).advanceEpoch, (*wholeWorld).abortEpoch,
+		(*wholeWorld).rollBack, (*wholeWorld).wipe, (*wholeWorld).drill, (*wholeWorld).giveUp,
+	},
+	{ // slow payments
+		onPayment((*wholeWorld).mine), onPayment((*wholeWorld).unmine), onPayment((*wholeWorld).leaveUnmined),
+		onPayment((*wholeWorld).cancelPayment), onPayment((*wholeWorld).findFeeAbsurd), onPayment((*wholeWorld).refuseToSign),
+		onPayment((*wholeWorld).blame), (*wholeWorld).giveUp, (*wholeWorld).moveFees,
+	},
+	{ // trouble on chains
+		onPayment((*wholeWorld).contradict), (*wholeWorld).spendUnplanned, (*wholeWorld).reorganise, (*wholeWorld).checkCustody,
+		(*wholeWorld).toggleOutage, (*wholeWorld).toggleToken, (*wholeWorld).togglePriceFeed, (*wholeWorld).leaveHold,
+	},
+	{ // gaps in time
+		(*wholeWorld).waitForDeadline, (*wholeWorld).stall,
+	},
+}
+
+// wholeSteps is the number of operations in a run.
+const wholeSteps = 80
+
+// wholeRun describes a run. Each step has a random source of its own, so the others stay much
+// the same when one is skipped.
+type wholeRun struct {
+	seed    uint64
+	skipped []int
+
+	// quick runs check the invariants after each step, but reload the state only at the end.
+	quick bool
+
+	// frozenRules, if it is set, keeps the run under these rules. Such a run only collects the
+	// defects that it reaches.
+	frozenRules uint64
+}
+
+// play makes the run, and returns its trace and its failure, if any.
+func (r wholeRun) play(reached wholeCoverage) (trace []string, failure wholeFailure) {
+	source := func(stream int) *rand.Rand { return rand.New(rand.NewPCG(r.seed, uint64(stream))) }
+	rng := source(0)
+	version := min(FirstRules+rng.Uint64N(2*NewestRules), NewestRules) // mostly the newest
+	check := (*wholeWorld).checkState
+	if r.quick {
+		check = (*wholeWorld).checkInvariants
+	}
+	if r.frozenRules != 0 {
+		version, check = r.frozenRules, (*wholeWorld).checkDefects
+	}
+	w := newWholeWorld(rng, version, reached)
+	defer func() {
+		switch p := recover().(type) {
+		case nil:
+		case wholeFailure:
+			failure = p
+		default:
+			failure = wholeFailure{"a panic outside the ledger's guard", fmt.Sprintf("%v\n%s", p, debug.Stack())}
+		}
+		trace = w.trace
+	}()
+
+	operations, pace := w.drawOperations(), pickOne(w, 2, 3, 6)
+	if r.frozenRules == 0 && version < NewestRules {
+		operations = append(operations, (*wholeWorld).changeRules, (*wholeWorld).changeRules)
+	}
+	w.start()
+	for step := 1; step <= wholeSteps; step++ {
+		if slices.Contains(r.skipped, step) {
+			continue
+		}
+		w.rng = source(step)
+		w.note("step %d", step)
+		height, progresses := w.s.Height, w.oneIn(pace)
+		w.careful = w.oneIn(3)
+		pickOne(w, operations...)(w)
+		if w.oneIn(5) {
+			w.liftSomething()
+		}
+		if progresses {
+			w.progress(pickOne[uint64](w, 1_000, 15_000))
+		}
+		if w.s.Height != height {
+			check(w)
+		}
+	}
+	w.rng = source(wholeSteps + 1)
+	if r.frozenRules == 0 {
+		w.note("members repair the cluster")
+		w.repair()
+		w.note("honest users arrive")
+		w.serveHonestUsers()
+	}
+	w.note("everything that is left expires")
+	w.progress(4 * dayMillis)
+	check(w)
+	return nil, wholeFailure{}
+}
+
+// drawOperations enables some topics, and most of their operations.
+func (w *wholeWorld) drawOperations() []wholeOperation {
+	operations := slices.Clone(wholeTopics[0])
+	for _, i := range w.rng.Perm(len(wholeTopics) - 1)[:pickOne(w, 2, 3, 3, 5)] {
+		for _, op := range wholeTopics[1+i] {
+			operations = append(operations, slices.Repeat([]wholeOperation{op}, pickOne(w, 0, 1, 1, 1, 1, 2, 2, 3))...)
+		}
+	}
+	return operations
+}
+
+// start generates the keys, and gives each asset a first supplier. Most runs also begin with a large
+// lender, and with balances that are dust.
+func (w *wholeWorld) start() {
+	w.catchUp(w.s.Millis + 1_000)
+	w.finishEpoch()
+	w.progress(15_000)
+	for i, asset := range w.assets {
+		u, code := w.openAs(pickOne(w, ethWallet, btcWallet)(i).id)
+		w.accepted("account", code)
+		w.users = append(w.users, u)
+		w.supply(u.id, asset, w.worth(asset, pickOne[uint64](w, 3_000, 20_000, 100_000)))
+	}
+	if !w.oneIn(4) {
+		lender, _ := w.openAs(ethWallet(len(w.assets)).id)
+		w.users = append(w.users, lender)
+		for _, asset := range w.assets {
+			w.supply(lender.id, asset, w.worth(asset, 200_000))
+		}
+	}
+	w.settle()
+	if !w.oneIn(3) {
+		w.leaveDust()
+	}
+}
+
+// shrink skips every step that a failure of the same kind does not need.
+func (r wholeRun) shrink(kind string) wholeRun {
+	for size := wholeSteps / 4; size > 0; size /= 2 {
+		for end := wholeSteps; end > 0; end -= size {
+			shorter := r
+			shorter.skipped = slices.Clone(r.skipped)
+			for step := max(end-size, 0) + 1; step <= end; step++ {
+				if !slices.Contains(r.skipped, step) {
+					shorter.skipped = append(shorter.skipped, step)
+				}
+			}
+			if len(shorter.skipped) == len(r.skipped) {
+				continue
+			}
+			if _, failure := shorter.play(wholeCoverage{}); failure.kind == kind {
+				r = shorter
+			}
+		}
+	}
+	return r
+}

@@ -1,0 +1,468 @@
+package ledger
+
+import (
+	"encoding/hex"
+	"slices"
+
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/fixed"
+)
+
+// This file is what the users of the whole-ledger test do: requests and deposits, with a
+// preference for awkward values.
+
+func lessOrZero(a, b fixed.Int) fixed.Int { return must(fixed.Sub(a, a.Min(b))) }
+
+// worth is the amount of an asset that is worth so many US dollars now.
+func (w *wholeWorld) worth(asset string, usd uint64) fixed.Int {
+	a, _ := w.catalog.Listing().Asset(asset)
+	return must(fixed.MulDivCeil(fixed.New(usd*1e8), must(fixed.Pow10(a.Decimals)), fixed.New(w.prices[asset])))
+}
+
+// around returns a limit, or a value slightly below or above it.
+func (w *wholeWorld) around(limit fixed.Int) fixed.Int {
+	if above, err := fixed.Add(limit, fixed.New(1)); err == nil && w.oneIn(6) {
+		return above
+	}
+	return lessOrZero(limit, fixed.New(pickOne[uint64](w, 0, 0, 1, 2, 100)))
+}
+
+// amount draws an amount of an asset: tiny, ordinary, or close to one of the ledger's fees and limits.
+func (w *wholeWorld) amount(asset string) fixed.Int {
+	switch w.rng.IntN(4) {
+	case 0:
+		return fixed.New(pickOne[uint64](w, 0, 1, 1, 1, 2, 1_000))
+	case 1:
+		return w.worth(asset, pickOne[uint64](w, 1, 100, 2_500, 50_000))
+	case 2:
+		return fixed.New(1 + w.rng.Uint64N(1<<w.rng.IntN(40)))
+	}
+	p := w.s.Pools.at(asset)
+	fee, _, _ := w.s.Quote(asset, "", fixed.Int{})
+	swept, _ := w.s.SweepLeast("", asset)
+	hour, _ := w.s.Capacities(asset)
+	limits := []fixed.Int{
+		p.Param.MinSupply, p.Param.MinWithdraw, p.Param.SupplyCap, p.Cash, p.Deficit, fee, swept, swept, hour,
+		must(fixed.Add(fee, fixed.New(address.ChainOf(p.Chain).Least))),
+	}
+	if asset == btcAsset {
+		limits = append(limits, fixed.New(BoostLimit))
+	}
+	limit, _ := pickWhere(w, limits, func(v fixed.Int) bool { return !v.IsZero() })
+	return w.around(limit)
+}
+
+// upTo draws an amount for a request that is allowed up to a limit.
+func (w *wholeWorld) upTo(asset string, limit fixed.Int) fixed.Int {
+	switch {
+	case w.awkward(2):
+		return w.around(limit)
+	case w.awkward(2):
+		return w.amount(asset)
+	case w.awkward(8):
+		return pickOne(w, fixed.Max, fixed.New(1<<64-1))
+	}
+	return must(fixed.MulDivFloor(limit, fixed.New(pickOne[uint64](w, 100, 100, 99, 50, 3)), fixed.New(100)))
+}
+
+// payable limits an amount to what the outflow caps let one request pay.
+func (w *wholeWorld) payable(pool string, amount fixed.Int) fixed.Int {
+	if hour, _ := w.s.Capacities(pool); !hour.IsZero() {
+		return amount.Min(hour)
+	}
+	return amount
+}
+
+func (w *wholeWorld) units(pool string, v fixed.Int) address.Amount {
+	return w.s.Grammar().Amount(pool, v.String())
+}
+
+func (w *wholeWorld) unitsOrMax(pool string, v fixed.Int) address.Amount {
+	if w.oneIn(4) {
+		return address.Amount{Max: true, Symbol: w.s.Grammar().Pools[pool].Symbol}
+	}
+	return w.units(pool, v)
+}
+
+func (w *wholeWorld) asset() string { return pickOne(w, w.assets...) }
+
+func (w *wholeWorld) user() wholeUser { return pickOne(w, w.users...) }
+
+func (w *wholeWorld) balance(id AccountID, pool string) fixed.Int {
+	return must(fixed.MulDivFloor(w.s.supplyShares(id, pool), w.s.Pools.at(pool).SupplyIndex, fixed.Ray))
+}
+
+// supplier usually returns a user together with a pool that they supply.
+func (w *wholeWorld) supplier() (wholeUser, string) {
+	supplies := func(u wholeUser) func(string) bool {
+		return func(pool string) bool { return !w.s.supplyShares(u.id, pool).IsZero() }
+	}
+	u := pickMostly(w, w.users, func(u wholeUser) bool { return slices.ContainsFunc(w.assets, supplies(u)) })
+	return u, pickMostly(w, w.assets, supplies(u))
+}
+
+// newPayee returns a new address on the chain of an asset.
+func (w *wholeWorld) newPayee(asset string, behaviour wholePayee) address.CAIP10 {
+	a, _ := w.s.Asset(asset)
+	c, _ := w.s.Chain(a.Chain)
+	pub := seedOf("payee", int(w.next()))
+	var at string
+	switch a.Chain {
+	case Bitcoin:
+		at = payeeBTC(w.rng.IntN(4))
+	case Ethereum:
+		at = address.EthereumAddress([20]byte(pub))
+	default:
+		at = must(address.ChainOf(a.Chain).Signer(c.CAIP2, pub))
+	}
+	if a.Chain != Bitcoin && behaviour != payeePlain {
+		w.payees[at] = behaviour
+		w.note("   payee %.12s has behaviour %d", at, behaviour)
+	}
+	return must(address.SplitCAIP10(c.CAIP2 + ":" + at))
+}
+
+// payee draws a destination: a plain one, one that cannot be paid, one on the user's payout
+// list, or an address of the cluster.
+func (w *wholeWorld) payee(u wholeUser, asset string) address.CAIP10 {
+	chain := w.s.Grammar().Pools[asset].Chain
+	for _, p := range w.s.Payouts.at(u.id).Payees {
+		if to := must(address.SplitCAIP10(p.To)); to.Chain() == chain && w.oneIn(2) {
+			return to
+		}
+	}
+	if w.target.Chain == w.s.Pools.at(asset).Chain && w.awkward(20) {
+		return must(address.SplitCAIP10(chain + ":" + w.target.PaidAt()))
+	}
+	if w.awkward(2) {
+		return w.newPayee(asset, wholePayee(w.rng.IntN(int(payeeBehaviours))))
+	}
+	return w.newPayee(asset, payeePlain)
+}
+
+// payout draws a request that pays an amount out.
+func (w *wholeWorld) payout(u wholeUser, action, pool string, amount fixed.Int) address.Command {
+	to := w.payee(u, pool)
+	fee, maxFee, _ := w.s.Quote(pool, to.Address, amount)
+	if w.awkward(3) {
+		maxFee = w.around(pickOne(w, fee, fee, amount))
+	}
+	return address.Command{Action: action, Pool: pool, Amount: w.units(pool, amount), To: to, MaxFee: w.units(pool, maxFee)}
+}
+
+func (w *wholeWorld) wallet() address.CAIP10 {
+	return pickOne(w, ethWallet, btcWallet)(w.rng.IntN(8)).id
+}
+
+func (w *wholeWorld) openAs(wallet address.CAIP10) (wholeUser, Code) {
+	u := wholeUser{wallet, w.s.ownAccount(wallet.String())}
+	return u, w.ask(u, address.Command{Action: address.ActionOpenAccount})
+}
+
+func (w *wholeWorld) openAccount() {
+	if u, code := w.openAs(w.wallet()); code == OK && !slices.Contains(w.users, u) {
+		w.users = append(w.users, u)
+	}
+}
+
+// supply sends coins to an account's deposit address.
+func (w *wholeWorld) supply(id AccountID, asset string, amount fixed.Int) {
+	if to := pickOne(w, w.s.AddressesOf(id, w.s.Pools.at(asset).Chain, PurposeSupply)...); to.Address != "" {
+		w.transfer(to, asset, amount)
+	}
+}
+
+// depositToMany sends the same amount to some users, and to every account that is no user's.
+func (w *wholeWorld) depositToMany() {
+	asset := w.asset()
+	amount := pickOne(w, w.worth(asset, 20), w.amount(asset).Max(fixed.New(1)))
+	for _, id := range w.s.Accounts.keys() {
+		if !slices.ContainsFunc(w.users, func(u wholeUser) bool { return u.id == id }) || w.oneIn(4) {
+			w.supply(id, asset, amount)
+		}
+	}
+}
+
+func (w *wholeWorld) depositPlainly() {
+	asset := w.asset()
+	w.supply(w.user().id, asset, w.worth(asset, pickOne[uint64](w, 100, 5_000, 50_000)))
+}
+
+// deposit sends a few awkward amounts to one of all addresses that the cluster watches,
+// whoever owns it.
+func (w *wholeWorld) deposit() {
+	asset := pickOne(w, w.asset(), pickOne(w, w.s.Pools.keys()...))
+	if chain := w.s.Pools.at(asset).Chain; w.target.Chain != chain || w.oneIn(2) {
+		var all []Watch
+		for _, at := range w.s.Watched.All() {
+			if at.Chain == chain {
+				all = append(all, at)
+			}
+		}
+		w.target = pickMostly(w, all, func(at Watch) bool { return at.Account != "" })
+	}
+	for range pickOne(w, 1, 2, 4, 6) {
+		w.transfer(w.target, asset, w.amount(asset).Min(w.worth(asset, 10_000_000)).Max(fixed.New(1)))
+	}
+}
+
+func (w *wholeWorld) withdraw() {
+	u, pool := w.supplier()
+	amount := w.upTo(pool, w.payable(pool, w.s.MaxWithdraw(u.id, pool)))
+	c := w.payout(u, address.ActionWithdraw, pool, amount)
+	c.Amount = w.unitsOrMax(pool, amount)
+	w.ask(u, c)
+}
+
+// leaveDust has most users deposit into one of all pools, and withdraw all but a few base units.
+func (w *wholeWorld) leaveDust() {
+	pools := make([]string, len(w.users))
+	for i, u := range w.users {
+		if pool := pickOne(w, w.s.Pools.keys()...); w.s.Accounts.at(u.id).Credited && !w.oneIn(4) {
+			pools[i] = pool
+			w.supply(u.id, pool, w.worth(pool, 100))
+		}
+	}
+	w.settle()
+	for i, pool := range pools {
+		if u := w.users[i]; pool != "" {
+			amount := lessOrZero(w.balance(u.id, pool), fixed.New(pickOne[uint64](w, 1, 3, 5, 10)))
+			w.ask(u, w.plainPayout(address.ActionWithdraw, pool, amount, payeePlain))
+		}
+	}
+}
+
+// withdrawMany fills an account's share of the queue with small payouts of one kind.
+func (w *wholeWorld) withdrawMany() {
+	u, pool := w.supplier()
+	behaviour, amount := wholePayee(w.rng.IntN(int(payeeBehaviours))), w.worth(pool, 30)
+	for range MaxAccountOpen + 1 {
+		if w.ask(u, w.plainPayout(address.ActionWithdraw, pool, amount, behaviour)) != OK {
+			return
+		}
+	}
+}
+
+// plainPayout is a request with the Max fee that the ledger suggests.
+func (w *wholeWorld) plainPayout(action, pool string, amount fixed.Int, behaviour wholePayee) address.Command {
+	to := w.newPayee(pool, behaviour)
+	_, maxFee, _ := w.s.Quote(pool, to.Address, amount)
+	return address.Command{Action: action, Pool: pool, Amount: w.units(pool, amount), To: to, MaxFee: w.units(pool, maxFee)}
+}
+
+func (w *wholeWorld) borrow() {
+	may := func(u wholeUser) func(string) bool { // and the collateral is what limits the loan
+		return func(pool string) bool {
+			most := w.s.MaxBorrow(u.id, pool)
+			return w.worth(pool, 10).Less(most) && most.Less(w.s.Pools.at(pool).Cash) && w.balance(u.id, pool).Less(most)
+		}
+	}
+	u := pickMostly(w, w.users, func(u wholeUser) bool { return slices.ContainsFunc(w.assets, may(u)) })
+	pool := pickMostly(w, w.assets, may(u))
+	w.ask(u, w.payout(u, address.ActionBorrow, pool, w.upTo(pool, w.payable(pool, w.s.MaxBorrow(u.id, pool)))))
+}
+
+func (w *wholeWorld) owes(u wholeUser) bool { return w.s.Accounts.at(u.id).indebted() }
+
+func (w *wholeWorld) unhealthy(u wholeUser) bool {
+	h, code := w.s.Health(u.id)
+	return code == OK && !h.Healthy()
+}
+
+// debtor usually returns a user together with a pool that they owe.
+func (w *wholeWorld) debtor(fits func(wholeUser) bool) (wholeUser, string) {
+	w.prepare(func() bool { return slices.ContainsFunc(w.users, w.owes) }, w.borrow)
+	u := pickMostly(w, w.users, fits)
+	return u, pickMostly(w, w.assets, func(pool string) bool { return !w.s.Accounts.at(u.id).position(pool).Debt.IsZero() })
+}
+
+func (w *wholeWorld) repay() {
+	u, pool := w.debtor(w.owes)
+	owed, _ := w.s.FullRepay(u.id, pool, 0)
+	amount := w.upTo(pool, owed).Min(w.worth(pool, 10_000_000))
+	if to, ok := w.s.AddressOf(u.id, w.s.Pools.at(pool).Chain, PurposeRepay); ok && !amount.IsZero() {
+		w.transfer(to, pool, amount)
+	}
+}
+
+func (w *wholeWorld) repayFromSupply() {
+	u, pool := w.debtor(w.owes)
+	if owed, _ := w.s.FullRepay(u.id, pool, 0); !owed.IsZero() && w.balance(u.id, pool).IsZero() {
+		w.supply(u.id, pool, owed)
+		w.settle()
+	}
+	w.ask(u, address.Command{Action: address.ActionRepayFromSupply, Pool: pool, Amount: w.unitsOrMax(pool, w.upTo(pool, w.balance(u.id, pool)))})
+}
+
+// liquidate has the users, newest first, try to seize each collateral of a borrower, whether or not
+// they can pay for it. Usually one of them has nothing at all.
+func (w *wholeWorld) liquidate() {
+	w.prepare(func() bool { return slices.ContainsFunc(w.users, w.unhealthy) }, func() {
+		w.borrow()
+		w.movePrices()
+	})
+	w.prepare(func() bool { return w.s.Idle.len()+w.s.IdleLoans.len() > 0 }, pickOne(w, w.openAccount, w.openLoan, w.openLoan))
+	borrower, pool := w.debtor(w.unhealthy)
+	for _, u := range slices.Backward(w.users) {
+		for _, at := range w.s.Accounts.at(borrower.id).Positions {
+			if u != borrower && !at.Supply.IsZero() && w.unhealthy(borrower) || w.awkward(20) {
+				w.liquidateAs(u, borrower, pool, at.Pool)
+			}
+		}
+	}
+}
+
+func (w *wholeWorld) liquidateAs(u, borrower wholeUser, pool, collateral string) {
+	owed, _ := w.s.FullRepay(borrower.id, pool, 0)
+	c := address.Command{
+		Action: address.ActionLiquidate, Borrower: must(hexBytes16(borrower.id)), Pool: pool, Amount: w.unitsOrMax(pool, w.upTo(pool, owed)),
+		CollateralPool: collateral, MaxFee: w.units(collateral, fixed.Int{}),
+	}
+	if w.oneIn(5) {
+		out := w.payout(u, address.ActionWithdraw, collateral, w.balance(borrower.id, collateral))
+		c.AutoWithdrawTo, c.MaxFee = out.To, out.MaxFee
+	}
+	w.ask(u, c)
+}
+
+func (w *wholeWorld) claim() {
+	has := func(u wholeUser) func(string) bool {
+		return func(pool string) bool { return w.s.Suspense.has(u.id + "/" + pool) }
+	}
+	u := pickMostly(w, w.users, func(u wholeUser) bool { return slices.ContainsFunc(w.assets, has(u)) })
+	pool := pickMostly(w, w.assets, has(u))
+	w.ask(u, w.payout(u, address.ActionClaim, pool, w.s.Suspense.at(u.id+"/"+pool).Amount))
+}
+
+// poolInDeficit usually returns a pool that has a deficit.
+func (w *wholeWorld) poolInDeficit() string {
+	short := func(pool string) bool { return !w.s.Pools.at(pool).Deficit.IsZero() }
+	w.prepare(func() bool { return slices.ContainsFunc(w.assets, short) }, w.liquidate)
+	return pickMostly(w, w.assets, short)
+}
+
+func (w *wholeWorld) coverDeficit() {
+	pool := w.poolInDeficit()
+	u := pickMostly(w, w.users, func(u wholeUser) bool { return !w.balance(u.id, pool).IsZero() && !w.s.Accounts.at(u.id).indebted() })
+	deficit := w.s.Pools.at(pool).Deficit
+	if !deficit.IsZero() && !w.s.insures(u.id) {
+		w.carry(setting1("", "insurance", u.id))
+	}
+	w.ask(u, address.Command{Action: address.ActionCoverDeficit, Pool: pool, Amount: w.units(pool, w.upTo(pool, deficit))})
+}
+
+// openLoanAs completes the request for a payout to one that opens a simple loan.
+func (w *wholeWorld) openLoanAs(wallet address.CAIP10, c address.Command, pool string, collateral fixed.Int, refundTo address.CAIP10) (wholeUser, Code) {
+	c.Action, c.Nonce, c.CollateralPool, c.Collateral, c.RefundTo = address.ActionOpenLoan, w.next(), pool, w.units(pool, collateral), refundTo
+	u := wholeUser{wallet, hex16(address.LoanID(w.s.ClusterName(), wallet, c.Nonce))}
+	return u, w.ask(u, c)
+}
+
+func (w *wholeWorld) openLoan() {
+	owner, usd := w.user(), pickOne[uint64](w, 100, 1_000)
+	pool := pickMostly(w, w.assets, func(pool string) bool { return w.worth(pool, usd).Less(w.s.Pools.at(pool).Cash) })
+	collateralPool := pickMostly(w, w.assets, func(other string) bool { return other != pool })
+	collateral := w.worth(collateralPool, usd*pickOne[uint64](w, 134, 155, 300)/100)
+	c := w.payout(owner, address.ActionBorrow, pool, w.upTo(pool, w.payable(pool, w.worth(pool, usd))))
+	if u, code := w.openLoanAs(owner.wallet, c, collateralPool, collateral, w.payee(owner, collateralPool)); code == OK {
+		w.users = append(w.users, u)
+	}
+}
+
+func (w *wholeWorld) fundLoan() {
+	w.prepare(func() bool { return w.s.Loans.len() > 0 }, w.openLoan)
+	if id := pickOne(w, w.s.Loans.keys()...); id != "" {
+		l := w.s.Loans.at(id)
+		w.supply(id, l.CollateralPool, w.upTo(l.CollateralPool, l.Collateral).Min(w.worth(l.CollateralPool, 1_000_000)).Max(fixed.New(1)))
+	}
+}
+
+func (w *wholeWorld) cancelOutflow() {
+	id := pickOne(w, append(w.s.Queue.keys(), w.rng.Uint64N(w.s.NextOutflow+1))...)
+	u := pickMostly(w, w.users, func(u wholeUser) bool { return u.id == w.s.Outflows.at(id).Account })
+	w.ask(u, address.Command{Action: address.ActionCancelOutflow, Outflow: id})
+}
+
+func (w *wholeWorld) cancel() { w.ask(w.user(), address.Command{Action: address.ActionCancel}) }
+
+func (w *wholeWorld) linkWallet() {
+	w.ask(w.user(), address.Command{Action: address.ActionLinkWallet, NewWallet: w.wallet()})
+}
+
+func (w *wholeWorld) unlinkWallet() {
+	u := pickMostly(w, w.users, func(u wholeUser) bool { return len(w.s.Accounts.at(u.id).Wallets) > 1 })
+	wallet := pickOne(w, slices.Concat(w.s.Accounts.at(u.id).Wallets, []string{u.wallet.String()})...)
+	w.ask(u, address.Command{Action: address.ActionUnlinkWallet, Wallet: must(address.ParseCAIP10(wallet))})
+}
+
+func (w *wholeWorld) addPayee() {
+	u := w.user()
+	w.ask(u, address.Command{Action: address.ActionAddPayoutAddress, To: w.payee(u, w.asset())})
+}
+
+func (w *wholeWorld) removePayee() {
+	u := pickMostly(w, w.users, func(u wholeUser) bool { return len(w.s.Payouts.at(u.id).Payees) > 0 })
+	to := w.payee(u, w.asset())
+	if listed := pickOne(w, w.s.Payouts.at(u.id).Payees...); listed.To != "" {
+		to = must(address.SplitCAIP10(listed.To))
+	}
+	w.ask(u, address.Command{Action: address.ActionRemovePayoutAddress, To: to})
+}
+
+func (w *wholeWorld) redeem() {
+	w.ask(w.user(), address.Command{Action: address.ActionRedeem, To: w.newPayee(btcAsset, payeePlain)})
+}
+
+func (w *wholeWorld) requirePayoutList() {
+	w.ask(w.user(), address.Command{Action: address.ActionRequirePayoutList, On: w.oneIn(3)})
+}
+
+func (w *wholeWorld) lockBond() {
+	u, pool := w.supplier()
+	m := pickOne(w, w.s.Epoch().Members[:2]...).ID
+	limit := pickOne(w, w.s.leastBond(u.id, w.s.BondID(m, pool), w.s.Pools.at(pool)), w.balance(u.id, pool))
+	w.ask(u, address.Command{Action: address.ActionLockBond, Pool: pool, Member: m, Amount: w.units(pool, w.upTo(pool, limit))})
+}
+
+// releaseBond asks for a bond back, often after waiting for the day on which it opens.
+func (w *wholeWorld) releaseBond() {
+	retired := func(id AccountID) bool { return w.s.BondOpens(w.s.Bonds.at(id).Member) != 0 }
+	if w.s.Bonds.len() > 0 && w.oneIn(2) {
+		w.prepare(func() bool { return slices.ContainsFunc(w.s.Bonds.keys(), retired) }, w.changeCommittee)
+	}
+	id := pickMostly(w, w.s.Bonds.keys(), retired)
+	b, ok := w.s.Bonds.get(id)
+	if !ok {
+		return
+	}
+	if opens := w.s.BondOpens(b.Member); opens > w.s.Millis+1 {
+		w.pass(opens - w.s.Millis - 1 + w.rng.Uint64N(3))
+	}
+	u := pickMostly(w, w.users, func(u wholeUser) bool { return u.id == b.Owner })
+	w.ask(u, address.Command{Action: address.ActionReleaseBond, Pool: b.Pool, Member: b.Member})
+}
+
+func (w *wholeWorld) object() {
+	w.prepare(func() bool { return w.s.Ballots.len() > 0 }, w.changeSetting)
+	if key := pickMostly(w, w.s.Ballots.keys(), func(key string) bool { return w.s.Vetoable(w.s.Ballots.at(key)) }); key != "" {
+		u, _ := w.supplier()
+		w.ask(u, address.Command{Action: address.ActionObject, Proposal: [32]byte(must(hex.DecodeString(key)))})
+	}
+}
+
+// misbehave submits a request twice, with a forged signature, or with a damaged byte.
+func (w *wholeWorld) misbehave() {
+	u, pool := w.supplier()
+	in := w.intent(u, w.payout(u, address.ActionWithdraw, pool, w.amount(pool)))
+	if w.oneIn(3) {
+		in.Signature = forgedSignature
+	}
+	raw := Marshal(Command{Intent: in})
+	if w.oneIn(2) {
+		raw[w.rng.IntN(len(raw))] ^= 1 << w.rng.IntN(8)
+	}
+	for range 2 {
+		w.note("   %.6s submits %q", u.id, raw)
+		w.execute("damaged request", raw)
+	}
+}

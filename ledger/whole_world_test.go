@@ -1,0 +1,305 @@
+package ledger
+
+import (
+	"crypto/ed25519"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/decred/dcrd/dcrec/secp256k1/v4"
+)
+
+// wholeWorld is one run of the whole-ledger property test: a replica, and the users, members
+// and chains around it. This file builds it and submits its commands.
+type wholeWorld struct {
+	s       *State
+	rng     *rand.Rand
+	careful bool // this step avoids choices that are likely to be rejected
+
+	serial   uint64 // numbers attestations, transactions and proposals
+	trace    []string
+	reached  wholeCoverage
+	proposed map[string]ProposalKind // by hash
+
+	settling     uint64 // the outflow whose final fact is being attested
+	brokeEarlier bool   // a command was BROKEN under rules that cannot be repaired
+
+	catalog Genesis  // every chain, asset and pool, listed or not
+	assets  []string // the few assets that this run's users deal in
+	users   []wholeUser
+	target  Watch // the address of the latest deposit
+
+	heights  map[string]uint64
+	prices   map[string]uint64    // USD · 10⁸
+	feeScale map[string]uint64    // multiple of a chain's usual fee rate
+	received map[string]fixed.Int // all ether that a deposit address has ever received
+	payees   map[string]wholePayee
+	outages  map[string]bool // chains whose nodes answer nothing
+	paused   map[string]bool // tokens that refuse every transfer
+	unpriced map[string]bool // assets whose price feed has stopped
+	tokenFee bool            // the ERC-20 token keeps a part of each transfer
+	losses   bool            // the market, a chain or the members may have caused a deficit
+}
+
+// wholeUser is an account, or a simple loan, and the wallet that opened it.
+type wholeUser struct {
+	wallet address.CAIP10
+	id     AccountID
+}
+
+// wholeVerdicts accepts every signature but a forged one. Real signatures would take most of
+// the test's time, and have tests of their own.
+type wholeVerdicts struct{}
+
+const forgedSignature = "forged"
+
+func (wholeVerdicts) Verdict(c SignatureCheck) bool { return c.Signature != forgedSignature }
+
+// wholeNodes are the identity keys of all nodes that may ever hold a seat.
+var wholeNodes = func() map[MemberID]ed25519.PrivateKey {
+	keys := map[MemberID]ed25519.PrivateKey{}
+	for i := range MaxMembers {
+		keys[idOf(memberKey(i))] = memberKey(i)
+	}
+	return keys
+}()
+
+// wholeSigner holds the master keys, for the helpers of cluster that sign with them.
+var wholeSigner = cluster{ecdsa: secp256k1.PrivKeyFromBytes(seedOf("ecdsa", 0)), ed25519: ed25519.NewKeyFromSeed(seedOf("ed25519", 0))}
+
+var wholePrices = map[string]uint64{
+	"btc": 50_000e8, "eth": 2_500e8, "icp": 5e8, "sol": 150e8, "usdc.icp": 1e8, "usdc.sol": 1e8, "usdt.eth": 1e8,
+}
+
+// newWholeWorld draws a genesis under the given rules.
+func newWholeWorld(rng *rand.Rand, version uint64, reached wholeCoverage) *wholeWorld {
+	w := &wholeWorld{
+		rng: rng, reached: reached, proposed: map[string]ProposalKind{},
+		heights: map[string]uint64{}, prices: map[string]uint64{}, feeScale: map[string]uint64{}, received: map[string]fixed.Int{},
+		payees: map[string]wholePayee{}, outages: map[string]bool{}, paused: map[string]bool{}, unpriced: map[string]bool{},
+	}
+	w.catalog, w.tokenFee = w.drawCatalog(), version >= 2 && w.oneIn(4)
+	g := w.catalog
+	g.Version = version
+	g.Chains = slices.DeleteFunc(slices.Clone(g.Chains), func(c ChainParam) bool {
+		return Numbered(c.Name) && (version < 2 || w.oneIn(3))
+	})
+	unlisted := func(asset string) bool {
+		a, _ := w.catalog.Listing().Asset(asset)
+		_, listed := g.Listing().Chain(a.Chain)
+		return !listed
+	}
+	g.Assets = slices.DeleteFunc(slices.Clone(g.Assets), func(a AssetParam) bool { return unlisted(a.ID) })
+	g.Pools = slices.DeleteFunc(slices.Clone(g.Pools), func(p PoolParam) bool { return unlisted(p.Asset) })
+	if version >= 2 {
+		g.Chains[0].Taproot, g.Params.DepositorVeto = w.oneIn(3), w.oneIn(2)
+		guarded(&g)
+	}
+	w.s = must(NewState(g))
+
+	for _, c := range w.catalog.Chains {
+		w.heights[c.Name], w.feeScale[c.Name] = 1_000, 1
+	}
+	for _, a := range w.catalog.Assets {
+		w.prices[a.ID] = wholePrices[a.ID]
+	}
+	for _, i := range rng.Perm(len(g.Assets))[:pickOne(w, 2, 3, 3, 3)] {
+		w.assets = append(w.assets, g.Assets[i].ID)
+	}
+	w.note("genesis: rules %d, %d members, %d chains; users deal in %v", version, g.Epoch.N(), len(g.Chains), w.assets)
+	return w
+}
+
+// drawCatalog is a genesis with all chains. Its votes take effect within minutes, so that members
+// can repair a cluster before the requests of its users expire.
+func (w *wholeWorld) drawCatalog() Genesis {
+	g, _ := coreGenesis()
+	_, g.Epoch.Members = coreMembers(4 + w.rng.IntN(2))
+	ether := g.Pools[0]
+	ether.Asset, ether.MinSupply, ether.MinBorrow, ether.MinWithdraw = "eth", fixed.New(gweiCore), fixed.New(gweiCore), fixed.New(gweiCore)
+	g.Pools = append(g.Pools, ether)
+	fourChains(&g)
+	if !w.oneIn(3) {
+		g.Chains[0].Float = fixed.New(testFloat)
+	}
+	capped, tiny, sameAsset := w.oneIn(4), w.oneIn(3), w.oneIn(2)
+	for i := range g.Pools {
+		p := &g.Pools[i]
+		p.SameAsset, p.SameAssetDust = sameAsset, fixed.New(10)
+		if capped {
+			p.CapHourBps, p.CapDayBps = DefaultCapHourBps, DefaultCapDayBps
+		}
+		if tiny {
+			p.MinSupply, p.MinBorrow, p.MinWithdraw = fixed.New(1), fixed.New(1), fixed.New(1)
+		}
+	}
+	p := &g.Params
+	p.LiftSeconds, p.SocialiseSeconds, p.SetSeconds, p.LowerSeconds, p.StepSeconds = 10, 10, 40, 60, 30
+	p.AdmitSeconds, p.SeatSeconds, p.RollbackSeconds = 30, 60, 600
+	p.RepayGraceSec = pickOne[uint64](w, 0, 600)
+	return g
+}
+
+// Random choices.
+
+func (w *wholeWorld) oneIn(n int) bool { return w.rng.IntN(n) == 0 }
+
+// pickOne returns one of the values, or the zero value if there are none.
+func pickOne[T any](w *wholeWorld, values ...T) (v T) {
+	if len(values) == 0 {
+		return v
+	}
+	return values[w.rng.IntN(len(values))]
+}
+
+// pickWhere is pickOne among the values that satisfy a condition.
+func pickWhere[T any](w *wholeWorld, values []T, fits func(T) bool) (v T, found bool) {
+	fitting := slices.DeleteFunc(slices.Clone(values), func(v T) bool { return !fits(v) })
+	return pickOne(w, fitting...), len(fitting) > 0
+}
+
+// pickMostly usually returns a value that satisfies a condition, and otherwise any.
+func pickMostly[T any](w *wholeWorld, values []T, fits func(T) bool) T {
+	if v, found := pickWhere(w, values, fits); found && !w.awkward(8) {
+		return v
+	}
+	return pickOne(w, values...)
+}
+
+// awkward decides, one time in n, for a choice that is likely to be rejected.
+func (w *wholeWorld) awkward(n int) bool { return !w.careful && w.oneIn(n) }
+
+// prepare repeats an operation, with careful choices, until another one has something to work on.
+func (w *wholeWorld) prepare(ready func() bool, operation func()) {
+	was, tries := w.careful, 3
+	if was {
+		tries = 1
+	}
+	for w.careful = true; tries > 0 && !ready(); tries-- {
+		operation()
+	}
+	w.careful = was
+}
+
+func (w *wholeWorld) next() uint64 {
+	w.serial++
+	return w.serial
+}
+
+// Commands.
+
+// note adds a line to the trace that a failure prints.
+func (w *wholeWorld) note(format string, args ...any) {
+	w.trace = append(w.trace, fmt.Sprintf(format, args...))
+}
+
+// execute applies the bytes of one log entry.
+func (w *wholeWorld) execute(what string, raw []byte) Result {
+	version := w.s.Version
+	r := w.s.ExecuteWith(raw, wholeVerdicts{})
+	for _, e := range r.Events {
+		w.observe(version, e)
+	}
+	w.checkResult(what, version, r)
+	return r
+}
+
+// observe records an event in the trace and in the coverage.
+func (w *wholeWorld) observe(version uint64, e Event) {
+	w.reached["event "+e.Name] = true
+	switch e.Name {
+	case "price", "price-report", "attempt", "proposal", "proposal-passed":
+		return
+	case "proposal-" + DecidedDone:
+		w.reached[proposalCovered(w.proposed[e.Note])] = true
+	case "asset-listed":
+		w.dealIn(e.Asset)
+	case "chain-listed":
+		if native, ok := w.s.Native(e.Note); ok { // it gains Taproot addresses
+			w.dealIn(native.ID)
+		}
+	case "rules":
+		w.reached[rulesCovered(version, w.s.Version)] = true
+	}
+	if e.Outflow != 0 {
+		e.Name += fmt.Sprint(" #", e.Outflow)
+	}
+	w.note("      %s", strings.Join(strings.Fields(fmt.Sprintf("%s %.6s %s %s %.60s", e.Name, e.Account, e.Amount, e.Asset, e.Note)), " "))
+}
+
+// dealIn has users deal in a further asset, and prefer it.
+func (w *wholeWorld) dealIn(asset string) { w.assets = append(w.assets, asset, asset) }
+
+// say has one node attest something.
+func (w *wholeWorld) say(m MemberID, kind Kind, body any) Code {
+	a := &Attestation{Cluster: w.s.Cluster, Member: m, Seq: w.next(), Kind: kind, Body: Marshal(body)}
+	covered, before := attestationCovered(kind), (*State)(nil)
+	if !w.reached[covered] {
+		before = w.s.View()
+	}
+	r := w.execute(fmt.Sprintf("attestation %T", body), Marshal(Command{Attestation: a}))
+	if before != nil && r.Code == OK && tookEffect(before, w.s) {
+		w.reached[covered] = true
+	}
+	return r.Code
+}
+
+// agree has enough members attest something, and returns the first one's result.
+func (w *wholeWorld) agree(kind Kind, body any) Code {
+	e := w.s.Epoch()
+	members, first := memberIDs(e), w.rng.IntN(e.N())
+	count := max(e.Q(), e.FactQuorum, 2*e.F+1)
+	if w.oneIn(8) {
+		count = e.N()
+	}
+	code := w.say(members[first], kind, body)
+	for i := 1; i < count && code == OK; i++ {
+		w.say(members[(first+i)%e.N()], kind, body)
+	}
+	return code
+}
+
+// attest is agree with a line in the trace.
+func (w *wholeWorld) attest(kind Kind, body any) {
+	line := len(w.trace)
+	w.note("   members attest %T %+v", body, body)
+	code := w.agree(kind, body)
+	w.trace[line] += ": " + string(code)
+}
+
+// intent completes a user's request with its account, signer, nonce and expiry.
+func (w *wholeWorld) intent(u wholeUser, c address.Command) *Intent {
+	c.Account, c.Signer, c.Cluster, c.Expires = must(hexBytes16(u.id)), u.wallet, w.s.ClusterName(), int64(w.s.Time()+30)
+	if a := w.s.Accounts.at(u.id); c.Action != address.ActionOpenAccount && c.Action != address.ActionOpenLoan && len(a.Wallets) > 0 {
+		c.Nonce, c.Signer = a.Nonce, must(address.ParseCAIP10(pickOne(w, a.Wallets...)))
+	}
+	scheme := func(wallet address.CAIP10) string {
+		if wallet.Namespace == address.NamespaceBitcoin {
+			return address.SchemeBIP322
+		}
+		return address.SchemeEIP191
+	}
+	in := &Intent{Scheme: scheme(c.Signer), Text: w.s.Grammar().Render(&c)}
+	if c.Action == address.ActionLinkWallet {
+		in.Co = &CoSignature{Scheme: scheme(c.NewWallet)}
+	}
+	return in
+}
+
+// ask submits a user's request.
+func (w *wholeWorld) ask(u wholeUser, c address.Command) Code {
+	in, line := w.intent(u, c), len(w.trace)
+	_, fields, _ := strings.Cut(in.Text, "Action: ")
+	fields, _, _ = strings.Cut(fields, "\nAccount: ")
+	w.note("   %.6s asks %s", u.id, strings.ReplaceAll(fields, "\n", ", "))
+	code := w.execute("request "+c.Action, Marshal(Command{Intent: in})).Code
+	w.trace[line] += ": " + string(code)
+	// A Redeem request is addressed to guardians, so the ledger's correct answer is a rejection.
+	if code == OK || code == NotAllowed && c.Action == address.ActionRedeem {
+		w.reached[actionCovered(c.Action)] = true
+	}
+	return code
+}
