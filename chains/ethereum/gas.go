@@ -34,7 +34,7 @@ func (c *Chain) estimates(ctx context.Context, asks map[string]ledger.GasAsk) ([
 		switch err := batch[i].Error; {
 		case err == nil && needs[i] != 0:
 			out = append(out, ledger.GasReport{Of: name, Gas: uint64(needs[i])})
-		case reverts(err):
+		case c.fails(ctx, asks[name], err):
 			out = append(out, ledger.GasReport{Of: name})
 		}
 	}
@@ -46,7 +46,7 @@ func (c *Chain) Estimate(ctx context.Context, ask ledger.GasAsk) (uint64, error)
 	var need hexutil.Uint64
 	e := estimate(ask, &need)
 	err := c.rpc.CallContext(ctx, &need, e.Method, e.Args...)
-	if reverts(err) {
+	if c.fails(ctx, ask, err) {
 		return 0, nil
 	}
 	return uint64(need), transport(err)
@@ -56,6 +56,28 @@ func estimate(a ledger.GasAsk, need *hexutil.Uint64) rpc.BatchElem {
 	return rpc.BatchElem{Method: "eth_estimateGas", Result: need, Args: []any{map[string]any{
 		"from": a.From, "to": a.To, "value": (*hexutil.Big)(new(big.Int).SetBytes(a.Value.Bytes())), "data": hexutil.Bytes(a.Data), "gas": hexutil.Uint64(ledger.MaxGas),
 	}}}
+}
+
+// fails reports whether the error of an estimate means that the transaction would fail.
+//
+// The EVM and its precompiles have dozens of ways to fail, and each client words them in its own
+// way, so no list of messages is complete. An error that is not recognized is tested instead: it
+// is the recipient's doing if the node can estimate the same value sent to an account without
+// code, and then returns the same error again. A node that is out of order, or a sender that is
+// short of funds, fails both estimates.
+func (c *Chain) fails(ctx context.Context, ask ledger.GasAsk, err error) bool {
+	if reverts(err) {
+		return true
+	}
+	if !asRPC(err) {
+		return false
+	}
+	var plain, again hexutil.Uint64
+	batch := []rpc.BatchElem{estimate(ledger.GasAsk{From: ask.From, To: ask.From, Value: ask.Value}, &plain), estimate(ask, &again)}
+	if c.rpc.ask(ctx, &c.state, batch) != nil || batch[0].Error != nil || !asRPC(batch[1].Error) {
+		return false
+	}
+	return batch[1].Error.Error() == err.Error()
 }
 
 // reverts tells the answer that a transaction would fail from other refusals, such as that
