@@ -11,6 +11,7 @@ type Result struct {
 	Code    Code
 	Events  []Event
 	Request *Request // that the command is; nil: none. Not under the head
+	Panics  []string // the text of each panic, for the operator's log. Not under the head
 }
 
 // Event is one effect of a command. Effects are under the head (spec: consensus
@@ -89,7 +90,7 @@ func (s *State) close(x *execution, raw []byte, code Code, opened, due bool) Res
 	if opened {
 		s.Opening.Head, s.Opening.Root = s.Head, h.Root
 	}
-	return Result{Header: h, Code: code, Events: x.events, Request: x.request}
+	return Result{Header: h, Code: code, Events: x.events, Request: x.request, Panics: x.panics}
 }
 
 // root is S_i: the hash over all sections of the state, with Head still that
@@ -126,6 +127,9 @@ type execution struct {
 	verdicts Verdicts
 	request  *Request // that is applied; nil: an attestation, or nothing that decodes
 	decoded  *Decoded // the command, if it is a request that was taken apart before
+
+	authorized bool // the request's signature and nonce were accepted
+	panics     []string
 }
 
 // moment is what an execution was, to go back to. It is a copy of the state, with
@@ -176,7 +180,7 @@ func (x *execution) apply(c Command) Code {
 	if !c.Single() {
 		return Malformed
 	}
-	return x.guard("command", func(x *execution) Code {
+	return x.guarded(func(x *execution) Code {
 		switch {
 		case c.Intent != nil:
 			return x.intent(c.Intent)
@@ -184,20 +188,27 @@ func (x *execution) apply(c Command) Code {
 			return x.decideRules(c.Rules)
 		}
 		return x.attestation(c.Attestation)
-	})
+	}, func() { x.commandPanicked(c) })
 }
 
 // guard runs f and keeps what it did unless f panics or leaves an invariant
 // broken. Then all is as before, all outflows halt and the
 // answer is BROKEN, the same on every replica since f is pure: a command that
 // stopped one node would stop all, again at each replay (spec: consensus §1).
-func (x *execution) guard(what string, f func(*execution) Code) (code Code) {
+func (x *execution) guard(what string, f func(*execution) Code) Code {
+	return x.guarded(f, func() { x.breaks(what) })
+}
+
+// guarded is guard with a function that decides what stops after the rollback (containment.go).
+func (x *execution) guarded(f func(*execution) Code, panicked func()) (code Code) {
 	var before moment
 	x.begin(&before)
 	defer func() {
 		if r := recover(); r != nil {
 			x.back(&before)
-			code = x.breaks(what) // not r's text: it is the compiler's, and state must not depend on it
+			x.panics = append(x.panics, fmt.Sprint(r))
+			panicked() // not with r's text: it is the compiler's, and state must not depend on it
+			code = Broken
 		}
 	}()
 	code = f(x)

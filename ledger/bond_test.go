@@ -54,6 +54,7 @@ func TestBondsBearLosses(t *testing.T) {
 	}
 	was := []fixed.Int{size(0), size(1)}
 	c.accepts(lender, c.liquidate(borrower, "max", "", "0"))
+	loss = c.lessFees(accountOf(c, ethWallet(8)), c.lessFees(accountOf(c, ethWallet(9)), loss.String()).String()) // the treasury pays first
 	if p := c.s.Pools.at("usdt.eth"); !p.Deficit.IsZero() || p.Frozen {
 		t.Fatalf("deficit %s beside bonds, frozen %v", p.Deficit, p.Frozen)
 	}

@@ -124,23 +124,23 @@ func (x *execution) bitcoinTasks() {
 	if _, ok := x.s.Chain(Bitcoin); !ok {
 		return
 	}
-	x.task("rates", (*execution).noteRate)
-	x.task("burn", func(x *execution) {
+	x.chainTask(Bitcoin, "rates", (*execution).noteRate)
+	x.chainTask(Bitcoin, "burn", func(x *execution) {
 		if x.every("burn", burnSeconds) {
 			x.burnBoost()
 		}
 	})
-	x.task("boost", func(x *execution) {
+	x.chainTask(Bitcoin, "boost", func(x *execution) {
 		if x.every("boost", x.s.Params.BoostSeconds) {
 			x.planBoosted()
 		}
 	})
-	x.task("reuse", func(x *execution) {
+	x.chainTask(Bitcoin, "reuse", func(x *execution) {
 		if x.every("reuse", reuseSeconds) {
 			x.reuseCoins()
 		}
 	})
-	x.task("consolidate", func(x *execution) {
+	x.chainTask(Bitcoin, "consolidate", func(x *execution) {
 		if x.every("consolidate", consolidateSeconds) && x.s.cheapToday() {
 			for _, role := range []string{address.RoleMinter, address.RolePool} {
 				x.consolidate(role, manyCoins)
@@ -217,6 +217,9 @@ func (x *execution) planBoosted() {
 			if len(wait) == 0 {
 				return // no anchor, no rate, too many coins: all wait
 			}
+			for _, id := range wait {
+				x.s.stall(id, StallTerms)
+			}
 			batch = slices.DeleteFunc(batch, func(o Outflow) bool { return slices.Contains(wait, o.ID) })
 		}
 		if len(rest) == len(pending) {
@@ -234,6 +237,38 @@ func changeParts(vault Watch, change uint64, left int) uint64 {
 	}
 	const worthwhile = 2 * BoostLimit // a part that cannot pay a few payouts serves nobody
 	return min(max(change/worthwhile, 1), changePartsMost)
+}
+
+// contendedParts is into how many outputs the minter's change is split while other payouts wait
+// and too few coins are left for them. Otherwise each would wait six blocks for the change of the
+// one before (spec: outflows U5).
+func contendedParts(change uint64, left []Coin, waiting int) uint64 {
+	const (
+		worthwhile = 2 * BoostLimit // a standard payout is larger than BoostLimit
+		mostParts  = 16
+	)
+	for _, k := range left {
+		if k.Sats >= worthwhile {
+			waiting--
+		}
+	}
+	return max(min(change/worthwhile, uint64(max(waiting, 0))+1, mostParts), 1)
+}
+
+// waitingBehind counts the other standard payouts of bitcoin in the queue. It is 0 for a payout
+// whose Max fee was too low before, so that this one does not have to pay for further outputs.
+func (s *State) waitingBehind(o Outflow) (n int) {
+	if s.Version < 3 || o.Boosted || o.Stall == StallTerms {
+		return 0
+	}
+	for id := range s.Queue.all() {
+		if other := s.Outflows.row(id); other.Asset == btcAsset && !other.Boosted && id != o.ID && other.Stall != StallTerms {
+			if n++; n == plentyCoins {
+				break
+			}
+		}
+	}
+	return n
 }
 
 // poolFloat books the operators' coins at P's main address, up to what genesis

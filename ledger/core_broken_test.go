@@ -20,7 +20,7 @@ func spoilRates(c *cluster) {
 // An Intent that breaks the books: BROKEN is folded, all is as it was,
 // outflows halt, and time goes on (spec: consensus §1).
 func TestBrokenIntent(t *testing.T) {
-	c, lender, borrower := lent(t)
+	c, lender, borrower := lent(t, underRules(2)) // containment_test.go has the later rules
 	c.accepts(borrower, c.borrowUSDT("1000000000"))
 	// Within one accrual period, so that the command and no tick is the first.
 	c.tick(15_000 - c.s.Millis%15_000 + 1000)

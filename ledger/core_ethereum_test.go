@@ -202,7 +202,7 @@ func TestFault58_FeeRisesAboveMaxFee(t *testing.T) {
 	c.s.Millis = c.s.Outflows.at(cheap).Created + limit
 	c.s.LastTick = c.s.Time() / accrualSeconds
 	rise()
-	(&execution{s: c.s}).expireQueue()
+	(&execution{s: c.s}).expire(c.s.Queue.keys())
 	if got := c.s.Outflows.at(cheap).State; got != Queued {
 		t.Fatalf("at the limit it is %s", got)
 	}
@@ -326,7 +326,7 @@ func TestSweep(t *testing.T) {
 		t.Fatal("two sweeps of one address at once")
 	}
 	c.some(3, KindFinal, c.finalFact(sweep, OutcomePaid))
-	if got := c.s.supplyShares(id, "usdt.eth"); got != n("500000000") {
+	if got := c.s.supplyShares(id, "usdt.eth"); got != c.lessFees(id, "500000000") {
 		t.Fatalf("credited %s", got)
 	}
 	if in := c.s.Inflows.at(f.ID); in.State != InflowCredited {
@@ -336,7 +336,7 @@ func TestSweep(t *testing.T) {
 		c.tick(1000)
 		c.pay(c.payment())
 	}
-	if got := c.s.supplyShares(id, "usdt.eth"); got != n("1200000000") {
+	if got := c.s.supplyShares(id, "usdt.eth"); got != c.lessFees(id, "1200000000") {
 		t.Errorf("with the second deposit %s", got)
 	}
 	if in := c.s.Inflows.at(later.ID); in.State != InflowCredited {
@@ -367,7 +367,7 @@ func TestSweepReverted(t *testing.T) {
 			c.pay(b)
 		}
 	}
-	if got := c.s.supplyShares(id, "usdt.eth"); got != n("500000000") {
+	if got := c.s.supplyShares(id, "usdt.eth"); got != c.lessFees(id, "500000000") {
 		t.Errorf("credited %s", got)
 	}
 }
@@ -375,7 +375,7 @@ func TestSweepReverted(t *testing.T) {
 // A deposit worth less than ten times its sweep waits at its address until
 // more arrives, and then all of it is credited.
 func TestSweepWaitsForMore(t *testing.T) {
-	c := running(t)
+	c := running(t, underRules(min(*rules, 2))) // TestSweepMinimumCoversTheWholeWay has the later rules
 	id := c.open(ethWallet(5))
 	a := c.inflowTo(id, "usdt.eth", PurposeSupply, "7000000") // ten sweeps cost 7.5 USDT
 	c.all(KindInflow, a)
@@ -405,13 +405,13 @@ func TestRepayment(t *testing.T) {
 	c.pay(b)
 	c.deposit(id, "usdt.eth", PurposeRepay, "400000000")
 	debt, code := c.s.FullRepay(id, "usdt.eth", 0)
-	if code != OK || debt.Less(n("600000000")) || n("600100000").Less(debt) {
+	if code != OK || c.lessFees(id, debt.String()).Less(n("600000000")) || n("600100000").Less(c.lessFees(id, debt.String())) {
 		t.Fatalf("owed %s, %s", debt, code)
 	}
 	c.refresh()
 	c.deposit(id, "usdt.eth", PurposeRepay, "700000000")
 	p := c.s.Accounts.at(id).position("usdt.eth")
-	if !p.Debt.IsZero() || p.Supply.Less(n("99000000")) {
+	if !p.Debt.IsZero() || p.Supply.Less(c.lessFees(id, "99000000")) {
 		t.Errorf("position %+v", p)
 	}
 }
@@ -467,7 +467,7 @@ func TestRepaidMoreIntoAFrozenPool(t *testing.T) {
 			used = e
 		}
 	}
-	if rest.Name == "" || must(fixed.Add(n(rest.Amount), n(used.Amount))) != n("2000000000") || !strings.HasSuffix(rest.Note, " "+string(Frozen)) {
+	if rest.Name == "" || must(fixed.Add(n(rest.Amount), n(used.Amount))) != c.lessFees(id, "2000000000") || !strings.HasSuffix(rest.Note, " "+string(Frozen)) {
 		t.Fatalf("suspended %+v, credited %+v", rest, used)
 	}
 	if got := c.s.Suspense.at(id + "/usdt.eth").Amount; got != n(rest.Amount) {

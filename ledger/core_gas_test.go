@@ -8,10 +8,10 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
-// needs is a cluster of the second rules whose members' nodes estimate as told.
+// needs is a cluster, of at least the second rules, whose members' nodes estimate as told.
 func needs(t *testing.T, gas func(GasAsk) uint64) (*cluster, wallet) {
 	t.Helper()
-	c, _, w := lent(t, func(g *Genesis) { g.Version = 2 }, soon)
+	c, _, w := lent(t, func(g *Genesis) { g.Version = max(*rules, 2) }, soon)
 	c.gas = gas
 	return c, w
 }

@@ -6,7 +6,7 @@ import "testing"
 // revert. It must hold up no other deposit, burn gas twice at most, and stay
 // visible: it may be a token that refuses for a while.
 func TestPhantomDepositIsHeld(t *testing.T) {
-	c := running(t)
+	c := running(t, underRules(min(*rules, 2))) // later rules give no deposit up: TestRevertedSweepsEnd
 	id := c.open(ethWallet(5))
 	phantom := c.inflowTo(id, "usdt.eth", PurposeSupply, "500000000")
 	c.all(KindInflow, phantom)

@@ -423,7 +423,7 @@ func TestFault58_SeventeenthOpenOutflow(t *testing.T) {
 
 // LIMIT is the whole ledger's: retryable, so the nonce is unchanged.
 func TestLimitOfOpenOutflows(t *testing.T) {
-	c, _, borrower := lent(t)
+	c, _, borrower := lent(t, underRules(min(*rules, 2))) // TestFullQueue has the later rules
 	for i := uint64(0); c.s.Live.len()+c.s.Queue.len() < MaxOpenOutflows; i++ {
 		c.s.Live.put(1<<40+i, 1)
 	}
@@ -448,7 +448,7 @@ func TestWithdrawMax(t *testing.T) {
 	if a := c.s.Accounts.at(accountOf(c, lender)); len(a.Positions) != 0 || a.Outflows != 1 {
 		t.Errorf("account %+v", a)
 	}
-	if o := c.s.Outflows.at(c.s.Queue.keys()[0]); o.Gross.Less(n("100000000000")) {
+	if o := c.s.Outflows.at(c.s.Queue.keys()[0]); o.Gross.Less(c.lessFees(o.Account, "100000000000")) {
 		t.Errorf("withdrew %s", o.Gross)
 	}
 }

@@ -238,6 +238,7 @@ func TestOpenLoanRefusals(t *testing.T) {
 			s.Pools.put("btc", p)
 		}, code: Paused},
 		"a ledger full of outflows": {spoil: func(s *State) {
+			s.Version = min(s.Version, 2) // TestFullQueue has the later rules
 			for i := range uint64(MaxOpenOutflows) {
 				s.Live.put(1<<40+i, 1)
 			}

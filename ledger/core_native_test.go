@@ -100,6 +100,15 @@ func (e *ethers) exact(addrs ...string) {
 	}
 }
 
+// floatAfter is the hot address's float after sweeps of ether that cost so many gwei. From rules
+// version 3 on the deposits pay for them.
+func (e *ethers) floatAfter(gwei uint64) fixed.Int {
+	if e.s.Version >= 3 {
+		return etherCore
+	}
+	return must(fixed.Sub(etherCore, fixed.New(gwei*gweiCore)))
+}
+
 const oneEther = "1000000000000000000"
 
 // "Native ETH: on the cumulative received amount at a finalized height; credit the
@@ -121,7 +130,7 @@ func TestNativeDeposit(t *testing.T) {
 	}
 	e.all(KindInflow, f)
 	supplied := func() fixed.Int { return e.s.supplyShares(id, "eth") }
-	if supplied() != n(oneEther) {
+	if supplied() != e.lessFees(id, oneEther) {
 		t.Fatalf("credited %s", supplied())
 	}
 	e.exact(addr)
@@ -148,7 +157,7 @@ func TestNativeDeposit(t *testing.T) {
 	e.exact(addr)
 	e.give(addr, "300000000000000000")
 	e.counts(addr)
-	if supplied() != n("900000000000000000") {
+	if supplied() != e.lessFees(id, "900000000000000000") {
 		t.Errorf("supplied %s", supplied())
 	}
 	e.tick(1000)
@@ -170,7 +179,7 @@ func TestNativeDeposit(t *testing.T) {
 	if want := n("13000000000000"); p.FeeGains != want || !p.FeeLosses.IsZero() {
 		t.Errorf("the pool gained %s and lost %s", p.FeeGains, p.FeeLosses)
 	}
-	if float := e.s.Senders.at(e.hot().Address).Float; float != must(fixed.Sub(etherCore, fixed.New((2*50_000+13_000)*gweiCore))) {
+	if float := e.s.Senders.at(e.hot().Address).Float; float != e.floatAfter(2*50_000+13_000) {
 		t.Errorf("float %s: it bears two sweeps, and what one did not need of its gas", float)
 	}
 }
@@ -194,7 +203,7 @@ func TestAllNativeCoinCanLeave(t *testing.T) {
 	e.accepts(w, all)
 	e.tick(1000)
 	e.lands(e.payment(), OutcomePaid)
-	if paid := e.wei[payeeETH]; paid != n("1999937000000000000") {
+	if paid := e.wei[payeeETH]; paid != e.lessFees(accountOf(e.cluster, w), "1999937000000000000") {
 		t.Errorf("paid %s", paid)
 	}
 	e.exact(addr)
@@ -227,7 +236,7 @@ func TestNativeBesideTokens(t *testing.T) {
 	e.tick(1000)
 	e.lands(e.payment(), OutcomePaid)
 	f := e.counts(addr)
-	if f.Amount != n(oneEther) || e.s.supplyShares(id, "eth") != n(oneEther) {
+	if f.Amount != n(oneEther) || e.s.supplyShares(id, "eth") != must(fixed.Sub(n(oneEther), e.s.Inflows.at(f.ID).Fee)) {
 		t.Fatalf("received %s, credited %s", f.Amount, e.s.supplyShares(id, "eth"))
 	}
 	e.exact(addr)
@@ -259,7 +268,7 @@ func TestNativeWaitsForMore(t *testing.T) {
 	}
 	e.give(addr, "1")
 	f := e.counts(addr)
-	if in := e.s.Inflows.at(f.ID); in.State != InflowCredited || in.Amount != n("630000000000000") {
+	if in := e.s.Inflows.at(f.ID); in.State != InflowCredited || in.Amount != e.lessFees(id, "630000000000000") {
 		t.Errorf("inflow %+v", in)
 	}
 	bad := f
@@ -276,7 +285,7 @@ func TestNativeWaitsForMore(t *testing.T) {
 		t.Error("a sweep is planned that costs more than a tenth")
 	}
 	e.feeRate(Ethereum, gweiCore, gweiCore)
-	if e.tick(1000); len(e.payments()) != 1 {
+	if e.tick(15_000); len(e.payments()) != 1 {
 		t.Error("it is not planned when gas is cheap again")
 	}
 }
@@ -362,9 +371,10 @@ func TestNativeSolvency(t *testing.T) {
 	e.give(addr, oneEther)
 	e.counts(addr)
 	e.s.setHalt("eth", "so that no sweep is planned")
-	for units, missing := range map[string]string{"21000000000000000000": "0", "20000000000000000000": oneEther} {
+	credited := e.lessFees(accountOf(e.cluster, ethWallet(5)), oneEther)
+	for units, missing := range map[string]string{must(fixed.Add(n("20000000000000000000"), credited)).String(): "0", "20000000000000000000": credited.String()} {
 		k := e.asked("eth")
-		if len(k.At) != 1 || k.At[0] != addr || k.Owed != n(oneEther) {
+		if len(k.At) != 1 || k.At[0] != addr || k.Owed != credited {
 			t.Fatalf("asked about %v, owed %s", k.At, k.Owed)
 		}
 		if row := e.cluster.counts("eth", k, units); row.Newest.Missing() != n(missing) {
@@ -418,7 +428,7 @@ func TestNativeBorrow(t *testing.T) {
 	if want := must(fixed.Sub(o.Fee, fixed.New(50_000*gweiCore))); p.FeeGains != want || !p.FeeLosses.IsZero() {
 		t.Errorf("the pool gained %s of a fee of %s", p.FeeGains, o.Fee)
 	}
-	if float := e.s.Senders.at(e.hot().Address).Float; float != must(fixed.Sub(etherCore, fixed.New((50_000+13_000)*gweiCore))) {
+	if float := e.s.Senders.at(e.hot().Address).Float; float != e.floatAfter(50_000+13_000) {
 		t.Errorf("float %s: it bears the sweep, and what that did not need of its gas", float)
 	}
 	e.exact(supply)
@@ -431,7 +441,7 @@ func TestNativeBorrow(t *testing.T) {
 	if got := owed(); !got.IsZero() {
 		t.Errorf("owes %s", got)
 	}
-	if got := e.s.suppliedIn(id, "eth"); got.Less(n("99999000000000000")) || !got.Less(n("100000000000000000")) {
+	if got := e.s.suppliedIn(id, "eth"); got.Less(e.lessFees(id, "99999000000000000")) || !got.Less(n("100000000000000000")) {
 		t.Errorf("supplied %s, want what was beyond 0.9 and its interest", got)
 	}
 	settle()

@@ -27,7 +27,7 @@ var payeeICP = address.Principal(must(address.ICPPrincipalOf(memberKey(9).Public
 
 // fourChains lists Solana and the Internet Computer too: SOL at 150, ICP at 5 USD.
 func fourChains(g *Genesis) {
-	g.Version = 2
+	g.Version = max(*rules, 2)
 	g.Chains = append(g.Chains,
 		ChainParam{Name: ICP, CAIP2: icpCAIP2, MinRate: 1, MaxRate: 1},
 		ChainParam{Name: Solana, CAIP2: solCAIP2, MinRate: 1, MaxRate: 10_000_000, MinTip: 1, Float: fixed.New(10_000_000_000)},
@@ -52,9 +52,9 @@ type numbered struct {
 	block uint64
 }
 
-func onFourChains(t *testing.T) numbered {
+func onFourChains(t *testing.T, change ...func(*Genesis)) numbered {
 	t.Helper()
-	c, _, _ := lent(t, fourChains, soon)
+	c, _, _ := lent(t, append([]func(*Genesis){fourChains, soon}, change...)...)
 	x := numbered{c, 1_000}
 	c.gas = func(a GasAsk) uint64 {
 		switch {
@@ -264,19 +264,22 @@ func TestSolanaFloat(t *testing.T) {
 	w := ethWallet(7)
 	hot, _ := c.s.Vault(Solana, address.RoleHot)
 	float := func() fixed.Int { return c.s.Senders.at(hot.Address).Float }
-	before := float()
+	before, charge := float(), uint64(0)
+	if c.s.Version >= 3 {
+		charge = markerFor + 10_000 // a deposit of SOL repays the float its estimate
+	}
 	id := c.supplied(w, "sol", "20000000000", 700_000)
-	if got := c.s.Pools.at("sol").Cash; got != fixed.New(20_000_000_000-rent) {
+	if got := c.s.Pools.at("sol").Cash; got != fixed.New(20_000_000_000-rent-charge) {
 		t.Errorf("credited %s", got)
 	}
 	c.supplied(w, "sol", "20000000000", 700_000)
-	if got := c.s.Pools.at("sol").Cash; got != fixed.New(40_000_000_000-rent) {
+	if got := c.s.Pools.at("sol").Cash; got != fixed.New(40_000_000_000-rent-2*charge) {
 		t.Errorf("after a second deposit %s", got)
 	}
 	c.supplied(w, "usdc.sol", "5000000000", 700_000)
 	o := c.withdraws(w, "usdc.sol", "1000000000", payeeSOL, "4000000")
 	c.lands(c.s.Batches.at(o.Batch), 700_000)
-	if got := must(fixed.Sub(before, float())); got != fixed.New(4*700_000) {
+	if got := must(fixed.Sub(before, float())); got != fixed.New(4*700_000-2*charge) {
 		t.Errorf("the float paid %s", got)
 	}
 	// 665,320 lamports at 150 USD.
@@ -350,7 +353,7 @@ func TestQuenchOnNumberedChains(t *testing.T) {
 // Members find that a sweep of two deposits would fail: they go one by one, and both arrive.
 // Seen failing with the waiting one forgotten when the other was planned.
 func TestSweepsOneByOneOnNumberedChains(t *testing.T) {
-	c := onFourChains(t)
+	c := onFourChains(t, underRules(2)) // later rules keep them together: TestPauseOfATokenHoldsNoDeposit
 	w := ethWallet(7)
 	id := c.open(w)
 	usual, fails := c.gas, true

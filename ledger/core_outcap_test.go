@@ -307,8 +307,8 @@ func TestClaimInParts(t *testing.T) {
 	p := c.s.Pools.at("usdt.eth")
 	p.Frozen = true
 	c.s.Pools.put("usdt.eth", p)
-	c.deposit(id, "usdt.eth", PurposeSupply, "25000000000")
-	if got := c.s.Suspense.at(id + "/usdt.eth").Amount; got != n("25000000000") {
+	suspended := c.s.Inflows.at(c.deposit(id, "usdt.eth", PurposeSupply, "25000000000").ID).Amount
+	if got := c.s.Suspense.at(id + "/usdt.eth").Amount; got != suspended || got.Less(n("24999000000")) {
 		t.Fatalf("%s in suspense", got)
 	}
 	hour, _ := c.s.Capacities("usdt.eth") // of 125,000
@@ -318,7 +318,7 @@ func TestClaimInParts(t *testing.T) {
 		t.Fatalf("claim: %s", code)
 	}
 	o := c.s.Outflows.at(c.s.NextOutflow - 1)
-	if left := c.s.Suspense.at(id + "/usdt.eth").Amount; o.Gross != hour || left != n("12500000000") {
+	if left := c.s.Suspense.at(id + "/usdt.eth").Amount; o.Gross != hour || left != must(fixed.Sub(suspended, hour)) {
 		t.Errorf("%s are claimed of %s an hour, %s left", o.Gross, hour, left)
 	}
 }

@@ -507,7 +507,7 @@ func TestPoolFloat(t *testing.T) {
 // "Same address, same number; numbers grow, never reused", also after a snapshot
 // (spec: outflows S4).
 func TestMappedAddresses(t *testing.T) {
-	c, w := tiers(t, 4)
+	c, w := tiers(t, 4, underRules(min(*rules, 2))) // later rules number at the plan: TestCancelledPayoutsLeaveNoTrace
 	var ids []uint64
 	for _, to := range []int{1, 2, 1, 3} {
 		ids = append(ids, c.small(w, "20000", to, "5000"))

@@ -112,7 +112,7 @@ func TestUnknownProposals(t *testing.T) {
 	}
 	for name, p := range map[string]Proposal{
 		"no flag":             stop("btc", 0),
-		"flag 5":              stop("btc", 5),
+		"flag 6":              stop("btc", 6),
 		"an act's outcome":    act(ProposeLeaveHold, OutflowAct{Batch: 1, Outcome: "burn", TxID: "x"}),
 		"an outcome of none":  act(ProposeCancel, OutflowAct{Batch: 1, Outcome: VotePaid}),
 		"a halt for a pause":  {Kind: ProposeLift, Text: "x", Pool: "btc", Flag: FlagPaused, Halt: "x"},

@@ -37,6 +37,11 @@ type GasAsk struct {
 	Fails  bool      `cbor:"8,keyasint"` // agreed: sent now, it would fail
 
 	Chain string `cbor:"9,keyasint,omitempty"` // a numbered one: To is the payee, Data the token's name, and Gas all that the payment costs; empty: Ethereum
+
+	// From rules version 3 on (estimates.go).
+	Asset    string `cbor:"10,keyasint,omitempty"` // whose slots it uses
+	Repeated bool   `cbor:"11,keyasint,omitempty"` // an earlier request failed or got no answer
+	Failures uint64 `cbor:"12,keyasint,omitempty"` // earlier requests that failed
 }
 
 // GasWord is one member's estimate; 0: the transaction would fail.
@@ -65,7 +70,7 @@ func (a GasAsk) open() bool { return a.Gas == 0 && !a.Fails }
 func (s *State) GasAsks() map[string]GasAsk {
 	var out map[string]GasAsk
 	for of, a := range s.Gas.all() {
-		if a.open() {
+		if a.open() && !a.lapsed(s.Millis) {
 			if out == nil {
 				out = map[string]GasAsk{}
 			}
@@ -129,24 +134,27 @@ func (x *execution) asked(o Outflow, code Code, room *int) Code {
 	if code != GasUnknown {
 		return code
 	}
-	s := x.s
+	x.askGas(gasKey(o.ID), x.s.callOfOutflow(o), room)
+	return code
+}
+
+// callOfOutflow is the transaction that members estimate for an outflow.
+func (s *State) callOfOutflow(o Outflow) GasAsk {
 	a, _ := s.Asset(o.Asset)
 	from, _ := s.senderOf(o)
 	if a.numbered() {
 		from, _ = s.Vault(a.Chain, address.RoleHot)
 	}
-	x.askGas(gasKey(o.ID), from.Address, o.To, a, o.Gross, room)
-	return code
+	return callOf(from.Address, o.To, a, o.Gross)
 }
 
 // askGas has members estimate a payment of an asset.
-func (x *execution) askGas(of, from, to string, a AssetParam, amount fixed.Int, room *int) {
+func (x *execution) askGas(of string, ask GasAsk, room *int) {
 	s := x.s
 	if s.Gas.has(of) || *room <= 0 {
 		return
 	}
 	*room--
-	ask := callOf(from, to, a, amount)
 	ask.Millis = s.Millis
 	s.Gas.put(of, ask)
 }
@@ -164,8 +172,12 @@ func callOf(from, to string, a AssetParam, amount fixed.Int) GasAsk {
 	return GasAsk{From: from, To: a.Token, Data: transferData(must(address.ParseEthereum(to)), amount)}
 }
 
-// forgetGas drops estimates that are too old to plan with, and what nobody answered.
+// forgetGas drops estimates that are too old to plan with, and what nobody answered. From
+// rules version 3 on, renewEstimates takes its place.
 func (x *execution) forgetGas() {
+	if x.s.Version >= 3 {
+		return
+	}
 	for _, of := range x.s.Gas.keys() {
 		a, good := x.s.Gas.at(of), uint64(gasGoodMillis)
 		if a.Gas == 0 {
@@ -217,7 +229,9 @@ func (x *execution) gas(m MemberID, reports []GasReport) Code {
 			}
 		}
 		s.Gas.put(r.Of, a)
-		if a.Fails {
+		if _, payout := outflowOfAsk(r.Of); s.Version >= 3 && !payout && !a.open() {
+			s.sweepEstimated(r.Of, a.Fails)
+		} else if a.Fails {
 			x.wouldFail(r.Of)
 		}
 		s = x.s
@@ -243,7 +257,7 @@ func withRoom(gas uint64) uint64 {
 // long as any does. Deposits go on one by one, since one of them may not be there.
 func (x *execution) wouldFail(of string) {
 	s := x.s
-	if id, err := strconv.ParseUint(of, 10, 64); err == nil {
+	if id, payout := outflowOfAsk(of); payout {
 		o := s.Outflows.at(id)
 		if a, _ := s.Asset(o.Asset); o.State == Queued && (o.ownCoin(a) || a.numbered()) {
 			x.avoid(o)

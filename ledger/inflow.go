@@ -82,15 +82,18 @@ func (x *execution) inflow(m MemberID, f InflowFact) Code {
 		if acc, ok := s.Accounts.get(in.Account); ok {
 			s.putActive(acc) // is not dropped while its coins are on their way
 		}
-		key := f.Address + "/" + f.Asset
-		s.Waiting.put(key, append(slices.Clone(s.Waiting.at(key)), in.ID))
+		s.wait(f.Address+"/"+f.Asset, in.ID)
 		x.emit(Event{Name: "inflow-waiting", Account: in.Account, Asset: in.Asset, Amount: in.Amount.String(), Note: in.ID})
 	}
 	return OK
 }
 
 // credit books an inflow that is ours beyond doubt, once.
-func (x *execution) credit(in Inflow) {
+func (x *execution) credit(in Inflow) { x.creditPart(in, false) }
+
+// creditPart is credit for one of the deposits of a sweep. With anySize it is supplied even if it
+// is below the pool's minimum.
+func (x *execution) creditPart(in Inflow, anySize bool) {
 	s := x.s
 	// One that was undone and is back pays what its undoing left owed, first of all.
 	repays := in.Purpose == PurposeRepay || in.State == InflowUndone
@@ -107,7 +110,10 @@ func (x *execution) credit(in Inflow) {
 			return why, code
 		})
 	} else {
-		reason = x.lend(func(s *State) (string, Code) { return s.supply(in.Account, in.Asset, in.Amount) })
+		reason = x.lend(func(s *State) (string, Code) {
+			s.sync()
+			return s.creditSupply(in.Account, in.Asset, in.Amount, anySize)
+		})
 	}
 	s = x.s
 	used := in.Amount
@@ -128,6 +134,7 @@ func (x *execution) credit(in Inflow) {
 	s.putActive(acc)
 	s.Inflows.put(in.ID, in)
 	x.emit(Event{Name: "credited", Account: in.Account, Asset: in.Asset, Amount: used.String(), Note: in.ID + " " + reason})
+	s.countFeeAsCollateral(in)
 	x.loanCoins(in.Account)
 }
 
@@ -190,7 +197,8 @@ func (s *State) seenBy(chain string) uint64 {
 }
 
 // planSweeps plans the way into the hot address for deposits that wait at their
-// own: one gas transfer where gas is missing, one token transfer.
+// own: one gas transfer where gas is missing, one token transfer. From rules version 3 on,
+// planDueSweeps takes its place.
 func (x *execution) planSweeps() {
 	room := x.s.gasRoom()
 	for _, key := range x.s.Waiting.keys() {
@@ -199,7 +207,7 @@ func (x *execution) planSweeps() {
 			first := x.s.Inflows.at(ids[0])
 			a, _ := x.s.Asset(first.Asset)
 			hot, _ := x.s.Vault(a.Chain, address.RoleHot)
-			x.askGas(ids[0], first.Address, hot.Address, a, x.s.sum(ids), &room)
+			x.askGas(ids[0], callOf(first.Address, hot.Address, a, x.s.sum(ids)), &room)
 		}
 	}
 }
@@ -214,7 +222,7 @@ func (x *execution) planSweep(key string) Code {
 		return x.planNativeSweep(key, ids)
 	}
 	if a.numbered() {
-		return x.planNumberedSweep(key, ids, rest, a)
+		return x.planNumberedSweep(ids, rest, a)
 	}
 	if s.HaltOf(a.ID) != "" {
 		return Halted
@@ -245,7 +253,7 @@ func (x *execution) planSweep(key string) Code {
 	}
 	var after uint64
 	if sender.Float.Less(cost) {
-		after = x.sendGas(first.Address, must(fixed.Sub(cost, sender.Float)))
+		after = x.sendGas(first.Address, must(fixed.Sub(cost, sender.Float)), 0)
 		sender = s.Senders.at(first.Address)
 	}
 	sweep := Outflow{Kind: OutflowSweep, Asset: a.ID, Gross: total, To: hot.Address, From: first.Address, After: after, Carries: ids}
@@ -253,17 +261,7 @@ func (x *execution) planSweep(key string) Code {
 		sweep.Gas = gas
 		s.Gas.delete(ids[0])
 	}
-	o := x.newOutflow(sweep)
-	s = x.s
-	for _, id := range ids {
-		in := s.Inflows.at(id)
-		in.State, in.Outflow = InflowSweeping, o.ID
-		s.Inflows.put(id, in)
-	}
-	s.Waiting.delete(key)
-	if len(rest) > 0 {
-		s.Waiting.put(key, rest)
-	}
+	s.carry(x.newOutflow(sweep), rest)
 	sender.Open++
 	s.Senders.put(sender.Address, sender)
 	return OK
@@ -292,6 +290,10 @@ func (s *State) SweepLeast(address, asset string) (fixed.Int, Code) {
 	a, _ := s.Asset(asset)
 	if a.Chain == Bitcoin {
 		return fixed.New(s.Params.MinCoin), OK
+	}
+	if s.Version >= 3 {
+		cost, code := s.expectedSweepCost(a, address)
+		return s.afterReverts(cost.least, s.Waiting.at(address+"/"+asset)), code
 	}
 	cost, known := uint64(0), false
 	if ids := s.Waiting.at(address + "/" + asset); len(ids) > 0 {
@@ -347,31 +349,39 @@ func (x *execution) swept(o Outflow, paid bool, kept fixed.Int) {
 		}
 		return // it was credited when it counted
 	}
+	if paid && !o.Charge.IsZero() {
+		kept = must(fixed.Add(kept, x.collectCharge(o, kept)))
+	}
+	// From rules version 3 on the pool's minimum applies to a sweep as a whole. Otherwise the fee
+	// could push a deposit below it, although its owner had added what was said to be missing.
+	least := x.s.Pools.at(o.Asset).Param.MinSupply
+	addUp := x.s.Version >= 3 && !must(fixed.Sub(o.Gross, kept)).Less(least)
 	odd := kept // what rounding leaves is the first one's
 	for _, id := range o.Carries {
 		odd = must(fixed.Sub(odd, must(fixed.MulDivFloor(kept, x.s.Inflows.at(id).Amount, o.Gross))))
 	}
-	for i, id := range o.Carries {
+	for _, id := range o.Carries {
 		in := x.s.Inflows.at(id)
 		if paid {
-			part := must(fixed.MulDivFloor(kept, in.Amount, o.Gross))
-			if i == 0 {
-				part = must(fixed.Add(part, odd))
+			part := must(fixed.Add(must(fixed.MulDivFloor(kept, in.Amount, o.Gross)), odd))
+			odd = fixed.Int{}
+			if x.s.Version >= 3 { // a deposit pays at most its amount, and the next one pays the rest
+				in.Fee = part.Min(in.Amount)
+				part, odd = in.Fee, must(fixed.Sub(part, in.Fee))
 			}
 			in.Amount = must(fixed.Sub(in.Amount, part))
-			x.credit(in)
+			x.creditPart(in, addUp && in.Amount.Less(least))
 			continue
 		}
 		in.State, in.Outflow = InflowWaiting, 0
 		in.Reverts++
-		if in.Reverts > 1 && len(o.Carries) == 1 {
+		if in.Reverts > 1 && len(o.Carries) == 1 && x.s.Version < 3 {
 			in.State = InflowHeld
 			x.s.Inflows.put(id, in)
 			x.emit(Event{Name: "inflow-held", Account: in.Account, Asset: in.Asset, Amount: in.Amount.String(), Note: id})
 			continue
 		}
 		x.s.Inflows.put(id, in)
-		key := in.Address + "/" + in.Asset
-		x.s.Waiting.put(key, append(slices.Clone(x.s.Waiting.at(key)), id))
+		x.s.wait(in.Address+"/"+in.Asset, id)
 	}
 }

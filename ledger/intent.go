@@ -59,29 +59,39 @@ func (x *execution) intent(in *Intent) Code {
 	if stored != nil {
 		return stored.Code
 	}
+	x.authorized = true
+	x.useNonce(r)
+	first := x.s.NextOutflow
+	if code = x.try(func(x *execution) Code { return x.operate(r) }); code != OK {
+		x.refuse(r, code)
+	}
+	if x.s.NextOutflow == first {
+		first = 0
+	}
+	x.storeResult(r, code, first)
+	return code
+}
+
+func (x *execution) useNonce(r Request) {
 	if !r.opens() {
 		acc := x.s.Accounts.at(r.account)
 		acc.Nonce++
 		x.s.putActive(acc)
 	}
-	first := x.s.NextOutflow
-	if code = x.try(func(x *execution) Code { return x.operate(r) }); code != OK {
-		x.refuse(r, code)
-	}
+}
+
+// storeResult remembers the answer to a request, and the outflow that it created, if any.
+func (x *execution) storeResult(r Request, code Code, outflow uint64) {
 	acc := x.s.Accounts.at(r.account)
 	if len(acc.Wallets) == 0 { // a refused Open loan
-		return code
+		return
 	}
-	res := Stored{Nonce: r.Nonce, Text: r.ID, Code: code, Height: x.s.Height + 1}
-	if x.s.NextOutflow > first {
-		res.Outflow = first
-	}
+	res := Stored{Nonce: r.Nonce, Text: r.ID, Code: code, Height: x.s.Height + 1, Outflow: outflow}
 	if len(acc.Results) == storedResults {
 		acc.Results = acc.Results[1:]
 	}
 	acc.Results = append(slices.Clone(acc.Results), res)
 	x.s.Accounts.put(acc.ID, acc)
-	return code
 }
 
 // maxAccounts is the hard limit of spec consensus §9.

@@ -160,9 +160,10 @@ func (s *State) dueNonce(r Request) uint64 {
 	return s.Accounts.at(r.account).Nonce
 }
 
-// full: there is no room for the account that the request opens, or for what it pays.
+// full: there is no room for the account that the request opens, or for what it pays. From
+// rules version 3 on, trimQueue decides about payouts.
 func (s *State) full(r Request) bool {
-	return r.opens() && !s.room(r.Action == address.ActionOpenLoan) || r.pays() && s.Queue.len()+s.Live.len() >= MaxOpenOutflows
+	return r.opens() && !s.room(r.Action == address.ActionOpenLoan) || r.pays() && s.Version < 3 && s.Queue.len()+s.Live.len() >= MaxOpenOutflows
 }
 
 // cosigned reports whether the wallet that is to be linked signed the text too,

@@ -197,6 +197,9 @@ func (s *State) withdraw(id AccountID, pool string, amount fixed.Int, max bool) 
 	if code := withdrawable(p, amount, max); code != OK {
 		return gross, code
 	}
+	if p.WithdrawOff {
+		return gross, Halted
+	}
 	if a.indebted() {
 		if code := s.fresh(s.withoutStaleSupply(a, s.Params.PriceMaxAge), s.Params.PriceMaxAge); code != OK {
 			return gross, code
@@ -237,7 +240,7 @@ func (s *State) withdraw(id AccountID, pool string, amount fixed.Int, max bool) 
 	if code := s.gates(id); code != OK {
 		return gross, code
 	}
-	return amount, OK
+	return amount, s.backedWithoutBrokenChains(id)
 }
 
 // withdrawable are checks 2 and 3 of spec lending §6.4.
@@ -312,7 +315,7 @@ func (s *State) borrow(id AccountID, pool string, amount fixed.Int) (minted fixe
 	if code != OK {
 		return minted, code
 	}
-	return mint, OK
+	return mint, s.backedWithoutBrokenChains(id)
 }
 
 // repayFromSupply pays debt with the account's own supply of the same pool

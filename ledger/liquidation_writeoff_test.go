@@ -20,7 +20,7 @@ func TestUnfinalDustDoesNotPostponeWriteOff(t *testing.T) {
 		if owed := c.s.owedIn(id, "usdt.eth"); version >= 3 && !near(owed, n("3000000")) {
 			t.Errorf("the borrower owes %s on a deposit of 3 USD", owed)
 		}
-		if code := c.ask(runner, c.payout(address.ActionWithdraw, "usdt.eth", "50000000000", payeeETH, "10000000")); code != want {
+		if code := c.ask(runner, c.payout(address.ActionWithdraw, "usdt.eth", c.lessFees(accountOf(c, runner), "50000000000").String(), payeeETH, "10000000")); code != want {
 			t.Errorf("rules %d: the lender withdraws everything: %s, want %s", version, code, want)
 		}
 	}

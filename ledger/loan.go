@@ -48,6 +48,8 @@ type Loan struct {
 	Code           Code      `cbor:"14,keyasint"` // why the last look at it changed nothing; "": not looked at, or it did
 
 	Due uint64 `cbor:"15,keyasint,omitempty"` // ledger time, ms, of the next look while it is deferred (loan_defer.go); 0: it is not
+
+	Fees fixed.Int `cbor:"20,keyasint,omitzero"` // deducted from deposits of the collateral; they count towards Collateral
 }
 
 const (
@@ -155,7 +157,7 @@ func (l Loan) borrow(id AccountID) payment {
 // needs is the collateral in SupplyShares of its pool; loanRounding of them may
 // be missing.
 func (l Loan) needs(c *fixed.Calc, p Pool) fixed.Int {
-	return c.MulDivFloor(l.Collateral, fixed.Ray, p.SupplyIndex)
+	return c.MulDivFloor(c.Sub(l.Collateral, l.Fees), fixed.Ray, p.SupplyIndex)
 }
 
 // loanCoins: coins were credited to an account, which may be a loan's.
@@ -191,6 +193,10 @@ func (x *execution) lookAtLoans() {
 }
 
 func (x *execution) lookAtLoan(id AccountID) {
+	x.containedTask("simple loan", func(x *execution) { x.advanceLoan(id) })
+}
+
+func (x *execution) advanceLoan(id AccountID) {
 	l := x.s.Loans.at(id)
 	if l.Phase == LoanWaiting && x.s.Millis > l.Until {
 		l.Phase = LoanOver

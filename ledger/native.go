@@ -24,7 +24,8 @@ import (
 // What is credited still lies at its own address (Unswept) and cannot be paid out
 // before a sweep has brought it to the hot address. The sweep's gas comes out of the
 // coin that it moves, and the hot address's float makes it good to the pool, as it
-// bears the gas of every other sweep (spec: outflows §7).
+// bears the gas of every other sweep (spec: outflows §7). From rules version 3 on the
+// deposit leaves that gas at the address, and the float bears only a later rise of fees.
 
 // NativeID names the deposit that an address's balance at a final height shows.
 func NativeID(addr string, height uint64) string { return fmt.Sprintf("%s@%d", addr, height) }
@@ -84,7 +85,7 @@ func (s *State) worthSweep(more fixed.Int, from Sender) bool {
 		return false
 	}
 	var c fixed.Calc
-	least, have := c.Mul(cost, fixed.New(s.Params.SweepMultiple)), c.Add(from.Unswept, more)
+	least, have := c.Mul(cost, s.sweepMultiple()), c.Add(from.Unswept, more)
 	return c.Err() == nil && !have.Less(least)
 }
 
@@ -110,6 +111,8 @@ func (x *execution) nativeInflow(m MemberID, w Watch, f InflowFact) Code {
 		return OK
 	}
 	defer x.moves(f.Chain, f.Height)()
+	charge := s.nativeCharge(from)
+	more, from = must(fixed.Sub(more, charge)), from.receive(charge)
 	from.Received, from.Unswept = f.Amount, must(fixed.Add(from.Unswept, more))
 	s.Senders.put(from.Address, from)
 	p := s.Pools.at(f.Asset)
@@ -117,9 +120,10 @@ func (x *execution) nativeInflow(m MemberID, w Watch, f InflowFact) Code {
 	s.Pools.put(f.Asset, p)
 	key := f.Address + "/" + f.Asset
 	s.Waiting.put(key, append(slices.Clone(s.Waiting.at(key)), f.ID))
+	s.sweepDue(key)
 	x.credit(Inflow{
 		ID: f.ID, Chain: f.Chain, Asset: f.Asset, Address: f.Address, Account: w.Account,
-		Purpose: w.Purpose, Amount: more, Height: f.Height, Millis: s.Millis,
+		Purpose: w.Purpose, Amount: more, Fee: charge, Height: f.Height, Millis: s.Millis,
 	})
 	return OK
 }
@@ -135,7 +139,7 @@ func (x *execution) planNativeSweep(key string, ids []string) Code {
 		return Halted
 	case from.Open > 0 || from.GasOpen > 0:
 		return OutflowCap // one sweep of an address at a time
-	case !s.worthSweep(fixed.Int{}, from):
+	case !s.worthSweep(fixed.Int{}, from) && (s.Version < 3 || !s.sweepPrepaid(from)):
 		return BelowMin // gas became dearer
 	}
 	x.newOutflow(Outflow{
@@ -190,11 +194,12 @@ func (x *execution) nativeSpent(o Outflow, from Sender, value, fee fixed.Int, he
 // out of the same coin.
 func (o Outflow) ownCoin(a AssetParam) bool { return a.isNative() && o.Account != "" }
 
-// sendGas has the gas address send a deposit address what a sweep costs.
-func (x *execution) sendGas(to string, wei fixed.Int) uint64 {
+// sendGas has the gas address send a deposit address what a sweep costs. With a gas limit of 0
+// members estimate the transfer first.
+func (x *execution) sendGas(to string, wei fixed.Int, limit uint64) uint64 {
 	s := x.s
 	native, _ := s.Native(Ethereum)
-	o := x.newOutflow(Outflow{Kind: OutflowGas, Asset: native.ID, Gross: wei, To: to})
+	o := x.newOutflow(Outflow{Kind: OutflowGas, Asset: native.ID, Gross: wei, To: to, Gas: limit})
 	from := s.Senders.at(to)
 	from.GasOpen++
 	s.Senders.put(to, from)

@@ -1,8 +1,6 @@
 package ledger
 
 import (
-	"slices"
-
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
@@ -117,7 +115,7 @@ func (x *execution) planNumbered(o Outflow) Code {
 		}
 	}
 	switch {
-	case sender.Open >= maxSenderInFlight:
+	case !s.numberedSlotFree(o, sender):
 		return OutflowCap
 	case a.byFloat(o) && sender.Float.Less(fixed.New(cost)):
 		return NoLiquidity // of the operators' float, which pays it
@@ -227,7 +225,7 @@ func (x *execution) finalNumbered(b Batch, f FinalFact) {
 //
 // Why not at the pool's cost, as of Ethereum's: an address that holds nothing could be
 // opened a million times for nothing.
-func (x *execution) planNumberedSweep(key string, ids, rest []string, a AssetParam) Code {
+func (x *execution) planNumberedSweep(ids, rest []string, a AssetParam) Code {
 	s := x.s
 	hot, ok := s.Vault(a.Chain, address.RoleHot)
 	if !ok || s.HaltOf(a.ID) != "" {
@@ -258,17 +256,8 @@ func (x *execution) planNumberedSweep(key string, ids, rest []string, a AssetPar
 	o := x.newOutflow(Outflow{
 		Kind: OutflowSweep, Asset: a.ID, Gross: total, Net: must(fixed.Sub(total, stays)), To: s.signer(hot).Address, From: from, Carries: ids, Gas: cost,
 	})
-	s = x.s
-	for _, id := range ids {
-		in := s.Inflows.at(id)
-		in.State, in.Outflow = InflowSweeping, o.ID
-		s.Inflows.put(id, in)
-	}
+	s.carry(o, rest)
 	s.Gas.delete(ids[0])
-	s.Waiting.delete(key)
-	if len(rest) > 0 {
-		s.Waiting.put(key, rest)
-	}
 	return OK
 }
 
@@ -351,7 +340,9 @@ func (x *execution) sweptNumbered(o Outflow, paid bool) {
 		in.State, in.Outflow = InflowWaiting, 0
 		x.s.Inflows.put(id, in)
 	}
-	x.s.Waiting.put(key, append(slices.Clone(o.Carries), x.s.Waiting.at(key)...))
+	later := x.s.Waiting.at(key)
+	x.s.Waiting.put(key, o.Carries)
+	x.s.wait(key, later...)
 }
 
 // freeNumbers is how many of the next numbers a member finds unused before it signs: a

@@ -380,12 +380,29 @@ func (t *capTurn) planned(o Outflow) {
 	}
 }
 
-// rest are those who have had their quarter and for whom nobody else waits.
-func (t *capTurn) rest() []Outflow {
+// rest are those who have had their quarter and for whom nobody else waits. From rules version
+// 3 on, if several such accounts wait, the oldest payout goes whenever the bucket is full: they
+// share all that refills, and the bucket itself is left for accounts that come later.
+func (t *capTurn) rest(s *State) []Outflow {
 	return slices.DeleteFunc(slices.Clone(t.later), func(o Outflow) bool {
-		return slices.Contains(t.blocked, o.Asset) || slices.Contains(t.unsure, o.Asset) ||
-			slices.ContainsFunc(t.later, func(l Outflow) bool { return l.Asset == o.Asset && l.Account != o.Account })
+		if slices.Contains(t.blocked, o.Asset) || slices.Contains(t.unsure, o.Asset) {
+			return true
+		}
+		oldest := t.later[slices.IndexFunc(t.later, func(l Outflow) bool { return l.Asset == o.Asset })]
+		if s.Version >= 3 && o.ID == oldest.ID && s.bucketFull(o.Asset) {
+			return false
+		}
+		return slices.ContainsFunc(t.later, func(l Outflow) bool { return l.Asset == o.Asset && l.Account != o.Account })
 	})
+}
+
+// bucketFull reports whether nothing is drawn from the shorter bucket that an asset has.
+func (s *State) bucketFull(asset string) bool {
+	hour, day := s.caps(asset)
+	if hour.Capacity.IsZero() {
+		return day.Drawn.IsZero()
+	}
+	return hour.Drawn.IsZero()
 }
 
 // would reports whether f would plan something, and changes nothing.
@@ -412,7 +429,7 @@ func (x *execution) boostedNow(pending []Outflow) []Outflow {
 			t.planned(o)
 		}
 	}
-	for _, o := range t.rest() {
+	for _, o := range t.rest(v) {
 		if !v.CapsLet(o) {
 			break
 		}
@@ -420,6 +437,11 @@ func (x *execution) boostedNow(pending []Outflow) []Outflow {
 		v.draw(o)
 	}
 	slices.SortFunc(now, func(a, b Outflow) int { return cmp.Compare(a.ID, b.ID) })
+	for _, o := range pending {
+		if _, let := slices.BinarySearchFunc(now, o.ID, func(n Outflow, id uint64) int { return cmp.Compare(n.ID, id) }); !let {
+			x.s.stall(o.ID, StallCaps)
+		}
+	}
 	return now
 }
 

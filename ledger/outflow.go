@@ -100,7 +100,10 @@ type Outflow struct {
 	Drew    uint64       `cbor:"23,keyasint"` // ledger time when it was last planned anew and drew on the caps; 0: never
 	Heir    string       `cbor:"20,keyasint"` // Bitcoin, QUEUED again: the coin that must be its next anchor (spec: outflows §3.4)
 
-	Gas uint64 `cbor:"24,keyasint,omitempty"` // sweep of a token: the gas limit that was paid for
+	Gas uint64 `cbor:"24,keyasint,omitempty"` // sweep of a token, and gas for it: the gas limit that was paid for
+
+	Charge fixed.Int `cbor:"25,keyasint,omitzero"`  // sweep: what its deposits pay for the float's expense (sweepfee.go)
+	Stall  Stall     `cbor:"26,keyasint,omitempty"` // why it was passed over in the queue (queue.go)
 }
 
 // BatchKind says what its sessions make.

@@ -19,7 +19,7 @@ const (
 	ProposeLeaveHold ProposalKind = 20 // what a batch on HOLD came to
 	ProposeCancel    ProposalKind = 21 // spends a batch's anchor back to ourselves
 	ProposeTopUp     ProposalKind = 22 // the minter advances coins to the pool vault
-	ProposeGasFloat  ProposalKind = 23 // books wei that operators brought to a vault
+	ProposeGasFloat  ProposalKind = 23 // books native coin that operators brought to a vault
 	ProposeBTCFloat  ProposalKind = 24 // books a coin that operators brought to the pool vault
 	ProposeBook      ProposalKind = 25 // books what strangers sent to a vault
 )
@@ -147,11 +147,10 @@ func (s *State) outflowPossible(k ProposalKind, a OutflowAct) Code {
 	case ProposeTopUp:
 		return s.mayTopUp(a.Amount)
 	case ProposeGasFloat:
-		w, ok := s.Watched.get(Ethereum + "/" + a.Address)
-		if !ok || w.Purpose != PurposeVault || !s.Senders.at(a.Address).Booked {
+		native, ok := s.FloatAsset(a.Address)
+		if !ok {
 			return BadParam
 		}
-		native, _ := s.Native(Ethereum)
 		return s.arrived(native.ID, a.Address, a.Amount)
 	case ProposeBook:
 		if a.Asset == "" {
@@ -183,7 +182,7 @@ func (x *execution) carryOutAct(k ProposalKind, a OutflowAct) Code {
 	case ProposeTopUp:
 		x.topUp(a.Amount)
 	case ProposeGasFloat:
-		native, _ := x.s.Native(Ethereum)
+		native, _ := x.s.FloatAsset(a.Address)
 		x.s.takeUnattributed(native.ID, a.Address, a.Amount)
 		v := x.s.Senders.at(a.Address).receive(a.Amount)
 		x.s.Senders.put(a.Address, v)
@@ -427,6 +426,17 @@ func (s *State) arrived(asset, vault string, amount fixed.Int) Code {
 		return NotArrived
 	}
 	return OK
+}
+
+// FloatAsset returns the coin of the float at a vault's address, if a vote can add to that float.
+func (s *State) FloatAsset(vault string) (AssetParam, bool) {
+	for _, c := range s.Chains {
+		w := s.Watched.at(c.Name + "/" + vault)
+		if native, _ := s.Native(c.Name); w.Purpose == PurposeVault && (c.Name == Ethereum || s.refillable(native)) {
+			return native, s.Senders.at(vault).Booked
+		}
+	}
+	return AssetParam{}, false
 }
 
 func (s *State) isGas(vault string) bool {

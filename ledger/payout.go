@@ -197,7 +197,7 @@ func (x *execution) payOut(p payment) (Outflow, Code) {
 	}
 	o = x.newOutflow(o) // before the rates: its id is older than a freeze that it brings about
 	s.refreshRates()
-	return o, OK
+	return o, x.trimQueue(o)
 }
 
 // mayPay are the operation's first checks, which come before the destination's.

@@ -82,8 +82,10 @@ func (s *State) anchors(k Coin) bool {
 // largest first, the anchor among them with F confirmations; an heir is the
 // anchor of what it is kept for (spec: outflows B2, U2, U3). The fee is split
 // evenly over the payees, the remainder to the first; whatever of the coins is
-// neither paid nor fee comes back as change.
-func (s *State) bitcoinPlan(vault Watch, heir string, pays []recipient) (tx BitcoinTx, fees []fixed.Int, code Code) {
+// neither paid nor fee comes back as change. From rules version 3 on, the minter
+// takes the smallest coin that suffices alone, and splits its change for the
+// payouts that are waiting.
+func (s *State) bitcoinPlan(vault Watch, heir string, pays []recipient, waiting int) (tx BitcoinTx, fees []fixed.Int, code Code) {
 	c, _ := s.Chain(Bitcoin)
 	rate, ok := s.freshRate(Bitcoin)
 	if !ok {
@@ -111,6 +113,14 @@ func (s *State) bitcoinPlan(vault Watch, heir string, pays []recipient) (tx Bitc
 		anchored = true
 	}
 	spare := s.spareCoins(vault.Address)
+	if s.Version >= 3 && heir == "" && vault.Path.Role == address.RoleMinter {
+		for i, k := range slices.Backward(spare) {
+			if k.Sats >= gross && anchors(k) {
+				spare = slices.Insert(slices.Delete(spare, i, i+1), 0, k)
+				break
+			}
+		}
+	}
 	for _, k := range spare {
 		if sum >= gross {
 			break
@@ -144,6 +154,9 @@ func (s *State) bitcoinPlan(vault Watch, heir string, pays []recipient) (tx Bitc
 	parts := uint64(0)
 	if change >= dustSats+kvb(spendVB(vault.Address)) || change > maxNoChange {
 		parts = changeParts(vault, change, len(spare)-len(picked))
+		if waiting > 0 {
+			parts = max(parts, contendedParts(change, spare[min(len(picked), len(spare)):], waiting))
+		}
 	}
 	for range parts {
 		lens = append(lens, scriptLen(vault.Address))
@@ -205,7 +218,7 @@ func (x *execution) planBitcoinBatch(vault Watch, os []Outflow) (too []uint64, c
 		}
 		pays[i] = recipient{o.To, gross}
 	}
-	tx, fees, code := s.bitcoinPlan(vault, os[0].Heir, pays)
+	tx, fees, code := s.bitcoinPlan(vault, os[0].Heir, pays, s.waitingBehind(os[0]))
 	if code != OK {
 		return nil, code
 	}
@@ -233,6 +246,9 @@ func (x *execution) newBatch(chain, anchor string, vault Watch, os []Outflow, fe
 	for i, o := range os {
 		o.Batch, o.Heir, o.Fee = b.ID, "", fees[i]
 		o.Net = must(fixed.Sub(o.Gross, o.Fee))
+		if o.Asset == btcAsset && o.Account != "" {
+			o.Mapped = s.mapAddress(o.To)
+		}
 		x.move(s.draw(o), Planned)
 		b.Outflows = append(b.Outflows, o.ID)
 	}
@@ -444,7 +460,7 @@ func (s *State) Quote(asset, to string, gross fixed.Int) (fee, suggested fixed.I
 				role = address.RolePool
 			}
 			if vault, ok := s.Vault(Bitcoin, role); ok {
-				if tx, _, code := s.bitcoinPlan(vault, "", []recipient{{to, sats}}); code == OK {
+				if tx, _, code := s.bitcoinPlan(vault, "", []recipient{{to, sats}}, 0); code == OK {
 					vsize = tx.vsize()
 				}
 			}

@@ -34,6 +34,8 @@ const (
 	FlagFrozen    Flag = 2 // of a pool: no new supply, no new debt
 	FlagBorrowOff Flag = 3 // of a pool, or of all: no new debt
 	FlagHalt      Flag = 4 // all outflows, or those of an asset: nothing is planned or signed
+
+	FlagWithdrawOff Flag = 5 // of a pool, from rules version 3 on: no withdrawals
 )
 
 // Limits of a proposal.
@@ -97,8 +99,8 @@ func (p Proposal) wellFormed() bool {
 		}
 	case ProposeStop, ProposeLift:
 		switch {
-		case p.Flag < FlagPaused || p.Flag > FlagHalt,
-			p.Pool == "" && p.Flag < FlagBorrowOff,
+		case p.Flag < FlagPaused || p.Flag > FlagWithdrawOff,
+			p.Pool == "" && p.Flag != FlagBorrowOff && p.Flag != FlagHalt,
 			(p.Halt != "") != (p.Kind == ProposeLift && p.Flag == FlagHalt):
 			return false
 		}
@@ -239,6 +241,8 @@ func (s *State) flag(pool string, f Flag) (on bool, code Code) {
 		return p.Paused, OK
 	case f == FlagFrozen:
 		return p.Frozen, OK
+	case f == FlagWithdrawOff:
+		return p.WithdrawOff, OK
 	case pool != "":
 		return !p.BorrowEnabled, OK
 	}
@@ -337,6 +341,10 @@ func (x *execution) carryOut(b Ballot) (left []Change, next uint64, code Code) {
 		s.BorrowOff = stop
 	case p.Flag == FlagPaused:
 		code = s.setPool(p.Pool, poolChange{Paused: &stop})
+	case p.Flag == FlagWithdrawOff:
+		pool := s.Pools.at(p.Pool)
+		pool.WithdrawOff = stop
+		s.Pools.put(p.Pool, pool)
 	case p.Flag == FlagFrozen:
 		code = s.setPool(p.Pool, poolChange{Frozen: &stop})
 	default:

@@ -21,7 +21,7 @@ func liquidateDust(t *testing.T, version uint64) (c *cluster, loan AccountID, co
 	e.counts(at)
 	c.settle()
 	c.refresh()
-	c.accepts(borrower, c.payout(address.ActionWithdraw, "eth", "9999999999999000", payeeETH, "1000000000000000"))
+	c.accepts(borrower, c.payout(address.ActionWithdraw, "eth", c.lessFees(id, "9999999999999000").String(), payeeETH, "1000000000000000"))
 	c.accepts(borrower, c.borrowUSDT("74000000"))
 	c.settle()
 	loan = c.openLoan(w, 1)

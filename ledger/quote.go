@@ -293,7 +293,7 @@ func (s *State) LoanMissing(id AccountID) fixed.Int {
 	have := c.Add(at.Supply, fixed.New(loanRounding))
 	missing := fixed.Int{}
 	if have.Less(need) {
-		missing = c.Sub(l.Collateral, c.MulDivFloor(at.Supply, p.SupplyIndex, fixed.Ray))
+		missing = c.Sub(c.Sub(l.Collateral, l.Fees), c.MulDivFloor(at.Supply, p.SupplyIndex, fixed.Ray))
 	}
 	if c.Err() != nil {
 		return fixed.Int{}

@@ -46,6 +46,15 @@ func (x *execution) retryDue() {
 	}
 }
 
+// retryPayments is retryDue for the payments of one chain.
+func (x *execution) retryPayments(chain string) {
+	for _, id := range x.s.Live.keys() {
+		if b := x.s.Batches.row(id); b.Kind == BatchPay && b.Chain == chain && b.Spent == nil {
+			x.again(*b, x.s.Millis > b.Newest().Deadline)
+		}
+	}
+}
+
 // retryKeys is retryDue for the sessions that make KeyShares and test them: a halt
 // of outflows does not stop those.
 func (x *execution) retryKeys() {
@@ -543,7 +552,8 @@ func (x *execution) moreGas(b Batch, wei fixed.Int) {
 	if o.Kind != OutflowSweep || o.After != 0 && x.s.Outflows.at(o.After).State != Paid {
 		return
 	}
-	o.After = x.sendGas(o.From, wei)
+	o, _ = x.s.chargeMoreGas(o, wei)
+	o.After = x.sendGas(o.From, wei, 0)
 	x.s.Outflows.put(o.ID, o)
 }
 

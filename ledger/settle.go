@@ -15,7 +15,7 @@ func (x *execution) newOutflow(o Outflow) Outflow {
 		o.Net = o.Gross
 	}
 	s.NextOutflow++
-	if o.Asset == btcAsset && o.Account != "" {
+	if o.Asset == btcAsset && o.Account != "" && s.Version < 3 { // later rules wait for the plan, which costs a fee
 		o.Mapped = s.mapAddress(o.To)
 	}
 	if o.Boosted = s.boosts(o); o.Boosted {
@@ -78,6 +78,7 @@ func (x *execution) refund(o Outflow, spent fixed.Int, own bool) {
 		x.returnBoost(o)
 	}
 	x.freeHeir(o.ID)
+	s.forgetUnplanned(o)
 }
 
 // batchOf returns an open batch that facts may speak about.
@@ -300,6 +301,9 @@ func (x *execution) settle(b Batch, o Outflow, a Attempt, f FinalFact, cost fixe
 	if a.Bitcoin != nil {
 		taken = cost
 		x.settleTier(o, b, paid, sats(cost))
+	}
+	if o.Kind == OutflowSweep || o.Kind == OutflowGas {
+		defer s.sweepEnded(o)
 	}
 	asset, _ := s.Asset(o.Asset)
 	if o.ownCoin(asset) || o.Account != "" && asset.paysItself() {

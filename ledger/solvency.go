@@ -205,7 +205,7 @@ func (x *execution) compare(a AssetParam, c Check, f BalanceFact) {
 	b.Beyond = must(fixed.Sub(f.Waiting, lesser(c.Owed, f.Waiting)))
 
 	row := s.Solvency.at(a.ID)
-	if a.Chain != Bitcoin {
+	if a.Chain == Ethereum {
 		b.Nobodys = row.Unattributed
 	}
 	row.Open, row.Newest = nil, b
@@ -215,6 +215,11 @@ func (x *execution) compare(a AssetParam, c Check, f BalanceFact) {
 			x.emit(Event{Name: "unattributed", Asset: a.ID, Amount: theirs.String()})
 		}
 		row.Unattributed = theirs
+	}
+	if s.Version >= 3 && a.numbered() {
+		// Unlike on Ethereum, nothing rests on this figure: the fee of a failed attempt is booked
+		// minutes late, so it may be a little too high. It only bounds what a vote may book.
+		row.Unattributed, _ = s.beyondBooks(a, c, f)
 	}
 	missing := b.Missing()
 	short := b.Unsure.Less(missing)
@@ -261,7 +266,7 @@ func (s *State) shortage(b Balance) string {
 // Why it may be held to ever after: nothing of ours takes from a vault what the books
 // do not have, and whatever they come to have of it (a float, a vote) is taken out.
 func (s *State) beyondBooks(a AssetParam, c Check, f BalanceFact) (hot, gas fixed.Int) {
-	if a.Chain != Ethereum {
+	if a.Chain != Ethereum && !s.refillable(a) {
 		return hot, gas
 	}
 	var float, due fixed.Int // at the gas address
@@ -302,6 +307,13 @@ func (s *State) beyondBooks(a AssetParam, c Check, f BalanceFact) (hot, gas fixe
 		panic("beyond the books of " + a.ID + ": " + calc.Err().Error())
 	}
 	return must(fixed.Sub(haveHot, lesser(owed, haveHot))), must(fixed.Sub(haveGas, lesser(float, haveGas)))
+}
+
+// refillable reports whether an asset is the native coin of a numbered chain whose float a vote
+// can add to.
+func (s *State) refillable(a AssetParam) bool {
+	hot, _ := s.Vault(a.Chain, address.RoleHot)
+	return s.Version >= 3 && a.numbered() && a.Token == "" && s.Senders.at(hot.Address).Booked
 }
 
 // atHot is what of Unattributed lies at the hot address.
@@ -574,7 +586,7 @@ func (s *State) waitingAt(a AssetParam, c *Check, last string) string {
 			switch {
 			case a.isNative() && in.Height > c.Height:
 				there = must(fixed.Sub(there, lesser(there, in.Amount)))
-			case !a.isNative() && in.Height <= c.Height && in.Reverts == 0:
+			case !a.isNative() && in.Height <= c.Height && in.Reverts == 0 && !in.Doubtful:
 				there = must(fixed.Add(there, in.Amount))
 			}
 		}
@@ -598,7 +610,10 @@ func (s *State) HaltOf(asset string) string {
 			return id + ": " + why
 		}
 	}
-	return ""
+	if s.Panics.Count == 0 {
+		return ""
+	}
+	return s.brokenChain(a.Chain)
 }
 
 // spentWith is an asset and what pays for its transactions.

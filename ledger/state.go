@@ -128,6 +128,12 @@ type State struct {
 	LoansDeferred table[string, AccountID]    `cbor:"121,keyasint,omitzero"` // simple loans that wait for their owners, by when they are due (loan_defer.go)
 	ReversalDebts table[string, ReversalDebt] `cbor:"122,keyasint,omitzero"` // by "account/asset" (liquidation_writeoff.go)
 
+	Panics      Panics                `cbor:"140,keyasint,omitzero"`  // that did not halt all payouts (containment.go)
+	SweepsDue   table[string, string] `cbor:"141,keyasint,omitzero"`  // keys of Waiting that the tick looks at, by asset and size (sweep.go)
+	SweepCursor string                `cbor:"142,keyasint,omitempty"` // the key of Waiting at which the rotation continues
+	SweepGas    table[string, uint64] `cbor:"143,keyasint,omitzero"`  // by token: the gas of the last sweep of a new address, with its funding
+	FreeRefunds table[uint64, uint64] `cbor:"144,keyasint,omitzero"`  // outflows that were refunded and never planned, in that order (queue.go)
+
 	Listing `cbor:"-"` // in force, from these two (list)
 
 	frozen bool // readers share it; nobody writes to it
@@ -231,6 +237,10 @@ type Inflow struct {
 	Reason  string      `cbor:"11,keyasint"` // why it is in suspense
 	Millis  uint64      `cbor:"12,keyasint"` // ledger time when it counted
 	Reverts uint64      `cbor:"13,keyasint"` // sweeps that carried it and moved nothing
+
+	Fee        fixed.Int `cbor:"14,keyasint,omitzero"`  // deducted for its sweep; Amount is what was left
+	Doubtful   bool      `cbor:"15,keyasint,omitempty"` // the estimate of its sweep failed, so it may not be there
+	MergedInto string    `cbor:"16,keyasint,omitempty"` // of InflowSmall: the deposit that its amount was added to
 }
 
 // InflowState is where a counted inflow stands.
@@ -448,6 +458,9 @@ func (s *State) share() {
 	s.Vouchers.share()
 	s.External.share()
 	s.Faults.share()
+	s.SweepsDue.share()
+	s.SweepGas.share()
+	s.FreeRefunds.share()
 }
 
 // Frozen returns a View for any number of concurrent readers, who may take

@@ -39,6 +39,12 @@ func (x *execution) tick() {
 			x.forgetGas()
 		})
 	}
+	if beat && x.s.Version >= 3 {
+		x.containedTask("estimates", func(x *execution) {
+			x.s.renewEstimates()
+			x.s.rotateSweeps()
+		})
+	}
 	if mark := x.s.Time() / insuranceSeconds; mark > x.s.LastInsured {
 		x.task("insure", func(x *execution) {
 			x.s.LastInsured = mark
@@ -75,29 +81,45 @@ func (x *execution) tick() {
 		x.task("quench", (*execution).spendBack)
 		return
 	}
-	x.task("retry", (*execution).retryDue) // key generations too, before there is an epoch with keys
+	if x.s.Version >= 3 {
+		x.task("retry", (*execution).retryKeys)
+	}
+	x.eachChain("retry", (*execution).retryDue, (*execution).retryPayments) // key generations too, before there is an epoch with keys
 	if x.s.Epoch().Number == 0 {
 		return
 	}
-	x.task("expire", (*execution).expireQueue)
+	x.eachChain("expire", func(x *execution) { x.expire(x.s.Queue.keys()) }, func(x *execution, chain string) { x.expire(x.s.queued(chain)) })
 	if beat {
 		x.task("loans", (*execution).lookAtLoans)
-		x.task("prune", (*execution).pruneIdle)
+		x.task("prune", func(x *execution) { x.containedTask("prune", (*execution).pruneIdle) })
 	}
 	if _, _, paused := x.s.PausedBy(); paused {
 		return
 	}
-	x.task("sweep", (*execution).planSweeps)
-	x.task("plan", (*execution).planQueue)
+	x.eachChain("sweep", (*execution).planSweeps, (*execution).planDueSweeps)
+	x.eachChain("plan", (*execution).planQueue, (*execution).planPayouts)
 	x.bitcoinTasks()
 }
 
 func (x *execution) task(name string, f func(*execution)) {
-	x.guard(name, func(x *execution) Code { f(x); return OK })
+	x.guard(name, succeeds(f))
+}
+
+// eachChain runs a task for all chains together under rules versions 1 and 2. From version 3
+// on it runs it for one chain at a time, so that a panic halts only that chain.
+func (x *execution) eachChain(name string, together func(*execution), one func(x *execution, chain string)) {
+	if x.s.Version < 3 {
+		x.task(name, together)
+		return
+	}
+	for _, c := range x.s.Chains {
+		x.chainTask(c.Name, name, func(x *execution) { one(x, c.Name) })
+	}
 }
 
 // planQueue plans what is owed, oldest first, and passes over what cannot be
-// planned for a reason of its own (spec: outflows R-11).
+// planned for a reason of its own (spec: outflows R-11). From rules version 3 on,
+// planPayouts takes its place.
 func (x *execution) planQueue() {
 	t, room := capTurn{}, x.s.gasRoom()
 	for _, id := range x.s.Queue.keys() {
@@ -137,7 +159,7 @@ func (x *execution) planQueue() {
 			x.consolidate(address.RoleMinter, maxInputs) // it waits for fewer, larger coins (spec: outflows U6)
 		}
 	}
-	for _, o := range t.rest() {
+	for _, o := range t.rest(x.s) {
 		if x.s.CapsLet(o) {
 			x.planNow(o, &room)
 		}
@@ -167,6 +189,9 @@ func (s *State) planGates(o Outflow) Code {
 	if s.Pools.at(o.Asset).Paused {
 		return Paused
 	}
+	if o.Kind == OutflowWithdraw && s.Pools.row(o.Asset).WithdrawOff {
+		return Halted
+	}
 	if o.Kind == OutflowRefund {
 		return OK
 	}
@@ -178,13 +203,13 @@ func (s *State) planGates(o Outflow) Code {
 	return s.gates(o.Account)
 }
 
-// expireQueue gives back what was never planned within its time.
-func (x *execution) expireQueue() {
+// expire gives back those of the queued outflows that were never planned within their time.
+func (x *execution) expire(queued []uint64) {
 	limit := x.s.Params.QueueSeconds * 1000
-	for _, id := range x.s.Queue.keys() {
+	for _, id := range queued {
 		o := x.s.Outflows.at(id)
 		if o.Account != "" && (o.Binding == 0 || x.s.refusedByToken(o)) && x.s.Millis-o.Created > limit {
-			x.refund(o, fixed.Int{}, false)
+			x.refund(o, fixed.Int{}, o.Stall != 0)
 		}
 	}
 }

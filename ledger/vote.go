@@ -78,6 +78,9 @@ func (x *execution) vote(m MemberID, v Vote) Code {
 	if v.Proposal != nil && (v.Proposal.Hash() != v.Hash || !v.Proposal.wellFormed() || !open && !v.Yes) {
 		return Malformed
 	}
+	if v.Proposal != nil && v.Proposal.Flag == FlagWithdrawOff && s.Version < 3 {
+		return Malformed // as to aa717f2, which does not know this flag
+	}
 	if !open {
 		if v.Proposal == nil {
 			return NotAllowed

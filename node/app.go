@@ -33,7 +33,7 @@ func newApp(g ledger.Genesis, judges *verifier) (*app, error) {
 	if err != nil {
 		return nil, err
 	}
-	a := &app{state: s, judges: judges, changed: make(chan struct{})}
+	a := &app{state: s, judges: judges, changed: make(chan struct{}), log: slog.New(slog.DiscardHandler)}
 	a.publish()
 	return a, nil
 }
@@ -91,6 +91,9 @@ func (a *app) Apply(txs [][]byte) ([]consensus.Result, error) {
 		} else {
 			d, _ := a.judges.decode(a.state, tx)
 			r = a.state.ExecuteDecoded(tx, d, a.judges)
+		}
+		for _, text := range r.Panics {
+			a.log.Error("a log entry triggered a bug in the ledger and was rolled back", slog.Uint64("height", r.Header.Height), slog.String("panic", text))
 		}
 		rs[i] = consensus.Result{Header: r.Header, Code: r.Code}
 		if a.history != nil {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/p2p"
@@ -55,6 +56,9 @@ var (
 	descOwed     = desc("coffer_liabilities_units", "Base units that the books had at the same block.", "asset")
 	descProven   = desc("coffer_solvency_age_seconds", "Ledger time since the newest balance that covered the books was asked for; above 600 nothing of the asset is signed.", "asset")
 	descDisputed = desc("coffer_solvency_disputed", "1 while this node's own chain shows less than the balance that counted, and too little.", "asset")
+	descPanic    = desc("coffer_ledger_panic_age_seconds", "Ledger time since a bug in the ledger last rejected a request or halted one chain; absent if none did.")
+	descWithdraw = desc("coffer_withdrawals_stopped", "1 while withdrawals from a pool are stopped.", "asset")
+	descFloat    = desc("coffer_float_ratio", "What an operators' float holds, as a part of what the chain was listed with.", "chain", "vault")
 	descPaused   = desc("coffer_paused", "1 while outflows are paused.")
 	descReady    = desc("coffer_ready", "1 if /readyz says so.")
 	descPre      = desc("coffer_preparams", "Sets of pre-parameters that lie ready.")
@@ -82,7 +86,7 @@ var (
 func (collector) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		descHeight, descLag, descCertLag, descLeading, descLeader, descEpoch, descOpening, descTry, descLeft, descNotReady, descDropped, descChanges, descChange,
-		descSpare, descBlamed, descHeard, descHalted, descAsset, descPaused, descReady, descCustody, descOwed, descProven, descDisputed,
+		descSpare, descBlamed, descHeard, descHalted, descAsset, descPaused, descReady, descCustody, descOwed, descProven, descDisputed, descPanic, descWithdraw, descFloat,
 		descPre, descOpen, descOldest, descStuck, descTally, descRunning, descChainAge, descRead, descRateAge, descPriceAge, descCap, descCover, descWanted, descBond, descDrill, descBackup, descFree, descDays, descSync, descEquiv,
 	} {
 		ch <- d
@@ -166,6 +170,13 @@ func ofLedger(v *ledger.State, gone []ledger.MemberID, gauge func(d *prometheus.
 	for _, w := range []string{"BROKEN", "HALT", "HOLD", "vote"} {
 		gauge(descHalted, one(why == w), strings.ToLower(w))
 	}
+	if v.Panics.Count > 0 {
+		gauge(descPanic, seconds(v.Panics.Last))
+	}
+	for id, p := range v.Pools.All() {
+		gauge(descWithdraw, one(p.WithdrawOff), id)
+	}
+	ofFloats(v, gauge)
 	_, _, paused := v.PausedBy()
 	gauge(descPaused, one(paused))
 
@@ -222,6 +233,24 @@ func ofLedger(v *ledger.State, gone []ledger.MemberID, gauge func(d *prometheus.
 		b, _ := v.Buckets.Get(a.ID)
 		left(gauge, a.ID, "hour", hour, b.Hour.Amount)
 		left(gauge, a.ID, "day", day, b.Day.Amount)
+	}
+}
+
+// ofFloats are the gauges of the floats that operators have brought.
+func ofFloats(v *ledger.State, gauge func(d *prometheus.Desc, v float64, labels ...string)) {
+	for _, c := range v.Chains {
+		if c.Float.IsZero() {
+			continue
+		}
+		if p := v.Two; c.Name == ledger.Bitcoin && p.Booked {
+			gauge(descFloat, (float64(p.Float+p.Gained)-float64(p.Lost))/units(c.Float), c.Name, address.RolePool)
+		}
+		for _, role := range address.ChainOf(c.Name).Vaults {
+			vault, _ := v.Vault(c.Name, role)
+			if s, _ := v.Senders.Get(vault.Address); s.Booked {
+				gauge(descFloat, units(s.Float)/units(c.Float), c.Name, role)
+			}
+		}
 	}
 }
 

@@ -102,9 +102,9 @@ seven, and then fall by 100 bps a day.`,
 
 func newVoteFlagCmd() *cobra.Command {
 	return proposeCmd(&cobra.Command{
-		Use: "flag paused|frozen|borrow-off on|off", Short: "Propose to stop something, or to let it go on",
+		Use: "flag paused|frozen|borrow-off|withdraw-off on|off", Short: "Propose to stop something, or to let it go on",
 		Long: `Stopping needs FactQuorum and takes effect at once; letting it go on needs Q and
-waits an hour. paused and frozen are of a pool; borrow-off of a pool or of all.`,
+waits an hour. paused, frozen and withdraw-off are of a pool; borrow-off of a pool or of all.`,
 		Example: "  coffer vote flag frozen on --pool btc --text 'price feeds disagree' --dir ./n1\n  coffer vote flag borrow-off off --text 'over' --dir ./n1",
 		Args:    args(cobra.ExactArgs(2)),
 	}, true, func(pool string, a []string) (client.Proposal, error) {

@@ -75,10 +75,13 @@ its next payouts are paid back already.`,
 
 func newVoteFloatCmd() *cobra.Command {
 	return proposeCmd(&cobra.Command{
-		Use: "float btc TXID:VOUT SATS | float gas ADDRESS WEI", Short: "Propose to book what operators brought",
+		Use: "float btc TXID:VOUT SATS | float gas ADDRESS UNITS", Short: "Propose to book what operators brought",
 		Long: `A coin at the pool vault's address becomes its float once a quorum sees it final;
-it must be less than a week old. Wei at a vault's address become gas once they have arrived: before members have
-seen them in a final block ("nobody's" in coffer status) the vote is NOT_ARRIVED.`,
+it must be less than a week old.
+
+To refill a gas float, send ETH or SOL to the vault's address, then name that address and the
+amount in wei or lamports. Until members have seen the coins in a final block ("nobody's" in
+coffer status), the vote is refused with NOT_ARRIVED.`,
 		Example: "  coffer vote float btc 3b1f…:0 5000000 --text 'float of May' --dir ./n1\n  coffer vote float gas 0x71C7… 1000000000000000000 --text 'gas of May' --dir ./n1",
 		Args:    args(cobra.ExactArgs(3)),
 	}, false, func(_ string, a []string) (client.Proposal, error) {

@@ -236,12 +236,16 @@ func (v view) inflow(f ledger.Inflow) client.Inflow {
 	if f.State == ledger.InflowSuspense && !v.suspended(f) {
 		st.status = completed // claimed since
 	}
+	if f.MergedInto != "" {
+		st.status = completed
+	}
 	total, _ := f.Amount.Uint64()
 	return client.Inflow{
 		ID: f.ID, Chain: f.Chain, Asset: f.Asset, Purpose: purposeWord(f.Purpose), Address: f.Address,
 		Amount: f.Amount.String(), Height: f.Height, State: st.name, Status: st.status,
 		Confirmations: v.confirmations(f.Chain, f.Height), Required: v.InflowDepth(f.Chain, total),
 		Reason: f.Reason, Shortfall: v.shortfall(f), Sweep: f.Outflow, Counted: at(f.Millis),
+		Fee: unlessZero(f.Fee), MergedInto: f.MergedInto,
 	}
 }
 

@@ -98,6 +98,8 @@ func (v view) inflowActivity(f ledger.Inflow) client.Activity {
 		x.Detail = topUp
 	case f.State == ledger.InflowSuspense && x.Status == actionRequired:
 		x.Detail = "claim it: " + advice[ledger.Code(in.Reason)]
+	case f.MergedInto != "":
+		x.Detail = merged + f.MergedInto
 	case f.State == ledger.InflowSmall:
 		x.Detail = "it is worth less than spending it costs: send the minimum at once"
 	case f.State == ledger.InflowUndone:

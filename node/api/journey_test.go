@@ -79,12 +79,23 @@ func TestTheLeastDepositIsCredited(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			i := slices.IndexFunc(in.Inflows, func(f client.Inflow) bool { return f.Asset == p.ID && f.Amount == strconv.FormatUint(units, 10) })
+			i := slices.IndexFunc(in.Inflows, func(f client.Inflow) bool {
+				return f.Asset == p.ID && fixed.MustParse(f.Amount) == minusFee(units, f.Fee)
+			})
 			if credited := in.Inflows[i].State == "CREDITED"; credited != (units == least) {
 				t.Errorf("%s: of a least deposit of %d, %d is %s", p.ID, least, units, in.Inflows[i].State)
 			}
 		}
 	}
+}
+
+// minusFee is what is left of a deposit after the fee that the API reports for it.
+func minusFee(units uint64, fee string) fixed.Int {
+	if fee == "" {
+		return fixed.New(units)
+	}
+	left, _ := fixed.Sub(fixed.New(units), fixed.MustParse(fee)) // the fee of a larger deposit may exceed it
+	return left
 }
 
 // A payout tells when it came to which state, whose request it was and what was sent for it;

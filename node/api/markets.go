@@ -99,6 +99,9 @@ func (v view) pool(id string) (client.Pool, ledger.Code) {
 		Price: v.price(id), Covers: m.Covers.String(), CoverBps: m.CoverBps,
 	}
 	least := par.MinSupply
+	if fee, code := v.DepositFee("", id); code == ledger.OK {
+		least, out.DepositFee = plus(least, fee), fee.String()
+	}
 	if sweep, code := v.SweepLeast("", id); code == ledger.OK {
 		least = least.Max(sweep)
 	}
@@ -180,6 +183,8 @@ func (v view) limits(out *client.Pool, m ledger.MarketView) {
 		block("withdraw", ledger.Halted, "", v.halted(p.Param.Asset))
 	case p.Paused:
 		block("withdraw", ledger.Paused, "", "")
+	case p.WithdrawOff:
+		block("withdraw", ledger.Halted, "", "withdrawals from this pool are stopped until the operators vote")
 	case p.Cash.Less(leastWithdraw):
 		block("withdraw", ledger.NoLiquidity, p.Cash.String(), leastWithdraw.String())
 	}

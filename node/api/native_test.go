@@ -110,8 +110,9 @@ func TestBorrowETH(t *testing.T) {
 	if p = position(); p.Owed != "0" || fixed.MustParse(p.Supplied).Less(fixed.New(beyond-1)) {
 		t.Errorf("owed %s, supplied %s", p.Owed, p.Supplied)
 	}
+	const depositFee = 21_000 * 3_000_000_000
 	l, err := w.client.Activities(w.ctx, id, "", 1)
-	if err != nil || len(l.Activities) != 1 || l.Activities[0].Kind != "repay" || l.Activities[0].Amount != fixed.New(full+beyond).String() || l.Activities[0].State != "CREDITED" {
+	if err != nil || len(l.Activities) != 1 || l.Activities[0].Kind != "repay" || l.Activities[0].Amount != fixed.New(full+beyond-depositFee).String() || l.Activities[0].State != "CREDITED" {
 		t.Errorf("%+v %v", l, err)
 	}
 	if r, err = w.client.Withdraw(w.ctx, w.wallet.SignerBTC(), id, client.Payout{Pool: "eth", Amount: fixed.New(beyond - 1).String(), To: payee}); err != nil {
@@ -146,8 +147,8 @@ func TestWhyAPayoutOfETHWaits(t *testing.T) {
 		t.Fatal(err)
 	}
 	why, err := w.client.Why(w.ctx, r.Outflow)
-	if err != nil || len(why.Waits) != 1 || why.Waits[0].What != "coins" || !strings.Contains(why.Waits[0].Have, "and 2.000000000000000000 ETH at deposit addresses") ||
-		!strings.HasPrefix(why.Waits[0].Need, "2.000000000000000000 ETH") {
+	if err != nil || len(why.Waits) != 1 || why.Waits[0].What != "coins" || !strings.Contains(why.Waits[0].Have, "and 1.999937000000000000 ETH at deposit addresses") ||
+		!strings.HasPrefix(why.Waits[0].Need, "1.999937000000000000 ETH") {
 		t.Errorf("%+v %v", why, err)
 	}
 }

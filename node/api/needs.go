@@ -137,6 +137,8 @@ func (v view) needsVotes() (out []client.Need) {
 			stopped(id, ledger.FlagHalt, "payouts", "unhalt")
 		case p.Paused:
 			stopped(id, ledger.FlagPaused, "all business", "flag paused off")
+		case p.WithdrawOff:
+			stopped(id, ledger.FlagWithdrawOff, "withdrawals", "flag withdraw-off off")
 		case p.Frozen:
 			stopped(id, ledger.FlagFrozen, "new business", "flag frozen off")
 		case !p.BorrowEnabled:

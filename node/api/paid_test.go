@@ -169,7 +169,13 @@ func TestAPayoutCountsOnceInTheHistory(t *testing.T) {
 			want.Add(want, new(big.Int).SetUint64(fee))
 		}
 	}
-	if len(sums) != 3 || sums["borrow"].String() != "14000000000" || sums["supply"].String() != "100000000" || sums["repay"].String() != "3000000000" {
+	repaid := fixed.Int{} // 3,000 USDT less the deposit fees
+	for _, in := range w.View().Inflows.All() {
+		if in.Purpose == ledger.PurposeRepay {
+			repaid = minusFee(3_000_000_000, in.Fee.String())
+		}
+	}
+	if len(sums) != 3 || sums["borrow"].String() != "14000000000" || sums["supply"].String() != "100000000" || sums["repay"].String() != repaid.String() {
 		t.Errorf("sums %v", sums)
 	}
 	if want.Sign() == 0 || fees.Cmp(want) != 0 {

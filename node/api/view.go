@@ -136,7 +136,7 @@ func (v view) position(id ledger.AccountID, at ledger.PositionView) client.Posit
 		p.LiquidationPrice = at.LiquidationPrice.String()
 	}
 	if all, code := v.FullRepay(id, at.Pool, repayAhead); code == ledger.OK {
-		p.FullRepay = all.String()
+		p.FullRepay = v.RepaymentToSend(id, at.Pool, all).String()
 	}
 	if m, code := v.Market(at.Pool); code == ledger.OK {
 		p.SupplyAPY, p.BorrowAPY = m.SupplyAPY.String(), m.BorrowAPY.String()

@@ -88,6 +88,7 @@ var (
 	}
 	flagWords = map[ledger.Flag]string{
 		ledger.FlagPaused: "paused", ledger.FlagFrozen: "frozen", ledger.FlagBorrowOff: "borrow-off", ledger.FlagHalt: "halt",
+		ledger.FlagWithdrawOff: "withdraw-off",
 	}
 )
 
@@ -212,7 +213,7 @@ func actEffect(p ledger.Proposal) string {
 	case ledger.ProposeTopUp:
 		return fmt.Sprintf("btc: %s sats from the minter to the pool vault, in advance of what it fronts", a.Amount)
 	case ledger.ProposeGasFloat:
-		return fmt.Sprintf("eth: %s wei of operators' are booked as gas at %s", a.Amount, a.Address)
+		return fmt.Sprintf("%s base units that operators brought are added to the gas float at %s", a.Amount, a.Address)
 	case ledger.ProposeBTCFloat:
 		return fmt.Sprintf("btc: coin %s of %s sats becomes float of the pool vault once a quorum sees it", a.Coin, a.Amount)
 	}
@@ -331,6 +332,9 @@ func (c control) proposal(p client.Proposal) (ledger.Proposal, string) {
 	var read bool
 	if out.Act, read = act(kind, p); !ok || !read || !known && p.Flag != "" {
 		return out, "proposal: an unknown kind or flag, or an amount that is none"
+	}
+	if v := c.b.View(); flag == ledger.FlagWithdrawOff && v.Version < 3 {
+		return out, fmt.Sprintf("the flag withdraw-off needs rules version 3, and this cluster has version %d", v.Version)
 	}
 	if out.Act != nil {
 		if b, ok := c.b.View().Batches.Get(out.Act.Batch); ok {

@@ -300,6 +300,8 @@ func sameDeposit(a, b string) bool {
 	return a == b || txA == txB && !(wholeA && wholeB)
 }
 
+const merged = "many deposits were waiting at this address, so its amount was added to deposit "
+
 const stateSeen = "SEEN" // by this node, not attested by a quorum
 
 // credits are the bookings of a deposit, oldest first.
@@ -349,7 +351,7 @@ func (s *server) inflowDetail(ctx context.Context, v view, in *inflowInput) (*cl
 func (v view) shortfall(f ledger.Inflow) *client.Short {
 	least, found, topUp := fixed.Int{}, f.Amount, false
 	switch {
-	case f.State == ledger.InflowSmall:
+	case f.State == ledger.InflowSmall && f.MergedInto == "":
 		least = fixed.New(v.Params.MinCoin)
 	case f.State == ledger.InflowSuspense && ledger.Code(f.Reason) == ledger.BelowMin && v.suspended(f):
 		p, _ := v.Pools.Get(f.Asset)
@@ -422,6 +424,9 @@ func (s *server) inflowWaits(ctx context.Context, v view, in *inflowInput) (*cli
 		wait("claim", f.Reason, "a Claim of "+f.Asset)
 	case ledger.InflowSmall:
 		out.Detail = "it is worth less than spending it costs and is counted nowhere"
+		if f.MergedInto != "" {
+			out.Detail = merged + f.MergedInto
+		}
 	case ledger.InflowUndone:
 		out.Detail = "its block left the chain, and what it gave was taken back; it counts again if it comes back"
 	case ledger.InflowHeld:
@@ -469,6 +474,12 @@ func (s *server) whyWaiting(v view, f foundInflow, out *client.InflowWhy, wait f
 	if x := f.Shortfall; x != nil {
 		out.Detail = "it lies at the account's own address and is worth too little to be carried: send what is missing to the same address, and all of it counts"
 		wait("deposit", v.coins(f.Asset, fixed.MustParse(x.Found)), v.coins(f.Asset, fixed.MustParse(x.Minimum)))
+	}
+	if ask, ok := v.Gas.Get(f.Address + "/" + f.Asset); ok && ask.Gas == 0 && (ask.Fails || ask.Repeated) {
+		wait("condition", string(ledger.GasUnknown)+": "+advice[ledger.GasUnknown], "")
+	}
+	if native, have, need, short := v.SweepLacksFloat(f.Address, f.Asset); short {
+		wait("gas float", v.coins(native, have), v.coins(native, need)+": the operators must refill it")
 	}
 	if sender, ok := v.Senders.Get(f.Address); ok && sender.Open > 0 {
 		wait("prior outflow", "another sweep of this address", "")

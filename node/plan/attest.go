@@ -58,7 +58,7 @@ func Attestations(v *ledger.State, w World) []Statement {
 	// A newcomer's clock says that it can be given its seat.
 	if w.Clock != 0 && (v.Epoch().Has(w.Self) || w.CaughtUp && w.Vouched) && v.MaySay(w.Self, ledger.KindClock) {
 		every := uint64(ClockIdleMillis)
-		if v.Live.Len()+v.Queue.Len()+v.Waiting.Len() > 0 || v.Next != nil || v.Epoch().Number == 0 || w.Clock > v.Millis+clockLagMillis {
+		if busy(v) || v.Next != nil || v.Epoch().Number == 0 || w.Clock > v.Millis+clockLagMillis {
 			every = clockBusyMillis
 		}
 		if w.Clock >= seat.Millis+every {
@@ -110,6 +110,7 @@ func Attestations(v *ledger.State, w World) []Statement {
 	for _, f := range planBalances(v, w) {
 		say(ledger.KindBalance, f)
 	}
+	var deposits []ledger.InflowFact
 	for _, c := range v.Chains {
 		o, ok := w.Seen[c.Name]
 		if !ok {
@@ -127,12 +128,36 @@ func Attestations(v *ledger.State, w World) []Statement {
 			}
 		}
 		for _, f := range planFacts(v, c, o, w) {
-			if !v.Heard(w.Self, f.Kind, f.Body) {
+			if deposit, ok := f.Body.(ledger.InflowFact); ok {
+				deposits = append(deposits, deposit)
+			} else if !v.Heard(w.Self, f.Kind, f.Body) {
 				out = append(out, f)
 			}
 		}
 	}
+	for _, f := range largestByTurns(v, w.Self, deposits) {
+		say(ledger.KindInflow, f)
+	}
 	return out[:min(len(out), maxPerRound)]
+}
+
+// busy reports whether the ledger's tick has work, so that time should advance in small steps.
+func busy(v *ledger.State) bool { return v.Live.Len()+v.Queue.Len() > 0 || v.SweepsPending() }
+
+// largestByTurns returns the deposits that a member attests in this round: the largest of each
+// asset first, then the second largest of each, and so on. Anybody can send any number of tiny
+// deposits, and they must not delay a real one, or any other attestation.
+func largestByTurns(v *ledger.State, self ledger.MemberID, deposits []ledger.InflowFact) (out []ledger.InflowFact) {
+	slices.SortStableFunc(deposits, func(a, b ledger.InflowFact) int { return b.Amount.Cmp(a.Amount) })
+	var turns [maxPerRound][]ledger.InflowFact
+	taken := map[string]int{}
+	for _, f := range deposits {
+		if turn := taken[f.Asset]; turn < len(turns) && !v.Heard(self, ledger.KindInflow, f) {
+			turns[turn] = append(turns[turn], f)
+			taken[f.Asset]++
+		}
+	}
+	return slices.Concat(turns[:]...)
 }
 
 // clockOfReturn is the clock that a restored member says so that new KeyShares are made
@@ -151,7 +176,7 @@ func clockOfReturn(v *ledger.State, w World) uint64 {
 			continue
 		}
 		heard := uint64(ClockIdleMillis) // within this others say their clocks, and time ticks
-		if v.Live.Len()+v.Queue.Len()+v.Waiting.Len() > 0 {
+		if busy(v) {
 			heard = clockBusyMillis
 		}
 		return v.Millis - min(v.Millis, v.Params.PresenceMillis) + min(heard+returnSlackMillis, v.Params.PresenceMillis)
@@ -232,8 +257,8 @@ func planFacts(v *ledger.State, c ledger.ChainParam, o chains.Observations, w Wo
 			gas = append(gas, r)
 		}
 	}
-	if len(gas) > 0 {
-		say(ledger.KindGas, gas)
+	for reports := range slices.Chunk(gas, ledger.MaxReports) {
+		say(ledger.KindGas, reports)
 	}
 	mined := map[uint64]bool{}
 	for _, s := range o.Spends {
@@ -246,7 +271,7 @@ func planFacts(v *ledger.State, c ledger.ChainParam, o chains.Observations, w Wo
 		}
 		mined[b.ID] = true
 		if ledger.Numbered(b.Chain) {
-			sayNumbered(say, b, s)
+			sayNumbered(say, v, b, s)
 			continue
 		}
 		if s.Foreign {
@@ -266,8 +291,8 @@ func planFacts(v *ledger.State, c ledger.ChainParam, o chains.Observations, w Wo
 		} else if b.Spent.Block != s.Block && o.Left(b.Spent.Height, b.Spent.Block) {
 			say(ledger.KindUnmined, ledger.UnminedFact{Batch: b.ID, Block: b.Spent.Block})
 		}
-		if s.Final {
-			say(ledger.KindFinal, finalFact(v, b, body, s))
+		if f := finalFact(v, b, body, s); s.Final && !v.FinalBreaks(f) {
+			say(ledger.KindFinal, f)
 		}
 	}
 	for id := range v.Live.All() {
@@ -309,14 +334,15 @@ func planFacts(v *ledger.State, c ledger.ChainParam, o chains.Observations, w Wo
 
 // sayNumbered tells how a number was used: by whichever attempt, and never, once the newest
 // one is dead. Members find that at different heights, so none is named.
-func sayNumbered(say func(ledger.Kind, any), b ledger.Batch, s chains.SeenSpend) {
+func sayNumbered(say func(ledger.Kind, any), v *ledger.State, b ledger.Batch, s chains.SeenSpend) {
+	final := ledger.FinalFact{Batch: b.ID, Outcome: s.Outcome, TxID: s.TxID, Fee: s.Fee, Height: s.Height, Block: s.Block}
 	switch {
 	case s.Final && s.Outcome == ledger.OutcomeExpired:
 		if s.Attempt == b.Newest().K {
 			say(ledger.KindFinal, ledger.FinalFact{Batch: b.ID, Body: b.Newest().Body, Outcome: s.Outcome, Fee: s.Fee})
 		}
-	case s.Final:
-		say(ledger.KindFinal, ledger.FinalFact{Batch: b.ID, Outcome: s.Outcome, TxID: s.TxID, Fee: s.Fee, Height: s.Height, Block: s.Block})
+	case s.Final && !v.FinalBreaks(final):
+		say(ledger.KindFinal, final)
 	case b.Spent == nil:
 		say(ledger.KindSpent, ledger.SpentFact{Batch: b.ID, Height: s.Height, Block: s.Block})
 	}

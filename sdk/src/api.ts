@@ -1852,6 +1852,8 @@ export interface components {
              * @description when a quorum had attested it
              */
             counted: string;
+            /** @description what was deducted for moving it into the vault; amount is what was left */
+            fee?: string;
             /**
              * Format: int64
              * @description of the block
@@ -1859,6 +1861,8 @@ export interface components {
             height: number;
             /** @description unchanging, and taken wherever an id is asked for */
             id: string;
+            /** @description of a SMALL deposit: the deposit to the same address that its amount was added to */
+            mergedInto?: string;
             /** @description what its address is for */
             purpose: string;
             /** @description why it is in suspense */
@@ -1914,6 +1918,8 @@ export interface components {
             counted: string;
             /** @description how it was booked, as far as this node remembers */
             credits: components["schemas"]["Credit"][];
+            /** @description what was deducted for moving it into the vault; amount is what was left */
+            fee?: string;
             /**
              * Format: int64
              * @description of the block
@@ -1923,6 +1929,8 @@ export interface components {
             id: string;
             /** @description where no quorum attested it yet: what this node saw */
             local?: components["schemas"]["Sighting"];
+            /** @description of a SMALL deposit: the deposit to the same address that its amount was added to */
+            mergedInto?: string;
             /** @description what its address is for */
             purpose: string;
             /** @description why it is in suspense */
@@ -2772,6 +2780,8 @@ export interface components {
             decimals: number;
             /** @description bad debt that nothing has covered yet, base units */
             deficit: string;
+            /** @description what is expected to be deducted from a deposit to a new address, for moving it into the vault; absent without a current fee rate and prices */
+            depositFee?: string;
             /** @description nothing new is supplied or borrowed; repaying and withdrawing go on */
             frozen: boolean;
             /** @description unchanging, and taken wherever an id is asked for */
@@ -2793,7 +2803,7 @@ export interface components {
             ltvBps: number;
             /** @description least that may be borrowed at once, base units */
             minBorrow: string;
-            /** @description least first deposit that is credited: minSupply, or what is worth carrying from its address at today's fees */
+            /** @description least first deposit that is credited: minSupply plus depositFee, or what is worth carrying from its address at today's fees */
             minDeposit: string;
             /** @description least that a deposit must bring, base units */
             minSupply: string;
@@ -2880,6 +2890,8 @@ export interface components {
             decimals: number;
             /** @description bad debt that nothing has covered yet, base units */
             deficit: string;
+            /** @description what is expected to be deducted from a deposit to a new address, for moving it into the vault; absent without a current fee rate and prices */
+            depositFee?: string;
             /** @description nothing new is supplied or borrowed; repaying and withdrawing go on */
             frozen: boolean;
             /** @description unchanging, and taken wherever an id is asked for */
@@ -2901,7 +2913,7 @@ export interface components {
             ltvBps: number;
             /** @description least that may be borrowed at once, base units */
             minBorrow: string;
-            /** @description least first deposit that is credited: minSupply, or what is worth carrying from its address at today's fees */
+            /** @description least first deposit that is credited: minSupply plus depositFee, or what is worth carrying from its address at today's fees */
             minDeposit: string;
             /** @description least that a deposit must bring, base units */
             minSupply: string;
@@ -3239,7 +3251,7 @@ export interface components {
             coin?: string;
             /** @description of leave-hold on Ethereum: wei that the chain took of our sender */
             fee?: string;
-            /** @description of stop, lift: paused, frozen, borrow-off or halt */
+            /** @description of stop, lift: paused, frozen, borrow-off, withdraw-off or halt */
             flag?: string;
             /** @description of lift of halt: the cause that it lifts; of waive: the member charged */
             halt?: string;

@@ -7,6 +7,15 @@ groups:
       - alert: Broken
         expr: coffer_halted{why="broken"} == 1
         labels: {severity: page}
+      - alert: LedgerBug
+        expr: coffer_ledger_panic_age_seconds < 3600
+        labels: {severity: page}
+      - alert: WithdrawalsStopped
+        expr: coffer_withdrawals_stopped == 1
+        labels: {severity: page}
+      - alert: FloatLow
+        expr: coffer_float_ratio < 0.25
+        labels: {severity: page}
       - alert: Insolvent
         expr: coffer_asset_halted == 1
         labels: {severity: page}

@@ -211,8 +211,8 @@ func TestLiquidatorTakesTheMostProfitableFirst(t *testing.T) {
 			t.Errorf("%d: %+v, want %+v", i, x, want)
 		}
 	}
-	if got := h.supplied(h.bot.Account, "usdc.eth"); !near(got, 20_000_000_000, 1) {
-		t.Errorf("gained %d USDC, want 20,000", got)
+	if got := h.supplied(h.bot.Account, "usdc.eth"); !near(got, 19_999_355_000, 1) {
+		t.Errorf("gained %d USDC, want 20,000 less the deposit fee of 0.645", got)
 	}
 	if h.owed(alice) != 0 || h.owed(small) != 0 {
 		t.Errorf("still owed: %d and %d", h.owed(alice), h.owed(small))

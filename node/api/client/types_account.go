@@ -135,6 +135,8 @@ type Inflow struct {
 	Reason        string    `json:"reason,omitempty" doc:"why it is in suspense"`
 	Shortfall     *Short    `json:"shortfall,omitempty" doc:"where it is too small to count"`
 	Sweep         uint64    `json:"sweep,omitempty" doc:"outflow that carries it to the hot address"`
+	Fee           string    `json:"fee,omitempty" doc:"what was deducted for moving it into the vault; amount is what was left"`
+	MergedInto    string    `json:"mergedInto,omitempty" doc:"of a SMALL deposit: the deposit to the same address that its amount was added to"`
 	Counted       time.Time `json:"counted"`
 }
 

@@ -51,7 +51,8 @@ type Pool struct {
 	SupplyCap     string   `json:"supplyCap" doc:"0: none"`
 	BorrowCap     string   `json:"borrowCap" doc:"0: none"`
 	MinSupply     string   `json:"minSupply"`
-	MinDeposit    string   `json:"minDeposit" doc:"least first deposit that is credited: minSupply, or what is worth carrying from its address at today's fees"`
+	MinDeposit    string   `json:"minDeposit" doc:"least first deposit that is credited: minSupply plus depositFee, or what is worth carrying from its address at today's fees"`
+	DepositFee    string   `json:"depositFee,omitempty" doc:"what is expected to be deducted from a deposit to a new address, for moving it into the vault; absent without a current fee rate and prices"`
 	MinBorrow     string   `json:"minBorrow"`
 	MinWithdraw   string   `json:"minWithdraw"`
 	Active        bool     `json:"active"`

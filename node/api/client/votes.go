@@ -24,7 +24,7 @@ type Proposal struct {
 	Text    string    `json:"text" doc:"for the public: why; part of what is voted" maxLength:"280"`
 	Changes []Setting `json:"changes,omitempty" doc:"of set" maxItems:"16"`
 	Pool    string    `json:"pool,omitempty" doc:"of stop, lift, socialise; empty: all"`
-	Flag    string    `json:"flag,omitempty" doc:"of stop, lift: paused, frozen, borrow-off or halt"`
+	Flag    string    `json:"flag,omitempty" doc:"of stop, lift: paused, frozen, borrow-off, withdraw-off or halt"`
 	Halt    string    `json:"halt,omitempty" doc:"of lift of halt: the cause that it lifts; of waive: the member charged"`
 
 	Batch   uint64 `json:"batch,omitempty" doc:"of leave-hold, cancel"`

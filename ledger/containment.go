@@ -1,0 +1,267 @@
+package ledger
+
+import (
+	"errors"
+	"strings"
+
+	"github.com/coffer-network/coffer/ledger/address"
+)
+
+// A panic in the ledger is a bug in Coffer. The work that caused it is always rolled back.
+// Under rules versions 1 and 2 all payouts halt as well. From version 3 on, what stops depends
+// on what was being applied:
+//
+//	a client's request, a simple loan, pruning    nothing
+//	a liquidation                                 withdrawals from the pools that the borrower owes
+//	an ordinary fact or task of one chain         that chain, whose assets also back no new loan
+//	anything else                                 all payouts
+//
+// The last row covers reversals, forks, unplanned spends, balances, prices and accruals: if
+// one of them cannot be applied, the books no longer describe the world. All payouts also halt
+// whenever the restored state fails its checks.
+
+// Panics records the panics that did not halt all payouts, so that every node can page its
+// operator about them.
+type Panics struct {
+	Count   uint64 `cbor:"1,keyasint"`
+	Last    uint64 `cbor:"2,keyasint"` // ledger time of the newest, ms
+	Checked uint64 `cbor:"3,keyasint"` // ledger time when Check last ran after one, ms
+}
+
+// fullCheckMillis is the least time between two runs of Check after a panic. Check takes
+// seconds for a million accounts, and a client who has found a panic can repeat it at will.
+// In between, only the books of the pools are checked, which takes microseconds.
+const fullCheckMillis = 600_000
+
+// contain records a panic whose work was rolled back. If the restored state fails its checks,
+// it halts all payouts and returns false.
+func (x *execution) contain(what string) bool {
+	s := x.s
+	if s.Version < 3 || s.checkRestored() != nil {
+		x.breaks(what)
+		return false
+	}
+	s.Panics.Count, s.Panics.Last = s.Panics.Count+1, s.Millis
+	x.emit(Event{Name: "broken", Note: what})
+	return true
+}
+
+func (s *State) checkRestored() (err error) {
+	defer func() {
+		if recover() != nil {
+			err = errState
+		}
+	}()
+	for id, p := range s.Pools.rows() {
+		err = errors.Join(err, s.checkBook(p), s.checkSums(id, p))
+	}
+	if err != nil || s.Millis < s.Panics.Checked+fullCheckMillis {
+		return err
+	}
+	if err = s.Check(); err == nil {
+		s.Panics.Checked = s.Millis
+	}
+	return err
+}
+
+// commandPanicked decides what stops after a command has panicked and was rolled back.
+func (x *execution) commandPanicked(c Command) {
+	switch {
+	case x.s.Version < 3 || c.Rules != nil:
+		x.breaks("command")
+	case c.Intent != nil:
+		x.requestPanicked()
+	default:
+		x.chainPanicked(x.s.chainOfFact(c.Attestation), "fact")
+	}
+}
+
+// requestPanicked rejects a client's request. Its nonce is consumed only if its signature was
+// verified before the panic; otherwise anybody could consume the nonces of any account.
+func (x *execution) requestPanicked() {
+	x.contain("request")
+	if !x.authorized {
+		return
+	}
+	x.task("request", func(x *execution) {
+		r := *x.request
+		x.useNonce(r)
+		x.storeResult(r, Broken, 0)
+		if r.Action == address.ActionLiquidate {
+			x.stopWithdrawals(hex16(r.Borrower))
+		}
+	})
+}
+
+// stopWithdrawals closes the pools that a borrower owes to withdrawals. While the debt cannot
+// be liquidated it may turn into a loss, and the lenders who left first would escape it.
+func (x *execution) stopWithdrawals(borrower AccountID) {
+	for _, at := range x.s.Accounts.at(borrower).Positions {
+		if p := x.s.Pools.at(at.Pool); !at.Debt.IsZero() && !p.WithdrawOff {
+			p.WithdrawOff = true
+			x.s.Pools.put(at.Pool, p)
+			x.emit(Event{Name: "halt", Asset: at.Pool, Note: "withdrawals, after a liquidation triggered a bug"})
+		}
+	}
+}
+
+// chainOfFact returns the chain that an ordinary fact is about, or "" for every other attestation.
+func (s *State) chainOfFact(a *Attestation) string {
+	switch a.Kind {
+	case KindInflow:
+		return bodyOf[InflowFact](a).Chain
+	case KindRepaySeen:
+		return bodyOf[RepaySeenFact](a).Chain
+	case KindFloat:
+		return bodyOf[FloatFact](a).Chain
+	case KindRecent:
+		return bodyOf[RecentFact](a).Chain
+	case KindDescendants:
+		return Bitcoin
+	case KindFeeAbsurd:
+		return s.Batches.at(bodyOf[FeeAbsurd](a).Batch).Chain
+	case KindGaveUp:
+		return s.Batches.at(bodyOf[GaveUp](a).Batch).Chain // a key generation has no chain
+	case KindRefusal:
+		return s.Batches.at(bodyOf[Refusal](a).Batch).Chain
+	case KindSpent:
+		if f := bodyOf[SpentFact](a); !f.Foreign {
+			return s.Batches.at(f.Batch).Chain
+		}
+	case KindFinal:
+		if f := bodyOf[FinalFact](a); f.Outcome != OutcomeUnclear {
+			return s.Batches.at(f.Batch).Chain
+		}
+	case KindFee:
+		return soleChain(bodyOf[[]FeeReport](a), func(r FeeReport) string { return r.Chain })
+	case KindHeight:
+		return soleChain(bodyOf[[]HeightReport](a), func(r HeightReport) string { return r.Chain })
+	case KindGas:
+		return soleChain(bodyOf[[]GasReport](a), func(r GasReport) string {
+			asset, _ := s.Asset(s.Gas.at(r.Of).Asset)
+			return asset.Chain
+		})
+	}
+	return ""
+}
+
+// bodyOf decodes the body of an attestation, or returns the zero value.
+func bodyOf[T any](a *Attestation) (zero T) {
+	var body T
+	if Unmarshal(a.Body, &body) != nil {
+		return zero
+	}
+	return body
+}
+
+// soleChain returns the chain that the reports name, or "" if they name several.
+func soleChain[T any](reports []T, chainOf func(T) string) (chain string) {
+	for _, r := range reports {
+		switch c := chainOf(r); {
+		case chain == "":
+			chain = c
+		case c != "" && c != chain:
+			return ""
+		}
+	}
+	return chain
+}
+
+// chainPanicked halts one chain, or all payouts if there is no such chain. The halt is stored
+// with a single asset, the native one if it is listed, so that one vote lifts it.
+func (x *execution) chainPanicked(chain, what string) {
+	s := x.s
+	holder := ""
+	for _, a := range s.Assets {
+		if a.Chain == chain && (holder == "" || a.Token == "") {
+			holder = a.ID
+		}
+	}
+	if holder == "" {
+		x.breaks(what)
+		return
+	}
+	what += " of chain " + chain
+	if !x.contain(what) || s.brokenChain(chain) != "" {
+		return
+	}
+	why := string(Broken) + ": " + what
+	if earlier := s.HaltCause(holder); earlier != "" {
+		why += "; before that: " + earlier
+	}
+	s.setHalt(holder, why)
+}
+
+// brokenChain says why a panic has halted a chain, or returns "".
+func (s *State) brokenChain(chain string) string {
+	for _, a := range s.Assets {
+		if a.Chain != chain {
+			continue
+		}
+		if row := s.Solvency.row(a.ID); row != nil && strings.HasPrefix(row.Halt, string(Broken)) {
+			return a.ID + ": " + row.Halt
+		}
+	}
+	return ""
+}
+
+// backedWithoutBrokenChains returns HALTED if an account's debt is only covered when collateral
+// on a chain that a panic has halted is counted. The books of such a chain cannot be trusted.
+func (s *State) backedWithoutBrokenChains(id AccountID) Code {
+	if s.Panics.Count == 0 {
+		return OK
+	}
+	a := s.Accounts.at(id)
+	if !a.indebted() {
+		return OK
+	}
+	legs, code := s.legs(s.withoutStaleSupply(a, s.Params.PriceMaxAge), cautious)
+	if code != OK {
+		return code
+	}
+	for i, l := range legs {
+		if s.brokenChain(s.Pools.at(l.Pool).Chain) != "" {
+			legs[i].LT, legs[i].LTV = 0, 0
+		}
+	}
+	if h, err := sumUp(legs); err != nil || h.gate() != OK {
+		return Halted
+	}
+	return OK
+}
+
+// chainTask runs a task of the tick that concerns one chain.
+func (x *execution) chainTask(chain, name string, f func(*execution)) {
+	switch {
+	case x.s.Version < 3:
+		x.task(name, f)
+	case x.s.brokenChain(chain) == "":
+		x.guarded(succeeds(f), func() { x.chainPanicked(chain, name) })
+	}
+}
+
+// containedTask runs work that no payout depends on, so that its panic halts nothing. Under
+// the earlier rules the panic is left to the caller's guard.
+func (x *execution) containedTask(name string, f func(*execution)) {
+	if x.s.Version < 3 {
+		f(x)
+		return
+	}
+	x.guarded(succeeds(f), func() { x.contain(name) })
+}
+
+func succeeds(f func(*execution)) func(*execution) Code {
+	return func(x *execution) Code { f(x); return OK }
+}
+
+// FinalBreaks reports whether the final fact of a sweep would halt all payouts under the rules
+// in force. Rules version 2 cannot split a fee over some sets of tiny deposits. A node keeps
+// such a fact back until version 3 is in force, so that only those deposits wait.
+func (s *State) FinalBreaks(f FinalFact) bool {
+	b, a, ok := s.batchOf(f.Batch, f.Body)
+	if s.Version != 2 || !ok || f.Outcome != OutcomePaid || s.Outflows.at(b.Outflows[0]).Kind != OutflowSweep {
+		return false
+	}
+	x := &execution{s: s.View()}
+	return x.guarded(succeeds(func(x *execution) { x.settleBatch(b, a, f) }), func() {}) == Broken
+}

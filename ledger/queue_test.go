@@ -1,0 +1,221 @@
+package ledger
+
+import (
+	"testing"
+
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/fixed"
+)
+
+// Two lenders have had their quarter of the caps, and nobody else waits. Both are paid as the
+// bucket refills.
+func TestAccountsPastTheirQuarterArePaid(t *testing.T) {
+	for version, want := range map[uint64]OutflowState{2: Queued, 3: Paid} {
+		c, ws := capped(t, 4)
+		c.s.Version = version
+		c.leave(ws[0], 4_000)
+		c.leave(ws[1], 4_000)
+		c.settle()
+		a, b := c.leave(ws[0], 1_500), c.leave(ws[1], 1_500)
+		for range 2 {
+			c.later(hourMillis)
+			c.rounds(1)
+		}
+		if c.state(a) != want || c.state(b) != want {
+			t.Errorf("rules %d, after two hours: %s and %s", version, c.state(a), c.state(b))
+		}
+	}
+}
+
+// Custody has a coin of 1 BTC and one of 0.01 BTC. The owner of the small one asks for sixteen
+// small withdrawals. Another's 0.04 BTC is planned within two rounds of six blocks, whether or not
+// the small ones sign enough fee to split the change.
+func TestSmallPayoutsDoNotOccupyTheLargestCoin(t *testing.T) {
+	needsRules3(t)
+	for _, maxFee := range []string{"10000", "400"} {
+		c, _, saver := lent(t)
+		user := btcWallet(9)
+		c.deposit(c.open(user), "btc", PurposeSupply, "1000000")
+		for range MaxAccountOpen {
+			c.accepts(user, c.payout(address.ActionWithdraw, "btc", "50001", payeeBTC(1), maxFee))
+		}
+		o := c.withdrawBTC(saver, "4000000")
+		if c.rounds(2); c.state(o.ID) != Paid {
+			t.Errorf("beside a Max fee of %s it is %s", maxFee, c.state(o.ID))
+		}
+		if c.rounds(10); c.s.Queue.len() != 0 {
+			t.Errorf("%d payouts with a Max fee of %s are still queued", c.s.Queue.len(), maxFee)
+		}
+	}
+}
+
+func TestPayoutTakesTheSmallestCoinThatSuffices(t *testing.T) {
+	needsRules3(t)
+	c, _, w := lent(t)
+	for _, sats := range []string{"60000", "200000", "5000000"} {
+		c.deposit(accountOf(c, w), "btc", PurposeSupply, sats)
+	}
+	c.withdrawBTC(w, "100000")
+	c.tick(1000)
+	if tx := c.payment().Newest().Bitcoin; len(tx.Inputs) != 1 || tx.Inputs[0].Sats != 200_000 || len(tx.Outputs) != 2 {
+		t.Errorf("%+v", tx)
+	}
+}
+
+// Small payouts overlap, so that one of two coins is always in flight. A payout that needs both
+// is passed by them for two hours at most.
+func TestLargePayoutIsNotStarvedOfCoins(t *testing.T) {
+	needsRules3(t)
+	c, _, saver := lent(t)
+	user := btcWallet(9)
+	c.deposit(c.open(user), "btc", PurposeSupply, "100000000")
+	c.deposit(accountOf(c, saver), "btc", PurposeSupply, "100000000")
+	c.withdrawBTC(user, "60000")
+	c.tick(1000)
+	c.withdrawBTC(user, "60000")
+	c.tick(1000)
+	large := c.withdrawBTC(saver, "200000000").ID
+	for range 8 {
+		oldest := c.payments()[0]
+		c.withdrawBTC(user, "60000")
+		c.pay(oldest)
+		c.later(hourMillis / 2)
+		c.refreshFees()
+		if c.tick(1000); c.state(large) != Queued {
+			return
+		}
+	}
+	t.Error("it is still queued after four hours")
+}
+
+// A borrow holds all the cash of a pool and is refunded after a day. Its interest is waived only
+// if the cluster was the reason.
+func TestInterestOfAnUnpaidBorrow(t *testing.T) {
+	needsRules3(t)
+	base, _, honest := lent(t)
+	user := btcWallet(3)
+	id := base.open(user)
+	base.deposit(id, "btc", PurposeSupply, "1000000000")
+	base.refresh()
+	base.accepts(honest, base.borrowUSDT("30000000000"))
+	base.settle()
+	base.later(20 * 365 * dayMillis) // the treasury grows, so that it could bear the interest
+	base.refreshFees()
+	for name, tc := range map[string]struct {
+		cause  func(c *cluster)
+		waived bool
+	}{
+		"its Max fee is too low":  {func(c *cluster) { c.gas = func(GasAsk) uint64 { return 1_500_000 } }, false},
+		"the token refuses it":    {func(c *cluster) { c.gas = func(GasAsk) uint64 { return 0 } }, false},
+		"the asset is halted":     {func(c *cluster) { c.s.setHalt("usdt.eth", "vote: test") }, true},
+		"members do not estimate": {func(c *cluster) { c.estimating = true }, true},
+		"it waits for a cap": {func(c *cluster) {
+			p := c.s.Pools.at("usdt.eth")
+			p.Param.CapDay = n("1000000")
+			c.s.Pools.put("usdt.eth", p)
+			c.s.Buckets.put("usdt.eth", Buckets{Day: Drawn{Amount: n("1000000000")}, Millis: c.s.Millis})
+		}, false},
+	} {
+		c := base.apart()
+		out := c.s.NextOutflow
+		c.accepts(user, c.borrowUSDT(c.s.Pools.at("usdt.eth").Cash.String()))
+		tc.cause(c)
+		c.tick(2000)
+		c.later(dayMillis - 60_000)
+		c.refreshFees()
+		c.tick(60_000)
+		if owes := c.s.Accounts.at(id).indebted(); c.state(out) != Refunded || owes == tc.waived {
+			t.Errorf("%s: the borrow is %s, interest is owed: %v", name, c.state(out), owes)
+		}
+	}
+}
+
+// fillQueue has an account queue withdrawals of 2 USDT until the asset's queue is full. It skips
+// signatures and the limit for one account, which a stranger avoids with many accounts.
+func (c *cluster) fillQueue(id AccountID, stall Stall) {
+	x := &execution{s: c.s}
+	for c.s.Queue.len() < MaxOpenOutflows {
+		gross, code := c.s.withdraw(id, "usdt.eth", n("2000000"), false)
+		if code != OK {
+			c.t.Fatal(code)
+		}
+		x.newOutflow(Outflow{Kind: OutflowWithdraw, Account: id, Asset: "usdt.eth", Gross: gross, MaxFee: n("1000000"), To: payeeETH, Stall: stall})
+	}
+	c.s.Accounts.fold()
+}
+
+// A full queue keeps out only payouts of its own asset that are no larger than all in it, and
+// nobody at all if it is full of payouts that cannot be planned.
+func TestFullQueue(t *testing.T) {
+	needsRules3(t)
+	base, stranger, w := lent(t)
+	for stall, same := range map[Stall]Code{0: OutflowCap, StallTerms: OK} {
+		c := base.apart()
+		c.broken = true // Check after each command is slow
+		c.fillQueue(accountOf(c, stranger), stall)
+		oldest := c.s.Queue.keys()[0]
+		if code := c.ask(w, c.payout(address.ActionBorrow, "usdt.eth", "2000000", payeeETH, "1000000")); code != same {
+			t.Errorf("stall %d, a payout of the same size: %s", stall, code)
+		}
+		larger := c.s.NextOutflow
+		c.accepts(w, c.borrowUSDT("1000000000"))
+		if c.state(oldest) != Refunded || c.s.Queue.len() != MaxOpenOutflows {
+			t.Errorf("stall %d: the oldest is %s, %d are queued", stall, c.state(oldest), c.s.Queue.len())
+		}
+		btc := c.withdrawBTC(w, "100000").ID
+		if c.tick(1000); c.state(btc) != Planned || stall == StallTerms && c.state(larger) != Planned {
+			t.Errorf("stall %d: bitcoin is %s, the larger payout is %s", stall, c.state(btc), c.state(larger))
+		}
+		if err := c.s.Check(); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+// A payout that is cancelled before its plan costs nothing, so it numbers no address, and the
+// state keeps only the newest of them.
+func TestCancelledPayoutsLeaveNoTrace(t *testing.T) {
+	needsRules3(t)
+	c, lender, w := lent(t)
+	first := c.withdrawBTC(w, "100000").ID
+	c.accepts(w, address.Command{Action: address.ActionCancelOutflow, Outflow: first})
+	if c.s.Mapped.len() != 0 {
+		t.Error("a cancelled payout has numbered its address")
+	}
+	paid := c.withdrawBTC(w, "100000").ID
+	if c.settle(); c.s.Outflows.at(paid).Mapped != 1 {
+		t.Errorf("a paid one has the number %d", c.s.Outflows.at(paid).Mapped)
+	}
+	rows := c.s.Outflows.len()
+	c.fillQueue(accountOf(c, lender), 0)
+	x := &execution{s: c.s}
+	for _, id := range c.s.Queue.keys() {
+		x.refund(c.s.Outflows.at(id), fixed.Int{}, true)
+	}
+	if c.s.Outflows.has(first) || !c.s.Outflows.has(paid) || c.s.Outflows.len() != rows+maxUnplannedKept-1 || c.s.Check() != nil {
+		t.Errorf("%d outflows are kept, %d before; %v", c.s.Outflows.len(), rows, c.s.Check())
+	}
+}
+
+// Sixteen payouts on Solana never land. Once they are being retried, they hold no slot.
+func TestStuckNumberedPayoutsHoldUpNobody(t *testing.T) {
+	needsRules3(t)
+	c := onFourChains(t)
+	stranger, w := ethWallet(7), ethWallet(8)
+	c.supplied(stranger, "sol", "20000000000", markerFor+10_000)
+	c.supplied(w, "sol", "20000000000", markerFor+10_000)
+	c.supplied(w, "usdc.sol", "5000000000", markerFor+10_000)
+	for range maxSenderInFlight {
+		c.withdraws(stranger, "sol", "10000000", payeeSOL, "4000000")
+	}
+	if o := c.withdraws(w, "usdc.sol", "1000000000", payeeSOL, "4000000"); o.State != Planned {
+		t.Errorf("another asset of the chain is %s", o.State)
+	}
+	o := c.withdraws(w, "sol", "1000000000", payeeSOL, "4000000")
+	if o.State != Queued {
+		t.Fatalf("the seventeenth payout is %s", o.State)
+	}
+	if c.time(20_000); c.state(o.ID) != Planned {
+		t.Errorf("after the first retry it is %s", c.state(o.ID))
+	}
+}

@@ -1,0 +1,59 @@
+package plan
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/node/plan/plantest"
+)
+
+// More dust than a round carries has arrived first. The round still has a real deposit of the
+// same asset, the deposit of another chain, and what is said about a payout.
+func TestDustDelaysNoAttestation(t *testing.T) {
+	c, b := paying(t)
+	id := c.Open(plantest.WalletOf(t, plantest.LenderSeed))
+	btc := chains.Observations{Spends: []chains.SeenSpend{{Anchor: b.Anchor, Batch: b.ID, Height: 213, Block: "block-a", Depth: 1}}}
+	for i := range 3 * maxPerRound {
+		btc.Inflows = append(btc.Inflows, chains.Seen{Fact: c.Inflow(id, "btc", "546", fmt.Sprint("block-", i)), Depth: 12})
+	}
+	real, token := c.Inflow(id, "btc", "1000000", "block-x"), c.Inflow(id, "usdt.eth", "5", "block-y")
+	btc.Inflows = append(btc.Inflows, chains.Seen{Fact: real, Depth: 12})
+	said := c.plan(World{Seen: map[string]chains.Observations{
+		ledger.Bitcoin: btc, ledger.Ethereum: {Inflows: []chains.Seen{{Fact: token, Depth: 12}}},
+	}})
+	for name, want := range map[string]any{
+		"the real deposit": real, "the other chain's deposit": token, "the spend": ledger.SpentFact{Batch: b.ID, Height: 213, Block: "block-a"},
+	} {
+		if !slices.ContainsFunc(said, func(s Statement) bool { return s.Body == want }) {
+			t.Errorf("%s is not among %d statements", name, len(said))
+		}
+	}
+}
+
+// Under rules version 2 the final fact of this sweep would halt all payouts, so members keep it back.
+func TestFinalFactThatWouldHaltIsKeptBack(t *testing.T) {
+	for version, says := range map[uint64]bool{2: false, 3: true} {
+		c := running(t, func(g *ledger.Genesis) { g.Version = version })
+		vault, _ := c.State.Vault(ledger.Ethereum, "gas")
+		c.All(ledger.KindFloat, ledger.FloatFact{Chain: ledger.Ethereum, Address: vault.Address, Amount: fixed.MustParse("10000000000000000000")})
+		id := c.Open(plantest.WalletOf(t, plantest.LenderSeed))
+		for _, units := range []string{"1", "50000000", "50000000"} {
+			c.All(ledger.KindInflow, c.Inflow(id, "usdt.eth", units, "block-1"))
+		}
+		c.Tick(1000)
+		gas := c.Payment()
+		c.Some(3, ledger.KindFinal, ledger.FinalFact{Batch: gas.ID, Outcome: ledger.OutcomePaid, TxID: "gas", Height: 101, Block: "a"})
+		c.Tick(1000)
+		b := c.Payment()
+		seen := chains.Observations{Spends: []chains.SeenSpend{{
+			Anchor: b.Anchor, Batch: b.ID, Height: 102, Block: "b", Final: true, Outcome: ledger.OutcomePaid, TxID: "sweep", Kept: fixed.New(10_000),
+		}}}
+		if said := kinds(c.plan(see(ledger.Ethereum, seen))); slices.Contains(said, ledger.KindFinal) != says || !slices.Contains(said, ledger.KindSpent) {
+			t.Errorf("under rules %d a member says %v", version, said)
+		}
+	}
+}
