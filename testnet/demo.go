@@ -251,7 +251,7 @@ func (d *demo) credited(ctx context.Context, p *person, asset, purpose string, a
 		}
 		count := 0
 		for _, i := range in.Inflows {
-			if i.Asset == asset && i.Purpose == purpose && i.Amount == amount {
+			if i.Asset == asset && i.Purpose == purpose && sentAs(i) == amount {
 				count++
 				found = i
 			}
@@ -264,6 +264,15 @@ func (d *demo) credited(ctx context.Context, p *person, asset, purpose string, a
 	return found, err
 }
 
+// sentAs is the amount of a deposit before its fee was deducted.
+func sentAs(in client.Inflow) string {
+	sent, _ := new(big.Int).SetString(in.Amount, 10)
+	if fee, ok := new(big.Int).SetString(in.Fee, 10); ok && sent != nil {
+		sent.Add(sent, fee)
+	}
+	return sent.String()
+}
+
 func (d *demo) supply(ctx context.Context, s *Step, at common.Address) error {
 	in, err := d.credited(ctx, d.lender, usdtPool, "supply", fmt.Sprint(60_000*usdt))
 	if err != nil {
@@ -272,7 +281,7 @@ func (d *demo) supply(ctx context.Context, s *Step, at common.Address) error {
 	if left, err := d.Ethereum.TokenBalance(ctx, at); err != nil || left.Sign() != 0 {
 		return fmt.Errorf("%s USDT left at the deposit address (%w)", left, err)
 	}
-	s.what = "60,000 USDT swept into the hot address and credited"
+	s.what = fmt.Sprintf("60,000 USDT swept into the hot address, %s credited after the fee", whole(in.Amount))
 	return d.swept(ctx, s, in)
 }
 
@@ -586,8 +595,6 @@ func (d *demo) repay(ctx context.Context, s *Step) error {
 	if !ok {
 		return fmt.Errorf("full repayment is %q", p.FullRepay)
 	}
-	// What is beyond the debt becomes supply, and a supply below the minimum would wait in suspense.
-	units.Add(units, big.NewInt(2*usdt))
 	if _, err := d.fundToken(ctx, d.borrower, "repay", units.Int64()); err != nil {
 		return err
 	}

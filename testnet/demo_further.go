@@ -133,7 +133,7 @@ type icpLoan struct {
 }
 
 func (l *icpLoan) supply(ctx context.Context, s *Step) error {
-	in, err := l.credited(ctx, l.person, icpPool, "supply", fmt.Sprint(depositedICP-icpFee))
+	in, err := l.credited(ctx, l.person, icpPool, "supply", fmt.Sprint(depositedICP))
 	if err != nil {
 		return err
 	}
@@ -249,7 +249,7 @@ func (l *solLoan) shown(of *Step) func(context.Context, *Step) error {
 }
 
 func (l *solLoan) run(ctx context.Context) error {
-	if _, err := l.credited(ctx, l.person, solPool, "supply", fmt.Sprint(depositedSOL-address.ChainOf(ledger.Solana).Keeps)); err != nil {
+	if _, err := l.credited(ctx, l.person, solPool, "supply", fmt.Sprint(depositedSOL)); err != nil {
 		return fmt.Errorf("SOL: %w", err)
 	}
 	if _, err := l.credited(ctx, l.lender, usdcPool, "supply", fmt.Sprint(2*lentUSDC)); err != nil {

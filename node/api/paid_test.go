@@ -169,10 +169,10 @@ func TestAPayoutCountsOnceInTheHistory(t *testing.T) {
 			want.Add(want, new(big.Int).SetUint64(fee))
 		}
 	}
-	repaid := fixed.Int{} // 3,000 USDT less the deposit fees
+	repaid := fixed.New(3_000_000_000) // less the deposit fees
 	for _, in := range w.View().Inflows.All() {
 		if in.Purpose == ledger.PurposeRepay {
-			repaid = minusFee(3_000_000_000, in.Fee.String())
+			repaid, _ = fixed.Sub(repaid, in.Fee)
 		}
 	}
 	if len(sums) != 3 || sums["borrow"].String() != "14000000000" || sums["supply"].String() != "100000000" || sums["repay"].String() != repaid.String() {

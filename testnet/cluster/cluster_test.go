@@ -384,11 +384,11 @@ func byHand(t *testing.T, ctx context.Context, dir string) (liquidated func()) {
 	lender := at(3, "account", "--with", "eth")["id"].(string)
 	for deadline := time.Now().Add(patience); ; time.Sleep(200 * time.Millisecond) {
 		a, err := c.Account(ctx, lender)
-		if err == nil && slices.ContainsFunc(a.Health.Positions, func(p client.Position) bool { return p.Pool == "eth" && p.Supplied == "1000000000000000000" }) {
+		if err == nil && slices.ContainsFunc(a.Health.Positions, func(p client.Position) bool { return p.Pool == "eth" && strings.HasPrefix(p.Supplied, "999") }) {
 			break
 		}
 		if time.Now().After(deadline) {
-			t.Fatalf("1 ETH not credited in %s: %v %+v", patience, err, a)
+			t.Fatalf("1 ETH less its fee not credited in %s: %v %+v", patience, err, a)
 		}
 	}
 	payouts := []map[string]any{ // ETH is paid out of what the sweep brings, meanwhile
