@@ -23,6 +23,7 @@ func TestNetworks(t *testing.T) {
 	}{
 		{"committee", committeeChanges},
 		{"upgrade", rollingUpgrade},
+		{"stored", storedByTheFirstRelease},
 		{"theft", theft},
 		{"manual", manualLeadsToTheFirstLoan}, // last, since it never rests
 	} {

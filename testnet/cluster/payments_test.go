@@ -50,7 +50,7 @@ func (c *change) paid(api int) {
 				mined = true // its change, of which the next one is paid, need not wait for the network's own blocks
 				c.cli(api, "testnet", "mine", "6", "--dir", c.dir)
 			}
-			if err == nil && client.Settled(o) && o.State != "PAID" {
+			if err == nil && client.Settled(o) && !o.Paid && o.State != "PAID" { // on Solana and ICP it is paid before it is final
 				c.t.Fatalf("payout %d is %s", id, o.State)
 			}
 			return err == nil && o.State == "PAID"
@@ -85,7 +85,9 @@ func (c *change) balanced(api int) {
 			c.t.Fatal(err)
 		}
 		if o.Kind == "borrow" || o.Kind == "withdraw" {
-			books.add(o.To, o.Net)
+			if !ledger.Numbered(o.Chain) { // left reads Bitcoin and Ethereum only
+				books.add(o.To, o.Net)
+			}
 			known[id] = true
 		}
 	}

@@ -20,28 +20,39 @@ import (
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
-// release is the commit of the last release, beside whose nodes this program's must run.
-const release = "6dae4d27e170005acb6036c48b298a0c32b60767"
+// release is an earlier version of Coffer that this program must stay compatible with.
+type release struct {
+	commit  string
+	rules   uint64 // the newest rules version that it knows, with which its networks begin
+	refusal string // what its node prints when a directory needs this program's rules
+}
 
-// released is the program of that release, built on first use from the repository's own history into the user's cache
+var (
+	firstRelease = release{"6dae4d27e170005acb6036c48b298a0c32b60767", 1, "unknown snapshot format"}
+
+	// lastRelease is the one beside whose nodes this program's must run.
+	lastRelease = release{"aa717f2b13b50d6326b94f45524d058ea6bb2f0c", 2, fmt.Sprint("needs a program that knows rules version ", ledger.NewestRules)}
+)
+
+// released is the program of a release, built on first use from the repository's own history into the user's cache
 // folder. Where the clone does not reach back so far the test is skipped, but not in CI.
-func released(t *testing.T) string {
+func released(t *testing.T, r release) string {
 	t.Helper()
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		t.Fatal(err)
 	}
 	version, _, _ := strings.Cut(runtime.Version(), " ")
-	path := filepath.Join(cache, "coffer", "coffer-"+release[:7]+"-"+version, "coffer")
+	path := filepath.Join(cache, "coffer", "coffer-"+r.commit[:7]+"-"+version, "coffer")
 	if _, err := os.Stat(path); err == nil {
 		return path
 	}
-	if out, err := exec.Command("git", "cat-file", "-e", release+"^{commit}").CombinedOutput(); err != nil {
+	if out, err := exec.Command("git", "cat-file", "-e", r.commit+"^{commit}").CombinedOutput(); err != nil {
 		const why = "release %s cannot be built from this clone, which needs its whole history (git fetch --unshallow): %v %s"
 		if os.Getenv("CI") != "" {
-			t.Fatalf(why, release[:7], err, out)
+			t.Fatalf(why, r.commit[:7], err, out)
 		}
-		t.Skipf(why, release[:7], err, out)
+		t.Skipf(why, r.commit[:7], err, out)
 	}
 	source := t.TempDir()
 	run := func(dir, name string, args ...string) string {
@@ -56,7 +67,7 @@ func released(t *testing.T) string {
 		return string(out)
 	}
 	tar := filepath.Join(source, "source.tar")
-	run("../..", "git", "archive", "--output", tar, release)
+	run("../..", "git", "archive", "--output", tar, r.commit)
 	run(source, "tar", "-xf", tar)
 	// The flags of this program's own build, so that what both have in common is compiled once.
 	// What the cache lacks is the release's alone, and takes half as long without inlining.
@@ -82,10 +93,15 @@ func copyProgram(from, to string) error {
 	return errors.Join(os.WriteFile(own, b, 0o755), os.Rename(own, to))
 }
 
-// TestReleasedClientWithTaproot: the last release's client derives P2WPKH addresses and refuses nodes that name others. Where
-// accounts have Taproot addresses besides, it goes on and shows what the cluster watches.
+// TestReleasedClientWithTaproot: the first release's client derives P2WPKH addresses and refuses nodes that name others. Where
+// accounts have Taproot addresses besides, it goes on and shows what the cluster watches. So does the last release's.
 func TestReleasedClientWithTaproot(t *testing.T) {
-	old := released(t)
+	for _, r := range []release{firstRelease, lastRelease} {
+		t.Run(r.commit[:7], func(t *testing.T) { showsWatchedAddresses(t, released(t, r)) })
+	}
+}
+
+func showsWatchedAddresses(t *testing.T, old string) {
 	c := apitest.NewWithKeys(t, func(g *ledger.Genesis) { g.Chains[0].Taproot = true })
 	node := httptest.NewServer(api.New(c, api.Config{}))
 	t.Cleanup(node.Close)

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"crypto/ed25519"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -17,27 +18,23 @@ import (
 	"filippo.io/age"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/api/client"
-	"github.com/coffer-network/coffer/testnet"
 )
 
 // rollingUpgrade has a running network of the last release go over to this program, a node at a time and one of them
-// back and forth, while it pays; then all of it is stopped, goes on with this program alone, and takes in a further chain.
+// back and forth, while it pays on every chain; then all of it is stopped, and goes on with this program alone.
 func rollingUpgrade(t *testing.T, rests func()) {
-	old := released(t)
-	btcd, err := testnet.FindBTCD(t.Context(), testnet.NoProgress)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Setenv("BTCD", btcd)                        // the last release looks for its module in a checkout of its own time
+	old := released(t, lastRelease)
 	nodes := filepath.Join(t.TempDir(), "coffer") // what the network starts its nodes from
 	if err := copyProgram(old, nodes); err != nil {
 		t.Fatal(err)
 	}
-	u := &upgrade{nodes: nodes}
+	u := &upgrade{from: lastRelease, nodes: nodes}
 	c := depositedBy(t, old, func(ctx context.Context, dir string) { u.net = up(t, ctx, nodes, dir) })
 	u.change = c
 	c.lent()
+	u.supplyNumbered()
 	c.asks(1)
 	c.paid(2)
 	c.step("a loan of the last release")
@@ -45,19 +42,21 @@ func rollingUpgrade(t *testing.T, rests func()) {
 	var backup string
 	u.exchange(1, binary, func() { backup = u.backup(1) })
 	u.exchange(2, binary)
-	if r := u.voteRules(2); len(r.Votes) != 1 || r.Votes[0].Counts || r.InForce != ledger.FirstRules {
+	if r := u.voteRules(2); len(r.Votes) != 1 || r.Votes[0].Counts || r.InForce != u.from.rules {
 		t.Errorf("a vote that comes before every program knows the rules: %+v", r)
 	}
 
 	// Any three of these four are of both programs.
 	c.asks(0)
 	c.asks(3)
+	u.asksNumbered(0)
 	c.paid(1)
 	c.step("committees of both programs sign")
 	c.vote([]int{1, 2, 3}, "refresh", "--text", "half of the nodes are new")
 	c.asks(2)
 	c.inForce(2, 2, 0, 1, 2, 3)
 	c.asks(1)
+	u.asksNumbered(1)
 	c.paid(3)
 	c.stay(0)
 	c.step("they made new key shares, which sign")
@@ -66,7 +65,7 @@ func rollingUpgrade(t *testing.T, rests func()) {
 	u.exchange(2, binary)
 	u.exchange(3, binary)
 	u.exchange(4, binary)
-	u.newRules()
+	u.newRules(1, 3) // node-2's vote waited, while that node had the last release's program too
 	u.refused(4, old)
 	c.balanced(3)
 	u.calm()
@@ -77,10 +76,8 @@ func rollingUpgrade(t *testing.T, rests func()) {
 	u.guide()
 	liquidated := byHand(t, c.ctx, c.dir)
 	c.step("a fall of the price, which is suspect for a minute")
-	lent := c.takesICP()
 	liquidated()
 	c.step("a liquidation")
-	lent()
 	interrupt(t, u.net, c.dir)
 	somebodyDies(t, c.ctx, c.dir)
 }
@@ -88,9 +85,11 @@ func rollingUpgrade(t *testing.T, rests func()) {
 // upgrade is a running network whose nodes change their program.
 type upgrade struct {
 	*change
-	net   *coffer // the testnet's own process
-	nodes string  // the file they are started from
-	key   string  // opens backups
+	from     release  // that began it
+	numbered []string // pools on Solana and ICP that the depositor supplied
+	net      *coffer  // the testnet's own process
+	nodes    string   // the file they are started from
+	key      string   // opens backups
 }
 
 // lent is USDT that somebody supplies and others borrow.
@@ -104,6 +103,42 @@ func (c *change) lent() {
 		a, err := c.at[2].Account(c.ctx, id)
 		return err == nil && slices.ContainsFunc(a.Health.Positions, func(p client.Position) bool { return p.Pool == "usdt.eth" && strings.Trim(p.Collateral, "0") != "" })
 	})
+}
+
+// supplyNumbered has the depositor supply ICP, and SOL where the network has Solana.
+func (u *upgrade) supplyNumbered() {
+	u.t.Helper()
+	u.numbered = []string{"icp"}
+	if os.Getenv("CI") != "" || slices.ContainsFunc(u.vaults0, func(v string) bool { return strings.HasPrefix(v, ledger.Solana+"/") }) {
+		u.numbered = append(u.numbered, "sol")
+	}
+	for _, pool := range u.numbered {
+		u.cli(0, "testnet", "faucet", pool, u.cli(1, "deposit-address", pool)["address"].(string), "50", "--dir", u.dir)
+	}
+	id := u.cli(2, "account")["id"].(string)
+	for _, pool := range u.numbered {
+		u.until(pool+" is supplied", func() bool {
+			a, err := u.at[2].Account(u.ctx, id)
+			return err == nil && slices.ContainsFunc(a.Health.Positions, func(p client.Position) bool { return p.Pool == pool && strings.Trim(p.Collateral, "0") != "" })
+		})
+	}
+}
+
+// asksNumbered requests a withdrawal from each of those pools to a new address, and does not wait for it.
+func (u *upgrade) asksNumbered(api int) {
+	u.t.Helper()
+	pub, _, err := ed25519.GenerateKey(nil)
+	if err != nil {
+		u.t.Fatal(err)
+	}
+	principal, err := address.ICPPrincipalOf(pub)
+	if err != nil {
+		u.t.Fatal(err)
+	}
+	to := map[string]string{"icp": address.Principal(principal), "sol": address.SolanaAddress(pub)}
+	for _, pool := range u.numbered {
+		u.asked = append(u.asked, uint64(u.cli(api, "withdraw", "2", pool, "--to", to[pool], "--yes")["outflow"].(float64)))
+	}
 }
 
 // exchange stops a node that was just asked for payouts, puts another program in the place of its own and starts it.
@@ -153,14 +188,16 @@ func (u *upgrade) voteRules(i int) (r client.Rules) {
 }
 
 // newRules puts the newest rules in force, by vote, while payouts are planned, signed and mined.
-func (u *upgrade) newRules() {
+func (u *upgrade) newRules(voters ...int) {
 	u.t.Helper()
 	u.until("every program knows the new rules", func() bool { return u.status(0).Rules.Ready == ledger.NewestRules })
-	if r := u.answer(0).Rules; r.InForce != ledger.FirstRules || r.Decided != nil {
+	if r := u.answer(0).Rules; r.InForce != u.from.rules || r.Decided != nil {
 		u.t.Fatalf("rules before the vote: %+v", r)
 	}
-	u.voteRules(1)
-	u.voteRules(3) // node-2's waited, while that node had the last release's program too
+	for _, i := range voters {
+		u.voteRules(i)
+	}
+	u.asksNumbered(2)
 	u.until("the new rules are in force", func() bool {
 		st := u.answer(0)
 		open := uint64(0)
@@ -176,11 +213,12 @@ func (u *upgrade) newRules() {
 		})
 	})
 	u.asks(0)
+	u.asksNumbered(0)
 	u.agree()
 	u.step("the new rules are in force")
 }
 
-// refused: the last release does not go on with a directory whose rules it does not know. It says so, and changes
+// refused: the earlier release does not go on with a directory whose rules it does not know. It says so, and changes
 // nothing there but what its database does on being opened.
 func (u *upgrade) refused(i int, old string) {
 	u.t.Helper()
@@ -189,14 +227,14 @@ func (u *upgrade) refused(i int, old string) {
 	ctx, cancel := context.WithTimeout(u.ctx, patience)
 	defer cancel()
 	cmd := commandOf(ctx, old, "node", "start", "--dir", u.home(i), "--passphrase-file", filepath.Join(u.dir, "passphrase"))
-	if err := cmd.Run(); err == nil || !strings.Contains(cmd.err.String(), "unknown snapshot format") {
-		u.t.Errorf("the last release on newer rules: %v\n%s", err, cmd.err.String())
+	if err := cmd.Run(); err == nil || !strings.Contains(cmd.err.String(), u.from.refusal) {
+		u.t.Errorf("the earlier release on newer rules: %v\n%s", err, cmd.err.String())
 	}
 	if after := files(u.t, u.home(i)); !maps.Equal(before, after) {
-		u.t.Errorf("the last release changed a directory of newer rules: %v, was %v", after, before)
+		u.t.Errorf("the earlier release changed a directory of newer rules: %v, was %v", after, before)
 	}
 	u.back(i)
-	u.step("the last release refuses the new rules")
+	u.step("the earlier release refuses the new rules")
 }
 
 // files are the hashes of what is in a node's directory, but for its databases.
@@ -262,7 +300,7 @@ func (u *upgrade) calm() {
 	}
 }
 
-// backup is written by the last release, of a stopped node.
+// backup is written by the earlier release, of a stopped node.
 func (u *upgrade) backup(i int) string {
 	u.t.Helper()
 	id, err := age.GenerateX25519Identity()
@@ -278,7 +316,7 @@ func (u *upgrade) backup(i int) string {
 	return file
 }
 
-// opens: this program reads what the last release wrote, and goes on with it.
+// opens: this program reads what the earlier release wrote, and goes on with it.
 func (u *upgrade) opens(backup string) {
 	u.t.Helper()
 	u.program = binary
@@ -287,6 +325,7 @@ func (u *upgrade) opens(backup string) {
 		u.cli(0, "node", "start", "--check", "--dir", u.home(i+1))
 	}
 	u.net = up(u.t, u.ctx, binary, u.dir)
+	u.paid(3)
 	paid := map[uint64]bool{}
 	for args := []string{"history", "--limit", "200"}; ; {
 		var h client.History
