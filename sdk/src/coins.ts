@@ -30,7 +30,7 @@ const scales = new Map([
 /** Coins, by the fields of the same object that name their asset: the first that is there. */
 const coins = new Map<string, readonly string[]>([
   ...words(
-    `amount gross fee net maxFee suggestedMaxFee cash reserved supplied borrowed deficit supplyCap borrowCap minSupply minBorrow minWithdraw minDeposit
+    `amount gross fee net maxFee suggestedMaxFee cash reserved supplied borrowed deficit supplyCap borrowCap minSupply minBorrow minWithdraw minDeposit depositFee
 		supplyHeadroom borrowHeadroom queuedAmount maxBorrow maxWithdraw fullRepay owed debt mostNow minimum capacity left leaving books unattributed
 		unattributedAtGas coveredByTreasury covers`.replace(/\s+/g, ' '),
   ).map(f => [f, ['pool', 'asset', 'id']] as [string, string[]]),

@@ -107,8 +107,9 @@ async function payOut(page: Page, what: 'Borrow' | 'Withdraw', coin: string, muc
 test('who lends opens an account, sees his coins earn, and takes them out', async () => {
   const { page, done } = await visit('#/earn')
   await deposit(page, 'USDT on Ethereum')
+  await page.getByText(/A network fee of about [\d.]+\sUSDT is deducted/).waitFor()
   await button(page, 'Send test coins').click()
-  await heading(page, /^Your 10\s000(\.\d+)? USDT earn (?!0\.00)/)
+  await heading(page, /^Your 9\s99\d(\.\d+)? USDT earn (?!0\.00)/)
   await button(page, 'Close').click()
   await picture(page, 'earn')
   await payOut(page, 'Withdraw', 'USDT on Ethereum', '500')

@@ -76,7 +76,7 @@ function open() {
           <p>This wallet has no account yet. One text opens it; nothing is sent, and nothing is owed.</p>
           <p class="does"><button type="button" class="main" onclick={open}>Open an account</button></p>
         {:else if doing === 'deposit'}
-          <Slip c={v.c} account={v.id} pool={pool.id} purpose="supply" least={pool.minDeposit} gift={gift(pool)} />
+          <Slip c={v.c} account={v.id} pool={pool.id} purpose="supply" least={pool.minDeposit} fee={pool.depositFee} gift={gift(pool)} />
           <p class="small">What you send to this address later earns too.</p>
         {:else}
           <PayOut action="Withdraw" account={v.id} {pool} most={position?.maxWithdraw ?? '0'} />

@@ -213,7 +213,15 @@ const mine = $derived(
               {#if more === 'borrow'}
                 <PayOut action="Borrow" account={id} pool={view.take} most={view.most} />
               {:else if more === 'add'}
-                <Slip c={v.c} account={id} pool={view.give.id} purpose="supply" least={view.give.minDeposit} gift={view.loan.collateral} />
+                <Slip
+                  c={v.c}
+                  account={id}
+                  pool={view.give.id}
+                  purpose="supply"
+                  least={view.give.minDeposit}
+                  fee={view.give.depositFee}
+                  gift={view.loan.collateral}
+                />
               {/if}
             {/if}
           </section>

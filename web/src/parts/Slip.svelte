@@ -17,6 +17,7 @@ const {
   amount,
   label = 'Amount',
   least,
+  fee,
   gift = '1',
 }: {
   c: Coffer
@@ -26,6 +27,8 @@ const {
   amount?: string | undefined
   label?: string
   least?: string | undefined
+  /** What is expected to be deducted for moving the deposit into the vault. */
+  fee?: string | undefined
   /** Test coins that are sent where no amount is asked for. */
   gift?: string
 } = $props()
@@ -122,6 +125,9 @@ const groups = (address: string) =>
     <p class="small">
       {#if least}
         At least {coins(least, asset, 'up')}.
+      {/if}
+      {#if fee && Number(fee) > 0}
+        A network fee of about {coins(fee, asset, 'up')} is deducted.
       {/if}
       {asset.symbol} on {chainName(asset.chain)} only. {others[asset.chain] ?? ''}
       {#if !net.pinned}
