@@ -17,7 +17,7 @@ import (
 //	   and what a sweep of the native coin leaves of its gas is no longer the pool's (native.go);
 //	   votes list chains and assets (addition.go); losses are borne by insurance accounts and
 //	   bonds before they are Deficit (bond.go)
-//	3  open until a release contains it; docs/upgrade.md lists what it changes
+//	3  open until a release contains it; CHANGELOG.md lists what it changes
 //
 // Whatever changes one of these asks State.Version. An attempt keeps the rules that
 // planned it until it is final: what reads its bytes back, or settles it, must not ask
