@@ -138,6 +138,20 @@ func (s *State) bitcoinPlan(vault Watch, heir string, pays []recipient, waiting 
 	if sum < gross || !anchored {
 		return tx, nil, NoLiquidity
 	}
+	kvb := func(vsize uint64) uint64 { return (vsize*rate.Rate + 999) / 1000 }
+	worthKeeping := func(change uint64) bool {
+		return change >= dustSats+kvb(spendVB(vault.Address)) || change > maxNoChange
+	}
+	// Change that goes to the miners is the pool's loss, and a client can choose it. From rules
+	// version 3 on, the smallest further coins make it worth keeping.
+	for _, k := range slices.Backward(spare) {
+		if s.Version < 3 || sum == gross || worthKeeping(sum-gross) || len(picked) >= maxInputs {
+			break
+		}
+		if !slices.Contains(picked, k) {
+			pick(k)
+		}
+	}
 	if len(picked) > maxInputs {
 		return tx, nil, OutflowCap // consolidate first
 	}
@@ -149,14 +163,18 @@ func (s *State) bitcoinPlan(vault Watch, heir string, pays []recipient, waiting 
 	picked = append([]Coin{anchor}, slices.Delete(slices.Clone(picked), first, first+1)...)
 	slices.SortFunc(picked[1:], func(a, b Coin) int { return cmp.Compare(a.Outpoint, b.Outpoint) })
 
-	kvb := func(vsize uint64) uint64 { return (vsize*rate.Rate + 999) / 1000 }
 	change := sum - gross
 	parts := uint64(0)
-	if change >= dustSats+kvb(spendVB(vault.Address)) || change > maxNoChange {
+	if worthKeeping(change) {
 		parts = changeParts(vault, change, len(spare)-len(picked))
 		if waiting > 0 {
 			parts = max(parts, contendedParts(change, spare[min(len(picked), len(spare)):], waiting))
 		}
+	}
+	var topUp uint64 // Without a further coin, the payees pay what the change lacks to be relayed.
+	if s.Version >= 3 && parts == 0 && change > 0 {
+		topUp = dustSats - min(change, dustSats)
+		parts, change = 1, change+topUp
 	}
 	for range parts {
 		lens = append(lens, scriptLen(vault.Address))
@@ -168,6 +186,7 @@ func (s *State) bitcoinPlan(vault Watch, heir string, pays []recipient, waiting 
 	fee := kvb(bitcoinVSize(len(picked), taproots(tx.Inputs), lens...))
 	n := uint64(len(pays))
 	tx.Fee = fee
+	fee += topUp
 	for i, p := range pays {
 		part := fee / n
 		if i == 0 {

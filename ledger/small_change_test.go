@@ -1,0 +1,45 @@
+package ledger
+
+import (
+	"testing"
+
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/fixed"
+)
+
+// A user withdraws slightly less than their own coin. Before rules version 3 the change went to
+// the miners at the pool's cost, which froze a small pool and drained a large one.
+func TestSmallChangeCostsThePoolNothing(t *testing.T) {
+	const coin = 200_000
+	for _, otherCoin := range []bool{false, true} {
+		for _, change := range []uint64{0, 1, 3, dustSats - 1, dustSats, dustSats + 100} {
+			c, user := running(t), btcWallet(1)
+			c.deposit(c.open(user), btcAsset, PurposeSupply, decimal(coin))
+			if otherCoin {
+				c.deposit(c.open(btcWallet(2)), btcAsset, PurposeSupply, "10000")
+			}
+			amount := fixed.New(coin - change)
+			quoted, maxFee, _ := c.s.Quote(btcAsset, payeeBTC(1), amount)
+			c.accepts(user, c.payout(address.ActionWithdraw, btcAsset, amount.String(), payeeBTC(1), maxFee.String()))
+			c.tick(1_000)
+			b := c.payment()
+			c.pay(b)
+
+			if p := c.s.Pools.at(btcAsset); !p.FeeLosses.IsZero() || p.Frozen {
+				t.Errorf("change %d, other coin %v: the pool lost %s sat; frozen: %v", change, otherCoin, p.FeeLosses, p.Frozen)
+			}
+			if fee := c.s.Outflows.at(b.Outflows[0]).Fee; otherCoin && fee != quoted {
+				t.Errorf("change %d: the user paid %s sat, and was quoted %s", change, fee, quoted)
+			}
+			var held uint64
+			for _, k := range c.s.Coins.all() {
+				if held += k.Sats; k.Sats < dustSats {
+					t.Errorf("change %d, other coin %v: an output of %d sat is not relayed", change, otherCoin, k.Sats)
+				}
+			}
+			if books := c.s.Books(btcAsset); books != fixed.New(held) {
+				t.Errorf("change %d, other coin %v: custody holds %d sat, the books say %s", change, otherCoin, held, books)
+			}
+		}
+	}
+}
