@@ -326,6 +326,10 @@ func (x *execution) anchorGone(b Batch, a OutflowAct) {
 		}
 		return
 	}
+	if Numbered(b.Chain) && s.Version >= 3 {
+		x.finalNumbered(b, FinalFact{}) // frees its slot at the vault
+		return
+	}
 	for _, p := range s.Coins.keys() {
 		if k := s.Coins.at(p); k.Batch == b.ID && p != b.Anchor {
 			k.State, k.Batch, k.Frozen = CoinAvailable, 0, 0

@@ -199,7 +199,8 @@ func (x *execution) foreign(m MemberID, f ForeignFact) Code {
 	}
 	x.halt(s.cause(CauseUnplanned, f.TxID, f.Resource))
 	if held {
-		if b, ok := s.Batches.get(k.Batch); ok && b.Anchor == f.Resource && !b.Done {
+		// A batch that is held for a fork can neither resume nor be paid without its anchor.
+		if b, ok := s.Batches.get(k.Batch); ok && b.Anchor == f.Resource && (!b.Done || s.Version >= 3 && b.Held == HeldFork) {
 			x.hold(b, HeldForeign, f.Height, s.cause(CauseAnchorConsumed, f.TxID))
 		}
 		defer x.moves(f.Chain, f.Height)()

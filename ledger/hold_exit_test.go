@@ -1,0 +1,46 @@
+package ledger
+
+import (
+	"testing"
+
+	"github.com/coffer-network/coffer/ledger/address"
+)
+
+// A Bitcoin payout is on hold because its chain forked, and the new branch spends its anchor in a
+// transaction that was never planned. Before rules version 3, no vote could end that hold.
+func TestForkHoldEndsAfterUnplannedSpend(t *testing.T) {
+	c, _, user := lent(t, soon)
+	c.accepts(user, c.payout(address.ActionWithdraw, btcAsset, "1000000", payeeBTC(1), "10000"))
+	c.tick(1_000)
+	b := c.payment()
+	c.all(KindSpent, c.spentFact(b))
+	c.some(3, KindDeepFork, DeepForkFact{Chain: Bitcoin})
+	c.some(3, KindForeign, ForeignFact{Chain: Bitcoin, Resource: b.Anchor, TxID: "unplanned", Height: c.s.Tips.at(Bitcoin).Height, Block: "other"})
+
+	refund := OutflowAct{Batch: b.ID, Outcome: VoteRefund, TxID: "unplanned"}
+	if code := c.s.outflowPossible(ProposeLeaveHold, refund); code != OK {
+		t.Fatalf("a vote to refund the payout is rejected with %s", code)
+	}
+	c.voted(Proposal{Kind: ProposeLeaveHold, Text: "its anchor is gone", Act: &refund})
+	if o := c.s.Outflows.at(b.Outflows[0]); o.State != Refunded {
+		t.Errorf("the payout is %s, want %s", o.State, Refunded)
+	}
+}
+
+// A vote refunds a payout on the Internet Computer whose number was used by an unplanned
+// transaction. Before rules version 3 the payout kept its slot at the vault for ever, and sixteen
+// such payouts stopped the chain.
+func TestLeavingHoldFreesNumberedSlot(t *testing.T) {
+	x := onFourChains(t)
+	user := ethWallet(5)
+	x.supplied(user, "icp", "1000000000", icpFee)
+	x.withdraws(user, "icp", "100000000", payeeICP, "50000")
+	b := x.payment()
+	x.some(3, KindSpent, SpentFact{Batch: b.ID, Foreign: true, Height: x.block, Block: "other"})
+	x.voted(Proposal{Kind: ProposeLeaveHold, Text: "its number is used", Act: &OutflowAct{Batch: b.ID, Outcome: VoteRefund, TxID: "unplanned"}})
+
+	hot, _ := x.s.Vault(ICP, address.RoleHot)
+	if o, open := x.s.Outflows.at(b.Outflows[0]), x.s.Senders.at(hot.Address).Open; o.State != Refunded || open != 0 {
+		t.Errorf("the payout is %s and the vault has %d open transactions, want %s and 0", o.State, open, Refunded)
+	}
+}
