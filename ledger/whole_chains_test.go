@@ -41,9 +41,13 @@ func (w *wholeWorld) pass(ms uint64) {
 // report what they see.
 func (w *wholeWorld) catchUp(millis uint64) {
 	w.reportBlocks()
-	for again := true; again; again = w.s.Millis < millis {
+	for w.s.Millis < millis {
+		before := w.s.Millis
 		for _, m := range slices.Concat(w.s.Epoch().Members, w.s.Followers()) {
 			w.say(m.ID, KindClock, Clock{Millis: millis})
+		}
+		if w.s.Millis == before {
+			w.fail("ledger time stands still", "at %d ms, while all clocks say %d", before, millis)
 		}
 	}
 	w.reportFees()

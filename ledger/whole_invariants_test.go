@@ -37,14 +37,14 @@ func (w *wholeWorld) violate(version uint64, kind, format string, args ...any) {
 
 // checkResult verifies that a command, applied under the given rules, broke nothing.
 func (w *wholeWorld) checkResult(what string, version uint64, r Result) {
-	if r.Code != Broken && !slices.ContainsFunc(r.Events, func(e Event) bool { return e.Name == "broken" }) {
+	if r.Code != Broken && len(r.Panics) == 0 && !slices.ContainsFunc(r.Events, func(e Event) bool { return e.Name == "broken" }) {
 		return
 	}
 	kind := what + " breaks the ledger"
 	if o := w.s.Outflows.at(w.settling); o.Kind == OutflowSweep && r.Code == Broken {
 		kind = defectSweepBreaks
 	}
-	w.violate(version, kind, "%s under rules %d: %+v", r.Code, version, r.Events)
+	w.violate(version, kind, "%s under rules %d: %q: %+v", r.Code, version, r.Panics, r.Events)
 	w.brokeEarlier = true
 }
 
@@ -70,6 +70,12 @@ func (w *wholeWorld) checkInvariants() {
 	w.checkDefects()
 	if err := w.s.Check(); err != nil {
 		w.fail("Check fails", "%v", err)
+	}
+	for _, path := range vaults() {
+		vault, _ := w.s.Vault(path.Chain, path.Role)
+		if open := w.s.Senders.at(vault.Address).Open; open > 0 && !w.s.busyOn(path.Chain) && w.s.Genesis.Version >= repairedRules {
+			w.fail("a vault has lost a slot", "%d transactions of the %s vault on %s count as open, and none is", open, path.Role, path.Chain)
+		}
 	}
 	for _, asset := range append(w.s.Pools.keys(), "") {
 		if cause := w.s.HaltCause(asset); strings.Contains(cause, string(Broken)) && !w.brokeEarlier {

@@ -41,7 +41,7 @@ type wholeWorld struct {
 	paused   map[string]bool // tokens that refuse every transfer
 	unpriced map[string]bool // assets whose price feed has stopped
 	tokenFee bool            // the ERC-20 token keeps a part of each transfer
-	losses   bool            // the market, a chain or the members may have caused a deficit
+	losses   bool            // the market, a chain, the members or earlier rules may have caused a deficit
 }
 
 // wholeUser is an account, or a simple loan, and the wallet that opened it.
@@ -82,6 +82,7 @@ func newWholeWorld(rng *rand.Rand, version uint64, reached wholeCoverage) *whole
 		payees: map[string]wholePayee{}, outages: map[string]bool{}, paused: map[string]bool{}, unpriced: map[string]bool{},
 	}
 	w.catalog, w.tokenFee = w.drawCatalog(), version >= 2 && w.oneIn(4)
+	w.losses = version < repairedRules
 	g := w.catalog
 	g.Version = version
 	g.Chains = slices.DeleteFunc(slices.Clone(g.Chains), func(c ChainParam) bool {
