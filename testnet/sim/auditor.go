@@ -36,6 +36,9 @@ type auditor struct {
 	taken    map[string]fixed.Int // "address/asset" of a vault on Ethereum: what votes booked of what strangers sent there
 	swept    map[string]fixed.Int // by sweep on a numbered chain: what was credited of it
 	coinsIn  []coinIn             // on Bitcoin at a vault: floats, and what votes booked
+
+	loans      map[ledger.AccountID]*loan
+	writtenOff map[string]fixed.Int // by asset: bad debt
 }
 
 type coinIn struct {
@@ -48,6 +51,7 @@ type ask struct {
 	account, pool, to string
 	gross, fee        fixed.Int // fee: the most that is taken of it
 	all               bool      // gross is not in the text
+	anyFee            bool      // the ledger chooses the Max fee, up to fee
 	outflow           uint64    // that the ledger made of it; 0: none
 }
 
@@ -62,6 +66,7 @@ func newAuditor(s *sim) *auditor {
 		s: s, asks: map[string][]ask{}, keys: map[string][]byte{}, bad: map[ledger.Hash]bool{}, own: map[string]ledger.Purpose{},
 		txs: map[string]map[string]*tx{}, deposits: map[string]map[string]ledger.Payment{}, ever: map[string]ledger.Payment{},
 		outflows: map[string][]uint64{}, credited: map[string]bool{}, left: map[string]fixed.Int{}, in: map[string]fixed.Int{}, out: map[string]fixed.Int{}, lost: map[string]fixed.Int{}, taken: map[string]fixed.Int{}, swept: map[string]fixed.Int{},
+		loans: map[ledger.AccountID]*loan{}, writtenOff: map[string]fixed.Int{},
 	}
 }
 
@@ -69,31 +74,46 @@ func (a *auditor) asked(k ask) { a.asks[k.to] = append(a.asks[k.to], k) }
 
 // fund derives every address of ours from the dealer's key, once there is one.
 func (a *auditor) fund() {
-	k, _ := a.s.reference.Keys.Get(ledger.KeyECDSA1)
-	master := a.s.dealer.public(ledger.Generation{Key: k.ID, Epoch: k.Epoch, Try: k.Try})
-	own := func(p address.Path, why ledger.Purpose) {
-		c := must(address.Derive(address.KeyECDSA, k.ID, master, p))
-		text := must(address.P2WPKH(network, c.Pub))
-		if p.Chain == ledger.Ethereum {
-			text = address.EthereumAddress(must(address.EthereumOf(c.Pub)))
-		}
-		a.own[p.Chain+"/"+text] = why
-		if p.Chain == ledger.Bitcoin && a.s.genesis.Chains[0].Taproot {
-			a.own[p.Chain+"/"+must(address.P2TR(network, must(address.Derive(address.KeyBIP340, k.ID, master, p)).Pub))] = why
-		}
-	}
+	own := a.ownPath
 	own(address.Path{Chain: ledger.Bitcoin, Role: address.RoleMinter}, ledger.PurposeVault)
 	own(address.Path{Chain: ledger.Bitcoin, Role: address.RolePool}, ledger.PurposeVault)
 	own(address.Path{Chain: ledger.Ethereum, Role: address.RoleHot}, ledger.PurposeVault)
 	own(address.Path{Chain: ledger.Ethereum, Role: address.RoleGas}, ledger.PurposeVault)
 	for _, c := range a.s.numbered {
-		a.ownNumbered(c.name)
+		own(address.Path{Chain: c.name, Role: address.RoleHot}, ledger.PurposeVault)
 	}
 	for _, c := range a.s.clients {
-		for chain, role := range map[string]string{ledger.Bitcoin: address.RoleMinter, ledger.Ethereum: address.RoleDeposit} {
-			own(address.Path{Chain: chain, Role: role, Subaccount: address.DepositSubaccount(c.id)}, ledger.PurposeSupply)
-			own(address.Path{Chain: chain, Role: role, Subaccount: address.RepaySubaccount(c.id)}, ledger.PurposeRepay)
+		a.ownAccount(c.id)
+	}
+}
+
+// ownAccount derives the deposit and repayment addresses of an account on every chain.
+func (a *auditor) ownAccount(id [16]byte) {
+	for _, c := range a.s.listing.Chains {
+		role := address.RoleDeposit
+		if c.Name == ledger.Bitcoin {
+			role = address.RoleMinter
 		}
+		a.ownPath(address.Path{Chain: c.Name, Role: role, Subaccount: address.DepositSubaccount(id)}, ledger.PurposeSupply)
+		a.ownPath(address.Path{Chain: c.Name, Role: role, Subaccount: address.RepaySubaccount(id)}, ledger.PurposeRepay)
+	}
+}
+
+func (a *auditor) ownPath(p address.Path, why ledger.Purpose) {
+	if ledger.Numbered(p.Chain) {
+		a.ownNumbered(p, why)
+		return
+	}
+	k, _ := a.s.reference.Keys.Get(ledger.KeyECDSA1)
+	master := a.s.dealer.public(ledger.Generation{Key: k.ID, Epoch: k.Epoch, Try: k.Try})
+	c := must(address.Derive(address.KeyECDSA, k.ID, master, p))
+	text := must(address.P2WPKH(network, c.Pub))
+	if p.Chain == ledger.Ethereum {
+		text = address.EthereumAddress(must(address.EthereumOf(c.Pub)))
+	}
+	a.own[p.Chain+"/"+text] = why
+	if p.Chain == ledger.Bitcoin && a.s.genesis.Chains[0].Taproot {
+		a.own[p.Chain+"/"+must(address.P2TR(network, must(address.Derive(address.KeyBIP340, k.ID, master, p)).Pub))] = why
 	}
 }
 
@@ -102,7 +122,7 @@ func (a *auditor) fund() {
 func (a *auditor) chains() error {
 	paid := map[string][]fixed.Int{} // destination → amounts
 	a.fees = a.s.eth.Fees()
-	for _, c := range a.s.genesis.Chains {
+	for _, c := range a.s.listing.Chains {
 		a.read(c.Name, a.s.chain(c.Name).Payments())
 		for id, t := range a.txs[c.Name] {
 			for _, p := range t.pays {
@@ -243,6 +263,8 @@ func (a *auditor) event(e ledger.Event) error {
 		}
 	case "proposal-" + ledger.DecidedDone:
 		a.s.rep.Votes++
+	case "chain-listed", "asset-listed":
+		a.s.rep.Listed++
 	case "blame":
 		a.s.rep.Blamed++
 		return a.blamed(e)
@@ -253,7 +275,7 @@ func (a *auditor) event(e ledger.Event) error {
 		if e.Asset == "eth" {
 			return a.creditNative(e)
 		}
-		if asset, _ := a.s.genesis.Listing().Asset(e.Asset); ledger.Numbered(asset.Chain) {
+		if asset, _ := a.s.listing.Asset(e.Asset); ledger.Numbered(asset.Chain) {
 			return a.creditSwept(e)
 		}
 		return a.credit(e)
@@ -341,7 +363,8 @@ func (a *auditor) flipped() error {
 // accepted: an outflow is what a request asked for, and each request makes one.
 func (a *auditor) accepted(o ledger.Outflow) error {
 	for i, k := range a.asks[o.To] {
-		if k.outflow == 0 && k.account == o.Account && k.pool == o.Asset && k.fee == o.MaxFee && (k.all || k.gross == o.Gross) {
+		feeFits := k.fee == o.MaxFee || k.anyFee && o.MaxFee.Less(k.fee)
+		if k.outflow == 0 && k.account == o.Account && k.pool == o.Asset && feeFits && (k.all || k.gross == o.Gross) {
 			a.asks[o.To][i].gross, a.asks[o.To][i].outflow = o.Gross, o.ID
 			return nil
 		}
@@ -349,7 +372,8 @@ func (a *auditor) accepted(o ledger.Outflow) error {
 	return fmt.Errorf("outflow %d of %s %s to %s was not asked for", o.ID, o.Gross, o.Asset, o.To)
 }
 
-// credit: a deposit is credited once, while the chain shows it, in full.
+// credit: a deposit is credited once, while the chain shows it, in full less the fee for its
+// sweep, which the pool keeps.
 func (a *auditor) credit(e ledger.Event) error {
 	id, reason, _ := strings.Cut(e.Note, " ")
 	in, _ := a.s.reference.Inflows.Get(id)
@@ -362,7 +386,7 @@ func (a *auditor) credit(e ledger.Event) error {
 		return fmt.Errorf("inflow %s is credited twice", id)
 	case !ok:
 		return fmt.Errorf("inflow %s is credited and not on the chain", id)
-	case seen.To != in.Address || seen.Asset != e.Asset || seen.Amount != add(fixed.MustParse(e.Amount), a.left[id]):
+	case seen.To != in.Address || seen.Asset != e.Asset || seen.Amount != add(add(fixed.MustParse(e.Amount), a.left[id]), in.Fee):
 		return fmt.Errorf("inflow %s of %s %s is credited as %s %s", id, seen.Amount, seen.Asset, e.Amount, e.Asset)
 	}
 	a.credited[id] = true
@@ -385,6 +409,7 @@ func (a *auditor) reverse(e ledger.Event) error {
 		return fmt.Errorf("inflow %s is taken back and was not credited", id)
 	}
 	delete(a.credited, id)
+	delete(a.left, id)
 	a.in[e.Asset] = must(fixed.Sub(a.in[e.Asset], fixed.MustParse(e.Amount)))
 	a.s.rep.Reversed++
 	return nil
@@ -393,7 +418,7 @@ func (a *auditor) reverse(e ledger.Event) error {
 // paid: the ledger says so only of what the chain shows.
 func (a *auditor) paid(id uint64) error {
 	o, _ := a.s.reference.Outflows.Get(id)
-	asset, _ := a.s.genesis.Listing().Asset(o.Asset)
+	asset, _ := a.s.listing.Asset(o.Asset)
 	t, ok := a.txs[asset.Chain][o.TxID]
 	if !ok || !slices.Contains(t.pays, ledger.Payment{Asset: o.Asset, To: a.account(asset.Chain, o.To), Amount: o.Net}) {
 		return fmt.Errorf("outflow %d is PAID by %s, which does not pay it", id, o.TxID)
@@ -438,7 +463,7 @@ func (a *auditor) paid(id uint64) error {
 // consumed the anchor and does not pay. What it cost on Bitcoin is gone.
 func (a *auditor) unpaid(id, batch uint64) error {
 	o, _ := a.s.reference.Outflows.Get(id)
-	asset, _ := a.s.genesis.Listing().Asset(o.Asset)
+	asset, _ := a.s.listing.Asset(o.Asset)
 	t, ok := a.txs[asset.Chain][o.TxID]
 	if ok && slices.ContainsFunc(t.pays, func(p ledger.Payment) bool { return p.To == o.To }) {
 		return fmt.Errorf("outflow %d is UNPAID_PROVEN by %s, which pays %s", id, o.TxID, o.To)
@@ -601,10 +626,11 @@ func (a *auditor) books() error {
 			return fmt.Errorf("%s: credited %s, held and gone %s", pool, a.in[pool], have)
 		}
 		// What change too small to keep, or gas in the pool's own coin, cost the pool
-		// beyond its treasury is the one deficit there may be (spec: outflows §6.4 U4, §7).
+		// beyond its treasury is the one deficit there may be (spec: outflows §6.4 U4, §7),
+		// apart from bad debt.
 		p, _ := a.s.reference.Pools.Get(pool)
-		if a.lost[pool].Less(p.Deficit) {
-			return fmt.Errorf("%s: deficit of %s, fees that nobody paid %s", pool, p.Deficit, a.lost[pool])
+		if add(a.lost[pool], a.writtenOff[pool]).Less(p.Deficit) {
+			return fmt.Errorf("%s: deficit of %s, fees that nobody paid %s, bad debt %s", pool, p.Deficit, a.lost[pool], a.writtenOff[pool])
 		}
 	}
 	return nil
@@ -628,7 +654,7 @@ func (a *auditor) atRest() error {
 	if _, why := heldUp(st); why != "" {
 		return fmt.Errorf("halted: %s", why)
 	}
-	if n, q := st.Live.Len(), st.Queue.Len(); n+q > 0 || st.Opening != nil {
+	if n, q := st.Live.Len(), st.Queue.Len()-awaitingCap(st); n+q > 0 || st.Opening != nil {
 		for id := range st.Live.All() {
 			b, _ := st.Batches.Get(id)
 			return fmt.Errorf("%d batches open (%d of kind %d, attempt %d, spent %v), %d outflows queued", n, id, b.Kind, b.Newest().K, b.Spent != nil, q)
@@ -644,6 +670,17 @@ func (a *auditor) atRest() error {
 		}
 	}
 	return errors.Join(a.custody(ledger.Bitcoin, "btc"), a.custody(ledger.Ethereum, "usdt.eth"), a.floats(), a.coins(), a.vaults())
+}
+
+// awaitingCap counts the payouts that were cancelled and wait for an outflow cap. They must draw
+// on it a second time and never expire, so they may wait for hours (spec: outflows R-11).
+func awaitingCap(st *ledger.State) (n int) {
+	for id := range st.Queue.All() {
+		if o, _ := st.Outflows.Get(id); o.Account != "" && o.Binding > 0 && !st.CapsLet(o) {
+			n++
+		}
+	}
+	return n
 }
 
 // received is what the ledger calls PAID to a destination, and what the chains show.

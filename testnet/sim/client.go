@@ -1,9 +1,11 @@
 package sim
 
 import (
+	"cmp"
 	"crypto/ed25519"
 	"encoding/hex"
 	"fmt"
+	"slices"
 
 	"github.com/decred/dcrd/dcrec/secp256k1/v4"
 
@@ -26,6 +28,7 @@ type client struct {
 	nonce uint64            // of the request under way
 	until int               // step until which its answer is waited for
 	made  uint64            // destinations
+	loans uint64            // simple loans requested
 	last  map[string]string // pool → last destination
 	sent  [][]byte          // some requests of before, to be sent again
 }
@@ -50,7 +53,7 @@ func (s *sim) payee(c *client, pool string) address.CAIP10 {
 		secret = c.key.Key.Bytes() // the wallet's own address
 	}
 	pub := secp256k1.PrivKeyFromBytes(secret[:]).PubKey().SerializeCompressed()
-	switch a, _ := s.genesis.Listing().Asset(pool); a.Chain {
+	switch a, _ := s.listing.Asset(pool); a.Chain {
 	case ledger.Bitcoin:
 		return caip10(bitcoinCAIP2, must(address.P2WPKH(network, pub)))
 	case ledger.Solana:
@@ -103,15 +106,23 @@ func (s *sim) runClients() {
 	switch n := s.rng.IntN(100); {
 	case n < 18 || len(acc.Positions) == 0 && n < 60:
 		c.deposit(s, m.state)
-	case n < 45:
+	case n < 23:
+		c.depositAwkward(s, m.state)
+	case n < 35:
 		c.borrow(s, m.state, acc)
-	case n < 65:
+	case n < 47:
+		c.borrowToLimit(s, m.state, acc)
+	case n < 62:
 		c.withdraw(s, m.state, acc)
-	case n < 75:
+	case n < 68:
 		c.repay(s, m.state)
-	case n < 85:
+	case n < 76:
+		c.openLoan(s, m.state)
+	case n < 81:
+		c.lockBond(s, m.state, acc)
+	case n < 88:
 		c.claim(s, m.state, acc)
-	case n < 90:
+	case n < 92:
 		c.cancel(s, m.state, acc)
 	default:
 		c.bad(s, m.state, acc)
@@ -152,13 +163,54 @@ func (c *client) deposit(s *sim, v *ledger.State) {
 	s.deposit(v, c, pool, ledger.PurposeSupply, uint64(amount))
 }
 
-func (s *sim) deposit(v *ledger.State, c *client, pool string, why ledger.Purpose, amount uint64) {
-	a, _ := s.genesis.Listing().Asset(pool)
-	all := v.AddressesOf(c.account, a.Chain, why)
-	if len(all) == 0 {
+// depositAwkward sends up to four amounts to one address at once, so that they share a sweep.
+// Each is a single unit, or is at or next to a fee or a minimum.
+func (c *client) depositAwkward(s *sim, v *ledger.State) {
+	pool := s.pools[s.rng.IntN(len(s.pools))]
+	a, isListed := v.Asset(pool)
+	if !isListed {
 		return
 	}
-	w := all[s.rep.Deposits%len(all)]
+	w, ok := v.AddressOf(c.account, a.Chain, []ledger.Purpose{ledger.PurposeSupply, ledger.PurposeRepay}[s.rng.IntN(2)])
+	if !ok {
+		return
+	}
+	p, _ := v.Pools.Get(pool)
+	least, _ := v.SweepLeast(w.Address, pool)
+	fee, _, _ := v.Quote(pool, w.Address, p.Param.MinWithdraw)
+	edges := slices.Clone(chainEdges[pool])
+	for _, edge := range []fixed.Int{least, fee, p.Param.MinSupply} {
+		if n, ok := edge.Uint64(); ok && n > 1 {
+			edges = append(edges, n)
+		}
+	}
+	for range s.between(1, 4) {
+		amount := uint64(1)
+		if s.chance(65) {
+			amount = edges[s.rng.IntN(len(edges))] + uint64(s.between(0, 2)) - 1
+		}
+		s.send(w.Address, pool, amount)
+	}
+}
+
+// chainEdges are the fees and minimums that the chains themselves impose, in base units.
+var chainEdges = map[string][]uint64{
+	"icp": {icpLedgerFee},
+	"sol": {signatureLamports, markerLamports, accountLamports},
+}
+
+func (s *sim) deposit(v *ledger.State, c *client, pool string, why ledger.Purpose, amount uint64) {
+	a, _ := s.listing.Asset(pool)
+	all := v.AddressesOf(c.account, a.Chain, why)
+	if len(all) == 0 || !listed(v, pool) {
+		return
+	}
+	s.send(all[s.rep.Deposits%len(all)].Address, pool, amount)
+}
+
+// send makes a deposit on the chain of a pool's asset.
+func (s *sim) send(to, pool string, amount uint64) {
+	a, _ := s.listing.Asset(pool)
 	s.rep.Deposits++
 	if pool == "eth" {
 		s.rep.NativeDeposits++
@@ -166,7 +218,7 @@ func (s *sim) deposit(v *ledger.State, c *client, pool string, why ledger.Purpos
 	if ledger.Numbered(a.Chain) {
 		s.rep.NumberedDeposits++
 	}
-	s.chain(a.Chain).Deposit(w.Address, pool, fixed.New(amount))
+	s.chain(a.Chain).Deposit(to, pool, fixed.New(amount))
 }
 
 // microUSD at base prices.
@@ -234,6 +286,21 @@ func (c *client) borrow(s *sim, v *ledger.State, acc ledger.Account) {
 	c.payout(s, v, acc, address.ActionBorrow, pool, unitsOf(pool, amount), false)
 }
 
+// borrowToLimit asks for the most that the ledger offers, one unit more, or slightly less.
+func (c *client) borrowToLimit(s *sim, v *ledger.State, acc ledger.Account) {
+	for _, i := range s.rng.Perm(len(s.pools)) {
+		pool := s.pools[i]
+		if supplied, _ := balances(v, c.account, pool); supplied > 0 || !listed(v, pool) {
+			continue // A change of price would move collateral and debt alike.
+		}
+		if most, ok := v.MaxBorrow(c.account, pool).Uint64(); ok && most > 0 {
+			amounts := []uint64{most, most + 1, most - most/1000, most - most/100}
+			c.payout(s, v, acc, address.ActionBorrow, pool, amounts[s.rng.IntN(len(amounts))], false)
+			return
+		}
+	}
+}
+
 func (c *client) withdraw(s *sim, v *ledger.State, acc ledger.Account) {
 	pool := s.pools[s.rng.IntN(len(s.pools))]
 	have, _ := balances(v, c.account, pool)
@@ -241,6 +308,12 @@ func (c *client) withdraw(s *sim, v *ledger.State, acc ledger.Account) {
 	for _, p := range s.pools {
 		_, debt := balances(v, c.account, p)
 		owed += debt
+	}
+	if owed > 0 && have > 0 && s.chance(40) { // as much as the debt allows, or one unit more
+		if most, ok := v.MaxWithdraw(c.account, pool).Uint64(); ok && most > 0 {
+			c.payout(s, v, acc, address.ActionWithdraw, pool, most+uint64(s.between(0, 1)), false)
+			return
+		}
 	}
 	if owed > 0 { // with debt: no more than leaves the gates at base prices far away
 		have -= min(have, 2*owed)
@@ -287,7 +360,7 @@ func (c *client) cancel(s *sim, v *ledger.State, acc ledger.Account) {
 // payout asks for coins at an address, mostly a fresh one, which on Ethereum
 // sometimes refuses them.
 func (c *client) payout(s *sim, v *ledger.State, acc ledger.Account, action, pool string, amount uint64, all bool) {
-	if amount == 0 {
+	if amount == 0 || !listed(v, pool) {
 		return
 	}
 	g := v.Grammar()
@@ -332,7 +405,7 @@ func (c *client) request(s *sim, acc ledger.Account, cmd address.Command, asked 
 }
 
 func (c *client) text(s *sim, acc ledger.Account, cmd address.Command) string {
-	cmd.Account, cmd.Signer, cmd.Nonce = c.id, c.signer, cmd.Nonce+acc.Nonce
+	cmd.Account, cmd.Signer, cmd.Nonce = cmp.Or(cmd.Account, c.id), c.signer, cmd.Nonce+acc.Nonce
 	if cmd.Cluster == "" {
 		cmd.Cluster = s.genesis.ClusterName()
 	}

@@ -127,7 +127,7 @@ func (sc *scene) state() ledger.OutflowState {
 
 // onChain is how often the chain pays the payout.
 func (sc *scene) onChain() (n int) {
-	for _, c := range sc.genesis.Chains {
+	for _, c := range sc.listing.Chains {
 		for _, p := range sc.chain(c.Name).Payments() {
 			if p.To == sc.to {
 				n++

@@ -7,6 +7,9 @@
 // chains pay by numbers; strangers and operators send to the vaults; members
 // vote about payouts, about what they may book and about what a HOLD came to.
 //
+// Clients borrow up to their limits while prices move against them, liquidate each other, open
+// simple loans and lock bonds. In some runs members list Solana and the Internet Computer by vote.
+//
 // It promises that a run is its seed: the same seed gives the same log, so a
 // failure is a seed and a step. An auditor that reads the chains, and keeps
 // books of its own, judges after every command and every block; a replica that

@@ -21,6 +21,8 @@ const (
 	queueSeconds  = 240
 	attemptMillis = 15_000
 
+	loanWindowSeconds = 120
+
 	bitcoinCAIP2  = "bip122:0f9188f13cb7b2c71f2a335e3a4fc328" // regtest
 	ethereumCAIP2 = "eip155:1337"
 	solanaCAIP2   = "solana:EtWTRABZaYq6iMfeYKouRu166VU2xqa1"
@@ -93,7 +95,7 @@ func (s *sim) found() {
 	e := ledger.Epoch{Members: ms, F: f, M: 3}
 	e.FactQuorum = e.Q()
 	p := ledger.DefaultParams()
-	p.BoostSeconds = 30
+	p.BoostSeconds, p.LoanWindowSeconds = 30, loanWindowSeconds
 	p.AdmitSeconds, p.SeatSeconds, p.RollbackSeconds, p.ReshareSeconds, p.TrySeconds = 10, 30, 60, 120, 45
 	p.AttemptMillis, p.QueueSeconds, p.ExpirySeconds = attemptMillis, queueSeconds, 120
 	p.LiftSeconds, p.SetSeconds, p.LowerSeconds, p.StepSeconds, p.SocialiseSeconds, p.ProposalSeconds = 10, 20, 40, 20, 20, 120
@@ -123,19 +125,24 @@ func (s *sim) found() {
 		Params: p,
 	}
 	s.genesis.Chains[0].Taproot = s.genesis.Version >= 2 && s.cfg.Seed%3 != 1
+	twoChains := s.genesis
 	if cmp.Or(s.cfg.Chains, []int{4, 2}[s.cfg.Seed%2]) == 4 && s.genesis.Version >= 2 {
 		s.listNumbered(eth)
 	}
 	for _, p := range s.genesis.Pools {
 		s.pools = append(s.pools, p.Asset)
 	}
+	s.listing = s.genesis.Listing()
+	if s.cfg.Chains == 0 && s.cfg.Seed%6 == 2 {
+		s.additions, s.genesis = additions(twoChains, s.genesis), twoChains
+	}
 	s.reference = must(ledger.NewState(s.genesis))
-	for _, c := range s.genesis.Chains {
+	for _, c := range s.listing.Chains {
 		if ledger.Numbered(c.Name) {
 			s.numbered = append(s.numbered, newNumbered(s, c.Name))
 			continue
 		}
-		f := chaintest.NewFake(chaintest.FakeConfig{Chain: c, Assets: s.genesis.Assets, Lag: ethereumLag})
+		f := chaintest.NewFake(chaintest.FakeConfig{Chain: c, Assets: s.listing.Assets, Lag: ethereumLag})
 		if c.Name == ledger.Bitcoin {
 			s.btc = f
 		} else {
@@ -156,6 +163,7 @@ func (s *sim) found() {
 // listNumbered adds Solana and the Internet Computer, with pools like another one.
 func (s *sim) listNumbered(like ledger.PoolParam) {
 	g := &s.genesis
+	g.Assets, g.Pools = slices.Clone(g.Assets), slices.Clone(g.Pools) // They are sorted below.
 	g.Chains = append(g.Chains,
 		ledger.ChainParam{Name: ledger.ICP, CAIP2: icpCAIP2, MinRate: 1, MaxRate: 1},
 		ledger.ChainParam{Name: ledger.Solana, CAIP2: solanaCAIP2, MinRate: 1, MaxRate: 1_000_000, MinTip: 1, Float: fixed.New(floatLamports)},

@@ -202,7 +202,7 @@ func (m *member) observe() {
 	if m.state.Epoch().Number == 0 || !m.seated() {
 		return
 	}
-	for _, c := range m.s.genesis.Chains {
+	for _, c := range m.state.Chains {
 		often := 22.0
 		if c.Name == ledger.Solana {
 			often = 70 // a block can be named for seconds
@@ -229,7 +229,7 @@ func (m *member) observe() {
 // does with every step of its follower.
 func (m *member) weigh(chain string, view chains.View) {
 	asks := m.state.Asks(m.id, chain)
-	for _, a := range m.s.genesis.Assets {
+	for _, a := range m.state.Assets {
 		k, asked := asks[a.ID]
 		if !asked || m.s.cfg.untold || m.weighed[a.ID].Asked == k.Asked || plan.Forked(m.state, chain, m.seen[chain], k.Height) {
 			continue
@@ -251,7 +251,7 @@ func (m *member) attest() {
 	if !m.s.chance(40) || seat.Seq < m.pending && m.s.step < m.until {
 		return
 	}
-	for _, a := range m.s.genesis.Assets {
+	for _, a := range m.state.Assets {
 		if !m.s.trouble(20) {
 			m.prices[a.ID] = ledger.PriceReport{Asset: a.ID, Price: m.s.world.quote(m.s, a.ID), Observed: m.state.Millis}
 		}

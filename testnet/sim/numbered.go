@@ -98,7 +98,7 @@ func newNumbered(s *sim, name string) *numbered {
 	if name == ledger.Solana {
 		c.every = solanaBlockMillis
 	}
-	for _, a := range s.genesis.Assets {
+	for _, a := range s.listing.Assets {
 		if a.Chain == name {
 			c.tokens[a.Token] = a.ID
 		}

@@ -29,19 +29,12 @@ func (a *auditor) account(chain, to string) string {
 	return to
 }
 
-// ownNumbered derives every address of ours on a chain.
-func (a *auditor) ownNumbered(chain string) {
+// ownNumbered derives an address of ours on a chain with numbered payments.
+func (a *auditor) ownNumbered(p address.Path, why ledger.Purpose) {
 	k, _ := a.s.reference.Keys.Get(ledger.KeyEd255191)
 	master := a.s.dealer.public(ledger.Generation{Key: k.ID, Epoch: k.Epoch, Try: k.Try})
-	own := func(role string, sub [32]byte, why ledger.Purpose) {
-		_, at, err := address.ChainOf(chain).Derive("", k.ID, master, address.Path{Chain: chain, Role: role, Subaccount: sub})
-		a.own[chain+"/"+must(at, err)] = why
-	}
-	own(address.RoleHot, [32]byte{}, ledger.PurposeVault)
-	for _, c := range a.s.clients {
-		own(address.RoleDeposit, address.DepositSubaccount(c.id), ledger.PurposeSupply)
-		own(address.RoleDeposit, address.RepaySubaccount(c.id), ledger.PurposeRepay)
-	}
+	_, at, err := address.ChainOf(p.Chain).Derive("", k.ID, master, p)
+	a.own[p.Chain+"/"+must(at, err)] = why
 }
 
 // creditSwept: a deposit is credited once, when its sweep is in the vault, and no more of it
@@ -51,6 +44,9 @@ func (a *auditor) creditSwept(e ledger.Event) error {
 	in, _ := a.s.reference.Inflows.Get(id)
 	seen, ok := a.deposits[in.Chain][id]
 	credited := add(fixed.MustParse(e.Amount), a.left[id])
+	if in.Chain == ledger.Solana && e.Asset != "sol" { // The pool keeps the fee for the sweep of a token.
+		credited = add(credited, in.Fee)
+	}
 	o, _ := a.s.reference.Outflows.Get(in.Outflow)
 	sweep := a.txs[in.Chain][o.TxID]
 	switch {

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"errors"
 	"strings"
 
 	"github.com/coffer-network/coffer/ledger"
@@ -116,6 +117,7 @@ func (s *sim) commit(raw []byte) {
 		return
 	}
 	s.log.entries = append(s.log.entries, raw)
+	request := s.auditor.observe(raw)
 	r := s.reference.ExecuteWith(raw, s.judged)
 	s.log.headers = append(s.log.headers, r.Header)
 	if r.Header.Root != (ledger.Hash{}) {
@@ -135,10 +137,13 @@ func (s *sim) commit(raw []byte) {
 	if err := s.reference.Check(); err != nil {
 		s.fail("check at height %d: %w", r.Header.Height, err)
 	}
-	if err := s.auditor.command(raw, r); err != nil {
+	if s.cfg.mistakes.booked != nil {
+		s.cfg.mistakes.booked(&r)
+	}
+	if err := errors.Join(s.auditor.lending(request, r), s.auditor.command(raw, r)); err != nil {
 		s.fail("auditor at height %d: %w", r.Header.Height, err)
 	}
-	for _, a := range s.genesis.Assets {
+	for _, a := range s.listing.Assets {
 		if row, _ := s.reference.Solvency.Get(a.ID); row.Newest.Asked > s.weighed[a.ID] {
 			s.weighed[a.ID] = row.Newest.Asked
 			s.rep.Balances++

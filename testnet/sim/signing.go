@@ -370,7 +370,9 @@ func (s *sim) advance(ss *session) {
 		}
 		if !s.rest {
 			fates := []fate{fateAll, fateAll, fateAll, fateAll, fateAll, fateAll, fateAll, fateOne, fateKilled, fateSilent, fateAborted, fateAborted, fateDies}
-			ss.fate = fates[s.rng.IntN(len(fates))]
+			if ss.fate = fates[s.rng.IntN(len(fates))]; s.cfg.lending && s.chance(80) {
+				ss.fate = fateAll
+			}
 			if slices.ContainsFunc(ss.joined, func(m *member) bool { return m.liar }) && s.cfg.at == nil && s.chance(25) {
 				ss.fate = fateSpoilt
 			}

@@ -31,6 +31,7 @@ type Config struct {
 
 	votes    float64  // how often members vote, percent of steps; 0: now and then
 	patience int      // calm steps to come to rest in; 0: restSteps
+	lending  bool     // faults are rare, clients are busy, and Bitcoin crashes for the last 40 % of the steps
 	untold   bool     // no member's chain tells what custody holds
 	robbed   bool     // a test takes coins away: an asset may be halted for it
 	mistakes mistakes // planted ones, for proving that they are found
@@ -67,6 +68,7 @@ type mistakes struct {
 	fenceless bool                                                               // members sign without asking the chain
 	skip      func(m *member, height uint64) bool                                // a replica passes over a command
 	claim     func(*member) []any                                                // facts that the member says besides
+	booked    func(*ledger.Result)                                               // changes what the auditor is told of a command
 }
 
 // Report counts what a run was made of.
@@ -92,8 +94,22 @@ type Report struct {
 	NumberedDeposits, NumberedPaid             int // on Solana and the Internet Computer
 	Expired, TooLate                           int // numbers that nothing used in time; attempts that landed after another had paid
 	Twice, Vanished                            int // payouts that the chains show more often than the ledger calls PAID, or less often
-	Codes                                      map[ledger.Code]int
-	Head                                       ledger.Hash
+	Lending
+	Listed int // chains and assets that votes listed
+	Codes  map[ledger.Code]int
+	Head   ledger.Hash
+}
+
+// Lending counts the lending operations that the auditor has verified.
+type Lending struct {
+	Liquidations, WriteOffs                  int
+	LoansOpened, LoansGranted, LoansReturned int // simple loans
+	BondsLocked                              int
+}
+
+func (l Lending) summary() string {
+	return fmt.Sprintf("%d liquidations (%d with a write-off), %d simple loans (%d granted, %d returned), %d bonds locked",
+		l.Liquidations, l.WriteOffs, l.LoansOpened, l.LoansGranted, l.LoansReturned, l.BondsLocked)
 }
 
 // Totals are what runs come to together.
@@ -105,6 +121,12 @@ type Totals struct {
 // Add takes in one run more.
 func (t *Totals) Add(r Report) {
 	t.Runs++
+	if t.Codes == nil {
+		t.Codes = map[ledger.Code]int{}
+	}
+	for code, n := range r.Codes {
+		t.Codes[code] += n
+	}
 	for _, x := range []struct {
 		to   *int
 		more int
@@ -115,6 +137,9 @@ func (t *Totals) Add(r Report) {
 		{&t.Kills, r.Kills}, {&t.Reorgs, r.Reorgs}, {&t.Blocks, r.Blocks}, {&t.Bumps, r.Bumps}, {&t.Repriced, r.Repriced},
 		{&t.Cancels, r.Cancels}, {&t.Recoups, r.Recoups}, {&t.Votes, r.Votes}, {&t.Holds, r.Holds}, {&t.Gifts, r.Gifts}, {&t.Booked, r.Booked},
 		{&t.Variants, r.Variants}, {&t.Flips, r.Flips}, {&t.Wiped, r.Wiped}, {&t.Lies, r.Lies}, {&t.Twice, r.Twice}, {&t.Vanished, r.Vanished},
+		{&t.Retries, r.Retries}, {&t.Restarts, r.Restarts}, {&t.Blamed, r.Blamed},
+		{&t.Liquidations, r.Liquidations}, {&t.WriteOffs, r.WriteOffs}, {&t.BondsLocked, r.BondsLocked}, {&t.Listed, r.Listed},
+		{&t.LoansOpened, r.LoansOpened}, {&t.LoansGranted, r.LoansGranted}, {&t.LoansReturned, r.LoansReturned},
 	} {
 		*x.to += x.more
 	}
@@ -123,9 +148,9 @@ func (t *Totals) Add(r Report) {
 func (t Totals) String() string {
 	return fmt.Sprintf("totals of %d runs: %d commands, %d outflows, %d payouts made (%d in ETH, %d by numbers), %d refunded, %d paid under another anchor, "+
 		"%d deposits (%d of ETH, %d taken back, %d where numbers pay), %d numbers expired, %d attempts landed too late, %d kills, %d reorgs in %d blocks, %d bumps, %d repriced, %d cancels, %d recoups, "+
-		"%d votes took effect, %d times on HOLD, %d gifts (%d booked), %d payloads signed twice, %d epochs, %d lies; %d paid twice, %d lost",
+		"%d votes took effect, %d times on HOLD, %d gifts (%d booked), %d payloads signed twice, %d epochs, %d lies, %s, %d listings; %d paid twice, %d lost",
 		t.Runs, t.Commands, t.Outflows, t.Paid, t.NativePaid, t.NumberedPaid, t.Refunded, t.Requeued, t.Deposits, t.NativeDeposits, t.Reversed, t.NumberedDeposits, t.Expired, t.TooLate,
-		t.Kills, t.Reorgs, t.Blocks, t.Bumps, t.Repriced, t.Cancels, t.Recoups, t.Votes, t.Holds, t.Gifts, t.Booked, t.Variants, t.Flips, t.Lies, t.Twice, t.Vanished)
+		t.Kills, t.Reorgs, t.Blocks, t.Bumps, t.Repriced, t.Cancels, t.Recoups, t.Votes, t.Holds, t.Gifts, t.Booked, t.Variants, t.Flips, t.Lies, t.summary(), t.Listed, t.Twice, t.Vanished)
 }
 
 func (r Report) String() string {
@@ -134,13 +159,13 @@ func (r Report) String() string {
 		"%d leader pauses, %d elections, %d submissions lost, %d late, %d doubled, %d lies, %d sessions spoilt (%d blamed, %d plans without the blamed first), %d reorgs in %d blocks, "+
 		"%d votes took effect, %d times on HOLD, %d gifts (%d booked), %d native deposits, %d native payouts, %d deposits and %d payouts where numbers pay, %d numbers expired, %d attempts too late, "+
 		"%d boosted, %d recoups, %d deposits taken back, %d congestions, %d bumps, %d repriced, %d cancels, %d paid again, "+
-		"%d sessions (%d aborted), %d times fenced off, %d balances counted (%d good, %d short), %d times without one, %d signatures (%d variants), %d retries, %d broadcasts, %d epochs (%d rollbacks, %d dropped), %d shares wiped, head %.8s",
+		"%d sessions (%d aborted), %d times fenced off, %d balances counted (%d good, %d short), %d times without one, %d signatures (%d variants), %d retries, %d broadcasts, %d epochs (%d rollbacks, %d dropped), %d shares wiped, %s, %d listings, head %.8s",
 		r.Seed, r.Members, r.Steps, r.RestSteps, r.Commands, r.Intents, r.Refused, r.Outflows, r.Paid, r.Refunded,
 		r.Deposits, r.Credited, r.Suspended, r.Kills, r.Restarts, r.Replayed, r.Compared,
 		r.Pauses, r.Elected, r.Lost, r.Late, r.Doubled, r.Lies, r.Spoilt, r.Blamed, r.PassedOver, r.Reorgs, r.Blocks,
 		r.Votes, r.Holds, r.Gifts, r.Booked, r.NativeDeposits, r.NativePaid, r.NumberedDeposits, r.NumberedPaid, r.Expired, r.TooLate,
 		r.Boosted, r.Recoups, r.Reversed, r.Congestions, r.Bumps, r.Repriced, r.Cancels, r.Requeued,
-		r.Sessions, r.Aborted, r.Fenced, r.Balances, r.Good, r.Short, r.Unproven, r.Signatures, r.Variants, r.Retries, r.Broadcasts, r.Flips, r.Rollbacks, r.Dropped, r.Wiped, r.Head)
+		r.Sessions, r.Aborted, r.Fenced, r.Balances, r.Good, r.Short, r.Unproven, r.Signatures, r.Variants, r.Retries, r.Broadcasts, r.Flips, r.Rollbacks, r.Dropped, r.Wiped, r.summary(), r.Listed, r.Head)
 }
 
 // sim is one run.
@@ -154,7 +179,9 @@ type sim struct {
 	rep  Report
 
 	genesis   ledger.Genesis
-	reference *ledger.State // never killed, never behind
+	listing   ledger.Listing    // all chains and assets of the run, including those of additions
+	additions []ledger.Proposal // what members list by vote, in order
+	reference *ledger.State     // never killed, never behind
 	log       order
 	judged    judged
 	approved  map[signedApproval]bool
@@ -247,6 +274,10 @@ func (s *sim) turn() {
 	s.runSessions()
 	if !s.rest {
 		s.runClients()
+		if s.cfg.lending {
+			s.runClients()
+		}
+		s.runLiquidator()
 	}
 }
 
@@ -257,7 +288,12 @@ func (s *sim) after(n int, f func()) { s.mail[s.step+n] = append(s.mail[s.step+n
 func (s *sim) chance(percent float64) bool { return s.rng.Float64()*100 < percent }
 
 // trouble is chance while faults are on.
-func (s *sim) trouble(percent float64) bool { return !s.rest && s.chance(percent) }
+func (s *sim) trouble(percent float64) bool {
+	if s.cfg.lending {
+		percent /= 5
+	}
+	return !s.rest && s.chance(percent)
+}
 
 // between is a number from low to high, both included.
 func (s *sim) between(low, high int) int { return low + s.rng.IntN(high-low+1) }
@@ -292,7 +328,7 @@ func (s *sim) faults() {
 	if s.reference.Epoch().Number == 0 {
 		often = 0.7 // the first keys need every member, again and again
 	}
-	if m := s.members[s.rng.IntN(len(s.members))]; m.up && down < limit && s.chance(often) {
+	if m := s.members[s.rng.IntN(len(s.members))]; m.up && down < limit && s.trouble(often) {
 		m.kill()
 	}
 }

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"flag"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -40,26 +41,57 @@ func few(n int) int {
 // or refunded at rest, every replica the same, and nobody blamed who is honest: seen
 // failing with a quorum of f in ledger.blame ("is blamed and honest").
 func TestSim(t *testing.T) {
+	configs := []Config{{Seed: fixedSeed, Steps: long(*steps)}}
+	for i := range uint64(few(*seeds)) {
+		configs = append(configs, Config{Seed: *first + i, Steps: long(*steps)})
+	}
+	cover(t, configs, func(all Totals) map[string]int {
+		counts := map[string]int{
+			"payout": all.Paid, "kill": all.Kills, "reorganisation": all.Reorgs, "retry": all.Retries, "restart": all.Restarts,
+			"blame": all.Blamed, "numbered payout": all.NumberedPaid, "attempt that landed too late": all.TooLate,
+		}
+		if len(configs) > 1 {
+			maps.Copy(counts, map[string]int{
+				"HOLD": all.Holds, "booked gift": all.Booked,
+				"granted loan": all.LoansGranted, "locked bond": all.BondsLocked,
+			})
+		}
+		return counts
+	})
+}
+
+// spareRuns bounds the runs that cover adds.
+const spareRuns = 4
+
+// cover runs the configurations, and fails if one of the counts is zero in the end. Any change to
+// the ledger changes what a seed leads to, so while a count is zero, cover repeats the first
+// configuration with further seeds. These are 48 apart, which gives them the same genesis options.
+func cover(t *testing.T, configs []Config, counts func(Totals) map[string]int) {
+	t.Helper()
 	var all Totals
 	defer func() { t.Log(all) }()
-	for i := range few(*seeds) + 1 {
-		seed := uint64(fixedSeed)
-		if i > 0 {
-			seed = *first + uint64(i) - 1
-		}
+	run := func(cfg Config) {
 		start := time.Now()
-		r, err := Run(Config{Seed: seed, Steps: long(*steps)})
+		r, err := Run(cfg)
 		all.Add(r)
 		t.Log(r, r.Codes, time.Since(start).Round(time.Millisecond))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if i == 0 && (r.Paid == 0 || r.Kills == 0 || r.Reorgs == 0 || r.Retries == 0 || r.Restarts == 0 || r.Blamed == 0 || r.NumberedPaid == 0 || r.TooLate == 0) {
-			t.Fatal("the fixed run has nothing of what it is for; choose another seed")
-		}
 	}
-	if all.Runs > 1 && (all.Holds == 0 || all.Booked == 0) {
-		t.Errorf("%d times on HOLD, %d gifts booked: rare things did not happen", all.Holds, all.Booked)
+	missing := func() []string {
+		found := counts(all)
+		maps.DeleteFunc(found, func(_ string, n int) bool { return n > 0 })
+		return slices.Sorted(maps.Keys(found))
+	}
+	for _, cfg := range configs {
+		run(cfg)
+	}
+	for spare := configs[0]; len(missing()) > 0; run(spare) {
+		if all.Runs == len(configs)+spareRuns {
+			t.Fatalf("these never happened in %d runs: %s", all.Runs, strings.Join(missing(), ", "))
+		}
+		spare.Seed += 48
 	}
 }
 
@@ -204,7 +236,7 @@ func TestPlantedMistakesAreFound(t *testing.T) {
 		"credits what nobody sent":          {mistakes{claim: madeUp}, "not on the chain", 2},
 		"a replica passes over a command":   {mistakes{skip: func(m *member, h uint64) bool { return m.i == 2 && h == 150 }}, "diverges", 2},
 		"a replica differs where no head looks": {mistakes{skip: func(m *member, h uint64) bool {
-			if m.i == 2 && h == 150 {
+			if m.i == 2 && h == 600 { // after the first epoch has opened, which computes a root
 				m.state.RootHeight++
 			}
 			return false
@@ -220,6 +252,9 @@ func TestPlantedMistakesAreFound(t *testing.T) {
 				if err != nil && slices.ContainsFunc([]string{ledger.CauseForeignSpend, ledger.CauseUnplanned, ledger.CauseAnchorConsumed},
 					func(cause string) bool { return strings.Contains(err.Error(), cause) }) {
 					continue // the ledger noticed before the auditor had an occasion
+				}
+				if err != nil && c.skip != nil && strings.Contains(err.Error(), "diverges") {
+					continue // a state root showed the difference before the replicas were compared
 				}
 				if err != nil && !strings.Contains(err.Error(), "not at rest") {
 					t.Fatalf("found something else: %v", err)

@@ -18,6 +18,9 @@ func (m *member) decide() []plan.Statement {
 	if said := m.endHold(); len(said) > 0 {
 		return said
 	}
+	if said := m.voteToList(); len(said) > 0 {
+		return said
+	}
 	if said := m.bookGifts(); len(said) > 0 {
 		return said
 	}
@@ -32,7 +35,7 @@ func (m *member) decide() []plan.Statement {
 	}
 	var said []plan.Statement
 	for _, b := range m.state.Ballots.All() {
-		if aboutHold(b.Proposal) {
+		if aboutHold(b.Proposal) || b.Proposal.Add != nil {
 			continue // looked at, and not agreed to by chance
 		}
 		if !slices.Contains(b.Yes, m.id) || m.s.chance(10) {

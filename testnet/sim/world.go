@@ -13,11 +13,13 @@ import (
 // whoever keeps signed transactions to send them at the worst time.
 type world struct {
 	prices    map[string]uint64 // USD · 10⁸
+	trends    map[string]trend  // by asset
 	crash     int               // step until which BTC is down
 	congested int               // step until which blocks are full; 0: they are not
 	hoarded   []held
 	variants  map[inputKey]int // signatures made of one input
 	funded    bool
+	solFunded bool
 	floor     map[string]uint64   // chain → height that no reorganisation goes below
 	coins     []ledger.OutflowAct // on Bitcoin at a vault, sent by strangers and operators
 }
@@ -27,12 +29,11 @@ type held struct {
 	raw   []byte
 }
 
-// base prices. What clients borrow is measured at these, so at rest every
-// account is as healthy as when it asked.
+// base prices, at which a run begins and comes to rest.
 var base = map[string]uint64{"btc": 50_000e8, "eth": 3_000e8, "icp": 5e8, "sol": 150e8, "usdc.sol": 1e8, "usdt.eth": 1e8}
 
 func (w *world) found(s *sim) {
-	w.prices = maps.Clone(base)
+	w.prices, w.trends = maps.Clone(base), map[string]trend{}
 	w.variants, w.floor = map[inputKey]int{}, map[string]uint64{}
 	s.btc.Mine(3)
 	s.eth.Mine(3)
@@ -46,6 +47,7 @@ func (w *world) hoard(chain string, raw []byte) {
 
 func (w *world) turn(s *sim) {
 	w.fund(s)
+	w.fundSolana(s)
 	w.movePrices(s)
 	if s.trouble(3) {
 		s.btc.SetFees(uint64(s.between(satPerKVB, 2*satPerKVB)), 0)
@@ -140,13 +142,18 @@ func (w *world) fund(s *sim) {
 	for range 3 {
 		s.btc.Deposit(pool.Address, "btc", fixed.New(poolSats/3))
 	}
-	if sol, ok := s.reference.Vault(ledger.Solana, address.RoleHot); ok {
-		s.chain(ledger.Solana).Deposit(sol.Address, "sol", fixed.New(floatLamports))
-	}
 	s.btc.Mine(1)
 	s.eth.Mine(1)
 	w.funded, w.floor[ledger.Ethereum], w.floor[ledger.Bitcoin] = true, s.eth.Height(), s.btc.Height()
 	s.auditor.fund()
+}
+
+// fundSolana pays the float to Solana's vault, which may only exist after a vote.
+func (w *world) fundSolana(s *sim) {
+	if v, ok := s.reference.Vault(ledger.Solana, address.RoleHot); ok && w.funded && !w.solFunded {
+		s.chain(ledger.Solana).Deposit(v.Address, "sol", fixed.New(floatLamports))
+		w.solFunded = true
+	}
 }
 
 // give sends something straight to a vault: a stranger's coins, or operators' later
@@ -155,8 +162,9 @@ func (w *world) give(s *sim) {
 	s.rep.Gifts++
 	if n := len(s.numbered); n > 0 && s.chance(30) {
 		c := s.numbered[s.rng.IntN(n)]
-		v, _ := s.reference.Vault(c.name, address.RoleHot)
-		c.Deposit(v.Address, c.name, fixed.New(uint64(s.between(1, 1_000_000_000))))
+		if v, ok := s.reference.Vault(c.name, address.RoleHot); ok {
+			c.Deposit(v.Address, c.name, fixed.New(uint64(s.between(1, 1_000_000_000))))
+		}
 		return
 	}
 	switch s.rng.IntN(4) {
@@ -176,25 +184,78 @@ func (w *world) give(s *sim) {
 	}
 }
 
+// trend moves a price in one direction for a while.
+type trend struct {
+	bps   int // per step
+	until int // step
+}
+
+// trendBps moves a price by about 3 % in a price round of 30 steps. That is too slow to make it
+// suspect, and takes a borrower from the maximum LTV to liquidation in two to four rounds.
+const trendBps = 10
+
 func (w *world) movePrices(s *sim) {
 	if s.rest {
 		return
 	}
-	for _, a := range s.genesis.Assets { // in one order, for one seed
-		p := w.prices[a.ID] * uint64(s.between(9980, 10_020)) / 10_000
-		w.prices[a.ID] = min(max(p, base[a.ID]*95/100), base[a.ID]*105/100)
+	for _, a := range s.listing.Assets { // in one order, for one seed
+		if w.waitsForLedger(s, a.ID) {
+			continue
+		}
+		band := uint64(5) // percent
+		if !a.Stable {
+			band = 40
+			if s.step >= w.trends[a.ID].until {
+				w.trends[a.ID] = trend{bps: w.direction(s, a.ID) * trendBps, until: s.step + s.between(40, 120)}
+			}
+		}
+		p := w.prices[a.ID] * uint64(s.between(9980, 10_020)+w.trends[a.ID].bps) / 10_000
+		w.prices[a.ID] = min(max(p, base[a.ID]*(100-band)/100), base[a.ID]*(100+band)/100)
 	}
-	if s.step > w.crash && s.chance(0.2) {
+	switch {
+	case s.cfg.lending && s.step == s.cfg.Steps*6/10:
+		w.crash = s.cfg.Steps // long enough for the price to be trusted, so that bad debt arises
+	case !s.cfg.lending && s.step > w.crash && s.chance(0.2):
 		w.crash = s.step + s.between(60, 240)
 	}
 }
 
+// waitsForLedger reports whether a price should stand still because the ledger has none yet, is
+// 3 % behind, or suspects it. Otherwise every outage would end in a jump, and liquidations would
+// be suspended for most of a run.
+func (w *world) waitsForLedger(s *sim, asset string) bool {
+	p, _ := s.reference.Prices.Get(asset)
+	closed, _ := p.Low.Uint64()
+	now := w.price(s, asset)
+	return s.reference.Suspected(p) || now > closed*103/100 || now < closed*97/100
+}
+
+// direction is -1, 0 or 1. It mostly goes against the client with the lowest health factor.
+func (w *world) direction(s *sim, asset string) int {
+	var weakest []ledger.PositionView
+	lowest := fixed.Max
+	for _, c := range s.clients {
+		if ps, h := s.reference.PositionOf(c.account); h.HF != nil && h.Healthy && h.HF.Less(lowest) {
+			weakest, lowest = ps, *h.HF
+		}
+	}
+	if i := slices.IndexFunc(weakest, func(p ledger.PositionView) bool { return p.Pool == asset }); i >= 0 && s.chance(85) {
+		return weakest[i].Owed.Cmp(weakest[i].Collateral)
+	}
+	return s.between(-1, 1)
+}
+
+// price is an asset's true price, USD · 10⁸.
+func (w *world) price(s *sim, asset string) uint64 {
+	if asset == "btc" && s.step < w.crash {
+		return w.prices[asset] * 3 / 10
+	}
+	return w.prices[asset]
+}
+
 // quote is what one member's venues say.
 func (w *world) quote(s *sim, asset string) fixed.Int {
-	p := w.prices[asset]
-	if asset == "btc" && s.step < w.crash {
-		p = p * 3 / 10
-	}
+	p := w.price(s, asset)
 	if !s.rest {
 		p = p * uint64(s.between(9990, 10_010)) / 10_000
 	}
