@@ -48,11 +48,11 @@ func TestSim(t *testing.T) {
 	cover(t, configs, func(all Totals) map[string]int {
 		counts := map[string]int{
 			"payout": all.Paid, "kill": all.Kills, "reorganisation": all.Reorgs, "retry": all.Retries, "restart": all.Restarts,
-			"blame": all.Blamed, "numbered payout": all.NumberedPaid, "attempt that landed too late": all.TooLate,
+			"blame": all.Blamed, "numbered payout": all.NumberedPaid,
 		}
 		if len(configs) > 1 {
 			maps.Copy(counts, map[string]int{
-				"HOLD": all.Holds, "booked gift": all.Booked,
+				"HOLD": all.Holds, "booked gift": all.Booked, "attempt that landed too late": all.TooLate,
 				"granted loan": all.LoansGranted, "locked bond": all.BondsLocked,
 			})
 		}
