@@ -44,3 +44,24 @@ func TestLeavingHoldFreesNumberedSlot(t *testing.T) {
 		t.Errorf("the payout is %s and the vault has %d open transactions, want %s and 0", o.State, open, Refunded)
 	}
 }
+
+// The gas for a sweep is mined and then held for a fork, and a vote says that it was paid. Before
+// rules version 3 the gas was booked twice, and the state failed its checks once the sweep was final.
+func TestHeldGasIsBookedOnce(t *testing.T) {
+	c := running(t, soon)
+	f := c.inflowTo(c.open(ethWallet(1)), "usdt.eth", PurposeSupply, "1000000000")
+	c.all(KindInflow, f)
+	c.tick(1_000)
+	b := c.payment()
+	gas := c.s.Outflows.at(b.Outflows[0])
+	if gas.Kind != OutflowGas {
+		t.Fatalf("the first payment is a %s, want gas", gas.Kind)
+	}
+	c.all(KindSpent, c.spentFact(b))
+	c.some(3, KindDeepFork, DeepForkFact{Chain: Ethereum})
+	c.voted(Proposal{Kind: ProposeLeaveHold, Text: "it arrived", Act: &OutflowAct{Batch: b.ID, Outcome: VotePaid, TxID: "gas"}})
+
+	if o, float := c.s.Outflows.at(gas.ID), c.s.Senders.at(f.Address).Float; o.State != Paid || float != gas.Net {
+		t.Errorf("the gas is %s and %s wei are booked, want %s and %s", o.State, float, Paid, gas.Net)
+	}
+}

@@ -292,6 +292,7 @@ func (x *execution) settle(b Batch, o Outflow, a Attempt, f FinalFact, cost fixe
 	o.TxID = f.TxID
 	s.Outflows.put(o.ID, o)
 	paid, mined := f.Outcome == OutcomePaid, o.State == Mined
+	mined = mined || s.Version >= 3 && o.State == Hold && b.Spent != nil // it was mined before it was held
 	if paid {
 		o = x.move(o, Paid)
 	} else {
