@@ -290,6 +290,7 @@ func (w *wholeWorld) finalFact(b Batch, a Attempt) FinalFact {
 	switch {
 	case a.Bitcoin != nil:
 		f.TxID, f.Fee = a.Bitcoin.TxID(), fixed.New(a.Bitcoin.Fee)
+		w.losses = w.losses || a.Body > 0 // the chain was slow, and the pool pays for the replacement
 	case a.Ethereum != nil:
 		tx := a.Ethereum
 		gas, price := min(tx.Gas, w.usualCost(Ethereum, asset.Token)), min(tx.FeeCap, tx.Tip+w.s.Rates.at(Ethereum).Rate)

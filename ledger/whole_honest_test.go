@@ -18,7 +18,7 @@ const (
 	// queued payouts expire.
 	honestMillis = hourMillis
 	// repairRounds bounds the rounds of votes with which members repair the cluster.
-	repairRounds = 12
+	repairRounds = 16
 )
 
 // repair ends every outage and has members vote until nothing that they or a chain caused is left.
@@ -32,6 +32,11 @@ func (w *wholeWorld) repair() {
 	}
 	for range repairRounds {
 		w.pass(w.s.Params.LowerSeconds * 1000)
+		for _, b := range w.payments() {
+			if b.Chain == Bitcoin { // its fee may leave a deficit that members have to see
+				w.confirm(b, true)
+			}
+		}
 		if w.s.Next != nil || w.s.QuarantineUntil() > 0 {
 			w.finishEpoch()
 			continue
