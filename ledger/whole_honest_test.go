@@ -37,7 +37,8 @@ func (w *wholeWorld) repair() {
 				w.confirm(b, true)
 			}
 		}
-		if w.s.Next != nil || w.s.QuarantineUntil() > 0 {
+		changing := slices.ContainsFunc(w.s.Changes, func(c SeatChange) bool { return c.Failed == 0 })
+		if changing || w.s.Next != nil || w.s.QuarantineUntil() > 0 { // a quarantine lowers the outflow caps
 			w.finishEpoch()
 			continue
 		}
