@@ -2,6 +2,7 @@ package solana
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,6 +22,9 @@ const (
 	amountAt, amountBytes = 64, 8
 	// stepTransactions bounds what one step reads of one account's history.
 	stepTransactions = 64
+	// stepBudget is after how many transactions a step leaves the remaining accounts to the next
+	// round. The same step brings the estimates and the recent block, which payouts wait for.
+	stepBudget = 256
 	// maxPages bounds the way down to it, a thousand transactions each: who would hide a deposit
 	// behind more pays for half a million signatures.
 	maxPages = 100
@@ -137,6 +141,7 @@ type reading struct {
 	head    spot
 	heights map[uint64]spot // by slot
 	ignored []chains.Ignored
+	read    int // transactions of purses
 }
 
 func (r *reading) block(ctx context.Context, slot uint64) (spot, error) {
@@ -151,9 +156,27 @@ func (r *reading) block(ctx context.Context, slot uint64) (spot, error) {
 	return b, err
 }
 
+// largestGainFirst returns the indexes of purses, ordered by how much their balance has grown since
+// their history was read, so that dust is read last.
+func (s *state) largestGainFirst(purses []purse, now []*account) []int {
+	order, gains := make([]int, len(purses)), make([]uint64, len(purses))
+	for i, p := range purses {
+		order[i], gains[i] = i, amountOf(now[i], p.mint)
+		if at, there := slices.BinarySearchFunc(s.Held, p.key, compareHeld); there && !s.Held[at].Look {
+			gains[i] -= min(gains[i], s.Held[at].Amount)
+		}
+	}
+	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(gains[b], gains[a]) })
+	return order
+}
+
 // arrivals reads the histories of purses that changed.
 func (r *reading) arrivals(ctx context.Context, l looking, now []*account) error {
-	for i, p := range l.purses {
+	for _, i := range r.s.largestGainFirst(l.purses, now) {
+		if r.read >= stepBudget && r.s.Rescan == nil {
+			break
+		}
+		p := l.purses[i]
 		amount := amountOf(now[i], p.mint)
 		at, there := slices.BinarySearchFunc(r.s.Held, p.key, compareHeld)
 		if !there {
@@ -190,6 +213,7 @@ func (r *reading) arrived(ctx context.Context, p purse, h *held, amount uint64) 
 	if err != nil {
 		return err
 	}
+	r.read += len(found)
 	sum, slot := h.Amount, h.Slot
 	for _, m := range found {
 		t, err := r.c.node.transaction(ctx, m.ID)
