@@ -243,16 +243,13 @@ func changeParts(vault Watch, change uint64, left int) uint64 {
 // and too few coins are left for them. Otherwise each would wait six blocks for the change of the
 // one before (spec: outflows U5).
 func contendedParts(change uint64, left []Coin, waiting int) uint64 {
-	const (
-		worthwhile = 2 * BoostLimit // a standard payout is larger than BoostLimit
-		mostParts  = 16
-	)
+	const worthwhile = 2 * BoostLimit // a standard payout is larger than BoostLimit
 	for _, k := range left {
 		if k.Sats >= worthwhile {
 			waiting--
 		}
 	}
-	return max(min(change/worthwhile, uint64(max(waiting, 0))+1, mostParts), 1)
+	return max(min(change/worthwhile, uint64(max(waiting, 0))+1, changePartsMost), 1)
 }
 
 // waitingBehind counts the other standard payouts of bitcoin in the queue. It is 0 for a payout

@@ -344,8 +344,8 @@ func (s *State) nextSweep(ids []string) (now, later []string) {
 // token took for itself, each deposit's part by its amount.
 func (x *execution) swept(o Outflow, paid bool, kept fixed.Int) {
 	if a, _ := x.s.Asset(o.Asset); a.isNative() {
-		if key := o.From + "/" + o.Asset; !paid {
-			x.s.Waiting.put(key, append(slices.Clone(o.Carries), x.s.Waiting.at(key)...))
+		if !paid {
+			x.s.uncarry(o, true)
 		}
 		return // it was credited when it counted
 	}

@@ -326,7 +326,7 @@ func (a AssetParam) Knows(to string) bool {
 }
 
 // sweptNumbered credits what arrived, or has the deposits wait again.
-func (x *execution) sweptNumbered(o Outflow, paid bool) {
+func (x *execution) sweptNumbered(o Outflow, paid bool, cost fixed.Int) {
 	if paid {
 		x.swept(o, true, o.Fee)
 		return
@@ -334,15 +334,7 @@ func (x *execution) sweptNumbered(o Outflow, paid bool) {
 	if x.s.Senders.has(o.From) && !o.Fee.IsZero() { // nothing stayed there
 		x.s.Senders.delete(o.From)
 	}
-	key := o.From + "/" + o.Asset
-	for _, id := range o.Carries {
-		in := x.s.Inflows.at(id)
-		in.State, in.Outflow = InflowWaiting, 0
-		x.s.Inflows.put(id, in)
-	}
-	later := x.s.Waiting.at(key)
-	x.s.Waiting.put(key, o.Carries)
-	x.s.wait(key, later...)
+	x.s.uncarry(o, x.s.Version >= 3 && !cost.IsZero())
 }
 
 // freeNumbers is how many of the next numbers a member finds unused before it signs: a

@@ -385,7 +385,9 @@ func (t *capTurn) planned(o Outflow) {
 // share all that refills, and the bucket itself is left for accounts that come later.
 func (t *capTurn) rest(s *State) []Outflow {
 	return slices.DeleteFunc(slices.Clone(t.later), func(o Outflow) bool {
-		if slices.Contains(t.blocked, o.Asset) || slices.Contains(t.unsure, o.Asset) {
+		// Payouts that are requested and cancelled in turn could keep an estimate open for ever.
+		patient := s.Version < 3 || s.Millis-o.Created <= estimatePatienceMillis
+		if slices.Contains(t.blocked, o.Asset) || patient && slices.Contains(t.unsure, o.Asset) {
 			return true
 		}
 		oldest := t.later[slices.IndexFunc(t.later, func(l Outflow) bool { return l.Asset == o.Asset })]

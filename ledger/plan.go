@@ -335,10 +335,14 @@ func (x *execution) planEthereum(o Outflow) Code {
 		case a.isNative():
 			cost = must(fixed.Add(cost, o.Gross))
 		}
+		committed, free := s.ethereumSlot(sender)
+		if !o.ownCoin(a) {
+			cost = must(fixed.Add(cost, committed))
+		}
 		if have.Less(cost) {
 			return NoLiquidity
 		}
-		if sender.Open >= maxSenderInFlight {
+		if !free {
 			return OutflowCap
 		}
 		sender.Open++

@@ -26,9 +26,9 @@ const (
 	// payouts are only sampled. A plan costs up to a millisecond, and 10,000 may be queued.
 	maxFailedPlans = 64
 
-	// maxNumberedInFlight bounds the payouts of an asset on a numbered chain that are not
-	// final. Only maxSenderInFlight of them may be in their first attempt.
-	maxNumberedInFlight = 64
+	// maxEthereumOpen bounds the transactions of a vault on Ethereum that are not final. Only
+	// maxSenderInFlight of them may be unmined, which is what nodes keep for one sender.
+	maxEthereumOpen = 256
 
 	// coinWaitMillis is two rounds of six Bitcoin blocks. A payout that has lacked coins for
 	// this long is no longer passed by younger ones while change is on its way back.
@@ -64,23 +64,45 @@ func (s *State) queued(chain string) (ids []uint64) {
 	return ids
 }
 
-// planPayouts plans the queued outflows of a chain, oldest first. Those that stalled on their
-// own terms come last.
+// inPlanOrder sorts the queued outflows of a chain. They go oldest first, with three exceptions:
+//
+//   - Gas for sweeps goes in the order of what the sweeps are worth, largest first.
+//   - Each account's first payout of bitcoin goes before anybody's further ones, because every
+//     payout holds a coin for six blocks.
+//   - Payouts that stalled on their own terms go last.
+func (s *State) inPlanOrder(ids []uint64) []uint64 {
+	var gas, first, further, stalled []uint64
+	worth, seen := map[uint64]fixed.Int{}, map[AccountID]bool{}
+	for _, id := range ids {
+		switch o := s.Outflows.row(id); {
+		case o.Kind == OutflowGas:
+			gas = append(gas, id)
+		case o.Stall == StallTerms:
+			stalled = append(stalled, id)
+		case o.Asset == btcAsset && !o.Boosted && o.Account != "" && seen[o.Account]:
+			further = append(further, id)
+		default:
+			first = append(first, id)
+			seen[o.Account] = seen[o.Account] || !o.Boosted
+			if o.After != 0 {
+				var c fixed.Calc // an overflow only affects the order
+				a, _ := s.Asset(o.Asset)
+				worth[o.After] = c.MulDivFloor(o.Gross, s.Prices.at(a.ID).Low, c.Pow10(a.Decimals))
+			}
+		}
+	}
+	slices.SortStableFunc(gas, func(a, b uint64) int { return worth[b].Cmp(worth[a]) })
+	return slices.Concat(gas, first, further, stalled)
+}
+
+// planPayouts plans the queued outflows of a chain.
 func (x *execution) planPayouts(chain string) {
 	ids := x.s.queued(chain)
 	if len(ids) == 0 {
 		return
 	}
 	t := queueTurn{slots: x.s.estimateSlots(true), failed: map[string]int{}, sample: uint64(len(ids)/maxFailedPlans + 1)}
-	var stalled []uint64
-	for _, id := range ids {
-		if o := x.s.Outflows.at(id); o.Stall == StallTerms {
-			stalled = append(stalled, id)
-		} else {
-			x.planInTurn(&t, o)
-		}
-	}
-	for _, id := range stalled {
+	for _, id := range x.s.inPlanOrder(ids) {
 		x.planInTurn(&t, x.s.Outflows.at(id))
 	}
 	for _, o := range t.rest(x.s) {
@@ -153,8 +175,8 @@ func (x *execution) planOrRequest(t *queueTurn, o Outflow, keep bool) (code Code
 		t.keepPlace(o)
 	case code == FeeTooHigh && s.aboveMaxRate(a.Chain):
 		// Nothing is planned on the chain, whatever its owner signed.
-	case code == FeeTooHigh && o.Kind == OutflowSweep && a.Token != "":
-		x.refuelSweep(o)
+	case code == FeeTooHigh && o.Kind == OutflowSweep:
+		x.refuelSweep(o, a)
 	case code == FeeTooHigh || code == BelowMin:
 		s.stall(o.ID, StallTerms)
 	case a.Chain == Bitcoin && (code == NoLiquidity || code == OutflowCap):
@@ -204,24 +226,46 @@ func (s *State) stall(id uint64, why Stall) {
 
 // numberedSlotFree reports whether one more transaction for an outflow may be in flight on a
 // numbered chain. These chains take transactions in any order, so a payout that has to be
-// retried gives up its slot. Sweeps have slots of their own, which they get when they are created.
+// retried gives up its slot; it ends after maxNumberedTries. Sweeps have slots of their own, which they get when they are created.
 func (s *State) numberedSlotFree(o Outflow, vault Sender) bool {
 	if vault.Open < maxSenderInFlight || s.Version < 3 {
 		return vault.Open < maxSenderInFlight
 	}
-	all, first := 0, 0
+	first := 0
 	for id := range s.Live.all() {
 		b := s.Batches.row(id)
 		if b.Kind != BatchPay {
 			continue
 		}
-		if other := s.Outflows.row(b.Outflows[0]); other.Asset == o.Asset && other.Kind != OutflowSweep {
-			if all++; b.Newest().K == 0 {
-				first++
-			}
+		if other := s.Outflows.row(b.Outflows[0]); other.Asset == o.Asset && other.Kind != OutflowSweep && b.Newest().K == 0 {
+			first++
 		}
 	}
-	return o.Kind == OutflowSweep || first < maxSenderInFlight && all < maxNumberedInFlight
+	return o.Kind == OutflowSweep || first < maxSenderInFlight
+}
+
+// ethereumSlot reports whether a vault on Ethereum may have one more transaction in flight, and
+// returns the most that its open transactions take from its float. From rules version 3 on a
+// transaction gives up its slot when it is mined, not a quarter of an hour later when it is final.
+func (s *State) ethereumSlot(vault Sender) (committed fixed.Int, free bool) {
+	if s.Version < 3 || vault.Open == 0 {
+		return committed, vault.Open < maxSenderInFlight
+	}
+	native, _ := s.Native(Ethereum)
+	unmined := 0
+	for id := range s.Live.all() {
+		b := s.Batches.row(id)
+		if b.Chain != Ethereum || b.Newest().Ethereum.From != vault.Address {
+			continue
+		}
+		if b.Spent == nil {
+			unmined++
+		}
+		if o := s.Outflows.row(b.Outflows[0]); o.Asset != native.ID || o.Account == "" { // ether for a client pays its own gas
+			committed = must(fixed.Add(committed, s.mostTaken(*b, native)))
+		}
+	}
+	return committed, unmined < maxSenderInFlight && vault.Open < maxEthereumOpen
 }
 
 // trimQueue keeps an asset's queue within MaxOpenOutflows after a payout was added. It refunds

@@ -28,7 +28,7 @@ func TestAccountsPastTheirQuarterArePaid(t *testing.T) {
 }
 
 // Custody has a coin of 1 BTC and one of 0.01 BTC. The owner of the small one asks for sixteen
-// small withdrawals. Another's 0.04 BTC is planned within two rounds of six blocks, whether or not
+// small withdrawals. Another's 0.04 BTC is paid within two rounds of six blocks, whether or not
 // the small ones sign enough fee to split the change.
 func TestSmallPayoutsDoNotOccupyTheLargestCoin(t *testing.T) {
 	needsRules3(t)
@@ -217,5 +217,165 @@ func TestStuckNumberedPayoutsHoldUpNobody(t *testing.T) {
 	}
 	if c.time(20_000); c.state(o.ID) != Planned {
 		t.Errorf("after the first retry it is %s", c.state(o.ID))
+	}
+}
+
+// A lender is past their quarter, and the buckets have room. A stranger with 9 USDT asks for
+// withdrawals and cancels each before members have estimated it, which costs nothing.
+func TestCancelledPayoutsStarveNoAccountPastItsQuarter(t *testing.T) {
+	needsRules3(t)
+	for _, attacked := range []bool{false, true} {
+		c, ws := capped(t, 4)
+		stranger := ethWallet(9)
+		c.deposit(c.open(stranger), "usdt.eth", PurposeSupply, "10000000")
+		c.leave(ws[0], 4_000)
+		c.settle()
+		c.later(2 * hourMillis)
+		c.refreshFees()
+		c.estimating = true // members answer a second after they are asked
+		held := c.s.suppliedIn(accountOf(c, stranger), "usdt.eth")
+		honest, last := c.leave(ws[0], 1_500), uint64(0)
+		for range 120 {
+			if attacked {
+				next := c.leave(stranger, 2, "1000000")
+				if last != 0 {
+					c.accepts(stranger, address.Command{Action: address.ActionCancelOutflow, Outflow: last})
+				}
+				last = next
+			}
+			for of, ask := range c.s.GasAsks() {
+				if c.s.Millis >= ask.Millis+1000 {
+					c.estimate(of, ask)
+				}
+			}
+			c.tick(1000)
+			if c.s.Millis%30_000 < 1000 {
+				c.feeRate(Ethereum, gweiCore, gweiCore)
+			}
+		}
+		if last != 0 {
+			c.accepts(stranger, address.Command{Action: address.ActionCancelOutflow, Outflow: last})
+		}
+		if o := c.s.Outflows.at(honest); o.State == Queued {
+			t.Errorf("attacked %v: after two minutes the older payout is %s, although the caps let it (%v); the stranger had %s and has %s",
+				attacked, o.State, c.s.CapsLet(o), held, c.s.suppliedIn(accountOf(c, stranger), "usdt.eth"))
+		}
+	}
+}
+
+// Sixty-four small payouts on Solana never land. They are all being retried.
+func TestManyRetriedPayoutsHoldNoSlots(t *testing.T) {
+	needsRules3(t)
+	c := onFourChains(t)
+	w := ethWallet(8)
+	c.supplied(w, "usdc.sol", "5000000000", markerFor+10_000)
+	for i := range 4 {
+		c.supplied(ethWallet(20+i), "usdc.sol", "20000000", markerFor+10_000)
+	}
+	c.broken = true // Check after each command is slow
+	for i := range 4 {
+		for range MaxAccountOpen {
+			c.withdraws(ethWallet(20+i), "usdc.sol", "1000000", payeeSOL, "500000")
+		}
+		c.time(35_000)
+	}
+	o := c.withdraws(w, "usdc.sol", "1000000000", payeeSOL, "4000000")
+	c.time(300_000)
+	retried := 0
+	for _, b := range c.payments() {
+		if b.Newest().K > 0 {
+			retried++
+		}
+	}
+	if c.state(o.ID) == Queued {
+		t.Errorf("after five minutes the payout is still queued behind %d retried payouts of 1 USDC", retried)
+	}
+}
+
+// splitPayout plans an honest payout from the only large coin, while a stranger's
+// payouts are queued. The stranger then cancels them.
+func splitPayout(t *testing.T, rate uint64, strangers int) (*cluster, Outflow) {
+	c, _, w := lent(t, func(g *Genesis) { g.Chains[0].MaxRate = 200_000 })
+	stranger := btcWallet(9)
+	id := c.open(stranger)
+	c.deposit(id, "btc", PurposeSupply, "2000000")
+	c.withdrawBTC(stranger, "100000") // the stranger's own coin is in flight
+	c.tick(1000)
+	c.feeRate(Bitcoin, rate, 0)
+	honest := c.s.NextOutflow
+	c.accepts(w, c.payout(address.ActionWithdraw, "btc", "4000000", payeeBTC(1), "50000"))
+	for range strangers {
+		c.accepts(stranger, c.payout(address.ActionWithdraw, "btc", "60000", payeeBTC(2), "20000"))
+	}
+	c.tick(1000)
+	for i := range uint64(strangers) {
+		c.accepts(stranger, address.Command{Action: address.ActionCancelOutflow, Outflow: honest + 1 + i})
+	}
+	if c.state(honest) != Planned {
+		t.Fatalf("the payout is %s", c.state(honest))
+	}
+	return c, c.s.Outflows.at(honest)
+}
+
+func TestSplittingChangeCostsAtMostThreeOutputs(t *testing.T) {
+	needsRules3(t)
+	_, alone := splitPayout(t, 20_000, 0)
+	if _, o := splitPayout(t, 20_000, 15); o.Fee != must(fixed.Add(alone.Fee, fixed.New(3*31*20))) { // 31 vB each at 20 sat/vB
+		t.Errorf("fifteen waiting payouts raised another's fee from %s to %s sat", alone.Fee, o.Fee)
+	}
+}
+
+// The rate rises from 56 to 80 sat/vB, and the chain's limit is 200.
+func TestSplitPayoutCanBeBumped(t *testing.T) {
+	needsRules3(t)
+	for _, strangers := range []int{0, 15} {
+		c, o := splitPayout(t, 56_000, strangers)
+		c.mine(Bitcoin, firstBumpBlocks)
+		c.feeRate(Bitcoin, 80_000, 0)
+		c.tick(1000)
+		if b := c.s.Batches.at(o.Batch); b.Newest().Bitcoin.Rate < 80_000 {
+			t.Errorf("with %d outputs it stays at %d sat/kvB; stuck at the cap: %v", len(b.Newest().Bitcoin.Outputs), b.Newest().Bitcoin.Rate, b.Stuck != 0)
+		}
+	}
+}
+
+// A borrower holds all the cash of a pool with a payee that passes every estimate and takes no
+// payment. Each plan expires, and the fourth expiry refunds the borrow.
+func TestExpiredBorrowPaysInterest(t *testing.T) {
+	needsRules3(t)
+	c := onFourChains(t)
+	lender, user := ethWallet(8), btcWallet(3)
+	c.supplied(lender, "usdc.sol", "100000000000", markerFor+10_000)
+	id := c.open(user)
+	c.deposit(id, "btc", PurposeSupply, "1000000000")
+	c.time(15_000)
+	g := c.s.Grammar()
+	borrow := func(w wallet, units string) uint64 {
+		out := c.s.NextOutflow
+		c.accepts(w, address.Command{
+			Action: address.ActionBorrow, Pool: "usdc.sol", Amount: g.Amount("usdc.sol", units), MaxFee: g.Amount("usdc.sol", "4000000"),
+			To: must(address.SplitCAIP10(solCAIP2 + ":" + payeeSOL)),
+		})
+		c.time(1000)
+		return out
+	}
+	borrow(btcWallet(2), "10000000000")
+	c.lands(c.payment(), markerFor+10_000)
+	c.later(365 * dayMillis) // the treasury grows, so that it can bear the interest
+	c.time(30_000)
+	out := borrow(user, c.s.Pools.at("usdc.sol").Cash.String())
+	treasury := c.s.Pools.at("usdc.sol").TreasuryShares
+	for range maxReverts + 1 {
+		c.later(600_000)
+		c.time(20_000)
+		b := c.payment()
+		c.some(3, KindFinal, FinalFact{Batch: b.ID, Body: b.Newest().Body, Outcome: OutcomeExpired, Fee: fixed.Int{}})
+		c.time(1000)
+	}
+	if c.state(out) != Refunded {
+		t.Fatalf("the borrow is %s", c.state(out))
+	}
+	if !c.s.Accounts.at(id).indebted() {
+		t.Errorf("the pool's cash was held for 40 minutes and no interest is owed; treasury shares went from %s to %s", treasury, c.s.Pools.at("usdc.sol").TreasuryShares)
 	}
 }

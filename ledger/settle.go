@@ -332,7 +332,7 @@ func (x *execution) settle(b Batch, o Outflow, a Attempt, f FinalFact, cost fixe
 		if !paid {
 			x.move(o, Refunded)
 		}
-		x.sweptNumbered(o, paid)
+		x.sweptNumbered(o, paid, cost)
 	case o.Kind == OutflowSweep:
 		from := s.Senders.at(o.From)
 		from.Open--
@@ -364,7 +364,7 @@ func (x *execution) settle(b Batch, o Outflow, a Attempt, f FinalFact, cost fixe
 			x.refund(o, fixed.Int{}, false)
 		}
 	case f.Outcome == OutcomeExpired && o.Binding >= maxReverts:
-		x.refund(o, fixed.Int{}, false)
+		x.refund(o, fixed.Int{}, s.Version >= 3) // a payee can make every attempt fail, so no interest is waived
 		x.bookFee(o.Asset, fixed.Int{}, taken)
 		s.refreshRates()
 	case f.Outcome == OutcomeReverted:

@@ -131,7 +131,7 @@ type State struct {
 	Panics      Panics                `cbor:"140,keyasint,omitzero"`  // that did not halt all payouts (containment.go)
 	SweepsDue   table[string, string] `cbor:"141,keyasint,omitzero"`  // keys of Waiting that the tick looks at, by asset and size (sweep.go)
 	SweepCursor string                `cbor:"142,keyasint,omitempty"` // the key of Waiting at which the rotation continues
-	SweepGas    table[string, uint64] `cbor:"143,keyasint,omitzero"`  // by token: the gas of the last sweep of a new address, with its funding
+	SweepGas    table[string, uint64] `cbor:"143,keyasint,omitzero"`  // by token: the gas last estimated for the sweep of a new address, with its funding
 	FreeRefunds table[uint64, uint64] `cbor:"144,keyasint,omitzero"`  // outflows that were refunded and never planned, in that order (queue.go)
 
 	Listing `cbor:"-"` // in force, from these two (list)
@@ -304,6 +304,8 @@ type Sender struct {
 	Spent    fixed.Int `cbor:"10,keyasint"` // taken by its own final transactions, value and fee
 	Settled  uint64    `cbor:"11,keyasint"` // height of the newest of all these
 	GasOpen  uint64    `cbor:"12,keyasint"` // gas transfers to it that are not final
+
+	Swept uint64 `cbor:"13,keyasint,omitempty"` // ledger time when its last sweep ended, ms (from rules version 3 on)
 }
 
 // Senders has no row for an account's address before it first does something:

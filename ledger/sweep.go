@@ -35,6 +35,12 @@ const (
 	maxSweepsOpen       = 128
 	sweepPatienceMillis = 1_800_000
 
+	// Ether is only counted while nothing else is under way at its address. So the sweep of a
+	// token amount below smallSweepMultiple times the minimum waits sweepGapMillis after the
+	// sweep before it; otherwise a series of small gifts would keep ether there uncounted.
+	smallSweepMultiple = 16
+	sweepGapMillis     = 30_000
+
 	// fundingSuffix turns the key of a sweep's estimate into that of the gas transfer before it.
 	fundingSuffix = "#gas"
 )
@@ -250,9 +256,18 @@ func (x *execution) lookAtDeposits(t *sweepTurn, key string) bool {
 	ask := s.Gas.at(key)
 	ids, rest := s.selectDeposits(key, ask.Failures)
 	total := s.sum(ids)
-	cost, code := s.sweepCostAt(a, at)
+	cost, code := s.expectedSweepCost(a, at)
 	if code != OK {
 		return false
+	}
+	if from := s.Senders.at(at); a.Chain == Ethereum && a.Token != "" {
+		if cost.estimated && from.Gas.IsZero() && from.Received.IsZero() {
+			s.SweepGas.put(a.ID, cost.gas+cost.fundingGas)
+		}
+		if part := must(fixed.DivFloor(total, fixed.New(smallSweepMultiple))); s.Millis < from.Swept+sweepGapMillis && part.Less(cost.least) {
+			s.sweepDue(key)
+			return true
+		}
 	}
 	if s.sum(s.Waiting.at(key)).Less(cost.least) && !a.isNative() {
 		return true // dust is not even estimated
@@ -328,9 +343,6 @@ func (x *execution) createSweep(a AssetParam, at string, ids, rest []string, cos
 			s.Senders.put(at, from)
 		}
 	} else {
-		if from.Gas.IsZero() && from.Received.IsZero() {
-			s.SweepGas.put(a.ID, cost.gas+cost.fundingGas)
-		}
 		from.Open++
 		s.Senders.put(at, from)
 		if !cost.funding.IsZero() {
@@ -357,11 +369,36 @@ func (s *State) carry(o Outflow, rest []string) {
 	}
 }
 
+// uncarry has the deposits of a sweep that moved nothing wait again. reverted says that the
+// float has paid for the attempt.
+func (s *State) uncarry(o Outflow, reverted bool) {
+	key := o.From + "/" + o.Asset
+	if a, _ := s.Asset(o.Asset); a.isNative() { // ether is credited already, and never merged
+		s.Waiting.put(key, slices.Concat(o.Carries, s.Waiting.at(key)))
+		return
+	}
+	for _, id := range o.Carries {
+		in := s.Inflows.at(id)
+		in.State, in.Outflow = InflowWaiting, 0
+		if reverted {
+			in.Reverts++
+		}
+		s.Inflows.put(id, in)
+	}
+	later := s.Waiting.at(key)
+	s.Waiting.put(key, o.Carries)
+	s.wait(key, later...)
+}
+
 // sweepEnded makes every asset at the address of a finished sweep or gas transfer due.
 func (s *State) sweepEnded(o Outflow) {
 	at := o.From
 	if o.Kind == OutflowGas {
 		at = o.To
+	}
+	if from, ok := s.Senders.get(at); ok && s.Version >= 3 && !from.Spent.IsZero() { // on Ethereum only
+		from.Swept = s.Millis
+		s.Senders.put(at, from)
 	}
 	for _, a := range s.Assets {
 		s.sweepDue(at + "/" + a.ID)

@@ -329,3 +329,104 @@ func TestEmptyFloatQueuesNoSweep(t *testing.T) {
 		t.Errorf("after the refill %d addresses wait", c.s.Waiting.len())
 	}
 }
+
+// mineAll has every open transaction mined, and none of them final.
+func (c *cluster) mineAll() {
+	for _, b := range c.payments() {
+		if b.Spent == nil {
+			c.some(3, KindSpent, c.spentFact(b))
+		}
+	}
+}
+
+// ethereumEpoch lets one period of finality pass: whatever is planned is mined within seconds,
+// and becomes final at the end.
+func (c *cluster) ethereumEpoch() {
+	c.refreshFees()
+	for range 4 {
+		c.tick(1000)
+		c.mineAll()
+	}
+	c.mine(Ethereum, 64)
+	for _, b := range c.payments() {
+		if b.Spent != nil {
+			c.some(3, KindFinal, c.finalFact(b, OutcomePaid))
+		}
+	}
+}
+
+func TestSmallDepositsDoNotHoldUpGasForALargeOne(t *testing.T) {
+	needsRules3(t)
+	epochs := func(small int) (count int) {
+		c, _, w := lent(t)
+		c.accepts(w, c.borrowUSDT("30000000000"))
+		c.settle()
+		c.broken = true // Check after each command is slow
+		for i := range small {
+			units := fmt.Sprint(10_000_000 << (i / 16)) // 16 each of 10, 20, 40 and 80 USDT
+			c.some(3, KindInflow, c.inflowTo(c.open(ethWallet(100+i)), "usdt.eth", PurposeSupply, units))
+			if i%16 == 15 {
+				c.tick(1000)
+			}
+		}
+		repay := c.inflowTo(accountOf(c, w), "usdt.eth", PurposeRepay, "30000000000")
+		c.some(3, KindInflow, repay)
+		for ; c.s.Inflows.at(repay.ID).State != InflowCredited && count < 12; count++ {
+			c.ethereumEpoch()
+		}
+		return count
+	}
+	alone := epochs(0)
+	for _, small := range []int{16, 64} {
+		if got := epochs(small); got != alone {
+			t.Errorf("behind %d deposits of at most 80 USDT, a repayment of 30,000 USDT takes %d periods of finality instead of %d", small, got, alone)
+		}
+	}
+}
+
+// A stranger sends the least amount of a token that is swept to a repayment address, once in each
+// period of finality. The borrower's ether at that address is counted all the same.
+func TestTokenGiftsDoNotKeepEtherUncounted(t *testing.T) {
+	needsRules3(t)
+	e := newEthers(t)
+	id := e.open(ethWallet(5))
+	addr := e.at(id, PurposeRepay)
+	gift := func() { e.all(KindInflow, e.inflowTo(id, "usdt.eth", PurposeRepay, "9075000")) }
+	gift()
+	e.tick(1000)
+	e.give(addr, oneEther)
+	for range 12 {
+		e.refreshFees()
+		gift()
+		for _, b := range e.payments() {
+			e.lands(b, OutcomePaid)
+		}
+		e.tick(1000)
+		if _, word := e.word(addr); word == NativeMore {
+			return
+		}
+	}
+	t.Error("after twelve sweeps and gas transfers, 1 ETH at the address still cannot be attested")
+}
+
+func TestDepositBelowTheMinimumIsNotEstimated(t *testing.T) {
+	needsRules3(t)
+	c := running(t)
+	asked := 0
+	c.gas = func(a GasAsk) uint64 {
+		if len(a.Data) == 0 {
+			return transferGas
+		}
+		asked++
+		return 80_000
+	}
+	c.all(KindInflow, c.inflowTo(c.open(ethWallet(5)), "usdt.eth", PurposeSupply, "3200000"))
+	for range 10 {
+		c.later(gasGoodMillis)
+		c.refreshFees()
+		c.tick(15_000)
+	}
+	if least, _ := c.s.SweepLeast("", "usdt.eth"); asked > 1 {
+		t.Errorf("3,200,000 units, where %s are swept, were estimated %d times in 100 minutes", least, asked)
+	}
+}

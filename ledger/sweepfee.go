@@ -48,7 +48,7 @@ func (s *State) sweepCostAt(a AssetParam, at string) (sweepCost, Code) {
 	return cost, code
 }
 
-// expectedSweepCost is sweepCostAt for people: without an estimate for a token on Ethereum, it
+// expectedSweepCost is sweepCostAt, except that without an estimate for a token on Ethereum it
 // assumes the gas that the last new address needed, and at least what the asset is listed with.
 func (s *State) expectedSweepCost(a AssetParam, at string) (sweepCost, Code) {
 	cost, code := s.sweepCostAt(a, at)
@@ -187,20 +187,27 @@ func (s *State) chargeMoreGas(o Outflow, wei fixed.Int) (Outflow, bool) {
 	return o, o.Charge == charge
 }
 
-// refuelSweep sends more gas to a queued sweep of a token, whose funding fell short because fees
-// have risen. Without it, later deposits to the address would wait until fees fall again.
-func (x *execution) refuelSweep(o Outflow) {
+// refuelSweep deals with a queued sweep on Ethereum that lacks gas because fees have risen. It gets
+// more gas if its deposits can pay for that. Otherwise they wait again, so that a small sweep does
+// not keep later deposits to its address from being swept.
+func (x *execution) refuelSweep(o Outflow, a AssetParam) {
 	s := x.s
-	cost, code := s.gasCost(Ethereum, o.Gas)
+	gas, _ := s.gasOf(o, a)
+	cost, code := s.gasCost(Ethereum, gas)
 	from := s.Senders.at(o.From)
-	if code != OK || from.GasOpen > 0 || !from.Float.Less(cost) {
+	if _, priced := s.feeIn(a, cost); code != OK || priced != OK || from.GasOpen > 0 || !from.Float.Less(cost) {
 		return
 	}
 	wei := must(fixed.Sub(cost, from.Float))
 	if o, covered := s.chargeMoreGas(o, wei); covered {
 		o.After = x.sendGas(o.From, wei, 0)
 		s.Outflows.put(o.ID, o)
+		return
 	}
+	from.Open--
+	s.Senders.put(o.From, from)
+	s.uncarry(x.move(o, Refunded), false)
+	s.sweepEnded(o)
 }
 
 // collectCharge books the charge of a final sweep and returns it. kept is what the chain or

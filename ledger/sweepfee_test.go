@@ -200,3 +200,46 @@ func TestSimpleLoanIsGrantedDespiteTheSweepFee(t *testing.T) {
 		t.Errorf("the loan is %s: %s", l.Phase, l.Code)
 	}
 }
+
+// A stranger sends the least that is swept to a repayment address, and fees rise before that
+// sweep is planned. The borrower's repayment is worth thousands of sweeps at the new rate.
+func TestUnderfundedSmallSweepBlocksNoRepayment(t *testing.T) {
+	needsRules3(t)
+	c, _, w := lent(t, func(g *Genesis) { g.Chains[1].MaxRate = 100 * gweiCore })
+	id := accountOf(c, w)
+	c.accepts(w, c.borrowUSDT("30000000000"))
+	c.settle()
+	gift := c.inflowTo(id, "usdt.eth", PurposeRepay, "9075000")
+	c.all(KindInflow, gift)
+	c.tick(1000)
+	c.feeRate(Ethereum, 8*gweiCore, gweiCore)
+	repay := c.inflowTo(id, "usdt.eth", PurposeRepay, "30000000000")
+	c.all(KindInflow, repay)
+	for range 30 {
+		c.settle()
+		c.later(hourMillis)
+		c.refresh()
+		c.feeRate(Ethereum, 8*gweiCore, gweiCore)
+	}
+	if in := c.s.Inflows.at(repay.ID); in.State != InflowCredited {
+		t.Errorf("after 30 hours the repayment is in state %d, behind the gift's sweep, which is %s", in.State, c.state(c.s.Inflows.at(gift.ID).Outflow))
+	}
+}
+
+// A sweep that rules version 1 queued has no gas limit of its own.
+func TestSweepOfRules1IsRefuelled(t *testing.T) {
+	needsRules3(t)
+	c := running(t, underRules(1), soon)
+	f := c.inflowTo(c.open(ethWallet(5)), "usdt.eth", PurposeSupply, "500000000")
+	c.all(KindInflow, f)
+	c.tick(1000)
+	c.voteRules3()
+	for range 12 {
+		c.refresh()
+		c.feeRate(Ethereum, 4*gweiCore, gweiCore)
+		c.settle()
+	}
+	if in := c.s.Inflows.at(f.ID); in.State != InflowCredited {
+		t.Errorf("the deposit is in state %d, and its sweep is %s", in.State, c.state(in.Outflow))
+	}
+}
