@@ -128,7 +128,7 @@ func (c *change) left(api int) payments {
 	for _, chain := range cl.Chains {
 		ours := []string{c.address}
 		for _, v := range chain.Vaults {
-			ours = append(ours, v.Address)
+			ours = append(ours, v.Address, v.Taproot)
 			if common.IsHexAddress(v.Address) {
 				ours = append(ours, common.HexToAddress(v.Address).Hex())
 			}
