@@ -90,6 +90,9 @@ func (x *execution) lockBond(r Request) Code {
 	if code := s.gates(r.account); code != OK {
 		return code
 	}
+	if code := s.backedWithoutBrokenChains(r.account); code != OK {
+		return code
+	}
 	s.Bonds.put(id, Bond{Owner: r.account, Member: m, Pool: r.Pool})
 	x.forwardDeposits(id, s.Bonds.at(id))
 	if code := x.payOwed(m, r.Pool); code != OK {
@@ -151,6 +154,9 @@ func (x *execution) endBond(id AccountID, b Bond) Code {
 	shares := s.supplyShares(id, b.Pool)
 	if code := s.moveSupply(id, b.Owner, b.Pool, shares); code != OK {
 		return code
+	}
+	if s.Version >= 3 {
+		s.forwardReversible(id, b, b.Pool, true)
 	}
 	s.dropBond(id)
 	left, err := fixed.MulDivFloor(shares, s.Pools.at(b.Pool).SupplyIndex, fixed.Ray)

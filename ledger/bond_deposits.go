@@ -43,7 +43,7 @@ func (x *execution) forwardDeposits(id AccountID, b Bond) {
 			panic(fmt.Sprintf("forward %s of bond %s: %s, %v", pool, id, code, c.Err()))
 		}
 		if !amount.IsZero() {
-			s.forwardReversible(id, b, pool)
+			s.forwardReversible(id, b, pool, pool != b.Pool)
 			x.emit(Event{Name: "bond-deposit-forwarded", Account: b.Owner, Asset: pool, Amount: amount.String(), Note: b.Member.String()})
 		}
 	}
@@ -51,17 +51,17 @@ func (x *execution) forwardDeposits(id AccountID, b Bond) {
 
 // forwardReversible makes the bond's owner answer for the forwarded deposits that a
 // reorganization can still undo: they are no collateral until they are final, and a
-// reversal takes them back from the owner.
-func (s *State) forwardReversible(id AccountID, b Bond, pool string) {
+// reversal takes them back from the owner. Without withSupply, only suspense was forwarded.
+func (s *State) forwardReversible(id AccountID, b Bond, pool string, withSupply bool) {
 	for key := range s.Recent.all() {
 		_, _, inflow := splitRecent(key)
-		if in := s.Inflows.at(inflow); in.Account == id && in.Asset == pool && (pool != b.Pool || in.State == InflowSuspense) {
+		if in := s.Inflows.at(inflow); in.Account == id && in.Asset == pool && (withSupply || in.State == InflowSuspense) {
 			in.Account = b.Owner
 			s.Inflows.put(inflow, in)
 		}
 	}
 	bond := s.Accounts.at(id)
-	forwarded := func(u Unfinal) bool { return u.Pool == pool && pool != b.Pool }
+	forwarded := func(u Unfinal) bool { return u.Pool == pool && withSupply }
 	if !slices.ContainsFunc(bond.Unfinal, forwarded) {
 		return
 	}

@@ -3,6 +3,7 @@ package ledger
 import (
 	"testing"
 
+	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
@@ -92,5 +93,51 @@ func TestForwardedDepositStaysReversible(t *testing.T) {
 	c.undo(f)
 	if !c.s.supplyShares(owner, "btc").IsZero() || c.s.Accounts.at(bond).indebted() {
 		t.Errorf("after the reversal the owner has %+v and the bond %+v", c.s.Accounts.at(owner).Positions, c.s.Accounts.at(bond).Positions)
+	}
+}
+
+// The deposit went to an address that a bond got under rules 2, and was credited to its owner.
+func TestReturningDepositToBondAddressIsCreditedOnce(t *testing.T) {
+	c, bond, owner, rival := bondBeforeListing(t, 2)
+	c.voteRules3()
+	c.refreshFees()
+	w := ethWallet(8)
+	c.accepts(w, c.payout(address.ActionWithdraw, "usdt.eth", c.s.suppliedIn(owner, "usdt.eth").String(), payeeETH, "10000000"))
+	c.settle()
+	f := c.inflowTo(bond, "btc", PurposeSupply, "50000000")
+	c.all(KindInflow, f)
+	c.withdrawBTC(w, "50000000")
+	c.tick(1000)
+	c.undo(f)
+	c.pay(c.payment())
+	c.mine(Bitcoin, reversalWindow)
+	c.refresh()
+	c.accepts(rival, c.writeOffOf(w, "btc"))
+	f.Height, f.Block = c.s.Tips.at(Bitcoin).Height, "block-3"
+	c.all(KindInflow, f)
+	if has := c.holdsBTC(owner); n("100000").Less(has) {
+		t.Errorf("the owner was paid the deposit and has %s again; the deficit is %s", has, c.s.Pools.at("btc").Deficit)
+	}
+}
+
+// The deposit reached the bond's own pool, and leaves with the bond when that is replaced.
+func TestDepositInReplacedBondStaysReversible(t *testing.T) {
+	c, _, owner := lent(t, underRules(3))
+	rival := btcWallet(9)
+	c.deposit(c.open(rival), "btc", PurposeSupply, "100000000")
+	bond := c.s.BondID(c.s.Epoch().Members[0].ID, "btc")
+	c.s.Version = 2
+	(&execution{s: c.s}).watchAccount(bond) // as when a chain is listed
+	c.s.Version = 3
+	f := c.inflowTo(bond, "btc", PurposeSupply, "1000000")
+	c.all(KindInflow, f)
+	c.accepts(owner, c.lock(0, "btc", "1000000"))
+	c.accepts(rival, c.lock(0, "btc", "5000000"))
+	if got := c.s.unfinal(c.s.Accounts.at(accountOf(c, owner)), "btc"); got != n("1000000") {
+		t.Errorf("%s of the owner's supply is not final", got)
+	}
+	c.undo(f)
+	if got := c.s.suppliedIn(bond, "btc"); got != n("5000000") {
+		t.Errorf("after the reversal the new bond has %s", got)
 	}
 }

@@ -178,6 +178,13 @@ func TestPanicInAFactHaltsOnlyItsChain(t *testing.T) {
 	if code := c.ask(both, c.payout(address.ActionWithdraw, "btc", "50000000", payeeBTC(1), "10000")); code != Halted {
 		t.Errorf("a withdrawal that leaves the loan to the halted chain's assets: %s", code)
 	}
+	if code := c.ask(both, c.lock(0, "btc", "50000000")); code != Halted {
+		t.Errorf("a bond that leaves the loan to the halted chain's assets: %s", code)
+	}
+	spent, id := c.s.View(), accountOf(c.cluster, both)
+	if code := spent.moveSupply(id, accountOf(c.cluster, w), "btc", n("50000000")); code != OK || spent.actorGates(id) != Halted {
+		t.Errorf("a liquidator who leaves the loan to the halted chain's assets: %s, %s", code, spent.actorGates(id))
+	}
 	if c.time(1000); c.state(o) != Planned {
 		t.Errorf("a loan against Bitcoin is %s", c.state(o))
 	}

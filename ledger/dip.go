@@ -109,7 +109,7 @@ func (s *State) AtRisk(after AccountID, limit int) []AtRisk {
 // and also returns the value of its bad debt.
 func (s *State) exposure(a Account) (code Code, bad fixed.Int) {
 	legs, _ := s.legs(a, generous)
-	if b, err := backingOf(legs); err == nil && s.Version >= 3 && s.insolvent(legs, b) {
+	if b, err := backingOf(legs); err == nil && s.Version >= 3 && s.insolvent(a.ID, legs, b) {
 		bad = must(fixed.Sub(b.debt, b.supply))
 	}
 	// The pair that is tried has reliable prices if any has.

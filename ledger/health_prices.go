@@ -73,3 +73,10 @@ func (s *State) passGates(a Account, maxAge uint64, gate func(Health) Code) Code
 	}
 	return code
 }
+
+// needsStaleSupply reports whether an account's gates are PRICE_STALE only because supply was
+// left out. Unlike an outage of the prices that its debt depends on, its owner can arrange that.
+func (s *State) needsStaleSupply(id AccountID) bool {
+	counted := s.withoutStaleSupply(s.Accounts.at(id), s.Params.PriceMaxAge)
+	return s.fresh(counted, s.Params.PriceMaxAge) == OK && s.gates(id) == PriceStale
+}

@@ -113,3 +113,47 @@ func TestUnpricedDustLeavesClaimsComputable(t *testing.T) {
 		t.Errorf("claims of the lender and the borrower: %+v, %v", claims, err)
 	}
 }
+
+// The liquidator owes nothing. A stranger sent it 0.002 ICP, whose price has stopped since.
+func TestStaleDustDoesNotHoldUpLiquidatorsPayouts(t *testing.T) {
+	for _, dust := range []bool{false, true} {
+		c, liquidator, borrower := onFourChains(t), ethWallet(1), btcWallet(2)
+		if dust {
+			c.sendICP(accountOf(c.cluster, liquidator), "200000")
+		}
+		c.accepts(borrower, c.borrowUSDT("37000000000"))
+		c.settle()
+		c.later(900_000)
+		for range 7 {
+			c.prices("4000000000000", "250000000000", "100000000")
+		}
+		c.refreshFees()
+		c.accepts(liquidator, c.liquidate(borrower, "max", "", "0"))
+		o := c.withdrawBTC(liquidator, "50000000")
+		c.tick(2_000)
+		if o = c.s.Outflows.at(o.ID); o.State == Queued {
+			t.Errorf("dust %v: the withdrawal is not planned: %s", dust, c.s.planGates(o))
+		}
+	}
+}
+
+// The borrower holds dust whose price has stopped, and borrows the most just before an accrual.
+func TestBorrowThatWaitsForStaleSupplyPaysInterest(t *testing.T) {
+	c, _, borrower := withICP(t, 3, "200000", "5000000000000")
+	id := accountOf(c.cluster, borrower)
+	c.later(90 * 24 * hourMillis) // The treasury earns something.
+	c.deposit(id, "btc", PurposeSupply, "100000000")
+	c.refreshFees()
+	c.tick(15_000 - c.s.Millis%15_000 - 1)
+	before, next := c.s.Accounts.at(id).position("usdt.eth").Debt, c.s.NextOutflow
+	c.accepts(borrower, c.borrowUSDT(c.s.MaxBorrow(id, "usdt.eth").String()))
+	for i := 0; i < 30 && c.state(next) == Queued; i++ {
+		c.tick(1000)
+		c.later(hourMillis)
+		c.refreshFees()
+	}
+	o := c.s.Outflows.at(next)
+	if debt := c.s.Accounts.at(id).position("usdt.eth").Debt; o.State != Refunded || !before.Less(debt) {
+		t.Errorf("the borrow is %s, and the debt went from %s to %s shares", o.State, before, debt)
+	}
+}

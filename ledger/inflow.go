@@ -61,6 +61,9 @@ func (x *execution) inflow(m MemberID, f InflowFact) Code {
 		ID: f.ID, Chain: f.Chain, Asset: f.Asset, Address: f.Address, Account: w.Account,
 		Purpose: w.Purpose, Amount: f.Amount, Height: f.Height, Millis: s.Millis, State: s.Inflows.at(f.ID).State,
 	}
+	if s.Version >= 3 && in.State == InflowUndone {
+		in.Account = s.Inflows.at(f.ID).Account // It was taken back from this account, which may not be the address's own.
+	}
 	switch f.Chain {
 	case Bitcoin:
 		sats, _ := f.Amount.Uint64()
@@ -83,6 +86,7 @@ func (x *execution) inflow(m MemberID, f InflowFact) Code {
 			s.putActive(acc) // is not dropped while its coins are on their way
 		}
 		s.wait(f.Address+"/"+f.Asset, in.ID)
+		s.keepForDeposit(in)
 		x.emit(Event{Name: "inflow-waiting", Account: in.Account, Asset: in.Asset, Amount: in.Amount.String(), Note: in.ID})
 	}
 	return OK

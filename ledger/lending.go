@@ -272,6 +272,11 @@ func (s *State) borrowable(p Pool, amount fixed.Int) Code {
 // borrow mints DebtShares and reserves the amount for an outflow (spec: lending
 // §6.5).
 func (s *State) borrow(id AccountID, pool string, amount fixed.Int) (minted fixed.Int, code Code) {
+	return s.borrowBeside(id, pool, amount, false)
+}
+
+// borrowBeside is borrow. With ownSupply, the account may supply the asset that it borrows.
+func (s *State) borrowBeside(id AccountID, pool string, amount fixed.Int, ownSupply bool) (minted fixed.Int, code Code) {
 	a, p, code := s.book(id, pool)
 	if code != OK {
 		return minted, code
@@ -290,7 +295,7 @@ func (s *State) borrow(id AccountID, pool string, amount fixed.Int) (minted fixe
 	mint := c.MulDivCeil(amount, fixed.Ray, p.BorrowIndex)
 	total := c.MulDivCeil(c.Add(p.DebtShares, mint), p.BorrowIndex, fixed.Ray)
 	switch {
-	case !p.Param.SameAsset && !at.Supply.IsZero() && !own.Less(p.Param.SameAssetDust):
+	case !ownSupply && !p.Param.SameAsset && !at.Supply.IsZero() && !own.Less(p.Param.SameAssetDust):
 		return minted, SameAsset
 	case p.Cash.Less(amount):
 		return minted, NoLiquidity

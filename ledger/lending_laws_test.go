@@ -387,7 +387,7 @@ func writeOffLaw(after *State, a Account, l liquidation) error {
 	var c fixed.Calc
 	var has, owes, rounding fixed.Int
 	for _, g := range legs {
-		if owes = c.Add(owes, c.Int(g.debtValue(g.Debt))); g.LT > 0 {
+		if owes = c.Add(owes, c.Int(g.debtValue(g.Debt))); g.LT > 0 || after.Version >= 3 {
 			has = c.Add(has, c.Int(g.collValue(g.Supply)))
 		}
 	}

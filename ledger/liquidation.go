@@ -346,7 +346,10 @@ func (s *State) actorGates(id AccountID) Code {
 	if !a.indebted() {
 		return OK
 	}
-	return s.passGates(a, s.Params.LiquidationAge, Health.gate)
+	if code := s.passGates(a, s.Params.LiquidationAge, Health.gate); code != OK {
+		return code
+	}
+	return s.backedWithoutBrokenChains(id)
 }
 
 // writeOff recognises the debt of an account whose collateral is worth nothing
@@ -367,7 +370,7 @@ func (s *State) writeOff(id AccountID) (lost []BadDebt, code Code) {
 		if backed, err = backingOf(legs); err != nil {
 			return nil, Arith
 		}
-		if !s.insolvent(legs, backed) {
+		if !s.insolvent(id, legs, backed) {
 			return nil, OK
 		}
 	} else {

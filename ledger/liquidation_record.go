@@ -190,7 +190,7 @@ func (r LiquidationRecord) after(legs []leg, coll, debt int, z Seizure) (*fixed.
 	for _, b := range r.BadDebt {
 		lost[b.Pool] = b
 	}
-	backed, err := backingOf(legs)
+	backed, err := recordedBacking(legs, r.BadDebt)
 	for i, g := range left {
 		bad, ok := lost[g.Pool]
 		if !ok {
@@ -226,6 +226,9 @@ func (x *execution) liquidate(r Request) Code {
 		if amount.IsZero() {
 			return BelowMin
 		}
+	}
+	if code := x.refundBeforeWriteOff(r, amount); code != OK {
+		return code
 	}
 	borrower := hex16(r.Borrower)
 	before := x.s.View()

@@ -1,6 +1,10 @@
 package ledger
 
-import "github.com/coffer-network/coffer/ledger/fixed"
+import (
+	"slices"
+
+	"github.com/coffer-network/coffer/ledger/fixed"
+)
 
 // EventWrittenOff is the name of the event of a write-off without a liquidation. Its
 // Account is the borrower, and its Asset and Amount are the debt that was written off.
@@ -9,24 +13,40 @@ const EventWrittenOff = "debt-written-off"
 // backing is the part of an account's debt that its supply still covers.
 type backing struct{ supply, debt fixed.Int } // USD · 10⁸
 
-// backingOf values an account's debt and all supply that can become collateral, final or not.
+// backingOf values an account's debt and all of its supply, final or not. Supply that is no
+// collateral counts too, because the borrower could withdraw it once the debt is gone.
 func backingOf(legs []leg) (b backing, err error) {
 	var c fixed.Calc
 	for i := range legs {
 		l := &legs[i]
 		b.debt = c.Add(b.debt, c.Int(l.debtValue(l.Debt)))
-		if l.LT > 0 {
-			b.supply = c.Add(b.supply, c.Int(l.collValue(l.Supply)))
-		}
+		b.supply = c.Add(b.supply, c.Int(l.collValue(l.Supply)))
 	}
 	return b, c.Err()
+}
+
+// recordedBacking is the backing from which a recorded write-off follows. Before rules
+// version 3, debt was written off whole, and supply that was no collateral did not count.
+func recordedBacking(legs []leg, lost []BadDebt) (backing, error) {
+	if !slices.ContainsFunc(lost, func(b BadDebt) bool { return !b.Shares.IsZero() }) {
+		legs = slices.Clone(legs)
+		for i := range legs {
+			if legs[i].LT == 0 {
+				legs[i].Supply = fixed.Int{}
+			}
+		}
+	}
+	return backingOf(legs)
 }
 
 // insolvent reports whether an account with these legs has debt to write off under rules
 // version 3: its debt exceeds its supply, and what can be seized now is too little to pay
 // for a liquidation. While any supply is left, a position in a paused pool defers the
 // write-off, because a pause may mean that the pool's price is wrong.
-func (s *State) insolvent(legs []leg, b backing) bool {
+func (s *State) insolvent(id AccountID, legs []leg, b backing) bool {
+	if s.awaitsReturn(id, legs, b) {
+		return false
+	}
 	if b.supply.IsZero() {
 		return true
 	}
@@ -45,6 +65,45 @@ func (s *State) insolvent(legs []leg, b backing) bool {
 		}
 	}
 	return seizable.Less(minLeftover)
+}
+
+// awaitsReturn reports whether at least half of an account's shortfall comes from deposits
+// that were undone within reversalWindow blocks. They usually confirm again, and bonds that
+// had paid for them would not be repaid. A smaller reversal does not delay a real loss.
+func (s *State) awaitsReturn(id AccountID, legs []leg, b backing) bool {
+	var c fixed.Calc
+	var awaited fixed.Int
+	for i := range legs {
+		l := &legs[i]
+		if d, ok := s.ReversalDebts.get(id + "/" + l.Pool); ok && s.Tips.at(s.Pools.at(l.Pool).Chain).Height < d.Until {
+			awaited = c.Add(awaited, c.Int(l.debtValue(l.Debt.Min(c.Sub(d.Owed, d.WrittenOff)))))
+		}
+	}
+	return !awaited.IsZero() && !c.Add(b.supply, c.Add(awaited, awaited)).Less(b.debt)
+}
+
+// refundBeforeWriteOff refunds a borrower's queued withdrawals and borrows if the liquidation
+// would write off debt. Only that debt keeps them from passing the gates. The answer is HALTED
+// while one of them may have been paid in a history that the ledger does not know.
+func (x *execution) refundBeforeWriteOff(r Request, amount fixed.Int) Code {
+	s, borrower := x.s, hex16(r.Borrower)
+	if s.Version < 3 || s.Accounts.at(borrower).Outflows == 0 {
+		return OK
+	}
+	if l, code := s.View().liquidate(r.account, borrower, r.Pool, r.CollateralPool, amount); code != OK || len(l.BadDebt) == 0 {
+		return OK
+	}
+	for _, id := range s.Queue.keys() {
+		o := s.Outflows.row(id)
+		if o.Account != borrower || o.Kind == OutflowRefund {
+			continue
+		}
+		if s.quenching() || s.OutflowsHalt != "" && o.Binding != 0 {
+			return Halted
+		}
+		x.refund(*o, fixed.Int{}, true)
+	}
+	return OK
 }
 
 // excess is how many of the DebtShares in one pool are written off: the same fraction in
@@ -84,6 +143,7 @@ func (x *execution) bearBadDebt(borrower AccountID, lost []BadDebt) {
 type ReversalDebt struct {
 	Owed       fixed.Int `cbor:"1,keyasint"` // what the reversals left owed, less the deposits that came back
 	WrittenOff fixed.Int `cbor:"2,keyasint"` // the part of Owed that was written off
+	Until      uint64    `cbor:"3,keyasint"` // height of the chain until which the deposits are expected back
 }
 
 // noteReversalDebt records that a reversal made an account owe an amount.
@@ -92,8 +152,17 @@ func (s *State) noteReversalDebt(c *fixed.Calc, id AccountID, pool string, amoun
 		return
 	}
 	d := s.ReversalDebts.at(id + "/" + pool)
-	d.Owed = c.Add(d.Owed, amount)
+	d.Owed, d.Until = c.Add(d.Owed, amount), s.Tips.at(s.Pools.at(pool).Chain).Height+reversalWindow
 	s.ReversalDebts.put(id+"/"+pool, d)
+}
+
+// noteEarlierReversal records the debt of a deposit that was undone before rules version 3.
+// Those rules kept no record of it, so as much of the deposit counts as the account still owes.
+func (s *State) noteEarlierReversal(in Inflow) {
+	var c fixed.Calc
+	owed := c.MulDivCeil(s.Accounts.at(in.Account).position(in.Asset).Debt, s.Pools.at(in.Asset).BorrowIndex, fixed.Ray)
+	noted := owed.Min(s.ReversalDebts.at(in.Account + "/" + in.Asset).Owed)
+	s.noteReversalDebt(&c, in.Account, in.Asset, in.Amount.Min(must(c.Sub(owed, noted), c.Err())))
 }
 
 // noteWrittenOff records a write-off against the account's debt from reversals, if it has any.

@@ -69,10 +69,9 @@ func TestDebtWithoutCollateralIsWrittenOff(t *testing.T) {
 		c.tick(1000)
 		c.undo(f)
 		c.pay(c.payment())
+		c.mine(Bitcoin, reversalWindow)
 		c.refresh()
-		cmd := c.liquidate(w, "max", "", "0")
-		cmd.Pool, cmd.Amount = "btc", c.s.Grammar().MaxAmount("btc")
-		if code := c.ask(stranger, cmd); code != want {
+		if code := c.ask(stranger, c.writeOffOf(w, "btc")); code != want {
 			t.Fatalf("rules %d: %s, want %s", version, code, want)
 		}
 		if want != OK {
@@ -98,5 +97,139 @@ func TestLiquidationThatRepaysNothingIsRefused(t *testing.T) {
 	c, loan, code := liquidateDust(t, 3)
 	if code != NoCollateral || !c.s.supplyShares(loan, "eth").IsZero() {
 		t.Errorf("%s, and the empty account has %s wei", code, c.s.supplyShares(loan, "eth"))
+	}
+}
+
+// writeOffOf asks for the write-off of an account's debt in a pool, without repaying anything.
+func (c *cluster) writeOffOf(borrower wallet, pool string) address.Command {
+	cmd := c.liquidate(borrower, "max", "", "0")
+	cmd.Pool, cmd.Amount = pool, c.s.Grammar().MaxAmount(pool)
+	return cmd
+}
+
+func (c *cluster) holdsBTC(id AccountID) fixed.Int {
+	return must(fixed.Add(c.s.suppliedIn(id, "btc"), c.s.Suspense.at(id+"/btc").Amount))
+}
+
+// The deposit is undone while its withdrawal is still queued, so nothing has been lost yet.
+func TestWriteOffDoesNotReleaseQueuedWithdrawal(t *testing.T) {
+	c, _, _ := lent(t, underRules(3))
+	w, second := btcWallet(9), ethWallet(10)
+	id := c.open(w)
+	c.open(second)
+	f := c.inflowTo(id, "btc", PurposeSupply, "50000000")
+	c.all(KindInflow, f)
+	o := c.withdrawBTC(w, "50000000")
+	c.undo(f)
+	c.mine(Bitcoin, reversalWindow)
+	code := c.ask(second, c.writeOffOf(w, "btc"))
+	c.settle()
+	if p := c.s.Pools.at("btc"); c.state(o.ID) == Paid || !p.Deficit.IsZero() {
+		t.Errorf("write-off %s; the withdrawal is paid: %v; deficit %s", code, c.state(o.ID) == Paid, p.Deficit)
+	}
+}
+
+// Of a deposit that is undone, 0.49 BTC have left and 0.01 BTC are still queued.
+func TestWriteOffRefundsQueuedWithdrawal(t *testing.T) {
+	c, lender, _ := lent(t, underRules(3))
+	w := btcWallet(9)
+	id := c.open(w)
+	f := c.inflowTo(id, "btc", PurposeSupply, "50000000")
+	c.all(KindInflow, f)
+	c.withdrawBTC(w, "49000000")
+	c.tick(1000)
+	o := c.withdrawBTC(w, "1000000")
+	c.undo(f)
+	c.mine(Bitcoin, reversalWindow)
+	cmd := c.writeOffOf(w, "btc")
+	cmd.CollateralPool, cmd.MaxFee = "usdt.eth", c.s.Grammar().Amount("usdt.eth", "0")
+	c.accepts(lender, cmd)
+	if deficit := c.s.Pools.at("btc").Deficit; c.state(o.ID) != Refunded || !near(deficit, n("49000000")) {
+		t.Errorf("the withdrawal is %s, and the deficit is %s", c.state(o.ID), deficit)
+	}
+}
+
+func TestRecordedWriteOffOfEarlierRulesIgnoresSupplyThatIsNoCollateral(t *testing.T) {
+	legs := []leg{{Supply: n("5"), Low: n("1")}, {Debt: n("9"), High: n("1")}}
+	for want, lost := range map[string]BadDebt{"0": {Debt: n("9")}, "5": {Debt: n("4"), Shares: n("4")}} {
+		if b, err := recordedBacking(legs, []BadDebt{lost}); err != nil || b.supply != n(want) {
+			t.Errorf("%+v: a backing of %s, want %s: %v", lost, b.supply, want, err)
+		}
+	}
+}
+
+func TestSmallReversalDoesNotPostponeWriteOff(t *testing.T) {
+	c, liquidator, borrower := dipped(t, "3000000000000", underRules(3))
+	c.s.noteReversalDebt(&fixed.Calc{}, accountOf(c, borrower), "usdt.eth", n("100000000"))
+	c.accepts(liquidator, c.liquidate(borrower, "max", "", "0"))
+	if owed := c.s.owedIn(accountOf(c, borrower), "usdt.eth"); !owed.IsZero() {
+		t.Errorf("the borrower still owes %s", owed)
+	}
+}
+
+// Members stop accepting BTC as collateral. The borrower owes 20,000 USDT on 50,000 USD.
+func TestSupplyThatIsNoCollateralStillBacksDebt(t *testing.T) {
+	c, _, borrower := lent(t, underRules(3), quick)
+	second := ethWallet(10)
+	c.open(second)
+	c.accepts(borrower, c.borrowUSDT("20000000000"))
+	c.settle()
+	c.carried(Proposal{Kind: ProposeSet, Text: "no collateral", Changes: []Change{{"btc", "lt", "0"}, {"btc", "ltv", "0"}}})
+	for i := 0; i < 1000 && c.s.Pools.at("btc").Param.LT > 0; i++ {
+		c.tick(5_000)
+	}
+	if lt := c.s.Pools.at("btc").Param.LT; lt != 0 {
+		t.Fatalf("the threshold is %d", lt)
+	}
+	c.refreshFees()
+	code := c.ask(second, c.writeOffOf(borrower, "usdt.eth"))
+	if c.ask(borrower, c.payout(address.ActionWithdraw, "btc", "100000000", payeeBTC(1), "20000")) == OK {
+		t.Errorf("write-off %s; the borrower withdrew all collateral and left a deficit of %s", code, c.s.Pools.at("usdt.eth").Deficit)
+	}
+}
+
+// The deposit returns in the next block, so the pool has lost nothing.
+func TestBondsDoNotPayForOrdinaryReorganization(t *testing.T) {
+	c, _, operator := lent(t, underRules(3))
+	c.accepts(operator, c.lock(0, "btc", "60000000"))
+	bond := c.s.BondID(c.s.Epoch().Members[0].ID, "btc")
+	w, stranger := btcWallet(9), ethWallet(10)
+	id := c.open(w)
+	c.open(stranger)
+	f := c.inflowTo(id, "btc", PurposeSupply, "50000000")
+	c.all(KindInflow, f)
+	c.withdrawBTC(w, "50000000")
+	c.tick(1000)
+	c.undo(f)
+	if code := c.ask(stranger, c.writeOffOf(w, "btc")); code != NoCollateral {
+		t.Errorf("a write-off right after the reversal: %s", code)
+	}
+	f.Height, f.Block = c.s.Tips.at(Bitcoin).Height, "block-3"
+	c.all(KindInflow, f)
+	if left := c.s.suppliedIn(bond, "btc"); !near(left, n("60000000")) {
+		t.Errorf("the bond has %s of 60000000, and the treasury has %s", left, c.s.Pools.at("btc").TreasuryShares)
+	}
+}
+
+// The deposit is undone under rules 2, and confirms again under rules 3.
+func TestDepositUndoneUnderRules2IsCreditedOnce(t *testing.T) {
+	c, _, _ := lent(t, underRules(2))
+	w, second := btcWallet(9), ethWallet(10)
+	id := c.open(w)
+	c.open(second)
+	f := c.inflowTo(id, "btc", PurposeSupply, "50000000")
+	c.all(KindInflow, f)
+	c.withdrawBTC(w, "50000000")
+	c.tick(1000)
+	c.undo(f)
+	c.pay(c.payment())
+	c.voteRules3()
+	c.mine(Bitcoin, reversalWindow)
+	c.refresh()
+	c.accepts(second, c.writeOffOf(w, "btc"))
+	f.Height, f.Block = c.s.Tips.at(Bitcoin).Height, "block-3"
+	c.all(KindInflow, f)
+	if has := c.holdsBTC(id); !has.IsZero() {
+		t.Errorf("the owner was paid the deposit and has %s again; the deficit is %s", has, c.s.Pools.at("btc").Deficit)
 	}
 }

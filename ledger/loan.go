@@ -151,6 +151,7 @@ func (s *State) loanUnindexed(a Account, l Loan) bool {
 func (l Loan) borrow(id AccountID) payment {
 	return payment{
 		kind: OutflowBorrow, account: id, pool: l.Pool, amount: l.Amount, maxFee: l.MaxFee, to: must(address.SplitCAIP10(l.To)),
+		besideSupply: l.Pool != l.CollateralPool,
 	}
 }
 
@@ -266,10 +267,11 @@ func (x *execution) returnLoan(id AccountID, l Loan) Code {
 	if err != nil {
 		return Arith
 	}
+	suspended := x.s.Suspense.at(id + "/" + l.CollateralPool).Amount
 	for _, part := range []struct {
 		kind OutflowKind
 		held fixed.Int
-	}{{OutflowWithdraw, supplied}, {OutflowRefund, x.s.Suspense.at(id + "/" + l.CollateralPool).Amount}} {
+	}{{OutflowWithdraw, supplied}, {OutflowRefund, suspended}} {
 		if part.held.IsZero() {
 			continue
 		}
@@ -280,7 +282,9 @@ func (x *execution) returnLoan(id AccountID, l Loan) Code {
 			})
 			return code
 		})
-		if code != OK && code != BelowMin {
+		// Anybody can send dust, so the fee of the smaller part does not hold back the larger one.
+		dust := x.s.Version >= 3 && code == FeeTooHigh && part.held.Less(supplied.Max(suspended))
+		if code != OK && code != BelowMin && !dust {
 			return code
 		}
 	}

@@ -125,6 +125,8 @@ type payment struct {
 	maxFee  fixed.Int
 	to      address.CAIP10
 	refused bool // to is no address that can be paid, as Parse found
+
+	besideSupply bool // OutflowBorrow of a simple loan: from rules version 3 on, a gift of the asset is no SAME_ASSET
 }
 
 // payment is what a request asks to be paid.
@@ -177,7 +179,7 @@ func (x *execution) payOut(p payment) (Outflow, Code) {
 	var code Code
 	switch p.kind {
 	case OutflowBorrow:
-		o.Minted, code = s.borrow(p.account, p.pool, p.amount)
+		o.Minted, code = s.borrowBeside(p.account, p.pool, p.amount, p.besideSupply && s.Version >= 3)
 	case OutflowWithdraw:
 		o.Gross, code = s.withdraw(p.account, p.pool, p.amount, p.max)
 	case OutflowRefund:

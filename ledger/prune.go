@@ -18,6 +18,9 @@ const (
 	// ExpirySeconds; otherwise it is LIMIT. From rules version 3 on, one loan more takes
 	// the place of the oldest in the same way; before, it is always LIMIT.
 	maxIdle = 100_000
+	// crowdedIdle is the number of accounts never credited from which, under rules version 3,
+	// activity no longer renews one. Requests are free, so they could keep the table full.
+	crowdedIdle = maxIdle / 2
 	// maxPruned bounds what one 15 s beat drops.
 	maxPruned = 512
 	// MaxOpenLoans is how many simple loans may hold coins and not be settled
@@ -43,16 +46,38 @@ func idleKey(millis uint64, id AccountID) string { return fmt.Sprintf("%016x/%s"
 // putActive stores an account whose last activity is now. Whether it is idle may
 // have changed.
 func (s *State) putActive(a Account) {
-	if old := s.Accounts.at(a.ID); old.idle() {
+	old := s.Accounts.at(a.ID)
+	crowded := s.Version >= 3 && s.Idle.len() >= crowdedIdle
+	if old.idle() {
 		in, key := s.idleIn(old)
 		in.delete(key)
 	}
-	a.Active = s.Millis
+	if !crowded || !old.idle() || !a.idle() {
+		a.Active = s.Millis
+	}
 	if a.idle() {
 		in, key := s.idleIn(a)
 		in.put(key, a.ID)
 	}
 	s.Accounts.put(a.ID, a)
+}
+
+// keepForDeposit counts an idle account as credited as soon as the pool's minimum is on its
+// way to it, so that it is not dropped before the sweep. Less than that would be a cheap way
+// to make accounts permanent.
+func (s *State) keepForDeposit(in Inflow) {
+	if s.Version < 3 {
+		return
+	}
+	a := s.Accounts.at(in.Account)
+	if !a.idle() || in.Amount.Max(s.sum(s.Waiting.at(in.Address+"/"+in.Asset))).Less(s.Pools.at(in.Asset).Param.MinSupply) {
+		return
+	}
+	a.Credited = true
+	s.putActive(a)
+	if s.Loans.has(a.ID) {
+		s.resumeLoan(a.ID)
+	}
 }
 
 // room reports whether one more account may be opened, or one more loan.
@@ -70,6 +95,9 @@ func (s *State) room(loan bool) bool {
 		return true
 	}
 	_, id, _ := s.Idle.first()
+	if s.Version >= 3 {
+		return s.Accounts.at(id).Opened+s.Params.ExpirySeconds*1000 < s.Millis
+	}
 	return s.Accounts.at(id).Active+s.Params.ExpirySeconds*1000 < s.Millis
 }
 

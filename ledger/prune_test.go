@@ -134,3 +134,64 @@ func TestFreeAccountsListFewPayees(t *testing.T) {
 		}
 	}
 }
+
+// Requests that open nothing are not counted by the API's limit on openings.
+func TestFreeRequestsDoNotKeepAccountTableFull(t *testing.T) {
+	c, _, _ := lent(t, underRules(3))
+	c.broken = true // Check would walk all of them after every command.
+	flooder := ethWallet(50)
+	model := c.open(flooder)
+	c.later(24 * hourMillis)
+	c.accepts(flooder, address.Command{Action: address.ActionCancel})
+	for i := 0; c.s.Idle.len() < maxIdle; i++ { // The others are copies, for speed.
+		a := c.s.Accounts.at(model)
+		a.ID = fmt.Sprintf("%032x", i)
+		c.s.Accounts.put(a.ID, a)
+		c.s.Idle.put(idleKey(a.Active, a.ID), a.ID)
+	}
+	c.s.Accounts.fold()
+	c.tick(1000)
+	active := c.s.Accounts.at(model).Active
+	c.accepts(flooder, address.Command{Action: address.ActionCancel})
+	if c.s.Accounts.at(model).Active != active {
+		t.Error("a free request moved an empty account behind those that were opened later")
+	}
+	if code := c.ask(ethWallet(51), address.Command{Action: address.ActionOpenAccount}); code != OK {
+		t.Errorf("every empty account is a day old, and a newcomer gets %s", code)
+	}
+}
+
+// The collateral of the oldest loan has been counted, and waits for its sweep.
+func TestLoanWithCountedDepositIsNotEvicted(t *testing.T) {
+	c, _, _ := lent(t, underRules(3))
+	c.broken = true // Check would walk all of them after every command.
+	victim, flooder, g := ethWallet(49), btcWallet(50), c.s.Grammar()
+	text := c.loanText(victim, 1, func(a *address.Command) {
+		a.Collateral, a.CollateralPool, a.RefundTo = g.Amount("usdt.eth", "30000000000"), "usdt.eth", payee(payeeETH)
+		a.Amount, a.Pool, a.MaxFee = g.Amount("btc", "20000000"), "btc", g.Amount("btc", "20000")
+		a.To = must(address.SplitCAIP10(btcCAIP2 + ":" + payeeBTC(7)))
+	})
+	if code := c.run(Command{Intent: victim.sign(text)}); code != OK {
+		t.Fatal(code)
+	}
+	id := loanOf(c, victim, 1)
+	c.later(c.s.Params.ExpirySeconds * 1000)
+	c.refreshFees()
+	c.all(KindInflow, c.inflowTo(id, "usdt.eth", PurposeSupply, "30000000000"))
+	model := c.openLoan(flooder, 1)
+	for i := 0; c.s.IdleLoans.len() < maxIdle; i++ { // The others are copies, for speed.
+		a := c.s.Accounts.at(model)
+		a.ID = fmt.Sprintf("%032x", i)
+		c.s.Loans.put(a.ID, c.loan(model))
+		c.s.Accounts.put(a.ID, a)
+		c.s.IdleLoans.put(idleKey(c.loan(model).Until, a.ID), a.ID)
+	}
+	c.s.Accounts.fold()
+	c.run(Command{Intent: flooder.sign(c.loanText(flooder, 2))})
+	for range 3 {
+		c.settle()
+	}
+	if a := c.s.Accounts.at(id); !c.s.Loans.has(id) {
+		t.Errorf("the loan is gone; %s USDT lie in an account with %d wallets", c.s.suppliedIn(id, "usdt.eth"), len(a.Wallets))
+	}
+}

@@ -16,7 +16,23 @@ const conversionSlice = 1000
 // could panic must be a task. Steps that concern every account belong in convertAccount.
 func (x *execution) enterRules3() {
 	x.s.Converting = &Conversion{From: hex16([16]byte{})}
+	x.task("convert", (*execution).convertInflows)
 	x.task("convert", (*execution).convertAccounts)
+}
+
+// convertInflows records what rules version 3 keeps about deposits that are undone or on
+// their way. It cannot go in slices, because a write-off or an eviction may follow at once.
+// Nearly all deposits are only read.
+func (x *execution) convertInflows() {
+	for _, in := range x.s.Inflows.all() {
+		switch in.State {
+		case InflowUndone:
+			x.s.noteEarlierReversal(in)
+		case InflowWaiting, InflowSweeping:
+			x.s.keepForDeposit(in)
+		default:
+		}
+	}
 }
 
 // convertAccounts converts the next slice of accounts.

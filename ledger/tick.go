@@ -175,6 +175,9 @@ func (x *execution) refused(o Outflow) bool {
 	if failsForGood(code) {
 		x.refund(o, fixed.Int{}, true) // QUEUED: never planned, or proven unpaid
 	}
+	if code == PriceStale && x.s.needsStaleSupply(o.Account) {
+		x.s.stall(o.ID, StallTerms)
+	}
 	return code != OK
 }
 
@@ -196,6 +199,9 @@ func (s *State) planGates(o Outflow) Code {
 		return OK
 	}
 	if a := s.Accounts.at(o.Account); a.Liquidated != 0 && s.Millis-a.Liquidated < s.Params.LiquidatorSec*1000 {
+		if s.Version >= 3 {
+			a.Positions = nil // Anybody can send it dust, and its gates check the prices that its debt depends on.
+		}
 		if code := s.fresh(a, s.Params.PriceMaxAge, o.Asset); code != OK {
 			return code
 		}
