@@ -18,7 +18,7 @@ type Stall uint8
 
 const (
 	StallCaps  Stall = 1 // it had to wait for an outflow cap
-	StallTerms Stall = 2 // its Max fee was too low, or a payment to its payee would fail
+	StallTerms Stall = 2 // its Max fee was too low, a payment to its payee would fail, or its gates need supply whose price is stale
 )
 
 const (

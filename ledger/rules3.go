@@ -24,13 +24,15 @@ func (x *execution) enterRules3() {
 // their way. It cannot go in slices, because a write-off or an eviction may follow at once.
 // Nearly all deposits are only read.
 func (x *execution) convertInflows() {
+	summed := map[string]bool{} // any amount of dust may wait at an address, and is added up once
 	for _, in := range x.s.Inflows.all() {
-		switch in.State {
-		case InflowUndone:
+		switch key := in.Address + "/" + in.Asset; {
+		case in.State == InflowUndone:
 			x.s.noteEarlierReversal(in)
-		case InflowWaiting, InflowSweeping:
+		case in.State != InflowWaiting && in.State != InflowSweeping:
+		case !summed[key] || !in.Amount.Less(x.s.Pools.row(in.Asset).Param.MinSupply):
+			summed[key] = true
 			x.s.keepForDeposit(in)
-		default:
 		}
 	}
 }
