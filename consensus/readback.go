@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"sync"
 	"time"
@@ -43,18 +42,11 @@ func (k *sink) readBack() error {
 
 // load decodes the state in a snapshot file, discards it, and returns the file's metadata.
 func (s *snapshots) load(path string) (fileMeta, error) {
-	f, err := os.Open(path)
+	f, meta, err := openBody(path)
 	if err != nil {
-		return fileMeta{}, err
+		return meta, err
 	}
 	defer f.Close()
-	meta, err := readMeta(f)
-	if err != nil {
-		return meta, err
-	}
-	if _, err := f.Seek(metaPage, io.SeekStart); err != nil {
-		return meta, err
-	}
 	_, err = s.c.readBody(bufio.NewReaderSize(f, 1<<20), meta.Stream)
 	return meta, err
 }

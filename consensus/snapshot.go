@@ -228,19 +228,28 @@ func openSnapshots(dir string, c *Consensus) (*snapshots, error) {
 func (s *snapshots) path(id string) string        { return filepath.Join(s.dir, id+".snap") }
 func (s *snapshots) headersPath(id string) string { return filepath.Join(s.dir, id+".heads") }
 
-func (s *snapshots) verify(path string) (fileMeta, error) {
+// openBody reads a snapshot file's metadata and returns the file positioned at its body.
+func openBody(path string) (*os.File, fileMeta, error) {
 	f, err := os.Open(path)
 	if err != nil {
-		return fileMeta{}, err
+		return nil, fileMeta{}, err
 	}
-	defer f.Close()
 	meta, err := readMeta(f)
+	if err == nil {
+		_, err = f.Seek(metaPage, io.SeekStart)
+	}
+	if err != nil {
+		return nil, meta, errors.Join(err, f.Close())
+	}
+	return f, meta, nil
+}
+
+func (s *snapshots) verify(path string) (fileMeta, error) {
+	f, meta, err := openBody(path)
 	if err != nil {
 		return meta, err
 	}
-	if _, err := f.Seek(metaPage, io.SeekStart); err != nil {
-		return meta, err
-	}
+	defer f.Close()
 	hash := sha256.New()
 	n, err := io.Copy(hash, f)
 	if err != nil {
