@@ -143,13 +143,15 @@ func (s *State) bitcoinPlan(vault Watch, heir string, pays []recipient, waiting 
 		return change >= dustSats+kvb(spendVB(vault.Address)) || change > maxNoChange
 	}
 	// Change that goes to the miners is the pool's loss, and a client can choose it. From rules
-	// version 3 on, the smallest further coins make it worth keeping.
-	for _, k := range slices.Backward(spare) {
-		if s.Version < 3 || sum == gross || worthKeeping(sum-gross) || len(picked) >= maxInputs {
-			break
-		}
-		if !slices.Contains(picked, k) {
-			pick(k)
+	// version 3 on, one further coin makes it worth keeping: the smallest that does so alone,
+	// because the payees pay for every input and a stranger can deposit many tiny coins.
+	unpicked := func(k Coin) bool { return !slices.Contains(picked, k) }
+	if s.Version >= 3 && sum > gross && !worthKeeping(sum-gross) && len(picked) < maxInputs {
+		for _, k := range slices.Backward(spare) {
+			if worthKeeping(sum-gross+k.Sats) && unpicked(k) {
+				pick(k)
+				break
+			}
 		}
 	}
 	if len(picked) > maxInputs {
@@ -168,7 +170,8 @@ func (s *State) bitcoinPlan(vault Watch, heir string, pays []recipient, waiting 
 	if worthKeeping(change) {
 		parts = changeParts(vault, change, len(spare)-len(picked))
 		if waiting > 0 {
-			parts = max(parts, contendedParts(change, spare[min(len(picked), len(spare)):], waiting))
+			left := slices.DeleteFunc(slices.Clone(spare), func(k Coin) bool { return !unpicked(k) })
+			parts = max(parts, contendedParts(change, left, waiting))
 		}
 	}
 	var topUp uint64 // Without a further coin, the payees pay what the change lacks to be relayed.
@@ -477,18 +480,22 @@ func (s *State) Quote(asset, to string, gross fixed.Int) (fee, suggested fixed.I
 		if c.Taproot {
 			vsize = bitcoinVSize(1, 1, 34, taprootScript)
 		}
+		var topUp uint64
 		if sats, ok := gross.Uint64(); ok {
 			role := address.RoleMinter
 			if s.boosts(Outflow{Asset: a.ID, Account: "any", Gross: gross}) {
 				role = address.RolePool
 			}
 			if vault, ok := s.Vault(Bitcoin, role); ok {
-				if tx, _, code := s.bitcoinPlan(vault, "", []recipient{{to, sats}}, 0); code == OK {
+				if tx, fees, code := s.bitcoinPlan(vault, "", []recipient{{to, sats}}, 0); code == OK {
 					vsize = tx.vsize()
+					if paid, _ := fees[0].Uint64(); paid > tx.Fee {
+						topUp = paid - tx.Fee
+					}
 				}
 			}
 		}
-		return fixed.New((vsize*rate.Rate + 999) / 1000), fixed.New((vsize*min(c.MaxRate, quoteRoom*rate.Rate) + 999) / 1000), OK
+		return fixed.New((vsize*rate.Rate+999)/1000 + topUp), fixed.New((vsize*min(c.MaxRate, quoteRoom*rate.Rate)+999)/1000 + topUp), OK
 	}
 	if a.numbered() {
 		cost, code := s.usualCost(a)

@@ -28,7 +28,7 @@ func TestSmallChangeCostsThePoolNothing(t *testing.T) {
 			if p := c.s.Pools.at(btcAsset); !p.FeeLosses.IsZero() || p.Frozen {
 				t.Errorf("change %d, other coin %v: the pool lost %s sat; frozen: %v", change, otherCoin, p.FeeLosses, p.Frozen)
 			}
-			if fee := c.s.Outflows.at(b.Outflows[0]).Fee; otherCoin && fee != quoted {
+			if fee := c.s.Outflows.at(b.Outflows[0]).Fee; fee != quoted {
 				t.Errorf("change %d: the user paid %s sat, and was quoted %s", change, fee, quoted)
 			}
 			var held uint64
@@ -41,5 +41,25 @@ func TestSmallChangeCostsThePoolNothing(t *testing.T) {
 				t.Errorf("change %d, other coin %v: custody holds %d sat, the books say %s", change, otherCoin, held, books)
 			}
 		}
+	}
+}
+
+// A stranger leaves a coin just above a round amount, and many coins that cost more to spend than they are worth.
+func TestDustCoinsDoNotRaiseTheFeeOfAnotherPayout(t *testing.T) {
+	c, _, w := lent(t, func(g *Genesis) { g.Chains[0].MaxRate = 200_000 })
+	c.feeRate(Bitcoin, 70_000, 0)
+	_, maxFee, _ := c.s.Quote(btcAsset, payeeBTC(1), n("1000000"))
+	stranger := c.open(btcWallet(9))
+	c.deposit(stranger, btcAsset, PurposeSupply, "1000001")
+	for range 20 {
+		c.deposit(stranger, btcAsset, PurposeSupply, "546")
+	}
+	c.feeRate(Bitcoin, 70_000, 0)
+
+	out := c.s.NextOutflow
+	c.accepts(w, c.payout(address.ActionWithdraw, btcAsset, "1000000", payeeBTC(1), maxFee.String()))
+	c.tick(1_000)
+	if o := c.s.Outflows.at(out); o.State != Planned {
+		t.Errorf("the payout is %s with stall %d", o.State, o.Stall)
 	}
 }
