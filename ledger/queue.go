@@ -17,8 +17,8 @@ import (
 type Stall uint8
 
 const (
-	StallCaps  Stall = 1 // it had to wait for an outflow cap
-	StallTerms Stall = 2 // its Max fee was too low, a payment to its payee would fail, or its gates need supply whose price is stale
+	StallCaps  Stall = 1 // it had to wait for an outflow cap, or for the price of supply that its gates need
+	StallTerms Stall = 2 // its Max fee was too low, or a payment to its payee would fail
 )
 
 const (

@@ -379,3 +379,23 @@ func TestExpiredBorrowPaysInterest(t *testing.T) {
 		t.Errorf("the pool's cash was held for 40 minutes and no interest is owed; treasury shares went from %s to %s", treasury, c.s.Pools.at("usdc.sol").TreasuryShares)
 	}
 }
+
+// A gift of a second asset must not turn an outage of the collateral's price into the borrower's fault.
+func TestPayoutKeepsItsRankDuringAPriceOutage(t *testing.T) {
+	x, w := onFourChains(t), btcWallet(3)
+	c := x.cluster
+	c.deposit(c.open(w), "btc", PurposeSupply, "100000000")
+	x.supplied(w, "usdc.sol", "20000000", markerFor+10_000)
+	x.time(15_000)
+	c.refreshFees()
+	out := c.s.NextOutflow
+	c.accepts(w, c.borrowUSDT("20000000000"))
+
+	price := c.s.Prices.at("btc")
+	price.Millis = 1
+	c.s.Prices.put("btc", price)
+	c.tick(1000)
+	if o := c.s.Outflows.at(out); o.State != Queued || o.Stall == StallTerms {
+		t.Errorf("the borrow is %s with stall %d", o.State, o.Stall)
+	}
+}

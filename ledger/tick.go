@@ -176,7 +176,7 @@ func (x *execution) refused(o Outflow) bool {
 		x.refund(o, fixed.Int{}, true) // QUEUED: never planned, or proven unpaid
 	}
 	if code == PriceStale && x.s.needsStaleSupply(o.Account) {
-		x.s.stall(o.ID, StallTerms)
+		x.s.stall(o.ID, StallCaps) // It may be an ordinary outage, so the payout keeps its rank.
 	}
 	return code != OK
 }
