@@ -302,6 +302,7 @@ func refusedToPay(t *testing.T, reached map[ledger.Code]bool) {
 	s := newScene(t, reached, apitest.NewWithKeys(t))
 	btc, eth, p2tr := s.wallet.SignerBTC(), s.wallet.SignerETH(), s.wallet.SignerP2TR()
 	id, lender := s.account(btc, "btc", 100_000_000), s.account(eth, "usdt.eth", 100_000_000_000)
+	const supplied = "99999355000" // The lender's deposit less the fee for its sweep.
 	empty := s.account(p2tr, "", 0)
 	withdraw := func(units string) address.Command {
 		return s.payment(address.ActionWithdraw, "usdt.eth", units, "900000000", toPayee)
@@ -322,10 +323,10 @@ func refusedToPay(t *testing.T, reached map[ledger.Code]bool) {
 		{name: "more than the pool has", cmd: s.borrow("100000000001"), code: ledger.NoLiquidity, limit: "100000000000", found: "100000000001", pool: "usdt.eth"},
 		{name: "borrow", cmd: s.borrow("45000000000"), code: ledger.HealthFactor, limit: "1000000000000000000", found: "888888888888888888"},
 		{name: "borrow", cmd: s.borrow("38000000000"), code: ledger.MaxLTV, limit: "7500", found: "7600"},
-		{name: "borrow of one's own", by: eth, cmd: s.borrow("1000000000"), code: ledger.SameAsset, limit: "0", found: "100000000000", pool: "usdt.eth"},
+		{name: "borrow of one's own", by: eth, cmd: s.borrow("1000000000"), code: ledger.SameAsset, limit: "0", found: supplied, pool: "usdt.eth"},
 		{name: "borrow on nothing", account: empty, by: p2tr, cmd: s.borrow("1000000000"), code: ledger.NoCollateral},
-		{name: "withdraw", by: eth, cmd: withdraw("100000000001"), code: ledger.InsufficientBalance, limit: "100000000000", found: "100000000001"},
-		{name: "withdraw of all that can be written", by: eth, cmd: withdraw(most(6)), code: ledger.InsufficientBalance, limit: "100000000000", found: most(6)},
+		{name: "withdraw", by: eth, cmd: withdraw("100000000001"), code: ledger.InsufficientBalance, limit: supplied, found: "100000000001"},
+		{name: "withdraw of all that can be written", by: eth, cmd: withdraw(most(6)), code: ledger.InsufficientBalance, limit: supplied, found: most(6)},
 		{name: "claim of nothing", by: btc, cmd: address.Command{Action: address.ActionClaim, Pool: "btc", To: btc.ID(), MaxFee: s.grammar.Amount("btc", "9000")}, code: ledger.InsufficientBalance, limit: "1", found: "0"},
 		{name: "cancel of nobody's", cmd: address.Command{Action: address.ActionCancelOutflow, Outflow: 999_999}, code: ledger.UnknownOutflow},
 		{name: "repay from supply", cmd: address.Command{Action: address.ActionRepayFromSupply, Pool: "btc", Amount: s.grammar.MaxAmount("btc")}, code: ledger.NoDebt},
@@ -544,9 +545,10 @@ func refusedByWallets(t *testing.T, reached map[ledger.Code]bool) {
 	s.refuse(refusal{name: "borrow", account: id, by: btc, cmd: s.borrow("1000000000"), code: ledger.DestinationNotList})
 }
 
-// refusedWhileFull fills the ledger with as many open outflows as it takes.
+// refusedWhileFull fills the ledger with as many open outflows as it takes. Only rules 1 and 2
+// have this limit for all assets together.
 func refusedWhileFull(t *testing.T, reached map[ledger.Code]bool) {
-	s := newScene(t, reached, apitest.NewWithKeys(t))
+	s := newScene(t, reached, apitest.NewWithKeys(t, func(g *ledger.Genesis) { g.Version = 2 }))
 	btc, eth := s.wallet.SignerBTC(), s.wallet.SignerETH()
 	id := s.account(btc, "btc", 100_000_000)
 	s.account(eth, "usdt.eth", 100_000_000_000)
