@@ -295,8 +295,8 @@ func (d *demo) swept(ctx context.Context, s *Step, in client.Inflow) error {
 	if err != nil {
 		return err
 	}
-	if got.String() != in.Amount {
-		return fmt.Errorf("the sweep %s brought %s, credited were %s", o.TxID, got, in.Amount)
+	if got.String() != sentAs(in) {
+		return fmt.Errorf("the sweep %s brought %s, but %s were credited after a fee of %s", o.TxID, got, in.Amount, in.Fee)
 	}
 	return d.ethereumSigners(ctx, s, o)
 }
