@@ -236,8 +236,14 @@ func TestPlantedMistakesAreFound(t *testing.T) {
 		"credits what nobody sent":          {mistakes{claim: madeUp}, "not on the chain", 2},
 		"a replica passes over a command":   {mistakes{skip: func(m *member, h uint64) bool { return m.i == 2 && h == 150 }}, "diverges", 2},
 		"a replica differs where no head looks": {mistakes{skip: func(m *member, h uint64) bool {
-			if m.i == 2 && h == 600 { // after the first epoch has opened, which computes a root
-				m.state.RootHeight++
+			// A state root would expose the difference, so it exists only between roots, and only
+			// after the first epoch has opened, which computes one too.
+			if m.i == 2 && h >= 600 {
+				const mark = 1 << 60
+				m.state.RootHeight &^= mark
+				if m.s.log.headers[h-1].Root == (ledger.Hash{}) {
+					m.state.RootHeight |= mark
+				}
 			}
 			return false
 		}}, "differs from the reference", 2},
@@ -252,9 +258,6 @@ func TestPlantedMistakesAreFound(t *testing.T) {
 				if err != nil && slices.ContainsFunc([]string{ledger.CauseForeignSpend, ledger.CauseUnplanned, ledger.CauseAnchorConsumed},
 					func(cause string) bool { return strings.Contains(err.Error(), cause) }) {
 					continue // the ledger noticed before the auditor had an occasion
-				}
-				if err != nil && c.skip != nil && strings.Contains(err.Error(), "diverges") {
-					continue // a state root showed the difference before the replicas were compared
 				}
 				if err != nil && !strings.Contains(err.Error(), "not at rest") {
 					t.Fatalf("found something else: %v", err)
