@@ -33,7 +33,7 @@ type State struct {
 	Pools    Pools                    `cbor:"15,keyasint"` // by pool id, which is the asset id
 	Accounts Accounts                 `cbor:"16,keyasint"`
 	Suspense table[string, Suspended] `cbor:"17,keyasint"` // "account/asset"
-	Inflows  table[string, Inflow]    `cbor:"18,keyasint"` // counted ones, by id
+	Inflows  Inflows                  `cbor:"18,keyasint"` // counted ones, by id
 	Watched  Watches                  `cbor:"19,keyasint"` // "chain/address" of ours
 
 	Outflows     Outflows             `cbor:"20,keyasint"`
