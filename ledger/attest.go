@@ -250,6 +250,9 @@ func (x *execution) closeRound(asset string, round uint64) bool {
 	}
 	if had {
 		n = s.suspect(old, n)
+		if s.Millis-old.Millis > s.Params.LiquidationAge*1000 {
+			s.extendGrace(asset)
+		}
 	}
 	past := s.Rounds.at(asset).Past
 	n = s.alert(old, n, past)

@@ -48,11 +48,11 @@ func TestEveryPaymentKindOnNumberedChains(t *testing.T) {
 			pays(lender, address.ActionWithdraw, tc.amount, OutflowWithdraw)
 			pays(borrower, address.ActionBorrow, tc.amount, OutflowBorrow)
 
-			// An account cannot supply an asset that it owes, so this deposit is held in suspense.
-			c.all(KindInflow, c.inflowTo(accountOf(c.cluster, borrower), tc.asset, PurposeSupply, tc.amount))
+			c.carried(stop(tc.asset, FlagFrozen)) // The next deposit is held in suspense.
+			c.all(KindInflow, c.inflowTo(accountOf(c.cluster, lender), tc.asset, PurposeSupply, tc.amount))
 			c.time(1000)
 			c.lands(c.payment(), tc.cost)
-			pays(borrower, address.ActionClaim, "0", OutflowRefund)
+			pays(lender, address.ActionClaim, "0", OutflowRefund)
 		})
 	}
 }
@@ -60,8 +60,7 @@ func TestEveryPaymentKindOnNumberedChains(t *testing.T) {
 // A token deposit that is held in suspense is refunded on Ethereum.
 func TestTokenRefundOnEthereum(t *testing.T) {
 	c, _, borrower := lent(t)
-	c.accepts(borrower, c.borrowUSDT("1000000000"))
-	c.settle()
+	c.carried(stop("usdt.eth", FlagFrozen))
 	c.deposit(accountOf(c, borrower), "usdt.eth", PurposeSupply, "500000000")
 	c.refresh()
 	id := c.s.NextOutflow

@@ -25,8 +25,15 @@ func (x *execution) noteDips() {
 			s.Dips.put(id, Dip{Since: s.Millis, Round: s.newestRound(s.Accounts.at(id))})
 		}
 	}
+	var queued queuedPayouts
 	for _, id := range s.Dips.keys() {
-		if _, found := slices.BinarySearch(below, id); !found {
+		_, found := slices.BinarySearch(below, id)
+		if s.Version >= 3 {
+			x.containedTask("protection", func(x *execution) { x.protect(id, &queued) })
+			h, code := s.weighAccount(s.Accounts.at(id), asClosed)
+			found = found && code == OK && !h.Healthy() // It may have been rescued.
+		}
+		if !found {
 			s.Dips.delete(id)
 		}
 	}
@@ -84,6 +91,8 @@ type AtRisk struct {
 // limit of them, each weighed at ledger time by the functions of liquidate.
 func (s *State) AtRisk(after AccountID, limit int) []AtRisk {
 	v := s.synced("")
+	v.Suspense = s.Suspense
+	var queued queuedPayouts
 	var out []AtRisk
 	for id, d := range s.Dips.From(after) {
 		if id == after {
@@ -96,7 +105,7 @@ func (s *State) AtRisk(after AccountID, limit int) []AtRisk {
 		h, code := v.weighAccount(a, asClosed)
 		r := AtRisk{Account: id, HF: h.HF, DebtValue: h.DebtValue, CollValue: h.CollValue, Since: d.Since, Code: code}
 		if code == OK {
-			if r.Code, r.BadDebt = v.exposure(a); r.Code == OK && h.Healthy() {
+			if r.Code, r.BadDebt = v.exposure(a, &queued); r.Code == OK && h.Healthy() {
 				r.Code = Healthy
 			}
 		}
@@ -107,7 +116,7 @@ func (s *State) AtRisk(after AccountID, limit int) []AtRisk {
 
 // exposure is OK if spared lets some request liquidate the account or write its debt off,
 // and also returns the value of its bad debt.
-func (s *State) exposure(a Account) (code Code, bad fixed.Int) {
+func (s *State) exposure(a Account, queued *queuedPayouts) (code Code, bad fixed.Int) {
 	legs, _ := s.legs(a, generous)
 	if b, err := backingOf(legs); err == nil && s.Version >= 3 && s.insolvent(a.ID, legs, b) {
 		bad = must(fixed.Sub(b.debt, b.supply))
@@ -123,7 +132,7 @@ func (s *State) exposure(a Account) (code Code, bad fixed.Int) {
 			collPool = l.Pool
 		}
 	}
-	if code = s.spared(a, debtPool, collPool); code != OK {
+	if code = s.spared(a, debtPool, collPool, queued); code != OK {
 		return code, fixed.Int{}
 	}
 	return OK, bad

@@ -90,6 +90,10 @@ type Params struct {
 	InsuranceBps     uint64      `cbor:"28,keyasint"` // of reserve-factor income, swept to the insurance account
 	Insurance        []AccountID `cbor:"29,keyasint"` // may cover deficits; the first earns the sweep. At most MaxInsurance
 
+	// OutageGraceSeconds is how long nobody is liquidated after an outage, a halt or the pause of a
+	// pool (protection.go), from rules version 3 on. 0: two hours.
+	OutageGraceSeconds uint64 `cbor:"70,keyasint,omitempty" toml:",omitempty"`
+
 	// External bonds (external.go), from rules version 2 on. 0: no limit.
 	Guardians      []string `cbor:"60,keyasint,omitempty" toml:",omitempty"` // x-only keys, ascending, that can slash them
 	GuardianQuorum uint64   `cbor:"61,keyasint,omitempty" toml:",omitempty"` // so many together

@@ -78,6 +78,9 @@ func (g Genesis) Validate() error {
 	if p := g.Params; g.Version < 2 && (len(p.Guardians)+int(p.TheftCoverBps+p.LossCoverBps) > 0 || p.DepositorVeto) {
 		return errors.New("guardians, coverage and the depositors' veto come with rules version 2")
 	}
+	if g.Version < 3 && g.Params.OutageGraceSeconds != 0 {
+		return errors.New("the grace period after an outage needs rules version 3")
+	}
 	return g.Params.Validate()
 }
 
@@ -195,6 +198,8 @@ func (p Params) validatePolicy() error {
 		return fmt.Errorf("first-dip grace of %d s, want 0 or %d to %d", p.FirstDipSeconds, minFirstDipSeconds, maxFirstDipSeconds)
 	case p.RepayGraceSec > maxRepayGraceSec:
 		return fmt.Errorf("repay grace of %d s, at most %d", p.RepayGraceSec, maxRepayGraceSec)
+	case p.OutageGraceSeconds > MaxDelayMillis/1000:
+		return fmt.Errorf("grace period of %d s after an outage, at most %d", p.OutageGraceSeconds, MaxDelayMillis/1000)
 	case p.LiquidatorSec > maxLiquidatorSec:
 		return fmt.Errorf("gates on liquidators for %d s, at most %d", p.LiquidatorSec, maxLiquidatorSec)
 	case p.FreezeDeficitBps > maxFreezeDeficitBps:

@@ -138,6 +138,13 @@ func (s *State) leg(a Account, at Position, price Price, how pricing) (leg, erro
 			l.Collateral = l.Collateral.Min(left)
 		}
 	}
+	if how == cautious && err == nil && s.Ceilings.len() > 0 {
+		if shares, limited := s.Ceilings.get(at.Pool + "/" + a.ID); limited {
+			var most fixed.Int
+			most, err = fixed.MulDivFloor(shares, p.SupplyIndex, fixed.Ray)
+			l.Collateral = l.Collateral.Min(most)
+		}
+	}
 	return l, err
 }
 

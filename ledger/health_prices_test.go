@@ -123,7 +123,7 @@ func TestStaleDustDoesNotHoldUpLiquidatorsPayouts(t *testing.T) {
 		}
 		c.accepts(borrower, c.borrowUSDT("37000000000"))
 		c.settle()
-		c.later(900_000)
+		c.runFor(900) // ICP gets no price meanwhile.
 		for range 7 {
 			c.prices("4000000000000", "250000000000", "100000000")
 		}

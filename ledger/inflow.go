@@ -105,6 +105,9 @@ func (x *execution) creditPart(in Inflow, anySize bool) {
 	in.State = InflowCredited
 	s.Seen.delete(seenKey(in.Account, in.ID))
 	in.Account = s.beneficiary(in.Account)
+	if !repays && s.repaysInstead(in, anySize) {
+		repays, in.Purpose = true, PurposeRepay
+	}
 	before := s.supplyShares(in.Account, in.Asset)
 	var reason string
 	left := in.Amount
@@ -139,6 +142,7 @@ func (x *execution) creditPart(in Inflow, anySize bool) {
 	s.Inflows.put(in.ID, in)
 	x.emit(Event{Name: "credited", Account: in.Account, Asset: in.Asset, Amount: used.String(), Note: in.ID + " " + reason})
 	s.countFeeAsCollateral(in)
+	x.depositCredited(in)
 	x.loanCoins(in.Account)
 }
 

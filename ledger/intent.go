@@ -167,12 +167,16 @@ func (x *execution) repayFromSupply(r Request) Code {
 			return Malformed
 		}
 	}
-	paid, code := x.s.repayFromSupply(r.account, r.Pool, amount, r.Amount.Max)
+	return x.repayOwnDebt(r.account, r.Pool, amount, r.Amount.Max)
+}
+
+func (x *execution) repayOwnDebt(id AccountID, pool string, amount fixed.Int, all bool) Code {
+	paid, code := x.s.repayFromSupply(id, pool, amount, all)
 	if code != OK {
 		return code
 	}
 	x.s.refreshRates()
-	x.emit(Event{Name: "repaid-from-supply", Account: r.account, Asset: r.Pool, Amount: paid.String()})
+	x.emit(Event{Name: "repaid-from-supply", Account: id, Asset: pool, Amount: paid.String()})
 	return OK
 }
 

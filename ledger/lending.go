@@ -57,24 +57,9 @@ func (s *State) creditSupply(id AccountID, pool string, amount fixed.Int, left b
 	at := a.position(pool)
 	var c fixed.Calc
 	minted := c.MulDivFloor(amount, fixed.Ray, p.SupplyIndex)
-	total := c.MulDivFloor(c.Add(c.Add(p.SupplyShares, p.TreasuryShares), minted), p.SupplyIndex, fixed.Ray)
-	if c.Err() != nil {
-		return "", Arith
-	}
-	var why Code
-	switch {
-	case p.Paused:
-		why = Paused
-	case p.Frozen:
-		why = Frozen
-	case !left && (amount.Less(p.Param.MinSupply) || minted.IsZero()):
-		why = BelowMin
-	case !p.Param.SupplyCap.IsZero() && p.Param.SupplyCap.Less(total):
-		why = SupplyCap
-	case !p.Param.SameAsset && !at.Debt.IsZero():
-		why = SameAsset
-	case !left && s.uncovered(s.Params.TheftCoverBps, func() uint64 { return s.theftCoverWith(pool, amount) }) != OK:
-		why = Uncovered
+	why, code := s.supplyRefusal(at, p, amount, left)
+	if code != OK {
+		return "", code
 	}
 	if why != "" {
 		s.Accounts.put(id, a)
@@ -89,6 +74,47 @@ func (s *State) creditSupply(id AccountID, pool string, amount fixed.Int, left b
 	p.SupplyShares = c.Add(p.SupplyShares, minted)
 	p.Cash = c.Add(p.Cash, amount)
 	return "", s.store(&c, a, at, p)
+}
+
+// supplyRefusal is why an amount cannot be added to a position's supply, or empty if it can.
+func (s *State) supplyRefusal(at Position, p Pool, amount fixed.Int, left bool) (why, code Code) {
+	var c fixed.Calc
+	minted := c.MulDivFloor(amount, fixed.Ray, p.SupplyIndex)
+	total := c.MulDivFloor(c.Add(c.Add(p.SupplyShares, p.TreasuryShares), minted), p.SupplyIndex, fixed.Ray)
+	switch {
+	case c.Err() != nil:
+		return "", Arith
+	case p.Paused:
+		why = Paused
+	case p.Frozen:
+		why = Frozen
+	case !left && (amount.Less(p.Param.MinSupply) || minted.IsZero()):
+		why = BelowMin
+	case !p.Param.SupplyCap.IsZero() && p.Param.SupplyCap.Less(total):
+		why = SupplyCap
+	case !p.Param.SameAsset && !at.Debt.IsZero():
+		why = SameAsset
+	case !left && s.coverRefuses(p, amount) != OK:
+		why = Uncovered
+	}
+	return why, OK
+}
+
+// coverRefuses is COVERAGE if bonds would not cover enough of the pool with the amount added.
+func (s *State) coverRefuses(p Pool, amount fixed.Int) Code {
+	return s.uncovered(s.Params.TheftCoverBps, func() uint64 { return s.theftCoverWith(p.Param.Asset, amount) })
+}
+
+// repaysInstead reports whether a deposit to a supply address repays debt. From rules version 3
+// on it does if the account owes the asset and the deposit would otherwise be set aside.
+func (s *State) repaysInstead(in Inflow, anySize bool) bool {
+	at := s.Accounts.at(in.Account).position(in.Asset)
+	if s.Version < 3 || at.Debt.IsZero() {
+		return false
+	}
+	s.sync()
+	why, _ := s.supplyRefusal(at, s.Pools.at(in.Asset), in.Amount, anySize)
+	return why != ""
 }
 
 // suspend puts an amount where only a claim of the account gets it out.
@@ -168,6 +194,9 @@ func (s *State) claimUpTo(id AccountID, asset string, most fixed.Int) (amount fi
 	entry, ok := s.Suspense.get(key)
 	if !ok {
 		return fixed.Int{}, InsufficientBalance
+	}
+	if s.pledged(id, asset) {
+		return fixed.Int{}, HasDebt
 	}
 	var c fixed.Calc
 	amount = entry.Amount.Min(most)
@@ -303,6 +332,9 @@ func (s *State) borrowBeside(id AccountID, pool string, amount fixed.Int, ownSup
 		return minted, Arith
 	case !p.Param.BorrowCap.IsZero() && p.Param.BorrowCap.Less(total):
 		return minted, BorrowCap
+	}
+	if s.Delays.has(id) && !a.indebted() { // A new loan begins.
+		s.Delays.delete(id)
 	}
 	at.Debt = c.Add(at.Debt, mint)
 	p.DebtShares = c.Add(p.DebtShares, mint)

@@ -260,7 +260,7 @@ func (st *step) law(before, after *State) error {
 		total := must(fixed.MulDivFloor(must(fixed.Add(q.SupplyShares, q.TreasuryShares)), q.SupplyIndex, fixed.Ray))
 		owed := must(fixed.MulDivCeil(q.DebtShares, q.BorrowIndex, fixed.Ray))
 		switch {
-		case p.Frozen && minted && st.op != "fail" && st.op != "revert" && st.op != "liquidate":
+		case p.Frozen && minted && !(st.rescues(after) && q.Suspended.Less(p.Suspended)) && st.op != "fail" && st.op != "revert" && st.op != "liquidate":
 			return fmt.Errorf("I26: new SupplyShares in the frozen pool %s", id)
 		case (p.Frozen || p.Paused) && lent:
 			return fmt.Errorf("I26: new debt in %s", id)
@@ -272,6 +272,9 @@ func (st *step) law(before, after *State) error {
 	}
 	for id, a := range after.Accounts.all() { // I13, I14
 		touched := id == st.who || id == st.borrower || st.op == "insure" && id == "whale"
+		if h, code := after.weighAccount(before.Accounts.at(id), asClosed); code == OK && !h.Healthy() && st.rescues(after) {
+			touched = true
+		}
 		for _, at := range a.Positions {
 			b := before.Accounts.at(id).position(at.Pool)
 			if !touched && st.op != "fail" && st.op != "revert" && at != b {
@@ -470,4 +473,9 @@ func TestSyncInParts(t *testing.T) {
 			}
 		}
 	})
+}
+
+// rescues reports whether the step may apply the coins of unhealthy accounts to their loans.
+func (st *step) rescues(s *State) bool {
+	return s.Version >= 3 && (st.op == "price" || st.op == "dips")
 }

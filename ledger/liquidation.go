@@ -208,7 +208,6 @@ func (s *State) liquidate(actor, borrower AccountID, debtPool, collPool string, 
 	s.sync() // the first of the checks that weigh; a refusal drops it
 	dp, okDebt := s.Pools.get(debtPool)
 	cp, okColl := s.Pools.get(collPool)
-	now := s.Time()
 	switch {
 	case !okDebt || !okColl:
 		return l, UnknownPool
@@ -216,10 +215,10 @@ func (s *State) liquidate(actor, borrower AccountID, debtPool, collPool string, 
 		return l, SelfLiquidation
 	case dp.Paused || cp.Paused:
 		return l, Paused
-	case now < dp.LiqGraceUntil || now < cp.LiqGraceUntil:
+	case s.Version < 3 && s.Time() < max(dp.LiqGraceUntil, cp.LiqGraceUntil):
 		return l, Grace
 	}
-	if code := s.spared(debtor, debtPool, collPool); code != OK {
+	if code := s.spared(debtor, debtPool, collPool, &queuedPayouts{}); code != OK {
 		return l, code
 	}
 	legs, code := s.legs(debtor, generous)
@@ -263,7 +262,7 @@ func (s *State) liquidate(actor, borrower AccountID, debtPool, collPool string, 
 //
 // From rules version 3 on, only the prices of what is repaid and seized must be reliable,
 // if the borrower is below HF 1 even with generous values for the other positions.
-func (s *State) spared(debtor Account, debtPool, collPool string) Code {
+func (s *State) spared(debtor Account, debtPool, collPool string, queued *queuedPayouts) Code {
 	h, weighed := s.weighAccount(debtor, generous)
 	if weighed == OK && s.graced(debtor, h) {
 		return Grace
@@ -275,7 +274,13 @@ func (s *State) spared(debtor Account, debtPool, collPool string) Code {
 			assets = append(assets, at.Pool)
 		}
 	}
-	return s.liquidationPriceCode(assets...)
+	if code := s.liquidationPriceCode(assets...); code != OK {
+		return code
+	}
+	if why, _ := s.delayOfLoan(debtor, queued); why != "" {
+		return Grace
+	}
+	return OK
 }
 
 // settleClaims moves the claims of a liquidation: first those of the debt, then
@@ -312,6 +317,9 @@ func (s *State) settleClaims(l *liquidation, actor AccountID, debtor Account, co
 		return code
 	}
 
+	if s.Ceilings.has(coll.Pool + "/" + debtor.ID) { // Changing hands gives such supply no borrowing power.
+		s.limitBorrowingPower(actor, coll.Pool)
+	}
 	p = s.Pools.at(coll.Pool)
 	debtor, liquidator = s.Accounts.at(debtor.ID), s.Accounts.at(actor)
 	has, gets := debtor.position(coll.Pool), liquidator.position(coll.Pool)

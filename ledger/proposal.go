@@ -203,7 +203,7 @@ func (s *State) changed(changes []Change) (pools []PoolParam, all Params, code C
 			rows = pools[len(pools)-1].settings()
 		}
 		v, ok := settingNamed(rows, c.Name)
-		if ok && s.Version < 2 && c.guards() {
+		if s.Version < 2 && c.guards() || s.Version < 3 && c.Name == settingOutageGrace {
 			ok = false
 		}
 		if !ok || v.text() == c.Value || !v.set(c.Value) {

@@ -103,6 +103,9 @@ func (s *State) refusalNumbers(r Request, code Code) (limit, found string) {
 		}
 		return fixed.Wad.String(), found
 	case Grace:
+		if why, _ := s.LiquidationDelay(hex16(c.Borrower)); why != "" {
+			return "", ""
+		}
 		if d, ok := s.Dips.get(hex16(c.Borrower)); ok {
 			found = strconv.FormatUint((s.Millis-d.Since)/1000, 10)
 		}

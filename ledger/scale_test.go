@@ -439,3 +439,25 @@ func BenchmarkScaleSnapshot(b *testing.B) {
 		b.ReportMetric(float64(pause.Microseconds()), "µs-pause")
 	})
 }
+
+// The evaluation of the accounts below HF 1, which from rules version 3 on looks for coins that protect them.
+func BenchmarkScaleDips(b *testing.B) {
+	for _, version := range []uint64{2, 3} {
+		b.Run(fmt.Sprint("rules", version), func(b *testing.B) {
+			atScale(b, func(b *testing.B, s *State, _ []AccountID) {
+				s.Version = version
+				for _, p := range scalePools {
+					if at := s.Prices.at(p.id); !p.stable {
+						at.Low = must(fixed.MulDivFloor(at.Low, fixed.New(9_330), fixed.Bps))
+						at.High = at.Low
+						s.Prices.put(p.id, at)
+					}
+				}
+				evaluate := func(int) { (&execution{s: s}).task("dips", (*execution).noteDips) }
+				evaluate(0)
+				measured(b, evaluate)
+				b.ReportMetric(float64(s.Dips.len()), "dips")
+			})
+		})
+	}
+}

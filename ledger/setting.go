@@ -45,7 +45,7 @@ func (p *Params) settings() []setting {
 		{"boost_seconds", &p.BoostSeconds}, {"blame_seconds", &p.BlameSeconds}, {"reshare_seconds", &p.ReshareSeconds}, {"try_seconds", &p.TrySeconds},
 		{"insurance_bps", &p.InsuranceBps}, {"insurance", &p.Insurance},
 		{settingGuardians, &p.Guardians}, {settingGuardianQuorum, &p.GuardianQuorum}, {settingTheftCover, &p.TheftCoverBps}, {settingLossCover, &p.LossCoverBps},
-		{settingDepositorVeto, &p.DepositorVeto},
+		{settingDepositorVeto, &p.DepositorVeto}, {settingOutageGrace, &p.OutageGraceSeconds},
 	}
 }
 
@@ -56,6 +56,8 @@ const (
 	settingSupplyCap = "supply_cap"
 	settingBorrowCap = "borrow_cap"
 	settingEIP712    = "eip712"
+
+	settingOutageGrace = "outage_grace_seconds"
 
 	settingGuardians      = "guardians"
 	settingGuardianQuorum = "guardian_quorum"

@@ -134,6 +134,10 @@ type State struct {
 	SweepGas    table[string, uint64] `cbor:"143,keyasint,omitzero"`  // by token: the gas last estimated for the sweep of a new address, with its funding
 	FreeRefunds table[uint64, uint64] `cbor:"144,keyasint,omitzero"`  // outflows that were refunded and never planned, in that order (queue.go)
 
+	Delays   table[AccountID, Delay]  `cbor:"150,keyasint,omitzero"` // of loans whose liquidation was delayed (protection.go)
+	Pledges  table[string, uint64]    `cbor:"151,keyasint,omitzero"` // "pool/account": suspense that is committed to a loan, with the ledger time, ms (rescue.go)
+	Ceilings table[string, fixed.Int] `cbor:"152,keyasint,omitzero"` // "pool/account": the most SupplyShares that count in the gates (rescue.go)
+
 	Listing `cbor:"-"` // in force, from these two (list)
 
 	frozen bool // readers share it; nobody writes to it
@@ -437,6 +441,9 @@ func (s *State) share() {
 	s.Mapped.share()
 	s.MappedTo.share()
 	s.Dips.share()
+	s.Delays.share()
+	s.Pledges.share()
+	s.Ceilings.share()
 	s.Seen.share()
 	s.Linked.share()
 	s.Payouts.share()

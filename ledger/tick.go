@@ -26,6 +26,12 @@ func (x *execution) tick() {
 	s := x.s
 	mark := s.Time() / accrualSeconds
 	beat := mark > s.LastTick
+	if s.Version >= 3 {
+		x.containedTask("outages", func(x *execution) { x.s.noteOutages() })
+	}
+	if beat && s.Pledges.len()+s.Ceilings.len() > 0 {
+		x.containedTask("pledges", (*execution).releaseRescued)
+	}
 	if beat {
 		x.task("accrue", func(x *execution) {
 			x.s.LastTick = mark

@@ -284,6 +284,10 @@ func healthRows(p *printer, h client.Health) {
 	if h.Warning {
 		p.row("warning", "the LTV is at 80 % of its limit or above")
 	}
+	if d := h.Delay; d != nil {
+		why := map[string]string{"deposit": "coins on their way will make the loan healthy", "outage": "add collateral or repay during this grace period after an outage"}
+		p.row("liquidation", fmt.Sprintf("delayed until %s at the latest: %s", d.Until.Format(time.RFC3339), why[d.Reason]))
+	}
 	for _, x := range h.Positions {
 		show := func(label, units string) {
 			if units != "" && strings.Trim(units, "0") != "" {

@@ -139,7 +139,7 @@ var advice = map[ledger.Code]string{
 	ledger.HasDebt:             "the account still owes: repay first",
 	ledger.Insolvent:           "the pool could not pay everyone after this",
 	ledger.Arith:               "the numbers do not fit: ask for another amount",
-	ledger.Grace:               "the borrower has only just become unhealthy, or his repayment is on its way: try again after the next price round",
+	ledger.Grace:               "the borrower has only just become unhealthy, has coins on their way, or is in the grace period after an outage: try again later",
 	ledger.NotClosing:          "the liquidation does not close the position as it must",
 	ledger.DeficitLimit:        "the pool has a deficit, and the account has withdrawn or spent its part of what is left: ask for less, or wait",
 	ledger.FeeTooHigh:          "the fee quote is above Max fee: see the pool's suggested one and sign again",

@@ -109,6 +109,9 @@ func (v view) health(a ledger.Account) client.Health {
 		out.LTV = &ltv
 		out.Warning = ltv*100 >= out.MaxLTV*80 && !h.DebtValue.IsZero()
 	}
+	if why, until := v.LiquidationDelay(a.ID); why != "" {
+		out.Delay = &client.LiquidationDelay{Reason: string(why), Until: at(until)}
+	}
 	for pool := range v.Pools.All() {
 		i := slices.IndexFunc(positions, func(p ledger.PositionView) bool { return p.Pool == pool })
 		at := ledger.PositionView{Pool: pool}

@@ -18,6 +18,14 @@ type Health struct {
 	Warning           bool       `json:"warning" doc:"LTV at 80 % of the limit or above"`
 	Unknown           string     `json:"unknown,omitempty" doc:"code that kept health from being computed, such as PRICE_STALE"`
 	Positions         []Position `json:"positions" doc:"one for each pool"`
+
+	Delay *LiquidationDelay `json:"liquidationDelay,omitempty" doc:"present while the health factor is below 1 and liquidation has to wait"`
+}
+
+// LiquidationDelay says why an unhealthy account cannot be liquidated yet.
+type LiquidationDelay struct {
+	Reason string    `json:"reason" enum:"deposit,outage" doc:"deposit: coins that Coffer holds would make the loan healthy; outage: the grace period after an outage, a halt or a pause"`
+	Until  time.Time `json:"until" doc:"the latest end of the delay; it ends earlier if prices fall too far"`
 }
 
 // Position is an account's claims in one pool.

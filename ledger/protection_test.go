@@ -1,0 +1,248 @@
+package ledger
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/coffer-network/coffer/ledger/address"
+)
+
+// Prices of bitcoin for the borrower of dipped, who owes 37,000 USDT against 1 BTC.
+const (
+	btcSound     = "5000000000000" // health factor 1.08
+	btcLow       = "4300000000000" // 0.93
+	btcUnderDebt = "3600000000000" // the collateral is worth less than the debt
+)
+
+func (c *cluster) btcAt(price string) { c.prices(price, "250000000000", "100000000") }
+
+// runFor lets time pass with prices and fee rates, so that it is no outage.
+func (c *cluster) runFor(seconds uint64) {
+	for end := c.s.Millis + seconds*1000; c.s.Millis < end; c.refreshFees() {
+		c.later(min(end-c.s.Millis, 570_000))
+	}
+}
+
+// wouldLiquidate is the answer that a liquidation gets, on a copy of the state.
+func (c *cluster) wouldLiquidate(lender, borrower wallet) Code {
+	_, code := c.preview(c.text(lender, c.liquidate(borrower, "max", "", "0")))
+	return code
+}
+
+func (c *cluster) wantLiquidation(when string, want Code, lender, borrower wallet) {
+	c.t.Helper()
+	if code := c.wouldLiquidate(lender, borrower); code != want {
+		c.t.Fatalf("%s: a liquidation is answered with %s, want %s", when, code, want)
+	}
+	for _, r := range c.s.AtRisk("", 10) {
+		if want != Paused && r.Code != want {
+			c.t.Fatalf("%s: liquidators are told %s, want %s", when, r.Code, want)
+		}
+	}
+}
+
+// haltedRepayment is a loan below health factor 1 whose repayment cannot be swept.
+func haltedRepayment(t *testing.T) (c *cluster, lender, borrower wallet, repayment InflowFact) {
+	t.Helper()
+	needsRules3(t)
+	c, lender, borrower = dipped(t, btcSound, soon)
+	c.voted(stop("", FlagHalt))
+	repayment = c.inflowTo(accountOf(c, borrower), "usdt.eth", PurposeRepay, "37100000000")
+	c.all(KindInflow, repayment)
+	c.btcAt(btcLow)
+	return c, lender, borrower, repayment
+}
+
+func TestDelaysOfOneLoanEndAfterOneDay(t *testing.T) {
+	c, lender, borrower, _ := haltedRepayment(t)
+	c.runFor(12 * 3_600)
+	c.btcAt(btcSound) // Healthy hours are not counted, and do not start the count again.
+	c.runFor(6 * 3_600)
+	c.btcAt(btcLow)
+	c.runFor(11 * 3_600)
+	c.wantLiquidation("after 23 hours of delay", Grace, lender, borrower)
+	why, until := c.s.LiquidationDelay(accountOf(c, borrower))
+	if left := until - c.s.Millis; why != DelayDeposit || left > hourMillis || left < hourMillis-300_000 {
+		t.Fatalf("the borrower is told %q for %d ms more", why, left)
+	}
+	c.runFor(3_600)
+	c.wantLiquidation("after 24 hours of delay", OK, lender, borrower)
+}
+
+func TestNewLoanHasItsOwnDelays(t *testing.T) {
+	c, _, borrower, _ := haltedRepayment(t)
+	c.runFor(3_600)
+	c.btcAt(btcSound)
+	c.liftHalt()
+	c.repayAll(borrower)
+	id := accountOf(c, borrower)
+	if c.s.Delays.at(id).UsedMillis < hourMillis {
+		t.Fatalf("the first loan's record is %+v", c.s.Delays.at(id))
+	}
+	c.accepts(borrower, c.payout(address.ActionBorrow, "btc", "1000000", payeeBTC(1), "10000"))
+	if c.s.Delays.has(id) {
+		t.Fatalf("the second loan begins with %+v", c.s.Delays.at(id))
+	}
+}
+
+func (c *cluster) liftHalt() {
+	c.t.Helper()
+	p := lift("", FlagHalt)
+	p.Halt = c.s.HaltCause("")
+	c.voted(p)
+}
+
+// repayAll lets a repayment that waits be swept, and allows the borrower to borrow bitcoin.
+func (c *cluster) repayAll(borrower wallet) {
+	c.t.Helper()
+	for range 4 {
+		c.settle()
+	}
+	if c.s.Accounts.at(accountOf(c, borrower)).indebted() {
+		c.t.Fatal("the repayment was not credited")
+	}
+	p := c.s.Pools.at("btc")
+	p.Param.SameAsset = true
+	c.s.Pools.put("btc", p)
+	c.refreshFees()
+}
+
+func TestDelayNeverPostponesWriteOff(t *testing.T) {
+	c, lender, borrower, _ := haltedRepayment(t)
+	c.btcAt(btcUnderDebt)
+	c.wantLiquidation("while the repayment would cure the loan", Grace, lender, borrower)
+	c.btcAt("90000000000")
+	c.wantLiquidation("when a write-off is due", OK, lender, borrower)
+}
+
+func TestFrozenTokensProtectNothing(t *testing.T) {
+	c, lender, borrower, repayment := haltedRepayment(t)
+	c.wantLiquidation("while the tokens are expected", Grace, lender, borrower)
+	c.s.sweepEstimated(repayment.Address+"/usdt.eth", true)
+	c.wantLiquidation("after the token has refused to move them", OK, lender, borrower)
+}
+
+func TestGracePeriodAfterOutages(t *testing.T) {
+	needsRules3(t)
+	for name, outage := range map[string]func(*cluster){
+		"no prices": func(c *cluster) {
+			for range 12 {
+				c.later(585_000)
+				c.all(KindFee, []FeeReport{{Chain: Bitcoin, Rate: 2_000}, {Chain: Ethereum, Rate: gweiCore, Tip: gweiCore}})
+			}
+		},
+		"no view of the chains": func(c *cluster) {
+			for range 12 {
+				c.later(585_000)
+				c.refresh()
+			}
+		},
+		"the cluster is down": func(c *cluster) { c.pass(6 * 3_600) },
+		"pause":               func(c *cluster) { c.voted(stop("btc", FlagPaused)); c.voted(lift("btc", FlagPaused)) },
+		"halt":                func(c *cluster) { c.voted(stop("", FlagHalt)); c.liftHalt() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			c, lender, borrower := dipped(t, btcSound, soon)
+			outage(c)
+			c.btcAt(btcLow)
+			c.wantLiquidation("at once", Grace, lender, borrower)
+			c.refreshFees()
+			c.runFor(defaultOutageGraceSeconds - 300)
+			c.wantLiquidation("near the end", Grace, lender, borrower)
+			c.btcAt(btcUnderDebt)
+			c.wantLiquidation("when lenders would pay for the wait", OK, lender, borrower)
+			c.btcAt(btcLow)
+			c.runFor(330)
+			c.wantLiquidation("after the grace period", OK, lender, borrower)
+		})
+	}
+}
+
+func TestNoGracePeriodForTheAsking(t *testing.T) {
+	needsRules3(t)
+	for name, trick := range map[string]func(*cluster, AccountID){
+		"one member's pause": func(c *cluster, _ AccountID) {
+			c.some(1, KindPause, Pause{Seconds: 10})
+			c.tick(30_000)
+		},
+		"dust of an asset that had an outage": func(c *cluster, id AccountID) {
+			if why, code := c.s.supply(id, "eth", n("20000000000000000")); why != "" || code != OK {
+				c.t.Fatalf("the dust was not supplied: %s %s", why, code)
+			}
+			c.s.extendGrace("eth")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c, lender, borrower := dipped(t, btcSound, func(g *Genesis) {
+				ether := g.Pools[0]
+				ether.Asset = "eth"
+				g.Pools = slices.Insert(g.Pools, 1, ether)
+			})
+			trick(c, accountOf(c, borrower))
+			c.btcAt(btcLow)
+			c.wantLiquidation("afterwards", OK, lender, borrower)
+		})
+	}
+}
+
+func TestRescuedCoinsGiveNoBorrowingPower(t *testing.T) {
+	needsRules3(t)
+	c, lender, borrower := dipped(t, btcSound, soon)
+	id := accountOf(c, borrower)
+	c.voted(stop("btc", FlagFrozen))
+	c.deposit(id, "btc", PurposeSupply, "100000000")
+	c.btcAt(btcLow)
+	c.wantLiquidation("with the top-up", Healthy, lender, borrower)
+	c.btcAt("6000000000000") // The first bitcoin carries 45,000 USDT, and both would carry 90,000.
+	limited := c.s.MaxBorrow(id, "usdt.eth")
+	if limited.IsZero() || n("8000000000").Less(limited) {
+		t.Fatalf("the borrower may borrow %s more", limited)
+	}
+	// A withdrawal that is cancelled gives the same shares back.
+	withdrawal := c.s.NextOutflow
+	c.accepts(borrower, c.payout(address.ActionWithdraw, "btc", "100000000", payeeBTC(1), "10000"))
+	c.accepts(borrower, address.Command{Action: address.ActionCancelOutflow, Outflow: withdrawal})
+	if most := c.s.MaxBorrow(id, "usdt.eth"); most != limited {
+		t.Fatalf("after a cancelled withdrawal the borrower may borrow %s, before it %s", most, limited)
+	}
+	// Nor does a liquidator get borrowing power from them.
+	c.btcAt("2100000000000")
+	c.accepts(lender, c.liquidate(borrower, "10000000000", "", "0"))
+	if shares, limited := c.s.Ceilings.get("btc/" + accountOf(c, lender)); !limited || !shares.IsZero() {
+		t.Fatalf("the liquidator's ceiling is %s shares, set: %v", shares, limited)
+	}
+	c.voted(lift("btc", FlagFrozen))
+	c.tick(15_000)
+	if c.s.Ceilings.len() > 0 {
+		t.Fatal("the ceilings outlast the freeze")
+	}
+}
+
+func TestPayoutThatHasNotLeftIsRefundedFirst(t *testing.T) {
+	needsRules3(t)
+	c, lender, borrower := lent(t, soon, func(g *Genesis) { g.Params.DeviationBps = 10_000 })
+	c.some(1, KindPause, Pause{Seconds: 3_600})
+	c.accepts(borrower, c.borrowUSDT("37000000000"))
+	c.btcAt(btcLow)
+	c.wantLiquidation("for a loan that was never paid", Healthy, lender, borrower)
+}
+
+func TestDebtAssetAtSupplyAddressRepays(t *testing.T) {
+	for version, repays := range map[uint64]bool{2: false, 3: true} {
+		c, _, borrower := dipped(t, btcSound, func(g *Genesis) { g.Version = version })
+		id := accountOf(c, borrower)
+		c.deposit(id, "usdt.eth", PurposeSupply, "37100000000")
+		if owes, aside := c.s.Accounts.at(id).indebted(), c.s.Suspense.has(id+"/usdt.eth"); owes == repays || aside == repays {
+			t.Errorf("rules version %d: debt is left: %v, coins are set aside: %v", version, owes, aside)
+		}
+	}
+}
+
+func TestOutageGraceIsSetFromRules3On(t *testing.T) {
+	for version, want := range map[uint64]Code{2: BadParam, 3: OK} {
+		c := running(t, func(g *Genesis) { g.Version = version })
+		if code := c.s.possible(setting1("", settingOutageGrace, "600")); code != want {
+			t.Errorf("rules version %d: %s, want %s", version, code, want)
+		}
+	}
+}

@@ -1,0 +1,238 @@
+package ledger
+
+import (
+	"slices"
+
+	"github.com/coffer-network/coffer/ledger/fixed"
+)
+
+// This file applies the coins that Coffer holds for a borrower to a loan that needs them
+// (protection.go).
+
+// EventSuspenseApplied is the name of the event of coins that left suspense for a loan. Its Note is
+// "repay" or "supply".
+const EventSuspenseApplied = "suspense-applied"
+
+// maxReleased is how many pledges and ceilings of a pool are ended at one accrual.
+const maxReleased = 512
+
+// queuedPayouts finds the queued borrows and withdrawals of accounts. It reads the queue at most once.
+type queuedPayouts struct{ byAccount map[AccountID][]uint64 }
+
+// of returns those of an account that can be refunded now.
+func (q *queuedPayouts) of(s *State, a Account) (all []Outflow) {
+	if a.Outflows == 0 || s.quenching() { // After a disaster recovery a queued payout may have been paid.
+		return nil
+	}
+	if q.byAccount == nil {
+		q.byAccount = map[AccountID][]uint64{}
+		for id := range s.Queue.all() {
+			if o := s.Outflows.row(id); o.Kind == OutflowBorrow || o.Kind == OutflowWithdraw {
+				q.byAccount[o.Account] = append(q.byAccount[o.Account], id)
+			}
+		}
+	}
+	for _, id := range q.byAccount[a.ID] {
+		if o := s.Outflows.at(id); o.State == Queued && (o.Binding == 0 || s.OutflowsHalt == "") {
+			all = append(all, o)
+		}
+	}
+	return all
+}
+
+// heldFor is what Coffer holds for an account outside its positions, by pool: suspense, payouts that
+// have not left, and deposits on their way less the fee of their sweep. A deposit does not count
+// while the token refuses to move it. One that screening refused is never attested.
+func (s *State) heldFor(c *fixed.Calc, a Account, queued *queuedPayouts) map[string]fixed.Int {
+	held := map[string]fixed.Int{}
+	for _, pool := range keysBelow(&s.Suspense, a.ID+"/", s.Pools.len()) {
+		held[pool] = s.Suspense.at(a.ID + "/" + pool).Amount
+	}
+	for _, o := range queued.of(s, a) {
+		held[o.Asset] = c.Add(held[o.Asset], o.Gross)
+	}
+	type sweep struct {
+		outflow        uint64 // 0: not planned yet
+		address, asset string
+	}
+	carried := map[sweep]fixed.Int{}
+	for _, in := range s.Incoming(a.ID) {
+		if in.State == InflowSweeping || !in.Doubtful && in.Reverts == 0 {
+			key := sweep{in.Outflow, in.Address, in.Asset}
+			carried[key] = c.Add(carried[key], in.Amount)
+		}
+	}
+	for key, amount := range carried { // Sums do not depend on the order.
+		fee, _ := s.DepositFee(key.address, key.asset) // Without a fee rate it is zero.
+		if o := s.Outflows.row(key.outflow); o != nil {
+			if fee = o.Charge; !o.Net.IsZero() {
+				fee = c.Add(fee, c.Sub(o.Gross, o.Net.Min(o.Gross)))
+			}
+		}
+		held[key.asset] = c.Add(held[key.asset], c.Sub(amount, fee.Min(amount)))
+	}
+	return held
+}
+
+// curable reports whether an account with these legs would be healthy if all of its supply were
+// final, and everything that is held for it repaid debt in the same asset or was supplied.
+func (s *State) curable(a Account, legs []leg, queued *queuedPayouts) bool {
+	var c fixed.Calc
+	held := s.heldFor(&c, a, queued)
+	cured := slices.Clone(legs)
+	for _, pool := range s.Pools.keys() {
+		if held[pool].IsZero() || slices.ContainsFunc(legs, func(l leg) bool { return l.Pool == pool }) {
+			continue
+		}
+		l, err := s.leg(a, Position{Pool: pool}, s.Prices.at(pool), generous)
+		if err != nil {
+			return false
+		}
+		cured = append(cured, l)
+	}
+	for i := range cured {
+		l := &cured[i]
+		repays := held[l.Pool]
+		if s.netsSupply(l.Pool) {
+			repays = c.Add(repays, l.Supply)
+		}
+		repays = repays.Min(l.Debt)
+		l.Collateral, l.Debt = c.Sub(c.Add(l.Supply, held[l.Pool]), repays), c.Sub(l.Debt, repays)
+	}
+	return c.Err() == nil && healthy(cured)
+}
+
+// netsSupply reports whether supply in a pool can repay its owner's debt there without a limit.
+func (s *State) netsSupply(pool string) bool {
+	p := s.Pools.row(pool)
+	return !p.Paused && !p.Impaired.Open
+}
+
+// rescue applies what it can to a loan, and stops as soon as the account is healthy: first the
+// payouts that have not left, which their gates would refund anyway; then suspense; and last the
+// supply of an asset that the account also owes, which may be a repayment sent to the wrong address.
+func (x *execution) rescue(id AccountID, queued *queuedPayouts) {
+	s := x.s
+	needed := func() bool {
+		legs, code := s.legs(s.Accounts.at(id), generous)
+		return code == OK && !healthy(legs)
+	}
+	for _, o := range queued.of(s, s.Accounts.at(id)) {
+		x.refund(o, fixed.Int{}, true)
+	}
+	for _, pool := range keysBelow(&s.Suspense, id+"/", s.Pools.len()) {
+		if needed() {
+			x.pledge(id, pool)
+		}
+	}
+	for _, at := range s.Accounts.at(id).Positions {
+		if !at.Supply.IsZero() && !at.Debt.IsZero() && s.netsSupply(at.Pool) && needed() {
+			x.try(func(x *execution) Code { return x.repayOwnDebt(id, at.Pool, fixed.Int{}, true) })
+		}
+	}
+}
+
+// pledge commits an account's suspense in a pool to its loan. It repays debt in that pool, and
+// the rest is supplied whatever the pool's freeze, cap or minimum says. While the pool is paused
+// its price may be wrong and its supply cannot be seized, so the rest waits, and cannot be claimed.
+func (x *execution) pledge(id AccountID, pool string) {
+	s := x.s
+	s.Pledges.delete(pool + "/" + id)
+	x.try(func(x *execution) Code { return x.applySuspense(id, pool) })
+	if s.Suspense.has(id+"/"+pool) && s.Pools.row(pool).Paused {
+		s.Pledges.put(pool+"/"+id, s.Millis)
+	}
+}
+
+func (x *execution) applySuspense(id AccountID, pool string) Code {
+	s, key := x.s, id+"/"+pool
+	s.sync()
+	entry := s.Suspense.at(key)
+	_, repaid, code := s.payDebt(id, pool, entry.Amount)
+	if code != OK {
+		return code
+	}
+	var c fixed.Calc
+	var supplied fixed.Int
+	if p := s.Pools.at(pool); !p.Paused {
+		supplied = c.Sub(entry.Amount, repaid)
+		if !supplied.IsZero() && !s.admitsSupply(p, supplied) {
+			s.limitBorrowingPower(id, pool)
+		}
+		if _, code := s.mint(id, pool, supplied); code != OK {
+			return code
+		}
+	}
+	p, applied := s.Pools.at(pool), c.Add(repaid, supplied)
+	p.Suspended, entry.Amount = c.Sub(p.Suspended, applied), c.Sub(entry.Amount, applied)
+	s.Pools.put(pool, p)
+	if s.Suspense.put(key, entry); entry.Amount.IsZero() {
+		s.Suspense.delete(key)
+	}
+	s.refreshRates()
+	if !repaid.IsZero() {
+		x.emit(Event{Name: EventSuspenseApplied, Account: id, Asset: pool, Amount: repaid.String(), Note: "repay"})
+	}
+	if !supplied.IsZero() {
+		x.emit(Event{Name: EventSuspenseApplied, Account: id, Asset: pool, Amount: supplied.String(), Note: "supply"})
+	}
+	return arith(&c)
+}
+
+// pledged reports whether an account's suspense in a pool is committed to its loan.
+func (s *State) pledged(id AccountID, pool string) bool {
+	return s.Pledges.has(pool+"/"+id) && s.Accounts.at(id).indebted()
+}
+
+// depositCredited applies a deposit that has protected its account's loan and was then set aside.
+// Any deposit may also be what an unhealthy account was missing.
+func (x *execution) depositCredited(in Inflow) {
+	s := x.s
+	if s.Version < 3 || !s.Accounts.at(in.Account).indebted() {
+		return
+	}
+	if in.Millis <= s.Delays.at(in.Account).PledgedAt && s.Suspense.has(in.Account+"/"+in.Asset) {
+		x.pledge(in.Account, in.Asset)
+	}
+	if s.Dips.has(in.Account) {
+		x.protect(in.Account, &queuedPayouts{})
+	}
+}
+
+// admitsSupply reports whether a pool's flags and limits let its supply grow by an amount.
+func (s *State) admitsSupply(p Pool, amount fixed.Int) bool {
+	why, code := s.supplyRefusal(Position{}, p, amount, true)
+	return code == OK && why == "" && s.coverRefuses(p, amount) == OK
+}
+
+// limitBorrowingPower is called before an account receives supply that its pool would refuse. That
+// supply counts for the health factor, but not in the gates of borrows and withdrawals, until the
+// pool admits supply again. A ceiling on the shares that count is kept instead of the number that
+// do not, so that neither withdrawing them nor cancelling that withdrawal changes anything.
+func (s *State) limitBorrowingPower(id AccountID, pool string) {
+	if key := pool + "/" + id; !s.Ceilings.has(key) {
+		s.Ceilings.put(key, s.supplyShares(id, pool))
+	}
+}
+
+// releaseRescued applies the pledges of pools that are no longer paused, and removes the ceilings
+// in pools that admit supply again.
+func (x *execution) releaseRescued() {
+	s := x.s
+	for _, pool := range s.Pools.keys() {
+		if s.Pools.row(pool).Paused {
+			continue
+		}
+		for _, id := range keysBelow(&s.Pledges, pool+"/", maxReleased) {
+			if s.pledged(id, pool) {
+				x.pledge(id, pool)
+			}
+			s.Pledges.delete(pool + "/" + id)
+		}
+		if ids := keysBelow(&s.Ceilings, pool+"/", maxReleased); len(ids) > 0 && s.admitsSupply(s.Pools.at(pool), fixed.Int{}) {
+			for _, id := range ids {
+				s.Ceilings.delete(pool + "/" + id)
+			}
+		}
+	}
+}
