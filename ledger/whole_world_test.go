@@ -201,6 +201,7 @@ func (w *wholeWorld) note(format string, args ...any) {
 func (w *wholeWorld) execute(what string, raw []byte) Result {
 	version := w.s.Version
 	r := w.s.ExecuteWith(raw, wholeVerdicts{})
+	wholeObserver(w.s, r)
 	for _, e := range r.Events {
 		w.observe(version, e)
 	}

@@ -79,13 +79,13 @@ func (a *app) arrived(txs [][]byte) {
 func (a *app) Apply(txs [][]byte) ([]consensus.Result, error) {
 	rs := make([]consensus.Result, len(txs))
 	var told []history.Record
+	recorder := history.NewRecorder(a.state.Frozen())
 	for i, tx := range txs {
 		if err := a.state.Beyond(tx); err != nil {
 			return nil, err
 		}
 		a.trail.begins(a.state.Height+1, tx)
 		var r ledger.Result
-		before := a.state.Millis
 		if a.struck(tx) {
 			r = a.state.Strike(tx)
 		} else {
@@ -97,9 +97,7 @@ func (a *app) Apply(txs [][]byte) ([]consensus.Result, error) {
 		}
 		rs[i] = consensus.Result{Header: r.Header, Code: r.Code}
 		if a.history != nil {
-			rec := history.Of(a.state, r)
-			rec.Markets = history.MarketsOf(a.state, before)
-			told = append(told, rec)
+			told = append(told, recorder.Record(a.state, r))
 		}
 	}
 	a.trail.ends()

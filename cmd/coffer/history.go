@@ -3,8 +3,11 @@ package main
 import (
 	"context"
 	"encoding/csv"
+	"errors"
 	"fmt"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/coffer-network/coffer/node/api/client"
@@ -12,7 +15,7 @@ import (
 )
 
 func newHistoryCmd() *cobra.Command {
-	var asCSV bool
+	var asCSV, statement bool
 	var of who
 	var cursor string
 	var limit int
@@ -21,12 +24,19 @@ func newHistoryCmd() *cobra.Command {
 		Long: `All that happened to an account as the node asked remembers it, newest first. The
 first column of a page is its LogIndex; --cursor goes on where a page ended. With
 --csv it is all there is, unless --limit says less. A payout has a row for each of its
-states: for sums take the rows whose column "final" is true.`,
-		Example: "  coffer history\n  coffer history --account 5f0c9a1e7b3d2c445f0c9a1e7b3d2c44 --csv > history.csv\n  coffer history --limit 10 --json",
+states: for sums take the rows whose column "final" is true.
+
+--statement prints a CSV file for people and tax tools: one row for each movement,
+fees and interest included, with a signed amount in whole coins and its value in US
+dollars. The amounts add up to the account's balances; debt is negative.`,
+		Example: "  coffer history\n  coffer history --statement > statement.csv\n  coffer history --account 5f0c9a1e7b3d2c445f0c9a1e7b3d2c44 --csv > history.csv\n  coffer history --limit 10 --json",
 		Args:    args(cobra.NoArgs),
 	}, true, func(ctx context.Context, s *session, _ []string) error {
 		if asCSV && s.json {
 			return usagef("--csv and --json: want one of them")
+		}
+		if statement && (asCSV || s.json || cursor != "" || s.cmd.Flags().Changed("limit")) {
+			return usagef("--statement is always the whole history as CSV: leave out --csv, --json, --cursor and --limit")
 		}
 		c, id, err := s.accountOrOwn(ctx, of)
 		if err != nil {
@@ -35,15 +45,18 @@ states: for sums take the rows whose column "final" is true.`,
 		if limit < 1 {
 			return usagef("--limit %d: want at least 1; --csv alone gives all rows", limit)
 		}
-		if asCSV && !s.cmd.Flags().Changed("limit") {
+		if (asCSV || statement) && !s.cmd.Flags().Changed("limit") {
 			limit = 0
 		}
 		h, err := c.History(ctx, id, cursor, limit)
 		if err != nil {
 			return err
 		}
-		if asCSV {
+		switch {
+		case asCSV:
 			return s.historyCSV(h)
+		case statement:
+			return s.statementCSV(h)
 		}
 		return s.show(h, func(p *printer) {
 			p.row("LOGINDEX", "TIME", "WHAT", "AMOUNT", "STATE")
@@ -68,6 +81,7 @@ states: for sums take the rows whose column "final" is true.`,
 		})
 	})
 	cmd.Flags().BoolVar(&asCSV, "csv", false, "print CSV with amounts in base units")
+	cmd.Flags().BoolVar(&statement, "statement", false, "print CSV for people and tax tools: signed whole coins and values in USD")
 	of.flags(cmd)
 	cmd.Flags().StringVar(&cursor, "cursor", "", "where the page before ended")
 	cmd.Flags().IntVar(&limit, "limit", 50, "rows (with --csv: all)")
@@ -98,8 +112,25 @@ func what(x client.HistoryRow) (name, why string) {
 		return x.Kind + " " + x.Note, x.Code
 	case x.Kind == "request":
 		return x.Kind + " " + x.Note, ""
+	case strings.HasPrefix(x.Note, "credit "), strings.HasPrefix(x.Note, "debit "):
+		return x.Kind, balanceChange(x)
 	}
 	return x.Kind, ""
+}
+
+// balanceChange describes a row that changed one balance.
+func balanceChange(x client.HistoryRow) string {
+	name, change := "supply", x.SuppliedChange
+	switch {
+	case x.OwedChange != "":
+		name, change = "debt", x.OwedChange
+	case x.SuspenseChange != "":
+		name, change = "coins set aside", x.SuspenseChange
+	}
+	if strings.HasPrefix(change, "-") {
+		return "deducted from " + name
+	}
+	return "added to " + name
 }
 
 func reference(x client.HistoryRow) string {
@@ -123,4 +154,18 @@ func (s *session) historyCSV(h *client.History) error {
 	}
 	w.Flush()
 	return w.Error()
+}
+
+// statementCSV writes the same file as the API's statement.
+func (s *session) statementCSV(h *client.History) error {
+	moved := slices.ContainsFunc(h.Rows, func(x client.HistoryRow) bool { return x.Final })
+	signed := slices.ContainsFunc(h.Rows, func(x client.HistoryRow) bool { return x.SuppliedChange+x.OwedChange+x.SuspenseChange != "" })
+	if moved && !signed {
+		return errors.New("this node's release does not report the changes of balances: ask a newer node, or use --csv")
+	}
+	lines := [][]string{client.StatementColumns}
+	for _, x := range h.Rows {
+		lines = append(lines, x.Statement()...)
+	}
+	return csv.NewWriter(s.cmd.OutOrStdout()).WriteAll(lines)
 }

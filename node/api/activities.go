@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/history"
 )
@@ -199,6 +200,10 @@ func (v view) toldActivity(r history.Record, e history.Entry) (client.Activity, 
 	switch e.Event.Name {
 	case ledger.EventLiquidated:
 		x.ID, x.Kind, x.Liquidation = kindLiquidated+":"+height, kindLiquidated, r.Height
+		if l := r.Liquidation(); l.CollPool != "" {
+			a, _ := v.Asset(l.CollPool)
+			x.Detail = address.Amount{Units: l.Seizure.Seized.String(), Decimals: a.Decimals, Symbol: a.Symbol}.String() + " of collateral was seized"
+		}
 	case ledger.EventLiquidates:
 		x.ID, x.Kind, x.Liquidation, x.Outflow = kindLiquidates+":"+height, kindLiquidates, r.Height, e.Event.Outflow
 		x.Paid = v.paid(x.Outflow)

@@ -334,14 +334,14 @@ func TestHistoryOfAnAccount(t *testing.T) {
 	for _, x := range all.Rows {
 		kinds = append(kinds, strings.TrimSpace(x.Kind+" "+x.State+" "+strings.TrimPrefix(x.Code, "OK")))
 	}
-	want := []string{"request  HEALTH_FACTOR", "borrow PAID", "borrow MINED", "borrow PLANNED", "borrow QUEUED", "supply", "opened"}
+	want := []string{"accrued-interest", "request  HEALTH_FACTOR", "borrow PAID", "borrow MINED", "borrow PLANNED", "borrow QUEUED", "supply", "opened"}
 	if !slices.Equal(kinds, want) {
 		t.Fatalf("%q, want %q", kinds, want)
 	}
-	if x := all.Rows[0]; x.Limit != "1000000000000000000" || x.Found == "" || x.LogIndex == 0 {
+	if x := all.Rows[1]; x.Limit != "1000000000000000000" || x.Found == "" || x.LogIndex == 0 {
 		t.Errorf("the refusal without its numbers: %+v", x)
 	}
-	paid, borrowed, supplied := all.Rows[1], all.Rows[4], all.Rows[5]
+	paid, borrowed, supplied := all.Rows[2], all.Rows[5], all.Rows[6]
 	if paid.TxID == "" || paid.Fee == "" || paid.Fee == "0" || paid.Amount != "20000000000" || borrowed.Request == "" || borrowed.Price != "100000000" {
 		t.Errorf("payout %+v, request %+v", paid, borrowed)
 	}

@@ -18,7 +18,10 @@ import (
 
 // streams are the GET routes that answer with a stream: their frames carry the
 // LogIndex, and after says where to begin.
-var streams = map[string]bool{"/v1/books": true, "/v1/events": true, "/v1/accounts/{id}/events": true, "/v1/requests/{id}/events": true}
+var streams = map[string]bool{
+	"/v1/books": true, "/v1/events": true, "/v1/accounts/{id}/events": true, "/v1/requests/{id}/events": true,
+	"/v1/accounts/{id}/statement": true, // a CSV file; TestStatementOfALiquidatedLoan checks its header X-As-Of
+}
 
 // "Every response carries asOf. ?minIndex=N waits until this replica reached N …
 // else 503 … Linearizable reads: ?consistency=linearizable" (spec: requests §6).

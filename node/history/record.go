@@ -3,6 +3,7 @@ package history
 import (
 	"encoding/hex"
 	"fmt"
+	"math/big"
 	"strconv"
 	"strings"
 
@@ -24,6 +25,9 @@ type Record struct {
 	Final   bool             `cbor:"10,keyasint,omitempty"` // the nonce was used up: this is the request's answer
 	Entries []Entry          `cbor:"11,keyasint,omitempty"`
 	Markets []Market         `cbor:"12,keyasint,omitempty"` // MarketsOf
+
+	Tracked  bool            `cbor:"180,keyasint,omitempty"` // Holdings is complete; releases up to 0.2.0 recorded none
+	Holdings []HoldingChange `cbor:"181,keyasint,omitempty"`
 }
 
 // Entry is one effect with what a reader wants beside it, taken from the state
@@ -39,6 +43,9 @@ type Entry struct {
 	TxID     string       `cbor:"8,keyasint,omitempty"` // of the outflow's final spend
 	Inflow   string       `cbor:"9,keyasint,omitempty"`
 	Outflows []uint64     `cbor:"10,keyasint,omitempty"` // of the event's batch
+
+	DepositFee string `cbor:"180,keyasint,omitempty"` // deducted before the deposit was credited; base units
+	PoolShares string `cbor:"181,keyasint,omitempty"` // SupplyShares, the treasury's included, that bore a socialised loss
 }
 
 // Of is what to remember of one command that came to r, s the state it left. It is a pure
@@ -68,7 +75,7 @@ func Of(s *ledger.State, r ledger.Result) Record {
 // entryOf adds to an event what the state says about it.
 func entryOf(s *ledger.State, e ledger.Event) Entry {
 	out := Entry{Event: e}
-	if p, ok := s.Prices.Get(e.Asset); ok && e.Account != "" {
+	if p, ok := s.Prices.Get(e.Asset); ok && (e.Account != "" || e.Name == eventSocialised) {
 		out.Low, out.High = p.Low.String(), p.High.String()
 	}
 	if o, ok := s.Outflows.Get(e.Outflow); ok && e.Outflow != 0 {
@@ -85,7 +92,13 @@ func entryOf(s *ledger.State, e ledger.Event) Entry {
 		out.Inflow, _, _ = strings.Cut(e.Note, " ")
 		if in, ok := s.Inflows.Get(out.Inflow); ok {
 			out.Kind = map[ledger.Purpose]string{ledger.PurposeSupply: "supply", ledger.PurposeRepay: "repay"}[in.Purpose]
+			if e.Name == "credited" && !in.Fee.IsZero() {
+				out.DepositFee = in.Fee.String()
+			}
 		}
+	case eventSocialised:
+		p, _ := s.Pools.Get(e.Asset)
+		out.PoolShares = new(big.Int).Add(number(p.SupplyShares.String()), number(p.TreasuryShares.String())).String()
 	}
 	return out
 }
@@ -134,7 +147,7 @@ func ByName(event string) Key           { return Key("n/" + event) }
 
 // rare are the events that are also found by name: too few to weigh, and asked
 // for as lists.
-var rare = map[string]bool{"liquidated": true}
+var rare = map[string]bool{"liquidated": true, eventSocialised: true}
 
 // keys are those of a record, each once.
 func (r Record) keys() []Key {
@@ -154,6 +167,10 @@ func (r Record) keys() []Key {
 	}
 	if len(r.Markets) > 0 {
 		add(marketsKey)
+	}
+	for _, h := range r.Holdings {
+		add(ByAccount(h.Account))
+		add(byHolding(h.Account, h.Asset))
 	}
 	for _, e := range r.Entries {
 		if e.Event.Account != "" {

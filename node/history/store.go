@@ -456,6 +456,11 @@ func (s *Store) Find(k Key, below uint64, limit int) ([]Record, error) {
 	if below == 0 {
 		below = 1<<64 - 1
 	}
+	return s.find(k, below, limit, &indexCache{})
+}
+
+// find is Find for a caller who may continue below the last record, with the same cache.
+func (s *Store) find(k Key, below uint64, limit int, index *indexCache) ([]Record, error) {
 	s.files.RLock()
 	defer s.files.RUnlock()
 	var rs []Record
@@ -479,12 +484,21 @@ func (s *Store) Find(k Key, below uint64, limit int) ([]Record, error) {
 		if g.from >= below {
 			continue
 		}
-		offsets, err := g.offsets(k)
-		if err != nil {
-			return nil, s.damaged(g, err)
+		if index.segment != g {
+			offsets, err := g.offsets(k)
+			if err != nil {
+				return nil, s.damaged(g, err)
+			}
+			*index = indexCache{g, offsets}
 		}
-		for j := len(offsets) - 1; j >= 0 && len(rs) < limit; j-- {
-			r, _, err := g.at(int64(offsets[j]))
+		if next := sort.Search(len(g.starts), func(j int) bool { return g.starts[j].hash >= below }); next < len(g.starts) {
+			end, _ := slices.BinarySearch(index.offsets, g.starts[next].offset) // The records from there on are too new.
+			index.offsets = index.offsets[:end]
+		}
+		for len(index.offsets) > 0 && len(rs) < limit {
+			last := len(index.offsets) - 1
+			r, _, err := g.at(int64(index.offsets[last]))
+			index.offsets = index.offsets[:last]
 			if err != nil {
 				return nil, s.damaged(g, err)
 			}

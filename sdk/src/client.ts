@@ -150,12 +150,14 @@ interface Call {
   signal?: AbortSignal | undefined
   /** How long one node may take, ms. */
   patience?: number
+  /** A successful answer is a CSV file, which is returned as text. */
+  csv?: boolean
 }
 
 /** Nothing that a node answers is larger. */
 const maxAnswer = 16 << 20
 
-async function fetchOnce<T>(node: string, path: string, { body, signal, patience = 10_000 }: Call): Promise<T> {
+async function fetchOnce<T>(node: string, path: string, { body, signal, patience = 10_000, csv }: Call): Promise<T> {
   const late = AbortSignal.timeout(patience)
   const end = signal ? AbortSignal.any([signal, late]) : late
   const init: RequestInit = { signal: end, redirect: 'error', credentials: 'omit' }
@@ -165,12 +167,14 @@ async function fetchOnce<T>(node: string, path: string, { body, signal, patience
   let out: unknown
   try {
     answer = await fetch(node + path, init)
-    out = JSON.parse(await bounded(answer, end))
+    const whole = await bounded(answer, end)
+    if (csv && answer.ok && answer.headers.get('Content-Type')?.startsWith('text/csv')) return whole as T
+    out = JSON.parse(whole)
   } catch (cause) {
     signal?.throwIfAborted()
     throw new CofferError('NO_ANSWER', `${node} does not answer`, { node, cause })
   }
-  if (answer.ok && typeof out === 'object' && out !== null) return out as T
+  if (answer.ok && !csv && typeof out === 'object' && out !== null) return out as T
   const problem = out as Partial<Schemas['Problem']> | null
   if (typeof problem?.code !== 'string')
     throw new CofferError('NO_ANSWER', `${node} is no node of Coffer: it answers ${answer.status}`, { node })
@@ -309,6 +313,11 @@ export function activities(
   page: { cursor?: string; limit?: number } = {},
 ): Promise<Answer<'/v1/accounts/{id}/activities'>> {
   return read(c, '/v1/accounts/{id}/activities', { id, ...page })
+}
+
+/** An account's movements as a CSV file for people and tax tools: signed whole coins that add up to its balances, and values in USD. */
+export function statement(c: Coffer, id: string, signal?: AbortSignal): Promise<string> {
+  return ask(c, `/v1/accounts/${encodeURIComponent(id)}/statement?minIndex=${c.link.seen}`, { signal, patience: 60_000, csv: true })
 }
 
 /** What a payout waits for, or why a request was refused. */

@@ -32,7 +32,7 @@ const coins = new Map<string, readonly string[]>([
   ...words(
     `amount gross fee net maxFee suggestedMaxFee cash reserved supplied borrowed deficit supplyCap borrowCap minSupply minBorrow minWithdraw minDeposit depositFee
 		supplyHeadroom borrowHeadroom queuedAmount maxBorrow maxWithdraw fullRepay owed debt mostNow minimum capacity left leaving books unattributed
-		unattributedAtGas coveredByTreasury covers`.replace(/\s+/g, ' '),
+		unattributedAtGas coveredByTreasury covers suppliedChange owedChange suspenseChange`.replace(/\s+/g, ' '),
   ).map(f => [f, ['pool', 'asset', 'id']] as [string, string[]]),
   ...words('repaid requested').map(f => [f, ['debtPool']] as [string, string[]]),
   ...words('collateral missing refundMaxFee seized').map(f => [f, ['collateralPool', 'pool', 'asset']] as [string, string[]]),
@@ -65,7 +65,7 @@ function convert(assets: Readonly<Record<string, Asset>>, v: unknown, outer: num
     }
     const named = name === 'found' && 'minimum' in of ? ['pool'] : coins.get(name)
     const scale = scales.get(name) ?? (named && (decimals(named) ?? inner))
-    out[name] = typeof x === 'string' && scale !== undefined && /^\d+$/.test(x) ? toDecimal(x, scale) : convert(assets, x, inner)
+    out[name] = typeof x === 'string' && scale !== undefined && /^-?\d+$/.test(x) ? toDecimal(x, scale) : convert(assets, x, inner)
   }
   // Whoever judges a node by the number must not show another one.
   if ('healthFactorShown' in of && /^\d+$/.test(String(of.healthFactor)))

@@ -20,6 +20,7 @@ export {
   preview,
   read,
   type Signed,
+  statement,
   submit,
   why,
 } from './client.js'

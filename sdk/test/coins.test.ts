@@ -50,6 +50,12 @@ test('the decimals are those of the genesis, whatever a node says', () => {
   )
 })
 
+test('changes of balances keep their sign', () => {
+  const btc = { id: 'btc', symbol: 'BTC', decimals: 8, chain: 'btc', caip2: '', token: '', stable: false, pool: true }
+  const row = { pool: 'btc', suppliedChange: '-42860000', owedChange: '5' }
+  assert.deepEqual(inCoins({ btc }, row), { pool: 'btc', suppliedChange: '-0.4286', owedChange: '0.00000005' })
+})
+
 test('the health that people read is the one that programs judge by', () => {
   const said = { healthFactor: '9', healthFactorShown: '9.99' }
   assert.deepEqual(inCoins({}, said), { healthFactor: '0.000000000000000009', healthFactorShown: '0.00' })

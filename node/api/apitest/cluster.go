@@ -339,13 +339,11 @@ func (c *Cluster) FoldRoot() {
 }
 
 func (c *Cluster) execute(raw []byte) ledger.Result {
-	before := c.state.Millis
+	recorder := history.NewRecorder(c.state.Frozen())
 	r := c.state.Execute(raw)
 	c.view = c.state.Frozen()
 	c.log = append(c.log, raw)
-	told := history.Of(c.state, r)
-	told.Markets = history.MarketsOf(c.state, before)
-	c.history.Applied(told)
+	c.history.Applied(recorder.Record(c.state, r))
 	close(c.applied)
 	c.applied = make(chan struct{})
 	for _, other := range c.replicas {

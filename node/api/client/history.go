@@ -17,7 +17,8 @@ func (x HistoryRow) Columns() []string {
 		return strconv.FormatUint(n, 10)
 	}
 	return []string{
-		number(x.LogIndex), x.Time.UTC().Format("2006-01-02T15:04:05.000Z"), x.Kind, x.Pool, x.Symbol, number(uint64(x.Decimals)),
-		x.Amount, x.Price, x.PriceHigh, x.Fee, x.Net, x.State, number(x.Outflow), x.Inflow, x.TxID, x.Request, x.Code, x.Limit, x.Found, x.Note, strconv.FormatBool(x.Final),
+		number(x.LogIndex), x.Time.UTC().Format("2006-01-02T15:04:05.000Z"), x.Kind, textCell(x.Pool), textCell(x.Symbol), number(uint64(x.Decimals)),
+		x.Amount, x.Price, x.PriceHigh, x.Fee, x.Net, x.State, number(x.Outflow), textCell(x.Inflow), textCell(x.TxID),
+		x.Request, x.Code, x.Limit, x.Found, textCell(x.Note), strconv.FormatBool(x.Final),
 	}
 }

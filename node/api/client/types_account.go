@@ -160,14 +160,14 @@ type History struct {
 type HistoryRow struct {
 	LogIndex  uint64    `json:"logIndex"`
 	Time      time.Time `json:"time"`
-	Kind      string    `json:"kind" doc:"opened, supply, repay, suspense, deposit-seen, borrow, withdraw, claim, request, or the name of another effect"`
+	Kind      string    `json:"kind" doc:"opened, supply, repay, suspense, deposit-seen, borrow, withdraw, claim, request, interest, accrued-interest, pending-payout, collateral-seized, opening-balance, or the name of another effect"`
 	Pool      string    `json:"pool,omitempty"`
 	Symbol    string    `json:"symbol,omitempty"`
 	Decimals  uint8     `json:"decimals,omitempty"`
 	Amount    string    `json:"amount,omitempty"`
 	Price     string    `json:"price,omitempty" doc:"lower price at this LogIndex, USD · 10⁸ per whole token"`
 	PriceHigh string    `json:"priceHigh,omitempty"`
-	Fee       string    `json:"fee,omitempty" doc:"of the payout, once planned"`
+	Fee       string    `json:"fee,omitempty" doc:"of a payout, once planned, and part of its amount; of a deposit, deducted before its amount"`
 	Net       string    `json:"net,omitempty"`
 	State     string    `json:"state,omitempty" doc:"that the payout came to"`
 	Final     bool      `json:"final" doc:"coins or claims moved, and this row alone counts it: sum amount, fee and net over these rows"`
@@ -179,6 +179,10 @@ type HistoryRow struct {
 	Limit     string    `json:"limit,omitempty" doc:"bound that refused it"`
 	Found     string    `json:"found,omitempty" doc:"what was found against it"`
 	Note      string    `json:"note,omitempty"`
+
+	SuppliedChange string `json:"suppliedChange,omitempty" doc:"signed base units; over all rows they add up to the position's supplied"`
+	OwedChange     string `json:"owedChange,omitempty" doc:"signed base units; over all rows they add up to the position's owed"`
+	SuspenseChange string `json:"suspenseChange,omitempty" doc:"signed base units; over all rows they add up to the amount that is set aside"`
 }
 
 // Sighting is what this node alone saw.

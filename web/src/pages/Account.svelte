@@ -14,6 +14,7 @@ import PayOut from '../parts/PayOut.svelte'
 import Proof from '../parts/Proof.svelte'
 import Security from '../parts/Security.svelte'
 import Slip from '../parts/Slip.svelte'
+import Statement from '../parts/Statement.svelte'
 
 const named = route.id
 const data = live([`account:${named}`, 'markets'].slice(named ? 0 : 1), c => readAccount(c, named || idOf(c, wallet.current?.signer)))
@@ -171,6 +172,7 @@ function repayFromSupply(pool: string) {
         <section class="part">
           <h2>What happened</h2>
           <Happened rows={v.activities} />
+          <Statement c={v.c} id={v.account.id} />
         </section>
         <section class="part">
           <h2>Security</h2>

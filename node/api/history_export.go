@@ -1,0 +1,85 @@
+package api
+
+import (
+	"context"
+	"encoding/csv"
+	"net/http"
+	"time"
+
+	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/danielgtaylor/huma/v2"
+	"github.com/danielgtaylor/huma/v2/adapters/humago"
+)
+
+const (
+	csvType = "text/csv; charset=utf-8"
+	// exportWait is for maxPage rows of an export to leave.
+	exportWait = 30 * time.Second
+)
+
+type statementInput struct {
+	ReadInput
+	ID string `path:"id" doc:"32 lower-case hex digits"`
+}
+
+type statementReply struct {
+	ContentType string `header:"Content-Type"`
+	Disposition string `header:"Content-Disposition" doc:"a name for the file"`
+	AsOf        uint64 `header:"X-As-Of" doc:"the LogIndex at which the amounts add up to the balances"`
+	Body        func(huma.Context)
+}
+
+func (s *server) statements(api huma.API) {
+	op := huma.Operation{
+		OperationID: "get-account-statement", Method: http.MethodGet, Path: "/v1/accounts/{id}/statement",
+		Summary: "An account's movements as a CSV file for people and tax tools",
+		Description: "One row for each movement, newest first, with a signed amount in whole coins and its value in US dollars. " +
+			"The amounts add up to the account's balances; debt is negative.",
+		Errors: []int{400, 404, 503},
+		Responses: map[string]*huma.Response{"200": {Description: "OK", Content: map[string]*huma.MediaType{
+			"text/csv": {Schema: &huma.Schema{Type: "string"}},
+		}}},
+	}
+	huma.Register(api, op, func(ctx context.Context, in *statementInput) (*statementReply, error) {
+		first := &historyInput{ReadInput: in.ReadInput, ID: in.ID, Limit: 1}
+		v, _, err := s.accountHistory(ctx, first) // A refusal must come before the first byte of the file.
+		if err != nil {
+			return nil, s.answer(err)
+		}
+		return &statementReply{
+			ContentType: csvType, Disposition: `attachment; filename="coffer-` + in.ID + `.csv"`, AsOf: v.Height,
+			Body: func(ctx huma.Context) {
+				s.export(ctx, v, first, 0, client.StatementColumns, client.HistoryRow.Statement)
+			},
+		}, nil
+	})
+}
+
+func historyLines(x client.HistoryRow) [][]string { return [][]string{x.Columns()} }
+
+// export streams rows as CSV, all of them if limit is 0. A long history takes no more memory
+// than a short one, and the export ends when the caller leaves.
+func (s *server) export(ctx huma.Context, v view, in *historyInput, limit int, columns []string, lines func(client.HistoryRow) [][]string) {
+	_, raw := humago.Unwrap(ctx)
+	conn := http.NewResponseController(raw)
+	ctx.SetStatus(http.StatusOK)
+	w := csv.NewWriter(ctx.BodyWriter())
+	gone, n := w.Write(columns), 0
+	err := s.historyRows(ctx.Context(), v, in, func(x client.HistoryRow, _ string) bool {
+		if n%maxPage == 0 {
+			_ = conn.SetWriteDeadline(time.Now().Add(exportWait)) // the server's is for short answers; not every writer has one
+		}
+		for _, line := range lines(x) {
+			gone = w.Write(line) // After one failure, every write fails.
+		}
+		n++
+		return gone == nil && n != limit
+	})
+	if err != nil {
+		if ctx.Context().Err() == nil {
+			s.log.Warn("api: export broken off", "account", in.ID, "err", err)
+		}
+		panic(http.ErrAbortHandler) // half a file must not look like a whole one
+	}
+	w.Flush()
+}

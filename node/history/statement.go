@@ -1,0 +1,236 @@
+package history
+
+import (
+	"context"
+	"maps"
+	"math/big"
+	"slices"
+
+	"github.com/coffer-network/coffer/ledger"
+)
+
+const (
+	eventSocialised = "socialised"
+	// maxLosses bounds the socialised losses that a statement shows one by one. Each takes a vote.
+	maxLosses = 1024
+)
+
+// Step is a record with the movements that it made in one account, oldest first.
+type Step struct {
+	Record
+	Movements []Movement
+	Current   bool // it is no record, but what has happened since the account's last movements
+}
+
+// Statement calls yield with the steps of an account, newest first, until it returns false. The
+// movements of all steps add up to the account's balances in v: the first step has the accrued
+// interest and the pending payouts, and the last one the opening balance, which is whatever the
+// records do not explain. If below is not 0, it begins with the records below that LogIndex.
+//
+// It takes constant memory, and time in proportion to the number of records.
+func (s *Store) Statement(ctx context.Context, v *ledger.State, account ledger.AccountID, below uint64, yield func(Step) bool) error {
+	_, err := s.statement(ctx, v, account, below, yield)
+	return err
+}
+
+// statement also returns the opening balance, if it came that far.
+func (s *Store) statement(ctx context.Context, v *ledger.State, account ledger.AccountID, below uint64, yield func(Step) bool) ([]Movement, error) {
+	losses, err := s.Find(ByName(eventSocialised), 0, maxLosses)
+	if err != nil {
+		return nil, err
+	}
+	w := &walk{store: s, account: account, losses: losses, readers: map[Key]*reader{}, unexplained: tally{}}
+	var step Step
+	found := true
+	if below == 0 {
+		step, err = w.current(v)
+	} else {
+		step, found, err = w.step(below)
+	}
+	if err != nil || !found {
+		return nil, err
+	}
+	for {
+		for _, m := range step.Movements {
+			w.unexplained.of(m.Asset).sub(m.Balance, m.Amount)
+		}
+		limit := step.Height
+		if step.Current {
+			limit++
+		}
+		older, more, err := w.step(limit)
+		switch {
+		case err != nil:
+			return nil, err
+		case ctx.Err() != nil:
+			return nil, ctx.Err()
+		case more && !yield(step):
+			return nil, nil
+		case more:
+			step = older
+			continue
+		}
+		opening := w.opening()
+		if below != 0 { // The opening balance depends on the newer steps too.
+			if opening, err = s.statement(ctx, v, account, 0, func(Step) bool { return true }); err != nil {
+				return nil, err
+			}
+		}
+		step.Movements = slices.Concat(opening, step.Movements)
+		yield(step)
+		return opening, nil
+	}
+}
+
+// walk is one reading of an account's records, from the newest to the oldest.
+type walk struct {
+	store       *Store
+	account     ledger.AccountID
+	losses      []Record // that socialised a loss, newest first
+	readers     map[Key]*reader
+	unexplained tally // the current balances, less the movements so far
+}
+
+func (w *walk) newest(k Key, below uint64) (Record, bool, error) {
+	if w.readers[k] == nil {
+		w.readers[k] = &reader{store: w.store, key: k}
+	}
+	return w.readers[k].newest(below)
+}
+
+// current is the step from the account's last movements to the state v.
+func (w *walk) current(v *ledger.State) (Step, error) {
+	step := Step{Record: Record{Height: v.Height, Millis: v.Millis}, Current: true}
+	holdings := holdingsOf(v, w.account)
+	for _, asset := range slices.Sorted(maps.Keys(holdings)) {
+		p, _ := v.Pools.Get(asset)
+		if m, code := v.Market(asset); code == ledger.OK {
+			p = m.Pool // accrued until now
+		}
+		now := HoldingChange{
+			Asset: asset, Before: holdings[asset], SupplyIndex: p.SupplyIndex.String(), BorrowIndex: p.BorrowIndex.String(), Price: priceOf(v, asset),
+		}
+		w.unexplained[asset] = now.value(now.Before)
+		interest, err := w.interest(KindAccruedInterest, now, v.Height+1)
+		if err != nil {
+			return Step{}, err
+		}
+		step.Movements = append(step.Movements, interest...)
+	}
+	if a, _ := v.Accounts.Get(w.account); a.Outflows > 0 {
+		for _, o := range v.Outflows.All() {
+			if o.Account == w.account && o.State != ledger.Paid && o.State != ledger.Refunded {
+				step.Movements = append(step.Movements, Movement{
+					Kind: KindPendingPayout, Asset: o.Asset, Balance: payoutBalance[o.Kind.String()],
+					Amount: negated(number(o.Gross.String())), Price: priceOf(v, o.Asset), Outflow: o.ID,
+				})
+			}
+		}
+	}
+	return step, nil
+}
+
+// step is the newest one below a LogIndex: a record of the account, or one that socialised a loss.
+func (w *walk) step(below uint64) (Step, bool, error) {
+	r, found, err := w.newest(ByAccount(w.account), below)
+	if err != nil || !found { // Without an earlier record, its share of a loss is unknown too.
+		return Step{}, false, err
+	}
+	if i := slices.IndexFunc(w.losses, func(l Record) bool { return l.Height < below }); i >= 0 && w.losses[i].Height > r.Height {
+		r = w.losses[i]
+	}
+	step := Step{Record: r}
+	for _, h := range r.Holdings {
+		if h.Account != w.account {
+			continue
+		}
+		interest, err := w.interest(KindInterest, h, r.Height)
+		if err != nil {
+			return Step{}, false, err
+		}
+		step.Movements = append(step.Movements, interest...)
+	}
+	for _, e := range r.Entries {
+		if e.Event.Name != eventSocialised {
+			continue
+		}
+		last, _, err := w.lastChange(e.Event.Asset, r.Height)
+		if err != nil {
+			return Step{}, false, err
+		}
+		if loss := e.lossOf(last.After); loss.Sign() != 0 {
+			step.Movements = append(step.Movements, Movement{Kind: KindSocialisedLoss, Asset: e.Event.Asset, Amount: loss, Price: e.Low})
+		}
+	}
+	for _, m := range r.movements(w.account) {
+		step.add(m)
+	}
+	return step, true, nil
+}
+
+// add appends a movement. Rounding becomes part of the interest on the same balance, if there is any.
+func (s *Step) add(m Movement) {
+	i := slices.IndexFunc(s.Movements, func(x Movement) bool {
+		return m.Kind == KindRounding && x.Kind == KindInterest && x.Asset == m.Asset && x.Balance == m.Balance && x.Amount.CmpAbs(m.Amount) > 0
+	})
+	if i < 0 {
+		s.Movements = append(s.Movements, m)
+		return
+	}
+	s.Movements[i].Amount = new(big.Int).Add(s.Movements[i].Amount, m.Amount)
+}
+
+// lastChange is the account's newest change in an asset below a LogIndex, with its own LogIndex.
+// That is 0 if there is none.
+func (w *walk) lastChange(asset string, below uint64) (HoldingChange, uint64, error) {
+	r, _, err := w.newest(byHolding(w.account, asset), below)
+	h, _ := r.holding(w.account, asset)
+	return h, r.Height, err
+}
+
+// interest is what the holding before a change has earned and cost since its last change below a
+// LogIndex. It is unknown if records are missing in between.
+func (w *walk) interest(kind string, now HoldingChange, below uint64) ([]Movement, error) {
+	last, since, err := w.lastChange(now.Asset, below)
+	if err != nil || since == 0 || last.After != now.Before {
+		return nil, err
+	}
+	grown := now.value(now.Before).minus(last.value(last.After))
+	for _, l := range w.losses {
+		for _, e := range l.Entries {
+			// A loss in the command of a change counts as before it: the change has the lowered index.
+			inBetween := since < l.Height && (l.Height < below || l.Height == below && kind == KindInterest)
+			if inBetween && e.Event.Name == eventSocialised && e.Event.Asset == now.Asset {
+				grown.sub(Supplied, e.lossOf(last.After))
+			}
+		}
+	}
+	var out []Movement
+	for b := range balanceCount {
+		if grown[b].Sign() != 0 {
+			out = append(out, Movement{Kind: kind, Asset: now.Asset, Balance: b, Amount: &grown[b], Price: now.Price})
+		}
+	}
+	return out, nil
+}
+
+// lossOf is a holding's part of the loss that an entry socialised, as a negative amount.
+func (e Entry) lossOf(h Holding) *big.Int {
+	all := number(e.PoolShares)
+	if all.Sign() == 0 {
+		return all
+	}
+	loss := new(big.Int).Mul(negated(number(e.Event.Amount)), number(h.SupplyShares))
+	return loss.Div(loss, all)
+}
+
+func (w *walk) opening() (out []Movement) {
+	for _, asset := range slices.Sorted(maps.Keys(w.unexplained)) {
+		for b := range balanceCount {
+			if amount := &w.unexplained[asset][b]; amount.Sign() != 0 {
+				out = append(out, Movement{Kind: KindOpeningBalance, Asset: asset, Balance: b, Amount: amount})
+			}
+		}
+	}
+	return out
+}
