@@ -12,7 +12,7 @@ import (
 )
 
 func newHookCmd() *cobra.Command {
-	var h client.Hook
+	h := client.Hook{Levels: client.DefaultLevels()}
 	var apis []string
 	var secretFile string
 	var asJSON bool
@@ -22,7 +22,8 @@ func newHookCmd() *cobra.Command {
 2xx, and goes on where it stopped when it is started again. Topics are those of coffer
 watch. Headers are those of Standard Webhooks: an event that comes twice has the same
 webhook-id. An event of type reset says that some are missing before it: ask for the
-account or payout then.`,
+account or payout then. An event of type health says that an account's health factor
+fell below one of the --levels, or recovered.`,
 		Example: "  coffer hook --api http://127.0.0.1:7001 --api http://127.0.0.1:7002 --topics account:5f0c9a1e7b3d2c445f0c9a1e7b3d2c44 --to https://shop.example.org/coffer --secret-file ./hook.secret --state ./hook.json\n  coffer hook --topics markets --to http://127.0.0.1:8080/ --secret-file ./hook.secret --state ./hook.json --json",
 		Args:    args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -67,6 +68,7 @@ account or payout then.`,
 	f.StringVar(&secretFile, "secret-file", "", "file with what posts are signed with: whsec_ and base64, or a text of 16 characters or more")
 	f.StringVar(&h.State, "state", "", "file that remembers what was taken")
 	f.BoolVar(&asJSON, "json", false, "print each event that was taken as one JSON document")
+	levelsFlag(cmd, &h.Levels)
 	for _, name := range []string{"topics", "to", "secret-file", "state"} {
 		_ = cmd.MarkFlagRequired(name)
 	}

@@ -20,13 +20,17 @@ const watchFor = 24 * time.Hour
 func newWatchCmd() *cobra.Command {
 	var after uint64
 	var nodes []string
+	var levels client.Levels
 	cmd := &cobra.Command{
 		Use: "watch [TOPIC…]", Short: "Events as they happen, going on at another node when one is gone",
 		Long: `Topics are account:ID, request:ID, outflow:N, markets, cluster and sessions; without
 any, markets and cluster. --other may be given several times: the stream goes on at
 the next node by LogIndex, without a gap and without doubles. Ctrl-C ends it, and
 so does the end of a --timeout that was asked for: exit code 0, unless no node
-answered until then.`,
+answered until then.
+
+For an account, a health line appears when its health factor falls below one of the
+--levels, when it recovers, and at the start if it is already below one.`,
 		Example: "  coffer watch markets cluster\n  coffer watch outflow:17 --after 4711 --json\n  coffer watch account:5f0c9a1e7b3d2c445f0c9a1e7b3d2c44 --other http://127.0.0.1:7002 --other http://127.0.0.1:7003",
 		Args:    args(cobra.MaximumNArgs(64)),
 	}
@@ -50,7 +54,7 @@ answered until then.`,
 			}
 		}
 		topics = slices.DeleteFunc(topics, func(t string) bool { return t == "" })
-		err := client.Watch(ctx, all, topics, after, s.frames(ctx, all))
+		err := client.WatchLevels(ctx, all, topics, levels, after, s.frames(ctx, all))
 		if errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, client.ErrNoAnswer) && asked {
 			return nil // as long as was asked for
 		}
@@ -58,6 +62,7 @@ answered until then.`,
 	})
 	cmd.Flags().Uint64Var(&after, "after", 0, "LogIndex to begin after (default: now)")
 	cmd.Flags().StringSliceVar(&nodes, "other", nil, "another node to go on at")
+	levelsFlag(cmd, &levels)
 	f := cmd.Flags().Lookup("timeout")
 	f.DefValue = watchFor.String()
 	_ = f.Value.Set(f.DefValue) // not through the flags: they would take it for the user's
@@ -97,6 +102,8 @@ func (s *session) frames(ctx context.Context, nodes []*client.Client) func(clien
 			} else {
 				local = text
 			}
+		case client.FrameHealth:
+			lines, err = healthLines(f.Data)
 		case client.FrameReset:
 			lines = []string{fmt.Sprintf("events are missing here: look at the account or payout itself (%s)", f.Data)}
 		}
@@ -156,8 +163,59 @@ func ledgerLines(data []byte, amount func(asset, units string) string) (lines []
 			}
 		}
 		line(note, e.Name, e.Kind, units, outflow)
+		if reason := client.SetAsideReason(e.Name, e.Note); reason != "" {
+			lines = append(lines, "  set aside ("+reason+"): coffer activities says what to do")
+		}
 	}
 	return lines, nil
+}
+
+// healthLines describe an account's warning level.
+func healthLines(data []byte) ([]string, error) {
+	var x client.HealthFrame
+	if err := json.Unmarshal(data, &x); err != nil {
+		return nil, err
+	}
+	state := "no debt"
+	if x.HealthFactor != nil {
+		state = scaled(*x.HealthFactor, 18, 2)
+		switch {
+		case x.Change == client.HealthRecovered:
+			state += ", recovered"
+		case x.Level != 0:
+			state += ", below " + x.Level.String()
+		}
+	}
+	lines := []string{fmt.Sprintf("%d  %s  health %s: account %s", x.LogIndex, x.Time.Format(time.RFC3339), state, x.Account)}
+	if x.Level == 0 {
+		return lines, nil
+	}
+	lines = append(lines, fmt.Sprintf("  collateral %s, debt %s; add collateral or repay to avoid liquidation", usd(x.Collateral), usd(x.Debt)))
+	for _, p := range x.LiquidationPrices {
+		lines = append(lines, fmt.Sprintf("  liquidation price of %s: %s", p.Pool, usd(p.Price)))
+	}
+	return lines, nil
+}
+
+// levelsFlag adds --levels to a command.
+func levelsFlag(cmd *cobra.Command, levels *client.Levels) {
+	cmd.Flags().Var(levelsValue{levels}, "levels", "health factors below which to warn, or none")
+}
+
+type levelsValue struct{ levels *client.Levels }
+
+func (v levelsValue) Type() string { return "levels" }
+
+func (v levelsValue) String() string {
+	if *v.levels == nil {
+		return client.DefaultLevels().String()
+	}
+	return v.levels.String()
+}
+
+func (v levelsValue) Set(text string) (err error) {
+	*v.levels, err = client.ParseLevels(text)
+	return err
 }
 
 // localLines are what one node alone saw.

@@ -51,6 +51,7 @@ type eventsInput struct {
 	Topics      string
 	After       uint64
 	LastEventID string
+	Levels      string
 	addr        string
 }
 
@@ -58,12 +59,14 @@ type topicsInput struct {
 	Topics      string `query:"topics" required:"true" doc:"comma-separated, at most 64: account:<id>, request:<id>, outflow:<n>, markets, cluster, sessions" example:"markets,cluster"`
 	After       uint64 `query:"after" doc:"LogIndex after which to begin; on any node. Absent: now"`
 	LastEventID string `header:"Last-Event-ID" doc:"as after; the larger counts"`
+	Levels      string `query:"levels" doc:"health factors below which an account is warned: at most 8, comma-separated, or none. If given, the stream begins with a health frame for every account. Absent: 1.5,1.2,1.05,1" example:"1.3,1.1"`
 }
 
 type streamInput struct {
 	ID          string `path:"id"`
 	After       uint64 `query:"after" doc:"LogIndex after which to begin; on any node. Absent: now"`
 	LastEventID string `header:"Last-Event-ID" doc:"as after; the larger counts"`
+	Levels      string `query:"levels" doc:"health factors below which an account is warned: at most 8, comma-separated, or none. If given, the stream begins with a health frame for every account. Absent: 1.5,1.2,1.05,1" example:"1.3,1.1"`
 }
 
 // stream registers one spelling of the one stream.
@@ -71,21 +74,21 @@ func (s *server) stream(api huma.API, id, path, summary string, topics func(*eve
 	schema := func(v any) *huma.Schema { return api.OpenAPI().Components.Schemas.Schema(reflect.TypeOf(v), true, "") }
 	op := huma.Operation{
 		OperationID: id, Method: http.MethodGet, Path: path, Summary: summary, Errors: []int{400, 503},
-		Description: "Frames: `ledger` (all events of one LogIndex for the topics), `local` (what this node alone saw), `beat` (every 5 s), `reset` (events are missing: take snapshots at its asOf). The id of a frame is the LogIndex through which this stream has sent everything: reconnect to any node with the last one, as EventSource does by itself, and nothing is left out.",
+		Description: "Frames: `ledger` (all events of one LogIndex for the topics), `local` (what this node alone saw), `health` (an account's health factor passed a warning level, or is already below one), `beat` (every 5 s), `reset` (events are missing: take snapshots at its asOf). The id of a frame is the LogIndex through which this stream has sent everything: reconnect to any node with the last one, as EventSource does by itself, and nothing is left out.",
 		Responses: map[string]*huma.Response{"200": {Description: "Server-sent events", Content: map[string]*huma.MediaType{
 			"text/event-stream": {Schema: &huma.Schema{OneOf: []*huma.Schema{
-				schema(client.LedgerFrame{}), schema(client.LocalFrame{}), schema(client.Beat{}), schema(client.Reset{}),
+				schema(client.LedgerFrame{}), schema(client.LocalFrame{}), schema(client.Beat{}), schema(client.Reset{}), schema(client.HealthFrame{}),
 			}}},
 		}}},
 	}
 	if path == "/v1/events" {
 		huma.Register(api, op, func(ctx context.Context, in *topicsInput) (*huma.StreamResponse, error) {
-			return s.open(topics, &eventsInput{Topics: in.Topics, After: in.After, LastEventID: in.LastEventID})
+			return s.open(topics, &eventsInput{Topics: in.Topics, After: in.After, LastEventID: in.LastEventID, Levels: in.Levels})
 		})
 		return
 	}
 	huma.Register(api, op, func(ctx context.Context, in *streamInput) (*huma.StreamResponse, error) {
-		return s.open(topics, &eventsInput{ID: in.ID, After: in.After, LastEventID: in.LastEventID})
+		return s.open(topics, &eventsInput{ID: in.ID, After: in.After, LastEventID: in.LastEventID, Levels: in.Levels})
 	})
 }
 
@@ -97,6 +100,10 @@ func (s *server) open(topics func(*eventsInput) []string, in *eventsInput) (*hum
 		}
 	}
 	t, err := parseTopics(names)
+	if err != nil {
+		return nil, s.problem(ledger.Malformed, err.Error())
+	}
+	health, err := newHealthWatch(t.accounts, in.Levels)
 	if err != nil {
 		return nil, s.problem(ledger.Malformed, err.Error())
 	}
@@ -121,7 +128,7 @@ func (s *server) open(topics func(*eventsInput) []string, in *eventsInput) (*hum
 		if !begun {
 			after = last
 		}
-		f := &follower{s: s, topics: t, w: w, rc: http.NewResponseController(w), after: after, shown: map[string][]byte{}}
+		f := &follower{s: s, topics: t, health: health, w: w, rc: http.NewResponseController(w), after: after, shown: map[string][]byte{}}
 		f.run(r.Context())
 	}}, nil
 }
@@ -229,6 +236,7 @@ func eventOf(e history.Entry) client.Event {
 	return client.Event{
 		Name: v.Name, Account: v.Account, Asset: v.Asset, Amount: v.Amount, Outflow: v.Outflow, Batch: v.Batch, Outflows: e.Outflows,
 		Kind: e.Kind, Inflow: e.Inflow, TxID: e.TxID, Gross: e.Gross, Fee: e.Fee, Net: e.Net, Price: e.Low, PriceHigh: e.High, Note: v.Note,
+		SetAside: client.SetAsideReason(v.Name, v.Note),
 	}
 }
 
@@ -236,6 +244,7 @@ func eventOf(e history.Entry) client.Event {
 type follower struct {
 	s      *server
 	topics *topicSet
+	health *healthWatch
 	w      http.ResponseWriter
 	rc     *http.ResponseController
 	after  uint64 // through this LogIndex everything was sent
@@ -280,7 +289,7 @@ func (f *follower) run(ctx context.Context) {
 		case <-beat.C:
 			err = f.beat()
 		case <-local.C:
-			err = f.local()
+			err = errors.Join(f.local(), f.warn())
 		}
 		if err != nil {
 			return

@@ -9,6 +9,7 @@ type Schemas = components['schemas']
 export type Frame = { node: string } & (
   | ({ kind: 'ledger' } & Schemas['LedgerFrame']) // all events of one LogIndex
   | ({ kind: 'local' } & Schemas['LocalFrame']) // what this node alone sees: deposits without blocks, signing sessions
+  | ({ kind: 'health' } & Schemas['HealthFrame']) // an account's health factor passed a warning level, or is already below one
   | ({ kind: 'beat' } & Schemas['Beat']) // the stream is alive
   | ({ kind: 'reset' } & Schemas['Reset']) // events are missing: take snapshots again
 )
@@ -24,13 +25,16 @@ const page = (globalThis as { document?: Document }).document
  * Follows topics, `account:ID`, `request:ID`, `outflow:N`, `markets`, `cluster`, `sessions`, until `signal` ends it or the loop is
  * left. Begin after a snapshot's `asOf`, or a request's `logIndex`; without `after` it begins now. Where a node ends, the next goes on;
  * no event is left out or given twice. Use one stream for all topics of a page: browsers open six connections to a host.
+ *
+ * Accounts get `health` frames at the health factors 1.5, 1.2, 1.05 and 1. With `levels`, such as `['1.3', '1.1']`, they get them at
+ * those instead, and each connection begins with one for every account. An empty list turns them off.
  */
 export async function* watch(
   c: Coffer,
   topics: string[],
-  options: { after?: number; signal?: AbortSignal } = {},
+  options: { after?: number; signal?: AbortSignal; levels?: readonly (string | number)[] } = {},
 ): AsyncGenerator<Frame, void> {
-  const { signal } = options
+  const { signal, levels } = options
   let after = options.after ?? 0
   let wait = 100
   for (let i = c.link.at; !signal?.aborted; i++) {
@@ -49,6 +53,7 @@ export async function* watch(
     try {
       await vouch(c, node)
       const query = new URLSearchParams({ topics: topics.join(), after: String(after) })
+      if (levels) query.set('levels', levels.join() || 'none')
       const answer = await fetch(`${node}/v1/events?${query}`, {
         signal: stop.signal,
         redirect: 'error',

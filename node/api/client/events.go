@@ -20,6 +20,7 @@ import (
 const (
 	FrameLedger = "ledger" // all events of one LogIndex for the topics
 	FrameLocal  = "local"  // what the node asked alone saw
+	FrameHealth = "health" // an account's warning level
 	FrameBeat   = "beat"   // every 5 s
 	FrameReset  = "reset"  // events are missing before this: take snapshots again
 )
@@ -54,6 +55,7 @@ type Event struct {
 	Price     string   `json:"price,omitempty" doc:"lower price at this LogIndex"`
 	PriceHigh string   `json:"priceHigh,omitempty"`
 	Note      string   `json:"note,omitempty"`
+	SetAside  string   `json:"setAside,omitempty" doc:"code for which the amount was put into suspense instead of being credited"`
 }
 
 // LocalFrame is what the node asked alone saw, newest only.
@@ -103,13 +105,20 @@ const (
 // to f like any frame: after it, snapshots are to be taken again. The context's
 // end is ErrNoAnswer besides, where the node asked last had not answered.
 func Watch(ctx context.Context, nodes []*Client, topics []string, after uint64, f func(Frame) error) error {
+	return WatchLevels(ctx, nodes, topics, nil, after, f)
+}
+
+// WatchLevels is Watch with warning levels for the accounts among the topics. Each connection
+// then begins with a health frame for every account. An empty list turns health frames off;
+// nil selects the default levels and reports only accounts that are below one.
+func WatchLevels(ctx context.Context, nodes []*Client, topics []string, levels Levels, after uint64, f func(Frame) error) error {
 	if len(nodes) == 0 {
 		return errors.New("watch: no node")
 	}
 	pause := 100 * time.Millisecond
 	for i := 0; ; i++ {
 		n := nodes[i%len(nodes)]
-		reached, progressed, err := n.stream(ctx, topics, &after, f)
+		reached, progressed, err := n.stream(ctx, topics, levels, &after, f)
 		var stop *stopped
 		var p *Problem
 		switch {
@@ -144,12 +153,15 @@ type stopped struct{ err error }
 func (s *stopped) Error() string { return s.err.Error() }
 
 // stream reads one node's stream until it ends, and moves after on.
-func (c *Client) stream(ctx context.Context, topics []string, after *uint64, f func(Frame) error) (reached, progressed bool, err error) {
+func (c *Client) stream(ctx context.Context, topics []string, levels Levels, after *uint64, f func(Frame) error) (reached, progressed bool, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	watchdog := time.AfterFunc(silence, cancel)
 	defer watchdog.Stop()
 	q := url.Values{"topics": {strings.Join(topics, ",")}, "after": {strconv.FormatUint(*after, 10)}}
+	if levels != nil {
+		q.Set("levels", levels.String())
+	}
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, c.base+"/v1/events?"+q.Encode(), nil)
 	if err != nil {
 		return false, false, err

@@ -37,6 +37,8 @@ type Hook struct {
 	// Told is called for each post that was taken, with its id and body, and with an error
 	// where one will be tried again; nil: nobody listens.
 	Told func(id string, body []byte, err error)
+	// Levels are the warning levels of the accounts among the topics. Nil posts no health events.
+	Levels Levels
 }
 
 const (
@@ -49,11 +51,13 @@ const (
 type hookState struct {
 	Through uint64 `json:"through"`
 	Place   int    `json:"place"`
+	// Levels are the warning levels that were posted last, by account.
+	Levels map[string]Level `json:"levels,omitempty"`
 }
 
 // HookEvent is the body of a post.
 type HookEvent struct {
-	Type      string    `json:"type"` // name of the event; request: what one came to; reset: events are missing before this
+	Type      string    `json:"type"` // name of the event; request: what one came to; reset: events are missing before this; health: a HealthFrame
 	Timestamp time.Time `json:"timestamp"`
 	Data      any       `json:"data"`
 }
@@ -84,7 +88,7 @@ func (h Hook) Run(ctx context.Context) error {
 	pause := hookFirst
 	nodes, lacking := slices.Clone(h.Nodes), 0
 	for {
-		err := Watch(ctx, nodes, h.Topics, st.Through, func(f Frame) error {
+		err := WatchLevels(ctx, nodes, h.Topics, append(Levels{}, h.Levels...), st.Through, func(f Frame) error {
 			if f.Kind == FrameReset {
 				var x Reset
 				if err := json.Unmarshal(f.Data, &x); err != nil {
@@ -125,6 +129,8 @@ func (h Hook) frame(ctx context.Context, key []byte, f Frame, st *hookState) err
 	var events []HookEvent
 	id := strconv.FormatUint(f.ID, 10) + "-"
 	switch f.Kind {
+	case FrameHealth:
+		return h.health(ctx, key, f, st)
 	case FrameLedger:
 		var x LedgerFrame
 		if err := json.Unmarshal(f.Data, &x); err != nil {
@@ -151,17 +157,8 @@ func (h Hook) frame(ctx context.Context, key []byte, f Frame, st *hookState) err
 		f.Through, st.Place = max(f.Through, x.AsOf), 0
 	}
 	for i := st.Place; i < len(events); i++ {
-		body, err := json.Marshal(events[i])
-		if err != nil {
+		if err := h.deliver(ctx, key, id+strconv.Itoa(i), events[i]); err != nil {
 			return err
-		}
-		id := id + strconv.Itoa(i)
-		err = h.post(ctx, key, id, body)
-		if h.Told != nil {
-			h.Told(id, body, err)
-		}
-		if err != nil {
-			return &again{err}
 		}
 		if f.Kind == FrameLedger {
 			if err := st.save(h.State, st.Through, i+1); err != nil {
@@ -171,6 +168,53 @@ func (h Hook) frame(ctx context.Context, key []byte, f Frame, st *hookState) err
 	}
 	if f.Through > st.Through {
 		return st.save(h.State, f.Through, 0)
+	}
+	return nil
+}
+
+// health posts a warning level that differs from the one posted last. Every connection begins
+// with the current levels, so a change during a failed post or a restart is not lost.
+func (h Hook) health(ctx context.Context, key []byte, f Frame, st *hookState) error {
+	var x HealthFrame
+	if err := json.Unmarshal(f.Data, &x); err != nil {
+		return fmt.Errorf("frame of %s: %w", f.Node, err)
+	}
+	if _, err := ParseAccount(x.Account); err != nil {
+		return fmt.Errorf("frame of %s: %w", f.Node, err)
+	}
+	previous := st.Levels[x.Account]
+	switch {
+	case x.Level == previous:
+		return nil
+	case x.Level.Worse(previous):
+		x.Change = HealthFell
+	default:
+		x.Change = HealthRecovered
+	}
+	if err := h.deliver(ctx, key, fmt.Sprintf("health-%s-%d", x.Account, x.LogIndex), HookEvent{FrameHealth, x.Time, x}); err != nil {
+		return err
+	}
+	if st.Levels == nil {
+		st.Levels = map[string]Level{}
+	}
+	if st.Levels[x.Account] = x.Level; x.Level == 0 {
+		delete(st.Levels, x.Account)
+	}
+	return st.save(h.State, st.Through, st.Place)
+}
+
+// deliver posts one event and reports the result to Told.
+func (h Hook) deliver(ctx context.Context, key []byte, id string, e HookEvent) error {
+	body, err := json.Marshal(e)
+	if err != nil {
+		return err
+	}
+	err = h.post(ctx, key, id, body)
+	if h.Told != nil {
+		h.Told(id, body, err)
+	}
+	if err != nil {
+		return &again{err}
 	}
 	return nil
 }

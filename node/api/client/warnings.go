@@ -1,0 +1,138 @@
+package client
+
+import (
+	"fmt"
+	"math/big"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/coffer-network/coffer/ledger/address/typed"
+)
+
+// Level is a health factor below which an account is warned, in basis points: 12000 is 1.2.
+// The zero Level means that the account is below none.
+type Level uint64
+
+// Levels are warning levels in descending order.
+type Levels []Level
+
+const (
+	levelDecimals = 4
+	// LiquidationLevel is the health factor below which anybody may liquidate.
+	LiquidationLevel Level = 10_000
+	maxLevel               = 100 * LiquidationLevel
+	maxLevels              = 8
+	// recoveryPercent is how far the health factor must rise above a level before its warning
+	// ends. It exceeds the usual movement between price rounds, and is less than the gap
+	// between the default levels 1 and 1.05.
+	recoveryPercent = 3
+)
+
+// DefaultLevels returns 1.5, 1.2, 1.05 and 1.
+func DefaultLevels() Levels { return Levels{15_000, 12_000, 10_500, LiquidationLevel} }
+
+// ParseLevels reads health factors separated by commas or spaces, in any order. The word
+// "none" yields an empty list.
+func ParseLevels(text string) (Levels, error) {
+	levels := Levels{}
+	if strings.EqualFold(typed.Clean(text), "none") {
+		return levels, nil
+	}
+	words := strings.Fields(strings.ReplaceAll(text, ",", " "))
+	if len(words) == 0 || len(words) > maxLevels {
+		return nil, fmt.Errorf("levels: want 1 to %d health factors such as %s, or none", maxLevels, DefaultLevels())
+	}
+	for _, word := range words {
+		whole, fraction, _ := strings.Cut(word, ".")
+		n, err := strconv.ParseUint(whole+fraction+strings.Repeat("0", max(levelDecimals-len(fraction), 0)), 10, 64)
+		if err != nil || len(fraction) > levelDecimals || Level(n) < LiquidationLevel || Level(n) > maxLevel {
+			return nil, fmt.Errorf("level %s: want a health factor from 1 to %s with a decimal point and at most %d decimals, such as 1.25",
+				typed.Shown(word), maxLevel, levelDecimals)
+		}
+		levels = append(levels, Level(n))
+	}
+	slices.Sort(levels)
+	slices.Reverse(levels)
+	return slices.Compact(levels), nil
+}
+
+// String writes the level as a health factor.
+func (l Level) String() string {
+	return strings.TrimSuffix(strings.TrimRight(fmt.Sprintf("%d.%04d", l/LiquidationLevel, l%LiquidationLevel), "0"), ".")
+}
+
+// Worse reports whether l is a more serious warning than other.
+func (l Level) Worse(other Level) bool { return l != 0 && (other == 0 || l < other) }
+
+// String writes the levels as ParseLevels reads them.
+func (ls Levels) String() string {
+	if len(ls) == 0 {
+		return "none"
+	}
+	words := make([]string, len(ls))
+	for i, l := range ls {
+		words[i] = l.String()
+	}
+	return strings.Join(words, ",")
+}
+
+// Next returns the warning level of an account that was at previous and now has the given
+// health factor (WAD; nil without debt). A level begins when the health factor is below it,
+// and ends only when the health factor is 3% above it, so that warnings do not flap.
+func (ls Levels) Next(previous Level, healthFactor *big.Int) Level {
+	var level Level
+	if healthFactor == nil {
+		return level
+	}
+	for _, l := range ls {
+		percent := uint64(100)
+		if previous != 0 && previous <= l {
+			percent += recoveryPercent
+		}
+		limit := new(big.Int).SetUint64(uint64(l) * percent) // in millionths
+		if healthFactor.Cmp(limit.Mul(limit, big.NewInt(1e12))) < 0 {
+			level = l
+		}
+	}
+	return level
+}
+
+// Values of HealthFrame.Change.
+const (
+	HealthInitial   = "initial"
+	HealthFell      = "fell"
+	HealthRecovered = "recovered"
+)
+
+// HealthFrame reports an account's warning level. The node computes it from its current state:
+// it is not part of the log, and is not replayed when a stream resumes.
+type HealthFrame struct {
+	Account           string             `json:"account"`
+	LogIndex          uint64             `json:"logIndex" doc:"of the state that was evaluated; do not resume from it"`
+	Time              time.Time          `json:"time" doc:"ledger time"`
+	Change            string             `json:"change" enum:"initial,fell,recovered" doc:"initial: the level when this stream began"`
+	Level             Level              `json:"levelBps" doc:"lowest level that the health factor fell below, 12000 for 1.2; 0: none. A level ends when the health factor is 3% above it"`
+	HealthFactor      *string            `json:"healthFactor" doc:"WAD; null without debt"`
+	HealthFactorShown *string            `json:"healthFactorShown" example:"1.14"`
+	Collateral        string             `json:"collateralValue" doc:"USD · 10⁸"`
+	Debt              string             `json:"debtValue" doc:"USD · 10⁸"`
+	LiquidationPrices []LiquidationPrice `json:"liquidationPrices,omitempty" doc:"for each asset whose price alone can lead to a liquidation"`
+}
+
+// LiquidationPrice is the price of one asset at which an account can be liquidated.
+type LiquidationPrice struct {
+	Pool  string `json:"pool"`
+	Price string `json:"liquidationPrice" doc:"USD · 10⁸, if the other prices do not move"`
+}
+
+// SetAsideReason returns the code for which an event put coins into suspense, or "" if it did
+// not. It also works for events from nodes that do not fill in Event.SetAside.
+func SetAsideReason(name, note string) string {
+	if name != "credited" && name != "suspended" {
+		return ""
+	}
+	_, reason, _ := strings.Cut(note, " ")
+	return reason
+}
