@@ -89,6 +89,7 @@ var libraries = []struct {
 	{"github.com/holiman/uint256", []string{"ledger/fixed"}, []string{"chains/ethereum"}, "unchecked 256-bit arithmetic wraps"},
 	{"filippo.io/age", []string{"node", "cmd/coffer"}, []string{"testnet/cluster"}, "backups alone: the keystore has its own form"},
 	{"github.com/consensys/gnark-crypto", []string{"chains/icp/wire", "testnet/icpnode"}, nil, "one place verifies what the Internet Computer certified, and one makes it up"},
+	{"github.com/nicholas-fedor/shoutrrr", []string{"cmd/coffer/internal/notify"}, nil, "only the user's own command sends notifications: a node never calls an address that a client names"},
 	{"github.com/gagliardetto/solana-go", []string{"chains/solana"}, []string{"tss"}, "one adapter"},
 }
 

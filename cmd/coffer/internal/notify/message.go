@@ -1,0 +1,238 @@
+package notify
+
+import (
+	"encoding/json"
+	"fmt"
+	"math/big"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/api/client"
+)
+
+// Message is what the user receives. Of a node's answers it contains only numbers, asset
+// symbols and codes, so that a dishonest node cannot insert a link or an address to pay to.
+type Message struct {
+	Kind    string `json:"kind"`
+	Account string `json:"account,omitempty"`
+	Title   string `json:"title"`
+	Text    string `json:"text"`
+	Urgent  bool   `json:"urgent,omitempty"`
+}
+
+// TrialMessage lets the user check that a destination works.
+func TrialMessage() Message {
+	return Message{Kind: "test", Title: "Coffer: test message", Text: "This is a test. Warnings from coffer notify will arrive here."}
+}
+
+const (
+	timeLayout = "2006-01-02 15:04 UTC"
+	whatToDo   = `Add collateral or repay part of the debt: "coffer deposit-address" and "coffer repay" show where to send coins.`
+)
+
+var (
+	digitsPattern = regexp.MustCompile(`^[0-9]{1,78}$`)
+	symbolPattern = regexp.MustCompile(`^[A-Za-z0-9]{1,12}$`)
+	codePattern   = regexp.MustCompile(`^[A-Z0-9_]{1,32}$`)
+)
+
+// number reads a non-negative integer of at most 256 bits; it returns nil for anything else.
+func number(text string) *big.Int {
+	if !digitsPattern.MatchString(text) {
+		return nil
+	}
+	n, _ := new(big.Int).SetString(text, 10)
+	return n
+}
+
+// decimal writes units/10^scale, rounded down to the given number of places.
+func decimal(units string, scale, places int) string {
+	if number(units) == nil {
+		return "?"
+	}
+	units = strings.Repeat("0", max(scale+1-len(units), 0)) + units
+	point := len(units) - scale
+	return units[:point] + "." + units[point:point+places]
+}
+
+func dollars(value string) string { return "$" + decimal(value, 8, 2) }
+
+// factor writes a health factor rounded down, so that it is never shown at a level it is below.
+func factor(wad string) string { return decimal(wad, 18, 2) }
+
+// market holds the pools by id.
+type market map[string]client.Pool
+
+func (m market) symbol(pool string) string {
+	if s := m[pool].Symbol; symbolPattern.MatchString(s) {
+		return s
+	}
+	return "an unknown asset"
+}
+
+func (m market) amount(pool, units string) string {
+	p, ok := m[pool]
+	if !ok || number(units) == nil {
+		return "an amount of " + m.symbol(pool)
+	}
+	coins := decimal(units, int(p.Decimals), int(p.Decimals))
+	return strings.TrimSuffix(strings.TrimRight(coins, "0"), ".") + " " + m.symbol(pool)
+}
+
+// maxPricesShown keeps a message far below Telegram's limit of 4,096 characters.
+const maxPricesShown = 8
+
+// figures describes an indebted account's values and liquidation prices.
+func (m market) figures(h client.Health) string {
+	text := fmt.Sprintf("Your collateral is worth %s and your debt %s.", dollars(h.Collateral), dollars(h.Debt))
+	shown := 0
+	for _, p := range h.Positions {
+		price := m[p.Pool].Price
+		if p.LiquidationPrice == "" || price == nil || shown == maxPricesShown {
+			continue
+		}
+		shown++
+		side, now := "beyond", price.Low
+		if p.Owed == "0" {
+			side = "below"
+		} else if p.Collateral == "0" {
+			side, now = "above", price.High
+		}
+		text += fmt.Sprintf("\nThe loan can be liquidated when %s is %s %s (now %s).", m.symbol(p.Pool), side, dollars(p.LiquidationPrice), dollars(now))
+	}
+	return text
+}
+
+func fellMessage(account string, level client.Level, r reading) Message {
+	risk := "Below 1, anybody may liquidate the loan, and you pay a penalty from your collateral."
+	if r.healthFactor.Cmp(big.NewInt(1e18)) < 0 {
+		risk = "The loan is at risk of liquidation now, which costs you a penalty from your collateral."
+	}
+	return Message{
+		Kind: "health", Account: account, Urgent: true, Title: "Coffer: health factor below " + level.String(),
+		Text: fmt.Sprintf("The health factor of your loan is %s. %s\n%s\n%s", factor(r.healthFactor.String()), risk, r.figures, whatToDo),
+	}
+}
+
+func recoveredMessage(account string, level client.Level, r reading) Message {
+	m := Message{Kind: "health-recovered", Account: account, Title: "Coffer: health factor recovered"}
+	if r.healthFactor == nil {
+		m.Title, m.Text = "Coffer: no debt left", "The account no longer has any debt, so it cannot be liquidated."
+		return m
+	}
+	m.Text = fmt.Sprintf("The health factor of your loan has risen to %s.", factor(r.healthFactor.String()))
+	if level != 0 {
+		m.Text += fmt.Sprintf(" The warning for level %s still applies.", level)
+	}
+	m.Text += "\n" + r.figures
+	return m
+}
+
+func unknownAccountMessage(account string) Message {
+	return Message{
+		Kind: "unknown-account", Account: account, Title: "Coffer: account not found",
+		Text: "No node knows this account. It has not been opened, it was removed after its loan ended, or the id or the nodes are wrong. It remains on the watch list.",
+	}
+}
+
+func missedEventsMessage() Message {
+	return Message{
+		Kind: "events-missed", Title: "Coffer: some events may have been missed",
+		Text: `A node could not replay all events since it was last contacted. Check your accounts with "coffer activities". Health warnings are not affected.`,
+	}
+}
+
+// setAsideReasons complete the sentence "It was set aside because ...".
+var setAsideReasons = map[ledger.Code]string{
+	ledger.Paused:    "the pool is paused",
+	ledger.Frozen:    "the pool is frozen",
+	ledger.BelowMin:  "it is below the minimum deposit",
+	ledger.SupplyCap: "the pool has reached its supply cap",
+	ledger.SameAsset: "it arrived at the supply address of an asset that you owe",
+	ledger.Uncovered: "the operators' bonds do not cover further deposits",
+}
+
+// eventMessage describes a ledger event. It returns false for events that need no message.
+func (m market) eventMessage(f client.LedgerFrame, e client.Event) (Message, bool) {
+	amount := m.amount(e.Asset, e.Amount)
+	out := Message{Kind: e.Name, Account: e.Account}
+	switch reason := client.SetAsideReason(e.Name, e.Note); {
+	case reason != "":
+		because := ""
+		if words, ok := setAsideReasons[ledger.Code(reason)]; ok {
+			because = " because " + words
+		} else if codePattern.MatchString(reason) {
+			because = " with the code " + reason
+		}
+		out.Kind, out.Title, out.Urgent = "set-aside", "coins were set aside", true
+		out.Text = fmt.Sprintf("Your deposit of %s was not credited. It was set aside%s, and does not count as collateral.\n"+
+			`"coffer activities" shows what you can do, and "coffer claim" sends the coins back.`, amount, because)
+	case e.Name == ledger.EventLiquidated:
+		out.Title, out.Urgent = "your loan was liquidated", true
+		out.Text = m.liquidation(e) + fmt.Sprintf("\n\"coffer explain %d\" shows the calculation.", f.LogIndex)
+	case e.Name == "liquidation-delayed":
+		out.Title, out.Urgent = "liquidation delayed", true
+		switch e.Note {
+		case "deposit":
+			out.Text = "Your loan's health factor is below 1, but liquidation is delayed because coins that you sent would restore it. " +
+				`The delay is limited, and a further fall in prices can end it. "coffer activities" shows the progress of your deposit.`
+		case "outage":
+			out.Text = "Your loan's health factor is below 1, but liquidation is delayed for a grace period after an outage or halt. Use this time.\n" + whatToDo
+		default:
+			out.Text = "Your loan's health factor is below 1, but liquidation is delayed for a limited time.\n" + whatToDo
+		}
+	case e.Name == "suspense-applied":
+		out.Title = "set-aside coins were applied to your loan"
+		out.Text = fmt.Sprintf(`Coffer applied %s that had been set aside to your loan. "coffer position" shows the new health factor.`, amount)
+	case e.Name == "offer-filled":
+		out.Title = "your offer was filled"
+		out.Text = fmt.Sprintf(`Collateral was sold under your offer to repay debt. The fill was for %s. "coffer position" shows what remains.`, amount)
+	case e.Name == "offer-ended":
+		out.Title = "your offer ended"
+		out.Text = "Your offer to repay with collateral has ended and no longer protects the loan. If you still have debt and want this protection, sign a new offer."
+	case e.Name == "loan-returned":
+		out.Title = "your collateral is being returned"
+		out.Text = fmt.Sprintf(`Your loan has ended, and its remaining collateral in %s is being sent to your return address. "coffer activities" shows the payout.`, m.symbol(e.Asset))
+	default:
+		return Message{}, false
+	}
+	out.Title = "Coffer: " + out.Title
+	out.Text += "\nThis happened at " + f.Time.UTC().Format(timeLayout) + "."
+	return out, true
+}
+
+func (m market) liquidation(e client.Event) string {
+	text := fmt.Sprintf("A liquidator repaid %s of your debt", m.amount(e.Asset, e.Amount))
+	var r ledger.LiquidationRecord // read leniently, because a newer node may add fields
+	if json.Unmarshal([]byte(e.Note), &r) != nil {
+		return text + " in exchange for part of your collateral."
+	}
+	text += fmt.Sprintf(". You lost %s of your collateral, including the penalty.", m.amount(r.CollPool, r.Seizure.Seized.String()))
+	if r.HFAfter == nil {
+		return text + " No debt is left."
+	}
+	return text + fmt.Sprintf(" The health factor afterwards was %s, and the loan can be liquidated again whenever it is below 1.\n%s", factor(r.HFAfter.String()), whatToDo)
+}
+
+// coverageMessage describes how well the nodes cover the accounts. details has a line per node.
+func coverageMessage(c coverage, since time.Time, details string) Message {
+	const advice = "Check your loans another way, and allow for price changes in the meantime."
+	m := Message{Kind: "nodes", Urgent: true}
+	switch c {
+	case unreachable:
+		m.Title, m.Text = "no node answers", "Your accounts cannot be watched, and a liquidation would go unreported until a node answers. Check this machine's connection. "+advice
+	case stalled:
+		m.Title, m.Text = "the nodes are stalled", "Nodes answer, but their ledger is not advancing, so their figures may be out of date. "+advice
+	case stalePrices:
+		m.Title, m.Text = "prices are stale", "The nodes have no current price for an asset of your loan. The health factor can jump when prices resume. "+advice
+	case singleNode:
+		m.Title, m.Text, m.Urgent = "only one node is usable", "Warnings now depend on a single node, and nothing confirms what it says.", false
+	default:
+		m.Kind, m.Title, m.Text, m.Urgent = "nodes-recovered", "the nodes are back", "Your accounts are being watched again with current data.", false
+	}
+	m.Title = "Coffer: " + m.Title
+	m.Text += "\nThis was first noticed at " + since.UTC().Format(timeLayout) + ".\n" + details
+	return m
+}

@@ -1,0 +1,282 @@
+// Package notify implements coffer notify. It follows accounts on several nodes at once and
+// sends the borrower warnings by ntfy, Telegram or email.
+//
+// Liquidations and other events come from each node's event stream. Health comes from polling
+// each node, which also shows whether the node is stalled or its prices are stale, and works
+// with nodes of earlier releases. A health frame only triggers the next poll early.
+package notify
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/secret"
+)
+
+const (
+	// MaxAccounts is the number of topics that a node allows in one stream.
+	MaxAccounts = 64
+	// pollEvery makes about 4 requests a second for MaxAccounts; a node allows 50.
+	pollEvery      = 15 * time.Second
+	requestTimeout = 10 * time.Second
+	// Failed deliveries are retried after 1, 2, 4, ... seconds, up to maxRetryPause.
+	maxRetryPause = 2 * time.Minute
+	// maxOutbox bounds the undelivered messages per destination. The oldest are dropped first.
+	maxOutbox = 100
+)
+
+// Config describes what to watch and whom to tell.
+type Config struct {
+	Nodes        []*client.Client
+	Accounts     []string // ids
+	Levels       client.Levels
+	Destinations []Destination
+	StateFile    string
+	// Queued is called for every new message, and Failed for every error that will be retried.
+	// They are never called concurrently.
+	Queued func(Message)
+	Failed func(error)
+
+	interval time.Duration // replaces pollEvery in tests
+}
+
+type notifier struct {
+	Config
+	mu      sync.Mutex
+	tracker *tracker
+	pending map[string]chan struct{} // wakes the sender of a destination
+}
+
+// Run watches until the context ends. It fails only if the state file is unusable at the start.
+func Run(ctx context.Context, c Config) error {
+	saved, err := loadState(c.StateFile)
+	if err != nil {
+		return err
+	}
+	c.interval = cmp.Or(c.interval, pollEvery)
+	names := nodeNames(c.Nodes)
+	n := &notifier{Config: c, tracker: newTracker(saved, names, c.Accounts, c.Levels, time.Now()), pending: map[string]chan struct{}{}}
+	for _, d := range c.Destinations {
+		n.tracker.Outbox[d.name], n.pending[d.name] = saved.Outbox[d.name], make(chan struct{}, 1)
+	}
+	if err := n.tracker.save(c.StateFile); err != nil {
+		return err
+	}
+	var workers sync.WaitGroup
+	for _, d := range c.Destinations {
+		workers.Go(func() { n.deliver(ctx, d) })
+	}
+	for i, node := range c.Nodes {
+		workers.Go(func() { n.follow(ctx, names[i], node) })
+	}
+	for wait(ctx, c.interval, nil) {
+		n.update(func(t *tracker) []Message { return t.review(time.Now()) })
+		n.save()
+	}
+	workers.Wait()
+	n.save()
+	return nil
+}
+
+// nodeNames returns distinct names without the credentials that a node's URL may contain.
+func nodeNames(nodes []*client.Client) (names []string) {
+	for i, node := range nodes {
+		name := secret.Host(node.URL())
+		if slices.Contains(names, name) {
+			name = fmt.Sprintf("%s (node %d)", name, i+1)
+		}
+		names = append(names, name)
+	}
+	return names
+}
+
+// update applies a change to the tracker and queues the resulting messages. The state is saved
+// together with them, so a restart neither loses nor repeats one.
+func (n *notifier) update(change func(*tracker) []Message) {
+	n.mu.Lock()
+	messages := change(n.tracker)
+	for _, m := range messages {
+		if m.Account != "" {
+			m.Text += "\nAccount " + m.Account
+		}
+		n.Queued(m)
+		for name, wake := range n.pending {
+			queue := append(n.tracker.Outbox[name], m)
+			if len(queue) > maxOutbox {
+				queue = slices.Delete(queue, 1, 2) // The first is being sent.
+				n.Failed(fmt.Errorf("%s has %d undelivered messages; an old one was dropped", name, maxOutbox))
+			}
+			n.tracker.Outbox[name] = queue
+			signal(wake)
+		}
+	}
+	n.mu.Unlock()
+	if len(messages) > 0 {
+		n.save()
+	}
+}
+
+// save only reports a failure: a full disk must not stop warnings.
+func (n *notifier) save() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if err := n.tracker.save(n.StateFile); err != nil {
+		n.Failed(err)
+	}
+}
+
+func (n *notifier) fail(ctx context.Context, err error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if ctx.Err() == nil {
+		n.Failed(err)
+	}
+}
+
+// deliver sends a destination's messages in order, each until it is accepted.
+func (n *notifier) deliver(ctx context.Context, d Destination) {
+	for pause := time.Second; ctx.Err() == nil; {
+		n.mu.Lock()
+		queue := slices.Clone(n.tracker.Outbox[d.name])
+		n.mu.Unlock()
+		if len(queue) == 0 {
+			wait(ctx, time.Hour, n.pending[d.name])
+			continue
+		}
+		if err := d.Send(ctx, queue[0]); err != nil {
+			n.fail(ctx, fmt.Errorf("%w; retrying in %s", err, pause))
+			wait(ctx, pause, nil)
+			pause = min(2*pause, maxRetryPause)
+			continue
+		}
+		pause = time.Second
+		n.mu.Lock()
+		n.tracker.Outbox[d.name] = n.tracker.Outbox[d.name][1:]
+		n.mu.Unlock()
+		n.save()
+	}
+}
+
+// follow polls one node, and reads its event stream once the node has named its assets.
+func (n *notifier) follow(ctx context.Context, name string, node *client.Client) {
+	var stream sync.WaitGroup
+	defer stream.Wait()
+	early := make(chan struct{}, 1)
+	for streaming, failing := false, false; ctx.Err() == nil; {
+		s, err := n.poll(ctx, node)
+		if err != nil && !failing {
+			n.fail(ctx, fmt.Errorf("%s: %w", name, err))
+		}
+		failing = err != nil
+		if s.market != nil {
+			start := !streaming
+			n.update(func(t *tracker) []Message {
+				if own := t.Nodes[name]; start && (own.Cursor == 0 || own.Cursor > s.height) {
+					own.Cursor = s.height // This is the first start, or the node has lost its log.
+				}
+				return t.polled(name, s, time.Now())
+			})
+			if start {
+				streaming = true
+				stream.Go(func() { n.stream(ctx, name, node, early) })
+			}
+		}
+		least := n.interval / 10 // however many health frames the node sends
+		wait(ctx, least, nil)
+		wait(ctx, n.interval-least, early)
+	}
+}
+
+// poll returns as much as the node answered, together with the first error.
+func (n *notifier) poll(ctx context.Context, node *client.Client) (s snapshot, err error) {
+	pools, err := within(ctx, node.Pools)
+	if err != nil {
+		return s, err
+	}
+	s = snapshot{height: pools.AsOf, market: market{}, accounts: map[string]*client.Health{}}
+	for _, p := range pools.Pools {
+		s.market[p.ID] = p
+	}
+	for _, id := range n.Accounts {
+		a, err := within(ctx, func(ctx context.Context) (*client.Account, error) { return node.Account(ctx, id) })
+		switch {
+		case client.IsCode(err, "UNKNOWN_ACCOUNT"):
+			s.accounts[id] = nil
+		case err != nil:
+			return s, err
+		default:
+			s.accounts[id] = &a.Health
+		}
+	}
+	s.complete = true
+	return s, nil
+}
+
+// stream reads a node's events from its cursor on, and reconnects whatever goes wrong.
+func (n *notifier) stream(ctx context.Context, name string, node *client.Client, early chan struct{}) {
+	var topics []string
+	for _, id := range n.Accounts {
+		topics = append(topics, "account:"+id)
+	}
+	for ctx.Err() == nil {
+		n.mu.Lock()
+		after := n.tracker.Nodes[name].Cursor
+		n.mu.Unlock()
+		err := client.WatchLevels(ctx, []*client.Client{node}, topics, n.Levels, after, func(f client.Frame) error {
+			if f.Kind == client.FrameHealth {
+				signal(early)
+			}
+			return n.frame(name, f)
+		})
+		n.fail(ctx, fmt.Errorf("event stream of %s: %w", name, err))
+		wait(ctx, n.interval, nil)
+	}
+}
+
+func (n *notifier) frame(name string, f client.Frame) error {
+	var events client.LedgerFrame
+	var reset client.Reset
+	if f.Kind == client.FrameLedger && json.Unmarshal(f.Data, &events) != nil || f.Kind == client.FrameReset && json.Unmarshal(f.Data, &reset) != nil {
+		return errors.New("a frame is malformed")
+	}
+	n.update(func(t *tracker) []Message {
+		now, own := time.Now(), t.Nodes[name]
+		own.streamed, own.Cursor = now, max(own.Cursor, f.Through, reset.AsOf)
+		if f.Kind == client.FrameReset {
+			return t.missed(name, now)
+		}
+		return t.events(name, events, now)
+	})
+	return nil
+}
+
+// within gives one request its timeout.
+func within[T any](ctx context.Context, request func(context.Context) (T, error)) (T, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	return request(ctx)
+}
+
+// wait pauses until the time has passed or wake is signalled. It returns false if ctx has ended.
+func wait(ctx context.Context, d time.Duration, wake <-chan struct{}) bool {
+	select {
+	case <-time.After(d):
+	case <-wake:
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}
+
+func signal(wake chan struct{}) {
+	select {
+	case wake <- struct{}{}:
+	default:
+	}
+}

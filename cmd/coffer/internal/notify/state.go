@@ -1,0 +1,83 @@
+package notify
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/coffer-network/coffer/node/api/client"
+)
+
+// state is what survives a restart. It contains no secrets.
+type state struct {
+	Nodes    map[string]*nodeState    `json:"nodes"`
+	Accounts map[string]*accountState `json:"accounts"`
+	// Seen holds the hashes of the events that were reported, and when.
+	Seen map[string]time.Time `json:"seen"`
+	// Coverage is what the user was last told about the nodes.
+	Coverage coverage `json:"coverage,omitempty"`
+	// Outbox holds the undelivered messages of each destination, oldest first.
+	Outbox map[string][]Message `json:"outbox"`
+}
+
+// nodeState is one node's version of events. It is kept per node, so that nothing that one
+// node says can change how another is read.
+type nodeState struct {
+	Height uint64                  `json:"height"` // of its last answer
+	Cursor uint64                  `json:"cursor"` // LogIndex through which its events were read
+	Levels map[string]client.Level `json:"levels"` // by account
+
+	advanced, answered, streamed time.Time
+	stalePrices                  bool
+	market                       market
+	readings                     map[string]reading // by account
+}
+
+// accountState is what the user was last told about an account.
+type accountState struct {
+	Level   client.Level `json:"level,omitempty"`
+	Warned  time.Time    `json:"warned,omitzero"`
+	Unknown bool         `json:"unknown,omitempty"`
+}
+
+func loadState(file string) (state, error) {
+	var s state
+	b, err := os.ReadFile(file)
+	if errors.Is(err, fs.ErrNotExist) {
+		return s, nil
+	}
+	if err != nil {
+		return s, fmt.Errorf("read the state: %w", err)
+	}
+	if err := json.Unmarshal(b, &s); err != nil {
+		return s, fmt.Errorf("%s is not a state file of coffer notify; remove it or choose another with --state: %w", file, err)
+	}
+	return s, nil
+}
+
+// save replaces the file atomically.
+func (s *state) save(file string) error {
+	b, err := json.Marshal(s)
+	if err == nil {
+		err = os.MkdirAll(filepath.Dir(file), 0o700)
+	}
+	var next *os.File
+	if err == nil {
+		next, err = os.OpenFile(file+".tmp", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	}
+	if err == nil {
+		_, err = next.Write(append(b, '\n'))
+		err = errors.Join(err, next.Sync(), next.Close())
+	}
+	if err == nil {
+		err = os.Rename(next.Name(), file)
+	}
+	if err != nil {
+		return fmt.Errorf("save the state: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,332 @@
+package notify
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"maps"
+	"math/big"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/coffer-network/coffer/node/api/client"
+)
+
+const (
+	// silentAfter is how long a node may fail to answer, or its ledger to advance, before it is
+	// not counted. It spans four polls and several price rounds.
+	silentAfter = time.Minute
+	// patience is how long a change in coverage must last before it is reported. It exceeds
+	// silentAfter, during which a new process assumes that all nodes work.
+	patience = 90 * time.Second
+	// sameWarningWithin is how far apart two nodes' reports of one fall may be.
+	sameWarningWithin = 10 * time.Minute
+	// rememberEvents is how long a reported event is recognized when another node replays it.
+	rememberEvents = 7 * 24 * time.Hour
+	// messagesPerHour limits each kind of message per node and account, so that a dishonest node
+	// or a series of dust deposits cannot bury other warnings.
+	messagesPerHour = 5
+	// recoveriesPerHour is lower, so that when the limits are reached the last message is a warning.
+	recoveriesPerHour = 3
+)
+
+// coverage says how well one node, or all nodes together, can watch the accounts.
+type coverage string
+
+const (
+	covered     coverage = ""
+	singleNode  coverage = "single node"
+	stalePrices coverage = "stale prices"
+	stalled     coverage = "stalled"
+	unreachable coverage = "not answering"
+)
+
+// reading is what one node last said about one account.
+type reading struct {
+	unknown      bool     // The node has no such account.
+	healthFactor *big.Int // WAD; nil without debt
+	figures      string
+}
+
+// snapshot is the result of polling one node.
+type snapshot struct {
+	height   uint64
+	market   market
+	accounts map[string]*client.Health // nil for an account that the node does not know
+	complete bool                      // Every request was answered.
+}
+
+// tracker decides which messages the nodes' reports call for. It does no I/O, and time is an
+// argument. One node suffices for a warning; a recovery needs all nodes that are current.
+type tracker struct {
+	state
+	nodes, accounts []string
+	levels          client.Levels
+	changed         time.Time              // since when coverage has differed from what the user was told
+	sent            map[string][]time.Time // for the hourly limits
+}
+
+func newTracker(saved state, nodes, accounts []string, levels client.Levels, now time.Time) *tracker {
+	t := &tracker{nodes: nodes, accounts: accounts, levels: levels, sent: map[string][]time.Time{}}
+	t.state = state{
+		Nodes: map[string]*nodeState{}, Accounts: map[string]*accountState{}, Seen: map[string]time.Time{},
+		Coverage: saved.Coverage, Outbox: map[string][]Message{},
+	}
+	maps.Copy(t.Seen, saved.Seen)
+	for _, id := range accounts {
+		t.Accounts[id] = &accountState{}
+		if old := saved.Accounts[id]; old != nil {
+			t.Accounts[id] = old
+		}
+	}
+	for _, name := range nodes {
+		n := &nodeState{Levels: map[string]client.Level{}, readings: map[string]reading{}, advanced: now, answered: now, streamed: now}
+		if old := saved.Nodes[name]; old != nil {
+			n.Height, n.Cursor = old.Height, old.Cursor
+			maps.Copy(n.Levels, old.Levels)
+			maps.DeleteFunc(n.Levels, func(id string, _ client.Level) bool { return t.Accounts[id] == nil })
+		}
+		t.Nodes[name] = n
+	}
+	return t
+}
+
+// polled takes a node's current figures.
+func (t *tracker) polled(node string, s snapshot, now time.Time) (out []Message) {
+	n := t.Nodes[node]
+	advanced := s.height > n.Height
+	n.Height, n.market, n.stalePrices = s.height, s.market, false
+	if advanced {
+		n.advanced = now
+	}
+	if s.complete {
+		n.answered = now
+	}
+	for _, id := range t.accounts {
+		h, answered := s.accounts[id]
+		if !answered {
+			continue
+		}
+		r, valued := s.market.read(h)
+		n.stalePrices = n.stalePrices || !valued || r.healthFactor != nil && s.market.stale(h)
+		previous, known := n.Levels[id]
+		if !valued || known && !advanced { // A stalled node has nothing new to say.
+			continue
+		}
+		level := t.levels.Next(previous, r.healthFactor)
+		n.Levels[id], n.readings[id] = level, r
+		if level.Worse(previous) && !t.alreadyWarned(node, id, level, now) {
+			if m, ok := t.limited(node, fellMessage(id, level, r), level.String(), now); ok {
+				t.Accounts[id].Level, t.Accounts[id].Warned = level, now
+				out = append(out, m)
+			}
+		}
+	}
+	return out
+}
+
+// read returns false if the node could not value the account.
+func (m market) read(h *client.Health) (r reading, valued bool) {
+	switch {
+	case h == nil:
+		return reading{unknown: true}, true
+	case h.HealthFactor == nil:
+		return reading{}, h.Unknown == ""
+	}
+	r = reading{healthFactor: number(*h.HealthFactor), figures: m.figures(*h)}
+	return r, r.healthFactor != nil
+}
+
+// stale reports whether an asset that the account holds or owes lacks a current price.
+func (m market) stale(h *client.Health) bool {
+	return slices.ContainsFunc(h.Positions, func(p client.Position) bool {
+		price := m[p.Pool].Price
+		return (p.Supplied != "0" || p.Owed != "0") && (price == nil || price.Stale)
+	})
+}
+
+// alreadyWarned reports whether a node's report of a fall repeats what the user knows. A warning
+// that is old, or was for another level, counts only if two other nodes confirm it: otherwise a
+// false alarm from one node would suppress the real one.
+func (t *tracker) alreadyWarned(node, id string, level client.Level, now time.Time) bool {
+	told := t.Accounts[id]
+	if level.Worse(told.Level) {
+		return false
+	}
+	confirmed := 0
+	for name, n := range t.Nodes {
+		if name != node && n.current(now) && !level.Worse(n.Levels[id]) {
+			confirmed++
+		}
+	}
+	return confirmed >= 2 || level == told.Level && now.Sub(told.Warned) < sameWarningWithin
+}
+
+// events takes a ledger frame from a node.
+func (t *tracker) events(node string, f client.LedgerFrame, now time.Time) (out []Message) {
+	for _, e := range f.Events {
+		if t.Accounts[e.Account] == nil {
+			continue
+		}
+		if m, ok := t.Nodes[node].market.eventMessage(f, e); ok {
+			out = append(out, t.once(node, m, fmt.Sprint(f.LogIndex), now)...)
+		}
+	}
+	return out
+}
+
+// missed takes a node's notice that it cannot replay some events.
+func (t *tracker) missed(node string, now time.Time) []Message {
+	return t.once(node, missedEventsMessage(), now.UTC().Format(time.DateOnly), now)
+}
+
+// once returns the message unless it was already sent for this occasion. The text is part of
+// its identity, so a node that reports an event wrongly does not suppress the correct report.
+func (t *tracker) once(node string, m Message, occasion string, now time.Time) []Message {
+	sum := sha256.Sum256([]byte(occasion + "\n" + m.Account + "\n" + m.Text))
+	key := hex.EncodeToString(sum[:16])
+	if _, seen := t.Seen[key]; seen {
+		return nil
+	}
+	m, ok := t.limited(node, m, "", now)
+	if !ok {
+		return nil
+	}
+	t.Seen[key] = now
+	return []Message{m}
+}
+
+// limited applies the hourly limit to a node's message, and names the node in it.
+func (t *tracker) limited(node string, m Message, variant string, now time.Time) (Message, bool) {
+	left, ok := t.spend(strings.Join([]string{node, m.Account, m.Kind, variant}, " "), messagesPerHour, now)
+	if left == 0 {
+		m.Text += "\nFurther messages of this kind may be skipped for an hour."
+	}
+	m.Text += "\nReported by " + node + "."
+	return m, ok
+}
+
+func (t *tracker) spend(key string, perHour int, now time.Time) (left int, ok bool) {
+	t.sent[key] = slices.DeleteFunc(t.sent[key], func(at time.Time) bool { return now.Sub(at) >= time.Hour })
+	if len(t.sent[key]) >= perHour {
+		return 0, false
+	}
+	t.sent[key] = append(t.sent[key], now)
+	return perHour - len(t.sent[key]), true
+}
+
+// review returns the messages that depend on all nodes together. It is called periodically.
+func (t *tracker) review(now time.Time) (out []Message) {
+	maps.DeleteFunc(t.Seen, func(_ string, at time.Time) bool { return now.Sub(at) > rememberEvents })
+	for _, id := range t.accounts {
+		out = append(out, t.reviewAccount(id, now)...)
+	}
+	c, details := t.coverage(now)
+	switch {
+	case c == t.Coverage:
+		t.changed = time.Time{}
+	case t.changed.IsZero():
+		t.changed = now
+	case now.Sub(t.changed) >= patience:
+		out = append(out, coverageMessage(c, t.changed, details))
+		t.Coverage, t.changed = c, time.Time{}
+	}
+	return out
+}
+
+func (t *tracker) reviewAccount(id string, now time.Time) (out []Message) {
+	var worst client.Level
+	var lowest reading
+	current, unknown := 0, 0
+	for _, name := range t.nodes {
+		n := t.Nodes[name]
+		if !n.current(now) {
+			continue
+		}
+		r, ok := n.readings[id]
+		if !ok {
+			return nil // This node has yet to answer.
+		}
+		current++
+		if r.unknown {
+			unknown++
+		}
+		if n.Levels[id].Worse(worst) {
+			worst = n.Levels[id]
+		}
+		if r.healthFactor != nil && (lowest.healthFactor == nil || r.healthFactor.Cmp(lowest.healthFactor) < 0) {
+			lowest = r
+		}
+	}
+	if current == 0 {
+		return nil
+	}
+	told := t.Accounts[id]
+	if unknown < current {
+		told.Unknown = false
+	} else if !told.Unknown {
+		if _, told.Unknown = t.spend(id+" unknown", 1, now); told.Unknown {
+			out = append(out, unknownAccountMessage(id))
+		}
+	}
+	if !told.Level.Worse(worst) || unknown == current {
+		return out
+	}
+	if _, ok := t.spend(id+" recovered", recoveriesPerHour, now); !ok {
+		return out
+	}
+	told.Level = worst
+	for _, n := range t.Nodes { // An absent node that disagrees must be able to warn again.
+		if n.Levels[id].Worse(worst) {
+			n.Levels[id] = worst
+			delete(n.readings, id)
+		}
+	}
+	return append(out, recoveredMessage(id, worst, lowest))
+}
+
+// current reports whether the node answers and its ledger advances.
+func (n *nodeState) current(now time.Time) bool {
+	return now.Sub(n.answered) < silentAfter && now.Sub(n.advanced) < silentAfter
+}
+
+func (n *nodeState) coverage(now time.Time) coverage {
+	switch {
+	case now.Sub(n.answered) >= silentAfter || now.Sub(n.streamed) >= silentAfter:
+		return unreachable
+	case !n.current(now):
+		return stalled
+	case n.stalePrices:
+		return stalePrices
+	}
+	return covered
+}
+
+// coverage is that of the best node. A single usable node among several is reported too,
+// because it could be hiding an outage of the cluster.
+func (t *tracker) coverage(now time.Time) (c coverage, details string) {
+	count := map[coverage]int{}
+	var lines []string
+	for _, name := range t.nodes {
+		own := t.Nodes[name].coverage(now)
+		count[own]++
+		if own == covered {
+			own = "working"
+		}
+		lines = append(lines, fmt.Sprintf("%s: %s", name, own))
+	}
+	switch {
+	case count[covered] >= min(2, len(t.nodes)):
+		c = covered
+	case count[covered] == 1:
+		c = singleNode
+	case count[stalePrices] > 0:
+		c = stalePrices
+	case count[stalled] > 0:
+		c = stalled
+	default:
+		c = unreachable
+	}
+	return c, strings.Join(lines, "\n")
+}

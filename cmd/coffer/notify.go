@@ -1,0 +1,244 @@
+package main
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/coffer-network/coffer/cmd/coffer/internal/notify"
+	"github.com/coffer-network/coffer/ledger/address/typed"
+	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/secret"
+	"github.com/spf13/cobra"
+)
+
+const simpleLoansNote = "A simple loan has its own account, which is watched only if you name its id"
+
+func newNotifyCmd() *cobra.Command {
+	config := notify.Config{Levels: client.DefaultLevels()}
+	var s session
+	var apis, named []string
+	var secretFile string
+	var test bool
+	cmd := &cobra.Command{
+		Use: "notify [ACCOUNT…]", Short: "Send warnings about your loans by ntfy, Telegram or email",
+		Long: `Watches accounts until it is stopped, and sends a message when a health factor falls
+or recovers, a loan is liquidated, coins are set aside, or the nodes stop providing
+current data. An ACCOUNT is an account id or a wallet address. Without any, the
+accounts of the wallet file are watched.
+` + simpleLoansNote + `.
+
+Name several nodes: all are followed at once, and a warning from any of them is sent.
+
+Destinations contain secrets, so they are read from --secret-file or $COFFER_NOTIFY,
+one URL per line:
+
+  ` + notify.NtfyForm + `
+  ` + notify.TelegramForm + `
+  ` + notify.EmailForm + `
+
+Anybody who knows an ntfy topic can read it, so choose a long random one.`,
+		Example: `  coffer notify --test --secret-file ./notify.secret
+  coffer notify --file alice.json --secret-file ./notify.secret --api http://127.0.0.1:7001 --api http://127.0.0.1:7002
+  coffer notify 5f0c9a1e7b3d2c445f0c9a1e7b3d2c44 --levels 1.3,1.1 --secret-file ./notify.secret --json`,
+		Args: args(noDestinations),
+		RunE: func(cmd *cobra.Command, a []string) (err error) {
+			s.cmd = cmd
+			config.Failed = func(err error) { fmt.Fprintln(cmd.ErrOrStderr(), "coffer:", typed.Printable(err.Error())) }
+			if config.Destinations, err = readDestinations(secretFile); err != nil {
+				return err
+			}
+			if test {
+				return s.sendTrial(cmd.Context(), config.Destinations)
+			}
+			if config.Nodes, err = s.notifyNodes(apis); err != nil {
+				return err
+			}
+			if config.Accounts, err = s.notifyAccounts(cmd.Context(), config, append(a, named...)); err != nil {
+				return err
+			}
+			return s.runNotifier(cmd.Context(), config)
+		},
+	}
+	f := cmd.Flags()
+	f.StringSliceVar(&apis, "api", nil, "a node to follow, once for each (default: all nodes of --dir, else $COFFER_API)")
+	f.StringVar(&s.dir, "dir", "", "folder of a running testnet")
+	f.StringVar(&s.file, "file", "", "wallet file whose accounts to watch (default $COFFER_WALLET if no account is named)")
+	f.StringSliceVar(&named, "account", nil, "an account id or wallet address to watch, like ACCOUNT")
+	f.StringVar(&secretFile, "secret-file", "", "file with the destinations' URLs (default: the URLs in $COFFER_NOTIFY)")
+	f.StringVar(&config.StateFile, "state", "", "file that remembers what was sent (default: one in the user's configuration folder)")
+	f.BoolVar(&test, "test", false, "send a test message to every destination and exit")
+	f.BoolVar(&s.json, "json", false, "print each message as one JSON document")
+	levelsFlag(cmd, &config.Levels)
+	return cmd
+}
+
+// noDestinations rejects a destination that was typed as an argument, before it could be sent
+// to a node as a search or repeated in an error.
+func noDestinations(_ *cobra.Command, a []string) error {
+	if slices.ContainsFunc(a, looksLikeURL) {
+		return errors.New("a URL is not an account; name nodes with --api, and put destinations into --secret-file or $COFFER_NOTIFY")
+	}
+	return nil
+}
+
+func looksLikeURL(text string) bool { return strings.Contains(text, "://") }
+
+func readDestinations(file string) ([]notify.Destination, error) {
+	text := os.Getenv("COFFER_NOTIFY")
+	switch {
+	case looksLikeURL(file):
+		return nil, usagef("--secret-file takes the name of a file that contains the URL, not the URL itself")
+	case file != "":
+		b, err := secret.Read(file)
+		if err == nil {
+			b, err = typed.UTF8(b)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("read the destinations: %w", err)
+		}
+		text = string(b)
+	case text == "":
+		return nil, usagef("where should messages go? Put a URL such as %s into --secret-file or $COFFER_NOTIFY", notify.NtfyForm)
+	}
+	destinations, err := notify.ParseDestinations(text)
+	if err != nil {
+		return nil, &exitError{exitUsage, err}
+	}
+	return destinations, nil
+}
+
+func (s *session) sendTrial(ctx context.Context, destinations []notify.Destination) error {
+	var errs []error
+	for _, d := range destinations {
+		err := d.Send(ctx, notify.TrialMessage())
+		if err == nil {
+			err = s.show(map[string]any{"sent": d.String()}, func(p *printer) { p.row("test message sent to", d.String()) })
+		}
+		errs = append(errs, err)
+	}
+	return errors.Join(errs...)
+}
+
+func (s *session) notifyNodes(apis []string) ([]*client.Client, error) {
+	if len(apis) == 0 && s.dir != "" {
+		var network testnetFile
+		b, err := os.ReadFile(filepath.Join(s.dir, "network.json"))
+		if err != nil || json.Unmarshal(b, &network) != nil || len(network.API) == 0 {
+			return nil, fmt.Errorf("no testnet runs in %s: start one with coffer testnet --dir %s", s.dir, s.dir)
+		}
+		apis = network.API
+	}
+	if slices.ContainsFunc(apis, func(u string) bool {
+		return looksLikeURL(u) && !strings.HasPrefix(strings.ToLower(typed.Clean(u)), "http")
+	}) {
+		return nil, usagef("--api takes a node's http or https address; put destinations into --secret-file or $COFFER_NOTIFY")
+	}
+	urls, err := nodesNamed(apis)
+	if err != nil {
+		return nil, err
+	}
+	var nodes []*client.Client
+	for i, url := range urls {
+		if slices.Contains(urls[:i], url) { // A node must not confirm itself.
+			continue
+		}
+		node, err := client.New(url, nil)
+		if err != nil {
+			return nil, &exitError{exitUsage, err}
+		}
+		nodes = append(nodes, node)
+	}
+	return nodes, nil
+}
+
+// notifyAccounts returns the ids of the named accounts and of the wallet file's.
+func (s *session) notifyAccounts(ctx context.Context, config notify.Config, named []string) (ids []string, err error) {
+	if err := args(noDestinations)(s.cmd, named); err != nil {
+		return nil, err
+	}
+	byWallet := false
+	for _, text := range named {
+		if id, err := client.AccountID(text); err == nil {
+			ids = append(ids, id)
+			continue
+		}
+		found, err := config.AccountsOf(ctx, text)
+		switch {
+		case err != nil:
+			return nil, err
+		case len(found) == 0:
+			return nil, usagef("%s is neither an account id nor the address of a wallet that has an account. %s", typed.Shown(text), simpleLoansNote)
+		}
+		ids, byWallet = append(ids, found...), true
+	}
+	if len(named) == 0 || s.file != "" {
+		own, err := s.walletAccounts(ctx, config)
+		if err != nil {
+			return nil, err
+		}
+		ids, byWallet = append(ids, own...), true
+	}
+	if byWallet {
+		fmt.Fprintln(s.cmd.ErrOrStderr(), "coffer:", simpleLoansNote)
+	}
+	slices.Sort(ids)
+	if ids = slices.Compact(ids); len(ids) > notify.MaxAccounts {
+		return nil, usagef("%d accounts were named, and at most %d can be watched", len(ids), notify.MaxAccounts)
+	}
+	return ids, nil
+}
+
+// walletAccounts returns the accounts of all keys in the wallet file.
+func (s *session) walletAccounts(ctx context.Context, config notify.Config) ([]string, error) {
+	name, err := s.walletFile()
+	if err != nil {
+		return nil, err
+	}
+	wallet, err := client.LoadWallet(name)
+	if err != nil {
+		return nil, err
+	}
+	var addresses []string
+	for _, with := range client.SignerNames() {
+		if signer, err := wallet.Signer(with); err == nil {
+			addresses = append(addresses, signer.ID().String())
+		}
+	}
+	ids, err := config.AccountsOf(ctx, addresses...)
+	if err == nil && len(ids) == 0 {
+		return nil, usagef("%s has no account. %s", name, simpleLoansNote)
+	}
+	return ids, err
+}
+
+func (s *session) runNotifier(ctx context.Context, config notify.Config) error {
+	if config.StateFile == "" {
+		dir, err := os.UserConfigDir()
+		if err != nil {
+			return usagef("where should the state be kept? Say --state FILE (%w)", err)
+		}
+		sum := sha256.Sum256([]byte(strings.Join(config.Accounts, ",")))
+		config.StateFile = filepath.Join(dir, "coffer", fmt.Sprintf("notify-%x.json", sum[:6]))
+	}
+	out, log := s.cmd.OutOrStdout(), s.cmd.ErrOrStderr()
+	config.Queued = func(m notify.Message) {
+		if s.json {
+			_ = json.NewEncoder(out).Encode(m) // A closed output must not stop the warnings.
+			return
+		}
+		fmt.Fprintf(out, "%s  %s\n%s\n\n", time.Now().UTC().Format(time.RFC3339), m.Title, m.Text)
+	}
+	fmt.Fprintf(log, "coffer: watching %s at the levels %s; the state is in %s\n", strings.Join(config.Accounts, ", "), config.Levels, config.StateFile)
+	if len(config.Nodes) == 1 {
+		fmt.Fprintln(log, "coffer: warnings depend on a single node; name more with --api")
+	}
+	return notify.Run(ctx, config)
+}
