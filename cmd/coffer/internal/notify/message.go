@@ -154,6 +154,15 @@ var setAsideReasons = map[ledger.Code]string{
 	ledger.Uncovered: "the operators' bonds do not cover further deposits",
 }
 
+// offerEndings complete the sentence "Your offer has ended", by the reason in the event's note.
+var offerEndings = map[string]string{
+	"filled":    " because it was filled",
+	"cancelled": " because it was cancelled",
+	"expired":   " because it expired",
+	"repaid":    " because the debt was repaid",
+	"displaced": " because another offer took its place",
+}
+
 // eventMessage describes a ledger event. It returns false for events that need no message.
 func (m market) eventMessage(f client.LedgerFrame, e client.Event) (Message, bool) {
 	amount := m.amount(e.Asset, e.Amount)
@@ -185,16 +194,33 @@ func (m market) eventMessage(f client.LedgerFrame, e client.Event) (Message, boo
 		}
 	case e.Name == "suspense-applied":
 		out.Title = "set-aside coins were applied to your loan"
-		out.Text = fmt.Sprintf(`Coffer applied %s that had been set aside to your loan. "coffer position" shows the new health factor.`, amount)
+		use := "repaid your debt"
+		if e.Note == "supply" {
+			use = "now counts as your collateral"
+		}
+		out.Text = fmt.Sprintf(`The %s that had been set aside %s. "coffer position" shows the new health factor.`, amount, use)
 	case e.Name == "offer-filled":
+		var fill struct {
+			Borrower, CollateralPool, Sold string
+			HFAfter                        *string
+		}
+		if json.Unmarshal([]byte(e.Note), &fill) != nil || fill.Borrower != e.Account { // The buyer gets this event too.
+			return Message{}, false
+		}
 		out.Title = "your offer was filled"
-		out.Text = fmt.Sprintf(`Collateral was sold under your offer to repay debt. The fill was for %s. "coffer position" shows what remains.`, amount)
+		out.Text = fmt.Sprintf("Under your offer, %s of your collateral was sold to repay %s of your debt.", m.amount(fill.CollateralPool, fill.Sold), amount)
+		if fill.HFAfter == nil {
+			out.Text += " No debt is left."
+		} else {
+			out.Text += " The health factor afterwards was " + factor(*fill.HFAfter) + "."
+		}
 	case e.Name == "offer-ended":
 		out.Title = "your offer ended"
-		out.Text = "Your offer to repay with collateral has ended and no longer protects the loan. If you still have debt and want this protection, sign a new offer."
+		_, why, _ := strings.Cut(e.Note, " ")
+		out.Text = "Your offer to repay with collateral has ended" + offerEndings[why] + ". If you still have debt and want this protection, sign a new offer."
 	case e.Name == "loan-returned":
-		out.Title = "your collateral is being returned"
-		out.Text = fmt.Sprintf(`Your loan has ended, and its remaining collateral in %s is being sent to your return address. "coffer activities" shows the payout.`, m.symbol(e.Asset))
+		out.Title = "your coins are being returned"
+		out.Text = fmt.Sprintf(`Your loan has ended, and the %s that remains of it is being sent to your return address. "coffer activities" shows the payout.`, m.symbol(e.Asset))
 	default:
 		return Message{}, false
 	}

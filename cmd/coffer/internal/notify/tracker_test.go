@@ -172,11 +172,28 @@ func TestMessagesQuoteNoTextFromANode(t *testing.T) {
 	for _, name := range []string{"credited", "liquidated", "liquidation-delayed", "suspense-applied", "offer-filled", "offer-ended", "loan-returned"} {
 		for _, e := range []client.Event{{Asset: link, Amount: "1"}, {Asset: "btc", Amount: link}, {Asset: "btc", Amount: "1"}} {
 			e.Name, e.Note = name, "id "+link
+			if name == "offer-filled" {
+				e.Note = strings.ReplaceAll(`{"collateralPool":"X","sold":"X","hfAfter":"X"}`, "X", link)
+			}
 			m, ok := market{"btc": {Symbol: link, Decimals: 255}}.eventMessage(client.LedgerFrame{}, e)
 			if !ok || strings.Contains(m.Title+m.Text, link) {
 				t.Errorf("%+v: %v, %+v", e, ok, m)
 			}
 		}
+	}
+}
+
+func TestAFillIsDescribedToTheBorrowerOnly(t *testing.T) {
+	assets := market{"btc": {Symbol: "BTC", Decimals: 8}, "usdt.eth": {Symbol: "USDT", Decimals: 6}}
+	e := client.Event{
+		Name: "offer-filled", Account: account, Asset: "usdt.eth", Amount: "4000000000",
+		Note: `{"offer":3,"borrower":"` + account + `","filler":"ab","collateralPool":"btc","sold":"10000000","hfAfter":"1400000000000000000"}`,
+	}
+	m, _ := assets.eventMessage(client.LedgerFrame{}, e)
+	contains(t, m.Text, "0.1 BTC of your collateral was sold to repay 4000 USDT", "afterwards was 1.40")
+	e.Account = "ab"
+	if m, ok := assets.eventMessage(client.LedgerFrame{}, e); ok {
+		t.Errorf("the buyer is told: %s", m.Text)
 	}
 }
 
