@@ -149,7 +149,7 @@ Environment: COFFER_API is the default of --api, COFFER_WALLET of --file.`,
 		newBorrowCmd(), newWithdrawCmd(), newClaimCmd(), newRepayCmd(), newRepayFromSupplyCmd(), newOpenLoanCmd(), newCancelCmd(), newPayoutListCmd(), newObjectCmd())
 	group("Liquidate", newLiquidateCmd(), newLiquidatorCmd(), newCoverDeficitCmd())
 	group("Look", newPositionCmd(), newMarketsCmd(), newOutflowCmd(), newInflowCmd(), newRequestCmd(), newExplainCmd(), newStatusCmd(),
-		newActivitiesCmd(), newHistoryCmd(), newWatchCmd(), newShowCmd(), newProofCmd(), newVerifyProofCmd(), newWebCmd(), newHookCmd())
+		newActivitiesCmd(), newHistoryCmd(), newWatchCmd(), newShowCmd(), newProofCmd(), newVerifyProofCmd(), newWebCmd(), newHookCmd(), newNotifyCmd())
 	group("Operate a node", newNodeCmd(), newVotesCmd(), newVoteCmd(), newPauseCmd(), newResumeCmd(), newWeighCmd(), newDrilledCmd(), newKeyCmd(), newBondCmd())
 	group("Insure against theft", newGuardianCmd(), newEvidenceCmd(), newRedeemCmd())
 	group("Try and measure", newTestnetCmd(), newBenchCmd(), newChaosCmd())

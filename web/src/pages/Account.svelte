@@ -7,9 +7,9 @@ import { route, seen } from '../lib/route.svelte.ts'
 import { sign, wallet } from '../lib/wallet.svelte.ts'
 import { choice } from '../lib/words.ts'
 import Coin from '../parts/Coin.svelte'
-import Delay from '../parts/Delay.svelte'
 import Fresh from '../parts/Fresh.svelte'
 import Happened from '../parts/Happened.svelte'
+import LowHealth from '../parts/LowHealth.svelte'
 import PayOut from '../parts/PayOut.svelte'
 import Proof from '../parts/Proof.svelte'
 import Security from '../parts/Security.svelte'
@@ -73,7 +73,7 @@ function repayFromSupply(pool: string) {
         <p class="does"><a class="button main" href="#/">Borrow</a><a class="button" href="#/earn">Earn</a></p>
       </section>
     {:else}
-      <Delay delay={v.account.health.liquidationDelay} />
+      <LowHealth account={v.account.id} shown={healthOf(v.account.health, v.pools)} delay={v.account.health.liquidationDelay} />
       {#if v.account.loan}
         <p class="notice">It belongs to a simple loan. <a href="#/loan/{v.account.id}">See the loan</a></p>
       {/if}

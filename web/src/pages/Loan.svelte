@@ -11,6 +11,7 @@ import { chainName, refusal, usualWait } from '../lib/words.ts'
 import Fresh from '../parts/Fresh.svelte'
 import Health from '../parts/Health.svelte'
 import Line from '../parts/Line.svelte'
+import LowHealth from '../parts/LowHealth.svelte'
 import PayOut from '../parts/PayOut.svelte'
 import Slip from '../parts/Slip.svelte'
 import Term from '../parts/Term.svelte'
@@ -123,6 +124,8 @@ const mine = $derived(
       {:else}
         <h1>The time is over. What you sent <b>{view.loan.phase === 'RETURNED' ? 'went back' : 'is going back'}</b>.</h1>
       {/if}
+
+      <LowHealth account={id} shown={view.waits ? null : view.health} />
 
       {#if !view.paid}
         <section class="part">

@@ -1,0 +1,25 @@
+<script lang="ts">
+// A banner for a loan whose health factor is low.
+import { when } from '../lib/format.ts'
+
+const { account, shown, delay }: { account: string; shown: string | null; delay: { reason: string; until: string } | undefined } = $props()
+
+/** The second of the default warning levels. A loan can be opened below the first, which is 1.5. */
+const warnBelow = 1.2
+const factor = $derived(shown === null ? Number.POSITIVE_INFINITY : Number(shown))
+</script>
+
+{#if factor < warnBelow}
+  <p class="risk" role="alert">
+    The health factor is {shown}.
+    {#if !delay}
+      {factor < 1 ? 'This loan is at risk of liquidation now.' : 'Below 1, this loan can be liquidated.'}
+    {:else if delay.reason === 'deposit'}
+      Coins that are on their way will make this loan healthy, so liquidation waits until {when(delay.until)} at the latest.
+    {:else}
+      Because of an outage, liquidation waits until {when(delay.until)} at the latest.
+    {/if}
+    Add collateral or repay part of the debt.
+  </p>
+  <p class="notice">To be warned by ntfy, Telegram or email, run <code>coffer notify {account}</code>.</p>
+{/if}
