@@ -37,7 +37,11 @@ func (s *State) Refusal(r Request, code Code) RefusalRecord {
 	if r.Command == nil {
 		return RefusalRecord{ID: r.ID, Code: code}
 	}
-	limit, found := s.refusalNumbers(r, code)
+	numbers := s.refusalNumbers
+	if explainedAsOffer(r.Action, code) {
+		numbers = s.offerNumbers
+	}
+	limit, found := numbers(r, code)
 	return RefusalRecord{ID: r.ID, Action: r.Action, Nonce: r.Nonce, Code: code, Limit: limit, Found: found}
 }
 

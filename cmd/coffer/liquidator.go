@@ -21,10 +21,15 @@ prices, the most profitable first. It signs without asking. Fund it first: suppl
 what is borrowed, such as USDT, to the addresses that --fund shows. Nothing moves
 on a chain, unless --withdraw-to says where an asset leaves to once it is gained.
 
+It also fills borrowers' offers to repay with collateral, however small the discount,
+if a fill gains --least. A borrower's offer is filled before they are liquidated. What
+a fill buys stays supplied, even with --withdraw-to. --no-offers turns fills off.
+
 It runs until it is interrupted. A node that does not answer is an event, and is
 asked again; so is a borrower who is left alone, with the ledger's code, once
 until the reason changes. --timeout bounds one round. With --json every line of
-standard output is one event: watching, fund, liquidated, skipped, error, stopped.`
+standard output is one event: watching, fund, liquidated, filled, skipped, error,
+stopped.`
 
 // botEvent is one line of the liquidator. Kind says which of the rest is there.
 type botEvent struct {
@@ -35,6 +40,7 @@ type botEvent struct {
 	Supplied   []botSupply        `json:"supplied,omitempty"`  // watching
 	Addresses  []botAddress       `json:"addresses,omitempty"` // fund
 	Liquidated *client.Liquidated `json:"liquidated,omitempty"`
+	Filled     *client.Filled     `json:"filled,omitempty"`
 	Skipped    *client.Skipped    `json:"skipped,omitempty"`
 	Error      string             `json:"error,omitempty"`
 }
@@ -69,7 +75,7 @@ type bot struct {
 func newLiquidatorCmd() *cobra.Command {
 	var w who
 	b := &bot{}
-	var fund bool
+	var fund, noOffers bool
 	var least string
 	cmd := clientCmd(&cobra.Command{
 		Use: "liquidator", Short: "Watch for unhealthy loans and liquidate them for profit", Long: liquidatorHelp,
@@ -99,6 +105,9 @@ func newLiquidatorCmd() *cobra.Command {
 			}
 			return b.fund(ctx)
 		}
+		if !noOffers {
+			b.OnFill = func(f client.Filled) { b.say(botEvent{Event: "filled", Filled: &f}) }
+		}
 		return b.run()
 	})
 	f := cmd.Flags()
@@ -106,7 +115,8 @@ func newLiquidatorCmd() *cobra.Command {
 	f.DurationVar(&b.every, "every", 3*time.Second, "pause between rounds, at least 1s")
 	f.BoolVar(&b.once, "once", false, "look once and end")
 	f.BoolVar(&fund, "fund", false, "show where to supply what it repays with, and end")
-	f.StringVar(&least, "least", "0.01", "least profit of a liquidation, in USD")
+	f.BoolVar(&noOffers, "no-offers", false, "only liquidate, and fill no offers to repay with collateral")
+	f.StringVar(&least, "least", "0.01", "least profit of a liquidation or a fill, in USD")
 	f.StringArrayVar(&b.to, "withdraw-to", nil, "ASSET=ADDRESS where what is gained in an asset leaves to at once; once for each asset")
 	f.Lookup("timeout").Usage = "how long one round may take"
 	return cmd
@@ -279,8 +289,15 @@ func (b *bot) words(e botEvent) string {
 			s += "; it stays supplied: " + l.Kept
 		}
 		return s
+	case "filled":
+		f := e.Filled
+		return fmt.Sprintf("filled offer %d of %s: repaid %s, gained %s, profit %s", f.Offer, f.Borrower, amount(f.Debt, f.Repaid), amount(f.Collateral, f.Gained), usd(f.Profit))
 	case "skipped":
-		return strings.TrimSpace("left alone " + e.Skipped.Borrower + ": " + e.Skipped.Code + " " + e.Skipped.Detail)
+		what := e.Skipped.Borrower
+		if e.Skipped.Offer != 0 {
+			what = fmt.Sprintf("offer %d of %s", e.Skipped.Offer, what)
+		}
+		return strings.TrimSpace("left alone " + what + ": " + e.Skipped.Code + " " + e.Skipped.Detail)
 	case "error":
 		return e.Error
 	}

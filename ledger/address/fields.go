@@ -247,17 +247,17 @@ func clusterField() field {
 	}
 }
 
-func expiresField() field {
+func timeField(key string, at func(*Command) *int64) field {
 	return field{
-		key: "Expires",
+		key: key,
 		render: func(c *Command) string {
-			if c.Expires < 0 || c.Expires > maxUnix {
+			if *at(c) < 0 || *at(c) > maxUnix {
 				return "never"
 			}
-			return FormatTime(c.Expires)
+			return FormatTime(*at(c))
 		},
 		parse: func(c *Command, s string) (ok bool) {
-			c.Expires, ok = parseTime(s)
+			*at(c), ok = parseTime(s)
 			return ok
 		},
 	}

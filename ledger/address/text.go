@@ -90,6 +90,8 @@ type Command struct {
 	On             bool
 	Member         [32]byte
 	Proposal       [32]byte
+	Terms          OfferTerms
+	Offer          uint64
 
 	Account [16]byte
 	Signer  CAIP10
@@ -118,6 +120,9 @@ const (
 	ActionReleaseBond         = "Release bond"
 	ActionObject              = "Object"
 	ActionRedeem              = "Redeem" // asks guardians, and never the ledger
+	ActionRepayWithCollateral = "Repay with collateral"
+	ActionCancelOffer         = "Cancel offer"
+	ActionFillOffer           = "Fill offer"
 	ActionCancel              = "Cancel"
 )
 
@@ -148,6 +153,7 @@ func actions() []action {
 	member := hexField("Member", func(c *Command) []byte { return c.Member[:] })
 	proposal := hexField("Proposal", func(c *Command) []byte { return c.Proposal[:] })
 	outflow := numberField("Outflow", func(c *Command) *uint64 { return &c.Outflow })
+	offer := numberField("Offer", func(c *Command) *uint64 { return &c.Offer })
 	newWallet := walletField("New wallet", func(c *Command) *CAIP10 { return &c.NewWallet })
 	wallet := walletField("Wallet", func(c *Command) *CAIP10 { return &c.Wallet })
 
@@ -170,6 +176,9 @@ func actions() []action {
 		{name: ActionReleaseBond, fields: []field{pool, member}, since: 2},
 		{name: ActionObject, fields: []field{proposal}, since: 2},
 		{name: ActionRedeem, fields: []field{payout}, since: 2},
+		{name: ActionRepayWithCollateral, fields: append([]field{amountOrMax, pool, collateralPool}, offerFields()...), check: checkOffer, since: 3},
+		{name: ActionCancelOffer, fields: []field{offer}, since: 3},
+		{name: ActionFillOffer, fields: []field{amountOrMax, pool, collateralPool, borrower, offer}, since: 3},
 		{name: ActionCancel},
 	}
 }
@@ -181,7 +190,7 @@ func tail() []field {
 		walletField("Signer", func(c *Command) *CAIP10 { return &c.Signer }),
 		clusterField(),
 		numberField("Nonce", func(c *Command) *uint64 { return &c.Nonce }),
-		expiresField(),
+		timeField("Expires", func(c *Command) *int64 { return &c.Expires }),
 	}
 }
 

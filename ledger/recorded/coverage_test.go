@@ -165,6 +165,10 @@ var versions = map[uint64]known{
 	},
 	// Version 3 is open. Add what it introduces here; its logs are recorded when it is released.
 	3: {
+		codes: []ledger.Code{
+			ledger.UnknownOffer, ledger.OfferLimit, ledger.OfferExpiry, ledger.DiscountTooHigh, ledger.NotTriggered, ledger.PriceLimit, ledger.LowersHealth,
+		},
+		actions:  []string{address.ActionRepayWithCollateral, address.ActionCancelOffer, address.ActionFillOffer},
 		upgrades: []uint64{1, 2},
 	},
 }

@@ -448,6 +448,9 @@ func (s *server) renderRequest(ctx context.Context, in *renderInput) (*reply[cli
 	}
 	c.CollateralPool, c.Collateral = b.CollateralPool, g.Amount(b.CollateralPool, b.Collateral)
 	c.Outflow, c.On = b.Outflow, b.On
+	if err := v.renderOffer(c, b); err != nil {
+		return nil, s.problem(ledger.Malformed, err.Error())
+	}
 	feePool, paid := b.Pool, c.To
 	if c.Action == address.ActionLiquidate {
 		feePool, paid = b.CollateralPool, c.AutoWithdrawTo
@@ -568,7 +571,8 @@ func (s *server) previewRequest(ctx context.Context, in *previewInput) (*reply[c
 		out.Before = &h
 	}
 	if code != ledger.OK {
-		out.Accepted = v.wouldAccept(c.Command, refused)
+		p := s.refusal(v, c, refused, "")
+		out.Detail, out.Accepted = p.Detail, p.Accepted
 	} else if acc, ok := after.account(account); ok {
 		if c.Action == address.ActionOpenLoan {
 			out.Loan = after.loan(acc)
@@ -578,7 +582,7 @@ func (s *server) previewRequest(ctx context.Context, in *previewInput) (*reply[c
 			}
 		}
 		h := after.health(acc)
-		out.After = &h
+		out.After, out.Offer = &h, after.previewedOffer(c.Command)
 	}
 	if out.PoolBefore = v.figures(c.Pool); out.PoolBefore != nil {
 		out.Pool = c.Pool
@@ -615,6 +619,9 @@ func (s *server) refusal(v view, q ledger.Request, x ledger.RefusalRecord, about
 func (v view) wouldAccept(c *address.Command, x ledger.RefusalRecord) string {
 	if x.Limit == "" && x.Found == "" {
 		return ""
+	}
+	if words := v.acceptedOffer(c, x); words != "" {
+		return words
 	}
 	code := x.Code
 	a, _ := v.Asset(c.Pool)
@@ -657,6 +664,9 @@ func (v view) lacksCash(c *address.Command, x ledger.RefusalRecord) bool {
 func (v view) because(c *address.Command, x ledger.RefusalRecord) string {
 	if v.lacksCash(c, x) {
 		return advice[ledger.NoLiquidity]
+	}
+	if isOfferAction(c.Action) {
+		return offerAdvice(x.Code)
 	}
 	if x.Code != ledger.DestinationRefused {
 		return ""

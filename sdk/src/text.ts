@@ -37,6 +37,23 @@ export interface Fields {
   'Release bond': { pool: string; member: string }
   Object: { proposal: string }
   Redeem: { to: string }
+  'Repay with collateral': {
+    /** Most debt that all fills together repay; "max": no limit. */
+    amount: string
+    pool: string
+    collateralPool: string
+    /** Off the oracle price, in percent: "1.5". */
+    discount: string
+    /** Least debt that one coin of the collateral must repay; "0": no limit. */
+    minPrice: string
+    /** With `targetHealthFactor`, makes the offer standing: it sells only below this health factor, such as "1.15". */
+    triggerHealthFactor?: string
+    /** The health factor that a standing offer restores. */
+    targetHealthFactor?: string
+    offerExpires: Date
+  }
+  'Cancel offer': { offer: number }
+  'Fill offer': { amount: string; pool: string; collateralPool: string; borrower: string; offer: number }
   Cancel: object
 }
 
@@ -56,7 +73,7 @@ export interface Tail {
 /** A request, taken apart. */
 export type Command = { [A in Action]: { action: A } & Fields[A] & Tail }[Action]
 
-type Kind = 'amount' | 'pool' | 'address' | 'account' | 'number' | 'yesno'
+type Kind = 'amount' | 'pool' | 'address' | 'account' | 'number' | 'yesno' | 'percent' | 'factor' | 'time'
 type Line = readonly [key: string, field: string, kind: Kind, pool?: 'pool' | 'collateralPool']
 
 const amount: Line = ['Amount', 'amount', 'amount', 'pool']
@@ -64,6 +81,7 @@ const pool: Line = ['Pool', 'pool', 'pool']
 const to: Line = ['To', 'to', 'address']
 const maxFee: Line = ['Max fee', 'maxFee', 'amount', 'pool']
 const member: Line = ['Member', 'member', 'account']
+const offer: Line = ['Offer', 'offer', 'number']
 const collateralPool: Line = ['Collateral pool', 'collateralPool', 'pool']
 
 /** The lines between Action and Account, in order. */
@@ -101,6 +119,18 @@ const lines: Record<Action, readonly Line[]> = {
   'Release bond': [pool, member],
   Object: [['Proposal', 'proposal', 'account']],
   Redeem: [to],
+  'Repay with collateral': [
+    amount,
+    pool,
+    collateralPool,
+    ['Discount', 'discount', 'percent'],
+    ['Min price', 'minPrice', 'amount', 'pool'],
+    ['Trigger health factor', 'triggerHealthFactor', 'factor'],
+    ['Target health factor', 'targetHealthFactor', 'factor'],
+    ['Offer expires', 'offerExpires', 'time'],
+  ],
+  'Cancel offer': [offer],
+  'Fill offer': [amount, pool, collateralPool, ['Borrower', 'borrower', 'account'], offer],
   Cancel: [],
 }
 
@@ -125,10 +155,20 @@ function written(g: Grammar, values: Record<string, unknown>, field: string, kin
   const value = values[field]
   if (kind === 'yesno') return value ? 'yes' : 'no'
   if (field === 'autoWithdrawTo' && value === undefined) return 'none'
+  if (kind === 'percent') return `${twoDecimals(value)}%`
+  if (kind === 'factor') return value === undefined ? 'none' : twoDecimals(value)
+  if (kind === 'time') return time(value, field)
   if (kind !== 'amount') return String(value)
   const p = g.pools[String(values[of!])]
   if (!p) throw new CofferError('UNKNOWN_POOL', `no pool ${JSON.stringify(values[of!])}`)
   return `${value === 'max' ? 'max' : toDecimal(toUnits(String(value), p.decimals), p.decimals, true)} ${p.symbol}`
+}
+
+const twoDecimals = (value: unknown): string => toDecimal(toUnits(String(value), 2), 2, true)
+
+function time(value: unknown, field: string): string {
+  if (!(value instanceof Date) || Number.isNaN(value.getTime())) throw new CofferError('MALFORMED', `${field} is not a valid Date`)
+  return `${value.toISOString().slice(0, 19)}Z`
 }
 
 /** Reads exactly the texts that `render` writes; what it says of an address is what stands there, not that it is one. */
@@ -151,7 +191,9 @@ export function parse(g: Grammar, text: string): Command {
     if (kind === 'amount') found[field] = value.replace(/ [A-Z0-9]+$/, '').replace(/\.?0*$/, zeros => (value.includes('.') ? '' : zeros))
     else if (kind === 'yesno') found[field] = value === 'yes'
     else if (kind === 'number') found[field] = Number(value)
-    else if (field !== 'autoWithdrawTo' || value !== 'none') found[field] = value
+    else if (kind === 'percent') found[field] = value.replace(/%$/, '')
+    else if (kind === 'time') found[field] = new Date(value)
+    else if ((field !== 'autoWithdrawTo' && kind !== 'factor') || value !== 'none') found[field] = value
   })
   const n = own.length
   found.account = read(n, 'Account')

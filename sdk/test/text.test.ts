@@ -37,3 +37,12 @@ test('what is not spelled as the ledger spells it is no request', () => {
     assert.throws(() => parse(grammar, text.replace(from, to)), CofferError, to)
   }
 })
+
+test('an offer is rendered from terms as people write them', () => {
+  const text = texts.find(t => t.includes('Target health factor: 1.40'))!
+  const standing = parse(grammar, text)
+  assert.equal(standing.action, 'Repay with collateral')
+  assert.equal(render(grammar, { ...standing, discount: '1', minPrice: '0', targetHealthFactor: '1.4' }), text)
+  assert.throws(() => render(grammar, { ...standing, discount: '0.005' }), /at most 2/)
+  assert.throws(() => parse(grammar, text.replace('2027-11-21', 'tomorrow')), CofferError)
+})

@@ -23,6 +23,9 @@ const (
 	// liquidation was previewed as good and then refused: a refusal costs a place
 	// in the log.
 	restAfter = time.Minute
+	// maxRemembered bounds the reasons that are kept while the sweeps of borrowers and of
+	// offers never end in the same round.
+	maxRemembered = 200_000
 )
 
 // Why a borrower is left alone that is no code of the ledger.
@@ -49,6 +52,12 @@ type Liquidator struct {
 	Account    string            // that supplies, and that the signer controls
 	Least      *big.Int          // USD · 10⁸ that a liquidation must gain; nil: one cent
 	WithdrawTo map[string]string // collateral pool to CAIP-10 where what is gained leaves to; others: it stays supplied
+
+	// OnFill makes the liquidator fill borrowers' offers to repay with collateral, and is told
+	// of each fill. What a fill buys stays supplied. nil: offers are not filled.
+	OnFill func(Filled)
+
+	offerCursor string // where the next round goes on in the list of offers
 
 	cursor    string               // where the next round goes on in the list; "": a new sweep
 	said, now map[string]string    // code last found of a borrower: in the sweep before, in this one
@@ -81,6 +90,15 @@ type Skipped struct {
 	Borrower string `json:"borrower"`
 	Code     string `json:"code"`
 	Detail   string `json:"detail,omitempty"`
+	Offer    uint64 `json:"offer,omitempty"` // the borrower's offer that is not filled; 0: a liquidation
+}
+
+// key names what is left alone: the borrower's liquidation, or one of their offers.
+func (s Skipped) key() string {
+	if s.Offer == 0 {
+		return s.Borrower
+	}
+	return fmt.Sprint(s.Borrower, "/", s.Offer)
 }
 
 // offer is the best liquidation of one borrower.
@@ -129,7 +147,27 @@ func (l *Liquidator) Round(ctx context.Context, took func(Liquidated), skipped f
 		return err
 	}
 	r.pools = pools.Pools
-	page, err := l.Client.AtRisk(ctx, l.cursor, lookAt)
+	// A borrower's offer comes before their liquidation. Other offers come last, so that
+	// liquidations have the first claim on the supply. A failure of fills stops no liquidation.
+	urgent, others, failed := r.fillable(ctx)
+	if failed == nil {
+		failed = r.fillAll(ctx, urgent, skipped)
+	}
+	if err := r.liquidateAll(ctx, took, skipped); err != nil {
+		return err
+	}
+	if failed == nil {
+		failed = r.fillAll(ctx, others, skipped)
+	}
+	if l.cursor == "" && l.offerCursor == "" || len(l.now) > maxRemembered { // who was not met any more is forgotten
+		l.said, l.now = l.now, nil
+	}
+	return failed
+}
+
+// liquidateAll works through the next page of borrowers below health factor 1.
+func (r *round) liquidateAll(ctx context.Context, took func(Liquidated), skipped func(Skipped)) error {
+	page, err := r.Client.AtRisk(ctx, r.cursor, lookAt)
 	if err != nil {
 		return err
 	}
@@ -140,13 +178,10 @@ func (l *Liquidator) Round(ctx context.Context, took func(Liquidated), skipped f
 	if err == nil {
 		err = r.takeAll(ctx, offers, took, skipped)
 	}
-	if err != nil {
-		return err
+	if err == nil {
+		r.cursor = page.Next
 	}
-	if l.cursor = page.Next; l.cursor == "" { // who was not met any more is forgotten
-		l.said, l.now = l.now, nil
-	}
-	return nil
+	return err
 }
 
 // skip reports a borrower who is left alone, where the reason is news.
@@ -154,13 +189,13 @@ func (l *Liquidator) skip(s Skipped, report func(Skipped)) {
 	if s.Code == "" {
 		return
 	}
-	if s.Code != cmp.Or(l.now[s.Borrower], l.said[s.Borrower]) {
+	if s.Code != cmp.Or(l.now[s.key()], l.said[s.key()]) {
 		report(s)
 	}
 	if l.now == nil {
 		l.now = map[string]string{}
 	}
-	l.now[s.Borrower] = s.Code
+	l.now[s.key()] = s.Code
 }
 
 // offers weighs the borrowers of a page.
@@ -216,7 +251,7 @@ func (r *round) takeAll(ctx context.Context, offers []offer, took func(Liquidate
 		var refused *Problem
 		if errors.As(err, &refused) && refused.LogIndex != 0 {
 			offers = slices.Delete(offers, i, i+1)
-			r.rest(o.Borrower, refused, skipped)
+			r.rest(Skipped{Borrower: o.Borrower}, refused, skipped)
 			continue
 		}
 		if err != nil {
@@ -232,13 +267,14 @@ func (r *round) takeAll(ctx context.Context, offers []offer, took func(Liquidate
 	return nil
 }
 
-// rest leaves a borrower alone for a while after the ledger refused a request about them.
-func (r *round) rest(borrower string, refused *Problem, skipped func(Skipped)) {
-	r.skip(Skipped{Borrower: borrower, Code: refused.Code, Detail: refused.Detail}, skipped)
+// rest leaves a borrower or an offer alone for a while after the ledger refused a request about them.
+func (r *round) rest(s Skipped, refused *Problem, skipped func(Skipped)) {
+	s.Code, s.Detail = refused.Code, refused.Detail
+	r.skip(s, skipped)
 	if r.resting == nil {
 		r.resting = map[string]time.Time{}
 	}
-	r.resting[borrower] = r.cluster.LedgerTime.Add(restAfter)
+	r.resting[s.key()] = r.cluster.LedgerTime.Add(restAfter)
 }
 
 // best is the index of the most profitable offer.
@@ -316,7 +352,12 @@ func (r *round) try(ctx context.Context, ask Liquidation) (o offer, code string,
 	if err != nil || p.Code != "OK" {
 		return offer{limit: number(p.Limit)}, p.Code, err
 	}
-	o = offer{Liquidation: ask, fresh: true, repaid: new(big.Int), gained: new(big.Int), profit: new(big.Int), unit: new(big.Rat)}
+	return gainOf(p, ask), "OK", nil
+}
+
+// gainOf reads from an accepted preview what the account pays and gets.
+func gainOf(p Preview, ask Liquidation) offer {
+	o := offer{Liquidation: ask, fresh: true, repaid: new(big.Int), gained: new(big.Int), profit: new(big.Int), unit: new(big.Rat)}
 	before := map[string]Position{}
 	for _, x := range p.Before.Positions {
 		before[x.Pool] = x
@@ -335,15 +376,21 @@ func (r *round) try(ctx context.Context, ask Liquidation) (o offer, code string,
 			}
 		}
 	}
-	return o, "OK", nil
+	return o
 }
 
-// preview asks what ask would do. A node that is busy is asked again.
+// preview asks what ask would do.
 func (r *round) preview(ctx context.Context, ask Liquidation) (Preview, error) {
 	cmd, err := ask.command(r.grammar, r.Signer.ID())
 	if err != nil {
 		return Preview{}, err
 	}
+	return r.previewCommand(ctx, cmd)
+}
+
+// previewCommand asks what a request of the account would do. A node that is busy is asked again.
+func (r *round) previewCommand(ctx context.Context, cmd address.Command) (Preview, error) {
+	var err error
 	if cmd.Account, err = ParseAccount(r.Account); err != nil {
 		return Preview{}, err
 	}

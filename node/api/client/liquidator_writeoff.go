@@ -30,7 +30,7 @@ func (r *round) writeOffAll(ctx context.Context, list []AtRiskAccount, offers []
 		var refused *Problem
 		switch {
 		case errors.As(err, &refused) && refused.LogIndex != 0:
-			r.rest(a.ID, refused, skipped)
+			r.rest(Skipped{Borrower: a.ID}, refused, skipped)
 		case err != nil:
 			return err
 		default:

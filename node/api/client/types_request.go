@@ -41,9 +41,9 @@ type RenderRequest struct {
 	To             string    `json:"to,omitempty" doc:"CAIP-10"`
 	MaxFee         string    `json:"maxFee,omitempty" doc:"base units, what the node suggests where absent; of a Liquidate in the collateral's asset"`
 	Collateral     string    `json:"collateral,omitempty" doc:"base units (Open loan)"`
-	CollateralPool string    `json:"collateralPool,omitempty" doc:"(Open loan, Liquidate)"`
+	CollateralPool string    `json:"collateralPool,omitempty" doc:"(Open loan, Liquidate, Repay with collateral, Fill offer)"`
 	RefundTo       string    `json:"refundTo,omitempty" doc:"CAIP-10 (Open loan)"`
-	Borrower       string    `json:"borrower,omitempty" doc:"account id (Liquidate)"`
+	Borrower       string    `json:"borrower,omitempty" doc:"account id (Liquidate, Fill offer)"`
 	AutoWithdrawTo string    `json:"autoWithdrawTo,omitempty" doc:"CAIP-10 (Liquidate); absent: none"`
 	Outflow        uint64    `json:"outflow,omitempty" doc:"number (Cancel outflow)"`
 	NewWallet      string    `json:"newWallet,omitempty" doc:"CAIP-10 (Link wallet)"`
@@ -54,6 +54,13 @@ type RenderRequest struct {
 	Nonce          *uint64   `json:"nonce,omitempty" doc:"default: the account's next; Open loan: the signer's first that has no account"`
 	Expires        time.Time `json:"expires,omitzero" doc:"default: 5 minutes of ledger time ahead"`
 	Scheme         string    `json:"scheme,omitempty" doc:"how the signer will sign; with eip712 the answer has typedData" example:"eip712"`
+
+	Offer        uint64    `json:"offer,omitempty" doc:"number of the offer (Cancel offer, Fill offer)"`
+	DiscountBps  uint64    `json:"discountBps,omitempty" doc:"off the oracle price: 100 is 1 % (Repay with collateral)"`
+	MinPrice     string    `json:"minPrice,omitempty" doc:"least debt that one whole coin of the collateral must repay, base units; absent: no limit (Repay with collateral)"`
+	Trigger      string    `json:"triggerHealthFactor,omitempty" doc:"below which a standing offer sells; two decimals (Repay with collateral)" example:"1.15"`
+	Target       string    `json:"targetHealthFactor,omitempty" doc:"that a standing offer restores; two decimals (Repay with collateral)" example:"1.40"`
+	OfferExpires time.Time `json:"offerExpires,omitzero" doc:"default: in a day, and for a standing offer in 365 days (Repay with collateral)"`
 }
 
 // Text is a rendered request.
@@ -77,6 +84,7 @@ type Preview struct {
 	Limit string `json:"limit,omitempty"`
 	Found string `json:"found,omitempty"`
 
+	Detail   string `json:"detail,omitempty" doc:"of a refusal: its cause, in words"`
 	Accepted string `json:"accepted,omitempty" doc:"of a refusal: what would be accepted, in words and whole coins"`
 
 	Gross  string  `json:"gross,omitempty" doc:"what the account would be debited"`
@@ -86,6 +94,8 @@ type Preview struct {
 	After  *Health `json:"after,omitempty" doc:"as the action would leave it; Open loan: as if the collateral were there and the loan granted"`
 
 	Loan *Loan `json:"loan,omitempty" doc:"terms that an Open loan would fix"`
+
+	Offer *Offer `json:"offer,omitempty" doc:"that Repay with collateral would place, with what a fill would do now"`
 
 	Pool       string       `json:"pool,omitempty" doc:"that the action is about"`
 	PoolBefore *PoolFigures `json:"poolBefore,omitempty"`

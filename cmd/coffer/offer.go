@@ -1,0 +1,288 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/big"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/address/typed"
+	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/spf13/cobra"
+)
+
+const repayWithCollateralHelp = `Signs an offer to sell collateral at the oracle price less a discount. Liquidators
+fill it by repaying your debt, so you need no coins of your own. Nothing moves on
+a chain. Nobody is obliged to fill an offer; a larger discount attracts more buyers.
+
+With --below and --restore, the offer is standing: whenever your health factor is
+below the first, it sells enough to restore the second. This costs less than a
+liquidation. AMOUNT then limits what all sales together repay, and max is no limit.
+
+An offer ends when it is filled, expires or is cancelled, or when the debt is repaid.
+coffer position shows your open offers.`
+
+// oneTimePriceBps is the default minimum price of a one-time offer, as a part of its sale
+// price now. A standing offer has none, because it is meant to sell in a falling market.
+const oneTimePriceBps = 9_800
+
+// offerFlags are the flags of repay-with-collateral.
+type offerFlags struct {
+	control
+	sell, discount, minPrice, below, restore, lifetime string
+}
+
+func newRepayWithCollateralCmd() *cobra.Command {
+	var o offerFlags
+	cmd := clientCmd(&cobra.Command{
+		Use: "repay-with-collateral AMOUNT|max ASSET", Short: "Sell collateral to repay debt, now or when the health factor falls",
+		Long: repayWithCollateralHelp, SuggestFor: []string{"offer", "protect", "sell", "stop-loss"},
+		Example: "  coffer repay-with-collateral 5000 usdt.eth --sell btc\n" +
+			"  coffer repay-with-collateral max usdt.eth --below 1.15 --restore 1.4\n" +
+			"  coffer repay-with-collateral cancel 1207",
+		Args: args(cobra.ExactArgs(2)),
+	}, true, o.place)
+	o.flags(cmd)
+	f := cmd.Flags()
+	f.StringVar(&o.sell, "sell", "", "the collateral to sell (default: your only one)")
+	f.StringVar(&o.discount, "discount", "1%", "off the oracle price, at most the collateral's liquidation bonus")
+	f.StringVar(&o.minPrice, "min-price", "", "least ASSET that one coin of the collateral must repay; 0 is no limit (default: 2% below the sale price now, and no limit for a standing offer)")
+	f.StringVar(&o.below, "below", "", "make the offer standing: sell when the health factor is below this, such as 1.15")
+	f.StringVar(&o.restore, "restore", "", "the health factor that a standing offer restores, such as 1.4")
+	f.StringVar(&o.lifetime, "for", "", "how long the offer stays open, such as 12h or 30d (default: 1d, and 365d for a standing offer)")
+	cmd.AddCommand(newCancelOfferCmd())
+	return cmd
+}
+
+func (o *offerFlags) place(ctx context.Context, s *session, a []string) error {
+	t, lifetime, err := o.ratios()
+	if err != nil {
+		return err
+	}
+	c, signer, account, err := o.signer(ctx, s)
+	if err != nil {
+		return err
+	}
+	debt, err := c.AssetNamed(ctx, a[1])
+	if err != nil {
+		return err
+	}
+	coll, err := o.collateral(ctx, c, account, debt)
+	if err != nil {
+		return err
+	}
+	t.Pool, t.CollateralPool = debt.ID, coll.ID
+	if t.Amount, err = unitsOrMax(a[0], debt); err != nil {
+		return err
+	}
+	if lifetime != 0 {
+		cl, err := c.Cluster(ctx)
+		if err != nil {
+			return err
+		}
+		t.Expires = cl.LedgerTime.Add(lifetime)
+	}
+	prepare := func() (client.Action, error) { return c.PrepareOffer(ctx, signer.ID(), account, t) }
+	switch {
+	case o.minPrice != "":
+		t.MinPrice, err = unitsOf("--min-price", o.minPrice, debt)
+	case t.Trigger == 0:
+		t.MinPrice, err = defaultMinPrice(ctx, c, prepare, debt)
+	}
+	if err != nil {
+		return err
+	}
+	action, err := prepare()
+	if err != nil {
+		return err
+	}
+	r, err := s.send(ctx, c, signer, nil, action, s.quoteOffer(ctx, c, action, debt, coll), o.yes)
+	if err != nil {
+		return later(err)
+	}
+	s.note("Offer %d is open. coffer position shows it, and coffer repay-with-collateral cancel %[1]d ends it.", r.LogIndex)
+	return s.showRequest(r)
+}
+
+// ratios reads the flags that need no node.
+func (o *offerFlags) ratios() (t client.OfferTerms, lifetime time.Duration, err error) {
+	if t.DiscountBps, err = typed.Percent(o.discount); err != nil {
+		return t, 0, usagef("--discount: %w", err)
+	}
+	if t.Trigger, err = typed.HealthFactor(o.below); err != nil {
+		return t, 0, usagef("--below: %w", err)
+	}
+	if t.Target, err = typed.HealthFactor(o.restore); err != nil {
+		return t, 0, usagef("--restore: %w", err)
+	}
+	if (t.Trigger == 0) != (t.Target == 0) || t.Trigger != 0 && t.Target <= t.Trigger {
+		return t, 0, usagef("a standing offer needs --below and a higher --restore, such as --below 1.15 --restore 1.4")
+	}
+	if o.lifetime == "" {
+		return t, 0, nil
+	}
+	if days, err := strconv.ParseUint(strings.TrimSuffix(o.lifetime, "d"), 10, 16); err == nil && strings.HasSuffix(o.lifetime, "d") {
+		lifetime = time.Duration(days) * 24 * time.Hour
+	} else if d, err := time.ParseDuration(o.lifetime); err == nil {
+		lifetime = d
+	}
+	if lifetime <= 0 {
+		return t, 0, usagef("--for %s: want a duration such as 30m, 12h or 30d", typed.Shown(o.lifetime))
+	}
+	return t, lifetime, nil
+}
+
+// collateral is the asset that --sell names, or else the only other one that the account supplies.
+func (o *offerFlags) collateral(ctx context.Context, c *client.Client, account string, debt client.Asset) (client.Asset, error) {
+	if o.sell != "" {
+		return c.AssetNamed(ctx, o.sell)
+	}
+	a, err := c.Account(ctx, account)
+	if err != nil {
+		return client.Asset{}, err
+	}
+	var supplied []string
+	for _, p := range a.Health.Positions {
+		if p.Pool != debt.ID && strings.Trim(p.Supplied, "0") != "" {
+			supplied = append(supplied, p.Pool)
+		}
+	}
+	switch len(supplied) {
+	case 0:
+		return client.Asset{}, fmt.Errorf("account %s has no collateral to sell for %s", account, debt.Symbol)
+	case 1:
+		return c.AssetNamed(ctx, supplied[0])
+	}
+	return client.Asset{}, usagef("say which collateral to sell: --sell %s", strings.Join(supplied, " or --sell "))
+}
+
+// defaultMinPrice previews an offer without a price limit, and derives one from its sale price.
+func defaultMinPrice(ctx context.Context, c *client.Client, prepare func() (client.Action, error), debt client.Asset) (string, error) {
+	action, err := prepare()
+	if err != nil {
+		return "", err
+	}
+	p, err := c.Preview(ctx, action)
+	if err != nil {
+		return "", err
+	}
+	if p.Offer == nil {
+		return "", fmt.Errorf("the offer would be rejected: %w", &client.Problem{Code: p.Code, Detail: p.Detail, Accepted: p.Accepted})
+	}
+	price, ok := new(big.Int).SetString(p.Offer.SalePrice, 10)
+	if !ok {
+		return "", fmt.Errorf("there is no sale price now (%s): try again, or give --min-price in %s", p.Offer.Detail, debt.Symbol)
+	}
+	return price.Quo(price.Mul(price, big.NewInt(oneTimePriceBps)), big.NewInt(10_000)).String(), nil
+}
+
+// quoteOffer says what an offer would do, before it is signed.
+func (s *session) quoteOffer(ctx context.Context, c *client.Client, a client.Action, debt, coll client.Asset) func() error {
+	return func() error {
+		p, err := c.Preview(ctx, a)
+		switch {
+		case err != nil:
+			return err
+		case p.Offer == nil:
+			s.showPreview(p, debt)
+		default:
+			s.note("%s", strings.Join(describeOffer(*p.Offer, debt, coll), "\n"))
+		}
+		return nil
+	}
+}
+
+// describeOffer states an offer's terms and what it would do now, one sentence to a line.
+func describeOffer(o client.Offer, debt, coll client.Asset) []string {
+	owed := func(units string) string { return human(units, debt.Decimals, debt.Symbol) }
+	what := "all " + debt.Symbol + " debt"
+	switch {
+	case o.Amount != "":
+		what = "up to " + owed(o.Amount)
+	case o.Trigger != "":
+		what = debt.Symbol + " debt"
+	}
+	lines := []string{fmt.Sprintf("Sells %s at a discount of %s to repay %s.", coll.Symbol, bps(o.DiscountBps), what)}
+	if o.Trigger != "" {
+		lines = append(lines, fmt.Sprintf("Sells whenever the health factor is below %s, enough to restore %s.", o.Trigger, o.Target))
+	}
+	if o.MinPrice != "0" {
+		lines = append(lines, fmt.Sprintf("Does not sell for less than %s per %s.", owed(o.MinPrice), coll.Symbol))
+	}
+	lines = append(lines, "Expires at "+o.Expires.UTC().Format(time.RFC3339)+".")
+	switch {
+	case o.Code == "OK":
+		lines = append(lines, fmt.Sprintf("Can be filled now: %s for %s.", human(o.Sold, coll.Decimals, coll.Symbol), owed(o.Repaid)))
+	case o.Opens != nil:
+		lines = append(lines, "Your payout list delays the offer until "+o.Opens.UTC().Format(time.RFC3339)+".")
+	case o.Code != "NOT_TRIGGERED":
+		lines = append(lines, "Cannot be filled now: "+cmp.Or(o.Detail, o.Code)+".")
+	}
+	return lines
+}
+
+// offerRows prints the open offers of an account.
+func offerRows(p *printer, a *client.Account) {
+	asset := func(pool string) client.Asset {
+		if i := slices.IndexFunc(a.Health.Positions, func(x client.Position) bool { return x.Pool == pool }); i >= 0 {
+			return client.Asset{Symbol: a.Health.Positions[i].Symbol, Decimals: a.Health.Positions[i].Decimals}
+		}
+		return client.Asset{Symbol: pool}
+	}
+	for _, o := range a.Offers {
+		p.row(fmt.Sprint("offer ", o.ID), "repay "+o.Pool+" with "+o.CollateralPool)
+		for _, line := range describeOffer(o, asset(o.Pool), asset(o.CollateralPool)) {
+			p.under(line)
+		}
+	}
+}
+
+func newCancelOfferCmd() *cobra.Command {
+	var o control
+	cmd := clientCmd(&cobra.Command{
+		Use: "cancel [OFFER]", Short: "Cancel an offer to sell collateral",
+		Long:    "OFFER is the number that coffer position shows. You may leave it out if only one offer is open.",
+		Example: "  coffer repay-with-collateral cancel\n  coffer repay-with-collateral cancel 1207 --yes --json",
+		Args:    args(cobra.MaximumNArgs(1)),
+	}, true, func(ctx context.Context, s *session, a []string) error {
+		id, err := o.offerNamed(ctx, s, a)
+		if err != nil {
+			return err
+		}
+		return o.run(ctx, s, address.Command{Action: address.ActionCancelOffer, Offer: id}, nil)
+	})
+	o.flags(cmd)
+	return cmd
+}
+
+// offerNamed is the offer that the argument names, or else the account's only one.
+func (o *control) offerNamed(ctx context.Context, s *session, a []string) (uint64, error) {
+	if len(a) == 1 {
+		id, err := typed.Number(a[0], "offer")
+		if err != nil {
+			return 0, usagef("offer %s: want its number, as coffer position shows it", typed.Shown(a[0]))
+		}
+		return id, nil
+	}
+	c, _, id, err := o.signer(ctx, s)
+	if err != nil {
+		return 0, err
+	}
+	account, err := c.Account(ctx, id)
+	if err != nil {
+		return 0, err
+	}
+	switch len(account.Offers) {
+	case 0:
+		return 0, errors.New("the account has no open offer")
+	case 1:
+		return account.Offers[0].ID, nil
+	}
+	return 0, usagef("the account has %d open offers: name one by the number that coffer position shows", len(account.Offers))
+}

@@ -1,0 +1,136 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/url"
+	"strconv"
+	"time"
+
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/address/typed"
+)
+
+// How long an offer stays open unless its terms say otherwise. A one-time sale is meant for
+// today's price, and a standing offer for the life of a loan.
+const (
+	OneTimeOfferLifetime  = 24 * time.Hour
+	StandingOfferLifetime = 365 * 24 * time.Hour
+)
+
+// offerRules is the rules version that introduced offers.
+const offerRules = 3
+
+// OfferTerms are what Repay with collateral asks for. Amounts are base units.
+type OfferTerms struct {
+	Pool           string    // whose debt is repaid
+	CollateralPool string    // whose supply is sold
+	Amount         string    // most debt to repay in all fills together; "max" for no limit
+	DiscountBps    uint64    // off the oracle price, at most the collateral's liquidation bonus
+	MinPrice       string    // least debt that one whole coin of the collateral must repay; "": no limit
+	Trigger        uint64    // health factor in hundredths below which a standing offer sells; 0: a one-time offer
+	Target         uint64    // health factor in hundredths that a standing offer restores
+	Expires        time.Time // zero: after the default lifetime
+}
+
+// Command is the request with these terms at a ledger time, without signer, account, nonce and expiry.
+func (t OfferTerms) Command(g *address.Grammar, now time.Time) (address.Command, error) {
+	if err := knownPools(g, t.Pool, t.CollateralPool); err != nil {
+		return address.Command{}, err
+	}
+	if t.Expires.IsZero() {
+		if t.Expires = now.Add(OneTimeOfferLifetime); t.Trigger != 0 {
+			t.Expires = now.Add(StandingOfferLifetime)
+		}
+	}
+	return address.Command{
+		Action: address.ActionRepayWithCollateral, Pool: t.Pool, CollateralPool: t.CollateralPool, Amount: amountOrMax(g, t.Pool, t.Amount),
+		Terms: address.OfferTerms{
+			DiscountBps: t.DiscountBps, MinPrice: g.Amount(t.Pool, cmp.Or(t.MinPrice, "0")), Trigger: t.Trigger, Target: t.Target, Until: t.Expires.Unix(),
+		},
+	}, nil
+}
+
+func knownPools(g *address.Grammar, pools ...string) error {
+	for _, pool := range pools {
+		if _, ok := g.Pools[pool]; !ok {
+			return fmt.Errorf("no pool %q", pool)
+		}
+	}
+	return nil
+}
+
+func amountOrMax(g *address.Grammar, pool, units string) address.Amount {
+	if units == typed.Max {
+		return g.MaxAmount(pool)
+	}
+	return g.Amount(pool, units)
+}
+
+// PrepareOffer prepares Repay with collateral. account "" is the one that the signer opens.
+// The offer's number is the LogIndex of the applied request.
+func (c *Client) PrepareOffer(ctx context.Context, signer address.CAIP10, account string, t OfferTerms) (Action, error) {
+	g, err := c.Grammar(ctx)
+	if err != nil {
+		return Action{}, err
+	}
+	cl, err := c.Cluster(ctx)
+	if err != nil {
+		return Action{}, err
+	}
+	if cl.Version < offerRules {
+		return Action{}, fmt.Errorf("repaying with collateral needs rules version %d, which this cluster's members have not adopted yet", offerRules)
+	}
+	cmd, err := t.Command(g, cl.LedgerTime)
+	if err != nil {
+		return Action{}, err
+	}
+	cmd.Signer = signer
+	return c.prepareFor(ctx, account, cmd)
+}
+
+// PrepareCancelOffer prepares Cancel offer.
+func (c *Client) PrepareCancelOffer(ctx context.Context, signer address.CAIP10, account string, offer uint64) (Action, error) {
+	return c.prepareFor(ctx, account, address.Command{Action: address.ActionCancelOffer, Offer: offer, Signer: signer})
+}
+
+// PrepareFill prepares Fill offer, which repays at most so many base units, or "max", from
+// the account's supply.
+func (c *Client) PrepareFill(ctx context.Context, signer address.CAIP10, account string, o Offer, units string) (Action, error) {
+	g, err := c.Grammar(ctx)
+	if err != nil {
+		return Action{}, err
+	}
+	cmd, err := o.fill(g, signer, units)
+	if err != nil {
+		return Action{}, err
+	}
+	return c.prepareFor(ctx, account, cmd)
+}
+
+// fill is the Fill offer request, without account, nonce and expiry.
+func (o Offer) fill(g *address.Grammar, signer address.CAIP10, units string) (address.Command, error) {
+	borrower, err := ParseAccount(o.Account)
+	if err != nil {
+		return address.Command{}, err
+	}
+	return address.Command{
+		Action: address.ActionFillOffer, Amount: amountOrMax(g, o.Pool, units), Pool: o.Pool, CollateralPool: o.CollateralPool,
+		Borrower: borrower, Offer: o.ID, Signer: signer,
+	}, knownPools(g, o.Pool, o.CollateralPool)
+}
+
+// FillableOffers reads a page of at most limit offers that can be filled now. cursor is Next
+// of the page before.
+func (c *Client) FillableOffers(ctx context.Context, cursor string, limit int) (*Offers, error) {
+	q := url.Values{"limit": {strconv.Itoa(limit)}}
+	if cursor != "" {
+		q.Set("cursor", cursor)
+	}
+	out := new(Offers)
+	if err := c.Get(ctx, "/v1/offers", q, out); err != nil {
+		return nil, err
+	}
+	return out, nil
+}

@@ -1,0 +1,157 @@
+package api
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/address/typed"
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/node/api/client"
+)
+
+type offersInput struct {
+	ReadInput
+	Cursor string `query:"cursor" doc:"next of the page before"`
+	Limit  int    `query:"limit" minimum:"1" maximum:"200" default:"50"`
+}
+
+var offerCursorForm = regexp.MustCompile(`^([0-9a-f]{32}/[0-9a-f]{16})?$`)
+
+func (s *server) fillableOffers(_ context.Context, v view, in *offersInput) (*client.Offers, error) {
+	if !offerCursorForm.MatchString(in.Cursor) {
+		return nil, s.problem(ledger.Malformed, "cursor: want next of the page before")
+	}
+	list, next := v.FillableOffers(in.Cursor, min(max(in.Limit, 1), maxPage))
+	out := &client.Offers{Offers: []client.Offer{}, Next: next}
+	for _, o := range list {
+		out.Offers = append(out.Offers, v.offer(o))
+	}
+	return out, nil
+}
+
+// offers are the open offers of an account.
+func (v view) offers(id ledger.AccountID) (list []client.Offer) {
+	for _, o := range v.OffersOf(id) {
+		list = append(list, v.offer(o))
+	}
+	return list
+}
+
+func (v view) offer(o ledger.OfferView) client.Offer {
+	out := client.Offer{
+		ID: o.ID, Account: o.Account, Pool: o.Pool, CollateralPool: o.CollateralPool, DiscountBps: o.DiscountBps,
+		MinPrice: o.MinPrice.String(), Expires: at(o.Until), Code: string(o.Code),
+	}
+	if o.Left != fixed.Max {
+		out.Amount = o.Left.String()
+	}
+	if o.Trigger != 0 {
+		out.Trigger, out.Target = address.Hundredths(o.Trigger), address.Hundredths(o.Target)
+	}
+	if p, _ := v.Payouts.Get(o.Account); p.Requires(v.Millis) && v.Millis < o.Opens {
+		opens := at(o.Opens)
+		out.Opens = &opens
+	}
+	if o.HF != nil {
+		out.SalePrice, out.HealthFactor = o.Price.String(), o.HF.String()
+	}
+	if o.Code != ledger.OK {
+		out.Detail = offerAdvice(o.Code)
+		return out
+	}
+	out.Repaid, out.Sold, out.RepaidValue, out.SoldValue = o.Repaid.String(), o.Sold.String(), o.RepaidValue.String(), o.SoldValue.String()
+	if o.HFAfter != nil {
+		out.HealthFactorAfter = o.HFAfter.String()
+	}
+	return out
+}
+
+// offerAdvice is the advice for a code that concerns an offer. Several codes mean something
+// more specific there than elsewhere.
+func offerAdvice(code ledger.Code) string {
+	switch code {
+	case ledger.Timelock:
+		return "the borrower requires a payout list, so a new offer waits as long as a new payout address"
+	case ledger.Halted:
+		return "withdrawals from one of the two pools are halted, or the filler's debt would depend on collateral of a halted chain"
+	case ledger.NoCollateral:
+		return "the borrower has no collateral in that pool, or its deposit is not final yet"
+	case ledger.SelfLiquidation:
+		return "an account cannot fill its own offer"
+	case ledger.InsufficientBalance:
+		return "the filler's final supply in the debt's pool does not cover the fill: ask for less, or supply more"
+	case ledger.Dust:
+		return fmt.Sprintf("a partial fill must repay at least %[1]d USD and leave at least %[1]d USD of the offer", ledger.MinPartialFillUSD)
+	}
+	return advice[code]
+}
+
+// isOfferAction reports whether offerAdvice explains the rejections of an action.
+func isOfferAction(action string) bool {
+	return action == address.ActionRepayWithCollateral || action == address.ActionFillOffer
+}
+
+// acceptedOffer says what would be accepted instead of a request about an offer, and is
+// empty where accepted says it.
+func (v view) acceptedOffer(c *address.Command, x ledger.RefusalRecord) string {
+	if x.Code == ledger.DiscountTooHigh {
+		return "a discount of at most " + ofBps(x.Limit)
+	}
+	if price, err := fixed.Parse(x.Limit); err == nil && x.Code == ledger.PriceLimit {
+		return "the same once one coin of the collateral repays " + v.coins(c.Pool, price) + " after the discount"
+	}
+	return ""
+}
+
+// previewedOffer is the offer that an accepted request would place, as it would stand.
+func (v view) previewedOffer(c *address.Command) *client.Offer {
+	if c.Action != address.ActionRepayWithCollateral {
+		return nil
+	}
+	list := v.offers(accountID(c))
+	return &list[len(list)-1]
+}
+
+// renderOffer completes a command about an offer with the fields that only those have.
+func (v view) renderOffer(c *address.Command, b client.RenderRequest) error {
+	c.Offer = b.Offer
+	if c.Action == address.ActionFillOffer {
+		borrower, err := client.ParseAccount(b.Borrower)
+		if err != nil {
+			return fmt.Errorf("borrower: %w", err)
+		}
+		c.Borrower = borrower
+	}
+	if c.Action != address.ActionRepayWithCollateral {
+		return nil
+	}
+	t := client.OfferTerms{Pool: b.Pool, CollateralPool: b.CollateralPool, DiscountBps: b.DiscountBps, Expires: b.OfferExpires}
+	var ok bool
+	if t.MinPrice, ok = baseUnits(b.MinPrice); !ok || t.MinPrice == typed.Max {
+		return fmt.Errorf("minPrice %s: want base units, in digits alone", typed.Shown(b.MinPrice))
+	}
+	var err error
+	if t.Trigger, err = typed.HealthFactor(b.Trigger); err != nil {
+		return fmt.Errorf("triggerHealthFactor: %w", err)
+	}
+	if t.Target, err = typed.HealthFactor(b.Target); err != nil {
+		return fmt.Errorf("targetHealthFactor: %w", err)
+	}
+	made, err := t.Command(v.Grammar(), v.now())
+	c.Terms = made.Terms
+	return err
+}
+
+// fillActivity completes the activity of a fill, for the borrower or for the filler.
+func (v view) fillActivity(x client.Activity, e ledger.Event) (client.Activity, bool) {
+	f, err := ledger.ParseOfferFill(e.Note)
+	if x.Kind = "repay-with-collateral"; e.Account == f.Filler {
+		x.Kind = "fill-offer"
+	}
+	x.ID = fmt.Sprint(x.Kind, ":", x.LogIndex)
+	x.Detail = fmt.Sprintf("%s of collateral repaid %s (offer %d)", v.coins(f.CollPool, f.Sold), v.coins(f.DebtPool, f.Repaid), f.Offer)
+	return v.named(x), err == nil
+}
