@@ -78,7 +78,7 @@ func (s *State) Check() error {
 	if err := s.checkBlamed(); err != nil {
 		return err
 	}
-	if err := errors.Join(s.checkBonds(), s.checkExternal(), s.checkProtection()); err != nil {
+	if err := errors.Join(s.checkBonds(), s.checkExternal(), s.checkProtection(), s.checkOffers()); err != nil {
 		return err
 	}
 	if err := s.checkCommittee(); err != nil {

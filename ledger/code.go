@@ -63,6 +63,13 @@ const (
 	Lost                Code = "LOST"
 	GasUnknown          Code = "GAS_UNKNOWN"
 	Uncovered           Code = "COVERAGE"
+	UnknownOffer        Code = "UNKNOWN_OFFER"
+	OfferLimit          Code = "OFFER_LIMIT"
+	OfferExpiry         Code = "OFFER_EXPIRY"
+	DiscountTooHigh     Code = "DISCOUNT_TOO_HIGH"
+	NotTriggered        Code = "NOT_TRIGGERED"
+	PriceLimit          Code = "PRICE_LIMIT"
+	LowersHealth        Code = "LOWERS_HEALTH"
 )
 
 // Codes lists every code, for tables that must cover all of them.
@@ -73,4 +80,5 @@ var Codes = []Code{
 	UnknownOutflow, SelfLiquidation, Healthy, NoDebt, Dust, NoDeficit, HasDebt, Insolvent, Arith, CatchingUp, Broken,
 	Grace, NotClosing, DeficitLimit, FeeTooHigh, OutflowCap, Limit, Halted, DestinationRefused, DestinationNotList,
 	NotAllowed, BadParam, Timelock, AccountExists, AccountLinked, SoleAccount, NotArrived, Uncovered, Lost, GasUnknown,
+	UnknownOffer, OfferLimit, OfferExpiry, DiscountTooHigh, NotTriggered, PriceLimit, LowersHealth,
 }

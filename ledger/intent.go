@@ -107,6 +107,7 @@ func (x *execution) operate(r Request) Code {
 	case address.ActionCancel:
 		return OK
 	case address.ActionBorrow:
+		x.endLapsedOffers(r.account)
 		return x.pay(r, OutflowBorrow)
 	case address.ActionWithdraw:
 		return x.pay(r, OutflowWithdraw)
@@ -116,6 +117,12 @@ func (x *execution) operate(r Request) Code {
 		return x.repayFromSupply(r)
 	case address.ActionLiquidate:
 		return x.liquidate(r)
+	case address.ActionRepayWithCollateral:
+		return x.placeOffer(r)
+	case address.ActionCancelOffer:
+		return x.cancelOffer(r)
+	case address.ActionFillOffer:
+		return x.fillOffer(r)
 	case address.ActionCoverDeficit:
 		return x.cover(r)
 	case address.ActionLockBond:

@@ -13,7 +13,7 @@ const offersScanned = 2_000
 // OfferView is an open offer, with the largest fill that is possible at ledger time.
 type OfferView struct {
 	Offer
-	Code  Code       // why every fill would be rejected now; with OK, the fields from Repaid on are set
+	Code  Code       // why every fill would be rejected now; with OK and LOWERS_HEALTH, the fields from Repaid on are set
 	Price fixed.Int  // base units of the debt per whole coin of collateral, after the discount; 0: no reliable price
 	HF    *fixed.Int // WAD; nil: no reliable price
 
@@ -34,7 +34,7 @@ func (s *State) viewOffer(a Account, o Offer) OfferView {
 		return v
 	}
 	l, after, code := z.fill(fixed.Max)
-	if v.Code = code; code != OK {
+	if v.Code = code; code != OK && code != LowersHealth {
 		return v
 	}
 	h, _ := s.weighAccount(after, generous) // fill has weighed it
@@ -90,6 +90,26 @@ func (s *State) offerNumbers(r Request, code Code) (limit, found string) {
 	switch code {
 	case DiscountTooHigh:
 		return strconv.FormatUint(s.Pools.at(r.CollateralPool).Param.Bonus-bpsScale, 10), strconv.FormatUint(r.Terms.DiscountBps, 10)
+	case OfferExpiry:
+		return address.FormatTime(int64(s.Time() + MaxOfferSeconds)), address.FormatTime(r.Terms.Until)
+	case OfferLimit:
+		if own := len(s.OffersOf(r.account)); own >= MaxAccountOffers {
+			return strconv.Itoa(MaxAccountOffers), strconv.Itoa(own)
+		}
+		if s.Offers.len() < MaxOffers {
+			return strconv.Itoa(crowdedOffers), strconv.Itoa(s.Offers.len())
+		}
+		return strconv.Itoa(MaxOffers), strconv.Itoa(s.Offers.len())
+	case NotTriggered:
+		if v.HF != nil {
+			return must(fixed.MulDivFloor(fixed.New(v.Trigger), fixed.Wad, fixed.New(100))).String(), v.HF.String()
+		}
+	case LowersHealth:
+		if v.Code == code && v.HF != nil && v.HFAfter != nil { // Otherwise only rounding lowers it, in a part.
+			return v.HF.String(), v.HFAfter.String()
+		}
+	case Timelock:
+		return address.FormatTime(int64(v.Opens / 1000)), address.FormatTime(int64(s.Time()))
 	case PriceLimit:
 		return v.MinPrice.String(), v.Price.String()
 	case InsufficientBalance:
@@ -104,11 +124,11 @@ func (s *State) offerNumbers(r Request, code Code) (limit, found string) {
 	return "", ""
 }
 
-// explainedAsOffer reports whether offerNumbers explains a rejection. Those that come before
-// the nonce is used, such as EXPIRED, are explained alike for all requests.
+// explainedAsOffer reports whether offerNumbers explains a rejection. Those that concern
+// the request's envelope or the oracle are explained alike for all requests.
 func explainedAsOffer(action string, code Code) bool {
 	switch code {
-	case WrongCluster, Expired, ExpiryTooFar, Lost, BadNonce:
+	case WrongCluster, Expired, ExpiryTooFar, Lost, BadNonce, PriceStale, PriceSuspect:
 		return false
 	}
 	return action == address.ActionRepayWithCollateral || action == address.ActionFillOffer

@@ -57,6 +57,9 @@ func (x *execution) tick() {
 			x.sweepInsurance()
 		})
 	}
+	if beat && x.s.Offers.len() > 0 {
+		x.containedTask("offers", (*execution).sweepOffers)
+	}
 	if beat && x.s.Faults.len() > 0 {
 		x.task("faults", (*execution).dueFaults)
 	}

@@ -27,6 +27,10 @@ var wholeTopics = [][]wholeOperation{
 		(*wholeWorld).borrow, (*wholeWorld).openLoan, (*wholeWorld).fundLoan, (*wholeWorld).repay, (*wholeWorld).repayFromSupply,
 		(*wholeWorld).coverDeficit, (*wholeWorld).socialise,
 	},
+	{ // offers to repay with collateral
+		(*wholeWorld).placeOffer, (*wholeWorld).fillOffer, (*wholeWorld).fillOffer, (*wholeWorld).cancelOffer,
+		(*wholeWorld).borrow, (*wholeWorld).movePrices,
+	},
 	{ // accounts and the queue
 		(*wholeWorld).openAccount, (*wholeWorld).linkWallet, (*wholeWorld).unlinkWallet, (*wholeWorld).requirePayoutList,
 		(*wholeWorld).addPayee, (*wholeWorld).removePayee, (*wholeWorld).redeem,

@@ -229,7 +229,10 @@ func newPositionCmd() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return s.show(a.Health, func(p *printer) { healthRows(p, a.Health) })
+		return s.show(a.Health, func(p *printer) {
+			healthRows(p, a.Health)
+			offerRows(p, a)
+		})
 	})
 	w.flags(cmd)
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until a deposit has come and all that came counts as collateral")

@@ -146,7 +146,7 @@ Environment: COFFER_API is the default of --api, COFFER_WALLET of --file.`,
 		root.AddCommand(cmds...)
 	}
 	group("Lend and borrow", newWalletCmd(), newAccountCmd(), newDepositAddressCmd(),
-		newBorrowCmd(), newWithdrawCmd(), newClaimCmd(), newRepayCmd(), newRepayFromSupplyCmd(), newOpenLoanCmd(), newCancelCmd(), newPayoutListCmd(), newObjectCmd())
+		newBorrowCmd(), newWithdrawCmd(), newClaimCmd(), newRepayCmd(), newRepayFromSupplyCmd(), newRepayWithCollateralCmd(), newCancelOfferCmd(), newOpenLoanCmd(), newCancelCmd(), newPayoutListCmd(), newObjectCmd())
 	group("Liquidate", newLiquidateCmd(), newLiquidatorCmd(), newCoverDeficitCmd())
 	group("Look", newPositionCmd(), newMarketsCmd(), newOutflowCmd(), newInflowCmd(), newRequestCmd(), newExplainCmd(), newStatusCmd(),
 		newActivitiesCmd(), newHistoryCmd(), newWatchCmd(), newShowCmd(), newProofCmd(), newVerifyProofCmd(), newWebCmd(), newHookCmd(), newNotifyCmd())

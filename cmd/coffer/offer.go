@@ -26,7 +26,7 @@ below the first, it sells enough to restore the second. This costs less than a
 liquidation. AMOUNT then limits what all sales together repay, and max is no limit.
 
 An offer ends when it is filled, expires or is cancelled, or when the debt is repaid.
-coffer position shows your open offers.`
+coffer position shows your open offers, and coffer cancel-offer cancels one.`
 
 // oneTimePriceBps is the default minimum price of a one-time offer, as a part of its sale
 // price now. A standing offer has none, because it is meant to sell in a falling market.
@@ -44,8 +44,7 @@ func newRepayWithCollateralCmd() *cobra.Command {
 		Use: "repay-with-collateral AMOUNT|max ASSET", Short: "Sell collateral to repay debt, now or when the health factor falls",
 		Long: repayWithCollateralHelp, SuggestFor: []string{"offer", "protect", "sell", "stop-loss"},
 		Example: "  coffer repay-with-collateral 5000 usdt.eth --sell btc\n" +
-			"  coffer repay-with-collateral max usdt.eth --below 1.15 --restore 1.4\n" +
-			"  coffer repay-with-collateral cancel 1207",
+			"  coffer repay-with-collateral max usdt.eth --below 1.15 --restore 1.4",
 		Args: args(cobra.ExactArgs(2)),
 	}, true, o.place)
 	o.flags(cmd)
@@ -56,7 +55,6 @@ func newRepayWithCollateralCmd() *cobra.Command {
 	f.StringVar(&o.below, "below", "", "make the offer standing: sell when the health factor is below this, such as 1.15")
 	f.StringVar(&o.restore, "restore", "", "the health factor that a standing offer restores, such as 1.4")
 	f.StringVar(&o.lifetime, "for", "", "how long the offer stays open, such as 12h or 30d (default: 1d, and 365d for a standing offer)")
-	cmd.AddCommand(newCancelOfferCmd())
 	return cmd
 }
 
@@ -106,7 +104,7 @@ func (o *offerFlags) place(ctx context.Context, s *session, a []string) error {
 	if err != nil {
 		return later(err)
 	}
-	s.note("Offer %d is open. coffer position shows it, and coffer repay-with-collateral cancel %[1]d ends it.", r.LogIndex)
+	s.note("Offer %d is open. coffer position shows it, and coffer cancel-offer %[1]d ends it.", r.LogIndex)
 	return s.showRequest(r)
 }
 
@@ -246,9 +244,9 @@ func offerRows(p *printer, a *client.Account) {
 func newCancelOfferCmd() *cobra.Command {
 	var o control
 	cmd := clientCmd(&cobra.Command{
-		Use: "cancel [OFFER]", Short: "Cancel an offer to sell collateral",
+		Use: "cancel-offer [OFFER]", Short: "Cancel an offer to sell collateral",
 		Long:    "OFFER is the number that coffer position shows. You may leave it out if only one offer is open.",
-		Example: "  coffer repay-with-collateral cancel\n  coffer repay-with-collateral cancel 1207 --yes --json",
+		Example: "  coffer cancel-offer\n  coffer cancel-offer 1207 --yes --json",
 		Args:    args(cobra.MaximumNArgs(1)),
 	}, true, func(ctx context.Context, s *session, a []string) error {
 		id, err := o.offerNamed(ctx, s, a)

@@ -222,5 +222,6 @@ func asksSame(a, b address.Command) bool {
 		a.Account = b.Account // a new one for each loan
 	}
 	a.Nonce, a.Expires, a.MaxFee = b.Nonce, b.Expires, b.MaxFee
+	a.Terms.Until, a.Terms.MinPrice = b.Terms.Until, b.Terms.MinPrice
 	return a == b
 }

@@ -53,7 +53,7 @@ func (s *server) account(_ context.Context, v view, in *accountInput) (*client.A
 	out := &client.Account{
 		ID: a.ID, Controllers: list(a.Wallets), NextNonce: a.Nonce, Opened: at(a.Opened), LastActive: at(a.Active),
 		Outflows: a.Outflows, Health: v.health(a), Addresses: v.addresses(a.ID), Results: []client.Result{},
-		PayoutList: v.payoutList(a.ID), Loan: v.loan(a),
+		PayoutList: v.payoutList(a.ID), Loan: v.loan(a), Offers: v.offers(a.ID),
 	}
 	for _, r := range a.Results {
 		out.Results = append(out.Results, client.Result{

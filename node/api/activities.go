@@ -207,6 +207,8 @@ func (v view) toldActivity(r history.Record, e history.Entry) (client.Activity, 
 	case ledger.EventLiquidates:
 		x.ID, x.Kind, x.Liquidation, x.Outflow = kindLiquidates+":"+height, kindLiquidates, r.Height, e.Event.Outflow
 		x.Paid = v.paid(x.Outflow)
+	case ledger.EventOfferFilled:
+		return v.fillActivity(x, e.Event)
 	case "repaid-from-supply":
 		x.ID, x.Kind = kindRepaid+":"+height, kindRepaid
 	case "credited":

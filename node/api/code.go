@@ -73,6 +73,14 @@ var statuses = map[ledger.Code]int{
 	ledger.Timelock:            http.StatusUnprocessableEntity,
 	ledger.NotArrived:          http.StatusUnprocessableEntity,
 	ledger.Uncovered:           http.StatusUnprocessableEntity,
+
+	ledger.UnknownOffer:    http.StatusNotFound,
+	ledger.OfferLimit:      http.StatusUnprocessableEntity,
+	ledger.OfferExpiry:     http.StatusUnprocessableEntity,
+	ledger.DiscountTooHigh: http.StatusUnprocessableEntity,
+	ledger.NotTriggered:    http.StatusUnprocessableEntity,
+	ledger.PriceLimit:      http.StatusUnprocessableEntity,
+	ledger.LowersHealth:    http.StatusUnprocessableEntity,
 }
 
 // The API's own words. UNKNOWN_REQUEST, UNKNOWN_INFLOW, UNKNOWN_LIQUIDATION,
@@ -152,6 +160,14 @@ var advice = map[ledger.Code]string{
 	ledger.Uncovered:           "less is covered by bonds than the members voted for (coffer bond): repaying and withdrawing go on, new loans or new supply wait",
 	ledger.Lost:                "the cluster went on from an earlier state, and this may have been carried out before: look at your balance, then render and sign it anew",
 	ledger.NotArrived:          "members have not seen that much at that vault beyond the books (a pool's is the hot address): send it, wait until its block is final and a balance of the asset is attested (coffer weigh ASSET), and vote then",
+
+	ledger.UnknownOffer:    "the account has no such offer for these pools: it was filled or cancelled, has expired, or its debt was repaid",
+	ledger.OfferLimit:      "the account has 8 open offers, or the cluster has too many (beyond 50,000 it takes none for a debt below 100 USD): cancel one, or try again later",
+	ledger.OfferExpiry:     "an offer must expire in the future, and within 366 days",
+	ledger.DiscountTooHigh: "the discount exceeds the liquidation bonus of the collateral's pool",
+	ledger.NotTriggered:    "the borrower's health factor is not below the trigger of the standing offer",
+	ledger.PriceLimit:      "the oracle price less the discount is below the offer's minimum price",
+	ledger.LowersHealth:    "selling this collateral at the discount would lower the borrower's health factor",
 
 	noLeader:           "no node orders commands at the moment: send the same text again, here or elsewhere",
 	timeout:            "not reached in time: ask again, here or elsewhere",

@@ -94,14 +94,33 @@ func isOfferAction(action string) bool {
 	return action == address.ActionRepayWithCollateral || action == address.ActionFillOffer
 }
 
-// acceptedOffer says what would be accepted instead of a request about an offer, and is
-// empty where accepted says it.
-func (v view) acceptedOffer(c *address.Command, x ledger.RefusalRecord) string {
-	if x.Code == ledger.DiscountTooHigh {
-		return "a discount of at most " + ofBps(x.Limit)
+// acceptedOffer says what would have been accepted instead of a request about an offer. It
+// is empty where the words for other requests fit.
+func acceptedOffer(code ledger.Code, w *client.RequestWhy) string {
+	amount := func(units string) string {
+		return address.Amount{Units: units, Decimals: w.Decimals, Symbol: w.Symbol}.String()
 	}
-	if price, err := fixed.Parse(x.Limit); err == nil && x.Code == ledger.PriceLimit {
-		return "the same once one coin of the collateral repays " + v.coins(c.Pool, price) + " after the discount"
+	switch {
+	case !isOfferAction(w.Action):
+		return ""
+	case w.Limit == "":
+		return offerAdvice(code)
+	}
+	switch code {
+	case ledger.DiscountTooHigh:
+		return "a discount of at most " + ofBps(w.Limit)
+	case ledger.OfferExpiry:
+		return "an expiry in the future, at " + w.Limit + " or earlier"
+	case ledger.Timelock:
+		return "the same from " + w.Limit + " on"
+	case ledger.NotTriggered:
+		return fmt.Sprintf("the same below a health factor of %s; it was %s", shown(w.Limit), shown(w.Found))
+	case ledger.LowersHealth:
+		return fmt.Sprintf("nothing at these prices: the health factor would have fallen from %s to %s", shown(w.Limit), shown(w.Found))
+	case ledger.PriceLimit:
+		return fmt.Sprintf("the same at a sale price of %s or more; it was %s", amount(w.Limit), amount(w.Found))
+	case ledger.InsufficientBalance:
+		return "at most " + amount(w.Limit)
 	}
 	return ""
 }

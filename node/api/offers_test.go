@@ -7,7 +7,10 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/apitest"
 	"github.com/coffer-network/coffer/node/api/client"
@@ -39,4 +42,56 @@ func TestOffersAreRendered(t *testing.T) {
 			t.Errorf("%d %s, want %s", w.Code, w.Body, want)
 		}
 	}
+}
+
+func refusedAboutOffers(t *testing.T, reached map[ledger.Code]bool) {
+	s := newScene(t, reached, apitest.NewWithKeys(t))
+	btc, eth := s.wallet.SignerBTC(), s.wallet.SignerETH()
+	borrower, filler := s.account(btc, "btc", 100_000_000), s.account(eth, "usdt.eth", 100_000_000_000)
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	_, err := s.client.Borrow(s.ctx, btc, borrower, client.Payout{Pool: "usdt.eth", Amount: "30000000000", To: payee})
+	check(err)
+	s.Settle()
+	offer := func(terms client.OfferTerms) address.Command {
+		terms.Pool, terms.CollateralPool, terms.Amount = "usdt.eth", "btc", "max"
+		cmd, err := terms.Command(s.grammar, time.Unix(int64(s.View().Time()), 0))
+		check(err)
+		return cmd
+	}
+	submit := func(cmd address.Command) uint64 {
+		cmd.Signer = btc.ID()
+		a, err := s.client.Prepare(s.ctx, cmd)
+		check(err)
+		r, err := s.client.Submit(s.ctx, btc, a)
+		check(err)
+		return r.LogIndex
+	}
+	refuseFill := func(id uint64, r refusal) {
+		a, err := s.client.PrepareFill(s.ctx, eth.ID(), filler, client.Offer{ID: id, Account: borrower, Pool: "usdt.eth", CollateralPool: "btc"}, "max")
+		check(err)
+		r.account, r.by, r.cmd = filler, eth, a.Command
+		s.refuse(r)
+	}
+	s.refuse(refusal{account: borrower, by: btc, cmd: offer(client.OfferTerms{DiscountBps: 501}), code: ledger.DiscountTooHigh, limit: "500", found: "501"})
+	s.refuse(refusal{account: borrower, by: btc, cmd: offer(client.OfferTerms{Expires: time.Unix(1, 0)}), code: ledger.OfferExpiry})
+	refuseFill(1, refusal{code: ledger.UnknownOffer})
+	refuseFill(submit(offer(client.OfferTerms{Trigger: 115, Target: 140})), refusal{code: ledger.NotTriggered, limit: "1150000000000000000"})
+	refuseFill(submit(offer(client.OfferTerms{DiscountBps: 100, MinPrice: "49500000001"})), refusal{code: ledger.PriceLimit, limit: "49500000001", found: "49500000000"})
+	var last uint64
+	for range ledger.MaxAccountOffers - 2 {
+		last = submit(offer(client.OfferTerms{DiscountBps: 100}))
+	}
+	s.refuse(refusal{account: borrower, by: btc, cmd: offer(client.OfferTerms{}), code: ledger.OfferLimit, limit: "8", found: "8"})
+	for _, wait := range []time.Duration{15 * time.Second, 601 * time.Second} { // The second round is no jump any more.
+		s.Tick(wait)
+		s.Prices(map[string]uint64{"btc": 30_100, "eth": 2_500, "usdt.eth": 1})
+	}
+	refuseFill(last, refusal{code: ledger.LowersHealth})
+	submit(address.Command{Action: address.ActionRequirePayoutList, On: true})
+	refuseFill(last, refusal{code: ledger.Timelock})
 }

@@ -29,7 +29,6 @@ var unreachable = map[ledger.Code]string{
 	ledger.DuplicateInflow: "of members' attestations: a client cannot tell the ledger of a deposit",
 	ledger.Insolvent:       "of the vote to socialise a loss",
 	ledger.BadParam:        "of votes",
-	ledger.Timelock:        "of votes",
 	ledger.NotArrived:      "of votes",
 	ledger.GasUnknown:      "of payouts that wait",
 	ledger.Broken:          "our own mistake: a request that reaches it is a bug, and the ledger's tests plant one",
@@ -39,7 +38,7 @@ var unreachable = map[ledger.Code]string{
 // other refusal carries the bound and what was found (spec: lending §7).
 var bare = map[ledger.Code]bool{
 	ledger.Malformed: true, ledger.SchemeUnsupported: true, ledger.BadSignature: true, ledger.SignerNotLinked: true, ledger.NotAllowed: true,
-	ledger.UnknownAccount: true, ledger.UnknownPool: true, ledger.UnknownOutflow: true, ledger.AccountExists: true, ledger.AccountLinked: true,
+	ledger.UnknownAccount: true, ledger.UnknownPool: true, ledger.UnknownOutflow: true, ledger.UnknownOffer: true, ledger.AccountExists: true, ledger.AccountLinked: true,
 	ledger.SoleAccount: true, ledger.DestinationRefused: true, ledger.DestinationNotList: true, ledger.SelfLiquidation: true,
 	ledger.Paused: true, ledger.Frozen: true, ledger.BorrowDisabled: true, ledger.Halted: true, ledger.CatchingUp: true,
 	ledger.NoCollateral: true, ledger.NoDebt: true, ledger.NoDeficit: true, // each: there is none
@@ -224,7 +223,7 @@ func TestEveryRefusal(t *testing.T) {
 	}
 	reached := map[ledger.Code]bool{}
 	for _, f := range []func(*testing.T, map[ledger.Code]bool){
-		refusedByThePrelude, refusedToPay, refusedByStops, refusedByCaps, refusedToLiquidate, refusedByADeficit, refusedByWallets, refusedWhileFull, refusedAfterAQuench, refusedByTheNode,
+		refusedByThePrelude, refusedToPay, refusedByStops, refusedByCaps, refusedToLiquidate, refusedByADeficit, refusedAboutOffers, refusedByWallets, refusedWhileFull, refusedAfterAQuench, refusedByTheNode,
 	} {
 		f(t, reached)
 	}

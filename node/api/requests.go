@@ -620,9 +620,6 @@ func (v view) wouldAccept(c *address.Command, x ledger.RefusalRecord) string {
 	if x.Limit == "" && x.Found == "" {
 		return ""
 	}
-	if words := v.acceptedOffer(c, x); words != "" {
-		return words
-	}
 	code := x.Code
 	a, _ := v.Asset(c.Pool)
 	pool, _ := v.Pools.Get(c.Pool)

@@ -146,6 +146,7 @@ var actions = []string{
 	address.ActionClaim, address.ActionCoverDeficit, address.ActionOpenLoan, address.ActionCancelOutflow, address.ActionLinkWallet,
 	address.ActionUnlinkWallet, address.ActionAddPayoutAddress, address.ActionRemovePayoutAddress, address.ActionRequirePayoutList,
 	address.ActionLockBond, address.ActionReleaseBond, address.ActionObject, address.ActionRedeem, address.ActionCancel,
+	address.ActionRepayWithCollateral, address.ActionCancelOffer, address.ActionFillOffer,
 }
 
 var statusWords = []string{actionRequired, processing, confirming, active, completed, failed, expired}

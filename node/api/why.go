@@ -103,6 +103,9 @@ func refusalIn(old history.Record) (x ledger.RefusalRecord, ok bool) {
 // accepted says what would have been accepted when a request was refused, in
 // the log's numbers. Where those do not say it, advice does.
 func accepted(code ledger.Code, w *client.RequestWhy) string {
+	if words := acceptedOffer(code, w); words != "" {
+		return words
+	}
 	amount := func(units string) string {
 		return address.Amount{Units: units, Decimals: w.Decimals, Symbol: w.Symbol}.String()
 	}

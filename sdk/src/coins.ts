@@ -23,6 +23,7 @@ const scales = new Map([
   ...words(
     'low high twap price priceHigh liquidationPrice collateralValue debtValue badDebtValue borrowableValue suppliedValue owedValue',
   ).map(f => [f, 8] as const),
+  ...words('repaidValue soldValue').map(f => [f, 8] as const),
   ...words('healthFactor healthFactorBefore healthFactorAfter').map(f => [f, 18] as const),
   ...words('utilisation supplyRate borrowRate supplyApy borrowApy clearingRate supplyIndex borrowIndex').map(f => [f, 27] as const),
 ])
@@ -34,6 +35,8 @@ const coins = new Map<string, readonly string[]>([
 		supplyHeadroom borrowHeadroom queuedAmount maxBorrow maxWithdraw fullRepay owed debt mostNow minimum capacity left leaving books unattributed
 		unattributedAtGas coveredByTreasury covers suppliedChange owedChange suspenseChange`.replace(/\s+/g, ' '),
   ).map(f => [f, ['pool', 'asset', 'id']] as [string, string[]]),
+  ...words('minPrice salePrice').map(f => [f, ['pool']] as [string, string[]]),
+  ['sold', ['collateralPool']],
   ...words('repaid requested').map(f => [f, ['debtPool']] as [string, string[]]),
   ...words('collateral missing refundMaxFee seized').map(f => [f, ['collateralPool', 'pool', 'asset']] as [string, string[]]),
 ])

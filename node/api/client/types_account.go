@@ -80,6 +80,7 @@ type Account struct {
 	Outflows    uint64      `json:"openOutflows"`
 	PayoutList  *PayoutList `json:"payoutList,omitempty" doc:"absent: coins may go anywhere, and nothing is listed"`
 	Loan        *Loan       `json:"loan,omitempty" doc:"terms of a simple loan, and how far it came"`
+	Offers      []Offer     `json:"offers,omitempty" doc:"its open offers to repay with collateral, oldest first"`
 	Health      Health      `json:"health"`
 	Addresses   []Address   `json:"addresses,omitempty" doc:"absent until the first epoch with keys is in force"`
 	Results     []Result    `json:"results" doc:"of its last requests"`
@@ -252,7 +253,7 @@ type Activities struct {
 // Activity is one operation with the word for how far it came.
 type Activity struct {
 	ID            string    `json:"id" doc:"stable name: its kind of thing and that one's id" example:"outflow:17"`
-	Kind          string    `json:"kind" enum:"supply,repay,borrow,withdraw,claim,repay-from-supply,liquidated,liquidates,loan,other"`
+	Kind          string    `json:"kind" enum:"supply,repay,borrow,withdraw,claim,repay-from-supply,liquidated,liquidates,loan,other,repay-with-collateral,fill-offer"`
 	Status        string    `json:"status" enum:"action_required,processing,confirming,active,completed,failed,expired" doc:"status word"`
 	State         string    `json:"state,omitempty" doc:"of the ledger's state machine, where it has one"`
 	Paid          bool      `json:"paid" doc:"the payout that belongs to it is with its payee, finally"`

@@ -143,6 +143,8 @@ const kinds: Record<string, string> = {
   withdraw: 'Withdrawal',
   claim: 'Claim',
   'repay-from-supply': 'Repaid from your balance',
+  'repay-with-collateral': 'Repaid with collateral',
+  'fill-offer': 'Collateral bought',
   liquidated: 'Collateral sold',
   liquidates: 'Liquidation',
   loan: 'Simple loan',

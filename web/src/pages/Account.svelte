@@ -10,6 +10,7 @@ import Coin from '../parts/Coin.svelte'
 import Fresh from '../parts/Fresh.svelte'
 import Happened from '../parts/Happened.svelte'
 import LowHealth from '../parts/LowHealth.svelte'
+import Offers from '../parts/Offers.svelte'
 import PayOut from '../parts/PayOut.svelte'
 import Proof from '../parts/Proof.svelte'
 import Security from '../parts/Security.svelte'
@@ -168,6 +169,7 @@ function repayFromSupply(pool: string) {
         {/if}
         <Proof c={v.c} id={v.account.id} />
       </section>
+      <Offers account={v.account} {own} />
       <div class="two even">
         <section class="part">
           <h2>What happened</h2>

@@ -125,7 +125,7 @@ const mine = $derived(
         <h1>The time is over. What you sent <b>{view.loan.phase === 'RETURNED' ? 'went back' : 'is going back'}</b>.</h1>
       {/if}
 
-      <LowHealth account={id} shown={view.waits ? null : view.health} />
+      <LowHealth account={id} shown={view.waits ? null : view.health} delay={v.account.health.liquidationDelay} />
 
       {#if !view.paid}
         <section class="part">
