@@ -40,6 +40,7 @@ func genesisOf(o Options, members []ledger.Member, bitcoinHeight, ethereumHeight
 	e.FactQuorum = e.Q()
 	p := ledger.DefaultParams()
 	p.AllowNoFaultTolerance = o.NoFaultTolerance
+	p.TargetHF = fixed.MustParse("1100000000000000000") // 1.1, as in the model genesis, which gives the reason
 	if p.Guardians = o.Guardians; len(p.Guardians) > 0 {
 		p.GuardianQuorum = uint64(len(p.Guardians)/2 + 1)
 	}

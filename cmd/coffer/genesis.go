@@ -94,6 +94,9 @@ func describeEpoch(out io.Writer, g ledger.Genesis) {
 		fmt.Fprintf(out, "ratios   %s: LTV %s, liquidation from %s\n", p.Asset, bps(p.LTV), bps(p.LT))
 		fmt.Fprintf(out, "caps     %s: %s may leave in an hour, %s in a day%s\n", p.Asset, capOf(p.CapHourBps, p.CapHour.String()), capOf(p.CapDayBps, p.CapDay.String()), halfGone(p))
 	}
+	if target := g.Params.TargetHF; !target.IsZero() {
+		fmt.Fprintf(out, "target   a liquidation repays only enough to restore a health factor of %s\n", ledger.DisplayHF(&target))
+	}
 	fmt.Fprintf(out, "delays   higher caps and ratios take effect %s after the vote, lower ratios after %s; what was stopped goes on after %s\n",
 		span(g.Params.SetSeconds), span(g.Params.LowerSeconds), span(g.Params.LiftSeconds))
 	fmt.Fprintf(out, "         a new member gets key shares after %s, and signs like all others after %s more\n", span(g.Params.AdmitSeconds), span(g.Params.SeatSeconds))

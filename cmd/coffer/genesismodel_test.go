@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
 var leftOpen = regexp.MustCompile(`'<[^>]*>'`)
@@ -70,6 +71,7 @@ func TestGenesisModels(t *testing.T) {
 			t.Errorf("%s: on %v", networks, on)
 		}
 		want := ledger.DefaultParams()
+		want.TargetHF = fixed.MustParse("1100000000000000000")
 		if fmt.Sprintf("%+v", g.Params) != fmt.Sprintf("%+v", want) {
 			t.Errorf("%s: parameters\n%+v, want those of the specifications\n%+v", networks, g.Params, want)
 		}
