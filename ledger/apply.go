@@ -212,6 +212,7 @@ func (x *execution) guarded(f func(*execution) Code, panicked func()) (code Code
 		}
 	}()
 	code = f(x)
+	x.scheduleReturns(&before.s)
 	if err := x.s.checkTouched(&before.s); err != nil {
 		panic(err)
 	}

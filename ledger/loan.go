@@ -50,6 +50,8 @@ type Loan struct {
 	Due uint64 `cbor:"15,keyasint,omitempty"` // ledger time, ms, of the next look while it is deferred (loan_defer.go); 0: it is not
 
 	Fees fixed.Int `cbor:"20,keyasint,omitzero"` // deducted from deposits of the collateral; they count towards Collateral
+
+	Return AutoReturn `cbor:"170,keyasint,omitzero"` // what goes back after repayment (loan_return.go)
 }
 
 const (
@@ -69,7 +71,7 @@ const (
 // the code that grants it later. Nothing is kept of a refusal; the same text may
 // be sent again until it expires, and moves nothing until coins come.
 //
-// Codes, in this order: UNKNOWN_POOL; DESTINATION_REFUSED for Refund to; why the
+// Codes, in this order: UNKNOWN_POOL; DESTINATION_REFUSED for Refund to and Overpayment to; why the
 // collateral would go to suspense; the codes of Borrow; FEE_TOO_HIGH or
 // BELOW_MIN where the collateral could not be given back.
 func (x *execution) openLoan(r Request) Code {
@@ -80,11 +82,14 @@ func (x *execution) openLoan(r Request) Code {
 	if a, _ := s.Asset(r.CollateralPool); r.refused || !a.Knows(r.RefundTo.Address) || s.refusedDestination(r.account, r.RefundTo) {
 		return DestinationRefused
 	}
+	if a, _ := s.Asset(r.Pool); r.OverpaymentTo != (address.CAIP10{}) && (!a.Knows(r.OverpaymentTo.Address) || s.refusedDestination(r.account, r.OverpaymentTo)) {
+		return DestinationRefused
+	}
 	var c fixed.Calc
 	l := Loan{
 		Signer: r.Signer.String(), CollateralPool: r.CollateralPool, Pool: r.Pool, To: r.To.String(), RefundTo: r.RefundTo.String(),
 		Collateral: c.Int(fixed.Parse(r.Collateral.Units)), Amount: c.Int(fixed.Parse(r.Amount.Units)), MaxFee: c.Int(fixed.Parse(r.MaxFee.Units)),
-		Until: s.Millis + s.Params.LoanWindowSeconds*1000, Phase: LoanWaiting,
+		Until: s.Millis + s.Params.LoanWindowSeconds*1000, Phase: LoanWaiting, Return: r.autoReturn(),
 	}
 	if c.Err() != nil {
 		return Malformed
@@ -191,6 +196,7 @@ func (x *execution) lookAtLoans() {
 		x.lookAtLoan(ids[(start+i)%len(ids)])
 	}
 	x.lookAtDeferredLoans()
+	x.attemptReturns()
 }
 
 func (x *execution) lookAtLoan(id AccountID) {
@@ -275,10 +281,9 @@ func (x *execution) returnLoan(id AccountID, l Loan) Code {
 		if part.held.IsZero() {
 			continue
 		}
-		half := must(fixed.MulDivFloor(part.held, fixed.New(1), fixed.New(2)))
 		code := x.try(func(x *execution) Code {
 			_, code := x.payOut(payment{
-				kind: part.kind, account: id, pool: l.CollateralPool, max: true, maxFee: l.RefundFee.Min(half), to: to,
+				kind: part.kind, account: id, pool: l.CollateralPool, max: true, maxFee: l.RefundFee.Min(halfOf(part.held)), to: to,
 			})
 			return code
 		})

@@ -132,7 +132,7 @@ func (w *wholeWorld) usualSettings() (all []Proposal) {
 }
 
 // serveHonestUsers has one new user for each asset deposit it, borrow the next asset and withdraw
-// a part of the deposit. A further user takes a simple loan.
+// a part of the deposit. A further user takes a simple loan, repays it and gets the collateral back.
 func (w *wholeWorld) serveHonestUsers() {
 	const loanUSD = 1_000
 	assets, users := w.s.Pools.keys(), map[string]wholeUser{}
@@ -163,6 +163,7 @@ func (w *wholeWorld) serveHonestUsers() {
 	pool, collateralPool := assets[i], assets[(i+1)%len(assets)]
 	collateral := w.worth(collateralPool, 20*loanUSD)
 	terms := w.plainPayout(address.ActionBorrow, pool, w.worth(pool, loanUSD), payeePlain)
+	terms.AutoReturn, terms.OverpaymentTo = true, terms.To
 	loan, code := w.openLoanAs(btcWallet(100).id, terms, collateralPool, collateral, w.newPayee(collateralPool, payeePlain))
 	w.accepted("simple loan", code)
 	w.supply(loan.id, collateralPool, must(fixed.Add(collateral, w.worth(collateralPool, loanUSD)))) // with room for the sweep's fee
@@ -181,6 +182,7 @@ func (w *wholeWorld) serveHonestUsers() {
 		}
 		return ""
 	})
+	w.returnHonestLoan(loan.id)
 }
 
 // ampleDeposit is so large that liquidity and outflow caps suffice for the honest users and for

@@ -1,0 +1,353 @@
+package ledger
+
+import (
+	"fmt"
+
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/fixed"
+)
+
+// From rules version 3 on, a simple loan can ask for an automatic return: whenever the loan
+// has been granted and its account owes nothing, what the account holds of the collateral's
+// asset and of the borrowed asset is paid out without a further request.
+//
+// There is one trigger. A command that writes to such an account schedules an attempt
+// (scheduleReturns), so it does not matter how the debt ended, and late deposits, settled
+// payouts and changes to the payout list need no handling of their own.
+
+// AutoReturn is the progress of an automatic return. The zero value means that the loan did
+// not ask for one.
+type AutoReturn struct {
+	Collateral  ReturnLeg `cbor:"1,keyasint"`
+	Overpayment ReturnLeg `cbor:"2,keyasint,omitzero"`  // zero: it stays in the account
+	Repaid      bool      `cbor:"3,keyasint,omitempty"` // the loan was granted, and the account owes nothing
+
+	// Bitcoin is the only chain whose deposits are credited before they are final. The first
+	// height ignores deposits after the repayment, so that dust cannot postpone the return.
+	RepaymentHeight uint64 `cbor:"4,keyasint,omitempty"` // of the newest deposit that may have paid debt
+	DepositHeight   uint64 `cbor:"5,keyasint,omitempty"` // of the newest deposit
+
+	Due   uint64 `cbor:"6,keyasint,omitempty"` // ledger time of the next attempt, ms; 0: none is scheduled
+	Since uint64 `cbor:"7,keyasint,omitempty"` // ledger time of the last write to the account, ms
+}
+
+// ReturnLeg is the return of one asset. It has one payout at a time, and makes no further one
+// after a payout that was refunded.
+type ReturnLeg struct {
+	To      string `cbor:"1,keyasint"`           // CAIP-10
+	Outflow uint64 `cbor:"2,keyasint,omitempty"` // its newest payout
+	Code    Code   `cbor:"3,keyasint,omitempty"` // result of the last attempt; "": the account has changed since
+}
+
+const (
+	// returnBackoff divides the time that a return has waited to give the delay until its next
+	// attempt. A return is thus late by an eighth of its wait, and by an hour at most.
+	returnBackoff = 8
+	// notFinal is the result of an attempt that waits for a deposit to become final. grantLoan
+	// uses the same code.
+	notFinal = InsufficientBalance
+)
+
+// autoReturn is what an Open loan asks for.
+func (r Request) autoReturn() AutoReturn {
+	var ret AutoReturn
+	if !r.AutoReturn {
+		return ret
+	}
+	ret.Collateral.To = r.RefundTo.String()
+	// In a loan of the collateral's own asset, an overpayment is part of the same balance.
+	if r.OverpaymentTo != (address.CAIP10{}) && r.Pool != r.CollateralPool {
+		ret.Overpayment.To = r.OverpaymentTo.String()
+	}
+	return ret
+}
+
+// AutoReturns reports whether the loan asked for an automatic return.
+func (l Loan) AutoReturns() bool { return l.Return.Collateral.To != "" }
+
+// returnTerms is a leg with what the loan's terms say about it.
+type returnTerms struct {
+	*ReturnLeg
+	pool   string
+	maxFee fixed.Int
+	after  uint64 // the payout that must have been paid before the next one; 0: none
+}
+
+// returnLegs returns the legs that the loan has, which point into l.
+func (l *Loan) returnLegs() []returnTerms {
+	r := &l.Return
+	legs := []returnTerms{{&r.Collateral, l.CollateralPool, l.RefundFee, r.Collateral.Outflow}}
+	if r.Overpayment.To != "" {
+		// If the loan's own payout is refunded, it looks like an overpayment and must not be sent again.
+		legs = append(legs, returnTerms{&r.Overpayment, l.Pool, l.MaxFee, max(r.Overpayment.Outflow, l.Outflow)})
+	}
+	return legs
+}
+
+// noteReturnDeposit records the height of a credited deposit that a reorganization can undo.
+func (s *State) noteReturnDeposit(in Inflow) {
+	l := s.Loans.at(in.Account)
+	if !l.AutoReturns() || in.Chain != Bitcoin {
+		return
+	}
+	l.Return.DepositHeight = max(l.Return.DepositHeight, in.Height)
+	if !l.Return.Repaid { // as of before this command
+		l.Return.RepaymentHeight = max(l.Return.RepaymentHeight, in.Height)
+	}
+	s.Loans.put(in.Account, l)
+}
+
+func (s *State) bitcoinPending(height uint64) bool {
+	return height != 0 && s.pending(Unfinal{Chain: Bitcoin, Height: height})
+}
+
+// scheduleReturns follows every command and task. For each account written since before, it
+// schedules an attempt for the next beat if the loan is repaid, and cancels it otherwise.
+func (x *execution) scheduleReturns(before *State) {
+	s := x.s
+	if s.Version < 3 {
+		return
+	}
+	for w := s.Accounts.written; w != nil && w != before.Accounts.written; w = w.before {
+		row := s.Loans.row(w.id)
+		if row == nil || row.Phase != LoanGranted || !row.AutoReturns() {
+			continue
+		}
+		l, repaid := *row, !s.Accounts.at(w.id).indebted()
+		if !repaid && !l.Return.Repaid {
+			continue
+		}
+		if !l.Return.Repaid {
+			x.emit(Event{Name: "loan-repaid", Account: w.id, Asset: l.Pool})
+		}
+		l.Return.Repaid, l.Return.Since = repaid, s.Millis
+		l.Return.Collateral.Code, l.Return.Overpayment.Code = "", ""
+		due := uint64(0)
+		if repaid {
+			due = s.Millis + 1
+		}
+		s.putReturn(w.id, l, due)
+	}
+}
+
+// putReturn stores a loan with the time of its next attempt, or 0 for none.
+func (s *State) putReturn(id AccountID, l Loan, due uint64) {
+	if l.Return.Due != 0 {
+		s.LoanReturns.delete(idleKey(l.Return.Due, id))
+	}
+	if l.Return.Due = due; due != 0 {
+		s.LoanReturns.put(idleKey(due, id), id)
+	}
+	s.Loans.put(id, l)
+}
+
+// attemptReturns makes the attempts that are due, oldest first. They have a budget of their
+// own, so they take no turn from loans that wait to be granted.
+func (x *execution) attemptReturns() {
+	s := x.s
+	for range maxLoansLooked {
+		_, id, ok := s.LoanReturns.first()
+		l := s.Loans.at(id)
+		if !ok || l.Return.Due > s.Millis {
+			return
+		}
+		// The retry is scheduled first, so that an attempt that panics does not block the others.
+		s.putReturn(id, l, s.Millis+1+min((s.Millis-l.Return.Since)/returnBackoff, loanDeferMillis))
+		x.containedTask("simple loan", func(x *execution) { x.attemptReturn(id) })
+	}
+}
+
+// attemptReturn pays what each leg can pay now, and cancels the retry unless a leg is blocked.
+func (x *execution) attemptReturn(id AccountID) {
+	s := x.s
+	s.sync()
+	l, due := s.Loans.at(id), uint64(0)
+	for _, leg := range l.returnLegs() {
+		switch {
+		case leg.after != 0 && s.Outflows.at(leg.after).State != Paid:
+			leg.Code = OK // It has failed for good, or its settlement schedules the next attempt.
+		case s.bitcoinPending(l.Return.RepaymentHeight):
+			leg.Code = notFinal
+		default:
+			leg.Code = x.returnLeg(id, leg, l.Return.DepositHeight)
+		}
+		if leg.Code != OK {
+			due = l.Return.Due
+		}
+	}
+	s.putReturn(id, l, due)
+}
+
+// returnLeg makes at most one payout, from the account's supply or its suspense balance. It
+// returns OK if it made one, or if only dust is left. The larger balance goes first, because
+// anybody can add a small one.
+func (x *execution) returnLeg(id AccountID, leg returnTerms, depositHeight uint64) Code {
+	s := x.s
+	supplied, suspended := s.heldForReturn(id, leg.pool)
+	kinds := []OutflowKind{OutflowWithdraw, OutflowRefund}
+	if supplied.Less(suspended) {
+		kinds = []OutflowKind{OutflowRefund, OutflowWithdraw}
+	}
+	result := OK
+	for _, kind := range kinds {
+		p := payment{kind: kind, account: id, pool: leg.pool, to: must(address.SplitCAIP10(leg.To))}
+		held := supplied
+		if kind == OutflowRefund {
+			held = suspended
+		}
+		if held.IsZero() {
+			continue
+		}
+		var code Code
+		switch {
+		case kind == OutflowWithdraw:
+			p.amount, code = s.returnableSupply(p, held)
+		case s.bitcoinPending(depositHeight):
+			code = notFinal
+		default:
+			p.amount, code = held, OK
+		}
+		if code == OK {
+			p.max, p.maxFee = p.amount == held, leg.maxFee.Min(halfOf(p.amount))
+			code = x.try(func(x *execution) Code {
+				o, code := x.payOut(p)
+				if code == OK {
+					leg.Outflow = o.ID
+					x.emit(Event{Name: "loan-returned", Account: id, Asset: leg.pool, Outflow: o.ID})
+				}
+				return code
+			})
+		}
+		// The signed collateral is larger than its fee limit, so a fee spike never makes it dust.
+		dust := p.max && (code == BelowMin || code == FeeTooHigh && !leg.maxFee.Less(held))
+		switch {
+		case code == notFinal:
+			result = code
+		case !dust:
+			return code
+		}
+	}
+	return result
+}
+
+// heldForReturn is what an account holds of an asset, in base units.
+func (s *State) heldForReturn(id AccountID, pool string) (supplied, suspended fixed.Int) {
+	supplied = must(fixed.MulDivFloor(s.supplyShares(id, pool), s.Pools.at(pool).SupplyIndex, fixed.Ray))
+	return supplied, s.Suspense.at(id + "/" + pool).Amount
+}
+
+// returnableSupply is how much of the supplied amount can leave now, given finality, the pool's
+// cash, its deficit limit and its hourly cap. Each payout costs the borrower a fee, so a part
+// leaves only if it is at least half of the whole, or if the fee is at most loanRefundBps of
+// it. Otherwise the code names the tightest limit.
+func (s *State) returnableSupply(p payment, supplied fixed.Int) (fixed.Int, Code) {
+	a, pool := s.Accounts.at(p.account), s.Pools.at(p.pool)
+	amount, why := supplied, OK
+	limit := func(most fixed.Int, code Code) {
+		if most.Less(amount) {
+			amount, why = most, code
+		}
+	}
+	shares := a.position(p.pool).Supply
+	final := must(fixed.Sub(shares, s.unfinal(a, p.pool).Min(shares)))
+	limit(must(fixed.MulDivFloor(final, pool.SupplyIndex, fixed.Ray)), notFinal)
+	limit(pool.Cash, NoLiquidity)
+	if left, limited := s.mayWithdraw(a, pool); limited {
+		limit(left, DeficitLimit)
+	}
+	if hour, _ := s.Capacities(p.pool); !hour.IsZero() {
+		limit(hour, OutflowCap)
+	}
+	if why == OK {
+		return amount, OK
+	}
+	fee, _, code := s.Quote(p.pool, p.to.Address, amount)
+	cheap := code == OK && !fixed.Product(amount, fixed.New(loanRefundBps)).Less(fixed.Product(fee, fixed.Bps))
+	if amount.IsZero() || amount.Less(pool.Param.MinWithdraw) || !cheap && amount.Less(halfOf(supplied)) {
+		return amount, why
+	}
+	return amount, OK
+}
+
+func halfOf(n fixed.Int) fixed.Int { return must(fixed.MulDivFloor(n, fixed.New(1), fixed.New(2))) }
+
+// ReturnState says how far the automatic return of one asset has come.
+type ReturnState string
+
+// The states of a return.
+const (
+	ReturnPending    ReturnState = "PENDING"    // the loan is not repaid yet
+	ReturnConfirming ReturnState = "CONFIRMING" // a Bitcoin deposit is not final yet
+	ReturnWaiting    ReturnState = "WAITING"    // an attempt is scheduled
+	ReturnSending    ReturnState = "SENDING"    // a payout is under way
+	ReturnComplete   ReturnState = "COMPLETE"   // nothing is left that is worth its fee
+	ReturnFailed     ReturnState = "FAILED"     // a payout was refunded, so the owner has to withdraw
+)
+
+// ReturnView is the automatic return of one asset.
+type ReturnView struct {
+	Pool    string
+	To      string // CAIP-10
+	MaxFee  fixed.Int
+	State   ReturnState
+	Waits   Code   // why the last attempt paid nothing, in ReturnWaiting
+	Outflow uint64 // the newest payout; 0: none
+}
+
+// Returns describes the automatic return of a loan: first the collateral, then the overpayment
+// if the loan names an address for it. It is empty for other accounts.
+func (s *State) Returns(id AccountID) []ReturnView {
+	l := s.Loans.at(id)
+	if !l.AutoReturns() {
+		return nil
+	}
+	var views []ReturnView
+	for _, leg := range l.returnLegs() {
+		v := ReturnView{Pool: leg.pool, To: leg.To, MaxFee: leg.maxFee, Outflow: leg.Outflow}
+		last, kept := s.Outflows.get(leg.after) // Only refunded payouts are ever forgotten.
+		supplied, suspended := s.heldForReturn(id, leg.pool)
+		empty, open := supplied.IsZero() && suspended.IsZero(), kept && last.State != Paid
+		switch {
+		case leg.after != 0 && (!kept || last.State == Refunded):
+			if v.State = ReturnFailed; empty {
+				v.State = ReturnComplete
+			}
+		case open && leg.Outflow != 0:
+			v.State = ReturnSending
+		case !l.Return.Repaid:
+			v.State = ReturnPending
+		case empty || leg.Code == OK && !open:
+			v.State = ReturnComplete
+		case leg.Code == notFinal || s.bitcoinPending(l.Return.RepaymentHeight):
+			v.State = ReturnConfirming
+		default:
+			if v.State = ReturnWaiting; leg.Code != OK {
+				v.Waits = leg.Code
+			}
+		}
+		views = append(views, v)
+	}
+	return views
+}
+
+// checkReturn verifies that only a repaid loan has a scheduled attempt, and that it is indexed.
+func (s *State) checkReturn(id AccountID, l Loan) error {
+	r := l.Return
+	switch {
+	case r != (AutoReturn{}) && (s.Version < 3 || !l.AutoReturns()),
+		r.Repaid && l.Phase != LoanGranted,
+		r.Due != 0 && (!r.Repaid || s.LoanReturns.at(idleKey(r.Due, id)) != id):
+		return fmt.Errorf("loan %s: %s, with automatic return %+v", id, l.Phase, r)
+	}
+	return nil
+}
+
+// checkReturnIndex verifies that LoanReturns names only scheduled attempts.
+func (s *State) checkReturnIndex() error {
+	for key, id := range s.LoanReturns.all() {
+		if due := s.Loans.at(id).Return.Due; due == 0 || key != idleKey(due, id) {
+			return fmt.Errorf("the return of loan %s is scheduled as %s, and due at %d", id, key, due)
+		}
+	}
+	return nil
+}
