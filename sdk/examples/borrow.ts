@@ -15,6 +15,8 @@ const p = await prepare(c, {
   pool: 'usdt.eth',
   to: wallet.address,
   refundTo: process.env.REFUND_TO ?? 'bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080',
+  autoReturn: true, // once the debt is repaid, the collateral goes to refundTo
+  overpaymentTo: wallet.address,
 })
 console.log(p.text)
 if (p.preview.code !== 'OK') throw new Error(`refused now: ${p.preview.code}. Accepted would be ${p.preview.accepted ?? 'nothing'}`)
