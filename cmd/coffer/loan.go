@@ -1,7 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
+	"strings"
 
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
@@ -17,16 +21,21 @@ type openedLoan struct {
 }
 
 func newOpenLoanCmd() *cobra.Command {
-	var with, against, collateralAsset, to, maxFee, refundTo string
+	var with, against, collateralAsset, to, maxFee string
+	var back loanAddresses
 	var yes bool
 	cmd := clientCmd(&cobra.Command{
 		Use: "open-loan AMOUNT ASSET", Short: "Fix a loan in one signed request; afterwards coins only",
 		Long: `Opens a fresh account whose terms are in the request. Send the collateral to the supply
 address it prints within the window (24 hours by default): when it is final, the
-loan is paid to --to, unless the LTV has risen by more than 500 bps since. Too
-little, or too late, and what came in goes to --refund-to. Send what is owed to
-the repay address. The addresses are derived here and compared with the node.`,
-		Example: "  coffer open-loan 15000 usdt.eth --collateral 0.5 --collateral-asset btc --to 0x71C7656EC7ab88b098defB751B7401B5f6d8976F --refund-to bcrt1q…",
+loan is paid to --to, unless the LTV has risen by more than 500 bps since. If the
+collateral is too little or too late, it is refunded. Send what is owed to the
+repay address. The addresses are derived here and compared with the node.
+
+With --return-to you sign only once: when the debt is repaid, the collateral goes
+to that address by itself, and an overpayment goes to --overpayment-to. With
+--refund-to instead, both stay in the account until you withdraw them.`,
+		Example: "  coffer open-loan 15000 usdt.eth --collateral 0.5 --collateral-asset btc --to 0x71C7656EC7ab88b098defB751B7401B5f6d8976F --return-to bcrt1q…",
 		Args:    args(cobra.ExactArgs(2)),
 	}, true, func(ctx context.Context, s *session, a []string) error {
 		wallet, c, err := s.wallet()
@@ -55,10 +64,7 @@ the repay address. The addresses are derived here and compared with the node.`,
 		if t.To, err = payTo("--to", to, asset, t.Amount); err != nil {
 			return err
 		}
-		if refundTo == "" {
-			return usagef("where should the collateral go back to, should the loan not come about? Say --refund-to")
-		}
-		if t.RefundTo, err = payTo("--refund-to", refundTo, collateral, ""); err != nil {
+		if err := back.read(&t, asset, collateral); err != nil {
 			return err
 		}
 		if maxFee != "" {
@@ -67,13 +73,22 @@ the repay address. The addresses are derived here and compared with the node.`,
 			}
 		}
 		action, err := c.PrepareLoan(ctx, signer.ID(), t)
+		if errors.Is(err, client.ErrNoAutoReturn) {
+			return fmt.Errorf("%w: use --refund-to instead of --return-to, and withdraw the collateral after you repay", err)
+		}
 		if err != nil {
 			return err
 		}
-		r, err := s.send(ctx, c, signer, nil, action, s.quote(ctx, c, action, asset), yes)
+		preview := func() error {
+			defer s.showReturnTerms(t)
+			return s.quote(ctx, c, action, asset)()
+		}
+		r, err := s.send(ctx, c, signer, nil, action, preview, yes)
 		if err != nil {
 			return later(explain(err, asset))
 		}
+		ctx, cancel := context.WithTimeout(s.cmd.Context(), s.timeout) // The time spent reading the terms does not count.
+		defer cancel()
 		acc, err := c.Account(ctx, r.Account)
 		if err != nil {
 			return later(err)
@@ -85,23 +100,66 @@ the repay address. The addresses are derived here and compared with the node.`,
 		if out.Repay, err = c.DepositAddress(ctx, r.Account, asset, client.Repay); err != nil {
 			return err
 		}
-		return s.show(out, func(p *printer) {
+		err = s.show(out, func(p *printer) {
 			p.row("account", out.Account)
 			p.row("send collateral to", out.Supply.Pay())
 			p.row("send repayments to", out.Repay.Pay())
 			p.row("refunds go to", out.Refund)
 			loanRows(p, acc)
 		})
+		if err != nil {
+			return err
+		}
+		return s.showNextStep(ctx, c, acc)
 	})
 	f := cmd.Flags()
 	f.StringVar(&with, "with", "btc", "which key signs: btc (P2WPKH), p2tr, eth, eip712 (eth with typed data), sol or icp")
 	f.StringVar(&against, "collateral", "", "least amount of collateral that will be sent")
 	f.StringVar(&collateralAsset, "collateral-asset", "btc", "asset of the collateral")
 	f.StringVar(&to, "to", "", "where the loan is paid")
-	f.StringVar(&refundTo, "refund-to", "", "where the collateral goes if the loan does not come about")
+	f.StringVar(&back.returnTo, "return-to", "", "where the collateral goes by itself, after repayment or if the loan is not granted")
+	f.StringVar(&back.overpaymentTo, "overpayment-to", "", "with --return-to: where an overpayment goes, or none to keep it in the account (default: --to)")
+	f.StringVar(&back.refundTo, "refund-to", "", "instead of --return-to: where the collateral goes only if the loan is not granted")
 	f.StringVar(&maxFee, "max-fee", "", "most that the payout may cost, in the borrowed asset (default: what the node suggests)")
 	f.BoolVar(&yes, "yes", false, "do not ask before signing")
 	return cmd
+}
+
+// loanAddresses are the flags that say where coins go back to. The automatic return has a flag
+// of its own, because scripts that pass --refund-to withdraw the collateral themselves.
+type loanAddresses struct{ returnTo, overpaymentTo, refundTo string }
+
+// read fills in the terms, whose To is already known.
+func (f loanAddresses) read(t *client.LoanTerms, asset, collateral client.Asset) (err error) {
+	switch {
+	case f.returnTo == "" && f.refundTo == "":
+		return usagef("where should the collateral go back to? Say --return-to, and it is returned by itself once you repay. Say --refund-to to withdraw it yourself")
+	case f.returnTo != "" && f.refundTo != "":
+		return usagef("--return-to and --refund-to: give one of them. --return-to also receives the refund if the loan is not granted")
+	case f.returnTo == "" && f.overpaymentTo != "":
+		return usagef("--overpayment-to requires --return-to")
+	case f.returnTo == "":
+		t.RefundTo, err = payTo("--refund-to", f.refundTo, collateral, "")
+		return err
+	}
+	t.AutoReturn = true
+	if t.RefundTo, err = payTo("--return-to", f.returnTo, collateral, ""); err != nil || strings.EqualFold(f.overpaymentTo, "none") {
+		return err
+	}
+	t.OverpaymentTo, err = payTo("--overpayment-to", cmp.Or(f.overpaymentTo, t.To), asset, "")
+	return err
+}
+
+// showReturnTerms says before signing what will happen after the repayment.
+func (s *session) showReturnTerms(t client.LoanTerms) {
+	if !t.AutoReturn {
+		s.note("Once repaid  the collateral stays until you withdraw it (see --return-to)")
+		return
+	}
+	s.note("Once repaid  the collateral goes to %s", bareAddress(t.RefundTo))
+	if t.OverpaymentTo != "" {
+		s.note("Overpayment  goes to %s (see --overpayment-to)", bareAddress(t.OverpaymentTo))
+	}
 }
 
 // loanRows show how far a simple loan came.

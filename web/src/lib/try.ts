@@ -11,6 +11,7 @@ export interface Terms {
   amount: string
   to: string
   refundTo: string
+  returns: { autoReturn?: boolean; overpaymentTo?: string }
 }
 
 const pause = (ms: number) => new Promise(done => setTimeout(done, ms))
@@ -37,6 +38,7 @@ export async function tryLoan(c: Coffer, t: Terms, say: (step: string) => void):
     pool: t.take.id,
     to: t.to,
     refundTo: t.refundTo,
+    ...t.returns,
   })
   if (loan.preview.code !== 'OK') throw new Error(`${refusal(loan.preview.code)} ${loan.preview.accepted ?? ''}`)
   await submit(c, loan, await signer.sign(loan.text))

@@ -1,6 +1,6 @@
 <script lang="ts">
-import { health, mostLoan, type Pool, type Prepared, prepare, soldBelow, toDecimal, toUnits } from 'coffer-sdk'
-import { net, pools } from '../lib/cluster.svelte.ts'
+import { health, mostLoan, type Pool, type Prepared, prepare, read, soldBelow, toDecimal, toUnits } from 'coffer-sdk'
+import { live, net, pools } from '../lib/cluster.svelte.ts'
 import { amount, bps, coins, fixed, percent, typed, usd } from '../lib/format.ts'
 import { worse } from '../lib/health.ts'
 import { testnet } from '../lib/testnet.svelte.ts'
@@ -24,6 +24,13 @@ let send = $state('0.5')
 let want = $state('12 000')
 let to = $state('')
 let back = $state('')
+let autoReturn = $state(true)
+let returnOverpayment = $state(true)
+const rules = live(['cluster'], async c => (await read(c, '/v1/cluster')).ledgerVersion)
+/** The automatic return exists from rules version 3 on. */
+const mayReturn = $derived((rules.value ?? 0) >= 3)
+const returning = $derived(mayReturn && autoReturn)
+const returns = $derived(returning ? { autoReturn: true, ...(returnOverpayment && { overpaymentTo: to }) } : {})
 $effect(() => {
   if (take && wallet.test.length > 0 && !to) to = ownAddress(c2(take))
   if (give && wallet.test.length > 0 && !back) back = ownAddress(c2(give))
@@ -91,7 +98,7 @@ function slide(e: Event & { currentTarget: HTMLInputElement }) {
 // The node's own figures, 300 ms after the last change.
 let preview = $state.raw<{ of: string; prepared?: Prepared; failed?: unknown }>()
 const ask = $derived(
-  give && take && f && f.units > 0n && to && back && wallet.current
+  give && take && f && f.units > 0n && to && back && wallet.current && rules.value !== undefined
     ? ({
         action: 'Open loan',
         signer: wallet.current.signer,
@@ -101,6 +108,7 @@ const ask = $derived(
         pool: take.id,
         to,
         refundTo: back,
+        ...returns,
       } as const)
     : undefined,
 )
@@ -143,7 +151,8 @@ async function go() {
   tried = undefined
   trying = [{ what: 'Starting', time: new Date().toISOString() }]
   try {
-    const id = await tryLoan(net.client, { give, take, collateral: ask.collateral, amount: ask.amount, to, refundTo: back }, step => {
+    const terms = { give, take, collateral: ask.collateral, amount: ask.amount, to, refundTo: back, returns }
+    const id = await tryLoan(net.client, terms, step => {
       trying = [...trying.filter(s => s.what !== 'Starting'), { what: step, time: new Date().toISOString() }]
     })
     location.hash = `#/loan/${id}`
@@ -309,6 +318,11 @@ const example: Record<string, string> = { eth: '0x…', btc: 'bc1…' }
                 <td class="n"><strong>{percent(told?.poolAfter?.borrowApy ?? take.borrowApy, 'up')}</strong></td>
               </tr>
               <tr>
+                <th>Liquidation penalty <small>of the debt that is liquidated</small></th>
+                <td class="n">–</td>
+                <td class="n"><strong>{bps(told?.liquidationPenaltyBps ?? give.bonusBps)}</strong></td>
+              </tr>
+              <tr>
                 <th>
                   You receive
                   {#if seen?.prepared && 'maxFee' in seen.prepared.command}
@@ -342,6 +356,10 @@ const example: Record<string, string> = { eth: '0x…', btc: 'bc1…' }
                 <span></span>
                 <div>Your {take.symbol} is sent</div>
               </li>
+              <li class="next">
+                <span>later</span>
+                <div>You repay, and {returning ? `your ${give.symbol} comes back by itself` : `sign to withdraw your ${give.symbol}`}</div>
+              </li>
             </ol>
           </section>
         </aside>
@@ -358,7 +376,7 @@ const example: Record<string, string> = { eth: '0x…', btc: 'bc1…' }
             >
           </div>
           <div class="field">
-            <label for="back">If nothing comes of it, {give.symbol} back to</label><input
+            <label for="back">Collateral return address</label><input
               id="back"
               class="mono"
               autocomplete="off"
@@ -367,6 +385,15 @@ const example: Record<string, string> = { eth: '0x…', btc: 'bc1…' }
               placeholder="{example[give.chain] ?? ''} your address on {chainName(give.chain)}"
             >
           </div>
+          {#if mayReturn}
+            <label class="option"><input type="checkbox" bind:checked={autoReturn}> Return my {give.symbol} once I have repaid</label>
+            {#if autoReturn}
+              <label class="option">
+                <input type="checkbox" bind:checked={returnOverpayment}>
+                Send any overpayment to the address that receives the loan
+              </label>
+            {/if}
+          {/if}
         </div>
         <div class="act">
           <p class="phone small">

@@ -37,7 +37,10 @@ const view = $derived.by(() => {
   const fullRepay = at(take.id)?.fullRepay
   const kept = at(give.id)?.supplied ?? '0'
   const most = at(take.id)?.maxBorrow ?? '0'
-  const back = v.activities.find(a => a.kind === 'withdraw' && a.pool === give.id)
+  const returned = l.autoReturn?.collateral
+  // After a failed payout the owner withdraws, as in a loan without an automatic return.
+  const auto = returned?.state === 'FAILED' ? undefined : returned
+  const back = v.activities.find(a => a.kind === 'withdraw' && a.pool === give.id && a.status !== 'failed')
   const paid = v.payout?.paid ?? false
   const waits = l.phase === 'WAITING'
   // Until the coins are there: what the terms come to.
@@ -61,6 +64,8 @@ const view = $derived.by(() => {
     kept,
     most,
     back,
+    auto,
+    returning: auto !== undefined && auto.state !== 'SENDING' && auto.state !== 'COMPLETE',
     paid,
     stops: loan(v, give),
     repaid: l.phase === 'GRANTED' && Number(owed) === 0,
@@ -113,8 +118,12 @@ const mine = $derived(
             Your <b>{coins(view.loan.collateral, view.give)}</b> are arriving. Then <b>{coins(view.loan.amount, view.take)}</b> are paid.
           </h1>
         {/if}
+      {:else if view.repaid && view.returning}
+        <h1><b>Repaid.</b> Your {view.give.symbol} will come back by itself.</h1>
       {:else if view.repaid && view.back}
         <h1><b>Repaid.</b> Your {view.give.symbol} {view.back.paid ? 'is back' : 'is on its way back'}.</h1>
+      {:else if view.repaid && view.auto}
+        <h1><b>Repaid.</b> No {view.give.symbol} is left to return.</h1>
       {:else if view.repaid}
         <h1><b>Repaid.</b> Get your <b>{coins(view.kept, view.give)}</b> back.</h1>
       {:else if view.loan.phase === 'GRANTED' && !view.paid}
@@ -158,12 +167,23 @@ const mine = $derived(
             <section class="part">
               <header>
                 <h2>Then</h2>
-                <small>one signature</small>
+                <small>{view.auto ? 'nothing to sign' : 'one signature'}</small>
               </header>
-              {#if view.back?.outflow}
+              {#if view.auto?.state === 'CONFIRMING'}
+                <p>It is sent to <code>{bare(view.loan.refundTo)}</code> once your Bitcoin deposit is final.</p>
+              {:else if view.auto?.waits}
+                <p class="says">{refusal(view.auto.waits)} Coffer keeps trying.</p>
+              {:else if view.returning}
+                <p>It will be sent to <code>{bare(view.loan.refundTo)}</code> shortly.</p>
+              {:else if view.back?.outflow}
                 <p>{coins(view.back.amount, view.give)} to {short(bare(view.loan.refundTo))}.</p>
                 <p class="does"><a class="button" href="#/payout/{view.back.outflow}">Watch it arrive</a></p>
+              {:else if view.auto}
+                <p>You owe nothing any more.</p>
               {:else if mine}
+                {#if view.loan.autoReturn}
+                  <p class="says">The automatic return failed or was cancelled, and is not repeated.</p>
+                {/if}
                 <p>You owe nothing any more. One signature sends all of it to <code>{bare(view.loan.refundTo)}</code>.</p>
                 <div class="act"><button type="button" class="main large" onclick={getBack}>Get your {view.give.symbol} back</button></div>
               {:else}
@@ -200,7 +220,15 @@ const mine = $derived(
               <dt>Paid to</dt>
               <dd><code>{bare(view.loan.to)}</code></dd>
               <dt>{view.give.symbol} back to</dt>
-              <dd><code>{bare(view.loan.refundTo)}</code></dd>
+              <dd><code>{bare(view.loan.refundTo)}</code><small>{view.auto ? 'automatically, once you have repaid' : ''}</small></dd>
+              {#if view.loan.autoReturn?.overpayment}
+                <dt>Overpayment to</dt>
+                <dd><code>{bare(view.loan.autoReturn.overpayment.to)}</code></dd>
+              {/if}
+              {#if runs}
+                <dt>Liquidation penalty</dt>
+                <dd>{bps(view.give.bonusBps)}<small>of the debt that is liquidated</small></dd>
+              {/if}
             </dl>
             {#if view.paid && !view.repaid}
               <p class="does">

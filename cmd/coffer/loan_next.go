@@ -1,0 +1,147 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/coffer-network/coffer/node/api/client"
+)
+
+// This file tells the owner of a simple loan what to do next, with commands that can be pasted.
+
+// plainWord matches the arguments that a shell takes as they are.
+var plainWord = regexp.MustCompile(`^[\w./:@%+=,-]+$`)
+
+// loanCommand is a command for a loan's account, with the flags by which this session chose its
+// node, wallet and key.
+func (s *session) loanCommand(account, words string) string {
+	line := "coffer " + words + " --account " + account
+	for _, name := range []string{"with", "file", "dir", "api"} {
+		f := s.cmd.Flags().Lookup(name)
+		if f == nil || !f.Changed {
+			continue
+		}
+		value := f.Value.String()
+		switch {
+		case name == "api" && strings.Contains(value, "@"): // The URL holds a password.
+			value = "URL"
+		case !plainWord.MatchString(value):
+			value = "'" + strings.ReplaceAll(value, "'", `'\''`) + "'"
+		}
+		line += " --" + name + " " + value
+	}
+	return line
+}
+
+// showNextStep prints the next step of an account's simple loan. It prints nothing for other
+// accounts, and nothing with --json.
+func (s *session) showNextStep(ctx context.Context, c *client.Client, a *client.Account) error {
+	if a.Loan == nil || s.json {
+		return nil
+	}
+	follow := "\n  " + s.loanCommand(a.ID, "position")
+	l := a.Loan
+	switch {
+	case l.Phase == "GRANTED":
+		s.note("\n%s", s.stepOfGrantedLoan(a, follow))
+	case l.Phase != "WAITING" || l.Status == "expired":
+		s.note("\nThe loan was not granted in time. Any collateral goes back to %s.", bareAddress(l.RefundTo))
+	case isZero(l.Missing):
+		s.note("\nNext: wait. The loan is paid out once the collateral is final and the terms hold:%s", follow)
+	default:
+		asset, err := c.AssetNamed(ctx, l.CollateralPool)
+		if err != nil {
+			return err
+		}
+		at, err := c.DepositAddress(ctx, a.ID, asset, client.Supply)
+		if err != nil {
+			return err
+		}
+		s.note("\nNext: send %s to %s\nThe loan is paid out if that is final by %s. Follow it with:%s",
+			human(l.Missing, asset.Decimals, asset.Symbol), at.Pay(), l.Until.UTC().Format(time.RFC3339), follow)
+	}
+	return nil
+}
+
+func (s *session) stepOfGrantedLoan(a *client.Account, follow string) string {
+	l := a.Loan
+	if i := slices.IndexFunc(a.Health.Positions, func(p client.Position) bool { return !isZero(p.Owed) }); i >= 0 {
+		return fmt.Sprintf("The loan is granted (payout %d).\nNext: repay whenever you like. This prints the amount and the address:\n  %s",
+			l.Outflow, s.loanCommand(a.ID, "repay "+a.Health.Positions[i].Pool))
+	}
+	if l.AutoReturn == nil {
+		if left := s.takeOut(a, l.CollateralPool, l.RefundTo); left != "" {
+			return "You owe nothing. Next: withdraw your collateral:" + left
+		}
+		return "You owe nothing, and the collateral has been withdrawn."
+	}
+	text := "You owe nothing. " + s.stepOfReturn(a, "collateral", l.AutoReturn.Collateral, follow)
+	if r := l.AutoReturn.Overpayment; r != nil && (r.State != client.ReturnComplete || r.Outflow != 0) {
+		text += "\n" + s.stepOfReturn(a, "overpayment", *r, follow)
+	}
+	return text
+}
+
+func (s *session) stepOfReturn(a *client.Account, what string, r client.Return, follow string) string {
+	to := bareAddress(r.To)
+	switch {
+	case r.State == client.ReturnComplete && r.Outflow != 0:
+		return fmt.Sprintf("The %s was returned to %s (payout %d).", what, to, r.Outflow)
+	case r.State == client.ReturnComplete:
+		return fmt.Sprintf("No %s is left that is worth the fee of a payout.", what)
+	case r.State == client.ReturnFailed:
+		return fmt.Sprintf("The %s is not sent automatically, because a payout failed or was cancelled.\nNext: withdraw it, to another address if %s cannot receive it:%s",
+			what, to, s.takeOut(a, r.Pool, r.To))
+	case r.State == client.ReturnSending:
+		return fmt.Sprintf("The %s is on its way to %s (payout %d):%s", what, to, r.Outflow, follow)
+	case r.State == client.ReturnConfirming:
+		return fmt.Sprintf("The %s goes to %s once your Bitcoin deposit is final:%s", what, to, follow)
+	case r.Waits == "DESTINATION_NOT_LISTED":
+		return fmt.Sprintf("The %s waits until %s is on the account's payout list:\n  %s", what, to, s.loanCommand(a.ID, "payout-list add "+to))
+	case r.Waits != "":
+		return fmt.Sprintf("The %s cannot be sent yet (%s). Coffer keeps trying:%s", what, r.Waits, follow)
+	}
+	return fmt.Sprintf("The %s will be sent to %s shortly:%s", what, to, follow)
+}
+
+// takeOut returns the commands that pay out what an account holds of an asset, each on a new line.
+func (s *session) takeOut(a *client.Account, pool, to string) string {
+	var lines string
+	for _, p := range a.Health.Positions {
+		if p.Pool == pool && !isZero(p.Supplied) {
+			lines += "\n  " + s.loanCommand(a.ID, "withdraw max "+pool+" --to "+bareAddress(to))
+		}
+		if p.Pool == pool && p.Suspense != nil {
+			lines += "\n  " + s.loanCommand(a.ID, "claim "+pool+" --to "+bareAddress(to))
+		}
+	}
+	return lines
+}
+
+// showAfterRepayment prints what follows the repayment of a simple loan.
+func (s *session) showAfterRepayment(a *client.Account) {
+	if a.Loan == nil {
+		return
+	}
+	then := "this prints how to withdraw your collateral"
+	if r := a.Loan.AutoReturn; r != nil && r.Collateral.State != client.ReturnFailed {
+		then = "your collateral is sent to " + bareAddress(r.Collateral.To) + " without another signature. Follow it with"
+	}
+	s.note("\nNext: send the repayment. Once the whole debt is repaid, %s:\n  %s", then, s.loanCommand(a.ID, "position"))
+}
+
+// showPenalty prints what a liquidation would cost, if the node has said so.
+func (s *session) showPenalty(p *client.Preview) {
+	if p.LiquidationPenalty != nil {
+		s.note("Penalty      a liquidation takes collateral worth the debt it repays plus %s", bps(*p.LiquidationPenalty))
+	}
+}
+
+// bareAddress is the address of a CAIP-10 id, as wallets show it.
+func bareAddress(caip10 string) string { return caip10[strings.LastIndexByte(caip10, ':')+1:] }
+
+func isZero(units string) bool { return strings.Trim(units, "0") == "" }
