@@ -78,6 +78,7 @@ func rollingUpgrade(t *testing.T, rests func()) {
 	c.step("a fall of the price, which is suspect for a minute")
 	liquidated()
 	c.step("a liquidation")
+	loansReturn(t, c.ctx, c.dir)
 	interrupt(t, u.net, c.dir)
 	somebodyDies(t, c.ctx, c.dir)
 }
