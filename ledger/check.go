@@ -222,6 +222,9 @@ func (s *State) checkLoans() error {
 			return fmt.Errorf("account %s is looked at for a loan that it has not", id)
 		}
 	}
+	if err := s.checkReturnIndex(); err != nil {
+		return err
+	}
 	return s.checkDeferredLoans()
 }
 
@@ -240,7 +243,7 @@ func (s *State) checkLoan(id AccountID, l Loan) error {
 	if (l.Phase == LoanGranted) != (l.Outflow != 0) {
 		return fmt.Errorf("loan %s: %s with outflow %d", id, l.Phase, l.Outflow)
 	}
-	return nil
+	return s.checkReturn(id, l)
 }
 
 // checkIndexes: what the tick walks names nothing that is not there.

@@ -142,6 +142,7 @@ func (x *execution) creditPart(in Inflow, anySize bool) {
 	s.Inflows.put(in.ID, in)
 	x.emit(Event{Name: "credited", Account: in.Account, Asset: in.Asset, Amount: used.String(), Note: in.ID + " " + reason})
 	s.countFeeAsCollateral(in)
+	s.noteReturnDeposit(in)
 	x.depositCredited(in)
 	x.loanCoins(in.Account)
 }

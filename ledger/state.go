@@ -128,6 +128,8 @@ type State struct {
 	LoansDeferred table[string, AccountID]    `cbor:"121,keyasint,omitzero"` // simple loans that wait for their owners, by when they are due (loan_defer.go)
 	ReversalDebts table[string, ReversalDebt] `cbor:"122,keyasint,omitzero"` // by "account/asset" (liquidation_writeoff.go)
 
+	LoanReturns table[string, AccountID] `cbor:"170,keyasint,omitzero"` // repaid loans, by the next attempt to return their collateral (loan_return.go)
+
 	Panics      Panics                `cbor:"140,keyasint,omitzero"`  // that did not halt all payouts (containment.go)
 	SweepsDue   table[string, string] `cbor:"141,keyasint,omitzero"`  // keys of Waiting that the tick looks at, by asset and size (sweep.go)
 	SweepCursor string                `cbor:"142,keyasint,omitempty"` // the key of Waiting at which the rotation continues
@@ -452,6 +454,7 @@ func (s *State) share() {
 	s.Loans.share()
 	s.LoansReady.share()
 	s.LoansDeferred.share()
+	s.LoanReturns.share()
 	s.ReversalDebts.share()
 	s.Idle.share()
 	s.IdleLoans.share()

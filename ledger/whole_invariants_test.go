@@ -68,6 +68,7 @@ func (w *wholeWorld) checkDefects() {
 
 func (w *wholeWorld) checkInvariants() {
 	w.checkDefects()
+	w.checkReturns()
 	if err := w.s.Check(); err != nil {
 		w.fail("Check fails", "%v", err)
 	}

@@ -25,7 +25,7 @@ var wholeTopics = [][]wholeOperation{
 	},
 	{ // repayments and losses
 		(*wholeWorld).borrow, (*wholeWorld).openLoan, (*wholeWorld).fundLoan, (*wholeWorld).repay, (*wholeWorld).repayFromSupply,
-		(*wholeWorld).coverDeficit, (*wholeWorld).socialise,
+		(*wholeWorld).coverDeficit, (*wholeWorld).socialise, (*wholeWorld).openReturningLoan,
 	},
 	{ // offers to repay with collateral
 		(*wholeWorld).placeOffer, (*wholeWorld).fillOffer, (*wholeWorld).fillOffer, (*wholeWorld).cancelOffer,

@@ -217,6 +217,10 @@ func (w *wholeWorld) observe(version uint64, e Event) {
 		return
 	case "proposal-" + DecidedDone:
 		w.reached[proposalCovered(w.proposed[e.Note])] = true
+	case "loan-returned":
+		if e.Outflow != 0 {
+			w.checkReturnPayout(e)
+		}
 	case "asset-listed":
 		w.dealIn(e.Asset)
 	case "chain-listed":

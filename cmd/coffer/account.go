@@ -229,10 +229,10 @@ func newPositionCmd() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return s.show(a.Health, func(p *printer) {
-			healthRows(p, a.Health)
-			offerRows(p, a)
-		})
+		if err := s.show(a.Health, func(p *printer) { loanRows(p, a); healthRows(p, a.Health); offerRows(p, a) }); err != nil {
+			return err
+		}
+		return s.showNextStep(ctx, c, a)
 	})
 	w.flags(cmd)
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until a deposit has come and all that came counts as collateral")

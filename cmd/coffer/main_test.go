@@ -36,6 +36,7 @@ func TestMain(m *testing.M) {
 // Scripts see a served cluster in memory at $COFFER_API, and the commands:
 //
 //	deposit ASSET UNITS   1 confirmed deposit for the account in account.json; $ACCOUNT and $LASTTX name it; a third word says how many instead
+//	repayment ASSET UNITS the same to the repay address of $ACCOUNT
 //	cut-id FILE KEY VAR   the value of KEY in a JSON document, as $VAR
 //	held-drill NAME FILE  m operators sign with their backups, and print what coffer node drill does
 //	settle                pay what is queued
@@ -89,6 +90,11 @@ func TestScripts(t *testing.T) {
 				txid, _, _ := strings.Cut(last, ":")
 				ts.Setenv("ACCOUNT", account[1])
 				ts.Setenv("LASTTX", txid)
+			},
+			"repayment": func(ts *testscript.TestScript, _ bool, a []string) {
+				units, err := strconv.ParseUint(a[1], 10, 64)
+				ts.Check(err)
+				ts.Value("cluster").(*apitest.Cluster).Deposit(ts.Getenv("ACCOUNT"), a[0], ledger.PurposeRepay, units)
 			},
 			"cut": func(ts *testscript.TestScript, _ bool, a []string) {
 				l := ts.Value("line").(*line)

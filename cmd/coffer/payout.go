@@ -193,6 +193,7 @@ func (s *session) showPreview(p *client.Preview, a client.Asset) {
 		s.note("Health       %s → %s", shownHealth(p.Before), shownHealth(p.After))
 	}
 	s.showTerms(p)
+	s.showPenalty(p)
 }
 
 // showTerms shows what an account that owes something would stand at: how near its limits, what ends the debt in the

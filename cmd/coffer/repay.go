@@ -61,6 +61,7 @@ the account supplies itself: coffer repay-from-supply.`,
 		if out.Address, err = c.DepositAddress(ctx, id, asset, client.Repay); err != nil {
 			return err
 		}
+		defer s.showAfterRepayment(acc)
 		return s.show(out, func(p *printer) {
 			p.row("owed now", human(out.Owed, asset.Decimals, asset.Symbol))
 			p.row("send", human(out.Send, asset.Decimals, asset.Symbol)+meant)

@@ -91,7 +91,7 @@ type typedMember struct{ name, value string }
 func typedMembers(c *Command) (string, []typedMember) {
 	members := []typedMember{{identifier("Action", false), c.Action}}
 	a, _ := row(c.Action)
-	for _, f := range a.fields {
+	for _, f := range a.fieldsOf(c) {
 		members = append(members, typedMember{identifier(f.key, false), f.render(c)})
 	}
 	return identifier(c.Action, true), members

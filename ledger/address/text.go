@@ -84,6 +84,8 @@ type Command struct {
 	Borrower       [16]byte
 	AutoWithdrawTo CAIP10 // zero: none
 	RefundTo       CAIP10
+	AutoReturn     bool   // Open loan: the collateral goes to RefundTo once the debt is repaid
+	OverpaymentTo  CAIP10 // with AutoReturn; zero: none
 	Outflow        uint64
 	NewWallet      CAIP10
 	Wallet         CAIP10
@@ -261,7 +263,7 @@ func (g *Grammar) Render(c *Command) string {
 	var b strings.Builder
 	b.WriteString(g.Brand + asks + c.Action)
 	a, _ := row(c.Action)
-	for _, f := range a.fields {
+	for _, f := range a.fieldsOf(c) {
 		b.WriteString("\n" + f.key + separator + f.render(c))
 	}
 	return b.String()
@@ -283,10 +285,11 @@ func (g *Grammar) Parse(text string) (*Command, error) {
 	if !ok || g.Rules != 0 && g.Rules < a.since {
 		return nil, malformed("unknown action %.40q", lines[0])
 	}
+	c := &Command{Action: a.name, AutoReturn: g.asksAutoReturn(lines)}
+	a.fields = a.fieldsOf(c)
 	if len(lines) != 1+len(a.fields) {
 		return nil, malformed("%s has %d fields, want %d", a.name, len(lines)-1, len(a.fields))
 	}
-	c := &Command{Action: a.name}
 	for i, f := range a.fields {
 		value, ok := strings.CutPrefix(lines[1+i], f.key+separator)
 		if !ok {

@@ -114,7 +114,7 @@ func (v view) loan(a ledger.Account) *client.Loan {
 	out := &client.Loan{
 		Phase: l.Phase.String(), Collateral: l.Collateral.String(), CollateralPool: l.CollateralPool, Amount: l.Amount.String(), Pool: l.Pool,
 		To: l.To, MaxFee: l.MaxFee.String(), RefundTo: l.RefundTo, RefundMaxFee: l.RefundFee.String(), SignedLTV: l.LTV, Until: at(l.Until),
-		Outflow: l.Outflow, Waits: string(l.Code),
+		Outflow: l.Outflow, Waits: string(l.Code), AutoReturn: v.autoReturn(a.ID),
 	}
 	missing := v.LoanMissing(a.ID)
 	switch {

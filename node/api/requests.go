@@ -423,6 +423,7 @@ func (s *server) renderRequest(ctx context.Context, in *renderInput) (*reply[cli
 	}{
 		{"to", b.To, b.Pool, b.Amount, &c.To}, {"refundTo", b.RefundTo, b.CollateralPool, "", &c.RefundTo},
 		{"autoWithdrawTo", b.AutoWithdrawTo, b.CollateralPool, "", &c.AutoWithdrawTo},
+		{"overpaymentTo", b.OverpaymentTo, b.Pool, "", &c.OverpaymentTo},
 	} {
 		if f.text == "" {
 			continue
@@ -450,6 +451,10 @@ func (s *server) renderRequest(ctx context.Context, in *renderInput) (*reply[cli
 	c.Outflow, c.On = b.Outflow, b.On
 	if err := v.renderOffer(c, b); err != nil {
 		return nil, s.problem(ledger.Malformed, err.Error())
+	}
+	c.AutoReturn = b.AutoReturn
+	if why := v.badAutoReturn(c); why != "" {
+		return nil, s.problem(ledger.Malformed, why)
 	}
 	feePool, paid := b.Pool, c.To
 	if c.Action == address.ActionLiquidate {
@@ -583,6 +588,7 @@ func (s *server) previewRequest(ctx context.Context, in *previewInput) (*reply[c
 		}
 		h := after.health(acc)
 		out.After, out.Offer = &h, after.previewedOffer(c.Command)
+		out.LiquidationPenalty = after.liquidationPenalty(acc)
 	}
 	if out.PoolBefore = v.figures(c.Pool); out.PoolBefore != nil {
 		out.Pool = c.Pool
@@ -671,14 +677,16 @@ func (v view) because(c *address.Command, x ledger.RefusalRecord) string {
 	for _, paid := range []struct {
 		pool string
 		to   address.CAIP10
-	}{{c.Pool, c.To}, {c.CollateralPool, c.RefundTo}, {c.CollateralPool, c.AutoWithdrawTo}} {
+	}{{c.Pool, c.To}, {c.CollateralPool, c.RefundTo}, {c.CollateralPool, c.AutoWithdrawTo}, {c.Pool, c.OverpaymentTo}} {
 		if a, _ := v.Asset(paid.pool); !a.Knows(paid.to.Address) {
 			return unknownTo(a, paid.to).Error()
 		}
 	}
 	to := c.To
 	if c.Action == address.ActionOpenLoan && v.ours(to) == "" {
-		to = c.RefundTo
+		if to = c.RefundTo; v.ours(c.OverpaymentTo) != "" {
+			to = c.OverpaymentTo
+		}
 	}
 	if why := v.ours(to); why != "" {
 		return "coins cannot be sent to one of our own addresses or a token's, and " + to.Address + " is " + why + ": name one of your wallet"

@@ -410,6 +410,7 @@ async function completed(c: Coffer, asked: Record<string, unknown>, owner: strin
   const pays = {
     to: asked.pool,
     refundTo: asked.collateralPool,
+    overpaymentTo: asked.pool,
     autoWithdrawTo: asked.collateralPool,
     newWallet: undefined,
     wallet: undefined,

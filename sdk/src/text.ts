@@ -26,7 +26,19 @@ export interface Fields {
   Liquidate: { amount: string; pool: string; collateralPool: string; borrower: string; autoWithdrawTo?: string; maxFee: string }
   Claim: { pool: string; to: string; maxFee: string }
   'Cover deficit': { amount: string; pool: string }
-  'Open loan': { collateral: string; collateralPool: string; amount: string; pool: string; to: string; maxFee: string; refundTo: string }
+  'Open loan': {
+    collateral: string
+    collateralPool: string
+    amount: string
+    pool: string
+    to: string
+    maxFee: string
+    refundTo: string
+    /** The collateral goes to `refundTo` by itself once the debt is repaid. From rules version 3 on. */
+    autoReturn?: boolean
+    /** With `autoReturn`: where an overpayment goes. Absent: it stays in the account. */
+    overpaymentTo?: string
+  }
   'Cancel outflow': { outflow: number }
   'Link wallet': { newWallet: string }
   'Unlink wallet': { wallet: string }
@@ -134,12 +146,23 @@ const lines: Record<Action, readonly Line[]> = {
   Cancel: [],
 }
 
+/** The lines of an action. An Open loan with `autoReturn` has two more. */
+function linesOf(action: Action, autoReturn: boolean): readonly Line[] {
+  if (action !== 'Open loan' || !autoReturn) return lines[action]
+  return [...lines[action], ['Auto-return', 'autoReturn', 'yesno'], ['Overpayment to', 'overpaymentTo', 'address']]
+}
+
+/** Addresses that are written as "none" when they are absent. */
+const optional = ['autoWithdrawTo', 'overpaymentTo']
+
 const asks = ' asks you to authorise this request\n\nAction: '
 
 /** The text that a wallet shows and signs. */
 export function render(g: Grammar, command: Command): string {
   const values = command as unknown as Record<string, string | number | boolean | undefined>
-  const out = lines[command.action].map(([key, field, kind, of]) => `${key}: ${written(g, values, field, kind, of)}`)
+  if (values.overpaymentTo !== undefined && !values.autoReturn) throw new CofferError('MALFORMED', 'overpaymentTo requires autoReturn')
+  const own = linesOf(command.action, Boolean(values.autoReturn))
+  const out = own.map(([key, field, kind, of]) => `${key}: ${written(g, values, field, kind, of)}`)
   const { account, signer, cluster, nonce, expires } = command
   out.push(
     `Account: ${account}`,
@@ -154,7 +177,7 @@ export function render(g: Grammar, command: Command): string {
 function written(g: Grammar, values: Record<string, unknown>, field: string, kind: Kind, of?: string): string {
   const value = values[field]
   if (kind === 'yesno') return value ? 'yes' : 'no'
-  if (field === 'autoWithdrawTo' && value === undefined) return 'none'
+  if (optional.includes(field) && value === undefined) return 'none'
   if (kind === 'percent') return `${twoDecimals(value)}%`
   if (kind === 'factor') return value === undefined ? 'none' : twoDecimals(value)
   if (kind === 'time') return time(value, field)
@@ -179,7 +202,7 @@ export function parse(g: Grammar, text: string): Command {
   if (!text.startsWith(g.brand + asks)) refuse('it begins otherwise')
   const [action = '', ...rest] = text.slice(g.brand.length + asks.length).split('\n')
   if (!Object.hasOwn(lines, action)) refuse(`there is no action ${JSON.stringify(action.slice(0, 40))}`)
-  const own = lines[action as Action]
+  const own = linesOf(action as Action, rest.includes('Auto-return: yes'))
   const found: Record<string, unknown> = { action }
   const read = (i: number, key: string): string => {
     const line = rest[i] ?? ''
@@ -193,7 +216,7 @@ export function parse(g: Grammar, text: string): Command {
     else if (kind === 'number') found[field] = Number(value)
     else if (kind === 'percent') found[field] = value.replace(/%$/, '')
     else if (kind === 'time') found[field] = new Date(value)
-    else if ((field !== 'autoWithdrawTo' && kind !== 'factor') || value !== 'none') found[field] = value
+    else if ((!optional.includes(field) && kind !== 'factor') || value !== 'none') found[field] = value
   })
   const n = own.length
   found.account = read(n, 'Account')

@@ -215,6 +215,9 @@ type LoanTerms struct {
 	To             string // CAIP-10, or an address of the pool's chain
 	MaxFee         string // of the payout, in the borrowed asset; "": what the node suggests now
 	RefundTo       string // CAIP-10, or an address of the collateral's chain
+
+	AutoReturn    bool   // the collateral goes to RefundTo once the debt is repaid (rules version 3)
+	OverpaymentTo string // with AutoReturn: CAIP-10, or an address of the pool's chain; "": it stays in the account
 }
 
 // PrepareLoan prepares Open loan for the signer's next free loan.
@@ -246,6 +249,9 @@ func (c *Client) PrepareLoan(ctx context.Context, signer address.CAIP10, t LoanT
 	}
 	if cmd.RefundTo, back = c.destination(ctx, t.RefundTo, t.CollateralPool, ""); cmd.RefundTo == (address.CAIP10{}) {
 		return Action{}, back
+	}
+	if err := c.askAutoReturn(ctx, &cmd, t); err != nil {
+		return Action{}, err
 	}
 	return c.prepareRefused(ctx, cmd, errors.Join(refused, back))
 }

@@ -117,6 +117,8 @@ type Loan struct {
 	Until          time.Time `json:"until" doc:"end of the deposit window"`
 	Outflow        uint64    `json:"outflow,omitempty" doc:"that pays the loan"`
 	Waits          string    `json:"waits,omitempty" doc:"code that kept it from being granted or given back when last tried"`
+
+	AutoReturn *AutoReturn `json:"autoReturn,omitempty" doc:"what goes back once the debt is repaid; absent: the owner withdraws it"`
 }
 
 // Result is the remembered answer to a request.

@@ -43,6 +43,8 @@ type RenderRequest struct {
 	Collateral     string    `json:"collateral,omitempty" doc:"base units (Open loan)"`
 	CollateralPool string    `json:"collateralPool,omitempty" doc:"(Open loan, Liquidate, Repay with collateral, Fill offer)"`
 	RefundTo       string    `json:"refundTo,omitempty" doc:"CAIP-10 (Open loan)"`
+	AutoReturn     bool      `json:"autoReturn,omitempty" doc:"return the collateral to refundTo once the debt is repaid (Open loan, from rules version 3 on)"`
+	OverpaymentTo  string    `json:"overpaymentTo,omitempty" doc:"CAIP-10 that an overpayment is returned to (with autoReturn); absent: it stays in the account"`
 	Borrower       string    `json:"borrower,omitempty" doc:"account id (Liquidate, Fill offer)"`
 	AutoWithdrawTo string    `json:"autoWithdrawTo,omitempty" doc:"CAIP-10 (Liquidate); absent: none"`
 	Outflow        uint64    `json:"outflow,omitempty" doc:"number (Cancel outflow)"`
@@ -92,6 +94,8 @@ type Preview struct {
 	Net    string  `json:"net,omitempty" doc:"gross less that fee"`
 	Before *Health `json:"before,omitempty"`
 	After  *Health `json:"after,omitempty" doc:"as the action would leave it; Open loan: as if the collateral were there and the loan granted"`
+
+	LiquidationPenalty *uint64 `json:"liquidationPenaltyBps,omitempty" doc:"collateral that a liquidation takes beyond the debt it repays: 500 is 5 % of that debt. The largest among the account's collateral; absent without debt"`
 
 	Loan *Loan `json:"loan,omitempty" doc:"terms that an Open loan would fix"`
 

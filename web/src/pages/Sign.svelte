@@ -2,7 +2,7 @@
 // The whole text, what it would do now, and the one button that signs it.
 import { CofferError, type Prepared, prepare, preview, submit } from 'coffer-sdk'
 import { net } from '../lib/cluster.svelte.ts'
-import { bare, short, span } from '../lib/format.ts'
+import { bare, bps, short, span } from '../lib/format.ts'
 import { signing, wallet, walletOf } from '../lib/wallet.svelte.ts'
 import { failure, refusal } from '../lib/words.ts'
 import Elsewhere from '../parts/Elsewhere.svelte'
@@ -113,6 +113,10 @@ async function go() {
         {#if asked.also}
           <dt>Then also</dt>
           <dd>{asked.also.name}<small>{short(bare(asked.also.signer))}</small></dd>
+        {/if}
+        {#if prepared?.preview.liquidationPenaltyBps !== undefined}
+          <dt>Liquidation penalty</dt>
+          <dd>{bps(prepared.preview.liquidationPenaltyBps)}<small>of the debt that is liquidated</small></dd>
         {/if}
         <dt>Checked</dt>
         <dd>
