@@ -70,8 +70,8 @@ func (s *session) showNextStep(ctx context.Context, c *client.Client, a *client.
 func (s *session) stepOfGrantedLoan(a *client.Account, follow string) string {
 	l := a.Loan
 	if i := slices.IndexFunc(a.Health.Positions, func(p client.Position) bool { return !isZero(p.Owed) }); i >= 0 {
-		return fmt.Sprintf("The loan is granted (payout %d).\nNext: repay whenever you like. This prints the amount and the address:\n  %s",
-			l.Outflow, s.loanCommand(a.ID, "repay "+a.Health.Positions[i].Pool))
+		return fmt.Sprintf("The loan is granted (payout %d). To be warned before a liquidation, run coffer notify %s\nNext: repay whenever you like. This prints the amount and the address:\n  %s",
+			l.Outflow, a.ID, s.loanCommand(a.ID, "repay "+a.Health.Positions[i].Pool))
 	}
 	if l.AutoReturn == nil {
 		if left := s.takeOut(a, l.CollateralPool, l.RefundTo); left != "" {

@@ -125,7 +125,7 @@ func TestStatementOfALiquidatedLoan(t *testing.T) {
 	}
 	w.Tick(5 * time.Second)
 	rows, lenders := w.statementOf(borrower), w.statementOf(l.Liquidator)
-		t.Log(strings.Join(rows, "\n"), "\n\n", strings.Join(lenders, "\n"))
+	t.Log(strings.Join(rows, "\n"), "\n\n", strings.Join(lenders, "\n"))
 	wantRows(t, rows, "deposit supplied 1 BTC 50000.00", "borrow debt -3499", "payout-fee debt -", "interest debt -0.0",
 		"liquidation-repayment debt 10000 USDT 10000.00", "collateral-seized supplied -0.25609755 BTC -10500.00",
 		"deposit set-aside 0.00005 BTC 2.05", "accrued-interest debt -0.00")
