@@ -303,7 +303,7 @@ func TestUnits(t *testing.T) {
 			t.Errorf("units(%s) = %s, %v; want %s", in, got, err, want)
 		}
 	}
-	for _, in := range []string{"", ".", "1.", ".5", "-1", "+1", "1e6", "1,500", "1 00", "0x1", "1.0000001", "340282366920938463463374607431768.211456", "１"} {
+	for _, in := range []string{"", ".", "1..", ".5", "-1", "+1", "1e6", "1,500", "1 00", "0x1", "1.0000001", "340282366920938463463374607431768.211456", "１"} {
 		if got, err := units(in, usdt); err == nil {
 			t.Errorf("units(%q) = %s, want a refusal", in, got)
 		}

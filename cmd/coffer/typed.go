@@ -66,7 +66,7 @@ func payTo(flag, to string, a client.Asset, amount string) (string, error) {
 	}
 	p, err := typed.ReadPayee(to, a.CAIP2)
 	if err == nil {
-		err = p.Fits(amount, a.Token == "", a.Decimals, a.Symbol)
+		err = p.FitsAsset(amount, a.Token, a.Decimals, a.Symbol)
 	}
 	if err != nil {
 		return "", usagef("%s: %w", flag, err)

@@ -2,7 +2,7 @@ import { CofferError } from './codes.js'
 
 /** Base units of a decimal number as people write it: "4000.5" of 6 decimals is 4000500000n. */
 export function toUnits(text: string, decimals: number): bigint {
-  const [, whole = '', , fraction = ''] = /^(\d+)(\.(\d+))?$/.exec(text.trim()) ?? []
+  const [, whole = '', , fraction = ''] = /^(\d+)(\.(\d*))?$/.exec(text.trim()) ?? []
   const digits = fraction.replace(/0+$/, '')
   if (whole === '' || whole.length > 39)
     throw new CofferError('MALFORMED', `${JSON.stringify(text.slice(0, 50))} is no amount: write it like 4000.5`)

@@ -54,13 +54,13 @@ func ReadPayee(text string, chains ...string) (Payee, error) {
 	case !colon:
 		a, err := bare(s, chains)
 		return Payee{CAIP10: a}, err
-	case scheme == "bitcoin" || scheme == "ethereum":
+	case scheme == "bitcoin" || scheme == "ethereum" || scheme == "solana" && isSolanaPay(rest):
 		// Blanks count in a link: a label may have them, and nothing reads it.
 		return link(scheme, strings.TrimPrefix(rest, "//"), chains)
 	}
 	reference, addr, ok := strings.Cut(rest, ":")
 	if !ok || strings.Contains(addr, ":") {
-		return Payee{}, fmt.Errorf("%s: want an address, or chain and address (CAIP-10), or a bitcoin: or ethereum: link", Shown(s))
+		return Payee{}, fmt.Errorf("%s: want an address, or chain and address (CAIP-10), or a bitcoin:, ethereum: or solana: link", Shown(s))
 	}
 	chain, err := chainID(scheme, reference)
 	if err != nil {

@@ -134,7 +134,7 @@ func decimal(s string) (string, error) {
 	whole, fraction := s, ""
 	if mark != "" {
 		whole, fraction, _ = strings.Cut(s, mark)
-		if whole == "" || fraction == "" {
+		if whole == "" || fraction == "" && mark != "." {
 			return "", errNumber // a digit may have been cut off
 		}
 	}

@@ -38,7 +38,7 @@ func TestAmountIsReadAsPeopleWriteIt(t *testing.T) {
 func TestAmountIsRefusedWithItsCause(t *testing.T) {
 	for in, cause := range map[string]string{
 		"15,000": "15000 or 15.000?", "1,234": "1234 or 1.234?",
-		"": "want digits", ".": "want digits", "1.": "want digits", ".5": "such as 0.5", ",5": "such as 0.5", "1,": "want digits", "-1": "want digits", "+1": "want digits", "1e6": "want digits",
+		"": "want digits", ".": "want digits", "1..": "want digits", ".5": "such as 0.5", ",5": "such as 0.5", "1,": "want digits", "-1": "want digits", "+1": "want digits", "1e6": "want digits",
 		"0x1": "want digits", "1 5": "want digits", "1,00,00": "want digits", "1.000,00.0": "want digits", "1 000,000,000": "want digits", "5k": "want digits", "max": "want digits",
 		"１００": "U+FF11", "100 USDC": "want it in USDT", "$100": "want it in USDT", "100 €": "want it in USDT", "1 sat": "want it in USDT",
 		"1.0000001": "USDT has 6 decimals", "340282366920938463463374607431768.211456": "too large", strings.Repeat("9", 99): "want digits",

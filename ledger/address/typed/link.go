@@ -15,15 +15,20 @@ import (
 type Payee struct {
 	address.CAIP10
 	Asks string // base units of the chain's own coin; "": the link leaves it open
+
+	mint   string // of the token that a Solana Pay link asks for
+	tokens string // the amount of that token, in whole tokens
 }
 
 // Fits says why what will be sent is lost there, or not what the link asks for. units are what
 // was typed, "max" among them, and "" where no amount was; native: of the chain's
 // own coin, and not of a token.
 func (p Payee) Fits(units string, native bool, decimals uint8, symbol string) error {
-	switch {
-	case p.Check() == nil && p.CheckPayout() != nil:
-		return fmt.Errorf("coins sent to %s are lost: nobody has its key", p.Address)
+	switch lost := p.Control().Lost; {
+	case lost != "":
+		return fmt.Errorf("coins sent to %s are lost: it is %s", p.Address, lost)
+	case p.mint != "":
+		return fmt.Errorf("the payment link asks for the token with the mint %s, not for %s", Shown(p.mint), symbol)
 	case p.Asks == "" || units == "":
 		return nil
 	case !native:
@@ -35,7 +40,7 @@ func (p Payee) Fits(units string, native bool, decimals uint8, symbol string) er
 	return nil
 }
 
-// link reads a payment link: bitcoin:ADDRESS?amount=… (BIP-21) or
+// link reads a payment link: bitcoin:ADDRESS?amount=… (BIP-21), Solana Pay or
 // ethereum:ADDRESS@CHAIN?value=… (ERC-681). Only a plain payee is taken: in a link
 // that calls a contract the first address is the contract's, where coins are lost.
 func link(scheme, rest string, chains []string) (Payee, error) {
@@ -47,18 +52,23 @@ func link(scheme, rest string, chains []string) (Payee, error) {
 	}
 	var own []string
 	for _, c := range chains {
-		if namespace, _, _ := strings.Cut(c, ":"); namespace == map[string]string{"bitcoin": address.NamespaceBitcoin, "ethereum": address.NamespaceEthereum}[scheme] {
+		if namespace, _, _ := strings.Cut(c, ":"); namespace == linkNamespaces[scheme] {
 			own = append(own, c)
 		}
 	}
 	if len(chains) > 0 && len(own) == 0 {
 		return Payee{}, fmt.Errorf("the link is for a payment on %s, and here the address must be on %s", scheme, orOf(chains))
 	}
-	if scheme == "ethereum" {
+	switch scheme {
+	case "ethereum":
 		return ethereumLink(target, fields, own)
+	case "solana":
+		return solanaLink(target, fields, own)
 	}
 	return bitcoinLink(target, fields, own)
 }
+
+var linkNamespaces = map[string]string{"bitcoin": address.NamespaceBitcoin, "ethereum": address.NamespaceEthereum, "solana": address.NamespaceSolana}
 
 func bitcoinLink(target string, fields url.Values, chains []string) (Payee, error) {
 	if target == "" {

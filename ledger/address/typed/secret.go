@@ -1,10 +1,13 @@
 package typed
 
 import (
+	"bytes"
+	"crypto/ed25519"
 	"slices"
 	"strings"
 
 	"github.com/btcsuite/btcd/btcutil/base58"
+	"github.com/coffer-network/coffer/ledger/address"
 )
 
 // Secret says what a text is that opens a wallet and was pasted where something else
@@ -24,6 +27,11 @@ func Secret(text string) string {
 	}
 	if len(s) == 51 || len(s) == 52 { // of Bitcoin, as wallets export it
 		if b, version, err := base58.CheckDecode(s); err == nil && (version == 0x80 || version == 0xef) && len(b) >= 32 {
+			return "a private key"
+		}
+	}
+	if address.IsSolanaSignature(s) { // Solana wallets export a seed and its public key in the same form
+		if b := base58.Decode(s); bytes.Equal(ed25519.NewKeyFromSeed(b[:ed25519.SeedSize]), b) {
 			return "a private key"
 		}
 	}
