@@ -15,7 +15,7 @@ const (
 	icpCAIP2 = "icp:test"
 	ckUSDC   = "xevnm-gaaaa-aaaar-qafnq-cai"
 	usdcMint = "EPjFWdd5AufqSSqeM2qN1xzybapC8G4wEGGkZwyTDt1v"
-	payeeSOL = "4uQeVj5tqViQh7yWWGStvkEG1Zmhx6uasJtWCJziofM"
+	payeeSOL = "7S3P4HxJpyyigGzodYwHtCxZyUQe9JiBMHyRWXArAaKv"
 
 	icpFee    = 10_000
 	tokenFee  = 12_000 // of ckUSDC here: another than ICP's

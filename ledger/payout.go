@@ -242,8 +242,12 @@ func (s *State) paysEnough(asset string, gross, maxFee fixed.Int) bool {
 }
 
 // refusedDestination: an address of ours, a token's contract, or one that
-// reverted a payout of the account lately.
+// reverted a payout of the account lately. From rules version 3 on, it is also any
+// address that no user controls.
 func (s *State) refusedDestination(id AccountID, to address.CAIP10) bool {
+	if s.Version >= 3 && s.Uncontrolled(to) != "" {
+		return true
+	}
 	for _, c := range s.Chains {
 		if c.CAIP2 != to.Chain() {
 			continue

@@ -38,6 +38,9 @@ func (s *session) send(ctx context.Context, c *client.Client, signer, co client.
 	if err = errors.Join(err, unread); r != nil || err != nil {
 		return r, err
 	}
+	if err := s.checkPayees(c, &a.Command); err != nil {
+		return nil, err
+	}
 	s.note("%s\n", a.Text)
 	if quote != nil {
 		if err := quote(); err != nil {

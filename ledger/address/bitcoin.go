@@ -25,7 +25,8 @@ var bitcoin = Chain{
 		p, ok := programOf(script)
 		return !ok || allZero(p.hash) || p.unspendable(), err
 	},
-	signer: P2WPKH,
+	signer:  P2WPKH,
+	control: bitcoinControl,
 }
 
 // BitcoinDust is the smallest output we make, in satoshi (spec: outflows W11).

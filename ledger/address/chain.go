@@ -36,6 +36,10 @@ type Chain struct {
 	payee   func(network, address string) (bool, error)      // likewise of who is paid, and whether those coins are lost; nil: who signs is paid
 	signer  func(network string, pub []byte) (string, error) // who signs with a key
 
+	control   func(network, address string) (c Control, valid bool) // see CAIP10.Control
+	sameOwner func(payee, other string) bool                        // nil: every address has its own owner
+	memos     bool                                                  // exchanges may identify deposits by a memo
+
 	// account names an account of a signer, where one key owns all accounts; nil: each address has its key.
 	account func(pub []byte, subaccount [32]byte) string
 	watched func(address string) string // what names an account that has several addresses

@@ -12,6 +12,7 @@ import (
 var ethereum = Chain{
 	Name: ChainETH, Namespace: NamespaceEthereum, Key: KeyECDSA, Vaults: []string{RoleHot, RoleGas}, Deposit: RoleDeposit, Float: true,
 	network: alone(NetworkEthereum),
+	control: ethereumControl,
 	check: func(_, address string) error {
 		_, err := ParseEthereum(address)
 		return err

@@ -27,6 +27,7 @@ var icp = Chain{
 	Numbered: true, TryMillis: 240_000, // of the five minutes that the chain lets an envelope live
 	Most:    1 << 48,
 	network: alone(NetworkIC),
+	control: icpControl, sameOwner: icpSameOwner, memos: true,
 	check: func(_, address string) error {
 		_, err := ParsePrincipal(address)
 		return err

@@ -17,6 +17,7 @@ var solana = Chain{
 	Least: 890_880, Keeps: 890_880, // what an account needs to be, and a payee may have emptied his
 	Cost:    func(price, tip uint64) uint64 { return tip + 5_000 + (solanaUnits*price+999_999)/1_000_000 },
 	network: alone(NetworkSolana),
+	control: solanaControl, memos: true,
 	check: func(_, address string) error {
 		_, err := ParseSolana(address)
 		return err
@@ -34,6 +35,12 @@ func ParseSolana(s string) (out [32]byte, err error) {
 		return out, fmt.Errorf("%w: Solana", ErrAddress)
 	}
 	return [32]byte(b), nil
+}
+
+// IsSolanaSignature reports whether s is 64 bytes in base58, which is how a transaction is named.
+func IsSolanaSignature(s string) bool {
+	_, ok := parseBase58(s, 64)
+	return ok
 }
 
 // parseBase58 reads exactly n bytes: there is one spelling of them, as each digit counts and

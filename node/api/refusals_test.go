@@ -224,6 +224,7 @@ func TestEveryRefusal(t *testing.T) {
 	reached := map[ledger.Code]bool{}
 	for _, f := range []func(*testing.T, map[ledger.Code]bool){
 		refusedByThePrelude, refusedToPay, refusedByStops, refusedByCaps, refusedToLiquidate, refusedByADeficit, refusedAboutOffers, refusedByWallets, refusedWhileFull, refusedAfterAQuench, refusedByTheNode,
+		refusedWithoutConsent,
 	} {
 		f(t, reached)
 	}

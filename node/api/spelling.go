@@ -124,7 +124,7 @@ func (v view) payee(text, pool, units string) (address.CAIP10, error) {
 	}
 	p, err := typed.ReadPayee(text, chains...)
 	if err == nil && known {
-		err = p.Fits(units, a.Token == "", a.Decimals, a.Symbol)
+		err = p.FitsAsset(units, a.Token, a.Decimals, a.Symbol)
 	}
 	if err == nil && !a.Knows(p.Address) {
 		err = unknownTo(a, p.CAIP10)

@@ -548,6 +548,9 @@ func (g *Guardian) TakeRequest(in ledger.Intent) (Payment, error) {
 	if err != nil {
 		return Payment{}, err
 	}
+	if _, err := payable(g.books, to); err != nil { // only here: guardians must agree on orders that contain older requests
+		return Payment{}, err
+	}
 	owed, err := g.Claims()
 	if err != nil {
 		return Payment{}, err

@@ -155,8 +155,7 @@ func Text(books *ledger.State, by address.CAIP10, id ledger.AccountID, to string
 	if err != nil || len(account) != 16 {
 		return "", fmt.Errorf("account %.80q: want 32 hex digits", id)
 	}
-	chain, _ := books.Chain(ledger.Bitcoin)
-	payee, err := address.SplitCAIP10(chain.CAIP2 + ":" + to)
+	payee, err := payable(books, to)
 	if err != nil {
 		return "", err
 	}
@@ -164,6 +163,19 @@ func Text(books *ledger.State, by address.CAIP10, id ledger.AccountID, to string
 		Action: address.ActionRedeem, To: payee, Account: [16]byte(account), Signer: by, Cluster: books.ClusterName(),
 		Expires: time.Now().AddDate(requestYears, 0, 0).Unix(),
 	}), nil
+}
+
+// payable reads a Bitcoin address, and refuses one that no user controls.
+func payable(books *ledger.State, to string) (address.CAIP10, error) {
+	chain, _ := books.Chain(ledger.Bitcoin)
+	payee, err := address.SplitCAIP10(chain.CAIP2 + ":" + to)
+	if err != nil {
+		return payee, err
+	}
+	if why := books.Uncontrolled(payee); why != "" {
+		return payee, fmt.Errorf("coins sent to %s would be lost: it is %s", to, why)
+	}
+	return payee, nil
 }
 
 // Request signs such a text.

@@ -50,6 +50,8 @@ type Client struct {
 	seen    uint64 // LogIndex of the last write: later reads are not older
 	grammar *address.Grammar
 	assets  map[string]Asset
+
+	allowedPayees sync.Map // of address.CAIP10: see AllowDoubtfulPayee
 }
 
 // New returns a client of the node at base, such as http://127.0.0.1:7001. With

@@ -20,6 +20,10 @@ const signer = $derived(asked && walletOf(asked.ask.signer))
 let since = $state(0)
 let step = $state<'' | 'wallet' | 'sending'>('')
 const code = $derived(prepared?.preview.code)
+const doubt = $derived(prepared?.preview.payeeDoubt)
+/** The user confirmed that they control a doubtful payee. */
+let consents = $state(false)
+const blocked = $derived(Boolean(doubt) && !consents)
 const fresh = $derived(code === 'OK' && net.now - checked < 10_000)
 
 /** A text with less time left is replaced by a new one: wallets and their owners take a while. */
@@ -71,7 +75,7 @@ async function go() {
     const signed = await w.sign(p.text)
     if (asked.also) Object.assign(signed, { coSignature: await asked.also.sign(p.text) })
     step = 'sending'
-    const done = await submit(c, p, signed)
+    const done = await submit(c, p, signed, { allowDoubtfulPayee: consents })
     signing.asked = undefined
     location.replace(asked.next(p, done.outflow))
   } catch (error) {
@@ -135,6 +139,15 @@ async function go() {
           {refusal(code)} {prepared?.preview.accepted ? `Accepted would be ${prepared.preview.accepted}.` : ''}
         </p>
       {/if}
+      {#if prepared?.preview.payeeNotice}
+        <p class="small">{prepared.preview.payeeNotice}.</p>
+      {/if}
+      {#if doubt && code === 'OK'}
+        <p class="risk anywhere" role="alert">{doubt}.</p>
+        <p>
+          <label><input type="checkbox" bind:checked={consents}> I control this address, and accept the loss if I am wrong</label>
+        </p>
+      {/if}
       {#if step === 'wallet'}
         {#if wallet.elsewhere}
           <Elsewhere />
@@ -146,7 +159,7 @@ async function go() {
         {#if !signer}
           <button type="button" class="main large" onclick={() => (wallet.asking = true)}>Connect {short(bare(asked.ask.signer))}</button>
         {:else}
-          <button type="button" class="main large" disabled={!fresh || step !== '' || over} onclick={go}>
+          <button type="button" class="main large" disabled={!fresh || step !== '' || over || blocked} onclick={go}>
             {step === 'wallet' ? 'Look at your wallet' : step === 'sending' ? 'Sending' : 'Sign'}
           </button>
         {/if}

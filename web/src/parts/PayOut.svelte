@@ -29,7 +29,7 @@ function next(e: Event) {
   const common = { signer, account, pool: pool.id, to }
   sign({
     ask: action === 'Claim' ? { action, ...common } : { action, ...common, amount: all ? most : (wanted ?? '0') },
-    says: `${what} to ${short(bare(to))}`,
+    says: `${what} to ${short(bare(to.split('?')[0] ?? to))}`,
     next: (_, outflow) => (outflow ? `#/payout/${outflow}` : '#/account'),
   })
 }
@@ -55,6 +55,9 @@ function next(e: Event) {
   <div class="field">
     <label for="{key}-to">To your address on {chainName(pool.chain)}</label>
     <input id="{key}-to" class="mono" autocomplete="off" spellcheck="false" bind:value={to}>
+    {#if pool.chain === 'sol' || pool.chain === 'icp'}
+      <p class="under small">A payout cannot carry a memo or destination tag. Do not use an exchange address that needs one.</p>
+    {/if}
   </div>
   <p class="does"><button type="submit" class="main" disabled={!ready}>Read what you sign</button></p>
 </form>

@@ -1,0 +1,69 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/address/typed"
+	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/spf13/cobra"
+)
+
+const consentFlag = "allow-doubtful-payee"
+
+// payingCommands are the commands in which a user names a payee.
+var payingCommands = []string{"borrow", "withdraw", "claim", "open-loan", "liquidate", "liquidator", "payout-list add"}
+
+// addPayeeFlags gives every paying command the consent flag, and has it explain that a payout
+// cannot carry a memo.
+func addPayeeFlags(root, cmd *cobra.Command) {
+	for _, sub := range cmd.Commands() {
+		addPayeeFlags(root, sub)
+	}
+	if !slices.ContainsFunc(payingCommands, func(name string) bool { return cmd.CommandPath() == root.Name()+" "+name }) {
+		return
+	}
+	f := cmd.Flags()
+	f.Bool(consentFlag, false, "pay an address that only a program can control, such as a Solana multisig vault or a canister; --yes does not imply this")
+	for _, name := range []string{"memo", "destination-tag"} {
+		f.Func(name, "not supported", func(string) error { return errors.New(typed.NoMemo) })
+		f.Lookup(name).Hidden = true
+	}
+}
+
+// checkPayees warns about a command's payees, and fails if one is doubtful and the user has not
+// consented. It passes the consent on to the client.
+func (s *session) checkPayees(c *client.Client, cmd *address.Command) error {
+	w := client.WarningsOf(cmd)
+	if w.PayeeDoubt != "" {
+		if consents, _ := s.cmd.Flags().GetBool(consentFlag); !consents { // a command without the flag cannot consent
+			return usagef("%w. %s.\nNothing was signed. If you are sure that you control this address, add --%s", client.ErrDoubtfulPayee, w.PayeeDoubt, consentFlag)
+		}
+		for _, to := range cmd.Payees() {
+			c.AllowDoubtfulPayee(to)
+		}
+		s.warn("%s.", w.PayeeDoubt)
+	}
+	if w.PayeeNotice != "" {
+		s.warn("%s.", w.PayeeNotice)
+	}
+	return nil
+}
+
+// checkPayee is checkPayees for one CAIP-10 address that will be paid later.
+func (s *session) checkPayee(c *client.Client, caip10 string) error {
+	to, err := address.SplitCAIP10(caip10)
+	if err != nil {
+		return err
+	}
+	return s.checkPayees(c, &address.Command{To: to})
+}
+
+// warn prints a line for people on standard error, where it does not disturb scripts.
+func (s *session) warn(format string, args ...any) {
+	if !s.json {
+		fmt.Fprintf(s.cmd.ErrOrStderr(), format+"\n", args...)
+	}
+}

@@ -1,0 +1,60 @@
+package client
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/address/typed"
+)
+
+// ErrDoubtfulPayee is returned instead of a signature if a request pays an address that perhaps
+// nobody controls, and AllowDoubtfulPayee was not called for it.
+var ErrDoubtfulPayee = errors.New("the payee needs your explicit consent")
+
+// PayeeWarnings is what a user should read about a request's payees before signing.
+type PayeeWarnings struct {
+	PayeeDoubt  string `json:"payeeDoubt,omitempty" doc:"why coins paid to a payee may be lost. If present, the request is accepted only with allowDoubtfulPayee"`
+	PayeeNotice string `json:"payeeNotice,omitempty" doc:"present if a payee is on a chain where exchanges may ask for a memo, which a payout cannot carry"`
+}
+
+// WarningsOf returns the warnings about a command's payees. It asks no node.
+func WarningsOf(cmd *address.Command) PayeeWarnings {
+	var w PayeeWarnings
+	var doubts []string
+	for _, to := range cmd.Payees() {
+		if doubt := doubtOf(to); doubt != "" {
+			doubts = append(doubts, doubt)
+		}
+		if to.MayNeedMemo() {
+			w.PayeeNotice = typed.NoMemo
+		}
+	}
+	w.PayeeDoubt = strings.Join(doubts, ". ")
+	return w
+}
+
+func doubtOf(to address.CAIP10) string {
+	if doubt := to.Control().Doubt; doubt != "" {
+		return "The address " + to.Address + " is " + doubt
+	}
+	return ""
+}
+
+// AllowDoubtfulPayee records the user's consent to paying an address that only a program can
+// control, such as a multisig vault on Solana or a canister. It applies to every request that
+// this client signs afterwards. An address that is known to lose coins is refused regardless.
+func (c *Client) AllowDoubtfulPayee(to address.CAIP10) { c.allowedPayees.Store(to, true) }
+
+// consent reports whether a command has doubtful payees, and fails unless all are allowed.
+func (c *Client) consent(cmd *address.Command) (given bool, err error) {
+	for _, to := range cmd.Payees() {
+		doubt := doubtOf(to)
+		if _, allowed := c.allowedPayees.Load(to); doubt != "" && !allowed {
+			return false, fmt.Errorf("%w. %s", ErrDoubtfulPayee, doubt)
+		}
+		given = given || doubt != ""
+	}
+	return given, nil
+}

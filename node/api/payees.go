@@ -1,0 +1,48 @@
+package api
+
+import (
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/node/api/client"
+)
+
+// doubtfulPayee is the node's refusal of a request that lacks consent to a doubtful payee. The
+// request does not enter the log, so the same signed text may be posted again with consent.
+const doubtfulPayee ledger.Code = "DESTINATION_DOUBTFUL"
+
+// lostPayee explains why a request pays an address that nobody controls, or is empty.
+func (v view) lostPayee(c *address.Command) string {
+	for _, to := range c.Payees() {
+		if why := v.Uncontrolled(to); why != "" {
+			return "coins sent to " + to.Address + " would be lost: it is " + why + ". Use an address of your own wallet"
+		}
+	}
+	return ""
+}
+
+// preview is what a request would do if it were posted to this node. Rules versions 1 and 2 pay
+// some addresses that nobody controls, and the node refuses these itself.
+func (v view) preview(q ledger.Request) (*ledger.State, ledger.RefusalRecord) {
+	if v.lostPayee(q.Command) != "" && !v.RefusesPayee(q) {
+		return v.State, ledger.RefusalRecord{Code: ledger.DestinationRefused}
+	}
+	return v.Preview(q)
+}
+
+// checkPayees returns the refusal of a request that the node keeps out of the log because of
+// where it pays. A payee that the ledger refuses is left to the ledger, which uses up the nonce.
+func (s *server) checkPayees(v view, q ledger.Request, consent bool) error {
+	code, detail := ledger.DestinationRefused, v.lostPayee(q.Command)
+	if detail == "" {
+		doubt := client.WarningsOf(q.Command).PayeeDoubt
+		if doubt == "" || consent {
+			return nil
+		}
+		code, detail = doubtfulPayee, doubt+". If you are sure, post the same request again with allowDoubtfulPayee"
+	} else if v.RefusesPayee(q) {
+		return nil
+	}
+	p := s.problem(code, "")
+	p.Detail, p.AsOf = detail, v.Height
+	return s.withID(p, q.ID)
+}
