@@ -360,6 +360,9 @@ func (n *backend) Sightings(account ledger.AccountID) []api.Sighting {
 	return n.observer.sightings(account)
 }
 
+// SightingsOf are the sightings of one transaction or deposit id.
+func (n *backend) SightingsOf(id string) []api.Sighting { return n.observer.sightingsOf(id) }
+
 // operatorToken makes the one-time token of the operators' listener, readable
 // by the node's owner alone.
 func operatorToken(dir string) (string, error) {

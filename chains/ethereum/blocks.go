@@ -248,7 +248,7 @@ func (c *Chain) enter(ctx context.Context, logs []types.Log, f *follow.Found, w 
 		}
 		token, listed := c.tokens[t.token]
 		if !listed {
-			ignore("unlisted token " + t.token)
+			ignore(chains.UnlistedToken + t.token)
 			continue
 		}
 		if !t.fits {

@@ -22,12 +22,13 @@ func newShowCmd() *cobra.Command {
 	return askCmd(&cobra.Command{
 		Use: "show QUERY", Short: "Look at an account, deposit or payout by id, address, wallet or txid; no wallet needed",
 		Long: `What an address, wallet, txid, text hash, account, outflow number or member name
-stands for, and the account it belongs to. It only looks: nothing is signed, and
+stands for, and the account it belongs to. A Solana signature, an ICP block index
+and the URL of an explorer's page work too. It only looks: nothing is signed, and
 no address is printed to pay to (coffer deposit-address derives and checks one).`,
 		Example: "  coffer show 5f0c9a1e7b3d2c445f0c9a1e7b3d2c44\n  coffer show bcrt1q9vza2e8x573nczrlzms0wvx3gsqjx7vavgkx0l --json\n  coffer show 17",
 		Args:    args(oneReference),
 	}, func(ctx context.Context, s *session, c *client.Client, a []string) error {
-		a[0] = strings.Join(a, " ")
+		a[0] = typed.Reference(strings.Join(a, " "))
 		f, err := c.Search(ctx, a[0])
 		if err != nil {
 			return err
@@ -53,6 +54,11 @@ no address is printed to pay to (coffer deposit-address derives and checks one).
 					onItsWay(p, x)
 					continue
 				}
+				if x.Kind == "ignored" {
+					p.row("transaction", x.ID)
+					p.row("not credited", x.Detail)
+					continue
+				}
 				if len(several) > 1 && x.Account != "" && x.Kind != "account" {
 					p.row(x.Kind, x.ID, "of account "+x.Account)
 					continue
@@ -73,12 +79,15 @@ func unknownHint(q string) string {
 	if _, err := typed.Hex(q, sha256.Size); err == nil {
 		return "; ETH that came through a contract is not found by its transaction: coffer activities names it by address and block"
 	}
+	if typed.IsSolanaSignature(q) {
+		return "; a deposit is found once its block is final, and unlisted tokens on Solana are not detected"
+	}
 	return ""
 }
 
 // oneReference is one word, or two as lists print them: outflow 17.
 func oneReference(cmd *cobra.Command, a []string) error {
-	if len(a) == 2 && (strings.EqualFold(a[0], "outflow") || strings.EqualFold(a[0], "liquidation")) {
+	if len(a) == 2 && (strings.EqualFold(a[0], "outflow") || strings.EqualFold(a[0], "liquidation") || strings.EqualFold(a[0], "block")) {
 		return nil
 	}
 	return cobra.ExactArgs(1)(cmd, a)
@@ -107,7 +116,9 @@ func accountRows(p *printer, a *client.Account) {
 		if x.LiquidationPrice != "" {
 			p.row("liquidation at", x.Symbol+" "+usd(x.LiquidationPrice))
 		}
-		if x.Suspense != nil {
+		if x.Suspense != nil && x.Suspense.TooSmall {
+			p.row("too small to claim", human(x.Suspense.Amount, x.Decimals, x.Symbol)+" ("+x.Suspense.Reason+")")
+		} else if x.Suspense != nil {
 			p.row("claimable", human(x.Suspense.Amount, x.Decimals, x.Symbol)+" ("+x.Suspense.Reason+"): coffer claim "+x.Pool)
 		}
 	}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
@@ -86,9 +85,11 @@ func (v view) named(x client.Activity) client.Activity {
 
 const topUp = "send what is missing to the same address, and all of it counts"
 
+const tooSmallToClaim = "it is too small to be claimed at the current network fee, and stays set aside for this account"
+
 func (v view) inflowActivity(f ledger.Inflow) client.Activity {
 	in := v.inflow(f)
-	txid, _, _ := strings.Cut(in.ID, ":")
+	txid := ledger.DepositTransaction(in.ID)
 	x := client.Activity{
 		ID: "inflow:" + in.ID, Kind: in.Purpose, Status: in.Status, State: in.State, Time: in.Counted, Pool: in.Asset, Amount: in.Amount,
 		Confirmations: in.Confirmations, Required: in.Required, Shortfall: in.Shortfall, Reason: in.Reason, Inflow: in.ID, Outflow: in.Sweep, TxID: txid,
@@ -97,6 +98,8 @@ func (v view) inflowActivity(f ledger.Inflow) client.Activity {
 	case in.Shortfall != nil && in.Shortfall.TopUp:
 		x.Status = actionRequired // nothing carries it to the account before more arrives
 		x.Detail = topUp
+	case f.State == ledger.InflowSuspense && x.Status == actionRequired && v.TooSmallToClaim(f.Account, f.Asset):
+		x.Detail = tooSmallToClaim
 	case f.State == ledger.InflowSuspense && x.Status == actionRequired:
 		x.Detail = "claim it: " + advice[ledger.Code(in.Reason)]
 	case f.MergedInto != "":
@@ -163,6 +166,9 @@ func (v view) seenActivity(x Sighting) client.Activity {
 		out.Kind = purposeWord(w.Purpose)
 	}
 	switch out.Shortfall = x.Shortfall; {
+	case x.Token != "":
+		out.ID, out.Time = out.ID+":"+x.Address+":"+x.Token, cmp.Or(x.FirstSeen, out.Time) // one transaction can bring several tokens
+		out.Status, out.Detail = failed, "it will never count: "+x.Ignored+". Coffer cannot return unlisted tokens"
 	case x.Ignored != "":
 		out.Detail = "it will never count: " + x.Ignored
 	case x.Shortfall != nil:
@@ -216,7 +222,7 @@ func (v view) toldActivity(r history.Record, e history.Entry) (client.Activity, 
 			return x, false
 		}
 		in, _ := v.rememberedInflow([]history.Record{r}, e.Inflow) // pruned: final long ago
-		txid, _, _ := strings.Cut(e.Inflow, ":")
+		txid := ledger.DepositTransaction(e.Inflow)
 		x.ID, x.Kind, x.State, x.Reason, x.Inflow, x.TxID = "inflow:"+e.Inflow, in.Purpose, in.State, in.Reason, e.Inflow, txid
 	default:
 		return x, false

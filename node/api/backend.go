@@ -58,6 +58,9 @@ type Backend interface {
 	// not yet counted, and what it ignores.
 	Sightings(account ledger.AccountID) []Sighting
 
+	// SightingsOf are the sightings of one transaction or deposit id, at any deposit address.
+	SightingsOf(id string) []Sighting
+
 	// PaidTo is whom a transaction paid ether, and in which block, as this node's own
 	// endpoint has it; "" where it knows none such.
 	PaidTo(ctx context.Context, txid string) (to string, height uint64, err error)

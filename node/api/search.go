@@ -18,7 +18,7 @@ import (
 )
 
 // maxFinds bounds an answer, and what is read for it: every lookup below is by
-// key, none walks a table.
+// key, or reads a small bounded list.
 const maxFinds = 16
 
 func (s *server) searches(api huma.API) {
@@ -27,12 +27,12 @@ func (s *server) searches(api huma.API) {
 
 type searchInput struct {
 	ReadInput
-	Q string `query:"q" required:"true" minLength:"1" maxLength:"200" doc:"address, CAIP-10, txid, text hash, account, outflow number or member name"`
+	Q string `query:"q" required:"true" minLength:"1" maxLength:"512" doc:"address, CAIP-10, txid, Solana signature, ICP block index, explorer URL, text hash, account, outflow number or member name"`
 }
 
 func (s *server) search(ctx context.Context, v view, in *searchInput) (*client.Finds, error) {
 	out := &client.Finds{Finds: []client.Find{}}
-	q := typed.Clean(in.Q)
+	q := typed.Reference(in.Q)
 	add := func(f client.Find) {
 		if len(out.Finds) < maxFinds && !slices.Contains(out.Finds, f) {
 			out.Finds = append(out.Finds, f)
@@ -61,8 +61,8 @@ func (s *server) search(ctx context.Context, v view, in *searchInput) (*client.F
 		}
 	}
 	v.findAddress(q, add)
-	for _, name := range typed.Names(q) {
-		if err := s.findHash(v, name, add); err != nil {
+	for _, name := range v.spellings(q) {
+		if err := s.findHash(v, name, add); err != nil && len(out.Finds) == 0 { // what was found without the history stands
 			return out, err
 		}
 	}
@@ -72,6 +72,18 @@ func (s *server) search(ctx context.Context, v view, in *searchInput) (*client.F
 		}
 	}
 	return out, nil
+}
+
+// spellings are the ids under which a transaction or deposit that a user typed may be known.
+func (v view) spellings(q string) []string {
+	var tokens []string
+	for _, a := range v.Assets {
+		tokens = append(tokens, a.Token)
+	}
+	if index, deposits, ok := typed.Block(q, tokens...); ok {
+		return append(deposits, index)
+	}
+	return typed.Names(q)
 }
 
 // findAddress: one of ours, or a wallet that controls an account.
@@ -108,52 +120,90 @@ func (s *server) findHash(v view, q string, add func(client.Find)) error {
 		add(client.Find{Kind: "inflow", ID: q, Account: in.Account, Chain: in.Chain})
 		return nil
 	}
-	if strings.ContainsAny(q, ":@") { // a deposit that the ledger has forgotten
-		rs, err := s.history.Find(history.ByInflow(q), 0, 1)
-		if err != nil {
-			return s.noHistory(err)
-		}
-		for _, r := range rs {
-			for _, e := range r.Entries {
-				if e.Inflow == q {
-					add(client.Find{Kind: "inflow", ID: q, Account: e.Event.Account})
-				}
-			}
-		}
-		return nil
-	}
 	raw, err := hex.DecodeString(strings.TrimPrefix(q, "0x"))
-	if err != nil || len(raw) != len(ledger.Hash{}) {
+	hash := err == nil && len(raw) == len(ledger.Hash{})
+	if hash {
+		s.findRequest(ledger.Hash(raw), add)
+	}
+	_, _, block := typed.Block(q)
+	key := history.ByTx(q)
+	switch {
+	case strings.ContainsAny(q, ":@/"): // a deposit that the ledger has forgotten
+		key = history.ByInflow(q)
+	case hash || block || typed.IsSolanaSignature(q):
+		v.findDeposits(q, add)
+		s.findSent(v, q, add)
+	default:
 		return nil
 	}
-	if r, ok := s.history.Request(ledger.Hash(raw)); ok {
-		add(client.Find{Kind: "request", ID: hexOf(raw), Account: r.Account})
-	} else if w, ok := s.posted.find(ledger.Hash(raw)); ok {
-		add(client.Find{Kind: "request", ID: hexOf(raw), Account: w.account})
-	}
-	n := 0
-	for id, in := range v.Inflows.From(q + ":") {
-		if n++; !strings.HasPrefix(id, q+":") || n > maxFinds {
-			break
-		}
-		add(client.Find{Kind: "inflow", ID: id, Account: in.Account, Chain: in.Chain})
-	}
-	rs, err := s.history.Find(history.ByTx(q), 0, maxFinds)
+	rs, err := s.history.Find(key, 0, maxFinds)
 	if err != nil {
 		return s.noHistory(err)
 	}
 	for _, r := range rs {
 		for _, e := range r.Entries {
 			switch {
-			case e.TxID == q:
+			case e.TxID == q && e.Event.Outflow != 0:
 				add(client.Find{Kind: "outflow", ID: strconv.FormatUint(e.Event.Outflow, 10), Account: e.Event.Account})
-			case strings.HasPrefix(e.Inflow, q+":"):
-				in, _ := v.Inflows.Get(e.Inflow)
-				add(client.Find{Kind: "inflow", ID: e.Inflow, Account: e.Event.Account, Chain: in.Chain})
+			case e.Inflow == q || ledger.DepositTransaction(e.Inflow) == q:
+				a, _ := v.Asset(e.Event.Asset)
+				add(client.Find{Kind: "inflow", ID: e.Inflow, Account: e.Event.Account, Chain: a.Chain})
 			}
 		}
 	}
+	s.findSighted(v, q, add)
 	return nil
+}
+
+func (s *server) findRequest(id ledger.Hash, add func(client.Find)) {
+	if r, ok := s.history.Request(id); ok {
+		add(client.Find{Kind: "request", ID: hexOf(id[:]), Account: r.Account})
+	} else if w, ok := s.posted.find(id); ok {
+		add(client.Find{Kind: "request", ID: hexOf(id[:]), Account: w.account})
+	}
+}
+
+// findDeposits finds the deposits of a transaction that the ledger still keeps.
+func (v view) findDeposits(txid string, add func(client.Find)) {
+	for _, prefix := range []string{txid + ":", txid + "/"} {
+		n := 0
+		for id, in := range v.Inflows.From(prefix) {
+			if n++; !strings.HasPrefix(id, prefix) || n > maxFinds {
+				break
+			}
+			add(client.Find{Kind: "inflow", ID: id, Account: in.Account, Chain: in.Chain})
+		}
+	}
+}
+
+// findSent finds payouts by a transaction that this node broadcast. A wallet shows it before it
+// is final, which is when the ledger learns its id. Only open batches are read.
+func (s *server) findSent(v view, txid string, add func(client.Find)) {
+	for id := range v.Live.All() {
+		if !slices.ContainsFunc(s.b.Sent(id), func(t client.SentTransaction) bool { return t.TxID == txid }) {
+			continue
+		}
+		b, _ := v.Batches.Get(id)
+		for _, n := range b.Outflows {
+			o, _ := v.Outflows.Get(n)
+			add(client.Find{Kind: "outflow", ID: strconv.FormatUint(n, 10), Account: o.Account})
+		}
+	}
+}
+
+// findSighted finds what only this node saw: deposits that are not counted yet, and transfers
+// that never will be.
+func (s *server) findSighted(v view, q string, add func(client.Find)) {
+	for _, x := range s.b.SightingsOf(q) {
+		w, ok := v.WatchedAt(x.Chain, x.Address)
+		switch {
+		case !ok || w.Account == "":
+		case x.Ignored != "":
+			add(client.Find{Kind: "ignored", ID: x.TxID, Account: w.Account, Chain: x.Chain, Detail: x.Ignored})
+		default:
+			add(client.Find{Kind: "inflow", ID: x.TxID, Account: w.Account, Chain: x.Chain})
+		}
+	}
 }
 
 // findEther: a deposit of ether by its transaction. The ledger knows such deposits by the

@@ -57,7 +57,7 @@ func TestSearchFindsWhatPeopleHaveAtHand(t *testing.T) {
 			t.Errorf("%s: %+v %v", q, f, err)
 		}
 	}
-	status, h, p := w.get("/v1/search?q=" + strings.Repeat("a", 201))
+	status, h, p := w.get("/v1/search?q=" + strings.Repeat("a", 513))
 	w.problem(status, h, p, 400, "MALFORMED")
 }
 

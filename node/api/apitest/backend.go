@@ -115,6 +115,20 @@ func (c *Cluster) Sightings(account ledger.AccountID) []api.Sighting {
 	return c.seen[account]
 }
 
+// SightingsOf searches what Note was given.
+func (c *Cluster) SightingsOf(id string) (out []api.Sighting) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, seen := range c.seen {
+		for _, x := range seen {
+			if x.TxID == id || ledger.DepositTransaction(x.TxID) == id {
+				out = append(out, x)
+			}
+		}
+	}
+	return out
+}
+
 // PaidTo is what Pay said.
 func (c *Cluster) PaidTo(_ context.Context, txid string) (string, uint64, error) {
 	c.mu.Lock()

@@ -77,11 +77,12 @@ type Finds struct {
 
 // Find is one thing that a query stands for.
 type Find struct {
-	Kind    string `json:"kind" enum:"account,address,wallet,inflow,outflow,request,member,liquidation"`
+	Kind    string `json:"kind" enum:"account,address,wallet,inflow,outflow,request,member,liquidation,ignored" doc:"ignored: a transaction that reached a deposit address and is never credited"`
 	ID      string `json:"id"`
 	Account string `json:"account,omitempty" doc:"whose it is; absent: the cluster's own"`
 	Chain   string `json:"chain,omitempty"`
 	Purpose string `json:"purpose,omitempty"`
+	Detail  string `json:"detail,omitempty" doc:"why an ignored transaction is not credited"`
 }
 
 // Probe answers healthz and readyz.

@@ -27,7 +27,7 @@ async function find(e: Event) {
   try {
     const { finds } = await read(c, '/v1/search', { q })
     const first = finds[0]
-    const account = first?.kind === 'account' || first?.kind === 'wallet' ? first.id : first?.account
+    const account = first?.kind === 'account' ? first.id : first?.account
     answer = ''
     if (first?.kind === 'outflow') location.hash = `#/payout/${first.id}`
     else if (account) location.hash = `#/account/${account}`
