@@ -27,6 +27,7 @@ const observeEvery = 500 * time.Millisecond
 type observer struct {
 	*member
 	scales scales
+	strays strays
 
 	mu      sync.Mutex
 	seen    map[string]chains.Observations
@@ -90,6 +91,9 @@ func (n *observer) follow(ctx context.Context, name string) {
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		n.log.Warn("follower begins anew", slog.String("chain", name), slog.Any("err", err))
 	}
+	if err := n.strays.open(filepath.Join(n.cfg.Dir, straysFile)); err != nil {
+		n.log.Warn("record of unlisted tokens starts empty", slog.Any("err", err))
+	}
 	var saved time.Time
 	var again bool       // blocks are being read again
 	var untold time.Time // when a balance was last not told
@@ -100,6 +104,9 @@ func (n *observer) follow(ctx context.Context, name string) {
 	var asked uint64             // ledger time of the newest transaction that was estimated
 	save := func() {
 		saved = time.Now()
+		if err := n.strays.save(); err != nil { // before the cursor passes their blocks
+			n.log.Warn("record of unlisted tokens not saved", slog.Any("err", err))
+		}
 		if err := writeFile(file, cursor); err != nil {
 			n.log.Warn("follower's place not saved", slog.String("chain", name), slog.Any("err", err))
 		}
@@ -231,6 +238,7 @@ func (n *observer) noteChain(name string, height uint64, o chains.Observations, 
 	}
 	n.status[name] = st
 	n.seen[name], n.seenAt[name] = o, height
+	n.strays.note(name, o.Ignored, time.Now())
 	for _, i := range o.Ignored {
 		if key := i.TxID + i.Address; !n.ignored[key] && len(n.ignored) < maxIgnored {
 			n.ignored[key] = true
@@ -330,12 +338,12 @@ func (n *observer) sightings(account ledger.AccountID) []api.Sighting {
 			}
 		}
 		for _, i := range o.Ignored {
-			if ours[c.Name+"/"+i.Address] {
+			if _, recorded := i.Token(); !recorded && ours[c.Name+"/"+i.Address] {
 				out = append(out, api.Sighting{Chain: c.Name, Address: i.Address, TxID: i.TxID, Ignored: i.Reason})
 			}
 		}
 	}
-	return out
+	return append(out, n.strays.at(ours)...)
 }
 
 // sighting is a deposit as this node saw it. The fact of a native one names all that its

@@ -193,6 +193,7 @@ address repay debt; neither needs a signed request. For ICP it prints the accoun
 		if err != nil {
 			return err
 		}
+		s.warnDeposit(asset, purpose)
 		if at.ICRC1 != "" && !s.json { // apart, so that a script gets one address
 			fmt.Fprintf(s.cmd.ErrOrStderr(), "for wallets that ask for a principal: %s\n", at.ICRC1)
 		}
@@ -308,7 +309,9 @@ func healthRows(p *printer, h client.Health) {
 		if x.LiquidationPrice != "" {
 			p.row("  "+x.Pool+" liquidation price", usd(x.LiquidationPrice))
 		}
-		if x.Suspense != nil {
+		if x.Suspense != nil && x.Suspense.TooSmall {
+			show("too small to claim ("+x.Suspense.Reason+")", x.Suspense.Amount)
+		} else if x.Suspense != nil {
 			show("to claim ("+x.Suspense.Reason+")", x.Suspense.Amount)
 		}
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -26,14 +27,14 @@ accepted, a deposit or payout with what it waits for.`,
 		Example: "  coffer explain 4711\n  coffer explain outflow 17\n  coffer explain 3b1f0c52d1e14c0f5f7a0f6bb5d2f7f3c0a1b2c3d4e5f60718293a4b5c6d7e8f --json",
 		Args:    args(oneReference),
 	}, func(ctx context.Context, s *session, c *client.Client, a []string) error {
-		a[0] = strings.Join(a, " ")
+		a[0] = typed.Reference(strings.Join(a, " "))
 		id, err := typed.Number(a[0], "liquidation")
 		if _, hash := typed.Hex(a[0], sha256.Size); err != nil || hash == nil {
 			return s.explainNamed(ctx, c, a[0], account)
 		}
 		x, err := c.Explain(ctx, id)
 		if err != nil {
-			return err
+			return s.explainBlock(ctx, c, id, account, err)
 		}
 		if err := s.show(x, func(p *printer) { explainRows(p, x) }); err != nil || x.Agrees {
 			return err
@@ -59,8 +60,8 @@ func (s *session) explainNamed(ctx context.Context, c *client.Client, name, acco
 	if len(f.Finds) > 0 {
 		x := f.Finds[0]
 		switch x.Kind {
-		case "inflow":
-			return s.inflowWhy(ctx, c, x.ID, account)
+		case "inflow", "ignored":
+			return s.inflowWhy(ctx, c, x.ID, cmp.Or(account, x.Account))
 		case "outflow":
 			id, err := typed.Number(x.ID, "outflow")
 			if err != nil {
@@ -75,6 +76,9 @@ func (s *session) explainNamed(ctx context.Context, c *client.Client, name, acco
 	}
 	if unknown != nil {
 		return fmt.Errorf("%w; nor is it the transaction of a deposit or payout%s", unknown, unknownHint(name))
+	}
+	if namesTransaction(name) {
+		return fmt.Errorf("%s: this node knows no deposit or payout with this transaction%s", name, unknownHint(name))
 	}
 	return usagef("explain %s: want a liquidation's number, the 64 hex digits of a request, or the transaction of a deposit or payout", typed.Shown(name))
 }
@@ -239,7 +243,7 @@ func shortRows(p *printer, x *client.Short, amount func(string) string) {
 		return
 	}
 	if !x.TopUp {
-		p.row("minimum", amount(x.Minimum)+" in one deposit: small ones do not add up, so claim this one")
+		p.row("minimum", amount(x.Minimum)+" in one deposit: small ones do not add up")
 		return
 	}
 	p.row("missing", fmt.Sprintf("%s to the minimum of %s: send it to the same address, and all of it counts", amount(x.Missing), amount(x.Minimum)))

@@ -225,6 +225,9 @@ func (b *bot) learn(ctx context.Context) error {
 		if to[asset.ID], err = payTo("--withdraw-to "+x, addr, asset, ""); err != nil {
 			return err
 		}
+		if err := b.checkPayee(b.Client, to[asset.ID]); err != nil {
+			return err
+		}
 	}
 	b.WithdrawTo, b.assets = to, assets
 	return nil

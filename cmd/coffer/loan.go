@@ -100,6 +100,8 @@ to that address by itself, and an overpayment goes to --overpayment-to. With
 		if out.Repay, err = c.DepositAddress(ctx, r.Account, asset, client.Repay); err != nil {
 			return err
 		}
+		s.warnDeposit(collateral, "collateral")
+		s.warnDeposit(asset, "repayment")
 		err = s.show(out, func(p *printer) {
 			p.row("account", out.Account)
 			p.row("send collateral to", out.Supply.Pay())

@@ -155,6 +155,7 @@ Environment: COFFER_API is the default of --api, COFFER_WALLET of --file.`,
 	group("Try and measure", newTestnetCmd(), newBenchCmd(), newChaosCmd())
 	root.AddCommand(newVersionCmd())
 	secondsToo(root)
+	addPayeeFlags(root, root)
 	return root
 }
 

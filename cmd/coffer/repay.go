@@ -62,6 +62,7 @@ the account supplies itself: coffer repay-from-supply.`,
 			return err
 		}
 		defer s.showAfterRepayment(acc)
+		s.warnDeposit(asset, client.Repay)
 		return s.show(out, func(p *printer) {
 			p.row("owed now", human(out.Owed, asset.Decimals, asset.Symbol))
 			p.row("send", human(out.Send, asset.Decimals, asset.Symbol)+meant)

@@ -153,7 +153,7 @@ var advice = map[ledger.Code]string{
 	ledger.FeeTooHigh:          "the fee quote is above Max fee: see the pool's suggested one and sign again",
 	ledger.OutflowCap:          "too much is on its way out: wait for open outflows, or ask for less; if the asset's queue is full, only a payout larger than the smallest in it is accepted",
 	ledger.Limit:               "the ledger is at a stated limit: send the same text again later",
-	ledger.DestinationRefused:  "coins cannot be sent there: wrong network, not canonical, one of our own, or refused lately",
+	ledger.DestinationRefused:  "coins cannot be sent there: wrong network, not canonical, an address that nobody controls, one of our own, or refused lately",
 	ledger.DestinationNotList:  "the account pays listed addresses only",
 	ledger.BadParam:            "the parameters contradict each other, are out of bounds, or change nothing",
 	ledger.Timelock:            "it is too early: a change waits for its delay, and a bond until 90 days after its member lost the seat",
@@ -168,6 +168,8 @@ var advice = map[ledger.Code]string{
 	ledger.NotTriggered:    "the borrower's health factor is not below the trigger of the standing offer",
 	ledger.PriceLimit:      "the oracle price less the discount is below the offer's minimum price",
 	ledger.LowersHealth:    "selling this collateral at the discount would lower the borrower's health factor",
+
+	doubtfulPayee: "perhaps nobody controls this address: check it, and give your explicit consent if you are sure",
 
 	noLeader:           "no node orders commands at the moment: send the same text again, here or elsewhere",
 	timeout:            "not reached in time: ask again, here or elsewhere",
@@ -191,6 +193,8 @@ func statusOf(c ledger.Code) int {
 		return http.StatusServiceUnavailable
 	case unknownRequest, unknownInflow, unknownLiquidation, unknownCertificate, unknownProof, unknownPath:
 		return http.StatusNotFound
+	case doubtfulPayee:
+		return http.StatusUnprocessableEntity
 	}
 	return http.StatusInternalServerError
 }

@@ -87,6 +87,9 @@ func (s *server) postRequest(ctx context.Context, in *postInput) (*postReply, er
 	if why := v.Shield(r); why != "" {
 		return nil, s.withID(s.shielded(v, why), id)
 	}
+	if err := s.checkPayees(v, r, in.Body.AllowDoubtfulPayee); err != nil {
+		return nil, err
+	}
 	// Counted behind the signature: before it, anybody could use up another's.
 	if hasLimits(ctx) {
 		if after, ok := s.byAccount.take(account, time.Now()); !ok {
@@ -498,10 +501,10 @@ func (s *server) renderRequest(ctx context.Context, in *renderInput) (*reply[cli
 	if err != nil { // the text is well-formed, and coins may not go where it says
 		return nil, s.problem(ledger.DestinationRefused, err.Error())
 	}
-	if _, refused := v.Preview(q); refused.Code == ledger.DestinationRefused {
+	if _, refused := v.preview(q); refused.Code == ledger.DestinationRefused {
 		return nil, s.refusal(v, q, refused, "")
 	}
-	out := client.Text{Text: text, ID: q.ID.String()}
+	out := client.Text{Text: text, ID: q.ID.String(), PayeeWarnings: client.WarningsOf(c)}
 	if c.Action == address.ActionOpenAccount {
 		out.Notice = longerTexts
 		if address.SchemeFits(address.SchemeICEd25519, signer.Namespace) {
@@ -563,12 +566,12 @@ func (s *server) previewRequest(ctx context.Context, in *previewInput) (*reply[c
 	if c.Command == nil {
 		return nil, s.problem(ledger.Malformed, "render it again: "+err.Error())
 	}
-	state, refused := v.Preview(c)
+	state, refused := v.preview(c)
 	if v.Shield(c) != "" {
 		state, refused = v.State, ledger.RefusalRecord{Code: ledger.NotAllowed}
 	}
 	after, code := view{state}, refused.Code
-	out := client.Preview{Code: string(code), Limit: refused.Limit, Found: refused.Found}
+	out := client.Preview{Code: string(code), Limit: refused.Limit, Found: refused.Found, PayeeWarnings: client.WarningsOf(c.Command)}
 	out.AsOf = v.Height
 	account := accountID(c.Command)
 	if acc, ok := v.account(account); ok {
@@ -695,7 +698,7 @@ func (v view) because(c *address.Command, x ledger.RefusalRecord) string {
 	if slices.ContainsFunc(acc.Refused, func(r ledger.Refused) bool { return r.To == to.Address }) {
 		return to.Address + " sent a payout back within the last day: name another address"
 	}
-	return ""
+	return v.lostPayee(c)
 }
 
 // ours says what an address is that the cluster itself has to do with.

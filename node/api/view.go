@@ -145,7 +145,7 @@ func (v view) position(id ledger.AccountID, at ledger.PositionView) client.Posit
 		p.SupplyAPY, p.BorrowAPY = m.SupplyAPY.String(), m.BorrowAPY.String()
 	}
 	if s, ok := v.Suspense.Get(id + "/" + at.Pool); ok && !s.Amount.IsZero() {
-		p.Suspense = &client.Claims{Amount: s.Amount.String(), Reason: s.Reason}
+		p.Suspense = &client.Claims{Amount: s.Amount.String(), Reason: s.Reason, TooSmall: v.TooSmallToClaim(id, at.Pool)}
 	}
 	return p
 }

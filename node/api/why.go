@@ -423,6 +423,10 @@ func (s *server) inflowWaits(ctx context.Context, v view, in *inflowInput) (*cli
 		if out.Detail = "it was in suspense, and is claimed"; !v.suspended(f.f) {
 			break
 		}
+		if v.TooSmallToClaim(f.Account, f.Asset) {
+			out.Detail = tooSmallToClaim
+			break
+		}
 		out.Detail = "it is in suspense and can be claimed; it could not be credited: " + advice[ledger.Code(f.Reason)]
 		wait("claim", f.Reason, "a Claim of "+f.Asset)
 	case ledger.InflowSmall:

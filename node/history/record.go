@@ -184,8 +184,7 @@ func (r Record) keys() []Key {
 		}
 		if e.Inflow != "" {
 			add(ByInflow(e.Inflow))
-			txid, _, _ := strings.Cut(e.Inflow, ":")
-			add(ByTx(txid))
+			add(ByTx(ledger.DepositTransaction(e.Inflow)))
 		}
 		if e.TxID != "" {
 			add(ByTx(e.TxID))

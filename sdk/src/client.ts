@@ -6,6 +6,7 @@ import type { components, paths } from './api.js'
 import { decode, field, list, number, text } from './cbor.js'
 import { type Code, CofferError, wordsOf } from './codes.js'
 import { type Asset, inCoins } from './coins.js'
+import { linkedAddress } from './link.js'
 import { type Action, accountId, type Command, type Fields, type Grammar, loanId, render, textId } from './text.js'
 import { type Turn, Turns } from './turns.js'
 
@@ -416,7 +417,9 @@ async function completed(c: Coffer, asked: Record<string, unknown>, owner: strin
     wallet: undefined,
   }
   for (const [field, pool] of Object.entries(pays)) {
-    if (typeof asked[field] === 'string') out[field] = payee(asked[field], chainOf(pool))
+    if (typeof asked[field] !== 'string') continue
+    const [chain, amount] = [chainOf(pool), field === 'to' ? (asked.amount as string | undefined) : undefined]
+    out[field] = payee(linkedAddress(asked[field], c.assets[String(pool)], amount), chain)
   }
   const action = asked.action as Action
   const pool = String(action === 'Liquidate' ? asked.collateralPool : asked.pool)
@@ -543,13 +546,17 @@ export function pause(ms: number, signal?: AbortSignal): Promise<void> {
 /**
  * Posts a signed text until it is known what became of it. It counts once, however often and wherever it is posted: after an
  * error with `retryable`, or after a reload, call it again with the same text and signature. A refusal is a CofferError.
+ *
+ * If the preview has a `payeeDoubt`, show it to the user, and pass `allowDoubtfulPayee` only if they consent. Without it, nodes
+ * refuse the request with DESTINATION_DOUBTFUL.
  */
 export async function submit(
   c: Coffer,
   prepared: Pick<Prepared, 'text'>,
-  signed: Signed,
-  options: { signal?: AbortSignal; patience?: number } = {},
+  signature: Signed,
+  options: { signal?: AbortSignal; patience?: number; allowDoubtfulPayee?: boolean } = {},
 ): Promise<Schemas['Request']> {
+  const signed = { ...signature, ...(options.allowDoubtfulPayee && { allowDoubtfulPayee: true }) } // kept for a later retry too
   const { text } = prepared
   const id = textId(text)
   const turn = c.link.turns.of(id)

@@ -9,7 +9,7 @@ test('amounts are read as people write them, and refused with their cause', () =
     ['4000.5', ' 0.000001', '12', '007.10'].map(s => toUnits(s, 6)),
     [4000500000n, 1n, 12000000n, 7100000n],
   )
-  for (const bad of ['', '.', '1.', '.5', '1,5', '1e3', '-1', '0x10', '1 000', 'max', '1'.repeat(50)])
+  for (const bad of ['', '.', '1..', '.5', '1,5', '1e3', '-1', '0x10', '1 000', 'max', '1'.repeat(50)])
     assert.throws(() => toUnits(bad, 6), /write it like/, bad)
   assert.throws(() => toUnits('0.0000001', 6), /7 decimals, and at most 6/)
   assert.deepEqual(

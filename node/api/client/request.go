@@ -154,7 +154,7 @@ func (c *Client) destination(ctx context.Context, to, pool, units string) (addre
 	a := assets[pool]
 	p, err := typed.ReadPayee(to, a.CAIP2)
 	if err == nil {
-		err = p.Fits(units, a.Token == "", a.Decimals, a.Symbol)
+		err = p.FitsAsset(units, a.Token, a.Decimals, a.Symbol)
 	}
 	if err == nil {
 		return p.CAIP10, nil
@@ -324,8 +324,12 @@ func (c *Client) SubmitCosigned(ctx context.Context, s, co Signer, a Action) (*R
 // Sign has the wallets sign a, for SubmitText. Keep what it returns until the result is
 // known: only the same text counts once.
 func (c *Client) Sign(s, co Signer, a Action) (Submission, error) {
+	consent, err := c.consent(&a.Command)
+	if err != nil {
+		return Submission{}, err
+	}
 	signed, err := sign(s, a)
-	out := Submission{Text: a.Text, Signed: signed}
+	out := Submission{Text: a.Text, Signed: signed, AllowDoubtfulPayee: consent}
 	if err != nil || co == nil {
 		return out, err
 	}

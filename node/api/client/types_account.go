@@ -51,6 +51,8 @@ type Position struct {
 type Claims struct {
 	Amount string `json:"amount"`
 	Reason string `json:"reason" doc:"why it could not be credited"`
+
+	TooSmall bool `json:"tooSmall,omitempty" doc:"a claim would be refused: too little would be left after the current network fee"`
 }
 
 // Address is one of ours with what a client needs to derive it itself.
@@ -202,6 +204,8 @@ type Sighting struct {
 	Required      uint64 `json:"requiredConfirmations"`
 	Ignored       string `json:"ignored,omitempty" doc:"why it will never count"`
 	Shortfall     *Short `json:"shortfall,omitempty" doc:"what is missing before it counts: send that to the same address"`
+
+	FirstSeen time.Time `json:"firstSeen,omitzero" doc:"when this node recorded the transfer of an unlisted token"`
 }
 
 // Inflows is a page of them, newest first.

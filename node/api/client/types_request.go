@@ -7,6 +7,8 @@ type Submission struct {
 	Text string `json:"text" doc:"the request, exactly as the wallet showed it"`
 	Signed
 	CoSignature *Signed `json:"coSignature,omitempty" doc:"the new wallet's signature over the same text, by a scheme of its own (Link wallet)"`
+
+	AllowDoubtfulPayee bool `json:"allowDoubtfulPayee,omitempty" doc:"the user has read the payeeDoubt of the preview and consents to this payee"`
 }
 
 // Signed is one wallet's signature.
@@ -68,6 +70,7 @@ type RenderRequest struct {
 // Text is a rendered request.
 type Text struct {
 	Meta
+	PayeeWarnings
 	Text      string `json:"text"`
 	ID        string `json:"id"`
 	TypedData string `json:"typedData,omitempty" doc:"the same command for eth_signTypedData_v4, as JSON text"`
@@ -82,6 +85,7 @@ type PreviewRequest struct {
 // Preview is what a text would do now, signature, nonce and expiry aside.
 type Preview struct {
 	Meta
+	PayeeWarnings
 	Code  string `json:"code"`
 	Limit string `json:"limit,omitempty"`
 	Found string `json:"found,omitempty"`

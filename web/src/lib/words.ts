@@ -162,6 +162,7 @@ const statuses: Record<string, string> = {
 }
 
 function deposit(a: Schemas['Activity'], coin: { symbol: string; decimals: number }): string {
+  if (a.state === 'SEEN' && a.status === 'failed') return `Not credited. ${sentence(a.detail ?? '')}`
   if (a.shortfall) {
     const missing = coins(a.shortfall.missing ?? '0', coin, 'up')
     return a.shortfall.topUp

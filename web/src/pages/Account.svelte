@@ -144,7 +144,9 @@ function repayFromSupply(pool: string) {
                   </td>
                   <td class="n">
                     {#if own}
-                      {#if p.suspense}
+                      {#if p.suspense?.tooSmall}
+                        <small>{coins(p.suspense.amount, p)} is too small to claim</small>
+                      {:else if p.suspense}
                         <button type="button" onclick={() => (doing = { what: 'Claim', pool: p.pool })}>Claim</button>
                       {/if}
                       {#if Number(p.supplied) > 0}

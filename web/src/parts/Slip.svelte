@@ -7,6 +7,7 @@ import { coins } from '../lib/format.ts'
 import { send, testnet } from '../lib/testnet.svelte.ts'
 import { chainName, failure } from '../lib/words.ts'
 import Copy from './Copy.svelte'
+import DepositWarning from './DepositWarning.svelte'
 import Qr from './Qr.svelte'
 
 const {
@@ -76,12 +77,6 @@ async function faucet(address: string) {
   busy = false
 }
 
-const others: Record<string, string> = {
-  eth: 'Sent over BNB Chain or Arbitrum, it is lost.',
-  btc: 'Sent wrapped, on another chain, it is lost.',
-  sol: 'No memo is needed.',
-  icp: 'No memo is needed.',
-}
 const groups = (address: string) =>
   address.startsWith('0x') ? ['0x', ...(address.slice(2).match(/.{1,4}/g) ?? [])] : (address.match(/.{1,4}/g) ?? [])
 </script>
@@ -129,7 +124,7 @@ const groups = (address: string) =>
       {#if fee && Number(fee) > 0}
         A network fee of about {coins(fee, asset, 'up')} is deducted.
       {/if}
-      {asset.symbol} on {chainName(asset.chain)} only. {others[asset.chain] ?? ''}
+      <DepositWarning {asset} />
       {#if !net.pinned}
         This page was served by a node. Where real coins are at stake, compare the address at another operator’s.
       {/if}
