@@ -50,7 +50,7 @@ func (c *Command) Payees() []CAIP10 {
 	if c.Action == ActionRemovePayoutAddress {
 		return nil
 	}
-	return slices.DeleteFunc([]CAIP10{c.To, c.RefundTo, c.AutoWithdrawTo}, func(a CAIP10) bool { return a == CAIP10{} })
+	return slices.DeleteFunc([]CAIP10{c.To, c.RefundTo, c.OverpaymentTo, c.AutoWithdrawTo}, func(a CAIP10) bool { return a == CAIP10{} })
 }
 
 // SameOwner reports whether a payee is known to belong to the owner of another address. On the

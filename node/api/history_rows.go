@@ -114,11 +114,7 @@ func historyTxID(inflow string) string {
 	if strings.Contains(inflow, "@") {
 		return ""
 	}
-	if txid, account, ok := strings.Cut(inflow, "/"); ok && strings.Trim(account, "0123456789") != "" {
-		return txid
-	}
-	txid, _, _ := strings.Cut(inflow, ":")
-	return txid
+	return ledger.DepositTransaction(inflow)
 }
 
 // kindOf is what happened, in the words of clients.
