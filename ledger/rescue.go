@@ -55,14 +55,19 @@ func (s *State) heldFor(c *fixed.Calc, a Account, queued *queuedPayouts) map[str
 		outflow        uint64 // 0: not planned yet
 		address, asset string
 	}
+	var sweeps []sweep
 	carried := map[sweep]fixed.Int{}
 	for _, in := range s.Incoming(a.ID) {
 		if in.State == InflowSweeping || !in.Doubtful && in.Reverts == 0 {
 			key := sweep{in.Outflow, in.Address, in.Asset}
+			if _, known := carried[key]; !known {
+				sweeps = append(sweeps, key)
+			}
 			carried[key] = c.Add(carried[key], in.Amount)
 		}
 	}
-	for key, amount := range carried { // Sums do not depend on the order.
+	for _, key := range sweeps {
+		amount := carried[key]
 		fee, _ := s.DepositFee(key.address, key.asset) // Without a fee rate it is zero.
 		if o := s.Outflows.row(key.outflow); o != nil {
 			if fee = o.Charge; !o.Net.IsZero() {

@@ -107,9 +107,8 @@ func eventRows(r history.Step, account ledger.AccountID) []client.HistoryRow {
 	return rows
 }
 
-// historyTxID is the transaction of a deposit, without the output, log index or account that its id
-// adds. A deposit that is counted by its address's balance ("address@height") has none. The index
-// of a block ("ledger/index") keeps its ledger.
+// historyTxID is the transaction of a deposit, as a wallet shows it. A deposit that is counted by
+// its address's balance ("address@height") has none.
 func historyTxID(inflow string) string {
 	if strings.Contains(inflow, "@") {
 		return ""
