@@ -241,18 +241,3 @@ func (s *State) DepositFee(at, asset string) (fixed.Int, Code) {
 	}
 	return must(fixed.Add(cost.stays, cost.charge)), OK
 }
-
-// RepaymentToSend is what an account has to send to its repayment address so that at least net
-// is credited. It covers the deposit fee twice, because fees can double within ten minutes, and
-// it is never too small to be swept. What exceeds the debt is supplied.
-func (s *State) RepaymentToSend(id AccountID, asset string, net fixed.Int) fixed.Int {
-	a, _ := s.Asset(asset)
-	w, _ := s.AddressOf(id, a.Chain, PurposeRepay)
-	fee, _ := s.DepositFee(w.Address, asset) // without a fee rate the debt is all that can be named
-	least, _ := s.SweepLeast(w.Address, asset)
-	var c fixed.Calc
-	if send := c.Add(net, c.Add(fee, fee)); c.Err() == nil {
-		return send.Max(least)
-	}
-	return net
-}

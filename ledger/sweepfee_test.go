@@ -163,15 +163,14 @@ func TestSolanaFloatIsRepaidAndRefilled(t *testing.T) {
 }
 
 // The amount that is named for a full repayment ends the debt, also one below the sweep minimum.
-func TestRepaymentToSendEndsTheDebt(t *testing.T) {
+func TestQuotedRepaymentEndsTheDebt(t *testing.T) {
 	needsRules3(t)
 	for _, units := range []string{"2000000", "1000000000"} {
 		c, _, w := lent(t)
 		id := accountOf(c, w)
 		c.accepts(w, c.payout(address.ActionBorrow, "usdt.eth", units, payeeETH, "1000000"))
 		c.settle()
-		debt, _ := c.s.FullRepay(id, "usdt.eth", 3600)
-		c.deposit(id, "usdt.eth", PurposeRepay, c.s.RepaymentToSend(id, "usdt.eth", debt).String())
+		c.deposit(id, "usdt.eth", PurposeRepay, c.s.QuoteRepayment(id, "usdt.eth", nil).Send.String())
 		if owed := c.s.Accounts.at(id).position("usdt.eth").Debt; !owed.IsZero() {
 			t.Errorf("of %s, %s shares are still owed", units, owed)
 		}

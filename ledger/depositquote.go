@@ -1,0 +1,243 @@
+package ledger
+
+import "github.com/coffer-network/coffer/ledger/fixed"
+
+// This file computes how much a user has to send to a deposit address so that a given amount is
+// credited. It only reads the state, and it models the deposits of every rules version.
+
+const (
+	// quoteSeconds is how long the user has to send a quoted amount.
+	quoteSeconds = 3600
+	// feeHeadroom is the factor by which the cost of a sweep may rise or fall while a quote holds.
+	feeHeadroom = 2
+)
+
+// creditSeconds is the time that a quote allows between sending a deposit and its final credit:
+// twelve blocks on Bitcoin, and elsewhere two final Ethereum blocks, the deposit's and the sweep's.
+func creditSeconds(chain string) uint64 {
+	if chain == Bitcoin {
+		return 7200
+	}
+	return 2400
+}
+
+// Sighted is a transfer to one of an account's addresses that a node has seen and the ledger has
+// not counted yet.
+type Sighted struct {
+	Asset   string
+	Purpose Purpose
+	Amount  fixed.Int
+}
+
+// DepositQuote says how much to send, in one transfer, for a stated result. It holds for a transfer
+// that is sent by Until, unless the cost of a sweep changes by more than feeHeadroom. What is not
+// needed is credited. Amounts are in base units.
+type DepositQuote struct {
+	// Send is zero if nothing is needed, or if Incoming suffices at the current fees.
+	Send     fixed.Int
+	Incoming fixed.Int // sent already and not credited yet, before fees
+	Fee      fixed.Int // expected deduction from a transfer
+	Minimum  fixed.Int // smallest transfer that is credited
+	Until    uint64    // ledger time, ms
+
+	// Code is not OK if the quote cannot be relied on: the fee is unknown and left out, or the pool
+	// would not accept the deposit now.
+	Code Code
+}
+
+// depositGoal is what deposits have to add up to.
+type depositGoal struct {
+	net   fixed.Int // after fees
+	gross fixed.Int // before fees
+}
+
+// depositTerms describe how the ledger treats the deposits to one address.
+type depositTerms struct {
+	fee       fixed.Int // deducted once for each sweep
+	swept     fixed.Int // deposits wait at the address until they add up to this
+	least     fixed.Int // a smaller credit goes to suspense
+	eachAlone bool      // least applies to each deposit, not to the whole sweep
+}
+
+// depositTermsAt returns the terms of an address at the current fees, and the worst terms that a
+// quote allows for. The address "" stands for a new one.
+func (s *State) depositTermsAt(a AssetParam, at string, purpose Purpose) (now, worst depositTerms, code Code) {
+	var c fixed.Calc
+	if purpose != PurposeRepay {
+		now.least = s.leastSupply(a.ID)
+	}
+	if a.Chain == Bitcoin {
+		now.least, now.eachAlone = now.least.Max(fixed.New(s.Params.MinCoin)), true
+		return now, now, OK
+	}
+	now.eachAlone = s.Version < 3 && !a.isNative()
+	cost, code := s.expectedSweepCost(a, at)
+	if code == OK { // An earlier sweep may use up the gas that the address holds.
+		cost, code = s.sweepCostOf(a, Sender{Received: s.Senders.at(at).Received}, cost.gas, cost.fundingGas)
+	}
+	if code == OK {
+		now.swept, code = s.SweepLeast(at, a.ID)
+	}
+	if code != OK {
+		return now, now, code
+	}
+	if s.Version < 3 {
+		cost.charge = fixed.Int{}
+	}
+	headroom := fixed.New(feeHeadroom)
+	now.fee = c.Add(cost.stays, cost.charge)
+	worst = now
+	worst.fee, worst.swept = c.Mul(now.fee, headroom), c.Mul(now.swept.Max(cost.least), headroom)
+	if a.Chain == Ethereum && a.Token != "" { // A rise of fees can make a second gas transfer necessary.
+		worst.fee = c.Add(worst.fee, now.fee)
+	}
+	return now, worst, arith(&c)
+}
+
+// leastSupply is the smallest credit that a pool accepts. It must also be worth one share.
+func (s *State) leastSupply(pool string) fixed.Int {
+	p := s.Pools.at(pool)
+	var c fixed.Calc
+	return p.Param.MinSupply.Max(c.Add(c.DivFloor(p.SupplyIndex, fixed.Ray), fixed.New(1)))
+}
+
+// pendingDeposits are the deposits to one address that are not credited yet.
+type pendingDeposits struct {
+	sweeps  []pendingSweep
+	waiting []fixed.Int // attested; the next sweep carries them together
+	sighted []fixed.Int // each may get a sweep of its own
+	total   fixed.Int
+}
+
+type pendingSweep struct {
+	amounts []fixed.Int
+	fee     fixed.Int
+	refuels bool // the fee may still rise
+}
+
+func (s *State) pendingDeposits(id AccountID, a AssetParam, purpose Purpose, sighted []Sighted) (p pendingDeposits) {
+	sweeps := map[uint64]int{}
+	for _, in := range s.Incoming(id) {
+		if in.Asset != a.ID || in.Purpose != purpose || in.Doubtful || s.Version < 3 && in.Reverts > 0 {
+			continue
+		}
+		p.total = addCapped(p.total, in.Amount)
+		if in.State == InflowWaiting {
+			p.waiting = append(p.waiting, in.Amount)
+			continue
+		}
+		i, known := sweeps[in.Outflow]
+		if !known {
+			o := s.Outflows.at(in.Outflow)
+			sweep := pendingSweep{fee: o.Charge, refuels: !a.numbered() && o.State == Queued}
+			if a.numbered() {
+				sweep.fee = addCapped(o.Charge, subFloored(o.Gross, o.Net))
+			}
+			i, p.sweeps = len(p.sweeps), append(p.sweeps, sweep)
+			sweeps[in.Outflow] = i
+		}
+		p.sweeps[i].amounts = append(p.sweeps[i].amounts, in.Amount)
+	}
+	for _, x := range sighted {
+		if x.Asset == a.ID && x.Purpose == purpose {
+			p.sighted, p.total = append(p.sighted, x.Amount), addCapped(p.total, x.Amount)
+		}
+	}
+	return p
+}
+
+// credit returns what one sweep of these deposits adds to the account.
+func (t depositTerms) credit(amounts []fixed.Int, fee fixed.Int) depositGoal {
+	gross := t.counted(amounts, fee)
+	net := subFloored(gross, fee)
+	if net.Less(t.least) {
+		return depositGoal{}
+	}
+	return depositGoal{net: net, gross: gross}
+}
+
+// counted is the sum of the deposits, without those that are too small on their own.
+func (t depositTerms) counted(amounts []fixed.Int, fee fixed.Int) (sum fixed.Int) {
+	for _, amount := range amounts {
+		if !t.eachAlone || t.least.IsZero() || !subFloored(amount, fee).Less(t.least) {
+			sum = addCapped(sum, amount)
+		}
+	}
+	return sum
+}
+
+// outcome returns what the pending deposits add to the account without a further transfer, and
+// the part of them that stays at the address until one arrives.
+func (p pendingDeposits) outcome(t depositTerms) (credited depositGoal, stays fixed.Int) {
+	add := func(more depositGoal) {
+		credited = depositGoal{net: addCapped(credited.net, more.net), gross: addCapped(credited.gross, more.gross)}
+	}
+	for _, sweep := range p.sweeps {
+		if sweep.refuels {
+			sweep.fee = sweep.fee.Max(t.fee)
+		}
+		add(t.credit(sweep.amounts, sweep.fee))
+	}
+	var held []fixed.Int
+	var sum fixed.Int
+	arrive := func(amounts ...fixed.Int) {
+		for _, amount := range amounts {
+			held, sum = append(held, amount), addCapped(sum, amount)
+		}
+		if !sum.Less(t.swept) {
+			add(t.credit(held, t.fee))
+			held, sum = nil, fixed.Int{}
+		}
+	}
+	arrive(p.waiting...)
+	for _, amount := range p.sighted {
+		arrive(amount)
+	}
+	return credited, t.counted(held, t.fee)
+}
+
+// quoteDeposit returns what has to be sent to an account's address to reach a goal. The goal grows
+// with interest, so it is given for now and for the end of the quote.
+//
+// Whether the pending deposits suffice is judged without headroom. Otherwise a user who has just
+// sent a quoted amount would be asked for more as soon as fees rose or interest accrued.
+func (s *State) quoteDeposit(id AccountID, asset string, purpose Purpose, goalNow, goal depositGoal, sighted []Sighted) DepositQuote {
+	a, _ := s.Asset(asset)
+	var at Watch
+	if id != "" {
+		at, _ = s.AddressOf(id, a.Chain, purpose)
+	}
+	now, worst, code := s.depositTermsAt(a, at.Address, purpose)
+	pending := s.pendingDeposits(id, a, purpose, sighted)
+	q := DepositQuote{Incoming: pending.total, Fee: now.fee, Until: s.Millis + quoteSeconds*1000, Code: code}
+
+	earliest := worst // If fees fall, a waiting deposit is swept sooner, and pays a fee of its own.
+	earliest.swept = must(fixed.DivFloor(now.swept, fixed.New(feeHeadroom)))
+	credited, stays := pending.outcome(earliest)
+	least := worst.least
+	if purpose == PurposeRepay && pending.total != stays { // If those end the debt, this transfer is supplied.
+		least = least.Max(s.leastSupply(asset))
+	}
+	if least = addCapped(least.Max(fixed.New(1)), worst.fee); !worst.eachAlone {
+		least = subFloored(least, stays)
+	}
+	q.Minimum = least.Max(subFloored(worst.swept, stays))
+
+	if expected, _ := pending.outcome(now); !expected.net.Less(goalNow.net) && !expected.gross.Less(goalNow.gross) {
+		return q
+	}
+	net := subFloored(addCapped(goal.net, worst.fee), addCapped(credited.net, stays))
+	gross := subFloored(goal.gross, addCapped(credited.gross, stays))
+	q.Send = net.Max(gross).Max(q.Minimum)
+	return q
+}
+
+func addCapped(a, b fixed.Int) fixed.Int {
+	sum, err := fixed.Add(a, b)
+	if err != nil {
+		return fixed.Max
+	}
+	return sum
+}
+
+func subFloored(a, b fixed.Int) fixed.Int { return must(fixed.Sub(a, a.Min(b))) }
