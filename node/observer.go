@@ -369,9 +369,12 @@ func short(v *ledger.State, f ledger.InflowFact) *client.Short {
 	least, code := v.SweepLeast(f.Address, f.Asset)
 	before, _ := v.Senders.Get(f.Address)
 	var c fixed.Calc
-	found := c.Add(before.Unswept, c.Sub(f.Amount, before.Received))
+	more := c.Sub(f.Amount, before.Received)
+	found := c.Add(before.Unswept, more)
 	if code != ledger.OK || c.Err() != nil || !found.Less(least) {
 		return nil
 	}
-	return &client.Short{Minimum: least.String(), Found: found.String(), Missing: c.Sub(least, found).String(), TopUp: true}
+	w, _ := v.Watched.Get(f.Chain + "/" + f.Address)
+	sighted := []ledger.Sighted{{Asset: f.Asset, Purpose: w.Purpose, Amount: more}}
+	return api.TopUpShortfall(found, v.QuoteMinimumDeposit(w.Account, f.Asset, w.Purpose, sighted))
 }

@@ -62,7 +62,8 @@ func TestSightingsOfEther(t *testing.T) {
 		t.Fatalf("5 wei more: %+v", got)
 	}
 	least, _ := c.View().SweepLeast(at.Address, "eth")
-	if missing, _ := fixed.Sub(least, fixed.New(5)); got[0].Shortfall.Missing != missing.String() || got[0].Shortfall.Minimum != least.String() {
+	twice, _ := fixed.Add(least, least) // fees may double
+	if missing, _ := fixed.Sub(twice, fixed.New(5)); got[0].Shortfall.Missing != missing.String() || got[0].Shortfall.Minimum != twice.String() {
 		t.Errorf("missing %+v of %s", got[0].Shortfall, least)
 	}
 	word := func(more fixed.Int) ledger.NativeWord { // of a balance that shows so much beyond what is counted

@@ -197,6 +197,9 @@ address repay debt; neither needs a signed request. For ICP it prints the accoun
 		if at.ICRC1 != "" && !s.json { // apart, so that a script gets one address
 			fmt.Fprintf(s.cmd.ErrOrStderr(), "for wallets that ask for a principal: %s\n", at.ICRC1)
 		}
+		if purpose == client.Supply && !s.json {
+			s.showMinimumDeposit(ctx, c, asset)
+		}
 		return s.show(at, func(p *printer) { p.row(at.Pay()) })
 	})
 	w.flags(cmd)
@@ -303,7 +306,15 @@ func healthRows(p *printer, h client.Health) {
 			show("counting as collateral", x.Collateral)
 		}
 		show("owed", x.Owed)
-		show("to repay in full", x.FullRepay)
+		if x.Repayment != nil {
+			quoteRows(p, "  "+x.Pool+" to repay in full", "to end the debt", x.Repayment, x.Decimals, x.Symbol)
+		} else {
+			show("to repay in full", x.FullRepay)
+		}
+		if t := x.TopUp; t != nil {
+			result := fmt.Sprintf("for health factor %d.%02d", t.TargetHF/10_000, t.TargetHF%10_000/100)
+			quoteRows(p, "  "+x.Pool+" top-up", result, &t.DepositQuote, x.Decimals, x.Symbol)
+		}
 		show("can be borrowed", x.MaxBorrow)
 		show("can be withdrawn", x.MaxWithdraw)
 		if x.LiquidationPrice != "" {

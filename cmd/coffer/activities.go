@@ -66,13 +66,13 @@ func activityRow(p *printer, x client.Activity) {
 		reference = x.Inflow
 	}
 	todo := x.Detail
-	if x.Shortfall != nil {
+	if x.Shortfall != nil && x.Kind != "loan" { // A loan's Detail names the amount, which is in another asset.
 		decimals, symbol := x.Decimals, x.Symbol
-		if x.Kind == "loan" { // of the collateral, which Detail names
-			decimals, symbol = 0, "base units"
-		}
 		if x.Shortfall.TopUp {
 			todo = fmt.Sprintf("%s missing to %s: %s", human(x.Shortfall.Missing, decimals, symbol), human(x.Shortfall.Minimum, decimals, symbol), todo)
+			if until := x.Shortfall.ValidUntil; until != nil {
+				todo += "; the amount is valid until " + until.Format(time.RFC3339)
+			}
 		} else { // to send what is missing would be a second deposit that is too small
 			todo = fmt.Sprintf("one deposit must be %s or more, small ones do not add up: %s", human(x.Shortfall.Minimum, decimals, symbol), todo)
 		}

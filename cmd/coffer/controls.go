@@ -186,7 +186,7 @@ func newRepayFromSupplyCmd() *cobra.Command {
 		Example: "  coffer repay-from-supply max usdt.eth\n  coffer repay-from-supply 250.50 usdt.eth --yes --json",
 		Args:    args(cobra.ExactArgs(2)),
 	}, true, func(ctx context.Context, s *session, a []string) error {
-		_, c, err := s.wallet()
+		wallet, c, err := s.wallet()
 		if err != nil {
 			return err
 		}
@@ -202,6 +202,15 @@ func newRepayFromSupplyCmd() *cobra.Command {
 		n, err := unitsOrMax(a[0], asset)
 		if err != nil {
 			return err
+		}
+		if n == typed.Max {
+			_, account, err := o.resolve(ctx, s, wallet, c, true)
+			if err != nil {
+				return err
+			}
+			if n, err = s.most(ctx, c, cmd.Action, account, asset); err != nil {
+				return err
+			}
 		}
 		if n != typed.Max {
 			cmd.Amount = g.Amount(asset.ID, n)

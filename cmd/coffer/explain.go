@@ -247,4 +247,7 @@ func shortRows(p *printer, x *client.Short, amount func(string) string) {
 		return
 	}
 	p.row("missing", fmt.Sprintf("%s to the minimum of %s: send it to the same address, and all of it counts", amount(x.Missing), amount(x.Minimum)))
+	if x.ValidUntil != nil {
+		p.row("valid until", x.ValidUntil.Format(time.RFC3339))
+	}
 }

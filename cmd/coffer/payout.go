@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/big"
 	"os"
 	"strings"
 	"time"
@@ -37,12 +36,13 @@ func (o *payout) flags(cmd *cobra.Command) {
 
 const payoutHelp = `Renders the request here, shows it with the fee quote, signs it with the wallet
 (BIP-322, or EIP-191 with --with eth), posts it and waits until it is applied. On
-a terminal it asks first, unless --yes. The fee is taken from the amount.`
+a terminal it asks first, unless --yes. The fee is taken from the amount.
+The amount max means the most that is possible now.`
 
 func newBorrowCmd() *cobra.Command {
 	o := &payout{action: address.ActionBorrow}
 	cmd := clientCmd(&cobra.Command{
-		Use: "borrow AMOUNT ASSET", Short: "Borrow against what the account supplies", Long: payoutHelp,
+		Use: "borrow AMOUNT|max ASSET", Short: "Borrow against what the account supplies", Long: payoutHelp,
 		Example: "  coffer borrow 15000 usdt.eth --to 0x71C7656EC7ab88b098defB751B7401B5f6d8976F\n  coffer borrow 0.1 btc --to bcrt1q… --with eth --yes --json",
 		Args:    args(cobra.ExactArgs(2)),
 	}, true, func(ctx context.Context, s *session, a []string) error { return o.run(ctx, s, a[0], a[1]) })
@@ -86,12 +86,8 @@ func (o *payout) run(ctx context.Context, s *session, amount, assetName string) 
 	if o.to == "" {
 		return usagef("pay to which address? Say --to")
 	}
-	read := units
-	if o.action == address.ActionWithdraw {
-		read = unitsOrMax
-	}
 	if o.action != address.ActionClaim {
-		if p.Amount, err = read(amount, asset); err != nil {
+		if p.Amount, err = unitsOrMax(amount, asset); err != nil {
 			return err
 		}
 	}
@@ -99,7 +95,7 @@ func (o *payout) run(ctx context.Context, s *session, amount, assetName string) 
 		return err
 	}
 	if p.Amount == "max" {
-		if p.Amount, err = s.most(ctx, c, account, asset); err != nil {
+		if p.Amount, err = s.most(ctx, c, o.action, account, asset); err != nil {
 			return err
 		}
 	}
@@ -113,25 +109,6 @@ func (o *payout) run(ctx context.Context, s *session, amount, assetName string) 
 		return err
 	}
 	return o.ask(ctx, s, c, signer, action, asset, asset)
-}
-
-// most is "max" of a withdrawal: everything, or what a debt lets go now, less a thousandth
-// for the interest until the request counts.
-func (s *session) most(ctx context.Context, c *client.Client, account string, asset client.Asset) (string, error) {
-	a, err := c.Account(ctx, account)
-	if err != nil {
-		return "", err
-	}
-	for _, x := range a.Health.Positions {
-		may, ok := new(big.Int).SetString(x.MaxWithdraw, 10)
-		if x.Pool != asset.ID || !ok || x.MaxWithdraw == x.Supplied || may.Sign() == 0 || a.Health.Debt == "0" {
-			continue
-		}
-		may.Sub(may, new(big.Int).Div(may, big.NewInt(1000)))
-		s.note("Of %s, %s can be withdrawn while the account owes.", human(x.Supplied, asset.Decimals, asset.Symbol), human(may.String(), asset.Decimals, asset.Symbol))
-		return may.String(), nil
-	}
-	return "max", nil
 }
 
 // ask shows a prepared request, and signs and sends it once it is agreed to.

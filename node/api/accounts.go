@@ -50,10 +50,11 @@ func (s *server) account(_ context.Context, v view, in *accountInput) (*client.A
 	if err != nil {
 		return nil, err
 	}
+	seen := s.b.Sightings(a.ID)
 	out := &client.Account{
 		ID: a.ID, Controllers: list(a.Wallets), NextNonce: a.Nonce, Opened: at(a.Opened), LastActive: at(a.Active),
-		Outflows: a.Outflows, Health: v.health(a), Addresses: v.addresses(a.ID), Results: []client.Result{},
-		PayoutList: v.payoutList(a.ID), Loan: v.loan(a), Offers: v.offers(a.ID),
+		Outflows: a.Outflows, Health: v.health(a, seen...), Addresses: v.addresses(a.ID), Results: []client.Result{},
+		PayoutList: v.payoutList(a.ID), Loan: v.loan(a, seen...), Offers: v.offers(a.ID),
 	}
 	for _, r := range a.Results {
 		out.Results = append(out.Results, client.Result{
@@ -106,7 +107,7 @@ func (v view) payoutList(id ledger.AccountID) *client.PayoutList {
 }
 
 // loan is an account's simple loan, nil for an ordinary account.
-func (v view) loan(a ledger.Account) *client.Loan {
+func (v view) loan(a ledger.Account, seen ...Sighting) *client.Loan {
 	l, ok := v.Loans.Get(a.ID)
 	if !ok {
 		return nil
@@ -116,7 +117,6 @@ func (v view) loan(a ledger.Account) *client.Loan {
 		To: l.To, MaxFee: l.MaxFee.String(), RefundTo: l.RefundTo, RefundMaxFee: l.RefundFee.String(), SignedLTV: l.LTV, Until: at(l.Until),
 		Outflow: l.Outflow, Waits: string(l.Code), AutoReturn: v.autoReturn(a.ID),
 	}
-	missing := v.LoanMissing(a.ID)
 	switch {
 	case l.Phase == ledger.LoanGranted:
 		out.Status = active
@@ -125,14 +125,24 @@ func (v view) loan(a ledger.Account) *client.Loan {
 		}
 	case l.Phase != ledger.LoanWaiting || v.Millis > l.Until:
 		out.Status = expired
-	case !missing.IsZero():
-		out.Status, out.Missing = actionRequired, missing.String()
+	default:
+		waitingLoan(out, l, v.QuoteLoanCollateral(a.ID, v.sighted(seen)))
+	}
+	return out
+}
+
+// waitingLoan fills in what a loan that is not granted yet waits for.
+func waitingLoan(out *client.Loan, l ledger.Loan, q ledger.DepositQuote) {
+	switch {
+	case !q.Send.IsZero():
+		out.Status, out.Missing, out.Deposit = actionRequired, q.Send.String(), depositQuote(l.CollateralPool, q)
+	case !q.Incoming.IsZero():
+		out.Status, out.Deposit = confirming, depositQuote(l.CollateralPool, q)
 	case l.Code == ledger.InsufficientBalance:
 		out.Status = confirming // it is there, and not final yet
 	default:
 		out.Status = processing
 	}
-	return out
 }
 
 func indebted(a ledger.Account) bool {
@@ -159,11 +169,12 @@ func (s *server) inflows(_ context.Context, v view, in *pageInput) (*client.Infl
 		return nil, err
 	}
 	out := &client.Inflows{Inflows: []client.Inflow{}, Next: next}
+	seen := s.b.Sightings(in.ID)
 	for _, f := range page {
-		out.Inflows = append(out.Inflows, v.inflow(f))
+		out.Inflows = append(out.Inflows, v.inflow(f, seen...))
 	}
 	if in.Cursor == "" {
-		for _, x := range s.b.Sightings(in.ID) {
+		for _, x := range seen {
 			out.Local = append(out.Local, sighting(x))
 		}
 	}
@@ -228,7 +239,7 @@ var inflowStates = map[ledger.InflowState]struct{ name, status string }{
 	ledger.InflowUndone:   {"UNDONE", failed},
 }
 
-func (v view) inflow(f ledger.Inflow) client.Inflow {
+func (v view) inflow(f ledger.Inflow, seen ...Sighting) client.Inflow {
 	st := inflowStates[f.State]
 	if f.State == ledger.InflowCredited && f.Outflow != 0 {
 		st.status = completed // credited, and swept into the hot address
@@ -244,7 +255,7 @@ func (v view) inflow(f ledger.Inflow) client.Inflow {
 		ID: f.ID, Chain: f.Chain, Asset: f.Asset, Purpose: purposeWord(f.Purpose), Address: f.Address,
 		Amount: f.Amount.String(), Height: f.Height, State: st.name, Status: st.status,
 		Confirmations: v.confirmations(f.Chain, f.Height), Required: v.InflowDepth(f.Chain, total),
-		Reason: f.Reason, Shortfall: v.shortfall(f), Sweep: f.Outflow, Counted: at(f.Millis),
+		Reason: f.Reason, Shortfall: v.shortfall(f, seen...), Sweep: f.Outflow, Counted: at(f.Millis),
 		Fee: unlessZero(f.Fee), MergedInto: f.MergedInto,
 	}
 }

@@ -336,7 +336,7 @@ func TestWhyADepositWaits(t *testing.T) {
 	}
 	least := w.View().Params.MinCoin
 	attest("btc", "btc", tx+":2", least-1, 6)
-	if y := why(tx+":2", ""); y.State != "SMALL" || y.Shortfall == nil || y.Shortfall.Missing != "1" || y.Shortfall.TopUp {
+	if y := why(tx+":2", ""); y.State != "SMALL" || y.Shortfall == nil || y.Shortfall.Minimum != "10000" || y.Shortfall.TopUp {
 		t.Errorf("below the smallest coin: %+v %+v", y, y.Shortfall)
 	}
 
@@ -350,12 +350,12 @@ func TestWhyADepositWaits(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	attest("eth", "usdt.eth", tx+":4", missing-1, 0)
+	attest("eth", "usdt.eth", tx+":4", 1, 0)
 	w.Tick(10 * time.Second)
-	if y := why(tx+":3", ""); y.State != "WAITING" || y.Shortfall == nil || y.Shortfall.Missing != "1" {
-		t.Errorf("topped up by one too little: %+v %+v", y, y.Shortfall)
+	if y := why(tx+":3", ""); y.State != "WAITING" || y.Shortfall == nil || y.Shortfall.Missing != strconv.FormatUint(missing-1, 10) || y.Shortfall.ValidUntil == nil {
+		t.Errorf("topped up by too little: %+v %+v", y, y.Shortfall)
 	}
-	attest("eth", "usdt.eth", tx+":5", 1, 0)
+	attest("eth", "usdt.eth", tx+":5", missing-1, 0)
 	if y := why(tx+":3", ""); y.Shortfall != nil {
 		t.Errorf("topped up: %+v", y.Shortfall)
 	}

@@ -73,7 +73,7 @@ func TestTheLeastDepositIsCredited(t *testing.T) {
 		if p.ID == "usdt.eth" && !fixed.MustParse(p.MinSupply).Less(fixed.New(least)) {
 			t.Errorf("%s: carrying it costs nothing, so nothing is shown: %s", p.ID, p.MinDeposit)
 		}
-		for _, units := range []uint64{least / 2, least} {
+		for _, units := range []uint64{least / 4, least} {
 			w.Deposit(id, p.ID, ledger.PurposeSupply, units)
 			in, err := w.client.Inflows(w.ctx, id)
 			if err != nil {

@@ -98,17 +98,14 @@ func (v view) pool(id string) (client.Pool, ledger.Code) {
 		Active: p.Active, Paused: p.Paused, Frozen: p.Frozen, BorrowEnabled: p.BorrowEnabled,
 		Price: v.price(id), Covers: m.Covers.String(), CoverBps: m.CoverBps,
 	}
-	least := par.MinSupply
 	if fee, code := v.DepositFee("", id); code == ledger.OK {
-		least, out.DepositFee = plus(least, fee), fee.String()
+		out.DepositFee = fee.String()
 	}
-	if sweep, code := v.SweepLeast("", id); code == ledger.OK {
-		least = least.Max(sweep)
-	}
-	out.MinDeposit = least.String()
+	deposit := v.QuoteMinimumDeposit("", id, ledger.PurposeSupply, nil)
+	out.MinDeposit, out.MinDepositUntil = deposit.Send.String(), atOrNil(deposit.Until)
 	// The quote is for the least that may leave: a larger Bitcoin payout may
 	// need more inputs and is quoted by preview.
-	least = par.MinWithdraw.Max(par.MinBorrow).Max(fixed.New(1))
+	least := par.MinWithdraw.Max(par.MinBorrow).Max(fixed.New(1))
 	out.PayoutFee = quoted(v.quote(id, "", least))
 	if r, ok := v.Rates.Get(a.Chain); ok {
 		out.PayoutFee.Age = v.age(r.Millis)

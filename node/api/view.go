@@ -90,8 +90,9 @@ func (v view) keys() []client.Key {
 	return keys
 }
 
-// health sums up an account, with a line for every pool.
-func (v view) health(a ledger.Account) client.Health {
+// health sums up an account, with a line for every pool. The amounts to send take into account
+// what this node has seen of its deposits.
+func (v view) health(a ledger.Account, seen ...Sighting) client.Health {
 	positions, h := v.PositionOf(a.ID)
 	out := client.Health{
 		Collateral: h.CollValue.String(), Debt: h.DebtValue.String(), Borrowable: h.Borrowable.String(),
@@ -112,35 +113,29 @@ func (v view) health(a ledger.Account) client.Health {
 	if why, until := v.LiquidationDelay(a.ID); why != "" {
 		out.Delay = &client.LiquidationDelay{Reason: string(why), Until: at(until)}
 	}
+	sighted := v.sighted(seen)
 	for pool := range v.Pools.All() {
 		i := slices.IndexFunc(positions, func(p ledger.PositionView) bool { return p.Pool == pool })
 		at := ledger.PositionView{Pool: pool}
 		if i >= 0 {
 			at = positions[i]
 		}
-		out.Positions = append(out.Positions, v.position(a.ID, at))
+		out.Positions = append(out.Positions, v.position(a.ID, at, sighted))
 	}
 	return out
 }
 
-// repayAhead is how long the shown full repayment stays enough: time to send it
-// and have it confirmed.
-const repayAhead = 3600
-
-func (v view) position(id ledger.AccountID, at ledger.PositionView) client.Position {
+func (v view) position(id ledger.AccountID, at ledger.PositionView, sighted []ledger.Sighted) client.Position {
 	asset, _ := v.Asset(at.Pool)
 	p := client.Position{
 		Pool: at.Pool, Symbol: asset.Symbol, Decimals: asset.Decimals,
 		Supplied: at.Supplied.String(), Collateral: at.Collateral.String(), Owed: at.Owed.String(),
 		SuppliedValue: at.SuppliedValue.String(), OwedValue: at.OwedValue.String(),
-		MaxBorrow: v.MaxBorrow(id, at.Pool).String(), MaxWithdraw: v.MaxWithdraw(id, at.Pool).String(),
 	}
 	if at.LiquidationPrice != nil {
 		p.LiquidationPrice = at.LiquidationPrice.String()
 	}
-	if all, code := v.FullRepay(id, at.Pool, repayAhead); code == ledger.OK {
-		p.FullRepay = v.RepaymentToSend(id, at.Pool, all).String()
-	}
+	v.amounts(&p, id, at, sighted)
 	if m, code := v.Market(at.Pool); code == ledger.OK {
 		p.SupplyAPY, p.BorrowAPY = m.SupplyAPY.String(), m.BorrowAPY.String()
 	}

@@ -7,6 +7,7 @@ import { decode, field, list, number, text } from './cbor.js'
 import { type Code, CofferError, wordsOf } from './codes.js'
 import { type Asset, inCoins } from './coins.js'
 import { linkedAddress } from './link.js'
+import { resolveMax } from './most.js'
 import { type Action, accountId, type Command, type Fields, type Grammar, loanId, render, textId } from './text.js'
 import { type Turn, Turns } from './turns.js'
 
@@ -332,7 +333,8 @@ type Loose<F> = Omit<F, 'maxFee'> & ('maxFee' extends keyof F ? { maxFee?: strin
 
 /**
  * What is asked for: an action with the words of its text. Amounts are decimal text in whole coins; payees may be plain addresses
- * on the chain that pays; without `maxFee` the node's suggestion is taken, if it is not doubtful.
+ * on the chain that pays; without `maxFee` the node's suggestion is taken, if it is not doubtful. The amount 'max' is the most that
+ * is possible now.
  */
 export type Ask = { [A in Action]: { action: A } & Loose<Fields[A]> }[Action] & {
   /** Who will sign, CAIP-10. */
@@ -424,9 +426,13 @@ async function completed(c: Coffer, asked: Record<string, unknown>, owner: strin
   const action = asked.action as Action
   const pool = String(action === 'Liquidate' ? asked.collateralPool : asked.pool)
   const to = (action === 'Liquidate' ? out.autoWithdrawTo : out.to) as string | undefined
+  if (asked.amount === 'max' && ['Borrow', 'Withdraw', 'Repay from supply'].includes(action)) {
+    const known = await found(read(c, '/v1/accounts/{id}', { id: owner }, signal))
+    if (known) out.amount = resolveMax(known.health, action, pool)
+  }
   const payout = ['Borrow', 'Withdraw', 'Claim', 'Open loan', 'Liquidate'].includes(action)
   if (payout && out.maxFee === undefined)
-    out.maxFee = to ? await fee(c, action, pool, to, asked.amount as string | undefined, owner, signal) : '0'
+    out.maxFee = to ? await fee(c, action, pool, to, out.amount as string | undefined, owner, signal) : '0'
   return out
 }
 

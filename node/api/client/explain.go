@@ -157,6 +157,8 @@ type Short struct {
 	Found   string `json:"found"`
 	Missing string `json:"missing"`
 	TopUp   bool   `json:"topUp" doc:"sending what is missing to the same address completes it; otherwise each deposit counts by itself, and the next must be the minimum"`
+
+	ValidUntil *time.Time `json:"validUntil,omitempty" doc:"with topUp: missing holds for a transfer that is sent by then, even if network fees double"`
 }
 
 // PastLiquidations reads a page of those done; cursor "" is the newest.

@@ -29,30 +29,33 @@ type FeeQuote struct {
 
 // Pool is the lending book of one asset.
 type Pool struct {
-	ID            string   `json:"id"`
-	Symbol        string   `json:"symbol"`
-	Decimals      uint8    `json:"decimals"`
-	Chain         string   `json:"chain"`
-	Cash          string   `json:"cash"`
-	Reserved      string   `json:"reserved"`
-	Supplied      string   `json:"supplied"`
-	Borrowed      string   `json:"borrowed"`
-	Deficit       string   `json:"deficit"`
-	Utilisation   string   `json:"utilisation" doc:"RAY"`
-	SupplyRate    string   `json:"supplyRate" doc:"per year, RAY"`
-	BorrowRate    string   `json:"borrowRate" doc:"per year, RAY"`
-	SupplyAPY     string   `json:"supplyApy" doc:"with interest on interest, RAY"`
-	BorrowAPY     string   `json:"borrowApy" doc:"with interest on interest, RAY"`
-	LTV           uint64   `json:"ltvBps"`
-	LT            uint64   `json:"liquidationThresholdBps"`
-	Bonus         uint64   `json:"liquidationBonusBps"`
-	OwnBonus      uint64   `json:"bonusBps" doc:"what a liquidator gets beyond the debt he repays: 500 is 5 % of its value"`
-	ReserveFactor uint64   `json:"reserveFactorBps"`
-	SupplyCap     string   `json:"supplyCap" doc:"0: none"`
-	BorrowCap     string   `json:"borrowCap" doc:"0: none"`
-	MinSupply     string   `json:"minSupply"`
-	MinDeposit    string   `json:"minDeposit" doc:"least first deposit that is credited: minSupply plus depositFee, or what is worth carrying from its address at today's fees"`
-	DepositFee    string   `json:"depositFee,omitempty" doc:"what is expected to be deducted from a deposit to a new address, for moving it into the vault; absent without a current fee rate and prices"`
+	ID            string `json:"id"`
+	Symbol        string `json:"symbol"`
+	Decimals      uint8  `json:"decimals"`
+	Chain         string `json:"chain"`
+	Cash          string `json:"cash"`
+	Reserved      string `json:"reserved"`
+	Supplied      string `json:"supplied"`
+	Borrowed      string `json:"borrowed"`
+	Deficit       string `json:"deficit"`
+	Utilisation   string `json:"utilisation" doc:"RAY"`
+	SupplyRate    string `json:"supplyRate" doc:"per year, RAY"`
+	BorrowRate    string `json:"borrowRate" doc:"per year, RAY"`
+	SupplyAPY     string `json:"supplyApy" doc:"with interest on interest, RAY"`
+	BorrowAPY     string `json:"borrowApy" doc:"with interest on interest, RAY"`
+	LTV           uint64 `json:"ltvBps"`
+	LT            uint64 `json:"liquidationThresholdBps"`
+	Bonus         uint64 `json:"liquidationBonusBps"`
+	OwnBonus      uint64 `json:"bonusBps" doc:"what a liquidator gets beyond the debt he repays: 500 is 5 % of its value"`
+	ReserveFactor uint64 `json:"reserveFactorBps"`
+	SupplyCap     string `json:"supplyCap" doc:"0: none"`
+	BorrowCap     string `json:"borrowCap" doc:"0: none"`
+	MinSupply     string `json:"minSupply"`
+	MinDeposit    string `json:"minDeposit" doc:"smallest first deposit that is credited even if network fees double: it covers minSupply and depositFee, and is large enough to be moved into the vault"`
+	DepositFee    string `json:"depositFee,omitempty" doc:"what is expected to be deducted from a deposit to a new address, for moving it into the vault; absent without a current fee rate and prices"`
+
+	MinDepositUntil *time.Time `json:"minDepositValidUntil,omitempty" doc:"minDeposit holds for a transfer that is sent by then"`
+
 	MinBorrow     string   `json:"minBorrow"`
 	MinWithdraw   string   `json:"minWithdraw"`
 	Active        bool     `json:"active"`

@@ -1,6 +1,6 @@
 /** Every sentence that stands for a state, a code or a reason of the cluster. What is not in a table is shown as it came. */
 import { wordsOf } from 'coffer-sdk'
-import { clock, coins, span } from './format.ts'
+import { clock, coins, span, when } from './format.ts'
 import type { Schemas } from './types.ts'
 
 type Waiting = Schemas['Waiting']
@@ -165,8 +165,9 @@ function deposit(a: Schemas['Activity'], coin: { symbol: string; decimals: numbe
   if (a.state === 'SEEN' && a.status === 'failed') return `Not credited. ${sentence(a.detail ?? '')}`
   if (a.shortfall) {
     const missing = coins(a.shortfall.missing ?? '0', coin, 'up')
+    const by = a.shortfall.validUntil ? ` by ${when(a.shortfall.validUntil)}` : ''
     return a.shortfall.topUp
-      ? `Send ${missing} more to the same address`
+      ? `Send ${missing} more to the same address${by}`
       : `Too small to count; at least ${coins(a.shortfall.minimum ?? '0', coin, 'up')}`
   }
   const left = a.requiredConfirmations - a.confirmations

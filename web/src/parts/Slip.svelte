@@ -3,9 +3,10 @@
 import { type Coffer, CofferError } from 'coffer-sdk'
 import { untrack } from 'svelte'
 import { net } from '../lib/cluster.svelte.ts'
-import { coins } from '../lib/format.ts'
+import { coins, when } from '../lib/format.ts'
 import { send, testnet } from '../lib/testnet.svelte.ts'
-import { chainName, failure } from '../lib/words.ts'
+import type { Schemas } from '../lib/types.ts'
+import { chainName, failure, refusal } from '../lib/words.ts'
 import Copy from './Copy.svelte'
 import DepositWarning from './DepositWarning.svelte'
 import Qr from './Qr.svelte'
@@ -15,7 +16,8 @@ const {
   account,
   pool,
   purpose,
-  amount,
+  amount: named,
+  quote,
   label = 'Amount',
   least,
   fee,
@@ -26,6 +28,8 @@ const {
   pool: string
   purpose: 'supply' | 'repay'
   amount?: string | undefined
+  /** The node's figures for the amount. Nodes of earlier releases give none. */
+  quote?: Schemas['DepositQuote'] | undefined
   label?: string
   least?: string | undefined
   /** What is expected to be deducted for moving the deposit into the vault. */
@@ -35,6 +39,10 @@ const {
 } = $props()
 
 const asset = $derived(c.assets[pool])
+const asked = $derived(quote?.amount ?? named)
+/** What is on its way suffices. */
+const covered = $derived(asked !== undefined && Number(asked) === 0)
+const amount = $derived(covered ? undefined : asked)
 // Props come anew with each snapshot. The address is computed again only for another one: the button in focus would be gone.
 const wanted = $derived(`${account} ${pool} ${purpose}`)
 const shown = $derived.by(() => {
@@ -88,6 +96,15 @@ const groups = (address: string) =>
       <i class="ghost a"></i>
     </div>
   {:then { address, icrc1, qr }}
+    {#if quote && Number(quote.incoming) > 0}
+      <p class="says" role="status">
+        {coins(quote.incoming, asset)} are on their way.
+        {covered ? 'That is enough: send nothing more.' : 'The amount below takes that into account.'}
+      </p>
+    {/if}
+    {#if quote?.blocked && !covered}
+      <p class="risk" role="alert">This amount may not count now. {refusal(quote.blocked)}</p>
+    {/if}
     <div class="slip">
       <Qr text={link(icrc1 ?? address)} by={qr} />
       <dl>
@@ -118,8 +135,11 @@ const groups = (address: string) =>
     </div>
     <p class="small" aria-live="polite">{sent}</p>
     <p class="small">
+      {#if quote && !covered}
+        The amount includes fees and holds if you send it by {when(quote.validUntil)}. What is not needed is credited to you.
+      {/if}
       {#if least}
-        At least {coins(least, asset, 'up')}.
+        At least {coins(least, asset, 'up')}, if you send it within the hour.
       {/if}
       {#if fee && Number(fee) > 0}
         A network fee of about {coins(fee, asset, 'up')} is deducted.

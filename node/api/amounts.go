@@ -1,0 +1,121 @@
+package api
+
+import (
+	"slices"
+
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/address/typed"
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/node/api/client"
+)
+
+// topUpTargetBps is the health factor below which a top-up is quoted, and which it restores.
+const topUpTargetBps = 15_000
+
+// sighted returns the transfers that this node has seen and that the ledger has yet to count.
+func (v view) sighted(seen []Sighting) (all []ledger.Sighted) {
+	for _, x := range seen {
+		w, ours := v.Watched.Get(x.Chain + "/" + x.Address)
+		amount, err := fixed.Parse(x.Amount)
+		if ours && err == nil && x.Ignored == "" && !v.Counted(x.TxID) {
+			all = append(all, ledger.Sighted{Asset: x.Asset, Purpose: w.Purpose, Amount: amount})
+		}
+	}
+	return all
+}
+
+func depositQuote(asset string, q ledger.DepositQuote) *client.DepositQuote {
+	out := &client.DepositQuote{
+		Asset: asset, Amount: q.Send.String(), Incoming: q.Incoming.String(), Fee: q.Fee.String(), Minimum: q.Minimum.String(),
+		ValidUntil: at(q.Until),
+	}
+	if q.Code != ledger.OK {
+		out.Blocked = string(q.Code)
+	}
+	return out
+}
+
+// amounts fills in what an account can take out of a pool, and what it would have to send.
+func (v view) amounts(p *client.Position, id ledger.AccountID, at ledger.PositionView, sighted []ledger.Sighted) {
+	limit := func(l ledger.RequestLimit) (amount, by string) {
+		if l.By != ledger.OK {
+			by = string(l.By)
+		}
+		return l.Amount.String(), by
+	}
+	p.MaxBorrow, p.MaxBorrowLimit = limit(v.BorrowLimit(id, at.Pool))
+	p.MaxWithdraw, p.MaxWithdrawLimit = limit(v.WithdrawLimit(id, at.Pool))
+	switch {
+	case !at.Owed.IsZero():
+		p.Repayment = depositQuote(at.Pool, v.QuoteRepayment(id, at.Pool, sighted))
+		p.FullRepay, p.MaxRepayFromSupply = p.Repayment.Amount, unlessZero(v.MaxRepayFromSupply(id, at.Pool))
+	case !at.Supplied.IsZero():
+		if q, needed := v.QuoteTopUp(id, at.Pool, topUpTargetBps, sighted); needed {
+			p.TopUp = &client.TopUp{DepositQuote: *depositQuote(at.Pool, q), TargetHF: topUpTargetBps}
+		}
+	}
+}
+
+// resolveMax returns the amount that a request names for "max". Other amounts stay as they are.
+func (v view) resolveMax(c *address.Command, amount string) string {
+	a, ok := v.account(accountID(c))
+	if !ok || amount != typed.Max {
+		return amount
+	}
+	return v.health(a).ResolveMax(c.Action, c.Pool)
+}
+
+// shortfall says what has to be sent because a deposit is too small to count. It is nil if the
+// deposit's size is not what holds it up.
+func (v view) shortfall(f ledger.Inflow, seen ...Sighting) *client.Short {
+	switch {
+	case f.State == ledger.InflowWaiting:
+		return v.waitingShortfall(f, v.sighted(seen))
+	case f.State == ledger.InflowSmall && f.MergedInto == "",
+		f.State == ledger.InflowSuspense && ledger.Code(f.Reason) == ledger.BelowMin && v.suspended(f):
+		return v.shortfallAlone(f)
+	}
+	return nil
+}
+
+// shortfallAlone is the shortfall of a deposit to which a later one adds nothing.
+func (v view) shortfallAlone(f ledger.Inflow) *client.Short {
+	least := v.QuoteMinimumDeposit("", f.Asset, f.Purpose, nil).Send
+	if f.State == ledger.InflowSuspense { // A repayment without a debt was treated as supply.
+		least = v.QuoteMinimumDeposit("", f.Asset, ledger.PurposeSupply, nil).Send
+	}
+	if !f.Amount.Less(least) {
+		return nil
+	}
+	return &client.Short{Minimum: least.String(), Found: f.Amount.String(), Missing: minus(least, f.Amount).String()}
+}
+
+// waitingShortfall is the shortfall of the deposits at an address that are not worth a sweep.
+func (v view) waitingShortfall(f ledger.Inflow, sighted []ledger.Sighted) *client.Short {
+	var found fixed.Int
+	ids, _ := v.Waiting.Get(f.Address + "/" + f.Asset)
+	for _, id := range ids {
+		x, _ := v.Inflows.Get(id)
+		found = plus(found, x.Amount)
+	}
+	sighted = slices.DeleteFunc(sighted, func(x ledger.Sighted) bool { return x.Asset != f.Asset || x.Purpose != f.Purpose })
+	for _, x := range sighted {
+		found = plus(found, x.Amount)
+	}
+	if least, code := v.SweepLeast(f.Address, f.Asset); code != ledger.OK || !found.Less(least) {
+		return nil
+	}
+	// Before rules version 3 the pool's minimum applies to each deposit of a sweep.
+	if p, _ := v.Pools.Get(f.Asset); v.Version < 3 && f.Purpose == ledger.PurposeSupply && f.Amount.Less(p.Param.MinSupply) {
+		return v.shortfallAlone(f)
+	}
+	return TopUpShortfall(found, v.QuoteMinimumDeposit(f.Account, f.Asset, f.Purpose, sighted))
+}
+
+// TopUpShortfall is the shortfall of coins that are credited together with a further deposit.
+func TopUpShortfall(found fixed.Int, q ledger.DepositQuote) *client.Short {
+	return &client.Short{
+		Minimum: plus(found, q.Send).String(), Found: found.String(), Missing: q.Send.String(), TopUp: true, ValidUntil: atOrNil(q.Until),
+	}
+}
