@@ -171,11 +171,13 @@ func loanRows(p *printer, a *client.Account) {
 	}
 	p.row("loan", a.Loan.Phase+" ("+a.Loan.Status+")")
 	p.row("collateral until", a.Loan.Until.Format("2006-01-02T15:04:05Z"))
-	if a.Loan.Missing != "" {
-		for _, x := range a.Health.Positions {
-			if x.Pool == a.Loan.CollateralPool {
-				p.row("collateral missing", human(a.Loan.Missing, x.Decimals, x.Symbol))
-			}
+	for _, x := range a.Health.Positions {
+		switch {
+		case x.Pool != a.Loan.CollateralPool:
+		case a.Loan.Deposit != nil:
+			quoteRows(p, "collateral missing", "to get the loan", a.Loan.Deposit, x.Decimals, x.Symbol)
+		case a.Loan.Missing != "": // from a node of an earlier release
+			p.row("collateral missing", human(a.Loan.Missing, x.Decimals, x.Symbol))
 		}
 	}
 	if a.Loan.Waits != "" {

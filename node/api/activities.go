@@ -10,6 +10,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/history"
 )
@@ -35,7 +36,7 @@ func (s *server) activities(_ context.Context, v view, in *pageInput) (*client.A
 	if err != nil {
 		return nil, err
 	}
-	list := v.keptActivities(a)
+	list := v.keptActivities(a, s.b.Sightings(a.ID))
 	told, since, err := s.toldActivities(v, a.ID)
 	if err != nil && !errors.Is(err, history.ErrUnavailable) {
 		return nil, err
@@ -58,10 +59,10 @@ func (s *server) activities(_ context.Context, v view, in *pageInput) (*client.A
 }
 
 // keptActivities are those that the ledger itself knows of.
-func (v view) keptActivities(a ledger.Account) (out []client.Activity) {
+func (v view) keptActivities(a ledger.Account, seen []Sighting) (out []client.Activity) {
 	for _, f := range v.Inflows.All() {
 		if f.Account == a.ID {
-			out = append(out, v.inflowActivity(f))
+			out = append(out, v.inflowActivity(f, seen))
 		}
 	}
 	for _, o := range v.Outflows.All() {
@@ -69,7 +70,7 @@ func (v view) keptActivities(a ledger.Account) (out []client.Activity) {
 			out = append(out, v.outflowActivity(o))
 		}
 	}
-	if l := v.loan(a); l != nil {
+	if l := v.loan(a, seen...); l != nil {
 		out = append(out, v.loanActivity(a, l))
 	}
 	return out
@@ -87,8 +88,8 @@ const topUp = "send what is missing to the same address, and all of it counts"
 
 const tooSmallToClaim = "it is too small to be claimed at the current network fee, and stays set aside for this account"
 
-func (v view) inflowActivity(f ledger.Inflow) client.Activity {
-	in := v.inflow(f)
+func (v view) inflowActivity(f ledger.Inflow, seen []Sighting) client.Activity {
+	in := v.inflow(f, seen...)
 	txid := ledger.DepositTransaction(in.ID)
 	x := client.Activity{
 		ID: "inflow:" + in.ID, Kind: in.Purpose, Status: in.Status, State: in.State, Time: in.Counted, Pool: in.Asset, Amount: in.Amount,
@@ -151,7 +152,7 @@ func (v view) loanActivity(a ledger.Account, l *client.Loan) client.Activity {
 		kept, _ := v.Loans.Get(a.ID)
 		found := minus(kept.Collateral, v.LoanMissing(a.ID))
 		x.Shortfall = &client.Short{Minimum: l.Collateral, Found: found.String(), Missing: l.Missing, TopUp: true}
-		x.Detail = fmt.Sprintf("send the missing collateral in %s before %s", l.CollateralPool, l.Until.Format("2006-01-02T15:04:05Z"))
+		x.Detail = fmt.Sprintf("send %s of collateral in %s before %s", v.coins(l.CollateralPool, fixed.MustParse(l.Missing)), l.CollateralPool, l.Deposit.ValidUntil.Format("2006-01-02T15:04:05Z"))
 	}
 	return v.named(x)
 }

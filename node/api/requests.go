@@ -419,6 +419,7 @@ func (s *server) renderRequest(ctx context.Context, in *renderInput) (*reply[cli
 	} else {
 		c.Account = address.AccountID(v.ClusterName(), signer)
 	}
+	b.Amount = v.resolveMax(c, b.Amount)
 	g := v.Grammar()
 	for _, f := range []struct {
 		name, text, pool, units string
@@ -646,9 +647,9 @@ func (v view) wouldAccept(c *address.Command, x ledger.RefusalRecord) string {
 		most := fixed.Int{}
 		switch c.Action {
 		case address.ActionBorrow:
-			most = v.MaxBorrow(accountID(c), c.Pool)
+			most = v.BorrowLimit(accountID(c), c.Pool).Amount
 		case address.ActionWithdraw:
-			most = v.MaxWithdraw(accountID(c), c.Pool)
+			most = v.WithdrawLimit(accountID(c), c.Pool).Amount
 		}
 		if !most.IsZero() {
 			words += "; at most " + v.coins(c.Pool, most) + " now"

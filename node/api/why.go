@@ -84,9 +84,9 @@ func (s *server) tell(v view, old history.Record, out *client.RequestWhy) {
 	out.Accepted = accepted(old.Code, out)
 	switch old.Action {
 	case address.ActionBorrow:
-		out.MostNow = v.MaxBorrow(old.Account, old.Pool).String()
+		out.MostNow = v.BorrowLimit(old.Account, old.Pool).Amount.String()
 	case address.ActionWithdraw:
-		out.MostNow = v.MaxWithdraw(old.Account, old.Pool).String()
+		out.MostNow = v.WithdrawLimit(old.Account, old.Pool).Amount.String()
 	}
 }
 
@@ -267,7 +267,7 @@ func (s *server) inflowNamed(v view, in *inflowInput) (out foundInflow, err erro
 	}
 	rs, err := s.history.Find(history.ByInflow(in.ID), 0, maxFinds)
 	if out.f, out.attested = v.Inflows.Get(in.ID); out.attested {
-		out.Inflow, out.Account = v.inflow(out.f), out.f.Account
+		out.Inflow, out.Account = v.inflow(out.f, s.b.Sightings(out.f.Account)...), out.f.Account
 		out.Credits = credits(rs, in.ID) // unreadable: the ledger's own part is whole all the same
 		return out, nil
 	}
@@ -347,34 +347,6 @@ func (s *server) inflowDetail(ctx context.Context, v view, in *inflowInput) (*cl
 		return nil, err
 	}
 	return &f.InflowDetail, nil
-}
-
-// shortfall is what a deposit lacks of the least that counts, nil where that is
-// not what holds it up.
-func (v view) shortfall(f ledger.Inflow) *client.Short {
-	least, found, topUp := fixed.Int{}, f.Amount, false
-	switch {
-	case f.State == ledger.InflowSmall && f.MergedInto == "":
-		least = fixed.New(v.Params.MinCoin)
-	case f.State == ledger.InflowSuspense && ledger.Code(f.Reason) == ledger.BelowMin && v.suspended(f):
-		p, _ := v.Pools.Get(f.Asset)
-		least = p.Param.MinSupply
-	case f.State == ledger.InflowWaiting: // swept when all of it is worth some times its sweep
-		n, code := v.SweepLeast(f.Address, f.Asset)
-		if code != ledger.OK {
-			return nil
-		}
-		least, found, topUp = n, fixed.Int{}, true
-		ids, _ := v.Waiting.Get(f.Address + "/" + f.Asset)
-		for _, id := range ids {
-			x, _ := v.Inflows.Get(id)
-			found = plus(found, x.Amount)
-		}
-	}
-	if !found.Less(least) {
-		return nil
-	}
-	return &client.Short{Minimum: least.String(), Found: found.String(), Missing: minus(least, found).String(), TopUp: topUp}
 }
 
 func (s *server) inflowWhy(ctx context.Context, v view, in *inflowInput) (*client.InflowWhy, error) {

@@ -35,7 +35,7 @@ type Action struct {
 // Payout is what Borrow, Withdraw and Claim ask for. Amounts are base units.
 type Payout struct {
 	Pool   string
-	Amount string // "max" for all there is (Withdraw); unused by Claim
+	Amount string // "max" for the most that is possible now; unused by Claim
 	To     string // CAIP-10, or an address of the pool's chain
 	MaxFee string // "": what the node suggests now
 }
@@ -112,6 +112,9 @@ func (c *Client) PreparePayout(ctx context.Context, action string, signer addres
 	to, refused := c.destination(ctx, p.To, p.Pool, p.Amount)
 	if to == (address.CAIP10{}) {
 		return Action{}, refused
+	}
+	if p.Amount, err = c.resolveMax(ctx, action, signer, account, p); err != nil {
+		return Action{}, err
 	}
 	fee := p.MaxFee
 	if fee == "" {

@@ -41,10 +41,16 @@ type Position struct {
 	LiquidationPrice string  `json:"liquidationPrice,omitempty" doc:"USD · 10⁸ at which liquidation begins, the others unmoved"`
 	MaxBorrow        string  `json:"maxBorrow" doc:"most that Borrow would accept now; the fee comes out of it"`
 	MaxWithdraw      string  `json:"maxWithdraw" doc:"most that Withdraw would accept now"`
-	FullRepay        string  `json:"fullRepay,omitempty" doc:"send this to owe nothing if it is credited within the hour: the excess becomes supply"`
+	FullRepay        string  `json:"fullRepay,omitempty" doc:"repayment.amount: send this to owe nothing; the excess becomes supply"`
 	SupplyAPY        string  `json:"supplyApy" doc:"RAY"`
 	BorrowAPY        string  `json:"borrowApy" doc:"RAY"`
 	Suspense         *Claims `json:"suspense,omitempty"`
+
+	MaxBorrowLimit     string        `json:"maxBorrowLimit,omitempty" doc:"code with which more than maxBorrow is rejected"`
+	MaxWithdrawLimit   string        `json:"maxWithdrawLimit,omitempty" doc:"code with which more than maxWithdraw is rejected"`
+	MaxRepayFromSupply string        `json:"maxRepayFromSupply,omitempty" doc:"most that Repay from supply would repay now"`
+	Repayment          *DepositQuote `json:"repayment,omitempty" doc:"what to send to the repay address to end the debt"`
+	TopUp              *TopUp        `json:"topUp,omitempty" doc:"what to send to the supply address to restore the health factor; present below the target, for assets that the account supplies"`
 }
 
 // Claims is what an account may claim of one asset.
@@ -108,7 +114,7 @@ type Loan struct {
 	Status         string    `json:"status" doc:"status word"`
 	Collateral     string    `json:"collateral" doc:"the least to be supplied"`
 	CollateralPool string    `json:"collateralPool"`
-	Missing        string    `json:"missing,omitempty" doc:"collateral still to be sent"`
+	Missing        string    `json:"missing,omitempty" doc:"deposit.amount, unless it is 0"`
 	Amount         string    `json:"amount"`
 	Pool           string    `json:"pool"`
 	To             string    `json:"to"`
@@ -120,7 +126,8 @@ type Loan struct {
 	Outflow        uint64    `json:"outflow,omitempty" doc:"that pays the loan"`
 	Waits          string    `json:"waits,omitempty" doc:"code that kept it from being granted or given back when last tried"`
 
-	AutoReturn *AutoReturn `json:"autoReturn,omitempty" doc:"what goes back once the debt is repaid; absent: the owner withdraws it"`
+	AutoReturn *AutoReturn   `json:"autoReturn,omitempty" doc:"what goes back once the debt is repaid; absent: the owner withdraws it"`
+	Deposit    *DepositQuote `json:"deposit,omitempty" doc:"what to send to the supply address to have the loan granted"`
 }
 
 // Result is the remembered answer to a request.

@@ -91,6 +91,7 @@ function repayFromSupply(pool: string) {
               pool={pool.id}
               purpose="repay"
               amount={at?.fullRepay}
+              quote={at?.repayment}
               label="Amount that clears the debt"
             />
             {#if own && Number(at?.supplied ?? 0) > 0}

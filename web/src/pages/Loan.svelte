@@ -61,6 +61,8 @@ const view = $derived.by(() => {
     take,
     owed,
     fullRepay,
+    repayment: at(take.id)?.repayment,
+    topUp: at(give.id)?.topUp,
     kept,
     most,
     back,
@@ -112,7 +114,10 @@ const mine = $derived(
       <p class="ref">Loan {short(id)} · as of {clock(data.at)}, by {net.node}</p>
       {#if view.waits}
         {#if deposits(view).length === 0}
-          <h1>Send <b>{coins(view.loan.collateral, view.give, 'up')}</b>, get <b>{coins(view.loan.amount, view.take)}</b>.</h1>
+          <h1>
+            Send <b>{coins(view.loan.missing ?? view.loan.collateral, view.give, 'up')}</b>, get
+            <b>{coins(view.loan.amount, view.take)}</b>.
+          </h1>
         {:else}
           <h1>
             Your <b>{coins(view.loan.collateral, view.give)}</b> are arriving. Then <b>{coins(view.loan.amount, view.take)}</b> are paid.
@@ -154,7 +159,7 @@ const mine = $derived(
                 <h2>{deposits(view).length > 0 ? 'Something is missing' : 'Send your coins'}</h2>
                 <small>until {when(view.loan.until)}</small>
               </header>
-              <Slip c={v.c} account={id} pool={view.give.id} purpose="supply" amount={view.loan.missing} />
+              <Slip c={v.c} account={id} pool={view.give.id} purpose="supply" amount={view.loan.missing} quote={view.loan.deposit} />
               <p class="small">If nothing comes of it, they go back to {short(bare(view.loan.refundTo))}.</p>
             </section>
           {:else if view.loan.waits}
@@ -196,7 +201,15 @@ const mine = $derived(
                 <h2>Repay</h2>
                 <small>all of it, or any part</small>
               </header>
-              <Slip c={v.c} account={id} pool={view.take.id} purpose="repay" amount={view.fullRepay} label="Amount that clears the debt" />
+              <Slip
+                c={v.c}
+                account={id}
+                pool={view.take.id}
+                purpose="repay"
+                amount={view.fullRepay}
+                quote={view.repayment}
+                label="Amount that clears the debt"
+              />
               <p class="small">
                 Interest goes on, so the amount is enough for an hour. What is too much stays yours.{view.take.chain === 'eth'
                   ? ' Sending takes a little ETH.'
@@ -249,6 +262,8 @@ const mine = $derived(
                   account={id}
                   pool={view.give.id}
                   purpose="supply"
+                  quote={view.topUp}
+                  label="Amount that restores a health factor of {(view.topUp?.targetHealthFactorBps ?? 0) / 10_000}"
                   least={view.give.minDeposit}
                   fee={view.give.depositFee}
                   gift={view.loan.collateral}

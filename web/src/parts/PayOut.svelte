@@ -24,11 +24,11 @@ function next(e: Event) {
   e.preventDefault()
   const signer = wallet.current?.signer
   if (!signer || (action !== 'Claim' && wanted === undefined)) return
-  const all = action === 'Withdraw' && much === amount(most, pool) && most !== '0'
+  const all = much === amount(most, pool) && most !== '0'
   const what = action === 'Claim' ? `what waits in ${pool.symbol}` : coins(wanted ?? '0', pool)
   const common = { signer, account, pool: pool.id, to }
   sign({
-    ask: action === 'Claim' ? { action, ...common } : { action, ...common, amount: all ? most : (wanted ?? '0') },
+    ask: action === 'Claim' ? { action, ...common } : { action, ...common, amount: all ? 'max' : (wanted ?? '0') },
     says: `${what} to ${short(bare(to.split('?')[0] ?? to))}`,
     next: (_, outflow) => (outflow ? `#/payout/${outflow}` : '#/account'),
   })
