@@ -81,7 +81,7 @@ export interface paths {
         };
         /**
          * Events of an account as a stream (SSE)
-         * @description Frames: `ledger` (all events of one LogIndex for the topics), `local` (what this node alone saw), `beat` (every 5 s), `reset` (events are missing: take snapshots at its asOf). The id of a frame is the LogIndex through which this stream has sent everything: reconnect to any node with the last one, as EventSource does by itself, and nothing is left out.
+         * @description Frames: `ledger` (all events of one LogIndex for the topics), `local` (what this node alone saw), `health` (an account's health factor passed a warning level, or is already below one), `beat` (every 5 s), `reset` (events are missing: take snapshots at its asOf). The id of a frame is the LogIndex through which this stream has sent everything: reconnect to any node with the last one, as EventSource does by itself, and nothing is left out.
          */
         get: operations["get-account-events"];
         put?: never;
@@ -155,6 +155,26 @@ export interface paths {
         };
         /** An account's leaf and path in the Merkle-sum tree, to a certified head */
         get: operations["get-proof"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/accounts/{id}/statement": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * An account's movements as a CSV file for people and tax tools
+         * @description One row for each movement, newest first, with a signed amount in whole coins and its value in US dollars. The amounts add up to the account's balances; debt is negative.
+         */
+        get: operations["get-account-statement"];
         put?: never;
         post?: never;
         delete?: never;
@@ -277,7 +297,7 @@ export interface paths {
         };
         /**
          * Events of topics as a stream (SSE)
-         * @description Frames: `ledger` (all events of one LogIndex for the topics), `local` (what this node alone saw), `beat` (every 5 s), `reset` (events are missing: take snapshots at its asOf). The id of a frame is the LogIndex through which this stream has sent everything: reconnect to any node with the last one, as EventSource does by itself, and nothing is left out.
+         * @description Frames: `ledger` (all events of one LogIndex for the topics), `local` (what this node alone saw), `health` (an account's health factor passed a warning level, or is already below one), `beat` (every 5 s), `reset` (events are missing: take snapshots at its asOf). The id of a frame is the LogIndex through which this stream has sent everything: reconnect to any node with the last one, as EventSource does by itself, and nothing is left out.
          */
         get: operations["get-events"];
         put?: never;
@@ -416,6 +436,23 @@ export interface paths {
         };
         /** Seats of the epoch in force */
         get: operations["get-members"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/offers": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Offers to repay with collateral that can be filled now, by account id */
+        get: operations["get-offers"];
         put?: never;
         post?: never;
         delete?: never;
@@ -609,7 +646,7 @@ export interface paths {
         };
         /**
          * Events of a request and its outflow as a stream (SSE)
-         * @description Frames: `ledger` (all events of one LogIndex for the topics), `local` (what this node alone saw), `beat` (every 5 s), `reset` (events are missing: take snapshots at its asOf). The id of a frame is the LogIndex through which this stream has sent everything: reconnect to any node with the last one, as EventSource does by itself, and nothing is left out.
+         * @description Frames: `ledger` (all events of one LogIndex for the topics), `local` (what this node alone saw), `health` (an account's health factor passed a warning level, or is already below one), `beat` (every 5 s), `reset` (events are missing: take snapshots at its asOf). The id of a frame is the LogIndex through which this stream has sent everything: reconnect to any node with the last one, as EventSource does by itself, and nothing is left out.
          */
         get: operations["get-request-events"];
         put?: never;
@@ -734,6 +771,8 @@ export interface components {
              * @description that the account's next request must carry
              */
             nextNonce: number;
+            /** @description its open offers to repay with collateral, oldest first */
+            offers?: components["schemas"]["Offer"][];
             /**
              * Format: int64
              * @description payouts of the account that are not closed
@@ -793,7 +832,7 @@ export interface components {
              * @description what it is
              * @enum {string}
              */
-            kind: "supply" | "repay" | "borrow" | "withdraw" | "claim" | "repay-from-supply" | "liquidated" | "liquidates" | "loan" | "other";
+            kind: "supply" | "repay" | "borrow" | "withdraw" | "claim" | "repay-from-supply" | "liquidated" | "liquidates" | "loan" | "other" | "repay-with-collateral" | "fill-offer";
             /**
              * Format: int64
              * @description LogIndex of the liquidation, its id
@@ -817,7 +856,7 @@ export interface components {
              * @description code that keeps it from going on
              * @enum {string}
              */
-            reason?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            reason?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /**
              * Format: int64
              * @description 0: nothing on a chain
@@ -938,7 +977,7 @@ export interface components {
              * @description OK, or why nobody may liquidate it now, such as GRACE or PRICE_SUSPECT
              * @enum {string}
              */
-            code: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            code: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /** @description what secures the debt, USD with 8 decimals */
             collateralValue: string;
             /** @description what is owed, USD with 8 decimals */
@@ -1000,6 +1039,12 @@ export interface components {
             planned: string;
             /** @description member names, in the order in which committees are formed */
             roster: string[];
+        };
+        AutoReturn: {
+            /** @description the collateral, including later top-ups */
+            collateral: components["schemas"]["Return"];
+            /** @description what was repaid beyond the debt; absent: it stays in the account */
+            overpayment?: components["schemas"]["Return"];
         };
         Ballot: {
             /** @description the member that brought it */
@@ -1116,7 +1161,7 @@ export interface components {
              * @description that it would be refused with; for supply, the reason of suspense
              * @enum {string}
              */
-            code: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            code: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /** @description what was found against the limit, in the same unit */
             found?: string;
             /** @description rows of a page */
@@ -1301,7 +1346,9 @@ export interface components {
              * @description why it could not be credited
              * @enum {string}
              */
-            reason: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            reason: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            /** @description a claim would be refused: too little would be left after the current network fee */
+            tooSmall?: boolean;
         };
         Cluster: {
             /**
@@ -1408,7 +1455,7 @@ export interface components {
              * @description why it went to suspense; absent: it was credited
              * @enum {string}
              */
-            reason?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            reason?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /**
              * Format: date-time
              * @description ledger time
@@ -1450,7 +1497,7 @@ export interface components {
              * @description of refused: why
              * @enum {string}
              */
-            code?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            code?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /** @description in hex */
             hash: string;
             proposal: components["schemas"]["Proposal"];
@@ -1464,6 +1511,25 @@ export interface components {
              * @description ledger time
              */
             time: string;
+        };
+        DepositQuote: {
+            /** @description send exactly this, in one transfer. It covers fees and minimums, and what is not needed is credited. 0: what is incoming suffices at the current fees */
+            amount: string;
+            /** @description id of the asset, such as usdt.eth */
+            asset: string;
+            /** @description code that says why amount cannot be relied on now: HALTED or PRICE_STALE if the fee is unknown, otherwise why the pool would not credit the deposit */
+            blocked?: string;
+            /** @description what is expected to be deducted from a transfer */
+            fee: string;
+            /** @description sent already and not credited yet, including unconfirmed transfers that this node has seen; amount takes it into account */
+            incoming: string;
+            /** @description smallest transfer that is credited */
+            minimum: string;
+            /**
+             * Format: date-time
+             * @description send it by then. The amount allows for network fees to double, and does not allow for price changes
+             */
+            validUntil: string;
         };
         DroppedEpoch: {
             /** @description members that others named as the cause: a hint, never proof */
@@ -1525,6 +1591,8 @@ export interface components {
             price?: string;
             /** @description upper price at this LogIndex, USD with 8 decimals */
             priceHigh?: string;
+            /** @description code for which the amount was put into suspense instead of being credited */
+            setAside?: string;
             /** @description of the transaction on its chain */
             txid?: string;
         };
@@ -1666,20 +1734,22 @@ export interface components {
              * @description why there is no quote
              * @enum {string}
              */
-            unknown?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            unknown?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
         };
         Find: {
             /** @description whose it is; absent: the cluster's own */
             account?: string;
             /** @description name of the chain, such as btc */
             chain?: string;
+            /** @description why an ignored transaction is not credited */
+            detail?: string;
             /** @description unchanging, and taken wherever an id is asked for */
             id: string;
             /**
-             * @description what it is
+             * @description ignored: a transaction that reached a deposit address and is never credited
              * @enum {string}
              */
-            kind: "account" | "address" | "wallet" | "inflow" | "outflow" | "request" | "member" | "liquidation";
+            kind: "account" | "address" | "wallet" | "inflow" | "outflow" | "request" | "member" | "liquidation" | "ignored";
             /** @description what its address is for */
             purpose?: string;
         };
@@ -1719,6 +1789,8 @@ export interface components {
              * @example 1.14
              */
             healthFactorShown: string | null;
+            /** @description present while the health factor is below 1 and liquidation has to wait */
+            liquidationDelay?: components["schemas"]["LiquidationDelay"];
             /**
              * Format: int64
              * @description where liquidation begins, weighted likewise
@@ -1740,9 +1812,46 @@ export interface components {
              * @description code that kept health from being computed, such as PRICE_STALE
              * @enum {string}
              */
-            unknown?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            unknown?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /** @description LTV at 80 % of the limit or above */
             warning: boolean;
+        };
+        HealthFrame: {
+            /** @description id of the account, 32 hex digits */
+            account: string;
+            /**
+             * @description initial: the level when this stream began
+             * @enum {string}
+             */
+            change: "initial" | "fell" | "recovered";
+            /** @description USD · 10⁸ */
+            collateralValue: string;
+            /** @description USD · 10⁸ */
+            debtValue: string;
+            /** @description WAD; null without debt */
+            healthFactor: string | null;
+            /**
+             * @description two decimals, for people
+             * @example 1.14
+             */
+            healthFactorShown: string | null;
+            /**
+             * Format: int64
+             * @description lowest level that the health factor fell below, 12000 for 1.2; 0: none. A level ends when the health factor is 3% above it
+             */
+            levelBps: number;
+            /** @description for each asset whose price alone can lead to a liquidation */
+            liquidationPrices?: components["schemas"]["LiquidationPrice"][];
+            /**
+             * Format: int64
+             * @description of the state that was evaluated; do not resume from it
+             */
+            logIndex: number;
+            /**
+             * Format: date-time
+             * @description ledger time
+             */
+            time: string;
         };
         Height: {
             /** @description name of the chain, such as btc */
@@ -1778,13 +1887,13 @@ export interface components {
              * @description what the request came to
              * @enum {string}
              */
-            code?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            code?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /**
              * Format: int32
              * @description of the asset: so many digits of a base-unit amount stand behind the point
              */
             decimals?: number;
-            /** @description of the payout, once planned */
+            /** @description of a payout, once planned, and part of its amount; of a deposit, deducted before its amount */
             fee?: string;
             /** @description coins or claims moved, and this row alone counts it: sum amount, fee and net over these rows */
             final: boolean;
@@ -1792,7 +1901,7 @@ export interface components {
             found?: string;
             /** @description id of the deposit: txid:output */
             inflow?: string;
-            /** @description opened, supply, repay, suspense, deposit-seen, borrow, withdraw, claim, request, or the name of another effect */
+            /** @description opened, supply, repay, suspense, deposit-seen, borrow, withdraw, claim, request, interest, accrued-interest, pending-payout, collateral-seized, opening-balance, or the name of another effect */
             kind: string;
             /** @description bound that refused it */
             limit?: string;
@@ -1810,6 +1919,8 @@ export interface components {
              * @description number of the payout
              */
             outflow?: number;
+            /** @description signed base units; over all rows they add up to the position's owed */
+            owedChange?: string;
             /** @description id of the pool, which is its asset's */
             pool?: string;
             /** @description lower price at this LogIndex, USD · 10⁸ per whole token */
@@ -1823,6 +1934,10 @@ export interface components {
              * @enum {string}
              */
             state?: "QUEUED" | "PLANNED" | "MINED" | "CANCELLING" | "PAID" | "UNPAID_PROVEN" | "REFUNDED" | "HOLD";
+            /** @description signed base units; over all rows they add up to the position's supplied */
+            suppliedChange?: string;
+            /** @description signed base units; over all rows they add up to the amount that is set aside */
+            suspenseChange?: string;
             /** @description of the asset, for people */
             symbol?: string;
             /**
@@ -2034,12 +2149,12 @@ export interface components {
              * @description first line of the request text
              * @enum {string}
              */
-            action?: "Open account" | "Borrow" | "Withdraw" | "Repay from supply" | "Liquidate" | "Claim" | "Cover deficit" | "Open loan" | "Cancel outflow" | "Link wallet" | "Unlink wallet" | "Add payout address" | "Remove payout address" | "Require payout list" | "Lock bond" | "Release bond" | "Object" | "Redeem" | "Cancel";
+            action?: "Open account" | "Borrow" | "Withdraw" | "Repay from supply" | "Liquidate" | "Claim" | "Cover deficit" | "Open loan" | "Cancel outflow" | "Link wallet" | "Unlink wallet" | "Add payout address" | "Remove payout address" | "Require payout list" | "Lock bond" | "Release bond" | "Object" | "Redeem" | "Cancel" | "Repay with collateral" | "Cancel offer" | "Fill offer";
             /**
              * @description what the request came to
              * @enum {string}
              */
-            code?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            code?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /** @description in the order in which they happened */
             events: components["schemas"]["Event"][];
             /**
@@ -2054,6 +2169,18 @@ export interface components {
              * @description ledger time
              */
             time: string;
+        };
+        LiquidationDelay: {
+            /**
+             * @description deposit: coins that Coffer holds would make the loan healthy; outage: the grace period after an outage, a halt or a pause
+             * @enum {string}
+             */
+            reason: "deposit" | "outage";
+            /**
+             * Format: date-time
+             * @description the latest end of the delay; it ends earlier if prices fall too far
+             */
+            until: string;
         };
         LiquidationDetail: {
             /**
@@ -2125,16 +2252,26 @@ export interface components {
              */
             time: string;
         };
+        LiquidationPrice: {
+            /** @description USD · 10⁸, if the other prices do not move */
+            liquidationPrice: string;
+            /** @description id of the pool, which is its asset's */
+            pool: string;
+        };
         Loan: {
             /** @description base units of the asset */
             amount: string;
+            /** @description what goes back once the debt is repaid; absent: the owner withdraws it */
+            autoReturn?: components["schemas"]["AutoReturn"];
             /** @description the least to be supplied */
             collateral: string;
             /** @description id of the pool whose asset secures the debt */
             collateralPool: string;
+            /** @description what to send to the supply address to have the loan granted */
+            deposit?: components["schemas"]["DepositQuote"];
             /** @description most that the fee may be, base units of the asset */
             maxFee: string;
-            /** @description collateral still to be sent */
+            /** @description deposit.amount, unless it is 0 */
             missing?: string;
             /**
              * Format: int64
@@ -2173,7 +2310,7 @@ export interface components {
              * @description code that kept it from being granted or given back when last tried
              * @enum {string}
              */
-            waits?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            waits?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
         };
         LocalChain: {
             /** @description why it cannot be read now */
@@ -2384,6 +2521,77 @@ export interface components {
              * @description number of the try, from 1
              */
             try: number;
+        };
+        Offer: {
+            /** @description id of the borrower's account */
+            account: string;
+            /** @description debt that fills may still repay, base units; absent: no limit */
+            amount?: string;
+            /** @description OK if the offer can be filled now, and otherwise the rejection that a fill would get */
+            code: string;
+            /** @description id of the pool whose supply is sold */
+            collateralPool: string;
+            /** @description why the offer cannot be filled now, in words */
+            detail?: string;
+            /**
+             * Format: int64
+             * @description off the oracle price of the collateral: 100 is 1 %
+             */
+            discountBps: number;
+            /**
+             * Format: date-time
+             * @description ledger time at which the offer ends
+             */
+            expires: string;
+            /** @description of the borrower now, WAD; absent while prices are unreliable */
+            healthFactor?: string;
+            /** @description of the borrower after this fill, WAD; absent if no debt would be left */
+            healthFactorAfter?: string;
+            /**
+             * Format: int64
+             * @description number of the offer: the LogIndex of the request that placed it
+             */
+            id: number;
+            /** @description lowest salePrice at which the offer sells; 0: no limit */
+            minPrice: string;
+            /**
+             * Format: date-time
+             * @description ledger time until which the account's payout list delays the offer; absent: no delay
+             */
+            opens?: string;
+            /** @description id of the pool whose debt is repaid */
+            pool: string;
+            /** @description debt that the largest possible fill would repay, base units; only with code OK */
+            repaid?: string;
+            /** @description value of repaid, USD with 8 decimals */
+            repaidValue?: string;
+            /** @description debt that one whole coin of the collateral repays now, after the discount, base units; absent while prices are unreliable */
+            salePrice?: string;
+            /** @description collateral that this fill would sell, base units */
+            sold?: string;
+            /** @description value of sold, USD with 8 decimals */
+            soldValue?: string;
+            /**
+             * @description a standing offer sells only enough to restore this health factor; two decimals
+             * @example 1.40
+             */
+            targetHealthFactor?: string;
+            /**
+             * @description a standing offer sells only below this health factor; two decimals
+             * @example 1.15
+             */
+            triggerHealthFactor?: string;
+        };
+        Offers: {
+            /**
+             * Format: int64
+             * @description LogIndex that this answer shows
+             */
+            asOf: number;
+            /** @description cursor of the following page; absent on the last */
+            next?: string;
+            /** @description ordered by account; a page may be empty although next is set */
+            offers: components["schemas"]["Offer"][];
         };
         Outflow: {
             /** @description id of the account, 32 hex digits */
@@ -2803,8 +3011,13 @@ export interface components {
             ltvBps: number;
             /** @description least that may be borrowed at once, base units */
             minBorrow: string;
-            /** @description least first deposit that is credited: minSupply plus depositFee, or what is worth carrying from its address at today's fees */
+            /** @description smallest first deposit that is credited even if network fees double: it covers minSupply and depositFee, and is large enough to be moved into the vault */
             minDeposit: string;
+            /**
+             * Format: date-time
+             * @description minDeposit holds for a transfer that is sent by then
+             */
+            minDepositValidUntil?: string;
             /** @description least that a deposit must bring, base units */
             minSupply: string;
             /** @description least that may be withdrawn at once, base units */
@@ -2913,8 +3126,13 @@ export interface components {
             ltvBps: number;
             /** @description least that may be borrowed at once, base units */
             minBorrow: string;
-            /** @description least first deposit that is credited: minSupply plus depositFee, or what is worth carrying from its address at today's fees */
+            /** @description smallest first deposit that is credited even if network fees double: it covers minSupply and depositFee, and is large enough to be moved into the vault */
             minDeposit: string;
+            /**
+             * Format: date-time
+             * @description minDeposit holds for a transfer that is sent by then
+             */
+            minDepositValidUntil?: string;
             /** @description least that a deposit must bring, base units */
             minSupply: string;
             /** @description least that may be withdrawn at once, base units */
@@ -3028,20 +3246,28 @@ export interface components {
              * @description of the asset: so many digits of a base-unit amount stand behind the point
              */
             decimals: number;
-            /** @description send this to owe nothing if it is credited within the hour: the excess becomes supply */
+            /** @description repayment.amount: send this to owe nothing; the excess becomes supply */
             fullRepay?: string;
             /** @description USD · 10⁸ at which liquidation begins, the others unmoved */
             liquidationPrice?: string;
             /** @description most that Borrow would accept now; the fee comes out of it */
             maxBorrow: string;
+            /** @description code with which more than maxBorrow is rejected */
+            maxBorrowLimit?: string;
+            /** @description most that Repay from supply would repay now */
+            maxRepayFromSupply?: string;
             /** @description most that Withdraw would accept now */
             maxWithdraw: string;
+            /** @description code with which more than maxWithdraw is rejected */
+            maxWithdrawLimit?: string;
             /** @description with interest */
             owed: string;
             /** @description USD with 8 decimals */
             owedValue: string;
             /** @description id of the pool, which is its asset's */
             pool: string;
+            /** @description what to send to the repay address to end the debt */
+            repayment?: components["schemas"]["DepositQuote"];
             /** @description balance with interest */
             supplied: string;
             /** @description USD with 8 decimals */
@@ -3051,6 +3277,8 @@ export interface components {
             suspense?: components["schemas"]["Claims"];
             /** @description of the asset, for people */
             symbol: string;
+            /** @description what to send to the supply address to restore the health factor; present below the target, for assets that the account supplies */
+            topUp?: components["schemas"]["TopUp"];
         };
         Preview: {
             /** @description of a refusal: what would be accepted, in words and whole coins */
@@ -3067,7 +3295,9 @@ export interface components {
              * @description OK, or the name of the refusal
              * @enum {string}
              */
-            code: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            code: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            /** @description of a refusal: its cause, in words */
+            detail?: string;
             /** @description fee quote now, in the asset */
             fee?: string;
             /** @description what was found against the limit, in the same unit */
@@ -3076,10 +3306,21 @@ export interface components {
             gross?: string;
             /** @description rows of a page */
             limit?: string;
+            /**
+             * Format: int64
+             * @description collateral that a liquidation takes beyond the debt it repays: 500 is 5 % of that debt. The largest among the account's collateral; absent without debt
+             */
+            liquidationPenaltyBps?: number;
             /** @description terms that an Open loan would fix */
             loan?: components["schemas"]["Loan"];
             /** @description gross less that fee */
             net?: string;
+            /** @description that Repay with collateral would place, with what a fill would do now */
+            offer?: components["schemas"]["Offer"];
+            /** @description why coins paid to a payee may be lost. If present, the request is accepted only with allowDoubtfulPayee */
+            payeeDoubt?: string;
+            /** @description present if a payee is on a chain where exchanges may ask for a memo, which a payout cannot carry */
+            payeeNotice?: string;
             /** @description that the action is about */
             pool?: string;
             /** @description with the APYs that the action would leave */
@@ -3157,7 +3398,7 @@ export interface components {
              * @description stable name of the refusal
              * @enum {string}
              */
-            code: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            code: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /** @description what happened and what to do */
             detail?: string;
             /** @description what was found against it */
@@ -3289,17 +3530,24 @@ export interface components {
              * @example Borrow
              * @enum {string}
              */
-            action: "Open account" | "Borrow" | "Withdraw" | "Repay from supply" | "Liquidate" | "Claim" | "Cover deficit" | "Open loan" | "Cancel outflow" | "Link wallet" | "Unlink wallet" | "Add payout address" | "Remove payout address" | "Require payout list" | "Lock bond" | "Release bond" | "Object" | "Redeem" | "Cancel";
+            action: "Open account" | "Borrow" | "Withdraw" | "Repay from supply" | "Liquidate" | "Claim" | "Cover deficit" | "Open loan" | "Cancel outflow" | "Link wallet" | "Unlink wallet" | "Add payout address" | "Remove payout address" | "Require payout list" | "Lock bond" | "Release bond" | "Object" | "Redeem" | "Cancel" | "Repay with collateral" | "Cancel offer" | "Fill offer";
             /** @description base units, or max */
             amount?: string;
+            /** @description return the collateral to refundTo once the debt is repaid (Open loan, from rules version 3 on) */
+            autoReturn?: boolean;
             /** @description CAIP-10 (Liquidate); absent: none */
             autoWithdrawTo?: string;
-            /** @description account id (Liquidate) */
+            /** @description account id (Liquidate, Fill offer) */
             borrower?: string;
             /** @description base units (Open loan) */
             collateral?: string;
-            /** @description (Open loan, Liquidate) */
+            /** @description (Open loan, Liquidate, Repay with collateral, Fill offer) */
             collateralPool?: string;
+            /**
+             * Format: int64
+             * @description off the oracle price: 100 is 1 % (Repay with collateral)
+             */
+            discountBps?: number;
             /**
              * Format: date-time
              * @description default: 5 minutes of ledger time ahead
@@ -3307,6 +3555,8 @@ export interface components {
             expires?: string;
             /** @description base units, what the node suggests where absent; of a Liquidate in the collateral's asset */
             maxFee?: string;
+            /** @description least debt that one whole coin of the collateral must repay, base units; absent: no limit (Repay with collateral) */
+            minPrice?: string;
             /** @description CAIP-10 (Link wallet) */
             newWallet?: string;
             /**
@@ -3314,6 +3564,16 @@ export interface components {
              * @description default: the account's next; Open loan: the signer's first that has no account
              */
             nonce?: number;
+            /**
+             * Format: int64
+             * @description number of the offer (Cancel offer, Fill offer)
+             */
+            offer?: number;
+            /**
+             * Format: date-time
+             * @description default: in a day, and for a standing offer in 365 days (Repay with collateral)
+             */
+            offerExpires?: string;
             /** @description Require payout list */
             on?: boolean;
             /**
@@ -3321,6 +3581,8 @@ export interface components {
              * @description number (Cancel outflow)
              */
             outflow?: number;
+            /** @description CAIP-10 that an overpayment is returned to (with autoReturn); absent: it stays in the account */
+            overpaymentTo?: string;
             /** @description id of the pool, which is its asset's */
             pool?: string;
             /** @description CAIP-10 (Open loan) */
@@ -3333,8 +3595,18 @@ export interface components {
             scheme?: "bip322" | "bip137" | "eip191" | "eip712" | "solana" | "solana-offchain-v0" | "solana-offchain-v1" | "solana-offchain-ledger" | "ic-ed25519" | "ic-secp256k1";
             /** @description CAIP-10 */
             signer: string;
+            /**
+             * @description that a standing offer restores; two decimals (Repay with collateral)
+             * @example 1.40
+             */
+            targetHealthFactor?: string;
             /** @description CAIP-10 */
             to?: string;
+            /**
+             * @description below which a standing offer sells; two decimals (Repay with collateral)
+             * @example 1.15
+             */
+            triggerHealthFactor?: string;
             /** @description CAIP-10 (Unlink wallet) */
             wallet?: string;
         };
@@ -3350,7 +3622,7 @@ export interface components {
              * @description OK or the refusal
              * @enum {string}
              */
-            code?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            code?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /** @description SHA-256 of the text */
             id: string;
             /**
@@ -3390,7 +3662,7 @@ export interface components {
              * @description absent where only the stored result is left
              * @enum {string}
              */
-            action?: "Open account" | "Borrow" | "Withdraw" | "Repay from supply" | "Liquidate" | "Claim" | "Cover deficit" | "Open loan" | "Cancel outflow" | "Link wallet" | "Unlink wallet" | "Add payout address" | "Remove payout address" | "Require payout list" | "Lock bond" | "Release bond" | "Object" | "Redeem" | "Cancel";
+            action?: "Open account" | "Borrow" | "Withdraw" | "Repay from supply" | "Liquidate" | "Claim" | "Cover deficit" | "Open loan" | "Cancel outflow" | "Link wallet" | "Unlink wallet" | "Add payout address" | "Remove payout address" | "Require payout list" | "Lock bond" | "Release bond" | "Object" | "Redeem" | "Cancel" | "Repay with collateral" | "Cancel offer" | "Fill offer";
             /** @description asked for; base units, or max */
             amount?: string;
             /**
@@ -3402,7 +3674,7 @@ export interface components {
              * @description OK, or the name of the refusal
              * @enum {string}
              */
-            code?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            code?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /**
              * Format: int32
              * @description of the asset: so many digits of a base-unit amount stand behind the point
@@ -3474,7 +3746,7 @@ export interface components {
              * @description OK, or the name of the refusal
              * @enum {string}
              */
-            code: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            code: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /**
              * Format: int64
              * @description place in the log, the same on every node
@@ -3492,6 +3764,29 @@ export interface components {
             outflow?: number;
             /** @description SHA-256 of the request text, its id */
             request: string;
+        };
+        Return: {
+            /** @description most that one payout may cost, in base units of the pool's asset */
+            maxFee: string;
+            /**
+             * Format: int64
+             * @description the newest payout of this return
+             */
+            outflow?: number;
+            /** @description id of the pool, which is its asset's */
+            pool: string;
+            /**
+             * @description PENDING: the loan is not repaid yet. CONFIRMING: a Bitcoin deposit is not final yet. WAITING: an attempt is scheduled. SENDING: a payout is under way. COMPLETE: nothing is left that is worth its fee. FAILED: a payout was refunded and is not repeated, so the owner has to withdraw
+             * @enum {string}
+             */
+            state: "PENDING" | "CONFIRMING" | "WAITING" | "SENDING" | "COMPLETE" | "FAILED";
+            /** @description CAIP-10 */
+            to: string;
+            /**
+             * @description code that blocked the last attempt, such as NO_LIQUIDITY
+             * @enum {string}
+             */
+            waits?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
         };
         Row: {
             /**
@@ -3662,6 +3957,11 @@ export interface components {
             missing: string;
             /** @description sending what is missing to the same address completes it; otherwise each deposit counts by itself, and the next must be the minimum */
             topUp: boolean;
+            /**
+             * Format: date-time
+             * @description with topUp: missing holds for a transfer that is sent by then, even if network fees double
+             */
+            validUntil?: string;
         };
         Sighting: {
             /** @description as its chain writes it */
@@ -3677,6 +3977,11 @@ export interface components {
              * @description blocks that confirm it, its own counted
              */
             confirmations: number;
+            /**
+             * Format: date-time
+             * @description when this node recorded the transfer of an unlisted token
+             */
+            firstSeen?: string;
             /**
              * Format: int64
              * @description of its block; absent: in none yet
@@ -3877,6 +4182,8 @@ export interface components {
             version: string;
         };
         Submission: {
+            /** @description the user has read the payeeDoubt of the preview and consents to this payee */
+            allowDoubtfulPayee?: boolean;
             /** @description base58 of 32 bytes (solana-offchain-v0) */
             applicationDomain?: string;
             /** @description the new wallet's signature over the same text, by a scheme of its own (Link wallet) */
@@ -3909,10 +4216,38 @@ export interface components {
             id: string;
             /** @description for people, before they deposit: what their wallet has to be able to do later */
             notice?: string;
+            /** @description why coins paid to a payee may be lost. If present, the request is accepted only with allowDoubtfulPayee */
+            payeeDoubt?: string;
+            /** @description present if a payee is on a chain where exchanges may ask for a memo, which a payout cannot carry */
+            payeeNotice?: string;
             /** @description as it is signed, line by line */
             text: string;
             /** @description the same command for eth_signTypedData_v4, as JSON text */
             typedData?: string;
+        };
+        TopUp: {
+            /** @description send exactly this, in one transfer. It covers fees and minimums, and what is not needed is credited. 0: what is incoming suffices at the current fees */
+            amount: string;
+            /** @description id of the asset, such as usdt.eth */
+            asset: string;
+            /** @description code that says why amount cannot be relied on now: HALTED or PRICE_STALE if the fee is unknown, otherwise why the pool would not credit the deposit */
+            blocked?: string;
+            /** @description what is expected to be deducted from a transfer */
+            fee: string;
+            /** @description sent already and not credited yet, including unconfirmed transfers that this node has seen; amount takes it into account */
+            incoming: string;
+            /** @description smallest transfer that is credited */
+            minimum: string;
+            /**
+             * Format: int64
+             * @description health factor that the deposit restores: 15000 is 1.5
+             */
+            targetHealthFactorBps: number;
+            /**
+             * Format: date-time
+             * @description send it by then. The amount allows for network fees to double, and does not allow for price changes
+             */
+            validUntil: string;
         };
         Votes: {
             /**
@@ -4338,6 +4673,8 @@ export interface operations {
             query?: {
                 /** @description LogIndex after which to begin; on any node. Absent: now */
                 after?: number;
+                /** @description health factors below which an account is warned: at most 8, comma-separated, or none. If given, the stream begins with a health frame for every account. Absent: 1.5,1.2,1.05,1 */
+                levels?: string;
             };
             header?: {
                 /** @description as after; the larger counts */
@@ -4357,7 +4694,7 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content: {
-                    "text/event-stream": components["schemas"]["LedgerFrame"] | components["schemas"]["LocalFrame"] | components["schemas"]["Beat"] | components["schemas"]["Reset"];
+                    "text/event-stream": components["schemas"]["LedgerFrame"] | components["schemas"]["LocalFrame"] | components["schemas"]["Beat"] | components["schemas"]["Reset"] | components["schemas"]["HealthFrame"];
                 };
             };
             /** @description Bad Request */
@@ -4709,6 +5046,94 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["Proof"];
+                };
+            };
+            /** @description Bad Request */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not Found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too Many Requests */
+            429: {
+                headers: {
+                    /** @description calls at once, when none was made for a while */
+                    "RateLimit-Limit"?: number;
+                    /** @description calls left of these */
+                    "RateLimit-Remaining"?: number;
+                    /** @description seconds until all are left again */
+                    "RateLimit-Reset"?: number;
+                    /** @description seconds before the same call is worth another try */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal Server Error */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Service Unavailable */
+            503: {
+                headers: {
+                    /** @description seconds before the same call is worth another try */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    "get-account-statement": {
+        parameters: {
+            query?: {
+                /** @description wait until this replica reached this LogIndex */
+                minIndex?: number;
+                /** @description how long at most, up to 30s */
+                wait?: string;
+                /** @description linearizable: not older than anything acknowledged before */
+                consistency?: string;
+            };
+            header?: never;
+            path: {
+                /** @description 32 lower-case hex digits */
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    "Content-Disposition"?: string;
+                    "Content-Type"?: string;
+                    "X-As-Of"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/csv": string;
                 };
             };
             /** @description Bad Request */
@@ -5263,6 +5688,8 @@ export interface operations {
                 topics: string;
                 /** @description LogIndex after which to begin; on any node. Absent: now */
                 after?: number;
+                /** @description health factors below which an account is warned: at most 8, comma-separated, or none. If given, the stream begins with a health frame for every account. Absent: 1.5,1.2,1.05,1 */
+                levels?: string;
             };
             header?: {
                 /** @description as after; the larger counts */
@@ -5279,7 +5706,7 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content: {
-                    "text/event-stream": components["schemas"]["LedgerFrame"] | components["schemas"]["LocalFrame"] | components["schemas"]["Beat"] | components["schemas"]["Reset"];
+                    "text/event-stream": components["schemas"]["LedgerFrame"] | components["schemas"]["LocalFrame"] | components["schemas"]["Beat"] | components["schemas"]["Reset"] | components["schemas"]["HealthFrame"];
                 };
             };
             /** @description Bad Request */
@@ -5951,6 +6378,92 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["Members"];
+                };
+            };
+            /** @description Bad Request */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not Found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too Many Requests */
+            429: {
+                headers: {
+                    /** @description calls at once, when none was made for a while */
+                    "RateLimit-Limit"?: number;
+                    /** @description calls left of these */
+                    "RateLimit-Remaining"?: number;
+                    /** @description seconds until all are left again */
+                    "RateLimit-Reset"?: number;
+                    /** @description seconds before the same call is worth another try */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal Server Error */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Service Unavailable */
+            503: {
+                headers: {
+                    /** @description seconds before the same call is worth another try */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    "get-offers": {
+        parameters: {
+            query?: {
+                /** @description wait until this replica reached this LogIndex */
+                minIndex?: number;
+                /** @description how long at most, up to 30s */
+                wait?: string;
+                /** @description linearizable: not older than anything acknowledged before */
+                consistency?: string;
+                /** @description next of the page before */
+                cursor?: string;
+                /** @description rows of a page */
+                limit?: number;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Offers"];
                 };
             };
             /** @description Bad Request */
@@ -6959,6 +7472,8 @@ export interface operations {
             query?: {
                 /** @description LogIndex after which to begin; on any node. Absent: now */
                 after?: number;
+                /** @description health factors below which an account is warned: at most 8, comma-separated, or none. If given, the stream begins with a health frame for every account. Absent: 1.5,1.2,1.05,1 */
+                levels?: string;
             };
             header?: {
                 /** @description as after; the larger counts */
@@ -6978,7 +7493,7 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content: {
-                    "text/event-stream": components["schemas"]["LedgerFrame"] | components["schemas"]["LocalFrame"] | components["schemas"]["Beat"] | components["schemas"]["Reset"];
+                    "text/event-stream": components["schemas"]["LedgerFrame"] | components["schemas"]["LocalFrame"] | components["schemas"]["Beat"] | components["schemas"]["Reset"] | components["schemas"]["HealthFrame"];
                 };
             };
             /** @description Bad Request */
@@ -7125,7 +7640,7 @@ export interface operations {
                 wait?: string;
                 /** @description linearizable: not older than anything acknowledged before */
                 consistency?: string;
-                /** @description address, CAIP-10, txid, text hash, account, outflow number or member name */
+                /** @description address, CAIP-10, txid, Solana signature, ICP block index, explorer URL, text hash, account, outflow number or member name */
                 q: string;
             };
             header?: never;
