@@ -8,7 +8,7 @@ import (
 )
 
 // From rules version 3 on, an unhealthy account is not liquidated while Coffer holds coins of its
-// own that would make it healthy, or while it has had no chance to send any.
+// own that would make it healthy, or while it has had no chance to send any (spec: lending §8.5).
 //
 // Coins that can be applied to the loan are applied as soon as it needs them (rescue.go), which
 // ends the question. Only coins that cannot be applied yet delay a liquidation: deposits that wait
