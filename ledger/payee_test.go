@@ -75,9 +75,11 @@ func newPayeeWorld(t *testing.T) payeeWorld {
 		supply(id, asset, 20_000)
 		other := otherAsset(asset)
 		loan := payment{kind: OutflowBorrow, account: id, pool: other, amount: w.dollars(other, 9_000), maxFee: w.dollars(other, 100), to: w.walletAddress(other, 0)}
-		if _, code := (&execution{s: w.s}).payOut(loan); code != OK {
+		o, code := (&execution{s: w.s}).payOut(loan)
+		if code != OK {
 			t.Fatalf("borrow against %s: %s", asset, code)
 		}
+		w.s.Queue.delete(o.ID) // A loan that is still queued would be refunded instead of liquidated.
 		half := must(fixed.MulDivFloor(w.s.supplyShares(id, asset), fixed.New(1), fixed.New(2)))
 		for holder, change := range map[AccountID]func(a, b fixed.Int) (fixed.Int, error){id: fixed.Sub, accountOf(w.cluster, w.rich[asset]): fixed.Add} {
 			a := w.s.Accounts.at(holder)
@@ -121,9 +123,12 @@ func (w payeeWorld) requests(asset string, to address.CAIP10) map[string]Request
 		r, _ := w.s.Read(w.text(by, c, change...))
 		return r
 	}
-	loan := func(pool, collateral string, to, refundTo address.CAIP10) Request {
+	loan := func(pool, collateral string, to, refundTo address.CAIP10, overpaymentTo ...address.CAIP10) Request {
 		c := pay(address.ActionOpenLoan, pool, to)
 		c.CollateralPool, c.Collateral, c.RefundTo = collateral, amount(collateral, 10_000), refundTo
+		if len(overpaymentTo) > 0 {
+			c.AutoReturn, c.OverpaymentTo = true, overpaymentTo[0]
+		}
 		return read(w.rich[asset], c, func(c *address.Command) { c.Account = address.LoanID(c.Cluster, c.Signer, c.Nonce) })
 	}
 	return map[string]Request{
@@ -133,6 +138,7 @@ func (w payeeWorld) requests(asset string, to address.CAIP10) map[string]Request
 		"payout list": read(w.rich[asset], address.Command{Action: address.ActionAddPayoutAddress, To: to}),
 		"loan":        loan(asset, other, to, w.walletAddress(other, 0)),
 		"loan refund": loan(other, asset, w.walletAddress(other, 0), to),
+		"overpayment": loan(asset, other, w.walletAddress(asset, 0), w.walletAddress(other, 0), to),
 		"liquidation": read(w.liquidator[asset], address.Command{
 			Action: address.ActionLiquidate, Pool: other, Amount: amount(other, 1_000), CollateralPool: asset,
 			Borrower: must(hexBytes16(w.victim[asset])), AutoWithdrawTo: to, MaxFee: amount(asset, 100),

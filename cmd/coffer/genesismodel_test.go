@@ -72,6 +72,7 @@ func TestGenesisModels(t *testing.T) {
 		}
 		want := ledger.DefaultParams()
 		want.TargetHF = fixed.MustParse("1100000000000000000")
+		want.OutageGraceSeconds = 7_200
 		if fmt.Sprintf("%+v", g.Params) != fmt.Sprintf("%+v", want) {
 			t.Errorf("%s: parameters\n%+v, want those of the specifications\n%+v", networks, g.Params, want)
 		}

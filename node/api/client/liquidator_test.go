@@ -274,6 +274,13 @@ func TestLiquidatorReportsARefusalOnce(t *testing.T) {
 		}
 	}
 	h.fall(41_000)
+	if took, skips := h.round(); len(took) != 0 || !slices.Equal(skips, []string{alice[:4] + " GRACE"}) {
+		t.Fatalf("after the outage: took %+v, skipped %v", took, skips)
+	}
+	for range 14 { // the grace period passes
+		h.believed()
+		h.fall(41_000)
+	}
 	if took, skips := h.round(); len(took) != 1 || len(skips) != 0 || took[0].Borrower != alice {
 		t.Fatalf("took %+v, skipped %v", took, skips)
 	}
