@@ -147,17 +147,18 @@ func (l *Liquidator) Round(ctx context.Context, took func(Liquidated), skipped f
 		return err
 	}
 	r.pools = pools.Pools
-	// A borrower's offer comes before their liquidation. Other offers come last, so that
-	// liquidations have the first claim on the supply. A failure of fills stops no liquidation.
-	urgent, others, failed := r.fillable(ctx)
-	if failed == nil {
-		failed = r.fillAll(ctx, urgent, skipped)
-	}
-	if err := r.liquidateAll(ctx, took, skipped); err != nil {
+	page, err := l.Client.AtRisk(ctx, l.cursor, lookAt)
+	if err != nil {
 		return err
 	}
-	if failed == nil {
-		failed = r.fillAll(ctx, others, skipped)
+	// A borrower's offer comes before their liquidation. Other offers come last, so that
+	// liquidations have the first claim on the supply. A failure of fills stops no liquidation.
+	failed := r.fillUrgent(ctx, page.Accounts, skipped)
+	if err := r.liquidateAll(ctx, page.Accounts, took, skipped); err != nil {
+		return err
+	}
+	if l.cursor = page.Next; failed == nil {
+		failed = r.fillListed(ctx, skipped)
 	}
 	if l.cursor == "" && l.offerCursor == "" || len(l.now) > maxRemembered { // who was not met any more is forgotten
 		l.said, l.now = l.now, nil
@@ -165,21 +166,14 @@ func (l *Liquidator) Round(ctx context.Context, took func(Liquidated), skipped f
 	return failed
 }
 
-// liquidateAll works through the next page of borrowers below health factor 1.
-func (r *round) liquidateAll(ctx context.Context, took func(Liquidated), skipped func(Skipped)) error {
-	page, err := r.Client.AtRisk(ctx, r.cursor, lookAt)
-	if err != nil {
-		return err
-	}
-	offers, err := r.offers(ctx, page.Accounts, skipped)
+// liquidateAll works through a page of borrowers below health factor 1.
+func (r *round) liquidateAll(ctx context.Context, list []AtRiskAccount, took func(Liquidated), skipped func(Skipped)) error {
+	offers, err := r.offers(ctx, list, skipped)
 	if err == nil {
-		err = r.writeOffAll(ctx, page.Accounts, offers, took, skipped)
+		err = r.writeOffAll(ctx, list, offers, took, skipped)
 	}
 	if err == nil {
 		err = r.takeAll(ctx, offers, took, skipped)
-	}
-	if err == nil {
-		r.cursor = page.Next
 	}
 	return err
 }

@@ -25,36 +25,43 @@ type Filled struct {
 // and a dollar for what moves meanwhile.
 var fillLeftover = big.NewInt(11 * 100_000_000)
 
-var healthFactorOne = big.NewInt(1_000_000_000_000_000_000)
+// fillUrgent fills the offers of borrowers who can be liquidated now. It reads them from their
+// accounts, because the list of all offers may take many rounds to reach them.
+func (r *round) fillUrgent(ctx context.Context, list []AtRiskAccount, skipped func(Skipped)) error {
+	var offers []Offer
+	for _, a := range list {
+		if r.OnFill == nil || a.Code != "OK" {
+			continue
+		}
+		borrower, err := r.Client.Account(ctx, a.ID)
+		if err != nil {
+			return err
+		}
+		offers = append(offers, slices.DeleteFunc(borrower.Offers, func(o Offer) bool { return o.Code != "OK" })...)
+	}
+	return r.fillAll(ctx, offers, skipped)
+}
 
-// fillable reads the next page of offers, the most profitable first. Urgent offers are those
-// of borrowers who can be liquidated.
-func (r *round) fillable(ctx context.Context) (urgent, others []Offer, err error) {
+// fillListed fills the offers on the next page of the list.
+func (r *round) fillListed(ctx context.Context, skipped func(Skipped)) error {
 	if r.OnFill == nil {
-		return nil, nil, nil
+		return nil
 	}
 	page, err := r.Client.FillableOffers(ctx, r.offerCursor, lookAt)
 	if IsCode(err, "UNKNOWN_PATH") { // The node's release has no offers.
-		return nil, nil, nil
+		return nil
 	}
 	if err != nil {
-		return nil, nil, err
+		return err
 	}
 	r.offerCursor = page.Next
-	margin := func(o Offer) *big.Int { return new(big.Int).Sub(number(o.SoldValue), number(o.RepaidValue)) }
-	slices.SortStableFunc(page.Offers, func(a, b Offer) int { return margin(b).Cmp(margin(a)) })
-	for _, o := range page.Offers {
-		if number(o.HealthFactor).Cmp(healthFactorOne) < 0 {
-			urgent = append(urgent, o)
-		} else {
-			others = append(others, o)
-		}
-	}
-	return urgent, others, nil
+	return r.fillAll(ctx, page.Offers, skipped)
 }
 
-// fillAll fills each offer as far as the account's supply reaches.
+// fillAll fills each offer as far as the account's supply reaches, the most profitable first.
 func (r *round) fillAll(ctx context.Context, offers []Offer, skipped func(Skipped)) error {
+	margin := func(o Offer) *big.Int { return new(big.Int).Sub(number(o.SoldValue), number(o.RepaidValue)) }
+	slices.SortStableFunc(offers, func(a, b Offer) int { return margin(b).Cmp(margin(a)) })
 	var own *Account
 	for _, o := range offers {
 		subject := Skipped{Borrower: o.Account, Offer: o.ID}

@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"fmt"
+	"net/http"
 	"slices"
 	"testing"
 
@@ -110,5 +111,25 @@ func TestLiquidatorFillsWhatItCanAffordAndGainsFrom(t *testing.T) {
 	}
 	if _, skips := h.round(); slices.Contains(skips, free[:4]+" UNPROFITABLE") {
 		t.Errorf("said again: %v", skips)
+	}
+}
+
+// Anybody can fill the pages of the list with offers that are not worth filling.
+func TestLiquidatorFindsTheOfferOfABorrowerOnALaterPage(t *testing.T) {
+	h := newOfferHunt(t)
+	for range 2 {
+		h.offering(33_000, 100_000_000, client.OfferTerms{DiscountBps: 100, Trigger: 115, Target: 140})
+	}
+	h.feed("usdt.eth", 100_000_000_000)
+	h.fall(38_000)
+	h.believed()
+	h.fall(38_000)
+	h.before(func(r *http.Request) {
+		if r.URL.Path == "/v1/offers" {
+			r.URL.RawQuery = "limit=1"
+		}
+	})
+	if took, _ := h.round(); len(took) != 0 || len(h.fills) != 2 {
+		t.Errorf("liquidated %+v, filled %+v", took, h.fills)
 	}
 }
