@@ -120,6 +120,8 @@ func (t *tracker) polled(node string, s snapshot, now time.Time) (out []Message)
 			if m, ok := t.limited(node, fellMessage(id, level, r), level.String(), now); ok {
 				t.Accounts[id].Level, t.Accounts[id].Warned = level, now
 				out = append(out, m)
+			} else if level.Worse(t.Accounts[id].Level) {
+				n.Levels[id] = previous // The user does not know of this fall, so the next poll reports it again.
 			}
 		}
 	}

@@ -204,3 +204,22 @@ func TestAnUnknownAccountIsReportedOnce(t *testing.T) {
 	}
 	s.run(2*time.Hour, [3]int{stale, stale, stale}, "account not found")
 }
+
+func TestAWarningBeyondTheHourlyLimitIsOnlyPostponed(t *testing.T) {
+	s := newScene(t)
+	s.tracker = newTracker(state{}, []string{"a"}, []string{account}, client.DefaultLevels(), s.now)
+	const fell, recovered = "health factor below 1.5", "health factor recovered"
+	low, high := [3]int{140}, [3]int{160}
+	s.run(2*time.Hour, low, fell)
+	s.run(10*time.Minute, high, recovered)
+	for range recoveriesPerHour - 1 {
+		s.run(time.Minute, low, fell)
+		s.run(time.Minute, high, recovered)
+	}
+	for range messagesPerHour - recoveriesPerHour + 1 {
+		s.run(time.Minute, low, fell)
+		s.run(11*time.Minute, high)
+	}
+	s.run(12*time.Minute, high, recovered)
+	s.run(time.Hour, low, fell)
+}
