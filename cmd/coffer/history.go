@@ -163,6 +163,9 @@ func (s *session) statementCSV(h *client.History) error {
 	if moved && !signed {
 		return errors.New("this node's release does not report the changes of balances: ask a newer node, or use --csv")
 	}
+	if h.Since > 1 {
+		fmt.Fprintf(s.cmd.ErrOrStderr(), "coffer: this node's history begins at LogIndex %d, so the statement may be incomplete; another node may have more\n", h.Since)
+	}
 	lines := [][]string{client.StatementColumns}
 	for _, x := range h.Rows {
 		lines = append(lines, x.Statement()...)

@@ -1,0 +1,23 @@
+package main
+
+import (
+	"io"
+	"strings"
+	"testing"
+
+	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/spf13/cobra"
+)
+
+// A loan that was opened and repaid before the node's oldest record leaves not even an opening balance.
+func TestAnIncompleteStatementSaysSo(t *testing.T) {
+	for since, want := range map[uint64]bool{1: false, 4711: true} {
+		var warning strings.Builder
+		s := session{cmd: &cobra.Command{}}
+		s.cmd.SetOut(io.Discard)
+		s.cmd.SetErr(&warning)
+		if err := s.statementCSV(&client.History{Since: since}); err != nil || strings.Contains(warning.String(), "may be incomplete") != want {
+			t.Errorf("since %d: %q, %v", since, &warning, err)
+		}
+	}
+}
