@@ -189,9 +189,13 @@ func (s *server) toldActivities(v view, id ledger.AccountID) (out []client.Activ
 		since = max(since, rs[len(rs)-1].Height)
 	}
 	for _, r := range rs {
-		for _, e := range r.Entries {
+		first := len(out)
+		for i, e := range r.Entries {
 			if e.Event.Account == id {
 				if x, ok := v.toldActivity(r, e); ok {
+					if slices.ContainsFunc(out[first:], func(other client.Activity) bool { return other.ID == x.ID }) {
+						x.ID += "-" + strconv.Itoa(i) // One command can apply several assets to a loan, and ids are cursors.
+					}
 					out = append(out, x)
 				}
 			}
@@ -216,6 +220,11 @@ func (v view) toldActivity(r history.Record, e history.Entry) (client.Activity, 
 		x.Paid = v.paid(x.Outflow)
 	case ledger.EventOfferFilled:
 		return v.fillActivity(x, e.Event)
+	case ledger.EventSuspenseApplied:
+		x.ID, x.Kind, x.Detail = e.Event.Name+":"+height, e.Event.Name, "coins that were set aside became collateral, to protect the loan"
+		if e.Event.Note == "repay" {
+			x.Detail = "coins that were set aside repaid debt, to protect the loan"
+		}
 	case "repaid-from-supply":
 		x.ID, x.Kind = kindRepaid+":"+height, kindRepaid
 	case "credited":

@@ -2,6 +2,7 @@ package api
 
 import (
 	"encoding/json"
+	"fmt"
 	"math/big"
 	"slices"
 	"strings"
@@ -21,7 +22,7 @@ func (v view) rows(step history.Step, account ledger.AccountID) []client.History
 		}
 		x := client.HistoryRow{
 			LogIndex: step.Height, Time: at(step.Millis), Kind: m.Kind, Pool: m.Asset,
-			Amount: new(big.Int).Abs(m.Amount).String(), Price: m.Price, Outflow: m.Outflow,
+			Amount: new(big.Int).Abs(m.Amount).String(), Price: m.Price,
 		}
 		// The amount has no sign, and the CSV has no column for the change, so the note tells both.
 		direction := "credit "
@@ -29,7 +30,9 @@ func (v view) rows(step history.Step, account ledger.AccountID) []client.History
 			direction = "debit "
 		}
 		balance := addChange(&x, m)
-		x.Note = direction + balance
+		if x.Note = direction + balance; m.Outflow != 0 {
+			x.Note += fmt.Sprintf(", payout %d", m.Outflow) // In the field Outflow of a final row, it would mean paid.
+		}
 		rows = append(rows, x)
 	}
 	for i := range rows {

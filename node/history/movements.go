@@ -114,6 +114,25 @@ func (a *attribution) event(i int, e Entry) bool {
 		a.spread(i, negated(amount), Supplied)
 	case "bond-released", "bond-deposit-forwarded":
 		a.spread(i, amount, Suspense, Supplied)
+	case ledger.EventSuspenseApplied:
+		to := Supplied
+		if e.Event.Note == "repay" {
+			to = Debt
+		}
+		a.spread(i, negated(amount), Suspense)
+		a.spread(i, amount, to)
+	case ledger.EventOfferFilled:
+		f, err := ledger.ParseOfferFill(e.Event.Note)
+		if err != nil {
+			return false
+		}
+		if f.Borrower == a.account {
+			a.spread(i, amount, Debt)
+			a.book(Movement{Kind: e.Event.Name, Asset: f.CollPool, Amount: negated(number(f.Sold.String()))})
+		} else {
+			a.book(Movement{Kind: e.Event.Name, Asset: f.DebtPool, Amount: negated(number(f.Repaid.String()))})
+			a.spread(i, amount, Supplied)
+		}
 	case ledger.EventWrittenOff:
 		a.spread(i, amount, Debt)
 	case ledger.EventLiquidated:

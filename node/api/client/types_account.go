@@ -266,7 +266,7 @@ type Activities struct {
 // Activity is one operation with the word for how far it came.
 type Activity struct {
 	ID            string    `json:"id" doc:"stable name: its kind of thing and that one's id" example:"outflow:17"`
-	Kind          string    `json:"kind" enum:"supply,repay,borrow,withdraw,claim,repay-from-supply,liquidated,liquidates,loan,other,repay-with-collateral,fill-offer"`
+	Kind          string    `json:"kind" enum:"supply,repay,borrow,withdraw,claim,repay-from-supply,liquidated,liquidates,loan,other,repay-with-collateral,fill-offer,suspense-applied"`
 	Status        string    `json:"status" enum:"action_required,processing,confirming,active,completed,failed,expired" doc:"status word"`
 	State         string    `json:"state,omitempty" doc:"of the ledger's state machine, where it has one"`
 	Paid          bool      `json:"paid" doc:"the payout that belongs to it is with its payee, finally"`

@@ -145,6 +145,7 @@ const kinds: Record<string, string> = {
   'repay-from-supply': 'Repaid from your balance',
   'repay-with-collateral': 'Repaid with collateral',
   'fill-offer': 'Collateral bought',
+  'suspense-applied': 'Applied to your loan',
   liquidated: 'Collateral sold',
   liquidates: 'Liquidation',
   loan: 'Simple loan',
