@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
 )
@@ -21,9 +22,9 @@ prices, the most profitable first. It signs without asking. Fund it first: suppl
 what is borrowed, such as USDT, to the addresses that --fund shows. Nothing moves
 on a chain, unless --withdraw-to says where an asset leaves to once it is gained.
 
-It also fills borrowers' offers to repay with collateral, however small the discount,
-if a fill gains --least. A borrower's offer is filled before they are liquidated. What
-a fill buys stays supplied, even with --withdraw-to. --no-offers turns fills off.
+It also fills borrowers' offers to repay with collateral if the discount is at least
+--min-discount and a fill gains --least, before it would liquidate them. What a fill
+buys stays supplied, even with --withdraw-to. --no-offers turns fills off.
 
 It runs until it is interrupted. A node that does not answer is an event, and is
 asked again; so is a borrower who is left alone, with the ledger's code, once
@@ -76,6 +77,7 @@ func newLiquidatorCmd() *cobra.Command {
 	var w who
 	b := &bot{}
 	var fund, noOffers bool
+	var minDiscount string
 	var least string
 	cmd := clientCmd(&cobra.Command{
 		Use: "liquidator", Short: "Watch for unhealthy loans and liquidate them for profit", Long: liquidatorHelp,
@@ -105,6 +107,9 @@ func newLiquidatorCmd() *cobra.Command {
 			}
 			return b.fund(ctx)
 		}
+		if b.MinDiscountBps, err = typed.Percent(minDiscount); err != nil {
+			return usagef("--min-discount: %w", err)
+		}
 		if !noOffers {
 			b.OnFill = func(f client.Filled) { b.say(botEvent{Event: "filled", Filled: &f}) }
 		}
@@ -115,6 +120,7 @@ func newLiquidatorCmd() *cobra.Command {
 	f.DurationVar(&b.every, "every", 3*time.Second, "pause between rounds, at least 1s")
 	f.BoolVar(&b.once, "once", false, "look once and end")
 	f.BoolVar(&fund, "fund", false, "show where to supply what it repays with, and end")
+	f.StringVar(&minDiscount, "min-discount", "0.5%", "smallest discount at which an offer is filled")
 	f.BoolVar(&noOffers, "no-offers", false, "only liquidate, and fill no offers to repay with collateral")
 	f.StringVar(&least, "least", "0.01", "least profit of a liquidation or a fill, in USD")
 	f.StringArrayVar(&b.to, "withdraw-to", nil, "ASSET=ADDRESS where what is gained in an asset leaves to at once; once for each asset")

@@ -56,6 +56,9 @@ type Liquidator struct {
 	// OnFill makes the liquidator fill borrowers' offers to repay with collateral, and is told
 	// of each fill. What a fill buys stays supplied. nil: offers are not filled.
 	OnFill func(Filled)
+	// MinDiscountBps is the smallest discount at which an offer is filled. A fill spends the supply
+	// that liquidations need, and leaves the filler with the risk of the collateral's price.
+	MinDiscountBps uint64
 
 	offerCursor string // where the next round goes on in the list of offers
 

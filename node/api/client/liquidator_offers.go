@@ -99,7 +99,7 @@ func (r *round) fill(ctx context.Context, o Offer, own []Position) (done Filled,
 	if i < 0 || number(own[i].Collateral).Sign() == 0 { // Only final supply can fill an offer.
 		return done, SkipNoSupply, nil
 	}
-	if r.fillProfit(o, number(o.SoldValue), number(o.RepaidValue)).Cmp(r.least()) < 0 {
+	if o.DiscountBps < r.MinDiscountBps || r.fillProfit(o, number(o.SoldValue), number(o.RepaidValue)).Cmp(r.least()) < 0 {
 		return done, SkipUnprofitable, nil
 	}
 	units := o.affordable(number(own[i].Collateral))

@@ -133,3 +133,20 @@ func TestLiquidatorFindsTheOfferOfABorrowerOnALaterPage(t *testing.T) {
 		t.Errorf("liquidated %+v, filled %+v", took, h.fills)
 	}
 }
+
+// A discount of 0.01% must not buy up the supply that liquidations need.
+func TestLiquidatorKeepsItsSupplyFromOffersWithATinyDiscount(t *testing.T) {
+	h := newOfferHunt(t)
+	h.bot.MinDiscountBps = 50
+	h.offering(20_000, 100_000_000, client.OfferTerms{DiscountBps: 1})
+	h.borrower(33_000, map[string]uint64{"btc": 100_000_000})
+	h.feed("usdt.eth", 20_000_000_000)
+	h.round()
+	h.fall(38_000)
+	h.believed()
+	h.fall(38_000)
+	took, skips := h.round()
+	if len(h.fills) != 0 {
+		t.Errorf("filled %+v; after the fall it liquidated %+v and skipped %v", h.fills, took, skips)
+	}
+}
