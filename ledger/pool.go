@@ -66,6 +66,7 @@ type Pool struct {
 	Uninsured fixed.Int  `cbor:"26,keyasint"` // TreasuryShares from the reserve factor since the last insurance sweep
 
 	WithdrawOff bool `cbor:"40,keyasint,omitempty"` // withdrawals are stopped until a vote (FlagWithdrawOff)
+	WasStopped  bool `cbor:"41,keyasint,omitempty"` // paused or halted at the last tick, from rules version 3 on (protection.go)
 }
 
 // Account is one client (spec: lending §3). Balances are derived, never stored.

@@ -65,25 +65,37 @@ func (s *State) OutageGraceSeconds() uint64 {
 	return s.Params.OutageGraceSeconds
 }
 
-// extendGrace lets a pool's grace period end OutageGraceSeconds after the next accrual.
+// newGraceEnd is the end of a grace period that begins now: OutageGraceSeconds after the next accrual.
+func (s *State) newGraceEnd() uint64 {
+	return (s.Time()/accrualSeconds+1)*accrualSeconds + s.OutageGraceSeconds()
+}
+
+// extendGrace begins a new grace period in a pool.
 func (s *State) extendGrace(pool string) {
-	until := (s.Time()/accrualSeconds+1)*accrualSeconds + s.OutageGraceSeconds()
+	until := s.newGraceEnd()
 	if p, ok := s.Pools.get(pool); ok && s.Version >= 3 && p.LiqGraceUntil < until {
 		p.LiqGraceUntil = until
 		s.Pools.put(pool, p)
 	}
 }
 
-// noteOutages keeps the grace period of every pool that is out of service ahead of ledger time.
+// noteOutages begins a grace period in every pool that has resumed, or whose chain is unobserved.
 // The pause of a single member is not among the causes: it only stops sweeps, deposits protect
 // a loan without them, and one member must not be able to suspend all liquidations.
 func (s *State) noteOutages() {
 	for _, pool := range s.Pools.keys() {
-		if s.stopped(pool) || s.unobserved(s.Pools.row(pool).Chain) {
+		if s.resumed(pool) || s.unobserved(s.Pools.row(pool).Chain) {
 			s.extendGrace(pool)
+		}
+		if p, stopped := s.Pools.at(pool), s.stopped(pool); p.WasStopped != stopped {
+			p.WasStopped = stopped
+			s.Pools.put(pool, p)
 		}
 	}
 }
+
+// resumed reports whether a pool's pause or halt has ended since the last tick.
+func (s *State) resumed(pool string) bool { return s.Pools.row(pool).WasStopped && !s.stopped(pool) }
 
 // stopped reports whether a pool is paused or halted. Its deposits are attested meanwhile, and
 // protect loans, so its grace period begins only afterwards.
@@ -110,7 +122,10 @@ func (s *State) graceEnd(legs []leg, b backing) (until uint64) {
 	for i := range legs {
 		l := &legs[i]
 		end := s.Pools.row(l.Pool).LiqGraceUntil
-		if end > until && !s.stopped(l.Pool) && !c.Int(l.collValue(l.Supply)).Max(c.Int(l.debtValue(l.Debt))).Less(least) {
+		if s.resumed(l.Pool) {
+			end = max(end, s.newGraceEnd())
+		}
+		if end > until && !c.Int(l.collValue(l.Supply)).Max(c.Int(l.debtValue(l.Debt))).Less(least) {
 			until = end
 		}
 	}

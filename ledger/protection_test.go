@@ -246,3 +246,14 @@ func TestOutageGraceIsSetFromRules3On(t *testing.T) {
 		}
 	}
 }
+
+func TestHaltDoesNotCancelTheGracePeriodOfAnOutage(t *testing.T) {
+	needsRules3(t)
+	c, lender, borrower := dipped(t, btcSound, soon)
+	c.voted(stop("", FlagHalt))
+	c.pass(6 * 3_600)
+	c.btcAt(btcLow)
+	c.wantLiquidation("when the cluster is back and still halted", Grace, lender, borrower)
+	c.runFor(defaultOutageGraceSeconds + 30)
+	c.wantLiquidation("after the grace period, while the halt goes on", OK, lender, borrower)
+}
