@@ -12,7 +12,8 @@ import (
 //
 // Coins that can be applied to the loan are applied as soon as it needs them (rescue.go), which
 // ends the question. Only coins that cannot be applied yet delay a liquidation: deposits that wait
-// for a sweep or for finality, and coins that are set aside in a paused pool.
+// for a sweep or for finality, and coins that are set aside in a pool that is paused or has no
+// reliable price.
 
 // DelayReason says why the liquidation of an unhealthy account has to wait.
 type DelayReason string
@@ -207,10 +208,9 @@ func (x *execution) protect(id AccountID, queued *queuedPayouts) {
 // liquidationPossible reports whether pauses and prices allow a liquidation of these legs. While
 // they do not, a delay keeps nobody waiting, and is not counted.
 func (s *State) liquidationPossible(legs []leg) bool {
-	usable := func(l leg) bool { return !s.Pools.row(l.Pool).Paused && s.liquidationPriceCode(l.Pool) == OK }
 	return !s.Catching &&
-		slices.ContainsFunc(legs, func(l leg) bool { return !l.Debt.IsZero() && usable(l) }) &&
-		slices.ContainsFunc(legs, func(l leg) bool { return !l.Collateral.IsZero() && l.LT > 0 && usable(l) })
+		slices.ContainsFunc(legs, func(l leg) bool { return !l.Debt.IsZero() && s.seizable(l.Pool) }) &&
+		slices.ContainsFunc(legs, func(l leg) bool { return !l.Collateral.IsZero() && l.LT > 0 && s.seizable(l.Pool) })
 }
 
 // checkProtection verifies the records of this file and of rescue.go.

@@ -257,3 +257,50 @@ func TestHaltDoesNotCancelTheGracePeriodOfAnOutage(t *testing.T) {
 	c.runFor(defaultOutageGraceSeconds + 30)
 	c.wantLiquidation("after the grace period, while the halt goes on", OK, lender, borrower)
 }
+
+// etherPool lists a pool of ether with the parameters of bitcoin.
+func etherPool(g *Genesis) {
+	ether := g.Pools[0]
+	ether.Asset = "eth"
+	g.Pools = slices.Insert(g.Pools, 1, ether)
+}
+
+// runWithoutEther is runFor at btcLow, while nobody reports a price of ether.
+func (c *cluster) runWithoutEther(seconds uint64) {
+	for end := c.s.Millis + seconds*1000; c.s.Millis < end; {
+		c.later(570_000)
+		c.all(KindFee, []FeeReport{{Chain: Bitcoin, Rate: 2_000}, {Chain: Ethereum, Rate: gweiCore, Tip: gweiCore}})
+		c.all(KindPrice, []PriceReport{
+			{Asset: "btc", Round: c.s.Time() / 15, Price: n(btcLow), Observed: c.s.Millis},
+			{Asset: "usdt.eth", Round: c.s.Time() / 15, Price: n("100000000"), Observed: c.s.Millis},
+		})
+	}
+}
+
+// frozenStaleEther is a loan that lacks 2,600 USD of weighted collateral. Its owner sends ether after
+// the pool was frozen and has lost its price, which was 2,500 USD. Each ether weighs 2,000 USD.
+func frozenStaleEther(t *testing.T, wei string) (c *cluster, lender, borrower wallet) {
+	t.Helper()
+	needsRules3(t)
+	c, lender, borrower = dipped(t, btcLow, soon, etherPool)
+	c.voted(stop("eth", FlagFrozen))
+	c.runWithoutEther(1_000)
+	if why, code := c.s.supply(accountOf(c, borrower), "eth", n(wei)); why != string(Frozen) || code != OK {
+		t.Fatalf("the ether was not set aside: %s %s", why, code)
+	}
+	c.runWithoutEther(1)
+	return c, lender, borrower
+}
+
+func TestCoinsWithoutAPriceProtectForOneDayAtMost(t *testing.T) {
+	c, lender, borrower := frozenStaleEther(t, "2000000000000000000")
+	c.runWithoutEther(MaxDelayMillis / 1000)
+	c.wantLiquidation("after a day", OK, lender, borrower)
+	c.btcAt(btcLow)
+	c.wantLiquidation("when ether has a price again", Healthy, lender, borrower)
+}
+
+func TestCoinsWithoutAPriceMustCureAtTheirLastPrice(t *testing.T) {
+	c, lender, borrower := frozenStaleEther(t, "1000000000000000000")
+	c.wantLiquidation("with too little ether", OK, lender, borrower)
+}

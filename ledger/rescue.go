@@ -80,31 +80,39 @@ func (s *State) heldFor(c *fixed.Calc, a Account, queued *queuedPayouts) map[str
 }
 
 // curable reports whether an account with these legs would be healthy if all of its supply were
-// final, and everything that is held for it repaid debt in the same asset or was supplied.
+// final, and everything that is held for it repaid debt in the same asset or was supplied. Held
+// coins count at their last price, without the benefit of the doubt that supply gets.
 func (s *State) curable(a Account, legs []leg, queued *queuedPayouts) bool {
 	var c fixed.Calc
 	held := s.heldFor(&c, a, queued)
 	cured := slices.Clone(legs)
+	for i := range cured {
+		l := &cured[i]
+		repays := held[l.Pool].Min(l.Debt)
+		held[l.Pool], l.Debt, l.Collateral = c.Sub(held[l.Pool], repays), c.Sub(l.Debt, repays), l.Supply
+		if s.netsSupply(l.Pool) {
+			repays = l.Supply.Min(l.Debt)
+			l.Collateral, l.Debt = c.Sub(l.Supply, repays), c.Sub(l.Debt, repays)
+		}
+	}
 	for _, pool := range s.Pools.keys() {
-		if held[pool].IsZero() || slices.ContainsFunc(legs, func(l leg) bool { return l.Pool == pool }) {
+		if held[pool].IsZero() {
 			continue
 		}
-		l, err := s.leg(a, Position{Pool: pool}, s.Prices.at(pool), generous)
+		l, err := s.leg(a, Position{Pool: pool}, s.Prices.at(pool), asClosed)
 		if err != nil {
 			return false
 		}
+		l.Collateral = held[pool]
 		cured = append(cured, l)
 	}
-	for i := range cured {
-		l := &cured[i]
-		repays := held[l.Pool]
-		if s.netsSupply(l.Pool) {
-			repays = c.Add(repays, l.Supply)
-		}
-		repays = repays.Min(l.Debt)
-		l.Collateral, l.Debt = c.Sub(c.Add(l.Supply, held[l.Pool]), repays), c.Sub(l.Debt, repays)
-	}
 	return c.Err() == nil && healthy(cured)
+}
+
+// seizable reports whether a liquidation could take supply in a pool now. Supply that it cannot
+// take would keep a loan from being liquidated for longer than MaxDelayMillis.
+func (s *State) seizable(pool string) bool {
+	return !s.Pools.row(pool).Paused && s.liquidationPriceCode(pool) == OK
 }
 
 // netsSupply reports whether supply in a pool can repay its owner's debt there without a limit.
@@ -138,13 +146,13 @@ func (x *execution) rescue(id AccountID, queued *queuedPayouts) {
 }
 
 // pledge commits an account's suspense in a pool to its loan. It repays debt in that pool, and
-// the rest is supplied whatever the pool's freeze, cap or minimum says. While the pool is paused
-// its price may be wrong and its supply cannot be seized, so the rest waits, and cannot be claimed.
+// the rest is supplied whatever the pool's freeze, cap or minimum says. While the pool's supply
+// cannot be seized, the rest waits, and cannot be claimed.
 func (x *execution) pledge(id AccountID, pool string) {
 	s := x.s
 	s.Pledges.delete(pool + "/" + id)
 	x.try(func(x *execution) Code { return x.applySuspense(id, pool) })
-	if s.Suspense.has(id+"/"+pool) && s.Pools.row(pool).Paused {
+	if s.Suspense.has(id+"/"+pool) && !s.seizable(pool) {
 		s.Pledges.put(pool+"/"+id, s.Millis)
 	}
 }
@@ -159,7 +167,7 @@ func (x *execution) applySuspense(id AccountID, pool string) Code {
 	}
 	var c fixed.Calc
 	var supplied fixed.Int
-	if p := s.Pools.at(pool); !p.Paused {
+	if p := s.Pools.at(pool); s.seizable(pool) {
 		supplied = c.Sub(entry.Amount, repaid)
 		if !supplied.IsZero() && !s.admitsSupply(p, supplied) {
 			s.limitBorrowingPower(id, pool)
@@ -220,12 +228,12 @@ func (s *State) limitBorrowingPower(id AccountID, pool string) {
 	}
 }
 
-// releaseRescued applies the pledges of pools that are no longer paused, and removes the ceilings
-// in pools that admit supply again.
+// releaseRescued applies the pledges of pools whose supply can be seized again, and removes the ceilings
+// in those that admit supply again.
 func (x *execution) releaseRescued() {
 	s := x.s
 	for _, pool := range s.Pools.keys() {
-		if s.Pools.row(pool).Paused {
+		if !s.seizable(pool) {
 			continue
 		}
 		for _, id := range keysBelow(&s.Pledges, pool+"/", maxReleased) {
