@@ -304,3 +304,14 @@ func TestCoinsWithoutAPriceMustCureAtTheirLastPrice(t *testing.T) {
 	c, lender, borrower := frozenStaleEther(t, "1000000000000000000")
 	c.wantLiquidation("with too little ether", OK, lender, borrower)
 }
+
+func TestClaimThatHasNotLeftProtectsTheLoan(t *testing.T) {
+	needsRules3(t)
+	c, lender, borrower := dipped(t, btcSound, soon)
+	c.voted(stop("btc", FlagFrozen))
+	c.deposit(accountOf(c, borrower), "btc", PurposeSupply, "100000000")
+	c.some(1, KindPause, Pause{Seconds: 3_600})
+	c.accepts(borrower, c.payout(address.ActionClaim, "btc", "0", payeeBTC(1), "10000"))
+	c.btcAt(btcLow)
+	c.wantLiquidation("while the claim was queued", Healthy, lender, borrower)
+}

@@ -16,7 +16,7 @@ const EventSuspenseApplied = "suspense-applied"
 // maxReleased is how many pledges and ceilings of a pool are ended at one accrual.
 const maxReleased = 512
 
-// queuedPayouts finds the queued borrows and withdrawals of accounts. It reads the queue at most once.
+// queuedPayouts finds the queued payouts of accounts. It reads the queue at most once.
 type queuedPayouts struct{ byAccount map[AccountID][]uint64 }
 
 // of returns those of an account that can be refunded now.
@@ -27,7 +27,7 @@ func (q *queuedPayouts) of(s *State, a Account) (all []Outflow) {
 	if q.byAccount == nil {
 		q.byAccount = map[AccountID][]uint64{}
 		for id := range s.Queue.all() {
-			if o := s.Outflows.row(id); o.Kind == OutflowBorrow || o.Kind == OutflowWithdraw {
+			if o := s.Outflows.row(id); o.Account != "" {
 				q.byAccount[o.Account] = append(q.byAccount[o.Account], id)
 			}
 		}
@@ -122,7 +122,7 @@ func (s *State) netsSupply(pool string) bool {
 }
 
 // rescue applies what it can to a loan, and stops as soon as the account is healthy: first the
-// payouts that have not left, which their gates would refund anyway; then suspense; and last the
+// payouts that have not left; then suspense; and last the
 // supply of an asset that the account also owes, which may be a repayment sent to the wrong address.
 func (x *execution) rescue(id AccountID, queued *queuedPayouts) {
 	s := x.s
