@@ -116,6 +116,9 @@ func (s *session) showAccount(ctx context.Context, c *client.Client, a *client.A
 	if err := c.CheckAddresses(ctx, a); err != nil {
 		return err
 	}
+	if len(a.Addresses) > 0 {
+		s.warn("Before you send coins, run coffer deposit-address ASSET: it names the only network and token that are credited.")
+	}
 	return s.show(a, func(p *printer) {
 		p.row("account", a.ID)
 		for _, w := range a.Controllers {
@@ -236,7 +239,7 @@ func newPositionCmd() *cobra.Command {
 		if err := s.show(a.Health, func(p *printer) { loanRows(p, a); healthRows(p, a.Health); offerRows(p, a) }); err != nil {
 			return err
 		}
-		return s.showNextStep(ctx, c, a)
+		return s.showNextStep(ctx, c, a, false)
 	})
 	w.flags(cmd)
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until a deposit has come and all that came counts as collateral")

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -37,11 +38,19 @@ func quoteRows(p *printer, label, result string, q *client.DepositQuote, decimal
 // showMinimumDeposit writes to standard error, so that a script gets only the address. The address
 // is of use without it, so a failure is not reported.
 func (s *session) showMinimumDeposit(ctx context.Context, c *client.Client, asset client.Asset) {
-	if d, err := c.Pool(ctx, asset.ID); err == nil && d.MinDepositUntil != nil {
-		fmt.Fprintf(s.cmd.ErrOrStderr(), "Send at least %s in one transfer.\nThis minimum includes fees and is valid until %s.\n",
+	switch d, err := c.Pool(ctx, asset.ID); {
+	case err != nil:
+	case d.Paused || d.Frozen || d.SupplyRoom != nil && isZero(*d.SupplyRoom):
+		s.warn("The pool is paused, frozen or at its cap: a deposit would be set aside now instead of being supplied.")
+	case d.MinDepositUntil == nil:
+		s.warn("The node cannot promise a minimum deposit now. A small deposit may not be credited.")
+	default:
+		s.warn("Send at least %s in one transfer.\nThis minimum includes fees and is valid until %s.",
 			human(d.MinDeposit, asset.Decimals, asset.Symbol), d.MinDepositUntil.Format(time.RFC3339))
 	}
 }
+
+var errCannotBorrow = errors.New("the account cannot borrow")
 
 // most returns the amount that a request names for "max", and explains it if it is not everything.
 func (s *session) most(ctx context.Context, c *client.Client, action, account string, asset client.Asset) (string, error) {
@@ -49,10 +58,11 @@ func (s *session) most(ctx context.Context, c *client.Client, action, account st
 	if err != nil {
 		return "", err
 	}
+	s.typedMax = true
 	most := a.Health.ResolveMax(action, asset.ID)
 	switch {
 	case action == address.ActionBorrow && (most == "0" || most == typed.Max):
-		return "", fmt.Errorf("the account cannot borrow %s now: see coffer position for its collateral and coffer markets for the pool", asset.Symbol)
+		return "", fmt.Errorf("%w %s now: see coffer position for its collateral and coffer markets for the pool", errCannotBorrow, asset.Symbol)
 	case most != typed.Max:
 		s.note("At most %s can be %s.", human(most, asset.Decimals, asset.Symbol), limitedBy(a.Health, action, asset.ID))
 	}

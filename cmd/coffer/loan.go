@@ -112,7 +112,7 @@ to that address by itself, and an overpayment goes to --overpayment-to. With
 		if err != nil {
 			return err
 		}
-		return s.showNextStep(ctx, c, acc)
+		return s.showNextStep(ctx, c, acc, true)
 	})
 	f := cmd.Flags()
 	f.StringVar(&with, "with", "btc", "which key signs: btc (P2WPKH), p2tr, eth, eip712 (eth with typed data), sol or icp")

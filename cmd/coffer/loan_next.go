@@ -16,7 +16,7 @@ import (
 // plainWord matches the arguments that a shell takes as they are.
 var plainWord = regexp.MustCompile(`^[\w./:@%+=,-]+$`)
 
-// loanCommand is a command for a loan's account, with the flags by which this session chose its
+// loanCommand is a command for an account, with the flags by which this session chose its
 // node, wallet and key.
 func (s *session) loanCommand(account, words string) string {
 	line := "coffer " + words + " --account " + account
@@ -38,8 +38,8 @@ func (s *session) loanCommand(account, words string) string {
 }
 
 // showNextStep prints the next step of an account's simple loan. It prints nothing for other
-// accounts, and nothing with --json.
-func (s *session) showNextStep(ctx context.Context, c *client.Client, a *client.Account) error {
+// accounts, and nothing with --json. warned says that the collateral's network has been named already.
+func (s *session) showNextStep(ctx context.Context, c *client.Client, a *client.Account, warned bool) error {
 	if a.Loan == nil || s.json {
 		return nil
 	}
@@ -52,6 +52,8 @@ func (s *session) showNextStep(ctx context.Context, c *client.Client, a *client.
 		s.note("\nThe loan was not granted in time. Any collateral goes back to %s.", bareAddress(l.RefundTo))
 	case isZero(l.Missing):
 		s.note("\nNext: wait. The loan is paid out once the collateral is final and the terms hold:%s", follow)
+	case l.Deposit != nil && l.Deposit.Blocked != "":
+		s.note("\nNext: wait, and do not send collateral now: it might not count (%s). Ask again with:%s", l.Deposit.Blocked, follow)
 	default:
 		asset, err := c.AssetNamed(ctx, l.CollateralPool)
 		if err != nil {
@@ -61,7 +63,11 @@ func (s *session) showNextStep(ctx context.Context, c *client.Client, a *client.
 		if err != nil {
 			return err
 		}
-		s.note("\nNext: send %s to %s\nThe loan is paid out if that is final by %s. Follow it with:%s",
+		if !warned {
+			s.warnDeposit(asset, "collateral")
+		}
+		s.note("\nNext: send %s to %s\nIf you have sent it already, do not send it again: it can take a while to show here.\n"+
+			"The loan is paid out if the collateral is final by %s. Follow it with:%s",
 			human(l.Missing, asset.Decimals, asset.Symbol), at.Pay(), l.Until.UTC().Format(time.RFC3339), follow)
 	}
 	return nil
@@ -70,6 +76,9 @@ func (s *session) showNextStep(ctx context.Context, c *client.Client, a *client.
 func (s *session) stepOfGrantedLoan(a *client.Account, follow string) string {
 	l := a.Loan
 	if i := slices.IndexFunc(a.Health.Positions, func(p client.Position) bool { return !isZero(p.Owed) }); i >= 0 {
+		if onItsWayInFull(a.Health.Positions[i].Repayment) {
+			return "Next: wait. Your repayment is on its way:" + follow
+		}
 		return fmt.Sprintf("The loan is granted (payout %d). To be warned before a liquidation, run coffer notify %s\nNext: repay whenever you like. This prints the amount and the address:\n  %s",
 			l.Outflow, a.ID, s.loanCommand(a.ID, "repay "+a.Health.Positions[i].Pool))
 	}
@@ -123,7 +132,7 @@ func (s *session) takeOut(a *client.Account, pool, to string) string {
 }
 
 // showAfterRepayment prints what follows the repayment of a simple loan.
-func (s *session) showAfterRepayment(a *client.Account) {
+func (s *session) showAfterRepayment(a *client.Account, q *client.DepositQuote) {
 	if a.Loan == nil {
 		return
 	}
@@ -131,8 +140,15 @@ func (s *session) showAfterRepayment(a *client.Account) {
 	if r := a.Loan.AutoReturn; r != nil && r.Collateral.State != client.ReturnFailed {
 		then = "your collateral is sent to " + bareAddress(r.Collateral.To) + " without another signature. Follow it with"
 	}
-	s.note("\nNext: send the repayment. Once the whole debt is repaid, %s:\n  %s", then, s.loanCommand(a.ID, "position"))
+	next := "send the repayment"
+	if onItsWayInFull(q) {
+		next = "wait for the repayment that you sent"
+	}
+	s.note("\nNext: %s. Once the whole debt is repaid, %s:\n  %s", next, then, s.loanCommand(a.ID, "position"))
 }
+
+// onItsWayInFull reports whether a quote asks for nothing more. Nodes of earlier releases give no quote.
+func onItsWayInFull(q *client.DepositQuote) bool { return q != nil && isZero(q.Amount) }
 
 // showPenalty prints what a liquidation would cost, if the node has said so.
 func (s *session) showPenalty(p *client.Preview) {

@@ -104,7 +104,7 @@ func (o *offerFlags) place(ctx context.Context, s *session, a []string) error {
 	if err != nil {
 		return later(err)
 	}
-	s.note("Offer %d is open. coffer position shows it, and coffer cancel-offer %[1]d ends it.", r.LogIndex)
+	s.note("Offer %d is open. coffer position shows it, and this command ends it:\n  %s", r.LogIndex, s.loanCommand(account, fmt.Sprint("cancel-offer ", r.LogIndex)))
 	return s.showRequest(r)
 }
 

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -95,7 +96,9 @@ func (o *payout) run(ctx context.Context, s *session, amount, assetName string) 
 		return err
 	}
 	if p.Amount == "max" {
-		if p.Amount, err = s.most(ctx, c, o.action, account, asset); err != nil {
+		if p.Amount, err = s.most(ctx, c, o.action, account, asset); errors.Is(err, errCannotBorrow) {
+			return o.settleOnly(ctx, s, c, signer, account, p, err)
+		} else if err != nil {
 			return err
 		}
 	}
@@ -111,6 +114,21 @@ func (o *payout) run(ctx context.Context, s *session, amount, assetName string) 
 	return o.ask(ctx, s, c, signer, action, asset, asset)
 }
 
+// settleOnly handles a borrow max for which nothing is left. The cause may be the same command,
+// whose answer was lost: then its result is shown. Otherwise the error stands.
+func (o *payout) settleOnly(ctx context.Context, s *session, c *client.Client, signer client.Signer, account string, p client.Payout, cause error) error {
+	p.Amount, p.MaxFee = "1", "0" // Neither is compared, and nothing is signed.
+	action, err := c.PreparePayout(ctx, o.action, signer.ID(), account, p)
+	if err != nil {
+		return cause
+	}
+	r, _, err := s.settleSent(ctx, c, action.Command)
+	if r == nil {
+		return later(cmp.Or(err, cause))
+	}
+	return o.result(ctx, s, c, r)
+}
+
 // ask shows a prepared request, and signs and sends it once it is agreed to.
 // paid is the asset that leaves, stated the one that the amount is in.
 func (o *payout) ask(ctx context.Context, s *session, c *client.Client, signer client.Signer, action client.Action, paid, stated client.Asset) error {
@@ -118,6 +136,11 @@ func (o *payout) ask(ctx context.Context, s *session, c *client.Client, signer c
 	if err != nil {
 		return later(explain(err, stated))
 	}
+	return o.result(ctx, s, c, r)
+}
+
+// result shows an applied request, or with --until-paid its payout.
+func (o *payout) result(ctx context.Context, s *session, c *client.Client, r *client.Request) error {
 	if !o.paid {
 		return s.showRequest(r)
 	}

@@ -64,7 +64,7 @@ account supplies itself: coffer repay-from-supply.`,
 		if out.Address, err = c.DepositAddress(ctx, id, asset, client.Repay); err != nil {
 			return err
 		}
-		defer s.showAfterRepayment(acc)
+		defer s.showAfterRepayment(acc, out.Quote)
 		s.warnDeposit(asset, client.Repay)
 		return s.show(out, func(p *printer) {
 			p.row("owed now", human(out.Owed, asset.Decimals, asset.Symbol))

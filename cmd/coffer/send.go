@@ -27,15 +27,9 @@ func (s *session) send(ctx context.Context, c *client.Client, signer, co client.
 	if err != nil {
 		return nil, err
 	}
-	sent := sentFile(name + ".sent")
-	done, err := s.alone(ctx, name)
-	if err != nil {
-		return nil, err
-	}
-	r, err := sent.settle(ctx, s, c, a.Command)
-	others, unread := sent.read() // in nobody's way
-	done()
-	if err = errors.Join(err, unread); r != nil || err != nil {
+	sent := sentBeside(name)
+	r, others, err := s.settleSent(ctx, c, a.Command)
+	if r != nil || err != nil {
 		return r, err
 	}
 	if err := s.checkPayees(c, &a.Command); err != nil {
@@ -52,18 +46,19 @@ func (s *session) send(ctx context.Context, c *client.Client, signer, co client.
 	}
 	ctx, cancel := context.WithTimeout(s.cmd.Context(), s.timeout) // a person's time to read does not count
 	defer cancel()
-	if done, err = s.alone(ctx, name); err != nil {
+	done, err := s.alone(ctx, name)
+	if err != nil {
 		return nil, err
 	}
 	defer done()
-	if list, err := sent.read(); err != nil || len(list) > len(others) { // by another command, while this one asked
+	if list, err := sent.read(); err != nil || len(list) > others { // by another command, while this one asked
 		return nil, errors.Join(err, errors.New("nothing was signed: what another command with this wallet sent meanwhile is not settled. Type this one again"))
 	}
 	x, err := c.Sign(signer, co, a)
 	if err != nil {
 		return nil, err
 	}
-	if err := sent.keep(x); err != nil {
+	if err := sent.keep(sentRequest{x, s.typedMax}); err != nil {
 		return nil, fmt.Errorf("nothing was sent: what is signed has to be kept beside the wallet until its result is known: %w", err)
 	}
 	r, err = c.SubmitText(ctx, x, hex.EncodeToString(a.Command.Account[:]))
@@ -76,6 +71,23 @@ func (s *session) send(ctx context.Context, c *client.Client, signer, co client.
 		err = fmt.Errorf("%w\nThe numbers: coffer explain %s", err, client.TextID(x.Text))
 	}
 	return r, errors.Join(err, sent.forget(x.Text))
+}
+
+// settleSent settles the wallet's earlier requests as sentFile.settle does. It also returns how
+// many remain, which are those of other accounts.
+func (s *session) settleSent(ctx context.Context, c *client.Client, next address.Command) (_ *client.Request, others int, _ error) {
+	name, err := s.walletFile()
+	if err != nil {
+		return nil, 0, err
+	}
+	done, err := s.alone(ctx, name)
+	if err != nil {
+		return nil, 0, err
+	}
+	defer done()
+	r, err := sentBeside(name).settle(ctx, s, c, next)
+	list, unread := sentBeside(name).read()
+	return r, len(list), errors.Join(err, unread)
 }
 
 // alone waits until no other command sends with the wallet, in another terminal: each
@@ -110,7 +122,15 @@ func decided(err error) bool {
 // sentFile holds signed requests whose result is not known.
 type sentFile string
 
-func (f sentFile) read() ([]client.Submission, error) {
+func sentBeside(wallet string) sentFile { return sentFile(wallet + ".sent") }
+
+type sentRequest struct {
+	client.Submission
+	// TypedMax says that the amount stands for max, which is another number once the request has counted.
+	TypedMax bool `json:"typedMax,omitempty"`
+}
+
+func (f sentFile) read() ([]sentRequest, error) {
 	b, err := os.ReadFile(string(f))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -118,14 +138,14 @@ func (f sentFile) read() ([]client.Submission, error) {
 	if err != nil {
 		return nil, err
 	}
-	var list []client.Submission
+	var list []sentRequest
 	if err := json.Unmarshal(b, &list); err != nil {
 		return nil, fmt.Errorf("%s: %w", f, err)
 	}
 	return list, nil
 }
 
-func (f sentFile) write(list []client.Submission) error {
+func (f sentFile) write(list []sentRequest) error {
 	if len(list) == 0 {
 		if err := os.Remove(string(f)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
@@ -148,7 +168,7 @@ func (f sentFile) write(list []client.Submission) error {
 	return os.Rename(next, string(f))
 }
 
-func (f sentFile) keep(x client.Submission) error {
+func (f sentFile) keep(x sentRequest) error {
 	list, err := f.read()
 	if err != nil {
 		return err
@@ -161,7 +181,7 @@ func (f sentFile) forget(text string) error {
 	if err != nil {
 		return err
 	}
-	return f.write(slices.DeleteFunc(list, func(x client.Submission) bool { return x.Text == text }))
+	return f.write(slices.DeleteFunc(list, func(x sentRequest) bool { return x.Text == text }))
 }
 
 // settle sends again what this wallet's signer, or anybody for the account, sent before
@@ -183,12 +203,15 @@ func (f sentFile) settle(ctx context.Context, s *session, c *client.Client, next
 			continue // of another cluster or account: it is in nobody's way
 		}
 		s.note("Sending again what you signed before, whose result was not known:\n\n%s\n", x.Text)
-		r, err := counted(ctx, c, x, hex.EncodeToString(old.Account[:]), time.Unix(old.Expires, 0))
+		r, err := counted(ctx, c, x.Submission, hex.EncodeToString(old.Account[:]), time.Unix(old.Expires, 0))
 		if err != nil && !decided(err) {
 			return nil, fmt.Errorf("the request that you signed before is not settled, and nothing new is signed until it is: %w", err)
 		}
 		if err := f.forget(x.Text); err != nil {
 			return nil, err
+		}
+		if x.TypedMax && s.typedMax {
+			old.Amount = next.Amount
 		}
 		switch {
 		case err != nil:

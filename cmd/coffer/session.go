@@ -23,6 +23,8 @@ type session struct {
 	file    string
 	json    bool
 	timeout time.Duration
+
+	typedMax bool // the user typed max, and the request may name a number for it
 }
 
 // clientCmd gives cmd the flags of a client command and runs it with a session.

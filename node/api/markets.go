@@ -102,7 +102,9 @@ func (v view) pool(id string) (client.Pool, ledger.Code) {
 		out.DepositFee = fee.String()
 	}
 	deposit := v.QuoteMinimumDeposit("", id, ledger.PurposeSupply, nil)
-	out.MinDeposit, out.MinDepositUntil = deposit.Send.String(), atOrNil(deposit.Until)
+	if out.MinDeposit = deposit.Send.String(); deposit.Code == ledger.OK {
+		out.MinDepositUntil = atOrNil(deposit.Until)
+	}
 	// The quote is for the least that may leave: a larger Bitcoin payout may
 	// need more inputs and is quoted by preview.
 	least := par.MinWithdraw.Max(par.MinBorrow).Max(fixed.New(1))

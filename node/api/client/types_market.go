@@ -54,7 +54,7 @@ type Pool struct {
 	MinDeposit    string `json:"minDeposit" doc:"smallest first deposit that is credited even if network fees double: it covers minSupply and depositFee, and is large enough to be moved into the vault"`
 	DepositFee    string `json:"depositFee,omitempty" doc:"what is expected to be deducted from a deposit to a new address, for moving it into the vault; absent without a current fee rate and prices"`
 
-	MinDepositUntil *time.Time `json:"minDepositValidUntil,omitempty" doc:"minDeposit holds for a transfer that is sent by then"`
+	MinDepositUntil *time.Time `json:"minDepositValidUntil,omitempty" doc:"minDeposit holds for a transfer that is sent by then; absent: the network fee is unknown now, and minDeposit leaves it out"`
 
 	MinBorrow     string   `json:"minBorrow"`
 	MinWithdraw   string   `json:"minWithdraw"`
