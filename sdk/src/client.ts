@@ -623,6 +623,17 @@ function waits(e: CofferError): boolean {
 /** How long a refusal waits for the word of nodes that do not answer at all. */
 const othersWait = 20_000
 
+/** Nodes of 0.1.0 and 0.2.0 refuse the field `allowDoubtfulPayee`, and ask for no consent, so they get the request without it. */
+async function postOnce(node: string, body: Schemas['Submission'], signal: AbortSignal | undefined): Promise<Schemas['Request']> {
+  try {
+    return await fetchOnce(node, '/v1/requests?wait=5s', { body, signal, patience: 12_000 })
+  } catch (e) {
+    const { allowDoubtfulPayee, ...rest } = body
+    if (allowDoubtfulPayee && e instanceof CofferError && e.code === 'MALFORMED') return postOnce(node, rest, signal)
+    throw e
+  }
+}
+
 async function post(
   c: Coffer,
   text: string,
@@ -639,11 +650,7 @@ async function post(
     let last = new CofferError('NO_ANSWER', 'the request is on its way, and nobody says yet what became of it', { node })
     try {
       await vouch(c, node)
-      const done = await fetchOnce<Schemas['Request']>(node, '/v1/requests?wait=5s', {
-        body: { text, ...signed },
-        signal,
-        patience: 12_000,
-      })
+      const done = await postOnce(node, { text, ...signed }, signal)
       taken = true
       if (done.phase === 'applied') {
         if (!refusal?.logIndex) return done

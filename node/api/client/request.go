@@ -390,6 +390,10 @@ func (c *Client) Post(ctx context.Context, s Submission) (*Request, error) {
 	case err == nil:
 		return nil, ErrPending
 	}
+	if s.AllowDoubtfulPayee && IsCode(err, "MALFORMED") { // Nodes of 0.1.0 and 0.2.0 refuse the field, and ask for no consent.
+		s.AllowDoubtfulPayee = false
+		return c.Post(ctx, s)
+	}
 	var p *Problem
 	if errors.As(err, &p) && !p.Retryable {
 		c.SawWrite(p.LogIndex)
