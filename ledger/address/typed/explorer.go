@@ -10,7 +10,10 @@ import (
 )
 
 // explorerPages are the path segments that block explorers put before an identifier.
-var explorerPages = []string{"tx", "transaction", "transactions", "address", "account", "accounts"}
+var explorerPages = []string{"tx", "transaction", "transactions", "address", "addresses", "account", "accounts"}
+
+// explorerChains are the segments that some explorers put between the page and the identifier.
+var explorerChains = []string{"btc", "btc-testnet", "eth", "sol"}
 
 // icpLedger is the canister that keeps the blocks of ICP itself.
 const icpLedger = "ryjl3-tyaaa-aaaaa-aaaba-cai"
@@ -34,10 +37,14 @@ func Reference(text string) string {
 		if path[i] == "" || !slices.Contains(explorerPages, path[i-1]) {
 			continue
 		}
-		if isIndex(path[i]) {
-			return "block " + path[i]
+		id := path[i]
+		if slices.Contains(explorerChains, id) && i+1 < len(path) {
+			id = path[i+1]
 		}
-		return path[i]
+		if isIndex(id) {
+			return "block " + id
+		}
+		return id
 	}
 	return s
 }

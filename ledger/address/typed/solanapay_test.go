@@ -64,6 +64,8 @@ func TestReference(t *testing.T) {
 		" https://explorer.example/testnet/tx/5Sig/?a=b\n":  "5Sig",
 		"https://explorer.example/address/0xAb/tokens":      "0xAb",
 		"https://explorer.example/tokens/x/transaction/471": "block 471",
+		"https://explorer.example/transactions/btc/9f0c":    "9f0c",
+		"https://explorer.example/addresses/eth/0xAb":       "0xAb",
 		"https://explorer.example/":                         "https://explorer.example/",
 		"outflow 17":                                        "outflow 17",
 	} {
