@@ -151,7 +151,7 @@ func (v view) loanActivity(a ledger.Account, l *client.Loan) client.Activity {
 	if l.Status == actionRequired {
 		kept, _ := v.Loans.Get(a.ID)
 		found := minus(kept.Collateral, v.LoanMissing(a.ID))
-		x.Shortfall = &client.Short{Minimum: l.Collateral, Found: found.String(), Missing: l.Missing, TopUp: true}
+		x.Shortfall = &client.Short{Minimum: l.Collateral, Found: found.String(), Missing: l.Missing, TopUp: true, ValidUntil: &l.Deposit.ValidUntil, Asset: l.CollateralPool}
 		x.Detail = fmt.Sprintf("send %s of collateral in %s before %s", v.coins(l.CollateralPool, fixed.MustParse(l.Missing)), l.CollateralPool, l.Deposit.ValidUntil.Format("2006-01-02T15:04:05Z"))
 	}
 	return v.named(x)

@@ -111,6 +111,15 @@ func TestMissingCollateralIsNeverBelowTheMinimumDeposit(t *testing.T) {
 	if a.Loan.Missing != "10000" {
 		t.Fatalf("5,000 sat short: %+v", a.Loan)
 	}
+	var list client.Activities
+	if err := w.client.Get(w.ctx, "/v1/accounts/"+r.Account+"/activities", nil, &list); err != nil {
+		t.Fatal(err)
+	}
+	for _, x := range list.Activities { // The loan's pool is USDT, and the SDK would take its decimals.
+		if x.Kind == "loan" && (x.Shortfall.Asset != "btc" || x.Shortfall.ValidUntil == nil) {
+			t.Errorf("the loan's shortfall: %+v", x.Shortfall)
+		}
+	}
 	w.sendQuoted(r.Account, ledger.PurposeSupply, *a.Loan.Deposit)
 	w.Tick(time.Minute)
 	if _, a := w.positionIn(r.Account, "btc"); a.Loan.Phase != "GRANTED" {

@@ -159,6 +159,7 @@ type Short struct {
 	TopUp   bool   `json:"topUp" doc:"sending what is missing to the same address completes it; otherwise each deposit counts by itself, and the next must be the minimum"`
 
 	ValidUntil *time.Time `json:"validUntil,omitempty" doc:"with topUp: missing holds for a transfer that is sent by then, even if network fees double"`
+	Asset      string     `json:"asset,omitempty" doc:"of these amounts, where it is not the pool beside them: a simple loan's collateral"`
 }
 
 // PastLiquidations reads a page of those done; cursor "" is the newest.
