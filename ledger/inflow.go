@@ -105,6 +105,9 @@ func (x *execution) creditPart(in Inflow, anySize bool) {
 	in.State = InflowCredited
 	s.Seen.delete(seenKey(in.Account, in.ID))
 	in.Account = s.beneficiary(in.Account)
+	if !s.Pools.row(in.Asset).Paused { // Otherwise the deposit is pledged, and reinstates debt when it is applied.
+		x.reinstate(in.Account, in.Asset, repayment, in.Millis)
+	}
 	if !repays && s.repaysInstead(in, anySize) {
 		repays, in.Purpose = true, PurposeRepay
 	}

@@ -195,7 +195,7 @@ func (s *State) claimUpTo(id AccountID, asset string, most fixed.Int) (amount fi
 	if !ok {
 		return fixed.Int{}, InsufficientBalance
 	}
-	if s.pledged(id, asset) {
+	if s.Pledged(id, asset) {
 		return fixed.Int{}, HasDebt
 	}
 	var c fixed.Calc

@@ -402,6 +402,7 @@ func (s *State) writeOff(id AccountID) (lost []BadDebt, code Code) {
 		p.Deficit = c.Add(p.Deficit, c.Sub(left, covered))
 		at.Debt = c.Sub(at.Debt, shares)
 		s.noteWrittenOff(&c, id, at.Pool, left)
+		s.noteReinstatable(&c, id, at.Pool, left)
 		if code := s.store(&c, s.Accounts.at(id), at, p); code != OK {
 			return nil, code
 		}

@@ -112,12 +112,8 @@ func (s *State) unobserved(chain string) bool {
 }
 
 // graceEnd is the ledger time, in seconds, until which an account with these legs is in a grace
-// period. An account whose supply no longer covers its debt has none, because the lenders would
-// pay for the wait.
+// period.
 func (s *State) graceEnd(legs []leg, b backing) (until uint64) {
-	if b.supply.Less(b.debt) {
-		return 0
-	}
 	var c fixed.Calc
 	least := c.MulDivCeil(b.debt, fixed.New(graceShareBps), fixed.Bps)
 	for i := range legs {
@@ -151,6 +147,12 @@ func (s *State) delayOfLoan(a Account, queued *queuedPayouts) (why DelayReason, 
 	until = s.Millis + MaxDelayMillis - used
 	if s.curable(a, legs, queued) {
 		return DelayDeposit, until
+	}
+	if b.supply.Less(b.debt) {
+		return "", 0 // Lenders would pay for a grace period.
+	}
+	if queued.hidesEther(s, a.ID) {
+		return DelayOutage, until
 	}
 	if end := s.graceEnd(legs, b); s.Time() < end {
 		return DelayOutage, min(until, end*1000)
@@ -215,7 +217,7 @@ func (s *State) liquidationPossible(legs []leg) bool {
 
 // checkProtection verifies the records of this file and of rescue.go.
 func (s *State) checkProtection() error {
-	if n := s.Delays.len() + s.Pledges.len() + s.Ceilings.len(); n > 0 && s.Version < 3 {
+	if n := s.Delays.len() + s.Pledges.len() + s.Ceilings.len() + s.Reinstatable.len(); n > 0 && s.Version < 3 {
 		return fmt.Errorf("%d records of protected loans under rules version %d", n, s.Version)
 	}
 	for id, d := range s.Delays.all() {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
 // Prices of bitcoin for the borrower of dipped, who owes 37,000 USDT against 1 BTC.
@@ -314,4 +315,80 @@ func TestClaimThatHasNotLeftProtectsTheLoan(t *testing.T) {
 	c.accepts(borrower, c.payout(address.ActionClaim, "btc", "0", payeeBTC(1), "10000"))
 	c.btcAt(btcLow)
 	c.wantLiquidation("while the claim was queued", Healthy, lender, borrower)
+}
+
+// Supply in a pool with a deficit cannot be withdrawn, so of 10 BTC only the 0.09 that cure the loan are applied.
+func TestRescueLeavesUnneededCoinsOutOfAnImpairedPool(t *testing.T) {
+	needsRules3(t)
+	c, _, borrower := dipped(t, btcSound, soon)
+	id := accountOf(c, borrower)
+	p, lost := c.s.Pools.at("btc"), n("10000000")
+	p.Deficit, p.Cash = lost, must(fixed.Sub(p.Cash, lost))
+	p.FeeLosses = must(fixed.Add(p.FeeLosses, lost))
+	c.s.Pools.put("btc", p)
+	c.s.refreshRates()
+	c.s.supply(id, "btc", n("1000000000"))
+	c.s.Millis += 15_000
+	c.s.Prices.put("btc", Price{Low: n(btcLow), High: n(btcLow), Millis: c.s.Millis})
+	c.s.sync()
+	(&execution{s: c.s}).noteDips()
+	if h, _ := c.s.Health(id); !h.Healthy() {
+		t.Fatal("the loan was not rescued")
+	}
+	free, _ := c.s.mayWithdraw(c.s.Accounts.at(id), c.s.Pools.at("btc"))
+	if aside := c.s.Suspense.at(id + "/btc").Amount; aside.Less(n("900000000")) {
+		t.Fatalf("%s are left to claim; of %s supplied, %s can ever be withdrawn during the deficit", aside, c.s.suppliedIn(id, "btc"), free)
+	}
+}
+
+// Ether is not attested while its address has an open sweep, and a halt keeps that sweep open.
+func TestEtherProtectsALoanBehindAStoppedSweep(t *testing.T) {
+	w := newProtectionWorld(1)
+	failure := w.failureOf(func() {
+		lender, borrower := w.lendAgainst("usdt.eth", "eth")
+		before, _ := w.s.Health(borrower.id)
+		to := w.s.AddressesOf(borrower.id, Ethereum, PurposeSupply)[0]
+		w.transfer(to, "eth", w.worth("eth", 1_000))
+		for i := 0; w.s.Senders.at(to.Address).Open == 0; i++ {
+			w.reportBlocks()
+			w.countEther()
+			if w.pass(1_000); i == 30 {
+				t.Fatal("no sweep began")
+			}
+		}
+		w.carry(stop("", FlagHalt))
+		w.transfer(to, "eth", w.worth("eth", 500_000))
+		w.reportBlocks()
+		w.countEther()
+		was, _ := must(fixed.MulDivFloor(*before.HF, fixed.Bps, fixed.Wad)).Uint64()
+		w.prices["eth"] = w.prices["eth"] / was * 9_300
+		w.pass(15_000)
+		w.pass(65_000)
+		if code := w.ask(lender, address.Command{
+			Action: address.ActionLiquidate, Borrower: must(hexBytes16(borrower.id)), Pool: "usdt.eth", Amount: w.s.Grammar().MaxAmount("usdt.eth"),
+			CollateralPool: "eth", MaxFee: w.units("eth", fixed.Int{}),
+		}); code == OK {
+			t.Errorf("liquidated, with %d open sweeps at the address of the top-up", w.s.Senders.at(to.Address).Open)
+		}
+	})
+	if failure.kind != "" {
+		t.Fatal(failure.kind, failure.detail)
+	}
+}
+
+func TestCancelledWithdrawalDoesNotLiftTheLimitOfACap(t *testing.T) {
+	needsRules3(t)
+	c, _, borrower := dipped(t, btcSound, func(g *Genesis) { g.Pools[0].SupplyCap = n("100000000") })
+	id := accountOf(c, borrower)
+	c.deposit(id, "btc", PurposeSupply, "100000000")
+	c.btcAt(btcLow)
+	c.btcAt("6000000000000")
+	c.some(1, KindPause, Pause{Seconds: 600})
+	withdrawal := c.s.NextOutflow
+	c.accepts(borrower, c.payout(address.ActionWithdraw, "btc", "100000000", payeeBTC(1), "10000"))
+	c.tick(30_000)
+	c.accepts(borrower, address.Command{Action: address.ActionCancelOutflow, Outflow: withdrawal})
+	if most := c.s.MaxBorrow(id, "usdt.eth"); most.IsZero() || n("8000000000").Less(most) {
+		t.Fatalf("the borrower may borrow %s more", most)
+	}
 }

@@ -17,7 +17,32 @@ const EventSuspenseApplied = "suspense-applied"
 const maxReleased = 512
 
 // queuedPayouts finds the queued payouts of accounts. It reads the queue at most once.
-type queuedPayouts struct{ byAccount map[AccountID][]uint64 }
+type queuedPayouts struct {
+	byAccount map[AccountID][]uint64
+	unswept   map[AccountID]bool // see hidesEther
+}
+
+// hidesEther reports whether a halt or a pause holds up a transaction of one of the account's
+// addresses on Ethereum. Members cannot count ether there until it is final (NativeReceived).
+func (q *queuedPayouts) hidesEther(s *State, id AccountID) bool {
+	ether, listed := s.Native(Ethereum)
+	if !listed || !s.Pools.has(ether.ID) {
+		return false
+	}
+	if q.unswept == nil {
+		q.unswept = map[AccountID]bool{}
+		open, stopped := s.Queue.keys(), s.Stopped() != ""
+		for batch := range s.Live.all() {
+			open = append(open, s.Batches.row(batch).Outflows...)
+		}
+		for _, outflow := range open {
+			if o := s.Outflows.row(outflow); o.Kind == OutflowSweep && o.State != Mined && (stopped || s.HaltOf(o.Asset) != "") {
+				q.unswept[s.Watched.at(Ethereum+"/"+o.From).Account] = true
+			}
+		}
+	}
+	return q.unswept[id]
+}
 
 // of returns those of an account that can be refunded now.
 func (q *queuedPayouts) of(s *State, a Account) (all []Outflow) {
@@ -122,8 +147,8 @@ func (s *State) netsSupply(pool string) bool {
 }
 
 // rescue applies what it can to a loan, and stops as soon as the account is healthy: first the
-// payouts that have not left; then suspense; and last the
-// supply of an asset that the account also owes, which may be a repayment sent to the wrong address.
+// payouts that have not left; then suspense; and last the supply of an asset that the account also
+// owes, which may be a repayment sent to the wrong address.
 func (x *execution) rescue(id AccountID, queued *queuedPayouts) {
 	s := x.s
 	needed := func() bool {
@@ -168,7 +193,9 @@ func (x *execution) applySuspense(id AccountID, pool string) Code {
 	var c fixed.Calc
 	var supplied fixed.Int
 	if p := s.Pools.at(pool); s.seizable(pool) {
-		supplied = c.Sub(entry.Amount, repaid)
+		if supplied = c.Sub(entry.Amount, repaid); p.Impaired.Open { // New supply would share the deficit, and could not be withdrawn.
+			supplied = supplied.Min(s.missingCollateral(&c, id, pool))
+		}
 		if !supplied.IsZero() && !s.admitsSupply(p, supplied) {
 			s.limitBorrowingPower(id, pool)
 		}
@@ -192,21 +219,34 @@ func (x *execution) applySuspense(id AccountID, pool string) Code {
 	return arith(&c)
 }
 
-// pledged reports whether an account's suspense in a pool is committed to its loan.
-func (s *State) pledged(id AccountID, pool string) bool {
-	return s.Pledges.has(pool+"/"+id) && s.Accounts.at(id).indebted()
+// missingCollateral is the supply in a pool that would bring an account's health factor to 1.01.
+func (s *State) missingCollateral(c *fixed.Calc, id AccountID, pool string) fixed.Int {
+	h, code := s.weighAccount(s.Accounts.at(id), generous)
+	l := s.quote(s.Pools.row(pool), s.Prices.at(pool), asClosed).empty
+	wanted := fixed.Product(h.DebtValue, fixed.New(bpsScale+100))
+	if code != OK || l.LT == 0 || !h.SumLT.Less(wanted) {
+		return fixed.Int{}
+	}
+	return c.Narrow(fixed.WideCeil(c.Wide(wanted.Sub(h.SumLT)), c.Pow10(l.Decimals).Wide(), fixed.Product(l.Low, fixed.New(l.LT))))
+}
+
+// Pledged reports whether an account's suspense in a pool is committed to its loan.
+func (s *State) Pledged(id AccountID, pool string) bool {
+	return s.Pledges.has(pool+"/"+id) && (s.Accounts.at(id).indebted() || s.owesWrittenOff(id))
 }
 
 // depositCredited applies a deposit that has protected its account's loan and was then set aside.
 // Any deposit may also be what an unhealthy account was missing.
 func (x *execution) depositCredited(in Inflow) {
 	s := x.s
-	if s.Version < 3 || !s.Accounts.at(in.Account).indebted() {
+	writtenOff := s.owesWrittenOff(in.Account)
+	if s.Version < 3 || !s.Accounts.at(in.Account).indebted() && !writtenOff {
 		return
 	}
-	if in.Millis <= s.Delays.at(in.Account).PledgedAt && s.Suspense.has(in.Account+"/"+in.Asset) {
+	if (writtenOff || in.Millis <= s.Delays.at(in.Account).PledgedAt) && s.Suspense.has(in.Account+"/"+in.Asset) {
 		x.pledge(in.Account, in.Asset)
 	}
+	s.endReinstatement(in.Account)
 	if s.Dips.has(in.Account) {
 		x.protect(in.Account, &queuedPayouts{})
 	}
@@ -237,12 +277,15 @@ func (x *execution) releaseRescued() {
 			continue
 		}
 		for _, id := range keysBelow(&s.Pledges, pool+"/", maxReleased) {
-			if s.pledged(id, pool) {
+			if s.Pledged(id, pool) {
+				x.reinstate(id, pool, s.Suspense.at(id+"/"+pool).Amount, 0)
 				x.pledge(id, pool)
 			}
 			s.Pledges.delete(pool + "/" + id)
+			s.endReinstatement(id)
 		}
-		if ids := keysBelow(&s.Ceilings, pool+"/", maxReleased); len(ids) > 0 && s.admitsSupply(s.Pools.at(pool), fixed.Int{}) {
+		// A withdrawal that is not paid yet can come back as supply, so it makes no room below the cap.
+		if ids := keysBelow(&s.Ceilings, pool+"/", maxReleased); len(ids) > 0 && s.admitsSupply(s.Pools.at(pool), s.Pools.row(pool).Reserved) {
 			for _, id := range ids {
 				s.Ceilings.delete(pool + "/" + id)
 			}

@@ -136,11 +136,13 @@ type State struct {
 	SweepGas    table[string, uint64] `cbor:"143,keyasint,omitzero"`  // by token: the gas last estimated for the sweep of a new address, with its funding
 	FreeRefunds table[uint64, uint64] `cbor:"144,keyasint,omitzero"`  // outflows that were refunded and never planned, in that order (queue.go)
 
-	Delays      table[AccountID, Delay]  `cbor:"150,keyasint,omitzero"`  // of loans whose liquidation was delayed (protection.go)
-	Pledges     table[string, uint64]    `cbor:"151,keyasint,omitzero"`  // "pool/account": suspense that is committed to a loan, with the ledger time, ms (rescue.go)
-	Ceilings    table[string, fixed.Int] `cbor:"152,keyasint,omitzero"`  // "pool/account": the most SupplyShares that count in the gates (rescue.go)
-	Offers      table[string, Offer]     `cbor:"160,keyasint,omitzero"`  // to repay with collateral, by "account/number" (offer.go)
-	OfferCursor string                   `cbor:"161,keyasint,omitempty"` // the key of Offers at which the sweep continues
+	Delays       table[AccountID, Delay]     `cbor:"150,keyasint,omitzero"` // of loans whose liquidation was delayed (protection.go)
+	Pledges      table[string, uint64]       `cbor:"151,keyasint,omitzero"` // "pool/account": suspense that is committed to a loan, with the ledger time, ms (rescue.go)
+	Ceilings     table[string, fixed.Int]    `cbor:"152,keyasint,omitzero"` // "pool/account": the most SupplyShares that count in the gates (rescue.go)
+	Reinstatable table[string, Reinstatable] `cbor:"153,keyasint,omitzero"` // by "account/asset" (reinstatement.go)
+
+	Offers      table[string, Offer] `cbor:"160,keyasint,omitzero"`  // to repay with collateral, by "account/number" (offer.go)
+	OfferCursor string               `cbor:"161,keyasint,omitempty"` // the key of Offers at which the sweep continues
 
 	Listing `cbor:"-"` // in force, from these two (list)
 
@@ -448,6 +450,7 @@ func (s *State) share() {
 	s.Delays.share()
 	s.Pledges.share()
 	s.Ceilings.share()
+	s.Reinstatable.share()
 	s.Seen.share()
 	s.Linked.share()
 	s.Payouts.share()

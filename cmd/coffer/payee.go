@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 
@@ -28,7 +27,7 @@ func addPayeeFlags(root, cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.Bool(consentFlag, false, "pay an address that only a program can control, such as a Solana multisig vault or a canister; --yes does not imply this")
 	for _, name := range []string{"memo", "destination-tag"} {
-		f.Func(name, "not supported", func(string) error { return errors.New(typed.NoMemo) })
+		f.Func(name, "not supported", func(string) error { return fmt.Errorf("not supported. %s", typed.NoMemo) })
 		f.Lookup(name).Hidden = true
 	}
 }

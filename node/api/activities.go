@@ -99,6 +99,8 @@ func (v view) inflowActivity(f ledger.Inflow, seen []Sighting) client.Activity {
 	case in.Shortfall != nil && in.Shortfall.TopUp:
 		x.Status = actionRequired // nothing carries it to the account before more arrives
 		x.Detail = topUp
+	case f.State == ledger.InflowSuspense && v.Pledged(f.Account, f.Asset):
+		x.Detail = "it protects your loan, and becomes collateral when its pool is not paused and has a reliable price"
 	case f.State == ledger.InflowSuspense && x.Status == actionRequired && v.TooSmallToClaim(f.Account, f.Asset):
 		x.Detail = tooSmallToClaim
 	case f.State == ledger.InflowSuspense && x.Status == actionRequired:

@@ -1,0 +1,96 @@
+package ledger
+
+import "github.com/coffer-network/coffer/ledger/fixed"
+
+// A write-off does not wait for a borrower's coins that are on their way or pledged, although they
+// may have delayed the liquidation. When they count, as much of the debt is reinstated as they can
+// pay. Otherwise the borrower would keep them while lenders bear the loss (spec: lending §8.5).
+
+// EventReinstated is the name of the event of debt that was written off and is owed again.
+const EventReinstated = "debt-reinstated"
+
+// Reinstatable is debt that was written off while Coffer held coins for the borrower.
+type Reinstatable struct {
+	Amount fixed.Int `cbor:"1,keyasint"` // base units
+	Millis uint64    `cbor:"2,keyasint"` // ledger time of the write-off: later deposits do not pay for it
+}
+
+// awaitsCoins reports whether an account has pledged coins, or uncredited deposits that were attested by a time.
+func (s *State) awaitsCoins(id AccountID, millis uint64) bool {
+	for _, in := range s.Incoming(id) {
+		if in.Millis <= millis {
+			return true
+		}
+	}
+	for _, pool := range keysBelow(&s.Suspense, id+"/", s.Pools.len()) {
+		if s.Pledges.has(pool + "/" + id) {
+			return true
+		}
+	}
+	return false
+}
+
+// noteReinstatable records a write-off. Debt from an undone deposit is recovered by recoverWrittenOff instead.
+func (s *State) noteReinstatable(c *fixed.Calc, id AccountID, pool string, amount fixed.Int) {
+	if key := id + "/" + pool; s.Version >= 3 && !s.ReversalDebts.has(key) && s.awaitsCoins(id, s.Millis) {
+		s.Reinstatable.put(key, Reinstatable{Amount: c.Add(s.Reinstatable.at(key).Amount, amount), Millis: s.Millis})
+	}
+}
+
+// owesWrittenOff reports whether an account has debt that its coins will reinstate.
+func (s *State) owesWrittenOff(id AccountID) bool {
+	return len(keysBelow(&s.Reinstatable, id+"/", 1)) > 0
+}
+
+// reinstate makes an account owe again what an amount of an asset can pay of the write-offs since
+// a time. Debt in the same asset comes first, at par; other debt at the price of a liquidation.
+func (x *execution) reinstate(id AccountID, asset string, amount fixed.Int, since uint64) {
+	s := x.s
+	if !s.owesWrittenOff(id) {
+		return
+	}
+	x.try(func(x *execution) Code {
+		s.sync()
+		var c fixed.Calc
+		left := c.Sub(amount, x.reinstateIn(&c, id, asset, amount, since))
+		coins := s.quote(s.Pools.row(asset), s.Prices.at(asset), asClosed).empty
+		value := c.MulDivFloor(c.Int(coins.collValue(left)), fixed.Bps, fixed.New(s.Pools.row(asset).Param.Bonus))
+		for _, pool := range keysBelow(&s.Reinstatable, id+"/", s.Pools.len()) {
+			debt := s.quote(s.Pools.row(pool), s.Prices.at(pool), asClosed).empty
+			owed := x.reinstateIn(&c, id, pool, c.MulDivFloor(value, c.Pow10(debt.Decimals), debt.High), since)
+			value = c.Sub(value, c.Int(debt.debtValue(owed)).Min(value))
+		}
+		s.refreshRates()
+		return arith(&c)
+	})
+}
+
+// reinstateIn reinstates at most an amount in one pool, and returns how much. It reduces the
+// Deficit first, and then goes to the treasury.
+func (x *execution) reinstateIn(c *fixed.Calc, id AccountID, pool string, most fixed.Int, since uint64) fixed.Int {
+	s, key := x.s, id+"/"+pool
+	r := s.Reinstatable.at(key)
+	amount := r.Amount.Min(most)
+	if amount.IsZero() || r.Millis < since {
+		return fixed.Int{}
+	}
+	a, p, _ := s.book(id, pool)
+	at := a.position(pool)
+	shares, mended := c.MulDivCeil(amount, fixed.Ray, p.BorrowIndex), amount.Min(p.Deficit)
+	at.Debt, p.DebtShares, p.Deficit = c.Add(at.Debt, shares), c.Add(p.DebtShares, shares), c.Sub(p.Deficit, mended)
+	p.TreasuryShares = c.Add(p.TreasuryShares, c.MulDivFloor(c.Sub(amount, mended), fixed.Ray, p.SupplyIndex))
+	s.store(c, a, at, p.mend(s.Params.FreezeDeficitBps))
+	r.Amount = c.Sub(r.Amount, amount)
+	s.Reinstatable.put(key, r)
+	x.emit(Event{Name: EventReinstated, Account: id, Asset: pool, Amount: amount.String()})
+	return amount
+}
+
+// endReinstatement forgets the write-offs of an account for which no more coins are expected.
+func (s *State) endReinstatement(id AccountID) {
+	for _, pool := range keysBelow(&s.Reinstatable, id+"/", s.Pools.len()) {
+		if r := s.Reinstatable.at(id + "/" + pool); r.Amount.IsZero() || !s.awaitsCoins(id, r.Millis) {
+			s.Reinstatable.delete(id + "/" + pool)
+		}
+	}
+}
