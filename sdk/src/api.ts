@@ -832,7 +832,7 @@ export interface components {
              * @description what it is
              * @enum {string}
              */
-            kind: "supply" | "repay" | "borrow" | "withdraw" | "claim" | "repay-from-supply" | "liquidated" | "liquidates" | "loan" | "other" | "repay-with-collateral" | "fill-offer";
+            kind: "supply" | "repay" | "borrow" | "withdraw" | "claim" | "repay-from-supply" | "liquidated" | "liquidates" | "loan" | "other" | "repay-with-collateral" | "fill-offer" | "suspense-applied";
             /**
              * Format: int64
              * @description LogIndex of the liquidation, its id
@@ -3015,7 +3015,7 @@ export interface components {
             minDeposit: string;
             /**
              * Format: date-time
-             * @description minDeposit holds for a transfer that is sent by then
+             * @description minDeposit holds for a transfer that is sent by then; absent: the network fee is unknown now, and minDeposit leaves it out
              */
             minDepositValidUntil?: string;
             /** @description least that a deposit must bring, base units */
@@ -3130,7 +3130,7 @@ export interface components {
             minDeposit: string;
             /**
              * Format: date-time
-             * @description minDeposit holds for a transfer that is sent by then
+             * @description minDeposit holds for a transfer that is sent by then; absent: the network fee is unknown now, and minDeposit leaves it out
              */
             minDepositValidUntil?: string;
             /** @description least that a deposit must bring, base units */
@@ -3949,6 +3949,8 @@ export interface components {
             value: string;
         };
         Short: {
+            /** @description of these amounts, where it is not the pool beside them: a simple loan's collateral */
+            asset?: string;
             /** @description what was found against the limit, in the same unit */
             found: string;
             /** @description least that counts, base units */
