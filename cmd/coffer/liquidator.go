@@ -250,6 +250,7 @@ func (b *bot) fund(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		b.warnDeposit(b.assets[id], id)
 		e.Addresses = append(e.Addresses, botAddress{id, a.Pay()})
 	}
 	b.say(e)

@@ -74,7 +74,11 @@ const dayFormat = new Intl.DateTimeFormat('en-GB', { day: 'numeric', month: 'sho
 type Time = string | number | Date
 export const clock = (time: Time) => clockFormat.format(new Date(time))
 export const seconds = (time: Time) => secondsFormat.format(new Date(time))
-export const day = (time: Time) => dayFormat.format(new Date(time))
+/** A date, with its year unless that is the current one. */
+export function day(time: Time): string {
+  const date = new Date(time)
+  return dayFormat.format(date) + (date.getFullYear() === new Date().getFullYear() ? '' : ` ${date.getFullYear()}`)
+}
 /** The hour of what is of today, else the day. */
 export const when = (time: Time) =>
   new Date(time).toDateString() === new Date().toDateString() ? clock(time) : `${day(time)}, ${clock(time)}`

@@ -181,7 +181,10 @@ func (m market) eventMessage(f client.LedgerFrame, e client.Event) (Message, boo
 	case e.Name == ledger.EventLiquidated:
 		out.Title, out.Urgent = "your loan was liquidated", true
 		out.Text = m.liquidation(e) + fmt.Sprintf("\n\"coffer explain %d\" shows the calculation.", f.LogIndex)
-	case e.Name == "liquidation-delayed":
+	case e.Name == ledger.EventReinstated:
+		out.Title, out.Urgent = "written-off debt is owed again", true
+		out.Text = fmt.Sprintf("Coins that were on their way when your debt was written off have arrived, so you owe %s again.\n%s", amount, whatToDo)
+	case e.Name == ledger.EventDelayed:
 		out.Title, out.Urgent = "liquidation delayed", true
 		switch e.Note {
 		case "deposit":
@@ -192,14 +195,14 @@ func (m market) eventMessage(f client.LedgerFrame, e client.Event) (Message, boo
 		default:
 			out.Text = "Your loan's health factor is below 1, but liquidation is delayed for a limited time.\n" + whatToDo
 		}
-	case e.Name == "suspense-applied":
+	case e.Name == ledger.EventSuspenseApplied:
 		out.Title = "set-aside coins were applied to your loan"
 		use := "repaid your debt"
 		if e.Note == "supply" {
 			use = "now counts as your collateral"
 		}
 		out.Text = fmt.Sprintf(`The %s that had been set aside %s. "coffer position" shows the new health factor.`, amount, use)
-	case e.Name == "offer-filled":
+	case e.Name == ledger.EventOfferFilled:
 		var fill struct {
 			Borrower, CollateralPool, Sold string
 			HFAfter                        *string
