@@ -105,13 +105,11 @@ func (x *execution) creditPart(in Inflow, anySize bool) {
 	in.State = InflowCredited
 	s.Seen.delete(seenKey(in.Account, in.ID))
 	in.Account = s.beneficiary(in.Account)
-	if !s.Pools.row(in.Asset).Paused { // Otherwise the deposit is pledged, and reinstates debt when it is applied.
-		x.reinstate(in.Account, in.Asset, repayment, in.Millis)
-	}
-	if !repays && s.repaysInstead(in, anySize) {
+	reinstated := x.reinstateAtPar(in.Account, in.Asset, repayment, in.Millis)
+	if !repays && (!reinstated.IsZero() || s.repaysInstead(in, anySize)) {
 		repays, in.Purpose = true, PurposeRepay
 	}
-	before := s.supplyShares(in.Account, in.Asset)
+	before, suspended := s.supplyShares(in.Account, in.Asset), s.Pools.at(in.Asset).Suspended
 	var reason string
 	left := in.Amount
 	if repays {
@@ -126,6 +124,9 @@ func (x *execution) creditPart(in Inflow, anySize bool) {
 		})
 	}
 	s = x.s
+	// What was set aside reinstates debt when it is applied.
+	applied := must(fixed.Sub(repayment, must(fixed.Sub(s.Pools.at(in.Asset).Suspended, suspended))))
+	x.reinstateByValue(in.Account, in.Asset, must(fixed.Sub(applied, reinstated.Min(applied))), in.Millis)
 	used := in.Amount
 	switch {
 	case reason == "":

@@ -401,8 +401,7 @@ func (s *State) writeOff(id AccountID) (lost []BadDebt, code Code) {
 		p.TreasuryShares = c.Sub(p.TreasuryShares, burn)
 		p.Deficit = c.Add(p.Deficit, c.Sub(left, covered))
 		at.Debt = c.Sub(at.Debt, shares)
-		s.noteWrittenOff(&c, id, at.Pool, left)
-		s.noteReinstatable(&c, id, at.Pool, left)
+		s.noteReinstatable(&c, id, at.Pool, s.noteWrittenOff(&c, id, at.Pool, left))
 		if code := s.store(&c, s.Accounts.at(id), at, p); code != OK {
 			return nil, code
 		}

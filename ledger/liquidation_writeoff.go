@@ -165,12 +165,17 @@ func (s *State) noteEarlierReversal(in Inflow) {
 	s.noteReversalDebt(&c, in.Account, in.Asset, in.Amount.Min(must(c.Sub(owed, noted), c.Err())))
 }
 
-// noteWrittenOff records a write-off against the account's debt from reversals, if it has any.
-func (s *State) noteWrittenOff(c *fixed.Calc, id AccountID, pool string, amount fixed.Int) {
-	if d, ok := s.ReversalDebts.get(id + "/" + pool); ok {
-		d.WrittenOff = c.Add(d.WrittenOff, amount).Min(d.Owed)
-		s.ReversalDebts.put(id+"/"+pool, d)
+// noteWrittenOff records a write-off against the account's debt from reversals, if it has any,
+// and returns the rest of the amount.
+func (s *State) noteWrittenOff(c *fixed.Calc, id AccountID, pool string, amount fixed.Int) fixed.Int {
+	d, ok := s.ReversalDebts.get(id + "/" + pool)
+	if !ok {
+		return amount
 	}
+	all := c.Add(d.WrittenOff, amount)
+	d.WrittenOff = all.Min(d.Owed)
+	s.ReversalDebts.put(id+"/"+pool, d)
+	return c.Sub(all, d.WrittenOff).Min(amount)
 }
 
 // recoverWrittenOff gives the pool that part of a returning deposit whose debt was written

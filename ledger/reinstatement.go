@@ -1,6 +1,10 @@
 package ledger
 
-import "github.com/coffer-network/coffer/ledger/fixed"
+import (
+	"slices"
+
+	"github.com/coffer-network/coffer/ledger/fixed"
+)
 
 // A write-off does not wait for a borrower's coins that are on their way or pledged, although they
 // may have delayed the liquidation. When they count, as much of the debt is reinstated as they can
@@ -15,46 +19,59 @@ type Reinstatable struct {
 	Millis uint64    `cbor:"2,keyasint"` // ledger time of the write-off: later deposits do not pay for it
 }
 
-// awaitsCoins reports whether an account has pledged coins, or uncredited deposits that were attested by a time.
+// awaitsCoins reports whether an account has pledged coins or uncredited deposits that were attested by a time.
 func (s *State) awaitsCoins(id AccountID, millis uint64) bool {
-	for _, in := range s.Incoming(id) {
+	for _, in := range s.incomingFor(id) {
 		if in.Millis <= millis {
 			return true
 		}
 	}
 	for _, pool := range keysBelow(&s.Suspense, id+"/", s.Pools.len()) {
-		if s.Pledges.has(pool + "/" + id) {
+		if since, pledged := s.Pledges.get(pool + "/" + id); pledged && since <= millis {
 			return true
 		}
 	}
 	return false
 }
 
-// noteReinstatable records a write-off. Debt from an undone deposit is recovered by recoverWrittenOff instead.
+// noteReinstatable records a write-off, apart from the debt of undone deposits, which recoverWrittenOff recovers.
 func (s *State) noteReinstatable(c *fixed.Calc, id AccountID, pool string, amount fixed.Int) {
-	if key := id + "/" + pool; s.Version >= 3 && !s.ReversalDebts.has(key) && s.awaitsCoins(id, s.Millis) {
+	if key := id + "/" + pool; s.Version >= 3 && !amount.IsZero() && s.awaitsCoins(id, s.Millis) {
 		s.Reinstatable.put(key, Reinstatable{Amount: c.Add(s.Reinstatable.at(key).Amount, amount), Millis: s.Millis})
 	}
 }
 
-// owesWrittenOff reports whether an account has debt that its coins will reinstate.
-func (s *State) owesWrittenOff(id AccountID) bool {
-	return len(keysBelow(&s.Reinstatable, id+"/", 1)) > 0
+// owesWrittenOff reports whether an account has debt that its coins from a time will reinstate.
+func (s *State) owesWrittenOff(id AccountID, since uint64) bool {
+	return slices.ContainsFunc(keysBelow(&s.Reinstatable, id+"/", s.Pools.len()), func(pool string) bool {
+		return since <= s.Reinstatable.at(id+"/"+pool).Millis
+	})
 }
 
-// reinstate makes an account owe again what an amount of an asset can pay of the write-offs since
-// a time. Debt in the same asset comes first, at par; other debt at the price of a liquidation.
-func (x *execution) reinstate(id AccountID, asset string, amount fixed.Int, since uint64) {
+// reinstateAtPar makes an account owe again what an amount of an asset can repay of the write-offs
+// in that asset since a time, and returns how much. The caller repays it.
+func (x *execution) reinstateAtPar(id AccountID, asset string, amount fixed.Int, since uint64) fixed.Int {
+	if !x.s.Reinstatable.has(id + "/" + asset) {
+		return fixed.Int{}
+	}
+	x.s.sync()
+	var c fixed.Calc
+	reinstated := x.reinstateIn(&c, id, asset, amount, since)
+	return must(reinstated, c.Err()) // The pool held this debt before, so it fits.
+}
+
+// reinstateByValue makes an account owe again what an amount of an asset can pay, at the price of a
+// liquidation, of the write-offs since a time. Coins count once, when they join the account's positions.
+func (x *execution) reinstateByValue(id AccountID, asset string, amount fixed.Int, since uint64) {
 	s := x.s
-	if !s.owesWrittenOff(id) {
+	if !s.owesWrittenOff(id, since) {
 		return
 	}
 	x.try(func(x *execution) Code {
 		s.sync()
 		var c fixed.Calc
-		left := c.Sub(amount, x.reinstateIn(&c, id, asset, amount, since))
 		coins := s.quote(s.Pools.row(asset), s.Prices.at(asset), asClosed).empty
-		value := c.MulDivFloor(c.Int(coins.collValue(left)), fixed.Bps, fixed.New(s.Pools.row(asset).Param.Bonus))
+		value := c.MulDivFloor(c.Int(coins.collValue(amount)), fixed.Bps, fixed.New(s.Pools.row(asset).Param.Bonus))
 		for _, pool := range keysBelow(&s.Reinstatable, id+"/", s.Pools.len()) {
 			debt := s.quote(s.Pools.row(pool), s.Prices.at(pool), asClosed).empty
 			owed := x.reinstateIn(&c, id, pool, c.MulDivFloor(value, c.Pow10(debt.Decimals), debt.High), since)

@@ -71,3 +71,159 @@ func (w *wholeWorld) playReinstatement(asset string, purpose Purpose, obstacle P
 		w.fail("the borrower is left with another amount", "%d", left)
 	}
 }
+
+// failingLoan is a loan of 250,000 USD whose collateral falls until about 40,500 USD are written off.
+type failingLoan struct {
+	*wholeWorld
+	lender, borrower wholeUser
+	debt, collateral string
+}
+
+func playFailingLoan(t *testing.T, debt, collateral string, play func(failingLoan)) {
+	t.Helper()
+	w := newProtectionWorld(1)
+	failure := w.failureOf(func() {
+		l := failingLoan{wholeWorld: w, debt: debt, collateral: collateral}
+		l.lender, l.borrower = w.lendAgainst(debt, collateral)
+		play(l)
+		w.checkState()
+	})
+	if failure.kind != "" {
+		t.Fatalf("%s: %s\n%s", failure.kind, failure.detail, strings.Join(w.trace[max(len(w.trace)-40, 0):], "\n"))
+	}
+}
+
+func (l failingLoan) send(asset string, usd uint64) {
+	to, _ := l.s.AddressOf(l.borrower.id, l.s.Pools.at(asset).Chain, PurposeSupply)
+	l.transfer(to, asset, l.worth(asset, usd))
+}
+
+// fallTo moves the collateral to a percentage of its first price.
+func (l failingLoan) fallTo(percent uint64) {
+	l.prices[l.collateral] = wholePrices[l.collateral] * percent / 100
+	l.pass(15_000)
+	l.pass(65_000)
+}
+
+func (l failingLoan) writeOff() {
+	l.fallTo(44)
+	l.accepted("liquidation", l.ask(l.lender, address.Command{
+		Action: address.ActionLiquidate, Borrower: must(hexBytes16(l.borrower.id)), Pool: l.debt, Amount: l.s.Grammar().MaxAmount(l.debt),
+		CollateralPool: l.collateral, MaxFee: l.units(l.collateral, n("0")),
+	}))
+	l.wantDeficit(40_000, 41_000)
+}
+
+func (l failingLoan) liftFlag(flag Flag) {
+	for _, p := range l.lifts() {
+		if p.Flag == flag {
+			l.carry(p)
+		}
+	}
+}
+
+func (l failingLoan) wantDeficit(leastUSD, mostUSD uint64) {
+	if deficit := l.s.Pools.at(l.debt).Deficit; deficit.Less(l.worth(l.debt, leastUSD)) || l.worth(l.debt, mostUSD).Less(deficit) {
+		l.fail("the deficit is wrong", "%s, want between %d and %d USD", deficit, leastUSD, mostUSD)
+	}
+}
+
+func TestCoinsWithoutAPriceReinstateDebtOnce(t *testing.T) {
+	playFailingLoan(t, "usdc.sol", "btc", func(l failingLoan) {
+		l.carry(stop("", FlagHalt))
+		l.carry(stop("icp", FlagFrozen))
+		l.send("icp", 15_750) // They pay 15,000 USD after the liquidation bonus.
+		l.writeOff()
+		l.unpriced["icp"] = true
+		l.pass((l.s.Params.LiquidationAge + 1) * 1000)
+		l.liftFlag(FlagHalt)
+		l.settle()
+		if !l.s.Pledged(l.borrower.id, "icp") {
+			l.fail("the coins are not pledged", "%+v", l.s.Incoming(l.borrower.id))
+		}
+		l.unpriced["icp"] = false
+		l.progress(15_000)
+		l.progress(15_000)
+		l.wantDeficit(25_000, 26_000)
+	})
+}
+
+func TestFurtherDepositDoesNotReleasePledgedCoinsFromWrittenOffDebt(t *testing.T) {
+	playFailingLoan(t, "usdc.sol", "eth", func(l failingLoan) {
+		l.carry(stop("btc", FlagPaused))
+		l.send("btc", 60_000)
+		l.settle()
+		l.fallTo(58)
+		l.writeOff()
+		l.liftFlag(FlagPaused)
+		l.send("btc", 10) // It is credited before the next accrual.
+		l.progress(15_000)
+		l.wantDeficit(0, 0)
+	})
+}
+
+func TestMergedDepositsStillPayWrittenOffDebt(t *testing.T) {
+	playFailingLoan(t, "usdc.sol", "btc", func(l failingLoan) {
+		l.carry(stop("", FlagHalt))
+		for i := range uint64(maxWaitingAtAddress) {
+			l.send("usdc.sol", 1_000+2*i)
+		}
+		l.writeOff()
+		l.pass(1_000)
+		for i := range uint64(maxWaitingAtAddress) { // Each absorbs the smallest of the earlier ones.
+			l.send("usdc.sol", 1_001+2*i)
+		}
+		l.liftFlag(FlagHalt)
+		l.settle()
+		l.wantDeficit(0, 0)
+	})
+}
+
+// Dust that is never swept keeps the record of the write-off, but the pause must not make later deposits pay for it.
+func TestDepositAfterAWriteOffDoesNotPayForIt(t *testing.T) {
+	playFailingLoan(t, "usdc.sol", "eth", func(l failingLoan) {
+		to, _ := l.s.AddressOf(l.borrower.id, ICP, PurposeSupply)
+		l.transfer(to, "icp", n("1"))
+		l.writeOff()
+		l.pass(1_000)
+		l.carry(stop("btc", FlagPaused))
+		l.send("btc", 60_000)
+		l.settle()
+		l.liftFlag(FlagPaused)
+		l.progress(15_000)
+		l.wantDeficit(40_000, 41_000)
+	})
+}
+
+// Supplied beside the debt, the coins would be liquidated for a bonus that lenders pay.
+func TestCoinsRepayTheDebtThatTheyReinstateInTheirOwnAsset(t *testing.T) {
+	playFailingLoan(t, "usdc.sol", "btc", func(l failingLoan) {
+		p := l.s.Pools.at(l.debt)
+		p.Param.SameAsset = true
+		l.s.Pools.put(l.debt, p)
+		l.carry(stop("", FlagHalt))
+		l.send("usdc.sol", 30_000)
+		l.writeOff()
+		l.liftFlag(FlagHalt)
+		l.settle()
+		l.progress(15_000)
+		l.wantDeficit(10_000, 11_000)
+		if h, _ := l.s.Health(l.borrower.id); oneUSD.Less(h.DebtValue) {
+			l.fail("the reinstated debt is not repaid", "%s is owed", h.DebtValue)
+		}
+	})
+}
+
+func TestSmallReversalDoesNotPreventAReinstatement(t *testing.T) {
+	playFailingLoan(t, "btc", "eth", func(l failingLoan) {
+		to, _ := l.s.AddressOf(l.borrower.id, Bitcoin, PurposeRepay)
+		l.transferAs("undone:0", to, "btc", l.worth("btc", 100))
+		l.attest(KindReversed, ReversedFact{ID: "undone:0", Block: l.block(Bitcoin)})
+		l.carry(stop("", FlagHalt))
+		l.send("usdc.sol", 60_000)
+		l.writeOff()
+		l.liftFlag(FlagHalt)
+		l.settle()
+		l.wantDeficit(99, 101) // That much is recovered if the deposit confirms again.
+	})
+}

@@ -65,6 +65,15 @@ func (q *queuedPayouts) of(s *State, a Account) (all []Outflow) {
 	return all
 }
 
+// incomingFor returns the uncredited deposits that will be credited to an account. A bond has none,
+// because what is sent to its addresses goes to its owner.
+func (s *State) incomingFor(id AccountID) []Inflow {
+	if s.beneficiary(id) != id {
+		return nil
+	}
+	return s.Incoming(id)
+}
+
 // heldFor is what Coffer holds for an account outside its positions, by pool: suspense, payouts that
 // have not left, and deposits on their way less the fee of their sweep. A deposit does not count
 // while the token refuses to move it. One that screening refused is never attested.
@@ -82,7 +91,7 @@ func (s *State) heldFor(c *fixed.Calc, a Account, queued *queuedPayouts) map[str
 	}
 	var sweeps []sweep
 	carried := map[sweep]fixed.Int{}
-	for _, in := range s.Incoming(a.ID) {
+	for _, in := range s.incomingFor(a.ID) {
 		if in.State == InflowSweeping || !in.Doubtful && in.Reverts == 0 {
 			key := sweep{in.Outflow, in.Address, in.Asset}
 			if _, known := carried[key]; !known {
@@ -160,7 +169,7 @@ func (x *execution) rescue(id AccountID, queued *queuedPayouts) {
 	}
 	for _, pool := range keysBelow(&s.Suspense, id+"/", s.Pools.len()) {
 		if needed() {
-			x.pledge(id, pool)
+			x.pledge(id, pool, s.Millis)
 		}
 	}
 	for _, at := range s.Accounts.at(id).Positions {
@@ -172,25 +181,32 @@ func (x *execution) rescue(id AccountID, queued *queuedPayouts) {
 
 // pledge commits an account's suspense in a pool to its loan. It repays debt in that pool, and
 // the rest is supplied whatever the pool's freeze, cap or minimum says. While the pool's supply
-// cannot be seized, the rest waits, and cannot be claimed.
-func (x *execution) pledge(id AccountID, pool string) {
+// cannot be seized, the rest waits, and cannot be claimed. The coins answer for the write-offs
+// since a time, or since their earlier pledge.
+func (x *execution) pledge(id AccountID, pool string, since uint64) {
 	s := x.s
+	if earlier, ok := s.Pledges.get(pool + "/" + id); ok {
+		since = min(since, earlier)
+	}
 	s.Pledges.delete(pool + "/" + id)
-	x.try(func(x *execution) Code { return x.applySuspense(id, pool) })
+	x.try(func(x *execution) Code { return x.applySuspense(id, pool, since) })
 	if s.Suspense.has(id+"/"+pool) && !s.seizable(pool) {
-		s.Pledges.put(pool+"/"+id, s.Millis)
+		s.Pledges.put(pool+"/"+id, since)
 	}
 }
 
-func (x *execution) applySuspense(id AccountID, pool string) Code {
+func (x *execution) applySuspense(id AccountID, pool string, since uint64) Code {
 	s, key := x.s, id+"/"+pool
 	s.sync()
+	var c fixed.Calc
 	entry := s.Suspense.at(key)
+	if reinstated := x.reinstateAtPar(id, pool, entry.Amount, since); s.seizable(pool) {
+		x.reinstateByValue(id, pool, c.Sub(entry.Amount, reinstated), since)
+	}
 	_, repaid, code := s.payDebt(id, pool, entry.Amount)
 	if code != OK {
 		return code
 	}
-	var c fixed.Calc
 	var supplied fixed.Int
 	if p := s.Pools.at(pool); s.seizable(pool) {
 		if supplied = c.Sub(entry.Amount, repaid); p.Impaired.Open { // New supply would share the deficit, and could not be withdrawn.
@@ -199,9 +215,11 @@ func (x *execution) applySuspense(id AccountID, pool string) Code {
 		if !supplied.IsZero() && !s.admitsSupply(p, supplied) {
 			s.limitBorrowingPower(id, pool)
 		}
-		if _, code := s.mint(id, pool, supplied); code != OK {
+		minted, code := s.mint(id, pool, supplied)
+		if code != OK {
 			return code
 		}
+		s.keepUnfinal(&c, id, pool, minted)
 	}
 	p, applied := s.Pools.at(pool), c.Add(repaid, supplied)
 	p.Suspended, entry.Amount = c.Sub(p.Suspended, applied), c.Sub(entry.Amount, applied)
@@ -219,9 +237,30 @@ func (x *execution) applySuspense(id AccountID, pool string) Code {
 	return arith(&c)
 }
 
+// keepUnfinal marks shares that were minted from suspense as not final, as far as they may come
+// from deposits that a reorganization can still undo.
+func (s *State) keepUnfinal(c *fixed.Calc, id AccountID, pool string, shares fixed.Int) {
+	p := s.Pools.at(pool)
+	chain, _ := s.Chain(p.Chain)
+	tip := s.Tips.at(p.Chain).Height
+	for key := range s.Recent.From(recentKey(p.Chain, tip-min(tip, chain.Final), "")) {
+		name, _, inflow := splitRecent(key)
+		if name != p.Chain || shares.IsZero() {
+			return
+		}
+		if in := s.Inflows.at(inflow); in.Account == id && s.pending(Unfinal{Chain: in.Chain, Height: in.Height}) {
+			part := c.MulDivCeil(in.Amount, fixed.Ray, p.SupplyIndex).Min(shares)
+			shares = c.Sub(shares, part)
+			s.Accounts.put(id, s.addUnfinal(s.Accounts.at(id), in, part))
+		}
+	}
+}
+
 // missingCollateral is the supply in a pool that would bring an account's health factor to 1.01.
 func (s *State) missingCollateral(c *fixed.Calc, id AccountID, pool string) fixed.Int {
-	h, code := s.weighAccount(s.Accounts.at(id), generous)
+	a := s.Accounts.at(id)
+	a.Unfinal = nil // Supply that is not final yet will count, so no more is needed in its place.
+	h, code := s.weighAccount(a, generous)
 	l := s.quote(s.Pools.row(pool), s.Prices.at(pool), asClosed).empty
 	wanted := fixed.Product(h.DebtValue, fixed.New(bpsScale+100))
 	if code != OK || l.LT == 0 || !h.SumLT.Less(wanted) {
@@ -232,22 +271,23 @@ func (s *State) missingCollateral(c *fixed.Calc, id AccountID, pool string) fixe
 
 // Pledged reports whether an account's suspense in a pool is committed to its loan.
 func (s *State) Pledged(id AccountID, pool string) bool {
-	return s.Pledges.has(pool+"/"+id) && (s.Accounts.at(id).indebted() || s.owesWrittenOff(id))
+	since, pledged := s.Pledges.get(pool + "/" + id)
+	return pledged && (s.Accounts.at(id).indebted() || s.owesWrittenOff(id, since))
 }
 
 // depositCredited applies a deposit that has protected its account's loan and was then set aside.
 // Any deposit may also be what an unhealthy account was missing.
 func (x *execution) depositCredited(in Inflow) {
 	s := x.s
-	writtenOff := s.owesWrittenOff(in.Account)
-	if s.Version < 3 || !s.Accounts.at(in.Account).indebted() && !writtenOff {
+	if s.Version < 3 {
 		return
 	}
-	if (writtenOff || in.Millis <= s.Delays.at(in.Account).PledgedAt) && s.Suspense.has(in.Account+"/"+in.Asset) {
-		x.pledge(in.Account, in.Asset)
+	protected := s.Accounts.at(in.Account).indebted() && in.Millis <= s.Delays.at(in.Account).PledgedAt
+	if (protected || s.owesWrittenOff(in.Account, in.Millis)) && s.Suspense.has(in.Account+"/"+in.Asset) {
+		x.pledge(in.Account, in.Asset, in.Millis)
 	}
 	s.endReinstatement(in.Account)
-	if s.Dips.has(in.Account) {
+	if s.Dips.has(in.Account) && s.Accounts.at(in.Account).indebted() {
 		x.protect(in.Account, &queuedPayouts{})
 	}
 }
@@ -278,8 +318,7 @@ func (x *execution) releaseRescued() {
 		}
 		for _, id := range keysBelow(&s.Pledges, pool+"/", maxReleased) {
 			if s.Pledged(id, pool) {
-				x.reinstate(id, pool, s.Suspense.at(id+"/"+pool).Amount, 0)
-				x.pledge(id, pool)
+				x.pledge(id, pool, s.Millis)
 			}
 			s.Pledges.delete(pool + "/" + id)
 			s.endReinstatement(id)

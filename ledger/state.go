@@ -137,7 +137,7 @@ type State struct {
 	FreeRefunds table[uint64, uint64] `cbor:"144,keyasint,omitzero"`  // outflows that were refunded and never planned, in that order (queue.go)
 
 	Delays       table[AccountID, Delay]     `cbor:"150,keyasint,omitzero"` // of loans whose liquidation was delayed (protection.go)
-	Pledges      table[string, uint64]       `cbor:"151,keyasint,omitzero"` // "pool/account": suspense that is committed to a loan, with the ledger time, ms (rescue.go)
+	Pledges      table[string, uint64]       `cbor:"151,keyasint,omitzero"` // "pool/account": suspense that is committed to a loan, with the ledger time from which it is, ms (rescue.go)
 	Ceilings     table[string, fixed.Int]    `cbor:"152,keyasint,omitzero"` // "pool/account": the most SupplyShares that count in the gates (rescue.go)
 	Reinstatable table[string, Reinstatable] `cbor:"153,keyasint,omitzero"` // by "account/asset" (reinstatement.go)
 

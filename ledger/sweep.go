@@ -109,6 +109,7 @@ func (s *State) mergeSmallest(ids []string) []string {
 		in := s.Inflows.at(id)
 		into.Amount = must(fixed.Add(into.Amount, in.Amount))
 		into.Height, into.Reverts, into.Doubtful = max(into.Height, in.Height), max(into.Reverts, in.Reverts), into.Doubtful || in.Doubtful
+		into.Millis = min(into.Millis, in.Millis) // Coins that are owed to a loan stay so (rescue.go).
 		in.State, in.MergedInto = InflowSmall, into.ID
 		s.Inflows.put(id, in)
 	}
