@@ -17,3 +17,21 @@ func PlayWholeLedger(t *testing.T, n, rules uint64, observe func(*State, Result)
 		t.Fatalf("seed %d: %s: %s", seed, failure.kind, failure.detail)
 	}
 }
+
+// PlayReinstatement has a repayment of 60,000 USD count after debt was written off, calls observe
+// after each command, and returns the borrower.
+func PlayReinstatement(t *testing.T, observe func(*State, Result)) (borrower AccountID) {
+	t.Helper()
+	was := wholeObserver
+	defer func() { wholeObserver = was }()
+	wholeObserver = observe
+	playFailingLoan(t, "usdc.sol", "btc", func(l failingLoan) {
+		borrower = l.borrower.id
+		l.carry(stop("", FlagHalt))
+		l.send(l.debt, 60_000)
+		l.writeOff()
+		l.liftFlag(FlagHalt)
+		l.settle()
+	})
+	return borrower
+}

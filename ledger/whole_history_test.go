@@ -36,6 +36,22 @@ func TestHistoryAddsUp(t *testing.T) {
 	}
 }
 
+func TestHistoryShowsReinstatedDebtAsDebt(t *testing.T) {
+	h := &recordedRun{t: t, seen: map[string]int{}, accounts: map[ledger.AccountID]bool{}}
+	h.whole, h.released = history.Open(history.Config{}), history.Open(history.Config{})
+	borrower := ledger.PlayReinstatement(t, h.observe)
+	h.check()
+	var reinstated []history.Movement
+	h.read(h.whole, h.state.Frozen(), borrower, func(step history.Step, m history.Movement) {
+		if m.Kind == ledger.EventReinstated || m.Kind == "" && step.Entries[m.Entry].Event.Name == ledger.EventReinstated {
+			reinstated = append(reinstated, m)
+		}
+	})
+	if len(reinstated) != 1 || reinstated[0].Balance != history.Debt || reinstated[0].Amount.Sign() >= 0 {
+		t.Errorf("the movements of the reinstatement are %+v", reinstated)
+	}
+}
+
 // recordedRun holds two histories of one run. In released, the first records are those of release 0.2.0.
 type recordedRun struct {
 	t               *testing.T

@@ -135,6 +135,8 @@ func (a *attribution) event(i int, e Entry) bool {
 		}
 	case ledger.EventWrittenOff:
 		a.spread(i, amount, Debt)
+	case ledger.EventReinstated:
+		a.spread(i, negated(amount), Debt)
 	case ledger.EventLiquidated:
 		l := a.record.Liquidation()
 		a.spread(i, amount, Debt)
