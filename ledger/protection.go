@@ -36,6 +36,9 @@ const (
 	// the deposit six blocks to count.
 	defaultOutageGraceSeconds = 7_200
 
+	// countEtherMillis lets members attest the ether at an address after its sweep has become final.
+	countEtherMillis = 120_000
+
 	// graceShareBps is the part of an account's debt that a position must be worth for an outage of
 	// its asset to count. Otherwise dust of an unreliable asset would earn a grace period.
 	graceShareBps = 1_000
@@ -47,6 +50,7 @@ type Delay struct {
 	Since      uint64      `cbor:"2,keyasint"` // ledger time, ms, from which the delay is not counted yet; 0: it costs nothing now
 	Reason     DelayReason `cbor:"3,keyasint"` // at the last evaluation; empty: it was not delayed
 	PledgedAt  uint64      `cbor:"4,keyasint"` // ledger time, ms: deposits attested by then have protected the loan
+	EtherUntil uint64      `cbor:"5,keyasint"` // ledger time, ms, by which ether that was hidden (hidesEther) is counted
 }
 
 // usedMillis is how much of its MaxDelayMillis a loan has used. Evaluations are 15 seconds
@@ -151,7 +155,7 @@ func (s *State) delayOfLoan(a Account, queued *queuedPayouts) (why DelayReason, 
 	if b.supply.Less(b.debt) {
 		return "", 0 // Lenders would pay for a grace period.
 	}
-	if queued.hidesEther(s, a.ID) {
+	if s.Millis < s.Delays.at(a.ID).EtherUntil || queued.hidesEther(s, a.ID) {
 		return DelayOutage, until
 	}
 	if end := s.graceEnd(legs, b); s.Time() < end {
@@ -188,7 +192,10 @@ func (x *execution) protect(id AccountID, queued *queuedPayouts) {
 		legs, _ = s.legs(a, generous)
 	}
 	was := s.Delays.at(id)
-	d := Delay{UsedMillis: s.usedMillis(was), PledgedAt: was.PledgedAt}
+	d := Delay{UsedMillis: s.usedMillis(was), PledgedAt: was.PledgedAt, EtherUntil: was.EtherUntil}
+	if queued.hidesEther(s, id) {
+		d.EtherUntil = s.Millis + countEtherMillis
+	}
 	if d.Reason, _ = s.delayOfLoan(a, queued); d.Reason != "" && s.liquidationPossible(legs) {
 		d.Since = s.Millis
 	}

@@ -22,8 +22,9 @@ type queuedPayouts struct {
 	unswept   map[AccountID]bool // see hidesEther
 }
 
-// hidesEther reports whether a halt or a pause holds up a transaction of one of the account's
-// addresses on Ethereum. Members cannot count ether there until it is final (NativeReceived).
+// hidesEther reports whether a halt or a member's pause has held up a sweep of one of the account's
+// addresses on Ethereum. Members cannot count ether there until it is final (NativeReceived), so the
+// ledger cannot know whether a top-up has arrived, and treats this as an outage for the account.
 func (q *queuedPayouts) hidesEther(s *State, id AccountID) bool {
 	ether, listed := s.Native(Ethereum)
 	if !listed || !s.Pools.has(ether.ID) {
@@ -31,12 +32,16 @@ func (q *queuedPayouts) hidesEther(s *State, id AccountID) bool {
 	}
 	if q.unswept == nil {
 		q.unswept = map[AccountID]bool{}
-		open, stopped := s.Queue.keys(), s.Stopped() != ""
+		open, pausedUntil := s.Queue.keys(), uint64(0)
+		for _, p := range s.Pauses.all() {
+			pausedUntil = max(pausedUntil, p.Until)
+		}
 		for batch := range s.Live.all() {
 			open = append(open, s.Batches.row(batch).Outflows...)
 		}
 		for _, outflow := range open {
-			if o := s.Outflows.row(outflow); o.Kind == OutflowSweep && o.State != Mined && (stopped || s.HaltOf(o.Asset) != "") {
+			o := s.Outflows.row(outflow)
+			if o.Kind == OutflowSweep && (o.Created < pausedUntil || s.OutflowsHalt != "" || s.HaltOf(o.Asset) != "") {
 				q.unswept[s.Watched.at(Ethereum+"/"+o.From).Account] = true
 			}
 		}
