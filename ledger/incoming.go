@@ -2,11 +2,13 @@ package ledger
 
 import "strings"
 
-// Inflows is the table of all attested deposits. It indexes those that are not credited yet by
-// their account. The index follows from the rows, so it is in no snapshot and no root.
+// Inflows is the table of all attested deposits. It indexes those that are not credited yet, and
+// those that were undone, by their account. The indexes follow from the rows, so they are in no
+// snapshot and no root.
 type Inflows struct {
 	table[string, Inflow]
 	incoming table[string, struct{}] // "account/inflow"
+	undone   table[string, struct{}] // "account/inflow"
 }
 
 func (in Inflow) incoming() bool { return in.State == InflowWaiting || in.State == InflowSweeping }
@@ -14,28 +16,35 @@ func (in Inflow) incoming() bool { return in.State == InflowWaiting || in.State 
 func (t *Inflows) put(id string, in Inflow) {
 	if old := t.row(id); old != nil && old.incoming() {
 		t.incoming.delete(old.Account + "/" + id)
+	} else if old != nil && old.State == InflowUndone {
+		t.undone.delete(old.Account + "/" + id)
 	}
+	t.index(id, in)
+	t.table.put(id, in)
+}
+
+func (t *Inflows) index(id string, in Inflow) {
 	if in.incoming() {
 		t.incoming.put(in.Account+"/"+id, struct{}{})
+	} else if in.State == InflowUndone {
+		t.undone.put(in.Account+"/"+id, struct{}{})
 	}
-	t.table.put(id, in)
 }
 
 func (t *Inflows) share() {
 	t.table.share()
 	t.incoming.share()
+	t.undone.share()
 }
 
-// UnmarshalCBOR reads the rows and builds their index.
+// UnmarshalCBOR reads the rows and builds their indexes.
 func (t *Inflows) UnmarshalCBOR(b []byte) error {
 	*t = Inflows{}
 	if err := t.table.UnmarshalCBOR(b); err != nil {
 		return err
 	}
 	for id, in := range t.all() {
-		if in.incoming() {
-			t.incoming.put(in.Account+"/"+id, struct{}{})
-		}
+		t.index(id, in)
 	}
 	return nil
 }
@@ -46,6 +55,17 @@ func (s *State) Incoming(id AccountID) []Inflow {
 	var all []Inflow
 	for _, inflow := range keysBelow(&s.Inflows.incoming, id+"/", s.Inflows.incoming.len()) {
 		all = append(all, s.Inflows.at(inflow))
+	}
+	return all
+}
+
+// expectedBack returns an account's deposits that were undone and usually confirm again.
+func (s *State) expectedBack(id AccountID) []Inflow {
+	var all []Inflow
+	for _, inflow := range keysBelow(&s.Inflows.undone, id+"/", s.Inflows.undone.len()) {
+		if in := s.Inflows.at(inflow); s.Tips.at(in.Chain).Height <= in.Height+reversalWindow {
+			all = append(all, in)
+		}
 	}
 	return all
 }

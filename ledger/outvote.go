@@ -346,6 +346,7 @@ func (x *execution) anchorGone(b Batch, a OutflowAct) {
 		return
 	}
 	s.coinGone(k, in.Height)
+	in.Millis = s.undoneMillis(in)
 	if code := s.clawBack(in); code != OK {
 		panic("claw back " + b.Anchor + ": " + string(code))
 	}

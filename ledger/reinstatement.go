@@ -19,9 +19,10 @@ type Reinstatable struct {
 	Millis uint64    `cbor:"2,keyasint"` // ledger time of the write-off: later deposits do not pay for it
 }
 
-// awaitsCoins reports whether an account has pledged coins or uncredited deposits that were attested by a time.
+// awaitsCoins reports whether an account has pledged coins, or uncredited or undone deposits, that were
+// attested by a time.
 func (s *State) awaitsCoins(id AccountID, millis uint64) bool {
-	for _, in := range s.incomingFor(id) {
+	for _, in := range append(s.incomingFor(id), s.expectedBack(id)...) {
 		if in.Millis <= millis {
 			return true
 		}
@@ -45,6 +46,14 @@ func (s *State) noteReinstatable(c *fixed.Calc, id AccountID, pool string, amoun
 func (s *State) owesWrittenOff(id AccountID, since uint64) bool {
 	return slices.ContainsFunc(keysBelow(&s.Reinstatable, id+"/", s.Pools.len()), func(pool string) bool {
 		return since <= s.Reinstatable.at(id+"/"+pool).Millis
+	})
+}
+
+// leftToReinstate is owesWrittenOff without the write-offs that have just been reinstated in full.
+func (s *State) leftToReinstate(id AccountID, since uint64) bool {
+	return slices.ContainsFunc(keysBelow(&s.Reinstatable, id+"/", s.Pools.len()), func(pool string) bool {
+		r := s.Reinstatable.at(id + "/" + pool)
+		return since <= r.Millis && !r.Amount.IsZero()
 	})
 }
 
@@ -101,6 +110,15 @@ func (x *execution) reinstateIn(c *fixed.Calc, id AccountID, pool string, most f
 	s.Reinstatable.put(key, r)
 	x.emit(Event{Name: EventReinstated, Account: id, Asset: pool, Amount: amount.String()})
 	return amount
+}
+
+// undoneMillis is the time from which a deposit that is about to be undone answers for write-offs.
+// Coins that had joined the account's positions have counted for the earlier ones already.
+func (s *State) undoneMillis(in Inflow) uint64 {
+	if s.owesWrittenOff(in.Account, in.Millis) && !s.Suspense.has(in.Account+"/"+in.Asset) {
+		return s.Millis
+	}
+	return in.Millis
 }
 
 // endReinstatement forgets the write-offs of an account for which no more coins are expected.

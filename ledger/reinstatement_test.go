@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -225,5 +226,54 @@ func TestSmallReversalDoesNotPreventAReinstatement(t *testing.T) {
 		l.liftFlag(FlagHalt)
 		l.settle()
 		l.wantDeficit(99, 101) // That much is recovered if the deposit confirms again.
+	})
+}
+
+func TestUndoneDepositPaysWrittenOffDebtWhenItConfirmsAgain(t *testing.T) {
+	for name, undoneFirst := range map[string]bool{"supplied, undone and written off": true, "pledged, written off and undone": false} {
+		t.Run(name, func(t *testing.T) {
+			playFailingLoan(t, "usdc.sol", "eth", func(l failingLoan) {
+				if !undoneFirst {
+					l.carry(stop("btc", FlagPaused))
+				}
+				to, _ := l.s.AddressOf(l.borrower.id, Bitcoin, PurposeSupply)
+				l.transferAs("undone:0", to, "btc", l.worth("btc", 60_000))
+				l.fallTo(58)
+				if code := l.liquidation(); code != Grace {
+					l.fail("the deposit does not protect the loan", "%s", code)
+				}
+				steps := []func(){l.writeOff, func() { l.attest(KindReversed, ReversedFact{ID: "undone:0", Block: l.block(Bitcoin)}) }}
+				if undoneFirst {
+					slices.Reverse(steps)
+				}
+				for _, step := range steps {
+					step()
+				}
+				l.liftFlag(FlagPaused)
+				l.pass(15_000)
+				l.checkState()
+				l.transferAs("undone:0", to, "btc", l.worth("btc", 60_000))
+				l.wantDeficit(0, 0)
+			})
+		})
+	}
+}
+
+// Dust that is never swept keeps the record of the write-off until the deposit is back.
+func TestDepositThatConfirmsAgainReinstatesDebtOnce(t *testing.T) {
+	playFailingLoan(t, "usdc.sol", "eth", func(l failingLoan) {
+		dust, _ := l.s.AddressOf(l.borrower.id, ICP, PurposeSupply)
+		l.transfer(dust, "icp", n("1"))
+		l.carry(stop("btc", FlagPaused))
+		to, _ := l.s.AddressOf(l.borrower.id, Bitcoin, PurposeSupply)
+		l.transferAs("undone:0", to, "btc", l.worth("btc", 31_500)) // It pays 30,000 USD after the liquidation bonus.
+		l.fallTo(58)
+		l.writeOff()
+		l.liftFlag(FlagPaused)
+		l.pass(15_000)
+		l.wantDeficit(10_000, 11_000)
+		l.attest(KindReversed, ReversedFact{ID: "undone:0", Block: l.block(Bitcoin)})
+		l.transferAs("undone:0", to, "btc", l.worth("btc", 31_500))
+		l.wantDeficit(10_000, 11_000)
 	})
 }

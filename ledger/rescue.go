@@ -214,7 +214,9 @@ func (x *execution) applySuspense(id AccountID, pool string, since uint64) Code 
 	}
 	var supplied fixed.Int
 	if p := s.Pools.at(pool); s.seizable(pool) {
-		if supplied = c.Sub(entry.Amount, repaid); p.Impaired.Open { // New supply would share the deficit, and could not be withdrawn.
+		// In a pool with a deficit, new supply shares the loss and cannot be withdrawn. Coins that were
+		// all used to reinstate debt are supplied even so, or they would count again with the next deposit.
+		if supplied = c.Sub(entry.Amount, repaid); p.Impaired.Open && !s.leftToReinstate(id, since) {
 			supplied = supplied.Min(s.missingCollateral(&c, id, pool))
 		}
 		if !supplied.IsZero() && !s.admitsSupply(p, supplied) {
@@ -262,10 +264,11 @@ func (s *State) keepUnfinal(c *fixed.Calc, id AccountID, pool string, shares fix
 }
 
 // missingCollateral is the supply in a pool that would bring an account's health factor to 1.01.
+// The rest of the suspense can be claimed, so unreliable prices get no benefit of the doubt.
 func (s *State) missingCollateral(c *fixed.Calc, id AccountID, pool string) fixed.Int {
 	a := s.Accounts.at(id)
 	a.Unfinal = nil // Supply that is not final yet will count, so no more is needed in its place.
-	h, code := s.weighAccount(a, generous)
+	h, code := s.weighAccount(a, asClosed)
 	l := s.quote(s.Pools.row(pool), s.Prices.at(pool), asClosed).empty
 	wanted := fixed.Product(h.DebtValue, fixed.New(bpsScale+100))
 	if code != OK || l.LT == 0 || !h.SumLT.Less(wanted) {

@@ -91,6 +91,7 @@ func (x *execution) reversed(m MemberID, f ReversedFact) Code {
 	}
 	defer x.moves(in.Chain, in.Height)()
 	s.coinGone(k, in.Height)
+	in.Millis = s.undoneMillis(in)
 	if code := s.clawBack(in); code != OK {
 		panic("claw back " + f.ID + ": " + string(code))
 	}
