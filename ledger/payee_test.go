@@ -131,19 +131,22 @@ func (w payeeWorld) requests(asset string, to address.CAIP10) map[string]Request
 		}
 		return read(w.rich[asset], c, func(c *address.Command) { c.Account = address.LoanID(c.Cluster, c.Signer, c.Nonce) })
 	}
-	return map[string]Request{
+	all := map[string]Request{
 		"borrow":      read(w.rich[other], pay(address.ActionBorrow, asset, to)),
 		"withdraw":    read(w.rich[asset], pay(address.ActionWithdraw, asset, to)),
 		"claim":       read(w.rich[asset], pay(address.ActionClaim, asset, to)),
 		"payout list": read(w.rich[asset], address.Command{Action: address.ActionAddPayoutAddress, To: to}),
 		"loan":        loan(asset, other, to, w.walletAddress(other, 0)),
 		"loan refund": loan(other, asset, w.walletAddress(other, 0), to),
-		"overpayment": loan(asset, other, w.walletAddress(asset, 0), w.walletAddress(other, 0), to),
 		"liquidation": read(w.liquidator[asset], address.Command{
 			Action: address.ActionLiquidate, Pool: other, Amount: amount(other, 1_000), CollateralPool: asset,
 			Borrower: must(hexBytes16(w.victim[asset])), AutoWithdrawTo: to, MaxFee: amount(asset, 100),
 		}),
 	}
+	if w.s.Version >= 3 {
+		all["overpayment"] = loan(asset, other, w.walletAddress(asset, 0), w.walletAddress(other, 0), to)
+	}
+	return all
 }
 
 // lostAddresses returns one address of every kind that no user controls on an asset's chain.

@@ -222,7 +222,9 @@ func TestActivitiesOfASimpleLoan(t *testing.T) {
 		}
 		return l.Activities[i]
 	}
-	if x := loan(); x.Status != "action_required" || x.State != "WAITING" || *x.Shortfall != (client.Short{Minimum: "100000000", Found: "0", Missing: "100000000", TopUp: true}) || !strings.Contains(x.Detail, "in btc before") {
+	if x := loan(); x.Status != "action_required" || x.State != "WAITING" || x.Shortfall.ValidUntil == nil ||
+		*x.Shortfall != (client.Short{Minimum: "100000000", Found: "0", Missing: "100000000", TopUp: true, Asset: "btc", ValidUntil: x.Shortfall.ValidUntil}) ||
+		!strings.Contains(x.Detail, "in btc before") {
 		t.Errorf("opened %+v", x)
 	}
 	w.Deposit(r.Account, "btc", ledger.PurposeSupply, 40_000_000)
