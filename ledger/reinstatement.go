@@ -79,10 +79,10 @@ func (x *execution) reinstateByValue(id AccountID, asset string, amount fixed.In
 	x.try(func(x *execution) Code {
 		s.sync()
 		var c fixed.Calc
-		coins := s.quote(s.Pools.row(asset), s.Prices.at(asset), asClosed).empty
+		coins := s.emptyLeg(asset, asClosed)
 		value := c.MulDivFloor(c.Int(coins.collValue(amount)), fixed.Bps, fixed.New(s.Pools.row(asset).Param.Bonus))
 		for _, pool := range keysBelow(&s.Reinstatable, id+"/", s.Pools.len()) {
-			debt := s.quote(s.Pools.row(pool), s.Prices.at(pool), asClosed).empty
+			debt := s.emptyLeg(pool, asClosed)
 			owed := x.reinstateIn(&c, id, pool, c.MulDivFloor(value, c.Pow10(debt.Decimals), debt.High), since)
 			value = c.Sub(value, c.Int(debt.debtValue(owed)).Min(value))
 		}

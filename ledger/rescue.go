@@ -269,7 +269,7 @@ func (s *State) missingCollateral(c *fixed.Calc, id AccountID, pool string) fixe
 	a := s.Accounts.at(id)
 	a.Unfinal = nil // Supply that is not final yet will count, so no more is needed in its place.
 	h, code := s.weighAccount(a, asClosed)
-	l := s.quote(s.Pools.row(pool), s.Prices.at(pool), asClosed).empty
+	l := s.emptyLeg(pool, asClosed)
 	wanted := fixed.Product(h.DebtValue, fixed.New(bpsScale+100))
 	if code != OK || l.LT == 0 || !h.SumLT.Less(wanted) {
 		return fixed.Int{}

@@ -60,7 +60,7 @@ type Liquidator struct {
 	// that liquidations need, and leaves the filler with the risk of the collateral's price.
 	MinDiscountBps uint64
 
-	offerCursor string // where the next round goes on in the list of offers
+	offerCursor string // where the next round continues in the list of offers
 
 	cursor    string               // where the next round goes on in the list; "": a new sweep
 	said, now map[string]string    // code last found of a borrower: in the sweep before, in this one
