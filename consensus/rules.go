@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -25,12 +26,25 @@ import (
 //   - entries and snapshots go to peers alone that said on their present connection
 //     that they know those rules;
 //   - snapshots of states that need them have a format of their own.
+//
+// Any member can have an entry stored, so only a decision with Q valid votes counts. A node
+// that is behind may store a decision before it knows the members who voted. It raises that bar
+// as soon as it has applied their epoch, and at the latest when it applies the decision.
 type bars struct {
-	mu     sync.Mutex    // held while such a command is stored, and while a bar is removed
+	mu     sync.Mutex    // held while such a command is stored, and while a bar is raised or removed
 	stored atomic.Uint64 // rules that an entry decides on which is not applied here yet; 0: none
+
+	applied *View // the previous state, or nil; only the goroutine that applies uses it
 }
 
-const barPrefix = "rules-"
+const (
+	barPrefix = "rules-"
+
+	// maxDecisionChecks limits the decisions whose votes are verified in one pass over entries,
+	// because raft waits meanwhile and one request can hold thousands of forged ones. An honest
+	// leader orders only valid decisions, so the limit hides none of its decisions.
+	maxDecisionChecks = 16
+)
 
 var errTooOld = errors.New("its program has not said that it knows the rules of this log")
 
@@ -49,37 +63,111 @@ func (f *fence) mayHave(id raft.ServerID) error {
 	return nil
 }
 
-// newRules is the newest version that these entries would put in force.
-func newRules(ls []*raft.Log) (to uint64) {
-	for _, l := range ls {
-		if l.Type != raft.LogCommand || !ledger.MayDecideRules(l.Data) {
+// decisions finds the valid decisions on new rules in entries that are not applied yet.
+type decisions struct {
+	cluster ledger.Hash
+	applied View
+	checks  int
+	newest  uint64 // the highest version that a valid decision names; 0: none
+}
+
+func mayDecide(l *raft.Log) bool { return l.Type == raft.LogCommand && ledger.MayDecideRules(l.Data) }
+
+func (s *decisions) read(l *raft.Log) {
+	if s.checks == maxDecisionChecks || !mayDecide(l) {
+		return
+	}
+	for _, tx := range commands(l.Data) {
+		d := ledger.DecisionIn(tx)
+		if d == nil || d.Change.Cluster != s.cluster || d.Change.To <= max(s.newest, s.applied.Rules, ledger.FirstRules) {
 			continue
 		}
-		for _, tx := range commands(l.Data) {
-			to = max(to, ledger.NewRulesIn(tx))
+		voters := s.applied.Epoch
+		if next := s.applied.Opened; next != nil && next.Epoch.Number == d.Change.Epoch {
+			voters = next.Epoch
+		}
+		if d.VotedBy(voters, s.applied.Millis) {
+			s.newest = d.Change.To
+		}
+		if s.checks++; s.checks == maxDecisionChecks {
+			return
 		}
 	}
-	return to
 }
 
 // storeLogs stores entries, with a bar before them if one needs it.
 func (g *guardedLog) storeLogs(ls []*raft.Log) error {
-	to := newRules(ls)
-	if to == 0 {
+	if !slices.ContainsFunc(ls, mayDecide) {
 		return g.Store.StoreLogs(ls)
 	}
 	g.bars.mu.Lock()
 	defer g.bars.mu.Unlock()
-	if err := g.c.snaps.bar(to); err != nil {
-		return fmt.Errorf("bar older programs: %w", err)
+	found := decisions{cluster: g.c.cfg.Cluster, applied: g.c.now().View}
+	for _, l := range ls {
+		found.read(l)
 	}
-	g.bars.stored.Store(max(to, g.bars.stored.Load()))
+	if err := g.raiseBar(found.newest); err != nil {
+		return err
+	}
 	return g.Store.StoreLogs(ls)
 }
 
-// unbar removes a bar whose command was refused, or taken back by another leader: the
-// whole log is applied, and no such rules were decided.
+// raiseBar bars the programs that do not know a rules version; 0 bars nobody. The caller
+// holds bars.mu.
+func (g *guardedLog) raiseBar(rules uint64) error {
+	if rules == 0 {
+		return nil
+	}
+	if err := g.c.snaps.bar(rules); err != nil {
+		return fmt.Errorf("bar older programs: %w", err)
+	}
+	g.bars.stored.Store(max(rules, g.bars.stored.Load()))
+	return nil
+}
+
+// raiseLateBars raises the bars of decisions that could not be verified when they were stored:
+// one that v has just applied, and those behind index whose voters v has just made known.
+func (g *guardedLog) raiseLateBars(v View, index uint64) error {
+	before := g.bars.applied
+	g.bars.applied = &v
+	decided := before != nil && v.Rules > max(before.Rules, ledger.FirstRules)
+	newVoters := g.Store != nil && (before == nil || newestEpoch(v) != newestEpoch(*before)) // Replay may have no store
+	if !decided && !newVoters {
+		return nil
+	}
+	g.bars.mu.Lock()
+	defer g.bars.mu.Unlock()
+	if decided {
+		if err := g.raiseBar(v.Rules); err != nil {
+			return err
+		}
+	}
+	found := decisions{cluster: g.c.cfg.Cluster, applied: v}
+	for i := index + 1; newVoters && newestEpoch(v) > 0; i++ {
+		var l raft.Log
+		if g.Store.GetLog(i, &l) != nil {
+			break // the end of the log; raft reports a damaged entry when it reads it
+		}
+		found.read(&l)
+	}
+	return g.raiseBar(found.newest)
+}
+
+// newestEpoch is the number of the newest epoch whose members v knows.
+func newestEpoch(v View) uint64 {
+	if v.Opened != nil {
+		return v.Opened.Epoch.Number
+	}
+	return v.Epoch.Number
+}
+
+// unbar brings the bars up to date after an entry or a snapshot was applied. It removes a bar
+// whose command was refused, or taken back by another leader: the whole log is applied, and
+// no such rules were decided.
 func (g *guardedLog) unbar(v View, index uint64) error {
+	if err := g.raiseLateBars(v, index); err != nil {
+		return err
+	}
 	if g.bars.stored.Load() == 0 {
 		return nil
 	}

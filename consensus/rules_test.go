@@ -3,15 +3,37 @@ package consensus
 import (
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger"
 )
 
+// newRulesTx is a decision without votes.
 func newRulesTx(to uint64, text string) string {
 	return string(ledger.Marshal(ledger.Command{Rules: &ledger.RulesDecision{Change: ledger.RulesChange{From: 1, To: to, Text: text}}}))
+}
+
+// decision is a decision with the votes of Q members of the first epoch.
+func (c *cluster) decision(to uint64, text string) string {
+	return decisionTx(voted(ledger.RulesChange{Cluster: c.id, From: 1, To: to, Text: text}, math.MaxUint64, 0, 1, 2))
+}
+
+// voted is a change with the votes of the members whose seedKey has one of these numbers.
+func voted(change ledger.RulesChange, until uint64, keys ...int) *ledger.RulesDecision {
+	d := &ledger.RulesDecision{Change: change}
+	for _, i := range keys {
+		d.Votes = append(d.Votes, change.Vote(seedKey(i), until))
+	}
+	slices.SortFunc(d.Votes, func(a, b ledger.RulesVote) int { return slices.Compare(a.Member[:], b.Member[:]) })
+	return d
+}
+
+func decisionTx(d *ledger.RulesDecision) string {
+	return string(ledger.Marshal(ledger.Command{Rules: d}))
 }
 
 func (m *member) barred(rules uint64) bool {
@@ -29,7 +51,7 @@ func TestRules_OldProgramsGetNoLog(t *testing.T) {
 		c.agree(at, c.members...)
 		old, rest := c.others(l)[0], c.others(c.others(l)[0])
 		old.old.Store(true)
-		decided := c.submit(l, newRulesTx(2, "new")).Height
+		decided := c.submit(l, c.decision(2, "new")).Height
 		for i := range 100 { // behind a snapshot, too
 			at = c.submit(l, fmt.Sprint("y ", i)).Height
 		}
@@ -66,7 +88,7 @@ func TestRules_RefusedDecisionBarsNobody(t *testing.T) {
 		l := c.leader()
 		old := c.others(l)[0]
 		old.old.Store(true)
-		if r := c.submit(l, newRulesTx(2, "refused")); r.Code != ledger.Malformed {
+		if r := c.submit(l, c.decision(2, "refused")); r.Code != ledger.Malformed {
 			t.Fatalf("%+v", r)
 		}
 		at := c.submit(l, "x").Height
@@ -83,14 +105,14 @@ func TestRules_EachDecisionHasItsBar(t *testing.T) {
 	virtual(t, 4, Settings{}, func(t *testing.T, c *cluster) {
 		c.start(c.members...)
 		l := c.leader()
-		c.submit(l, newRulesTx(2, "new"))
-		c.submit(l, newRulesTx(3, "refused"))
+		c.submit(l, c.decision(2, "new"))
+		c.submit(l, c.decision(3, "refused"))
 		c.agree(c.submit(l, "x").Height, c.members...)
 		for _, m := range c.members {
 			c.eventually("only the bar of version 2 is left", func() bool { return m.barred(2) && !m.barred(3) && m.needs() == 2 })
 		}
 
-		at := c.submit(l, newRulesTx(3, "newer")).Height
+		at := c.submit(l, c.decision(3, "newer")).Height
 		c.agree(at, c.members...)
 		for _, m := range c.members {
 			if !m.barred(3) || m.needs() != 3 {

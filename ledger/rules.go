@@ -128,14 +128,40 @@ func MayDecideRules(txs []byte) bool { return bytes.Contains(txs, []byte(decisio
 // NewRulesIn returns the version that raw would put in force if it carries the
 // votes it needs; 0: it is another command.
 func NewRulesIn(raw []byte) uint64 {
+	if d := DecisionIn(raw); d != nil {
+		return d.Change.To
+	}
+	return 0
+}
+
+// DecisionIn decodes a command that would put new rules in force. It returns nil for any other
+// command, including one that calls a change off. The votes are not checked.
+func DecisionIn(raw []byte) *RulesDecision {
 	if len(raw) < len(decisionPrefix) || string(raw[:len(decisionPrefix)]) != decisionPrefix || len(raw) > MaxCommand {
-		return 0
+		return nil
 	}
 	var c Command
 	if Unmarshal(raw, &c) != nil || c.Rules.Change.Off {
-		return 0
+		return nil
 	}
-	return c.Rules.Change.To
+	return c.Rules
+}
+
+// VotedBy reports whether d carries valid votes of Q members of e, none of which has expired at
+// ledger time millis. State.Decides requires this and more, so a decision that fails here is
+// rejected at that time and at every later one. It stops at the first invalid signature.
+func (d *RulesDecision) VotedBy(e Epoch, millis uint64) bool {
+	if d.Change.Epoch != e.Number || len(d.Votes) < e.Q() {
+		return false
+	}
+	for i, v := range d.Votes {
+		if i > 0 && slices.Compare(d.Votes[i-1].Member[:], v.Member[:]) >= 0 || !e.Has(v.Member) || v.Until < millis {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(d.Votes, func(v RulesVote) bool {
+		return !v.Member.Verify(rulesDomain, d.Change.signed(v.Until), v.Sig)
+	})
 }
 
 // Beyond is a *RulesError if raw, were it executed next, puts rules in force that
