@@ -48,12 +48,17 @@ func CheckStore(cfg Config) (err error) {
 		return err
 	}
 	defer c.chain.close()
-	_, r, err := c.snaps.Open(c.snaps.list[0].id)
+	return c.snaps.checkHeaders(c.snaps.list[0].id)
+}
+
+// checkHeaders verifies that the headers on disk lead to a snapshot's head.
+func (store *snapshots) checkHeaders(id string) error {
+	_, r, err := store.Open(id)
 	if err != nil {
 		return err
 	}
 	defer r.Close()
-	s, err := readPrefix(r, cfg.Cluster)
+	s, err := readPrefix(r, store.c.cfg.Cluster)
 	if err != nil {
 		return err
 	}

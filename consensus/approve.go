@@ -223,7 +223,7 @@ func (c *Consensus) approveNext(st *approverState, due bool) ([]byte, error) {
 		return nil, fmt.Errorf("height %d does not descend from promised %d: %w", height, p.Height, err)
 	}
 	next := Promise{Epoch: a.Epoch, Members: a.Members, Height: height, Head: a.Head,
-		Term: c.raft.CurrentTerm(), Index: at.index, Verdicts: verdicts}
+		Term: c.raft.CurrentTerm(), Index: c.entryOf(height).index, Verdicts: verdicts}
 	if err := c.savePromise(next); err != nil {
 		return nil, err
 	}

@@ -50,7 +50,9 @@ type pool struct {
 	turns turns
 
 	holds map[ledger.MemberID]*holding // what the others told and approved (told.go)
-	heads turns                        // how often they tell
+	// confirmed is the highest height that Q members ever held; what they hold now may be less.
+	confirmed uint64
+	heads     turns // how often they tell
 
 	best, flip  *ledger.Certificate
 	strong      *ledger.Certificate // newest with the words of more members than can sign together
@@ -157,7 +159,7 @@ func (p *pool) add(s signedApproval, c *Consensus) error {
 		return errNotMember
 	}
 	if from != c.cfg.Self {
-		defer p.note(from, toldHead{a.Height, a.Head}, at, c)
+		defer p.noteApproval(from, position{Height: a.Height, Head: a.Head}, at, c)
 	}
 	held := p.held[from]
 	for _, h := range held {

@@ -97,6 +97,7 @@ func TestCheckpoint(t *testing.T) {
 			t.Errorf("a snapshot of another history: accepted, %v", err)
 		}
 		told(Checkpoint{Height: 45, Head: head})
+		f.cut.Store(false) // it can ask the others about the snapshot; raft's transport stays cut
 		if err := take(f, meta, stream); err != nil {
 			t.Errorf("a snapshot of the history told: %v", err)
 		}

@@ -324,6 +324,8 @@ type member struct {
 	old  atomic.Bool               // its program knows the first rules alone
 	far  atomic.Bool               // its requests take a while: what is asked meanwhile waits for the next
 
+	hostile atomic.Bool // others may refuse what it sends
+
 	checkpoints []Checkpoint
 	eager       bool // it tells nothing and promises at once, as 6dae4d2 does
 	errs        bool // its program has an error: toy.errs
@@ -364,6 +366,7 @@ type cluster struct {
 	members  []*member
 	network  atomic.Pointer[[]*member] // members, as those that run read them
 	settings Settings
+	rules    uint64 // of the genesis
 	off      ablation
 	court    atomic.Pointer[court] // nil: nobody is a traitor; members that run read it
 	quiet    *slog.Logger
@@ -544,7 +547,7 @@ func (w wire) tell(body []byte) {
 		if live == nil || to == w.m || lies || !w.c.linked(w.m, to) {
 			continue
 		}
-		if err := live.HandleHead(w.m.id, body); err != nil && !errors.Is(err, errNotMember) { // as around a flip
+		if err := live.HandleHead(w.m.id, body); err != nil && !errors.Is(err, errNotMember) && !w.m.hostile.Load() { // as around a flip
 			w.c.t.Errorf("head of member %d at %d: %v", w.m.n, to.n, err)
 		}
 	}
@@ -560,7 +563,7 @@ func (w wire) complain(body []byte) {
 			continue // does not hand over when it hears
 		}
 		if live := to.live.Load(); live != nil && to != w.m && w.c.linked(w.m, to) {
-			if err := live.HandleComplaint(w.m.id, body); err != nil {
+			if err := live.HandleComplaint(w.m.id, body); err != nil && !w.m.hostile.Load() {
 				w.c.t.Errorf("complaint of member %d at %d: %v", w.m.n, to.n, err)
 			}
 		}
@@ -579,7 +582,7 @@ func (w wire) testify(body []byte) {
 	}
 	for _, to := range *w.c.network.Load() {
 		if live := to.live.Load(); live != nil && to != w.m && w.c.linked(w.m, to) {
-			if err := live.HandleAccount(w.m.id, body); err != nil && !errors.Is(err, errNotMember) { // as around a flip
+			if err := live.HandleAccount(w.m.id, body); err != nil && !errors.Is(err, errNotMember) && !w.m.hostile.Load() { // as around a flip
 				w.c.t.Errorf("account of member %d at %d: %v", w.m.n, to.n, err)
 			}
 		}
@@ -615,7 +618,7 @@ func (c *cluster) start(ms ...*member) {
 func (c *cluster) tryStart(m *member) error {
 	_, m.net = raft.NewInmemTransport(raft.ServerAddress(address(m.id)))
 	m.liar = &malice.Liar{Transport: m.net, Sign: func(term uint64, e *malice.Entry) { c.signsSlot(m, term, e) }}
-	m.app = &toy{cluster: c.id, s: toyState{Head: c.id, Epoch: c.epoch}, next: epochOf(1, 0, 1, 2, 4), errs: m.errs, lenient: m.lenient}
+	m.app = &toy{cluster: c.id, s: toyState{Head: c.id, Epoch: c.epoch, Rules: c.rules}, next: epochOf(1, 0, 1, 2, 4), errs: m.errs, lenient: m.lenient}
 	var genesis []ledger.MemberID
 	for _, s := range c.epoch.Members {
 		genesis = append(genesis, s.ID)
@@ -634,7 +637,7 @@ func (c *cluster) tryStart(m *member) error {
 		MayVote: func() bool { return !m.lost.Load() },
 		Knows: func(id ledger.MemberID, rules uint64) bool {
 			to := c.find(id)
-			return to.up() && (rules == 1 || !to.old.Load())
+			return to.up() && (rules == 1 || !to.old.Load() && rules <= ledger.NewestRules)
 		},
 		Settings: c.settings, Logger: c.quiet.With("member", m.n), off: m.ablated(c.off),
 	})

@@ -8,8 +8,10 @@ import (
 	"iter"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/hashicorp/raft"
+	"golang.org/x/time/rate"
 
 	"github.com/coffer-network/coffer/ledger"
 )
@@ -30,6 +32,14 @@ type fence struct {
 
 	opened chan struct{} // closed when raft is there
 	signer signer
+
+	terms      terms
+	rejections pacer
+	snapshots  pacer
+	downloads  sync.Map      // members whose snapshot is being downloaded
+	again      chan raft.RPC // their requests, once it has arrived
+	offered    offer
+	warn       rate.Sometimes
 }
 
 var (
@@ -41,7 +51,9 @@ var (
 )
 
 func newFence(t raft.Transport, c *Consensus, logs raft.LogStore) *fence {
-	return &fence{Transport: t, c: c, logs: logs, out: make(chan raft.RPC), done: make(chan struct{}), opened: make(chan struct{})}
+	return &fence{Transport: t, c: c, logs: logs, out: make(chan raft.RPC), done: make(chan struct{}), opened: make(chan struct{}),
+		terms: terms{c: c, peers: map[ledger.MemberID]*peerTerms{}}, again: make(chan raft.RPC), warn: rate.Sometimes{Interval: time.Second},
+		rejections: pacer{limit: rejectionsPerSec, burst: rejectionsPerSec}, snapshots: pacer{limit: rate.Every(snapshotEvery), burst: snapshotBurst}}
 }
 
 // open lets requests through, once raft is there to be asked.
@@ -58,18 +70,24 @@ func (f *fence) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args
 	if !ok {
 		return errors.New("transport without pre-vote")
 	}
-	if !f.mayVote() {
-		return errNoVote
+	if err := f.mayElect(args.LastLogIndex); err != nil {
+		return err
 	}
-	return t.RequestPreVote(id, target, args, resp)
+	if err := t.RequestPreVote(id, target, args, resp); err != nil {
+		return err
+	}
+	return f.believe(id, args.Term, resp.Term)
 }
 
 // RequestVote asks nobody if this replica may not be elected.
 func (f *fence) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
-	if !f.mayVote() {
-		return errNoVote
+	if err := f.mayElect(args.LastLogIndex); err != nil {
+		return err
 	}
-	return f.Transport.RequestVote(id, target, args, resp)
+	if err := f.Transport.RequestVote(id, target, args, resp); err != nil {
+		return err
+	}
+	return f.believe(id, args.Term, resp.Term)
 }
 
 // AppendEntries signs what it sends, and tells a follower that what the leader's configurations follow from is
@@ -87,22 +105,36 @@ func (f *fence) AppendEntries(id raft.ServerID, target raft.ServerAddress, args 
 		told.LeaderCommitIndex = reasons
 		args = &told
 	}
-	if args.PrevLogEntry > 0 || len(args.Entries) > 0 { // no heartbeat
-		if err := f.mayHave(id); err != nil {
-			return err
-		}
+	if heartbeat(args) { // raft ignores the term in the response
+		return f.Transport.AppendEntries(id, target, args, resp)
+	}
+	if err := f.mayHave(id); err != nil {
+		return err
 	}
 	args, err := f.signed(args)
 	if err != nil {
 		return err
 	}
 	for part, last := range parts(args) {
-		if err := f.Transport.AppendEntries(id, target, part, resp); err != nil || last || !resp.Success {
+		if err := f.Transport.AppendEntries(id, target, part, resp); err != nil {
 			return err
+		}
+		if err := f.believe(id, args.Term, resp.Term); err != nil {
+			return err
+		}
+		if !resp.Success && resp.Term <= args.Term {
+			return f.pace(&f.rejections, id)
+		}
+		if last || resp.Term > args.Term {
+			return nil
 		}
 		*resp = raft.AppendEntriesResponse{}
 	}
 	return nil
+}
+
+func heartbeat(cmd *raft.AppendEntriesRequest) bool {
+	return cmd.PrevLogEntry == 0 && len(cmd.Entries) == 0
 }
 
 // maxRequest bytes of entries go in one request: raft gives each five seconds, however much it
@@ -140,8 +172,14 @@ func (f *fence) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, arg
 	if err := f.mayHave(id); err != nil {
 		return err
 	}
+	if err := f.pace(&f.snapshots, id); err != nil {
+		return err
+	}
 	f.c.guard.behind.sends(id, args.LastLogIndex, args.Size)
-	return f.Transport.InstallSnapshot(id, target, args, resp, data)
+	if err := f.Transport.InstallSnapshot(id, target, args, resp, data); err != nil {
+		return err
+	}
+	return f.believe(id, args.Term, resp.Term)
 }
 
 func (f *fence) mayVote() bool {
@@ -165,6 +203,8 @@ func (f *fence) pump() {
 		select {
 		case rpc := <-f.Transport.Consumer():
 			f.handle(rpc)
+		case rpc := <-f.again:
+			f.handle(rpc)
 		case <-f.done:
 			return
 		}
@@ -176,40 +216,39 @@ func (f *fence) handle(rpc raft.RPC) {
 		f.pass(rpc)
 		return
 	}
-	if f.shunned(rpc) {
+	if !f.admit(rpc) {
 		return
 	}
 	switch cmd := rpc.Command.(type) {
-	case *raft.RequestVoteRequest:
-		if !f.mayVote() {
-			rpc.Respond(&raft.RequestVoteResponse{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}, errNoVote)
-			return
-		}
-	case *raft.RequestPreVoteRequest:
-		if !f.mayVote() {
-			rpc.Respond(&raft.RequestPreVoteResponse{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}, errNoVote)
-			return
-		}
-	case *raft.TimeoutNowRequest:
-		if !f.mayVote() {
-			rpc.Respond(&raft.TimeoutNowResponse{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}, errNoVote)
-			return
-		}
 	case *raft.AppendEntriesRequest:
 		cmd, err := f.vouched(cmd)
 		if err != nil {
-			f.c.log.Warn("refused entries of the leader", "reason", err)
-			rpc.Respond(&raft.AppendEntriesResponse{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}, err)
+			f.refuse(rpc, err)
 			return
+		}
+		if cmd.Term < f.c.raft.CurrentTerm() {
+			break // raft answers with its term
 		}
 		if cmd.LeaderCommitIndex > 0 {
 			f.c.ordered.Store(cmd.LeaderCommitIndex)
 		}
+		if !heartbeat(cmd) {
+			f.c.sentFrom(cmd.PrevLogEntry + 1)
+		}
 		cmd = f.skipHeld(cmd)
 		rpc.Command = first(cmd, len(cmd.Entries))
+		if snapshot, _ := f.c.snaps.newest(); snapshot > 0 && cmd.PrevLogEntry == 0 && len(cmd.Entries) > 0 && f.logs.GetLog(1, new(raft.Log)) != nil {
+			// Raft would begin an empty log at 1, and the next entry behind the snapshot would not fit.
+			rpc.Respond(&raft.AppendEntriesResponse{RPCHeader: bareHeader, Term: f.c.raft.CurrentTerm(), LastLog: f.lastIndex()}, nil)
+			return
+		}
 		upTo, err := f.inspect(cmd)
 		if err == nil {
 			break
+		}
+		if errors.Is(err, errTruncates) {
+			f.c.disagrees()
+			f.replay(cmd.RPCHeader, cmd.Term) // the leader learns of the conflict from the position that this node tells
 		}
 		// The entries before the bad one may bring what makes it good, a member's
 		// admission for instance. Where there are none, that they are committed may be
@@ -233,43 +272,29 @@ func (f *fence) handle(rpc raft.RPC) {
 				Term: f.c.raft.CurrentTerm(), LastLog: last, NoRetryBackoff: true}, nil)
 			return
 		}
-		f.c.log.Warn("refused entries of the leader", "reason", err)
-		rpc.Respond(&raft.AppendEntriesResponse{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}, err)
+		f.refuse(rpc, err)
 		return
 	case *raft.InstallSnapshotRequest:
-		if cmd.LastLogIndex <= f.c.now().index {
-			go f.hold(rpc) // Close, which ends the stream, does not wait for it
-			return
-		}
-		if err := f.inspectSnapshot(cmd); err != nil {
-			f.c.log.Warn("refused snapshot of the leader", "reason", err)
-			rpc.Respond(&raft.InstallSnapshotResponse{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}, err)
-			return
-		}
-		f.replay(cmd)
+		f.install(rpc, cmd)
+		return
 	}
 	f.pass(rpc)
-}
-
-// shunned answers what a shunned member sends: entries, votes and all.
-func (f *fence) shunned(rpc raft.RPC) bool {
-	cmd, ok := rpc.Command.(raft.WithRPCHeader)
-	if !ok {
-		return false
-	}
-	m, err := memberOf(raft.ServerID(cmd.GetRPCHeader().ID))
-	if err != nil || !f.c.shuns(m) {
-		return false
-	}
-	rpc.Respond(&raft.AppendEntriesResponse{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}, errShunned)
-	return true
 }
 
 // SetHeartbeatHandler puts the fence before raft's short cut for heartbeats.
 func (f *fence) SetHeartbeatHandler(handle func(raft.RPC)) {
 	f.Transport.SetHeartbeatHandler(func(rpc raft.RPC) {
-		if !f.shunned(rpc) {
+		select {
+		case <-f.opened:
+		case <-f.done:
+			return
+		}
+		switch cmd, ok := rpc.Command.(*raft.AppendEntriesRequest); {
+		case !f.admit(rpc):
+		case ok && cmd.Term <= f.c.raft.CurrentTerm() && f.c.raft.State() == raft.Follower:
 			handle(rpc)
+		default: // the short cut would change term and state concurrently with raft's main loop
+			f.pass(rpc)
 		}
 	})
 }
@@ -290,9 +315,6 @@ func (f *fence) inspect(cmd *raft.AppendEntriesRequest) (upTo int, err error) {
 	}
 	var conf *raft.Configuration // by the last entry that said so
 	for i, e := range cmd.Entries {
-		if e == nil || e.Index != cmd.PrevLogEntry+1+uint64(i) || e.Term > cmd.Term {
-			return i, errMalformed
-		}
 		switch e.Type {
 		case raft.LogCommand, raft.LogNoop, raft.LogBarrier:
 		case raft.LogConfiguration:
@@ -360,12 +382,15 @@ func (f *fence) skipHeld(cmd *raft.AppendEntriesRequest) *raft.AppendEntriesRequ
 // missesPrevious reports whether the entry before those of a request is not in this
 // node's log, and where that ends.
 func (f *fence) missesPrevious(cmd *raft.AppendEntriesRequest) (last uint64, misses bool) {
-	last, err := f.logs.LastIndex()
-	if err != nil {
-		return 0, false
-	}
+	last = f.lastIndex()
+	return last, cmd.PrevLogEntry > last
+}
+
+// lastIndex is where this node's log or its newest snapshot ends.
+func (f *fence) lastIndex() uint64 {
+	last, _ := f.logs.LastIndex() // the stores keep it in memory
 	snapshot, _ := f.c.snaps.newest()
-	return max(last, snapshot), cmd.PrevLogEntry > max(last, snapshot)
+	return max(last, snapshot)
 }
 
 // hold answers a snapshot up to where this node has applied the log already: it reads
@@ -447,14 +472,15 @@ func voters(conf raft.Configuration) map[ledger.MemberID]bool {
 
 // memberOf reads a ServerID: the member in hex, "-", its incarnation.
 func memberOf(id raft.ServerID) (m ledger.MemberID, err error) {
-	text, _, ok := strings.Cut(string(id), "-")
+	// One spelling for each member: under a second one it would have two votes.
+	text, ok := strings.CutSuffix(string(id), "-0")
 	b, err := hex.DecodeString(text)
-	if !ok || err != nil || len(b) != len(m) {
-		return m, fmt.Errorf("no member: server %q", id)
+	if !ok || err != nil || len(b) != len(m) || text != strings.ToLower(text) {
+		return m, fmt.Errorf("no member: server %.80q", id)
 	}
 	copy(m[:], b)
 	return m, nil
 }
 
 // protected is the raft index up to which this node's log may not be rewritten.
-func (c *Consensus) protected() uint64 { return max(c.now().index, c.Promise().Index) }
+func (c *Consensus) protected() uint64 { return max(c.now().index, c.Promise().Index, 1) }

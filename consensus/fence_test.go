@@ -90,6 +90,7 @@ func TestFence(t *testing.T) {
 			"gap":               {entries(&raft.Log{Index: index + 1, Term: term}), errMalformed},
 			"of a later term":   {entries(&raft.Log{Index: index, Term: term + 1}), errMalformed},
 			"snapshot of strangers": {&raft.InstallSnapshotRequest{RPCHeader: header, Term: term, LastLogIndex: index + 100,
+				SnapshotVersion: 1, LastLogTerm: term, ConfigurationIndex: 1,
 				Configuration: configuration(raft.Server{ID: serverID(stranger), Address: "x"})}, errConfiguration},
 		} {
 			if err := f.rpc(boss, x.cmd); !errors.Is(err, x.want) {

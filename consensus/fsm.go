@@ -93,7 +93,10 @@ func (c *Consensus) seenApplied(hs []ledger.Header) {
 }
 
 // advance publishes the state that the App has come to.
-func (c *Consensus) advance(index uint64) error {
+func (c *Consensus) advance(index uint64) error { return c.arrive(index, false) }
+
+// arrive is advance, also for a state that was restored from a snapshot.
+func (c *Consensus) arrive(index uint64, restored bool) error {
 	v := c.cfg.App.View()
 	head, err := c.chain.headAt(v.Height)
 	if err != nil {
@@ -102,7 +105,7 @@ func (c *Consensus) advance(index uint64) error {
 	if v.Head != head {
 		return fmt.Errorf("app's head at height %d is %s, its headers give %s", v.Height, v.Head, head)
 	}
-	c.publish(v, index)
+	c.publish(v, index, restored)
 	if err := c.guard.unbar(v, index); err != nil {
 		return fmt.Errorf("let older programs in again: %w", err)
 	}
@@ -119,7 +122,7 @@ func (c *Consensus) rouse() {
 	}
 }
 
-func (c *Consensus) publish(v View, index uint64) {
+func (c *Consensus) publish(v View, index uint64, restored bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	next := applied{View: v, index: index, members: c.at.members, since: c.at.since, gone: c.at.ended(v)}
@@ -133,6 +136,10 @@ func (c *Consensus) publish(v View, index uint64) {
 			next.openMembers = v.Opened.Epoch.MembersHash()
 		}
 	}
+	if restored {
+		c.entries = nil // which entries led here is not known
+	}
+	c.noteEntry(index, v.Height)
 	c.at = next
 	close(c.changed)
 	c.changed = make(chan struct{})
@@ -288,5 +295,5 @@ func (c *Consensus) restore(r io.Reader) error {
 	}
 	c.unproven.Store(c.snaps.unproven(s.Index)) // before anybody sees the state
 	body.Adopt()
-	return c.advance(s.Index)
+	return c.arrive(s.Index, true)
 }

@@ -111,7 +111,12 @@ func (g *guardedLog) check(p Promise) error {
 	if err != nil {
 		return err
 	}
-	if !g.again.Load() && (!at.holds(g.mark) || at.Term < p.Term || at.LastIndex < p.Index) {
+	rewinds, err := g.number(keyRewindCount)
+	if err != nil {
+		return fmt.Errorf("read earlier rewinds: %w", err)
+	}
+	// Dropping a false snapshot can leave the log below the promise. The mark still shows an older copy.
+	if !g.again.Load() && (!at.holds(g.mark) || at.Term < p.Term || at.LastIndex < p.Index && rewinds == 0) {
 		return fmt.Errorf("%w: it ends at term %d, entry %d; the keystore saw term %d, entry %d",
 			ErrRaftBehind, at.Term, at.LastIndex, max(g.mark.Term, p.Term), max(g.mark.LastIndex, p.Index))
 	}

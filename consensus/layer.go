@@ -26,6 +26,8 @@ type stream struct {
 	net.Conn
 	l    *layer
 	from string // who opened it; "": this node
+
+	limit frameLimit
 }
 
 func newLayer(s raft.StreamLayer, c *Consensus) *layer {
@@ -34,7 +36,7 @@ func newLayer(s raft.StreamLayer, c *Consensus) *layer {
 
 // keep notes a stream until it is closed, unless all have ended.
 func (l *layer) keep(conn net.Conn, from string) (*stream, error) {
-	s := &stream{Conn: conn, l: l, from: from}
+	s := &stream{Conn: conn, l: l, from: from, limit: frameLimit{requests: from != "", maxBytes: l.c.maxMessage}}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.ended {

@@ -139,7 +139,7 @@ func wellFormed(conf raft.Configuration, address func(ledger.MemberID) string) e
 	seen := map[raft.ServerID]bool{}
 	for _, s := range conf.Servers {
 		m, err := memberOf(s.ID)
-		if err != nil || seen[s.ID] || s.Address != raft.ServerAddress(address(m)) || s.Suffrage > raft.Staging {
+		if err != nil || seen[s.ID] || s.Address != raft.ServerAddress(address(m)) || s.Suffrage < raft.Voter || s.Suffrage > raft.Staging {
 			return fmt.Errorf("%w: %s at %s", errConfiguration, s.ID, s.Address)
 		}
 		seen[s.ID] = true
@@ -288,7 +288,11 @@ func (c *Consensus) measure(conf raft.Configuration, near map[ledger.MemberID]ti
 func (c *Consensus) position(m ledger.MemberID) (index uint64, err error) {
 	ctx, cancel := context.WithTimeout(c.ctx, askTimeout)
 	defer cancel()
-	b, err := c.cfg.Forwarder.Forward(ctx, m, ledger.Marshal(request{Op: opPosition}))
+	return c.askPosition(ctx, m, nil)
+}
+
+func (c *Consensus) askPosition(ctx context.Context, m ledger.MemberID, body []byte) (index uint64, err error) {
+	b, err := c.cfg.Forwarder.Forward(ctx, m, ledger.Marshal(request{Op: opPosition, Tx: body}))
 	if err != nil {
 		return 0, err
 	}

@@ -204,8 +204,8 @@ type told struct {
 	args raft.AppendEntriesRequest
 }
 
-func (t *told) AppendEntries(_ raft.ServerID, _ raft.ServerAddress, args *raft.AppendEntriesRequest, _ *raft.AppendEntriesResponse) error {
-	t.args = *args
+func (t *told) AppendEntries(_ raft.ServerID, _ raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	t.args, resp.Success = *args, true
 	return nil
 }
 
@@ -218,7 +218,7 @@ func TestFence_TellsReasons(t *testing.T) {
 	f := newFence(sent, c, nil)
 	for _, x := range []struct{ prev, commit, want uint64 }{{0, 0, 0}, {9, 0, 7}, {9, 8, 8}} {
 		args := raft.AppendEntriesRequest{PrevLogEntry: x.prev, LeaderCommitIndex: x.commit}
-		if err := f.AppendEntries("", "", &args, nil); err != nil || sent.args.LeaderCommitIndex != x.want || args.LeaderCommitIndex != x.commit {
+		if err := f.AppendEntries("", "", &args, new(raft.AppendEntriesResponse)); err != nil || sent.args.LeaderCommitIndex != x.want || args.LeaderCommitIndex != x.commit {
 			t.Errorf("after entry %d: commit %d → %d, want %d; %v", x.prev, x.commit, sent.args.LeaderCommitIndex, x.want, err)
 		}
 	}
@@ -477,6 +477,7 @@ func TestFence_SnapshotHeldAlready(t *testing.T) {
 		f.fence.handle(raft.RPC{RespChan: respond, Reader: rest, Command: &raft.InstallSnapshotRequest{
 			RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(serverID(l.id)), Addr: []byte("leader")},
 			Term:      f.term(), LastLogIndex: meta.Index, LastLogTerm: meta.Term, Configuration: raft.EncodeConfiguration(meta.Configuration),
+			SnapshotVersion: meta.Version, ConfigurationIndex: meta.ConfigurationIndex, Size: meta.Size,
 		}})
 		r := <-respond
 		if ok, err := r.Response.(*raft.InstallSnapshotResponse).Success, r.Error; !ok || err != nil || rest.Len() != 0 {

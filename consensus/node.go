@@ -289,6 +289,7 @@ type Consensus struct {
 	pool     *pool
 	grieve   *grievances
 	witness  *witness
+	doubts   doubts
 	layer    *layer // nil: Config.Transport
 
 	applying  atomic.Int64  // when the entry under way began, Unix ns; 0: none
@@ -308,6 +309,7 @@ type Consensus struct {
 	at      applied
 	changed chan struct{} // closed and replaced with at
 	recent  [recentResults]recentResult
+	entries []appliedEntry // the last applied, oldest first; never empty
 
 	promiseMu sync.Mutex
 	promise   Promise
@@ -356,7 +358,7 @@ func New(cfg Config) (*Consensus, error) {
 		}
 		return nil, fmt.Errorf("start consensus: %w", err)
 	}
-	for _, run := range []func(){c.leadership, c.propose, c.approve, c.keepMark, c.announce, c.complain, c.testify, c.follow} {
+	for _, run := range []func(){c.leadership, c.propose, c.approve, c.keepMark, c.announce, c.complain, c.testify, c.follow, c.watchHistory} {
 		c.spawn(run)
 	}
 	return c, nil
@@ -383,7 +385,7 @@ func (c *Consensus) openFiles() (err error) {
 	}
 	c.chain.undone = c.cfg.Undone
 	c.genesis = c.cfg.App.View().Epoch
-	c.publish(c.cfg.App.View(), 0)
+	c.publish(c.cfg.App.View(), 0, true)
 	c.loadProofs()
 	if c.snaps, err = openSnapshots(filepath.Join(c.cfg.Dir, "snapshots"), c); err != nil {
 		return err
@@ -399,6 +401,10 @@ func (c *Consensus) open() error {
 	}
 	if err := c.guard.check(c.promise); err != nil {
 		return err
+	}
+
+	if err := c.guard.rewind(c.promise); err != nil {
+		return fmt.Errorf("rewind the log: %w", err)
 	}
 
 	conf := raft.DefaultConfig()
@@ -575,7 +581,8 @@ func (c *Consensus) Transfer(ctx context.Context) error {
 }
 
 // Done is closed when this node must stop: its disk fails, its own data does not
-// decode, or its chain is not that of a checkpoint. Err then says why.
+// decode, or its chain is not that of a checkpoint. Err then says why. After ErrRewind
+// the node is to be opened again.
 func (c *Consensus) Done() <-chan struct{} { return c.failed }
 
 // next waits for a loop's next turn; false: there is none.

@@ -72,7 +72,7 @@ func (c *Consensus) release(p *Promise, at applied) (ok bool, err error) {
 	}
 	a := cert.Approval
 	// No verdicts: they were of the other history's plans.
-	next := Promise{Epoch: a.Epoch, Members: a.Members, Height: a.Height, Head: a.Head, Term: c.raft.CurrentTerm(), Index: at.index}
+	next := Promise{Epoch: a.Epoch, Members: a.Members, Height: a.Height, Head: a.Head, Term: c.raft.CurrentTerm(), Index: c.entryOf(a.Height).index}
 	if err := c.savePromise(next); err != nil {
 		return false, fmt.Errorf("release the promise of height %d: %w", p.Height, err)
 	}
@@ -91,13 +91,13 @@ func (c *Consensus) release(p *Promise, at applied) (ok bool, err error) {
 // holds all that was applied when the promise was made, and gives what this program makes of
 // it. From there on snapshots have to be of the applied chain, as for everybody. Without this a
 // node away for so long that no leader has its next entries would wait for ever.
-func (f *fence) replay(cmd *raft.InstallSnapshotRequest) {
+func (f *fence) replay(leader raft.RPCHeader, term uint64) {
 	p := f.c.Promise()
 	var e raft.Log
-	if !f.c.disputed.Load() || f.c.now().Height >= p.Height || f.logs.GetLog(p.Index, &e) != nil {
+	if f.c.now().Height >= p.Height || f.logs.GetLog(p.Index, &e) != nil {
 		return
 	}
 	// To raft it is the leader's word that these entries are committed. They are: they were applied.
-	f.pass(raft.RPC{RespChan: make(chan raft.RPCResponse, 1), Command: &raft.AppendEntriesRequest{RPCHeader: cmd.RPCHeader, Term: cmd.Term,
+	f.pass(raft.RPC{RespChan: make(chan raft.RPCResponse, 1), Command: &raft.AppendEntriesRequest{RPCHeader: leader, Term: term,
 		PrevLogEntry: e.Index, PrevLogTerm: e.Term, LeaderCommitIndex: e.Index}})
 }

@@ -115,6 +115,9 @@ func (k *sink) Write(b []byte) (int, error) {
 			k.received <- err
 		}()
 	}
+	if err := k.store.c.roomForSnapshot(); err != nil {
+		return 0, err
+	}
 	return k.pipe.Write(b)
 }
 
@@ -128,7 +131,8 @@ func (k *sink) receive(r io.Reader) error {
 		return fmt.Errorf("%w: of raft index %d, announced %d", errSnapshot, s.Index, k.index)
 	}
 	at, promise := c.now(), c.Promise()
-	if s.Height < at.Height {
+	if s.Height < max(at.Height, 1) { // Consensus.unproven cannot mark a state of height 0
+		c.disagrees()
 		return fmt.Errorf("%w: of height %d, applied is %d", errSnapshot, s.Height, at.Height)
 	}
 	if k.headers, err = os.Create(k.store.headersPath(k.id) + ".tmp"); err != nil {
@@ -144,6 +148,7 @@ func (k *sink) receive(r io.Reader) error {
 	fits := func(height uint64, head ledger.Hash) error {
 		switch {
 		case height == at.Height && head != at.Head:
+			c.disagrees()
 			return fmt.Errorf("%w: its chain is not the applied one at height %d", errSnapshot, height)
 		case height == promise.Height && height > at.Height && head != promise.Head && !c.cfg.off.ancestry:
 			c.disputed.Store(true)
@@ -192,6 +197,19 @@ func (k *sink) receive(r io.Reader) error {
 	}
 	if n, err := r.Read(make([]byte, 1)); n != 0 || err != io.EOF {
 		return fmt.Errorf("%w: bytes after its end", errSnapshot)
+	}
+	if c.raft != nil { // else operators chose this history for a quench
+		epochs, _ := body.Epochs()
+		if err := c.keepsVoters(k.meta.Conf, epochs); err != nil {
+			return err
+		}
+		if err := c.corroborate(position{s.Height, s.Head, s.Index, k.meta.Term}, epochs[len(epochs)-1]); err != nil {
+			return err
+		}
+	}
+	// The headers that are not beside the file are the chain's, and must be as durable as the file.
+	if err := c.chain.sync(); err != nil {
+		return err
 	}
 	k.meta.Stream, k.meta.Unproven = s, s.Height
 	if k.meta.HeadersFrom > s.Height {

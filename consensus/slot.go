@@ -134,6 +134,10 @@ type pipeline struct {
 	raft.AppendPipeline
 	f  *fence
 	to raft.ServerID
+
+	out    chan raft.AppendFuture
+	closed chan struct{}
+	once   sync.Once
 }
 
 // AppendEntriesPipeline is the transport's, signing.
@@ -142,11 +146,13 @@ func (f *fence) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAddres
 	if err != nil {
 		return nil, err // raft compares it
 	}
-	return pipeline{p, f, id}, nil
+	checked := &pipeline{AppendPipeline: p, f: f, to: id, out: make(chan raft.AppendFuture), closed: make(chan struct{})}
+	go checked.screen()
+	return checked, nil
 }
 
 // AppendEntries signs and sends.
-func (p pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
 	if err := p.f.mayHave(p.to); err != nil {
 		return nil, err
 	}
@@ -178,16 +184,10 @@ func (f *fence) vouched(cmd *raft.AppendEntriesRequest) (*raft.AppendEntriesRequ
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", errUnsigned, err)
 	}
-	if n := len(cmd.Entries); n > maxAppendEntries { // each costs a signature
-		return nil, fmt.Errorf("%w: %d, at most %d", errMalformed, n, maxAppendEntries)
-	}
 	out := *cmd
 	out.Entries = make([]*raft.Log, len(cmd.Entries))
 	heard := make([]signedSlot, len(cmd.Entries))
 	for i, e := range cmd.Entries {
-		if e == nil || e.Index != cmd.PrevLogEntry+1+uint64(i) {
-			return nil, errMalformed
-		}
 		s := signedSlot{Slot: SlotOf(f.c.cfg.Cluster, leader, cmd.Term, e)}
 		if copy(s.sig[:], e.Extensions) != len(s.sig) || len(e.Extensions) != len(s.sig) || !f.c.witness.knows(s) && !s.verify(s.sig) {
 			return nil, fmt.Errorf("entry %d: %w", e.Index, errUnsigned)

@@ -404,14 +404,16 @@ func (s *snapshots) add(f snapshotFile) {
 	s.list = slices.DeleteFunc(s.list, func(o snapshotFile) bool { return o.id == f.id })
 	s.list = append(s.list, f)
 	slices.SortFunc(s.list, func(a, b snapshotFile) int { return strings.Compare(b.id, a.id) })
-	for len(s.list) > keptSnapshots {
-		old := s.list[len(s.list)-1]
-		s.list = s.list[:len(s.list)-1]
-		for _, path := range []string{s.path(old.id), s.headersPath(old.id)} {
-			if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) {
-				s.log.Warn("old snapshot not removed", "path", path, "reason", err)
-			}
+	// The newest of a proven state stays in any case, for a rewind to go back to.
+	proven := slices.IndexFunc(s.list, func(o snapshotFile) bool { return o.meta.Unproven == 0 })
+	for i := len(s.list) - 1; i >= keptSnapshots; i-- {
+		if i == proven {
+			continue
 		}
+		if err := s.remove(s.list[i].id); err != nil {
+			s.log.Warn("old snapshot not removed", "snapshot", s.list[i].id, "reason", err)
+		}
+		s.list = slices.Delete(s.list, i, i+1)
 	}
 }
 

@@ -433,7 +433,8 @@ func (c *Consensus) handleForward(ctx context.Context, from ledger.MemberID, req
 	}
 	switch req.Op {
 	case opPosition:
-		return Receipt{Height: c.now().index}, nil
+		index, err := c.answerPosition(req.Tx)
+		return Receipt{Height: index}, err
 	case opSubmit:
 		through, err := c.admit(from, req.Tx)
 		if err != nil {

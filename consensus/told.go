@@ -25,13 +25,10 @@ const GossipHead uint8 = 4
 
 // toldHead is the body of GossipHead. It bears no signature: it counts for the peer that it came
 // from, here alone. It names no root, since a head covers every header and so every root.
-type toldHead struct {
-	Height uint64      `cbor:"1,keyasint"`
-	Head   ledger.Hash `cbor:"2,keyasint"`
-}
+type toldHead = position
 
 // maxTold is above what a toldHead takes.
-const maxTold = 64
+const maxTold = 96
 
 var errTold = errors.New("bad head")
 
@@ -42,6 +39,9 @@ type holding struct {
 	// ahead are heads above what this node has applied, at most maxHeld. The first that
 	// came stay, for this node gets to them first; the last gives way to what is newer.
 	ahead []toldHead
+
+	told, approved     position // the last of each
+	toldAt, approvedAt time.Time
 }
 
 // HandleHead takes what a member says of its own chain.
@@ -62,7 +62,12 @@ func (c *Consensus) HandleHead(from ledger.MemberID, body []byte) error {
 	defer c.pool.mu.Unlock()
 	at := c.now() // under the lock: what is applied from here on has reached look again
 	c.pool.enter(at.Epoch)
-	c.pool.note(from, t, at, c)
+	h := c.pool.holding(from)
+	if t.Index < h.told.Index { // it restarted or rewinds, and may no longer hold what it told
+		h.ours, h.theirs, h.ahead = 0, 0, nil
+	}
+	h.told, h.toldAt = t, time.Now()
+	c.pool.note(h, t, at, c)
 	return nil
 }
 
@@ -72,13 +77,24 @@ func (p *pool) hears(from ledger.MemberID, now time.Time) bool {
 	return p.heads.take(from, now)
 }
 
-// note keeps what a member holds, and draws the conclusions.
-func (p *pool) note(m ledger.MemberID, t toldHead, at applied, c *Consensus) {
-	h := p.holds[m]
-	if h == nil {
-		h = &holding{}
-		p.holds[m] = h
+func (p *pool) holding(m ledger.MemberID) *holding {
+	if p.holds[m] == nil {
+		p.holds[m] = &holding{}
 	}
+	return p.holds[m]
+}
+
+// noteApproval counts an approval as a told head, but only as long as members tell no positions.
+func (p *pool) noteApproval(m ledger.MemberID, t position, at applied, c *Consensus) {
+	h := p.holding(m)
+	h.approved, h.approvedAt = t, time.Now()
+	if at.Rules < positionRules {
+		p.note(h, t, at, c)
+	}
+}
+
+// note keeps what a member holds, and draws the conclusions.
+func (p *pool) note(h *holding, t toldHead, at applied, c *Consensus) {
 	if t.Height > at.Height {
 		if !slices.Contains(h.ahead, t) {
 			h.ahead = append(h.ahead[:min(len(h.ahead), maxHeld-1)], t)
@@ -91,12 +107,15 @@ func (p *pool) note(m ledger.MemberID, t toldHead, at applied, c *Consensus) {
 }
 
 func (h *holding) compare(t toldHead, c *Consensus) {
-	switch own, err := c.chain.headAt(t.Height); {
-	case err != nil:
-	case own == t.Head:
+	switch c.locate(t) {
+	case unknownHistory:
+	case onHistory:
 		h.ours = max(h.ours, t.Height)
-	default:
+	case offHistory:
 		h.theirs = max(h.theirs, t.Height)
+		if t.Index != 0 {
+			h.ours = 0 // it may have dropped what it held before
+		}
 	}
 }
 
@@ -142,7 +161,7 @@ func (p *pool) conclude(at applied, c *Consensus) {
 }
 
 // apart notes that an honest member holds another history than this node, until it does
-// no more. Nothing follows but an alarm: who is wrong only people can say.
+// no more. It raises an alarm; whether this node gives way is decided in rewind.go.
 func (p *pool) apart(heights []uint64, at applied, c *Consensus) {
 	if len(heights) <= at.Epoch.F {
 		p.forked = 0
@@ -185,7 +204,9 @@ func (c *Consensus) confirmed(at applied) uint64 {
 	}
 	c.pool.mu.Lock()
 	defer c.pool.mu.Unlock()
-	return c.pool.confirmedAt(at, c)
+	height := c.pool.confirmedAt(at, c)
+	c.pool.confirmed = max(c.pool.confirmed, height)
+	return height
 }
 
 // confirmWithin bounds how long a snapshot waits for its height to be confirmed; the others
@@ -239,6 +260,8 @@ func (c *Consensus) tellHead(t *telling, due bool) (wait time.Duration) {
 		return approveGap - since
 	}
 	*t = telling{at.Height, time.Now()}
-	c.cfg.Gossip.Broadcast(GossipHead, ledger.Marshal(toldHead{at.Height, at.Head}))
+	if p, err := c.positionOf(c.doubts.toTell(at), at.Rules); err == nil {
+		c.cfg.Gossip.Broadcast(GossipHead, ledger.Marshal(p))
+	}
 	return 0
 }

@@ -322,7 +322,7 @@ func TestHandleHead(t *testing.T) {
 		}
 		c.agree(3, m)
 		tell := func(i int, height uint64, head ledger.Hash) error {
-			return m.HandleHead(c.members[i].id, ledger.Marshal(toldHead{height, head}))
+			return m.HandleHead(c.members[i].id, ledger.Marshal(toldHead{Height: height, Head: head}))
 		}
 		own := func(height uint64) ledger.Hash {
 			h, err := m.Head(height)
@@ -332,7 +332,7 @@ func TestHandleHead(t *testing.T) {
 			return h
 		}
 		stranger := epochOf(0, 9).Members[0].ID
-		good := ledger.Marshal(toldHead{2, own(2)})
+		good := ledger.Marshal(toldHead{Height: 2, Head: own(2)})
 		for name, err := range map[string]error{
 			"stranger":      m.HandleHead(stranger, good),
 			"itself":        m.HandleHead(m.id, good),

@@ -365,7 +365,7 @@ func TestFence_UnsignedEntries(t *testing.T) {
 			"forged":                   {func(_ *raft.AppendEntriesRequest, e *raft.Log) { e.Extensions[5]++ }, errUnsigned},
 			"another payload":          {func(_ *raft.AppendEntriesRequest, e *raft.Log) { e.Data = []byte("z") }, errUnsigned},
 			"another type":             {func(_ *raft.AppendEntriesRequest, e *raft.Log) { e.Type = raft.LogNoop }, errUnsigned},
-			"of another term":          {func(_ *raft.AppendEntriesRequest, e *raft.Log) { e.Term-- }, errUnsigned},
+			"of another term":          {func(_ *raft.AppendEntriesRequest, e *raft.Log) { e.Term-- }, errMalformed},
 			"by another member":        {func(_ *raft.AppendEntriesRequest, e *raft.Log) { c.signsSlot(another, term, e) }, errUnsigned},
 			"for an earlier term":      {func(_ *raft.AppendEntriesRequest, e *raft.Log) { c.signsSlot(boss, term-1, e) }, errUnsigned},
 			"replayed in a later term": {func(req *raft.AppendEntriesRequest, e *raft.Log) { req.Term++ }, errUnsigned},

@@ -1,0 +1,277 @@
+package consensus
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/coffer-network/coffer/ledger"
+)
+
+// A member can claim to lead, give a follower an entry of its own and call it committed. The
+// follower applies it, and from then on raft cannot reconcile it with the others. So what a node
+// has applied is final only as far as other members hold it too. If its history conflicts with
+// theirs above that point and nothing moves, it rewinds: it drops the rest of its log, restarts
+// from its own snapshot and follows the leader again (spec: consensus §6.8).
+//
+// A rewind never touches a promise, so certificates are as safe as before. It goes through a
+// restart because raft, the ledger and the workers all assume that heights only grow while they run.
+
+// ErrRewind means that the node must be opened again, which drops the end of its log that other
+// members do not hold.
+var ErrRewind = errors.New("this node's history conflicts with that of other members and is rewound")
+
+// The node looks once a second. Raft retries a follower after at most ten seconds, so an honest
+// leader has resolved an ordinary conflict well before rewindLooks.
+const (
+	rewindEvery   = time.Second
+	rewindLooks   = 20
+	withdrawLooks = 5               // at the end of these, the node tells only what it will keep
+	freshFor      = 4 * resendEvery // members repeat their position and approval every second
+	maxRewindWait = 10              // doublings of rewindLooks, for rewinds to the same index
+)
+
+// Keys in raft's stable store.
+var (
+	keyRewindDue   = []byte("RewindDue")   // 1 until the rewind is done
+	keyRewindTo    = []byte("RewindTo")    // the last index to keep; 0: drop the unproven snapshots
+	keyRewindCount = []byte("RewindCount") // consecutive rewinds to that index
+)
+
+// doubts is what the fence and the approver share with the loop that watches the history.
+type doubts struct {
+	mu        sync.Mutex
+	refusal   [2]uint64     // raft's term and the applied index when the leader was last refused
+	withdrawn *appliedEntry // told in place of the newest entry
+}
+
+// disagrees notes that this node's own history keeps it from taking what the leader sends.
+func (c *Consensus) disagrees() {
+	if c.raft == nil { // a history is replayed for a quench
+		return
+	}
+	now := [2]uint64{c.raft.CurrentTerm(), c.now().index}
+	c.doubts.mu.Lock()
+	defer c.doubts.mu.Unlock()
+	c.doubts.refusal = now
+}
+
+// sentFrom notes where a request of the leader begins. If that is within a snapshot that this
+// node took over, the snapshot may not be of the leader's log.
+func (c *Consensus) sentFrom(index uint64) {
+	if snapshot, _ := c.snaps.newest(); c.unproven.Load() != 0 && index <= snapshot {
+		c.disagrees()
+	}
+}
+
+func (d *doubts) withdraw(to *appliedEntry) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.withdrawn = to
+}
+
+// toTell returns the entry whose position the node tells.
+func (d *doubts) toTell(at applied) appliedEntry {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.withdrawn != nil {
+		return *d.withdrawn
+	}
+	return appliedEntry{at.index, at.Height}
+}
+
+// obstructed reports whether this node's history keeps it from replicating: it has applied
+// nothing since it disagreed with the leader, or nobody follows it from an unproven snapshot.
+func (c *Consensus) obstructed(at applied) bool {
+	now := [2]uint64{c.raft.CurrentTerm(), at.index}
+	c.doubts.mu.Lock()
+	refused := c.doubts.refusal == now
+	c.doubts.mu.Unlock()
+	leader, _ := c.Leader()
+	return refused || c.unproven.Load() != 0 && leader == c.cfg.Self && !c.Leading()
+}
+
+// historyStanding is how this node's history compares with what the others say now.
+type historyStanding struct {
+	keep      appliedEntry // the last entry that is never dropped
+	conflicts int          // members whose history differs above it
+}
+
+// compareHistories finds what must be kept: whatever was confirmed or promised, by this node or
+// by another member, and whatever Q−f members hold. That many honest members hold every confirmed
+// height. If as many hold other histories, the side without the leader gives way.
+func (c *Consensus) compareHistories(at applied) (s historyStanding) {
+	height := c.Promise().Height
+	var held []uint64
+	var apart []position
+	leader, _ := c.Leader()
+	leaderApart := false
+	heard := slices.DeleteFunc(slices.Clone(at.Epoch.Members), func(m ledger.Member) bool { return c.shuns(m.ID) })
+	c.pool.mu.Lock()
+	for _, m := range heard {
+		h := c.pool.holds[m.ID]
+		if m.ID == c.cfg.Self {
+			held = append(held, at.Height)
+		}
+		if h == nil {
+			continue
+		}
+		if time.Since(h.approvedAt) < freshFor && c.locate(h.approved) == onHistory {
+			height = max(height, h.approved.Height)
+		}
+		if time.Since(h.toldAt) < freshFor {
+			held = append(held, h.ours)
+			before := len(apart)
+			if c.locate(h.told) == offHistory {
+				apart = append(apart, h.told)
+			} else if h.theirs > h.ours { // it is ahead, and differed where this node could compare
+				apart = append(apart, position{Height: h.theirs})
+			}
+			leaderApart = leaderApart || m.ID == leader && len(apart) > before
+		}
+	}
+	height = max(height, c.pool.confirmed)
+	c.pool.mu.Unlock()
+	if need := at.Epoch.Q() - at.Epoch.F; len(held) >= need && (len(apart) < need || !leaderApart) {
+		descending(held)
+		height = max(height, held[need-1])
+	}
+	s.keep = c.entryOf(height)
+	for _, p := range apart {
+		if p.Index > s.keep.index || p.Height > s.keep.height || c.unproven.Load() != 0 {
+			s.conflicts++
+		}
+	}
+	return s
+}
+
+// watchHistory is the loop that reports progress to the fence and decides on a rewind.
+func (c *Consensus) watchHistory() {
+	tick := time.NewTicker(rewindEvery)
+	defer tick.Stop()
+	var (
+		confirmed, applied uint64
+		keep               appliedEntry
+		looks              int
+	)
+	for c.next(tick) {
+		at := c.now()
+		if height := c.confirmed(at); height > confirmed {
+			confirmed = height
+			c.fence.terms.progressed()
+		}
+		if at.Rules < positionRules {
+			continue
+		}
+		s, to := c.compareHistories(at), uint64(0)
+		if c.unproven.Load() == 0 {
+			to = max(s.keep.index, c.Promise().Index, 1) // the first entry is the same everywhere
+		}
+		// One of f+1 members is honest. Fewer are believed only while nothing is applied.
+		stalled := at.index == applied && c.applying.Load() == 0 && c.quorumAlive(at.Epoch)
+		doubted := s.conflicts > at.Epoch.F || stalled && (s.conflicts > 0 || c.obstructed(at))
+		if looks++; !doubted || s.keep != keep || c.fence.lastIndex() <= to {
+			looks = 0
+		}
+		applied, keep = at.index, s.keep
+		if err := c.doubt(looks, s.keep, to); err != nil {
+			c.fail(err)
+		}
+	}
+}
+
+// doubt acts on a conflict that has lasted for so many looks.
+func (c *Consensus) doubt(looks int, keep appliedEntry, to uint64) error {
+	if looks == 0 {
+		c.doubts.withdraw(nil)
+		return nil
+	}
+	// A node whose program computes other results comes to the same conflict again and again.
+	last, err1 := c.guard.number(keyRewindTo)
+	count, err2 := c.guard.number(keyRewindCount)
+	if err := errors.Join(err1, err2); err != nil {
+		return fmt.Errorf("read earlier rewinds: %w", err)
+	}
+	if last != to {
+		count = 0
+	}
+	patience := rewindLooks << min(count, maxRewindWait)
+	if leader, _ := c.Leader(); leader == c.cfg.Self {
+		patience *= 2 // followers go first, so that what this leader acknowledged survives
+	}
+	// Nobody may promise a height on the word of a node that is about to drop it.
+	if looks > patience-withdrawLooks {
+		c.doubts.withdraw(&keep)
+	}
+	if looks < patience {
+		return nil
+	}
+	if err := errors.Join(c.guard.SetUint64(keyRewindTo, to), c.guard.SetUint64(keyRewindCount, count+1), c.guard.SetUint64(keyRewindDue, 1)); err != nil {
+		return err
+	}
+	return fmt.Errorf("%w: it has applied height %d, of which %d is held by others", ErrRewind, c.Height(), keep.height)
+}
+
+// rewind carries out a rewind that was decided before this start. It may be interrupted and repeated.
+func (g *guardedLog) rewind(p Promise) error {
+	due, err := g.number(keyRewindDue)
+	if err != nil || due == 0 {
+		return err
+	}
+	to, err := g.number(keyRewindTo)
+	if err != nil {
+		return err
+	}
+	// The mark first: a crash in between must not make the log look lost.
+	if err := g.saveMark(raftMark{Term: g.mark.Term}); err != nil {
+		return err
+	}
+	from := uint64(1)
+	if to != 0 {
+		snapshot, _ := g.c.snaps.newest()
+		from = max(to, p.Index, snapshot) + 1
+	}
+	if g.reasons.Load() >= from {
+		g.reasons.Store(from - 1)
+		if err := g.SetUint64(keyReasons, from-1); err != nil {
+			return err
+		}
+	}
+	first, err1 := g.FirstIndex()
+	last, err2 := g.LastIndex()
+	if err = errors.Join(err1, err2); err == nil && last >= from {
+		err = g.Store.DeleteRange(max(from, first), last)
+	}
+	if err == nil && to == 0 {
+		err = g.c.snaps.dropUnproven()
+	}
+	if err != nil {
+		return err
+	}
+	g.c.log.Warn("dropped log entries that other members do not hold", "from", from, "to", last)
+	return g.SetUint64(keyRewindDue, 0)
+}
+
+// dropUnproven removes snapshots, newest first, until one of a proven state can be restored.
+// It is called before raft starts.
+func (s *snapshots) dropUnproven() error {
+	for len(s.list) > 0 && (s.list[0].meta.Unproven != 0 || s.checkHeaders(s.list[0].id) != nil) {
+		if err := s.remove(s.list[0].id); err != nil {
+			return err
+		}
+		s.list = slices.Delete(s.list, 0, 1)
+	}
+	return syncDir(s.dir)
+}
+
+func (s *snapshots) remove(id string) error {
+	for _, path := range []string{s.path(id), s.headersPath(id)} {
+		if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
+}

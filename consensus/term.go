@@ -1,0 +1,184 @@
+package consensus
+
+import (
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/coffer-network/coffer/ledger"
+)
+
+// possibleTerm reports whether a cluster can have reached the term: it does not exceed the
+// Unix time in nanoseconds. No term can then wrap around before the year 2554, and there is
+// always room for another election.
+//
+// A bound on the leap from the node's own term would not do. A member could raise two nodes in
+// small steps until they refuse each other, and a node that was away could not catch up. A
+// term that one node accepts under this bound is acceptable to all as soon as their clocks
+// show the same time.
+func possibleTerm(term uint64) bool { return term <= uint64(max(time.Now().UnixNano(), 0)) }
+
+// Every new term interrupts the cluster for an election, so each peer may impose only so many
+// on this node. An honest peer spends one when it stands for election or returns with a higher
+// term, and gets it back when the cluster makes progress under its leadership.
+const (
+	termBurst = 10
+	termEvery = time.Minute
+)
+
+// These times are counted in election timeouts.
+const (
+	// A node without a working leader takes a further term from each peer this often. An attack exhausts
+	// the budgets of honest peers too, and their elections must not wait for minutes.
+	spareElections = 10
+
+	// A follower gives up a leader under which nothing was confirmed for idleElections, if enough
+	// other members asked for a pre-vote within askElections. An idle cluster confirms a height
+	// every five seconds, and a member without a leader asks at least once in two timeouts.
+	idleElections = 10
+	askElections  = 3
+)
+
+var (
+	errTermBudget = errors.New("the member has caused too many elections")
+	errTermOver   = errors.New("this node follows no leader in that term")
+)
+
+// terms decides whose terms and claims to leadership raft gets to see. Raft itself follows
+// whoever names a term that is not lower than its own, elected or not.
+type terms struct {
+	c *Consensus
+
+	mu       sync.Mutex
+	peers    map[ledger.MemberID]*peerTerms
+	progress time.Time // when a height was last confirmed
+
+	// The last claim that was accepted.
+	term     uint64
+	leader   ledger.MemberID
+	over     bool      // a second member claimed it, or its leader was given up
+	refunded bool      // the leader got back what the term cost
+	active   time.Time // when it began, or when a height was last confirmed in it
+}
+
+// How a peer names a term.
+const (
+	inRequest = iota
+	inResponse
+)
+
+type peerTerms struct {
+	full   time.Time    // when the whole burst is available again
+	paid   [2]uint64    // the last term paid for; its further messages are free
+	spare  [2]time.Time // from when it may have a spare term
+	barred time.Time    // until when it imposes no term, after it was given up
+	asked  time.Time    // when it last asked for a pre-vote
+}
+
+func (t *terms) of(peer ledger.MemberID) *peerTerms {
+	if t.peers[peer] == nil {
+		t.peers[peer] = &peerTerms{}
+	}
+	return t.peers[peer]
+}
+
+func (t *terms) elections(n time.Duration) time.Duration { return n * t.c.cfg.Settings.ElectionTimeout }
+
+// charge takes one term from the peer's budget.
+func (t *terms) charge(peer ledger.MemberID, term uint64, how int) error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.pay(t.of(peer), term, how)
+}
+
+func (t *terms) pay(p *peerTerms, term uint64, how int) error {
+	now := time.Now()
+	_, led := t.c.Leader()
+	led = led && now.Sub(t.progress) <= t.elections(idleElections)
+	switch {
+	case now.Before(p.barred):
+		return fmt.Errorf("term %d: %w", term, errTermBudget)
+	case p.paid[how] == term:
+	case p.full.Before(now):
+		p.full = now.Add(termEvery)
+	case p.full.Sub(now) <= (termBurst-1)*termEvery:
+		p.full = p.full.Add(termEvery)
+	case !led && !now.Before(p.spare[how]):
+		p.spare[how] = now.Add(t.elections(spareElections))
+	default:
+		return fmt.Errorf("term %d: %w", term, errTermBudget)
+	}
+	p.paid[how] = term
+	return nil
+}
+
+// preVote notes that the peer has no leader, and refuses it if its vote would be refused.
+// It would otherwise raise its term for an election that it cannot win.
+func (t *terms) preVote(peer ledger.MemberID, term uint64) error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	p := t.of(peer)
+	p.asked = time.Now()
+	trial := *p
+	return t.pay(&trial, term, inRequest)
+}
+
+// claim accepts the peer as the leader of a term that is not lower than raft's.
+//
+// At most one of two members that claim a term was elected, and a follower cannot tell which.
+// It follows neither, so that the next election settles the matter.
+//
+// A member that was not elected could otherwise hold a single follower forever: the others
+// would lack its vote, and its complaint alone shuns nobody. So the follower gives up an idle
+// leader when enough members show that they do not hear it.
+func (t *terms) claim(peer ledger.MemberID, term uint64) error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	now := time.Now()
+	if term == t.term && t.over {
+		return errTermOver
+	}
+	if term != t.term || peer != t.leader { // lower, if the fence refused the request of the last claim
+		if err := t.pay(t.of(peer), term, inRequest); err != nil {
+			return err
+		}
+		t.term, t.leader, t.over, t.refunded, t.active = term, peer, term == t.term, false, now
+	}
+	if now.Sub(t.active) > t.elections(idleElections) {
+		epoch, leaderless := t.c.now().Epoch, 0
+		for m, p := range t.peers {
+			if m != peer && epoch.Has(m) && now.Sub(p.asked) <= t.elections(askElections) {
+				leaderless++
+			}
+		}
+		if t.over = leaderless >= enough(epoch); t.over {
+			t.of(peer).barred = now.Add(termEvery)
+		}
+	}
+	if t.over {
+		return errTermOver
+	}
+	return nil
+}
+
+// follows reports whether the peer's claim to the term still stands.
+func (t *terms) follows(peer ledger.MemberID, term uint64) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.term == term && t.leader == peer && !t.over
+}
+
+// progressed notes that a higher height was confirmed.
+func (t *terms) progressed() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.progress = time.Now()
+	if t.term == 0 || t.term != t.c.raft.CurrentTerm() || t.over {
+		return
+	}
+	t.active = t.progress
+	if p := t.of(t.leader); !t.refunded {
+		p.full, t.refunded = p.full.Add(-termEvery), true
+	}
+}
