@@ -18,6 +18,7 @@ const (
 	LimitDisk                        // Config.Room: free disk
 	LimitSync                        // Config.Room: how long syncs of the log take
 	LimitRaft                        // enqueueTimeout
+	LimitShare                       // shareQueued, shareBytes
 )
 
 // limits are named for the client, who is to come again after so long: a queue
@@ -35,6 +36,7 @@ var limits = [...]struct {
 	LimitDisk:       {"free disk", time.Minute},
 	LimitSync:       {"how long the disk takes to write", 10 * time.Second},
 	LimitRaft:       {"raft's own queue", time.Second},
+	LimitShare:      {fmt.Sprintf("%d commands of clients or %d MiB through one member queued", shareQueued, shareBytes>>20), time.Second},
 }
 
 // Overload is ErrOverloaded by the limit that was met.

@@ -17,7 +17,13 @@ func (c *Consensus) ReadIndex(ctx context.Context) (uint64, error) {
 	if err != nil {
 		return 0, fmt.Errorf("read index: %w", err)
 	}
-	return r.Height, c.WaitHeight(ctx, r.Height)
+	// A leader may name too low a height. A replica that replays its log would then report the
+	// cluster's own payouts as foreign spends, although it has promised the heights that planned them.
+	height := max(r.Height, c.Promise().Height)
+	if err := c.awaitNamed(ctx, height); err != nil {
+		return 0, err
+	}
+	return height, nil
 }
 
 // leaderIndex: a leader acknowledges a command after applying it, so its own

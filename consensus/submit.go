@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"sync"
 	"time"
+	"unicode"
 
 	"github.com/hashicorp/raft"
 
@@ -28,12 +29,18 @@ const (
 	memberQueued   = 256 // attestations that came through one member
 	memberBytes    = 1 << 20
 	maxUnapplied   = 5000 // raft entries committed and not applied
+	// One member may fill an eighth of the clients' queue, so that four faulty members leave half
+	// of it to the others. An honest one forwards maxForwarding requests of at most 8 KiB.
+	shareQueued = maxQueued / 8
+	shareBytes  = maxQueuedBytes / 8
 	// maxForwarding of clients' commands and reads are on their way to the leader
 	// at once. The transport takes 256 requests: the rest are for attestations,
 	// which clients must not starve, and for what nodes ask each other.
 	maxForwarding  = 192
 	maxProposed    = 2               // raft entries in flight; while they are, commands gather
 	enqueueTimeout = 5 * time.Second // raft's main loop is that busy only on a failing disk
+	// replyWait bounds the wait for a height that the leader named, which may never come.
+	replyWait = 30 * time.Second
 )
 
 type submits struct {
@@ -43,16 +50,29 @@ type submits struct {
 	window  chan struct{} // of maxForwarding
 
 	mu     sync.Mutex
-	queued map[ledger.MemberID]load // of facts by the member they came through; of clients under no member
+	queued loads // of facts by the member they came through; of clients under no member
+	shares loads // of clients by the member that forwarded them
 }
 
 // load is what waits in a queue.
 type load struct{ commands, bytes int }
 
+type loads map[ledger.MemberID]load
+
+// add counts a command (n = 1) or removes it again (n = -1).
+func (ls loads) add(m ledger.MemberID, n int, tx []byte) {
+	l := load{ls[m].commands + n, ls[m].bytes + n*len(tx)}
+	if l.commands > 0 {
+		ls[m] = l
+	} else {
+		delete(ls, m)
+	}
+}
+
 func newSubmits() *submits {
 	return &submits{
 		clients: make(chan *proposal, maxQueued), facts: make(chan *proposal, ledger.MaxMembers*memberQueued),
-		slots: make(chan struct{}, maxProposed), window: make(chan struct{}, maxForwarding), queued: map[ledger.MemberID]load{},
+		slots: make(chan struct{}, maxProposed), window: make(chan struct{}, maxForwarding), queued: loads{}, shares: loads{},
 	}
 }
 
@@ -66,8 +86,10 @@ func (s *submits) put(p *proposal) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	l := s.queued[p.through]
+	l, share := s.queued[p.through], s.shares[p.via]
 	switch {
+	case p.via != (ledger.MemberID{}) && (share.commands == shareQueued || share.bytes+len(p.tx) > shareBytes):
+		return &Overload{Limit: LimitShare}
 	case l.commands == commands:
 		return &Overload{Limit: fullOf}
 	case l.bytes+len(p.tx) > bytes:
@@ -75,7 +97,8 @@ func (s *submits) put(p *proposal) error {
 	}
 	select {
 	case lane <- p:
-		s.queued[p.through] = load{l.commands + 1, l.bytes + len(p.tx)}
+		s.queued.add(p.through, 1, p.tx)
+		s.shares.add(p.via, 1, p.tx)
 		return nil
 	default: // more members than an epoch has have sent some
 		return &Overload{Limit: fullOf}
@@ -87,12 +110,8 @@ func (s *submits) took(batch []*proposal) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, p := range batch {
-		l := s.queued[p.through]
-		if l = (load{l.commands - 1, l.bytes - len(p.tx)}); l.commands > 0 {
-			s.queued[p.through] = l
-		} else {
-			delete(s.queued, p.through)
-		}
+		s.queued.add(p.through, -1, p.tx)
+		s.shares.add(p.via, -1, p.tx)
 	}
 }
 
@@ -119,6 +138,7 @@ func (s *submits) next(after int) *proposal {
 type proposal struct {
 	tx      []byte
 	through ledger.MemberID // that sent the attestation here; none: a client's command
+	via     ledger.MemberID // that forwarded the client's command; none: a client of this node, or an attestation
 	done    chan outcome
 }
 
@@ -136,7 +156,11 @@ func (c *Consensus) Submit(ctx context.Context, tx []byte) (Receipt, error) {
 		return Receipt{}, err
 	}
 	if c.Leading() {
-		return c.order(ctx, through, tx)
+		p := &proposal{tx: tx, through: through}
+		if err := c.enqueue(p); err != nil {
+			return Receipt{}, err
+		}
+		return c.result(ctx, p)
 	}
 	if leader, ok := c.Leader(); ok && leader != c.cfg.Self {
 		c.grieve.sent(tx, leader, time.Now())
@@ -150,7 +174,7 @@ func (c *Consensus) Submit(ctx context.Context, tx []byte) (Receipt, error) {
 		}
 		return Receipt{}, fmt.Errorf("forward command: %w", err)
 	}
-	if err := c.WaitHeight(ctx, reply.Height); err != nil {
+	if err := c.awaitNamed(ctx, reply.Height); err != nil {
 		return Receipt{}, fmt.Errorf("%w: %w", ErrTimeout, err)
 	}
 	// The leader's word is not the answer; this replica's is.
@@ -166,6 +190,13 @@ func (c *Consensus) Submit(ctx context.Context, tx []byte) (Receipt, error) {
 		c.guard.caughtUp()
 	}
 	return Receipt{Height: reply.Height, Code: code}, nil
+}
+
+// awaitNamed waits for a height that the leader named, for at most replyWait.
+func (c *Consensus) awaitNamed(ctx context.Context, height uint64) error {
+	ctx, cancel := context.WithTimeout(ctx, replyWait)
+	defer cancel()
+	return c.WaitHeight(ctx, height)
 }
 
 // admit looks at a command that came through a member, who is the answer if it
@@ -190,18 +221,20 @@ func (c *Consensus) admit(from ledger.MemberID, tx []byte) (through ledger.Membe
 	return through, nil
 }
 
-// order queues the command on the leader and waits for its result.
-func (c *Consensus) order(ctx context.Context, through ledger.MemberID, tx []byte) (Receipt, error) {
+// enqueue queues a command on the leader.
+func (c *Consensus) enqueue(p *proposal) error {
 	if !c.Leading() {
-		return Receipt{}, ErrNoLeader
+		return ErrNoLeader
 	}
 	if c.raft.CommitIndex() > c.now().index+maxUnapplied {
-		return Receipt{}, &Overload{Limit: LimitUnapplied}
+		return &Overload{Limit: LimitUnapplied}
 	}
-	p := &proposal{tx: tx, through: through, done: make(chan outcome, 1)}
-	if err := c.submits.put(p); err != nil {
-		return Receipt{}, err
-	}
+	p.done = make(chan outcome, 1)
+	return c.submits.put(p)
+}
+
+// result waits for the outcome of a queued command.
+func (c *Consensus) result(ctx context.Context, p *proposal) (Receipt, error) {
 	select {
 	case o := <-p.done:
 		return o.receipt, o.err
@@ -329,14 +362,13 @@ var failures = []error{ErrNoLeader, ErrTimeout, ErrOverloaded, ErrTooLarge, ErrR
 func replyOf(r Receipt, err error) []byte {
 	out := reply{Height: r.Height, Code: r.Code}
 	if err != nil {
-		out = reply{Failure: 2, Text: err.Error()[:min(len(err.Error()), maxText)]}
+		out = reply{Failure: 2, Text: validText(err.Error())}
 		for i, e := range failures {
 			if errors.Is(err, e) {
 				out.Failure = uint8(i + 1)
 				break
 			}
 		}
-		out.Text = validText(out.Text)
 		if o, ok := errors.AsType[*Overload](err); ok {
 			out.Limit = o.Limit
 		}
@@ -344,10 +376,11 @@ func replyOf(r Receipt, err error) []byte {
 	return ledger.Marshal(out)
 }
 
+// validText cuts s to maxText bytes and replaces whatever is not printable.
 func validText(s string) string {
-	b := []rune(s)
+	b := []rune(s[:min(len(s), maxText)])
 	for i, r := range b {
-		if r < ' ' || r == 0xFFFD {
+		if !unicode.IsPrint(r) || r == unicode.ReplacementChar {
 			b[i] = '?'
 		}
 	}
@@ -395,7 +428,7 @@ func (c *Consensus) ask(ctx context.Context, req request, attestation bool) (rep
 	if failures[r.Failure-1] == ErrOverloaded {
 		return reply{}, &Overload{Limit: r.Limit, Leader: true}
 	}
-	return reply{}, fmt.Errorf("%w (leader: %s)", failures[r.Failure-1], r.Text)
+	return reply{}, fmt.Errorf("%w (leader: %s)", failures[r.Failure-1], validText(r.Text))
 }
 
 // HandleForward answers what a member's Forwarder sent here. A node that does
@@ -408,48 +441,59 @@ func (c *Consensus) HandleForward(ctx context.Context, from ledger.MemberID, b [
 	if err := ledger.Unmarshal(b, &req); err != nil {
 		return replyOf(Receipt{}, fmt.Errorf("%w: %w", ErrRefused, err))
 	}
-	if req.Op != opSubmitAll {
-		return replyOf(c.handleForward(ctx, from, req))
-	}
-	if len(req.Txs) > maxCarried {
+	member := c.isMember(from)
+	switch {
+	case !member && !c.follower(from):
+		return replyOf(Receipt{}, fmt.Errorf("%w: %s is no member", ErrRefused, from))
+	case req.Op == opSubmit:
+		return c.orderForwarded(ctx, from, member, req.Tx)[0]
+	case req.Op == opSubmitAll && len(req.Txs) > maxCarried:
 		return replyOf(Receipt{}, ErrTooLarge)
+	case req.Op == opSubmitAll:
+		return ledger.Marshal(c.orderForwarded(ctx, from, member, req.Txs...))
+	case !member:
+		return replyOf(Receipt{}, fmt.Errorf("%w: %s holds no seat", ErrRefused, from))
+	case req.Op == opPosition:
+		index, err := c.answerPosition(req.Tx)
+		return replyOf(Receipt{Height: index}, err)
+	case req.Op == opRead:
+		h, err := c.leaderIndex(ctx)
+		return replyOf(Receipt{Height: h}, err)
 	}
-	replies := make([][]byte, len(req.Txs))
-	var wg sync.WaitGroup
-	for i, tx := range req.Txs {
-		wg.Go(func() { replies[i] = replyOf(c.handleForward(ctx, from, request{Op: opSubmit, Tx: tx})) })
-	}
-	wg.Wait()
-	return ledger.Marshal(replies)
+	return replyOf(Receipt{}, fmt.Errorf("%w: unknown request %d", ErrRefused, req.Op))
 }
 
-func (c *Consensus) handleForward(ctx context.Context, from ledger.MemberID, req request) (Receipt, error) {
-	member := c.isMember(from)
-	if !member && !c.follower(from) {
-		return Receipt{}, fmt.Errorf("%w: %s is no member", ErrRefused, from)
-	}
-	if !member && req.Op != opSubmit {
-		return Receipt{}, fmt.Errorf("%w: %s holds no seat", ErrRefused, from)
-	}
-	switch req.Op {
-	case opPosition:
-		index, err := c.answerPosition(req.Tx)
-		return Receipt{Height: index}, err
-	case opSubmit:
-		through, err := c.admit(from, req.Tx)
-		if err != nil {
-			return Receipt{}, err
+// orderForwarded queues all commands of a request, then waits for them, and returns a reply for
+// each. It starts no goroutine: a peer may have 256 requests of 256 commands under way.
+func (c *Consensus) orderForwarded(ctx context.Context, from ledger.MemberID, member bool, txs ...[]byte) [][]byte {
+	replies, queued := make([][]byte, len(txs)), make([]*proposal, len(txs))
+	for i, tx := range txs {
+		var err error
+		if queued[i], err = c.enqueueForwarded(from, member, tx); err != nil {
+			replies[i] = replyOf(Receipt{}, err)
 		}
-		if !member && through != from {
-			return Receipt{}, fmt.Errorf("%w: %s holds no seat, and clients' commands are for members to bring", ErrRefused, from)
-		}
-		return c.order(ctx, through, req.Tx)
-	case opRead:
-		h, err := c.leaderIndex(ctx)
-		return Receipt{Height: h}, err
-	default:
-		return Receipt{}, fmt.Errorf("%w: unknown request %d", ErrRefused, req.Op)
 	}
+	for i, p := range queued {
+		if replies[i] == nil {
+			replies[i] = replyOf(c.result(ctx, p))
+		}
+	}
+	return replies
+}
+
+func (c *Consensus) enqueueForwarded(from ledger.MemberID, member bool, tx []byte) (*proposal, error) {
+	through, err := c.admit(from, tx)
+	if err != nil {
+		return nil, err
+	}
+	p := &proposal{tx: tx, through: through}
+	if through != from {
+		if !member {
+			return nil, fmt.Errorf("%w: %s holds no seat, and clients' commands are for members to bring", ErrRefused, from)
+		}
+		p.via = from
+	}
+	return p, c.enqueue(p)
 }
 
 // isMember reports whether id has a seat in the epoch in force or the opened one.

@@ -65,6 +65,11 @@ func (c *Consensus) carry(ctx context.Context, leader ledger.MemberID, tx []byte
 	case <-x.done:
 		return x.reply, x.err
 	case <-ctx.Done():
+		// The caller's place in the window becomes free, so its command must not stay behind:
+		// under a leader that answers slowly the list would grow without bound.
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		e.waiting = slices.DeleteFunc(e.waiting, func(w *carried) bool { return w == x })
 		return nil, ctx.Err()
 	case <-c.ctx.Done():
 		return nil, ErrClosed
