@@ -210,8 +210,14 @@ func (h *Host) serveGossip(l *link, s network.Stream) {
 }
 
 func (h *Host) readGossip(l *link, s network.Stream) error {
-	tokens := newBucket(gossipRate, gossipBurst, time.Now())
 	for {
+		// Over the rate we read on later. Nothing of an honest peer is dropped,
+		// and a flood stands in its own sender's window.
+		for !l.gossipRate.take(time.Now()) {
+			if err := sleep(l.ctx, l.gossipRate.wait()); err != nil {
+				return err
+			}
+		}
 		var header [gossipHeaderSize]byte
 		if _, err := io.ReadFull(s, header[:]); err != nil {
 			return fmt.Errorf("read gossip: %w", err)
@@ -239,13 +245,6 @@ func (h *Host) readGossip(l *link, s network.Stream) error {
 		if kind != kindHeartbeat {
 			l.gossiped.put(kind, body)
 		}
-		// Over the rate we read on later. Nothing of an honest peer is dropped,
-		// and a flood stands in its own sender's window.
-		for !tokens.take(time.Now()) {
-			if err := sleep(l.ctx, tokens.wait()); err != nil {
-				return err
-			}
-		}
 	}
 }
 
@@ -266,7 +265,7 @@ func (h *Host) deliverGossip(l *link) {
 			handle := h.handlers.gossip[kind]
 			h.handlers.mu.RUnlock()
 			if handle != nil && l.ctx.Err() == nil {
-				handle(l.id, body)
+				h.contain(l, approveProtocol, func() { handle(l.id, body) })
 			}
 		}
 	}

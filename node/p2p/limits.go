@@ -90,6 +90,7 @@ const (
 	RefusedMemory      Refusal = "out-of-stream-memory"
 	RefusedMalformed   Refusal = "malformed"
 	RefusedBusy        Refusal = "too-many-requests"
+	RefusedPanic       Refusal = "handler-panicked"
 )
 
 // newResources caps streams and memory of each protocol and of each peer, so

@@ -43,6 +43,9 @@ type link struct {
 	gossip   mailbox // to the peer
 	gossiped mailbox // from the peer, for the handlers
 	gossipIn inbound
+	// gossipRate belongs to the reader that holds gossipIn. It outlives the stream, or a peer
+	// would get a new burst with each stream that it opens.
+	gossipRate bucket
 }
 
 func newLink(ctx context.Context, pid peer.ID, p parsedPeer) *link {
@@ -56,6 +59,8 @@ func newLink(ctx context.Context, pid peer.ID, p parsedPeer) *link {
 		out:      outbox{wake: make(chan struct{}, 1)},
 		gossip:   newMailbox(),
 		gossiped: newMailbox(),
+
+		gossipRate: newBucket(gossipRate, gossipBurst, time.Now()),
 	}
 	l.rank.Store(int32(p.role))
 	// Names this queue to the receiver, which forgets the numbers of an older one.

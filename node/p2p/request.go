@@ -6,8 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"sync"
 	"time"
+	"unicode"
 
 	"github.com/libp2p/go-libp2p/core/network"
 )
@@ -102,9 +104,20 @@ func (h *Host) exchange(ctx context.Context, l *link, kind byte, body []byte) ([
 		return nil, fmt.Errorf("read reply: %w", err)
 	}
 	if code != codeOK {
-		return nil, &RemoteError{Code: code, Text: string(reply)}
+		return nil, &RemoteError{Code: code, Text: printable(reply)}
 	}
 	return reply, nil
+}
+
+// printable makes a peer's error text fit for logs and clients: at most maxErrorText bytes of
+// printable characters.
+func printable(text []byte) string {
+	return strings.Map(func(r rune) rune {
+		if !unicode.IsPrint(r) || r == unicode.ReplacementChar {
+			return '?'
+		}
+		return r
+	}, string(text[:min(len(text), maxErrorText)]))
 }
 
 // HandleRequest sets the handler of a kind of request, once. Requests of one
@@ -172,7 +185,9 @@ func (h *Host) answer(ctx context.Context, l *link, kind byte, body []byte) ([]b
 	if handle == nil {
 		return nil, &RemoteError{Code: CodeUnknownKind, Text: fmt.Sprintf("unknown kind %d", kind)}
 	}
-	reply, err := handle(ctx, l.id, body)
+	var reply []byte
+	err := errHandlerPanicked
+	h.contain(l, submitProtocol, func() { reply, err = handle(ctx, l.id, body) })
 	if err != nil {
 		return nil, err
 	}

@@ -261,7 +261,9 @@ func (h *Host) serveSession(l *link, s network.Stream) {
 	handle := h.handlers.session
 	h.handlers.mu.RUnlock()
 
-	err := h.readSession(l, s, handle)
+	err := h.readSession(l, s, func(from ID, frame []byte) {
+		h.contain(l, tssProtocol, func() { handle(from, frame) })
+	})
 	if l.ctx.Err() == nil && !errors.Is(err, io.EOF) {
 		h.log.Debug("session stream from peer ended", "peer", l.pid, "err", err)
 	}
