@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
@@ -39,17 +40,17 @@ func (n *seats) tell(context.Context, p2p.ID, []byte) ([]byte, error) {
 	return ledger.Marshal(seatList{Epoch: v.Epoch().Number, Members: v.Epoch().Members}), nil
 }
 
-// agreed are the members that f+1 of an epoch's name, at one address, as of later ones;
-// the first of those epochs is theirs.
+// agreed are the members that f+1 of an epoch's name, at one address, as of later ones.
+// Their epoch is the highest that f+1 have reached, which f members can neither raise nor lower
+// against f+1 others.
 func agreed(e ledger.Epoch, said map[ledger.MemberID]seatList) (out introduced) {
 	count := map[ledger.Member]int{}
+	var epochs []uint64
 	for by, l := range said {
 		if !e.Has(by) || l.Epoch <= e.Number || len(l.Members) > p2p.MaxPeers {
 			continue
 		}
-		if out.epoch == 0 || l.Epoch < out.epoch {
-			out.epoch = l.Epoch
-		}
+		epochs = append(epochs, l.Epoch)
 		once := map[ledger.Member]bool{}
 		for _, m := range l.Members {
 			if m = (ledger.Member{ID: m.ID, Addr: m.Addr}); once[m] {
@@ -60,6 +61,10 @@ func agreed(e ledger.Epoch, said map[ledger.MemberID]seatList) (out introduced) 
 				out.members = append(out.members, m)
 			}
 		}
+	}
+	if len(epochs) > e.F {
+		slices.Sort(epochs)
+		out.epoch = epochs[len(epochs)-1-e.F]
 	}
 	return out
 }

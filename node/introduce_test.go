@@ -4,6 +4,7 @@ import (
 	"crypto/ed25519"
 	"io"
 	"log/slog"
+	"math"
 	"slices"
 	"testing"
 	"time"
@@ -125,5 +126,16 @@ func TestStrandedNodeMeetsTheLeader(t *testing.T) {
 	v, _ := away.app.now()
 	if slices.ContainsFunc(away.plannedPeers(v, nil), func(p p2p.Peer) bool { return p.ID == p2p.ID(leader.self) }) {
 		t.Error("in the next epoch the introduction still counts")
+	}
+}
+
+// An introduction lasts until the ledger reaches its epoch, so one member must not choose that.
+func TestOneMemberDoesNotChooseTheEpochOfAnIntroduction(t *testing.T) {
+	e := ledger.Epoch{Number: 2, F: 1, Members: []ledger.Member{{ID: ledger.MemberID{1}}, {ID: ledger.MemberID{2}}, {ID: ledger.MemberID{3}}}}
+	today := seatList{Epoch: 9, Members: []ledger.Member{{ID: ledger.MemberID{5}}}}
+	for _, lie := range []uint64{0, 2, 3, 10, 1 << 63, math.MaxUint64} {
+		if got := agreed(e, map[ledger.MemberID]seatList{{1}: today, {2}: today, {3}: {lie, today.Members}}); got.epoch != today.Epoch {
+			t.Errorf("one member names epoch %d: the introduction lasts until epoch %d", lie, got.epoch)
+		}
 	}
 }
