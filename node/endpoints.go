@@ -50,10 +50,12 @@ func (x *source) counts() bool {
 }
 
 const (
-	// standsAfter is long beside any block that is late to one endpoint, downAfter beside a
-	// hiccup: a liar must not be believed for the other's sake.
-	standsAfter = 15 * time.Minute
-	downAfter   = 2 * time.Minute
+	// standsAfter must be far longer than any interval between two blocks, or a lying endpoint is
+	// believed while the honest one waits for a block. Bitcoin finds none for six hours with
+	// probability e^-36, or e^-18 after losing half of its hash rate.
+	standsAfter = 6 * time.Hour
+	// downAfter is long beside a hiccup: a liar must not be believed for the other's sake.
+	downAfter = 2 * time.Minute
 	// failedFor is how long one that failed is asked last.
 	failedFor = 30 * time.Second
 	// confirmWithin: a word that takes longer is none.
