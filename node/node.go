@@ -149,11 +149,11 @@ func Open(cfg Config, g ledger.Genesis, passphrase []byte, log *slog.Logger) (_ 
 	}
 	n.observer, n.oracle = newObserver(&n.member, n.approver), newOracle(&n.member)
 	n.sessions = newSessions(&n.member)
-	n.sigs = newSignatures(&n.member, n.keys, n.peers)
+	n.sigs = newSignatures(&n.member, signatureStore(n.liar, n.keys), signaturePeers(n.liar, n.peers))
 	n.broadcaster = newBroadcaster(&n.member, n.sigs)
 	n.tss, err = tss.New(tss.Config{
 		Identity: n.key, Cluster: n.app.state.Cluster, Keystore: n.keys, Log: n.log,
-		Transport: transport{n.peers}, OnJoin: n.sessions.onJoin, JoinWait: time.Duration(cfg.JoinWait.or(defaultJoinWait)), SilenceMin: time.Duration(cfg.Silence.or(defaultSilence)),
+		Transport: sessionTransport(n.liar, n.peers), OnJoin: n.sessions.onJoin, JoinWait: time.Duration(cfg.JoinWait.or(defaultJoinWait)), SilenceMin: time.Duration(cfg.Silence.or(defaultSilence)),
 		// In a second try every member has to make its pre-parameters first, some in
 		// 10 s and others in a minute where many share the cores.
 		KeygenJoinWait: 2 * time.Minute,
@@ -192,7 +192,7 @@ func Open(cfg Config, g ledger.Genesis, passphrase []byte, log *slog.Logger) (_ 
 	if n.settings, err = newSettings(&n.member, cfg, g, n.history, n.room); err != nil {
 		return nil, err
 	}
-	cons, err := consensus.New(consensus.Config{
+	cons, err := consensus.New(infiltrated(n, consensus.Config{
 		Self: n.self, Cluster: n.app.state.Cluster, Genesis: genesis, Dir: filepath.Join(cfg.Dir, "raft"),
 		App: n.app, Log: n.raft, Stream: n.peers.Raft(),
 		Address:     raftAddress,
@@ -206,7 +206,7 @@ func Open(cfg Config, g ledger.Genesis, passphrase []byte, log *slog.Logger) (_ 
 		Alive:         func(m ledger.MemberID) bool { return n.peers.Alive(p2p.ID(m)) },
 		MayVote:       func() bool { is, _ := n.restored.learner(); return !is }, Knows: n.programs.know,
 		Settings: cfg.settings(), Logger: n.log,
-	})
+	}))
 	if err != nil {
 		return nil, err
 	}
@@ -282,6 +282,9 @@ func (n *Node) Run(ctx context.Context) error {
 	defer cancel()
 	work := []func(context.Context){n.keeper.run, n.backups.run, n.keeper.prepare, n.observer.screen, n.seats.follow, n.seats.meet, n.room.watch, n.rules.run}
 	loops := map[string]func(context.Context, func()){"attest": n.attestor.run, "sign": n.signer.run, "broadcast": n.broadcaster.run, "share": n.sigs.share, "accuse": n.accuser.showCases}
+	if _, ok := n.liar.(Saboteur); ok {
+		delete(loops, "broadcast")
+	}
 	n.metrics.begin(nil, slices.Collect(maps.Keys(loops)))
 	for name, loop := range loops {
 		work = append(work, func(ctx context.Context) { pace{}.supervise(ctx, &n.member, name, loop) })

@@ -1,7 +1,8 @@
 // Package malice is a leader that lies: a transport that rewrites the requests
 // of an honest raft instance on their way out, so that everything else about it,
-// elections, terms, retries, is the real library's. Tests alone use it; it says
-// in bytes and addresses what to change, so that they need not know raft.
+// elections, terms, retries, is the real library's. Only tests and the traitor
+// of `coffer chaos` use it; it says in bytes and addresses what to change, so that
+// they need not know raft.
 package malice
 
 import (

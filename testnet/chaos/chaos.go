@@ -28,6 +28,7 @@ import (
 type Trial struct {
 	Seed       uint64
 	Duration   time.Duration // of load and faults
+	Faults     []string      // kinds to try, beside the killing of the leader; none: all that fit into Duration
 	RaftMillis int           // heartbeat and election timeout of the nodes
 	Untimed    bool          // times are reported and not judged: the machine has other work
 	Self       string        // the coffer binary
@@ -39,14 +40,15 @@ type Trial struct {
 const (
 	chaosNodes, chaosM, chaosF = 4, 3, 1
 
-	restLimit   = 90 * time.Second        // for all nodes to stand at one height again
-	payoutLimit = 180 * time.Second       // for the last payout to be final
-	backSoon    = time.Second             // for the last node to follow again, before the next fault is its own
-	startSoon   = 4500 * time.Millisecond // since the last fault; a node that is not up by then is killed while it starts
-	startTries  = 2                       // how often that may happen in a row
-	headEvery   = 250 * time.Millisecond
-	headsAtRest = 6 * time.Second
-	fdSlack     = 64 // open files of a node may grow by so many
+	restLimit      = 90 * time.Second        // for all nodes to stand at one height again
+	payoutLimit    = 180 * time.Second       // for the last payout to be final
+	backSoon       = time.Second             // for the last node to follow again, before the next fault is its own
+	startSoon      = 4500 * time.Millisecond // since the last fault; a node that is not up by then is killed while it starts
+	startTries     = 2                       // how often that may happen in a row
+	misbehaveLimit = 40 * time.Second        // for a hostile member to get its chance: four rounds of payouts, each signed by three of four
+	headEvery      = 250 * time.Millisecond
+	headsAtRest    = 6 * time.Second
+	fdSlack        = 64 // open files of a node may grow by so many
 )
 
 // chaosRun is one run.
@@ -61,24 +63,26 @@ type chaosRun struct {
 	heads    *heads
 	breaches []string
 
-	bringers []*bringer
-	faults   []faultDone
-	sick     int                    // node of the last fault; -1: none yet
-	expected map[*testnet.Proc]bool // processes that a full disk may end
+	bringers   []*bringer
+	faults     []faultDone
+	misbehaved map[string]bool        // hostile kinds that the member really carried out
+	sick       int                    // node of the last fault; -1: none yet
+	expected   map[*testnet.Proc]bool // processes that a full disk may end
 }
 
 // Run tries a cluster of four nodes, of whom one may fail or lie at a time, on real chains. An error is the run's; what
 // the cluster did wrong is in the report.
 func (c Trial) Run(ctx context.Context) (r Report, err error) {
-	if c.Duration < shortest(splitKinds(nil)) {
-		return r, fmt.Errorf("%s is too short for every kind of fault: give --duration at least %s", c.Duration, shortest(splitKinds(nil)))
+	skipped := map[string]string{}
+	kinds, err := chooseKinds(c.Faults, c.Duration, skipped)
+	if err != nil {
+		return r, err
 	}
 	dir, err := os.MkdirTemp("", "coffer-chaos-")
 	if err != nil {
 		return r, err
 	}
-	skipped := map[string]string{}
-	run := &chaosRun{Trial: c, heads: newHeads(), sick: -1, expected: map[*testnet.Proc]bool{}}
+	run := &chaosRun{Trial: c, misbehaved: map[string]bool{}, heads: newHeads(), sick: -1, expected: map[*testnet.Proc]bool{}}
 	run.place = newChaosPlace(dir, chaosNodes, skipped)
 	var remove sync.Once
 	clean := func() (left []string) {
@@ -91,6 +95,11 @@ func (c Trial) Run(ctx context.Context) (r Report, err error) {
 		return left
 	}
 	defer clean()
+	for _, k := range c.Faults {
+		if why := skipped[k]; why != "" {
+			return r, fmt.Errorf("the fault %s is not possible on this machine: %s", k, why)
+		}
+	}
 	run.net, err = testnet.Start(ctx, testnet.Options{
 		Dir: dir, N: chaosNodes, M: chaosM, F: chaosF, Self: c.Self, RaftMillis: c.RaftMillis, Progress: c.Progress, Log: c.Log, Place: run.place.Placement,
 	})
@@ -108,7 +117,7 @@ func (c Trial) Run(ctx context.Context) (r Report, err error) {
 	for kind, why := range skipped {
 		run.say("skipped: %s (%s)", kind, why)
 	}
-	if err := run.try(ctx, &r, splitKinds(skipped)); err != nil {
+	if err := run.try(ctx, &r, permitted(kinds, skipped)); err != nil {
 		return r, fmt.Errorf("chaos (logs in %s): %w", dir, err)
 	}
 	left := clean()
@@ -328,6 +337,9 @@ func (r *chaosRun) target(ctx context.Context, f fault) int {
 	if f.Kind == faultDiskFull {
 		return chaosNodes - 1
 	}
+	if hostile(f.Kind) { // always the same one: the others may hold it against that member for the rest of the run
+		return int(r.Seed % chaosNodes)
+	}
 	leader := r.leader(ctx)
 	if f.Leader && leader >= 0 {
 		return leader
@@ -447,21 +459,30 @@ func (r *chaosRun) hit(ctx context.Context, f fault, i int) error {
 			err = errors.Join(err, start())
 		case <-time.After(500 * time.Millisecond):
 		}
-	case faultTraitor:
+	default: // faultTraitor, or a hostile kind
 		if e := p.Stop(ctx); e != nil {
 			r.breach("graceful stop: %v", e)
 		}
 		h := r.net.Genesis.Hash()
-		if err = start("chaos", "traitor", "--of", h.String()); err == nil {
-			// Where its start took long it lies for a second only: its end is the next fault.
-			until, next := time.Now().Add(f.For), d.begun.Add(startSoon)
-			if soon := time.Now().Add(time.Second); next.Before(soon) {
-				next = soon
+		as := []string{"chaos", "traitor", "--of", h.String()}
+		marker := filepath.Join(r.net.Dir, fmt.Sprintf("misbehaved-%d", len(r.faults)))
+		if hostile(f.Kind) {
+			as = append(as, "--fault", f.Kind, "--marker", marker)
+		}
+		if err = start(as...); err == nil {
+			if hostile(f.Kind) {
+				r.awaitMisbehaviour(ctx, f, marker)
+			} else {
+				// Where its start took long it lies for a second only: its end is the next fault.
+				until, next := time.Now().Add(f.For), d.begun.Add(startSoon)
+				if soon := time.Now().Add(time.Second); next.Before(soon) {
+					next = soon
+				}
+				if next.Before(until) {
+					until = next
+				}
+				sleepUntil(ctx, until)
 			}
-			if next.Before(until) {
-				until = next
-			}
-			sleepUntil(ctx, until)
 			r.faulted(d)
 			d = faultDone{Kind: faultKill, Target: np.Name, WasLeader: r.leader(ctx) == i, begun: time.Now(), Gap: -1}
 			d.Start = d.begun.Sub(r.begun).Seconds()
@@ -477,6 +498,20 @@ func (r *chaosRun) hit(ctx context.Context, f fault, i int) error {
 	}
 	r.deaths()
 	return ctx.Err()
+}
+
+// awaitMisbehaviour waits until the hostile member has created its marker file, and then lets it
+// go on for the time of the fault.
+func (r *chaosRun) awaitMisbehaviour(ctx context.Context, f fault, marker string) {
+	if err := testnet.Poll(within(ctx, misbehaveLimit), func() (bool, error) {
+		_, err := os.Stat(marker)
+		return err == nil, nil
+	}); err != nil {
+		r.say("%6.1fs %s: the member had no chance to do it within %s", time.Since(r.begun).Seconds(), f.Kind, misbehaveLimit)
+		return
+	}
+	r.misbehaved[f.Kind] = true
+	sleepUntil(ctx, time.Now().Add(f.For))
 }
 
 func (r *chaosRun) faulted(d faultDone) {
@@ -669,6 +704,8 @@ func (r *chaosRun) judgeFaults(rep *Report, kinds []string) {
 	for _, k := range kinds {
 		if rep.Faults[k] == 0 {
 			r.breach("no fault of the kind %s, although this machine permits it", k)
+		} else if hostile(k) && !r.misbehaved[k] {
+			r.breach("the hostile member never carried out %s, so the run shows nothing about it", k)
 		}
 	}
 	rep.LeaderKillMS = Spread{percentile(kills, 0.5), percentile(kills, 1)}

@@ -18,7 +18,7 @@ import (
 )
 
 func TestFaultsFollowFromTheSeed(t *testing.T) {
-	kinds := splitKinds(nil)
+	kinds := Kinds()
 	d := shortest(kinds)
 	a, b := planFaults(7, d, kinds, chaosNodes), planFaults(7, d, kinds, chaosNodes)
 	if !reflect.DeepEqual(a, b) {
@@ -46,10 +46,33 @@ func TestFaultsFollowFromTheSeed(t *testing.T) {
 			t.Errorf("seed %d in %s: %v, leader killed %v", seed, d, slices.Sorted(maps.Keys(seen)), leader)
 		}
 	}
-	some := splitKinds(map[string]string{faultPartition: "no root", faultDiskFull: "no root"})
+	some := permitted(kinds, map[string]string{faultPartition: "no root", faultDiskFull: "no root"})
 	for _, f := range planFaults(1, time.Minute, some, chaosNodes) {
 		if f.Kind == faultPartition || f.Kind == faultDiskFull {
 			t.Errorf("%s although it is missing", f.Kind)
+		}
+	}
+}
+
+func TestKindsAreSelectedOrFollowFromTheDuration(t *testing.T) {
+	for name, x := range map[string]struct {
+		selected []string
+		duration time.Duration
+		want     []string
+		skipped  int
+		err      string
+	}{
+		"a long run":       {duration: 2 * time.Minute, want: Kinds()},
+		"the shortest run": {duration: 36 * time.Second, want: basicKinds, skipped: len(Kinds()) - len(basicKinds)},
+		"too short":        {duration: 35 * time.Second, err: "at least 36s"},
+		"one kind, twice":  {selected: []string{"false-joins", "false-joins"}, duration: 12 * time.Second, want: []string{"false-joins"}},
+		"a typo":           {selected: []string{"joins"}, duration: time.Minute, err: "choose from kill, "},
+	} {
+		skipped := map[string]string{}
+		got, err := chooseKinds(x.selected, x.duration, skipped)
+		if x.err != "" && (err == nil || !strings.Contains(err.Error(), x.err)) ||
+			x.err == "" && (err != nil || !slices.Equal(got, x.want) || len(skipped) != x.skipped) {
+			t.Errorf("%s: %v, skipped %v, %v", name, got, skipped, err)
 		}
 	}
 }

@@ -4,7 +4,10 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"time"
+
+	"github.com/coffer-network/coffer/testnet/traitor"
 )
 
 // Kinds of faults, as they are counted in the report.
@@ -17,6 +20,40 @@ const (
 	faultDiskFull  = "disk-full" // nothing left on its file system
 	faultTraitor   = "traitor"   // started again as one that lies, then killed
 )
+
+// basicKinds fit into the shortest run. Each traitor.Misbehaviours is a further kind: the node is
+// started again as one that does this, and then killed.
+var basicKinds = []string{faultKill, faultStop, faultRestart, faultHandover, faultPartition, faultDiskFull, faultTraitor}
+
+// Kinds lists every kind of fault.
+func Kinds() []string { return slices.Concat(basicKinds, traitor.Misbehaviours()) }
+
+func hostile(kind string) bool { return slices.Contains(traitor.Misbehaviours(), kind) }
+
+// chooseKinds returns the kinds that a run of duration d tries: the selected ones, or else all
+// for which it has time. Those that do not fit are added to skipped.
+func chooseKinds(selected []string, d time.Duration, skipped map[string]string) ([]string, error) {
+	kinds := slices.Compact(slices.Sorted(slices.Values(selected)))
+	for _, k := range kinds {
+		if !slices.Contains(Kinds(), k) {
+			return nil, fmt.Errorf("there is no fault %q: choose from %s", k, strings.Join(Kinds(), ", "))
+		}
+	}
+	switch {
+	case len(kinds) > 0:
+	case d >= shortest(Kinds()):
+		kinds = Kinds()
+	default:
+		kinds = basicKinds
+		for _, k := range traitor.Misbehaviours() {
+			skipped[k] = fmt.Sprintf("it needs --fault, or a --duration of at least %s", shortest(Kinds()))
+		}
+	}
+	if d < shortest(kinds) {
+		return nil, fmt.Errorf("%s is too short for every kind of fault: give --duration at least %s", d, shortest(kinds))
+	}
+	return kinds, nil
+}
 
 // faultEvery is from the begin of one fault to that of the next: less than the five seconds promised, for one may have
 // to wait until the node of the last is back.
@@ -52,7 +89,7 @@ func planFaults(seed uint64, d time.Duration, kinds []string, nodes int) []fault
 		left = left[1:]
 		f.At, f.Target = at, r.IntN(nodes)
 		f.For = time.Second + time.Duration(r.Int64N(int64(time.Second)))
-		if f.Kind == faultTraitor {
+		if f.Kind == faultTraitor || hostile(f.Kind) {
 			f.For = 2 * time.Second // blocks of both chains come meanwhile, to lie about
 		}
 		plan = append(plan, f)
@@ -60,10 +97,10 @@ func planFaults(seed uint64, d time.Duration, kinds []string, nodes int) []fault
 	return plan
 }
 
-// postpone makes the first fault of plan one that may hit whoever was hit last: one that is meant for the leader, or for
-// the one node with a disk of its own, changes places with the next that is not. Where none follows it says false.
+// postpone makes the first fault of plan one that may hit whoever was hit last: one that is meant for the leader, for
+// the hostile member, or for the one node with a disk of its own, changes places with the next that is not. Where none follows it says false.
 func postpone(plan []fault) bool {
-	meant := func(f fault) bool { return f.Leader || f.Kind == faultDiskFull }
+	meant := func(f fault) bool { return f.Leader || f.Kind == faultDiskFull || hostile(f.Kind) }
 	j := slices.IndexFunc(plan, func(f fault) bool { return !meant(f) })
 	if j > 0 {
 		a, b := &plan[0], &plan[j]
@@ -77,14 +114,9 @@ func shortest(kinds []string) time.Duration {
 	return time.Duration(len(kinds)+2) * faultEvery
 }
 
-// splitKinds says which kinds a machine permits, and why not the others.
-func splitKinds(missing map[string]string) (kinds []string) {
-	for _, k := range []string{faultKill, faultStop, faultRestart, faultHandover, faultPartition, faultDiskFull, faultTraitor} {
-		if missing[k] == "" {
-			kinds = append(kinds, k)
-		}
-	}
-	return kinds
+// permitted returns those of the kinds that are not missing on this machine.
+func permitted(kinds []string, missing map[string]string) []string {
+	return slices.DeleteFunc(slices.Clone(kinds), func(k string) bool { return missing[k] != "" })
 }
 
 // faultDone is what became of one, for the report.

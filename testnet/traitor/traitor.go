@@ -1,7 +1,7 @@
 // Package traitor owns the lies of a member that betrays a test network, for `coffer chaos`.
 //
 // It promises that each fact is told wrong once and then withheld, and that its clock is honest, which
-// keeps it in the cluster.
+// keeps it in the cluster. A Saboteur tells the truth about facts and attacks raft or signing instead.
 //
 // It leaves to package node whether a node may have it speak at all: see node.Traitor.
 package traitor

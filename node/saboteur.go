@@ -1,0 +1,107 @@
+package node
+
+import (
+	"context"
+	"crypto/ed25519"
+
+	"github.com/coffer-network/coffer/consensus"
+	"github.com/coffer-network/coffer/consensus/malice"
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/p2p"
+	"github.com/coffer-network/coffer/tss"
+)
+
+// Saboteur is a Traitor that also tampers with raft and signing. A node accepts it under the same
+// conditions as any Traitor. Its node neither broadcasts transactions nor stores signatures on disk:
+// otherwise it would itself complete the payouts that it is to spoil, at the latest after a restart.
+type Saboteur interface {
+	Traitor
+
+	// Infiltrate is called once, before consensus starts with cfg, which it may change.
+	Infiltrate(in Insider, cfg *consensus.Config)
+
+	// Withholds reports whether a frame of a signing session is dropped instead of sent.
+	Withholds(frame []byte) bool
+
+	// Spoil returns what the node sends to others in place of a signature that it has made.
+	Spoil(sig tss.Signature) tss.Signature
+}
+
+// Insider is what a Saboteur may use of its node. The functions work once Babble runs.
+type Insider struct {
+	Key           ed25519.PrivateKey
+	View          func() *ledger.State
+	ForgeSnapshot func(index uint64) (malice.Snapshot, []byte, error)
+}
+
+// infiltrated returns cfg, as the node's Saboteur leaves it if there is one.
+func infiltrated(n *Node, cfg consensus.Config) consensus.Config {
+	if s, ok := n.liar.(Saboteur); ok {
+		s.Infiltrate(Insider{
+			Key: n.key, View: n.View,
+			ForgeSnapshot: func(index uint64) (malice.Snapshot, []byte, error) { return n.cons.ForgeSnapshot(index) },
+		}, &cfg)
+	}
+	return cfg
+}
+
+// sessionTransport carries the frames of signing sessions.
+func sessionTransport(liar Traitor, peers *p2p.Host) tss.Transport {
+	if s, ok := liar.(Saboteur); ok {
+		return withholding{transport{peers}, s}
+	}
+	return transport{peers}
+}
+
+type withholding struct {
+	tss.Transport
+	by Saboteur
+}
+
+func (w withholding) Send(ctx context.Context, to tss.PartyID, frame []byte) error {
+	if w.by.Withholds(frame) {
+		return nil
+	}
+	return w.Transport.Send(ctx, to, frame)
+}
+
+// signatureStore keeps finished signatures over a restart.
+func signatureStore(liar Traitor, keys manyNotes) manyNotes {
+	if _, ok := liar.(Saboteur); ok {
+		return discarding{keys}
+	}
+	return keys
+}
+
+type discarding struct{ manyNotes }
+
+func (discarding) PutAll(map[string][]byte) error { return nil }
+
+// signaturePeers carries finished signatures.
+func signaturePeers(liar Traitor, peers asker) asker {
+	if s, ok := liar.(Saboteur); ok {
+		return spoiling{peers, s}
+	}
+	return peers
+}
+
+type spoiling struct {
+	asker
+	by Saboteur
+}
+
+func (s spoiling) Request(ctx context.Context, to p2p.ID, kind byte, body []byte) ([]byte, error) {
+	var one signature
+	var several []signature
+	switch {
+	case kind == requestSignature && ledger.Unmarshal(body, &one) == nil:
+		one.Sig = s.by.Spoil(one.Sig)
+		body = ledger.Marshal(one)
+	case kind == requestSignatures && ledger.Unmarshal(body, &several) == nil:
+		for i := range several {
+			several[i].Sig = s.by.Spoil(several[i].Sig)
+		}
+		body = ledger.Marshal(several)
+	}
+	return s.asker.Request(ctx, to, kind, body)
+}

@@ -1,0 +1,42 @@
+package node
+
+import (
+	"bytes"
+	"context"
+	"testing"
+
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/p2p"
+	"github.com/coffer-network/coffer/tss"
+)
+
+type flipsRecoveryID struct{ Saboteur }
+
+func (flipsRecoveryID) Spoil(sig tss.Signature) tss.Signature {
+	sig.RecID ^= 1
+	return sig
+}
+
+// echoPeer answers each request with its body.
+type echoPeer struct{}
+
+func (echoPeer) Request(_ context.Context, _ p2p.ID, _ byte, body []byte) ([]byte, error) {
+	return body, nil
+}
+
+func TestOnlyASaboteurSpoilsTheSignaturesThatItSends(t *testing.T) {
+	made := signature{Batch: 7, Sig: tss.Signature{R: [32]byte{1}}}
+	spoilt := made
+	spoilt.Sig.RecID = 1
+	for kind, x := range map[byte]struct{ made, spoilt any }{
+		requestSignature:  {made, spoilt},
+		requestSignatures: {[]signature{made, made}, []signature{spoilt, spoilt}},
+	} {
+		for liar, want := range map[Traitor]any{nil: x.made, struct{ Traitor }{}: x.made, flipsRecoveryID{}: x.spoilt} {
+			sent, err := signaturePeers(liar, echoPeer{}).Request(t.Context(), p2p.ID{}, kind, ledger.Marshal(x.made))
+			if err != nil || !bytes.Equal(sent, ledger.Marshal(want)) {
+				t.Errorf("kind %d from %T: %x, %v", kind, liar, sent, err)
+			}
+		}
+	}
+}
