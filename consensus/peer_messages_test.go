@@ -144,7 +144,7 @@ func (x hostileMessage) deliver(c *cluster, from, m, leader *member) {
 		v := ledger.Approval{Cluster: c.id, Epoch: n % 2 * n, Height: a, Head: head, RootHeight: b, Members: c.epoch.MembersHash()}
 		_ = m.HandleApproval(from.id, ledger.Marshal(signedApproval{v, ledger.SignApproval(from.key, v)}))
 	case "head":
-		_ = m.HandleHead(from.id, ledger.Marshal(toldHead{a, head}))
+		_ = m.HandleHead(from.id, ledger.Marshal(toldHead{Height: a, Head: head}))
 	case "complaint":
 		v := Complaint{Cluster: c.id, Leader: leader.id, Term: b, Reason: reasons[x.size%len(reasons)], Millis: a}
 		_ = m.HandleComplaint(from.id, ledger.Marshal(signedComplaint{v, SignComplaint(from.key, v)}))
@@ -182,7 +182,7 @@ func (x hostileMessage) deliver(c *cluster, from, m, leader *member) {
 }
 
 // One member sends every message of the submit and approve protocols with boundary values.
-// Afterwards the others order and certify, and shun nobody.
+// Afterwards the others order, certify and shun nobody.
 func TestBoundaryValuesInPeerMessages(t *testing.T) {
 	for seed := range 8 {
 		virtual(t, 4, Settings{}, func(t *testing.T, c *cluster) {
