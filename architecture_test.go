@@ -38,7 +38,7 @@ var rooms = []struct {
 	{"ledger", []string{"ledger/fixed", "ledger/address"}, "a replica that asked another room would decide by something that is not in the log", nil},
 	{"consensus/raftlog", nil, "a log store stores bytes and must not know what they mean", nil},
 	{"consensus/raftbench", []string{"consensus/raftlog"}, "raft alone is measured without what is built on it", []string{"testnet"}},
-	{"consensus/malice", nil, "a leader that lies rewrites raft's requests and knows nothing above them", []string{"consensus", "node"}},
+	{"consensus/malice", nil, "a leader that lies rewrites raft's requests and knows nothing above them", []string{"consensus", "node", "testnet/traitor"}},
 	{"consensus", []string{"ledger/...", "consensus/..."}, "ordering must not know chains, KeyShares or transports, so that raft can be replaced", nil},
 	{"tss/keystore", nil, "what holds KeyShares stays small enough to be read whole", nil},
 	{"tss/child", nil, "what starts and kills processes knows nothing of keys or sessions", []string{"tss"}},
