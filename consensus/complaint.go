@@ -72,6 +72,7 @@ const (
 	lagLooks      = 10               // … for so long, and not less at its end
 	censorLooks   = 30               // CensorSeconds
 	stallLooks    = 30
+	pardonLooks   = 30 // without any leader
 	complaintLife = 60 * time.Second
 	shunFor       = 10 * time.Minute // doubled for each earlier time within shunMemory
 	shunMemory    = 24 * time.Hour
@@ -219,15 +220,33 @@ func (g *grievances) again(leader ledger.MemberID, now time.Time) (txs [][]byte,
 func (c *Consensus) complain() {
 	tick := time.NewTicker(complainEvery)
 	defer tick.Stop()
+	leaderless := 0
 	for c.next(tick) {
 		now := time.Now()
 		leader, ok := c.Leader()
+		if leaderless++; ok {
+			leaderless = 0
+		} else if leaderless >= pardonLooks {
+			c.grieve.pardon(now)
+		}
 		if !ok || leader == c.cfg.Self || c.shuns(leader) {
 			c.grieve.rest()
 		} else if reason := c.grievance(leader, now); reason != "" {
 			c.say(leader, reason, now)
 		}
 		c.judge(now)
+	}
+}
+
+// pardon ends the shuns that rest on complaints. A faulty member can stall an honest leader until
+// it is shunned, and that leader may have the only log that a majority can elect.
+func (g *grievances) pardon(now time.Time) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, s := range g.shunned {
+		if s.reason != ReasonEquivocated && s.until.After(now) {
+			s.until = now
+		}
 	}
 }
 

@@ -137,6 +137,8 @@ func (s *siege) tend() {
 		switch err := m.Err(); {
 		case errors.Is(err, ErrRewind):
 			s.rewinds++
+			to, _ := m.guard.number(keyRewindTo)
+			s.t.Logf("%s member %d keeps its log up to %d: %v", time.Now().Format("04:05"), m.n, to, err)
 			s.stop(m)
 			s.start(m)
 		case err != nil:
@@ -192,7 +194,7 @@ func (s *siege) mustPay(when string, within time.Duration) {
 			m.n, m.raft.State(), st.Term, st.Leader, m.fence.lastIndex(), m.now().index, st.Height, st.Confirmed, st.Promised, st.Unproven, st.Forked, len(st.Shunned))
 		m.pool.mu.Lock()
 		for id, h := range m.pool.holds {
-			s.t.Logf("  of member %d: holds %d, differs at %d, told %d/%d at height %d", s.find(id).n, h.ours, h.theirs, h.told.Index, h.told.Term, h.told.Height)
+			s.t.Logf("  member %d told %d/%d at height %d, agrees at %d, differs at %d", s.find(id).n, h.told.Index, h.told.Term, h.told.Height, h.ours, h.theirs)
 		}
 		m.pool.mu.Unlock()
 	}
@@ -203,7 +205,9 @@ func (s *siege) mustPay(when string, within time.Duration) {
 func (s *siege) recovers() {
 	s.t.Helper()
 	s.stop(s.faulty)
+	stopped := time.Now()
 	s.mustPay("after the faulty member stopped", recoverWithin)
+	s.t.Logf("certified %.0f s after the faulty member stopped, with %d rewinds", time.Since(stopped).Seconds(), s.rewinds)
 	s.stop(s.honest...)
 	s.start(s.honest...)
 	s.mustPay("after a restart", recoverWithin)

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"sync"
 	"time"
-
-	"github.com/coffer-network/coffer/ledger"
 )
 
 // A member can claim to lead, give a follower an entry of its own and call it committed. The
@@ -109,14 +107,14 @@ func (c *Consensus) compareHistories(at applied) (s historyStanding) {
 	var apart []position
 	leader, _ := c.Leader()
 	leaderApart := false
-	heard := slices.DeleteFunc(slices.Clone(at.Epoch.Members), func(m ledger.Member) bool { return c.shuns(m.ID) })
+	convicted := c.witness.convicted(at.Epoch)
 	c.pool.mu.Lock()
-	for _, m := range heard {
+	for _, m := range at.Epoch.Members {
 		h := c.pool.holds[m.ID]
 		if m.ID == c.cfg.Self {
 			held = append(held, at.Height)
 		}
-		if h == nil {
+		if h == nil || slices.Contains(convicted, m.ID) {
 			continue
 		}
 		if time.Since(h.approvedAt) < freshFor && c.locate(h.approved) == onHistory {
@@ -170,9 +168,11 @@ func (c *Consensus) watchHistory() {
 		if c.unproven.Load() == 0 {
 			to = max(s.keep.index, c.Promise().Index, 1) // the first entry is the same everywhere
 		}
-		// One of f+1 members is honest. Fewer are believed only while nothing is applied.
-		stalled := at.index == applied && c.applying.Load() == 0 && c.quorumAlive(at.Epoch)
-		doubted := s.conflicts > at.Epoch.F || stalled && (s.conflicts > 0 || c.obstructed(at))
+		// One of f+1 members is honest. Fewer are not believed by a node that is catching up: it
+		// cannot compare what the others hold yet.
+		stalled := at.index == applied && c.applying.Load() == 0
+		doubted := s.conflicts > at.Epoch.F ||
+			c.quorumAlive(at.Epoch) && (s.conflicts > 0 && (stalled || c.unapplied() <= maxBehind) || stalled && c.obstructed(at))
 		if looks++; !doubted || s.keep != keep || c.fence.lastIndex() <= to {
 			looks = 0
 		}
