@@ -9,6 +9,8 @@ import (
 
 	"github.com/coffer-network/coffer/consensus"
 	"github.com/coffer-network/coffer/consensus/raftlog"
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/tss/keystore"
 )
 
 // ErrLogWhole: nothing is wrong with the log that is to be fetched again.
@@ -18,6 +20,16 @@ var ErrLogWhole = errors.New("this node's log is whole: start the node")
 // returns where what is left of the present one was put: it may be deleted once the node has
 // caught up. The keystore must be whole; no vote is needed. A running node's is refused.
 func Refetch(dir string, passphrase []byte) (aside string, err error) {
+	return refetch(dir, passphrase, false)
+}
+
+// ForceRefetch is Refetch for a log that appears to be whole. The node does not vote until it has
+// caught up, so the other members must be able to elect a leader without it.
+func ForceRefetch(dir string, passphrase []byte) (aside string, err error) {
+	return refetch(dir, passphrase, true)
+}
+
+func refetch(dir string, passphrase []byte, force bool) (aside string, err error) {
 	g, err := LoadGenesis(dir)
 	if err != nil {
 		return "", err
@@ -28,59 +40,89 @@ func Refetch(dir string, passphrase []byte) (aside string, err error) {
 	}
 	clear(identity)
 	defer keys.Close()
-	at := filepath.Join(dir, "raft")
-	lost, err := logLost(consensus.Config{Dir: at, Cluster: g.Hash(), Promises: keys, Mark: marks{keys}})
-	if err != nil {
-		return "", err
+	cfg := storeConfig(dir, g, keys)
+	if !force {
+		loss, err := logLoss(cfg)
+		if err != nil {
+			return "", Config{Dir: dir}.wayBack(err)
+		}
+		if loss == nil {
+			return "", ErrLogWhole
+		}
 	}
-	if !lost {
-		return "", ErrLogWhole
-	}
+	var r Repairs
+	err = r.replaceLog(cfg)
+	return r.Aside, err
+}
+
+// storeConfig describes the raft directory of a stopped node, without its store and its ledger.
+func storeConfig(dir string, g ledger.Genesis, keys *keystore.Keystore) consensus.Config {
+	return consensus.Config{Dir: filepath.Join(dir, "raft"), Cluster: g.Hash(), Promises: keys, Mark: marks{keys}}
+}
+
+// replaceLog puts the raft directory aside, and an empty one in its place that the other members fill.
+func (r *Repairs) replaceLog(cfg consensus.Config) error {
 	for i := 1; ; i++ {
-		aside = fmt.Sprintf("%s.lost-%d", at, i)
-		if _, err := os.Lstat(aside); errors.Is(err, os.ErrNotExist) {
+		r.Aside = fmt.Sprintf("%s.lost-%d", cfg.Dir, i)
+		if _, err := os.Lstat(r.Aside); errors.Is(err, os.ErrNotExist) {
 			break
 		}
 	}
-	if err := os.Rename(at, aside); errors.Is(err, os.ErrNotExist) {
-		aside = ""
-	} else if err != nil {
-		return "", fmt.Errorf("put the old log aside: %w", err)
+	if err := os.Rename(cfg.Dir, r.Aside); err != nil {
+		if r.Aside = ""; !errors.Is(err, os.ErrNotExist) {
+			return fmt.Errorf("put the old log aside: %w", err)
+		}
 	}
-	if err := os.Mkdir(at, 0o700); err != nil {
-		return aside, err
+	if err := os.Mkdir(cfg.Dir, 0o700); err != nil {
+		return err
 	}
-	log, err := raftlog.Open(filepath.Join(at, "log"))
+	log, err := raftlog.Open(filepath.Join(cfg.Dir, "log"))
 	if err != nil {
-		return aside, err
+		return err
 	}
-	return aside, errors.Join(consensus.BeginAgain(log), log.Close())
+	cfg.Log = log
+	if err = consensus.BeginAgain(log); err == nil {
+		err = r.fixPosition(cfg, log)
+	}
+	return errors.Join(err, log.Close())
 }
 
-// logLost reports whether a node cannot start on its raft directory. An error says that
-// something else is wrong, which a new log would not mend.
-func logLost(c consensus.Config) (bool, error) {
+// logLoss returns why a node cannot start on its raft directory and needs a new one, or nil. An
+// error says that something else is wrong, for which the log must not be given up.
+func logLoss(c consensus.Config) (loss, err error) {
 	if _, err := os.Stat(filepath.Join(c.Dir, "log")); errors.Is(err, os.ErrNotExist) {
-		return true, nil
+		return errors.New("the log is missing"), nil
 	}
 	log, err := raftlog.Open(filepath.Join(c.Dir, "log"))
 	if err != nil {
 		for _, cause := range []string{"directory lock", "permission denied", "no space left", "too many open files"} { // Badger wraps no error
 			if strings.Contains(err.Error(), cause) {
-				return false, err
+				return nil, err
 			}
 		}
-		return true, nil
+		return err, nil
 	}
 	defer log.Close()
 	c.Log = log
-	return consensus.CheckStore(c) != nil, nil
+	err = consensus.CheckStore(c)
+	if _, old := errors.AsType[*ledger.RulesError](err); old || errors.Is(err, consensus.ErrSnapshotFormat) || errors.Is(err, consensus.ErrImpossibleTerm) {
+		return nil, err
+	}
+	return err, nil
 }
 
-// wayBack adds to an error of a lost or damaged log how the node gets it again.
+// wayBack adds to an error of the raft directory the command that fixes it.
 func (c Config) wayBack(err error) error {
-	if errors.Is(err, consensus.ErrRaftBehind) || errors.Is(err, raftlog.ErrCorrupt) {
+	_, old := errors.AsType[*ledger.RulesError](err)
+	switch {
+	case errors.Is(err, consensus.ErrRaftBehind) || errors.Is(err, raftlog.ErrCorrupt):
 		return fmt.Errorf("%w; `coffer node refetch --dir %s` has it fetched from the other members", err, c.Dir)
+	case errors.Is(err, consensus.ErrImpossibleTerm):
+		return fmt.Errorf("%w; check this machine's clock, then run `coffer node repair --dir %s`", err, c.Dir)
+	case errors.Is(err, consensus.ErrFalseIndex):
+		return fmt.Errorf("%w; run `coffer node repair --dir %s`", err, c.Dir)
+	case old:
+		return fmt.Errorf("%w; if the members never decided on that version, run `coffer node repair --dir %s`", err, c.Dir)
 	}
 	return err
 }

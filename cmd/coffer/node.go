@@ -28,7 +28,7 @@ func newNodeCmd() *cobra.Command {
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(newNodeInitCmd(), newNodeGenesisCmd(), newNodeStartCmd(nil), newNodeBackupCmd(), newNodeRestoreCmd(), newNodeDrillCmd(), newNodeJoinCmd(), newNodeLeaveCmd(), newNodeStrikeCmd(),
-		newNodeReloadCmd(), newNodeRescanCmd(), newNodeMayRestartCmd(), newNodePassphraseCmd(), newNodeRefetchCmd(), newNodeQuenchCmd())
+		newNodeReloadCmd(), newNodeRescanCmd(), newNodeMayRestartCmd(), newNodePassphraseCmd(), newNodeRepairCmd(), newNodeRefetchCmd(), newNodeQuenchCmd())
 	return cmd
 }
 
