@@ -79,6 +79,9 @@ func Export(cfg Config, about []byte, w io.Writer) (Holding, error) {
 		return h, err
 	}
 	defer c.chain.close()
+	if err := c.snaps.checkIndex(); err != nil { // it would pass for the longest history
+		return h, err
+	}
 	at, err := c.guard.position()
 	if err != nil {
 		return h, err
@@ -149,7 +152,11 @@ func ReadHolding(r io.Reader) (h Holding, err error) {
 // Replayed is a history that was played to its end.
 type Replayed struct {
 	Holding
-	c *Consensus
+	c     *Consensus
+	taken uint64 // height of the snapshot, whose state was not computed here
+
+	promises PromiseStore // the node's own, which only Begin touches
+	mark     MarkStore
 }
 
 // Replay plays a file of Export into cfg.Dir, which is empty, and cfg.App, which is at
@@ -169,9 +176,10 @@ func Replay(cfg Config, file io.Reader, seen func(v View, txs [][]byte) error) (
 	if seen == nil {
 		seen = func(View, [][]byte) error { return nil }
 	}
+	p := &Replayed{Holding: h, promises: cfg.Promises, mark: cfg.Mark}
 	cfg.Promises, cfg.Mark = blank{}, blank{}
 	c := still(cfg)
-	p := &Replayed{Holding: h, c: c}
+	p.c = c
 	defer func() {
 		if err != nil {
 			p.Close()
@@ -188,6 +196,7 @@ func Replay(cfg Config, file io.Reader, seen func(v View, txs [][]byte) error) (
 		if err := c.takeHeld(*s, io.LimitReader(r, s.Size)); err != nil {
 			return nil, fmt.Errorf("take over the snapshot: %w", err)
 		}
+		p.taken = c.Height()
 		if err := seen(c.cfg.App.View(), nil); err != nil {
 			return nil, err
 		}
@@ -231,7 +240,7 @@ func (c *Consensus) takeHeld(s heldSnapshot, r io.Reader) error {
 	if err != nil {
 		return err
 	}
-	to, err := c.snaps.Create(raft.SnapshotVersion(s.Version), s.Index, s.Term, conf, s.ConfIndex, nil)
+	to, err := c.snaps.Create(raft.SnapshotVersion(s.Version), s.Index, lowered(s.Term), conf, s.ConfIndex, nil)
 	if err != nil {
 		return err
 	}
@@ -239,6 +248,9 @@ func (c *Consensus) takeHeld(s heldSnapshot, r io.Reader) error {
 		return errors.Join(err, to.Cancel())
 	}
 	if err := to.Close(); err != nil {
+		return err
+	}
+	if err := c.snaps.checkIndex(); err != nil {
 		return err
 	}
 	_, state, err := c.snaps.Open(to.ID())
@@ -252,15 +264,31 @@ func (c *Consensus) takeHeld(s heldSnapshot, r io.Reader) error {
 // Head returns the head of the history at a height.
 func (p *Replayed) Head(height uint64) (ledger.Hash, error) { return p.c.chain.headAt(height) }
 
+// Proves reports whether a head that the caller trusts proves the replayed state. It does if it
+// is on this history and covers a state root that the replay computed after the snapshot.
+func (p *Replayed) Proves(trusted Checkpoint) bool {
+	head, err := p.Head(trusted.Height)
+	if err != nil || head != trusted.Head {
+		return false
+	}
+	rootHeight, _, err := p.c.chain.rootAt(trusted.Height)
+	return err == nil && rootHeight > p.taken
+}
+
 // Begin makes the state, to which the caller has added the command of header, the beginning
 // of a new log, certified by cert, and returns its first term. Members of the epoch in force vote.
+//
+// It replaces the node's promise by the certified head, and its mark by the new log's. The caller
+// must therefore make sure that the old log never starts again, and that the node has not run
+// on the new one yet.
 func (p *Replayed) Begin(header ledger.Header, cert ledger.Certificate) (term uint64, err error) {
 	c := p.c
-	if p.Index == math.MaxUint64 || p.Term > math.MaxUint64-adoptedTerms {
+	if p.Index == math.MaxUint64 {
 		return 0, errHolding
 	}
 	index := p.Index + 1
-	term = p.Term + adoptedTerms
+	term = lowered(p.Term) + adoptedTerms
+	promise := Promise{Epoch: c.now().Epoch.Number, Members: cert.Approval.Members, Height: header.Height - 1, Head: header.Prev, Term: term, Index: index}
 	if err := c.chain.append([]ledger.Header{header}); err != nil {
 		return 0, err
 	}
@@ -287,7 +315,30 @@ func (p *Replayed) Begin(header ledger.Header, cert ledger.Certificate) (term ui
 	if err := to.Close(); err != nil {
 		return 0, err
 	}
-	return term, c.cfg.Log.SetUint64(keyCurrentTerm, term)
+	return term, p.supersede(promise)
+}
+
+// supersede ties the keystore to the new log, which begins at the term and index of promise.
+// The node's current term does not fall below one in which it may have voted.
+func (p *Replayed) supersede(promise Promise) error {
+	old, err := loadMark(p.mark)
+	if err != nil {
+		return err
+	}
+	if !possibleTerm(old.Term) {
+		old.Term = unusedTerm()
+	}
+	mark := raftMark{Term: max(old.Term, promise.Term), LastTerm: promise.Term, LastIndex: promise.Index}
+	if err := enterTerm(p.c.cfg.Log, mark.Term); err != nil {
+		return err
+	}
+	if err := p.promises.SavePromise(ledger.Marshal(promise)); err != nil {
+		return fmt.Errorf("save promise: %w", err)
+	}
+	if err := p.mark.SaveRaftMark(ledger.Marshal(mark)); err != nil {
+		return fmt.Errorf("save raft mark: %w", err)
+	}
+	return nil
 }
 
 // Close ends the use of cfg.Dir and cfg.Log.

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -154,7 +155,7 @@ func WriteHistory(dir string, passphrase []byte, file string) (h SeatHistory, er
 	}
 	h, err = n.export(f)
 	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return h, errors.Join(err, os.Remove(file))
+		return h, errors.Join(n.cfg.wayBack(err), os.Remove(file))
 	}
 	h.File = file
 	return h, nil
@@ -184,9 +185,14 @@ type Quench struct {
 	Next     ledger.Epoch  // in force from there on
 	Approval ledger.Approval
 	Holders  []ledger.MemberID // of the KeyShares in force
-	Replayed bool              // this node came to the same state from its own ledger
+	Replayed bool              // this node verified the state by its own ledger, its promise or a checkpoint
+
+	// Overridden has a warning for each seat that contradicts a history which was chosen by name.
+	Overridden []string
 
 	gone     []ledger.MemberID
+	own      ownLedger
+	parted   uint64 // from this height on, this node's records may not be of the chosen history
 	node     *stoppedNode
 	app      *app
 	log      *raftlog.Store
@@ -203,8 +209,8 @@ var (
 )
 
 // ReadQuench reads the files of all seats, on the stopped node in dir. gone are names of
-// members whose seats are given up; of is whose history is taken, "" is raft's choice. Close
-// must follow.
+// members whose seats are given up; of is whose history is taken even if others contradict it,
+// and "" is raft's choice. Close must follow.
 func ReadQuench(dir string, passphrase []byte, files, gone []string, of string) (_ *Quench, err error) {
 	n, err := openStopped(dir, passphrase)
 	if err != nil {
@@ -265,26 +271,23 @@ func (q *Quench) replay(of string) error {
 	q.Chosen = slices.MaxFunc(q.Seats, func(a, b SeatHistory) int {
 		return cmp.Or(cmp.Compare(a.Term, b.Term), cmp.Compare(a.Index, b.Index))
 	})
-	for _, h := range q.Seats {
-		if of != "" && (h.Self.String() == of || n.name(h.Self) == of) {
-			q.Chosen, of = h, ""
-		}
-	}
 	if of != "" {
-		return fmt.Errorf("no file is of %q", of)
-	}
-	own, err := n.ownLedger()
-	if err != nil {
-		return fmt.Errorf("read this node's own ledger: %w", err)
+		i := slices.IndexFunc(q.Seats, func(h SeatHistory) bool { return h.Self.String() == of || n.name(h.Self) == of })
+		if i < 0 {
+			return fmt.Errorf("no file is of %q", of)
+		}
+		q.Chosen = q.Seats[i]
 	}
 	to := filepath.Join(n.dir, "raft.new")
 	if err := errors.Join(os.RemoveAll(to), os.MkdirAll(to, 0o700)); err != nil {
 		return err
 	}
-	if q.log, err = raftlog.Open(filepath.Join(to, "log")); err != nil {
+	log, err := raftlog.Open(filepath.Join(to, "log"))
+	if err != nil {
 		return err
 	}
-	cfg, a, err := n.ledgerAt(to, q.log)
+	q.log = log
+	cfg, a, err := n.ledgerAt(to, log)
 	if err != nil {
 		return err
 	}
@@ -294,73 +297,37 @@ func (q *Quench) replay(of string) error {
 		return err
 	}
 	defer file.Close()
-	end, head := own.state.Height, own.state.Head
-	met := end == 0 && q.Chosen.Snapshot == nil
-	q.replayed, err = consensus.Replay(cfg, file, func(v consensus.View, txs [][]byte) error {
-		if met {
-			_, err := own.Apply(txs)
+	scratch, err := os.MkdirTemp(n.dir, "quench-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(scratch)
+	defer q.own.close()
+	// A history without a snapshot is computed here from genesis. Otherwise its state is true if
+	// it equals this node's own at any height, because the rest is computed here.
+	if q.Replayed = q.Chosen.Snapshot == nil; q.Replayed {
+		if err := q.own.replay(n, scratch, 0); err != nil {
 			return err
 		}
-		if v.Height == end && v.Head != head {
-			return fmt.Errorf("%w: this node's ledger is another at height %d", ErrHistories, end)
+	}
+	q.replayed, err = consensus.Replay(cfg, file, func(v consensus.View, _ [][]byte) error {
+		if q.own.replayed == nil { // v is the snapshot's state
+			if err := q.own.replay(n, scratch, v.Height); err != nil {
+				return err
+			}
 		}
-		met = v.Height == end
+		q.Replayed = q.Replayed || q.own.sampled == v.Height && q.own.digest == digestOf(a.state)
 		return nil
 	})
 	if err != nil {
 		return fmt.Errorf("%s: %w", q.Chosen.File, err)
 	}
 	q.State = a.state
-	q.Replayed = met && own.state.Head == a.state.Head && string(ledger.Marshal(own.state)) == string(ledger.Marshal(a.state))
-	return q.contains()
-}
-
-// ownLedger plays this node's own log to its end, beside it.
-func (n *stoppedNode) ownLedger() (*app, error) {
-	dir, err := os.MkdirTemp(n.dir, "quench-")
-	if err != nil {
-		return nil, err
-	}
-	defer os.RemoveAll(dir)
-	cfg, a, err := n.ledgerAt(dir, nil)
-	if err != nil {
-		return nil, err
-	}
-	r, w := io.Pipe()
-	done := make(chan error, 1)
-	go func() {
-		_, err := n.export(w)
-		w.CloseWithError(err)
-		done <- err
-	}()
-	p, err := consensus.Replay(cfg, r, nil)
-	r.CloseWithError(err)
-	if err1 := <-done; err1 != nil {
-		return nil, err1
-	}
-	if err != nil {
-		return nil, err
-	}
-	p.Close()
-	return a, nil
-}
-
-// contains: all that the seats applied or promised is in the chosen history.
-func (q *Quench) contains() error {
-	for _, h := range q.Seats {
-		for _, at := range []struct {
-			what   string
-			height uint64
-			head   ledger.Hash
-		}{{"applied", h.Height, h.Head}, {"promised", h.Promise.Height, h.Promise.Head}} {
-			if at.height == 0 {
-				continue
-			}
-			if head, err := q.replayed.Head(at.height); !errors.Is(err, consensus.ErrNotKept) && (err != nil || head != at.head) {
-				return fmt.Errorf("%w: %s has %s another one at height %d than that of %s",
-					ErrHistories, q.node.name(h.Self), at.what, at.height, q.node.name(q.Chosen.Self))
-			}
-		}
+	promised := consensus.Checkpoint{Height: q.own.Promise.Height, Head: q.own.Promise.Head}
+	q.Replayed = q.Replayed || q.replayed.Proves(promised) || slices.ContainsFunc(n.cfg.Checkpoints, q.replayed.Proves)
+	q.parted = q.partingHeight()
+	if q.Overridden = q.contradictions(); of == "" && len(q.Overridden) > 0 {
+		return fmt.Errorf("%w: %s", ErrHistories, strings.Join(q.Overridden, "; "))
 	}
 	return nil
 }
@@ -418,13 +385,26 @@ func (q *Quench) Counts(signatures []string) (sigs []ledger.MemberSig, err error
 	return slices.CompactFunc(sigs, func(a, b ledger.MemberSig) bool { return a.Member == b.Member }), nil
 }
 
+// unfinishedNote returns the keystore's note, or an error if the node has run beyond the epoch
+// that this quench ends. Going back there would make it forget its promises.
+func (q *Quench) unfinishedNote() (quenchNote, error) {
+	note, err := readQuenchNote(q.node.keys)
+	if err != nil {
+		return note, err
+	}
+	if epoch := q.Approval.Epoch; q.own.Promise.Epoch > epoch || note.Begun && note.Signed != nil && note.Signed.Epoch >= epoch {
+		return note, fmt.Errorf("this history ends in epoch %d, and this node has already run in a later one: write new files with --out, and choose a history of the newest epoch", epoch)
+	}
+	return note, nil
+}
+
 // Sign signs the history with this node's identity key. From then on the node runs nowhere
 // but there. One that has no ledger to compare with needs an honest member's signature before.
 func (q *Quench) Sign(others []ledger.MemberSig) (string, error) {
 	if f := q.State.Epoch().F; !q.Replayed && len(others) <= f {
-		return "", fmt.Errorf("%w: it signs after %d others have", ErrUnseen, f+1)
+		return "", fmt.Errorf("%w: it signs after %d others have, or with a recent checkpoint from your own records in node.toml", ErrUnseen, f+1)
 	}
-	note, err := readQuenchNote(q.node.keys)
+	note, err := q.unfinishedNote()
 	if err != nil {
 		return "", err
 	}
@@ -444,12 +424,20 @@ func (q *Quench) Begin(sigs []ledger.MemberSig) (head ledger.Hash, aside string,
 	if len(sigs) < need {
 		return head, "", fmt.Errorf("%d signatures, %d are needed", len(sigs), need)
 	}
+	if _, err := q.unfinishedNote(); err != nil {
+		return head, "", err
+	}
 	cert := ledger.Certificate{Approval: q.Approval, Signatures: sigs[:need]} // the same on every node
 	res, err := q.app.state.Quench(cert, q.gone)
 	if err != nil {
 		return head, "", err
 	}
 	q.app.publish()
+	// The keystore is about to forget the old log. Until the note names the new log's term the node
+	// does not start, and the same command completes the work.
+	if err := q.node.keys.Put(quenchName, ledger.Marshal(quenchNote{Signed: &q.Approval})); err != nil {
+		return head, "", err
+	}
 	term, err := q.replayed.Begin(res.Header, cert)
 	if err != nil {
 		return head, "", err
@@ -460,8 +448,7 @@ func (q *Quench) Begin(sigs []ledger.MemberSig) (head ledger.Hash, aside string,
 		return head, "", err
 	}
 	q.log = nil
-	// The note names the new log's term: until that lies where the old one did it says nothing.
-	if err := q.node.keys.Put(quenchName, ledger.Marshal(quenchNote{Signed: &q.Approval, Term: term})); err != nil {
+	if err := q.cutRecords(); err != nil {
 		return head, "", err
 	}
 	at := filepath.Join(q.node.dir, "raft")
@@ -474,7 +461,17 @@ func (q *Quench) Begin(sigs []ledger.MemberSig) (head ledger.Hash, aside string,
 	if err := os.Rename(at, aside); err != nil {
 		return head, "", err
 	}
-	return res.Header.Head(), aside, os.Rename(at+".new", at)
+	if err := os.Rename(at+".new", at); err != nil {
+		return head, aside, err
+	}
+	dir, err := os.Open(q.node.dir)
+	if err != nil {
+		return head, aside, err
+	}
+	if err := errors.Join(dir.Sync(), dir.Close()); err != nil {
+		return head, aside, err
+	}
+	return res.Header.Head(), aside, q.node.keys.Put(quenchName, ledger.Marshal(quenchNote{Signed: &q.Approval, Term: term}))
 }
 
 // Close ends it. What was not begun leaves nothing.

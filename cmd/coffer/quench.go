@@ -55,6 +55,9 @@ Whoever signs promises that no old disk of his seat ever starts again.`,
 				return quenchError(err)
 			}
 			defer q.Close()
+			for _, warning := range q.Overridden {
+				fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s; what only that seat holds is dropped, and its payments will show as losses\n", warning)
+			}
 			sigs, err := q.Counts(signatures)
 			if err != nil {
 				return err
@@ -80,7 +83,7 @@ Whoever signs promises that no old disk of his seat ever starts again.`,
 	f.bind(cmd)
 	cmd.Flags().StringVar(&out, "out", "", "write what this seat holds to a new file")
 	cmd.Flags().StringArrayVar(&gone, "gone", nil, "give up the seat of this member, who has neither disk nor backup (repeatable)")
-	cmd.Flags().StringVar(&history, "history", "", "go on from this member's history, where they contradict each other")
+	cmd.Flags().StringVar(&history, "history", "", "go on from this member's history, even if others contradict it")
 	cmd.Flags().BoolVar(&sign, "sign", false, "sign it")
 	cmd.Flags().StringArrayVar(&signatures, "signature", nil, "a signature that another operator was printed (repeatable)")
 	return cmd
@@ -116,7 +119,7 @@ func (f *nodeFlags) showQuench(cmd *cobra.Command, q *node.Quench) error {
 	if f.json {
 		return f.quenched(cmd, map[string]any{
 			"height": q.State.Height, "head": q.State.Head, "time": q.Time(), "of": q.Name(q.Chosen.Self), "epoch": q.Next.Number,
-			"holders": names(q.Holders), "signatures_needed": e.Q(), "replayed": q.Replayed,
+			"holders": names(q.Holders), "signatures_needed": e.Q(), "replayed": q.Replayed, "overridden": append([]string{}, q.Overridden...),
 		}, "")
 	}
 	p := newPrinter(cmd.OutOrStdout())
@@ -135,7 +138,7 @@ func (f *nodeFlags) showQuench(cmd *cobra.Command, q *node.Quench) error {
 	fmt.Fprintf(w, "\nThe cluster would go on from %s's history: height %d, %s (%s ago).\n",
 		q.Name(q.Chosen.Self), q.State.Height, q.Time().Format(time.RFC3339), time.Since(q.Time()).Round(time.Minute))
 	if q.Replayed {
-		fmt.Fprintln(w, "This node came to the same state from its own ledger.")
+		fmt.Fprintln(w, "This node has verified that state by its own ledger, its promise or a checkpoint.")
 	} else {
 		fmt.Fprintf(w, "This node has nothing to compare it with: let %d others sign first.\n", e.F+1)
 	}

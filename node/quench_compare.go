@@ -1,0 +1,120 @@
+package node
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+
+	"github.com/coffer-network/coffer/consensus"
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/history"
+)
+
+// ownLedger is what this node holds, to be compared with the history that a quench adopts.
+type ownLedger struct {
+	SeatHistory
+	replayed *consensus.Replayed
+
+	sampled uint64      // a height of this ledger
+	digest  ledger.Hash // of its state there; zero if the ledger does not reach the wanted height
+}
+
+func digestOf(s *ledger.State) ledger.Hash { return sha256.Sum256(ledger.Marshal(s)) }
+
+// replay plays the node's log into the empty directory dir, and samples its first state at or
+// above height. close must follow.
+func (o *ownLedger) replay(n *stoppedNode, dir string, height uint64) error {
+	cfg, a, err := n.ledgerAt(dir, nil)
+	if err != nil {
+		return err
+	}
+	r, w := io.Pipe()
+	exported := make(chan error, 1)
+	go func() {
+		h, err := n.export(w)
+		o.SeatHistory = h
+		w.CloseWithError(err)
+		exported <- err
+	}()
+	o.replayed, err = consensus.Replay(cfg, r, func(v consensus.View, _ [][]byte) error {
+		if o.digest == (ledger.Hash{}) && v.Height >= height {
+			o.sampled, o.digest = v.Height, digestOf(a.state)
+		}
+		return nil
+	})
+	r.CloseWithError(err)
+	if err := cmp.Or(<-exported, err); err != nil {
+		return fmt.Errorf("read this node's own ledger: %w", n.cfg.wayBack(err))
+	}
+	return nil
+}
+
+func (o *ownLedger) close() {
+	if o.replayed != nil {
+		o.replayed.Close()
+		o.replayed = nil
+	}
+}
+
+// contradiction describes what a seat has applied or promised that the chosen history does not
+// hold. It is empty if there is nothing.
+func (q *Quench) contradiction(h SeatHistory) string {
+	holds := func(height uint64, head ledger.Hash) bool {
+		chosen, err := q.replayed.Head(height)
+		return height == 0 || errors.Is(err, consensus.ErrNotKept) || err == nil && chosen == head
+	}
+	what, height := "applied", h.Height
+	if !holds(h.Promise.Height, h.Promise.Head) {
+		what, height = "promised", h.Promise.Height
+	} else if holds(h.Height, h.Head) {
+		return ""
+	}
+	return fmt.Sprintf("%s has %s a head at height %d that is not in the history of %s", q.node.name(h.Self), what, height, q.node.name(q.Chosen.Self))
+}
+
+// contradictions lists those of all seats, including this node's if its file is not given.
+func (q *Quench) contradictions() (found []string) {
+	seats := q.Seats
+	if !slices.ContainsFunc(seats, func(h SeatHistory) bool { return h.Self == q.own.Self }) {
+		seats = append(slices.Clip(seats), q.own.SeatHistory)
+	}
+	for _, h := range seats {
+		if text := q.contradiction(h); text != "" {
+			found = append(found, text)
+		}
+	}
+	return found
+}
+
+// partingHeight is the first height at which this node may have applied something else than the
+// chosen history holds.
+func (q *Quench) partingHeight() uint64 {
+	if q.contradiction(q.own.SeatHistory) == "" {
+		return q.State.Height + 1
+	}
+	for height := q.State.Height; height > 0; height-- {
+		chosen, err := q.replayed.Head(height)
+		if err != nil {
+			break
+		}
+		if own, err := q.own.replayed.Head(height); err == nil && own == chosen {
+			return height + 1
+		}
+	}
+	return 1
+}
+
+// cutRecords removes from the accounts' histories what the chosen history does not hold. The
+// node would otherwise serve those records, and skip the new ones of the same heights.
+func (q *Quench) cutRecords() error {
+	records := history.Open(history.Config{Dir: filepath.Join(q.node.dir, "history"), Cluster: q.State.Cluster}.Keep(cmp.Or(q.node.cfg.HistoryMiB, defaultHistoryMiB)))
+	records.Cut(q.parted)
+	if err := records.Close(); err != nil {
+		return fmt.Errorf("cut back the accounts' histories: %w", err)
+	}
+	return nil
+}
