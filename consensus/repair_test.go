@@ -259,8 +259,8 @@ func TestRepair_Interrupted(t *testing.T) {
 		for _, m := range honest {
 			c.leapt(m, 1<<63)
 			c.noError(m.log.SetUint64(keyCurrentTerm, 0))
-			for writes := 1; ; writes++ {
-				cfg, f := c.still(m), &failingAt{m.log, m.keys, writes}
+			for attempt := 0; ; attempt++ {
+				cfg, f := c.still(m), &failingAt{m.log, m.keys, 1 + attempt/40} // a single write, until it needs more
 				cfg.Log, cfg.Promises, cfg.Mark = f, f, f
 				time.Sleep(time.Second)
 				if _, err := RepairTerms(cfg, f.overwrite, time.Time{}); !errors.Is(err, errInterrupted) {
