@@ -93,14 +93,12 @@ func (g *guardedLog) position() (m raftMark, err error) {
 
 // check is asked once, at the start.
 func (g *guardedLog) check(p Promise) error {
-	b, err := g.c.cfg.Mark.LastRaftMark()
-	if err != nil {
-		return fmt.Errorf("read raft mark: %w", err)
+	var err error
+	if g.mark, err = loadMark(g.c.cfg.Mark); err != nil {
+		return err
 	}
-	if len(b) > 0 {
-		if err := ledger.Unmarshal(b, &g.mark); err != nil {
-			return fmt.Errorf("decode raft mark: %w", err)
-		}
+	if err := g.checkDamage(p); err != nil {
+		return err
 	}
 	again, err := g.number(keyAgain)
 	if err != nil {
