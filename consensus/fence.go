@@ -329,7 +329,8 @@ func (f *fence) inspect(cmd *raft.AppendEntriesRequest) (upTo int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	protected := f.c.protected()
+	// Raft never goes back below its commit index, and would skip the entries that replace these.
+	protected := max(f.c.protected(), f.c.raft.CommitIndex())
 	for i, e := range cmd.Entries {
 		if e.Index > last || e.Index > protected {
 			break

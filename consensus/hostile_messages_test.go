@@ -200,7 +200,7 @@ func (h *hostile) payload(to *member) (raft.LogType, []byte) {
 	case 2:
 		return raft.LogConfiguration, h.servers(to)
 	case 3:
-		return oneOf(h.rand, raft.LogNoop, raft.LogBarrier, raft.LogAddPeerDeprecated, 255), nil
+		return oneOf(h.rand, raft.LogNoop, raft.LogNoop, raft.LogBarrier, raft.LogAddPeerDeprecated, 255), nil
 	}
 	return raft.LogCommand, batch(oneOf(h.rand, "plan one", "plan other", "bad"))
 }

@@ -208,7 +208,7 @@ func (s *siege) recovers() {
 	stopped := time.Now()
 	s.mustPay("after the faulty member stopped", recoverWithin)
 	s.t.Logf("certified %.0f s after the faulty member stopped, with %d rewinds", time.Since(stopped).Seconds(), s.rewinds)
-	s.stop(s.honest...)
+	s.stop(s.honest...) // a state that does not follow from the log shows now
 	s.start(s.honest...)
 	s.mustPay("after a restart", recoverWithin)
 	for _, m := range s.honest {

@@ -24,6 +24,7 @@ const maxSnapshot = 2 * maxBody
 var (
 	errDownloading    = errors.New("a snapshot from this member is already on its way")
 	errLongerLog      = errors.New("this node's log reaches beyond the snapshot")
+	errApplying       = errors.New("this node is still applying its own log")
 	errPremature      = errors.New("this node is too little behind to need a snapshot")
 	errUncorroborated = errors.New("too few other members have a log that reaches the snapshot")
 )
@@ -166,6 +167,24 @@ func (c *Consensus) roomForSnapshot() error {
 		return o
 	}
 	return nil
+}
+
+// stillApplying reports whether committed commands wait to be applied. A snapshot is compared
+// with the applied history, which must not change between that and its restoration.
+func (c *Consensus) stillApplying() bool {
+	if c.raft == nil {
+		return false
+	}
+	for i := c.raft.CommitIndex(); i > c.now().index; i-- {
+		var e raft.Log
+		if c.fence.logs.GetLog(i, &e) != nil {
+			break
+		}
+		if e.Type == raft.LogCommand {
+			return true
+		}
+	}
+	return false
 }
 
 // keepsVoters checks a snapshot's configuration as an entry's is checked: a member that votes

@@ -130,6 +130,9 @@ func (k *sink) receive(r io.Reader) error {
 	if s.Index != k.index {
 		return fmt.Errorf("%w: of raft index %d, announced %d", errSnapshot, s.Index, k.index)
 	}
+	if c.stillApplying() {
+		return errApplying
+	}
 	at, promise := c.now(), c.Promise()
 	if s.Height < max(at.Height, 1) { // Consensus.unproven cannot mark a state of height 0
 		c.disagrees()
