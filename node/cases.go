@@ -116,6 +116,10 @@ func (a *accuser) judge(v *ledger.State, c tss.Case) (ledger.Blame, error) {
 	if err != nil {
 		return ledger.Blame{}, refuseCase(caseUnproven, "%v", err)
 	}
+	// Anybody can sign a contradiction with a key made up for the purpose.
+	if m := ledger.MemberID(d.Culprit); !v.Epoch().Has(m) && (v.Next == nil || !v.Next.Epoch.Has(m)) {
+		return ledger.Blame{}, refuseCase(caseUnproven, "%s holds no seat", m)
+	}
 	return ledger.Blame{
 		Member: ledger.MemberID(d.Culprit), Evidence: d.Evidence, Session: ledger.Hash(d.Session), Round: uint8(d.Round), Check: d.Check,
 		Batch: c.Named.Batch, Attempt: c.Named.Attempt,

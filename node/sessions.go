@@ -3,6 +3,7 @@ package node
 import (
 	"encoding/hex"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -12,19 +13,19 @@ import (
 	"github.com/coffer-network/coffer/tss"
 )
 
-// sessions are those that this node has begun and not finished, the later turns that others
+// sessions are those that this node has begun and not finished, the turns that others
 // call it to, and the attempts that it gave up.
 type sessions struct {
 	*member
 
 	mu     sync.Mutex
 	begun  map[tss.SessionID]api.Session
-	turns  map[turnKey]chan uint64
+	turns  map[turnKey]*calls
 	gaveUp map[plan.AttemptKey]ledger.GaveUp
 }
 
 func newSessions(m *member) *sessions {
-	return &sessions{member: m, begun: map[tss.SessionID]api.Session{}, turns: map[turnKey]chan uint64{}, gaveUp: map[plan.AttemptKey]ledger.GaveUp{}}
+	return &sessions{member: m, begun: map[tss.SessionID]api.Session{}, turns: map[turnKey]*calls{}, gaveUp: map[plan.AttemptKey]ledger.GaveUp{}}
 }
 
 func (w *sessions) note(r tss.Request, committee []ledger.MemberID) {
@@ -74,13 +75,61 @@ func (w *sessions) onJoin(j tss.JoinSeen) {
 	w.takeJoin(ledger.MemberID(j.From), j.Batch, j.Attempt, int(j.Input), uint64(j.Turn))
 }
 
-// listenTurns and takeJoin carry Joins of higher turns to the job they concern.
-func (w *sessions) listenTurns(j plan.Job, input int) <-chan uint64 {
-	c := make(chan uint64, 4)
+// call is a member's request to join a turn.
+type call struct {
+	from ledger.MemberID
+	turn uint64
+}
+
+// maxPendingCalls bounds the calls of one sender that a task has not looked at yet. A sender
+// repeats its Join every 100 ms while it waits, so a dropped call comes again.
+const maxPendingCalls = 8
+
+// calls carries checked Joins to the task that they concern. Each sender has its own share of
+// the queue, so that a flood displaces nobody else's call.
+type calls struct {
+	attempt ledger.Attempt
+	wake    chan struct{}
+
+	mu      sync.Mutex
+	pending []call
+}
+
+func (q *calls) put(c call) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	held := 0
+	for _, p := range q.pending {
+		if p.from == c.from {
+			held++
+		}
+	}
+	if held == maxPendingCalls || slices.Contains(q.pending, c) {
+		return
+	}
+	q.pending = append(q.pending, c)
+	select {
+	case q.wake <- struct{}{}:
+	default:
+	}
+}
+
+// take empties the queue.
+func (q *calls) take() []call {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	taken := q.pending
+	q.pending = nil
+	return taken
+}
+
+// listenTurns opens the queue of calls for the task that begins with input.
+func (w *sessions) listenTurns(j plan.Job, input int) *calls {
+	q := &calls{attempt: j.Attempt, wake: make(chan struct{}, 1)}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.turns[turnKey{j.Batch.ID, j.Attempt.K, input}] = c
-	return c
+	w.turns[turnKey{j.Batch.ID, j.Attempt.K, input}] = q
+	return q
 }
 
 func (w *sessions) unlistenTurns(j plan.Job, input int) {
@@ -94,24 +143,21 @@ type turnKey struct {
 	input          int
 }
 
-// takeJoin is told that a member began a session this node did not. Only a turn
-// that calls for this node, from a member of that committee, and not absurdly
-// far ahead, moves it.
+// takeJoin is told that a member began a session this node did not. It is a call only if this
+// node is working on that task of the newest attempt, the turn is in range, and its committee
+// holds both members.
 func (w *sessions) takeJoin(from ledger.MemberID, batch, attempt uint64, input int, turn uint64) {
-	v, _ := w.app.now()
-	b, ok := v.Batches.Get(batch)
-	if !ok || b.Done || len(b.Attempts) == 0 || b.Newest().K != attempt || b.Kind == ledger.BatchKeygen || b.Kind == ledger.BatchReshare || turn > b.Newest().LastTurn() {
-		return
-	}
-	c := b.Newest().Committee(turn)
-	if !hasMember(c, from) || !hasMember(c, w.self) {
-		return
-	}
 	w.mu.Lock()
-	ch := w.turns[turnKey{batch, attempt, input}]
+	q := w.turns[turnKey{batch, attempt, input}]
 	w.mu.Unlock()
-	select {
-	case ch <- turn: // a nil channel blocks, and default takes it
-	default:
+	if q == nil || from == w.self || turn > q.attempt.LastTurn() {
+		return
+	}
+	v, _ := w.app.now()
+	if b, ok := v.Batches.Get(batch); !ok || b.Done || b.Newest().K != attempt {
+		return
+	}
+	if c := q.attempt.Committee(turn); hasMember(c, from) && hasMember(c, w.self) {
+		q.put(call{from, turn})
 	}
 }

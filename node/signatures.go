@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -47,7 +49,8 @@ type signatures struct {
 
 	mu       sync.Mutex
 	sigs     map[inputKey]signature
-	unshared map[ledger.Hash]*sharing // of ours, by session
+	unusable map[inputKey]bool // stored records that do not sign what the ledger plans
+	unshared map[origin]*sharing
 }
 
 // manyNotes takes several notes in one write.
@@ -56,48 +59,95 @@ type manyNotes interface {
 	PutAll(values map[string][]byte) error
 }
 
-// sharing is what a session of ours made, and who has not confirmed it.
+// origin names the session that a signature came from. Its Session alone would not do: that
+// is the word of whoever sent it.
+type origin struct {
+	batch, body, attempt, turn uint64
+	session                    ledger.Hash
+}
+
+func (s signature) origin() origin { return origin{s.Batch, s.Body, s.Attempt, s.Turn, s.Session} }
+
+// sharing is what one session made, and who has not confirmed it.
 type sharing struct {
-	made []inputKey // one at least
+	made []signature // one at least
 	todo map[ledger.MemberID]bool
 	sent time.Time
 }
 
 func newSignatures(m *member, keys manyNotes, peers asker) *signatures {
-	return &signatures{member: m, keys: keys, peers: peers, sigs: map[inputKey]signature{}, unshared: map[ledger.Hash]*sharing{}}
+	return &signatures{
+		member: m, keys: keys, peers: peers,
+		sigs: map[inputKey]signature{}, unusable: map[inputKey]bool{}, unshared: map[origin]*sharing{},
+	}
 }
 
-// forget drops what is held in memory of batches that are done, and told to everybody.
+// forget drops what is held in memory of batches that are done.
 func (w *signatures) forget(done func(batch uint64) bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for k, s := range w.sigs {
-		if done(k.batch) && w.unshared[s.Session] == nil {
-			delete(w.sigs, k)
-		}
-	}
+	maps.DeleteFunc(w.sigs, func(k inputKey, _ signature) bool { return done(k.batch) })
+	maps.DeleteFunc(w.unusable, func(k inputKey, _ bool) bool { return done(k.batch) })
 }
 
 // get returns a verified signature.
 func (w *signatures) get(k inputKey) (signature, bool) {
 	w.mu.Lock()
 	s, ok := w.sigs[k]
+	unusable := w.unusable[k]
 	w.mu.Unlock()
-	if ok {
-		return s, true
+	if ok || unusable {
+		return s, ok
 	}
 	b, err := w.keys.Get(k.name())
 	if err != nil || len(b) == 0 || ledger.Unmarshal(b, &s) != nil {
 		return signature{}, false
 	}
+	s, ok = w.recheck(s)
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if added, raced := w.sigs[k]; raced {
+		return added, true
+	}
+	if !ok {
+		w.unusable[k] = true
+		return signature{}, false
+	}
 	w.sigs[k] = s
 	return s, true
 }
 
-// add stores verified signatures, in one write. The first of an input stays: any one of them
-// settles it, since they sign the same bytes.
+// recheck verifies a stored signature of an open batch, because earlier releases stored a peer's
+// recovery id and time unchecked. A wrong recovery id is corrected, which needs no new session:
+// members of those releases would not join one. It returns false if no recovery id helps.
+func (w *signatures) recheck(s signature) (signature, bool) {
+	s.Millis = notAfterNow(s.Millis)
+	v, _ := w.app.now()
+	b, _ := v.Batches.Get(s.Batch)
+	a, ok := b.Body(s.Body)
+	if !ok || b.Done || !errors.Is(w.verify(v, b, a, []signature{s}), errBadSignature) {
+		return s, true
+	}
+	log := w.log.With(slog.Uint64("batch", s.Batch), slog.Uint64("input", s.Input))
+	for id := range byte(4) {
+		if s.Sig.RecID = id; w.verify(v, b, a, []signature{s}) != nil {
+			continue
+		}
+		log.Warn("corrected the recovery id of a stored signature")
+		if err := w.keys.PutAll(map[string][]byte{s.key().name(): ledger.Marshal(s)}); err != nil {
+			log.Error("corrected signature not stored", slog.Any("err", err))
+		}
+		return s, true
+	}
+	log.Warn("a stored signature does not verify and will be replaced")
+	return s, false
+}
+
+// notAfterNow bounds a time that a peer reported. The API cannot encode years beyond 9999.
+func notAfterNow(millis uint64) uint64 { return min(millis, uint64(time.Now().UnixMilli())) }
+
+// add stores verified signatures, in one write. The first valid one of an input stays: any one
+// of them settles it, since they sign the same bytes.
 func (w *signatures) add(ss ...signature) error {
 	notes := map[string][]byte{}
 	ss = slices.DeleteFunc(slices.Clone(ss), func(s signature) bool {
@@ -136,7 +186,7 @@ func (w *signatures) keep(j plan.Job, t task, committee []ledger.MemberID, r tss
 	v, _ := w.app.now()
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.unshared[ledger.Hash(r.Session)] = &sharing{made: t.keys(j.Batch.ID, j.Attempt.Body), todo: receivers(v, w.self, j.Attempt)}
+	w.unshared[made[0].origin()] = &sharing{made: made, todo: receivers(v, w.self, j.Attempt)}
 }
 
 // receivers are the members that a signature of an attempt goes to.
@@ -156,10 +206,9 @@ func receivers(v *ledger.State, self ledger.MemberID, a ledger.Attempt) map[ledg
 	return todo
 }
 
-// resume takes up the sharing that an earlier life of this process may not have
-// ended: what it signed of batches that are open goes to everybody once more.
-// Without it a test signature that only a killed member held could keep an
-// epoch from opening for ever.
+// resume has every signature of an open batch sent to all members, also one that this node
+// received or stored before a restart. A member that holds a signature joins no more sessions
+// for it, so the others could be left without one if a faulty party told only this node.
 func (w *signatures) resume(v *ledger.State) {
 	for id := range v.Live.All() {
 		b, ok := v.Batches.Get(id)
@@ -167,21 +216,27 @@ func (w *signatures) resume(v *ledger.State) {
 			continue
 		}
 		a := b.Newest()
-		made := map[ledger.Hash][]inputKey{}
+		made := map[origin][]signature{}
 		for i := range a.Signatures() {
-			k := inputKey{id, a.Body, i}
-			if s, ok := w.get(k); ok && hasMember(s.Parties, w.self) {
-				made[s.Session] = append(made[s.Session], k)
+			if s, ok := w.get(inputKey{id, a.Body, i}); ok {
+				made[s.origin()] = append(made[s.origin()], s)
 			}
 		}
 		w.mu.Lock()
-		for session, ks := range made {
-			if w.unshared[session] == nil {
-				w.unshared[session] = &sharing{made: ks, todo: receivers(v, w.self, a)}
+		for session, ss := range made {
+			if x := w.unshared[session]; x == nil || !x.holds(ss) {
+				w.unshared[session] = &sharing{made: ss, todo: receivers(v, w.self, a)}
 			}
 		}
 		w.mu.Unlock()
 	}
+}
+
+// holds reports whether the inputs of ss are all being shared.
+func (x *sharing) holds(ss []signature) bool {
+	return !slices.ContainsFunc(ss, func(s signature) bool {
+		return !slices.ContainsFunc(x.made, func(m signature) bool { return m.Input == s.Input })
+	})
 }
 
 // share sends finished signatures to every member until each has taken them, or
@@ -196,15 +251,15 @@ func (w *signatures) share(ctx context.Context, advanced func()) {
 		v, _ := w.app.now()
 		w.resume(v)
 		type send struct {
-			session ledger.Hash
-			kind    byte
-			body    []byte
-			to      ledger.MemberID
+			of   *sharing
+			kind byte
+			body []byte
+			to   ledger.MemberID
 		}
 		var sends []send
 		w.mu.Lock()
 		for session, x := range w.unshared {
-			if b, ok := v.Batches.Get(x.made[0].batch); ok && b.Done {
+			if b, ok := v.Batches.Get(session.batch); ok && b.Done {
 				delete(w.unshared, session)
 				continue
 			}
@@ -212,10 +267,10 @@ func (w *signatures) share(ctx context.Context, advanced func()) {
 				continue
 			}
 			x.sent = time.Now()
-			kind, body := w.toldLocked(x.made)
+			kind, body := x.message()
 			for m, missing := range x.todo {
 				if missing {
-					sends = append(sends, send{session, kind, body, m})
+					sends = append(sends, send{x, kind, body, m})
 				}
 			}
 		}
@@ -229,9 +284,7 @@ func (w *signatures) share(ctx context.Context, advanced func()) {
 				}
 				w.mu.Lock()
 				defer w.mu.Unlock()
-				if of := w.unshared[x.session]; of != nil {
-					of.todo[x.to] = false
-				}
+				x.of.todo[x.to] = false
 			})
 		}
 		select {
@@ -242,17 +295,13 @@ func (w *signatures) share(ctx context.Context, advanced func()) {
 	}
 }
 
-// toldLocked is how others hear of what a session made: of one signature in the way that every
+// message is how others hear of what a session made: of one signature in the way that every
 // release reads.
-func (w *signatures) toldLocked(made []inputKey) (kind byte, body []byte) {
-	if len(made) == 1 {
-		return requestSignature, ledger.Marshal(w.sigs[made[0]])
+func (x *sharing) message() (kind byte, body []byte) {
+	if len(x.made) == 1 {
+		return requestSignature, ledger.Marshal(x.made[0])
 	}
-	ss := make([]signature, len(made))
-	for i, k := range made {
-		ss[i] = w.sigs[k]
-	}
-	return requestSignatures, ledger.Marshal(ss)
+	return requestSignatures, ledger.Marshal(x.made)
 }
 
 // take verifies a signature that another member sent against what this
@@ -275,7 +324,7 @@ func (w *signatures) takeSeveral(_ context.Context, from p2p.ID, body []byte) ([
 		return nil, fmt.Errorf("%d signatures of one session", len(ss))
 	}
 	for i, s := range ss {
-		if x := ss[0]; s.Batch != x.Batch || s.Body != x.Body || s.Attempt != x.Attempt || s.Turn != x.Turn || s.Session != x.Session || !slices.Equal(s.Parties, x.Parties) {
+		if x := ss[0]; s.origin() != x.origin() || !slices.Equal(s.Parties, x.Parties) {
 			return nil, errors.New("signatures of several sessions")
 		}
 		if i > 0 && s.Input <= ss[i-1].Input {
@@ -311,6 +360,9 @@ func (w *signatures) takeAll(from p2p.ID, ss ...signature) error {
 	if s.Attempt > a.K {
 		return fmt.Errorf("attempt %d is not planned here, %d is", s.Attempt, a.K)
 	}
+	if s.Turn > math.MaxUint16 {
+		return fmt.Errorf("turn %d, a session has at most %d", s.Turn, math.MaxUint16)
+	}
 	if s.Attempt < a.K {
 		for i := range ss {
 			ss[i].Parties = nil
@@ -318,12 +370,20 @@ func (w *signatures) takeAll(from p2p.ID, ss ...signature) error {
 	} else if !slices.Equal(a.Committee(s.Turn), s.Parties) {
 		return fmt.Errorf("parties are not those of turn %d", s.Turn)
 	}
+	if !slices.ContainsFunc(ss, func(s signature) bool { held, ok := w.get(s.key()); return !ok || held.Sig != s.Sig }) {
+		return nil // every member passes a signature on; it is verified once
+	}
 	if err := w.verify(v, b, a, ss); err != nil {
 		w.log.Warn("signature refused", slog.String("peer", w.name(ledger.MemberID(from))), slog.Any("err", err))
 		return err
 	}
+	for i := range ss {
+		ss[i].Millis = notAfterNow(ss[i].Millis)
+	}
 	return w.add(ss...)
 }
+
+var errBadSignature = errors.New("signature does not verify")
 
 func (w *signatures) verify(v *ledger.State, b ledger.Batch, a ledger.Attempt, ss []signature) error {
 	switch b.Kind {
@@ -331,12 +391,12 @@ func (w *signatures) verify(v *ledger.State, b ledger.Batch, a ledger.Attempt, s
 		if len(ss) != 1 || ss[0].Input != 0 {
 			return fmt.Errorf("batch %d: a test signature has one input", b.ID)
 		}
-		curve, pub, ok := testKey(v, b)
+		pub, ok := testKey(v, b)
 		if !ok {
 			return fmt.Errorf("batch %d: its key is not known here", b.ID)
 		}
-		if !ledger.VerifyKey(curve, pub, b.Digest, ss[0].Sig.Bytes()) {
-			return fmt.Errorf("batch %d: signature does not verify", b.ID)
+		if tss.Verify(tssKey(b.Key).Curve, pub, [32]byte{}, b.Digest[:], ss[0].Sig) != nil {
+			return fmt.Errorf("batch %d: %w", b.ID, errBadSignature)
 		}
 		return nil
 	case ledger.BatchPay:
@@ -353,7 +413,7 @@ func (w *signatures) verify(v *ledger.State, b ledger.Batch, a ledger.Attempt, s
 				return fmt.Errorf("batch %d has no input %d", b.ID, s.Input)
 			}
 			if !verifies(u.Inputs[s.Input], s.Sig) {
-				return fmt.Errorf("batch %d input %d: signature does not verify", b.ID, s.Input)
+				return fmt.Errorf("batch %d input %d: %w", b.ID, s.Input, errBadSignature)
 			}
 		}
 		return nil
@@ -361,30 +421,27 @@ func (w *signatures) verify(v *ledger.State, b ledger.Batch, a ledger.Attempt, s
 	return fmt.Errorf("batch %d makes no signature", b.ID)
 }
 
+// verifies checks all three fields of sig, as the chains do when they assemble a transaction.
 func verifies(in chains.ToSign, sig tss.Signature) bool {
 	switch {
 	case in.Message != nil:
-		return ledger.VerifyMessage(in.Pub, in.Message, sig.Bytes())
+		return tss.Verify(tss.Ed25519, in.Pub, [32]byte{}, in.Message, sig) == nil
 	case in.Taproot:
 		return tss.VerifyBIP340(in.Pub, [32]byte{}, in.Digest[:], sig) == nil
 	}
-	return ledger.VerifyKey(ledger.CurveSecp256k1, in.Pub, in.Digest, sig.Bytes())
+	return tss.Verify(tss.Secp256k1, in.Pub, [32]byte{}, in.Digest[:], sig) == nil
 }
 
-func testKey(v *ledger.State, b ledger.Batch) (curve string, pub []byte, ok bool) {
-	curve = ledger.CurveSecp256k1
-	if b.Key == ledger.KeyEd255191 {
-		curve = ledger.CurveEd25519
-	}
+func testKey(v *ledger.State, b ledger.Batch) (pub []byte, ok bool) {
 	if v.Next != nil {
 		for _, k := range v.Next.Keys {
 			if slices.Contains(k.Tests, b.ID) {
-				return curve, k.Pub, len(k.Pub) > 0
+				return k.Pub, len(k.Pub) > 0
 			}
 		}
 	}
 	k, ok := v.Keys.Get(b.Key)
-	return curve, k.Pub, ok
+	return k.Pub, ok
 }
 
 // tests are the test signatures that this node holds of open batches.

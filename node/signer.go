@@ -305,111 +305,125 @@ func (w *signer) signed(j plan.Job, t task) bool {
 	})
 }
 
-// runTurns takes the lowest turn whose committee holds nobody suspected, joins
-// it if it holds this member, and goes on to the next when it fails. A Join
-// from a higher turn moves this member up to it (spec: signing §3).
+// turnPause lies between two turns that a member starts. It lets the other parties see the failure
+// and its culprit for themselves before they are called to the next turn.
+const turnPause = 100 * time.Millisecond
+
+// runTurns signs one task, or gives it up. It starts one turn at a time and joins beside it the
+// turns that other members call it to. A session ends only by its own result or by a valid
+// signature, never because of a call (spec: signing §3).
 func (w *signer) runTurns(ctx context.Context, j plan.Job, t task, log *slog.Logger) error {
-	suspects := map[ledger.MemberID]bool{}
-	joins := w.sessions.listenTurns(j, t.first())
+	calls := w.sessions.listenTurns(j, t.first())
 	defer w.sessions.unlistenTurns(j, t.first())
-	turn := uint64(0)
-	for joined := 0; joined < ledger.TurnLimit; {
-		if w.signed(j, t) {
-			return nil
+	ts := newTurns(w.self, j.Attempt)
+	results := make(chan sessionResult)
+	ctx, cancel := context.WithCancel(ctx)
+	defer func() {
+		cancel()
+		for len(ts.running) > 0 { // a culprit must not escape by ending the task
+			_ = w.settle(j, t, ts, <-results, log) // the task has its outcome already
 		}
-		if ctx.Err() != nil {
-			return ctx.Err()
-		}
-		w.suspectRefusers(j, suspects)
-		turn = w.pickTurn(j.Attempt, turn, suspects)
-		committee := j.Attempt.Committee(turn)
-		if !hasMember(committee, w.self) {
-			if up, ok := w.awaitTurn(ctx, j, t, committee, suspects, joins); ok && up > turn {
-				turn = up
-			}
-			continue
-		}
-		joined++
-		req, err := w.request(j, t, turn, committee)
+	}()
+	join := func(c call) error {
+		committee := ts.set(c.turn).members
+		req, err := w.request(j, t, c.turn, committee)
 		if err != nil {
 			return err
 		}
-		sigs, err := w.runSession(ctx, j, t, committee, req, joins)
-		var blame *tss.Blame
-		switch {
-		case err == nil:
-			w.sigs.keep(j, t, committee, req, sigs)
-			return nil
-		case errors.Is(err, tss.ErrJoined):
-			log.Info("session was joined before a restart, next turn", slog.Uint64("turn", turn))
-			turn++
-		case errors.As(err, &blame):
-			w.accuser.noteBlame(blame, req)
-			for _, c := range blame.Culprits {
-				if m := ledger.MemberID(c); m != w.self {
-					suspects[m] = true
-				}
-			}
-			log.Info("turn failed, next", slog.Uint64("turn", turn), slog.Any("err", err))
-			turn++
-		case errors.Is(err, errMoveUp):
-			turn++
-		case errors.Is(err, tss.ErrBusy):
-			joined--
-			if !sleep(ctx, 200*time.Millisecond) {
-				return ctx.Err()
-			}
-		case ctx.Err() != nil:
-			return ctx.Err()
-		case errors.Is(err, tss.ErrNoKeyShare):
-			return fmt.Errorf("%w: %w", errGiveUp, err)
-		default:
-			log.Info("turn failed, next", slog.Uint64("turn", turn), slog.Any("err", err))
-			turn++
-		}
+		ts.begin(c)
+		go func() {
+			sigs, err := w.runSession(ctx, committee, req)
+			results <- sessionResult{c, req, sigs, err}
+		}()
+		return nil
 	}
-	return fmt.Errorf("%w: %d turns failed", errGiveUp, ledger.TurnLimit)
-}
-
-var errMoveUp = errors.New("a later turn has begun")
-
-// pickTurn is the lowest turn from at on whose committee holds nobody this
-// member suspects; where there is none it is at itself.
-func (w *signer) pickTurn(a ledger.Attempt, at uint64, suspects map[ledger.MemberID]bool) uint64 {
-	turn, _ := a.NextTurn(at, func(committee []ledger.MemberID) bool {
-		for _, m := range committee {
-			if m != w.self && (suspects[m] || !w.peers.Alive(m)) {
-				return false
+	tick := time.NewTicker(turnPause)
+	defer tick.Stop()
+	for paused := false; !w.signed(j, t); {
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		w.assess(j, ts)
+		for _, c := range calls.take() {
+			if !ts.answers(c) {
+				continue
+			}
+			if err := join(c); err != nil {
+				return err
 			}
 		}
-		return true
-	})
-	return turn
-}
-
-// awaitTurn waits while others sign: until the signature is here, somebody of
-// the committee falls silent, or a later turn calls for this member.
-func (w *signer) awaitTurn(ctx context.Context, j plan.Job, t task, committee []ledger.MemberID, suspects map[ledger.MemberID]bool, joins <-chan uint64) (uint64, bool) {
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
-	for {
+		if !paused && ts.due() {
+			switch turn, ok := ts.choose(); {
+			case ok:
+				if err := join(call{w.self, turn}); err != nil {
+					return err
+				}
+			case len(ts.running) > 0: // those may still succeed, but must not delay the next attempt
+				w.sessions.giveUp(j.Batch.ID, j.Attempt.K)
+			default:
+				return fmt.Errorf("%w: no turn is left after %d that failed", errGiveUp, ts.failed)
+			}
+		}
 		select {
 		case <-ctx.Done():
-			return 0, false
-		case turn := <-joins:
-			return turn, true
+		case <-calls.wake:
 		case <-tick.C:
-			if w.signed(j, t) {
-				return 0, false
+			paused = false
+		case r := <-results:
+			if err := w.settle(j, t, ts, r, log); err != nil || r.err == nil {
+				return err
 			}
-			w.suspectRefusers(j, suspects)
-			for _, m := range committee {
-				if !w.peers.Alive(m) || suspects[m] {
-					return 0, false
-				}
+			if r.from == w.self && !errors.Is(r.err, tss.ErrJoined) {
+				paused = true
+				tick.Reset(turnPause)
 			}
 		}
 	}
+	return nil
+}
+
+// assess tells ts what the ledger and the heartbeats say about the roster now.
+func (w *signer) assess(j plan.Job, ts *turns) {
+	v, _ := w.app.now()
+	for _, m := range j.Attempt.Roster {
+		ts.unavailable[m] = !w.peers.Alive(m)
+		if v.LastUntil(m) != 0 {
+			ts.convicted[m] = true
+		}
+	}
+	w.suspectRefusers(j, ts.unavailable)
+}
+
+// sessionResult is how the session of one turn ended.
+type sessionResult struct {
+	call
+	req  tss.Request
+	sigs []tss.Signature
+	err  error
+}
+
+// settle handles the result of every signing session. An error ends the task.
+func (w *signer) settle(j plan.Job, t task, ts *turns, r sessionResult, log *slog.Logger) error {
+	ts.end(r.turn)
+	switch {
+	case r.err == nil:
+		w.sigs.keep(j, t, ts.set(r.turn).members, r.req, r.sigs)
+	case errors.Is(r.err, context.Canceled): // the task is over
+	case errors.Is(r.err, tss.ErrJoined):
+		log.Info("session was joined before a restart, next turn", slog.Uint64("turn", r.turn))
+	case errors.Is(r.err, tss.ErrBusy):
+		ts.postpone(r.turn)
+	case errors.Is(r.err, tss.ErrNoKeyShare):
+		return fmt.Errorf("%w: %w", errGiveUp, r.err)
+	default:
+		var blame *tss.Blame
+		if errors.As(r.err, &blame) {
+			w.accuser.noteBlame(blame, r.req)
+		}
+		ts.fail(r.call, blame)
+		log.Info("turn failed, next", slog.Uint64("turn", r.turn), slog.Any("err", r.err))
+	}
+	return nil
 }
 
 func (w *signer) request(j plan.Job, t task, turn uint64, committee []ledger.MemberID) (tss.Request, error) {
@@ -457,39 +471,15 @@ func tssKey(id string) tss.KeyID {
 	return tss.KeyID{ID: id, Curve: tss.Secp256k1}
 }
 
-// runSession is one joined turn. It ends early when a later turn calls for this
-// member, or when the signature arrives from elsewhere.
-func (w *signer) runSession(ctx context.Context, j plan.Job, t task, committee []ledger.MemberID, r tss.Request, joins <-chan uint64) ([]tss.Signature, error) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
+// runSession is one joined turn.
+func (w *signer) runSession(ctx context.Context, committee []ledger.MemberID, r tss.Request) ([]tss.Signature, error) {
 	w.sessions.note(r, committee)
 	defer w.sessions.drop(r.Session)
-	stop := make(chan struct{})
-	defer close(stop)
-	go func() {
-		tick := time.NewTicker(100 * time.Millisecond)
-		defer tick.Stop()
-		for {
-			select {
-			case <-stop:
-				return
-			case turn := <-joins:
-				if turn > uint64(r.Turn) {
-					cancel(errMoveUp)
-				}
-			case <-tick.C:
-				if w.signed(j, t) {
-					cancel(errMoveUp)
-				}
-			}
-		}
-	}()
 	start := time.Now()
 	sigs, err := w.tss.SignEach(ctx, r)
-	if err != nil && context.Cause(ctx) == errMoveUp {
-		return nil, errMoveUp
+	if !errors.Is(err, context.Canceled) {
+		w.metrics.session(string(r.Key.Curve), err, time.Since(start))
 	}
-	w.metrics.session(string(r.Key.Curve), err, time.Since(start))
 	return sigs, err
 }
 

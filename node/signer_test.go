@@ -202,7 +202,7 @@ func TestInputsPassTheDoor(t *testing.T) {
 	}
 }
 
-// A Join moves this member up only to a turn that calls for it, told by one of
+// A Join calls this member only to a turn that holds it, told by one of
 // that turn's committee, and not absurdly far ahead.
 func TestTakeJoin(t *testing.T) {
 	c, b := paying(t)
@@ -239,6 +239,7 @@ func TestTakeJoin(t *testing.T) {
 	for name, tell := range map[string]func(){
 		"who is not of that turn":  func() { w.takeJoin(outside(with), b.ID, 0, 0, with) },
 		"a turn without this node": func() { w.takeJoin(mate(without), b.ID, 0, 0, without) },
+		"this node itself":         func() { w.takeJoin(w.self, b.ID, 0, 0, with) },
 		"a stranger":               func() { w.takeJoin(ledger.MemberID{1}, b.ID, 0, 0, with) },
 		"another attempt":          func() { w.takeJoin(mate(with), b.ID, 1, 0, with) },
 		"another batch":            func() { w.takeJoin(mate(with), b.ID+1, 0, 0, with) },
@@ -246,26 +247,22 @@ func TestTakeJoin(t *testing.T) {
 		"absurdly far ahead":       func() { far := with + 4*2*ledger.TurnLimit; w.takeJoin(mate(far), b.ID, 0, 0, far) },
 	} {
 		tell()
-		select {
-		case turn := <-ch:
-			t.Errorf("%s moved this node to turn %d", name, turn)
-		default:
+		if got := ch.take(); len(got) != 0 {
+			t.Errorf("%s called this node: %v", name, got)
 		}
 	}
 	w.takeJoin(mate(with), b.ID, 0, 0, with)
-	select {
-	case turn := <-ch:
-		if turn != with {
-			t.Errorf("moved to turn %d, want %d", turn, with)
-		}
-	default:
-		t.Error("not moved")
+	if got := ch.take(); !slices.Equal(got, []call{{mate(with), with}}) {
+		t.Errorf("calls %v, want one to turn %d", got, with)
 	}
-	for range 20 { // a flood of honest Joins blocks nobody
-		w.takeJoin(mate(with), b.ID, 0, 0, with)
+	for i := range uint64(100) { // a flood blocks nobody, and displaces no other member's call
+		w.takeJoin(mate(with), b.ID, 0, 0, with+4*(i%ledger.TurnLimit))
 	}
-	for len(ch) > 0 {
-		<-ch
+	for _, m := range a.Committee(with) {
+		w.takeJoin(m, b.ID, 0, 0, with)
+	}
+	if got := ch.take(); len(got) != maxPendingCalls+1 {
+		t.Errorf("%d calls wait, want %d of the flood and one other", len(got), maxPendingCalls)
 	}
 	// The attempt is over, though its job still listens.
 	c.Some(2, ledger.KindGaveUp, ledger.GaveUp{Batch: b.ID})
@@ -278,13 +275,13 @@ func TestTakeJoin(t *testing.T) {
 			}
 		}
 	}
-	if len(ch) != 0 {
+	if len(ch.take()) != 0 {
 		t.Error("a Join for an attempt that is over moved this node")
 	}
 }
 
-// A member takes the lowest turn from its own on whose committee holds nobody
-// suspected or dead; where none is left it stays.
+// A member starts the lowest turn that it has not joined and whose committee holds nobody
+// suspected or dead. Where none is left, it prefers a suspected member to a dead one.
 func TestPickTurn(t *testing.T) {
 	c, b := paying(t)
 	a := b.Newest()
@@ -314,15 +311,10 @@ func TestPickTurn(t *testing.T) {
 	}
 	w := newSigner(c.be(0, new(member)), signerNeeds{peers: hosts[0]})
 	dead := idOf(c.keys[3])
-	clean := func(turn uint64, suspects ...ledger.MemberID) bool {
-		for _, m := range a.Committee(turn) {
-			if m == dead || slices.Contains(suspects, m) {
-				return false
-			}
-		}
-		return true
-	}
-	got := w.pickTurn(a, 0, nil)
+	clean := func(turn uint64) bool { return !hasMember(a.Committee(turn), dead) }
+	ts := newTurns(w.self, a)
+	w.assess(plan.Job{Batch: b, Attempt: a}, ts)
+	got, _ := ts.choose()
 	for turn := range got {
 		if clean(turn) {
 			t.Errorf("turn %d was passed over for %d", turn, got)
@@ -331,16 +323,13 @@ func TestPickTurn(t *testing.T) {
 	if !clean(got) {
 		t.Errorf("turn %d holds a dead member: %v", got, a.Committee(got))
 	}
-	if next := w.pickTurn(a, got+1, nil); next <= got || !clean(next) {
+	ts.begin(call{w.self, got})
+	ts.end(got)
+	ts.fail(call{w.self, got}, &tss.Blame{Proven: true, Culprits: []tss.PartyID{tss.PartyID(idOf(c.keys[1])), tss.PartyID(w.self)}})
+	if next, ok := ts.choose(); !ok || next <= got || !clean(next) {
 		t.Errorf("after turn %d comes %d", got, next)
 	}
-	// One of the three is suspected: with 3-of-4 no clean committee is left.
-	suspects := map[ledger.MemberID]bool{idOf(c.keys[1]): true}
-	if turn := w.pickTurn(a, 5, suspects); turn != 5 {
-		t.Errorf("with nobody left it goes to turn %d", turn)
-	}
-	// A member never suspects itself.
-	if turn := w.pickTurn(a, 0, map[ledger.MemberID]bool{w.self: true}); turn != got {
-		t.Errorf("suspecting itself it takes turn %d, want %d", turn, got)
+	if ts.against(w.self) != 0 {
+		t.Error("the member suspects itself")
 	}
 }

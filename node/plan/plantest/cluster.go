@@ -52,18 +52,7 @@ func IDOf(k ed25519.PrivateKey) ledger.MemberID {
 }
 
 func Genesis(start uint64) (ledger.Genesis, []ed25519.PrivateKey) {
-	var keys []ed25519.PrivateKey
-	for i := range 4 {
-		keys = append(keys, ed25519.NewKeyFromSeed(SeedOf("member", i)))
-	}
-	slices.SortFunc(keys, func(a, b ed25519.PrivateKey) int {
-		x, y := IDOf(a), IDOf(b)
-		return slices.Compare(x[:], y[:])
-	})
-	e := ledger.Epoch{F: 1, M: 3, FactQuorum: 3}
-	for i, k := range keys {
-		e.Members = append(e.Members, ledger.Member{ID: IDOf(k), Name: fmt.Sprint("node-", i+1), Operator: fmt.Sprint("operator-", i+1), Addr: "/ip4/127.0.0.1/tcp/4101"})
-	}
+	e, keys := epochOf(4, 1, 3)
 	pool := func(asset string, least uint64) ledger.PoolParam {
 		return ledger.PoolParam{
 			Asset: asset, Base: 200, Opt: 9200, S1: 700, S2: 30_000, RF: 1000, LTV: 7500, LT: 8000, Bonus: 10_500, LiqFee: 1000,
@@ -89,13 +78,34 @@ func Genesis(start uint64) (ledger.Genesis, []ed25519.PrivateKey) {
 	}, keys
 }
 
+// epochOf is a first epoch of n members, with their keys in the same order.
+func epochOf(n, f, m int) (ledger.Epoch, []ed25519.PrivateKey) {
+	var keys []ed25519.PrivateKey
+	for i := range n {
+		keys = append(keys, ed25519.NewKeyFromSeed(SeedOf("member", i)))
+	}
+	slices.SortFunc(keys, func(a, b ed25519.PrivateKey) int {
+		x, y := IDOf(a), IDOf(b)
+		return slices.Compare(x[:], y[:])
+	})
+	e := ledger.Epoch{F: f, M: m, FactQuorum: m}
+	for i, k := range keys {
+		e.Members = append(e.Members, ledger.Member{ID: IDOf(k), Name: fmt.Sprint("node-", i+1), Operator: fmt.Sprint("operator-", i+1), Addr: "/ip4/127.0.0.1/tcp/4101"})
+	}
+	return e, keys
+}
+
+// SevenOfTen changes a genesis to ten members, of whom seven sign and three may be faulty.
+func SevenOfTen(g *ledger.Genesis) { g.Epoch, _ = epochOf(10, 3, 7) }
+
 // New has applied nothing but its genesis.
 func New(t testing.TB, change ...func(*ledger.Genesis)) *Cluster {
 	t.Helper()
-	g, keys := Genesis(Start)
+	g, _ := Genesis(Start)
 	for _, f := range change {
 		f(&g)
 	}
+	_, keys := epochOf(max(4, g.Epoch.N()), g.Epoch.F, g.Epoch.M)
 	s, err := ledger.NewState(g)
 	if err != nil {
 		t.Fatal(err)
@@ -172,7 +182,7 @@ func (c *Cluster) Some(count int, kind ledger.Kind, body any) {
 	}
 }
 
-func (c *Cluster) All(kind ledger.Kind, body any) { c.T.Helper(); c.Some(4, kind, body) }
+func (c *Cluster) All(kind ledger.Kind, body any) { c.T.Helper(); c.Some(len(c.Keys), kind, body) }
 
 func (c *Cluster) Tick(ms uint64) {
 	c.T.Helper()

@@ -1,0 +1,149 @@
+package node
+
+import (
+	"crypto/ed25519"
+	"math"
+	"testing"
+	"time"
+
+	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/p2p"
+	"github.com/coffer-network/coffer/node/plan"
+	"github.com/coffer-network/coffer/tss"
+	"github.com/decred/dcrd/dcrec/secp256k1/v4/ecdsa"
+)
+
+// payingEthereum has a transaction on Ethereum planned.
+func payingEthereum(t *testing.T) (*cluster, ledger.Batch) {
+	t.Helper()
+	c := running(t)
+	id := c.Open(walletOf(t, lenderSeed))
+	c.floats()
+	c.All(ledger.KindInflow, c.Inflow(id, "usdt.eth", "100000000000", "block-1"))
+	c.mined()
+	c.Tick(1000)
+	b := c.Payment()
+	if b.Chain != ledger.Ethereum {
+		t.Fatalf("batch of %s", b.Chain)
+	}
+	return c, b
+}
+
+// A signature whose recovery id is wrong must be refused, and must not keep the right one out.
+func TestWrongRecoveryIDIsRefused(t *testing.T) {
+	c, b := payingEthereum(t)
+	good := c.made(b, 0, 0)
+	bad := good
+	bad.Sig.RecID ^= 1
+	notes := memoryNotes{}
+	w := newSignatures(c.be(0, new(member)), notes, nil)
+	if _, err := w.take(t.Context(), p2p.ID(idOf(c.keys[1])), ledger.Marshal(bad)); err == nil {
+		t.Error("wrong recovery id: taken")
+	}
+	if _, err := w.take(t.Context(), p2p.ID(idOf(c.keys[2])), ledger.Marshal(good)); err != nil {
+		t.Fatal(err)
+	}
+	w = newSignatures(w.member, notes, nil) // restart
+	s, _ := w.get(good.key())
+	chain, _ := w.chain(b.Chain)
+	u, _ := chain.Build(b.Newest())
+	if _, err := chain.Finish(u, []chains.Signature{{R: s.Sig.R, S: s.Sig.S, RecID: s.Sig.RecID}}); err != nil {
+		t.Errorf("after the right one came, and a restart: %v; the signer thinks it is done: %v", err,
+			newSigner(w.member, signerNeeds{sigs: w}).hasAll(c.s, plan.Job{Batch: b, Attempt: b.Newest()}))
+	}
+}
+
+// Each scheme has one valid recovery id, in payments and in test signatures.
+func TestRecoveryIDOfEveryScheme(t *testing.T) {
+	onlyOne := func(name string, sig tss.Signature, valid func(tss.Signature) bool) {
+		right := sig.RecID
+		for _, sig.RecID = range []byte{0, 1, 2, 3, 4, 27, 28, 255} {
+			if got := valid(sig); got != (sig.RecID == right) {
+				t.Errorf("%s with recovery id %d instead of %d: valid %v", name, sig.RecID, right, got)
+			}
+		}
+	}
+	halves := func(b []byte) tss.Signature { return tss.Signature{R: [32]byte(b[:32]), S: [32]byte(b[32:])} }
+	key := ed25519.NewKeyFromSeed(seedOf("payer", 0))
+	in := chains.ToSign{Message: []byte("transaction"), Pub: key.Public().(ed25519.PublicKey)}
+	onlyOne("Ed25519", halves(ed25519.Sign(key, in.Message)), func(s tss.Signature) bool { return verifies(in, s) })
+
+	c, j := payingTaproot(t)
+	ins, _, err := newSigner(c.be(0, new(member)), signerNeeds{}).inputs(c.s, j)
+	if err != nil {
+		t.Fatal(err)
+	}
+	onlyOne("Taproot", c.taprootSignatures(tasksOf(ins, 3)[0])[0], func(s tss.Signature) bool { return verifies(ins[0], s) })
+
+	c = newCluster(t)
+	c.Tick(1000)
+	c.Tick(1000)
+	for _, k := range c.s.Next.Keys {
+		c.All(ledger.KindShareReady, c.Ready(k))
+	}
+	m := c.be(0, new(member))
+	for _, k := range c.s.Next.Keys {
+		b := c.Batch(k.Tests[0])
+		s := signature{Batch: b.ID, Parties: b.Newest().Committee(0), Sig: halves(c.Test(b.ID).Signature)}
+		if k.Key == ledger.KeyECDSA1 {
+			s.Sig.RecID = ecdsa.SignCompact(c.ECDSA, b.Digest[:], false)[0] - 27
+		}
+		onlyOne("test signature of "+k.Key, s.Sig, func(sig tss.Signature) bool {
+			s.Sig = sig
+			_, err := newSignatures(m, memoryNotes{}, nil).take(t.Context(), p2p.ID(idOf(c.keys[1])), ledger.Marshal(s))
+			return err == nil
+		})
+	}
+}
+
+// What an earlier release stored unchecked is corrected on disk, or else gives way to a valid signature.
+func TestStoredBadSignatureIsReplaced(t *testing.T) {
+	c, b := payingEthereum(t)
+	m := c.be(0, new(member))
+	good := c.made(b, 0, 0)
+	onDisk := func(notes memoryNotes) (s signature) {
+		if err := ledger.Unmarshal(notes[good.key().name()], &s); err != nil {
+			t.Fatal(err)
+		}
+		return s
+	}
+	bad := good
+	bad.Sig.RecID, bad.Millis = good.Sig.RecID^1, math.MaxInt64
+	notes := memoryNotes{good.key().name(): ledger.Marshal(bad)}
+	s, ok := newSignatures(m, notes, nil).get(good.key())
+	if !ok || s.Sig != good.Sig || onDisk(notes).Sig != good.Sig || s.Millis > uint64(time.Now().UnixMilli()) {
+		t.Errorf("a wrong recovery id and time became %+v, %v", s, ok)
+	}
+
+	bad.Sig.R[0] ^= 1
+	notes = memoryNotes{good.key().name(): ledger.Marshal(bad)}
+	w := newSignatures(m, notes, nil)
+	if newSigner(m, signerNeeds{sigs: w}).hasAll(c.s, plan.Job{Batch: b, Attempt: b.Newest()}) {
+		t.Error("a signature that does not verify counts")
+	}
+	if _, err := w.take(t.Context(), p2p.ID(idOf(c.keys[1])), ledger.Marshal(good)); err != nil {
+		t.Fatal(err)
+	}
+	if s, ok := w.get(good.key()); !ok || s.Sig != good.Sig || onDisk(notes).Sig != good.Sig {
+		t.Errorf("the valid signature did not replace it: %+v, %v", s, ok)
+	}
+}
+
+// A contradiction signed with a key that holds no seat is no case: anybody can make any number.
+func TestCaseAgainstStrangerIsRefused(t *testing.T) {
+	c, b := paying(t)
+	for culprit, want := range map[ledger.MemberID]bool{idOf(c.keys[1]): true, {1}: false} {
+		a := newAccuser(c.be(0, new(member)), convicting(culprit), nil)
+		if _, err := a.judge(c.s, tss.Case{Named: tss.Named{Batch: b.ID}}); (err == nil) != want {
+			t.Errorf("case against %s: %v", culprit, err)
+		}
+	}
+}
+
+// convicting is a court that finds every case proven against one member.
+type convicting ledger.MemberID
+
+func (m convicting) Judge(tss.Case, tss.Known) (tss.Verdict, error) {
+	return tss.Verdict{Culprit: tss.PartyID(m)}, nil
+}

@@ -1,0 +1,228 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/p2p"
+	"github.com/coffer-network/coffer/node/plan"
+	"github.com/coffer-network/coffer/node/plan/plantest"
+	"github.com/coffer-network/coffer/tss"
+)
+
+type allAlive struct{}
+
+func (allAlive) Alive(p2p.ID) bool { return true }
+
+type countBlames struct {
+	mu sync.Mutex
+	of map[tss.PartyID]int
+}
+
+func (b *countBlames) noteBlame(err error, _ tss.Request) {
+	var blame *tss.Blame
+	errors.As(err, &blame)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, c := range blame.Culprits {
+		b.of[c]++
+	}
+}
+
+type signFunc func(context.Context, tss.Request) ([]tss.Signature, error)
+
+func (f signFunc) SignEach(ctx context.Context, r tss.Request) ([]tss.Signature, error) {
+	return f(ctx, r)
+}
+
+// The last of the roster, which is no party of turn 0, sends Joins of later turns and nothing else.
+// A session needs all its parties within 700 ms and then 1.6 s.
+func TestJoinsDoNotEndHealthySessions(t *testing.T) {
+	for _, disturb := range []bool{false, true} {
+		c, b := paying(t)
+		j := plan.Job{Batch: b, Attempt: b.Newest()}
+		faulty := j.Attempt.Roster[3]
+		sig := c.made(b, 0, 0).Sig
+		members := map[ledger.MemberID]*member{}
+		for i, k := range c.keys {
+			if idOf(k) != faulty {
+				members[idOf(k)] = c.be(i, new(member))
+			}
+		}
+		synctest.Test(t, func(t *testing.T) {
+			var mu sync.Mutex
+			in := map[ledger.MemberID]tss.Request{} // the first session of each
+			joined := map[tss.SessionID]map[ledger.MemberID]bool{}
+			ended := map[tss.SessionID]bool{}
+			blames := &countBlames{of: map[tss.PartyID]int{}}
+			ws := map[ledger.MemberID]*signer{}
+			absent := func(r tss.Request) (out []tss.PartyID) {
+				mu.Lock()
+				defer mu.Unlock()
+				for _, p := range r.Parties {
+					if !joined[r.Session][ledger.MemberID(p)] && !ended[r.Session] {
+						out = append(out, p)
+					}
+				}
+				return out
+			}
+			for id, m := range members {
+				ws[id] = newSigner(m, signerNeeds{
+					sigs: newSignatures(m, memoryNotes{}, nil), sessions: newSessions(m), peers: allAlive{}, accuser: blames,
+					tss: signFunc(func(ctx context.Context, r tss.Request) ([]tss.Signature, error) {
+						mu.Lock()
+						if _, ok := in[id]; !ok {
+							in[id] = r
+						}
+						if joined[r.Session] == nil {
+							joined[r.Session] = map[ledger.MemberID]bool{}
+						}
+						joined[r.Session][id] = true
+						mu.Unlock()
+						defer func() { mu.Lock(); delete(joined[r.Session], id); mu.Unlock() }()
+						for i := 0; len(absent(r)) > 0; i++ {
+							if i == 7 {
+								return nil, &tss.Blame{Reason: tss.NotJoined, Culprits: absent(r)}
+							}
+							for _, p := range absent(r) {
+								if w := ws[ledger.MemberID(p)]; w != nil {
+									w.sessions.takeJoin(id, r.Batch, r.Attempt, 0, uint64(r.Turn))
+								}
+							}
+							if !sleep(ctx, 100*time.Millisecond) {
+								return nil, ctx.Err()
+							}
+						}
+						if !sleep(ctx, 1600*time.Millisecond) {
+							return nil, ctx.Err()
+						}
+						if gone := absent(r); len(gone) > 0 {
+							return nil, &tss.Blame{Reason: tss.Silent, Culprits: gone}
+						}
+						mu.Lock()
+						ended[r.Session] = true
+						mu.Unlock()
+						return []tss.Signature{sig}, nil
+					}),
+				})
+			}
+			ctx, stop := context.WithTimeout(t.Context(), 5*time.Minute)
+			defer stop()
+			sent := 0
+			var all, other sync.WaitGroup
+			other.Go(func() {
+				for disturb && sleep(ctx, time.Second) {
+					for id, w := range ws {
+						mu.Lock()
+						r, ok := in[id]
+						mu.Unlock()
+						if !ok || hasMember(j.Attempt.Committee(uint64(r.Turn)), faulty) {
+							continue
+						}
+						turn := uint64(r.Turn) + 1
+						for !hasMember(j.Attempt.Committee(turn), id) {
+							turn++
+						}
+						sent++
+						w.sessions.takeJoin(faulty, b.ID, j.Attempt.K, 0, turn)
+					}
+				}
+			})
+			begin := time.Now()
+			for _, w := range ws {
+				all.Go(func() {
+					ins, _, _ := w.inputs(c.s, j)
+					err := w.runTurns(ctx, j, tasksOf(ins, j.Attempt.M)[0], w.log)
+					if took := time.Since(begin); err != nil || took > 2*time.Second {
+						t.Errorf("disturbed %v: after %v: %v", disturb, took, err)
+					}
+				})
+			}
+			all.Wait()
+			stop()
+			other.Wait()
+			if delete(blames.of, tss.PartyID(faulty)); len(blames.of) > 0 || disturb != (sent > 0) {
+				t.Errorf("%d Joins sent; honest members are suspected: %v", sent, blames.of)
+			}
+		})
+	}
+}
+
+// In a session of turn 0 at 7 of 10, a member is called to turn 84, the first without the first of the roster.
+func TestCalledMemberJoinsTheNamedTurn(t *testing.T) {
+	c, b := paying(t, plantest.SevenOfTen)
+	j := plan.Job{Batch: b, Attempt: b.Newest()}
+	roster := j.Attempt.Roster
+	m := c.be(c.s.Epoch().Seat(roster[1]), new(member))
+	called, _ := j.Attempt.NextTurn(0, func(c []ledger.MemberID) bool { return !hasMember(c, roster[0]) })
+	sig := c.made(b, 0, 0).Sig
+	synctest.Test(t, func(t *testing.T) {
+		var mu sync.Mutex
+		var joined []uint16
+		w := newSigner(m, signerNeeds{
+			sigs: newSignatures(m, memoryNotes{}, nil), sessions: newSessions(m), peers: allAlive{},
+			tss: signFunc(func(ctx context.Context, r tss.Request) ([]tss.Signature, error) {
+				mu.Lock()
+				joined = append(joined, r.Turn)
+				mu.Unlock()
+				if uint64(r.Turn) == called {
+					return []tss.Signature{sig}, nil
+				}
+				<-ctx.Done()
+				return nil, ctx.Err()
+			}),
+		})
+		ctx, stop := context.WithCancel(t.Context())
+		var caller sync.WaitGroup
+		caller.Go(func() {
+			for sleep(ctx, 100*time.Millisecond) {
+				w.sessions.takeJoin(roster[2], b.ID, j.Attempt.K, 0, called)
+			}
+		})
+		ins, _, _ := w.inputs(c.s, plan.Job{Batch: b, Attempt: b.Newest()})
+		err := w.runTurns(ctx, j, tasksOf(ins, 7)[0], w.log)
+		stop()
+		caller.Wait()
+		if err != nil || !slices.Equal(joined, []uint16{0, 84}) {
+			t.Errorf("called to turn %d, joined %v: %v", called, joined, err)
+		}
+	})
+}
+
+// A member answers few calls of one sender at once, and none of a sender that is convicted or has
+// spoilt its own calls, unless no committee would be left without that sender.
+func TestCallsAreLimitedBySender(t *testing.T) {
+	_, b := paying(t, plantest.SevenOfTen)
+	a := b.Newest()
+	self, caller, other := a.Roster[0], a.Roster[1], a.Roster[2]
+	ts := newTurns(self, a)
+	ts.begin(call{caller, 0})
+	if ts.answers(call{other, 0}) || ts.answers(call{caller, 120}) {
+		t.Error("answered a turn twice, or one sender twice for one committee")
+	}
+	ts.begin(call{caller, 1})
+	if ts.answers(call{caller, 2}) || !ts.answers(call{other, 2}) {
+		t.Error("the limit on running sessions is not the sender's own")
+	}
+	for turn := range uint64(spoiltCalls) {
+		ts.end(turn)
+		ts.fail(call{caller, turn}, &tss.Blame{Culprits: []tss.PartyID{tss.PartyID(caller)}})
+		if got, want := ts.answers(call{caller, 2}), turn+1 < spoiltCalls; got != want {
+			t.Errorf("after %d spoilt calls: answered %v", turn+1, got)
+		}
+	}
+	ts.convicted[other] = true
+	if ts.answers(call{other, 2}) {
+		t.Error("answered a convicted member")
+	}
+	ts.unavailable[a.Roster[8]], ts.unavailable[a.Roster[9]] = true, true
+	if !ts.answers(call{caller, 2}) {
+		t.Error("ignored a member without whom no committee is left")
+	}
+}
