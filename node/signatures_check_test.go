@@ -1,9 +1,11 @@
 package node
 
 import (
+	"context"
 	"crypto/ed25519"
 	"math"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/coffer-network/coffer/chains"
@@ -128,6 +130,28 @@ func TestStoredBadSignatureIsReplaced(t *testing.T) {
 	if s, ok := w.get(good.key()); !ok || s.Sig != good.Sig || onDisk(notes).Sig != good.Sig {
 		t.Errorf("the valid signature did not replace it: %+v, %v", s, ok)
 	}
+}
+
+// A faulty party tells one member a signature, and names a turn without that member. The member
+// joins no more sessions for it, so it must pass the signature on.
+func TestReceivedSignatureIsPassedOn(t *testing.T) {
+	c, b := paying(t)
+	roster := b.Newest().Roster
+	m := c.be(c.s.Epoch().Seat(roster[3]), new(member))
+	body := ledger.Marshal(c.made(b, 0, 0))
+	synctest.Test(t, func(t *testing.T) {
+		others := &deaf{asked: map[ledger.MemberID]int{}}
+		w := newSignatures(m, memoryNotes{}, others)
+		if _, err := w.take(t.Context(), roster[0], body); err != nil {
+			t.Fatal(err)
+		}
+		ctx, stop := context.WithTimeout(t.Context(), 5*time.Second)
+		defer stop()
+		w.share(ctx, func() {})
+		if len(others.asked) != 3 {
+			t.Errorf("told %d of 3 members", len(others.asked))
+		}
+	})
 }
 
 // A contradiction signed with a key that holds no seat is no case: anybody can make any number.

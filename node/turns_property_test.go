@@ -30,7 +30,8 @@ var (
 // with mock sessions, at 3 of 4 and at 7 of 10. Honest members start at different times with
 // different suspicions, and one may restart. Faulty members spoil sessions, and send Joins and
 // signatures with boundary values. Within the scenario's bound every honest member must hold
-// signatures that complete the transaction, and must still hold them after a restart.
+// signatures that complete the transaction, and must still hold them after a restart. On the way
+// no call may end a session, and a member that is free must join the turn that it is called to.
 func TestHonestMembersSign(t *testing.T) {
 	shapes := signingShapes(t)
 	first, runs := uint64(1), uint64(60)
@@ -170,7 +171,7 @@ func (x *signingWorld) play(ctx context.Context) (time.Duration, error) {
 	x.begin, x.honest = time.Now(), map[ledger.MemberID]*honestSigner{}
 	for id, m := range x.members {
 		if !hasMember(x.faulty, id) {
-			x.honest[id] = &honestSigner{member: m, world: x, notes: memoryNotes{}}
+			x.honest[id] = &honestSigner{member: m, world: x, notes: memoryNotes{}, blames: map[tss.PartyID]int{}}
 		}
 	}
 	restarts := oneOf(x.dice("restart"), x.jobs[0].Attempt.Roster...)

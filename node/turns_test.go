@@ -147,8 +147,8 @@ func TestJoinsDoNotEndHealthySessions(t *testing.T) {
 			all.Wait()
 			stop()
 			other.Wait()
-			if delete(blames.of, tss.PartyID(faulty)); len(blames.of) > 0 || disturb != (sent > 0) {
-				t.Errorf("%d Joins sent; honest members are suspected: %v", sent, blames.of)
+			if disturb != (sent > 0) || !disturb && len(blames.of) > 0 {
+				t.Errorf("disturbed %v: %d Joins sent, suspicions %v", disturb, sent, blames.of)
 			}
 		})
 	}

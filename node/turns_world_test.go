@@ -71,9 +71,10 @@ type honestSigner struct {
 	*member
 	world *signingWorld
 
-	mu    sync.Mutex
-	notes memoryNotes
-	up    *signer // nil while it is down
+	mu     sync.Mutex
+	notes  memoryNotes
+	blames map[tss.PartyID]int
+	up     *signer // nil while it is down
 }
 
 func (h *honestSigner) Get(name string) ([]byte, error) {
@@ -100,7 +101,15 @@ func (h *honestSigner) setProcess(w *signer) {
 	h.up = w
 }
 
-func (*honestSigner) noteBlame(error, tss.Request) {}
+func (h *honestSigner) noteBlame(err error, _ tss.Request) {
+	var b *tss.Blame
+	errors.As(err, &b)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, c := range b.Culprits {
+		h.blames[c]++
+	}
+}
 
 // Alive is wrong about some members at first, and differently for each observer.
 func (h *honestSigner) Alive(m p2p.ID) bool {
@@ -158,10 +167,45 @@ func (x *signingWorld) sendJoin(to ledger.MemberID, j tss.JoinSeen) {
 	}
 	x.tasks.Go(func() {
 		time.Sleep(x.latency(ledger.MemberID(j.From), to))
-		if w := h.process(); w != nil {
-			w.sessions.onJoin(j)
+		w := h.process()
+		if w == nil {
+			return
+		}
+		owed := h.owesAnswer(w, j)
+		if w.sessions.onJoin(j); !owed {
+			return
+		}
+		time.Sleep(time.Nanosecond)
+		owed = h.owesAnswer(w, j)
+		x.mu.Lock()
+		defer x.mu.Unlock()
+		if _, joined := x.sessions[j.Session].joined[to]; owed && !joined {
+			x.broken = fmt.Errorf("%s did not join turn %d, to which honest %s called it", tss.PartyID(to), j.Turn, j.From)
 		}
 	})
+}
+
+// owesAnswer reports whether a Join is an honest member's call that no limit can apply to.
+func (h *honestSigner) owesAnswer(w *signer, j tss.JoinSeen) bool {
+	x := h.world
+	if x.honest[ledger.MemberID(j.From)] == nil || x.released[h.self] {
+		return false
+	}
+	job, _ := x.newest()
+	w.sessions.mu.Lock()
+	listens := w.sessions.turns[turnKey{j.Batch, j.Attempt, int(j.Input)}] != nil
+	w.sessions.mu.Unlock()
+	running, last := w.sessions.running(), job.Attempt.LastTurn()
+	for _, s := range running {
+		if round := last / ledger.TurnLimit; s.Turn%round == uint64(j.Turn)%round {
+			return false
+		}
+	}
+	signed := w.signed(job, x.task)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.up == w && listens && !signed && job.Attempt.K == j.Attempt && uint64(j.Turn) <= last &&
+		len(running) < callsAtOnce && h.blames[j.From] < spoiltCalls
 }
 
 // newest returns the attempt that the ledger has planned now, and a context that ends with it.
