@@ -24,6 +24,12 @@ const (
 	// honest member's Joins also pass on the calls of a faulty one. With two, each of another
 	// committee, those cannot keep out its call to the honest committee at 3 of 4.
 	callsAtOnce = 2
+	// maxCallsAtOnce applies instead when the committee is cheaper than those of the running
+	// sessions. At 7 of 10, calls that were passed on would otherwise keep out the better ones.
+	maxCallsAtOnce = 2 * callsAtOnce
+	// deadlineWeight is how many failures a session counts for that was kept alive until its
+	// deadline: it took 30 s, and one that a party abandons takes 3 s.
+	deadlineWeight = 10
 	// spoiltCalls is how many sessions a suspected member may call and spoil before its calls
 	// are ignored. A single one is no sign of malice: it may have waited in vain and left.
 	spoiltCalls = 2
@@ -167,16 +173,19 @@ func (t *turns) answers(c call) bool {
 	if t.joined[c.turn] || !t.eligible(s) || t.ignores(c.from) {
 		return false
 	}
-	held := 0
+	held, asCheap := 0, 0
 	for turn, caller := range t.running {
 		if caller != c.from {
 			continue
 		}
-		if held++; held == callsAtOnce || t.set(turn) == s {
+		if t.set(turn) == s {
 			return false
 		}
+		if held++; t.cost(t.set(turn)) <= t.cost(s) {
+			asCheap++
+		}
 	}
-	return true
+	return asCheap < callsAtOnce && held < maxCallsAtOnce
 }
 
 // ignores reports whether the calls of m are ignored. Suspicion can fall on honest members, so
@@ -221,12 +230,18 @@ func (t *turns) fail(c call, blame *tss.Blame) {
 	if blame == nil {
 		return
 	}
+	cost := int64(costFailure)
+	if blame.Reason == tss.Deadline {
+		cost *= deadlineWeight
+	}
+	// An honest member may decline another member's call, so there only the caller must show up.
+	declined := blame.Reason == tss.NotJoined && c.from != t.self
 	for _, p := range blame.Culprits {
 		m := ledger.MemberID(p)
-		if m == t.self {
+		if m == t.self || declined && m != c.from {
 			continue
 		}
-		t.suspicion[m] += costFailure / int64(len(blame.Culprits))
+		t.suspicion[m] += cost / int64(len(blame.Culprits))
 		if blame.Proven {
 			t.convicted[m] = true
 		}

@@ -226,3 +226,33 @@ func TestCallsAreLimitedBySender(t *testing.T) {
 		t.Error("ignored a member without whom no committee is left")
 	}
 }
+
+// A call to a cheaper committee is answered beyond the usual limit, but not without one.
+func TestCheaperCallsAreAnswered(t *testing.T) {
+	_, b := paying(t, plantest.SevenOfTen)
+	a := b.Newest()
+	ts := newTurns(a.Roster[0], a)
+	for turn := range uint64(maxCallsAtOnce + 1) {
+		ts.set(turn).failures = int64(maxCallsAtOnce - turn)
+		c := call{a.Roster[1], turn}
+		if got := ts.answers(c); got != (turn < maxCallsAtOnce) {
+			t.Errorf("with %d running sessions: answered %v", turn, got)
+		}
+		ts.begin(c)
+	}
+}
+
+// Who is absent from another member's turn may have declined the call, and is not suspected.
+func TestAbsenceCountsOnlyInOwnTurns(t *testing.T) {
+	_, b := paying(t)
+	a := b.Newest()
+	self, caller, other := a.Roster[0], a.Roster[1], a.Roster[2]
+	absent := &tss.Blame{Reason: tss.NotJoined, Culprits: []tss.PartyID{tss.PartyID(caller), tss.PartyID(other)}}
+	ts := newTurns(self, a)
+	if ts.fail(call{caller, 0}, absent); ts.against(caller) == 0 || ts.against(other) != 0 {
+		t.Errorf("after a call: %v", ts.suspicion)
+	}
+	if ts.fail(call{self, 4}, absent); ts.against(other) == 0 {
+		t.Errorf("after an own turn: %v", ts.suspicion)
+	}
+}

@@ -195,17 +195,22 @@ func (h *honestSigner) owesAnswer(w *signer, j tss.JoinSeen) bool {
 	w.sessions.mu.Lock()
 	listens := w.sessions.turns[turnKey{j.Batch, j.Attempt, int(j.Input)}] != nil
 	w.sessions.mu.Unlock()
-	running, last := w.sessions.running(), job.Attempt.LastTurn()
-	for _, s := range running {
-		if round := last / ledger.TurnLimit; s.Turn%round == uint64(j.Turn)%round {
+	last, shared := job.Attempt.LastTurn(), 0 // running sessions that the sender may have called
+	for id, s := range w.sessions.running() {
+		x.mu.Lock()
+		both := x.sessions[id] != nil && !x.sessions[id].joined[ledger.MemberID(j.From)].IsZero()
+		x.mu.Unlock()
+		if round := last / ledger.TurnLimit; both && s.Turn%round == uint64(j.Turn)%round {
 			return false
+		} else if both {
+			shared++
 		}
 	}
 	signed := w.signed(job, x.task)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.up == w && listens && !signed && job.Attempt.K == j.Attempt && uint64(j.Turn) <= last &&
-		len(running) < callsAtOnce && h.blames[j.From] < spoiltCalls
+		shared < callsAtOnce && h.blames[j.From] < spoiltCalls
 }
 
 // newest returns the attempt that the ledger has planned now, and a context that ends with it.
