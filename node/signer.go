@@ -309,13 +309,17 @@ func (w *signer) signed(j plan.Job, t task) bool {
 // and its culprit for themselves before they are called to the next turn.
 const turnPause = 100 * time.Millisecond
 
+// standbyLimit is how long a member waits for a committee without it: the longest that a session
+// takes under load, 4 × 30 s. Members of release aa717f2 can all end up waiting for each other.
+const standbyLimit = 2 * time.Minute
+
 // runTurns signs one task, or gives it up. It starts one turn at a time and joins beside it the
 // turns that other members call it to. A session ends only by its own result or by a valid
 // signature, never because of a call (spec: signing §3).
 func (w *signer) runTurns(ctx context.Context, j plan.Job, t task, log *slog.Logger) error {
 	calls := w.sessions.listenTurns(j, t.first())
 	defer w.sessions.unlistenTurns(j, t.first())
-	ts := newTurns(w.self, j.Attempt)
+	ts, begin := newTurns(w.self, j.Attempt), time.Now()
 	results := make(chan sessionResult)
 	ctx, cancel := context.WithCancel(ctx)
 	defer func() {
@@ -369,6 +373,7 @@ func (w *signer) runTurns(ctx context.Context, j plan.Job, t task, log *slog.Log
 		case <-calls.wake:
 		case <-tick.C:
 			paused = false
+			ts.overdue = time.Since(begin) > standbyLimit
 		case r := <-results:
 			if err := w.settle(j, t, ts, r, log); err != nil || r.err == nil {
 				return err

@@ -58,6 +58,7 @@ type turns struct {
 	running map[uint64]ledger.MemberID // by turn: who called it, or self
 	awaited map[uint64]ledger.MemberID // those of running that the next own turn waits for; nil: none is due
 	failed  int                        // turns that this member started and that failed
+	overdue bool                       // this member has waited long enough for others to sign
 }
 
 // signerSet is one committee of an attempt.
@@ -157,7 +158,7 @@ func (t *turns) standsBy() bool {
 // due reports whether this member should start a turn now. It first waits for the sessions that
 // are running, which may well succeed, but not for later ones, or calls could delay it for ever.
 func (t *turns) due() bool {
-	if t.standsBy() || slices.Contains(slices.Collect(maps.Values(t.running)), t.self) {
+	if !t.overdue && t.standsBy() || slices.Contains(slices.Collect(maps.Values(t.running)), t.self) {
 		t.awaited = nil
 		return false
 	}

@@ -256,3 +256,24 @@ func TestAbsenceCountsOnlyInOwnTurns(t *testing.T) {
 		t.Errorf("after an own turn: %v", ts.suspicion)
 	}
 }
+
+// A member outside the first committee leaves the work to it, but not for ever.
+func TestStandbyEnds(t *testing.T) {
+	c, b := paying(t)
+	j := plan.Job{Batch: b, Attempt: b.Newest()}
+	m := c.be(c.s.Epoch().Seat(j.Attempt.Roster[3]), new(member))
+	sig := c.made(b, 0, 0).Sig
+	synctest.Test(t, func(t *testing.T) {
+		w := newSigner(m, signerNeeds{
+			sigs: newSignatures(m, memoryNotes{}, nil), sessions: newSessions(m), peers: allAlive{},
+			tss: signFunc(func(context.Context, tss.Request) ([]tss.Signature, error) { return []tss.Signature{sig}, nil }),
+		})
+		ctx, stop := context.WithTimeout(t.Context(), standbyLimit+time.Second)
+		defer stop()
+		begin := time.Now()
+		ins, _, _ := w.inputs(c.s, j)
+		if err := w.runTurns(ctx, j, tasksOf(ins, 3)[0], w.log); err != nil || time.Since(begin) < standbyLimit {
+			t.Errorf("after %v: %v", time.Since(begin), err)
+		}
+	})
+}

@@ -63,6 +63,7 @@ type signingWorld struct {
 // mockSession is what the honest parties of one session have done.
 type mockSession struct {
 	joined, left map[ledger.MemberID]time.Time
+	unanswered   map[[2]ledger.MemberID]int // Joins, by sender and receiver
 	done         bool
 }
 
@@ -179,7 +180,13 @@ func (x *signingWorld) sendJoin(to ledger.MemberID, j tss.JoinSeen) {
 		owed = h.owesAnswer(w, j)
 		x.mu.Lock()
 		defer x.mu.Unlock()
-		if _, joined := x.sessions[j.Session].joined[to]; owed && !joined {
+		s := x.sessions[j.Session]
+		if _, joined := s.joined[to]; !owed || joined {
+			return
+		}
+		// One Join can meet a limit that a session imposed for an instant. It is then repeated.
+		link := [2]ledger.MemberID{ledger.MemberID(j.From), to}
+		if s.unanswered[link]++; s.unanswered[link] > 1 {
 			x.broken = fmt.Errorf("%s did not join turn %d, to which honest %s called it", tss.PartyID(to), j.Turn, j.From)
 		}
 	})
@@ -228,7 +235,7 @@ func (h *honestSigner) SignEach(ctx context.Context, r tss.Request) (_ []tss.Sig
 	x.mu.Lock()
 	s := x.sessions[r.Session]
 	if s == nil {
-		s = &mockSession{joined: map[ledger.MemberID]time.Time{}, left: map[ledger.MemberID]time.Time{}}
+		s = &mockSession{joined: map[ledger.MemberID]time.Time{}, left: map[ledger.MemberID]time.Time{}, unanswered: map[[2]ledger.MemberID]int{}}
 		x.sessions[r.Session] = s
 	}
 	_, again := s.joined[h.self]
