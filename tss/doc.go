@@ -27,7 +27,7 @@
 // context's error, nothing happened that matters.
 //
 // A session of a turn this node did not take is announced by OnJoin, so that
-// the caller can move up to it. It must not block; the Join itself is kept for
+// the caller can join it too. It must not block; the Join itself is kept for
 // a few seconds and counts when Sign is called.
 //
 // DESIGN.md beside this file says what was decided against.
