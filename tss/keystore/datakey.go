@@ -44,9 +44,6 @@ func (k *Keystore) dataKey(id ShareID, create bool) ([]byte, error) {
 // makeDataKey writes the file and syncs it and its directory before the first
 // record is written under it.
 func (k *Keystore) makeDataKey(id ShareID) ([]byte, error) {
-	if err := os.MkdirAll(filepath.Join(k.dir, keysDir), 0o700); err != nil {
-		return nil, err
-	}
 	dk, err := randomBytes(keyBytes)
 	if err != nil {
 		return nil, err
@@ -55,25 +52,34 @@ func (k *Keystore) makeDataKey(id ShareID) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Under another name first: a file cut short by a crash would pass for a
-	// share that rotted.
-	path := k.dataKeyPath(id)
-	if err := os.Remove(path + ".new"); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, err
-	}
-	if err := writeFileSync(path+".new", wrapped); err != nil {
+	if err := k.createSecretFile(k.dataKeyPath(id), wrapped); err != nil {
 		return nil, fmt.Errorf("write data key: %w", err)
 	}
-	if err := os.Rename(path+".new", path); err != nil {
-		return nil, fmt.Errorf("write data key: %w", err)
-	}
-	return dk, errors.Join(syncDir(filepath.Join(k.dir, keysDir)), syncDir(k.dir))
+	return dk, nil
 }
 
-// destroyDataKey overwrites the wrapped key in place, syncs, and removes it.
-// Doing it again is harmless.
-func (k *Keystore) destroyDataKey(id ShareID) error {
-	path := k.dataKeyPath(id)
+// createSecretFile durably writes a file in a subdirectory of the keystore. It uses a
+// temporary name first, because a file cut short by a crash would look corrupt.
+func (k *Keystore) createSecretFile(path string, sealed []byte) error {
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return err
+	}
+	if err := shred(path + ".new"); err != nil {
+		return err
+	}
+	if err := writeFileSync(path+".new", sealed); err != nil {
+		return err
+	}
+	if err := os.Rename(path+".new", path); err != nil {
+		return err
+	}
+	return errors.Join(syncDir(filepath.Dir(path)), syncDir(k.dir))
+}
+
+func (k *Keystore) destroyDataKey(id ShareID) error { return shred(k.dataKeyPath(id)) }
+
+// shred overwrites a file in place, syncs it, and removes it. Doing it again is harmless.
+func shred(path string) error {
 	f, err := os.OpenFile(path, os.O_WRONLY, 0)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -92,7 +98,7 @@ func (k *Keystore) destroyDataKey(id ShareID) error {
 		err = cerr
 	}
 	if err != nil {
-		return fmt.Errorf("overwrite data key: %w", err)
+		return fmt.Errorf("overwrite secret: %w", err)
 	}
 	if err := os.Remove(path); err != nil {
 		return err

@@ -111,7 +111,7 @@ func Open(dir string, passphrase []byte, o Options) (*Keystore, error) {
 		return nil, fmt.Errorf("open keystore %s: %w", dir, err)
 	}
 	k := &Keystore{db: db, dir: dir, node: o.Node, fileKey: fileKey, log: o.Log}
-	if err := k.finishWipes(); err != nil {
+	if err := errors.Join(k.finishWipes(), k.shredLeftoverPreParams()); err != nil {
 		k.Close()
 		return nil, fmt.Errorf("open keystore %s: %w", dir, err)
 	}

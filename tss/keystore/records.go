@@ -17,7 +17,7 @@ const (
 	prefixJoined    byte = 'j'
 	prefixPromise   byte = 'p'
 	prefixRaftMark  byte = 'r'
-	prefixPreParams byte = 'q'
+	prefixPreParams byte = 'q' // in Badger only if release 0.2.0 or older wrote them
 	prefixSignature byte = 'f'
 	prefixNamed     byte = 'n'
 	prefixRestored  byte = 'b'
@@ -132,56 +132,6 @@ func (k *Keystore) RaftMark() (term, index uint64, err error) {
 		return 0, 0, &CorruptError{Record: "raft mark", Err: errors.New("wrong length")}
 	}
 	return binary.BigEndian.Uint64(b), binary.BigEndian.Uint64(b[8:]), nil
-}
-
-// AddPreParams puts one set of pre-parameters into the pool.
-func (k *Keystore) AddPreParams(set []byte) error {
-	n, err := k.PreParams()
-	if err != nil {
-		return err
-	}
-	if n >= MaxPreParams {
-		return fmt.Errorf("add pre-parameters: pool holds %d: %w", n, ErrTooLarge)
-	}
-	id, err := randomBytes(16)
-	if err != nil {
-		return err
-	}
-	return k.put(append(recordKey{prefixPreParams}, id...), set)
-}
-
-// PreParams counts the pool.
-func (k *Keystore) PreParams() (int, error) {
-	n := 0
-	err := k.keys(prefixPreParams, func(recordKey) error { n++; return nil })
-	return n, err
-}
-
-// TakePreParams removes one set from the pool and returns it, the removal
-// being on disk first: a set serves one KeyShare, then never again. An empty
-// pool is ErrNotFound. A set that cannot be read is removed too.
-func (k *Keystore) TakePreParams() ([]byte, error) {
-	k.poolMu.Lock()
-	defer k.poolMu.Unlock()
-	var first recordKey
-	err := k.keys(prefixPreParams, func(key recordKey) error {
-		first = key
-		return errStop
-	})
-	if err != nil {
-		return nil, fmt.Errorf("take pre-parameters: %w", err)
-	}
-	if first == nil {
-		return nil, fmt.Errorf("take pre-parameters: pool is empty: %w", ErrNotFound)
-	}
-	set, readErr := k.get(first)
-	if err := k.update(func(txn *badger.Txn) error { return txn.Delete(first) }); err != nil {
-		return nil, fmt.Errorf("take pre-parameters: %w", err)
-	}
-	if readErr != nil {
-		return nil, fmt.Errorf("take pre-parameters: %w", readErr)
-	}
-	return set, nil
 }
 
 // SaveSignature stores the finished signature of one input. The first one

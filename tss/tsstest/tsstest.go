@@ -69,14 +69,19 @@ func MixedPreParams(n int) (sets []*keygen.LocalPreParams, err error) {
 
 var mixed = sync.OnceValues(func() ([]*keygen.LocalPreParams, error) { return MixedPreParams(64) })
 
-// StorePreParams puts sets from to from+n, of 64 mixed ones, into a keystore.
+// StorePreParams puts sets from to from+n, of 64 mixed ones, into a keystore, in the form that
+// every release reads.
 func StorePreParams(k *keystore.Keystore, from, n int) error {
 	sets, err := mixed()
 	if err != nil {
 		return err
 	}
 	for _, set := range sets[from:][:n] {
-		if err := tss.StorePreParams(k, set); err != nil {
+		b, err := json.Marshal(set)
+		if err == nil {
+			err = k.AddLegacyPreParams(b)
+		}
+		if err != nil {
 			return err
 		}
 	}
