@@ -108,6 +108,7 @@ func newECDSASign(p *protocol, r Request, self int, share *ecdsakeygen.LocalPart
 	for i := range e.ids {
 		e.guard.paillier[i], e.guard.nTilde[i] = subset.PaillierPKs[i].N, subset.NTildej[i]
 	}
+	e.guard.paillierKey = share.PaillierSK
 	order := curveOrder(Secp256k1)
 	// A digest not below the order is the same message to ECDSA; the library
 	// refuses it.
@@ -255,7 +256,14 @@ func (e *engine) feed(from int, r *rule, payload []byte) ([]outgoing, error) {
 			return nil, err
 		}
 	}
-	return e.drain()
+	outs, err := e.drain()
+	if err == nil && r.onceVerified != nil && len(outs) > 0 {
+		err = r.onceVerified(e.guard)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return outs, nil
 }
 
 func (e *engine) update(s side, msg lib.ParsedMessage) error {

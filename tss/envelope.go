@@ -82,7 +82,7 @@ func openFrame(cluster [32]byte, from *PartyID, raw []byte) (*frame, error) {
 	}
 	switch {
 	case f.env.Type != r.name:
-		return nil, refused("E5", "%s in a frame of %s", f.env.Type, r.name)
+		return nil, refused("E5", "%.40q in a frame of %s", f.env.Type, r.name)
 	case len(f.env.Payload) > r.limit:
 		return nil, refused("E1", "payload of %d bytes, limit %d", len(f.env.Payload), r.limit)
 	case f.env.Role != uint8(r.role):

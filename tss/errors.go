@@ -19,6 +19,8 @@ var (
 	ErrRestored = fmt.Errorf("%w: it came out of a backup, whose node signs again after the next resharing", ErrNoKeyShare)
 	// ErrNoPreParams: the pool holds no pre-parameters for an ECDSA keygen.
 	ErrNoPreParams = errors.New("tss: no pre-parameters")
+	// ErrSetRefused: too many ECDSA sessions with these parties failed late; see FailureLog.
+	ErrSetRefused = errors.New("tss: too many sessions with this set of signers failed in a late round")
 	// ErrClosed: the signer was closed.
 	ErrClosed = errors.New("tss: signer is closed")
 )

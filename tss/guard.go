@@ -9,6 +9,7 @@ import (
 
 	"github.com/bnb-chain/tss-lib/v2/crypto"
 	"github.com/bnb-chain/tss-lib/v2/crypto/commitments"
+	"github.com/bnb-chain/tss-lib/v2/crypto/paillier"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/anypb"
 )
@@ -38,6 +39,10 @@ type rule struct {
 	limit     int    // bytes of payload
 	check     func(g *guard, from int, m proto.Message) error
 	plain     func(payload []byte) error // the same of a payload that is not the library's
+
+	// onceVerified runs after the library has accepted all messages of the round, and before
+	// its answer leaves. It may be nil.
+	onceVerified func(g *guard) error
 }
 
 const (
@@ -99,6 +104,9 @@ type guard struct {
 
 	parts *eddsaParts // Ed25519 signing
 
+	paillierKey *paillier.PrivateKey // ECDSA signing: our own; a judge has none
+	answers     [][]*big.Int         // ECDSA signing: each party's ciphertexts of round 2
+
 	// least that a value in a group of the receiver's choice may be: 2, and 1
 	// where a judge looks.
 	least *big.Int
@@ -120,6 +128,7 @@ func newGuard(c Curve, parties, self, m int) *guard {
 		paillier: make([]*big.Int, parties), nTilde: make([]*big.Int, parties),
 		commits: map[string][]*big.Int{}, least: two, opened: make([]string, parties),
 		dealt: make([]*crypto.ECPoint, parties), constant: make([]*crypto.ECPoint, parties),
+		answers: make([][]*big.Int, parties),
 	}
 }
 

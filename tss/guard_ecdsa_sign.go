@@ -4,12 +4,13 @@ import (
 	"math/big"
 
 	"github.com/bnb-chain/tss-lib/v2/crypto/mta"
+	"github.com/bnb-chain/tss-lib/v2/crypto/paillier"
 	"github.com/bnb-chain/tss-lib/v2/ecdsa/signing"
 )
 
 const ecdsaSignURL = "type.googleapis.com/binance.tsslib.ecdsa.signing."
 
-// ecdsaSignRules are the messages of GG18 signing and their checks, S1–S10.
+// ecdsaSignRules are the messages of GG18 signing and their checks, S1–S11.
 func ecdsaSignRules() []*rule {
 	return []*rule{
 		{name: "S1p", url: ecdsaSignURL + "SignRound1Message1", round: 1, check: check(checkSignR1P2P)},
@@ -17,7 +18,7 @@ func ecdsaSignRules() []*rule {
 			check: check(func(g *guard, from int, m *signing.SignRound1Message2) error {
 				return g.commitment("S5", "S1", from, m.GetCommitment())
 			})},
-		{name: "S2p", url: ecdsaSignURL + "SignRound2Message", round: 2, check: check(checkSignR2)},
+		{name: "S2p", url: ecdsaSignURL + "SignRound2Message", round: 2, check: check(checkSignR2), onceVerified: checkPlaintexts},
 		{name: "S3", url: ecdsaSignURL + "SignRound3Message", round: 3, broadcast: true,
 			check: check(func(g *guard, _ int, m *signing.SignRound3Message) error {
 				_, err := g.scalar("S6", "theta", m.GetTheta())
@@ -111,7 +112,7 @@ func (g *guard) proofBound(nTilde *big.Int) *big.Int {
 
 // checkSignR2 is S3 and S4: two ciphertexts under our key and two proofs
 // against our NTilde.
-func checkSignR2(g *guard, _ int, m *signing.SignRound2Message) error {
+func checkSignR2(g *guard, from int, m *signing.SignRound2Message) error {
 	n := g.paillier[g.self]
 	nn := new(big.Int).Mul(n, n)
 	cs, err := numbers("S3", "ciphertext", [][]byte{m.GetC1(), m.GetC2()}, one, below(nn))
@@ -134,7 +135,52 @@ func checkSignR2(g *guard, _ int, m *signing.SignRound2Message) error {
 	if err := g.proofBob(wc[:mta.ProofBobBytesParts], nn); err != nil {
 		return err
 	}
+	g.answers[from] = cs
 	return g.point("S4", "U", wc[10], wc[11])
+}
+
+// checkPlaintexts is S11: every answer of round 2 decrypts to less than q⁶. An honest one is
+// below q² + q⁵, but the proofs also admit a negative mask, which wraps around the modulus
+// depending on our nonce share.
+//
+// It must run only after the library has verified the proofs. Otherwise its verdict would
+// tell the sender about the plaintext of any ciphertext that it chooses. Nobody else can
+// decrypt, so the senders are suspected and not accused.
+func checkPlaintexts(g *guard) error {
+	bound := new(big.Int).Exp(g.order, big.NewInt(6), nil)
+	var senders []int
+	for from, ciphertexts := range g.answers {
+		inRange := true
+		for _, c := range ciphertexts {
+			plaintext := decrypt(g.paillierKey, c)
+			inRange = plaintext.Cmp(bound) < 0 && inRange
+			wipeInts(plaintext)
+		}
+		if !inRange {
+			senders = append(senders, from)
+		}
+	}
+	if len(senders) > 0 {
+		return &unclear{check: plaintextCheck, detail: "the plaintext of an answer is out of range", among: senders}
+	}
+	return nil
+}
+
+const plaintextCheck = "S11"
+
+// decrypt is Paillier decryption by the Chinese remainder theorem, which takes an eighth of
+// the library's time. c must be invertible modulo N.
+func decrypt(key *paillier.PrivateKey, c *big.Int) *big.Int {
+	// With the generator N+1, c^(p-1) = 1 - m·p·q (mod p²).
+	modulo := func(p, q *big.Int) *big.Int {
+		m := new(big.Int).Exp(c, below(p), new(big.Int).Mul(p, p))
+		m.Sub(one, m).Div(m, p)
+		return m.Mul(m, new(big.Int).ModInverse(q, p)).Mod(m, p)
+	}
+	m, mq := modulo(key.P, key.Q), modulo(key.Q, key.P)
+	defer wipeInts(mq)
+	m.Sub(m, mq).Mul(m, new(big.Int).ModInverse(key.Q, key.P)).Mod(m, key.P)
+	return m.Mul(m, key.Q).Add(m, mq)
 }
 
 func (g *guard) proofBob(parts [][]byte, nn *big.Int) error {

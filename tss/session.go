@@ -33,12 +33,14 @@ type session struct {
 	reply   []bool            // the party has not heard our Join: it wants it again
 	told    []bool            // a Join of ours is on its way to the party
 	slots   []map[byte]*frame // per party, by type: first message wins (E6)
-	echoes  []*frame          // per party
-	proofs  []*frame
-	spent   []int // bytes taken per party
-	started bool  // all joined
-	emitted int   // round of our last message
-	err     error // why it failed
+	echoes  []*frame          // per party, until it is answered
+	proofs  []*frame          // until they are judged
+	echoed  []bool            // per party: its one echo has come
+	shown   []int             // per party: how many proofs have come
+	spent   []int             // bytes taken per party
+	started bool              // all joined
+	emitted int               // round of our last message
+	err     error             // why it failed
 	wake    chan struct{}
 	failed  chan struct{}
 
@@ -52,6 +54,8 @@ type session struct {
 	disputes map[int]bool       // parties whose echo differs from ours
 	dispute  <-chan time.Time
 	outcome  any
+	begun    time.Time
+	rejected bool // a check that depends on our secrets failed
 }
 
 const (
@@ -63,6 +67,9 @@ const (
 	// disputeWait is what two parties get to show each other the broadcasts
 	// they saw differently.
 	disputeWait = time.Second
+	// maxProofs from one party: in answer to our one echo it shows at most the two broadcasts
+	// that each member makes in a round, and two more envelopes when it leaves.
+	maxProofs = 2*maxMembers + 2
 	// outboxLength: Joins, one frame per type and two of a dispute per party.
 	outboxLength = 64
 	// joinsWaiting: no Join is put behind so many frames. On the way to a party that cannot
@@ -77,6 +84,7 @@ func newSession(s *Signer, r Request, p *protocol, self int) *session {
 		s: s, r: r, parties: parties, roles: make([]role, n), protocol: p, self: self, index: map[PartyID]int{},
 		joined: make([]bool, n), reply: make([]bool, n), told: make([]bool, n),
 		slots: make([]map[byte]*frame, n), echoes: make([]*frame, n), spent: make([]int, n),
+		echoed: make([]bool, n), shown: make([]int, n), begun: time.Now(),
 		wake: make(chan struct{}, 1), failed: make(chan struct{}),
 		round: 1, feeding: -1, fed: make([]map[byte]bool, n), hashes: map[int][][32]byte{}, own: map[byte][]byte{},
 		disputes: map[int]bool{}, out: make([]*outbox, n),
@@ -125,13 +133,16 @@ func (x *session) accept(f *frame) error {
 			x.told[from] = false
 		}
 	case ruleEcho:
-		if x.echoes[from] == nil {
-			x.echoes[from] = f
+		if x.echoed[from] {
+			return refused("E7", "a second echo")
 		}
+		x.echoed[from], x.echoes[from] = true, f
 	case ruleProof:
-		if len(x.proofs) < maxParties*maxParties {
-			x.proofs = append(x.proofs, f)
+		if x.shown[from] == maxProofs {
+			return refused("E7", "more than %d proofs", maxProofs)
 		}
+		x.shown[from]++
+		x.proofs = append(x.proofs, f)
 	default:
 		if !x.protocol.has(f.rule) {
 			x.failLocked(x.proven(from, int(e.Round), "E5", f.rule.name+" in a session of "+x.protocol.name, f.raw))
@@ -259,7 +270,8 @@ func (x *session) othersIn(as role) []int {
 }
 
 // run carries the session from the join exchange to the library's result.
-func (x *session) run(ctx context.Context, j *job) (any, error) {
+func (x *session) run(ctx context.Context, j *job) (_ any, err error) {
+	defer caught(&err)
 	if x.protocol.first == nil {
 		if err := x.join(ctx); err != nil {
 			return nil, err
@@ -445,6 +457,7 @@ func (x *session) step(ctx context.Context, e machine) (progress bool, err error
 			x.feeding = from
 			outs, err := e.feed(from, f.rule, f.env.Payload)
 			if err != nil {
+				x.noteRejection(err)
 				return x.blameFor(from, f, err)
 			}
 			x.pending = append(x.pending, outs...)
@@ -612,6 +625,20 @@ func (x *session) compute(ctx context.Context, f func() error) error {
 	return f()
 }
 
+// release decides whether our messages of a round may leave, and notes that they do. Nothing
+// leaves a session that has failed, so emitted says exactly what the other parties can know.
+func (x *session) release(round int) error {
+	if (round == answerCheckedRound || round == revealRound) && x.s.refuses(x.r) {
+		return ErrSetRefused // reached while this session was running
+	}
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.err == nil {
+		x.emitted = max(x.emitted, round)
+	}
+	return x.err
+}
+
 // emit seals and sends what the engine made.
 func (x *session) emit(outs []outgoing, err error) error {
 	if err != nil {
@@ -624,9 +651,9 @@ func (x *session) emit(outs []outgoing, err error) error {
 			seen = h[:]
 		}
 		o.payload = x.s.tampered(o)
-		x.mu.Lock()
-		x.emitted = max(x.emitted, o.rule.round)
-		x.mu.Unlock()
+		if err := x.release(o.rule.round); err != nil {
+			return err
+		}
 		if o.to >= 0 {
 			x.send(o.to, x.seal(o.rule, o.to, o.rule.round, seen, o.payload))
 			continue

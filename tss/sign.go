@@ -19,7 +19,7 @@ const (
 
 // Sign joins the session and returns its signature, verified under the derived
 // key and stored in the keystore. Errors: ErrJoined, ErrBusy, ErrNoKeyShare,
-// ErrClosed, *Blame, the context's; anything else is a mistake in the request
+// ErrSetRefused, ErrClosed, *Blame, the context's; anything else is a mistake in the request
 // or the keystore failing.
 func (s *Signer) Sign(ctx context.Context, r Request) (Signature, error) {
 	if len(r.Each) > 1 {
@@ -46,6 +46,9 @@ func (s *Signer) SignEach(ctx context.Context, r Request) ([]Signature, error) {
 		if r.Key.Curve == Ed25519 || r.Kind == Frost {
 			r.Deadline = defaultEdDSADeadline
 		}
+	}
+	if s.refuses(r) {
+		return nil, fmt.Errorf("sign batch %d attempt %d input %d turn %d: %w", r.Batch, r.Attempt, r.Input, r.Turn, ErrSetRefused)
 	}
 	share, err := s.shareFor(r)
 	if err != nil {

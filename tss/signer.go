@@ -49,6 +49,8 @@ type Config struct {
 	// block.
 	OnJoin func(JoinSeen)
 	Log    *slog.Logger // nil: discard
+	// Failures keeps count of late failures of ECDSA signing sessions; nil: they have no consequence.
+	Failures FailureLog
 
 	JoinWait       time.Duration // 700 ms: all must have joined a signature
 	KeygenJoinWait time.Duration // 30 s: all n members, started by hand perhaps
@@ -297,7 +299,7 @@ func (s *Signer) liveLocked() []*session {
 
 // session runs one session: the joined line first, then the exchange. It wipes
 // the job.
-func (s *Signer) session(ctx context.Context, p *protocol, j *job) (v any, x *session, err error) {
+func (s *Signer) session(ctx context.Context, p *protocol, j *job) (any, *session, error) {
 	r := j.Request
 	j.Self = slices.Index(r.members(), s.self)
 	if err := s.reserve(r.Session); err != nil {
@@ -311,42 +313,44 @@ func (s *Signer) session(ctx context.Context, p *protocol, j *job) (v any, x *se
 		j.wipe()
 		return nil, nil, err
 	}
-	live := newSession(s, r, p, j.Self)
-	x = live // the named result is written again on return; goroutines use live
-	s.register(live)
-	ctx, cancel := context.WithCancel(ctx)
+	x := newSession(s, r, p, j.Self)
+	s.register(x)
 	type result struct {
 		v   any
 		err error
 	}
-	done := make(chan result, 1)
+	computed, ended := make(chan result, 1), make(chan result, 1)
+	running, stop := context.WithCancel(context.WithoutCancel(ctx))
 	s.wg.Go(func() {
-		defer cancel()
 		defer j.wipe()
-		v, err := live.run(ctx, j)
-		done <- result{v, err}
+		v, err := x.run(running, j)
+		x.reportLateFailure(err)
+		computed <- result{v, err}
 	})
-	defer func() {
-		x.spread(err)
-		s.release(r.Session, x)
-	}()
-	// Whoever fails the session need not wait for a computation under way; that
-	// goroutine ends by itself.
-	select {
-	case res := <-done:
-		return res.v, x, res.err
-	case <-x.failed:
-		cancel()
-		return nil, x, x.failure()
-	case <-ctx.Done():
+	s.wg.Go(func() {
+		// A session that has failed does not wait for a computation under way; that
+		// goroutine ends by itself.
+		var res result
 		select {
-		case res := <-done:
-			return res.v, x, res.err
-		default:
-			x.fail(ctx.Err())
-			return nil, x, ctx.Err()
+		case res = <-computed:
+		case <-x.failed:
+			res.err = x.failure()
 		}
+		stop()
+		x.spread(res.err)
+		s.release(r.Session, x)
+		ended <- res
+	})
+	select {
+	case res := <-ended:
+		return res.v, x, res.err
+	case <-ctx.Done():
 	}
+	if !x.cancel(ctx.Err()) {
+		return nil, x, ctx.Err() // the session runs to its end without the caller
+	}
+	res := <-ended
+	return res.v, x, res.err
 }
 
 // reserve claims a place among the live sessions.
