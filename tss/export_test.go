@@ -2,8 +2,10 @@ package tss
 
 import (
 	"crypto/ed25519"
+	"maps"
 	"math/big"
 	"os"
+	"slices"
 	"testing"
 
 	"google.golang.org/protobuf/proto"
@@ -87,4 +89,26 @@ func Long(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long, and shorter tests are concurrent in the same way")
 	}
+}
+
+// MessageNames lists every message type of every protocol.
+func MessageNames() []string { return slices.Sorted(maps.Keys(rulesByName)) }
+
+// SealAs signs any message for the session of r. It fills in role and recipient as the type needs them,
+// and for a message of a protocol also its round and the presence of an echo hash.
+func SealAs(key ed25519.PrivateKey, r Request, name string, to PartyID, round uint8, payload []byte) []byte {
+	kind := rulesByName[name]
+	env := envelope{
+		Session: r.Session, Epoch: r.Epoch, Batch: r.Batch, Attempt: r.Attempt, Input: r.Input, Turn: r.Turn,
+		Round: round, Role: uint8(kind.role), From: PartyID(key.Public().(ed25519.PublicKey)), Payload: payload,
+	}
+	if !kind.broadcast {
+		env.To = to[:]
+	}
+	if kind.code >= firstCode {
+		if env.Round = uint8(kind.round); kind.round > 1 {
+			env.Seen = make([]byte, 32)
+		}
+	}
+	return sealFrame(key, r.Cluster, kind, env)
 }
