@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# A release is the same wherever it is built, and its programs start.
+# A release is the same wherever it is built, and its programs start. CI cannot reach the
+# vulnerability database, and its result must not depend on the day.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 tmp=$(mktemp -d)
@@ -8,7 +9,7 @@ trap 'rm -rf "$tmp"' EXIT
 for at in here elsewhere/deeper; do
 	mkdir -p "$tmp/$at"
 	git clone -q . "$tmp/$at/coffer"
-	"$tmp/$at/coffer/.ci/release" "$tmp/$at/out"
+	"$tmp/$at/coffer/.ci/release" --no-vulncheck "$tmp/$at/out"
 done
 cmp "$tmp/here/out/SHA256SUMS" "$tmp/elsewhere/deeper/out/SHA256SUMS"
 for archive in "$tmp"/here/out/*.tar.gz; do tar -xzf "$archive" -C "$tmp"; done
