@@ -34,6 +34,7 @@ func exported() map[string][]string {
 	newMetrics(r)
 	watchConsensus(r, func() consensus.Status { return consensus.Status{} })
 	watchChildren(r, func() tss.Stats { return tss.Stats{} })
+	new(lateFailures).watch(r)
 	v := newVerifier(1, r)
 	defer v.close()
 	for _, c := range append(r.all, collector{}) {

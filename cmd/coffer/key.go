@@ -53,7 +53,7 @@ honest holder. Up to a second for each share. Exit code 1: something is wrong.`,
 		}
 		return nil
 	})
-	cmd.AddCommand(list, audit)
+	cmd.AddCommand(list, audit, newKeyFailuresCmd())
 	return cmd
 }
 

@@ -114,6 +114,9 @@ groups:
       - alert: SessionCulprit
         expr: sum by (peer) (increase(coffer_session_culprits_total[1h])) >= 3 or increase(coffer_member_proofs_total[1h]) > 0
         labels: {severity: ticket}
+      - alert: LateSigningFailures
+        expr: coffer_signer_sets > 0 or coffer_abandoned_sessions > 64
+        labels: {severity: page}
       - alert: TallyOld
         expr: coffer_tally_age_seconds > 600
         labels: {severity: ticket}
