@@ -79,9 +79,10 @@ func (k *Keystore) PreParams() (int, error) {
 func (k *Keystore) TakePreParams() ([]byte, error) {
 	k.poolMu.Lock()
 	defer k.poolMu.Unlock()
-	set, err := k.takePreParamsFile()
+	// A set of an older release goes first, so that no later share depends on one.
+	set, err := k.takePreParamsRecord()
 	if errors.Is(err, ErrNotFound) {
-		set, err = k.takePreParamsRecord()
+		set, err = k.takePreParamsFile()
 	}
 	if err != nil {
 		return nil, fmt.Errorf("take pre-parameters: %w", err)
@@ -95,7 +96,7 @@ func (k *Keystore) takePreParamsFile() ([]byte, error) {
 		return nil, err
 	}
 	if len(sets) == 0 {
-		return nil, ErrNotFound
+		return nil, fmt.Errorf("pool is empty: %w", ErrNotFound)
 	}
 	// The rename takes the set out of the pool in one step. After a crash, Open shreds the file.
 	path := k.preParamsPath(sets[0])
@@ -128,7 +129,7 @@ func (k *Keystore) takePreParamsRecord() ([]byte, error) {
 		return nil, err
 	}
 	if first == nil {
-		return nil, fmt.Errorf("pool is empty: %w", ErrNotFound)
+		return nil, ErrNotFound
 	}
 	set, readErr := k.get(first)
 	if err := k.update(func(txn *badger.Txn) error { return txn.Delete(first) }); err != nil {

@@ -113,7 +113,7 @@ func TestPreParamsOfOlderReleases(t *testing.T) {
 	if n, err := k.PreParams(); n != 2 || records != 1 || err != nil {
 		t.Errorf("%d sets, %d of them records: %v", n, records, err)
 	}
-	for _, want := range []string{"new", "old", ""} {
+	for _, want := range []string{"old", "new", ""} {
 		if set, err := k.TakePreParams(); string(set) != want || (want == "") != errors.Is(err, ErrNotFound) {
 			t.Errorf("took %q, want %q: %v", set, want, err)
 		}
