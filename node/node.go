@@ -151,8 +151,13 @@ func Open(cfg Config, g ledger.Genesis, passphrase []byte, log *slog.Logger) (_ 
 	n.sessions = newSessions(&n.member)
 	n.sigs = newSignatures(&n.member, signatureStore(n.liar, n.keys), signaturePeers(n.liar, n.peers))
 	n.broadcaster = newBroadcaster(&n.member, n.sigs)
+	failures, err := newLateFailures(&n.member, cfg.Dir)
+	if err != nil {
+		return nil, err
+	}
+	failures.watch(n.reg)
 	n.tss, err = tss.New(tss.Config{
-		Identity: n.key, Cluster: n.app.state.Cluster, Keystore: n.keys, Log: n.log,
+		Identity: n.key, Cluster: n.app.state.Cluster, Keystore: n.keys, Log: n.log, Failures: failures,
 		Transport: sessionTransport(n.liar, n.peers), OnJoin: n.sessions.onJoin, JoinWait: time.Duration(cfg.JoinWait.or(defaultJoinWait)), SilenceMin: time.Duration(cfg.Silence.or(defaultSilence)),
 		// In a second try every member has to make its pre-parameters first, some in
 		// 10 s and others in a minute where many share the cores.
@@ -164,7 +169,7 @@ func Open(cfg Config, g ledger.Genesis, passphrase []byte, log *slog.Logger) (_ 
 	watchChildren(n.reg, n.tss.Stats)
 	n.accuser = newAccuser(&n.member, n.tss, n.peers)
 	n.keeper = newKeeper(&n.member, keeperNeeds{keys: n.keys, sessions: n.sessions, tss: n.tss, accuser: n.accuser, backups: n.backups, restored: n.restored})
-	n.signer = newSigner(&n.member, signerNeeds{sigs: n.sigs, sessions: n.sessions, tss: n.tss, peers: n.peers, observer: n.observer, approver: n.approver, accuser: n.accuser})
+	n.signer = newSigner(&n.member, signerNeeds{sigs: n.sigs, sessions: n.sessions, tss: n.tss, peers: n.peers, observer: n.observer, approver: n.approver, accuser: n.accuser, failures: failures})
 	n.hearSessions()
 
 	if err := os.MkdirAll(filepath.Join(cfg.Dir, "raft"), 0o700); err != nil {

@@ -45,6 +45,7 @@ type signerNeeds struct {
 	observer observing
 	approver approving
 	accuser  accusing
+	failures *lateFailures
 }
 
 // observing is what a signer asks of who follows the chains.
@@ -348,6 +349,10 @@ func (w *signer) runTurns(ctx context.Context, j plan.Job, t task, log *slog.Log
 			return ctx.Err()
 		}
 		w.assess(j, ts)
+		standing := w.failures.standings(j, t)
+		for i := range ts.sets {
+			ts.sets[i].standing = standing(ts.sets[i].members)
+		}
 		for _, c := range calls.take() {
 			if !ts.answers(c) {
 				continue

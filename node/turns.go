@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/failedsets"
 	"github.com/coffer-network/coffer/tss"
 )
 
@@ -13,6 +14,9 @@ import (
 const (
 	// costFailure is one failed session. Its culprits share it, so it is divisible by 1 to 10.
 	costFailure = 2520
+	// costAvoided puts a committee with late ECDSA failures behind the others until they fail too.
+	// It is finite, because they may all hold a member that is connected and never signs.
+	costAvoided = 3 * costFailure
 	// costConvicted outweighs all failures of an attempt, and costUnavailable ten convictions:
 	// a convicted member may still sign, while one that is down or refuses cannot.
 	costConvicted   = 1 << 32
@@ -65,6 +69,7 @@ type turns struct {
 type signerSet struct {
 	members  []ledger.MemberID
 	failures int64
+	standing failedsets.Standing // by late ECDSA failures, also of earlier tasks
 }
 
 func newTurns(self ledger.MemberID, a ledger.Attempt) *turns {
@@ -99,11 +104,16 @@ func (t *turns) against(m ledger.MemberID) int64 {
 
 // eligible reports whether this member would sign with a committee at all, in a turn of its own
 // or when it is called.
-func (t *turns) eligible(s *signerSet) bool { return hasMember(s.members, t.self) }
+func (t *turns) eligible(s *signerSet) bool {
+	return hasMember(s.members, t.self) && s.standing != failedsets.Refused
+}
 
 // cost ranks the committees for the next turn that this member starts.
 func (t *turns) cost(s *signerSet) int64 {
 	cost := s.failures * costFailure
+	if s.standing == failedsets.Avoided {
+		cost += costAvoided
+	}
 	for _, m := range s.members {
 		cost += t.against(m)
 		if t.failed%exploreEvery == exploreEvery-1 {
