@@ -100,6 +100,8 @@ func nodeConfig(dir string, peer, api, operator int, btc BitcoinRPC, ethURL, pri
 			{Name: ledger.Bitcoin, URL: btc.URL, User: btc.User, Password: btc.Password},
 			{Name: ledger.Ethereum, URL: ethURL},
 		},
+		// A call with X-Forwarded-For has the limits of that address, as coffer bench limits needs.
+		Proxies:  []string{loopback},
 		FeeEvery: node.Duration(feeEvery),
 		// All nodes share the cores of one machine and compute signatures on
 		// them: what is slow is not dead.

@@ -15,7 +15,7 @@ func newBenchCmd() *cobra.Command {
 		Args:    args(cobra.NoArgs),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(newBenchSignCmd(), newBenchRequestsCmd())
+	cmd.AddCommand(newBenchSignCmd(), newBenchRequestsCmd(), newBenchLimitsCmd())
 	return cmd
 }
 

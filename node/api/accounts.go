@@ -11,6 +11,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/internal/admission"
 	"github.com/danielgtaylor/huma/v2"
 )
 
@@ -74,7 +75,9 @@ func (s *server) proof(ctx context.Context, v view, in *accountInput) (*client.P
 		if ok || ctx.Err() != nil {
 			break
 		}
+		resume := admission.Idle(ctx)
 		time.Sleep(100 * time.Millisecond)
+		resume()
 		c, _, ok = s.b.Certificate(v.RootHeight)
 	}
 	if !ok {
@@ -151,15 +154,18 @@ func indebted(a ledger.Account) bool {
 
 // inflows walks all counted ones: they are pruned by finalised height, and an
 // index of them by account would be in every snapshot for this one question.
-func (s *server) inflows(_ context.Context, v view, in *pageInput) (*client.Inflows, error) {
+func (s *server) inflows(ctx context.Context, v view, in *pageInput) (*client.Inflows, error) {
 	if _, err := s.find(v, in.ID); err != nil {
 		return nil, err
 	}
 	var list []ledger.Inflow
-	for _, f := range v.Inflows.All() {
+	err := scan(ctx, v.Inflows.All(), func(f ledger.Inflow) {
 		if f.Account == in.ID {
 			list = append(list, f)
 		}
+	})
+	if err != nil {
+		return nil, err
 	}
 	slices.SortFunc(list, func(a, b ledger.Inflow) int {
 		return cmp.Or(cmp.Compare(b.Millis, a.Millis), cmp.Compare(a.ID, b.ID))
@@ -181,15 +187,18 @@ func (s *server) inflows(_ context.Context, v view, in *pageInput) (*client.Infl
 	return out, nil
 }
 
-func (s *server) accountOutflows(_ context.Context, v view, in *pageInput) (*client.Outflows, error) {
+func (s *server) accountOutflows(ctx context.Context, v view, in *pageInput) (*client.Outflows, error) {
 	if _, err := s.find(v, in.ID); err != nil {
 		return nil, err
 	}
 	var list []ledger.Outflow
-	for _, o := range v.Outflows.All() {
+	err := scan(ctx, v.Outflows.All(), func(o ledger.Outflow) {
 		if o.Account == in.ID {
 			list = append(list, o)
 		}
+	})
+	if err != nil {
+		return nil, err
 	}
 	slices.Reverse(list)
 	page, next, err := cut(s, list, in, numberForm, func(o ledger.Outflow) string { return strconv.FormatUint(o.ID, 10) })

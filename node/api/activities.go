@@ -31,12 +31,15 @@ const maxScanned = 4096
 // activities joins what the ledger keeps with what this node remembers: the
 // ledger knows how far each came, the memory has what left no trace in it. An
 // operation is listed where it began, so that it never moves between pages.
-func (s *server) activities(_ context.Context, v view, in *pageInput) (*client.Activities, error) {
+func (s *server) activities(ctx context.Context, v view, in *pageInput) (*client.Activities, error) {
 	a, err := s.find(v, in.ID)
 	if err != nil {
 		return nil, err
 	}
-	list := v.keptActivities(a, s.b.Sightings(a.ID))
+	list, err := v.keptActivities(ctx, a, s.b.Sightings(a.ID))
+	if err != nil {
+		return nil, err
+	}
 	told, since, err := s.toldActivities(v, a.ID)
 	if err != nil && !errors.Is(err, history.ErrUnavailable) {
 		return nil, err
@@ -59,21 +62,24 @@ func (s *server) activities(_ context.Context, v view, in *pageInput) (*client.A
 }
 
 // keptActivities are those that the ledger itself knows of.
-func (v view) keptActivities(a ledger.Account, seen []Sighting) (out []client.Activity) {
-	for _, f := range v.Inflows.All() {
+func (v view) keptActivities(ctx context.Context, a ledger.Account, seen []Sighting) (out []client.Activity, err error) {
+	err = scan(ctx, v.Inflows.All(), func(f ledger.Inflow) {
 		if f.Account == a.ID {
 			out = append(out, v.inflowActivity(f, seen))
 		}
+	})
+	if err != nil {
+		return nil, err
 	}
-	for _, o := range v.Outflows.All() {
+	err = scan(ctx, v.Outflows.All(), func(o ledger.Outflow) {
 		if o.Account == a.ID {
 			out = append(out, v.outflowActivity(o))
 		}
-	}
+	})
 	if l := v.loan(a, seen...); l != nil {
 		out = append(out, v.loanActivity(a, l))
 	}
-	return out
+	return out, err
 }
 
 // named fills in the asset.

@@ -17,21 +17,18 @@ import (
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/history"
+	"github.com/coffer-network/coffer/node/internal/admission"
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 )
 
-// Bounds of streams. A page needs one stream for all its topics, so a few per
-// address are tabs, not one page.
+// Bounds of one stream.
 const (
-	maxTopics        = 64
-	maxStreams       = 512 // half of maxConns: ordinary calls keep the other half
-	maxAddressStream = 16
-	maxBehind        = 256 // frames that a reader may be late
-	beatEvery        = 5 * time.Second
-	localEvery       = 500 * time.Millisecond // 2 a second and topic
-	frameWait        = 10 * time.Second       // for one frame to leave
-	pageOfRecords    = 512
+	maxTopics     = 64
+	maxBehind     = 256 // frames that a reader may be late
+	beatEvery     = 5 * time.Second
+	localEvery    = 500 * time.Millisecond // 2 a second and topic
+	pageOfRecords = 512
 )
 
 func (s *server) events(api huma.API) {
@@ -118,12 +115,6 @@ func (s *server) open(topics func(*eventsInput) []string, in *eventsInput) (*hum
 	begun := in.After != 0 || in.LastEventID != ""
 	return &huma.StreamResponse{Body: func(ctx huma.Context) {
 		r, w := humago.Unwrap(ctx)
-		leave, problem := s.enter(s.proxies.callerOf(r))
-		if problem != nil {
-			s.write(w, problem)
-			return
-		}
-		defer leave()
 		last, _ := s.history.Now()
 		if !begun {
 			after = last
@@ -258,7 +249,6 @@ func (f *follower) run(ctx context.Context) {
 	h.Set("Cache-Control", "no-store")
 	h.Set("X-Accel-Buffering", "no") // a proxy that collects would hold beats back
 	f.w.WriteHeader(http.StatusOK)
-	f.rc.SetReadDeadline(time.Time{}) // the server's would end the stream; not every writer has one
 	for id := range f.topics.requests {
 		if r, ok := f.s.history.Request(id); ok {
 			f.topics.frame(r) // whose outflow it follows
@@ -273,13 +263,14 @@ func (f *follower) run(ctx context.Context) {
 	for {
 		last, more := f.s.history.Now()
 		if f.after < last {
-			if f.catchUp(last) != nil {
+			if f.catchUp(ctx, last, beat.C) != nil {
 				return
 			}
 			continue
 		}
 		f.live = true
-		var err error
+		due := func() error { return nil }
+		resume := admission.Idle(ctx)
 		select {
 		case <-ctx.Done():
 			return
@@ -287,21 +278,39 @@ func (f *follower) run(ctx context.Context) {
 			return
 		case <-more:
 		case <-beat.C:
-			err = f.beat()
+			due = f.beat
 		case <-local.C:
-			err = errors.Join(f.local(), f.warn())
+			due = func() error { return errors.Join(f.local(), f.warn()) }
 		}
-		if err != nil {
+		if resume(); due() != nil {
 			return
 		}
 	}
 }
 
+// betweenPages keeps a long catch-up alive with beats, and ends it when the reader or the node has gone.
+func (f *follower) betweenPages(ctx context.Context, beat <-chan time.Time) error {
+	if err := admission.Yield(ctx); err != nil {
+		return err
+	}
+	select {
+	case <-f.s.closing:
+		return http.ErrServerClosed
+	case <-beat:
+		return f.beat()
+	default:
+		return nil
+	}
+}
+
 // catchUp sends what is known through last, or a reset where that cannot be.
-func (f *follower) catchUp(last uint64) error {
+func (f *follower) catchUp(ctx context.Context, last uint64, beat <-chan time.Time) error {
 	var late []*client.LedgerFrame
 	read := f.after
 	for read < last {
+		if err := f.betweenPages(ctx, beat); err != nil {
+			return err
+		}
 		rs, through, err := f.s.history.After(read, pageOfRecords)
 		switch {
 		case errors.Is(err, history.ErrForgotten), errors.Is(err, history.ErrUnavailable):
@@ -402,14 +411,12 @@ func (f *follower) local() error {
 	return nil
 }
 
-// send writes one frame, whose id is a line or nothing. The server's write timeout does
-// not apply to streams: each frame has its own.
+// send writes one frame, whose id is a line or nothing.
 func (f *follower) send(kind, id string, data any) error {
 	body, err := json.Marshal(data)
 	if err != nil {
 		return err
 	}
-	f.rc.SetWriteDeadline(time.Now().Add(frameWait)) // a writer without one has no slow line either
 	if _, err := fmt.Fprintf(f.w, "%sevent: %s\ndata: %s\n\n", id, kind, body); err != nil {
 		return err
 	}

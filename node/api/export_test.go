@@ -2,6 +2,7 @@ package api
 
 import (
 	"maps"
+	"net/http"
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger"
@@ -15,3 +16,17 @@ func StatusOf(code string) int { return statusOf(ledger.Code(code)) }
 
 // Advice is what an answer says beside a code.
 func Advice(code ledger.Code) string { return advice[code] }
+
+// RouteClasses are the patterns that a handler of New serves, each with the name of its class of limit, or "".
+func RouteClasses(h http.Handler) map[string]string {
+	out := map[string]string{}
+	for pattern, class := range h.(public).routes.classes {
+		if out[pattern] = ""; class != nil {
+			out[pattern] = class.Name
+		}
+	}
+	return out
+}
+
+// DeclaredRoutes are the patterns for which a class is declared.
+func DeclaredRoutes() []string { return slices.Sorted(maps.Keys(routeClasses)) }

@@ -1,10 +1,14 @@
 package api
 
 import (
+	"context"
+	"errors"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/history"
@@ -27,7 +31,7 @@ func TestAReaderTooSlowIsReset(t *testing.T) {
 		}
 		rec := httptest.NewRecorder()
 		f := &follower{s: &server{history: store}, topics: topics, w: rec, rc: http.NewResponseController(rec), live: c.live}
-		if err := f.catchUp(uint64(c.behind)); err != nil {
+		if err := f.catchUp(t.Context(), uint64(c.behind), nil); err != nil {
 			t.Fatal(err)
 		}
 		body := rec.Body.String()
@@ -40,5 +44,56 @@ func TestAReaderTooSlowIsReset(t *testing.T) {
 		if f.after != uint64(c.behind) {
 			t.Errorf("goes on after %d", f.after)
 		}
+	}
+}
+
+// idleNode has an empty ledger.
+type idleNode struct{ Backend }
+
+func (idleNode) View() *ledger.State { return &ledger.State{} }
+func (idleNode) Status() NodeStatus  { return NodeStatus{} }
+
+// leavesAtFlush is a reader who hangs up after the first frame.
+type leavesAtFlush struct {
+	*httptest.ResponseRecorder
+	leave func()
+}
+
+func (w leavesAtFlush) Flush() { w.leave() }
+
+// A stream on a silent topic has no frames to write while it reads the history.
+func TestASilentCatchUpBeatsAndEndsWithItsReader(t *testing.T) {
+	const last = 4 * pageOfRecords
+	store := history.Open(history.Config{})
+	for h := range uint64(last) {
+		store.Applied(history.Record{Height: h + 1, Entries: []history.Entry{{Event: ledger.Event{Name: "price", Asset: "btc"}}}})
+	}
+	topics, err := parseTopics([]string{"outflow:1"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, leave := context.WithCancel(t.Context())
+	defer leave()
+	w, beat := leavesAtFlush{httptest.NewRecorder(), leave}, make(chan time.Time, 1)
+	beat <- time.Time{}
+	f := &follower{s: &server{b: idleNode{}, history: store}, topics: topics, w: w, rc: http.NewResponseController(w)}
+	if err := f.catchUp(ctx, last, beat); !errors.Is(err, context.Canceled) || f.after > pageOfRecords {
+		t.Errorf("read through %d and returned %v, want one page and the context's error", f.after, err)
+	}
+	if !strings.Contains(w.Body.String(), "event: beat") {
+		t.Errorf("no beat was sent: %q", w.Body)
+	}
+}
+
+func TestAScanEndsWithItsCaller(t *testing.T) {
+	ctx, leave := context.WithCancel(t.Context())
+	defer leave()
+	visited := 0
+	err := scan(ctx, slices.All(make([]int, 10*yieldEvery)), func(int) {
+		visited++
+		leave()
+	})
+	if !errors.Is(err, context.Canceled) || visited > yieldEvery {
+		t.Errorf("visited %d rows and returned %v", visited, err)
 	}
 }

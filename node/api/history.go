@@ -14,6 +14,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/history"
+	"github.com/coffer-network/coffer/node/internal/admission"
 	"github.com/danielgtaylor/huma/v2"
 )
 
@@ -33,7 +34,7 @@ func (s *server) histories(api huma.API) {
 		}}},
 	}
 	huma.Register(api, op, func(ctx context.Context, in *historyInput) (*historyReply, error) {
-		csv := strings.HasPrefix(strings.TrimSpace(in.Accept), "text/csv")
+		csv := wantsCSV(in.Accept)
 		v, h, err := s.accountHistory(ctx, in)
 		if err != nil {
 			return nil, s.answer(err)
@@ -116,10 +117,12 @@ func (s *server) awaitHistory(ctx context.Context, height uint64) {
 	ctx, cancel := context.WithTimeout(ctx, historyLag)
 	defer cancel()
 	for last, more := s.history.Now(); last < height && ctx.Err() == nil; last, more = s.history.Now() {
+		resume := admission.Idle(ctx)
 		select {
 		case <-more:
 		case <-ctx.Done():
 		}
+		resume()
 	}
 }
 

@@ -4,18 +4,15 @@ import (
 	"context"
 	"encoding/csv"
 	"net/http"
-	"time"
+	"strings"
 
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/danielgtaylor/huma/v2"
-	"github.com/danielgtaylor/huma/v2/adapters/humago"
 )
 
-const (
-	csvType = "text/csv; charset=utf-8"
-	// exportWait is for maxPage rows of an export to leave.
-	exportWait = 30 * time.Second
-)
+const csvType = "text/csv; charset=utf-8"
+
+func wantsCSV(accept string) bool { return strings.HasPrefix(strings.TrimSpace(accept), "text/csv") }
 
 type statementInput struct {
 	ReadInput
@@ -60,15 +57,10 @@ func historyLines(x client.HistoryRow) [][]string { return [][]string{x.Columns(
 // export streams rows as CSV, all of them if limit is 0. A long history takes no more memory
 // than a short one, and the export ends when the caller leaves.
 func (s *server) export(ctx huma.Context, v view, in *historyInput, limit int, columns []string, lines func(client.HistoryRow) [][]string) {
-	_, raw := humago.Unwrap(ctx)
-	conn := http.NewResponseController(raw)
 	ctx.SetStatus(http.StatusOK)
 	w := csv.NewWriter(ctx.BodyWriter())
 	gone, n := w.Write(columns), 0
 	err := s.historyRows(ctx.Context(), v, in, func(x client.HistoryRow, _ string) bool {
-		if n%maxPage == 0 {
-			_ = conn.SetWriteDeadline(time.Now().Add(exportWait)) // the server's is for short answers; not every writer has one
-		}
 		for _, line := range lines(x) {
 			gone = w.Write(line) // After one failure, every write fails.
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/internal/admission"
 )
 
 // Rates, of the kind "first a burst, then so many a second" (spec: consensus
@@ -22,6 +23,8 @@ const (
 	accountPerSecond, accountBurst = 1, 20   // a person signs slower; a bot gets 3,600 an hour
 	probesPerSecond, probesBurst   = 10, 100 // of their own: a busy node is not to be restarted for it
 	asksPerSecond, asksBurst       = 5, 50   // of the node's chain endpoint, by all callers together: some are paid by the call
+	// One address gets a fifth of the calls to the endpoint.
+	callerAsksPerSecond, callerAsksBurst = 1, 20
 	// Opening an account or a simple loan is free, and adds up to ten addresses that are
 	// watched for ever. At this rate one address opens 4,420 in the three days that an
 	// empty loan is kept, far from the 100,000 that fill the ledger's table.
@@ -35,8 +38,9 @@ const (
 type buckets struct {
 	perSecond, burst float64
 
-	mu sync.Mutex
-	by map[string]bucket
+	mu    sync.Mutex
+	by    map[string]bucket
+	swept time.Time // when full buckets were last forgotten
 }
 
 type bucket struct {
@@ -54,11 +58,7 @@ func (b *buckets) take(key string, now time.Time) (after time.Duration, ok bool)
 	defer b.mu.Unlock()
 	x, known := b.by[key]
 	if !known && len(b.by) >= maxBuckets {
-		for k, x := range b.by {
-			if b.filled(x, now) >= b.burst {
-				delete(b.by, k)
-			}
-		}
+		b.sweep(now)
 		if len(b.by) >= maxBuckets {
 			key = "" // the strangers' own
 			x, known = b.by[key]
@@ -77,6 +77,20 @@ func (b *buckets) take(key string, now time.Time) (after time.Duration, ok bool)
 	return 0, true
 }
 
+// sweep forgets the buckets that are full. It runs once a second at most, or every call from
+// a new address would walk the whole table.
+func (b *buckets) sweep(now time.Time) {
+	if now.Sub(b.swept) < time.Second {
+		return
+	}
+	b.swept = now
+	for k, x := range b.by {
+		if b.filled(x, now) >= b.burst {
+			delete(b.by, k)
+		}
+	}
+}
+
 // left is how many more calls key has at once, and in how many seconds it has all again.
 func (b *buckets) left(key string, now time.Time) (calls, seconds int) {
 	b.mu.Lock()
@@ -93,16 +107,13 @@ func (b *buckets) filled(x bucket, now time.Time) float64 {
 	return min(b.burst, x.tokens+b.perSecond*max(0, now.Sub(x.at).Seconds()))
 }
 
-// callerKey is where limited leaves the address of a caller that has limits.
-type callerKey struct{}
-
-func hasLimits(ctx context.Context) bool { return ctx.Value(callerKey{}) != nil }
+func hasLimits(ctx context.Context) bool { return admission.Caller(ctx) != "" }
 
 // limitOpens counts a request that opens an account or a loan against its caller, and
 // returns the problem if the caller has opened too many.
 func (s *server) limitOpens(ctx context.Context, action string) *client.Problem {
-	who, limited := ctx.Value(callerKey{}).(string)
-	if !limited || action != address.ActionOpenAccount && action != address.ActionOpenLoan {
+	who := admission.Caller(ctx)
+	if who == "" || action != address.ActionOpenAccount && action != address.ActionOpenLoan {
 		return nil
 	}
 	if after, ok := s.opens.take(who, time.Now()); !ok {
@@ -114,12 +125,11 @@ func (s *server) limitOpens(ctx context.Context, action string) *client.Problem 
 // limited sheds what one address asks too much of.
 func (s *server) limited(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		who := s.proxies.callerOf(r)
+		who := admission.Caller(r.Context())
 		if who == "" {
 			next.ServeHTTP(w, r)
 			return
 		}
-		r = r.WithContext(context.WithValue(r.Context(), callerKey{}, who))
 		kinds := []*buckets{s.calls}
 		limit := fmt.Sprintf("%d calls a second of one address", callsPerSecond)
 		if r.Method == http.MethodPost {
@@ -174,24 +184,10 @@ func (s *server) shed(limit string, after time.Duration) *client.Problem {
 	return p
 }
 
-// enter counts a stream in, or says which limit it hits.
-func (s *server) enter(who string) (leave func(), p *client.Problem) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	switch {
-	case s.streaming >= maxStreams:
-		return nil, s.shed(fmt.Sprintf("%d streams of this node", maxStreams), 10*time.Second)
-	case who != "" && s.streams[who] >= maxAddressStream:
-		return nil, s.tooMany(fmt.Sprintf("%d streams of one address", maxAddressStream), 10*time.Second)
+// refused is OVERLOADED for a limit on the calls under way.
+func (s *server) refused(r *admission.Refusal) *client.Problem {
+	if r.Own {
+		return s.tooMany(r.Limit, r.After)
 	}
-	s.streaming++
-	s.streams[who]++
-	return func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.streaming--
-		if s.streams[who]--; s.streams[who] == 0 {
-			delete(s.streams, who)
-		}
-	}, nil
+	return s.shed(r.Limit, r.After)
 }

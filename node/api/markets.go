@@ -69,7 +69,7 @@ func (s *server) quoteFor(ctx context.Context, v view, asset, to string, gross f
 	m, _ := v.Market(asset)
 	if ask, ok := v.PayoutCall(asset, to, gross); ok && !m.Pool.Cash.Less(gross.Max(fixed.New(1))) {
 		switch need, err := s.b.EstimateGas(ctx, ask); {
-		case err != nil: // the usual one then
+		case err != nil: // The endpoint failed or its limit is reached, so the usual fee is quoted.
 		case need == 0:
 			return fee, suggested, ledger.DestinationRefused
 		default:

@@ -16,6 +16,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/internal/admission"
 	"github.com/danielgtaylor/huma/v2"
 )
 
@@ -104,9 +105,7 @@ func (s *server) postRequest(ctx context.Context, in *postInput) (*postReply, er
 	if err != nil {
 		return nil, s.answer(err)
 	}
-	select {
-	case <-f.done:
-	case <-ctx.Done():
+	if !f.wait(ctx) {
 		return s.pending(r), nil
 	}
 	if f.err != nil {
@@ -148,6 +147,17 @@ type flight struct {
 	done    chan struct{}
 	outcome Outcome
 	err     error
+}
+
+// wait reports whether the flight ended before ctx did.
+func (f *flight) wait(ctx context.Context) bool {
+	defer admission.Idle(ctx)()
+	select {
+	case <-f.done:
+		return true
+	case <-ctx.Done():
+		return false
+	}
 }
 
 func (s *server) fly(ctx context.Context, id ledger.Hash, in ledger.Intent) (*flight, error) {
@@ -340,7 +350,10 @@ func (s *server) getRequest(ctx context.Context, in *getInput) (*reply[client.Re
 			r.AsOf = v.Height
 			return &reply[client.Request]{r}, nil
 		}
-		if err := s.b.WaitHeight(ctx, v.Height+1); err != nil {
+		if err := s.longPoll(ctx, v.Height+1); err != nil {
+			if refusal, ok := errors.AsType[*admission.Refusal](err); ok {
+				return nil, s.withID(s.refused(refusal), id)
+			}
 			if !known {
 				return nil, s.withID(s.problem(unknownRequest, ""), id)
 			}

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
@@ -213,11 +212,6 @@ func (s *server) findEther(ctx context.Context, v view, q string) (f client.Find
 	if raw, err := typed.Hex(txid, len(ledger.Hash{})); err != nil || txid != "0x"+hex.EncodeToString(raw) {
 		return f, false
 	}
-	if _, ok := s.asked.take("", time.Now()); !ok {
-		return f, false
-	}
-	ctx, cancel := context.WithTimeout(ctx, postWait)
-	defer cancel()
 	to, height, err := s.b.PaidTo(ctx, txid)
 	if err != nil {
 		s.log.Debug("api: a transaction was not looked up", "txid", txid, "err", err)

@@ -22,6 +22,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/history"
+	"github.com/coffer-network/coffer/node/internal/admission"
 	"github.com/coffer-network/coffer/node/loopback"
 	"github.com/coffer-network/coffer/sdk"
 	"github.com/danielgtaylor/huma/v2"
@@ -60,22 +61,19 @@ type server struct {
 	history *history.Store
 	posted  *posted
 
-	calls, posts, opens, byAccount, probed, asked *buckets
+	calls, posts, opens, byAccount, probed *buckets
 
-	proxies Proxies
 	closing <-chan struct{} // ends streams; nil: never
 
-	reading chan struct{} // whoever reads the books
-
-	mu        sync.Mutex
-	flights   map[ledger.Hash]*flight
-	streaming int
-	streams   map[string]int // by address
+	mu      sync.Mutex
+	flights map[ledger.Hash]*flight
 }
 
 // New is the public API of a node: anyone may call it, from any page.
 func New(b Backend, cfg Config) http.Handler {
-	s, mux, api := build(b, cfg, "Coffer")
+	s := newServer(b, cfg)
+	gate := admission.NewGate(admission.Proxies(cfg.Proxies), func(w http.ResponseWriter, r *admission.Refusal) { s.write(w, s.refused(r)) })
+	mux, api := s.newAPI(cfg, "Coffer", gate)
 	s.requests(api)
 	s.accounts(api)
 	s.whys(api)
@@ -96,9 +94,9 @@ func New(b Backend, cfg Config) http.Handler {
 		io.WriteString(w, sdk.LLMs) // the caller has gone if this fails
 	})
 	for pattern, page := range cfg.Web {
-		mux.Handle(pattern, page)
+		mux.handle(pattern, classRead, page)
 	}
-	return public{s.outer(cors(s.limited(s.spelled(mux)))), cfg.Proxies}
+	return public{s.outer(cors(gate.Handler(preflight(s.limited(s.spelled(mux)))))), cfg.Proxies, mux}
 }
 
 // Operator configures the operators' listener.
@@ -119,19 +117,25 @@ func NewOperator(b Backend, cfg Config, op Operator) http.Handler {
 	api.OpenAPI().Components.SecuritySchemes = map[string]*huma.SecurityScheme{"token": {Type: "http", Scheme: "bearer", Description: "text of operator-token in the node's directory"}}
 	describe(api, map[string][]string{"token": {}})
 	if op.Metrics != nil {
-		mux.Handle("GET /metrics", op.Metrics)
+		mux.HandleFunc("GET /metrics", op.Metrics.ServeHTTP)
 	}
 	return s.outer(s.private(op, mux))
 }
 
-func build(b Backend, cfg Config, title string) (*server, *http.ServeMux, huma.API) {
+// build makes a server without limits, for a listener that only the operator can call.
+func build(b Backend, cfg Config, title string) (*server, *routeTable, huma.API) {
+	s := newServer(b, cfg)
+	mux, api := s.newAPI(cfg, title, nil)
+	return s, mux, api
+}
+
+func newServer(b Backend, cfg Config) *server {
 	s := &server{
-		b: b, log: cfg.Log, history: cfg.History, posted: newPosted(), closing: cfg.Closing,
+		b: newMetered(b), log: cfg.Log, history: cfg.History, posted: newPosted(), closing: cfg.Closing,
 		calls: newBuckets(callsPerSecond, callsBurst), posts: newBuckets(postsPerSecond, postsBurst),
 		opens:     newBuckets(opensPerMinute/60.0, opensBurst),
 		byAccount: newBuckets(accountPerSecond, accountBurst), probed: newBuckets(probesPerSecond, probesBurst),
-		asked: newBuckets(asksPerSecond, asksBurst), proxies: cfg.Proxies,
-		reading: make(chan struct{}, booksAtOnce), flights: map[ledger.Hash]*flight{}, streams: map[string]int{},
+		flights: map[ledger.Hash]*flight{},
 	}
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
@@ -139,6 +143,10 @@ func build(b Backend, cfg Config, title string) (*server, *http.ServeMux, huma.A
 	if s.history == nil {
 		s.history = history.Open(history.Config{})
 	}
+	return s
+}
+
+func (s *server) newAPI(cfg Config, title string, gate *admission.Gate) (*routeTable, huma.API) {
 	version := cfg.Version
 	if version == "" {
 		version = "0"
@@ -147,14 +155,14 @@ func build(b Backend, cfg Config, title string) (*server, *http.ServeMux, huma.A
 	hc.DocsPath, hc.SchemasPath = "", "" // no page from elsewhere, no $schema in answers
 	hc.CreateHooks = nil
 	hc.Transformers = []huma.Transformer{s.stamp}
-	mux := http.NewServeMux()
+	mux := newRouteTable(gate)
 	api := humago.New(mux, hc)
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		p := s.problem(unknownPath, r.URL.Path)
 		for _, method := range []string{http.MethodGet, http.MethodPost} {
 			other := r.Clone(r.Context())
 			other.Method = method
-			if _, pattern := mux.Handler(other); pattern != "/" {
+			if _, pattern := mux.mux.Handler(other); pattern != "/" {
 				w.Header().Set("Allow", method)
 				p.Status, p.Title = http.StatusMethodNotAllowed, http.StatusText(http.StatusMethodNotAllowed)
 				p.Detail = "this path takes " + method + ", not " + r.Method
@@ -162,7 +170,7 @@ func build(b Backend, cfg Config, title string) (*server, *http.ServeMux, huma.A
 		}
 		s.write(w, p)
 	})
-	return s, mux, api
+	return mux, api
 }
 
 // exposed are the headers of answers that pages may read.
@@ -178,7 +186,15 @@ func cors(next http.Handler) http.Handler {
 		h := w.Header()
 		h.Set("Access-Control-Allow-Origin", "*")
 		h.Set("Access-Control-Expose-Headers", exposed)
+		next.ServeHTTP(w, r)
+	})
+}
+
+// preflight answers the question that a browser asks before a page's call.
+func preflight(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodOptions {
+			h := w.Header()
 			h.Set("Access-Control-Allow-Methods", "GET, POST")
 			allowed := "Content-Type, Last-Event-ID"
 			if asked := r.Header.Get("Access-Control-Request-Headers"); asked != "" {
@@ -303,7 +319,7 @@ func (s *server) fresh(ctx context.Context, in *ReadInput) (view, error) {
 	if v := s.view(); v.Height >= need {
 		return v, nil
 	}
-	if err := s.b.WaitHeight(ctx, need); err != nil {
+	if err := s.longPoll(ctx, need); err != nil {
 		return view{}, fmt.Errorf("wait for LogIndex %d: %w", need, err)
 	}
 	return s.view(), nil
@@ -361,9 +377,12 @@ func callID() string {
 func (s *server) answer(err error) error {
 	var p *client.Problem
 	var o *Overloaded
+	var refusal *admission.Refusal
 	switch {
 	case errors.As(err, &p):
 		return p
+	case errors.As(err, &refusal):
+		return s.refused(refusal)
 	case errors.As(err, &o):
 		p = s.problem(overloaded, "")
 		p.Limit = o.Limit

@@ -12,12 +12,14 @@ import (
 	"net"
 	"net/http"
 	"slices"
+	"strconv"
 	"sync"
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
+	"github.com/coffer-network/coffer/node/internal/admission"
 )
 
 // Watch looks every so often until ctx ends, and tells what it finds. Meanwhile it serves on
@@ -26,9 +28,12 @@ import (
 func (g *Guardian) Watch(ctx context.Context, every time.Duration, l net.Listener, tell func(Report, error)) error {
 	var mu sync.Mutex // one at a time has the folder
 	if l != nil {
-		s := &http.Server{Handler: g.handler(&mu), ReadTimeout: 10 * time.Second, WriteTimeout: booksWithin, MaxHeaderBytes: 8 << 10}
+		s := &http.Server{
+			Handler: g.handler(&mu), ReadTimeout: 10 * time.Second, WriteTimeout: booksWithin, MaxHeaderBytes: 8 << 10,
+			ConnState: admission.ShareConnections(nil),
+		}
 		stopped := make(chan error, 1)
-		go func() { stopped <- s.Serve(l) }()
+		go func() { stopped <- s.Serve(admission.Bound(l)) }()
 		defer func() {
 			_ = s.Close() // whoever still reads finds that his books have no end
 			<-stopped
@@ -60,25 +65,39 @@ var page []byte
 // maxRequest bounds what a depositor sends: his text has at most 1 KiB.
 const maxRequest = 8 << 10
 
+// The classes of limit. Requests take the lock on the folder, which is their total share of the processors.
+var (
+	classPage    = &admission.Class{Name: "pages"}
+	classRequest = &admission.Class{Name: "requests", PerCaller: 16, Total: 256}
+	classBooks   = &admission.Class{
+		Name: "downloads of the books", PerCaller: 4, Total: 64, Queues: true, Lasts: booksWithin, WriteWait: 30 * time.Second,
+	}
+)
+
 func (g *Guardian) handler(mu *sync.Mutex) http.Handler {
+	gate := admission.NewGate(nil, func(w http.ResponseWriter, r *admission.Refusal) {
+		w.Header().Set("Retry-After", strconv.Itoa(int(r.After.Seconds())))
+		http.Error(w, r.Error(), r.Status())
+	})
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /v1/books", func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, g.at(booksFile)) })
-	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) {
+	route := func(pattern string, class *admission.Class, h http.HandlerFunc) {
+		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) { gate.Serve(class, h, w, r) })
+	}
+	route("GET /v1/books", classBooks, func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, g.at(booksFile)) })
+	route("GET /{$}", classPage, func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")
 		w.Header().Set("Content-Security-Policy", "default-src 'self' 'unsafe-inline'; frame-ancestors 'none'")
 		_, _ = w.Write(page) // who asked is gone
 	})
-	mux.HandleFunc("GET /text", func(w http.ResponseWriter, r *http.Request) {
-		mu.Lock()
-		defer mu.Unlock()
-		text, err := g.textFor(r.FormValue("wallet"), r.FormValue("to"))
+	route("GET /text", classRequest, func(w http.ResponseWriter, r *http.Request) {
+		text, err := locked(r.Context(), mu, func() (string, error) { return g.textFor(r.FormValue("wallet"), r.FormValue("to")) })
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusBadRequest)
 			return
 		}
 		_, _ = io.WriteString(w, text)
 	})
-	mux.HandleFunc("POST /redeem", func(w http.ResponseWriter, r *http.Request) {
+	route("POST /redeem", classRequest, func(w http.ResponseWriter, r *http.Request) {
 		var in ledger.Intent
 		if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRequest)).Decode(&in); err != nil {
 			http.Error(w, "want a signed request as JSON", http.StatusBadRequest)
@@ -86,9 +105,7 @@ func (g *Guardian) handler(mu *sync.Mutex) http.Handler {
 		}
 		in.Scheme = typed.Scheme(in.Scheme)
 		in.Signature = typed.Signature(in.Scheme, in.Signature)
-		mu.Lock()
-		defer mu.Unlock()
-		p, err := g.TakeRequest(in)
+		p, err := locked(r.Context(), mu, func() (Payment, error) { return g.TakeRequest(in) })
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusUnprocessableEntity)
 			return
@@ -96,7 +113,15 @@ func (g *Guardian) handler(mu *sync.Mutex) http.Handler {
 		w.Header().Set("Content-Type", "application/json")
 		_ = json.NewEncoder(w).Encode(p) // who asked is gone: he finds it in the order
 	})
-	return mux
+	return gate.Handler(mux)
+}
+
+// locked runs f with the lock on the folder. The answer is written afterwards, so that a slow
+// reader cannot keep the guardian from watching.
+func locked[T any](ctx context.Context, mu *sync.Mutex, f func() (T, error)) (T, error) {
+	admission.Lock(ctx, mu)
+	defer mu.Unlock()
+	return f()
 }
 
 // textFor is Text for what a person typed.

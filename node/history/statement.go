@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/admission"
 )
 
 const (
@@ -59,11 +60,12 @@ func (s *Store) statement(ctx context.Context, v *ledger.State, account ledger.A
 			limit++
 		}
 		older, more, err := w.step(limit)
+		if err == nil {
+			err = admission.Yield(ctx)
+		}
 		switch {
 		case err != nil:
 			return nil, err
-		case ctx.Err() != nil:
-			return nil, ctx.Err()
 		case more && !yield(step):
 			return nil, nil
 		case more:

@@ -1,7 +1,6 @@
-package api
+package admission
 
 import (
-	"fmt"
 	"net"
 	"net/http"
 	"net/netip"
@@ -11,23 +10,6 @@ import (
 
 // Proxies are reverse proxies whose word about who calls is taken.
 type Proxies []netip.Prefix
-
-// ParseProxies reads addresses and networks, such as 127.0.0.1 and 10.0.0.0/8.
-func ParseProxies(list []string) (Proxies, error) {
-	var out Proxies
-	for _, text := range list {
-		p, err := netip.ParsePrefix(text)
-		if a, err2 := netip.ParseAddr(text); err2 == nil {
-			a = a.Unmap()
-			p, err = netip.PrefixFrom(a, a.BitLen()), nil
-		}
-		if err != nil {
-			return nil, fmt.Errorf("proxy %q: want an address such as 127.0.0.1, or a network such as 10.0.0.0/8", text)
-		}
-		out = append(out, p)
-	}
-	return out, nil
-}
 
 func (p Proxies) has(a netip.Addr) bool {
 	return slices.ContainsFunc(p, func(n netip.Prefix) bool { return n.Contains(a) })

@@ -1,7 +1,6 @@
-package api
+package admission
 
 import (
-	"log/slog"
 	"net"
 	"net/http"
 	"sync"
@@ -16,29 +15,11 @@ const (
 	maxLocalConns   = maxConns * 3 / 4
 )
 
-// public is the handler of New with what its listener has to know.
-type public struct {
-	http.Handler
-	proxies Proxies
-}
-
-// HTTPServer serves a handler of this package with bounds on time, size and the
-// connections of one address. Writes may take as long as the longest wait and a slow line.
-func HTTPServer(h http.Handler, log *slog.Logger) *http.Server {
-	conns := &shares{by: map[string]map[net.Conn]time.Time{}}
-	if p, ok := h.(public); ok {
-		conns.proxies = p.proxies
-	}
-	return &http.Server{
-		Handler:           h,
-		ReadHeaderTimeout: 5 * time.Second,
-		ReadTimeout:       10 * time.Second,
-		WriteTimeout:      maxWait + 15*time.Second,
-		IdleTimeout:       time.Minute,
-		MaxHeaderBytes:    maxHeader,
-		ErrorLog:          slog.NewLogLogger(log.Handler(), slog.LevelDebug),
-		ConnState:         conns.turn,
-	}
+// ShareConnections returns the ConnState function of a server that holds each address to its
+// part of the connections.
+func ShareConnections(proxies Proxies) func(net.Conn, http.ConnState) {
+	s := &shares{proxies: proxies, by: map[string]map[net.Conn]time.Time{}}
+	return s.turn
 }
 
 // shares holds each address to its part of the connections. A new one takes the place of
@@ -96,7 +77,7 @@ func drop(own map[net.Conn]time.Time, newest net.Conn) {
 }
 
 // shareOf is whose share a connection counts to, and how many that is; "" for those of
-// proxies, whose users are many, and of a unix socket.
+// proxies, whose users a Gate counts by their calls, and of a unix socket.
 func (p Proxies) shareOf(a net.Addr) (who string, most int) {
 	tcp, ok := a.(*net.TCPAddr)
 	if !ok {

@@ -1,0 +1,59 @@
+package api
+
+import (
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/netip"
+	"time"
+
+	"github.com/coffer-network/coffer/node/internal/admission"
+)
+
+// Proxies are reverse proxies whose word about who calls is taken.
+type Proxies []netip.Prefix
+
+// ParseProxies reads addresses and networks, such as 127.0.0.1 and 10.0.0.0/8.
+func ParseProxies(list []string) (Proxies, error) {
+	var out Proxies
+	for _, text := range list {
+		p, err := netip.ParsePrefix(text)
+		if a, err2 := netip.ParseAddr(text); err2 == nil {
+			a = a.Unmap()
+			p, err = netip.PrefixFrom(a, a.BitLen()), nil
+		}
+		if err != nil {
+			return nil, fmt.Errorf("proxy %q: want an address such as 127.0.0.1, or a network such as 10.0.0.0/8", text)
+		}
+		out = append(out, p)
+	}
+	return out, nil
+}
+
+// public is the handler of New with what its listener has to know.
+type public struct {
+	http.Handler
+	proxies Proxies
+	routes  *routeTable
+}
+
+// HTTPServer serves a handler of this package with bounds on time, size and the
+// connections of one address. Writes may take as long as the longest wait and a slow line.
+func HTTPServer(h http.Handler, log *slog.Logger) *http.Server {
+	p, _ := h.(public) // The other handlers have no proxies.
+	return &http.Server{
+		Handler:           h,
+		ReadHeaderTimeout: 5 * time.Second,
+		ReadTimeout:       10 * time.Second,
+		WriteTimeout:      maxWait + 15*time.Second,
+		IdleTimeout:       time.Minute,
+		MaxHeaderBytes:    maxHeader,
+		ErrorLog:          slog.NewLogLogger(log.Handler(), slog.LevelDebug),
+		ConnState:         admission.ShareConnections(admission.Proxies(p.proxies)),
+	}
+}
+
+// Bound limits the open connections of a listener: one more waits in the
+// kernel's queue instead of taking memory here.
+func Bound(l net.Listener) net.Listener { return admission.Bound(l) }

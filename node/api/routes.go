@@ -1,0 +1,131 @@
+package api
+
+import (
+	"net/http"
+	"time"
+
+	"github.com/coffer-network/coffer/node/internal/admission"
+)
+
+// The classes of limit. docs/api.md lists them for clients.
+var (
+	// probes must be answered while other calls of their address wait. Their rate is limited separately.
+	classProbe = &admission.Class{Name: "probes", Unmetered: true}
+	// reads look up a bounded number of rows by key.
+	classRead = &admission.Class{Name: "reads"}
+	// scans walk a table or the history, or build a proof. A page of the app makes up to 50 at once.
+	classScan = &admission.Class{Name: "scans", PerCaller: 64, Total: 512, Heavy: true}
+	// quotes run the ledger's code or search, and may ask the node's chain endpoint.
+	classQuote = &admission.Class{Name: "quotes", PerCaller: 32, Total: 256, Heavy: true}
+	// submissions wait until a request is applied. One address may post 50 at once.
+	classSubmit = &admission.Class{Name: "submissions", PerCaller: 64, Total: 512}
+	// streams leave half of the connections to other calls. A page needs one for all its topics.
+	classStream = &admission.Class{Name: "streams", PerCaller: 16, Total: 512, WriteWait: 10 * time.Second}
+	// exports each keep an old view of the ledger in memory.
+	classExport = &admission.Class{
+		Name: "exports", PerCaller: 4, Total: 32, Queues: true, Lasts: 10 * time.Minute, Heavy: true, WriteWait: 30 * time.Second,
+	}
+	// books may each take as much memory as the state. A guardian waits ten minutes for them. They
+	// are not heavy, because their encoding cannot yield and would hold up every scan.
+	classBooks = &admission.Class{
+		Name: "downloads of the books", PerCaller: 1, Total: 2, Queues: true, Lasts: 10 * time.Minute, WriteWait: 10 * time.Second,
+	}
+	// long polls are no routes: any read takes such a place as well while it waits for a LogIndex or a request.
+	classLongPoll = &admission.Class{Name: "long polls", PerCaller: 32, Total: 256}
+)
+
+const patternHistory = "GET /v1/accounts/{id}/history"
+
+// routeClasses has the class of every route of the public API, except the files of the app, which are reads.
+var routeClasses = map[string]*admission.Class{
+	"GET " + pathHealthz: classProbe,
+	"GET " + pathReadyz:  classProbe,
+
+	"/":                                 classRead, // paths that do not exist
+	"GET /llms.txt":                     classRead,
+	"GET /openapi.json":                 classRead,
+	"GET /openapi.yaml":                 classRead,
+	"GET /openapi-3.0.json":             classRead,
+	"GET /openapi-3.0.yaml":             classRead,
+	"GET /v1/accounts/{id}":             classRead,
+	"GET /v1/assets":                    classRead,
+	"GET /v1/chains":                    classRead,
+	"GET /v1/cluster":                   classRead,
+	"GET /v1/genesis":                   classRead,
+	"GET /v1/inflows/{id}":              classRead,
+	"GET /v1/inflows/{id}/why":          classRead,
+	"GET /v1/liquidations/{id}":         classRead,
+	"GET /v1/liquidations/{id}/explain": classRead,
+	"GET /v1/members":                   classRead,
+	"GET /v1/requests/{id}":             classRead,
+	"GET /v1/requests/{id}/why":         classRead,
+	"GET /v1/sessions":                  classRead,
+
+	patternHistory:                     classScan, // an export in its CSV form
+	"GET /v1/accounts/{id}/activities": classScan,
+	"GET /v1/accounts/{id}/inflows":    classScan,
+	"GET /v1/accounts/{id}/outflows":   classScan,
+	"GET /v1/accounts/{id}/proof":      classScan,
+	"GET /v1/bonds":                    classScan,
+	"GET /v1/certificates/{index}":     classScan,
+	"GET /v1/liquidations":             classScan,
+	"GET /v1/liquidations/past":        classScan,
+	"GET /v1/offers":                   classScan,
+	"GET /v1/outflows":                 classScan,
+	"GET /v1/outflows/{id}":            classScan,
+	"GET /v1/outflows/{id}/why":        classScan,
+	"GET /v1/pools":                    classScan,
+	"GET /v1/pools/{id}/history":       classScan,
+	"GET /v1/status":                   classScan,
+	"GET /v1/votes":                    classScan,
+
+	"GET /v1/pools/{id}":        classQuote,
+	"GET /v1/search":            classQuote,
+	"POST /v1/requests/preview": classQuote,
+	"POST /v1/requests/render":  classQuote,
+
+	"POST /v1/requests": classSubmit,
+
+	"GET /v1/events":               classStream,
+	"GET /v1/accounts/{id}/events": classStream,
+	"GET /v1/requests/{id}/events": classStream,
+
+	"GET /v1/accounts/{id}/statement": classExport,
+	"GET /v1/books":                   classBooks,
+}
+
+// routeTable is a mux that serves each route within the limits of its class.
+type routeTable struct {
+	mux     *http.ServeMux
+	gate    *admission.Gate             // nil for the operator's listeners, which admit nobody else
+	classes map[string]*admission.Class // of the registered patterns; nil where none is declared
+}
+
+func newRouteTable(gate *admission.Gate) *routeTable {
+	return &routeTable{mux: http.NewServeMux(), gate: gate, classes: map[string]*admission.Class{}}
+}
+
+func (t *routeTable) ServeHTTP(w http.ResponseWriter, r *http.Request) { t.mux.ServeHTTP(w, r) }
+
+// HandleFunc registers a route with the class that routeClasses declares for it.
+func (t *routeTable) HandleFunc(pattern string, h func(http.ResponseWriter, *http.Request)) {
+	t.handle(pattern, routeClasses[pattern], http.HandlerFunc(h))
+}
+
+func (t *routeTable) handle(pattern string, declared *admission.Class, h http.Handler) {
+	t.classes[pattern] = declared
+	if t.gate == nil {
+		t.mux.Handle(pattern, h)
+		return
+	}
+	t.mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
+		class := declared
+		switch {
+		case class == nil: // TestEveryRouteHasAClass fails for it.
+			class = classScan
+		case pattern == patternHistory && wantsCSV(r.Header.Get("Accept")):
+			class = classExport
+		}
+		t.gate.Serve(class, h, w, r)
+	})
+}
