@@ -11,6 +11,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/netip"
 	"slices"
 	"strconv"
 	"sync"
@@ -30,7 +31,7 @@ func (g *Guardian) Watch(ctx context.Context, every time.Duration, l net.Listene
 	if l != nil {
 		s := &http.Server{
 			Handler: g.handler(&mu), ReadTimeout: 10 * time.Second, WriteTimeout: booksWithin, MaxHeaderBytes: 8 << 10,
-			ConnState: admission.ShareConnections(nil),
+			ConnState: admission.ShareConnections(localProxy),
 		}
 		stopped := make(chan error, 1)
 		go func() { stopped <- s.Serve(admission.Bound(l)) }()
@@ -65,6 +66,9 @@ var page []byte
 // maxRequest bounds what a depositor sends: his text has at most 1 KiB.
 const maxRequest = 8 << 10
 
+// localProxy is trusted to name its callers. That gives nothing away: callers on this machine have no limits otherwise.
+var localProxy = admission.Proxies{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")}
+
 // The classes of limit. Requests take the lock on the folder, which is their total share of the processors.
 var (
 	classPage    = &admission.Class{Name: "pages"}
@@ -75,7 +79,7 @@ var (
 )
 
 func (g *Guardian) handler(mu *sync.Mutex) http.Handler {
-	gate := admission.NewGate(nil, func(w http.ResponseWriter, r *admission.Refusal) {
+	gate := admission.NewGate(localProxy, func(w http.ResponseWriter, r *admission.Refusal) {
 		w.Header().Set("Retry-After", strconv.Itoa(int(r.After.Seconds())))
 		http.Error(w, r.Error(), r.Status())
 	})
