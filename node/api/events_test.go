@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
@@ -277,7 +278,9 @@ func (r *syncRecorder) Write(b []byte) (int, error) {
 }
 
 // "Retry-After … the client learns which limit" (spec: consensus §9)
-func TestCallsOfOneAddressAreLimited(t *testing.T) {
+func TestCallsOfOneAddressAreLimited(t *testing.T) { synctest.Test(t, callsOfOneAddressAreLimited) }
+
+func callsOfOneAddressAreLimited(t *testing.T) {
 	c := apitest.NewWithKeys(t)
 	h := api.New(c, api.Config{History: c.History()})
 	ask := func(method, addr string) *httptest.ResponseRecorder {

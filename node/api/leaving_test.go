@@ -6,6 +6,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api"
@@ -58,6 +59,9 @@ func (w leavingReader) Write(b []byte) (int, error) {
 
 // The work is measured by what was written, so that the test does not depend on the machine's speed.
 func TestWorkEndsWithItsCaller(t *testing.T) {
+	if testing.Short() {
+		t.Skip("writes and exports 40,000 records")
+	}
 	h := api.New(atHeight{apitest.NewWithKeys(t)}, api.Config{History: busyHistory(t)})
 	call := func(ctx context.Context, w http.ResponseWriter, method, path string) {
 		defer func() {
@@ -65,6 +69,8 @@ func TestWorkEndsWithItsCaller(t *testing.T) {
 				panic(v)
 			}
 		}()
+		ctx, cancel := context.WithTimeout(ctx, time.Minute) // the end of a test that fails
+		defer cancel()
 		r := httptest.NewRequestWithContext(ctx, method, path, nil)
 		r.Header.Set("Accept", "text/csv")
 		h.ServeHTTP(w, r)
