@@ -107,7 +107,7 @@ func (b LimitBench) measure(ctx context.Context) (f LimitFigures, err error) {
 	if err := g.checkLimited(ctx); err != nil {
 		return f, err
 	}
-	task := b.Progress.Begin("a deposit, and a history to export", Size{Expected: 20 * time.Second})
+	task := b.Progress.Begin("a deposit, and a history to export", Size{Expected: 30 * time.Second})
 	o, err := b.prepare(ctx, apis[0], g)
 	task.End(err)
 	if err != nil {
