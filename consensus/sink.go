@@ -133,6 +133,9 @@ func (k *sink) receive(r io.Reader) error {
 	if c.stillApplying() {
 		return errApplying
 	}
+	if err := (fileMeta{Stream: s}).checkIndex(); err != nil {
+		return fmt.Errorf("%w: %w", errSnapshot, err)
+	}
 	at, promise := c.now(), c.Promise()
 	if s.Height < max(at.Height, 1) { // Consensus.unproven cannot mark a state of height 0
 		c.disagrees()

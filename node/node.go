@@ -68,7 +68,11 @@ type Node struct {
 
 // Open opens what a node keeps on disk and joins its peers. Run does the work;
 // Close must follow either way. A wrong passphrase is keystore.ErrPassphrase.
-func Open(cfg Config, g ledger.Genesis, passphrase []byte, log *slog.Logger) (_ *Node, err error) {
+func Open(cfg Config, g ledger.Genesis, passphrase []byte, log *slog.Logger) (*Node, error) {
+	return open(cfg, g, log, func() (*keystore.Keystore, ed25519.PrivateKey, error) { return openKeystore(cfg.Dir, passphrase, log) })
+}
+
+func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keystore.Keystore, ed25519.PrivateKey, error)) (_ *Node, err error) {
 	if err := cfg.Validate(g); err != nil {
 		return nil, fmt.Errorf("configuration: %w", err)
 	}
@@ -101,7 +105,7 @@ func Open(cfg Config, g ledger.Genesis, passphrase []byte, log *slog.Logger) (_ 
 			return nil, fmt.Errorf("operator listener %s: want a loopback address", n.operator.Addr())
 		}
 	}
-	if n.keys, n.key, err = openKeystore(cfg.Dir, passphrase, log); err != nil {
+	if n.keys, n.key, err = unlock(); err != nil {
 		return nil, err
 	}
 	if n.control, err = listenControl(cfg.Dir); err != nil {
@@ -391,6 +395,14 @@ func (n *Node) ReloadAt(ctx context.Context, signals <-chan os.Signal) {
 
 // Close releases what Open took. Safe after a failed Open.
 func (n *Node) Close() error {
+	err := n.closeAllButKeys()
+	if n.keys != nil {
+		err = errors.Join(err, n.keys.Close())
+	}
+	return err
+}
+
+func (n *Node) closeAllButKeys() error {
 	var errs []error
 	if n.tss != nil {
 		n.tss.Close()
@@ -412,9 +424,6 @@ func (n *Node) Close() error {
 	}
 	if n.app != nil {
 		errs = append(errs, n.app.trail.close())
-	}
-	if n.keys != nil {
-		errs = append(errs, n.keys.Close())
 	}
 	for _, l := range []net.Listener{n.public, n.operator, n.control} {
 		if l != nil {

@@ -134,9 +134,7 @@ take node.toml anew, as coffer node reload does. Exit code 3: wrong passphrase.`
 			if err != nil {
 				return keyError(err)
 			}
-			go n.ReloadAt(cmd.Context(), hangups)
-			err = n.Run(cmd.Context())
-			return errors.Join(err, n.Close())
+			return node.Serve(cmd.Context(), n, g, log, hangups)
 		},
 	}
 	f.bind(cmd)

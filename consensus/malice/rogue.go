@@ -97,6 +97,11 @@ func (r *Rogue) Append(to string, term uint64, prev Entry, data []byte) {
 	}, &raft.AppendEntriesResponse{})
 }
 
+// Commit sends one signed command entry that follows prev, and calls it committed.
+func (r *Rogue) Commit(to string, term uint64, prev Entry, data []byte) {
+	_ = r.Send(r.id, to, term, prev, &Entry{Index: prev.Index + 1, Term: term, Type: raft.LogCommand, Data: data})
+}
+
 // Snapshot is raft's description of a snapshot.
 type Snapshot = raft.SnapshotMeta
 

@@ -22,6 +22,7 @@ import (
 	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/testnet"
+	"github.com/coffer-network/coffer/testnet/traitor"
 )
 
 // Trial says how a cluster is to be tried.
@@ -514,6 +515,22 @@ func (r *chaosRun) awaitMisbehaviour(ctx context.Context, f fault, marker string
 	sleepUntil(ctx, time.Now().Add(f.For))
 }
 
+// awaitRewind waits until nodes show equal heads again, and forgets the heads seen before.
+func (r *chaosRun) awaitRewind(ctx context.Context) {
+	// Heads that still differ afterwards are a breach.
+	_ = testnet.Poll(within(ctx, restLimit), func() (bool, error) {
+		r.mu.Lock()
+		r.heads = newHeads()
+		r.mu.Unlock()
+		for end := time.Now().Add(headsAtRest); time.Now().Before(end) && ctx.Err() == nil; time.Sleep(headEvery / 2) {
+			r.sampleHeads(ctx)
+		}
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		return len(r.heads.breaches) == 0, nil
+	})
+}
+
 func (r *chaosRun) faulted(d faultDone) {
 	d.End = time.Since(r.begun).Seconds()
 	r.mu.Lock()
@@ -576,6 +593,9 @@ func (r *chaosRun) rest(ctx context.Context) {
 		}
 		return open == 0, nil
 	})
+	if r.misbehaved[traitor.FalseCommit] {
+		r.awaitRewind(ctx)
+	}
 	end := time.Now().Add(headsAtRest)
 	for time.Now().Before(end) && ctx.Err() == nil {
 		r.sampleHeads(ctx)

@@ -18,7 +18,7 @@ import (
 )
 
 func TestFaultsFollowFromTheSeed(t *testing.T) {
-	kinds := Kinds()
+	kinds := defaultKinds()
 	d := shortest(kinds)
 	a, b := planFaults(7, d, kinds, chaosNodes), planFaults(7, d, kinds, chaosNodes)
 	if !reflect.DeepEqual(a, b) {
@@ -62,8 +62,8 @@ func TestKindsAreSelectedOrFollowFromTheDuration(t *testing.T) {
 		skipped  int
 		err      string
 	}{
-		"a long run":       {duration: 2 * time.Minute, want: Kinds()},
-		"the shortest run": {duration: 36 * time.Second, want: basicKinds, skipped: len(Kinds()) - len(basicKinds)},
+		"a long run":       {duration: 2 * time.Minute, want: defaultKinds()},
+		"the shortest run": {duration: 36 * time.Second, want: basicKinds, skipped: len(defaultKinds()) - len(basicKinds)},
 		"too short":        {duration: 35 * time.Second, err: "at least 36s"},
 		"one kind, twice":  {selected: []string{"false-joins", "false-joins"}, duration: 12 * time.Second, want: []string{"false-joins"}},
 		"a typo":           {selected: []string{"joins"}, duration: time.Minute, err: "choose from kill, "},

@@ -28,6 +28,11 @@ var basicKinds = []string{faultKill, faultStop, faultRestart, faultHandover, fau
 // Kinds lists every kind of fault.
 func Kinds() []string { return slices.Concat(basicKinds, traitor.Misbehaviours()) }
 
+// defaultKinds leaves out the one kind after which heads differ for a while.
+func defaultKinds() []string {
+	return slices.DeleteFunc(Kinds(), func(k string) bool { return k == traitor.FalseCommit })
+}
+
 func hostile(kind string) bool { return slices.Contains(traitor.Misbehaviours(), kind) }
 
 // chooseKinds returns the kinds that a run of duration d tries: the selected ones, or else all
@@ -41,12 +46,12 @@ func chooseKinds(selected []string, d time.Duration, skipped map[string]string) 
 	}
 	switch {
 	case len(kinds) > 0:
-	case d >= shortest(Kinds()):
-		kinds = Kinds()
+	case d >= shortest(defaultKinds()):
+		kinds = defaultKinds()
 	default:
 		kinds = basicKinds
-		for _, k := range traitor.Misbehaviours() {
-			skipped[k] = fmt.Sprintf("it needs --fault, or a --duration of at least %s", shortest(Kinds()))
+		for _, k := range defaultKinds()[len(basicKinds):] {
+			skipped[k] = fmt.Sprintf("it needs --fault, or a --duration of at least %s", shortest(defaultKinds()))
 		}
 	}
 	if d < shortest(kinds) {

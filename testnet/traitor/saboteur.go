@@ -30,9 +30,13 @@ const (
 	wrongRecoveryID = "wrong-recovery-id" // signatures with a wrong recovery id, sent before others have the right one
 )
 
+// FalseCommit is the misbehaviour of committing an entry at one member and another at the rest.
+// The one member must rewind its log, which takes longer than the time between two faults.
+const FalseCommit = "false-commit"
+
 // Misbehaviours lists what a Saboteur can do.
 func Misbehaviours() []string {
-	return []string{requestTerms, responseTerms, oversizedEntry, unvotedRules, snapshotIndex, falseJoins, wrongRecoveryID}
+	return []string{requestTerms, responseTerms, oversizedEntry, unvotedRules, snapshotIndex, falseJoins, wrongRecoveryID, FalseCommit}
 }
 
 const (
@@ -54,6 +58,7 @@ type Saboteur struct {
 	self    ledger.MemberID
 	address func(ledger.MemberID) string
 	raft    *malice.Rogue
+	forked  bool
 	called  map[plan.AttemptKey]uint64 // the last turn that was announced
 }
 
@@ -144,6 +149,15 @@ func (s *Saboteur) attackRaft(others []p2p.ID) {
 		v := s.in.View()
 		change := ledger.RulesChange{Cluster: v.Cluster, Epoch: v.Epoch().Number, From: v.Version, To: unknownRules, Text: "nobody voted for this"}
 		s.appendEntry(peers, ledger.Marshal([][]byte{ledger.Marshal(ledger.Command{Rules: &ledger.RulesDecision{Change: change}})}))
+	case FalseCommit:
+		if s.forked {
+			return
+		}
+		s.forked = true
+		term, last := s.raft.Usurp(peers)
+		for i, to := range peers {
+			s.raft.Commit(to, term, last[to], fmt.Append(nil, "no command ", min(i, 1)))
+		}
 	case snapshotIndex:
 		// The log must stand still first: a receiver refuses a snapshot below its own height.
 		term, _ := s.raft.Usurp(peers)
