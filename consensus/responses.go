@@ -21,7 +21,7 @@ func (f *fence) believe(id raft.ServerID, asked, answered uint64) error {
 		return err
 	case !possibleTerm(answered):
 		return fmt.Errorf("the response names the impossible term %d", answered)
-	case f.c.shuns(from):
+	case f.c.shuns(from) && f.terms.working(): // otherwise the cluster may need this follower
 		return errShunned
 	}
 	return f.terms.charge(from, asked, inResponse)

@@ -85,6 +85,18 @@ func (t *terms) of(peer ledger.MemberID) *peerTerms {
 
 func (t *terms) elections(n time.Duration) time.Duration { return n * t.c.cfg.Settings.ElectionTimeout }
 
+// working reports whether this node has a leader, and a height was confirmed lately.
+func (t *terms) working() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.led()
+}
+
+func (t *terms) led() bool {
+	_, ok := t.c.Leader()
+	return ok && time.Since(t.progress) <= t.elections(idleElections)
+}
+
 // charge takes one term from the peer's budget.
 func (t *terms) charge(peer ledger.MemberID, term uint64, how int) error {
 	t.mu.Lock()
@@ -94,8 +106,6 @@ func (t *terms) charge(peer ledger.MemberID, term uint64, how int) error {
 
 func (t *terms) pay(p *peerTerms, term uint64, how int) error {
 	now := time.Now()
-	_, led := t.c.Leader()
-	led = led && now.Sub(t.progress) <= t.elections(idleElections)
 	switch {
 	case now.Before(p.barred):
 		return fmt.Errorf("term %d: %w", term, errTermBudget)
@@ -104,7 +114,7 @@ func (t *terms) pay(p *peerTerms, term uint64, how int) error {
 		p.full = now.Add(termEvery)
 	case p.full.Sub(now) <= (termBurst-1)*termEvery:
 		p.full = p.full.Add(termEvery)
-	case !led && !now.Before(p.spare[how]):
+	case !t.led() && !now.Before(p.spare[how]):
 		p.spare[how] = now.Add(t.elections(spareElections))
 	default:
 		return fmt.Errorf("term %d: %w", term, errTermBudget)

@@ -189,7 +189,7 @@ func TestSaboteurHasOneMisbehaviour(t *testing.T) {
 	}
 	for _, misbehaviour := range Misbehaviours() {
 		x := newScene(t, misbehaviour)
-		sends := slices.Contains([]string{requestTerms, oversizedEntry, unvotedRules, snapshotIndex}, misbehaviour)
+		sends := slices.Contains([]string{requestTerms, oversizedEntry, unvotedRules, snapshotIndex, FalseCommit}, misbehaviour)
 		if got := x.attack(t); len(got) > 0 != sends {
 			t.Errorf("%s: %d raft requests", misbehaviour, len(got))
 		}
