@@ -157,10 +157,34 @@ func TestThreeHistoriesAreRewound(t *testing.T) {
 		for i, m := range s.honest {
 			s.commit(m, term, &raft.Log{Data: []byte{'a' + byte(i)}})
 		}
-		s.recovers()
+		s.recovers(false)
 		if s.rewinds == 0 {
 			t.Error("nobody rewound")
 		}
+	})
+}
+
+// Two members apply a false commit. The other two go on, one of them as leader, so that both sides
+// are large enough to keep their history, and the shorter cannot compare heads.
+func TestEvenSplitIsRewound(t *testing.T) {
+	virtual(t, 4, Settings{}, func(t *testing.T, c *cluster) {
+		s := newSiege(t, c)
+		l := s.leader()
+		s.corrupt(s.follower())
+		s.sleep(time.Second / 2)
+		misled := slices.DeleteFunc(s.others(l), func(m *member) bool { return m == s.faulty })
+		term := l.term() + 1
+		for _, m := range misled {
+			s.cut(m, true)
+			s.commit(m, term, &raft.Log{Data: []byte("a")})
+		}
+		for _, m := range []*member{l, s.faulty} {
+			s.commit(m, term+1, &raft.Log{Data: []byte("b")}, &raft.Log{Data: []byte("c")})
+		}
+		for _, m := range misled {
+			s.cut(m, false)
+		}
+		s.mustPay("after the split", recoverWithin)
 	})
 }
 

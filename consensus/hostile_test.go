@@ -52,7 +52,7 @@ func TestOneHostileMember(t *testing.T) {
 					}
 				}()
 				h.attack()
-				s.recovers()
+				s.recovers(seed%3 == 0)
 			})
 		})
 	}
@@ -127,7 +127,7 @@ func (s *siege) corrupt(m *member) {
 // tend opens members again after a rewind, as the node does, and fails if one ended otherwise.
 func (s *siege) tend() {
 	s.t.Helper()
-	for _, m := range s.honest {
+	for _, m := range s.members {
 		if !m.up() {
 			continue
 		}
@@ -201,10 +201,14 @@ func (s *siege) mustPay(when string, within time.Duration) {
 	s.t.Fatalf("%s, no payout was certified within %s (%d rewinds)", when, within, s.rewinds)
 }
 
-// recovers stops the faulty member and checks that the others go on, with all that was certified.
-func (s *siege) recovers() {
+// recovers stops the faulty member, or restarts it as an honest one, and checks that the others go
+// on with all that was certified.
+func (s *siege) recovers(reformed bool) {
 	s.t.Helper()
 	s.stop(s.faulty)
+	if reformed {
+		s.start(s.faulty)
+	}
 	stopped := time.Now()
 	s.mustPay("after the faulty member stopped", recoverWithin)
 	s.t.Logf("certified %.0f s after the faulty member stopped, with %d rewinds", time.Since(stopped).Seconds(), s.rewinds)

@@ -100,14 +100,17 @@ type historyStanding struct {
 
 // compareHistories finds what must be kept: whatever was confirmed or promised, by this node or
 // by another member, and whatever Q−f members hold. That many honest members hold every confirmed
-// height. If as many hold other histories, the side without the leader gives way.
+// height. If as many hold other histories, this side gives way when the other has the leader, or
+// has promised what this one lacks.
 func (c *Consensus) compareHistories(at applied) (s historyStanding) {
-	height := c.Promise().Height
-	var held []uint64
-	var apart []position
 	leader, _ := c.Leader()
-	leaderApart := false
-	convicted := c.witness.convicted(at.Epoch)
+	convicted, obstructed := c.witness.convicted(at.Epoch), c.obstructed(at)
+	height := c.Promise().Height
+	var (
+		held     []uint64
+		apart    []position
+		yielding bool
+	)
 	c.pool.mu.Lock()
 	for _, m := range at.Epoch.Members {
 		h := c.pool.holds[m.ID]
@@ -117,23 +120,28 @@ func (c *Consensus) compareHistories(at applied) (s historyStanding) {
 		if h == nil || slices.Contains(convicted, m.ID) {
 			continue
 		}
-		if time.Since(h.approvedAt) < freshFor && c.locate(h.approved) == onHistory {
+		approves := time.Since(h.approvedAt) < freshFor
+		approvesOurs := approves && c.locate(h.approved) == onHistory
+		if approvesOurs {
 			height = max(height, h.approved.Height)
 		}
-		if time.Since(h.toldAt) < freshFor {
-			held = append(held, h.ours)
-			before := len(apart)
-			if c.locate(h.told) == offHistory {
-				apart = append(apart, h.told)
-			} else if h.theirs > h.ours { // it is ahead, and differed where this node could compare
-				apart = append(apart, position{Height: h.theirs})
-			}
-			leaderApart = leaderApart || m.ID == leader && len(apart) > before
+		if time.Since(h.toldAt) >= freshFor {
+			continue
 		}
+		held = append(held, h.ours)
+		switch where := c.locate(h.told); {
+		case where == offHistory, where == unknownHistory && obstructed: // it follows the leader that this node refuses
+			apart = append(apart, h.told)
+		case h.theirs > h.ours: // it is ahead, and differed where this node could compare
+			apart = append(apart, position{Height: h.theirs})
+		default:
+			continue
+		}
+		yielding = yielding || m.ID == leader || approves && !approvesOurs
 	}
 	height = max(height, c.pool.confirmed)
 	c.pool.mu.Unlock()
-	if need := at.Epoch.Q() - at.Epoch.F; len(held) >= need && (len(apart) < need || !leaderApart) {
+	if need := at.Epoch.Q() - at.Epoch.F; len(held) >= need && (len(apart) < need || !yielding) {
 		descending(held)
 		height = max(height, held[need-1])
 	}
