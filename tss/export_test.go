@@ -37,6 +37,13 @@ func (s *Signer) Tamper(f func(name string, to int, payload []byte) []byte) {
 	s.tamper.Store(&g)
 }
 
+// OccupyProcessors takes away the processors for ECDSA, as endless older sessions would.
+func (s *Signer) OccupyProcessors() {
+	s.ecdsaCPU.mu.Lock()
+	defer s.ecdsaCPU.mu.Unlock()
+	s.ecdsaCPU.free -= s.cfg.Processors
+}
+
 // EvidenceOf checks evidence as anyone could: it returns who signed it.
 func EvidenceOf(cluster [32]byte, evidence []byte) (PartyID, error) {
 	f, err := openFrame(cluster, nil, evidence)

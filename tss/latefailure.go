@@ -1,6 +1,7 @@
 package tss
 
 import (
+	"context"
 	"errors"
 	"time"
 )
@@ -54,11 +55,40 @@ func (s *Signer) refuses(r Request) bool {
 func (x *session) cancel(err error) bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if x.r.SignsECDSA() && x.emitted >= commitRound {
+	if x.committedLocked() {
 		return false
 	}
 	x.failLocked(err)
 	return true
+}
+
+func (x *session) committedLocked() bool { return x.r.SignsECDSA() && x.emitted >= commitRound }
+
+// skipsQueue reports whether the session computes without waiting for a processor. A party that is
+// delayed between its messages of rounds 6 and 8 has the set counted as abandoned, and a member outside
+// the set can keep the processors busy. These rounds need only a few multiplications on the curve.
+func (x *session) skipsQueue() bool { return x.r.SignsECDSA() && x.round >= commitRound-1 }
+
+// withDeadline returns a context that ends with errDeadline when the session's time is over. A session
+// that has sent its commitment gets SilenceMin more, so that mere load does not end it in round 8.
+func (x *session) withDeadline(parent context.Context) (context.Context, context.CancelFunc) {
+	ctx, end := context.WithCancelCause(parent)
+	timer := time.AfterFunc(x.s.deadline(x.r), func() {
+		x.mu.Lock()
+		committed := x.committedLocked()
+		x.mu.Unlock()
+		if committed {
+			select {
+			case <-ctx.Done():
+			case <-time.After(x.s.cfg.SilenceMin):
+			}
+		}
+		end(errDeadline)
+	})
+	return ctx, func() {
+		timer.Stop()
+		end(nil)
+	}
 }
 
 // noteRejection is told why the machine did not take a message. It notes the verdict at once, so

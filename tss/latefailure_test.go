@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	ecdsasigning "github.com/bnb-chain/tss-lib/v2/ecdsa/signing"
 
@@ -141,6 +143,52 @@ func TestCancelledSessionStillSendsItsOpening(t *testing.T) {
 	p.us.Signer.Close()
 	if len(p.log.kinds)+len(p.peerLog.kinds) > 0 {
 		t.Errorf("recorded %v and %v", p.log.kinds, p.peerLog.kinds)
+	}
+}
+
+// A member outside the set can keep a party's processors busy, by calling it to sessions of older
+// batches. That must not make the party look like one that withholds its opening.
+func TestBusyPartyStillSendsItsOpening(t *testing.T) {
+	tss.Long(t)
+	for _, after := range []string{"S6", "S7"} {
+		t.Run("busy after "+after, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				p := newPair(t)
+				p.peer.Signer.Tamper(func(name string, _ int, payload []byte) []byte {
+					if name == after {
+						p.peer.Signer.OccupyProcessors()
+					}
+					return payload
+				})
+				if err := p.want(t); err != nil {
+					t.Error(err)
+				}
+			})
+		})
+	}
+}
+
+// A session that waited long for a child or a processor can reach round 8 just at its deadline.
+func TestDeadlineDoesNotCutOffTheOpenings(t *testing.T) {
+	tss.Long(t)
+	for name, c := range map[string]struct {
+		delay time.Duration
+		want  []string
+	}{"a slow opening": {time.Second, nil}, "a withheld opening": {2 * time.Minute, []string{"abandoned"}}} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				p := newPair(t)
+				p.r.Deadline = 30 * time.Second
+				delays := map[string]time.Duration{"S5": p.r.Deadline - time.Millisecond, "S8": c.delay}
+				p.net.Filter = func(_, _ tss.PartyID, frame []byte) []byte {
+					time.Sleep(delays[tss.NameOf(frame)])
+					return frame
+				}
+				if err := p.want(t, c.want...); (err == nil) != (c.want == nil) {
+					t.Errorf("the session ended with %v", err)
+				}
+			})
+		})
 	}
 }
 

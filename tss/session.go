@@ -277,7 +277,7 @@ func (x *session) run(ctx context.Context, j *job) (_ any, err error) {
 			return nil, err
 		}
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, x.s.deadline(x.r), errDeadline)
+	ctx, cancel := x.withDeadline(ctx)
 	defer cancel()
 	e, err := x.s.begin(ctx, j)
 	if err != nil {
@@ -614,6 +614,9 @@ func (x *session) roundComplete() bool {
 
 // compute runs f when a processor is free, older batches first.
 func (x *session) compute(ctx context.Context, f func() error) error {
+	if x.skipsQueue() {
+		return f()
+	}
 	release, err := x.s.cpu(x.r).acquire(ctx, x.failed, priorityOf(x.r))
 	if err != nil {
 		if failed := x.failure(); failed != nil {
