@@ -219,6 +219,9 @@ func (w *signatures) resume(v *ledger.State) {
 		made := map[origin][]signature{}
 		for i := range a.Signatures() {
 			if s, ok := w.get(inputKey{id, a.Body, i}); ok {
+				if s.Attempt < a.K { // as takeAll does now; a message must name the same parties throughout
+					s.Parties = nil
+				}
 				made[s.origin()] = append(made[s.origin()], s)
 			}
 		}

@@ -154,6 +154,43 @@ func TestReceivedSignatureIsPassedOn(t *testing.T) {
 	})
 }
 
+// A faulty party names the same session for two inputs, one before a retry and one after it. The
+// member stores the parties of the first only, and must still pass both on in a form that is taken.
+func TestSignaturesReceivedAcrossARetryArePassedOn(t *testing.T) {
+	c, j := payingTaproot(t)
+	w := newSignatures(c.be(0, new(member)), memoryNotes{}, nil)
+	ins, _, err := newSigner(w.member, signerNeeds{}).inputs(c.s, j)
+	if err != nil {
+		t.Fatal(err)
+	}
+	sigs := c.taprootSignatures(tasksOf(ins, j.Attempt.M)[0])
+	tell := func(input uint64) {
+		s := signature{Batch: j.Batch.ID, Body: j.Attempt.Body, Attempt: j.Attempt.K, Input: input, Parties: j.Attempt.Committee(0), Sig: sigs[input]}
+		if _, err := w.take(t.Context(), p2p.ID(idOf(c.keys[3])), ledger.Marshal(s)); err != nil {
+			t.Fatal(err)
+		}
+		w.resume(c.s)
+	}
+	tell(0)
+	c.Some(2, ledger.KindGaveUp, ledger.GaveUp{Batch: j.Batch.ID, Attempt: j.Attempt.K})
+	if c.Batch(j.Batch.ID).Newest().K == j.Attempt.K {
+		t.Fatal("no retry was planned")
+	}
+	c.be(0, w.member)
+	tell(1)
+
+	other := newSignatures(c.be(1, new(member)), memoryNotes{}, nil)
+	for _, x := range w.unshared {
+		_, body := x.message()
+		if _, err := other.takeSeveral(t.Context(), p2p.ID(w.self), body); err != nil {
+			t.Error(err)
+		}
+	}
+	if _, ok := other.get(inputKey{j.Batch.ID, j.Attempt.Body, 1}); !ok {
+		t.Error("the other member lacks the signature of an input for which this one joins no session")
+	}
+}
+
 // A contradiction signed with a key that holds no seat is no case: anybody can make any number.
 func TestCaseAgainstStrangerIsRefused(t *testing.T) {
 	c, b := paying(t)
