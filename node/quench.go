@@ -326,7 +326,10 @@ func (q *Quench) replay(of string) error {
 	promised := consensus.Checkpoint{Height: q.own.Promise.Height, Head: q.own.Promise.Head}
 	q.Replayed = q.Replayed || q.replayed.Proves(promised) || slices.ContainsFunc(n.cfg.Checkpoints, q.replayed.Proves)
 	q.parted = q.partingHeight()
-	if q.Overridden = q.contradictions(); of == "" && len(q.Overridden) > 0 {
+	if q.Overridden, err = q.contradictions(); err != nil {
+		return err
+	}
+	if of == "" && len(q.Overridden) > 0 {
 		return fmt.Errorf("%w: %s", ErrHistories, strings.Join(q.Overridden, "; "))
 	}
 	return nil

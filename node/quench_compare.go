@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
-	"slices"
 
 	"github.com/coffer-network/coffer/consensus"
 	"github.com/coffer-network/coffer/ledger"
@@ -76,18 +75,30 @@ func (q *Quench) contradiction(h SeatHistory) string {
 	return fmt.Sprintf("%s has %s a head at height %d that is not in the history of %s", q.node.name(h.Self), what, height, q.node.name(q.Chosen.Self))
 }
 
-// contradictions lists those of all seats, including this node's if its file is not given.
-func (q *Quench) contradictions() (found []string) {
-	seats := q.Seats
-	if !slices.ContainsFunc(seats, func(h SeatHistory) bool { return h.Self == q.own.Self }) {
-		seats = append(slices.Clip(seats), q.own.SeatHistory)
-	}
-	for _, h := range seats {
-		if text := q.contradiction(h); text != "" {
+// contradictions lists those of all seats. This node counts with what it holds now, because its
+// file may be missing or older.
+func (q *Quench) contradictions() (found []string, err error) {
+	own := q.contradiction(q.own.SeatHistory)
+	for _, h := range q.Seats {
+		switch text := q.contradiction(h); {
+		case text != "":
 			found = append(found, text)
+			if h.Self == q.own.Self {
+				own = ""
+			}
+		case h.Self == q.own.Self && own != "":
+			own += " (its file is out of date: write new files with --out)"
 		}
 	}
-	return found
+	note, err := readQuenchNote(q.node.keys)
+	if err != nil {
+		return nil, err
+	}
+	// A node that has already accepted this history may hold the command with which the new log begins.
+	if accepted := note.Signed != nil && note.Signed.Head == q.State.Head; own != "" && !accepted {
+		found = append(found, own)
+	}
+	return found, nil
 }
 
 // partingHeight is the first height at which this node may have applied something else than the
