@@ -28,6 +28,9 @@ func Repair(dir string, passphrase []byte) (r Repairs, err error) {
 		return r, err
 	}
 	defer n.keys.Close()
+	if unused, err := n.neverRan(); unused || err != nil {
+		return r, err
+	}
 	failure := n.withLog(func(log *raftlog.Store) error {
 		cfg, _, err := n.ledgerAt(filepath.Join(dir, "raft"), log)
 		if err != nil {
@@ -51,6 +54,17 @@ func Repair(dir string, passphrase []byte) (r Repairs, err error) {
 	}
 	r.Refetch = loss.Error()
 	return r, r.replaceLog(cfg)
+}
+
+// neverRan reports whether the node has no raft directory, and its keystore has seen none. Such a
+// node has lost nothing, and must not be kept from voting.
+func (n *stoppedNode) neverRan() (bool, error) {
+	if _, err := os.Stat(filepath.Join(n.dir, "raft")); !errors.Is(err, os.ErrNotExist) {
+		return false, err
+	}
+	promise, err1 := n.keys.LastPromise()
+	mark, err2 := marks{n.keys}.LastRaftMark()
+	return len(promise) == 0 && len(mark) == 0, errors.Join(err1, err2)
 }
 
 // withLog calls f with the node's raft store, if it has one.
