@@ -118,7 +118,9 @@ func (e *endpoints) Watch(ctx context.Context, v chains.View, c chains.Cursor) (
 		if ctx.Err() != nil {
 			return chains.Observations{}, c, ctx.Err()
 		}
-		if says := e.note(x, o.Head.Height, err == nil, err); err == nil && says && e.agreed(ctx, x, v, o) {
+		// One call reads only so far beyond the cursor, which stands still while the endpoints differ.
+		newest := o.Head.Height + o.Behind
+		if says := e.note(x, newest, err == nil, err); err == nil && says && e.agreed(ctx, x, v, o) {
 			return o, next, nil
 		}
 		if err == nil {
