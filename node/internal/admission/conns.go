@@ -13,6 +13,8 @@ const (
 	maxConns        = 1024
 	maxAddressConns = 128
 	maxLocalConns   = maxConns * 3 / 4
+	// maxProxyConns is for all proxies together. Beyond it they lose idle connections, but no others.
+	maxProxyConns = maxConns * 3 / 4
 )
 
 // ShareConnections returns the ConnState function of a server that holds each address to its
@@ -21,6 +23,10 @@ func ShareConnections(proxies Proxies) func(net.Conn, http.ConnState) {
 	s := &shares{proxies: proxies, by: map[string]map[net.Conn]time.Time{}}
 	return s.turn
 }
+
+// proxyShare names the share of all proxies. A Gate counts the calls of their users, but not the
+// connections that a proxy cannot reuse because a user does not read a finished answer.
+const proxyShare = "proxies"
 
 // shares holds each address to its part of the connections. A new one takes the place of
 // the one that has been without a call for longest, which its client expects to lose at
@@ -49,6 +55,9 @@ func (s *shares) turn(c net.Conn, state http.ConnState) {
 	switch {
 	case state == http.StateNew:
 		own[c] = time.Now()
+		if who == proxyShare {
+			own[c] = time.Time{} // A proxy connects only when it has a call to send.
+		}
 		if len(own) > most {
 			drop(own, c)
 		}
@@ -64,20 +73,24 @@ func (s *shares) turn(c net.Conn, state http.ConnState) {
 	}
 }
 
-// drop closes the connection that has been without a call for longest, newest at the latest.
+// drop closes the connection that has been without a call for longest, if there is one. Of
+// equally old ones it prefers newest.
 func drop(own map[net.Conn]time.Time, newest net.Conn) {
 	c := newest
 	for other, since := range own {
-		if !since.IsZero() && since.Before(own[c]) {
+		if !since.IsZero() && (own[c].IsZero() || since.Before(own[c])) {
 			c = other
 		}
+	}
+	if own[c].IsZero() {
+		return
 	}
 	delete(own, c)
 	c.Close()
 }
 
 // shareOf is whose share a connection counts to, and how many that is; "" for those of
-// proxies, whose users a Gate counts by their calls, and of a unix socket.
+// a unix socket.
 func (p Proxies) shareOf(a net.Addr) (who string, most int) {
 	tcp, ok := a.(*net.TCPAddr)
 	if !ok {
@@ -86,7 +99,7 @@ func (p Proxies) shareOf(a net.Addr) (who string, most int) {
 	ip := tcp.AddrPort().Addr().Unmap()
 	switch {
 	case p.has(ip):
-		return "", 0
+		return proxyShare, maxProxyConns
 	case ip.IsLoopback():
 		return ip.String(), maxLocalConns
 	}
