@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"bytes"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -310,39 +311,36 @@ func (f *fence) pass(rpc raft.RPC) bool {
 
 // inspect returns how many of the entries raft may see, if not all.
 func (f *fence) inspect(cmd *raft.AppendEntriesRequest) (upTo int, err error) {
-	if len(cmd.Entries) == 0 {
-		return 0, nil
-	}
-	var conf *raft.Configuration // by the last entry that said so
+	// Raft never goes back below its commit index, and would skip the entries that replace these.
+	protected := max(f.c.protected(), f.c.raft.CommitIndex())
+	var conf *raft.Configuration // by the last new entry that said so
 	for i, e := range cmd.Entries {
+		var own raft.Log
+		err := f.logs.GetLog(e.Index, &own)
+		if err != nil && !errors.Is(err, raft.ErrLogNotFound) {
+			return i, err
+		}
+		if err == nil && own.Term != e.Term && e.Index <= protected {
+			return 0, fmt.Errorf("entry %d: %w", e.Index, errTruncates)
+		}
+		// Raft skips an entry whose index and term it holds, unless it has replaced an earlier one.
+		// Such an entry must be checked if its contents differ, and nothing may be based on it.
+		held := err == nil && own.Term == e.Term
 		switch e.Type {
 		case raft.LogCommand, raft.LogNoop, raft.LogBarrier:
 		case raft.LogConfiguration:
-			if conf, err = f.configured(e, conf); err != nil {
+			if held && own.Type == e.Type && bytes.Equal(own.Data, e.Data) {
+				continue
+			}
+			next, err := f.configured(e, conf)
+			if err != nil {
 				return i, fmt.Errorf("entry %d: %w", e.Index, err)
+			}
+			if !held {
+				conf = next
 			}
 		default: // raft panics on types it does not know
 			return i, errMalformed
-		}
-	}
-	last, err := f.logs.LastIndex()
-	if err != nil {
-		return 0, err
-	}
-	// Raft never goes back below its commit index, and would skip the entries that replace these.
-	protected := max(f.c.protected(), f.c.raft.CommitIndex())
-	for i, e := range cmd.Entries {
-		if e.Index > last || e.Index > protected {
-			break
-		}
-		var own raft.Log
-		if err := f.logs.GetLog(e.Index, &own); errors.Is(err, raft.ErrLogNotFound) {
-			continue // compacted
-		} else if err != nil {
-			return i, err
-		}
-		if own.Term != e.Term {
-			return 0, fmt.Errorf("entry %d: %w", e.Index, errTruncates)
 		}
 	}
 	return len(cmd.Entries), nil
@@ -442,13 +440,6 @@ func (f *fence) before(index uint64) (raft.Configuration, error) {
 func (f *fence) configured(e *raft.Log, base *raft.Configuration) (*raft.Configuration, error) {
 	next, err := decodeConfiguration(e.Data)
 	if err != nil {
-		return nil, err
-	}
-	var own raft.Log
-	switch err := f.logs.GetLog(e.Index, &own); {
-	case err == nil && own.Term == e.Term:
-		return &next, nil // known already; that it is the same is for raft to say
-	case err != nil && !errors.Is(err, raft.ErrLogNotFound):
 		return nil, err
 	}
 	if base == nil {
