@@ -57,9 +57,8 @@ type terms struct {
 	// The last claim that was accepted.
 	term     uint64
 	leader   ledger.MemberID
-	over     bool      // a second member claimed it, or its leader was given up
-	refunded bool      // the leader got back what the term cost
-	active   time.Time // when it began, or when a height was last confirmed in it
+	over     bool // a second member claimed it, or its leader was given up
+	refunded bool // the leader got back what the term cost
 }
 
 // How a peer names a term.
@@ -74,6 +73,9 @@ type peerTerms struct {
 	spare  [2]time.Time // from when it may have a spare term
 	barred time.Time    // until when it imposes no term, after it was given up
 	asked  time.Time    // when it last asked for a pre-vote
+
+	claimed time.Time // when it last claimed to lead
+	active  time.Time // when its claims began, or when a height was last confirmed under it
 }
 
 func (t *terms) of(peer ledger.MemberID) *peerTerms {
@@ -153,9 +155,15 @@ func (t *terms) claim(peer ledger.MemberID, term uint64) error {
 		if err := t.pay(t.of(peer), term, inRequest); err != nil {
 			return err
 		}
-		t.term, t.leader, t.over, t.refunded, t.active = term, peer, term == t.term, false, now
+		t.term, t.leader, t.over, t.refunded = term, peer, term == t.term, false
 	}
-	if now.Sub(t.active) > t.elections(idleElections) {
+	// A new term does not restart the wait. Only a silence in which others can be elected does.
+	leader := t.of(peer)
+	if now.Sub(leader.claimed) > t.elections(askElections) {
+		leader.active = now
+	}
+	leader.claimed = now
+	if now.Sub(leader.active) > t.elections(idleElections) {
 		epoch, leaderless := t.c.now().Epoch, 0
 		for m, p := range t.peers {
 			if m != peer && epoch.Has(m) && now.Sub(p.asked) <= t.elections(askElections) {
@@ -163,7 +171,7 @@ func (t *terms) claim(peer ledger.MemberID, term uint64) error {
 			}
 		}
 		if t.over = leaderless >= enough(epoch); t.over {
-			t.of(peer).barred = now.Add(termEvery)
+			leader.barred = now.Add(termEvery)
 		}
 	}
 	if t.over {
@@ -187,8 +195,9 @@ func (t *terms) progressed() {
 	if t.term == 0 || t.term != t.c.raft.CurrentTerm() || t.over {
 		return
 	}
-	t.active = t.progress
-	if p := t.of(t.leader); !t.refunded {
+	p := t.of(t.leader)
+	p.active = t.progress
+	if !t.refunded {
 		p.full, t.refunded = p.full.Add(-termEvery), true
 	}
 }
