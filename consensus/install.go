@@ -38,7 +38,10 @@ func (f *fence) install(rpc raft.RPC, cmd *raft.InstallSnapshotRequest) {
 		go f.hold(rpc) // Close, which ends the stream, does not wait for it
 		return
 	}
-	f.c.sentFrom(cmd.LastLogIndex)
+	// A leader that missed the answer sends the same snapshot again, which is no conflict.
+	if index, term := f.c.snaps.newest(); index != cmd.LastLogIndex || term != cmd.LastLogTerm {
+		f.c.sentFrom(cmd.LastLogIndex)
+	}
 	var own raft.Log
 	if f.logs.GetLog(cmd.LastLogIndex, &own) == nil && own.Term == cmd.LastLogTerm || cmd.LastLogIndex <= f.c.now().index {
 		go f.hold(rpc)

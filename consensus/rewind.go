@@ -169,7 +169,7 @@ func (c *Consensus) watchHistory() {
 			confirmed = height
 			c.fence.terms.progressed()
 		}
-		if at.Rules < positionRules {
+		if at.Rules < positionRules && c.unproven.Load() == 0 { // a false state can name any rules
 			continue
 		}
 		s, to := c.compareHistories(at), uint64(0)

@@ -1,0 +1,82 @@
+package consensus
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"io"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/coffer-network/coffer/ledger"
+)
+
+// behindSnapshot runs a test with a member that needs the leader's snapshot, and that gossips but
+// exchanges no raft messages. offer sends it a stream as that snapshot, in the leader's name.
+func behindSnapshot(t *testing.T, test func(t *testing.T, s *siege, m *member, stream []byte, offer func(r io.Reader, size int) error)) {
+	virtual(t, 4, Settings{TrailingLogs: 10}, func(t *testing.T, c *cluster) {
+		s := newSiege(t, c)
+		m, l := s.follower(), s.leader()
+		s.stop(m)
+		s.put(30)
+		if err := l.raft.Snapshot().Error(); err != nil {
+			t.Fatal(err)
+		}
+		meta, stream := s.stream(l)
+		s.start(m)
+		m.net.DisconnectAll()
+		for _, other := range s.others(m) {
+			other.net.Disconnect(m.net.LocalAddr())
+		}
+		test(t, s, m, stream, func(r io.Reader, size int) error {
+			answer := make(chan raft.RPCResponse, 1)
+			m.fence.handle(raft.RPC{RespChan: answer, Reader: r, Command: &raft.InstallSnapshotRequest{
+				RPCHeader: l.header(), SnapshotVersion: meta.Version, Term: l.term(), LastLogIndex: meta.Index, LastLogTerm: meta.Term, Size: int64(size),
+				Configuration: raft.EncodeConfiguration(meta.Configuration), ConfigurationIndex: meta.ConfigurationIndex}})
+			return (<-answer).Error
+		})
+	})
+}
+
+// A leader that missed the answer sends its snapshot again, which takes minutes on a slow link.
+func TestRepeatedSnapshotCausesNoRewind(t *testing.T) {
+	behindSnapshot(t, func(t *testing.T, _ *siege, m *member, stream []byte, offer func(io.Reader, int) error) {
+		if err := offer(bytes.NewReader(stream), len(stream)); err != nil {
+			t.Fatal(err)
+		}
+		r, w := io.Pipe()
+		time.AfterFunc(2*time.Minute, func() { w.Close() })
+		if err := offer(io.MultiReader(r, bytes.NewReader(stream)), len(stream)); err != nil || m.Err() != nil {
+			t.Errorf("answered %v, and the node ended with %v", err, m.Err())
+		}
+	})
+}
+
+// The false state names rules under which nodes do not rewind.
+func TestFalseSnapshotOfOlderRulesIsDropped(t *testing.T) {
+	behindSnapshot(t, func(t *testing.T, s *siege, m *member, stream []byte, offer func(io.Reader, int) error) {
+		head, err := readPrefix(bytes.NewReader(stream), s.id)
+		if err != nil {
+			t.Fatal(err)
+		}
+		end := len(stream) - int(head.Length)
+		headers := stream[len(frame(streamMagic, rulesFormat, ledger.Marshal(head))):end]
+		var state toyState
+		if err := ledger.Unmarshal(stream[end:], &state); err != nil {
+			t.Fatal(err)
+		}
+		state.Rules = positionRules - 1
+		body := ledger.Marshal(state)
+		head.Length, head.SHA256 = uint64(len(body)), sha256.Sum256(body)
+		forged := slices.Concat(frame(streamMagic, rulesFormat, ledger.Marshal(head)), headers, body)
+		if err := offer(bytes.NewReader(forged), len(forged)); err != nil {
+			t.Fatal(err)
+		}
+		s.corrupt(s.leader())
+		s.connect()
+		s.put(2 * toyRoots)
+		s.recovers()
+	})
+}
