@@ -227,6 +227,9 @@ func (f *fence) handle(rpc raft.RPC) {
 			f.refuse(rpc, err)
 			return
 		}
+		if len(cmd.Entries) > 0 {
+			f.awaitRaft()
+		}
 		if cmd.Term < f.c.raft.CurrentTerm() {
 			break // raft answers with its term
 		}
@@ -276,6 +279,7 @@ func (f *fence) handle(rpc raft.RPC) {
 		f.refuse(rpc, err)
 		return
 	case *raft.InstallSnapshotRequest:
+		f.awaitRaft()
 		f.install(rpc, cmd)
 		return
 	}
@@ -308,6 +312,10 @@ func (f *fence) pass(rpc raft.RPC) bool {
 		return false
 	}
 }
+
+// awaitRaft returns when raft has finished the requests that were passed before, so that the next
+// is compared with the log that it will meet. Raft takes one at a time, and rejects an empty one.
+func (f *fence) awaitRaft() { f.pass(raft.RPC{RespChan: make(chan raft.RPCResponse, 1)}) }
 
 // inspect returns how many of the entries raft may see, if not all.
 func (f *fence) inspect(cmd *raft.AppendEntriesRequest) (upTo int, err error) {

@@ -25,6 +25,7 @@ func behindSnapshot(t *testing.T, test func(t *testing.T, s *siege, m *member, s
 			t.Fatal(err)
 		}
 		meta, stream := s.stream(l)
+		m.log = slowLog{m.log}
 		s.start(m)
 		m.net.DisconnectAll()
 		for _, other := range s.others(m) {
