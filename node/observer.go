@@ -102,6 +102,7 @@ func (n *observer) follow(ctx context.Context, name string) {
 	var last chains.Observations // of the last step
 	var seen bool                // that step went well
 	var asked uint64             // ledger time of the newest transaction that was estimated
+	var certified certifiedView
 	save := func() {
 		saved = time.Now()
 		if err := n.strays.save(); err != nil { // before the cursor passes their blocks
@@ -126,6 +127,8 @@ func (n *observer) follow(ctx context.Context, name string) {
 				}
 			}
 			view := plan.ChainView(v, name)
+			certified.advance(n.member)
+			view.Counted = certified.counted(v)
 			newest := newestAsk(view.Gas)
 			if !time.Now().Before(due) || newest > asked {
 				asked = newest

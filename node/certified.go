@@ -1,0 +1,35 @@
+package node
+
+import "github.com/coffer-network/coffer/ledger"
+
+// certifiedView trails the applied ledger with a state that a certificate covers, which no rewind
+// takes back (spec: consensus §6.8). It belongs to one goroutine.
+type certifiedView struct {
+	last    *ledger.State // nil: none yet
+	pending *ledger.State // waits for its certificate
+}
+
+// advance moves on to the pending state if that is certified by now.
+func (c *certifiedView) advance(n *member) {
+	if c.pending == nil {
+		v, _, ok := n.believed()
+		if !ok {
+			return
+		}
+		c.pending = v
+	}
+	if _, ok := n.proof.Certificate(c.pending.Height); !ok {
+		return
+	}
+	if head, err := n.proof.Head(c.pending.Height); err == nil && head == c.pending.Head {
+		c.last = c.pending
+	}
+	c.pending = nil
+}
+
+// counted returns what tells a chain's follower that it may forget a deposit: v has counted it,
+// and so has the certified state.
+func (c *certifiedView) counted(v *ledger.State) func(inflow string) bool {
+	last := c.last
+	return func(inflow string) bool { return last != nil && last.Counted(inflow) && v.Counted(inflow) }
+}

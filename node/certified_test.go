@@ -1,0 +1,94 @@
+package node
+
+import (
+	"context"
+	"net/http/httptest"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/node/api"
+	"github.com/coffer-network/coffer/node/api/apitest"
+	"github.com/coffer-network/coffer/node/api/client"
+)
+
+// forgettingChain notes whether a follower would have been allowed to forget one deposit.
+type forgettingChain struct {
+	chains.Chain
+	deposit string
+	forgot  atomic.Bool
+}
+
+func (c *forgettingChain) Watch(_ context.Context, v chains.View, _ chains.Cursor) (chains.Observations, chains.Cursor, error) {
+	if v.Counted != nil && v.Counted(c.deposit) {
+		c.forgot.Store(true)
+	}
+	return chains.Observations{}, nil, chains.ErrTransport
+}
+
+// lateProof has a certificate for one head, once certified is set.
+type lateProof struct {
+	proof
+	head      ledger.Hash
+	certified atomic.Bool
+}
+
+func (p *lateProof) Vouched() bool                    { return true }
+func (p *lateProof) Head(uint64) (ledger.Hash, error) { return p.head, nil }
+func (p *lateProof) Certificate(uint64) (ledger.Certificate, bool) {
+	return ledger.Certificate{}, p.certified.Load()
+}
+
+// A rewind can take back the entry that counted a deposit. The member must then attest it again.
+func TestDepositIsRememberedUntilItsCreditIsCertified(t *testing.T) {
+	c := apitest.NewWithKeys(t)
+	srv := httptest.NewServer(api.New(c, api.Config{}))
+	defer srv.Close()
+	node, err := client.New(srv.URL, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	pin, err := client.Meet(t.Context(), node)
+	if err != nil {
+		t.Fatal(err)
+	}
+	w, err := client.NewWallet(pin)
+	if err != nil {
+		t.Fatal(err)
+	}
+	a, err := node.Open(t.Context(), w.SignerETH())
+	if err != nil {
+		t.Fatal(err)
+	}
+	at, _ := c.View().AddressOf(a.ID, ledger.Bitcoin, ledger.PurposeSupply)
+	c.Mine(ledger.Bitcoin, 10)
+	tip, _ := c.View().Tips.Get(ledger.Bitcoin)
+	deposit := ledger.InflowFact{Chain: ledger.Bitcoin, ID: ledger.Hash{1}.String() + ":0", Address: at.Address, Asset: "btc",
+		Amount: fixed.New(1_000_000), Height: tip.Height - 8, Block: ledger.Hash{2}.String()}
+	c.Say(ledger.KindInflow, deposit)
+	v := c.View()
+	if !v.Counted(deposit.ID) {
+		t.Fatal("the deposit was not counted")
+	}
+	for name, head := range map[string]ledger.Hash{"this history": v.Head, "another history": {9}} {
+		synctest.Test(t, func(t *testing.T) {
+			chain, p := &forgettingChain{deposit: deposit.ID}, &lateProof{head: head}
+			o := newObserver(&member{app: &app{view: v}, log: quietLog, proof: p, cfg: Config{Dir: t.TempDir()},
+				chains: map[string]chains.Chain{ledger.Bitcoin: chain}}, nil)
+			go o.follow(t.Context(), ledger.Bitcoin)
+			time.Sleep(time.Minute)
+			if chain.forgot.Load() {
+				t.Fatal("the deposit was forgotten without a certificate")
+			}
+			p.certified.Store(true)
+			time.Sleep(5 * time.Minute)
+			if got := chain.forgot.Load(); got != (head == v.Head) {
+				t.Errorf("with a certificate of %s, forgotten: %t", name, got)
+			}
+		})
+	}
+}
