@@ -50,7 +50,7 @@ func TestHeldEntryHidesNoConfiguration(t *testing.T) {
 						t.Errorf("member %d answered %v and has %d servers", m.n, err, len(m.Servers()))
 					}
 				}
-				s.recovers()
+				s.recovers(false)
 			})
 		})
 	}

@@ -78,6 +78,6 @@ func TestFalseSnapshotOfOlderRulesIsDropped(t *testing.T) {
 		s.corrupt(s.leader())
 		s.connect()
 		s.put(2 * toyRoots)
-		s.recovers()
+		s.recovers(false)
 	})
 }
