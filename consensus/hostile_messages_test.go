@@ -143,7 +143,7 @@ func (h *hostile) answerFalsely(ctx context.Context) {
 
 func (h *hostile) header() raft.RPCHeader {
 	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(serverID(h.faulty.id)), Addr: []byte(address(h.faulty.id))}
-	if h.odd() && h.odd() {
+	if h.rand.IntN(h.odds*h.odds) == 0 {
 		header.ProtocolVersion = oneOf[raft.ProtocolVersion](h.rand, -1, 0, 2, 4)
 	}
 	return header
