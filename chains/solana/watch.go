@@ -139,7 +139,9 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 		o.Recent = &ledger.RecentFact{Chain: c.name, Height: s.Recent.Height, Hash: s.Recent.Hash}
 	}
 	for _, f := range s.Inflows {
-		o.Inflows = append(o.Inflows, chains.Seen{Fact: f, Depth: head.Height - min(f.Height, head.Height) + 1})
+		if watches(v, f.Address) {
+			o.Inflows = append(o.Inflows, chains.Seen{Fact: f, Depth: head.Height - min(f.Height, head.Height) + 1})
+		}
 	}
 	if s.Rescan != nil && v.Watched != nil {
 		o.Again = v.Watched.Registered() - min(s.Next, v.Watched.Registered())
@@ -147,17 +149,20 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 	return o, ledger.Marshal(*s), nil
 }
 
-// prune forgets what is settled, and what is not looked for any more.
+func watches(v chains.View, address string) bool {
+	if v.Watched == nil {
+		return false
+	}
+	_, ok := v.Watched.From(address)
+	return ok
+}
+
+// prune forgets what is settled. It keeps deposits to an address that the view lacks: the ledger
+// may be behind after a restart or a rewind, and the account's history is not read a second time.
 func (s *state) prune(v chains.View, head spot) {
 	old := func(height uint64) bool { return height+window < head.Height }
 	s.Blocks = slices.DeleteFunc(s.Blocks, func(b spot) bool { return old(b.Height) || b != head && b.Height%ledger.RecentEvery != 0 })
-	s.Inflows = slices.DeleteFunc(s.Inflows, func(f ledger.InflowFact) bool {
-		if v.Watched == nil {
-			return true
-		}
-		_, watched := v.Watched.From(f.Address)
-		return !watched || v.Counted != nil && v.Counted(f.ID)
-	})
+	s.Inflows = slices.DeleteFunc(s.Inflows, func(f ledger.InflowFact) bool { return v.Counted != nil && v.Counted(f.ID) })
 	s.Numbers = slices.DeleteFunc(s.Numbers, func(n number) bool {
 		return !slices.ContainsFunc(v.Anchors, func(a chains.Anchor) bool { return a.Name == n.Anchor })
 	})
