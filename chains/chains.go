@@ -142,11 +142,14 @@ type View struct {
 	Native  func(address string, height uint64, balance fixed.Int) (received fixed.Int, word ledger.NativeWord)
 	Counted func(inflow string) bool // the ledger has this inflow: it need not be shown for ever; nil: none
 	Gas     map[string]ledger.GasAsk // transactions to be estimated; on numbered chains To is the payee and Data the token's name
+	// Uncertified is how many of the newest numbers of Watched no certificate is known to cover.
+	// A rewind can give those to other addresses.
+	Uncertified uint64
 }
 
 // Watched is the addresses of ours on one chain. Each has a number that never
-// becomes another's, so whoever remembers how many there were finds the new
-// ones without looking at the old.
+// becomes another's once it is certified, so whoever remembers how many there
+// were finds the new ones without looking at the old.
 type Watched interface {
 	// Registered is how many numbers were given: 0 … Registered−1.
 	Registered() uint64

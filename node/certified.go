@@ -33,3 +33,12 @@ func (c *certifiedView) counted(v *ledger.State) func(inflow string) bool {
 	last := c.last
 	return func(inflow string) bool { return last != nil && last.Counted(inflow) && v.Counted(inflow) }
 }
+
+// uncertifiedAddresses is how many addresses v has registered beyond the certified state.
+func (c *certifiedView) uncertifiedAddresses(v *ledger.State) uint64 {
+	n := v.Watched.Len()
+	if c.last != nil {
+		n -= min(n, c.last.Watched.Len())
+	}
+	return uint64(n)
+}

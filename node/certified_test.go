@@ -21,9 +21,12 @@ type forgettingChain struct {
 	chains.Chain
 	deposit string
 	forgot  atomic.Bool
+	// uncertified is the number of uncertified addresses in the last view.
+	uncertified atomic.Uint64
 }
 
 func (c *forgettingChain) Watch(_ context.Context, v chains.View, _ chains.Cursor) (chains.Observations, chains.Cursor, error) {
+	c.uncertified.Store(v.Uncertified)
 	if v.Counted != nil && v.Counted(c.deposit) {
 		c.forgot.Store(true)
 	}
@@ -88,6 +91,9 @@ func TestDepositIsRememberedUntilItsCreditIsCertified(t *testing.T) {
 			time.Sleep(5 * time.Minute)
 			if got := chain.forgot.Load(); got != (head == v.Head) {
 				t.Errorf("with a certificate of %s, forgotten: %t", name, got)
+			}
+			if got := chain.uncertified.Load(); (got == 0) != (head == v.Head) {
+				t.Errorf("with a certificate of %s, %d addresses are uncertified", name, got)
 			}
 		})
 	}

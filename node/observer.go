@@ -128,7 +128,7 @@ func (n *observer) follow(ctx context.Context, name string) {
 			}
 			view := plan.ChainView(v, name)
 			certified.advance(n.member)
-			view.Counted = certified.counted(v)
+			view.Counted, view.Uncertified = certified.counted(v), certified.uncertifiedAddresses(v)
 			newest := newestAsk(view.Gas)
 			if !time.Now().Before(due) || newest > asked {
 				asked = newest

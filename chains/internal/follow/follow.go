@@ -12,6 +12,7 @@ package follow
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"maps"
@@ -53,6 +54,10 @@ type State struct {
 	CoinBytes  []byte              `cbor:"13,keyasint"`
 
 	Known uint64 `cbor:"7,keyasint"` // addresses looked for: the view's numbers below it
+
+	// The last Uncertified of those numbers may yet go to other addresses, which Fingerprint reveals.
+	Uncertified uint64 `cbor:"16,keyasint,omitempty"`
+	Fingerprint []byte `cbor:"17,keyasint,omitempty"`
 
 	Final uint64 `cbor:"12,keyasint"` // Ethereum: highest finalized height met; no fork goes below it
 
@@ -367,21 +372,41 @@ func (s *State) unwind(ctx context.Context, src Source, best uint64, lim Limits)
 
 // admit asks for a rescan where blocks that may matter were read without an
 // address. A ledger behind the one of the last step is believed: what it has
-// not heard of is not looked for, and is new again later.
+// not heard of is not looked for, and is new again later. So are
+// uncertified addresses if a rewind has changed any of them.
 func (s *State) admit(v chains.View, start uint64) {
 	if v.Watched == nil {
-		s.Known = 0
+		s.Known, s.Uncertified, s.Fingerprint = 0, 0, nil
 		return
 	}
+	all, certified := v.Watched.Registered(), s.Known-min(s.Uncertified, s.Known)
+	if all < s.Known || !slices.Equal(fingerprint(v.Watched, certified, s.Known), s.Fingerprint) {
+		s.Known = certified
+	}
 	first := ^uint64(0)
-	for n := s.Known; n < v.Watched.Registered(); n++ {
+	for n := s.Known; n < all; n++ {
 		addr, ok := v.Watched.Number(n)
 		if from, watched := v.Watched.From(addr); ok && watched {
 			first = min(first, max(start, from-min(from, Window)))
 		}
 	}
-	s.Known = v.Watched.Registered()
+	certified = max(min(certified, all), all-min(v.Uncertified, all))
+	s.Known, s.Uncertified, s.Fingerprint = all, all-certified, fingerprint(v.Watched, certified, all)
 	s.Look(first, false)
+}
+
+// fingerprint identifies the addresses with the numbers from … to−1. It is nil for an empty range.
+func fingerprint(w chains.Watched, from, to uint64) []byte {
+	if from == to {
+		return nil
+	}
+	h := sha256.New()
+	for n := from; n < to; n++ {
+		if addr, ok := w.Number(n); ok {
+			h.Write([]byte(addr + "\n"))
+		}
+	}
+	return h.Sum(nil)
 }
 
 // Look asks for a rescan of what was read from the height first on; early: for
