@@ -237,6 +237,10 @@ func (g *guardedLog) rewind(p Promise) error {
 	if err := g.saveMark(raftMark{Term: g.mark.Term}); err != nil {
 		return err
 	}
+	// Differing headers would not always tell the application: a snapshot may begin above them.
+	if undone := g.c.cfg.Undone; undone != nil {
+		undone(max(p.Height, g.c.snaps.provenHeight()) + 1)
+	}
 	from := uint64(1)
 	if to != 0 {
 		snapshot, _ := g.c.snaps.newest()
@@ -261,6 +265,17 @@ func (g *guardedLog) rewind(p Promise) error {
 	}
 	g.c.log.Warn("dropped log entries that other members do not hold", "from", from, "to", last)
 	return g.SetUint64(keyRewindDue, 0)
+}
+
+// provenHeight is the height of the newest snapshot of a proven state, or 0. It is called before
+// raft starts.
+func (s *snapshots) provenHeight() uint64 {
+	for _, f := range s.list {
+		if f.meta.Unproven == 0 {
+			return f.meta.Stream.Height
+		}
+	}
+	return 0
 }
 
 // dropUnproven removes snapshots, newest first, until one of a proven state can be restored.
