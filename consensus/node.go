@@ -165,6 +165,7 @@ type Config struct {
 	// Undone, if given, is told when headers differ from those that this node had for the
 	// same heights, from which height on: an earlier program judged otherwise, and what was kept
 	// of its results is void. It is told where App.Apply is called, after the commands that differ.
+	// A start that rewinds the log tells it too, before any command is applied.
 	Undone func(from uint64)
 
 	// Room, if given, is asked of each command of a client whether this node's disk
