@@ -34,8 +34,9 @@ const (
 	spareElections = 10
 
 	// A follower gives up a leader under which nothing was confirmed for idleElections, if enough
-	// other members asked for a pre-vote within askElections. An idle cluster confirms a height
-	// every five seconds, and a member without a leader asks at least once in two timeouts.
+	// other members have been asking for pre-votes for askElections. An idle cluster confirms a height
+	// every five seconds. A member without a leader asks at least once in two timeouts, and one that
+	// has just restarted only until the leader reaches it.
 	idleElections = 10
 	askElections  = 3
 )
@@ -73,6 +74,8 @@ type peerTerms struct {
 	spare  [2]time.Time // from when it may have a spare term
 	barred time.Time    // until when it imposes no term, after it was given up
 	asked  time.Time    // when it last asked for a pre-vote
+
+	askingSince time.Time // without a pause of askElections
 
 	claimed time.Time // when it last claimed to lead
 	active  time.Time // when its claims began, or when a height was last confirmed under it
@@ -131,7 +134,11 @@ func (t *terms) preVote(peer ledger.MemberID, term uint64) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	p := t.of(peer)
-	p.asked = time.Now()
+	now := time.Now()
+	if now.Sub(p.asked) > t.elections(askElections) {
+		p.askingSince = now
+	}
+	p.asked = now
 	trial := *p
 	return t.pay(&trial, term, inRequest)
 }
@@ -166,7 +173,7 @@ func (t *terms) claim(peer ledger.MemberID, term uint64) error {
 	if now.Sub(leader.active) > t.elections(idleElections) {
 		epoch, leaderless := t.c.now().Epoch, 0
 		for m, p := range t.peers {
-			if m != peer && epoch.Has(m) && now.Sub(p.asked) <= t.elections(askElections) {
+			if m != peer && epoch.Has(m) && now.Sub(p.asked) <= t.elections(askElections) && p.asked.Sub(p.askingSince) >= t.elections(askElections) {
 				leaderless++
 			}
 		}

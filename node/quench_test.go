@@ -10,9 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/hashicorp/raft"
-
 	"github.com/coffer-network/coffer/consensus"
+	"github.com/coffer-network/coffer/consensus/malice"
 	"github.com/coffer-network/coffer/consensus/raftlog"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/history"
@@ -35,7 +34,7 @@ func TestQuench_NamedHistorySettlesAContradiction(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		entry := &raft.Log{Index: 1, Term: 1, Type: raft.LogCommand, Data: ledger.Marshal([][]byte{[]byte(command)})}
+		entry := &malice.Entry{Index: 1, Term: 1, Data: ledger.Marshal([][]byte{[]byte(command)})}
 		if err := errors.Join(log.StoreLog(entry), log.Close()); err != nil {
 			t.Fatal(err)
 		}
@@ -121,9 +120,9 @@ func (r *ruin) holds(i int, after uint64, commands ...[]byte) {
 	r.t.Helper()
 	log, err := raftlog.Open(filepath.Join(r.dirs[i], "raft", "log"))
 	noError(r.t, err)
-	var ls []*raft.Log
+	var ls []*malice.Entry
 	for n, tx := range commands {
-		ls = append(ls, &raft.Log{Index: after + 1 + uint64(n), Term: 1 + after<<32, Type: raft.LogCommand, Data: ledger.Marshal([][]byte{tx})})
+		ls = append(ls, &malice.Entry{Index: after + 1 + uint64(n), Term: 1 + after<<32, Data: ledger.Marshal([][]byte{tx})})
 	}
 	noError(r.t, log.StoreLogs(ls), log.Close())
 }

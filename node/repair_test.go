@@ -11,9 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/hashicorp/raft"
-
 	"github.com/coffer-network/coffer/consensus"
+	"github.com/coffer-network/coffer/consensus/malice"
 	"github.com/coffer-network/coffer/consensus/raftlog"
 	"github.com/coffer-network/coffer/ledger"
 )
@@ -47,7 +46,7 @@ func TestRepair_KeepsTheLog(t *testing.T) {
 	r.stopped(0, func(n *stoppedNode) {
 		noError(t, n.withLog(func(log *raftlog.Store) error {
 			return errors.Join(log.SetUint64([]byte("CurrentTerm"), math.MaxUint64),
-				log.StoreLog(&raft.Log{Index: last, Term: math.MaxUint64, Type: raft.LogCommand, Data: ledger.Marshal([][]byte{forged})}),
+				log.StoreLog(&malice.Entry{Index: last, Term: math.MaxUint64, Data: ledger.Marshal([][]byte{forged})}),
 				marks{n.keys}.SaveRaftMark(ledger.Marshal(map[int]uint64{1: math.MaxUint64, 2: math.MaxUint64, 3: last})))
 		}))
 	})
