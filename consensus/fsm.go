@@ -190,6 +190,7 @@ func (c *Consensus) WaitHeight(ctx context.Context, height uint64) error {
 
 type fsmSnapshot struct {
 	state  Snapshot
+	index  uint64 // of the last applied command
 	height uint64
 	head   ledger.Hash
 	rules  uint64
@@ -212,7 +213,7 @@ func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	at := c.now()
 	c.pool.mu.Lock()
 	defer c.pool.mu.Unlock()
-	return &fsmSnapshot{state: state, height: at.Height, head: at.Head, rules: at.Rules, certificate: c.pool.best}, nil
+	return &fsmSnapshot{state: state, index: at.index, height: at.Height, head: at.Head, rules: at.Rules, certificate: c.pool.best}, nil
 }
 
 func (s *fsmSnapshot) Persist(to raft.SnapshotSink) error {
@@ -220,7 +221,11 @@ func (s *fsmSnapshot) Persist(to raft.SnapshotSink) error {
 	if !ok {
 		return errors.New("snapshot sink is not ours")
 	}
-	if err := own.store.c.awaitConfirmed(s.height); err != nil {
+	confirm := s.height
+	if own.index > s.index && s.rules >= positionRules {
+		confirm++ // the last entries hold no command, so only a later height shows that others have them
+	}
+	if err := own.store.c.awaitConfirmed(confirm); err != nil {
 		return err
 	}
 	if newest, _ := own.store.newest(); newest > own.index {
