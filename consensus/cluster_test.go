@@ -363,6 +363,7 @@ type cluster struct {
 	t        testing.TB
 	id       ledger.Hash
 	epoch    ledger.Epoch
+	next     *ledger.Epoch // that "open" opens; nil: member 4 replaces member 3
 	members  []*member
 	network  atomic.Pointer[[]*member] // members, as those that run read them
 	settings Settings
@@ -619,6 +620,9 @@ func (c *cluster) tryStart(m *member) error {
 	_, m.net = raft.NewInmemTransport(raft.ServerAddress(address(m.id)))
 	m.liar = &malice.Liar{Transport: m.net, Sign: func(term uint64, e *malice.Entry) { c.signsSlot(m, term, e) }}
 	m.app = &toy{cluster: c.id, s: toyState{Head: c.id, Epoch: c.epoch, Rules: c.rules}, next: epochOf(1, 0, 1, 2, 4), errs: m.errs, lenient: m.lenient}
+	if c.next != nil {
+		m.app.next = *c.next
+	}
 	var genesis []ledger.MemberID
 	for _, s := range c.epoch.Members {
 		genesis = append(genesis, s.ID)

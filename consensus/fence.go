@@ -340,6 +340,10 @@ func (f *fence) inspect(cmd *raft.AppendEntriesRequest) (upTo int, err error) {
 			if held && own.Type == e.Type && bytes.Equal(own.Data, e.Data) {
 				continue
 			}
+			if f.replaying() { // its ledger may name the members of long ago
+				f.replay(cmd.RPCHeader, cmd.Term)
+				return i, fmt.Errorf("entry %d: %w: %w", e.Index, errConfiguration, errApplying)
+			}
 			next, err := f.configured(e, conf)
 			if err != nil {
 				return i, fmt.Errorf("entry %d: %w", e.Index, err)

@@ -137,7 +137,7 @@ func (c *Consensus) publish(v View, index uint64, restored bool) {
 		}
 	}
 	if restored {
-		c.entries = nil // which entries led here is not known
+		c.entries, next.gone = nil, nil // which entries led here, and what ended lately, is not known
 	}
 	c.noteEntry(index, v.Height)
 	c.at = next

@@ -79,7 +79,7 @@ func (h *hostile) attack() {
 	if h.rand.IntN(2) == 0 {
 		h.answerFalsely(ctx)
 	}
-	kinds := []func(*member) func(*member){h.entries, h.entries, h.entries, h.heartbeat, h.vote, h.preVote, h.timeoutNow, h.snapshot, h.position, h.approval, h.complaint, h.garbage}
+	kinds := []func(*member) func(*member){h.entries, h.entries, h.entries, h.noCommands, h.noCommands, h.heartbeat, h.vote, h.preVote, h.timeoutNow, h.snapshot, h.position, h.approval, h.complaint, h.garbage}
 	h.rand.Shuffle(len(kinds), func(i, j int) { kinds[i], kinds[j] = kinds[j], kinds[i] })
 	kinds = kinds[:2+h.rand.IntN(len(kinds)-1)]
 	for range 10 + h.rand.IntN(50) {
@@ -163,7 +163,7 @@ func (h *hostile) over(send func(id raft.ServerID, to raft.ServerAddress) error)
 
 func (h *hostile) appends(to *member, req *raft.AppendEntriesRequest) func(*member) {
 	var es []string
-	for _, e := range req.Entries {
+	for _, e := range req.Entries[max(0, len(req.Entries)-3):] {
 		es = append(es, fmt.Sprintf("%d/%d %s %.24q", e.Index, e.Term, e.Type, e.Data))
 	}
 	h.note("to %d: append in term %d after %d/%d, commit %d: %s", to.n, req.Term, req.PrevLogEntry, req.PrevLogTerm, req.LeaderCommitIndex, es)
@@ -187,6 +187,21 @@ func (h *hostile) entries(to *member) func(*member) {
 		req.Entries = append(req.Entries, e)
 	}
 	req.LeaderCommitIndex = h.near(oneOf(h.rand, 0, prev+uint64(len(req.Entries))))
+	return h.appends(to, req)
+}
+
+// noCommands sends well-formed entries that move raft's index and no height, often enough for a snapshot.
+func (h *hostile) noCommands(to *member) func(*member) {
+	prev := to.fence.lastIndex()
+	prevTerm, _ := to.termAt(prev)
+	req := &raft.AppendEntriesRequest{RPCHeader: h.header(), Term: to.term() + 1, PrevLogEntry: prev, PrevLogTerm: prevTerm}
+	kind, data := oneOf(h.rand, raft.LogNoop, raft.LogBarrier, raft.LogConfiguration, raft.LogConfiguration), h.servers(to)
+	for i := range oneOf[uint64](h.rand, 1, 2, 70) {
+		e := &raft.Log{Index: prev + 1 + i, Term: req.Term, Type: kind, Data: data}
+		h.signsSlot(h.faulty, req.Term, e)
+		req.Entries = append(req.Entries, e)
+	}
+	req.LeaderCommitIndex = oneOf(h.rand, 0, prev+uint64(len(req.Entries)))
 	return h.appends(to, req)
 }
 
@@ -221,6 +236,10 @@ func (h *hostile) servers(to *member) []byte {
 	case 3:
 		for i := range list {
 			list[i].Suffrage = oneOf(h.rand, -1, raft.Nonvoter, raft.Staging)
+		}
+	case 4, 5:
+		for _, m := range h.former {
+			list = append(list, voter(m))
 		}
 	}
 	return configuration(list...)

@@ -45,6 +45,9 @@ func TestOneHostileMember(t *testing.T) {
 			}
 			virtual(t, n, settings, func(t *testing.T, c *cluster) {
 				s := newSiege(t, c)
+				if seed%4 == 2 {
+					s.replace(2)
+				}
 				h := newHostile(s, rand.New(rand.NewPCG(seed, 0)))
 				defer func() {
 					if t.Failed() {
@@ -63,7 +66,8 @@ type siege struct {
 	*cluster
 	faulty  *member
 	honest  []*member
-	before  Receipt // of a command that was certified before the attack
+	former  []*member // they were replaced before the attack
+	before  Receipt   // of a command that was certified before the attack
 	rewinds int
 	payouts int
 

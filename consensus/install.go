@@ -199,7 +199,9 @@ func (c *Consensus) keepsVoters(encoded []byte, epochs []ledger.Epoch) error {
 	}
 	voting, since := voters(conf), c.now().Epoch.Number
 	for m := range voters(c.raft.GetConfiguration().Configuration()) {
-		if !voting[m] && !slices.ContainsFunc(epochs, func(e ledger.Epoch) bool { return e.Number >= since && !e.Has(m) }) {
+		// After a start, the applied epoch may be one from before the member joined.
+		joined := max(slices.IndexFunc(epochs, func(e ledger.Epoch) bool { return e.Has(m) }), 0)
+		if !voting[m] && !slices.ContainsFunc(epochs[joined:], func(e ledger.Epoch) bool { return e.Number >= since && !e.Has(m) }) {
 			return fmt.Errorf("%w: member %s would vote no more", errVoters, m)
 		}
 	}

@@ -69,6 +69,25 @@ func (at applied) ended(next View) []gone {
 	return list[max(0, len(list)-maxGone):]
 }
 
+// StoreConfiguration is told of each committed configuration. What that has taken from a node is
+// not given back for having ended lately: voters that never answer can cost the majority.
+func (f *fsm) StoreConfiguration(_ uint64, conf raft.Configuration) {
+	has := map[raft.ServerID]suffrage{}
+	for _, s := range conf.Servers {
+		has[s.ID] = follows
+		if s.Suffrage == raft.Voter {
+			has[s.ID] = votes
+		}
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	list := slices.Clone(f.at.gone)
+	for i, g := range list {
+		list[i].was = min(g.was, has[serverID(g.member)])
+	}
+	f.at.gone = list
+}
+
 // named are all that the ledger lets be something.
 func (v View) named() []ledger.MemberID {
 	ms := slices.Clone(v.Followers)

@@ -101,3 +101,11 @@ func (f *fence) replay(leader raft.RPCHeader, term uint64) {
 	f.pass(raft.RPC{RespChan: make(chan raft.RPCResponse, 1), Command: &raft.AppendEntriesRequest{RPCHeader: leader, Term: term,
 		PrevLogEntry: e.Index, PrevLogTerm: e.Term, LeaderCommitIndex: e.Index}})
 }
+
+// replaying reports whether this node has yet to apply entries of its own log that it promised on,
+// as after a start.
+func (f *fence) replaying() bool {
+	p := f.c.Promise()
+	return f.c.now().Height < p.Height && f.logs.GetLog(p.Index, new(raft.Log)) == nil &&
+		(f.c.raft.CommitIndex() < p.Index || f.c.stillApplying())
+}

@@ -1,0 +1,124 @@
+package consensus
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/coffer-network/coffer/ledger"
+)
+
+func voter(m *member) raft.Server {
+	return raft.Server{ID: serverID(m.id), Address: raft.ServerAddress(address(m.id))}
+}
+
+// replace gives the last n seats of four to new members, and waits until the former ones have left.
+func (s *siege) replace(n int) {
+	seats, want := []int{0, 1, 2, 3}, ""
+	for i := range n {
+		seats[4-n+i] = 4 + i
+	}
+	next := epochOf(1, seats...)
+	s.next = &next
+	for _, m := range s.members {
+		m.app.mu.Lock()
+		m.app.next = next
+		m.app.mu.Unlock()
+	}
+	var seated []*member
+	for _, i := range seats {
+		if i >= 4 {
+			m := s.newMember(i)
+			m.log = strictLog{newMemoryLog()}
+			s.start(m)
+			s.submit(s.leader(), fmt.Sprint("admit ", i))
+		}
+		seated, want = append(seated, s.members[i]), want+fmt.Sprint(i, " ")
+	}
+	s.sleep(voterLagFor)
+	s.submit(s.leader(), "open")
+	s.sleep(time.Second)
+	s.submit(s.leader(), "flip")
+	s.configured(want, seated...)
+	s.sleep(time.Second)
+	s.former = slices.Clone(s.members[4-n : 4])
+	s.stop(s.former...)
+	s.members = seated
+}
+
+// replaced is besiege after n members were replaced.
+func replaced(t *testing.T, n int, test func(t *testing.T, s *siege)) {
+	virtual(t, 4, Settings{}, func(t *testing.T, c *cluster) {
+		s := newSiege(t, c)
+		s.replace(n)
+		s.corrupt(s.members[0])
+		s.stop(s.faulty)
+		s.mustPay("before the attack", time.Minute)
+		test(t, s)
+	})
+}
+
+// configure sends an uncommitted configuration.
+func (s *siege) configure(to *member, term uint64, servers ...raft.Server) {
+	err := s.appendAfter(to, to.fence.lastIndex(), term, false, &raft.Log{Type: raft.LogConfiguration, Term: term, Data: configuration(servers...)})
+	if !errors.Is(err, errConfiguration) {
+		s.t.Errorf("member %d answered %v", to.n, err)
+	}
+}
+
+// With two more voters that never answer, three honest members are no majority.
+func TestFormerMembersGetNoVoteBack(t *testing.T) {
+	for _, restarted := range []bool{false, true} {
+		t.Run(fmt.Sprint("restarted=", restarted), func(t *testing.T) {
+			replaced(t, 2, func(t *testing.T, s *siege) {
+				if restarted {
+					for _, m := range s.honest {
+						if err := m.raft.Snapshot().Error(); err != nil {
+							t.Fatal(err)
+						}
+					}
+					s.stop(s.honest...)
+					s.start(s.honest...)
+					s.mustPay("after the restart", time.Minute)
+				}
+				term := s.honest[0].term() + 1
+				for _, m := range s.honest {
+					s.configure(m, term, append(slices.Clone(m.raft.GetConfiguration().Configuration().Servers), voter(s.former[0]), voter(s.former[1]))...)
+				}
+				s.recovers(false)
+			})
+		})
+	}
+}
+
+// A node that has just started has not applied its log, so its ledger still names the former member.
+func TestRestartedNodeTakesNoConfigurationOfAnEarlierEpoch(t *testing.T) {
+	replaced(t, 1, func(_ *testing.T, s *siege) {
+		m := s.honest[0]
+		s.stop(s.honest...)
+		s.start(m)
+		s.configure(m, m.term()+1, voter(s.members[0]), voter(s.members[1]), voter(s.members[2]), voter(s.former[0]))
+		s.start(s.honest[1:]...)
+		s.recovers(false)
+	})
+}
+
+// To such a node, a member that joined later is missing from an epoch, but it has lost no seat.
+func TestSnapshotTakesNoVoteFromALaterMember(t *testing.T) {
+	replaced(t, 1, func(t *testing.T, s *siege) {
+		m := s.honest[0]
+		s.stop(s.honest...)
+		s.start(m)
+		without := configuration(voter(s.members[0]), voter(s.members[1]), voter(s.members[2]))
+		if err := m.keepsVoters(without, []ledger.Epoch{s.epoch, *s.next}); !errors.Is(err, errVoters) {
+			t.Errorf("while it has its seat: %v", err)
+		}
+		if err := m.keepsVoters(without, []ledger.Epoch{s.epoch, *s.next, epochOf(2, 0, 1, 2)}); err != nil {
+			t.Errorf("after it has left: %v", err)
+		}
+	})
+}
