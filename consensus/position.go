@@ -81,6 +81,8 @@ func (c *Consensus) locate(p position) location {
 	switch own, err := c.chain.headAt(p.Height); {
 	case err != nil:
 		return unknownHistory
+	case own == p.Head && p.Index != 0 && c.entryOf(p.Height).index < p.Index:
+		return unknownHistory // the other's last command may lie later, unless it names a snapshot
 	case own == p.Head:
 		return onHistory
 	}
