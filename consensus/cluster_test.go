@@ -564,7 +564,7 @@ func (w wire) complain(body []byte) {
 			continue // does not hand over when it hears
 		}
 		if live := to.live.Load(); live != nil && to != w.m && w.c.linked(w.m, to) {
-			if err := live.HandleComplaint(w.m.id, body); err != nil && !w.m.hostile.Load() {
+			if err := live.HandleComplaint(w.m.id, body); err != nil && !w.m.hostile.Load() && w.c.next == nil { // else a restarted node may be an epoch behind
 				w.c.t.Errorf("complaint of member %d at %d: %v", w.m.n, to.n, err)
 			}
 		}
