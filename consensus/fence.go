@@ -246,6 +246,9 @@ func (f *fence) handle(rpc raft.RPC) {
 			rpc.Respond(&raft.AppendEntriesResponse{RPCHeader: bareHeader, Term: f.c.raft.CurrentTerm(), LastLog: f.lastIndex()}, nil)
 			return
 		}
+		if f.cannotJoin(cmd) {
+			f.c.disagrees()
+		}
 		upTo, err := f.inspect(cmd)
 		if err == nil {
 			break
@@ -388,6 +391,14 @@ func (f *fence) skipHeld(cmd *raft.AppendEntriesRequest) *raft.AppendEntriesRequ
 		out.PrevLogEntry, out.PrevLogTerm, out.Entries = e.Index, e.Term, out.Entries[1:]
 	}
 	return &out
+}
+
+// cannotJoin reports whether the entries would replace a log that begins right behind the snapshot.
+// Raft finds no entry to compare before them and rejects them for ever, so only a rewind helps.
+func (f *fence) cannotJoin(cmd *raft.AppendEntriesRequest) bool {
+	snapshot, _ := f.c.snaps.newest()
+	return snapshot > 0 && cmd.PrevLogEntry == snapshot && len(cmd.Entries) > 0 && f.lastIndex() > snapshot &&
+		f.logs.GetLog(snapshot, new(raft.Log)) != nil
 }
 
 // missesPrevious reports whether the entry before those of a request is not in this

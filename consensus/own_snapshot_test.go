@@ -30,3 +30,33 @@ func TestOwnSnapshotCoversNoFalseEntries(t *testing.T) {
 		})
 	}
 }
+
+// Uncommitted entries make a member compact its log right up to its snapshot. Raft then cannot
+// compare the entry before them, and rejects every leader that would replace them.
+func TestFalseEntriesRightBehindASnapshotAreDropped(t *testing.T) {
+	virtual(t, 4, Settings{SnapshotThreshold: 200, SnapshotInterval: 100 * time.Millisecond, TrailingLogs: 60}, func(t *testing.T, c *cluster) {
+		s := newSiege(t, c)
+		s.corrupt(s.follower())
+		s.stop(s.faulty)
+		s.sleep(time.Second / 2) // between two clocks
+		m := s.honest[0]
+		last, term := m.fence.lastIndex(), m.term()+1
+		es := make([]*raft.Log, maxAppendEntries)
+		for i := range es {
+			es[i] = &raft.Log{Type: raft.LogNoop, Term: term}
+		}
+		if err := s.appendAfter(m, last, term, false, es...); err != nil {
+			t.Fatal(err)
+		}
+		for _, other := range s.honest[1:] {
+			if err := s.appendAfter(other, last, term+1, false, &raft.Log{Type: raft.LogNoop, Term: term + 1}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		s.sleep(time.Second / 2)
+		if first, _ := m.log.FirstIndex(); first != last+1 {
+			t.Fatalf("the log begins at %d, want %d", first, last+1)
+		}
+		s.recovers(false)
+	})
+}
