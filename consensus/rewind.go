@@ -1,12 +1,15 @@
 package consensus
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/coffer-network/coffer/ledger"
 )
 
 // A member can claim to lead, give a follower an entry of its own and call it committed. The
@@ -110,6 +113,7 @@ func (c *Consensus) compareHistories(at applied) (s historyStanding) {
 		held     []uint64
 		apart    []position
 		yielding bool
+		approved = map[ledger.MemberID]uint64{} // heights of this node's chain
 	)
 	c.pool.mu.Lock()
 	for _, m := range at.Epoch.Members {
@@ -123,7 +127,7 @@ func (c *Consensus) compareHistories(at applied) (s historyStanding) {
 		approves := time.Since(h.approvedAt) < freshFor
 		approvesOurs := approves && c.locate(h.approved) == onHistory
 		if approvesOurs {
-			height = max(height, h.approved.Height)
+			approved[m.ID] = h.approved.Height
 		}
 		if time.Since(h.toldAt) >= freshFor {
 			continue
@@ -141,6 +145,11 @@ func (c *Consensus) compareHistories(at applied) (s historyStanding) {
 	}
 	height = max(height, c.pool.confirmed)
 	c.pool.mu.Unlock()
+	for m, h := range approved {
+		if h > height && (len(apart) == 0 || !c.holdsElsewhere(m, h, at)) {
+			height = h
+		}
+	}
 	if need := at.Epoch.Q() - at.Epoch.F; len(held) >= need && (len(apart) < need || !yielding) {
 		descending(held)
 		height = max(height, held[need-1])
@@ -152,6 +161,20 @@ func (c *Consensus) compareHistories(at applied) (s historyStanding) {
 		}
 	}
 	return s
+}
+
+// holdsElsewhere asks a member whether its log contradicts the place at which this node reaches a
+// height. An approval names no place, and keeping the same head at another one would keep this
+// node from ever following that member's log.
+func (c *Consensus) holdsElsewhere(m ledger.MemberID, height uint64, at applied) bool {
+	p, err := c.positionOf(c.entryOf(height), at.Rules)
+	if err != nil {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(c.ctx, askTimeout)
+	defer cancel()
+	index, err := c.askPosition(ctx, m, ledger.Marshal(p))
+	return err == nil && index == 0
 }
 
 // watchHistory is the loop that reports progress to the fence and decides on a rewind.
