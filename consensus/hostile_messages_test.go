@@ -337,7 +337,7 @@ func (h *hostile) complaint(to *member) func(*member) {
 // garbage sends a request of any operation, and the same bytes as every kind of gossip.
 func (h *hostile) garbage(to *member) func(*member) {
 	p := position{Height: h.near(to.Height()), Index: h.near(to.fence.lastIndex()), Term: h.term(to)}
-	body := ledger.Marshal(request{Op: uint8(h.rand.IntN(6)), Tx: oneOf(h.rand, nil, ledger.Marshal(p), make([]byte, MaxCommand+1))})
+	body := ledger.Marshal(request{Op: uint8(h.rand.IntN(6)), Tx: oneOf(h.rand, nil, ledger.Marshal(question{p, h.servers(to)}), make([]byte, MaxCommand+1))})
 	h.note("to %d: a request", to.n)
 	return func(to *member) {
 		ctx, cancel := context.WithTimeout(h.t.Context(), time.Second)

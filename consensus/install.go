@@ -208,12 +208,19 @@ func (c *Consensus) keepsVoters(encoded []byte, epochs []ledger.Epoch) error {
 	return nil
 }
 
-// corroborate asks the members of the snapshot's epoch about its position, which no head covers.
+// question asks a member whether a position, and a configuration if one is given, agree with its own log.
+type question struct {
+	At            position `cbor:"1,keyasint"`
+	Configuration []byte   `cbor:"2,keyasint,omitempty"` // in raft's encoding
+}
+
+// corroborate asks the members of the snapshot's epoch about its position and its configuration,
+// which no head covers.
 // Besides the leader, f of them must have a log that reaches it and does not contradict it. One of
 // these is honest, and keeps the history even if the snapshot turns out to be false.
 //
 // A node that has nothing to lose does not ask: it may not be able to reach the members yet.
-func (c *Consensus) corroborate(at position, e ledger.Epoch) error {
+func (c *Consensus) corroborate(q question, e ledger.Epoch) error {
 	if e.F == 0 || !e.Has(c.cfg.Self) || c.nothingToLose() {
 		return nil
 	}
@@ -223,8 +230,8 @@ func (c *Consensus) corroborate(at position, e ledger.Epoch) error {
 	answers, asked := make(chan bool, e.N()), 0
 	for _, m := range e.Members {
 		if m.ID != c.cfg.Self && m.ID != leader && c.spawn(func() {
-			index, err := c.askPosition(ctx, m.ID, ledger.Marshal(at))
-			answers <- err == nil && index >= at.Index
+			index, err := c.askPosition(ctx, m.ID, ledger.Marshal(q))
+			answers <- err == nil && index >= q.At.Index
 		}) {
 			asked++
 		}
@@ -236,7 +243,7 @@ func (c *Consensus) corroborate(at position, e ledger.Epoch) error {
 			}
 		}
 	}
-	return fmt.Errorf("%w at index %d", errUncorroborated, at.Index)
+	return fmt.Errorf("%w at index %d", errUncorroborated, q.At.Index)
 }
 
 // answerPosition answers opPosition. Without a body it asks for the applied index. With one it
@@ -245,12 +252,29 @@ func (c *Consensus) answerPosition(body []byte) (index uint64, err error) {
 	if len(body) == 0 {
 		return c.now().index, nil
 	}
-	var p position
-	if err := ledger.Unmarshal(body, &p); err != nil {
+	var q question
+	if err := ledger.Unmarshal(body, &q); err != nil {
 		return 0, fmt.Errorf("%w: %w", ErrRefused, err)
 	}
-	if c.unproven.Load() != 0 || c.locate(p) == offHistory {
+	if c.unproven.Load() != 0 || c.locate(q.At) == offHistory || q.Configuration != nil && !c.knowsServers(q.Configuration) {
 		return 0, nil
 	}
 	return c.fence.lastIndex(), nil
+}
+
+// knowsServers reports whether every server of a configuration is in this node's own, now or in a
+// kept snapshot, and has a vote only if it has one there. A leader with other servers could lack a
+// majority, and its followers would refuse the configurations that remove them one at a time.
+func (c *Consensus) knowsServers(encoded []byte) bool {
+	conf, err := decodeConfiguration(encoded)
+	known := slices.Clone(c.raft.GetConfiguration().Configuration().Servers)
+	kept, _ := c.snaps.List() // it reads no file
+	for _, meta := range kept {
+		known = append(known, meta.Configuration.Servers...)
+	}
+	return err == nil && !slices.ContainsFunc(conf.Servers, func(s raft.Server) bool {
+		return !slices.ContainsFunc(known, func(k raft.Server) bool {
+			return k.ID == s.ID && (k.Suffrage == raft.Voter || s.Suffrage != raft.Voter)
+		})
+	})
 }

@@ -173,7 +173,7 @@ func (c *Consensus) holdsElsewhere(m ledger.MemberID, height uint64, at applied)
 	}
 	ctx, cancel := context.WithTimeout(c.ctx, askTimeout)
 	defer cancel()
-	index, err := c.askPosition(ctx, m, ledger.Marshal(p))
+	index, err := c.askPosition(ctx, m, ledger.Marshal(question{At: p}))
 	return err == nil && index == 0
 }
 

@@ -209,7 +209,7 @@ func (k *sink) receive(r io.Reader) error {
 		if err := c.keepsVoters(k.meta.Conf, epochs); err != nil {
 			return err
 		}
-		if err := c.corroborate(position{s.Height, s.Head, s.Index, k.meta.Term}, epochs[len(epochs)-1]); err != nil {
+		if err := c.corroborate(question{position{s.Height, s.Head, s.Index, k.meta.Term}, k.meta.Conf}, epochs[len(epochs)-1]); err != nil {
 			return err
 		}
 	}

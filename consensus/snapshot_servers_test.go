@@ -1,0 +1,55 @@
+package consensus
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// A true snapshot comes with two strangers as non-voters. As leader its receiver would remove the
+// first, and every follower would refuse that configuration because it names the second.
+func TestStrangersInASnapshotStopNobody(t *testing.T) {
+	virtual(t, 4, Settings{SnapshotThreshold: 1 << 20, TrailingLogs: 60}, func(t *testing.T, c *cluster) {
+		s := newSiege(t, c)
+		l, m := s.leader(), s.follower()
+		s.corrupt(l)
+		s.cut(m, true)
+		for i := range 100 {
+			s.submit(l, fmt.Sprint("x ", i))
+		}
+		if err := l.raft.Snapshot().Error(); err != nil {
+			t.Fatal(err)
+		}
+		meta, stream := s.stream(l)
+		servers := meta.Configuration.Servers
+		for _, key := range []int{8, 9} {
+			stranger := voter(s.newMember(key)) // never started
+			stranger.Suffrage = raft.Nonvoter
+			servers = append(servers, stranger)
+		}
+		m.cut.Store(false) // it can ask the others, and raft does not reach it yet
+		answer := make(chan raft.RPCResponse, 1)
+		m.fence.handle(raft.RPC{RespChan: answer, Reader: bytes.NewReader(stream), Command: &raft.InstallSnapshotRequest{
+			RPCHeader: l.header(), SnapshotVersion: meta.Version, Term: l.term(), LastLogIndex: meta.Index, LastLogTerm: meta.Term, Size: int64(len(stream)),
+			Configuration: configuration(servers...), ConfigurationIndex: meta.ConfigurationIndex}})
+		if err := (<-answer).Error; !errors.Is(err, errUncorroborated) {
+			t.Errorf("the snapshot with strangers: %v", err)
+		}
+		s.connect()
+		for i := range 2 * toyRoots {
+			s.submit(l, fmt.Sprint("y ", i))
+		}
+		s.mustPay("after the snapshot", time.Minute)
+		if err := l.raft.LeadershipTransferToServer(serverID(m.id), m.net.LocalAddr()).Error(); err != nil {
+			t.Fatal(err)
+		}
+		s.sleep(2 * time.Second)
+		s.stop(l)
+		s.sleep(5 * time.Second)
+		s.mustPay("after the faulty member stopped", 3*recoverWithin)
+	})
+}
