@@ -59,6 +59,7 @@ func newFence(t raft.Transport, c *Consensus, logs raft.LogStore) *fence {
 
 // open lets requests through, once raft is there to be asked.
 func (f *fence) open() {
+	f.applyKept()
 	close(f.opened)
 	f.wg.Go(f.pump)
 }

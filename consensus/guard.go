@@ -29,6 +29,8 @@ type guardedLog struct {
 	// committed, and raft itself remembers no commit over a restart.
 	reasons atomic.Uint64
 
+	kept uint64 // the last index that a rewind at this start has kept; 0: none
+
 	bars   bars
 	behind behind
 

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/coffer-network/coffer/ledger"
 )
 
@@ -286,6 +288,7 @@ func (g *guardedLog) rewind(p Promise) error {
 	if err != nil {
 		return err
 	}
+	g.kept = min(to, last)
 	g.c.log.Warn("dropped log entries that other members do not hold", "from", from, "to", last)
 	return g.SetUint64(keyRewindDue, 0)
 }
@@ -299,6 +302,16 @@ func (s *snapshots) provenHeight() uint64 {
 		}
 	}
 	return 0
+}
+
+// applyKept has raft apply what a rewind has kept, before any peer is heard. Until it is applied
+// again the next leader could replace it, although another member may have promised it.
+func (f *fence) applyKept() {
+	var e raft.Log
+	if f.logs.GetLog(f.c.guard.kept, &e) == nil {
+		f.pass(raft.RPC{RespChan: make(chan raft.RPCResponse, 1), Command: &raft.AppendEntriesRequest{RPCHeader: bareHeader,
+			Term: f.c.raft.CurrentTerm(), PrevLogEntry: e.Index, PrevLogTerm: e.Term, LeaderCommitIndex: e.Index}})
+	}
 }
 
 // dropUnproven removes snapshots, newest first, until one of a proven state can be restored.
