@@ -59,7 +59,10 @@ func newFence(t raft.Transport, c *Consensus, logs raft.LogStore) *fence {
 
 // open lets requests through, once raft is there to be asked.
 func (f *fence) open() {
-	f.applyKept()
+	// Until it is applied again, a leader could replace what a rewind has kept for another member's promise.
+	if kept := f.c.guard.kept; kept != 0 {
+		f.commitOwn(kept)
+	}
 	close(f.opened)
 	f.wg.Go(f.pump)
 }
@@ -286,6 +289,12 @@ func (f *fence) handle(rpc raft.RPC) {
 		f.awaitRaft()
 		f.install(rpc, cmd)
 		return
+	case *raft.RequestPreVoteRequest:
+		// A candidate can learn of a leader and remain a candidate. Raft then never forgets that
+		// leader, and refuses every vote because of it.
+		if _, led := f.c.Leader(); led && f.c.raft.State() == raft.Candidate {
+			f.commitOwn(0)
+		}
 	}
 	f.pass(rpc)
 }

@@ -70,10 +70,10 @@ func (f *fence) install(rpc raft.RPC, cmd *raft.InstallSnapshotRequest) {
 	f.pass(rpc)
 }
 
-// offer is a leader's attempt to send a snapshot to a node that is only a little behind.
+// offer is the first attempt to send a snapshot to a node that is only a little behind.
 type offer struct {
-	term, lastIndex uint64
-	since           time.Time
+	lastIndex uint64
+	since     time.Time
 }
 
 // insistFor is longer than members need to shun a leader that keeps entries from them.
@@ -88,8 +88,8 @@ func (f *fence) premature(cmd *raft.InstallSnapshotRequest) bool {
 	if cmd.LastLogIndex-last >= f.c.cfg.Settings.TrailingLogs/2 || f.c.nothingToLose() {
 		return false
 	}
-	if f.offered.term != cmd.Term || f.offered.lastIndex != last {
-		f.offered = offer{cmd.Term, last, time.Now()}
+	if f.offered.lastIndex != last { // not by term: honest leaders hand over while a needed follower stalls them
+		f.offered = offer{last, time.Now()}
 	}
 	return time.Since(f.offered.since) < insistFor
 }

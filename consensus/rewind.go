@@ -186,13 +186,19 @@ func (c *Consensus) watchHistory() {
 	var (
 		confirmed, applied uint64
 		keep               appliedEntry
-		looks              int
+		looks, leaderless  int
 	)
 	for c.next(tick) {
 		at := c.now()
 		if height := c.confirmed(at); height > confirmed {
 			confirmed = height
 			c.fence.terms.progressed()
+		}
+		// A node that has applied nothing since its start can compare nothing, and may know an old epoch.
+		if _, led := c.Leader(); led {
+			leaderless = 0
+		} else if leaderless++; leaderless >= rewindLooks && c.fence.replaying() && c.raft.CommitIndex() < c.Promise().Index {
+			c.fence.commitOwn(c.Promise().Index)
 		}
 		if at.Rules < positionRules && c.unproven.Load() == 0 { // a false state can name any rules
 			continue
@@ -304,11 +310,11 @@ func (s *snapshots) provenHeight() uint64 {
 	return 0
 }
 
-// applyKept has raft apply what a rewind has kept, before any peer is heard. Until it is applied
-// again the next leader could replace it, although another member may have promised it.
-func (f *fence) applyKept() {
+// commitOwn has raft apply this node's log up to an entry that it has applied before. The request
+// names no leader, so raft forgets its leader and becomes a follower. Index 0 does only that.
+func (f *fence) commitOwn(index uint64) {
 	var e raft.Log
-	if f.logs.GetLog(f.c.guard.kept, &e) == nil {
+	if index == 0 || f.logs.GetLog(index, &e) == nil {
 		f.pass(raft.RPC{RespChan: make(chan raft.RPCResponse, 1), Command: &raft.AppendEntriesRequest{RPCHeader: bareHeader,
 			Term: f.c.raft.CurrentTerm(), PrevLogEntry: e.Index, PrevLogTerm: e.Term, LeaderCommitIndex: e.Index}})
 	}

@@ -257,6 +257,17 @@ func (k *sink) Close() error {
 	if !k.whole {
 		return errors.Join(fmt.Errorf("%w: incomplete", errSnapshot), k.discard())
 	}
+	if g := k.store.c.guard; !k.own() && k.store.c.raft != nil {
+		// The snapshot replaces a log that may end in a later term. The lower mark comes first, so
+		// that the directory does not look older than the keystore after a crash.
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		if g.mark.LastTerm > k.meta.Term && !g.again.Load() {
+			if err := g.saveMark(raftMark{Term: g.mark.Term}); err != nil {
+				return errors.Join(g.must("install snapshot", err), k.discard())
+			}
+		}
+	}
 	if err := k.finish(); err != nil {
 		return errors.Join(k.failed(fmt.Errorf("store snapshot: %w", err)), k.discard())
 	}
