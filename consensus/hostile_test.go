@@ -34,7 +34,11 @@ const recoverWithin = 5 * time.Minute
 // Seen failing with each of these removed: the votes of a rules decision, possibleTerm, the limit
 // on an entry's size, and rewinds.
 func TestOneHostileMember(t *testing.T) {
-	for seed := *hostileSeed; seed < *hostileSeed+uint64(*hostileRuns); seed++ {
+	runs := uint64(*hostileRuns)
+	if testing.Short() {
+		runs = min(runs, 6)
+	}
+	for seed := *hostileSeed; seed < *hostileSeed+runs; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			n, settings := 4, Settings{}
 			if seed%8 == 0 {
