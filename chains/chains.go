@@ -147,9 +147,9 @@ type View struct {
 	Uncertified uint64
 }
 
-// Watched is the addresses of ours on one chain. Each has a number that never
-// becomes another's once it is certified, so whoever remembers how many there
-// were finds the new ones without looking at the old.
+// Watched is the addresses of ours on one chain. Each has a number, which is
+// permanent once it is certified. A reader that remembers the count therefore
+// finds new addresses without looking at the old ones.
 type Watched interface {
 	// Registered is how many numbers were given: 0 … Registered−1.
 	Registered() uint64
