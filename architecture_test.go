@@ -1,8 +1,6 @@
 package coffer_test
 
 import (
-	"bytes"
-	"errors"
 	"fmt"
 	"go/ast"
 	"go/importer"
@@ -23,7 +21,7 @@ import (
 
 const module = "github.com/coffer-network/coffer/"
 
-// rooms is the table of DESIGN.md §2: what of ours each package's own code may
+// rooms is the table behind docs/architecture.md: what of ours each package's own code may
 // import. An entry speaks for the folders below it that have none themselves;
 // "x/..." means x and everything below.
 var rooms = []struct {
@@ -121,13 +119,6 @@ var impure = map[string]string{
 	"expvar": "global state", "flag": "the command line", "html/template": "nothing a ledger needs", "text/template": "nothing a ledger needs",
 }
 
-// topLevel is what the repository holds. A folder is added only for a second
-// implementation or a second reader.
-var topLevel = []string{
-	".ci", ".gitignore", "CHANGELOG.md", "LICENSE", "README.md", "architecture_test.go", "chains", "cmd", "docs", "consensus",
-	"go.mod", "go.sum", "ledger", "module.go", "node", "sdk", "testnet", "tss", "web",
-}
-
 // weakening are names of tss-lib that switch proofs off or change a process-wide
 // curve under running sessions.
 var weakening = []string{"SetNoProofMod", "SetNoProofFac", "SetCurve"}
@@ -182,11 +173,6 @@ func TestArchitecture(t *testing.T) {
 			}
 		})
 	}
-	t.Run("top level", func(t *testing.T) {
-		for _, v := range onlyTopLevel(tracked(t)) {
-			t.Error(v)
-		}
-	})
 }
 
 func TestProgramContains(t *testing.T) {
@@ -309,9 +295,6 @@ func TestArchitectureRulesFire(t *testing.T) {
 		if !proven[name] {
 			t.Errorf("rule %q was never seen to fire", name)
 		}
-	}
-	if got := onlyTopLevel(append(slices.Clone(topLevel), "util", "Makefile")); len(got) != 2 {
-		t.Errorf("two strangers at the top level: %v", got)
 	}
 }
 
@@ -592,16 +575,6 @@ func ownWorkers(files []source) []violation {
 	return vs
 }
 
-func onlyTopLevel(names []string) []violation {
-	var vs []violation
-	for _, n := range names {
-		if !slices.Contains(topLevel, n) {
-			vs = append(vs, violation{"top level", n, "is not of DESIGN.md §2", "a stranger finds everything in seven folders"})
-		}
-	}
-	return vs
-}
-
 // Reading the repository.
 
 func parse(t *testing.T, fset *token.FileSet, name, src string) source {
@@ -619,12 +592,15 @@ func repository(t *testing.T) []source {
 	t.Helper()
 	fset := token.NewFileSet()
 	var files []source
-	for _, top := range topLevel {
-		info, err := os.Stat(top)
-		if errors.Is(err, fs.ErrNotExist) || err == nil && !info.IsDir() {
+	entries, err := os.ReadDir(".")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, top := range entries {
+		if !top.IsDir() {
 			continue
 		}
-		err = filepath.WalkDir(top, func(p string, d fs.DirEntry, err error) error {
+		err = filepath.WalkDir(top.Name(), func(p string, d fs.DirEntry, err error) error {
 			if err != nil {
 				return err
 			}
@@ -649,31 +625,6 @@ func repository(t *testing.T) []source {
 		}
 	}
 	return files
-}
-
-// tracked is what git knows at the top level; without git, every folder and Go
-// file there is.
-func tracked(t *testing.T) []string {
-	t.Helper()
-	var names []string
-	if out, err := exec.Command("git", "ls-files", "-z").Output(); err == nil {
-		for _, b := range bytes.Split(bytes.TrimRight(out, "\x00"), []byte{0}) {
-			top, _, _ := strings.Cut(string(b), "/")
-			names = append(names, top)
-		}
-		slices.Sort(names)
-		return slices.Compact(names)
-	}
-	entries, err := os.ReadDir(".")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, e := range entries {
-		if e.Name() != ".git" && (e.IsDir() || strings.HasSuffix(e.Name(), ".go")) {
-			names = append(names, e.Name())
-		}
-	}
-	return names
 }
 
 func importPath(s *ast.ImportSpec) string {

@@ -102,7 +102,7 @@ func (w *testWallet) show(context.Context, struct{}) (answer walletAnswer, err e
 func (w *testWallet) sign(_ context.Context, req signRequest) (answer signAnswer, err error) {
 	lines := strings.Split(req.Text, "\n")
 	if !slices.Contains(lines, "Cluster: "+w.pin.Cluster) {
-		return answer, fmt.Errorf("the test wallet signs nothing but requests to this network, %s", w.pin.Cluster)
+		return answer, fmt.Errorf("the test wallet only signs requests to this network, %s", w.pin.Cluster)
 	}
 	signers, err := w.signers()
 	for _, s := range signers {
@@ -130,7 +130,7 @@ func (n *Network) openDesk(ctx context.Context) error {
 		return fmt.Errorf("serve the app: %w", err)
 	}
 	if own := n.Genesis.Hash().String(); pin.Genesis != own {
-		return fmt.Errorf("serve the app: %s names genesis %s, the directory's is %s", n.Nodes[0].Name, pin.Genesis, own)
+		return fmt.Errorf("serve the app: %s reports genesis %s, but the directory has %s", n.Nodes[0].Name, pin.Genesis, own)
 	}
 	var nodes []string
 	for _, np := range n.Nodes {

@@ -117,7 +117,7 @@ const frostEach = 20
 
 // compare makes signatures of all kinds in turn.
 func (b SignBench) compare(ctx context.Context, c, alone *benchCluster, f *SignFigures) (err error) {
-	task := b.Progress.Begin("signatures, cluster and library in turn", Size{Total: int64(3 * b.Rounds)})
+	task := b.Progress.Begin("Signing with the cluster and with tss-lib alone", Size{Total: int64(3 * b.Rounds)})
 	defer func() { task.End(err) }()
 	for i := range b.Rounds {
 		digest := sha256.Sum256([]byte{byte(i), byte(i >> 8)})
@@ -165,7 +165,7 @@ func (b SignBench) compare(ctx context.Context, c, alone *benchCluster, f *SignF
 // dead measures what a dead member adds: the turns that fail by it and the one that does not, less a signature. In the
 // first case the others wait for it as long as a node does; in the second their transports tell.
 func (b SignBench) dead(ctx context.Context, sets []*keygen.LocalPreParams, f *SignFigures) (err error) {
-	task := b.Progress.Begin("signatures with a member that dies", Size{Total: int64(2 * b.Rounds)})
+	task := b.Progress.Begin("Signing while a member fails", Size{Total: int64(2 * b.Rounds)})
 	defer func() { task.End(err) }()
 	normal := sum(f.ClusterWall) / float64(len(f.ClusterWall))
 	for range b.Rounds {
@@ -185,7 +185,7 @@ func (b SignBench) deadOnce(ctx context.Context, sets []*keygen.LocalPreParams, 
 	defer c.close()
 	_, wall, err := spend(func() error { return c.signWithout(ctx, 0, nil) })
 	if err != nil {
-		return fmt.Errorf("signature with a member that joins nothing: %w", err)
+		return fmt.Errorf("signature with a member that never joins: %w", err)
 	}
 	f.MuteAdds = append(f.MuteAdds, wall-normal)
 	task.Add(1)
@@ -200,7 +200,7 @@ func (b SignBench) deadOnce(ctx context.Context, sets []*keygen.LocalPreParams, 
 
 // preParams makes the sets that the members' key needs, the library's in turn with them.
 func (b SignBench) preParams(ctx context.Context, f *SignFigures) (sets []*keygen.LocalPreParams, err error) {
-	task := b.Progress.Begin("pre-parameters, ours and the library's in turn", Size{Total: int64(b.N + b.Library), Expected: time.Duration(b.N*4+b.Library*50) * time.Second})
+	task := b.Progress.Begin("Generating pre-parameters with Coffer and with tss-lib", Size{Total: int64(b.N + b.Library), Expected: time.Duration(b.N*4+b.Library*50) * time.Second})
 	defer func() { task.End(err) }()
 	for i := range max(b.N, b.Library) {
 		if i < b.N {

@@ -27,7 +27,7 @@ const toldInputs = 1
 
 // spendMany is the median of what a transaction of many inputs takes.
 func (b SignBench) spendMany(ctx context.Context, c *benchCluster) (seconds float64, err error) {
-	task := b.Progress.Begin("transactions of a hundred inputs", Size{Total: int64(b.Rounds)})
+	task := b.Progress.Begin("Signing transactions with 100 inputs", Size{Total: int64(b.Rounds)})
 	defer func() { task.End(err) }()
 	told := make([]chan []chains.Signature, len(c.signers))
 	for i := range told {

@@ -107,7 +107,7 @@ func (b LimitBench) measure(ctx context.Context) (f LimitFigures, err error) {
 	if err := g.checkLimited(ctx); err != nil {
 		return f, err
 	}
-	task := b.Progress.Begin("a deposit, and a history to export", Size{Expected: 30 * time.Second})
+	task := b.Progress.Begin("Preparing a deposit and an account history", Size{Expected: 30 * time.Second})
 	o, err := b.prepare(ctx, apis[0], g)
 	task.End(err)
 	if err != nil {
@@ -115,7 +115,7 @@ func (b LimitBench) measure(ctx context.Context) (f LimitFigures, err error) {
 	}
 	defer o.proxy.Close()
 
-	task = b.Progress.Begin("one client alone, then beside a greedy one", Size{Expected: 2*b.Duration + greedyHeadStart})
+	task = b.Progress.Begin("Measuring one client alone, then beside a greedy client", Size{Expected: 2*b.Duration + greedyHeadStart})
 	defer func() { task.End(err) }()
 	if f.Alone, err = o.measure(ctx, b.Duration); err != nil {
 		return f, fmt.Errorf("the ordinary client alone: %w", err)

@@ -155,13 +155,13 @@ func (b RequestBench) check() error {
 		}
 	}
 	if len(b.Clients) == 0 || b.Rounds < 1 || b.Duration < 100*time.Millisecond || b.Duration > time.Minute {
-		return fmt.Errorf("%v clients, %d rounds of %s: want some, at least one, and 100ms to 1m", b.Clients, b.Rounds, b.Duration)
+		return fmt.Errorf("%v clients, %d rounds of %s: expected at least one client, at least one round, and a duration from 100ms to 1m", b.Clients, b.Rounds, b.Duration)
 	}
 	return nil
 }
 
 func (b RequestBench) measure(ctx context.Context, sides []*side) (err error) {
-	task := b.Progress.Begin("requests, all sides in turn", Size{Total: int64(len(sides) * len(b.Clients) * b.Rounds)})
+	task := b.Progress.Begin("Measuring the throughput of each system", Size{Total: int64(len(sides) * len(b.Clients) * b.Rounds)})
 	defer func() { task.End(err) }()
 	for _, s := range sides {
 		s.signal(syscall.SIGSTOP)
@@ -248,7 +248,7 @@ func (b RequestBench) coffer(ctx context.Context, dir string) (*cofferSide, func
 // open makes an account for each client.
 func (c *cofferSide) open(ctx context.Context, b RequestBench) (err error) {
 	most := slices.Max(b.Clients)
-	task := b.Progress.Begin("accounts of the clients", Size{Total: int64(most)})
+	task := b.Progress.Begin("Opening the clients' accounts", Size{Total: int64(most)})
 	defer func() { task.End(err) }()
 	cl, err := c.net.Nodes[0].Client.Cluster(ctx)
 	if err != nil {
@@ -306,7 +306,7 @@ func (b RequestBench) signer(pin *client.Pin, foreign []string) (client.Signer, 
 	}
 	i := slices.IndexFunc(foreign, func(c string) bool { return strings.HasPrefix(c, address.NamespaceSolana+":") })
 	if i < 0 {
-		return nil, errors.New("this network takes no Solana wallets")
+		return nil, errors.New("this network does not accept Solana wallets")
 	}
 	pub, key, err := ed25519.GenerateKey(nil)
 	if err != nil {
@@ -381,7 +381,7 @@ func (c *cofferSide) prepare(ctx context.Context, clients, last int) error {
 			_, err = u.api.SubmitText(wake, s, accountHex(u.account))
 		}
 		if err != nil {
-			return fmt.Errorf("%s does not take requests again: %w", c.net.Nodes[i].Name, err)
+			return fmt.Errorf("%s did not resume accepting requests: %w", c.net.Nodes[i].Name, err)
 		}
 	}
 	each := signAhead

@@ -171,7 +171,7 @@ func (b *Bitcoin) RPC() BitcoinRPC { return b.rpc }
 // Mine makes n blocks at once and returns the new height.
 func (b *Bitcoin) Mine(ctx context.Context, n int) (height int64, err error) {
 	if n < 1 || n > MaxMine {
-		return 0, fmt.Errorf("mine %d blocks: between 1 and %d at a time", n, MaxMine)
+		return 0, fmt.Errorf("cannot mine %d blocks: the number must be between 1 and %d", n, MaxMine)
 	}
 	b.mining.Lock()
 	defer b.mining.Unlock()
@@ -194,7 +194,7 @@ func (b *Bitcoin) Fund(ctx context.Context, address string, sats int64) (txid st
 		return "", fmt.Errorf("%q is not a Bitcoin regtest address", address)
 	}
 	if sats < p2wpkhDust || sats > btcutil.MaxSatoshi {
-		return "", fmt.Errorf("fund %d sats: between %d and %d at a time", sats, int64(p2wpkhDust), int64(btcutil.MaxSatoshi))
+		return "", fmt.Errorf("cannot send %d sats: the amount must be between %d and %d", sats, int64(p2wpkhDust), int64(btcutil.MaxSatoshi))
 	}
 	script, err := txscript.PayToAddrScript(to)
 	if err != nil {

@@ -141,7 +141,7 @@ func (b *blockFile) restore(ctx context.Context, rpc BitcoinRPC, progress Progre
 	if err != nil || have >= b.height() {
 		return err
 	}
-	task := progress.Begin("restore bitcoin blocks", Size{Total: b.height() - have})
+	task := progress.Begin("Restoring Bitcoin blocks", Size{Total: b.height() - have})
 	defer func() { task.End(err) }()
 	for height := have + 1; height <= b.height(); height++ {
 		block, _, err := b.read(height)
@@ -149,7 +149,7 @@ func (b *blockFile) restore(ctx context.Context, rpc BitcoinRPC, progress Progre
 			return fmt.Errorf("read block %d: %w", height, err)
 		}
 		if err := rpc.submit(ctx, block); err != nil {
-			return fmt.Errorf("give block %d back: %w", height, err)
+			return fmt.Errorf("restore block %d: %w", height, err)
 		}
 		task.Add(1)
 	}

@@ -175,7 +175,7 @@ func (c *Control) faucet(ctx context.Context, req FaucetRequest) (answer faucetA
 			return answer, err
 		}
 		if !sats.IsInt64() {
-			return answer, fmt.Errorf("%s BTC do not exist", req.Amount)
+			return answer, fmt.Errorf("%s BTC is more than the faucet can send", req.Amount)
 		}
 		answer.TxID, err = c.cfg.Bitcoin.Fund(ctx, req.Address, sats.Int64())
 		return answer, err
@@ -189,7 +189,7 @@ func (c *Control) faucet(ctx context.Context, req FaucetRequest) (answer faucetA
 			return answer, err
 		}
 		if !units.IsUint64() {
-			return answer, fmt.Errorf("%s %s do not exist", req.Amount, req.Asset)
+			return answer, fmt.Errorf("%s %s is more than the faucet can send", req.Amount, req.Asset)
 		}
 		return answer, c.cfg.Further.Fund(ctx, req.Asset, req.Address, units.Uint64())
 	}

@@ -36,7 +36,7 @@ func DialControl(dir string) (*ControlClient, error) {
 }
 
 func noTestnet(dir string) error {
-	return fmt.Errorf("no testnet runs in %s: start one with `coffer testnet --dir %s`, or give the --dir it prints", dir, dir)
+	return fmt.Errorf("no testnet is running in %s: start one with `coffer testnet --dir %s`, or give the --dir it prints", dir, dir)
 }
 
 // Faucet sends coins and returns the transaction's id.

@@ -6,11 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"math/big"
 	"slices"
 	"sync"
-	"text/tabwriter"
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
@@ -39,27 +37,6 @@ type Step struct {
 	Seconds float64  `json:"seconds"`
 
 	what string
-}
-
-// Print draws the table for people.
-func (r Result) Print(w io.Writer) {
-	t := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
-	fmt.Fprintln(t, "\nSTEP\tWHAT\tTRANSACTION\tSIGNERS\tSECONDS")
-	for _, s := range r.Steps {
-		tx, signers := "-", "-"
-		if s.TxID != nil {
-			tx = *s.TxID
-		}
-		if len(s.Signers) > 0 {
-			signers = fmt.Sprint(s.Signers)
-		}
-		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%.1f\n", s.Name, s.what, tx, signers, s.Seconds)
-	}
-	t.Flush()
-	fmt.Fprintf(w, "\nready after %.0f s, first payout after %.0f s, all after %.0f s\n", r.ReadySeconds, r.FirstPayoutSeconds, r.TotalSeconds)
-	for _, chain := range slices.Sorted(maps.Keys(r.FinalSeconds)) {
-		fmt.Fprintf(w, "an accepted request was paid, finally, on %s after %.1f s\n", chain, r.FinalSeconds[chain])
-	}
 }
 
 const (
@@ -150,6 +127,9 @@ func (d *demo) run(ctx context.Context) error {
 		{"repay", "eth", d.repay},
 		{"withdraw", "btc", d.withdraw},
 	}, further...)
+	fmt.Fprintln(d.say)
+	paragraph(d.say, "", fmt.Sprintf("The cluster has %d nodes, of which %d must sign each payout. The demo checks every transaction on its chain.", len(d.Nodes), d.Genesis.Epoch.M))
+	fmt.Fprintln(d.say)
 	return d.carryOut(ctx, steps)
 }
 
@@ -164,7 +144,7 @@ func (d *demo) carryOut(ctx context.Context, steps []demoStep) error {
 			s.Seconds = time.Since(start).Seconds()
 		}
 		d.result.Steps = append(d.result.Steps, s)
-		fmt.Fprintf(d.say, "%-12s %s (%.1f s)\n", s.Name, s.what, s.Seconds)
+		s.print(d.say, len(d.result.Steps))
 	}
 	return nil
 }
@@ -281,7 +261,7 @@ func (d *demo) supply(ctx context.Context, s *Step, at common.Address) error {
 	if left, err := d.Ethereum.TokenBalance(ctx, at); err != nil || left.Sign() != 0 {
 		return fmt.Errorf("%s USDT left at the deposit address (%w)", left, err)
 	}
-	s.what = fmt.Sprintf("60,000 USDT swept into the hot address, %s credited after the fee", whole(in.Amount))
+	s.what = fmt.Sprintf("Bob supplies 60,000 USDT on Ethereum. After the network fee, %s is credited.", readable(in.Amount, 6, "USDT"))
 	return d.swept(ctx, s, in)
 }
 
@@ -313,7 +293,7 @@ func (d *demo) deposit(ctx context.Context, s *Step, txid string) error {
 		p, err := d.borrower.position(ctx, btcPool)
 		return err == nil && p.Collateral == fmt.Sprint(oneBTC), nil
 	})
-	s.TxID, s.what = &txid, "1 BTC credited and final"
+	s.TxID, s.what = &txid, "Alice deposits 1 BTC. It counts as collateral once its block is final."
 	return err
 }
 
@@ -357,12 +337,12 @@ func (d *demo) borrow(ctx context.Context, s *Step, to common.Address, amount in
 		return err
 	}
 	if got := new(big.Int).Sub(after, before); got.String() != o.Net {
-		return fmt.Errorf("%s arrived at %s, owed are %s", got, to, o.Net)
+		return fmt.Errorf("%s units arrived at %s, but %s were owed", got, to, o.Net)
 	}
 	if err := d.showsHealth(ctx, health); err != nil {
 		return err
 	}
-	s.what = fmt.Sprintf("%s USDT paid natively, fee %s, health factor %s", whole(o.Net), whole(o.Fee), health)
+	s.what = fmt.Sprintf("Alice borrows %s and receives %s. Her health factor is %s.", readable(amount, 6, "USDT"), readable(o.Net, 6, "USDT"), health)
 	return d.ethereumSigners(ctx, s, o)
 }
 
@@ -400,7 +380,7 @@ func (d *demo) payout(ctx context.Context, p *person, action string, to common.A
 	}
 	d.accepted = time.Now()
 	if req.Outflow == 0 {
-		return nil, fmt.Errorf("accepted without an outflow (%s)", req.Code)
+		return nil, fmt.Errorf("the request was accepted but created no payout (%s)", req.Code)
 	}
 	var o *client.OutflowDetail
 	err = Poll(ctx, func() (bool, error) {
@@ -408,7 +388,7 @@ func (d *demo) payout(ctx context.Context, p *person, action string, to common.A
 			return false, nil
 		}
 		if o.State == "REFUNDED" || o.State == "HOLD" {
-			return false, fmt.Errorf("outflow %d is %s", o.ID, o.State)
+			return false, fmt.Errorf("payout %d is in state %s", o.ID, o.State)
 		}
 		return o.State != "QUEUED", nil
 	})
@@ -416,7 +396,7 @@ func (d *demo) payout(ctx context.Context, p *person, action string, to common.A
 		return nil, err
 	}
 	if o.Fee != quote.Fee {
-		return nil, fmt.Errorf("fee is %s, shown before signing was %s", o.Fee, quote.Fee)
+		return nil, fmt.Errorf("the fee is %s, but %s was shown before signing", o.Fee, quote.Fee)
 	}
 	return o, nil
 }
@@ -433,7 +413,7 @@ func (d *demo) paid(ctx context.Context, id uint64) (*client.OutflowDetail, erro
 		return nil, err
 	}
 	if got.String() != o.Net {
-		return nil, fmt.Errorf("%s pays %s, owed are %s", o.TxID, got, o.Net)
+		return nil, fmt.Errorf("transaction %s pays %s units, but %s were owed", o.TxID, got, o.Net)
 	}
 	return o, nil
 }
@@ -445,7 +425,7 @@ func (d *demo) final(ctx context.Context, chain string, id uint64, accepted time
 		return nil, err
 	}
 	if !o.Paid {
-		return nil, fmt.Errorf("outflow %d is %s", id, o.State)
+		return nil, fmt.Errorf("payout %d is in state %s", id, o.State)
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -467,22 +447,22 @@ func (d *demo) refused(ctx context.Context, s *Step, to common.Address, amount i
 	}
 	_, err = d.borrower.Borrow(ctx, d.borrower.signer, d.borrower.account, client.Payout{Pool: usdtPool, Amount: fmt.Sprint(amount), To: to.Hex()})
 	if !client.IsCode(err, "HEALTH_FACTOR") {
-		return fmt.Errorf("want the refusal HEALTH_FACTOR, got: %w", err)
+		return fmt.Errorf("expected the rejection HEALTH_FACTOR, got: %w", err)
 	}
 	after, err := d.borrower.Account(ctx, d.borrower.account)
 	if err != nil {
 		return err
 	}
 	if after.NextNonce != before.NextNonce+1 {
-		return fmt.Errorf("Intent nonce went from %d to %d", before.NextNonce, after.NextNonce)
+		return fmt.Errorf("the account's nonce went from %d to %d", before.NextNonce, after.NextNonce)
 	}
 	if after.Outflows != before.Outflows || deref(after.Health.HealthFactorShown) != deref(before.Health.HealthFactorShown) {
-		return errors.New("the refused request changed more than the Intent nonce")
+		return errors.New("the rejected request changed more than the account's nonce")
 	}
 	if now, err := d.Ethereum.TokenBalance(ctx, to); err != nil || now.Cmp(chain) != 0 {
-		return fmt.Errorf("the refused request moved coins: %s to %s (%w)", chain, now, err)
+		return fmt.Errorf("the rejected request moved coins: %s to %s (%w)", chain, now, err)
 	}
-	s.what = "25,000 USDT more refused: health factor would be 0.88"
+	s.what = "Alice asks for 25,000 USDT more. This is rejected, because her health factor would be 0.88."
 	return nil
 }
 
@@ -497,7 +477,7 @@ func (d *demo) kill(ctx context.Context, s *Step) error {
 			return err
 		}
 	}
-	return fmt.Errorf("%d sessions were over before the kill", killTries)
+	return fmt.Errorf("%d signing sessions finished before a signer could be killed", killTries)
 }
 
 func (d *demo) killOnce(ctx context.Context, s *Step) (again bool, err error) {
@@ -519,7 +499,6 @@ func (d *demo) killOnce(ctx context.Context, s *Step) (again bool, err error) {
 	}
 	np := d.Nodes[victim]
 	np.Proc().Kill()
-	killed := time.Now()
 	o, err = d.paid(ctx, o.ID)
 	if err != nil {
 		return false, fmt.Errorf("after the kill of %s: %w", np.Name, err)
@@ -534,9 +513,9 @@ func (d *demo) killOnce(ctx context.Context, s *Step) (again bool, err error) {
 		return true, d.caughtUp(ctx, victim) // the signature was faster than the kill
 	}
 	if got, err := d.Ethereum.TokenBalance(ctx, to); err != nil || got.String() != o.Net {
-		return false, fmt.Errorf("%s at %s, owed once are %s (%w)", got, to, o.Net, err)
+		return false, fmt.Errorf("%s units arrived at %s, but %s were owed (%w)", got, to, o.Net, err)
 	}
-	s.what = fmt.Sprintf("%s killed in session, 1,000 USDT paid once without it, final %.1f s later; it caught up", np.Name, time.Since(killed).Seconds())
+	s.what = fmt.Sprintf("Bob withdraws 1,000 USDT, and %s is killed while it signs. The other nodes pay exactly once. The node restarts and catches up.", np.Name)
 	return false, d.caughtUp(ctx, victim)
 }
 
@@ -580,7 +559,7 @@ func (d *demo) caughtUp(ctx context.Context, i int) error {
 			return false, nil
 		}
 		if a.Head != b.Head {
-			return false, fmt.Errorf("%s stands at head %s at height %d, others at %s", d.Nodes[i].Name, a.Head, a.LogIndex, b.Head)
+			return false, fmt.Errorf("%s has head %s at height %d, but another node has %s", d.Nodes[i].Name, a.Head, a.LogIndex, b.Head)
 		}
 		return true, nil
 	})
@@ -608,7 +587,7 @@ func (d *demo) repay(ctx context.Context, s *Step) error {
 	if p.Owed != "0" {
 		return fmt.Errorf("%s still owed after a full repayment", p.Owed)
 	}
-	s.what = fmt.Sprintf("%s USDT repaid with interest, nothing owed, the rest became supply", whole(units.String()))
+	s.what = fmt.Sprintf("Alice sends %s, which repays her debt with interest. The surplus is credited to her.", readable(units, 6, "USDT"))
 	return d.swept(ctx, s, in)
 }
 
@@ -628,16 +607,16 @@ func (d *demo) withdraw(ctx context.Context, s *Step) error {
 		return err
 	}
 	if o.State != "PAID" {
-		return fmt.Errorf("outflow %d is %s", o.ID, o.State)
+		return fmt.Errorf("payout %d is in state %s", o.ID, o.State)
 	}
 	paid, tx, err := d.bitcoinPaid(ctx, o.TxID, to)
 	if err != nil {
 		return err
 	}
 	if fmt.Sprint(paid) != o.Net || o.Gross != fmt.Sprint(oneBTC) {
-		return fmt.Errorf("%s pays %d sats of %s, owed are %s", o.TxID, paid, o.Gross, o.Net)
+		return fmt.Errorf("transaction %s pays %d sats of %s, but %s were owed", o.TxID, paid, o.Gross, o.Net)
 	}
-	s.what = fmt.Sprintf("%d sats back on Bitcoin, fee %s", paid, o.Fee)
+	s.what = fmt.Sprintf("Alice withdraws her collateral and receives %s after the network fee.", readable(paid, 8, "BTC"))
 	return d.bitcoinSigners(ctx, s, o, tx)
 }
 
@@ -652,7 +631,7 @@ func Poll(ctx context.Context, done func() (bool, error)) error {
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("waited in vain: %w", ctx.Err())
+			return fmt.Errorf("gave up waiting: %w", ctx.Err())
 		case <-tick.C:
 		}
 	}
@@ -661,14 +640,4 @@ func Poll(ctx context.Context, done func() (bool, error)) error {
 func freshEthereum() (a common.Address, err error) {
 	_, err = rand.Read(a[:])
 	return a, err
-}
-
-// whole writes base units of the test token as whole coins.
-func whole(units string) string {
-	v, ok := new(big.Int).SetString(units, 10)
-	if !ok {
-		return units
-	}
-	q, r := new(big.Int).QuoRem(v, big.NewInt(usdt), new(big.Int))
-	return fmt.Sprintf("%s.%06d", q, r.Int64())
 }

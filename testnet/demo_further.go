@@ -93,7 +93,7 @@ func (d *demo) terms(ctx context.Context, p *person, pool, collateral, to string
 		return 0, "", err
 	}
 	if preview.Code != "OK" {
-		return 0, "", fmt.Errorf("preview says %s", preview.Code)
+		return 0, "", fmt.Errorf("the preview rejects the loan with %s", preview.Code)
 	}
 	if said, err = standing(*preview.After, collateral); err != nil {
 		return 0, "", fmt.Errorf("preview: %w", err)
@@ -107,7 +107,7 @@ func (d *demo) terms(ctx context.Context, p *person, pool, collateral, to string
 		return 0, "", err
 	}
 	if is, err := standing(now.Health, collateral); err != nil || is != said {
-		return 0, "", fmt.Errorf("the account stands at %q, shown before signing was %q (%v)", is, said, err)
+		return 0, "", fmt.Errorf("the account has %q, but %q was shown before signing (%v)", is, said, err)
 	}
 	return req.Outflow, said, nil
 }
@@ -120,10 +120,10 @@ func standing(h client.Health, collateral string) (string, error) {
 	}
 	price, ok := new(big.Int).SetString(h.Positions[i].LiquidationPrice, 10)
 	if !ok {
-		return "", fmt.Errorf("no price liquidates %s", collateral)
+		return "", fmt.Errorf("%s has no liquidation price", collateral)
 	}
 	cents := price.Div(price, big.NewInt(1_000_000)).Uint64()
-	return fmt.Sprintf("LTV %d %%, %s sold at $%d.%02d", *h.LTV/100, h.Positions[i].Symbol, cents/100, cents%100), nil
+	return fmt.Sprintf("a loan-to-value ratio of %d%% and a liquidation price of $%d.%02d per %s", *h.LTV/100, cents/100, cents%100, h.Positions[i].Symbol), nil
 }
 
 // icpLoan is Bitcoin that somebody borrows who has ICP.
@@ -148,7 +148,7 @@ func (l *icpLoan) supply(ctx context.Context, s *Step) error {
 	if err != nil {
 		return fmt.Errorf("sweep %d: %w", in.Sweep, err)
 	}
-	s.what = "4,000 ICP less the network's fee credited to an account that an Internet Computer identity controls"
+	s.what = "Carol deposits 4,000 ICP into an account that her Internet Computer identity controls."
 	return l.signedBy(ctx, s, o, "")
 }
 
@@ -170,9 +170,9 @@ func (l *icpLoan) borrow(ctx context.Context, s *Step) error {
 		return err
 	}
 	if fmt.Sprint(got) != o.Net {
-		return fmt.Errorf("%s pays %d sats, owed are %s", o.TxID, got, o.Net)
+		return fmt.Errorf("transaction %s pays %d sats, but %s were owed", o.TxID, got, o.Net)
 	}
-	s.what = fmt.Sprintf("%d sats paid natively against ICP; shown before signing: %s", got, said)
+	s.what = fmt.Sprintf("Carol borrows %s against her ICP and receives %s. As the preview showed, the loan has %s.", readable(lentBTC, 8, "BTC"), readable(got, 8, "BTC"), said)
 	return l.bitcoinSigners(ctx, s, o, tx)
 }
 
@@ -199,7 +199,7 @@ func (l *icpLoan) repay(ctx context.Context, s *Step) error {
 	if p, err = l.position(ctx, btcPool); err != nil || p.Owed != "0" {
 		return fmt.Errorf("%s still owed after a full repayment (%v)", p.Owed, err)
 	}
-	s.TxID, s.what = &txid, fmt.Sprintf("%s sats repaid with interest, nothing owed", sats)
+	s.TxID, s.what = &txid, fmt.Sprintf("Carol sends %s, which repays her debt with interest.", readable(sats, 8, "BTC"))
 	return nil
 }
 
@@ -223,9 +223,9 @@ func (l *icpLoan) withdraw(ctx context.Context, s *Step) error {
 	}
 	got, err := l.ICP.Balance(to)
 	if err != nil || fmt.Sprint(got) != o.Net || got < depositedICP-10*icpFee {
-		return fmt.Errorf("%d e8s at %s, owed are %s (%v)", got, to, o.Net, err)
+		return fmt.Errorf("%d e8s arrived at %s, but %s were owed (%v)", got, to, o.Net, err)
 	}
-	s.what = fmt.Sprintf("%s ICP back on the Internet Computer", formatDecimal(new(big.Int).SetUint64(got), 8))
+	s.what = fmt.Sprintf("Carol withdraws her collateral and receives %s.", readable(got, 8, "ICP"))
 	return l.signedBy(ctx, s, o, "")
 }
 
@@ -283,9 +283,9 @@ func (l *solLoan) borrow(ctx context.Context, s *Step, to string) error {
 		return err
 	}
 	if got != o.Net {
-		return fmt.Errorf("%s pays %s, owed are %s", o.TxID, got, o.Net)
+		return fmt.Errorf("transaction %s pays %s units, but %s were owed", o.TxID, got, o.Net)
 	}
-	s.what = fmt.Sprintf("%s USDC paid on Solana against SOL; shown before signing: %s", whole(got), said)
+	s.what = fmt.Sprintf("Dave deposits 100 SOL, borrows %s on Solana and receives %s. The loan has %s.", readable(lentUSDC, 6, "USDC"), readable(got, 6, "USDC"), said)
 	return nil
 }
 
@@ -303,9 +303,9 @@ func (l *solLoan) withdraw(ctx context.Context, s *Step, to string) error {
 		return err
 	}
 	if fmt.Sprint(has.Value) != o.Net {
-		return fmt.Errorf("%d lamports at %s, owed are %s", has.Value, to, o.Net)
+		return fmt.Errorf("%d lamports arrived at %s, but %s were owed", has.Value, to, o.Net)
 	}
-	s.what = formatDecimal(new(big.Int).SetUint64(has.Value), 9) + " SOL withdrawn from under the loan"
+	s.what = fmt.Sprintf("Dave withdraws 1 SOL that his loan does not need and receives %s.", readable(has.Value, 9, "SOL"))
 	return nil
 }
 
@@ -331,7 +331,7 @@ func (l *solLoan) paysSolana(ctx context.Context, s *Step, id uint64) (*client.O
 		return false, nil
 	})
 	if err != nil {
-		return nil, fmt.Errorf("no transaction of outflow %d on the chain: %w", id, err)
+		return nil, fmt.Errorf("the chain has no transaction for payout %d: %w", id, err)
 	}
 	return o, l.signedBy(ctx, s, o, hex.EncodeToString(base58.Decode(o.TxID)))
 }
@@ -358,12 +358,12 @@ func (l *solLoan) transaction(ctx context.Context, txid string) (t *solanaTx, er
 func (l *solLoan) usdcPaid(ctx context.Context, txid, to string) (string, error) {
 	t, err := l.transaction(ctx, txid)
 	if err != nil || t == nil {
-		return "", fmt.Errorf("transaction %s is not there (%v)", txid, err)
+		return "", fmt.Errorf("transaction %s was not found (%v)", txid, err)
 	}
 	is := func(b tokenBalance) bool { return b.Owner == to && b.Mint == l.Solana.Mint }
 	i := slices.IndexFunc(t.Meta.PostTokenBalances, is)
 	if i < 0 || slices.ContainsFunc(t.Meta.PreTokenBalances, is) {
-		return "", fmt.Errorf("%s brings %s nothing", txid, to)
+		return "", fmt.Errorf("transaction %s pays nothing to %s", txid, to)
 	}
 	return t.Meta.PostTokenBalances[i].UITokenAmount.Amount, nil
 }

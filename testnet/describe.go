@@ -9,7 +9,7 @@ import (
 
 // Describe says where everything is and what to try next.
 func (n *Network) Describe(w io.Writer) {
-	fmt.Fprintf(w, "\nThe network is up: %s, any %d of %d members sign.\n\n", n.Genesis.ClusterName(), n.Genesis.Epoch.M, n.Genesis.Epoch.N())
+	fmt.Fprintf(w, "\nThe network is up. Its name is %s, and any %d of its %d members can sign a payout.\n\n", n.Genesis.ClusterName(), n.Genesis.Epoch.M, n.Genesis.Epoch.N())
 	for _, np := range n.Nodes {
 		fmt.Fprintf(w, "  %s  API %s  log %s\n", np.Name, np.API, np.Proc().LogPath())
 	}
@@ -21,28 +21,24 @@ func (n *Network) Describe(w io.Writer) {
 	if n.ICP != nil {
 		fmt.Fprintf(w, "  ICP              %s\n", n.ICP.URL)
 	}
-	fmt.Fprintf(w, "\nIn a browser, with test coins:\n\n  %s\n\n", n.control.Link())
+	fmt.Fprintf(w, "\nTo use the app with test coins, open this link in your browser:\n\n  %s\n\n", n.control.Link())
 	n.describeRules(w)
-	a, d := n.Nodes[len(n.Nodes)-1].API, n.Dir
-	fmt.Fprintf(w, `Try next, in another terminal:
+	fmt.Fprintf(w, `To use the command line, open another terminal. docs/tutorial.md continues from here.
 
-  export COFFER_API=%s
-  coffer wallet new --file bob.json && coffer account open --file bob.json          # a lender
-  coffer deposit-address usdt.eth --file bob.json
-  coffer testnet faucet USDT ADDRESS 30000 --dir %s
-  coffer wallet new --file alice.json                                                # a borrower
-  coffer account open --file alice.json
-  coffer deposit-address btc --file alice.json
-  coffer testnet faucet BTC ADDRESS 1 --dir %s
-  coffer position --file alice.json
-  coffer borrow 10000 usdt.eth --to 0x71C7656EC7ab88b098defB751B7401B5f6d8976F --file alice.json
-  coffer testnet price BTC 12000 --dir %s                                           # a fall; alice is liquidated in a minute
-  coffer liquidator --file bob.json
-  coffer testnet mine 6 --dir %s
-  coffer testnet stop node-2 --kill --dir %s                                        # the others go on; start brings it back
+  export COFFER_API=%[1]s
+  coffer wallet new --file bob.json
+  coffer account open --file bob.json
+  coffer testnet faucet USDT $(coffer deposit-address usdt.eth --file bob.json) 30000 --dir %[2]s
+  coffer position --wait --file bob.json
 
-Ctrl-C stops everything and keeps %s.
-`, a, d, d, d, d, d, d)
+To change a price, mine Bitcoin blocks or crash a node:
+
+  coffer testnet price BTC 12000 --dir %[2]s
+  coffer testnet mine 6 --dir %[2]s
+  coffer testnet stop node-2 --kill --dir %[2]s
+
+Ctrl-C stops everything and keeps the data in %[2]s.
+`, n.Nodes[len(n.Nodes)-1].API, n.Dir)
 }
 
 // describeRules says how a network of an older release comes to the rules of this one.
@@ -54,7 +50,7 @@ func (n *Network) describeRules(w io.Writer) {
 	if err != nil || st.Rules.Decided != nil || st.Rules.Ready <= st.Rules.InForce {
 		return
 	}
-	fmt.Fprintf(w, "This network goes by version %d of the rules. To put version %d in force, which older programs cannot follow:\n\n", st.Rules.InForce, st.Rules.Ready)
+	fmt.Fprintf(w, "This network uses protocol version %d. To activate version %d, which older releases cannot run, vote for it:\n\n", st.Rules.InForce, st.Rules.Ready)
 	for _, np := range n.Nodes {
 		fmt.Fprintf(w, "  coffer vote rules %d --dir %s/%s\n", st.Rules.Ready, n.Dir, np.Name)
 	}

@@ -1,12 +1,14 @@
-// Package testnet owns the local network: the real Bitcoin and Ethereum nodes it starts, their faucet,
-// the price feed, the Coffer nodes and the demo that carries a loan across them, each as its own OS process
-// on loopback.
+// Package testnet runs a local network: chain nodes for Bitcoin, Ethereum, Solana and the Internet Computer, a faucet,
+// a price feed and the Coffer nodes, all on loopback. It also contains the demos and benchmarks that run on such a
+// network.
 //
-// It promises that whatever it started is gone when it stops, that a directory it wrote can be resumed, and
-// that what cannot be had (a port, a toolchain, a child that died) is one line saying what and what to do.
+// Every process that the package starts has exited when the network stops, and a network can be resumed from its
+// directory. When a port or a toolchain is unavailable, or a child process dies, the error is one line that names the
+// cause and the remedy.
 //
-// Folder rpcproxy is the node that misbehaves by a script, for the tests of whatever speaks to one.
+// All decisions about money are left to the Coffer nodes. The only keys here belong to the faucet and the test wallet,
+// and they are not safe for coins of value.
 //
-// It leaves everything that decides about money to the nodes: its keys are the faucet's own and lie outside
-// every node. Nothing here is fit for coins of value.
+// The subpackages hold the simulator (sim), fault injection (chaos), the process tests (cluster) and a proxy that makes
+// a chain node misbehave (rpcproxy). DESIGN.md describes the design.
 package testnet

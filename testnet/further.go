@@ -38,7 +38,7 @@ func (n *Network) findPrograms(ctx context.Context, fresh, resumesSolana bool) (
 	chosen := n.Chains != nil
 	for _, c := range n.Chains {
 		if !slices.Contains(Chains(), c) {
-			return with, fmt.Errorf("chain %.20q: a testnet can have %s", c, strings.Join(Chains(), ", "))
+			return with, fmt.Errorf("unknown chain %.20q: a testnet supports %s", c, strings.Join(Chains(), ", "))
 		}
 	}
 	if !chosen {
@@ -68,7 +68,7 @@ func (n *Network) findPrograms(ctx context.Context, fresh, resumesSolana bool) (
 		return with, err
 	}
 	if noSolana != nil {
-		n.Progress.Say("without Solana: " + noSolana.Error())
+		n.Progress.Say("Starting without Solana: " + noSolana.Error())
 		n.Chains = slices.DeleteFunc(n.Chains, func(c string) bool { return c == ledger.Solana })
 	}
 	return with, nil
@@ -136,7 +136,7 @@ func (n *Network) Fund(ctx context.Context, asset, to string, units uint64) erro
 	case asset == "USDC" && n.Solana != nil:
 		return n.Solana.Fund(ctx, n.Solana.Mint, to, units)
 	}
-	return errors.New("this network has no " + asset + ": its chains were chosen when it was made")
+	return errors.New("this network has no " + asset + ": its chains were fixed when it was created")
 }
 
 // onICP: USDC is on two chains, and an address on one of them.

@@ -13,7 +13,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-	"text/tabwriter"
 	"time"
 
 	"github.com/btcsuite/btcd/btcec/v2"
@@ -41,17 +40,6 @@ type Bore struct {
 	Who  string `json:"who"`
 	Had  uint64 `json:"had_sats"`
 	Left uint64 `json:"left_sats"`
-}
-
-// Print draws the table for people.
-func (r Insured) Print(w io.Writer) {
-	r.Result.Print(w)
-	t := tabwriter.NewWriter(w, 0, 4, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintln(t, "\nWHO\tHAD, BTC\tHAS\t")
-	for _, b := range r.Bore {
-		fmt.Fprintf(t, "%s\t%.8f\t%.8f\t\n", b.Who, float64(b.Had)/oneBTC, float64(b.Left)/oneBTC)
-	}
-	t.Flush()
 }
 
 const (
@@ -101,7 +89,7 @@ func (n *Network) DemoTheft(ctx context.Context, say io.Writer) (Insured, error)
 
 func (d *theft) run(ctx context.Context) error {
 	if len(d.Genesis.Params.Guardians) != demoGuardians {
-		return errors.New("this network has no guardians: the demo makes a new one")
+		return errors.New("this network has no guardians: run the insurance demo in a new --dir")
 	}
 	if err := d.pickFollower(ctx); err != nil {
 		return err
@@ -119,6 +107,7 @@ func (d *theft) run(ctx context.Context) error {
 	if _, err := d.fundBitcoin(ctx, d.borrower); err != nil {
 		return err
 	}
+	fmt.Fprintln(d.say)
 	return d.carryOut(ctx, []demoStep{
 		{"bond", ledger.Bitcoin, d.bond},
 		{"coverage", "", d.coverage},
@@ -150,7 +139,7 @@ func (d *theft) bond(ctx context.Context, s *Step) error {
 	if _, err := d.Network.Bitcoin.Mine(ctx, bitcoinFinal+1); err != nil {
 		return err
 	}
-	s.what = fmt.Sprintf("%d operators locked %s each where no key share reaches it", len(d.Nodes), payPerBond)
+	s.what = fmt.Sprintf("All %d operators locked %s each as an external bond, which the cluster's keys cannot spend.", len(d.Nodes), payPerBond)
 	return Poll(ctx, func() (bool, error) {
 		b, err := d.follower.Bonds(ctx)
 		return err == nil && len(b.External) == len(d.Nodes), nil
@@ -187,12 +176,12 @@ func (d *theft) coverage(ctx context.Context, s *Step) error {
 		return err
 	}
 	if b.TheftCoverBps == 0 {
-		return errors.New("nothing is covered")
+		return errors.New("the external bonds cover nothing")
 	}
 	if err := d.watch(ctx); err != nil {
 		return err
 	}
-	s.what = fmt.Sprintf("who steals loses at least %d.%02d %% of what he finds; %d guardians keep the books", b.TheftCoverBps/100, b.TheftCoverBps%100, demoGuardians)
+	s.what = fmt.Sprintf("Users deposit and borrow. Thieves would lose bonds worth at least %d.%02d%% of the funds in custody. %d guardians each keep a certified copy of the ledger.", b.TheftCoverBps/100, b.TheftCoverBps%100, demoGuardians)
 	return nil
 }
 
@@ -225,7 +214,7 @@ func (d *theft) watch(ctx context.Context) error {
 			r, err := g.Look(ctx)
 			return err == nil && r.Alarm == "" && r.Height >= now.LogIndex, nil
 		}); err != nil {
-			return fmt.Errorf("guardian %d has no books: %w", i+1, err)
+			return fmt.Errorf("guardian %d has no copy of the ledger: %w", i+1, err)
 		}
 	}
 	d.before, err = guardian.Books(ctx, nodes[0], d.Genesis.Hash())
@@ -270,7 +259,7 @@ func (d *theft) steal(ctx context.Context, s *Step) error {
 		return err
 	}
 	s.TxID = &txid
-	s.what = fmt.Sprintf("%d operators put their key shares together and took %.2f BTC and %s USDT", d.M, float64(tx.TxOut[0].Value)/oneBTC, whole(dollars.String()))
+	s.what = fmt.Sprintf("%d operators combine their key shares and steal %s and %s.", d.M, readable(tx.TxOut[0].Value, 8, "BTC"), readable(dollars, 6, "USDT"))
 	return nil
 }
 
@@ -318,7 +307,7 @@ func (d *theft) takeTokens(ctx context.Context, thieves *thief.Thieves) (*big.In
 // halt: one node alone orders and signs nothing.
 func (d *theft) halt(ctx context.Context, s *Step) error {
 	last := d.Nodes[len(d.Nodes)-1]
-	s.what = last.Name + " is alone: nothing is ordered, and nothing can be signed"
+	s.what = "Only " + last.Name + " is still running, so the cluster can neither accept requests nor sign."
 	return Poll(ctx, func() (bool, error) {
 		st, err := last.Client.Status(ctx)
 		return err == nil && st.Leader == "", nil
@@ -340,7 +329,7 @@ func (d *theft) evidence(ctx context.Context, s *Step) error {
 		return err
 	}
 	s.TxID = &t.TxID
-	s.what = "coin " + t.Coin[:16] + "… was the pool's, and no books planned its spend"
+	s.what = "Each guardian sees that a coin in custody was spent by a transaction that the ledger never planned."
 	return nil
 }
 
@@ -374,7 +363,7 @@ func (d *theft) slash(ctx context.Context, s *Step) error {
 		return err
 	}
 	d.order, d.pays, d.paidIn, s.TxID = o, pays, txid, &txid
-	s.what = fmt.Sprintf("%d of %d guardians took all %d bonds", guardianQuorum, demoGuardians, len(d.Nodes))
+	s.what = fmt.Sprintf("%d of the %d guardians sign a transaction that seizes all %d bonds.", guardianQuorum, demoGuardians, len(d.Nodes))
 	_, err = d.Network.Bitcoin.Mine(ctx, 1)
 	return err
 }
@@ -401,7 +390,7 @@ func (d *theft) repayAll(ctx context.Context, s *Step) error {
 	if err != nil {
 		return err
 	}
-	for id, name := range map[string]string{d.lender.account: "lender, 60,000 USDT", d.borrower.account: "borrower, 1 BTC less his loan"} {
+	for id, name := range map[string]string{d.lender.account: "lender, 60,000 USDT", d.borrower.account: "borrower, 1 BTC less the loan"} {
 		d.out.Bore = append(d.out.Bore, Bore{name, claims[id], paid[id]})
 	}
 	slices.SortFunc(d.out.Bore, func(a, b Bore) int { return cmp.Compare(b.Who, a.Who) })
@@ -409,7 +398,7 @@ func (d *theft) repayAll(ctx context.Context, s *Step) error {
 		d.out.ClaimsUnpaid += sats - paid[id]
 	}
 	d.out.Bore = append(d.out.Bore, Bore{"bonds of all operators", uint64(len(d.Nodes)) * bondSats, kept})
-	s.TxID, s.what = &d.paidIn, fmt.Sprintf("%d depositors have all they were owed; %.8f BTC are left for operators whom the guardians clear", len(paid), float64(kept)/oneBTC)
+	s.TxID, s.what = &d.paidIn, fmt.Sprintf("All %d depositors are paid in full. The guardians hold the remaining %s for operators whom they find innocent.", len(paid), readable(kept, 8, "BTC"))
 	if d.out.ClaimsUnpaid > 0 {
 		return fmt.Errorf("%d sats of claims are unpaid", d.out.ClaimsUnpaid)
 	}

@@ -58,7 +58,7 @@ func LockDir(dir string) (unlock func(), err error) {
 	}
 	unlock, err = tryLock(filepath.Join(dir, "lock"))
 	if errors.Is(err, errLocked) {
-		return nil, fmt.Errorf("a testnet already runs in %s: stop it, or give another --dir", dir)
+		return nil, fmt.Errorf("a testnet is already running in %s: stop it, or use another --dir", dir)
 	}
 	return unlock, err
 }

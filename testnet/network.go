@@ -148,7 +148,7 @@ func Start(ctx context.Context, o Options) (_ *Network, err error) {
 	if err := n.initNodes(fresh, members); err != nil {
 		return nil, err
 	}
-	task := o.Progress.Begin("starting the chains", Size{Expected: 6 * time.Second})
+	task := o.Progress.Begin("Starting the chain nodes", Size{Expected: 6 * time.Second})
 	err = n.startChains(ctx, programs, s)
 	task.End(err)
 	if err != nil {
@@ -216,7 +216,7 @@ func (p Placement) command(i int, path string, args []string) (string, []string)
 func (n *Network) pickPorts() (saved, error) {
 	var s saved
 	if n.N < 3 || n.N > 10 {
-		return s, fmt.Errorf("%d nodes, want 3 to 10: choose another --nodes", n.N)
+		return s, fmt.Errorf("--nodes is %d, but a cluster must have 3 to 10 nodes", n.N)
 	}
 	pick := func(to *int, wish PortWish) error {
 		p, err := PickPort(wish)
@@ -256,7 +256,7 @@ func checkPorts(s saved) error {
 	}
 	all = append(append(all, s.APIs...), s.Operators...)
 	for _, p := range all {
-		if _, err := PickPort(PortWish{Purpose: "this network's", Number: p, Flag: "a fresh --dir"}); err != nil {
+		if _, err := PickPort(PortWish{Purpose: "used by this network before", Number: p, Flag: "a fresh --dir"}); err != nil {
 			return err
 		}
 	}
@@ -420,7 +420,7 @@ func (p *NodeProc) Proc() *Proc {
 // becomeReady watches the nodes generate their keys, funds the vaults and waits until the ledger has prices, fee rates
 // and floats.
 func (n *Network) becomeReady(ctx context.Context) error {
-	task := n.Progress.Begin("pre-parameters (safe primes)", Size{Expected: 20 * time.Second})
+	task := n.Progress.Begin("Generating primes for the key shares", Size{Expected: 20 * time.Second})
 	err := n.until(ctx, func(st *client.Status) bool {
 		return st.Epoch > 0 || !strings.Contains(strings.Join(st.NotReady, " "), "pre-parameters")
 	})
@@ -428,13 +428,13 @@ func (n *Network) becomeReady(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	task = n.Progress.Begin("key generation, all members together", Size{Expected: 45 * time.Second})
+	task = n.Progress.Begin("Generating the threshold keys", Size{Expected: 45 * time.Second})
 	err = n.until(ctx, func(st *client.Status) bool { return st.Epoch > 0 })
 	task.End(err)
 	if err != nil {
 		return err
 	}
-	task = n.Progress.Begin("floats, prices and fee rates", Size{Expected: 15 * time.Second})
+	task = n.Progress.Begin("Waiting for fee floats, prices and fee rates", Size{Expected: 15 * time.Second})
 	err = n.fundFloats(ctx)
 	if err == nil {
 		// Ledger time first: after days of rest a request would be over by the time it is ordered.
@@ -498,7 +498,7 @@ func (n *Network) Wait(ctx context.Context, say io.Writer) error {
 		for _, np := range n.Nodes {
 			if p := np.Proc(); p.Err() != nil && !told[p] {
 				told[p] = true
-				fmt.Fprintf(say, "%v\nThe others go on. Start it again with: coffer testnet start %s --dir %s\n", p.Err(), np.Name, n.Dir)
+				fmt.Fprintf(say, "%v\nThe other nodes keep running. Restart it with: coffer testnet start %s --dir %s\n", p.Err(), np.Name, n.Dir)
 			}
 		}
 		for _, p := range n.chainProcs() {
@@ -532,7 +532,7 @@ func (n *Network) End(ctx context.Context, name string, kill bool) error {
 	}
 	select {
 	case <-p.Done():
-		return fmt.Errorf("%s does not run", name)
+		return fmt.Errorf("%s is not running", name)
 	default:
 	}
 	if kill {

@@ -67,7 +67,7 @@ type DiedError struct {
 func (e *DiedError) Error() string {
 	last := "its log is empty"
 	if len(e.Lines) > 0 {
-		last = "its last words: " + strings.Join(e.Lines, " | ")
+		last = "its last output: " + strings.Join(e.Lines, " | ")
 	}
 	return fmt.Sprintf("%s died (%s); %s; log: %s", e.Name, e.Status, last, e.LogPath)
 }

@@ -71,7 +71,7 @@ func (s *Solana) Fund(ctx context.Context, mint, to string, units uint64) error 
 		}
 		select {
 		case <-ctx.Done():
-			return errors.Join(fmt.Errorf("fund %.50q: %s is in no block", to, id), ctx.Err())
+			return errors.Join(fmt.Errorf("fund %.50q: transaction %s was not included in a block", to, id), ctx.Err())
 		case <-time.After(inclusionPoll):
 		}
 	}

@@ -39,7 +39,7 @@ func (t tool) build(ctx context.Context, progress Progress) (path string, err er
 	if err := os.MkdirAll(module, 0o755); err != nil {
 		return "", fmt.Errorf("create the build cache: %w", err)
 	}
-	task := progress.Begin("build "+t.name, Size{Expected: t.expected})
+	task := progress.Begin("Building "+t.name, Size{Expected: t.expected})
 	defer func() { task.End(err) }()
 	unlock, err := waitLock(ctx, path+".lock")
 	if err != nil {

@@ -124,7 +124,7 @@ func (c Trial) Run(ctx context.Context) (r Report, err error) {
 	left := clean()
 	r.Leaks += len(left)
 	for _, l := range left {
-		run.breach("left behind: %s", l)
+		run.breach("not cleaned up: %s", l)
 	}
 	r.Detail.Breaches = append(r.Detail.Breaches, run.breaches...)
 	r.verdict()
@@ -205,7 +205,7 @@ func (r *chaosRun) try(ctx context.Context, rep *Report, kinds []string) (err er
 		return err
 	}
 	took := time.Since(r.begun)
-	r.say("%6.1fs the load ends; waiting for rest", took.Seconds())
+	r.say("%6.1fs the load has ended; waiting for the cluster to settle", took.Seconds())
 	r.rest(ctx)
 	endWatch()
 	watch.Wait()
@@ -219,7 +219,7 @@ func (r *chaosRun) try(ctx context.Context, rep *Report, kinds []string) (err er
 		rep.Detail.Processes[name] = processSize{FDs: [2]int{was.FDs[0], now.FDs[0]}, RSSMiB: [2]float64{was.RSSMiB[0], now.RSSMiB[0]}}
 		if now.FDs[0] > was.FDs[0]+fdSlack {
 			rep.Leaks++
-			r.breach("%s has %d open files, %d at the begin", name, now.FDs[0], was.FDs[0])
+			r.breach("%s has %d open files, and had %d at the start", name, now.FDs[0], was.FDs[0])
 		}
 	}
 	return nil
@@ -227,7 +227,7 @@ func (r *chaosRun) try(ctx context.Context, rep *Report, kinds []string) (err er
 
 // people opens and funds the accounts: first those that toggle, then lender, borrower and saver.
 func (r *chaosRun) people(ctx context.Context) (ps []*payer, funded []string, err error) {
-	task := r.Progress.Begin("accounts and deposits", testnet.Size{Expected: 30 * time.Second})
+	task := r.Progress.Begin("Opening accounts and making deposits", testnet.Size{Expected: 30 * time.Second})
 	defer func() { task.End(err) }()
 	r.bringers = r.newBringers()
 	if err := r.bring(ctx, r.bringers); err != nil {
@@ -312,7 +312,7 @@ func (r *chaosRun) inject(ctx context.Context, plan []fault) (err error) {
 func (r *chaosRun) afterSick(ctx context.Context, f fault) (i int, err error) {
 	err = testnet.Poll(within(ctx, restLimit), func() (bool, error) { return r.back(ctx, r.sick), nil })
 	if err != nil {
-		return 0, fmt.Errorf("%s is not back within %s: %w", r.net.Nodes[r.sick].Name, restLimit, err)
+		return 0, fmt.Errorf("%s did not return within %s: %w", r.net.Nodes[r.sick].Name, restLimit, err)
 	}
 	return r.target(ctx, f), nil
 }
@@ -421,7 +421,7 @@ func (r *chaosRun) hit(ctx context.Context, f fault, i int) error {
 			case e == nil:
 				return nil
 			case !late:
-				return fmt.Errorf("%s does not start again: %w", np.Name, e)
+				return fmt.Errorf("%s did not restart: %w", np.Name, e)
 			}
 			r.faulted(d) // the end of soon killed it
 			d = faultDone{Kind: faultKill, Target: np.Name, begun: time.Now(), Gap: -1}
@@ -487,7 +487,7 @@ func (r *chaosRun) hit(ctx context.Context, f fault, i int) error {
 			r.faulted(d)
 			d = faultDone{Kind: faultKill, Target: np.Name, WasLeader: r.leader(ctx) == i, begun: time.Now(), Gap: -1}
 			d.Start = d.begun.Sub(r.begun).Seconds()
-			r.say("%s, the traitor", d)
+			r.say("%s, the Byzantine member", d)
 			np.Proc().Kill()
 			err = start()
 		}
@@ -581,7 +581,7 @@ func (r *chaosRun) rest(ctx context.Context) {
 		}
 		return true, nil
 	}); err != nil {
-		r.breach("the nodes do not come together within %s of the last fault", restLimit)
+		r.breach("the nodes did not converge within %s of the last fault", restLimit)
 	}
 	open := 0
 	_ = testnet.Poll(within(ctx, payoutLimit), func() (bool, error) { // what is still open shows in sign_completed_percent

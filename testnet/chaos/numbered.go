@@ -73,7 +73,7 @@ func (r *chaosRun) bring(ctx context.Context, bs []*bringer) error {
 // take asks for payouts as soon as the coins count: at least for one, be the load over by then.
 func (r *chaosRun) take(ctx, grace context.Context, b *bringer) {
 	if err := r.load.supplied(grace, b.payer, b.pool); err != nil {
-		r.breach("%d units of %s were sent to %s, and are nobody's: %v", b.brings, b.pool, b.at, err)
+		r.breach("%d units of %s were sent to %s, and belong to no account: %v", b.brings, b.pool, b.at, err)
 		return
 	}
 	r.load.payout(grace, b.payer, address.ActionWithdraw, b.pool, b.takes)
@@ -226,7 +226,7 @@ func solanaMoved(id string, tx solanaTx, ours []string) (out []moved, err error)
 	const signature, key = 64, 32
 	at := 1 + signature*int(raw[0]) + 3 + 1
 	if len(raw) < at || len(raw) < at+key*int(raw[at-1]) || int(raw[at-1]) != len(tx.Meta.PostBalances) || len(tx.Meta.PreBalances) != len(tx.Meta.PostBalances) {
-		return nil, errors.New("transaction " + id + " is not of the form that ours have")
+		return nil, errors.New("transaction " + id + " does not have the form of a Coffer transaction")
 	}
 	add := func(to string, n *big.Int) {
 		if n.Sign() > 0 && !slices.Contains(ours, to) {

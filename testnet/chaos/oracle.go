@@ -46,7 +46,7 @@ func lost(p posted, at lookedUp) string {
 	case at.Next <= p.Nonce && p.Kind != actionOpen:
 		return fmt.Sprintf("the account's next nonce is %d, the request used %d", at.Next, p.Nonce)
 	case at.Known && (at.Code != p.Code || at.LogIndex != p.LogIndex):
-		return fmt.Sprintf("it is %s at LogIndex %d there, acknowledged was %s at %d", at.Code, at.LogIndex, p.Code, p.LogIndex)
+		return fmt.Sprintf("that node has %s at log index %d, but %s was acknowledged at %d", at.Code, at.LogIndex, p.Code, p.LogIndex)
 	case !at.Known && at.Recent:
 		return "it is not among the account's last requests"
 	}
@@ -78,9 +78,9 @@ func judgePayments(paid []moved, asked []posted) (breaches []string) {
 		case again:
 			breaches = append(breaches, fmt.Sprintf("%s is paid in %s and again in %s", m.To, was, m.TxID))
 		case m.Amount.Cmp(p.Gross) > 0:
-			breaches = append(breaches, fmt.Sprintf("%s pays %s to %s, asked for were %s", m.TxID, m.Amount, m.To, p.Gross))
+			breaches = append(breaches, fmt.Sprintf("%s pays %s to %s, but the request was for %s", m.TxID, m.Amount, m.To, p.Gross))
 		case p.acked() && p.Code != "OK":
-			breaches = append(breaches, fmt.Sprintf("%s pays %s to %s, the request was refused with %s", m.TxID, m.Amount, m.To, p.Code))
+			breaches = append(breaches, fmt.Sprintf("%s pays %s to %s, but the request was rejected with %s", m.TxID, m.Amount, m.To, p.Code))
 		}
 		first[m.To] = m.TxID
 	}

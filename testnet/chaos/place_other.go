@@ -8,7 +8,7 @@ import "github.com/coffer-network/coffer/testnet"
 type chaosPlace struct{ testnet.Placement }
 
 func newChaosPlace(_ string, _ int, missing map[string]string) *chaosPlace {
-	missing[faultPartition], missing[faultDiskFull] = "network namespaces are Linux's", "mounts a tmpfs, which is Linux's"
+	missing[faultPartition], missing[faultDiskFull] = "needs network namespaces, which only Linux has", "needs a tmpfs, which only Linux has"
 	return &chaosPlace{}
 }
 

@@ -25,7 +25,8 @@ func TestNetworks(t *testing.T) {
 		{"upgrade", rollingUpgrade},
 		{"stored", storedByTheFirstRelease},
 		{"theft", theft},
-		{"manual", manualLeadsToTheFirstLoan}, // last, since it never rests
+		{"tutorial", tutorial},
+		{"manual", manualLeadsToTheFirstLoan},
 	} {
 		next := make(chan struct{})
 		rests := sync.OnceFunc(func() { close(next) })

@@ -119,7 +119,7 @@ func (n *Node) Fund(ledger, to string, units uint64) (uint64, error) {
 		return 0, err
 	}
 	if a.Owner == nil && b.symbol != "ICP" {
-		return 0, fmt.Errorf("the ledger of %s knows principals and their subaccounts, and no identifiers of 64 digits", b.symbol)
+		return 0, fmt.Errorf("the ledger of %s accepts principals and their subaccounts, but not 64-digit account identifiers", b.symbol)
 	}
 	return b.add(entry{Op: opMint, To: a, Amount: new(big.Int).SetUint64(units)}, n.now().Add(b.on.ahead))
 }

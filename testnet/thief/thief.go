@@ -44,7 +44,7 @@ func Conspire(operators []Operator, passphrase []byte) (*Thieves, error) {
 		}
 		var x share
 		if err := json.Unmarshal(s.Secret, &x); err != nil || x.Xi == nil || x.ShareID == nil {
-			return nil, errors.New("a key share of another form")
+			return nil, errors.New("the key share has an unknown format")
 		}
 		shares, pub = append(shares, x), s.Pub
 	}
@@ -63,7 +63,7 @@ func Conspire(operators []Operator, passphrase []byte) (*Thieves, error) {
 	}
 	t := &Thieves{key}
 	if !bytes.Equal(t.child([32]byte{}).PubKey().SerializeCompressed(), pub) {
-		return nil, errors.New("these key shares do not make the key: too few, or of different epochs")
+		return nil, errors.New("these key shares do not reconstruct the key: they are too few, or from different epochs")
 	}
 	return t, nil
 }
@@ -84,7 +84,7 @@ func shareOf(o Operator, passphrase []byte) (s keystore.KeyShare, err error) {
 			return s, err
 		}
 	}
-	return s, errors.New("there is none in force")
+	return s, errors.New("there is no active key share")
 }
 
 func (t *Thieves) child(delta [32]byte) *btcec.PrivateKey {

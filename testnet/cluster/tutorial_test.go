@@ -1,0 +1,99 @@
+package cluster
+
+import (
+	"context"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/coffer-network/coffer/testnet"
+)
+
+// tutorialStep is a block of commands in docs/tutorial.md, with the sample output that follows it.
+type tutorialStep struct{ commands, sample string }
+
+func readTutorial(t *testing.T) (steps []tutorialStep) {
+	t.Helper()
+	page, err := os.ReadFile("../../docs/tutorial.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	blocks := regexp.MustCompile("(?ms)^```(\\w*)\n(.*?)^```$")
+	for _, block := range blocks.FindAllStringSubmatch(string(page), -1) {
+		switch kind, text := block[1], block[2]; {
+		case kind == "sh":
+			steps = append(steps, tutorialStep{commands: text})
+		case kind == "text" && len(steps) > 0:
+			steps[len(steps)-1].sample += text
+		default:
+			t.Fatalf("the tutorial has a block that is neither commands nor their output:\n%s", block[0])
+		}
+	}
+	if prose := blocks.ReplaceAllString(string(page), ""); strings.Contains(prose, "\n    ") || len(steps) < 3 {
+		t.Fatal("the tutorial must have all its commands in blocks marked sh")
+	}
+	return steps
+}
+
+// missingLine returns the first line of the sample that the output lacks. Spacing is ignored, and … matches anything.
+func (s tutorialStep) missingLine(output string) string {
+	for line := range strings.Lines(s.sample) {
+		pattern := regexp.QuoteMeta(strings.Join(strings.Fields(line), " "))
+		pattern = strings.NewReplacer(" ", " +", "…", ".*").Replace(pattern)
+		if pattern != "" && !regexp.MustCompile("(?m)^ *"+pattern+" *$").MatchString(output) {
+			return line
+		}
+	}
+	return ""
+}
+
+// tutorial runs every command of docs/tutorial.md in a shell, and compares what it prints with the page's samples.
+// Only the API's port is changed.
+func tutorial(t *testing.T, _ func()) {
+	ctx, cancel := context.WithTimeout(inTime(t), 15*time.Minute)
+	defer cancel()
+	steps, dir := readTutorial(t), t.TempDir()
+	net := filepath.Join(dir, "net")
+
+	build, start, _ := strings.Cut(strings.TrimSpace(steps[0].commands), "\n")
+	compile := exec.CommandContext(ctx, "sh", "-c", strings.Replace(build, "go build", `go build -o "$0"`, 1), dir)
+	compile.Dir = "../.."
+	if out, err := compile.CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v\n%s", build, err, out)
+	}
+	flags, ok := strings.CutPrefix(start, "./coffer testnet --dir ./net ")
+	if !ok {
+		t.Fatalf("the tutorial starts its network with %q", start)
+	}
+	network := up(t, ctx, filepath.Join(dir, "coffer"), net, strings.Fields(strings.ReplaceAll(flags, "7001", "0"))...)
+	defer interrupt(t, network, net)
+
+	apis, err := testnet.APIs(net)
+	if err != nil {
+		t.Fatal(err)
+	}
+	environment := strings.ReplaceAll(steps[1].commands, "http://127.0.0.1:7001", apis[0])
+	for _, step := range steps[2:] {
+		// The reader is told to repeat this one command until it shows the result.
+		repeat := strings.HasPrefix(step.commands, "coffer position --file")
+		for end := time.Now().Add(patience); ; time.Sleep(time.Second) {
+			shell := exec.CommandContext(ctx, "sh", "-ec", environment+step.commands)
+			shell.Dir = dir
+			out, err := shell.CombinedOutput()
+			if err != nil {
+				t.Fatalf("%s%v\n%s%s", step.commands, err, out, logs(net))
+			}
+			missing := step.missingLine(string(out))
+			if missing == "" {
+				break
+			}
+			if !repeat || time.Now().After(end) {
+				t.Fatalf("%sdid not print %q:\n%s", step.commands, missing, out)
+			}
+		}
+	}
+}
