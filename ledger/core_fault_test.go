@@ -11,8 +11,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
-// Rows of the fault table (spec: outflows §10) that no other file has by number;
-// docs/testing.md says where each row is.
+// Rows of the fault table (spec: outflows §10) that no other file has by number.
 
 // Plants a traitor who offers the third transaction of A{u1} → A′{u1,u2} → A″{u2}:
 // it replaces A′ by the chain's rules and lets A confirm beside it. A″ spends what

@@ -1,6 +1,7 @@
 package testnet
 
 import (
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -10,10 +11,9 @@ import (
 	"testing"
 )
 
-// docs/testing.md names what exists, and says something of every row of the fault table
-// and of every crash point.
-func TestFaultTableNamesWhatExists(t *testing.T) {
-	table, err := os.ReadFile("../docs/testing.md")
+// Every fault scenario and crash point of the payout protocol has a test that is named after its number.
+func TestEveryFaultScenarioHasATest(t *testing.T) {
+	page, err := os.ReadFile("../docs/protocol/outflows.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -28,26 +28,28 @@ func TestFaultTableNamesWhatExists(t *testing.T) {
 	}); err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range regexp.MustCompile("`((Test|Benchmark|Fault)[A-Za-z0-9]+(_[A-Za-z0-9]+)?)`").FindAllStringSubmatch(string(table), -1) {
-		if !strings.Contains(tests.String(), "func "+name[1]+"(") && !strings.Contains(tests.String(), `t.Run("`+name[1]+`"`) {
-			t.Errorf("there is no %s", name[1])
+	_, scenarios, _ := strings.Cut(string(page), "\n## 10")
+	scenarios, _, _ = strings.Cut(scenarios, "\n## ")
+	for _, table := range []struct {
+		text, row, name string
+		least           int
+	}{
+		{scenarios, `(?m)^\| (\d+) \|`, "Fault%02d_", 66},
+		{string(page), `(?m)^\| C(\d+) \|`, "CrashC%02d_", 12},
+	} {
+		rows := regexp.MustCompile(table.row).FindAllStringSubmatch(table.text, -1)
+		if len(rows) < table.least {
+			t.Errorf("%d rows match %s, want at least %d", len(rows), table.row, table.least)
 		}
-	}
-	said := map[string]bool{}
-	for _, row := range regexp.MustCompile(`(?m)^\| ([C0-9][^|]*) \|`).FindAllStringSubmatch(string(table), -1) {
-		for _, part := range strings.Split(row[1], ", ") {
-			from, to, isRange := strings.Cut(part, "–")
-			said[from] = true
-			if a, _ := strconv.Atoi(from); isRange {
-				for b, _ := strconv.Atoi(to); a <= b; a++ {
-					said[strconv.Itoa(a)] = true
-				}
+		for _, row := range rows {
+			number, _ := strconv.Atoi(row[1])
+			name := fmt.Sprintf(table.name, number)
+			if name == "Fault05_" { // this scenario refers to the crash points
+				continue
 			}
-		}
-	}
-	for n := 1; n <= 60; n++ {
-		if !said[strconv.Itoa(n)] || n <= 12 && !said["C"+strconv.Itoa(n)] {
-			t.Errorf("row %d is missing", n)
+			if !regexp.MustCompile(`(func (Test|Benchmark)|t\.Run\(")` + name).MatchString(tests.String()) {
+				t.Errorf("no test is named %s…", name)
+			}
 		}
 	}
 }
