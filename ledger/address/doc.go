@@ -1,13 +1,21 @@
-// Package address owns everything about names that the outside world gives to
-// keys and commands: how an address of ours is derived from a master key, how
-// the addresses of each chain are spelled, how a client's request is written,
-// and whether a wallet's signature over it is good.
+// Package address handles blockchain addresses and signed requests. It has four parts:
 //
-// Every function is pure and total: bytes in, a value or a refusal out, the
-// same on every node and platform. Each thing has exactly one spelling, and
-// whatever decodes encodes to the same bytes again.
+//   - Derivation computes the cluster's addresses from a master public key (derive.go,
+//     subaccount.go).
+//   - Address formats parse and print the addresses of each chain (caip10.go, bitcoin.go,
+//     ethereum.go, solana.go, icp.go). [Chain] describes the properties of a chain, and
+//     payee.go recognizes addresses at which a payout could be lost.
+//   - [Grammar] renders and parses the message that a user signs (text.go, fields.go,
+//     eip712.go).
+//   - [Verify] checks a wallet's signature of a message (verify.go, and a file for each
+//     signing scheme).
 //
-// It leaves to package ledger what depends on state: accounts, nonces, clocks,
-// which pools exist, which addresses are our own. It holds no secrets; the
-// signing helpers are for wallets and never see a KeyShare.
+// Every function is pure, and gives the same result on every node and platform. Each value
+// has one canonical encoding, and a decoded value encodes to the same bytes again.
+//
+// Checks that depend on state, such as accounts, nonces and expiry, belong to package
+// ledger. This package stores no secrets. Its signing helpers (walletsign.go) act as a
+// user's wallet and never handle a key share.
+//
+// docs/protocol/requests.md specifies the messages and the signatures.
 package address

@@ -1,8 +1,11 @@
-// Package recorded holds logs and what the release that fixed their rules version
-// made of them. Every later program must come to the same under that version:
-// codes, effects, bytes to sign, state and refusals.
+// Package recorded tests that the behavior of a released protocol version never changes.
+// Its testdata directory holds logs for each released version, together with the results
+// that were recorded for them: codes, events, transactions to sign, states and refusals.
+// Every later binary must produce the same results under that version.
 //
-// TestRecordedLogs replays them; TestRecord makes those of another version.
+// The package contains only tests. TestRecordedLogs replays the logs, and TestRecord
+// records the logs of a new version. coverage_test.go lists what the logs of each version
+// must exercise.
 package recorded
 
 import (
