@@ -1,14 +1,16 @@
-// Package chains owns the one interface through which the cluster meets a
-// chain, and the words both sides use: unsigned transactions, signatures,
-// observations.
+// Package chains defines Chain, the interface through which the cluster uses an external chain, and
+// the types that cross it: unsigned transactions, signatures and observations.
 //
-// An adapter promises that the same attempt gives the same bytes on every
-// node, that bytes are re-read by other code than wrote them, that no
-// transaction leaves with a signature it did not verify, and that what it
-// shows of the world is one picture: every inflow, spend and height of an
-// Observations belongs to the same best chain.
+// The subpackages bitcoin, ethereum, solana and icp contain the adapters that implement the
+// interface. Package chaintest contains the contract tests. Every adapter guarantees that:
 //
-// It leaves to package ledger what to pay and what an observation is worth,
-// and to the caller when to attest, sign, send again, or raise an alarm. It
-// holds no keys. Package chaintest is the contract in executable form.
+//   - The same attempt produces the same transaction bytes on every node.
+//   - The code that parses those bytes (Reads) is separate from the code that builds them (Build).
+//   - It verifies every signature before it assembles a transaction.
+//   - All deposits, spends and heights in one Observations value belong to the same best chain.
+//
+// Adapters hold no keys. Package ledger decides what to pay and how to act on an observation, and
+// the caller decides when to attest, sign, rebroadcast or raise an alert.
+//
+// docs/protocol/chains.md describes the supported chain nodes and how to add a chain.
 package chains

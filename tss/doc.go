@@ -1,34 +1,38 @@
-// Package tss runs signing sessions: one session is one keygen, signature or
-// resharing, carried out by exactly the named parties, joined at most once in the life of
-// a node, ending in one verified result or in a list of culprits (spec:
-// signing §2).
+// Package tss runs threshold sessions for key generation, signing and resharing. A session involves
+// exactly the parties that its request names, and ends with either a verified result or a list of
+// the parties at fault (spec: signing §2).
 //
-// It owns the session's name, the join exchange, the signed envelopes, the child
-// process in which the library computes, the guard in front of it, derivation of
-// child keys and the check of the result. It promises that a malformed message
-// of a peer names that peer and never stops the node, that no session is joined
-// twice, restarts included, and that what it returns verifies under the derived
-// key. It leaves to its caller which sessions to run: whether a signature is
-// owed, the digest, the committee and the turn are decisions of the ledger and
-// of the node.
+// The package computes session IDs, exchanges signed envelopes, checks every message, derives child
+// keys and verifies results. Sessions that use tss-lib run in a child process, and FROST sessions
+// run in the node process. It guarantees that:
+//
+//   - A malformed message is blamed on its sender and never crashes the node.
+//   - A node never joins the same session twice, even across restarts.
+//   - Every returned signature verifies under the derived key.
+//
+// The caller decides which sessions to run, and supplies the digest, the signers and the turn:
 //
 //	ks, err := keystore.Open(dir, passphrase, keystore.Options{Node: self})
 //	s, err := tss.New(tss.Config{Identity: key, Cluster: id, Keystore: ks, Transport: t, OnJoin: f})
-//	transport.Handle(s.Receive)            // frames of authenticated members
-//	transport.OnDisconnect(s.Disconnected) // fails their sessions at once
+//	transport.Handle(s.Receive)            // frames from authenticated members
+//	transport.OnDisconnect(s.Disconnected) // fails that member's sessions immediately
 //
 //	r := tss.Request{Cluster: id, Kind: tss.Sign, Key: key, …}
 //	r.Session = tss.SessionName(r)
 //	sig, err := s.Sign(ctx, r)
 //
-// The error says what to do next: ErrJoined, take the next turn; ErrBusy, come
-// again; ErrNoKeyShare, report key-missing; *Blame, suspect its culprits and
-// take the next turn without them (Proven: attest them with the evidence); the
-// context's error, nothing happened that matters.
+// The error tells the caller what to do next:
 //
-// A session of a turn this node did not take is announced by OnJoin, so that
-// the caller can join it too. It must not block; the Join itself is kept for
-// a few seconds and counts when Sign is called.
+//   - ErrJoined: take the next turn.
+//   - ErrBusy: try again later.
+//   - ErrNoKeyShare: report that the key share is missing.
+//   - *Blame: suspect the culprits and take the next turn without them. If the blame is Proven,
+//     attest it with the evidence.
+//   - The context's error: no action is needed.
 //
-// DESIGN.md beside this file says what was decided against.
+// OnJoin reports a session that another member has started, so that the caller can join it too. It
+// must not block. The peer's Join is kept for a few seconds, and counts once Sign is called.
+//
+// DESIGN.md describes the design and lists the files by subject. The specification is
+// docs/protocol/signing.md.
 package tss

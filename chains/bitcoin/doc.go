@@ -1,15 +1,15 @@
-// Package bitcoin owns how the cluster meets Bitcoin: P2WPKH transactions made
-// from planned attempts, and a block follower that needs nothing of its node
-// but raw blocks (no wallet, no index, btcd and Bitcoin Core alike).
+// Package bitcoin is the chain adapter for Bitcoin. It builds transactions with P2WPKH and Taproot
+// inputs from planned attempts (tx.go), broadcasts them (broadcast.go), and follows the chain
+// (watch.go). The follower reads raw blocks, so it needs no wallet or transaction index, and it
+// works with both btcd and Bitcoin Core.
 //
-// It promises that a block is shown only if hash, proof of work, merkle root
-// and witness commitment fit; difficulty rules and scripts stay the node's
-// business. Transactions have segwit inputs alone, so their ids are known
-// before they are signed.
+// The adapter accepts a block only if its hash, proof of work, Merkle root and witness commitment
+// are valid. It relies on the chain node to check difficulty rules and scripts. Its transactions
+// have only segwit inputs, so their IDs are known before they are signed.
 //
-// What custody holds at a block comes from an index of coins at our scripts in the
-// follower's cursor: 72 bytes each, 6 ms a step and 7.2 MB for a hundred thousand. Each
-// is looked up by its name, once for each question.
+// The custody balance at a block (custody.go) comes from an index of the cluster's coins, which is
+// kept in the follower's cursor. Each coin takes 72 bytes, so 100,000 coins take 7.2 MB and add 6
+// ms to each step. Each balance query looks up every coin once by its outpoint.
 //
-// What is worth paying, which coins, at what fee: package ledger.
+// Package ledger decides which payouts to make, with which coins and at what fee.
 package bitcoin

@@ -1,9 +1,9 @@
-// Package chaintest owns the contract of package chains in executable form:
-// Run, which every adapter passes on a chain of its own, and Fake, a chain in
-// memory that passes it too and on which the simulator runs.
+// Package chaintest contains the contract tests for chain adapters, and an in-memory chain.
 //
-// Fake promises to be deterministic and to keep the two rules that outflows
-// rest on: a resource is consumed once, and a branch that loses is gone. It
-// follows blocks with the same code as the real adapters. It has no scripts, no
-// gas metering and no network.
+// Run and RunNumbered are the test suites, which each adapter runs against a test instance of its
+// chain. Fake is an in-memory chain that also passes Run, and the simulator uses it.
+//
+// Fake is deterministic, and it enforces the two rules that payouts depend on: a coin or nonce is
+// consumed only once, and a branch that loses a reorganization disappears. It follows blocks with
+// the same code as the real adapters. It has no scripts, gas metering or network.
 package chaintest

@@ -1,12 +1,14 @@
-// Package ethereum owns how the cluster meets Ethereum: EIP-1559 transactions
-// that pay ether or call an ERC-20's transfer, and a follower that finds token
-// arrivals by log and our own transactions by sender and sequence.
+// Package ethereum is the chain adapter for Ethereum. It builds EIP-1559 transactions that pay
+// ether or call an ERC-20 token's transfer function (tx.go), and it follows the chain (watch.go).
+// The follower finds token deposits in the logs, and the cluster's own transactions by sender and
+// nonce. The adapter guarantees that:
 //
-// It promises that nothing but those two kinds of transaction passes Reads and
-// Finish, that outcomes are told at finality alone, and that it never reads a
-// sequence from a node nor the chain's clock: both are the ledger's.
+//   - Reads and Finish accept only those two kinds of transaction.
+//   - The outcome of a transaction is reported only once it is final.
+//   - A transaction's nonce comes from the ledger and never from a chain node, and block timestamps
+//     are never used.
 //
-// Blocks and receipts are what a block's hash promises. Which block is the best
-// chain's, and balances, are believed as the member's node gives them: a wrong one
-// is contradicted by a second endpoint, or outvoted.
+// Blocks and receipts are verified against the block hash. The adapter trusts the chain node for
+// balances and for the choice of the best chain. A wrong answer is caught by a second endpoint or
+// outvoted by the other members.
 package ethereum

@@ -1,14 +1,17 @@
-// Package icp owns how the cluster meets the Internet Computer: transfers on the ICP ledger and
-// on ledgers of ICRC-1 tokens, one payment each, and a follower of their blocks.
+// Package icp is the chain adapter for the Internet Computer. It builds transfers on the ICP ledger
+// and on the ledgers of ICRC-1 tokens, with one payout in each (tx.go), and it follows the blocks
+// of those ledgers (watch.go). The adapter guarantees that:
 //
-// It promises that nothing but such a transfer passes Reads and Finish, that a payment is told
-// from a block which leads to a certified tip, and that one is called unpaid only when the network
-// certified a time at which no copy of it can run any more, and every block up to then was read.
+//   - Reads and Finish accept only such transfers.
+//   - A transfer is reported only from a block that links to a certified tip.
+//   - A payout is reported as unpaid only after the network has certified a time at which no copy
+//     of it can execute any longer, and every block up to that time has been read.
 //
-// Addresses are watched by account identifier, which is all that ICP's blocks have. View.Vaults and
-// Ask.At name principals and subaccounts, as ICRC-1 spells them: a token's ledger tells the balance of
-// nothing else.
+// Addresses are watched by account identifier, because the ICP ledger's blocks contain nothing
+// else. View.Vaults and Ask.At use the ICRC-1 notation of principal and subaccount, because token
+// ledgers report balances only in that form.
 //
-// The root key in Config vouches for blocks and balances. That an endpoint shows the newest state
-// is held against the clock: it cannot invent one, and cannot keep an old one up for long.
+// Blocks and balances are verified with the root key in Config, so an endpoint cannot fabricate
+// state. The adapter also compares the certified time with the clock, so an endpoint cannot serve
+// outdated state for long.
 package icp

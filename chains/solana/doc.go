@@ -1,12 +1,12 @@
-// Package solana owns how the cluster meets Solana: transactions that pay SOL or a
-// token once, and a follower that finds arrivals and our own payments by the state of
-// accounts.
+// Package solana is the chain adapter for Solana. It builds transactions that pay SOL or a token
+// (tx.go), and it follows the chain (watch.go). The follower finds deposits and the cluster's own
+// payouts from the state of accounts. The adapter guarantees that (spec: outflows §5.1):
 //
-// It promises that nothing passes Reads and Finish but one payment behind the marker of
-// its number, so that at most one transaction of a number ever pays, whatever was signed;
-// and that only finalized state tells whether a payment happened, never that a node does
-// not know a signature (spec: outflows §5.1).
+//   - Reads and Finish accept only a single transfer that is guarded by the marker of its nonce. At
+//     most one transaction with a given nonce can therefore pay, however many were signed.
+//   - Only finalized state decides whether a payout happened. The adapter draws no conclusion from
+//     a chain node not knowing a signature.
 //
-// What a node says of state and history is believed as it stands: there are no proofs.
-// A wrong word is contradicted by a second endpoint, or outvoted.
+// Solana provides no proofs, so the adapter trusts the chain node for state and history. A wrong
+// answer is caught by a second endpoint or outvoted by the other members.
 package solana

@@ -1,7 +1,8 @@
-// Package raftlog keeps raft's log, term and vote in Badger.
+// Package raftlog stores Raft's log, term and vote in Badger. It guarantees that:
 //
-// It promises that what a call stored before it returned survives a crash and a
-// loss of power, that the log is one contiguous run of entries at every moment
-// a crash can choose, and that after a failed write nothing is written any more.
-// What the entries mean, and which may be deleted, is its caller's affair.
+//   - Data stored by a call that has returned survives a crash or a power loss.
+//   - The log is one contiguous run of entries, whenever a crash occurs.
+//   - After a failed write, the store accepts no more writes.
+//
+// The caller decides what the entries mean and which of them may be deleted.
 package raftlog

@@ -1,9 +1,11 @@
-// Package child owns the supervised processes in which signing sessions compute
-// (spec: signing §8.1): it starts them, keeps some warm, exchanges frames with
-// them over pipes, kills and reaps them.
+// Package child manages the child processes in which tss-lib sessions run (spec: signing §8.1). It
+// starts them, keeps a few idle ones ready, exchanges frames with them over pipes, and kills and
+// reaps them. It guarantees that:
 //
-// It promises that a child has an empty environment, opens no file and no
-// socket, leaves no core dump, stays below a memory limit and does not outlive
-// its parent or its session; and that what a child wrote before it died is read.
-// What the frames mean is its caller's business.
+//   - A child has an empty environment, and cannot open files or sockets.
+//   - A child leaves no core dump, and stays below a memory limit.
+//   - A child does not outlive its parent or its session.
+//   - The parent reads everything that a child wrote before it exited.
+//
+// The caller defines the contents of the frames.
 package child

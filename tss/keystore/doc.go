@@ -1,14 +1,15 @@
-// Package keystore owns what a node must not lose or forget: KeyShares,
-// pre-parameters, the sessions it joined, its promises, raft's mark and the
-// signatures it finished (spec: signing §11).
+// Package keystore stores the data that a node must never lose: key shares, pre-parameters, joined
+// sessions, persisted approvals, the last position of the Raft log, and finished signatures (spec:
+// signing §11). It guarantees that:
 //
-// It promises that every write is on disk before the call returns, that each
-// record is encrypted under the operator's passphrase and bound to its place,
-// so that none can be moved to another, and that what may only be inserted is
-// never overwritten. It knows nothing of protocol rounds, of the ledger or of
-// the network, and destroys only what its caller proves may go: the proof is a
-// certificate's, and whether it suffices is the ledger's to say.
+//   - Every write is on disk before the call returns.
+//   - Each record is encrypted under the operator's passphrase and bound to its location, so it
+//     cannot be substituted for another record.
+//   - Insert-only records are never overwritten.
 //
-// One process uses a directory at a time. All methods may be called from
-// several goroutines.
+// The package has no knowledge of protocol rounds, the ledger or the network. It wipes a key share
+// only when the caller presents proof from a certificate, and the ledger decides whether that proof
+// is sufficient.
+//
+// Only one process may use a directory at a time. All methods are safe for concurrent use.
 package keystore

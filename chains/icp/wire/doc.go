@@ -1,8 +1,9 @@
-// Package wire owns the encodings in which the Internet Computer and its clients speak: Candid
-// values, hashes of structured data, hash trees and the certificates over them.
+// Package wire implements the encodings of the Internet Computer: Candid values, hashes of
+// structured data, hash trees, and the certificates over those trees. It guarantees that:
 //
-// It promises that no bytes make it panic, or take more time or room than a few times their
-// length, and that a certificate which Verify takes was signed by the network of the root key.
+//   - No input causes a panic, and the time and memory used are a small multiple of the input's
+//     length.
+//   - A certificate that Verify accepts was signed by the network that the root key belongs to.
 //
-// What is asked of a canister, and what an answer means, is left to its users.
+// The caller decides what to ask a canister and how to interpret the response.
 package wire
