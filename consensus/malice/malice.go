@@ -1,8 +1,8 @@
-// Package malice is a leader that lies: a transport that rewrites the requests
-// of an honest raft instance on their way out, so that everything else about it,
-// elections, terms, retries, is the real library's. Only tests and the traitor
-// of `coffer chaos` use it; it says in bytes and addresses what to change, so that
-// they need not know raft.
+// Package malice simulates a Byzantine Raft leader, for tests and for `coffer chaos`.
+//
+// It provides a transport that rewrites the outgoing requests of an honest Raft instance, so
+// elections, terms and retries are still those of the real library. Callers describe the changes in
+// terms of bytes and addresses, and need no knowledge of Raft.
 package malice
 
 import (

@@ -1,6 +1,6 @@
-// Package raftbench measures raft alone: three members over TCP on loopback in
-// this process, the store and the settings of package consensus, commands that
-// do nothing. What a node adds to that is the price of being one.
+// Package raftbench benchmarks Raft alone, as a baseline for the overhead of a full node. It runs
+// three members in one process over loopback TCP, with the store and settings of package consensus
+// and with commands that do nothing.
 package raftbench
 
 import (

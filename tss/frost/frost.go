@@ -1,9 +1,11 @@
-// Package frost owns the arithmetic of one Schnorr signature by several holders of a key:
-// nonces, each signer's part, its check and the sum. BIP340 signs as BIP-445 says in its draft
-// 0.8.0, Ed25519 as RFC 9591, both over shares that lie on a polynomial, whoever dealt them,
-// and with an additive tweak of the key. It promises that a pair of nonces serves once.
+// Package frost implements the arithmetic of FROST threshold Schnorr signatures. It generates
+// nonces, and it computes, verifies and combines partial signatures.
 //
-// What is signed, by whom, and how parts travel, is left to others.
+// BIP340 follows draft 0.8.0 of BIP-445, and Ed25519 follows RFC 9591. Both work with Shamir shares
+// from any key generation, and support an additive tweak of the key. The package guarantees that
+// each pair of nonces is used only once.
+//
+// The caller decides what is signed and by whom, and transports the messages.
 package frost
 
 import (

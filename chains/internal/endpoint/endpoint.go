@@ -1,11 +1,12 @@
-// Package endpoint owns how a chain's node is reached over HTTP, be it a member's own or one
-// that is rented.
+// Package endpoint provides HTTP access to a chain node, whether the operator runs it or uses a
+// hosted provider. It guarantees that:
 //
-// It promises that whoever asks learns no more of the address than scheme, host and port, so
-// that no error or log can hold the rest, which is where rented ones have their key; that an
-// endpoint which asks for patience gets it; and that a redirect leads nowhere.
+//   - Callers see only the scheme, host and port of the URL. Providers put API keys in the rest of
+//     the URL, which therefore cannot appear in errors or logs.
+//   - Requests are delayed when the endpoint asks the client to slow down.
+//   - Redirects are not followed.
 //
-// What is asked, and what an answer means, is the adapter's.
+// The adapter decides what to request and how to interpret the response.
 package endpoint
 
 import (

@@ -1,6 +1,6 @@
-// Package erc20 owns the two calls and the one event of ERC-20 that the cluster
-// uses, as bytes. It links no Ethereum library, so that the in-memory chain can
-// read what the ledger plans.
+// Package erc20 encodes and decodes the two ERC-20 calls and the one event that the cluster uses.
+// It imports no Ethereum library, so that the in-memory test chain can also parse the transactions
+// that the ledger plans.
 package erc20
 
 import (

@@ -1,13 +1,13 @@
-// Package follow owns what a block follower remembers: the window of the best
-// chain, the inflows and spends found in it, and how far each address was
-// looked for. It is the part of Watch that adapters share.
+// Package follow implements the part of Watch that several adapters share. It keeps a block
+// follower's state: a window of recent blocks of the best chain, the deposits and spends found in
+// them, and how far each address has been scanned. It guarantees that:
 //
-// It promises one consistent picture after each step, over forks down to
-// Window blocks, never a step back because a node forgot some, and that an
-// address which the ledger names late is looked for from Window blocks before
-// it became effective (spec: outflows §8.1).
+//   - The chain view is consistent after each step, across forks up to Window blocks deep.
+//   - The view never moves backward because a chain node has lost blocks.
+//   - An address that the ledger registers late is scanned from Window blocks before it became
+//     effective (spec: outflows §8.1).
 //
-// Reading blocks, and judging what is in them, is the adapter's.
+// The adapter reads the blocks and interprets their contents.
 package follow
 
 import (
