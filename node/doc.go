@@ -1,27 +1,32 @@
-// Package node is one member of a Coffer cluster: it puts the rooms together
-// and runs the workers that compare the ledger with the world and do what is
-// missing.
+// Package node runs one member of a Coffer cluster. It connects the ledger, consensus, threshold
+// signing, the chain adapters and the API, and it runs the workers that compare the ledger with the
+// outside world and do the work that is missing.
 //
-// Every worker is a pure plan and a dull loop. The plan is told the facts (a
-// view of the ledger, what was seen of a chain, the clock) and says what to do
-// now; the loop does it. Doing it twice is harmless, so a restart is the same as
-// a start and there is no recovery code.
+// A node joins a signing session for a payout only if it built the transaction from its own ledger,
+// a certificate covers that ledger's history, and the transaction passed ledger.State.VerifySpend.
+// The node itself makes no decisions about money. Package ledger decides what is owed, package
+// consensus orders the log, and package tss runs the sessions.
 //
-//	attestor     says what the ledger has not heard from this member
-//	observers    follow the chains, one each
-//	oracle       asks the price venues
-//	signer       joins the sessions of certified attempts
-//	keeper       generates, activates and tests KeyShares
-//	broadcaster  sends what is signed until its anchor is seen spent
-//	accuser      shows the others who broke the signing protocol
-//	seats        connects to who holds one, or is about to
-//	backups      writes down the KeyShares that no file holds yet
+// # Workers
 //
-// Each owns what it knows and asks the others for the rest; Node puts them together. What
-// all of them know is a member, and what package api asks is answered by the backend.
+// A worker consists of a plan and a loop. The plan is a pure function of the ledger, the chain
+// views and the clock that returns what to do now (see package plan). The loop does it. Doing the
+// same work twice is harmless, so a worker needs no special code to recover after a restart.
 //
-// It promises that a session is joined only for a transaction that this node
-// built from its own ledger, under a certificate over its own head, and that
-// passed ledger.State.VerifySpend. What is owed the ledger decides; how a
-// session runs, package tss; what is agreed, package consensus.
+//	attestor     submits this member's attestations
+//	observer     follows the chains, with one goroutine for each
+//	oracle       queries the price venues
+//	signer       joins the signing sessions of certified attempts
+//	keeper       generates, reshares, activates and wipes key shares
+//	broadcaster  sends signed transactions until their anchors are spent
+//	accuser      sends other members evidence of violations of the signing protocol
+//	seats        keeps the list of permitted peers in line with the committee
+//	backups      writes a backup when key shares are not yet in one
+//
+// [Open] creates the workers, and [Node.Run] runs them. Each worker owns its state and reaches the
+// others through small interfaces. The type member holds what all workers share, and the type
+// backend answers the calls of package api.
+//
+// The package also implements the operator's tools, such as [Backup], [Restore] and [Drill].
+// DESIGN.md describes the design.
 package node

@@ -1,11 +1,10 @@
-// Package alert owns the webhooks of one node's operator: rules over the public
-// figures of the ledger, and their delivery.
+// Package alert sends an operator's webhooks. Each [Rule] in node.toml watches a public value or
+// event of the ledger, and the [Engine] posts an [Alert] when the rule fires.
 //
-// It promises that a rule does not flap, that what it posts is signed and holds
-// public figures only, and that an endpoint that is slow, failing or gone costs
-// its own alerts and nothing else: no call here is waited for by the node.
+// Alerts are signed and contain only public data. A threshold rule fires again only after its value
+// has recovered by a margin, so it does not flap. The node never waits for this package, and each
+// rule has its own queue, so a slow or failing endpoint delays only its own alerts.
 //
-// It leaves truth to the ledger and delivery to best effort: an alert that could
-// not be delivered is counted and dropped. Whoever must not miss anything reads
-// the events of the API, which resume.
+// Delivery is best effort: an alert that cannot be delivered is counted and dropped. A consumer
+// that must not miss anything should read the API's event streams, which can be resumed.
 package alert

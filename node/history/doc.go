@@ -1,12 +1,13 @@
-// Package history owns what one node remembers of the log: for every command
-// that had an effect, its LogIndex, ledger time, code, request and effects.
+// Package history stores one node's record of past log entries. For each entry that had an effect,
+// a [Record] holds the log index, ledger time, result code, request and events. The API serves
+// account activity, statements, event streams and charts from these records.
 //
-// It promises that the ledger never waits for it and never stops for it: a full
-// disk, a damaged file or a reader that asks too much cost history and nothing
-// else. What it holds is the same on every node for one LogIndex, and a command
-// that raft replays after a restart is remembered once.
+// The ledger does not depend on the history and, except in [Store.Cut], never waits for it. A full
+// disk, a damaged file or an expensive query affects only the history. All nodes create the same
+// record for the same log index, and an entry that Raft replays after a restart is stored only
+// once.
 //
-// It leaves truth to the ledger: history is a convenience of at most
-// MaxSegments files, and every answer says from which LogIndex on it is whole.
-// See DESIGN.md.
+// A [Recorder] creates the records, and a [Store] keeps them in segment files of a bounded total
+// size. [Store.Since] reports the log index from which the history is complete. DESIGN.md describes
+// the design.
 package history

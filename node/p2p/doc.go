@@ -1,40 +1,38 @@
-// Package p2p owns the one libp2p host of a node: its identity, its listening
-// TCP port, the connections to its peers and the streams over them. It promises
-// that bytes come from the peer they are said to come from, that only peers of
-// the allow-list are heard, that every size, count and rate has a limit with a
-// named refusal, and that a lost connection is noticed at once. What the bytes
-// mean, who ought to be a peer and which signatures count it leaves to others:
-// peers are named by their Ed25519 public keys, messages are bytes.
+// Package p2p connects a node to its peers. A [Host] wraps one libp2p host with its identity, its
+// TCP port, its connections and their streams. Peers are identified by their Ed25519 public keys,
+// and messages are opaque bytes.
+//
+// The package authenticates the sender of every message and accepts only peers on the allowlist.
+// Every size, count and rate has a limit with its own error, and a closed connection is reported
+// immediately. The caller decides who is on the allowlist, what the messages mean and which
+// signatures are valid.
+//
+// # Protocols
 //
 // Four protocols share the port (spec: consensus §4, signing §9):
 //
-//	protocol           offers                   delivery
-//	/coffer/raft/1     Raft                     net.Conn streams, 8 each way per peer
-//	/coffer/tss/1      Send, Handle             ordered, each frame once, resent after a reconnect
+//	protocol           methods                  delivery
+//	/coffer/raft/1     Raft                     net.Conn streams, 8 in each direction per peer
+//	/coffer/tss/1      Send, Handle             in order, each frame once, resent after a reconnect
 //	/coffer/submit/1   Request, HandleRequest   one stream per request
-//	/coffer/approve/1  Broadcast, HandleGossip  newest per kind and peer; heartbeat
+//	/coffer/approve/1  Broadcast, HandleGossip  newest message per kind and peer; heartbeats
 //
-// A peer has a Role. Each stream is checked by it again, for its protocol: a
-// follower opens no raft stream and no session stream to us, a node that takes part
-// in a resharing no raft stream. Which of their gossip and requests counts is for
-// the handlers to judge.
+// Each peer has a [Role], which is checked whenever the peer opens a stream. A follower may open
+// neither Raft streams nor signing streams. A node that only takes part in a resharing may not open
+// Raft streams. The handlers decide which gossip and requests to accept from such peers.
 //
-// # Why not one session stream per (session, peer)
+// # Design
 //
-// One stream per direction carries all sessions of a peer, because order, resending
-// and the queue limit are properties of the peer, and a session that starts then
-// costs no round trip. Frames are acknowledged: what was written into a
-// connection that died is sent again, and the receiver drops what it had.
+// All signing sessions with a peer share one stream in each direction. Ordering, resending and the
+// queue limit apply per peer, and a new session needs no round trip to open a stream. Frames are
+// acknowledged. The sender resends those that a broken connection may have lost, and the receiver
+// drops duplicates.
 //
-// # Why not let libp2p dial
+// One goroutine per peer dials and maintains the connection, and streams are opened with NoDial. If
+// libp2p did the dialing, its back-off of five seconds and more would delay reconnecting to a
+// restarted member.
 //
-// One goroutine per peer dials and keeps the connection; every stream is opened
-// with NoDial. Otherwise the dial back-off of the swarm (5 s and growing) would
-// decide how long a restarted member stays unheard.
-//
-// # Why not QUIC, port reuse, relay, discovery
-//
-// QUIC costs 45–90 % more CPU at these message sizes. Port reuse would let a
-// second process listen on the same port without an error. Addresses come from
-// the ledger and the operator, so nothing needs discovering.
+// QUIC is not used, because it takes 45 to 90% more processor time at these message sizes. Port
+// reuse is off, because it would let a second process listen on the same port without an error.
+// Relays and discovery are unnecessary, because the ledger and the operator supply the addresses.
 package p2p

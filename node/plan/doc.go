@@ -1,7 +1,8 @@
-// Package plan says what a member should do now: what to attest, sign, make and send,
-// and what to look at on each chain.
+// Package plan decides what a member should do next. [Attestations] returns what to attest,
+// [Signing] what to sign, [Keygens] which keys to generate, [Broadcasts] what to broadcast, and
+// [ChainView] what to watch on a chain.
 //
-// Everything here is a pure function of the ledger's state and of what the member knows
-// besides: the same facts give the same plan. Whoever carries one out, a node or a
-// simulated member, brings the clock, the network and the keys.
+// Each plan is a pure function of the ledger and of the member's own observations, so the same
+// inputs always produce the same plan. The caller supplies the clock, the network and the keys.
+// This lets a real node and a simulated member run the same plans.
 package plan

@@ -1,24 +1,20 @@
-// Package released keeps what programs rely on: for each release the routes and
-// fields of the HTTP API, the commands and flags of the binary, the exported Go
-// names of the client, the exported names of the TypeScript SDK, and the keys of files
-// that people write.
+// Package released checks that programs written against an earlier release keep working. For each
+// release, it keeps a record of the HTTP API's routes and fields, the binary's commands and flags,
+// the exported names of the Go client and the TypeScript SDK, and the keys of the configuration
+// files.
 //
-// It promises that a test names whatever a release had and today's program lacks
-// or has otherwise. What is new passes.
+// Each package with such an interface has a test named TestReleased that compares the current
+// interface with the records. The test reports everything that was removed or changed, and it
+// allows additions. Only tests import this package.
 //
-// It leaves to each room to say what it has: the tests called TestReleased do.
-// Nothing but tests imports it.
-//
-// Before a release is tagged, write its own record:
+// Before you tag a release, write its record:
 //
 //	go test ./node ./node/api ./node/api/client ./node/released ./cmd/coffer -run TestReleased -record=RELEASE
 //
-// A record is never changed. What has to differ because the old answer was wrong
-// stands in corrected.txt with its reason.
+// Never change an existing record. If something must change because the old behavior was wrong,
+// list it with the reason in corrected.txt.
 //
-// # Why not oasdiff for the OpenAPI documents
-//
-// It raises the versions of twenty modules, among them those that nodes use for
-// cryptography and for reading their configuration. Half of what is recorded stands
-// in no such document anyway.
+// The package does not use oasdiff to compare OpenAPI documents. That dependency would upgrade
+// twenty modules, including those that nodes use for cryptography and configuration, and half of
+// what is recorded is not in an OpenAPI document anyway.
 package released

@@ -1,14 +1,15 @@
-// Package venues owns how public markets are asked for a price: one adapter for
-// each venue's ticker, and one for a plain price server such as the testnet's.
-// It promises that an answer is of the asset that was asked for, of the last
-// minute, positive and exact, or an error; it decides nothing about what several
-// venues' answers come to.
+// Package venues queries public exchanges for prices in US dollars. It has one adapter for each
+// exchange's ticker, and one for a plain price server such as the testnet's.
 //
-// What a venue's answer is dated by: Coinbase Exchange by its last trade,
-// Bitstamp, Crypto.com Exchange and the price server by their own clock. The
-// tickers of Bitfinex, Gemini and Kraken have no time of the price and are dated by
-// the Date header of the answer, or without one by the time of asking.
+// [Venue.Quote] returns either an error or a positive price for the requested asset that is at most
+// a minute old. Prices are parsed as decimals, never as floating point. The caller combines the
+// quotes of several venues.
 //
-// Why no price in USDT: it would need one of USDT to become dollars, and each asset
-// has four venues and more that quote it in dollars.
+// The time of a quote depends on the venue. Coinbase Exchange reports the time of its last trade.
+// Bitstamp, Crypto.com Exchange and the price server report their own clock. The tickers of
+// Bitfinex, Gemini and Kraken contain no time for the price, so the package uses the response's
+// Date header, or the time of the request if there is none.
+//
+// Markets quoted in USDT are not used. Converting them would require a price for USDT, and each
+// asset has at least four venues that quote it in dollars.
 package venues

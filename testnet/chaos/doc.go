@@ -1,8 +1,9 @@
-// Package chaos owns the chaos run: it puts a local network under signed requests, has one node at a time
-// fail or lie, and judges what came of it.
+// Package chaos implements "coffer chaos". [Trial.Run] sends signed requests to a local network,
+// makes one node at a time fail or lie, and checks the outcome.
 //
-// It promises that its verdict rests on the chains' own nodes and on what every node answers at rest, and
-// that the same seed plans the same faults.
+// The verdict depends only on what the clients observed, what the chain nodes report, and what each
+// Coffer node reports once the cluster is idle. The same seed always plans the same faults.
 //
-// It leaves starting and ending chains and nodes to package testnet. See DESIGN.md.
+// Package testnet starts and stops the processes. DESIGN.md describes the load, the faults and the
+// checks.
 package chaos

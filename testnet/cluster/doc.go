@@ -1,4 +1,4 @@
-// Package cluster tests Coffer as an operator meets it: real processes of the
-// real binary on loopback, real chain nodes, signals and kills. It holds tests
-// alone.
+// Package cluster tests Coffer the way an operator runs it: as processes of the real binary on
+// loopback, with real chain nodes, signals and crashes. It contains only tests. The long-running
+// ones need the flag -committee (see docs/testing.md).
 package cluster

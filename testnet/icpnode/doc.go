@@ -1,8 +1,9 @@
-// Package icpnode owns a small Internet Computer of its own: one replica that stands for two
-// subnets, with the ICP ledger on the root subnet and an ICRC-1 token's ledger on the other.
+// Package icpnode emulates the Internet Computer for tests. One replica plays two subnets, with the
+// ICP ledger on the root subnet and the ledger of an ICRC-1 token on the other.
 //
-// It promises certificates that every client of the real network accepts under its root key, and
-// ledgers that refuse and repeat as the real ones do: by fee, time, funds, and what they have seen.
+// A client of the real network accepts the emulator's certificates if it is given the emulator's
+// root key. Like the real ledgers, the emulated ones check the fee, the time and the balance of a
+// transfer, and they detect duplicates.
 //
-// It holds no canisters that anybody could install, and proves nothing about consensus.
+// The emulator cannot install canisters, and it does not model consensus.
 package icpnode

@@ -1,11 +1,10 @@
-// Package rpcproxy owns a JSON-RPC proxy that misbehaves by a script: it stands
-// between a chain's node and whoever must survive that node.
+// Package rpcproxy provides a JSON-RPC proxy that injects scripted faults between a chain node and
+// the code under test. Each [Act] describes what happens to one call, such as a delay, a dropped
+// connection or a forged result.
 //
-// It promises that faults are met in the order they were scripted, by the calls
-// of the method they were scripted for and by no clock of its own, and that
-// everything else passes unchanged. Single calls and batches, Bitcoin's and
-// Ethereum's alike.
+// Faults are scripted per method. Calls of that method trigger them in order, independently of
+// time, and all other calls pass through unchanged. The proxy supports single calls and batches, in
+// both Bitcoin's and Ethereum's dialect.
 //
-// What the answers mean is left to the tests that script them; only tampering
-// with Bitcoin blocks needs to know what a block is.
+// The proxy does not interpret responses, except in the acts that tamper with Bitcoin blocks.
 package rpcproxy

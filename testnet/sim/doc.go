@@ -1,22 +1,19 @@
-// Package sim runs a whole cluster in one goroutine from one seed: the real
-// ledger, the real plans of package node and real approvals, over an ordered
-// log, chains, sessions and clients that are simulated, with everything going
-// wrong that a seed says.
+// Package sim simulates a whole cluster in one goroutine. It runs the real ledger, the real plans
+// of package plan and real approvals. The log, the chains, the signing sessions and the clients are
+// simulated, and a seed determines which faults occur.
 //
-// Clients have BTC, ETH and a token, and in every other run SOL, a token there and ICP, whose
-// chains pay by numbers; strangers and operators send to the vaults; members
-// vote about payouts, about what they may book and about what a HOLD came to.
+// Clients use BTC, ETH and an Ethereum token. Every second run adds SOL, a Solana token and ICP,
+// and in some runs the members list those chains by vote. Clients borrow up to their limits while
+// prices move against them, liquidate each other, open simple loans and lock bonds. Operators and
+// third parties send coins directly to the vaults. Members vote on payouts, on unattributed
+// balances and on the outcome of payouts that are on hold.
 //
-// Clients borrow up to their limits while prices move against them, liquidate each other, open
-// simple loans and lock bonds. In some runs members list Solana and the Internet Computer by vote.
+// Runs are deterministic. The same seed produces the same log, so a seed and a step number identify
+// a failure. After every log entry and every block, an auditor compares the chains and the ledger
+// with its own records. The run also fails if one replica differs from the others by a single byte.
 //
-// It promises that a run is its seed: the same seed gives the same log, so a
-// failure is a seed and a step. An auditor that reads the chains, and keeps
-// books of its own, judges after every command and every block; a replica that
-// leaves the others by one byte ends the run.
-//
-// Raft, the signing protocol and real chain nodes are left to the other two
-// floors (consensus' own tests and testnet/cluster). One total order stands in
-// for raft, a dealer who knows the master key for the key shares: he signs what
-// m members of one session each came to by themselves, and nothing else.
+// The simulator replaces Raft with a single ordered log. It replaces threshold signing with a
+// dealer that knows the master key and signs only what m members of one session have each computed
+// independently. The tests of consensus, tss and testnet/cluster cover Raft, real signing and real
+// chain nodes.
 package sim
