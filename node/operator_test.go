@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -58,7 +59,7 @@ func operatorFile(t *testing.T, name string) string {
 }
 
 // Every metric of an alert rule is exported by the node, every alert has its
-// paragraph in the runbook and the runbook none besides. Seen failing with a rule
+// section in the runbook and the runbook none besides. Seen failing with a rule
 // about coffer_backup_epoch, which nobody exports yet: "coffer_backup_epoch of the
 // rules is exported by nobody".
 func TestAlertsAndRunbook(t *testing.T) {
@@ -79,7 +80,7 @@ func TestAlertsAndRunbook(t *testing.T) {
 	for _, m := range regexp.MustCompile(`(?m)^ *- alert: (\w+)$`).FindAllStringSubmatch(rules, -1) {
 		alerts = append(alerts, m[1])
 	}
-	for _, m := range regexp.MustCompile(`(?m)^## (\w+)\n(.)`).FindAllStringSubmatch(runbook, -1) {
+	for _, m := range regexp.MustCompile(`(?m)^## (\w+)$`).FindAllStringSubmatch(runbook, -1) {
 		headings = append(headings, m[1])
 	}
 	if n := strings.Count(rules, "expr:"); len(alerts) < 20 || len(alerts) != n {
@@ -101,6 +102,56 @@ func TestAlertsAndRunbook(t *testing.T) {
 	for _, want := range []string{"LoadCredentialEncrypted=coffer-passphrase:", "RestartPreventExitStatus=3", "NoNewPrivileges=yes", "LimitCORE=0"} {
 		if !strings.Contains(unit, want) {
 			t.Errorf("the unit lacks %s", want)
+		}
+	}
+}
+
+var (
+	metricName = regexp.MustCompile(`coffer_[a-z_]+`)
+	alertParts = regexp.MustCompile(`(?s)^\n\*\*Symptom\.\*\* (.+)\n\n\*\*Cause\.\*\* .+\n\n\*\*Steps\.\*\*\n\n(1\. .+)\n\n\*\*Resolved when\*\* .+`)
+	stepNumber = regexp.MustCompile(`(?m)^(\d+)\. `)
+	summary    = regexp.MustCompile(`(?m)^ +annotations:\n +summary: "[A-Z][^."]+\."$`)
+)
+
+// Every alert has a one-sentence summary. Its section in the runbook gives a symptom that names
+// the metrics of the rule, a cause, consecutively numbered steps, and the sign that it is over.
+func TestEveryAlertIsExplained(t *testing.T) {
+	runbook := operatorFile(t, "../../../docs/runbook.md")
+	rules := strings.Split(operatorFile(t, "alerts.yml"), "- alert: ")[1:]
+	if len(rules) < 20 {
+		t.Fatalf("found only %d alerts", len(rules))
+	}
+	for _, rule := range rules {
+		name, _, _ := strings.Cut(rule, "\n")
+		if !summary.MatchString(rule) {
+			t.Errorf("%s: the rule has no one-sentence summary", name)
+		}
+		_, section, _ := strings.Cut(runbook, "\n## "+name+"\n")
+		section, _, _ = strings.Cut(section, "\n#")
+		parts := alertParts.FindStringSubmatch(section)
+		if parts == nil {
+			t.Errorf("%s: want Symptom, Cause, numbered Steps and Resolved when, in this order", name)
+			continue
+		}
+		for _, metric := range metricName.FindAllString(rule, -1) {
+			if !strings.Contains(parts[1], "`"+metric+"`") {
+				t.Errorf("%s: the symptom does not name %s", name, metric)
+			}
+		}
+		for i, step := range stepNumber.FindAllStringSubmatch(parts[2], -1) {
+			if step[1] != strconv.Itoa(i+1) {
+				t.Errorf("%s: step %d has the number %s", name, i+1, step[1])
+			}
+		}
+	}
+}
+
+// The runbook refers only to metrics that a node exports.
+func TestRunbookMetricsExist(t *testing.T) {
+	names := exported()
+	for _, name := range metricName.FindAllString(operatorFile(t, "../../../docs/runbook.md"), -1) {
+		if _, ok := names[name]; !ok {
+			t.Errorf("the runbook names %s, which the node does not export", name)
 		}
 	}
 }

@@ -36,6 +36,7 @@ func manualLeadsToTheFirstLoan(t *testing.T, _ func()) {
 	t.Cleanup(func() { _ = prices.Stop(context.Background()) })
 	m.step("two chains and a price server")
 
+	m.each("coffer --version")
 	m.each("(umask 077")
 	ids := m.each("coffer node init")
 	var peers, apis []int
@@ -90,8 +91,8 @@ func manualLeadsToTheFirstLoan(t *testing.T, _ func()) {
 		m.starts(i)
 	}
 	for i, port := range apis {
-		m.env[i] = strings.ReplaceAll(strings.TrimPrefix(m.line("export COFFER_API"), "export "), "7001", fmt.Sprint(port))
-		m.add(strings.TrimPrefix(m.env[i], "COFFER_API="))
+		m.env[i] = strings.ReplaceAll(m.line("export COFFER_API"), "7001", fmt.Sprint(port))
+		m.add(strings.TrimPrefix(m.env[i], "export COFFER_API="))
 	}
 	m.step("four nodes are started")
 	btc.blocks(t, ctx, 7) // fee rates are of six
@@ -105,6 +106,7 @@ func manualLeadsToTheFirstLoan(t *testing.T, _ func()) {
 		t.Helper()
 		hash := regexp.MustCompile(`[0-9a-f]{64}`).FindString(m.types(0, begins))
 		for i := 1; i < 3; i++ {
+			m.types(i, "coffer votes")
 			m.types(i, "coffer vote yes", "HASH", hash)
 		}
 	}
@@ -157,7 +159,7 @@ func manualLeadsToTheFirstLoan(t *testing.T, _ func()) {
 	}
 	for _, line := range m.lines {
 		if !m.typed[line] {
-			t.Errorf("the manual says %q, and the way leads past it", line)
+			t.Errorf("docs/start.md has the command %q, which this test did not run", line)
 		}
 	}
 }
@@ -167,7 +169,7 @@ type manual struct {
 	*change
 	lines []string
 	typed map[string]bool
-	env   [4]string // COFFER_API on each machine
+	env   [4]string // the line that exports COFFER_API on each machine
 }
 
 func readManual(t *testing.T) *manual {
@@ -177,11 +179,7 @@ func readManual(t *testing.T) *manual {
 		t.Fatal(err)
 	}
 	m := &manual{typed: map[string]bool{}, change: &change{t: t, ctx: inTime(t), dir: t.TempDir(), began: time.Now()}}
-	for line := range strings.Lines(string(text)) {
-		if typed, ok := strings.CutPrefix(line, "    "); ok {
-			m.lines = append(m.lines, strings.TrimSpace(typed))
-		}
-	}
+	m.lines = pageCommands(string(text))
 	for i := range m.env {
 		if err := os.Mkdir(m.at(i, ""), 0o700); err != nil {
 			t.Fatal(err)
@@ -196,6 +194,45 @@ func readManual(t *testing.T) *manual {
 		}
 	})
 	return m
+}
+
+// inlineCommand matches inline code that is a program followed by arguments.
+var inlineCommand = regexp.MustCompile(`^[a-z.(/][^ ]* [^=]`)
+
+// pageCommands returns every command on a Markdown page: the lines of its code blocks, except
+// blocks of TOML or plain text, and the commands in its prose.
+func pageCommands(page string) (commands []string) {
+	var prose strings.Builder
+	var fenced, data bool
+	for line := range strings.Lines(page) {
+		text := strings.TrimSpace(line)
+		switch language, fence := strings.CutPrefix(text, "```"); {
+		case fence:
+			fenced, data = !fenced, language == "toml" || language == "text"
+		case text == "" || data:
+		case fenced || strings.HasPrefix(line, "    "):
+			commands = append(commands, text)
+		default:
+			prose.WriteString(text + " ")
+		}
+	}
+	for i, span := range strings.Split(prose.String(), "`") {
+		if i%2 == 1 && inlineCommand.MatchString(span) {
+			commands = append(commands, span)
+		}
+	}
+	return commands
+}
+
+// A command cannot escape the test of docs/start.md through the way in which it is formatted.
+func TestPageCommands(t *testing.T) {
+	page := "Set `listen` or `api = 'x'`, and run `systemctl start\ncoffer`.\n\n" +
+		"```sh\ncoffer status\n```\n\n```toml\nname = 'btc'\n```\n\n" +
+		"1. A step:\n\n   ```\n   coffer votes\n   ```\n\nIndented:\n\n    coffer markets\n"
+	want := []string{"coffer status", "coffer votes", "coffer markets", "systemctl start coffer"}
+	if got := pageCommands(page); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
 }
 
 func (m *manual) at(machine int, path string) string {
@@ -214,9 +251,9 @@ func (m *manual) line(begins string) string {
 }
 
 func (m *manual) shell(machine int, line string) *exec.Cmd {
-	cmd := exec.CommandContext(m.ctx, "sh", "-c", line)
+	cmd := exec.CommandContext(m.ctx, "sh", "-c", m.env[machine]+"\n"+line)
 	cmd.Dir = m.at(machine, "")
-	cmd.Env = append(os.Environ(), "PATH="+m.dir+":"+os.Getenv("PATH"), m.env[machine])
+	cmd.Env = append(os.Environ(), "PATH="+m.dir+":"+os.Getenv("PATH"))
 	return cmd
 }
 

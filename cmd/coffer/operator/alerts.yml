@@ -1,190 +1,302 @@
-# Prometheus alert rules of one Coffer node. Every metric here is one that the
-# node exports (node/collect.go, node/metrics.go); a test holds the two together.
-# What to do: docs/runbook.md, one paragraph for each alert.
+# Prometheus alerting rules for one Coffer node.
+#
+# docs/runbook.md gives the symptom, cause and steps for each alert, under the alert's name.
+# An alert with the severity "page" needs attention at once. A "ticket" can wait for working hours.
+# These rules cannot fire while the node is down, so also alert on Prometheus's own metric "up".
 groups:
   - name: coffer
     rules:
       - alert: Broken
         expr: coffer_halted{why="broken"} == 1
         labels: {severity: page}
+        annotations:
+          summary: "A log entry triggered a bug in Coffer, and all payouts are halted."
       - alert: LedgerBug
         expr: coffer_ledger_panic_age_seconds < 3600
         labels: {severity: page}
+        annotations:
+          summary: "A log entry triggered a bug in Coffer within the last hour and was rolled back."
       - alert: WithdrawalsStopped
         expr: coffer_withdrawals_stopped == 1
         labels: {severity: page}
+        annotations:
+          summary: "Withdrawals from the {{ $labels.asset }} pool are stopped."
       - alert: FloatLow
         expr: coffer_float_ratio < 0.25
         labels: {severity: page}
+        annotations:
+          summary: "The float in the {{ $labels.vault }} vault on {{ $labels.chain }} is below a quarter of its initial amount."
       - alert: Insolvent
         expr: coffer_asset_halted == 1
         labels: {severity: page}
+        annotations:
+          summary: "Payouts of {{ $labels.asset }} are halted, possibly because custody holds less than the ledger owes."
       - alert: SolvencyUnknown
         expr: coffer_solvency_age_seconds > 300
         for: 2m
         labels: {severity: page}
+        annotations:
+          summary: "No reconciliation has confirmed the custody of {{ $labels.asset }} for five minutes."
       - alert: SolvencyDisputed
         expr: coffer_solvency_disputed == 1
         for: 1m
         labels: {severity: page}
+        annotations:
+          summary: "This node sees less {{ $labels.asset }} in custody than the other members attested."
       - alert: OutflowsHalted
         expr: coffer_halted{why=~"halt|hold|vote"} == 1
         labels: {severity: page}
+        annotations:
+          summary: "All payouts are halted until a vote lifts the halt."
       - alert: NodeSignsNothing
         expr: coffer_halted{why="node"} == 1
         for: 1m
         labels: {severity: page}
+        annotations:
+          summary: "This node cannot sign because it lacks a key share or its disk has failed."
       - alert: Forked
         expr: coffer_forked_height > 0
         labels: {severity: page}
+        annotations:
+          summary: "Other members hold a different history or state than this node."
       - alert: StateUnproven
         expr: coffer_unproven_height > 0
         for: 10m
         labels: {severity: page}
+        annotations:
+          summary: "Too few members have confirmed the snapshot that this node received, so it does not sign."
       - alert: PromiseContradicted
         expr: coffer_contradicted_height > 0
         for: 10m
         labels: {severity: page}
+        annotations:
+          summary: "This node's history contradicts a head that it approved earlier, so it does not sign."
       - alert: SnapshotFailed
         expr: coffer_snapshots_failed > 0
         labels: {severity: page}
+        annotations:
+          summary: "This node could not write or verify a snapshot, so its log keeps growing."
       - alert: Shunned
         expr: coffer_complaints > 1 or coffer_shunned_members > 0
         labels: {severity: ticket}
+        annotations:
+          summary: "Members have complained about the leader or have rejected it."
       - alert: Equivocation
         expr: increase(coffer_equivocations_total[1h]) > 0
         labels: {severity: page}
+        annotations:
+          summary: "A member approved two different heads at the same height."
       - alert: LeaderProved
         expr: coffer_leaders_proved > 0
         labels: {severity: page}
+        annotations:
+          summary: "A leader signed two different entries for the same position in the log."
       - alert: TransactionRefused
         expr: increase(coffer_signer_refusals_total{check="transaction"}[10m]) > 2
         labels: {severity: page}
+        annotations:
+          summary: "This node repeatedly refused to sign transactions that do not match its ledger."
       - alert: LedgerBehindChain
         expr: increase(coffer_signer_refusals_total{check="fence"}[10m]) > 12
         labels: {severity: page}
+        annotations:
+          summary: "A chain shows payouts that this node's ledger does not know, so the node does not sign there."
       - alert: OwnLimitRefuses
         expr: increase(coffer_signer_refusals_total{check=~"caps|limit|screening"}[1h]) > 0
         labels: {severity: ticket}
+        annotations:
+          summary: "This node refused to sign a payout because of an outflow cap, a local limit or screening."
       - alert: NoSpareSigner
         expr: coffer_members_spare <= 0
         for: 1m
         labels: {severity: page}
+        annotations:
+          summary: "No more members are online than are needed to sign."
       - alert: MemberSilent
         expr: coffer_member_last_heard_seconds > 60
         labels: {severity: ticket}
+        annotations:
+          summary: "This node has had no contact with {{ $labels.peer }} for a minute."
       - alert: NoLeader
         expr: coffer_leader_known == 0
         for: 30s
         labels: {severity: page}
+        annotations:
+          summary: "This node has no leader and rejects requests."
       - alert: LeaderUnsteady
         expr: increase(coffer_leader_changes_total[10m]) > 3
         labels: {severity: ticket}
+        annotations:
+          summary: "The leader changed more than three times in ten minutes."
       - alert: ReplicaBehind
         expr: coffer_applied_lag_entries > 2048
         for: 1m
         labels: {severity: ticket}
+        annotations:
+          summary: "This node is more than 2,048 log entries behind the cluster."
       - alert: NoCertificates
         expr: coffer_certified_lag_entries > 4096
         for: 1m
         labels: {severity: page}
+        annotations:
+          summary: "Too few members approve the log, so no new payouts are signed."
       - alert: FlipOpen
         expr: coffer_epoch_opening == 1
         for: 5m
         labels: {severity: page}
+        annotations:
+          summary: "The next epoch has waited five minutes for its activation, and no new payouts are planned."
       - alert: ReshareStuck
         expr: coffer_reshare_try > 1 or coffer_reshare_left_seconds < 300
         labels: {severity: ticket}
+        annotations:
+          summary: "A resharing has failed at least once or is close to its deadline."
       - alert: ChangeDropped
         expr: coffer_epoch_dropped > coffer_epoch
         labels: {severity: ticket}
+        annotations:
+          summary: "A committee change was abandoned because its resharing failed."
       - alert: ChangeWaits
         expr: coffer_change_waiting_seconds > 3600
         labels: {severity: ticket}
+        annotations:
+          summary: "An approved committee change has waited more than an hour to begin."
       - alert: OutflowOld
         expr: coffer_outflow_oldest_seconds{state=~"QUEUED|PLANNED|CANCELLING"} > 1800
         labels: {severity: page}
+        annotations:
+          summary: "A payout of {{ $labels.asset }} has waited more than half an hour."
       - alert: StuckAtFeeCap
         expr: coffer_batches_stuck_at_cap > 0
         for: 10m
         labels: {severity: ticket}
+        annotations:
+          summary: "A payout on {{ $labels.chain }} needs a higher network fee than the cluster allows."
       - alert: BroadcastRefused
         expr: increase(coffer_broadcast_total{answer="refused"}[10m]) > 0
         labels: {severity: page}
+        annotations:
+          summary: "The chain node for {{ $labels.chain }} rejected a signed transaction."
       - alert: SessionCulprit
         expr: sum by (peer) (increase(coffer_session_culprits_total[1h])) >= 3 or increase(coffer_member_proofs_total[1h]) > 0
         labels: {severity: ticket}
+        annotations:
+          summary: "Signing sessions are failing because of {{ $labels.peer }}."
       - alert: LateSigningFailures
         expr: coffer_signer_sets > 0 or coffer_abandoned_sessions > 64
         labels: {severity: page}
+        annotations:
+          summary: "ECDSA sessions failed in a way that can leak secrets to a malicious signer."
       - alert: TallyOld
         expr: coffer_tally_age_seconds > 600
         labels: {severity: ticket}
+        annotations:
+          summary: "An attested chain event has lacked a quorum for ten minutes."
       - alert: ChainUnread
         expr: coffer_chain_read_age_seconds > 60
         labels: {severity: page}
+        annotations:
+          summary: "This node has not been able to read {{ $labels.chain }} for a minute."
       - alert: BitcoinStale
         expr: coffer_chain_height_age_seconds{chain="btc"} > 3600
         labels: {severity: ticket}
+        annotations:
+          summary: "The cluster has seen no new Bitcoin block for an hour."
       - alert: EthereumStale
         expr: coffer_chain_height_age_seconds{chain="eth"} > 1200
         labels: {severity: ticket}
+        annotations:
+          summary: "The cluster has seen no new finalized Ethereum block for 20 minutes."
       - alert: PriceStale
         expr: coffer_price_age_seconds > 120
         labels: {severity: page}
+        annotations:
+          summary: "The price of {{ $labels.asset }} is more than two minutes old."
       - alert: FeeRateStale
         expr: coffer_fee_rate_age_seconds > 600
         labels: {severity: ticket}
+        annotations:
+          summary: "The fee rate of {{ $labels.chain }} is more than ten minutes old, so no new payouts are planned there."
       - alert: VenueFails
         expr: increase(coffer_venue_failures_total[10m]) > 20
         labels: {severity: ticket}
+        annotations:
+          summary: "The price venue {{ $labels.venue }} keeps failing."
       - alert: CapNearlyUsed
         expr: coffer_cap_left_ratio < 0.1
         labels: {severity: ticket}
+        annotations:
+          summary: "Less than a tenth of the outflow cap of {{ $labels.asset }} for the {{ $labels.window }} is left."
       - alert: CoverageLow
         expr: coffer_coverage_bps < on(instance, kind) coffer_coverage_wanted_bps
         for: 5m
         labels: {severity: ticket}
+        annotations:
+          summary: "The bonds against {{ $labels.kind }} cover less than the members voted to require."
       - alert: BondEnds
         expr: coffer_bond_days_left < 14
         labels: {severity: ticket}
+        annotations:
+          summary: "The external bond of {{ $labels.member }} stops counting in less than 14 days."
       - alert: DiskShort
         expr: coffer_disk_free_bytes < 4294967296
         for: 5m
         labels: {severity: page}
+        annotations:
+          summary: "Less than 4 GiB is free on the disk of the data directory."
       - alert: DiskFills
         expr: coffer_disk_days_left < 14
         for: 6h
         labels: {severity: ticket}
+        annotations:
+          summary: "At its current rate of growth, this node will run short of disk space within two weeks."
       - alert: DiskSlow
         expr: coffer_log_sync_seconds > 0.2
         for: 2m
         labels: {severity: ticket}
+        annotations:
+          summary: "Writes to the log are so slow that this node rejects requests."
       - alert: DrillOld
         expr: coffer_drill_age_seconds > 2592000
         for: 1h
         labels: {severity: ticket}
+        annotations:
+          summary: "No recovery drill has been recorded for 30 days."
       - alert: BackupOld
         expr: coffer_backup_missing > 0
         for: 10m
         labels: {severity: ticket}
+        annotations:
+          summary: "This node holds key shares that are in no backup."
       - alert: PreparamsLow
         expr: coffer_preparams < 1
         for: 30m
         labels: {severity: ticket}
+        annotations:
+          summary: "This node has had no pre-parameters for half an hour, which would delay a resharing."
       - alert: SessionChildDied
         expr: increase(coffer_session_children_died_total[1h]) > 0
         labels: {severity: page}
+        annotations:
+          summary: "A process that ran a signing session has crashed."
       - alert: LoopRestarted
         expr: increase(coffer_loop_restarts_total[1h]) > 0
         labels: {severity: ticket}
+        annotations:
+          summary: "The background task {{ $labels.loop }} stalled and was restarted."
       - alert: NotReady
         expr: coffer_ready == 0
         for: 5m
         labels: {severity: ticket}
+        annotations:
+          summary: "This node has not been ready to serve clients for five minutes."
       - alert: HistoryFails
         expr: increase(coffer_history_failures_total[1h]) > 0
         labels: {severity: ticket}
+        annotations:
+          summary: "This node could not read or write its history files."
       - alert: Paused
         expr: coffer_paused == 1
         labels: {severity: ticket}
+        annotations:
+          summary: "An operator has paused all payouts."
