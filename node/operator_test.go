@@ -110,7 +110,7 @@ var (
 	metricName = regexp.MustCompile(`coffer_[a-z_]+`)
 	alertParts = regexp.MustCompile(`(?s)^\n\*\*Symptom\.\*\* (.+)\n\n\*\*Cause\.\*\* .+\n\n\*\*Steps\.\*\*\n\n(1\. .+)\n\n\*\*Resolved when\*\* .+`)
 	stepNumber = regexp.MustCompile(`(?m)^(\d+)\. `)
-	summary    = regexp.MustCompile(`(?m)^ +annotations:\n +summary: "[A-Z][^."]+\."$`)
+	summary    = regexp.MustCompile(`(?m)^ +annotations:\n +summary: "[A-Z](?:[^."]|\.\w)+\."$`)
 )
 
 // Every alert has a one-sentence summary. Its section in the runbook gives a symptom that names
