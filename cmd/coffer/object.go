@@ -15,11 +15,12 @@ import (
 func newObjectCmd() *cobra.Command {
 	var o control
 	cmd := clientCmd(&cobra.Command{
-		Use: "object HASH", Short: "Object to what members decided, while it waits for its delay",
+		Use: "veto HASH", Short: "Vote as a depositor to veto a proposal that has passed",
+		Aliases: []string{"object"},
 		Long: `Depositors with more than half of all that is lent, less what they owe, stop it. You may in
 the first half of the delay, about guardians always, about the rest where the cluster has
 depositor_veto. coffer votes shows what waits; the first digits of HASH are enough.`,
-		Example: "  coffer object 3b1f0c52",
+		Example: "  coffer veto 3b1f0c52",
 		Args:    args(cobra.ExactArgs(1)),
 	}, true, func(ctx context.Context, s *session, a []string) error {
 		c, err := s.client(nil)

@@ -33,12 +33,11 @@ func TestReleased(t *testing.T) {
 	for _, e := range events {
 		f.Add("events of coffer liquidator --json", e)
 	}
-	var walk func(*cobra.Command)
-	walk = func(cmd *cobra.Command) {
+	var walk func(cmd *cobra.Command, of string)
+	walk = func(cmd *cobra.Command, of string) {
 		if cmd.Hidden {
 			return // such as coffer testnet ethnode: of this program alone
 		}
-		of := cmd.CommandPath()
 		f.Add(of, "command")
 		for _, alias := range cmd.Aliases {
 			f.Add(of, "alias "+alias)
@@ -69,9 +68,12 @@ func TestReleased(t *testing.T) {
 			}
 		}
 		for _, sub := range cmd.Commands() {
-			walk(sub)
+			// A renamed command keeps its old name as an alias, under which it must still offer everything.
+			for _, name := range append([]string{sub.Name()}, sub.Aliases...) {
+				walk(sub, of+" "+name)
+			}
 		}
 	}
-	walk(newRootCmd())
+	walk(newRootCmd(), "coffer")
 	released.Check(t, "cli", f)
 }
