@@ -15,9 +15,15 @@ import (
 // who adds the flags that choose signer and account.
 type who struct{ with, account string }
 
+// Usage texts of flags that several commands define.
+const (
+	withUsage = "wallet key to use: btc (P2WPKH), p2tr, eth, eip712 (the eth key, signing typed data), sol or icp"
+	yesUsage  = "sign without asking for confirmation"
+)
+
 func (w *who) flags(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&w.with, "with", "btc", "which key signs: btc (P2WPKH), p2tr, eth, eip712 (eth with typed data), sol or icp")
-	cmd.Flags().StringVar(&w.account, "account", "", "account id (default: the one this key opens)")
+	cmd.Flags().StringVar(&w.with, "with", "btc", withUsage)
+	cmd.Flags().StringVar(&w.account, "account", "", "account ID, or the address of a wallet that controls the account (default: the account of the selected key)")
 }
 
 // signer gives the key that signs, and the account that it signs for.
@@ -56,7 +62,7 @@ func (w *who) resolve(ctx context.Context, s *session, wallet *client.Wallet, c 
 func newAccountCmd() *cobra.Command {
 	var w who
 	cmd := clientCmd(&cobra.Command{
-		Use: "account", Short: "Show the wallet's account: controllers, addresses, positions",
+		Use: "account", Short: "Show your account's controllers, deposit addresses and balances",
 		Example: "  coffer account open\n  coffer account\n  coffer account --with eth --json",
 		Args:    args(cobra.NoArgs),
 	}, true, func(ctx context.Context, s *session, _ []string) error {
@@ -66,7 +72,7 @@ func newAccountCmd() *cobra.Command {
 		}
 		a, err := c.Account(ctx, id)
 		if client.IsCode(err, "UNKNOWN_ACCOUNT") {
-			return fmt.Errorf("%w: coffer account open opens it", err)
+			return fmt.Errorf("%w (run coffer account open)", err)
 		}
 		if err != nil {
 			return err
@@ -81,7 +87,9 @@ func newAccountCmd() *cobra.Command {
 func newAccountOpenCmd() *cobra.Command {
 	var w who
 	cmd := clientCmd(&cobra.Command{
-		Use: "open", Short: "Open the wallet's account; its deposit addresses are watched from then on",
+		Use: "open", Short: "Open an account for your wallet",
+		Long: `Opens an account that the selected key controls. From then on, the cluster watches the account's
+deposit addresses.`,
 		Example: "  coffer account open\n  coffer account open --with eth",
 		Args:    args(cobra.NoArgs),
 	}, true, func(ctx context.Context, s *session, _ []string) error {
@@ -98,7 +106,7 @@ func newAccountOpenCmd() *cobra.Command {
 			s.hintOthers(ctx, c, wallet, signer)
 		}
 		if err == nil && len(ids) > 0 && ids[0] != wallet.Pin().AccountOf(signer.ID()) {
-			fmt.Fprintf(s.cmd.ErrOrStderr(), "coffer: this wallet was linked to account %s and controls it already\n", ids[0])
+			fmt.Fprintf(s.cmd.ErrOrStderr(), "coffer: this wallet is already linked to account %s\n", ids[0])
 		}
 		a, err := c.Open(ctx, signer)
 		if err != nil {
@@ -106,8 +114,8 @@ func newAccountOpenCmd() *cobra.Command {
 		}
 		return s.showAccount(ctx, c, a)
 	})
-	cmd.Flags().StringVar(&w.with, "with", "btc", "which key opens and controls it: btc (P2WPKH), p2tr, eth, eip712 (eth with typed data), sol or icp")
-	cmd.Flags().Bool("yes", false, "as elsewhere; this command never asks")
+	cmd.Flags().StringVar(&w.with, "with", "btc", withUsage)
+	cmd.Flags().Bool("yes", false, "has no effect, because this command never asks for confirmation")
 	return cmd
 }
 
@@ -117,7 +125,7 @@ func (s *session) showAccount(ctx context.Context, c *client.Client, a *client.A
 		return err
 	}
 	if len(a.Addresses) > 0 {
-		s.warn("Before you send coins, run coffer deposit-address ASSET: it names the only network and token that are credited.")
+		s.warn("Before you send coins, run coffer deposit-address ASSET to check the network and token.")
 	}
 	return s.show(a, func(p *printer) {
 		p.row("account", a.ID)
@@ -126,7 +134,7 @@ func (s *session) showAccount(ctx context.Context, c *client.Client, a *client.A
 		}
 		p.row("next nonce", a.NextNonce)
 		for _, x := range a.Addresses {
-			p.row(x.Purpose+" on "+x.Chain, x.Pay())
+			p.row(x.Purpose+" address on "+x.Chain, x.Pay())
 			if x.ICRC1 != "" {
 				p.row("", x.ICRC1)
 			}
@@ -145,7 +153,7 @@ func (s *session) showAccount(ctx context.Context, c *client.Client, a *client.A
 				if x.Pending {
 					to += " from " + x.From.Format("2006-01-02T15:04:05Z")
 				}
-				p.row("  may be paid", to)
+				p.row("  listed address", to)
 			}
 		}
 		loanRows(p, a)
@@ -159,17 +167,21 @@ func newDepositAddressCmd() *cobra.Command {
 	var also []string
 	cmd := clientCmd(&cobra.Command{
 		SuggestFor: []string{"supply", "lend", "receive", "address"},
-		Use:        "deposit-address ASSET", Short: "Where to send coins, derived here and compared with the node",
-		Long: `Derives the account's address from the pinned master key and compares it with what
-the node names. If they differ it exits 1 and prints no address: do not use that
-node. Coins sent to the supply address are supplied, coins sent to the repay
-address repay debt; neither needs a signed request. For ICP it prints the account's
-64 digits, as exchanges ask for them, and beside them the same account for wallets.`,
+		Use:        "deposit-address ASSET", Short: "Show and verify the address for supplying or repaying an asset",
+		Long: `Shows the address to which you send ASSET. Coins sent to the supply address are supplied, and
+coins sent to the repay address repay debt. Neither needs a signed request.
+
+The command derives the address from the master key pinned in your wallet and compares it with the
+address that the node reports. If they differ, it prints no address and exits with code 1. Do not
+use that node.
+
+On the Internet Computer, it prints the 64-digit account identifier that exchanges ask for, and
+also the ICRC-1 form of the same account for wallets.`,
 		Example: "  coffer deposit-address btc\n  coffer deposit-address usdt.eth --purpose repay\n  coffer deposit-address btc --also http://127.0.0.1:7002",
 		Args:    args(cobra.ExactArgs(1)),
 	}, true, func(ctx context.Context, s *session, a []string) error {
 		if purpose = strings.ToLower(typed.Clean(purpose)); purpose != client.Supply && purpose != client.Repay {
-			return usagef("--purpose %q: want %s or %s", purpose, client.Supply, client.Repay)
+			return usagef("--purpose %q: must be %s or %s", purpose, client.Supply, client.Repay)
 		}
 		wallet, c, err := s.wallet()
 		if err != nil {
@@ -191,14 +203,14 @@ address repay debt; neither needs a signed request. For ICP it prints the accoun
 		}
 		at, err := c.DepositAddress(ctx, id, asset, purpose, others...)
 		if errors.Is(err, client.ErrNoAddress) {
-			return fmt.Errorf("%w: the cluster has no keys in force yet", err)
+			return fmt.Errorf("%w: the cluster has not generated its keys yet", err)
 		}
 		if err != nil {
 			return err
 		}
 		s.warnDeposit(asset, purpose)
 		if at.ICRC1 != "" && !s.json { // apart, so that a script gets one address
-			fmt.Fprintf(s.cmd.ErrOrStderr(), "for wallets that ask for a principal: %s\n", at.ICRC1)
+			fmt.Fprintf(s.cmd.ErrOrStderr(), "For wallets that ask for a principal: %s\n", at.ICRC1)
 		}
 		if purpose == client.Supply && !s.json {
 			s.showMinimumDeposit(ctx, c, asset)
@@ -206,8 +218,8 @@ address repay debt; neither needs a signed request. For ICP it prints the accoun
 		return s.show(at, func(p *printer) { p.row(at.Pay()) })
 	})
 	w.flags(cmd)
-	cmd.Flags().StringVar(&purpose, "purpose", client.Supply, "supply or repay")
-	cmd.Flags().StringSliceVar(&also, "also", nil, "further nodes that must name the same address")
+	cmd.Flags().StringVar(&purpose, "purpose", client.Supply, "purpose of the deposit: supply or repay")
+	cmd.Flags().StringSliceVar(&also, "also", nil, "URLs of additional nodes that must report the same address")
 	return cmd
 }
 
@@ -216,7 +228,7 @@ func newPositionCmd() *cobra.Command {
 	var wait bool
 	cmd := clientCmd(&cobra.Command{
 		SuggestFor: []string{"balance", "balances", "health", "portfolio"},
-		Use:        "position", Short: "Balances, health, and what can be borrowed, withdrawn and repaid",
+		Use:        "position", Short: "Show your balances, health factor, limits and liquidation prices",
 		Example: "  coffer position\n  coffer position --account 5f0c9a1e7b3d2c445f0c9a1e7b3d2c44 --json",
 		Args:    args(cobra.NoArgs),
 	}, true, func(ctx context.Context, s *session, _ []string) error {
@@ -242,7 +254,7 @@ func newPositionCmd() *cobra.Command {
 		return s.showNextStep(ctx, c, a, false)
 	})
 	w.flags(cmd)
-	cmd.Flags().BoolVar(&wait, "wait", false, "wait until a deposit has come and all that came counts as collateral")
+	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the account has a deposit and its whole supply counts as collateral")
 	return cmd
 }
 
@@ -258,12 +270,12 @@ func (s *session) untilCounted(ctx context.Context, c *client.Client, id string)
 			supplied = supplied || strings.Trim(p.Supplied, "0") != ""
 			counts = counts && p.Collateral == p.Supplied
 		}
-		at := "waiting for a deposit"
+		at := "Waiting for a deposit."
 		switch {
 		case supplied && counts:
 			return nil
 		case supplied:
-			at = "credited: it counts as collateral when its block is final"
+			at = "The deposit is credited. It will count as collateral once its block is final."
 		}
 		if at != last {
 			last = at
@@ -281,52 +293,55 @@ func healthRows(p *printer, h client.Health) {
 	hf := "∞ (no debt)"
 	switch {
 	case h.Unknown != "":
-		hf = "unknown: " + h.Unknown
+		hf = "unknown: " + reason(h.Unknown)
 	case h.HealthFactorShown != nil:
 		hf = *h.HealthFactorShown
 	}
 	p.row("health factor", hf)
 	if h.LTV != nil {
-		p.row("LTV", fmt.Sprintf("%s of at most %s", bps(*h.LTV), bps(h.MaxLTV)))
+		p.row("LTV", fmt.Sprintf("%s (limit %s)", bps(*h.LTV), bps(h.MaxLTV)))
 	}
 	p.row("collateral", usd(h.Collateral))
-	p.row("debt", usd(h.Debt))
+	p.row("debt", usdUp(h.Debt))
 	if h.Warning {
-		p.row("warning", "the LTV is at 80 % of its limit or above")
+		p.row("warning", "the LTV is at or above 80% of its limit")
 	}
 	if d := h.Delay; d != nil {
-		why := map[string]string{"deposit": "coins on their way will make the loan healthy", "outage": "add collateral or repay during this grace period after an outage"}
+		why := map[string]string{"deposit": "a pending deposit will make the loan healthy", "outage": "add collateral or repay during this grace period after an outage"}
 		p.row("liquidation", fmt.Sprintf("delayed until %s at the latest: %s", d.Until.Format(time.RFC3339), why[d.Reason]))
 	}
 	for _, x := range h.Positions {
-		show := func(label, units string) {
+		show := func(label, units string, format func(string, uint8, string) string) {
 			if units != "" && strings.Trim(units, "0") != "" {
-				p.row("  "+x.Pool+" "+label, human(units, x.Decimals, x.Symbol))
+				p.row("  "+x.Pool+" "+label, format(units, x.Decimals, x.Symbol))
 			}
 		}
-		show("supplied", x.Supplied)
+		show("supplied", x.Supplied, human)
 		if x.Collateral != x.Supplied {
-			show("counting as collateral", x.Collateral)
+			show("counted as collateral", x.Collateral, human)
 		}
-		show("owed", x.Owed)
+		show("borrowed", x.Owed, humanUp)
 		if x.Repayment != nil {
-			quoteRows(p, "  "+x.Pool+" to repay in full", "to end the debt", x.Repayment, x.Decimals, x.Symbol)
+			quoteRows(p, "  "+x.Pool+" full repayment", "to clear the debt", x.Repayment, x.Decimals, x.Symbol)
 		} else {
-			show("to repay in full", x.FullRepay)
+			show("full repayment", x.FullRepay, exact)
 		}
 		if t := x.TopUp; t != nil {
 			result := fmt.Sprintf("for health factor %d.%02d", t.TargetHF/10_000, t.TargetHF%10_000/100)
 			quoteRows(p, "  "+x.Pool+" top-up", result, &t.DepositQuote, x.Decimals, x.Symbol)
 		}
-		show("can be borrowed", x.MaxBorrow)
-		show("can be withdrawn", x.MaxWithdraw)
+		show("available to borrow", x.MaxBorrow, human)
+		show("available to withdraw", x.MaxWithdraw, human)
 		if x.LiquidationPrice != "" {
 			p.row("  "+x.Pool+" liquidation price", usd(x.LiquidationPrice))
 		}
-		if x.Suspense != nil && x.Suspense.TooSmall {
-			show("too small to claim ("+x.Suspense.Reason+")", x.Suspense.Amount)
-		} else if x.Suspense != nil {
-			show("to claim ("+x.Suspense.Reason+")", x.Suspense.Amount)
+		if c := x.Suspense; c != nil && !isZero(c.Amount) {
+			label := "suspended, claimable"
+			if c.TooSmall {
+				label = "too small to claim"
+			}
+			show(label, c.Amount, human)
+			p.under("  suspended because " + reason(c.Reason))
 		}
 	}
 }

@@ -14,10 +14,13 @@ func newActivitiesCmd() *cobra.Command {
 	var cursor string
 	var limit int
 	cmd := clientCmd(&cobra.Command{
-		Use: "activities", Short: "What an account did, how far each came, and what is to be done",
-		Long: `Supplies, repayments, borrows, withdrawals, claims, liquidations and simple loans,
-newest first, each with its state (action_required, processing, confirming, active,
-completed, failed, expired), its confirmations, and what a deposit is short of.`,
+		Use: "activities", Short: "List an account's activities with their progress and next steps",
+		Long: `Lists deposits, repayments, borrows, withdrawals, claims, liquidations and simple loans, newest
+first. Each row shows the status, the confirmations and anything that you need to do, such as
+topping up a deposit that is below the minimum.
+
+In JSON, the status is action_required, processing, confirming, active, completed, failed or
+expired.`,
 		Example: "  coffer activities\n  coffer activities --account 5f0c9a1e7b3d2c445f0c9a1e7b3d2c44 --json",
 		Args:    args(cobra.NoArgs),
 	}, true, func(ctx context.Context, s *session, _ []string) error {
@@ -26,29 +29,36 @@ completed, failed, expired), its confirmations, and what a deposit is short of.`
 			return err
 		}
 		if limit < 1 {
-			return usagef("--limit %d: want at least 1", limit)
+			return usagef("--limit %d: must be at least 1", limit)
 		}
 		l, err := c.Activities(ctx, id, cursor, limit)
 		if err != nil {
 			return err
 		}
 		return s.show(l, func(p *printer) {
-			p.row("TIME", "WHAT", "AMOUNT", "STATE", "CONFIRMED")
+			p.row("TIME", "TYPE", "AMOUNT", "STATUS", "CONFIRMED")
 			for _, x := range append(l.Local, l.Activities...) {
 				activityRow(p, x)
 			}
-			if l.Next != "" {
-				p.row("more with --cursor " + l.Next)
-			}
-			if l.Since > 1 {
-				p.row(fmt.Sprintf("this node remembers everything from LogIndex %d on", l.Since))
-			}
+			pageRows(p, l.Next, l.Since)
 		})
 	})
 	of.flags(cmd)
-	cmd.Flags().StringVar(&cursor, "cursor", "", "where the page before ended")
-	cmd.Flags().IntVar(&limit, "limit", 50, "rows")
+	cmd.Flags().StringVar(&cursor, "cursor", "", cursorUsage)
+	cmd.Flags().IntVar(&limit, "limit", 50, "maximum number of rows")
 	return cmd
+}
+
+const cursorUsage = "continue from this cursor, which the previous page printed"
+
+// pageRows end a page of a list that begins at the log entry since.
+func pageRows(p *printer, next string, since uint64) {
+	if next != "" {
+		p.row("For the next page, pass --cursor " + next)
+	}
+	if since > 1 {
+		p.row(fmt.Sprintf("This node's history is complete from log entry %d onward.", since))
+	}
 }
 
 func activityRow(p *printer, x client.Activity) {
@@ -61,7 +71,7 @@ func activityRow(p *printer, x client.Activity) {
 	case x.Liquidation != 0:
 		reference = fmt.Sprintf("liquidation %d", x.Liquidation)
 	case x.Outflow != 0 && x.Inflow == "":
-		reference = fmt.Sprintf("outflow %d", x.Outflow)
+		reference = fmt.Sprintf("payout %d", x.Outflow)
 	case x.Inflow != "":
 		reference = x.Inflow
 	}
@@ -69,14 +79,14 @@ func activityRow(p *printer, x client.Activity) {
 	if x.Shortfall != nil && x.Kind != "loan" { // A loan's Detail names the amount, which is in another asset.
 		decimals, symbol := x.Decimals, x.Symbol
 		if x.Shortfall.TopUp {
-			todo = fmt.Sprintf("%s missing to %s: %s", human(x.Shortfall.Missing, decimals, symbol), human(x.Shortfall.Minimum, decimals, symbol), todo)
+			todo = fmt.Sprintf("%s short of the minimum of %s: %s", exact(x.Shortfall.Missing, decimals, symbol), exact(x.Shortfall.Minimum, decimals, symbol), todo)
 			if until := x.Shortfall.ValidUntil; until != nil {
-				todo += "; the amount is valid until " + until.Format(time.RFC3339)
+				todo += ". This amount is valid until " + until.Format(time.RFC3339)
 			}
 		} else { // to send what is missing would be a second deposit that is too small
-			todo = fmt.Sprintf("one deposit must be %s or more, small ones do not add up: %s", human(x.Shortfall.Minimum, decimals, symbol), todo)
+			todo = fmt.Sprintf("each deposit must be at least %s (smaller ones are not added up): %s", exact(x.Shortfall.Minimum, decimals, symbol), todo)
 		}
 	}
-	p.row(x.Time.Format(time.RFC3339), x.Kind, human(x.Amount, x.Decimals, x.Symbol), x.Status, confirmations)
+	p.row(x.Time.Format(time.RFC3339), eventLabel(x.Kind), unrounded(x.Amount, x.Decimals, x.Symbol), statuses.of(x.Status), confirmations)
 	p.under(reference, todo)
 }

@@ -16,9 +16,9 @@ import (
 func quoteRows(p *printer, label, result string, q *client.DepositQuote, decimals uint8, symbol string) {
 	indent := label[:len(label)-len(strings.TrimLeft(label, " "))] + "  "
 	if q.Amount == "0" {
-		p.row(label, "nothing more, enough is on its way")
+		p.row(label, "nothing more: enough is already on its way")
 	} else {
-		p.row(label, human(q.Amount, decimals, symbol)+" "+result)
+		p.row(label, exact(q.Amount, decimals, symbol)+" "+result)
 		p.row(indent+"valid until", q.ValidUntil.Format(time.RFC3339))
 	}
 	if q.Incoming != "0" {
@@ -27,11 +27,11 @@ func quoteRows(p *printer, label, result string, q *client.DepositQuote, decimal
 	switch {
 	case q.Amount == "0":
 	case q.Blocked == "":
-		p.row(indent+"fees", "included; a surplus is credited to you")
+		p.row(indent+"fees", "included (any surplus is credited to you)")
 	case q.Blocked == "HALTED" || q.Blocked == "PRICE_STALE":
-		p.row(indent+"warning", "the fee is unknown now; ask again before you send")
+		p.row(indent+"warning", "the fee is unknown, so check again before you send")
 	default:
-		p.row(indent+"warning", "the pool would set it aside now: "+q.Blocked)
+		p.row(indent+"warning", "a deposit would be suspended now: "+reason(q.Blocked))
 	}
 }
 
@@ -41,12 +41,12 @@ func (s *session) showMinimumDeposit(ctx context.Context, c *client.Client, asse
 	switch d, err := c.Pool(ctx, asset.ID); {
 	case err != nil:
 	case d.Paused || d.Frozen || d.SupplyRoom != nil && isZero(*d.SupplyRoom):
-		s.warn("The pool is paused, frozen or at its cap: a deposit would be set aside now instead of being supplied.")
+		s.warn("The pool is paused, frozen or at its supply cap. A deposit would be suspended, not supplied.")
 	case d.MinDepositUntil == nil:
-		s.warn("The node cannot promise a minimum deposit now. A small deposit may not be credited.")
+		s.warn("The node cannot quote the minimum deposit now. A small deposit may not be credited.")
 	default:
 		s.warn("Send at least %s in one transfer.\nThis minimum includes fees and is valid until %s.",
-			human(d.MinDeposit, asset.Decimals, asset.Symbol), d.MinDepositUntil.Format(time.RFC3339))
+			exact(d.MinDeposit, asset.Decimals, asset.Symbol), d.MinDepositUntil.Format(time.RFC3339))
 	}
 }
 
@@ -62,9 +62,9 @@ func (s *session) most(ctx context.Context, c *client.Client, action, account st
 	most := a.Health.ResolveMax(action, asset.ID)
 	switch {
 	case action == address.ActionBorrow && (most == "0" || most == typed.Max):
-		return "", fmt.Errorf("%w %s now: see coffer position for its collateral and coffer markets for the pool", errCannotBorrow, asset.Symbol)
+		return "", fmt.Errorf("%w %s now: check its collateral with coffer position and the pool with coffer markets", errCannotBorrow, asset.Symbol)
 	case most != typed.Max:
-		s.note("At most %s can be %s.", human(most, asset.Decimals, asset.Symbol), limitedBy(a.Health, action, asset.ID))
+		s.note("At most %s can be %s.", exact(most, asset.Decimals, asset.Symbol), limitedBy(a.Health, action, asset.ID))
 	}
 	return most, nil
 }
@@ -86,7 +86,7 @@ func limitedBy(h client.Health, action, pool string) string {
 		if action == address.ActionBorrow {
 			return done + " against the account's collateral"
 		}
-		return done + " while the account owes"
+		return done + " while the account has debt"
 	case "NO_LIQUIDITY":
 		return done + " now, because the rest of the pool is lent out"
 	case "OUTFLOW_CAP":

@@ -18,7 +18,7 @@ func TestStatusSaysWhatToSeeTo(t *testing.T) {
 		t.Fatal(err)
 	}
 	text := strings.Join(strings.Fields(out.String()), " ")
-	for _, want := range []string{"disk suffices for 34 days", "see to backup: none"} {
+	for _, want := range []string{"disk enough space for 34 days", "needs attention backup: none"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("want %q in\n%s", want, out.String())
 		}

@@ -21,7 +21,7 @@ type control struct {
 
 func (o *control) flags(cmd *cobra.Command) {
 	o.who.flags(cmd)
-	cmd.Flags().BoolVar(&o.yes, "yes", false, "do not ask before signing")
+	cmd.Flags().BoolVar(&o.yes, "yes", false, yesUsage)
 }
 
 // run shows, signs and posts one request. co also signs, if it is not nil.
@@ -60,9 +60,11 @@ func newAccountLinkCmd() *cobra.Command {
 	var o control
 	var file string
 	cmd := clientCmd(&cobra.Command{
-		Use: "link KEY", Short: "Make a second key a controller of the account; both sign",
-		Long: `KEY is btc, p2tr, eth, sol or icp of this wallet, or of another wallet file with --new-file.
-The account must have been credited once.`,
+		Use: "link KEY", Short: "Add another key as a controller of your account",
+		Long: `Adds KEY as a controller, so that it can sign requests for the account on its own. Both the
+current key and the new key sign this request. The account must have received at least one deposit.
+
+KEY is btc, p2tr, eth, sol or icp. It is taken from your wallet file, or from --new-file.`,
 		Example: "  coffer account link eth\n  coffer account link btc --with eth --new-file spare.json --json",
 		Args:    args(cobra.ExactArgs(1)),
 	}, true, func(ctx context.Context, s *session, a []string) error {
@@ -81,14 +83,15 @@ The account must have been credited once.`,
 		})
 	})
 	o.flags(cmd)
-	cmd.Flags().StringVar(&file, "new-file", "", "wallet file that holds the new key (default: this wallet's)")
+	cmd.Flags().StringVar(&file, "new-file", "", "wallet file that holds the new key (default: the same as --file)")
 	return cmd
 }
 
 func newAccountUnlinkCmd() *cobra.Command {
 	var o control
 	cmd := clientCmd(&cobra.Command{
-		Use: "unlink WALLET", Short: "Remove a controller (as coffer account shows it); never the last one",
+		Use: "unlink WALLET", Short: "Remove a controller from your account",
+		Long:    "WALLET is a controller as coffer account shows it. You cannot remove the last controller.",
 		Example: "  coffer account unlink eip155:1337:0x71C7656EC7ab88b098defB751B7401B5f6d8976F",
 		Args:    args(cobra.ExactArgs(1)),
 	}, true, func(ctx context.Context, s *session, a []string) error {
@@ -108,16 +111,17 @@ func newAccountUnlinkCmd() *cobra.Command {
 
 func newPayoutListCmd() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "payout-list", Short: "Say to which addresses the account's coins may go",
-		Long: `With the list required, every coin that leaves the account goes only to listed
-addresses. Adding one takes effect after a delay (24 hours by default), and so
-does turning the list off; removing is at once. coffer account shows the list
-with what is pending.`,
+		Use: "payout-list", Short: "Restrict your account's payouts to a list of addresses",
+		Long: `While the payout list is required, the account's coins can be paid out only to listed addresses.
+
+Adding an address and turning the requirement off take effect after a delay, which is 24 hours by
+default. Removing an address and turning the requirement on take effect immediately. Run
+coffer account to see the list and its pending changes.`,
 		Example: "  coffer payout-list add eip155:1337:0x71C7656EC7ab88b098defB751B7401B5f6d8976F\n  coffer payout-list require yes",
 	}
 	for _, x := range []struct{ use, short, action string }{
-		{"add ADDRESS", "List an address; it may be paid after the delay", address.ActionAddPayoutAddress},
-		{"remove ADDRESS", "Take an address off the list at once", address.ActionRemovePayoutAddress},
+		{"add ADDRESS", "Add an address to the payout list, effective after the delay", address.ActionAddPayoutAddress},
+		{"remove ADDRESS", "Remove an address from the payout list immediately", address.ActionRemovePayoutAddress},
 	} {
 		var o control
 		verb := x.use[:len(x.use)-len(" ADDRESS")]
@@ -140,12 +144,12 @@ with what is pending.`,
 	}
 	var o control
 	require := clientCmd(&cobra.Command{
-		Use: "require yes|no", Short: "Pay only listed addresses, from now; or no longer, after the delay",
+		Use: "require yes|no", Short: "Enforce the payout list now (yes), or stop after the delay (no)",
 		Example: "  coffer payout-list require yes\n  coffer payout-list require no --json",
 		Args:    args(cobra.ExactArgs(1)), ValidArgs: []string{"yes", "no"},
 	}, true, func(ctx context.Context, s *session, a []string) error {
 		if a[0] = strings.ToLower(typed.Clean(a[0])); a[0] != "yes" && a[0] != "no" {
-			return usagef("%q: want yes or no", a[0])
+			return usagef("%q: must be yes or no", a[0])
 		}
 		return o.run(ctx, s, address.Command{Action: address.ActionRequirePayoutList, On: a[0] == "yes"}, nil)
 	})
@@ -157,18 +161,20 @@ with what is pending.`,
 func newCancelCmd() *cobra.Command {
 	var o control
 	cmd := clientCmd(&cobra.Command{
-		Use: "cancel [OUTFLOW]", Short: "Take back a payout that is still queued, or just use up the next nonce",
-		Long: `With a number, cancels that outflow while it is queued and was never planned. Without,
-signs a request that does nothing but use up the account's next nonce, so that
-one that was signed and not posted can no longer be applied.`,
+		Use: "cancel [PAYOUT]", Short: "Cancel a queued payout, or invalidate a signed request",
+		Long: `With a payout number, cancels that payout. This is possible only while the payout is queued and
+no transaction has ever been planned for it.
+
+Without a number, signs a request that only consumes the account's next nonce. A request that you
+signed with that nonce but have not submitted can then no longer be executed.`,
 		Example: "  coffer cancel 17\n  coffer cancel --yes --json",
 		Args:    args(cobra.MaximumNArgs(1)),
 	}, true, func(ctx context.Context, s *session, a []string) error {
 		cmd := address.Command{Action: address.ActionCancel}
 		if len(a) == 1 {
-			n, err := typed.Number(a[0], "outflow")
+			n, err := payoutNumber(a[0])
 			if err != nil || n == 0 {
-				return usagef("outflow %q: want its number", a[0])
+				return usagef("%q is not a payout number", a[0])
 			}
 			cmd = address.Command{Action: address.ActionCancelOutflow, Outflow: n}
 		}
@@ -181,8 +187,9 @@ one that was signed and not posted can no longer be applied.`,
 func newRepayFromSupplyCmd() *cobra.Command {
 	var o control
 	cmd := clientCmd(&cobra.Command{
-		Use: "repay-from-supply AMOUNT|max ASSET", Short: "Repay debt with the account's own supply of the same asset",
-		Long:    "No coin moves, so no fee is taken. max repays as much as debt and supply allow.",
+		Use: "repay-from-supply AMOUNT|max ASSET", Short: "Repay debt from your supply of the same asset",
+		Long: `Repays debt from the account's supply of the same asset. No coins move on a chain, so there is no
+fee. The amount max repays as much as your debt and your supply allow.`,
 		Example: "  coffer repay-from-supply max usdt.eth\n  coffer repay-from-supply 250.50 usdt.eth --yes --json",
 		Args:    args(cobra.ExactArgs(2)),
 	}, true, func(ctx context.Context, s *session, a []string) error {

@@ -10,11 +10,11 @@ import (
 
 // depositChains has, for each chain, its name as wallets show it and the mistakes that are common on it.
 var depositChains = map[string]struct{ name, token, mistakes string }{
-	address.ChainBTC: {"Bitcoin", "", "Do not send inscriptions, runes or BRC-20 tokens: they are spent as plain bitcoin and lost. " +
+	address.ChainBTC: {"Bitcoin", "", "Do not send inscriptions, runes or BRC-20 tokens: they are spent as plain bitcoin and lost.\n" +
 		"Do not use Lightning or wrapped bitcoin."},
-	address.ChainETH: {"Ethereum", "contract", "Coins sent on another network (Arbitrum, Base, BNB Chain, Polygon and others), " +
-		"unlisted tokens and NFTs are not credited and cannot be returned."},
-	address.ChainSOL: {"Solana", "mint", "Coins sent on another network, unlisted tokens and NFTs are not credited and cannot be returned. No memo is needed."},
+	address.ChainETH: {"Ethereum", "contract", "Coins sent on another network (Arbitrum, Base, BNB Chain, Polygon and others), unlisted tokens\n" +
+		"and NFTs are not credited and cannot be returned."},
+	address.ChainSOL: {"Solana", "mint", "Coins sent on another network, unlisted tokens and NFTs are not credited and cannot be returned.\nNo memo is needed."},
 	address.ChainICP: {"the Internet Computer", "ledger", "Unlisted tokens are not credited and cannot be returned. No memo is needed."},
 }
 

@@ -1,10 +1,11 @@
-// Command coffer is the whole of Coffer in one binary: the node, the local test
-// network, and a client for any node's API.
+// Command coffer contains all of Coffer in one binary: the node, the local test
+// network, and a client for any node's API. docs/cli.md is its reference.
 //
-// It promises stable exit codes (below), one JSON document on the last line of
-// standard output with --json, and that nothing is signed which was not shown.
-// Decisions are left to the packages it calls.
+// Its exit codes are stable. With --json, the last line of standard output is one
+// JSON document. Without it, every request is shown before it is signed. This
+// package handles flags and output, and leaves decisions to the packages it calls.
 //
-// Exit codes: 0 done; 1 refused, or failed; 2 used wrongly; 4 posted, but the
-// outcome is not known yet (ask again: a text counts once); 130 interrupted.
+// The exit codes are 0 for success, 1 for a rejected request or another failure,
+// 2 for incorrect usage, 3 for a wrong passphrase, 4 for a submitted request whose
+// outcome is not known yet, and 130 for an interruption.
 package main

@@ -17,17 +17,19 @@ import (
 func newExplainCmd() *cobra.Command {
 	var account string
 	cmd := askCmd(&cobra.Command{
-		Use: "explain ID", Short: "Why a request was refused, what a deposit or payout waits for; a liquidation computed again",
-		Long: `A number is a liquidation's; anything else is found as coffer show finds it: a
-request by the hash of its text, a deposit or payout by its transaction.
-A liquidation is computed again from the record that the log keeps of it, and every
-number is said with how it follows; where one does not follow, the exit code is 1. A
-request is told with its code, the numbers that decided and what would have been
-accepted, a deposit or payout with what it waits for.`,
-		Example: "  coffer explain 4711\n  coffer explain outflow 17\n  coffer explain 3b1f0c52d1e14c0f5f7a0f6bb5d2f7f3c0a1b2c3d4e5f60718293a4b5c6d7e8f --json",
-		Args:    args(oneReference),
+		Use: "explain ID", Short: "Explain a request's result, a pending transfer or a liquidation",
+		Long: `ID is a request ID, the transaction of a deposit or payout, "payout" followed by a number, or the
+number of a liquidation.
+
+For a request, the command shows the result, the figures that decided it, and what would have been
+accepted. For a deposit or payout, it shows what the transfer is waiting for.
+
+For a liquidation, the node recalculates every figure from the record in the log, and the command
+shows each step. It exits with code 1 if a figure differs from the record.`,
+		Example: "  coffer explain 4711\n  coffer explain payout 17\n  coffer explain 3b1f0c52d1e14c0f5f7a0f6bb5d2f7f3c0a1b2c3d4e5f60718293a4b5c6d7e8f --json",
+		Args:    args(func(cmd *cobra.Command, a []string) error { return oneReference(cmd, payoutAsOutflow(a)) }),
 	}, func(ctx context.Context, s *session, c *client.Client, a []string) error {
-		a[0] = typed.Reference(strings.Join(a, " "))
+		a[0] = typed.Reference(strings.Join(payoutAsOutflow(a), " "))
 		id, err := typed.Number(a[0], "liquidation")
 		if _, hash := typed.Hex(a[0], sha256.Size); err != nil || hash == nil {
 			return s.explainNamed(ctx, c, a[0], account)
@@ -39,9 +41,9 @@ accepted, a deposit or payout with what it waits for.`,
 		if err := s.show(x, func(p *printer) { explainRows(p, x) }); err != nil || x.Agrees {
 			return err
 		}
-		return &shownError{fmt.Errorf("liquidation %d: the log's numbers do not follow from its facts: %s", id, x.Differs)}
+		return &shownError{fmt.Errorf("liquidation %d: the recalculated figures differ from the log: %s", id, x.Differs)}
 	})
-	cmd.Flags().StringVar(&account, "account", "", "whose request it is, where the node does not remember it")
+	cmd.Flags().StringVar(&account, "account", "", requestAccountUsage)
 	return cmd
 }
 
@@ -72,21 +74,21 @@ func (s *session) explainNamed(ctx context.Context, c *client.Client, name, acco
 		if unknown != nil && x.Kind == "address" {
 			return s.show(x, func(p *printer) { onItsWay(p, x) })
 		}
-		return usagef("explain %s: this is of the kind %s: coffer show looks at it", typed.Shown(name), x.Kind)
+		return usagef("%s matches a record of type %s, which has nothing to explain: use coffer show", typed.Shown(name), x.Kind)
 	}
 	if unknown != nil {
-		return fmt.Errorf("%w; nor is it the transaction of a deposit or payout%s", unknown, unknownHint(name))
+		return fmt.Errorf("%w. No deposit or payout has this transaction ID either%s", unknown, unknownHint(name))
 	}
 	if namesTransaction(name) {
-		return fmt.Errorf("%s: this node knows no deposit or payout with this transaction%s", name, unknownHint(name))
+		return fmt.Errorf("%s: this node has no record of a deposit or payout with this transaction%s", name, unknownHint(name))
 	}
-	return usagef("explain %s: want a liquidation's number, the 64 hex digits of a request, or the transaction of a deposit or payout", typed.Shown(name))
+	return usagef("%s is not a liquidation number, a request ID (64 hex digits), or the transaction of a deposit or payout", typed.Shown(name))
 }
 
 // onItsWay: a transaction paid an address of ours, and is not counted yet.
 func onItsWay(p *printer, x client.Find) {
 	p.row("paid to", x.ID)
-	p.row("state", "not counted yet: ETH counts when its block is final")
+	p.row("state", "not credited yet: ETH is credited only after its block is final")
 }
 
 func explainRows(p *printer, x *client.Explanation) {
@@ -95,24 +97,29 @@ func explainRows(p *printer, x *client.Explanation) {
 	p.row("borrower", l.Borrower)
 	p.row("liquidator", l.Liquidator)
 	for _, g := range x.Legs {
-		p.row("position "+g.Pool, fmt.Sprintf("%s counting as collateral (%s at %s), %s owed (%s at %s); liquidation threshold %s",
-			human(g.Collateral, g.Decimals, g.Symbol), usd(g.CollateralValue), usd(g.Low), human(g.Debt, g.Decimals, g.Symbol), usd(g.DebtValue), usd(g.High), bps(g.LT)))
-		p.row("price "+g.Pool, fmt.Sprintf("round %d, closed %s", g.Round, g.Closed.Format(time.RFC3339)))
+		if !isZero(g.Collateral) {
+			p.row(g.Pool+" collateral", fmt.Sprintf("%s, worth %s at %s (liquidation threshold %s)",
+				unrounded(g.Collateral, g.Decimals, g.Symbol), usd(g.CollateralValue), usd(g.Low), bps(g.LT)))
+		}
+		if !isZero(g.Debt) {
+			p.row(g.Pool+" debt", fmt.Sprintf("%s, worth %s at %s", unrounded(g.Debt, g.Decimals, g.Symbol), usdUp(g.DebtValue), usd(g.High)))
+		}
+		p.row(g.Pool+" price", fmt.Sprintf("from round %d, closed at %s", g.Round, g.Closed.Format(time.RFC3339)))
 	}
 	for _, st := range x.Steps {
 		words := st.Words
 		if !st.Agrees {
-			words += fmt.Sprintf(" – BUT THE LOG HAS %s, NOT %s", st.Recorded, st.Computed)
+			words += fmt.Sprintf(" (MISMATCH: the log records %s, but the recalculation gives %s)", st.Recorded, st.Computed)
 		}
 		p.row(st.What, words)
 	}
 	if l.Outflow != 0 {
-		p.row("outflow", fmt.Sprintf("%d sends the liquidator his gain", l.Outflow))
+		p.row("payout", fmt.Sprintf("%d sends the collateral to the liquidator", l.Outflow))
 	}
 	if x.Agrees {
-		p.row("agrees", "yes: every number of the log follows from its prices, indices, claims and request")
+		p.row("verified", "yes, every figure in the log matches the recalculation")
 	} else {
-		p.row("agrees", "NO: "+x.Differs)
+		p.row("verified", "NO: "+x.Differs)
 	}
 }
 
@@ -124,52 +131,58 @@ func (s *session) requestWhy(ctx context.Context, c *client.Client, id, account 
 	}
 	return s.show(w, func(p *printer) {
 		p.row("request", w.Request)
-		p.row("state", w.State)
+		if w.Code == "" { // Otherwise the result says it.
+			p.row("state", w.State)
+		}
 		if w.Action != "" {
 			what := w.Action
 			switch {
 			case w.Amount == "max":
 				what += " max " + w.Symbol
 			case w.Symbol != "":
-				what += " " + human(w.Amount, w.Decimals, w.Symbol)
+				what += " " + unrounded(w.Amount, w.Decimals, w.Symbol)
 			}
-			p.row("asked for", what)
+			p.row("requested", what)
 		}
 		if w.Code != "" {
-			p.row("result", fmt.Sprintf("%s at LogIndex %d", w.Code, w.LogIndex))
+			resultRows(p, w.Code, w.LogIndex)
 		}
-		p.row("meaning", w.Detail)
+		p.row("details", w.Detail)
 		if w.Limit != "" || w.Found != "" {
-			p.row("numbers", fmt.Sprintf("limit %s, found %s", orDash(w.Limit), orDash(w.Found)))
+			p.row("raw figures", fmt.Sprintf("limit %s, actual %s", orDash(w.Limit), orDash(w.Found)))
 		}
 		if w.Accepted != "" {
-			p.row("would have done", w.Accepted)
+			p.row("acceptable", w.Accepted)
 		}
 		if w.MostNow != "" {
-			p.row("most now", human(w.MostNow, w.Decimals, w.Symbol))
+			p.row("maximum now", human(w.MostNow, w.Decimals, w.Symbol))
 		}
 		if w.State == "refused" {
 			if w.NonceUsed {
-				p.row("next nonce", fmt.Sprintf("%d: sign a new text", w.NextNonce))
+				p.row("next nonce", fmt.Sprintf("%d (sign a new request to try again)", w.NextNonce))
 			} else {
-				p.row("next nonce", fmt.Sprintf("%d: this text used none up", w.NextNonce))
+				p.row("next nonce", fmt.Sprintf("%d (this request did not consume a nonce)", w.NextNonce))
 			}
 		}
 		if w.Outflow != nil {
-			p.row("outflow", w.Outflow.Outflow)
+			p.row("payout", w.Outflow.Outflow)
 			whyRows(p, w.Outflow)
 		}
 	})
 }
 
+const requestAccountUsage = "account that made the request, needed if the node does not remember the request"
+
 func newInflowCmd() *cobra.Command {
 	var why bool
 	var account string
 	cmd := askCmd(&cobra.Command{
-		Use: "inflow ID", Short: "A deposit: seen, confirmations, credited or suspended, and what it lacks",
-		Long: `ID is the outpoint on Bitcoin (transaction:output), transaction:position for tokens
-and address@height for ether; the transaction alone does where it made one deposit.
-With --account, what only the node asked has seen is found as well.`,
+		Use: "inflow ID", Short: "Show a deposit's state, confirmations and any shortfall",
+		Long: `ID is TRANSACTION:OUTPUT for bitcoin, TRANSACTION:POSITION for tokens, and ADDRESS@HEIGHT for ETH.
+The transaction alone is enough if it made only one deposit.
+
+With --account, the command also finds deposits that this node has seen but a quorum of members has
+not attested yet.`,
 		Example: "  coffer inflow 9f0c…:0\n  coffer inflow 9f0c…:0 --why --account 5f0c9a1e7b3d2c445f0c9a1e7b3d2c44 --json",
 		Args:    args(cobra.ExactArgs(1)),
 	}, func(ctx context.Context, s *session, c *client.Client, a []string) error {
@@ -180,26 +193,28 @@ With --account, what only the node asked has seen is found as well.`,
 		if err != nil {
 			return err
 		}
-		amount := amounts(ctx, c, f.Asset)
+		asset := assetOrUnits(ctx, c, f.Asset)
 		return s.show(f, func(p *printer) {
-			p.row("inflow", f.ID)
+			p.row("deposit", f.ID)
 			p.row("account", f.Account)
 			p.row("purpose", orDash(f.Purpose))
-			p.row("amount", amount(f.Amount))
-			p.row("state", fmt.Sprintf("%s (%s)", f.State, f.Status))
+			p.row("amount", unrounded(f.Amount, asset.Decimals, asset.Symbol))
+			p.row("state", withStatus(depositStates.of(f.State), f.Status))
 			p.row("confirmations", fmt.Sprintf("%d of %d", f.Confirmations, f.Required))
 			for _, x := range f.Credits {
+				when := fmt.Sprintf("at log entry %d, %s", x.LogIndex, x.Time.Format(time.RFC3339))
 				if x.Reason == "" {
-					p.row("credited", fmt.Sprintf("at LogIndex %d, %s", x.LogIndex, x.Time.Format(time.RFC3339)))
+					p.row("credited", when)
 				} else {
-					p.row("suspended", fmt.Sprintf("%s at LogIndex %d, %s", x.Reason, x.LogIndex, x.Time.Format(time.RFC3339)))
+					p.row("suspended", when)
+					p.row("reason", reason(x.Reason))
 				}
 			}
-			shortRows(p, f.Shortfall, amount)
+			shortRows(p, f.Shortfall, asset)
 		})
 	})
-	cmd.Flags().BoolVar(&why, "why", false, "say what it waits for")
-	cmd.Flags().StringVar(&account, "account", "", "whose it is, to find what only this node has seen")
+	cmd.Flags().BoolVar(&why, "why", false, "show what the deposit is waiting for")
+	cmd.Flags().StringVar(&account, "account", "", "account that received the deposit, needed if only this node has seen it")
 	return cmd
 }
 
@@ -215,38 +230,39 @@ func (s *session) inflowWhy(ctx context.Context, c *client.Client, id, account s
 	}
 	return s.show(w, func(p *printer) {
 		p.row("deposit", w.Inflow)
-		p.row("state", fmt.Sprintf("%s (%s)", w.State, w.Status))
+		p.row("state", withStatus(depositStates.of(w.State), w.Status))
 		p.row("confirmations", fmt.Sprintf("%d of %d", w.Confirmations, w.Required))
-		p.row("meaning", w.Detail)
-		shortRows(p, w.Shortfall, amounts(ctx, c, f.Asset))
+		p.row("details", w.Detail)
+		shortRows(p, w.Shortfall, assetOrUnits(ctx, c, f.Asset))
 		waitingRows(p, w.WaitingFor)
 		if w.Sweep != nil {
-			p.row("carried by outflow", w.Sweep.Outflow)
+			p.row("swept by payout", w.Sweep.Outflow)
 			whyRows(p, w.Sweep)
 		}
 	})
 }
 
-// amounts writes amounts of an asset for people.
-func amounts(ctx context.Context, c *client.Client, asset string) func(units string) string {
+// assetOrUnits looks up an asset. If that fails, its amounts are shown in base units.
+func assetOrUnits(ctx context.Context, c *client.Client, asset string) client.Asset {
 	x := client.Asset{Symbol: asset}
 	if all, err := c.Assets(ctx); err == nil { // for decimals only
 		if a, ok := all[asset]; ok {
 			x = a
 		}
 	}
-	return func(units string) string { return human(units, x.Decimals, x.Symbol) }
+	return x
 }
 
-func shortRows(p *printer, x *client.Short, amount func(string) string) {
+func shortRows(p *printer, x *client.Short, a client.Asset) {
+	amount := func(units string) string { return exact(units, a.Decimals, a.Symbol) }
 	if x == nil {
 		return
 	}
 	if !x.TopUp {
-		p.row("minimum", amount(x.Minimum)+" in one deposit: small ones do not add up")
+		p.row("minimum", amount(x.Minimum)+" in a single deposit (smaller ones are not added up)")
 		return
 	}
-	p.row("missing", fmt.Sprintf("%s to the minimum of %s: send it to the same address, and all of it counts", amount(x.Missing), amount(x.Minimum)))
+	p.row("missing", fmt.Sprintf("%s of the minimum of %s. Send it to the same address to have the total credited", amount(x.Missing), amount(x.Minimum)))
 	if x.ValidUntil != nil {
 		p.row("valid until", x.ValidUntil.Format(time.RFC3339))
 	}

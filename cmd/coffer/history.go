@@ -20,30 +20,31 @@ func newHistoryCmd() *cobra.Command {
 	var cursor string
 	var limit int
 	cmd := clientCmd(&cobra.Command{
-		Use: "history", Short: "All that happened to an account, newest first, with prices and fees",
-		Long: `All that happened to an account as the node asked remembers it, newest first. The
-first column of a page is its LogIndex; --cursor goes on where a page ended. With
---csv it is all there is, unless --limit says less. A payout has a row for each of its
-states: for sums take the rows whose column "final" is true.
+		Use: "history", Short: "Show or export an account's history, with prices and fees",
+		Long: `Shows the account's history as far back as the node keeps it, newest first. The first column is
+the number of the log entry. Use --cursor to continue where a page ended.
 
---statement prints a CSV file for people and tax tools: one row for each movement,
-fees and interest included, with a signed amount in whole coins and its value in US
-dollars. The amounts add up to the account's balances; debt is negative.`,
+--csv exports the whole history, unless you pass --limit. A payout has one row for each state that
+it passed through, so add up only the rows whose "final" column is true.
+
+--statement exports a CSV file for spreadsheets and tax tools. It has one row for each movement,
+including fees and interest, with a signed amount in whole coins and its value in US dollars. The
+amounts add up to the account's balances, where debt is negative.`,
 		Example: "  coffer history\n  coffer history --statement > statement.csv\n  coffer history --account 5f0c9a1e7b3d2c445f0c9a1e7b3d2c44 --csv > history.csv\n  coffer history --limit 10 --json",
 		Args:    args(cobra.NoArgs),
 	}, true, func(ctx context.Context, s *session, _ []string) error {
 		if asCSV && s.json {
-			return usagef("--csv and --json: want one of them")
+			return usagef("--csv and --json cannot be used together")
 		}
 		if statement && (asCSV || s.json || cursor != "" || s.cmd.Flags().Changed("limit")) {
-			return usagef("--statement is always the whole history as CSV: leave out --csv, --json, --cursor and --limit")
+			return usagef("--statement always exports the whole history as CSV, so it cannot be used with --csv, --json, --cursor or --limit")
 		}
 		c, id, err := s.accountOrOwn(ctx, of)
 		if err != nil {
 			return err
 		}
 		if limit < 1 {
-			return usagef("--limit %d: want at least 1; --csv alone gives all rows", limit)
+			return usagef("--limit %d: must be at least 1 (to export all rows, use --csv without --limit)", limit)
 		}
 		if (asCSV || statement) && !s.cmd.Flags().Changed("limit") {
 			limit = 0
@@ -59,32 +60,27 @@ dollars. The amounts add up to the account's balances; debt is negative.`,
 			return s.statementCSV(h)
 		}
 		return s.show(h, func(p *printer) {
-			p.row("LOGINDEX", "TIME", "WHAT", "AMOUNT", "STATE")
+			p.row("ENTRY", "TIME", "TYPE", "AMOUNT", "STATE")
 			for _, x := range h.Rows {
 				name, why := what(x)
-				p.row(x.LogIndex, x.Time.Format(time.RFC3339), name, human(x.Amount, x.Decimals, x.Symbol), orDash(x.State))
+				p.row(x.LogIndex, x.Time.Format(time.RFC3339), name, unrounded(x.Amount, x.Decimals, x.Symbol), orDash(payoutStates.of(x.State)))
 				price, fee := "", ""
 				if x.Price != "" {
-					price = "at " + usd(x.Price)
+					price = "price " + usd(x.Price)
 				}
 				if x.Fee != "" {
-					fee = "fee " + human(x.Fee, x.Decimals, x.Symbol)
+					fee = "fee " + unrounded(x.Fee, x.Decimals, x.Symbol)
 				}
 				p.under(why, reference(x), price, fee)
 			}
-			if h.Next != "" {
-				p.row("more with --cursor " + h.Next)
-			}
-			if h.Since > 1 {
-				p.row(fmt.Sprintf("this node remembers everything from LogIndex %d on", h.Since))
-			}
+			pageRows(p, h.Next, h.Since)
 		})
 	})
 	cmd.Flags().BoolVar(&asCSV, "csv", false, "print CSV with amounts in base units")
-	cmd.Flags().BoolVar(&statement, "statement", false, "print CSV for people and tax tools: signed whole coins and values in USD")
+	cmd.Flags().BoolVar(&statement, "statement", false, "print CSV for spreadsheets and tax tools, with signed amounts in whole coins and USD values")
 	of.flags(cmd)
-	cmd.Flags().StringVar(&cursor, "cursor", "", "where the page before ended")
-	cmd.Flags().IntVar(&limit, "limit", 50, "rows (with --csv: all)")
+	cmd.Flags().StringVar(&cursor, "cursor", "", cursorUsage)
+	cmd.Flags().IntVar(&limit, "limit", 50, "maximum number of rows; --csv exports all rows unless this is set")
 	return cmd
 }
 
@@ -107,15 +103,15 @@ func (s *session) accountOrOwn(ctx context.Context, of who) (*client.Client, str
 func what(x client.HistoryRow) (name, why string) {
 	switch {
 	case x.Kind == "suspense":
-		return x.Kind, x.Note
+		return eventLabel(x.Kind), reason(x.Note)
 	case x.Kind == "request" && x.Code != "OK":
-		return x.Kind + " " + x.Note, x.Code
+		return x.Kind + " " + x.Note, verdict(x.Code)
 	case x.Kind == "request":
 		return x.Kind + " " + x.Note, ""
 	case strings.HasPrefix(x.Note, "credit "), strings.HasPrefix(x.Note, "debit "):
-		return x.Kind, balanceChange(x)
+		return eventLabel(x.Kind), balanceChange(x)
 	}
-	return x.Kind, ""
+	return eventLabel(x.Kind), ""
 }
 
 // balanceChange describes a row that changed one balance.
@@ -125,7 +121,7 @@ func balanceChange(x client.HistoryRow) string {
 	case x.OwedChange != "":
 		name, change = "debt", x.OwedChange
 	case x.SuspenseChange != "":
-		name, change = "coins set aside", x.SuspenseChange
+		name, change = "suspended deposits", x.SuspenseChange
 	}
 	if strings.HasPrefix(change, "-") {
 		return "deducted from " + name
@@ -138,7 +134,7 @@ func reference(x client.HistoryRow) string {
 	case x.TxID != "":
 		return x.TxID
 	case x.Outflow != 0:
-		return "outflow " + strconv.FormatUint(x.Outflow, 10)
+		return "payout " + strconv.FormatUint(x.Outflow, 10)
 	case x.Request != "":
 		return x.Request
 	}
@@ -161,10 +157,10 @@ func (s *session) statementCSV(h *client.History) error {
 	moved := slices.ContainsFunc(h.Rows, func(x client.HistoryRow) bool { return x.Final })
 	signed := slices.ContainsFunc(h.Rows, func(x client.HistoryRow) bool { return x.SuppliedChange+x.OwedChange+x.SuspenseChange != "" })
 	if moved && !signed {
-		return errors.New("this node's release does not report the changes of balances: ask a newer node, or use --csv")
+		return errors.New("this node's release does not report balance changes: use a node with a newer release, or use --csv")
 	}
 	if h.Since > 1 {
-		fmt.Fprintf(s.cmd.ErrOrStderr(), "coffer: this node's history begins at LogIndex %d, so the statement may be incomplete; another node may have more\n", h.Since)
+		fmt.Fprintf(s.cmd.ErrOrStderr(), "coffer: this node's history begins at log entry %d, so the statement may be incomplete. Another node may have a longer history\n", h.Since)
 	}
 	lines := [][]string{client.StatementColumns}
 	for _, x := range h.Rows {

@@ -17,15 +17,23 @@ func newHookCmd() *cobra.Command {
 	var secretFile string
 	var asJSON bool
 	cmd := &cobra.Command{
-		Use: "hook", Short: "Post events to a program of yours, each until it is taken",
-		Long: `Posts each event of the topics to --to, in order, again and again until the answer is
-2xx, and goes on where it stopped when it is started again. Topics are those of coffer
-watch. Headers are those of Standard Webhooks: an event that comes twice has the same
-webhook-id. An event of type reset says that some are missing before it: ask for the
-account or payout then. An event of type health says that an account's health factor
-fell below one of the --levels, or recovered.`,
-		Example: "  coffer hook --api http://127.0.0.1:7001 --api http://127.0.0.1:7002 --topics account:5f0c9a1e7b3d2c445f0c9a1e7b3d2c44 --to https://shop.example.org/coffer --secret-file ./hook.secret --state ./hook.json\n  coffer hook --topics markets --to http://127.0.0.1:8080/ --secret-file ./hook.secret --state ./hook.json --json",
-		Args:    args(cobra.NoArgs),
+		Use: "hook", Short: "Deliver events to your webhook, retrying until they are accepted",
+		Long: `Posts each event of the chosen topics to the URL in --to, in order. It retries an event until your
+server responds with a 2xx status. After a restart, it resumes from the position saved in --state.
+The topics are the same as for coffer watch.
+
+The headers follow the Standard Webhooks specification. An event that is delivered twice has the
+same webhook-id both times.
+
+An event of type "reset" means that earlier events were missed, so query the account or payout for
+its current state. An event of type "health" means that an account's health factor has fallen below
+one of the --levels, or has recovered.`,
+		Example: `  coffer hook --api http://127.0.0.1:7001 --api http://127.0.0.1:7002 \
+    --topics account:5f0c9a1e7b3d2c445f0c9a1e7b3d2c44 --to https://shop.example.org/coffer \
+    --secret-file ./hook.secret --state ./hook.json
+  coffer hook --topics markets --to http://127.0.0.1:8080/ \
+    --secret-file ./hook.secret --state ./hook.json --json`,
+		Args: args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var err error
 			if apis, err = nodesNamed(apis); err != nil {
@@ -40,7 +48,7 @@ fell below one of the --levels, or recovered.`,
 			}
 			b, err := secret.Read(secretFile)
 			if err != nil {
-				return fmt.Errorf("secret of the hook: %w", err)
+				return fmt.Errorf("read the webhook secret: %w", err)
 			}
 			h.Secret = string(b)
 			h.Told = func(id string, body []byte, failed error) {
@@ -48,7 +56,7 @@ fell below one of the --levels, or recovered.`,
 				_ = json.Unmarshal(body, &e) // it was made from one
 				switch {
 				case failed != nil:
-					fmt.Fprintf(cmd.ErrOrStderr(), "coffer: %s %s is not taken, and will come again: %v\n", id, e.Type, failed)
+					fmt.Fprintf(cmd.ErrOrStderr(), "coffer: event %s (%s) was not delivered and will be retried: %v\n", id, e.Type, failed)
 				case asJSON:
 					_ = json.NewEncoder(cmd.OutOrStdout()).Encode(map[string]any{"id": id, "event": e})
 				default:
@@ -62,12 +70,12 @@ fell below one of the --levels, or recovered.`,
 		},
 	}
 	f := cmd.Flags()
-	f.StringSliceVar(&apis, "api", nil, "a node to listen to, once for each (default $COFFER_API)")
-	f.StringSliceVar(&h.Topics, "topics", nil, "account:ID, request:ID, outflow:N, markets or cluster")
-	f.StringVar(&h.To, "to", "", "where to post: https, or http on this machine")
-	f.StringVar(&secretFile, "secret-file", "", "file with what posts are signed with: whsec_ and base64, or a text of 16 characters or more")
-	f.StringVar(&h.State, "state", "", "file that remembers what was taken")
-	f.BoolVar(&asJSON, "json", false, "print each event that was taken as one JSON document")
+	f.StringSliceVar(&apis, "api", nil, "URL of a node to follow; repeat for several nodes (default: $COFFER_API)")
+	f.StringSliceVar(&h.Topics, "topics", nil, "topics to deliver: account:ID, request:ID, outflow:N, markets or cluster")
+	f.StringVar(&h.To, "to", "", "URL of your webhook, which must use https unless it is on this machine")
+	f.StringVar(&secretFile, "secret-file", "", "file with the signing secret: whsec_ followed by base64, or any text of at least 16 characters")
+	f.StringVar(&h.State, "state", "", "file that records which events were delivered")
+	f.BoolVar(&asJSON, "json", false, "print each delivered event as a line of JSON")
 	levelsFlag(cmd, &h.Levels)
 	for _, name := range []string{"topics", "to", "secret-file", "state"} {
 		_ = cmd.MarkFlagRequired(name)
@@ -81,7 +89,7 @@ func nodesNamed(apis []string) ([]string, error) {
 		apis = []string{env}
 	}
 	if len(apis) == 0 {
-		return nil, usagef("which nodes? Say --api https://host, once for each")
+		return nil, usagef("no nodes specified: pass --api https://host once for each node, or set COFFER_API")
 	}
 	out := make([]string, len(apis))
 	for i := range apis {

@@ -130,9 +130,9 @@ func TestMaxCountsOnceAfterALostAnswer(t *testing.T) {
 			c.Deposit(c.account, "btc", ledger.PurposeSupply, sats)
 			line := "borrow max usdt.eth --to " + ethPayee
 			lose.Store(true)
-			c.fails(line, "Type the same command again")
+			c.fails(line, "Run the same command again")
 			before, _ := c.View().FullRepay(c.account, "usdt.eth", 0)
-			if stdout, _ := c.succeeds(line); !strings.Contains(stdout, "It counted once") {
+			if stdout, _ := c.succeeds(line); !strings.Contains(stdout, "was executed once") {
 				t.Errorf("the same command again:\n%s", stdout)
 			}
 			if after, _ := c.View().FullRepay(c.account, "usdt.eth", 0); after != before || after == (fixed.Int{}) {
@@ -146,6 +146,6 @@ func TestMaxIsNotTakenForAnEarlierAmount(t *testing.T) {
 	c, lose := newLendingCLI(t)
 	c.Deposit(c.account, "btc", ledger.PurposeSupply, 100_000_000)
 	lose.Store(true)
-	c.fails("borrow 1000 usdt.eth --to "+ethPayee, "Type the same command again")
-	c.fails("borrow max usdt.eth --to "+ethPayee, "has counted only now")
+	c.fails("borrow 1000 usdt.eth --to "+ethPayee, "Run the same command again")
+	c.fails("borrow max usdt.eth --to "+ethPayee, "was executed, so nothing new was signed")
 }

@@ -8,16 +8,20 @@ import (
 	"github.com/spf13/cobra"
 )
 
-const liquidateHelp = `Repays debt of a borrower below health factor 1 out of what the account supplies
-in the debt's asset, and takes his collateral at the pool's bonus. Nothing moves
-on a chain, so supply the debt's asset first. With --to, what is gained leaves in
-the same request, as a withdrawal would, or nothing happens at all. The request
-is shown before it is signed; on a terminal it asks first, unless --yes.`
+const liquidateHelp = `Repays debt of a borrower whose health factor is below 1. In return, you receive collateral of the
+same value plus the liquidation bonus. BORROWER is the borrower's account ID.
+
+The repayment comes from your account's supply and no coins move on a chain, so supply the debt
+asset first. With --to, the same request also withdraws the collateral that you receive. If that
+withdrawal is not possible, the whole request is rejected.
+
+The request is shown before it is signed. On a terminal, you are asked to confirm it unless you
+pass --yes or --json.`
 
 func newLiquidateCmd() *cobra.Command {
 	o := &payout{action: address.ActionLiquidate}
 	cmd := clientCmd(&cobra.Command{
-		Use: "liquidate AMOUNT|max DEBT-ASSET COLLATERAL-ASSET BORROWER", Short: "Repay an unhealthy loan for its collateral", Long: liquidateHelp,
+		Use: "liquidate AMOUNT|max DEBT-ASSET COLLATERAL-ASSET BORROWER", Short: "Repay an unhealthy loan in exchange for its collateral", Long: liquidateHelp,
 		Example: "  coffer liquidate max usdt.eth btc 5f1c…e2 --yes --json\n  coffer liquidate 2500 usdt.eth btc 5f1c…e2 --to bcrt1q… --max-fee 0.0002",
 		Args:    args(cobra.ExactArgs(4)),
 	}, true, func(ctx context.Context, s *session, a []string) error { return o.liquidate(ctx, s, a) })
@@ -56,7 +60,7 @@ func (o *payout) liquidate(ctx context.Context, s *session, a []string) error {
 			}
 		}
 	case o.maxFee != "" || o.paid:
-		return usagef("--max-fee and --until-paid are of a withdrawal: say where with --to")
+		return usagef("--max-fee and --until-paid apply only to a withdrawal, so they require --to")
 	}
 	action, err := c.PrepareLiquidation(ctx, signer.ID(), account, l)
 	if err != nil {
@@ -68,14 +72,14 @@ func (o *payout) liquidate(ctx context.Context, s *session, a []string) error {
 func newCoverDeficitCmd() *cobra.Command {
 	o := &payout{action: address.ActionCoverDeficit}
 	cmd := clientCmd(&cobra.Command{
-		Use: "cover-deficit AMOUNT ASSET", Short: "Burn an insurance account's supply against a pool's deficit",
-		Long: `Only for the insurance accounts of the cluster's parameters: burns what the
-account supplies in the pool against its deficit, at most as much as that is.`,
+		Use: "cover-deficit AMOUNT ASSET", Short: "Cover a pool's deficit from an insurance account",
+		Long: `Gives up part of the account's supply in a pool to reduce that pool's deficit. No more than the
+deficit is taken. Only the insurance accounts listed in the cluster's parameters can do this.`,
 		Example: "  coffer cover-deficit 1200 usdt.eth\n  coffer cover-deficit 0.05 btc --with eth --yes --json",
 		Args:    args(cobra.ExactArgs(2)),
 	}, true, func(ctx context.Context, s *session, a []string) error { return o.cover(ctx, s, a[0], a[1]) })
 	o.who.flags(cmd)
-	cmd.Flags().BoolVar(&o.yes, "yes", false, "do not ask before signing")
+	cmd.Flags().BoolVar(&o.yes, "yes", false, yesUsage)
 	return cmd
 }
 

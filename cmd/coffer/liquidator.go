@@ -16,21 +16,22 @@ import (
 	"github.com/spf13/cobra"
 )
 
-const liquidatorHelp = `Watches for borrowers below health factor 1 and repays their debt out of what the
-account supplies, wherever the collateral it takes is worth more at the oracle's
-prices, the most profitable first. It signs without asking. Fund it first: supply
-what is borrowed, such as USDT, to the addresses that --fund shows. Nothing moves
-on a chain, unless --withdraw-to says where an asset leaves to once it is gained.
+const liquidatorHelp = `Watches for borrowers whose health factor is below 1 and liquidates them, the most profitable first
+at oracle prices. It signs requests without asking for confirmation.
 
-It also fills borrowers' offers to repay with collateral if the discount is at least
---min-discount and a fill gains --least, before it would liquidate them. What a fill
-buys stays supplied, even with --withdraw-to. --no-offers turns fills off.
+The bot repays debt from your account's supply, so fund it first: send the borrowed assets, such as
+USDT, to the addresses that --fund shows. The collateral that it receives stays in the account,
+unless --withdraw-to gives an address for that asset.
 
-It runs until it is interrupted. A node that does not answer is an event, and is
-asked again; so is a borrower who is left alone, with the ledger's code, once
-until the reason changes. --timeout bounds one round. With --json every line of
-standard output is one event: watching, fund, liquidated, filled, skipped, error,
-stopped.`
+Before it liquidates a borrower, the bot fills their offers to repay with collateral if the
+discount is at least --min-discount and the profit is at least --least. Collateral bought this way
+stays in the account, even with --withdraw-to. Use --no-offers to turn this off.
+
+The bot runs until you interrupt it. If the node does not respond, it reports the error and keeps
+trying. It reports a skipped borrower once, and again if the reason changes.
+
+With --json, each line of standard output is one event: watching, fund, liquidated, filled,
+skipped, error or stopped.`
 
 // botEvent is one line of the liquidator. Kind says which of the rest is there.
 type botEvent struct {
@@ -80,13 +81,13 @@ func newLiquidatorCmd() *cobra.Command {
 	var minDiscount string
 	var least string
 	cmd := clientCmd(&cobra.Command{
-		Use: "liquidator", Short: "Watch for unhealthy loans and liquidate them for profit", Long: liquidatorHelp,
+		Use: "liquidator", Short: "Run a bot that liquidates unhealthy loans and fills offers", Long: liquidatorHelp,
 		Example: "  coffer liquidator --fund --file bot.json\n  coffer liquidator --file bot.json --least 5 --json\n  coffer liquidator --file bot.json --withdraw-to btc=bcrt1q… --every 2s",
 		Args:    args(cobra.NoArgs),
 	}, true, func(ctx context.Context, s *session, _ []string) error {
 		b.session = s
 		if b.every < time.Second {
-			return usagef("--every %s: want at least 1s", b.every)
+			return usagef("--every %s: must be at least 1s", b.every)
 		}
 		usd, err := units(least, client.Asset{Symbol: "USD", Decimals: 8})
 		if err != nil {
@@ -95,7 +96,7 @@ func newLiquidatorCmd() *cobra.Command {
 		b.Least, _ = new(big.Int).SetString(usd, 10)
 		for _, x := range b.to {
 			if asset, to, ok := strings.Cut(x, "="); !ok || asset == "" || to == "" {
-				return usagef("--withdraw-to %q: want ASSET=ADDRESS", x)
+				return usagef("--withdraw-to %q: must have the form ASSET=ADDRESS", x)
 			}
 		}
 		if b.Client, b.Signer, b.Account, err = w.signer(ctx, s); err != nil {
@@ -118,13 +119,13 @@ func newLiquidatorCmd() *cobra.Command {
 	f := cmd.Flags()
 	w.flags(cmd)
 	f.DurationVar(&b.every, "every", 3*time.Second, "pause between rounds, at least 1s")
-	f.BoolVar(&b.once, "once", false, "look once and end")
-	f.BoolVar(&fund, "fund", false, "show where to supply what it repays with, and end")
-	f.StringVar(&minDiscount, "min-discount", "0.5%", "smallest discount at which an offer is filled")
-	f.BoolVar(&noOffers, "no-offers", false, "only liquidate, and fill no offers to repay with collateral")
-	f.StringVar(&least, "least", "0.01", "least profit of a liquidation or a fill, in USD")
-	f.StringArrayVar(&b.to, "withdraw-to", nil, "ASSET=ADDRESS where what is gained in an asset leaves to at once; once for each asset")
-	f.Lookup("timeout").Usage = "how long one round may take"
+	f.BoolVar(&b.once, "once", false, "run one round and exit")
+	f.BoolVar(&fund, "fund", false, "show the addresses for funding the bot and exit")
+	f.StringVar(&minDiscount, "min-discount", "0.5%", "minimum discount at which to fill an offer")
+	f.BoolVar(&noOffers, "no-offers", false, "only liquidate, and do not fill offers")
+	f.StringVar(&least, "least", "0.01", "minimum profit of a liquidation or a fill, in USD")
+	f.StringArrayVar(&b.to, "withdraw-to", nil, "withdraw collateral from liquidations immediately, given as ASSET=ADDRESS; repeat for each asset")
+	f.Lookup("timeout").Usage = "maximum duration of one round"
 	return cmd
 }
 
@@ -181,7 +182,7 @@ func (b *bot) round(ctx context.Context) error {
 	if !b.watching {
 		a, err := b.Client.Account(ctx, b.Account)
 		if client.IsCode(err, "UNKNOWN_ACCOUNT") {
-			return fmt.Errorf("%w: coffer account open opens it", err)
+			return fmt.Errorf("%w (run coffer account open)", err)
 		}
 		if err != nil {
 			return err
@@ -226,7 +227,7 @@ func (b *bot) learn(ctx context.Context) error {
 			return usagef("--withdraw-to %s: %w", x, err)
 		}
 		if to[asset.ID] != "" {
-			return usagef("--withdraw-to %s: %s is named twice", x, asset.ID)
+			return usagef("--withdraw-to %s: %s is specified twice", x, asset.ID)
 		}
 		if to[asset.ID], err = payTo("--withdraw-to "+x, addr, asset, ""); err != nil {
 			return err
@@ -273,15 +274,16 @@ func (b *bot) say(e botEvent) {
 // words tell an event to people.
 func (b *bot) words(e botEvent) string {
 	amount := func(pool, n string) string { return human(n, b.assets[pool].Decimals, b.assets[pool].Symbol) }
+	cost := func(pool, n string) string { return humanUp(n, b.assets[pool].Decimals, b.assets[pool].Symbol) }
 	switch e.Event {
 	case "watching":
 		has := make([]string, len(e.Supplied))
 		for i, x := range e.Supplied {
 			has[i] = amount(x.Pool, x.Amount)
 		}
-		return "watching with " + strings.Join(has, ", ") + " of account " + e.Account
+		return "watching with " + strings.Join(has, ", ") + " in account " + e.Account
 	case "fund":
-		s := "supply what is borrowed, for account " + e.Account + ":"
+		s := "to fund account " + e.Account + ", send the borrowed assets to:"
 		for _, x := range e.Addresses {
 			s += "\n  " + x.Asset + "  " + x.Address
 		}
@@ -289,25 +291,28 @@ func (b *bot) words(e botEvent) string {
 	case "liquidated":
 		l := e.Liquidated
 		if l.WrittenOff != "" {
-			return fmt.Sprintf("had bad debt of %s written off: %s", l.Borrower, usd(l.WrittenOff))
+			return fmt.Sprintf("triggered the write-off of bad debt of account %s: %s", l.Borrower, usdUp(l.WrittenOff))
 		}
-		s := fmt.Sprintf("liquidated %s: repaid %s, gained %s, profit %s", l.Borrower, amount(l.Debt, l.Repaid), amount(l.Collateral, l.Gained), usd(l.Profit))
+		s := fmt.Sprintf("liquidated %s: repaid %s, received %s, profit %s", l.Borrower, cost(l.Debt, l.Repaid), amount(l.Collateral, l.Gained), usd(l.Profit))
 		if l.Outflow != 0 {
-			s += fmt.Sprintf("; outflow %d withdraws it, for %s at most", l.Outflow, amount(l.Collateral, l.MaxFee))
+			s += fmt.Sprintf(". Payout %d withdraws the collateral for a fee of at most %s", l.Outflow, cost(l.Collateral, l.MaxFee))
 		}
 		if l.Kept != "" {
-			s += "; it stays supplied: " + l.Kept
+			s += ". The collateral was not withdrawn because " + reason(l.Kept)
 		}
 		return s
 	case "filled":
 		f := e.Filled
-		return fmt.Sprintf("filled offer %d of %s: repaid %s, gained %s, profit %s", f.Offer, f.Borrower, amount(f.Debt, f.Repaid), amount(f.Collateral, f.Gained), usd(f.Profit))
+		return fmt.Sprintf("filled offer %d of %s: repaid %s, received %s, profit %s", f.Offer, f.Borrower, cost(f.Debt, f.Repaid), amount(f.Collateral, f.Gained), usd(f.Profit))
 	case "skipped":
 		what := e.Skipped.Borrower
 		if e.Skipped.Offer != 0 {
 			what = fmt.Sprintf("offer %d of %s", e.Skipped.Offer, what)
 		}
-		return strings.TrimSpace("left alone " + what + ": " + e.Skipped.Code + " " + e.Skipped.Detail)
+		if e.Skipped.Detail != "" {
+			return "skipped " + what + ": " + e.Skipped.Detail + " (" + e.Skipped.Code + ")"
+		}
+		return "skipped " + what + ": " + reason(e.Skipped.Code)
 	case "error":
 		return e.Error
 	}

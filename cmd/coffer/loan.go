@@ -25,18 +25,21 @@ func newOpenLoanCmd() *cobra.Command {
 	var back loanAddresses
 	var yes bool
 	cmd := clientCmd(&cobra.Command{
-		Use: "open-loan AMOUNT ASSET", Short: "Fix a loan in one signed request; afterwards coins only",
-		Long: `Opens a fresh account whose terms are in the request. Send the collateral to the supply
-address it prints within the window (24 hours by default): when it is final, the
-loan is paid to --to, unless the LTV has risen by more than 500 bps since. If the
-collateral is too little or too late, it is refunded. Send what is owed to the
-repay address. The addresses are derived here and compared with the node.
+		Use: "open-loan AMOUNT ASSET", Short: "Open a simple loan, which needs only one signature",
+		Long: `Opens a new account with the loan terms that you sign, and prints its collateral and repayment
+addresses. Both are derived locally and compared with the addresses that the node reports.
 
-With --return-to you sign only once: when the debt is repaid, the collateral goes
-to that address by itself, and an overpayment goes to --overpayment-to. With
---refund-to instead, both stay in the account until you withdraw them.`,
-		Example: "  coffer open-loan 15000 usdt.eth --collateral 0.5 --collateral-asset btc --to 0x71C7656EC7ab88b098defB751B7401B5f6d8976F --return-to bcrt1q…",
-		Args:    args(cobra.ExactArgs(2)),
+Send the collateral before the deadline, which is 24 hours away by default. Once the deposit is
+final, the loan is paid to --to, unless its loan-to-value ratio (LTV) has risen too far since you
+signed (by default, more than 5 percentage points). Collateral that is insufficient or arrives too
+late is refunded. To repay, send the amount that you owe to the repayment address.
+
+With --return-to, the collateral is returned to that address automatically once the debt is repaid,
+and any overpayment goes to --overpayment-to. With --refund-to instead, both stay in the account
+until you withdraw them.`,
+		Example: `  coffer open-loan 15000 usdt.eth --collateral 0.5 --collateral-asset btc \
+    --to 0x71C7656EC7ab88b098defB751B7401B5f6d8976F --return-to bcrt1q…`,
+		Args: args(cobra.ExactArgs(2)),
 	}, true, func(ctx context.Context, s *session, a []string) error {
 		wallet, c, err := s.wallet()
 		if err != nil {
@@ -115,15 +118,15 @@ to that address by itself, and an overpayment goes to --overpayment-to. With
 		return s.showNextStep(ctx, c, acc, true)
 	})
 	f := cmd.Flags()
-	f.StringVar(&with, "with", "btc", "which key signs: btc (P2WPKH), p2tr, eth, eip712 (eth with typed data), sol or icp")
-	f.StringVar(&against, "collateral", "", "least amount of collateral that will be sent")
-	f.StringVar(&collateralAsset, "collateral-asset", "btc", "asset of the collateral")
-	f.StringVar(&to, "to", "", "where the loan is paid")
-	f.StringVar(&back.returnTo, "return-to", "", "where the collateral goes by itself, after repayment or if the loan is not granted")
-	f.StringVar(&back.overpaymentTo, "overpayment-to", "", "with --return-to: where an overpayment goes, or none to keep it in the account (default: --to)")
-	f.StringVar(&back.refundTo, "refund-to", "", "instead of --return-to: where the collateral goes only if the loan is not granted")
-	f.StringVar(&maxFee, "max-fee", "", "most that the payout may cost, in the borrowed asset (default: what the node suggests)")
-	f.BoolVar(&yes, "yes", false, "do not ask before signing")
+	f.StringVar(&with, "with", "btc", withUsage)
+	f.StringVar(&against, "collateral", "", "minimum amount of collateral that you will send")
+	f.StringVar(&collateralAsset, "collateral-asset", "btc", "asset to use as collateral")
+	f.StringVar(&to, "to", "", "address that receives the loan")
+	f.StringVar(&back.returnTo, "return-to", "", "address to which the collateral is returned automatically, after repayment or if the loan is not granted")
+	f.StringVar(&back.overpaymentTo, "overpayment-to", "", "address that receives an overpayment, or none to keep it in the account; requires --return-to (default: the address in --to)")
+	f.StringVar(&back.refundTo, "refund-to", "", "address to which the collateral is refunded only if the loan is not granted; an alternative to --return-to")
+	f.StringVar(&maxFee, "max-fee", "", "maximum payout fee, in the borrowed asset (default: the node's suggestion)")
+	f.BoolVar(&yes, "yes", false, yesUsage)
 	return cmd
 }
 
@@ -135,9 +138,9 @@ type loanAddresses struct{ returnTo, overpaymentTo, refundTo string }
 func (f loanAddresses) read(t *client.LoanTerms, asset, collateral client.Asset) (err error) {
 	switch {
 	case f.returnTo == "" && f.refundTo == "":
-		return usagef("where should the collateral go back to? Say --return-to, and it is returned by itself once you repay. Say --refund-to to withdraw it yourself")
+		return usagef("no return address for the collateral: pass --return-to to have it returned automatically after you repay, or pass --refund-to to withdraw it yourself")
 	case f.returnTo != "" && f.refundTo != "":
-		return usagef("--return-to and --refund-to: give one of them. --return-to also receives the refund if the loan is not granted")
+		return usagef("--return-to and --refund-to cannot be used together. --return-to also receives the refund if the loan is not granted")
 	case f.returnTo == "" && f.overpaymentTo != "":
 		return usagef("--overpayment-to requires --return-to")
 	case f.returnTo == "":
@@ -155,12 +158,12 @@ func (f loanAddresses) read(t *client.LoanTerms, asset, collateral client.Asset)
 // showReturnTerms says before signing what will happen after the repayment.
 func (s *session) showReturnTerms(t client.LoanTerms) {
 	if !t.AutoReturn {
-		s.note("Once repaid  the collateral stays until you withdraw it (see --return-to)")
+		s.previewLine("After repayment", "the collateral stays in the account until you withdraw it (see --return-to)")
 		return
 	}
-	s.note("Once repaid  the collateral goes to %s", bareAddress(t.RefundTo))
+	s.previewLine("After repayment", "the collateral is returned to "+bareAddress(t.RefundTo))
 	if t.OverpaymentTo != "" {
-		s.note("Overpayment  goes to %s (see --overpayment-to)", bareAddress(t.OverpaymentTo))
+		s.previewLine("Overpayment", "is returned to "+bareAddress(t.OverpaymentTo)+" (see --overpayment-to)")
 	}
 }
 
@@ -169,18 +172,18 @@ func loanRows(p *printer, a *client.Account) {
 	if a.Loan == nil {
 		return
 	}
-	p.row("loan", a.Loan.Phase+" ("+a.Loan.Status+")")
-	p.row("collateral until", a.Loan.Until.Format("2006-01-02T15:04:05Z"))
+	p.row("loan", withStatus(loanPhases.of(a.Loan.Phase), a.Loan.Status))
+	p.row("collateral deadline", a.Loan.Until.Format("2006-01-02T15:04:05Z"))
 	for _, x := range a.Health.Positions {
 		switch {
 		case x.Pool != a.Loan.CollateralPool:
 		case a.Loan.Deposit != nil:
-			quoteRows(p, "collateral missing", "to get the loan", a.Loan.Deposit, x.Decimals, x.Symbol)
+			quoteRows(p, "collateral to send", "to get the loan", a.Loan.Deposit, x.Decimals, x.Symbol)
 		case a.Loan.Missing != "": // from a node of an earlier release
-			p.row("collateral missing", human(a.Loan.Missing, x.Decimals, x.Symbol))
+			p.row("collateral to send", exact(a.Loan.Missing, x.Decimals, x.Symbol))
 		}
 	}
 	if a.Loan.Waits != "" {
-		p.row("loan waits for", a.Loan.Waits)
+		p.row("delayed because", reason(a.Loan.Waits))
 	}
 }

@@ -49,11 +49,11 @@ func (s *session) showNextStep(ctx context.Context, c *client.Client, a *client.
 	case l.Phase == "GRANTED":
 		s.note("\n%s", s.stepOfGrantedLoan(a, follow))
 	case l.Phase != "WAITING" || l.Status == "expired":
-		s.note("\nThe loan was not granted in time. Any collateral goes back to %s.", bareAddress(l.RefundTo))
+		s.note("\nThe loan was not granted in time. Any collateral is refunded to %s.", bareAddress(l.RefundTo))
 	case isZero(l.Missing):
-		s.note("\nNext: wait. The loan is paid out once the collateral is final and the terms hold:%s", follow)
+		s.note("\nNext: wait. The loan is paid out once the collateral is final and the terms are met:%s", follow)
 	case l.Deposit != nil && l.Deposit.Blocked != "":
-		s.note("\nNext: wait, and do not send collateral now: it might not count (%s). Ask again with:%s", l.Deposit.Blocked, follow)
+		s.note("\nNext: wait, and do not send collateral yet.\nIt might not be credited, because %s. Check again with:%s", reason(l.Deposit.Blocked), follow)
 	default:
 		asset, err := c.AssetNamed(ctx, l.CollateralPool)
 		if err != nil {
@@ -68,7 +68,7 @@ func (s *session) showNextStep(ctx context.Context, c *client.Client, a *client.
 		}
 		s.note("\nNext: send %s to %s\nIf you have sent it already, do not send it again: it can take a while to show here.\n"+
 			"The loan is paid out if the collateral is final by %s. Follow it with:%s",
-			human(l.Missing, asset.Decimals, asset.Symbol), at.Pay(), l.Until.UTC().Format(time.RFC3339), follow)
+			exact(l.Missing, asset.Decimals, asset.Symbol), at.Pay(), l.Until.UTC().Format(time.RFC3339), follow)
 	}
 	return nil
 }
@@ -79,7 +79,7 @@ func (s *session) stepOfGrantedLoan(a *client.Account, follow string) string {
 		if onItsWayInFull(a.Health.Positions[i].Repayment) {
 			return "Next: wait. Your repayment is on its way:" + follow
 		}
-		return fmt.Sprintf("The loan is granted (payout %d). To be warned before a liquidation, run coffer notify %s\nNext: repay whenever you like. This prints the amount and the address:\n  %s",
+		return fmt.Sprintf("The loan is granted (payout %d).\nTo be warned before a liquidation, run coffer notify %s\nNext: repay whenever you like. This prints the amount and the address:\n  %s",
 			l.Outflow, a.ID, s.loanCommand(a.ID, "repay "+a.Health.Positions[i].Pool))
 	}
 	if l.AutoReturn == nil {
@@ -101,18 +101,18 @@ func (s *session) stepOfReturn(a *client.Account, what string, r client.Return, 
 	case r.State == client.ReturnComplete && r.Outflow != 0:
 		return fmt.Sprintf("The %s was returned to %s (payout %d).", what, to, r.Outflow)
 	case r.State == client.ReturnComplete:
-		return fmt.Sprintf("No %s is left that is worth the fee of a payout.", what)
+		return fmt.Sprintf("Any remaining %s is too small to cover the fee of a payout.", what)
 	case r.State == client.ReturnFailed:
-		return fmt.Sprintf("The %s is not sent automatically, because a payout failed or was cancelled.\nNext: withdraw it, to another address if %s cannot receive it:%s",
+		return fmt.Sprintf("The %s is not sent automatically, because a payout failed or was canceled.\nNext: withdraw it, to another address if %s cannot receive it:%s",
 			what, to, s.takeOut(a, r.Pool, r.To))
 	case r.State == client.ReturnSending:
 		return fmt.Sprintf("The %s is on its way to %s (payout %d):%s", what, to, r.Outflow, follow)
 	case r.State == client.ReturnConfirming:
-		return fmt.Sprintf("The %s goes to %s once your Bitcoin deposit is final:%s", what, to, follow)
+		return fmt.Sprintf("The %s will be sent to %s once your Bitcoin deposit is final:%s", what, to, follow)
 	case r.Waits == "DESTINATION_NOT_LISTED":
-		return fmt.Sprintf("The %s waits until %s is on the account's payout list:\n  %s", what, to, s.loanCommand(a.ID, "payout-list add "+to))
+		return fmt.Sprintf("The %s cannot be sent until %s is on the account's payout list:\n  %s", what, to, s.loanCommand(a.ID, "payout-list add "+to))
 	case r.Waits != "":
-		return fmt.Sprintf("The %s cannot be sent yet (%s). Coffer keeps trying:%s", what, r.Waits, follow)
+		return fmt.Sprintf("The %s cannot be sent yet, because %s. Coffer keeps trying:%s", what, reason(r.Waits), follow)
 	}
 	return fmt.Sprintf("The %s will be sent to %s shortly:%s", what, to, follow)
 }
@@ -136,15 +136,15 @@ func (s *session) showAfterRepayment(a *client.Account, q *client.DepositQuote) 
 	if a.Loan == nil {
 		return
 	}
-	then := "this prints how to withdraw your collateral"
+	then := "this command shows how to withdraw your collateral"
 	if r := a.Loan.AutoReturn; r != nil && r.Collateral.State != client.ReturnFailed {
-		then = "your collateral is sent to " + bareAddress(r.Collateral.To) + " without another signature. Follow it with"
+		then = "your collateral is sent to " + bareAddress(r.Collateral.To) + " without another signature.\nFollow it with"
 	}
 	next := "send the repayment"
 	if onItsWayInFull(q) {
 		next = "wait for the repayment that you sent"
 	}
-	s.note("\nNext: %s. Once the whole debt is repaid, %s:\n  %s", next, then, s.loanCommand(a.ID, "position"))
+	s.note("\nNext: %s. Once the whole debt is repaid,\n%s:\n  %s", next, then, s.loanCommand(a.ID, "position"))
 }
 
 // onItsWayInFull reports whether a quote asks for nothing more. Nodes of earlier releases give no quote.
@@ -153,7 +153,7 @@ func onItsWayInFull(q *client.DepositQuote) bool { return q != nil && isZero(q.A
 // showPenalty prints what a liquidation would cost, if the node has said so.
 func (s *session) showPenalty(p *client.Preview) {
 	if p.LiquidationPenalty != nil {
-		s.note("Penalty      a liquidation takes collateral worth the debt it repays plus %s", bps(*p.LiquidationPenalty))
+		s.previewLine("Liquidation penalty", bps(*p.LiquidationPenalty)+" of the debt that a liquidator repays, taken from your collateral")
 	}
 }
 

@@ -59,9 +59,9 @@ func commandFirst(a []string) []string {
 }
 
 // plain says what ended a command in words for its user.
-var plain = strings.NewReplacer("context canceled", "interrupted", "context deadline exceeded", "not done in time: --timeout gives it more",
-	"connect: connection refused", "connect: connection refused: nothing listens there. Does the node run, and is --api or $COFFER_API right?",
-	"http: server gave HTTP response to HTTPS client", "it speaks plain HTTP: write http://")
+var plain = strings.NewReplacer("context canceled", "interrupted", "context deadline exceeded", "timed out (use --timeout to wait longer)",
+	"connect: connection refused", "connect: connection refused. Check that the node is running and that --api or $COFFER_API is correct",
+	"http: server gave HTTP response to HTTPS client", "the server uses plain HTTP, so its URL must start with http://")
 
 // exitError is an error that chooses its exit code.
 type exitError struct {
@@ -106,15 +106,23 @@ func printJSONError(cmd *cobra.Command, err error) {
 func newRootCmd() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "coffer",
-		Short: "Lend and borrow across native chains, without one keyholder",
-		Long: `Coffer lends across native chains. A committee of nodes holds key shares; m of n
-of them must each decide, from their own copy of the ledger, that a payment is
-owed before a signature for it can exist.
+		Short: "Lend and borrow native coins across chains",
+		Long: `Coffer is a lending protocol for native coins on several chains. A committee of nodes holds the
+coins with threshold keys. A payout is signed only if enough members have each verified it against
+their own copy of the ledger.
 
-Exit codes: 0 done; 1 refused or failed; 2 used wrongly; 4 posted, outcome not
-known yet (send it again: a request counts once); 130 interrupted.
+Exit codes:
+  0    Success.
+  1    The request was rejected, or the command failed.
+  2    The command was used incorrectly.
+  3    The passphrase of the node's keystore is wrong.
+  4    The outcome is not known yet. If a request was submitted but not confirmed, run the same
+       command again: it resends that request, which is executed at most once.
+  130  The command was interrupted.
 
-Environment: COFFER_API is the default of --api, COFFER_WALLET of --file.`,
+Environment:
+  COFFER_API     The default for --api.
+  COFFER_WALLET  The default for --file.`,
 		Example: `  coffer testnet --demo
   coffer wallet new --api http://127.0.0.1:7001
   coffer account open
@@ -130,9 +138,9 @@ Environment: COFFER_API is the default of --api, COFFER_WALLET of --file.`,
 	root.SetVersionTemplate("coffer {{.Version}}\n")
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		if _, flag, ok := strings.Cut(err.Error(), " in -"); ok && strings.Trim(flag[:1], "0123456789.,") == "" {
-			return usagef("-%s: an amount has no minus", flag)
+			return usagef("-%s: an amount cannot be negative", flag)
 		} else if ok && cmd.Flags().Lookup(flag) != nil {
-			return usagef("-%s: write --%s", flag, flag)
+			return usagef("-%s: this flag needs two dashes: --%s", flag, flag)
 		}
 		return &exitError{exitUsage, err}
 	})
@@ -145,14 +153,14 @@ Environment: COFFER_API is the default of --api, COFFER_WALLET of --file.`,
 		}
 		root.AddCommand(cmds...)
 	}
-	group("Lend and borrow", newWalletCmd(), newAccountCmd(), newDepositAddressCmd(),
+	group("Lending and borrowing", newWalletCmd(), newAccountCmd(), newDepositAddressCmd(),
 		newBorrowCmd(), newWithdrawCmd(), newClaimCmd(), newRepayCmd(), newRepayFromSupplyCmd(), newRepayWithCollateralCmd(), newCancelOfferCmd(), newOpenLoanCmd(), newCancelCmd(), newPayoutListCmd(), newObjectCmd())
-	group("Liquidate", newLiquidateCmd(), newLiquidatorCmd(), newCoverDeficitCmd())
-	group("Look", newPositionCmd(), newMarketsCmd(), newOutflowCmd(), newInflowCmd(), newRequestCmd(), newExplainCmd(), newStatusCmd(),
+	group("Liquidation", newLiquidateCmd(), newLiquidatorCmd(), newCoverDeficitCmd())
+	group("Queries and monitoring", newPositionCmd(), newMarketsCmd(), newOutflowCmd(), newInflowCmd(), newRequestCmd(), newExplainCmd(), newStatusCmd(),
 		newActivitiesCmd(), newHistoryCmd(), newWatchCmd(), newShowCmd(), newProofCmd(), newVerifyProofCmd(), newWebCmd(), newHookCmd(), newNotifyCmd())
-	group("Operate a node", newNodeCmd(), newVotesCmd(), newVoteCmd(), newPauseCmd(), newResumeCmd(), newWeighCmd(), newDrilledCmd(), newKeyCmd(), newBondCmd())
-	group("Insure against theft", newGuardianCmd(), newEvidenceCmd(), newRedeemCmd())
-	group("Try and measure", newTestnetCmd(), newBenchCmd(), newChaosCmd())
+	group("Node operation", newNodeCmd(), newVotesCmd(), newVoteCmd(), newPauseCmd(), newResumeCmd(), newWeighCmd(), newDrilledCmd(), newKeyCmd(), newBondCmd())
+	group("Theft insurance", newGuardianCmd(), newEvidenceCmd(), newRedeemCmd())
+	group("Testing and benchmarks", newTestnetCmd(), newBenchCmd(), newChaosCmd())
 	root.AddCommand(newVersionCmd())
 	secondsToo(root)
 	addPayeeFlags(root, root)
@@ -186,16 +194,16 @@ func args(check cobra.PositionalArgs) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, a []string) error {
 		for _, text := range append([]string{strings.Join(a, " ")}, a...) {
 			if what := typed.Secret(text); what != "" {
-				return usagef("this is %s, and no command takes one; nothing was sent. Your shell may keep it in its history: move the coins to a new wallet", what)
+				return usagef("an argument looks like %s, which no command accepts. Nothing was sent, but your shell may have saved it in its history, so move your coins to a new wallet", what)
 			}
 		}
 		if err := check(cmd, a); err != nil {
 			if !cmd.HasSubCommands() {
-				return usagef("%w\nWrite: %s", err, strings.TrimSuffix(cmd.UseLine(), " [flags]"))
+				return usagef("%w\nUsage: %s", err, strings.TrimSuffix(cmd.UseLine(), " [flags]"))
 			}
 			cmd.SuggestionsMinimumDistance = 2 // letters
 			for i, name := range cmd.SuggestionsFor(strings.ToLower(a[0])) {
-				err = fmt.Errorf("%w%s%s %s", err, map[bool]string{true: ": do you mean ", false: " or "}[i == 0], cmd.CommandPath(), name)
+				err = fmt.Errorf("%w%s%s %s", err, map[bool]string{true: ": did you mean ", false: " or "}[i == 0], cmd.CommandPath(), name)
 			}
 			return &exitError{exitUsage, err}
 		}

@@ -19,7 +19,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-const simpleLoansNote = "A simple loan has its own account, which is watched only if you name its id"
+const simpleLoansNote = "A simple loan has its own account, which is watched only if you specify its ID"
 
 func newNotifyCmd() *cobra.Command {
 	config := notify.Config{Levels: client.DefaultLevels()}
@@ -29,16 +29,16 @@ func newNotifyCmd() *cobra.Command {
 	var test bool
 	cmd := &cobra.Command{
 		Use: "notify [ACCOUNT…]", Short: "Send warnings about your loans by ntfy, Telegram or email",
-		Long: `Watches accounts until it is stopped, and sends a message when a health factor falls
-or recovers, a loan is liquidated, coins are set aside, or the nodes stop providing
-current data. An ACCOUNT is an account id or a wallet address. Without any, the
-accounts of the wallet file are watched.
+		Long: `Watches accounts until you stop it. It sends a message when a health factor falls or recovers, a
+loan is liquidated, a deposit is suspended, or the nodes stop providing current data.
+
+ACCOUNT is an account ID or a wallet address. The default is all accounts of your wallet file.
 ` + simpleLoansNote + `.
 
-Name several nodes: all are followed at once, and a warning from any of them is sent.
+Pass --api for several nodes. The command follows them all and sends a warning from any of them.
 
-Destinations contain secrets, so they are read from --secret-file or $COFFER_NOTIFY,
-one URL per line:
+Destinations contain secrets, so they are read from --secret-file or $COFFER_NOTIFY. Write one
+URL per line:
 
   ` + notify.NtfyForm + `
   ` + notify.TelegramForm + `
@@ -46,8 +46,9 @@ one URL per line:
 
 Anybody who knows an ntfy topic can read it, so choose a long random one.`,
 		Example: `  coffer notify --test --secret-file ./notify.secret
-  coffer notify --file alice.json --secret-file ./notify.secret --api http://127.0.0.1:7001 --api http://127.0.0.1:7002
-  coffer notify 5f0c9a1e7b3d2c445f0c9a1e7b3d2c44 --levels 1.3,1.1 --secret-file ./notify.secret --json`,
+  coffer notify --file alice.json --secret-file ./notify.secret \
+    --api http://127.0.0.1:7001 --api http://127.0.0.1:7002
+  coffer notify 5f0c9a1e7b3d2c445f0c9a1e7b3d2c44 --levels 1.3,1.1 --secret-file ./notify.secret`,
 		Args: args(noDestinations),
 		RunE: func(cmd *cobra.Command, a []string) (err error) {
 			s.cmd = cmd
@@ -68,14 +69,14 @@ Anybody who knows an ntfy topic can read it, so choose a long random one.`,
 		},
 	}
 	f := cmd.Flags()
-	f.StringSliceVar(&apis, "api", nil, "a node to follow, once for each (default: all nodes of --dir, else $COFFER_API)")
-	f.StringVar(&s.dir, "dir", "", "folder of a running testnet")
-	f.StringVar(&s.file, "file", "", "wallet file whose accounts to watch (default $COFFER_WALLET if no account is named)")
-	f.StringSliceVar(&named, "account", nil, "an account id or wallet address to watch, like ACCOUNT")
+	f.StringSliceVar(&apis, "api", nil, "URL of a node to follow; repeat for several nodes (default: all nodes of the testnet in --dir, or else $COFFER_API)")
+	f.StringVar(&s.dir, "dir", "", "directory of a running testnet")
+	f.StringVar(&s.file, "file", "", "wallet file whose accounts to watch (default: your usual wallet file, if no account is specified)")
+	f.StringSliceVar(&named, "account", nil, "account ID or wallet address to watch, the same as ACCOUNT")
 	f.StringVar(&secretFile, "secret-file", "", "file with the destinations' URLs (default: the URLs in $COFFER_NOTIFY)")
-	f.StringVar(&config.StateFile, "state", "", "file that remembers what was sent (default: one in the user's configuration folder)")
+	f.StringVar(&config.StateFile, "state", "", "file that records which messages were sent (default: a file in your configuration directory)")
 	f.BoolVar(&test, "test", false, "send a test message to every destination and exit")
-	f.BoolVar(&s.json, "json", false, "print each message as one JSON document")
+	f.BoolVar(&s.json, "json", false, "print each message as a line of JSON")
 	levelsFlag(cmd, &config.Levels)
 	return cmd
 }
@@ -84,7 +85,7 @@ Anybody who knows an ntfy topic can read it, so choose a long random one.`,
 // to a node as a search or repeated in an error.
 func noDestinations(_ *cobra.Command, a []string) error {
 	if slices.ContainsFunc(a, looksLikeURL) {
-		return errors.New("a URL is not an account; name nodes with --api, and put destinations into --secret-file or $COFFER_NOTIFY")
+		return errors.New("a URL is not an account: pass nodes with --api, and put destinations in --secret-file or $COFFER_NOTIFY")
 	}
 	return nil
 }
@@ -106,7 +107,7 @@ func readDestinations(file string) ([]notify.Destination, error) {
 		}
 		text = string(b)
 	case text == "":
-		return nil, usagef("where should messages go? Put a URL such as %s into --secret-file or $COFFER_NOTIFY", notify.NtfyForm)
+		return nil, usagef("no destination specified: put a URL such as %s in --secret-file or $COFFER_NOTIFY", notify.NtfyForm)
 	}
 	destinations, err := notify.ParseDestinations(text)
 	if err != nil {
@@ -132,14 +133,14 @@ func (s *session) notifyNodes(apis []string) ([]*client.Client, error) {
 		var network testnetFile
 		b, err := os.ReadFile(filepath.Join(s.dir, "network.json"))
 		if err != nil || json.Unmarshal(b, &network) != nil || len(network.API) == 0 {
-			return nil, fmt.Errorf("no testnet runs in %s: start one with coffer testnet --dir %s", s.dir, s.dir)
+			return nil, fmt.Errorf("no testnet is running in %s: start one with coffer testnet --dir %s", s.dir, s.dir)
 		}
 		apis = network.API
 	}
 	if slices.ContainsFunc(apis, func(u string) bool {
 		return looksLikeURL(u) && !strings.HasPrefix(strings.ToLower(typed.Clean(u)), "http")
 	}) {
-		return nil, usagef("--api takes a node's http or https address; put destinations into --secret-file or $COFFER_NOTIFY")
+		return nil, usagef("--api takes a node's http or https URL: put destinations in --secret-file or $COFFER_NOTIFY")
 	}
 	urls, err := nodesNamed(apis)
 	if err != nil {
@@ -175,7 +176,7 @@ func (s *session) notifyAccounts(ctx context.Context, config notify.Config, name
 		case err != nil:
 			return nil, err
 		case len(found) == 0:
-			return nil, usagef("%s is neither an account id nor the address of a wallet that has an account. %s", typed.Shown(text), simpleLoansNote)
+			return nil, usagef("%s is neither an account ID nor the address of a wallet that has an account. %s", typed.Shown(text), simpleLoansNote)
 		}
 		ids, byWallet = append(ids, found...), true
 	}
@@ -191,7 +192,7 @@ func (s *session) notifyAccounts(ctx context.Context, config notify.Config, name
 	}
 	slices.Sort(ids)
 	if ids = slices.Compact(ids); len(ids) > notify.MaxAccounts {
-		return nil, usagef("%d accounts were named, and at most %d can be watched", len(ids), notify.MaxAccounts)
+		return nil, usagef("%d accounts were specified, but at most %d can be watched", len(ids), notify.MaxAccounts)
 	}
 	return ids, nil
 }
@@ -223,7 +224,7 @@ func (s *session) runNotifier(ctx context.Context, config notify.Config) error {
 	if config.StateFile == "" {
 		dir, err := os.UserConfigDir()
 		if err != nil {
-			return usagef("where should the state be kept? Say --state FILE (%w)", err)
+			return usagef("cannot determine the default state file: pass --state FILE (%w)", err)
 		}
 		sum := sha256.Sum256([]byte(strings.Join(config.Accounts, ",")))
 		config.StateFile = filepath.Join(dir, "coffer", fmt.Sprintf("notify-%x.json", sum[:6]))
@@ -236,9 +237,9 @@ func (s *session) runNotifier(ctx context.Context, config notify.Config) error {
 		}
 		fmt.Fprintf(out, "%s  %s\n%s\n\n", time.Now().UTC().Format(time.RFC3339), m.Title, m.Text)
 	}
-	fmt.Fprintf(log, "coffer: watching %s at the levels %s; the state is in %s\n", strings.Join(config.Accounts, ", "), config.Levels, config.StateFile)
+	fmt.Fprintf(log, "coffer: watching %s, with warnings below the health factors %s. The state file is %s\n", strings.Join(config.Accounts, ", "), config.Levels, config.StateFile)
 	if len(config.Nodes) == 1 {
-		fmt.Fprintln(log, "coffer: warnings depend on a single node; name more with --api")
+		fmt.Fprintln(log, "coffer: warnings depend on a single node. Add more nodes with --api")
 	}
 	return notify.Run(ctx, config)
 }

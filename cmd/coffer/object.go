@@ -17,9 +17,14 @@ func newObjectCmd() *cobra.Command {
 	cmd := clientCmd(&cobra.Command{
 		Use: "veto HASH", Short: "Vote as a depositor to veto a proposal that has passed",
 		Aliases: []string{"object"},
-		Long: `Depositors with more than half of all that is lent, less what they owe, stop it. You may in
-the first half of the delay, about guardians always, about the rest where the cluster has
-depositor_veto. coffer votes shows what waits; the first digits of HASH are enough.`,
+		Long: `Casts your account's vote against a proposal that the members have passed and that is waiting for
+its delay to end. Your vote is weighted by the value of your supply minus your debt. The proposal
+is vetoed if the votes against it exceed half of that value across all depositors.
+
+You can vote during the first half of the delay. Proposals that change the guardians can always be
+vetoed. Other proposals can be vetoed only if the cluster has enabled depositor_veto.
+
+Run coffer votes to list the proposals. The first few digits of HASH are enough.`,
 		Example: "  coffer veto 3b1f0c52",
 		Args:    args(cobra.ExactArgs(1)),
 	}, true, func(ctx context.Context, s *session, a []string) error {
@@ -39,7 +44,7 @@ depositor_veto. coffer votes shows what waits; the first digits of HASH are enou
 			}
 		}
 		if len(found) != 1 {
-			return usagef("%q: %d open proposals begin so: see coffer votes", a[0], len(found))
+			return usagef("%q matches %d open proposals, but must match exactly one: run coffer votes to list them", a[0], len(found))
 		}
 		ask := address.Command{Action: address.ActionObject}
 		if err := (*ledger.Hash)(&ask.Proposal).UnmarshalText([]byte(found[0].Hash)); err != nil {

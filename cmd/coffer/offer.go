@@ -22,10 +22,10 @@ fill it by repaying your debt, so you need no coins of your own. Nothing moves o
 a chain. Nobody is obliged to fill an offer; a larger discount attracts more buyers.
 
 With --below and --restore, the offer is standing: whenever your health factor is
-below the first, it sells enough to restore the second. This costs less than a
-liquidation. AMOUNT then limits what all sales together repay, and max is no limit.
+below --below, it sells enough to raise it to --restore. This costs less than a
+liquidation. AMOUNT then limits the total of all repayments, and max means no limit.
 
-An offer ends when it is filled, expires or is cancelled, or when the debt is repaid.
+An offer ends when it is filled, expires or is canceled, or when the debt is repaid.
 coffer position shows your open offers, and coffer cancel-offer cancels one.`
 
 // oneTimePriceBps is the default minimum price of a one-time offer, as a part of its sale
@@ -49,12 +49,12 @@ func newRepayWithCollateralCmd() *cobra.Command {
 	}, true, o.place)
 	o.flags(cmd)
 	f := cmd.Flags()
-	f.StringVar(&o.sell, "sell", "", "the collateral to sell (default: your only one)")
-	f.StringVar(&o.discount, "discount", "1%", "off the oracle price, at most the collateral's liquidation bonus")
-	f.StringVar(&o.minPrice, "min-price", "", "least ASSET that one coin of the collateral must repay; 0 is no limit (default: 2% below the sale price now, and no limit for a standing offer)")
+	f.StringVar(&o.sell, "sell", "", "collateral asset to sell (default: your only collateral asset)")
+	f.StringVar(&o.discount, "discount", "1%", "discount on the oracle price, at most the collateral's liquidation bonus")
+	f.StringVar(&o.minPrice, "min-price", "", "minimum price of one coin of collateral, in ASSET, or 0 for no limit (default: 2% below the current sale price, or no limit for a standing offer)")
 	f.StringVar(&o.below, "below", "", "make the offer standing: sell when the health factor is below this, such as 1.15")
-	f.StringVar(&o.restore, "restore", "", "the health factor that a standing offer restores, such as 1.4")
-	f.StringVar(&o.lifetime, "for", "", "how long the offer stays open, such as 12h or 30d (default: 1d, and 365d for a standing offer)")
+	f.StringVar(&o.restore, "restore", "", "health factor that a standing offer restores, such as 1.4")
+	f.StringVar(&o.lifetime, "for", "", "how long the offer stays open, such as 12h or 30d (default: 1d, or 365d for a standing offer)")
 	return cmd
 }
 
@@ -104,7 +104,7 @@ func (o *offerFlags) place(ctx context.Context, s *session, a []string) error {
 	if err != nil {
 		return later(err)
 	}
-	s.note("Offer %d is open. coffer position shows it, and this command ends it:\n  %s", r.LogIndex, s.loanCommand(account, fmt.Sprint("cancel-offer ", r.LogIndex)))
+	s.note("Offer %d is open. You can see it with coffer position, and cancel it with:\n  %s", r.LogIndex, s.loanCommand(account, fmt.Sprint("cancel-offer ", r.LogIndex)))
 	return s.showRequest(r)
 }
 
@@ -131,7 +131,7 @@ func (o *offerFlags) ratios() (t client.OfferTerms, lifetime time.Duration, err 
 		lifetime = d
 	}
 	if lifetime <= 0 {
-		return t, 0, usagef("--for %s: want a duration such as 30m, 12h or 30d", typed.Shown(o.lifetime))
+		return t, 0, usagef("--for %s: must be a duration such as 30m, 12h or 30d", typed.Shown(o.lifetime))
 	}
 	return t, lifetime, nil
 }
@@ -157,7 +157,7 @@ func (o *offerFlags) collateral(ctx context.Context, c *client.Client, account s
 	case 1:
 		return c.AssetNamed(ctx, supplied[0])
 	}
-	return client.Asset{}, usagef("say which collateral to sell: --sell %s", strings.Join(supplied, " or --sell "))
+	return client.Asset{}, usagef("the account has several collateral assets: pass --sell %s", strings.Join(supplied, " or --sell "))
 }
 
 // defaultMinPrice previews an offer without a price limit, and derives one from its sale price.
@@ -175,7 +175,7 @@ func defaultMinPrice(ctx context.Context, c *client.Client, prepare func() (clie
 	}
 	price, ok := new(big.Int).SetString(p.Offer.SalePrice, 10)
 	if !ok {
-		return "", fmt.Errorf("there is no sale price now (%s): try again, or give --min-price in %s", p.Offer.Detail, debt.Symbol)
+		return "", fmt.Errorf("there is no sale price now (%s): try again, or pass --min-price in %s", p.Offer.Detail, debt.Symbol)
 	}
 	return price.Quo(price.Mul(price, big.NewInt(oneTimePriceBps)), big.NewInt(10_000)).String(), nil
 }
@@ -198,7 +198,7 @@ func (s *session) quoteOffer(ctx context.Context, c *client.Client, a client.Act
 
 // describeOffer states an offer's terms and what it would do now, one sentence to a line.
 func describeOffer(o client.Offer, debt, coll client.Asset) []string {
-	owed := func(units string) string { return human(units, debt.Decimals, debt.Symbol) }
+	owed := func(units string) string { return unrounded(units, debt.Decimals, debt.Symbol) }
 	what := "all " + debt.Symbol + " debt"
 	switch {
 	case o.Amount != "":
@@ -216,11 +216,11 @@ func describeOffer(o client.Offer, debt, coll client.Asset) []string {
 	lines = append(lines, "Expires at "+o.Expires.UTC().Format(time.RFC3339)+".")
 	switch {
 	case o.Code == "OK":
-		lines = append(lines, fmt.Sprintf("Can be filled now: %s for %s.", human(o.Sold, coll.Decimals, coll.Symbol), owed(o.Repaid)))
+		lines = append(lines, fmt.Sprintf("Can be filled now: %s for %s.", humanUp(o.Sold, coll.Decimals, coll.Symbol), owed(o.Repaid)))
 	case o.Opens != nil:
 		lines = append(lines, "Your payout list delays the offer until "+o.Opens.UTC().Format(time.RFC3339)+".")
 	case o.Code != "NOT_TRIGGERED":
-		lines = append(lines, "Cannot be filled now: "+cmp.Or(o.Detail, o.Code)+".")
+		lines = append(lines, "Cannot be filled now: "+cmp.Or(o.Detail, reason(o.Code))+".")
 	}
 	return lines
 }
@@ -264,7 +264,7 @@ func (o *control) offerNamed(ctx context.Context, s *session, a []string) (uint6
 	if len(a) == 1 {
 		id, err := typed.Number(a[0], "offer")
 		if err != nil {
-			return 0, usagef("offer %s: want its number, as coffer position shows it", typed.Shown(a[0]))
+			return 0, usagef("%s is not an offer number: run coffer position to list your offers", typed.Shown(a[0]))
 		}
 		return id, nil
 	}
@@ -282,5 +282,5 @@ func (o *control) offerNamed(ctx context.Context, s *session, a []string) (uint6
 	case 1:
 		return account.Offers[0].ID, nil
 	}
-	return 0, usagef("the account has %d open offers: name one by the number that coffer position shows", len(account.Offers))
+	return 0, usagef("the account has %d open offers: specify one by the number that coffer position shows", len(account.Offers))
 }

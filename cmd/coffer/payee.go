@@ -25,7 +25,7 @@ func addPayeeFlags(root, cmd *cobra.Command) {
 		return
 	}
 	f := cmd.Flags()
-	f.Bool(consentFlag, false, "pay an address that only a program can control, such as a Solana multisig vault or a canister; --yes does not imply this")
+	f.Bool(consentFlag, false, "allow a payout to an address that only a program can control, such as a Solana multisig vault or a canister (not implied by --yes)")
 	for _, name := range []string{"memo", "destination-tag"} {
 		f.Func(name, "not supported", func(string) error { return fmt.Errorf("not supported. %s", typed.NoMemo) })
 		f.Lookup(name).Hidden = true

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
@@ -29,21 +30,24 @@ type payout struct {
 func (o *payout) flags(cmd *cobra.Command) {
 	o.who.flags(cmd)
 	f := cmd.Flags()
-	f.StringVar(&o.to, "to", "", "address on the asset's own chain")
-	f.StringVar(&o.maxFee, "max-fee", "", "most that the payout may cost, in the asset (default: what the node suggests)")
-	f.BoolVar(&o.yes, "yes", false, "do not ask before signing")
+	f.StringVar(&o.to, "to", "", "destination address on the asset's chain")
+	f.StringVar(&o.maxFee, "max-fee", "", "maximum payout fee, in the asset that is paid out (default: the node's suggestion)")
+	f.BoolVar(&o.yes, "yes", false, yesUsage)
 	f.BoolVar(&o.paid, "until-paid", false, "wait until the payout is final on its chain (see --timeout)")
 }
 
-const payoutHelp = `Renders the request here, shows it with the fee quote, signs it with the wallet
-(BIP-322, or EIP-191 with --with eth), posts it and waits until it is applied. On
-a terminal it asks first, unless --yes. The fee is taken from the amount.
-The amount max means the most that is possible now.`
+// payoutHelp ends the help of borrow, withdraw and claim.
+const payoutHelp = ` The payout fee is deducted from the amount.
+
+The command builds the request locally, shows it with a fee quote, signs it with your wallet, and
+waits for the result. On a terminal, it asks for confirmation unless you pass --yes or --json.`
 
 func newBorrowCmd() *cobra.Command {
 	o := &payout{action: address.ActionBorrow}
 	cmd := clientCmd(&cobra.Command{
-		Use: "borrow AMOUNT|max ASSET", Short: "Borrow against what the account supplies", Long: payoutHelp,
+		Use: "borrow AMOUNT|max ASSET", Short: "Borrow an asset against your collateral",
+		Long: "Borrows ASSET against the assets that your account has supplied, and pays it to the address in --to.\n" +
+			"The amount max borrows as much as is possible now." + payoutHelp,
 		Example: "  coffer borrow 15000 usdt.eth --to 0x71C7656EC7ab88b098defB751B7401B5f6d8976F\n  coffer borrow 0.1 btc --to bcrt1q… --with eth --yes --json",
 		Args:    args(cobra.ExactArgs(2)),
 	}, true, func(ctx context.Context, s *session, a []string) error { return o.run(ctx, s, a[0], a[1]) })
@@ -55,7 +59,9 @@ func newWithdrawCmd() *cobra.Command {
 	o := &payout{action: address.ActionWithdraw}
 	cmd := clientCmd(&cobra.Command{
 		SuggestFor: []string{"send", "pay", "transfer"},
-		Use:        "withdraw AMOUNT|max ASSET", Short: "Withdraw what the account supplies", Long: payoutHelp,
+		Use:        "withdraw AMOUNT|max ASSET", Short: "Withdraw an asset that you have supplied",
+		Long: "Withdraws ASSET from your account's supply and pays it to the address in --to. The amount max\n" +
+			"withdraws as much as is possible now." + payoutHelp,
 		Example: "  coffer withdraw max btc --to bcrt1q…\n  coffer withdraw 250.50 usdt.eth --to 0x71C7656EC7ab88b098defB751B7401B5f6d8976F --max-fee 3",
 		Args:    args(cobra.ExactArgs(2)),
 	}, true, func(ctx context.Context, s *session, a []string) error { return o.run(ctx, s, a[0], a[1]) })
@@ -66,7 +72,9 @@ func newWithdrawCmd() *cobra.Command {
 func newClaimCmd() *cobra.Command {
 	o := &payout{action: address.ActionClaim}
 	cmd := clientCmd(&cobra.Command{
-		Use: "claim ASSET", Short: "Send back coins that could not be credited", Long: payoutHelp,
+		Use: "claim ASSET", Short: "Claim back suspended deposits, which could not be credited",
+		Long: "Pays your suspended deposits of ASSET to the address in --to. A deposit is suspended if it cannot be\n" +
+			"credited, for example because it is below the minimum." + payoutHelp,
 		Example: "  coffer claim usdt.eth --to 0x71C7656EC7ab88b098defB751B7401B5f6d8976F",
 		Args:    args(cobra.ExactArgs(1)),
 	}, true, func(ctx context.Context, s *session, a []string) error { return o.run(ctx, s, "", a[0]) })
@@ -85,7 +93,7 @@ func (o *payout) run(ctx context.Context, s *session, amount, assetName string) 
 	}
 	p := client.Payout{Pool: asset.ID}
 	if o.to == "" {
-		return usagef("pay to which address? Say --to")
+		return usagef("no destination address specified: pass --to")
 	}
 	if o.action != address.ActionClaim {
 		if p.Amount, err = unitsOrMax(amount, asset); err != nil {
@@ -148,7 +156,7 @@ func (o *payout) result(ctx context.Context, s *session, c *client.Client, r *cl
 	d, err := c.WaitOutflow(ctx, r.Outflow, time.Second, func(o *client.OutflowDetail) bool {
 		if o.State != last {
 			last = o.State
-			s.note("payout %d  %s", o.ID, o.State)
+			s.note("Payout %d: %s", o.ID, payoutStates.of(o.State))
 		}
 		return client.Settled(o)
 	})
@@ -159,7 +167,7 @@ func (o *payout) result(ctx context.Context, s *session, c *client.Client, r *cl
 		return err
 	}
 	if !d.Paid && d.State != "PAID" { // of 0.1.0, which has no paid
-		return fmt.Errorf("outflow %d is %s", d.ID, d.State)
+		return fmt.Errorf("payout %d was not paid: its state is %q", d.ID, payoutStates.of(d.State))
 	}
 	return nil
 }
@@ -175,22 +183,27 @@ func (s *session) quote(ctx context.Context, c *client.Client, a client.Action, 
 	}
 }
 
+// previewLine prints one labeled line of the preview that precedes signing.
+func (s *session) previewLine(label, text string) { s.note("%-19s  %s", label, text) }
+
 // showPreview shows one.
 func (s *session) showPreview(p *client.Preview, a client.Asset) {
 	if p.Code != "OK" {
-		s.note("As things stand this will be refused: %s", explain(&client.Problem{Code: p.Code, Limit: p.Limit, Found: p.Found, Accepted: p.Accepted}, a))
+		problem := &client.Problem{Code: p.Code, Detail: cmp.Or(p.Detail, codeTexts[ledger.Code(p.Code)]), Limit: p.Limit, Found: p.Found, Accepted: p.Accepted}
+		s.note("This request would be rejected now: %s", explain(problem, a))
 		return
 	}
 	if p.Fee != "" {
-		s.note("Fee now      %s\nYou receive  %s", human(p.Fee, a.Decimals, a.Symbol), human(p.Net, a.Decimals, a.Symbol))
+		s.previewLine("Current fee", humanUp(p.Fee, a.Decimals, a.Symbol))
+		s.previewLine("You receive", human(p.Net, a.Decimals, a.Symbol))
 	}
 	switch {
 	case p.After == nil:
 		return
 	case p.Before == nil: // an account that a loan opens
-		s.note("Health       %s", shownHealth(p.After))
+		s.previewLine("Health factor", shownHealth(p.After))
 	default:
-		s.note("Health       %s → %s", shownHealth(p.Before), shownHealth(p.After))
+		s.previewLine("Health factor", shownHealth(p.Before)+" → "+shownHealth(p.After))
 	}
 	s.showTerms(p)
 	s.showPenalty(p)
@@ -203,15 +216,16 @@ func (s *session) showTerms(p *client.Preview) {
 	if h.LTV == nil || h.Debt == "0" {
 		return
 	}
-	s.note("LTV          %s of at most %s, liquidated from %s", bps(*h.LTV), bps(h.MaxLTV), bps(h.LiquidationLTV))
+	s.previewLine("LTV", fmt.Sprintf("%s (limit %s, liquidation threshold %s)", bps(*h.LTV), bps(h.MaxLTV), bps(h.LiquidationLTV)))
 	for _, x := range h.Positions {
 		if x.Pool == p.Pool && x.FullRepay != "" && p.PoolAfter != nil {
-			s.note("To repay     %s within the hour, then %s a year more", human(x.FullRepay, x.Decimals, x.Symbol), percent(p.PoolAfter.BorrowAPY))
+			s.previewLine("Borrow APY", percent(p.PoolAfter.BorrowAPY))
+			s.previewLine("Full repayment", humanUp(x.FullRepay, x.Decimals, x.Symbol)+" if you repay within an hour")
 		}
 	}
 	var sold []string
 	for _, x := range h.Positions {
-		moves := "is at"
+		moves := "reaches"
 		switch {
 		case x.LiquidationPrice == "":
 			continue
@@ -223,7 +237,7 @@ func (s *session) showTerms(p *client.Preview) {
 		sold = append(sold, x.Symbol+" "+moves+" "+usd(x.LiquidationPrice))
 	}
 	if len(sold) > 0 {
-		s.note("Sold when    %s", strings.Join(sold, ", or "))
+		s.previewLine("Liquidation price", strings.Join(sold, ", or "))
 	}
 }
 
@@ -244,7 +258,7 @@ func explain(err error, a client.Asset) error {
 	case "HEALTH_FACTOR":
 		return fmt.Errorf("%w: the health factor would be %s", err, scaled(p.Found, 18, 2))
 	case "FEE_TOO_HIGH", "NO_LIQUIDITY", "BELOW_MIN", "INSUFFICIENT_BALANCE", "BORROW_CAP":
-		return fmt.Errorf("%w: limit %s, found %s", err, human(p.Limit, a.Decimals, a.Symbol), human(p.Found, a.Decimals, a.Symbol))
+		return fmt.Errorf("%w: the limit is %s and the actual amount is %s", err, unrounded(p.Limit, a.Decimals, a.Symbol), unrounded(p.Found, a.Decimals, a.Symbol))
 	}
 	return err
 }
@@ -261,7 +275,7 @@ func (s *session) confirm(yes bool) error {
 		return err
 	}
 	if answer := strings.ToLower(strings.TrimSpace(line)); err != nil || answer != "y" && answer != "yes" {
-		return errors.New("not signed")
+		return errors.New("canceled: nothing was signed")
 	}
 	return nil
 }

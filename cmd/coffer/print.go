@@ -8,7 +8,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/display"
 )
 
 // terminalWidth is that of a terminal that nobody made wider.
@@ -90,38 +90,60 @@ func align(out *strings.Builder, lines []printed) {
 	}
 }
 
-// human writes base units for people.
+// human formats a balance or a limit for reading: with thousands separators, and rounded down.
 func human(units string, decimals uint8, symbol string) string {
-	switch {
-	case units == "":
-		return "–"
-	case strings.Trim(units, "0123456789") != "": // "max"
-		return strings.TrimSpace(units + " " + symbol)
-	case decimals == 0:
-		return strings.TrimSpace(units + " " + symbol)
-	}
-	a := address.Amount{Units: units, Decimals: decimals, Symbol: symbol}.String()
-	if extra := int(decimals) - shownDecimals; extra > 0 { // of ether, whose last ten are seldom used
-		number, _, _ := strings.Cut(a, " ")
-		for ; extra > 0 && strings.HasSuffix(number, "0"); extra-- {
-			number = number[:len(number)-1]
-		}
-		a = strings.TrimSpace(number + " " + symbol)
-	}
-	return a
+	return readable(units, decimals, symbol, display.Down)
 }
 
-// shownDecimals are shown of every amount that has them; those behind them where they say
-// something.
-const shownDecimals = 8
+// humanUp is human for a debt or a fee, which is rounded up.
+func humanUp(units string, decimals uint8, symbol string) string {
+	return readable(units, decimals, symbol, display.Up)
+}
+
+// unrounded is human for a figure that the reader adds up or compares with another record.
+func unrounded(units string, decimals uint8, symbol string) string {
+	return readable(units, decimals, symbol, display.Unrounded)
+}
+
+// exact formats an amount that the reader must send, copy or type: unrounded, and without
+// separators, which a wallet might read as a decimal comma.
+func exact(units string, decimals uint8, symbol string) string {
+	return strings.ReplaceAll(unrounded(units, decimals, symbol), ",", "")
+}
+
+func readable(units string, decimals uint8, symbol string, r display.Rounding) string {
+	if units == "" {
+		return "–"
+	}
+	if text, ok := display.Amount(units, decimals, symbol, r); ok {
+		return text
+	}
+	return strings.TrimSpace(units + " " + symbol) // "max"
+}
 
 // usd writes USD · 10⁸ with cents, rounded down.
 func usd(value string) string {
-	return "$" + scaled(value, 8, 2)
+	text, _ := display.USD(value, display.Down)
+	return orDash(text)
+}
+
+// usdUp is usd for a debt, which is rounded up.
+func usdUp(value string) string {
+	text, _ := display.USD(value, display.Up)
+	return orDash(text)
 }
 
 // percent writes a RAY ratio with two decimals, rounded down.
-func percent(ray string) string { return scaled(ray, 25, 2) + " %" }
+func percent(ray string) string {
+	switch text := scaled(ray, 25, 2); {
+	case text == "–":
+		return text
+	case text == "0.00" && !isZero(ray):
+		return "<0.01%"
+	default:
+		return text + "%"
+	}
+}
 
 // scaled writes n/10^digits with so many decimals, rounded down.
 func scaled(n string, digits, decimals int) string {
@@ -138,7 +160,17 @@ func scaled(n string, digits, decimals int) string {
 }
 
 // bps writes a ratio in bps as a percentage.
-func bps(n uint64) string { return fmt.Sprintf("%d.%02d %%", n/100, n%100) }
+func bps(n uint64) string {
+	return strings.TrimSuffix(strings.TrimRight(fmt.Sprintf("%d.%02d", n/100, n%100), "0"), ".") + "%"
+}
+
+// counting writes a number with its noun, which takes an s in the plural.
+func counting[N int | uint64](n N, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return fmt.Sprint(n, " ", noun)
+}
 
 // ago is how long before now something was. Two clocks may differ, and nothing is seen
 // before it happened.

@@ -19,10 +19,11 @@ const maxProof = 64 << 20
 func newProofCmd() *cobra.Command {
 	var w who
 	cmd := clientCmd(&cobra.Command{
-		Use: "proof", Short: "Prove that the account is among what the cluster owes",
-		Long: `Prints, as JSON, the account's leaf and path in the Merkle-sum tree of all accounts,
-with the certificate over its root and the members since the genesis. Keep the
-file: coffer verify-proof checks it without any node.`,
+		Use: "proof", Short: "Export a proof that the cluster's liabilities include your balance",
+		Long: `Prints a proof of liabilities as JSON. It contains your account's leaf and path in the Merkle sum
+tree of all accounts, the certificate for the tree's root, and every committee since the genesis.
+
+Save the output in a file. You can check it offline with coffer verify-proof.`,
 		Example: "  coffer proof > proof.json\n  coffer proof --account 5f0c9a1e7b3d2c445f0c9a1e7b3d2c44 > proof.json",
 		Args:    args(cobra.NoArgs),
 	}, true, func(ctx context.Context, s *session, _ []string) error {
@@ -44,13 +45,17 @@ func newVerifyProofCmd() *cobra.Command {
 	var genesis, wallet, account string
 	var asJSON bool
 	cmd := &cobra.Command{
-		Use: "verify-proof FILE", Short: "Check a proof of coffer proof without any node",
-		Long: `Checks everything in the file down from the genesis hash: the members of each epoch,
-the signatures of the certificate, every hash and sum from the account to the
-root, and that the sums are what the ledger says it owes; with --file, that the
-account is one that a key of that wallet opens, or the one that --account names
-where a key was linked to it. It shows that the account is counted, not that no
-other is hidden, nor what lies on a chain.`,
+		Use: "verify-proof FILE", Short: "Verify a file from coffer proof, without contacting a node",
+		Long: `Verifies a proof of liabilities, starting from a genesis hash that you trust. It checks the members
+of each epoch, the certificate's signatures, every hash and sum from the account to the root, and
+that the totals equal the liabilities in the ledger.
+
+Pass the genesis hash with --genesis, or use --file to take it from a wallet. With --file, the
+account must also be one that a key of that wallet opened. If your key was linked to the account
+instead, specify the account with --account.
+
+A valid proof shows that your account is included in the liabilities. It does not show that all
+other accounts are included, or that the cluster holds the coins.`,
 		Example: "  coffer verify-proof proof.json --file wallet.json\n  coffer verify-proof proof.json --genesis HASH",
 		Args:    args(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, a []string) error {
@@ -64,10 +69,10 @@ other is hidden, nor what lies on a chain.`,
 			}
 			got, err := p.Verify(pinned)
 			if err != nil {
-				return fmt.Errorf("%s proves nothing: %w", a[0], err)
+				return fmt.Errorf("%s is not a valid proof: %w", a[0], err)
 			}
 			if err := whose(got.Account); err != nil {
-				return fmt.Errorf("%s is of account %s, %w", a[0], got.Account, err)
+				return fmt.Errorf("%s is a proof for account %s, %w", a[0], got.Account, err)
 			}
 			if asJSON {
 				return json.NewEncoder(cmd.OutOrStdout()).Encode(map[string]any{"ok": true, "proven": got})
@@ -76,9 +81,9 @@ other is hidden, nor what lies on a chain.`,
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&genesis, "genesis", "", "the cluster's genesis hash, 64 hex digits")
-	cmd.Flags().StringVar(&wallet, "file", "", "a wallet file whose pinned genesis counts, and whose account it has to be")
-	cmd.Flags().StringVar(&account, "account", "", "the account it has to be of")
+	cmd.Flags().StringVar(&genesis, "genesis", "", "genesis hash of the cluster, 64 hex digits")
+	cmd.Flags().StringVar(&wallet, "file", "", "wallet file that provides the trusted genesis hash and the expected account")
+	cmd.Flags().StringVar(&account, "account", "", "account ID that the proof must be for")
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print one JSON document")
 	return cmd
 }
@@ -87,7 +92,7 @@ other is hidden, nor what lies on a chain.`,
 // never from the proof.
 func pinned(text, wallet, account string) (h ledger.Hash, whose func(ledger.AccountID) error, err error) {
 	if (text == "") == (wallet == "") {
-		return h, nil, usagef("whose genesis counts? Say --genesis or --file, one of them")
+		return h, nil, usagef("a trusted genesis hash is required: pass either --genesis or --file")
 	}
 	whose = func(ledger.AccountID) error { return nil }
 	if wallet != "" {
@@ -102,7 +107,7 @@ func pinned(text, wallet, account string) (h ledger.Hash, whose func(ledger.Acco
 					return nil
 				}
 			}
-			return fmt.Errorf("which no key of %s opens: name it with --account if one was linked to it", wallet)
+			return fmt.Errorf("which was not opened by a key in %s. If one of those keys is linked to it, pass --account", wallet)
 		}
 	}
 	if account != "" {
@@ -111,14 +116,14 @@ func pinned(text, wallet, account string) (h ledger.Hash, whose func(ledger.Acco
 		}
 		whose = func(got ledger.AccountID) error {
 			if got != account {
-				return fmt.Errorf("not of %s", account)
+				return fmt.Errorf("not for %s", account)
 			}
 			return nil
 		}
 	}
 	b, err := typed.Hex(text, len(h))
 	if err != nil {
-		return h, nil, usagef("genesis %q: want 64 hex digits", text)
+		return h, nil, usagef("genesis hash %q: must be 64 hex digits", text)
 	}
 	return ledger.Hash(b), whose, nil
 }
@@ -132,7 +137,7 @@ func readProof(name string) (p ledger.AccountProof, err error) {
 		return p, fmt.Errorf("read proof: %w", err)
 	}
 	if info.Size() > maxProof {
-		return p, fmt.Errorf("read proof: %s has %d bytes, at most %d", name, info.Size(), maxProof)
+		return p, fmt.Errorf("read proof: %s has %d bytes, but the limit is %d", name, info.Size(), maxProof)
 	}
 	b, err := os.ReadFile(name)
 	if err == nil {
@@ -143,28 +148,28 @@ func readProof(name string) (p ledger.AccountProof, err error) {
 	}
 	var file client.Proof
 	if err := json.Unmarshal(b, &file); err != nil {
-		return p, fmt.Errorf("read proof %s: it is not as coffer proof printed it: print it again (%w)", name, err)
+		return p, fmt.Errorf("read proof %s: the file is damaged or is not a proof, so export it again with coffer proof (%w)", name, err)
 	}
 	raw, err := hex.DecodeString(file.Proof)
 	if err != nil {
-		return p, fmt.Errorf("read proof %s: it is not as coffer proof printed it: print it again (%w)", name, err)
+		return p, fmt.Errorf("read proof %s: the file is damaged or is not a proof, so export it again with coffer proof (%w)", name, err)
 	}
 	if err := ledger.Unmarshal(raw, &p); err != nil {
-		return p, fmt.Errorf("read proof %s: it is not as coffer proof printed it: print it again (%w)", name, err)
+		return p, fmt.Errorf("read proof %s: the file is damaged or is not a proof, so export it again with coffer proof (%w)", name, err)
 	}
 	return p, nil
 }
 
 func showProven(cmd *cobra.Command, got ledger.Proven, g ledger.Genesis) {
 	out := cmd.OutOrStdout()
-	fmt.Fprintf(out, "Account %s is one of %d that cluster %s counts at LogIndex %d.\n", got.Account, got.Accounts, g.ClusterName(), got.RootHeight)
+	fmt.Fprintf(out, "The proof for account %s is valid.\nIt is one of %d accounts in cluster %s at log entry %d.\n", got.Account, got.Accounts, g.ClusterName(), got.RootHeight)
 	for _, x := range got.Pools {
-		units := func(v string) string { return human(v, x.Decimals, x.Pool) }
-		fmt.Fprintf(out, "%s: it is owed %s", x.Pool, units(x.Supplied.String()))
+		units := func(v string) string { return unrounded(v, x.Decimals, x.Pool) }
+		fmt.Fprintf(out, "%s: the account is owed %s", x.Pool, units(x.Supplied.String()))
 		if !x.Suspended.IsZero() {
-			fmt.Fprintf(out, " and %s to be claimed", units(x.Suspended.String()))
+			fmt.Fprintf(out, " plus %s in suspended deposits", units(x.Suspended.String()))
 		}
-		fmt.Fprintf(out, ", included in liabilities of %s\n", units(x.Total.String()))
+		fmt.Fprintf(out, ", out of total liabilities of %s\n", units(x.Total.String()))
 	}
-	fmt.Fprintf(out, "Certified at LogIndex %d, head %s, by %d members of epoch %d.\n", got.Height, got.Head, got.Signers, got.Epoch)
+	fmt.Fprintf(out, "Certified by %d members of epoch %d at log entry %d.\nHead: %s\n", got.Signers, got.Epoch, got.Height, got.Head)
 }

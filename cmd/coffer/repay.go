@@ -23,11 +23,12 @@ type repayment struct {
 func newRepayCmd() *cobra.Command {
 	var w who
 	cmd := clientCmd(&cobra.Command{
-		Use: "repay [AMOUNT] ASSET", Short: "Where to send coins that repay a debt, and how much ends it",
-		Long: `A debt is repaid by sending coins to the account's repay address; nothing is signed.
-The amount shown includes interest and network fees, and leaves out what is on its
-way already. What is sent beyond the debt is supplied. To repay with what the
-account supplies itself: coffer repay-from-supply.`,
+		Use: "repay [AMOUNT] ASSET", Short: "Show how much to send, and where, to repay a debt",
+		Long: `You repay a debt by sending coins to the account's repay address, so this command signs nothing.
+Without AMOUNT, it shows the amount that clears the debt. That amount includes interest and network
+fees, and takes into account repayments that are already on their way. Any surplus is supplied.
+
+To repay from the account's own supply, use coffer repay-from-supply.`,
 		Example: "  coffer repay usdt.eth\n  coffer repay 100 usdt.eth\n  coffer repay btc --with eth --json",
 		Args:    args(cobra.RangeArgs(1, 2)),
 	}, true, func(ctx context.Context, s *session, a []string) error {
@@ -67,14 +68,14 @@ account supplies itself: coffer repay-from-supply.`,
 		defer s.showAfterRepayment(acc, out.Quote)
 		s.warnDeposit(asset, client.Repay)
 		return s.show(out, func(p *printer) {
-			p.row("owed now", human(out.Owed, asset.Decimals, asset.Symbol))
-			switch send := human(out.Send, asset.Decimals, asset.Symbol); {
+			p.row("current debt", humanUp(out.Owed, asset.Decimals, asset.Symbol))
+			switch send := exact(out.Send, asset.Decimals, asset.Symbol); {
 			case part != typed.Max:
 				p.row("send", send)
 			case out.Quote == nil:
-				p.row("send", send+" to end it within the hour")
+				p.row("send", send+" within an hour to clear the debt")
 			default:
-				quoteRows(p, "send", "to end it", out.Quote, asset.Decimals, asset.Symbol)
+				quoteRows(p, "send", "to clear the debt", out.Quote, asset.Decimals, asset.Symbol)
 			}
 			p.row("to", out.Address.Pay())
 		})
@@ -91,11 +92,11 @@ func (s *session) partialRepayment(units string, q *client.DepositQuote, asset c
 	}
 	wanted, _ := fixed.Parse(units)
 	if least, err := fixed.Parse(q.Minimum); err == nil && wanted.Less(least) {
-		s.note("%s is too little to be credited, so the amount shown is the minimum.", human(units, asset.Decimals, asset.Symbol))
+		s.note("%s is too small to be credited, so the minimum is shown instead.", exact(units, asset.Decimals, asset.Symbol))
 		units = q.Minimum
 	}
 	if q.Fee != "0" {
-		s.note("A network fee of about %s is deducted, and the rest lowers the debt.", human(q.Fee, asset.Decimals, asset.Symbol))
+		s.note("A network fee of about %s is deducted, and the rest reduces the debt.", humanUp(q.Fee, asset.Decimals, asset.Symbol))
 	}
 	return units
 }

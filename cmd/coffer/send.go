@@ -52,23 +52,23 @@ func (s *session) send(ctx context.Context, c *client.Client, signer, co client.
 	}
 	defer done()
 	if list, err := sent.read(); err != nil || len(list) > others { // by another command, while this one asked
-		return nil, errors.Join(err, errors.New("nothing was signed: what another command with this wallet sent meanwhile is not settled. Type this one again"))
+		return nil, errors.Join(err, errors.New("nothing was signed, because another command has just used this wallet for a request whose outcome is not known yet. Run this command again"))
 	}
 	x, err := c.Sign(signer, co, a)
 	if err != nil {
 		return nil, err
 	}
 	if err := sent.keep(sentRequest{x, s.typedMax}); err != nil {
-		return nil, fmt.Errorf("nothing was sent: what is signed has to be kept beside the wallet until its result is known: %w", err)
+		return nil, fmt.Errorf("nothing was sent, because the signed request could not be saved next to the wallet file: %w", err)
 	}
 	r, err = c.SubmitText(ctx, x, hex.EncodeToString(a.Command.Account[:]))
 	if err != nil && !decided(err) {
-		return nil, fmt.Errorf("%w\nWhether it counted is not known. Type the same command again: it sends what you have signed, which counts once", err)
+		return nil, fmt.Errorf("%w\nThe outcome is not known. Run the same command again: it resends the request that you signed, which is executed at most once", err)
 	}
 	if client.IsCode(err, "BAD_NONCE") {
-		err = fmt.Errorf("%w\nAnother request of this account came first, and this one did nothing: type it again", err)
+		err = fmt.Errorf("%w\nAnother request for this account was executed first, so this one had no effect. Run the command again", err)
 	} else if err != nil {
-		err = fmt.Errorf("%w\nThe numbers: coffer explain %s", err, client.TextID(x.Text))
+		err = fmt.Errorf("%w\nFor details, run coffer explain %s", err, client.TextID(x.Text))
 	}
 	return r, errors.Join(err, sent.forget(x.Text))
 }
@@ -102,13 +102,13 @@ func (s *session) alone(ctx context.Context, wallet string) (done func(), err er
 			return func() { f.Close() }, nil // some shares have no locks
 		}
 		if !told {
-			s.note("Another command sends with this wallet: waiting for it.")
+			s.note("Waiting for another command that is using this wallet.")
 		}
 		select {
 		case <-time.After(100 * time.Millisecond):
 		case <-ctx.Done():
 			f.Close()
-			return nil, fmt.Errorf("another command sends with wallet %s: %w", wallet, ctx.Err())
+			return nil, fmt.Errorf("another command is using the wallet %s: %w", wallet, ctx.Err())
 		}
 	}
 }
@@ -202,10 +202,10 @@ func (f sentFile) settle(ctx context.Context, s *session, c *client.Client, next
 		if err != nil || old.Cluster != next.Cluster || old.Signer != next.Signer && old.Account != next.Account {
 			continue // of another cluster or account: it is in nobody's way
 		}
-		s.note("Sending again what you signed before, whose result was not known:\n\n%s\n", x.Text)
+		s.note("Resending an earlier request whose outcome was not known:\n\n%s\n", x.Text)
 		r, err := counted(ctx, c, x.Submission, hex.EncodeToString(old.Account[:]), time.Unix(old.Expires, 0))
 		if err != nil && !decided(err) {
-			return nil, fmt.Errorf("the request that you signed before is not settled, and nothing new is signed until it is: %w", err)
+			return nil, fmt.Errorf("no new request can be signed until the outcome of your earlier request is known: %w", err)
 		}
 		if err := f.forget(x.Text); err != nil {
 			return nil, err
@@ -215,12 +215,12 @@ func (f sentFile) settle(ctx context.Context, s *session, c *client.Client, next
 		}
 		switch {
 		case err != nil:
-			s.note("It did not count: %v\n", err)
+			s.note("The earlier request was rejected: %v\n", err)
 		case asksSame(*old, next):
-			s.note("It counted once, and nothing new was signed. Type the command again if you want it a second time.\n")
+			s.note("The earlier request was executed once, and nothing new was signed.\nRun the command again only if you want to make a second request.\n")
 			return r, nil
 		default:
-			return nil, fmt.Errorf("the %s that you signed before has counted only now (request %s): type this command again", old.Action, r.ID)
+			return nil, fmt.Errorf("your earlier %s request (%s) was executed, so nothing new was signed. Run this command again if you still want it", old.Action, r.ID)
 		}
 	}
 	return nil, nil
@@ -234,7 +234,7 @@ func counted(ctx context.Context, c *client.Client, x client.Submission, account
 		return r, err
 	}
 	if client.IsCode(err, "EXPIRED") && time.Now().Before(until) {
-		return nil, fmt.Errorf("the node calls it expired, and it holds until %s: ask another node", until.Format(time.TimeOnly))
+		return nil, fmt.Errorf("the node reports that the request has expired, but it is valid until %s: try another node", until.Format(time.TimeOnly))
 	}
 	if old, e := c.Request(ctx, client.TextID(x.Text), account, 0); e == nil && old.Phase == "applied" && old.Code == "OK" {
 		return old, nil

@@ -31,16 +31,16 @@ type session struct {
 func clientCmd(cmd *cobra.Command, wallet bool, do func(ctx context.Context, s *session, args []string) error) *cobra.Command {
 	s := &session{cmd: cmd}
 	f := cmd.Flags()
-	f.StringVar(&s.api, "api", "", "node to ask (default $COFFER_API, else the first node of --dir's network.json)")
-	f.StringVar(&s.dir, "dir", "", "folder of a running testnet")
+	f.StringVar(&s.api, "api", "", "URL of the node's API (default: the first node of the testnet in --dir, or else $COFFER_API)")
+	f.StringVar(&s.dir, "dir", "", "directory of a running testnet")
 	f.BoolVar(&s.json, "json", false, "print one JSON document")
-	f.DurationVar(&s.timeout, "timeout", time.Minute, "how long to wait in all")
+	f.DurationVar(&s.timeout, "timeout", time.Minute, "maximum time to wait for the command to finish")
 	if wallet {
-		f.StringVar(&s.file, "file", "", "wallet file (default $COFFER_WALLET, else wallet.json in --dir or in the user's configuration)")
+		f.StringVar(&s.file, "file", "", "wallet file (default: $COFFER_WALLET, or else wallet.json in --dir, or else coffer/wallet.json in your configuration directory)")
 	}
 	cmd.RunE = func(cmd *cobra.Command, a []string) error {
 		if s.timeout <= 0 {
-			return usagef("--timeout %s: want more than 0", s.timeout)
+			return usagef("--timeout %s: must be greater than 0", s.timeout)
 		}
 		ctx, cancel := context.WithTimeout(cmd.Context(), s.timeout)
 		defer cancel()
@@ -74,19 +74,19 @@ func (s *session) url() (string, error) {
 		if env := os.Getenv("COFFER_API"); env != "" {
 			return env, nil
 		}
-		return "", usagef("which node? Say --api http://host:port, set COFFER_API, or give a testnet's --dir")
+		return "", usagef("no node specified: pass --api http://host:port, set COFFER_API, or pass a testnet's --dir")
 	}
 	name := filepath.Join(s.dir, "network.json")
 	b, err := os.ReadFile(name)
 	if errors.Is(err, fs.ErrNotExist) {
-		return "", fmt.Errorf("no testnet runs in %s: start one with coffer testnet --dir %s", s.dir, s.dir)
+		return "", fmt.Errorf("no testnet is running in %s: start one with coffer testnet --dir %s", s.dir, s.dir)
 	}
 	if err != nil {
 		return "", fmt.Errorf("find the testnet's nodes: %w", err)
 	}
 	var t testnetFile
 	if err := json.Unmarshal(b, &t); err != nil || len(t.API) == 0 {
-		return "", fmt.Errorf("%s names no node", name)
+		return "", fmt.Errorf("%s does not list any nodes", name)
 	}
 	return t.API[0], nil
 }
@@ -116,7 +116,7 @@ func (s *session) walletFile() (string, error) {
 	}
 	home, err := os.UserConfigDir()
 	if err != nil {
-		return "", usagef("where is the wallet? Say --file (%w)", err)
+		return "", usagef("cannot determine the default wallet file: pass --file (%w)", err)
 	}
 	return filepath.Join(home, "coffer", "wallet.json"), nil
 }

@@ -23,8 +23,8 @@ func TestLastDrill(t *testing.T) {
 	now := time.Date(2026, 6, 1, 0, 0, 0, 0, time.UTC)
 	day := func(d int) *time.Time { x := now.AddDate(0, 0, d); return &x }
 	for want, st := range map[string]*client.Status{
-		"none of the key shares in force":                           {DrillDue: day(1)},
-		"none of the key shares in force, OVERDUE since 2026-05-31": {DrillDue: day(-1)},
+		"none with the current key shares":                           {DrillDue: day(1)},
+		"none with the current key shares, OVERDUE since 2026-05-31": {DrillDue: day(-1)},
 		ago(day(-2), now): {Drilled: day(-2), DrillDue: day(28)},
 		ago(day(-31), now) + ", OVERDUE since 2026-05-31": {Drilled: day(-31), DrillDue: day(-1)},
 	} {

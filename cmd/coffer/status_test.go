@@ -30,9 +30,9 @@ func TestStatusAges(t *testing.T) {
 	}
 	text := strings.Join(strings.Fields(out.String()), " ")
 	for _, want := range []string{
-		"member node-1 active, heard 0s ago", "member node-2 MISSING, heard 1m30s ago", "member node-3 MISSING, heard never",
-		"chain btc height 0, reached 1m30s ago; not read by this node", "this node read 7 1s ago", "1m30s behind this node's clock",
-		"1 members too few are heard from",
+		"member node-1 active, last seen 0s ago", "member node-2 OFFLINE, last seen 1m30s ago", "member node-3 OFFLINE, last seen never",
+		"chain btc height 0, reached 1m30s ago; not read by this node", "this node read block 7 1s ago", "1m30s behind this node's clock",
+		"signing needs 1 more online member",
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("want %q in\n%s", want, out.String())

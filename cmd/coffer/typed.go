@@ -36,7 +36,7 @@ func units(text string, a client.Asset) (string, error) {
 // unitsOf is units for a flag, which the refusal names.
 func unitsOf(flag, text string, a client.Asset) (string, error) {
 	if text == "" {
-		return "", usagef("%s: amount \"\": want digits: how much %s is it?", flag, a.Symbol)
+		return "", usagef("%s is required: specify an amount of %s", flag, a.Symbol)
 	}
 	n, err := units(text, a)
 	if err != nil {
@@ -52,9 +52,28 @@ func unitsOrMax(text string, a client.Asset) (string, error) {
 	}
 	n, err := units(text, a)
 	if err != nil {
-		return "", usagef("%w; max is all there is", err)
+		return "", usagef("%w (or use max for the largest possible amount)", err)
 	}
 	return n, nil
+}
+
+// payoutNumber reads the number of a payout, which may follow the word payout or outflow.
+func payoutNumber(text string) (uint64, error) {
+	if n, err := typed.Number(text, "payout"); err == nil {
+		return n, nil
+	}
+	return typed.Number(text, "outflow")
+}
+
+// payoutAsOutflow joins the two arguments "payout 17", as lists print them, into the API's name
+// for that payout. It leaves other arguments as they are.
+func payoutAsOutflow(a []string) []string {
+	if len(a) > 0 && len(a) <= 2 && strings.HasPrefix(strings.ToLower(a[0]), "payout") {
+		if n, err := payoutNumber(strings.Join(a, " ")); err == nil {
+			return []string{fmt.Sprint("outflow:", n)}
+		}
+	}
+	return a
 }
 
 // payTo reads an address that an asset is paid to, of the flag that was typed. amount
@@ -62,7 +81,7 @@ func unitsOrMax(text string, a client.Asset) (string, error) {
 // for another.
 func payTo(flag, to string, a client.Asset, amount string) (string, error) {
 	if to == "" {
-		return "", usagef("pay to which address? Say %s", flag)
+		return "", usagef("no destination address specified: pass %s", flag)
 	}
 	p, err := typed.ReadPayee(to, a.CAIP2)
 	if err == nil {
@@ -111,7 +130,7 @@ func (s *session) theirs(ctx context.Context, c *client.Client, wallet *client.W
 	}
 	if len(ids) > 1 {
 		others := slices.DeleteFunc(slices.Clone(ids), func(x string) bool { return x == id })
-		fmt.Fprintf(s.cmd.ErrOrStderr(), "coffer: this wallet controls several accounts; this is %s, and --account %s is another\n", id, strings.Join(others, ", --account "))
+		fmt.Fprintf(s.cmd.ErrOrStderr(), "coffer: this wallet controls several accounts. Using %s. To select another, pass --account %s\n", id, strings.Join(others, " or --account "))
 	}
 	return id, nil
 }
@@ -137,7 +156,7 @@ func (s *session) hintOthers(ctx context.Context, c *client.Client, wallet *clie
 			continue
 		}
 		if ids, err := c.AccountsOf(ctx, other.ID()); err == nil && len(ids) > 0 {
-			fmt.Fprintf(s.cmd.ErrOrStderr(), "coffer: the %s key of this wallet has account %s, and this key has no part in it: --with %s uses it, coffer account link lets both\n", with, ids[0], with)
+			fmt.Fprintf(s.cmd.ErrOrStderr(), "coffer: the selected key has no account, but this wallet's %s key controls account %s. Pass --with %s to use that account, or run coffer account link to let both keys control it\n", with, ids[0], with)
 			return
 		}
 	}

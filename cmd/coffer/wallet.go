@@ -10,23 +10,25 @@ import (
 
 func newWalletCmd() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "wallet", Short: "A test network wallet: its keys in a file",
+		Use: "wallet", Short: "Create or show a wallet file for test networks",
 		Example: "  coffer wallet new --api http://127.0.0.1:7001\n  coffer wallet show",
 		Args:    args(cobra.NoArgs),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(
 		clientCmd(&cobra.Command{
-			Use: "new", Short: "Make keys, and pin the cluster they are for",
-			Long: `Makes keys for a test network and pins the cluster of the node asked: its name,
-genesis hash and master public keys. A node that later names others is refused.
-Compare what is printed with what the cluster's operators publish. The file is
-never overwritten, and its keys are not encrypted: no coins of value.`,
+			Use: "new", Short: "Create a wallet and pin it to a cluster",
+			Long: `Generates keys for a test network and saves them in a wallet file. An existing file is never
+overwritten. The keys are not encrypted, so do not use them for coins of real value.
+
+The wallet pins the identity of the node's cluster: its name, genesis hash and master public keys.
+Compare the printed values with those that the cluster's operators publish. Later commands reject
+any node that reports different ones.`,
 			Example: "  coffer wallet new --api http://127.0.0.1:7001\n  coffer wallet new --dir /tmp/coffer --file ./wallet.json --json",
 			Args:    args(cobra.NoArgs),
 		}, true, walletNew),
 		clientCmd(&cobra.Command{
-			Use: "show", Short: "Print the wallet's addresses and its pin, never its keys",
+			Use: "show", Short: "Show the wallet's addresses and pinned cluster, but no private keys",
 			Example: "  coffer wallet show\n  coffer wallet show --file ./wallet.json --json",
 			Args:    args(cobra.NoArgs),
 		}, true, walletShow),

@@ -22,17 +22,21 @@ func newWatchCmd() *cobra.Command {
 	var nodes []string
 	var levels client.Levels
 	cmd := &cobra.Command{
-		Use: "watch [TOPIC…]", Short: "Events as they happen, going on at another node when one is gone",
-		Long: `Topics are account:ID, request:ID, outflow:N, markets, cluster and sessions; without
-any, markets and cluster. --other may be given several times: the stream goes on at
-the next node by LogIndex, without a gap and without doubles. Ctrl-C ends it, and
-so does the end of a --timeout that was asked for: exit code 0, unless no node
-answered until then.
+		Use: "watch [TOPIC…]", Short: "Stream events live, with failover to other nodes",
+		Long: `Prints events as they happen. The topics are account:ID, request:ID, outflow:N (a payout), markets,
+cluster and sessions. The default is markets and cluster.
 
-For an account, a health line appears when its health factor falls below one of the
---levels, when it recovers, and at the start if it is already below one.`,
-		Example: "  coffer watch markets cluster\n  coffer watch outflow:17 --after 4711 --json\n  coffer watch account:5f0c9a1e7b3d2c445f0c9a1e7b3d2c44 --other http://127.0.0.1:7002 --other http://127.0.0.1:7003",
-		Args:    args(cobra.MaximumNArgs(64)),
+If the node fails, the stream continues from the same log entry at the next node in --other, without
+gaps or duplicates. It runs until you press Ctrl-C or the timeout ends. If you set --timeout
+yourself, reaching it exits with code 0, unless no node has responded.
+
+For an account, a line appears when its health factor falls below one of the --levels, when it
+recovers, and at the start if it is already below a level.`,
+		Example: `  coffer watch markets cluster
+  coffer watch outflow:17 --after 4711 --json
+  coffer watch account:5f0c9a1e7b3d2c445f0c9a1e7b3d2c44 \
+    --other http://127.0.0.1:7002 --other http://127.0.0.1:7003`,
+		Args: args(cobra.MaximumNArgs(64)),
 	}
 	cmd = askCmd(cmd, func(ctx context.Context, s *session, c *client.Client, topics []string) error {
 		all := []*client.Client{c}
@@ -48,6 +52,9 @@ For an account, a health line appears when its health factor falls below one of 
 			topics = []string{"markets", "cluster"}
 		}
 		for i, kind := range topics[:len(topics)-1] { // outflow 17, as lists print it
+			if kind == "payout" {
+				kind, topics[i] = "outflow", "outflow"
+			}
 			if kind == "outflow" || kind == "account" || kind == "request" {
 				topics[i] += ":" + topics[i+1]
 				topics[i+1] = ""
@@ -60,8 +67,8 @@ For an account, a health line appears when its health factor falls below one of 
 		}
 		return err
 	})
-	cmd.Flags().Uint64Var(&after, "after", 0, "LogIndex to begin after (default: now)")
-	cmd.Flags().StringSliceVar(&nodes, "other", nil, "another node to go on at")
+	cmd.Flags().Uint64Var(&after, "after", 0, "start after this log entry (default: the latest entry)")
+	cmd.Flags().StringSliceVar(&nodes, "other", nil, "URL of a node to fail over to; repeat for several nodes")
 	levelsFlag(cmd, &levels)
 	f := cmd.Flags().Lookup("timeout")
 	f.DefValue = watchFor.String()
@@ -81,7 +88,7 @@ func (s *session) frames(ctx context.Context, nodes []*client.Client) func(clien
 			cancel()
 		}
 		if a, ok := assets[asset]; ok {
-			return human(units, a.Decimals, a.Symbol)
+			return unrounded(units, a.Decimals, a.Symbol)
 		}
 		return strings.TrimSpace(units + " " + asset)
 	}
@@ -105,10 +112,10 @@ func (s *session) frames(ctx context.Context, nodes []*client.Client) func(clien
 		case client.FrameHealth:
 			lines, err = healthLines(f.Data)
 		case client.FrameReset:
-			lines = []string{fmt.Sprintf("events are missing here: look at the account or payout itself (%s)", f.Data)}
+			lines = []string{fmt.Sprintf("some events were missed: query the account or payout for its current state (%s)", f.Data)}
 		}
 		if err != nil {
-			return fmt.Errorf("frame of %s: %w", f.Node, err)
+			return fmt.Errorf("read an event from %s: %w", f.Node, err)
 		}
 		for _, l := range lines {
 			if _, err := fmt.Fprintln(out, l); err != nil {
@@ -137,34 +144,46 @@ func ledgerLines(data []byte, amount func(asset, units string) string) (lines []
 		}
 	}
 	if x.Request != "" {
-		line("request "+x.Request, x.Action+":", x.Code)
+		line("request "+x.Request, x.Action, verdict(x.Code))
 	}
 	for _, e := range x.Events {
-		units, note, outflow := "", e.Note, ""
+		name, kind, units, note, outflow := eventLabel(e.Name), e.Kind, "", e.Note, ""
 		if e.Amount != "" {
 			units = amount(e.Asset, e.Amount)
 		}
 		if e.Outflow != 0 {
-			outflow = fmt.Sprintf("outflow %d", e.Outflow)
+			outflow = fmt.Sprintf("payout %d", e.Outflow)
 		}
 		switch e.Name {
 		case "price", "price-alert", "price-report", "evidence-e1":
 			units, note = e.Asset+" "+usd(e.Amount), "" // the note has the same price again, or who read it where
 		case "liquidated":
-			note = fmt.Sprintf("repaid: coffer explain %d says how", x.LogIndex) // the note is its record
+			note = fmt.Sprintf("for the calculation, run coffer explain %d", x.LogIndex) // the note is its record
 		case "insured":
-			units = e.Amount + " " + e.Asset // shares, which have no unit
+			units, note = e.Amount+" supply shares of "+e.Asset, "" // shares, which have no unit
+		case "objection":
+			units = usd(e.Amount)
 		case "outflow":
-			note = "" // its kind again
+			name, kind, note, outflow = outflow+" queued:", payoutKinds.of(kind), "", "" // the note is its kind again
+		case "outflow-state":
+			name, kind, note, outflow = outflow+" "+payoutStates.of(note)+":", payoutKinds.of(kind), "", ""
+		case "loan-over":
+			note = reason(note)
+		case "socialised", ledger.EventOfferFilled:
+			note = "" // a supply index, and a record in JSON
 		case ledger.EventRefused:
 			var r ledger.RefusalRecord
 			if json.Unmarshal([]byte(e.Note), &r) == nil {
-				units, note = r.Action+": "+string(r.Code), "request "+r.ID.String()
+				name, units, note = r.Action, verdict(string(r.Code)), "request "+r.ID.String()
 			}
 		}
-		line(note, e.Name, e.Kind, units, outflow)
-		if reason := client.SetAsideReason(e.Name, e.Note); reason != "" {
-			lines = append(lines, "  set aside ("+reason+"): coffer activities says what to do")
+		code := client.SetAsideReason(e.Name, e.Note)
+		if code != "" {
+			name, note = eventLabel("suspended"), strings.TrimSuffix(note, code)
+		}
+		line(note, name, kind, units, outflow)
+		if code != "" {
+			lines = append(lines, "  "+reason(code)+": run coffer activities to see what you can do")
 		}
 	}
 	return lines, nil
@@ -176,7 +195,7 @@ func healthLines(data []byte) ([]string, error) {
 	if err := json.Unmarshal(data, &x); err != nil {
 		return nil, err
 	}
-	state := "no debt"
+	state := "∞ (no debt)"
 	if x.HealthFactor != nil {
 		state = scaled(*x.HealthFactor, 18, 2)
 		switch {
@@ -186,11 +205,11 @@ func healthLines(data []byte) ([]string, error) {
 			state += ", below " + x.Level.String()
 		}
 	}
-	lines := []string{fmt.Sprintf("%d  %s  health %s: account %s", x.LogIndex, x.Time.Format(time.RFC3339), state, x.Account)}
+	lines := []string{fmt.Sprintf("%d  %s  health factor %s: account %s", x.LogIndex, x.Time.Format(time.RFC3339), state, x.Account)}
 	if x.Level == 0 {
 		return lines, nil
 	}
-	lines = append(lines, fmt.Sprintf("  collateral %s, debt %s; add collateral or repay to avoid liquidation", usd(x.Collateral), usd(x.Debt)))
+	lines = append(lines, fmt.Sprintf("  collateral %s, debt %s. Add collateral or repay to avoid liquidation.", usd(x.Collateral), usdUp(x.Debt)))
 	for _, p := range x.LiquidationPrices {
 		lines = append(lines, fmt.Sprintf("  liquidation price of %s: %s", p.Pool, usd(p.Price)))
 	}
@@ -199,7 +218,7 @@ func healthLines(data []byte) ([]string, error) {
 
 // levelsFlag adds --levels to a command.
 func levelsFlag(cmd *cobra.Command, levels *client.Levels) {
-	cmd.Flags().Var(levelsValue{levels}, "levels", "health factors below which to warn, or none")
+	cmd.Flags().Var(levelsValue{levels}, "levels", "comma-separated health factors below which to warn, or none")
 }
 
 type levelsValue struct{ levels *client.Levels }
@@ -225,9 +244,9 @@ func localLines(data []byte, amount func(asset, units string) string) (lines []s
 		return nil, err
 	}
 	for _, d := range x.Sightings {
-		text := fmt.Sprintf("seen: %s in %s, %d of %d confirmations", amount(d.Asset, d.Amount), d.TxID, d.Confirmations, d.Required)
+		text := fmt.Sprintf("deposit seen: %s in %s, %d of %d confirmations", amount(d.Asset, d.Amount), d.TxID, d.Confirmations, d.Required)
 		if d.Ignored != "" {
-			text += "; it will never count: " + d.Ignored
+			text += "; it will not be credited: " + d.Ignored
 		}
 		lines = append(lines, text)
 	}
@@ -235,7 +254,7 @@ func localLines(data []byte, amount func(asset, units string) string) (lines []s
 		lines = append(lines, fmt.Sprintf("signing: batch %d, attempt %d, by %s", r.Batch, r.Attempt, strings.Join(r.Parties, ", ")))
 	}
 	for _, c := range x.Chains {
-		text := fmt.Sprintf("chain %s: block %d, final %d", c.Name, c.Height, c.Final)
+		text := fmt.Sprintf("chain %s: block %d, final up to %d", c.Name, c.Height, c.Final)
 		if c.Failing != "" {
 			text += ", FAILING: " + c.Failing
 		}

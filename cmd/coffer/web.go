@@ -28,13 +28,14 @@ func newWebCmd() *cobra.Command {
 	var port int
 	var asJSON bool
 	cmd := &cobra.Command{
-		Use: "web", Short: "Open the browser app from here, not from a node",
-		Long: `Serves the app on this machine alone, until Ctrl-C. A page that a node serves is as
-honest as that node; this one is this program's, and checks what nodes say.
+		Use: "web", Short: "Serve the web app from this machine",
+		Long: `Serves the web app to this machine only, until you press Ctrl-C. An app that you load from a node is
+only as trustworthy as that node. This copy comes from your own binary, and it checks the nodes'
+responses against the pinned cluster.
 
-The cluster is pinned at the first use, if all nodes named agree on it: its name,
-genesis hash and master public keys. Compare what is printed with what the cluster's
-operators publish. A node that later names others is refused.`,
+On first use, the command pins the cluster's name, genesis hash and master public keys, provided
+that all the specified nodes agree on them. Compare the printed values with those that the
+cluster's operators publish. After that, it rejects any node that reports different ones.`,
 		Example: "  coffer web --api https://node-1.example.org --api https://node-2.example.org\n  coffer web --api http://127.0.0.1:7001 --pin ./pin.json --json",
 		Args:    args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -58,16 +59,16 @@ operators publish. A node that later names others is refused.`,
 			if asJSON {
 				err = json.NewEncoder(cmd.OutOrStdout()).Encode(map[string]any{"url": url, "file": file, "pin": pin})
 			} else {
-				_, err = fmt.Fprintf(cmd.OutOrStdout(), "Open %s\n\ncluster  %s\ngenesis  %s\npinned   %s\n", url, pin.Cluster, pin.Genesis, file)
+				_, err = fmt.Fprintf(cmd.OutOrStdout(), "Open %s\n\ncluster  %s\ngenesis  %s\npin file %s\n", url, pin.Cluster, pin.Genesis, file)
 			}
 			return errors.Join(err, serveApp(cmd.Context(), l, routes))
 		},
 	}
 	f := cmd.Flags()
-	f.StringSliceVar(&apis, "api", nil, "a node that the app talks to, once for each (default $COFFER_API)")
-	f.StringVar(&file, "pin", "", "file with what is known of the cluster, made at the first use (default pin.json in the user's configuration)")
-	f.IntVar(&port, "port", webPort, "port of this machine (0: any)")
-	f.BoolVar(&asJSON, "json", false, "print one JSON document when it is served")
+	f.StringSliceVar(&apis, "api", nil, "URL of a node for the app to use; repeat for several nodes (default: $COFFER_API)")
+	f.StringVar(&file, "pin", "", "file with the pinned cluster, created on first use (default: coffer/pin.json in your configuration directory)")
+	f.IntVar(&port, "port", webPort, "local port to listen on, or 0 for any free port")
+	f.BoolVar(&asJSON, "json", false, "print the URL and the pinned cluster as JSON")
 	return cmd
 }
 
@@ -77,7 +78,7 @@ func pinOf(cmd *cobra.Command, apis []string, file string) (*client.Pin, string,
 	if file == "" {
 		home, err := os.UserConfigDir()
 		if err != nil {
-			return nil, "", usagef("where is the pin? Say --pin (%w)", err)
+			return nil, "", usagef("cannot determine the default pin file: pass --pin (%w)", err)
 		}
 		file = filepath.Join(home, "coffer", "pin.json")
 	}
@@ -96,7 +97,7 @@ func pinOf(cmd *cobra.Command, apis []string, file string) (*client.Pin, string,
 	defer cancel()
 	if !known {
 		if pin, err = client.Meet(ctx, nodes...); err != nil {
-			return nil, "", fmt.Errorf("%w; the first time, all nodes named have to agree", err)
+			return nil, "", fmt.Errorf("%w (on first use, all specified nodes must respond and agree)", err)
 		}
 		return pin, file, pin.Save(file)
 	}
@@ -104,10 +105,10 @@ func pinOf(cmd *cobra.Command, apis []string, file string) (*client.Pin, string,
 		_, err := n.Cluster(ctx)
 		var other *client.PinError
 		if errors.As(err, &other) {
-			return nil, "", fmt.Errorf("%w (%s; for another cluster say another --pin)", err, file)
+			return nil, "", fmt.Errorf("%w (the pin file is %s; to use another cluster, pass a different --pin)", err, file)
 		}
 		if err != nil {
-			fmt.Fprintln(cmd.ErrOrStderr(), "coffer: the app goes on at the other nodes:", err)
+			fmt.Fprintln(cmd.ErrOrStderr(), "coffer: a node is unavailable, so the app will use the others:", err)
 		}
 	}
 	return pin, file, nil

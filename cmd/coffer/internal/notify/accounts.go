@@ -30,7 +30,7 @@ func (c Config) AccountsOf(ctx context.Context, wallets ...string) ([]string, er
 			return ids, nil
 		}
 		if round == 0 {
-			c.Failed(errors.New("no node answers, so the wallet's accounts cannot be looked up; retrying"))
+			c.Failed(errors.New("no node is responding, so the wallet's accounts cannot be looked up; retrying"))
 		}
 		for _, d := range c.Destinations {
 			if round >= int(patience/pollEvery) && !warned[d.name] {

@@ -142,7 +142,7 @@ func (d Destination) Send(ctx context.Context, m Message) error {
 		}
 		return nil
 	case <-time.After(sendTimeout):
-		return fmt.Errorf("%s: no answer within %s", d, sendTimeout)
+		return fmt.Errorf("%s: no response within %s", d, sendTimeout)
 	case <-ctx.Done():
 		return ctx.Err()
 	}

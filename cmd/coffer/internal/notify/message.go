@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/display"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/client"
 )
@@ -57,7 +58,13 @@ func decimal(units string, scale, places int) string {
 	return units[:point] + "." + units[point:point+places]
 }
 
-func dollars(value string) string { return "$" + decimal(value, 8, 2) }
+func dollars(value string, r display.Rounding) string {
+	if number(value) == nil {
+		return "$?"
+	}
+	text, _ := display.USD(value, r)
+	return text
+}
 
 // factor writes a health factor rounded down, so that it is never shown at a level it is below.
 func factor(wad string) string { return decimal(wad, 18, 2) }
@@ -77,8 +84,8 @@ func (m market) amount(pool, units string) string {
 	if !ok || number(units) == nil {
 		return "an amount of " + m.symbol(pool)
 	}
-	coins := decimal(units, int(p.Decimals), int(p.Decimals))
-	return strings.TrimSuffix(strings.TrimRight(coins, "0"), ".") + " " + m.symbol(pool)
+	coins, _ := display.Amount(units, p.Decimals, m.symbol(pool), display.Unrounded)
+	return coins
 }
 
 // maxPricesShown keeps a message far below Telegram's limit of 4,096 characters.
@@ -86,7 +93,7 @@ const maxPricesShown = 8
 
 // figures describes an indebted account's values and liquidation prices.
 func (m market) figures(h client.Health) string {
-	text := fmt.Sprintf("Your collateral is worth %s and your debt %s.", dollars(h.Collateral), dollars(h.Debt))
+	text := fmt.Sprintf("Your collateral is worth %s and your debt is %s.", dollars(h.Collateral, display.Down), dollars(h.Debt, display.Up))
 	shown := 0
 	for _, p := range h.Positions {
 		price := m[p.Pool].Price
@@ -100,7 +107,7 @@ func (m market) figures(h client.Health) string {
 		} else if p.Collateral == "0" {
 			side, now = "above", price.High
 		}
-		text += fmt.Sprintf("\nThe loan can be liquidated when %s is %s %s (now %s).", m.symbol(p.Pool), side, dollars(p.LiquidationPrice), dollars(now))
+		text += fmt.Sprintf("\nThe loan can be liquidated when %s is %s %s (now %s).", m.symbol(p.Pool), side, dollars(p.LiquidationPrice, display.Down), dollars(now, display.Down))
 	}
 	return text
 }
@@ -133,7 +140,7 @@ func recoveredMessage(account string, level client.Level, r reading) Message {
 func unknownAccountMessage(account string) Message {
 	return Message{
 		Kind: "unknown-account", Account: account, Title: "Coffer: account not found",
-		Text: "No node knows this account. It has not been opened, it was removed after its loan ended, or the id or the nodes are wrong. It remains on the watch list.",
+		Text: "No node knows this account. It has not been opened, it was removed after its loan ended, or the ID or the nodes are wrong. It remains on the watch list.",
 	}
 }
 
@@ -144,7 +151,7 @@ func missedEventsMessage() Message {
 	}
 }
 
-// setAsideReasons complete the sentence "It was set aside because ...".
+// setAsideReasons complete the sentence "It was suspended because ...".
 var setAsideReasons = map[ledger.Code]string{
 	ledger.Paused:    "the pool is paused",
 	ledger.Frozen:    "the pool is frozen",
@@ -157,7 +164,7 @@ var setAsideReasons = map[ledger.Code]string{
 // offerEndings complete the sentence "Your offer has ended", by the reason in the event's note.
 var offerEndings = map[string]string{
 	"filled":    " because it was filled",
-	"cancelled": " because it was cancelled",
+	"cancelled": " because it was canceled",
 	"expired":   " because it expired",
 	"repaid":    " because the debt was repaid",
 	"displaced": " because another offer took its place",
@@ -175,8 +182,8 @@ func (m market) eventMessage(f client.LedgerFrame, e client.Event) (Message, boo
 		} else if codePattern.MatchString(reason) {
 			because = " with the code " + reason
 		}
-		out.Kind, out.Title, out.Urgent = "set-aside", "coins were set aside", true
-		out.Text = fmt.Sprintf("Your deposit of %s was not credited. It was set aside%s, and does not count as collateral.\n"+
+		out.Kind, out.Title, out.Urgent = "set-aside", "a deposit was suspended", true
+		out.Text = fmt.Sprintf("Your deposit of %s was not credited. It was suspended%s, and does not count as collateral.\n"+
 			`"coffer activities" shows what you can do, and "coffer claim" sends the coins back.`, amount, because)
 	case e.Name == ledger.EventLiquidated:
 		out.Title, out.Urgent = "your loan was liquidated", true
@@ -196,12 +203,12 @@ func (m market) eventMessage(f client.LedgerFrame, e client.Event) (Message, boo
 			out.Text = "Your loan's health factor is below 1, but liquidation is delayed for a limited time.\n" + whatToDo
 		}
 	case e.Name == ledger.EventSuspenseApplied:
-		out.Title = "set-aside coins were applied to your loan"
+		out.Title = "a suspended deposit was applied to your loan"
 		use := "repaid your debt"
 		if e.Note == "supply" {
 			use = "now counts as your collateral"
 		}
-		out.Text = fmt.Sprintf(`The %s that had been set aside %s. "coffer position" shows the new health factor.`, amount, use)
+		out.Text = fmt.Sprintf(`The %s that had been suspended %s. "coffer position" shows the new health factor.`, amount, use)
 	case e.Name == ledger.EventOfferFilled:
 		var fill struct {
 			Borrower, CollateralPool, Sold string
@@ -223,7 +230,7 @@ func (m market) eventMessage(f client.LedgerFrame, e client.Event) (Message, boo
 		out.Text = "Your offer to repay with collateral has ended" + offerEndings[why] + ". If you still have debt and want this protection, sign a new offer."
 	case e.Name == "loan-returned":
 		out.Title = "your coins are being returned"
-		out.Text = fmt.Sprintf(`Your loan has ended, and the %s that remains of it is being sent to your return address. "coffer activities" shows the payout.`, m.symbol(e.Asset))
+		out.Text = fmt.Sprintf(`Your loan has ended, and its remaining %s is being sent to your return address. "coffer activities" shows the payout.`, m.symbol(e.Asset))
 	default:
 		return Message{}, false
 	}
@@ -251,13 +258,13 @@ func coverageMessage(c coverage, since time.Time, details string) Message {
 	m := Message{Kind: "nodes", Urgent: true}
 	switch c {
 	case unreachable:
-		m.Title, m.Text = "no node answers", "Your accounts cannot be watched, and a liquidation would go unreported until a node answers. Check this machine's connection. "+advice
+		m.Title, m.Text = "no node is responding", "Your accounts cannot be watched, and a liquidation would go unreported until a node responds. Check this machine's connection. "+advice
 	case stalled:
-		m.Title, m.Text = "the nodes are stalled", "Nodes answer, but their ledger is not advancing, so their figures may be out of date. "+advice
+		m.Title, m.Text = "the nodes are stalled", "The nodes respond, but their ledger is not advancing, so their figures may be out of date. "+advice
 	case stalePrices:
 		m.Title, m.Text = "prices are stale", "The nodes have no current price for an asset of your loan. The health factor can jump when prices resume. "+advice
 	case singleNode:
-		m.Title, m.Text, m.Urgent = "only one node is usable", "Warnings now depend on a single node, and nothing confirms what it says.", false
+		m.Title, m.Text, m.Urgent = "only one node is usable", "Warnings now depend on a single node, and no other node confirms its data.", false
 	default:
 		m.Kind, m.Title, m.Text, m.Urgent = "nodes-recovered", "the nodes are back", "Your accounts are being watched again with current data.", false
 	}

@@ -244,7 +244,7 @@ func (n *notifier) frame(name string, f client.Frame) error {
 	var events client.LedgerFrame
 	var reset client.Reset
 	if f.Kind == client.FrameLedger && json.Unmarshal(f.Data, &events) != nil || f.Kind == client.FrameReset && json.Unmarshal(f.Data, &reset) != nil {
-		return errors.New("a frame is malformed")
+		return errors.New("the node sent a malformed event")
 	}
 	n.update(func(t *tracker) []Message {
 		now, own := time.Now(), t.Nodes[name]

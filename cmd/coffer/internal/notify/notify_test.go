@@ -96,7 +96,7 @@ func TestALoanIsFollowedThroughFailures(t *testing.T) {
 	}
 
 	stop := start()
-	contains(t, receive(t, in.messages), "below 1.2\n", "is 1.14.", "worth $50000.00", "when BTC is below $43750.0", "when USDT is above $1.14", id)
+	contains(t, receive(t, in.messages), "below 1.2\n", "is 1.14.", "worth $50,000.00", "when BTC is below $43,750.0", "when USDT is above $1.14", id)
 	for polled := 0; polled < 2; time.Sleep(config.interval) { // Both working nodes have seen this level.
 		polled = 0
 		for _, n := range must(loadState(config.StateFile)).Nodes {
@@ -123,10 +123,10 @@ func TestALoanIsFollowedThroughFailures(t *testing.T) {
 	receive(t, in.refused)
 	in.broken.Store(false)
 	contains(t, receive(t, in.messages), "below 1\n", "is 0.93.", "at risk of liquidation now")
-	contains(t, receive(t, in.messages), "was liquidated", "repaid 1000 USDT", "You lost 0.0256")
+	contains(t, receive(t, in.messages), "was liquidated", "repaid 1,000.00 USDT", "You lost 0.0256")
 	c.Stop("btc", ledger.FlagFrozen)
 	c.Deposit(id, "btc", ledger.PurposeSupply, 1_000_000)
-	contains(t, receive(t, in.messages), "set aside because the pool is frozen", "0.01 BTC")
+	contains(t, receive(t, in.messages), "suspended because the pool is frozen", "0.01 BTC")
 }
 
 func TestALookupWarnsWhileNoNodeAnswers(t *testing.T) {
@@ -147,7 +147,7 @@ func TestALookupWarnsWhileNoNodeAnswers(t *testing.T) {
 		ids, _ := config.AccountsOf(t.Context(), "wallet")
 		found <- ids
 	}()
-	contains(t, receive(t, in.messages), "no node answers")
+	contains(t, receive(t, in.messages), "no node is responding")
 	up.Store(true)
 	contains(t, receive(t, in.messages), "the nodes are back")
 	if ids := receive(t, found); !slices.Equal(ids, []string{account}) {

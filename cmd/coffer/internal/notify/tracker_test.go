@@ -131,7 +131,7 @@ func TestOutagesAreReportedAndSoIsTheirEnd(t *testing.T) {
 	s.run(time.Minute, well)
 	s.run(90*time.Second, [3]int{down, down, down})
 	s.run(time.Hour, [3]int{200, 200, down})
-	s.run(3*time.Minute, [3]int{down, down, down}, "no node answers")
+	s.run(3*time.Minute, [3]int{down, down, down}, "no node is responding")
 	s.restart()
 	s.run(time.Hour, [3]int{down, down, down})
 	s.run(time.Hour, [3]int{frozen, frozen, down}, "the nodes are stalled")
@@ -190,7 +190,7 @@ func TestAFillIsDescribedToTheBorrowerOnly(t *testing.T) {
 		Note: `{"offer":3,"borrower":"` + account + `","filler":"ab","collateralPool":"btc","sold":"10000000","hfAfter":"1400000000000000000"}`,
 	}
 	m, _ := assets.eventMessage(client.LedgerFrame{}, e)
-	contains(t, m.Text, "0.1 BTC of your collateral was sold to repay 4000 USDT", "afterwards was 1.40")
+	contains(t, m.Text, "0.10 BTC of your collateral was sold to repay 4,000.00 USDT", "afterwards was 1.40")
 	e.Account = "ab"
 	if m, ok := assets.eventMessage(client.LedgerFrame{}, e); ok {
 		t.Errorf("the buyer is told: %s", m.Text)

@@ -1,0 +1,78 @@
+package main
+
+import (
+	"math/big"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"github.com/coffer-network/coffer/node/api/client"
+)
+
+func TestAmountFormats(t *testing.T) {
+	for _, tc := range []struct {
+		units                 string
+		decimals              uint8
+		symbol                string
+		down, up, full, typed string
+	}{
+		{"20000500000", 6, "USDT", "20,000.50", "20,000.50", "20,000.50", "20000.50"},
+		{"999999999", 6, "USDT", "999.99", "1,000.00", "999.999999", "999.999999"},
+		{"1234567000001", 6, "ckUSDC", "1,234,567.00", "1,234,567.01", "1,234,567.000001", "1234567.000001"},
+		{"645000", 6, "USDT", "0.645", "0.645", "0.645", "0.645"},
+		{"0", 6, "USDT", "0.00", "0.00", "0.00", "0.00"},
+		{"100000000", 8, "BTC", "1.00", "1.00", "1.00", "1.00"},
+		{"100000000001", 8, "BTC", "1,000.00000001", "1,000.00000001", "1,000.00000001", "1000.00000001"},
+		{"1500000000000000001", 18, "ETH", "1.50", "1.50000001", "1.500000000000000001", "1.500000000000000001"},
+		{"7", 18, "ETH", "0.000000000000000007", "0.000000000000000007", "0.000000000000000007", "0.000000000000000007"},
+		{"-123456000000", 8, "BTC", "-1,234.56", "-1,234.56", "-1,234.56", "-1234.56"},
+		{"1234", 0, "sat", "1,234", "1,234", "1,234", "1234"},
+		{"max", 8, "BTC", "max", "max", "max", "max"},
+	} {
+		for i, format := range []func(string, uint8, string) string{human, humanUp, unrounded, exact} {
+			want := []string{tc.down, tc.up, tc.full, tc.typed}[i] + " " + tc.symbol
+			if got := format(tc.units, tc.decimals, tc.symbol); got != want {
+				t.Errorf("format %d of %s: %q, want %q", i, tc.units, got, want)
+			}
+		}
+	}
+}
+
+func TestDollarsAndPercentages(t *testing.T) {
+	for _, tc := range [][2]string{
+		{usd("123456999999"), "$1,234.56"}, {usdUp("123456000001"), "$1,234.57"}, {usdUp("123456000000"), "$1,234.56"},
+		{usd("400000"), "$0.004"}, {usd("0"), "$0.00"}, {usd("-150000000"), "-$1.50"}, {usd(""), "–"},
+		{bps(7500), "75%"}, {bps(10_000), "100%"}, {bps(4001), "40.01%"}, {bps(50), "0.5%"}, {bps(0), "0%"},
+		{percent("32" + strings.Repeat("0", 24)), "3.20%"}, {percent("1"), "<0.01%"}, {percent("0"), "0.00%"}, {percent(""), "–"},
+		{human("", 8, "BTC"), "–"},
+	} {
+		if tc[0] != tc[1] {
+			t.Errorf("%q, want %q", tc[0], tc[1])
+		}
+	}
+}
+
+// Any amount that is shown can be pasted into a command. It is never zero, and is rounded only in
+// the direction that its format promises.
+func TestShownAmountsCanBePasted(t *testing.T) {
+	rng := rand.New(rand.NewPCG(34, 1))
+	power := func(n int) *big.Int { return new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(n)), nil) }
+	for _, a := range []client.Asset{{Symbol: "USDT", Decimals: 6}, {Symbol: "BTC", Decimals: 8}, {Symbol: "SOL", Decimals: 9}, {Symbol: "ETH", Decimals: 18}} {
+		for range 2_000 {
+			n := big.NewInt(1 + rng.Int64N(power(1+rng.IntN(12)).Int64()))
+			n.Mul(n, power(rng.IntN(int(a.Decimals)+4)))
+			compare := func(format func(string, uint8, string) string) int {
+				shown := format(n.String(), a.Decimals, a.Symbol)
+				text, err := units(shown, a)
+				pasted, ok := new(big.Int).SetString(text, 10)
+				if err != nil || !ok || pasted.Sign() == 0 {
+					t.Fatalf("%s is shown as %q, which is read as %q: %v", n, shown, text, err)
+				}
+				return pasted.Cmp(n)
+			}
+			if compare(human) > 0 || compare(humanUp) < 0 || compare(unrounded) != 0 || compare(exact) != 0 {
+				t.Fatalf("%s base units of %s are rounded the wrong way", n, a.Symbol)
+			}
+		}
+	}
+}

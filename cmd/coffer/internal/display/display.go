@@ -1,0 +1,91 @@
+// Package display formats numbers for people to read, with thousands separators and no more
+// decimal places than are useful. A nonzero number is never shown as zero.
+//
+// Every number has at least two decimal places, unless its unit has fewer. A number that is pasted
+// back into a command is therefore unambiguous, whereas "10,000" could also mean ten.
+package display
+
+import (
+	"math/big"
+	"strings"
+)
+
+// Rounding says what happens to the digits that are not shown.
+type Rounding int
+
+const (
+	// Down is for balances and limits, which must not look larger than they are.
+	Down Rounding = iota
+	// Up is for debts and fees, which must not look smaller than they are.
+	Up
+	// Unrounded shows every significant digit, for figures that the reader adds up or compares.
+	Unrounded
+)
+
+const (
+	centPlaces = 2
+	// coinPlaces shows every satoshi, and hides only the last digits of ETH and SOL.
+	coinPlaces = 8
+	// usdDecimals is the scale of prices and values in the API.
+	usdDecimals = 8
+)
+
+// Amount formats base units as whole coins, followed by the symbol if there is one. A dollar
+// stablecoin is shown in cents from one coin upwards. It returns false if units is not an integer.
+func Amount(units string, decimals uint8, symbol string, r Rounding) (string, bool) {
+	places := coinPlaces
+	if strings.Contains(symbol, "USD") && len(strings.TrimLeft(units, "-0")) > int(decimals) {
+		places = centPlaces
+	}
+	text, ok := number(units, int(decimals), places, r)
+	if !ok {
+		return "", false
+	}
+	return strings.TrimSpace(text + " " + symbol), true
+}
+
+// USD formats a price or value of the API in dollars and cents. It returns false if value is not
+// an integer.
+func USD(value string, r Rounding) (string, bool) {
+	text, ok := number(value, usdDecimals, centPlaces, r)
+	if !ok {
+		return "", false
+	}
+	if rest, negative := strings.CutPrefix(text, "-"); negative {
+		return "-$" + rest, true
+	}
+	return "$" + text, true
+}
+
+// number formats units/10^decimals with at most the given places. It rounds the magnitude.
+func number(units string, decimals, places int, r Rounding) (string, bool) {
+	n, ok := new(big.Int).SetString(units, 10)
+	if !ok {
+		return "", false
+	}
+	sign := ""
+	if n.Sign() < 0 {
+		sign = "-"
+	}
+	n.Abs(n)
+	if r != Unrounded && places < decimals {
+		step := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(decimals-places)), nil)
+		if kept, rest := new(big.Int).QuoRem(n, step, new(big.Int)); kept.Sign() > 0 {
+			if r == Up && rest.Sign() > 0 {
+				kept.Add(kept, big.NewInt(1))
+			}
+			n, decimals = kept, places
+		}
+	}
+	digits := n.String()
+	digits = strings.Repeat("0", max(0, decimals+1-len(digits))) + digits
+	whole, fraction := digits[:len(digits)-decimals], digits[len(digits)-decimals:]
+	for i := len(whole) - 3; i > 0; i -= 3 {
+		whole = whole[:i] + "," + whole[i:]
+	}
+	if decimals == 0 {
+		return sign + whole, true
+	}
+	shown := max(len(strings.TrimRight(fraction, "0")), min(centPlaces, decimals))
+	return sign + whole + "." + fraction[:shown], true
+}

@@ -1,0 +1,184 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/api/client"
+)
+
+// The API's codes, states and event names never change, because scripts rely on them. This file
+// translates them for people. A value that only a newer node knows is shown as it came.
+
+// reason explains a code in a clause, followed by the code itself for searching the manual.
+func reason(code string) string {
+	if text, ok := codeTexts[ledger.Code(code)]; ok {
+		return text + " (" + code + ")"
+	}
+	return code
+}
+
+var codeTexts = map[ledger.Code]string{
+	ledger.OK:                  "the request was accepted",
+	ledger.AccountExists:       "the account is already open",
+	ledger.AccountLinked:       "the wallet is already linked to an account",
+	ledger.Arith:               "an amount is out of range",
+	ledger.BadNonce:            "the nonce is not the account's next one",
+	ledger.BadParam:            "a parameter is invalid",
+	ledger.BadSignature:        "the signature is invalid",
+	ledger.BelowMin:            "the amount is below the minimum",
+	ledger.BorrowCap:           "the pool's borrow cap would be exceeded",
+	ledger.BorrowDisabled:      "borrowing is disabled",
+	ledger.Broken:              "the request triggered a bug in Coffer",
+	ledger.CatchingUp:          "the ledger's clock is catching up",
+	ledger.DeficitLimit:        "the pool's deficit limits withdrawals",
+	ledger.DestinationNotList:  "the address is not on the payout list",
+	ledger.DestinationRefused:  "coins cannot be sent to this address",
+	ledger.DiscountTooHigh:     "the discount exceeds the liquidation bonus",
+	ledger.DuplicateInflow:     "the deposit was already counted",
+	ledger.Dust:                "the remainder would be too small",
+	ledger.Expired:             "the request has expired",
+	ledger.ExpiryTooFar:        "the request expires too far in the future",
+	ledger.FeeTooHigh:          "the fee is above the maximum fee",
+	ledger.Frozen:              "the pool is frozen",
+	ledger.GasUnknown:          "the gas that the payout needs is not known",
+	ledger.Grace:               "a grace period delays the liquidation",
+	ledger.Halted:              "payouts are halted or the network fee is unknown",
+	ledger.HasDebt:             "the account still has debt",
+	ledger.HealthFactor:        "the health factor would be too low",
+	ledger.Healthy:             "the borrower's health factor is not below 1",
+	ledger.Insolvent:           "the pool would be insolvent",
+	ledger.InsufficientBalance: "the account's balance is too low",
+	ledger.Limit:               "a limit of the ledger has been reached",
+	ledger.Lost:                "the request predates a disaster recovery",
+	ledger.LowersHealth:        "the sale would lower the health factor",
+	ledger.Malformed:           "the request is malformed",
+	ledger.MaxLTV:              "the loan-to-value limit would be exceeded",
+	ledger.NoCollateral:        "the account has no collateral",
+	ledger.NoDebt:              "the account has no debt in this pool",
+	ledger.NoDeficit:           "the pool has no deficit",
+	ledger.NoLiquidity:         "the pool has too little liquidity",
+	ledger.NotAllowed:          "the action is not allowed",
+	ledger.NotArrived:          "the coins have not arrived at the vault",
+	ledger.NotClosing:          "the liquidation must close the position",
+	ledger.NotTriggered:        "the health factor is not below the offer's trigger",
+	ledger.OfferExpiry:         "the offer's expiry time is out of range",
+	ledger.OfferLimit:          "too many offers are open",
+	ledger.OutflowCap:          "the outflow cap or the limit on open payouts is reached",
+	ledger.Paused:              "the pool is paused",
+	ledger.PriceLimit:          "the sale price is below the offer's minimum",
+	ledger.PriceStale:          "a price is out of date",
+	ledger.PriceSuspect:        "a price jumped and is not confirmed yet",
+	ledger.SameAsset:           "an account cannot supply and owe the same asset",
+	ledger.SchemeUnsupported:   "the signature scheme is not supported",
+	ledger.SelfLiquidation:     "an account cannot liquidate itself",
+	ledger.SignerNotLinked:     "the signer does not control the account",
+	ledger.SoleAccount:         "the account's last controller cannot be removed",
+	ledger.SupplyCap:           "the pool's supply cap would be exceeded",
+	ledger.Timelock:            "a required delay has not passed yet",
+	ledger.Uncovered:           "the operators' bonds provide too little cover",
+	ledger.UnknownAccount:      "the account does not exist",
+	ledger.UnknownOffer:        "the offer does not exist",
+	ledger.UnknownOutflow:      "the payout does not exist",
+	ledger.UnknownPool:         "the pool does not exist",
+	ledger.WrongCluster:        "the request is for another cluster",
+
+	client.SkipNoSupply:     "your account does not supply the borrowed asset",
+	client.SkipUnprofitable: "the profit would be too small",
+}
+
+// verdict says how the ledger decided a request.
+func verdict(code string) string {
+	if code == string(ledger.OK) {
+		return "accepted"
+	}
+	return "rejected: " + reason(code)
+}
+
+// resultRows show how and where the ledger decided a request.
+func resultRows(p *printer, code string, logIndex uint64) {
+	if code == string(ledger.OK) {
+		p.row("result", fmt.Sprint("accepted at log entry ", logIndex))
+		return
+	}
+	p.row("result", fmt.Sprint("rejected at log entry ", logIndex))
+	p.row("reason", reason(code))
+}
+
+// labels translates one of the API's enumerations.
+type labels map[string]string
+
+func (l labels) of(value string) string { return cmp.Or(l[value], value) }
+
+var payoutStates = labels{
+	"QUEUED": "queued", "PLANNED": "being sent", "MINED": "confirming", "CANCELLING": "being canceled", "PAID": "paid",
+	"UNPAID_PROVEN": "not paid", "REFUNDED": "refunded", "HOLD": "on hold",
+}
+
+var payoutKinds = labels{
+	"borrow": "loan", "withdraw": "withdrawal", "refund": "claim of a suspended deposit", "sweep": "sweep to a vault",
+	"gas": "gas for a sweep", "recoup": "refill of the Bitcoin float", "merge": "consolidation of a vault's coins",
+}
+
+var attemptKinds = labels{
+	"first": "first attempt", "retry": "retry with other signers", "bump": "fee increase",
+	"reprice": "repriced at the current fee", "cancel": "cancellation",
+}
+
+var depositStates = labels{
+	"SEEN": "seen by this node, not attested yet", "WAITING": "waiting for its sweep to a vault", "SWEEPING": "being swept to a vault",
+	"CREDITED": "credited", "SUSPENSE": "suspended", "SMALL": "too small to credit", "HELD": "on hold until the operators vote",
+	"UNDONE": "reversed by a chain reorganization",
+}
+
+var loanPhases = labels{
+	"WAITING": "not granted yet", "GRANTED": "granted", "OVER": "not granted, collateral to be refunded", "RETURNED": "not granted, closed",
+}
+
+var statuses = labels{"action_required": "action required"}
+
+// withStatus adds the status to a state's label, unless the label already says as much.
+func withStatus(label, status string) string {
+	if status == "" || status == label {
+		return label
+	}
+	return label + " (" + statuses.of(status) + ")"
+}
+
+var operations = labels{"supply": "supplying", "withdraw": "withdrawing", "borrow": "borrowing"}
+
+// waits complete "waiting for".
+var waits = labels{
+	"flip certificate": "the certificate that activates the new epoch", "tick": "the next round of payout planning",
+	"prior outflow": "an earlier payout", "no leader": "the election of a leader", "catching up": "the ledger's clock to catch up",
+	"halt": "the end of a halt", "pause": "the end of a pause", "refusal": "a member that refuses to sign",
+	"pool float": "the Bitcoin float", "session": "a signing session", "claim": "your claim",
+}
+
+// eventLabel names a ledger event, or the kind of a history row or an activity. Most names need
+// only spaces in place of their hyphens.
+func eventLabel(name string) string {
+	return cmp.Or(eventLabels[name], strings.ReplaceAll(name, "-", " "))
+}
+
+var eventLabels = labels{
+	"account": "account opened", "opened": "account opened", "suspense": "deposit suspended", "suspended": "deposit suspended",
+	"suspense-applied": "deposit applied", "inflow-waiting": "deposit seen", "inflow-held": "deposit on hold",
+	"repay-seen": "repayment seen", "reversed": "deposit reversed", "liquidates": "liquidation gain", "fill-offer": "offer filled",
+	"loan-over": "loan expired", "payee-added": "address listed", "payee-removed": "address unlisted",
+	"payout-list": "payout list set", "objection": "veto vote", "covered": "deficit covered", "insured": "insurance share",
+	"socialised": "loss socialized", "socialised-loss": "socialized loss", "bond-owes": "bond charged",
+
+	"attempt": "payout attempt planned", "batch": "payout batch", "hold": "payout batch on hold", "halt": "payouts halted",
+	"paused": "payouts paused", "resumed": "payouts resumed", "signer-refuses": "member refused to sign",
+	"blame": "signing fault proven", "fault": "fault recorded", "broken": "bug triggered", "evidence-e1": "price report kept as evidence",
+	"boost-burnt": "float reimbursement written off", "coin-booked": "coin credited", "coin-wanted": "coin crediting approved",
+	"float": "float funded", "top-up": "float top-up", "short": "custody shortfall", "insolvent": "custody insolvent",
+	"unattributed": "unattributed balance", "drilled": "recovery drill recorded", "quenched": "disaster recovery started",
+	"quench-over": "disaster recovery ended", "rules": "protocol version", "wiped": "key shares wiped",
+	"epoch": "epoch activated", "epoch-dropped": "epoch abandoned", "keygen-disagreement": "key generation results differ",
+	"change-void": "committee change voided", "chain-addressed": "chain addresses derived", "quarantine-over": "quarantine ended",
+	"proposal-first": "proposal passed its first vote", "proposal-step": "proposal applied in part", "proposal-refused": "proposal rejected",
+}

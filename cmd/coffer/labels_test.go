@@ -1,0 +1,57 @@
+package main
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/api/client"
+)
+
+func TestEveryCodeAndStateHasALabel(t *testing.T) {
+	for _, code := range ledger.Codes {
+		if codeTexts[code] == "" {
+			t.Errorf("code %s has no text", code)
+		}
+	}
+	check := func(l labels, value string) {
+		if l[value] == "" {
+			t.Errorf("%s has no label", value)
+		}
+	}
+	for s := ledger.Queued; s <= ledger.Hold; s++ {
+		check(payoutStates, s.String())
+	}
+	for k := ledger.OutflowBorrow; k <= ledger.OutflowMerge; k++ {
+		check(payoutKinds, k.String())
+	}
+	for k := ledger.AttemptFirst; k <= ledger.AttemptCancel; k++ {
+		check(attemptKinds, k.String())
+	}
+	for p := ledger.LoanWaiting; p <= ledger.LoanReturned; p++ {
+		check(loanPhases, p.String())
+	}
+	if got := reason("OF_A_NEWER_NODE"); got != "OF_A_NEWER_NODE" {
+		t.Errorf("an unknown code is shown as %q", got)
+	}
+}
+
+func TestWatchTranslatesEvents(t *testing.T) {
+	for want, e := range map[string]client.Event{
+		"payout 17 not paid: withdrawal":                                 {Name: "outflow-state", Kind: "withdraw", Outflow: 17, Note: "UNPAID_PROVEN"},
+		"payout 17 queued: loan 5 btc":                                   {Name: "outflow", Kind: "borrow", Outflow: 17, Asset: "btc", Amount: "5", Note: "borrow"},
+		"deposit suspended supply 5 btc ab:0\n  the pool is frozen (FRO": {Name: "credited", Kind: "supply", Asset: "btc", Amount: "5", Note: "ab:0 FROZEN"},
+		"disaster recovery ended":                                        {Name: "quench-over"},
+		"veto vote $1,000.00":                                            {Name: "objection", Amount: "100000000000"},
+	} {
+		data, err := json.Marshal(client.LedgerFrame{Events: []client.Event{e}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		lines, err := ledgerLines(data, func(asset, units string) string { return units + " " + asset })
+		if text := strings.Join(lines, "\n"); err != nil || !strings.Contains(text, want) {
+			t.Errorf("%s: %q, %v; want %q", e.Name, text, err, want)
+		}
+	}
+}
