@@ -116,8 +116,8 @@ Exit codes:
   1    The request was rejected, or the command failed.
   2    The command was used incorrectly.
   3    The passphrase of the node's keystore is wrong.
-  4    The outcome is not known yet. If a request was submitted but not confirmed, run the same
-       command again: it resends that request, which is executed at most once.
+  4    The outcome is not known yet. Run the command again only if the error tells you to. It then
+       resends the same signed request, which is executed at most once.
   130  The command was interrupted.
 
 Environment:

@@ -161,7 +161,7 @@ func (o *payout) result(ctx context.Context, s *session, c *client.Client, r *cl
 		return client.Settled(o)
 	})
 	if err != nil {
-		return later(err)
+		return later(fmt.Errorf("%w\nThe request was accepted, so do not repeat it. Follow the payout with coffer outflow %d", err, r.Outflow))
 	}
 	if err := s.showOutflow(d); err != nil {
 		return err
