@@ -13,7 +13,7 @@ import (
 // tables are the types of which node.toml is made.
 var tables = []any{Config{}, ChainConfig{}, Limit{}, DiskLimits{}, BackupTo{}, alert.Rule{}}
 
-var write = flag.Bool("write", false, "write the settings into docs/config.md anew")
+var write = flag.Bool("write", false, "regenerate the node.toml in docs/config.md")
 
 // docs/config.md shows the node.toml that `coffer node init` writes, with every key and default.
 func TestSettingsAreInTheManual(t *testing.T) {
@@ -30,13 +30,13 @@ func TestSettingsAreInTheManual(t *testing.T) {
 	shown, after, ok := strings.Cut(rest, "```\n")
 	switch {
 	case !ok:
-		t.Fatal("docs/config.md has no block of toml")
+		t.Fatal("docs/config.md has no TOML block")
 	case *write:
 		if err := os.WriteFile(page, []byte(before+"```toml\n"+string(model)+"```\n"+after), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	case shown != string(model):
-		t.Error("docs/config.md shows another node.toml than coffer node init writes: go test ./node -run TestSettingsAreInTheManual -write")
+		t.Error("the node.toml in docs/config.md differs from the one that coffer node init writes; run: go test ./node -run TestSettingsAreInTheManual -write")
 	}
 }
 

@@ -55,62 +55,62 @@ var begun = map[string]bool{"listen": true, "api": true, "venues": true, "chain"
 
 // settingWords are what a new node.toml says of its keys. docs/config.md says more.
 var settingWords = map[string]string{
-	"name":               "Of a node that is not in the genesis.",
-	"listen":             "The one port for peers. The others must reach it: put this machine's address here.",
-	"api":                "The HTTP API for clients.",
-	"operator":           "Metrics and details, for this machine alone. Default: none.",
-	"operator_hosts":     "Further names by which callers of this machine reach that listener.",
-	"metrics_token_file": "A file with what opens /metrics there, and nothing else. Default: a token made anew at each start.",
-	"proxies":            "Reverse proxies before the API, as addresses or networks.",
-	"apis":               "Where browsers reach this cluster's nodes: there the app that this node serves goes on when the node is silent.",
-	"venues":             "Public venues asked for prices. Each asset needs three that quote it, with those of prices.",
-	"prices":             "Price servers besides.",
-	"screen":             "A service that screens addresses.",
-	"checkpoints":        "Told by other operators, as coffer status shows them: the node follows no other history.",
-	"history_mib":        "Disk for what coffer history and explain tell from.",
-	"log_level":          "debug, info, warn or error.",
-	"log_format":         "text or json.",
-	"fee_every":          "Time between reports of fee rates.",
-	"alive_after":        "Silence after which a peer counts as gone.",
-	"join_wait":          "How long the parties of a signing session have to join.",
-	"silence":            "Least time that a connected party of a session may be mute.",
-	"raft_millis":        "Heartbeat and election timeout, ms.",
+	"name":               "The node's name. Needed only if the node is not listed in the genesis.",
+	"listen":             "The address on which the node listens for peers. The other members must be able to reach it,\nso enter this machine's address.",
+	"api":                "The address of the public HTTP API.",
+	"operator":           "The address of the operator listener, which serves metrics and diagnostics. It must be a\nloopback address. Default: disabled.",
+	"operator_hosts":     "Additional host names under which local clients reach the operator listener.",
+	"metrics_token_file": "A file with a bearer token that grants access to /metrics only. The file's group may read it.\nDefault: none, so only DIR/operator-token is accepted, which changes at every start.",
+	"proxies":            "Addresses or networks of trusted reverse proxies in front of the API.",
+	"apis":               "Public URLs of the cluster's nodes. The web app fails over to them if this node is unreachable.",
+	"venues":             "Exchanges from which the node reads prices. Every asset needs at least three price sources,\ncounting both venues and prices.",
+	"prices":             "URLs of additional price servers. {asset} is replaced with the asset's symbol.",
+	"screen":             "The URL of a service that screens deposits and payouts. Default: no screening.",
+	"checkpoints":        "Checkpoints (HEIGHT:HEAD) from other operators, as coffer status shows them. The node follows\nonly a history that contains all of them.",
+	"history_mib":        "Disk space in MiB for the records behind coffer history and coffer explain.",
+	"log_level":          "The log level: debug, info, warn or error.",
+	"log_format":         "The log format: text or json. The --log-format flag of coffer node start overrides it.",
+	"fee_every":          "How often the node attests each chain's fee rate.",
+	"alive_after":        "How long a peer may be silent before the node considers it offline.",
+	"join_wait":          "How long the members of a signing session have to join it.",
+	"silence":            "The minimum time that a signing session waits for a connected member that sends nothing.",
+	"raft_millis":        "The Raft heartbeat and election timeout, in milliseconds.",
 
-	"chain":             "One or more for each chain of the genesis: your own node, or two of different people, since one can lie to you.",
+	"chain":             "Chain endpoints. Every chain needs at least one. An endpoint can lie to you, so use your own\nchain node, or two endpoints from independent providers.",
 	"chain.name":        "",
-	"chain.url":         "Bitcoin Core answers at 8332, on testnet4 at 48332, on signet at 38332",
-	"chain.user":        "may stand in the URL instead",
+	"chain.url":         "Bitcoin Core uses port 8332, or 48332 on testnet4, 38332 on signet",
+	"chain.user":        "user and password can also be part of the URL",
 	"chain.password":    "",
-	"chain.cookie_file": "Bitcoin Core's, in place of both",
+	"chain.cookie_file": "Bitcoin Core's cookie, instead of user and password",
 
-	"limit":        "What this node signs at most, in base units: stricter than the ledger's caps.",
+	"limit":        "The most that this node signs for an asset, in base units. These limits apply in addition to\nthe ledger's outflow caps.",
 	"limit.asset":  "",
-	"limit.single": "one payout",
-	"limit.hour":   "",
-	"limit.day":    "",
+	"limit.single": "per payout",
+	"limit.hour":   "per hour",
+	"limit.day":    "per day",
 
-	"strike":            "A command that ends every process: see the runbook on Broken.",
+	"strike":            "A log entry to skip because it crashes every node. See coffer node skip-entry --help.",
 	"strike.command":    "",
 	"strike.signatures": "",
 
-	"alerts":             "Posts to you, signed, what concerns an account or a market.",
-	"alerts.account":     "an id, or * for all",
+	"alerts":             "Signed webhooks for events of an account or a market.",
+	"alerts.account":     "an account ID, or * for all accounts",
 	"alerts.asset":       "",
 	"alerts.kind":        "",
 	"alerts.threshold":   "",
 	"alerts.url":         "",
-	"alerts.secret_file": "at least 16 bytes, yours alone",
+	"alerts.secret_file": "at least 16 bytes, readable only by its owner",
 
-	"peers": "Where a member listens, if not where the ledger says.",
+	"peers": "Peer addresses by member ID, for members that do not listen at the address in the ledger.",
 
-	"disk":          "When the node turns clients away.",
-	"disk.low_mib":  "free space below which it refuses its own",
-	"disk.full_mib": "below which it refuses everybody's, as leader",
-	"disk.sync_p99": "slower writes of the log count as both",
+	"disk":          "Thresholds at which the node rejects requests to protect its disk.",
+	"disk.low_mib":  "with less free space, the node rejects requests from its own clients",
+	"disk.full_mib": "with less free space, a leader also rejects requests forwarded by other nodes",
+	"disk.sync_p99": "while more than 1% of log writes are slower, both kinds are rejected",
 
-	"backup_to":            "The node's own backups. Default: none.",
-	"backup_to.folder":     "on another disk or machine",
-	"backup_to.recipients": "your age public keys",
+	"backup_to":            "Automatic backups. Default: disabled.",
+	"backup_to.folder":     "an existing directory on another disk or machine",
+	"backup_to.recipients": "age public keys to encrypt the backups to",
 }
 
 // settingsModel is a node.toml with every key.
@@ -120,8 +120,8 @@ func settingsModel() ([]byte, error) {
 		return nil, err
 	}
 	var out strings.Builder
-	out.WriteString("# Settings of this node. What is commented out has the default that it shows, or is an example.\n" +
-		"# coffer node start --check reads this file and says what is wrong with it.\n")
+	out.WriteString("# Configuration of this Coffer node. A setting that is commented out shows its default value, or\n" +
+		"# an example if it has no default. Validate this file with: coffer node start --check --dir DIR\n")
 	table, said := "", map[string]bool{}
 	for line := range strings.Lines(string(all)) {
 		key, _, isKey := strings.Cut(line, " = ")
@@ -145,7 +145,7 @@ func settingsModel() ([]byte, error) {
 		case within:
 			line = strings.TrimSuffix(line, "\n") + " # " + words + "\n"
 		default:
-			fmt.Fprintf(&out, "# %s\n", words)
+			fmt.Fprintf(&out, "# %s\n", strings.ReplaceAll(words, "\n", "\n# "))
 		}
 		said[key] = true
 		if !begun[key] {

@@ -22,12 +22,12 @@ import (
 type backupKeys struct{ passphrase, identity string }
 
 func (f *backupKeys) bind(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&f.passphrase, "backup-passphrase-file", "", "file or descriptor with the backup's passphrase, mode 0600 (else asked on the terminal)")
-	cmd.Flags().StringVar(&f.identity, "identity-file", "", "age identity file, mode 0600, instead of a passphrase")
+	cmd.Flags().StringVar(&f.passphrase, "backup-passphrase-file", "", "file (mode 0600) or descriptor with the backup's passphrase (default: prompt)")
+	cmd.Flags().StringVar(&f.identity, "identity-file", "", "age identity file (mode 0600) that decrypts the backup instead of a passphrase")
 }
 
 func (f *backupKeys) read(twice bool) ([]byte, error) {
-	return passphraseFrom(f.passphrase, "coffer-backup-passphrase", "Passphrase of the backup: ", "--backup-passphrase-file", twice)
+	return passphraseFrom(f.passphrase, "coffer-backup-passphrase", "Backup passphrase: ", "--backup-passphrase-file", twice)
 }
 
 // identities opens a backup.
@@ -42,7 +42,7 @@ func (f *backupKeys) identities() ([]age.Identity, error) {
 		defer clear(text)
 		ids, err2 := age.ParseIdentities(bytes.NewReader(text))
 		if err != nil || err2 != nil {
-			return nil, errors.New("read identity: not an age identity file")
+			return nil, errors.New("read identity: the file is not an age identity file")
 		}
 		return ids, nil
 	}
@@ -72,17 +72,23 @@ func newNodeBackupCmd() *cobra.Command {
 	var out, verify string
 	var recipients []string
 	cmd := &cobra.Command{
-		Use: "backup", Short: "Write or verify the encrypted backup of a node",
-		Long: `Writes one file with the node's identity, its KeyShares in force and those before
-them or staged for the next epoch, the sessions it joined, genesis and
-configuration, encrypted with a passphrase of its own or to age recipients. A node
-that runs makes it itself and goes on; of one that is stopped it is read from disk.
-Which KeyShares are in force it noted while it ran, and the output says since which
-height. --out may lie on a stick or a share. --verify decrypts a file and checks each KeyShare
-against the public commitments of its epoch; it starts nothing and needs no --dir.
-Exit code 3: wrong passphrase.
+		Use: "backup", Short: "Write or verify an encrypted backup of a node",
+		Long: `Writes one file that contains the node's identity, its key shares, the record of the signing
+sessions that it joined, the genesis and the configuration. The key shares include those of the
+current epoch, those kept from earlier epochs and those staged for the next one. The file is
+encrypted with its own passphrase, or to the age public keys given with --recipient.
 
-Keep one operator's backup in one place only: m of them together are the coins.`,
+A running node writes the backup itself and keeps working. A stopped node is read from disk, and
+the output shows which key shares were active when it last ran. --out can be on a removable drive
+or a network share.
+
+--verify decrypts a backup and checks each key share against the public commitments of its epoch.
+It starts no node and needs no --dir.
+
+Store each operator's backups separately. Anyone who can open the backups of m operators (the
+signing threshold) can spend all funds in custody.
+
+Exits with code 3 if a passphrase or identity file is wrong.`,
 		Example: "  coffer node backup --dir ./n1 --out ./n1.backup\n  coffer node backup --verify ./n1.backup",
 		Args:    args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -98,7 +104,7 @@ Keep one operator's backup in one place only: m of them together are the coins.`
 				return printBackup(cmd, "verified", verify, h, f.json)
 			}
 			if f.dir == "" || out == "" {
-				return usagef("want --dir and --out, or --verify")
+				return usagef("pass --dir and --out to write a backup, or --verify to check one")
 			}
 			to, err := recipientsOf(recipients, keys)
 			if err != nil {
@@ -118,9 +124,9 @@ Keep one operator's backup in one place only: m of them together are the coins.`
 	}
 	f.bindOptional(cmd)
 	keys.bind(cmd)
-	cmd.Flags().StringVar(&out, "out", "", "file to write; must not exist")
-	cmd.Flags().StringVar(&verify, "verify", "", "backup to check")
-	cmd.Flags().StringSliceVar(&recipients, "recipient", nil, "age public key; repeat for several (else a passphrase)")
+	cmd.Flags().StringVar(&out, "out", "", "backup file to write, which must not exist yet")
+	cmd.Flags().StringVar(&verify, "verify", "", "backup file to verify")
+	cmd.Flags().StringSliceVar(&recipients, "recipient", nil, "age public key to encrypt to instead of a passphrase (repeatable)")
 	return cmd
 }
 
@@ -129,7 +135,7 @@ func recipientsOf(texts []string, keys backupKeys) ([]age.Recipient, error) {
 	for _, t := range texts {
 		r, err := age.ParseX25519Recipient(t)
 		if err != nil {
-			return nil, usagef("recipient %q is no age public key", t)
+			return nil, usagef("--recipient %q is not an age public key", t)
 		}
 		to = append(to, r)
 	}
@@ -155,20 +161,23 @@ func newNodeRestoreCmd() *cobra.Command {
 	var urls []string
 	var alone bool
 	cmd := &cobra.Command{
-		Use: "restore", Short: "Bring a seat back from its backup, as a learner",
-		Long: `Makes the node of a backup in an empty directory, under a new passphrase. Asks
-the nodes named with --node first and refuses if one of them heard of this
-identity seconds ago, or if the ledger is past the epoch after the backup's.
+		Use: "restore", Short: "Restore a member from its backup",
+		Long: `Restores a node from a backup into an empty directory, with a new keystore passphrase.
 
-The seat comes back as a learner: what it joined and promised since the backup is
-forgotten, so it neither signs, approves nor votes until the next resharing has
-made it new KeyShares. Propose one: coffer vote refresh. --no-cluster states that
-no node of the cluster answers. Exit code 3: wrong passphrase.`,
+The command first queries the nodes given with --node. It stops if one of them has heard from this
+member in the last seconds, or if the cluster is more than one epoch ahead of the backup. If no
+node of the cluster is reachable, pass --no-cluster instead.
+
+The node returns as a learner: it follows the log, but does not sign, approve or vote, because it
+no longer knows what it signed and approved after the backup. It becomes a full member again with
+the next resharing, which an operator proposes with "coffer vote refresh".
+
+Exits with code 3 if the backup's passphrase or identity file is wrong.`,
 		Example: "  coffer node restore --dir ./n1 --from ./n1.backup --node http://127.0.0.1:8002",
 		Args:    args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if alone == (len(urls) > 0) {
-				return usagef("want --node, or --no-cluster if no node of the cluster answers")
+				return usagef("pass either --node with the API address of another node, or --no-cluster if no node is reachable")
 			}
 			h, err := node.ReadBackupHeader(from)
 			if err != nil {
@@ -178,7 +187,7 @@ no node of the cluster answers. Exit code 3: wrong passphrase.`,
 			for _, u := range urls {
 				w, err := askWitness(cmd.Context(), u, h)
 				if err != nil {
-					return fmt.Errorf("restore: ask %s: %w", u, err)
+					return fmt.Errorf("restore: query %s: %w", u, err)
 				}
 				o.Witnesses = append(o.Witnesses, w)
 			}
@@ -196,16 +205,16 @@ no node of the cluster answers. Exit code 3: wrong passphrase.`,
 			if err := printBackup(cmd, "restored", from, h, f.json); err != nil || f.json {
 				return err
 			}
-			fmt.Fprintln(cmd.OutOrStdout(), "learner  signs, approves and votes again after the next resharing: coffer vote refresh")
+			fmt.Fprintln(cmd.OutOrStdout(), "role     learner: the node does not sign, approve or vote until the next resharing\nnext     start the node, then have another operator run: coffer vote refresh")
 			return nil
 		},
 	}
 	f.bind(cmd)
 	keys.bind(cmd)
-	cmd.Flags().StringVar(&from, "from", "", "the backup")
+	cmd.Flags().StringVar(&from, "from", "", "backup file to restore")
 	_ = cmd.MarkFlagRequired("from")
-	cmd.Flags().StringSliceVar(&urls, "node", nil, "API of another node of the cluster, to be asked first; repeat for several")
-	cmd.Flags().BoolVar(&alone, "no-cluster", false, "state that no node of the cluster answers")
+	cmd.Flags().StringSliceVar(&urls, "node", nil, "API address of another node, to check that this member is offline (repeatable)")
+	cmd.Flags().BoolVar(&alone, "no-cluster", false, "restore without --node, because no node of the cluster is reachable")
 	return cmd
 }
 
@@ -255,23 +264,23 @@ func printBackup(cmd *cobra.Command, done, path string, h node.BackupHeader, asJ
 		return json.NewEncoder(out).Encode(map[string]any{"ok": true, "file": path, "cluster": h.Name, "node": h.Node.String(), "epoch": h.Epoch,
 			"height": h.Height, "created": time.UnixMilli(int64(h.Millis)).UTC(), "keys": keys})
 	}
-	since := fmt.Sprintf("in force since height %d, as the node's own ledger has it", h.Height)
+	since := fmt.Sprintf("active since height %d according to the node's ledger", h.Height)
 	if h.Height == 0 {
-		since = "of the newest key shares: the node has no note of which are in force. After a rollback these are not: start it once"
+		since = "assumed from the newest key shares, because the node has not recorded which are active.\n         After a rollback this is wrong: start the node once, then write a new backup."
 	}
 	if !slices.ContainsFunc(h.Keys, func(k node.BackupKey) bool { return k.InForce }) {
-		since = "when it was made; it holds the key shares of the next one alone"
+		since = "current when the backup was written; it contains only the next epoch's key shares"
 	}
 	fmt.Fprintf(out, "%-8s %s\ncluster  %s\nnode     %s\nepoch    %d, %s\ncreated  %s\n", done, path, h.Name, h.Node, h.Epoch, since, time.UnixMilli(int64(h.Millis)).UTC().Format(time.RFC3339))
 	for _, k := range h.Keys {
-		why := "kept in case a vote goes back to it"
+		why := "kept for a rollback"
 		switch {
 		case k.InForce:
-			why = "in force"
+			why = "active"
 		case k.Epoch > h.Epoch:
 			why = "staged"
 		}
-		fmt.Fprintf(out, "key      %s epoch %d, %s, %d of %d sign, %x\n", k.Key, k.Epoch, why, k.M, k.N, k.Pub)
+		fmt.Fprintf(out, "key      %s epoch %d, %s, threshold %d of %d, %x\n", k.Key, k.Epoch, why, k.M, k.N, k.Pub)
 	}
 	return nil
 }

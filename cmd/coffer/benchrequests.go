@@ -16,20 +16,23 @@ func newBenchRequestsCmd() *cobra.Command {
 	var b testnet.RequestBench
 	var asJSON bool
 	cmd := &cobra.Command{
-		Use: "requests", Short: "Compare signed requests a second with etcd, rqlite and raft alone",
-		Long: `Measures, in turn in one run and each with the machine to itself: signed requests
-through the public port of a cluster of three nodes; puts of as many bytes into
-etcd (its own client, gRPC) and rqlite (HTTP), three members each; and raft with
-commands that do nothing, on the node's store. Clients wait for each answer.
+		Use: "requests", Short: "Benchmark request throughput against etcd, rqlite and Raft alone",
+		Long: `Measures the throughput of four systems with three members each. They run one after the other, so
+that each has the machine to itself, and every client waits for a response before it sends again.
 
-The request is "Require payout list", yes and no in turn, one account a client:
-it is accepted and changes the ledger each time. Wallets (Solana's, unless
---wallet says otherwise: what checking a signature costs three nodes is a large
-part of the whole) sign before the clock runs. etcd and rqlite are built once, at pinned versions, which takes minutes.
+  Coffer   signed requests through the public API
+  etcd     puts of the same size, through its own gRPC client
+  rqlite   writes of the same size, over HTTP
+  Raft     log entries that do nothing, on the node's log store
 
-CPU is the processor time that the three members together take for a request.
+Each client has its own account and turns "Require payout list" on and off, so every request is
+accepted and changes the ledger. The requests are signed before the measurement starts. Verifying
+signatures is a large part of the cost, so the result depends on --wallet. The CPU columns show
+the processor time that the three members together spend on one request.
 
-Goals at 64 clients: 0.6 of etcd, 1.0 of rqlite.`,
+The first run builds etcd and rqlite at pinned versions, which takes several minutes.
+
+The goals with 64 clients are 0.6 of the throughput of etcd and 1.0 of that of rqlite.`,
 		Example: "  coffer bench requests --json\n  coffer bench requests --duration 1s --rounds 1 --clients 1,64 --without rqlite",
 		Args:    args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
@@ -55,11 +58,11 @@ Goals at 64 clients: 0.6 of etcd, 1.0 of rqlite.`,
 		},
 	}
 	f := cmd.Flags()
-	f.IntSliceVar(&b.Clients, "clients", []int{1, 64, 256}, "clients at once, one row each")
-	f.DurationVar(&b.Duration, "duration", 5*time.Second, "of one measurement")
-	f.IntVar(&b.Rounds, "rounds", 3, "rounds of all measurements; the median counts")
-	f.StringVar(&b.Wallet, "wallet", "solana", "which wallet signs: solana (Ed25519), eth (EIP-191), btc or p2tr (BIP-322)")
-	f.StringSliceVar(&b.Without, "without", nil, "leave out etcd or rqlite")
+	f.IntSliceVar(&b.Clients, "clients", []int{1, 64, 256}, "numbers of concurrent clients, one row for each")
+	f.DurationVar(&b.Duration, "duration", 5*time.Second, "duration of one measurement")
+	f.IntVar(&b.Rounds, "rounds", 3, "how often to repeat each measurement; the median is reported")
+	f.StringVar(&b.Wallet, "wallet", "solana", "type of wallet that signs: solana (Ed25519), eth (EIP-191), btc or p2tr (BIP-322)")
+	f.StringSliceVar(&b.Without, "without", nil, "systems to skip: etcd, rqlite")
 	f.BoolVar(&asJSON, "json", false, "print one JSON document on the last line")
 	return cmd
 }

@@ -14,25 +14,24 @@ import (
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
-const bondHelp = `There are two kinds, for two losses.
+const bondHelp = `A bond is money that an operator locks as insurance for depositors. Without a subcommand, this
+command lists all bonds. There are two kinds.
 
-In the pool: supply that an operator locks for his member. It goes on earning, and
-pays for what its pool loses, before any depositor does: debt that nobody repays, and
-what chains charge beyond the fees. What bonds in that coin leave of a loss, the others
-take over as debt: who locks that coin for the same member pays it first, and else
-liquidators sell a part of the bond. 90 days after the member lost its seat he may have
-back what is left.
+A pool bond is supply that an operator locks for a member. It keeps earning interest, and it
+absorbs its pool's losses before any depositor does: bad debt, and what a chain charges beyond the
+fees collected. If the bonds in that asset do not cover a loss, the bonds in other assets take on
+the rest as debt. A new bond in that asset for the same member repays this debt first. Otherwise
+liquidators sell part of the bond. The operator can release what remains 90 days after the member
+has left the committee.
 
-Outside: Bitcoin under a script, for a theft by members, who would take the bonds in
-the pool with all the rest. Its operator alone has it back after 90 days, and guardians,
-who are no operators, can take it at any time to pay the depositors: coffer guardian.
-This insurance does not yet withstand colluding operators.
-
-Without a command, all bonds are listed.`
+An external bond is Bitcoin locked in a script outside the cluster. It is meant to cover theft by
+members, who could steal the pool bonds along with everything else. The operator can reclaim it
+after 90 days. Guardians, who are not operators, can spend it at any time to pay depositors (see
+"coffer guardian"). This insurance does not yet withstand colluding operators.`
 
 func newBondCmd() *cobra.Command {
 	cmd := askCmd(&cobra.Command{
-		Use: "bond", Short: "Lock supply that pays for losses before any depositor does", Long: bondHelp,
+		Use: "bond", Short: "List and manage the bonds that insure depositors against losses", Long: bondHelp,
 		Example: "  coffer bond\n  coffer bond lock 0.5 btc --member node-1\n  coffer bond script 79be667e… --dir ./n1",
 		Args:    args(cobra.NoArgs),
 	}, func(ctx context.Context, s *session, c *client.Client, _ []string) error {
@@ -44,14 +43,15 @@ func newBondCmd() *cobra.Command {
 	})
 	cmd.AddCommand(newBondScriptCmd(), newGuardianRollCmd(),
 		newBondAskCmd(&cobra.Command{
-			Use: "lock AMOUNT ASSET", Aliases: []string{"add"}, Short: "Lock supply of the account as a member's bond, or add to it",
-			Long: `What the account supplies becomes the member's bond in that asset. Where another
-account has locked one, this one must be larger, and the other gets his back.`,
+			Use: "lock AMOUNT ASSET", Aliases: []string{"add"}, Short: "Lock supply as a member's bond, or add to the bond",
+			Long: `Locks part of your account's supply as the member's bond in that asset. If another account has
+already locked such a bond, yours must be larger. It then replaces that bond, which is returned to
+its owner.`,
 			Example: "  coffer bond lock 0.5 btc --member node-1\n  coffer bond add 2000 usdt.eth --member node-1 --yes --json",
 			Args:    args(cobra.ExactArgs(2)),
 		}, address.ActionLockBond),
 		newBondAskCmd(&cobra.Command{
-			Use: "release ASSET", Short: "Have back what is left of a bond, 90 days after the member lost its seat",
+			Use: "release ASSET", Short: "Release what remains of a bond, 90 days after the member has left",
 			Example: "  coffer bond release btc --member node-1",
 			Args:    args(cobra.ExactArgs(1)),
 		}, address.ActionReleaseBond),
@@ -60,32 +60,32 @@ account has locked one, this one must be larger, and the other gets his back.`,
 }
 
 func printBonds(p *printer, all *client.Bonds) {
-	p.row("Of a loss by bad debt " + bps(all.CoverBps) + " of what depositors have is paid for by others first.")
+	p.row("First-loss cover: " + bps(all.CoverBps) + " of deposits. Bad debt up to this amount does not reach depositors.")
 	if len(all.Bonds) > 0 {
-		p.row("MEMBER", "IN THE POOL", "LOCKED BY", "MAY GO BACK")
+		p.row("MEMBER", "POOL BOND", "LOCKED BY", "RELEASABLE")
 	}
 	for _, b := range all.Bonds {
-		opens := "90 days after it leaves"
+		opens := "90 days after leaving"
 		if b.Opens != nil {
 			opens = b.Opens.Format(time.RFC3339)
 		}
 		p.row(b.Member, human(b.Amount, b.Decimals, b.Symbol), b.Owner, opens)
 		for _, o := range b.Owes {
-			p.row("", "owes "+human(o.Amount, o.Decimals, o.Symbol), "paid first by a bond in "+o.Symbol)
+			p.row("", "owes "+human(o.Amount, o.Decimals, o.Symbol), "repaid first from a new bond in "+o.Symbol)
 		}
 	}
 	for _, f := range all.Faults {
 		if f.Due != nil {
-			p.row(f.Member, "approved two histories", "costs bonds from "+f.Due.Format(time.RFC3339))
+			p.row(f.Member, "approved conflicting histories", "penalty due at "+f.Due.Format(time.RFC3339))
 		}
 	}
 	p.row("")
 	p.row("Theft cover: " + bps(all.TheftCoverBps) + " of the funds in custody. This insurance does not yet withstand colluding operators.")
 	if len(all.External) > 0 {
-		p.row("MEMBER", "OUTSIDE", "COUNTS", "COIN")
+		p.row("MEMBER", "EXTERNAL BOND", "VALID FOR", "COIN")
 	}
 	for _, b := range all.External {
-		counts := "no more"
+		counts := "expired"
 		if b.Blocks > 0 {
 			counts = fmt.Sprintf("%d days", (b.Blocks+143)/144)
 		}
@@ -95,13 +95,16 @@ func printBonds(p *printer, all *client.Bonds) {
 
 func newBondScriptCmd() *cobra.Command {
 	return controlCmd(&cobra.Command{
-		Use: "script KEY", Short: "Where to send Bitcoin that vouches for your node, with the key that takes it back",
-		Long: `KEY is an x-only public key (64 hex digits) of a wallet of yours that is not on this
-machine. What you send to the address counts for your member once it is final, for 60
-days; after 90 only that key can take it back. Import the descriptor where the key is.
+		Use: "script KEY", Short: "Show the Bitcoin address for your node's external bond",
+		Long: `Registers KEY for your member, and prints the address and descriptor of its external bond. KEY is
+an x-only public key (64 hex digits) from a wallet that you keep on another machine. Import the
+descriptor into that wallet.
 
-Guardians can take it at any time. They do if coins are stolen from the pool, and then
-they take the bonds of all members, since nobody can prove that he did not sign.`,
+Bitcoin that you send to the address counts as your member's bond for 60 days once the transfer is
+final. After 90 days you can reclaim it with KEY.
+
+Guardians can spend the bond at any time. If funds are stolen from custody, they take the bonds of
+all members, because no member can prove that it did not sign.`,
 		Example: "  coffer bond script 79be667ef9dcbbac55a06295ce870b07029bfcdb2dce28d959f2815b16f81798 --dir ./n1",
 		Args:    args(cobra.ExactArgs(1)),
 	}, func(ctx context.Context, s *session, c *client.Control, a []string) error {
@@ -169,7 +172,7 @@ func memberNamed(ctx context.Context, c *client.Client, name, pool string) (ledg
 	name = typed.Clean(name)
 	id, ok := ids[name]
 	if !ok {
-		return ledger.MemberID{}, usagef("--member %q: want one of %s", name, strings.Join(names, ", "))
+		return ledger.MemberID{}, usagef("--member %q: expected one of %s", name, strings.Join(names, ", "))
 	}
 	var out ledger.MemberID
 	return out, out.UnmarshalText([]byte(id))

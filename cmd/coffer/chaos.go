@@ -22,21 +22,27 @@ func newChaosCmd() *cobra.Command {
 	var c chaos.Trial
 	var asJSON bool
 	cmd := &cobra.Command{
-		Use: "chaos", Short: "Try a local cluster with crashes, partitions, a full disk and a traitor",
-		Long: `Runs four nodes on real chain nodes under signed requests, borrows and
-withdrawals among them, and does to one node at a time what may befall it:
-SIGKILL, SIGSTOP, restart, a leader's handing over, a cut network, a full disk, a member that lies. What
-needs root is skipped without it, with the reason.
+		Use: "chaos", Short: "Test a local cluster with crashes, partitions and a Byzantine member",
+		Long: `Runs four nodes against real chain nodes, under a load of signed requests that includes borrows
+and withdrawals. It injects faults into one node at a time: SIGKILL, SIGSTOP, a restart, a
+leadership transfer, a network partition, a full disk and false attestations. Without root
+privileges, faults that need them are skipped and the reason is reported.
 
-One member also sends hostile raft and signing messages. A run of less than
-64 seconds skips these. --fault selects kinds of faults; the leader is killed
-between them in any case, which shows that elections and restarts still work.
+One member also sends hostile Raft and signing messages, unless the run is shorter than 64
+seconds. --fault selects the kinds of faults. The leader is always killed between them, to show
+that elections and restarts still work.
 
-The verdict rests on the chains themselves and on what all nodes say at rest:
-no acknowledged request lost, no payment twice or unowed, one chain of heads,
-custody not below what is owed, a linearizable history. Exit code 1 on a breach;
-with --json the last line is the report (spec: consensus §13). The same seed
-plans the same faults; when they hit what is the machine's.`,
+After the run, the command checks the chains and the state of every node:
+
+  * No acknowledged request was lost.
+  * No payout was made twice or without being owed.
+  * All nodes have the same history of heads.
+  * Custody covers what the ledger owes.
+  * The history of requests is linearizable.
+
+It exits with code 1 if a check fails. With --json, the last line is the report described in
+docs/protocol/consensus.md, section 13. The same seed produces the same plan of faults, but their
+exact timing depends on the machine.`,
 		Example: "  coffer chaos --seed 7 --duration 5m --json\n  coffer chaos --duration 60s --untimed\n  coffer chaos --fault oversized-entry --duration 20s",
 		Args:    args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
@@ -60,17 +66,17 @@ plans the same faults; when they hit what is the machine's.`,
 				err = printChaos(out, r)
 			}
 			if err == nil && !r.OK {
-				err = &shownError{errors.New("chaos: a goal is missed, see the report")}
+				err = &shownError{errors.New("chaos: at least one check failed; see the report")}
 			}
 			return err
 		},
 	}
 	f := cmd.Flags()
-	f.Uint64Var(&c.Seed, "seed", 1, "what the faults are planned from")
-	f.DurationVar(&c.Duration, "duration", 2*time.Minute, "of load and faults")
-	f.StringSliceVar(&c.Faults, "fault", nil, "try only these kinds: "+strings.Join(chaos.Kinds(), ", "))
-	f.IntVar(&c.RaftMillis, "raft-millis", 300, "heartbeat and election timeout of the nodes")
-	f.BoolVar(&c.Untimed, "untimed", false, "report times without judging them: the machine has other work")
+	f.Uint64Var(&c.Seed, "seed", 1, "random seed for the plan of faults")
+	f.DurationVar(&c.Duration, "duration", 2*time.Minute, "how long to apply load and faults")
+	f.StringSliceVar(&c.Faults, "fault", nil, "inject only these kinds of faults: "+strings.Join(chaos.Kinds(), ", "))
+	f.IntVar(&c.RaftMillis, "raft-millis", 300, "Raft heartbeat and election timeout of the nodes, in milliseconds")
+	f.BoolVar(&c.Untimed, "untimed", false, "report timings without checking them, for a busy machine")
 	f.BoolVar(&asJSON, "json", false, "print the report as one JSON document on the last line")
 	cmd.AddCommand(newTraitorCmd())
 	return cmd
@@ -95,11 +101,11 @@ func newTraitorCmd() *cobra.Command {
 		})
 		return err
 	}
-	cmd.Flags().StringVar(&fault, "fault", "", "do this instead of lying about facts: "+strings.Join(traitor.Misbehaviours(), ", "))
-	cmd.Flags().StringVar(&marker, "marker", "", "file to create once --fault was carried out")
-	cmd.Use, cmd.Short, cmd.Hidden = "traitor", "Run a node that lies, on a test network", true
+	cmd.Flags().StringVar(&fault, "fault", "", "fault to inject instead of false attestations: "+strings.Join(traitor.Misbehaviours(), ", "))
+	cmd.Flags().StringVar(&marker, "marker", "", "file to create once --fault has been injected")
+	cmd.Use, cmd.Short, cmd.Hidden = "traitor", "Run a Byzantine node on a test network", true
 	cmd.Long, cmd.Example = cmd.Short, "  coffer chaos traitor --dir ./n1 --of HASH"
-	cmd.Flags().StringVar(&of, "of", "", "genesis hash of the test network to betray")
+	cmd.Flags().StringVar(&of, "of", "", "genesis hash of the test network")
 	_ = cmd.MarkFlagRequired("of") // an error says that there is no such flag
 	return cmd
 }
@@ -112,13 +118,13 @@ func printChaos(w io.Writer, r chaos.Report) error {
 	slices.Sort(kinds)
 	_, err := fmt.Fprintf(w, `
 faults                 %v, skipped %v
-acknowledged           %d, lost %d
-double payments        %d
+acknowledged requests  %d, lost %d
+double payouts         %d
 diverging heads        %d of %d compared
 solvent                %v
 leader kill            p50 %.0f ms, max %.0f ms
-leader hands over      p50 %.0f ms, max %.0f ms
-payouts signed         %.0f %%, p99 %.1f s
+leadership transfer    p50 %.0f ms, max %.0f ms
+payouts signed         %.0f%%, p99 %.1f s
 linearizable           %v
 leaks                  %d
 ok                     %v

@@ -40,8 +40,8 @@ url = "http://us:hunter2@127.0.0.1:1"
 		args []string
 		want []string
 	}{
-		{nil, []string{"endpoint eth http://127.0.0.1:1: NOT USABLE NOW: chain node not reached", "look     the genesis has others look for this node at /ip4/127.0.0.1/tcp/7101"}},
-		{[]string{"--offline"}, []string{"endpoint eth http://127.0.0.1:1: not asked"}},
+		{nil, []string{"endpoint eth http://127.0.0.1:1: NOT USABLE NOW: chain node not reached", "warning  the genesis has others look for this node at /ip4/127.0.0.1/tcp/7101"}},
+		{[]string{"--offline"}, []string{"endpoint eth http://127.0.0.1:1: not checked"}},
 		{[]string{"--json"}, []string{`"error":"chain node not reached"`, `"ok":true`}},
 	} {
 		var out bytes.Buffer

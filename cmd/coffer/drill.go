@@ -18,7 +18,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// drillOutput is what coffer node drill --json prints and coffer drilled reads.
+// drillOutput is what coffer node drill --json prints and coffer record-drill reads.
 type drillOutput struct {
 	OK    bool             `json:"ok"`
 	Drill node.DrillResult `json:"drill"`
@@ -31,14 +31,19 @@ func newNodeDrillCmd() *cobra.Command {
 	var peers []string
 	var asJSON bool
 	cmd := &cobra.Command{
-		Use: "drill", Short: "Prove with m-1 other operators that backups can sign",
-		Long: `Loads the KeyShares of a backup, not of the running node, and makes a test
-signature of every key together with the operators named. All m of them run this
-at the same time, each on a machine of his own with his own backup, and give the
-drill the same name, never used before: one that failed needs another. What is signed begins with words
-that no chain understands. Exit code 3: wrong passphrase. One of them then has his
-node tell the ledger, with coffer drilled: until the next is due, status and alerts
-are quiet.`,
+		Use: "drill", Short: "Run a recovery drill that proves that backups can sign",
+		Long: `Loads the key shares from a backup, not from the running node, and signs a test message with every
+key, together with the operators given with --peer. The message has a prefix that makes it invalid
+on every chain.
+
+All m operators (the signing threshold) run this command at the same time, each on their own
+machine and with their own backup. They must use the same --name, and it must be new. To repeat a
+drill that failed, choose another name.
+
+Afterwards, one of them saves the --json output and submits it with "coffer record-drill". This
+clears the reminder in "coffer status" and the DrillOld alert until the next drill is due.
+
+Exits with code 3 if the backup's passphrase or identity file is wrong.`,
 		Example: `  coffer node drill --backup ./n1.backup --name 2026-05-01 --listen /ip4/127.0.0.1/tcp/9101 \
     --peer 8f…c2=/ip4/127.0.0.1/tcp/9102 --peer 41…0d=/ip4/127.0.0.1/tcp/9103`,
 		Args: args(cobra.NoArgs),
@@ -47,7 +52,7 @@ are quiet.`,
 				id, addr, ok := strings.Cut(p, "=")
 				m, err := hex.DecodeString(id)
 				if !ok || err != nil || len(m) != len(ledger.MemberID{}) {
-					return usagef("peer %q: want MEMBER=MULTIADDR", p)
+					return usagef("--peer %q: expected MEMBER=MULTIADDR, where MEMBER is a member ID of 64 hex digits", p)
 				}
 				o.Peers = append(o.Peers, p2p.Peer{ID: p2p.ID(m), Addr: addr, Role: p2p.Member})
 			}
@@ -64,7 +69,7 @@ are quiet.`,
 				return json.NewEncoder(cmd.OutOrStdout()).Encode(drillOutput{OK: true, Drill: res})
 			}
 			out := cmd.OutOrStdout()
-			fmt.Fprintf(out, "quorum recoverable, epoch %d, %d of %d proven\ncluster  %s\ndrill    %s\n", res.Epoch, len(res.Took), res.N, res.Cluster, res.Name)
+			fmt.Fprintf(out, "The drill succeeded: the backups of epoch %d can sign (%d of %d members took part).\ncluster  %s\ndrill    %s\n", res.Epoch, len(res.Took), res.N, res.Cluster, res.Name)
 			for _, m := range res.Took {
 				fmt.Fprintf(out, "node     %s\n", m)
 			}
@@ -75,11 +80,11 @@ are quiet.`,
 		},
 	}
 	keys.bind(cmd)
-	cmd.Flags().StringVar(&file, "backup", "", "the backup")
-	cmd.Flags().StringVar(&o.Name, "name", "", "name of the drill, agreed and never used before")
-	cmd.Flags().StringVar(&o.Listen, "listen", "", "multiaddr to be reached at by the others")
-	cmd.Flags().StringSliceVar(&peers, "peer", nil, "MEMBER=MULTIADDR of another operator; repeat for all")
-	cmd.Flags().DurationVar(&o.Wait, "wait", 2*time.Minute, "how long to wait for the others")
+	cmd.Flags().StringVar(&file, "backup", "", "your backup file")
+	cmd.Flags().StringVar(&o.Name, "name", "", "name of the drill, the same for all participants and never used before")
+	cmd.Flags().StringVar(&o.Listen, "listen", "", "multiaddr on which to listen for the other participants")
+	cmd.Flags().StringSliceVar(&peers, "peer", nil, "another participant, as MEMBER=MULTIADDR (repeat for each)")
+	cmd.Flags().DurationVar(&o.Wait, "wait", 2*time.Minute, "how long to wait for the other participants")
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print one JSON document")
 	for _, f := range []string{"backup", "name", "listen", "peer"} {
 		_ = cmd.MarkFlagRequired(f)
@@ -89,11 +94,13 @@ are quiet.`,
 
 func newDrilledCmd() *cobra.Command {
 	return controlCmd(&cobra.Command{
-		Use: "drilled FILE", Short: "Have your node tell the ledger of a drill that was held",
-		Long: `FILE is what coffer node drill --json printed, of any who took part. The ledger
-checks the signatures in it against its keys and takes nobody's word: it refuses a
-drill of key shares that are not in force, and one that it was told of before.`,
-		Example: "  coffer node drill --backup ./n1.backup --name 2026-05-01 --json … > drill.json\n  coffer drilled drill.json --dir ./n1",
+		Use: "record-drill FILE", Aliases: []string{"drilled"}, Short: "Record a completed recovery drill in the ledger",
+		Long: `Submits the result of a recovery drill through your running node. FILE is the output of
+"coffer node drill --json" from any participant.
+
+The ledger verifies the signatures in the file against the cluster's keys. It rejects a drill that
+did not use the active key shares, and a drill that is already recorded.`,
+		Example: "  coffer node drill --backup ./n1.backup --name 2026-05-01 --json … > drill.json\n  coffer record-drill drill.json --dir ./n1",
 		Args:    args(cobra.ExactArgs(1)),
 	}, func(ctx context.Context, s *session, c *client.Control, a []string) error {
 		b, err := os.ReadFile(a[0])
@@ -105,7 +112,7 @@ drill of key shares that are not in force, and one that it was told of before.`,
 		}
 		var held drillOutput
 		if err := json.Unmarshal(b, &held); err != nil || held.Drill.Name == "" {
-			return usagef("%s: not what coffer node drill --json prints", a[0])
+			return usagef("%s is not the output of coffer node drill --json", a[0])
 		}
 		d := client.Drilled{Name: held.Drill.Name, Signatures: map[string]string{}}
 		for _, k := range held.Drill.Keys {

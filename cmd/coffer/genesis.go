@@ -19,25 +19,32 @@ func newNodeGenesisCmd() *cobra.Command {
 	var networks []string
 	var check, asJSON bool
 	cmd := &cobra.Command{
-		Use: "genesis", Short: "Show a genesis, or make one from an edited text",
-		Long: `With --networks it writes a model to edit, for earnest use on public networks: one of
-bitcoin, testnet4 and signet, one of ethereum, sepolia and hoodi. With --from it checks
-the edited text, says in words what it means, and writes genesis.cbor into --dir, or with
---check nothing; a pool without an outflow cap gets 5 % of custody an hour and 20 % a day.
-Every operator makes the same file: the printed cluster string must be equal everywhere.
-With --dir alone it prints the genesis that lies there, as TOML.`,
+		Use: "genesis", Short: "Create, check or show a cluster's genesis",
+		Long: `The genesis is the initial configuration that all nodes of a cluster share. The flags select what
+this command does:
+
+  --networks LIST         Print a TOML template for public networks. Choose at most one of
+                          bitcoin, testnet4 and signet, and one of ethereum, sepolia and hoodi.
+  --from FILE --check     Validate the edited template and print a summary. Write nothing.
+  --from FILE --dir DIR   Validate it, print the summary and write DIR/genesis.cbor.
+  --dir DIR               Print the genesis in DIR as TOML.
+
+Every operator creates genesis.cbor from the same file. Compare the "cluster" line of the summary:
+it must be identical on every machine.
+
+A pool without an outflow cap gets the default of 5% of custody per hour and 20% per day.`,
 		Example: "  coffer node genesis --networks signet,sepolia > genesis.toml\n  coffer node genesis --from genesis.toml --check\n  coffer node genesis --from genesis.toml --dir ./n1",
 		Args:    args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			switch {
 			case networks != nil && (from != "" || dir != "" || check || asJSON):
-				return usagef("--networks writes a text to edit, and goes with no other flag")
+				return usagef("--networks prints a template and cannot be combined with other flags")
 			case networks != nil:
 				return writeGenesisModel(cmd.OutOrStdout(), networks)
 			case check && (from == "" || dir != ""):
-				return usagef("--check: want --from FILE with it, and no --dir, since it writes nothing")
+				return usagef("--check requires --from FILE, and cannot be combined with --dir because it writes nothing")
 			case dir == "" && !check:
-				return usagef("--dir: want the node's directory")
+				return usagef("--dir is required: pass the node's data directory")
 			}
 			if from == "" {
 				g, err := node.LoadGenesis(dir)
@@ -67,10 +74,10 @@ With --dir alone it prints the genesis that lies there, as TOML.`,
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&dir, "dir", "", "the node's directory")
-	cmd.Flags().StringVar(&from, "from", "", "TOML file to make the genesis from")
-	cmd.Flags().StringSliceVar(&networks, "networks", nil, "public networks, such as signet,sepolia: write a model for them")
-	cmd.Flags().BoolVar(&check, "check", false, "with --from: say what the text means, and write nothing")
+	cmd.Flags().StringVar(&dir, "dir", "", "data directory of the node")
+	cmd.Flags().StringVar(&from, "from", "", "TOML file to create the genesis from")
+	cmd.Flags().StringSliceVar(&networks, "networks", nil, "print a template for these public networks, such as signet,sepolia")
+	cmd.Flags().BoolVar(&check, "check", false, "with --from, validate and summarize the file without writing anything")
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print one JSON document")
 	return cmd
 }
@@ -79,32 +86,37 @@ With --dir alone it prints the genesis that lies there, as TOML.`,
 func describeEpoch(out io.Writer, g ledger.Genesis) {
 	e := g.Epoch
 	fmt.Fprintf(out, "cluster  %s\n", g.ClusterName())
-	fmt.Fprintf(out, "members  %d; %d must sign together, %d may be traitors, %d may be silent while outflows go on\n", e.N(), e.M, e.F, e.C())
+	fmt.Fprintf(out, "members  %d, of which %d must sign together, %d may be Byzantine and %d may be offline during payouts\n", e.N(), e.M, e.F, e.C())
 	for _, m := range e.Members {
 		fmt.Fprintf(out, "         %s  %s  %s\n", m.Name, m.ID.String()[:16], m.Addr)
 	}
 	for _, c := range g.Chains {
-		final := "as the chain says itself"
+		final := "when the chain finalizes a block"
 		if c.Final > 0 {
 			final = fmt.Sprintf("after %d blocks", c.Final)
 		}
-		fmt.Fprintf(out, "chain    %s on %s, read from height %d, final %s, fee rate %d to %d\n", c.Name, networkOf(c), c.Start, final, c.MinRate, c.MaxRate)
+		fmt.Fprintf(out, "chain    %s on %s\n", c.Name, networkOf(c))
+		fmt.Fprintf(out, "         read from height %d, final %s\n", c.Start, final)
+		fmt.Fprintf(out, "         fee rate from %s to %s%s\n", human(fmt.Sprint(c.MinRate), 0, ""), human(fmt.Sprint(c.MaxRate), 0, ""), feeRateUnits[c.Name])
 	}
 	for _, p := range g.Pools { // in percent: whoever wrote 75 for 75 % sees it here
-		fmt.Fprintf(out, "ratios   %s: LTV %s, liquidation from %s\n", p.Asset, bps(p.LTV), bps(p.LT))
-		fmt.Fprintf(out, "caps     %s: %s may leave in an hour, %s in a day%s\n", p.Asset, capOf(p.CapHourBps, p.CapHour.String()), capOf(p.CapDayBps, p.CapDay.String()), halfGone(p))
+		fmt.Fprintf(out, "ratios   %s: LTV limit %s, liquidation threshold %s\n", p.Asset, bps(p.LTV), bps(p.LT))
+		fmt.Fprintf(out, "caps     %s: payouts may take %s per hour and %s per day%s\n", p.Asset, capOf(p.CapHourBps, p.CapHour.String()), capOf(p.CapDayBps, p.CapDay.String()), halfGone(p))
 	}
 	if target := g.Params.TargetHF; !target.IsZero() {
 		fmt.Fprintf(out, "target   a liquidation repays only enough to restore a health factor of %s\n", ledger.DisplayHF(&target))
 	}
-	fmt.Fprintf(out, "delays   higher caps and ratios take effect %s after the vote, lower ratios after %s; what was stopped goes on after %s\n",
-		span(g.Params.SetSeconds), span(g.Params.LowerSeconds), span(g.Params.LiftSeconds))
-	fmt.Fprintf(out, "         a new member gets key shares after %s, and signs like all others after %s more\n", span(g.Params.AdmitSeconds), span(g.Params.SeatSeconds))
+	fmt.Fprintf(out, "delays   higher caps and ratios take effect %s after the vote, lower ratios after %s\n", span(g.Params.SetSeconds), span(g.Params.LowerSeconds))
+	fmt.Fprintf(out, "         a halt or freeze is lifted %s after the vote\n", span(g.Params.LiftSeconds))
+	fmt.Fprintf(out, "         a new member gets key shares after %s, and stays in quarantine for another %s\n", span(g.Params.AdmitSeconds), span(g.Params.SeatSeconds))
 }
+
+// feeRateUnits are the units of a chain's fee rates, where it has an established one.
+var feeRateUnits = map[string]string{ledger.Bitcoin: " sat/kvB", ledger.Ethereum: " wei per gas"}
 
 func networkOf(c ledger.ChainParam) string {
 	if c.Challenge != "" {
-		return fmt.Sprintf("a signet of its own, %s with the challenge %s", c.CAIP2, c.Challenge)
+		return fmt.Sprintf("a custom signet, %s with the challenge %s", c.CAIP2, c.Challenge)
 	}
 	name := address.NetworkName(c.CAIP2)
 	if name == c.CAIP2 {
@@ -126,7 +138,7 @@ func halfGone(p ledger.PoolParam) string {
 	if seconds == 0 {
 		return ""
 	}
-	return ": half of it in " + span(seconds) + " at the soonest"
+	return "\n         paying out half of custody takes at least " + span(seconds)
 }
 
 // span is a time in the largest unit that does not hide much of it.
@@ -139,19 +151,22 @@ func span(seconds uint64) string {
 			return fmt.Sprintf("%d %s", seconds/u.size, u.name)
 		}
 	}
+	if seconds == 1 {
+		return "1 second"
+	}
 	return fmt.Sprintf("%d seconds", seconds)
 }
 
 // capOf is an outflow cap in words.
-func capOf(bps uint64, most string) string {
-	share := fmt.Sprintf("%d.%02d %% of custody", bps/100, bps%100)
+func capOf(points uint64, most string) string {
+	share := bps(points) + " of custody"
 	switch {
-	case bps == 0 && most == "0":
-		return "everything"
-	case bps == 0:
-		return most + " base units"
+	case points == 0 && most == "0":
+		return "any amount"
+	case points == 0:
+		return human(most, 0, "base units")
 	case most == "0":
 		return share
 	}
-	return share + ", at most " + most + " base units,"
+	return share + " (at most " + human(most, 0, "base units") + ")"
 }

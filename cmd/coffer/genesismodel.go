@@ -52,9 +52,9 @@ func readNetworks(texts []string) (on []address.Network, err error) {
 		a, b := on[i-1], on[i]
 		switch {
 		case strings.SplitN(a.CAIP2, ":", 2)[0] == strings.SplitN(b.CAIP2, ":", 2)[0]:
-			return nil, usagef("--networks: %s and %s: a cluster is on one network of a chain", a.Name, b.Name)
+			return nil, usagef("--networks: %s and %s belong to the same chain, and a cluster can use only one network of each chain", a.Name, b.Name)
 		case a.Test != b.Test:
-			return nil, usagef("--networks: %s and %s: coins of one are worth nothing, and would buy those of the other", a.Name, b.Name)
+			return nil, usagef("--networks: %s and %s cannot be combined, because worthless test coins could be used to borrow real ones", a.Name, b.Name)
 		}
 	}
 	if len(on) == 0 {
@@ -72,9 +72,9 @@ func unknownNetwork(name string, all []address.Network) error {
 	}
 	hint := ""
 	if s := like.SuggestionsFor(strings.ToLower(name)); name != "" && len(s) > 0 {
-		hint = ", perhaps " + strings.Join(s, " or ")
+		hint = "; did you mean " + strings.Join(s, " or ") + "?"
 	} else if strings.Contains(strings.ToLower(name), "main") {
 		hint = "; the main networks are bitcoin and ethereum"
 	}
-	return usagef("--networks %s: want one of Bitcoin and one of Ethereum out of %s%s", typed.Shown(name), strings.Join(names, ", "), hint)
+	return usagef("--networks %s: expected a Bitcoin network, an Ethereum network or one of each, from %s%s", typed.Shown(name), strings.Join(names, ", "), hint)
 }

@@ -55,7 +55,7 @@ func TestGenesisModels(t *testing.T) {
 		}
 		_, err = genesisCmd(t, "--from", file, "--check")
 		for _, open := range leftOpen.FindAllString(model, -1) {
-			if err == nil || !strings.Contains(err.Error(), "put in "+strings.Trim(open, "'")) {
+			if err == nil || !strings.Contains(err.Error(), "replace the placeholder "+strings.Trim(open, "'")) {
 				t.Errorf("%s: %s is not named: %v", networks, open, err)
 			}
 		}
@@ -100,7 +100,9 @@ func TestGenesisCheckSaysHowFastMoneyLeaves(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, want := range []string{
-		"btc: 5.00 % of custody may leave in an hour, 20.00 % of custody in a day: half of it in 36 hours at the soonest",
+		"btc: payouts may take " + bps(500) + " of custody per hour and " + bps(2_000) + " of custody per day\n",
+		"paying out half of custody takes at least 36 hours",
+		"fee rate from " + human("1500", 0, "") + " to " + human("200000", 0, "sat/kvB"),
 		"take effect 2 days after the vote, lower ratios after 7 days",
 		"chain    btc on signet",
 	} {
@@ -115,13 +117,13 @@ func TestGenesisCheckSaysHowFastMoneyLeaves(t *testing.T) {
 
 func TestNetworksThatMakeNoCluster(t *testing.T) {
 	for networks, cause := range map[string]string{
-		"singet,sepolia":  "perhaps signet",
+		"singet,sepolia":  "did you mean signet?",
 		"mainnet":         "bitcoin and ethereum",
 		"holesky":         "sepolia, hoodi",
-		"":                "want one of Bitcoin",
-		"signet,testnet4": "one network of a chain",
-		"signet,signet":   "one network of a chain",
-		"bitcoin,sepolia": "worth nothing",
+		"":                "expected a Bitcoin network",
+		"signet,testnet4": "only one network of each chain",
+		"signet,signet":   "only one network of each chain",
+		"bitcoin,sepolia": "worthless test coins",
 		"signet,\x1b[2Jx": `\x1b`,
 	} {
 		if out, err := genesisCmd(t, "--networks", networks); err == nil || !strings.Contains(err.Error(), cause) || out != "" {

@@ -43,7 +43,7 @@ func readEntries(path string, whole bool) (ledger.Genesis, error) {
 	err := errors.Join(
 		inOrder("chain", g.Chains, func(c ledger.ChainParam) string { return c.Name }),
 		inOrder("asset", g.Assets, func(a ledger.AssetParam) string { return a.ID }),
-		inOrder("pool of", g.Pools, func(p ledger.PoolParam) string { return p.Asset }),
+		inOrder("pool", g.Pools, func(p ledger.PoolParam) string { return p.Asset }),
 	)
 	for i := range g.Assets {
 		a := &g.Assets[i]
@@ -77,7 +77,7 @@ func inOrder[T any](what string, list []T, key func(T) string) error {
 	slices.SortStableFunc(list, func(a, b T) int { return cmp.Compare(key(a), key(b)) })
 	for i := 1; i < len(list); i++ {
 		if key(list[i]) == key(list[i-1]) {
-			return fmt.Errorf("%s %s stands in it twice", what, key(list[i]))
+			return fmt.Errorf("%s %s is listed twice", what, key(list[i]))
 		}
 	}
 	return nil
@@ -102,7 +102,7 @@ func badParams(p ledger.Params) error {
 		switch {
 		case err == nil:
 		case value == 0:
-			errs = append(errs, fmt.Errorf("%s is missing or 0: %d is usual", name, usual))
+			errs = append(errs, fmt.Errorf("%s is missing or 0; the usual value is %d", name, usual))
 		default:
 			errs = append(errs, fmt.Errorf("%s = %d: %w", name, value, err))
 		}
@@ -165,7 +165,7 @@ func (r *rewriter) walk(n *unstable.Node) error {
 		return fmt.Errorf("line %d (%s): %w", 1+bytes.Count(r.text[:from], []byte("\n")), key, err)
 	}
 	if text := string(v.Data); v.Kind == unstable.String && strings.HasPrefix(text, "<") && strings.HasSuffix(text, ">") {
-		r.open = append(r.open, at(errors.New("put in "+typed.Printable(text))))
+		r.open = append(r.open, at(errors.New("replace the placeholder "+typed.Printable(text))))
 		return nil
 	}
 	if v.Kind != unstable.String || !isRatio(key) {
@@ -186,17 +186,17 @@ func basisPoints(key, text string) (uint64, error) {
 	number, percent := strings.CutSuffix(typed.Clean(text), "%")
 	units, err := typed.Amount(number, 2, "%")
 	if !percent || err != nil {
-		return 0, fmt.Errorf("%s: want a ratio such as \"75 %%\", or 7500 for the same in basis points", typed.Shown(text))
+		return 0, fmt.Errorf("%s: expected a percentage with at most two decimals, such as \"75%%\", or basis points without quotes, such as 7500", typed.Shown(text))
 	}
 	n, err := strconv.ParseUint(units, 10, 64)
 	if err != nil {
-		return 0, fmt.Errorf("%s: too large", typed.Shown(text))
+		return 0, fmt.Errorf("%s is too large", typed.Shown(text))
 	}
 	const whole = 10_000
 	if strings.EqualFold(key, "bonus") {
 		switch {
 		case n == whole:
-			return 0, fmt.Errorf("%s: write 10000 for no bonus, or 20000 for as much again", typed.Shown(text))
+			return 0, fmt.Errorf("%s is ambiguous: write 10000 for no bonus, or 20000 for a bonus of 100%%", typed.Shown(text))
 		case n < whole:
 			n += whole
 		}

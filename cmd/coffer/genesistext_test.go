@@ -109,13 +109,13 @@ func TestGenesisTextIsRefusedWithLineKeyAndCause(t *testing.T) {
 	}{
 		"a ratio without quotes":   {"LTV = 7500", "LTV = 75 %", []string{"line ", "(LTV)", `"75 %"`}},
 		"a quoted number":          {"LTV = 7500", `LTV = "75"`, []string{"line ", "(LTV)", "7500"}},
-		"a ratio finer than known": {"LTV = 7500", `LTV = "75.001 %"`, []string{"(LTV)", "want a ratio"}},
+		"a ratio finer than known": {"LTV = 7500", `LTV = "75.001 %"`, []string{"(LTV)", "at most two decimals"}},
 		"a bonus of two meanings":  {"Bonus = 10500", `Bonus = "100 %"`, []string{"10000 for no bonus"}},
 		"typographic quotes":       {"Name = 'test'", "Name = “test”", []string{"line ", "(Name)", "U+201C"}},
 		"another code page":        {"Brand = 'test'", "Brand = 't\xe9st'", []string{"line ", "0xe9", "UTF-8"}},
-		"an asset twice":           {"ID = 'usdt.eth'", "ID = 'btc'", []string{"asset btc stands in it twice"}},
+		"an asset twice":           {"ID = 'usdt.eth'", "ID = 'btc'", []string{"asset btc is listed twice"}},
 		"a wrong token":            {"0x71C7", "0x71c7", []string{"asset usdt.eth: token", "checksum"}},
-		"a period without a value": {"RoundSeconds = 15", "RoundSeconds = 0", []string{"Params.RoundSeconds is missing or 0: 15 is usual"}},
+		"a period without a value": {"RoundSeconds = 15", "RoundSeconds = 0", []string{"Params.RoundSeconds is missing or 0; the usual value is 15"}},
 	} {
 		if !strings.Contains(text, tc.old) {
 			t.Fatalf("%s: the text has no %q:\n%s", name, tc.old, text)

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/guardian"
@@ -22,20 +23,24 @@ import (
 
 func newGuardianCmd() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "guardian", Short: "Guard external bonds: judge a theft, and pay depositors from them",
-		Long: `Guardians are depositors or people they trust, never operators. Each keeps the books
-that more members approved than can steal together, and follows Bitcoin by a node of his
-own. If coins of the pool are spent and no books planned it, a quorum of guardians takes
-the bonds of all operators and pays the depositors on Bitcoin.
+		Use: "guardian", Short: "Watch for theft, and pay depositors from the external bonds",
+		Long: `Guardians are depositors, or people whom depositors trust. They are never operators. Each guardian
+keeps the latest state snapshot that more members have approved than are needed to sign, and
+follows Bitcoin through their own Bitcoin node. If coins in custody are spent by a transaction
+that the ledger did not plan, a quorum of guardians takes the external bonds of all operators and
+pays the depositors in Bitcoin.
 
-This insurance does not yet withstand colluding operators: they can forge the books and
-claim most of the bonds for themselves. See docs/security.md.
+This insurance does not yet withstand colluding operators: they can forge the snapshot and claim
+most of the bonds for themselves. See docs/security.md.
 
-An order (slash, roll) is a file that each guardian signs in turn, on a machine without a
-network if he likes: it needs the folder's books and key alone.`,
-		Example: "  coffer guardian init --dir ./g1 --genesis 9f2c… --node https://node-1.example.org --bitcoin http://127.0.0.1:8332 --cookie-file ~/.bitcoin/.cookie\n  coffer guardian watch --dir ./g1",
-		Args:    args(cobra.NoArgs),
-		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+The "slash" and "roll" commands write an order: a file with a Bitcoin transaction that the
+guardians sign one after the other. Signing needs only the guardian's directory, so it works on an
+offline machine.`,
+		Example: `  coffer guardian init --dir ./g1 --genesis 9f2c… --node https://node-1.example.org \
+    --bitcoin http://127.0.0.1:8332 --cookie-file ~/.bitcoin/.cookie
+  coffer guardian watch --dir ./g1`,
+		Args: args(cobra.NoArgs),
+		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(newGuardianInitCmd(), newGuardianWatchCmd(), newGuardianJudgeCmd(), newGuardianSlashCmd(), newGuardianRollCmd(), newGuardianSignCmd(), newGuardianSendCmd())
 	return cmd
@@ -45,7 +50,7 @@ network if he likes: it needs the folder's books and key alone.`,
 func guardianCmd(cmd *cobra.Command, do func(ctx context.Context, s *session, g *guardian.Guardian, args []string) error) *cobra.Command {
 	s := &session{cmd: cmd}
 	f := cmd.Flags()
-	f.StringVar(&s.dir, "dir", ".", "the guardian's folder")
+	f.StringVar(&s.dir, "dir", ".", "the guardian's directory")
 	f.BoolVar(&s.json, "json", false, "print one JSON document")
 	cmd.RunE = func(cmd *cobra.Command, a []string) error {
 		g, err := guardian.Open(s.dir)
@@ -63,26 +68,31 @@ func newGuardianInitCmd() *cobra.Command {
 	var patience, notice time.Duration
 	var watches bool
 	cmd := &cobra.Command{
-		Use: "init", Short: "Make a guardian's key, and say what he watches",
-		Long: `Prints the public key, for the vote that names the guardians: coffer vote param
-guardians=KEY,KEY,KEY guardian_quorum=2 (keys ascending), or for a genesis. The secret key
-is in the folder, in the file key: keep a copy apart.
+		Use: "init", Short: "Create a guardian's key and configure what to watch",
+		Long: `Creates a guardian's key and prints the public key. The secret key is stored in DIR/key. Keep a
+copy of it in a separate place.
 
-With --genesis, --node and --bitcoin the folder can watch. That may come later, and in
-another folder: watching needs no key.`,
-		Example: "  coffer guardian init --dir ./g1 --genesis 9f2c… --node https://node-1.example.org --node https://node-2.example.org --bitcoin http://127.0.0.1:8332 --cookie-file ~/.bitcoin/.cookie",
-		Args:    args(cobra.NoArgs),
+The operators list the guardians' public keys, in ascending order, in the genesis or in a vote:
+
+  coffer vote param guardians=KEY,KEY,KEY guardian_quorum=2 --text 'why' --dir NODE_DIR
+
+To use the directory with "coffer guardian watch", also pass --genesis, --node and --bitcoin. You
+can do that later, or in a separate directory with --watch-only, because watching needs no key.`,
+		Example: `  coffer guardian init --dir ./g1 --genesis 9f2c… \
+    --node https://node-1.example.org --node https://node-2.example.org \
+    --bitcoin http://127.0.0.1:8332 --cookie-file ~/.bitcoin/.cookie`,
+		Args: args(cobra.NoArgs),
 	}
 	s := &session{cmd: cmd}
 	f := cmd.Flags()
-	f.StringVar(&dir, "dir", ".", "folder to make")
-	f.StringVar(&genesis, "genesis", "", "the cluster's genesis hash, as operators publish it (coffer status)")
-	f.StringSliceVar(&o.Nodes, "node", nil, "API of a node to read books from, once for each")
-	f.StringVar(&o.Bitcoin, "bitcoin", "", "your own Bitcoin node")
-	f.StringVar(&o.Cookie, "cookie-file", "", "file with user:password for it")
-	f.DurationVar(&patience, "patience", 24*time.Hour, "after which missing books, or a spend that none explain, are an alarm")
-	f.DurationVar(&notice, "notice", 72*time.Hour, "after a theft was found, in which you sign no order that takes bonds")
-	f.BoolVar(&watches, "watch-only", false, "make no key")
+	f.StringVar(&dir, "dir", ".", "directory to create")
+	f.StringVar(&genesis, "genesis", "", "genesis hash of the cluster, as its operators publish it (see coffer status)")
+	f.StringSliceVar(&o.Nodes, "node", nil, "API address of a node to download snapshots from (repeatable)")
+	f.StringVar(&o.Bitcoin, "bitcoin", "", "RPC address of your own Bitcoin node")
+	f.StringVar(&o.Cookie, "cookie-file", "", "file with user:password for the Bitcoin node")
+	f.DurationVar(&patience, "patience", 24*time.Hour, "how long to wait for a new snapshot before raising an alarm, or before treating an unexplained transaction as theft")
+	f.DurationVar(&notice, "notice", 72*time.Hour, "how long to wait after finding a theft before signing an order that slashes bonds")
+	f.BoolVar(&watches, "watch-only", false, "do not create a key")
 	f.BoolVar(&s.json, "json", false, "print one JSON document")
 	cmd.RunE = func(*cobra.Command, []string) (err error) {
 		key := ""
@@ -93,7 +103,7 @@ another folder: watching needs no key.`,
 		}
 		show := func() error {
 			return s.show(map[string]string{"key": key}, func(p *printer) {
-				p.row("folder", dir)
+				p.row("directory", dir)
 				if key != "" {
 					p.row("public key", key)
 				}
@@ -103,10 +113,10 @@ another folder: watching needs no key.`,
 			return show()
 		}
 		if err := o.Genesis.UnmarshalText([]byte(typed.Clean(genesis))); err != nil {
-			return usagef("--genesis %q: want the 64 hex digits of a genesis hash", genesis)
+			return usagef("--genesis %q: expected a genesis hash of 64 hex digits", genesis)
 		}
 		if len(o.Nodes) == 0 || o.Bitcoin == "" {
-			return usagef("--node and --bitcoin: a guardian reads books of nodes, and believes his own Bitcoin node")
+			return usagef("--node and --bitcoin are both required: a guardian compares the nodes' snapshots with their own Bitcoin node")
 		}
 		for i, n := range o.Nodes {
 			o.Nodes[i] = nodeURL(n)
@@ -125,13 +135,17 @@ func newGuardianWatchCmd() *cobra.Command {
 	var listen string
 	var once bool
 	cmd := guardianCmd(&cobra.Command{
-		Use: "watch", Short: "Keep the books, follow Bitcoin, and say when coins are stolen",
-		Long: `Prints a line whenever something changes, until Ctrl-C; with --once one look, and exit
-code 1 on an alarm. A theft is written to theft.evidence, which anybody can check: coffer
-evidence check.
+		Use: "watch", Short: "Follow the ledger and Bitcoin, and raise an alarm on theft",
+		Long: `Downloads state snapshots from the cluster, compares them with the Bitcoin chain, and prints a
+line whenever something changes. It runs until you press Ctrl-C. With --once it checks once, and
+exits with code 1 if there is an alarm.
 
-With --listen depositors get the books from here and leave requests for their claims,
-also when all nodes are gone: coffer redeem --guardian URL.`,
+If it finds a theft, it writes DIR/theft.evidence, which anyone can check with
+"coffer evidence check".
+
+With --listen it serves the snapshot to depositors and accepts their claims, even if all nodes of
+the cluster are offline. Depositors run "coffer redeem --guardian URL" or open the URL in a
+browser.`,
 		Example: "  coffer guardian watch --dir ./g1\n  coffer guardian watch --dir ./g1 --once --json",
 		Args:    args(cobra.NoArgs),
 	}, func(ctx context.Context, s *session, g *guardian.Guardian, _ []string) error {
@@ -166,14 +180,14 @@ also when all nodes are gone: coffer redeem --guardian URL.`,
 		return g.Watch(ctx, every, l, tell)
 	})
 	f := cmd.Flags()
-	f.DurationVar(&every, "every", time.Minute, "between two looks")
-	f.StringVar(&listen, "listen", "", "serve depositors at HOST:PORT")
-	f.BoolVar(&once, "once", false, "look once")
+	f.DurationVar(&every, "every", time.Minute, "time between checks")
+	f.StringVar(&listen, "listen", "", "HOST:PORT on which to serve depositors")
+	f.BoolVar(&once, "once", false, "check once and exit")
 	return cmd
 }
 
 func printLook(p *printer, r guardian.Report) {
-	p.row(r.Time.Format(time.RFC3339), fmt.Sprintf("books %d", r.Height), "owed "+human(fmt.Sprint(r.Claims), 8, "BTC"), "bonds "+human(fmt.Sprint(r.Bonds), 8, "BTC"))
+	p.row(r.Time.Format(time.RFC3339), fmt.Sprintf("snapshot at height %d", r.Height), "owed "+human(fmt.Sprint(r.Claims), 8, "BTC"), "bonds "+human(fmt.Sprint(r.Bonds), 8, "BTC"))
 	if r.Alarm != "" {
 		p.row("ALARM", r.Alarm)
 	}
@@ -190,21 +204,23 @@ func orderCmd(cmd *cobra.Command, do func(context.Context, *guardian.Guardian, [
 		if err := writeOrder(out, o); err != nil {
 			return err
 		}
-		s.note("%s: each guardian signs it in turn, coffer guardian sign %s", out, out)
+		s.note("Wrote %s. Each guardian now signs it in turn with: coffer guardian sign %s", out, out)
 		return s.show(pays, func(p *printer) { printPayments(p, pays) })
 	})
-	cmd.Flags().StringVar(&out, "out", "order.json", "file to write")
+	cmd.Flags().StringVar(&out, "out", "order.json", "order file to write")
 	return cmd
 }
 
 func newGuardianSlashCmd() *cobra.Command {
 	return orderCmd(&cobra.Command{
-		Use: "slash", Short: "After a theft: make the order that pays depositors from all bonds",
-		Long: `Pays the requests left with this guardian (coffer redeem). All claims get the same part,
-whenever they come; what nobody asked for yet stays with the guardians.
+		Use: "slash", Short: "Create the order that pays depositors from all bonds after a theft",
+		Long: `Creates an order that pays the claims that depositors have submitted to this guardian with
+"coffer redeem". Every depositor receives the same fraction of their claim, regardless of when
+they submit it. The guardians keep the remainder for later claims.
 
-Publish theft.evidence first: guardians sign three days after they found the theft (init
---notice), so that whoever has books that explain the spend can show them.`,
+Publish theft.evidence first. A guardian signs the order only after the notice period, by default
+three days from when they found the theft (see --notice of "coffer guardian init"). This gives
+anyone with a snapshot that explains the transaction time to present it.`,
 		Example: "  coffer guardian slash --dir ./g1 --out slash.json",
 		Args:    args(cobra.NoArgs),
 	}, func(ctx context.Context, g *guardian.Guardian, _ []string) (*guardian.Order, []guardian.Payment, error) {
@@ -214,9 +230,13 @@ Publish theft.evidence first: guardians sign three days after they found the the
 
 func newGuardianJudgeCmd() *cobra.Command {
 	return guardianCmd(&cobra.Command{
-		Use: "judge WHY", Short: "Hold that the pool is lost, where your Bitcoin node cannot show it",
-		Long: `Key shares are gone, or coins of another chain were stolen and no member was left to say so.
-It is your own word: a slash still wants a quorum of guardians who hold the same.`,
+		Use: "judge WHY", Short: "Declare a loss that your Bitcoin node cannot show",
+		Long: `Records your own finding that the funds in custody are lost, with WHY as the reason. Use it if the
+key shares are lost, or if coins on another chain were stolen and too few honest members remain to
+report it.
+
+The finding applies only to this guardian. Slashing the bonds still requires a quorum of guardians
+who have reached the same conclusion.`,
 		Example: "  coffer guardian judge 'the USDT vault was emptied by 0x5f…, nodes 1 to 3 are gone' --dir ./g1",
 		Args:    args(cobra.ExactArgs(1)),
 	}, func(_ context.Context, s *session, g *guardian.Guardian, a []string) error {
@@ -233,14 +253,14 @@ It is your own word: a slash still wants a quorum of guardians who hold the same
 
 func newGuardianRollCmd() *cobra.Command {
 	return orderCmd(&cobra.Command{
-		Use: "roll MEMBER", Short: "Make the order that renews a member's bond, which counts for 60 days more then",
+		Use: "roll MEMBER", Short: "Create the order that renews a member's external bond for 60 days",
 		Example: "  coffer guardian roll node-1 --dir ./g1 --out roll.json",
 		Args:    args(cobra.ExactArgs(1)),
 	}, func(ctx context.Context, g *guardian.Guardian, a []string) (*guardian.Order, []guardian.Payment, error) {
 		members := g.Members()
 		i := slices.IndexFunc(members, func(m ledger.Member) bool { return m.Name == typed.Clean(a[0]) })
 		if i < 0 {
-			return nil, nil, usagef("member %q: no seat in these books has that name", a[0])
+			return nil, nil, usagef("the guardian's snapshot has no member named %q", a[0])
 		}
 		return g.NewRoll(ctx, members[i].ID)
 	})
@@ -248,7 +268,7 @@ func newGuardianRollCmd() *cobra.Command {
 
 func newGuardianSignCmd() *cobra.Command {
 	return guardianCmd(&cobra.Command{
-		Use: "sign FILE", Short: "Check an order against your own books and sign it",
+		Use: "sign FILE", Short: "Check an order against your own snapshot and sign it",
 		Example: "  coffer guardian sign slash.json --dir ./g2",
 		Args:    args(cobra.ExactArgs(1)),
 	}, func(ctx context.Context, s *session, g *guardian.Guardian, a []string) error {
@@ -269,7 +289,7 @@ func newGuardianSignCmd() *cobra.Command {
 
 func newGuardianSendCmd() *cobra.Command {
 	return guardianCmd(&cobra.Command{
-		Use: "send FILE", Short: "Send an order that a quorum has signed",
+		Use: "send FILE", Short: "Broadcast an order that a quorum of guardians has signed",
 		Example: "  coffer guardian send slash.json --dir ./g1",
 		Args:    args(cobra.ExactArgs(1)),
 	}, func(ctx context.Context, s *session, g *guardian.Guardian, a []string) error {
@@ -286,13 +306,13 @@ func newGuardianSendCmd() *cobra.Command {
 }
 
 func printPayments(p *printer, pays []guardian.Payment) {
-	p.row("PAYS", "TO", "ACCOUNT")
+	p.row("AMOUNT", "TO", "ACCOUNT")
 	for _, x := range pays {
 		account := x.Account
 		if account == "" {
-			account = "(bond, or kept for later claims)"
+			account = "(renewed bond, or reserve for later claims)"
 		}
-		p.row(human(fmt.Sprint(x.Sats), 8, "BTC"), x.To, account)
+		p.row(address.Amount{Units: fmt.Sprint(x.Sats), Decimals: 8, Symbol: "BTC"}, x.To, account) // exact: guardians sign it
 	}
 }
 
@@ -303,7 +323,7 @@ func readOrder(file string) (*guardian.Order, error) {
 	}
 	var o guardian.Order
 	if err := json.Unmarshal(b, &o); err != nil {
-		return nil, fmt.Errorf("%s is no order: %w", file, err)
+		return nil, fmt.Errorf("%s is not a valid order file: %w", file, err)
 	}
 	return &o, nil
 }
@@ -318,16 +338,19 @@ func writeOrder(file string, o *guardian.Order) error {
 
 func newEvidenceCmd() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "evidence", Short: "Check what is said to prove a theft, and charge who approved two histories",
+		Use: "evidence", Short: "Check or submit evidence of theft or of conflicting approvals",
 		Example: "  coffer evidence check theft.evidence --dir ./g1\n  coffer evidence submit ./n1/consensus/contradictions/5f6c…-3 --dir ./n1",
 		Args:    args(cobra.NoArgs),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(controlCmd(&cobra.Command{
-		Use: "submit FILE", Short: "Charge a member that approved two histories, by the file that a node wrote",
-		Long: `A member promises on its disk before it approves, so no crash, clock or network makes an
-honest one approve two heads of one height. It costs a twentieth of its bonds in the pool
-after three days, unless members waive it: coffer vote waive.`,
+		Use: "submit FILE", Short: "Submit evidence that a member approved conflicting histories",
+		Long: `Submits a file that a node wrote to DIR/consensus/contradictions. It proves that a member approved
+two different heads at the same height. A member writes each approval to disk before sending it,
+so no crash, clock error or network failure can make an honest member do this.
+
+After three days (with the default delays), the member loses 5% of its pool bonds, unless the
+members cancel the penalty with "coffer vote waive".`,
 		Example: "  coffer evidence submit ./n1/consensus/contradictions/5f6c…-3 --dir ./n1",
 		Args:    args(cobra.ExactArgs(1)),
 	}, func(ctx context.Context, s *session, c *client.Control, a []string) error {
@@ -337,10 +360,18 @@ after three days, unless members waive it: coffer vote waive.`,
 		}
 		return s.showSaid(c.SubmitEvidence(ctx, b))
 	}), guardianCmd(&cobra.Command{
-		Use: "check FILE", Short: "Check evidence of a theft by your own Bitcoin node, or of two approvals",
-		Long: `More members than can sign together approved books in which the coin is the pool's, a
-block of your node's best chain spends it, and these books did not plan that. --dir is a
-folder of coffer guardian init, --watch-only is enough.`,
+		Use: "check FILE", Short: "Check evidence of theft or of conflicting approvals",
+		Long: `For evidence of a theft, the command uses your own Bitcoin node to check three things:
+
+  * More members than are needed to sign approved a snapshot in which the coin is in custody.
+  * A block in your node's best chain spends the coin.
+  * That snapshot did not plan the transaction.
+
+A passed check is not proof of theft, because the snapshot in the file may be older than a
+legitimate payout. For evidence of conflicting approvals, the command verifies the signatures and
+names the members.
+
+--dir is a directory created by "coffer guardian init". One created with --watch-only is enough.`,
 		Example: "  coffer evidence check theft.evidence --dir ./g1 --json",
 		Args:    args(cobra.ExactArgs(1)),
 	}, func(ctx context.Context, s *session, g *guardian.Guardian, a []string) error {
@@ -350,22 +381,22 @@ folder of coffer guardian init, --watch-only is enough.`,
 				return err
 			}
 			return s.show(map[string]any{"members": names}, func(p *printer) {
-				p.row("approved two histories", strings.Join(names, ", "))
+				p.row("approved conflicting histories", strings.Join(names, ", "))
 			})
 		}
 		t, err := g.CheckEvidence(ctx, a[0])
 		if err != nil {
-			return fmt.Errorf("it proves no theft: %w", err)
+			return fmt.Errorf("the file does not show a theft: %w", err)
 		}
 		return s.show(t, func(p *printer) {
 			p.row("coin", t.Coin)
-			p.row("taken by", t.TxID)
+			p.row("spent by", t.TxID)
 			if t.Told {
-				p.row("More members say so than can steal together. Look at that chain yourself.")
+				p.row("More members than are needed to sign have attested this theft. Verify it on that chain yourself.")
 				return
 			}
 			p.row("in block", fmt.Sprint(t.Height))
-			p.row("The coin was the pool's, and no books planned this.")
+			p.row("The coin was in custody, and the snapshot in the file did not plan this transaction.")
 		})
 	}))
 	return cmd

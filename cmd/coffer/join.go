@@ -21,30 +21,33 @@ func newNodeJoinCmd() *cobra.Command {
 	var from []string
 	var hash, operator, addr string
 	cmd := &cobra.Command{
-		Use: "join", Short: "Make a node that is to join a running cluster",
-		Long: `Gets the genesis from a running node, checks it against the hash that another
-operator told you (sha256sum genesis.cbor in the directory of his node; ask more
-than one), makes identity and keystore, and prints the line that Q operators have to vote for:
-coffer vote admit, or coffer vote replace for a dead node.
+		Use: "join", Short: "Set up a new node to join a running cluster",
+		Long: `Downloads the genesis from a running node, checks it against --genesis, and creates the new node's
+identity and keystore. It then prints the "coffer vote admit" command that a quorum of operators
+must approve. To take the place of a failed member, use "coffer vote replace" with the same ID.
 
---checkpoint pins the cluster's history: ask f+1 operators what coffer status shows
-as checkpoint, and give each. From the genesis alone a node believes one committee
-after the other by its signatures, and members who left long ago may have sold their
-keys. Until it has reached all of them the node vouches for nothing, and where one
-differs it refuses what it is sent, or stops.
+Get the genesis hash from more than one operator. They can print it with "sha256sum genesis.cbor"
+in their node's data directory.
 
-The node starts as a follower: it gets the log, holds no key share, and what it
-says does not count. Once the vote has passed and its first quarantine is over, the
-keys are reshared to the members with it, and no address changes.
+--checkpoint pins the cluster's history. Ask f+1 operators for the checkpoint that "coffer status"
+shows, where f is the number of Byzantine members that the cluster tolerates, and pass each one.
+Without a checkpoint, the node trusts each committee because the previous one signed for it, and
+former members may have sold their keys. The node vouches for nothing until it has reached all
+checkpoints. If the history differs from one of them, the node rejects that history or stops.
 
---config names a node.toml with your chain endpoints and price venues; without it
-one is written for you to fill in.`,
-		Example: "  coffer node join --dir ./n5 --from http://127.0.0.1:7001 --genesis 9f2c… --name node-5 --operator 'Eve' --listen /ip4/10.0.0.5/tcp/7105 --api 127.0.0.1:7005",
-		Args:    args(cobra.NoArgs),
+The new node starts as a follower: it receives the log, but holds no key shares, and its
+attestations do not count. After the vote has passed and the first quarantine has ended, the keys
+are reshared to include it. No address changes.
+
+--config names a node.toml with your chain endpoints and price venues. Without it, the command
+writes a node.toml for you to complete.`,
+		Example: `  coffer node join --dir ./n5 --from http://127.0.0.1:7001 --genesis 9f2c… --name node-5 \
+    --operator 'Eve' --listen /ip4/10.0.0.5/tcp/7105 --api 127.0.0.1:7005`,
+		Args: args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			hash = strings.TrimPrefix(strings.ToLower(typed.Clean(hash)), "0x")
 			if b, err := hex.DecodeString(hash); err != nil || len(b) != 32 {
-				return usagef("--genesis %q: want the SHA-256 of genesis.cbor in hex, as another operator told you", hash)
+				return usagef("--genesis %q: expected the SHA-256 of genesis.cbor in hex; get it from another operator", hash)
 			}
 			if err := o.Check(); err != nil {
 				return usagef("%w", err)
@@ -74,21 +77,21 @@ one is written for you to fill in.`,
 			fmt.Fprintln(out, "member ", id)
 			fmt.Fprintln(out, "genesis", cluster)
 			fmt.Fprintf(out, "vote    coffer vote admit %s --name %s --operator %s --addr %s --text 'why' --dir ./n1\n", id, quoted(line.Name), quoted(line.Operator), line.Addr)
-			fmt.Fprintf(out, "next    coffer node start --dir %s --check, then without --check; give the vote line to the other operators\n", f.dir)
+			fmt.Fprintf(out, "next    Send the vote command above to the other operators.\n        Run coffer node start --dir %s --check, then start the node without --check.\n", f.dir)
 			return nil
 		},
 	}
 	f.bind(cmd)
 	fs := cmd.Flags()
-	fs.StringArrayVar(&from, "from", nil, "API address of a running node; more than one: the first that answers")
-	fs.StringVar(&hash, "genesis", "", "SHA-256 of the genesis in hex, told by another operator")
-	fs.StringArrayVar(&o.Checkpoints, "checkpoint", nil, "HEIGHT:HEAD from the coffer status of another operator's node; more than one: all must hold")
-	fs.StringVar(&o.Name, "name", "", "name of the new member, for people")
-	fs.StringVar(&operator, "operator", "", "who runs it: one operator holds one seat")
-	fs.StringVar(&o.Listen, "listen", "", "multiaddr of its peer port, such as /ip4/10.0.0.5/tcp/7105")
-	fs.StringVar(&addr, "addr", "", "multiaddr where the others reach it (default --listen)")
-	fs.StringVar(&o.API, "api", "127.0.0.1:7001", "host:port of its public API")
-	fs.StringVar(&o.Model, "config", "", "a node.toml with chain endpoints and price venues")
+	fs.StringArrayVar(&from, "from", nil, "API address of a running node (repeatable; the first that responds is used)")
+	fs.StringVar(&hash, "genesis", "", "SHA-256 of the genesis in hex, obtained from other operators")
+	fs.StringArrayVar(&o.Checkpoints, "checkpoint", nil, "HEIGHT:HEAD that coffer status shows on another operator's node (repeatable; all must match)")
+	fs.StringVar(&o.Name, "name", "", "display name of the new member")
+	fs.StringVar(&operator, "operator", "", "name of the operator; each operator can run only one member")
+	fs.StringVar(&o.Listen, "listen", "", "multiaddr on which to listen for peers, such as /ip4/10.0.0.5/tcp/7105")
+	fs.StringVar(&addr, "addr", "", "multiaddr at which other nodes reach this one (default: the value of --listen)")
+	fs.StringVar(&o.API, "api", "127.0.0.1:7001", "host:port of the node's public API")
+	fs.StringVar(&o.Model, "config", "", "node.toml to copy chain endpoints and price venues from")
 	for _, name := range []string{"from", "genesis", "name", "operator", "listen"} {
 		_ = cmd.MarkFlagRequired(name)
 	}
@@ -110,7 +113,7 @@ func genesisFrom(ctx context.Context, from []string, hash string) (genesis []byt
 		for _, l := range lines {
 			m := ledger.Member{Name: l.Name, Operator: l.Operator, Addr: l.Addr}
 			if err := m.ID.UnmarshalText([]byte(l.ID)); err != nil {
-				return nil, nil, fmt.Errorf("member of %s: %w", base, err)
+				return nil, nil, fmt.Errorf("member list from %s: %w", base, err)
 			}
 			peers = append(peers, m)
 		}
@@ -131,12 +134,16 @@ func quoted(s string) string {
 
 func newNodeLeaveCmd() *cobra.Command {
 	return controlCmd(&cobra.Command{
-		Use: "leave", Short: "Give up this node's seat",
-		Long: `Has the running node in --dir say that it leaves. The keys are reshared to the
-others, with this node's help, and only then it is out. Its key shares stay on its disk
-while a vote may go back to them: let it run until coffer status there says that it may
-be stopped for good. n falls by one; where m or f would have to
-fall too, the others vote to evict it instead.`,
+		Use: "leave", Short: "Remove this node from the committee",
+		Long: `Announces through the running node in --dir that it is leaving. The keys are reshared among the
+remaining members with this node's help, and its membership ends when that is complete.
+
+The node keeps its key shares for as long as a rollback is possible. Keep it running until
+"coffer status" on this node reports that it can be shut down permanently.
+
+The committee shrinks by one member. If the signing threshold (m) or the number of tolerated
+Byzantine members (f) would have to decrease too, the other operators must use "coffer vote evict"
+instead.`,
 		Example: "  coffer node leave --dir ./n1",
 		Args:    args(cobra.NoArgs),
 	}, func(ctx context.Context, s *session, c *client.Control, _ []string) error {
@@ -144,7 +151,7 @@ fall too, the others vote to evict it instead.`,
 		if err != nil {
 			return err
 		}
-		s.note("let it run until coffer status says that it may be stopped for good: its key shares are wiped then")
+		s.note("Keep the node running until coffer status reports that it can be shut down permanently.\nIts key shares are erased by then.")
 		return s.showSaid(said, nil)
 	})
 }

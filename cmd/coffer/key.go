@@ -11,17 +11,17 @@ import (
 )
 
 // errKeyAudit has an audit that found something end with exit code 1.
-var errKeyAudit = errors.New("a KeyShare is missing or unsound")
+var errKeyAudit = errors.New("a key share is missing or failed the audit")
 
 func newKeyCmd() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "key", Short: "The KeyShares of your node",
+		Use: "key", Short: "Inspect your node's key shares",
 		Example: "  coffer key list --dir ./n1\n  coffer key audit --dir ./n1",
 		Args:    args(cobra.NoArgs),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	list := controlCmd(&cobra.Command{
-		Use: "list", Short: "List the KeyShares of your running node: key, epoch, state, holders",
+		Use: "list", Short: "List your running node's key shares with their epoch, state and holders",
 		Example: "  coffer key list --dir ./n1",
 		Args:    args(cobra.NoArgs),
 	}, func(ctx context.Context, s *session, c *client.Control, _ []string) error {
@@ -32,12 +32,17 @@ func newKeyCmd() *cobra.Command {
 		return s.showKeys(k)
 	})
 	audit := controlCmd(&cobra.Command{
-		Use: "audit", Short: "Check each KeyShare of your running node against its public commitments",
-		Long: `Opens each KeyShare of your running node and checks that all public shares lie on
-one polynomial whose value at 0 is the key that the ledger knows, that the secret
-belongs to your own, and that the Paillier and ring moduli of all holders are
-sound. Compare the transcript with other operators': it is the same at every
-honest holder. Up to a second for each share. Exit code 1: something is wrong.`,
+		Use: "audit", Short: "Check your running node's key shares against their public commitments",
+		Long: `Decrypts each key share of your running node and checks three things:
+
+  * All public shares lie on one polynomial whose value at 0 is the public key in the ledger.
+  * Your secret share matches your public share.
+  * The Paillier and ring-Pedersen moduli of all holders are sound.
+
+Compare the transcript hash with the other operators. It is the same for every honest holder.
+
+The audit takes up to a second for each share. It exits with code 1 if a share is missing or fails
+a check.`,
 		Example: "  coffer key audit --dir ./n1 --json",
 		Args:    args(cobra.NoArgs),
 	}, func(ctx context.Context, s *session, c *client.Control, _ []string) error {
@@ -71,7 +76,7 @@ func (s *session) showKeys(k *client.KeyShares) error {
 		for _, x := range k.Shares {
 			p.row(x.Key, fmt.Sprintf("epoch %d try %d, %s", x.Epoch, x.Try, x.State))
 			if x.PublicKey != "" {
-				p.row("", fmt.Sprintf("%s, %d of %d: %s", x.Curve, x.Needed, len(x.Holders), strings.Join(x.Holders, ", ")))
+				p.row("", fmt.Sprintf("%s, threshold %d of %d: %s", x.Curve, x.Needed, len(x.Holders), strings.Join(x.Holders, ", ")))
 				p.row("", "public key "+x.PublicKey)
 				p.row("", "transcript "+x.Transcript)
 			}

@@ -13,16 +13,17 @@ func newKeyFailuresCmd() *cobra.Command {
 	var reset bool
 	cmd := &cobra.Command{
 		Use: "failures", Short: "List or clear the sets of signers whose ECDSA sessions failed in a late round",
-		Long: `A malicious signer can learn a little from each ECDSA session that fails in a late round.
-Your node counts these failures for each set of signers, and first avoids, then refuses the
-set until the key shares are refreshed. This command lists the sets. --clear resets the counts
-at once, whether or not the node is running. Use it only if you know that the cause was
-harmless; see LateSigningFailures in the runbook.`,
+		Long: `A malicious signer can learn a little from each ECDSA session that fails in a late round. Your
+node counts these failures for each set of signers. It first avoids such a set, and then refuses
+to sign with it until the key shares are refreshed. This command lists the sets.
+
+--clear resets the counts immediately, whether or not the node is running. Use it only if you know
+that the cause was harmless. See LateSigningFailures in the runbook.`,
 		Example: "  coffer key failures --dir ./n1\n  coffer key failures --clear --dir ./n1",
 		Args:    args(cobra.NoArgs),
 	}
 	s := &session{cmd: cmd}
-	cmd.Flags().StringVar(&s.dir, "dir", ".", "the node's directory")
+	cmd.Flags().StringVar(&s.dir, "dir", ".", "data directory of the node")
 	cmd.Flags().BoolVar(&s.json, "json", false, "print one JSON document")
 	cmd.Flags().BoolVar(&reset, "clear", false, "reset the counts, so that the node signs with every set again")
 	cmd.RunE = func(*cobra.Command, []string) error {

@@ -22,7 +22,7 @@ const exitPassphrase = 3
 
 func newNodeCmd() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "node", Short: "Run one member of a cluster",
+		Use: "node", Short: "Set up, run and recover a node",
 		Example: "  coffer node init --dir ./n1\n  coffer node start --dir ./n1 --check",
 		Args:    args(cobra.NoArgs),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
@@ -43,19 +43,21 @@ func (f *nodeFlags) bind(cmd *cobra.Command) {
 }
 
 func (f *nodeFlags) bindOptional(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&f.dir, "dir", "", "the node's directory")
-	cmd.Flags().StringVar(&f.passphrase, "passphrase-file", "", "file with the keystore's passphrase, mode 0600 (else asked on the terminal)")
+	cmd.Flags().StringVar(&f.dir, "dir", "", "data directory of the node")
+	cmd.Flags().StringVar(&f.passphrase, "passphrase-file", "", "file (mode 0600) with the keystore's passphrase (default: prompt)")
 	cmd.Flags().BoolVar(&f.json, "json", false, "print one JSON document")
 }
 
 func newNodeInitCmd() *cobra.Command {
 	var f nodeFlags
 	cmd := &cobra.Command{
-		Use: "init", Short: "Make this machine's identity and keystore",
-		Long: `Makes the identity key and the encrypted keystore of a new node and prints its
-member id, which goes into the genesis, and writes a node.toml with every setting and its
-default, unless there is one. The passphrase is asked twice, or read
-from --passphrase-file; it is never a flag and never in the environment.`,
+		Use: "init", Short: "Create a new node's identity and keystore",
+		Long: `Creates the identity key and the encrypted keystore of a new node, and prints its member ID, which
+you enter in the genesis. Unless the directory already has a node.toml, the command also writes
+one that shows every setting and its default.
+
+You enter the keystore's passphrase twice on the terminal, or supply it with --passphrase-file. It
+is never read from a flag or an environment variable.`,
 		Example: "  coffer node init --dir ./n1",
 		Args:    args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -77,7 +79,7 @@ from --passphrase-file; it is never a flag and never in the environment.`,
 			}
 			fmt.Fprintln(cmd.OutOrStdout(), "member", id)
 			if made {
-				fmt.Fprintf(cmd.ErrOrStderr(), "next: put this machine's address and your chains' nodes into %s\n", filepath.Join(f.dir, "node.toml"))
+				fmt.Fprintf(cmd.ErrOrStderr(), "Next, enter this machine's address and your chain endpoints in %s.\n", filepath.Join(f.dir, "node.toml"))
 			}
 			return nil
 		},
@@ -92,13 +94,16 @@ func newNodeStartCmd(as func(*node.Config)) *cobra.Command {
 	var check, offline, debug bool
 	var logFormat string
 	cmd := &cobra.Command{
-		Use: "start", Short: "Run the node in --dir",
-		Long: `Runs the node whose directory holds node.toml, genesis.cbor and the keystore,
-until SIGTERM or Ctrl-C. --check runs what the start runs before it needs the
-passphrase, prints the effective configuration and what the genesis says, asks each
-chain's node which network it is of, unless --offline, and starts nothing. A node of a
-chain that does not answer is told and no error: it may come later. SIGHUP has the node
-take node.toml anew, as coffer node reload does. Exit code 3: wrong passphrase.`,
+		Use: "start", Short: "Run a node, or check its configuration",
+		Long: `Runs the node until it receives SIGTERM or you press Ctrl-C. The data directory must contain
+node.toml, genesis.cbor and the keystore. SIGHUP reloads node.toml, like "coffer node reload".
+
+--check validates the configuration without starting the node or asking for the passphrase. It
+prints the effective configuration and a summary of the genesis. Unless you pass --offline, it
+also checks that each chain node is on the right network. An unreachable chain node is reported
+but is not an error, because it may still be starting.
+
+Exits with code 3 if the passphrase is wrong.`,
 		Example: "  coffer node start --dir ./n1 --passphrase-file ./pass",
 		Args:    args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -138,10 +143,10 @@ take node.toml anew, as coffer node reload does. Exit code 3: wrong passphrase.`
 		},
 	}
 	f.bind(cmd)
-	cmd.Flags().BoolVar(&check, "check", false, "print the effective configuration and stop")
-	cmd.Flags().BoolVar(&offline, "offline", false, "with --check: ask no chain's node")
-	cmd.Flags().BoolVar(&debug, "debug", false, "log more")
-	cmd.Flags().StringVar(&logFormat, "log-format", "", "text or json (default log_format in node.toml, else text)")
+	cmd.Flags().BoolVar(&check, "check", false, "validate and print the configuration, then exit")
+	cmd.Flags().BoolVar(&offline, "offline", false, "with --check, do not contact the chain nodes")
+	cmd.Flags().BoolVar(&debug, "debug", false, "log at debug level")
+	cmd.Flags().StringVar(&logFormat, "log-format", "", "log format, text or json (default: log_format in node.toml, or text)")
 	return cmd
 }
 
@@ -164,28 +169,30 @@ func printCheck(cmd *cobra.Command, cfg node.Config, g ledger.Genesis, offline, 
 	out := cmd.OutOrStdout()
 	describeEpoch(out, g)
 	for i, c := range cfg.Chains {
-		text := "not asked"
+		text := "not checked"
 		if i < len(reached) {
 			text = reached[i].String()
 		}
 		fmt.Fprintf(out, "endpoint %s %s: %s\n", c.Name, c.URL, text)
 	}
 	for _, n := range notes {
-		fmt.Fprintln(out, "look     "+n)
+		fmt.Fprintln(out, "warning  "+n)
 	}
 	for _, v := range slices.Concat(cfg.Venues, cfg.Prices) {
 		fmt.Fprintf(out, "venue    %s\n", v)
 	}
 	for _, p := range g.Pools {
-		fmt.Fprintf(out, "pool     %s ltv %d bps, liquidation threshold %d bps, minimums supply %s borrow %s withdraw %s\n", p.Asset, p.LTV, p.LT, p.MinSupply, p.MinBorrow, p.MinWithdraw)
+		a, _ := g.Listing().Asset(p.Asset)
+		fmt.Fprintf(out, "minimums %s: supply %s, borrow %s, withdraw %s\n", p.Asset,
+			human(p.MinSupply.String(), a.Decimals, a.Symbol), human(p.MinBorrow.String(), a.Decimals, a.Symbol), human(p.MinWithdraw.String(), a.Decimals, a.Symbol))
 	}
 	free, err := node.FreeDisk(cfg.Dir)
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "disk     %d MiB free; %s\n", free>>20, cfg.Disk)
+	fmt.Fprintf(out, "disk     %s free; %s\n", human(fmt.Sprint(free>>20), 0, "MiB"), cfg.Disk)
 	if to := cfg.BackupTo; to.Folder != "" {
-		fmt.Fprintf(out, "backup   to %s, for %s\n", to.Folder, strings.Join(to.Recipients, ", "))
+		fmt.Fprintf(out, "backup   to %s, encrypted to %s\n", to.Folder, strings.Join(to.Recipients, ", "))
 	}
 	fmt.Fprintf(out, "listen   peers %s, api %s, operator %s\n", cfg.Listen, cfg.API, cfg.Operator)
 	return nil
@@ -203,7 +210,7 @@ func (f *nodeFlags) readNew() ([]byte, error) {
 	if f.passphrase == "" || err != nil || len(p) >= minPassphrase {
 		return longEnough(p, err)
 	}
-	fmt.Fprintf(os.Stderr, "coffer: the passphrase has %d bytes: take at least %d, for whoever copies the keystore may try as many as he likes\n", len(p), minPassphrase)
+	fmt.Fprintf(os.Stderr, "coffer: warning: the passphrase has only %d bytes; use at least %d, because anyone with a copy of the keystore can try unlimited guesses\n", len(p), minPassphrase)
 	return p, nil
 }
 
@@ -216,7 +223,7 @@ const minPassphrase = 12
 func longEnough(p []byte, err error) ([]byte, error) {
 	if err == nil && len(p) < minPassphrase {
 		defer clear(p)
-		return nil, usagef("the passphrase has %d bytes, want at least %d: whoever copies the file that it closes may try as many as he likes", len(p), minPassphrase)
+		return nil, usagef("the passphrase has only %d bytes; use at least %d, because anyone with a copy of the encrypted file can try unlimited guesses", len(p), minPassphrase)
 	}
 	return p, err
 }
@@ -234,7 +241,7 @@ func passphraseFrom(file, credential, prompt, flag string, twice bool) ([]byte, 
 	}
 	fd := int(os.Stdin.Fd())
 	if !term.IsTerminal(fd) {
-		return nil, usagef("no terminal to ask for the passphrase: give %s", flag)
+		return nil, usagef("cannot prompt for the passphrase without a terminal: pass %s", flag)
 	}
 	fmt.Fprint(os.Stderr, prompt)
 	p, err := readPassword()
@@ -242,7 +249,7 @@ func passphraseFrom(file, credential, prompt, flag string, twice bool) ([]byte, 
 	if err != nil || !twice {
 		return p, err
 	}
-	fmt.Fprint(os.Stderr, "Again: ")
+	fmt.Fprint(os.Stderr, "Repeat the passphrase: ")
 	q, err := readPassword()
 	fmt.Fprintln(os.Stderr)
 	if err != nil {
@@ -250,7 +257,7 @@ func passphraseFrom(file, credential, prompt, flag string, twice bool) ([]byte, 
 	}
 	defer clear(q)
 	if string(p) != string(q) {
-		return nil, errors.New("the two differ")
+		return nil, errors.New("the passphrases do not match")
 	}
 	return p, nil
 }
@@ -266,7 +273,7 @@ func readPassphraseFile(path string, new bool) ([]byte, error) {
 		return nil, fmt.Errorf("read passphrase: %w", err)
 	}
 	if typed.Marked(b) {
-		why := fmt.Errorf("passphrase file %s: begins with a byte-order mark or is UTF-16, which counts as a part of the passphrase: save it as UTF-8 without a mark", path)
+		why := fmt.Errorf("passphrase file %s starts with a byte-order mark or is UTF-16, and those bytes count as part of the passphrase: save it as UTF-8 without a byte-order mark", path)
 		if new {
 			return nil, why
 		}

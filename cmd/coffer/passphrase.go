@@ -13,14 +13,18 @@ func newNodePassphraseCmd() *cobra.Command {
 	var file string
 	cmd := &cobra.Command{
 		Use: "passphrase", Short: "Change the passphrase of your node's keystore",
-		Long: `Changes the keystore's passphrase in one step: after a crash the old one or the new one
-is valid. The node may run, and goes on; it asks for the new one at its next start.
-The present one is read as at the start of the node; the new one from
---new-passphrase-file, from the systemd credential coffer-new-passphrase, or from the
-terminal. Backups have passphrases of their own, which stay. Exit code 3: the present
-passphrase is wrong.`,
-		Example: "  coffer node passphrase --dir ./n1\n  coffer node passphrase --dir ./n1 --passphrase-file ./pass --new-passphrase-file ./pass.new && mv ./pass.new ./pass",
-		Args:    args(cobra.NoArgs),
+		Long: `Changes the keystore's passphrase atomically: after a crash, either the old or the new passphrase
+is valid. The node can keep running, and needs the new passphrase at its next start. Backups have
+their own passphrases, which do not change.
+
+The current passphrase is read in the same way as by "coffer node start". The new one is read from
+--new-passphrase-file, from the systemd credential coffer-new-passphrase, or from the terminal.
+
+Exits with code 3 if the current passphrase is wrong.`,
+		Example: `  coffer node passphrase --dir ./n1
+  coffer node passphrase --dir ./n1 --passphrase-file ./pass --new-passphrase-file ./pass.new \
+    && mv ./pass.new ./pass`,
+		Args: args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			old, err := f.read(false)
 			if err != nil {
@@ -39,11 +43,11 @@ passphrase is wrong.`,
 			if f.json {
 				return json.NewEncoder(cmd.OutOrStdout()).Encode(map[string]any{"ok": true, "dir": f.dir})
 			}
-			fmt.Fprintln(cmd.OutOrStdout(), "changed: the next start of the node asks for the new passphrase")
+			fmt.Fprintln(cmd.OutOrStdout(), "The passphrase was changed. The node needs the new one at its next start.")
 			return nil
 		},
 	}
 	f.bind(cmd)
-	cmd.Flags().StringVar(&file, "new-passphrase-file", "", "file with the new passphrase, mode 0600 (else asked on the terminal)")
+	cmd.Flags().StringVar(&file, "new-passphrase-file", "", "file (mode 0600) with the new passphrase (default: prompt)")
 	return cmd
 }

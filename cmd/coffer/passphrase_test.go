@@ -20,7 +20,7 @@ func TestNewPassphrasesAreLong(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err := nodeCmd(t, "backup", "--dir", n1, "--out", filepath.Join(dir, "b"), "--passphrase-file", short, "--backup-passphrase-file", short)
-	if err == nil || !strings.Contains(err.Error(), "7 bytes, want at least 12: whoever copies") {
+	if err == nil || !strings.Contains(err.Error(), "7 bytes; use at least 12, because anyone with a copy") {
 		t.Errorf("a backup took 7 bytes, or gave no reason: %v", err)
 	}
 
@@ -33,7 +33,7 @@ func TestNewPassphrasesAreLong(t *testing.T) {
 		_, err := nodeCmd(t, "passphrase", "--dir", n1, "--passphrase-file", old, "--new-passphrase-file", next)
 		return err
 	}
-	if err := change(short, short); err == nil || !strings.Contains(err.Error(), "want at least 12") {
+	if err := change(short, short); err == nil || !strings.Contains(err.Error(), "use at least 12") {
 		t.Errorf("a new passphrase of 7 bytes: %v", err)
 	}
 	if err := change(short, long); err != nil {

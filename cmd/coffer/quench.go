@@ -18,24 +18,35 @@ func newNodeQuenchCmd() *cobra.Command {
 	var gone, signatures []string
 	var sign bool
 	cmd := &cobra.Command{
-		Use: "quench [FILE…]", Short: "Go on after too many members lost what they promised",
-		Long: `The way back where fewer members are left than the cluster needs to certify anything:
-two disks of four are gone, and their backups restored. All nodes must be stopped. On each:
+		Use: "disaster-recovery [FILE…]", Aliases: []string{"quench"}, Short: "Recover the cluster after too many members lost their data",
+		Long: `Restarts a cluster that has too few intact members to form a quorum, for example after two of four
+members lost their disks and were restored from backups. The operators agree on one history and
+continue from it. Read docs/recovery.md before you begin.
 
-  1. coffer node quench --dir DIR --out FILE          what this seat holds; give it to all
-  2. coffer node quench --dir DIR FILE…               what the cluster would go on from
-  3. coffer node quench --dir DIR FILE… --sign        this operator's signature, for all
-  4. coffer node quench --dir DIR FILE… --signature S1 --signature S2 …
-     coffer node start --dir DIR
+Stop all nodes. Then every operator follows these steps:
 
-Everybody names the same files, and in step 4 the same signatures. A node that was restored
-has nothing to compare with: it signs last, and is given the others' signatures then too.
-Afterwards the cluster makes new key shares, spends all coins to itself, and then pays.
-Whoever signs promises that no old disk of his seat ever starts again.`,
-		Example: "  coffer node quench --dir ./n1 --out n1.seat\n  coffer node quench --dir ./n1 n1.seat n2.seat n3.seat n4.seat",
+  1. Export this node's history, and send the file to all other operators.
+       coffer node disaster-recovery --dir DIR --out FILE
+  2. With the files of all members, review the state from which the cluster would continue.
+       coffer node disaster-recovery --dir DIR FILE…
+  3. Sign that state, and send the printed signature to all other operators.
+       coffer node disaster-recovery --dir DIR FILE… --sign
+  4. Apply the recovery with the signatures of a quorum, and start the node.
+       coffer node disaster-recovery --dir DIR FILE… --signature S1 --signature S2 …
+       coffer node start --dir DIR
+
+All operators must pass the same files, and in step 4 the same signatures. A node that was
+restored from a backup usually cannot verify the state. Its operator signs last, and passes the
+other operators' signatures with --signature in step 3 too.
+
+After the restart, the cluster refreshes its key shares and moves all coins to its own vaults, so
+that no transaction signed earlier can confirm. Payouts then resume.
+
+By signing, you promise never to start this member from an old disk again.`,
+		Example: "  coffer node disaster-recovery --dir ./n1 --out n1.seat\n  coffer node disaster-recovery --dir ./n1 n1.seat n2.seat n3.seat n4.seat",
 		RunE: func(cmd *cobra.Command, files []string) error {
 			if (out != "") == (len(files) > 0) {
-				return errors.New("give --out FILE to write what this seat holds, or the files of all seats")
+				return errors.New("pass either --out FILE to export this node's history, or the exported files of all members")
 			}
 			pass, err := f.read(false)
 			if err != nil {
@@ -48,7 +59,7 @@ Whoever signs promises that no old disk of his seat ever starts again.`,
 					return quenchError(err)
 				}
 				return f.quenched(cmd, map[string]any{"file": out, "height": h.Height, "key_shares": len(h.Shares), "restored": h.Restored},
-					fmt.Sprintf("%s holds what this seat has: its ledger up to height %d, and the names of %d key shares", out, h.Height, len(h.Shares)))
+					fmt.Sprintf("Wrote %s with this node's ledger up to height %d and the IDs of %d key shares.\nThe file contains no secrets. Send it to all other operators.", out, h.Height, len(h.Shares)))
 			}
 			q, err := node.ReadQuench(f.dir, pass, files, gone, history)
 			if err != nil {
@@ -56,7 +67,7 @@ Whoever signs promises that no old disk of his seat ever starts again.`,
 			}
 			defer q.Close()
 			for _, warning := range q.Overridden {
-				fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s; what only that seat holds is dropped, and its payments will show as losses\n", warning)
+				fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s; entries that only that member has will be discarded, and their payouts will appear as losses\n", warning)
 			}
 			sigs, err := q.Counts(signatures)
 			if err != nil {
@@ -75,23 +86,23 @@ Whoever signs promises that no old disk of his seat ever starts again.`,
 					return err
 				}
 				return f.quenched(cmd, map[string]any{"head": head, "old_log": aside}, fmt.Sprintf(
-					"this node goes on from head %.16s, as every other must say here too\nthe old log is now %s: keep it until payouts go on\nstart the node", head, aside))
+					"This node will continue from head %.16s. Check that all operators see the same head.\nThe old log was moved to %s. Keep it until payouts have resumed.\nStart the node.", head, aside))
 			}
 			return f.showQuench(cmd, q)
 		},
 	}
 	f.bind(cmd)
-	cmd.Flags().StringVar(&out, "out", "", "write what this seat holds to a new file")
-	cmd.Flags().StringArrayVar(&gone, "gone", nil, "give up the seat of this member, who has neither disk nor backup (repeatable)")
-	cmd.Flags().StringVar(&history, "history", "", "go on from this member's history, even if others contradict it")
-	cmd.Flags().BoolVar(&sign, "sign", false, "sign it")
-	cmd.Flags().StringArrayVar(&signatures, "signature", nil, "a signature that another operator was printed (repeatable)")
+	cmd.Flags().StringVar(&out, "out", "", "export this node's history to a new file")
+	cmd.Flags().StringArrayVar(&gone, "gone", nil, "remove this member, which has neither a disk nor a backup (repeatable)")
+	cmd.Flags().StringVar(&history, "history", "", "continue from this member's history, even if others contradict it")
+	cmd.Flags().BoolVar(&sign, "sign", false, "sign the state from which the cluster will continue")
+	cmd.Flags().StringArrayVar(&signatures, "signature", nil, "a signature that --sign printed (repeatable)")
 	return cmd
 }
 
 func quenchError(err error) error {
 	if errors.Is(err, node.ErrHistories) {
-		return fmt.Errorf("%w; look at both, then name the one to go on from with --history NAME: the other's payments will show as losses", err)
+		return fmt.Errorf("%w; compare the histories and choose one with --history NAME; payouts that only the other history contains will appear as losses", err)
 	}
 	return keyError(err)
 }
@@ -123,7 +134,7 @@ func (f *nodeFlags) showQuench(cmd *cobra.Command, q *node.Quench) error {
 		}, "")
 	}
 	p := newPrinter(cmd.OutOrStdout())
-	p.row("SEAT", "LEDGER UP TO", "ENTRY", "KEY SHARES")
+	p.row("MEMBER", "LEDGER UP TO", "LAST LOG ENTRY", "KEY SHARES")
 	for _, h := range q.Seats {
 		ledgerOf := fmt.Sprint("height ", h.Height)
 		if h.Restored {
@@ -135,15 +146,15 @@ func (f *nodeFlags) showQuench(cmd *cobra.Command, q *node.Quench) error {
 		return err
 	}
 	w := cmd.OutOrStdout()
-	fmt.Fprintf(w, "\nThe cluster would go on from %s's history: height %d, %s (%s ago).\n",
+	fmt.Fprintf(w, "\nThe cluster would continue from %s's history: height %d, %s (%s ago).\n",
 		q.Name(q.Chosen.Self), q.State.Height, q.Time().Format(time.RFC3339), time.Since(q.Time()).Round(time.Minute))
 	if q.Replayed {
-		fmt.Fprintln(w, "This node has verified that state by its own ledger, its promise or a checkpoint.")
+		fmt.Fprintln(w, "This node has verified that state against its own ledger, its last approval or a checkpoint.")
 	} else {
-		fmt.Fprintf(w, "This node has nothing to compare it with: let %d others sign first.\n", e.F+1)
+		fmt.Fprintf(w, "This node cannot verify that state. Wait for %d other operators to sign first.\n", e.F+1)
 	}
-	fmt.Fprintf(w, "Key shares that sign are with %s; %d are needed.\n", names(q.Holders), e.M)
-	fmt.Fprintf(w, "Members from then on: %d. What was acknowledged later, and is shown by nobody here, is lost:\nits deposits are seen again, its requests have to be signed again.\n", q.Next.N())
-	fmt.Fprintf(w, "If that is right, run the same with --sign; %d signatures are needed.\n", e.Q())
+	fmt.Fprintf(w, "Members with active key shares: %s (%d are needed).\n", names(q.Holders), e.M)
+	fmt.Fprintf(w, "The committee would have %d members. Anything acknowledged after that height is lost.\nDeposits are detected again, but users must sign their requests again.\n", q.Next.N())
+	fmt.Fprintf(w, "If this is correct, run the same command with --sign. Recovery needs %d signatures.\n", e.Q())
 	return nil
 }

@@ -16,21 +16,23 @@ func newRedeemCmd() *cobra.Command {
 	var to, url, key, account string
 	var yes bool
 	cmd := &cobra.Command{
-		Use: "redeem", Short: "After a theft: ask the guardians to pay what you are owed, on Bitcoin",
-		Long: `No node is needed. The guardian named has the books that stood before the theft, which
-are checked here; your wallet signs where to pay. All depositors get the same part of
-what they are owed, whenever they ask.`,
+		Use: "redeem", Short: "Claim your balance from the guardians after a theft, paid in Bitcoin",
+		Long: `Submits your claim to a guardian. It works even if all nodes of the cluster are offline.
+
+The command downloads the last state snapshot before the theft from the guardian and verifies it.
+Your wallet then signs a message that names the Bitcoin address to pay. Every depositor receives
+the same fraction of their claim, regardless of when they submit it.`,
 		Example: "  coffer redeem --to bc1q… --guardian https://guardian.example.org",
 		Args:    args(cobra.NoArgs),
 	}
 	s := &session{cmd: cmd}
 	f := cmd.Flags()
-	f.StringVar(&to, "to", "", "your Bitcoin address")
-	f.StringVar(&url, "guardian", "", "where a guardian serves depositors")
-	f.StringVar(&s.file, "file", "", "wallet file (default $COFFER_WALLET, else wallet.json in the user's configuration)")
-	f.StringVar(&key, "with", "btc", "key of the wallet that controls the account: btc, p2tr, eth, sol, icp")
-	f.StringVar(&account, "account", "", "account id, such as that of a simple loan (default: the one this key opened)")
-	f.BoolVar(&yes, "yes", false, "do not ask before signing")
+	f.StringVar(&to, "to", "", "Bitcoin address that receives the payment")
+	f.StringVar(&url, "guardian", "", "URL of a guardian")
+	f.StringVar(&s.file, "file", "", "wallet file (default: $COFFER_WALLET, or wallet.json in your configuration directory)")
+	f.StringVar(&key, "with", "btc", "wallet key that controls the account: btc, p2tr, eth, sol or icp")
+	f.StringVar(&account, "account", "", "account ID, such as that of a simple loan (default: the account of this key)")
+	f.BoolVar(&yes, "yes", false, "sign without asking for confirmation")
 	f.BoolVar(&s.json, "json", false, "print one JSON document")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		name, err := s.walletFile()
@@ -52,7 +54,7 @@ what they are owed, whenever they ask.`,
 
 func (s *session) redeem(ctx context.Context, w *client.Wallet, signer client.Signer, account, to, url string, yes bool) error {
 	if url == "" {
-		return usagef("--guardian: want the address at which a guardian serves depositors")
+		return usagef("--guardian is required: pass the URL of a guardian")
 	}
 	var genesis ledger.Hash
 	if err := genesis.UnmarshalText([]byte(w.Pin().Genesis)); err != nil {
@@ -77,10 +79,10 @@ func (s *session) redeem(ctx context.Context, w *client.Wallet, signer client.Si
 	}
 	p, err := guardian.Ask(ctx, url, in)
 	if err != nil {
-		return fmt.Errorf("the guardian does not take it: %w", err)
+		return fmt.Errorf("the guardian did not accept the claim: %w", err)
 	}
 	return s.show(p, func(out *printer) {
-		out.row("owed", human(fmt.Sprint(p.Sats), 8, "BTC"), "as far as the bonds suffice")
-		out.row("paid to", p.To, "with the guardians' next order")
+		out.row("claim", human(fmt.Sprint(p.Sats), 8, "BTC"), "(reduced if the bonds do not cover all claims)")
+		out.row("pay to", p.To, "(in the guardians' next transaction)")
 	})
 }

@@ -12,13 +12,15 @@ func newNodeRefetchCmd() *cobra.Command {
 	var f nodeFlags
 	var force bool
 	cmd := &cobra.Command{
-		Use: "refetch", Short: "Bring back a node whose log is lost or damaged",
-		Long: `Has a node whose DIR/raft is lost or damaged fetch its log from the other members at
-its next start. Its keystore must be whole: there stands what the node promised, so no vote
-is needed. The node must not run. What is left of the old log is put beside it; delete it
-once the node has caught up. A log that is whole is left alone unless you pass --force.
-The node does not vote until it has caught up, so use --force only while the other members
-can elect a leader without it.`,
+		Use: "refetch", Short: "Replace a node's lost or damaged log with a copy from the other members",
+		Long: `Prepares a stopped node whose DIR/raft is lost or damaged to fetch the log from the other members
+at its next start. The keystore must be intact, because it holds the node's persisted approvals.
+No vote is needed.
+
+What remains of the old log is moved to DIR/raft.lost-N. Delete it once the node has caught up.
+
+An intact log is left unchanged unless you pass --force. The node does not vote until it has
+caught up, so use --force only while the other members can elect a leader without it.`,
 		Example: "  coffer node refetch --dir ./n1",
 		Args:    args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -39,13 +41,13 @@ can elect a leader without it.`,
 				return json.NewEncoder(cmd.OutOrStdout()).Encode(map[string]any{"ok": true, "aside": aside})
 			}
 			if aside != "" {
-				fmt.Fprintln(cmd.OutOrStdout(), "the old log is now", aside)
+				fmt.Fprintf(cmd.OutOrStdout(), "The old log was moved to %s. Delete it once the node has caught up.\n", aside)
 			}
-			fmt.Fprintln(cmd.OutOrStdout(), "start the node: it fetches its log from the other members")
+			fmt.Fprintln(cmd.OutOrStdout(), "Start the node. It will fetch the log from the other members.")
 			return nil
 		},
 	}
 	f.bind(cmd)
-	cmd.Flags().BoolVar(&force, "force", false, "replace the log even if it appears to be whole")
+	cmd.Flags().BoolVar(&force, "force", false, "replace the log even if it appears to be intact")
 	return cmd
 }

@@ -24,11 +24,13 @@ func newNodeReloadCmd() *cobra.Command {
 	var dir string
 	var asJSON bool
 	cmd := &cobra.Command{
-		Use: "reload", Short: "Have your running node take its node.toml anew",
-		Long: `Takes chain endpoints, price sources, limits, screening, alerts, disk limits, backup_to
-and log level without a restart: the whole file or nothing. A wrong file is refused, as
-coffer node start --check refuses it; so is one that changes what needs a restart, which is
-named. The node then goes on with the settings that it has.`,
+		Use: "reload", Short: "Reload node.toml in your running node",
+		Long: `Applies changes to chain endpoints, price sources, signing limits, screening, webhooks, disk
+thresholds, backup_to and the log level without a restart.
+
+The node applies the whole file or none of it. It rejects a file that fails
+"coffer node start --check". It also rejects a file that changes a setting that needs a restart,
+and names that setting. In both cases the node keeps its current settings.`,
 		Example: "  coffer node reload --dir ./n1",
 		Args:    args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -47,17 +49,17 @@ named. The node then goes on with the settings that it has.`,
 			if changed == "" {
 				changed = "nothing changed"
 			}
-			fmt.Fprintln(out, "taken    "+changed)
+			fmt.Fprintln(out, "reloaded "+changed)
 			for _, e := range r.Endpoints {
 				fmt.Fprintf(out, "endpoint %s %s: %s\n", e.Chain, e.URL, e)
 			}
 			for _, n := range r.Notes {
-				fmt.Fprintln(out, "look     "+n)
+				fmt.Fprintln(out, "warning  "+n)
 			}
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&dir, "dir", "", "the node's directory")
+	cmd.Flags().StringVar(&dir, "dir", "", "data directory of the node")
 	_ = cmd.MarkFlagRequired("dir")
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print one JSON document")
 	return cmd

@@ -13,17 +13,18 @@ func newNodeRescanCmd() *cobra.Command {
 	var dir string
 	var asJSON bool
 	cmd := &cobra.Command{
-		Use: "rescan CHAIN HEIGHT", Short: "Have your running node read a chain's blocks once more",
-		Long: `For coins that reached an address of the cluster long before it was registered, or that
-were missed. The node reads from its newest block down to HEIGHT while it goes on working.
-What it finds counts when as many members say the same as any deposit needs: so many
-operators have to ask for it.`,
+		Use: "rescan CHAIN HEIGHT", Short: "Make your running node scan a chain's blocks again",
+		Long: `Scans CHAIN from its newest block down to HEIGHT while the node keeps working. Use it to find
+deposits that were missed, or that reached an address long before the address was registered.
+
+Like any deposit, one that the scan finds is credited only when a quorum of members has attested
+it. That many operators must therefore run this command.`,
 		Example: "  coffer node rescan btc 250000 --dir ./n1",
 		Args:    args(cobra.ExactArgs(2)),
 		RunE: func(cmd *cobra.Command, a []string) error {
 			height, err := strconv.ParseUint(a[1], 10, 64)
 			if err != nil {
-				return usagef("HEIGHT %s: want a block's number", a[1])
+				return usagef("HEIGHT %q is not a block number", a[1])
 			}
 			if err := node.Rescan(cmd.Context(), dir, a[0], height); err != nil {
 				return err
@@ -33,11 +34,11 @@ operators have to ask for it.`,
 					OK bool `json:"ok"`
 				}{true})
 			}
-			fmt.Fprintf(cmd.OutOrStdout(), "reads %s again, down to block %d; its log says when that is done\n", a[0], height)
+			fmt.Fprintf(cmd.OutOrStdout(), "The node is scanning %s down to block %d. It logs a message when it has finished.\n", a[0], height)
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&dir, "dir", "", "the node's directory")
+	cmd.Flags().StringVar(&dir, "dir", "", "data directory of the node")
 	_ = cmd.MarkFlagRequired("dir")
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print one JSON document")
 	return cmd

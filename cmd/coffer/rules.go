@@ -15,21 +15,23 @@ func newVoteRulesCmd() *cobra.Command {
 	var text string
 	var no bool
 	cmd := controlCmd(&cobra.Command{
-		Use: "rules VERSION", Short: "Vote for the newer rules of a release, once every node runs it",
-		Long: `Has your node vote for a newer version of the ledger's rules. Your yes waits at your
-node until the program of every node knows them, also over a restart; when Q members
-agree, everybody can read what comes, and the rules are in force after the delay of
-votes on parameters. From that moment on no older program can go on with this
-cluster: exchange the programs first, as coffer status shows them.
+		Use: "rules VERSION", Short: "Vote for a new protocol version",
+		Long: `Votes to upgrade the cluster to a newer protocol version. Install a release that supports it on
+every node first. "coffer status" shows which nodes still need it.
 
-With --no your yes is taken back, or, once the change is decided and waits, you vote
-to call it off.`,
+Your node holds your vote, even across restarts, until every node supports the version. When a
+quorum of members agrees, the upgrade is announced, and it takes effect after the same delay as a
+parameter change. From the moment it is announced, older releases can no longer run in this
+cluster.
+
+--no withdraws your vote. If the upgrade is already decided but not yet in effect, --no votes to
+cancel it.`,
 		Example: "  coffer vote rules 3 --dir ./n1\n  coffer vote rules 3 --no --text 'a fault was found' --dir ./n1",
 		Args:    args(cobra.ExactArgs(1)),
 	}, func(ctx context.Context, s *session, c *client.Control, a []string) error {
 		to, err := strconv.ParseUint(strings.TrimSpace(a[0]), 10, 32)
 		if err != nil || to == 0 {
-			return usagef("%q: want a version as coffer status shows it, such as 3", a[0])
+			return usagef("%q is not a protocol version: expected a number such as 3", a[0])
 		}
 		r, err := c.VoteRules(ctx, client.RulesWord{To: to, Yes: !no, Text: text})
 		if err != nil {
@@ -37,14 +39,14 @@ to call it off.`,
 		}
 		return s.show(r, func(p *printer) { rulesRows(p, r) })
 	})
-	cmd.Flags().StringVar(&text, "text", "", "why, for everyone to read; default: as those who voted before you")
-	cmd.Flags().BoolVar(&no, "no", false, "take your yes back, or vote to call off what is decided")
+	cmd.Flags().StringVar(&text, "text", "", "public reason for the vote (default: the reason of earlier voters)")
+	cmd.Flags().BoolVar(&no, "no", false, "withdraw your vote, or vote to cancel a decided upgrade")
 	return cmd
 }
 
 // rulesRows say which rules are in force, whose program knows which, and what to type.
 func rulesRows(p *printer, r *client.Rules) {
-	p.row("rules", fmt.Sprintf("version %d in force", r.InForce))
+	p.row("protocol", fmt.Sprintf("version %d", r.InForce))
 	differ := false
 	for _, x := range r.Programs {
 		differ = differ || x.Release != r.Programs[0].Release || x.Commit != r.Programs[0].Commit || x.Rules != r.Programs[0].Rules
@@ -55,29 +57,29 @@ func rulesRows(p *printer, r *client.Rules) {
 		if !differ {
 			continue
 		}
-		text := "not connected: its program is not known"
+		text := "unknown, because the node is not connected"
 		if x.Release != "" {
-			text = fmt.Sprintf("release %s, knows rules up to %d", strings.TrimSpace(x.Release+" "+x.Commit), x.Rules)
+			text = fmt.Sprintf("%s, supports protocol versions up to %d", strings.TrimSpace(x.Release+" "+x.Commit), x.Rules)
 		}
-		p.row("  program of "+x.Name, text)
+		p.row("  release of "+x.Name, text)
 	}
 	if d := r.Decided; d != nil {
-		p.row("  decided", fmt.Sprintf("version %d from %s on: %s", d.Version, d.From.Format(time.RFC3339), d.Text))
+		p.row("  decided", fmt.Sprintf("version %d takes effect at %s: %s", d.Version, d.From.Format(time.RFC3339), d.Text))
 	}
 	for _, v := range r.Votes {
 		what := fmt.Sprintf("for version %d", v.To)
 		if v.Off {
-			what = fmt.Sprintf("to call version %d off", v.To)
+			what = fmt.Sprintf("to cancel version %d", v.To)
 		}
 		if !v.Counts {
-			what += ", once every program knows it"
+			what += ", pending until every node supports it"
 		}
 		p.row("  vote of "+v.By, what+": "+v.Text)
 	}
 	switch {
 	case r.Decided != nil || newest == r.InForce:
 	case r.Ready == newest:
-		p.row("  ready", fmt.Sprintf("every program knows version %d; each operator types: coffer vote rules %d --dir NODE_DIR", newest, newest))
+		p.row("  ready", fmt.Sprintf("every node supports version %d; to upgrade, run: coffer vote rules %d --dir NODE_DIR", newest, newest))
 	default:
 		var late []string
 		for _, x := range r.Programs {
@@ -85,6 +87,6 @@ func rulesRows(p *printer, r *client.Rules) {
 				late = append(late, x.Name)
 			}
 		}
-		p.row("  not ready", fmt.Sprintf("version %d is not known to %s: start, exchange or evict", newest, strings.Join(late, ", ")))
+		p.row("  not ready", fmt.Sprintf("version %d is waiting for %s: start, upgrade or evict these nodes", newest, strings.Join(late, ", ")))
 	}
 }

@@ -11,20 +11,23 @@ import (
 func newNodeStrikeCmd() *cobra.Command {
 	var f nodeFlags
 	cmd := &cobra.Command{
-		Use: "strike HEIGHT:SHA256", Short: "Sign that a command which ends every node is not to be executed",
-		Long: `The last resort where a command of the log ends every process that applies it, so that
-no node comes up again. The node says at its start which command it did not finish;
-compare it with other operators', since all nodes end at the same one.
+		Use: "skip-entry HEIGHT:SHA256", Aliases: []string{"strike"}, Short: "Sign an agreement to skip a log entry that crashes every node",
+		Long: `This is the last resort when a log entry crashes every node that applies it, so that no node can
+start. At startup, a node reports the entry that it failed to finish as HEIGHT:SHA256. Compare it
+with the other operators: all nodes must have stopped at the same entry.
 
-Prints this operator's signature. With those of Q members node.toml of every node gets
+The command prints your signature. Collect the signatures of a quorum of members, and add them to
+node.toml on every node:
 
     [[strike]]
     command = "HEIGHT:SHA256"
     signatures = ["MEMBER:SIGNATURE", …]
 
-and the nodes start again: the command comes to BROKEN, it changes nothing, and payouts
-halt until a vote. Keep the lines: a node that replays the log needs them again.`,
-		Example: "  coffer node strike --dir ./n1 4711:9f2c…",
+Then start the nodes. They skip the entry and record its result as BROKEN. Payouts are halted
+until the members lift the halt with "coffer vote unhalt".
+
+Keep these lines in node.toml, because a node that replays the log needs them again.`,
+		Example: "  coffer node skip-entry --dir ./n1 4711:9f2c…",
 		Args:    args(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, a []string) error {
 			pass, err := f.read(false)

@@ -24,17 +24,18 @@ func newTestnetCmd() *cobra.Command {
 	var demo demoFlag
 	var asJSON bool
 	cmd := &cobra.Command{
-		Use: "testnet", Short: "Run a local network on real chain nodes",
-		Long: `Starts on loopback alone: the Coffer nodes, and nodes of Bitcoin (regtest),
-Ethereum (dev mode), Solana (its runtime, which needs Node.js 20 with npm) and the
-Internet Computer (its ledgers); mines blocks, serves the price feed, and waits
-until the cluster can lend. Ctrl-C stops all of it and keeps --dir, with which the
-network goes on where it stopped. Nodes may be killed and started again meanwhile:
-see stop and start.
+		Use: "testnet", Short: "Run a local test network with real chain nodes",
+		Long: `Starts a Coffer cluster and a node for each chain, all listening on loopback only: Bitcoin
+(regtest), Ethereum (development mode), Solana (its runtime, which needs Node.js 20 and npm) and
+the Internet Computer (its ledgers). The testnet mines blocks, serves a price feed, and waits
+until the cluster is ready to lend.
 
---demo then lends between all these chains, deposit to withdrawal, and exits 0 only
-if every step was seen on the chains themselves. --demo=insurance has three of four
-operators steal everything, and guardians pay the depositors from the bonds of all.`,
+Ctrl-C stops everything and keeps the data directory. Pass the same --dir to resume the network.
+While it runs, you can stop and restart single nodes with the "stop" and "start" subcommands.
+
+--demo makes loans across these chains, from deposit to withdrawal, and exits with code 0 only if
+every step was confirmed on the chains. With --demo=insurance, three of four operators steal all
+funds, and guardians pay the depositors from the operators' bonds.`,
 		Example: `  coffer testnet
   coffer testnet --demo --json
   coffer testnet --dir ./net --nodes 4 --threshold 3 --traitors 1`,
@@ -70,7 +71,7 @@ operators steal everything, and guardians pay the depositors from the bonds of a
 			}
 			defer func() {
 				n.Stop()
-				fmt.Fprintf(cmd.ErrOrStderr(), "stopped; go on with: coffer testnet --dir %s\n", n.Dir)
+				fmt.Fprintf(cmd.ErrOrStderr(), "The testnet has stopped. Resume it with: coffer testnet --dir %s\n", n.Dir)
 			}()
 			ended := func(printed, err error) error {
 				if printed == nil && err != nil {
@@ -99,16 +100,16 @@ operators steal everything, and guardians pay the depositors from the bonds of a
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&o.Dir, "dir", "", "data directory, resumed if it holds a network (default a fresh temporary folder)")
+	f.StringVar(&o.Dir, "dir", "", "data directory; an existing network in it is resumed (default: a new temporary directory)")
 	f.IntVar(&o.N, "nodes", 4, "number of nodes")
-	f.IntVar(&o.M, "threshold", 3, "members that must sign together")
-	f.IntVar(&o.F, "traitors", 1, "members that may be traitors")
-	f.BoolVar(&o.NoFaultTolerance, "no-fault-tolerance", false, "allow a threshold of all nodes")
-	f.IntVar(&o.APIPort, "api-port", 0, "port of the first node's API, the others follow (0: any)")
-	f.StringSliceVar(&o.Chains, "chains", nil, "chains of a new network: btc,eth, and of sol and icp those you name (default btc,eth,sol,icp; without Node.js no sol)")
-	f.Var(&demo, "demo", "lend between the chains, show each step, and stop; --demo=insurance: a theft")
+	f.IntVar(&o.M, "threshold", 3, "number of members that must sign together")
+	f.IntVar(&o.F, "traitors", 1, "number of Byzantine members to tolerate")
+	f.BoolVar(&o.NoFaultTolerance, "no-fault-tolerance", false, "allow a threshold equal to the number of nodes")
+	f.IntVar(&o.APIPort, "api-port", 0, "API port of the first node; the others use the following ports (default: any free ports)")
+	f.StringSliceVar(&o.Chains, "chains", nil, "chains of a new network: btc,eth and optionally sol and icp (default: all four, or all but sol without Node.js)")
+	f.Var(&demo, "demo", "run the lending demo and exit; --demo=insurance runs the theft demo")
 	f.Lookup("demo").NoOptDefVal = "true"
-	f.BoolVar(&asJSON, "json", false, "with --demo: print the result as one JSON document on the last line")
+	f.BoolVar(&asJSON, "json", false, "with --demo, print the result as one JSON document on the last line")
 	cmd.AddCommand(newFaucetCmd(), newPriceCmd(), newMineCmd(), newStopCmd(), newStartCmd(), newEthNodeCmd())
 	return cmd
 }
@@ -127,7 +128,7 @@ func (d *demoFlag) Set(text string) error {
 	}
 	on, err := strconv.ParseBool(text)
 	if err != nil {
-		return errors.New("want --demo, or --demo=insurance")
+		return errors.New("expected --demo or --demo=insurance")
 	}
 	if *d = ""; on {
 		*d = "lending"
@@ -155,7 +156,7 @@ type controlFlags struct {
 }
 
 func (c *controlFlags) bind(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&c.dir, "dir", "", "directory of the running testnet, as it printed")
+	cmd.Flags().StringVar(&c.dir, "dir", "", "data directory of the running testnet")
 	cmd.Flags().BoolVar(&c.json, "json", false, "print one JSON document")
 	_ = cmd.MarkFlagRequired("dir")
 }
@@ -172,7 +173,7 @@ func (c *controlFlags) print(cmd *cobra.Command, text string, doc map[string]any
 func newFaucetCmd() *cobra.Command {
 	var c controlFlags
 	cmd := &cobra.Command{
-		Use: "faucet ASSET ADDRESS AMOUNT", Short: "Send test coins",
+		Use: "faucet ASSET ADDRESS AMOUNT", Short: "Send test coins to an address",
 		Example: "  coffer testnet faucet BTC bcrt1q… 1 --dir ./net\n  coffer testnet faucet USDT 0x71C7… 50000 --dir ./net",
 		Args:    args(cobra.ExactArgs(3)),
 		RunE: func(cmd *cobra.Command, a []string) error {
@@ -188,9 +189,9 @@ func newFaucetCmd() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			said := "sent"
+			said := "Sent"
 			if tx != "" {
-				said += " in " + tx
+				said += " in transaction " + tx
 			}
 			return c.print(cmd, said, map[string]any{"txid": tx})
 		},
@@ -217,7 +218,7 @@ func faucetRequest(asset, to, amount string) (r testnet.FaucetRequest, err error
 	case "ICP":
 		chains, decimals = []string{icp}, 8
 	default:
-		return r, usagef("the faucet has no %s: it gives BTC, ETH and USDT, and where the network has them SOL, USDC and ICP", typed.Shown(asset))
+		return r, usagef("the faucet has no %s: it gives BTC, ETH and USDT, and also SOL, USDC and ICP if their chains are running", typed.Shown(asset))
 	}
 	a, err := typed.Address(to, chains...)
 	if err != nil {
@@ -241,7 +242,7 @@ func plainAmount(text string, decimals uint8, symbol string, also ...string) (st
 func newPriceCmd() *cobra.Command {
 	var c controlFlags
 	cmd := &cobra.Command{
-		Use: "price ASSET USD", Short: "Set a price of the feed",
+		Use: "price ASSET USD", Short: "Set an asset's price in the test price feed",
 		Example: "  coffer testnet price BTC 30000 --dir ./net",
 		Args:    args(cobra.ExactArgs(2)),
 		RunE: func(cmd *cobra.Command, a []string) error {
@@ -257,7 +258,7 @@ func newPriceCmd() *cobra.Command {
 			if err := ctl.SetPrice(cmd.Context(), asset, price); err != nil {
 				return err
 			}
-			return c.print(cmd, asset+" is "+price+" USD in the next price round", map[string]any{"asset": asset, "price": price})
+			return c.print(cmd, "The price of "+asset+" will be "+price+" USD from the next price round.", map[string]any{"asset": asset, "price": price})
 		},
 	}
 	c.bind(cmd)
@@ -268,7 +269,7 @@ func newStopCmd() *cobra.Command {
 	var c controlFlags
 	var kill bool
 	cmd := &cobra.Command{
-		Use: "stop NODE", Short: "End a node; the others go on",
+		Use: "stop NODE", Short: "Stop one node while the others keep running",
 		Example: "  coffer testnet stop node-4 --dir ./net\n  coffer testnet stop node-4 --kill --dir ./net",
 		Args:    args(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, a []string) error {
@@ -279,18 +280,18 @@ func newStopCmd() *cobra.Command {
 			if err := ctl.StopNode(cmd.Context(), a[0], kill); err != nil {
 				return err
 			}
-			return c.print(cmd, a[0]+" has ended", map[string]any{"node": a[0], "killed": kill})
+			return c.print(cmd, a[0]+" has stopped.", map[string]any{"node": a[0], "killed": kill})
 		},
 	}
 	c.bind(cmd)
-	cmd.Flags().BoolVar(&kill, "kill", false, "with SIGKILL, as a crash would")
+	cmd.Flags().BoolVar(&kill, "kill", false, "send SIGKILL to simulate a crash")
 	return cmd
 }
 
 func newStartCmd() *cobra.Command {
 	var c controlFlags
 	cmd := &cobra.Command{
-		Use: "start NODE", Short: "Start a node that ended",
+		Use: "start NODE", Short: "Start a stopped node",
 		Example: "  coffer testnet start node-4 --dir ./net",
 		Args:    args(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, a []string) error {
@@ -301,7 +302,7 @@ func newStartCmd() *cobra.Command {
 			if err := ctl.StartNode(cmd.Context(), a[0]); err != nil {
 				return err
 			}
-			return c.print(cmd, a[0]+" answers", map[string]any{"node": a[0]})
+			return c.print(cmd, a[0]+" is running.", map[string]any{"node": a[0]})
 		},
 	}
 	c.bind(cmd)
@@ -319,7 +320,7 @@ func newMineCmd() *cobra.Command {
 			if len(a) == 1 {
 				var err error
 				if blocks, err = strconv.Atoi(a[0]); err != nil {
-					return usagef("%q is no number of blocks", a[0])
+					return usagef("%q is not a number of blocks", a[0])
 				}
 			}
 			ctl, err := testnet.DialControl(c.dir)
@@ -330,7 +331,7 @@ func newMineCmd() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return c.print(cmd, fmt.Sprintf("height %d", h), map[string]any{"height": h})
+			return c.print(cmd, fmt.Sprintf("The Bitcoin chain is now at height %d.", h), map[string]any{"height": h})
 		},
 	}
 	c.bind(cmd)

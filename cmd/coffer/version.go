@@ -15,12 +15,12 @@ func version() string {
 	if r.Commit != "" {
 		commit = "commit " + r.Commit
 	}
-	return fmt.Sprintf("%s (%s, rules %d to %d)", r.Version, commit, ledger.FirstRules, r.Rules)
+	return fmt.Sprintf("%s (%s, protocol versions %d to %d)", r.Version, commit, ledger.FirstRules, r.Rules)
 }
 
 func newVersionCmd() *cobra.Command {
 	return &cobra.Command{
-		Use: "version", Short: "Release, commit and the rules versions that this program knows",
+		Use: "version", Short: "Print the release, the commit and the supported protocol versions",
 		Example: "  coffer version", Args: args(cobra.NoArgs), Hidden: true, // --version says the same
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			_, err := fmt.Fprintln(cmd.OutOrStdout(), "coffer", version())

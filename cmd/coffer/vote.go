@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -17,12 +18,12 @@ import (
 func controlCmd(cmd *cobra.Command, do func(ctx context.Context, s *session, c *client.Control, args []string) error) *cobra.Command {
 	s := &session{cmd: cmd}
 	f := cmd.Flags()
-	f.StringVar(&s.dir, "dir", ".", "directory of the running node that speaks")
+	f.StringVar(&s.dir, "dir", ".", "data directory of your running node")
 	f.BoolVar(&s.json, "json", false, "print one JSON document")
-	f.DurationVar(&s.timeout, "timeout", time.Minute, "how long to wait in all")
+	f.DurationVar(&s.timeout, "timeout", time.Minute, "maximum time to wait for the command")
 	cmd.RunE = func(cmd *cobra.Command, a []string) error {
 		if s.timeout <= 0 {
-			return usagef("--timeout %s: want more than 0", s.timeout)
+			return usagef("--timeout %s: must be greater than 0", s.timeout)
 		}
 		ctx, cancel := context.WithTimeout(cmd.Context(), s.timeout)
 		defer cancel()
@@ -33,11 +34,15 @@ func controlCmd(cmd *cobra.Command, do func(ctx context.Context, s *session, c *
 
 func newVoteCmd() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "vote", Short: "Have your node propose, or vote on what is proposed",
-		Long: `Your running node signs and submits what you say, over control.sock in its
-directory, which only its owner can open. Every proposal has a public text and,
-but for what stops something, a delay in which users can leave: coffer votes
-shows what is open, who agreed and when it takes effect.`,
+		Use: "vote", Short: "Make a proposal, or vote on one",
+		Long: `Your running node signs and submits your proposals and votes. The commands reach it through
+control.sock in its data directory, which only the directory's owner can open.
+
+Every proposal has a public reason (--text). Most take effect only after a delay, so that users
+who disagree can withdraw first. Proposals that stop something take effect immediately. The delays
+in these help texts are the defaults, and a cluster's genesis can set others.
+
+"coffer votes" shows the open proposals, who has agreed, and when they take effect.`,
 		Example: "  coffer vote param ltv=7400 --pool btc --text 'thin order books' --dir ./n1\n  coffer vote yes 3b1f0c52 --dir ./n2",
 		Args:    args(cobra.NoArgs),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
@@ -59,25 +64,32 @@ func proposeCmd(cmd *cobra.Command, pooled bool, read func(pool string, args []s
 			return err
 		}
 		if text == "" {
-			return usagef("--text: say why, for everyone to read")
+			return usagef("--text is required: give the public reason for the proposal")
 		}
 		p.Text = text
 		return s.showSaid(c.Propose(ctx, p))
 	})
-	cmd.Flags().StringVar(&text, "text", "", "why: public, and part of what is voted")
+	cmd.Flags().StringVar(&text, "text", "", "public reason, which becomes part of the proposal")
 	if pooled {
-		cmd.Flags().StringVar(&pool, "pool", "", "of this pool; default: of the whole cluster")
+		cmd.Flags().StringVar(&pool, "pool", "", "pool that the proposal applies to (default: the whole cluster)")
 	}
 	return cmd
 }
 
 func newVoteParamCmd() *cobra.Command {
 	return proposeCmd(&cobra.Command{
-		Use: "param NAME=VALUE...", Short: "Propose other parameters, together",
-		Long: `Proposes other values for parameters of one pool, or of the whole cluster. Values
-are in bps, base units or seconds, as coffer votes --settings shows them. Caps
-down wait for nothing; caps, ratios, rates and fees two days; LTV and lt down
-seven, and then fall by 100 bps a day.`,
+		Use: "param NAME=VALUE...", Short: "Propose to change one or more parameters",
+		Long: `Proposes new values for parameters of one pool (--pool) or of the whole cluster. Give the values
+in basis points, base units or seconds, as "coffer votes --settings" shows them. You can also
+write a ratio as a percentage, such as ltv=74%.
+
+The delay depends on the change. If a proposal has several changes, the longest delay applies to
+all.
+
+  a lower cap                                      none
+  a lower ltv or lt (liquidation threshold)        7 days, then the value falls by 100 bps a day
+  guardians, guardian_quorum                       7 days
+  anything else, such as higher caps and rates     2 days`,
 		Example: "  coffer vote param ltv=7400 lt=7900 --pool btc --text 'thin order books' --dir ./n1\n  coffer vote param price_max_age=90 --text 'rounds are reliable' --dir ./n1",
 		Args:    args(cobra.MinimumNArgs(1)),
 	}, true, func(pool string, a []string) (client.Proposal, error) {
@@ -85,7 +97,7 @@ seven, and then fall by 100 bps a day.`,
 		for _, x := range a {
 			name, value, ok := strings.Cut(x, "=")
 			if !ok || name == "" {
-				return p, usagef("%q: want NAME=VALUE", x)
+				return p, usagef("%q: expected NAME=VALUE", x)
 			}
 			if isRatio(name) && strings.HasSuffix(typed.Clean(value), "%") {
 				points, err := basisPoints(name, value)
@@ -102,10 +114,13 @@ seven, and then fall by 100 bps a day.`,
 
 func newVoteFlagCmd() *cobra.Command {
 	return proposeCmd(&cobra.Command{
-		Use: "flag paused|frozen|borrow-off|withdraw-off on|off", Short: "Propose to stop something, or to let it go on",
-		Long: `Stopping needs FactQuorum and takes effect at once; letting it go on needs Q and
-waits an hour. paused, frozen and withdraw-off are of a pool; borrow-off of a pool or of all.`,
-		Example: "  coffer vote flag frozen on --pool btc --text 'price feeds disagree' --dir ./n1\n  coffer vote flag borrow-off off --text 'over' --dir ./n1",
+		Use: "flag paused|frozen|borrow-off|withdraw-off on|off", Short: "Propose to turn a restriction on or off",
+		Long: `Turning a restriction on needs as many votes as an attestation (the fact quorum), and takes effect
+immediately. Turning it off needs a quorum of members, and takes effect after an hour.
+
+The flags paused, frozen and withdraw-off apply to one pool and need --pool. The flag borrow-off
+applies to one pool or, without --pool, to all pools.`,
+		Example: "  coffer vote flag frozen on --pool btc --text 'price feeds disagree' --dir ./n1\n  coffer vote flag borrow-off off --text 'prices are stable again' --dir ./n1",
 		Args:    args(cobra.ExactArgs(2)),
 	}, true, func(pool string, a []string) (client.Proposal, error) {
 		kind, err := onOff(a[1], "stop", "lift")
@@ -116,7 +131,8 @@ waits an hour. paused, frozen and withdraw-off are of a pool; borrow-off of a po
 func newVoteSocialiseCmd() *cobra.Command {
 	return proposeCmd(&cobra.Command{
 		Use: "socialise POOL", Short: "Propose that a pool's suppliers bear its deficit",
-		Long:    "Members agree twice, a day apart; a day after that the deficit is taken from every supplier alike.",
+		Long: `The members must approve this proposal twice, at least a day apart. A day after the second vote,
+the deficit is deducted from all suppliers of the pool in proportion to their supply.`,
 		Example: "  coffer vote socialise btc --text 'nothing else is left' --dir ./n1",
 		Args:    args(cobra.ExactArgs(1)),
 	}, false, func(_ string, a []string) (client.Proposal, error) {
@@ -126,7 +142,7 @@ func newVoteSocialiseCmd() *cobra.Command {
 
 func newVoteSchemeCmd() *cobra.Command {
 	return proposeCmd(&cobra.Command{
-		Use: "scheme eip712 on|off", Short: "Propose to enable or disable an optional way of signing",
+		Use: "scheme eip712 on|off", Short: "Propose to enable or disable an optional signature scheme",
 		Example: "  coffer vote scheme eip712 on --text 'wallets ask for it' --dir ./n1",
 		Args:    args(cobra.ExactArgs(2)),
 	}, false, func(_ string, a []string) (client.Proposal, error) {
@@ -137,8 +153,8 @@ func newVoteSchemeCmd() *cobra.Command {
 
 func newVoteHaltCmd() *cobra.Command {
 	return proposeCmd(&cobra.Command{
-		Use: "halt", Short: "Propose to halt all outflows, or those of one asset, until a vote lifts it",
-		Example: "  coffer vote halt --text 'a spend nobody planned' --dir ./n1\n  coffer vote halt --pool usdt.eth --text 'its issuer froze the vault' --dir ./n1",
+		Use: "halt", Short: "Propose to halt all payouts, or those of one asset, until a vote lifts the halt",
+		Example: "  coffer vote halt --text 'unplanned transaction' --dir ./n1\n  coffer vote halt --pool usdt.eth --text 'its issuer froze the vault' --dir ./n1",
 		Args:    args(cobra.NoArgs),
 	}, true, func(pool string, _ []string) (client.Proposal, error) {
 		return client.Proposal{Kind: "stop", Flag: "halt", Pool: pool}, nil
@@ -147,10 +163,13 @@ func newVoteHaltCmd() *cobra.Command {
 
 func newVoteUnhaltCmd() *cobra.Command {
 	return proposeCmd(&cobra.Command{
-		Use: "unhalt", Short: "Propose to lift the halt that your node shows now, and no later one",
-		Long: `Lifts the halt of all outflows, or with --pool that of one asset, also one that is
-no pool, as eth. Of an asset nothing is signed before the next attested balance
-covers its books; one that does not halts it again.`,
+		Use: "unhalt", Short: "Propose to lift the current halt",
+		Long: `Lifts the halt of all payouts or, with --pool, the halt of one asset. --pool also accepts an asset
+that has no pool, such as ETH that only pays for gas. The proposal applies to the halt that your
+node shows now, and not to any later one.
+
+Payouts of an asset resume only after the next reconciliation shows that custody covers what the
+ledger owes. If it does not, the asset is halted again.`,
 		Example: "  coffer vote unhalt --text 'explained: see the incident report' --dir ./n1\n  coffer vote unhalt --pool btc --text 'the coins were brought back' --dir ./n1",
 		Args:    args(cobra.NoArgs),
 	}, true, func(pool string, _ []string) (client.Proposal, error) {
@@ -160,7 +179,7 @@ covers its books; one that does not halts it again.`,
 
 func newVoteResumeCmd() *cobra.Command {
 	return proposeCmd(&cobra.Command{
-		Use: "resume", Short: "Propose to end other members' pauses",
+		Use: "resume", Short: "Propose to end the pauses that other members have imposed",
 		Example: "  coffer vote resume --text 'a false alarm' --dir ./n1",
 		Args:    args(cobra.NoArgs),
 	}, false, func(string, []string) (client.Proposal, error) {
@@ -170,8 +189,8 @@ func newVoteResumeCmd() *cobra.Command {
 
 func newVoteWaiveCmd() *cobra.Command {
 	return proposeCmd(&cobra.Command{
-		Use: "waive MEMBER", Short: "Propose that a member's two approvals cost it nothing: a mistake of the software",
-		Example: "  coffer vote waive node-3 --text 'release 0.2.1 forgot promises' --dir ./n1",
+		Use: "waive MEMBER", Short: "Propose to waive a member's penalty for conflicting approvals caused by a bug",
+		Example: "  coffer vote waive node-3 --text 'release 0.2.1 lost approvals' --dir ./n1",
 		Args:    args(cobra.ExactArgs(1)),
 	}, false, func(_ string, a []string) (client.Proposal, error) {
 		return client.Proposal{Kind: "waive", Halt: a[0]}, nil
@@ -179,13 +198,13 @@ func newVoteWaiveCmd() *cobra.Command {
 }
 
 func newVoteYesCmd(yes bool) *cobra.Command {
-	word, short := "yes", "Agree to an open proposal"
+	word, short := "yes", "Vote for an open proposal"
 	if !yes {
-		word, short = "no", "Take a vote back, or say no, before it counts"
+		word, short = "no", "Vote against an open proposal, or withdraw your vote before it passes"
 	}
 	return controlCmd(&cobra.Command{
 		Use: word + " HASH", Short: short,
-		Long:    short + ". HASH is the proposal's, or its first digits.",
+		Long:    short + ".\n\nHASH is the proposal's hash as \"coffer votes\" shows it, or a unique prefix of it.",
 		Example: "  coffer vote " + word + " 3b1f0c52 --dir ./n2",
 		Args:    args(cobra.ExactArgs(1)),
 	}, func(ctx context.Context, s *session, c *client.Control, a []string) error {
@@ -196,22 +215,24 @@ func newVoteYesCmd(yes bool) *cobra.Command {
 func newPauseCmd() *cobra.Command {
 	var span time.Duration
 	cmd := controlCmd(&cobra.Command{
-		Use: "pause", Short: "Pause all outflows at once, as one operator alone may",
-		Long: `Stops new plans and signing sessions, for an hour at most and twice a day. Deposits,
-repayments and the tracking of what is under way go on. What must last longer is
-coffer vote halt.`,
+		Use: "pause", Short: "Pause all payouts immediately, without a vote",
+		Long: `Stops the cluster from planning and signing payouts. One operator can do this alone, for at most
+an hour at a time and twice in 24 hours. Deposits, repayments and the tracking of transactions
+that were already sent continue.
+
+To stop payouts for longer, use "coffer vote halt".`,
 		Example: "  coffer pause --for 30m --dir ./n1",
 		Args:    args(cobra.NoArgs),
 	}, func(ctx context.Context, s *session, c *client.Control, _ []string) error {
 		return s.showSaid(c.Pause(ctx, span))
 	})
-	cmd.Flags().DurationVar(&span, "for", 30*time.Minute, "how long, 1s to 1h")
+	cmd.Flags().DurationVar(&span, "for", 30*time.Minute, "duration of the pause, from 1s to 1h")
 	return cmd
 }
 
 func newResumeCmd() *cobra.Command {
 	return controlCmd(&cobra.Command{
-		Use: "resume", Short: "End your own pause before its time",
+		Use: "resume", Short: "End your own pause early",
 		Example: "  coffer resume --dir ./n1",
 		Args:    args(cobra.NoArgs),
 	}, func(ctx context.Context, s *session, c *client.Control, _ []string) error {
@@ -221,8 +242,11 @@ func newResumeCmd() *cobra.Command {
 
 func newWeighCmd() *cobra.Command {
 	return controlCmd(&cobra.Command{
-		Use: "weigh ASSET", Short: "Have an asset's custody weighed against the books now, not at the next minute",
-		Example: "  coffer weigh usdt.eth --dir ./n1\n  coffer status",
+		Use: "reconcile ASSET", Aliases: []string{"weigh"}, Short: "Reconcile an asset's custody with the ledger now",
+		Long: `Asks the members to compare the coins in custody with what the ledger owes in ASSET. The cluster
+does this once a minute anyway, and this command starts a reconciliation immediately.
+"coffer status" shows the result.`,
+		Example: "  coffer reconcile usdt.eth --dir ./n1\n  coffer status",
 		Args:    args(cobra.ExactArgs(1)),
 	}, func(ctx context.Context, s *session, c *client.Control, a []string) error {
 		return s.showSaid(c.Weigh(ctx, a[0]))
@@ -236,7 +260,7 @@ func onOff(word, on, off string) (string, error) {
 	case "off":
 		return off, nil
 	}
-	return "", usagef("%q: want on or off", word)
+	return "", usagef("%q: expected on or off", word)
 }
 
 func (s *session) showSaid(r *client.Said, err error) error {
@@ -247,14 +271,14 @@ func (s *session) showSaid(r *client.Said, err error) error {
 		if r.Hash != "" {
 			p.row("proposal", r.Hash)
 		}
-		p.row("said", fmt.Sprintf("at LogIndex %d", r.LogIndex))
+		p.row("recorded", fmt.Sprintf("at log index %d", r.LogIndex))
 	})
 }
 
 func newVotesCmd() *cobra.Command {
 	var settings bool
 	cmd := askCmd(&cobra.Command{
-		Use: "votes", Short: "What members propose: what changes, who agreed, when it takes effect",
+		Use: "votes", Short: "List proposals, their votes and when they take effect",
 		Example: "  coffer votes\n  coffer votes --settings --json",
 		Args:    args(cobra.NoArgs),
 	}, func(ctx context.Context, s *session, c *client.Client, _ []string) error {
@@ -270,7 +294,7 @@ func newVotesCmd() *cobra.Command {
 			voteRows(p, v)
 		})
 	})
-	cmd.Flags().BoolVar(&settings, "settings", false, "show the parameters in force, by the names that proposals use")
+	cmd.Flags().BoolVar(&settings, "settings", false, "show the current parameters, with the names that proposals use")
 	return cmd
 }
 
@@ -281,9 +305,17 @@ func settingRows(p *printer, v *client.Votes) {
 	}
 }
 
+// proposalStates explain the states of a proposal whose names in the API do not explain themselves.
+var proposalStates = map[string]string{
+	"first passed": "passed the first of two votes",
+	"waiting":      "passed, waiting for its delay to end",
+	"stepping":     "passed, taking effect in steps",
+	"refused":      "could not be applied",
+}
+
 func voteRows(p *printer, v *client.Votes) {
 	if v.Paused != nil {
-		p.row("outflows paused", fmt.Sprintf("by %s until %s", v.Paused.By, v.Paused.Until.Format(time.RFC3339)))
+		p.row("payouts paused", fmt.Sprintf("by %s until %s", v.Paused.By, v.Paused.Until.Format(time.RFC3339)))
 	}
 	if len(v.Proposals) == 0 {
 		p.row("open proposals", "none")
@@ -293,7 +325,7 @@ func voteRows(p *printer, v *client.Votes) {
 		for _, e := range b.Effects {
 			p.row("  changes", e)
 		}
-		p.row("  state", b.State)
+		p.row("  state", cmp.Or(proposalStates[b.State], b.State))
 		p.row("  yes", fmt.Sprintf("%d of %d: %s", len(b.Yes), b.Needs, orDash(strings.Join(b.Yes, ", "))))
 		if len(b.No) > 0 {
 			p.row("  no", strings.Join(b.No, ", "))
@@ -303,18 +335,20 @@ func voteRows(p *printer, v *client.Votes) {
 			p.row("  takes effect", b.Effective.Format(time.RFC3339))
 		case b.SecondFrom != nil:
 			p.row("  second vote from", b.SecondFrom.Format(time.RFC3339))
+		case b.DelaySeconds == 0:
+			p.row("  delay", "none")
 		default:
-			p.row("  waits", (time.Duration(b.DelaySeconds)*time.Second).String()+" once agreed")
+			p.row("  delay", span(b.DelaySeconds)+" after it passes")
 		}
 		if b.Expires != nil {
 			p.row("  expires", b.Expires.Format(time.RFC3339))
 		}
 		if b.ObjectUntil != nil {
-			p.row("  depositors object", bps(b.ObjectedBps)+", more than half stop it; until "+b.ObjectUntil.Format(time.RFC3339))
+			p.row("  veto", bps(b.ObjectedBps)+" of deposits so far (more than half stops it), open until "+b.ObjectUntil.Format(time.RFC3339))
 		}
 	}
 	for _, d := range v.Decided {
-		how := d.State
+		how := cmp.Or(proposalStates[d.State], d.State)
 		if d.Code != "" {
 			how += " (" + d.Code + ")"
 		}

@@ -11,20 +11,21 @@ import (
 
 // What operators propose to list: chains, and assets with their pools.
 
-const listingForm = `FILE says it as a genesis.toml would, with entries of [[Chains]], [[Assets]] and
-[[Pools]]; the manual on committees has one to begin with. `
+const listingForm = `
+
+FILE has the format of a genesis.toml, with [[Chains]], [[Assets]] and [[Pools]] entries. See
+docs/committee.md for an example.`
 
 func newVoteChainCmd() *cobra.Command {
 	return proposeCmd(&cobra.Command{
-		Use: "chain FILE", Short: "Propose that the cluster works on a further chain",
-		Long: `Proposes the chain in FILE. It waits two days, as rates and fees do. From then on its
-vaults are there, and accounts have addresses on it, old ones within minutes to
-hours. Nothing takes a chain off again.
+		Use: "chain FILE", Short: "Propose to add a chain",
+		Long: `Proposes to add the chain in FILE. The proposal takes effect two days after it passes. The cluster
+then has vaults on the chain, and new accounts get addresses on it. Existing accounts get theirs
+within minutes to hours. A chain cannot be removed again.
 
-` + listingForm + `The yes of each operator
-waits until his node has an endpoint for the chain in node.toml, taken by coffer
-node reload. What is lent there is proposed by coffer vote asset, on the same day if
-you like.`,
+Before voting, each operator must add an endpoint for the chain to node.toml and run
+"coffer node reload". A node without one rejects its operator's vote. Propose the chain's assets
+with "coffer vote asset", which you can do on the same day.` + listingForm,
 		Example: "  coffer vote chain icp.toml --text 'ICP as collateral' --dir ./n1",
 		Args:    args(cobra.ExactArgs(1)),
 	}, false, func(_ string, a []string) (p client.Proposal, err error) {
@@ -33,7 +34,7 @@ you like.`,
 			return p, err
 		}
 		if len(g.Chains) != 1 {
-			return p, usagef("%s: %d entries of [[Chains]], want one", a[0], len(g.Chains))
+			return p, usagef("%s has %d [[Chains]] entries, but must have exactly one", a[0], len(g.Chains))
 		}
 		return client.Proposal{Kind: "chain", Add: &client.Addition{Chain: keysOf(g.Chains[0])}}, nil
 	})
@@ -41,13 +42,13 @@ you like.`,
 
 func newVoteAssetCmd() *cobra.Command {
 	return proposeCmd(&cobra.Command{
-		Use: "asset FILE [ASSET]", Short: "Propose a further asset, and the pool in which it is lent",
-		Long: `Proposes the asset in FILE with its pool; ASSET says which, where there are several.
-It waits two days, and for its chain, if that is still being voted on.
+		Use: "asset FILE [ASSET]", Short: "Propose to add an asset and its lending pool",
+		Long: `Proposes to add the asset in FILE together with its pool. If the file has several assets, ASSET
+selects one. The proposal takes effect two days after it passes, but not before its chain has been
+added.
 
-` + listingForm + `The yes of each operator
-waits until enough price venues of his node know the asset.`,
-		Example: "  coffer vote asset icp.toml --text 'ICP as collateral' --dir ./n1\n  coffer vote asset tokens.toml usdc.eth --text 'asked for by many' --dir ./n1",
+A node rejects its operator's vote unless enough of its price venues list the asset.` + listingForm,
+		Example: "  coffer vote asset icp.toml --text 'ICP as collateral' --dir ./n1\n  coffer vote asset tokens.toml usdc.eth --text 'requested by users' --dir ./n1",
 		Args:    args(cobra.RangeArgs(1, 2)),
 	}, false, func(_ string, a []string) (p client.Proposal, err error) {
 		g, err := readEntries(a[0], false)
@@ -61,18 +62,18 @@ waits until enough price venues of his node know the asset.`,
 		case len(g.Assets) == 1:
 			id = g.Assets[0].ID
 		default:
-			return p, usagef("%s: %d entries of [[Assets]]: say which", a[0], len(g.Assets))
+			return p, usagef("%s has %d [[Assets]] entries: name the asset to propose after the file name", a[0], len(g.Assets))
 		}
 		asset, ok := g.Listing().Asset(id)
 		if !ok {
-			return p, usagef("%s: no entry of [[Assets]] has the ID %q", a[0], id)
+			return p, usagef("%s has no [[Assets]] entry with the ID %q", a[0], id)
 		}
 		for _, pool := range g.Pools {
 			if pool.Asset == id {
 				return client.Proposal{Kind: "asset", Add: &client.Addition{Asset: keysOf(asset), Pool: keysOf(pool)}}, nil
 			}
 		}
-		return p, usagef("%s: no entry of [[Pools]] is of asset %s", a[0], id)
+		return p, usagef("%s has no [[Pools]] entry for asset %s", a[0], id)
 	})
 }
 

@@ -13,17 +13,20 @@ import (
 func newVoteHoldCmd() *cobra.Command {
 	var p client.Proposal
 	cmd := proposeCmd(&cobra.Command{
-		Use: "leave-hold BATCH paid|refund|requeue|resume", Short: "Propose what a batch on HOLD came to",
-		Long: `A batch on HOLD leaves it by Q members who name the outcome; it waits an hour.
+		Use: "leave-hold BATCH paid|refund|requeue|resume", Short: "Propose how to resolve a batch of payouts that is on hold",
+		Long: `A batch in the HOLD state stays there until a quorum of members agrees on its outcome. The
+decision takes effect after an hour.
 
-paid     it was paid: --txid says by what; --body and --height which of the
-         batch's own transactions and in which block, where it was one of them
-refund   it was not, and never can be: --txid is what consumed its anchor
-requeue  the same, and it is paid again, from another anchor
-resume   nothing is known: it goes on under the anchor that it has
+  paid      The batch was paid by the transaction --txid. If that is one of the batch's own
+            transactions, also pass its number with --body and its block with --height.
+  refund    The batch was not paid and never can be, because the transaction --txid consumed its
+            anchor. The payouts are refunded.
+  requeue   As for refund, but the payouts are queued again with a new anchor.
+  resume    The outcome is unknown. The batch continues with its current anchor.
 
-Refund and requeue are possible only where the anchor is gone for good; the
-ledger knows why the batch is held, and refuses the others.`,
+The anchor is the coin or nonce that every attempt of the batch consumes. The ledger accepts
+refund and requeue only if the anchor is permanently spent, and rejects any outcome that does not
+fit the reason for the hold.`,
 		Example: "  coffer vote leave-hold 17 requeue --txid 9f2c… --text 'see the incident report' --dir ./n1",
 		Args:    args(cobra.ExactArgs(2)),
 	}, false, func(_ string, a []string) (client.Proposal, error) {
@@ -31,20 +34,22 @@ ledger knows why the batch is held, and refuses the others.`,
 		return batchOf(p, a[0])
 	})
 	f := cmd.Flags()
-	f.Uint64Var(&p.Outflow, "outflow", 0, "only this payout of the batch")
-	f.StringVar(&p.TxID, "txid", "", "the transaction that decides")
-	f.Uint64Var(&p.Body, "body", 0, "paid: which of the batch's transactions, as coffer outflow shows it")
-	f.Uint64Var(&p.Height, "height", 0, "paid, on Bitcoin: the block of that transaction")
-	f.StringVar(&p.Fee, "fee", "", "on Ethereum: wei that the chain took of our sender")
+	f.Uint64Var(&p.Outflow, "outflow", 0, "apply the outcome only to this payout of the batch")
+	f.StringVar(&p.TxID, "txid", "", "ID of the transaction that decides the outcome")
+	f.Uint64Var(&p.Body, "body", 0, "for paid, the number of the batch's transaction, as coffer outflow shows it")
+	f.Uint64Var(&p.Height, "height", 0, "for paid on Bitcoin, the height of the block that contains the transaction")
+	f.StringVar(&p.Fee, "fee", "", "on Ethereum, the fee in wei that the cluster's sending address paid")
 	return cmd
 }
 
 func newVoteCancelCmd() *cobra.Command {
 	return proposeCmd(&cobra.Command{
-		Use: "cancel BATCH refund|requeue", Short: "Propose to spend a batch's anchor back to the vault",
-		Long: `The cancel and the payment spend the same coin, so one of them stands. If it is the
-cancel, the payouts are given back, or queued again; if it is the payment, they
-are paid.`,
+		Use: "cancel BATCH refund|requeue", Short: "Propose to cancel a batch of payouts",
+		Long: `Proposes a transaction that spends the batch's anchor back to the vault. The cancellation and the
+payout spend the same coin, so only one of them can confirm.
+
+If the cancellation confirms, the payouts are refunded or queued again, as you choose. If the
+original transaction confirms, they are paid.`,
 		Example: "  coffer vote cancel 17 refund --text 'the payee cannot be paid' --dir ./n1",
 		Args:    args(cobra.ExactArgs(2)),
 	}, false, func(_ string, a []string) (client.Proposal, error) {
@@ -55,7 +60,7 @@ are paid.`,
 func batchOf(p client.Proposal, text string) (client.Proposal, error) {
 	n, err := strconv.ParseUint(text, 10, 64)
 	if err != nil || n == 0 {
-		return p, usagef("batch %q: want a number", text)
+		return p, usagef("batch %q: expected a number greater than 0", text)
 	}
 	p.Batch = n
 	return p, nil
@@ -63,10 +68,11 @@ func batchOf(p client.Proposal, text string) (client.Proposal, error) {
 
 func newVoteTopUpCmd() *cobra.Command {
 	return proposeCmd(&cobra.Command{
-		Use: "top-up SATS", Short: "Propose that the minter advances coins to the pool vault",
-		Long: `Moves coins between our own vaults, in advance of what the pool vault will front:
-its next payouts are paid back already.`,
-		Example: "  coffer vote top-up 2000000 --text 'small payouts wait' --dir ./n1",
+		Use: "top-up SATS", Short: "Propose to move Bitcoin from the main vault to the pool vault",
+		Long: `The pool vault makes small Bitcoin payouts from the operators' float, and the main (minter) vault
+reimburses it afterwards. This proposal moves SATS satoshis to the pool vault in advance, as
+reimbursement for its next payouts. The coins stay in the cluster's custody.`,
+		Example: "  coffer vote top-up 2000000 --text 'small payouts are delayed' --dir ./n1",
 		Args:    args(cobra.ExactArgs(1)),
 	}, false, func(_ string, a []string) (client.Proposal, error) {
 		return client.Proposal{Kind: "top-up", Amount: a[0]}, nil
@@ -75,14 +81,15 @@ its next payouts are paid back already.`,
 
 func newVoteFloatCmd() *cobra.Command {
 	return proposeCmd(&cobra.Command{
-		Use: "float btc TXID:VOUT SATS | float gas ADDRESS UNITS", Short: "Propose to book what operators brought",
-		Long: `A coin at the pool vault's address becomes its float once a quorum sees it final;
-it must be less than a week old.
+		Use: "float btc TXID:VOUT SATS | float gas ADDRESS UNITS", Short: "Propose to record coins that operators sent as a float",
+		Long: `To add to the Bitcoin float, send a coin to the pool vault's address, then name that coin and its
+amount in satoshis. It becomes part of the float once a quorum of members sees it as final. The
+coin must be less than a week old.
 
 To refill a gas float, send ETH or SOL to the vault's address, then name that address and the
-amount in wei or lamports. Until members have seen the coins in a final block ("nobody's" in
-coffer status), the vote is refused with NOT_ARRIVED.`,
-		Example: "  coffer vote float btc 3b1f…:0 5000000 --text 'float of May' --dir ./n1\n  coffer vote float gas 0x71C7… 1000000000000000000 --text 'gas of May' --dir ./n1",
+amount in wei or lamports. Wait until "coffer status" shows the coins as unattributed, which means
+that the members have seen them in a final block. An earlier vote is rejected with NOT_ARRIVED.`,
+		Example: "  coffer vote float btc 3b1f…:0 5000000 --text 'float for May' --dir ./n1\n  coffer vote float gas 0x71C7… 1000000000000000000 --text 'gas for May' --dir ./n1",
 		Args:    args(cobra.ExactArgs(3)),
 	}, false, func(_ string, a []string) (client.Proposal, error) {
 		switch a[0] {
@@ -91,17 +98,22 @@ coffer status), the vote is refused with NOT_ARRIVED.`,
 		case "gas":
 			return client.Proposal{Kind: "gas-float", Address: a[1], Amount: a[2]}, nil
 		}
-		return client.Proposal{}, usagef("%q: want btc or gas", a[0])
+		return client.Proposal{}, usagef("%q: expected btc or gas", a[0])
 	})
 }
 
 func newVoteBookCmd() *cobra.Command {
 	return proposeCmd(&cobra.Command{
-		Use: "book TXID:VOUT SATS | book ASSET UNITS", Short: "Propose to book what a stranger sent to a vault",
-		Long: `Members agree twice, a day apart; a day after that the coin becomes the treasury's,
-once a quorum sees it final at a vault's address. On Ethereum, where coins have no
-names, ASSET is one of the pools, and at most as much as coffer status shows to be
-nobody's becomes the treasury's; ETH at the gas vault is better booked as a float.`,
+		Use: "book TXID:VOUT SATS | book ASSET UNITS", Short: "Propose to credit unattributed coins in a vault to the treasury",
+		Long: `Credits coins that someone sent directly to a vault to the treasury. The members must approve the
+proposal twice, at least a day apart, and it takes effect a day after the second vote.
+
+On Bitcoin, name the coin and its amount in satoshis. A quorum of members must see it as final at
+a vault's address.
+
+On Ethereum, name the asset of a pool and the amount in base units. The amount cannot exceed the
+unattributed balance that "coffer status" shows. For ETH in the gas vault, use "coffer vote float"
+instead.`,
 		Example: "  coffer vote book 3b1f…:1 120000 --text 'sent by mistake, unclaimed for a month' --dir ./n1",
 		Args:    args(cobra.ExactArgs(2)),
 	}, false, func(_ string, a []string) (client.Proposal, error) {

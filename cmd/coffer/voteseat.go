@@ -31,7 +31,7 @@ func seatCmd(cmd *cobra.Command, kind string, row bool, read func(*client.Seats,
 				continue
 			}
 			if *x.value < 0 {
-				return client.Proposal{}, usagef("--%s %d: want 0 or more", x.flag, *x.value)
+				return client.Proposal{}, usagef("--%s %d: must not be negative", x.flag, *x.value)
 			}
 			if s.Row == nil {
 				s.Row = &client.Row{}
@@ -41,9 +41,9 @@ func seatCmd(cmd *cobra.Command, kind string, row bool, read func(*client.Seats,
 		return client.Proposal{Kind: kind, Seats: &s}, nil
 	})
 	if row {
-		c.Flags().IntVar(&m, "m", 0, "how many members must sign after it; default: as now")
-		c.Flags().IntVar(&f, "f", 0, "how many may be traitors after it; default: as now")
-		c.Flags().IntVar(&facts, "fact-quorum", 0, "how many must say the same for a fact to count; default: as now, or as many as the smaller committee has")
+		c.Flags().IntVar(&m, "m", 0, "new signing threshold (default: unchanged)")
+		c.Flags().IntVar(&f, "f", 0, "new number of Byzantine members to tolerate (default: unchanged)")
+		c.Flags().IntVar(&facts, "fact-quorum", 0, "new number of matching attestations that establish a fact (default: unchanged, or lowered to fit a smaller committee)")
 	}
 	return c
 }
@@ -51,18 +51,18 @@ func seatCmd(cmd *cobra.Command, kind string, row bool, read func(*client.Seats,
 // newcomer gives cmd the flags that describe a node.
 func newcomer(cmd *cobra.Command, in *client.Newcomer) *cobra.Command {
 	f := cmd.Flags()
-	f.StringVar(&in.Name, "name", "", "the node's name, for people")
-	f.StringVar(&in.Operator, "operator", "", "who runs it: one seat each")
-	f.StringVar(&in.Addr, "addr", "", "where peers reach it first, a multiaddr")
+	f.StringVar(&in.Name, "name", "", "display name of the new member")
+	f.StringVar(&in.Operator, "operator", "", "name of the operator; each operator can run only one member")
+	f.StringVar(&in.Addr, "addr", "", "multiaddr at which peers first reach the new node")
 	return cmd
 }
 
 func described(in *client.Newcomer, id string) error {
 	switch in.ID = id; {
 	case in.Name == "":
-		return usagef("--name: say what the node is called")
+		return usagef("--name is required: pass the name of the new member")
 	case in.Operator == "":
-		return usagef("--operator: say who runs it")
+		return usagef("--operator is required: pass the name of the new member's operator")
 	}
 	return nil
 }
@@ -70,14 +70,18 @@ func described(in *client.Newcomer, id string) error {
 func newVoteAdmitCmd() *cobra.Command {
 	var in client.Newcomer
 	return newcomer(seatCmd(&cobra.Command{
-		Use: "admit ID", Short: "Propose to give a new node a seat",
-		Long: `ID is what coffer node init printed on the new machine. Agreed, the node follows the
-log and holds nothing until its first quarantine is over and its clock is heard;
-then every key is dealt anew and it gets key shares. Addresses stay. One newcomer
-at a time. With another m, say so: coffer votes shows how many of how many must
-sign after it.`,
-		Example: "  coffer vote admit 3b1f… --name node-5 --operator Eve --addr /ip4/10.0.0.5/tcp/7100 --m 4 --text 'Eve joins' --dir ./n1",
-		Args:    args(cobra.ExactArgs(1)),
+		Use: "admit ID", Short: "Propose to admit a new member",
+		Long: `ID is the member ID that "coffer node join" or "coffer node init" printed on the new machine.
+
+After the proposal passes, the node follows the log without key shares until its first quarantine
+has ended and the cluster receives its clock attestations. All keys are then reshared to include
+it. No address changes. Only one node can be admitted at a time.
+
+The signing threshold stays the same unless you pass --m. "coffer votes" shows the resulting
+threshold and committee size.`,
+		Example: `  coffer vote admit 3b1f… --name node-5 --operator Eve --addr /ip4/10.0.0.5/tcp/7101 --m 4 \
+    --text 'Eve joins' --dir ./n1`,
+		Args: args(cobra.ExactArgs(1)),
 	}, "admit", true, func(s *client.Seats, a []string) error {
 		s.In = &in
 		return described(&in, a[0])
@@ -88,28 +92,35 @@ func newVoteReplaceCmd() *cobra.Command {
 	var in client.Newcomer
 	var urgent bool
 	cmd := newcomer(seatCmd(&cobra.Command{
-		Use: "replace MEMBER ID", Short: "Propose to put a new node in a member's place",
-		Long: `MEMBER is the name or id of who goes, ID what coffer node init printed on the new
-machine. The member that goes is not needed: m others deal. n stays as it is.
---urgent skips the first quarantine, for a seat that is dead now; its second one,
-with caps at a quarter, stays.`,
-		Example: "  coffer vote replace node-4 3b1f… --name node-4b --operator Dan --urgent --text 'disk lost' --dir ./n1",
-		Args:    args(cobra.ExactArgs(2)),
+		Use: "replace MEMBER ID", Short: "Propose to replace a member with a new node",
+		Long: `MEMBER is the name or ID of the member to replace. ID is the member ID that "coffer node join" or
+"coffer node init" printed on the new machine.
+
+The outgoing member is not needed, because any m of the others (the signing threshold) can reshare
+the keys. The size of the committee stays the same.
+
+--urgent skips the first quarantine. Use it when the outgoing member has already failed. The
+second quarantine still applies, during which the outflow caps are reduced to a quarter.`,
+		Example: `  coffer vote replace node-4 3b1f… --name node-4b --operator Dan --urgent \
+    --text 'disk lost' --dir ./n1`,
+		Args: args(cobra.ExactArgs(2)),
 	}, "replace", true, func(s *client.Seats, a []string) error {
 		s.In, s.Out, s.Urgent = &in, a[0], urgent
 		return described(&in, a[1])
 	}), &in)
-	cmd.Flags().BoolVar(&urgent, "urgent", false, "without the first quarantine")
+	cmd.Flags().BoolVar(&urgent, "urgent", false, "skip the first quarantine")
 	return cmd
 }
 
 func newVoteEvictCmd() *cobra.Command {
 	return seatCmd(&cobra.Command{
-		Use: "evict MEMBER", Short: "Propose that a member loses its seat, or an admitted node its place",
-		Long: `MEMBER is a name or an id. Its own vote does not count, and it takes no part in the
-dealing. There is no rollback after an eviction, and key shares of the epoch
-before are wiped as soon as the new ones have signed.`,
-		Example: "  coffer vote evict node-4 --text 'signed two reports of one round' --dir ./n1",
+		Use: "evict MEMBER", Short: "Propose to remove a member or an admitted node",
+		Long: `MEMBER is a name or a member ID. That member's own vote does not count, and it takes no part in
+the resharing.
+
+An eviction cannot be rolled back. The key shares of the previous epoch are erased as soon as the
+new ones have produced a signature.`,
+		Example: "  coffer vote evict node-4 --text 'signed two prices for one round' --dir ./n1",
 		Args:    args(cobra.ExactArgs(1)),
 	}, "evict", true, func(s *client.Seats, a []string) error {
 		s.Out = a[0]
@@ -119,10 +130,12 @@ before are wiped as soon as the new ones have signed.`,
 
 func newVoteRefreshCmd() *cobra.Command {
 	return seatCmd(&cobra.Command{
-		Use: "refresh", Short: "Propose to deal every key anew to the same members",
-		Long: `New key shares for the same members, or for the same with another m, f or
-FactQuorum. Due every 30 days, after an eviction, after a restore and on any
-suspicion. Addresses stay.`,
+		Use: "refresh", Short: "Propose new key shares for the same members",
+		Long: `Reshares every key among the current members. No address changes. The same proposal can change the
+signing threshold (--m), the number of tolerated Byzantine members (--f) and the fact quorum.
+
+Refresh the key shares every 30 days, after an eviction, after a restore from backup, and whenever
+you suspect that a share has leaked.`,
 		Example: "  coffer vote refresh --text 'monthly' --dir ./n1\n  coffer vote refresh --m 4 --text 'four must sign' --dir ./n1",
 		Args:    args(cobra.NoArgs),
 	}, "refresh", true, func(*client.Seats, []string) error { return nil })
@@ -130,10 +143,12 @@ suspicion. Addresses stay.`,
 
 func newVoteAbortCmd() *cobra.Command {
 	return seatCmd(&cobra.Command{
-		Use: "abort [EPOCH]", Short: "Propose to drop the epoch that is being prepared",
-		Long: `The present epoch stays and goes on signing; the number is used up. Who was to come in
-stays admitted and needs another vote. Not once the epoch is opened: its flip may
-be certified already. EPOCH defaults to the one that your node shows.`,
+		Use: "abort [EPOCH]", Short: "Propose to abandon the epoch that is being prepared",
+		Long: `The current epoch stays active and keeps signing, and the abandoned epoch's number is not reused.
+A node that was about to join stays admitted, but needs another vote to become a member.
+
+An epoch cannot be abandoned once its activation has begun, because the activation may already be
+certified. EPOCH defaults to the epoch that your node shows as being prepared.`,
 		Example: "  coffer vote abort --text 'node-5 is gone' --dir ./n1",
 		Args:    args(cobra.MaximumNArgs(1)),
 	}, "abort", false, epochArg)
@@ -141,9 +156,11 @@ be certified already. EPOCH defaults to the one that your node shows.`,
 
 func newVoteRollbackCmd() *cobra.Command {
 	return seatCmd(&cobra.Command{
-		Use: "rollback [EPOCH]", Short: "Propose to go back to the members and key shares of the epoch before",
-		Long: `For a new epoch that cannot sign: within a day of its coming into force, not after an
-eviction. A refresh must follow. EPOCH defaults to the one before.`,
+		Use: "rollback [EPOCH]", Short: "Propose to return to the members and key shares of the previous epoch",
+		Long: `Use this if the key shares of a new epoch cannot sign. A rollback is possible for a day after the
+epoch's activation, but not after an eviction. Follow it with "coffer vote refresh".
+
+EPOCH is the epoch to return to, and defaults to the previous one.`,
 		Example: "  coffer vote rollback --text 'the new key shares do not sign' --dir ./n1",
 		Args:    args(cobra.MaximumNArgs(1)),
 	}, "rollback", false, epochArg)
@@ -155,7 +172,7 @@ func epochArg(s *client.Seats, a []string) error {
 	}
 	n, err := strconv.ParseUint(a[0], 10, 64)
 	if err != nil || n == 0 {
-		return usagef("epoch %q: want a number", a[0])
+		return usagef("epoch %q: expected a number greater than 0", a[0])
 	}
 	s.Epoch = n
 	return nil

@@ -20,11 +20,13 @@ type found struct {
 
 func newShowCmd() *cobra.Command {
 	return askCmd(&cobra.Command{
-		Use: "show QUERY", Short: "Look at an account, deposit or payout by id, address, wallet or txid; no wallet needed",
-		Long: `What an address, wallet, txid, text hash, account, outflow number or member name
-stands for, and the account it belongs to. A Solana signature, an ICP block index
-and the URL of an explorer's page work too. It only looks: nothing is signed, and
-no address is printed to pay to (coffer deposit-address derives and checks one).`,
+		Use: "show QUERY", Short: "Look up an account, deposit or payout without a wallet",
+		Long: `Finds what QUERY refers to, and shows the account that it belongs to. QUERY can be an account ID,
+an address, a wallet, a transaction ID, a request hash, a payout number or a member name. A Solana
+signature, an ICP block index or the URL of a block explorer page works too.
+
+The command is read-only and signs nothing. It does not list the account's deposit addresses. Use
+"coffer deposit-address" for those, because it verifies them.`,
 		Example: "  coffer show 5f0c9a1e7b3d2c445f0c9a1e7b3d2c44\n  coffer show bcrt1q9vza2e8x573nczrlzms0wvx3gsqjx7vavgkx0l --json\n  coffer show 17",
 		Args:    args(oneReference),
 	}, func(ctx context.Context, s *session, c *client.Client, a []string) error {
@@ -34,7 +36,7 @@ no address is printed to pay to (coffer deposit-address derives and checks one).
 			return err
 		}
 		if len(f.Finds) == 0 {
-			return fmt.Errorf("%s: this node knows nothing by that name%s", a[0], unknownHint(a[0]))
+			return fmt.Errorf("%s: this node found no match%s", a[0], unknownHint(a[0]))
 		}
 		out := found{Finds: f.Finds}
 		if id := f.Finds[0].Account; id != "" {
@@ -60,7 +62,7 @@ no address is printed to pay to (coffer deposit-address derives and checks one).
 					continue
 				}
 				if len(several) > 1 && x.Account != "" && x.Kind != "account" {
-					p.row(x.Kind, x.ID, "of account "+x.Account)
+					p.row(x.Kind, x.ID, "in account "+x.Account)
 					continue
 				}
 				if out.Account == nil || x.Kind != "account" || x.ID != out.Account.ID { // that one begins the rows below
@@ -77,7 +79,7 @@ no address is printed to pay to (coffer deposit-address derives and checks one).
 // unknownHint says how else something that was typed may be found.
 func unknownHint(q string) string {
 	if _, err := typed.Hex(q, sha256.Size); err == nil {
-		return "; ETH that came through a contract is not found by its transaction: coffer activities names it by address and block"
+		return "; ETH sent through a contract cannot be found by its transaction, but coffer activities lists it by address and block"
 	}
 	if typed.IsSolanaSignature(q) {
 		return "; a deposit is found once its block is final, and unlisted tokens on Solana are not detected"
@@ -101,20 +103,20 @@ func accountRows(p *printer, a *client.Account) {
 	}
 	p.row("health factor", hf)
 	if a.Health.LTV != nil {
-		p.row("LTV", fmt.Sprintf("%s, at most %s, liquidation at %s", bps(*a.Health.LTV), bps(a.Health.MaxLTV), bps(a.Health.LiquidationLTV)))
+		p.row("LTV", fmt.Sprintf("%s (limit %s, liquidation threshold %s)", bps(*a.Health.LTV), bps(a.Health.MaxLTV), bps(a.Health.LiquidationLTV)))
 	}
 	if a.Health.Warning {
-		p.row("warning", "LTV is at 80 % of the limit or above")
+		p.row("warning", "the LTV has reached 80% of the limit")
 	}
 	for _, x := range a.Health.Positions {
 		if x.Supplied != "0" {
 			p.row("supplied", human(x.Supplied, x.Decimals, x.Symbol))
 		}
 		if x.Owed != "0" {
-			p.row("owed", human(x.Owed, x.Decimals, x.Symbol))
+			p.row("borrowed", human(x.Owed, x.Decimals, x.Symbol))
 		}
 		if x.LiquidationPrice != "" {
-			p.row("liquidation at", x.Symbol+" "+usd(x.LiquidationPrice))
+			p.row("liquidation price", x.Symbol+" "+usd(x.LiquidationPrice))
 		}
 		if x.Suspense != nil && x.Suspense.TooSmall {
 			p.row("too small to claim", human(x.Suspense.Amount, x.Decimals, x.Symbol)+" ("+x.Suspense.Reason+")")

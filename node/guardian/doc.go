@@ -1,7 +1,15 @@
-// Package guardian is what those run who guard external bonds (docs/guardians.md).
+// Package guardian implements the guardians, who watch for theft and pay depositors from the
+// operators' external bonds (docs/guardians.md).
 //
-// Who can steal from the pool can also write the ledger. So a guardian keeps the newest
-// books that more members approved than can sign together, judges by his own Bitcoin node,
-// and pays depositors from bonds that no KeyShare reaches. Nothing here asks a node of the
-// cluster for more than its books, and nothing here is believed unchecked.
+// Members who can steal the funds in custody can also rewrite the ledger. A guardian therefore
+// keeps its own copy: the latest state snapshot ("books" in the code) that more members approved
+// than are needed to sign. It compares the snapshot with its own Bitcoin node, and records a spend
+// that the snapshot did not plan as evidence of theft.
+//
+// After a theft, depositors submit signed claims to a guardian. An Order is the transaction that
+// pays them from the bonds, which the cluster's key shares cannot spend. Each guardian recomputes
+// the payments from its own snapshot before it signs.
+//
+// The package asks the cluster's nodes only for snapshots, and verifies their approvals. This does
+// not yet protect against colluding operators, who can forge a snapshot (docs/security.md).
 package guardian

@@ -36,7 +36,7 @@ func (g *Guardian) writeEvidence(t Theft, by string) error {
 // key shares are gone, or coins of another chain while no member was left to say so.
 func (g *Guardian) Judge(why string) error {
 	if g.books == nil {
-		return errors.New("no books that could say what is owed")
+		return errors.New("this guardian has no snapshot that shows what depositors are owed: run coffer guardian watch first")
 	}
 	return g.writeEvidence(Theft{Judged: why}, g.at(booksFile))
 }
@@ -55,7 +55,7 @@ func readEvidence(file string) (*Theft, []byte, error) {
 	line, books, ok := bytes.Cut(b, []byte("\n"))
 	var t Theft
 	if err := json.Unmarshal(line, &t); err != nil || !ok || t.Found.IsZero() {
-		return nil, nil, fmt.Errorf("%s is no evidence of a theft: coffer guardian watch writes it", file)
+		return nil, nil, fmt.Errorf("%s is not evidence of a theft: expected a theft.evidence file from coffer guardian watch", file)
 	}
 	return &t, books, nil
 }
@@ -68,10 +68,10 @@ func (g *Guardian) CheckContradiction(file string) (names []string, err error) {
 	}
 	var d ledger.Contradiction
 	if err := ledger.Unmarshal(b, &d); err != nil {
-		return nil, fmt.Errorf("%s is no evidence: neither of a theft nor of two approvals", file)
+		return nil, fmt.Errorf("%s is not evidence of a theft or of conflicting approvals", file)
 	}
 	if g.books == nil {
-		return nil, errors.New("no books yet that say who the members are: coffer guardian watch")
+		return nil, errors.New("this guardian has no snapshot that lists the members: run coffer guardian watch first")
 	}
 	for _, e := range g.books.Epochs {
 		ms, _, err := d.Culprits(g.Genesis, e)
@@ -83,7 +83,7 @@ func (g *Guardian) CheckContradiction(file string) (names []string, err error) {
 		}
 		return names, nil
 	}
-	return nil, errors.New("no member approved both")
+	return nil, errors.New("no member approved both histories in the file")
 }
 
 // CheckEvidence verifies a file by the reader's own Bitcoin node: more members than can sign
@@ -101,10 +101,10 @@ func (g *Guardian) CheckEvidence(ctx context.Context, file string) (*Theft, erro
 	if txid, what, told := books.Unplanned(); t.Told && told && txid == t.TxID && what == t.Coin {
 		return t, nil
 	} else if t.Told || t.Judged != "" {
-		return nil, errors.New("it is one guardian's word")
+		return nil, errors.New("it contains only one guardian's finding, which cannot be verified")
 	}
 	if _, ok := books.Coins.Get(t.Coin); !ok {
-		return nil, fmt.Errorf("coin %s is not the pool's in these books", t.Coin)
+		return nil, fmt.Errorf("coin %s is not in custody according to the file's snapshot", t.Coin)
 	}
 	chain, err := g.chain(books)
 	if err != nil {
@@ -120,7 +120,7 @@ func (g *Guardian) CheckEvidence(ctx context.Context, file string) (*Theft, erro
 	case err != nil:
 		return nil, err
 	case by != t.TxID:
-		return nil, fmt.Errorf("coin %s is not spent by transaction %s", t.Coin, t.TxID)
+		return nil, fmt.Errorf("coin %s was not spent by transaction %s", t.Coin, t.TxID)
 	}
 	for _, b := range books.Batches.All() {
 		for _, a := range b.Attempts {
@@ -128,7 +128,7 @@ func (g *Guardian) CheckEvidence(ctx context.Context, file string) (*Theft, erro
 				continue
 			}
 			if u, err := chain.Build(a); err == nil && u.TxID == t.TxID {
-				return nil, errors.New("the books planned this transaction: nothing is stolen")
+				return nil, errors.New("the ledger planned this transaction")
 			}
 		}
 	}

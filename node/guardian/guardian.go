@@ -78,7 +78,7 @@ func Create(dir string, s Settings) (*Guardian, error) {
 		return nil, err
 	}
 	if _, err := os.Stat(filepath.Join(dir, settingsFile)); err == nil {
-		return nil, fmt.Errorf("%s is a guardian's folder already", dir)
+		return nil, fmt.Errorf("%s is already a guardian's directory", dir)
 	}
 	if err := writeJSON(filepath.Join(dir, settingsFile), s); err != nil {
 		return nil, err
@@ -90,7 +90,7 @@ func Create(dir string, s Settings) (*Guardian, error) {
 func Open(dir string) (*Guardian, error) {
 	g := &Guardian{dir: dir, http: &http.Client{}, wait: othersWithin}
 	if err := readJSON(g.at(settingsFile), &g.Settings); err != nil {
-		return nil, fmt.Errorf("%s is no guardian's folder: %w", dir, err)
+		return nil, fmt.Errorf("%s is not set up for watching (see coffer guardian init --help): %w", dir, err)
 	}
 	f, err := os.Open(g.at(booksFile))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -165,9 +165,9 @@ type Theft struct {
 
 func (t Theft) String() string {
 	if t.Judged != "" {
-		return "judged here: " + t.Judged
+		return "declared by this guardian: " + t.Judged
 	}
-	return fmt.Sprintf("transaction %s took %s, and no books planned it", t.TxID, t.Coin)
+	return fmt.Sprintf("transaction %s spent %s, and the ledger did not plan it", t.TxID, t.Coin)
 }
 
 // Look reads newer books, follows the chain, and keeps the books if every coin they name is
@@ -180,7 +180,7 @@ func (g *Guardian) Look(ctx context.Context) (r Report, err error) {
 		v = g.books
 	}
 	if v == nil {
-		return r, fmt.Errorf("no books yet: %w", why)
+		return r, fmt.Errorf("no snapshot could be downloaded yet: %w", why)
 	}
 	txid, what, told := v.Unplanned()
 	if told && g.books != nil {
@@ -246,9 +246,9 @@ func (g *Guardian) report(ctx context.Context, r *Report, why error, unexplained
 	case r.Theft != nil:
 		r.Alarm = "theft: " + r.Theft.String()
 	case unexplained > 0:
-		r.Alarm = fmt.Sprintf("%d coins of the pool are spent, and no books say why yet", unexplained)
+		r.Alarm = fmt.Sprintf("coins in custody were spent, and no snapshot explains it yet (number of coins: %d)", unexplained)
 	case why != nil && time.Since(time.UnixMilli(int64(g.books.Millis))) > time.Duration(g.Patience):
-		r.Alarm = "no newer books: " + why.Error()
+		r.Alarm = "cannot download a newer snapshot: " + why.Error()
 	}
 	if g.books == nil {
 		return nil
@@ -349,7 +349,7 @@ func (g *Guardian) read(ctx context.Context, node string, i int) (a answer) {
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return answer{err: fmt.Errorf("status %s", resp.Status)}
+		return answer{err: fmt.Errorf("HTTP status %s", resp.Status)}
 	}
 	body := io.LimitReader(resp.Body, maxBooks)
 	if g.dir == "" {
@@ -415,7 +415,7 @@ func (t *Theft) since(books *ledger.State, o chains.Observations) {
 func (g *Guardian) chain(v *ledger.State) (*bitcoin.Chain, error) {
 	p, ok := v.Chain(ledger.Bitcoin)
 	if !ok {
-		return nil, errors.New("the cluster has no Bitcoin")
+		return nil, errors.New("the cluster does not use Bitcoin")
 	}
 	return bitcoin.New(bitcoin.Config{Chain: p, URL: g.Bitcoin, Cookie: g.Cookie})
 }

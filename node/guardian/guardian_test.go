@@ -268,7 +268,7 @@ func TestEverybodyGetsTheSamePart(t *testing.T) {
 	if err := c.carryOut(o); err != nil || len(c.sent) != 1 {
 		t.Errorf("sent again: %v, and %d transactions were taken", err, len(c.sent))
 	}
-	if _, _, err := g.NewSlash(t.Context()); err == nil || !strings.Contains(err.Error(), "nobody has asked") {
+	if _, _, err := g.NewSlash(t.Context()); err == nil || !strings.Contains(err.Error(), "no unpaid claims") {
 		t.Errorf("the first one again: %v", err)
 	}
 	c.ask(g, two)
@@ -400,7 +400,7 @@ func TestOrdersAreWorkedOutAnew(t *testing.T) {
 	if _, err := c.guardians[1].Sign(t.Context(), o); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := g.Send(t.Context(), o); err == nil || !strings.Contains(err.Error(), "1 of 2 guardians") {
+	if _, err := g.Send(t.Context(), o); err == nil || !strings.Contains(err.Error(), "1 of the 2 required guardians") {
 		t.Errorf("with one signature: %v", err)
 	}
 }

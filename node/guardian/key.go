@@ -50,14 +50,14 @@ func (g *Guardian) Key() (string, error) {
 func (g *Guardian) secret() (*btcec.PrivateKey, error) {
 	text, err := secret.Read(g.at(keyFile))
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%s holds no key: it watches only", g.dir)
+		return nil, fmt.Errorf("%s has no guardian key, so it can watch but not sign", g.dir)
 	}
 	if err != nil {
 		return nil, err
 	}
 	b, err := hex.DecodeString(strings.TrimSpace(string(text)))
 	if err != nil || len(b) != btcec.PrivKeyBytesLen {
-		return nil, fmt.Errorf("%s: not a key of 32 bytes in hex", g.at(keyFile))
+		return nil, fmt.Errorf("%s does not contain a 32-byte key in hex", g.at(keyFile))
 	}
 	k, _ := btcec.PrivKeyFromBytes(b)
 	return k, nil

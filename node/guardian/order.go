@@ -91,10 +91,10 @@ func (g *Guardian) there(ctx context.Context, all []coin) ([]coin, error) {
 // NewSlash makes the order that pays the requests left in the folder which no order pays yet.
 func (g *Guardian) NewSlash(ctx context.Context) (*Order, []Payment, error) {
 	if _, err := g.Theft(); err != nil {
-		return nil, nil, errors.New("no theft is proven: bonds are taken for nothing else")
+		return nil, nil, errors.New("this guardian has not found a theft, and bonds can be slashed only after one")
 	}
 	if g.books == nil {
-		return nil, nil, errors.New("no books yet: coffer guardian watch")
+		return nil, nil, errors.New("this guardian has no snapshot yet: run coffer guardian watch first")
 	}
 	o := &Order{Why: Slash}
 	files, err := filepath.Glob(filepath.Join(g.at(redeemDir), "*.json"))
@@ -127,7 +127,7 @@ func (g *Guardian) NewSlash(ctx context.Context) (*Order, []Payment, error) {
 		}
 	}
 	if len(o.Requests) == 0 {
-		return nil, nil, errors.New("nobody has asked for his claim: coffer redeem --to ADDRESS")
+		return nil, nil, errors.New("there are no unpaid claims: depositors submit them with coffer redeem")
 	}
 	pays, err := g.complete(o, coins, done)
 	return o, pays, err
@@ -136,10 +136,10 @@ func (g *Guardian) NewSlash(ctx context.Context) (*Order, []Payment, error) {
 // NewRoll makes the order that renews a member's bonds, so that they count for 60 days more.
 func (g *Guardian) NewRoll(ctx context.Context, member ledger.MemberID) (*Order, []Payment, error) {
 	if _, err := g.Theft(); err == nil {
-		return nil, nil, errors.New("after a theft no bond is renewed")
+		return nil, nil, errors.New("bonds cannot be renewed after a theft")
 	}
 	if g.books == nil {
-		return nil, nil, errors.New("no books yet: coffer guardian watch")
+		return nil, nil, errors.New("this guardian has no snapshot yet: run coffer guardian watch first")
 	}
 	coins, err := g.bonds(ctx)
 	if err != nil {
@@ -150,7 +150,7 @@ func (g *Guardian) NewRoll(ctx context.Context, member ledger.MemberID) (*Order,
 		return v.Member != member
 	})
 	if len(coins) == 0 {
-		return nil, nil, errors.New("the member has no bond")
+		return nil, nil, errors.New("the member has no external bond")
 	}
 	o := &Order{Why: Roll}
 	pays, err := g.complete(o, coins, settled{})
@@ -210,12 +210,12 @@ func (g *Guardian) pays(o *Order, coins []coin, done settled) ([]Payment, error)
 		total += c.Sats
 	}
 	if o.Fee > total/feeShare {
-		return nil, fmt.Errorf("a fee of %d sats of %d", o.Fee, total)
+		return nil, fmt.Errorf("the fee of %d sats is too high for the %d sats that the order spends", o.Fee, total)
 	}
 	if o.Why == Roll {
 		at := g.addressOf(coins[0].Terms)
 		if slices.ContainsFunc(coins, func(c coin) bool { return g.addressOf(c.Terms) != at }) {
-			return nil, errors.New("bonds at several addresses: one order for each")
+			return nil, errors.New("the bonds are at several addresses, and each address needs its own order")
 		}
 		return []Payment{{To: at, Sats: total - o.Fee}}, nil
 	}
@@ -229,7 +229,7 @@ func (g *Guardian) pays(o *Order, coins []coin, done settled) ([]Payment, error)
 	}
 	part := cmp.Or(done.part, min(total-o.Fee, sum))
 	if o.Part = cmp.Or(o.Part, part); o.Part != part {
-		return nil, fmt.Errorf("%d of %d sats of all claims are to be paid, and it is %d", o.Part, sum, part)
+		return nil, fmt.Errorf("the order covers %d of the %d sats in claims, but this guardian computes %d", o.Part, sum, part)
 	}
 	var list []Payment
 	left := total - o.Fee
@@ -239,11 +239,11 @@ func (g *Guardian) pays(o *Order, coins []coin, done settled) ([]Payment, error)
 			return nil, err
 		}
 		if done.paid[id] || slices.ContainsFunc(list, func(p Payment) bool { return p.Account == id }) {
-			return nil, fmt.Errorf("account %s is paid twice", id)
+			return nil, fmt.Errorf("the order would pay account %s twice", id)
 		}
 		sats, _ := must(fixed.MulDivFloor(fixed.New(owed[id]), fixed.New(part), fixed.New(sum))).Uint64()
 		if sats = min(sats, left); sats < dust {
-			return nil, fmt.Errorf("account %s is owed %d sats, which nobody can send", id, sats)
+			return nil, fmt.Errorf("the payment to account %s would be %d sats, which is too small to send", id, sats)
 		}
 		left -= sats
 		list = append(list, Payment{id, to, sats})
@@ -315,7 +315,7 @@ func (g *Guardian) Sign(ctx context.Context, o *Order) ([]Payment, error) {
 	}
 	if t, err := g.Theft(); err == nil && o.Why == Slash {
 		if from := t.Found.Add(time.Duration(g.Notice)); time.Now().Before(from) {
-			return nil, fmt.Errorf("sign it from %s on: until then whoever has books that explain the spend can show them", from.Format("2006-01-02 15:04 MST"))
+			return nil, fmt.Errorf("the order cannot be signed before %s: until then, anyone can present a snapshot that explains the suspected theft", from.Format("2006-01-02 15:04 MST"))
 		}
 	}
 	key, err := g.secret()
@@ -324,7 +324,7 @@ func (g *Guardian) Sign(ctx context.Context, o *Order) ([]Payment, error) {
 	}
 	own := schnorr.SerializePubKey(key.PubKey())
 	if !slices.Contains(coins[0].Terms.Guardians, hex.EncodeToString(own)) {
-		return nil, errors.New("this key guards none of these bonds")
+		return nil, errors.New("this guardian's key is not one of the keys that control these bonds")
 	}
 	prev := txscript.NewMultiPrevOutFetcher(nil)
 	for i, in := range packet.UnsignedTx.TxIn {
@@ -353,7 +353,7 @@ func (g *Guardian) Sign(ctx context.Context, o *Order) ([]Payment, error) {
 // check works out anew what an order must be, and refuses any other.
 func (g *Guardian) check(ctx context.Context, o *Order) ([]Payment, *psbt.Packet, []coin, error) {
 	if g.books == nil {
-		return nil, nil, nil, errors.New("no books to judge by: coffer guardian watch, or copy its folder here")
+		return nil, nil, nil, errors.New("this guardian has no snapshot to check the order against: run coffer guardian watch, or copy the directory in which it runs")
 	}
 	packet, err := psbt.NewFromRawBytes(strings.NewReader(o.PSBT), true)
 	if err != nil {
@@ -377,7 +377,7 @@ func (g *Guardian) check(ctx context.Context, o *Order) ([]Payment, *psbt.Packet
 	for _, in := range packet.UnsignedTx.TxIn {
 		c, ok := known[in.PreviousOutPoint.String()]
 		if !ok {
-			return nil, nil, nil, fmt.Errorf("coin %s is no bond in these books", in.PreviousOutPoint)
+			return nil, nil, nil, fmt.Errorf("coin %s is not a bond in this guardian's snapshot", in.PreviousOutPoint)
 		}
 		coins = append(coins, c)
 	}
@@ -385,7 +385,7 @@ func (g *Guardian) check(ctx context.Context, o *Order) ([]Payment, *psbt.Packet
 		return nil, nil, nil, errors.New("the order spends nothing")
 	}
 	if _, err := g.Theft(); o.Why != Roll && (o.Why != Slash || err != nil) {
-		return nil, nil, nil, errors.New("no theft is proven here: coffer evidence check FILE --dir DIR")
+		return nil, nil, nil, errors.New("this guardian has not found a theft: run coffer guardian watch, or declare one with coffer guardian judge")
 	}
 	pays, err := g.pays(o, coins, before(orders, coins))
 	if err != nil {
@@ -396,7 +396,7 @@ func (g *Guardian) check(ctx context.Context, o *Order) ([]Payment, *psbt.Packet
 		return nil, nil, nil, err
 	}
 	if want.UnsignedTx.TxHash() != packet.UnsignedTx.TxHash() {
-		return nil, nil, nil, errors.New("the transaction is not what these books come to")
+		return nil, nil, nil, errors.New("the order's transaction differs from the one computed from this guardian's snapshot")
 	}
 	for i := range want.Inputs { // what signatures rest on is ours, and of the order only they
 		want.Inputs[i].TaprootScriptSpendSig = packet.Inputs[i].TaprootScriptSpendSig
@@ -425,7 +425,7 @@ func (g *Guardian) Send(ctx context.Context, o *Order) (txid string, err error) 
 			witness, have = append(witness, in.TaprootScriptSpendSig[at].Signature), have+1
 		}
 		if have < c.Terms.Quorum {
-			return "", fmt.Errorf("%d of %d guardians have signed", have, c.Terms.Quorum)
+			return "", fmt.Errorf("only %d of the %d required guardians have signed", have, c.Terms.Quorum)
 		}
 		leaf := in.TaprootLeafScript[0]
 		tx.TxIn[i].Witness = append(witness, leaf.Script, leaf.ControlBlock)
@@ -542,7 +542,7 @@ func (g *Guardian) orders() (list []remembered, err error) {
 // made, the later expires later.
 func (g *Guardian) TakeRequest(in ledger.Intent) (Payment, error) {
 	if g.books == nil {
-		return Payment{}, errors.New("no books yet")
+		return Payment{}, errors.New("this guardian has no snapshot of the ledger yet")
 	}
 	id, to, err := g.books.Redeems(in)
 	if err != nil {
@@ -567,7 +567,7 @@ func (g *Guardian) TakeRequest(in ledger.Intent) (Payment, error) {
 		now, _ := g.books.Read(in.Text) // both were read before
 		then, _ := g.books.Read(last.Text)
 		if now.Expires < then.Expires {
-			return Payment{}, fmt.Errorf("account %s has asked again since, and that request counts", id)
+			return Payment{}, fmt.Errorf("account %s has already submitted a newer claim, which replaces this one", id)
 		}
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		return Payment{}, err

@@ -74,7 +74,7 @@ var (
 	classPage    = &admission.Class{Name: "pages"}
 	classRequest = &admission.Class{Name: "requests", PerCaller: 16, Total: 256}
 	classBooks   = &admission.Class{
-		Name: "downloads of the books", PerCaller: 4, Total: 64, Queues: true, Lasts: booksWithin, WriteWait: 30 * time.Second,
+		Name: "snapshot downloads", PerCaller: 4, Total: 64, Queues: true, Lasts: booksWithin, WriteWait: 30 * time.Second,
 	}
 )
 
@@ -104,7 +104,7 @@ func (g *Guardian) handler(mu *sync.Mutex) http.Handler {
 	route("POST /redeem", classRequest, func(w http.ResponseWriter, r *http.Request) {
 		var in ledger.Intent
 		if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRequest)).Decode(&in); err != nil {
-			http.Error(w, "want a signed request as JSON", http.StatusBadRequest)
+			http.Error(w, "the body must be a signed request in JSON", http.StatusBadRequest)
 			return
 		}
 		in.Scheme = typed.Scheme(in.Scheme)
@@ -131,7 +131,7 @@ func locked[T any](ctx context.Context, mu *sync.Mutex, f func() (T, error)) (T,
 // textFor is Text for what a person typed.
 func (g *Guardian) textFor(wallet, to string) (string, error) {
 	if g.books == nil {
-		return "", errors.New("there are no books yet")
+		return "", errors.New("this guardian has no snapshot of the ledger yet")
 	}
 	chains := slices.Clone(g.books.Wallets)
 	for _, c := range g.books.Chains {
@@ -144,7 +144,7 @@ func (g *Guardian) textFor(wallet, to string) (string, error) {
 	bitcoin, _ := g.books.Chain(ledger.Bitcoin)
 	payee, err := typed.Address(to, bitcoin.CAIP2)
 	if err != nil {
-		return "", fmt.Errorf("address to be paid at: %w", err)
+		return "", fmt.Errorf("payout address: %w", err)
 	}
 	return Text(g.books, by, "", payee.Address)
 }
@@ -154,7 +154,7 @@ func Books(ctx context.Context, url string, genesis ledger.Hash) (*ledger.State,
 	g := &Guardian{Settings: Settings{Genesis: genesis, Nodes: []string{url}}, http: &http.Client{}, wait: othersWithin}
 	a, err := g.newest(ctx)
 	if a.books == nil {
-		return nil, errors.Join(errors.New("no books there"), err)
+		return nil, errors.Join(errors.New("could not download a snapshot from the guardian"), err)
 	}
 	return a.books, nil
 }
@@ -182,7 +182,7 @@ func Text(books *ledger.State, by address.CAIP10, id ledger.AccountID, to string
 	}
 	account, err := hex.DecodeString(id)
 	if err != nil || len(account) != 16 {
-		return "", fmt.Errorf("account %.80q: want 32 hex digits", id)
+		return "", fmt.Errorf("account %.80q: expected 32 hex digits", id)
 	}
 	payee, err := payable(books, to)
 	if err != nil {
