@@ -271,7 +271,7 @@ func (s *session) showSaid(r *client.Said, err error) error {
 		if r.Hash != "" {
 			p.row("proposal", r.Hash)
 		}
-		p.row("recorded", fmt.Sprintf("at log index %d", r.LogIndex))
+		p.row("recorded", fmt.Sprintf("at log entry %d", r.LogIndex))
 	})
 }
 
