@@ -1,4 +1,5 @@
-// Package docs is the manual.
+// Package docs contains the manual. Its only code is tests that check the pages, such as that every
+// relative link has a target.
 package docs
 
 import (

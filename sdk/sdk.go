@@ -1,5 +1,5 @@
-// Package sdk has what a Go program serves of this folder, which is a package in
-// TypeScript: the page that nodes and the package's own files have in common.
+// Package sdk embeds llms.txt, a one-page guide to the API, so that nodes serve the same text that
+// ships with the SDK. The rest of this directory is the TypeScript SDK.
 package sdk
 
 import _ "embed"

@@ -1,8 +1,8 @@
-// Package web owns how the browser app leaves a Go program: its built files, as they lie
-// in dist, and the headers that let nothing else into the page.
+// Package web embeds the built web app from the directory dist and serves it over HTTP.
 //
-// It promises that a page loads from its own origin alone and talks to that and to the
-// nodes it was given. It knows nothing of the API: whoever serves it says where that is.
+// Its Content Security Policy lets the app load files only from its own origin, and connect only to
+// that origin and to the nodes listed in [Start]. The package does not depend on the API. The
+// caller passes the nodes' URLs to [Routes] and mounts the handlers that it returns.
 package web
 
 import (

@@ -1,4 +1,6 @@
-// Package protocol holds the rules that comments cite, one page a topic.
+// Package protocol contains the protocol specification, with one page per topic. Comments in the
+// code cite its sections. Its only code is tests that check those citations and compare the pages
+// with the code.
 package protocol
 
 import (

@@ -1,5 +1,5 @@
-// Package home puts home directories in the place of ~ in paths that no shell has read:
-// those of files and of flags such as --dir=~/n1.
+// Package home expands a leading ~ to a home directory in paths that no shell has expanded, such as
+// those in configuration files and in flags like --dir=~/n1.
 package home
 
 import (

@@ -1,4 +1,6 @@
-// Package loopback says which hosts are this machine and nobody else.
+// Package loopback reports whether a host name or address refers to this machine. It accepts only
+// "localhost" and loopback addresses, and never resolves a name. [Only] applies the same check to
+// the Host header of HTTP requests, which protects a local server against DNS rebinding.
 package loopback
 
 import (

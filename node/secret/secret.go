@@ -1,7 +1,9 @@
-// Package secret reads files with secrets that somebody else wrote: passphrases, tokens,
-// keys. It refuses a file that others may read, but for the two places where its reader
-// cannot say how it is kept: systemd's credentials, and what is mounted for reading alone,
-// as containers get their secrets. What this program writes itself is no matter of it.
+// Package secret reads files with secrets that the user supplies, such as passphrases, tokens and
+// keys. It rejects a file that other users can access. There are two exceptions, in which the user
+// does not control the permissions: systemd credentials, and files on a read-only mount, which is
+// how containers receive secrets. The package is not meant for files that Coffer writes itself.
+//
+// [Host] removes the parts of a URL that may contain a secret, so that it can be shown.
 package secret
 
 import (

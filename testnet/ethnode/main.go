@@ -1,6 +1,9 @@
-// Command coffer-ethnode is the testnet's Ethereum node: go-ethereum in dev mode, on loopback alone. It is a
-// program of its own, so that a node of Coffer, which holds KeyShares, contains no other node with its databases.
-// Package testnet embeds this file and builds it, so it may import nothing of ours.
+// Command coffer-ethnode is the testnet's Ethereum node. It runs go-ethereum in developer mode and
+// listens only on loopback. It is a separate binary, so that the binary that holds key shares
+// contains no Ethereum node or its databases.
+//
+// Package testnet embeds this file and builds it on its own, so the file must not import other
+// packages of this module.
 package main
 
 import (

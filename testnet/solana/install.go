@@ -1,7 +1,6 @@
-// Package solana owns the testnet's Solana node: a program for Node.js, and its installation in
-// the user's cache folder.
-//
-// What it is real in, and what it emulates, stands at the head of node.mjs.
+// Package solana provides the testnet's Solana node, which is a Node.js program, and installs it in
+// the user's cache directory. The comment at the top of node.mjs explains which parts are real and
+// which are emulated.
 package solana
 
 import (

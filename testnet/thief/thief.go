@@ -1,8 +1,9 @@
-// Package thief is what m operators can do who agree to steal: put their KeyShares together and
-// spend everything, on test networks alone.
+// Package thief simulates a theft by m colluding operators, for tests on test networks. [Conspire]
+// reconstructs the cluster's secp256k1 key from their key shares, and [Thieves] spend the BTC in
+// custody with it.
 //
-// It promises that no node learns to sign what was not planned for the sake of a test: thieves need
-// no node's help, only its disk and passphrase.
+// The package needs only the operators' data directories and passphrase. The node therefore needs
+// no test mode in which it signs unplanned transactions.
 package thief
 
 import (

@@ -1,9 +1,10 @@
-// Package traitor owns the lies of a member that betrays a test network, for `coffer chaos`.
+// Package traitor implements the Byzantine members of "coffer chaos".
 //
-// It promises that each fact is told wrong once and then withheld, and that its clock is honest, which
-// keeps it in the cluster. A Saboteur tells the truth about facts and attacks raft or signing instead.
+// A [Traitor] sends one false version of each attestation and withholds the true one. It reports
+// its clock and its part in key generation honestly, so that it remains an active member. A
+// [Saboteur] attests honestly and attacks Raft or the signing protocol instead.
 //
-// It leaves to package node whether a node may have it speak at all: see node.Traitor.
+// Package node allows these members only on test networks (see node.Traitor).
 package traitor
 
 import (

@@ -1,7 +1,10 @@
-// Package unit confines a process as a systemd unit's text would, by seccomp alone: what
-// the unit kills is killed, what it refuses is refused. It needs neither systemd nor a
-// privilege, installs nothing, and leaves to the caller what to run. What is no matter of
-// system calls (mounts, users, limits) it does not imitate.
+// Package unit applies the system call restrictions of a systemd unit file to a process, so that
+// tests can check that Coffer runs under them. A call that the unit forbids kills the process or
+// fails, as it would under systemd.
+//
+// The package uses only seccomp, so it needs neither systemd nor privileges, and it installs
+// nothing. It does not reproduce the unit's other settings, such as mounts, users and resource
+// limits.
 package unit
 
 import (

@@ -1,5 +1,5 @@
-// Package plantest has a ledger for whoever plans by one: four members whose keys are
-// known, brought to where a plan is wanted by commands alone.
+// Package plantest provides a ledger for tests of code that plans from one. The ledger has four
+// members with known keys, and it reaches the state that a test needs only by applying log entries.
 package plantest
 
 import (

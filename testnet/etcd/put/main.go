@@ -1,5 +1,6 @@
-// Command put writes to an etcd cluster with its own client, as fast as a number
-// of clients get their answers, and prints how many puts were acknowledged.
+// Command put measures the write throughput of an etcd cluster. It runs a number of concurrent
+// writers with etcd's own client, each of which sends its next put when the previous one is
+// acknowledged, and prints the number of acknowledged puts.
 package main
 
 import (
