@@ -71,7 +71,7 @@ func printBonds(p *printer, all *client.Bonds) {
 		}
 		p.row(b.Member, human(b.Amount, b.Decimals, b.Symbol), b.Owner, opens)
 		for _, o := range b.Owes {
-			p.row("", "owes "+human(o.Amount, o.Decimals, o.Symbol), "repaid first from a new bond in "+o.Symbol)
+			p.row("", "owes "+humanUp(o.Amount, o.Decimals, o.Symbol), "repaid first from a new bond in "+o.Symbol)
 		}
 	}
 	for _, f := range all.Faults {

@@ -184,7 +184,7 @@ func printCheck(cmd *cobra.Command, cfg node.Config, g ledger.Genesis, offline, 
 	for _, p := range g.Pools {
 		a, _ := g.Listing().Asset(p.Asset)
 		fmt.Fprintf(out, "minimums %s: supply %s, borrow %s, withdraw %s\n", p.Asset,
-			human(p.MinSupply.String(), a.Decimals, a.Symbol), human(p.MinBorrow.String(), a.Decimals, a.Symbol), human(p.MinWithdraw.String(), a.Decimals, a.Symbol))
+			unrounded(p.MinSupply.String(), a.Decimals, a.Symbol), unrounded(p.MinBorrow.String(), a.Decimals, a.Symbol), unrounded(p.MinWithdraw.String(), a.Decimals, a.Symbol))
 	}
 	free, err := node.FreeDisk(cfg.Dir)
 	if err != nil {

@@ -350,7 +350,7 @@ func voteRows(p *printer, v *client.Votes) {
 	for _, d := range v.Decided {
 		how := cmp.Or(proposalStates[d.State], d.State)
 		if d.Code != "" {
-			how += " (" + d.Code + ")"
+			how += " because " + reason(d.Code)
 		}
 		p.row("decided", fmt.Sprintf("%.8s %s at %s: %s", d.Hash, how, d.Time.Format(time.RFC3339), d.Proposal.Text))
 	}

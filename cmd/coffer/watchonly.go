@@ -30,7 +30,7 @@ The command is read-only and signs nothing. It does not list the account's depos
 		Example: "  coffer show 5f0c9a1e7b3d2c445f0c9a1e7b3d2c44\n  coffer show bcrt1q9vza2e8x573nczrlzms0wvx3gsqjx7vavgkx0l --json\n  coffer show 17",
 		Args:    args(oneReference),
 	}, func(ctx context.Context, s *session, c *client.Client, a []string) error {
-		a[0] = typed.Reference(strings.Join(a, " "))
+		a[0] = typed.Reference(strings.Join(payoutAsOutflow(a), " "))
 		f, err := c.Search(ctx, a[0])
 		if err != nil {
 			return err
@@ -89,7 +89,7 @@ func unknownHint(q string) string {
 
 // oneReference is one word, or two as lists print them: outflow 17.
 func oneReference(cmd *cobra.Command, a []string) error {
-	if len(a) == 2 && (strings.EqualFold(a[0], "outflow") || strings.EqualFold(a[0], "liquidation") || strings.EqualFold(a[0], "block")) {
+	if len(a) == 2 && (strings.EqualFold(a[0], "payout") || strings.EqualFold(a[0], "outflow") || strings.EqualFold(a[0], "liquidation") || strings.EqualFold(a[0], "block")) {
 		return nil
 	}
 	return cobra.ExactArgs(1)(cmd, a)
@@ -113,15 +113,15 @@ func accountRows(p *printer, a *client.Account) {
 			p.row("supplied", human(x.Supplied, x.Decimals, x.Symbol))
 		}
 		if x.Owed != "0" {
-			p.row("borrowed", human(x.Owed, x.Decimals, x.Symbol))
+			p.row("borrowed", humanUp(x.Owed, x.Decimals, x.Symbol))
 		}
 		if x.LiquidationPrice != "" {
 			p.row("liquidation price", x.Symbol+" "+usd(x.LiquidationPrice))
 		}
 		if x.Suspense != nil && x.Suspense.TooSmall {
-			p.row("too small to claim", human(x.Suspense.Amount, x.Decimals, x.Symbol)+" ("+x.Suspense.Reason+")")
+			p.row("too small to claim", human(x.Suspense.Amount, x.Decimals, x.Symbol)+", suspended because "+reason(x.Suspense.Reason))
 		} else if x.Suspense != nil {
-			p.row("claimable", human(x.Suspense.Amount, x.Decimals, x.Symbol)+" ("+x.Suspense.Reason+"): coffer claim "+x.Pool)
+			p.row("claimable", human(x.Suspense.Amount, x.Decimals, x.Symbol)+", suspended because "+reason(x.Suspense.Reason)+": run coffer claim "+x.Pool)
 		}
 	}
 	p.row("open payouts", a.Outflows)

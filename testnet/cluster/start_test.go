@@ -60,16 +60,16 @@ func manualLeadsToTheFirstLoan(t *testing.T, _ func()) {
 	}
 	changes := []string{
 		"# Challenge = ", "Challenge = ",
-		"'<height of signet today: bitcoin-cli getblockcount>'", fmt.Sprint(len(signetNonces)),
-		"'<height of sepolia today, in decimal: eth_blockNumber>'", fmt.Sprint(height),
+		"'<current height of signet, from bitcoin-cli getblockcount>'", fmt.Sprint(len(signetNonces)),
+		"'<current height of sepolia in decimal, from eth_blockNumber>'", fmt.Sprint(height),
 		"0xaA8E23Fb1079EA71e0a56F48a2aA51851D8433D0", eth.token.Hex(),
 		"LiftSeconds = 3_600", "LiftSeconds = 3",
 	}
 	for i, id := range ids {
 		changes = append(changes,
-			fmt.Sprintf("<what coffer node init printed on machine %d>", i+1), strings.Fields(id)[1],
-			fmt.Sprintf("<who runs machine %d: nobody runs two>", i+1), fmt.Sprint("operator ", i+1),
-			fmt.Sprintf("<where the others reach machine %[1]d, as /ip4/203.0.113.%[1]d/tcp/7101>", i+1), fmt.Sprint("/ip4/127.0.0.1/tcp/", peers[i]))
+			fmt.Sprintf("<member ID that coffer node init printed on machine %d>", i+1), strings.Fields(id)[1],
+			fmt.Sprintf("<operator of machine %d, different for each member>", i+1), fmt.Sprint("operator ", i+1),
+			fmt.Sprintf("<peer address of machine %[1]d, such as /ip4/203.0.113.%[1]d/tcp/7101>", i+1), fmt.Sprint("/ip4/127.0.0.1/tcp/", peers[i]))
 	}
 	m.edit(0, "genesis.toml", changes...)
 	for i := 1; i < len(ids); i++ {
@@ -77,7 +77,7 @@ func manualLeadsToTheFirstLoan(t *testing.T, _ func()) {
 			t.Fatal(err)
 		}
 	}
-	if said := m.each("coffer node genesis --from genesis.toml --check")[3]; !strings.Contains(said, "half of it in 36 hours") || !strings.Contains(said, "a signet of its own") {
+	if said := m.each("coffer node genesis --from genesis.toml --check")[3]; !strings.Contains(said, "takes at least 36 hours") || !strings.Contains(said, "a custom signet") {
 		t.Errorf("the genesis in words:\n%s", said)
 	}
 	if said := m.each("coffer node genesis --from genesis.toml --dir"); len(slices.Compact(said)) != 1 {
