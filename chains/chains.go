@@ -280,36 +280,36 @@ type Ignored struct {
 var (
 	// ErrDeepFork: the best chain left ours further back than the window, or
 	// below finality. Nothing may be signed on the chain (spec: outflows §3.8).
-	ErrDeepFork = errors.New("best chain forked deeper than the follower's window")
+	ErrDeepFork = errors.New("the chain reorganized deeper than this node can follow")
 	// ErrBehind: the node shows less of the chain than it did before. Nothing is
 	// forgotten for that; it has to catch up, or to show another branch.
-	ErrBehind = errors.New("chain node fell back behind what it showed before")
+	ErrBehind = errors.New("the chain node is behind the state that it reported earlier")
 	// ErrCursor: the stored cursor is not one of this chain.
-	ErrCursor = errors.New("cursor is not readable")
+	ErrCursor = errors.New("the saved chain cursor cannot be read")
 	// ErrPicture: more open events than a follower keeps.
-	ErrPicture = errors.New("too many open events")
+	ErrPicture = errors.New("too many pending chain events")
 	// ErrEndpoint: the node answered something that cannot be true of this chain.
-	ErrEndpoint = errors.New("chain node's answer is not credible")
+	ErrEndpoint = errors.New("the chain node returned an implausible response")
 
 	// ErrNoBalance: what custody held at a block cannot be told, now or any more.
-	ErrNoBalance = errors.New("custody at the block cannot be told")
+	ErrNoBalance = errors.New("the custody balance at that block is not available")
 
 	// ErrAttempt: an attempt that this chain cannot turn into a transaction.
-	ErrAttempt = errors.New("attempt does not make a transaction")
+	ErrAttempt = errors.New("cannot build a transaction from the attempt")
 	// ErrUnsigned: bytes that are not a transaction we would plan.
-	ErrUnsigned = errors.New("unsigned transaction refused")
+	ErrUnsigned = errors.New("unsigned transaction rejected")
 	// ErrSignature: a signature that is missing or not good.
-	ErrSignature = errors.New("signature refused")
+	ErrSignature = errors.New("signature rejected")
 
 	// ErrTransport: nobody knows whether it arrived; send again.
-	ErrTransport = errors.New("chain node not reached")
+	ErrTransport = errors.New("the chain node is unreachable")
 	// ErrCredentials: it was reached and does not know who asks. Comes with ErrTransport.
-	ErrCredentials = errors.New("chain node refuses user and password")
+	ErrCredentials = errors.New("the chain node rejected the user name or password")
 	// ErrAnchorSpent: an input is spent or unknown, a sequence is consumed;
 	// look who consumed it.
-	ErrAnchorSpent = errors.New("what the transaction consumes is consumed or unknown")
+	ErrAnchorSpent = errors.New("the transaction's coin or nonce is already spent or unknown")
 	// ErrTooCheap: the node wants a higher fee; bring the next bump forward.
-	ErrTooCheap = errors.New("fee too low for the node")
+	ErrTooCheap = errors.New("the fee is too low for the chain node")
 	// ErrRefused: any other refusal; an alarm.
-	ErrRefused = errors.New("transaction refused by the node")
+	ErrRefused = errors.New("the chain node rejected the transaction")
 )

@@ -7,7 +7,7 @@ import "fmt"
 type NetworkError struct{ Is, Want string }
 
 func (e *NetworkError) Error() string {
-	return fmt.Sprintf("it is a node of %s, and the genesis wants %s", e.Is, e.Want)
+	return fmt.Sprintf("the chain node is on %s, but the genesis requires %s", e.Is, e.Want)
 }
 
 func (e *NetworkError) Unwrap() error { return ErrEndpoint }

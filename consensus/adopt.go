@@ -60,7 +60,7 @@ const (
 	maxHeldEntry = 2 << 20
 )
 
-var errHolding = errors.New("not a whole file of what a node holds")
+var errHolding = errors.New("not a complete history file")
 
 // heldEntry comes before the data of each raft entry, the zero one at the end.
 type heldEntry struct {
@@ -171,7 +171,7 @@ func Replay(cfg Config, file io.Reader, seen func(v View, txs [][]byte) error) (
 		return nil, err
 	}
 	if h.Cluster != cfg.Cluster {
-		return nil, fmt.Errorf("%w: it is of cluster %s", errHolding, h.Cluster)
+		return nil, fmt.Errorf("%w: it belongs to cluster %s", errHolding, h.Cluster)
 	}
 	if seen == nil {
 		seen = func(View, [][]byte) error { return nil }
@@ -194,7 +194,7 @@ func Replay(cfg Config, file io.Reader, seen func(v View, txs [][]byte) error) (
 			return nil, errHolding
 		}
 		if err := c.takeHeld(*s, io.LimitReader(r, s.Size)); err != nil {
-			return nil, fmt.Errorf("take over the snapshot: %w", err)
+			return nil, fmt.Errorf("restore the snapshot: %w", err)
 		}
 		p.taken = c.Height()
 		if err := seen(c.cfg.App.View(), nil); err != nil {
@@ -229,7 +229,7 @@ func Replay(cfg Config, file io.Reader, seen func(v View, txs [][]byte) error) (
 	}
 	want, got := sum.Sum(nil), make([]byte, sha256.Size)
 	if _, err := io.ReadFull(whole, got); err != nil || !bytes.Equal(got, want) || next != h.Index+1 {
-		return nil, fmt.Errorf("%w: it was cut or changed", errHolding)
+		return nil, fmt.Errorf("%w: it was truncated or modified", errHolding)
 	}
 	return p, nil
 }
@@ -333,10 +333,10 @@ func (p *Replayed) supersede(promise Promise) error {
 		return err
 	}
 	if err := p.promises.SavePromise(ledger.Marshal(promise)); err != nil {
-		return fmt.Errorf("save promise: %w", err)
+		return fmt.Errorf("persist the approval: %w", err)
 	}
 	if err := p.mark.SaveRaftMark(ledger.Marshal(mark)); err != nil {
-		return fmt.Errorf("save raft mark: %w", err)
+		return fmt.Errorf("save the Raft position in the keystore: %w", err)
 	}
 	return nil
 }

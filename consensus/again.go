@@ -94,7 +94,7 @@ func (g *guardedLog) caughtUp() {
 		return // it ends the node
 	}
 	g.again.Store(false)
-	g.c.log.Info("this node holds again what it had acknowledged: it takes part in elections")
+	g.c.log.Info("this node has recovered the log entries that it had acknowledged and votes in elections again")
 }
 
 // raise saves a new term in the mark at once: an older one could be led, or voted in, twice.

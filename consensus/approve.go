@@ -34,7 +34,7 @@ func DecodePromise(b []byte) (Promise, error) {
 		return p, nil
 	}
 	if err := ledger.Unmarshal(b, &p); err != nil {
-		return p, fmt.Errorf("decode promise: %w", err)
+		return p, fmt.Errorf("decode the persisted approval: %w", err)
 	}
 	return p, nil
 }
@@ -42,7 +42,7 @@ func DecodePromise(b []byte) (Promise, error) {
 func loadPromise(s PromiseStore) (Promise, error) {
 	b, err := s.LastPromise()
 	if err != nil {
-		return Promise{}, fmt.Errorf("read promise: %w", err)
+		return Promise{}, fmt.Errorf("read the persisted approval: %w", err)
 	}
 	return DecodePromise(b)
 }
@@ -224,7 +224,7 @@ func (c *Consensus) approveNext(st *approverState, due bool) ([]byte, error) {
 	// By ancestry, not by number: each link from the promise is recomputed.
 	head, err := c.chain.descend(p.Height, promisedHead(p, c.cfg.Cluster), height)
 	if (err != nil || head != a.Head) && !c.cfg.off.ancestry {
-		return nil, fmt.Errorf("height %d does not descend from promised %d: %w", height, p.Height, err)
+		return nil, fmt.Errorf("height %d does not descend from the approved height %d: %w", height, p.Height, err)
 	}
 	next := Promise{Epoch: a.Epoch, Members: a.Members, Height: height, Head: a.Head,
 		Term: c.raft.CurrentTerm(), Index: c.entryOf(height).index, Verdicts: verdicts}
@@ -234,7 +234,7 @@ func (c *Consensus) approveNext(st *approverState, due bool) ([]byte, error) {
 	st.signed, st.withheld = height, 0
 	s := signedApproval{Approval: a, Signature: c.cfg.Sign(a)}
 	if err := c.pool.add(s, c); err != nil {
-		c.log.Warn("own approval not counted", "height", height, "reason", err)
+		c.log.Warn("this node's own approval was not counted", "height", height, "reason", err)
 	}
 	return ledger.Marshal(s), nil
 }
@@ -242,7 +242,7 @@ func (c *Consensus) approveNext(st *approverState, due bool) ([]byte, error) {
 // savePromise returns when p is on disk.
 func (c *Consensus) savePromise(p Promise) error {
 	if err := c.cfg.Promises.SavePromise(ledger.Marshal(p)); err != nil {
-		return fmt.Errorf("save promise: %w", err)
+		return fmt.Errorf("persist the approval: %w", err)
 	}
 	c.promiseMu.Lock()
 	defer c.promiseMu.Unlock()

@@ -34,8 +34,8 @@ type bound struct {
 }
 
 var (
-	errNamed                        = errors.New("request under a name that its stream's peer does not have")
-	errLayerClosed                  = errors.New("raft's streams are closed")
+	errNamed                        = errors.New("the request's sender does not match the peer of its stream")
+	errLayerClosed                  = errors.New("the Raft transport is closed")
 	_              raft.Transport   = (*bound)(nil)
 	_              raft.WithPreVote = (*bound)(nil)
 )
@@ -78,7 +78,7 @@ func (b *bound) accept() {
 		default:
 		}
 		if err != nil {
-			b.conf.Logger.Error("raft's streams end", "error", err)
+			b.conf.Logger.Error("the Raft transport stopped accepting streams", "error", err)
 			return
 		}
 		in := b.inbound(conn.RemoteAddr().String())
@@ -143,7 +143,7 @@ func (b *bound) named(rpc raft.RPC, in *inbound) bool {
 			return true
 		}
 	}
-	b.conf.Logger.Warn("refused a request of raft's", "from", in.address, "error", errNamed)
+	b.conf.Logger.Warn("rejected a Raft request", "from", in.address, "error", errNamed)
 	rpc.Respond(&raft.AppendEntriesResponse{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}, errNamed)
 	return false
 }

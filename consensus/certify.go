@@ -33,12 +33,12 @@ const (
 )
 
 var (
-	errNotMember   = errors.New("not a member of the epoch in force")
-	errOtherEpoch  = errors.New("approval of another cluster or epoch")
+	errNotMember   = errors.New("not a member of the active epoch")
+	errOtherEpoch  = errors.New("the approval is for another cluster or epoch")
 	errSignature   = errors.New("bad signature")
 	errRate        = fmt.Errorf("more than %d approvals a second", approvalsPerSec)
-	errTooBig      = fmt.Errorf("approval above %d bytes", maxApproval)
-	errEquivocated = errors.New("approval contradicts an earlier one of its author")
+	errTooBig      = fmt.Errorf("the approval exceeds %d bytes", maxApproval)
+	errEquivocated = errors.New("the approval contradicts an earlier approval by the same member")
 )
 
 // pool holds approvals until Q equal ones make a certificate.
@@ -202,7 +202,7 @@ func (c *Consensus) accuse(one, other ledger.Approval, first, second ledger.Memb
 	if err == nil {
 		err = os.WriteFile(path, ledger.Marshal(d), 0o600)
 	}
-	c.log.Error("a member approved two histories that exclude each other: coffer evidence submit FILE charges it",
+	c.log.Error("a member approved two conflicting histories: report it with coffer evidence submit FILE",
 		"member", first.Member.String(), "height", one.Height, "file", path, "error", err)
 }
 

@@ -44,7 +44,7 @@ const recordSize = 8 + 4*32
 const chainPage = 512
 
 var (
-	errBrokenLink = errors.New("headers do not link")
+	errBrokenLink = errors.New("the headers do not form a hash chain")
 
 	// ErrNotKept: a height below the headers that this node keeps.
 	ErrNotKept = errors.New("no longer kept")
@@ -210,7 +210,7 @@ func (c *chain) header(height uint64) (ledger.Header, error) {
 func (c *chain) read(height uint64) (ledger.Header, error) {
 	switch {
 	case height == 0 || height > c.height:
-		return ledger.Header{}, fmt.Errorf("header %d: applied are 1 to %d", height, c.height)
+		return ledger.Header{}, fmt.Errorf("header %d is outside the applied range 1 to %d", height, c.height)
 	case height <= c.low:
 		return ledger.Header{}, fmt.Errorf("header %d: %w, the first is %d", height, ErrNotKept, c.low+1)
 	}
@@ -302,7 +302,7 @@ func (c *chain) descend(from uint64, head ledger.Hash, to uint64) (ledger.Hash, 
 		return ledger.Hash{}, fmt.Errorf("head %d cannot descend from %d: %w", to, from, errBrokenLink)
 	}
 	if to > c.height {
-		return ledger.Hash{}, fmt.Errorf("head %d: applied are 1 to %d", to, c.height)
+		return ledger.Hash{}, fmt.Errorf("head %d is outside the applied range 1 to %d", to, c.height)
 	}
 	return walk(io.NewSectionReader(c.f, c.at(from+1), int64((to-from)*recordSize)), from, head, to, nil)
 }

@@ -32,7 +32,7 @@ type Checkpoint struct {
 const MaxCheckpoints = 16
 
 // ErrCheckpoint: this node's chain is not the one of a checkpoint.
-var ErrCheckpoint = errors.New("another history than the operator's checkpoint says")
+var ErrCheckpoint = errors.New("the history does not match the configured checkpoint")
 
 // String is HEIGHT:HEAD.
 func (p Checkpoint) String() string { return fmt.Sprintf("%d:%s", p.Height, p.Head) }
@@ -66,7 +66,7 @@ func (p *Checkpoint) UnmarshalText(b []byte) error {
 		}
 	}
 	if !ok || q.Height == 0 {
-		return fmt.Errorf("checkpoint %q: want HEIGHT:HEAD, as coffer status of another operator's node shows it", b)
+		return fmt.Errorf("checkpoint %q must have the form HEIGHT:HEAD, as shown by `coffer status` on another operator's node", b)
 	}
 	*p = q
 	return nil
@@ -76,7 +76,7 @@ func (p *Checkpoint) UnmarshalText(b []byte) error {
 func (c *Consensus) pinned(height uint64, head ledger.Hash) error {
 	for _, p := range c.cfg.Checkpoints {
 		if p.Height == height && p.Head != head {
-			return fmt.Errorf("%w: %s at height %d, told was %s", ErrCheckpoint, head, p.Height, p.Head)
+			return fmt.Errorf("%w: the head is %s at height %d, but the checkpoint has %s", ErrCheckpoint, head, p.Height, p.Head)
 		}
 	}
 	return nil

@@ -370,7 +370,7 @@ func (c *Consensus) say(leader ledger.MemberID, reason Reason, now time.Time) {
 
 var (
 	errComplaint = errors.New("bad complaint")
-	errShunned   = errors.New("this member shuns you")
+	errShunned   = errors.New("this member rejects you as leader")
 )
 
 // HandleComplaint takes a complaint that a member sent.
@@ -488,15 +488,15 @@ func (c *Consensus) judge(now time.Time) {
 	}
 	g.mu.Unlock()
 	for m, reason := range news {
-		c.log.Error("leader shunned", "leader", m.String(), "reason", string(reason))
+		c.log.Error("rejecting the current leader", "leader", m.String(), "reason", string(reason))
 		c.layer.cut(m)
 	}
 	if slices.Contains(convicted, c.cfg.Self) && c.raft.State() == raft.Leader {
-		c.log.Error("this node's key signed two entries for one slot: it hands over; does another machine run with its key?")
+		c.log.Error("this node's key signed two entries for one log position, so it is giving up leadership: check whether another machine runs with the same key")
 		c.spawn(func() { _ = c.Transfer(c.ctx) })
 	}
 	if slices.Contains(accused, c.cfg.Self) {
-		c.log.Error("members complain of this leader, which hands over", "reason", string(why[c.cfg.Self]))
+		c.log.Error("members have complained about this node as leader, so it is giving up leadership", "reason", string(why[c.cfg.Self]))
 		c.spawn(func() { _ = c.Transfer(c.ctx) }) // who does not is shunned
 	}
 }

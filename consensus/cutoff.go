@@ -42,7 +42,7 @@ func (c *Consensus) cut(s *fsmSnapshot) (*cutoff, error) {
 	cert := c.standing(s.certificate, 0, s.height)
 	if cert == nil {
 		if c.chain.kept() > 0 {
-			return nil, errors.New("no certificate stands in for the headers that are gone")
+			return nil, errors.New("no certificate covers the pruned headers")
 		}
 		return nil, nil
 	}
@@ -101,13 +101,13 @@ func (k *cutoff) stands(cluster ledger.Hash, epochs []ledger.Epoch, unseen int, 
 	a := k.Certificate.Approval
 	i := slices.IndexFunc(epochs, func(e ledger.Epoch) bool { return e.Number == a.Epoch })
 	if i < unseen {
-		return fmt.Errorf("%w: certificate of epoch %d in place of headers", errEpochs, a.Epoch)
+		return fmt.Errorf("%w: a certificate of epoch %d cannot replace the pruned headers", errEpochs, a.Epoch)
 	}
 	if err := k.Certificate.Verify(cluster, epochs[i]); err != nil {
-		return fmt.Errorf("in place of headers: %w", err)
+		return fmt.Errorf("certificate for the pruned headers: %w", err)
 	}
 	if h, err := head(a.Height); a.Height < k.Height || err != nil || h != a.Head {
-		return fmt.Errorf("%w: what stands in place of headers is of another chain (%v)", errEpochs, err)
+		return fmt.Errorf("%w: the certificate for the pruned headers belongs to another history (%v)", errEpochs, err)
 	}
 	return nil
 }
@@ -121,15 +121,15 @@ func (c *Consensus) passed(own uint64, cut *cutoff, epochs []ledger.Epoch) error
 	}
 	promise := c.Promise()
 	if promise.Height > own && promise.Height < cut.Height && !knows(promise.Members) {
-		return fmt.Errorf("%w: none has the members of this node's promise at height %d", errEpochs, promise.Height)
+		return fmt.Errorf("%w: no epoch has the members that this node approved at height %d", errEpochs, promise.Height)
 	}
 	for _, p := range c.cfg.Checkpoints {
 		switch {
 		case p.Height <= max(own, promise.Height) || p.Height >= cut.Height:
 		case p.Members == ledger.Hash{}:
-			return fmt.Errorf("%w: nobody keeps the header of height %d: put in its place what coffer status of the other operators shows today", ErrCheckpoint, p.Height)
+			return fmt.Errorf("%w: the header at height %d has been pruned: replace the checkpoint with a current one from `coffer status` on the other operators' nodes", ErrCheckpoint, p.Height)
 		case !knows(p.Members):
-			return fmt.Errorf("%w: no epoch has the members told for height %d", ErrCheckpoint, p.Height)
+			return fmt.Errorf("%w: no epoch has the members that the checkpoint at height %d names", ErrCheckpoint, p.Height)
 		}
 	}
 	return nil

@@ -44,11 +44,11 @@ type fence struct {
 }
 
 var (
-	errTruncates     = errors.New("would remove entries that are applied or promised")
-	errConfiguration = errors.New("configuration names others than the ledger's members")
-	errVoters        = errors.New("configuration drops voters the ledger has")
+	errTruncates     = errors.New("would remove log entries that this node has applied or approved")
+	errConfiguration = errors.New("the Raft configuration does not match the ledger's members")
+	errVoters        = errors.New("the Raft configuration removes voters that are members in the ledger")
 	errMalformed     = errors.New("malformed entries")
-	errNoVote        = errors.New("this replica forgot its votes and takes part in no election")
+	errNoVote        = errors.New("this node lost its voting record and does not take part in elections")
 )
 
 func newFence(t raft.Transport, c *Consensus, logs raft.LogStore) *fence {
@@ -501,7 +501,7 @@ func memberOf(id raft.ServerID) (m ledger.MemberID, err error) {
 	text, ok := strings.CutSuffix(string(id), "-0")
 	b, err := hex.DecodeString(text)
 	if !ok || err != nil || len(b) != len(m) || text != strings.ToLower(text) {
-		return m, fmt.Errorf("no member: server %.80q", id)
+		return m, fmt.Errorf("server %.80q is not a member id", id)
 	}
 	copy(m[:], b)
 	return m, nil

@@ -62,13 +62,13 @@ func (c *Consensus) apply(index uint64, txs [][]byte) ([]Result, error) {
 		return nil, err
 	}
 	if len(results) != len(txs) {
-		return nil, fmt.Errorf("app gave %d results for %d commands", len(results), len(txs))
+		return nil, fmt.Errorf("the ledger returned %d results for %d log entries", len(results), len(txs))
 	}
 	headers := make([]ledger.Header, len(results))
 	for i, r := range results {
 		headers[i] = r.Header
 		if r.Header.Command != sha256.Sum256(txs[i]) {
-			return nil, fmt.Errorf("app's header %d names another command", r.Header.Height)
+			return nil, fmt.Errorf("the ledger's header %d is for another log entry", r.Header.Height)
 		}
 	}
 	if err := c.chain.append(headers); err != nil {
@@ -103,11 +103,11 @@ func (c *Consensus) arrive(index uint64, restored bool) error {
 		return err
 	}
 	if v.Head != head {
-		return fmt.Errorf("app's head at height %d is %s, its headers give %s", v.Height, v.Head, head)
+		return fmt.Errorf("the ledger's head at height %d is %s, but its headers yield %s", v.Height, v.Head, head)
 	}
 	c.publish(v, index, restored)
 	if err := c.guard.unbar(v, index); err != nil {
-		return fmt.Errorf("let older programs in again: %w", err)
+		return fmt.Errorf("remove the marker that blocks older releases: %w", err)
 	}
 	c.pool.reached(c)
 	c.rouse()
@@ -219,7 +219,7 @@ func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 func (s *fsmSnapshot) Persist(to raft.SnapshotSink) error {
 	own, ok := to.(*sink)
 	if !ok {
-		return errors.New("snapshot sink is not ours")
+		return errors.New("unexpected type of snapshot sink")
 	}
 	confirm := s.height
 	if own.index > s.index && s.rules >= positionRules {
@@ -229,7 +229,7 @@ func (s *fsmSnapshot) Persist(to raft.SnapshotSink) error {
 		return err
 	}
 	if newest, _ := own.store.newest(); newest > own.index {
-		return errors.New("the leader's came first")
+		return errors.New("a newer snapshot from the leader was stored first")
 	}
 	return own.persist(s)
 }
@@ -259,7 +259,7 @@ func (c *Consensus) restore(r io.Reader) error {
 	}
 	own := c.Height()
 	if s.Height < own {
-		return fmt.Errorf("snapshot of height %d, applied is %d", s.Height, own)
+		return fmt.Errorf("the snapshot has height %d, but this node has already applied height %d", s.Height, own)
 	}
 	if c.unread != nil {
 		if err := c.logContinues(s.Index); err != nil {
@@ -289,7 +289,7 @@ func (c *Consensus) restore(r io.Reader) error {
 		return err
 	}
 	if head, err := c.chain.headAt(s.Height); err != nil || head != s.Head {
-		return fmt.Errorf("snapshot's head is not on the own chain: %w", errors.Join(errBrokenLink, err))
+		return fmt.Errorf("the snapshot's head is not in this node's history: %w", errors.Join(errBrokenLink, err))
 	}
 	body, err := c.readBody(r, s)
 	if err != nil {

@@ -104,7 +104,7 @@ func (g *guardedLog) check(p Promise) error {
 	}
 	again, err := g.number(keyAgain)
 	if err != nil {
-		return fmt.Errorf("read whether the log is fetched again: %w", err)
+		return fmt.Errorf("read the refetch marker: %w", err)
 	}
 	g.again.Store(again == 1)
 	at, err := g.position()
@@ -117,12 +117,12 @@ func (g *guardedLog) check(p Promise) error {
 	}
 	// Dropping a false snapshot can leave the log below the promise. The mark still shows an older copy.
 	if !g.again.Load() && (!at.holds(g.mark) || at.Term < p.Term || at.LastIndex < p.Index && rewinds == 0) {
-		return fmt.Errorf("%w: it ends at term %d, entry %d; the keystore saw term %d, entry %d",
+		return fmt.Errorf("%w: it ends at term %d, entry %d, but the keystore recorded term %d, entry %d",
 			ErrRaftBehind, at.Term, at.LastIndex, max(g.mark.Term, p.Term), max(g.mark.LastIndex, p.Index))
 	}
 	reasons, err := g.number(keyReasons)
 	if err != nil {
-		return fmt.Errorf("read what configurations follow from: %w", err)
+		return fmt.Errorf("read the base of the Raft configuration: %w", err)
 	}
 	g.reasons.Store(reasons)
 	return g.joinSnapshot()
@@ -150,7 +150,7 @@ func (g *guardedLog) joinSnapshot() error {
 		}
 		return nil
 	case first > snapshot+1:
-		return fmt.Errorf("%w: its log begins at entry %d, the newest valid snapshot ends at %d: entries between are missing", ErrRaftBehind, first, snapshot)
+		return fmt.Errorf("%w: its log begins at entry %d, but the latest valid snapshot ends at %d, so the entries in between are missing", ErrRaftBehind, first, snapshot)
 	}
 	return nil
 }
@@ -260,7 +260,7 @@ func (g *guardedLog) saveMark(m raftMark) error {
 		return nil
 	}
 	if err := g.c.cfg.Mark.SaveRaftMark(ledger.Marshal(m)); err != nil {
-		return fmt.Errorf("save raft mark: %w", err)
+		return fmt.Errorf("save the Raft position in the keystore: %w", err)
 	}
 	g.mark = m
 	return nil

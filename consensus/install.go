@@ -22,10 +22,10 @@ import (
 const maxSnapshot = 2 * maxBody
 
 var (
-	errDownloading    = errors.New("a snapshot from this member is already on its way")
+	errDownloading    = errors.New("a snapshot from this member is already being downloaded")
 	errLongerLog      = errors.New("this node's log reaches beyond the snapshot")
 	errApplying       = errors.New("this node is still applying its own log")
-	errPremature      = errors.New("this node is too little behind to need a snapshot")
+	errPremature      = errors.New("this node is not far enough behind to need a snapshot")
 	errUncorroborated = errors.New("too few other members have a log that reaches the snapshot")
 )
 
@@ -202,7 +202,7 @@ func (c *Consensus) keepsVoters(encoded []byte, epochs []ledger.Epoch) error {
 		// After a start, the applied epoch may be one from before the member joined.
 		joined := max(slices.IndexFunc(epochs, func(e ledger.Epoch) bool { return e.Has(m) }), 0)
 		if !voting[m] && !slices.ContainsFunc(epochs[joined:], func(e ledger.Epoch) bool { return e.Number >= since && !e.Has(m) }) {
-			return fmt.Errorf("%w: member %s would vote no more", errVoters, m)
+			return fmt.Errorf("%w: member %s would lose its vote", errVoters, m)
 		}
 	}
 	return nil

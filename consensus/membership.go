@@ -144,7 +144,7 @@ func (at applied) allows(base, next raft.Configuration, address func(ledger.Memb
 	}
 	for m := range voters(base) {
 		if at.Epoch.Has(m) && !voting[m] {
-			return fmt.Errorf("%w: member %s would vote no more", errVoters, m)
+			return fmt.Errorf("%w: member %s would lose its vote", errVoters, m)
 		}
 	}
 	return nil
@@ -264,10 +264,10 @@ func (c *Consensus) follow() {
 			continue
 		}
 		if err := c.changeSeat(ch); err != nil {
-			c.log.Warn("raft's configuration does not follow the ledger yet", "change", ch.String(), "reason", err)
+			c.log.Warn("cannot update the Raft configuration to match the ledger yet", "change", ch.String(), "reason", err)
 			continue
 		}
-		c.log.Info("raft's configuration follows the ledger", "change", ch.String())
+		c.log.Info("updated the Raft configuration to match the ledger", "change", ch.String())
 	}
 }
 
@@ -334,7 +334,7 @@ func (c *Consensus) stepAside(at applied, conf raft.Configuration) {
 			continue
 		}
 		if err := c.raft.LeadershipTransferToServer(s.ID, s.Address).Error(); err != nil {
-			c.log.Warn("leadership not handed over by a node without a seat", "to", s.ID, "reason", err)
+			c.log.Warn("this node is not a member but could not transfer leadership", "to", s.ID, "reason", err)
 			continue
 		}
 		return

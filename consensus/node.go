@@ -262,15 +262,15 @@ var (
 	// ErrOverloaded: not accepted for want of room; send it later. Each is an *Overload.
 	ErrOverloaded = errors.New("overloaded")
 	// ErrTooLarge: not accepted, a command above MaxCommand.
-	ErrTooLarge = fmt.Errorf("command above %d bytes", MaxCommand)
+	ErrTooLarge = fmt.Errorf("the log entry exceeds %d bytes", MaxCommand)
 	// ErrRefused: not accepted, App.Check said no.
-	ErrRefused = errors.New("command refused")
+	ErrRefused = errors.New("log entry rejected")
 	// ErrClosed: this node is shutting down.
 	ErrClosed = errors.New("consensus closed")
 	// ErrRaftBehind: the raft directory is older than this node's keystore says,
 	// so it may have forgotten entries it acknowledged and votes it gave: a new one
 	// gets the log again (BeginAgain).
-	ErrRaftBehind = errors.New("raft directory is lost or older than the keystore")
+	ErrRaftBehind = errors.New("the raft directory is missing or older than the keystore")
 )
 
 // Consensus is one node's part in the cluster.
@@ -341,7 +341,7 @@ type applied struct {
 // cluster. A node whose store is empty begins with the genesis members.
 func New(cfg Config) (*Consensus, error) {
 	if v := cfg.App.View(); v.Height != 0 || v.Head != cfg.Cluster {
-		return nil, fmt.Errorf("start consensus: app begins at height %d, want genesis", v.Height)
+		return nil, fmt.Errorf("start consensus: the ledger begins at height %d instead of at the genesis", v.Height)
 	}
 	c := still(cfg)
 	c.teller.busy = map[raft.ServerID]bool{}
@@ -443,11 +443,11 @@ func (c *Consensus) open() error {
 			servers = append(servers, raft.Server{ID: serverID(m), Address: raft.ServerAddress(c.cfg.Address(m))})
 		}
 		if err := raft.BootstrapCluster(conf, logs, c.guard, c.snaps, c.fence, raft.Configuration{Servers: servers}); err != nil {
-			return fmt.Errorf("begin an empty log: %w", err)
+			return fmt.Errorf("initialize an empty log: %w", err)
 		}
 	}
 	if err := c.guard.takeUp(c.promise); err != nil {
-		return fmt.Errorf("take up the term: %w", err)
+		return fmt.Errorf("restore the Raft term: %w", err)
 	}
 	if c.raft, err = raft.NewRaft(conf, (*fsm)(c), logs, c.guard, c.snaps, c.fence); err != nil {
 		_, old := errors.AsType[*ledger.RulesError](c.unread)

@@ -28,15 +28,15 @@ var limits = [...]struct {
 	after time.Duration
 }{
 	{"a limit that this node does not know", time.Second}, // of a newer leader
-	LimitCommands:   {fmt.Sprintf("%d commands of clients queued", maxQueued), time.Second},
-	LimitBytes:      {fmt.Sprintf("%d MiB of clients' commands queued", maxQueuedBytes>>20), time.Second},
-	LimitMember:     {fmt.Sprintf("%d attestations or %d MiB through one member queued", memberQueued, memberBytes>>20), time.Second},
-	LimitUnapplied:  {fmt.Sprintf("%d entries ordered and not applied", maxUnapplied), time.Second},
-	LimitForwarding: {fmt.Sprintf("%d commands and reads on their way to the leader", maxForwarding), time.Second},
+	LimitCommands:   {fmt.Sprintf("%d client requests queued", maxQueued), time.Second},
+	LimitBytes:      {fmt.Sprintf("%d MiB of client requests queued", maxQueuedBytes>>20), time.Second},
+	LimitMember:     {fmt.Sprintf("%d attestations or %d MiB queued from one member", memberQueued, memberBytes>>20), time.Second},
+	LimitUnapplied:  {fmt.Sprintf("%d log entries waiting to be applied", maxUnapplied), time.Second},
+	LimitForwarding: {fmt.Sprintf("%d requests and reads being forwarded to the leader", maxForwarding), time.Second},
 	LimitDisk:       {"free disk", time.Minute},
-	LimitSync:       {"how long the disk takes to write", 10 * time.Second},
-	LimitRaft:       {"raft's own queue", time.Second},
-	LimitShare:      {fmt.Sprintf("%d commands of clients or %d MiB through one member queued", shareQueued, shareBytes>>20), time.Second},
+	LimitSync:       {"disk write latency", 10 * time.Second},
+	LimitRaft:       {"Raft queue length", time.Second},
+	LimitShare:      {fmt.Sprintf("%d client requests or %d MiB queued from one member", shareQueued, shareBytes>>20), time.Second},
 }
 
 // Overload is ErrOverloaded by the limit that was met.
@@ -53,7 +53,7 @@ func (o *Overload) Is(err error) bool { return err == ErrOverloaded }
 // Met names the limit and whose it is, for the client.
 func (o *Overload) Met() string {
 	if o.Leader {
-		return limits[o.known()].name + " (of the leader)"
+		return limits[o.known()].name + " (on the leader)"
 	}
 	return limits[o.known()].name
 }

@@ -47,18 +47,18 @@ func (p *pool) prove(u uint64, c *Consensus) {
 	if !c.unproven.CompareAndSwap(u, 0) {
 		return // another was taken over since
 	}
-	c.log.Info("the state taken over from another member is proved", "height", u)
+	c.log.Info("the snapshot received from another member is now verified", "height", u)
 	p.signal()
 	// The snapshot on disk says unproven until another takes its place. Were the power lost
 	// at all of too many such nodes first, nobody would be left to vouch for anybody.
 	c.spawn(func() {
 		if err := c.raft.Snapshot().Error(); err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
-			c.log.Warn("no snapshot of the proved state yet", "reason", err)
+			c.log.Warn("cannot take a snapshot of the verified state yet", "reason", err)
 		}
 	})
 }
 
-var errEpochs = errors.New("epochs without their flip certificates")
+var errEpochs = errors.New("the epochs lack valid activation certificates")
 
 // trustEpochs checks the epochs of another member's state: from the genesis
 // members, each next one by a certificate of the one before, of a head on the
@@ -68,7 +68,7 @@ var errEpochs = errors.New("epochs without their flip certificates")
 func (c *Consensus) trustEpochs(b Body, cut *cutoff, head func(height uint64) (ledger.Hash, error)) error {
 	epochs, flips := b.Epochs()
 	if len(epochs) == 0 || len(flips) != len(epochs)-1 || epochs[0].MembersHash() != c.genesis.MembersHash() {
-		return fmt.Errorf("%w: %d epochs, %d flips", errEpochs, len(epochs), len(flips))
+		return fmt.Errorf("%w: %d epochs, %d certificates", errEpochs, len(epochs), len(flips))
 	}
 	unseen := 0
 	for i, f := range flips {
@@ -83,14 +83,14 @@ func (c *Consensus) trustEpochs(b Body, cut *cutoff, head func(height uint64) (l
 		case errors.Is(err, ErrNotKept) && unseen == i:
 			unseen++
 		case err != nil || h != f.Approval.Head:
-			return fmt.Errorf("%w: epoch %d was certified on another chain (%v)", errEpochs, next.Number, err)
+			return fmt.Errorf("%w: epoch %d was certified in another history (%v)", errEpochs, next.Number, err)
 		}
 	}
 	// Whatever this node applied is on the chain, so the epoch in force here is one of these.
 	here := c.now()
 	own := slices.IndexFunc(epochs, func(e ledger.Epoch) bool { return e.Number == here.Epoch.Number && e.MembersHash() == here.members })
 	if own < 0 || cut == nil && own < unseen {
-		return fmt.Errorf("%w: epoch %d is not as this node knows it", errEpochs, here.Epoch.Number)
+		return fmt.Errorf("%w: epoch %d differs from this node's record of it", errEpochs, here.Epoch.Number)
 	}
 	if cut == nil {
 		return nil

@@ -42,7 +42,7 @@ func (c *Consensus) meetPromise(hs []ledger.Header) {
 		return
 	}
 	if !c.keeps(p) {
-		c.log.Error("this node promised another history than its log gives now: it approves nothing until others certify this one above that height",
+		c.log.Error("this node approved a history that differs from its current log: it stops approving until other members certify its current history above that height",
 			"height", p.Height, "promised", p.Head.String(), "own", hs[p.Height-hs[0].Height].Head().String())
 	}
 	c.pool.mu.Lock()
@@ -74,9 +74,9 @@ func (c *Consensus) release(p *Promise, at applied) (ok bool, err error) {
 	// No verdicts: they were of the other history's plans.
 	next := Promise{Epoch: a.Epoch, Members: a.Members, Height: a.Height, Head: a.Head, Term: c.raft.CurrentTerm(), Index: c.entryOf(a.Height).index}
 	if err := c.savePromise(next); err != nil {
-		return false, fmt.Errorf("release the promise of height %d: %w", p.Height, err)
+		return false, fmt.Errorf("release the persisted approval at height %d: %w", p.Height, err)
 	}
-	c.log.Warn("others certified this node's history: it approves again", "promised", p.Height, "certified", a.Height)
+	c.log.Warn("other members certified this node's history: it resumes approving", "promised", p.Height, "certified", a.Height)
 	*p = next
 	c.pool.mu.Lock()
 	defer c.pool.mu.Unlock()

@@ -19,7 +19,7 @@ import (
 // interrupted and repeated, and none changes the height or the head of the promise.
 
 // ErrFalseIndex reports a snapshot whose raft index cannot belong to its height.
-var ErrFalseIndex = errors.New("a snapshot has a false raft index")
+var ErrFalseIndex = errors.New("a snapshot has an impossible raft index")
 
 // maxEntriesWithoutCommand bounds by how much a true raft index exceeds the ledger's height. An
 // election adds two such entries, so one election a second would need 68 years to reach it.
@@ -95,7 +95,7 @@ func loadMark(s MarkStore) (m raftMark, err error) {
 		err = ledger.Unmarshal(b, &m)
 	}
 	if err != nil {
-		return m, fmt.Errorf("read raft mark: %w", err)
+		return m, fmt.Errorf("read the Raft position from the keystore: %w", err)
 	}
 	return m, nil
 }

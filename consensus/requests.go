@@ -15,7 +15,7 @@ import (
 var (
 	errRequest   = errors.New("malformed raft request")
 	errNotLeader = errors.New("the sender is not this node's leader")
-	errShortLog  = errors.New("the candidate's log ends before what this node has promised")
+	errShortLog  = errors.New("the candidate's log ends before the entry that this node has approved")
 )
 
 // maxIndex is beyond any index that a log reaches, and so far below 2⁶⁴ that none wraps around.
@@ -158,7 +158,7 @@ var bareHeader = raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}
 func (f *fence) refuse(rpc raft.RPC, err error) {
 	if !errors.Is(err, errShunned) && !errors.Is(err, errNoVote) {
 		f.warn.Do(func() {
-			f.c.log.Warn("refused a raft request", "request", fmt.Sprintf("%T", rpc.Command), "reason", err)
+			f.c.log.Warn("rejected a Raft request", "request", fmt.Sprintf("%T", rpc.Command), "reason", err)
 		})
 	}
 	rpc.Respond(&raft.AppendEntriesResponse{RPCHeader: bareHeader}, err)

@@ -25,7 +25,7 @@ import (
 
 // ErrRewind means that the node must be opened again, which drops the end of its log that other
 // members do not hold.
-var ErrRewind = errors.New("this node's history conflicts with that of other members and is rewound")
+var ErrRewind = errors.New("this node's history conflicts with that of other members and is being rewound")
 
 // The node looks once a second. Raft retries a follower after at most ten seconds, so an honest
 // leader has resolved an ordinary conflict well before rewindLooks.
@@ -251,7 +251,7 @@ func (c *Consensus) doubt(looks int, keep appliedEntry, to uint64) error {
 	if err := errors.Join(c.guard.SetUint64(keyRewindTo, to), c.guard.SetUint64(keyRewindCount, count+1), c.guard.SetUint64(keyRewindDue, 1)); err != nil {
 		return err
 	}
-	return fmt.Errorf("%w: it has applied height %d, of which %d is held by others", ErrRewind, c.Height(), keep.height)
+	return fmt.Errorf("%w: it has applied height %d, but other members share its history only up to height %d", ErrRewind, c.Height(), keep.height)
 }
 
 // rewind carries out a rewind that was decided before this start. It may be interrupted and repeated.

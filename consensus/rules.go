@@ -46,7 +46,7 @@ const (
 	maxDecisionChecks = 16
 )
 
-var errTooOld = errors.New("its program has not said that it knows the rules of this log")
+var errTooOld = errors.New("the peer has not reported a release that supports this log's protocol version")
 
 // needs is the newest rules version that whoever gets this node's log must know.
 func (c *Consensus) needs() uint64 { return max(c.now().Rules, c.guard.bars.stored.Load()) }
@@ -58,7 +58,7 @@ func (f *fence) mayHave(id raft.ServerID) error {
 		return nil
 	}
 	if m, err := memberOf(id); err != nil || !f.c.cfg.Knows(m, needs) {
-		return fmt.Errorf("rules version %d: %w", needs, errTooOld)
+		return fmt.Errorf("protocol version %d: %w", needs, errTooOld)
 	}
 	return nil
 }
@@ -119,7 +119,7 @@ func (g *guardedLog) raiseBar(rules uint64) error {
 		return nil
 	}
 	if err := g.c.snaps.bar(rules); err != nil {
-		return fmt.Errorf("bar older programs: %w", err)
+		return fmt.Errorf("write the marker that blocks older releases: %w", err)
 	}
 	g.bars.stored.Store(max(rules, g.bars.stored.Load()))
 	return nil

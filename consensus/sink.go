@@ -128,7 +128,7 @@ func (k *sink) receive(r io.Reader) error {
 		return err
 	}
 	if s.Index != k.index {
-		return fmt.Errorf("%w: of raft index %d, announced %d", errSnapshot, s.Index, k.index)
+		return fmt.Errorf("%w: its raft index is %d, but %d was announced", errSnapshot, s.Index, k.index)
 	}
 	if c.stillApplying() {
 		return errApplying
@@ -139,7 +139,7 @@ func (k *sink) receive(r io.Reader) error {
 	at, promise := c.now(), c.Promise()
 	if s.Height < max(at.Height, 1) { // Consensus.unproven cannot mark a state of height 0
 		c.disagrees()
-		return fmt.Errorf("%w: of height %d, applied is %d", errSnapshot, s.Height, at.Height)
+		return fmt.Errorf("%w: its height is %d, but this node has applied height %d", errSnapshot, s.Height, at.Height)
 	}
 	if k.headers, err = os.Create(k.store.headersPath(k.id) + ".tmp"); err != nil {
 		return err
@@ -155,10 +155,10 @@ func (k *sink) receive(r io.Reader) error {
 		switch {
 		case height == at.Height && head != at.Head:
 			c.disagrees()
-			return fmt.Errorf("%w: its chain is not the applied one at height %d", errSnapshot, height)
+			return fmt.Errorf("%w: its history differs from the one that this node applied at height %d", errSnapshot, height)
 		case height == promise.Height && height > at.Height && head != promise.Head && !c.cfg.off.ancestry:
 			c.disputed.Store(true)
-			return fmt.Errorf("%w: its chain is not the promised one at height %d: first this node's own log is replayed to there", errSnapshot, height)
+			return fmt.Errorf("%w: its history differs from the one that this node approved at height %d, so the node first replays its own log to that height", errSnapshot, height)
 		}
 		return nil
 	}
@@ -185,7 +185,7 @@ func (k *sink) receive(r io.Reader) error {
 		return err
 	}
 	if head != s.Head {
-		return fmt.Errorf("%w: headers end at another head", errSnapshot)
+		return fmt.Errorf("%w: its headers end at a different head", errSnapshot)
 	}
 	buf := bufio.NewWriterSize(k.file, 1<<20)
 	body, err := c.readBody(io.TeeReader(r, buf), s)
@@ -202,7 +202,7 @@ func (k *sink) receive(r io.Reader) error {
 		return fmt.Errorf("%w: %w", errSnapshot, err)
 	}
 	if n, err := r.Read(make([]byte, 1)); n != 0 || err != io.EOF {
-		return fmt.Errorf("%w: bytes after its end", errSnapshot)
+		return fmt.Errorf("%w: unexpected bytes after its end", errSnapshot)
 	}
 	if c.raft != nil { // else operators chose this history for a quench
 		epochs, _ := body.Epochs()
@@ -237,7 +237,7 @@ func (k *sink) trustServers(b Body) error {
 	epochs, _ := b.Epochs()
 	for m := range voters(conf) {
 		if !slices.ContainsFunc(epochs, func(e ledger.Epoch) bool { return e.Has(m) }) {
-			return fmt.Errorf("%w: %s votes and never was a member", errConfiguration, m)
+			return fmt.Errorf("%w: %s is a voter but was never a member", errConfiguration, m)
 		}
 	}
 	return nil
@@ -276,7 +276,7 @@ func (k *sink) Close() error {
 	k.store.failures.reset()
 	if k.own() {
 		if err := k.store.trim(); err != nil { // the snapshot is whole all the same
-			k.store.log.Warn("old headers stay on disk", "reason", err)
+			k.store.log.Warn("cannot prune old headers from disk", "reason", err)
 		}
 	}
 	return nil
@@ -320,7 +320,7 @@ func (k *sink) Cancel() error {
 		return nil
 	}
 	if k.pipe != nil {
-		k.pipe.CloseWithError(errors.New("snapshot cancelled"))
+		k.pipe.CloseWithError(errors.New("snapshot canceled"))
 		<-k.received
 	}
 	return k.discard()

@@ -80,7 +80,7 @@ func entryHash(e *raft.Log) ledger.Hash {
 }
 
 var (
-	errUnsigned = errors.New("entries without the leader's signature for their slots")
+	errUnsigned = errors.New("the entries lack the leader's signature for their log positions")
 	errDeposed  = errors.New("no longer the leader of that term")
 )
 

@@ -70,11 +70,11 @@ func (s streamHead) format() uint32 {
 func (s streamHead) admits(format uint32) error {
 	switch {
 	case s.format() != format || s.Rules == ledger.FirstRules:
-		return fmt.Errorf("%w: format %d of rules %d", errSnapshot, format, s.Rules)
+		return fmt.Errorf("%w: format %d does not match protocol version %d", errSnapshot, format, s.Rules)
 	case s.Rules > ledger.NewestRules:
 		return &ledger.RulesError{Needs: s.Rules}
 	case s.Cut != nil && (s.Rules == 0 || s.Cut.Height == 0 || s.Cut.Height >= s.Height):
-		return fmt.Errorf("%w: of height %d, headers from %d", errSnapshot, s.Height, s.Cut.Height+1)
+		return fmt.Errorf("%w: its height is %d, but its headers begin at %d", errSnapshot, s.Height, s.Cut.Height+1)
 	}
 	return nil
 }
@@ -103,10 +103,10 @@ func readFrame(r io.Reader, magic string) (body []byte, format uint32, err error
 		return nil, 0, fmt.Errorf("%w: %w", errSnapshot, err)
 	}
 	if string(b[:8]) != magic {
-		return nil, 0, fmt.Errorf("%w: no snapshot", errSnapshot)
+		return nil, 0, fmt.Errorf("%w: not a snapshot file", errSnapshot)
 	}
 	if format = binary.BigEndian.Uint32(b[8:]); format != firstFormat && format != rulesFormat {
-		return nil, 0, fmt.Errorf("%w: %d, known are %d and %d: a newer release wrote it, install that one", ErrSnapshotFormat, format, firstFormat, rulesFormat)
+		return nil, 0, fmt.Errorf("%w: %d (this release supports %d and %d): install the newer release that wrote it", ErrSnapshotFormat, format, firstFormat, rulesFormat)
 	}
 	n := binary.BigEndian.Uint32(b[12:])
 	if n > metaPage {
@@ -128,7 +128,7 @@ func readPrefix(r io.Reader, cluster ledger.Hash) (s streamHead, err error) {
 		return s, fmt.Errorf("%w: %w", errSnapshot, err)
 	}
 	if s.Cluster != cluster {
-		return s, fmt.Errorf("%w: of cluster %s", errSnapshot, s.Cluster)
+		return s, fmt.Errorf("%w: it belongs to cluster %s", errSnapshot, s.Cluster)
 	}
 	if err := s.admits(format); err != nil {
 		return s, err
@@ -152,10 +152,10 @@ func (c *Consensus) readBody(r io.Reader, s streamHead) (Body, error) {
 		return nil, err
 	}
 	if limited.N != 0 || ledger.Hash(hash.Sum(nil)) != s.SHA256 {
-		return nil, fmt.Errorf("%w: body's length or hash differs", errSnapshot)
+		return nil, fmt.Errorf("%w: the body's length or hash does not match", errSnapshot)
 	}
 	if body.Height() != s.Height || body.Head() != s.Head {
-		return nil, fmt.Errorf("%w: body of height %d, head %s, announced %d, %s", errSnapshot, body.Height(), body.Head(), s.Height, s.Head)
+		return nil, fmt.Errorf("%w: the body has height %d and head %s, but %d and %s were announced", errSnapshot, body.Height(), body.Head(), s.Height, s.Head)
 	}
 	return body, nil
 }
@@ -213,7 +213,7 @@ func openSnapshots(dir string, c *Consensus) (*snapshots, error) {
 			return nil, fmt.Errorf("open snapshot %s: %w", id, err)
 		}
 		if err != nil {
-			s.log.Error("damaged snapshot put aside", "snapshot", id, "reason", err)
+			s.log.Error("moved a damaged snapshot aside", "snapshot", id, "reason", err)
 			if err := os.Rename(s.path(id), s.path(id)+".bad"); err != nil {
 				return nil, fmt.Errorf("open snapshots: %w", err)
 			}
@@ -256,10 +256,10 @@ func (s *snapshots) verify(path string) (fileMeta, error) {
 		return meta, err
 	}
 	if meta.Stream.Cluster != s.c.cfg.Cluster {
-		return meta, fmt.Errorf("%w: of cluster %s", errSnapshot, meta.Stream.Cluster)
+		return meta, fmt.Errorf("%w: it belongs to cluster %s", errSnapshot, meta.Stream.Cluster)
 	}
 	if uint64(n) != meta.Stream.Length || ledger.Hash(hash.Sum(nil)) != meta.Stream.SHA256 {
-		return meta, fmt.Errorf("%w: body's length or hash differs", errSnapshot)
+		return meta, fmt.Errorf("%w: the body's length or hash does not match", errSnapshot)
 	}
 	return meta, nil
 }
@@ -411,7 +411,7 @@ func (s *snapshots) add(f snapshotFile) {
 			continue
 		}
 		if err := s.remove(s.list[i].id); err != nil {
-			s.log.Warn("old snapshot not removed", "snapshot", s.list[i].id, "reason", err)
+			s.log.Warn("cannot remove an old snapshot", "snapshot", s.list[i].id, "reason", err)
 		}
 		s.list = slices.Delete(s.list, i, i+1)
 	}

@@ -184,7 +184,7 @@ func (c *Consensus) Submit(ctx context.Context, tx []byte) (Receipt, error) {
 	}
 	code, ok := c.recall(reply.Height)
 	if !ok || h.Command != sha256.Sum256(tx) {
-		return Receipt{}, fmt.Errorf("%w: leader's answer names height %d, which holds another command", ErrTimeout, reply.Height)
+		return Receipt{}, fmt.Errorf("%w: the leader's reply names height %d, which holds another log entry", ErrTimeout, reply.Height)
 	}
 	if through != (ledger.MemberID{}) {
 		c.guard.caughtUp()
@@ -444,7 +444,7 @@ func (c *Consensus) HandleForward(ctx context.Context, from ledger.MemberID, b [
 	member := c.isMember(from)
 	switch {
 	case !member && !c.follower(from):
-		return replyOf(Receipt{}, fmt.Errorf("%w: %s is no member", ErrRefused, from))
+		return replyOf(Receipt{}, fmt.Errorf("%w: %s is not a member", ErrRefused, from))
 	case req.Op == opSubmit:
 		return c.orderForwarded(ctx, from, member, req.Tx)[0]
 	case req.Op == opSubmitAll && len(req.Txs) > maxCarried:
@@ -452,7 +452,7 @@ func (c *Consensus) HandleForward(ctx context.Context, from ledger.MemberID, b [
 	case req.Op == opSubmitAll:
 		return ledger.Marshal(c.orderForwarded(ctx, from, member, req.Txs...))
 	case !member:
-		return replyOf(Receipt{}, fmt.Errorf("%w: %s holds no seat", ErrRefused, from))
+		return replyOf(Receipt{}, fmt.Errorf("%w: %s is not a member", ErrRefused, from))
 	case req.Op == opPosition:
 		index, err := c.answerPosition(req.Tx)
 		return replyOf(Receipt{Height: index}, err)
@@ -489,7 +489,7 @@ func (c *Consensus) enqueueForwarded(from ledger.MemberID, member bool, tx []byt
 	p := &proposal{tx: tx, through: through}
 	if through != from {
 		if !member {
-			return nil, fmt.Errorf("%w: %s holds no seat, and clients' commands are for members to bring", ErrRefused, from)
+			return nil, fmt.Errorf("%w: %s is not a member, and only members can forward client requests", ErrRefused, from)
 		}
 		p.via = from
 	}

@@ -30,7 +30,7 @@ type toldHead = position
 // maxTold is above what a toldHead takes.
 const maxTold = 96
 
-var errTold = errors.New("bad head")
+var errTold = errors.New("invalid head report")
 
 // holding is what one member told or approved, compared with this node's chain.
 type holding struct {
@@ -170,7 +170,7 @@ func (p *pool) apart(heights []uint64, at applied, c *Consensus) {
 	descending(heights)
 	newest := heights[at.Epoch.F]
 	if p.forked == 0 {
-		c.log.Error("members hold another history or state than this node", "members", len(heights), "height", newest)
+		c.log.Error("other members have a different history or ledger state than this node", "members", len(heights), "height", newest)
 	}
 	p.forked = newest
 }
@@ -226,7 +226,7 @@ func (c *Consensus) awaitConfirmed(height uint64) error {
 		case high >= height:
 			return nil
 		case time.Now().After(end):
-			return fmt.Errorf("height %d waits for %d members that hold this node's history there, they do up to %d: until then the log grows",
+			return fmt.Errorf("a snapshot at height %d needs %d members to confirm this node's history, which they have done only up to height %d: the log grows until they do",
 				height, c.quorum(at.Epoch), high)
 		}
 		select {

@@ -301,10 +301,10 @@ func (c *Consensus) convict(p Proof) {
 	if known {
 		return
 	}
-	c.log.Error("a leader signed two entries for one slot: it is a traitor, or two machines run with its key",
+	c.log.Error("a leader signed two entries for one log position: it is Byzantine, or two machines run with its key",
 		"leader", p.Leader.String(), "term", p.Term, "index", p.Index, "entries", [2]string{p.Entries[0].String(), p.Entries[1].String()})
 	if err := p.save(c.ProofFile(p.Leader)); err != nil {
-		c.log.Error("proof not written to disk; the others keep it too", "error", err)
+		c.log.Error("cannot write the proof against a leader to disk; other members also keep a copy", "error", err)
 	}
 	c.judge(time.Now())
 }
@@ -338,7 +338,7 @@ func (c *Consensus) loadProofs() {
 			err = ledger.Unmarshal(b, &p)
 		}
 		if err != nil || !p.Convinces(c.cfg.Cluster) {
-			c.log.Warn("no proof in file", "file", f, "error", err)
+			c.log.Warn("ignoring a file that holds no valid proof against a leader", "file", f, "error", err)
 			continue
 		}
 		c.witness.proofs[p.Leader] = p
@@ -402,7 +402,7 @@ func (w *witness) account(proofs []Proof, now time.Time) (x account) {
 	return x
 }
 
-var errAccount = errors.New("bad account of a leader")
+var errAccount = errors.New("invalid report of a leader's signed entries")
 
 // HandleAccount takes what a member says of leaders.
 func (c *Consensus) HandleAccount(from ledger.MemberID, body []byte) error {
@@ -421,11 +421,11 @@ func (c *Consensus) HandleAccount(from ledger.MemberID, body []byte) error {
 	}
 	if len(x.Digests) > maxDigests || slices.ContainsFunc(x.Digests, func(d digest) bool { return !d.valid() }) ||
 		x.Shown != nil && len(x.Shown.Slots) > slotsPerGroup {
-		return fmt.Errorf("%w: more than an account holds", errAccount)
+		return fmt.Errorf("%w: too many items", errAccount)
 	}
 	if p := x.Proof; p != nil && !c.witness.holds(p.Leader) {
 		if !e.Has(p.Leader) || !p.Convinces(c.cfg.Cluster) {
-			return fmt.Errorf("%w: proves nothing of %s", errAccount, p.Leader)
+			return fmt.Errorf("%w: it proves nothing against %s", errAccount, p.Leader)
 		}
 		c.convict(*p)
 	}

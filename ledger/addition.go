@@ -64,7 +64,7 @@ func (a Addition) wellFormed(k ProposalKind) bool {
 // still being voted on.
 func (s *State) MayAdd(a Addition) error {
 	if s.Version < 2 {
-		return fmt.Errorf("chains and assets are listed by vote from rules version 2 on, and version %d is in force", s.Version)
+		return fmt.Errorf("listing a chain or asset by vote needs protocol version 2 or later, but version %d is active", s.Version)
 	}
 	if a.Chain != nil {
 		return s.mayAddChain(*a.Chain)
@@ -95,22 +95,22 @@ func (s *State) mayAddChain(c ChainParam) error {
 			return nil
 		}
 		if old.Name == c.Name || old.CAIP2 == c.CAIP2 {
-			return fmt.Errorf("chain %s (%s) is listed already", old.Name, old.CAIP2)
+			return fmt.Errorf("chain %s (%s) is already listed", old.Name, old.CAIP2)
 		}
 	}
 	known := address.ChainOf(c.Name)
 	id, err := address.SplitCAIP10(c.CAIP2 + ":x")
 	if err != nil || id.Namespace != known.Namespace || id.Network() == "" {
-		return fmt.Errorf("chain %s: %.60q is no CAIP-2 id of such a network: it begins with %s: and names one", c.Name, c.CAIP2, known.Namespace)
+		return fmt.Errorf("chain %s: %.60q is not a valid CAIP-2 id for this chain: it must begin with %s: and name a known network", c.Name, c.CAIP2, known.Namespace)
 	}
 	for _, n := range []uint64{c.Start, c.Final, c.Sweep, c.MaxRate, c.MinTip, c.BlockSubsidy} {
 		if n > maxClockMillis {
-			return fmt.Errorf("chain %s: %d is beyond every height and price", c.Name, n)
+			return fmt.Errorf("chain %s: %d is too large for a block height or fee rate", c.Name, n)
 		}
 	}
 	root, err := hex.DecodeString(c.RootKey)
 	if err != nil || hex.EncodeToString(root) != c.RootKey || len(root) > 1000 || c.RootKey != "" && !known.Root {
-		return fmt.Errorf("chain %s: root key %.40q: want that of an Internet Computer, in lower-case hex", c.Name, c.RootKey)
+		return fmt.Errorf("chain %s: invalid root key %.40q: only the Internet Computer has one, and it must be in lowercase hex", c.Name, c.RootKey)
 	}
 	return nil
 }
@@ -125,18 +125,18 @@ func (c ChainParam) gains(next ChainParam) bool {
 func (l Listing) mayAddAsset(a AssetParam, p PoolParam) error {
 	chain, ok := l.Chain(a.Chain)
 	if !ok {
-		return fmt.Errorf("asset %s: chain %q is not listed, and no vote about it is open", a.ID, a.Chain)
+		return fmt.Errorf("asset %s: chain %q is not listed, and no vote to list it is open", a.ID, a.Chain)
 	}
 	if _, ok := l.Asset(a.ID); ok {
-		return fmt.Errorf("asset %s is listed already", a.ID)
+		return fmt.Errorf("asset %s is already listed", a.ID)
 	}
 	for _, old := range l.Assets {
 		if old.Chain == a.Chain && old.Token == a.Token {
-			return fmt.Errorf("asset %s is the same coin", old.ID)
+			return fmt.Errorf("the same coin is already listed as asset %s", old.ID)
 		}
 	}
 	if len(l.Assets) >= maxAssets {
-		return fmt.Errorf("%d assets are listed, and no more can be", len(l.Assets))
+		return fmt.Errorf("the limit of %d listed assets has been reached", len(l.Assets))
 	}
 	if err := a.validate(); err != nil {
 		return err
@@ -147,7 +147,7 @@ func (l Listing) mayAddAsset(a AssetParam, p PoolParam) error {
 		return err
 	}
 	if p.Asset != a.ID {
-		return errors.New("the pool is of another asset")
+		return errors.New("the pool is for a different asset")
 	}
 	if err := p.Validate(); err != nil {
 		return fmt.Errorf("pool %s: %w", p.Asset, err)

@@ -147,14 +147,14 @@ func (s *State) forgetBlamed() {
 func (s *State) checkBlamed() error {
 	for id, r := range s.Blamed.all() {
 		if r.Newest.Member.String() != id || !s.Epoch().Has(r.Newest.Member) {
-			return fmt.Errorf("%s is blamed and no member", id)
+			return fmt.Errorf("%s has a blame record but is not a member", id)
 		}
 		if r.Count == 0 || !checkName(r.Newest.Check) || !s.Batches.has(r.Newest.Batch) || r.Millis > s.Millis || r.Height > s.Height {
-			return fmt.Errorf("%s is blamed by %+v", id, r)
+			return fmt.Errorf("%s has an invalid blame record: %+v", id, r)
 		}
 	}
 	if s.Blamed.len() > MaxMembers {
-		return errors.New("more are blamed than there are seats")
+		return errors.New("there are more blame records than a committee can have members")
 	}
 	return nil
 }

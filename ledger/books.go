@@ -31,7 +31,7 @@ func (c Certificate) Strong(e Epoch) bool { return len(c.Signatures) > min(e.M, 
 // the cluster with that genesis approved. It computes the root anew.
 func (s *State) CheckBooks(genesis Hash, c Certificate) error {
 	if s.Cluster != genesis {
-		return fmt.Errorf("books of cluster %s, want %s", s.Cluster, genesis)
+		return fmt.Errorf("the snapshot belongs to cluster %s, expected %s", s.Cluster, genesis)
 	}
 	e, err := lastEpoch(genesis, s.Epochs, s.Flips)
 	if err != nil {
@@ -41,10 +41,10 @@ func (s *State) CheckBooks(genesis Hash, c Certificate) error {
 		return err
 	}
 	if !c.Strong(e) {
-		return fmt.Errorf("approved by %d members, and %d can sign together", len(c.Signatures), e.M)
+		return fmt.Errorf("the snapshot is approved by only %d members, fewer than the signing threshold of %d", len(c.Signatures), e.M)
 	}
 	if got := s.root(); got != c.Approval.Root {
-		return fmt.Errorf("the books come to root %s, approved is %s", got, c.Approval.Root)
+		return fmt.Errorf("the snapshot has state root %s, but the approved root is %s", got, c.Approval.Root)
 	}
 	return nil
 }
@@ -53,7 +53,7 @@ func (s *State) CheckBooks(genesis Hash, c Certificate) error {
 // may be skipped, because an aborted epoch uses its number up.
 func lastEpoch(genesis Hash, epochs []Epoch, flips []Certificate) (e Epoch, err error) {
 	if len(epochs) != len(flips)+1 {
-		return e, fmt.Errorf("%d epochs under %d certificates", len(epochs), len(flips))
+		return e, fmt.Errorf("%d epochs do not match %d activation certificates", len(epochs), len(flips))
 	}
 	e = epochs[0]
 	for i, next := range epochs[1:] {
@@ -61,7 +61,7 @@ func lastEpoch(genesis Hash, epochs []Epoch, flips []Certificate) (e Epoch, err 
 			return e, fmt.Errorf("members of epoch %d: %w", next.Number, err)
 		}
 		if next.Number <= e.Number || flips[i].Approval.Members != next.MembersHash() {
-			return e, fmt.Errorf("members of epoch %d are not those that epoch %d certified", next.Number, e.Number)
+			return e, fmt.Errorf("the members of epoch %d differ from those that epoch %d certified", next.Number, e.Number)
 		}
 		e = next
 	}
@@ -81,7 +81,7 @@ type Claim struct {
 func (s *State) Claims(paid ...uint64) (list []Claim, err error) {
 	btc := s.Prices.at(btcAsset).Low
 	if btc.IsZero() {
-		return nil, errors.New("the books have no price of Bitcoin")
+		return nil, errors.New("the snapshot has no Bitcoin price")
 	}
 	var c fixed.Calc
 	more := map[AccountID]fixed.Int{} // USD · 10⁸
@@ -138,13 +138,13 @@ func (s *State) Redeems(in Intent) (id AccountID, to string, err error) {
 	case err != nil:
 		return "", "", err
 	case r.Action != address.ActionRedeem || r.To.Namespace != address.NamespaceBitcoin:
-		return "", "", errors.New("want Redeem, to a Bitcoin address")
+		return "", "", errors.New("the request must be a Redeem request with a Bitcoin address")
 	case r.Cluster != s.ClusterName():
-		return "", "", fmt.Errorf("a request to %s, not to %s", r.Cluster, s.ClusterName())
+		return "", "", fmt.Errorf("the request is for cluster %s, not for %s", r.Cluster, s.ClusterName())
 	case s.mayAsk(r) != OK:
 		return "", "", fmt.Errorf("%s does not control account %s", r.Signer, r.account)
 	case !(&execution{s: s, verdicts: computed{}}).signedBy(r, r.Signer, in.Scheme, in.Signature, in.Extras):
-		return "", "", errors.New("the signature is not the Signer's over this text")
+		return "", "", errors.New("the signature does not match the signer and the message")
 	}
 	return r.account, r.To.Address, nil
 }
@@ -177,7 +177,7 @@ func ReadBooks(r io.Reader, genesis Hash) (s *State, c Certificate, err error) {
 		return nil, c, err
 	}
 	if err := Unmarshal(b, &c); err != nil {
-		return nil, c, fmt.Errorf("certificate of the books: %w", err)
+		return nil, c, fmt.Errorf("certificate of the snapshot: %w", err)
 	}
 	if s, err = ReadState(r); err != nil {
 		return nil, c, err

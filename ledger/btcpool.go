@@ -434,7 +434,7 @@ func (s *State) checkTiers() error {
 	}
 	t := s.Two
 	if ofP+t.Boost+t.Recoup+t.Lost != t.Float+t.Pending+t.Over+t.Gained {
-		return fmt.Errorf("btc pool: %d sats of coins do not fit its book %+v", ofP, t)
+		return fmt.Errorf("btc pool: its coins total %d sats, which does not match its ledger record %+v", ofP, t)
 	}
 	p, ok := s.Pools.get(btcAsset)
 	if !ok {

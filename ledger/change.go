@@ -404,13 +404,13 @@ func (s *State) WhyWaits(c SeatChange) string {
 	present := slices.DeleteFunc(s.holders(c), func(m MemberID) bool { return !s.present(m) })
 	switch absent := s.WaitsFor(c); {
 	case c.Failed != 0:
-		return fmt.Sprintf("its epoch was dropped at ledger time %d ms: another vote is needed", c.Failed)
+		return fmt.Sprintf("its epoch was abandoned at ledger time %d ms: another vote is needed", c.Failed)
 	case c.From > s.Millis:
-		return fmt.Sprintf("first quarantine until ledger time %d ms, now %d", c.From, s.Millis)
+		return fmt.Sprintf("the admission delay lasts until ledger time %d ms (now %d ms)", c.From, s.Millis)
 	case len(absent) > 0:
-		return fmt.Sprintf("%d of the %d members after it are not heard, and all are needed", len(absent), s.after(c).N())
+		return fmt.Sprintf("%d of the %d members of the new committee are offline, and all of them are needed", len(absent), s.after(c).N())
 	case len(present) < s.Epoch().M:
-		return fmt.Sprintf("%d members that may deal are heard, m = %d are needed", len(present), s.Epoch().M)
+		return fmt.Sprintf("only %d members that can reshare the keys are online, but m = %d are needed", len(present), s.Epoch().M)
 	}
 	return ""
 }

@@ -52,7 +52,7 @@ func (s *State) Check() error {
 		return err
 	}
 	if s.Converting != nil && s.Version < 3 {
-		return fmt.Errorf("accounts are being converted under rules version %d", s.Version)
+		return fmt.Errorf("accounts are being converted under protocol version %d", s.Version)
 	}
 	if err := s.checkAdded(); err != nil {
 		return err
@@ -202,7 +202,7 @@ func (s *State) checkWallets() error {
 		}
 		for i := 1; i < len(p.Payees); i++ {
 			if p.Payees[i-1].To >= p.Payees[i].To {
-				return fmt.Errorf("account %s: payout list not sorted, or doubled", id)
+				return fmt.Errorf("account %s: the payout list is unsorted or has duplicates", id)
 			}
 		}
 	}
@@ -219,7 +219,7 @@ func (s *State) checkLoans() error {
 	}
 	for id := range s.LoansReady.all() {
 		if !s.Loans.has(id) {
-			return fmt.Errorf("account %s is looked at for a loan that it has not", id)
+			return fmt.Errorf("account %s is scheduled for a loan check but has no loan", id)
 		}
 	}
 	if err := s.checkReturnIndex(); err != nil {

@@ -27,7 +27,7 @@ func (s *State) checkCommittee() error {
 	}
 	e := s.Epoch()
 	if len(s.Flips) != len(s.Epochs)-1 || s.Infos.len() != len(s.Epochs)-1 {
-		return fmt.Errorf("%d epochs, %d flips, %d known", len(s.Epochs), len(s.Flips), s.Infos.len())
+		return fmt.Errorf("inconsistent counts: %d epochs, %d activation certificates, %d epoch records", len(s.Epochs), len(s.Flips), s.Infos.len())
 	}
 	if last := s.LastEpoch; last < e.Number || s.Next != nil && (s.Next.Epoch.Number != last || last == e.Number) {
 		return fmt.Errorf("epoch %d in force, %d the highest number, one is prepared: %v", e.Number, last, s.Next != nil)
@@ -41,7 +41,7 @@ func (s *State) checkCommittee() error {
 	fresh := 0
 	for id := range s.Quarantine.all() {
 		if !slices.ContainsFunc(e.Members, func(m Member) bool { return m.ID.String() == id }) {
-			return fmt.Errorf("%s is in quarantine and no member", id)
+			return fmt.Errorf("%s is in quarantine but is not a member", id)
 		}
 		fresh++
 	}
@@ -86,7 +86,7 @@ func (s *State) checkGenerations() error {
 	for id := range s.Live.all() {
 		b := s.Batches.at(id)
 		if _, past := s.epochNumber(b.Newest().Epoch); !past && (s.Next == nil || b.Newest().Epoch != s.Next.Epoch.Number) {
-			return fmt.Errorf("batch %d is open under epoch %d, which is none", id, b.Newest().Epoch)
+			return fmt.Errorf("batch %d is open under the unknown epoch %d", id, b.Newest().Epoch)
 		}
 	}
 	return nil
@@ -98,7 +98,7 @@ func (s *State) checkNext() error {
 	n := s.Next
 	if n == nil {
 		if s.Opening != nil {
-			return errors.New("opened, and not prepared")
+			return errors.New("an epoch was opened without being prepared")
 		}
 		return nil
 	}
@@ -111,7 +111,7 @@ func (s *State) checkNext() error {
 	for i, k := range n.Keys {
 		switch {
 		case i > 0 && n.Keys[i-1].Key >= k.Key:
-			return errors.New("keys not sorted, or doubled")
+			return errors.New("keys are unsorted or have duplicates")
 		case n.Kind == NextReshare && k.Try > MaxReshareTries:
 			return fmt.Errorf("key %s: try %d of %d", k.Key, k.Try, MaxReshareTries)
 		case n.Kind != NextKeygen && len(k.Pub) > 0 && !bytes.Equal(k.Pub, s.Keys.at(k.Key).Pub):
@@ -119,7 +119,7 @@ func (s *State) checkNext() error {
 		}
 		for _, m := range k.Ready {
 			if !n.Epoch.Has(m) {
-				return fmt.Errorf("key %s: %s is ready and no member", k.Key, m)
+				return fmt.Errorf("key %s: %s is marked ready but is not a member", k.Key, m)
 			}
 		}
 		if b := s.Batches.at(k.Batch); n.Kind == NextReshare && !b.Done {
@@ -131,7 +131,7 @@ func (s *State) checkNext() error {
 		}
 	}
 	if o := s.Opening; o != nil && (o.Epoch.MembersHash() != n.Epoch.MembersHash() || n.Kind != NextRollback && !s.nextReady()) {
-		return fmt.Errorf("epoch %d was opened before its time", o.Epoch.Number)
+		return fmt.Errorf("epoch %d was opened before it was ready", o.Epoch.Number)
 	}
 	return nil
 }

@@ -18,11 +18,11 @@ type Decoded struct {
 func (s *State) Decode(raw []byte) (d *Decoded) {
 	d = &Decoded{}
 	if len(raw) > MaxCommand {
-		d.Err = fmt.Errorf("command of %d bytes, at most %d", len(raw), MaxCommand)
+		d.Err = fmt.Errorf("the log entry has %d bytes, but the limit is %d", len(raw), MaxCommand)
 		return d
 	}
 	if d.Err = Unmarshal(raw, &d.Command); d.Err == nil && !d.Single() {
-		d.Err = errors.New("not exactly one of an intent, an attestation and a decision on rules")
+		d.Err = errors.New("a log entry must be exactly one request, attestation or protocol version change")
 	}
 	if d.Err == nil && d.Intent != nil {
 		defer func() { _ = recover() }() // what breaks here breaks in Execute, where it is answered

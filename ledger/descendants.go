@@ -86,11 +86,11 @@ func (s *State) WantsDescendants(m MemberID, d Descendants) bool {
 func (s *State) checkDescendants() error {
 	for id, words := range s.Children.all() {
 		if b, ok := s.Batches.get(id); !ok || b.Done || b.Chain != Bitcoin || len(words) == 0 {
-			return fmt.Errorf("batch %d: %d words about what is built upon it", id, len(words))
+			return fmt.Errorf("batch %d: unexpected record of %d attestations about descendant transactions", id, len(words))
 		}
 		for i := 1; i < len(words); i++ {
 			if slices.Compare(words[i-1].Member[:], words[i].Member[:]) >= 0 {
-				return fmt.Errorf("batch %d: words about what is built upon it are not sorted, or doubled", id)
+				return fmt.Errorf("batch %d: attestations about descendant transactions are unsorted or have duplicates", id)
 			}
 		}
 	}

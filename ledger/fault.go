@@ -36,12 +36,12 @@ const faultBps = 500
 func (d Contradiction) Culprits(cluster Hash, e Epoch) (ms []MemberID, whole bool, err error) {
 	a, b := d.Told[0].Approval, d.Told[1].Approval
 	if a.Cluster != cluster || b.Cluster != cluster || a.Epoch != e.Number || b.Epoch != e.Number || a.Height != b.Height || a.Head == b.Head {
-		return nil, false, fmt.Errorf("no two heads of one height in epoch %d of this cluster", e.Number)
+		return nil, false, fmt.Errorf("the evidence does not show two different heads at one height in epoch %d of this cluster", e.Number)
 	}
 	for i, c := range d.Told {
 		for k, s := range c.Signatures {
 			if k > 0 && slices.Compare(c.Signatures[k-1].Member[:], s.Member[:]) >= 0 || !e.Has(s.Member) || !VerifyApproval(c.Approval, s) {
-				return nil, false, fmt.Errorf("signature of %s: not a member's over what it is said to approve, or not in order", s.Member)
+				return nil, false, fmt.Errorf("the signature of %s is invalid, out of order or not from a member", s.Member)
 			}
 			if i == 1 && slices.ContainsFunc(d.Told[0].Signatures, func(o MemberSig) bool { return o.Member == s.Member }) {
 				ms = append(ms, s.Member)
@@ -49,7 +49,7 @@ func (d Contradiction) Culprits(cluster Hash, e Epoch) (ms []MemberID, whole boo
 		}
 	}
 	if len(ms) == 0 {
-		return nil, false, fmt.Errorf("nobody signed both")
+		return nil, false, fmt.Errorf("no member signed both heads")
 	}
 	return ms, min(len(d.Told[0].Signatures), len(d.Told[1].Signatures)) >= e.Q(), nil
 }

@@ -23,23 +23,23 @@ const (
 // granted about it is checked here, once.
 func (g Genesis) Validate() error {
 	if !KnowsRules(g.Version) {
-		return fmt.Errorf("rules version %d, this program knows %d to %d: install a newer release", g.Version, FirstRules, NewestRules)
+		return fmt.Errorf("the genesis uses protocol version %d, but this release supports versions %d to %d: install a newer release", g.Version, FirstRules, NewestRules)
 	}
 	if n := len(g.Name); n < 1 || n > 24 || strings.Trim(g.Name, "abcdefghijklmnopqrstuvwxyz0123456789-") != "" {
-		return fmt.Errorf("cluster name %q, want 1 to 24 of a-z 0-9 -", g.Name)
+		return fmt.Errorf("cluster name %q must have 1 to 24 characters from a-z, 0-9 and -", g.Name)
 	}
 	if g.Brand == "" || len(g.Brand) > 64 || strings.ContainsAny(g.Brand, "\n\r\t") {
-		return fmt.Errorf("brand %q, want 1 to 64 printable characters", g.Brand)
+		return fmt.Errorf("brand %q must have 1 to 64 printable characters", g.Brand)
 	}
 	if g.Epoch.Number != 0 {
-		return fmt.Errorf("genesis epoch %d, want 0", g.Epoch.Number)
+		return fmt.Errorf("the genesis epoch is %d, but must be 0", g.Epoch.Number)
 	}
 	if err := g.Epoch.Validate(g.Params.AllowNoFaultTolerance); err != nil {
 		return err
 	}
 	for i, c := range g.Chains {
 		if i > 0 && g.Chains[i-1].Name >= c.Name {
-			return errors.New("chains not sorted by name, or doubled")
+			return errors.New("chains must be sorted by name and have no duplicates")
 		}
 		if err := c.validate(g.Version); err != nil {
 			return err
@@ -50,12 +50,12 @@ func (g Genesis) Validate() error {
 		chain := address.CAIP10{Namespace: namespace, Reference: reference}
 		if _, err := address.SplitCAIP10(id + ":x"); err != nil || chain.Network() == "" || i > 0 && g.Wallets[i-1] >= id ||
 			slices.ContainsFunc(g.Chains, func(c ChainParam) bool { return c.CAIP2 == id }) {
-			return fmt.Errorf("wallets of chain %q: no chain whose signatures are known, a chain that is listed, or not sorted", id)
+			return fmt.Errorf("wallet chain %q must have a supported signature scheme, must not be a listed chain, and must be in sorted order", id)
 		}
 	}
 	for i, a := range g.Assets {
 		if i > 0 && g.Assets[i-1].ID >= a.ID {
-			return errors.New("assets not sorted by id, or doubled")
+			return errors.New("assets must be sorted by id and have no duplicates")
 		}
 		if _, ok := g.Listing().Chain(a.Chain); !ok {
 			return fmt.Errorf("asset %s: unknown chain %q", a.ID, a.Chain)
@@ -66,7 +66,7 @@ func (g Genesis) Validate() error {
 	}
 	for i, p := range g.Pools {
 		if i > 0 && g.Pools[i-1].Asset >= p.Asset {
-			return errors.New("pools not sorted by asset, or doubled")
+			return errors.New("pools must be sorted by asset and have no duplicates")
 		}
 		if _, ok := g.Listing().Asset(p.Asset); !ok {
 			return fmt.Errorf("pool %s: unknown asset", p.Asset)
@@ -76,10 +76,10 @@ func (g Genesis) Validate() error {
 		}
 	}
 	if p := g.Params; g.Version < 2 && (len(p.Guardians)+int(p.TheftCoverBps+p.LossCoverBps) > 0 || p.DepositorVeto) {
-		return errors.New("guardians, coverage and the depositors' veto come with rules version 2")
+		return errors.New("guardians, bond coverage and the depositors' veto need protocol version 2")
 	}
 	if g.Version < 3 && g.Params.OutageGraceSeconds != 0 {
-		return errors.New("the grace period after an outage needs rules version 3")
+		return errors.New("the grace period after an outage needs protocol version 3")
 	}
 	return g.Params.Validate()
 }
@@ -90,13 +90,13 @@ func (c ChainParam) validate(v uint64) error {
 		return fmt.Errorf("chain %q is not known to this release", c.Name)
 	}
 	if c.MinRate == 0 || c.MaxRate < c.MinRate {
-		return fmt.Errorf("chain %s: fee floor %d and cap %d", c.Name, c.MinRate, c.MaxRate)
+		return fmt.Errorf("chain %s: MinRate is %d and MaxRate is %d, but MinRate must be above 0 and at most MaxRate", c.Name, c.MinRate, c.MaxRate)
 	}
 	if c.Name == Bitcoin && (c.Final == 0 || c.BlockSubsidy == 0) {
-		return fmt.Errorf("chain %s: finality depth and block subsidy must be given", c.Name)
+		return fmt.Errorf("chain %s: Final (the finality depth) and BlockSubsidy must be set", c.Name)
 	}
 	if c.Taproot && (c.Name != Bitcoin || v < 2) {
-		return fmt.Errorf("chain %s: Taproot addresses are Bitcoin's, from rules version 2 on", c.Name)
+		return fmt.Errorf("chain %s: Taproot addresses need Bitcoin and protocol version 2 or later", c.Name)
 	}
 	if err := c.checkChallenge(); err != nil {
 		return fmt.Errorf("chain %s: %w", c.Name, err)
@@ -107,11 +107,11 @@ func (c ChainParam) validate(v uint64) error {
 // validate says what is wrong with an asset's parameters, its chain apart.
 func (a AssetParam) validate() error {
 	if a.Decimals > 30 {
-		return fmt.Errorf("asset %s: %d decimals, want at most 30", a.ID, a.Decimals)
+		return fmt.Errorf("asset %s has %d decimals, but the limit is 30", a.ID, a.Decimals)
 	}
 	c := address.ChainOf(a.Chain)
 	if a.Gas == 0 && (a.Chain == Ethereum || c.Numbered && c.Cost == nil) {
-		return fmt.Errorf("asset %s: no gas limit, or fee of its ledger", a.ID)
+		return fmt.Errorf("asset %s: Gas must be set to the gas limit, or to the fee of the token's ledger", a.ID)
 	}
 	if err := c.CheckToken(a.Token); a.Token != "" && err != nil {
 		return fmt.Errorf("asset %s: token: %w", a.ID, err)
@@ -128,9 +128,9 @@ func (c ChainParam) checkChallenge() error {
 	case c.Challenge == "":
 		return nil
 	case c.CAIP2 != signet:
-		return fmt.Errorf("it is no signet (%s), and has a challenge", signet)
+		return fmt.Errorf("a challenge is allowed only on a signet (%s)", signet)
 	case err != nil || len(b) > most || hex.EncodeToString(b) != c.Challenge:
-		return fmt.Errorf("challenge %.40q: want what the signet's nodes have as signetchallenge, in lower-case hex", c.Challenge)
+		return fmt.Errorf("challenge %.40q must be the signetchallenge of the signet's nodes, in lowercase hex", c.Challenge)
 	}
 	return nil
 }
@@ -144,7 +144,7 @@ const maxPeriod = 30 * 86_400
 func (p Params) Validate() error {
 	for _, ms := range []uint64{p.PresenceMillis, p.AttemptMillis, p.FeeMaxAgeMillis} {
 		if ms == 0 || ms > maxPeriod*1000 {
-			return fmt.Errorf("a period of %d ms among the parameters, want 1 to %d", ms, maxPeriod*1000)
+			return fmt.Errorf("a period in the parameters is %d ms, but must be between 1 and %d ms", ms, maxPeriod*1000)
 		}
 	}
 	for _, sec := range []uint64{
@@ -153,20 +153,20 @@ func (p Params) Validate() error {
 		p.AdmitSeconds, p.SeatSeconds, p.ReshareSeconds, p.TrySeconds, p.RollbackSeconds,
 	} {
 		if sec == 0 || sec > maxPeriod {
-			return fmt.Errorf("a period of %d s among the parameters, want 1 to %d", sec, maxPeriod)
+			return fmt.Errorf("a period in the parameters is %d s, but must be between 1 and %d s", sec, maxPeriod)
 		}
 	}
 	switch {
 	case p.DeviationBps == 0 || p.DeviationBps > bpsScale:
-		return fmt.Errorf("deviation of %d bps, want 1 to %d", p.DeviationBps, bpsScale)
+		return fmt.Errorf("the price deviation limit (DeviationBps) is %d bps, but must be between 1 and %d", p.DeviationBps, bpsScale)
 	case p.TWAPAlertBps > bpsScale:
-		return fmt.Errorf("alert at %d bps from the average, want at most %d", p.TWAPAlertBps, bpsScale)
+		return fmt.Errorf("the price alert threshold (TWAPAlertBps) is %d bps, but must be at most %d", p.TWAPAlertBps, bpsScale)
 	case p.MinCoin > 100_000_000:
-		return fmt.Errorf("min_coin of %d sats is more than a coin", p.MinCoin)
+		return fmt.Errorf("the minimum coin size (MinCoin) is %d sats, but must be at most 1 BTC", p.MinCoin)
 	case p.BlameSeconds < minBlameSeconds || p.BlameSeconds > maxBlameSeconds:
-		return fmt.Errorf("blamed members last for %d s, want %d to %d", p.BlameSeconds, minBlameSeconds, maxBlameSeconds)
+		return fmt.Errorf("the blame period (BlameSeconds) is %d s, but must be between %d and %d", p.BlameSeconds, minBlameSeconds, maxBlameSeconds)
 	case p.SweepMultiple == 0 || p.SweepMultiple > 1000:
-		return fmt.Errorf("sweep multiple %d, want 1 to 1000", p.SweepMultiple)
+		return fmt.Errorf("the sweep multiple (SweepMultiple) is %d, but must be between 1 and 1000", p.SweepMultiple)
 	}
 	return p.validatePolicy()
 }
@@ -195,29 +195,29 @@ func (p Params) validatePolicy() error {
 	most := must(fixed.MulDivFloor(fixed.Wad, fixed.New(maxTargetPercent), fixed.New(100)))
 	switch {
 	case p.FirstDipSeconds != 0 && p.FirstDipSeconds < minFirstDipSeconds || p.FirstDipSeconds > maxFirstDipSeconds:
-		return fmt.Errorf("first-dip grace of %d s, want 0 or %d to %d", p.FirstDipSeconds, minFirstDipSeconds, maxFirstDipSeconds)
+		return fmt.Errorf("the first-dip grace period (FirstDipSeconds) is %d s, but must be 0 or between %d and %d", p.FirstDipSeconds, minFirstDipSeconds, maxFirstDipSeconds)
 	case p.RepayGraceSec > maxRepayGraceSec:
-		return fmt.Errorf("repay grace of %d s, at most %d", p.RepayGraceSec, maxRepayGraceSec)
+		return fmt.Errorf("the repayment grace period (RepayGraceSec) is %d s, but must be at most %d", p.RepayGraceSec, maxRepayGraceSec)
 	case p.OutageGraceSeconds > MaxDelayMillis/1000:
-		return fmt.Errorf("grace period of %d s after an outage, at most %d", p.OutageGraceSeconds, MaxDelayMillis/1000)
+		return fmt.Errorf("the grace period after an outage (OutageGraceSeconds) is %d s, but must be at most %d", p.OutageGraceSeconds, MaxDelayMillis/1000)
 	case p.LiquidatorSec > maxLiquidatorSec:
-		return fmt.Errorf("gates on liquidators for %d s, at most %d", p.LiquidatorSec, maxLiquidatorSec)
+		return fmt.Errorf("the review period for liquidators' payouts (LiquidatorSec) is %d s, but must be at most %d", p.LiquidatorSec, maxLiquidatorSec)
 	case p.FreezeDeficitBps > maxFreezeDeficitBps:
-		return fmt.Errorf("freeze on deficit at %d bps, at most %d", p.FreezeDeficitBps, maxFreezeDeficitBps)
+		return fmt.Errorf("the deficit that freezes a pool (FreezeDeficitBps) is %d bps, but must be at most %d", p.FreezeDeficitBps, maxFreezeDeficitBps)
 	case !p.TargetHF.IsZero() && (p.TargetHF.Less(fixed.Wad) || most.Less(p.TargetHF)):
-		return fmt.Errorf("target HF %s, want 0 or %s to %s", p.TargetHF, fixed.Wad, most)
+		return fmt.Errorf("the target health factor (TargetHF) is %s, but must be 0 or between %s and %s", p.TargetHF, fixed.Wad, most)
 	case p.InsuranceBps > maxInsuranceBps:
-		return fmt.Errorf("insurance share %d bps, at most %d", p.InsuranceBps, maxInsuranceBps)
+		return fmt.Errorf("the insurance share (InsuranceBps) is %d bps, but must be at most %d", p.InsuranceBps, maxInsuranceBps)
 	case p.validGuardians() != nil:
 		return p.validGuardians()
 	case max(p.TheftCoverBps, p.LossCoverBps) > maxCoverBps:
-		return fmt.Errorf("coverage of %d bps wanted, at most %d", max(p.TheftCoverBps, p.LossCoverBps), maxCoverBps)
+		return fmt.Errorf("the required bond coverage is %d bps, but must be at most %d", max(p.TheftCoverBps, p.LossCoverBps), maxCoverBps)
 	case len(p.Insurance) > MaxInsurance:
-		return fmt.Errorf("%d insurance accounts, at most %d", len(p.Insurance), MaxInsurance)
+		return fmt.Errorf("there are %d insurance accounts, but the limit is %d", len(p.Insurance), MaxInsurance)
 	}
 	for i, id := range p.Insurance {
 		if b, err := hexBytes16(id); err != nil || hex.EncodeToString(b[:]) != id || slices.Contains(p.Insurance[:i], id) {
-			return fmt.Errorf("insurance account %q: want 32 lower-case hex digits, once", id)
+			return fmt.Errorf("insurance account %q must be 32 lowercase hex digits and must appear only once", id)
 		}
 	}
 	return nil

@@ -85,11 +85,11 @@ func (s *State) checkSums(id string, p *Pool) error {
 	u := s.sums(id)
 	switch {
 	case u.supply != p.SupplyShares.Wide():
-		return fmt.Errorf("%w: I2, pool %s: accounts hold %s SupplyShares of %s", errLending, id, u.supply, p.SupplyShares)
+		return fmt.Errorf("%w: I2, pool %s: accounts hold %s supply shares, but the pool records %s", errLending, id, u.supply, p.SupplyShares)
 	case u.debt != p.DebtShares.Wide():
-		return fmt.Errorf("%w: I3, pool %s: accounts owe %s DebtShares of %s", errLending, id, u.debt, p.DebtShares)
+		return fmt.Errorf("%w: I3, pool %s: accounts owe %s debt shares, but the pool records %s", errLending, id, u.debt, p.DebtShares)
 	case u.reserved != p.Reserved.Wide():
-		return fmt.Errorf("%w: I5, pool %s: open outflows of %s, reserved %s", errLending, id, u.reserved, p.Reserved)
+		return fmt.Errorf("%w: I5, pool %s: open payouts total %s, but %s is reserved", errLending, id, u.reserved, p.Reserved)
 	}
 	return nil
 }
@@ -109,7 +109,7 @@ func (s *State) checkLending() error {
 	for id, a := range s.Accounts.all() {
 		for i, at := range a.Positions {
 			if i > 0 && a.Positions[i-1].Pool >= at.Pool || at.Supply.IsZero() && at.Debt.IsZero() {
-				return fmt.Errorf("%w: account %s: positions not sorted, doubled or empty", errLending, id)
+				return fmt.Errorf("%w: account %s: positions are unsorted, duplicated or empty", errLending, id)
 			}
 			if !s.Pools.has(at.Pool) {
 				return fmt.Errorf("%w: account %s: position in unknown pool %s", errLending, id, at.Pool)
@@ -138,16 +138,16 @@ func (s *State) checkLending() error {
 		t := sums[id]
 		var err error
 		if t.supply != p.SupplyShares {
-			err = errors.Join(err, fmt.Errorf("I2, pool %s: accounts hold %s SupplyShares of %s", id, t.supply, p.SupplyShares))
+			err = errors.Join(err, fmt.Errorf("I2, pool %s: accounts hold %s supply shares, but the pool records %s", id, t.supply, p.SupplyShares))
 		}
 		if t.debt != p.DebtShares {
-			err = errors.Join(err, fmt.Errorf("I3, pool %s: accounts owe %s DebtShares of %s", id, t.debt, p.DebtShares))
+			err = errors.Join(err, fmt.Errorf("I3, pool %s: accounts owe %s debt shares, but the pool records %s", id, t.debt, p.DebtShares))
 		}
 		if suspended[id] != p.Suspended {
-			err = errors.Join(err, fmt.Errorf("I7, pool %s: %s in suspense, counted %s", id, suspended[id], p.Suspended))
+			err = errors.Join(err, fmt.Errorf("I7, pool %s: suspended deposits total %s, but the pool records %s", id, suspended[id], p.Suspended))
 		}
 		if t.reserved != p.Reserved {
-			err = errors.Join(err, fmt.Errorf("I5, pool %s: open outflows of %s, reserved %s", id, t.reserved, p.Reserved))
+			err = errors.Join(err, fmt.Errorf("I5, pool %s: open payouts total %s, but %s is reserved", id, t.reserved, p.Reserved))
 		}
 		if err != nil {
 			return fmt.Errorf("%w: %w", errLending, err)

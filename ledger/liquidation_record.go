@@ -116,14 +116,14 @@ func ParseLiquidation(note string) (LiquidationRecord, error) {
 		return r, fmt.Errorf("liquidation record: %w", err)
 	}
 	if r.Note() != note {
-		return r, errors.New("liquidation record: not in its own spelling")
+		return r, errors.New("liquidation record: not in canonical form")
 	}
 	return r, nil
 }
 
 // ErrExplained is the root of a record whose numbers do not follow from its own
 // facts.
-var ErrExplained = errors.New("the record does not follow from its facts")
+var ErrExplained = errors.New("the liquidation record does not match a recalculation from its inputs")
 
 // ExplainLiquidation computes a recorded liquidation again from its prices,
 // indices, claims and request, by the functions that Apply uses, and compares.
@@ -151,7 +151,7 @@ func ExplainLiquidation(r LiquidationRecord) (Seizure, error) {
 	}
 	z, code := seize(legs, coll, debt, r.Requested, r.Rules)
 	if code != OK {
-		return Seizure{}, fmt.Errorf("%w: it would have been refused: %s", ErrExplained, code)
+		return Seizure{}, fmt.Errorf("%w: the liquidation would have been rejected with %s", ErrExplained, code)
 	}
 	got := liquidation{seizure: z}
 	if err := got.convert(legs[coll], legs[debt], r.Legs[coll].Collateral, r.Legs[debt].Debt, r.DebtIndex, r.Legs[debt].BorrowIndex, r.CollIndex); err != nil {
@@ -163,11 +163,11 @@ func ExplainLiquidation(r LiquidationRecord) (Seizure, error) {
 	case out != r.Seizure:
 		return out, fmt.Errorf("%w: seizure %+v, recorded %+v", ErrExplained, out, r.Seizure)
 	case z.HF != r.HFBefore:
-		return out, fmt.Errorf("%w: HF before %s, recorded %s", ErrExplained, z.HF, r.HFBefore)
+		return out, fmt.Errorf("%w: the health factor before is %s, recorded as %s", ErrExplained, z.HF, r.HFBefore)
 	case err != nil:
 		return out, fmt.Errorf("%w: %w", ErrExplained, err)
 	case (after == nil) != (r.HFAfter == nil) || after != nil && *after != *r.HFAfter:
-		return out, fmt.Errorf("%w: HF after %v, recorded %v", ErrExplained, after, r.HFAfter)
+		return out, fmt.Errorf("%w: the health factor after is %v, recorded as %v", ErrExplained, after, r.HFAfter)
 	}
 	return out, nil
 }

@@ -33,7 +33,7 @@ func hexText(b []byte) []byte { return []byte(hex.EncodeToString(b)) }
 func fromHexText(to, text []byte) error {
 	b, err := hex.DecodeString(string(text))
 	if err != nil || len(b) != len(to) {
-		return fmt.Errorf("%q: want %d hex digits", text, 2*len(to))
+		return fmt.Errorf("%q must be %d hex digits", text, 2*len(to))
 	}
 	copy(to, b)
 	return nil
@@ -192,23 +192,23 @@ type Certificate struct {
 // which epoch that is; a certificate never brings its own member set.
 func (c Certificate) Verify(cluster Hash, e Epoch) error {
 	if c.Approval.Cluster != cluster {
-		return errors.New("certificate of another cluster")
+		return errors.New("the certificate belongs to another cluster")
 	}
 	if c.Approval.Epoch != e.Number {
-		return fmt.Errorf("certificate of epoch %d, want %d", c.Approval.Epoch, e.Number)
+		return fmt.Errorf("the certificate is for epoch %d, expected epoch %d", c.Approval.Epoch, e.Number)
 	}
 	if len(c.Signatures) < e.Q() || len(c.Signatures) > e.N() {
-		return fmt.Errorf("certificate with %d signatures, want %d", len(c.Signatures), e.Q())
+		return fmt.Errorf("the certificate has %d signatures, expected %d", len(c.Signatures), e.Q())
 	}
 	for i, s := range c.Signatures {
 		if i > 0 && slices.Compare(c.Signatures[i-1].Member[:], s.Member[:]) >= 0 {
-			return errors.New("certificate's signers not sorted, or doubled")
+			return errors.New("the certificate's signers are unsorted or have duplicates")
 		}
 		if !e.Has(s.Member) {
-			return fmt.Errorf("certificate signed by %s, no member of epoch %d", s.Member, e.Number)
+			return fmt.Errorf("the certificate is signed by %s, which is not a member of epoch %d", s.Member, e.Number)
 		}
 		if !VerifyApproval(c.Approval, s) {
-			return fmt.Errorf("certificate: bad signature of %s", s.Member)
+			return fmt.Errorf("the certificate has an invalid signature from %s", s.Member)
 		}
 	}
 	return nil

@@ -182,7 +182,7 @@ func (s *State) crowdedOut(o Offer) bool {
 // checkOffers verifies the limits of the table, and that every offer has terms that a request could set.
 func (s *State) checkOffers() error {
 	if n := s.Offers.len(); n > MaxOffers || n > 0 && s.Version < 3 {
-		return fmt.Errorf("%d offers under rules version %d", n, s.Version)
+		return fmt.Errorf("%d offers under protocol version %d", n, s.Version)
 	}
 	account, count := "", 0
 	for key, o := range s.Offers.all() {

@@ -78,10 +78,10 @@ func (s *State) resume() {
 // where nothing stops it.
 func (s *State) Stopped() string {
 	if s.OutflowsHalt != "" {
-		return "outflows are halted: " + s.OutflowsHalt
+		return "payouts are halted: " + s.OutflowsHalt
 	}
 	if by, until, paused := s.PausedBy(); paused {
-		return fmt.Sprintf("outflows are paused by member %s until ledger time %d ms", by, until)
+		return fmt.Sprintf("payouts are paused by member %s until ledger time %d ms", by, until)
 	}
 	return ""
 }

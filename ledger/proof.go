@@ -72,10 +72,10 @@ func rootHash(accounts Hash, totals []Liability, rest Hash) Hash {
 
 // ErrNoProof: the state under the certificate's root is not at hand. A state
 // that was restored has it from the next root on.
-var ErrNoProof = errors.New("ledger: the certified root is not at hand")
+var ErrNoProof = errors.New("ledger: the certified state root is not available yet")
 
 // ErrNotThere: the account was not there at the certified root.
-var ErrNotThere = errors.New("ledger: the account is not under the certified root")
+var ErrNotThere = errors.New("ledger: the account did not exist at the certified state root")
 
 // Prove makes the proof of an account under a certificate of this ledger's own
 // chain. Errors are ErrNoProof and ErrNotThere.
@@ -155,7 +155,7 @@ const maxPath = 16 + 32
 func (p AccountProof) Verify(genesis Hash) (Proven, error) {
 	var out Proven
 	if got := p.Genesis.Hash(); got != genesis {
-		return out, fmt.Errorf("genesis is %s, want %s", got, genesis)
+		return out, fmt.Errorf("the proof is for genesis %s, expected %s", got, genesis)
 	}
 	e, err := lastEpoch(genesis, append([]Epoch{p.Genesis.Epoch}, p.Epochs...), p.Flips)
 	if err != nil {
@@ -170,11 +170,11 @@ func (p AccountProof) Verify(genesis Hash) (Proven, error) {
 	}
 	mine := node.Owed
 	if len(p.Path) > maxPath {
-		return out, fmt.Errorf("path of %d steps, at most %d", len(p.Path), maxPath)
+		return out, fmt.Errorf("the Merkle path has %d steps, but the limit is %d", len(p.Path), maxPath)
 	}
 	for i, step := range p.Path {
 		if !plain(step.Node.Owed) {
-			return out, fmt.Errorf("step %d of the path: sums not ascending by pool", i)
+			return out, fmt.Errorf("step %d of the path: the sums are not sorted by pool", i)
 		}
 		l, r := node, step.Node
 		if step.Left {
@@ -186,7 +186,7 @@ func (p AccountProof) Verify(genesis Hash) (Proven, error) {
 	}
 	a := p.Certificate.Approval
 	if got := rootHash(accountsHash(p.Accounts, node), p.Totals, p.Rest); got != a.Root {
-		return out, fmt.Errorf("leaf, path and sums come to root %s, certified is %s", got, a.Root)
+		return out, fmt.Errorf("the proof yields state root %s, but the certified root is %s", got, a.Root)
 	}
 	out = Proven{
 		Account: p.Account, Height: a.Height, Head: a.Head, RootHeight: a.RootHeight, Root: a.Root,
@@ -195,7 +195,7 @@ func (p AccountProof) Verify(genesis Hash) (Proven, error) {
 	for _, t := range p.Totals {
 		sum, own := owedIn(node.Owed, t.Pool), owedIn(mine, t.Pool)
 		if sum.Shares != t.Shares || sum.Suspended != t.Suspended {
-			return Proven{}, fmt.Errorf("%s: leaves sum to %s shares and %s suspended, the ledger says %s and %s",
+			return Proven{}, fmt.Errorf("%s: the accounts sum to %s shares and %s suspended, but the ledger's totals are %s and %s",
 				t.Pool, sum.Shares, sum.Suspended, t.Shares, t.Suspended)
 		}
 		var c fixed.Calc
@@ -214,7 +214,7 @@ func (p AccountProof) Verify(genesis Hash) (Proven, error) {
 func (p AccountProof) leaf() (SumNode, error) {
 	key := accountKey(p.Account)
 	if !isAccountKey(key) {
-		return SumNode{}, fmt.Errorf("%q is no account", p.Account)
+		return SumNode{}, fmt.Errorf("%q is not an account id", p.Account)
 	}
 	var positions []Position
 	if len(p.Packed) > 0 {
@@ -225,7 +225,7 @@ func (p AccountProof) leaf() (SumNode, error) {
 		positions = a.Positions
 	}
 	if !plain(p.Suspended) {
-		return SumNode{}, errors.New("suspense not ascending by pool")
+		return SumNode{}, errors.New("the suspended deposits are not sorted by pool")
 	}
 	var susp []suspended
 	for _, o := range p.Suspended {

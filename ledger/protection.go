@@ -225,7 +225,7 @@ func (s *State) liquidationPossible(legs []leg) bool {
 // checkProtection verifies the records of this file and of rescue.go.
 func (s *State) checkProtection() error {
 	if n := s.Delays.len() + s.Pledges.len() + s.Ceilings.len() + s.Reinstatable.len(); n > 0 && s.Version < 3 {
-		return fmt.Errorf("%d records of protected loans under rules version %d", n, s.Version)
+		return fmt.Errorf("%d records of protected loans under protocol version %d", n, s.Version)
 	}
 	for id, d := range s.Delays.all() {
 		if d.Since > s.Millis || d.Since != 0 && d.Reason == "" {

@@ -43,12 +43,12 @@ const QuenchRules = 2
 func (s *State) AfterQuench(gone []MemberID) (Epoch, error) {
 	next := s.Epoch()
 	if next.Number == 0 {
-		return Epoch{}, errors.New("there are no keys yet, so nothing can be lost: begin a new cluster")
+		return Epoch{}, errors.New("the cluster has no keys yet, so there is nothing to recover: create a new cluster")
 	}
 	next.Number, next.Members = s.LastEpoch+1, slices.Clone(next.Members)
 	for _, m := range gone {
 		if !next.Has(m) {
-			return Epoch{}, fmt.Errorf("%s holds no seat", m)
+			return Epoch{}, fmt.Errorf("%s is not a member", m)
 		}
 		next.Members = slices.DeleteFunc(next.Members, func(o Member) bool { return o.ID == m })
 	}
@@ -76,7 +76,7 @@ func (s *State) Quench(c Certificate, gone []MemberID) (Result, error) {
 		return Result{}, err
 	}
 	if c.Approval != s.QuenchApproval(next) {
-		return Result{}, fmt.Errorf("the signatures are for another history or other seats than this one of height %d", s.Height)
+		return Result{}, fmt.Errorf("the signatures do not match this history of height %d or its set of members", s.Height)
 	}
 	if err := c.Verify(s.Cluster, s.Epoch()); err != nil {
 		return Result{}, err
@@ -84,7 +84,7 @@ func (s *State) Quench(c Certificate, gone []MemberID) (Result, error) {
 	x := &execution{s: s, verdicts: computed{}}
 	code := x.guard("quench", func(x *execution) Code { x.quench(next, c); return OK })
 	if code != OK {
-		return Result{}, fmt.Errorf("this state does not bear it: %s", code)
+		return Result{}, fmt.Errorf("disaster recovery cannot be applied to this ledger state (%s)", code)
 	}
 	return s.close(x, Marshal([]any{"coffer/quench/1", c, gone}), code, false, false), nil
 }
@@ -363,7 +363,7 @@ func (s *State) QuenchWaits() string {
 	case !s.quenching():
 		return ""
 	case s.Epoch().Number == s.Quenched.Epoch:
-		return "the cluster went on from an earlier state: payouts wait for new key shares, for which all members must be up"
+		return "disaster recovery is in progress: payouts are waiting for new key shares, which requires all members to be online"
 	}
-	return "the cluster went on from an earlier state: payouts wait until it has spent its coins to itself"
+	return "disaster recovery is in progress: payouts are waiting until the cluster has moved its coins to its own addresses"
 }

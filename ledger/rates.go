@@ -29,31 +29,31 @@ const (
 func (p PoolParam) Validate() error {
 	switch {
 	case p.LTV > p.LT:
-		return fmt.Errorf("ltv %d above lt %d", p.LTV, p.LT)
+		return fmt.Errorf("the loan-to-value limit (LTV) of %d bps exceeds the liquidation threshold (LT) of %d bps", p.LTV, p.LT)
 	case p.LT > bpsScale:
-		return fmt.Errorf("lt %d above %d", p.LT, bpsScale)
+		return fmt.Errorf("the liquidation threshold (LT) is %d bps, but must be at most %d", p.LT, bpsScale)
 	case p.Bonus < bpsScale || p.Bonus > 2*bpsScale:
-		return fmt.Errorf("bonus %d, want %d to %d", p.Bonus, bpsScale, 2*bpsScale)
+		return fmt.Errorf("the liquidation bonus (Bonus) is %d bps including the repaid amount, but must be between %d and %d", p.Bonus, bpsScale, 2*bpsScale)
 	case p.LT*p.Bonus > maxSeizureBps*bpsScale:
-		return fmt.Errorf("lt·bonus %d, want at most %d", p.LT*p.Bonus/bpsScale, maxSeizureBps)
+		return fmt.Errorf("the liquidation threshold plus its bonus (LT × Bonus) is %d bps, but must be at most %d", p.LT*p.Bonus/bpsScale, maxSeizureBps)
 	case p.LiqFee > bpsScale:
-		return fmt.Errorf("liq_fee %d above %d", p.LiqFee, bpsScale)
+		return fmt.Errorf("the liquidation fee (LiqFee) is %d bps, but must be at most %d", p.LiqFee, bpsScale)
 	case p.Opt < minOptBps || p.Opt > maxOptBps:
-		return fmt.Errorf("opt %d, want %d to %d", p.Opt, minOptBps, maxOptBps)
+		return fmt.Errorf("the optimal utilization (Opt) is %d bps, but must be between %d and %d", p.Opt, minOptBps, maxOptBps)
 	case p.S1 > p.S2:
-		return fmt.Errorf("s1 %d above s2 %d", p.S1, p.S2)
+		return fmt.Errorf("the first rate slope (S1) of %d bps exceeds the second (S2) of %d bps", p.S1, p.S2)
 	case p.Base > maxRateBps || p.S2 > maxRateBps || p.Base+p.S1+p.S2 > maxRateBps:
-		return fmt.Errorf("base + s1 + s2 above %d", maxRateBps)
+		return fmt.Errorf("the maximum borrow rate (Base + S1 + S2) must be at most %d bps", maxRateBps)
 	case p.RF > maxReserveBps:
-		return fmt.Errorf("rf %d above %d", p.RF, maxReserveBps)
+		return fmt.Errorf("the reserve factor (RF) is %d bps, but must be at most %d", p.RF, maxReserveBps)
 	case p.MinSupply.IsZero() || p.MinBorrow.IsZero() || p.MinWithdraw.IsZero():
-		return errors.New("a minimum is zero")
+		return errors.New("the minimum amounts (MinSupply, MinBorrow, MinWithdraw) must be above 0")
 	case p.CapHourBps > maxCapBps || p.CapDayBps > maxCapBps:
-		return fmt.Errorf("outflow caps of %d and %d bps, at most %d", p.CapHourBps, p.CapDayBps, maxCapBps)
+		return fmt.Errorf("the outflow caps are %d bps per hour and %d bps per day, but must be at most %d", p.CapHourBps, p.CapDayBps, maxCapBps)
 	case p.CapDayBps != 0 && p.CapDayBps < p.CapHourBps || !p.CapDay.IsZero() && p.CapDay.Less(p.CapHour):
-		return errors.New("an outflow cap of a day is below that of an hour")
+		return errors.New("the daily outflow cap is below the hourly cap")
 	case !p.MinDebt.IsZero() || p.EmodeID != 0:
-		return errors.New("min_debt and emode_id are reserved and must be 0")
+		return errors.New("the parameters MinDebt and EmodeID are reserved and must be 0")
 	}
 	return nil
 }

@@ -34,7 +34,7 @@ func KnowsRules(v uint64) bool { return v >= FirstRules && v <= NewestRules }
 type RulesError struct{ Needs uint64 }
 
 func (e *RulesError) Error() string {
-	return fmt.Sprintf("this needs a program that knows rules version %d, and this one knows %d to %d: install a newer release; nothing was changed",
+	return fmt.Sprintf("protocol version %d is required, but this release supports versions %d to %d: install a newer release; nothing was changed",
 		e.Needs, FirstRules, NewestRules)
 }
 

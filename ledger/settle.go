@@ -35,7 +35,7 @@ func (x *execution) newOutflow(o Outflow) Outflow {
 // move takes an outflow along one arrow of the picture.
 func (x *execution) move(o Outflow, to OutflowState) Outflow {
 	if !slices.Contains(outflowArrows[o.State], to) {
-		panic(fmt.Sprintf("outflow %d: no arrow from %s to %s", o.ID, o.State, to))
+		panic(fmt.Sprintf("payout %d: invalid state transition from %s to %s", o.ID, o.State, to))
 	}
 	s := x.s
 	o.State = to

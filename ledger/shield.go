@@ -21,7 +21,7 @@ func (s *State) Shield(r Request) string {
 	a := s.Accounts.at(r.account)
 	switch {
 	case r.pays() && len(a.Refused) >= shieldRefused && s.Millis-a.Refused[len(a.Refused)-shieldRefused].Millis < refusedDestinationMillis:
-		return "too many destinations refused a payout of this account within a day: try again tomorrow"
+		return "too many destinations rejected a payout from this account within a day: try again tomorrow"
 	case r.Action == address.ActionLiquidate && a.idle() && s.Loans.has(a.ID):
 		return "the account of a simple loan cannot liquidate before it has received a deposit"
 	case r.Action == address.ActionLockBond || r.Action == address.ActionReleaseBond:
@@ -29,7 +29,7 @@ func (s *State) Shield(r Request) string {
 		b, held := s.Bonds.get(id)
 		ends := held && (r.Action == address.ActionReleaseBond || b.Owner != r.account)
 		if ends && slices.ContainsFunc(s.Accounts.at(id).Positions, func(at Position) bool { return at.Pool != r.Pool && !at.Supply.IsZero() }) {
-			return "this bond has received a deposit of another asset, and cannot be replaced or released before rules version 3"
+			return "this bond has received a deposit of another asset, and cannot be replaced or released before protocol version 3"
 		}
 	}
 	return ""

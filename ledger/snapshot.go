@@ -91,7 +91,7 @@ func ReadState(r io.Reader) (s *State, err error) {
 	return s, nil
 }
 
-var errState = errors.New("a state that hangs together nowhere")
+var errState = errors.New("the ledger state is inconsistent")
 
 func readState(r io.Reader) (*State, error) {
 	b, err := readFrame(r, maxFrame)
@@ -132,7 +132,7 @@ func readState(r io.Reader) (*State, error) {
 		size := 0
 		for i, r := range chunk {
 			if fullChunk(i, size) {
-				return nil, fmt.Errorf("%w: a frame goes on after %d accounts of %d bytes", ErrNotCanonical, i, size)
+				return nil, fmt.Errorf("%w: a frame continues after %d accounts of %d bytes", ErrNotCanonical, i, size)
 			}
 			size += len(r.Packed)
 		}

@@ -658,9 +658,9 @@ func (s *State) unproven(asset string) string {
 	row := s.Solvency.at(asset)
 	switch {
 	case row.Good == 0:
-		return "no attested balance has covered its books yet"
+		return "no reconciliation has shown yet that custody covers liabilities"
 	case s.Millis > row.Good+SolvencySeconds*1000:
-		return fmt.Sprintf("the last attested balance that covered its books is %d s old, at most %d", (s.Millis-row.Good)/1000, SolvencySeconds)
+		return fmt.Sprintf("the last reconciliation in which custody covered liabilities is %d s old, but the limit is %d s", (s.Millis-row.Good)/1000, SolvencySeconds)
 	}
 	return ""
 }
@@ -747,10 +747,10 @@ func (s *State) setHalt(asset, why string) {
 func (s *State) checkSolvency() error {
 	for id, row := range s.Solvency.all() {
 		if _, ok := s.Asset(id); !ok {
-			return fmt.Errorf("solvency of %q, which is no asset", id)
+			return fmt.Errorf("solvency record for the unknown asset %q", id)
 		}
 		if row.Unattributed.Less(row.AtGas) {
-			return fmt.Errorf("solvency of %s: %s is nobody's, %s of it at the gas address", id, row.Unattributed, row.AtGas)
+			return fmt.Errorf("solvency of %s: %s is unattributed, but %s of it is at the gas address", id, row.Unattributed, row.AtGas)
 		}
 		if row.Halt != "" && row.Good != 0 || row.Good > row.Newest.Asked || row.Short > s.Millis {
 			return fmt.Errorf("solvency of %s: halted by %q, good at %d, newest at %d, short since %d", id, row.Halt, row.Good, row.Newest.Asked, row.Short)
@@ -761,7 +761,7 @@ func (s *State) checkSolvency() error {
 			}
 			for i := 1; i < len(c.Words); i++ {
 				if slices.Compare(c.Words[i-1].Member[:], c.Words[i].Member[:]) >= 0 {
-					return fmt.Errorf("solvency of %s: words not sorted, or a member's twice", id)
+					return fmt.Errorf("solvency of %s: attestations are unsorted or have duplicates", id)
 				}
 			}
 		}

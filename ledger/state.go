@@ -495,7 +495,7 @@ func (s *State) admit() error {
 		return &RulesError{s.Needs()}
 	}
 	if s.Genesis.Hash() != s.Cluster || len(s.Epochs) == 0 {
-		return errors.New("not of its own genesis")
+		return errors.New("the ledger state does not match its genesis")
 	}
 	s.list()
 	s.findVaults()

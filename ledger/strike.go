@@ -30,7 +30,7 @@ func ParseStrike(cluster Hash, text string) (Strike, error) {
 	n, err := strconv.ParseUint(height, 10, 64)
 	b, err1 := hex.DecodeString(command)
 	if err != nil || err1 != nil || n == 0 || len(b) != len(Hash{}) {
-		return Strike{}, fmt.Errorf("command %q: want HEIGHT:SHA256, as the node that it ends says at its next start", text)
+		return Strike{}, fmt.Errorf("log entry %q must have the form HEIGHT:SHA256, which the crashed node logs at its next start", text)
 	}
 	return Strike{cluster, n, Hash(b)}, nil
 }
@@ -44,7 +44,7 @@ func (s Strike) Sign(key ed25519.PrivateKey) MemberSig {
 }
 
 // ErrStrike: fewer than Q members of the epoch in force have signed a Strike.
-var ErrStrike = errors.New("not signed by Q members of the epoch in force")
+var ErrStrike = errors.New("not signed by a quorum of the active epoch's members")
 
 // Verify counts the members of e that signed s.
 func (s Strike) Verify(e Epoch, sigs []MemberSig) error {
@@ -55,7 +55,7 @@ func (s Strike) Verify(e Epoch, sigs []MemberSig) error {
 		}
 	}
 	if len(by) < e.Q() {
-		return fmt.Errorf("command %s: %w: %d of %d", s, ErrStrike, len(by), e.Q())
+		return fmt.Errorf("log entry %s: %w: %d of %d signatures", s, ErrStrike, len(by), e.Q())
 	}
 	return nil
 }

@@ -20,13 +20,13 @@ func (s *State) VerifySpend(batch, k uint64, spends []string, pays []Payment) er
 	case !ok || b.Kind != BatchPay:
 		return fmt.Errorf("batch %d: no transaction is planned", batch)
 	case b.Done:
-		return fmt.Errorf("batch %d is settled", batch)
+		return fmt.Errorf("batch %d is already settled", batch)
 	case s.Stopped() != "":
 		return errors.New(s.Stopped())
 	case s.haltOf(b) != "":
 		return fmt.Errorf("batch %d: %s", batch, s.haltOf(b))
 	case b.Newest().K != k:
-		return fmt.Errorf("batch %d: attempt %d is not the newest, %d is", batch, k, b.Newest().K)
+		return fmt.Errorf("batch %d: attempt %d has been superseded by attempt %d", batch, k, b.Newest().K)
 	case !slices.Contains(spends, b.Anchor):
 		return fmt.Errorf("batch %d: the transaction does not consume its anchor %s", batch, b.Anchor)
 	}
@@ -36,31 +36,31 @@ func (s *State) VerifySpend(batch, k uint64, spends []string, pays []Payment) er
 	seen := map[string]bool{}
 	for _, r := range spends {
 		if seen[r] {
-			return fmt.Errorf("batch %d: spends %s twice", batch, r)
+			return fmt.Errorf("batch %d: the transaction spends %s twice", batch, r)
 		}
 		seen[r] = true
 		if c, coin := s.Coins.get(r); b.Chain == Bitcoin && (!coin || c.State != CoinFrozen || c.Batch != batch) {
-			return fmt.Errorf("batch %d: does not hold %s", batch, r)
+			return fmt.Errorf("batch %d: the transaction spends %s, which is not reserved for this batch", batch, r)
 		}
 		if b.Chain != Bitcoin && r != b.Anchor {
-			return fmt.Errorf("batch %d: does not hold %s", batch, r)
+			return fmt.Errorf("batch %d: the transaction spends %s, which is not reserved for this batch", batch, r)
 		}
 	}
 	left := slices.Clone(pays)
 	for _, id := range b.Outflows {
 		o, ok := s.Outflows.get(id)
 		if !ok || o.Batch != batch || o.State != Planned && o.State != Cancelling {
-			return fmt.Errorf("batch %d: outflow %d is not planned in it", batch, id)
+			return fmt.Errorf("batch %d: payout %d is not planned in this batch", batch, id)
 		}
 		if o.State == Cancelling {
 			continue // what it pays is left over below: nothing, but to ourselves
 		}
 		if o.Net.IsZero() || o.Gross.Less(o.Net) {
-			return fmt.Errorf("batch %d: outflow %d of %s nets %s", batch, id, o.Gross, o.Net)
+			return fmt.Errorf("batch %d: payout %d of %s has the invalid net amount %s", batch, id, o.Gross, o.Net)
 		}
 		i := slices.Index(left, Payment{Asset: o.Asset, To: o.To, Amount: o.Net})
 		if i < 0 {
-			return fmt.Errorf("batch %d: the transaction does not pay outflow %d", batch, id)
+			return fmt.Errorf("batch %d: the transaction does not include payout %d", batch, id)
 		}
 		left = slices.Delete(left, i, i+1)
 	}
@@ -68,7 +68,7 @@ func (s *State) VerifySpend(batch, k uint64, spends []string, pays []Payment) er
 		return s.verifyChange(b, spends, pays, left)
 	}
 	if len(left) > 0 {
-		return fmt.Errorf("batch %d: pays %s %s to %s, which nobody is owed", batch, left[0].Amount, left[0].Asset, left[0].To)
+		return fmt.Errorf("batch %d: the transaction pays %s %s to %s, which matches no payout", batch, left[0].Amount, left[0].Asset, left[0].To)
 	}
 	return nil
 }
@@ -77,11 +77,11 @@ func (s *State) VerifySpend(batch, k uint64, spends []string, pays []Payment) er
 // the vault, at any of its addresses, and what it leaves to the miners is within bounds.
 func (s *State) verifyChange(b Batch, spends []string, pays, left []Payment) error {
 	if _, ok := s.vaultOf(b); !ok {
-		return fmt.Errorf("batch %d: no vault", b.ID)
+		return fmt.Errorf("batch %d has no vault", b.ID)
 	}
 	for _, p := range left {
 		if !s.isVault(b.Vault, p.To) {
-			return fmt.Errorf("batch %d: pays %s sats to %s, which nobody is owed", b.ID, p.Amount, p.To)
+			return fmt.Errorf("batch %d: the transaction pays %s sats to %s, which is neither a payout nor the vault", b.ID, p.Amount, p.To)
 		}
 	}
 	var c fixed.Calc
@@ -97,7 +97,7 @@ func (s *State) verifyChange(b Batch, spends []string, pays, left []Payment) err
 	vsize := bitcoinVSize(len(spends), 0, 34) + uint64(len(pays))*43
 	most := fixed.New(vsize*chain.MaxRate/1000 + maxNoChange)
 	if c.Err() != nil || most.Less(fee) {
-		return fmt.Errorf("batch %d: fee of %s sats is beyond %s", b.ID, fee, most)
+		return fmt.Errorf("batch %d: the fee of %s sats exceeds the limit of %s", b.ID, fee, most)
 	}
 	return nil
 }

@@ -141,7 +141,7 @@ func (t *Watches) check() error {
 	return nil
 }
 
-var errWatch = errors.New("ledger: not a packed address, or one twice")
+var errWatch = errors.New("ledger: a packed address is invalid or duplicated")
 
 // maxWatch bounds a packed watch, in bytes: a path and a key among them.
 const maxWatch = 1024
@@ -299,7 +299,7 @@ func (t *Watches) fill(load func(*Watches) error) error {
 		return err
 	}
 	if w.n != t.n || w.head != t.head {
-		return fmt.Errorf("%d addresses do not hash to what stands for %d", w.n, t.n)
+		return fmt.Errorf("the hash of %d addresses does not match the recorded hash of %d addresses", w.n, t.n)
 	}
 	*t = w
 	return nil

@@ -17,15 +17,15 @@ type Wiped struct {
 // traitor leader's private branch (spec: signing §11).
 func (s *State) WhyKeep(g Generation) string {
 	if g.Epoch > s.LastEpoch || g.Epoch == 0 || g.Try == 0 {
-		return fmt.Sprintf("epoch %d is not known yet, the highest number is %d", g.Epoch, s.LastEpoch)
+		return fmt.Sprintf("epoch %d is not known yet: the latest epoch is %d", g.Epoch, s.LastEpoch)
 	}
 	if s.Next != nil {
 		for _, k := range s.Next.Keys {
 			if k.Key == g.Key && k.generation(s.Next) == g {
-				return fmt.Sprintf("epoch %d is being prepared with it", s.Next.Epoch.Number)
+				return fmt.Sprintf("it is needed for epoch %d, which is being prepared", s.Next.Epoch.Number)
 			}
 			if k.Key == g.Key && g.Epoch == s.Next.Epoch.Number && g.Try > k.Try {
-				return fmt.Sprintf("try %d is not planned yet, %d is", g.Try, k.Try)
+				return fmt.Sprintf("try %d is not planned yet: the current try is %d", g.Try, k.Try)
 			}
 		}
 	}
@@ -39,11 +39,11 @@ func (s *State) WhyKeep(g Generation) string {
 		return "" // staged, and its plan or its try was dropped
 	}
 	if last == len(s.Epochs)-1 {
-		return fmt.Sprintf("epoch %d signs with it", s.Epoch().Number)
+		return fmt.Sprintf("the active epoch %d signs with it", s.Epoch().Number)
 	}
 	for id := range s.Live.all() {
 		if b := s.Batches.at(id); b.Key == g.Key && b.Newest().Epoch == g.Epoch && b.Newest().Try == g.Try && b.Kind != BatchReshare {
-			return fmt.Sprintf("attempt %d of batch %d is open under it", b.Newest().K, id)
+			return fmt.Sprintf("attempt %d of batch %d is still open and uses it", b.Newest().K, id)
 		}
 	}
 	proven := false
@@ -51,11 +51,11 @@ func (s *State) WhyKeep(g Generation) string {
 		proven = proven || s.Infos.at(e.Number).Proven != 0
 	}
 	if !proven {
-		return fmt.Sprintf("no test signatures of every member and key since epoch %d", s.Epochs[last+1].Number)
+		return fmt.Sprintf("not every member and key has produced a test signature since epoch %d", s.Epochs[last+1].Number)
 	}
 	flip := s.Infos.at(s.Epochs[last+1].Number)
 	if end := flip.Flipped + s.Params.RollbackSeconds*1000; !flip.Evicted && s.Millis < end {
-		return fmt.Sprintf("a vote may go back to it until ledger time %d ms, now %d", end, s.Millis)
+		return fmt.Sprintf("a vote can roll back to it until ledger time %d ms (now %d ms)", end, s.Millis)
 	}
 	return ""
 }

@@ -63,7 +63,7 @@ func (a *app) Check(tx []byte) (attestation bool, err error) {
 		return false, d.Err
 	}
 	if d.Rules != nil && !v.Decides(d.Rules) {
-		return false, errors.New("the rules are not to be changed so, or votes are missing")
+		return false, errors.New("the protocol version change is not allowed or has too few votes")
 	}
 	return d.Intent == nil, nil
 }
@@ -145,10 +145,10 @@ func (a *app) Decode(r io.Reader) (consensus.Body, error) {
 		return nil, err
 	}
 	if _, err := io.ReadFull(r, make([]byte, 1)); err != io.EOF {
-		return nil, errors.New("bytes after the state")
+		return nil, errors.New("unexpected bytes after the ledger state")
 	}
 	if v, _ := a.now(); s.Cluster != v.Cluster { // Decode runs concurrently with Apply, which owns a.state
-		return nil, errors.New("snapshot of another cluster")
+		return nil, errors.New("the snapshot belongs to another cluster")
 	}
 	return body{a, s}, nil
 }

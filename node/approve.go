@@ -61,13 +61,13 @@ func (n *approver) mayApproveAt(a ledger.Approval, now time.Time) ([]byte, error
 			tolerance = max(tolerance, clockCatchUp)
 		}
 		if d := now.Sub(time.UnixMilli(int64(v.Millis))); d < -tolerance || d > tolerance && !v.Catching {
-			return nil, fmt.Errorf("own clock is %s from ledger time", d.Round(time.Millisecond))
+			return nil, fmt.Errorf("this node's clock differs from ledger time by %s", d.Round(time.Millisecond))
 		}
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if why := plan.Disputed(v, n.balances); why != "" {
-		return nil, fmt.Errorf("solvency disputed: %s", why)
+		return nil, fmt.Errorf("this node disputes the attested custody balance: %s", why)
 	}
 	if err := n.recallVerdicts(); err != nil {
 		return nil, err
@@ -91,7 +91,7 @@ func promisedVerdicts(s consensus.PromiseStore) (vs []plan.Verdict, err error) {
 		return nil, err
 	}
 	if err := ledger.Unmarshal(p.Verdicts, &vs); err != nil {
-		return nil, fmt.Errorf("read verdicts of promise %d: %w", p.Height, err)
+		return nil, fmt.Errorf("read the verdicts of the persisted approval at height %d: %w", p.Height, err)
 	}
 	return vs, nil
 }

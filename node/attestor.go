@@ -66,7 +66,7 @@ func (n *attestor) run(ctx context.Context, advanced func()) {
 			advanced()
 			if _, err := n.voice.say(ctx, s); err != nil {
 				if ctx.Err() == nil {
-					n.log.Debug("attestation not ordered, will be said again", slog.Int("kind", int(s.Kind)), slog.Any("err", err))
+					n.log.Debug("attestation was not added to the log and will be retried", slog.Int("kind", int(s.Kind)), slog.Any("err", err))
 				}
 				break
 			}

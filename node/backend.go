@@ -118,7 +118,7 @@ func (n *backend) Status() api.NodeStatus {
 		st.Role = "non-voter"
 	}
 	if !v.Epoch().Has(n.self) {
-		st.NotReady = append(st.NotReady, "this node holds no seat: "+waitsForSeat(v, n.self))
+		st.NotReady = append(st.NotReady, "this node is not a member: "+waitsForSeat(v, n.self))
 	}
 	if s.HasLeader {
 		st.Leader = n.name(s.Leader)
@@ -126,14 +126,14 @@ func (n *backend) Status() api.NodeStatus {
 		st.NotReady = append(st.NotReady, "no leader")
 	}
 	if s.HasLeader && !inTouch(s) {
-		st.NotReady = append(st.NotReady, "the leader is not heard")
+		st.NotReady = append(st.NotReady, "no recent contact with the leader")
 	}
 	if lag := st.Commit - v.Height; lag > maxReadyLag {
-		st.NotReady = append(st.NotReady, fmt.Sprintf("%d commands behind", lag))
+		st.NotReady = append(st.NotReady, fmt.Sprintf("%d log entries behind", lag))
 	}
 	switch {
 	case v.Epoch().Number == 0 && v.Next == nil:
-		st.NotReady = append(st.NotReady, "waiting for every member's clock and pre-parameters")
+		st.NotReady = append(st.NotReady, "waiting for every member to generate its pre-parameters and attest the time")
 	case v.Epoch().Number == 0:
 		st.NotReady = append(st.NotReady, "keys are being generated")
 	case v.Catching:
@@ -229,23 +229,23 @@ func (n *backend) unable() string {
 // alarms says of consensus what people have to look at.
 func (n *backend) alarms(st *api.NodeStatus, s consensus.Status) {
 	if s.Forked > 0 {
-		st.NotReady = append(st.NotReady, fmt.Sprintf("other members hold another history or state than this node, last at height %d", s.Forked))
+		st.NotReady = append(st.NotReady, fmt.Sprintf("other members have a different history or ledger state than this node, most recently at height %d", s.Forked))
 	}
 	if s.Certified.Height > 0 {
 		st.Checkpoint, st.Pin = s.Certified.String(), s.Certified.Pin()
 	}
 	if s.Ahead > 0 {
-		st.NotReady = append(st.NotReady, fmt.Sprintf("the operator's checkpoint at height %d is not reached: nothing is approved or signed here", s.Ahead))
+		st.NotReady = append(st.NotReady, fmt.Sprintf("this node has not reached the configured checkpoint at height %d and does not approve or sign until it has", s.Ahead))
 	}
 	if s.Again {
-		st.NotReady = append(st.NotReady, "the log was lost and is fetched again: until it is there this node elects no leader")
+		st.NotReady = append(st.NotReady, "the log was lost and is being fetched again: this node does not vote in leader elections until it has caught up")
 	}
 	if s.Unproven > 0 {
-		st.NotReady = append(st.NotReady, fmt.Sprintf("the state taken over at height %d is not vouched for yet: nothing is approved or signed here", s.Unproven))
+		st.NotReady = append(st.NotReady, fmt.Sprintf("the snapshot received at height %d is not verified yet: this node does not approve or sign until it is", s.Unproven))
 	}
 	if s.Contradicted > 0 {
-		st.NotReady = append(st.NotReady, fmt.Sprintf("an earlier program of this node promised another history, at height %d: "+
-			"nothing is approved or signed here until other members certify this one above that height", s.Contradicted))
+		st.NotReady = append(st.NotReady, fmt.Sprintf("an earlier release on this node approved a different history at height %d: "+
+			"this node does not approve or sign until other members certify its current history above that height", s.Contradicted))
 	}
 	complaints, shunned, proofs := []map[string]any{}, []map[string]any{}, []map[string]any{}
 	for _, x := range s.Complaints {

@@ -37,9 +37,9 @@ var (
 	// ErrBackupKey: neither passphrase nor identity opens the backup.
 	ErrBackupKey = errors.New("backup: wrong passphrase or identity")
 	// ErrBackup: the file is damaged, or is no backup.
-	ErrBackup = errors.New("backup: damaged")
+	ErrBackup = errors.New("backup: the file is damaged or invalid")
 	// ErrNotHeld: the node does not hold what it would sign with.
-	ErrNotHeld = errors.New("backup: this node holds no key share in force")
+	ErrNotHeld = errors.New("backup: this node holds no active key share")
 )
 
 // BackupHeader is what a backup says of itself in clear.
@@ -165,7 +165,7 @@ func sealBackup(ks *keystore.Keystore, key ed25519.PrivateKey, g ledger.Genesis,
 	// Only the recipients can decrypt the file, so the content is checked before it is encrypted.
 	read, err := decodeBackup(h, header, plain)
 	if err != nil {
-		return h, nil, fmt.Errorf("backup: it could not be restored: %w", err)
+		return h, nil, fmt.Errorf("backup: the content failed the restore check: %w", err)
 	}
 	read.wipe()
 	out, err = packBackup(header, plain, to)
@@ -213,7 +213,7 @@ func (c *backupContent) take(ks *keystore.Keystore, h *BackupHeader, now inForce
 	case signing || stagedOnly(h.Epoch, c.ids()):
 		return nil
 	case restored:
-		return errors.New("backup: this keystore was restored and has no key share of its own yet; keep the backup it came from")
+		return errors.New("backup: this keystore was restored and has no new key shares yet; keep the backup that it was restored from")
 	}
 	return fmt.Errorf("%w (epoch %d)", ErrNotHeld, now.Epoch)
 }
@@ -235,7 +235,7 @@ func packBackup(header, plain []byte, to []age.Recipient) ([]byte, error) {
 		return nil, fmt.Errorf("backup: encrypt: %w", err)
 	}
 	if out.Len() > maxBackup {
-		return nil, fmt.Errorf("backup: %d bytes, limit %d", out.Len(), maxBackup)
+		return nil, fmt.Errorf("backup: the size of %d bytes exceeds the limit of %d", out.Len(), maxBackup)
 	}
 	return out.Bytes(), nil
 }
@@ -303,11 +303,11 @@ func splitBackup(path string) (h BackupHeader, header, sealed []byte, err error)
 	}
 	rest, ok := bytes.CutPrefix(b, []byte(backupMagic))
 	if !ok || len(b) > maxBackup || len(rest) < 4 {
-		return h, nil, nil, fmt.Errorf("%w: %s is no backup of a node", ErrBackup, path)
+		return h, nil, nil, fmt.Errorf("%w: %s is not a node backup", ErrBackup, path)
 	}
 	n := binary.BigEndian.Uint32(rest)
 	if rest = rest[4:]; n > maxBackupHeader || int(n) > len(rest) {
-		return h, nil, nil, fmt.Errorf("%w: header of %d bytes", ErrBackup, n)
+		return h, nil, nil, fmt.Errorf("%w: invalid header length of %d bytes", ErrBackup, n)
 	}
 	if err := ledger.Unmarshal(rest[:n], &h); err != nil {
 		return h, nil, nil, fmt.Errorf("%w: header: %w", ErrBackup, err)
@@ -363,7 +363,7 @@ func openBackup(path string, by []age.Identity) (h BackupHeader, c *backupConten
 func decodeBackup(h BackupHeader, header, plain []byte) (*backupContent, error) {
 	c := new(backupContent)
 	if err := ledger.Unmarshal(plain, c); err != nil {
-		return nil, fmt.Errorf("%w: content does not decode", ErrBackup) // the decoder's words might quote it
+		return nil, fmt.Errorf("%w: the content cannot be decoded", ErrBackup) // the decoder's words might quote it
 	}
 	if err := c.check(h, header); err != nil {
 		c.wipe()
@@ -374,39 +374,39 @@ func decodeBackup(h BackupHeader, header, plain []byte) (*backupContent, error) 
 
 func (c *backupContent) check(h BackupHeader, header []byte) error {
 	if sha256.Sum256(header) != c.Header {
-		return fmt.Errorf("%w: header was changed", ErrBackup)
+		return fmt.Errorf("%w: the header was modified", ErrBackup)
 	}
 	if len(c.Seed) != ed25519.SeedSize {
-		return fmt.Errorf("%w: identity", ErrBackup)
+		return fmt.Errorf("%w: the identity key is invalid", ErrBackup)
 	}
 	key := ed25519.NewKeyFromSeed(c.Seed)
 	defer clear(key)
 	if ledger.MemberID(key.Public().(ed25519.PublicKey)) != h.Node {
-		return fmt.Errorf("%w: identity is not that of %s", ErrBackup, h.Node)
+		return fmt.Errorf("%w: the identity key does not belong to member %s", ErrBackup, h.Node)
 	}
 	g, err := c.genesis()
 	if err != nil {
 		return err
 	}
 	if g.Hash() != h.Cluster {
-		return fmt.Errorf("%w: genesis is of another cluster", ErrBackup)
+		return fmt.Errorf("%w: the genesis belongs to another cluster", ErrBackup)
 	}
 	if len(c.Shares) == 0 || len(c.Shares) != len(h.Keys) {
-		return fmt.Errorf("%w: %d key shares, header names %d", ErrBackup, len(c.Shares), len(h.Keys))
+		return fmt.Errorf("%w: it holds %d key shares, but its header lists %d", ErrBackup, len(c.Shares), len(h.Keys))
 	}
 	pubs := map[string][]byte{}
 	signs := map[string]bool{}
 	for i := range c.Shares {
 		s, k := &c.Shares[i], h.Keys[i]
 		if k.InForce && signs[k.Key] {
-			return fmt.Errorf("%w: two key shares of %s in force", ErrBackup, k.Key)
+			return fmt.Errorf("%w: two key shares of %s are active", ErrBackup, k.Key)
 		}
 		if k.InForce {
 			signs[k.Key] = true
 		}
 		k.InForce = false // a KeyShare itself does not know
 		if !bytes.Equal(ledger.Marshal(backupKey(*s)), ledger.Marshal(k)) {
-			return fmt.Errorf("%w: key share %s is not the header's", ErrBackup, s.ID)
+			return fmt.Errorf("%w: key share %s does not match the header", ErrBackup, s.ID)
 		}
 		if p := pubs[s.ID.Key]; p != nil && !bytes.Equal(p, s.Pub) {
 			return fmt.Errorf("%w: key %s has two public keys", ErrBackup, s.ID.Key)
@@ -417,7 +417,7 @@ func (c *backupContent) check(h BackupHeader, header []byte) error {
 		}
 	}
 	if len(signs) == 0 && !stagedOnly(h.Epoch, c.ids()) {
-		return fmt.Errorf("%w: no key share in force", ErrBackup)
+		return fmt.Errorf("%w: it holds no active key share", ErrBackup)
 	}
 	return nil
 }

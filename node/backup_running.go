@@ -36,7 +36,7 @@ const sealedFile = "backup.sealed"
 const backupWithin = time.Minute
 
 // ErrRunning: the node runs, and its program cannot make its own backup.
-var ErrRunning = errors.New("backup: the node runs: stop it first")
+var ErrRunning = errors.New("backup: the node is running: stop it first")
 
 // runs reports whether a node runs in dir.
 func runs(dir string) bool {
@@ -68,7 +68,7 @@ func backupRunning(dir, path string, passphrase []byte, to []age.Recipient) (h B
 		if p, ok := errors.AsType[*client.Problem](err); ok && p.Status == 404 {
 			return h, ErrRunning
 		}
-		return h, fmt.Errorf("backup: the node that runs says: %w", err)
+		return h, fmt.Errorf("backup: the running node returned an error: %w", err)
 	}
 	sealed := filepath.Join(dir, sealedFile)
 	defer os.Remove(sealed)
@@ -78,7 +78,7 @@ func backupRunning(dir, path string, passphrase []byte, to []age.Recipient) (h B
 	}
 	r, err := age.Decrypt(bytes.NewReader(body), once)
 	if err != nil { // it is of another command
-		return h, fmt.Errorf("backup: two were asked for at the same moment, try again: %w", err)
+		return h, fmt.Errorf("backup: another backup was requested at the same time, try again: %w", err)
 	}
 	plain, err := io.ReadAll(io.LimitReader(r, maxBackup))
 	if err != nil {
@@ -93,7 +93,7 @@ func backupRunning(dir, path string, passphrase []byte, to []age.Recipient) (h B
 		return h, err
 	}
 	if err := giveOrder(ctx, dir, "/backed-up", new(struct{})); err != nil && !errors.Is(err, errOldNode) {
-		return h, fmt.Errorf("backup: it is written, and the node could not be told: %w", err)
+		return h, fmt.Errorf("backup: the file was written, but the node could not be notified: %w", err)
 	}
 	return h, nil
 }
@@ -104,7 +104,7 @@ func (b *backups) backedUp() error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if len(b.sealed.Shares) == 0 {
-		return errors.New("no backup was asked for")
+		return errors.New("no backup was requested")
 	}
 	b.command = b.sealed
 	return noteCovered(b.keys, coveredByCommand, b.command)
@@ -115,11 +115,11 @@ func (b *backups) backedUp() error {
 func (b *backups) sealTo(recipient, proof string) error {
 	said, err := hex.DecodeString(proof)
 	if err != nil || !b.keys.Proven([]byte(recipient), said) {
-		return errors.New("that is not the keystore's passphrase")
+		return errors.New("wrong keystore passphrase")
 	}
 	to, err := age.ParseX25519Recipient(recipient)
 	if err != nil {
-		return errors.New("recipient: want an age public key")
+		return errors.New("the recipient must be an age public key")
 	}
 	h, out, err := b.seal(true, to)
 	if err != nil {

@@ -27,10 +27,10 @@ func (b BackupTo) validate() error {
 		return nil
 	}
 	if !filepath.IsAbs(b.Folder) {
-		return fmt.Errorf("backup_to: folder %q: want a whole path, from / on", b.Folder)
+		return fmt.Errorf("backup_to: folder %q must be an absolute path", b.Folder)
 	}
 	if len(b.Recipients) == 0 {
-		return errors.New("backup_to: no recipients: make a key with age-keygen, keep it away from this machine, and name its public part")
+		return errors.New("backup_to: recipients is empty: create a key with age-keygen, store it off this machine, and add its public key")
 	}
 	_, err := b.recipients()
 	return err
@@ -43,14 +43,14 @@ func (b BackupTo) doubt(dir string, self ledger.MemberID) string {
 	}
 	if own, err := filepath.Abs(dir); err == nil {
 		if rel, err := filepath.Rel(own, b.Folder); err == nil && filepath.IsLocal(rel) {
-			return "backup_to: " + b.Folder + " is in the node's own directory: who loses the one loses the other"
+			return "backup_to: " + b.Folder + " is inside the node's data directory: if you lose that directory, you also lose the backups"
 		}
 	}
 	if st, err := os.Stat(b.Folder); err != nil || !st.IsDir() {
-		return "backup_to: there is no folder " + b.Folder + " now: until it is there, new key shares are not reported ready"
+		return "backup_to: the directory " + b.Folder + " does not exist: until it does, this node does not report new key shares as ready"
 	}
 	if n := b.others(self); n > 0 {
-		return fmt.Sprintf("backup_to: %s holds backups of %d other members too: as many as sign together are the coins, so keep each operator's in a place of its own", b.Folder, n)
+		return fmt.Sprintf("backup_to: %s also holds backups of %d other members: the backups of m members control all funds, so store each operator's backups separately", b.Folder, n)
 	}
 	return ""
 }
@@ -81,7 +81,7 @@ func (b BackupTo) recipients() (to []age.Recipient, err error) {
 	for _, text := range b.Recipients {
 		r, err := age.ParseX25519Recipient(text)
 		if err != nil { // whoever took the wrong line of the file wrote a secret there
-			return nil, errors.New("backup_to: recipients: want age public keys, which begin with age1")
+			return nil, errors.New("backup_to: recipients must be age public keys, which begin with age1")
 		}
 		to = append(to, r)
 	}

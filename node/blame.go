@@ -65,7 +65,7 @@ func (a *accuser) noteBlame(err error, r tss.Request) {
 	}
 	for _, e := range b.Evidence {
 		if err := a.keepEvidence(e); err != nil {
-			a.log.Error("evidence not kept", slog.Any("err", err))
+			a.log.Error("cannot save evidence of a signing protocol violation", slog.Any("err", err))
 			break
 		}
 	}
@@ -88,7 +88,7 @@ func (a *accuser) keepEvidence(envelope []byte) error {
 		return nil
 	}
 	if len(have) >= maxEvidence {
-		return fmt.Errorf("%d envelopes lie in %s already: move them away", len(have), dir)
+		return fmt.Errorf("%d evidence files are already in %s: move them elsewhere", len(have), dir)
 	}
 	return os.WriteFile(path, envelope, 0o600)
 }

@@ -78,7 +78,7 @@ func (w *broadcaster) send(ctx context.Context, b ledger.Batch, a ledger.Attempt
 	}
 	u, err := chain.Build(a)
 	if err != nil {
-		w.log.Error("planned attempt does not build", slog.Uint64("batch", b.ID), slog.Any("err", err))
+		w.log.Error("cannot build the transaction of a planned attempt", slog.Uint64("batch", b.ID), slog.Any("err", err))
 		return true
 	}
 	sigs := make([]chains.Signature, 0, len(u.Inputs))
@@ -92,7 +92,7 @@ func (w *broadcaster) send(ctx context.Context, b ledger.Batch, a ledger.Attempt
 	}
 	raw, err := chain.Finish(u, sigs)
 	if err != nil {
-		w.log.Error("signatures do not finish the transaction", slog.Uint64("batch", b.ID), slog.Any("err", err))
+		w.log.Error("cannot complete the transaction with its signatures", slog.Uint64("batch", b.ID), slog.Any("err", err))
 		return true
 	}
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
@@ -108,9 +108,9 @@ func (w *broadcaster) send(ctx context.Context, b ledger.Batch, a ledger.Attempt
 	switch {
 	case err == nil, errors.Is(err, chains.ErrAnchorSpent):
 		// The second: somebody's broadcast was faster, or the follower will say who spent it.
-		w.log.Debug("broadcast", slog.Uint64("batch", b.ID), slog.String("tx", raw.TxID))
+		w.log.Debug("transaction broadcast", slog.Uint64("batch", b.ID), slog.String("tx", raw.TxID))
 	default:
-		w.log.Warn("broadcast not accepted, will be sent again", slog.Uint64("batch", b.ID), slog.Any("err", err))
+		w.log.Warn("transaction broadcast failed and will be retried", slog.Uint64("batch", b.ID), slog.Any("err", err))
 	}
 	return true
 }

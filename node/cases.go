@@ -101,7 +101,7 @@ func refuseCase(code byte, format string, a ...any) error {
 func (a *accuser) judge(v *ledger.State, c tss.Case) (ledger.Blame, error) {
 	b, ok := v.Batches.Get(c.Named.Batch)
 	if !ok {
-		return ledger.Blame{}, refuseCase(caseUnknown, "batch %d is not known here yet", c.Named.Batch)
+		return ledger.Blame{}, refuseCase(caseUnknown, "batch %d is not known to this node yet", c.Named.Batch)
 	}
 	// No name of a session binds the try of its KeyShares. A payment is signed
 	// with those in force, a test signature perhaps with others.
@@ -118,7 +118,7 @@ func (a *accuser) judge(v *ledger.State, c tss.Case) (ledger.Blame, error) {
 	}
 	// Anybody can sign a contradiction with a key made up for the purpose.
 	if m := ledger.MemberID(d.Culprit); !v.Epoch().Has(m) && (v.Next == nil || !v.Next.Epoch.Has(m)) {
-		return ledger.Blame{}, refuseCase(caseUnproven, "%s holds no seat", m)
+		return ledger.Blame{}, refuseCase(caseUnproven, "%s is not a member", m)
 	}
 	return ledger.Blame{
 		Member: ledger.MemberID(d.Culprit), Evidence: d.Evidence, Session: ledger.Hash(d.Session), Round: uint8(d.Round), Check: d.Check,
@@ -161,12 +161,12 @@ func (a *accuser) accuse(b *tss.Blame, r tss.Request) {
 	v, _ := a.app.now()
 	f, err := a.judge(v, c)
 	if err != nil {
-		a.log.Info("a culprit that only the parties of its session can judge", slog.Any("blame", b), slog.Any("why", err))
+		a.log.Info("a member failed a session, but only the session's participants can verify the evidence", slog.Any("blame", b), slog.Any("why", err))
 		return
 	}
 	body := c.Marshal()
 	if len(body) > p2p.MaxRequest {
-		a.log.Warn("evidence too long to be shown to the others", slog.Any("blame", b), slog.Int("bytes", len(body)))
+		a.log.Warn("evidence is too large to send to the other members", slog.Any("blame", b), slog.Int("bytes", len(body)))
 		body = nil
 	}
 	a.hold(v, f, a.self, body)
@@ -177,7 +177,7 @@ func (a *accuser) takeCase(_ context.Context, from p2p.ID, body []byte) ([]byte,
 	m := ledger.MemberID(from)
 	v, _ := a.app.now()
 	if !v.Epoch().Has(m) {
-		return nil, refuseCase(caseNoSeat, "%s holds no seat", m)
+		return nil, refuseCase(caseNoSeat, "%s is not a member", m)
 	}
 	a.mu.Lock()
 	early := time.Since(a.judged[m]) < judgeEvery
@@ -186,7 +186,7 @@ func (a *accuser) takeCase(_ context.Context, from p2p.ID, body []byte) ([]byte,
 	}
 	a.mu.Unlock()
 	if early { // before anything of it is decoded: that is work too
-		return nil, refuseCase(caseEarly, "one each %s", judgeEvery)
+		return nil, refuseCase(caseEarly, "at most one is accepted every %s", judgeEvery)
 	}
 	c, err := tss.ReadCase(body)
 	if err != nil {
@@ -194,15 +194,15 @@ func (a *accuser) takeCase(_ context.Context, from p2p.ID, body []byte) ([]byte,
 	}
 	f, err := a.judge(v, c)
 	if err != nil {
-		a.log.Warn("case refused", slog.String("peer", a.name(m)), slog.Any("err", err))
+		a.log.Warn("rejected a peer's evidence of a signing protocol violation", slog.String("peer", a.name(m)), slog.Any("err", err))
 		return nil, err
 	}
 	if !a.hold(v, f, m, nil) {
-		return nil, refuseCase(caseTooMany, "%d of yours against %s are held", maxCases, f.Member)
+		return nil, refuseCase(caseTooMany, "already holding %d of your cases against %s", maxCases, f.Member)
 	}
 	for _, e := range c.Envelopes {
 		if err := a.keepEvidence(e); err != nil {
-			a.log.Error("evidence not kept", slog.Any("err", err))
+			a.log.Error("cannot save evidence of a signing protocol violation", slog.Any("err", err))
 			break
 		}
 	}
@@ -237,7 +237,7 @@ func (a *accuser) hold(v *ledger.State, f ledger.Blame, from ledger.MemberID, bo
 			h.todo[m.ID] = true
 		}
 	}
-	a.log.Warn("a member broke the signing protocol", slog.String("member", f.Member.String()[:8]), slog.String("check", f.Check),
+	a.log.Warn("a member violated the signing protocol", slog.String("member", f.Member.String()[:8]), slog.String("check", f.Check),
 		slog.Uint64("batch", f.Batch), slog.String("evidence", f.Evidence.String()))
 	return true
 }

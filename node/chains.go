@@ -71,7 +71,7 @@ func (c Config) openChains(g ledger.Genesis) (map[string]chains.Chain, error) {
 type endpoint struct{ url, user, password string }
 
 // errNoURL does not quote what it is about: that may hold a password.
-var errNoURL = errors.New("url: want http://host:port, or https")
+var errNoURL = errors.New("url must have the form http://host:port or https://host:port")
 
 // endpoint takes the credentials from where they are given: the fields, or the URL. Where
 // both name some, each chain keeps to what it used in the first release.
@@ -83,7 +83,7 @@ func (c ChainConfig) endpoint() (endpoint, error) {
 	at := endpoint{user: c.User, password: c.Password}
 	fields := at.user != "" || at.password != ""
 	if c.Cookie != "" && (c.Name != ledger.Bitcoin || fields || u.User != nil) {
-		return endpoint{}, errors.New("cookie_file: it is Bitcoin Core's, and stands for user and password")
+		return endpoint{}, errors.New("cookie_file works only with Bitcoin Core and cannot be combined with a user or password")
 	}
 	if u.User != nil && (!fields || c.Name != ledger.Bitcoin) {
 		at.user = u.User.Username()
@@ -106,11 +106,11 @@ type Reached struct {
 func (r Reached) String() string {
 	switch {
 	case r.Early:
-		return "waits for the vote that lists the chain"
+		return "waiting for the vote that lists the chain"
 	case r.Error != "":
 		return "NOT USABLE NOW: " + r.Error
 	}
-	return "answers, and is of this network"
+	return "reachable and on the correct network"
 }
 
 // reachWithin: a node that takes longer to say which network it is of is of no use.

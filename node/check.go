@@ -23,7 +23,7 @@ func (c Config) Check(g ledger.Genesis) (notes []string, err error) {
 	for key, addr := range map[string]string{"api": c.API, "operator": c.Operator} {
 		if _, port, err := net.SplitHostPort(addr); addr != "" && err == nil {
 			if _, err := net.LookupPort("tcp", port); err != nil {
-				return nil, fmt.Errorf("%s %q: no such port", key, addr)
+				return nil, fmt.Errorf("%s %q: invalid port", key, addr)
 			}
 		}
 	}
@@ -31,7 +31,7 @@ func (c Config) Check(g ledger.Genesis) (notes []string, err error) {
 		return nil, err
 	}
 	if _, err := c.metricsToken(); err != nil {
-		notes = append(notes, err.Error()+": nobody scrapes with it")
+		notes = append(notes, err.Error()+": the metrics token is disabled")
 	}
 	id, err := readIdentity(c.Dir)
 	if err != nil {
@@ -46,7 +46,7 @@ func (c Config) Check(g ledger.Genesis) (notes []string, err error) {
 	}
 	told := g.Epoch.Members[seat].Addr
 	if here, there := portOf(c.Listen), portOf(told); here != there && here != "0" {
-		notes = append(notes, fmt.Sprintf("the genesis has others look for this node at %s, and it listens at %s: right only if something forwards the one port to the other", told, c.Listen))
+		notes = append(notes, fmt.Sprintf("the genesis gives this node's address as %s, but the node listens on %s: this works only if the port is forwarded", told, c.Listen))
 	}
 	return notes, nil
 }
@@ -56,7 +56,7 @@ func (c Config) seatless(id ledger.MemberID) error {
 	if c.Name != "" {
 		return nil
 	}
-	return fmt.Errorf("this node's identity %s holds no seat in the genesis; one that is to join a running cluster is made by `coffer node join`", id)
+	return fmt.Errorf("this node's identity %s is not a member in the genesis; to join a running cluster, create the node with `coffer node join`", id)
 }
 
 // portOf is the last part of a multiaddr.

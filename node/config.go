@@ -184,7 +184,7 @@ func (c Config) Validate(g ledger.Genesis) error {
 	}
 	for _, want := range g.Chains { // of those that votes listed, status says what is missing
 		if len(c.endpointsOf(want.Name)) == 0 {
-			return fmt.Errorf("no endpoint for chain %s", want.Name)
+			return fmt.Errorf("no endpoint is configured for chain %s", want.Name)
 		}
 	}
 	for _, a := range g.Assets {
@@ -201,7 +201,7 @@ func (c Config) Validate(g ledger.Genesis) error {
 			return fmt.Errorf("operator listener %q: %w", c.Operator, err)
 		}
 		if !loopback.Is(host) {
-			return fmt.Errorf("operator listener %q: want a loopback address", c.Operator)
+			return fmt.Errorf("operator listener %q must be a loopback address", c.Operator)
 		}
 	}
 	if _, err := api.ParseProxies(c.Proxies); err != nil {
@@ -216,13 +216,13 @@ func (c Config) Validate(g ledger.Genesis) error {
 		return err
 	}
 	if len(c.Checkpoints) > consensus.MaxCheckpoints {
-		return fmt.Errorf("%d checkpoints, at most %d", len(c.Checkpoints), consensus.MaxCheckpoints)
+		return fmt.Errorf("%d checkpoints are configured, but the limit is %d", len(c.Checkpoints), consensus.MaxCheckpoints)
 	}
 	if err := c.Disk.validate(); err != nil {
 		return err
 	}
 	if c.HistoryMiB != 0 && (c.HistoryMiB < history.MinMiB || c.HistoryMiB > mib) {
-		return fmt.Errorf("history_mib %d: want %d to %d", c.HistoryMiB, history.MinMiB, mib)
+		return fmt.Errorf("history_mib is %d, but must be between %d and %d", c.HistoryMiB, history.MinMiB, mib)
 	}
 	if err := c.validateLog(); err != nil {
 		return err
@@ -252,7 +252,7 @@ func (c Config) metricsToken() (string, error) {
 	}
 	token := strings.TrimSpace(string(b))
 	if len(token) < 16 || len(token) > 1024 || strings.ContainsFunc(token, func(r rune) bool { return r <= ' ' || r > '~' }) {
-		return "", fmt.Errorf("metrics_token_file %s: want one line of 16 to 1024 characters without blanks", c.MetricsToken)
+		return "", fmt.Errorf("metrics_token_file %s must contain one line of 16 to 1024 characters without spaces", c.MetricsToken)
 	}
 	return token, nil
 }

@@ -46,7 +46,7 @@ func listenControl(dir string) (net.Listener, error) {
 	old, err := os.Lstat(name)
 	switch {
 	case err == nil && old.Mode().Type() != fs.ModeSocket:
-		return nil, fmt.Errorf("%s is in the way: it is no socket", name)
+		return nil, fmt.Errorf("%s already exists and is not a socket", name)
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return nil, err
 	}
@@ -57,7 +57,7 @@ func listenControl(dir string) (net.Listener, error) {
 	defer os.RemoveAll(private)
 	l, err := net.Listen("unix", filepath.Join(private, "s"))
 	if err != nil {
-		return nil, fmt.Errorf("listen in %s, a path that may be too long for a socket: %w", dir, err)
+		return nil, fmt.Errorf("listen in %s (the path may be too long for a socket): %w", dir, err)
 	}
 	l.(*net.UnixListener).SetUnlinkOnClose(false) // it would unlink the old name
 	err = os.Chmod(filepath.Join(private, "s"), 0o600)

@@ -50,7 +50,7 @@ func readCovered(ks *keystore.Keystore, name string) (c covered) {
 
 func noteCovered(ks *keystore.Keystore, name string, c covered) error {
 	if err := ks.Put(name, ledger.Marshal(c)); err != nil {
-		return fmt.Errorf("backup: it is written, and the node's note of it is not: %w", err)
+		return fmt.Errorf("backup: the file was written, but the node could not record that: %w", err)
 	}
 	return nil
 }
@@ -220,13 +220,13 @@ func (b *backups) words() string {
 	newest := max(b.folder.Millis, b.command.Millis)
 	switch {
 	case b.failing != "":
-		return b.failing + ": new key shares are not reported ready, old ones not wiped"
+		return b.failing + ": until a backup succeeds, new key shares are not reported as ready and old ones are not wiped"
 	case len(b.lacking) == 0:
 		return ""
 	case newest == 0:
-		return "the key shares are in no backup: coffer node backup makes one, backup_to in node.toml all to come"
+		return "the key shares have no backup: run `coffer node backup`, or set backup_to in node.toml for automatic backups"
 	}
-	return fmt.Sprintf("the newest, of %s, is older than the key shares: coffer node backup makes one, backup_to in node.toml all to come",
+	return fmt.Sprintf("the latest backup (%s) is older than the key shares: run `coffer node backup`, or set backup_to in node.toml for automatic backups",
 		time.UnixMilli(int64(newest)).UTC().Format(time.DateOnly))
 }
 
@@ -307,7 +307,7 @@ type aside struct{ left chan error } // of work that was not waited for to its e
 
 const backupHangs = 2 * time.Minute
 
-var errHangs = errors.New("it does not answer")
+var errHangs = errors.New("the directory is not responding")
 
 func (a *aside) do(ctx context.Context, work func() error) error {
 	if a.left != nil {
@@ -340,7 +340,7 @@ func (b *backups) noteBackupFailing(to BackupTo, err error) {
 		for next := errors.Unwrap(cause); next != nil; next = errors.Unwrap(cause) {
 			cause = next
 		}
-		why = fmt.Sprintf("no backup in %s: %v", to.Folder, cause)
+		why = fmt.Sprintf("cannot write a backup to %s: %v", to.Folder, cause)
 	}
 	b.mu.Lock()
 	was := b.failing
@@ -349,9 +349,9 @@ func (b *backups) noteBackupFailing(to BackupTo, err error) {
 	switch {
 	case why == was:
 	case why != "":
-		b.log.Error("backup not written: until one is, new key shares are not reported ready and old ones are not wiped. "+
-			"Make the folder writable, or name another in backup_to and run coffer node reload", slog.String("folder", to.Folder), slog.Any("err", err))
+		b.log.Error("cannot write a backup: until one succeeds, new key shares are not reported as ready and old ones are not wiped. "+
+			"Make the directory writable, or set another one in backup_to and run coffer node reload", slog.String("folder", to.Folder), slog.Any("err", err))
 	default:
-		b.log.Info("backups are written again", slog.String("folder", to.Folder))
+		b.log.Info("automatic backups are working again", slog.String("folder", to.Folder))
 	}
 }

@@ -62,7 +62,7 @@ const (
 // own keystore, which may be in use.
 func Drill(ctx context.Context, path string, o DrillOptions, by ...age.Identity) (res DrillResult, err error) {
 	if !ledger.DrillName(o.Name) {
-		return res, fmt.Errorf("drill: name %q: want 1 to %d printable bytes", o.Name, ledger.MaxDrillName)
+		return res, fmt.Errorf("drill: the name %q must have 1 to %d printable bytes", o.Name, ledger.MaxDrillName)
 	}
 	h, c, err := openBackup(path, by)
 	if err != nil {
@@ -115,7 +115,7 @@ func Drill(ctx context.Context, path string, o DrillOptions, by ...age.Identity)
 	for _, r := range rs {
 		sig, err := s.Sign(ctx, r)
 		if err != nil {
-			return res, fmt.Errorf("drill: key %s with key shares of epoch %d, in force by this backup: %w", r.Key.ID, r.Epoch, err)
+			return res, fmt.Errorf("drill: sign with key %s, using this backup's active key shares of epoch %d: %w", r.Key.ID, r.Epoch, err)
 		}
 		res.Keys = append(res.Keys, DrilledAt{r.Key.ID, r.Epoch, hex.EncodeToString(r.Digest), hex.EncodeToString(sig.Bytes())})
 	}
@@ -129,7 +129,7 @@ func Drill(ctx context.Context, path string, o DrillOptions, by ...age.Identity)
 }
 
 // ErrDrillName: a drill of this name was begun with this backup.
-var ErrDrillName = errors.New("drill: a drill of this name was begun with this backup: agree on another name")
+var ErrDrillName = errors.New("drill: this backup was already used in a drill with this name: agree on another name")
 
 // useDrillName writes beside the backup that a name is used up, before any
 // message leaves. The name is all that names a drill's sessions, and the keystore
@@ -169,13 +169,13 @@ func drillRequests(h BackupHeader, c *backupContent, o DrillOptions) ([]tss.Requ
 			r.Parties = append(r.Parties, tss.PartyID(p.ID))
 		}
 		if len(r.Parties) != s.M {
-			return nil, fmt.Errorf("drill: %d operators for key %s, which %d sign", len(r.Parties), s.ID.Key, s.M)
+			return nil, fmt.Errorf("drill: %d operators are taking part, but key %s needs exactly %d", len(r.Parties), s.ID.Key, s.M)
 		}
 		r.Session = tss.SessionName(r)
 		rs = append(rs, r)
 	}
 	if len(rs) == 0 {
-		return nil, errors.New("drill: this backup was made before its key shares came into force: take a later one")
+		return nil, errors.New("drill: this backup was made before its key shares became active: use a later backup")
 	}
 	return rs, nil
 }

@@ -63,7 +63,7 @@ const (
 )
 
 // errAlone: nothing is attested from a picture that counts for nothing.
-var errAlone = errors.New("no other endpoint of the chain confirms what one shows")
+var errAlone = errors.New("no second endpoint of the chain confirms the first endpoint's view")
 
 func newEndpoints(list []adapter) *endpoints {
 	e := &endpoints{Chain: list[0]}
@@ -211,7 +211,7 @@ func (e *endpoints) Broadcast(ctx context.Context, raw []byte) error {
 
 // Estimate is what the first endpoint says that can: members take the middle of many.
 func (e *endpoints) Estimate(ctx context.Context, ask ledger.GasAsk) (need uint64, err error) {
-	err = errors.New("no endpoint that estimates")
+	err = errors.New("no endpoint of the chain can estimate fees")
 	for _, x := range slices.Concat(e.order()) {
 		if c, ok := x.adapter.(estimator); ok {
 			if need, err = c.Estimate(ctx, ask); err == nil {

@@ -23,7 +23,7 @@ import (
 
 // ErrFence: the chain has moved beyond this ledger. Nothing is given up for it:
 // the ledger catches up, or never will and then nothing may be signed.
-var ErrFence = errors.New("the chain has consumed what this ledger holds unconsumed")
+var ErrFence = errors.New("the chain has already spent a coin or nonce that this node's ledger considers unspent")
 
 // freeResources are what the ledger would plan the next payments of a chain with.
 func freeResources(v *ledger.State, chain string) (names []string) {

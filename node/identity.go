@@ -42,7 +42,7 @@ func initWith(dir string, passphrase []byte, o keystore.Options) (ledger.MemberI
 		return ledger.MemberID{}, err
 	}
 	if _, err := os.Stat(filepath.Join(dir, identityFile)); !errors.Is(err, os.ErrNotExist) {
-		return ledger.MemberID{}, fmt.Errorf("%s holds a node already", dir)
+		return ledger.MemberID{}, fmt.Errorf("%s already contains a node", dir)
 	}
 	pub, key, err := ed25519.GenerateKey(nil)
 	if err != nil {
@@ -75,11 +75,11 @@ func ChangePassphrase(dir string, old, new []byte) error {
 func readIdentity(dir string) (id ledger.MemberID, err error) {
 	text, err := os.ReadFile(filepath.Join(dir, identityFile))
 	if err != nil {
-		return id, fmt.Errorf("no node in %s, make one with `coffer node init`: %w", dir, err)
+		return id, fmt.Errorf("no node found in %s (create one with `coffer node init`): %w", dir, err)
 	}
 	b, err := hex.DecodeString(strings.TrimSpace(string(text)))
 	if err != nil || len(b) != ed25519.PublicKeySize {
-		return id, fmt.Errorf("%s is not a member id", filepath.Join(dir, identityFile))
+		return id, fmt.Errorf("%s does not contain a member id", filepath.Join(dir, identityFile))
 	}
 	return ledger.MemberID(b), nil
 }
@@ -103,7 +103,7 @@ func openKeystore(dir string, passphrase []byte, log *slog.Logger) (*keystore.Ke
 	clear(seed)
 	if !key.Public().(ed25519.PublicKey).Equal(ed25519.PublicKey(id[:])) {
 		ks.Close()
-		return nil, nil, fmt.Errorf("identity key is not that of %s", identityFile)
+		return nil, nil, fmt.Errorf("the identity key in the keystore does not match %s", identityFile)
 	}
 	return ks, key, nil
 }

@@ -45,7 +45,7 @@ func (w *keeper) noteInForce(v *ledger.State) {
 	}
 	if f.Epoch > readInForce(w.keys).Epoch {
 		if err := w.keys.Put(inForceName, ledger.Marshal(f)); err != nil {
-			w.log.Error("which key shares are in force is not written down", slog.Uint64("epoch", f.Epoch), slog.Any("err", err))
+			w.log.Error("cannot record which key shares are active", slog.Uint64("epoch", f.Epoch), slog.Any("err", err))
 			return
 		}
 	}

@@ -104,7 +104,7 @@ func (n *seats) askAround(ctx context.Context) {
 	n.introduced = today
 	n.mu.Unlock()
 	if fresh {
-		n.log.Warn("nobody that this node knows leads: it hears the members of a later epoch, whom those it knows name",
+		n.log.Warn("no member known to this node is the leader: connecting to the members of a later epoch, as reported by the known members",
 			slog.Uint64("epoch here", e.Number), slog.Uint64("epoch", today.epoch), slog.Int("members", len(today.members)))
 	}
 }

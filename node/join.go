@@ -78,7 +78,7 @@ func (o JoinOptions) config(g ledger.Genesis) (c Config, err error) {
 	if from == "" {
 		from = o.Dir
 	} else if from = filepath.Dir(from); filepath.Base(o.Model) != "node.toml" {
-		return c, fmt.Errorf("%s: want the node.toml of a directory", o.Model)
+		return c, fmt.Errorf("%s must be the node.toml file in a node's data directory", o.Model)
 	}
 	switch c, err = LoadConfig(from); {
 	case errors.Is(err, fs.ErrNotExist) && o.Model == "":
@@ -99,7 +99,7 @@ func (o JoinOptions) config(g ledger.Genesis) (c Config, err error) {
 		}
 	}
 	if len(c.Peers) == 0 {
-		return c, errors.New("no member's address is known: nobody to get the log from")
+		return c, errors.New("no member's address is known, so this node cannot fetch the log")
 	}
 	return c, os.MkdirAll(o.Dir, 0o700)
 }

@@ -157,7 +157,7 @@ func (w *keeper) run(ctx context.Context) {
 				w.setKeyMissing(id.Key, "")
 				if old, err := w.keys.CameFromBackup(id); err != nil || old {
 					_, why := w.restored.learner()
-					w.setKeyMissing(id.Key, "key share came out of a backup and does not sign; "+why)
+					w.setKeyMissing(id.Key, "the key share was restored from a backup and cannot sign; "+why)
 				}
 			default:
 				w.setKeyMissing(id.Key, fmt.Sprintf("key share %s of epoch %d: %v", id.Key, id.Epoch, err))
@@ -213,7 +213,7 @@ func (w *keeper) runKeygen(ctx context.Context, t keygenTask) {
 	start := time.Now()
 	if req.Key.Curve == tss.Secp256k1 && receives {
 		if err := w.makePreParams(ctx); err != nil { // an earlier try may have used the set
-			log.Error("no pre-parameters", slog.Any("err", err))
+			log.Error("cannot generate pre-parameters", slog.Any("err", err))
 			return
 		}
 	}
@@ -225,7 +225,7 @@ func (w *keeper) runKeygen(ctx context.Context, t keygenTask) {
 	if err != nil {
 		w.accuser.noteBlame(err, req)
 		if ctx.Err() == nil {
-			log.Warn("session for key shares failed, waiting for the next try", slog.Any("err", err))
+			log.Warn("key generation or resharing session failed, waiting for the next try", slog.Any("err", err))
 			w.sessions.giveUp(t.key.Batch, t.attempt.K)
 		}
 		return
@@ -235,7 +235,7 @@ func (w *keeper) runKeygen(ctx context.Context, t keygenTask) {
 	}
 	r := ledger.ShareReady{Key: t.key.Key, Epoch: t.attempt.Epoch, Try: t.key.Try, Pub: res.Pub, Transcript: ledger.Hash(res.TranscriptHash)}
 	if err := w.keys.Put(name, ledger.Marshal(r)); err != nil {
-		log.Error("own key share's receipt not stored", slog.Any("err", err))
+		log.Error("cannot store the receipt for this node's new key share", slog.Any("err", err))
 	}
 	log.Info("key share staged", slog.String("pub", hex.EncodeToString(res.Pub)), slog.Duration("took", time.Since(start)))
 	w.addReady(r)
@@ -270,7 +270,7 @@ func (w *keeper) setKeyMissing(key, why string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.keyMissing[key] != why && why != "" {
-		w.log.Error("key missing: this node cannot sign", slog.String("key", key), slog.String("why", why))
+		w.log.Error("key share missing: this node cannot sign", slog.String("key", key), slog.String("why", why))
 	}
 	if why == "" {
 		delete(w.keyMissing, key)
@@ -289,7 +289,7 @@ func (w *keeper) prepare(ctx context.Context) {
 	}
 	if err := w.makePreParams(ctx); err != nil {
 		if ctx.Err() == nil {
-			w.log.Error("no pre-parameters, this node cannot take part in a key generation", slog.Any("err", err))
+			w.log.Error("cannot generate pre-parameters: this node cannot take part in key generation", slog.Any("err", err))
 		}
 		return
 	}
@@ -305,7 +305,7 @@ func (w *keeper) readyPreParams(ctx context.Context) {
 	w.making.Unlock()
 	w.work.Go(func() {
 		if err := w.makePreParams(ctx); err != nil && ctx.Err() == nil {
-			w.log.Error("no pre-parameters for the next key shares", slog.Any("err", err))
+			w.log.Error("cannot generate pre-parameters for the next key shares", slog.Any("err", err))
 		}
 	})
 }
@@ -320,7 +320,7 @@ func (w *keeper) makePreParams(ctx context.Context) error {
 		return err
 	}
 	start := time.Now()
-	w.log.Info("making pre-parameters")
+	w.log.Info("generating pre-parameters")
 	if err := w.tss.MakePreParams(ctx); err != nil {
 		return err
 	}

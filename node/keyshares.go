@@ -79,7 +79,7 @@ func auditKeyShare(keys *keystore.Keystore, v *ledger.State, self ledger.MemberI
 	}
 	defer s.Wipe()
 	if k, ok := v.Keys.Get(id.Key); ok && len(k.Pub) > 0 && string(k.Pub) != string(s.Pub) {
-		return fmt.Sprintf("its public key %x is not the ledger's, %x", s.Pub, k.Pub)
+		return fmt.Sprintf("its public key %x differs from the ledger's public key %x", s.Pub, k.Pub)
 	}
 	if err := tss.Audit(&s, v.Cluster, tss.PartyID(self)); err != nil {
 		return err.Error()

@@ -114,7 +114,7 @@ func (w *lateFailures) watch(r prometheus.Registerer) {
 		}))
 	}
 	r.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "coffer_abandoned_sessions", Help: "ECDSA sessions with the present key shares that ended in round 8 without a verdict.",
+		Name: "coffer_abandoned_sessions", Help: "ECDSA sessions with the active key shares that ended in round 8 without a verdict.",
 	}, func() float64 { return w.sum(func(s failedsets.Set) int { return s.Abandoned }) }))
 }
 

@@ -57,7 +57,7 @@ func (n *settings) followListed(ctx context.Context, follow func(chain string)) 
 	followed := map[string]bool{}
 	for {
 		if err := n.list(n.View()); err != nil {
-			n.log.Error("what a vote listed is not followed, and is tried again", slog.Any("err", err))
+			n.log.Error("cannot follow a newly listed chain or asset, will retry", slog.Any("err", err))
 		}
 		n.setMu.RLock()
 		names := slices.Sorted(maps.Keys(n.chains))
@@ -117,7 +117,7 @@ func (n *backend) Ready(ctx context.Context, a ledger.Addition) error {
 	}
 	ends := c.endpointsOf(a.Chain.Name)
 	if len(ends) == 0 {
-		return fmt.Errorf("this node has no endpoint for chain %s: put a [[chain]] with its name and url into node.toml, then coffer node reload", a.Chain.Name)
+		return fmt.Errorf("this node has no endpoint for chain %s: add a [[chain]] section with its name and url to node.toml, then run `coffer node reload`", a.Chain.Name)
 	}
 	ctx, cancel := context.WithTimeout(ctx, reachWithin)
 	defer cancel()
@@ -127,7 +127,7 @@ func (n *backend) Ready(ctx context.Context, a ledger.Addition) error {
 			err = chain.Reach(ctx)
 		}
 		if err != nil {
-			return fmt.Errorf("the endpoint %s for chain %s: %s", secret.Host(x.URL), x.Name, failing(err))
+			return fmt.Errorf("endpoint %s of chain %s is not usable: %s", secret.Host(x.URL), x.Name, failing(err))
 		}
 	}
 	return nil
@@ -146,7 +146,7 @@ func (c Config) priced(a ledger.AssetParam) error {
 		}
 	}
 	if n < minVenues {
-		return fmt.Errorf("asset %s: %d of the price venues list %s, want at least %d; of the public ones these do: %s",
+		return fmt.Errorf("asset %s: only %d of the configured price venues list %s, but at least %d are needed; public venues that list it: %s",
 			a.ID, n, a.Symbol, minVenues, cmp.Or(strings.Join(venues.Listing(a.Symbol), ", "), "none"))
 	}
 	return nil

@@ -19,12 +19,12 @@ func (c Config) validateLog() error {
 	switch c.LogLevel {
 	case "", "debug", "info", "warn", "error":
 	default:
-		return fmt.Errorf("log_level %q: want debug, info, warn or error", c.LogLevel)
+		return fmt.Errorf("log_level %q must be debug, info, warn or error", c.LogLevel)
 	}
 	switch c.LogFormat {
 	case "", "text", "json":
 	default:
-		return fmt.Errorf("log_format %q: want text or json", c.LogFormat)
+		return fmt.Errorf("log_format %q must be text or json", c.LogFormat)
 	}
 	return nil
 }

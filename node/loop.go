@@ -42,7 +42,7 @@ func (p pace) supervise(ctx context.Context, m *member, name string, loop func(c
 			return
 		}
 		m.metrics.loopRestarted(name)
-		m.log.Error("loop does not advance, it is restarted", slog.String("loop", name))
+		m.log.Error("worker loop stalled and is being restarted", slog.String("loop", name))
 	}
 }
 

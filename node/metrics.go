@@ -29,46 +29,46 @@ type metrics struct {
 func newMetrics(r prometheus.Registerer) *metrics {
 	m := &metrics{
 		refusals: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "coffer_attestation_refusals_total", Help: "Own attestations that the ledger refused, by code.",
+			Name: "coffer_attestation_refusals_total", Help: "Attestations of this node that the ledger rejected, by code.",
 		}, []string{"code"}),
 		unsigned: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "coffer_signer_refusals_total", Help: "Attempts this node would not sign, by check: transaction, timely, chain, fence, solvency, caps, limit, screening.",
+			Name: "coffer_signer_refusals_total", Help: "Attempts that this node refused to sign, by failed check: transaction, timely, chain, fence, solvency, caps, limit or screening.",
 		}, []string{"check"}),
 		sessions: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "coffer_session_total", Help: "Signing sessions joined, by curve and outcome.",
 		}, []string{"curve", "outcome"}),
 		seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "coffer_sign_seconds", Help: "Seconds of a signing session.", Buckets: prometheus.ExponentialBuckets(0.05, 2, 12),
+			Name: "coffer_sign_seconds", Help: "Duration of signing sessions, in seconds.", Buckets: prometheus.ExponentialBuckets(0.05, 2, 12),
 		}, []string{"curve"}),
 		notCounted: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "coffer_inflow_ignored_total", Help: "What arrived at our addresses and is no inflow, by chain.",
+			Name: "coffer_inflow_ignored_total", Help: "Transfers to the cluster's addresses that do not count as deposits, by chain.",
 		}, []string{"chain"}),
 		broadcasts: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "coffer_broadcast_total", Help: "Broadcasts of signed transactions, by chain and answer.",
+			Name: "coffer_broadcast_total", Help: "Broadcasts of signed transactions, by chain and by the chain node's response.",
 		}, []string{"chain", "answer"}),
 		history: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "coffer_history_failures_total", Help: "Reads and writes of the node's own history that failed.",
+			Name: "coffer_history_failures_total", Help: "Failed reads and writes of this node's account history.",
 		}),
 		venueFails: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "coffer_venue_failures_total", Help: "Questions to a price venue without a usable answer, by venue.",
+			Name: "coffer_venue_failures_total", Help: "Requests to a price venue that returned no usable price, by venue.",
 		}, []string{"venue"}),
 		venueTimes: prometheus.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "coffer_venue_quote_timestamp_seconds", Help: "Time of a venue's newest usable price, Unix; its age is time() minus this.",
+			Name: "coffer_venue_quote_timestamp_seconds", Help: "Unix time of a venue's latest usable price. Subtract it from time() to get the age.",
 		}, []string{"venue", "symbol"}),
 		priceTimes: prometheus.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "coffer_price_timestamp_seconds", Help: "Time of this node's newest median, Unix; its age is time() minus this.",
+			Name: "coffer_price_timestamp_seconds", Help: "Unix time of this node's latest median price. Subtract it from time() to get the age.",
 		}, []string{"asset"}),
 		alerts: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "coffer_alert_total", Help: "Webhook alerts of this node's rules, by kind and outcome (sent, failed, dropped).",
+			Name: "coffer_alert_total", Help: "Webhook alerts raised by this node's alert rules, by kind and outcome (sent, failed or dropped).",
 		}, []string{"kind", "outcome"}),
 		blames: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "coffer_session_culprits_total", Help: "Sessions spoilt here, by the member they failed for, strength (proven, suspected) and reason.",
+			Name: "coffer_session_culprits_total", Help: "Sessions that failed on this node, by the member at fault, strength of the evidence (proven or suspected) and reason.",
 		}, []string{"peer", "strength", "reason"}),
 		loops: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "coffer_loop_restarts_total", Help: "Loops that stood still for a minute and were restarted.",
+			Name: "coffer_loop_restarts_total", Help: "Worker loops that were restarted because they made no progress for a minute.",
 		}, []string{"loop"}),
 		leaders: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "coffer_leader_changes_total", Help: "Times that another member led than a second before.",
+			Name: "coffer_leader_changes_total", Help: "Leader changes that this node has observed, sampled once a second.",
 		}),
 	}
 	for _, c := range signerChecks {
@@ -110,17 +110,17 @@ func watchConsensus(r prometheus.Registerer, status func() consensus.Status) {
 	gauge := func(name, help string, value func(consensus.Status) float64) {
 		r.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 { return value(status()) }))
 	}
-	gauge("coffer_complaints", "Members that complain of the leader now.", func(s consensus.Status) float64 { return float64(len(s.Complaints)) })
-	gauge("coffer_shunned_members", "Members whose raft streams and votes this node refuses now.", func(s consensus.Status) float64 { return float64(len(s.Shunned)) })
-	gauge("coffer_leaders_proved", "Members that signed two entries for one slot of raft's log as its leader: this node holds the proof.",
+	gauge("coffer_complaints", "Members that currently have a complaint against the leader.", func(s consensus.Status) float64 { return float64(len(s.Complaints)) })
+	gauge("coffer_shunned_members", "Members that this node currently rejects as leader. It refuses their Raft streams and votes.", func(s consensus.Status) float64 { return float64(len(s.Shunned)) })
+	gauge("coffer_leaders_proved", "Members for which this node holds proof that, as leader, they signed two different entries for one position in the Raft log.",
 		func(s consensus.Status) float64 { return float64(len(s.Proofs)) })
-	gauge("coffer_forked_height", "Newest height at which more members than can be traitors hold another history or state than this node.",
+	gauge("coffer_forked_height", "Latest height at which more than f members have a different history or ledger state than this node.",
 		func(s consensus.Status) float64 { return float64(s.Forked) })
-	gauge("coffer_unproven_height", "Height of a state taken over by snapshot that nobody has vouched for yet: this node approves and signs nothing.",
+	gauge("coffer_unproven_height", "Height of a snapshot received from another member that is not verified yet. Until it is, this node does not approve or sign.",
 		func(s consensus.Status) float64 { return float64(s.Unproven) })
-	gauge("coffer_contradicted_height", "Height of a promise that this node's history contradicts: it approves and signs nothing until others certify that history above.",
+	gauge("coffer_contradicted_height", "Height of a persisted approval that contradicts this node's history. The node does not approve or sign until other members certify its history above that height.",
 		func(s consensus.Status) float64 { return float64(s.Contradicted) })
-	gauge("coffer_snapshots_failed", "Snapshots that this node could not write or read back since it last stored one. The log is not compacted meanwhile.",
+	gauge("coffer_snapshots_failed", "Snapshots that this node failed to write or read back since its last successful one. The log is not compacted until one succeeds.",
 		func(s consensus.Status) float64 { return float64(s.SnapshotFailures) })
 }
 
@@ -134,7 +134,7 @@ func watchChildren(r prometheus.Registerer, stats func() tss.Stats) {
 			Name: "coffer_session_children_started_total", Help: "Child processes started for signing sessions.",
 		}, func() float64 { return float64(stats().Children.Started) }),
 		prometheus.NewCounterFunc(prometheus.CounterOpts{
-			Name: "coffer_session_children_died_total", Help: "Child processes that ended by themselves: a message got past the guard, or memory ran out.",
+			Name: "coffer_session_children_died_total", Help: "Child processes that exited unexpectedly, because a malformed message passed validation or memory ran out.",
 		}, func() float64 { return float64(stats().Children.Died) }),
 	)
 }

@@ -11,7 +11,7 @@ import (
 
 func mayWrite(path string) error {
 	if _, err := os.Lstat(path); !errors.Is(err, os.ErrNotExist) {
-		return fmt.Errorf("write %s: it exists already: %w", path, os.ErrExist)
+		return fmt.Errorf("write %s: %w", path, os.ErrExist)
 	}
 	return nil
 }
@@ -53,7 +53,7 @@ func writeCheckedFile(path string, b []byte, check func(path string) error) erro
 		return fmt.Errorf("write backup: %w", err)
 	}
 	if err := check(f.Name()); err != nil {
-		return fmt.Errorf("write backup: what was written is not what can be read: %w", err)
+		return fmt.Errorf("write backup: the file failed verification when read back: %w", err)
 	}
 	if err := place(f.Name(), path); err != nil {
 		return fmt.Errorf("write backup: %w", err)

@@ -102,7 +102,7 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 			return nil, fmt.Errorf("operator listener: %w", err)
 		}
 		if at, ok := n.operator.Addr().(*net.TCPAddr); !ok || !at.IP.IsLoopback() { // whatever the machine calls localhost
-			return nil, fmt.Errorf("operator listener %s: want a loopback address", n.operator.Addr())
+			return nil, fmt.Errorf("operator listener %s must be a loopback address", n.operator.Addr())
 		}
 	}
 	if n.keys, n.key, err = unlock(); err != nil {
@@ -184,7 +184,7 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 		return nil, err
 	}
 	if unfinished != "" {
-		n.log.Warn("this node ended while it applied a command: if it does so again, see the runbook on Broken", slog.String("command", unfinished))
+		n.log.Warn("this node exited while applying a log entry: if that happens again, see Broken in the runbook", slog.String("command", unfinished))
 	}
 	if n.raft, err = raftlog.Open(filepath.Join(cfg.Dir, "raft", "log")); err != nil {
 		return nil, err
@@ -229,22 +229,22 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 	n.reg.MustRegister(collector{&n.backend, &n.figures})
 	n.peers.HandleGossip(consensus.GossipApproval, func(from p2p.ID, body []byte) {
 		if err := n.cons.HandleApproval(ledger.MemberID(from), body); err != nil {
-			n.log.Debug("approval refused", slog.String("peer", n.name(ledger.MemberID(from))), slog.Any("err", err))
+			n.log.Debug("rejected a peer's approval", slog.String("peer", n.name(ledger.MemberID(from))), slog.Any("err", err))
 		}
 	})
 	n.peers.HandleGossip(consensus.GossipHead, func(from p2p.ID, body []byte) {
 		if err := n.cons.HandleHead(ledger.MemberID(from), body); err != nil {
-			n.log.Debug("head refused", slog.String("peer", n.name(ledger.MemberID(from))), slog.Any("err", err))
+			n.log.Debug("rejected a peer's head report", slog.String("peer", n.name(ledger.MemberID(from))), slog.Any("err", err))
 		}
 	})
 	n.peers.HandleGossip(consensus.GossipComplaint, func(from p2p.ID, body []byte) {
 		if err := n.cons.HandleComplaint(ledger.MemberID(from), body); err != nil {
-			n.log.Debug("complaint refused", slog.String("peer", n.name(ledger.MemberID(from))), slog.Any("err", err))
+			n.log.Debug("rejected a peer's complaint about the leader", slog.String("peer", n.name(ledger.MemberID(from))), slog.Any("err", err))
 		}
 	})
 	n.peers.HandleGossip(consensus.GossipAccount, func(from p2p.ID, body []byte) {
 		if err := n.cons.HandleAccount(ledger.MemberID(from), body); err != nil {
-			n.log.Debug("account of a leader refused", slog.String("peer", n.name(ledger.MemberID(from))), slog.Any("err", err))
+			n.log.Debug("rejected a peer's report of the leader's signed entries", slog.String("peer", n.name(ledger.MemberID(from))), slog.Any("err", err))
 		}
 	})
 	n.peers.HandleGossip(gossipRules, n.rules.hear)
@@ -259,7 +259,7 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 func (n *Node) hearSessions() {
 	n.peers.Handle(func(from p2p.ID, frame []byte) {
 		if err := n.tss.Receive(tss.PartyID(from), frame); err != nil {
-			n.log.Debug("session message refused", slog.String("peer", n.name(ledger.MemberID(from))), slog.Any("err", err))
+			n.log.Debug("rejected a peer's session message", slog.String("peer", n.name(ledger.MemberID(from))), slog.Any("err", err))
 		}
 	})
 	n.peers.OnDisconnect(func(from p2p.ID) { n.tss.Disconnected(tss.PartyID(from)) })
@@ -280,7 +280,7 @@ func (n *Node) answerPeers() {
 func listen(addr string) (net.Listener, error) {
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
-		return nil, fmt.Errorf("port of %s cannot be used, choose another or stop who uses it: %w", addr, err)
+		return nil, fmt.Errorf("cannot listen on %s (choose another port or stop the process that uses it): %w", addr, err)
 	}
 	return l, nil
 }
@@ -299,7 +299,7 @@ func (n *Node) Run(ctx context.Context) error {
 		work = append(work, func(ctx context.Context) { pace{}.supervise(ctx, &n.member, name, loop) })
 	}
 	if n.liar != nil {
-		n.log.Error("THIS NODE IS A TRAITOR: it lies and sends garbage, for a test")
+		n.log.Error("THIS NODE IS BYZANTINE: it lies and sends invalid messages as part of a test")
 		work = append(work, babble(n))
 	}
 	work = append(work,
@@ -344,7 +344,7 @@ func (n *Node) Run(ctx context.Context) error {
 		}
 		scraper, err := n.config().metricsToken()
 		if err != nil { // a member is not to be missing for want of its metrics
-			n.log.Error("nobody scrapes with a token of his own", slog.Any("err", err))
+			n.log.Error("cannot read the metrics token: only the operator token can access /metrics", slog.Any("err", err))
 		}
 		servers = append(servers, n.serve(n.operator, api.NewOperator(&n.backend, api.Config{Log: n.log, Version: Version},
 			api.Operator{Token: token, Hosts: n.cfg.OperatorHosts, Metrics: promhttp.HandlerFor(n.reg, promhttp.HandlerOpts{}), MetricsToken: scraper})))
@@ -362,7 +362,7 @@ func (n *Node) Run(ctx context.Context) error {
 	// Leadership first: whoever asks here meanwhile is forwarded to the next leader,
 	// and nobody waits for the calls that are open here.
 	if e := n.cons.Transfer(stop); e != nil {
-		n.log.Debug("leadership not handed over", slog.Any("err", e))
+		n.log.Debug("cannot transfer leadership before shutdown", slog.Any("err", e))
 	}
 	endStreams()
 	for _, s := range servers {
@@ -381,7 +381,7 @@ func (n *Node) serve(l net.Listener, h http.Handler) *http.Server {
 	go func() {
 		defer n.wg.Done()
 		if err := s.Serve(api.Bound(l)); err != nil && !errors.Is(err, http.ErrServerClosed) {
-			n.log.Error("listener ended", slog.String("addr", l.Addr().String()), slog.Any("err", err))
+			n.log.Error("listener stopped unexpectedly", slog.String("addr", l.Addr().String()), slog.Any("err", err))
 		}
 	}()
 	return s

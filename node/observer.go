@@ -89,10 +89,10 @@ func (n *observer) follow(ctx context.Context, name string) {
 	file := filepath.Join(n.cfg.Dir, "cursor-"+name)
 	cursor, err := os.ReadFile(file)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
-		n.log.Warn("follower begins anew", slog.String("chain", name), slog.Any("err", err))
+		n.log.Warn("cannot read the saved chain cursor, rescanning the chain", slog.String("chain", name), slog.Any("err", err))
 	}
 	if err := n.strays.open(filepath.Join(n.cfg.Dir, straysFile)); err != nil {
-		n.log.Warn("record of unlisted tokens starts empty", slog.Any("err", err))
+		n.log.Warn("cannot read the record of unlisted tokens, starting with an empty one", slog.Any("err", err))
 	}
 	var saved time.Time
 	var again bool       // blocks are being read again
@@ -106,10 +106,10 @@ func (n *observer) follow(ctx context.Context, name string) {
 	save := func() {
 		saved = time.Now()
 		if err := n.strays.save(); err != nil { // before the cursor passes their blocks
-			n.log.Warn("record of unlisted tokens not saved", slog.Any("err", err))
+			n.log.Warn("cannot save the record of unlisted tokens", slog.Any("err", err))
 		}
 		if err := writeFile(file, cursor); err != nil {
-			n.log.Warn("follower's place not saved", slog.String("chain", name), slog.Any("err", err))
+			n.log.Warn("cannot save the chain cursor", slog.String("chain", name), slog.Any("err", err))
 		}
 	}
 	tick := time.NewTicker(observeEvery)
@@ -123,7 +123,7 @@ func (n *observer) follow(ctx context.Context, name string) {
 					cursor, due = next, time.Time{}
 					save()
 				} else {
-					n.log.Warn("no rescan", slog.String("chain", name), slog.Any("err", err))
+					n.log.Warn("cannot start the rescan", slog.String("chain", name), slog.Any("err", err))
 				}
 			}
 			view := plan.ChainView(v, name)
@@ -145,7 +145,7 @@ func (n *observer) follow(ctx context.Context, name string) {
 					cursor = next
 					if again != (o.Again > 0) {
 						again = o.Again > 0
-						n.log.Info("blocks read again", slog.String("chain", name), slog.Uint64("left", o.Again))
+						n.log.Info("rescan progress", slog.String("chain", name), slog.Uint64("left", o.Again))
 					}
 					if time.Since(saved) > 10*time.Second {
 						save()
@@ -196,7 +196,7 @@ func Rescan(ctx context.Context, dir, chain string, height uint64) error {
 // same: as many operators must ask for it.
 func (n *observer) rescan(chain string, height uint64) error {
 	if _, ok := n.chain(chain); !ok {
-		return fmt.Errorf("no chain %q here: the chains are named as in node.toml", chain)
+		return fmt.Errorf("this node does not follow a chain named %q: use a chain name from node.toml", chain)
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -226,14 +226,14 @@ func (n *observer) noteChain(name string, height uint64, o chains.Observations, 
 			return // endpoints, and nodes behind one address, have a new block one after the other
 		}
 		if st.Failing == "" && !errors.Is(err, context.Canceled) {
-			n.log.Warn("chain not read", slog.String("chain", name), slog.Any("err", err))
+			n.log.Warn("cannot read the chain", slog.String("chain", name), slog.Any("err", err))
 		}
 		st.Failing = failing(err)
 		n.status[name] = st
 		return
 	}
 	if st.Failing != "" && !o.Forked {
-		n.log.Info("chain read again", slog.String("chain", name))
+		n.log.Info("the chain is readable again", slog.String("chain", name))
 	}
 	st.Failing, st.Height, st.Final, st.Read = "", o.Head.Height, o.Tip.Height, time.Now()
 	if o.Forked {
@@ -245,7 +245,7 @@ func (n *observer) noteChain(name string, height uint64, o chains.Observations, 
 	for _, i := range o.Ignored {
 		if key := i.TxID + i.Address; !n.ignored[key] && len(n.ignored) < maxIgnored {
 			n.ignored[key] = true
-			n.log.Info("arrived and not credited", slog.String("chain", name), slog.String("tx", i.TxID), slog.String("reason", i.Reason))
+			n.log.Info("a transfer arrived but is not credited", slog.String("chain", name), slog.String("tx", i.TxID), slog.String("reason", i.Reason))
 			n.metrics.ignored(name) // not by reason: it names the stranger's token
 		}
 	}
@@ -262,11 +262,11 @@ func (n *observer) blind(chain string) string {
 	st, o := n.status[chain], n.seen[chain]
 	switch {
 	case st.Read.IsZero():
-		return "not read yet"
+		return "the chain has not been read yet"
 	case time.Since(st.Read) > blindAfter && st.Failing != "":
 		return st.Failing
 	case time.Since(st.Read) > blindAfter:
-		return "not read for a minute"
+		return "the chain has not been read for over a minute"
 	case st.Failing == chains.ErrDeepFork.Error():
 		return st.Failing
 	case o.Behind > 0:
@@ -288,7 +288,7 @@ func failing(err error) string {
 			return e.Error()
 		}
 	}
-	return "not read"
+	return "the chain cannot be read"
 }
 
 // writeFile replaces a file in one step.

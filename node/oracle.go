@@ -41,7 +41,7 @@ func openVenues(c Config, client *http.Client) ([]venue, error) {
 	known := map[string]bool{}
 	add := func(as string, v *venues.Venue, err error) error {
 		if err == nil && known[as] {
-			err = fmt.Errorf("venue %s is named twice: its word would count twice", v.Name())
+			err = fmt.Errorf("venue %s is listed twice, so its price would count twice", v.Name())
 		}
 		if err == nil {
 			known[as] = true
@@ -110,7 +110,7 @@ func (n *oracle) watch(ctx context.Context) {
 	defer client.CloseIdleConnections()
 	vs, err := openVenues(n.config(), client)
 	if err != nil { // Validate refused it before
-		n.log.Error("no venue to ask for prices", slog.Any("err", err))
+		n.log.Error("cannot set up the price venues", slog.Any("err", err))
 		return
 	}
 	var symbols []string
@@ -132,7 +132,7 @@ func (n *oracle) watch(ctx context.Context) {
 			if !ok {
 				var err error
 				if q, err = f.median(ctx, a.Symbol, round); err != nil {
-					n.log.Debug("no price", slog.String("asset", a.ID), slog.Any("err", err))
+					n.log.Debug("cannot determine a price", slog.String("asset", a.ID), slog.Any("err", err))
 				}
 				asked[a.Symbol] = q // zero: tried
 			}
@@ -190,7 +190,7 @@ func (f feed) median(ctx context.Context, symbol string, now time.Time) (venues.
 		}
 	}
 	if len(qs) < minVenues {
-		return venues.Quote{}, errors.Join(fmt.Errorf("%d venues answered, want %d", len(qs), minVenues), bad)
+		return venues.Quote{}, errors.Join(fmt.Errorf("only %d price venues responded, but %d are needed", len(qs), minVenues), bad)
 	}
 	slices.SortFunc(qs, func(a, b venues.Quote) int { return a.Price.Cmp(b.Price) })
 	return qs[(len(qs)-1)/2], nil

@@ -29,7 +29,7 @@ func controlled(rest http.Handler, backups *backups, settings *settings, stops *
 		"/rescan/{chain}/{height}": func(r *http.Request) (any, error) {
 			height, err := strconv.ParseUint(r.PathValue("height"), 10, 64)
 			if err != nil {
-				return nil, fmt.Errorf("height %q: want a block's number", r.PathValue("height"))
+				return nil, fmt.Errorf("height %q must be a block number", r.PathValue("height"))
 			}
 			return struct{}{}, observer.rescan(r.PathValue("chain"), height)
 		},
@@ -55,7 +55,7 @@ type refusedOrder struct {
 }
 
 // errOldNode: the program that runs is older than the one that asks.
-var errOldNode = errors.New("the node that runs is of an older release and does not know this: restart it once")
+var errOldNode = errors.New("the running node is an older release that does not support this command: restart it with the current binary")
 
 // maxAnswer bounds what an order's answer may have.
 const maxAnswer = 1 << 20
@@ -65,7 +65,7 @@ func giveOrder(ctx context.Context, dir, path string, out any) error {
 	t := &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 		c, err := new(net.Dialer).DialContext(ctx, "unix", filepath.Join(dir, client.ControlSocket))
 		if err != nil {
-			return nil, fmt.Errorf("no node runs in %s: %w", dir, err)
+			return nil, fmt.Errorf("no node is running in %s: %w", dir, err)
 		}
 		return c, nil
 	}}
@@ -90,7 +90,7 @@ func giveOrder(ctx context.Context, dir, path string, out any) error {
 	}
 	var no refusedOrder
 	if err := json.Unmarshal(b, &no); err != nil || no.Why == "" {
-		return fmt.Errorf("the node answers %s", a.Status)
+		return fmt.Errorf("the node responded with %s", a.Status)
 	}
 	return errors.New(no.Why)
 }

@@ -35,7 +35,7 @@ func (n *backend) EstimateGas(ctx context.Context, ask ledger.GasAsk) (uint64, e
 	own, _ := n.chain(cmp.Or(ask.Chain, ledger.Ethereum))
 	c, ok := own.(estimator)
 	if !ok {
-		return 0, errors.New("no endpoint that estimates")
+		return 0, errors.New("no endpoint of the chain can estimate fees")
 	}
 	return c.Estimate(ctx, ask)
 }

@@ -43,11 +43,11 @@ func (c Config) validatePolicy(in ledger.Listing) error {
 			return fmt.Errorf("limit: asset %q is not listed", l.Asset)
 		}
 		if l.Single == "" && l.Hour == "" && l.Day == "" {
-			return fmt.Errorf("limit of %s: nothing is limited", l.Asset)
+			return fmt.Errorf("limit for %s: set at least one of single, hour and day", l.Asset)
 		}
 		for _, text := range []string{l.Single, l.Hour, l.Day} {
 			if _, err := fixed.Parse(text); text != "" && err != nil {
-				return fmt.Errorf("limit of %s: %q: %w", l.Asset, text, err)
+				return fmt.Errorf("limit for %s: invalid amount %q: %w", l.Asset, text, err)
 			}
 		}
 	}
@@ -56,10 +56,10 @@ func (c Config) validatePolicy(in ledger.Listing) error {
 	}
 	u, err := url.Parse(c.Screen)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return errors.New("screen: want an http or https URL")
+		return errors.New("screen must be an http or https URL")
 	}
 	if u.Scheme == "http" && !loopback.Is(u.Hostname()) {
-		return fmt.Errorf("screen %s: want https, or a loopback address", secret.Host(c.Screen))
+		return fmt.Errorf("screen %s must use https or a loopback address", secret.Host(c.Screen))
 	}
 	return nil
 }
@@ -118,7 +118,7 @@ func (n *approver) refuses(ctx context.Context, v *ledger.State, j plan.Job) str
 	}
 	why = printable(why)
 	if n.refusals[j.Key()].Reason != why {
-		n.log.Error("attempt refused", slog.Uint64("batch", j.Batch.ID), slog.Uint64("attempt", j.Attempt.K), slog.String("why", why))
+		n.log.Error("refusing to sign: an outflow cap, operator limit or screening check failed", slog.Uint64("batch", j.Batch.ID), slog.Uint64("attempt", j.Attempt.K), slog.String("why", why))
 		n.metrics.unsignedFor(check)
 	}
 	n.refusals[j.Key()] = ledger.Refusal{Batch: j.Batch.ID, Attempt: j.Attempt.K, Reason: why}

@@ -15,7 +15,7 @@ func profiled(rest http.Handler) http.Handler {
 	} {
 		mux.HandleFunc(path, func(w http.ResponseWriter, r *http.Request) {
 			if d := r.FormValue("debug"); d != "" && d != "0" && d != "1" {
-				http.Error(w, "debug=0 and debug=1 alone: more prints the arguments of functions, and keys may be among them", http.StatusBadRequest)
+				http.Error(w, "only debug=0 and debug=1 are allowed: higher levels print function arguments, which may include keys", http.StatusBadRequest)
 				return
 			}
 			serve(w, r)

@@ -203,7 +203,7 @@ var (
 	// ErrHistories: no history holds all that the seats show.
 	ErrHistories = errors.New("the histories contradict each other")
 	// ErrSharesLost: fewer seats hold KeyShares than a signature needs.
-	ErrSharesLost = errors.New("too few KeyShares are left, and nothing brings the coins back")
+	ErrSharesLost = errors.New("too few key shares remain to recover the funds")
 	// ErrUnseen: this node cannot tell by itself whether the history is true.
 	ErrUnseen = errors.New("this node has no ledger to compare with")
 )
@@ -228,10 +228,10 @@ func ReadQuench(dir string, passphrase []byte, files, gone []string, of string) 
 			return nil, err
 		}
 		if h.Cluster != n.genesis.Hash() {
-			return nil, fmt.Errorf("%s is of another cluster", file)
+			return nil, fmt.Errorf("%s belongs to another cluster", file)
 		}
 		if slices.ContainsFunc(q.Seats, func(o SeatHistory) bool { return o.Self == h.Self }) {
-			return nil, fmt.Errorf("%s: another file is of the same seat", file)
+			return nil, fmt.Errorf("%s: another file is from the same member", file)
 		}
 		q.Seats = append(q.Seats, h)
 	}
@@ -244,7 +244,7 @@ func ReadQuench(dir string, passphrase []byte, files, gone []string, of string) 
 				return m.ID, nil
 			}
 		}
-		return ledger.MemberID{}, fmt.Errorf("nobody called %q holds a seat", name)
+		return ledger.MemberID{}, fmt.Errorf("there is no member named %q", name)
 	}
 	for _, text := range gone {
 		m, err := name(text)
@@ -266,7 +266,7 @@ func ReadQuench(dir string, passphrase []byte, files, gone []string, of string) 
 func (q *Quench) replay(of string) error {
 	n := q.node
 	if len(q.Seats) == 0 {
-		return errors.New("no file is given")
+		return errors.New("no history file was given")
 	}
 	q.Chosen = slices.MaxFunc(q.Seats, func(a, b SeatHistory) int {
 		return cmp.Or(cmp.Compare(a.Term, b.Term), cmp.Compare(a.Index, b.Index))
@@ -274,7 +274,7 @@ func (q *Quench) replay(of string) error {
 	if of != "" {
 		i := slices.IndexFunc(q.Seats, func(h SeatHistory) bool { return h.Self.String() == of || n.name(h.Self) == of })
 		if i < 0 {
-			return fmt.Errorf("no file is of %q", of)
+			return fmt.Errorf("none of the files is from member %q", of)
 		}
 		q.Chosen = q.Seats[i]
 	}
@@ -349,7 +349,7 @@ func (q *Quench) weigh() error {
 		}
 	}
 	if len(q.Holders) < e.M {
-		return fmt.Errorf("%w: %d of the seats whose files are given hold those of epoch %d, %d must sign", ErrSharesLost, len(q.Holders), e.Number, e.M)
+		return fmt.Errorf("%w: only %d of the members whose files were given hold key shares of epoch %d, but signing needs %d", ErrSharesLost, len(q.Holders), e.Number, e.M)
 	}
 	return nil
 }
@@ -380,7 +380,7 @@ func (q *Quench) Counts(signatures []string) (sigs []ledger.MemberSig, err error
 			return nil, err
 		}
 		if !e.Has(s.Member) || slices.Contains(q.gone, s.Member) || !ledger.VerifyApproval(q.Approval, s) {
-			return nil, fmt.Errorf("the signature of %s is for another history, or with other seats given up", q.Name(s.Member))
+			return nil, fmt.Errorf("the signature of %s is for another history or for a different set of removed members", q.Name(s.Member))
 		}
 		sigs = append(sigs, s)
 	}
@@ -405,14 +405,14 @@ func (q *Quench) unfinishedNote() (quenchNote, error) {
 // but there. One that has no ledger to compare with needs an honest member's signature before.
 func (q *Quench) Sign(others []ledger.MemberSig) (string, error) {
 	if f := q.State.Epoch().F; !q.Replayed && len(others) <= f {
-		return "", fmt.Errorf("%w: it signs after %d others have, or with a recent checkpoint from your own records in node.toml", ErrUnseen, f+1)
+		return "", fmt.Errorf("%w: it can sign only after %d other members have signed, or with a recent checkpoint from your own records in node.toml", ErrUnseen, f+1)
 	}
 	note, err := q.unfinishedNote()
 	if err != nil {
 		return "", err
 	}
 	if s := note.Signed; s != nil && s.Epoch == q.Approval.Epoch && *s != q.Approval {
-		return "", fmt.Errorf("this node has signed another history of epoch %d, of height %d: it signs one", s.Epoch, s.Height)
+		return "", fmt.Errorf("this node has already signed another history of epoch %d, at height %d, and can sign only one", s.Epoch, s.Height)
 	}
 	if err := q.node.keys.Put(quenchName, ledger.Marshal(quenchNote{Signed: &q.Approval})); err != nil {
 		return "", err
@@ -425,7 +425,7 @@ func (q *Quench) Sign(others []ledger.MemberSig) (string, error) {
 func (q *Quench) Begin(sigs []ledger.MemberSig) (head ledger.Hash, aside string, err error) {
 	need := q.State.Epoch().Q()
 	if len(sigs) < need {
-		return head, "", fmt.Errorf("%d signatures, %d are needed", len(sigs), need)
+		return head, "", fmt.Errorf("%d signatures were given, but %d are needed", len(sigs), need)
 	}
 	if _, err := q.unfinishedNote(); err != nil {
 		return head, "", err
@@ -505,8 +505,8 @@ func quenched(keys *keystore.Keystore, log *raftlog.Store) (bool, error) {
 		return false, err
 	}
 	if note.Term == 0 || term < note.Term {
-		return false, errors.New("this node's operator signed that the cluster goes on from another history: " +
-			"`coffer node quench` begins there, once it has the signatures of the others")
+		return false, errors.New("this node's operator signed a disaster recovery, so the node cannot run on its old history: " +
+			"run `coffer node disaster-recovery` with the other members' signatures to complete the recovery")
 	}
 	note.Begun = true
 	return true, keys.Put(quenchName, ledger.Marshal(note))

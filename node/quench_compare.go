@@ -68,7 +68,7 @@ func (q *Quench) contradiction(h SeatHistory) string {
 	}
 	what, height := "applied", h.Height
 	if !holds(h.Promise.Height, h.Promise.Head) {
-		what, height = "promised", h.Promise.Height
+		what, height = "approved", h.Promise.Height
 	} else if holds(h.Height, h.Head) {
 		return ""
 	}
@@ -125,7 +125,7 @@ func (q *Quench) cutRecords() error {
 	records := history.Open(history.Config{Dir: filepath.Join(q.node.dir, "history"), Cluster: q.State.Cluster}.Keep(cmp.Or(q.node.cfg.HistoryMiB, defaultHistoryMiB)))
 	records.Cut(q.parted)
 	if err := records.Close(); err != nil {
-		return fmt.Errorf("cut back the accounts' histories: %w", err)
+		return fmt.Errorf("truncate the account history: %w", err)
 	}
 	return nil
 }

@@ -14,7 +14,7 @@ import (
 )
 
 // ErrLogWhole: nothing is wrong with the log that is to be fetched again.
-var ErrLogWhole = errors.New("this node's log is whole: start the node")
+var ErrLogWhole = errors.New("this node's log is intact: start the node")
 
 // Refetch has the node in dir fetch its log again from the other members, at its next start, and
 // returns where what is left of the present one was put: it may be deleted once the node has
@@ -70,7 +70,7 @@ func (r *Repairs) replaceLog(cfg consensus.Config) error {
 	}
 	if err := os.Rename(cfg.Dir, r.Aside); err != nil {
 		if r.Aside = ""; !errors.Is(err, os.ErrNotExist) {
-			return fmt.Errorf("put the old log aside: %w", err)
+			return fmt.Errorf("move the old log aside: %w", err)
 		}
 	}
 	if err := os.Mkdir(cfg.Dir, 0o700); err != nil {
@@ -116,13 +116,13 @@ func (c Config) wayBack(err error) error {
 	_, old := errors.AsType[*ledger.RulesError](err)
 	switch {
 	case errors.Is(err, consensus.ErrRaftBehind) || errors.Is(err, raftlog.ErrCorrupt):
-		return fmt.Errorf("%w; `coffer node refetch --dir %s` has it fetched from the other members", err, c.Dir)
+		return fmt.Errorf("%w; run `coffer node refetch --dir %s` to fetch the log from the other members", err, c.Dir)
 	case errors.Is(err, consensus.ErrImpossibleTerm):
 		return fmt.Errorf("%w; check this machine's clock, then run `coffer node repair --dir %s`", err, c.Dir)
 	case errors.Is(err, consensus.ErrFalseIndex):
 		return fmt.Errorf("%w; run `coffer node repair --dir %s`", err, c.Dir)
 	case old:
-		return fmt.Errorf("%w; if the members never decided on that version, run `coffer node repair --dir %s`", err, c.Dir)
+		return fmt.Errorf("%w; if the members never voted for that version, run `coffer node repair --dir %s`", err, c.Dir)
 	}
 	return err
 }

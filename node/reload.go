@@ -73,10 +73,10 @@ func (n *settings) Reload(ctx context.Context) (Reloaded, error) {
 	defer n.reloading.Unlock()
 	r, err := n.reload(ctx)
 	if err != nil {
-		n.log.Error("settings not taken, all stay as they were", slog.Any("err", err))
+		n.log.Error("configuration reload failed, all settings are unchanged", slog.Any("err", err))
 		return r, err
 	}
-	n.log.Info("settings taken", slog.String("changed", strings.Join(r.Changed, " ")))
+	n.log.Info("configuration reloaded", slog.String("changed", strings.Join(r.Changed, " ")))
 	return r, nil
 }
 
@@ -95,7 +95,7 @@ func (n *settings) reload(ctx context.Context) (r Reloaded, err error) {
 	}
 	r = Reloaded{Changed: changedKeys(n.file, cfg), Endpoints: []Reached{}, Notes: append([]string{}, notes...)}
 	if rest := slices.DeleteFunc(slices.Clone(r.Changed), func(key string) bool { return slices.Contains(live, key) }); len(rest) > 0 {
-		return r, fmt.Errorf("%s: changed, and needs a restart: nothing of the file is taken before", strings.Join(rest, ", "))
+		return r, fmt.Errorf("changing %s requires a restart, so none of the changes in the file were applied", strings.Join(rest, ", "))
 	}
 	all, err := cfg.openChains(g)
 	if err != nil {

@@ -40,7 +40,7 @@ var (
 	// ErrBackupOld: the ledger is past the epoch after the backup's.
 	ErrBackupOld = errors.New("restore: the backup is too old")
 	// ErrLive: a node with the backup's identity is running.
-	ErrLive = errors.New("restore: a node with this identity is live")
+	ErrLive = errors.New("restore: a node with this identity is still running")
 )
 
 // Restore makes the node of a backup in an empty directory. Its keystore is
@@ -86,16 +86,16 @@ func Restore(path string, o RestoreOptions, by ...age.Identity) (BackupHeader, e
 // mayRestore says whether the world allows it (spec: committee §11).
 func mayRestore(h BackupHeader, o RestoreOptions) error {
 	if len(o.Witnesses) == 0 && !o.Alone {
-		return errors.New("restore: no other node was asked")
+		return errors.New("restore: no other node was consulted")
 	}
 	for _, w := range o.Witnesses {
 		switch {
 		case w.Cluster != h.Name:
-			return fmt.Errorf("restore: %s is of cluster %s, the backup of %s", w.From, w.Cluster, h.Name)
+			return fmt.Errorf("restore: %s belongs to cluster %s, but the backup belongs to %s", w.From, w.Cluster, h.Name)
 		case w.Live:
-			return fmt.Errorf("%w: %s heard of it seconds ago", ErrLive, w.From)
+			return fmt.Errorf("%w: %s was in contact with it seconds ago", ErrLive, w.From)
 		case w.Epoch > h.Epoch+1 && !slices.ContainsFunc(h.Keys, func(k BackupKey) bool { return k.Epoch == w.Epoch }):
-			return fmt.Errorf("%w: %s is in epoch %d, the backup of epoch %d; have the seat replaced", ErrBackupOld, w.From, w.Epoch, h.Epoch)
+			return fmt.Errorf("%w: %s is in epoch %d, but the backup is from epoch %d; ask the members to vote to replace this member", ErrBackupOld, w.From, w.Epoch, h.Epoch)
 		}
 	}
 	return nil
@@ -177,19 +177,19 @@ func (r *restored) beginAnew() {
 	r.began = true
 }
 
-var errLearner = errors.New("restored from a backup: this seat approves and votes again after the next resharing")
+var errLearner = errors.New("this node was restored from a backup and does not approve or vote until the next resharing")
 
 // load reads the keystore's mark.
 func (r *restored) load() error {
 	mark, marked, err := r.keys.Restored()
 	if err != nil {
-		return fmt.Errorf("read mark of a restore: %w", err)
+		return fmt.Errorf("read the keystore's restore marker: %w", err)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.why = ""
 	if marked {
-		r.why = fmt.Sprintf("restored from a backup of epoch %d on %s: signs, approves and votes again after the next resharing (coffer vote refresh)",
+		r.why = fmt.Sprintf("this node was restored from a backup of epoch %d on %s and does not sign, approve or vote until the next resharing (coffer vote refresh)",
 			mark.Epoch, time.UnixMilli(int64(mark.Millis)).UTC().Format(time.DateOnly))
 	}
 	return nil
@@ -202,14 +202,14 @@ func (r *restored) end(v *ledger.State) {
 		return
 	}
 	if err := r.keys.EndRestored(planActivations(v)); err != nil {
-		r.log.Debug("still a learner", "why", err)
+		r.log.Debug("restored node is still waiting for new key shares", "why", err)
 		return
 	}
 	if err := r.load(); err != nil {
-		r.log.Error("mark of a restore cannot be read", "err", err)
+		r.log.Error("cannot read the keystore's restore marker", "err", err)
 		return
 	}
 	if !r.marked() {
-		r.log.Info("key shares of its own in force: a full member again")
+		r.log.Info("restored node has new active key shares and is a full member again")
 	}
 }

@@ -35,9 +35,9 @@ func (l DiskLimits) validate() error {
 	l = l.orDefault()
 	switch {
 	case l.FullMiB < 1 || l.LowMiB < l.FullMiB || l.LowMiB > mib: // a TiB
-		return fmt.Errorf("disk: low_mib %d, full_mib %d: want 1 ≤ full ≤ low ≤ %d", l.LowMiB, l.FullMiB, mib)
+		return fmt.Errorf("disk: low_mib is %d and full_mib is %d, but they must satisfy 1 ≤ full_mib ≤ low_mib ≤ %d", l.LowMiB, l.FullMiB, mib)
 	case l.SyncP99 < Duration(time.Millisecond) || l.SyncP99 > Duration(10*time.Second):
-		return fmt.Errorf("disk: sync_p99 %s: want 1ms to 10s", time.Duration(l.SyncP99))
+		return fmt.Errorf("disk: sync_p99 is %s, but must be between 1ms and 10s", time.Duration(l.SyncP99))
 	}
 	return nil
 }
@@ -45,7 +45,7 @@ func (l DiskLimits) validate() error {
 // String says them in words, for --check.
 func (l DiskLimits) String() string {
 	l = l.orDefault()
-	return fmt.Sprintf("clients are refused below %d MiB free, below %d MiB it orders attestations only, likewise while 1 %% of writes take more than %s",
+	return fmt.Sprintf("client requests are rejected below %d MiB of free space; as leader, the node accepts only attestations below %d MiB; both apply while 1%% of writes take more than %s",
 		l.LowMiB, l.FullMiB, time.Duration(l.SyncP99))
 }
 
@@ -68,7 +68,7 @@ func openRoom(limits DiskLimits, free func() (uint64, error), syncP99 func() tim
 	r := &room{free: free, syncP99: syncP99, log: log}
 	r.limit(limits)
 	if err := r.look(); err != nil {
-		return nil, fmt.Errorf("free disk: %w", err)
+		return nil, fmt.Errorf("check free disk space: %w", err)
 	}
 	return r, nil
 }
@@ -83,7 +83,7 @@ func (r *room) look() error {
 		r.trend.note(time.Now(), b)
 	}
 	if r.blind.Swap(err != nil) != (err != nil) && err != nil {
-		r.log.Warn("free disk not known, the last figure stands", slog.Any("err", err))
+		r.log.Warn("cannot determine free disk space, using the last known value", slog.Any("err", err))
 	}
 	return err
 }
@@ -126,13 +126,13 @@ func (r *room) daysLeft() (float64, bool) {
 func (r *room) notReady() (why []string) {
 	limits := r.limits.Load()
 	if free := r.bytes.Load() / mib; free < uint64(limits.LowMiB) {
-		why = append(why, fmt.Sprintf("%d MiB of disk are free, requests are refused below %d", free, limits.LowMiB))
+		why = append(why, fmt.Sprintf("only %d MiB of disk space are free: requests are rejected below %d MiB", free, limits.LowMiB))
 	}
 	if slow := time.Duration(r.slow.Load()); slow > time.Duration(limits.SyncP99) {
-		why = append(why, fmt.Sprintf("writes to disk take %s, requests are refused above %s", slow.Round(time.Millisecond), time.Duration(limits.SyncP99)))
+		why = append(why, fmt.Sprintf("disk writes take %s: requests are rejected above %s", slow.Round(time.Millisecond), time.Duration(limits.SyncP99)))
 	}
 	if r.blind.Load() {
-		why = append(why, "free disk is not known")
+		why = append(why, "free disk space cannot be determined")
 	}
 	return why
 }

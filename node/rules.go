@@ -78,7 +78,7 @@ func newRulesPoll(m *member, key ed25519.PrivateKey, keys notes, peers gossiper,
 		err = ledger.Unmarshal(b, &r.yes)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read the vote on rules: %w", err)
+		return nil, fmt.Errorf("read the vote on the protocol version: %w", err)
 	}
 	return r, nil
 }
@@ -100,7 +100,7 @@ func (r *rulesPoll) hear(from p2p.ID, body []byte) {
 	var w rulesWord
 	m, v := ledger.MemberID(from), r.View()
 	if ledger.Unmarshal(body, &w) != nil || w.Vote.Member != m || !v.MayChangeRules(w.Change) || !v.TakesVote(w.Change, w.Vote) {
-		r.log.Debug("vote on rules refused", slog.String("peer", r.name(m)))
+		r.log.Debug("rejected a peer's vote on the protocol version", slog.String("peer", r.name(m)))
 		return
 	}
 	r.mu.Lock()
@@ -125,7 +125,7 @@ func (r *rulesPoll) run(ctx context.Context) {
 			continue
 		}
 		if _, err := r.submit(ctx, ledger.Marshal(ledger.Command{Rules: d})); err != nil && !errors.Is(err, api.ErrUnknown) {
-			r.log.Info("the decision on rules is not ordered yet", slog.Any("err", err))
+			r.log.Info("the protocol version change has not been added to the log yet", slog.Any("err", err))
 		}
 	}
 }
@@ -137,7 +137,7 @@ func (r *rulesPoll) say() {
 		return
 	}
 	if err := r.peers.Broadcast(gossipRules, ledger.Marshal(w)); err != nil {
-		r.log.Warn("vote on rules not sent", slog.Any("err", err))
+		r.log.Warn("cannot send the vote on the protocol version", slog.Any("err", err))
 	}
 }
 
@@ -218,15 +218,15 @@ func (r *rulesPoll) take(in client.RulesWord) error {
 	}
 	switch {
 	case in.To > ledger.NewestRules:
-		return fmt.Errorf("this node's program knows rules up to version %d: install a release that knows %d", ledger.NewestRules, in.To)
+		return fmt.Errorf("this node's release supports protocol versions up to %d: install a release that supports version %d", ledger.NewestRules, in.To)
 	case !v.Epoch().Has(r.self):
-		return errors.New("this node holds no seat, and members alone decide")
+		return errors.New("this node is not a member, and only members can vote")
 	case in.Yes && waiting:
-		return fmt.Errorf("rules version %d is decided and comes into force at %s", in.To, time.UnixMilli(int64(v.NewRules.Due)).UTC().Format(time.RFC3339))
+		return fmt.Errorf("protocol version %d has already been approved and takes effect at %s", in.To, time.UnixMilli(int64(v.NewRules.Due)).UTC().Format(time.RFC3339))
 	case !in.Yes && !waiting && y.To == in.To:
 		next = rulesYes{} // it takes its yes back
 	case !v.MayChangeRules(next.change(v)):
-		return fmt.Errorf("rules version %d is in force, %s", v.Version, waits(v))
+		return fmt.Errorf("protocol version %d is active, %s", v.Version, waits(v))
 	}
 	if err := r.setYes(next); err != nil {
 		return err
@@ -237,9 +237,9 @@ func (r *rulesPoll) take(in client.RulesWord) error {
 
 func waits(v *ledger.State) string {
 	if v.NewRules == nil {
-		return "and nothing newer is decided"
+		return "and no newer version has been approved"
 	}
-	return fmt.Sprintf("and version %d is decided", v.NewRules.To)
+	return fmt.Sprintf("and version %d has been approved", v.NewRules.To)
 }
 
 // said are the votes that this node knows of, its own operator's too while it waits.

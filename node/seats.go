@@ -150,7 +150,7 @@ func (n *seats) follow(ctx context.Context) {
 		v, changed := n.app.now()
 		if peers := n.plannedPeers(v, n.raft.Servers()); !slices.Equal(peers, last) {
 			if err := n.peers.SetPeers(peers); err != nil {
-				n.log.Error("list of peers does not follow the ledger", slog.Any("err", err))
+				n.log.Error("cannot update the peer list from the ledger", slog.Any("err", err))
 			} else {
 				last = peers
 			}
@@ -160,7 +160,7 @@ func (n *seats) follow(ctx context.Context) {
 				seat = "none"
 			}
 			if is != ledger.SeatActive {
-				n.log.Info("this node's seat", slog.String("state", string(seat)))
+				n.log.Info("this node's membership status", slog.String("state", string(seat)))
 			}
 			seat = is
 		}
@@ -195,18 +195,18 @@ func seatOf(v *ledger.State, m ledger.MemberID) ledger.SeatState {
 func waitsForSeat(v *ledger.State, self ledger.MemberID) string {
 	switch seatOf(v, self) {
 	case ledger.SeatCandidate:
-		return "it stands in an open vote"
+		return "the vote on its admission is still open"
 	case ledger.SeatAdmitted:
-		return "it was admitted and follows the log"
+		return "it was admitted and is following the log"
 	case ledger.SeatResharing:
-		return "key shares are being made for it"
+		return "its key shares are being generated"
 	case ledger.SeatRetired:
 		if v.Evicted(self) {
 			return "it was evicted"
 		}
-		return "it was a member" + farewell(v, self)
+		return "it is a former member" + farewell(v, self)
 	}
-	return "no vote has admitted it, as far as its log goes"
+	return "its log contains no vote that admits it"
 }
 
 // farewell says whether a node that gave up its seat may be stopped: not before it has wiped
@@ -225,8 +225,8 @@ func farewell(v *ledger.State, self ledger.MemberID) string {
 		}
 	}
 	if !held {
-		return " and has wiped its key shares: it may be stopped for good"
+		return " and has wiped its key shares, so you can shut it down permanently"
 	}
-	return fmt.Sprintf("; its key shares are still on its disk: let it run until it has wiped them, not before %s",
+	return fmt.Sprintf("; its key shares are still on disk, so keep it running until it has wiped them, which is not before %s",
 		time.UnixMilli(int64(until)).UTC().Format(time.RFC3339))
 }

@@ -24,7 +24,7 @@ func Serve(ctx context.Context, n *Node, g ledger.Genesis, log *slog.Logger, rel
 		if !errors.Is(err, consensus.ErrRewind) || ctx.Err() != nil {
 			return errors.Join(err, n.Close())
 		}
-		n.log.Warn("the node restarts", slog.Any("reason", err))
+		n.log.Warn("restarting the node", slog.Any("reason", err))
 		if n, err = n.reopen(g, log); err != nil {
 			return err
 		}

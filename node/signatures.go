@@ -135,7 +135,7 @@ func (w *signatures) recheck(s signature) (signature, bool) {
 		}
 		log.Warn("corrected the recovery id of a stored signature")
 		if err := w.keys.PutAll(map[string][]byte{s.key().name(): ledger.Marshal(s)}); err != nil {
-			log.Error("corrected signature not stored", slog.Any("err", err))
+			log.Error("cannot store the corrected signature", slog.Any("err", err))
 		}
 		return s, true
 	}
@@ -181,7 +181,7 @@ func (w *signatures) keep(j plan.Job, t task, committee []ledger.MemberID, r tss
 		}
 	}
 	if err := w.add(made...); err != nil {
-		w.log.Error("signatures not stored", slog.Any("err", err))
+		w.log.Error("cannot store signatures", slog.Any("err", err))
 	}
 	v, _ := w.app.now()
 	w.mu.Lock()
@@ -324,14 +324,14 @@ func (w *signatures) takeSeveral(_ context.Context, from p2p.ID, body []byte) ([
 		return nil, err
 	}
 	if len(ss) == 0 || len(ss) > tss.MostSigned(0) {
-		return nil, fmt.Errorf("%d signatures of one session", len(ss))
+		return nil, fmt.Errorf("invalid number of signatures for one session: %d", len(ss))
 	}
 	for i, s := range ss {
 		if x := ss[0]; s.origin() != x.origin() || !slices.Equal(s.Parties, x.Parties) {
-			return nil, errors.New("signatures of several sessions")
+			return nil, errors.New("the signatures come from different sessions")
 		}
 		if i > 0 && s.Input <= ss[i-1].Input {
-			return nil, fmt.Errorf("input %d after %d", s.Input, ss[i-1].Input)
+			return nil, fmt.Errorf("input %d is out of order after input %d", s.Input, ss[i-1].Input)
 		}
 	}
 	return nil, w.takeAll(from, ss...)
@@ -341,43 +341,43 @@ func (w *signatures) takeAll(from p2p.ID, ss ...signature) error {
 	s, last := ss[0], ss[len(ss)-1]
 	v, _ := w.app.now()
 	if m := ledger.MemberID(from); !v.Epoch().Has(m) && !(v.Next != nil && v.Next.Epoch.Has(m)) {
-		return fmt.Errorf("%s holds no seat", m)
+		return fmt.Errorf("%s is not a member", m)
 	}
 	b, ok := v.Batches.Get(s.Batch)
 	if !ok {
-		return fmt.Errorf("batch %d is not known here yet", s.Batch)
+		return fmt.Errorf("batch %d is not known to this node yet", s.Batch)
 	}
 	if b.Done {
 		return nil
 	}
 	if last.Input >= maxSignedInputs {
-		return fmt.Errorf("input %d, a transaction has at most %d", last.Input, maxSignedInputs)
+		return fmt.Errorf("input %d is out of range: a transaction has at most %d inputs", last.Input, maxSignedInputs)
 	}
 	a, ok := b.Body(s.Body)
 	if !ok {
-		return fmt.Errorf("batch %d has no transaction %d here", s.Batch, s.Body)
+		return fmt.Errorf("batch %d has no transaction %d in this node's ledger", s.Batch, s.Body)
 	}
 	// Which turn and parties it came of is the sender's word, kept for people;
 	// the ledger plans a committee for that turn, and no other is believed.
 	// Of an attempt that a retry replaced the committee is not known any more.
 	if s.Attempt > a.K {
-		return fmt.Errorf("attempt %d is not planned here, %d is", s.Attempt, a.K)
+		return fmt.Errorf("attempt %d is not planned in this node's ledger: the latest attempt is %d", s.Attempt, a.K)
 	}
 	if s.Turn > math.MaxUint16 {
-		return fmt.Errorf("turn %d, a session has at most %d", s.Turn, math.MaxUint16)
+		return fmt.Errorf("turn %d is out of range: the limit is %d", s.Turn, math.MaxUint16)
 	}
 	if s.Attempt < a.K {
 		for i := range ss {
 			ss[i].Parties = nil
 		}
 	} else if !slices.Equal(a.Committee(s.Turn), s.Parties) {
-		return fmt.Errorf("parties are not those of turn %d", s.Turn)
+		return fmt.Errorf("the signers do not match those planned for turn %d", s.Turn)
 	}
 	if !slices.ContainsFunc(ss, func(s signature) bool { held, ok := w.get(s.key()); return !ok || held.Sig != s.Sig }) {
 		return nil // every member passes a signature on; it is verified once
 	}
 	if err := w.verify(v, b, a, ss); err != nil {
-		w.log.Warn("signature refused", slog.String("peer", w.name(ledger.MemberID(from))), slog.Any("err", err))
+		w.log.Warn("rejected a peer's signature", slog.String("peer", w.name(ledger.MemberID(from))), slog.Any("err", err))
 		return err
 	}
 	for i := range ss {
@@ -396,7 +396,7 @@ func (w *signatures) verify(v *ledger.State, b ledger.Batch, a ledger.Attempt, s
 		}
 		pub, ok := testKey(v, b)
 		if !ok {
-			return fmt.Errorf("batch %d: its key is not known here", b.ID)
+			return fmt.Errorf("batch %d: its key is not known to this node", b.ID)
 		}
 		if tss.Verify(tssKey(b.Key).Curve, pub, [32]byte{}, b.Digest[:], ss[0].Sig) != nil {
 			return fmt.Errorf("batch %d: %w", b.ID, errBadSignature)
@@ -405,7 +405,7 @@ func (w *signatures) verify(v *ledger.State, b ledger.Batch, a ledger.Attempt, s
 	case ledger.BatchPay:
 		chain, ok := w.chain(b.Chain)
 		if !ok {
-			return fmt.Errorf("batch %d: chain %q is not followed", b.ID, b.Chain)
+			return fmt.Errorf("batch %d: this node does not follow chain %q", b.ID, b.Chain)
 		}
 		u, err := chain.Build(a)
 		if err != nil {
@@ -421,7 +421,7 @@ func (w *signatures) verify(v *ledger.State, b ledger.Batch, a ledger.Attempt, s
 		}
 		return nil
 	}
-	return fmt.Errorf("batch %d makes no signature", b.ID)
+	return fmt.Errorf("batch %d does not produce a signature", b.ID)
 }
 
 // verifies checks all three fields of sig, as the chains do when they assemble a transaction.

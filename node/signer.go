@@ -161,7 +161,7 @@ func (w *signer) runJob(ctx context.Context, j plan.Job) {
 	if err == nil || ctx.Err() != nil {
 		return
 	}
-	log.Warn("attempt not signed here", slog.Any("err", err))
+	log.Warn("this node did not sign the attempt", slog.Any("err", err))
 	var refused *refusal
 	if errors.As(err, &refused) {
 		w.metrics.unsignedFor(refused.check)
@@ -174,7 +174,7 @@ func (w *signer) runJob(ctx context.Context, j plan.Job) {
 	}
 }
 
-var errGiveUp = errors.New("attempt given up")
+var errGiveUp = errors.New("attempt abandoned")
 
 // refusal is a check of this member that an attempt did not pass (spec: committee
 // §5). signerChecks are their names.
@@ -198,7 +198,7 @@ var signerChecks = []string{checkTransaction, checkTimely, checkChain, checkFenc
 
 func (w *signer) signAttempt(ctx context.Context, j plan.Job, log *slog.Logger) error {
 	if _, err := w.proof.WaitCertificate(ctx, j.Attempt.Height); err != nil {
-		return fmt.Errorf("wait for a certificate over height %d: %w", j.Attempt.Height, err)
+		return fmt.Errorf("wait for a certificate that covers height %d: %w", j.Attempt.Height, err)
 	}
 	v, _, vouched := w.believed()
 	b, ok := v.Batches.Get(j.Batch.ID)
@@ -208,10 +208,10 @@ func (w *signer) signAttempt(ctx context.Context, j plan.Job, log *slog.Logger) 
 	j.Batch, j.Attempt = b, b.Newest() // of the ledger that the certificate covers, not of the one that began the job
 	if j.Batch.Kind == ledger.BatchPay {
 		if why := w.approver.unproven(v, j.Batch); why != "" {
-			return &refusal{checkSolvency, fmt.Errorf("refused: solvency: %s", why)}
+			return &refusal{checkSolvency, fmt.Errorf("refusing to sign: solvency check failed: %s", why)}
 		}
 		if why := w.approver.refuses(ctx, v, j); why != "" {
-			return fmt.Errorf("refused: %s", why)
+			return fmt.Errorf("refusing to sign: %s", why)
 		}
 	}
 	inputs, spends, err := w.inputs(v, j)
@@ -220,7 +220,7 @@ func (w *signer) signAttempt(ctx context.Context, j plan.Job, log *slog.Logger) 
 	}
 	if j.Batch.Kind == ledger.BatchPay {
 		if why := w.observer.blind(j.Batch.Chain); why != "" {
-			return &refusal{checkChain, fmt.Errorf("%s is not followed well enough to sign on: %s", j.Batch.Chain, why)}
+			return &refusal{checkChain, fmt.Errorf("refusing to sign: this node's view of chain %s is not current: %s", j.Batch.Chain, why)}
 		}
 		// Others' approvals can make the certificate before this member approves.
 		timely, known := w.approver.verdict(j.Key())
@@ -230,7 +230,7 @@ func (w *signer) signAttempt(ctx context.Context, j plan.Job, log *slog.Logger) 
 			}
 		}
 		if !timely {
-			return &refusal{checkTimely, fmt.Errorf("%w: planned at another time than it reached this member", errGiveUp)}
+			return &refusal{checkTimely, fmt.Errorf("%w: its planning time differs too much from the time at which this node received it", errGiveUp)}
 		}
 		if err := w.checkFence(ctx, v, j.Batch.Chain, spends); err != nil {
 			return &refusal{checkFence, err}
@@ -258,18 +258,18 @@ func (w *signer) inputs(v *ledger.State, j plan.Job) (inputs []chains.ToSign, sp
 	}
 	chain, ok := w.chain(j.Batch.Chain)
 	if !ok {
-		return nil, nil, fmt.Errorf("chain %q is not followed", j.Batch.Chain)
+		return nil, nil, fmt.Errorf("this node does not follow chain %q", j.Batch.Chain)
 	}
 	u, err := chain.Build(j.Attempt)
 	if err != nil {
-		return nil, nil, fmt.Errorf("build: %w", err)
+		return nil, nil, fmt.Errorf("build the transaction: %w", err)
 	}
 	spends, pays, err := chain.Reads(u)
 	if err != nil {
-		return nil, nil, fmt.Errorf("read back: %w", err)
+		return nil, nil, fmt.Errorf("decode the built transaction: %w", err)
 	}
 	if err := v.VerifySpend(j.Batch.ID, j.Attempt.K, spends, pays); err != nil {
-		return nil, nil, fmt.Errorf("verify spend: %w", err)
+		return nil, nil, fmt.Errorf("check the transaction against the ledger: %w", err)
 	}
 	return u.Inputs, spends, nil
 }
@@ -286,7 +286,7 @@ func (w *signer) checkFence(ctx context.Context, v *ledger.State, chain string, 
 	}
 	c, ok := w.chain(chain)
 	if !ok {
-		return fmt.Errorf("chain %q is not followed", chain)
+		return fmt.Errorf("this node does not follow chain %q", chain)
 	}
 	return f.Check(ctx, v, chain, c, spends, picture)
 }
@@ -370,7 +370,7 @@ func (w *signer) runTurns(ctx context.Context, j plan.Job, t task, log *slog.Log
 			case len(ts.running) > 0: // those may still succeed, but must not delay the next attempt
 				w.sessions.giveUp(j.Batch.ID, j.Attempt.K)
 			default:
-				return fmt.Errorf("%w: no turn is left after %d that failed", errGiveUp, ts.failed)
+				return fmt.Errorf("%w: no signing turn remains after %d failed turns", errGiveUp, ts.failed)
 			}
 		}
 		select {
@@ -420,7 +420,7 @@ func (w *signer) settle(j plan.Job, t task, ts *turns, r sessionResult, log *slo
 		w.sigs.keep(j, t, ts.set(r.turn).members, r.req, r.sigs)
 	case errors.Is(r.err, context.Canceled): // the task is over
 	case errors.Is(r.err, tss.ErrJoined):
-		log.Info("session was joined before a restart, next turn", slog.Uint64("turn", r.turn))
+		log.Info("this node joined the session before a restart, moving to the next turn", slog.Uint64("turn", r.turn))
 	case errors.Is(r.err, tss.ErrBusy):
 		ts.postpone(r.turn)
 	case errors.Is(r.err, tss.ErrNoKeyShare):
@@ -431,7 +431,7 @@ func (w *signer) settle(j plan.Job, t task, ts *turns, r sessionResult, log *slo
 			w.accuser.noteBlame(blame, r.req)
 		}
 		ts.fail(r.call, blame)
-		log.Info("turn failed, next", slog.Uint64("turn", r.turn), slog.Any("err", r.err))
+		log.Info("signing turn failed, moving to the next turn", slog.Uint64("turn", r.turn), slog.Any("err", r.err))
 	}
 	return nil
 }
@@ -453,7 +453,7 @@ func (w *signer) request(j plan.Job, t task, turn uint64, committee []ledger.Mem
 	}
 	k, ok := v.Keys.Get(j.Batch.Key)
 	if !ok {
-		return r, fmt.Errorf("key %s is not in force", j.Batch.Key)
+		return r, fmt.Errorf("key %s is not active", j.Batch.Key)
 	}
 	if r.Key.Curve == tss.Ed25519 || t[0].Taproot { // such payments began with rules that all who know them sign so
 		r.Kind = tss.Frost

@@ -45,7 +45,7 @@ func (n *approver) weigh(ctx context.Context, v *ledger.State, name string, chai
 			if !errors.Is(err, chains.ErrNoBalance) && ctx.Err() == nil {
 				level = slog.LevelWarn
 			}
-			n.log.Log(ctx, level, "balance not told", slog.String("asset", asset), slog.Any("err", err))
+			n.log.Log(ctx, level, "cannot read the custody balance for reconciliation", slog.String("asset", asset), slog.Any("err", err))
 			told = false
 			continue
 		}

@@ -62,7 +62,7 @@ func (s *stops) keep(m ledger.MemberID, now time.Time) stopAnswer {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.keeps != m && now.Before(s.until) {
-		return stopAnswer{fmt.Sprintf("%s may restart until %s", s.name(s.keeps), s.until.UTC().Format(time.TimeOnly)), true}
+		return stopAnswer{fmt.Sprintf("%s has permission to restart until %s", s.name(s.keeps), s.until.UTC().Format(time.TimeOnly)), true}
 	}
 	s.keeps, s.until = m, now.Add(stopHolds)
 	return stopAnswer{}
@@ -83,7 +83,7 @@ func (s *stops) answer(from ledger.MemberID, q stopQuestion) stopAnswer {
 		return stopAnswer{}
 	}
 	if up := time.Since(s.started); up < stopHolds {
-		return stopAnswer{Why: fmt.Sprintf("started %s ago, and keeps room for nobody before %s", up.Round(time.Second), stopHolds)}
+		return stopAnswer{Why: fmt.Sprintf("started %s ago and cannot agree to a restart until it has run for %s", up.Round(time.Second), stopHolds)}
 	}
 	if why := s.unable(); why != "" {
 		return stopAnswer{Why: why}
@@ -120,7 +120,7 @@ func (s *stops) try(ctx context.Context, others []ledger.MemberID, need func([]l
 			wg.Go(func() {
 				a, err := s.ask(ctx, m, q)
 				if err != nil {
-					a.Why = cmp.Or(a.Why, "does not answer")
+					a.Why = cmp.Or(a.Why, "is not responding")
 				}
 				into[i] = a
 			})
@@ -150,7 +150,7 @@ func (s *stops) try(ctx context.Context, others []ledger.MemberID, need func([]l
 	if len(why) == 0 {
 		why = []string{"payouts need every member"}
 	}
-	return until, taken, fmt.Errorf("payouts would wait for %d more members: %s", missing, strings.Join(why, "; "))
+	return until, taken, fmt.Errorf("a restart would stop payouts, which would need %d more members: %s", missing, strings.Join(why, "; "))
 }
 
 // stopNeeds is how many more than these must be able to go on, so that payouts do: they
@@ -182,9 +182,9 @@ func (s *stops) mayRestart(ctx context.Context) (Leave, error) {
 	v := s.View()
 	switch {
 	case v.Epoch().Number == 0:
-		return Leave{}, errors.New("the first keys are being made, which needs every member")
+		return Leave{}, errors.New("the initial key generation is running and needs every member")
 	case v.Opening != nil || v.Next != nil && (v.Next.Epoch.Has(s.self) || v.Epoch().Has(s.self)):
-		return Leave{}, errors.New("key shares are being dealt anew, which needs every member: see coffer status")
+		return Leave{}, errors.New("a resharing is running and needs every member: see `coffer status`")
 	case !v.Epoch().Has(s.self):
 		return Leave{time.Now().Add(stopHolds)}, nil // nobody waits for it
 	}
@@ -204,7 +204,7 @@ func newStops(m *member, started time.Time, peers asker, unable func() string) *
 		ask: func(ctx context.Context, to ledger.MemberID, q stopQuestion) (a stopAnswer, err error) {
 			b, err := peers.Request(ctx, p2p.ID(to), requestStop, ledger.Marshal(q))
 			if no, ok := errors.AsType[*p2p.RemoteError](err); ok && no.Code == p2p.CodeUnknownKind {
-				a.Why = "its release does not know the question"
+				a.Why = "runs a release that does not support restart coordination"
 			}
 			if err != nil {
 				return a, err
@@ -221,7 +221,7 @@ func (s *stops) hear(_ context.Context, from p2p.ID, body []byte) ([]byte, error
 		return nil, err
 	}
 	if !s.View().Epoch().Has(ledger.MemberID(from)) {
-		return nil, errors.New("holds no seat")
+		return nil, errors.New("the sender is not a member")
 	}
 	return ledger.Marshal(s.answer(ledger.MemberID(from), q)), nil
 }

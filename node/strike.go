@@ -39,7 +39,7 @@ type signedStrike struct {
 
 func (c Config) strikes(cluster ledger.Hash) ([]signedStrike, error) {
 	if len(c.Strikes) > maxStrikes {
-		return nil, fmt.Errorf("%d strikes, at most %d", len(c.Strikes), maxStrikes)
+		return nil, fmt.Errorf("%d [[strike]] entries are configured, but the limit is %d", len(c.Strikes), maxStrikes)
 	}
 	var out []signedStrike
 	for _, x := range c.Strikes {
@@ -48,7 +48,7 @@ func (c Config) strikes(cluster ledger.Hash) ([]signedStrike, error) {
 			return nil, fmt.Errorf("strike: %w", err)
 		}
 		if len(x.Signatures) > maxStrikeSignatures {
-			return nil, fmt.Errorf("strike %s: %d signatures, at most %d", x.Command, len(x.Signatures), maxStrikeSignatures)
+			return nil, fmt.Errorf("strike %s has %d signatures, but the limit is %d", x.Command, len(x.Signatures), maxStrikeSignatures)
 		}
 		s := signedStrike{Strike: st}
 		for _, text := range x.Signatures {
@@ -95,7 +95,7 @@ func parseMemberSig(text string) (m ledger.MemberSig, err error) {
 	err = m.Member.UnmarshalText([]byte(member))
 	b, err1 := hex.DecodeString(sig)
 	if err != nil || err1 != nil || len(b) != len(m.Sig) {
-		return m, fmt.Errorf("signature %q: want MEMBER:SIGNATURE in hex", text)
+		return m, fmt.Errorf("signature %q must have the form MEMBER:SIGNATURE, both in hex", text)
 	}
 	m.Sig = [64]byte(b)
 	return m, nil
@@ -109,10 +109,10 @@ func (a *app) struck(tx []byte) bool {
 			continue
 		}
 		if err := s.Verify(a.state.Epoch(), s.sigs); err != nil {
-			a.log.Error("a strike in node.toml does not count", slog.Any("err", err))
+			a.log.Error("ignoring an invalid [[strike]] entry in node.toml", slog.Any("err", err))
 			continue
 		}
-		a.log.Warn("command struck out by operators", slog.String("command", s.String()))
+		a.log.Warn("skipped a log entry, as the operators agreed", slog.String("command", s.String()))
 		return true
 	}
 	return false

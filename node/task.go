@@ -78,7 +78,7 @@ func derivedPub(k ledger.Key, in chains.ToSign) (child address.Child, err error)
 		return child, err
 	}
 	if !bytes.Equal(child.Pub, in.Pub) {
-		return child, fmt.Errorf("derived key of %s/%s is not the plan's", in.Path.Chain, in.Path.Role)
+		return child, fmt.Errorf("the derived key for %s/%s does not match the planned key", in.Path.Chain, in.Path.Role)
 	}
 	return child, nil
 }

@@ -26,7 +26,7 @@ type Traitor interface {
 // worthless are the chains that hold nothing of value, as testnets have them.
 var worthless = []string{"bip122:0f9188f13cb7b2c71f2a335e3a4fc328", "eip155:1337", "solana:EtWTRABZaYq6iMfeYKouRu166VU2xqa1", "icp:test"}
 
-var errNoTraitor = errors.New("a traitor runs in the chaos test alone")
+var errNoTraitor = errors.New("a Byzantine node can run only in the chaos test")
 
 // traitor is nil, nil for an honest node.
 func (c Config) traitor(g ledger.Genesis) (Traitor, error) {
@@ -34,7 +34,7 @@ func (c Config) traitor(g ledger.Genesis) (Traitor, error) {
 		return nil, nil
 	}
 	if h := g.Hash(); c.TraitorOf != h.String() {
-		return nil, fmt.Errorf("%w: it names another cluster", errNoTraitor)
+		return nil, fmt.Errorf("%w: the setting names another cluster", errNoTraitor)
 	}
 	for _, c := range g.Chains {
 		if !slices.Contains(worthless, c.CAIP2) {
@@ -42,7 +42,7 @@ func (c Config) traitor(g ledger.Genesis) (Traitor, error) {
 		}
 	}
 	if c.Traitor == nil {
-		return nil, fmt.Errorf("%w: nobody speaks for it", errNoTraitor)
+		return nil, fmt.Errorf("%w: no Byzantine behavior is configured", errNoTraitor)
 	}
 	return c.Traitor, nil
 }

@@ -68,13 +68,13 @@ func newVerifier(workers int, r prometheus.Registerer) *verifier {
 		queue: make(chan *judgement, maxVerifying), stop: make(chan struct{}), verify: ledger.SignatureCheck.Verify,
 		how: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "coffer_verdicts_total",
-			Help: "Signatures by how their verdict was had: hit, unbegun or miss when applied; dropped for want of room in the queue.",
+			Help: "Signature checks by outcome. When the entry was applied, the check had finished (hit), was still queued (unbegun) or was unknown (miss). The outcome dropped means that the queue was full.",
 		}, []string{"how"}),
 		known: make(map[ledger.Hash]*judgement), kept: make([]ledger.Hash, 0, maxJudged),
 		met: make(map[ledger.Hash]*ledger.Decoded), metRing: make([]ledger.Hash, 0, maxMet),
 	}
 	r.MustRegister(v.how, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "coffer_signatures_waiting", Help: "Signatures that wait for a worker.",
+		Name: "coffer_signatures_waiting", Help: "Signatures that are queued for verification.",
 	}, func() float64 { return float64(len(v.queue)) }))
 	for range workers {
 		v.wg.Go(v.work)
@@ -220,7 +220,7 @@ func (v *verifier) Verdict(c ledger.SignatureCheck) bool {
 func (v *verifier) ask(ctx context.Context, c ledger.SignatureCheck) (bool, error) {
 	j, _ := v.find(c, true)
 	if j == nil {
-		return false, &api.Overloaded{Limit: "signatures to be checked", After: time.Second}
+		return false, &api.Overloaded{Limit: "signatures queued for verification", After: time.Second}
 	}
 	select {
 	case <-j.done:

@@ -39,7 +39,7 @@ type voice struct {
 func (n *voice) load() error {
 	b, err := n.keys.Get("attestation-seq")
 	if err != nil {
-		return fmt.Errorf("read attestation number: %w", err)
+		return fmt.Errorf("read the attestation sequence number: %w", err)
 	}
 	if len(b) == 8 {
 		n.seq = binary.BigEndian.Uint64(b)
@@ -78,7 +78,7 @@ func (n *voice) say(ctx context.Context, s plan.Statement) (consensus.Receipt, e
 	}
 	if r.Code != ledger.OK {
 		n.metrics.refused(string(r.Code))
-		n.log.Debug("attestation refused", slog.Int("kind", int(s.Kind)), slog.String("code", string(r.Code)))
+		n.log.Debug("the ledger rejected this node's attestation", slog.Int("kind", int(s.Kind)), slog.String("code", string(r.Code)))
 	}
 	return r, nil
 }

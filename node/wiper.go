@@ -151,7 +151,7 @@ func (w *keeper) wipeOld(by *wiper, v *ledger.State) {
 	by.looked = time.Now()
 	wiped, err := by.look(v)
 	if err != nil {
-		w.log.Error("key shares that nothing needs are not wiped", slog.Any("err", err))
+		w.log.Error("cannot wipe obsolete key shares", slog.Any("err", err))
 		return
 	}
 	w.mu.Lock()

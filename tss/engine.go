@@ -236,7 +236,7 @@ func (e *engine) id(from int, r *rule) *lib.PartyID {
 func (e *engine) feed(from int, r *rule, payload []byte) ([]outgoing, error) {
 	id := e.id(from, r)
 	if id == nil {
-		return nil, violate("E4", "%s from a member without its role", r.name)
+		return nil, violate("E4", "%s from a member that does not have the required role", r.name)
 	}
 	if !slices.ContainsFunc(e.sides, func(s side) bool { return r.to.of(s.role) }) {
 		return nil, nil // for the other committee: this member only compares it
@@ -346,11 +346,11 @@ func (e *engine) take(s side, m lib.Message) (outgoing, error) {
 	}
 	if !r.broadcast {
 		if len(routing.To) != 1 {
-			return outgoing{}, errors.New("library sent a message to no single party")
+			return outgoing{}, errors.New("library sent a direct message without exactly one recipient")
 		}
 		to, ok := e.member[string(routing.To[0].Key)]
 		if !ok {
-			return outgoing{}, errors.New("library sent a message to nobody here")
+			return outgoing{}, errors.New("library sent a message to an unknown party")
 		}
 		o.to = to
 	}

@@ -52,7 +52,7 @@ func (e *engine) expectDealt(ks []*big.Int, bigXj []*crypto.ECPoint) error {
 	for i, id := range e.dealers {
 		p := points[string(id.Key)]
 		if p == nil {
-			return fmt.Errorf("%w: a dealer is no holder of it", errShare)
+			return fmt.Errorf("%w: a dealer does not hold a share of the key", errShare)
 		}
 		w, err := lagrange(keys, i, e.guard.order)
 		if err != nil {

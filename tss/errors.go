@@ -16,7 +16,7 @@ var (
 	ErrNoKeyShare = errors.New("tss: no usable key share")
 	// ErrRestored: the KeyShare came out of a backup. It deals in the next
 	// resharing and never signs. It is an ErrNoKeyShare too.
-	ErrRestored = fmt.Errorf("%w: it came out of a backup, whose node signs again after the next resharing", ErrNoKeyShare)
+	ErrRestored = fmt.Errorf("%w: it was restored from a backup, and a restored node signs only after the next resharing", ErrNoKeyShare)
 	// ErrNoPreParams: the pool holds no pre-parameters for an ECDSA keygen.
 	ErrNoPreParams = errors.New("tss: no pre-parameters")
 	// ErrSetRefused: too many ECDSA sessions with these parties failed late; see FailureLog.
@@ -80,7 +80,7 @@ type RefusedError struct {
 	Detail string
 }
 
-func (e *RefusedError) Error() string { return "tss: frame refused: " + e.Check + ": " + e.Detail }
+func (e *RefusedError) Error() string { return "tss: frame rejected: " + e.Check + ": " + e.Detail }
 
 func refused(check, format string, args ...any) error {
 	return &RefusedError{Check: check, Detail: fmt.Sprintf(format, args...)}

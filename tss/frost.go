@@ -38,7 +38,7 @@ func frostRules(c Curve, first, second string) []*rule {
 			}
 			for _, one := range all {
 				if scheme.Scalar([32]byte(one)) != nil {
-					return violate("F2", "a part is no scalar")
+					return violate("F2", "a partial signature is not a scalar")
 				}
 			}
 			return nil
@@ -236,7 +236,7 @@ func (m *frostMachine) answer() (outs []outgoing, err error) {
 	var all []byte
 	for _, one := range m.signed {
 		if time.Now().Round(0).After(m.until) {
-			return nil, errors.New("the session is over by the clock of the wall")
+			return nil, errors.New("the session has expired according to the wall clock")
 		}
 		if one.Session, err = m.Begin(one.job, one.commitments); err != nil {
 			return nil, err
@@ -290,7 +290,7 @@ type misfit struct {
 	second *rule // the type that carries it
 }
 
-func (m *misfit) Error() string { return "F3: a part fits neither nonces nor share" }
+func (m *misfit) Error() string { return "F3: a partial signature does not match the signer's nonces and key share" }
 
 // judgePart has who was not there see a misfit, on the commitments of all and the parts of one. That
 // their sender answered these and no others, he signed himself.
@@ -302,7 +302,7 @@ func (s *Signer) judgePart(n Named, p *protocol, fs []*frame, known Known) error
 		signs = sha256.Sum256(encode(known.Each))
 	}
 	if signs != n.Digest {
-		return errors.New("what the session signs is not known here")
+		return errors.New("the message that the session signs is not known to this node")
 	}
 	share, err := s.activeShare(keystore.ShareID{Key: n.Key, Epoch: n.Epoch, Try: known.Try})
 	if err != nil {
@@ -320,11 +320,11 @@ func (s *Signer) judgePart(n Named, p *protocol, fs []*frame, known Known) error
 	commitments := make([][]frost.Commitment, len(jobs)) // by signature and party
 	for i, f := range fs[:len(fs)-1] {
 		if f.rule != p.rules[0] || f.env.From != n.Parties[i] {
-			return errors.New("commitments: want one message of each party, in their order")
+			return errors.New("commitments: expected one message from each party, in order")
 		}
 		all, ok := cut(f.env.Payload, scheme.CommitmentSize(), len(jobs))
 		if !ok || len(all) != len(jobs) {
-			return errors.New("commitments: not one for each signature")
+			return errors.New("commitments: expected one for each signature")
 		}
 		for k, b := range all {
 			c, err := scheme.Commitment(b)
@@ -336,11 +336,11 @@ func (s *Signer) judgePart(n Named, p *protocol, fs []*frame, known Known) error
 		hashes[i] = f.hash
 	}
 	if seen := seenHash(hashes); !bytes.Equal(seen[:], last.env.Seen) {
-		return errors.New("he answered other commitments")
+		return errors.New("the signer responded to different commitments")
 	}
 	parts, ok := cut(last.env.Payload, partSize, len(jobs))
 	if !ok || len(parts) != len(jobs) {
-		return errors.New("a part of another length is F2's")
+		return errors.New("a partial signature of the wrong length falls under check F2")
 	}
 	from := slices.Index(n.Parties, last.env.From)
 	for k, j := range jobs {

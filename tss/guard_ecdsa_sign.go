@@ -161,7 +161,7 @@ func checkPlaintexts(g *guard) error {
 		}
 	}
 	if len(senders) > 0 {
-		return &unclear{check: plaintextCheck, detail: "the plaintext of an answer is out of range", among: senders}
+		return &unclear{check: plaintextCheck, detail: "the plaintext of a response is out of range", among: senders}
 	}
 	return nil
 }

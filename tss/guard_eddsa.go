@@ -138,7 +138,7 @@ func (p *eddsaParts) verify(from int, s *big.Int) error {
 	want := new(edwards25519.Point).ScalarMult(c, p.shares[from])
 	want.Add(want, p.nonces[from])
 	if new(edwards25519.Point).ScalarBaseMult(scalarOf(s)).Equal(want) != 1 {
-		return &violation{check: "D5", detail: "part of the signature is not the share's", local: true}
+		return &violation{check: "D5", detail: "the partial signature does not match the key share", local: true}
 	}
 	return nil
 }

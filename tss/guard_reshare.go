@@ -92,7 +92,7 @@ func (g *guard) publicKey(check string, xb, yb []byte) error {
 	}
 	x, y := new(big.Int).SetBytes(xb), new(big.Int).SetBytes(yb)
 	if x.Cmp(g.pub.X()) != 0 || y.Cmp(g.pub.Y()) != 0 {
-		return violate(check, "another public key than the ledger's")
+		return violate(check, "the public key differs from the ledger's")
 	}
 	return nil
 }
@@ -138,7 +138,7 @@ func (g *guard) dealing(check, rule string, from int, parts [][]byte) error {
 		return violate(check, "decommitted point 0 is not a point")
 	}
 	if want := g.dealt[from]; want != nil && !p.Equals(want) {
-		return violate("K10", "deals another value than its share of the key")
+		return violate("K10", "the dealt value differs from the dealer's share of the key")
 	}
 	g.constant[from] = p
 	return g.wholeKey()

@@ -145,7 +145,7 @@ func (s *Signer) Judge(c Case, known Known) (v Verdict, err error) {
 	f := fs[len(fs)-1]
 	name := c.Named.session(s.cfg.Cluster)
 	if slices.ContainsFunc(fs, func(f *frame) bool { return f.env.Session != name }) {
-		return v, errors.New("case: an envelope of another session")
+		return v, errors.New("case: an envelope belongs to another session")
 	}
 	check, err := s.judge(c.Named, fs, known)
 	if err != nil {
@@ -165,11 +165,11 @@ func (s *Signer) judge(n Named, fs []*frame, known Known) (check string, err err
 		return "E6", nil
 	}
 	if !Kind(n.Kind).signs() {
-		return "", errors.New("of what a keygen or resharing was sent its parties alone can judge")
+		return "", errors.New("only the participants of a key generation or resharing can verify its messages")
 	}
 	from := slices.Index(n.Parties, f.env.From)
 	if from < 0 {
-		return "", errors.New("no party of the session")
+		return "", errors.New("the sender is not a party to the session")
 	}
 	for _, f := range fs {
 		if e := f.env; e.Epoch != n.Epoch || e.Batch != n.Batch || e.Attempt != n.Attempt || e.Input != n.Input || e.Turn != n.Turn {
@@ -196,7 +196,7 @@ func (s *Signer) judge(n Named, fs []*frame, known Known) (check string, err err
 		return "F3", s.judgePart(n, p, fs, known)
 	}
 	if !alone {
-		return "", errors.New("envelopes of two signers")
+		return "", errors.New("the envelopes come from two different signers")
 	}
 	g, err := s.judgesGuard(n, f, known.Try)
 	if err != nil {
@@ -247,7 +247,7 @@ func (s *Signer) judgesGuard(n Named, f *frame, try uint64) (*guard, error) {
 		return g, nil
 	}
 	if g.self = slices.Index(n.Parties, PartyID(f.env.To)); g.self < 0 {
-		return nil, errors.New("sent to no party of the session")
+		return nil, errors.New("the recipient is not a party to the session")
 	}
 	return g, s.publicModuli(g, keystore.ShareID{Key: n.Key, Epoch: n.Epoch, Try: try}, n.Parties)
 }

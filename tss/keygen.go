@@ -152,7 +152,7 @@ func (s *Signer) makePreParams(ctx context.Context) (*ecdsakeygen.LocalPreParams
 	defer clear(m.done)
 	pp := new(ecdsakeygen.LocalPreParams)
 	if json.Unmarshal(m.done, pp) != nil {
-		return nil, errors.New("they do not decode")
+		return nil, errors.New("the generated pre-parameters cannot be decoded")
 	}
 	return pp, nil
 }
@@ -175,14 +175,14 @@ func acceptKey(r Request, self int, transcript [32]byte, v any, stored map[strin
 		return keystore.KeyShare{}, fmt.Errorf("library returned a %T", v)
 	}
 	if r.Kind == Reshare && !bytes.Equal(compressed(r.Key.Curve, pub), r.From.Pub) {
-		return keystore.KeyShare{}, errors.New("resharing gave another public key")
+		return keystore.KeyShare{}, errors.New("the resharing produced a different public key")
 	}
 	share, err := encodeShare(r, pub, transcript, v)
 	if err != nil {
 		return keystore.KeyShare{}, err
 	}
 	if _, err := decodeShare(&share, r.Cluster); err != nil {
-		return keystore.KeyShare{}, errors.Join(errors.New("new share would not load"), err)
+		return keystore.KeyShare{}, errors.Join(errors.New("the new key share cannot be loaded"), err)
 	}
 	return share, nil
 }

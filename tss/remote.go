@@ -81,7 +81,7 @@ func failureOf(err error) failure {
 func (f failure) err(parties int) error {
 	for _, c := range f.Culprits {
 		if c < 0 || c >= parties {
-			return fmt.Errorf("child names party %d", c)
+			return fmt.Errorf("the child process named the unknown party %d", c)
 		}
 	}
 	switch f.Kind {
@@ -94,9 +94,9 @@ func (f failure) err(parties int) error {
 	case failedLibrary:
 		return &libraryError{culprits: f.Culprits, text: f.Text}
 	case failedShare:
-		return fmt.Errorf("%w: child: %s", ErrNoKeyShare, f.Text)
+		return fmt.Errorf("%w: child process: %s", ErrNoKeyShare, f.Text)
 	}
-	return fmt.Errorf("child: %s", f.Text)
+	return fmt.Errorf("child process: %s", f.Text)
 }
 
 // crash is a child that ended by itself. from and code are of the last message
@@ -107,10 +107,10 @@ type crash struct {
 	code  byte
 }
 
-func (e *crash) Error() string { return "child died: " + e.death.String() }
+func (e *crash) Error() string { return "the child process died: " + e.death.String() }
 
 // errAborted: the child was killed by this side.
-var errAborted = errors.New("child was killed with its session")
+var errAborted = errors.New("the child process was killed because its session ended")
 
 // remote is an engine in a child.
 type remote struct {
@@ -152,7 +152,7 @@ func (s *Signer) takeChild(ctx context.Context, r Request) (*child.Process, func
 	}
 	if r.Kind != Sign {
 		if err := c.Nice(); err != nil && !errors.Is(err, child.ErrConfined) {
-			s.log.Debug("priority of a child not lowered", "err", err)
+			s.log.Debug("cannot lower the priority of a child process", "err", err)
 		}
 	}
 	return c, release, nil
@@ -199,7 +199,7 @@ func (m *remote) call(order []byte) ([]outgoing, error) {
 		}
 		var a reply
 		if err := decode(b, &a); err != nil {
-			return nil, fmt.Errorf("child's answer: %w", err)
+			return nil, fmt.Errorf("reply from the child process: %w", err)
 		}
 		switch a.What {
 		case saidFeeding:
@@ -210,7 +210,7 @@ func (m *remote) call(order []byte) ([]outgoing, error) {
 				return nil, err
 			}
 			if outs = append(outs, o); len(outs) > maxOuts {
-				return nil, errors.New("child sends without end")
+				return nil, errors.New("the child process sent too many messages")
 			}
 		case saidEnd:
 			if len(a.Result) > 0 {
@@ -218,7 +218,7 @@ func (m *remote) call(order []byte) ([]outgoing, error) {
 			}
 			return outs, a.Failure.err(m.parties)
 		default:
-			return nil, fmt.Errorf("child says %d", a.What)
+			return nil, fmt.Errorf("the child process sent the unknown reply type %d", a.What)
 		}
 	}
 }
@@ -231,7 +231,7 @@ func (m *remote) gone(err error) error {
 		return errAborted
 	}
 	if errors.Is(err, child.ErrTooLong) {
-		return fmt.Errorf("child's answer: %w", err)
+		return fmt.Errorf("reply from the child process: %w", err)
 	}
 	return &crash{death: m.c.Death(), from: m.from, code: m.code}
 }
@@ -241,11 +241,11 @@ func (m *remote) outgoing(a reply) (outgoing, error) {
 	r := rulesByCode[a.Code]
 	switch {
 	case r == nil || !m.protocol.has(r):
-		return outgoing{}, fmt.Errorf("child sends a message of code %d", a.Code)
+		return outgoing{}, fmt.Errorf("the child process sent a message with the unexpected code %d", a.Code)
 	case len(a.Payload) > r.limit:
-		return outgoing{}, fmt.Errorf("child sends %d bytes of %s", len(a.Payload), r.name)
+		return outgoing{}, fmt.Errorf("the child process sent an oversized message of %d bytes (%s)", len(a.Payload), r.name)
 	case r.broadcast && a.To != -1, !r.broadcast && (a.To < 0 || a.To >= m.parties || a.To == m.self):
-		return outgoing{}, fmt.Errorf("child sends %s to party %d", r.name, a.To)
+		return outgoing{}, fmt.Errorf("the child process sent %s to the invalid party %d", r.name, a.To)
 	}
 	return outgoing{rule: r, to: a.To, payload: a.Payload}, nil
 }

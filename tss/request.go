@@ -239,7 +239,7 @@ func (r Request) rolesOf(p PartyID) role {
 func (r Request) check(self PartyID, cluster [32]byte) error {
 	switch {
 	case r.Cluster != cluster:
-		return errors.New("request of another cluster")
+		return errors.New("the request belongs to another cluster")
 	case r.Key.ID == "" || len(r.Key.ID) > keystore.MaxName:
 		return errors.New("request without a usable key id")
 	case curveOrder(r.Key.Curve) == nil:
@@ -247,14 +247,14 @@ func (r Request) check(self PartyID, cluster [32]byte) error {
 	case len(r.Parties) < 2 || len(r.Parties) > maxParties:
 		return fmt.Errorf("%d parties, want 2 to %d", len(r.Parties), maxParties)
 	case !slices.Contains(r.members(), self):
-		return errors.New("this node is no party of the session")
+		return errors.New("this node is not a party to the session")
 	case r.Session != SessionName(r):
-		return errors.New("session is not named after its request")
+		return errors.New("the session id does not match its request")
 	}
 	sorted := sortParties(r)
 	for i := range sorted {
 		if i > 0 && sorted[i] == sorted[i-1] {
-			return fmt.Errorf("party %s doubled", sorted[i])
+			return fmt.Errorf("party %s is listed twice", sorted[i])
 		}
 	}
 	switch r.Kind {
@@ -300,7 +300,7 @@ func (r Request) checkFrom() error {
 		for _, p := range g.members {
 			k := partyKey(r.Cluster, r.Key.ID, g.epoch, p, order).String()
 			if taken[k] {
-				return fmt.Errorf("party %s doubled, or without a usable party key", p)
+				return fmt.Errorf("party %s is listed twice or has no usable party key", p)
 			}
 			taken[k] = true
 		}
@@ -340,7 +340,7 @@ func (r Request) checkEach() error {
 	case len(r.Each) > MostSigned(len(r.Parties)):
 		return fmt.Errorf("%d signatures in one session of %d parties, at most %d", len(r.Each), len(r.Parties), MostSigned(len(r.Parties)))
 	case len(r.Digest) != 0 || r.Tweak != [32]byte{}:
-		return errors.New("digest or tweak beside those of each signature")
+		return errors.New("a request for several signatures must not have its own digest or tweak")
 	case r.Each[0].Input != r.Input:
 		return fmt.Errorf("a session of input %d begins with input %d", r.Input, r.Each[0].Input)
 	}

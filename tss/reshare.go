@@ -105,11 +105,11 @@ func (s *Signer) oldShare(r Request, as role) (_ *keystore.KeyShare, err error) 
 	case state == keystore.Staged:
 		return nil, fmt.Errorf("%w: %s is only staged", ErrNoKeyShare, id)
 	case share.Curve != string(r.Key.Curve):
-		return nil, fmt.Errorf("%w: %s is of curve %s", ErrNoKeyShare, id, share.Curve)
+		return nil, fmt.Errorf("%w: %s is for curve %s", ErrNoKeyShare, id, share.Curve)
 	case share.M != r.From.M:
 		return nil, fmt.Errorf("signing threshold of %s is %d, not %d", id, share.M, r.From.M)
 	case string(share.Pub) != string(r.From.Pub):
-		return nil, fmt.Errorf("%w: %s is of another public key", ErrNoKeyShare, id)
+		return nil, fmt.Errorf("%w: %s is for another public key", ErrNoKeyShare, id)
 	}
 	for _, p := range r.From.Holders {
 		if !slices.Contains(share.Parties, [32]byte(p)) {
@@ -130,7 +130,7 @@ func (s *Signer) oldShare(r Request, as role) (_ *keystore.KeyShare, err error) 
 func Audit(k *keystore.KeyShare, cluster [32]byte, holder PartyID) error {
 	self := slices.Index(k.Parties, [32]byte(holder))
 	if self < 0 {
-		return fmt.Errorf("%w: %s is no holder of it", errShare, holder)
+		return fmt.Errorf("%w: %s is not one of its holders", errShare, holder)
 	}
 	if Curve(k.Curve) == Ed25519 {
 		d, err := decodeEdDSA(k, cluster)

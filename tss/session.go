@@ -107,10 +107,10 @@ func (x *session) accept(f *frame) error {
 	e := f.env
 	from, party := x.index[e.From]
 	if !party || from == x.self {
-		return refused("E4", "%s is no other party of session %s", e.From, e.Session)
+		return refused("E4", "%s is not another party to session %s", e.From, e.Session)
 	}
 	if len(e.To) != 0 && !bytes.Equal(e.To, x.parties[x.self][:]) {
-		return refused("E4", "for another party")
+		return refused("E4", "addressed to another party")
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -118,7 +118,7 @@ func (x *session) accept(f *frame) error {
 		return refused("E8", "session %s is over", e.Session)
 	}
 	if e.Epoch != x.r.Epoch || e.Batch != x.r.Batch || e.Attempt != x.r.Attempt || e.Input != x.r.Input || e.Turn != x.r.Turn {
-		x.failLocked(x.proven(from, int(e.Round), "E3", "numbers differ from those the session is named after", f.raw))
+		x.failLocked(x.proven(from, int(e.Round), "E3", "the message's numbers do not match the session id", f.raw))
 		return nil
 	}
 	if x.spent[from] += len(f.raw); x.spent[from] > maxSpent {
@@ -317,14 +317,14 @@ func (x *session) run(ctx context.Context, j *job) (_ any, err error) {
 		case <-ctx.Done():
 			return nil, x.explain(ctx, ctx.Err())
 		case <-x.dispute:
-			return nil, x.suspect(x.round, Divergence, "echo differs and nobody shows why", x.disputed()...)
+			return nil, x.suspect(x.round, Divergence, "the parties' echoes differ, and no party has shown the cause", x.disputed()...)
 		case <-quiet.C:
 			return nil, x.suspect(x.round, Silent, "", x.missing()...)
 		}
 	}
 }
 
-var errDeadline = errors.New("session deadline")
+var errDeadline = errors.New("session deadline exceeded")
 
 // explain turns the session's own deadline into blame on whom it waited for.
 func (x *session) explain(ctx context.Context, err error) error {
@@ -502,7 +502,7 @@ func (x *session) blameFor(from int, f *frame, err error) error {
 		for i := range x.parties {
 			shown = append(shown, x.saidBy(i, x.protocol.rules[0]))
 		}
-		return x.proven(wrong.party, wrong.second.round, "F3", "a part fits neither nonces nor share", append(shown, x.saidBy(wrong.party, wrong.second))...)
+		return x.proven(wrong.party, wrong.second.round, "F3", "a partial signature does not match the signer's nonces and key share", append(shown, x.saidBy(wrong.party, wrong.second))...)
 	case errors.As(err, &bad) && bad.local:
 		b := x.suspect(f.rule.round, Malformed, bad.detail, from)
 		b.Check, b.Evidence = bad.check, [][]byte{f.raw}
@@ -685,7 +685,7 @@ func (x *session) seal(r *rule, to, round int, seen, payload []byte) []byte {
 
 func (x *session) send(to int, raw []byte) {
 	if !x.out[to].put(raw) {
-		x.s.log.Warn("session queue to a party is full", "session", x.r.Session, "party", x.parties[to])
+		x.s.log.Warn("the session's send queue to a party is full", "session", x.r.Session, "party", x.parties[to])
 	}
 }
 

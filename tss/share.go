@@ -157,7 +157,7 @@ func acceptECDSA(d *ecdsakeygen.LocalPartySaveData, self, m int, stored map[stri
 				return fmt.Errorf("modulus of party %d is not odd and of %d bits", i, modulusBits)
 			}
 			if stored[string(n.Bytes())] {
-				return fmt.Errorf("modulus of party %d served an older key share", i)
+				return fmt.Errorf("the modulus of party %d was already used for an older key share", i)
 			}
 			for _, other := range moduli {
 				if other.Cmp(n) == 0 {

@@ -75,7 +75,7 @@ func (s *Signer) SignEach(ctx context.Context, r Request) ([]Signature, error) {
 	if err := s.cfg.Keystore.SaveSignatures(r.Batch, r.Attempt, stored); err != nil {
 		return nil, fmt.Errorf("sign: %w", err)
 	}
-	s.log.Info("signed", "session", r.Session, "batch", r.Batch, "attempt", r.Attempt, "input", r.Input, "signatures", len(sigs), "turn", r.Turn)
+	s.log.Info("signing session completed", "session", r.Session, "batch", r.Batch, "attempt", r.Attempt, "input", r.Input, "signatures", len(sigs), "turn", r.Turn)
 	return sigs, nil
 }
 
@@ -112,7 +112,7 @@ func (s *Signer) shareFor(r Request) (_ *keystore.KeyShare, err error) {
 	case state == keystore.Staged && !r.Staged:
 		return nil, fmt.Errorf("%w: %s is only staged", ErrNoKeyShare, id)
 	case share.Curve != string(r.Key.Curve):
-		return nil, fmt.Errorf("%w: %s is of curve %s", ErrNoKeyShare, id, share.Curve)
+		return nil, fmt.Errorf("%w: %s is for curve %s", ErrNoKeyShare, id, share.Curve)
 	case len(r.Parties) != share.M:
 		return nil, fmt.Errorf("%d parties for signing threshold %d", len(r.Parties), share.M)
 	}

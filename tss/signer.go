@@ -215,7 +215,7 @@ func (s *Signer) Receive(from PartyID, raw []byte) error {
 
 func (s *Signer) receive(from PartyID, raw []byte) error {
 	if s.cfg.Member != nil && !s.cfg.Member(from) {
-		return refused("E2", "%s is no member", from)
+		return refused("E2", "%s is not a member", from)
 	}
 	f, err := openFrame(s.cfg.Cluster, &from, raw)
 	if err != nil {

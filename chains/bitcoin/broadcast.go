@@ -111,12 +111,12 @@ func (c *Chain) classify(ctx context.Context, tx *wire.MsgTx) (class, err error)
 // Consumed implements chains.Chain.
 func (c *Chain) Consumed(ctx context.Context, resources []string) (gone []string, err error) {
 	if err := c.checkNetwork(ctx); err != nil {
-		return nil, fmt.Errorf("look for coins on %s: %w", c.name, err)
+		return nil, fmt.Errorf("check coins on %s: %w", c.name, err)
 	}
 	for _, name := range resources {
 		op, err := parseOutpoint(name)
 		if err != nil {
-			return nil, fmt.Errorf("look for coins on %s: %w", c.name, err)
+			return nil, fmt.Errorf("check coins on %s: %w", c.name, err)
 		}
 		out, err := c.txOut(ctx, op.Hash.String(), op.Index)
 		if err != nil {
@@ -186,7 +186,7 @@ func (c *Chain) Spender(ctx context.Context, hash, outpoint string) (txid string
 	}
 	block, err := c.block(ctx, hash)
 	if err != nil {
-		return "", fmt.Errorf("who spent %s on %s: %w", outpoint, c.name, err)
+		return "", fmt.Errorf("find the spender of %s on %s: %w", outpoint, c.name, err)
 	}
 	for _, tx := range block.Transactions() {
 		for _, in := range tx.MsgTx().TxIn {

@@ -24,7 +24,7 @@ func (c *Chain) Custody(_ context.Context, v chains.View, cur chains.Cursor, ask
 		return chains.Held{}, fmt.Errorf("custody of %s on %s at %d: %w", ask.Asset, c.name, ask.Height, err)
 	}
 	if ask.Asset != asset || v.Watched == nil {
-		return fail(fmt.Errorf("%w: unknown asset, or nothing is watched", chains.ErrNoBalance))
+		return fail(fmt.Errorf("%w: the asset is unknown, or no address is watched", chains.ErrNoBalance))
 	}
 	s, err := follow.Load(cur, c.param.CAIP2, c.param.Start)
 	if err != nil {

@@ -36,7 +36,7 @@ type rpcError struct {
 	Message string `json:"message"`
 }
 
-func (e *rpcError) Error() string { return fmt.Sprintf("node says %d: %.200s", e.Code, e.Message) }
+func (e *rpcError) Error() string { return fmt.Sprintf("the chain node returned error %d: %.200s", e.Code, e.Message) }
 
 // limited: who rents the endpoint out refuses, and not the node, which has no codes there.
 func (e *rpcError) limited() bool {
@@ -85,7 +85,7 @@ func (c *client) ask(ctx context.Context, out any, method string, params ...any)
 		return fmt.Errorf("%w: %s: status %d", chains.ErrTransport, method, resp.StatusCode)
 	}
 	if answer.Error != nil && answer.Error.limited() {
-		return fmt.Errorf("%w: %s: endpoint says %d: %.200s", chains.ErrTransport, method, answer.Error.Code, answer.Error.Message)
+		return fmt.Errorf("%w: %s: the endpoint returned error %d: %.200s", chains.ErrTransport, method, answer.Error.Code, answer.Error.Message)
 	}
 	if answer.Error != nil {
 		return fmt.Errorf("%s: %w", method, answer.Error)

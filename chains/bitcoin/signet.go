@@ -31,7 +31,7 @@ func (c *Chain) checkSignet(ctx context.Context) error {
 		case public:
 			return "the public signet"
 		case "": // Bitcoin Core before release 29
-			return "a signet that it does not name"
+			return "a signet whose challenge it does not report"
 		}
 		return fmt.Sprintf("the signet with the challenge %.80s", challenge)
 	}

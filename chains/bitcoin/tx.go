@@ -96,7 +96,7 @@ func (c *Chain) build(p *ledger.BitcoinTx) (chains.Unsigned, error) {
 		tx.AddTxOut(wire.NewTxOut(int64(o.Sats), script))
 	}
 	if in != out+p.Fee { // spec: outflows I6; at most 104 × 2⁵¹, no overflow but by Fee
-		return chains.Unsigned{}, fmt.Errorf("inputs %d are not outputs %d and fee %d", in, out, p.Fee)
+		return chains.Unsigned{}, fmt.Errorf("the inputs (%d) do not equal the outputs (%d) plus the fee (%d)", in, out, p.Fee)
 	}
 	u := chains.Unsigned{Chain: c.name, Bytes: noWitness(tx), TxID: tx.TxHash().String()}
 	hashes := txscript.NewTxSigHashes(tx, prev)
@@ -138,7 +138,7 @@ func (c *Chain) Reads(u chains.Unsigned) (spends []string, pays []ledger.Payment
 
 func (c *Chain) parse(u chains.Unsigned) (*wire.MsgTx, error) {
 	if u.Chain != c.name {
-		return nil, fmt.Errorf("of chain %q, want %q", u.Chain, c.name)
+		return nil, fmt.Errorf("the transaction is for chain %q, expected %q", u.Chain, c.name)
 	}
 	tx := new(wire.MsgTx)
 	if err := tx.DeserializeNoWitness(bytes.NewReader(u.Bytes)); err != nil {
@@ -146,13 +146,13 @@ func (c *Chain) parse(u chains.Unsigned) (*wire.MsgTx, error) {
 	}
 	switch {
 	case !bytes.Equal(noWitness(tx), u.Bytes):
-		return nil, errors.New("bytes are not the one encoding")
+		return nil, errors.New("the transaction is not canonically encoded")
 	case tx.Version != txVersion:
-		return nil, fmt.Errorf("version %d", tx.Version)
+		return nil, fmt.Errorf("unexpected transaction version %d", tx.Version)
 	case tx.LockTime >= maxLockHeight:
 		return nil, fmt.Errorf("lock time %d is not a height", tx.LockTime)
 	case tx.TxHash().String() != u.TxID:
-		return nil, errors.New("transaction id is not that of the bytes")
+		return nil, errors.New("the transaction id does not match the transaction")
 	case len(tx.TxIn) == 0 || len(tx.TxIn) > maxInputs || len(tx.TxOut) == 0 || len(tx.TxOut) > maxOutputs:
 		return nil, fmt.Errorf("%d inputs and %d outputs", len(tx.TxIn), len(tx.TxOut))
 	case len(u.Inputs) != len(tx.TxIn):
@@ -162,7 +162,7 @@ func (c *Chain) parse(u chains.Unsigned) (*wire.MsgTx, error) {
 	for i, in := range tx.TxIn {
 		switch {
 		case seen[in.PreviousOutPoint]:
-			return nil, fmt.Errorf("input %d twice", i)
+			return nil, fmt.Errorf("input %d is a duplicate", i)
 		case in.Sequence != sequence || len(in.SignatureScript) != 0:
 			return nil, fmt.Errorf("input %d: sequence %#x, script of %d bytes", i, in.Sequence, len(in.SignatureScript))
 		case u.Inputs[i].Sats == 0 || u.Inputs[i].Sats > btcutil.MaxSatoshi:
@@ -183,7 +183,7 @@ func (c *Chain) parse(u chains.Unsigned) (*wire.MsgTx, error) {
 		// What is signed is the digest, so a digest of other bytes is the one
 		// thing that must never pass.
 		if d != u.Inputs[i].Digest {
-			return nil, fmt.Errorf("input %d: digest is not that of the bytes", i)
+			return nil, fmt.Errorf("input %d: the digest does not match the transaction", i)
 		}
 	}
 	return tx, nil
@@ -337,15 +337,15 @@ func parseOutpoint(s string) (wire.OutPoint, error) {
 	hash, index, _ := strings.Cut(s, ":")
 	n, err := strconv.ParseUint(index, 10, 32)
 	if err != nil {
-		return wire.OutPoint{}, fmt.Errorf("outpoint %.80q", s)
+		return wire.OutPoint{}, fmt.Errorf("invalid outpoint %.80q", s)
 	}
 	h, err := chainhash.NewHashFromStr(hash)
 	if err != nil {
-		return wire.OutPoint{}, fmt.Errorf("outpoint %.80q", s)
+		return wire.OutPoint{}, fmt.Errorf("invalid outpoint %.80q", s)
 	}
 	op := wire.OutPoint{Hash: *h, Index: uint32(n)}
 	if outpointName(op) != s {
-		return wire.OutPoint{}, fmt.Errorf("outpoint %.80q", s)
+		return wire.OutPoint{}, fmt.Errorf("invalid outpoint %.80q", s)
 	}
 	return op, nil
 }

@@ -344,7 +344,7 @@ func (c *Chain) checkHeight(block *btcutil.Block, height uint64) error {
 		return fmt.Errorf("height: %w", err)
 	}
 	if int64(got) != int64(height) {
-		return fmt.Errorf("it is of height %d, not %d", got, height)
+		return fmt.Errorf("its height is %d, expected %d", got, height)
 	}
 	return nil
 }
@@ -356,7 +356,7 @@ func checkBlock(b []byte, hash string, powLimit *big.Int) (*btcutil.Block, error
 		return nil, fmt.Errorf("decode: %w", err)
 	}
 	if r.Len() != 0 || len(msg.Transactions) == 0 {
-		return nil, fmt.Errorf("%d transactions and %d bytes behind them", len(msg.Transactions), r.Len())
+		return nil, fmt.Errorf("%d transactions and %d trailing bytes", len(msg.Transactions), r.Len())
 	}
 	block := btcutil.NewBlock(msg)
 	if block.Hash().String() != hash {
@@ -366,7 +366,7 @@ func checkBlock(b []byte, hash string, powLimit *big.Int) (*btcutil.Block, error
 		return nil, fmt.Errorf("proof of work: %w", err)
 	}
 	if blockchain.CalcMerkleRoot(block.Transactions(), false) != msg.Header.MerkleRoot {
-		return nil, fmt.Errorf("merkle root does not fit")
+		return nil, fmt.Errorf("the Merkle root does not match")
 	}
 	// The tree has the same root with its last transactions doubled
 	// (CVE-2012-2459): then the hash promises less than was sent.
@@ -374,7 +374,7 @@ func checkBlock(b []byte, hash string, powLimit *big.Int) (*btcutil.Block, error
 	for _, tx := range block.Transactions() {
 		id := string(tx.Hash()[:])
 		if seen[id] {
-			return nil, fmt.Errorf("transaction %s twice", tx.Hash())
+			return nil, fmt.Errorf("transaction %s appears twice", tx.Hash())
 		}
 		seen[id] = true
 	}

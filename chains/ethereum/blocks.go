@@ -42,7 +42,7 @@ func (c *Chain) HashAt(ctx context.Context, height uint64) (string, error) {
 		return "", transport(err)
 	}
 	if b == nil {
-		return "", fmt.Errorf("%w: no block at its own height", chains.ErrEndpoint)
+		return "", fmt.Errorf("%w: it has no block at a height that it reported", chains.ErrEndpoint)
 	}
 	return b.Hash.Hex(), nil
 }
@@ -93,16 +93,16 @@ func parseBlock(raw json.RawMessage) (*types.Header, types.Transactions, error) 
 		return nil, nil, fmt.Errorf("%w: header: %w", chains.ErrEndpoint, err)
 	}
 	if header == nil {
-		return nil, nil, fmt.Errorf("%w: it is gone", chains.ErrEndpoint)
+		return nil, nil, fmt.Errorf("%w: the block is missing", chains.ErrEndpoint)
 	}
 	if err := json.Unmarshal(raw, &body); err != nil {
 		return nil, nil, fmt.Errorf("%w: body: %w", chains.ErrEndpoint, err)
 	}
 	if header.Hash() != body.Hash {
-		return nil, nil, fmt.Errorf("%w: hash %s is not its header's %s", chains.ErrEndpoint, body.Hash, header.Hash())
+		return nil, nil, fmt.Errorf("%w: the block hash %s differs from the header's hash %s", chains.ErrEndpoint, body.Hash, header.Hash())
 	}
 	if root := types.DeriveSha(body.Transactions, trie.NewStackTrie(nil)); root != header.TxHash {
-		return nil, nil, fmt.Errorf("%w: transactions have root %s, the header %s", chains.ErrEndpoint, root, header.TxHash)
+		return nil, nil, fmt.Errorf("%w: the transactions have root %s, but the header has %s", chains.ErrEndpoint, root, header.TxHash)
 	}
 	return header, body.Transactions, nil
 }
@@ -237,7 +237,7 @@ func (c *Chain) enter(ctx context.Context, logs []types.Log, f *follow.Found, w 
 	for i := range logs {
 		l := &logs[i]
 		if l.Removed || l.BlockHash.Hex() != f.Hash {
-			return fmt.Errorf("%w: a log of another block", chains.ErrEndpoint)
+			return fmt.Errorf("%w: a log belongs to another block", chains.ErrEndpoint)
 		}
 		t, ok := parseTransfer(l)
 		if !ok || !w.Address(t.to, f.Height) || l.Address == ownCoin || t.fits && t.amount.IsZero() {
@@ -257,7 +257,7 @@ func (c *Chain) enter(ctx context.Context, logs []types.Log, f *follow.Found, w 
 		}
 		r, err := c.receipt(ctx, l.TxHash.Hex(), f.Hash)
 		if (errors.Is(err, errNoReceipt) || asRPC(err) && !unknown(err)) && f.Height+follow.Window < c.best.Load() {
-			ignore("the node keeps no receipts of that time; ask for a rescan with one that does")
+			ignore("the chain node has no receipts for that block; rescan with a chain node that has them")
 			continue
 		}
 		if err != nil {
@@ -268,7 +268,7 @@ func (c *Chain) enter(ctx context.Context, logs []types.Log, f *follow.Found, w 
 			return fmt.Errorf("%w: receipt of %s lacks its log", chains.ErrEndpoint, l.TxHash)
 		}
 		if told, ok := parseTransfer(r.Logs[place]); !ok || told != t {
-			return fmt.Errorf("%w: receipt of %s has another log", chains.ErrEndpoint, l.TxHash)
+			return fmt.Errorf("%w: the receipt of %s has a different log", chains.ErrEndpoint, l.TxHash)
 		}
 		f.Inflows = append(f.Inflows, ledger.InflowFact{
 			Chain: c.name, ID: fmt.Sprintf("%s:%d", l.TxHash.Hex(), place), Address: t.to, Asset: token,
@@ -328,7 +328,7 @@ func (c *Chain) execution(ctx context.Context, block string) (*executed, error) 
 		return nil, err
 	}
 	if header.Hash().Hex() != block || len(txs) != len(x.receipts) || types.DeriveSha(x.receipts, trie.NewStackTrie(nil)) != header.ReceiptHash {
-		return nil, fmt.Errorf("%w: they are not those that its header names", chains.ErrEndpoint)
+		return nil, fmt.Errorf("%w: the receipts do not match the block header", chains.ErrEndpoint)
 	}
 	x.txs = txs
 	var n uint // the number that a log has is not in the header's sum

@@ -48,7 +48,7 @@ func (c *Chain) Consumed(ctx context.Context, resources []string) (gone []string
 		sender, number, _ := strings.Cut(name, ":")
 		sequence, err := strconv.ParseUint(number, 10, 64)
 		if err != nil || !common.IsHexAddress(sender) || ledger.EthereumAnchor(sender, sequence) != name {
-			return nil, fmt.Errorf("look for sequences on %s: resource %.80q", c.name, name)
+			return nil, fmt.Errorf("check nonces on %s: invalid resource %.80q", c.name, name)
 		}
 		used, asked := next[sender]
 		if !asked {

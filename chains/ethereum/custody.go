@@ -72,7 +72,7 @@ func (c *Chain) custody(ctx context.Context, v chains.View, cur chains.Cursor, a
 		}
 		for i, owner := range group {
 			if err := batch[i].Error; asRPC(err) {
-				return h, fmt.Errorf("%w: the node says of %s: %.200s", chains.ErrNoBalance, owner, err)
+				return h, fmt.Errorf("%w: the chain node returned an error for %s: %.200s", chains.ErrNoBalance, owner, err)
 			} else if err != nil {
 				return h, transport(err)
 			}

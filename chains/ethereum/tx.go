@@ -56,14 +56,14 @@ func (c *Chain) build(p *ledger.EthereumTx) (chains.Unsigned, error) {
 		return chains.Unsigned{}, errors.New("no Ethereum transaction planned")
 	}
 	if p.ChainID != c.chainID {
-		return chains.Unsigned{}, fmt.Errorf("of chain %d, want %d", p.ChainID, c.chainID)
+		return chains.Unsigned{}, fmt.Errorf("the transaction is for chain %d, expected %d", p.ChainID, c.chainID)
 	}
 	from, err := address.EthereumOf(p.Pub)
 	if err != nil {
 		return chains.Unsigned{}, err
 	}
 	if address.EthereumAddress(from) != p.From {
-		return chains.Unsigned{}, fmt.Errorf("sender %.42q is not its key's %s", p.From, address.EthereumAddress(from))
+		return chains.Unsigned{}, fmt.Errorf("sender %.42q does not match its key's address %s", p.From, address.EthereumAddress(from))
 	}
 	to, err := address.ParseEthereum(p.To)
 	if err != nil {
@@ -119,7 +119,7 @@ func (c *Chain) Reads(u chains.Unsigned) (spends []string, pays []ledger.Payment
 func (c *Chain) parse(u chains.Unsigned) (payload, error) {
 	var p payload
 	if u.Chain != c.name {
-		return p, fmt.Errorf("of chain %q, want %q", u.Chain, c.name)
+		return p, fmt.Errorf("the transaction is for chain %q, expected %q", u.Chain, c.name)
 	}
 	if len(u.Bytes) == 0 || u.Bytes[0] != types.DynamicFeeTxType {
 		return p, errors.New("not of type 2")
@@ -130,17 +130,17 @@ func (c *Chain) parse(u chains.Unsigned) (payload, error) {
 	again, err := rlp.EncodeToBytes(p)
 	switch {
 	case err != nil || !bytes.Equal(again, u.Bytes[1:]):
-		return p, errors.New("bytes are not the one encoding")
+		return p, errors.New("the transaction is not canonically encoded")
 	case !p.ChainID.IsUint64() || p.ChainID.Uint64() != c.chainID:
-		return p, fmt.Errorf("of chain %s, want %d", p.ChainID, c.chainID)
+		return p, fmt.Errorf("the transaction is for chain %s, expected %d", p.ChainID, c.chainID)
 	case len(p.AccessList) != 0:
-		return p, errors.New("access list")
+		return p, errors.New("unexpected access list")
 	case !p.FeeCap.IsUint64() || !p.Tip.IsUint64():
 		return p, fmt.Errorf("fee cap %s with tip %s", p.FeeCap, p.Tip)
 	case len(u.Inputs) != 1:
 		return p, fmt.Errorf("%d digests, want 1", len(u.Inputs))
 	case u.TxID != "":
-		return p, errors.New("transaction id before it is signed")
+		return p, errors.New("an unsigned transaction must not have an id")
 	}
 	if err := checkFees(p.Gas, p.FeeCap.Uint64(), p.Tip.Uint64()); err != nil {
 		return p, err
@@ -150,12 +150,12 @@ func (c *Chain) parse(u chains.Unsigned) (payload, error) {
 		return p, err
 	}
 	if address.EthereumAddress(from) != u.From {
-		return p, fmt.Errorf("sender %.42q is not its key's %s", u.From, address.EthereumAddress(from))
+		return p, fmt.Errorf("sender %.42q does not match its key's address %s", u.From, address.EthereumAddress(from))
 	}
 	// What is signed is the digest, so a digest of other bytes is the one thing
 	// that must never pass.
 	if crypto.Keccak256Hash(u.Bytes) != u.Inputs[0].Digest {
-		return p, errors.New("digest is not that of the bytes")
+		return p, errors.New("the digest does not match the transaction")
 	}
 	return p, nil
 }
@@ -175,21 +175,21 @@ func (c *Chain) pays(from string, p payload) ([]ledger.Payment, error) {
 		case to == from:
 			return nil, nil
 		}
-		return nil, fmt.Errorf("nothing to %s", to)
+		return nil, fmt.Errorf("the transaction pays nothing to %s", to)
 	}
 	token, ok := c.tokens[to]
 	if !ok {
-		return nil, fmt.Errorf("data for %s, which is no listed token", to)
+		return nil, fmt.Errorf("the transaction calls %s, which is not a listed token", to)
 	}
 	if p.Value.Sign() != 0 {
-		return nil, errors.New("ether for a token contract")
+		return nil, errors.New("the transaction sends ether to a token contract")
 	}
 	recipient, amount, err := erc20.ParseCall(p.Data)
 	if err != nil {
 		return nil, err
 	}
 	if amount.IsZero() {
-		return nil, fmt.Errorf("no token to %s", recipient)
+		return nil, fmt.Errorf("the transaction transfers zero tokens to %s", recipient)
 	}
 	return []ledger.Payment{{Asset: token, To: recipient, Amount: amount}}, nil
 }
@@ -238,7 +238,7 @@ func verify(in chains.ToSign, sig chains.Signature) ([]byte, error) {
 		return nil, fmt.Errorf("recover: %w", err)
 	}
 	if !bytes.Equal(crypto.CompressPubkey(pub), in.Pub) {
-		return nil, errors.New("does not recover to the key that signs")
+		return nil, errors.New("does not recover to the signing key")
 	}
 	return b, nil
 }

@@ -243,7 +243,7 @@ func (c *Chain) finalize(ctx context.Context, s *follow.State) error {
 	}
 	height := uint64(w.final.Number)
 	if ours := s.Hash(height); ours != "" && ours != w.final.Hash.Hex() {
-		return fmt.Errorf("%w: %d is %s, ours is %s", chains.ErrEndpoint, height, w.final.Hash, ours)
+		return fmt.Errorf("%w: block %d is %s, but this node has %s", chains.ErrEndpoint, height, w.final.Hash, ours)
 	}
 	// The node's canonical chain was ours up to the head at this step's start,
 	// and is final up to height: so is what is below both.

@@ -24,7 +24,7 @@ func encodedBlocks(v any, first uint64) ([]block, error) {
 		raw, _ := e.([]byte)
 		b, ok := encodedBlock(raw)
 		if b.height = first + uint64(i); !ok {
-			return nil, fmt.Errorf("%w: block %d is none", chains.ErrEndpoint, b.height)
+			return nil, fmt.Errorf("%w: block %d is malformed", chains.ErrEndpoint, b.height)
 		}
 		out = append(out, b)
 	}
@@ -136,7 +136,7 @@ func valueBlock(v any, height uint64) (b block, err error) {
 	m, good := plain.(map[string]any)
 	hash, hashes := wire.Hash(plain)
 	if err != nil || hashes != nil || !good {
-		return b, fmt.Errorf("%w: block %d is none", chains.ErrEndpoint, height)
+		return b, fmt.Errorf("%w: block %d is malformed", chains.ErrEndpoint, height)
 	}
 	tx := part[map[string]any](m, "tx", &good)
 	b = block{height: height, hash: hex.EncodeToString(hash[:]), parent: hex.EncodeToString(part[[]byte](m, "phash", &good)), time: timeOf(m, &good)}
@@ -153,7 +153,7 @@ func valueBlock(v any, height uint64) (b block, err error) {
 		b.fee, err = fixed.FromBytes(fee.Bytes())
 	}
 	if err != nil || !good {
-		return b, fmt.Errorf("%w: block %d is of another kind", chains.ErrEndpoint, height)
+		return b, fmt.Errorf("%w: block %d has an unexpected format", chains.ErrEndpoint, height)
 	}
 	return b, nil
 }

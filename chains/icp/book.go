@@ -95,7 +95,7 @@ func (b *book) look(ctx context.Context, from, n uint64) (t tip, some []block, e
 	t.time = cert.Time
 	hash := leaf("last_block_hash")
 	if none := wire.TreeHash("empty"); hash == nil && !bytes.Equal(cert.Data(b.id), none[:]) {
-		return t, nil, fmt.Errorf("%w: %w: it has blocks, and does not show the last one's hash as ICRC-3 has it", chains.ErrEndpoint, errStopped)
+		return t, nil, fmt.Errorf("%w: %w: it has blocks but does not certify the last block's hash as ICRC-3 requires", chains.ErrEndpoint, errStopped)
 	}
 	if hash != nil {
 		last, ok := wire.ParseLEB(leaf("last_block_index"))
@@ -212,7 +212,7 @@ func (b *book) back(ctx context.Context, t tip, seen func(block) (enough bool)) 
 		}
 		for i := len(part) - 1; i >= 0; i-- {
 			if part[i].hash != want {
-				return fmt.Errorf("%w: block %d does not lead to what the network certified", chains.ErrEndpoint, part[i].height)
+				return fmt.Errorf("%w: block %d does not link to the certified tip", chains.ErrEndpoint, part[i].height)
 			}
 			if want = part[i].parent; seen(part[i]) {
 				return nil

@@ -32,7 +32,7 @@ func (c *Chain) Broadcast(ctx context.Context, raw []byte) error {
 
 func (c *Chain) send(ctx context.Context, call content, id [32]byte, raw []byte) error {
 	if end := time.Unix(0, int64(call.Expiry)); c.now().After(end) {
-		return fmt.Errorf("%w: its time is over, and blocks say whether it ran", chains.ErrAnchorSpent)
+		return fmt.Errorf("%w: the call has expired, and only the blocks show whether it was executed", chains.ErrAnchorSpent)
 	}
 	v, err := c.call(ctx, call.Canister, id, raw)
 	if errors.Is(err, errWaits) {
@@ -50,7 +50,7 @@ func (c *Chain) send(ctx context.Context, call content, id [32]byte, raw []byte)
 			return fmt.Errorf("%w: %s", means, name)
 		}
 	}
-	return fmt.Errorf("%w: in words that are not known", chains.ErrRefused)
+	return fmt.Errorf("%w: unrecognized response", chains.ErrRefused)
 }
 
 // refusals are what both methods answer, and what that says. None proves that nothing was paid:

@@ -68,7 +68,7 @@ func New(cfg Config) (*Chain, error) {
 		}
 		canister := c.canister(a.Token)
 		if canister == nil {
-			return nil, fmt.Errorf("icp: ledger of %s is no canister: %.63q", a.ID, a.Token)
+			return nil, fmt.Errorf("icp: the ledger of %s is not a canister: %.63q", a.ID, a.Token)
 		}
 		if other, ok := c.assets[string(canister)]; ok {
 			return nil, fmt.Errorf("icp: %s and %s are the same token", other, a.ID)

@@ -51,7 +51,7 @@ func (c *Chain) custody(ctx context.Context, v chains.View, cur chains.Cursor, a
 	if !b.native { // what other ledgers did until ICP's next block is told by this one's height
 		next := slices.IndexFunc(s.Blocks, func(k follow.Block) bool { return k.Height == ask.Height+1 })
 		if next < 0 {
-			return h, fmt.Errorf("%w: the block after %d is not read yet", chains.ErrNoBalance, ask.Height)
+			return h, fmt.Errorf("%w: the block after %d has not been read yet", chains.ErrNoBalance, ask.Height)
 		}
 		since = s.Blocks[next].Nanos
 		later = func(k block) bool { return k.time > since }
@@ -95,7 +95,7 @@ func (b *book) balances(ctx context.Context, accounts map[string]address.ICPAcco
 		return nil, err
 	}
 	if before.time <= since { // each subnet has a clock of its own
-		return nil, fmt.Errorf("%w: the ledger has not come to the time of the next block", chains.ErrNoBalance)
+		return nil, fmt.Errorf("%w: the token's ledger has not reached the time of the next block", chains.ErrNoBalance)
 	}
 	out := make(map[string]fixed.Int, len(accounts))
 	var mu sync.Mutex
@@ -139,7 +139,7 @@ func (b *book) balances(ctx context.Context, accounts map[string]address.ICPAcco
 	case err != nil:
 		return nil, err
 	case moved:
-		return nil, fmt.Errorf("%w: coins moved while it was asked", chains.ErrNoBalance)
+		return nil, fmt.Errorf("%w: coins moved while the balances were being read", chains.ErrNoBalance)
 	case sum.Err() != nil:
 		return nil, fmt.Errorf("%w: blocks and balances do not agree: %w", chains.ErrEndpoint, sum.Err())
 	}
@@ -150,7 +150,7 @@ func (b *book) balances(ctx context.Context, accounts map[string]address.ICPAcco
 func (b *book) balance(ctx context.Context, a address.ICPAccount) (fixed.Int, error) {
 	if !b.native {
 		if a.Owner == nil {
-			return fixed.Int{}, fmt.Errorf("%w: a token's ledger knows no identifiers, such as %s", chains.ErrNoBalance, a.ID)
+			return fixed.Int{}, fmt.Errorf("%w: a token's ledger does not support account identifiers such as %s", chains.ErrNoBalance, a.ID)
 		}
 		v, err := b.c.ask(ctx, b.id, "icrc1_balance_of", account(a))
 		if err != nil {

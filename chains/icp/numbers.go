@@ -31,7 +31,7 @@ func (c *Chain) Consumed(ctx context.Context, resources []string) (gone []string
 		from, err := address.ParseICPAccount(sender)
 		number, notNumber := strconv.ParseUint(n, 10, 64)
 		if err != nil || notNumber != nil || ledger.NumberedAnchor(sender, number) != name {
-			return nil, fmt.Errorf("look for numbers on %s: resource %.80q", c.name, name)
+			return nil, fmt.Errorf("check payout numbers on %s: invalid resource %.80q", c.name, name)
 		}
 		keys[i] = paidBy(from.ID, number)
 	}
@@ -42,7 +42,7 @@ func (c *Chain) Consumed(ctx context.Context, resources []string) (gone []string
 			continue
 		}
 		if err != nil {
-			return nil, fmt.Errorf("look for numbers on %s: %w", c.name, err)
+			return nil, fmt.Errorf("check payout numbers on %s: %w", c.name, err)
 		}
 		for _, k := range keys {
 			if _, ok := spent[k]; ok {

@@ -39,11 +39,11 @@ type response struct {
 }
 
 // errWaits: the replica took a call, and says nothing yet about its end.
-var errWaits = errors.New("it is taken and has not run")
+var errWaits = errors.New("the call was accepted but has not been executed yet")
 
 // errStopped: the canister answers no question, or shows no blocks that the network vouches for. A token's may
 // have run out of cycles, or be of another make, which must not hold up payments of ICP.
-var errStopped = errors.New("the canister does not say what it did")
+var errStopped = errors.New("the canister does not report its transactions")
 
 // post sends bytes to a path, or asks for the path where there are none.
 func (c *Chain) post(ctx context.Context, path string, body []byte) (r response, err error) {
@@ -158,7 +158,7 @@ func (c *Chain) certificate(b, canister []byte) (*wire.Certificate, error) {
 		return nil, fmt.Errorf("%w: %w", chains.ErrEndpoint, err)
 	}
 	if at := time.Unix(0, int64(cert.Time)); at.Before(c.now().Add(-oldest)) {
-		return nil, fmt.Errorf("%w: its newest state is of %s", chains.ErrBehind, at.UTC().Format(time.RFC3339))
+		return nil, fmt.Errorf("%w: its latest state is from %s", chains.ErrBehind, at.UTC().Format(time.RFC3339))
 	}
 	return cert, nil
 }

@@ -110,7 +110,7 @@ func spend(b block, place string) follow.Spend {
 
 // errEarly: a block of another ledger is newer than what ICP's subnet has certified. Each subnet has a
 // clock of its own, so that is so for a moment after each such block.
-var errEarly = errors.New("ICP's ledger has not come to the time of the block")
+var errEarly = errors.New("the ICP ledger has not reached the time of the block")
 
 // place is a block's hash, and of another ledger than ICP's the height and hash of ICP's last block
 // before its time: a chain has one height, and all members name the same.

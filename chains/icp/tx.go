@@ -112,7 +112,7 @@ func (c *Chain) build(p *ledger.NumberedTx) (chains.Unsigned, error) {
 		return chains.Unsigned{}, err
 	}
 	if address.Principal(sender) != p.Payer.Address {
-		return chains.Unsigned{}, fmt.Errorf("sender %.63q is not its key's %s", p.Payer.Address, address.Principal(sender))
+		return chains.Unsigned{}, fmt.Errorf("sender %.63q does not match its key's principal %s", p.Payer.Address, address.Principal(sender))
 	}
 	expiry, err := nanos(p.Expiry)
 	if err != nil {
@@ -153,16 +153,16 @@ func (c *Chain) allowed(t transfer, canister []byte) error {
 	case t.amount.IsZero():
 		return errors.New("nothing to pay")
 	case native && !(amount && fee):
-		return errors.New("more than there is of ICP")
+		return errors.New("the amount or fee is too large for ICP")
 	case !native && t.to.Owner == nil:
-		return errors.New("tokens are not paid to account identifiers")
+		return errors.New("tokens cannot be paid to account identifiers")
 	}
 	return nil
 }
 
 func nanos(millis uint64) (uint64, error) {
 	if millis == 0 || millis > math.MaxUint64/1_000_000 {
-		return 0, fmt.Errorf("no time: %d ms", millis)
+		return 0, fmt.Errorf("invalid time: %d ms", millis)
 	}
 	return millis * 1_000_000, nil
 }
@@ -183,13 +183,13 @@ func (c *Chain) parse(u chains.Unsigned) (call content, t transfer, err error) {
 	}
 	switch {
 	case u.Chain != c.name:
-		return call, t, fmt.Errorf("of chain %q, want %q", u.Chain, c.name)
+		return call, t, fmt.Errorf("the transaction is for chain %q, expected %q", u.Chain, c.name)
 	case call.Type != "call":
 		return call, t, errors.New("not a call")
 	case c.assets[string(call.Canister)] == "":
-		return call, t, fmt.Errorf("canister %x is no listed ledger", call.Canister)
+		return call, t, fmt.Errorf("canister %x is not a listed ledger", call.Canister)
 	case u.From != "" || u.TxID != "":
-		return call, t, errors.New("sender or id beside the bytes")
+		return call, t, errors.New("unexpected sender or transaction id outside the encoded transaction")
 	case len(u.Inputs) != 1:
 		return call, t, fmt.Errorf("%d messages to sign, want 1", len(u.Inputs))
 	}
@@ -210,9 +210,9 @@ func (c *Chain) parse(u chains.Unsigned) (call content, t transfer, err error) {
 	case err != nil:
 		return call, t, err
 	case !bytes.Equal(sender, call.Sender):
-		return call, t, errors.New("the key that signs is not the sender's")
+		return call, t, errors.New("the signing key does not belong to the sender")
 	case in.Digest != [32]byte{} || !bytes.Equal(in.Message, append([]byte(requestDomain), id[:]...)):
-		return call, t, errors.New("message is not that of the bytes")
+		return call, t, errors.New("the message to sign does not match the transaction")
 	}
 	return call, t, nil
 }
@@ -255,10 +255,10 @@ func parseArg(method string, arg []byte) (t transfer, err error) {
 		return t, fmt.Errorf("method %.40q", method)
 	}
 	if t.created == 0 {
-		return t, errors.New("without a time the ledger would pay it twice")
+		return t, errors.New("the creation time is missing, so the token's ledger could pay twice")
 	}
 	if !bytes.Equal(t.arg(), arg) {
-		return t, errors.New("there is more in them, or it is written otherwise")
+		return t, errors.New("the arguments have extra fields or are not canonically encoded")
 	}
 	return t, nil
 }
@@ -294,7 +294,7 @@ func (c *Chain) Finish(u chains.Unsigned, sigs []chains.Signature) (chains.Raw, 
 	}
 	in, sig := u.Inputs[0], append(bytes.Clone(sigs[0].R[:]), sigs[0].S[:]...)
 	if sigs[0].RecID != 0 || !ed25519.Verify(in.Pub, in.Message, sig) {
-		return chains.Raw{}, fmt.Errorf("%w: it is not the sender's for these bytes", chains.ErrSignature)
+		return chains.Raw{}, fmt.Errorf("%w: it does not match the sender and the transaction", chains.ErrSignature)
 	}
 	raw := ledger.Marshal(envelope{Content: call, Pub: address.ICPKey(in.Pub), Sig: sig})
 	return chains.Raw{Bytes: append(bytes.Clone(cborTag), raw...), TxID: hex.EncodeToString(in.Message[len(requestDomain):])}, nil

@@ -52,7 +52,7 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 	for i := len(steps) - 1; i >= 0; i-- {
 		canister := address.Principal(at.Books[i].Canister)
 		if steps[i], err = c.begin(ctx, v, &at.Books[i]); i > 0 && errors.Is(err, errStopped) {
-			stopped = append(stopped, chains.Ignored{TxID: canister, Reason: "what arrives there is not seen: " + errStopped.Error()})
+			stopped = append(stopped, chains.Ignored{TxID: canister, Reason: "deposits of this token cannot be detected: " + errStopped.Error()})
 		} else if err != nil {
 			return o, nil, fmt.Errorf("%s: %w", canister, err)
 		}
@@ -96,7 +96,7 @@ func (c *Chain) position(cur chains.Cursor) (p position, err error) {
 		return p, fmt.Errorf("%w: %w", chains.ErrCursor, err)
 	}
 	if p.Chain != c.param.CAIP2 || len(p.Books) == 0 || !c.isNative(p.Books[0].Canister) {
-		return p, fmt.Errorf("%w: of %.60q, want %s", chains.ErrCursor, p.Chain, c.param.CAIP2)
+		return p, fmt.Errorf("%w: it is for %.60q, expected %s", chains.ErrCursor, p.Chain, c.param.CAIP2)
 	}
 	for _, id := range slices.Sorted(maps.Keys(c.assets)) {
 		if !slices.ContainsFunc(p.Books, func(r read) bool { return string(r.Canister) == id }) {
@@ -229,7 +229,7 @@ func (c *Chain) follow(ctx context.Context, src *source) (o chains.Observations,
 	if behind == 0 {
 		s.Final = head.Height
 		if dead, err = c.prove(ctx, src); err != nil {
-			return o, fmt.Errorf("look for payments: %w", err)
+			return o, fmt.Errorf("look for payouts: %w", err)
 		}
 	}
 	if o, err = c.observe(src, behind); err != nil {

@@ -196,7 +196,7 @@ func (r *reading) arrivals(ctx context.Context, l looking, now []*account) error
 			return fmt.Errorf("history of %s: %w", p.key, err)
 		}
 		if err != nil { // it is read again, and must not keep the rest from being seen
-			r.ignored = append(r.ignored, chains.Ignored{Address: p.owner.String(), Reason: "its history is not read: " + err.Error()})
+			r.ignored = append(r.ignored, chains.Ignored{Address: p.owner.String(), Reason: "cannot read its history: " + err.Error()})
 		}
 	}
 	if r.s.Next = l.next; l.whole {

@@ -87,7 +87,7 @@ func (c *Chain) good(ctx context.Context, hash string) (bool, error) {
 func (c *Chain) Consumed(ctx context.Context, resources []string) ([]string, error) {
 	gone, err := c.consumed(ctx, resources)
 	if err != nil {
-		return nil, fmt.Errorf("look for numbers on %s: %w", c.name, err)
+		return nil, fmt.Errorf("check payout numbers on %s: %w", c.name, err)
 	}
 	return gone, nil
 }
@@ -119,7 +119,7 @@ func parseAnchor(name string) (payer, marker solana.PublicKey, err error) {
 	sender, text, _ := strings.Cut(name, ":")
 	number, err := strconv.ParseUint(text, 10, 64)
 	if err != nil || ledger.NumberedAnchor(sender, number) != name {
-		return payer, marker, errors.New("no number of a sender: " + strconv.Quote(name[:min(len(name), 80)]))
+		return payer, marker, errors.New("not a sender's payout number: " + strconv.Quote(name[:min(len(name), 80)]))
 	}
 	if payer, err = parseKey(sender); err != nil {
 		return payer, marker, err

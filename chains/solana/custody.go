@@ -28,7 +28,7 @@ func (c *Chain) custody(ctx context.Context, v chains.View, cur chains.Cursor, a
 	}
 	i := slices.IndexFunc(s.Blocks, func(b spot) bool { return b.Height >= ask.Height })
 	if i < 0 || ask.Height+window < s.head().Height {
-		return h, fmt.Errorf("%w: the newest block read is %d", chains.ErrNoBalance, s.head().Height)
+		return h, fmt.Errorf("%w: the latest block read is %d", chains.ErrNoBalance, s.head().Height)
 	}
 	at, err := c.node.below(ctx, s.Blocks[i], ask.Height)
 	if err != nil {

@@ -93,7 +93,7 @@ func (c *Chain) ask(ctx context.Context, v chains.View, head spot) (*prices, err
 func (c *Chain) Estimate(ctx context.Context, ask ledger.GasAsk) (uint64, error) {
 	head, p := c.last.Load(), c.prices.Load()
 	if head == nil || p == nil {
-		return 0, fmt.Errorf("estimate on %s: %w: no block is read yet", c.name, chains.ErrBehind)
+		return 0, fmt.Errorf("estimate on %s: %w: no block has been read yet", c.name, chains.ErrBehind)
 	}
 	lamports, err := c.cost(ctx, ask, false, p, *head)
 	if err != nil {
@@ -156,7 +156,7 @@ func (c *Chain) cost(ctx context.Context, a ledger.GasAsk, sweep bool, p *prices
 		return 0, err
 	}
 	if fee.Value == nil || *fee.Value > 1<<40 {
-		return 0, fmt.Errorf("%w: no fee, or one that nobody has", chains.ErrEndpoint)
+		return 0, fmt.Errorf("%w: the fee is missing or too large", chains.ErrEndpoint)
 	}
 	lamports += *fee.Value
 	// What a payout of SOL costs is taken from it. One lamport stands for an amount that nobody has

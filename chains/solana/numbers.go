@@ -56,7 +56,7 @@ func (r *reading) numbers(ctx context.Context, v chains.View, markers []*account
 				return nil, fmt.Errorf("history of number %s: %w", a.Name, err)
 			}
 			if err != nil { // it is read again, and must not keep the rest from being seen
-				r.ignored = append(r.ignored, chains.Ignored{Address: a.Name, Reason: "its history is not read: " + err.Error()})
+				r.ignored = append(r.ignored, chains.Ignored{Address: a.Name, Reason: "cannot read its history: " + err.Error()})
 				continue
 			}
 			r.stir(newest.Numbered)

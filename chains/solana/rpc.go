@@ -37,7 +37,7 @@ type rpcError struct {
 	Message string `json:"message"`
 }
 
-func (e *rpcError) Error() string { return fmt.Sprintf("node says %d: %.200s", e.Code, e.Message) }
+func (e *rpcError) Error() string { return fmt.Sprintf("the chain node returned error %d: %.200s", e.Code, e.Message) }
 
 // What nodes answer instead of a result.
 const (
@@ -182,7 +182,7 @@ func (c *client) accounts(ctx context.Context, keys []solana.PublicKey, offset, 
 			return nil, 0, err
 		}
 		if len(answer.Value) != len(group) || slices.ContainsFunc(answer.Value, func(a *account) bool { return a != nil && (a.Space == nil || len(a.Data) != 2) }) {
-			return nil, 0, fmt.Errorf("%w: accounts of another form", chains.ErrEndpoint)
+			return nil, 0, fmt.Errorf("%w: malformed accounts", chains.ErrEndpoint)
 		}
 		if answer.Context.Slot < max(slot, least) {
 			return nil, 0, fmt.Errorf("%w: at slot %d, was at %d", chains.ErrBehind, answer.Context.Slot, max(slot, least))
@@ -307,7 +307,7 @@ func (c *client) transaction(ctx context.Context, id string) (*transaction, erro
 		return nil, err
 	}
 	if t == nil || t.Meta == nil || len(t.Body) != 2 {
-		return nil, fmt.Errorf("%w: it names transaction %s and has none", chains.ErrBehind, id)
+		return nil, fmt.Errorf("%w: it lists transaction %s but does not return it", chains.ErrBehind, id)
 	}
 	raw, err := base64.StdEncoding.DecodeString(t.Body[0])
 	if err != nil {
@@ -315,14 +315,14 @@ func (c *client) transaction(ctx context.Context, id string) (*transaction, erro
 	}
 	tx, err := solana.TransactionFromBytes(raw)
 	if err != nil || len(tx.Signatures) == 0 || tx.Signatures[0].String() != id {
-		return nil, fmt.Errorf("%w: transaction %s is another one: %w", chains.ErrEndpoint, id, err)
+		return nil, fmt.Errorf("%w: it returned a different transaction for %s: %w", chains.ErrEndpoint, id, err)
 	}
 	t.id, t.keys = id, slices.Concat(tx.Message.AccountKeys, t.Meta.Loaded.Writable, t.Meta.Loaded.Readonly)
 	if t.message, err = tx.Message.MarshalBinary(); err != nil {
 		return nil, fmt.Errorf("%w: transaction %s: %w", chains.ErrEndpoint, id, err)
 	}
 	if len(t.Meta.Before) != len(t.keys) || len(t.Meta.After) != len(t.keys) {
-		return nil, fmt.Errorf("%w: transaction %s has balances of others", chains.ErrEndpoint, id)
+		return nil, fmt.Errorf("%w: the balances of transaction %s do not match its accounts", chains.ErrEndpoint, id)
 	}
 	return t, nil
 }

@@ -63,7 +63,7 @@ func (c *Chain) build(p *ledger.NumberedTx) (u chains.Unsigned, err error) {
 	}
 	amount, ok := p.Amount.Uint64()
 	if !ok {
-		return u, errors.New("more than there is of any token")
+		return u, errors.New("the amount is too large")
 	}
 	o := order{number: p.Number, amount: amount, marker: p.Tip, units: uint32(p.Units), price: p.Price}
 	if o.payer, err = signer(p.Payer); err != nil {
@@ -103,7 +103,7 @@ func signer(s ledger.Signer) (solana.PublicKey, error) {
 		return key, err
 	}
 	if !bytes.Equal(key[:], s.Pub) {
-		return key, fmt.Errorf("%s is not its key's", s.Address)
+		return key, fmt.Errorf("address %s does not match its key", s.Address)
 	}
 	return key, nil
 }
@@ -119,9 +119,9 @@ func (o order) check() error {
 	case o.marker == 0 || o.marker > maxMarker:
 		return fmt.Errorf("%d lamports for the marker, want 1 to %d", o.marker, maxMarker)
 	case o.amount == 0:
-		return errors.New("pays nothing")
+		return errors.New("the transaction pays nothing")
 	case o.to == o.owner:
-		return errors.New("pays whom it takes from")
+		return errors.New("the sender and the recipient are the same")
 	}
 	return nil
 }
@@ -137,7 +137,7 @@ func (c *Chain) encode(o order) ([]byte, error) {
 		return nil, err
 	}
 	if marker == o.to {
-		return nil, errors.New("pays its own marker")
+		return nil, errors.New("the transaction pays its own marker account")
 	}
 	does := []solana.Instruction{
 		budget.NewSetComputeUnitLimitInstruction(o.units).Build(),
@@ -204,10 +204,10 @@ func (c *Chain) Reads(u chains.Unsigned) (spends []string, pays []ledger.Payment
 // read says what the bytes do, and refuses them where that is not all that they do.
 func (c *Chain) read(u chains.Unsigned) (o order, asset string, err error) {
 	if u.Chain != c.name {
-		return o, "", fmt.Errorf("of chain %q, want %q", u.Chain, c.name)
+		return o, "", fmt.Errorf("the transaction is for chain %q, expected %q", u.Chain, c.name)
 	}
 	if u.From != "" || u.TxID != "" {
-		return o, "", errors.New("sender or transaction id beside the bytes")
+		return o, "", errors.New("unexpected sender or transaction id outside the encoded transaction")
 	}
 	if o, err = parse(u.Bytes); err != nil {
 		return o, "", err
@@ -217,7 +217,7 @@ func (c *Chain) read(u chains.Unsigned) (o order, asset string, err error) {
 		return o, "", err
 	}
 	if !bytes.Equal(again, u.Bytes) {
-		return o, "", errors.New("bytes are not the one encoding")
+		return o, "", errors.New("the transaction is not canonically encoded")
 	}
 	signers := []solana.PublicKey{o.payer}
 	if o.owner != o.payer {
@@ -229,18 +229,18 @@ func (c *Chain) read(u chains.Unsigned) (o order, asset string, err error) {
 	for i, in := range u.Inputs {
 		switch {
 		case !bytes.Equal(in.Pub, signers[i][:]):
-			return o, "", fmt.Errorf("another key than %s is to sign", signers[i])
+			return o, "", fmt.Errorf("the signing key is not %s", signers[i])
 		case !bytes.Equal(in.Message, u.Bytes): // what is signed is the message: another one must never pass
-			return o, "", errors.New("message is not the bytes")
+			return o, "", errors.New("the message to sign does not match the transaction")
 		case in.Digest != [32]byte{} || in.Sats != 0:
-			return o, "", errors.New("digest beside the message")
+			return o, "", errors.New("unexpected digest in addition to the message")
 		}
 	}
 	if asset = c.native; !o.mint.IsZero() {
 		asset = c.tokens[o.mint].id
 	}
 	if asset == "" {
-		return o, "", fmt.Errorf("pays %s, which is not listed", o.mint)
+		return o, "", fmt.Errorf("the transaction pays the unlisted token %s", o.mint)
 	}
 	return o, asset, nil
 }
@@ -256,7 +256,7 @@ func parse(message []byte) (o order, err error) {
 		return o, fmt.Errorf("decode: %w", err)
 	}
 	if m.GetVersion() != solana.MessageVersionLegacy || len(m.AccountKeys) == 0 || len(m.Instructions) < 5 || len(m.Instructions) > 6 {
-		return o, errors.New("not of the form of a payment")
+		return o, errors.New("the transaction does not have the form of a payout")
 	}
 	o.payer, o.block = m.AccountKeys[0], m.RecentBlockhash
 	d := make([]*reader, len(m.Instructions))
@@ -343,7 +343,7 @@ func (c *Chain) Finish(u chains.Unsigned, sigs []chains.Signature) (chains.Raw, 
 	for i, in := range u.Inputs {
 		sig := append(append([]byte(nil), sigs[i].R[:]...), sigs[i].S[:]...)
 		if sigs[i].RecID != 0 || !ed25519.Verify(in.Pub, in.Message, sig) {
-			return chains.Raw{}, fmt.Errorf("%w: %d is not of the key that signs", chains.ErrSignature, i)
+			return chains.Raw{}, fmt.Errorf("%w: signature %d does not match the signing key", chains.ErrSignature, i)
 		}
 		raw = append(raw, sig...)
 	}

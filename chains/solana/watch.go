@@ -63,7 +63,7 @@ func (c *Chain) load(cur chains.Cursor) (*state, error) {
 			return nil, fmt.Errorf("%w: %w", chains.ErrCursor, err)
 		}
 		if s.Chain != c.param.CAIP2 {
-			return nil, fmt.Errorf("%w: of %.80q, want %s", chains.ErrCursor, s.Chain, c.param.CAIP2)
+			return nil, fmt.Errorf("%w: it is for %.80q, expected %s", chains.ErrCursor, s.Chain, c.param.CAIP2)
 		}
 	}
 	return s, nil

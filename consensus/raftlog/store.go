@@ -24,7 +24,7 @@ var (
 	ErrTooLarge = fmt.Errorf("raft log entry above %d bytes", MaxEntry)
 	// ErrBroken: an earlier write failed. What a disk did with it is unknown, and
 	// a second fsync may succeed without having written it.
-	ErrBroken = errors.New("raft store failed before")
+	ErrBroken = errors.New("the raft store is unusable after an earlier failure")
 
 	// errAbsent has the text by which raft tells an absent key from a failure.
 	errAbsent = errors.New("not found")
@@ -91,7 +91,7 @@ func open(dir string, memTable int64) (*Store, error) {
 		WithNumLevelZeroTables(1).WithBaseLevelSize(1 << 40).WithBaseTableSize(16 << 20))
 	if err != nil && strings.Contains(err.Error(), y.ErrChecksumMismatch.Error()) { // Badger does not wrap it
 		at, _, _ := strings.Cut(err.Error(), " err:")
-		err = fmt.Errorf("%w: one of the last: %s", ErrCorrupt, at)
+		err = fmt.Errorf("%w: near the end of the log: %s", ErrCorrupt, at)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("open raft store: %w", err)
@@ -155,10 +155,10 @@ func (s *Store) load() error {
 		return err
 	}
 	if s.last != 0 && next != s.last+1 || s.last == 0 && s.first != 0 {
-		return fmt.Errorf("%w: %d cannot be read, the log is of %d to %d", ErrCorrupt, next, s.first, s.last)
+		return fmt.Errorf("%w: entry %d cannot be read (the log holds entries %d to %d)", ErrCorrupt, next, s.first, s.last)
 	}
 	if err := s.db.VerifyChecksum(); err != nil {
-		return fmt.Errorf("%w: %d or a later one: %w", ErrCorrupt, next, err)
+		return fmt.Errorf("%w: entry %d or a later one: %w", ErrCorrupt, next, err)
 	}
 	return nil
 }
@@ -216,12 +216,12 @@ func encode(l *raft.Log) []byte {
 
 func decode(i uint64, b []byte, l *raft.Log) error {
 	if len(b) < headerSize {
-		return fmt.Errorf("%w: %d: %d bytes", ErrCorrupt, i, len(b))
+		return fmt.Errorf("%w: entry %d has only %d bytes", ErrCorrupt, i, len(b))
 	}
 	n := int64(binary.BigEndian.Uint32(b[headerSize-4:]))
 	rest := b[headerSize:]
 	if n > int64(len(rest)) {
-		return fmt.Errorf("%w: %d: data of %d bytes, %d are there", ErrCorrupt, i, n, len(rest))
+		return fmt.Errorf("%w: entry %d declares %d bytes of data but has %d", ErrCorrupt, i, n, len(rest))
 	}
 	*l = raft.Log{
 		Index: i, Term: binary.BigEndian.Uint64(b), Type: raft.LogType(b[8]),
@@ -251,7 +251,7 @@ func (s *Store) GetLog(i uint64, l *raft.Log) (err error) {
 		return raft.ErrLogNotFound
 	}
 	if err = s.read(i, l); errors.Is(err, raft.ErrLogNotFound) {
-		return fmt.Errorf("%w: %d cannot be read", ErrCorrupt, i)
+		return fmt.Errorf("%w: entry %d cannot be read", ErrCorrupt, i)
 	}
 	return err
 }
@@ -286,7 +286,7 @@ func (s *Store) StoreLogs(ls []*raft.Log) error {
 	values := make([][]byte, len(ls))
 	for i, l := range ls {
 		if l.Index == 0 || l.Index != next+uint64(i) {
-			return fmt.Errorf("%w: entry %d where %d is due", ErrGap, l.Index, next+uint64(i))
+			return fmt.Errorf("%w: got entry %d, expected %d", ErrGap, l.Index, next+uint64(i))
 		}
 		if values[i] = encode(l); len(values[i]) > MaxEntry {
 			return fmt.Errorf("entry %d of %d bytes: %w", l.Index, len(values[i]), ErrTooLarge)
@@ -431,7 +431,7 @@ func (s *Store) GetUint64(name []byte) (uint64, error) {
 		return 0, err
 	}
 	if len(b) != 8 {
-		return 0, fmt.Errorf("read raft's %s: %d bytes where 8 are due", name, len(b))
+		return 0, fmt.Errorf("read raft's %s: got %d bytes, expected 8", name, len(b))
 	}
 	return binary.BigEndian.Uint64(b), nil
 }

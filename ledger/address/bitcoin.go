@@ -93,7 +93,7 @@ var (
 	// ErrChain: no such chain or network.
 	ErrChain = errors.New("unknown chain")
 	// ErrAddress: not the one canonical spelling of an address on this chain.
-	ErrAddress = errors.New("not a canonical address of this chain")
+	ErrAddress = errors.New("not a valid address of this chain in its canonical form")
 )
 
 // scriptKind is what an output script asks for.
@@ -279,7 +279,7 @@ func P2WPKH(network string, pub []byte) (string, error) {
 // P2WPKHScript is the output script of a compressed public key.
 func P2WPKHScript(pub []byte) ([]byte, error) {
 	if len(pub) != secp256k1.PubKeyBytesLenCompressed {
-		return nil, fmt.Errorf("P2WPKH of a key of %d bytes, want 33", len(pub))
+		return nil, fmt.Errorf("P2WPKH needs a key of 33 bytes, got %d", len(pub))
 	}
 	if _, err := secp256k1.ParsePubKey(pub); err != nil {
 		return nil, fmt.Errorf("P2WPKH: %w", err)

@@ -31,13 +31,13 @@ const MaxGuardians = 15
 // noKey is BIP-341's point of which nobody knows the private key.
 const noKey = "50929b74c1a04954b78b4b6035e97a5e078a5a0f28ec96d547bfee9ace803ac0"
 
-var errGuardians = errors.New("guardians: want 1 to 15 different x-only keys in ascending order, and more than half of them as quorum")
+var errGuardians = errors.New("guardians must be 1 to 15 distinct x-only keys in ascending order, and their quorum must be more than half of them")
 
 // CheckBondKey says why a text is no x-only key in its one spelling.
 func CheckBondKey(key string) error {
 	b, err := hex.DecodeString(key)
 	if err != nil || len(b) != schnorr.PubKeyBytesLen || hex.EncodeToString(b) != key {
-		return fmt.Errorf("key %.80q: want the 64 lower-case hex digits of an x-only key", key)
+		return fmt.Errorf("key %.80q must be an x-only public key of 64 lowercase hex digits", key)
 	}
 	if _, err := schnorr.ParsePubKey(b); err != nil {
 		return fmt.Errorf("key %s: %w", key, err)
@@ -103,7 +103,7 @@ func (t BondTerms) Control(script []byte) (control []byte, leaf txscript.TapLeaf
 			return control, p.TapLeaf, err
 		}
 	}
-	return nil, leaf, errors.New("no script of this bond")
+	return nil, leaf, errors.New("the script does not belong to this bond")
 }
 
 func (t BondTerms) tree() (*txscript.IndexedTapScriptTree, *btcec.PublicKey) {

@@ -56,5 +56,5 @@ func (g *Grammar) composeLoan(c *Command, now Now) (string, error) {
 		}
 		c.Nonce++
 	}
-	return "", fmt.Errorf("%s has opened %d loans: name another nonce", c.Signer, maxLoans)
+	return "", fmt.Errorf("%s has already opened %d loans: specify another nonce", c.Signer, maxLoans)
 }

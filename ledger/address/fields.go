@@ -95,9 +95,9 @@ func amountField(key string, pool func(*Command) string, orMax bool, at func(*Co
 			case !known:
 				return nil // UNKNOWN_POOL is the ledger's to say
 			case a.Symbol != asset.Symbol:
-				return malformed("%s in %s, pool %s is in %s", key, a.Symbol, pool(c), asset.Symbol)
+				return malformed("%s is in %s, but pool %s holds %s", key, a.Symbol, pool(c), asset.Symbol)
 			case !a.Max && a.Decimals != asset.Decimals:
-				return malformed("%s with %d decimals, %s has %d", key, a.Decimals, asset.Symbol, asset.Decimals)
+				return malformed("%s has %d decimals, but %s has %d", key, a.Decimals, asset.Symbol, asset.Decimals)
 			}
 			return nil
 		},
@@ -131,7 +131,7 @@ func destinationField(key string, pool func(*Command) string, at func(*Command) 
 			to := *at(c)
 			if !slices.Contains(g.Chains, to.Chain()) {
 				if len(to.Address) > maxAddress { // as in clusters without the Internet Computer, whose oldest programs say so
-					return malformed("%s: %d characters", key, len(to.Address))
+					return malformed("%s is too long: %d characters", key, len(to.Address))
 				}
 				return fmt.Errorf("%w: %s: chain %s is not listed", ErrDestination, key, to.Chain())
 			}
@@ -142,7 +142,7 @@ func destinationField(key string, pool func(*Command) string, at func(*Command) 
 				return nil
 			}
 			if asset, known := g.Pools[pool(c)]; known && asset.Chain != to.Chain() {
-				return fmt.Errorf("%w: %s on %s, pool %s pays on %s", ErrDestination, key, to.Chain(), pool(c), asset.Chain)
+				return fmt.Errorf("%w: %s is on chain %s, but pool %s pays out on %s", ErrDestination, key, to.Chain(), pool(c), asset.Chain)
 			}
 			return nil
 		},

@@ -35,7 +35,7 @@ var icp = Chain{
 	payee: func(_, address string) (lost bool, err error) {
 		a, err := ParseICPAccount(address)
 		if err == nil && a.String() != address {
-			err = fmt.Errorf("%w: want %s", ErrAddress, a)
+			err = fmt.Errorf("%w: expected %s", ErrAddress, a)
 		}
 		return lostICP(a), err
 	},

@@ -68,7 +68,7 @@ func checkOffer(c *Command) error {
 	t := c.Terms
 	switch {
 	case c.Pool == c.CollateralPool:
-		return malformed("the collateral is the asset that is owed: use Repay from supply")
+		return malformed("the collateral and the debt are the same asset: use Repay from supply")
 	case c.Amount.Units == "0":
 		return malformed("the amount to repay must be more than 0")
 	case (t.Trigger == 0) != (t.Target == 0):

@@ -39,7 +39,7 @@ const (
 
 var (
 	ErrSubaccountID = errors.New("subaccount id must have 1 to 29 bytes")
-	ErrSubaccount   = errors.New("not a subaccount of ours")
+	ErrSubaccount   = errors.New("not one of the cluster's subaccounts")
 )
 
 // DepositSubaccount is where an account's supply arrives (S1, S3).

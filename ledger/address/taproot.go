@@ -65,7 +65,7 @@ func tapTweak(inner []byte) (t secp256k1.ModNScalar, err error) {
 // TaprootScript is the output script that shows a child of DeriveTaproot.
 func TaprootScript(pub []byte) ([]byte, error) {
 	if len(pub) != secp256k1.PubKeyBytesLenCompressed {
-		return nil, fmt.Errorf("P2TR of a key of %d bytes, want 33", len(pub))
+		return nil, fmt.Errorf("P2TR needs a key of 33 bytes, got %d", len(pub))
 	}
 	if _, err := secp256k1.ParsePubKey(pub); err != nil {
 		return nil, fmt.Errorf("P2TR: %w", err)

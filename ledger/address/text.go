@@ -20,7 +20,7 @@ var (
 	// ErrDestination: the text is well-formed, but coins may not be sent where
 	// it says. Parse returns the Command beside this error, because the ledger
 	// refuses the destination only after it has consumed the Intent nonce.
-	ErrDestination = errors.New("destination refused")
+	ErrDestination = errors.New("destination rejected")
 )
 
 // Grammar is what the spelling of requests depends on: the same on every node,
@@ -47,7 +47,7 @@ const MaxDecimals = 30
 func (g *Grammar) Validate() error {
 	if len(g.Brand) < 1 || len(g.Brand) > 64 || !printable(g.Brand) ||
 		strings.TrimSpace(g.Brand) != g.Brand || strings.HasPrefix(g.Brand, "0x") {
-		return fmt.Errorf("brand %q: want 1 to 64 printable characters, not beginning with 0x", g.Brand)
+		return fmt.Errorf("brand %q must have 1 to 64 printable characters and must not begin with 0x", g.Brand)
 	}
 	for _, c := range slices.Concat(g.Chains, g.Wallets) {
 		if _, err := SplitCAIP10(c + ":x"); err != nil {
@@ -58,11 +58,11 @@ func (g *Grammar) Validate() error {
 		a := g.Pools[name]
 		switch {
 		case !isPool(name):
-			return fmt.Errorf("pool %q: bad name", name)
+			return fmt.Errorf("pool %q: invalid name", name)
 		case !isSymbol(a.Symbol):
-			return fmt.Errorf("pool %s: bad symbol %q", name, a.Symbol)
+			return fmt.Errorf("pool %s: invalid symbol %q", name, a.Symbol)
 		case a.Decimals > MaxDecimals:
-			return fmt.Errorf("pool %s: %d decimals, at most %d", name, a.Decimals, MaxDecimals)
+			return fmt.Errorf("pool %s has %d decimals, but the limit is %d", name, a.Decimals, MaxDecimals)
 		case !slices.Contains(g.Chains, a.Chain):
 			return fmt.Errorf("pool %s: chain %q is not listed", name, a.Chain)
 		}
@@ -218,7 +218,7 @@ func row(name string) (action, bool) {
 // an account in another's name (spec: requests §1.2).
 func checkOpenAccount(c *Command) error {
 	if c.Account != AccountID(c.Cluster, c.Signer) {
-		return malformed("Account is not the one of this Signer and Cluster")
+		return malformed("the Account field does not match the Signer and Cluster fields")
 	}
 	return nil
 }
@@ -226,7 +226,7 @@ func checkOpenAccount(c *Command) error {
 // checkOpenLoan: likewise; the Nonce makes it one of many.
 func checkOpenLoan(c *Command) error {
 	if c.Account != LoanID(c.Cluster, c.Signer, c.Nonce) {
-		return malformed("Account is not the one of this Signer, Cluster and Nonce")
+		return malformed("the Account field does not match the Signer, Cluster and Nonce fields")
 	}
 	return nil
 }
@@ -234,7 +234,7 @@ func checkOpenLoan(c *Command) error {
 // checkLiquidate: nothing is paid out, so nothing is paid for it.
 func checkLiquidate(c *Command) error {
 	if c.AutoWithdrawTo == (CAIP10{}) && c.MaxFee.Units != "0" {
-		return malformed("Max fee without Auto-withdraw to")
+		return malformed("the Max fee field must be 0 when there is no Auto-withdraw to address")
 	}
 	return nil
 }
@@ -274,11 +274,11 @@ func (g *Grammar) Render(c *Command) string {
 // ErrDestination, with one.
 func (g *Grammar) Parse(text string) (*Command, error) {
 	if len(text) > MaxText {
-		return nil, malformed("%d bytes, at most %d", len(text), MaxText)
+		return nil, malformed("the message has %d bytes, but the limit is %d", len(text), MaxText)
 	}
 	body, ok := strings.CutPrefix(text, g.Brand+asks)
 	if !ok {
-		return nil, malformed("does not begin with %q", g.Brand+asks)
+		return nil, malformed("the message does not begin with %q", g.Brand+asks)
 	}
 	lines := strings.Split(body, "\n")
 	a, ok := row(lines[0])
@@ -288,12 +288,12 @@ func (g *Grammar) Parse(text string) (*Command, error) {
 	c := &Command{Action: a.name, AutoReturn: g.asksAutoReturn(lines)}
 	a.fields = a.fieldsOf(c)
 	if len(lines) != 1+len(a.fields) {
-		return nil, malformed("%s has %d fields, want %d", a.name, len(lines)-1, len(a.fields))
+		return nil, malformed("%s has %d fields, expected %d", a.name, len(lines)-1, len(a.fields))
 	}
 	for i, f := range a.fields {
 		value, ok := strings.CutPrefix(lines[1+i], f.key+separator)
 		if !ok {
-			return nil, malformed("field %d is not %s", i+1, f.key)
+			return nil, malformed("field %d must be %s", i+1, f.key)
 		}
 		if !f.parse(c, value) {
 			return nil, malformed("%s: %.80q", f.key, value)
@@ -305,7 +305,7 @@ func (g *Grammar) Parse(text string) (*Command, error) {
 		}
 	}
 	if g.Render(c) != text {
-		return nil, malformed("not the canonical spelling")
+		return nil, malformed("the message is not in its canonical form")
 	}
 	var refused error
 	for _, f := range a.fields {

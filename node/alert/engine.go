@@ -294,7 +294,7 @@ func (e *Engine) deliver(ctx context.Context, w *watch) {
 				return
 			case err != nil:
 				e.cfg.Count(w.Kind, "failed")
-				e.cfg.Log.Warn("alert not delivered", slog.String("kind", w.Kind), slog.String("id", a.ID), slog.Any("err", err))
+				e.cfg.Log.Warn("cannot deliver a webhook alert", slog.String("kind", w.Kind), slog.String("id", a.ID), slog.Any("err", err))
 			default:
 				e.cfg.Count(w.Kind, "sent")
 			}
@@ -344,7 +344,7 @@ func (e *Engine) post(ctx context.Context, url string, body []byte, signature st
 	defer a.Body.Close()
 	io.Copy(io.Discard, io.LimitReader(a.Body, 4096)) // so that the connection can be used again
 	if a.StatusCode < 200 || a.StatusCode > 299 {
-		return fmt.Errorf("answered %s", a.Status)
+		return fmt.Errorf("the webhook responded with %s", a.Status)
 	}
 	return nil
 }

@@ -50,7 +50,7 @@ const hysteresisPercent = 2
 // Validate checks rules against the assets in force.
 func Validate(rules []Rule, l ledger.Listing) error {
 	if len(rules) > MaxRules {
-		return fmt.Errorf("%d alert rules, at most %d", len(rules), MaxRules)
+		return fmt.Errorf("%d alert rules are configured, but the limit is %d", len(rules), MaxRules)
 	}
 	for i, r := range rules {
 		if _, err := compile(r, l); err != nil {
@@ -75,37 +75,37 @@ func compile(r Rule, l ledger.Listing) (compiled, error) {
 	switch r.Kind {
 	case HealthBelow:
 		if r.Account != "*" && len(r.Account) != 32 {
-			return c, errors.New(`want an account, or "*"`)
+			return c, errors.New(`account must be an account id or "*"`)
 		}
 		digits = 18
 	case PriceBelow, PriceAbove:
 		if _, ok := l.Asset(r.Asset); !ok {
-			return c, fmt.Errorf("no asset %q", r.Asset)
+			return c, fmt.Errorf("unknown asset %q", r.Asset)
 		}
 		digits, c.above = 8, r.Kind == PriceAbove
 	case RateAbove:
 		if _, ok := l.Asset(r.Asset); !ok {
-			return c, fmt.Errorf("no pool %q", r.Asset)
+			return c, fmt.Errorf("unknown pool %q", r.Asset)
 		}
 		digits, c.above = 25, true // percent of RAY
 	case DepositCredited, OutflowSent:
 		if r.Account != "*" && len(r.Account) != 32 {
-			return c, errors.New(`want an account, or "*"`)
+			return c, errors.New(`account must be an account id or "*"`)
 		}
 		if r.Threshold != "" {
-			return c, errors.New("takes no threshold")
+			return c, errors.New("this kind of rule takes no threshold")
 		}
 	default:
-		return c, fmt.Errorf("no such kind: want %s", strings.Join([]string{HealthBelow, PriceBelow, PriceAbove, RateAbove, DepositCredited, OutflowSent}, ", "))
+		return c, fmt.Errorf("unknown kind: expected one of %s", strings.Join([]string{HealthBelow, PriceBelow, PriceAbove, RateAbove, DepositCredited, OutflowSent}, ", "))
 	}
 	if digits > 0 {
 		var err error
 		if c.limit, err = scaled(r.Threshold, digits); err != nil || c.limit.IsZero() {
-			return c, fmt.Errorf("threshold %q: want a number above 0 such as 1.2", r.Threshold)
+			return c, fmt.Errorf("threshold %q must be a number above 0, such as 1.2", r.Threshold)
 		}
 		if r.Kind == HealthBelow && r.Account == "*" && fixed.Wad.Less(c.limit) {
 			// All accounts are a million: the ledger finds those below 1, and nobody weighs the rest.
-			return c, fmt.Errorf("threshold %s: of all accounts, those below 1 at most are known", r.Threshold)
+			return c, fmt.Errorf("threshold %s is too high: a rule for all accounts needs a threshold of at most 1", r.Threshold)
 		}
 		toward := uint64(100 + hysteresisPercent)
 		if c.above {
@@ -140,13 +140,13 @@ func scaled(text string, digits int) (fixed.Int, error) {
 func checkURL(text string) error {
 	u, err := url.Parse(text)
 	if err != nil || u.Host == "" || u.User != nil {
-		return errors.New("url: want https://host/path")
+		return errors.New("url must have the form https://host/path")
 	}
 	switch {
 	case u.Scheme == "https":
 	case u.Scheme == "http" && loopback.Is(u.Hostname()):
 	default:
-		return fmt.Errorf("url %s: want https, or http on a loopback address", secrets.Host(text))
+		return fmt.Errorf("url %s must use https, or http on a loopback address", secrets.Host(text))
 	}
 	return nil
 }
@@ -161,7 +161,7 @@ func readSecret(name string) ([]byte, error) {
 	}
 	b = []byte(strings.TrimSpace(string(b)))
 	if len(b) < 16 || len(b) > 1024 {
-		return nil, fmt.Errorf("secret_file %s: want 16 to 1024 bytes", name)
+		return nil, fmt.Errorf("secret_file %s must contain 16 to 1024 bytes", name)
 	}
 	return b, nil
 }

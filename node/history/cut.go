@@ -23,7 +23,7 @@ func (s *Store) Cut(from uint64) {
 		s.files.Unlock()
 		return
 	}
-	s.cfg.Log.Warn("history: cut back, as the log gives other results now", "from", from, "to", s.last)
+	s.cfg.Log.Warn("history: truncated because the log now yields different results", "from", from, "to", s.last)
 	s.last, s.floor, s.since = from-1, min(s.floor, from-1), min(s.since, from)
 	s.minutes = slices.DeleteFunc(s.minutes, func(r Record) bool { return r.Height >= from })
 	s.recent = s.recent[:sort.Search(len(s.recent), func(i int) bool { return s.recent[i].Height >= from })]

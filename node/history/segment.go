@@ -109,7 +109,7 @@ func open(path string, cluster ledger.Hash, newest bool) (_ *segment, err error)
 	}()
 	var head [headBytes]byte
 	if _, err := f.ReadAt(head[:], 0); err != nil || ledger.Hash(head[:32]) != cluster {
-		return nil, fmt.Errorf("%s: %w: of another cluster", path, errDamaged)
+		return nil, fmt.Errorf("%s: %w: it belongs to another cluster", path, errDamaged)
 	}
 	s.from, s.prev = binary.BigEndian.Uint64(head[32:]), binary.BigEndian.Uint64(head[40:])
 	info, err := f.Stat()

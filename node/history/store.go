@@ -138,7 +138,7 @@ func (s *Store) load() error {
 // setAside takes a file out of use. It is not deleted, since somebody may want
 // to know what happened; the next damaged one takes its place.
 func (s *Store) setAside(name string, why error) error {
-	s.cfg.Log.Warn("history: a file is set aside", slog.String("file", filepath.Base(name)), slog.Any("err", why))
+	s.cfg.Log.Warn("history: moved an unusable file aside", slog.String("file", filepath.Base(name)), slog.Any("err", why))
 	s.cfg.Failed()
 	return os.Rename(name, filepath.Join(s.cfg.Dir, "damaged"))
 }
@@ -364,9 +364,9 @@ func (s *Store) failed(err error) {
 	}
 	switch {
 	case err != nil && before == nil:
-		s.cfg.Log.Error("history: not kept now; the ledger goes on without it", slog.Any("err", err))
+		s.cfg.Log.Error("history: cannot record account history; the ledger continues without it", slog.Any("err", err))
 	case err == nil && before != nil:
-		s.cfg.Log.Info("history: kept again")
+		s.cfg.Log.Info("history: recording has resumed")
 	}
 }
 

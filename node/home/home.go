@@ -25,9 +25,9 @@ func Expand(path string, hint func(string)) (string, error) {
 		}
 	}
 	if _, there := os.Lstat(path); there == nil {
-		text := fmt.Sprintf("using .%c%s, in a folder that is called %s", filepath.Separator, path, name)
+		text := fmt.Sprintf("using .%c%s, which is in a directory literally named %s", filepath.Separator, path, name)
 		if err == nil {
-			text += fmt.Sprintf(": move it to %s, which is what %s means from then on", filepath.Join(home, rest), path)
+			text += fmt.Sprintf(": move it to %s, which is what %s will then refer to", filepath.Join(home, rest), path)
 		}
 		if hint != nil {
 			hint(text)
@@ -35,7 +35,7 @@ func Expand(path string, hint func(string)) (string, error) {
 		return "." + string(filepath.Separator) + path, nil
 	}
 	if err != nil {
-		return path, fmt.Errorf("%s: whose home directory is that? Write the path in full (%w)", path, err)
+		return path, fmt.Errorf("cannot determine the home directory in %s: write the full path (%w)", path, err)
 	}
 	return filepath.Join(home, rest), nil
 }

@@ -269,7 +269,7 @@ func (h *Host) SetPeers(peers []Peer) error {
 
 	for _, l := range gone {
 		if err := h.host.Network().ClosePeer(l.pid); err != nil {
-			h.log.Debug("disconnect removed peer", "peer", l.pid, "err", err)
+			h.log.Debug("cannot disconnect a removed peer", "peer", l.pid, "err", err)
 		}
 		h.host.Peerstore().ClearAddrs(l.pid)
 		h.host.Peerstore().RemovePeer(l.pid)
@@ -320,7 +320,7 @@ func (h *Host) parsePeers(peers []Peer) (map[peer.ID]parsedPeer, error) {
 	return out, nil
 }
 
-var errNotTCP = errors.New("want an address such as /ip4/127.0.0.1/tcp/7001")
+var errNotTCP = errors.New("expected an address such as /ip4/127.0.0.1/tcp/7001")
 
 // CheckAddr says what is wrong with a peer's address; empty is fine.
 func CheckAddr(text string) error {
@@ -428,7 +428,7 @@ func (h *Host) sessionPeer(id ID) (*link, error) {
 		return nil, err
 	}
 	if !l.role().may(tssProtocol) {
-		return nil, fmt.Errorf("%s only follows: %w", l.pid, ErrNotMember)
+		return nil, fmt.Errorf("%s only follows the log: %w", l.pid, ErrNotMember)
 	}
 	return l, nil
 }
@@ -466,7 +466,7 @@ func (h *Host) enter() bool {
 func (h *Host) refuse(r Refusal, attrs ...any) {
 	total, log := h.refused.add(r, time.Now())
 	if log {
-		h.log.Warn("refused", append([]any{"refusal", string(r), "total", total}, attrs...)...)
+		h.log.Warn("rejected a peer's connection or message", append([]any{"refusal", string(r), "total", total}, attrs...)...)
 	}
 }
 

@@ -206,7 +206,7 @@ func (h *Host) keepConnected(l *link) {
 		began := time.Now()
 		err := h.dial(l)
 		if err != nil {
-			h.log.Debug("dial", "peer", l.pid, "err", err)
+			h.log.Debug("cannot connect to peer", "peer", l.pid, "err", err)
 		} else if l.await(l.ctx, func() bool { return !l.up }) != nil {
 			return
 		}
@@ -274,9 +274,9 @@ func (h *Host) watchSilence() {
 			if !up || time.Since(since) < h.silence {
 				continue
 			}
-			h.log.Warn("peer is silent, connection dropped", "peer", l.pid, "silent", time.Since(since))
+			h.log.Warn("peer is not responding, dropping the connection", "peer", l.pid, "silent", time.Since(since))
 			if err := h.host.Network().ClosePeer(l.pid); err != nil {
-				h.log.Debug("drop silent connection", "peer", l.pid, "err", err)
+				h.log.Debug("cannot drop the connection to an unresponsive peer", "peer", l.pid, "err", err)
 			}
 		}
 	}

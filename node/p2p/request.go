@@ -36,7 +36,7 @@ type RemoteError struct {
 }
 
 func (e *RemoteError) Error() string {
-	return fmt.Sprintf("peer answered with code %d: %s", e.Code, e.Text)
+	return fmt.Sprintf("the peer responded with code %d: %s", e.Code, e.Text)
 }
 
 // Unwrap lets errors.Is find the refusals that both sides name alike.
@@ -138,7 +138,7 @@ func (h *Host) serveRequest(l *link, s network.Stream) {
 	}
 	kind, body, err := h.readMessage(l, s)
 	if err != nil {
-		h.log.Debug("read request", "peer", l.pid, "err", err)
+		h.log.Debug("cannot read a peer's request", "peer", l.pid, "err", err)
 		_ = s.Reset()
 		return
 	}
@@ -163,7 +163,7 @@ func (h *Host) serveRequest(l *link, s network.Stream) {
 	if err := s.SetWriteDeadline(time.Now().Add(openTimeout)); err == nil {
 		err = writeMessage(s, code, reply)
 		if err != nil && ctx.Err() == nil {
-			h.log.Debug("write reply", "peer", l.pid, "err", err)
+			h.log.Debug("cannot write the reply to a peer", "peer", l.pid, "err", err)
 		}
 	}
 	if err := s.CloseRead(); err != nil {

@@ -61,7 +61,7 @@ func Disputed(v *ledger.State, own map[string]ledger.BalanceFact) string {
 	for _, asset := range slices.Sorted(maps.Keys(own)) {
 		if f := own[asset]; v.Disputed(f) {
 			row, _ := v.Solvency.Get(asset)
-			return fmt.Sprintf("%s: at block %d this node's chain shows %s, %s were attested and the books have %s",
+			return fmt.Sprintf("%s: at block %d this node's chain view shows %s in custody, but %s was attested and the ledger owes %s",
 				asset, f.Height, f.Amount, row.Newest.Amount, row.Newest.Books)
 		}
 	}

@@ -29,7 +29,7 @@ func read(path string, others os.FileMode) ([]byte, error) {
 	case mode&others == 0 || mode&0o022 == 0 && credential(path) || readOnly(path):
 		return os.ReadFile(path)
 	default:
-		return nil, fmt.Errorf("%s may be read by others (mode %04o), which only a systemd credential or a read-only mount may: chmod %o %s", path, mode, 0o640&^others, path)
+		return nil, fmt.Errorf("%s is readable by other users (mode %04o), which is allowed only for a systemd credential or a read-only mount: run chmod %o %s", path, mode, 0o640&^others, path)
 	}
 }
 

@@ -27,14 +27,14 @@ func bitfinex(base string) *Venue {
 		parse: func(symbol string, body []byte) (ticker, error) {
 			var rows [][]json.RawMessage // as text: a float would not be exact
 			if err := json.Unmarshal(body, &rows); err != nil {
-				return ticker{}, fmt.Errorf("answer: %w", err)
+				return ticker{}, fmt.Errorf("decode the response: %w", err)
 			}
 			for _, r := range rows {
 				if len(r) > last && string(r[0]) == `"`+pairs[symbol]+`"` {
 					return ticker{Last: string(r[last]), Bid: string(r[bid]), Ask: string(r[ask])}, nil
 				}
 			}
-			return ticker{}, fmt.Errorf("no answer about %s", pairs[symbol])
+			return ticker{}, fmt.Errorf("the response has no price for %s", pairs[symbol])
 		},
 	}
 }

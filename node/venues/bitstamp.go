@@ -24,11 +24,11 @@ func bitstamp(base string) *Venue {
 				Timestamp string `json:"timestamp"`
 			}
 			if err := json.Unmarshal(body, &a); err != nil {
-				return ticker{}, fmt.Errorf("answer: %w", err)
+				return ticker{}, fmt.Errorf("decode the response: %w", err)
 			}
 			sec, err := strconv.ParseInt(a.Timestamp, 10, 40)
 			if err != nil || sec <= 0 || a.Bid == "" || a.Ask == "" {
-				return ticker{}, fmt.Errorf("answer without bid, ask or time")
+				return ticker{}, fmt.Errorf("the response lacks a bid, ask or time")
 			}
 			return ticker{a.Last, a.Bid, a.Ask, time.Unix(sec, 0)}, nil
 		},

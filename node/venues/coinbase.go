@@ -24,10 +24,10 @@ func coinbase(base string) *Venue {
 				Time  time.Time `json:"time"`
 			}
 			if err := json.Unmarshal(body, &a); err != nil {
-				return ticker{}, fmt.Errorf("answer: %w", err)
+				return ticker{}, fmt.Errorf("decode the response: %w", err)
 			}
 			if a.Bid == "" || a.Ask == "" || a.Time.IsZero() {
-				return ticker{}, fmt.Errorf("answer without bid, ask or time")
+				return ticker{}, fmt.Errorf("the response lacks a bid, ask or time")
 			}
 			return ticker{a.Price, a.Bid, a.Ask, a.Time}, nil
 		},

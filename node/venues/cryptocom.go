@@ -30,17 +30,17 @@ func cryptocom(base string) *Venue {
 				} `json:"result"`
 			}
 			if err := json.Unmarshal(body, &a); err != nil {
-				return ticker{}, fmt.Errorf("answer: %w", err)
+				return ticker{}, fmt.Errorf("decode the response: %w", err)
 			}
 			if a.Code != 0 {
-				return ticker{}, fmt.Errorf("answered error %d", a.Code)
+				return ticker{}, fmt.Errorf("the venue returned error %d", a.Code)
 			}
 			if len(a.Result.Data) != 1 || a.Result.Data[0].Market != pairs[symbol] {
-				return ticker{}, fmt.Errorf("no answer about %s", pairs[symbol])
+				return ticker{}, fmt.Errorf("the response has no price for %s", pairs[symbol])
 			}
 			t := a.Result.Data[0]
 			if t.Bid == "" || t.Ask == "" || t.Millis <= 0 {
-				return ticker{}, errors.New("answer without bid, ask or time")
+				return ticker{}, errors.New("the response lacks a bid, ask or time")
 			}
 			return ticker{t.Last, t.Bid, t.Ask, time.UnixMilli(t.Millis)}, nil
 		},

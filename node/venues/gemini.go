@@ -24,13 +24,13 @@ func gemini(base string) *Venue {
 				Volume map[string]json.RawMessage `json:"volume"`
 			}
 			if err := json.Unmarshal(body, &a); err != nil {
-				return ticker{}, fmt.Errorf("answer: %w", err)
+				return ticker{}, fmt.Errorf("decode the response: %w", err)
 			}
 			if a.Volume[symbol] == nil || a.Volume["USD"] == nil {
-				return ticker{}, fmt.Errorf("no answer about %s in USD", symbol)
+				return ticker{}, fmt.Errorf("the response has no price for %s in USD", symbol)
 			}
 			if a.Bid == "" || a.Ask == "" {
-				return ticker{}, errors.New("answer without bid or ask")
+				return ticker{}, errors.New("the response lacks a bid or ask")
 			}
 			return ticker{Last: a.Last.String(), Bid: a.Bid.String(), Ask: a.Ask.String()}, nil
 		},

@@ -38,14 +38,14 @@ func kraken(base string) *Venue {
 				} `json:"result"`
 			}
 			if err := json.Unmarshal(body, &a); err != nil {
-				return ticker{}, fmt.Errorf("answer: %w", err)
+				return ticker{}, fmt.Errorf("decode the response: %w", err)
 			}
 			if len(a.Error) > 0 {
-				return ticker{}, fmt.Errorf("answered %.80q", a.Error[0])
+				return ticker{}, fmt.Errorf("the venue returned the error %.80q", a.Error[0])
 			}
 			r, ok := a.Result[pairs[symbol].answered]
 			if !ok || len(r.Ask) == 0 || len(r.Bid) == 0 || len(r.Last) == 0 {
-				return ticker{}, fmt.Errorf("no answer about %s", pairs[symbol].answered)
+				return ticker{}, fmt.Errorf("the response has no price for %s", pairs[symbol].answered)
 			}
 			return ticker{r.Last[0], r.Bid[0], r.Ask[0], time.Time{}}, nil
 		},

@@ -23,13 +23,13 @@ func server(template string) *Venue {
 				Time  time.Time `json:"time"`
 			}
 			if err := json.Unmarshal(body, &a); err != nil {
-				return ticker{}, fmt.Errorf("answer: %w", err)
+				return ticker{}, fmt.Errorf("decode the response: %w", err)
 			}
 			if a.Asset != symbol {
-				return ticker{}, fmt.Errorf("answered for %.20q", a.Asset)
+				return ticker{}, fmt.Errorf("the response is for another asset, %.20q", a.Asset)
 			}
 			if a.Time.IsZero() {
-				return ticker{}, errors.New("answer without time")
+				return ticker{}, errors.New("the response has no time")
 			}
 			return ticker{Last: a.Price, At: a.Time}, nil
 		},

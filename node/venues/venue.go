@@ -88,7 +88,7 @@ func Listing(symbol string) []string {
 func Public(name string, client *http.Client) (*Venue, error) {
 	base, ok := bases[name]
 	if !ok {
-		return nil, fmt.Errorf("venue %q, known are %s", name, strings.Join(Names(), ", "))
+		return nil, fmt.Errorf("unknown venue %q: the known venues are %s", name, strings.Join(Names(), ", "))
 	}
 	return At(name, base, client)
 }
@@ -97,7 +97,7 @@ func Public(name string, client *http.Client) (*Venue, error) {
 func At(name, base string, client *http.Client) (*Venue, error) {
 	adapter, ok := real[name]
 	if !ok {
-		return nil, fmt.Errorf("venue %q, known are %s", name, strings.Join(Names(), ", "))
+		return nil, fmt.Errorf("unknown venue %q: the known venues are %s", name, strings.Join(Names(), ", "))
 	}
 	if err := safe(base); err != nil {
 		return nil, err
@@ -124,12 +124,12 @@ func Server(template string, client *http.Client) (*Venue, error) {
 func safe(raw string) error {
 	u, err := url.Parse(raw)
 	if err != nil || u.Host == "" {
-		return errors.New("want https://host/path") // not quoted: it may hold a key
+		return errors.New("the URL must have the form https://host/path") // not quoted: it may hold a key
 	}
 	if ip := net.ParseIP(u.Hostname()); u.Scheme == "https" || u.Scheme == "http" && ip != nil && ip.IsLoopback() {
 		return nil
 	}
-	return fmt.Errorf("%s://%s: want https, or http to a loopback address", u.Scheme, u.Host)
+	return fmt.Errorf("%s://%s: the URL must use https, or http on a loopback address", u.Scheme, u.Host)
 }
 
 // Client is what venues are asked with: bounded in time and headers, and deaf
@@ -199,7 +199,7 @@ func (v *Venue) Quote(ctx context.Context, symbol string, now time.Time) (Quote,
 		}
 	}
 	if age := now.Sub(t.At); age > MaxAge || age < -MaxAge {
-		return Quote{}, fmt.Errorf("price is of %s", t.At.UTC().Format(time.RFC3339))
+		return Quote{}, fmt.Errorf("the price's timestamp %s is too far from the current time", t.At.UTC().Format(time.RFC3339))
 	}
 	p, err := t.price()
 	return Quote{Price: p, At: t.At}, err
@@ -218,13 +218,13 @@ func (v *Venue) get(ctx context.Context, u string) (a answer) {
 	}
 	defer res.Body.Close()
 	if res.StatusCode != http.StatusOK {
-		return answer{err: fmt.Errorf("answered %s", res.Status)}
+		return answer{err: fmt.Errorf("the venue responded with %s", res.Status)}
 	}
 	if a.body, err = io.ReadAll(io.LimitReader(res.Body, maxBody+1)); err != nil {
 		return answer{err: err}
 	}
 	if len(a.body) > maxBody {
-		return answer{err: fmt.Errorf("answer above %d bytes", maxBody)}
+		return answer{err: fmt.Errorf("the response exceeds %d bytes", maxBody)}
 	}
 	a.date, _ = http.ParseTime(res.Header.Get("Date"))
 	return a
@@ -247,7 +247,7 @@ func (t ticker) price() (fixed.Int, error) {
 	}
 	var c fixed.Calc
 	if ask.Less(bid) || c.Mul(bid, fixed.New(maxSpreadBps)).Less(c.Mul(c.Sub(ask.Max(bid), bid), fixed.Bps)) || c.Err() != nil {
-		return fixed.Int{}, fmt.Errorf("bid %s and ask %s make no market", t.Bid, t.Ask)
+		return fixed.Int{}, fmt.Errorf("bid %s and ask %s are crossed or too far apart", t.Bid, t.Ask)
 	}
 	three := []fixed.Int{bid, last, ask}
 	slices.SortFunc(three, fixed.Int.Cmp)
@@ -264,7 +264,7 @@ const (
 func ParsePrice(s string) (fixed.Int, error) {
 	whole, frac, _ := strings.Cut(s, ".")
 	if whole == "" || len(s) > maxDigits || strings.Trim(whole+frac, "0123456789") != "" {
-		return fixed.Int{}, fmt.Errorf("price %.40q is no plain decimal", s)
+		return fixed.Int{}, fmt.Errorf("price %.40q is not a plain decimal number", s)
 	}
 	frac = (frac + strings.Repeat("0", decimals))[:decimals]
 	digits := strings.TrimLeft(whole+frac, "0")

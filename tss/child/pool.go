@@ -59,14 +59,14 @@ var (
 	ErrClosed = errors.New("child pool is closed")
 	// ErrConfined: system calls are filtered here, and asking for the wrong one may end
 	// the process that asks.
-	ErrConfined = errors.New("system calls are filtered: no priority is set")
+	ErrConfined = errors.New("cannot set the priority because system calls are filtered")
 )
 
 // NewPool begins to warm children. Close ends them all.
 func NewPool(o Options) (*Pool, error) {
 	path, err := executable()
 	if err != nil {
-		return nil, fmt.Errorf("own program: %w", err)
+		return nil, fmt.Errorf("locate this binary: %w", err)
 	}
 	p := &Pool{
 		path: path, args: append([]string{"coffer", Argument}, o.Args...), keep: o.Warm,
@@ -143,13 +143,13 @@ func (p *Pool) Take(ctx context.Context) (*Process, error) {
 		case err == nil && string(b) == hello && inTime && !c.ended():
 			return c, nil
 		case err == nil:
-			err = fmt.Errorf("said %.40q", b)
+			err = fmt.Errorf("unexpected greeting %.40q", b)
 		}
 		c.Kill()
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
-		last = fmt.Errorf("child did not start: %w: %s", err, c.death().first())
+		last = fmt.Errorf("the child process did not start: %w: %s", err, c.death().first())
 	}
 	return nil, last
 }

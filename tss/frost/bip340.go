@@ -66,13 +66,13 @@ func (j Job) bipKey() (q point, tweak scalar, err error) {
 		return q, tweak, fmt.Errorf("key: %w", err)
 	}
 	if tweak.SetBytes(&j.Tweak) != 0 {
-		return q, tweak, errors.New("the tweak is no scalar")
+		return q, tweak, errors.New("the tweak is not a scalar")
 	}
 	var shift point
 	secp256k1.ScalarBaseMultNonConst(&tweak, &shift)
 	secp256k1.AddNonConst(&q, &shift, &q)
 	if infinite(&q) {
-		return q, tweak, errors.New("the tweak leaves no key")
+		return q, tweak, errors.New("the tweak yields an invalid key")
 	}
 	q.ToAffine()
 	return q, tweak, nil
@@ -236,7 +236,7 @@ func (s *bipSession) Part(me int, share [32]byte, n *Nonces) (part [32]byte, err
 	d.SetBytes(&hiding)
 	e.SetBytes(&binding)
 	if x.SetBytes(&share) != 0 || x.IsZero() {
-		return part, errors.New("the share is no scalar")
+		return part, errors.New("the share is not a scalar")
 	}
 	d.Add(e.Mul(&s.binding))
 	if s.nonceOdd {

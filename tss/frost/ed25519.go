@@ -80,7 +80,7 @@ func edParse(b []byte) (*edwards25519.Point, error) {
 	canonical[edPoint-1] |= b[edPoint-1] & 0x80
 	negative := new(edwards25519.Point).VarTimeDoubleScalarBaseMult(below, p, new(edwards25519.Scalar))
 	if !bytes.Equal(canonical, b) || p.Equal(edwards25519.NewIdentityPoint()) == 1 || negative.Negate(negative).Equal(p) != 1 {
-		return nil, errors.New("no element of the group")
+		return nil, errors.New("not an element of the group")
 	}
 	return p, nil
 }
@@ -94,7 +94,7 @@ func (j Job) edKey() (q *edwards25519.Point, tweak *edwards25519.Scalar, err err
 	}
 	q.Add(q, new(edwards25519.Point).ScalarBaseMult(tweak))
 	if q.Equal(edwards25519.NewIdentityPoint()) == 1 {
-		return nil, nil, errors.New("the tweak leaves no key")
+		return nil, nil, errors.New("the tweak yields an invalid key")
 	}
 	return q, tweak, nil
 }

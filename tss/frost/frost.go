@@ -64,11 +64,11 @@ type Session interface {
 
 var (
 	// ErrPart says that a signer's part is wrong.
-	ErrPart = errors.New("a signer's part does not fit")
+	ErrPart = errors.New("a signer's partial signature is invalid")
 	// ErrUsed says that a pair of nonces would have served twice, which gives the share away.
-	ErrUsed = errors.New("these nonces were used")
+	ErrUsed = errors.New("these nonces were already used")
 
-	errScalar = fmt.Errorf("%w: it is no scalar", ErrPart)
+	errScalar = fmt.Errorf("%w: it is not a scalar", ErrPart)
 )
 
 // Nonces are one signer's secrets of one signature.
@@ -102,7 +102,7 @@ func (j Job) check(commitments int) error {
 	}
 	for i, a := range j.Signers {
 		if a.X == [32]byte{} {
-			return fmt.Errorf("signer %d stands where the key itself does", i)
+			return fmt.Errorf("signer %d has the evaluation point zero, which is that of the key itself", i)
 		}
 		for _, b := range j.Signers[:i] {
 			if a.X == b.X || a.Position == b.Position {

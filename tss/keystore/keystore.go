@@ -17,7 +17,7 @@ var (
 	// ErrPassphrase: the passphrase does not open this keystore.
 	ErrPassphrase = errors.New("keystore: wrong passphrase")
 	// ErrJoined: this node joined the session before, perhaps before a crash.
-	ErrJoined = errors.New("keystore: session joined before")
+	ErrJoined = errors.New("keystore: this node has already joined the session")
 	// ErrNotFound: there is no such record, and never was.
 	ErrNotFound = errors.New("keystore: no such record")
 	// ErrCorrupt: a record exists and cannot be read; see CorruptError.
@@ -25,9 +25,9 @@ var (
 	// ErrWiped: the key share was here and was wiped under a certificate.
 	ErrWiped = errors.New("keystore: key share was wiped")
 	// ErrMode: others than the owner could read or write the directory.
-	ErrMode = errors.New("keystore: permissions too wide")
+	ErrMode = errors.New("keystore: permissions are too open")
 	// ErrExists: Init found a keystore.
-	ErrExists = errors.New("keystore: exists already")
+	ErrExists = errors.New("keystore: a keystore already exists")
 )
 
 // CorruptError names the record that cannot be read. It is an ErrCorrupt.
@@ -159,10 +159,10 @@ func checkModes(dir string) error {
 		return err
 	}
 	if !info.IsDir() {
-		return fmt.Errorf("%s is no directory", dir)
+		return fmt.Errorf("%s is not a directory", dir)
 	}
 	if info.Mode().Perm()&0o077 != 0 {
-		return fmt.Errorf("%w: %s has mode %04o, want 0700", ErrMode, dir, info.Mode().Perm())
+		return fmt.Errorf("%w: %s has mode %04o, but must have 0700", ErrMode, dir, info.Mode().Perm())
 	}
 	path := filepath.Join(dir, keyFile)
 	info, err = os.Stat(path)
@@ -173,7 +173,7 @@ func checkModes(dir string) error {
 		return err
 	}
 	if info.Mode().Perm()&0o177 != 0 {
-		return fmt.Errorf("%w: %s has mode %04o, want 0600", ErrMode, path, info.Mode().Perm())
+		return fmt.Errorf("%w: %s has mode %04o, but must have 0600", ErrMode, path, info.Mode().Perm())
 	}
 	return nil
 }

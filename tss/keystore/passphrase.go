@@ -51,7 +51,7 @@ func replaceKeyFile(path string, fileKey, passphrase []byte, o Options) error {
 	}
 	defer clear(back)
 	if string(back) != string(fileKey) {
-		return &CorruptError{Record: next, Err: errors.New("written, and read back as another")}
+		return &CorruptError{Record: next, Err: errors.New("the file differs when read back")}
 	}
 	step()
 	if err := os.Rename(next, path); err != nil {

@@ -26,7 +26,7 @@ func (k *Keystore) JoinedLines() ([]JoinedLine, error) {
 		return nil
 	})
 	if err != nil {
-		return nil, fmt.Errorf("read joined set: %w", err)
+		return nil, fmt.Errorf("read the record of joined sessions: %w", err)
 	}
 	lines := make([]JoinedLine, len(sessions))
 	for i, s := range sessions {
@@ -58,7 +58,7 @@ func (k *Keystore) AddJoined(lines []JoinedLine) error {
 			return nil
 		})
 		if err != nil {
-			return fmt.Errorf("restore joined set: %w", err)
+			return fmt.Errorf("restore the record of joined sessions: %w", err)
 		}
 		lines = lines[n:]
 	}
@@ -121,7 +121,7 @@ func (k *Keystore) EndRestored(made []ShareID) error {
 		return err
 	}
 	if len(made) == 0 {
-		return errors.New("end of restore: no key shares named")
+		return errors.New("finish the restore: no key shares were named")
 	}
 	for _, id := range made {
 		state, err := k.stateOf(id)
@@ -132,14 +132,14 @@ func (k *Keystore) EndRestored(made []ShareID) error {
 			err = errors.New("its epoch is not newer than the backup")
 		}
 		if was, e := k.CameFromBackup(id); err == nil && (e != nil || was) {
-			err = errors.Join(e, errors.New("it came out of the backup"))
+			err = errors.Join(e, errors.New("it was restored from the backup"))
 		}
 		if err != nil {
-			return fmt.Errorf("end of restore: key share %s: %w", id, err)
+			return fmt.Errorf("finish the restore: key share %s: %w", id, err)
 		}
 	}
 	if err := k.update(func(txn *badger.Txn) error { return txn.Delete(restoredKey) }); err != nil {
-		return fmt.Errorf("end of restore: %w", err)
+		return fmt.Errorf("finish the restore: %w", err)
 	}
 	return nil
 }

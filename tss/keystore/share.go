@@ -172,7 +172,7 @@ func (k *Keystore) Activate(id ShareID) error {
 	}
 	for other, s := range ids {
 		if other.Key == id.Key && other.Epoch == id.Epoch && other != id && (s == Active || s == Retired) {
-			return fmt.Errorf("activate key share %s: try %d of the epoch is %s already", id, other.Try, s)
+			return fmt.Errorf("activate key share %s: try %d of the same epoch is already %s", id, other.Try, s)
 		}
 	}
 	return k.advance(id, Staged, Active)
@@ -201,11 +201,11 @@ func (k *Keystore) Retire(id ShareID) error {
 func (k *Keystore) advance(id ShareID, from, to ShareState) error {
 	body, err := k.readShare(id, from)
 	if err != nil {
-		return fmt.Errorf("make key share %s %s: %w", id, to, err)
+		return fmt.Errorf("mark key share %s as %s: %w", id, to, err)
 	}
 	defer clear(body)
 	if err := k.insertShare(id, to, body); err != nil {
-		return fmt.Errorf("make key share %s %s: %w", id, to, err)
+		return fmt.Errorf("mark key share %s as %s: %w", id, to, err)
 	}
 	return nil
 }

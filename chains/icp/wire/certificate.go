@@ -50,7 +50,7 @@ type signed struct {
 	} `cbor:"delegation"`
 }
 
-var errCertificate = errors.New("certificate refused")
+var errCertificate = errors.New("certificate rejected")
 
 // Verify reads a certificate about a canister. The root subnet signs for itself; another shows
 // that the root gave it its key and the canister.
@@ -71,7 +71,7 @@ func Verify(b, root, canister []byte) (*Certificate, error) {
 			return nil, fmt.Errorf("delegation: %w", err)
 		}
 		if !serves(above, d.Subnet, canister) {
-			return nil, fmt.Errorf("%w: the subnet that signed does not hold the canister", errCertificate)
+			return nil, fmt.Errorf("%w: the signing subnet does not host the canister", errCertificate)
 		}
 		root = above.leaf([]byte("subnet"), d.Subnet, []byte("public_key"))
 	}
@@ -80,7 +80,7 @@ func Verify(b, root, canister []byte) (*Certificate, error) {
 	}
 	at, ok := ParseLEB(t.leaf([]byte("time")))
 	if !ok {
-		return nil, fmt.Errorf("%w: without time", errCertificate)
+		return nil, fmt.Errorf("%w: it has no time", errCertificate)
 	}
 	return &Certificate{Time: at, tree: t}, nil
 }
@@ -104,7 +104,7 @@ func verify(t node, signature, key []byte) error {
 	var pub bls.G2Affine
 	var sig bls.G1Affine
 	if !ok || len(raw) != bls.SizeOfG2AffineCompressed || len(signature) != bls.SizeOfG1AffineCompressed {
-		return fmt.Errorf("%w: key or signature of another form", errCertificate)
+		return fmt.Errorf("%w: malformed key or signature", errCertificate)
 	}
 	if _, err := pub.SetBytes(raw); err != nil || pub.IsInfinity() {
 		return fmt.Errorf("%w: no key", errCertificate)
@@ -121,7 +121,7 @@ func verify(t node, signature, key []byte) error {
 	g2.Neg(&g2)
 	good, err := bls.PairingCheck([]bls.G1Affine{sig, h}, []bls.G2Affine{g2, pub})
 	if err != nil || !good {
-		return fmt.Errorf("%w: it is not signed by the key", errCertificate)
+		return fmt.Errorf("%w: the signature does not match the key", errCertificate)
 	}
 	return nil
 }

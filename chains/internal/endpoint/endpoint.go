@@ -51,7 +51,7 @@ type Endpoint struct {
 func New(a Address, timeout time.Duration) (*Endpoint, error) {
 	u, err := url.Parse(a.URL)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return nil, errors.New("the node's address is not http://host:port, or https") // it is not quoted: it may hold a password
+		return nil, errors.New("the chain node's address must have the form http://host:port or https://host:port") // it is not quoted: it may hold a password
 	}
 	if u.User != nil && a.User == "" && a.Password == "" {
 		a.User = u.User.Username()
@@ -150,7 +150,7 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 			if to, err := resp.Location(); err == nil {
 				where = to.Scheme + "://" + to.Host
 			}
-			return nil, fmt.Errorf("it redirects to %s, which is not followed: configure that address", where)
+			return nil, fmt.Errorf("the endpoint redirects to %s, and redirects are not followed: configure that address instead", where)
 		case resp.StatusCode != http.StatusTooManyRequests && (resp.StatusCode != http.StatusServiceUnavailable || after == ""):
 			return resp, nil
 		}
@@ -187,7 +187,7 @@ func (t *transport) turn(ctx context.Context) error {
 		return nil
 	}
 	if pause > patience {
-		return fmt.Errorf("it was asked too much, and wants no questions for %s", pause.Round(time.Second))
+		return fmt.Errorf("the endpoint is rate limiting this node for another %s", pause.Round(time.Second))
 	}
 	timer := time.NewTimer(pause)
 	defer timer.Stop()
@@ -210,7 +210,7 @@ func (t *transport) credentials() (user, password string, err error) {
 	}
 	user, password, ok := strings.Cut(strings.TrimSpace(string(b)), ":")
 	if !ok {
-		return "", "", fmt.Errorf("cookie_file %s: want user:password", t.as.Cookie)
+		return "", "", fmt.Errorf("cookie_file %s must contain user:password", t.as.Cookie)
 	}
 	return user, password, nil
 }

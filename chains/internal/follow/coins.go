@@ -187,7 +187,7 @@ func (s *State) Asked(height uint64) (hash string, err error) {
 	head, ok := s.Head()
 	switch {
 	case !ok || height > head.Height:
-		return "", fmt.Errorf("%w: block %d is not read yet", chains.ErrNoBalance, height)
+		return "", fmt.Errorf("%w: block %d has not been read yet", chains.ErrNoBalance, height)
 	case height+Window < head.Height, s.Hash(height) == "":
 		return "", fmt.Errorf("%w: block %d is too far below %d", chains.ErrNoBalance, height, head.Height)
 	}

@@ -221,7 +221,7 @@ func Load(c chains.Cursor, chain string, start uint64) (*State, error) {
 			return nil, fmt.Errorf("%w: %w", chains.ErrCursor, err)
 		}
 		if s.Chain != chain {
-			return nil, fmt.Errorf("%w: of %s, want %s", chains.ErrCursor, s.Chain, chain)
+			return nil, fmt.Errorf("%w: it is for %s, expected %s", chains.ErrCursor, s.Chain, chain)
 		}
 	}
 	s.Inflows = make(map[string]ledger.InflowFact, len(s.InflowList))
@@ -349,13 +349,13 @@ func (s *State) unwind(ctx context.Context, src Source, best uint64, lim Limits)
 	first := s.Blocks[0].Height
 	fork := first + uint64(keep)
 	if best < fork || lim.Longest && best < s.Next {
-		return fmt.Errorf("%w: its best is %d, ours %d", chains.ErrBehind, best, s.Next-1)
+		return fmt.Errorf("%w: its best block is %d, but this node has read block %d", chains.ErrBehind, best, s.Next-1)
 	}
 	if keep == 0 && first != lim.Start {
-		return fmt.Errorf("%w: none of our blocks %d to %d is in it", chains.ErrDeepFork, first, s.Next-1)
+		return fmt.Errorf("%w: none of the blocks %d to %d that this node read is in the best chain", chains.ErrDeepFork, first, s.Next-1)
 	}
 	if fork <= s.Final {
-		return fmt.Errorf("%w: at %d, which was final up to %d", chains.ErrDeepFork, fork, s.Final)
+		return fmt.Errorf("%w: the fork is at block %d, but blocks were final up to %d", chains.ErrDeepFork, fork, s.Final)
 	}
 	if lim.Final > 0 && fork+lim.Final <= s.Next {
 		s.Forked = best + lim.Final
@@ -426,7 +426,7 @@ func (s *State) Look(first uint64, early bool) {
 	}
 }
 
-var errMoved = errors.New("best chain moved while reading")
+var errMoved = errors.New("the best chain changed while it was being read")
 
 func (s *State) advance(ctx context.Context, w Want, src Source, best uint64, lim Limits) error {
 	for left := lim.Steps; left > 0 && s.Next <= best; {
@@ -482,7 +482,7 @@ func (s *State) rescan(ctx context.Context, w Want, src Source, lim Limits) erro
 				if found[i].Height >= s.Blocks[0].Height {
 					return fmt.Errorf("block %d: %w", found[i].Height, errMoved)
 				}
-				return fmt.Errorf("%w: block %d is %s, and %s is in our chain", chains.ErrEndpoint, found[i].Height, found[i].Hash, r.Hash)
+				return fmt.Errorf("%w: block %d is %s, but this node has %s", chains.ErrEndpoint, found[i].Height, found[i].Hash, r.Hash)
 			}
 			r.Hash = found[i].Parent
 		}

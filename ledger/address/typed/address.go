@@ -38,15 +38,15 @@ func ReadPayee(text string, chains ...string) (Payee, error) {
 	s := word(text)
 	switch {
 	case s == "":
-		return Payee{}, errors.New("there is no address")
+		return Payee{}, errors.New("the address is empty")
 	case Secret(text) != "":
-		return Payee{}, fmt.Errorf("this is %s, not an address: whoever sees it has the coins", Secret(text))
+		return Payee{}, fmt.Errorf("this is %s, not an address: anyone who sees it can take your coins", Secret(text))
 	case secretLike(s) && takesICP(chains):
 		if _, err := address.ParseICPAccount(s); err != nil {
-			return Payee{}, errors.New("64 hex digits with a wrong checksum are a mistyped account or a private key: copy the address again; if it is a key, whoever sees it has the coins")
+			return Payee{}, errors.New("these 64 hex digits have an invalid checksum, so they are a mistyped account or a private key: copy the address again; if it is a key, anyone who sees it can take your coins")
 		}
 	case secretLike(s):
-		return Payee{}, errors.New("64 hex digits are a transaction's id or a private key, not an address: if it is a key, whoever sees it has the coins")
+		return Payee{}, errors.New("64 hex digits are a transaction id or a private key, not an address: if it is a key, anyone who sees it can take your coins")
 	}
 	scheme, rest, colon := strings.Cut(s, ":")
 	scheme = strings.ToLower(scheme)
@@ -60,14 +60,14 @@ func ReadPayee(text string, chains ...string) (Payee, error) {
 	}
 	reference, addr, ok := strings.Cut(rest, ":")
 	if !ok || strings.Contains(addr, ":") {
-		return Payee{}, fmt.Errorf("%s: want an address, or chain and address (CAIP-10), or a bitcoin:, ethereum: or solana: link", Shown(s))
+		return Payee{}, fmt.Errorf("%s: expected an address, a chain and address (CAIP-10), or a bitcoin:, ethereum: or solana: link", Shown(s))
 	}
 	chain, err := chainID(scheme, reference)
 	if err != nil {
 		return Payee{}, err
 	}
 	if len(chains) > 0 && !slices.Contains(chains, chain) {
-		return Payee{}, fmt.Errorf("%s is on chain %s, and here it must be %s", Shown(addr), chain, orOf(chains))
+		return Payee{}, fmt.Errorf("%s is on chain %s, but the address must be on %s", Shown(addr), chain, orOf(chains))
 	}
 	a, err := onChain(chain, addr)
 	return Payee{CAIP10: a}, err
@@ -90,7 +90,7 @@ func chainID(namespace, reference string) (string, error) {
 			n, err = strconv.ParseUint(hex, 16, 64)
 		}
 		if err != nil {
-			return "", fmt.Errorf("chain %s: want a number, as in eip155:1", Shown(reference))
+			return "", fmt.Errorf("chain %s: expected a number, as in eip155:1", Shown(reference))
 		}
 		reference = strconv.FormatUint(n, 10)
 	default:
@@ -99,7 +99,7 @@ func chainID(namespace, reference string) (string, error) {
 			all = append(all, c.Namespace)
 		}
 		if !slices.Contains(all, namespace) {
-			return "", fmt.Errorf("%s is no chain that is known here: want %s", Shown(namespace), orOf(all))
+			return "", fmt.Errorf("%s is not a known chain: expected %s", Shown(namespace), orOf(all))
 		}
 	}
 	return namespace + ":" + reference, nil
@@ -109,7 +109,7 @@ func chainID(namespace, reference string) (string, error) {
 // Ethereum address does, needs the chain.
 func bare(s string, chains []string) (address.CAIP10, error) {
 	if len(chains) == 0 {
-		return address.CAIP10{}, fmt.Errorf("%s: say the chain as well, such as eip155:1:0x…", Shown(s))
+		return address.CAIP10{}, fmt.Errorf("%s: specify the chain as well, such as eip155:1:0x…", Shown(s))
 	}
 	var found []address.CAIP10
 	var why error
@@ -131,7 +131,7 @@ func bare(s string, chains []string) (address.CAIP10, error) {
 	for _, a := range found {
 		all = append(all, a.String())
 	}
-	return address.CAIP10{}, fmt.Errorf("%s may be on several chains: write %s", Shown(s), orOf(all))
+	return address.CAIP10{}, fmt.Errorf("%s is valid on several chains: write %s", Shown(s), orOf(all))
 }
 
 // looksOf: the chain whose error helps, where none takes the address.
@@ -157,7 +157,7 @@ func spell(chain, s string) (address.CAIP10, error) {
 		return a, fmt.Errorf("%s: %s: copy the address again", Shown(s), strange)
 	}
 	if before, _, dot := strings.Cut(s, "."); dot && before != "" && namespace != address.NamespaceICP {
-		return a, fmt.Errorf("%s: names are not looked up: write the address itself", Shown(s))
+		return a, fmt.Errorf("%s: names are not resolved: enter the address itself", Shown(s))
 	}
 	switch namespace {
 	case address.NamespaceBitcoin:
@@ -172,7 +172,7 @@ func spell(chain, s string) (address.CAIP10, error) {
 		a.Address = principal(s)
 	}
 	if a.Check() != nil {
-		return a, fmt.Errorf("%s is no address of %s: a character is wrong or missing, copy it again", Shown(s), chain)
+		return a, fmt.Errorf("%s is not a valid address on %s: a character is wrong or missing, so copy it again", Shown(s), chain)
 	}
 	return a, nil
 }
@@ -183,15 +183,15 @@ func onEthereum(a address.CAIP10) (address.CAIP10, error) {
 	digits := bareHex(a.Address)
 	switch {
 	case segwit(a.Address):
-		return a, fmt.Errorf("%s is a Bitcoin address, and here it must be on %s", Shown(a.Address), a.Chain())
+		return a, fmt.Errorf("%s is a Bitcoin address, but the address must be on %s", Shown(a.Address), a.Chain())
 	case !isHex(digits):
-		return a, fmt.Errorf("%s is no Ethereum address: want 0x and 40 hex digits", Shown(a.Address))
+		return a, fmt.Errorf("%s is not an Ethereum address: expected 0x and 40 hex digits", Shown(a.Address))
 	case len(digits) != 40:
-		return a, fmt.Errorf("%s has %d hex digits and an Ethereum address 40: copy it again", Shown(a.Address), len(digits))
+		return a, fmt.Errorf("%s has %d hex digits, but an Ethereum address has 40: copy it again", Shown(a.Address), len(digits))
 	}
 	full := ethereum(digits)
 	if digits != strings.ToLower(digits) && digits != strings.ToUpper(digits) && full != "0x"+digits {
-		return a, fmt.Errorf("%s: its capitals do not fit its digits (EIP-55 checksum), so a character is wrong: copy it again", Shown(a.Address))
+		return a, fmt.Errorf("%s has an invalid EIP-55 checksum, so a character is wrong: copy it again", Shown(a.Address))
 	}
 	a.Address = full
 	return a, nil
@@ -216,14 +216,14 @@ func onBitcoin(a address.CAIP10) (address.CAIP10, error) {
 	typed, lower := a.Address, strings.ToLower(a.Address)
 	network := a.Network()
 	if network == "" {
-		return a, fmt.Errorf("%s is no Bitcoin network that is known here", a.Chain())
+		return a, fmt.Errorf("%s is not a known Bitcoin network", a.Chain())
 	}
 	if digits := bareHex(typed); len(digits) == 40 && isHex(digits) {
-		return a, fmt.Errorf("%s is an Ethereum address, and here it must be of Bitcoin %s", Shown(typed), network)
+		return a, fmt.Errorf("%s is an Ethereum address, but the address must be on Bitcoin %s", Shown(typed), network)
 	}
 	if segwit(typed) {
 		if typed != lower && typed != strings.ToUpper(typed) {
-			return a, fmt.Errorf("%s mixes capitals and small letters, which such an address never does: copy it again", Shown(typed))
+			return a, fmt.Errorf("%s mixes uppercase and lowercase letters, which this type of address never does: copy it again", Shown(typed))
 		}
 		a.Address = lower
 	}
@@ -232,13 +232,13 @@ func onBitcoin(a address.CAIP10) (address.CAIP10, error) {
 	}
 	for _, other := range []string{address.Mainnet, address.Testnet, address.Regtest} {
 		if _, err := address.ScriptOf(other, a.Address); err == nil {
-			return a, fmt.Errorf("%s is an address of Bitcoin %s, and here it must be of %s", Shown(typed), other, network)
+			return a, fmt.Errorf("%s is an address on Bitcoin %s, but the address must be on %s", Shown(typed), other, network)
 		}
 	}
 	if strings.HasPrefix(lower, "ln") {
-		return a, fmt.Errorf("%s is a Lightning invoice: want an address on the chain", Shown(typed))
+		return a, fmt.Errorf("%s is a Lightning invoice: use an on-chain address", Shown(typed))
 	}
-	return a, fmt.Errorf("%s is no address of Bitcoin %s that can be paid to: a character is wrong or missing, copy it again", Shown(typed), network)
+	return a, fmt.Errorf("%s is not a valid payout address on Bitcoin %s: a character is wrong or missing, so copy it again", Shown(typed), network)
 }
 
 // segwit: begins as Bitcoin's newer addresses do, in small letters or capitals.

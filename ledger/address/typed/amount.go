@@ -37,7 +37,7 @@ func Amount(text string, decimals uint8, symbol string, also ...string) (string,
 		case i >= 0:
 			places = int(parts[symbol][i].places)
 		case number != "" && namesMoney(name):
-			return "", fmt.Errorf("amount %s: want it in %s", Shown(text), symbol)
+			return "", fmt.Errorf("amount %s: enter the amount in %s", Shown(text), symbol)
 		default:
 			return "", wantDigits(text)
 		}
@@ -52,9 +52,9 @@ func Amount(text string, decimals uint8, symbol string, also ...string) (string,
 	units, err := plainUnits(plain, places)
 	switch {
 	case errors.Is(err, errPlaces) && places != int(decimals):
-		return "", fmt.Errorf("amount %s: a %s has %d decimals", Shown(text), name, places)
+		return "", fmt.Errorf("amount %s: an amount in %s can have at most %d decimals", Shown(text), name, places)
 	case errors.Is(err, errPlaces):
-		return "", fmt.Errorf("amount %s: %s has %d decimals", Shown(text), symbol, decimals)
+		return "", fmt.Errorf("amount %s: %s has only %d decimals", Shown(text), symbol, decimals)
 	case errors.Is(err, errSize):
 		return "", fmt.Errorf("amount %s: too large", Shown(text))
 	case err != nil:
@@ -65,9 +65,9 @@ func Amount(text string, decimals uint8, symbol string, also ...string) (string,
 
 func wantDigits(text string) error {
 	if strange := stranger(Clean(text)); strange != "" {
-		return fmt.Errorf("amount %s: %s: want digits, such as 0.5", Shown(text), strange)
+		return fmt.Errorf("amount %s: %s: expected a number such as 0.5", Shown(text), strange)
 	}
-	return fmt.Errorf("amount %s: want digits, such as 0.5", Shown(text))
+	return fmt.Errorf("amount %s: expected a number such as 0.5", Shown(text))
 }
 
 // split takes a number and the unit beside it apart.
@@ -123,7 +123,7 @@ func decimal(s string) (string, error) {
 	case commas == 1:
 		whole, fraction, _ := strings.Cut(s, ",")
 		if len(fraction) == 3 && len(whole) <= 3 && whole != "" && whole[0] != '0' {
-			return "", fmt.Errorf("%s%s or %s.%s? Write %s%s, or %s.%s0", whole, fraction, whole, fraction, whole, fraction, whole, fraction)
+			return "", fmt.Errorf("the comma is ambiguous: this could mean %s%s or %s.%s, so write %s%s or %s.%s0", whole, fraction, whole, fraction, whole, fraction, whole, fraction)
 		}
 		mark = ","
 	case points > 1:

@@ -35,16 +35,16 @@ const LongText = 300
 // of the wallet helps. It never says that one holds.
 func (s Signed) Cause() string {
 	if strings.TrimSpace(s.Signature) == "" {
-		return "there is no signature: paste the one that the wallet gave"
+		return "the signature is missing: paste the one that your wallet returned"
 	}
 	for _, find := range []func() string{s.otherScheme, s.otherText, s.form} {
 		if why := find(); why != "" {
 			return why
 		}
 	}
-	why := "it is well-formed, and not this signer's over this text: sign with the account " + s.Signer.Address + ", the text exactly as shown"
+	why := "the signature is well-formed but does not match this signer and message: sign with the account " + s.Signer.Address + " and use the message exactly as shown"
 	if len(s.Text) > LongText && s.Signer.Namespace == address.NamespaceBitcoin {
-		why += fmt.Sprintf("; a device that cannot show a text of %d bytes may have signed a part of it: sign with another wallet of the account", len(s.Text))
+		why += fmt.Sprintf("; a device that cannot display a message of %d bytes may have signed only part of it, so try another wallet of the account", len(s.Text))
 	}
 	return why
 }
@@ -62,7 +62,7 @@ func (s Signed) otherScheme() string {
 			message = s.Typed
 		}
 		if scheme != s.Scheme && message != nil && s.holds(scheme, message) {
-			return fmt.Sprintf("it is a good signature of the scheme %s, and was sent as %s: send it again with scheme %s", scheme, s.Scheme, scheme)
+			return fmt.Sprintf("the signature is valid for scheme %s, but was sent as %s: send it again with scheme %s", scheme, s.Scheme, scheme)
 		}
 	}
 	return ""
@@ -74,21 +74,21 @@ func (s Signed) otherText() string {
 		return ""
 	}
 	for _, x := range []struct{ text, what string }{
-		{s.Text + "\n", "with a line end behind it"},
-		{s.Text + "\r\n", "with a line end behind it"},
-		{strings.ReplaceAll(s.Text, "\n", "\r\n"), "with Windows line ends"},
-		{strings.ReplaceAll(s.Text, "\n", "\r\n") + "\r\n", "with Windows line ends"},
-		{strings.ReplaceAll(s.Text, "\n", " "), "in one line"},
-		{strings.ReplaceAll(s.Text, "\n", ""), "in one line"},
-		{" " + s.Text, "with a blank before it"},
-		{s.Text + " ", "with a blank behind it"},
-		{"0x" + hex.EncodeToString([]byte(s.Text)), "as hex digits, which it took for the text: hand it the text itself"},
-		{hex.EncodeToString([]byte(s.Text)), "as hex digits, which it took for the text: hand it the text itself"},
+		{s.Text + "\n", "with a trailing newline"},
+		{s.Text + "\r\n", "with a trailing newline"},
+		{strings.ReplaceAll(s.Text, "\n", "\r\n"), "with Windows line endings"},
+		{strings.ReplaceAll(s.Text, "\n", "\r\n") + "\r\n", "with Windows line endings"},
+		{strings.ReplaceAll(s.Text, "\n", " "), "as a single line"},
+		{strings.ReplaceAll(s.Text, "\n", ""), "as a single line"},
+		{" " + s.Text, "with a leading space"},
+		{s.Text + " ", "with a trailing space"},
+		{"0x" + hex.EncodeToString([]byte(s.Text)), "in its hex encoding (pass the wallet the plain message)"},
+		{hex.EncodeToString([]byte(s.Text)), "in its hex encoding (pass the wallet the plain message)"},
 		{"\"" + s.Text + "\"", "in quotes"},
-		{strings.ReplaceAll(s.Text, "\n", "\\n"), "with \\n in place of its line ends"},
+		{strings.ReplaceAll(s.Text, "\n", "\\n"), "with a literal \\n in place of each newline"},
 	} {
 		if s.holds(s.Scheme, []byte(x.text)) {
-			return "the wallet signed the text " + x.what + ": sign it exactly as shown"
+			return "the wallet signed the message " + x.what + ": sign it exactly as shown"
 		}
 	}
 	return ""
@@ -115,11 +115,11 @@ func (s Signed) ethereum() string {
 	b, ok := blob(word(s.Signature))
 	switch {
 	case !ok:
-		return "it is neither hex nor base64: send the wallet's answer whole, 0x and 130 hex digits"
+		return "the signature is neither hex nor base64: send the wallet's complete response, which is 0x and 130 hex digits"
 	case len(b) > 65:
-		return fmt.Sprintf("it has %d bytes, as those of contract wallets (Safe, smart accounts) do, which cannot be checked here: sign with an ordinary account whose key is in the wallet, and link or open the account with that one", len(b))
+		return fmt.Sprintf("the signature has %d bytes, which suggests a contract wallet (Safe, smart account), and Coffer cannot verify those: sign with an ordinary account whose key is in your wallet, and use that one to open or link the account", len(b))
 	case len(b) != 65 && len(b) != 64:
-		return fmt.Sprintf("it has %d bytes and should have 65: a part is missing, copy it again", len(b))
+		return fmt.Sprintf("the signature has %d bytes instead of 65: part of it is missing, so copy it again", len(b))
 	}
 	b = long(b)
 	v := b[64]
@@ -127,16 +127,16 @@ func (s Signed) ethereum() string {
 		v -= 27
 	}
 	if v > 1 {
-		return fmt.Sprintf("its last byte is %d, where 27 or 28 says which key signed: ask the wallet for personal_sign, not for a transaction's signature", b[64])
+		return fmt.Sprintf("the signature's last byte (the recovery id) is %d instead of 27 or 28: ask the wallet for personal_sign, not for a transaction signature", b[64])
 	}
 	by, ok := recover20(b[:64], v, s.digest())
 	if !ok {
-		return "its numbers are out of range: it is damaged, or made for something else"
+		return "the signature's values are out of range: it is damaged or was made for something else"
 	}
 	if by == ethereum(bareHex(s.Signer.Address)) {
-		return "it is the Signer's, in a form that is not taken here (s in the upper half): sign with another program"
+		return "the signature is the signer's, but in a form that Coffer does not accept (high s value): sign with another wallet application"
 	}
-	return fmt.Sprintf("over this text it is the signature of %s, and the Signer is %s: choose that account in the wallet; if the first is none of yours, the wallet signed another text",
+	return fmt.Sprintf("the signature was made by %s, but the signer is %s: select the signer's account in your wallet; if the first address is not yours, the wallet signed a different message",
 		by, s.Signer.Address)
 }
 
@@ -156,13 +156,13 @@ func (s Signed) bip137() string {
 	b, ok := blob(strings.TrimPrefix(word(s.Signature), "smp"))
 	switch {
 	case taproot(s.Signer.Address):
-		return "a Taproot address (bc1p…) cannot be proven by BIP-137: have the wallet sign with BIP-322 (UniSat: type bip322-simple; Xverse: protocol BIP322) and send scheme bip322, or use the native SegWit address (bc1q…)"
+		return "BIP-137 does not support Taproot addresses (bc1p…): sign with BIP-322 (UniSat: type bip322-simple; Xverse: protocol BIP322) and send scheme bip322, or use your native SegWit address (bc1q…)"
 	case !ok:
-		return "it is neither base64 nor hex: copy the wallet's answer whole"
+		return "the signature is neither base64 nor hex: copy the wallet's complete response"
 	case len(b) > 1 && !compact(b) && (b[0] == 1 || b[0] == 2):
-		return "it has the form of BIP-322, and was sent as bip137: send scheme bip322"
+		return "the signature is in BIP-322 format, but was sent as bip137: send scheme bip322"
 	case !compact(b):
-		return fmt.Sprintf("it has %d bytes, and one of BIP-137 has 65, the first from 27 to 42: copy it again", len(b))
+		return fmt.Sprintf("the signature has %d bytes, but a BIP-137 signature has 65 and begins with a byte from 27 to 42: copy it again", len(b))
 	}
 	return s.byBitcoinKey(b)
 }
@@ -172,12 +172,12 @@ func (s Signed) byBitcoinKey(b []byte) string {
 	digest := address.BIP137Digest(s.Message)
 	key, _, err := ecdsa.RecoverCompact(append([]byte{27 + (b[0]-27)%4 + 4}, b[1:]...), digest[:])
 	if err != nil {
-		return "its numbers are out of range: it is damaged, or made for something else"
+		return "the signature's values are out of range: it is damaged or was made for something else"
 	}
 	if why := s.notThisKey(key.SerializeCompressed(), true); why != "" {
 		return why
 	}
-	return fmt.Sprintf("it is by the Signer's key, and in a form that is not taken here (first byte %d): have the wallet sign with BIP-322", b[0])
+	return fmt.Sprintf("the signature was made by the signer's key, but in a form that Coffer does not accept (first byte %d): sign with BIP-322", b[0])
 }
 
 // notThisKey: a signature whose key is known, and is not the signer's.
@@ -186,9 +186,9 @@ func (s Signed) notThisKey(pub []byte, recovered bool) string {
 	if len(own) == 0 || slices.Contains(own, strings.ToLower(s.Signer.Address)) || slices.Contains(own, s.Signer.Address) {
 		return ""
 	}
-	why := fmt.Sprintf("it is by the key of %s, and the Signer is %s: choose that account in the wallet", own[0], s.Signer.Address)
+	why := fmt.Sprintf("the signature was made by the key of %s, but the signer is %s: select the signer's account in your wallet", own[0], s.Signer.Address)
 	if recovered { // from the text as well: of another text it would be another key
-		why += "; if the first is none of yours, the wallet signed another text, or a device only a part of it"
+		why += "; if the first address is not yours, the wallet signed a different message, or a device signed only part of it"
 	}
 	return why
 }
@@ -201,21 +201,21 @@ func (s Signed) bip322() string {
 	b, ok := blob(raw)
 	switch {
 	case !ok:
-		return "it is neither base64 nor hex: copy the wallet's answer whole"
+		return "the signature is neither base64 nor hex: copy the wallet's complete response"
 	case compact(b) && taproot(s.Signer.Address):
-		return "it has the form of BIP-137 (ECDSA), which cannot prove a Taproot address: have the wallet sign with BIP-322 (UniSat: type bip322-simple, its default is ecdsa; Xverse: protocol BIP322)"
+		return "the signature is in BIP-137 (ECDSA) format, which does not support Taproot addresses: sign with BIP-322 (UniSat: type bip322-simple instead of the default ecdsa; Xverse: protocol BIP322)"
 	case compact(b):
 		why := s.byBitcoinKey(b)
-		return "it has the form of BIP-137 (ECDSA), and was sent as bip322: have the wallet sign with BIP-322 (UniSat: type bip322-simple), or send scheme bip137" + after("; then ", why)
+		return "the signature is in BIP-137 (ECDSA) format, but was sent as bip322: sign with BIP-322 (UniSat: type bip322-simple), or send scheme bip137" + after("; in addition, ", why)
 	}
 	if items, ok := witness(b); ok {
 		switch {
 		case taproot(s.Signer.Address) && len(items) == 2:
-			return "it is made for another kind of address than the Taproot one of the Signer: choose that account in the wallet" + after(": ", s.notThisKey(items[1], false))
+			return "the signature is for a different address type than the signer's Taproot address: select the Taproot account in your wallet" + after(": ", s.notThisKey(items[1], false))
 		case len(items) == 2 && len(items[1]) == 33:
 			return s.notThisKey(items[1], false)
 		case len(items) == 1 && !taproot(s.Signer.Address):
-			return "it is made for a Taproot address, and the Signer's is none: choose the account of " + s.Signer.Address + " in the wallet"
+			return "the signature is for a Taproot address, but the signer's address is not Taproot: select the account " + s.Signer.Address + " in your wallet"
 		}
 	}
 	return ""
@@ -276,11 +276,11 @@ func (s Signed) solana() string {
 		case s.Extras.ApplicationDomain == "":
 			return "applicationDomain is missing: scheme solana-offchain-v0 needs the 32 bytes in base58 that the wallet signed with"
 		case len(base58.Decode(cut(s.Extras.ApplicationDomain))) != 32:
-			return "applicationDomain is not the base58 of 32 bytes"
+			return "applicationDomain must be 32 bytes in base58"
 		}
 	}
 	if b := base58.Decode(cut(word(s.Signature))); len(b) != 64 {
-		return "it does not have the 64 bytes of a Solana wallet's, in base58: copy it again"
+		return "a Solana signature must be 64 bytes in base58: copy it again"
 	}
 	return ""
 }
@@ -296,15 +296,15 @@ func (s Signed) identity() string {
 	b, ok := blob(word(s.Signature))
 	switch {
 	case len(s.Extras.PublicKeyDER) == 0:
-		return "publicKey is missing: scheme " + s.Scheme + " needs the identity's public key, DER in hex"
+		return "publicKey is missing: scheme " + s.Scheme + " needs the identity's public key, DER-encoded in hex"
 	case len(s.Extras.PublicKeyDER) != want:
-		return fmt.Sprintf("publicKey has %d bytes, and the DER form of scheme %s has %d: a delegation, as of Internet Identity, cannot sign requests", len(s.Extras.PublicKeyDER), s.Scheme, want)
+		return fmt.Sprintf("publicKey has %d bytes, but a DER key of scheme %s has %d: a delegation, such as one from Internet Identity, cannot sign requests", len(s.Extras.PublicKeyDER), s.Scheme, want)
 	case !ok || len(b) != 64:
-		return "it does not have the 64 bytes that scheme " + s.Scheme + " gives: send them in hex"
+		return "a signature of scheme " + s.Scheme + " must be 64 bytes in hex"
 	}
 	h := sha256.Sum224(s.Extras.PublicKeyDER)
 	if of := address.Principal(append(h[:], selfAuthenticating)); of != s.Signer.Address {
-		return fmt.Sprintf("publicKey is that of %s, and the Signer is %s: a delegation, as of Internet Identity, cannot sign requests", of, s.Signer.Address)
+		return fmt.Sprintf("publicKey belongs to %s, but the signer is %s: a delegation, such as one from Internet Identity, cannot sign requests", of, s.Signer.Address)
 	}
 	return ""
 }

@@ -30,14 +30,14 @@ func UTF8(b []byte) ([]byte, error) {
 	}
 	out, _, err := transform.Bytes(from, b)
 	if err != nil {
-		return nil, fmt.Errorf("not a text in UTF-8: save it as that: %w", err)
+		return nil, fmt.Errorf("the file is not UTF-8 text: save it as UTF-8: %w", err)
 	}
 	if !utf8.Valid(out) {
 		good := 0
 		for r, n := utf8.DecodeRune(out); r != utf8.RuneError || n != 1; r, n = utf8.DecodeRune(out[good:]) {
 			good += n
 		}
-		return nil, fmt.Errorf("line %d: a character that is not UTF-8 (byte 0x%02x): save the file as UTF-8", 1+bytes.Count(out[:good], []byte("\n")), out[good])
+		return nil, fmt.Errorf("line %d contains a character that is not UTF-8 (byte 0x%02x): save the file as UTF-8", 1+bytes.Count(out[:good], []byte("\n")), out[good])
 	}
 	return out, nil
 }
@@ -112,9 +112,9 @@ func Odd(b []byte, line int) string {
 	for _, r := range lines[line-1] {
 		switch {
 		case r > 0x7f && strings.ContainsRune(quotes, r):
-			return fmt.Sprintf("%c (U+%04X) is a quotation mark of word processors: write \"", r, r)
+			return fmt.Sprintf("%c (U+%04X) is a typographic quotation mark: replace it with \"", r, r)
 		case strangeBlank(r):
-			return fmt.Sprintf("a blank that is none (U+%04X): write a plain one", r)
+			return fmt.Sprintf("U+%04X is a special space character: replace it with a plain space", r)
 		}
 	}
 	return ""

@@ -18,9 +18,9 @@ func Hex(text string, n int) ([]byte, error) {
 		return b, nil
 	}
 	if isHex(s) && s != "" {
-		return nil, fmt.Errorf("%s has %d hex digits, want %d lower-case hex digits", Shown(text), len(s), 2*n)
+		return nil, fmt.Errorf("%s has %d hex digits, expected %d lowercase hex digits", Shown(text), len(s), 2*n)
 	}
-	return nil, fmt.Errorf("%s: want %d lower-case hex digits", Shown(text), 2*n)
+	return nil, fmt.Errorf("%s: expected %d lowercase hex digits", Shown(text), 2*n)
 }
 
 // Number reads the number of a payout or a liquidation, also as the commands print
@@ -32,7 +32,7 @@ func Number(text, kind string) (uint64, error) {
 	}
 	n, err := strconv.ParseUint(strings.TrimPrefix(Clean(s), "#"), 10, 64)
 	if err != nil {
-		return 0, errors.New("want its number")
+		return 0, errors.New("expected a number")
 	}
 	return n, nil
 }

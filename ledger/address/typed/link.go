@@ -32,10 +32,10 @@ func (p Payee) Fits(units string, native bool, decimals uint8, symbol string) er
 	case p.Asks == "" || units == "":
 		return nil
 	case !native:
-		return fmt.Errorf("the payment link asks for the chain's own coin, not for %s: take the address alone if that is meant", symbol)
+		return fmt.Errorf("the payment link asks for the chain's native coin, not for %s: if you mean to pay that asset, enter only the address", symbol)
 	case units == "max" || units != p.Asks:
 		asked := address.Amount{Units: p.Asks, Decimals: decimals, Symbol: symbol}
-		return fmt.Errorf("the payment link asks for %s, and another amount was typed: type that one, or take the address alone", asked)
+		return fmt.Errorf("the payment link asks for %s, but you entered a different amount: enter the link's amount, or enter only the address", asked)
 	}
 	return nil
 }
@@ -48,7 +48,7 @@ func link(scheme, rest string, chains []string) (Payee, error) {
 	query, _, _ = strings.Cut(query, "#")
 	fields, err := url.ParseQuery(query)
 	if err != nil {
-		return Payee{}, fmt.Errorf("the payment link has a field that cannot be read (%s): take the address alone", Shown(query))
+		return Payee{}, fmt.Errorf("the payment link has a field that cannot be read (%s): enter only the address", Shown(query))
 	}
 	var own []string
 	for _, c := range chains {
@@ -57,7 +57,7 @@ func link(scheme, rest string, chains []string) (Payee, error) {
 		}
 	}
 	if len(chains) > 0 && len(own) == 0 {
-		return Payee{}, fmt.Errorf("the link is for a payment on %s, and here the address must be on %s", scheme, orOf(chains))
+		return Payee{}, fmt.Errorf("the link is for a payment on %s, but the address must be on %s", scheme, orOf(chains))
 	}
 	switch scheme {
 	case "ethereum":
@@ -72,7 +72,7 @@ var linkNamespaces = map[string]string{"bitcoin": address.NamespaceBitcoin, "eth
 
 func bitcoinLink(target string, fields url.Values, chains []string) (Payee, error) {
 	if target == "" {
-		return Payee{}, errors.New("the payment link names no address on the chain: ask the payee for one")
+		return Payee{}, errors.New("the payment link contains no on-chain address: ask the payee for one")
 	}
 	a, err := bare(target, chains)
 	if err != nil {
@@ -83,19 +83,19 @@ func bitcoinLink(target string, fields url.Values, chains []string) (Payee, erro
 		values := fields[key]
 		switch name := strings.ToLower(key); {
 		case strings.HasPrefix(name, "req-"):
-			return Payee{}, fmt.Errorf("the payment link demands %s, which is not known here: ask the payee for a plain address", Shown(key))
+			return Payee{}, fmt.Errorf("the payment link requires %s, which Coffer does not support: ask the payee for a plain address", Shown(key))
 		case name == "bc" || name == "tb" || name == "bcrt":
 			for _, v := range values {
 				if other, err := bare(word(v), chains); err != nil || other != a {
-					return Payee{}, errors.New("the payment link names two addresses: take the one that is meant alone")
+					return Payee{}, errors.New("the payment link contains two addresses: enter only the one that you mean")
 				}
 			}
 		case name == "amount":
 			if len(values) != 1 {
-				return Payee{}, errors.New("the payment link names two amounts: take the address alone")
+				return Payee{}, errors.New("the payment link contains two amounts: enter only the address")
 			}
 			if p.Asks, err = plainUnits(values[0], 8); err != nil {
-				return Payee{}, fmt.Errorf("the payment link asks for the amount %s, which is none: take the address alone", Shown(values[0]))
+				return Payee{}, fmt.Errorf("the payment link has the invalid amount %s: enter only the address", Shown(values[0]))
 			}
 		}
 	}
@@ -111,18 +111,18 @@ func ethereumLink(target string, fields url.Values, chains []string) (Payee, err
 	target = strings.TrimPrefix(target, "pay-")
 	if call {
 		if function == "transfer" && len(fields["address"]) == 1 {
-			return Payee{}, fmt.Errorf("the payment link calls the token contract %s, where coins sent are lost; its payee is %s: check it, and type that address alone",
+			return Payee{}, fmt.Errorf("the payment link calls the token contract %s, and coins sent to that address are lost; the link's payee is %s: check that address and enter only it",
 				Shown(target), Shown(fields.Get("address")))
 		}
-		return Payee{}, fmt.Errorf("the payment link calls %s of a contract and names no plain payee: ask the payee for an address", Shown(function))
+		return Payee{}, fmt.Errorf("the payment link calls the contract function %s and names no payee: ask the payee for an address", Shown(function))
 	}
 	if at {
 		id, err := chainID(address.NamespaceEthereum, chain)
 		if err != nil {
-			return Payee{}, fmt.Errorf("the payment link is for a chain that cannot be read: %w", err)
+			return Payee{}, fmt.Errorf("the payment link has an invalid chain: %w", err)
 		}
 		if len(chains) > 0 && !slices.Contains(chains, id) {
-			return Payee{}, fmt.Errorf("the payment link is for chain %s, and here the address must be on %s", id, orOf(chains))
+			return Payee{}, fmt.Errorf("the payment link is for chain %s, but the address must be on %s", id, orOf(chains))
 		}
 		chains = []string{id}
 	}
@@ -135,13 +135,13 @@ func ethereumLink(target string, fields url.Values, chains []string) (Payee, err
 		switch name := strings.ToLower(key); {
 		case name == "value":
 			if len(fields[key]) != 1 {
-				return Payee{}, errors.New("the payment link names two amounts: take the address alone")
+				return Payee{}, errors.New("the payment link contains two amounts: enter only the address")
 			}
 			if p.Asks, err = wei(fields.Get(key)); err != nil {
-				return Payee{}, fmt.Errorf("the payment link asks for the amount %s, which is none: take the address alone", Shown(fields.Get(key)))
+				return Payee{}, fmt.Errorf("the payment link has the invalid amount %s: enter only the address", Shown(fields.Get(key)))
 			}
 		case !slices.Contains(harmless, name):
-			return Payee{}, fmt.Errorf("the payment link has the field %s, which is not known here: ask the payee for a plain address", Shown(key))
+			return Payee{}, fmt.Errorf("the payment link has the field %s, which Coffer does not support: ask the payee for a plain address", Shown(key))
 		}
 	}
 	return p, nil

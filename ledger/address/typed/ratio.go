@@ -14,7 +14,7 @@ func HealthFactor(text string) (uint64, error) {
 	}
 	n, ok := hundredths(Clean(text))
 	if !ok || n <= 100 {
-		return 0, fmt.Errorf("health factor %s: want a number from 1.01 to 99.99 with at most two decimals, such as 1.15", Shown(text))
+		return 0, fmt.Errorf("health factor %s: expected a number from 1.01 to 99.99 with at most two decimals, such as 1.15", Shown(text))
 	}
 	return n, nil
 }
@@ -23,7 +23,7 @@ func HealthFactor(text string) (uint64, error) {
 func Percent(text string) (uint64, error) {
 	n, ok := hundredths(Clean(strings.TrimSuffix(Clean(text), "%")))
 	if !ok {
-		return 0, fmt.Errorf("percentage %s: want a number below 100 with at most two decimals, such as 1.5%%", Shown(text))
+		return 0, fmt.Errorf("percentage %s: expected a number below 100 with at most two decimals, such as 1.5%%", Shown(text))
 	}
 	return n, nil
 }

@@ -19,7 +19,7 @@ func Secret(text string) string {
 		return "a private key"
 	}
 	if isPhrase(strings.Fields(s)) {
-		return "the words of a wallet"
+		return "a wallet's recovery phrase"
 	}
 	s = word(s)
 	if len(s) > 100 && len(s) < 120 && strings.HasPrefix(s[1:], "prv") && strings.ContainsRune("xyztuvXYZTUV", rune(s[0])) {

@@ -109,7 +109,7 @@ func PublicKey(scheme, text string) ([]byte, error) {
 	}
 	b, ok := blob(s)
 	if !ok {
-		return nil, errors.New("publicKey: want the DER public key in hex")
+		return nil, errors.New("publicKey must be a DER-encoded public key in hex")
 	}
 	if scheme == address.SchemeICEd25519 && len(b) == 32 {
 		b = append(append([]byte{}, derEd25519...), b...)

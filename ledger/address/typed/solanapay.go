@@ -37,7 +37,7 @@ func solanaLink(target string, fields url.Values, chains []string) (Payee, error
 		case name == "memo" || name == "reference":
 			return Payee{}, fmt.Errorf("the payment link needs a %s, without which the payee may not recognize the payment. %s", name, NoMemo)
 		case key != "amount" && key != "spl-token":
-			return Payee{}, fmt.Errorf("the payment link has the field %s, which is not known here: ask the payee for a plain address", Shown(key))
+			return Payee{}, fmt.Errorf("the payment link has the field %s, which Coffer does not support: ask the payee for a plain address", Shown(key))
 		case len(fields[key]) != 1 || value == "":
 			return Payee{}, fmt.Errorf("the payment link must have exactly one value for %s: ask the payee for a plain address", key)
 		case key == "amount":

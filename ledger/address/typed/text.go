@@ -41,7 +41,7 @@ const maxShown = 100
 // is not repeated: errors are logged, and shown to others.
 func Shown(s string) string {
 	if what := Secret(s); what != "" {
-		return "(" + what + ", not repeated here)"
+		return "(" + what + ", not shown)"
 	}
 	if r := []rune(s); len(r) > maxShown {
 		return strconv.Quote(string(r[:maxShown])) + "…"
@@ -69,7 +69,7 @@ func Printable(s string) string {
 func stranger(s string) string {
 	for _, r := range s {
 		if r > unicode.MaxASCII {
-			return fmt.Sprintf("%q (U+%04X) is no plain letter or digit, whatever it looks like", r, r)
+			return fmt.Sprintf("%q (U+%04X) is not an ASCII letter or digit, although it may look like one", r, r)
 		}
 	}
 	return ""
