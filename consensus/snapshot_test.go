@@ -374,7 +374,7 @@ func TestDamagedSnapshotOnDisk(t *testing.T) {
 		}
 		// Damage.
 		write(metaPage, 0x01)
-		if err := c.tryStart(f); err == nil || !strings.Contains(err.Error(), "entries between are missing") {
+		if err := c.tryStart(f); err == nil || !strings.Contains(err.Error(), "entries in between are missing") {
 			t.Fatalf("damaged, and the log does not reach back to the one before: %v", err)
 		}
 		if _, err := os.Stat(path + ".bad"); err != nil {

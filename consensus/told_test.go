@@ -424,7 +424,7 @@ func TestSnapshotWaits(t *testing.T) {
 		}
 		c.snapshotAt(m, 30)
 		c.stopAll()
-		if !strings.Contains(said.String(), "waits for 3 members that hold this node's history there, they do up to 0") {
+		if !strings.Contains(said.String(), "needs 3 members to confirm this node's history, which they have done only up to height 0") {
 			t.Errorf("no reason given: %s", said.String())
 		}
 	})

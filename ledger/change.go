@@ -406,7 +406,7 @@ func (s *State) WhyWaits(c SeatChange) string {
 	case c.Failed != 0:
 		return fmt.Sprintf("its epoch was abandoned at ledger time %d ms: another vote is needed", c.Failed)
 	case c.From > s.Millis:
-		return fmt.Sprintf("the admission delay lasts until ledger time %d ms (now %d ms)", c.From, s.Millis)
+		return fmt.Sprintf("the first quarantine lasts until ledger time %d ms (now %d ms)", c.From, s.Millis)
 	case len(absent) > 0:
 		return fmt.Sprintf("%d of the %d members of the new committee are offline, and all of them are needed", len(absent), s.after(c).N())
 	case len(present) < s.Epoch().M:

@@ -16,10 +16,10 @@ func (s *State) Check() error {
 	open := map[AccountID]uint64{}
 	for id, o := range s.Outflows.all() {
 		if o.ID != id || o.State < Queued || o.State > Hold {
-			return fmt.Errorf("outflow %d: state %d", id, o.State)
+			return fmt.Errorf("payout %d: state %d", id, o.State)
 		}
 		if (o.State == Queued) != s.Queue.has(id) {
-			return fmt.Errorf("outflow %d: %s, queued: %v", id, o.State, s.Queue.has(id))
+			return fmt.Errorf("payout %d: %s, queued: %v", id, o.State, s.Queue.has(id))
 		}
 		if o.State != Paid && o.State != Refunded && o.Account != "" {
 			open[o.Account]++
@@ -27,13 +27,13 @@ func (s *State) Check() error {
 		if o.State != Queued && o.State != Refunded {
 			b, ok := s.Batches.get(o.Batch)
 			if !ok || !slices.Contains(b.Outflows, id) {
-				return fmt.Errorf("outflow %d: %s in batch %d, which does not pay it", id, o.State, o.Batch)
+				return fmt.Errorf("payout %d: %s in batch %d, which does not pay it", id, o.State, o.Batch)
 			}
 		}
 	}
 	for id, a := range s.Accounts.all() {
 		if a.Outflows != open[id] {
-			return fmt.Errorf("account %s: %d open outflows, counted %d", id, a.Outflows, open[id])
+			return fmt.Errorf("account %s: %d open payouts, counted %d", id, a.Outflows, open[id])
 		}
 	}
 	if err := s.checkIndexes(); err != nil {
@@ -102,7 +102,7 @@ func (s *State) Check() error {
 	}
 	for id, o := range s.Outflows.all() {
 		if k := s.Coins.at(o.Heir); o.Heir != "" && (o.State != Queued || k.State != CoinHeir || k.Heir != id) {
-			return fmt.Errorf("outflow %d: %s, its heir %s is of %d in state %d", id, o.State, o.Heir, k.Heir, k.State)
+			return fmt.Errorf("payout %d: %s, its heir %s is of %d in state %d", id, o.State, o.Heir, k.Heir, k.State)
 		}
 	}
 	for to, n := range s.Mapped.all() {
@@ -112,7 +112,7 @@ func (s *State) Check() error {
 	}
 	for p, c := range s.Coins.all() {
 		if (c.State == CoinHeir) != (c.Heir != 0) || c.Heir != 0 && s.Outflows.at(c.Heir).Heir != p {
-			return fmt.Errorf("coin %s: state %d, heir of outflow %d", p, c.State, c.Heir)
+			return fmt.Errorf("coin %s: state %d, heir of payout %d", p, c.State, c.Heir)
 		}
 		if c.Number > s.CoinsIn {
 			return fmt.Errorf("coin %s: number %d of %d that came in", p, c.Number, s.CoinsIn)
@@ -241,7 +241,7 @@ func (s *State) checkLoan(id AccountID, l Loan) error {
 		return fmt.Errorf("loan %s: %s, credited %v, looked at %v, deferred until %d", id, l.Phase, a.Credited, ready, l.Due)
 	}
 	if (l.Phase == LoanGranted) != (l.Outflow != 0) {
-		return fmt.Errorf("loan %s: %s with outflow %d", id, l.Phase, l.Outflow)
+		return fmt.Errorf("loan %s: %s with payout %d", id, l.Phase, l.Outflow)
 	}
 	return s.checkReturn(id, l)
 }
@@ -250,7 +250,7 @@ func (s *State) checkLoan(id AccountID, l Loan) error {
 func (s *State) checkIndexes() error {
 	for id := range s.Queue.all() {
 		if s.Outflows.at(id).State != Queued {
-			return fmt.Errorf("queue: outflow %d is %s", id, s.Outflows.at(id).State)
+			return fmt.Errorf("queue: payout %d is %s", id, s.Outflows.at(id).State)
 		}
 	}
 	if err := s.Watched.check(); err != nil {
@@ -267,7 +267,7 @@ func (s *State) checkIndexes() error {
 			a, _ := s.Asset(in.Asset)
 			credited := in.State == InflowCredited || in.State == InflowSuspense
 			if !ok || in.Address+"/"+in.Asset != key || in.State != InflowWaiting && !(a.isNative() && credited) {
-				return fmt.Errorf("waiting at %s: inflow %s is in state %d", key, id, in.State)
+				return fmt.Errorf("waiting at %s: deposit %s is in state %d", key, id, in.State)
 			}
 		}
 		if len(ids) == 0 {

@@ -191,17 +191,17 @@ func TestAdditionsRefused(t *testing.T) {
 		p    Proposal
 		want string // of why
 	}{
-		"a chain that is listed":     {chain(func(c *ChainParam) { c.Name, c.CAIP2, c.Final, c.BlockSubsidy = Bitcoin, btcCAIP2, 6, 1 }), "listed already"},
+		"a chain that is listed":     {chain(func(c *ChainParam) { c.Name, c.CAIP2, c.Final, c.BlockSubsidy = Bitcoin, btcCAIP2, 6, 1 }), "already listed"},
 		"a chain nobody knows":       {chain(func(c *ChainParam) { c.Name = "near" }), "not known"},
-		"another chain's network":    {chain(func(c *ChainParam) { c.CAIP2 = "eip155:1" }), "begins with icp:"},
+		"another chain's network":    {chain(func(c *ChainParam) { c.CAIP2 = "eip155:1" }), "begin with icp:"},
 		"no network":                 {chain(func(c *ChainParam) { c.CAIP2 = "icp" }), "CAIP-2"},
-		"no fee floor":               {chain(func(c *ChainParam) { c.MinRate = 0 }), "fee floor"},
-		"a cap below the floor":      {chain(func(c *ChainParam) { c.MinRate = 2 }), "fee floor"},
+		"no fee floor":               {chain(func(c *ChainParam) { c.MinRate = 0 }), "MinRate must be"},
+		"a cap below the floor":      {chain(func(c *ChainParam) { c.MinRate = 2 }), "MinRate must be"},
 		"a challenge":                {chain(func(c *ChainParam) { c.Challenge = "51" }), "signet"},
 		"a root key in other digits": {chain(func(c *ChainParam) { c.RootKey = "AB" }), "root key"},
-		"a height beyond time":       {chain(func(c *ChainParam) { c.Start = 1 << 60 }), "beyond every height"},
+		"a height beyond time":       {chain(func(c *ChainParam) { c.Start = 1 << 60 }), "too large for a block height"},
 
-		"an asset that is listed": {asset(func(a *AssetParam, p *PoolParam) { a.ID, p.Asset = "btc", "btc" }), "listed already"},
+		"an asset that is listed": {asset(func(a *AssetParam, p *PoolParam) { a.ID, p.Asset = "btc", "btc" }), "already listed"},
 		"an asset of no chain":    {asset(func(a *AssetParam, _ *PoolParam) { a.Chain = Solana }), "not listed"},
 		"a coin under another name": {asset(func(a *AssetParam, p *PoolParam) {
 			a.ID, p.Asset, a.Chain, a.Token = "tether", "tether", Ethereum, coreToken
@@ -211,9 +211,9 @@ func TestAdditionsRefused(t *testing.T) {
 		"no ledger fee":              {asset(func(a *AssetParam, _ *PoolParam) { a.Gas = 0 }), "fee"},
 		"too many decimals":          {asset(func(a *AssetParam, _ *PoolParam) { a.Decimals = 31 }), "decimals"},
 		"a symbol with a blank":      {asset(func(a *AssetParam, _ *PoolParam) { a.Symbol = "I P" }), "symbol"},
-		"an id with a slash":         {asset(func(a *AssetParam, p *PoolParam) { a.ID, p.Asset = "i/p", "i/p" }), "bad name"},
-		"a pool of another asset":    {asset(func(_ *AssetParam, p *PoolParam) { p.Asset = "btc" }), "another asset"},
-		"a pool beyond its bounds":   {asset(func(_ *AssetParam, p *PoolParam) { p.LTV = p.LT + 1 }), "ltv"},
+		"an id with a slash":         {asset(func(a *AssetParam, p *PoolParam) { a.ID, p.Asset = "i/p", "i/p" }), "invalid name"},
+		"a pool of another asset":    {asset(func(_ *AssetParam, p *PoolParam) { p.Asset = "btc" }), "different asset"},
+		"a pool beyond its bounds":   {asset(func(_ *AssetParam, p *PoolParam) { p.LTV = p.LT + 1 }), "(LTV)"},
 		"a pool without its minimum": {asset(func(_ *AssetParam, p *PoolParam) { p.MinSupply = fixed.Int{} }), "minimum"},
 	} {
 		before := frame(c.s)
@@ -246,7 +246,7 @@ func TestAssetsAreLimited(t *testing.T) {
 	})
 	p := addAsset()
 	p.Add.Asset.Chain, p.Add.Asset.Token = Ethereum, address.EthereumAddress([20]byte{200})
-	if err := c.s.MayAdd(*p.Add); err == nil || !strings.Contains(err.Error(), "no more can be") {
+	if err := c.s.MayAdd(*p.Add); err == nil || !strings.Contains(err.Error(), "listed assets has been reached") {
 		t.Error(err)
 	}
 }
@@ -296,7 +296,7 @@ func TestAdditionsUnderFirstRules(t *testing.T) {
 			t.Errorf("of a stranger: %s", code)
 		}
 	}
-	if err := c.s.MayAdd(*addChain().Add); err == nil || !strings.Contains(err.Error(), "rules version 2") {
+	if err := c.s.MayAdd(*addChain().Add); err == nil || !strings.Contains(err.Error(), "protocol version 2") {
 		t.Error(err)
 	}
 	c.decide(c.rulesChange(2, false))

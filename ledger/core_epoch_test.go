@@ -792,12 +792,12 @@ func TestWhyKeep(t *testing.T) {
 	c.reshare()
 	keeps("opened", g[0], "signs with it")
 	c.inForce(before)
-	keeps("open attempt", g[0], "is open under it")
+	keeps("open attempt", g[0], "is still open and uses it")
 	c.wait(330_000)
 	if a := c.payment().Newest(); a.Epoch != 2 {
 		t.Fatalf("attempt of epoch %d", a.Epoch)
 	}
-	keeps("no tests yet", g[0], "no test signatures")
+	keeps("no tests yet", g[0], "has produced a test signature")
 	if code := c.by(before[0], KindWiped, Wiped{g[0]}); code != NotAllowed {
 		t.Errorf("wiped before its time: %s", code)
 	}
@@ -819,7 +819,7 @@ func TestWhyKeep(t *testing.T) {
 	c.reshare()
 	c.inForce(c.members())
 	c.wait(310_000)
-	keeps("tests missing", g2, "no test signatures")
+	keeps("tests missing", g2, "has produced a test signature")
 	if b := c.s.Infos.at(3); len(b.Tests) == 0 || b.Proven != 0 {
 		t.Errorf("%+v", b)
 	}

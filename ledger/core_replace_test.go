@@ -181,7 +181,7 @@ func TestFault59_GatesFailAfterThePlan(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, paying := reads(c, b)
-	if err := c.s.VerifySpend(b.ID, a.K, spends, paying); err == nil || !strings.Contains(err.Error(), "nobody is owed") {
+	if err := c.s.VerifySpend(b.ID, a.K, spends, paying); err == nil || !strings.Contains(err.Error(), "neither a payout nor the vault") {
 		t.Errorf("the payment passes as a cancel: %v", err)
 	}
 	// The price recovers, and it stays a cancel: dearer, and the same bytes again.

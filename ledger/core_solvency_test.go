@@ -92,7 +92,7 @@ func TestSolvencyIsAskedForEachMinute(t *testing.T) {
 		t.Errorf("after ten minutes: %s", why)
 	}
 	c.tick(1000)
-	if why := c.s.unproven("btc"); !strings.Contains(why, "601 s old, at most 600") {
+	if why := c.s.unproven("btc"); !strings.Contains(why, "601 s old, but the limit is 600") {
 		t.Errorf("older than ten minutes: %q", why)
 	}
 }

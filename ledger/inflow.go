@@ -157,7 +157,7 @@ func (x *execution) creditPart(in Inflow, anySize bool) {
 func (x *execution) lend(f func(*State) (string, Code)) string {
 	reason, code := f(x.s)
 	if code != OK {
-		panic("booking an inflow: " + string(code))
+		panic("booking a deposit: " + string(code))
 	}
 	x.s.refreshRates()
 	return reason

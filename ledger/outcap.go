@@ -584,14 +584,14 @@ func (s *State) checkCaps() error {
 	}
 	for key, d := range s.Draws.all() {
 		if o, ok := s.Outflows.get(d.Outflow); !ok || o.Account != d.Account || o.Gross != d.Gross || o.Drew == 0 {
-			return fmt.Errorf("draw %s is of outflow %d, %+v", key, d.Outflow, o)
+			return fmt.Errorf("draw %s is of payout %d, %+v", key, d.Outflow, o)
 		}
 	}
 	for id := range s.Live.all() {
 		b := s.Batches.at(id)
 		for _, id := range b.Outflows {
 			if o := s.Outflows.at(id); o.Account != "" && !s.Draws.has(drawKey(o.Asset, o.Drew, id)) {
-				return fmt.Errorf("outflow %d: %s, planned and not drawn", id, o.State)
+				return fmt.Errorf("payout %d: %s, planned and not drawn", id, o.State)
 			}
 		}
 	}

@@ -367,7 +367,7 @@ func (x *execution) settleHeld(b Batch, o Outflow, a OutflowAct) {
 		x.move(o, Paid)
 		s.sync()
 		if code := s.outflowDone(o.Asset, o.Gross); code != OK {
-			panic("outflow paid by another transaction: " + string(code))
+			panic("payout paid by another transaction: " + string(code))
 		}
 		won := o.Fee
 		if b.Chain == Bitcoin {

@@ -219,7 +219,7 @@ func TestProofLeafLeftOut(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := p.Verify(c.s.Genesis.Hash()); err == nil || !strings.Contains(err.Error(), "leaves sum to") {
+	if _, err := p.Verify(c.s.Genesis.Hash()); err == nil || !strings.Contains(err.Error(), "accounts sum to") {
 		t.Errorf("a lowered leaf: %v", err)
 	}
 }

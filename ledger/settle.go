@@ -70,7 +70,7 @@ func (x *execution) refund(o Outflow, spent fixed.Int, own bool) {
 		code = s.outflowFail(o)
 	}
 	if code != OK {
-		panic(fmt.Sprintf("refund outflow %d: %s", o.ID, code))
+		panic(fmt.Sprintf("refund payout %d: %s", o.ID, code))
 	}
 	s.refreshRates()
 	x.move(s.Outflows.at(o.ID), Refunded)
@@ -351,7 +351,7 @@ func (x *execution) settle(b Batch, o Outflow, a Attempt, f FinalFact, cost fixe
 	case paid:
 		s.sync()
 		if code := s.outflowDone(o.Asset, o.Gross); code != OK {
-			panic(fmt.Sprintf("outflow %d done: %s", o.ID, code))
+			panic(fmt.Sprintf("payout %d done: %s", o.ID, code))
 		}
 		x.bookFee(o.Asset, o.Fee, taken)
 		s.refreshRates()

@@ -304,7 +304,7 @@ func (s *State) beyondBooks(a AssetParam, c Check, f BalanceFact) (hot, gas fixe
 		}
 	}
 	if calc.Err() != nil {
-		panic("beyond the books of " + a.ID + ": " + calc.Err().Error())
+		panic("uncredited balance of " + a.ID + ": " + calc.Err().Error())
 	}
 	return must(fixed.Sub(haveHot, lesser(owed, haveHot))), must(fixed.Sub(haveGas, lesser(float, haveGas)))
 }
@@ -340,7 +340,7 @@ func (s *State) books(a AssetParam) (owed, less fixed.Int) {
 		}
 	}
 	if c.Err() != nil {
-		panic("books of " + a.ID + ": " + c.Err().Error())
+		panic("liabilities of " + a.ID + ": " + c.Err().Error())
 	}
 	return owed, less
 }
@@ -773,7 +773,7 @@ func (s *State) checkSolvency() error {
 	}
 	for id, o := range s.Outflows.all() {
 		if o.State == Hold && !s.OnHold.has(o.Batch) {
-			return fmt.Errorf("outflow %d is on HOLD, batch %d is not listed", id, o.Batch)
+			return fmt.Errorf("payout %d is on HOLD, batch %d is not listed", id, o.Batch)
 		}
 	}
 	for key, m := range s.Moves.all() {

@@ -298,8 +298,8 @@ func TestRestoreRefusals(t *testing.T) {
 	}{
 		"wrong passphrase":            {wrong, []Witness{{Cluster: ours, Epoch: 4}}, ErrBackupKey, ""},
 		"identity for a passphrase's": {x25519, []Witness{{Cluster: ours, Epoch: 4}}, ErrBackupKey, ""},
-		"nobody asked":                {by, nil, nil, "no other node was asked"},
-		"another cluster":             {by, []Witness{{From: "n2", Cluster: "other", Epoch: 4}}, nil, "n2 is of cluster other"},
+		"nobody asked":                {by, nil, nil, "no other node was consulted"},
+		"another cluster":             {by, []Witness{{From: "n2", Cluster: "other", Epoch: 4}}, nil, "n2 belongs to cluster other"},
 		"live":                        {by, []Witness{{Cluster: ours, Epoch: 4}, {Cluster: ours, Epoch: 4, Live: true}}, ErrLive, ""},
 		"two epochs later":            {by, []Witness{{Cluster: ours, Epoch: 4}, {Cluster: ours, Epoch: 6}}, ErrBackupOld, "epoch 6"},
 	} {

@@ -99,18 +99,18 @@ func TestCredentials(t *testing.T) {
 		}
 	}
 	g.Chains[1].CAIP2 = "eip155:11155111"
-	if got := ask(ChainConfig{URL: inURL}, ChainConfig{URL: inURL})[1].Error; got != "it is a node of eip155:1337, and the genesis wants sepolia" {
+	if got := ask(ChainConfig{URL: inURL}, ChainConfig{URL: inURL})[1].Error; got != "the chain node is on eip155:1337, but the genesis requires sepolia" {
 		t.Errorf("a node of another network: %q", got)
 	}
 	for _, r := range ask(ChainConfig{URL: srv.URL, User: "us", Password: "no"}, ChainConfig{URL: srv.URL}) {
-		if r.Error != "chain node refuses user and password" {
+		if r.Error != "the chain node rejected the user name or password" {
 			t.Errorf("wrong credentials: %s: %q", r.Chain, r.Error)
 		}
 	}
 	gone := httptest.NewServer(http.NotFoundHandler())
 	gone.Close()
 	for _, r := range ask(ChainConfig{URL: gone.URL}, ChainConfig{URL: gone.URL}) {
-		if r.Error != "chain node not reached" {
+		if r.Error != "the chain node is unreachable" {
 			t.Errorf("nobody there: %s: %q", r.Chain, r.Error)
 		}
 	}

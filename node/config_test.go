@@ -215,11 +215,11 @@ func TestOpenRefusals(t *testing.T) {
 		}, is: os.ErrNotExist, says: "coffer node init"},
 		"an identity that is none": {spoil: func(t *testing.T, dir string, _ *Config) {
 			write(t, filepath.Join(dir, identityFile), func([]byte) []byte { return []byte("hello") })
-		}, says: "not a member id"},
+		}, says: "does not contain a member id"},
 		"another node's identity file": {spoil: func(t *testing.T, dir string, _ *Config) {
 			write(t, filepath.Join(dir, identityFile), func([]byte) []byte { return []byte(idOf(keys[1]).String()) })
 		}, is: keystore.ErrPassphrase}, // the file key is bound to the node
-		"an endpoint missing": {spoil: func(_ *testing.T, _ string, c *Config) { c.Chains = nil }, says: "no endpoint for chain"},
+		"an endpoint missing": {spoil: func(_ *testing.T, _ string, c *Config) { c.Chains = nil }, says: "no endpoint is configured for chain"},
 		"a chain nobody knows": {spoil: func(_ *testing.T, _ string, c *Config) {
 			c.Chains = append(c.Chains, ChainConfig{Name: "doge", URL: "http://127.0.0.1:1"})
 		}, says: `"doge"`},
@@ -257,7 +257,7 @@ func TestOpenRefusals(t *testing.T) {
 	t.Run("no seat in the genesis", func(t *testing.T) {
 		key := ed25519.NewKeyFromSeed(seedOf("stranger", 0))
 		dir := disk(t, key, testPassphrase)
-		if n, err := Open(testConfig(dir), g, []byte(testPassphrase), quiet); err == nil || !strings.Contains(err.Error(), "no seat") {
+		if n, err := Open(testConfig(dir), g, []byte(testPassphrase), quiet); err == nil || !strings.Contains(err.Error(), "is not a member in the genesis") {
 			if n != nil {
 				n.Close()
 			}

@@ -47,7 +47,7 @@ func TestControlSocketIsPrivate(t *testing.T) {
 	if err := os.WriteFile(name, []byte("mine"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := listenControl(dir); err == nil || !strings.Contains(err.Error(), "no socket") {
+	if _, err := listenControl(dir); err == nil || !strings.Contains(err.Error(), "not a socket") {
 		t.Errorf("a file in the way: %v", err)
 	}
 	if _, err := listenControl(filepath.Join(dir, strings.Repeat("x", 120))); err == nil {

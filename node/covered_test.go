@@ -141,10 +141,10 @@ func TestNodeMakesItsOwnBackups(t *testing.T) {
 	if len(s.reportable(ready)) != 0 || s.wipes() || len(s.lacking) != 2 {
 		t.Errorf("without the folder reported ready: %v, or wiped, %d lacking", s.reportable(ready), len(s.lacking))
 	}
-	if _ = s.look(); strings.Count(s.log.String(), "not written") != 1 {
+	if _ = s.look(); strings.Count(s.log.String(), "cannot write a backup") != 1 {
 		t.Errorf("each try is told of:\n%s", s.log)
 	}
-	if text := s.log.String(); !strings.Contains(text, "not reported ready") || !strings.Contains(text, s.folder) || strings.Contains(text, "AGE-SECRET") {
+	if text := s.log.String(); !strings.Contains(text, "not reported as ready") || !strings.Contains(text, s.folder) || strings.Contains(text, "AGE-SECRET") {
 		t.Errorf("the log says %s", text)
 	}
 
@@ -270,7 +270,7 @@ func TestBackupBeforeAnythingIsInForce(t *testing.T) {
 			t.Errorf("%s: another file", what)
 		}
 		file := filepath.Join(s.folder, s.backupFile())
-		if _, err := Drill(t.Context(), file, DrillOptions{Name: "x"}, s.by); err == nil || !strings.Contains(err.Error(), "before its key shares came into force") {
+		if _, err := Drill(t.Context(), file, DrillOptions{Name: "x"}, s.by); err == nil || !strings.Contains(err.Error(), "before its key shares became active") {
 			t.Errorf("%s: a drill of it: %v", what, err)
 		}
 		o := RestoreOptions{Dir: filepath.Join(t.TempDir(), "new"), Passphrase: []byte("q"), Witnesses: []Witness{{Cluster: s.d.g.ClusterName(), Epoch: 6}}, drawn: true}

@@ -164,7 +164,7 @@ func (d deposit) refresh(t *testing.T, epochs ...uint64) {
 // whatever else their backups hold, and a seat is restored to those; who has a backup
 // of the epoch that was left holds up the drill and is told the epochs. Seen failing
 // with the newest key shares taken for those in force: by Backup ("operator 0"), by
-// Drill ("of epoch 5, in force by this backup") and by Restore ("epoch 4 is retired").
+// Drill ("active key shares of epoch 5") and by Restore ("epoch 4 is retired").
 func TestDrillAfterRollback(t *testing.T) {
 	computes(t)
 	d := newDeposit(t, false)
@@ -217,7 +217,7 @@ func TestDrillAfterRollback(t *testing.T) {
 			t.Error("the ledger would not take what the drill signed")
 		}
 	}
-	if _, err := hold("june", 2*time.Second, 0, 1, 2); err == nil || !strings.Contains(err.Error(), "of epoch 4, in force by this backup") || !strings.Contains(err.Error(), "of epoch 5, in force by this backup") {
+	if _, err := hold("june", 2*time.Second, 0, 1, 2); err == nil || !strings.Contains(err.Error(), "active key shares of epoch 4") || !strings.Contains(err.Error(), "active key shares of epoch 5") {
 		t.Errorf("one of them before the rollback: %v", err)
 	}
 

@@ -154,7 +154,7 @@ func TestTwoEndpointsInTheFile(t *testing.T) {
 		t.Error("Bitcoin has one")
 	}
 	told, err := c.Reach(t.Context(), g)
-	if err != nil || len(told) != 3 || told[1].URL != "http://127.0.0.1:1" || told[2] != (Reached{Chain: ledger.Ethereum, URL: "http://127.0.0.1:2", Error: "chain node not reached"}) {
+	if err != nil || len(told) != 3 || told[1].URL != "http://127.0.0.1:1" || told[2] != (Reached{Chain: ledger.Ethereum, URL: "http://127.0.0.1:2", Error: "the chain node is unreachable"}) {
 		t.Errorf("%+v, %v", told, err)
 	}
 }

@@ -70,7 +70,7 @@ func TestKeyAudit(t *testing.T) {
 		want string
 	}{
 		"its own":                         {own, young.s, client.KeyShareSound},
-		"another key than the ledger's":   {own, c.s, "is not the ledger's"},
+		"another key than the ledger's":   {own, c.s, "differs from the ledger's"},
 		"another member's":                {foreign, young.s, "secret and public share"},
 		"damaged":                         {damaged, young.s, "key share"},
 		"one that is wiped":               {gone, young.s, "wiped"},

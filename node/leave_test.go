@@ -16,7 +16,7 @@ func TestWhoLeavesIsToldWhenToStop(t *testing.T) {
 	gone := idOf(c.keys[3])
 	says := func(when, want string) {
 		t.Helper()
-		if got := waitsForSeat(c.s, gone); !strings.HasPrefix(got, "it was a member") || !strings.Contains(got, want) {
+		if got := waitsForSeat(c.s, gone); !strings.HasPrefix(got, "it is a former member") || !strings.Contains(got, want) {
 			t.Errorf("%s: %q, want %q", when, got, want)
 		}
 	}
@@ -31,12 +31,12 @@ func TestWhoLeavesIsToldWhenToStop(t *testing.T) {
 		}
 	}
 	c.Say(0, ledger.KindFlip, c.Flip())
-	says("out", "let it run until it has wiped them, not before 2023-11-14T22:1")
+	says("out", "keep it running until it has wiped them, which is not before 2023-11-14T22:1")
 	c.proveTests()
 	c.Tick(60_000)
-	says("no way back", "let it run")
+	says("no way back", "keep it running")
 	for _, k := range []string{ledger.KeyECDSA1, ledger.KeyEd255191} {
 		c.Say(3, ledger.KindWiped, ledger.Wiped{Generation: ledger.Generation{Key: k, Epoch: 1, Try: 1}})
 	}
-	says("wiped", "it may be stopped for good")
+	says("wiped", "you can shut it down permanently")
 }

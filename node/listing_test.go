@@ -25,7 +25,7 @@ func TestChainsThatVotesList(t *testing.T) {
 		t.Fatalf("%v, %v", open, err)
 	}
 	told, err := c.Reach(t.Context(), g)
-	if err != nil || told[2].String() != "waits for the vote that lists the chain" || told[1].String() != "NOT USABLE NOW: "+told[1].Error {
+	if err != nil || told[2].String() != "waiting for the vote that lists the chain" || told[1].String() != "NOT USABLE NOW: "+told[1].Error {
 		t.Errorf("%v, %v", told, err)
 	}
 	bad := c
@@ -92,7 +92,7 @@ func TestReadyForAVote(t *testing.T) {
 		t.Error(err)
 	}
 	n.cfg.Chains = append(n.cfg.Chains, ChainConfig{Name: ledger.ICP, URL: "http://u:hunter2@127.0.0.1:1"})
-	if err := n.Ready(t.Context(), ledger.Addition{Chain: &icpParam}); err == nil || !strings.Contains(err.Error(), "not reached") || strings.Contains(err.Error(), "hunter2") {
+	if err := n.Ready(t.Context(), ledger.Addition{Chain: &icpParam}); err == nil || !strings.Contains(err.Error(), "is unreachable") || strings.Contains(err.Error(), "hunter2") {
 		t.Error(err)
 	}
 	asset := ledger.Addition{Asset: &ledger.AssetParam{ID: "icp", Symbol: "ICP"}, Pool: &ledger.PoolParam{}}
@@ -100,7 +100,7 @@ func TestReadyForAVote(t *testing.T) {
 		t.Error(err)
 	}
 	n.cfg.Prices = n.cfg.Prices[:2]
-	if err := n.Ready(t.Context(), asset); err == nil || !strings.Contains(err.Error(), "want at least 3") {
+	if err := n.Ready(t.Context(), asset); err == nil || !strings.Contains(err.Error(), "at least 3 are needed") {
 		t.Error(err)
 	}
 }

@@ -70,7 +70,7 @@ func TestQuench_InterruptedBeginIsCompleted(t *testing.T) {
 			note, err := readQuenchNote(n.keys)
 			noError(t, err, n.keys.Put(quenchName, ledger.Marshal(quenchNote{Signed: note.Signed})))
 		})
-		if err := r.start(i); err == nil || !strings.Contains(err.Error(), "coffer node quench") {
+		if err := r.start(i); err == nil || !strings.Contains(err.Error(), "coffer node disaster-recovery") {
 			t.Errorf("seat %d before the step is repeated: %v", i, err)
 		}
 	}

@@ -227,13 +227,13 @@ func TestQuench_NamedHistoryOverridesTheOthers(t *testing.T) {
 	}
 	s.history = "node-1"
 	noError(t, r.read(1, s, func(q *Quench, _ []ledger.MemberSig) error {
-		if len(q.Overridden) != 2 || !strings.HasPrefix(q.Overridden[0], "node-2 has promised") || len(q.Holders) != 4 {
+		if len(q.Overridden) != 2 || !strings.HasPrefix(q.Overridden[0], "node-2 has approved") || len(q.Holders) != 4 {
 			t.Errorf("%d seats hold key shares, warnings: %q", len(q.Holders), q.Overridden)
 		}
 		return nil
 	}))
 	noError(t, r.sign(1, s), r.sign(2, s), r.sign(0, s))
-	if err := r.start(1); err == nil || !strings.Contains(err.Error(), "coffer node quench") {
+	if err := r.start(1); err == nil || !strings.Contains(err.Error(), "coffer node disaster-recovery") {
 		t.Errorf("started on the old log after signing: %v", err)
 	}
 	records := history.Config{Dir: filepath.Join(r.dirs[1], "history"), Cluster: r.State.Cluster}

@@ -90,8 +90,8 @@ func TestReload(t *testing.T) {
 	for what, tc := range map[string]struct{ text, says string }{
 		"a key that nobody knows":  {"colour = 'red'\n" + good, "colour"},
 		"a wrong limit":            {good + "[[limit]]\nasset = \"gold\"\nday = \"1\"\n", "gold"},
-		"a chain without endpoint": {strings.Replace(good, "btc", "bct", 1), "no endpoint for chain btc"},
-		"a restart":                {"raft_millis = 2000\nproxies = [\"127.0.0.1\"]\n" + strings.Replace(good, "raft_millis = 0\n", "", 1), "proxies, raft_millis: changed, and needs a restart"},
+		"a chain without endpoint": {strings.Replace(good, "btc", "bct", 1), "no endpoint is configured for chain btc"},
+		"a restart":                {"raft_millis = 2000\nproxies = [\"127.0.0.1\"]\n" + strings.Replace(good, "raft_millis = 0\n", "", 1), "changing proxies, raft_millis requires a restart"},
 	} {
 		write(tc.text)
 		if r, err := Reload(ctx, dir); err == nil || !strings.Contains(err.Error(), tc.says) {

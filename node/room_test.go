@@ -191,7 +191,7 @@ func TestOpenedOnAShortDisk(t *testing.T) {
 	if _, err := n.Submit(t.Context(), ledger.Marshal(ledger.Command{Attestation: &ledger.Attestation{}})); errors.As(err, &o) {
 		t.Errorf("an attestation: %v", err)
 	}
-	if why := n.Status().NotReady; !strings.Contains(strings.Join(why, "; "), "MiB of disk are free") {
+	if why := n.Status().NotReady; !strings.Contains(strings.Join(why, "; "), "MiB of disk space are free") {
 		t.Errorf("status: %q", why)
 	}
 	families, err := n.reg.Gather()
@@ -280,9 +280,9 @@ func TestRefusalsForWantOfRoom(t *testing.T) {
 			{"a short disk here", other, other, 2047, 0, "free disk", "60"},
 			{"a full disk here", other, other, 0, 0, "free disk", "60"},
 			{"a short disk of the leader, asked there", boss, boss, 2047, 0, "free disk", "60"},
-			{"a full disk of the leader", boss, other, 511, 0, "free disk (of the leader)", "60"},
-			{"slow writes here", other, other, 4096, 201 * time.Millisecond, "how long the disk takes to write", "10"},
-			{"slow writes of the leader", boss, other, 4096, 201 * time.Millisecond, "how long the disk takes to write (of the leader)", "10"},
+			{"a full disk of the leader", boss, other, 511, 0, "free disk (on the leader)", "60"},
+			{"slow writes here", other, other, 4096, 201 * time.Millisecond, "disk write latency", "10"},
+			{"slow writes of the leader", boss, other, 4096, 201 * time.Millisecond, "disk write latency (on the leader)", "10"},
 		} {
 			tc.at.disk.mib, tc.at.disk.sync = tc.mib, tc.sync
 			tc.at.room.look()
@@ -312,19 +312,19 @@ func TestRefusalsForWantOfRoom(t *testing.T) {
 				t.Errorf("%s: %d %s, limit %q, Retry-After %s; want 503, %q", what, status, p.Code, p.Limit, after, limit)
 			}
 		}
-		quietNow("the way to the leader", other, "192 commands and reads on their way to the leader")
+		quietNow("the way to the leader", other, "192 requests and reads being forwarded to the leader")
 		for _, size := range []int{60 << 10, 1 << 10, 1} {
 			fill(boss, 400, ledger.Marshal(ledger.Command{Intent: &ledger.Intent{Scheme: "none", Text: strings.Repeat("x", size)}}))
 		}
-		quietNow("bytes", boss, "16 MiB of clients' commands queued")
+		quietNow("bytes", boss, "16 MiB of client requests queued")
 		close(gate)
 		wg.Wait()
 		gate = make(chan struct{})
 		stuck = ledger.Marshal(l.c.Intent(walletOf(t, lenderSeed), withdraw(l.c, "200000")))
 		fill(boss, 1, stuck)
 		fill(boss, 4096+3*256, stuck)
-		quietNow("commands", boss, "4096 commands of clients queued")
-		quietNow("commands, through a follower", other, "4096 commands of clients queued (of the leader)")
+		quietNow("commands", boss, "4096 client requests queued")
+		quietNow("commands, through a follower", other, "4096 client requests queued (on the leader)")
 		close(gate)
 		wg.Wait()
 		if status, _, p := boss.post(t, in); status != http.StatusOK {

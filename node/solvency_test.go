@@ -32,7 +32,7 @@ func TestNothingIsSignedUnproven(t *testing.T) {
 			t.Errorf("%s: refused: %s", what, why)
 		}
 	}
-	refuses("nothing was ever attested", "btc", "no attested balance")
+	refuses("nothing was ever attested", "btc", "no reconciliation has shown")
 	good := c.Weighed("btc", c.s.Books("btc"))
 	refuses("good")
 	n.balances["btc"] = good
@@ -43,7 +43,7 @@ func TestNothingIsSignedUnproven(t *testing.T) {
 	refuses("its own chain shows less", "btc", fmt.Sprint("block ", good.Height), "shows 5", good.Amount.String())
 	n.app.publish()
 	now := time.UnixMilli(int64(c.s.Millis))
-	if _, err := n.mayApproveAt(ledger.Approval{Height: c.s.Height}, now); err == nil || !strings.Contains(err.Error(), "disputed") {
+	if _, err := n.mayApproveAt(ledger.Approval{Height: c.s.Height}, now); err == nil || !strings.Contains(err.Error(), "disputes the attested custody balance") {
 		t.Errorf("approved against its own chain: %v", err)
 	}
 	n.balances["btc"] = good
@@ -51,7 +51,7 @@ func TestNothingIsSignedUnproven(t *testing.T) {
 		t.Errorf("not approved: %v", err)
 	}
 	c.Tick(ledger.SolvencySeconds*1000 + 20_000)
-	refuses("eleven minutes later", "btc", "s old, at most 600")
+	refuses("eleven minutes later", "btc", "s old, but the limit is 600")
 	if len(plan.Signing(c.s, n.self)) != 1 {
 		t.Error("a payment that waits for a balance is not planned to be signed")
 	}

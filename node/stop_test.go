@@ -66,7 +66,7 @@ func TestOneMemberMayStop(t *testing.T) {
 		if err := c.may(0); err != nil {
 			t.Fatal(err)
 		}
-		if err := c.may(1); err == nil || !strings.Contains(err.Error(), "n1 may restart until") {
+		if err := c.may(1); err == nil || !strings.Contains(err.Error(), "n1 has permission to restart until") {
 			t.Errorf("while another may: %v", err)
 		}
 		time.Sleep(stopHolds - 10*time.Second)
@@ -80,7 +80,7 @@ func TestOneMemberMayStop(t *testing.T) {
 
 		time.Sleep(stopHolds)
 		c.down[c.all[3].self] = true
-		if err := c.may(0); err == nil || !strings.Contains(err.Error(), "1 more members: n4: does not answer") {
+		if err := c.may(0); err == nil || !strings.Contains(err.Error(), "1 more members: n4: is not responding") {
 			t.Errorf("with one down: %v", err)
 		}
 		c.down = map[ledger.MemberID]bool{}

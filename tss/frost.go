@@ -290,7 +290,9 @@ type misfit struct {
 	second *rule // the type that carries it
 }
 
-func (m *misfit) Error() string { return "F3: a partial signature does not match the signer's nonces and key share" }
+func (m *misfit) Error() string {
+	return "F3: a partial signature does not match the signer's nonces and key share"
+}
 
 // judgePart has who was not there see a misfit, on the commitments of all and the parts of one. That
 // their sender answered these and no others, he signed himself.

@@ -44,12 +44,12 @@ func TestSignetsAreToldApart(t *testing.T) {
 	for _, x := range []struct{ genesis, node, refused string }{
 		{"", public, ""},
 		{"", "", ""}, // a node that does not say it, as those of release 6dae4d2's time
-		{"", "51", "and the genesis wants"},
+		{"", "51", "but the genesis requires"},
 		{"51", "51", ""},
-		{"51", public, "and the genesis wants"},
+		{"51", public, "but the genesis requires"},
 		{"51", "so", "signet challenge"},
-		{"51", "52", "and the genesis wants"},
-		{"51", "", "a signet that it does not name"},
+		{"51", "52", "but the genesis requires"},
+		{"51", "", "a signet whose challenge it does not report"},
 	} {
 		node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			var call struct{ Method string }

@@ -36,7 +36,9 @@ type rpcError struct {
 	Message string `json:"message"`
 }
 
-func (e *rpcError) Error() string { return fmt.Sprintf("the chain node returned error %d: %.200s", e.Code, e.Message) }
+func (e *rpcError) Error() string {
+	return fmt.Sprintf("the chain node returned error %d: %.200s", e.Code, e.Message)
+}
 
 // limited: who rents the endpoint out refuses, and not the node, which has no codes there.
 func (e *rpcError) limited() bool {

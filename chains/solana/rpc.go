@@ -37,7 +37,9 @@ type rpcError struct {
 	Message string `json:"message"`
 }
 
-func (e *rpcError) Error() string { return fmt.Sprintf("the chain node returned error %d: %.200s", e.Code, e.Message) }
+func (e *rpcError) Error() string {
+	return fmt.Sprintf("the chain node returned error %d: %.200s", e.Code, e.Message)
+}
 
 // What nodes answer instead of a result.
 const (

@@ -261,7 +261,7 @@ func TestAFullDiskCostsHistoryOnly(t *testing.T) {
 		t.Error(err)
 	}
 	s.Close()
-	if n := strings.Count(lines.String(), "not kept now"); n != 1 || failed.Load() == 0 {
+	if n := strings.Count(lines.String(), "cannot record account history"); n != 1 || failed.Load() == 0 {
 		t.Errorf("%d lines, %d failures counted", n, failed.Load())
 	}
 	s = Open(small(dir, 1000))

@@ -155,7 +155,7 @@ func TestShareStates(t *testing.T) {
 		expect(Active)
 		k = reopen(t, k, dir)
 	}
-	if err := k.Activate(share(2).ID); err == nil || !strings.Contains(err.Error(), "try 1 of the epoch is active") {
+	if err := k.Activate(share(2).ID); err == nil || !strings.Contains(err.Error(), "try 1 of the same epoch is already active") {
 		t.Errorf("two tries of an epoch active: %v", err)
 	}
 	if err := k.Retire(id); err != nil {

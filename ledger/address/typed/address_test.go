@@ -86,23 +86,23 @@ func TestAddressIsRefusedWithItsCause(t *testing.T) {
 		typed, cause string
 		chains       []string
 	}{
-		{"", "no address", nil},
-		{"  \r\n", "no address", nil},
-		{wrong, "capitals do not fit", nil},
-		{eth + ":" + wrong, "capitals do not fit", nil},
-		{"ethereum:" + wrong, "capitals do not fit", nil},
+		{"", "address is empty", nil},
+		{"  \r\n", "address is empty", nil},
+		{wrong, "invalid EIP-55 checksum", nil},
+		{eth + ":" + wrong, "invalid EIP-55 checksum", nil},
+		{"ethereum:" + wrong, "invalid EIP-55 checksum", nil},
 		{alice[:41], "39 hex digits", nil},
 		{alice + "0", "41 hex digits", nil},
-		{alice[:41] + "G", "want 0x and 40 hex digits", nil},
+		{alice[:41] + "G", "expected 0x and 40 hex digits", nil},
 		{strings.Replace(alice, "C", "\u0421", 1), "U+0421", nil},
 		{key, "private key", nil},
 		{key[2:], "copy the address again", []string{"icp:mainnet"}},
-		{"vitalik.eth", "names are not looked up", nil},
-		{"eip155:1:" + alice, "here it must be", nil},
-		{"eip155:x:" + alice, "want a number", nil},
-		{"doge:1:D7Y55", "no chain that is known", nil},
-		{"lightning:lnbc1", "want an address", nil},
-		{strings.ToUpper(segw[:10]) + segw[10:], "mixes capitals", nil},
+		{"vitalik.eth", "names are not resolved", nil},
+		{"eip155:1:" + alice, "the address must be on", nil},
+		{"eip155:x:" + alice, "expected a number", nil},
+		{"doge:1:D7Y55", "not a known chain", nil},
+		{"lightning:lnbc1", "expected an address", nil},
+		{strings.ToUpper(segw[:10]) + segw[10:], "mixes uppercase and lowercase", nil},
 		{segw[:len(segw)-1] + "q", "copy it again", nil},
 		{"bc1qw508d6qejxtdg4y5r3zarvary0c5xw7kv8f3t4", "mainnet", []string{btc}},
 		{"1BvBMSEYstWetqTFn5Au4m4GFg7xJaNVN2", "mainnet", []string{btc}},
@@ -110,7 +110,7 @@ func TestAddressIsRefusedWithItsCause(t *testing.T) {
 		{alice, "is an Ethereum address", []string{btc}},
 		{segw, "is a Bitcoin address", []string{eth}},
 		{alice, "eip155:1:" + alice, []string{"eip155:1", eth}}, // several: say which
-		{alice, "say the chain", []string{}},
+		{alice, "specify the chain", []string{}},
 
 		{"ethereum:" + alice + "/transfer?address=" + alice + "&uint256=1", "calls the token contract", nil},
 		{"ethereum:" + alice + "@1337/approve?address=" + alice, "calls", nil},
@@ -118,14 +118,14 @@ func TestAddressIsRefusedWithItsCause(t *testing.T) {
 		{"ethereum:" + alice + "?data=0x00", "data", nil},
 		{"ethereum:" + alice + "?req-x=1", "req-x", nil},
 		{"ethereum:" + alice + "?value=1&value=2", "two amounts", nil},
-		{"ethereum:" + alice + "?value=-1", "is none", nil},
-		{"ethereum:vitalik.eth", "names are not looked up", nil},
+		{"ethereum:" + alice + "?value=-1", "invalid amount", nil},
+		{"ethereum:vitalik.eth", "names are not resolved", nil},
 		{"bitcoin:" + segw + "?req-somethingyoudontunderstand=50", "req-somethingyoudontunderstand", nil},
-		{"bitcoin:" + segw + "?amount=50,3", "is none", nil},
+		{"bitcoin:" + segw + "?amount=50,3", "invalid amount", nil},
 		{"bitcoin:" + segw + "?amount=1&amount=2", "two amounts", nil},
-		{"bitcoin:?lightning=lnbc1", "no address on the chain", nil},
+		{"bitcoin:?lightning=lnbc1", "no on-chain address", nil},
 		{"bitcoin:" + segw + "?bcrt=bcrt1qrp33g0q5c5txsp9arysrx4k6zdkfs4nce4xj0gdcccefvpysxf3qzf4jry", "two addresses", nil},
-		{"bitcoin:" + segw, "here the address must be", []string{eth}},
+		{"bitcoin:" + segw, "the address must be on", []string{eth}},
 	} {
 		chains := tc.chains
 		if chains == nil {
@@ -156,7 +156,7 @@ func TestAmountOfAPaymentLink(t *testing.T) {
 		{"bitcoin:" + segw + "?amount=0.2", "max", true, "asks for 0.20000000"},
 		{"ethereum:" + alice + "?value=2.014e18", "2014000000000000000", true, ""},
 		{"ethereum:" + alice + "?value=1", "2014000000000000000", true, "asks for"},
-		{"ethereum:" + alice + "?value=1e18", "1000000", false, "own coin"},
+		{"ethereum:" + alice + "?value=1e18", "1000000", false, "native coin"},
 	} {
 		p, err := ReadPayee(tc.link, btc, eth)
 		if err != nil {

@@ -37,11 +37,11 @@ func TestAmountIsReadAsPeopleWriteIt(t *testing.T) {
 // An amount that could be two is nobody's to guess.
 func TestAmountIsRefusedWithItsCause(t *testing.T) {
 	for in, cause := range map[string]string{
-		"15,000": "15000 or 15.000?", "1,234": "1234 or 1.234?",
-		"": "want digits", ".": "want digits", "1..": "want digits", ".5": "such as 0.5", ",5": "such as 0.5", "1,": "want digits", "-1": "want digits", "+1": "want digits", "1e6": "want digits",
-		"0x1": "want digits", "1 5": "want digits", "1,00,00": "want digits", "1.000,00.0": "want digits", "1 000,000,000": "want digits", "5k": "want digits", "max": "want digits",
-		"１００": "U+FF11", "100 USDC": "want it in USDT", "$100": "want it in USDT", "100 €": "want it in USDT", "1 sat": "want it in USDT",
-		"1.0000001": "USDT has 6 decimals", "340282366920938463463374607431768.211456": "too large", strings.Repeat("9", 99): "want digits",
+		"15,000": "could mean 15000 or 15.000,", "1,234": "could mean 1234 or 1.234,",
+		"": "expected a number", ".": "expected a number", "1..": "expected a number", ".5": "such as 0.5", ",5": "such as 0.5", "1,": "expected a number", "-1": "expected a number", "+1": "expected a number", "1e6": "expected a number",
+		"0x1": "expected a number", "1 5": "expected a number", "1,00,00": "expected a number", "1.000,00.0": "expected a number", "1 000,000,000": "expected a number", "5k": "expected a number", "max": "expected a number",
+		"１００": "U+FF11", "100 USDC": "enter the amount in USDT", "$100": "enter the amount in USDT", "100 €": "enter the amount in USDT", "1 sat": "enter the amount in USDT",
+		"1.0000001": "USDT has only 6 decimals", "340282366920938463463374607431768.211456": "too large", strings.Repeat("9", 99): "expected a number",
 	} {
 		if got, err := Amount(in, 6, "USDT"); err == nil || !strings.Contains(err.Error(), cause) {
 			t.Errorf("Amount(%q) = %s, %v; want a refusal with %q", in, got, err, cause)

@@ -14,7 +14,7 @@ func TestHexInEverySpelling(t *testing.T) {
 			t.Errorf("%q: %x %v", s, b, err)
 		}
 	}
-	for s, cause := range map[string]string{"": "want 32 lower-case hex digits", id[1:]: "has 31 hex digits", id + "00": "has 34 hex digits", "z" + id[1:]: "want 32 lower-case hex digits"} {
+	for s, cause := range map[string]string{"": "expected 32 lowercase hex digits", id[1:]: "has 31 hex digits", id + "00": "has 34 hex digits", "z" + id[1:]: "expected 32 lowercase hex digits"} {
 		if _, err := Hex(s, 16); err == nil || !strings.Contains(err.Error(), cause) {
 			t.Errorf("%q: %v, want %q", s, err, cause)
 		}

@@ -22,7 +22,7 @@ func TestSecretsAreNotRepeated(t *testing.T) {
 		"hex digits": strings.Repeat("5e", 32),
 	} {
 		_, err := Address(s, btc, eth)
-		if err == nil || !strings.Contains(err.Error(), "whoever sees it has the coins") || strings.Contains(err.Error(), Clean(s)[5:20]) {
+		if err == nil || !strings.Contains(err.Error(), "anyone who sees it can take your coins") || strings.Contains(err.Error(), Clean(s)[5:20]) {
 			t.Errorf("%s as an address: %v", what, err)
 		}
 		if _, err := Amount(s, 8, "BTC"); err == nil || what != "hex digits" && strings.Contains(err.Error(), Clean(s)[5:20]) {
