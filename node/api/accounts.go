@@ -16,22 +16,22 @@ import (
 )
 
 func (s *server) accounts(api huma.API) {
-	route(s, api, "get-account", "/v1/accounts/{id}", "An account: controllers, next nonce, positions, health, addresses", s.account)
-	route(s, api, "get-proof", "/v1/accounts/{id}/proof", "An account's leaf and path in the Merkle-sum tree, to a certified head", s.proof)
-	route(s, api, "get-inflows", "/v1/accounts/{id}/inflows", "An account's deposits, newest first", s.inflows)
-	route(s, api, "get-account-outflows", "/v1/accounts/{id}/outflows", "An account's payouts, newest first", s.accountOutflows)
-	route(s, api, "get-activities", "/v1/accounts/{id}/activities", "What an account did and what was done to it: how far each came, newest first", s.activities)
+	route(s, api, "get-account", "/v1/accounts/{id}", "Get an account's controllers, next nonce, positions, health and deposit addresses", s.account)
+	route(s, api, "get-proof", "/v1/accounts/{id}/proof", "Get a Merkle-sum proof that an account's balances are included in a certified state", s.proof)
+	route(s, api, "get-inflows", "/v1/accounts/{id}/inflows", "List an account's deposits, newest first", s.inflows)
+	route(s, api, "get-account-outflows", "/v1/accounts/{id}/outflows", "List an account's payouts, newest first", s.accountOutflows)
+	route(s, api, "get-activities", "/v1/accounts/{id}/activities", "List an account's activity with the status of each operation, newest first", s.activities)
 }
 
 type accountInput struct {
 	ReadInput
-	ID string `path:"id" doc:"32 lower-case hex digits"`
+	ID string `path:"id" doc:"The account ID: 32 lowercase hex digits."`
 }
 
 type pageInput struct {
 	ReadInput
-	ID     string `path:"id" doc:"32 lower-case hex digits"`
-	Cursor string `query:"cursor" doc:"next of the page before"`
+	ID     string `path:"id" doc:"The account ID: 32 lowercase hex digits."`
+	Cursor string `query:"cursor" doc:"The value of next from the previous page."`
 	Limit  int    `query:"limit" minimum:"1" maximum:"200" default:"50"`
 }
 
@@ -225,7 +225,7 @@ func cut[T any](s *server, list []T, in *pageInput, form *regexp.Regexp, id func
 	if in.Cursor != "" {
 		i := slices.IndexFunc(list, func(x T) bool { return id(x) == in.Cursor })
 		if i < 0 && !form.MatchString(in.Cursor) {
-			return nil, "", s.problem(ledger.Malformed, "cursor: want next of the page before")
+			return nil, "", s.problem(ledger.Malformed, "cursor: expected the value of next from the previous page")
 		}
 		if i < 0 {
 			return nil, "", nil

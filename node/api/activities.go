@@ -9,7 +9,6 @@ import (
 	"strconv"
 
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/history"
@@ -90,9 +89,11 @@ func (v view) named(x client.Activity) client.Activity {
 	return x
 }
 
-const topUp = "send what is missing to the same address, and all of it counts"
+const topUp = "send the missing amount to the same address, and the total will be credited"
 
-const tooSmallToClaim = "it is too small to be claimed at the current network fee, and stays set aside for this account"
+const undone = "a chain reorganization removed the deposit, so its credit was reversed; it is credited again if the transaction confirms again"
+
+const tooSmallToClaim = "the deposit is too small to claim at the current network fee, and remains suspended for this account"
 
 func (v view) inflowActivity(f ledger.Inflow, seen []Sighting) client.Activity {
 	in := v.inflow(f, seen...)
@@ -106,19 +107,19 @@ func (v view) inflowActivity(f ledger.Inflow, seen []Sighting) client.Activity {
 		x.Status = actionRequired // nothing carries it to the account before more arrives
 		x.Detail = topUp
 	case f.State == ledger.InflowSuspense && v.Pledged(f.Account, f.Asset):
-		x.Detail = "it protects your loan, and becomes collateral when its pool is not paused and has a reliable price"
+		x.Detail = "the deposit protects your loan, and becomes collateral once its pool is not paused and has a reliable price"
 	case f.State == ledger.InflowSuspense && x.Status == actionRequired && v.TooSmallToClaim(f.Account, f.Asset):
 		x.Detail = tooSmallToClaim
 	case f.State == ledger.InflowSuspense && x.Status == actionRequired:
-		x.Detail = "claim it: " + advice[ledger.Code(in.Reason)]
+		x.Detail = "you can claim this deposit back. It was not credited because " + advice[ledger.Code(in.Reason)]
 	case f.MergedInto != "":
 		x.Detail = merged + f.MergedInto
 	case f.State == ledger.InflowSmall:
-		x.Detail = "it is worth less than spending it costs: send the minimum at once"
+		x.Detail = "the deposit is worth less than the network fee to spend it: send at least the minimum in a single transfer"
 	case f.State == ledger.InflowUndone:
-		x.Detail = "its block left the chain, and what it gave was taken back; it counts again if it comes back"
+		x.Detail = undone
 	case f.State == ledger.InflowHeld:
-		x.Detail = "operators decide by vote: its sweep was reverted twice"
+		x.Detail = "the transfer to the vault reverted twice, so the operators must resolve this deposit by vote"
 	}
 	return v.named(x)
 }
@@ -131,9 +132,9 @@ func (v view) outflowActivity(o ledger.Outflow) client.Activity {
 	}
 	switch {
 	case o.State == ledger.Hold:
-		x.Detail = "operators decide by vote: its anchor contradicts itself"
+		x.Detail = "the chain contradicts the cluster's record of this payout, so the operators must resolve it by vote"
 	case w.Status == actionRequired:
-		x.Reason, x.Detail = string(ledger.FeeTooHigh), "the fee is above Max fee: wait for it to fall, or cancel and ask again"
+		x.Reason, x.Detail = string(ledger.FeeTooHigh), "the network fee is higher than your maximum fee: wait for it to fall, or cancel the payout and request it again"
 	case w.Paid && w.Confirmations < w.Required:
 		x.Confirmations = w.Required // it is final: the ledger has let go of where
 	}
@@ -160,7 +161,7 @@ func (v view) loanActivity(a ledger.Account, l *client.Loan) client.Activity {
 		kept, _ := v.Loans.Get(a.ID)
 		found := minus(kept.Collateral, v.LoanMissing(a.ID))
 		x.Shortfall = &client.Short{Minimum: l.Collateral, Found: found.String(), Missing: l.Missing, TopUp: true, ValidUntil: &l.Deposit.ValidUntil, Asset: l.CollateralPool}
-		x.Detail = fmt.Sprintf("send %s of collateral in %s before %s", v.coins(l.CollateralPool, fixed.MustParse(l.Missing)), l.CollateralPool, l.Deposit.ValidUntil.Format("2006-01-02T15:04:05Z"))
+		x.Detail = fmt.Sprintf("send %s of collateral (pool %s) before %s", v.plainCoins(l.CollateralPool, fixed.MustParse(l.Missing)), l.CollateralPool, l.Deposit.ValidUntil.Format("2006-01-02T15:04:05Z"))
 	}
 	return v.named(x)
 }
@@ -177,9 +178,9 @@ func (v view) seenActivity(x Sighting) client.Activity {
 	switch out.Shortfall = x.Shortfall; {
 	case x.Token != "":
 		out.ID, out.Time = out.ID+":"+x.Address+":"+x.Token, cmp.Or(x.FirstSeen, out.Time) // one transaction can bring several tokens
-		out.Status, out.Detail = failed, "it will never count: "+x.Ignored+". Coffer cannot return unlisted tokens"
+		out.Status, out.Detail = failed, "the transfer will not be credited: "+x.Ignored+". Coffer cannot return unlisted tokens"
 	case x.Ignored != "":
-		out.Detail = "it will never count: " + x.Ignored
+		out.Detail = "the transfer will not be credited: " + x.Ignored
 	case x.Shortfall != nil:
 		out.Detail = topUp
 	}
@@ -220,8 +221,7 @@ func (v view) toldActivity(r history.Record, e history.Entry) (client.Activity, 
 	case ledger.EventLiquidated:
 		x.ID, x.Kind, x.Liquidation = kindLiquidated+":"+height, kindLiquidated, r.Height
 		if l := r.Liquidation(); l.CollPool != "" {
-			a, _ := v.Asset(l.CollPool)
-			x.Detail = address.Amount{Units: l.Seizure.Seized.String(), Decimals: a.Decimals, Symbol: a.Symbol}.String() + " of collateral was seized"
+			x.Detail = v.coins(l.CollPool, l.Seizure.Seized) + " of collateral was seized"
 		}
 	case ledger.EventLiquidates:
 		x.ID, x.Kind, x.Liquidation, x.Outflow = kindLiquidates+":"+height, kindLiquidates, r.Height, e.Event.Outflow
@@ -229,9 +229,9 @@ func (v view) toldActivity(r history.Record, e history.Entry) (client.Activity, 
 	case ledger.EventOfferFilled:
 		return v.fillActivity(x, e.Event)
 	case ledger.EventSuspenseApplied:
-		x.ID, x.Kind, x.Detail = e.Event.Name+":"+height, e.Event.Name, "coins that were set aside became collateral, to protect the loan"
+		x.ID, x.Kind, x.Detail = e.Event.Name+":"+height, e.Event.Name, "a suspended deposit became collateral to protect the loan"
 		if e.Event.Note == "repay" {
-			x.Detail = "coins that were set aside repaid debt, to protect the loan"
+			x.Detail = "a suspended deposit repaid debt to protect the loan"
 		}
 	case "repaid-from-supply":
 		x.ID, x.Kind = kindRepaid+":"+height, kindRepaid

@@ -224,7 +224,7 @@ func TestActivitiesOfASimpleLoan(t *testing.T) {
 	}
 	if x := loan(); x.Status != "action_required" || x.State != "WAITING" || x.Shortfall.ValidUntil == nil ||
 		*x.Shortfall != (client.Short{Minimum: "100000000", Found: "0", Missing: "100000000", TopUp: true, Asset: "btc", ValidUntil: x.Shortfall.ValidUntil}) ||
-		!strings.Contains(x.Detail, "in btc before") {
+		!strings.Contains(x.Detail, "send 1 BTC of collateral (pool btc) before") {
 		t.Errorf("opened %+v", x)
 	}
 	w.Deposit(r.Account, "btc", ledger.PurposeSupply, 40_000_000)

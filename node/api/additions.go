@@ -9,6 +9,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
+	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
@@ -23,11 +24,11 @@ func addition(v *ledger.State, kind ledger.ProposalKind, p client.Proposal) (*le
 	case !about && p.Add == nil:
 		return nil, ""
 	case !about:
-		return nil, "add: a proposal of this kind lists nothing"
+		return nil, "add: a proposal of this kind cannot list a chain or an asset"
 	case p.Add == nil:
-		return nil, "add: say what is to be listed"
+		return nil, "add: the chain or asset to list is missing"
 	case v.Version < 2:
-		return nil, fmt.Sprintf("chains and assets are listed by vote from rules version 2 on, and this cluster has version %d: coffer vote rules %d comes first", v.Version, ledger.NewestRules)
+		return nil, fmt.Sprintf("listing a chain or an asset requires protocol version 2, and this cluster runs version %d: run coffer vote rules %d first", v.Version, ledger.NewestRules)
 	}
 	out := &ledger.Addition{}
 	if p.Add.Chain != nil {
@@ -57,9 +58,9 @@ func addition(v *ledger.State, kind ledger.ProposalKind, p client.Proposal) (*le
 	}
 	switch {
 	case kind == ledger.ProposeChain && (out.Chain == nil || out.Asset != nil || out.Pool != nil):
-		return nil, "add: want a chain, and nothing else"
+		return nil, "add: expected a chain, without an asset or a pool"
 	case kind == ledger.ProposeAsset && (out.Chain != nil || out.Asset == nil || out.Pool == nil):
-		return nil, "add: want an asset and its pool, and no chain"
+		return nil, "add: expected an asset and its pool, without a chain"
 	}
 	return out, ""
 }
@@ -98,29 +99,26 @@ func additionEffects(a ledger.Addition) []string {
 		if name := address.NetworkName(c.CAIP2); name != of {
 			of = name + " (" + of + ")"
 		}
-		lines := []string{fmt.Sprintf("chain %s: %s, read from block %d on; payments cost at most %d (fee floor %d)", c.Name, of, c.Start, c.MaxRate, c.MinRate)}
+		lines := []string{fmt.Sprintf("chain %s: %s, scanned from block %d; maximum fee rate %d, minimum fee rate %d", c.Name, of, c.Start, c.MaxRate, c.MinRate)}
 		if c.Taproot {
-			lines = append(lines, fmt.Sprintf("chain %s: vaults and accounts get Taproot addresses; those that they have stay good, and nothing leads back", c.Name))
+			lines = append(lines, fmt.Sprintf("chain %s: vaults and accounts get Taproot addresses. Existing addresses remain valid, and the change cannot be undone", c.Name))
 		}
 		return lines
 	}
 	t, p := a.Asset, a.Pool
-	coin := "the chain's own coin"
+	coin := "the chain's native coin"
 	if t.Token != "" {
 		coin = "token " + t.Token
 	}
-	percent := func(bps uint64) string { return fmt.Sprintf("%d.%02d %%", bps/100, bps%100) }
-	lent := fmt.Sprintf("pool %s: LTV %s, liquidation at %s with a bonus of %s; supply cap %s and borrow cap %s base units",
-		t.ID, percent(p.LTV), percent(p.LT), percent(p.Bonus-min(p.Bonus, 10_000)), orNone(p.SupplyCap.String()), orNone(p.BorrowCap.String()))
-	return []string{fmt.Sprintf("asset %s: %s on chain %s, %s, %d decimals", t.ID, t.Symbol, t.Chain, coin, t.Decimals), lent}
-}
-
-// orNone: a cap of 0 is none.
-func orNone(amount string) string {
-	if amount == "0" {
-		return "none"
+	limit := func(units fixed.Int) string {
+		if units.IsZero() {
+			return "none"
+		}
+		return readableAmount(units.String(), t.Decimals, t.Symbol)
 	}
-	return amount
+	lent := fmt.Sprintf("pool %s: LTV limit %s, liquidation threshold %s, liquidation bonus %s, supply cap %s, borrow cap %s",
+		t.ID, percent(p.LTV), percent(p.LT), percent(p.Bonus-min(p.Bonus, 10_000)), limit(p.SupplyCap), limit(p.BorrowCap))
+	return []string{fmt.Sprintf("asset %s: %s on chain %s, %s, %d decimals", t.ID, t.Symbol, t.Chain, coin, t.Decimals), lent}
 }
 
 // ready has the operator's yes wait until his node can follow what it lists.

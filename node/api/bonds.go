@@ -16,7 +16,7 @@ import (
 )
 
 func (s *server) bonds(api huma.API) {
-	route(s, api, "get-bonds", "/v1/bonds", "Supply that operators locked to pay for losses before any depositor does", s.allBonds)
+	route(s, api, "get-bonds", "/v1/bonds", "List the bonds that operators have locked to cover losses ahead of depositors", s.allBonds)
 }
 
 func (s *server) allBonds(_ context.Context, v view, _ *ReadInput) (*client.Bonds, error) {
@@ -63,7 +63,7 @@ func (c control) bondKey(ctx context.Context, in *struct{ Body client.BondKey })
 	v := c.b.View()
 	terms := address.BondTerms{Operator: key, Guardians: v.Params.Guardians, Quorum: int(v.Params.GuardianQuorum)}
 	if len(terms.Guardians) == 0 {
-		return nil, c.problem(ledger.NotAllowed, "no guardians are voted for, who could take a bond: coffer vote param guardians=KEY,KEY,KEY guardian_quorum=2")
+		return nil, c.problem(ledger.NotAllowed, "an external bond requires guardians, and none have been appointed: run coffer vote param guardians=KEY,KEY,KEY guardian_quorum=2")
 	}
 	if err := terms.Check(); err != nil {
 		return nil, c.problem(ledger.BadParam, err.Error())
@@ -111,7 +111,7 @@ func (c control) evidence(ctx context.Context, in *struct{ Body client.Evidence 
 	raw, err := hex.DecodeString(in.Body.Evidence)
 	var d ledger.Contradiction
 	if err != nil || ledger.Unmarshal(raw, &d) != nil {
-		return nil, c.problem(ledger.Malformed, "not a file that a node wrote about two approvals")
+		return nil, c.problem(ledger.Malformed, "expected an evidence file that a node wrote about two conflicting approvals")
 	}
 	return c.say(ctx, ledger.KindEvidence, d, "")
 }

@@ -14,9 +14,9 @@ import (
 // books are the whole state under the last root, for guardians.
 func (s *server) books(api huma.API) {
 	huma.Register(api, huma.Operation{
-		OperationID: "get-books", Method: http.MethodGet, Path: "/v1/books", Summary: "The whole state under the last root, with who approved it", Errors: []int{404, 503},
-		Description: "For guardians and auditors: coffer guardian reads and checks it. A certificate of more members than can sign together, then the state, as frames of a length and CBOR. A new one each minute.",
-		Responses: map[string]*huma.Response{"200": {Description: "Frames", Content: map[string]*huma.MediaType{
+		OperationID: "get-books", Method: http.MethodGet, Path: "/v1/books", Summary: "Download the latest certified state snapshot", Errors: []int{404, 503},
+		Description: "Guardians and auditors use this snapshot, which `coffer guardian` downloads and verifies. The response is a sequence of length-prefixed CBOR frames. It begins with a certificate from more members than the signing threshold, followed by the state. A new snapshot is available every minute.",
+		Responses: map[string]*huma.Response{"200": {Description: "Length-prefixed CBOR frames", Content: map[string]*huma.MediaType{
 			"application/octet-stream": {Schema: &huma.Schema{Type: huma.TypeString, Format: "binary"}},
 		}}},
 	}, func(_ context.Context, _ *struct{}) (*huma.StreamResponse, error) {

@@ -10,17 +10,17 @@ import (
 // causes are the sentences of the ledger's causes; the arguments are theirs, in
 // their order.
 var causes = map[string]string{
-	ledger.CauseForeignSpend:   "%s was spent by a transaction that nobody planned",
-	ledger.CauseNoPayment:      "%s succeeded and does not show the payment",
-	ledger.CauseAnchorUndone:   "the coin %s, which a payout spends first, left the chain",
-	ledger.CauseAnchorConsumed: "the coin that a payout spends first was consumed by %s",
-	ledger.CauseDepositUndone:  "the deposit %s left the chain, and what spent it is final",
-	ledger.CauseForked:         "%s forked beyond finality",
-	ledger.CauseUnplanned:      "transaction %s, which nobody planned, consumed %s",
-	ledger.CauseQuenched:       "operators went on from a history by hand, and another one may have paid on %s: compare the vault's transactions there with coffer history",
-	ledger.CauseStruck:         "a command that operators struck out",
-	ledger.CauseShort: "at block %s custody holds %s, of which %s is not counted yet, and %s was leaving; the books have %s, and %s beside them is nobody's: " +
-		"%s missing, of which %s may be under way",
+	ledger.CauseForeignSpend:   "%s was spent by a transaction that the cluster never planned",
+	ledger.CauseNoPayment:      "transaction %s succeeded but does not contain the expected transfer",
+	ledger.CauseAnchorUndone:   "the payout's anchor coin %s was removed by a chain reorganization",
+	ledger.CauseAnchorConsumed: "the payout's anchor was spent by transaction %s",
+	ledger.CauseDepositUndone:  "deposit %s was removed by a chain reorganization, but the transaction that spent it is recorded as final",
+	ledger.CauseForked:         "a reorganization of %s replaced blocks that were considered final",
+	ledger.CauseUnplanned:      "transaction %s, which the cluster never planned, spent %s",
+	ledger.CauseQuenched:       "the cluster went through disaster recovery, and the discarded history may have made payouts on %s: compare the vault's transactions on that chain with coffer history",
+	ledger.CauseStruck:         "the operators skipped a log entry",
+	ledger.CauseShort: "at block %s, custody holds %s (including %s not yet recorded) and %s was being paid out; the ledger records %s, plus %s unattributed: " +
+		"%s missing, of which %s may still be in transit (all in base units)",
 }
 
 // worded is what the state or an effect gives as a reason, in words. What was written

@@ -8,11 +8,11 @@ import (
 func TestReasonsAreWorded(t *testing.T) {
 	for reason, want := range map[string]string{
 		"":                             "",
-		"HOLD: no-payment ab12":        "HOLD: ab12 succeeded and does not show the payment",
-		"HALT: unplanned-spend ab a:0": "HALT: transaction ab, which nobody planned, consumed a:0",
-		"btc: insolvent: short-of-its-book 9 8 1 7 6 2 5 4": "btc: insolvent: at block 9 custody holds 8, of which 1 is not counted yet, and 7 was leaving; " +
-			"the books have 6, and 2 beside them is nobody's: 5 missing, of which 4 may be under way",
-		"BROKEN: struck": "BROKEN: a command that operators struck out",
+		"HOLD: no-payment ab12":        "HOLD: transaction ab12 succeeded but does not contain the expected transfer",
+		"HALT: unplanned-spend ab a:0": "HALT: transaction ab, which the cluster never planned, spent a:0",
+		"btc: insolvent: short-of-its-book 9 8 1 7 6 2 5 4": "btc: insolvent: at block 9, custody holds 8 (including 1 not yet recorded) and 7 was being paid out; " +
+			"the ledger records 6, plus 2 unattributed: 5 missing, of which 4 may still be in transit (all in base units)",
+		"BROKEN: struck": "BROKEN: the operators skipped a log entry",
 		// Words already.
 		"BROKEN: plan":                          "BROKEN: plan",
 		"HALT: btc forked beyond finality":      "HALT: btc forked beyond finality",

@@ -15,13 +15,13 @@ import (
 )
 
 func (s *server) cluster(api huma.API) {
-	route(s, api, "get-cluster", "/v1/cluster", "What a client pins, and the cluster in figures", s.clusterInfo)
-	route(s, api, "get-genesis", "/v1/genesis", "The cluster's genesis, and where today's members listen", s.genesis)
-	route(s, api, "get-members", "/v1/members", "Seats of the epoch in force", s.memberList)
-	route(s, api, "get-chains", "/v1/chains", "Chains as attested, and as this node follows them", s.chainList)
-	route(s, api, "get-sessions", "/v1/sessions", "Signing sessions under way, as this node sees them", s.sessionList)
-	route(s, api, "get-certificate", "/v1/certificates/{index}", "The newest certificate at or above a LogIndex", s.certificate)
-	route(s, api, "get-status", "/v1/status", "This node, public part", s.status)
+	route(s, api, "get-cluster", "/v1/cluster", "Get the cluster's identity, master keys and summary", s.clusterInfo)
+	route(s, api, "get-genesis", "/v1/genesis", "Get the genesis and the peer addresses of the current members", s.genesis)
+	route(s, api, "get-members", "/v1/members", "List the members of the current epoch", s.memberList)
+	route(s, api, "get-chains", "/v1/chains", "List the chains with their attested state and this node's view of them", s.chainList)
+	route(s, api, "get-sessions", "/v1/sessions", "List this node's active signing sessions", s.sessionList)
+	route(s, api, "get-certificate", "/v1/certificates/{index}", "Get the newest certificate at or above a log index", s.certificate)
+	route(s, api, "get-status", "/v1/status", "Get this node's public status", s.status)
 }
 
 func (s *server) clusterInfo(_ context.Context, v view, _ *ReadInput) (*client.Cluster, error) {
@@ -144,7 +144,7 @@ func (s *server) sessionList(context.Context, view, *ReadInput) (*client.Session
 
 type certificateInput struct {
 	ReadInput
-	Index uint64 `path:"index" doc:"LogIndex"`
+	Index uint64 `path:"index" doc:"The log index."`
 }
 
 func (s *server) certificate(_ context.Context, v view, in *certificateInput) (*client.Certificate, error) {
@@ -273,10 +273,10 @@ const pathHealthz, pathReadyz = "/healthz", "/readyz"
 // probes answer load balancers: healthz that the process answers, readyz that
 // it should get traffic.
 func (s *server) probes(api huma.API) {
-	route(s, api, "healthz", pathHealthz, "The process answers", func(context.Context, view, *ReadInput) (*client.Probe, error) {
+	route(s, api, "healthz", pathHealthz, "Check that the process is alive", func(context.Context, view, *ReadInput) (*client.Probe, error) {
 		return &client.Probe{OK: true}, nil
 	})
-	route(s, api, "readyz", pathReadyz, "The node should get traffic", func(context.Context, view, *ReadInput) (*client.Probe, error) {
+	route(s, api, "readyz", pathReadyz, "Check that the node is ready for traffic", func(context.Context, view, *ReadInput) (*client.Probe, error) {
 		if why := s.b.Status().NotReady; len(why) > 0 {
 			p := s.problem(overloaded, why[0])
 			p.Detail = "not ready: " + why[0]

@@ -34,7 +34,7 @@ func (v view) pendingChanges() []client.PendingChange {
 		}
 		switch {
 		case x.Why == "" && v.Next != nil:
-			x.Why = fmt.Sprintf("epoch %d is being prepared: one at a time", v.Next.Epoch.Number)
+			x.Why = fmt.Sprintf("epoch %d is still being prepared, and only one epoch can be prepared at a time", v.Next.Epoch.Number)
 		case x.Why == "" && v.Catching:
 			x.Why = "ledger time is catching up"
 		}
@@ -65,9 +65,9 @@ func (v view) nextEpoch() *client.NextEpoch {
 		out.Deadline = nil // an opened epoch is not dropped
 		out.Why = fmt.Sprintf("%d of the %d members of epoch %d must certify height %d", e.Q(), e.N(), e.Number, v.Opening.Height)
 	case len(missing) > 0:
-		out.Why = fmt.Sprintf("%d of %d members have not said that they are ready", len(missing), n.Epoch.N())
+		out.Why = fmt.Sprintf("%d of %d members have not reported that they are ready", len(missing), n.Epoch.N())
 	default:
-		out.Why = "nobody: it is about to be opened"
+		out.Why = "nothing: the epoch is about to be opened"
 	}
 	return out
 }

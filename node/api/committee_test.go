@@ -54,7 +54,7 @@ func TestStatusOfAChangeOfTheCommittee(t *testing.T) {
 	vote(ledger.Proposal{Kind: ledger.ProposeRefresh, Text: "monthly", Seats: &ledger.Seats{Row: row}})
 	c.Tick(2 * time.Second)
 	st := status()
-	if len(st.Changes) != 1 || st.Changes[0].In != "node-5" || st.Changes[0].After != "3 of 5 must sign, 1 may be traitors, facts by 3" ||
+	if len(st.Changes) != 1 || st.Changes[0].In != "node-5" || st.Changes[0].After != "3 of 5 must sign, Byzantine members tolerated: 1, attestations per fact: 3" ||
 		!strings.HasPrefix(st.Changes[0].Why, "first quarantine until ledger time") || !slices.Equal(st.Changes[0].For, []string{"node-5"}) {
 		t.Errorf("waiting: %+v", st.Changes)
 	}
@@ -63,7 +63,7 @@ func TestStatusOfAChangeOfTheCommittee(t *testing.T) {
 	}
 
 	n := st.Next
-	if n == nil || n.Number != 2 || n.Kind != "refresh" || n.Opened || n.Deadline == nil || n.After != "3 of 4 must sign, 1 may be traitors, facts by 3" {
+	if n == nil || n.Number != 2 || n.Kind != "refresh" || n.Opened || n.Deadline == nil || n.After != "3 of 4 must sign, Byzantine members tolerated: 1, attestations per fact: 3" {
 		t.Fatalf("next epoch: %+v", n)
 	}
 	ready := func(i int, key string) {
@@ -92,7 +92,7 @@ func TestStatusOfAChangeOfTheCommittee(t *testing.T) {
 	if k := n.Keys[1]; k.Stage != "test signatures" || len(k.Missing) != 4 || k.Tests != "0 of 2" {
 		t.Errorf("key that all hold: %+v", k)
 	}
-	if n.Why != "4 of 4 members have not said that they are ready" {
+	if n.Why != "4 of 4 members have not reported that they are ready" {
 		t.Errorf("waits for %q", n.Why)
 	}
 

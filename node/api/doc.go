@@ -1,15 +1,19 @@
-// Package api owns the HTTP and JSON that clients and operators see of one
-// node: the routes, the problem documents and the one table from refusal codes
-// to HTTP statuses.
+// Package api implements a node's HTTP interfaces: the public API ([New]), the read-only
+// operator API ([NewOperator]) and the control socket ([NewControl]). It defines the routes,
+// the problem documents, the OpenAPI description, and the HTTP status and message of each
+// rejection code.
 //
-// It promises that every answer names the LogIndex it shows (asOf), that the
-// same request text is one request however often and wherever it is posted,
-// and that nothing it reads is changed by reading. What it says about money
-// comes from a view of the replicated ledger; what only this node saw is under
-// "local".
+// Each read uses one immutable view of the replicated ledger, and reports the log index of
+// that view as asOf. Observations that only this node has made appear under "local". Reads
+// change no state. Submitting is idempotent: a signed message counts as one request, however
+// often and to whichever node it is submitted.
 //
-// It leaves ordering, signing and chains to whoever implements Backend, and
-// every decision to the ledger: checks made here are courtesies that spare the
-// log a command it would refuse anyway. The JSON types and a Go client are in
-// package client.
+// Ordering, signing and access to the chains belong to the implementation of [Backend], and
+// the ledger decides the result of each request. The API checks a request in advance to keep
+// entries that the ledger would reject out of the log. It also rejects a few requests that
+// the ledger would accept, such as a payout to a doubtful address without the user's
+// confirmation.
+//
+// Package client contains the JSON types and a Go client. Package admission limits the
+// resources that one caller can use.
 package api

@@ -32,13 +32,13 @@ const (
 )
 
 func (s *server) events(api huma.API) {
-	s.stream(api, "get-events", "/v1/events", "Events of topics as a stream (SSE)", func(in *eventsInput) []string {
+	s.stream(api, "get-events", "/v1/events", "Stream the events of one or more topics (SSE)", func(in *eventsInput) []string {
 		return strings.Split(in.Topics, ",")
 	})
-	s.stream(api, "get-account-events", "/v1/accounts/{id}/events", "Events of an account as a stream (SSE)", func(in *eventsInput) []string {
+	s.stream(api, "get-account-events", "/v1/accounts/{id}/events", "Stream an account's events (SSE)", func(in *eventsInput) []string {
 		return []string{"account:" + in.ID}
 	})
-	s.stream(api, "get-request-events", "/v1/requests/{id}/events", "Events of a request and its outflow as a stream (SSE)", func(in *eventsInput) []string {
+	s.stream(api, "get-request-events", "/v1/requests/{id}/events", "Stream the events of a request and its payout (SSE)", func(in *eventsInput) []string {
 		return []string{"request:" + in.ID}
 	})
 }
@@ -53,17 +53,17 @@ type eventsInput struct {
 }
 
 type topicsInput struct {
-	Topics      string `query:"topics" required:"true" doc:"comma-separated, at most 64: account:<id>, request:<id>, outflow:<n>, markets, cluster, sessions" example:"markets,cluster"`
-	After       uint64 `query:"after" doc:"LogIndex after which to begin; on any node. Absent: now"`
-	LastEventID string `header:"Last-Event-ID" doc:"as after; the larger counts"`
-	Levels      string `query:"levels" doc:"health factors below which an account is warned: at most 8, comma-separated, or none. If given, the stream begins with a health frame for every account. Absent: 1.5,1.2,1.05,1" example:"1.3,1.1"`
+	Topics      string `query:"topics" required:"true" doc:"Up to 64 comma-separated topics: account:<id>, request:<id>, outflow:<n>, markets, cluster or sessions." example:"markets,cluster"`
+	After       uint64 `query:"after" doc:"Start after this log index, which is the same on every node. By default, the stream starts now."`
+	LastEventID string `header:"Last-Event-ID" doc:"An alternative to after. If both are given, the larger one applies."`
+	Levels      string `query:"levels" doc:"Up to 8 comma-separated health factors below which the stream sends a warning, or none to disable warnings. If you set levels, the stream begins with a health frame for every account. The default is 1.5,1.2,1.05,1." example:"1.3,1.1"`
 }
 
 type streamInput struct {
 	ID          string `path:"id"`
-	After       uint64 `query:"after" doc:"LogIndex after which to begin; on any node. Absent: now"`
-	LastEventID string `header:"Last-Event-ID" doc:"as after; the larger counts"`
-	Levels      string `query:"levels" doc:"health factors below which an account is warned: at most 8, comma-separated, or none. If given, the stream begins with a health frame for every account. Absent: 1.5,1.2,1.05,1" example:"1.3,1.1"`
+	After       uint64 `query:"after" doc:"Start after this log index, which is the same on every node. By default, the stream starts now."`
+	LastEventID string `header:"Last-Event-ID" doc:"An alternative to after. If both are given, the larger one applies."`
+	Levels      string `query:"levels" doc:"Up to 8 comma-separated health factors below which the stream sends a warning, or none to disable warnings. If you set levels, the stream begins with a health frame for every account. The default is 1.5,1.2,1.05,1." example:"1.3,1.1"`
 }
 
 // stream registers one spelling of the one stream.
@@ -71,7 +71,14 @@ func (s *server) stream(api huma.API, id, path, summary string, topics func(*eve
 	schema := func(v any) *huma.Schema { return api.OpenAPI().Components.Schemas.Schema(reflect.TypeOf(v), true, "") }
 	op := huma.Operation{
 		OperationID: id, Method: http.MethodGet, Path: path, Summary: summary, Errors: []int{400, 503},
-		Description: "Frames: `ledger` (all events of one LogIndex for the topics), `local` (what this node alone saw), `health` (an account's health factor passed a warning level, or is already below one), `beat` (every 5 s), `reset` (events are missing: take snapshots at its asOf). The id of a frame is the LogIndex through which this stream has sent everything: reconnect to any node with the last one, as EventSource does by itself, and nothing is left out.",
+		Description: "The stream has five kinds of frames:\n\n" +
+			"- `ledger`: all events of one log index that match the topics.\n" +
+			"- `local`: observations of this node that are not in the ledger.\n" +
+			"- `health`: an account's health factor has crossed a warning level, or is already below one.\n" +
+			"- `beat`: a heartbeat, sent every 5 seconds.\n" +
+			"- `reset`: events are missing. Read the current state again, with `minIndex` set to the frame's `asOf`.\n\n" +
+			"A frame's ID is the log index up to which the stream has sent every event. To resume without gaps, " +
+			"reconnect to any node with the last ID that you received. EventSource does this automatically.",
 		Responses: map[string]*huma.Response{"200": {Description: "Server-sent events", Content: map[string]*huma.MediaType{
 			"text/event-stream": {Schema: &huma.Schema{OneOf: []*huma.Schema{
 				schema(client.LedgerFrame{}), schema(client.LocalFrame{}), schema(client.Beat{}), schema(client.Reset{}), schema(client.HealthFrame{}),
@@ -108,7 +115,7 @@ func (s *server) open(topics func(*eventsInput) []string, in *eventsInput) (*hum
 	if in.LastEventID != "" {
 		last, err := strconv.ParseUint(in.LastEventID, 10, 64)
 		if err != nil {
-			return nil, s.problem(ledger.Malformed, "Last-Event-ID: want a LogIndex")
+			return nil, s.problem(ledger.Malformed, "Last-Event-ID: expected a log index")
 		}
 		after = max(after, last)
 	}
@@ -137,7 +144,7 @@ type topicSet struct {
 
 func parseTopics(names []string) (*topicSet, error) {
 	if len(names) > maxTopics {
-		return nil, fmt.Errorf("%d topics, at most %d", len(names), maxTopics)
+		return nil, fmt.Errorf("%d topics were given, and the maximum is %d", len(names), maxTopics)
 	}
 	t := &topicSet{names: names, accounts: map[ledger.AccountID]bool{}, requests: map[ledger.Hash]bool{}, outflows: map[uint64]bool{}}
 	for i, name := range names {
@@ -166,17 +173,17 @@ func parseTopics(names []string) (*topicSet, error) {
 		case kind == "request":
 			b, err := hex.DecodeString(id)
 			if err != nil || len(b) != len(ledger.Hash{}) || ledger.Hash(b) == (ledger.Hash{}) {
-				return nil, fmt.Errorf("topic %q: want 64 hex digits", name) // zeros stand for no request
+				return nil, fmt.Errorf("topic %q: expected 64 hex digits", name) // zeros stand for no request
 			}
 			t.requests[ledger.Hash(b)] = true
 		case kind == "outflow":
 			n, err := strconv.ParseUint(id, 10, 64)
 			if err != nil || n == 0 {
-				return nil, fmt.Errorf("topic %q: want a number", name)
+				return nil, fmt.Errorf("topic %q: expected a payout number", name)
 			}
 			t.outflows[n] = true
 		default:
-			return nil, fmt.Errorf("no topic %q: want account:<id>, request:<id>, outflow:<n>, markets, cluster or sessions", name)
+			return nil, fmt.Errorf("unknown topic %q: expected account:<id>, request:<id>, outflow:<n>, markets, cluster or sessions", name)
 		}
 	}
 	return t, nil

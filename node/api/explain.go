@@ -6,7 +6,6 @@ import (
 	"strconv"
 
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/history"
@@ -14,12 +13,12 @@ import (
 
 type liquidationInput struct {
 	ReadInput
-	ID uint64 `path:"id" doc:"LogIndex of the command that did it"`
+	ID uint64 `path:"id" doc:"The liquidation's ID, which is the log index at which it was executed."`
 }
 
 type pastInput struct {
 	ReadInput
-	Cursor string `query:"cursor" doc:"next of the page before"`
+	Cursor string `query:"cursor" doc:"The value of next from the previous page."`
 	Limit  int    `query:"limit" minimum:"1" maximum:"200" default:"50"`
 }
 
@@ -48,7 +47,7 @@ func (s *server) pastLiquidations(_ context.Context, v view, in *pastInput) (*cl
 	if in.Cursor != "" {
 		n, err := strconv.ParseUint(in.Cursor, 10, 63)
 		if err != nil || n == 0 {
-			return nil, s.problem(ledger.Malformed, "cursor")
+			return nil, s.problem(ledger.Malformed, "cursor: expected the value of next from the previous page")
 		}
 		below = n
 	}
@@ -160,16 +159,9 @@ func (v view) weighLegs(legs []ledger.LegRecord) (out []weighedLeg, debt fixed.I
 	return out, debt, counts, hf, c.Err()
 }
 
-// amount and dollars are for people, all decimals.
 func (g weighedLeg) amount(n fixed.Int) string {
-	return address.Amount{Units: n.String(), Decimals: g.Decimals, Symbol: g.symbol}.String()
+	return readableAmount(n.String(), g.Decimals, g.symbol)
 }
-
-func dollars(n fixed.Int) string {
-	return address.Amount{Units: n.String(), Decimals: 8, Symbol: "USD"}.String()
-}
-
-func percent(bps uint64) string { return fmt.Sprintf("%d.%02d %%", bps/100, bps%100) }
 
 // Bounds of the close factor as lending §13 states them, for the words only:
 // the number itself is the ledger's.
@@ -212,8 +204,8 @@ func (v view) explain(r recorded) *client.Explanation {
 		counted, _ := fixed.WideFloor(counts, fixed.New(1).Wide(), fixed.Bps.Wide())
 		countedUSD, _ := counted.Int() // shown only
 		step("health factor before", hf.String(), r.HFBefore.String(),
-			"the collateral counts %s at its liquidation thresholds, the debt weighs %s: their ratio is %s, below 1",
-			dollars(countedUSD), dollars(total), ledger.DisplayHF(hf))
+			"the collateral, weighted by its liquidation thresholds, is worth %s and the debt is worth %s, so the health factor is %s, which is below 1",
+			dollarsDown(countedUSD), dollarsUp(total), ledger.DisplayHF(hf))
 		v.explainSeizure(step, r, z, *debt, *coll, total, *hf)
 		v.explainAfter(step, r, z)
 	}
@@ -223,9 +215,9 @@ func (v view) explain(r recorded) *client.Explanation {
 	case werr != nil:
 		out.Differs = werr.Error()
 	case debt == nil || coll == nil || hf == nil:
-		out.Differs = "the record has no position in one of the pools, or no debt"
+		out.Differs = "the record has no debt, or no position in one of the two pools"
 	case !same:
-		out.Differs = "see the steps"
+		out.Differs = "at least one step differs from the record"
 	}
 	out.Agrees = out.Differs == ""
 	return out
@@ -235,44 +227,45 @@ type stepper func(what, computed, recorded, words string, a ...any)
 
 func (v view) explainSeizure(step stepper, r recorded, z ledger.Seizure, debt, coll weighedLeg, total, hf fixed.Int) {
 	var c fixed.Calc
-	why := fmt.Sprintf("both legs are worth %s or more and the health factor is above 0.95, so %s of the whole debt of %s may be repaid",
-		dollars(closeAllBelow), percent(z.CloseFactor), dollars(total))
+	why := fmt.Sprintf("the debt and the collateral are each worth at least %s and the health factor is above 0.95, so %s of the total debt of %s may be repaid",
+		dollars(closeAllBelow), percent(z.CloseFactor), dollarsUp(total))
 	switch {
 	case coll.collValue.Less(closeAllBelow):
-		why = fmt.Sprintf("the collateral is worth %s, below %s, so all of the debt may be repaid", dollars(coll.collValue), dollars(closeAllBelow))
+		why = fmt.Sprintf("the collateral is worth %s, which is less than %s, so all of the debt may be repaid", dollarsDown(coll.collValue), dollars(closeAllBelow))
 	case debt.debtValue.Less(closeAllBelow):
-		why = fmt.Sprintf("the debt is worth %s, below %s, so all of it may be repaid", dollars(debt.debtValue), dollars(closeAllBelow))
+		why = fmt.Sprintf("the debt is worth %s, which is less than %s, so all of it may be repaid", dollarsUp(debt.debtValue), dollars(closeAllBelow))
 	case !closeAllAt.Less(hf):
 		why = fmt.Sprintf("the health factor of %s is not above 0.95, so all of the debt may be repaid", ledger.DisplayHF(&hf))
 	}
 	if !r.Rules.Covered.IsZero() {
-		why += fmt.Sprintf("; repayments of %s on their way protect their part where health is 0.95 or better", debt.amount(r.Rules.Covered))
+		why += fmt.Sprintf("; incoming repayments of %s protect that part of the debt while the health factor is at least 0.95", debt.amount(r.Rules.Covered))
 	}
-	step("most that may be repaid", z.MaxDebt.String(), r.Seizure.MaxDebt.String(), "%s: at most %s at a price of %s", why, debt.amount(z.MaxDebt), dollars(debt.High))
+	step("maximum repayment", z.MaxDebt.String(), r.Seizure.MaxDebt.String(), "%s: at most %s at a price of %s", why, debt.amount(z.MaxDebt), dollars(debt.High))
 
-	asked := "as much as may be was asked for"
+	asked := "the liquidator requested the maximum"
 	if r.Requested != fixed.Max {
-		asked = debt.amount(r.Requested) + " were asked for"
+		asked = "the liquidator requested " + debt.amount(r.Requested)
 	}
 	all := z.Seized == coll.coll
 	if all && z.Repaid.Less(r.Requested.Min(z.MaxDebt)) {
-		asked += ", and the collateral pays for no more"
+		asked += ", but the collateral does not cover that much"
 	}
-	step("repaid", z.Repaid.String(), r.Seizure.Repaid.String(), "%s, so %s are repaid", asked, debt.amount(z.Repaid))
+	step("repaid", z.Repaid.String(), r.Seizure.Repaid.String(), "%s, so %s is repaid", asked, debt.amount(z.Repaid))
 
 	worth := c.MulDivCeil(z.Repaid, debt.High, c.Pow10(debt.Decimals))
-	take := fmt.Sprintf("at %s each and %s for the liquidator's trouble", dollars(coll.Low), percent(r.Rules.Bonus-min(r.Rules.Bonus, 10_000)))
+	take := fmt.Sprintf("at a collateral price of %s and with a liquidation bonus of %s", dollars(coll.Low), percent(r.Rules.Bonus-min(r.Rules.Bonus, 10_000)))
+	seized := coll.amount(z.Seized)
 	if all {
-		take += ", all that there is"
+		seized += ", which is all of it"
 	}
-	step("seized", z.Seized.String(), r.Seizure.Seized.String(), "what is repaid is worth %s: %s, that is %s", dollars(worth), take, coll.amount(z.Seized))
+	step("seized", z.Seized.String(), r.Seizure.Seized.String(), "the repayment is worth %s; %s, the seized collateral is %s", dollarsUp(worth), take, seized)
 	part := c.Int(fixed.Sub(z.Seized, c.MulDivFloor(z.Seized, fixed.Bps, fixed.New(r.Rules.Bonus))))
-	step("fee", z.Fee.String(), r.Seizure.Fee.String(), "%s of the bonus part of %s goes to the treasury: %s", percent(r.Rules.Fee), coll.amount(part), coll.amount(z.Fee))
+	step("fee", z.Fee.String(), r.Seizure.Fee.String(), "the treasury receives %s of the bonus of %s, which is %s", percent(r.Rules.Fee), coll.amount(part), coll.amount(z.Fee))
 
 	claim := func(what string, n, index fixed.Int, up bool) string {
-		return fmt.Sprintf("%s at an index of %s, rounded %s: %s claims", what, index, spelling[up], n)
+		return fmt.Sprintf("%s at an index of %s, rounded %s, is %s shares", what, index, spelling[up], n)
 	}
-	whole := func(what string, n fixed.Int) string { return fmt.Sprintf("all claims of the %s: %s", what, n) }
+	whole := func(what string, n fixed.Int) string { return fmt.Sprintf("all shares of the %s: %s", what, n) }
 	burnt := whole("debt", z.DebtBurnt)
 	if z.Repaid != debt.debt {
 		burnt = claim(debt.amount(z.Repaid), z.DebtBurnt, debt.BorrowIndex, false)
@@ -281,12 +274,12 @@ func (v view) explainSeizure(step stepper, r recorded, z ledger.Seizure, debt, c
 	if !all {
 		taken = claim(coll.amount(z.Seized), z.SharesSeized, r.CollIndex, true)
 	}
-	step("SupplyShares the liquidator paid with", z.LiquidatorBurnt.String(), r.Seizure.LiquidatorBurnt.String(), "%s", claim(debt.amount(z.Repaid), z.LiquidatorBurnt, r.DebtIndex, true))
-	step("DebtShares the borrower lost", z.DebtBurnt.String(), r.Seizure.DebtBurnt.String(), "%s", burnt)
-	step("SupplyShares the borrower lost", z.SharesSeized.String(), r.Seizure.SharesSeized.String(), "%s", taken)
-	step("SupplyShares the liquidator got", z.SharesToActor.String(), r.Seizure.SharesToActor.String(), "%s",
-		claim(coll.amount(c.Int(fixed.Sub(z.Seized, z.Fee)))+" without the fee", z.SharesToActor, r.CollIndex, false))
-	step("TreasuryShares", z.SharesToFee.String(), r.Seizure.SharesToFee.String(), "the rest of the %s seized claims: %s", z.SharesSeized, z.SharesToFee)
+	step("liquidator's supply shares spent", z.LiquidatorBurnt.String(), r.Seizure.LiquidatorBurnt.String(), "%s", claim(debt.amount(z.Repaid), z.LiquidatorBurnt, r.DebtIndex, true))
+	step("borrower's debt shares repaid", z.DebtBurnt.String(), r.Seizure.DebtBurnt.String(), "%s", burnt)
+	step("borrower's supply shares seized", z.SharesSeized.String(), r.Seizure.SharesSeized.String(), "%s", taken)
+	step("liquidator's supply shares received", z.SharesToActor.String(), r.Seizure.SharesToActor.String(), "%s",
+		claim(coll.amount(c.Int(fixed.Sub(z.Seized, z.Fee)))+" after the fee", z.SharesToActor, r.CollIndex, false))
+	step("treasury's supply shares received", z.SharesToFee.String(), r.Seizure.SharesToFee.String(), "the remainder of the %s seized shares: %s", z.SharesSeized, z.SharesToFee)
 }
 
 // explainAfter is what the borrower was left with.
@@ -313,12 +306,12 @@ func (v view) explainAfter(step stepper, r recorded, z ledger.Seizure) {
 		for i, g := range legs {
 			if g.Pool == b.Pool && !b.Shares.IsZero() {
 				part := c.MulDivCeil(b.Shares, g.BorrowIndex, fixed.Ray)
-				step("bad debt of "+b.Pool, part.String(), b.Debt.String(),
-					"of the %s still owed, %s exceed what the remaining supply is worth and are written off; the treasury covers %s of them",
+				step("bad debt in "+b.Pool, part.String(), b.Debt.String(),
+					"of the remaining debt of %s, %s exceeds the value of the remaining collateral and is written off; the treasury covers %s of it",
 					g.amount(g.debt), g.amount(part), g.amount(b.Covered))
 				left[i].Debt = c.Sub(left[i].Debt, b.Shares)
 			} else if g.Pool == b.Pool {
-				step("bad debt of "+b.Pool, g.debt.String(), b.Debt.String(), "no collateral is left, so the %s still owed are written off; the treasury covers %s of them", g.amount(g.debt), g.amount(b.Covered))
+				step("bad debt in "+b.Pool, g.debt.String(), b.Debt.String(), "no collateral is left, so the remaining debt of %s is written off; the treasury covers %s of it", g.amount(g.debt), g.amount(b.Covered))
 				left[i].Debt = fixed.Int{}
 			}
 		}
@@ -336,8 +329,8 @@ func (v view) explainAfter(step stepper, r recorded, z ledger.Seizure) {
 		before = r.HFAfter.String()
 	}
 	if hf == nil {
-		step("health factor after", after, before, "nothing is owed any more")
+		step("health factor after", after, before, "no debt remains")
 		return
 	}
-	step("health factor after", after, before, "with %s still owed the health factor is %s", dollars(debt), ledger.DisplayHF(hf))
+	step("health factor after", after, before, "with a remaining debt of %s, the health factor is %s", dollarsUp(debt), ledger.DisplayHF(hf))
 }

@@ -67,12 +67,12 @@ func TestALiquidationIsExplained(t *testing.T) {
 		t.Fatalf("explanation %+v", x)
 	}
 	want := map[string]struct{ computed, words string }{
-		"health factor before":    {l.HFBefore, "ratio is 0.93, below 1"},
-		"most that may be repaid": {"", "not above 0.95, so all of the debt may be repaid"},
-		"repaid":                  {"10000000000", "10000.000000 USDT were asked for"},
-		"seized":                  {l.Seized, "5.00 % for the liquidator's trouble"},
-		"fee":                     {l.Fee, "goes to the treasury"},
-		"health factor after":     {*l.HFAfter, "the health factor is " + l.HFAfterShown},
+		"health factor before": {l.HFBefore, "the health factor is 0.93, which is below 1"},
+		"maximum repayment":    {"", "not above 0.95, so all of the debt may be repaid"},
+		"repaid":               {"10000000000", "the liquidator requested 10,000 USDT"},
+		"seized":               {l.Seized, "a liquidation bonus of 5%"},
+		"fee":                  {l.Fee, "the treasury receives"},
+		"health factor after":  {*l.HFAfter, "the health factor is " + l.HFAfterShown},
 	}
 	for _, st := range x.Steps {
 		if !st.Agrees || st.Computed != st.Recorded {
@@ -178,11 +178,11 @@ func TestWhyARequestWasRefused(t *testing.T) {
 	for _, tc := range []struct {
 		amount, maxFee, code, limit, found, words string
 	}{
-		{"45000000000", "", "HEALTH_FACTOR", "1000000000000000000", "888888888888888888", "at 1 or above; it would have been 0.88"},
-		{"38000000000", "", "MAX_LTV", "7500", "7600", "LTV at 75.00 % or below; it would have been 76.00 %"},
-		{"999999", "0", "BELOW_MIN", "1000000", "999999", "at least 1.000000 USDT"},
-		{"100000000001", "", "NO_LIQUIDITY", "100000000000", "100000000001", "at most 100000.000000 USDT"},
-		{"1000000000", "1", "FEE_TOO_HIGH", "1", "", "a Max fee of at least "},
+		{"45000000000", "", "HEALTH_FACTOR", "1000000000000000000", "888888888888888888", "at 1 or above, and this request would lower it to 0.88"},
+		{"38000000000", "", "MAX_LTV", "7500", "7600", "at 75% or below, and this request would raise it to 76%"},
+		{"999999", "0", "BELOW_MIN", "1000000", "999999", "at least 1 USDT"},
+		{"100000000001", "", "NO_LIQUIDITY", "100000000000", "100000000001", "has only 100000 USDT"},
+		{"1000000000", "1", "FEE_TOO_HIGH", "1", "", "the maximum fee must be at least "},
 	} {
 		request, err := borrow(tc.amount, tc.maxFee)
 		if !client.IsCode(err, tc.code) {
@@ -318,11 +318,11 @@ func TestWhyADepositWaits(t *testing.T) {
 	w.Note(nil, nil, nil)
 
 	attest("btc", "btc", tx+":0", 20_000, 1)
-	if y := why(tx+":0", ""); y.State != "CREDITED" || y.Status != "active" || y.Confirmations != 2 || len(y.WaitingFor) != 1 || y.WaitingFor[0].Need != "6" || !strings.Contains(y.Detail, "counts as collateral when") {
+	if y := why(tx+":0", ""); y.State != "CREDITED" || y.Status != "active" || y.Confirmations != 2 || len(y.WaitingFor) != 1 || y.WaitingFor[0].Need != "6" || !strings.Contains(y.Detail, "counts as collateral once") {
 		t.Errorf("credited, not final: %+v", y)
 	}
 	w.Mine("btc", 4)
-	if y := why(tx+":0", ""); len(y.WaitingFor) != 0 || y.Detail != "it is credited" || y.Shortfall != nil {
+	if y := why(tx+":0", ""); len(y.WaitingFor) != 0 || y.Detail != "the deposit is credited" || y.Shortfall != nil {
 		t.Errorf("final: %+v", y)
 	}
 	if d, err := w.client.Inflow(w.ctx, tx+":0", ""); err != nil || len(d.Credits) != 1 || d.Credits[0].Reason != "" || d.Credits[0].LogIndex == 0 {

@@ -25,8 +25,8 @@ func (s *server) histories(api huma.API) {
 	s.statements(api)
 	op := huma.Operation{
 		OperationID: "get-account-history", Method: http.MethodGet, Path: "/v1/accounts/{id}/history",
-		Summary:     "All that happened to an account, newest first, with price and fee",
-		Description: "From this node's own memory of the log: since says from which LogIndex on nothing is missing. JSON, or CSV with Accept: text/csv; CSV without a limit is everything.",
+		Summary:     "List an account's history with prices and fees, newest first",
+		Description: "The history comes from this node's own database, and is complete from the log index in `since`. The response is JSON, or CSV if you send `Accept: text/csv`. A CSV request without `limit` returns the entire history.",
 		Errors:      []int{400, 404, 503},
 		Responses: map[string]*huma.Response{"200": {Description: "OK", Content: map[string]*huma.MediaType{
 			"application/json": {Schema: api.OpenAPI().Components.Schemas.Schema(reflect.TypeOf(client.History{}), true, "")},
@@ -60,10 +60,10 @@ func (s *server) histories(api huma.API) {
 
 type historyInput struct {
 	ReadInput
-	ID     string `path:"id" doc:"32 lower-case hex digits"`
-	Cursor string `query:"cursor" doc:"next of the page before"`
+	ID     string `path:"id" doc:"The account ID: 32 lowercase hex digits."`
+	Cursor string `query:"cursor" doc:"The value of next from the previous page."`
 	Limit  int    `query:"limit" minimum:"1" maximum:"200" default:"50"`
-	Accept string `header:"Accept" doc:"text/csv for CSV"`
+	Accept string `header:"Accept" doc:"Set this to text/csv to receive CSV."`
 
 	whole bool // no limit was asked for
 }
@@ -77,8 +77,8 @@ func (in *historyInput) Resolve(ctx huma.Context) []error {
 type historyReply struct {
 	ContentType string `header:"Content-Type"`
 	Vary        string `header:"Vary"`
-	AsOf        uint64 `header:"X-As-Of" doc:"asOf, for the CSV form"`
-	Next        string `header:"X-Next-Cursor" doc:"next, for the CSV form"`
+	AsOf        uint64 `header:"X-As-Of" doc:"The value of asOf, for CSV responses."`
+	Next        string `header:"X-Next-Cursor" doc:"The value of next, for CSV responses."`
 	Body        func(huma.Context)
 }
 
@@ -136,7 +136,7 @@ func (s *server) historyRows(ctx context.Context, v view, in *historyInput, yiel
 		h, err := strconv.ParseUint(height, 10, 63)
 		n, err2 := strconv.Atoi(shown)
 		if !ok || err != nil || err2 != nil || n < 0 {
-			return s.problem(ledger.Malformed, "cursor")
+			return s.problem(ledger.Malformed, "cursor: expected the value of next from the previous page")
 		}
 		if from, skip = h, n; from > 0 {
 			below = from + 1

@@ -16,22 +16,22 @@ func wantsCSV(accept string) bool { return strings.HasPrefix(strings.TrimSpace(a
 
 type statementInput struct {
 	ReadInput
-	ID string `path:"id" doc:"32 lower-case hex digits"`
+	ID string `path:"id" doc:"The account ID: 32 lowercase hex digits."`
 }
 
 type statementReply struct {
 	ContentType string `header:"Content-Type"`
-	Disposition string `header:"Content-Disposition" doc:"a name for the file"`
-	AsOf        uint64 `header:"X-As-Of" doc:"the LogIndex at which the amounts add up to the balances"`
+	Disposition string `header:"Content-Disposition" doc:"The suggested file name."`
+	AsOf        uint64 `header:"X-As-Of" doc:"The log index at which the amounts add up to the account's balances."`
 	Body        func(huma.Context)
 }
 
 func (s *server) statements(api huma.API) {
 	op := huma.Operation{
 		OperationID: "get-account-statement", Method: http.MethodGet, Path: "/v1/accounts/{id}/statement",
-		Summary: "An account's movements as a CSV file for people and tax tools",
-		Description: "One row for each movement, newest first, with a signed amount in whole coins and its value in US dollars. " +
-			"The amounts add up to the account's balances; debt is negative.",
+		Summary: "Download an account statement as CSV",
+		Description: "The statement is meant for spreadsheets and tax tools. It has one row for each balance change, newest first, with a signed amount in whole coins and its value in US dollars. " +
+			"The amounts add up to the account's balances. Debt is negative.",
 		Errors: []int{400, 404, 503},
 		Responses: map[string]*huma.Response{"200": {Description: "OK", Content: map[string]*huma.MediaType{
 			"text/csv": {Schema: &huma.Schema{Type: "string"}},
@@ -69,7 +69,7 @@ func (s *server) export(ctx huma.Context, v view, in *historyInput, limit int, c
 	})
 	if err != nil {
 		if ctx.Context().Err() == nil {
-			s.log.Warn("api: export broken off", "account", in.ID, "err", err)
+			s.log.Warn("api: export aborted", "account", in.ID, "err", err)
 		}
 		panic(http.ErrAbortHandler) // half a file must not look like a whole one
 	}

@@ -61,7 +61,7 @@ func TestAccountsOnTheInternetComputer(t *testing.T) {
 	}
 	const exchange = "a7218db708c35689495871c3c6860504503ab2a545630809dd8609130331b0c2"
 	status, h, p := w.get("/v1/pools/usdc.icp?to=" + exchange)
-	if w.problem(status, h, p, 422, "DESTINATION_REFUSED"); !strings.Contains(fmt.Sprint(p), "knows no account identifiers") {
+	if w.problem(status, h, p, 422, "DESTINATION_REFUSED"); !strings.Contains(fmt.Sprint(p), "does not accept 64-digit account identifiers") {
 		t.Errorf("a token to 64 digits: %v", p)
 	}
 	if _, err := w.client.PayoutFee(w.ctx, "icp", exchange, ""); err != nil {

@@ -117,7 +117,7 @@ func (s *server) limitOpens(ctx context.Context, action string) *client.Problem 
 		return nil
 	}
 	if after, ok := s.opens.take(who, time.Now()); !ok {
-		return s.tooMany(fmt.Sprintf("%d new account or loan a minute of one address", opensPerMinute), after)
+		return s.tooMany(fmt.Sprintf("%d new account or loan per minute per IP address", opensPerMinute), after)
 	}
 	return nil
 }
@@ -131,14 +131,14 @@ func (s *server) limited(next http.Handler) http.Handler {
 			return
 		}
 		kinds := []*buckets{s.calls}
-		limit := fmt.Sprintf("%d calls a second of one address", callsPerSecond)
+		limit := fmt.Sprintf("%d calls per second per IP address", callsPerSecond)
 		if r.Method == http.MethodPost {
 			kinds = append(kinds, s.posts)
-			limit = fmt.Sprintf("%d posts a second of one address", postsPerSecond)
+			limit = fmt.Sprintf("%d POST requests per second per IP address", postsPerSecond)
 		}
 		if r.Method == http.MethodGet && (r.URL.Path == pathHealthz || r.URL.Path == pathReadyz) {
 			kinds = []*buckets{s.probed}
-			limit = fmt.Sprintf("%d probes a second of one address", probesPerSecond)
+			limit = fmt.Sprintf("%d health checks per second per IP address", probesPerSecond)
 		}
 		now := time.Now()
 		for _, b := range kinds {

@@ -9,16 +9,16 @@ import (
 )
 
 func (s *server) liquidations(api huma.API) {
-	route(s, api, "get-liquidations", "/v1/liquidations", "Accounts below health factor 1, by account id", s.atRisk)
-	route(s, api, "get-offers", "/v1/offers", "Offers to repay with collateral that can be filled now, by account id", s.fillableOffers)
-	route(s, api, "get-past-liquidations", "/v1/liquidations/past", "Liquidations that were done, newest first", s.pastLiquidations)
-	route(s, api, "get-liquidation", "/v1/liquidations/{id}", "A liquidation: who repaid what, what was seized, health before and after", s.liquidation)
-	route(s, api, "explain-liquidation", "/v1/liquidations/{id}/explain", "A liquidation computed again from its record, number by number", s.explainLiquidation)
+	route(s, api, "get-liquidations", "/v1/liquidations", "List the accounts with a health factor below 1, ordered by account ID", s.atRisk)
+	route(s, api, "get-offers", "/v1/offers", "List the offers that can be filled now, ordered by account ID", s.fillableOffers)
+	route(s, api, "get-past-liquidations", "/v1/liquidations/past", "List past liquidations, newest first", s.pastLiquidations)
+	route(s, api, "get-liquidation", "/v1/liquidations/{id}", "Get a liquidation with its amounts and the health factor before and after", s.liquidation)
+	route(s, api, "explain-liquidation", "/v1/liquidations/{id}/explain", "Recompute a liquidation from its record, step by step", s.explainLiquidation)
 }
 
 type atRiskInput struct {
 	ReadInput
-	Cursor string `query:"cursor" doc:"next of the page before"`
+	Cursor string `query:"cursor" doc:"The value of next from the previous page."`
 	Limit  int    `query:"limit" minimum:"1" maximum:"200" default:"50"`
 }
 

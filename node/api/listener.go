@@ -24,7 +24,7 @@ func ParseProxies(list []string) (Proxies, error) {
 			p, err = netip.PrefixFrom(a, a.BitLen()), nil
 		}
 		if err != nil {
-			return nil, fmt.Errorf("proxy %q: want an address such as 127.0.0.1, or a network such as 10.0.0.0/8", text)
+			return nil, fmt.Errorf("proxy %q: expected an address such as 127.0.0.1, or a network such as 10.0.0.0/8", text)
 		}
 		out = append(out, p)
 	}

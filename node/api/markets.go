@@ -13,17 +13,17 @@ import (
 )
 
 func (s *server) markets(api huma.API) {
-	route(s, api, "get-pools", "/v1/pools", "All pools: rates, liquidity, caps, prices, fee quotes", s.pools)
-	route(s, api, "get-pool", "/v1/pools/{id}", "One pool", s.pool)
-	route(s, api, "get-pool-history", "/v1/pools/{id}/history", "How a pool's rates, indexes and price moved, from this node's memory", s.poolHistory)
-	route(s, api, "get-assets", "/v1/assets", "All assets", s.assets)
+	route(s, api, "get-pools", "/v1/pools", "List all pools with their rates, liquidity, caps, prices and fee quotes", s.pools)
+	route(s, api, "get-pool", "/v1/pools/{id}", "Get a pool", s.pool)
+	route(s, api, "get-pool-history", "/v1/pools/{id}/history", "Get the history of a pool's rates, indexes and price, as recorded by this node", s.poolHistory)
+	route(s, api, "get-assets", "/v1/assets", "List all assets", s.assets)
 }
 
 type poolInput struct {
 	ReadInput
 	ID     string `path:"id"`
-	To     string `query:"to" doc:"an address that is to be paid: payoutFee is of a payment to it"`
-	Amount string `query:"amount" doc:"of that payment, in base units"`
+	To     string `query:"to" doc:"A destination address. If given, payoutFee is quoted for a payout to this address."`
+	Amount string `query:"amount" doc:"The amount of that payout, in base units."`
 }
 
 func (s *server) pools(_ context.Context, v view, _ *ReadInput) (*client.Pools, error) {
@@ -49,7 +49,7 @@ func (s *server) pool(ctx context.Context, v view, in *poolInput) (*client.PoolD
 	}
 	units, ok := baseUnits(in.Amount)
 	if !ok {
-		return nil, s.problem(ledger.Malformed, "amount "+typed.Shown(in.Amount)+": want base units, in digits alone")
+		return nil, s.problem(ledger.Malformed, "amount "+typed.Shown(in.Amount)+": expected base units, written with digits only")
 	}
 	to, err := v.payee(in.To, id, units)
 	if err != nil {
@@ -183,7 +183,7 @@ func (v view) limits(out *client.Pool, m ledger.MarketView) {
 	case p.Paused:
 		block("withdraw", ledger.Paused, "", "")
 	case p.WithdrawOff:
-		block("withdraw", ledger.Halted, "", "withdrawals from this pool are stopped until the operators vote")
+		block("withdraw", ledger.Halted, "", "withdrawals from this pool are stopped until the operators vote to resume them")
 	case p.Cash.Less(leastWithdraw):
 		block("withdraw", ledger.NoLiquidity, p.Cash.String(), leastWithdraw.String())
 	}

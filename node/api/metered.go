@@ -52,7 +52,7 @@ func (m metered) EstimateGas(ctx context.Context, ask ledger.GasAsk) (gas uint64
 	return gas, err
 }
 
-var errEndpointLimit = errors.New("clients have used up their share of the chain endpoint")
+var errEndpointLimit = errors.New("clients have reached their limit on calls to the chain node")
 
 func (m metered) askEndpoint(ctx context.Context, ask func(context.Context) error) error {
 	if who := admission.Caller(ctx); who != "" {

@@ -147,8 +147,8 @@ func TestWhyAPayoutOfETHWaits(t *testing.T) {
 		t.Fatal(err)
 	}
 	why, err := w.client.Why(w.ctx, r.Outflow)
-	if err != nil || len(why.Waits) != 1 || why.Waits[0].What != "coins" || !strings.Contains(why.Waits[0].Have, "and 1.999937000000000000 ETH at deposit addresses") ||
-		!strings.HasPrefix(why.Waits[0].Need, "1.999937000000000000 ETH") {
+	if err != nil || len(why.Waits) != 1 || why.Waits[0].What != "coins" || !strings.Contains(why.Waits[0].Have, "and 1.999937 ETH at deposit addresses") ||
+		!strings.HasPrefix(why.Waits[0].Need, "1.999937 ETH") {
 		t.Errorf("%+v %v", why, err)
 	}
 }

@@ -28,12 +28,12 @@ func (v view) needs() []client.Need {
 	add := func(kind, what string) { out = append(out, client.Need{Kind: kind, What: what}) }
 	for _, c := range v.Chains {
 		if r, _ := v.Rates.Get(c.Name); r.Millis == 0 || v.age(r.Millis)*1000 > v.Params.FeeMaxAgeMillis {
-			add("chain", fmt.Sprintf("a fee rate of %s, which %d members must tell: each needs a node of %s that is up to date", c.Name, 2*v.Epoch().F+1, address.NetworkName(c.CAIP2)))
+			add("chain", fmt.Sprintf("a fee rate for %s. At least %d members must report one, and each needs a synchronized %s node", c.Name, 2*v.Epoch().F+1, address.NetworkName(c.CAIP2)))
 		}
 	}
 	for _, a := range v.Assets {
 		if p := v.price(a.ID); p == nil || p.Stale {
-			add("price", "a price of "+a.Symbol+": see that the members reach their price venues")
+			add("price", "a price for "+a.Symbol+". Check that the members can reach their price sources")
 		}
 	}
 	out = append(out, v.needsVotes()...)
@@ -44,18 +44,18 @@ func (v view) needs() []client.Need {
 		}
 		pools = append(pools, id)
 	}
-	add("deposit", "something to lend: a deposit of one of "+strings.Join(pools, ", "))
+	add("deposit", "liquidity to lend. Deposit one of these assets: "+strings.Join(pools, ", "))
 	return out
 }
 
 func (v view) needsForKeys() (out []client.Need) {
 	for _, m := range v.Epoch().Members {
 		if seat, _ := v.Seats.Get(m.ID.String()); seat.Millis == 0 {
-			out = append(out, client.Need{Kind: "member", What: fmt.Sprintf("%s, which was never heard: all members make the keys together, and look for it at %s", m.Name, m.Addr)})
+			out = append(out, client.Need{Kind: "member", What: fmt.Sprintf("member %s, which has never been online. Key generation needs every member, and the others expect this one at %s", m.Name, m.Addr)})
 		}
 	}
 	if len(out) == 0 {
-		out = append(out, client.Need{Kind: "keys", What: "keys, which all members are making together: that takes some minutes, and each must stay up"})
+		out = append(out, client.Need{Kind: "keys", What: "the cluster's keys. The members are generating them, which takes several minutes, and every member must stay online"})
 	}
 	return out
 }
@@ -74,7 +74,7 @@ func (v view) needsFollowers() (out []client.Need) {
 			}
 		}
 		if len(blind) > 0 {
-			out = append(out, client.Need{Kind: "chain", What: fmt.Sprintf("an endpoint for chain %s, which a vote listed, at %s: [[chain]] in its node.toml, then coffer node reload", c.Name, strings.Join(blind, ", "))})
+			out = append(out, client.Need{Kind: "chain", What: fmt.Sprintf("an endpoint for the newly listed chain %s on %s. Add a [[chain]] section to node.toml there, then run coffer node reload", c.Name, strings.Join(blind, ", "))})
 		}
 	}
 	return out
@@ -85,21 +85,17 @@ func (v view) needsFloats() (out []client.Need) {
 	for _, c := range v.Chains {
 		for _, a := range v.vaults(c.Name) {
 			w, _ := v.Vault(c.Name, a.Role)
-			missing, why := fixed.Int{}, "no token is credited or paid before"
+			missing, why := fixed.Int{}, "Until it arrives, tokens are neither credited nor paid out"
 			if s, _ := v.Senders.Get(a.Address); address.ChainOf(c.Name).Float && !s.Booked {
 				missing = c.Float
 			}
 			if v.FloatWanted(w) {
-				missing, why = minus(c.Float, fixed.New(v.Two.Float)), "small payouts wait for it"
+				missing, why = minus(c.Float, fixed.New(v.Two.Float)), "Small payouts wait until it arrives"
 			}
 			if native, ok := v.Native(c.Name); ok && !missing.IsZero() {
-				number, symbol, _ := strings.Cut(v.coins(native.ID, missing), " ")
-				if strings.Contains(number, ".") {
-					number = strings.TrimRight(strings.TrimRight(number, "0"), ".")
-				}
 				out = append(out, client.Need{
 					Kind: "float", Asset: native.ID, Amount: missing.String(), Address: a.Address,
-					What: fmt.Sprintf("%s %s at %s, the %s vault on %s: send it from anywhere; %s", number, symbol, a.Address, a.Role, address.NetworkName(c.CAIP2), why),
+					What: fmt.Sprintf("%s at %s, the %s vault on %s. Send it from any wallet. %s", v.plainCoins(native.ID, missing), a.Address, a.Role, address.NetworkName(c.CAIP2), why),
 				})
 			}
 		}
@@ -111,16 +107,16 @@ func (v view) needsFloats() (out []client.Need) {
 func (v view) needsVotes() (out []client.Need) {
 	stopped := func(pool string, flag ledger.Flag, what, command string) {
 		if pool != "" {
-			what += " of " + pool
+			what += " in pool " + pool
 			command += " --pool " + pool
 		}
-		n := client.Need{Kind: "vote", What: fmt.Sprintf("a vote, since members stopped %s: coffer vote %s --text 'why' --dir DIR", what, command)}
+		n := client.Need{Kind: "vote", What: fmt.Sprintf("a vote to resume %s, which the members stopped. Run coffer vote %s --text 'reason' --dir DIR", what, command)}
 		for hash, b := range v.Ballots.All() {
 			if b.Proposal.Kind != ledger.ProposeLift || b.Proposal.Pool != pool || b.Proposal.Flag != flag {
 				continue
 			}
-			if n.What = fmt.Sprintf("votes that let %s go on: %d of %d members agree, the others by coffer vote yes %.8s --dir DIR", what, len(b.Yes), v.Terms(b.Proposal).Quorum, hash); b.Passed != 0 {
-				n.What = fmt.Sprintf("a wait until %s: then %s goes on, by a vote", at(b.Due).Format(time.RFC3339), what)
+			if n.What = fmt.Sprintf("more votes to resume %s: %d of the required %d members have voted yes. The others can run coffer vote yes %.8s --dir DIR", what, len(b.Yes), v.Terms(b.Proposal).Quorum, hash); b.Passed != 0 {
+				n.What = fmt.Sprintf("the end of a vote's delay. At %s, the cluster resumes %s", at(b.Due).Format(time.RFC3339), what)
 			}
 		}
 		out = append(out, n)
@@ -136,11 +132,11 @@ func (v view) needsVotes() (out []client.Need) {
 		case v.HaltCause(id) != "":
 			stopped(id, ledger.FlagHalt, "payouts", "unhalt")
 		case p.Paused:
-			stopped(id, ledger.FlagPaused, "all business", "flag paused off")
+			stopped(id, ledger.FlagPaused, "operations", "flag paused off")
 		case p.WithdrawOff:
 			stopped(id, ledger.FlagWithdrawOff, "withdrawals", "flag withdraw-off off")
 		case p.Frozen:
-			stopped(id, ledger.FlagFrozen, "new business", "flag frozen off")
+			stopped(id, ledger.FlagFrozen, "new supply and loans", "flag frozen off")
 		case !p.BorrowEnabled:
 			stopped(id, ledger.FlagBorrowOff, "borrowing", "flag borrow-off off")
 		}

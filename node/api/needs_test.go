@@ -72,7 +72,7 @@ func TestNewClusterSaysWhatItNeeds(t *testing.T) {
 	c.Stop("", ledger.FlagBorrowOff)
 	needs("vote", "deposit")
 	lift := ledger.Proposal{Kind: ledger.ProposeLift, Text: "we are ready", Flag: ledger.FlagBorrowOff}
-	for i, said := range []string{"1 of 3 members agree", "2 of 3 members agree", "a wait until"} {
+	for i, said := range []string{"1 of the required 3 members", "2 of the required 3 members", "the end of a vote's delay"} {
 		v := ledger.Vote{Hash: lift.Hash(), Yes: true}
 		if i == 0 {
 			v.Proposal = &lift

@@ -14,7 +14,7 @@ import (
 
 type offersInput struct {
 	ReadInput
-	Cursor string `query:"cursor" doc:"next of the page before"`
+	Cursor string `query:"cursor" doc:"The value of next from the previous page."`
 	Limit  int    `query:"limit" minimum:"1" maximum:"200" default:"50"`
 }
 
@@ -22,7 +22,7 @@ var offerCursorForm = regexp.MustCompile(`^([0-9a-f]{32}/[0-9a-f]{16})?$`)
 
 func (s *server) fillableOffers(_ context.Context, v view, in *offersInput) (*client.Offers, error) {
 	if !offerCursorForm.MatchString(in.Cursor) {
-		return nil, s.problem(ledger.Malformed, "cursor: want next of the page before")
+		return nil, s.problem(ledger.Malformed, "cursor: expected the value of next from the previous page")
 	}
 	list, next := v.FillableOffers(in.Cursor, min(max(in.Limit, 1), maxPage))
 	out := &client.Offers{Offers: []client.Offer{}, Next: next}
@@ -74,17 +74,17 @@ func (v view) offer(o ledger.OfferView) client.Offer {
 func offerAdvice(code ledger.Code) string {
 	switch code {
 	case ledger.Timelock:
-		return "the borrower requires a payout list, so a new offer waits as long as a new payout address"
+		return "the borrower uses a payout list, so a new offer has the same waiting period as a new payout address"
 	case ledger.Halted:
-		return "withdrawals from one of the two pools are halted, or the filler's debt would depend on collateral of a halted chain"
+		return "withdrawals from one of the two pools are halted, or the buyer's debt would depend on collateral from a halted chain"
 	case ledger.NoCollateral:
 		return "the borrower has no collateral in that pool, or its deposit is not final yet"
 	case ledger.SelfLiquidation:
 		return "an account cannot fill its own offer"
 	case ledger.InsufficientBalance:
-		return "the filler's final supply in the debt's pool does not cover the fill: ask for less, or supply more"
+		return "the buyer's finalized supply in the debt's pool does not cover the fill: request less, or supply more"
 	case ledger.Dust:
-		return fmt.Sprintf("a partial fill must repay at least %[1]d USD and leave at least %[1]d USD of the offer", ledger.MinPartialFillUSD)
+		return fmt.Sprintf("a partial fill must repay at least $%[1]d and leave at least $%[1]d of the offer", ledger.MinPartialFillUSD)
 	}
 	return advice[code]
 }
@@ -98,7 +98,7 @@ func isOfferAction(action string) bool {
 // is empty where the words for other requests fit.
 func acceptedOffer(code ledger.Code, w *client.RequestWhy) string {
 	amount := func(units string) string {
-		return address.Amount{Units: units, Decimals: w.Decimals, Symbol: w.Symbol}.String()
+		return plainAmount(units, w.Decimals, w.Symbol)
 	}
 	switch {
 	case !isOfferAction(w.Action):
@@ -108,19 +108,19 @@ func acceptedOffer(code ledger.Code, w *client.RequestWhy) string {
 	}
 	switch code {
 	case ledger.DiscountTooHigh:
-		return "a discount of at most " + ofBps(w.Limit)
+		return "the discount can be at most " + ofBps(w.Limit)
 	case ledger.OfferExpiry:
-		return "an expiry in the future, at " + w.Limit + " or earlier"
+		return "the expiry must be in the future, and no later than " + w.Limit
 	case ledger.Timelock:
-		return "the same from " + w.Limit + " on"
+		return "the offer can be filled from " + w.Limit
 	case ledger.NotTriggered:
-		return fmt.Sprintf("the same below a health factor of %s; it was %s", shown(w.Limit), shown(w.Found))
+		return fmt.Sprintf("the offer can be filled only below a health factor of %s, and the health factor was %s", shown(w.Limit), shown(w.Found))
 	case ledger.LowersHealth:
-		return fmt.Sprintf("nothing at these prices: the health factor would have fallen from %s to %s", shown(w.Limit), shown(w.Found))
+		return fmt.Sprintf("at these prices, a fill would lower the health factor from %s to %s", shown(w.Limit), shown(w.Found))
 	case ledger.PriceLimit:
-		return fmt.Sprintf("the same at a sale price of %s or more; it was %s", amount(w.Limit), amount(w.Found))
+		return fmt.Sprintf("the sale price must be at least %s, and it was %s", amount(w.Limit), amount(w.Found))
 	case ledger.InsufficientBalance:
-		return "at most " + amount(w.Limit)
+		return largest + amount(w.Limit)
 	}
 	return ""
 }
@@ -150,7 +150,7 @@ func (v view) renderOffer(c *address.Command, b client.RenderRequest) error {
 	t := client.OfferTerms{Pool: b.Pool, CollateralPool: b.CollateralPool, DiscountBps: b.DiscountBps, Expires: b.OfferExpires}
 	var ok bool
 	if t.MinPrice, ok = baseUnits(b.MinPrice); !ok || t.MinPrice == typed.Max {
-		return fmt.Errorf("minPrice %s: want base units, in digits alone", typed.Shown(b.MinPrice))
+		return fmt.Errorf("minPrice %s: expected base units, written with digits only", typed.Shown(b.MinPrice))
 	}
 	var err error
 	if t.Trigger, err = typed.HealthFactor(b.Trigger); err != nil {
@@ -171,6 +171,6 @@ func (v view) fillActivity(x client.Activity, e ledger.Event) (client.Activity, 
 		x.Kind = "fill-offer"
 	}
 	x.ID = fmt.Sprint(x.Kind, ":", x.LogIndex)
-	x.Detail = fmt.Sprintf("%s of collateral repaid %s (offer %d)", v.coins(f.CollPool, f.Sold), v.coins(f.DebtPool, f.Repaid), f.Offer)
+	x.Detail = fmt.Sprintf("%s of collateral was sold to repay %s (offer %d)", v.coins(f.CollPool, f.Sold), v.coins(f.DebtPool, f.Repaid), f.Offer)
 	return v.named(x), err == nil
 }

@@ -28,7 +28,7 @@ func TestOffersAreRendered(t *testing.T) {
 		`Action: Cancel offer\nOffer: 7\n`:                              {Action: "Cancel offer", Offer: 7},
 		"needs both a trigger and a target":                             {Action: "Repay with collateral", Trigger: "1.15"},
 		"targetHealthFactor: health factor":                             {Action: "Repay with collateral", Trigger: "1.15", Target: "high"},
-		"want base units":                                               {Action: "Repay with collateral", MinPrice: "1.5"},
+		"expected base units":                                           {Action: "Repay with collateral", MinPrice: "1.5"},
 	} {
 		ask.Amount, ask.Pool, ask.CollateralPool, ask.Signer = "max", "usdt.eth", "btc", "eip155:1337:0x71C7656EC7ab88b098defB751B7401B5f6d8976F"
 		body, err := json.Marshal(ask)

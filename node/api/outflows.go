@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/history"
@@ -31,9 +30,9 @@ const (
 )
 
 func (s *server) outflows(api huma.API) {
-	route(s, api, "get-outflows", "/v1/outflows", "All payouts that are under way, oldest first", s.openOutflows)
-	route(s, api, "get-outflow", "/v1/outflows/{id}", "A payout: state, fee, attempts, sessions, transaction", s.outflowDetail)
-	route(s, api, "get-outflow-why", "/v1/outflows/{id}/why", "What a payout waits for", s.why)
+	route(s, api, "get-outflows", "/v1/outflows", "List all pending payouts, oldest first", s.openOutflows)
+	route(s, api, "get-outflow", "/v1/outflows/{id}", "Get a payout with its state, fee, attempts, signing sessions and transaction", s.outflowDetail)
+	route(s, api, "get-outflow-why", "/v1/outflows/{id}/why", "Explain what a payout is waiting for", s.why)
 }
 
 type outflowInput struct {
@@ -139,7 +138,7 @@ func (v view) openOutflows() (out []ledger.Outflow) {
 
 type openInput struct {
 	ReadInput
-	Cursor string `query:"cursor" doc:"next of the page before"`
+	Cursor string `query:"cursor" doc:"The value of next from the previous page."`
 	Limit  int    `query:"limit" minimum:"1" maximum:"200" default:"50"`
 }
 
@@ -149,7 +148,7 @@ func (s *server) openOutflows(_ context.Context, v view, in *openInput) (*client
 	if in.Cursor != "" {
 		var err error
 		if after, err = strconv.ParseUint(in.Cursor, 10, 64); err != nil {
-			return nil, s.problem(ledger.Malformed, "cursor: want next of the page before")
+			return nil, s.problem(ledger.Malformed, "cursor: expected the value of next from the previous page")
 		}
 	}
 	out := &client.Outflows{Outflows: []client.Outflow{}}
@@ -280,13 +279,13 @@ func (s *server) waits(_ context.Context, v view, in *outflowInput) (*client.Why
 	case ledger.Paid, ledger.Refunded:
 		return out, nil
 	case ledger.Hold:
-		wait(client.Waiting{What: "halt", Have: "a contradiction about its anchor", Need: "a vote that names the outcome"})
+		wait(client.Waiting{What: "halt", Have: "the chain contradicts the cluster's record of this payout", Need: "a vote that decides the outcome"})
 		return out, nil
 	}
 	if halt := v.halted(o.Asset); halt != "" {
 		wait(client.Waiting{What: "halt", Have: halt})
 	} else if b, ok := v.Batches.Get(o.Batch); ok && o.State == ledger.Planned && v.Unproven(b) != "" {
-		wait(client.Waiting{What: "balance", Have: v.Unproven(b), Need: "an attested balance that covers the books"})
+		wait(client.Waiting{What: "balance", Have: v.Unproven(b), Need: "an attested custody balance that covers what the ledger owes"})
 	}
 	if p := v.paused(); p != nil {
 		wait(client.Waiting{What: "pause", Peer: p.By, Have: "until " + p.Until.Format(time.RFC3339)})
@@ -305,7 +304,7 @@ func (s *server) waits(_ context.Context, v view, in *outflowInput) (*client.Why
 	case o.State == ledger.Queued || !bound || len(b.Attempts) == 0:
 		s.whyQueued(v, o, wait)
 		if o.Account != "" {
-			out.Next = &client.Next{What: "refund, if it was never planned", At: at(o.Created + v.Params.QueueSeconds*1000)}
+			out.Next = &client.Next{What: "a refund if no transaction has been planned", At: at(o.Created + v.Params.QueueSeconds*1000)}
 		}
 	case o.State == ledger.Mined && b.Spent != nil:
 		c, _ := v.Chain(b.Chain)
@@ -319,7 +318,7 @@ func (s *server) waits(_ context.Context, v view, in *outflowInput) (*client.Why
 
 func (s *server) whyQueued(v view, o ledger.Outflow, wait func(client.Waiting)) {
 	if before, ok := v.Outflows.Get(o.After); ok && before.State != ledger.Paid {
-		wait(client.Waiting{What: "prior outflow", Have: fmt.Sprintf("outflow %d is %s", before.ID, before.State)})
+		wait(client.Waiting{What: "prior outflow", Have: fmt.Sprintf("payout %d is not paid yet", before.ID)})
 		return
 	}
 	if o.Boosted && !v.Two.Booked {
@@ -337,9 +336,9 @@ func (s *server) whyQueued(v view, o ledger.Outflow, wait func(client.Waiting)) 
 	fee, _, code := v.quote(o.Asset, o.To, o.Gross)
 	switch {
 	case code == ledger.PriceStale:
-		wait(client.Waiting{What: "price", Have: string(code)})
+		wait(client.Waiting{What: "price", Have: "the price is out of date"})
 	case code != ledger.OK:
-		wait(client.Waiting{What: "fee rate", Have: "no fresh one"})
+		wait(client.Waiting{What: "fee rate", Have: "no current fee rate is available"})
 	case o.Account != "" && o.MaxFee.Less(fee):
 		wait(client.Waiting{What: "fee rate", Have: "a fee of " + v.coins(o.Asset, fee), Need: "at most " + v.coins(o.Asset, o.MaxFee)})
 	case !capped:
@@ -353,34 +352,28 @@ func (v view) planWaiting(o ledger.Outflow) client.Waiting {
 	a, _ := v.Asset(o.Asset)
 	switch {
 	case w.Code == ledger.OK:
-		return client.Waiting{What: "tick", Have: "nothing holds it up: the next one plans it"}
+		return client.Waiting{What: "tick", Have: "the payout is ready, and its transaction will be planned next"}
 	case w.Code == ledger.OutflowCap && a.Chain == ledger.Bitcoin:
-		return client.Waiting{What: "prior outflow", Have: "the vault's coins are too small for one transaction: they are being joined"}
+		return client.Waiting{What: "prior outflow", Have: "the vault's coins are too small for a single transaction and are being consolidated"}
 	case w.Code == ledger.OutflowCap:
-		return client.Waiting{What: "prior outflow", Have: "as many transactions of the hot address are under way as may be"}
+		return client.Waiting{What: "prior outflow", Have: "the vault already has the maximum number of pending transactions"}
 	case w.Code != ledger.NoLiquidity:
-		return client.Waiting{What: "condition", Have: string(w.Code) + ": " + advice[w.Code]}
+		return client.Waiting{What: "condition", Have: advice[w.Code] + " (" + string(w.Code) + ")"}
 	case w.Asset != o.Asset:
-		return client.Waiting{What: "gas float", Have: v.coins(w.Asset, w.Have) + " at the hot address", Need: v.coins(w.Asset, w.Need) + ": its operators fund it"}
+		return client.Waiting{What: "gas float", Have: v.coins(w.Asset, w.Have) + " in the hot vault", Need: v.coins(w.Asset, w.Need)}
 	case !w.Unswept.IsZero():
 		return client.Waiting{
-			What: "coins", Have: v.coins(w.Asset, w.Have) + " at the hot address, and " + v.coins(w.Asset, w.Unswept) + " at deposit addresses, which come with their next sweep",
-			Need: v.coins(w.Asset, w.Need) + " at the hot address",
+			What: "coins", Have: v.coins(w.Asset, w.Have) + " in the hot vault, and " + v.coins(w.Asset, w.Unswept) + " at deposit addresses, waiting to be swept",
+			Need: v.coins(w.Asset, w.Need) + " in the hot vault",
 		}
 	}
-	return client.Waiting{What: "coins", Have: v.coins(w.Asset, w.Have) + " free, the rest in transactions under way", Need: v.coins(w.Asset, w.Need) + ", a part of it final"}
-}
-
-// coins writes base units of an asset for people.
-func (v view) coins(asset string, units fixed.Int) string {
-	a, _ := v.Asset(asset)
-	return address.Amount{Units: units.String(), Decimals: a.Decimals, Symbol: a.Symbol}.String()
+	return client.Waiting{What: "coins", Have: v.coins(w.Asset, w.Have) + " available, with the rest in pending transactions", Need: v.coins(w.Asset, w.Need) + ", of which a part must be final"}
 }
 
 func (s *server) whyPlanned(v view, b ledger.Batch, out *client.Why, wait func(client.Waiting)) {
 	a := b.Attempts[len(b.Attempts)-1]
 	out.Attempt, out.PassedOver = &a.K, v.names(v.State.PassedOver(a))
-	out.Next = &client.Next{What: fmt.Sprintf("attempt %d with another committee", a.K+1), At: at(a.Deadline)}
+	out.Next = &client.Next{What: fmt.Sprintf("attempt %d with a different group of signers", a.K+1), At: at(a.Deadline)}
 	for _, r := range a.Refused {
 		wait(client.Waiting{What: "refusal", Peer: v.name(r.Member), Have: r.Reason})
 	}
@@ -398,7 +391,7 @@ func (s *server) whyPlanned(v view, b ledger.Batch, out *client.Why, wait func(c
 			wait(client.Waiting{Peer: peer, What: what, Since: &since})
 		}
 		if len(x.Waiting) == 0 {
-			wait(client.Waiting{What: "session", Have: "under way among " + strings.Join(x.Parties, ", "), Since: &since})
+			wait(client.Waiting{What: "session", Have: "in progress among " + strings.Join(x.Parties, ", "), Since: &since})
 		}
 		return
 	}
@@ -412,7 +405,7 @@ func (s *server) whyPlanned(v view, b ledger.Batch, out *client.Why, wait func(c
 	}
 	e := v.Epoch()
 	if _, _, certified := s.b.Certificate(a.Height); !certified {
-		wait(client.Waiting{What: "certificate", Have: fmt.Sprintf("none over LogIndex %d", a.Height), Need: fmt.Sprintf("the approvals of %d of %d members", e.Q(), e.N())})
+		wait(client.Waiting{What: "certificate", Have: fmt.Sprintf("no certificate covers log index %d yet", a.Height), Need: fmt.Sprintf("approvals from %d of %d members", e.Q(), e.N())})
 	}
 	gone := s.b.Status().Gone
 	for _, m := range a.Roster {
@@ -420,17 +413,18 @@ func (s *server) whyPlanned(v view, b ledger.Batch, out *client.Why, wait func(c
 			wait(client.Waiting{Peer: v.name(m), What: "clock of a signer", Since: atOrNil(seat.Heard)})
 		}
 	}
-	wait(client.Waiting{What: "signature", Have: "this node is in no session for it", Need: fmt.Sprintf("%d of %d members", a.M, len(a.Roster))})
+	wait(client.Waiting{What: "signature", Have: "this node is not in a signing session for this payout", Need: fmt.Sprintf("%d of %d members", a.M, len(a.Roster))})
 }
 
 // capWaiting says which outflow cap a queued payout waits for, and until when, as
 // far as nobody else draws on it before.
 func (v view) capWaiting(asset string, w ledger.CapWait) client.Waiting {
 	drawn, most := v.coins(asset, w.Drawn), v.coins(asset, w.Capacity)
+	window := map[string]string{"hour": "hourly", "day": "daily"}[w.Window]
 	if w.Share {
-		return client.Waiting{What: "outflow cap", Have: fmt.Sprintf("the account has had %s of the %s's %s", drawn, w.Window, most), Need: "at most a quarter while others wait"}
+		return client.Waiting{What: "outflow cap", Have: fmt.Sprintf("the account has used %s of the %s cap of %s", drawn, window, most), Need: "a share of at most 25% while other accounts are waiting"}
 	}
 	return client.Waiting{
-		What: "outflow cap", Have: fmt.Sprintf("%s of the %s's %s are drawn", drawn, w.Window, most), Need: "enough refills by " + at(w.Until).Format(time.RFC3339),
+		What: "outflow cap", Have: fmt.Sprintf("%s of the %s cap of %s is in use", drawn, window, most), Need: "more capacity, expected by " + at(w.Until).Format(time.RFC3339),
 	}
 }

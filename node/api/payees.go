@@ -38,7 +38,7 @@ func (s *server) checkPayees(v view, q ledger.Request, consent bool) error {
 		if doubt == "" || consent {
 			return nil
 		}
-		code, detail = doubtfulPayee, doubt+". If you are sure, post the same request again with allowDoubtfulPayee"
+		code, detail = doubtfulPayee, doubt+". If you are sure, submit the same request again with allowDoubtfulPayee"
 	} else if v.RefusesPayee(q) {
 		return nil
 	}

@@ -21,8 +21,8 @@ const (
 type poolHistoryInput struct {
 	ReadInput
 	ID   string    `path:"id"`
-	From time.Time `query:"from" doc:"begin of the first step; default: 720 steps ago, which is 30 days of hours" example:"2026-01-01T00:00:00Z"`
-	Step string    `query:"step" doc:"one point for each: 1h, or 1m of the last day" default:"1h" example:"24h"`
+	From time.Time `query:"from" doc:"The start of the first interval. The default is 720 intervals ago, which is 30 days with a step of 1h." example:"2026-01-01T00:00:00Z"`
+	Step string    `query:"step" doc:"The interval between points, from 1m to 720h. The node keeps one point per minute for the last day, and one per hour before that." default:"1h" example:"24h"`
 }
 
 func (s *server) poolHistory(_ context.Context, v view, in *poolHistoryInput) (*client.PoolHistory, error) {
@@ -32,7 +32,7 @@ func (s *server) poolHistory(_ context.Context, v view, in *poolHistoryInput) (*
 	}
 	step, err := time.ParseDuration(in.Step)
 	if err != nil || step < time.Minute || step > maxStep {
-		return nil, s.problem(ledger.Malformed, "step "+typed.Shown(in.Step)+": want 1m to 720h, such as 1h")
+		return nil, s.problem(ledger.Malformed, "step "+typed.Shown(in.Step)+": expected a duration from 1m to 720h, such as 1h")
 	}
 	from := in.From
 	if from.IsZero() {
@@ -42,7 +42,7 @@ func (s *server) poolHistory(_ context.Context, v view, in *poolHistoryInput) (*
 		from = first
 	}
 	if v.now().Sub(from)/step > maxPoints {
-		return nil, s.problem(ledger.Malformed, fmt.Sprintf("from and step: more than %d points, want a longer step or a later time", maxPoints))
+		return nil, s.problem(ledger.Malformed, fmt.Sprintf("from and step select more than %d points: use a longer step or a later start", maxPoints))
 	}
 	rs, err := s.history.Markets(uint64(from.UnixMilli()), uint64(step.Milliseconds()))
 	if err != nil {

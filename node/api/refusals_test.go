@@ -653,7 +653,7 @@ func (s *scene) floods(t *testing.T, id string, by client.Signer) {
 		}
 		status, h, p := s.answer(rec.Result(), nil)
 		s.problem(status, h, p, 429, "OVERLOADED")
-		if p["limit"] != "1 requests a second of one account" || h.Get("Retry-After") == "" {
+		if p["limit"] != "1 request per second per account" || h.Get("Retry-After") == "" {
 			t.Errorf("shed for %v: %v", p["limit"], h)
 		}
 		if hashApartFrom(s.View(), "") != before || next(s.world, id) != nonce {

@@ -24,29 +24,29 @@ func (s *server) requests(api huma.API) {
 	huma.Register(api, huma.Operation{
 		OperationID: "post-request", Method: http.MethodPost, Path: "/v1/requests",
 		Summary:      "Submit a signed request",
-		Description:  "Waits until this replica applied it. The same text is one request, on any node and whatever signature comes with it.",
+		Description:  "The call waits until this node has applied the request. Submitting is idempotent: the same signed message counts as one request, on any node and with any signature.",
 		MaxBodyBytes: maxBody, Errors: []int{400, 401, 403, 404, 409, 413, 422, 500, 503},
-		Responses: map[string]*huma.Response{"202": {Description: "Not applied yet: see Location"}},
+		Responses: map[string]*huma.Response{"202": {Description: "The request has not been applied yet. Poll the URL in the Location header."}},
 	}, s.postRequest)
 	huma.Register(api, huma.Operation{
 		OperationID: "render-request", Method: http.MethodPost, Path: "/v1/requests/render",
-		Summary:      "The text of a command",
-		Description:  "A convenience. Never sign a node's text unseen: render it yourself and compare.",
+		Summary:      "Render the message to sign for a request",
+		Description:  "This endpoint is a convenience. Never sign a message from a node without checking it: render the message yourself and compare the two.",
 		MaxBodyBytes: maxBody, Errors: []int{400, 404, 413},
 	}, s.renderRequest)
 	huma.Register(api, huma.Operation{
 		OperationID: "preview-request", Method: http.MethodPost, Path: "/v1/requests/preview",
-		Summary:      "What a text would do now, signature, nonce and expiry aside",
+		Summary:      "Preview the result of a request, ignoring its signature, nonce and expiry",
 		MaxBodyBytes: maxBody, Errors: []int{400, 404, 413},
 	}, s.previewRequest)
 	huma.Register(api, huma.Operation{
 		OperationID: "get-request", Method: http.MethodGet, Path: "/v1/requests/{id}",
-		Summary: "What became of a request", Errors: []int{400, 404, 503},
+		Summary: "Get the result of a request", Errors: []int{400, 404, 503},
 	}, s.getRequest)
 }
 
 type postInput struct {
-	Wait string `query:"wait" doc:"how long at most, up to 30s" example:"5s"`
+	Wait string `query:"wait" doc:"The maximum time to wait, up to 30s." example:"5s"`
 	Body client.Submission
 }
 
@@ -94,7 +94,7 @@ func (s *server) postRequest(ctx context.Context, in *postInput) (*postReply, er
 	// Counted behind the signature: before it, anybody could use up another's.
 	if hasLimits(ctx) {
 		if after, ok := s.byAccount.take(account, time.Now()); !ok {
-			return nil, s.withID(s.tooMany(fmt.Sprintf("%d requests a second of one account", accountPerSecond), after), id)
+			return nil, s.withID(s.tooMany(fmt.Sprintf("%d request per second per account", accountPerSecond), after), id)
 		}
 	}
 	if p := s.limitOpens(ctx, r.Action); p != nil {
@@ -167,7 +167,7 @@ func (s *server) fly(ctx context.Context, id ledger.Hash, in ledger.Intent) (*fl
 		return f, nil
 	}
 	if len(s.flights) >= maxFlights {
-		return nil, &Overloaded{Limit: fmt.Sprintf("%d posted requests under way", maxFlights), After: time.Second}
+		return nil, &Overloaded{Limit: fmt.Sprintf("%d pending requests on this node", maxFlights), After: time.Second}
 	}
 	f := &flight{done: make(chan struct{})}
 	s.flights[id] = f
@@ -249,7 +249,7 @@ func (s *server) courtesy(ctx context.Context, q ledger.Request, in ledger.Inten
 		return v, refused, nil, fmt.Errorf("read index: %w", err)
 	}
 	if err := s.b.WaitHeight(ctx, index); err != nil {
-		return v, refused, nil, fmt.Errorf("wait for LogIndex %d: %w", index, err)
+		return v, refused, nil, fmt.Errorf("wait for log index %d: %w", index, err)
 	}
 	judge()
 	return v, refused, stored, err
@@ -294,13 +294,13 @@ func (s *server) notLogged(v view, q ledger.Request, in ledger.Intent, refused l
 	about := ""
 	switch refused.Code {
 	case ledger.Malformed:
-		about = "coSignature is for Link wallet"
+		about = "coSignature is allowed only for Link wallet"
 	case ledger.SchemeUnsupported:
 		if about = in.Scheme; v.TakesScheme(in.Scheme, q.Signer.Namespace) {
 			about = in.Co.Scheme
 		}
 	case ledger.Halted:
-		about = "no keys yet"
+		about = "the cluster has no keys yet"
 	case ledger.AccountExists, ledger.UnknownAccount:
 		about = accountID(q.Command)
 	case ledger.AccountLinked:
@@ -310,7 +310,7 @@ func (s *server) notLogged(v view, q ledger.Request, in ledger.Intent, refused l
 	if refused.Code == ledger.BadSignature {
 		s.log.Debug("api: bad signature", "request", q.ID.String(), "scheme", in.Scheme, "signer", q.Signer.String())
 		if why := v.badSignature(q, in); why != "" {
-			p.Detail = "the signature cannot be taken: " + why
+			p.Detail = "the signature is invalid: " + why
 		}
 	}
 	p.AsOf = v.Height
@@ -319,12 +319,12 @@ func (s *server) notLogged(v view, q ledger.Request, in ledger.Intent, refused l
 
 // getInput asks for one request.
 type getInput struct {
-	ID      string `path:"id" doc:"SHA-256 of the text in hex"`
-	Account string `query:"account" doc:"whose request it is: needed where this node has not seen it since its start"`
-	Wait    string `query:"wait" doc:"how long to wait for it to be applied, and for minIndex, up to 30s" example:"20s"`
+	ID      string `path:"id" doc:"The request ID: the SHA-256 hash of the signed message, in hex."`
+	Account string `query:"account" doc:"The request's account. It is needed if this node has not seen the request since it started."`
+	Wait    string `query:"wait" doc:"The maximum time to wait for the request to be applied and for minIndex, up to 30s." example:"20s"`
 
-	MinIndex    uint64 `query:"minIndex" doc:"wait until this replica reached this LogIndex"`
-	Consistency string `query:"consistency" doc:"linearizable: not older than anything acknowledged before" example:"linearizable"`
+	MinIndex    uint64 `query:"minIndex" doc:"Wait until this node has applied this log index."`
+	Consistency string `query:"consistency" doc:"Set this to linearizable for a response that includes every write that any node acknowledged before the call." example:"linearizable"`
 }
 
 func (s *server) getRequest(ctx context.Context, in *getInput) (*reply[client.Request], error) {
@@ -334,7 +334,7 @@ func (s *server) getRequest(ctx context.Context, in *getInput) (*reply[client.Re
 	}
 	raw, err := hex.DecodeString(in.ID)
 	if err != nil || len(raw) != len(ledger.Hash{}) {
-		return nil, s.problem(ledger.Malformed, "id: want 64 hex digits")
+		return nil, s.problem(ledger.Malformed, "id: expected 64 hex digits")
 	}
 	id := ledger.Hash(raw)
 	until := time.Now().Add(wait) // of both waits: the line is closed soon after the longest
@@ -410,7 +410,7 @@ func (s *server) renderRequest(ctx context.Context, in *renderInput) (*reply[cli
 	}{{"amount", &b.Amount}, {"maxFee", &b.MaxFee}, {"collateral", &b.Collateral}} {
 		units, ok := baseUnits(*f.at)
 		if !ok {
-			return nil, s.problem(ledger.Malformed, fmt.Sprintf("%s %s: want base units, in digits alone", f.name, typed.Shown(*f.at)))
+			return nil, s.problem(ledger.Malformed, fmt.Sprintf("%s %s: expected base units, written with digits only", f.name, typed.Shown(*f.at)))
 		}
 		*f.at = units
 	}
@@ -557,10 +557,10 @@ func (v view) composing(nonce *uint64, signer address.CAIP10) address.Now {
 
 // longerTexts is said before anybody's coins are in: small devices sign the text that
 // opens an account, and not the longer ones that withdraw.
-const longerTexts = "texts to borrow and withdraw are longer than this one, up to 500 bytes: before you deposit, see that your wallet signs texts of that length, or link a second one that does"
+const longerTexts = "the messages for borrowing and withdrawing are longer than this one, up to 500 bytes. Before you deposit, check that your wallet can sign messages of that length, or link a second wallet that can"
 
 // sessionKeys is said to whoever would open an account with a key that he has for a day.
-const sessionKeys = "Internet Identity and other delegations cannot sign requests, and a key of their session is gone with it: sign with an identity's own key, or with a Bitcoin, Ethereum or Solana wallet"
+const sessionKeys = "Internet Identity and other delegated identities cannot sign requests, and a session key is lost when its session ends. Sign with an identity's own key, or with a Bitcoin, Ethereum or Solana wallet"
 
 // sentence is an action as the texts write it: a capital at its beginning alone.
 func sentence(action string) string {
@@ -578,7 +578,7 @@ func (s *server) previewRequest(ctx context.Context, in *previewInput) (*reply[c
 	v := s.view()
 	c, err := v.Read(requestText(in.Body.Text))
 	if c.Command == nil {
-		return nil, s.problem(ledger.Malformed, "render it again: "+err.Error())
+		return nil, s.problem(ledger.Malformed, "render the message again: "+err.Error())
 	}
 	state, refused := v.preview(c)
 	if v.Shield(c) != "" {
@@ -665,7 +665,7 @@ func (v view) wouldAccept(c *address.Command, x ledger.RefusalRecord) string {
 			most = v.WithdrawLimit(accountID(c), c.Pool).Amount
 		}
 		if !most.IsZero() {
-			words += "; at most " + v.coins(c.Pool, most) + " now"
+			words += ". The largest possible amount is currently " + v.plainCoins(c.Pool, most)
 		}
 	}
 	return words
@@ -706,11 +706,11 @@ func (v view) because(c *address.Command, x ledger.RefusalRecord) string {
 		}
 	}
 	if why := v.ours(to); why != "" {
-		return "coins cannot be sent to one of our own addresses or a token's, and " + to.Address + " is " + why + ": name one of your wallet"
+		return "coins cannot be sent to " + to.Address + ", which is " + why + ". Use an address of your own wallet"
 	}
 	acc, _ := v.account(accountID(c))
 	if slices.ContainsFunc(acc.Refused, func(r ledger.Refused) bool { return r.To == to.Address }) {
-		return to.Address + " sent a payout back within the last day: name another address"
+		return to.Address + " rejected a payout within the last day: use another address"
 	}
 	return v.lostPayee(c)
 }
@@ -725,9 +725,9 @@ func (v view) ours(to address.CAIP10) string {
 			return "the contract of " + a.Symbol
 		}
 		if w, ok := v.WatchedAt(c.Name, to.Address); ok && w.Account != "" {
-			return "where an account here gets its deposits"
+			return "a deposit address of this cluster"
 		} else if ok {
-			return "the cluster's own"
+			return "one of the cluster's own addresses"
 		}
 	}
 	return ""

@@ -28,7 +28,7 @@ var (
 	// books may each take as much memory as the state. A guardian waits ten minutes for them. They
 	// are not heavy, because their encoding cannot yield and would hold up every scan.
 	classBooks = &admission.Class{
-		Name: "downloads of the books", PerCaller: 1, Total: 2, Queues: true, Lasts: 10 * time.Minute, WriteWait: 10 * time.Second,
+		Name: "snapshot downloads", PerCaller: 1, Total: 2, Queues: true, Lasts: 10 * time.Minute, WriteWait: 10 * time.Second,
 	}
 	// long polls are no routes: any read takes such a place as well while it waits for a LogIndex or a request.
 	classLongPoll = &admission.Class{Name: "long polls", PerCaller: 32, Total: 256}

@@ -21,12 +21,12 @@ import (
 const maxFinds = 16
 
 func (s *server) searches(api huma.API) {
-	route(s, api, "search", "/v1/search", "What an address, txid, text hash, account, outflow number or member name stands for", s.search)
+	route(s, api, "search", "/v1/search", "Search by address, transaction ID, request ID, account ID, payout number or member name", s.search)
 }
 
 type searchInput struct {
 	ReadInput
-	Q string `query:"q" required:"true" minLength:"1" maxLength:"512" doc:"address, CAIP-10, txid, Solana signature, ICP block index, explorer URL, text hash, account, outflow number or member name"`
+	Q string `query:"q" required:"true" minLength:"1" maxLength:"512" doc:"An address (plain or CAIP-10), transaction ID, Solana signature, ICP block index, block explorer URL, request ID, account ID, payout number or member name."`
 }
 
 func (s *server) search(ctx context.Context, v view, in *searchInput) (*client.Finds, error) {
@@ -214,7 +214,7 @@ func (s *server) findEther(ctx context.Context, v view, q string) (f client.Find
 	}
 	to, height, err := s.b.PaidTo(ctx, txid)
 	if err != nil {
-		s.log.Debug("api: a transaction was not looked up", "txid", txid, "err", err)
+		s.log.Debug("api: transaction lookup failed", "txid", txid, "err", err)
 		return f, false
 	}
 	w, ok := v.Watched.Get(ledger.Ethereum + "/" + to)

@@ -20,23 +20,23 @@ func (v view) seats(kind ledger.ProposalKind, p client.Proposal) (*ledger.Seats,
 	case !about && p.Seats == nil:
 		return nil, ""
 	case !about:
-		return nil, "seats: a proposal of this kind has none"
+		return nil, "seats: a proposal of this kind cannot change the membership"
 	case p.Seats == nil:
-		return nil, "seats: say who comes or goes"
+		return nil, "seats: the member to add or remove is missing"
 	}
 	in := p.Seats
 	out := &ledger.Seats{Urgent: in.Urgent, Epoch: in.Epoch}
 	if in.In != nil {
 		m := ledger.Member{Name: in.In.Name, Operator: in.In.Operator, Addr: in.In.Addr}
 		if err := m.ID.UnmarshalText([]byte(in.In.ID)); err != nil {
-			return nil, fmt.Sprintf("member id %q: %v", in.In.ID, err)
+			return nil, fmt.Sprintf("member ID %q: %v", in.In.ID, err)
 		}
 		out.In = &m
 	}
 	if in.Out != "" {
 		id, ok := v.memberNamed(in.Out)
 		if !ok {
-			return nil, fmt.Sprintf("no member or admitted node is called %q", in.Out)
+			return nil, fmt.Sprintf("no member or admitted node is named %q", in.Out)
 		}
 		out.Out = id
 	}
@@ -46,7 +46,7 @@ func (v view) seats(kind ledger.ProposalKind, p client.Proposal) (*ledger.Seats,
 			out.Epoch = v.Next.Epoch.Number
 		}
 		if r := in.Row; r != nil {
-			return nil, "an abort names no n, m or f"
+			return nil, "a proposal to abort an epoch cannot set n, m or f"
 		}
 		if out.Epoch == 0 {
 			return nil, "no epoch is being prepared"
@@ -127,27 +127,27 @@ func (v view) seatsEffects(p ledger.Proposal) []string {
 	c := *p.Seats
 	var out []string
 	if c.In != nil {
-		wait := fmt.Sprintf("its key shares after a first quarantine of %s", time.Duration(v.Params.AdmitSeconds)*time.Second)
+		wait := fmt.Sprintf("it receives key shares after a quarantine of %s", time.Duration(v.Params.AdmitSeconds)*time.Second)
 		if c.Urgent {
-			wait = "its key shares at once, without the first quarantine"
+			wait = "it receives key shares immediately, without a quarantine"
 		}
-		out = append(out, fmt.Sprintf("members: + %s of %s, id %s; %s", c.In.Name, c.In.Operator, c.In.ID, wait))
+		out = append(out, fmt.Sprintf("members: add %s, operated by %s, ID %s; %s", c.In.Name, c.In.Operator, c.In.ID, wait))
 	}
 	if c.Out != (ledger.MemberID{}) {
-		out = append(out, fmt.Sprintf("members: − %s, id %s", v.name(c.Out), c.Out))
+		out = append(out, fmt.Sprintf("members: remove %s, ID %s", v.name(c.Out), c.Out))
 	}
 	switch p.Kind {
 	case ledger.ProposeAbort:
-		return append(out, fmt.Sprintf("epoch %d, which is being prepared: dropped, its number used up", c.Epoch))
+		return append(out, fmt.Sprintf("epoch %d: its preparation is aborted, and its number is not reused", c.Epoch))
 	case ledger.ProposeRefresh:
-		out = append(out, "key shares: dealt anew to the same members; addresses stay")
+		out = append(out, "key shares: reshared among the same members; addresses do not change")
 	case ledger.ProposeRollback:
-		out = append(out, fmt.Sprintf("key shares: those of epoch %d and its members, under the next number", c.Epoch))
+		out = append(out, fmt.Sprintf("key shares: the shares and members of epoch %d are restored under the next epoch number", c.Epoch))
 	}
 	return append(out, fmt.Sprintf("committee: %s → %s", rowWords(v.Epoch().Row()), rowWords(c.Row)))
 }
 
 // rowWords says m of n as what they mean (spec: committee §1).
 func rowWords(r ledger.Row) string {
-	return fmt.Sprintf("%d of %d must sign, %d may be traitors, facts by %d", r.M, r.N, r.F, r.FactQuorum)
+	return fmt.Sprintf("%d of %d must sign, Byzantine members tolerated: %d, attestations per fact: %d", r.M, r.N, r.F, r.FactQuorum)
 }

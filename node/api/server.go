@@ -112,9 +112,9 @@ type Operator struct {
 // makes a node sign. Serve it on loopback or a unix socket.
 func NewOperator(b Backend, cfg Config, op Operator) http.Handler {
 	s, mux, api := build(b, cfg, "Coffer node")
-	route(s, api, "node", "/v1/node", "This node, for its operator", s.nodeDetail)
+	route(s, api, "node", "/v1/node", "Get this node's status, including details for its operator", s.nodeDetail)
 	s.probes(api)
-	api.OpenAPI().Components.SecuritySchemes = map[string]*huma.SecurityScheme{"token": {Type: "http", Scheme: "bearer", Description: "text of operator-token in the node's directory"}}
+	api.OpenAPI().Components.SecuritySchemes = map[string]*huma.SecurityScheme{"token": {Type: "http", Scheme: "bearer", Description: "The contents of the file operator-token in the node's data directory."}}
 	describe(api, map[string][]string{"token": {}})
 	if op.Metrics != nil {
 		mux.HandleFunc("GET /metrics", op.Metrics.ServeHTTP)
@@ -165,7 +165,7 @@ func (s *server) newAPI(cfg Config, title string, gate *admission.Gate) (*routeT
 			if _, pattern := mux.mux.Handler(other); pattern != "/" {
 				w.Header().Set("Allow", method)
 				p.Status, p.Title = http.StatusMethodNotAllowed, http.StatusText(http.StatusMethodNotAllowed)
-				p.Detail = "this path takes " + method + ", not " + r.Method
+				p.Detail = "this path accepts " + method + ", not " + r.Method
 			}
 		}
 		s.write(w, p)
@@ -219,14 +219,14 @@ func (s *server) private(op Operator, next http.Handler) http.Handler {
 			host = h
 		}
 		if !loopback.Is(host) && host != "unix" && !slices.ContainsFunc(op.Hosts, func(h string) bool { return strings.EqualFold(h, host) }) {
-			s.write(w, s.problem(ledger.NotAllowed, "Host "+host+": operator_hosts in node.toml may name it"))
+			s.write(w, s.problem(ledger.NotAllowed, "the host name "+host+" is not listed under operator_hosts in node.toml"))
 			return
 		}
 		given, _ := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
 		is := func(token string) bool { return subtle.ConstantTimeCompare([]byte(given), []byte(token)) == 1 }
 		scrapes := op.MetricsToken != "" && r.URL.Path == "/metrics" && is(op.MetricsToken)
 		if op.Token != "" && !is(op.Token) && !scrapes {
-			s.write(w, s.problem(ledger.NotAllowed, "token"))
+			s.write(w, s.problem(ledger.NotAllowed, "the bearer token is missing or wrong"))
 			return
 		}
 		next.ServeHTTP(w, r)
@@ -258,9 +258,9 @@ func (s *server) outer(next http.Handler) http.Handler {
 // ReadInput is in every read. Its name begins with a capital because the library
 // passes over what an unexported type that is embedded asks for, in silence.
 type ReadInput struct {
-	MinIndex    uint64 `query:"minIndex" doc:"wait until this replica reached this LogIndex"`
-	Wait        string `query:"wait" doc:"how long at most, up to 30s" example:"5s"`
-	Consistency string `query:"consistency" doc:"linearizable: not older than anything acknowledged before" example:"linearizable"`
+	MinIndex    uint64 `query:"minIndex" doc:"Wait until this node has applied this log index."`
+	Wait        string `query:"wait" doc:"The maximum time to wait, up to 30s." example:"5s"`
+	Consistency string `query:"consistency" doc:"Set this to linearizable for a response that includes every write that any node acknowledged before the call." example:"linearizable"`
 }
 
 func (r *ReadInput) read() *ReadInput { return r }
@@ -314,13 +314,13 @@ func (s *server) fresh(ctx context.Context, in *ReadInput) (view, error) {
 		}
 		need = max(need, index)
 	default:
-		return view{}, s.problem(ledger.Malformed, "consistency: want linearizable or nothing")
+		return view{}, s.problem(ledger.Malformed, "consistency: the only supported value is linearizable")
 	}
 	if v := s.view(); v.Height >= need {
 		return v, nil
 	}
 	if err := s.longPoll(ctx, need); err != nil {
-		return view{}, fmt.Errorf("wait for LogIndex %d: %w", need, err)
+		return view{}, fmt.Errorf("wait for log index %d: %w", need, err)
 	}
 	return s.view(), nil
 }
@@ -337,7 +337,7 @@ func (s *server) wait(text string, otherwise time.Duration) (time.Duration, erro
 	}
 	d, err := time.ParseDuration(text)
 	if err != nil || d < 0 || d > maxWait {
-		p := s.problem(ledger.Malformed, fmt.Sprintf("wait: want a duration such as 5s, up to %s", maxWait))
+		p := s.problem(ledger.Malformed, fmt.Sprintf("wait: expected a duration such as 5s, up to %s", maxWait))
 		p.Limit, p.Found = maxWait.String(), text
 		return 0, p
 	}
@@ -418,7 +418,7 @@ func (s *server) write(w http.ResponseWriter, p *client.Problem) {
 func init() {
 	huma.NewError = func(status int, msg string, errs ...error) huma.StatusError {
 		if status == http.StatusRequestEntityTooLarge {
-			p := newProblem(status, ledger.Malformed, "body")
+			p := newProblem(status, ledger.Malformed, "the body is too large")
 			p.Limit = fmt.Sprint(maxBody)
 			return p
 		}

@@ -21,7 +21,7 @@ func describe(api huma.API, security ...map[string][]string) {
 	d := api.OpenAPI()
 	d.Info.Description = about
 	d.Info.License = &huma.License{Name: "Apache 2.0", URL: "https://www.apache.org/licenses/LICENSE-2.0"}
-	d.Servers = []*huma.Server{{URL: "/", Description: "the node that serves this document; every node of a cluster answers alike"}}
+	d.Servers = []*huma.Server{{URL: "/", Description: "The node that serves this document. Every node of a cluster offers the same API."}}
 	d.Security = append([]map[string][]string{}, security...) // none is said by an empty list
 	types := map[string]*huma.Schema{}
 	for name, s := range d.Components.Schemas.Map() {
@@ -37,10 +37,22 @@ func describe(api huma.API, security ...map[string][]string) {
 	}
 }
 
-const about = `Amounts are decimal strings in base units of their asset (its decimals say how many make a whole one).
-Values in USD are integers with 8 decimals, ratios ending in Bps are basis points (10000 is 100 %), health factors are WAD (18 decimals), yearly rates RAY (27 decimals).
-Times are the ledger's, RFC 3339 in UTC. Refusals are problem documents (RFC 9457) with a stable code.
-Calls need no key: each address has limits, told by RateLimit-Limit, RateLimit-Remaining and RateLimit-Reset.`
+const about = `The HTTP API of a Coffer node. Coffer is a cross-chain lending protocol. To act on an account, you sign a readable
+message with a wallet and submit it as a request to any node.
+
+- **Amounts** are decimal strings in the base units of their asset. One whole coin is 10^decimals base units.
+- **Prices and values** are in US dollars, as integer strings with 8 decimals: 100000000 is $1.
+- **Ratios** whose names end in Bps are in basis points: 10000 is 100%.
+- **Health factors** are WADs, which are integer strings with 18 decimals.
+- **Annual rates, utilization and interest indexes** are RAYs, which are integer strings with 27 decimals.
+- **Times** are RFC 3339 in UTC. They are in ledger time, the clock that the members agree on, unless a field says otherwise.
+- **A log index** is the position of an entry in the replicated log, and is the same on every node.
+- **Field names** use "inflow" for a deposit, "outflow" for a payout and "text" for a signed message.
+
+Errors are problem documents (RFC 9457) with a stable code.
+
+The API needs no key. Each IP address has rate limits, which the headers RateLimit-Limit, RateLimit-Remaining and
+RateLimit-Reset report.`
 
 // documented are the types as they are served.
 type documented struct {
@@ -92,7 +104,7 @@ func explained(name string, s *huma.Schema) *huma.Schema {
 // orNull says of a named type what the library has no word for, so that the document of
 // OpenAPI 3.0 that is made of this one says it too.
 func orNull(s huma.Schema) huma.Schema {
-	return huma.Schema{OneOf: []*huma.Schema{&s, {Type: huma.TypeObject, Nullable: true, Enum: []any{nil}}}, Description: "null before the first round of prices"}
+	return huma.Schema{OneOf: []*huma.Schema{&s, {Type: huma.TypeObject, Nullable: true, Enum: []any{nil}}}, Description: "The current price, or null before the first price round."}
 }
 
 func meaning(name, field string) string {
@@ -120,12 +132,12 @@ func answers(path string, op *huma.Operation) {
 		x := *refused
 		x.Description, x.Headers = http.StatusText(status), map[string]*huma.Param{}
 		if status != http.StatusBadRequest {
-			x.Headers["Retry-After"] = seconds("before the same call is worth another try")
+			x.Headers["Retry-After"] = seconds("to wait before you try again.")
 		}
 		if status == http.StatusTooManyRequests {
-			x.Headers[headerLimit] = number("calls at once, when none was made for a while")
-			x.Headers[headerRemaining] = number("calls left of these")
-			x.Headers[headerReset] = seconds("until all are left again")
+			x.Headers[headerLimit] = number("The number of calls allowed in a burst.")
+			x.Headers[headerRemaining] = number("The number of calls that remain in the current burst.")
+			x.Headers[headerReset] = seconds("until the full burst is available again.")
 		}
 		op.Responses[strconv.Itoa(status)] = &x
 	}
@@ -138,7 +150,7 @@ func number(what string) *huma.Param {
 	return &huma.Param{Description: what, Schema: &huma.Schema{Type: huma.TypeInteger}}
 }
 
-func seconds(what string) *huma.Param { return number("seconds " + what) }
+func seconds(what string) *huma.Param { return number("The number of seconds " + what) }
 
 // actions are those of request texts.
 var actions = []string{

@@ -134,7 +134,7 @@ func (v view) payee(text, pool, units string) (address.CAIP10, error) {
 
 // unknownTo says why an asset cannot be paid to an account that its chain has.
 func unknownTo(a ledger.AssetParam, to address.CAIP10) error {
-	return fmt.Errorf("%s: the ledger of %s knows no account identifiers of 64 digits, which are for ICP alone: name the principal that your wallet shows, with its subaccount if it has one",
+	return fmt.Errorf("%s: the %s ledger does not accept 64-digit account identifiers, which work only for ICP. Use the principal that your wallet shows, with its subaccount if it has one",
 		to.Address, a.Symbol)
 }
 
@@ -183,9 +183,9 @@ func (v view) asSigned(in ledger.Intent) (ledger.Intent, ledger.Request, error) 
 		}
 	}
 	if text != in.Text {
-		err = errors.New("sign it exactly as shown, without a line end behind it and with plain ones inside")
+		err = errors.New("sign the message exactly as shown, with Unix line endings and no trailing newline")
 	} else {
-		err = fmt.Errorf("render it again: %w", err)
+		err = fmt.Errorf("render the message again: %w", err)
 	}
 	return in, ledger.Request{ID: ledger.RequestID(in.Text)}, err
 }
@@ -208,10 +208,10 @@ func (v view) badSignature(c ledger.Request, in ledger.Intent) string {
 		return why
 	}
 	if in.Co == nil {
-		return "the wallet to be linked has to sign the same text as well: its signature is missing (coSignature)"
+		return "the wallet to be linked must sign the same message, and its signature (coSignature) is missing"
 	}
 	if why := cause(c.NewWallet, in.Co.Scheme, in.Co.Signature, in.Co.Extras); why != "" {
-		return "of the wallet to be linked: " + why
+		return "for the wallet to be linked, " + why
 	}
 	return ""
 }

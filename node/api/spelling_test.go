@@ -96,7 +96,7 @@ func TestRenderRefusesWhatTheLedgerWould(t *testing.T) {
 			r.To = apitest.EthereumCAIP2 + ":0x000000000000000000000000000000000000dEaD"
 			return r
 		}, 422, "DESTINATION_REFUSED", "lost"},
-		{"its own deposit address", func(r client.RenderRequest) client.RenderRequest { r.To = own.Address; return r }, 422, "DESTINATION_REFUSED", "where an account here gets its deposits"},
+		{"its own deposit address", func(r client.RenderRequest) client.RenderRequest { r.To = own.Address; return r }, 422, "DESTINATION_REFUSED", "a deposit address of this cluster"},
 		{"the token's contract", func(r client.RenderRequest) client.RenderRequest { r.To = apitest.Token; return r }, 422, "DESTINATION_REFUSED", "the contract of USDT"},
 		{"a contract call", func(r client.RenderRequest) client.RenderRequest {
 			r.To = "ethereum:" + apitest.Token + "@1337/transfer?address=" + payee + "&uint256=1"
@@ -119,7 +119,7 @@ func TestRenderRefusesWhatTheLedgerWould(t *testing.T) {
 		{"an amount in tokens", func(r client.RenderRequest) client.RenderRequest { r.To, r.Amount = payee, "1000.5"; return r }, 400, "MALFORMED", "base units"},
 	} {
 		status, h, p := w.post("/v1/requests/render", tc.ask(borrow))
-		if detail, _ := p["detail"].(string); status != tc.status || p["code"] != tc.code || !strings.Contains(detail, tc.cause) || strings.Contains(detail, "render it again") {
+		if detail, _ := p["detail"].(string); status != tc.status || p["code"] != tc.code || !strings.Contains(detail, tc.cause) || strings.Contains(detail, "render the message again") {
 			t.Errorf("%s: %d %v, want %d %s with %q", tc.name, status, p, tc.status, tc.code, tc.cause)
 			continue
 		}
@@ -317,7 +317,7 @@ func TestBorrowingFromAnEmptyPool(t *testing.T) {
 	}
 	w.Deposit(a.ID, "btc", ledger.PurposeSupply, 100_000_000)
 	_, err = w.client.Borrow(w.ctx, w.wallet.SignerBTC(), a.ID, client.Payout{Pool: "usdt.eth", Amount: "20000000", To: payee})
-	if err == nil || !strings.Contains(err.Error(), "the pool does not hold this much") || !strings.Contains(err.Error(), "nothing yet: others have to supply or repay USDT first") {
+	if err == nil || !strings.Contains(err.Error(), "the pool does not have enough liquidity") || !strings.Contains(err.Error(), ". The pool has no USDT available until") {
 		t.Errorf("%v", err)
 	}
 }

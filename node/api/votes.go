@@ -16,7 +16,7 @@ import (
 )
 
 func (s *server) votes(api huma.API) {
-	route(s, api, "get-votes", "/v1/votes", "Proposals, who voted, when they take effect, what they change", s.voteList)
+	route(s, api, "get-votes", "/v1/votes", "List proposals with their votes, timing and effects, and the current parameters", s.voteList)
 }
 
 func (s *server) voteList(_ context.Context, v view, _ *ReadInput) (*client.Votes, error) {
@@ -168,13 +168,13 @@ func (v view) effects(p ledger.Proposal) []string {
 		return []string{fmt.Sprintf("%s: %s on → off", where, flagWords[p.Flag])}
 	case ledger.ProposeSocialise:
 		pool, _ := v.Pools.Get(p.Pool)
-		return []string{fmt.Sprintf("%s: deficit %s → 0, borne by its suppliers", where, pool.Deficit)}
+		return []string{fmt.Sprintf("%s: deficit %s → 0; the pool's depositors bear the loss", where, v.coins(p.Pool, pool.Deficit))}
 	case ledger.ProposeResume:
-		return []string{"outflows: paused → not paused"}
+		return []string{"payouts: paused → resumed"}
 	case ledger.ProposeWaive:
-		return []string{"what " + v.charged(p.Halt) + " is charged with costs it nothing"}
+		return []string{"the penalty against " + v.charged(p.Halt) + " is waived"}
 	case ledger.ProposeLeaveHold, ledger.ProposeCancel, ledger.ProposeTopUp, ledger.ProposeGasFloat, ledger.ProposeBTCFloat, ledger.ProposeBook:
-		return []string{actEffect(p)}
+		return []string{v.actEffect(p)}
 	}
 	if p.Seats != nil {
 		return v.seatsEffects(p)
@@ -199,28 +199,30 @@ func (v view) effects(p ledger.Proposal) []string {
 }
 
 // actEffect is what a proposal about outflows or coins does, in a line.
-func actEffect(p ledger.Proposal) string {
+func (v view) actEffect(p ledger.Proposal) string {
 	a := p.Act
+	bitcoin := readableAmount(a.Amount.String(), 8, "BTC")
 	switch p.Kind {
 	case ledger.ProposeLeaveHold:
-		of := "all its payouts"
+		of := "all of its payouts"
 		if a.Outflow != 0 {
 			of = fmt.Sprintf("payout %d", a.Outflow)
 		}
 		return fmt.Sprintf("batch %d: HOLD → %s, %s", a.Batch, a.Outcome, of)
 	case ledger.ProposeCancel:
-		return fmt.Sprintf("batch %d: its anchor is spent back to the vault; what is then unpaid: %s", a.Batch, a.Outcome)
+		return fmt.Sprintf("batch %d: canceled by spending its anchor back to the vault; outcome for its unpaid payouts: %s", a.Batch, a.Outcome)
 	case ledger.ProposeTopUp:
-		return fmt.Sprintf("btc: %s sats from the minter to the pool vault, in advance of what it fronts", a.Amount)
+		return fmt.Sprintf("btc: %s moves from the minter vault to the pool vault, to fund small payouts in advance", bitcoin)
 	case ledger.ProposeGasFloat:
-		return fmt.Sprintf("%s base units that operators brought are added to the gas float at %s", a.Amount, a.Address)
+		native, _ := v.FloatAsset(a.Address)
+		return fmt.Sprintf("%s provided by the operators is added to the gas float at %s", v.coins(native.ID, a.Amount), a.Address)
 	case ledger.ProposeBTCFloat:
-		return fmt.Sprintf("btc: coin %s of %s sats becomes float of the pool vault once a quorum sees it", a.Coin, a.Amount)
+		return fmt.Sprintf("btc: coin %s of %s is added to the pool vault's float once a quorum has attested it", a.Coin, bitcoin)
 	}
 	if a.Asset != "" {
-		return fmt.Sprintf("%s: %s base units at the vaults that are nobody's become the treasury's", a.Asset, a.Amount)
+		return fmt.Sprintf("%s: %s of unattributed balance in the vaults is credited to the treasury", a.Asset, v.coins(a.Asset, a.Amount))
 	}
-	return fmt.Sprintf("btc: coin %s of %s sats becomes the treasury's once a quorum sees it", a.Coin, a.Amount)
+	return fmt.Sprintf("btc: coin %s of %s is credited to the treasury once a quorum has attested it", a.Coin, bitcoin)
 }
 
 // Control.
@@ -262,18 +264,18 @@ func NewControl(b Controller, cfg Config) http.Handler {
 			MaxBodyBytes: maxBody, Errors: []int{400, 403, 404, 409, 413, 422, 500, 503},
 		}
 	}
-	huma.Register(api, post("vote", "/vote", "Propose, or vote yes or no"), c.vote)
-	huma.Register(api, post("vote-rules", "/vote/rules", "Vote for new rules, or against"), c.voteRules)
-	huma.Register(api, post("pause", "/pause", "Pause all outflows for a while"), c.pause)
-	huma.Register(api, post("leave", "/leave", "Give up this node's seat"), c.leave)
-	huma.Register(api, post("resume", "/resume", "End this member's own pause"), c.resume)
-	huma.Register(api, post("drilled", "/drilled", "Tell the ledger of a drill"), c.drilled)
-	huma.Register(api, post("evidence", "/evidence", "Charge a member that approved two histories"), c.evidence)
-	huma.Register(api, post("bond-key", "/bond-key", "Say which key takes back the operator's external bond"), c.bondKey)
-	huma.Register(api, post("weigh", "/weigh", "Have the custody of an asset weighed against the books now"), c.weigh)
-	huma.Register(api, post("backup", "/backup", "Seal this node's backup, for who knows the passphrase"), c.backup)
+	huma.Register(api, post("vote", "/vote", "Submit a proposal, or vote on one"), c.vote)
+	huma.Register(api, post("vote-rules", "/vote/rules", "Vote for or against a new protocol version"), c.voteRules)
+	huma.Register(api, post("pause", "/pause", "Pause all payouts for up to an hour"), c.pause)
+	huma.Register(api, post("leave", "/leave", "Leave the committee"), c.leave)
+	huma.Register(api, post("resume", "/resume", "End the pause that this member imposed"), c.resume)
+	huma.Register(api, post("drilled", "/drilled", "Record a recovery drill in the ledger"), c.drilled)
+	huma.Register(api, post("evidence", "/evidence", "Submit evidence that a member approved two conflicting histories"), c.evidence)
+	huma.Register(api, post("bond-key", "/bond-key", "Register the key that can reclaim the operator's external bond"), c.bondKey)
+	huma.Register(api, post("weigh", "/weigh", "Reconcile the custody of an asset with the ledger now"), c.weigh)
+	huma.Register(api, post("backup", "/backup", "Create an encrypted backup of this node (requires proof of the passphrase)"), c.backup)
 	huma.Register(api, huma.Operation{
-		OperationID: "keys", Method: http.MethodGet, Path: "/keys", Summary: "The KeyShares of this node", Errors: []int{500},
+		OperationID: "keys", Method: http.MethodGet, Path: "/keys", Summary: "List this node's key shares", Errors: []int{500},
 	}, c.keys)
 	return s.outer(s.private(Operator{}, mux))
 }
@@ -290,7 +292,7 @@ func (c control) vote(ctx context.Context, in *struct{ Body client.Vote }) (*sai
 	v := ledger.Vote{Yes: in.Body.Yes}
 	switch p := in.Body.Proposal; {
 	case (p != nil) == (in.Body.Hash != ""):
-		return nil, c.problem(ledger.Malformed, "want a proposal or a hash")
+		return nil, c.problem(ledger.Malformed, "expected either a proposal or a hash")
 	case p == nil:
 		if err := v.Hash.UnmarshalText([]byte(in.Body.Hash)); err != nil {
 			return nil, c.problem(ledger.Malformed, "hash: "+err.Error())
@@ -298,7 +300,7 @@ func (c control) vote(ctx context.Context, in *struct{ Body client.Vote }) (*sai
 	default:
 		l, why := c.proposal(*p)
 		if why == "" && !v.Yes {
-			why = "a proposal is brought by a yes"
+			why = "a new proposal must be submitted with a yes vote"
 		}
 		if why != "" {
 			return nil, c.problem(ledger.Malformed, why)
@@ -331,10 +333,10 @@ func (c control) proposal(p client.Proposal) (ledger.Proposal, string) {
 	})
 	var read bool
 	if out.Act, read = act(kind, p); !ok || !read || !known && p.Flag != "" {
-		return out, "proposal: an unknown kind or flag, or an amount that is none"
+		return out, "proposal: unknown kind or flag, or invalid amount"
 	}
 	if v := c.b.View(); flag == ledger.FlagWithdrawOff && v.Version < 3 {
-		return out, fmt.Sprintf("the flag withdraw-off needs rules version 3, and this cluster has version %d", v.Version)
+		return out, fmt.Sprintf("the flag withdraw-off requires protocol version 3, and this cluster runs version %d", v.Version)
 	}
 	if out.Act != nil {
 		if b, ok := c.b.View().Batches.Get(out.Act.Batch); ok {
@@ -351,7 +353,7 @@ func (c control) proposal(p client.Proposal) (ledger.Proposal, string) {
 func (c control) pause(ctx context.Context, in *struct{ Body client.Pause }) (*said, error) {
 	d, err := time.ParseDuration(in.Body.For)
 	if err != nil || d < time.Second || d > ledger.MaxPauseSeconds*time.Second {
-		p := c.problem(ledger.BadParam, "for: want 1s to 1h")
+		p := c.problem(ledger.BadParam, "for: expected a duration from 1s to 1h")
 		p.Found = in.Body.For
 		return nil, p
 	}
@@ -369,7 +371,7 @@ func (c control) weigh(ctx context.Context, in *struct{ Body client.Weigh }) (*s
 }
 
 func (c control) keys(ctx context.Context, in *struct {
-	Audit bool `query:"audit" doc:"check each KeyShare against its public commitments"`
+	Audit bool `query:"audit" doc:"Verify each key share against its public commitments."`
 }) (*reply[client.KeyShares], error) {
 	// One audit at a time: each takes a core for seconds.
 	c.audits.Lock()
@@ -394,7 +396,7 @@ func (c control) drilled(ctx context.Context, in *struct{ Body client.Drilled })
 	for _, g := range info.Keys {
 		sig, err := hex.DecodeString(in.Body.Signatures[g.Key])
 		if err != nil || len(sig) == 0 {
-			return nil, c.problem(ledger.Malformed, "no signature of key "+g.Key)
+			return nil, c.problem(ledger.Malformed, "missing signature for key "+g.Key)
 		}
 		d.Signatures = append(d.Signatures, sig)
 	}
@@ -417,8 +419,8 @@ func (c control) say(ctx context.Context, kind ledger.Kind, body any, hash strin
 			}
 		case ledger.Drill:
 			about = map[ledger.Code]string{
-				ledger.BadParam:     "a drill of this name was told before",
-				ledger.BadSignature: "not the signatures of a drill of this name by the key shares in force",
+				ledger.BadParam:     "a drill with this name has already been recorded",
+				ledger.BadSignature: "the signatures were not made for a drill with this name by the current key shares",
 			}[o.Code]
 		}
 		return nil, c.problem(o.Code, about)

@@ -23,7 +23,7 @@ func TestTheAppTakesNoPathFromTheAPI(t *testing.T) {
 	}{
 		{"GET /", 200, "the app"}, {"GET /_/app.js", 200, "the app"}, {"GET /v1/pools", 200, `"pools"`},
 		{"GET /_/none.js", 404, "UNKNOWN_PATH"}, {"GET /_/", 404, "UNKNOWN_PATH"}, {"GET /loan", 404, "UNKNOWN_PATH"}, {"GET /v1", 404, "UNKNOWN_PATH"},
-		{"POST /", 405, "this path takes GET"},
+		{"POST /", 405, "this path accepts GET"},
 	} {
 		method, path, _ := strings.Cut(c.call, " ")
 		w := httptest.NewRecorder()

@@ -22,21 +22,21 @@ import (
 // whys are the machine-readable answers to "why is it stuck" that are not an
 // outflow's (spec: committee §10).
 func (s *server) whys(api huma.API) {
-	route(s, api, "get-request-why", "/v1/requests/{id}/why", "Why a request came to what it came to, and what would have been accepted", s.requestWhy)
-	route(s, api, "get-inflow", "/v1/inflows/{id}", "A deposit: seen, confirmations, credited or suspended", s.inflowDetail)
-	route(s, api, "get-inflow-why", "/v1/inflows/{id}/why", "What a deposit waits for, and what it is short of", s.inflowWhy)
+	route(s, api, "get-request-why", "/v1/requests/{id}/why", "Explain the result of a request, and what would have been accepted instead", s.requestWhy)
+	route(s, api, "get-inflow", "/v1/inflows/{id}", "Get a deposit with its state and confirmations", s.inflowDetail)
+	route(s, api, "get-inflow-why", "/v1/inflows/{id}/why", "Explain what a deposit is waiting for, and any amount that is missing", s.inflowWhy)
 }
 
 type requestWhyInput struct {
 	ReadInput
-	ID      string `path:"id" doc:"SHA-256 of the text in hex"`
-	Account string `query:"account" doc:"whose request it is: needed where this node does not remember it"`
+	ID      string `path:"id" doc:"The request ID: the SHA-256 hash of the signed message, in hex."`
+	Account string `query:"account" doc:"The request's account. It is needed if the request is not in this node's history."`
 }
 
 func (s *server) requestWhy(ctx context.Context, v view, in *requestWhyInput) (*client.RequestWhy, error) {
 	raw, err := hex.DecodeString(in.ID)
 	if err != nil || len(raw) != len(ledger.Hash{}) {
-		return nil, s.problem(ledger.Malformed, "id: want 64 hex digits")
+		return nil, s.problem(ledger.Malformed, "id: expected 64 hex digits")
 	}
 	id := ledger.Hash(raw)
 	r, known := s.lookUp(v, id, in.Account)
@@ -47,7 +47,7 @@ func (s *server) requestWhy(ctx context.Context, v view, in *requestWhyInput) (*
 	acc, _ := v.account(r.Account)
 	out.NextNonce = acc.Nonce
 	if r.Phase != phaseApplied {
-		out.Detail = "this node has it under way and has not applied it: ask again, or send the same text again"
+		out.Detail = "this node has received the request but has not applied it yet: check again, or submit the same signed message again"
 		return out, nil
 	}
 	code := ledger.Code(r.Code)
@@ -100,75 +100,77 @@ func refusalIn(old history.Record) (x ledger.RefusalRecord, ok bool) {
 	return ledger.RefusalRecord{}, false
 }
 
-// accepted says what would have been accepted when a request was refused, in
+const largest = "the largest possible amount is "
+
+// accepted says in a sentence what would have been accepted when a request was refused, in
 // the log's numbers. Where those do not say it, advice does.
 func accepted(code ledger.Code, w *client.RequestWhy) string {
 	if words := acceptedOffer(code, w); words != "" {
 		return words
 	}
-	amount := func(units string) string {
-		return address.Amount{Units: units, Decimals: w.Decimals, Symbol: w.Symbol}.String()
-	}
+	amount := func(units string) string { return plainAmount(units, w.Decimals, w.Symbol) }
 	switch code {
 	case ledger.BelowMin:
-		return "at least " + amount(w.Limit)
+		return "the amount must be at least " + amount(w.Limit)
 	case ledger.NoLiquidity:
 		if w.Limit == "0" {
-			return "nothing yet: others have to supply or repay " + w.Symbol + " first"
+			return "the pool has no " + w.Symbol + " available until someone supplies or repays some"
 		}
-		return "at most " + amount(w.Limit) + ", which is all that the pool holds"
+		return "the pool has only " + amount(w.Limit) + " available"
 	case ledger.DeficitLimit:
-		return "at most " + amount(w.Limit)
+		return largest + amount(w.Limit)
 	case ledger.InsufficientBalance:
-		switch w.Action {
-		case address.ActionClaim:
-			return "nothing: nothing is in suspense"
-		case address.ActionLinkWallet:
-			return "the same once a deposit was credited"
+		switch {
+		case w.Action == address.ActionClaim:
+			return "the account has no suspended deposit to claim"
+		case w.Action == address.ActionLinkWallet:
+			return "a wallet can be linked only after a deposit has been credited to the account"
+		case w.Limit == "0" && w.Action == address.ActionLockBond:
+			return "the account has no finalized " + w.Symbol + " to lock"
+		case w.Limit == "0":
+			return "the account has no " + w.Symbol + " balance"
 		}
-		if w.Limit == "0" {
-			return "nothing: the account supplies no " + w.Symbol
-		}
-		return "at most " + amount(w.Limit) + ", or max"
+		return largest + amount(w.Limit) + `, which you can also request as "max"`
 	case ledger.BorrowCap:
-		return "at most " + amount(room(w.Limit, w.Found, w.Amount))
+		return largest + amount(room(w.Limit, w.Found, w.Amount))
 	case ledger.HealthFactor:
 		if hf, err := fixed.Parse(w.Found); err == nil && !hf.Less(fixed.Wad) {
-			return "the same once your newest deposit is final, or the price that jumped is confirmed: until then they count less"
+			return "your collateral counts for less until your latest deposit is final, or until a sharp price move is confirmed"
 		}
-		return "an amount that leaves the health factor at 1 or above; it would have been " + shown(w.Found)
+		return "the health factor must stay at 1 or above, and this request would lower it to " + shown(w.Found)
 	case ledger.MaxLTV:
-		return fmt.Sprintf("an amount that leaves the LTV at %s or below; it would have been %s", ofBps(w.Limit), ofBps(w.Found))
+		return fmt.Sprintf("the LTV must stay at %s or below, and this request would raise it to %s", ofBps(w.Limit), ofBps(w.Found))
 	case ledger.FeeTooHigh:
 		if w.Action == address.ActionLiquidate { // in the collateral, which the log's row does not name
-			return fmt.Sprintf("a Max fee of at least %s base units", w.Found)
+			return fmt.Sprintf("the maximum fee must be at least %s base units of the collateral", w.Found)
 		}
-		return "a Max fee of at least " + amount(w.Found)
+		return "the maximum fee must be at least " + amount(w.Found)
 	case ledger.OutflowCap:
 		if w.Limit != strconv.Itoa(ledger.MaxAccountOpen) {
-			return "at most " + amount(w.Limit) + ", which is what may leave in an hour"
+			return "the hourly outflow cap limits a payout to " + amount(w.Limit)
 		}
-		return fmt.Sprintf("the same while fewer than %s outflows of the account were open, and with room in the hour's cap; %s were open", w.Limit, w.Found)
+		return fmt.Sprintf("an account can have at most %s pending payouts, and this account had %s", w.Limit, w.Found)
 	case ledger.PriceStale:
-		return fmt.Sprintf("the same while prices were at most %s s old; the oldest was %s s", w.Limit, w.Found)
+		return fmt.Sprintf("prices must be at most %s seconds old, and the oldest was %s seconds old", w.Limit, w.Found)
 	case ledger.Grace:
 		if w.Found != "" {
-			return fmt.Sprintf("the same %s s after health first fell below 1; %s s had passed", w.Limit, w.Found)
+			return fmt.Sprintf("liquidation is allowed %s seconds after the health factor falls below 1, and only %s had passed", w.Limit, w.Found)
 		}
 	case ledger.Dust:
-		return fmt.Sprintf("an amount that clears the debt or the collateral, as max does, or leaves %s of both; it would have left %s", usdOf(w.Limit), usdOf(w.Found))
+		return fmt.Sprintf(`a liquidation must clear the debt or the collateral, as "max" does, or leave at least %s of each. This one would leave %s`,
+			usdOf(w.Limit, dollarsUp), usdOf(w.Found, dollarsDown))
 	case ledger.NotClosing:
-		return fmt.Sprintf("an amount that clears the debt or the collateral: below a health factor of %s a part lowers it, and it was %s", shown(w.Limit), shown(w.Found))
+		return fmt.Sprintf("below a health factor of %s, a liquidation must clear the debt or the collateral, and the health factor was %s", shown(w.Limit), shown(w.Found))
 	case ledger.SameAsset:
-		return fmt.Sprintf("the same with less than %s supplied there; it was %s", amount(w.Limit), amount(w.Found))
+		return fmt.Sprintf("to borrow this asset, the account's supply of it must be less than %s, and it was %s", amount(w.Limit), amount(w.Found))
 	case ledger.HasDebt:
-		return fmt.Sprintf("the same without debt; it was %s", usdOf(w.Found))
+		return "the account's debt was " + usdOf(w.Found, dollarsUp)
 	case ledger.PriceSuspect:
-		return fmt.Sprintf("the same once the price is confirmed: it jumped by %s, more than %s", ofBps(w.Found), ofBps(w.Limit))
+		return fmt.Sprintf("the price moved by %s, and a move of more than %s must be confirmed first", ofBps(w.Found), ofBps(w.Limit))
 	case ledger.Healthy:
-		return "nothing: a health factor of 1 or above is not liquidated; it was " + shown(w.Found)
+		return "liquidation requires a health factor below 1, and it was " + shown(w.Found)
 	case ledger.BadNonce:
-		return fmt.Sprintf("Intent nonce %d, as far as this node knows now", w.NextNonce)
+		return fmt.Sprintf("according to this node, the account's next nonce is %d", w.NextNonce)
 	}
 	return advice[code]
 }
@@ -192,12 +194,12 @@ func shown(wad string) string {
 	return ledger.DisplayHF(&hf)
 }
 
-func usdOf(text string) string {
+func usdOf(text string, format func(fixed.Int) string) string {
 	n, err := fixed.Parse(text)
 	if err != nil {
 		return "unknown"
 	}
-	return dollars(n)
+	return format(n)
 }
 
 func ofBps(text string) string {
@@ -210,8 +212,8 @@ func ofBps(text string) string {
 
 type inflowInput struct {
 	ReadInput
-	ID      string `path:"id" maxLength:"200" doc:"outpoint on Bitcoin; transaction and log position elsewhere; of ether, address@height. A transaction with one deposit is enough"`
-	Account string `query:"account" doc:"whose it is: needed for what only this node saw"`
+	ID      string `path:"id" maxLength:"200" doc:"The deposit ID: the outpoint on Bitcoin, address@height for ether, and otherwise the transaction ID with the transfer's position. The transaction ID alone is enough if the transaction contains only one deposit."`
+	Account string `query:"account" doc:"The deposit's account. It is needed for a deposit that is not attested yet."`
 }
 
 // found is a deposit with where it is known from.
@@ -254,7 +256,7 @@ func (s *server) findInflow(ctx context.Context, v view, in *inflowInput) (out f
 	case 1:
 		return s.inflowNamed(v, &inflowInput{ID: ids[0], Account: in.Account})
 	}
-	return out, s.problem(unknownInflow, "this transaction made several: "+strings.Join(ids, ", "))
+	return out, s.problem(unknownInflow, "this transaction contains several deposits: "+strings.Join(ids, ", "))
 }
 
 // inflowNamed looks in the ledger, in this node's memory, and at what it alone
@@ -303,7 +305,9 @@ func sameDeposit(a, b string) bool {
 	return a == b || txA == txB && !(wholeA && wholeB)
 }
 
-const merged = "many deposits were waiting at this address, so its amount was added to deposit "
+const merged = "many deposits were waiting at this address, so this one was added to deposit "
+
+const tooSmallToSweep = "the deposit has arrived, but is too small to be moved to the vault: " + topUp
 
 const stateSeen = "SEEN" // by this node, not attested by a quorum
 
@@ -374,43 +378,43 @@ func (s *server) inflowWaits(ctx context.Context, v view, in *inflowInput) (*cli
 		return out, nil
 	}
 	if !f.attested {
-		out.Detail = "it was booked and is final; the ledger has forgotten it since"
+		out.Detail = "the deposit was processed and is final, and its record has since been pruned from the ledger"
 		return out, nil
 	}
 	switch f.f.State {
 	case ledger.InflowWaiting:
 		s.whyWaiting(v, f, out, wait)
 	case ledger.InflowSweeping:
-		out.Detail = "it is carried to the hot address and credited when that is final"
+		out.Detail = "the deposit is being moved to the vault, and will be credited when that transaction is final"
 		if out.Sweep, err = s.why(ctx, v, &outflowInput{ID: f.f.Outflow}); err != nil {
 			return nil, err
 		}
 	case ledger.InflowCredited:
-		out.Detail = "it is credited"
+		out.Detail = "the deposit is credited"
 		if c, _ := v.Chain(f.Chain); f.Confirmations < c.Final {
-			out.Detail = "it is credited and earns; it counts as collateral when its block is final"
+			out.Detail = "the deposit is credited and earns interest; it counts as collateral once its block is final"
 			wait("confirmations", strconv.FormatUint(f.Confirmations, 10), strconv.FormatUint(c.Final, 10))
 		}
 	case ledger.InflowSuspense:
-		if out.Detail = "it was in suspense, and is claimed"; !v.suspended(f.f) {
+		if out.Detail = "the deposit was suspended and has since been claimed"; !v.suspended(f.f) {
 			break
 		}
 		if v.TooSmallToClaim(f.Account, f.Asset) {
 			out.Detail = tooSmallToClaim
 			break
 		}
-		out.Detail = "it is in suspense and can be claimed; it could not be credited: " + advice[ledger.Code(f.Reason)]
-		wait("claim", f.Reason, "a Claim of "+f.Asset)
+		out.Detail = "the deposit is suspended, and you can claim it back. It was not credited because " + advice[ledger.Code(f.Reason)]
+		wait("claim", f.Reason, "a Claim request for "+f.Asset)
 	case ledger.InflowSmall:
-		out.Detail = "it is worth less than spending it costs and is counted nowhere"
+		out.Detail = "the deposit is worth less than the network fee to spend it, so it is not credited"
 		if f.MergedInto != "" {
 			out.Detail = merged + f.MergedInto
 		}
 	case ledger.InflowUndone:
-		out.Detail = "its block left the chain, and what it gave was taken back; it counts again if it comes back"
+		out.Detail = undone
 	case ledger.InflowHeld:
-		out.Detail = "its own sweep was reverted twice: what was attested is not there"
-		wait("halt", "a sweep that reverted twice", "a vote that names the outcome")
+		out.Detail = "the transfer to the vault reverted twice, so the attested funds are not at the deposit address"
+		wait("halt", "the transfer to the vault reverted twice", "a vote that decides the outcome")
 	}
 	return out, nil
 }
@@ -419,25 +423,25 @@ func (s *server) inflowWaits(ctx context.Context, v view, in *inflowInput) (*cli
 func (s *server) whySeen(v view, x *client.Sighting, out *client.InflowWhy, wait func(what, have, need string)) {
 	switch {
 	case x.Ignored != "":
-		out.Detail = "it will never count: " + x.Ignored
+		out.Detail = "the transfer will not be credited: " + x.Ignored
 	case x.Shortfall != nil:
-		out.Detail = "it lies at the account's own address and is worth too little to be carried: " + topUp
+		out.Detail = tooSmallToSweep
 		wait("deposit", v.coins(x.Asset, fixed.MustParse(x.Shortfall.Found)), v.coins(x.Asset, fixed.MustParse(x.Shortfall.Minimum)))
 	case x.Height == 0:
-		out.Detail = "this node sees it, and it is in no block yet"
+		out.Detail = "this node has seen the transaction, but it is not in a block yet"
 		wait("confirmations", "0", strconv.FormatUint(x.Required, 10))
 	case x.Confirmations < x.Required:
-		out.Detail = "this node sees it in a block that is not deep enough"
+		out.Detail = "the transaction is in a block, but does not have enough confirmations yet"
 		wait("confirmations", strconv.FormatUint(x.Confirmations, 10), strconv.FormatUint(x.Required, 10))
 	default:
-		out.Detail = "it is deep enough for this node; enough members have to say the same"
-		wait("attestations", "fewer", fmt.Sprintf("%d of %d members", v.Epoch().Q(), len(v.Epoch().Members)))
+		out.Detail = "this node has seen enough confirmations, and is waiting for a quorum of members to attest the deposit"
+		wait("attestations", "too few so far", fmt.Sprintf("%d of %d members", v.Epoch().Q(), len(v.Epoch().Members)))
 	}
 }
 
 // whyWaiting is why what lies at an account's own address is not on its way.
 func (s *server) whyWaiting(v view, f foundInflow, out *client.InflowWhy, wait func(what, have, need string)) {
-	out.Detail = "it lies at the account's own address and is carried to the hot address with the next tick"
+	out.Detail = "the deposit has arrived at the deposit address, and is waiting to be moved to the vault"
 	if halt := v.halted(f.Asset); halt != "" {
 		wait("halt", halt, "")
 	}
@@ -448,19 +452,19 @@ func (s *server) whyWaiting(v view, f foundInflow, out *client.InflowWhy, wait f
 		wait("catching up", "", "")
 	}
 	if _, _, code := v.quote(f.Asset, f.Address, f.f.Amount); code != ledger.OK {
-		wait("fee rate", string(code), "a fresh fee rate and fresh prices")
+		wait("fee rate", "the fee for the transfer to the vault is unknown ("+string(code)+")", "a current fee rate and current prices")
 	}
 	if x := f.Shortfall; x != nil {
-		out.Detail = "it lies at the account's own address and is worth too little to be carried: send what is missing to the same address, and all of it counts"
+		out.Detail = tooSmallToSweep
 		wait("deposit", v.coins(f.Asset, fixed.MustParse(x.Found)), v.coins(f.Asset, fixed.MustParse(x.Minimum)))
 	}
 	if ask, ok := v.Gas.Get(f.Address + "/" + f.Asset); ok && ask.Gas == 0 && (ask.Fails || ask.Repeated) {
-		wait("condition", string(ledger.GasUnknown)+": "+advice[ledger.GasUnknown], "")
+		wait("condition", advice[ledger.GasUnknown]+" ("+string(ledger.GasUnknown)+")", "")
 	}
 	if native, have, need, short := v.SweepLacksFloat(f.Address, f.Asset); short {
-		wait("gas float", v.coins(native, have), v.coins(native, need)+": the operators must refill it")
+		wait("gas float", v.coins(native, have), v.coins(native, need)+", which the operators must provide")
 	}
 	if sender, ok := v.Senders.Get(f.Address); ok && sender.Open > 0 {
-		wait("prior outflow", "another sweep of this address", "")
+		wait("prior outflow", "an earlier sweep from this address is still pending", "")
 	}
 }

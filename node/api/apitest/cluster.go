@@ -1,10 +1,9 @@
-// Package apitest is a cluster in memory for tests of the API and its clients:
-// the real ledger, with members and master keys whose private halves are here,
-// behind api.Backend.
+// Package apitest provides an in-memory cluster for testing the API and its clients. It
+// implements api.Backend on top of the real ledger, and holds the private keys of its members
+// and its master keys.
 //
-// It promises that what it says about money was decided by ledger.Execute. It
-// leaves out ordering, signing and chains: deposits and payouts are attested by
-// all members as if they had been seen.
+// Every balance that it reports is computed by ledger.Execute. It has no consensus, threshold
+// signing or chains: all members attest deposits and payouts as if they had observed them.
 package apitest
 
 import (

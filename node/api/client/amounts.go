@@ -13,18 +13,18 @@ import (
 // base units.
 type DepositQuote struct {
 	Asset      string    `json:"asset"`
-	Amount     string    `json:"amount" doc:"send exactly this, in one transfer. It covers fees and minimums, and what is not needed is credited. 0: what is incoming suffices at the current fees"`
-	Incoming   string    `json:"incoming" doc:"sent already and not credited yet, including unconfirmed transfers that this node has seen; amount takes it into account"`
-	Fee        string    `json:"fee" doc:"what is expected to be deducted from a transfer"`
-	Minimum    string    `json:"minimum" doc:"smallest transfer that is credited"`
-	ValidUntil time.Time `json:"validUntil" doc:"send it by then. The amount allows for network fees to double, and does not allow for price changes"`
-	Blocked    string    `json:"blocked,omitempty" doc:"code that says why amount cannot be relied on now: HALTED or PRICE_STALE if the fee is unknown, otherwise why the pool would not credit the deposit"`
+	Amount     string    `json:"amount" doc:"The amount to send in a single transfer, in base units. It covers fees and minimums, and any excess is credited. 0 means that the incoming transfers are enough at current fees."`
+	Incoming   string    `json:"incoming" doc:"The amount already sent but not credited yet, in base units, including unconfirmed transfers that this node has seen. The field amount already accounts for it."`
+	Fee        string    `json:"fee" doc:"The fee that is expected to be deducted from a transfer, in base units."`
+	Minimum    string    `json:"minimum" doc:"The smallest transfer that is credited, in base units."`
+	ValidUntil time.Time `json:"validUntil" doc:"Send the transfer by this time. The amount allows for network fees to double, but not for price changes."`
+	Blocked    string    `json:"blocked,omitempty" doc:"If present, amount is not reliable at the moment. The code is HALTED or PRICE_STALE if the fee is unknown, and otherwise says why the pool would not credit the deposit."`
 }
 
 // TopUp is the deposit that raises an account's health factor to a target.
 type TopUp struct {
 	DepositQuote
-	TargetHF uint64 `json:"targetHealthFactorBps" doc:"health factor that the deposit restores: 15000 is 1.5"`
+	TargetHF uint64 `json:"targetHealthFactorBps" doc:"The health factor that the deposit restores, in basis points: 15000 is 1.5."`
 }
 
 // ResolveMax returns the amount that a Borrow, Withdraw or Repay from supply request has to name to

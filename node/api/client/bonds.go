@@ -9,29 +9,29 @@ import (
 // Bonds are what operators locked to pay for losses before any depositor does.
 type Bonds struct {
 	Meta
-	Bonds    []Bond `json:"bonds" doc:"one for each member and pool at most"`
-	CoverBps uint64 `json:"coverBps" doc:"what treasury, insurance accounts and bonds pay of losses before depositors do, in all pools, as a part of what these have"`
+	Bonds    []Bond `json:"bonds" doc:"The bonds in the pools, at most one per member and pool."`
+	CoverBps uint64 `json:"coverBps" doc:"The first-loss cover across all pools: the loss that treasuries, insurance accounts and bonds absorb ahead of depositors, in basis points of deposits."`
 
-	External       []ExternalBond `json:"external" doc:"Bitcoin that operators locked outside the pool, for who is robbed by members"`
-	TheftCoverBps  uint64         `json:"theftCoverBps" doc:"the smallest external bonds of as many members as can take everything, as a part of what they would find"`
-	Guardians      []string       `json:"guardians" doc:"x-only keys of who can slash external bonds; none: there can be no such bonds"`
-	GuardianQuorum uint64         `json:"guardianQuorum" doc:"so many of them together"`
+	External       []ExternalBond `json:"external" doc:"Bitcoin that operators have locked outside the pools, to compensate depositors for theft by members."`
+	TheftCoverBps  uint64         `json:"theftCoverBps" doc:"The theft cover: the sum of the m smallest external bonds, in basis points of the funds that m colluding members could steal."`
+	Guardians      []string       `json:"guardians" doc:"The x-only public keys of the guardians, who can slash external bonds. If the list is empty, external bonds are not available."`
+	GuardianQuorum uint64         `json:"guardianQuorum" doc:"The number of guardians needed to slash a bond."`
 
-	Faults []Fault `json:"faults" doc:"members that approved two histories, which costs them a part of their bonds in the pool"`
+	Faults []Fault `json:"faults" doc:"Members that approved two conflicting histories. They lose some or all of their bonds in the pools."`
 }
 
 // Bond is supply that pays for what its pool loses.
 type Bond struct {
-	Account  string     `json:"account" doc:"id of the account that holds it, which no wallet controls"`
-	Owner    string     `json:"owner" doc:"id of the account that locked it and gets back what is left"`
-	Member   string     `json:"member" doc:"name of the member whose seat it goes with"`
-	MemberID string     `json:"memberId" doc:"as request texts name it"`
+	Account  string     `json:"account" doc:"The ID of the account that holds the bond. No wallet controls this account."`
+	Owner    string     `json:"owner" doc:"The ID of the account that locked the bond and receives what remains of it."`
+	Member   string     `json:"member" doc:"The name of the member that the bond backs."`
+	MemberID string     `json:"memberId" doc:"The member's ID as it appears in signed messages."`
 	Pool     string     `json:"pool"`
 	Symbol   string     `json:"symbol"`
 	Decimals uint8      `json:"decimals"`
-	Amount   string     `json:"amount" doc:"with what it earned, base units"`
-	Opens    *time.Time `json:"opens,omitempty" doc:"from when on the owner may have it back; absent while the member holds its seat"`
-	Owes     []BondDebt `json:"owes,omitempty" doc:"losses of other pools that it took over; it pays for none of its own until these are repaid, by a bond of the member in that coin or by a liquidator"`
+	Amount   string     `json:"amount" doc:"The bond including earned interest, in base units."`
+	Opens    *time.Time `json:"opens,omitempty" doc:"The time from which the owner can release the bond. Absent while the member is on the committee."`
+	Owes     []BondDebt `json:"owes,omitempty" doc:"Losses that the bond has taken over from other pools. It covers no losses in its own pool until these debts are repaid, either by the member's bond in that asset or by a liquidator."`
 }
 
 // BondDebt is what a bond owes in a pool.
@@ -39,29 +39,29 @@ type BondDebt struct {
 	Pool     string `json:"pool"`
 	Symbol   string `json:"symbol"`
 	Decimals uint8  `json:"decimals"`
-	Amount   string `json:"amount" doc:"base units"`
+	Amount   string `json:"amount" doc:"The amount, in base units."`
 }
 
 // Fault is what a member is charged with.
 type Fault struct {
-	Member string     `json:"member"`
-	Epoch  uint64     `json:"epoch" doc:"of the committee in which it approved both"`
-	Due    *time.Time `json:"due,omitempty" doc:"when it costs something, unless a vote waives it; absent: it did, or was waived"`
-	Whole  bool       `json:"whole" doc:"both histories were certified: it costs all bonds, else a twentieth"`
+	Member string     `json:"member" doc:"The member's name."`
+	Epoch  uint64     `json:"epoch" doc:"The epoch in which the member approved both histories."`
+	Due    *time.Time `json:"due,omitempty" doc:"The time at which the penalty applies, unless a vote waives it. Absent once it has been applied or waived."`
+	Whole  bool       `json:"whole" doc:"True if both histories were certified. The member then loses all of its bonds, and otherwise 5% of them."`
 }
 
 // ExternalBond is a coin that its operator alone can take back after 90 days, and that
 // guardians can at any time.
 type ExternalBond struct {
-	Member   string `json:"member" doc:"name of the member it vouches for"`
-	MemberID string `json:"memberId" doc:"as request texts name it"`
-	Address  string `json:"address" doc:"which anybody can make again of the keys of operator and guardians"`
-	Outpoint string `json:"outpoint" doc:"txid:vout"`
+	Member   string `json:"member" doc:"The name of the member that the bond backs."`
+	MemberID string `json:"memberId" doc:"The member's ID as it appears in signed messages."`
+	Address  string `json:"address" doc:"The bond's address. Anyone can derive it from the keys of the operator and the guardians."`
+	Outpoint string `json:"outpoint" doc:"The coin, as txid:vout."`
 	Symbol   string `json:"symbol"`
 	Decimals uint8  `json:"decimals"`
-	Amount   string `json:"amount" doc:"what it holds, base units"`
-	Height   uint64 `json:"height" doc:"of its block"`
-	Blocks   uint64 `json:"blocks" doc:"for so many more it counts, until 30 days before it opens; 0: it does not, or it is for other guardians"`
+	Amount   string `json:"amount" doc:"The coin's value, in satoshis."`
+	Height   uint64 `json:"height" doc:"The height of the block that contains the coin."`
+	Blocks   uint64 `json:"blocks" doc:"The number of blocks for which the bond still counts as cover. It counts until 30 days before the operator can reclaim it. 0 if it no longer counts, or was locked for different guardians."`
 }
 
 // Bonds reads what operators locked to pay for losses.
@@ -69,7 +69,7 @@ func (c *Client) Bonds(ctx context.Context) (*Bonds, error) { return get[Bonds](
 
 // Evidence is a file that a node wrote (contradictions/ in its directory).
 type Evidence struct {
-	Evidence string `json:"evidence" doc:"in hex" maxLength:"7000"`
+	Evidence string `json:"evidence" doc:"The contents of the evidence file, in hex." maxLength:"7000"`
 }
 
 // SubmitEvidence has the node charge whoever a file proves to have approved two histories.
@@ -79,14 +79,14 @@ func (c *Control) SubmitEvidence(ctx context.Context, file []byte) (*Said, error
 
 // BondKey is an operator's key for his external bond.
 type BondKey struct {
-	Key string `json:"key" doc:"x-only, 64 hex digits" maxLength:"80"`
+	Key string `json:"key" doc:"The operator's x-only public key: 64 hex digits." maxLength:"80"`
 }
 
 // BondScript is where he sends it.
 type BondScript struct {
 	Meta
 	Address    string `json:"address"`
-	Descriptor string `json:"descriptor" doc:"for the wallet that holds the key"`
+	Descriptor string `json:"descriptor" doc:"The output descriptor to import into the wallet that holds the key."`
 }
 
 // BondScript has the node say which key takes back its operator's external bond, and

@@ -60,9 +60,9 @@ func New(base string, pin *Pin) (*Client, error) {
 	u, err := url.Parse(base)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
 		if strings.Contains(base, "@") { // there may be a password before it
-			return nil, errors.New("API address: want http://user:password@host:port")
+			return nil, errors.New("API address: expected http://user:password@host:port")
 		}
-		return nil, fmt.Errorf("API address %q: want http://host:port", base)
+		return nil, fmt.Errorf("API address %q: expected http://host:port", base)
 	}
 	return &Client{
 		base: strings.TrimRight(base, "/"),
@@ -116,33 +116,33 @@ func (c *Client) post(ctx context.Context, path string, in, out any) (status int
 func (c *Client) do(ctx context.Context, method, path string, body []byte, out any) (status int, err error) {
 	r, err := http.NewRequestWithContext(ctx, method, c.base+path, bytes.NewReader(body))
 	if err != nil {
-		return 0, fmt.Errorf("ask %s: %w", c.name, secret.Hide(err))
+		return 0, fmt.Errorf("call %s: %w", c.name, secret.Hide(err))
 	}
 	if body != nil {
 		r.Header.Set("Content-Type", "application/json")
 	}
 	a, err := c.http.Do(r)
 	if err != nil {
-		return 0, fmt.Errorf("ask node: %w", secret.Hide(err)) // names method and address
+		return 0, fmt.Errorf("call node: %w", secret.Hide(err)) // names method and address
 	}
 	defer a.Body.Close()
 	b, err := io.ReadAll(io.LimitReader(a.Body, maxAnswer+1))
 	if err != nil {
-		return a.StatusCode, fmt.Errorf("read answer of %s%s: %w", c.name, path, err)
+		return a.StatusCode, fmt.Errorf("read response from %s%s: %w", c.name, path, err)
 	}
 	if len(b) > maxAnswer {
-		return a.StatusCode, fmt.Errorf("answer of %s%s is over %d bytes", c.name, path, maxAnswer)
+		return a.StatusCode, fmt.Errorf("the response from %s%s exceeds %d bytes", c.name, path, maxAnswer)
 	}
 	if a.StatusCode >= 300 {
 		p := &Problem{Status: a.StatusCode}
 		if err := json.Unmarshal(b, p); err != nil || p.Code == "" {
-			return a.StatusCode, fmt.Errorf("%s%s answers %s without a problem document", c.name, path, a.Status)
+			return a.StatusCode, fmt.Errorf("%s%s returned %s without a problem document", c.name, path, a.Status)
 		}
 		p.Status = a.StatusCode
 		return a.StatusCode, p
 	}
 	if err := json.Unmarshal(b, out); err != nil {
-		return a.StatusCode, fmt.Errorf("decode answer of %s%s: %w", c.name, path, err)
+		return a.StatusCode, fmt.Errorf("decode response from %s%s: %w", c.name, path, err)
 	}
 	return a.StatusCode, nil
 }
@@ -201,7 +201,7 @@ func (c *Client) rules(ctx context.Context) (*address.Grammar, map[string]Asset,
 		}
 	}
 	if err := g.Validate(); err != nil {
-		return nil, nil, fmt.Errorf("node %s describes requests that cannot be: %w", c.name, err)
+		return nil, nil, fmt.Errorf("node %s returned an invalid description of its chains and assets: %w", c.name, err)
 	}
 	c.mu.Lock()
 	c.grammar, c.assets = g, assets
@@ -228,7 +228,7 @@ func (c *Client) AssetNamed(ctx context.Context, name string) (Asset, error) {
 		}
 	}
 	if len(found) != 1 {
-		return Asset{}, fmt.Errorf("asset %q: want one of %s", name, strings.Join(sorted(known), ", "))
+		return Asset{}, fmt.Errorf("asset %q: expected one of %s", name, strings.Join(sorted(known), ", "))
 	}
 	return found[0], nil
 }
@@ -398,7 +398,7 @@ func (c *Client) WaitOutflow(ctx context.Context, id uint64, every time.Duration
 			return nil, err
 		}
 		if err := sleep(ctx, every); err != nil {
-			return o, fmt.Errorf("wait for outflow %d: %w", id, err)
+			return o, fmt.Errorf("wait for payout %d: %w", id, err)
 		}
 	}
 }

@@ -194,7 +194,7 @@ func TestANodeOfAnotherClusterIsRefused(t *testing.T) {
 		return b
 	})
 	var e *client.PinError
-	if _, err := c.Cluster(ctx); err == nil || errors.As(err, &e) || !strings.Contains(err.Error(), "ask again") {
+	if _, err := c.Cluster(ctx); err == nil || errors.As(err, &e) || !strings.Contains(err.Error(), "try again") {
 		t.Errorf("a node without keys: %v", err)
 	}
 	n.lie(func(path string, b []byte) []byte {
@@ -413,7 +413,7 @@ func TestAnswersAreBounded(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := c.Pools(context.Background()); err == nil || !strings.Contains(err.Error(), "over") {
+	if _, err := c.Pools(context.Background()); err == nil || !strings.Contains(err.Error(), "exceeds") {
 		t.Errorf("8 MiB answer: %v", err)
 	}
 	for _, bad := range []string{"", "127.0.0.1:1", "ftp://x", "http://"} {

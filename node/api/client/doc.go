@@ -1,13 +1,13 @@
-// Package client talks to a node's HTTP API as someone who does not trust it:
-// it renders every request itself, signs what it rendered, derives every
-// deposit address from master keys it pinned, and refuses a node that names
-// other ones.
+// Package client is a Go client for a node's HTTP API. It does not trust the node: it renders
+// every request message itself, signs only what it rendered, and derives every deposit address
+// from the master keys in a [Pin]. It rejects a node that reports different keys or addresses.
 //
-// It promises that a text is posted as often as needed and counts once, that no
-// address is returned which it did not derive itself, and that a refusal comes
-// back as a *Problem with the ledger's code.
+// The client resubmits a signed message until its result is known. This is safe because the
+// cluster executes each message at most once. A rejection is returned as a [*Problem] with the
+// ledger's code.
 //
-// The JSON types of the API are here too, so that server and client cannot
-// differ. Wallet is for test networks: its keys lie in a file. Wallets that
-// hold coins of value sign elsewhere and hand in the signature (SubmitText).
+// The package also defines the API's JSON types, which the server shares.
+//
+// [Wallet] is for test networks only, because it stores its keys unencrypted in a file. For
+// real funds, sign with an external wallet and pass the signature to [Client.SubmitText].
 package client

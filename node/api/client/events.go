@@ -29,33 +29,33 @@ const (
 // bytes for it.
 type LedgerFrame struct {
 	LogIndex uint64    `json:"logIndex"`
-	Time     time.Time `json:"time" doc:"ledger time"`
-	Request  string    `json:"request,omitempty" doc:"SHA-256 of the text that was applied"`
-	Account  string    `json:"account,omitempty" doc:"whose request it is"`
+	Time     time.Time `json:"time" doc:"The ledger time."`
+	Request  string    `json:"request,omitempty" doc:"The ID of the request that was applied."`
+	Account  string    `json:"account,omitempty" doc:"The request's account."`
 	Action   string    `json:"action,omitempty"`
-	Code     string    `json:"code,omitempty" doc:"what the request came to"`
+	Code     string    `json:"code,omitempty" doc:"The request's result: OK or a rejection code."`
 	Events   []Event   `json:"events"`
 }
 
 // Event is one effect of a command. Amounts are base units, prices USD · 10⁸.
 type Event struct {
-	Name      string   `json:"name"`
+	Name      string   `json:"name" doc:"The event type."`
 	Account   string   `json:"account,omitempty"`
 	Asset     string   `json:"asset,omitempty"`
 	Amount    string   `json:"amount,omitempty"`
 	Outflow   uint64   `json:"outflow,omitempty"`
 	Batch     uint64   `json:"batch,omitempty"`
-	Outflows  []uint64 `json:"outflows,omitempty" doc:"of the batch"`
-	Kind      string   `json:"kind,omitempty" doc:"of the outflow, or purpose of the inflow"`
+	Outflows  []uint64 `json:"outflows,omitempty" doc:"The numbers of the payouts in the batch."`
+	Kind      string   `json:"kind,omitempty" doc:"The kind of the payout, or the purpose of the deposit."`
 	Inflow    string   `json:"inflow,omitempty"`
 	TxID      string   `json:"txid,omitempty"`
 	Gross     string   `json:"gross,omitempty"`
 	Fee       string   `json:"fee,omitempty"`
 	Net       string   `json:"net,omitempty"`
-	Price     string   `json:"price,omitempty" doc:"lower price at this LogIndex"`
+	Price     string   `json:"price,omitempty" doc:"The lower price at this log index, in USD with 8 decimals."`
 	PriceHigh string   `json:"priceHigh,omitempty"`
 	Note      string   `json:"note,omitempty"`
-	SetAside  string   `json:"setAside,omitempty" doc:"code for which the amount was put into suspense instead of being credited"`
+	SetAside  string   `json:"setAside,omitempty" doc:"If the amount was suspended instead of credited, the code that says why."`
 }
 
 // LocalFrame is what the node asked alone saw, newest only.
@@ -76,8 +76,8 @@ type Beat struct {
 
 // Reset says that events between the asked LogIndex and AsOf were not sent.
 type Reset struct {
-	AsOf   uint64 `json:"asOf" doc:"the stream goes on after this LogIndex: take snapshots at least this new"`
-	Kept   uint64 `json:"kept" doc:"events are kept from this LogIndex on"`
+	AsOf   uint64 `json:"asOf" doc:"The stream continues after this log index. Read the current state again, at this index or later."`
+	Kept   uint64 `json:"kept" doc:"The oldest log index for which this node has events."`
 	Reason string `json:"reason" enum:"forgotten,slow"`
 }
 
@@ -113,7 +113,7 @@ func Watch(ctx context.Context, nodes []*Client, topics []string, after uint64, 
 // nil selects the default levels and reports only accounts that are below one.
 func WatchLevels(ctx context.Context, nodes []*Client, topics []string, levels Levels, after uint64, f func(Frame) error) error {
 	if len(nodes) == 0 {
-		return errors.New("watch: no node")
+		return errors.New("watch: no node was specified")
 	}
 	pause := 100 * time.Millisecond
 	for i := 0; ; i++ {
@@ -192,7 +192,7 @@ func (c *Client) stream(ctx context.Context, topics []string, levels Levels, aft
 		switch string(field) {
 		case "id":
 			if through, err = strconv.ParseUint(string(value), 10, 64); err != nil {
-				return true, progressed, fmt.Errorf("watch %s: id %q", c.name, value)
+				return true, progressed, fmt.Errorf("watch %s: invalid event ID %q", c.name, value)
 			}
 		case "event":
 			x.Kind = string(value)

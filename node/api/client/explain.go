@@ -9,9 +9,9 @@ import (
 
 // PastLiquidation is a liquidation that was done. Amounts are base units.
 type PastLiquidation struct {
-	ID                 uint64    `json:"id" doc:"LogIndex of the command"`
+	ID                 uint64    `json:"id" doc:"The log index at which the liquidation was executed."`
 	Time               time.Time `json:"time"`
-	Request            string    `json:"request,omitempty" doc:"that asked for it"`
+	Request            string    `json:"request,omitempty" doc:"The ID of the liquidator's request."`
 	Liquidator         string    `json:"liquidator"`
 	Borrower           string    `json:"borrower"`
 	DebtPool           string    `json:"debtPool"`
@@ -20,16 +20,16 @@ type PastLiquidation struct {
 	CollateralPool     string    `json:"collateralPool"`
 	CollateralSymbol   string    `json:"collateralSymbol"`
 	CollateralDecimals uint8     `json:"collateralDecimals"`
-	Requested          string    `json:"requested" doc:"most to repay, or max"`
+	Requested          string    `json:"requested" doc:"The maximum that the liquidator offered to repay, in base units, or max."`
 	Repaid             string    `json:"repaid"`
-	Seized             string    `json:"seized" doc:"fee included"`
-	Fee                string    `json:"fee" doc:"of the seized, to the treasury"`
-	HFBefore           string    `json:"healthFactorBefore" doc:"WAD"`
+	Seized             string    `json:"seized" doc:"The collateral seized, including the fee, in base units."`
+	Fee                string    `json:"fee" doc:"The part of the seized collateral that went to the treasury, in base units."`
+	HFBefore           string    `json:"healthFactorBefore" doc:"The health factor before the liquidation, as a WAD (18 decimals)."`
 	HFBeforeShown      string    `json:"healthFactorBeforeShown" example:"0.97"`
-	HFAfter            *string   `json:"healthFactorAfter" doc:"WAD; null without debt"`
+	HFAfter            *string   `json:"healthFactorAfter" doc:"The health factor after the liquidation as a WAD (18 decimals), or null if no debt remained."`
 	HFAfterShown       string    `json:"healthFactorAfterShown" example:"1.07"`
-	BadDebt            []Loss    `json:"badDebt" doc:"what nothing was left to pay, by pool"`
-	Outflow            uint64    `json:"outflow,omitempty" doc:"that sends the liquidator his gain"`
+	BadDebt            []Loss    `json:"badDebt" doc:"The bad debt that was written off, by pool."`
+	Outflow            uint64    `json:"outflow,omitempty" doc:"The number of the payout that sends the collateral to the liquidator."`
 }
 
 // Loss is bad debt of one pool.
@@ -48,20 +48,20 @@ type LiquidationDetail struct {
 // PastLiquidations is a page of them, newest first.
 type PastLiquidations struct {
 	Meta
-	Since        uint64            `json:"since" doc:"from this LogIndex on nothing is missing"`
+	Since        uint64            `json:"since" doc:"The log index from which this node's history is complete."`
 	Liquidations []PastLiquidation `json:"liquidations"`
-	Next         string            `json:"next,omitempty" doc:"cursor of the next page"`
+	Next         string            `json:"next,omitempty" doc:"The cursor of the next page. Absent on the last page."`
 }
 
 // Explanation is a liquidation computed again from its record.
 type Explanation struct {
 	Meta
 	Liquidation PastLiquidation `json:"liquidation"`
-	Legs        []ExplainLeg    `json:"legs" doc:"the borrower's positions as they were weighed"`
+	Legs        []ExplainLeg    `json:"legs" doc:"The borrower's positions as they were valued for the liquidation."`
 	Steps       []ExplainStep   `json:"steps"`
-	Agrees      bool            `json:"agrees" doc:"every number of the record follows from its prices, indices, claims and request"`
-	Differs     string          `json:"differs,omitempty" doc:"first number that does not"`
-	Record      string          `json:"record" doc:"the record as the command's effect carries it: JSON from which anybody can compute the rest"`
+	Agrees      bool            `json:"agrees" doc:"True if every number in the record follows from its prices, indexes, shares and request."`
+	Differs     string          `json:"differs,omitempty" doc:"A description of the first mismatch, if there is one."`
+	Record      string          `json:"record" doc:"The record from the ledger's event, as JSON. Anyone can recompute the liquidation from it."`
 }
 
 // ExplainLeg is one position before the liquidation. Prices and values are
@@ -70,16 +70,16 @@ type ExplainLeg struct {
 	Pool             string    `json:"pool"`
 	Symbol           string    `json:"symbol"`
 	Decimals         uint8     `json:"decimals"`
-	Low              string    `json:"low" doc:"price of collateral"`
-	High             string    `json:"high" doc:"price of debt"`
-	Round            uint64    `json:"round" doc:"price round"`
-	Closed           time.Time `json:"closed" doc:"when that round closed"`
+	Low              string    `json:"low" doc:"The price at which collateral was valued, in USD with 8 decimals."`
+	High             string    `json:"high" doc:"The price at which debt was valued, in USD with 8 decimals."`
+	Round            uint64    `json:"round" doc:"The number of the price round."`
+	Closed           time.Time `json:"closed" doc:"The time at which that price round closed."`
 	SupplyIndex      string    `json:"supplyIndex"`
 	BorrowIndex      string    `json:"borrowIndex"`
-	CollateralShares string    `json:"collateralShares" doc:"SupplyShares that counted: final deposits"`
+	CollateralShares string    `json:"collateralShares" doc:"The supply shares that counted as collateral. Only finalized deposits count."`
 	DebtShares       string    `json:"debtShares"`
 	LT               uint64    `json:"liquidationThresholdBps"`
-	Collateral       string    `json:"collateral" doc:"balance that counted"`
+	Collateral       string    `json:"collateral" doc:"The balance that counted as collateral, in base units."`
 	CollateralValue  string    `json:"collateralValue"`
 	Debt             string    `json:"debt"`
 	DebtValue        string    `json:"debtValue"`
@@ -88,9 +88,9 @@ type ExplainLeg struct {
 // ExplainStep is one number and how it follows from those before.
 type ExplainStep struct {
 	What     string `json:"what" example:"repaid"`
-	Words    string `json:"words" doc:"how it follows, with the numbers"`
-	Computed string `json:"computed" doc:"as it follows now; exact"`
-	Recorded string `json:"recorded" doc:"as the log has it"`
+	Words    string `json:"words" doc:"A sentence that explains the calculation, with its numbers."`
+	Computed string `json:"computed" doc:"The exact value as recomputed now."`
+	Recorded string `json:"recorded" doc:"The value in the record."`
 	Agrees   bool   `json:"agrees"`
 }
 
@@ -99,24 +99,24 @@ type RequestWhy struct {
 	Meta
 	Request   string     `json:"request"`
 	Account   string     `json:"account"`
-	Action    string     `json:"action,omitempty" doc:"absent where only the stored result is left"`
+	Action    string     `json:"action,omitempty" doc:"The request's action. Absent if this node has only the stored result."`
 	Pool      string     `json:"pool,omitempty"`
 	Symbol    string     `json:"symbol,omitempty"`
 	Decimals  uint8      `json:"decimals,omitempty"`
-	Amount    string     `json:"amount,omitempty" doc:"asked for; base units, or max"`
+	Amount    string     `json:"amount,omitempty" doc:"The requested amount in base units, or max."`
 	Nonce     uint64     `json:"nonce"`
-	State     string     `json:"state" enum:"pending,accepted,refused"`
+	State     string     `json:"state" enum:"pending,accepted,refused" doc:"pending: this node has not applied the request yet. accepted: it was executed. refused: it was rejected."`
 	Code      string     `json:"code,omitempty"`
-	LogIndex  uint64     `json:"logIndex,omitempty" doc:"that applied it"`
+	LogIndex  uint64     `json:"logIndex,omitempty" doc:"The log index at which the request was applied."`
 	Time      *time.Time `json:"time,omitempty"`
-	Detail    string     `json:"detail,omitempty" doc:"what the code means and what to do"`
-	Limit     string     `json:"limit,omitempty" doc:"bound that refused it, as the log has it"`
-	Found     string     `json:"found,omitempty" doc:"what was found against it"`
-	Accepted  string     `json:"accepted,omitempty" doc:"what would have been accepted, in words"`
-	MostNow   string     `json:"mostNow,omitempty" doc:"most that this action would be accepted for at asOf; base units"`
-	NextNonce uint64     `json:"nextNonce" doc:"of the account at asOf: what the next text must carry"`
-	NonceUsed bool       `json:"nonceUsed" doc:"the text is answered for good; otherwise it may be sent again until it expires"`
-	Outflow   *Why       `json:"outflow,omitempty" doc:"that it created, and what that waits for"`
+	Detail    string     `json:"detail,omitempty" doc:"What the code means and what to do."`
+	Limit     string     `json:"limit,omitempty" doc:"The limit that caused the rejection, as recorded in the log."`
+	Found     string     `json:"found,omitempty" doc:"The value that was compared with limit, in the same unit."`
+	Accepted  string     `json:"accepted,omitempty" doc:"A sentence that says what would have been accepted instead."`
+	MostNow   string     `json:"mostNow,omitempty" doc:"The largest amount that this action would accept at asOf, in base units."`
+	NextNonce uint64     `json:"nextNonce" doc:"The nonce that the account's next request must carry, at asOf."`
+	NonceUsed bool       `json:"nonceUsed" doc:"True if the request used its nonce, so that its result is final. Otherwise you can submit it again until it expires."`
+	Outflow   *Why       `json:"outflow,omitempty" doc:"The payout that the request created, and what that payout is waiting for."`
 }
 
 // InflowDetail is one deposit.
@@ -124,15 +124,15 @@ type InflowDetail struct {
 	Meta
 	Inflow
 	Account string    `json:"account"`
-	Credits []Credit  `json:"credits" doc:"how it was booked, as far as this node remembers"`
-	Local   *Sighting `json:"local,omitempty" doc:"where no quorum attested it yet: what this node saw"`
+	Credits []Credit  `json:"credits" doc:"How the deposit was credited or suspended, according to this node's history."`
+	Local   *Sighting `json:"local,omitempty" doc:"This node's own observation, if a quorum has not attested the deposit yet."`
 }
 
 // Credit is the booking of a deposit.
 type Credit struct {
 	LogIndex uint64    `json:"logIndex"`
 	Time     time.Time `json:"time"`
-	Reason   string    `json:"reason,omitempty" doc:"why it went to suspense; absent: it was credited"`
+	Reason   string    `json:"reason,omitempty" doc:"The code that says why the deposit was suspended. Absent if it was credited."`
 }
 
 // InflowWhy says what a deposit waits for.
@@ -141,25 +141,25 @@ type InflowWhy struct {
 	Inflow        string    `json:"inflow"`
 	Account       string    `json:"account"`
 	State         string    `json:"state"`
-	Status        string    `json:"status" doc:"status word"`
+	Status        string    `json:"status" doc:"The status from the point of view of the account owner."`
 	Confirmations uint64    `json:"confirmations"`
 	Required      uint64    `json:"requiredConfirmations"`
-	Detail        string    `json:"detail" doc:"what became of it and what to do"`
+	Detail        string    `json:"detail" doc:"What happened to the deposit and what to do."`
 	Shortfall     *Short    `json:"shortfall,omitempty"`
 	WaitingFor    []Waiting `json:"waiting_for"`
 	Waits         []Waiting `json:"waitingFor"`
-	Sweep         *Why      `json:"sweep,omitempty" doc:"what the outflow that carries it waits for"`
+	Sweep         *Why      `json:"sweep,omitempty" doc:"What the sweep that moves the deposit to the vault is waiting for."`
 }
 
 // Short is what a deposit lacks. Amounts are base units of its asset.
 type Short struct {
-	Minimum string `json:"minimum"`
-	Found   string `json:"found"`
-	Missing string `json:"missing"`
-	TopUp   bool   `json:"topUp" doc:"sending what is missing to the same address completes it; otherwise each deposit counts by itself, and the next must be the minimum"`
+	Minimum string `json:"minimum" doc:"The smallest amount that is credited, in base units."`
+	Found   string `json:"found" doc:"The amount that has arrived, in the same unit as minimum."`
+	Missing string `json:"missing" doc:"The difference between minimum and found, in base units."`
+	TopUp   bool   `json:"topUp" doc:"If true, sending the missing amount to the same address completes the deposit. If false, deposits do not add up, and the next one must reach the minimum by itself."`
 
-	ValidUntil *time.Time `json:"validUntil,omitempty" doc:"with topUp: missing holds for a transfer that is sent by then, even if network fees double"`
-	Asset      string     `json:"asset,omitempty" doc:"of these amounts, where it is not the pool beside them: a simple loan's collateral"`
+	ValidUntil *time.Time `json:"validUntil,omitempty" doc:"With topUp, the missing amount is enough for a transfer sent by this time, even if network fees double."`
+	Asset      string     `json:"asset,omitempty" doc:"The asset of these amounts, if it differs from the enclosing object's pool. This is the case for a simple loan's collateral."`
 }
 
 // PastLiquidations reads a page of those done; cursor "" is the newest.

@@ -79,7 +79,7 @@ func (h Hook) Run(ctx context.Context) error {
 	}
 	to, err := url.Parse(h.To)
 	if err != nil || to.Host == "" || to.Scheme != "https" && (to.Scheme != "http" || !loopback.Is(to.Hostname())) {
-		return errors.New("where to post: want https://host/path, or http on this machine")
+		return errors.New("webhook URL: expected https://host/path, or an http URL on this machine")
 	}
 	st, err := loadHook(h.State)
 	if err != nil {
@@ -92,16 +92,16 @@ func (h Hook) Run(ctx context.Context) error {
 			if f.Kind == FrameReset {
 				var x Reset
 				if err := json.Unmarshal(f.Data, &x); err != nil {
-					return fmt.Errorf("frame of %s: %w", f.Node, err)
+					return fmt.Errorf("invalid frame from %s: %w", f.Node, err)
 				}
 				if x.Reason == "slow" {
-					return &again{errors.New("the program is slower than the stream")} // whose node still has all of it
+					return &again{errors.New("the webhook receiver is too slow for the event stream")} // whose node still has all of it
 				}
 				// What this node has forgotten another may know: it is the last to be asked again.
 				i := slices.IndexFunc(nodes, func(c *Client) bool { return c.name == f.Node })
 				nodes = append(slices.Delete(slices.Clone(nodes), i, i+1), nodes[i])
 				if lacking++; lacking < len(nodes) {
-					return &again{fmt.Errorf("%s has forgotten events", f.Node)}
+					return &again{fmt.Errorf("%s no longer has the requested events", f.Node)}
 				}
 			}
 			if err := h.frame(ctx, key, f, &st); err != nil {
@@ -134,7 +134,7 @@ func (h Hook) frame(ctx context.Context, key []byte, f Frame, st *hookState) err
 	case FrameLedger:
 		var x LedgerFrame
 		if err := json.Unmarshal(f.Data, &x); err != nil {
-			return fmt.Errorf("frame of %s: %w", f.Node, err)
+			return fmt.Errorf("invalid frame from %s: %w", f.Node, err)
 		}
 		if x.Request != "" {
 			events = append(events, HookEvent{"request", x.Time, hookData{x.LogIndex, x.Request, x.Action, x.Code, Event{Account: x.Account}}})
@@ -150,7 +150,7 @@ func (h Hook) frame(ctx context.Context, key []byte, f Frame, st *hookState) err
 	case FrameReset:
 		var x Reset
 		if err := json.Unmarshal(f.Data, &x); err != nil {
-			return fmt.Errorf("frame of %s: %w", f.Node, err)
+			return fmt.Errorf("invalid frame from %s: %w", f.Node, err)
 		}
 		id = "reset-" + strconv.FormatUint(x.AsOf, 10) + "-"
 		events = []HookEvent{{"reset", time.Now().UTC(), x}}
@@ -177,10 +177,10 @@ func (h Hook) frame(ctx context.Context, key []byte, f Frame, st *hookState) err
 func (h Hook) health(ctx context.Context, key []byte, f Frame, st *hookState) error {
 	var x HealthFrame
 	if err := json.Unmarshal(f.Data, &x); err != nil {
-		return fmt.Errorf("frame of %s: %w", f.Node, err)
+		return fmt.Errorf("invalid frame from %s: %w", f.Node, err)
 	}
 	if _, err := ParseAccount(x.Account); err != nil {
-		return fmt.Errorf("frame of %s: %w", f.Node, err)
+		return fmt.Errorf("invalid frame from %s: %w", f.Node, err)
 	}
 	previous := st.Levels[x.Account]
 	switch {
@@ -249,7 +249,7 @@ func (h Hook) post(ctx context.Context, key []byte, id string, body []byte) erro
 	defer a.Body.Close()
 	_, _ = io.Copy(io.Discard, io.LimitReader(a.Body, 64<<10)) // so that the connection can be used again
 	if a.StatusCode/100 != 2 {
-		return fmt.Errorf("%s answers %s", secret.Host(h.To), a.Status)
+		return fmt.Errorf("%s returned %s", secret.Host(h.To), a.Status)
 	}
 	return nil
 }
@@ -261,11 +261,11 @@ func hookKey(text string) ([]byte, error) {
 	if coded, ok := strings.CutPrefix(text, "whsec_"); ok {
 		var err error
 		if key, err = base64.StdEncoding.DecodeString(coded); err != nil {
-			return nil, errors.New("secret: want base64 behind whsec_")
+			return nil, errors.New("secret: expected base64 after whsec_")
 		}
 	}
 	if len(key) < 16 {
-		return nil, errors.New("secret: want 16 bytes or more")
+		return nil, errors.New("secret: expected at least 16 bytes")
 	}
 	return key, nil
 }
@@ -279,7 +279,7 @@ func loadHook(file string) (st hookState, err error) {
 		err = json.Unmarshal(b, &st)
 	}
 	if err != nil || st.Place < 0 {
-		return st, fmt.Errorf("read what was posted, %s: %w", file, errors.Join(err, errors.New("without it events could come again or not at all")))
+		return st, fmt.Errorf("read webhook state file %s: %w", file, errors.Join(err, errors.New("without this file, events could be repeated or lost")))
 	}
 	return st, nil
 }
@@ -289,7 +289,7 @@ func (st *hookState) save(file string, through uint64, place int) error {
 	st.Through, st.Place = through, place
 	b, err := json.Marshal(st)
 	if err != nil {
-		return fmt.Errorf("encode what was posted: %w", err)
+		return fmt.Errorf("encode webhook state: %w", err)
 	}
 	next, err := os.OpenFile(file+".tmp", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err == nil {
@@ -300,7 +300,7 @@ func (st *hookState) save(file string, through uint64, place int) error {
 		err = os.Rename(next.Name(), file)
 	}
 	if err != nil {
-		return fmt.Errorf("note what was posted: %w", err)
+		return fmt.Errorf("save webhook state: %w", err)
 	}
 	return nil
 }

@@ -10,9 +10,9 @@ import (
 // GenesisFile is what a node that joins begins with.
 type GenesisFile struct {
 	Meta
-	Genesis string     `json:"genesis" doc:"canonical CBOR in hex"`
-	SHA256  string     `json:"sha256" doc:"its hash, which names the cluster"`
-	Peers   []Newcomer `json:"peers" doc:"members of the epoch in force, and where they listen"`
+	Genesis string     `json:"genesis" doc:"The genesis as canonical CBOR, in hex."`
+	SHA256  string     `json:"sha256" doc:"The hash of the genesis, which identifies the cluster."`
+	Peers   []Newcomer `json:"peers" doc:"The members of the current epoch with their peer addresses."`
 }
 
 // Genesis reads the cluster's genesis and today's members. The bytes are checked
@@ -26,7 +26,7 @@ func (c *Client) Genesis(ctx context.Context, hash string) (cbor []byte, peers [
 		return nil, nil, fmt.Errorf("genesis of %s: %w", c.name, err)
 	}
 	if sum := sha256.Sum256(cbor); hex.EncodeToString(sum[:]) != hash {
-		return nil, nil, fmt.Errorf("the genesis of %s has the hash %x, not the one given, %s: another cluster, or a node that lies", c.name, sum, hash)
+		return nil, nil, fmt.Errorf("the genesis from %s has the hash %x instead of %s: the node belongs to another cluster or is dishonest", c.name, sum, hash)
 	}
 	return cbor, g.Peers, nil
 }

@@ -46,7 +46,7 @@ func (l Liquidation) command(g *address.Grammar, signer address.CAIP10) (address
 	cmd := address.Command{Action: address.ActionLiquidate, Pool: l.Debt, CollateralPool: l.Collateral, Signer: signer}
 	coll, ok := g.Pools[l.Collateral]
 	if _, known := g.Pools[l.Debt]; !ok || !known {
-		return cmd, fmt.Errorf("pools %q and %q: not both are pools", l.Debt, l.Collateral)
+		return cmd, fmt.Errorf("at least one of the pools %q and %q does not exist", l.Debt, l.Collateral)
 	}
 	var err error
 	if cmd.Borrower, err = ParseAccount(l.Borrower); err != nil {
@@ -74,7 +74,7 @@ func (c *Client) PrepareCover(ctx context.Context, signer address.CAIP10, accoun
 		return Action{}, err
 	}
 	if _, ok := g.Pools[pool]; !ok {
-		return Action{}, fmt.Errorf("no pool %q", pool)
+		return Action{}, fmt.Errorf("unknown pool %q", pool)
 	}
 	return c.prepareFor(ctx, account, address.Command{
 		Action: address.ActionCoverDeficit, Pool: pool, Amount: g.Amount(pool, amount), Signer: signer,

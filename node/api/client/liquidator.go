@@ -35,7 +35,7 @@ const (
 )
 
 // ErrNothingSupplied: a liquidator repays out of what its account supplies.
-var ErrNothingSupplied = errors.New("the account supplies nothing to repay debt with")
+var ErrNothingSupplied = errors.New("the account has no supply with which to repay debt")
 
 // ErrNotController: the signer may not act for the account.
 var ErrNotController = errors.New("the signing key does not control the account")
@@ -406,7 +406,7 @@ func (r *round) previewCommand(ctx context.Context, cmd address.Command) (Previe
 			continue
 		}
 		if err == nil && p.Code == "OK" && (p.Before == nil || p.After == nil) {
-			err = fmt.Errorf("node %s previews a liquidation without what it would leave", r.Client.base)
+			err = fmt.Errorf("node %s returned a liquidation preview without the resulting balances", r.Client.base)
 		}
 		return *p, err
 	}

@@ -8,13 +8,13 @@ import (
 )
 
 // ErrNoAutoReturn is the error of a loan that asks for an automatic return under older rules.
-var ErrNoAutoReturn = errors.New("the automatic return of collateral requires rules version 3, which this cluster has not adopted yet")
+var ErrNoAutoReturn = errors.New("the automatic return of collateral requires protocol version 3, which this cluster has not adopted yet")
 
 // askAutoReturn adds the automatic return of the terms, if they have one, to an Open loan.
 func (c *Client) askAutoReturn(ctx context.Context, cmd *address.Command, t LoanTerms) error {
 	if !t.AutoReturn {
 		if t.OverpaymentTo != "" {
-			return errors.New("an address for overpayments requires AutoReturn")
+			return errors.New("an overpayment address requires the automatic return of collateral")
 		}
 		return nil
 	}

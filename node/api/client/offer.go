@@ -55,7 +55,7 @@ func (t OfferTerms) Command(g *address.Grammar, now time.Time) (address.Command,
 func knownPools(g *address.Grammar, pools ...string) error {
 	for _, pool := range pools {
 		if _, ok := g.Pools[pool]; !ok {
-			return fmt.Errorf("no pool %q", pool)
+			return fmt.Errorf("unknown pool %q", pool)
 		}
 	}
 	return nil
@@ -80,7 +80,7 @@ func (c *Client) PrepareOffer(ctx context.Context, signer address.CAIP10, accoun
 		return Action{}, err
 	}
 	if cl.Version < offerRules {
-		return Action{}, fmt.Errorf("repaying with collateral needs rules version %d, which this cluster's members have not adopted yet", offerRules)
+		return Action{}, fmt.Errorf("repaying with collateral requires protocol version %d, which this cluster has not adopted yet", offerRules)
 	}
 	cmd, err := t.Command(g, cl.LedgerTime)
 	if err != nil {

@@ -11,12 +11,12 @@ import (
 
 // ErrDoubtfulPayee is returned instead of a signature if a request pays an address that perhaps
 // nobody controls, and AllowDoubtfulPayee was not called for it.
-var ErrDoubtfulPayee = errors.New("the payee needs your explicit consent")
+var ErrDoubtfulPayee = errors.New("the destination address needs your explicit confirmation")
 
 // PayeeWarnings is what a user should read about a request's payees before signing.
 type PayeeWarnings struct {
-	PayeeDoubt  string `json:"payeeDoubt,omitempty" doc:"why coins paid to a payee may be lost. If present, the request is accepted only with allowDoubtfulPayee"`
-	PayeeNotice string `json:"payeeNotice,omitempty" doc:"present if a payee is on a chain where exchanges may ask for a memo, which a payout cannot carry"`
+	PayeeDoubt  string `json:"payeeDoubt,omitempty" doc:"A warning that coins sent to a destination address may be lost. If it is present, the request is accepted only with allowDoubtfulPayee."`
+	PayeeNotice string `json:"payeeNotice,omitempty" doc:"A notice that a payout cannot carry a memo. Present if a destination is on a chain where exchanges may require one."`
 }
 
 // WarningsOf returns the warnings about a command's payees. It asks no node.

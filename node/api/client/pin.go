@@ -39,7 +39,7 @@ type PinnedKey struct {
 // NewPin is what to remember of a cluster met for the first time.
 func NewPin(cl *Cluster) (*Pin, error) {
 	if len(cl.Keys) == 0 {
-		return nil, errors.New("the cluster has no keys yet: try again when its first epoch is in force (coffer status)")
+		return nil, errors.New("the cluster has no keys yet: try again when coffer status shows that key generation has finished")
 	}
 	p := &Pin{Cluster: cl.Cluster, Genesis: cl.Genesis, Chains: map[string]string{}}
 	for _, k := range cl.Keys {
@@ -50,7 +50,7 @@ func NewPin(cl *Cluster) (*Pin, error) {
 		p.Taproot = p.Taproot || c.Taproot
 	}
 	if err := p.validate(); err != nil {
-		return nil, fmt.Errorf("the node's account of its cluster: %w", err)
+		return nil, fmt.Errorf("the node's description of its cluster is invalid: %w", err)
 	}
 	return p, nil
 }
@@ -58,10 +58,10 @@ func NewPin(cl *Cluster) (*Pin, error) {
 // validate: the Cluster string carries half of the genesis hash, and the two must agree.
 func (p *Pin) validate() error {
 	if len(p.Genesis) != 64 || len(p.Cluster) < 32 || p.Cluster[len(p.Cluster)-32:] != p.Genesis[:32] || !address.IsCluster(p.Cluster) {
-		return errors.New("it names a cluster that its genesis hash does not fit")
+		return errors.New("the cluster name does not match the genesis hash")
 	}
 	if len(p.Keys) == 0 {
-		return errors.New("it names no keys")
+		return errors.New("it contains no master keys")
 	}
 	return nil
 }
@@ -70,7 +70,7 @@ func (p *Pin) validate() error {
 type PinError struct{ Node, What, Pinned, Named string }
 
 func (e *PinError) Error() string {
-	return fmt.Sprintf("node %s is not of the pinned cluster: %s is %s, pinned %s", e.Node, e.What, e.Named, e.Pinned)
+	return fmt.Sprintf("node %s does not belong to the pinned cluster: its %s is %s, but the pinned value is %s", e.Node, e.What, e.Named, e.Pinned)
 }
 
 // Check compares what a node says with the pin.
@@ -82,7 +82,7 @@ func (p *Pin) Check(node string, cl *Cluster) error {
 		return &PinError{node, "genesis hash", p.Genesis, cl.Genesis}
 	}
 	if len(cl.Keys) == 0 && len(p.Keys) > 0 { // it started a moment ago and reads its log from the beginning
-		return fmt.Errorf("node %s has not read so far as to know the cluster's keys: ask again in a moment, or another node", node)
+		return fmt.Errorf("node %s is still catching up and does not know the cluster's keys yet: try again in a moment, or use another node", node)
 	}
 	for _, k := range p.Keys {
 		i := slices.IndexFunc(cl.Keys, func(n Key) bool { return n.Key == k.Key })
@@ -95,7 +95,7 @@ func (p *Pin) Check(node string, cl *Cluster) error {
 	}
 	for name, caip2 := range p.Chains {
 		if i := slices.IndexFunc(cl.Chains, func(c Chain) bool { return c.Name == name }); i < 0 || cl.Chains[i].CAIP2 != caip2 {
-			return &PinError{node, "chain " + name, caip2, "another"}
+			return &PinError{node, "chain " + name, caip2, "missing or different"}
 		}
 	}
 	return nil
@@ -106,14 +106,14 @@ func (p *Pin) Check(node string, cl *Cluster) error {
 type MismatchError struct{ Node, Account, Chain, Purpose string }
 
 func (e *MismatchError) Error() string {
-	return fmt.Sprintf("node %s names another %s address on %s for account %s than the pinned keys give: do not use this node",
+	return fmt.Sprintf("node %s returned a %s address on %s for account %s that does not match the pinned keys: do not use this node",
 		e.Node, e.Purpose, e.Chain, e.Account)
 }
 
-var errNoPin = errors.New("addresses are checked against pinned keys: load or make a wallet first")
+var errNoPin = errors.New("addresses can be verified only against pinned keys: load or create a wallet first")
 
 // ErrNoAddress: the account has no such address yet.
-var ErrNoAddress = errors.New("no address yet")
+var ErrNoAddress = errors.New("the address does not exist yet")
 
 // DepositAddress derives an account's address for an asset from the pinned
 // keys, and returns it only if this node and every other one asked name the
@@ -198,11 +198,11 @@ func (p *Pin) Derive(account, chain, purpose string) (Address, error) {
 	case Repay:
 		path.Subaccount = address.RepaySubaccount(id)
 	default:
-		return Address{}, fmt.Errorf("purpose %q: want %s or %s", purpose, Supply, Repay)
+		return Address{}, fmt.Errorf("purpose %q: expected %s or %s", purpose, Supply, Repay)
 	}
 	i := slices.IndexFunc(p.Keys, func(k PinnedKey) bool { return k.Scheme == c.Key })
 	if i < 0 {
-		return Address{}, fmt.Errorf("no %s master key pinned", c.Key)
+		return Address{}, fmt.Errorf("no %s master key is pinned", c.Key)
 	}
 	pub, err := hex.DecodeString(p.Keys[i].MasterPub)
 	if err != nil {

@@ -25,11 +25,11 @@ func Meet(ctx context.Context, nodes ...*Client) (*Pin, error) {
 			pin, err = NewPin(cl)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("meet the cluster at %s: %w", n.name, err)
+			return nil, fmt.Errorf("pin the cluster at %s: %w", n.name, err)
 		}
 	}
 	if pin == nil {
-		return nil, errors.New("meet the cluster: no node is named")
+		return nil, errors.New("pin the cluster: no node was specified")
 	}
 	return pin, nil
 }
@@ -43,7 +43,7 @@ func LoadPin(file string) (*Pin, error) {
 	p := new(Pin)
 	if b, err = typed.File(b); err == nil {
 		if err = json.Unmarshal(b, p); err != nil {
-			err = fmt.Errorf("not a pin%s", whereJSON(b, err))
+			err = fmt.Errorf("not a valid pin file%s", whereJSON(b, err))
 		} else {
 			err = p.validate()
 		}
@@ -62,11 +62,11 @@ func (p *Pin) Save(file string) error {
 		return fmt.Errorf("encode pin: %w", err)
 	}
 	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
-		return fmt.Errorf("make folder of pin: %w", err)
+		return fmt.Errorf("create directory for pin file: %w", err)
 	}
 	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if errors.Is(err, fs.ErrExist) {
-		return fmt.Errorf("pin %s exists and is never overwritten", file)
+		return fmt.Errorf("pin file %s already exists and will not be overwritten", file)
 	}
 	if err != nil {
 		return fmt.Errorf("write pin: %w", err)

@@ -107,7 +107,7 @@ func (c *Client) PreparePayout(ctx context.Context, action string, signer addres
 		return Action{}, err
 	}
 	if _, ok := g.Pools[p.Pool]; !ok {
-		return Action{}, fmt.Errorf("no pool %q", p.Pool)
+		return Action{}, fmt.Errorf("unknown pool %q", p.Pool)
 	}
 	to, refused := c.destination(ctx, p.To, p.Pool, p.Amount)
 	if to == (address.CAIP10{}) {
@@ -199,14 +199,14 @@ func (c *Client) PayoutFee(ctx context.Context, pool, to, units string) (FeeQuot
 	case "DESTINATION_REFUSED":
 		return FeeQuote{}, fmt.Errorf("%w: %s", address.ErrDestination, WouldFail(pool, to))
 	default:
-		return FeeQuote{}, fmt.Errorf("no fee quote for %s now (%s): try again, or say --max-fee", pool, d.PayoutFee.Unknown)
+		return FeeQuote{}, fmt.Errorf("no fee quote for %s is available at the moment (%s): try again, or set --max-fee", pool, d.PayoutFee.Unknown)
 	}
 	return d.PayoutFee, nil
 }
 
 // WouldFail says that a payment is not worth asking for now.
 func WouldFail(pool, to string) string {
-	return fmt.Sprintf("a payment of %s to %s would fail now: its code, or that of the token, does not take it", pool, to)
+	return fmt.Sprintf("a payout of %s to %s would currently fail: the receiving contract or the token contract rejects the transfer", pool, to)
 }
 
 // LoanTerms are what a simple loan fixes. Amounts are base units.
@@ -231,7 +231,7 @@ func (c *Client) PrepareLoan(ctx context.Context, signer address.CAIP10, t LoanT
 	}
 	for _, pool := range []string{t.Pool, t.CollateralPool} {
 		if _, ok := g.Pools[pool]; !ok {
-			return Action{}, fmt.Errorf("no pool %q", pool)
+			return Action{}, fmt.Errorf("unknown pool %q", pool)
 		}
 	}
 	if t.MaxFee == "" {
@@ -356,7 +356,7 @@ func (u *Unsettled) Unwrap() error { return u.err }
 func sign(s Signer, a Action) (Signed, error) {
 	message, ok := a.grammar.Message(s.Scheme(), s.ID(), &a.Command)
 	if !ok {
-		return Signed{}, fmt.Errorf("sign request %s: %s cannot sign as %s", a.ID, s.ID(), s.Scheme())
+		return Signed{}, fmt.Errorf("sign request %s: %s cannot sign with the scheme %s", a.ID, s.ID(), s.Scheme())
 	}
 	sig, err := s.Sign(string(message))
 	if err != nil {
@@ -376,7 +376,7 @@ func sign(s Signer, a Action) (Signed, error) {
 const maxBusySeconds = 60
 
 // ErrPending: the node took the request and does not know yet what becomes of it.
-var ErrPending = errors.New("not applied yet")
+var ErrPending = errors.New("the request has not been applied yet")
 
 // Post posts a signed text once. After any error that Retryable names, the same text may be posted again, here or
 // elsewhere: it counts once.

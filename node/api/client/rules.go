@@ -9,17 +9,17 @@ import (
 // the vote on them stands, as one node sees it.
 type Rules struct {
 	InForce  uint64      `json:"inForce"`
-	Ready    uint64      `json:"ready" doc:"newest version that the program of every node knows; 0: one is not connected"`
-	Decided  *NewRules   `json:"decided,omitempty" doc:"newer rules that wait for their time"`
-	Votes    []RulesVote `json:"votes" doc:"that count now, and this node's own"`
-	Programs []Program   `json:"programs" doc:"of all nodes that get the log"`
+	Ready    uint64      `json:"ready" doc:"The newest protocol version that every node supports. 0 if a node is not connected."`
+	Decided  *NewRules   `json:"decided,omitempty" doc:"A protocol version that has been approved but is not active yet."`
+	Votes    []RulesVote `json:"votes" doc:"The votes that currently count, and this node's own vote."`
+	Programs []Program   `json:"programs" doc:"The software that each node receiving the log runs."`
 }
 
 // NewRules are decided and not in force.
 type NewRules struct {
 	Version uint64    `json:"version"`
-	Text    string    `json:"text" doc:"why, by those who voted"`
-	From    time.Time `json:"from" doc:"not before this ledger time, and not while an epoch is on its way"`
+	Text    string    `json:"text" doc:"The reason that the voters gave."`
+	From    time.Time `json:"from" doc:"The earliest ledger time of activation. Activation also waits for any epoch change in progress."`
 }
 
 // RulesVote is a member's yes to new rules, or to calling them off.
@@ -28,22 +28,22 @@ type RulesVote struct {
 	To     uint64 `json:"to"`
 	Off    bool   `json:"off,omitempty"`
 	Text   string `json:"text"`
-	Counts bool   `json:"counts" doc:"false: it waits until every program knows them"`
+	Counts bool   `json:"counts" doc:"False while the vote is waiting for every node to support the version."`
 }
 
 // Program is what a node says that it runs.
 type Program struct {
-	Name    string `json:"name" doc:"of the node"`
-	Release string `json:"release,omitempty" doc:"empty: the node is not connected"`
+	Name    string `json:"name" doc:"The node's name."`
+	Release string `json:"release,omitempty" doc:"The release that the node runs. Empty if the node is not connected."`
 	Commit  string `json:"commit,omitempty"`
-	Rules   uint64 `json:"rules" doc:"newest version that it knows"`
+	Rules   uint64 `json:"rules" doc:"The newest protocol version that the node supports."`
 }
 
 // RulesWord is what an operator has his node say of new rules.
 type RulesWord struct {
 	To   uint64 `json:"to" minimum:"1"`
-	Yes  bool   `json:"yes" doc:"false: a yes is taken back, or a change that waits called off"`
-	Text string `json:"text,omitempty" maxLength:"280" doc:"why, for everybody; empty: as those who voted before"`
+	Yes  bool   `json:"yes" doc:"False withdraws a yes vote, or votes to cancel an upgrade that is not active yet."`
+	Text string `json:"text,omitempty" maxLength:"280" doc:"The public reason for the vote. If it is empty, the reason of the earlier voters is used."`
 }
 
 // VoteRules has the node vote on new rules, and tells how the vote stands.

@@ -18,8 +18,8 @@ var statementTypes = map[string]string{
 }
 
 var statementNotes = map[string]string{
-	"opening-balance":   "What this node has no record of: earlier movements, and interest from before it recorded balances",
-	"accrued-interest":  "Since the last movement; a later statement replaces this row",
+	"opening-balance":   "Earlier balance changes and interest of which this node has no record",
+	"accrued-interest":  "Interest since the last balance change; a later statement replaces this row",
 	"pending-payout":    "Debited and not paid yet; a later statement replaces this row",
 	"refund-adjustment": "The fee of a payout that failed, or interest that was waived",
 }

@@ -3,6 +3,8 @@ package client
 import (
 	"net/http"
 	"strconv"
+	"unicode"
+	"unicode/utf8"
 )
 
 // Amounts are decimal strings in base units, ratios are in bps, times are the
@@ -10,7 +12,7 @@ import (
 
 // Meta is in every answer.
 type Meta struct {
-	AsOf uint64 `json:"asOf" doc:"LogIndex that this answer shows"`
+	AsOf uint64 `json:"asOf" doc:"The log index of the state that this response shows."`
 }
 
 // SetAsOf stamps an answer.
@@ -22,16 +24,16 @@ type Problem struct {
 	Type      string `json:"type,omitempty"`
 	Title     string `json:"title"`
 	Status    int    `json:"status"`
-	Detail    string `json:"detail,omitempty" doc:"what happened and what to do"`
-	Code      string `json:"code" doc:"stable name of the refusal"`
-	Retryable bool   `json:"retryable" doc:"the same text may be sent again"`
-	RequestID string `json:"requestId" doc:"SHA-256 of the request text, or of this call"`
-	Limit     string `json:"limit,omitempty" doc:"the bound that was hit"`
-	Found     string `json:"found,omitempty" doc:"what was found against it"`
-	Accepted  string `json:"accepted,omitempty" doc:"what would be accepted, in words and whole coins"`
+	Detail    string `json:"detail,omitempty" doc:"What happened and what to do."`
+	Code      string `json:"code" doc:"A stable code that identifies the error."`
+	Retryable bool   `json:"retryable" doc:"True if you can repeat the call, with the same signed message if it had one."`
+	RequestID string `json:"requestId" doc:"The request ID (the SHA-256 hash of the signed message), or a random ID for this call."`
+	Limit     string `json:"limit,omitempty" doc:"The limit that caused the rejection."`
+	Found     string `json:"found,omitempty" doc:"The value that was compared with limit, in the same unit."`
+	Accepted  string `json:"accepted,omitempty" doc:"A sentence that says what would be accepted instead, with amounts in whole coins."`
 	Pool      string `json:"pool,omitempty"`
-	LogIndex  uint64 `json:"logIndex,omitempty" doc:"that applied the refused request; absent: nothing was logged"`
-	After     int    `json:"retryAfter,omitempty" doc:"seconds to wait, as in Retry-After"`
+	LogIndex  uint64 `json:"logIndex,omitempty" doc:"The log index at which the ledger rejected the request. Absent if the request did not enter the log."`
+	After     int    `json:"retryAfter,omitempty" doc:"The number of seconds to wait, as in the Retry-After header."`
 }
 
 func (p *Problem) Error() string {
@@ -39,18 +41,16 @@ func (p *Problem) Error() string {
 	if p.Detail != "" {
 		s += ": " + p.Detail
 	}
-	if p.Accepted != "" {
-		return s + ". Accepted would be " + p.Accepted
-	}
-	if p.Limit != "" || p.Found != "" {
-		s += " (limit " + orNone(p.Limit) + ", found " + orNone(p.Found) + ")"
-	}
-	return s
-}
-
-func orNone(s string) string {
-	if s == "" {
-		return "none"
+	switch {
+	case p.Accepted != "":
+		first, size := utf8.DecodeRuneInString(p.Accepted)
+		return s + ". " + string(unicode.ToUpper(first)) + p.Accepted[size:]
+	case p.Limit != "" && p.Found != "":
+		return s + " (limit " + p.Limit + ", found " + p.Found + ")"
+	case p.Limit != "":
+		return s + " (limit " + p.Limit + ")"
+	case p.Found != "":
+		return s + " (found " + p.Found + ")"
 	}
 	return s
 }
@@ -77,12 +77,12 @@ type Finds struct {
 
 // Find is one thing that a query stands for.
 type Find struct {
-	Kind    string `json:"kind" enum:"account,address,wallet,inflow,outflow,request,member,liquidation,ignored" doc:"ignored: a transaction that reached a deposit address and is never credited"`
+	Kind    string `json:"kind" enum:"account,address,wallet,inflow,outflow,request,member,liquidation,ignored" doc:"The type of the result. An inflow is a deposit and an outflow is a payout. ignored is a transaction that reached a deposit address but will not be credited."`
 	ID      string `json:"id"`
-	Account string `json:"account,omitempty" doc:"whose it is; absent: the cluster's own"`
+	Account string `json:"account,omitempty" doc:"The account that the result belongs to. Absent if it belongs to the cluster."`
 	Chain   string `json:"chain,omitempty"`
 	Purpose string `json:"purpose,omitempty"`
-	Detail  string `json:"detail,omitempty" doc:"why an ignored transaction is not credited"`
+	Detail  string `json:"detail,omitempty" doc:"Why an ignored transaction is not credited."`
 }
 
 // Probe answers healthz and readyz.

@@ -7,25 +7,25 @@ import (
 
 // Health sums up an account. Values are USD with 8 decimals as integers.
 type Health struct {
-	HealthFactor      *string    `json:"healthFactor" doc:"WAD; null without debt"`
-	HealthFactorShown *string    `json:"healthFactorShown" doc:"two decimals, half up; below 1 rounded down" example:"1.14"`
-	LTV               *uint64    `json:"ltvBps" doc:"debt to collateral value; null where there is debt and no collateral, or no price"`
-	MaxLTV            uint64     `json:"maxLtvBps" doc:"limit for borrowing, weighted by collateral"`
-	LiquidationLTV    uint64     `json:"liquidationLtvBps" doc:"where liquidation begins, weighted likewise"`
+	HealthFactor      *string    `json:"healthFactor" doc:"The health factor as a WAD (18 decimals), or null if there is no debt."`
+	HealthFactorShown *string    `json:"healthFactorShown" doc:"The health factor with two decimals, for display. It is rounded half up, or down if it is below 1." example:"1.14"`
+	LTV               *uint64    `json:"ltvBps" doc:"The ratio of debt to collateral value, in basis points. Null if there is debt without collateral, or if a price is missing."`
+	MaxLTV            uint64     `json:"maxLtvBps" doc:"The loan-to-value limit for borrowing, weighted by collateral value, in basis points."`
+	LiquidationLTV    uint64     `json:"liquidationLtvBps" doc:"The liquidation threshold, weighted by collateral value, in basis points."`
 	Collateral        string     `json:"collateralValue"`
 	Debt              string     `json:"debtValue"`
 	Borrowable        string     `json:"borrowableValue"`
-	Warning           bool       `json:"warning" doc:"LTV at 80 % of the limit or above"`
-	Unknown           string     `json:"unknown,omitempty" doc:"code that kept health from being computed, such as PRICE_STALE"`
-	Positions         []Position `json:"positions" doc:"one for each pool"`
+	Warning           bool       `json:"warning" doc:"True if the LTV has reached 80% of the loan-to-value limit."`
+	Unknown           string     `json:"unknown,omitempty" doc:"The code that says why health could not be computed, such as PRICE_STALE."`
+	Positions         []Position `json:"positions" doc:"The account's position in each pool."`
 
-	Delay *LiquidationDelay `json:"liquidationDelay,omitempty" doc:"present while the health factor is below 1 and liquidation has to wait"`
+	Delay *LiquidationDelay `json:"liquidationDelay,omitempty" doc:"Present while the health factor is below 1 but liquidation is delayed."`
 }
 
 // LiquidationDelay says why an unhealthy account cannot be liquidated yet.
 type LiquidationDelay struct {
-	Reason string    `json:"reason" enum:"deposit,outage" doc:"deposit: coins that Coffer holds would make the loan healthy; outage: the grace period after an outage, a halt or a pause"`
-	Until  time.Time `json:"until" doc:"the latest end of the delay; it ends earlier if prices fall too far"`
+	Reason string    `json:"reason" enum:"deposit,outage" doc:"deposit: coins that Coffer already holds would make the loan healthy. outage: the grace period after an outage, a halt or a pause has not ended."`
+	Until  time.Time `json:"until" doc:"The latest time at which the delay ends. It ends earlier if prices fall too far."`
 }
 
 // Position is an account's claims in one pool.
@@ -33,45 +33,45 @@ type Position struct {
 	Pool             string  `json:"pool"`
 	Symbol           string  `json:"symbol"`
 	Decimals         uint8   `json:"decimals"`
-	Supplied         string  `json:"supplied" doc:"balance with interest"`
-	Collateral       string  `json:"collateral" doc:"the part that counts: final deposits"`
-	Owed             string  `json:"owed" doc:"with interest"`
+	Supplied         string  `json:"supplied" doc:"The supplied balance including interest, in base units."`
+	Collateral       string  `json:"collateral" doc:"The part of supplied that counts as collateral, in base units. Only finalized deposits count."`
+	Owed             string  `json:"owed" doc:"The debt including interest, in base units."`
 	SuppliedValue    string  `json:"suppliedValue"`
 	OwedValue        string  `json:"owedValue"`
-	LiquidationPrice string  `json:"liquidationPrice,omitempty" doc:"USD · 10⁸ at which liquidation begins, the others unmoved"`
-	MaxBorrow        string  `json:"maxBorrow" doc:"most that Borrow would accept now; the fee comes out of it"`
-	MaxWithdraw      string  `json:"maxWithdraw" doc:"most that Withdraw would accept now"`
-	FullRepay        string  `json:"fullRepay,omitempty" doc:"repayment.amount: send this to owe nothing; the excess becomes supply"`
-	SupplyAPY        string  `json:"supplyApy" doc:"RAY"`
-	BorrowAPY        string  `json:"borrowApy" doc:"RAY"`
+	LiquidationPrice string  `json:"liquidationPrice,omitempty" doc:"The price at which the account can be liquidated if other prices stay the same, in USD with 8 decimals."`
+	MaxBorrow        string  `json:"maxBorrow" doc:"The largest amount that Borrow would accept now, in base units. The fee is deducted from this amount."`
+	MaxWithdraw      string  `json:"maxWithdraw" doc:"The largest amount that Withdraw would accept now, in base units."`
+	FullRepay        string  `json:"fullRepay,omitempty" doc:"The amount to send to repay the debt in full, equal to repayment.amount. Any excess becomes supply."`
+	SupplyAPY        string  `json:"supplyApy" doc:"The supply APY, as a RAY (27 decimals)."`
+	BorrowAPY        string  `json:"borrowApy" doc:"The borrow APY, as a RAY (27 decimals)."`
 	Suspense         *Claims `json:"suspense,omitempty"`
 
-	MaxBorrowLimit     string        `json:"maxBorrowLimit,omitempty" doc:"code with which more than maxBorrow is rejected"`
-	MaxWithdrawLimit   string        `json:"maxWithdrawLimit,omitempty" doc:"code with which more than maxWithdraw is rejected"`
-	MaxRepayFromSupply string        `json:"maxRepayFromSupply,omitempty" doc:"most that Repay from supply would repay now"`
-	Repayment          *DepositQuote `json:"repayment,omitempty" doc:"what to send to the repay address to end the debt"`
-	TopUp              *TopUp        `json:"topUp,omitempty" doc:"what to send to the supply address to restore the health factor; present below the target, for assets that the account supplies"`
+	MaxBorrowLimit     string        `json:"maxBorrowLimit,omitempty" doc:"The code with which an amount above maxBorrow is rejected."`
+	MaxWithdrawLimit   string        `json:"maxWithdrawLimit,omitempty" doc:"The code with which an amount above maxWithdraw is rejected."`
+	MaxRepayFromSupply string        `json:"maxRepayFromSupply,omitempty" doc:"The largest amount that Repay from supply would repay now, in base units."`
+	Repayment          *DepositQuote `json:"repayment,omitempty" doc:"What to send to the repay address to repay the debt in full."`
+	TopUp              *TopUp        `json:"topUp,omitempty" doc:"What to send to the supply address to restore the health factor. Present if the health factor is below the target and the account has supplied this asset."`
 }
 
 // Claims is what an account may claim of one asset.
 type Claims struct {
-	Amount string `json:"amount"`
-	Reason string `json:"reason" doc:"why it could not be credited"`
+	Amount string `json:"amount" doc:"The suspended amount that the account can claim, in base units."`
+	Reason string `json:"reason" doc:"The code that says why the amount was not credited."`
 
-	TooSmall bool `json:"tooSmall,omitempty" doc:"a claim would be refused: too little would be left after the current network fee"`
+	TooSmall bool `json:"tooSmall,omitempty" doc:"True if a claim would be rejected because too little would remain after the current network fee."`
 }
 
 // Address is one of ours with what a client needs to derive it itself.
 type Address struct {
-	Chain   string `json:"chain" doc:"word of the derivation path" example:"btc"`
+	Chain   string `json:"chain" doc:"The chain's name, as used in the derivation path." example:"btc"`
 	CAIP2   string `json:"caip2"`
 	Purpose string `json:"purpose" enum:"supply,repay,vault"`
-	Role    string `json:"role" doc:"role of the derivation path" example:"minter"`
+	Role    string `json:"role" doc:"The role in the derivation path." example:"minter"`
 	Address string `json:"address"`
-	ICRC1   string `json:"icrc1,omitempty" doc:"on the Internet Computer the same account as principal and subaccount: the only form that its tokens know"`
-	Taproot string `json:"taproot,omitempty" doc:"on Bitcoin another one for the same, P2TR: cheaper for the cluster to spend from. Both are credited for ever"`
-	Key     string `json:"key" doc:"id of the master key"`
-	Path    string `json:"path" doc:"CBOR in hex"`
+	ICRC1   string `json:"icrc1,omitempty" doc:"On the Internet Computer, the same account as a principal and subaccount. Tokens accept only this form."`
+	Taproot string `json:"taproot,omitempty" doc:"On Bitcoin, a Taproot (P2TR) address for the same purpose, from which the cluster can spend more cheaply. Both addresses remain valid permanently."`
+	Key     string `json:"key" doc:"The ID of the master key."`
+	Path    string `json:"path" doc:"The derivation path as CBOR, in hex."`
 }
 
 // Pay is the address to show to whoever pays by hand.
@@ -81,53 +81,53 @@ func (a Address) Pay() string { return cmp.Or(a.Taproot, a.Address) }
 type Account struct {
 	Meta
 	ID          string      `json:"id"`
-	Controllers []string    `json:"controllers" doc:"CAIP-10"`
+	Controllers []string    `json:"controllers" doc:"The wallets that can sign for the account, as CAIP-10 addresses."`
 	NextNonce   uint64      `json:"nextNonce"`
 	Opened      time.Time   `json:"opened"`
 	LastActive  time.Time   `json:"lastActive"`
 	Outflows    uint64      `json:"openOutflows"`
-	PayoutList  *PayoutList `json:"payoutList,omitempty" doc:"absent: coins may go anywhere, and nothing is listed"`
-	Loan        *Loan       `json:"loan,omitempty" doc:"terms of a simple loan, and how far it came"`
-	Offers      []Offer     `json:"offers,omitempty" doc:"its open offers to repay with collateral, oldest first"`
+	PayoutList  *PayoutList `json:"payoutList,omitempty" doc:"The account's list of allowed payout addresses. If it is absent, payouts can go to any address."`
+	Loan        *Loan       `json:"loan,omitempty" doc:"The terms and progress of the account's simple loan."`
+	Offers      []Offer     `json:"offers,omitempty" doc:"The account's open offers to repay with collateral, oldest first."`
 	Health      Health      `json:"health"`
-	Addresses   []Address   `json:"addresses,omitempty" doc:"absent until the first epoch with keys is in force"`
-	Results     []Result    `json:"results" doc:"of its last requests"`
+	Addresses   []Address   `json:"addresses,omitempty" doc:"The account's deposit addresses. Absent until the cluster has generated its keys."`
+	Results     []Result    `json:"results" doc:"The results of the account's most recent requests."`
 }
 
 // PayoutList says where an account's coins may go, with what is pending.
 type PayoutList struct {
-	Required  bool       `json:"required" doc:"only listed addresses are paid"`
-	Ends      *time.Time `json:"ends,omitempty" doc:"when that will no longer be required"`
+	Required  bool       `json:"required" doc:"True if payouts can go only to listed addresses."`
+	Ends      *time.Time `json:"ends,omitempty" doc:"The time at which the requirement ends."`
 	Addresses []Payee    `json:"addresses"`
 }
 
 // Payee is a listed address.
 type Payee struct {
-	To      string    `json:"to" doc:"CAIP-10"`
-	From    time.Time `json:"from" doc:"from when it may be paid"`
-	Pending bool      `json:"pending" doc:"that time is yet to come"`
+	To      string    `json:"to" doc:"The listed address, in CAIP-10 form."`
+	From    time.Time `json:"from" doc:"The time from which the address can receive payouts."`
+	Pending bool      `json:"pending" doc:"True until that time."`
 }
 
 // Loan is a simple loan: terms that one request fixed. Amounts are base units.
 type Loan struct {
-	Phase          string    `json:"phase" enum:"WAITING,GRANTED,OVER,RETURNED"`
-	Status         string    `json:"status" doc:"status word"`
-	Collateral     string    `json:"collateral" doc:"the least to be supplied"`
+	Phase          string    `json:"phase" enum:"WAITING,GRANTED,OVER,RETURNED" doc:"WAITING: the loan is waiting for collateral. GRANTED: the loan was granted. OVER: the deposit window ended first, and any collateral is to be returned. RETURNED: the collateral was returned, or there was too little to return."`
+	Status         string    `json:"status" doc:"The status from the point of view of the account owner."`
+	Collateral     string    `json:"collateral" doc:"The minimum collateral to supply, in base units."`
 	CollateralPool string    `json:"collateralPool"`
-	Missing        string    `json:"missing,omitempty" doc:"deposit.amount, unless it is 0"`
+	Missing        string    `json:"missing,omitempty" doc:"The collateral that you still have to send, equal to deposit.amount. Absent if it is 0."`
 	Amount         string    `json:"amount"`
 	Pool           string    `json:"pool"`
 	To             string    `json:"to"`
 	MaxFee         string    `json:"maxFee"`
 	RefundTo       string    `json:"refundTo"`
-	RefundMaxFee   string    `json:"refundMaxFee" doc:"most that giving back may cost, in the collateral's asset"`
+	RefundMaxFee   string    `json:"refundMaxFee" doc:"The maximum fee for returning the collateral, in base units of the collateral asset."`
 	SignedLTV      uint64    `json:"signedLtvBps"`
-	Until          time.Time `json:"until" doc:"end of the deposit window"`
-	Outflow        uint64    `json:"outflow,omitempty" doc:"that pays the loan"`
-	Waits          string    `json:"waits,omitempty" doc:"code that kept it from being granted or given back when last tried"`
+	Until          time.Time `json:"until" doc:"The end of the deposit window."`
+	Outflow        uint64    `json:"outflow,omitempty" doc:"The number of the payout that pays the loan."`
+	Waits          string    `json:"waits,omitempty" doc:"The code that blocked the last attempt to grant the loan or to return the collateral."`
 
-	AutoReturn *AutoReturn   `json:"autoReturn,omitempty" doc:"what goes back once the debt is repaid; absent: the owner withdraws it"`
-	Deposit    *DepositQuote `json:"deposit,omitempty" doc:"what to send to the supply address to have the loan granted"`
+	AutoReturn *AutoReturn   `json:"autoReturn,omitempty" doc:"What is returned automatically once the debt is repaid. If it is absent, the owner withdraws the collateral."`
+	Deposit    *DepositQuote `json:"deposit,omitempty" doc:"What to send to the supply address so that the loan is granted."`
 }
 
 // Result is the remembered answer to a request.
@@ -149,77 +149,77 @@ type Inflow struct {
 	Amount        string    `json:"amount"`
 	Height        uint64    `json:"height"`
 	State         string    `json:"state"`
-	Status        string    `json:"status" doc:"status word"`
+	Status        string    `json:"status" doc:"The status from the point of view of the account owner."`
 	Confirmations uint64    `json:"confirmations"`
 	Required      uint64    `json:"requiredConfirmations"`
-	Reason        string    `json:"reason,omitempty" doc:"why it is in suspense"`
-	Shortfall     *Short    `json:"shortfall,omitempty" doc:"where it is too small to count"`
-	Sweep         uint64    `json:"sweep,omitempty" doc:"outflow that carries it to the hot address"`
-	Fee           string    `json:"fee,omitempty" doc:"what was deducted for moving it into the vault; amount is what was left"`
-	MergedInto    string    `json:"mergedInto,omitempty" doc:"of a SMALL deposit: the deposit to the same address that its amount was added to"`
+	Reason        string    `json:"reason,omitempty" doc:"The code that says why the deposit is suspended."`
+	Shortfall     *Short    `json:"shortfall,omitempty" doc:"The missing amount, if the deposit is too small to be credited."`
+	Sweep         uint64    `json:"sweep,omitempty" doc:"The number of the payout that sweeps the deposit to the hot vault."`
+	Fee           string    `json:"fee,omitempty" doc:"The fee deducted for moving the deposit to the vault, in base units. The field amount is what remained."`
+	MergedInto    string    `json:"mergedInto,omitempty" doc:"For a deposit in the state SMALL, the ID of the deposit at the same address to which its amount was added."`
 	Counted       time.Time `json:"counted"`
 }
 
 // History is a page of what happened to an account, newest first.
 type History struct {
 	Meta
-	Since uint64       `json:"since" doc:"from this LogIndex on nothing is missing"`
+	Since uint64       `json:"since" doc:"The log index from which this node's history is complete."`
 	Rows  []HistoryRow `json:"rows"`
-	Next  string       `json:"next,omitempty" doc:"cursor of the next page"`
+	Next  string       `json:"next,omitempty" doc:"The cursor of the next page. Absent on the last page."`
 }
 
 // HistoryRow is one thing that happened.
 type HistoryRow struct {
 	LogIndex  uint64    `json:"logIndex"`
 	Time      time.Time `json:"time"`
-	Kind      string    `json:"kind" doc:"opened, supply, repay, suspense, deposit-seen, borrow, withdraw, claim, request, interest, accrued-interest, pending-payout, collateral-seized, opening-balance, or the name of another effect"`
+	Kind      string    `json:"kind" doc:"The type of the row: opened, supply, repay, suspense, deposit-seen, borrow, withdraw, claim, request, interest, accrued-interest, pending-payout, collateral-seized, opening-balance, or the name of another event."`
 	Pool      string    `json:"pool,omitempty"`
 	Symbol    string    `json:"symbol,omitempty"`
 	Decimals  uint8     `json:"decimals,omitempty"`
 	Amount    string    `json:"amount,omitempty"`
-	Price     string    `json:"price,omitempty" doc:"lower price at this LogIndex, USD · 10⁸ per whole token"`
+	Price     string    `json:"price,omitempty" doc:"The lower price of one whole coin at this log index, in USD with 8 decimals."`
 	PriceHigh string    `json:"priceHigh,omitempty"`
-	Fee       string    `json:"fee,omitempty" doc:"of a payout, once planned, and part of its amount; of a deposit, deducted before its amount"`
+	Fee       string    `json:"fee,omitempty" doc:"The fee, in base units. A payout's fee is known once the payout is planned, and is included in amount. A deposit's fee has already been deducted from amount."`
 	Net       string    `json:"net,omitempty"`
-	State     string    `json:"state,omitempty" doc:"that the payout came to"`
-	Final     bool      `json:"final" doc:"coins or claims moved, and this row alone counts it: sum amount, fee and net over these rows"`
+	State     string    `json:"state,omitempty" doc:"The state that the payout entered."`
+	Final     bool      `json:"final" doc:"True for the one row that accounts for a balance change. To compute totals, sum amount, fee and net over these rows only."`
 	Outflow   uint64    `json:"outflow,omitempty"`
 	Inflow    string    `json:"inflow,omitempty"`
 	TxID      string    `json:"txid,omitempty"`
 	Request   string    `json:"request,omitempty"`
-	Code      string    `json:"code,omitempty" doc:"what the request came to"`
-	Limit     string    `json:"limit,omitempty" doc:"bound that refused it"`
-	Found     string    `json:"found,omitempty" doc:"what was found against it"`
+	Code      string    `json:"code,omitempty" doc:"The request's result: OK or a rejection code."`
+	Limit     string    `json:"limit,omitempty" doc:"The limit that caused the rejection."`
+	Found     string    `json:"found,omitempty" doc:"The value that was compared with limit, in the same unit."`
 	Note      string    `json:"note,omitempty"`
 
-	SuppliedChange string `json:"suppliedChange,omitempty" doc:"signed base units; over all rows they add up to the position's supplied"`
-	OwedChange     string `json:"owedChange,omitempty" doc:"signed base units; over all rows they add up to the position's owed"`
-	SuspenseChange string `json:"suspenseChange,omitempty" doc:"signed base units; over all rows they add up to the amount that is set aside"`
+	SuppliedChange string `json:"suppliedChange,omitempty" doc:"The signed change of the supplied balance, in base units. The sum over all rows equals the position's supplied."`
+	OwedChange     string `json:"owedChange,omitempty" doc:"The signed change of the debt, in base units. The sum over all rows equals the position's owed."`
+	SuspenseChange string `json:"suspenseChange,omitempty" doc:"The signed change of the suspended balance, in base units. The sum over all rows equals the suspended amount."`
 }
 
 // Sighting is what this node alone saw.
 type Sighting struct {
 	Chain         string `json:"chain"`
 	Address       string `json:"address"`
-	Asset         string `json:"asset,omitempty"` // "" for an unlisted token
-	Token         string `json:"token,omitempty"` // contract of an unlisted one
+	Asset         string `json:"asset,omitempty"`                                                         // "" for an unlisted token
+	Token         string `json:"token,omitempty" doc:"The token's contract, if the token is not listed."` // contract of an unlisted one
 	TxID          string `json:"txid"`
 	Amount        string `json:"amount"`
 	Height        uint64 `json:"height,omitempty"` // 0: unconfirmed
 	Status        string `json:"status"`
 	Confirmations uint64 `json:"confirmations"`
 	Required      uint64 `json:"requiredConfirmations"`
-	Ignored       string `json:"ignored,omitempty" doc:"why it will never count"`
-	Shortfall     *Short `json:"shortfall,omitempty" doc:"what is missing before it counts: send that to the same address"`
+	Ignored       string `json:"ignored,omitempty" doc:"Why the transfer will not be credited."`
+	Shortfall     *Short `json:"shortfall,omitempty" doc:"The amount that you must still send to the same address before the deposit is credited."`
 
-	FirstSeen time.Time `json:"firstSeen,omitzero" doc:"when this node recorded the transfer of an unlisted token"`
+	FirstSeen time.Time `json:"firstSeen,omitzero" doc:"The time at which this node recorded the transfer of an unlisted token."`
 }
 
 // Inflows is a page of them, newest first.
 type Inflows struct {
 	Meta
 	Inflows []Inflow   `json:"inflows"`
-	Next    string     `json:"next,omitempty" doc:"cursor of the next page"`
+	Next    string     `json:"next,omitempty" doc:"The cursor of the next page. Absent on the last page."`
 	Local   []Sighting `json:"local,omitempty"`
 }
 
@@ -227,60 +227,60 @@ type Inflows struct {
 type AtRisk struct {
 	Meta
 	Accounts []AtRiskAccount `json:"accounts"`
-	Next     string          `json:"next,omitempty" doc:"cursor of the next page"`
+	Next     string          `json:"next,omitempty" doc:"The cursor of the next page. Absent on the last page."`
 }
 
 // AtRiskAccount is an account that was below health factor 1 when the ledger
 // last looked, as it stands now. What it holds and owes: /v1/accounts/{id}.
 type AtRiskAccount struct {
 	ID                string    `json:"id"`
-	HealthFactor      *string   `json:"healthFactor" doc:"WAD; null where it owes nothing any more or cannot be weighed"`
+	HealthFactor      *string   `json:"healthFactor" doc:"The health factor as a WAD (18 decimals). Null if the account no longer has debt or cannot be valued."`
 	HealthFactorShown *string   `json:"healthFactorShown" example:"0.97"`
 	Collateral        string    `json:"collateralValue"`
 	Debt              string    `json:"debtValue"`
-	Since             time.Time `json:"since" doc:"when the ledger first found it there"`
-	Code              string    `json:"code" doc:"OK, or why nobody may liquidate it now, such as GRACE or PRICE_SUSPECT"`
-	BadDebt           string    `json:"badDebtValue,omitempty" doc:"USD · 10⁸ of debt that anybody may have written off now, by a Liquidate request that names a collateral pool in which the account has nothing to seize"`
+	Since             time.Time `json:"since" doc:"The time at which the ledger first found the health factor below 1."`
+	Code              string    `json:"code" doc:"OK if the account can be liquidated now. Otherwise, the code that says why not, such as GRACE or PRICE_SUSPECT."`
+	BadDebt           string    `json:"badDebtValue,omitempty" doc:"The bad debt that can be written off now, in USD with 8 decimals. Anyone can trigger the write-off with a Liquidate request that names a collateral pool in which the account has nothing to seize."`
 }
 
 // Proof is an account's place under a certified root, for coffer verify-proof.
 type Proof struct {
 	Meta
 	Account    string `json:"account"`
-	RootHeight uint64 `json:"rootHeight" doc:"LogIndex whose state is proven"`
-	Height     uint64 `json:"height" doc:"LogIndex of the certified head that names the root"`
+	RootHeight uint64 `json:"rootHeight" doc:"The log index of the state that is proven."`
+	Height     uint64 `json:"height" doc:"The log index of the certified head that commits to the Merkle root."`
 	Head       string `json:"head"`
-	Proof      string `json:"proof" doc:"canonical CBOR in hex: members since genesis, certificate, account, path, sums"`
+	Proof      string `json:"proof" doc:"The proof as canonical CBOR, in hex. It contains the membership history since genesis, the certificate, the account, the Merkle path and the sums."`
 }
 
 // Activities is a page of what an account did and what was done to it, newest
 // first.
 type Activities struct {
 	Meta
-	Since      uint64     `json:"since" doc:"from this LogIndex on nothing is missing; of what is older, deposits and payouts are shown as far as the ledger keeps them, and the rest is in the history. 0: this node's memory cannot be read now"`
+	Since      uint64     `json:"since" doc:"The log index from which the list is complete. Older deposits and payouts appear as long as the ledger keeps them, and the rest is in the account's history. 0 means that this node cannot read its history at the moment."`
 	Activities []Activity `json:"activities"`
-	Next       string     `json:"next,omitempty" doc:"cursor of the next page"`
-	Local      []Activity `json:"local,omitempty" doc:"deposits that this node alone saw; first page"`
+	Next       string     `json:"next,omitempty" doc:"The cursor of the next page. Absent on the last page."`
+	Local      []Activity `json:"local,omitempty" doc:"Deposits that this node has seen but that are not attested yet. Present only on the first page."`
 }
 
 // Activity is one operation with the word for how far it came.
 type Activity struct {
-	ID            string    `json:"id" doc:"stable name: its kind of thing and that one's id" example:"outflow:17"`
-	Kind          string    `json:"kind" enum:"supply,repay,borrow,withdraw,claim,repay-from-supply,liquidated,liquidates,loan,other,repay-with-collateral,fill-offer,suspense-applied"`
-	Status        string    `json:"status" enum:"action_required,processing,confirming,active,completed,failed,expired" doc:"status word"`
-	State         string    `json:"state,omitempty" doc:"of the ledger's state machine, where it has one"`
-	Paid          bool      `json:"paid" doc:"the payout that belongs to it is with its payee, finally"`
-	Time          time.Time `json:"time" doc:"when it began"`
-	LogIndex      uint64    `json:"logIndex,omitempty" doc:"that did it, where it was done at once"`
+	ID            string    `json:"id" doc:"A stable ID that consists of the type and the ID of the underlying object." example:"outflow:17"`
+	Kind          string    `json:"kind" enum:"supply,repay,borrow,withdraw,claim,repay-from-supply,liquidated,liquidates,loan,other,repay-with-collateral,fill-offer,suspense-applied" doc:"The type of the operation. liquidated means that this account was liquidated, and liquidates that it was the liquidator."`
+	Status        string    `json:"status" enum:"action_required,processing,confirming,active,completed,failed,expired" doc:"The status from the point of view of the account owner."`
+	State         string    `json:"state,omitempty" doc:"The state of the underlying deposit, payout or loan, if there is one."`
+	Paid          bool      `json:"paid" doc:"True once the operation's payout has reached its destination and is final."`
+	Time          time.Time `json:"time" doc:"The time at which the operation began."`
+	LogIndex      uint64    `json:"logIndex,omitempty" doc:"The log index of the operation, if it completed in a single step."`
 	Pool          string    `json:"pool,omitempty"`
 	Symbol        string    `json:"symbol,omitempty"`
 	Decimals      uint8     `json:"decimals,omitempty"`
-	Amount        string    `json:"amount" doc:"base units"`
+	Amount        string    `json:"amount" doc:"The amount, in base units."`
 	Confirmations uint64    `json:"confirmations"`
-	Required      uint64    `json:"requiredConfirmations" doc:"0: nothing on a chain"`
-	Shortfall     *Short    `json:"shortfall,omitempty" doc:"what is missing where it is too small"`
-	Reason        string    `json:"reason,omitempty" doc:"code that keeps it from going on"`
-	Detail        string    `json:"detail,omitempty" doc:"what to do, where something is to be done"`
+	Required      uint64    `json:"requiredConfirmations" doc:"The number of confirmations required. 0 if the operation has no transaction on a chain."`
+	Shortfall     *Short    `json:"shortfall,omitempty" doc:"The missing amount, if the deposit is too small."`
+	Reason        string    `json:"reason,omitempty" doc:"The code that says why the operation cannot continue."`
+	Detail        string    `json:"detail,omitempty" doc:"An explanation, including the next step if you need to act."`
 	Inflow        string    `json:"inflow,omitempty"`
 	Outflow       uint64    `json:"outflow,omitempty"`
 	Liquidation   uint64    `json:"liquidation,omitempty"`

@@ -6,7 +6,7 @@ import "time"
 type Key struct {
 	Key       string `json:"key"`
 	Scheme    string `json:"scheme" enum:"ecdsa,ed25519"`
-	MasterPub string `json:"masterPub" doc:"hex"`
+	MasterPub string `json:"masterPub" doc:"The master public key, in hex."`
 	Epoch     uint64 `json:"epoch"`
 }
 
@@ -15,22 +15,22 @@ type Member struct {
 	ID        string     `json:"id"`
 	Name      string     `json:"name"`
 	Operator  string     `json:"operator"`
-	LastHeard *time.Time `json:"lastHeard,omitempty" doc:"when its last clock counted, or this node itself heard from it, whichever was later"`
+	LastHeard *time.Time `json:"lastHeard,omitempty" doc:"The time of the member's last accepted clock attestation, or of its last contact with this node, whichever is later."`
 	Present   bool       `json:"present"`
 	Heights   []Height   `json:"heights"`
-	Blamed    *Blamed    `json:"blamed,omitempty" doc:"what was proven against it since it took its seat"`
+	Blamed    *Blamed    `json:"blamed,omitempty" doc:"Misbehavior in signing that has been proven against the member since it joined."`
 }
 
 // Blamed is what more members than can be traitors have verified against one.
 type Blamed struct {
-	Proofs    uint64     `json:"proofs" doc:"at most one a minute counts"`
-	Check     string     `json:"check" doc:"that its newest bad message failed, as the specification of signing numbers it; E6: two messages in one slot"`
+	Proofs    uint64     `json:"proofs" doc:"The number of proofs. At most one per minute is counted."`
+	Check     string     `json:"check" doc:"The check that the member's latest invalid message failed, as numbered in the signing specification. E6 means two different messages for the same slot."`
 	Round     uint8      `json:"round"`
 	Batch     uint64     `json:"batch"`
 	Session   string     `json:"session"`
-	Evidence  string     `json:"evidence" doc:"SHA-256 of the envelope: its name in evidence/ of the nodes that verified it"`
-	At        time.Time  `json:"at" doc:"ledger time of the newest"`
-	LastUntil *time.Time `json:"lastUntil,omitempty" doc:"until when it stands last in new rosters; none: it does not any more"`
+	Evidence  string     `json:"evidence" doc:"The SHA-256 hash of the message envelope. It is the file's name in the evidence/ directory of the nodes that verified it."`
+	At        time.Time  `json:"at" doc:"The ledger time of the latest proof."`
+	LastUntil *time.Time `json:"lastUntil,omitempty" doc:"The time until which the member is placed last among the signers of new attempts. Absent once that period has ended."`
 }
 
 // Height is what a member attested of a chain.
@@ -51,24 +51,24 @@ type Members struct {
 type Chain struct {
 	Name    string            `json:"name"`
 	CAIP2   string            `json:"caip2"`
-	Height  uint64            `json:"height" doc:"largest that a FactQuorum attested"`
+	Height  uint64            `json:"height" doc:"The greatest block height that factQuorum members have attested."`
 	Reached *time.Time        `json:"reached,omitempty"`
-	Final   uint64            `json:"finality" doc:"blocks after which a block counts as final; 0: the chain says so itself"`
-	Rate    uint64            `json:"feeRate" doc:"sat/kvB, or base fee in wei"`
-	Tip     uint64            `json:"tip,omitempty" doc:"wei"`
+	Final   uint64            `json:"finality" doc:"The number of confirmations after which a block is final. 0 if the chain reports finality itself."`
+	Rate    uint64            `json:"feeRate" doc:"The fee rate in the chain's own unit: sat/kvB on Bitcoin, and the base fee in wei on Ethereum."`
+	Tip     uint64            `json:"tip,omitempty" doc:"The priority fee. On Ethereum it is in wei."`
 	RateAge *uint64           `json:"feeRateAgeSeconds,omitempty"`
-	Vaults  []Address         `json:"vaults,omitempty" doc:"hot and gas addresses and the Bitcoin main address; absent until keys"`
-	Floats  map[string]string `json:"gasFloats,omitempty" doc:"base units booked for fees, by the vault's role"`
-	Needs   map[string]string `json:"needsFloat,omitempty" doc:"base units of the native coin that operators still have to send to a vault, by its role: until then its deposits are not swept or paid out"`
-	Taproot bool              `json:"taproot,omitempty" doc:"Bitcoin: accounts and vaults have P2TR addresses besides"`
+	Vaults  []Address         `json:"vaults,omitempty" doc:"The cluster's vault addresses on this chain. Absent until the cluster has generated its keys."`
+	Floats  map[string]string `json:"gasFloats,omitempty" doc:"The float that the ledger records for each vault, in base units, by vault role."`
+	Needs   map[string]string `json:"needsFloat,omitempty" doc:"The amount of the native coin that the operators must still send to each vault, in base units, by vault role. Until it arrives, the vault's sweeps and payouts wait."`
+	Taproot bool              `json:"taproot,omitempty" doc:"On Bitcoin, true if accounts and vaults also have Taproot (P2TR) addresses."`
 	Local   *LocalChain       `json:"local,omitempty"`
 }
 
 // LocalChain is a chain as the node asked follows it.
 type LocalChain struct {
 	Name    string    `json:"name,omitempty"`
-	Height  uint64    `json:"height"` // best block read
-	Final   uint64    `json:"final"`  // highest block that counts as final
+	Height  uint64    `json:"height" doc:"The height of the best block that this node has read."` // best block read
+	Final   uint64    `json:"final"`                                                              // highest block that counts as final
 	Read    time.Time `json:"read"`
 	Failing string    `json:"failing,omitempty"` // the error of the last read, without the endpoint
 }
@@ -82,33 +82,33 @@ type Chains struct {
 // Cluster is what a client pins, and the cluster in figures.
 type Cluster struct {
 	Meta
-	Cluster    string    `json:"cluster" doc:"as request texts name it"`
-	Genesis    string    `json:"genesis" doc:"SHA-256 in hex"`
+	Cluster    string    `json:"cluster" doc:"The cluster's identifier as it appears in signed messages."`
+	Genesis    string    `json:"genesis" doc:"The SHA-256 hash of the genesis, in hex."`
 	Name       string    `json:"name"`
-	Brand      string    `json:"brand" doc:"first words of request texts"`
+	Brand      string    `json:"brand" doc:"The name with which every signed message begins."`
 	Version    uint64    `json:"ledgerVersion"`
-	Keys       []Key     `json:"keys" doc:"empty until the first epoch with keys is in force"`
+	Keys       []Key     `json:"keys" doc:"The master keys. Empty until the cluster has generated them."`
 	Epoch      uint64    `json:"epoch"`
 	N          int       `json:"n"`
-	M          int       `json:"m" doc:"members needed for a signature"`
-	F          int       `json:"f" doc:"traitors tolerated"`
-	Q          int       `json:"q" doc:"approvals in a certificate"`
+	M          int       `json:"m" doc:"The signing threshold: the number of members needed for a signature."`
+	F          int       `json:"f" doc:"The number of Byzantine members that the cluster tolerates."`
+	Q          int       `json:"q" doc:"The quorum: the number of approvals in a certificate."`
 	FactQuorum int       `json:"factQuorum"`
 	Members    []Member  `json:"members"`
 	Chains     []Chain   `json:"chains"`
-	Schemes    []string  `json:"schemes" doc:"by which wallets may sign requests here: bip… on Bitcoin, eip… on Ethereum, solana… and ic-… for wallets of walletChains"`
-	Wallets    []string  `json:"walletChains" doc:"CAIP-2 ids whose wallets may sign although no coins are there"`
+	Schemes    []string  `json:"schemes" doc:"The signature schemes with which wallets can sign requests. Those that begin with bip are for Bitcoin, eip for Ethereum, solana for Solana and ic- for the Internet Computer."`
+	Wallets    []string  `json:"walletChains" doc:"The CAIP-2 IDs of additional chains whose wallets can sign requests, although the cluster holds no coins there."`
 	LedgerTime time.Time `json:"ledgerTime"`
 	LogIndex   uint64    `json:"logIndex"`
 	Head       string    `json:"head"`
 	CatchingUp bool      `json:"catchingUp"`
-	Lag        uint64    `json:"lag,omitempty" doc:"agreed commands that this node has yet to carry out"`
-	Halted     string    `json:"halted,omitempty" doc:"why nothing is signed"`
-	Paused     *Paused   `json:"paused,omitempty" doc:"outflows, by one member"`
+	Lag        uint64    `json:"lag,omitempty" doc:"The number of committed log entries that this node has not applied yet."`
+	Halted     string    `json:"halted,omitempty" doc:"Why all payouts are halted. Absent if they are not."`
+	Paused     *Paused   `json:"paused,omitempty" doc:"Present while a member has paused all payouts."`
 	BorrowOff  bool      `json:"borrowDisabled"`
 
-	ExpireAfter        *time.Time `json:"expireAfter,omitempty" doc:"requests that expire by then are refused as LOST; none: a request may expire as soon as it likes"`
-	ExpireAfterSeveral *time.Time `json:"expireAfterOfSeveral,omitempty" doc:"the same where several people sign for the Signer (P2WSH)"`
+	ExpireAfter        *time.Time `json:"expireAfter,omitempty" doc:"A request must expire after this time, or it is rejected with LOST. Absent if there is no such restriction."`
+	ExpireAfterSeveral *time.Time `json:"expireAfterOfSeveral,omitempty" doc:"The same as expireAfter, for multisig (P2WSH) signers."`
 }
 
 // Certificate is Q approvals of one head, with the headers that lead to it.
@@ -118,8 +118,8 @@ type Certificate struct {
 	Head        string   `json:"head"`
 	Epoch       uint64   `json:"epoch"`
 	Signers     []string `json:"signers"`
-	Certificate string   `json:"certificate" doc:"canonical CBOR in hex, for verifying"`
-	Headers     []string `json:"headers" doc:"canonical CBOR in hex, ascending: those from the asked LogIndex to height, or the newest of them where they are over 4096 or some are not kept"`
+	Certificate string   `json:"certificate" doc:"The certificate as canonical CBOR in hex, for verification."`
+	Headers     []string `json:"headers" doc:"The headers from the requested log index to height, in ascending order, as canonical CBOR in hex. If there are more than 4,096 or some have been pruned, only the newest are included."`
 }
 
 // Status is one node's public account of itself.
@@ -135,92 +135,92 @@ type Status struct {
 	Ready      bool                 `json:"ready"`
 	NotReady   []string             `json:"notReady,omitempty"`
 	Cluster    string               `json:"cluster"`
-	Checkpoint string               `json:"checkpoint,omitempty" doc:"HEIGHT:HEAD of the newest certified head, for the operator of a node that joins"`
-	Pin        string               `json:"pin,omitempty" doc:"the checkpoint as HEIGHT:HEAD:EPOCH:MEMBERS, which serves however late the node joins; absent under rules version 1, where the checkpoint does"`
+	Checkpoint string               `json:"checkpoint,omitempty" doc:"The newest certified head as HEIGHT:HEAD. The operator of a joining node needs it."`
+	Pin        string               `json:"pin,omitempty" doc:"The checkpoint as HEIGHT:HEAD:EPOCH:MEMBERS, which stays usable however late the node joins. Absent under protocol version 1, where checkpoint is enough."`
 	Epoch      uint64               `json:"epoch"`
 	N          int                  `json:"n"`
 	M          int                  `json:"m"`
 	F          int                  `json:"f"`
-	MaySpare   int                  `json:"maySpare" doc:"members heard from beyond the m that signing needs; negative: signing waits"`
+	MaySpare   int                  `json:"maySpare" doc:"The number of online members beyond the m needed to sign. If it is negative, signing has stopped."`
 	LedgerTime time.Time            `json:"ledgerTime"`
-	Now        time.Time            `json:"now" doc:"by this node's clock; ledger time stands still while too few members are up"`
+	Now        time.Time            `json:"now" doc:"The time on this node's clock. Ledger time stops while too few members are online."`
 	CatchingUp bool                 `json:"catchingUp"`
 	Halted     string               `json:"halted,omitempty"`
 	Paused     *Paused              `json:"paused,omitempty"`
 	Members    []Member             `json:"members"`
 	Chains     []Chain              `json:"chains"`
 	Prices     map[string]*Price    `json:"prices"`
-	Open       map[string]uint64    `json:"openOutflows" doc:"by state"`
-	OpenSince  map[string]time.Time `json:"openOutflowsSince" doc:"by state, when the oldest was accepted"`
-	Caps       []CapLeft            `json:"caps" doc:"of assets that have one"`
-	Custody    []Custody            `json:"custody" doc:"what the chains hold beside the books, by asset"`
+	Open       map[string]uint64    `json:"openOutflows" doc:"The number of pending payouts, by state."`
+	OpenSince  map[string]time.Time `json:"openOutflowsSince" doc:"The time at which the oldest pending payout was accepted, by state."`
+	Caps       []CapLeft            `json:"caps" doc:"The outflow caps of the assets that have one."`
+	Custody    []Custody            `json:"custody" doc:"The latest reconciliation of each asset's custody with the ledger."`
 	BorrowOff  bool                 `json:"borrowOff,omitempty"`
 	Oldest     *time.Time           `json:"oldestOpenOutflow,omitempty"`
-	Seats      []Seat               `json:"seats" doc:"everybody who is, was or may become a member"`
-	Changes    []PendingChange      `json:"changes" doc:"of the committee: decided and not begun"`
-	Next       *NextEpoch           `json:"nextEpoch,omitempty" doc:"the epoch that is being prepared or opened"`
-	Dropped    *DroppedEpoch        `json:"droppedEpoch,omitempty" doc:"the last epoch number that led to nothing"`
-	Drilled    *time.Time           `json:"drilled,omitempty" doc:"when a drill of the KeyShares in force was last told; none: none was"`
-	DrillDue   *time.Time           `json:"drillDue,omitempty" doc:"when the next drill is due, once there are keys"`
+	Seats      []Seat               `json:"seats" doc:"All current, former and prospective members."`
+	Changes    []PendingChange      `json:"changes" doc:"Committee changes that have been approved but have not started."`
+	Next       *NextEpoch           `json:"nextEpoch,omitempty" doc:"The epoch that is being prepared or activated."`
+	Dropped    *DroppedEpoch        `json:"droppedEpoch,omitempty" doc:"The most recent epoch whose preparation was abandoned."`
+	Drilled    *time.Time           `json:"drilled,omitempty" doc:"The time at which the last recovery drill with the current key shares was recorded. Absent if there has been none."`
+	DrillDue   *time.Time           `json:"drillDue,omitempty" doc:"The time at which the next recovery drill is due. Absent until the cluster has keys."`
 	Rules      Rules                `json:"rules"`
-	Needs      []Need               `json:"needs,omitempty" doc:"what a new cluster lacks for its first loan, in the order in which it can be seen to; none: nothing"`
+	Needs      []Need               `json:"needs,omitempty" doc:"What a new cluster still needs before it can make its first loan, in the order in which to provide it. Absent if nothing is missing."`
 	Local      LocalStatus          `json:"local"`
 }
 
 // Need is something that a new cluster lacks.
 type Need struct {
 	Kind    string `json:"kind" enum:"member,keys,float,chain,price,vote,deposit"`
-	What    string `json:"what" doc:"in words: what, where, and how to see to it"`
-	Asset   string `json:"asset,omitempty" doc:"of a float"`
-	Amount  string `json:"amount,omitempty" doc:"of a float, base units"`
-	Address string `json:"address,omitempty" doc:"where to send a float"`
+	What    string `json:"what" doc:"A description of what is needed and how to provide it."`
+	Asset   string `json:"asset,omitempty" doc:"For a float, the asset to send."`
+	Amount  string `json:"amount,omitempty" doc:"For a float, the amount to send, in base units."`
+	Address string `json:"address,omitempty" doc:"For a float, the address to send it to."`
 }
 
 // Custody is what members attested of an asset at one block, beside what the books
 // had there. Amounts are base units.
 type Custody struct {
 	Asset   string     `json:"asset"`
-	Height  uint64     `json:"height" doc:"of the chain; 0: no balance counted yet"`
-	Amount  string     `json:"amount" doc:"at addresses of the cluster"`
-	Leaving string     `json:"leaving" doc:"what its own transactions took by then and the books still have"`
-	Books   string     `json:"books" doc:"what custody must hold"`
-	Nobodys string     `json:"unattributed" doc:"seen at the vaults beyond the books: strangers' coins, and floats that no vote has booked yet; on Ethereum it must stay there as well"`
-	AtGas   string     `json:"unattributedAtGas" doc:"of unattributed what lies at the gas address, the rest at the hot one (Ethereum)"`
-	Missing string     `json:"missing"`
-	Good    *time.Time `json:"good,omitempty" doc:"when the newest balance that covered the books was asked for; none or over ten minutes ago: nothing is signed"`
-	Halted  string     `json:"halted,omitempty" doc:"why nothing of the asset is planned or signed"`
+	Height  uint64     `json:"height" doc:"The block height of the attested balance. 0 if no balance has been attested yet."`
+	Amount  string     `json:"amount" doc:"The balance at the cluster's addresses, in base units."`
+	Leaving string     `json:"leaving" doc:"The amount that the cluster's own transactions had paid out by that block but that the ledger still included, in base units."`
+	Books   string     `json:"books" doc:"The amount that custody must hold according to the ledger, in base units."`
+	Nobodys string     `json:"unattributed" doc:"The balance of the vaults in excess of the ledger's records, in base units. It consists of unsolicited transfers and of floats that no vote has recorded yet. On Ethereum, custody must continue to hold it too."`
+	AtGas   string     `json:"unattributedAtGas" doc:"On Ethereum, the part of unattributed that is in the gas vault. The rest is in the hot vault."`
+	Missing string     `json:"missing" doc:"The shortfall of custody, in base units."`
+	Good    *time.Time `json:"good,omitempty" doc:"The start time of the latest successful reconciliation. If it is absent or more than ten minutes old, members sign no payouts of this asset."`
+	Halted  string     `json:"halted,omitempty" doc:"Why payouts of this asset are halted. Absent if they are not."`
 }
 
 // Seat is a node's place in the committee's life cycle.
 type Seat struct {
 	Member string     `json:"member"`
 	Name   string     `json:"name"`
-	State  string     `json:"state" enum:"candidate,admitted,resharing,active,leaving,retired"`
-	Until  *time.Time `json:"until,omitempty" doc:"when its quarantine, or the vote about it, ends"`
-	Epoch  uint64     `json:"epoch,omitempty" doc:"in force; of resharing: the next; of retired: its last"`
+	State  string     `json:"state" enum:"candidate,admitted,resharing,active,leaving,retired" doc:"The node's stage in the membership life cycle."`
+	Until  *time.Time `json:"until,omitempty" doc:"The time at which the node's quarantine, or the vote about it, ends."`
+	Epoch  uint64     `json:"epoch,omitempty" doc:"The current epoch. For the state resharing it is the next epoch, and for retired it is the member's last."`
 }
 
 // PendingChange is a change of the committee that was decided and is not begun.
 type PendingChange struct {
 	Kind  string    `json:"kind" enum:"admit,replace,evict,leave,refresh,rollback"`
-	In    string    `json:"in,omitempty" doc:"who takes a seat"`
-	Out   string    `json:"out,omitempty" doc:"who gives one up"`
-	After string    `json:"after" doc:"the committee after it, in words"`
-	Since time.Time `json:"since" doc:"when it was decided"`
-	Why   string    `json:"why,omitempty" doc:"why it waits"`
-	For   []string  `json:"waitsFor,omitempty" doc:"members that are not heard and needed"`
+	In    string    `json:"in,omitempty" doc:"The name of the member that joins."`
+	Out   string    `json:"out,omitempty" doc:"The name of the member that leaves."`
+	After string    `json:"after" doc:"A description of the committee after the change."`
+	Since time.Time `json:"since" doc:"The time at which the change was approved."`
+	Why   string    `json:"why,omitempty" doc:"Why the change has not started."`
+	For   []string  `json:"waitsFor,omitempty" doc:"The members that are required but offline."`
 }
 
 // NextEpoch is how far the preparation of an epoch came.
 type NextEpoch struct {
 	Number   uint64     `json:"number"`
 	Kind     string     `json:"kind" enum:"keygen,admit,replace,evict,leave,refresh,rollback"`
-	After    string     `json:"after" doc:"the committee in it, in words"`
+	After    string     `json:"after" doc:"A description of the epoch's committee."`
 	Began    *time.Time `json:"began,omitempty"`
-	Deadline *time.Time `json:"deadline,omitempty" doc:"when it is dropped and the present epoch remains; of a keygen none"`
-	Opened   bool       `json:"opened" doc:"it waits for the certificate of the epoch in force"`
-	Why      string     `json:"why" doc:"what it waits for"`
-	Keys     []NextKey  `json:"keys"`
+	Deadline *time.Time `json:"deadline,omitempty" doc:"The time at which the preparation is abandoned and the current epoch continues. Key generation has no deadline."`
+	Opened   bool       `json:"opened" doc:"True if the epoch is prepared and is waiting for the current committee's certificate."`
+	Why      string     `json:"why" doc:"What the epoch is waiting for."`
+	Keys     []NextKey  `json:"keys" doc:"The progress of each master key."`
 }
 
 // NextKey is how far one key of the next epoch came.
@@ -228,12 +228,12 @@ type NextKey struct {
 	Key      string     `json:"key"`
 	Stage    string     `json:"stage" enum:"key shares,test signatures,done"`
 	Try      uint64     `json:"try"`
-	Tries    uint64     `json:"tries,omitempty" doc:"at most; of a keygen any number"`
-	Deadline *time.Time `json:"deadline,omitempty" doc:"of this try"`
-	Ready    []string   `json:"ready" doc:"who holds a new key share"`
-	Missing  []string   `json:"missing" doc:"who has not said that it is ready, or has not attested every test signature"`
-	Tests    string     `json:"tests,omitempty" doc:"test signatures attested by all, of how many"`
-	Blamed   []string   `json:"blamed,omitempty" doc:"named by members that gave up a try: a hint, never proof"`
+	Tries    uint64     `json:"tries,omitempty" doc:"The maximum number of tries. Absent for key generation, which has no limit."`
+	Deadline *time.Time `json:"deadline,omitempty" doc:"The deadline of the current try."`
+	Ready    []string   `json:"ready" doc:"The members that hold a new key share."`
+	Missing  []string   `json:"missing" doc:"The members that have not reported that they are ready, or have not attested every test signature."`
+	Tests    string     `json:"tests,omitempty" doc:"The number of test signatures that all members have attested, and the total."`
+	Blamed   []string   `json:"blamed,omitempty" doc:"The members that others blamed when they abandoned a try. This is a hint, not proof."`
 }
 
 // DroppedEpoch is an epoch number that was used up.
@@ -242,7 +242,7 @@ type DroppedEpoch struct {
 	Kind    string    `json:"kind"`
 	How     string    `json:"how" enum:"vote,deadline,tries,rollback"`
 	Time    time.Time `json:"time"`
-	Missing []string  `json:"missing,omitempty" doc:"who was not ready for every key"`
+	Missing []string  `json:"missing,omitempty" doc:"The members that were not ready for every key."`
 	Blamed  []string  `json:"blamed,omitempty"`
 }
 
@@ -257,13 +257,13 @@ type CapLeft struct {
 
 // LocalStatus is what only the node itself knows.
 type LocalStatus struct {
-	Sessions  int       `json:"sessions" doc:"signing sessions under way that it takes part in"`
+	Sessions  int       `json:"sessions" doc:"The number of active signing sessions in which this node takes part."`
 	Started   time.Time `json:"started"`
-	Keys      []string  `json:"keys" doc:"ids of master keys it holds a KeyShare of"`
+	Keys      []string  `json:"keys" doc:"The IDs of the master keys for which this node holds a key share."`
 	PreParams int       `json:"preParams"`        // sets that lie ready for the next key generation
 	Halted    string    `json:"halted,omitempty"` // why it signs nothing
-	Care      []string  `json:"care,omitempty" doc:"what its operator should see to"`
-	DiskDays  *int      `json:"diskDays,omitempty" doc:"until it refuses its clients for want of disk, as the last week went; absent: the disk does not fill"`
+	Care      []string  `json:"care,omitempty" doc:"Problems that need the operator's attention."`
+	DiskDays  *int      `json:"diskDays,omitempty" doc:"The estimated number of days until the node rejects client requests for lack of disk space, based on the last week. Absent if disk usage is not growing."`
 }
 
 // NodeDetail is Status with what only operators see.

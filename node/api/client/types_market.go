@@ -4,27 +4,27 @@ import "time"
 
 // Price is what an asset is worth, USD · 10⁸ per whole token.
 type Price struct {
-	Low     string    `json:"low" doc:"what collateral is worth"`
-	High    string    `json:"high" doc:"what debt weighs"`
-	Closed  time.Time `json:"closed"`
+	Low     string    `json:"low" doc:"The price at which collateral is valued, in USD with 8 decimals."`
+	High    string    `json:"high" doc:"The price at which debt is valued, in USD with 8 decimals."`
+	Closed  time.Time `json:"closed" doc:"The time at which the price round closed."`
 	Age     uint64    `json:"ageSeconds"`
-	Stale   bool      `json:"stale" doc:"too old to borrow on, or to withdraw with debt"`
-	Suspect bool      `json:"suspect" doc:"jumped in one round and is not confirmed: gates take the worse of old and new, nothing is liquidated on it"`
+	Stale   bool      `json:"stale" doc:"True if the price is too old for borrowing, or for withdrawing from an account that has debt."`
+	Suspect bool      `json:"suspect" doc:"True if the price moved sharply in one round and is not confirmed yet. Borrowing and withdrawing then use the less favorable of the old and new prices, and the price cannot trigger a liquidation."`
 
 	Round        uint64     `json:"round"`
-	Reporters    []string   `json:"reporters" doc:"members whose reports the round closed on"`
+	Reporters    []string   `json:"reporters" doc:"The members whose reports determined the price."`
 	SuspectSince *time.Time `json:"suspectSince,omitempty"`
-	TWAP         string     `json:"twap,omitempty" doc:"time-weighted average of the 30 minutes before the round closed; absent in the first"`
-	FromTWAP     *uint64    `json:"fromTwapBps,omitempty" doc:"distance of low or high, whichever is farther, from the average"`
-	AlertSince   *time.Time `json:"alertSince,omitempty" doc:"since when that is above the parameter; a warning, nothing is refused for it"`
+	TWAP         string     `json:"twap,omitempty" doc:"The time-weighted average price over the 30 minutes before the round closed, in USD with 8 decimals. Absent in the first round."`
+	FromTWAP     *uint64    `json:"fromTwapBps,omitempty" doc:"The distance of low or high from twap, whichever is greater, in basis points."`
+	AlertSince   *time.Time `json:"alertSince,omitempty" doc:"The time since which fromTwapBps has exceeded the alert threshold. This is only a warning, and causes no rejections."`
 }
 
 // FeeQuote is what a payout costs now, taken from the amount.
 type FeeQuote struct {
 	Fee       string `json:"fee"`
-	Suggested string `json:"suggestedMaxFee" doc:"room for the rate to rise"`
-	Age       uint64 `json:"ageSeconds" doc:"of the fee rate"`
-	Unknown   string `json:"unknown,omitempty" doc:"why there is no quote"`
+	Suggested string `json:"suggestedMaxFee" doc:"The suggested maximum fee, in base units. It allows for the fee rate to rise."`
+	Age       uint64 `json:"ageSeconds" doc:"The age of the fee rate, in seconds."`
+	Unknown   string `json:"unknown,omitempty" doc:"The code that says why no quote is available."`
 }
 
 // Pool is the lending book of one asset.
@@ -38,23 +38,23 @@ type Pool struct {
 	Supplied      string `json:"supplied"`
 	Borrowed      string `json:"borrowed"`
 	Deficit       string `json:"deficit"`
-	Utilisation   string `json:"utilisation" doc:"RAY"`
-	SupplyRate    string `json:"supplyRate" doc:"per year, RAY"`
-	BorrowRate    string `json:"borrowRate" doc:"per year, RAY"`
-	SupplyAPY     string `json:"supplyApy" doc:"with interest on interest, RAY"`
-	BorrowAPY     string `json:"borrowApy" doc:"with interest on interest, RAY"`
+	Utilisation   string `json:"utilisation" doc:"The pool's utilization, as a RAY (27 decimals)."`
+	SupplyRate    string `json:"supplyRate" doc:"The supply APR, as a RAY (27 decimals)."`
+	BorrowRate    string `json:"borrowRate" doc:"The borrow APR, as a RAY (27 decimals)."`
+	SupplyAPY     string `json:"supplyApy" doc:"The supply APY, as a RAY (27 decimals)."`
+	BorrowAPY     string `json:"borrowApy" doc:"The borrow APY, as a RAY (27 decimals)."`
 	LTV           uint64 `json:"ltvBps"`
 	LT            uint64 `json:"liquidationThresholdBps"`
 	Bonus         uint64 `json:"liquidationBonusBps"`
-	OwnBonus      uint64 `json:"bonusBps" doc:"what a liquidator gets beyond the debt he repays: 500 is 5 % of its value"`
+	OwnBonus      uint64 `json:"bonusBps" doc:"The liquidation bonus, in basis points of the repaid debt's value: 500 is 5%."`
 	ReserveFactor uint64 `json:"reserveFactorBps"`
-	SupplyCap     string `json:"supplyCap" doc:"0: none"`
-	BorrowCap     string `json:"borrowCap" doc:"0: none"`
+	SupplyCap     string `json:"supplyCap" doc:"The maximum total supply, in base units. 0 means no cap."`
+	BorrowCap     string `json:"borrowCap" doc:"The maximum total debt, in base units. 0 means no cap."`
 	MinSupply     string `json:"minSupply"`
-	MinDeposit    string `json:"minDeposit" doc:"smallest first deposit that is credited even if network fees double: it covers minSupply and depositFee, and is large enough to be moved into the vault"`
-	DepositFee    string `json:"depositFee,omitempty" doc:"what is expected to be deducted from a deposit to a new address, for moving it into the vault; absent without a current fee rate and prices"`
+	MinDeposit    string `json:"minDeposit" doc:"The smallest first deposit that is credited even if network fees double, in base units. It covers minSupply and depositFee, and is large enough to be moved to the vault."`
+	DepositFee    string `json:"depositFee,omitempty" doc:"The expected fee for moving a deposit from a new address to the vault, in base units. It is deducted from the deposit. Absent without a current fee rate and prices."`
 
-	MinDepositUntil *time.Time `json:"minDepositValidUntil,omitempty" doc:"minDeposit holds for a transfer that is sent by then; absent: the network fee is unknown now, and minDeposit leaves it out"`
+	MinDepositUntil *time.Time `json:"minDepositValidUntil,omitempty" doc:"minDeposit is valid for a transfer sent by this time. If it is absent, the network fee is unknown and minDeposit does not include it."`
 
 	MinBorrow     string   `json:"minBorrow"`
 	MinWithdraw   string   `json:"minWithdraw"`
@@ -62,22 +62,22 @@ type Pool struct {
 	Paused        bool     `json:"paused"`
 	Frozen        bool     `json:"frozen"`
 	BorrowEnabled bool     `json:"borrowEnabled"`
-	Price         *Price   `json:"price" doc:"null before the first round"`
+	Price         *Price   `json:"price" doc:"The current price, or null before the first price round."`
 	PayoutFee     FeeQuote `json:"payoutFee"`
-	SupplyRoom    *string  `json:"supplyHeadroom,omitempty" doc:"what the supply cap leaves; absent: no cap"`
-	BorrowRoom    *string  `json:"borrowHeadroom,omitempty" doc:"what the borrow cap leaves; absent: no cap"`
-	Blocks        []Block  `json:"blocks" doc:"what nobody can do now, and why"`
-	Queued        uint64   `json:"queuedPayouts" doc:"payouts of this asset not planned yet"`
+	SupplyRoom    *string  `json:"supplyHeadroom,omitempty" doc:"The amount that can still be supplied under the supply cap, in base units. Absent if there is no cap."`
+	BorrowRoom    *string  `json:"borrowHeadroom,omitempty" doc:"The amount that can still be borrowed under the borrow cap, in base units. Absent if there is no cap."`
+	Blocks        []Block  `json:"blocks" doc:"The operations that are currently blocked for all accounts, with the reasons."`
+	Queued        uint64   `json:"queuedPayouts" doc:"The number of payouts of this asset that have no planned transaction yet."`
 	QueuedAmount  string   `json:"queuedAmount"`
-	Covers        string   `json:"covers" doc:"what treasury, insurance accounts and bonds pay of a loss before any depositor does"`
-	CoverBps      uint64   `json:"coverBps" doc:"that as a part of what depositors have"`
-	ClearingRate  string   `json:"clearingRate" doc:"borrow rate at 100 % utilisation, per year, RAY: what repayments are drawn by when nothing is left"`
+	Covers        string   `json:"covers" doc:"The first-loss cover: the loss that the treasury, insurance accounts and bonds absorb ahead of depositors, in base units."`
+	CoverBps      uint64   `json:"coverBps" doc:"The first-loss cover, in basis points of deposits."`
+	ClearingRate  string   `json:"clearingRate" doc:"The borrow APR at 100% utilization, as a RAY (27 decimals). This rate encourages repayment when the pool has no liquidity left."`
 }
 
 // Block is an operation that the pool refuses to everybody now.
 type Block struct {
 	Operation string `json:"operation" enum:"supply,withdraw,borrow"`
-	Code      string `json:"code" doc:"that it would be refused with; for supply, the reason of suspense"`
+	Code      string `json:"code" doc:"The code with which the operation would be rejected. For supply, it is the reason for which a deposit would be suspended."`
 	Limit     string `json:"limit,omitempty"`
 	Found     string `json:"found,omitempty"`
 }
@@ -96,20 +96,20 @@ type PoolFigures struct {
 // PoolHistory is how a pool's figures moved, oldest first.
 type PoolHistory struct {
 	Meta
-	Since  uint64      `json:"since" doc:"LogIndex from which on this node remembers: what is older has no rows"`
-	Points []PoolPoint `json:"points" doc:"the first of each step"`
+	Since  uint64      `json:"since" doc:"The log index at which this node's history begins. There are no points before it."`
+	Points []PoolPoint `json:"points" doc:"The first recorded point of each interval, oldest first."`
 }
 
 // PoolPoint is a pool at one moment.
 type PoolPoint struct {
 	Time        time.Time `json:"time"`
 	LogIndex    uint64    `json:"logIndex"`
-	SupplyAPY   string    `json:"supplyApy" doc:"with interest on interest, RAY"`
-	BorrowAPY   string    `json:"borrowApy" doc:"with interest on interest, RAY"`
-	SupplyIndex string    `json:"supplyIndex" doc:"what a deposit of 1 at the beginning has grown to, RAY"`
-	BorrowIndex string    `json:"borrowIndex" doc:"what a debt of 1 at the beginning has grown to, RAY"`
-	Utilisation string    `json:"utilisation" doc:"RAY"`
-	Price       string    `json:"price,omitempty" doc:"lower price, USD · 10⁸ per whole token; absent before the first round"`
+	SupplyAPY   string    `json:"supplyApy" doc:"The supply APY, as a RAY (27 decimals)."`
+	BorrowAPY   string    `json:"borrowApy" doc:"The borrow APY, as a RAY (27 decimals)."`
+	SupplyIndex string    `json:"supplyIndex" doc:"The value to which a deposit of 1 has grown since the pool was created, as a RAY (27 decimals)."`
+	BorrowIndex string    `json:"borrowIndex" doc:"The value to which a debt of 1 has grown since the pool was created, as a RAY (27 decimals)."`
+	Utilisation string    `json:"utilisation" doc:"The pool's utilization, as a RAY (27 decimals)."`
+	Price       string    `json:"price,omitempty" doc:"The lower price of one whole coin, in USD with 8 decimals. Absent before the first price round."`
 	PriceHigh   string    `json:"priceHigh,omitempty"`
 }
 
@@ -133,8 +133,8 @@ type Asset struct {
 	Chain    string `json:"chain"`
 	CAIP2    string `json:"caip2"`
 	Token    string `json:"token,omitempty"`
-	Pool     bool   `json:"pool" doc:"whether it can be supplied and borrowed"`
-	Stable   bool   `json:"stable" doc:"a dollar coin: as collateral worth 1 USD at most"`
+	Pool     bool   `json:"pool" doc:"True if the asset has a pool, so that it can be supplied and borrowed."`
+	Stable   bool   `json:"stable" doc:"True for a US dollar stablecoin. As collateral, it is valued at no more than $1."`
 	Price    *Price `json:"price"`
 }
 

@@ -10,21 +10,21 @@ type Outflow struct {
 	Asset         string     `json:"asset"`
 	Symbol        string     `json:"symbol"`
 	Decimals      uint8      `json:"decimals"`
-	State         string     `json:"state" doc:"of the ledger's state machine"`
-	Status        string     `json:"status" doc:"status word; active: a loan that is paid out and owed"`
-	Paid          bool       `json:"paid" doc:"the coins are with the payee, finally; nothing that follows takes this back"`
-	Gross         string     `json:"gross" doc:"what the account was debited"`
+	State         string     `json:"state" doc:"QUEUED: no transaction is planned yet. PLANNED: the transaction is being signed or broadcast. MINED: it is in a block. CANCELLING: a transaction that cancels the payout is pending. PAID: the payout is final. UNPAID_PROVEN: the anchor was spent without making the payout. REFUNDED: the account's balance was restored. HOLD: the chain contradicts the ledger, and the members must vote."`
+	Status        string     `json:"status" doc:"The status from the point of view of the account owner. active means a loan that has been paid out and is still owed."`
+	Paid          bool       `json:"paid" doc:"True once the coins have reached the destination and the transaction is final. It never changes back."`
+	Gross         string     `json:"gross" doc:"The amount debited from the account, in base units."`
 	MaxFee        string     `json:"maxFee"`
-	Fee           string     `json:"fee,omitempty" doc:"fixed when planned"`
-	Net           string     `json:"net,omitempty" doc:"gross less fee: what the chain sees"`
+	Fee           string     `json:"fee,omitempty" doc:"The fee, in base units. It is fixed when the transaction is planned."`
+	Net           string     `json:"net,omitempty" doc:"The amount that the destination receives, in base units: gross minus fee."`
 	To            string     `json:"to"`
 	Chain         string     `json:"chain"`
-	Boosted       bool       `json:"boosted,omitempty" doc:"fronted by the pool vault, with others in one transaction"`
-	Subaccount    string     `json:"subaccount,omitempty" doc:"Bitcoin: 0x03 and the number of the address, in the minter's account book"`
+	Boosted       bool       `json:"boosted,omitempty" doc:"True for a small Bitcoin payout that the pool vault advances, in one transaction with other payouts."`
+	Subaccount    string     `json:"subaccount,omitempty" doc:"On Bitcoin, the destination's subaccount in the minter vault's accounts: 0x03 followed by the number of the address."`
 	Batch         uint64     `json:"batch,omitempty"`
 	Binding       uint64     `json:"binding"`
-	Anchor        string     `json:"anchor,omitempty" doc:"chain resource that its transaction must consume"`
-	TxID          string     `json:"txid,omitempty" doc:"of the final spend"`
+	Anchor        string     `json:"anchor,omitempty" doc:"The coin or nonce that the payout's transaction must consume."`
+	TxID          string     `json:"txid,omitempty" doc:"The ID of the final transaction."`
 	Confirmations uint64     `json:"confirmations"`
 	Required      uint64     `json:"requiredConfirmations"`
 	Created       time.Time  `json:"created"`
@@ -35,10 +35,10 @@ type Outflow struct {
 type OutflowDetail struct {
 	Meta
 	Outflow
-	Request  string          `json:"request,omitempty" doc:"SHA-256 of the text that asked for it, where one did and this node remembers it"`
-	Steps    []OutflowStep   `json:"steps" doc:"states that it came to, oldest first, as far as this node remembers"`
+	Request  string          `json:"request,omitempty" doc:"The ID of the request that created the payout, if there was one and it is in this node's history."`
+	Steps    []OutflowStep   `json:"steps" doc:"The states that the payout has entered, oldest first, according to this node's history."`
 	Attempts []Attempt       `json:"attempts"`
-	Local    OutflowSessions `json:"local" doc:"sessions this node took part in, and what it sent"`
+	Local    OutflowSessions `json:"local" doc:"The signing sessions in which this node took part, and the transactions that it broadcast."`
 }
 
 // OutflowStep is when an outflow came to a state.
@@ -52,27 +52,27 @@ type OutflowStep struct {
 type OutflowSessions struct {
 	Signed  []SignedSession   `json:"signed"`
 	Running []Session         `json:"running"`
-	Sent    []SentTransaction `json:"sent" doc:"transactions that its chain endpoint took from this node, while none is final"`
+	Sent    []SentTransaction `json:"sent" doc:"The transactions that this node has broadcast. They are listed until one of them is final."`
 }
 
 // SentTransaction is one that a node sent. Of several at most one can be mined.
 type SentTransaction struct {
 	Attempt uint64    `json:"attempt"`
 	TxID    string    `json:"txid"`
-	Time    time.Time `json:"time" doc:"when it was first taken"`
+	Time    time.Time `json:"time" doc:"The time at which the chain node first accepted the transaction."`
 }
 
 // Attempt is one planned transaction with those who are to sign it.
 type Attempt struct {
 	Attempt  uint64    `json:"attempt"`
 	Kind     string    `json:"kind"`
-	LogIndex uint64    `json:"logIndex" doc:"that planned it"`
-	At       string    `json:"at" doc:"its place in the hash chain"`
+	LogIndex uint64    `json:"logIndex" doc:"The log index at which the attempt was planned."`
+	At       string    `json:"at" doc:"The attempt's position in the ledger's hash chain."`
 	Planned  time.Time `json:"planned"`
 	Deadline time.Time `json:"deadline"`
 	Epoch    uint64    `json:"epoch"`
 	M        int       `json:"m"`
-	Roster   []string  `json:"roster" doc:"member names, in the order in which committees are formed"`
+	Roster   []string  `json:"roster" doc:"The names of the members, in the order in which they are selected to sign."`
 	GaveUp   []string  `json:"gaveUp"`
 }
 
@@ -96,7 +96,7 @@ type SignedSession struct {
 	Input     uint64    `json:"input"`
 	Turn      uint64    `json:"turn"`
 	Parties   []string  `json:"parties"`
-	Signature string    `json:"signature" doc:"r‖s in hex"`
+	Signature string    `json:"signature" doc:"The signature as r followed by s, in hex."`
 	TxID      string    `json:"txid,omitempty"`
 	Finished  time.Time `json:"finished"`
 }
@@ -111,7 +111,7 @@ type Sessions struct {
 type Outflows struct {
 	Meta
 	Outflows []Outflow `json:"outflows"`
-	Next     string    `json:"next,omitempty" doc:"cursor of the next page"`
+	Next     string    `json:"next,omitempty" doc:"The cursor of the next page. Absent on the last page."`
 }
 
 // Why says what an outflow waits for.
@@ -123,16 +123,16 @@ type Why struct {
 	Turn       *uint64   `json:"turn,omitempty"`
 	Session    string    `json:"session,omitempty"`
 	WaitingFor []Waiting `json:"waiting_for"`
-	PassedOver []string  `json:"passed_over,omitempty" doc:"the same as passedOver, which reads better"`
+	PassedOver []string  `json:"passed_over,omitempty" doc:"An older name for passedOver."`
 	Waits      []Waiting `json:"waitingFor"`
-	Passed     []string  `json:"passedOver,omitempty" doc:"members that stand last in the attempt's roster for what was proven against them"`
+	Passed     []string  `json:"passedOver,omitempty" doc:"The members that are placed last among the attempt's signers because of proven misbehavior."`
 	Next       *Next     `json:"next,omitempty"`
 }
 
 // Waiting is one thing waited for.
 type Waiting struct {
 	Peer  string     `json:"peer,omitempty"`
-	What  string     `json:"what"`
+	What  string     `json:"what" doc:"The kind of condition, as a stable name such as confirmations, halt or fee rate. The names prior outflow (an earlier payout), tick (the next planning step) and flip certificate (epoch activation) use older terms."`
 	Since *time.Time `json:"since,omitempty"`
 	Have  string     `json:"have,omitempty"`
 	Need  string     `json:"need,omitempty"`
@@ -140,6 +140,6 @@ type Waiting struct {
 
 // Next is what happens by itself.
 type Next struct {
-	What string    `json:"what"`
+	What string    `json:"what" doc:"What happens automatically if the payout is still waiting at that time."`
 	At   time.Time `json:"at"`
 }

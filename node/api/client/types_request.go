@@ -4,67 +4,67 @@ import "time"
 
 // Submission is the body of POST /v1/requests.
 type Submission struct {
-	Text string `json:"text" doc:"the request, exactly as the wallet showed it"`
+	Text string `json:"text" doc:"The request message, exactly as the wallet signed it."`
 	Signed
-	CoSignature *Signed `json:"coSignature,omitempty" doc:"the new wallet's signature over the same text, by a scheme of its own (Link wallet)"`
+	CoSignature *Signed `json:"coSignature,omitempty" doc:"For Link wallet, the new wallet's signature of the same message. It can use a different scheme."`
 
-	AllowDoubtfulPayee bool `json:"allowDoubtfulPayee,omitempty" doc:"the user has read the payeeDoubt of the preview and consents to this payee"`
+	AllowDoubtfulPayee bool `json:"allowDoubtfulPayee,omitempty" doc:"Set this once the user has read the preview's payeeDoubt and confirmed the destination."`
 }
 
 // Signed is one wallet's signature.
 type Signed struct {
-	Scheme            string `json:"scheme" doc:"how the wallet signed; never guessed" example:"bip322"`
+	Scheme            string `json:"scheme" doc:"The signature scheme that the wallet used. The node does not detect it." example:"bip322"`
 	Signature         string `json:"signature"`
-	PublicKey         string `json:"publicKey,omitempty" doc:"DER public key in hex (ic- schemes)"`
-	ApplicationDomain string `json:"applicationDomain,omitempty" doc:"base58 of 32 bytes (solana-offchain-v0)"`
-	Format            *uint8 `json:"format,omitempty" doc:"envelope format (solana-offchain); absent: by the text"`
+	PublicKey         string `json:"publicKey,omitempty" doc:"For the ic- schemes, the DER-encoded public key, in hex."`
+	ApplicationDomain string `json:"applicationDomain,omitempty" doc:"For solana-offchain-v0, the application domain: 32 bytes in base58."`
+	Format            *uint8 `json:"format,omitempty" doc:"For the solana-offchain schemes, the message format of the envelope. By default, it is inferred from the message."`
 }
 
 // Request is what is known of one request.
 type Request struct {
 	Meta
-	ID       string `json:"id" doc:"SHA-256 of the text"`
+	ID       string `json:"id" doc:"The request ID: the SHA-256 hash of the signed message."`
 	Account  string `json:"account,omitempty"`
 	Nonce    uint64 `json:"nonce"`
-	Phase    string `json:"phase" enum:"pending,applied" doc:"pending: this replica has not applied it yet"`
-	Code     string `json:"code,omitempty" doc:"OK or the refusal"`
-	LogIndex uint64 `json:"logIndex,omitempty" doc:"that applied it"`
-	Outflow  uint64 `json:"outflow,omitempty" doc:"that it created"`
-	Status   string `json:"status,omitempty" doc:"status word of the outflow"`
-	Paid     bool   `json:"paid" doc:"its outflow is paid: the coins are with the payee, finally"`
+	Phase    string `json:"phase" enum:"pending,applied" doc:"pending until this node has applied the request, and applied afterward."`
+	Code     string `json:"code,omitempty" doc:"OK, or the rejection code."`
+	LogIndex uint64 `json:"logIndex,omitempty" doc:"The log index at which the request was applied."`
+	Outflow  uint64 `json:"outflow,omitempty" doc:"The number of the payout that the request created."`
+	Status   string `json:"status,omitempty" doc:"The status of the request's payout."`
+	Paid     bool   `json:"paid" doc:"True once the request's payout has reached its destination and is final."`
 }
 
 // RenderRequest asks for the text of a command. A convenience: never sign a
 // node's text unseen.
 type RenderRequest struct {
 	Action         string    `json:"action" example:"Borrow"`
-	Amount         string    `json:"amount,omitempty" doc:"base units, or max"`
+	Amount         string    `json:"amount,omitempty" doc:"The amount in base units, or max."`
 	Pool           string    `json:"pool,omitempty"`
-	To             string    `json:"to,omitempty" doc:"CAIP-10"`
-	MaxFee         string    `json:"maxFee,omitempty" doc:"base units, what the node suggests where absent; of a Liquidate in the collateral's asset"`
-	Collateral     string    `json:"collateral,omitempty" doc:"base units (Open loan)"`
-	CollateralPool string    `json:"collateralPool,omitempty" doc:"(Open loan, Liquidate, Repay with collateral, Fill offer)"`
-	RefundTo       string    `json:"refundTo,omitempty" doc:"CAIP-10 (Open loan)"`
-	AutoReturn     bool      `json:"autoReturn,omitempty" doc:"return the collateral to refundTo once the debt is repaid (Open loan, from rules version 3 on)"`
-	OverpaymentTo  string    `json:"overpaymentTo,omitempty" doc:"CAIP-10 that an overpayment is returned to (with autoReturn); absent: it stays in the account"`
-	Borrower       string    `json:"borrower,omitempty" doc:"account id (Liquidate, Fill offer)"`
-	AutoWithdrawTo string    `json:"autoWithdrawTo,omitempty" doc:"CAIP-10 (Liquidate); absent: none"`
-	Outflow        uint64    `json:"outflow,omitempty" doc:"number (Cancel outflow)"`
-	NewWallet      string    `json:"newWallet,omitempty" doc:"CAIP-10 (Link wallet)"`
-	Wallet         string    `json:"wallet,omitempty" doc:"CAIP-10 (Unlink wallet)"`
-	On             bool      `json:"on,omitempty" doc:"Require payout list"`
-	Signer         string    `json:"signer" doc:"CAIP-10"`
-	Account        string    `json:"account,omitempty" doc:"default: the one this signer opens; Open loan: always the one of signer and nonce"`
-	Nonce          *uint64   `json:"nonce,omitempty" doc:"default: the account's next; Open loan: the signer's first that has no account"`
-	Expires        time.Time `json:"expires,omitzero" doc:"default: 5 minutes of ledger time ahead"`
-	Scheme         string    `json:"scheme,omitempty" doc:"how the signer will sign; with eip712 the answer has typedData" example:"eip712"`
+	To             string    `json:"to,omitempty" doc:"The destination, as a CAIP-10 address."`
+	MaxFee         string    `json:"maxFee,omitempty" doc:"The maximum fee, in base units. For Liquidate, it is in the collateral asset. The default is the node's suggestion."`
+	Collateral     string    `json:"collateral,omitempty" doc:"For Open loan, the collateral, in base units."`
+	CollateralPool string    `json:"collateralPool,omitempty" doc:"For Open loan, Liquidate, Repay with collateral and Fill offer, the ID of the collateral's pool."`
+	RefundTo       string    `json:"refundTo,omitempty" doc:"For Open loan, the collateral return address, in CAIP-10 form."`
+	AutoReturn     bool      `json:"autoReturn,omitempty" doc:"For Open loan, return the collateral to refundTo once the debt is repaid. Requires protocol version 3."`
+	OverpaymentTo  string    `json:"overpaymentTo,omitempty" doc:"With autoReturn, the CAIP-10 address to which an overpayment is returned. By default, an overpayment stays in the account."`
+	Borrower       string    `json:"borrower,omitempty" doc:"For Liquidate and Fill offer, the ID of the borrower's account."`
+	AutoWithdrawTo string    `json:"autoWithdrawTo,omitempty" doc:"For Liquidate, the CAIP-10 address to which the seized collateral is paid out. By default, it stays in the account."`
+	Outflow        uint64    `json:"outflow,omitempty" doc:"For Cancel outflow, the number of the payout."`
+	NewWallet      string    `json:"newWallet,omitempty" doc:"For Link wallet, the wallet to link, as a CAIP-10 address."`
+	Wallet         string    `json:"wallet,omitempty" doc:"For Unlink wallet, the wallet to unlink, as a CAIP-10 address."`
+	On             bool      `json:"on,omitempty" doc:"For Require payout list, whether the list is required."`
+	Signer         string    `json:"signer" doc:"The wallet that will sign, as a CAIP-10 address."`
+	Account        string    `json:"account,omitempty" doc:"The account ID. The default is the account that the signer opens. For Open loan, the ID is always derived from the signer and the nonce."`
+	Nonce          *uint64   `json:"nonce,omitempty" doc:"The nonce. The default is the account's next nonce. For Open loan, it is the signer's first nonce that has no account yet."`
+	Expires        time.Time `json:"expires,omitzero" doc:"The request's expiry. The default is 5 minutes after the current ledger time."`
+	Scheme         string    `json:"scheme,omitempty" doc:"The signature scheme that the signer will use. With eip712, the response includes typedData." example:"eip712"`
 
-	Offer        uint64    `json:"offer,omitempty" doc:"number of the offer (Cancel offer, Fill offer)"`
-	DiscountBps  uint64    `json:"discountBps,omitempty" doc:"off the oracle price: 100 is 1 % (Repay with collateral)"`
-	MinPrice     string    `json:"minPrice,omitempty" doc:"least debt that one whole coin of the collateral must repay, base units; absent: no limit (Repay with collateral)"`
-	Trigger      string    `json:"triggerHealthFactor,omitempty" doc:"below which a standing offer sells; two decimals (Repay with collateral)" example:"1.15"`
-	Target       string    `json:"targetHealthFactor,omitempty" doc:"that a standing offer restores; two decimals (Repay with collateral)" example:"1.40"`
-	OfferExpires time.Time `json:"offerExpires,omitzero" doc:"default: in a day, and for a standing offer in 365 days (Repay with collateral)"`
+	Offer        uint64    `json:"offer,omitempty" doc:"For Cancel offer and Fill offer, the offer's number."`
+	DiscountBps  uint64    `json:"discountBps,omitempty" doc:"For Repay with collateral, the discount on the oracle price, in basis points: 100 is 1%."`
+	MinPrice     string    `json:"minPrice,omitempty" doc:"For Repay with collateral, the least debt that one whole coin of collateral must repay, in base units. By default, there is no limit."`
+	Trigger      string    `json:"triggerHealthFactor,omitempty" doc:"For Repay with collateral, the health factor below which a standing offer can be filled. It has two decimals." example:"1.15"`
+	Target       string    `json:"targetHealthFactor,omitempty" doc:"For Repay with collateral, the health factor that a standing offer restores. It has two decimals." example:"1.40"`
+	OfferExpires time.Time `json:"offerExpires,omitzero" doc:"For Repay with collateral, the offer's expiry. The default is one day from now, or 365 days for a standing offer."`
 }
 
 // Text is a rendered request.
@@ -73,8 +73,8 @@ type Text struct {
 	PayeeWarnings
 	Text      string `json:"text"`
 	ID        string `json:"id"`
-	TypedData string `json:"typedData,omitempty" doc:"the same command for eth_signTypedData_v4, as JSON text"`
-	Notice    string `json:"notice,omitempty" doc:"for people, before they deposit: what their wallet has to be able to do later"`
+	TypedData string `json:"typedData,omitempty" doc:"The same request as a JSON string for eth_signTypedData_v4."`
+	Notice    string `json:"notice,omitempty" doc:"A notice to show before the user deposits. It says what their wallet must be able to sign later."`
 }
 
 // PreviewRequest asks what a text would do now.
@@ -90,22 +90,22 @@ type Preview struct {
 	Limit string `json:"limit,omitempty"`
 	Found string `json:"found,omitempty"`
 
-	Detail   string `json:"detail,omitempty" doc:"of a refusal: its cause, in words"`
-	Accepted string `json:"accepted,omitempty" doc:"of a refusal: what would be accepted, in words and whole coins"`
+	Detail   string `json:"detail,omitempty" doc:"If the request would be rejected, the reason."`
+	Accepted string `json:"accepted,omitempty" doc:"A sentence that says what would be accepted instead, with amounts in whole coins."`
 
-	Gross  string  `json:"gross,omitempty" doc:"what the account would be debited"`
-	Fee    string  `json:"fee,omitempty" doc:"fee quote now, in the asset"`
-	Net    string  `json:"net,omitempty" doc:"gross less that fee"`
+	Gross  string  `json:"gross,omitempty" doc:"The amount that would be debited from the account, in base units."`
+	Fee    string  `json:"fee,omitempty" doc:"The current fee quote, in base units."`
+	Net    string  `json:"net,omitempty" doc:"The amount that the destination would receive, in base units: gross minus fee."`
 	Before *Health `json:"before,omitempty"`
-	After  *Health `json:"after,omitempty" doc:"as the action would leave it; Open loan: as if the collateral were there and the loan granted"`
+	After  *Health `json:"after,omitempty" doc:"The account's health after the request. For Open loan, it assumes that the collateral has arrived and the loan has been granted."`
 
-	LiquidationPenalty *uint64 `json:"liquidationPenaltyBps,omitempty" doc:"collateral that a liquidation takes beyond the debt it repays: 500 is 5 % of that debt. The largest among the account's collateral; absent without debt"`
+	LiquidationPenalty *uint64 `json:"liquidationPenaltyBps,omitempty" doc:"The collateral that a liquidation takes beyond the debt that it repays, in basis points of that debt: 500 is 5%. This is the largest value among the account's collateral assets. Absent if there is no debt."`
 
-	Loan *Loan `json:"loan,omitempty" doc:"terms that an Open loan would fix"`
+	Loan *Loan `json:"loan,omitempty" doc:"The terms that Open loan would set."`
 
-	Offer *Offer `json:"offer,omitempty" doc:"that Repay with collateral would place, with what a fill would do now"`
+	Offer *Offer `json:"offer,omitempty" doc:"The offer that Repay with collateral would place, with the result of filling it now."`
 
-	Pool       string       `json:"pool,omitempty" doc:"that the action is about"`
+	Pool       string       `json:"pool,omitempty" doc:"The ID of the pool that the request affects."`
 	PoolBefore *PoolFigures `json:"poolBefore,omitempty"`
-	PoolAfter  *PoolFigures `json:"poolAfter,omitempty" doc:"with the APYs that the action would leave"`
+	PoolAfter  *PoolFigures `json:"poolAfter,omitempty" doc:"The pool's liquidity, utilization and rates after the request."`
 }

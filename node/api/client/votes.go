@@ -13,88 +13,88 @@ import (
 // Setting is a parameter's value, or the value that a proposal gives it. Names
 // and units: coffer votes --settings.
 type Setting struct {
-	Pool  string `json:"pool,omitempty" doc:"empty: of the whole cluster"`
-	Name  string `json:"name"`
-	Value string `json:"value" doc:"digits, true or false"`
+	Pool  string `json:"pool,omitempty" doc:"The pool that the parameter belongs to. Absent for a parameter of the whole cluster."`
+	Name  string `json:"name" doc:"The parameter's name."`
+	Value string `json:"value" doc:"The parameter's value, such as an integer, true or false."`
 }
 
 // Proposal is what members vote on.
 type Proposal struct {
 	Kind    string    `json:"kind" enum:"set,stop,lift,socialise,resume,waive,leave-hold,cancel,top-up,gas-float,btc-float,book,admit,replace,evict,refresh,abort,rollback,chain,asset"`
-	Text    string    `json:"text" doc:"for the public: why; part of what is voted" maxLength:"280"`
-	Changes []Setting `json:"changes,omitempty" doc:"of set" maxItems:"16"`
-	Pool    string    `json:"pool,omitempty" doc:"of stop, lift, socialise; empty: all"`
-	Flag    string    `json:"flag,omitempty" doc:"of stop, lift: paused, frozen, borrow-off, withdraw-off or halt"`
-	Halt    string    `json:"halt,omitempty" doc:"of lift of halt: the cause that it lifts; of waive: the member charged"`
+	Text    string    `json:"text" doc:"The public reason for the proposal. It is part of what the members vote on." maxLength:"280"`
+	Changes []Setting `json:"changes,omitempty" doc:"For set, the parameters to change." maxItems:"16"`
+	Pool    string    `json:"pool,omitempty" doc:"For stop, lift and socialise, the pool. If it is absent, stop and lift apply to the whole cluster."`
+	Flag    string    `json:"flag,omitempty" doc:"For stop and lift, the flag: paused, frozen, borrow-off, withdraw-off or halt."`
+	Halt    string    `json:"halt,omitempty" doc:"For lifting a halt, the cause of the halt. For waive, the member whose penalty is waived."`
 
-	Batch   uint64 `json:"batch,omitempty" doc:"of leave-hold, cancel"`
-	Outflow uint64 `json:"outflow,omitempty" doc:"of leave-hold: one of the batch's payouts; 0: all"`
-	Outcome string `json:"outcome,omitempty" doc:"of leave-hold: paid, refund, requeue or resume; of cancel: refund or requeue"`
-	Body    uint64 `json:"body,omitempty" doc:"of leave-hold to paid by a planned transaction: which of the batch's"`
-	TxID    string `json:"txid,omitempty" doc:"of leave-hold: what paid it, consumed its anchor, or killed what made the anchor"`
-	Fee     string `json:"fee,omitempty" doc:"of leave-hold on Ethereum: wei that the chain took of our sender"`
-	Height  uint64 `json:"height,omitempty" doc:"of leave-hold to paid on Bitcoin: the block of the planned transaction"`
-	Amount  string `json:"amount,omitempty" doc:"of top-up, gas-float, btc-float, book: base units"`
-	Coin    string `json:"coin,omitempty" doc:"of btc-float, book: txid:vout"`
-	Address string `json:"address,omitempty" doc:"of gas-float: the vault's"`
-	Asset   string `json:"asset,omitempty" doc:"of book on Ethereum, in place of a coin"`
+	Batch   uint64 `json:"batch,omitempty" doc:"For leave-hold and cancel, the batch number."`
+	Outflow uint64 `json:"outflow,omitempty" doc:"For leave-hold, one payout of the batch. 0 means all of them."`
+	Outcome string `json:"outcome,omitempty" doc:"For leave-hold: paid, refund, requeue or resume. For cancel: refund or requeue."`
+	Body    uint64 `json:"body,omitempty" doc:"For leave-hold with the outcome paid, which of the batch's planned transactions made the payout."`
+	TxID    string `json:"txid,omitempty" doc:"For leave-hold, the transaction that made the payout, consumed its anchor, or invalidated the transaction that created the anchor."`
+	Fee     string `json:"fee,omitempty" doc:"For leave-hold on Ethereum, the fee that the cluster's sending address paid, in wei."`
+	Height  uint64 `json:"height,omitempty" doc:"For leave-hold with the outcome paid on Bitcoin, the block height of the planned transaction."`
+	Amount  string `json:"amount,omitempty" doc:"For top-up, gas-float, btc-float and book, the amount, in base units."`
+	Coin    string `json:"coin,omitempty" doc:"For btc-float and book, the coin, as txid:vout."`
+	Address string `json:"address,omitempty" doc:"For gas-float, the vault's address."`
+	Asset   string `json:"asset,omitempty" doc:"For book on a chain other than Bitcoin, the asset. It takes the place of coin."`
 
-	Seats *Seats `json:"seats,omitempty" doc:"of admit, replace, evict, refresh, abort, rollback"`
+	Seats *Seats `json:"seats,omitempty" doc:"For admit, replace, evict, refresh, abort and rollback, the committee change."`
 
-	Add *Addition `json:"add,omitempty" doc:"of chain, asset: what is listed"`
+	Add *Addition `json:"add,omitempty" doc:"For chain and asset, what to list."`
 }
 
 // Addition is a chain, or an asset with its pool, by the keys that a genesis.toml has.
 type Addition struct {
-	Chain map[string]any `json:"chain,omitempty" doc:"as an entry of [[Chains]]"`
-	Asset map[string]any `json:"asset,omitempty" doc:"as an entry of [[Assets]]"`
-	Pool  map[string]any `json:"pool,omitempty" doc:"as an entry of [[Pools]]"`
+	Chain map[string]any `json:"chain,omitempty" doc:"The chain, with the keys of a [[Chains]] entry in genesis.toml."`
+	Asset map[string]any `json:"asset,omitempty" doc:"The asset, with the keys of an [[Assets]] entry in genesis.toml."`
+	Pool  map[string]any `json:"pool,omitempty" doc:"The pool, with the keys of a [[Pools]] entry in genesis.toml."`
 }
 
 // Seats is what a proposal about members says. What is left out when it is
 // brought, the node fills from what it shows.
 type Seats struct {
-	In     *Newcomer `json:"in,omitempty" doc:"of admit, replace: who takes a seat"`
-	Out    string    `json:"out,omitempty" doc:"of evict, replace: the member that goes, by name or id"`
-	Row    *Row      `json:"row,omitempty" doc:"the committee after it; of all but abort"`
-	Urgent bool      `json:"urgent,omitempty" doc:"of replace: without the first quarantine"`
-	Epoch  uint64    `json:"epoch,omitempty" doc:"of abort: the one that is being prepared; of rollback: the one to go back to"`
+	In     *Newcomer `json:"in,omitempty" doc:"For admit and replace, the node that joins."`
+	Out    string    `json:"out,omitempty" doc:"For evict and replace, the name or ID of the member that leaves."`
+	Row    *Row      `json:"row,omitempty" doc:"The committee's size and thresholds after the change. Not allowed for abort."`
+	Urgent bool      `json:"urgent,omitempty" doc:"For replace, skip the quarantine before the new member receives its key shares."`
+	Epoch  uint64    `json:"epoch,omitempty" doc:"For abort, the epoch that is being prepared. For rollback, the epoch to return to."`
 }
 
 // Newcomer is a node that is to take a seat.
 type Newcomer struct {
-	ID       string `json:"id" doc:"as coffer node init prints it"`
+	ID       string `json:"id" doc:"The node's ID, as printed by coffer node init."`
 	Name     string `json:"name"`
-	Operator string `json:"operator" doc:"who runs it; one seat each"`
-	Addr     string `json:"addr,omitempty" doc:"where peers reach it first, a multiaddr"`
+	Operator string `json:"operator" doc:"The node's operator. An operator can run only one member."`
+	Addr     string `json:"addr,omitempty" doc:"The multiaddr at which peers first contact the node."`
 }
 
 // Row is a committee in numbers (spec: consensus §6.4).
 type Row struct {
-	N          *int `json:"n,omitempty" doc:"members"`
-	M          *int `json:"m,omitempty" doc:"members that must sign"`
-	F          *int `json:"f,omitempty" doc:"members that may be traitors"`
-	FactQuorum *int `json:"factQuorum,omitempty" doc:"members that must say the same for a fact to count"`
+	N          *int `json:"n,omitempty" doc:"The number of members."`
+	M          *int `json:"m,omitempty" doc:"The signing threshold: the number of members needed for a signature."`
+	F          *int `json:"f,omitempty" doc:"The number of Byzantine members that the cluster tolerates."`
+	FactQuorum *int `json:"factQuorum,omitempty" doc:"The number of members that must attest the same fact before it counts."`
 }
 
 // Ballot is a proposal on its way.
 type Ballot struct {
 	Hash         string     `json:"hash"`
 	Proposal     Proposal   `json:"proposal"`
-	Effects      []string   `json:"effects" doc:"what it changes, old → new"`
-	By           string     `json:"by" doc:"the member that brought it"`
+	Effects      []string   `json:"effects" doc:"A description of each change that the proposal makes."`
+	By           string     `json:"by" doc:"The member that submitted the proposal."`
 	Opened       time.Time  `json:"opened"`
-	State        string     `json:"state" enum:"open,first passed,waiting,stepping"`
+	State        string     `json:"state" enum:"open,first passed,waiting,stepping" doc:"open: members are voting. first passed: the proposal has passed the first of two votes. waiting: it has passed, and its delay is running. stepping: it is taking effect in steps."`
 	Yes          []string   `json:"yes"`
 	No           []string   `json:"no"`
-	Needs        int        `json:"needs" doc:"members that must agree"`
-	DelaySeconds uint64     `json:"delaySeconds" doc:"between the last vote needed and the effect"`
-	SecondFrom   *time.Time `json:"secondFrom,omitempty" doc:"when members may agree a second time"`
-	Effective    *time.Time `json:"effective,omitempty" doc:"when it, or its next step, takes effect"`
+	Needs        int        `json:"needs" doc:"The number of yes votes required."`
+	DelaySeconds uint64     `json:"delaySeconds" doc:"The delay between the deciding vote and the change, in seconds."`
+	SecondFrom   *time.Time `json:"secondFrom,omitempty" doc:"The time from which members can cast their second vote."`
+	Effective    *time.Time `json:"effective,omitempty" doc:"The time at which the proposal, or its next step, takes effect."`
 	Expires      *time.Time `json:"expires,omitempty"`
 
-	ObjectedBps uint64     `json:"objectedBps" doc:"part of what depositors have that objects (Object); above half stops it"`
-	ObjectUntil *time.Time `json:"objectUntil,omitempty" doc:"until when they may; absent: they may not"`
+	ObjectedBps uint64     `json:"objectedBps" doc:"The share of deposits whose owners have vetoed the proposal with an Object request, in basis points. A share above 50% stops the proposal."`
+	ObjectUntil *time.Time `json:"objectUntil,omitempty" doc:"The time until which depositors can veto the proposal. Absent if they cannot."`
 }
 
 // Decided is a proposal that is over.
@@ -103,8 +103,8 @@ type Decided struct {
 	Proposal Proposal  `json:"proposal"`
 	By       string    `json:"by"`
 	Time     time.Time `json:"time"`
-	State    string    `json:"state" enum:"done,refused,expired,withdrawn,vetoed"`
-	Code     string    `json:"code,omitempty" doc:"of refused: why"`
+	State    string    `json:"state" enum:"done,refused,expired,withdrawn,vetoed" doc:"How the proposal ended."`
+	Code     string    `json:"code,omitempty" doc:"For the state refused, the code that says why."`
 }
 
 // Paused is who pauses all outflows.
@@ -118,9 +118,9 @@ type Votes struct {
 	Meta
 	ParamsVersion uint64    `json:"paramsVersion"`
 	Paused        *Paused   `json:"paused,omitempty"`
-	Proposals     []Ballot  `json:"proposals" doc:"oldest first"`
-	Decided       []Decided `json:"decided" doc:"the last 32"`
-	Settings      []Setting `json:"settings" doc:"what proposals may change, as in force"`
+	Proposals     []Ballot  `json:"proposals" doc:"The pending proposals, oldest first."`
+	Decided       []Decided `json:"decided" doc:"The last 32 proposals that ended."`
+	Settings      []Setting `json:"settings" doc:"The current values of the parameters that proposals can change."`
 }
 
 // Votes reads proposals and the parameters in force.
@@ -128,20 +128,20 @@ func (c *Client) Votes(ctx context.Context) (*Votes, error) { return get[Votes](
 
 // Vote is the body of POST /vote on a node's control socket.
 type Vote struct {
-	Hash     string    `json:"hash,omitempty" doc:"of an open proposal"`
+	Hash     string    `json:"hash,omitempty" doc:"The hash of an open proposal."`
 	Yes      bool      `json:"yes"`
-	Proposal *Proposal `json:"proposal,omitempty" doc:"a new one, instead of a hash"`
+	Proposal *Proposal `json:"proposal,omitempty" doc:"A new proposal. Give either this or hash."`
 }
 
 // Pause is the body of POST /pause.
 type Pause struct {
-	For string `json:"for" doc:"1s to 1h" example:"30m"`
+	For string `json:"for" doc:"The duration of the pause, from 1s to 1h." example:"30m"`
 }
 
 // Said answers what a node said for its operator.
 type Said struct {
 	Meta
-	Hash     string `json:"hash,omitempty" doc:"of the proposal"`
+	Hash     string `json:"hash,omitempty" doc:"The proposal's hash."`
 	LogIndex uint64 `json:"logIndex"`
 }
 
@@ -157,7 +157,7 @@ func NewControl(dir string) *Control {
 	t := &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 		c, err := new(net.Dialer).DialContext(ctx, "unix", sock)
 		if err != nil {
-			return nil, fmt.Errorf("no node runs in %s: %w", dir, err)
+			return nil, fmt.Errorf("no node is running in %s: %w", dir, err)
 		}
 		return c, nil
 	}}
@@ -220,22 +220,22 @@ const KeyShareSound = "sound"
 type KeyShares struct {
 	Meta
 	Shares  []KeyShare `json:"shares"`
-	Missing []string   `json:"missing" doc:"generations in force that this member should hold, and the keystore has not: it cannot sign with them"`
+	Missing []string   `json:"missing" doc:"The current key shares that this member should hold but that are not in its keystore. The member cannot sign with those keys."`
 }
 
 // KeyShare is one KeyShare without its secret.
 type KeyShare struct {
 	Key        string   `json:"key"`
 	Epoch      uint64   `json:"epoch"`
-	Try        uint64   `json:"try" doc:"of the keygen or resharing that made it"`
+	Try        uint64   `json:"try" doc:"The try of the key generation or resharing that created the share."`
 	State      string   `json:"state" enum:"staged,active,retired,wiped"`
 	Curve      string   `json:"curve,omitempty"`
-	Needed     int      `json:"needed,omitempty" doc:"m: holders that sign together"`
+	Needed     int      `json:"needed,omitempty" doc:"The signing threshold m."`
 	Holders    []string `json:"holders"`
-	PublicKey  string   `json:"publicKey,omitempty" doc:"compressed, hex"`
-	Transcript string   `json:"transcript,omitempty" doc:"hash of the session that made it, the same at every holder"`
-	Kept       string   `json:"kept,omitempty" doc:"why it is not wiped, where it is not in force"`
-	Audit      string   `json:"audit,omitempty" doc:"sound, or what is wrong with it; absent: not looked at"`
+	PublicKey  string   `json:"publicKey,omitempty" doc:"The compressed public key, in hex."`
+	Transcript string   `json:"transcript,omitempty" doc:"The hash of the session that created the share. It is the same for every holder."`
+	Kept       string   `json:"kept,omitempty" doc:"Why a share that is not active has not been wiped."`
+	Audit      string   `json:"audit,omitempty" doc:"The result of the audit: sound, or a description of the problem. Absent if the share was not audited."`
 }
 
 // KeyShares lists the KeyShares of the node. With audit each is checked against
@@ -246,8 +246,8 @@ func (c *Control) KeyShares(ctx context.Context, audit bool) (*KeyShares, error)
 
 // BackupOrder is the body of POST /backup.
 type BackupOrder struct {
-	Recipient string `json:"recipient" doc:"an age public key"`
-	Proof     string `json:"proof" doc:"that the caller knows the keystore's passphrase, in hex"`
+	Recipient string `json:"recipient" doc:"The age public key to which the backup is encrypted."`
+	Proof     string `json:"proof" doc:"Proof that the caller knows the keystore's passphrase, in hex."`
 }
 
 // Backup has the node leave its backup in its directory, sealed to a recipient.
@@ -259,7 +259,7 @@ func (c *Control) Backup(ctx context.Context, recipient, proof string) error {
 // Drilled is what a drill came to: coffer node drill --json prints it.
 type Drilled struct {
 	Name       string            `json:"name" maxLength:"64"`
-	Signatures map[string]string `json:"signatures" doc:"R‖S in hex, by key id"`
+	Signatures map[string]string `json:"signatures" doc:"The signatures by key ID, each as R followed by S, in hex."`
 }
 
 // Drilled has the node tell the ledger of a drill, with its signatures.

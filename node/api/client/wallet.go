@@ -48,25 +48,25 @@ func NewWallet(pin *Pin) (*Wallet, error) {
 	}
 	b, err := secp256k1.GeneratePrivateKey()
 	if err != nil {
-		return nil, fmt.Errorf("make a Bitcoin key: %w", err)
+		return nil, fmt.Errorf("generate a Bitcoin key: %w", err)
 	}
 	e, err := secp256k1.GeneratePrivateKey()
 	if err != nil {
-		return nil, fmt.Errorf("make an Ethereum key: %w", err)
+		return nil, fmt.Errorf("generate an Ethereum key: %w", err)
 	}
 	return &Wallet{bitcoin: b, ethereum: e, pin: pin}, nil
 }
 
 func forTests(pin *Pin) error {
 	if pin == nil {
-		return errors.New("a wallet needs the pin of its cluster")
+		return errors.New("a wallet requires a pinned cluster")
 	}
 	if network, err := bitcoinNetwork(pin.Chains[address.ChainBTC]); err != nil || network == address.Mainnet {
-		return errors.New("wallet files are for test networks: this cluster is on Bitcoin's main network, or on none")
+		return errors.New("wallet files are for test networks only, and this cluster does not use a Bitcoin test network")
 	}
 	id, err := address.SplitCAIP10(pin.Chains[address.ChainETH] + ":0")
 	if err != nil || id.Namespace != address.NamespaceEthereum || id.Reference == "1" {
-		return errors.New("wallet files are for test networks: this cluster is on Ethereum's main network, or on none")
+		return errors.New("wallet files are for test networks only, and this cluster does not use an Ethereum test network")
 	}
 	return nil
 }
@@ -96,11 +96,11 @@ func (w *Wallet) Save(file string) error {
 		return fmt.Errorf("encode wallet: %w", err)
 	}
 	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
-		return fmt.Errorf("make folder of wallet: %w", err)
+		return fmt.Errorf("create directory for wallet: %w", err)
 	}
 	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if errors.Is(err, fs.ErrExist) {
-		return fmt.Errorf("wallet %s exists: it holds keys and is never overwritten; choose another with --file", file)
+		return fmt.Errorf("wallet %s already exists and will not be overwritten, because it holds keys: choose another path with --file", file)
 	}
 	if err != nil {
 		return fmt.Errorf("write wallet: %w", err)
@@ -116,7 +116,7 @@ func (w *Wallet) Save(file string) error {
 func LoadWallet(file string) (*Wallet, error) {
 	b, err := secret.Read(file)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("no wallet at %s: make one with coffer wallet new", file)
+		return nil, fmt.Errorf("no wallet at %s: create one with coffer wallet new", file)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read wallet: %w", err)
@@ -126,7 +126,7 @@ func LoadWallet(file string) (*Wallet, error) {
 	}
 	var f walletFile
 	if err := json.Unmarshal(b, &f); err != nil || f.Version != 1 {
-		return nil, fmt.Errorf("wallet %s: not a wallet file of version 1%s", file, whereJSON(b, err))
+		return nil, fmt.Errorf("wallet %s: not a version 1 wallet file%s", file, whereJSON(b, err))
 	}
 	if err := forTests(f.Pin); err != nil {
 		return nil, fmt.Errorf("wallet %s: %w", file, err)
@@ -148,10 +148,10 @@ func whereJSON(b []byte, err error) string {
 	var kind *json.UnmarshalTypeError
 	switch {
 	case errors.As(err, &kind):
-		return fmt.Sprintf(" (%s: want %s)", kind.Field, kind.Type)
+		return fmt.Sprintf(" (%s: expected %s)", kind.Field, kind.Type)
 	case errors.As(err, &syntax):
 		line := 1 + bytes.Count(b[:min(max(int(syntax.Offset)-1, 0), len(b))], []byte("\n"))
-		text := fmt.Sprintf(" (line %d is no JSON", line)
+		text := fmt.Sprintf(" (line %d is not valid JSON", line)
 		if odd := typed.Odd(b, line); odd != "" {
 			text += ": " + odd
 		}
@@ -262,7 +262,7 @@ func (w *Wallet) Signer(name string) (Signer, error) {
 			return s, nil
 		}
 	}
-	return nil, fmt.Errorf("no wallet %q: want btc, p2tr, eth or eip712, or where the cluster has them sol or icp", name)
+	return nil, fmt.Errorf("unknown signer %q: expected btc, p2tr, eth or eip712, or sol or icp if the cluster supports those chains", name)
 }
 
 type bitcoinSigner struct {
@@ -339,7 +339,7 @@ func mustID(chain, addr string) address.CAIP10 {
 func bitcoinNetwork(caip2 string) (string, error) {
 	ref, ok := strings.CutPrefix(caip2, address.NamespaceBitcoin+":")
 	if !ok {
-		return "", fmt.Errorf("%q is no Bitcoin network", caip2)
+		return "", fmt.Errorf("%q is not a Bitcoin network", caip2)
 	}
 	return address.BitcoinNetwork(ref)
 }

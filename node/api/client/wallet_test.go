@@ -49,12 +49,12 @@ func TestWalletFileAsEditorsSaveIt(t *testing.T) {
 		}
 	}
 	for how, tc := range map[string]struct{ text, cause string }{
-		"typographic quotes": {strings.Replace(text, `"bitcoinKey"`, "“bitcoinKey”", 1), "line 4 is no JSON: “ (U+201C)"},
-		"a comma too many":   {strings.Replace(text, `"version": 1,`, `"version": 1,,`, 1), "line 2 is no JSON"},
-		"a quoted number":    {strings.Replace(text, `"version": 1,`, `"version": "1",`, 1), "version: want int"},
+		"typographic quotes": {strings.Replace(text, `"bitcoinKey"`, "“bitcoinKey”", 1), "line 4 is not valid JSON: “ (U+201C)"},
+		"a comma too many":   {strings.Replace(text, `"version": 1,`, `"version": 1,,`, 1), "line 2 is not valid JSON"},
+		"a quoted number":    {strings.Replace(text, `"version": 1,`, `"version": "1",`, 1), "version: expected int"},
 		"another code page":  {strings.Replace(text, "test network", "t\xe9st", 1), "line 3"},
 		"a key cut off":      {strings.Replace(text, key, key[1:], 1), "Bitcoin key: not a private key"},
-		"a key without end":  {strings.Replace(text, key+`"`, key, 1), "is no JSON"},
+		"a key without end":  {strings.Replace(text, key+`"`, key, 1), "is not valid JSON"},
 	} {
 		_, err := load([]byte(tc.text))
 		if err == nil || !strings.Contains(err.Error(), tc.cause) || strings.Contains(err.Error(), key[1:20]) {

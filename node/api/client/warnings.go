@@ -42,13 +42,13 @@ func ParseLevels(text string) (Levels, error) {
 	}
 	words := strings.Fields(strings.ReplaceAll(text, ",", " "))
 	if len(words) == 0 || len(words) > maxLevels {
-		return nil, fmt.Errorf("levels: want 1 to %d health factors such as %s, or none", maxLevels, DefaultLevels())
+		return nil, fmt.Errorf("levels: expected 1 to %d health factors such as %s, or none", maxLevels, DefaultLevels())
 	}
 	for _, word := range words {
 		whole, fraction, _ := strings.Cut(word, ".")
 		n, err := strconv.ParseUint(whole+fraction+strings.Repeat("0", max(levelDecimals-len(fraction), 0)), 10, 64)
 		if err != nil || len(fraction) > levelDecimals || Level(n) < LiquidationLevel || Level(n) > maxLevel {
-			return nil, fmt.Errorf("level %s: want a health factor from 1 to %s with a decimal point and at most %d decimals, such as 1.25",
+			return nil, fmt.Errorf("level %s: expected a health factor from 1 to %s, written with a decimal point and at most %d decimals, such as 1.25",
 				typed.Shown(word), maxLevel, levelDecimals)
 		}
 		levels = append(levels, Level(n))
@@ -110,21 +110,21 @@ const (
 // it is not part of the log, and is not replayed when a stream resumes.
 type HealthFrame struct {
 	Account           string             `json:"account"`
-	LogIndex          uint64             `json:"logIndex" doc:"of the state that was evaluated; do not resume from it"`
-	Time              time.Time          `json:"time" doc:"ledger time"`
-	Change            string             `json:"change" enum:"initial,fell,recovered" doc:"initial: the level when this stream began"`
-	Level             Level              `json:"levelBps" doc:"lowest level that the health factor fell below, 12000 for 1.2; 0: none. A level ends when the health factor is 3% above it"`
-	HealthFactor      *string            `json:"healthFactor" doc:"WAD; null without debt"`
+	LogIndex          uint64             `json:"logIndex" doc:"The log index of the state that was evaluated. Do not resume a stream from it."`
+	Time              time.Time          `json:"time" doc:"The ledger time."`
+	Change            string             `json:"change" enum:"initial,fell,recovered" doc:"How the warning level changed. initial reports the level at the start of the stream."`
+	Level             Level              `json:"levelBps" doc:"The lowest warning level that the health factor has fallen below, in basis points: 12000 is 1.2, and 0 means none. A warning ends when the health factor is 3% above its level."`
+	HealthFactor      *string            `json:"healthFactor" doc:"The health factor as a WAD (18 decimals), or null if there is no debt."`
 	HealthFactorShown *string            `json:"healthFactorShown" example:"1.14"`
-	Collateral        string             `json:"collateralValue" doc:"USD · 10⁸"`
-	Debt              string             `json:"debtValue" doc:"USD · 10⁸"`
-	LiquidationPrices []LiquidationPrice `json:"liquidationPrices,omitempty" doc:"for each asset whose price alone can lead to a liquidation"`
+	Collateral        string             `json:"collateralValue" doc:"The value of the collateral, in USD with 8 decimals."`
+	Debt              string             `json:"debtValue" doc:"The value of the debt, in USD with 8 decimals."`
+	LiquidationPrices []LiquidationPrice `json:"liquidationPrices,omitempty" doc:"The liquidation price of each asset whose price alone can cause a liquidation."`
 }
 
 // LiquidationPrice is the price of one asset at which an account can be liquidated.
 type LiquidationPrice struct {
 	Pool  string `json:"pool"`
-	Price string `json:"liquidationPrice" doc:"USD · 10⁸, if the other prices do not move"`
+	Price string `json:"liquidationPrice" doc:"The price at which the account can be liquidated if other prices stay the same, in USD with 8 decimals."`
 }
 
 // SetAsideReason returns the code for which an event put coins into suspense, or "" if it did

@@ -1,14 +1,14 @@
-// Package admission bounds what one HTTP caller can take of a server: connections,
-// calls under way, and processor time.
+// Package admission limits the server resources that one HTTP caller can use: connections,
+// concurrent calls and processor time. A caller is an IPv4 address or an IPv6 /64 network.
 //
-// A Gate counts every call of a caller, and each route has a Class that says how many
-// of its calls may be under way for one caller and in total.
+// A [Gate] counts every call. Each route has a [Class], which limits its concurrent calls for
+// each caller and in total.
 //
-// Processor time is shared by turns. A caller has one turn, so only one of its calls
-// computes at a time, and the time for which the turn is held is charged to the caller.
-// A caller that has used up its share is delayed, not refused. A call gives up the turn
-// while it writes and while it is Idle; a long loop calls Yield.
+// To share processor time, each caller has one turn, which a call must hold while it computes.
+// The time for which the turn is held is charged to the caller. A caller that has used up its
+// share is delayed rather than rejected. A call releases the turn while it writes and while it
+// is [Idle], and a long loop must call [Yield].
 //
-// Users of the server's own machine have no shares and need no turns. Only the totals
-// of the classes apply to them.
+// Callers on the server's own machine need no turn and have no per-caller limit on calls. Only
+// the total of each class applies to their calls.
 package admission

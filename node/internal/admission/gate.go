@@ -114,7 +114,7 @@ func (g *Gate) Handler(next http.Handler) http.Handler {
 				if r.ContentLength != 0 {
 					stopReading(w)
 				}
-				g.refuse(w, &Refusal{fmt.Sprintf("%d calls under way of one address", maxCallerCalls), true, time.Second})
+				g.refuse(w, &Refusal{fmt.Sprintf("%d concurrent calls per IP address", maxCallerCalls), true, time.Second})
 				return
 			}
 			defer g.leave(c.caller)
@@ -200,7 +200,7 @@ func (g *Gate) Serve(class *Class, next http.Handler, w http.ResponseWriter, r *
 	defer release()
 	defer c.stop()
 	if !c.start(class.Heavy) {
-		g.refuse(out, &Refusal{"processor time of one address", true, time.Second})
+		g.refuse(out, &Refusal{"processor time per IP address", true, time.Second})
 		return
 	}
 	next.ServeHTTP(out, r)
@@ -228,11 +228,11 @@ func (c *call) hold(class *Class) (release func(), _ *Refusal) {
 	after := max(time.Second, class.WriteWait) // Streaming calls keep their places for longer.
 	places, ok := c.gate.count(c.caller, class)
 	if !ok {
-		return nil, &Refusal{fmt.Sprintf("%d %s of one address", class.PerCaller, class.Name), true, after}
+		return nil, &Refusal{fmt.Sprintf("%d concurrent %s per IP address", class.PerCaller, class.Name), true, after}
 	}
 	if !tryTake(places) && !(class.Queues && take(c.ctx, places)) {
 		c.gate.uncount(c.caller, class)
-		return nil, &Refusal{fmt.Sprintf("%d %s of this node", class.Total, class.Name), false, after}
+		return nil, &Refusal{fmt.Sprintf("%d concurrent %s on this node", class.Total, class.Name), false, after}
 	}
 	return func() {
 		<-places

@@ -13,7 +13,7 @@ const (
 	writePiece = 1 << 20
 )
 
-var errHead = errors.New("the answer to HEAD has no body")
+var errHead = errors.New("a response to HEAD has no body")
 
 // writer sends an answer without holding a turn, so that a slow reader delays nobody else.
 // In a class that computes while it writes, a failed write is what stops the handler.
