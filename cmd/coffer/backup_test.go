@@ -106,7 +106,7 @@ func TestBackupCommands(t *testing.T) {
 	to := filepath.Join(t.TempDir(), "new")
 	_, err = nodeCmd(t, "restore", "--dir", to, "--from", file, "--backup-passphrase-file", pass, "--passphrase-file", old)
 	wantExit(exitUsage, err)
-	if _, err = nodeCmd(t, "restore", "--dir", to, "--from", file, "--backup-passphrase-file", pass, "--passphrase-file", old, "--node", srv.URL); err == nil || !strings.Contains(err.Error(), "is of cluster") {
+	if _, err = nodeCmd(t, "restore", "--dir", to, "--from", file, "--backup-passphrase-file", pass, "--passphrase-file", old, "--node", srv.URL); err == nil || !strings.Contains(err.Error(), "belongs to cluster") {
 		t.Errorf("a node of another cluster is a witness: %v", err)
 	}
 	out, err = nodeCmd(t, "restore", "--dir", to, "--from", file, "--backup-passphrase-file", pass, "--passphrase-file", old, "--no-cluster")

@@ -40,9 +40,9 @@ url = "http://us:hunter2@127.0.0.1:1"
 		args []string
 		want []string
 	}{
-		{nil, []string{"endpoint eth http://127.0.0.1:1: NOT USABLE NOW: chain node not reached", "warning  the genesis has others look for this node at /ip4/127.0.0.1/tcp/7101"}},
+		{nil, []string{"endpoint eth http://127.0.0.1:1: NOT USABLE NOW: the chain node is unreachable", "warning  the genesis gives this node's address as /ip4/127.0.0.1/tcp/7101"}},
 		{[]string{"--offline"}, []string{"endpoint eth http://127.0.0.1:1: not checked"}},
-		{[]string{"--json"}, []string{`"error":"chain node not reached"`, `"ok":true`}},
+		{[]string{"--json"}, []string{`"error":"the chain node is unreachable"`, `"ok":true`}},
 	} {
 		var out bytes.Buffer
 		root := newRootCmd()

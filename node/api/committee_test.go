@@ -55,7 +55,7 @@ func TestStatusOfAChangeOfTheCommittee(t *testing.T) {
 	c.Tick(2 * time.Second)
 	st := status()
 	if len(st.Changes) != 1 || st.Changes[0].In != "node-5" || st.Changes[0].After != "3 of 5 must sign, Byzantine members tolerated: 1, attestations per fact: 3" ||
-		!strings.HasPrefix(st.Changes[0].Why, "first quarantine until ledger time") || !slices.Equal(st.Changes[0].For, []string{"node-5"}) {
+		!strings.HasPrefix(st.Changes[0].Why, "the first quarantine lasts until ledger time") || !slices.Equal(st.Changes[0].For, []string{"node-5"}) {
 		t.Errorf("waiting: %+v", st.Changes)
 	}
 	if last := st.Seats[len(st.Seats)-1]; last.Name != "node-5" || last.State != "admitted" || last.Until == nil {

@@ -228,7 +228,7 @@ func TestWhyAndLocalSessions(t *testing.T) {
 		t.Fatalf("planned: %+v %v", o, err)
 	}
 	why, err = w.client.Why(w.ctx, r.Outflow)
-	if err != nil || len(why.WaitingFor) != 2 || why.WaitingFor[0].What != "balance" || !strings.Contains(why.WaitingFor[0].Have, "no attested balance") {
+	if err != nil || len(why.WaitingFor) != 2 || why.WaitingFor[0].What != "balance" || !strings.Contains(why.WaitingFor[0].Have, "no reconciliation has shown") {
 		t.Fatalf("planned, and custody was never weighed: %+v %v", why, err)
 	}
 	w.Weigh("eth", 0)

@@ -196,9 +196,9 @@ func TestSignaturesArePostedAsWalletsGiveThem(t *testing.T) {
 	}
 	for name, tc := range map[string]struct{ signature, cause string }{
 		"another account": {foreign, stranger.SignerETH().ID().Address},
-		"cut off":         {s[:80], "a part is missing"},
-		"contract wallet": {s + s[2:], "contract wallets"},
-		"nothing":         {"", "no signature"},
+		"cut off":         {s[:80], "part of it is missing"},
+		"contract wallet": {s + s[2:], "contract wallet"},
+		"nothing":         {"", "signature is missing"},
 	} {
 		status, h, p := w.post("/v1/requests", client.Submission{Text: text, Signed: client.Signed{Scheme: "eip191", Signature: tc.signature}})
 		w.problem(status, h, p, 401, "BAD_SIGNATURE")

@@ -323,7 +323,7 @@ func losesLog(t *testing.T, ctx context.Context, dir string) {
 		}
 	}
 	for end := time.Now().Add(patience); ; time.Sleep(200 * time.Millisecond) {
-		if log, err := os.ReadFile(filepath.Join(dir, "logs", "node-2.log")); err != nil || strings.Contains(string(log), "holds again what it had acknowledged") {
+		if log, err := os.ReadFile(filepath.Join(dir, "logs", "node-2.log")); err != nil || strings.Contains(string(log), "has recovered the log entries that it had acknowledged") {
 			break
 		} else if time.Now().After(end) {
 			t.Fatal("node-2 does not get its log again")

@@ -124,7 +124,7 @@ func (c *change) seats() {
 	everywhere(0, 1, 2, 3, 4)
 	pays(4)
 	c.until("node-2 votes no more", func() bool { return c.status(1).Role == "non-voter" })
-	if st := c.answer(1); !strings.Contains(strings.Join(st.NotReady, "; "), "it was a member") || st.N != 4 {
+	if st := c.answer(1); !strings.Contains(strings.Join(st.NotReady, "; "), "it is a former member") || st.N != 4 {
 		c.t.Errorf("node-2 after it left: n = %d, %v", st.N, st.NotReady)
 	}
 	c.stay(4)
@@ -132,7 +132,7 @@ func (c *change) seats() {
 
 	c.until("the epoch is proven: the key shares before may go once there is no way back", func() bool {
 		held, err := c.held(1)
-		return err == nil && !slices.ContainsFunc(held, func(s client.KeyShare) bool { return strings.Contains(s.Kept, "no test signatures") })
+		return err == nil && !slices.ContainsFunc(held, func(s client.KeyShare) bool { return strings.Contains(s.Kept, "has produced a test signature") })
 	})
 
 	// Node-3 dies for good, and a new machine takes its seat without its help.

@@ -84,7 +84,7 @@ func manualLeadsToTheFirstLoan(t *testing.T, _ func()) {
 		t.Errorf("different clusters:\n%s", strings.Join(said, "\n"))
 	}
 
-	if said := m.each("coffer node start --dir ./node --check")[2]; strings.Count(said, "answers, and is of this network") != 2 {
+	if said := m.each("coffer node start --dir ./node --check")[2]; strings.Count(said, "reachable and on the correct network") != 2 {
 		t.Errorf("--check of the start:\n%s", said)
 	}
 	for i := range ids {

@@ -101,7 +101,7 @@ func (c *change) lossAndReturn() {
 	c.until("node-4 is not heard of", func() bool {
 		restore := command(c.ctx, "node", "restore", "--dir", c.home(4), "--from", file, "--node", c.apis[1], "--passphrase-file", pass, "--backup-passphrase-file", pass)
 		err := restore.Run()
-		if err != nil && !strings.Contains(restore.err.String(), "is live") {
+		if err != nil && !strings.Contains(restore.err.String(), "is still running") {
 			c.t.Fatalf("restore: %v\n%s", err, restore.err.String())
 		}
 		if err != nil {
