@@ -35,7 +35,7 @@ type PastLiquidation struct {
 // Loss is bad debt of one pool.
 type Loss struct {
 	Pool    string `json:"pool"`
-	Debt    string `json:"debt"`
+	Debt    string `json:"debt" doc:"The debt that was written off, in base units."`
 	Covered string `json:"coveredByTreasury"`
 }
 

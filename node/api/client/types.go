@@ -89,5 +89,5 @@ type Find struct {
 type Probe struct {
 	Meta
 	OK     bool     `json:"ok"`
-	Reason []string `json:"reason,omitempty"`
+	Reason []string `json:"reason,omitempty" doc:"Not used. A failed check returns a problem document with the reason."`
 }

@@ -25,7 +25,7 @@ type Member struct {
 type Blamed struct {
 	Proofs    uint64     `json:"proofs" doc:"The number of proofs. At most one per minute is counted."`
 	Check     string     `json:"check" doc:"The check that the member's latest invalid message failed, as numbered in the signing specification. E6 means two different messages for the same slot."`
-	Round     uint8      `json:"round"`
+	Round     uint8      `json:"round" doc:"The round of the signing protocol in which the invalid message was sent."`
 	Batch     uint64     `json:"batch"`
 	Session   string     `json:"session"`
 	Evidence  string     `json:"evidence" doc:"The SHA-256 hash of the message envelope. It is the file's name in the evidence/ directory of the nodes that verified it."`
@@ -169,7 +169,7 @@ type Status struct {
 
 // Need is something that a new cluster lacks.
 type Need struct {
-	Kind    string `json:"kind" enum:"member,keys,float,chain,price,vote,deposit"`
+	Kind    string `json:"kind" enum:"member,keys,float,chain,price,vote,deposit" doc:"The type of prerequisite that is missing."`
 	What    string `json:"what" doc:"A description of what is needed and how to provide it."`
 	Asset   string `json:"asset,omitempty" doc:"For a float, the asset to send."`
 	Amount  string `json:"amount,omitempty" doc:"For a float, the amount to send, in base units."`
@@ -202,7 +202,7 @@ type Seat struct {
 
 // PendingChange is a change of the committee that was decided and is not begun.
 type PendingChange struct {
-	Kind  string    `json:"kind" enum:"admit,replace,evict,leave,refresh,rollback"`
+	Kind  string    `json:"kind" enum:"admit,replace,evict,leave,refresh,rollback" doc:"The type of committee change."`
 	In    string    `json:"in,omitempty" doc:"The name of the member that joins."`
 	Out   string    `json:"out,omitempty" doc:"The name of the member that leaves."`
 	After string    `json:"after" doc:"A description of the committee after the change."`
@@ -214,7 +214,7 @@ type PendingChange struct {
 // NextEpoch is how far the preparation of an epoch came.
 type NextEpoch struct {
 	Number   uint64     `json:"number"`
-	Kind     string     `json:"kind" enum:"keygen,admit,replace,evict,leave,refresh,rollback"`
+	Kind     string     `json:"kind" enum:"keygen,admit,replace,evict,leave,refresh,rollback" doc:"The change that the epoch makes. keygen is the initial key generation."`
 	After    string     `json:"after" doc:"A description of the epoch's committee."`
 	Began    *time.Time `json:"began,omitempty"`
 	Deadline *time.Time `json:"deadline,omitempty" doc:"The time at which the preparation is abandoned and the current epoch continues. Key generation has no deadline."`
@@ -239,7 +239,7 @@ type NextKey struct {
 // DroppedEpoch is an epoch number that was used up.
 type DroppedEpoch struct {
 	Number  uint64    `json:"number"`
-	Kind    string    `json:"kind"`
+	Kind    string    `json:"kind" doc:"The change that the epoch would have made."`
 	How     string    `json:"how" enum:"vote,deadline,tries,rollback"`
 	Time    time.Time `json:"time"`
 	Missing []string  `json:"missing,omitempty" doc:"The members that were not ready for every key."`

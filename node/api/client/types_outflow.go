@@ -86,7 +86,7 @@ type Session struct {
 	Parties []string  `json:"parties"`
 	Round   int       `json:"round"`
 	Waiting []string  `json:"waitingFor"`
-	Since   time.Time `json:"since"`
+	Since   time.Time `json:"since" doc:"The time at which the session started."`
 }
 
 // SignedSession is a finished one.
@@ -133,13 +133,13 @@ type Why struct {
 type Waiting struct {
 	Peer  string     `json:"peer,omitempty"`
 	What  string     `json:"what" doc:"The kind of condition, as a stable name such as confirmations, halt or fee rate. The names prior outflow (an earlier payout), tick (the next planning step) and flip certificate (epoch activation) use older terms."`
-	Since *time.Time `json:"since,omitempty"`
+	Since *time.Time `json:"since,omitempty" doc:"The time at which the wait began."`
 	Have  string     `json:"have,omitempty"`
 	Need  string     `json:"need,omitempty"`
 }
 
 // Next is what happens by itself.
 type Next struct {
-	What string    `json:"what" doc:"What happens automatically if the payout is still waiting at that time."`
-	At   time.Time `json:"at"`
+	What string    `json:"what" doc:"What happens automatically if the payout is still waiting at the time in at."`
+	At   time.Time `json:"at" doc:"The ledger time at which it happens."`
 }

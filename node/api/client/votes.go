@@ -20,7 +20,7 @@ type Setting struct {
 
 // Proposal is what members vote on.
 type Proposal struct {
-	Kind    string    `json:"kind" enum:"set,stop,lift,socialise,resume,waive,leave-hold,cancel,top-up,gas-float,btc-float,book,admit,replace,evict,refresh,abort,rollback,chain,asset"`
+	Kind    string    `json:"kind" enum:"set,stop,lift,socialise,resume,waive,leave-hold,cancel,top-up,gas-float,btc-float,book,admit,replace,evict,refresh,abort,rollback,chain,asset" doc:"set changes parameters. stop and lift set and clear a flag. socialise spreads a pool's deficit over its depositors. resume ends a pause. waive cancels a member's penalty. leave-hold and cancel resolve a batch of payouts. top-up, gas-float and btc-float fund the vaults. book credits an unattributed balance to the treasury. admit, replace, evict, refresh, abort and rollback change the committee or its key shares. chain and asset list a new chain or asset."`
 	Text    string    `json:"text" doc:"The public reason for the proposal. It is part of what the members vote on." maxLength:"280"`
 	Changes []Setting `json:"changes,omitempty" doc:"For set, the parameters to change." maxItems:"16"`
 	Pool    string    `json:"pool,omitempty" doc:"For stop, lift and socialise, the pool. If it is absent, stop and lift apply to the whole cluster."`
@@ -101,16 +101,16 @@ type Ballot struct {
 type Decided struct {
 	Hash     string    `json:"hash"`
 	Proposal Proposal  `json:"proposal"`
-	By       string    `json:"by"`
-	Time     time.Time `json:"time"`
+	By       string    `json:"by" doc:"The member that submitted the proposal."`
+	Time     time.Time `json:"time" doc:"The ledger time at which the proposal ended."`
 	State    string    `json:"state" enum:"done,refused,expired,withdrawn,vetoed" doc:"How the proposal ended."`
 	Code     string    `json:"code,omitempty" doc:"For the state refused, the code that says why."`
 }
 
 // Paused is who pauses all outflows.
 type Paused struct {
-	By    string    `json:"by"`
-	Until time.Time `json:"until"`
+	By    string    `json:"by" doc:"The name of the member that imposed the pause."`
+	Until time.Time `json:"until" doc:"The ledger time at which the pause ends."`
 }
 
 // Votes are what members decide, and the parameters in force.
