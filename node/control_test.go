@@ -98,7 +98,7 @@ func TestControlReachesTheLedger(t *testing.T) {
 		t.Fatal(err)
 	}
 	at := slices.IndexFunc(votes.Proposals, func(b client.Ballot) bool { return b.Hash == said.Hash })
-	if b := votes.Proposals[at]; b.Effects[0] != "chain icp: icp:test, read from block 0 on; payments cost at most 1 (fee floor 1)" || b.Proposal.Add.Chain["CAIP2"] != "icp:test" {
+	if b := votes.Proposals[at]; b.Effects[0] != "chain icp: icp:test, scanned from block 0; maximum fee rate 1, minimum fee rate 1" || b.Proposal.Add.Chain["CAIP2"] != "icp:test" {
 		t.Errorf("%+v", b)
 	}
 	icp.Chain["Finality"] = 6

@@ -105,7 +105,7 @@ func TestStrayCoinsAtTheCommandLine(t *testing.T) {
 	c := newPayeeCLI(t)
 	c.Deposit(c.account, "btc", ledger.PurposeSupply, 546)
 	for _, line := range []string{"activities", "position", "show " + c.account} {
-		if stdout, _ := c.succeeds(line); !strings.Contains(stdout, "too small to") || strings.Contains(stdout, "claim it") {
+		if stdout, _ := c.succeeds(line); !strings.Contains(stdout, "too small to") || strings.Contains(stdout, "you can claim") {
 			t.Errorf("%s: %s", line, stdout)
 		}
 	}

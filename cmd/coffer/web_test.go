@@ -80,7 +80,7 @@ func TestWebPinsTheClusterAtTheFirstUse(t *testing.T) {
 	gone := httptest.NewServer(nil)
 	gone.Close()
 	file := filepath.Join(t.TempDir(), "new", "pin.json")
-	for want, others := range map[string]string{"not of the pinned cluster": two.URL, "Check that the node is running": gone.URL} {
+	for want, others := range map[string]string{"does not belong to the pinned cluster": two.URL, "Check that the node is running": gone.URL} {
 		_, err := webRun(t, "--api", one.URL, "--api", others, "--pin", file)
 		if err == nil || !strings.Contains(plain.Replace(err.Error()), want) || !strings.Contains(err.Error(), "all specified nodes must respond and agree") {
 			t.Errorf("first use with %s: %v, want %s", others, err, want)
@@ -113,7 +113,7 @@ func TestWebPinsTheClusterAtTheFirstUse(t *testing.T) {
 		t.Errorf("the page by a foreign name: %d", status)
 	}
 
-	if _, err := webRun(t, "--api", two.URL, "--pin", file); err == nil || !strings.Contains(err.Error(), "not of the pinned cluster") || !strings.Contains(err.Error(), file) {
+	if _, err := webRun(t, "--api", two.URL, "--pin", file); err == nil || !strings.Contains(err.Error(), "does not belong to the pinned cluster") || !strings.Contains(err.Error(), file) {
 		t.Errorf("another cluster: %v", err)
 	}
 	if _, err := webRun(t, "--api", gone.URL, "--api", one.URL, "--pin", file); err != nil {

@@ -85,7 +85,7 @@ test('a text of another program that waits for a nonce which nobody uses is free
   const { c, due, send } = await opened(t)
   const there = await connect({ nodes: c.nodes, pin })
   const early = await prepare(there, { ...borrow, amount: '20', after: await prepare(there, { ...borrow, amount: '10' }) })
-  await assert.rejects(submit(c, early, await wallet.sign(early.text), { patience: 500 }), /another Intent nonce is due/)
+  await assert.rejects(submit(c, early, await wallet.sign(early.text), { patience: 500 }), /does not carry the account's next nonce/)
   await assert.rejects(prepare(c, { ...borrow, amount: '20' }), /submit a Cancel/)
   await send(await prepare(c, { action: 'Cancel', signer: wallet.signer }))
   await send(early)

@@ -509,7 +509,7 @@ func startBot(t *testing.T, c *coffer) *bot {
 
 // busy: an answer that says no more than that the same may be asked later.
 func busy(text string) bool {
-	return slices.ContainsFunc([]string{"NO_LEADER", "TIMEOUT", "OVERLOADED", "ask again"}, func(word string) bool { return strings.Contains(text, word) })
+	return slices.ContainsFunc([]string{"NO_LEADER", "TIMEOUT", "OVERLOADED", "ask again", "try again in a "}, func(word string) bool { return strings.Contains(text, word) })
 }
 
 // until waits for an event of that name; an error before it is one of the test, but for

@@ -70,7 +70,7 @@ func (c *change) takesICP() (lent func()) {
 	c.step("voted")
 	lacks := func() bool {
 		return slices.ContainsFunc(c.status(0).Needs, func(n client.Need) bool {
-			return strings.Contains(n.What, "chain icp") && strings.Contains(n.What, "at node-4:")
+			return strings.Contains(n.What, "chain icp") && strings.Contains(n.What, "on node-4.")
 		})
 	}
 	c.until("the status names who does not read the chain", lacks)

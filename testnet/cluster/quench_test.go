@@ -150,9 +150,9 @@ func (c *change) quench() {
 				c.cli(0, "testnet", "mine", "12", "--dir", c.dir)
 			}
 			st := c.status(1)
-			if strings.Contains(st.Halted, "nobody planned") {
+			if strings.Contains(st.Halted, "never planned") {
 				c.vote([]int{2, 3, 4}, "unhalt", "--text", "it is the payment to "+landed)
-				c.until("the halt is lifted", func() bool { return !strings.Contains(c.status(1).Halted, "nobody planned") })
+				c.until("the halt is lifted", func() bool { return !strings.Contains(c.status(1).Halted, "never planned") })
 				looked++
 			}
 			return st.Member != "" && ok(st)

@@ -98,7 +98,7 @@ func manualLeadsToTheFirstLoan(t *testing.T, _ func()) {
 	btc.blocks(t, ctx, 7) // fee rates are of six
 	m.until("keys are made", func() bool {
 		needs := m.needs(1)
-		return len(needs) > 0 && !strings.Contains(needs[0], "never heard") && !strings.Contains(needs[0], "keys,")
+		return len(needs) > 0 && !strings.Contains(needs[0], "never been online") && !strings.Contains(needs[0], "the cluster's keys")
 	})
 	m.step("keys are made")
 
@@ -133,7 +133,7 @@ func manualLeadsToTheFirstLoan(t *testing.T, _ func()) {
 	vote("coffer vote flag borrow-off off")
 	m.until("only something to lend is missing", func() bool {
 		needs := m.needs(0)
-		return len(needs) == 1 && strings.Contains(needs[0], "something to lend")
+		return len(needs) == 1 && strings.Contains(needs[0], "liquidity to lend")
 	})
 	m.step("the floats are there, and borrowing is on")
 
