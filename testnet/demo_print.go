@@ -3,11 +3,11 @@ package testnet
 import (
 	"fmt"
 	"io"
-	"math/big"
 	"slices"
 	"strings"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/api/display"
 )
 
 // demoColumns is the width of the demo's output.
@@ -110,7 +110,7 @@ func enumerate(items []string) string {
 }
 
 // readable writes base units for people, in whole coins with their symbol.
-func readable(units any, decimals int, symbol string) string {
-	v, _ := new(big.Int).SetString(fmt.Sprint(units), 10)
-	return formatDecimal(v, decimals) + " " + symbol
+func readable(units any, decimals uint8, symbol string) string {
+	text, _ := display.Amount(fmt.Sprint(units), decimals, symbol, display.Down)
+	return strings.Replace(text, ".00 ", " ", 1)
 }

@@ -152,7 +152,7 @@ func (s *session) requestWhy(ctx context.Context, c *client.Client, id, account 
 			p.row("raw figures", fmt.Sprintf("limit %s, actual %s", orDash(w.Limit), orDash(w.Found)))
 		}
 		if w.Accepted != "" {
-			p.row("acceptable", w.Accepted)
+			p.row("hint", w.Accepted)
 		}
 		if w.MostNow != "" {
 			p.row("maximum now", human(w.MostNow, w.Decimals, w.Symbol))

@@ -339,7 +339,7 @@ func writeOrder(file string, o *guardian.Order) error {
 func newEvidenceCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "evidence", Short: "Check or submit evidence of theft or of conflicting approvals",
-		Example: "  coffer evidence check theft.evidence --dir ./g1\n  coffer evidence submit ./n1/consensus/contradictions/5f6c…-3 --dir ./n1",
+		Example: "  coffer evidence check theft.evidence --dir ./g1\n  coffer evidence submit ./n1/raft/contradictions/5f6c…-3 --dir ./n1",
 		Args:    args(cobra.NoArgs),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
@@ -351,7 +351,7 @@ so no crash, clock error or network failure can make an honest member do this.
 
 After three days (with the default delays), the member loses 5% of its pool bonds, unless the
 members cancel the penalty with "coffer vote waive".`,
-		Example: "  coffer evidence submit ./n1/consensus/contradictions/5f6c…-3 --dir ./n1",
+		Example: "  coffer evidence submit ./n1/raft/contradictions/5f6c…-3 --dir ./n1",
 		Args:    args(cobra.ExactArgs(1)),
 	}, func(ctx context.Context, s *session, c *client.Control, a []string) error {
 		b, err := os.ReadFile(a[0])

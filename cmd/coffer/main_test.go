@@ -319,7 +319,7 @@ func TestTestnetAsTyped(t *testing.T) {
 		{"usdt.eth", strings.ToLower(eth), "30000 USDT", "USDT " + eth + " 30000"},
 		{"eth", "ethereum:" + eth, "1", "ETH " + eth + " 1"},
 		{"usdt", btc, "1", "is a Bitcoin address"},
-		{"btc", btc, "1,000", "1000 or 1.000?"},
+		{"btc", btc, "1,000", "could mean 1000 or 1.000"},
 		{"doge", btc, "1", "it gives BTC, ETH and USDT"},
 	} {
 		r, err := faucetRequest(tc.asset, tc.to, tc.amount)

@@ -8,7 +8,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/coffer-network/coffer/cmd/coffer/internal/display"
+	"github.com/coffer-network/coffer/node/api/display"
 )
 
 // terminalWidth is that of a terminal that nobody made wider.

@@ -36,7 +36,7 @@ fit the reason for the hold.`,
 	f := cmd.Flags()
 	f.Uint64Var(&p.Outflow, "outflow", 0, "apply the outcome only to this payout of the batch")
 	f.StringVar(&p.TxID, "txid", "", "ID of the transaction that decides the outcome")
-	f.Uint64Var(&p.Body, "body", 0, "for paid, the number of the batch's transaction, as coffer outflow shows it")
+	f.Uint64Var(&p.Body, "body", 0, "for paid, which of the batch's transactions paid: 0 is the first, and each replacement adds 1")
 	f.Uint64Var(&p.Height, "height", 0, "for paid on Bitcoin, the height of the block that contains the transaction")
 	f.StringVar(&p.Fee, "fee", "", "on Ethereum, the fee in wei that the cluster's sending address paid")
 	return cmd

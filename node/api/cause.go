@@ -17,7 +17,7 @@ var causes = map[string]string{
 	ledger.CauseDepositUndone:  "deposit %s was removed by a chain reorganization, but the transaction that spent it is recorded as final",
 	ledger.CauseForked:         "a reorganization of %s replaced blocks that were considered final",
 	ledger.CauseUnplanned:      "transaction %s, which the cluster never planned, spent %s",
-	ledger.CauseQuenched:       "the cluster went through disaster recovery, and the discarded history may have made payouts on %s: compare the vault's transactions on that chain with coffer history",
+	ledger.CauseQuenched:       "the cluster went through disaster recovery, and the discarded history may have made payouts on %s: look up each of the vault's recent transactions on that chain with coffer show TXID",
 	ledger.CauseStruck:         "the operators skipped a log entry",
 	ledger.CauseShort: "at block %s, custody holds %s (including %s not yet recorded) and %s was being paid out; the ledger records %s, plus %s unattributed: " +
 		"%s missing, of which %s may still be in transit (all in base units)",

@@ -2,47 +2,28 @@ package api
 
 import (
 	"fmt"
-	"math/big"
 	"strings"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/node/api/display"
 )
 
 // The functions in this file format the numbers inside sentences. JSON fields that hold a
 // number never pass through them.
 
-const (
-	usdDecimals = 8
-	usdCent     = 1_000_000
-)
-
-// splitUnits splits base units at the decimal point. The fraction has no trailing zeros.
-func splitUnits(units string, decimals uint8) (whole, fraction string) {
-	units = strings.Repeat("0", max(int(decimals)+1-len(units), 0)) + units
-	point := len(units) - int(decimals)
-	return units[:point], strings.TrimRight(units[point:], "0")
-}
-
-func withSeparators(digits string) string {
-	for i := len(digits) - 3; i > 0; i -= 3 {
-		digits = digits[:i] + "," + digits[i:]
-	}
-	return digits
-}
-
 // plainAmount formats an amount that the reader may have to type or send: "20000.5 USDT".
 func plainAmount(units string, decimals uint8, symbol string) string {
-	whole, fraction := splitUnits(units, decimals)
-	return strings.TrimSuffix(whole+"."+fraction, ".") + " " + symbol
+	number := strings.ReplaceAll(readableAmount(units, decimals, ""), ",", "")
+	if decimals > 0 {
+		number = strings.TrimSuffix(strings.TrimRight(number, "0"), ".")
+	}
+	return number + " " + symbol
 }
 
 // readableAmount formats an amount that is only read: "20,000.50 USDT". It does not round.
 func readableAmount(units string, decimals uint8, symbol string) string {
-	whole, fraction := splitUnits(units, decimals)
-	if len(fraction) == 1 {
-		fraction += "0"
-	}
-	return strings.TrimSuffix(withSeparators(whole)+"."+fraction, ".") + " " + symbol
+	text, _ := display.Amount(units, decimals, symbol, display.Unrounded)
+	return text
 }
 
 // coins is the readableAmount of an asset's base units.
@@ -61,28 +42,17 @@ func (v view) plainCoins(asset string, units fixed.Int) string {
 }
 
 // dollars formats USD · 10⁸ without rounding, as prices need: "$60,000.00", "$0.9998".
-func dollars(n fixed.Int) string { return dollarsOf(n.String()) }
-
-func dollarsOf(units string) string {
-	whole, fraction := splitUnits(units, usdDecimals)
-	return "$" + withSeparators(whole) + "." + fraction + strings.Repeat("0", max(2-len(fraction), 0))
-}
+func dollars(n fixed.Int) string { return roundedDollars(n, display.Unrounded) }
 
 // dollarsDown rounds a value such as collateral down to cents.
-func dollarsDown(n fixed.Int) string { return roundedDollars(n, 0) }
+func dollarsDown(n fixed.Int) string { return roundedDollars(n, display.Down) }
 
 // dollarsUp rounds a value such as debt up to cents.
-func dollarsUp(n fixed.Int) string { return roundedDollars(n, usdCent-1) }
+func dollarsUp(n fixed.Int) string { return roundedDollars(n, display.Up) }
 
-// roundedDollars leaves a value below one cent exact, so that it is never shown as zero.
-func roundedDollars(n fixed.Int, carry int64) string {
-	if n.Less(fixed.New(usdCent)) {
-		return dollars(n)
-	}
-	cent := big.NewInt(usdCent)
-	x, _ := new(big.Int).SetString(n.String(), 10)
-	x.Add(x, big.NewInt(carry)).Div(x, cent).Mul(x, cent)
-	return dollarsOf(x.String())
+func roundedDollars(n fixed.Int, r display.Rounding) string {
+	text, _ := display.USD(n.String(), r)
+	return text
 }
 
 // percent formats basis points: "75%", "82.5%".

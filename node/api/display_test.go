@@ -9,10 +9,10 @@ import (
 func TestNumbersInSentences(t *testing.T) {
 	for _, tc := range []struct{ got, want string }{
 		{readableAmount("20000500000", 6, "USDT"), "20,000.50 USDT"},
-		{readableAmount("1000000000000", 6, "USDT"), "1,000,000 USDT"},
-		{readableAmount("100000000", 6, "USDT"), "100 USDT"},
+		{readableAmount("1000000000000", 6, "USDT"), "1,000,000.00 USDT"},
+		{readableAmount("100000000", 6, "USDT"), "100.00 USDT"},
 		{readableAmount("1", 18, "ETH"), "0.000000000000000001 ETH"},
-		{readableAmount("0", 8, "BTC"), "0 BTC"},
+		{readableAmount("0", 8, "BTC"), "0.00 BTC"},
 		{readableAmount("1200", 0, "base units"), "1,200 base units"},
 		{plainAmount("20000500000", 6, "USDT"), "20000.5 USDT"},
 		{plainAmount("20000000000", 6, "USDT"), "20000 USDT"},

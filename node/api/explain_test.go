@@ -69,7 +69,7 @@ func TestALiquidationIsExplained(t *testing.T) {
 	want := map[string]struct{ computed, words string }{
 		"health factor before": {l.HFBefore, "the health factor is 0.93, which is below 1"},
 		"maximum repayment":    {"", "not above 0.95, so all of the debt may be repaid"},
-		"repaid":               {"10000000000", "the liquidator requested 10,000 USDT"},
+		"repaid":               {"10000000000", "the liquidator requested 10,000.00 USDT"},
 		"seized":               {l.Seized, "a liquidation bonus of 5%"},
 		"fee":                  {l.Fee, "the treasury receives"},
 		"health factor after":  {*l.HFAfter, "the health factor is " + l.HFAfterShown},

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/coffer-network/coffer/cmd/coffer/internal/display"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/api/display"
 )
 
 // Message is what the user receives. Of a node's answers it contains only numbers, asset
