@@ -15,19 +15,19 @@ for program in go git node npm; do
 	command -v $program >/dev/null || fail "$program is missing"
 done
 node -e 'const [a, b] = process.versions.node.split("."); process.exit(a > 20 || (a == 20 && b >= 19) ? 0 : 1)' ||
-	fail "Node.js $(node --version) is too old: want 20.19 or later"
+	fail "Node.js $(node --version) is too old: 20.19 or later is required"
 if [ -z "${CHROMIUM:-}" ] && ! command -v chromium chromium-browser google-chrome >/dev/null; then
 	step "install chromium"
 	{ apt-get -qq update && apt-get -qq install -y --no-install-recommends chromium fonts-liberation >/dev/null; } ||
-		fail "chromium is missing and cannot be installed here: name a browser in CHROMIUM"
+		fail "chromium is missing and cannot be installed here: set CHROMIUM to the path of a browser"
 fi
 
-step "a testnet starts meanwhile"
+step "start a testnet in the background"
 go build -o "$tmp/coffer" ./cmd/coffer
 "$tmp/coffer" testnet --dir "$tmp/net" >"$tmp/log" 2>&1 &
 net=$!
 
-step "packages"
+step "install packages"
 for folder in sdk web; do
 	(cd $folder && npm ci --ignore-scripts --no-audit --no-fund --loglevel=error) &
 	installs+=($!)
@@ -38,11 +38,11 @@ step "lint, types, unit tests, build"
 (cd sdk && npm run -s lint && npm run -s types && npm run -s build)
 (cd web && npm run -s build -- --outDir "$tmp/dist" --emptyOutDir && npm run -s check && npm run -s unit)
 # Not in place: Go embeds web/dist, and may be compiling.
-diff -rq "$tmp/dist" web/dist || fail "web/dist is not what its sources give: npm run build, in web"
+diff -rq "$tmp/dist" web/dist || fail "web/dist does not match its sources: run npm run build in web"
 changed=$(git ls-files --modified --deleted --others --exclude-standard sdk/src/api.ts web/dist | sort -u)
-[ -z "$changed" ] || fail "built anew, and not as committed: add them to the commit" "$changed"
+[ -z "$changed" ] || fail "these generated files differ from the committed ones: add them to the commit" "$changed"
 
-step "the SDK as builders install it"
+step "install the packed SDK and compile its examples"
 mkdir "$tmp/app"
 (cd sdk && npm pack --silent --pack-destination "$tmp/app" >/dev/null)
 cp -r sdk/examples "$tmp/app"
@@ -56,20 +56,20 @@ tools=$PWD/sdk/node_modules
 
 step "wait for the testnet"
 until link=$(grep -om1 'http://127.0.0.1:[0-9]*/#/?t=[0-9a-f]*' "$tmp/log"); do
-	kill -0 "$net" 2>/dev/null && [ "$SECONDS" -lt 480 ] || fail "the testnet does not start:" "$(cat "$tmp/log")"
+	kill -0 "$net" 2>/dev/null && [ "$SECONDS" -lt 480 ] || fail "the testnet did not start:" "$(cat "$tmp/log")"
 	sleep 1
 done
 
-step "the SDK on it"
+step "test the SDK against the testnet"
 (cd sdk && COFFER_TESTNET=$tmp/net npm test -s)
 
-step "the app in a browser, and the example that borrows what the SDK's test has lent"
+step "test the app in a browser, and run the borrow example"
 api=$(node -p 'JSON.parse(fs.readFileSync(process.argv[1])).api.join()' "$tmp/net/network.json")
 COFFER_API=$api node "$tmp/app/examples/borrow.js" | while read -r line; do
 	echo "$line"
-	[[ $line != "send 0.5 BTC to "* ]] || "$tmp/coffer" testnet faucet BTC "${line##* }" 0.5 --dir "$tmp/net"
+	[[ $line != "Send 0.5 BTC to "* ]] || "$tmp/coffer" testnet faucet BTC "${line##* }" 0.5 --dir "$tmp/net"
 done &
 example=$!
 (cd web && COFFER_APP=$link npm run -s browser)
 wait "$example"
-step "all of it"
+step "all checks passed"

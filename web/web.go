@@ -60,7 +60,7 @@ func Routes(files fs.FS, start Start) (map[string]http.Handler, error) {
 	}
 	first, err := json.Marshal(start)
 	if err != nil {
-		return nil, fmt.Errorf("write what the app reads first: %w", err)
+		return nil, fmt.Errorf("encode the app's start.json: %w", err)
 	}
 	routes := map[string]http.Handler{"GET /_/start.json": page("start.json", first, policy)}
 	return routes, fs.WalkDir(files, ".", func(name string, d fs.DirEntry, err error) error {
@@ -72,7 +72,7 @@ func Routes(files fs.FS, start Start) (map[string]http.Handler, error) {
 			return err
 		}
 		if types[path.Ext(name)] == "" {
-			return fmt.Errorf("%s of the app has a type that no browser is told", name)
+			return fmt.Errorf("the app's file %s has no known content type", name)
 		}
 		at := "GET /_/" + name
 		if name == "index.html" {
@@ -102,10 +102,10 @@ func policyFor(nodes []string) (string, error) {
 func Origin(node string) (string, error) {
 	u, err := url.Parse(node)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.User != nil || u.RawQuery != "" || u.Fragment != "" || u.Hostname() == "" {
-		return "", fmt.Errorf("node address: want https://host or http://host:port, without password and query")
+		return "", fmt.Errorf("node address must be https://host or http://host:port, without a password or query")
 	}
 	if strings.Trim(strings.ToLower(u.Hostname()), "abcdefghijklmnopqrstuvwxyz0123456789.-") != "" {
-		return "", fmt.Errorf("node address %s://%s: want a host name or an IPv4 address, since browsers' content policies know no other", u.Scheme, u.Host)
+		return "", fmt.Errorf("node address %s://%s must use a host name or an IPv4 address, because a Content Security Policy allows no other form", u.Scheme, u.Host)
 	}
 	return u.Scheme + "://" + u.Host, nil
 }

@@ -1,5 +1,5 @@
-// An agent that prepares and never signs: node dist/examples/agent.js eip155:1337:0x… 100 0x…
-// It holds no key. Its output goes to whoever does, who reads the text and signs it as it stands.
+// Prepares a request without signing it: node dist/examples/agent.js eip155:1337:0x… 100 0x…
+// The agent holds no key. Give its output to the key holder, who reviews the message and signs it unchanged.
 import { account, accountOf, connect, prepare } from 'coffer-sdk'
 
 const [signer = '', amount = '', to = ''] = process.argv.slice(2)

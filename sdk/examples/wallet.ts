@@ -3,7 +3,7 @@ import { keccak_256 } from '@noble/hashes/sha3.js'
 import { bytesToHex, concatBytes, utf8ToBytes } from '@noble/hashes/utils.js'
 import { checksummed, type Signed } from 'coffer-sdk'
 
-/** An Ethereum wallet of test networks, with a key that is gone at the end. It signs as `personal_sign` does. */
+/** An Ethereum wallet for test networks, with a temporary key. It signs as `personal_sign` does. */
 export function testWallet(chain = 'eip155:1337'): { signer: string; address: string; sign(text: string): Promise<Signed> } {
   const secretKey = secp256k1.utils.randomSecretKey()
   const address = checksummed(bytesToHex(keccak_256(secp256k1.getPublicKey(secretKey, false).slice(1)).slice(12)))

@@ -12,31 +12,32 @@ export function checksummed(digits: string): string {
 }
 
 const refuse = (typed: string, why: string): never => {
-  throw new CofferError('MALFORMED', `${JSON.stringify(typed.slice(0, 100))}: ${why}`)
+  throw new CofferError('MALFORMED', `${JSON.stringify(typed.slice(0, 100))} ${why}`)
 }
 
 /** An address as texts write it, CAIP-10: bare ones are taken to be on `chain`. */
 export function payee(typed: string, chain?: string): string {
   const clean = typed.replace(/[\s\u200b-\u200f\u2060\ufeff]/g, '')
   const parts = clean.split(':')
-  if (parts.length !== 1 && parts.length !== 3) return refuse(typed, 'want an address, or its chain and the address, like eip155:1:0x…')
+  if (parts.length !== 1 && parts.length !== 3)
+    return refuse(typed, 'is not a valid address: use a plain address or a CAIP-10 ID such as eip155:1:0x…')
   const on = parts.length === 3 ? `${parts[0]}:${parts[1]}` : chain
   const address = parts.at(-1)!
-  if (!on) return refuse(typed, 'say the chain as well, like eip155:1:0x…')
-  if (chain !== undefined && on !== chain) return refuse(typed, `is on ${on}, and here it must be on ${chain}`)
-  if (!/^[A-Za-z0-9.%-]{1,128}$/.test(address)) return refuse(typed, 'is no address')
+  if (!on) return refuse(typed, 'does not specify a chain: use a CAIP-10 ID such as eip155:1:0x…')
+  if (chain !== undefined && on !== chain) return refuse(typed, `is on ${on}, but the address must be on ${chain}`)
+  if (!/^[A-Za-z0-9.%-]{1,128}$/.test(address)) return refuse(typed, 'is not a valid address')
   if (/^(0x)?[0-9a-fA-F]{64}$/.test(address) && !on.startsWith('icp:')) {
     throw new CofferError(
       'MALFORMED',
-      "64 hex digits are a transaction's id or a private key, not an address: if it is a key, whoever sees it has the coins",
+      'this looks like a transaction ID or a private key, not an address: if it is a key, anyone who sees it can take its funds',
     )
   }
   if (on.startsWith('eip155:')) {
     const digits = address.replace(/^0x/i, '')
-    if (!/^[0-9a-fA-F]{40}$/.test(digits)) return refuse(typed, 'want 0x and 40 hex digits')
+    if (!/^[0-9a-fA-F]{40}$/.test(digits)) return refuse(typed, 'is not an Ethereum address: expected 0x and 40 hex digits')
     const right = checksummed(digits)
     if (digits !== digits.toLowerCase() && digits !== digits.toUpperCase() && right.slice(2) !== digits) {
-      return refuse(typed, 'a character is wrong: its checksum does not fit. Copy the address again')
+      return refuse(typed, 'has an invalid checksum: copy the address again')
     }
     return `${on}:${right}`
   }

@@ -5,9 +5,12 @@ export function toUnits(text: string, decimals: number): bigint {
   const [, whole = '', , fraction = ''] = /^(\d+)(\.(\d*))?$/.exec(text.trim()) ?? []
   const digits = fraction.replace(/0+$/, '')
   if (whole === '' || whole.length > 39)
-    throw new CofferError('MALFORMED', `${JSON.stringify(text.slice(0, 50))} is no amount: write it like 4000.5`)
+    throw new CofferError(
+      'MALFORMED',
+      `${JSON.stringify(text.slice(0, 50))} is not a valid amount: write it like 4000.5, without separators`,
+    )
   if (digits.length > decimals)
-    throw new CofferError('MALFORMED', `${text.trim()} has ${digits.length} decimals, and at most ${decimals} exist here`)
+    throw new CofferError('MALFORMED', `${text.trim()} has ${digits.length} decimal places, but at most ${decimals} are allowed`)
   return BigInt(whole + digits.padEnd(decimals, '0'))
 }
 

@@ -63,7 +63,7 @@ export interface ConnectOptions {
 /** Checks who the nodes are, and reads how the cluster spells requests. */
 export async function connect(options: ConnectOptions): Promise<Coffer> {
   const nodes = options.nodes.map(node => node.replace(/\/+$/, ''))
-  if (nodes.length === 0) throw new CofferError('MALFORMED', 'connect: name a node, like http://127.0.0.1:7001')
+  if (nodes.length === 0) throw new CofferError('MALFORMED', 'connect needs at least one node URL, such as http://127.0.0.1:7001')
   const { signal } = options
   const link: Link = { vouched: new Map(), at: 0, seen: 0, open: new Map(), turns: new Turns() }
   let pin = options.pin
@@ -81,7 +81,7 @@ export async function connect(options: ConnectOptions): Promise<Coffer> {
 
 function pinOf(cluster: Schemas['Cluster']): Pin {
   if (!Array.isArray(cluster.keys) || !Array.isArray(cluster.chains))
-    throw new CofferError('NO_ANSWER', 'a node does not say which cluster it is of')
+    throw new CofferError('NO_ANSWER', 'a node did not identify its cluster')
   return {
     cluster: cluster.cluster,
     genesis: cluster.genesis,
@@ -94,19 +94,19 @@ function pinOf(cluster: Schemas['Cluster']): Pin {
 /** Refuses a node that names another cluster than the pinned one. */
 function compare(pin: Pin, named: Pin, node: string): void {
   const differ = (what: string): never => {
-    throw new CofferError('PIN_MISMATCH', `${node} is not of the pinned cluster: it names another ${what}. Do not use it`, { node })
+    throw new CofferError('PIN_MISMATCH', `${node} does not belong to the pinned cluster (its ${what} differs): do not use it`, { node })
   }
-  if (named.cluster !== pin.cluster) differ('cluster')
+  if (named.cluster !== pin.cluster) differ('cluster ID')
   if (named.genesis !== pin.genesis) differ('genesis')
   if (named.keys.length === 0 && pin.keys.length > 0) {
-    throw new CofferError('NO_ANSWER', `${node} has started a moment ago and does not know the cluster's keys yet`, { node })
+    throw new CofferError('NO_ANSWER', `${node} has just started and does not have the cluster's keys yet`, { node })
   }
   for (const key of pin.keys) {
     const same = named.keys.find(other => other.key === key.key)
     if (same?.masterPub !== key.masterPub || same.scheme !== key.scheme) differ(`master key ${key.key}`)
   }
   for (const [name, caip2] of Object.entries(pin.chains)) {
-    if (named.chains[name] !== caip2) differ(`chain ${name}`)
+    if (named.chains[name] !== caip2) differ(`ID for chain ${name}`)
   }
 }
 
@@ -117,7 +117,7 @@ async function genesis(c: Coffer, signal?: AbortSignal): Promise<Pick<Coffer, 'g
   const hash = bytesToHex(sha256(bytes))
   const g = decode(bytes)
   if (hash !== c.pin.genesis || c.pin.cluster !== `${text(field(g, 2))}/${hash.slice(0, 32)}`) {
-    throw new CofferError('PIN_MISMATCH', 'a node gives another genesis than the pinned one: do not use it')
+    throw new CofferError('PIN_MISMATCH', 'a node returned a genesis that differs from the pinned one: do not use it')
   }
   const assets: Record<string, Asset> = {}
   const pools = new Set(list(field(g, 8)).map(pool => text(field(pool, 1))))
@@ -174,12 +174,12 @@ async function fetchOnce<T>(node: string, path: string, { body, signal, patience
     out = JSON.parse(whole)
   } catch (cause) {
     signal?.throwIfAborted()
-    throw new CofferError('NO_ANSWER', `${node} does not answer`, { node, cause })
+    throw new CofferError('NO_ANSWER', `${node} did not respond`, { node, cause })
   }
   if (answer.ok && !csv && typeof out === 'object' && out !== null) return out as T
   const problem = out as Partial<Schemas['Problem']> | null
   if (typeof problem?.code !== 'string')
-    throw new CofferError('NO_ANSWER', `${node} is no node of Coffer: it answers ${answer.status}`, { node })
+    throw new CofferError('NO_ANSWER', `${node} did not respond like a Coffer node (HTTP status ${answer.status})`, { node })
   throw new CofferError(problem.code as Code, problem.detail || wordsOf(problem.code), { ...problem, node })
 }
 
@@ -187,7 +187,7 @@ async function bounded(answer: Response, end: AbortSignal): Promise<string> {
   let out = ''
   for await (const part of pieces(answer, end)) {
     out += part
-    if (out.length > maxAnswer) throw new Error('the answer is too long')
+    if (out.length > maxAnswer) throw new Error('the response is too large')
   }
   return out
 }
@@ -219,7 +219,7 @@ export function vouch(c: Coffer, node: string): Promise<void> {
   if (before) return before
   const now = fetchOnce<Schemas['Cluster']>(node, '/v1/cluster', {}).then(cluster => {
     compare(c.pin, pinOf(cluster), node)
-    if ((cluster.lag ?? 0) > maxLag) throw new CofferError('NO_ANSWER', `${node} has started a moment ago and catches up`, { node })
+    if ((cluster.lag ?? 0) > maxLag) throw new CofferError('NO_ANSWER', `${node} has just started and is still catching up`, { node })
   })
   c.link.vouched.set(node, now)
   now.catch(e => {
@@ -438,7 +438,8 @@ async function completed(c: Coffer, asked: Record<string, unknown>, owner: strin
 
 function poolOf(c: Coffer, id: string): Grammar['pools'][string] {
   const pool = Object.hasOwn(c.grammar.pools, id) ? c.grammar.pools[id] : undefined
-  if (!pool) throw new CofferError('UNKNOWN_POOL', `no pool ${JSON.stringify(id)}: there are ${Object.keys(c.grammar.pools).join(', ')}`)
+  if (!pool)
+    throw new CofferError('UNKNOWN_POOL', `unknown pool ${JSON.stringify(id)}: the pools are ${Object.keys(c.grammar.pools).join(', ')}`)
   return pool
 }
 
@@ -461,13 +462,15 @@ async function fee(
   const query = new URLSearchParams({ to, ...(paid ? { amount: String(paid) } : {}) })
   const quote = (await ask<Schemas['PoolDetail']>(c, `/v1/pools/${pool}?${query}`, { signal })).payoutFee
   if (quote.unknown)
-    throw new CofferError(quote.unknown as Code, `no fee can be said for a payment of ${symbol} now: ${wordsOf(quote.unknown)}`, { pool })
+    throw new CofferError(quote.unknown as Code, `the fee for a ${symbol} payout cannot be estimated now: ${wordsOf(quote.unknown)}`, {
+      pool,
+    })
   const most = BigInt(quote.suggestedMaxFee)
   if (paid !== undefined && most * 20n > paid) {
     const shown = toDecimal(most, decimals)
     throw new CofferError(
       'FEE_DOUBTFUL',
-      `the fee may be up to ${shown} ${symbol}, more than 5 % of the amount: pass maxFee yourself if you want that`,
+      `the fee may be up to ${shown} ${symbol}, which is more than 5% of the amount: use a larger amount, or set maxFee to accept it`,
       {
         pool,
         found: shown,
@@ -529,7 +532,7 @@ async function nextNonce(c: Coffer, id: string, signal?: AbortSignal): Promise<b
     if (nonces.length === 0) throw refused.find(e => e instanceof CofferError && !e.retryable) ?? refused[0]
     if (nonces.every(n => n === nonces[0])) return nonces[0]!
     if (tries === 4)
-      throw new CofferError('NODES_DISAGREE', `nodes name different nonces for account ${id}, for seconds: sign nothing until they agree`)
+      throw new CofferError('NODES_DISAGREE', `the nodes keep reporting different nonces for account ${id}: do not sign until they agree`)
     await pause(300, signal) // one of them may be a moment behind
   }
 }
@@ -605,10 +608,10 @@ async function reached(c: Coffer, turn: Turn, { signal, patience = 60_000 }: { s
     const due = await nextNonce(c, turn.account, signal)
     if (due >= turn.nonce) return
     if (before.some(t => t.sent))
-      throw new CofferError('NO_ANSWER', 'one signed before this is still on its way: this one was not sent yet')
+      throw new CofferError('NO_ANSWER', 'this request has not been submitted yet, because an earlier one is still pending')
     for (const t of [...before, turn]) turns.end(t)
     const numbers = { limit: String(due), found: String(turn.nonce) }
-    throw new CofferError('BAD_NONCE', 'one prepared before this was not carried out, so this one was not sent: prepare it again', numbers)
+    throw new CofferError('BAD_NONCE', 'this request was not submitted, because an earlier one was not executed: prepare it again', numbers)
   } catch (e) {
     turn.sent = false
     throw e
@@ -647,14 +650,19 @@ async function post(
   for (let i = 0, wait = 50; ; i++, wait = Math.min(2 * wait, 2000)) {
     const node = c.nodes[(c.link.at + i) % c.nodes.length]!
     let taken = false
-    let last = new CofferError('NO_ANSWER', 'the request is on its way, and nobody says yet what became of it', { node })
+    let last = new CofferError('NO_ANSWER', 'no node has reported the result of the request yet: submit the same signed message again', {
+      node,
+    })
     try {
       await vouch(c, node)
       const done = await postOnce(node, { text, ...signed }, signal)
       taken = true
       if (done.phase === 'applied') {
         if (!refusal?.logIndex) return done
-        throw new CofferError('NODES_DISAGREE', `${refusal.node} says that the request was refused, and ${node} that it was carried out`)
+        throw new CofferError(
+          'NODES_DISAGREE',
+          `${refusal.node} reports that the request was rejected, but ${node} reports that it was executed`,
+        )
       }
     } catch (e) {
       if (!(e instanceof CofferError) || e.code === 'PIN_MISMATCH' || e.code === 'NODES_DISAGREE') throw e
@@ -668,7 +676,12 @@ async function post(
     } else if (refusal && refusal.node !== node && (last.code !== 'NO_ANSWER' || taken)) heard = true
     if (refusal && !heard && Date.now() > refusedAt + othersWait) throw refusal
     if (Date.now() > until)
-      throw last.retryable ? last : new CofferError('NO_ANSWER', 'one node refuses the request, and another does not say yet')
+      throw last.retryable
+        ? last
+        : new CofferError(
+            'NO_ANSWER',
+            'one node rejected the request, and no other node has confirmed that yet: submit the same signed message again',
+          )
     await pause(Math.max(wait, last.code === 'OVERLOADED' ? 1000 * Math.min(last.retryAfter ?? 1, 60) : 0), signal)
   }
 }
@@ -685,10 +698,10 @@ async function settle(c: Coffer, signer: string, action: Action, signal?: AbortS
       const until = /\nExpires: .*T(.*)Z$/.exec(text)?.[1]
       if (e instanceof CofferError && waits(e)) {
         if (action === 'Cancel') continue // which uses up the nonce that is missing, and can do nothing twice
-        const way = 'submit a Cancel, and it is carried out; or wait'
+        const way = 'submit a Cancel request to use the missing nonce and let it execute, or wait until it expires'
         throw new CofferError(
           'BAD_NONCE',
-          `a text signed before waits for a nonce that nobody uses, and may count until ${until} UTC: ${way}`,
+          `an earlier signed request is waiting for an unused nonce and can still be executed until ${until} UTC: ${way}`,
         )
       }
       throw e

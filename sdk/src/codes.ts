@@ -5,15 +5,15 @@ type Problem = components['schemas']['Problem']
 
 /** What the SDK itself refuses with, beside the codes of nodes. */
 const own = {
-  NO_ANSWER: 'no node answered: the same call may be made again',
-  NO_KEYS: "the members are still making the cluster's keys: try again in a few minutes",
-  PIN_MISMATCH: 'a node is not of the pinned cluster: do not use it',
-  ADDRESS_MISMATCH: 'a node names another address than the pinned keys give: do not use it, and pay nothing',
-  NODES_DISAGREE: 'two nodes say different things about one request: look at your account before you sign again',
-  ALREADY_DONE: 'an earlier request of this signer, whose answer was lost, was carried out',
-  NOT_SIGNED: 'the wallet did not sign: nothing was sent',
-  FEE_DOUBTFUL: 'the suggested fee is above 5 % of the amount: say yourself what you would pay at most',
-  PROOF_INVALID: 'the proof does not hold',
+  NO_ANSWER: 'no node responded: you can safely retry the same call',
+  NO_KEYS: "the members are still generating the cluster's keys: try again in a few minutes",
+  PIN_MISMATCH: 'a node does not belong to the pinned cluster: do not use it',
+  ADDRESS_MISMATCH: 'a node reported a deposit address that does not match the pinned keys: do not use this node or the address',
+  NODES_DISAGREE: 'two nodes reported different results for the same request: check your account before you sign again',
+  ALREADY_DONE: 'an earlier request from this signer was executed although its response was lost: check your account before you sign again',
+  NOT_SIGNED: 'the wallet did not sign the message, so nothing was submitted',
+  FEE_DOUBTFUL: 'the suggested fee is more than 5% of the amount: set maxFee to accept it',
+  PROOF_INVALID: 'the proof is invalid',
 } as const
 
 /** Code of a refusal: those of nodes, and the SDK's own. */
@@ -21,7 +21,7 @@ export type Code = Problem['code'] | keyof typeof own
 
 /** A sentence for a code, in English. */
 export function wordsOf(code: string): string {
-  return (own as Record<string, string>)[code] ?? (words as Record<string, string>)[code] ?? code
+  return (own as Record<string, string>)[code] ?? (words as Record<string, string>)[code] ?? `the node returned the error code ${code}`
 }
 
 /** Every refusal and failure. Compare `code`; `message` is for people. */

@@ -183,7 +183,7 @@ function written(g: Grammar, values: Record<string, unknown>, field: string, kin
   if (kind === 'time') return time(value, field)
   if (kind !== 'amount') return String(value)
   const p = g.pools[String(values[of!])]
-  if (!p) throw new CofferError('UNKNOWN_POOL', `no pool ${JSON.stringify(values[of!])}`)
+  if (!p) throw new CofferError('UNKNOWN_POOL', `unknown pool ${JSON.stringify(values[of!])}`)
   return `${value === 'max' ? 'max' : toDecimal(toUnits(String(value), p.decimals), p.decimals, true)} ${p.symbol}`
 }
 
@@ -197,16 +197,16 @@ function time(value: unknown, field: string): string {
 /** Reads exactly the texts that `render` writes; what it says of an address is what stands there, not that it is one. */
 export function parse(g: Grammar, text: string): Command {
   const refuse = (why: string): never => {
-    throw new CofferError('MALFORMED', `no request of ${g.brand}: ${why}`)
+    throw new CofferError('MALFORMED', `the message is not a valid ${g.brand} request: ${why}`)
   }
-  if (!text.startsWith(g.brand + asks)) refuse('it begins otherwise')
+  if (!text.startsWith(g.brand + asks)) refuse('it does not start with the expected header')
   const [action = '', ...rest] = text.slice(g.brand.length + asks.length).split('\n')
-  if (!Object.hasOwn(lines, action)) refuse(`there is no action ${JSON.stringify(action.slice(0, 40))}`)
+  if (!Object.hasOwn(lines, action)) refuse(`unknown action ${JSON.stringify(action.slice(0, 40))}`)
   const own = linesOf(action as Action, rest.includes('Auto-return: yes'))
   const found: Record<string, unknown> = { action }
   const read = (i: number, key: string): string => {
     const line = rest[i] ?? ''
-    if (!line.startsWith(`${key}: `)) refuse(`line ${i + 1} is not ${key}`)
+    if (!line.startsWith(`${key}: `)) refuse(`line ${i + 1} must be the field ${key}`)
     return line.slice(key.length + 2)
   }
   own.forEach(([key, field, kind], i) => {
@@ -224,9 +224,9 @@ export function parse(g: Grammar, text: string): Command {
   found.cluster = read(n + 2, 'Cluster')
   const nonce = read(n + 3, 'Nonce')
   const expires = new Date(read(n + 4, 'Expires'))
-  if (!/^\d{1,19}$/.test(nonce) || Number.isNaN(expires.getTime())) refuse('Nonce or Expires cannot be read')
+  if (!/^\d{1,19}$/.test(nonce) || Number.isNaN(expires.getTime())) refuse('the Nonce or Expires field is invalid')
   const command = { ...found, nonce: BigInt(nonce), expires } as Command
-  if (render(g, command) !== text) refuse('it is not spelled as requests are')
+  if (render(g, command) !== text) refuse('it is not in canonical form')
   return command
 }
 

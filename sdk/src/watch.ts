@@ -102,7 +102,7 @@ async function* frames(answer: Response, signal: AbortSignal): AsyncGenerator<{ 
   let rest = ''
   for await (const part of pieces(answer, signal)) {
     rest += part
-    if (rest.length > maxFrame) throw new Error('a frame is too long')
+    if (rest.length > maxFrame) throw new Error('an event frame is too large')
     const whole = rest.split('\n\n')
     rest = whole.pop()!
     for (const frame of whole) {

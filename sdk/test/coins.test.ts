@@ -11,7 +11,7 @@ test('amounts are read as people write them, and refused with their cause', () =
   )
   for (const bad of ['', '.', '1..', '.5', '1,5', '1e3', '-1', '0x10', '1 000', 'max', '1'.repeat(50)])
     assert.throws(() => toUnits(bad, 6), /write it like/, bad)
-  assert.throws(() => toUnits('0.0000001', 6), /7 decimals, and at most 6/)
+  assert.throws(() => toUnits('0.0000001', 6), /7 decimal places, but at most 6/)
   assert.deepEqual(
     [toDecimal(4000500000n, 6), toDecimal('100', 0), toDecimal('1000000', 6), toDecimal(-5n, 2), toDecimal(5n, 2, true)],
     ['4000.5', '100', '1', '-0.05', '0.05'],

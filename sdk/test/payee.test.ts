@@ -11,7 +11,7 @@ const usdc: Asset = { ...sol, id: 'usdc.sol', symbol: 'USDC', decimals: 6, token
 
 test('an amount may end with a point', () => {
   assert.equal(toUnits('1000.', 6), 1_000_000_000n)
-  for (const text of ['.', '1..', '.5']) assert.throws(() => toUnits(text, 6), /is no amount/)
+  for (const text of ['.', '1..', '.5']) assert.throws(() => toUnits(text, 6), /is not a valid amount/)
 })
 
 test('a Solana Pay link gives its address if it asks for what is paid', () => {
@@ -31,7 +31,7 @@ test('a Solana Pay link gives its address if it asks for what is paid', () => {
   ] as const) {
     assert.throws(() => linkedAddress(`solana:${to}?${query}`, asset, '5'), cause)
   }
-  assert.throws(() => linkedAddress('solana:https://shop.example/pay', sol), /names no payee/)
+  assert.throws(() => linkedAddress('solana:https://shop.example/pay', sol), /contains no address/)
 })
 
 test('consent to a doubtful payee is sent only when it is given', async t => {

@@ -35,9 +35,9 @@ test('a spoilt one is refused, whatever was changed', () => {
         v.genesis.replace(/^./, c => (c === '0' ? '1' : '0')),
         v.proof,
       ),
-    /another genesis/,
+    /different genesis/,
   )
-  assert.throws(() => verifyProof(v.genesis, v.proof.slice(0, -2)), /ends too early/)
+  assert.throws(() => verifyProof(v.genesis, v.proof.slice(0, -2)), /the data is truncated/)
 })
 
 test('a proof verifies after an aborted epoch has used its number up', () => {

@@ -48,9 +48,9 @@ $effect(() => {
   {#if net.failed}
     <p class="notice" role="status">{failure(net.failed)}</p>
   {:else if silent()}
-    <p class="notice" role="status">{net.node} has been silent since {clock(net.heard)}. Asking another node.</p>
+    <p class="notice" role="status">{net.node} has not responded since {clock(net.heard)}. Trying another node.</p>
   {:else if net.left}
-    <p class="notice" role="status">{net.left.node} has been silent since {clock(net.left.since)}. Asking {net.node} instead.</p>
+    <p class="notice" role="status">{net.left.node} has not responded since {clock(net.left.since)}. Switched to {net.node}.</p>
   {/if}
 </div>
 <main class="wide">

@@ -19,38 +19,49 @@ const button = (page: Page, name: string | RegExp) => page.getByRole('button', {
 test('who knows no accounts clicks once, sees his loan paid, repays it and gets his coins back', async () => {
   const { page, done } = await visit()
   await button(page, 'Try it with test coins').click({ timeout: 60_000 })
-  await heading(page, /^You owe 12 000(\.\d+)? USDT/, 240_000)
-  assert.match((await page.title()).replaceAll('\u00a0', ' '), /^Paid: 12 000 USDT/)
+  await heading(page, /^You owe 12,000(\.\d+)? USDT/, 240_000)
+  assert.match((await page.title()).replaceAll('\u00a0', ' '), /^Paid: 12,000 USDT/)
   await picture(page, 'loan')
   await button(page, 'Send test coins').click()
-  await heading(page, /^Repaid\. Your BTC is back/, 240_000)
+  await heading(page, /^Repaid\. Your BTC has been returned/, 240_000)
   await done()
 })
 
 test('the form says what would be accepted, and a loan needs no mouse', async () => {
   const { page, done } = await visit()
-  const get = page.getByLabel('You borrow', { exact: true }).first()
-  await get.fill('19000', { timeout: 60_000 })
-  await page.getByText(/too much\./).waitFor()
-  await button(page, /^Take 18 750$/).press('Enter')
-  assert.equal(await get.inputValue(), '18\u00a0750')
+  const get = page.getByLabel('Amount to borrow', { exact: true }).first()
+  await get.fill('10,000', { timeout: 60_000 })
+  await page.getByText('The comma in 10,000 is ambiguous').waitFor()
+  assert.ok(await button(page, 'Review loan').isDisabled())
+  // The form must survive every prefix of an amount, including the empty and the ambiguous ones.
+  const collateral = page.getByLabel('Collateral', { exact: true })
+  await get.fill('10,000.50')
+  await collateral.clear()
+  await collateral.pressSequentially('1,000.5')
+  await heading(page, /^Borrow 10,000\.50\sUSDT on Ethereum against 1,000\.5\sBTC/)
+  await collateral.fill('0.5')
+  await picture(page, 'borrow')
+  await get.fill('19000')
+  await page.getByText(/exceeds the maximum by 250\sUSDT/).waitFor()
+  await button(page, /^Use 18,750$/).press('Enter')
+  assert.equal(await get.inputValue(), '18750')
   await get.fill('15000')
-  await page.getByLabel('Return my BTC once I have repaid').press('Space')
-  await press(page, 'Read what you sign')
-  await heading(page, /^You sign: 0\.5 BTC as collateral for 15\s000 USDT/)
+  await page.getByLabel('Return my BTC automatically after I repay').press('Space')
+  await press(page, 'Review loan')
+  await heading(page, /^Review and sign: borrow 15000 USDT against 0\.5 BTC/)
   await press(page, 'Sign')
-  await heading(page, /^Send 0\.5 BTC, get 15\s000 USDT/)
-  await page.getByText('25 000.00 USD', { exact: true }).waitFor() // what the collateral will be worth
+  await heading(page, /^Send 0\.5 BTC to borrow 15,000 USDT/)
+  await page.getByText('$25,000.00', { exact: true }).waitFor() // what the collateral will be worth
   await reach(page, 'Send test coins')
   await page.waitForTimeout(6000)
   assert.equal(await focused(page), 'Send test coins', 'new numbers took the focus away')
   await page.keyboard.press('Enter')
-  await heading(page, /^You owe 15\s000(\.\d+)? USDT/, 240_000)
+  await heading(page, /^You owe 15,000(\.\d+)? USDT/, 240_000)
   // This loan has no automatic return, so its owner signs again.
   await button(page, 'Send test coins').click()
-  await heading(page, /^Repaid\. Get your 0\.5/)
-  await button(page, 'Get your BTC back').click()
-  await heading(page, /^You sign: your BTC back/)
+  await heading(page, /^Repaid\. You can withdraw your 0\.5/)
+  await button(page, 'Withdraw BTC').click()
+  await heading(page, /^Review and sign: withdraw your BTC/)
   assert.match(await page.locator('pre.text').innerText(), /\nAction: Withdraw\nAmount: max BTC\n/)
   await button(page, 'Sign').click()
   await heading(page, /BTC on Bitcoin: Paid/)
@@ -84,14 +95,14 @@ async function connect(page: Page, name: string) {
 
 /** Opens the deposit of a coin on the page Earn, and the account where there is none. */
 async function deposit(page: Page, coin: string) {
-  await button(page, `Deposit ${coin}`).click({ timeout: 60_000 })
+  await button(page, `Supply ${coin}`).click({ timeout: 60_000 })
   const sends = button(page, 'Send test coins')
   const opens = button(page, 'Open an account')
   await sends.or(opens).waitFor()
   if (!(await opens.isVisible())) return
   await opens.click()
   await button(page, 'Sign').click({ timeout: 20_000 })
-  await button(page, `Deposit ${coin}`).click({ timeout: 20_000 })
+  await button(page, `Supply ${coin}`).click({ timeout: 20_000 })
 }
 
 /** Coins that leave the account of whoever is connected, until the page of their payout is there. */
@@ -101,8 +112,8 @@ async function payOut(page: Page, what: 'Borrow' | 'Withdraw', coin: string, muc
   const opens =
     what === 'Borrow' ? button(page, coin) : page.getByRole('row', { name: `${symbol} on ${chain}` }).getByRole('button', { name: what })
   await opens.click({ timeout: 60_000 })
-  await page.getByLabel(`You ${what.toLowerCase()}`).fill(much)
-  await button(page, 'Read what you sign').click()
+  await page.getByLabel(`Amount to ${what.toLowerCase()}`).fill(much)
+  await button(page, what === 'Borrow' ? 'Review loan' : 'Review withdrawal').click()
   await button(page, 'Sign').click({ timeout: 20_000 })
   await page.waitForURL(/#\/payout\/\d+$/)
   return page.url()
@@ -113,7 +124,7 @@ test('who lends opens an account, sees his coins earn, and takes them out', asyn
   await deposit(page, 'USDT on Ethereum')
   await page.getByText(/A network fee of about [\d.]+\sUSDT is deducted/).waitFor()
   await button(page, 'Send test coins').click()
-  await heading(page, /^Your 9\s99\d(\.\d+)? USDT earn (?!0\.00)/)
+  await heading(page, /^Your 9,99\d(\.\d+)? USDT is earning (?!0\.00|<)/)
   await button(page, 'Close').click()
   await picture(page, 'earn')
   await payOut(page, 'Withdraw', 'USDT on Ethereum', '500')
@@ -125,11 +136,9 @@ test('who lends opens an account, sees his coins earn, and takes them out', asyn
 const everyCoin = (async () => {
   const lender = await visit('#/earn')
   await connect(lender.page, 'Test wallet, Solana')
-  const offers = lender.page.getByRole('button', { name: /^Deposit .* on / })
+  const offers = lender.page.getByRole('button', { name: /^Supply .* on / })
   await offers.first().waitFor()
-  const coins = (await offers.evaluateAll(all => all.map(b => b.getAttribute('aria-label') ?? ''))).map(name =>
-    name.replace('Deposit ', ''),
-  )
+  const coins = (await offers.evaluateAll(all => all.map(b => b.getAttribute('aria-label') ?? ''))).map(name => name.replace('Supply ', ''))
   assert.equal(coins.length, Object.keys((await cluster()).grammar.pools).length)
   for (const coin of coins) {
     await deposit(lender.page, coin)
@@ -167,12 +176,13 @@ test('every listed coin is deposited, all at once, and those of all chains are b
 
 test('an operator sees within two seconds that a node is gone, and the next payout is still paid', async () => {
   const { page, done } = await visit('#/committee')
-  await heading(page, /^All 4 nodes answer\. Payouts go on\. 1 may fail/)
+  await heading(page, /^All 4 nodes are online\. Payouts are running\.$/)
+  await page.getByText(/^1 node\s*can go offline/).waitFor()
   await page.getByLabel('Node', { exact: true }).selectOption('node-4')
   await button(page, 'Stop').click()
   await page.getByText('Stop node-4: done').waitFor({ timeout: 30_000 })
   const since = Date.now()
-  await heading(page, /^node-4 is silent\. Payouts go on\. One more would stop them/, 10_000)
+  await heading(page, /^node-4 is offline\. Payouts are running\. One more failure would stop them/, 10_000)
   assert.ok(Date.now() - since < 2000, `it took ${Date.now() - since} ms`)
   await picture(page, 'committee')
   const other = await visit()
@@ -180,7 +190,7 @@ test('an operator sees within two seconds that a node is gone, and the next payo
   await heading(other.page, /USDT on Ethereum: Paid/)
   await other.done()
   await button(page, 'Start').click()
-  await heading(page, /^All 4 nodes answer/)
+  await heading(page, /^All 4 nodes are online/)
   await done()
 })
 
@@ -211,10 +221,10 @@ test('a member that dies while it signs is named, and the payout arrives', async
     if (node) {
       await without(node, async () => {
         await paid.waitFor({ timeout: 240_000 })
-        named = await page.getByText(new RegExp(`Signed anew, without .*${node}`)).isVisible()
+        named = await page.getByText(new RegExp(`Signing restarted without .*${node}`)).isVisible()
       })
       await page.goto(`${origin}/#/committee`)
-      await heading(page, /^All 4 nodes answer/)
+      await heading(page, /^All 4 nodes are online/)
     }
     if (named) break
     assert.ok(tries < 8, 'eight payouts were signed before a signer was dead')
@@ -260,11 +270,11 @@ test('where the node of a stream dies, another goes on, and no event is lost or 
     const { events, by } = await heard
     assert.equal(by.size, 2, 'one node said it all')
     assert.deepEqual(events, (await said(others.nodes)).events)
-    await page.getByText(`${node} has been silent since`).waitFor({ timeout: 30_000 })
+    await page.getByText(`${node} has not responded since`).waitFor({ timeout: 30_000 })
     assert.notEqual(await speaks(), node)
   })
   await page.goto(`${origin}/#/committee`)
-  await heading(page, /^All 4 nodes answer/)
+  await heading(page, /^All 4 nodes are online/)
   await done()
 })
 
@@ -275,14 +285,14 @@ const lies: [what: string, path: string, lie: (answer: string) => string, at: st
     '**/v1/accounts/*',
     a => a.replace(/("address":")([^"]{8})(.)/g, (_, key, first, one) => `${key}${first}${one === 'q' ? 'p' : 'q'}`),
     '#/earn',
-    /another address than the pinned keys give.*Do not send anything/,
+    /address that does not match the pinned keys.*Do not send anything/,
   ],
   [
     'a master key',
     '**/v1/cluster',
     a => a.replace(/("masterPub":"0)(.)/g, (_, key, one) => `${key}${one === '2' ? '3' : '2'}`),
     '',
-    /not of the pinned cluster/,
+    /does not belong to the pinned cluster/,
   ],
   [
     'the genesis',
@@ -291,7 +301,7 @@ const lies: [what: string, path: string, lie: (answer: string) => string, at: st
     '',
     /pinned/,
   ],
-  ['decimals', '**/v1/pools*', a => a.replace(/"decimals":\d+/g, '"decimals":2'), '', /^at most 18\s750$/],
+  ['decimals', '**/v1/pools*', a => a.replace(/"decimals":\d+/g, '"decimals":2'), '', /^Max 18,750$/],
   ['a health factor', '**/v1/requests/preview', a => a.replace(/"healthFactor(Shown)?":"/g, '$&9'), '', /^1\.67$/],
   ['the health that people read', '**/v1/requests/preview', a => a.replace(/"healthFactorShown":"/g, '$&9'), '', /^1\.67$/],
 ]
@@ -308,7 +318,7 @@ for (const [what, path, lie, at, said] of lies)
     })
     await page.reload()
     await page.goto(`${origin}/${at || '#/'}`)
-    if (at) await button(page, 'Deposit ETH on Ethereum').click({ timeout: 60_000 })
+    if (at) await button(page, 'Supply ETH on Ethereum').click({ timeout: 60_000 })
     await page.getByText(said).first().waitFor({ timeout: 30_000 })
     while (told === 0) await page.waitForTimeout(100)
     await page.waitForTimeout(500)
@@ -332,7 +342,7 @@ const refuse = (route: Route, code: string, more: object = {}) =>
 test('a text that a node does not read as it was written is not signed', async () => {
   const { page, done } = await visit('#/account')
   await page.route('**/v1/requests/preview', route => refuse(route, 'MALFORMED'))
-  await button(page, 'Allow listed addresses only').click({ timeout: 30_000 })
+  await button(page, 'Turn allowlist on').click({ timeout: 30_000 })
   await page.getByRole('alert').waitFor()
   assert.ok(await button(page, 'Sign').isDisabled())
   await done()
@@ -347,10 +357,10 @@ test('a refusal of what was carried out does not make anybody sign twice', async
   const { page: other, done: end } = await visit('#/account')
   const remove = button(other, /^Remove .* on Bitcoin$/)
   await page.getByLabel('Add an address').fill('bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080', { timeout: 30_000 })
-  await page.getByLabel('Its chain').selectOption({ label: 'Bitcoin' })
+  await page.getByLabel('Network', { exact: true }).selectOption({ label: 'Bitcoin' })
   await button(page, 'Add').click()
   await button(page, 'Sign').click({ timeout: 20_000 })
-  const doubt = page.getByText(/says that the request was refused, and .* that it was carried out/)
+  const doubt = page.getByText(/reports that the request was rejected, but .* that it was executed/)
   await doubt.waitFor({ timeout: 30_000 })
   await remove.click({ timeout: 30_000 })
   await button(other, 'Sign').click({ timeout: 20_000 })
@@ -396,7 +406,7 @@ for (const [name, inject] of wallets)
     await page.goto(`${origin}/#/earn`)
     await connect(page, name)
     await deposit(page, 'ETH on Ethereum')
-    await heading(page, /^Lend your coins/)
+    await heading(page, /^Supply assets/)
     await page.getByText('Your account is open.').waitFor({ timeout: 30_000 })
     await done()
   })
@@ -417,11 +427,11 @@ test('a second wallet is linked to an account, by the signatures of both', async
 
 test('who has coins here is counted, and the page checks it', async () => {
   const { page, done } = await visit('#/account')
-  await button(page, 'Am I counted?').click({ timeout: 60_000 })
-  const said = page.locator('.says', { hasText: 'This page checked it' })
+  await button(page, 'Verify my balance').click({ timeout: 60_000 })
+  const said = page.locator('.says', { hasText: 'Verified in your browser' })
   await said.waitFor({ timeout: 300_000 }) // members sign the list of all accounts once a minute
   const text = (await said.innerText()).replaceAll('\u00a0', ' ')
-  assert.match(text, /^Yes\. This page checked it: [34] members signed that you are one of \d+ accounts\./)
-  assert.match(text, /[\d.]+ USDT of the [\d. ]+ USDT that the cluster owes are yours\./)
+  assert.match(text, /^Verified in your browser\. [34] members signed a summary of \d+ accounts that includes this one\./)
+  assert.match(text, /holds [\d.,]+ USDT of the [\d.,]+ USDT that the cluster owes\./)
   await done()
 })

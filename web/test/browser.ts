@@ -11,7 +11,7 @@ function executable(): string {
   if (named) return named
   for (const dir of (process.env.PATH ?? '').split(delimiter))
     for (const name of ['chromium', 'chromium-browser', 'google-chrome']) if (dir && existsSync(join(dir, name))) return join(dir, name)
-  throw new Error('no chromium on PATH: install it, or name it in CHROMIUM')
+  throw new Error('no chromium on PATH: install it, or set CHROMIUM to its path')
 }
 
 /** The link that `coffer testnet` printed. */
@@ -33,7 +33,7 @@ export async function command(path: 'stop' | 'start' | 'mine', body: object) {
 
 let browser: Promise<Browser> | undefined
 export const open = () => {
-  assert.ok(link, 'COFFER_APP: want the link that coffer testnet prints')
+  assert.ok(link, 'set COFFER_APP to the link that coffer testnet prints')
   browser ??= chromium.launch({ executablePath: executable() })
   return browser
 }

@@ -9,7 +9,8 @@ import { worse } from '../src/lib/health.ts'
 import { payout, title } from '../src/lib/journey.ts'
 import { qr } from '../src/lib/qr.ts'
 import { path } from '../src/lib/rates.ts'
-import { payoutState, plain, refusal } from '../src/lib/words.ts'
+import { payoutState, waiting } from '../src/lib/states.ts'
+import { choice, plain, refusal } from '../src/lib/words.ts'
 
 const nb = (text: string) => text.replaceAll(' ', '\u00a0')
 const btc = { symbol: 'BTC', decimals: 8 }
@@ -17,31 +18,70 @@ const usdt = { symbol: 'USDT', decimals: 6 }
 
 test('amounts are rounded to the disadvantage of who reads them, and small change is never nothing', () => {
   for (const [got, want] of [
-    [f.coins('12000.318', usdt, 'up'), '12 000.32 USDT'],
-    [f.coins('12000.318', usdt), '12 000.31 USDT'],
-    [f.coins('12000.3', usdt), '12 000.30 USDT'],
-    [f.coins('12000', usdt), '12 000 USDT'],
+    [f.coins('12000.318', usdt, 'up'), '12,000.32 USDT'],
+    [f.coins('12000.318', usdt), '12,000.31 USDT'],
+    [f.coins('12000.3', usdt), '12,000.30 USDT'],
+    [f.coins('12000', usdt), '12,000 USDT'],
     [f.coins('0.50000000', btc), '0.5 BTC'],
     [f.coins('0.00000012', btc), '0.00000012 BTC'],
     [f.coins('0.000001', usdt), '0.000001 USDT'],
     [f.coins('0', usdt), '0 USDT'],
-    [f.rough('1899.99990013', btc), '1 899.9'],
-    [f.rough('46003.14', usdt), '46 003'],
+    [f.rough('1899.99990013', btc), '1,899.9'],
+    [f.rough('46003.14', usdt), '46,003'],
     [f.rough('0.00012345', btc), '0.00012345'],
-    [f.usd('1234567.891', 'up'), '1 234 567.90 USD'],
-    [f.percent('0.0518'), '5.18 %'],
-    [f.percent('0.051801', 'up'), '5.19 %'],
-    [f.bps(7500), '75 %'],
-    [f.bps(4801), '48.01 %'],
+    [f.usd('1234567.891', 'up'), '$1,234,567.90'],
+    [f.usd('0.004'), '<$0.01'],
+    [f.usd('0'), '$0.00'],
+    [f.price('30000.001', 'up'), '$30,000.01'],
+    [f.percent('0.00001'), '<0.01%'],
+    [f.exact('12000.318001', usdt), '12000.318001 USDT'],
+    [f.editable('18750.318', usdt), '18750.31'],
+    [f.percent('0.0518'), '5.18%'],
+    [f.percent('0.051801', 'up'), '5.19%'],
+    [f.bps(7500), '75%'],
+    [f.bps(4801), '48.01%'],
   ] as const)
     assert.equal(got, nb(want))
 })
 
-test('what is typed is read as it is shown', () => {
-  assert.equal(f.typed(nb('12 000.5'), 6), '12000.5')
-  assert.equal(f.typed('12000,5', 6), '12000.5')
-  assert.equal(f.typed('.5', 8), '0.5')
-  for (const wrong of ['', '.', '1e3', '-1', '0.123456789', '1,000', 'max']) assert.equal(f.typed(wrong, 8), undefined, wrong)
+test('a typed amount is read correctly or rejected with its cause', () => {
+  for (const [text, want] of [
+    ['10,000.50', '10000.50'],
+    [' 1,234,567 ', '1234567'],
+    [nb('12 000.5'), '12000.5'],
+    ['12000,5', '12000.5'],
+    ['0,125', '0.125'],
+    ['.5', '0.5'],
+  ] as const) {
+    assert.equal(f.typed(text, 6), want)
+    assert.equal(f.mistyped(text, 6), '')
+  }
+  const rejected: [RegExp, string[]][] = [
+    [/^$/, ['', ' ']],
+    [/comma in .* is ambiguous/, ['1,000', '12,500']],
+    [/at most 8 decimal places/, ['0.123456789', '1,000.123456789']],
+    [/Enter a number/, ['.', '1e3', '-1', 'max', '10.000,50', '1,00.5', '1,0000', '1000,000', '0,100.5', '1 5', '1.2.3', '1'.repeat(31)]],
+  ]
+  for (const [cause, texts] of rejected)
+    for (const text of texts) {
+      assert.equal(f.typed(text, 8), undefined, text)
+      assert.match(f.mistyped(text, 8), cause, text)
+    }
+})
+
+test('USDC on the Internet Computer is shown as ckUSDC', () => {
+  const all = ['icp', 'sol', 'eth'].map(chain => ({ id: `usdc.${chain}`, symbol: 'USDC', decimals: 6, chain }))
+  assert.deepEqual(
+    all.map(coin => choice(coin, all)),
+    ['ckUSDC', 'USDC (Solana)', 'USDC (Ethereum)'],
+  )
+  assert.equal(f.coins('5', { pool: 'usdc.icp', symbol: 'USDC', decimals: 6 }), nb('5 ckUSDC'))
+})
+
+test('a code or a timestamp from a node is not shown bare', () => {
+  assert.equal(refusal('NEW_CODE'), 'The node returned the error code NEW_CODE.')
+  assert.equal(waiting({ what: 'condition', have: 'FROZEN: the pool is frozen' }), 'Blocked: the pool is frozen')
+  assert.match(waiting({ what: 'pause', peer: 'node-2', have: 'until 2020-06-15T10:00:00Z' }), /until \d+ Jun 2020, \d\d:\d\d$/)
 })
 
 test('each refusal has a sentence', () => {
@@ -96,7 +136,7 @@ test('a payout is paid as soon as its payee has it for good, whatever the books 
   assert.equal(title(payout({ ...o, paid: true })), 'Paid')
   assert.deepEqual(payout({ ...o, paid: true }).at(-1)?.time, '2026-01-01T10:00:04Z')
   assert.equal(payoutState({ ...o, paid: true }), 'Paid')
-  assert.equal(title(payout({ ...o, chain: 'btc', paid: false })), 'In a block, not final yet')
+  assert.equal(title(payout({ ...o, chain: 'btc', paid: false })), 'Waiting for finality')
 })
 
 test('a node makes an account no healthier than its own prices do', () => {

@@ -39,8 +39,9 @@ export interface Derived {
 export function deriveAddress(pin: Pin, of: { account: string; chain: string; purpose: Purpose }): Derived {
   const { account, chain, purpose } = of
   const caip2 = pin.chains[chain]
-  if (!caip2 || !(chain in roles)) throw new CofferError('MALFORMED', `no deposit addresses on ${JSON.stringify(chain)} are known here`)
-  if (!/^[0-9a-f]{32}$/.test(account)) throw new CofferError('MALFORMED', 'account: want 32 lower-case hex digits')
+  if (!caip2 || !(chain in roles))
+    throw new CofferError('MALFORMED', `cannot derive deposit addresses on the unknown chain ${JSON.stringify(chain)}`)
+  if (!/^[0-9a-f]{32}$/.test(account)) throw new CofferError('MALFORMED', 'the account ID must be 32 lowercase hex digits')
   const numbered = chain === 'sol' || chain === 'icp'
   const scheme = numbered ? 'ed25519' : 'ecdsa'
   const master = pin.keys.find(key => key.scheme === scheme)
@@ -71,12 +72,13 @@ const roles: Record<string, string> = { btc: 'minter', eth: 'deposit', sol: 'dep
  */
 export async function depositAddress(c: Coffer, of: { account: string; asset: string; purpose: Purpose }): Promise<Derived> {
   const asset = Object.hasOwn(c.assets, of.asset) ? c.assets[of.asset] : undefined
-  if (!asset) throw new CofferError('UNKNOWN_POOL', `no asset ${JSON.stringify(of.asset)}: there are ${Object.keys(c.assets).join(', ')}`)
+  if (!asset)
+    throw new CofferError('UNKNOWN_POOL', `unknown asset ${JSON.stringify(of.asset)}: the assets are ${Object.keys(c.assets).join(', ')}`)
   const pin = { ...c.pin, chains: { [asset.chain]: asset.caip2, ...c.pin.chains } } // a vote may have added the chain
   const named = (await read(c, '/v1/accounts/{id}', { id: of.account })).addresses?.find(
     a => a.chain === asset.chain && a.purpose === of.purpose,
   )
-  if (!named) throw new CofferError('NO_KEYS', 'the account has no address there yet: ask again in a moment')
+  if (!named) throw new CofferError('NO_KEYS', 'the account has no deposit address on this chain yet: try again in a moment')
   // Where a vote brought Taproot addresses, an account has one after a while.
   const own = deriveAddress(
     { ...pin, taproot: named.taproot !== undefined },
@@ -117,7 +119,7 @@ export function childOf(scheme: string, key: string, master: Uint8Array, path: P
     const pub = scheme === 'ed25519' ? edwards(master, delta) : weierstrass(master, delta)
     if (pub) return { delta, pub, counter }
   }
-  throw new Error('derive: no usable child')
+  throw new Error('key derivation found no valid child key')
 }
 
 function weierstrass(master: Uint8Array, delta: bigint): Uint8Array | undefined {
@@ -129,7 +131,7 @@ function weierstrass(master: Uint8Array, delta: bigint): Uint8Array | undefined 
 function edwards(master: Uint8Array, delta: bigint): Uint8Array | undefined {
   const { Point } = ed25519
   const m = Point.fromBytes(master)
-  if (!m.isTorsionFree() || m.is0()) throw new Error('derive: no master key')
+  if (!m.isTorsionFree() || m.is0()) throw new Error('the master public key is invalid')
   const sum = m.add(Point.BASE.multiply(delta))
   return sum.is0() ? undefined : sum.toBytes()
 }
@@ -144,14 +146,14 @@ const hrps: Record<string, string> = {
 
 export function p2wpkh(caip2: string, pub: Uint8Array): string {
   const hrp = hrps[caip2.replace('bip122:', '')]
-  if (!hrp) throw new CofferError('MALFORMED', `${caip2} is no Bitcoin network that is known here`)
+  if (!hrp) throw new CofferError('MALFORMED', `${caip2} is not a supported Bitcoin network`)
   return bech32.encode(hrp, [0, ...bech32.toWords(ripemd160(sha256(pub)))])
 }
 
 /** The output shows the key with what BIP-341 adds where there is no script (BIP-86). */
 export function p2tr(caip2: string, pub: Uint8Array): string {
   const hrp = hrps[caip2.replace('bip122:', '')]
-  if (!hrp) throw new CofferError('MALFORMED', `${caip2} is no Bitcoin network that is known here`)
+  if (!hrp) throw new CofferError('MALFORMED', `${caip2} is not a supported Bitcoin network`)
   const { Point } = secp256k1
   const x = pub.slice(1)
   const tag = sha256(utf8ToBytes('TapTweak'))

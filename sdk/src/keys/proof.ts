@@ -23,7 +23,7 @@ export interface Proven {
 export async function proof(c: Coffer, account: string): Promise<Proven> {
   const { proof: hex } = await read(c, '/v1/accounts/{id}/proof', { id: account })
   const shown = verifyProof(c.pin.genesis, hex)
-  if (shown.account !== account) throw new CofferError('PROOF_INVALID', 'it is of another account')
+  if (shown.account !== account) throw new CofferError('PROOF_INVALID', 'the proof is for a different account')
   return shown
 }
 
@@ -36,24 +36,24 @@ export function verifyProof(genesis: string, hex: string): Proven {
     return verify(genesis, decode(hexToBytes(hex)))
   } catch (e) {
     if (e instanceof CofferError) throw e
-    throw new CofferError('PROOF_INVALID', `the proof does not hold: ${e instanceof Error ? e.message : e}`, { cause: e })
+    throw new CofferError('PROOF_INVALID', `the proof is invalid: ${e instanceof Error ? e.message : e}`, { cause: e })
   }
 }
 
 const refuse = (why: string): never => {
-  throw new CofferError('PROOF_INVALID', `the proof does not hold: ${why}`)
+  throw new CofferError('PROOF_INVALID', `the proof is invalid: ${why}`)
 }
 
 function verify(genesis: string, p: Cbor): Proven {
   const start = field(p, 1)
-  if (bytesToHex(sha256(raw(start))) !== genesis) refuse('it begins with another genesis')
+  if (bytesToHex(sha256(raw(start))) !== genesis) refuse('it starts from a different genesis')
   let epoch = field(start, 5)
   const [epochs, flips, certificate] = [list(field(p, 2)), list(field(p, 3)), field(p, 4)]
-  if (epochs.length !== flips.length) refuse('an epoch comes without its certificate')
+  if (epochs.length !== flips.length) refuse('an epoch has no certificate')
   epochs.forEach((next, i) => {
     const a = certified(genesis, flips[i], epoch)
     const follows = number(field(next, 1)) > number(field(epoch, 1)) // An aborted epoch uses its number up.
-    if (!follows || !same(octets(field(a, 7)), membersHash(next))) refuse('members are not those that the epoch before certified')
+    if (!follows || !same(octets(field(a, 7)), membersHash(next))) refuse('an epoch has members that the previous epoch did not certify')
     epoch = next
   })
   const a = certified(genesis, certificate, epoch)
@@ -61,7 +61,7 @@ function verify(genesis: string, p: Cbor): Proven {
   const account = text(field(p, 5))
   const mine = leaf(account, octets(field(p, 6)), owed(field(p, 7)))
   const path = list(field(p, 8))
-  if (path.length > 48) refuse('its path is too long')
+  if (path.length > 48) refuse('its Merkle path is too long')
   const top = path.reduce<Sum>((node, step) => {
     const beside = { hash: octets(field(field(step, 2), 1)), owed: owed(field(field(step, 2), 2)) }
     return field(step, 1) === true ? pair(beside, node) : pair(node, beside)
@@ -69,7 +69,7 @@ function verify(genesis: string, p: Cbor): Proven {
   const [accounts, totals, rest] = [number(field(p, 9)), field(p, 10), octets(field(p, 11))]
   const all = sha256(concatBytes(utf8ToBytes('coffer/accounts/2'), uint64(accounts), encoded(top)))
   const root = sha256(concatBytes(utf8ToBytes('coffer/root/2'), all, sha256(raw(totals)), rest))
-  if (!same(root, octets(field(a, 6)))) refuse('leaf, path and sums do not come to the certified root')
+  if (!same(root, octets(field(a, 6)))) refuse('its leaf, path and sums do not match the certified root')
 
   return {
     account,
@@ -82,7 +82,8 @@ function verify(genesis: string, p: Cbor): Proven {
       const pool = text(field(t, 1))
       const [shares, treasury, index, suspended] = [3, 4, 5, 6].map(n => big(octets(field(t, n)))) as [bigint, bigint, bigint, bigint]
       const [sum, own] = [top, mine].map(node => node.owed.find(o => o.pool === pool) ?? nothing) as [Owed, Owed]
-      if (sum.shares !== shares || sum.suspended !== suspended) refuse(`what accounts hold of ${pool} is not what the pool says it owes`)
+      if (sum.shares !== shares || sum.suspended !== suspended)
+        refuse(`the account balances in pool ${pool} do not add up to the pool's total`)
       const coins = (n: bigint): string => toDecimal(n, Number(number(field(t, 2))))
       const worth = (n: bigint): bigint => (n * index) / 10n ** 27n
       return {
@@ -101,15 +102,15 @@ function certified(genesis: string, certificate: Cbor | undefined, epoch: Cbor |
   const signatures = list(field(certificate, 2))
   const members = list(field(epoch, 2)).map(m => bytesToHex(octets(field(m, 1))))
   const quorum = Math.floor((members.length + Number(number(field(epoch, 3)))) / 2) + 1
-  if (bytesToHex(octets(field(approval, 1))) !== genesis) refuse('a certificate is of another cluster')
-  if (number(field(approval, 2)) !== number(field(epoch, 1))) refuse('a certificate is of another epoch')
+  if (bytesToHex(octets(field(approval, 1))) !== genesis) refuse('a certificate belongs to a different cluster')
+  if (number(field(approval, 2)) !== number(field(epoch, 1))) refuse('a certificate belongs to a different epoch')
   const signers = new Set(signatures.map(s => bytesToHex(octets(field(s, 1)))))
-  if (signers.size !== signatures.length || signers.size < quorum) refuse('too few members signed')
+  if (signers.size !== signatures.length || signers.size < quorum) refuse('a certificate has duplicate signatures or too few of them')
   const message = concatBytes(utf8ToBytes('coffer/approval/1'), raw(approval))
   for (const s of signatures) {
     const member = octets(field(s, 1))
-    if (!members.includes(bytesToHex(member))) refuse('a stranger signed')
-    if (!ed25519.verify(octets(field(s, 2)), message, member, { zip215: false })) refuse('a signature is bad')
+    if (!members.includes(bytesToHex(member))) refuse('a certificate was signed by a non-member')
+    if (!ed25519.verify(octets(field(s, 2)), message, member, { zip215: false })) refuse('a signature does not verify')
   }
   return approval
 }
@@ -137,13 +138,13 @@ const nothing: Owed = { pool: '', shares: 0n, suspended: 0n }
 
 function owed(v: Cbor | undefined): Owed[] {
   const out = list(v).map(o => ({ pool: text(field(o, 1)), shares: big(octets(field(o, 2))), suspended: big(octets(field(o, 3))) }))
-  if (out.some((o, i) => i > 0 && out[i - 1]!.pool >= o.pool)) refuse('sums are not in order')
+  if (out.some((o, i) => i > 0 && out[i - 1]!.pool >= o.pool)) refuse('its sums are not sorted by pool')
   return out
 }
 
 /** Computed from the account's own row, so that its sums are the account's. */
 function leaf(account: string, packed: Uint8Array, waiting: Owed[]): Sum {
-  if (!/^[0-9a-f]{32}$/.test(account)) refuse('it names no account')
+  if (!/^[0-9a-f]{32}$/.test(account)) refuse('its account ID is malformed')
   const held = packed.length > 0 ? positions(packed).filter(o => o.shares > 0n) : []
   const sums = add(held, waiting)
   const key = concatBytes(Uint8Array.of(0), hexToBytes(account))
@@ -160,20 +161,21 @@ function positions(row: Uint8Array): Owed[] {
   const next = (): number => {
     let n = 0
     for (let shift = 0; shift < 35; shift += 7) {
-      const b = row[at++] ?? refuse('the row ends too early')
+      const b = row[at++] ?? refuse('the account record is truncated')
       n += (b & 127) * 2 ** shift
       if (b < 128) return n
     }
-    return refuse('the row has a number that is none')
+    return refuse('the account record contains a malformed number')
   }
   const piece = (): Uint8Array => {
     const n = next()
     at += n
-    return at > row.length ? refuse('the row ends too early') : row.subarray(at - n, at)
+    return at > row.length ? refuse('the account record is truncated') : row.subarray(at - n, at)
   }
   return Array.from({ length: Math.min(next(), 256) }, () => {
     const name = next()
-    const pool = name === 0 ? new TextDecoder().decode(piece()) : (names[name - 1] ?? refuse('the row names no pool'))
+    const pool =
+      name === 0 ? new TextDecoder().decode(piece()) : (names[name - 1] ?? refuse('the account record refers to an unknown pool'))
     const shares = big(piece())
     piece() // debt
     return { pool, shares, suspended: 0n }

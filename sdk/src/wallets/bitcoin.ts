@@ -25,7 +25,7 @@ export async function bitcoin(chain: string): Promise<Found[]> {
   if (xverse) {
     const ask = async <T>(method: string, params: unknown): Promise<T> => {
       const { result, error } = await xverse.request(method, params)
-      if (result === undefined) throw new Error(error?.message ?? `${method} was refused`)
+      if (result === undefined) throw new Error(error?.message ?? `the wallet rejected the ${method} call`)
       return result as T
     }
     const connect: Found['connect'] = async () => {
@@ -53,6 +53,9 @@ export function here(address: string, chain: string): string {
   if (words && hrp === 'bcrt') return `${chain}:${(words.words[0] === 0 ? bech32 : bech32m).encode(hrp, words.words)}`
   const fits = words ? words.prefix === hrp : hrp !== 'bcrt' && (hrp === 'bc' ? /^[13]/ : /^[mn2]/).test(address)
   if (!fits)
-    throw new CofferError('MALFORMED', `${address} is of another Bitcoin network: switch the wallet's network, or to a SegWit address`)
+    throw new CofferError(
+      'MALFORMED',
+      `${address} belongs to a different Bitcoin network: switch the wallet's network, or use a SegWit address`,
+    )
   return `${chain}:${address}`
 }

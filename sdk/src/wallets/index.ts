@@ -47,7 +47,8 @@ export function walletOf(
     async sign(text) {
       const named = /\nSigner: (.*)\n/.exec(text)?.[1]
       const linked = text.includes(`\nNew wallet: ${signer}\n`) // it signs too
-      if (named !== signer && !linked) throw new CofferError('MALFORMED', `the text is for ${named} to sign, and the wallet has ${signer}`)
+      if (named !== signer && !linked)
+        throw new CofferError('MALFORMED', `the message must be signed by ${named}, but the wallet's address is ${signer}`)
       return { scheme, ...(await asked(sign(text))) }
     },
   }

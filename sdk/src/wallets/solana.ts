@@ -49,7 +49,7 @@ export async function solana(chain: string): Promise<Found[]> {
       chain,
       async connect() {
         const account = (await asked(wallet.features['standard:connect']!.connect())).accounts[0]
-        if (!account) throw new CofferError('NOT_SIGNED', 'the wallet gives no address')
+        if (!account) throw new CofferError('NOT_SIGNED', 'the wallet returned no address')
         return walletOf(`${chain}:${account.address}`, 'solana', text => sign(wallet, account, text))
       },
     }))
@@ -63,12 +63,12 @@ async function sign(
   const plain = wallet.features['solana:signMessage']
   const enveloped = wallet.features['solana:signOffchainMessage']
   try {
-    if (!plain) throw new Error('the wallet signs no texts')
+    if (!plain) throw new Error('the wallet cannot sign messages')
     const message = utf8ToBytes(text)
     const [out] = await plain.signMessage({ account, message })
-    if (!out) throw new Error('the wallet gives no signature')
+    if (!out) throw new Error('the wallet returned no signature')
     if (new TextDecoder().decode(out.signedMessage) !== text)
-      throw new CofferError('NOT_SIGNED', 'the wallet signed another text than it was given')
+      throw new CofferError('NOT_SIGNED', 'the wallet signed a different message than the one requested')
     return { scheme: 'solana', signature: base58.encode(out.signature) }
   } catch (e) {
     // Hardware refuses plain texts. Whoever refused himself sees one more question, and may refuse that.

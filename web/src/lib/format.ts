@@ -1,13 +1,13 @@
-/** Numbers as people read them. U+00A0 stands between thousands and before a unit, so neither breaks a line. */
+/** Numbers as people read them. Commas separate thousands, and U+00A0 keeps a unit on the line of its number. */
 
 export const nbsp = '\u00a0'
 
 /** The last digit shown is rounded to the reader's disadvantage: what he pays up, what he gets down. */
 export type Round = 'up' | 'down'
 
-export const thousands = (digits: string) => digits.replace(/\B(?=(\d{3})+$)/g, nbsp)
+export const thousands = (digits: string) => digits.replace(/\B(?=(\d{3})+$)/g, ',')
 
-/** Decimal text with exactly so many digits after the point: `fixed("12000.318", 2, "down")` is 12 000.31. */
+/** Decimal text with exactly so many digits after the point: `fixed("12000.318", 2, "down")` is 12,000.31. */
 export function fixed(text: string, digits: number, round: Round = 'down'): string {
   const [, sign = '', whole = '0', fraction = ''] = /^(-?)(\d+)\.?(\d*)$/.exec(text) ?? []
   const over = /[1-9]/.test(fraction.slice(digits))
@@ -19,9 +19,16 @@ export function fixed(text: string, digits: number, round: Round = 'down'): stri
 export interface Coin {
   symbol: string
   decimals: number
+  /** The asset's id, under the name that the API gives it in each kind of object. */
+  id?: string | number
+  pool?: string | boolean
+  asset?: string
 }
 
-/** An amount without its symbol: `12 000`, `12 000.31`, `0.5`. Small change is never shown as nothing. */
+/** The symbol that wallets show. The ledger calls ckUSDC "USDC", because it is priced as USDC. */
+export const ticker = (of: Coin) => ([of.id, of.pool, of.asset].includes('usdc.icp') ? 'ckUSDC' : of.symbol)
+
+/** An amount without its symbol: `12,000`, `12,000.31`, `0.5`. Small change is never shown as nothing. */
 export function amount(text: string, of: Coin, round: Round = 'down'): string {
   const money = of.decimals <= 6
   const fraction = text.split('.')[1] ?? ''
@@ -40,20 +47,30 @@ export function rough(text: string, of: Coin): string {
   return amount(/^0*$/.test(whole) ? text : `${whole}.${fraction.slice(0, digits)}`, of)
 }
 
-export const coins = (text: string, of: Coin, round: Round = 'down') => `${amount(text, of, round)}${nbsp}${of.symbol}`
-export const usd = (text: string, round: Round = 'down') => `${fixed(text, 2, round)}${nbsp}USD`
-export const price = (text: string, round: Round = 'down') => fixed(text, /^0\./.test(text) ? 4 : 2, round)
+export const coins = (text: string, of: Coin, round: Round = 'down') => `${amount(text, of, round)}${nbsp}${ticker(of)}`
+/** An amount that the user must send or sign: every digit, and no separators. */
+export const exact = (text: string, of: Coin) => `${text}${nbsp}${ticker(of)}`
+/** A value for an input field: rounded down like `amount`, but without separators. */
+export const editable = (text: string, of: Coin) => amount(text, of).replaceAll(',', '')
 
-/** A part of one as per cent: "0.0518" is 5.18 %. */
+/** Like `fixed`, but a positive value that would round to zero is shown as "less than" the smallest step. */
+function figure(text: string, digits: number, round: Round, prefix = ''): string {
+  const out = fixed(text, digits, round)
+  return Number(text) > 0 && !/[1-9]/.test(out) ? `<${prefix}${fixed(text, digits, 'up')}` : prefix + out
+}
+
+export const usd = (text: string, round: Round = 'down') => figure(text, 2, round, '$')
+export const price = (text: string, round: Round = 'down') => figure(text, /^0\./.test(text) ? 4 : 2, round, '$')
+
+/** A part of one as per cent: "0.0518" is 5.18%. */
 export function percent(text: string, round: Round = 'down', digits = 2): string {
   const [whole = '0', fraction = ''] = text.split('.')
   const moved = `${whole}${fraction.slice(0, 2).padEnd(2, '0')}`.replace(/^(-?)0+(?=\d)/, '$1')
-  return `${fixed(`${moved}.${fraction.slice(2)}`, digits, round)}${nbsp}%`
+  return `${figure(`${moved}.${fraction.slice(2)}`, digits, round)}%`
 }
 
-/** Basis points: 7500 is 75 %. */
-export const bps = (n: number | bigint, round: Round = 'up') =>
-  percent((Number(n) / 10_000).toFixed(4), round).replace(/\.00(?=\u00a0)/, '')
+/** Basis points: 7500 is 75%. */
+export const bps = (n: number | bigint, round: Round = 'up') => percent((Number(n) / 10_000).toFixed(4), round).replace('.00%', '%')
 
 /** A health factor of 18 decimals as the node shows it: half up, but below 1 cut off. 0.996 is never 1.00. */
 export function health(wad: bigint): string {
@@ -92,10 +109,31 @@ export function span(millis: number): string {
   return `${Math.floor(s / 86400)}${nbsp}days`
 }
 
-/** What somebody typed as a number, as decimal text without the spaces that we show. Undefined: no such amount. */
+/** A comma before exactly three digits is a thousands separator in some countries and a decimal mark in others. */
+const ambiguous = /^[1-9]\d{0,2},\d{3}$/
+
+/** Removes well-placed thousands separators and turns a decimal comma into a point. Anything doubtful is left in, and so is rejected. */
+function normalized(input: string): string {
+  const text = input.trim()
+  if (ambiguous.test(text)) return text
+  if (/^[1-9]\d{0,2}(,\d{3})+(\.\d*)?$/.test(text)) return text.replaceAll(',', '')
+  const joined = /^\d{1,3}([\s']\d{3})+([.,]\d*)?$/.test(text) ? text.replace(/[\s']/g, '') : text
+  return /^(\d+,\d{0,2}|0,\d+)$/.test(joined) ? joined.replace(',', '.') : joined
+}
+
+/** A typed or pasted number as plain decimal text. Undefined if it is not a valid amount: `mistyped` then says why. */
 export function typed(text: string, decimals: number): string | undefined {
-  const clean = text.replace(/[\s\u00a0\u202f']/g, '').replace(/^(\d+),(\d{1,2})$/, '$1.$2')
-  const [, whole = '', fraction = ''] = /^(\d{0,30})\.?(\d*)$/.exec(clean) ?? []
+  const [, whole = '', fraction = ''] = /^(\d{0,30})(?:\.(\d*))?$/.exec(normalized(text)) ?? []
   if (!(whole || fraction) || fraction.replace(/0+$/, '').length > decimals) return undefined
   return `${whole || '0'}${fraction && `.${fraction}`}`
+}
+
+/** Why `typed` rejects the input, as a sentence. Empty if the input is valid or blank. */
+export function mistyped(input: string, decimals: number): string {
+  const text = input.trim()
+  if (text === '' || typed(text, decimals) !== undefined) return ''
+  if (ambiguous.test(text))
+    return `The comma in ${text} is ambiguous. Enter ${text.replace(',', '')}, or use a period if you mean a decimal point.`
+  if (typed(text, text.length) !== undefined) return `Enter at most ${decimals} decimal places.`
+  return 'Enter a number such as 10000.50, with a period as the decimal point.'
 }

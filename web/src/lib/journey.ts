@@ -1,7 +1,8 @@
 /** The stops of journeys, from what the nodes say now. */
-import { amount, bare, coins, short, when } from './format.ts'
+import { bare, type Coin, coins, exact, short, when } from './format.ts'
+import { payoutState, waiting } from './states.ts'
 import type { Schemas } from './types.ts'
-import { payoutState, usualWait, waiting } from './words.ts'
+import { usualWait } from './words.ts'
 
 /** One stop of a journey. */
 export interface Stop {
@@ -28,7 +29,7 @@ export function payout(o: Outflow, why?: Why, left: string[] = []): Stop[] {
   const mined = came('MINED')
   const signers = o.local.running[0]?.parties ?? o.local.signed.at(-1)?.parties
   const reasons = why?.waitingFor.map(waiting).join('. ')
-  const signing = [signed ? signers?.join(', ') : reasons, left.length > 0 && `Signed anew, without ${left.join(', ')}`]
+  const signing = [signed ? signers?.join(', ') : reasons, left.length > 0 && `Signing restarted without ${left.join(', ')}`]
     .filter(Boolean)
     .join('. ')
   const stop = (i: number, what: string, more?: string, time?: string): Stop => {
@@ -38,12 +39,12 @@ export function payout(o: Outflow, why?: Why, left: string[] = []): Stop[] {
   if (at < 0) return [{ what: payoutState(o), at: 'now', time: o.created, ...(reasons && { more: reasons }) }]
   const stops: Stop[] = [
     { what: 'Accepted', at: 'done', time: o.created },
-    stop(0, at > 0 ? 'Planned' : payoutState(o), at === 0 ? reasons : undefined, came('PLANNED') ?? attempt?.planned),
-    stop(1, signed ? 'Signed' : at === 1 ? payoutState(o) : 'Signing', signing, o.local.sent[0]?.time),
+    stop(0, at > 0 ? 'Transaction prepared' : payoutState(o), at === 0 ? reasons : undefined, came('PLANNED') ?? attempt?.planned),
+    stop(1, at === 1 ? payoutState(o) : 'Payout signed', signing, o.local.sent[0]?.time),
     stop(
       2,
-      at === 2 ? payoutState(o) : 'In a block',
-      at === 2 ? `final in ${usualWait(o.chain, Math.max(o.requiredConfirmations - o.confirmations, 0))}` : undefined,
+      at === 2 ? payoutState(o) : 'Confirmed',
+      at === 2 ? `Final in ${usualWait(o.chain, Math.max(o.requiredConfirmations - o.confirmations, 0))}` : undefined,
       mined,
     ),
     {
@@ -73,33 +74,30 @@ export interface LoanView {
 export const deposits = (v: LoanView) => v.activities.filter(a => a.kind === 'supply' && a.pool === v.account.loan?.collateralPool)
 
 /** A simple loan until its coins are with the borrower. */
-export function loan(
-  { account, activities, payout: o, why, left }: LoanView,
-  collateral: { symbol: string; decimals: number; chain: string },
-): Stop[] {
+export function loan({ account, activities, payout: o, why, left }: LoanView, collateral: Coin & { chain: string }): Stop[] {
   const l = account.loan
   if (!l) return []
   const came = deposits({ account, activities }).at(0)
   const granted = l.phase === 'GRANTED'
   const arrived = granted || (came !== undefined && came.requiredConfirmations > 0 && came.confirmations >= came.requiredConfirmations)
-  const pledge = `${amount(l.collateral, collateral)} ${collateral.symbol}`
-  const stops: Stop[] = [{ what: 'Signed by you', at: 'done', time: account.opened }]
+  const pledge = coins(l.collateral, collateral)
+  const stops: Stop[] = [{ what: 'Loan terms signed', at: 'done', time: account.opened }]
   if (came || granted) stops.push({ what: `${pledge} sent`, at: 'done', ...(came && { time: came.time }) })
-  else stops.push({ what: `Send ${pledge}`, at: 'now', more: `until ${when(l.until)}` })
+  else stops.push({ what: `Send ${exact(l.missing ?? l.collateral, collateral)}`, at: 'now', more: `by ${when(l.until)}` })
   if (arrived)
     stops.push({
-      what: 'Arrived',
+      what: 'Collateral confirmed',
       at: granted ? 'done' : 'now',
-      ...(came && { more: `${came.requiredConfirmations} of ${came.requiredConfirmations} blocks` }),
+      ...(came && { more: `${came.requiredConfirmations} of ${came.requiredConfirmations} confirmations` }),
     })
   else if (came)
     stops.push({
-      what: came.requiredConfirmations ? `Arrived, ${came.confirmations} of ${came.requiredConfirmations} blocks` : 'Seen',
+      what: came.requiredConfirmations ? `${came.confirmations} of ${came.requiredConfirmations} confirmations` : 'Deposit detected',
       at: 'now',
       blocks: [came.confirmations, came.requiredConfirmations],
-      more: `${usualWait(collateral.chain, came.requiredConfirmations - came.confirmations)}; you can close this page`,
+      more: `This takes ${usualWait(collateral.chain, came.requiredConfirmations - came.confirmations)}. You can close this page.`,
     })
-  else stops.push({ what: 'Arrived', at: 'next' })
+  else stops.push({ what: 'Collateral confirmed', at: 'next' })
   const rest = o ? payout(o, why, left) : []
   const [, planned, signing, mined, paid] = rest
   if (!planned || !signing || !mined || !paid) {
@@ -107,7 +105,7 @@ export function loan(
       ...(rest.length > 0
         ? rest
         : ([
-            { what: 'Signed by the members', at: 'next' },
+            { what: 'Payout signed', at: 'next' },
             { what: 'Paid', at: 'next' },
           ] satisfies Stop[])),
     )

@@ -27,7 +27,7 @@ async function command<T>(path: string, body: object = {}): Promise<T> {
   })
   const out = await answer.json().catch(() => ({}))
   if (answer.ok) return out as T
-  throw new Error((out as { detail?: string }).detail ?? `the testnet answers ${answer.status}`)
+  throw new Error((out as { detail?: string }).detail ?? `the testnet returned HTTP status ${answer.status}`)
 }
 
 export const faucet = (asset: string, address: string, amount: string) => command<{ txid: string }>('/faucet', { asset, address, amount })

@@ -1,5 +1,6 @@
 /** One click on a testnet: a whole loan with test coins, by the same calls that everybody makes. */
 import { account, accountOf, type Coffer, CofferError, type Pool, pools, prepare, submit, toUnits } from 'coffer-sdk'
+import { ticker } from './format.ts'
 import { faucet } from './testnet.svelte.ts'
 import { type Wallet, wallet } from './wallet.svelte.ts'
 import { refusal } from './words.ts'
@@ -19,12 +20,12 @@ const pause = (ms: number) => new Promise(done => setTimeout(done, ms))
 /** Gives the loan's account, and says on the way what it does. */
 export async function tryLoan(c: Coffer, t: Terms, say: (step: string) => void): Promise<string> {
   const signer = wallet.current
-  if (!signer?.test) throw new Error('The test wallet is not there.')
+  if (!signer?.test) throw new Error('Connect the test wallet first.')
   const lacks = (pool: Pool) => toUnits(pool.cash, pool.decimals) < toUnits(t.amount, pool.decimals) * 2n
   if (lacks(t.take)) {
     const lender = wallet.test.find(w => w.signer !== signer.signer)
-    if (!lender) throw new Error('The test wallet has no second key that could lend.')
-    say(`Nobody has lent enough ${t.take.symbol} yet: the test wallet’s other key lends some`)
+    if (!lender) throw new Error('The test wallet has no second key to supply liquidity with.')
+    say(`Supplying ${ticker(t.take)} from a second test account, because the pool has too little`)
     await lend(c, lender, t.take, String(BigInt(t.amount.split('.')[0] ?? '0') * 3n + 1n))
     while (lacks((await pools(c)).find(p => p.id === t.take.id) ?? t.take)) await pause(500)
   }
@@ -40,9 +41,9 @@ export async function tryLoan(c: Coffer, t: Terms, say: (step: string) => void):
     refundTo: t.refundTo,
     ...t.returns,
   })
-  if (loan.preview.code !== 'OK') throw new Error(`${refusal(loan.preview.code)} ${loan.preview.accepted ?? ''}`)
+  if (loan.preview.code !== 'OK') throw new Error(refusal(loan.preview.code, loan.preview.accepted))
   await submit(c, loan, await signer.sign(loan.text))
-  say(`Sending ${t.collateral} ${t.give.symbol}`)
+  say(`Sending ${t.collateral} ${ticker(t.give)}`)
   await pay(c, loan.command.account, t.give, t.collateral)
   return loan.command.account
 }

@@ -1,18 +1,16 @@
-/** Every sentence that stands for a state, a code or a reason of the cluster. What is not in a table is shown as it came. */
+/** The sentences that every page needs. Those about payouts and deposits are in states.ts, which is loaded later. */
 import { wordsOf } from 'coffer-sdk'
-import { clock, coins, span, when } from './format.ts'
+import { type Coin, clock, ticker } from './format.ts'
 import type { Schemas } from './types.ts'
-
-type Waiting = Schemas['Waiting']
 
 export const chainNames: Record<string, string> = { btc: 'Bitcoin', eth: 'Ethereum', sol: 'Solana', icp: 'the Internet Computer' }
 export const chainName = (chain: string) => chainNames[chain] ?? chain
 
 /** A coin in a list of choices: with its chain where another coin has the same symbol. */
-export const choice = (coin: { symbol: string; chain: string }, all: { symbol: string }[]) =>
-  all.filter(o => o.symbol === coin.symbol).length > 1
+export const choice = (coin: Coin & { chain: string }, all: Coin[]) =>
+  all.filter(o => ticker(o) === ticker(coin)).length > 1
     ? `${coin.symbol} (${coin.chain === 'icp' ? 'ICP' : chainName(coin.chain)})`
-    : coin.symbol
+    : ticker(coin)
 
 /** Seconds between two blocks, where a wait is told in minutes. */
 const blockSeconds: Record<string, number> = { btc: 600, eth: 12, sol: 1, icp: 1 }
@@ -20,40 +18,50 @@ const blockSeconds: Record<string, number> = { btc: 600, eth: 12, sol: 1, icp: 1
 /** A testnet makes its blocks by itself, and all of them at once. */
 export const pace = { quick: false }
 
+export const count = (n: number, noun: string) => `${n.toLocaleString('en-US')} ${noun}${n === 1 ? '' : 's'}`
+
 export function usualWait(chain: string, blocks: number): string {
   if (pace.quick) return 'a few seconds'
-  if (blocks === 0) return chain === 'eth' ? 'about 13 minutes' : 'seconds'
+  if (blocks === 0) return chain === 'eth' ? 'about 13 minutes' : 'a few seconds'
   const s = (blockSeconds[chain] ?? 60) * blocks
-  return s < 60 ? 'seconds' : s < 3600 ? `about ${Math.round(s / 60)} minutes` : `about ${Math.round(s / 3600)} hour${s >= 5400 ? 's' : ''}`
+  return s < 60 ? 'a few seconds' : `about ${s < 3600 ? count(Math.round(s / 60), 'minute') : count(Math.round(s / 3600), 'hour')}`
 }
 
-const sentence = (text: string) => {
-  const first = text.charAt(0).toUpperCase() + text.slice(1)
+export const sentence = (text: string) => {
+  // A node's URL keeps its lowercase letters.
+  const first = /^https?:/.test(text) ? text : text.charAt(0).toUpperCase() + text.slice(1)
   return /[.!?]$/.test(first) ? first : `${first}.`
 }
 
+const makingKeys = 'The members are generating the cluster’s keys. This takes a few minutes.'
+const borrowingOff = 'The members have voted to disable borrowing. You can still repay and withdraw.'
+
 /** What a refusal means for whoever reads it. */
 const refusals: Record<string, string> = {
-  NO_LIQUIDITY: 'Nobody has lent that much yet.',
-  MAX_LTV: 'That is too much for this collateral.',
-  HEALTH_FACTOR: 'Your collateral would be sold at once.',
-  NO_COLLATERAL: 'Nothing here counts as collateral yet.',
-  BELOW_MIN: 'That is less than the least amount.',
-  INSUFFICIENT_BALANCE: 'That is more than there is.',
-  BORROW_CAP: 'No more of this coin is lent at the moment.',
-  OUTFLOW_CAP: 'Too much is leaving the cluster just now.',
-  PRICE_STALE: 'Its price is too old. The members ask for it all the time.',
-  PRICE_SUSPECT: 'Its price jumped, and the members are looking whether it is true.',
-  BORROW_DISABLED: 'Borrowing is switched off by vote. Repaying and withdrawing go on.',
-  DESTINATION_REFUSED: 'Coins cannot be sent to this address.',
-  BAD_SIGNATURE: 'This signature is not by the wallet that the text names. Nothing was sent.',
-  NO_ANSWER: 'No node answers.',
-  NOT_SIGNED: 'The wallet did not sign. Nothing was sent.',
-  NO_KEYS: 'The members are making their keys. That takes some minutes.',
-  NO_LEADER: 'The members are choosing a leader. Reading goes on.',
+  NO_LIQUIDITY: 'The pool does not have enough available liquidity.',
+  MAX_LTV: 'This amount would exceed the loan-to-value limit of your collateral.',
+  HEALTH_FACTOR: 'This would bring your health factor below 1, where you can be liquidated.',
+  NO_COLLATERAL: 'This account has no collateral yet.',
+  BELOW_MIN: 'The amount is below the minimum, or too small to cover the fee.',
+  INSUFFICIENT_BALANCE: 'The amount exceeds your balance.',
+  BORROW_CAP: 'This amount would exceed the pool’s borrow cap.',
+  OUTFLOW_CAP: 'The limit on payouts has been reached. Try a smaller amount, or try again later.',
+  PRICE_STALE: 'The oracle price is out of date. Try again after the next price update.',
+  PRICE_SUSPECT: 'The oracle price moved sharply and has not been confirmed yet.',
+  BORROW_DISABLED: borrowingOff,
+  DESTINATION_REFUSED: 'Coffer cannot pay to this address. Check the address and its network.',
+  BAD_SIGNATURE: 'The signature does not match the message and its signer. The request was not executed.',
+  NO_ANSWER: 'The nodes are not responding.',
+  NOT_SIGNED: 'The wallet did not sign the message. Nothing was submitted.',
+  NO_KEYS: makingKeys,
+  NO_LEADER: 'The members are electing a leader. Try again in a moment.',
 }
 
-export const refusal = (code: string) => refusals[code] ?? sentence(wordsOf(code))
+/** The explanation of a code, followed by what the node would have accepted, if it says so. */
+export function refusal(code: string, accepted?: string): string {
+  const why = refusals[code] ?? sentence(wordsOf(code))
+  return accepted && accepted !== wordsOf(code) ? `${why} ${sentence(`Coffer would accept ${accepted}`)}` : why
+}
 
 /** What went wrong with a call, for people. */
 export function failure(error: unknown): string {
@@ -64,140 +72,13 @@ export function failure(error: unknown): string {
   return sentence(String(error))
 }
 
-const waits: Record<string, (w: Waiting) => string> = {
-  halt: w => `Payouts are stopped: ${w.have}`,
-  balance: w => `The members compare custody with the books: ${w.have}`,
-  pause: w => `${w.peer} pauses payouts ${w.have?.replace(/until (\S+)/, (_, t) => `until ${clock(t)}`) ?? ''}`,
-  'catching up': () => 'The cluster’s clock is catching up after a standstill',
-  'flip certificate': () => 'A new committee takes over',
-  'no leader': () => 'The members are choosing a leader',
-  confirmations: w => (w.have === '0' ? 'Sent; the network has not taken it into a block yet' : `In a block, ${w.have} of ${w.need}`),
-  'prior outflow': w => `Waits for ${/^outflow (\d+) is/.exec(w.have ?? '')?.[1]?.replace(/^/, 'payout ') ?? `another payout: ${w.have}`}`,
-  'pool float': () => 'Its quick payouts are not funded yet',
-  'round of boosted payouts': w => `Leaves with others${w.need ? ` at ${clock(w.need)}` : ''}`,
-  price: () => 'A fresh price is missing',
-  'fee rate': w => (w.need ? `The network asks ${w.have}; allowed are ${w.need}` : 'The network’s fee is being asked for'),
-  tick: () => 'Its turn is next',
-  condition: w => w.have ?? 'A condition',
-  'gas float': w => `The cluster lacks coins for fees: ${w.have}; its operators send ${w.need}`,
-  coins: w => `Its coins are still on their way: ${w.have}`,
-  refusal: w => `${w.peer} does not sign: ${w.have}`,
-  session: () => 'The signature is under way',
-  'session message': w => `Waits for ${w.peer}`,
-  certificate: () => 'The members are approving it',
-  'clock of a signer': w => `${w.peer} is silent`,
-  signature: () => 'Is about to be signed',
-  'outflow cap': w => `Much is leaving: ${w.have}; ${w.need?.replace(/(by )(\S+T\S+)/, (_, by, t) => by + clock(t))}`,
-}
-
-export function waiting(w: Waiting): string {
-  const round = /^round (\d+) message$/.exec(w.what)
-  const text = round ? `Being signed, round ${round[1]}, waits for ${w.peer}` : waits[w.what]?.(w)
-  const since = w.since && Date.now() - Date.parse(w.since) > 2000 ? `, for ${span(Date.now() - Date.parse(w.since))}` : ''
-  return (text ?? [w.what, w.peer, w.have].filter(Boolean).join(': ')) + since
-}
-
-/** How far a payout is, in a few words. */
-export function payoutState(o: Schemas['OutflowDetail']): string {
-  if (o.paid) return 'Paid'
-  switch (o.state) {
-    case 'QUEUED':
-      return o.status === 'action_required' ? 'The network’s fee is above your limit' : 'Waiting its turn'
-    case 'PLANNED': {
-      const parties = o.local.running[0]?.parties
-      return parties
-        ? `Being signed by ${parties.join(', ')}`
-        : o.local.sent.length > 0
-          ? 'Sent'
-          : o.local.signed.length > 0
-            ? 'Signed'
-            : 'Being approved'
-    }
-    case 'MINED':
-      return o.requiredConfirmations > 1 ? `In a block, ${o.confirmations} of ${o.requiredConfirmations}` : 'In a block, not final yet'
-    case 'CANCELLING':
-      return 'Being called back'
-    case 'UNPAID_PROVEN':
-      return 'Not paid; being put right'
-    case 'REFUNDED':
-      return 'Not paid. Your balance is as before'
-    case 'HOLD':
-      return 'Stopped. The operators must decide'
-  }
-  return o.state
-}
-
-/** What happened to an account, and how far it is. */
-export function activity(a: Schemas['Activity']): { what: string; state: string } {
-  const coin = { symbol: a.symbol ?? a.pool ?? '', decimals: a.decimals ?? 0 }
-  const what = kinds[a.kind] ?? a.kind
-  if (a.kind === 'supply' || a.kind === 'repay') return { what, state: deposit(a, coin) }
-  if (a.outflow && a.paid) return { what, state: 'Paid' }
-  return { what, state: (a.detail && sentence(a.detail)) || (statuses[a.status] ?? a.status) }
-}
-
-const kinds: Record<string, string> = {
-  supply: 'Deposit',
-  repay: 'Repayment',
-  borrow: 'Loan',
-  withdraw: 'Withdrawal',
-  claim: 'Claim',
-  'repay-from-supply': 'Repaid from your balance',
-  'repay-with-collateral': 'Repaid with collateral',
-  'fill-offer': 'Collateral bought',
-  'suspense-applied': 'Applied to your loan',
-  liquidated: 'Collateral sold',
-  liquidates: 'Liquidation',
-  loan: 'Simple loan',
-  other: 'Request',
-}
-
-const statuses: Record<string, string> = {
-  action_required: 'Needs you',
-  processing: 'On its way',
-  confirming: 'In a block',
-  active: 'Running',
-  completed: 'Done',
-  failed: 'Did not work',
-  expired: 'Time is over',
-}
-
-function deposit(a: Schemas['Activity'], coin: { symbol: string; decimals: number }): string {
-  if (a.state === 'SEEN' && a.status === 'failed') return `Not credited. ${sentence(a.detail ?? '')}`
-  if (a.shortfall) {
-    const missing = coins(a.shortfall.missing ?? '0', coin, 'up')
-    const by = a.shortfall.validUntil ? ` by ${when(a.shortfall.validUntil)}` : ''
-    return a.shortfall.topUp
-      ? `Send ${missing} more to the same address${by}`
-      : `Too small to count; at least ${coins(a.shortfall.minimum ?? '0', coin, 'up')}`
-  }
-  const left = a.requiredConfirmations - a.confirmations
-  switch (a.state) {
-    case 'WAITING':
-    case 'SWEEPING':
-      return 'Arrived, on its way to the pool'
-    case 'CREDITED':
-      return left > 0 ? `Credited; earns already, counts as collateral in ${left} block${left > 1 ? 's' : ''}` : 'Credited'
-    case 'SUSPENSE':
-      return `Arrived, not credited. ${a.reason ? refusal(a.reason) : ''}`
-    case 'SMALL':
-      return 'Too small to count'
-    case 'UNDONE':
-      return 'Its block was replaced. It counts again when it is back'
-    case 'HELD':
-      return 'Stopped. The operators must decide'
-  }
-  if (a.reason) return refusal(a.reason)
-  return a.requiredConfirmations ? `In a block, ${a.confirmations} of ${a.requiredConfirmations}` : 'Seen, not in a block yet'
-}
-
 /** The line under the header: what holds everybody up. */
 export function standstill(c: Schemas['Cluster']): { text: string; risk?: boolean } | undefined {
-  if (c.halted) return { text: `Payouts are stopped: ${c.halted}. Repaying works.`, risk: true }
-  if (c.keys.length === 0) return { text: 'The members are making their keys. That takes some minutes.' }
-  if (c.paused) return { text: `${c.paused.by} pauses payouts until ${clock(c.paused.until)}. Repaying works.` }
-  if (c.catchingUp) return { text: 'The cluster’s clock is catching up after a standstill. Requests wait a moment.' }
-  if (c.borrowDisabled) return { text: 'Borrowing is switched off by vote. Repaying and withdrawing go on.' }
+  if (c.halted) return { text: `Payouts are halted: ${c.halted}. You can still repay.`, risk: true }
+  if (c.keys.length === 0) return { text: makingKeys }
+  if (c.paused) return { text: `${c.paused.by} has paused payouts until ${clock(c.paused.until)}. You can still repay.` }
+  if (c.catchingUp) return { text: 'The cluster is catching up after an outage. Requests are delayed briefly.' }
+  if (c.borrowDisabled) return { text: borrowingOff }
   return undefined
 }
 

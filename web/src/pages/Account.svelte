@@ -1,6 +1,6 @@
 <script lang="ts">
 import { live } from '../lib/cluster.svelte.ts'
-import { bps, coins, percent, usd, when } from '../lib/format.ts'
+import { bps, coins, percent, ticker, usd, when } from '../lib/format.ts'
 import { healthOf } from '../lib/health.ts'
 import { idOf, readAccount } from '../lib/mine.svelte.ts'
 import { route, seen } from '../lib/route.svelte.ts'
@@ -44,7 +44,7 @@ function repayFromSupply(pool: string) {
   if (signer && account)
     sign({
       ask: { action: 'Repay from supply', signer, account: account.id, pool, amount: 'max' },
-      says: 'what you owe is repaid from what you have here',
+      says: 'repay your debt from your supplied balance',
       next: () => '#/account',
     })
 }
@@ -55,11 +55,13 @@ function repayFromSupply(pool: string) {
 {#if account}
   <p class="ref">Account {account.id} · opened {when(account.opened)}</p>
   <h1>
-    {own ? 'You have' : 'This account has'} <b>{usd(account.health.collateralValue)}</b> and {own ? 'owe' : 'owes'}
-    <b>{Number(account.health.debtValue) > 0 ? usd(account.health.debtValue, 'up') : 'nothing'}</b>.
+    {own ? 'You have' : 'This account has'} <b>{usd(account.health.collateralValue)}</b> of collateral and
+    <b>{Number(account.health.debtValue) > 0 ? `${usd(account.health.debtValue, 'up')} of` : 'no'} debt</b>.
   </h1>
+{:else if !data.value}
+  <h1>Account</h1>
 {:else}
-  <h1>{named ? 'There is' : 'You have'} <b>no account</b> {named ? 'of this name' : 'here yet'}.</h1>
+  <h1>{named ? 'There is' : 'You have'} <b>no account</b> {named ? 'with this ID' : 'yet'}.</h1>
 {/if}
 
 <Fresh of={data} rows={5}>
@@ -68,20 +70,20 @@ function repayFromSupply(pool: string) {
       <section class="part">
         <p>
           {named
-            ? 'It may be typed wrongly, or a loan that is long over.'
-            : 'Borrowing needs none: a loan opens its own. Who lends opens one first.'}
+            ? 'Check the ID. The account of a simple loan is removed some time after the loan ends.'
+            : 'You can borrow without one, because each simple loan gets its own account. To supply assets, open an account on the Earn page.'}
         </p>
         <p class="does"><a class="button main" href="#/">Borrow</a><a class="button" href="#/earn">Earn</a></p>
       </section>
     {:else}
       <LowHealth account={v.account.id} shown={healthOf(v.account.health, v.pools)} delay={v.account.health.liquidationDelay} />
       {#if v.account.loan}
-        <p class="notice">It belongs to a simple loan. <a href="#/loan/{v.account.id}">See the loan</a></p>
+        <p class="notice">This account belongs to a simple loan. <a href="#/loan/{v.account.id}">View loan</a></p>
       {/if}
       {#if doing && pool}
         <section class="part" {@attach seen}>
           <header>
-            <h2>{doing.what === 'repay' ? 'Repay' : doing.what} {pool.symbol}</h2>
+            <h2>{doing.what === 'repay' ? 'Repay' : doing.what} {ticker(pool)}</h2>
             <button type="button" onclick={() => (doing = undefined)}>Close</button>
           </header>
           {#if doing.what === 'repay'}
@@ -92,11 +94,11 @@ function repayFromSupply(pool: string) {
               purpose="repay"
               amount={at?.fullRepay}
               quote={at?.repayment}
-              label="Amount that clears the debt"
+              label="Amount to repay in full"
             />
             {#if own && Number(at?.supplied ?? 0) > 0}
               <p class="does">
-                <button type="button" onclick={() => repayFromSupply(doing?.pool ?? '')}>Repay from what you have here</button>
+                <button type="button" onclick={() => repayFromSupply(doing?.pool ?? '')}>Repay from supplied balance</button>
               </p>
             {/if}
           {:else}
@@ -111,44 +113,44 @@ function repayFromSupply(pool: string) {
       {/if}
       <section class="part">
         <header>
-          <h2>Coins here</h2>
+          <h2>Positions</h2>
           <small
             >{v.account.health.healthFactorShown
-              ? `health ${healthOf(v.account.health, v.pools)} · loan to value ${bps(v.account.health.ltvBps ?? 0)} of at most ${bps(v.account.health.maxLtvBps, 'down')}`
-              : 'nothing is owed'}</small
+              ? `Health factor ${healthOf(v.account.health, v.pools)} · LTV ${bps(v.account.health.ltvBps ?? 0)} (max ${bps(v.account.health.maxLtvBps, 'down')})`
+              : 'No debt'}</small
           >
         </header>
         {#if held.length === 0}
-          <p>Nothing is here yet.</p>
+          <p>Nothing is supplied or borrowed yet.</p>
           {#if own}
-            <a class="button main" href="#/earn">Deposit</a>
+            <a class="button main" href="#/earn">Supply</a>
           {/if}
         {:else}
           <table class="tall">
             <thead>
               <tr>
-                <th>Coin</th>
-                <th class="n">Has</th>
-                <th class="n">Owes</th>
-                <th><span class="out">Do</span></th>
+                <th>Asset</th>
+                <th class="n">Supplied</th>
+                <th class="n">Borrowed</th>
+                <th><span class="out">Actions</span></th>
               </tr>
             </thead>
             <tbody>
               {#each held as p (p.pool)}
                 <tr>
-                  <th><Coin symbol={p.symbol} chain={v.c.assets[p.pool]?.chain ?? ''} /></th>
-                  <td class="n">{coins(p.supplied, p)}<small>earns {percent(p.supplyApy)}</small></td>
+                  <th><Coin symbol={ticker(p)} chain={v.c.assets[p.pool]?.chain ?? ''} /></th>
+                  <td class="n">{coins(p.supplied, p)}<small>{percent(p.supplyApy)} APY</small></td>
                   <td class="n">
                     {coins(p.owed, p, 'up')}{#if Number(p.owed) > 0}
-                      <small>costs {percent(p.borrowApy, 'up')}</small>
+                      <small>{percent(p.borrowApy, 'up')} APY</small>
                     {/if}
                   </td>
                   <td class="n">
                     {#if own}
                       {#if p.suspense?.tooSmall}
-                        <small>{coins(p.suspense.amount, p)} is too small to claim</small>
+                        <small>A suspended deposit of {coins(p.suspense.amount, p)} is too small to claim</small>
                       {:else if p.suspense}
-                        <button type="button" onclick={() => (doing = { what: 'Claim', pool: p.pool })}>Claim</button>
+                        <button type="button" onclick={() => (doing = { what: 'Claim', pool: p.pool })}>Claim deposit</button>
                       {/if}
                       {#if Number(p.supplied) > 0}
                         <button type="button" onclick={() => (doing = { what: 'Withdraw', pool: p.pool })}>Withdraw</button>
@@ -175,7 +177,7 @@ function repayFromSupply(pool: string) {
       <Offers account={v.account} {own} />
       <div class="two even">
         <section class="part">
-          <h2>What happened</h2>
+          <h2>Activity</h2>
           <Happened rows={v.activities} />
           <Statement c={v.c} id={v.account.id} />
         </section>

@@ -1,7 +1,7 @@
 <script lang="ts">
 import { health, mostLoan, type Pool, type Prepared, prepare, read, soldBelow, toDecimal, toUnits } from 'coffer-sdk'
 import { live, net, pools } from '../lib/cluster.svelte.ts'
-import { amount, bps, coins, fixed, percent, typed, usd } from '../lib/format.ts'
+import { amount, bps, coins, editable, exact, mistyped, percent, price, ticker, typed, usd } from '../lib/format.ts'
 import { worse } from '../lib/health.ts'
 import { testnet } from '../lib/testnet.svelte.ts'
 import { tryLoan } from '../lib/try.ts'
@@ -21,7 +21,7 @@ let takeId = $state('usdt.eth')
 const give = $derived(usable.find(p => p.id === giveId) ?? usable[0])
 const take = $derived(usable.find(p => p.id === takeId && p.id !== give?.id) ?? usable.find(p => p.id !== give?.id))
 let send = $state('0.5')
-let want = $state('12 000')
+let want = $state('12000')
 let to = $state('')
 let back = $state('')
 let autoReturn = $state(true)
@@ -41,7 +41,7 @@ const c2 = (p: Pool) => net.client?.assets[p.id]?.caip2 ?? ''
 function worthIn(text: string, from: Pool | undefined, to: Pool | undefined): string {
   const worth = Number((from && typed(text, from.decimals)) ?? 0) * Number(from?.price?.low ?? 0)
   const n = worth / Number(to?.price?.low ?? 0)
-  return to && Number.isFinite(n) && n > 0 ? amount(Number(n.toPrecision(2)).toFixed(Math.min(to.decimals, 8)), to) : text
+  return to && Number.isFinite(n) && n > 0 ? editable(Number(n.toPrecision(2)).toFixed(Math.min(to.decimals, 8)), to) : text
 }
 function choose(side: 'give' | 'take', id: string) {
   const [from, other] = side === 'give' ? [give, take] : [take, give]
@@ -61,9 +61,10 @@ function choose(side: 'give' | 'take', id: string) {
 /** All figures of the form. They are estimates until the node has looked at the very text. */
 const f = $derived.by(() => {
   if (!give || !take) return undefined
-  const collateral = typed(send, give.decimals)
+  const collateral = typed(send, give.decimals) ?? '0'
   const borrowed = typed(want, take.decimals) ?? '0'
-  if (collateral === undefined) return undefined
+  const wrong = mistyped(send, give.decimals) || mistyped(want, take.decimals)
+  const problem = wrong || (Number(collateral) > 0 ? '' : 'Enter the amount of collateral.')
   const pledge = [{ pool: give, amount: collateral }]
   const debt = [{ pool: take, amount: borrowed }]
   const h = health(pledge, debt)
@@ -77,6 +78,7 @@ const f = $derived.by(() => {
   return {
     collateral,
     borrowed,
+    problem,
     h,
     most,
     end,
@@ -92,13 +94,13 @@ function slide(e: Event & { currentTarget: HTMLInputElement }) {
   if (!f || !take) return
   const n = (f.end * BigInt(e.currentTarget.value)) / 100n
   const unit = 10n ** BigInt(Math.max(n.toString().length - 3, 0)) // three digits are enough to slide to
-  want = amount(toDecimal((n / unit) * unit, take.decimals), take)
+  want = editable(toDecimal((n / unit) * unit, take.decimals), take)
 }
 
 // The node's own figures, 300 ms after the last change.
 let preview = $state.raw<{ of: string; prepared?: Prepared; failed?: unknown }>()
 const ask = $derived(
-  give && take && f && f.units > 0n && to && back && wallet.current && rules.value !== undefined
+  give && take && f && !f.problem && f.units > 0n && to && back && wallet.current && rules.value !== undefined
     ? ({
         action: 'Open loan',
         signer: wallet.current.signer,
@@ -139,7 +141,7 @@ function next() {
   if (!ask || !give || !take) return
   sign({
     ask,
-    says: `${coins(ask.collateral, give)} as collateral for ${coins(ask.amount, take)}`,
+    says: `borrow ${exact(ask.amount, take)} against ${exact(ask.collateral, give)}`,
     next: p => `#/loan/${p.command.account}`,
   })
 }
@@ -166,10 +168,10 @@ const example: Record<string, string> = { eth: '0x…', btc: 'bc1…' }
 
 <svelte:head><title>Borrow · Coffer</title></svelte:head>
 
-{#if give && take}
-  <h1>Send <b>{send || '0'} {give.symbol}</b>, get <b>{want || '0'} {take.symbol}</b> on {chainName(take.chain)}.</h1>
+{#if give && take && f && !f.problem}
+  <h1>Borrow <b>{coins(f.borrowed, take, 'up')}</b> on {chainName(take.chain)} against <b>{coins(f.collateral, give, 'up')}</b>.</h1>
 {:else}
-  <h1>Borrow across chains, <b>with the coins you have</b>.</h1>
+  <h1>Borrow on one chain against <b class="wrap">collateral on another</b>.</h1>
 {/if}
 
 <Fresh of={all} rows={6}>
@@ -177,19 +179,9 @@ const example: Record<string, string> = { eth: '0x…', btc: 'bc1…' }
     {#if !give || !take || !f}
       <section class="part">
         {#if list.length === 0}
-          <p>No coin can be borrowed yet.</p>
-        {:else if !give}
-          <p>The members are agreeing on the first prices. That takes some seconds.</p>
+          <p>No assets are listed yet.</p>
         {:else}
-          <p>“{send}” is no amount of {give.symbol}.</p>
-          <button
-            type="button"
-            onclick={() => {
-              send = '0.5'
-            }}
-          >
-            Take 0.5
-          </button>
+          <p>Waiting for the first oracle prices. This takes a few seconds.</p>
         {/if}
       </section>
     {:else}
@@ -199,7 +191,7 @@ const example: Record<string, string> = { eth: '0x…', btc: 'bc1…' }
             <Line stops={trying.map((s, i) => ({ ...s, at: i === trying.length - 1 ? 'now' : 'done' }))} />
           {:else}
             <button type="button" class="main large" disabled={!ask} onclick={go}>Try it with test coins</button>
-            <p class="small">One click signs, sends {send} {give.symbol} and shows the loan until it is paid.</p>
+            <p class="small">This signs the loan, sends the collateral from the test wallet, and tracks the payout.</p>
             {#if tried}
               <p class="says" role="alert">{failure(tried)}</p>
             {/if}
@@ -215,10 +207,17 @@ const example: Record<string, string> = { eth: '0x…', btc: 'bc1…' }
       >
         <div class="part">
           <div class="field">
-            <label for="send">You send</label>
+            <label for="send">Collateral</label>
             <div class="sum">
-              <input id="send" inputmode="decimal" autocomplete="off" bind:value={send}>
-              <select aria-label="Coin you send" bind:value={() => give.id, id => choose('give', id)}>
+              <input
+                id="send"
+                inputmode="decimal"
+                autocomplete="off"
+                bind:value={send}
+                aria-invalid={mistyped(send, give.decimals) !== ''}
+                aria-describedby="why"
+              >
+              <select aria-label="Collateral asset" bind:value={() => give.id, id => choose('give', id)}>
                 {#each usable as p (p.id)}
                   <option value={p.id}>{choice(p, usable)}</option>
                 {/each}
@@ -227,17 +226,17 @@ const example: Record<string, string> = { eth: '0x…', btc: 'bc1…' }
             <p class="under small"><span>on {chainName(give.chain)}</span><span>{usd(f.h.collateralValue)}</span></p>
           </div>
           <div class="field">
-            <label for="get">You borrow</label>
+            <label for="get">Amount to borrow</label>
             <div class="sum">
               <input
                 id="get"
                 inputmode="decimal"
                 autocomplete="off"
                 bind:value={want}
-                aria-invalid={f.over || refused !== undefined}
+                aria-invalid={mistyped(want, take.decimals) !== '' || f.over || refused !== undefined}
                 aria-describedby="why"
               >
-              <select aria-label="Coin you borrow" bind:value={() => take.id, id => choose('take', id)}>
+              <select aria-label="Asset to borrow" bind:value={() => take.id, id => choose('take', id)}>
                 {#each usable.filter(p => p.id !== give.id) as p (p.id)}
                   <option value={p.id}>{choice(p, usable)}</option>
                 {/each}
@@ -252,24 +251,25 @@ const example: Record<string, string> = { eth: '0x…', btc: 'bc1…' }
               max="100"
               value={Math.round(f.at * 100)}
               oninput={slide}
-              aria-label="You borrow"
-              aria-valuetext="{want} {take.symbol}, health {f.h.healthFactorShown ?? 'without end'}{f.sold
-                ? `, sold if ${give.symbol} falls ${Math.floor(f.sold.fallPermille / 10)} %`
+              aria-label="Amount to borrow"
+              aria-valuetext="{want} {ticker(take)}, health factor {f.h.healthFactorShown ?? 'infinite'}{f.sold
+                ? `, liquidation starts if ${ticker(give)} falls by ${Math.floor(f.sold.fallPermille / 10)}%`
                 : ''}"
             >
           </div>
-          <p class="scale small"><span>0</span><span>at most {amount(f.most, take)}</span></p>
+          <p class="scale small"><span>0</span><span>Max {amount(f.most, take)}</span></p>
           <p class="small">
-            <i class="hatch"></i> is a margin. Whoever owes {amount(toDecimal(f.end, take.decimals), take)} has {give.symbol} sold to repay
-            it.
+            <i class="hatch"></i> Above the borrow limit. Liquidation starts at {coins(toDecimal(f.end, take.decimals), take)} of debt.
           </p>
           <div id="why" aria-live="polite">
-            {#if f.over}
+            {#if f.problem}
+              <div class="says"><p>{f.problem}</p></div>
+            {:else if f.over}
               <div class="says">
                 <p>
                   {Number(f.most) > 0
-                    ? `That is ${coins(toDecimal(f.units - toUnits(f.most, take.decimals), take.decimals), take, 'up')} too much.`
-                    : refusal('NO_LIQUIDITY')}
+                    ? `This exceeds the maximum by ${coins(toDecimal(f.units - toUnits(f.most, take.decimals), take.decimals), take, 'up')}.`
+                    : `You cannot borrow ${ticker(take)} now: the pool has no available liquidity, or the collateral is too small.`}
                 </p>
               </div>
               {#if Number(f.most) > 0}
@@ -277,48 +277,48 @@ const example: Record<string, string> = { eth: '0x…', btc: 'bc1…' }
                   type="button"
                   class="main"
                   onclick={() => {
-                    want = amount(f.most, take)
+                    want = editable(f.most, take)
                   }}
                 >
-                  Take {amount(f.most, take)}
+                  Use {amount(f.most, take)}
                 </button>
               {/if}
             {:else if refused}
-              <div class="says"><p>{refusal(refused.code)}{refused.accepted ? ` Accepted would be ${refused.accepted}.` : ''}</p></div>
+              <div class="says"><p>{refusal(refused.code, refused.accepted)}</p></div>
             {:else if seen?.failed}
               <div class="says"><p>{failure(seen.failed)}</p></div>
             {/if}
           </div>
         </div>
 
-        <aside class="part" aria-label="What it means">
-          <Health shown={worse(told?.after, f.h)} symbol={give.symbol} today={give.price?.low ?? '0'} sold={f.sold} />
+        <aside class="part" aria-label="Loan overview">
+          <Health shown={worse(told?.after, f.h)} symbol={ticker(give)} today={give.price?.low ?? '0'} sold={f.sold} />
           <table>
             <thead>
               <tr>
-                <th><span class="out">Figure</span></th>
-                <th class="n">before</th>
-                <th class="n">after{told ? '' : ', estimate'}</th>
+                <th><span class="out">Item</span></th>
+                <th class="n">Before</th>
+                <th class="n">After{told ? '' : ' (estimate)'}</th>
               </tr>
             </thead>
             <tbody>
               <tr>
-                <th>You owe</th>
+                <th>Debt</th>
                 <td class="n">0</td>
                 <td class="n"><strong>{coins(f.borrowed, take, 'up')}</strong></td>
               </tr>
               <tr>
-                <th><Term name="Loan to value" /><small>at most {bps(give.ltvBps, 'down')}</small></th>
+                <th><Term name="Loan to value" /><small>max {bps(give.ltvBps, 'down')}</small></th>
                 <td class="n">–</td>
                 <td class="n"><strong>{f.h.ltvBps === null ? '–' : bps(told?.after?.ltvBps ?? f.h.ltvBps)}</strong></td>
               </tr>
               <tr>
-                <th>Interest <small>a year, variable</small></th>
+                <th>Borrow APY <small>variable</small></th>
                 <td class="n">{percent(take.borrowApy, 'up')}</td>
                 <td class="n"><strong>{percent(told?.poolAfter?.borrowApy ?? take.borrowApy, 'up')}</strong></td>
               </tr>
               <tr>
-                <th>Liquidation penalty <small>of the debt that is liquidated</small></th>
+                <th>Liquidation penalty <small>of the liquidated debt</small></th>
                 <td class="n">–</td>
                 <td class="n"><strong>{bps(told?.liquidationPenaltyBps ?? give.bonusBps)}</strong></td>
               </tr>
@@ -333,7 +333,7 @@ const example: Record<string, string> = { eth: '0x…', btc: 'bc1…' }
                   {/if}
                 </th>
                 <td class="n"></td>
-                <td class="n"><strong>{told?.net ? coins(told.net, take) : `${fixed(f.borrowed, 2)} ${take.symbol}`}</strong></td>
+                <td class="n"><strong>{told?.net ? coins(told.net, take) : coins(f.borrowed, take)}</strong></td>
               </tr>
             </tbody>
           </table>
@@ -342,23 +342,26 @@ const example: Record<string, string> = { eth: '0x…', btc: 'bc1…' }
             <ol class="line">
               <li class="now">
                 <span>now</span>
-                <div><b>You read and sign</b><small>nothing is sent before</small></div>
+                <div><b>Review and sign the loan</b><small>Signing does not move any funds.</small></div>
               </li>
               <li class="next">
                 <span>then</span>
-                <div>You send {send} {give.symbol}<small>it stays yours, and is kept until you repay</small></div>
+                <div>Send your {ticker(give)}<small>It is supplied to the pool and earns interest.</small></div>
               </li>
               <li class="next">
                 <span></span>
-                <div>It has arrived for good after {usualWait(give.chain, give.chain === 'btc' ? 6 : 0)}</div>
+                <div>Your deposit is final after {usualWait(give.chain, give.chain === 'btc' ? 6 : 0)}</div>
               </li>
               <li class="next">
                 <span></span>
-                <div>Your {take.symbol} is sent</div>
+                <div>Coffer sends your {ticker(take)}</div>
               </li>
               <li class="next">
                 <span>later</span>
-                <div>You repay, and {returning ? `your ${give.symbol} comes back by itself` : `sign to withdraw your ${give.symbol}`}</div>
+                <div>
+                  Repay, and
+                  {returning ? `your ${ticker(give)} is returned automatically` : `sign a request to withdraw your ${ticker(give)}`}
+                </div>
               </li>
             </ol>
           </section>
@@ -366,7 +369,7 @@ const example: Record<string, string> = { eth: '0x…', btc: 'bc1…' }
 
         <div class="part">
           <div class="field">
-            <label for="to">Pay the {take.symbol} to</label><input
+            <label for="to">Address that receives the {ticker(take)}</label><input
               id="to"
               class="mono"
               autocomplete="off"
@@ -384,9 +387,12 @@ const example: Record<string, string> = { eth: '0x…', btc: 'bc1…' }
               bind:value={back}
               placeholder="{example[give.chain] ?? ''} your address on {chainName(give.chain)}"
             >
+            <p class="under small">Your collateral is returned here after you repay, or if the loan is not granted.</p>
           </div>
           {#if mayReturn}
-            <label class="option"><input type="checkbox" bind:checked={autoReturn}> Return my {give.symbol} once I have repaid</label>
+            <label class="option"
+              ><input type="checkbox" bind:checked={autoReturn}> Return my {ticker(give)} automatically after I repay</label
+            >
             {#if autoReturn}
               <label class="option">
                 <input type="checkbox" bind:checked={returnOverpayment}>
@@ -394,12 +400,16 @@ const example: Record<string, string> = { eth: '0x…', btc: 'bc1…' }
               </label>
             {/if}
           {/if}
+          <p class="says">
+            Your collateral can be lent to other borrowers, which can delay its return. It can be liquidated if your health factor falls
+            below 1.
+          </p>
         </div>
         <div class="act">
           <p class="phone small">
-            Health {f.h.healthFactorShown ?? '–'}{f.sold ? ` · ${give.symbol} may fall ${(f.sold.fallPermille / 10).toFixed(1)} %` : ''}
+            Health factor {f.h.healthFactorShown ?? '–'}{f.sold ? ` · Liquidation price ${price(f.sold.price, 'up')}` : ''}
           </p>
-          <button type="submit" class="main large" disabled={!ask || f.over}>Read what you sign</button>
+          <button type="submit" class="main large" disabled={!ask || f.over}>Review loan</button>
         </div>
       </form>
     {/if}

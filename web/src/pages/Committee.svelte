@@ -3,8 +3,9 @@
 import { read, why } from 'coffer-sdk'
 import { alone, live, net } from '../lib/cluster.svelte.ts'
 import { coins, span, thousands, when } from '../lib/format.ts'
+import { waiting } from '../lib/states.ts'
 import type { Schemas } from '../lib/types.ts'
-import { chainName, plain, waiting } from '../lib/words.ts'
+import { chainName, count, plain } from '../lib/words.ts'
 import Copy from '../parts/Copy.svelte'
 import Fresh from '../parts/Fresh.svelte'
 
@@ -78,67 +79,77 @@ const payouts = live(['cluster', 'sessions'], async c => {
 function chains(s: Status): string {
   const behind = s.chains.flatMap(c => {
     if (!c.local) return []
-    if (c.local.failing) return [`${chainName(c.name)} fails`]
+    if (c.local.failing) return [`cannot read ${chainName(c.name)}`]
     const n = c.height - c.local.height
-    return n > 1 ? [`${chainName(c.name)} ${n} blocks behind`] : []
+    return n > 1 ? [`${count(n, 'block')} behind on ${chainName(c.name)}`] : []
   })
-  return behind.join(', ') || 'all up to date'
+  return behind.join(', ') || 'up to date'
 }
 const names = (list: string[]) => (list.length > 1 ? `${list.slice(0, -1).join(', ')} and ${list.at(-1)}` : (list[0] ?? ''))
 /** Lines to copy hold checked ids alone. */
 const hash = (b: Schemas['Ballot']) => (/^[0-9a-f]{8,}$/.test(b.hash) ? b.hash.slice(0, 8) : '')
-const what = (b: Schemas['Ballot']) => b.effects.join('; ') || b.proposal.kind
+const what = (b: Schemas['Ballot']) => b.effects.join('; ') || `Proposal of type “${b.proposal.kind}”`
 </script>
 
-<svelte:head><title>{gone.length > 0 ? `${names(gone.map(r => r.m.name))} silent` : 'Committee'} · Coffer</title></svelte:head>
+<svelte:head><title>{gone.length > 0 ? `${names(gone.map(r => r.m.name))} offline` : 'Committee'} · Coffer</title></svelte:head>
 
 {#if best}
-  <p class="ref">As {best.name} sees it · epoch {best.epoch} · {best.leader ? `${best.leader} leads` : 'nobody leads'}</p>
+  <p class="ref">Reported by {best.name} · epoch {best.epoch} · {best.leader ? `leader ${best.leader}` : 'no leader'}</p>
   <h1 aria-live="polite">
     {#if gone.length > 0}
-      <b>{names(gone.map(r => r.m.name))}</b> {gone.length > 1 ? 'are' : 'is'} silent.
+      <b>{names(gone.map(r => r.m.name))}</b> {gone.length > 1 ? 'are' : 'is'} offline.
     {:else}
-      All <b>{best.n} nodes</b> answer.
+      All <b>{best.n} nodes</b> are online.
     {/if}
     {#if spare < 0}
-      <b>Payouts wait.</b>
+      <b class="wrap">Payouts are waiting for more signers.</b>
+    {:else if best.halted || best.paused}
+      <b>Payouts are {best.halted ? 'halted' : 'paused'}.</b>
     {:else}
-      Payouts go on.
+      Payouts are running.
       {#if spare === 0}
-        <b>One {gone.length > 0 ? 'more' : 'silent node'}</b> would stop them.
-      {:else}
-        <b>{spare}</b> may fail.
+        <b>One {gone.length > 0 ? 'more ' : ''}failure</b> would stop them.
       {/if}
     {/if}
   </h1>
   {#if best.halted}
-    <p class="risk" role="alert">Payouts are stopped: {best.halted}</p>
+    <p class="risk" role="alert">Payouts are halted: {best.halted}</p>
   {/if}
   {#each short as x (x.asset)}
-    <p class="risk" role="alert">Money at risk: custody of {x.asset} holds {x.missing} less than the books.</p>
+    <p class="risk" role="alert">
+      Funds are at risk: custody holds {coins(x.missing, net.client?.assets[x.asset] ?? { symbol: x.asset, decimals: 18 }, 'up')} less than
+      the ledger owes.
+    </p>
   {/each}
   <div class="facts">
-    <p class="part"><b>{best.n - gone.length} of {best.n}</b><small>answer; {best.m} must sign</small></p>
-    <p class="part"><b>{Math.max(spare, 0)} more</b><small>may be silent, {best.f} may lie</small></p>
+    <p class="part"><b>{best.n - gone.length} of {best.n}</b><small>nodes online, {best.m} needed to sign</small></p>
+    <p class="part">
+      <b>{count(Math.max(spare, 0), 'node')}</b
+      ><small>can go offline without stopping payouts. The cluster tolerates {count(best.f, 'faulty node')}.</small>
+    </p>
     <p class="part">
       <b>{open}</b
-      ><small>payouts open{best.oldestOpenOutflow ? `, the oldest for ${span(net.now - Date.parse(best.oldestOpenOutflow))}` : ''}</small>
+      ><small
+        >open payout{open === 1 ? '' : 's'}{best.oldestOpenOutflow
+          ? `, the oldest waiting for ${span(net.now - Date.parse(best.oldestOpenOutflow))}`
+          : ''}</small
+      >
     </p>
-    <p class="part"><b>{covered.length} of {best.custody.length}</b><small>coins seen to cover the books</small></p>
+    <p class="part"><b>{covered.length} of {best.custody.length}</b><small>assets verified as fully backed</small></p>
   </div>
   <section class="part">
     <header>
       <h2>Nodes</h2>
-      <small>{best.nextEpoch ? `next epoch: ${best.nextEpoch.why}` : 'next epoch: none planned'}</small>
+      <small>{best.nextEpoch ? `Next epoch: ${best.nextEpoch.why}` : 'No epoch change is in progress'}</small>
     </header>
     <table>
       <thead>
         <tr>
           <th>Node</th>
-          <th>Answers</th>
-          <th class="n desk">Log</th>
+          <th>Status</th>
+          <th class="n desk">Log index</th>
           <th>Chains</th>
-          <th class="desk">Proven against it</th>
+          <th class="desk">Proven misbehavior</th>
         </tr>
       </thead>
       <tbody>
@@ -151,32 +162,32 @@ const what = (b: Schemas['Ballot']) => b.effects.join('; ') || b.proposal.kind
                 <b>{r.m.name}</b>
               {/if}
               {#if r.m.name === best.leader}
-                <small>leads</small>
+                <small>leader</small>
               {/if}
             </th>
             <td>
               {#if r.up}
-                yes
+                online
               {:else}
-                <b class="coin">no</b>{r.since ? `for ${span(net.now - r.since)}` : ''}
+                <b class="coin">offline</b>{r.since ? `for ${span(net.now - r.since)}` : ''}
               {/if}
             </td>
             <td class="n desk">{r.up && r.status ? thousands(String(r.status.applied)) : '–'}</td>
-            <td>{r.up && r.status ? chains(r.status) : 'not known'}</td>
-            <td class="desk">{r.m.blamed ? `${r.m.blamed.proofs} bad messages, the last ${when(r.m.blamed.at)}` : 'nothing'}</td>
+            <td>{r.up && r.status ? chains(r.status) : 'unknown'}</td>
+            <td class="desk">{r.m.blamed ? `${count(r.m.blamed.proofs, 'invalid message')} (latest: ${when(r.m.blamed.at)})` : 'none'}</td>
           </tr>
         {/each}
       </tbody>
     </table>
   </section>
 {:else}
-  <h1>The <b>committee</b> holds the pools together.</h1>
+  <h1>The <b>committee</b> jointly controls the funds.</h1>
   <section class="part">
     {#if Object.values(nodes).some(n => n.silent)}
-      <p class="says" role="status">No node answers. Each is asked again every second.</p>
+      <p class="says" role="status">The nodes are not responding. This page retries every second.</p>
     {:else}
       <div class="late" aria-busy="true">
-        <p class="out">Asking the nodes</p>
+        <p class="out">Contacting the nodes</p>
         <i class="ghost a"></i><i class="ghost b"></i><i class="ghost a"></i>
       </div>
     {/if}
@@ -186,12 +197,12 @@ const what = (b: Schemas['Ballot']) => b.effects.join('; ') || b.proposal.kind
   <section class="part">
     <header>
       <h2>Open payouts</h2>
-      <small>oldest first</small>
+      <small>Oldest first</small>
     </header>
     {#each sessions as s (s.session)}
       <p class="small">
-        {names(s.parties)} sign now{s.round ? `, round ${s.round}` : ''}{s.waitingFor.length > 0
-          ? `; waits for ${names(s.waitingFor)}`
+        {names(s.parties)} are signing{s.round ? ` (round ${s.round})` : ''}{s.waitingFor.length > 0
+          ? ` and waiting for ${names(s.waitingFor)}`
           : ''}
       </p>
     {/each}
@@ -200,11 +211,11 @@ const what = (b: Schemas['Ballot']) => b.effects.join('; ') || b.proposal.kind
         {#each list as { o, w } (o.id)}
           <article class="item">
             <h3><a href="#/payout/{o.id}">Payout {o.id}</a> · {coins(o.gross, o)} on {chainName(o.chain)}</h3>
-            <p>{o.paid ? 'Paid; what it cost is booked in a minute' : w.waitingFor.map(waiting).join('. ') || o.state}</p>
-            <small>for {span(net.now - Date.parse(o.created))}</small>
+            <p>{o.paid ? 'Paid. The network fee will be recorded shortly.' : w.waitingFor.map(waiting).join('. ') || 'In progress'}</p>
+            <small>Open for {span(net.now - Date.parse(o.created))}</small>
           </article>
         {:else}
-          <p>Nothing waits. Every payout has arrived.</p>
+          <p>There are no open payouts.</p>
         {/each}
       {/snippet}
     </Fresh>
@@ -212,7 +223,7 @@ const what = (b: Schemas['Ballot']) => b.effects.join('; ') || b.proposal.kind
   <section class="part">
     <header>
       <h2>Votes</h2>
-      <small>decided in a terminal, by each operator</small>
+      <small>Operators vote from the command line</small>
     </header>
     <Fresh of={votes}>
       {#snippet children(v)}
@@ -220,11 +231,11 @@ const what = (b: Schemas['Ballot']) => b.effects.join('; ') || b.proposal.kind
           <article class="item">
             <h3>{what(b)}</h3>
             {#if b.proposal.text}
-              <p>“<bdi>{plain(b.proposal.text)}</bdi>”, says {b.by}</p>
+              <p>Reason given by {b.by}: “<bdi>{plain(b.proposal.text)}</bdi>”</p>
             {/if}
             <p class="small">
-              {b.yes.length} yes of {b.needs} needed{b.expires ? ` · ends ${when(b.expires)}` : ''}{b.effective
-                ? ` · in force ${when(b.effective)}`
+              {b.yes.length} of {b.needs} required votes{b.expires ? ` · expires ${when(b.expires)}` : ''}{b.effective
+                ? ` · takes effect ${when(b.effective)}`
                 : ''}
             </p>
             {#if hash(b)}
@@ -232,7 +243,7 @@ const what = (b: Schemas['Ballot']) => b.effects.join('; ') || b.proposal.kind
             {/if}
           </article>
         {:else}
-          <p>No vote is open.</p>
+          <p>There are no open proposals.</p>
         {/each}
       {/snippet}
     </Fresh>

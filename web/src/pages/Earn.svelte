@@ -1,12 +1,12 @@
 <script lang="ts">
 import { live, net } from '../lib/cluster.svelte.ts'
-import { bps, coins, percent, rough, short } from '../lib/format.ts'
+import { bps, coins, percent, rough, short, ticker } from '../lib/format.ts'
 import { idOf, readAccount } from '../lib/mine.svelte.ts'
 import { type Rates, rates } from '../lib/rates.ts'
 import { seen } from '../lib/route.svelte.ts'
 import type { Pool } from '../lib/types.ts'
 import { sign, wallet } from '../lib/wallet.svelte.ts'
-import { chainName, refusal } from '../lib/words.ts'
+import { chainName, count, refusal } from '../lib/words.ts'
 import Chart from '../parts/Chart.svelte'
 import Coin from '../parts/Coin.svelte'
 import Fresh from '../parts/Fresh.svelte'
@@ -46,17 +46,16 @@ function choose(id: string, what: 'deposit' | 'withdraw') {
 
 function open() {
   const signer = wallet.current?.signer
-  if (signer)
-    sign({ ask: { action: 'Open account', signer }, says: 'an account for this wallet, with its own addresses', next: () => '#/earn' })
+  if (signer) sign({ ask: { action: 'Open account', signer }, says: 'open an account for this wallet', next: () => '#/earn' })
 }
 </script>
 
 <svelte:head><title>Earn · Coffer</title></svelte:head>
 
 {#if best}
-  <h1>Your <b>{coins(best.supplied, best)}</b> earn <b>{percent(best.supplyApy)}</b> a year.</h1>
+  <h1>Your <b>{coins(best.supplied, best)}</b> is earning <b>{percent(best.supplyApy)} APY</b>.</h1>
 {:else}
-  <h1>Lend your coins, and <b>earn what borrowers pay</b>.</h1>
+  <h1>Supply assets and <b>earn interest</b>.</h1>
 {/if}
 
 <Fresh of={data} rows={6}>
@@ -64,24 +63,29 @@ function open() {
     {#if pool}
       <section class="part" {@attach seen}>
         <header>
-          <h2>{doing === 'deposit' ? 'Deposit' : 'Withdraw'} {pool.symbol}</h2>
+          <h2>{doing === 'deposit' ? 'Supply' : 'Withdraw'} {ticker(pool)}</h2>
           <button type="button" onclick={() => (chosen = '')}>Close</button>
         </header>
         {#if blocked}
           <p class="says">{refusal(blocked.code)}</p>
         {/if}
         {#if !wallet.current}
-          <p>Connect a wallet first: it signs what leaves your account.</p>
+          <p>Connect a wallet first. You use it to sign requests for your account.</p>
         {:else if !v.account}
-          <p>This wallet has no account yet. One text opens it; nothing is sent, and nothing is owed.</p>
+          <p>This wallet has no account yet. Sign one message to open it. This is free and moves no funds.</p>
           <p class="does"><button type="button" class="main" onclick={open}>Open an account</button></p>
         {:else if doing === 'deposit'}
           <Slip c={v.c} account={v.id} pool={pool.id} purpose="supply" least={pool.minDeposit} fee={pool.depositFee} gift={gift(pool)} />
-          <p class="small">What you send to this address later earns too.</p>
+          <p class="small">
+            You can reuse this address. Supplied assets are lent to borrowers. If you borrow, they are also your collateral and can be
+            liquidated.
+          </p>
         {:else}
           <PayOut action="Withdraw" account={v.id} {pool} most={position?.maxWithdraw ?? '0'} />
           {#if pool.queuedPayouts > 0}
-            <p class="small">{pool.queuedPayouts} payouts of {coins(pool.queuedAmount, pool)} are before yours.</p>
+            <p class="small">
+              The queue already holds {count(pool.queuedPayouts, 'payout')}, for a total of {coins(pool.queuedAmount, pool)}.
+            </p>
           {/if}
         {/if}
       </section>
@@ -96,16 +100,16 @@ function open() {
           {#if positions.length > 0}
             <dl class="rows">
               {#each positions as p (p.pool)}
-                <dt><Coin symbol={p.symbol} chain={v.c.assets[p.pool]?.chain ?? ''} /></dt>
-                <dd>{coins(p.supplied, p)}<small>earns {percent(p.supplyApy)} a year</small></dd>
+                <dt><Coin symbol={ticker(p)} chain={v.c.assets[p.pool]?.chain ?? ''} /></dt>
+                <dd>{coins(p.supplied, p)}<small>{percent(p.supplyApy)} APY</small></dd>
               {/each}
             </dl>
             <p class="does">
-              <button type="button" class="main" onclick={() => choose(best?.pool ?? '', 'deposit')}>Deposit</button>
+              <button type="button" class="main" onclick={() => choose(best?.pool ?? '', 'deposit')}>Supply</button>
               <button type="button" onclick={() => choose(best?.pool ?? '', 'withdraw')}>Withdraw</button>
             </p>
           {:else}
-            <p>Your account is open. Choose a coin below and send some to its address.</p>
+            <p>Your account is open. Choose an asset below to get its deposit address.</p>
           {/if}
           <Proof c={v.c} id={v.id} />
         </section>
@@ -113,14 +117,14 @@ function open() {
           {#if drawn && past?.of[drawn.id]}
             <section class="part">
               <header>
-                <h2>{drawn.symbol}, last {past.over}</h2>
-                <small>interest a year</small>
+                <h2>{ticker(drawn)}, last {past.over}</h2>
+                <small>Interest rate history</small>
               </header>
               <Chart pool={drawn} rates={past} />
             </section>
           {/if}
           <section class="part">
-            <h2>What happened</h2>
+            <h2>Activity</h2>
             <Happened rows={v.activities.slice(0, 8)} />
           </section>
         </div>
@@ -128,33 +132,33 @@ function open() {
     {/if}
     <section class="part">
       <header>
-        <h2>What each coin earns</h2>
-        <small>what is lent out cannot be withdrawn until it is repaid</small>
+        <h2>Assets to supply</h2>
+        <small>Withdrawals are limited to a pool’s available liquidity</small>
       </header>
       <table>
         <thead>
           <tr>
-            <th>Coin</th>
-            <th class="n desk">Deposited</th>
-            <th class="n desk">Lent out</th>
-            <th class="n roomy">Can be withdrawn</th>
-            <th class="n roomy">Covered against bad debt</th>
-            <th class="n">Earns a year</th>
-            <th><span class="out">Deposit</span></th>
+            <th>Asset</th>
+            <th class="n desk">Total supplied</th>
+            <th class="n desk">Utilization</th>
+            <th class="n roomy">Available liquidity</th>
+            <th class="n roomy">First-loss cover</th>
+            <th class="n">Supply APY</th>
+            <th><span class="out">Actions</span></th>
           </tr>
         </thead>
         <tbody>
           {#each v.pools as p (p.id)}
             <tr>
-              <th><Coin symbol={p.symbol} chain={p.chain} /></th>
+              <th><Coin symbol={ticker(p)} chain={p.chain} /></th>
               <td class="n desk">{rough(p.supplied, p)}</td>
               <td class="n desk">{percent(p.utilisation, 'down', 1)}</td>
               <td class="n roomy">{rough(p.cash, p)}</td>
               <td class="n roomy">{bps(p.coverBps, 'down')}</td>
               <td class="n"><strong>{percent(p.supplyApy)}</strong></td>
               <td class="n">
-                <button type="button" aria-label="Deposit {p.symbol} on {chainName(p.chain)}" onclick={() => choose(p.id, 'deposit')}>
-                  Deposit
+                <button type="button" aria-label="Supply {ticker(p)} on {chainName(p.chain)}" onclick={() => choose(p.id, 'deposit')}>
+                  Supply
                 </button>
               </td>
             </tr>

@@ -1,7 +1,7 @@
 <script lang="ts">
 import { account, activities, health, pools as readPools, soldBelow } from 'coffer-sdk'
 import { live, net } from '../lib/cluster.svelte.ts'
-import { bare, bps, clock, coins, percent, short, usd, when } from '../lib/format.ts'
+import { bare, bps, clock, coins, exact, percent, short, ticker, usd, when } from '../lib/format.ts'
 import { healthOf } from '../lib/health.ts'
 import { deposits, loan, title } from '../lib/journey.ts'
 import { readPayout } from '../lib/payout.ts'
@@ -82,7 +82,7 @@ function getBack() {
   if (!v || !signer) return
   sign({
     ask: { action: 'Withdraw', signer, account: id, pool: v.give.id, amount: 'max', to: v.loan.refundTo },
-    says: `your ${v.give.symbol} back to ${short(bare(v.loan.refundTo))}`,
+    says: `withdraw your ${ticker(v.give)} to ${short(bare(v.loan.refundTo))}`,
     next: (_, outflow) => (outflow ? `#/payout/${outflow}` : `#/loan/${id}`),
   })
 }
@@ -105,38 +105,41 @@ const mine = $derived(
 <Fresh of={data} rows={5}>
   {#snippet children(v)}
     {#if !view}
-      <h1>This is <b>no simple loan</b>.</h1>
+      <h1>This account is <b>not a simple loan</b>.</h1>
       <section class="part">
-        <p>The account {id} has no terms of a loan.</p>
-        <a class="button" href="#/account/{v.account.id}">See the account</a>
+        <p>Account {id} has no loan terms. Its positions are on the account page.</p>
+        <a class="button" href="#/account/{v.account.id}">View account</a>
       </section>
     {:else}
-      <p class="ref">Loan {short(id)} · as of {clock(data.at)}, by {net.node}</p>
+      <p class="ref">Loan {short(id)} · updated at {clock(data.at)} from {net.node}</p>
       {#if view.waits}
         {#if deposits(view).length === 0}
           <h1>
-            Send <b>{coins(view.loan.missing ?? view.loan.collateral, view.give, 'up')}</b>, get
+            Send <b class="wrap anywhere">{exact(view.loan.missing ?? view.loan.collateral, view.give)}</b> to borrow
             <b>{coins(view.loan.amount, view.take)}</b>.
           </h1>
         {:else}
           <h1>
-            Your <b>{coins(view.loan.collateral, view.give)}</b> are arriving. Then <b>{coins(view.loan.amount, view.take)}</b> are paid.
+            Your <b>{coins(view.loan.collateral, view.give)}</b> deposit is pending. Your <b>{coins(view.loan.amount, view.take)}</b> loan
+            is paid next.
           </h1>
         {/if}
       {:else if view.repaid && view.returning}
-        <h1><b>Repaid.</b> Your {view.give.symbol} will come back by itself.</h1>
+        <h1><b>Repaid.</b> Your {ticker(view.give)} will be returned automatically.</h1>
       {:else if view.repaid && view.back}
-        <h1><b>Repaid.</b> Your {view.give.symbol} {view.back.paid ? 'is back' : 'is on its way back'}.</h1>
+        <h1><b>Repaid.</b> Your {ticker(view.give)} {view.back.paid ? 'has been returned' : 'is being returned'}.</h1>
       {:else if view.repaid && view.auto}
-        <h1><b>Repaid.</b> No {view.give.symbol} is left to return.</h1>
+        <h1><b>Repaid.</b> No {ticker(view.give)} is left to return.</h1>
       {:else if view.repaid}
-        <h1><b>Repaid.</b> Get your <b>{coins(view.kept, view.give)}</b> back.</h1>
+        <h1><b>Repaid.</b> You can withdraw your <b>{coins(view.kept, view.give)}</b>.</h1>
       {:else if view.loan.phase === 'GRANTED' && !view.paid}
-        <h1>Your <b>{coins(view.loan.amount, view.take)}</b> are on their way.</h1>
+        <h1>Your <b>{coins(view.loan.amount, view.take)}</b> loan is being paid out.</h1>
       {:else if view.loan.phase === 'GRANTED'}
-        <h1>You owe <b>{coins(view.owed, view.take, 'up')}</b>. Your <b>{coins(view.kept, view.give)}</b> is kept until you repay.</h1>
+        <h1>You owe <b>{coins(view.owed, view.take, 'up')}</b> against <b>{coins(view.kept, view.give)}</b> of collateral.</h1>
       {:else}
-        <h1>The time is over. What you sent <b>{view.loan.phase === 'RETURNED' ? 'went back' : 'is going back'}</b>.</h1>
+        <h1>
+          This loan <b>has expired</b>. Any collateral that you sent {view.loan.phase === 'RETURNED' ? 'has been' : 'will be'} returned.
+        </h1>
       {/if}
 
       <LowHealth account={id} shown={view.waits ? null : view.health} delay={v.account.health.liquidationDelay} />
@@ -144,8 +147,8 @@ const mine = $derived(
       {#if !view.paid}
         <section class="part">
           <header>
-            <h2>Journey</h2>
-            <small>{view.waits ? `terms hold until ${when(view.loan.until)}` : ''}</small>
+            <h2>Progress</h2>
+            <small>{view.waits ? `Terms valid until ${when(view.loan.until)}` : ''}</small>
           </header>
           <Line stops={view.stops} flat />
         </section>
@@ -156,41 +159,43 @@ const mine = $derived(
           {#if view.waits && Number(view.loan.missing ?? '0') > 0}
             <section class="part">
               <header>
-                <h2>{deposits(view).length > 0 ? 'Something is missing' : 'Send your coins'}</h2>
-                <small>until {when(view.loan.until)}</small>
+                <h2>{deposits(view).length > 0 ? 'Send the remaining collateral' : 'Send your collateral'}</h2>
+                <small>Deadline: {when(view.loan.until)}</small>
               </header>
               <Slip c={v.c} account={id} pool={view.give.id} purpose="supply" amount={view.loan.missing} quote={view.loan.deposit} />
-              <p class="small">If nothing comes of it, they go back to {short(bare(view.loan.refundTo))}.</p>
+              <p class="small">If the loan is not granted, your collateral is returned to {short(bare(view.loan.refundTo))}.</p>
             </section>
           {:else if view.loan.waits}
             <section class="part">
-              <h2>Checking the terms</h2>
+              <h2>{view.waits ? 'The loan cannot be granted yet' : 'The collateral cannot be returned yet'}</h2>
               <p class="says">{refusal(view.loan.waits)}</p>
             </section>
           {/if}
           {#if view.repaid}
             <section class="part">
               <header>
-                <h2>Then</h2>
-                <small>{view.auto ? 'nothing to sign' : 'one signature'}</small>
+                <h2>Collateral return</h2>
+                <small>{view.auto ? 'No signature needed' : 'Needs your signature'}</small>
               </header>
               {#if view.auto?.state === 'CONFIRMING'}
-                <p>It is sent to <code>{bare(view.loan.refundTo)}</code> once your Bitcoin deposit is final.</p>
+                <p>Your collateral will be sent to <code>{bare(view.loan.refundTo)}</code> once your Bitcoin deposit is final.</p>
               {:else if view.auto?.waits}
-                <p class="says">{refusal(view.auto.waits)} Coffer keeps trying.</p>
+                <p class="says">{refusal(view.auto.waits)} Coffer retries automatically.</p>
               {:else if view.returning}
-                <p>It will be sent to <code>{bare(view.loan.refundTo)}</code> shortly.</p>
+                <p>Your collateral will be sent to <code>{bare(view.loan.refundTo)}</code> shortly.</p>
               {:else if view.back?.outflow}
-                <p>{coins(view.back.amount, view.give)} to {short(bare(view.loan.refundTo))}.</p>
-                <p class="does"><a class="button" href="#/payout/{view.back.outflow}">Watch it arrive</a></p>
+                <p>Payout of {coins(view.back.amount, view.give)} to {short(bare(view.loan.refundTo))}.</p>
+                <p class="does"><a class="button" href="#/payout/{view.back.outflow}">Track payout</a></p>
               {:else if view.auto}
-                <p>You owe nothing any more.</p>
+                <p>Your debt is fully repaid.</p>
               {:else if mine}
                 {#if view.loan.autoReturn}
-                  <p class="says">The automatic return failed or was cancelled, and is not repeated.</p>
+                  <p class="says">The automatic return failed or was canceled, and Coffer will not retry it.</p>
                 {/if}
-                <p>You owe nothing any more. One signature sends all of it to <code>{bare(view.loan.refundTo)}</code>.</p>
-                <div class="act"><button type="button" class="main large" onclick={getBack}>Get your {view.give.symbol} back</button></div>
+                <p>
+                  Your debt is fully repaid. Sign one request to withdraw all of your collateral to <code>{bare(view.loan.refundTo)}</code>.
+                </p>
+                <div class="act"><button type="button" class="main large" onclick={getBack}>Withdraw {ticker(view.give)}</button></div>
               {:else}
                 <p>Connect the wallet that signed this loan.</p>
               {/if}
@@ -199,7 +204,7 @@ const mine = $derived(
             <section class="part">
               <header>
                 <h2>Repay</h2>
-                <small>all of it, or any part</small>
+                <small>In full or in part</small>
               </header>
               <Slip
                 c={v.c}
@@ -208,11 +213,13 @@ const mine = $derived(
                 purpose="repay"
                 amount={view.fullRepay}
                 quote={view.repayment}
-                label="Amount that clears the debt"
+                label="Amount to repay in full"
               />
               <p class="small">
-                Interest goes on, so the amount is enough for an hour. What is too much stays yours.{view.take.chain === 'eth'
-                  ? ' Sending takes a little ETH.'
+                The amount includes interest for the next hour. Any overpayment
+                {view.auto && view.loan.autoReturn?.overpayment ? 'is returned to you' : 'is credited to the loan’s account'}.{view.take
+                  .chain === 'eth'
+                  ? ' You need some ETH for gas.'
                   : ''}
               </p>
             </section>
@@ -220,27 +227,27 @@ const mine = $derived(
           <section class="part">
             <header><h2>Terms</h2></header>
             <dl class="rows">
-              <dt>Interest</dt>
-              <dd>{percent(view.take.borrowApy, 'up')} a year<small>variable, no end date</small></dd>
+              <dt>Borrow APY</dt>
+              <dd>{percent(view.take.borrowApy, 'up')}<small>variable, no due date</small></dd>
               {#if Number(view.pledge) > 0}
                 <dt><Term name="Collateral" /></dt>
                 <dd>{coins(view.pledge, view.give)}<small>{usd(view.worth)}</small></dd>
               {/if}
               {#if runs && view.ltvBps !== null}
                 <dt><Term name="Loan to value" /></dt>
-                <dd>{bps(view.ltvBps)}<small>at most {bps(view.give.ltvBps, 'down')}</small></dd>
+                <dd>{bps(view.ltvBps)}<small>max {bps(view.give.ltvBps, 'down')}</small></dd>
               {/if}
-              <dt>Paid to</dt>
+              <dt>Payout address</dt>
               <dd><code>{bare(view.loan.to)}</code></dd>
-              <dt>{view.give.symbol} back to</dt>
-              <dd><code>{bare(view.loan.refundTo)}</code><small>{view.auto ? 'automatically, once you have repaid' : ''}</small></dd>
+              <dt>Collateral return address</dt>
+              <dd><code>{bare(view.loan.refundTo)}</code><small>{view.auto ? 'returned automatically after you repay' : ''}</small></dd>
               {#if view.loan.autoReturn?.overpayment}
-                <dt>Overpayment to</dt>
+                <dt>Overpayment address</dt>
                 <dd><code>{bare(view.loan.autoReturn.overpayment.to)}</code></dd>
               {/if}
               {#if runs}
                 <dt>Liquidation penalty</dt>
-                <dd>{bps(view.give.bonusBps)}<small>of the debt that is liquidated</small></dd>
+                <dd>{bps(view.give.bonusBps)}<small>of the liquidated debt</small></dd>
               {/if}
             </dl>
             {#if view.paid && !view.repaid}
@@ -275,18 +282,18 @@ const mine = $derived(
         <aside>
           {#if runs}
             <section class="part">
-              <Health shown={view.health} symbol={view.give.symbol} today={view.give.price?.low ?? '0'} sold={view.sold} />
+              <Health shown={view.health} symbol={ticker(view.give)} today={view.give.price?.low ?? '0'} sold={view.sold} />
               {#if view.waits}
-                <p class="small">As it will be once your {view.give.symbol} is here.</p>
+                <p class="small">These figures are estimates until the loan is granted.</p>
               {/if}
             </section>
           {/if}
           {#if view.paid}
             <section class="part">
               <header>
-                <h2>Journey</h2>
+                <h2>Progress</h2>
                 {#if view.loan.outflow}
-                  <a class="small" href="#/payout/{view.loan.outflow}">payout {view.loan.outflow}</a>
+                  <a class="small" href="#/payout/{view.loan.outflow}">Payout {view.loan.outflow}</a>
                 {/if}
               </header>
               <Line stops={view.stops} />
@@ -295,9 +302,9 @@ const mine = $derived(
             <section class="part">
               <h2>How long it takes</h2>
               <p class="small">
-                {view.give.symbol} counts after {usualWait(view.give.chain, v.activities[0]?.requiredConfirmations ?? 6)}. Then the members
-                sign, which takes seconds, and {view.take.symbol} is sent on {chainName(view.take.chain)}. You can close this page: the
-                cluster goes on, and this address shows where it is.
+                Your {ticker(view.give)} counts as collateral after
+                {usualWait(view.give.chain, v.activities[0]?.requiredConfirmations ?? 6)}. The members then sign the payout within seconds
+                and send your {ticker(view.take)} on {chainName(view.take.chain)}. You can close this page and return to its URL later.
               </p>
             </section>
           {/if}

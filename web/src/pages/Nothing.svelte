@@ -1,9 +1,9 @@
 <script lang="ts"></script>
 
-<svelte:head><title>Nothing here · Coffer</title></svelte:head>
+<svelte:head><title>Page not found · Coffer</title></svelte:head>
 
-<h1>There is <b>nothing</b> at this address.</h1>
+<h1>Page <b>not found</b>.</h1>
 <section class="part">
-  <p>The link may be cut off or older than this page.</p>
-  <a class="button" href="#/">To the first page</a>
+  <p>The link may be incomplete or out of date.</p>
+  <a class="button" href="#/">Go to the home page</a>
 </section>

@@ -4,9 +4,10 @@ import { bare, coins, span, when } from '../lib/format.ts'
 import { payout, title } from '../lib/journey.ts'
 import { readPayout } from '../lib/payout.ts'
 import { route } from '../lib/route.svelte.ts'
+import { payoutState } from '../lib/states.ts'
 import type { Schemas } from '../lib/types.ts'
 import { sign, wallet } from '../lib/wallet.svelte.ts'
-import { chainName, payoutState } from '../lib/words.ts'
+import { chainName } from '../lib/words.ts'
 import Copy from '../parts/Copy.svelte'
 import Fresh from '../parts/Fresh.svelte'
 import Line from '../parts/Line.svelte'
@@ -18,9 +19,9 @@ const ended = (o: Schemas['OutflowDetail']) => o.paid || o.state === 'REFUNDED'
 /** What makes that at most one attempt can pay. */
 const anchors: Record<string, string> = {
   btc: 'spends the same coin',
-  eth: 'uses the same number',
-  sol: 'marks the same account',
-  icp: 'has the same time and memo',
+  eth: 'uses the same nonce',
+  sol: 'allocates the same marker account',
+  icp: 'has the same timestamp and memo',
 }
 </script>
 
@@ -31,7 +32,7 @@ const anchors: Record<string, string> = {
 {/if}
 <Fresh of={data}>
   {#snippet children({ o, w })}
-    <p class="ref">Payout {o.id} · {when(o.created)}{ended(o) ? '' : ` · for ${span(net.now - Date.parse(o.created))}`}</p>
+    <p class="ref">Payout {o.id} · {when(o.created)}{ended(o) ? '' : ` · open for ${span(net.now - Date.parse(o.created))}`}</p>
     <h1><b>{coins(o.net ?? o.gross, o)}</b> on {chainName(o.chain)}: <b class="wrap">{payoutState(o)}</b>.</h1>
     <section class="part">
       <Line {stops} flat />
@@ -39,22 +40,22 @@ const anchors: Record<string, string> = {
     <div class="two">
       <section class="part">
         <dl class="rows">
-          <dt>To</dt>
+          <dt>Recipient</dt>
           <dd><code>{bare(o.to)}</code></dd>
           <dt>You receive</dt>
           <dd>
             {coins(o.net ?? o.gross, o)}{#if !o.net}
-              <small>less the fee</small>
+              <small>minus the network fee</small>
             {/if}
           </dd>
-          <dt>Fee</dt>
-          <dd>{o.fee ? coins(o.fee, o, 'up') : 'once it is planned'}<small>at most {coins(o.maxFee, o, 'up')}</small></dd>
+          <dt>Network fee</dt>
+          <dd>{o.fee ? coins(o.fee, o, 'up') : 'Not known yet'}<small>max {coins(o.maxFee, o, 'up')}</small></dd>
           <dt>Transaction</dt>
           <dd>
             {#if o.txid ?? o.local.sent.at(-1)}
               <code>{o.txid ?? o.local.sent.at(-1)?.txid}</code> <Copy text={o.txid ?? o.local.sent.at(-1)?.txid ?? ''} />
             {:else}
-              once it is sent
+              Not sent yet
             {/if}
           </dd>
         </dl>
@@ -65,30 +66,30 @@ const anchors: Record<string, string> = {
               onclick={() =>
                 sign({
                   ask: { action: 'Cancel outflow', outflow: o.id, signer: wallet.current?.signer ?? '', account: o.account ?? '' },
-                  says: `payout ${o.id} is called back`,
+                  says: `cancel payout ${o.id}`,
                   next: () => `#/payout/${o.id}`,
                 })}
             >
-              Cancel
+              Cancel payout
             </button>
           </p>
         {/if}
       </section>
       <aside class="part">
         <details open>
-          <summary><b>Why can it not be paid twice?</b></summary>
+          <summary><b>Why a payout cannot be paid twice</b></summary>
           <p class="small">
             {#if o.attempts.length > 1}
               This is attempt {o.attempts.length}.
             {/if}
-            Every attempt {anchors[o.chain] ?? 'consumes the same thing'}, and {chainName(o.chain)} takes that only once.
+            Every attempt {anchors[o.chain] ?? 'uses the same anchor'}, so {chainName(o.chain)} accepts at most one of them.
             {#if o.anchor}
               <code>{o.anchor}</code>
             {/if}
           </p>
         </details>
         {#if w.next}
-          <p class="small">If that does not work: {w.next.what}, {when(w.next.at)}.</p>
+          <p class="small">Next step if the payout is still waiting at {when(w.next.at)}: {w.next.what}.</p>
         {/if}
       </aside>
     </div>

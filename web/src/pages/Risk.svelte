@@ -2,7 +2,7 @@
 import { read } from 'coffer-sdk'
 import { live, net } from '../lib/cluster.svelte.ts'
 import { bps, coins, short, usd, when } from '../lib/format.ts'
-import { failure, refusal } from '../lib/words.ts'
+import { count, failure, refusal } from '../lib/words.ts'
 import Fresh from '../parts/Fresh.svelte'
 
 const risk = live(['markets'], c => read(c, '/v1/liquidations'))
@@ -17,28 +17,29 @@ const explained = $state<Record<number, ReturnType<typeof explain>>>({})
 
 <h1>
   {#if risk.value && risk.value.accounts.length > 0}
-    <b>{risk.value.accounts.length}</b> {risk.value.accounts.length === 1 ? 'account owes' : 'accounts owe'} more than their collateral
-    counts for.
+    <b>{count(risk.value.accounts.length, 'account')}</b> {risk.value.accounts.length === 1 ? 'has' : 'have'} a health factor below 1.
+  {:else if risk.value}
+    <b>No account</b> has a health factor below 1.
   {:else}
-    <b>Every loan</b> is covered by its collateral.
+    Risk
   {/if}
 </h1>
 <section class="part">
   <header>
-    <h2>Below health 1</h2>
-    <small>anybody may repay a part and take collateral for it</small>
+    <h2>Accounts at risk of liquidation</h2>
+    <small>Anyone can repay part of the debt and receive collateral plus a bonus</small>
   </header>
   <Fresh of={risk}>
     {#snippet children(v)}
       {#if v.accounts.length === 0}
-        <p>No account. They appear here when prices fall.</p>
+        <p>An account appears here when its health factor falls below 1.</p>
       {:else}
         <table>
           <thead>
             <tr>
               <th>Account</th>
-              <th class="n">Health</th>
-              <th class="n">Owes</th>
+              <th class="n">Health factor</th>
+              <th class="n">Debt</th>
               <th class="n desk">Since</th>
             </tr>
           </thead>
@@ -63,27 +64,27 @@ const explained = $state<Record<number, ReturnType<typeof explain>>>({})
 </section>
 <section class="part">
   <header>
-    <h2>Who pays for losses</h2>
-    <small>before any depositor does</small>
+    <h2>Loss coverage</h2>
+    <small>Funds that absorb losses before depositors do</small>
   </header>
   <Fresh of={bonds}>
     {#snippet children(v)}
       <article class="item">
-        <h3>A loan is not repaid, and its collateral does not suffice</h3>
+        <h3>Bad debt</h3>
         <p>
-          Treasury, insurance and what operators locked in the pool pay, for
-          <strong>{bps(v.coverBps, 'down')}</strong> of what depositors have.
+          First-loss cover: <strong>{bps(v.coverBps, 'down')}</strong> of deposits. If a borrower’s collateral does not cover their debt,
+          the treasury, insurance accounts and operators’ bonds pay first.
         </p>
       </article>
       <article class="item">
-        <h3>Members steal together</h3>
+        <h3>Theft by colluding operators</h3>
         <p>
           {#if v.external.length > 0}
-            Guardians pay from Bitcoin that operators locked outside the pool. The theft cover is
+            Guardians compensate depositors from the external bonds that operators have locked on Bitcoin. The theft cover is
             <strong>{bps(v.theftCoverBps, 'down')}</strong> of the funds in custody. Do not rely on it: this insurance does not yet
             withstand colluding operators.
           {:else}
-            Nobody pays: nothing is locked outside the pool.
+            Theft is not covered, because no operator has locked an external bond.
           {/if}
         </p>
       </article>
@@ -91,8 +92,8 @@ const explained = $state<Record<number, ReturnType<typeof explain>>>({})
         <table>
           <thead>
             <tr>
-              <th>Bond of</th>
-              <th class="n">Holds</th>
+              <th>Member with a pool bond</th>
+              <th class="n">Amount</th>
               <th class="n desk">Locked until</th>
             </tr>
           </thead>
@@ -103,10 +104,10 @@ const explained = $state<Record<number, ReturnType<typeof explain>>>({})
                 <td class="n">
                   {coins(b.amount, b)}
                   {#each b.owes ?? [] as o (o.pool)}
-                    <small>owes {coins(o.amount, o)}</small>
+                    <small>owes {coins(o.amount, o, 'up')}</small>
                   {/each}
                 </td>
-                <td class="n desk">{b.opens ? when(b.opens) : '90 days after it leaves'}</td>
+                <td class="n desk">{b.opens ? when(b.opens) : '90 days after the member leaves'}</td>
               </tr>
             {/each}
           </tbody>
@@ -116,9 +117,9 @@ const explained = $state<Record<number, ReturnType<typeof explain>>>({})
         <table>
           <thead>
             <tr>
-              <th>Outside the pool, of</th>
-              <th class="n">Holds</th>
-              <th class="n desk">Counts for</th>
+              <th>Member with an external bond</th>
+              <th class="n">Amount</th>
+              <th class="n desk">Cover remaining</th>
             </tr>
           </thead>
           <tbody>
@@ -126,7 +127,7 @@ const explained = $state<Record<number, ReturnType<typeof explain>>>({})
               <tr>
                 <th>{b.member}</th>
                 <td class="n">{coins(b.amount, b)}</td>
-                <td class="n desk">{b.blocks > 0 ? `${Math.ceil(b.blocks / 144)} days` : 'nothing any more'}</td>
+                <td class="n desk">{b.blocks > 0 ? count(Math.ceil(b.blocks / 144), 'day') : 'none'}</td>
               </tr>
             {/each}
           </tbody>
@@ -138,27 +139,27 @@ const explained = $state<Record<number, ReturnType<typeof explain>>>({})
 <section class="part">
   <header>
     <h2>Past liquidations</h2>
-    <small>each can be computed again from the log</small>
+    <small>Each one can be recomputed from the log</small>
   </header>
   <Fresh of={past}>
     {#snippet children(v)}
       {#each v.liquidations as l (l.id)}
         <article class="item">
           <h3>
-            {coins(l.seized, { symbol: l.collateralSymbol, decimals: l.collateralDecimals })} sold for
-            {coins(l.repaid, { symbol: l.debtSymbol, decimals: l.debtDecimals })} of debt
+            {coins(l.seized, { pool: l.collateralPool, symbol: l.collateralSymbol, decimals: l.collateralDecimals })} liquidated to repay
+            {coins(l.repaid, { pool: l.debtPool, symbol: l.debtSymbol, decimals: l.debtDecimals })} of debt
           </h3>
           <p class="small">
-            {when(l.time)} · <a href="#/account/{l.borrower}">{short(l.borrower)}</a> · health {l.healthFactorBeforeShown} →
+            {when(l.time)} · <a href="#/account/{l.borrower}">{short(l.borrower)}</a> · health factor {l.healthFactorBeforeShown} →
             {l.healthFactorAfterShown}
           </p>
-          <p class="does"><button type="button" onclick={() => (explained[l.id] = explain(l.id))}>Compute again</button></p>
+          <p class="does"><button type="button" onclick={() => (explained[l.id] = explain(l.id))}>Recompute</button></p>
           {#if explained[l.id]}
             {#await explained[l.id]}
-              <p class="small" role="status">Computing</p>
+              <p class="small" role="status">Recomputing</p>
             {:then e}
               <div class="says" role="status">
-                <p>{e?.agrees ? 'Every number follows from the log.' : `It does not follow: ${e?.differs}`}</p>
+                <p>{e?.agrees ? 'The recomputed figures match the log.' : `The recomputed figures differ from the log: ${e?.differs}`}</p>
                 {#each e?.steps ?? [] as step, i (i)}
                   <p class="small">{step.words}</p>
                 {/each}
@@ -169,7 +170,7 @@ const explained = $state<Record<number, ReturnType<typeof explain>>>({})
           {/if}
         </article>
       {:else}
-        <p>Nothing was ever sold here, as far as this node remembers.</p>
+        <p>This node’s history contains no liquidations.</p>
       {/each}
     {/snippet}
   </Fresh>

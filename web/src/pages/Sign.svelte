@@ -4,7 +4,7 @@ import { CofferError, type Prepared, prepare, preview, submit } from 'coffer-sdk
 import { net } from '../lib/cluster.svelte.ts'
 import { bare, bps, short, span } from '../lib/format.ts'
 import { signing, wallet, walletOf } from '../lib/wallet.svelte.ts'
-import { failure, refusal } from '../lib/words.ts'
+import { failure, refusal, sentence } from '../lib/words.ts'
 import Elsewhere from '../parts/Elsewhere.svelte'
 
 const asked = signing.asked
@@ -92,19 +92,22 @@ async function go() {
 {#if !asked}
   <h1>There is <b>nothing to sign</b>.</h1>
   <section class="part">
-    <p>Whatever was here has been signed, or the page was loaded anew. Nothing was sent.</p>
-    <a class="button main" href="#/">To the first page</a>
+    <p>The request was already submitted, or the page was reloaded. Check your account before you start again.</p>
+    <a class="button main" href="#/">Go to the home page</a>
   </section>
 {:else}
-  <h1>You sign: <b class="wrap">{asked.says}</b>.</h1>
+  <h1>Review and sign: <b class="wrap">{asked.says}</b>.</h1>
   <div class="two">
     <section class="part">
       <header>
-        <h2>The whole text</h2>
-        <small>your wallet must show the same</small>
+        <h2>Message to sign</h2>
+        <small>Check that your wallet shows the same message</small>
       </header>
       {#if prepared}
         <pre class="text">{prepared.text}</pre>
+        {#if asked.says.includes('ckUSDC')}
+          <p class="small">The message refers to ckUSDC as USDC.</p>
+        {/if}
       {:else if !failed}
         <div class="late" aria-busy="true"><i class="ghost a"></i><i class="ghost b"></i><i class="ghost a"></i></div>
       {/if}
@@ -115,16 +118,16 @@ async function go() {
         <dt>Wallet</dt>
         <dd>{signer?.name ?? 'not connected'}<small>{short(bare(asked.ask.signer))}</small></dd>
         {#if asked.also}
-          <dt>Then also</dt>
+          <dt>Second wallet</dt>
           <dd>{asked.also.name}<small>{short(bare(asked.also.signer))}</small></dd>
         {/if}
         {#if prepared?.preview.liquidationPenaltyBps !== undefined}
           <dt>Liquidation penalty</dt>
-          <dd>{bps(prepared.preview.liquidationPenaltyBps)}<small>of the debt that is liquidated</small></dd>
+          <dd>{bps(prepared.preview.liquidationPenaltyBps)}<small>of the liquidated debt</small></dd>
         {/if}
-        <dt>Checked</dt>
+        <dt>Simulation</dt>
         <dd>
-          {code === 'OK' ? 'would be accepted' : code ? 'would be refused' : 'not yet'}{#if checked}
+          {code === 'OK' ? 'Would succeed' : code ? 'Would be rejected' : 'Not run yet'}{#if checked}
             <small>{span(net.now - checked)} ago, by {net.node || 'a node'}</small>
           {/if}
         </dd>
@@ -136,14 +139,14 @@ async function go() {
         <p class="says" role="alert">{failure(failed)}</p>
       {:else if code && code !== 'OK'}
         <p class="says" role="alert">
-          {refusal(code)} {prepared?.preview.accepted ? `Accepted would be ${prepared.preview.accepted}.` : ''}
+          {refusal(code, prepared?.preview.accepted)}
         </p>
       {/if}
       {#if prepared?.preview.payeeNotice}
-        <p class="small">{prepared.preview.payeeNotice}.</p>
+        <p class="small">{sentence(prepared.preview.payeeNotice)}</p>
       {/if}
       {#if doubt && code === 'OK'}
-        <p class="risk anywhere" role="alert">{doubt}.</p>
+        <p class="risk anywhere" role="alert">{sentence(doubt)}</p>
         <p>
           <label><input type="checkbox" bind:checked={consents}> I control this address, and accept the loss if I am wrong</label>
         </p>
@@ -152,7 +155,7 @@ async function go() {
         {#if wallet.elsewhere}
           <Elsewhere />
         {:else if net.now - since > 60_000}
-          <p class="says" role="status">Your wallet is silent. Is its window behind this one?</p>
+          <p class="says" role="status">Your wallet has not responded. Check whether its window is hidden behind this one.</p>
         {/if}
       {/if}
       <div class="act">
@@ -160,12 +163,12 @@ async function go() {
           <button type="button" class="main large" onclick={() => (wallet.asking = true)}>Connect {short(bare(asked.ask.signer))}</button>
         {:else}
           <button type="button" class="main large" disabled={!fresh || step !== '' || over || blocked} onclick={go}>
-            {step === 'wallet' ? 'Look at your wallet' : step === 'sending' ? 'Sending' : 'Sign'}
+            {step === 'wallet' ? 'Confirm in your wallet' : step === 'sending' ? 'Submitting' : 'Sign'}
           </button>
         {/if}
       </div>
       {#if over}
-        <p>Look at <a href="#/account">your account</a> before you sign anything like it again.</p>
+        <p>This request may have been executed. Check <a href="#/account">your account</a> before you sign it again.</p>
       {/if}
       <p class="small">
         <a
@@ -175,7 +178,7 @@ async function go() {
             history.back()
           }}
           >Back</a
-        >{over ? '' : ', nothing is sent'}
+        >{over ? '' : ' without signing'}
       </p>
     </aside>
   </div>

@@ -24,17 +24,20 @@ const first = $derived(points[0]?.time)
     viewBox="0 0 300 180"
     preserveAspectRatio="none"
     role="img"
-    aria-label="Lenders earn {percent(pool.supplyApy)} now, borrowers pay {percent(pool.borrowApy, 'up')}"
+    aria-label="Interest rate history. The supply APY is now {percent(pool.supplyApy)}, and the borrow APY is {percent(
+      pool.borrowApy,
+      'up',
+    )}."
   >
     <path class="grid" d="M0 0H300M0 60H300M0 120H300M0 180H300" vector-effect="non-scaling-stroke" />
     <path class="pay" d={path(paid, 300, 180, top)} vector-effect="non-scaling-stroke" />
     <path class="get" d={path(earned, 300, 180, top)} vector-effect="non-scaling-stroke" />
   </svg>
   {#each [3, 2, 1, 0] as n (n)}
-    <span class="y small" style:top="{(height * (3 - n)) / 3}rem">{Number((n * unit).toFixed(1))} %</span>
+    <span class="y small" style:top="{(height * (3 - n)) / 3}rem">{Number((n * unit).toFixed(1))}%</span>
   {/each}
-  <span class="e" style:top="{high}rem"><b>{percent(pool.borrowApy, 'up')}</b><br><small>borrowers pay</small></span>
-  <span class="e" style:top="{low}rem"><b>{percent(pool.supplyApy)}</b><br><small>lenders earn</small></span>
+  <span class="e" style:top="{high}rem"><b>{percent(pool.borrowApy, 'up')}</b><br><small>Borrow APY</small></span>
+  <span class="e" style:top="{low}rem"><b>{percent(pool.supplyApy)}</b><br><small>Supply APY</small></span>
   {#if first}
     <span class="x small x1">{rates.over.endsWith('days') ? day(first) : when(first)}</span>
   {/if}

@@ -30,6 +30,17 @@ const networks: Record<string, { name: string; schemes: Signed['scheme'][] }> = 
   solana: { name: 'Solana', schemes: ['solana', 'solana-offchain-v1', 'solana-offchain-v0', 'solana-offchain-ledger'] },
   icp: { name: 'the Internet Computer', schemes: ['ic-ed25519', 'ic-secp256k1'] },
 }
+const schemeNames: Partial<Record<Signed['scheme'], string>> = {
+  bip322: 'BIP-322',
+  bip137: 'BIP-137 (legacy)',
+  eip191: 'EIP-191 (personal_sign)',
+  solana: 'Plain message',
+  'solana-offchain-v1': 'Off-chain message, version 1',
+  'solana-offchain-v0': 'Off-chain message, version 0',
+  'solana-offchain-ledger': 'Off-chain message, Ledger format',
+  'ic-ed25519': 'Ed25519',
+  'ic-secp256k1': 'secp256k1',
+}
 /** Two of the test wallet's keys are Bitcoin's. */
 const testName = (w: Wallet) => `${networks[w.signer.split(':')[0] ?? '']?.name}${/:(bc|tb|bcrt)1p/.test(w.signer) ? ', Taproot' : ''}`
 const chains = $derived((net.client?.signers ?? []).filter(c => networks[c.split(':')[0] ?? '']))
@@ -66,7 +77,7 @@ async function elsewhere(e: Event) {
           wallet.elsewhere = { text, scheme: how, take, stop }
         }),
     )
-    take(Object.assign(w, { name: 'Elsewhere' }))
+    take(Object.assign(w, { name: 'External signer' }))
   } catch (error) {
     failed = error
   }
@@ -74,10 +85,10 @@ async function elsewhere(e: Event) {
 </script>
 
 <dialog bind:this={dialog} onclose={() => (wallet.asking = false)} aria-labelledby="connect">
-  <h2 id="connect">Who signs?</h2>
+  <h2 id="connect">Connect wallet</h2>
   <p class="small">
-    Your coins may come from any wallet or exchange. Only the text needs one that signs texts: a Bitcoin, Ethereum or Solana wallet. Who
-    holds ICP alone needs one as well, since Internet Identity and OISY sign no texts of their own.
+    Connect a Bitcoin, Ethereum or Solana wallet to sign your requests. You can send funds from any wallet or exchange. Internet Identity
+    and OISY cannot sign messages, so you need one of these wallets even if you hold only ICP.
   </p>
   {#if found}
     {#await found then list}
@@ -85,7 +96,7 @@ async function elsewhere(e: Event) {
         {#each list as w, i (i)}
           <button type="button" class={{ main: i === 0 }} onclick={() => connect(w)}>{w.name}</button>
         {:else}
-          <p>{phone ? 'Open this page in your wallet’s own browser.' : 'This browser has no wallet that signs texts.'}</p>
+          <p>{phone ? 'Open this page in your wallet’s own browser.' : 'No wallet that can sign messages was found in this browser.'}</p>
         {/each}
         {#each wallet.test as w (w.signer)}
           <button type="button" onclick={() => take(w)}>Test wallet, {testName(w)}</button>
@@ -96,10 +107,10 @@ async function elsewhere(e: Event) {
     {/await}
   {/if}
   <details>
-    <summary>Sign elsewhere: a hardware wallet, a terminal, another device</summary>
+    <summary>Sign with a hardware wallet, a terminal or another device</summary>
     <form onsubmit={elsewhere}>
       <div class="field">
-        <label for="else-chain">It signs as an address on</label>
+        <label for="else-chain">Network of the signing address</label>
         <select id="else-chain" bind:value={chain}>
           {#each chains as c (c)}
             <option value={c}>{networks[c.split(':')[0] ?? '']?.name}</option>
@@ -111,10 +122,10 @@ async function elsewhere(e: Event) {
         <input id="else-address" class="mono" autocomplete="off" spellcheck="false" bind:value={address}>
       </div>
       <div class="field">
-        <label for="else-scheme">Scheme</label>
+        <label for="else-scheme">Signature scheme</label>
         <select id="else-scheme" bind:value={scheme}>
           {#each schemes as s (s)}
-            <option value={s}>{s}</option>
+            <option value={s}>{schemeNames[s]}</option>
           {/each}
         </select>
       </div>

@@ -1,6 +1,7 @@
 <script lang="ts">
 // Which token a deposit address accepts, and which coins are lost there.
 import type { Asset } from 'coffer-sdk'
+import { ticker } from '../lib/format.ts'
 import { chainName } from '../lib/words.ts'
 
 const { asset }: { asset: Asset } = $props()
@@ -13,8 +14,8 @@ const mistakes: Record<string, string> = {
 }
 </script>
 
-{asset.symbol} on {chainName(asset.chain)} only.
+Send only {ticker(asset)} on {chainName(asset.chain)}.
 {#if asset.token}
-  The token is <code class="anywhere">{asset.token}</code>.
+  The token’s address is <code class="anywhere">{asset.token}</code>.
 {/if}
 {mistakes[asset.chain] ?? ''}

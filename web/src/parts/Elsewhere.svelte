@@ -24,10 +24,13 @@ function save() {
 
 {#if asked}
   <form class="says" onsubmit={take}>
-    <p>Sign the text with your device ({asked.scheme}), to the letter and without a line end.</p>
+    <p>
+      Sign the message on your device with the {asked.scheme} scheme, then paste the signature here. Sign it exactly as shown, without a
+      trailing newline.
+    </p>
     <p class="does">
-      <Copy text={asked.text} what="Copy the text" />
-      <button type="button" onclick={save}>Save it</button>
+      <Copy text={asked.text} what="Copy message" />
+      <button type="button" onclick={save}>Save as file</button>
     </p>
     <div class="field">
       <label for="signature">Signature</label>
@@ -35,10 +38,10 @@ function save() {
     </div>
     {#if asked.scheme.startsWith('ic-')}
       <div class="field">
-        <label for="public">Public key, DER in hex</label>
+        <label for="public">Public key (DER, in hex)</label>
         <input id="public" class="mono" autocomplete="off" spellcheck="false" bind:value={publicKey}>
       </div>
     {/if}
-    <p class="does"><button type="submit" class="main" disabled={!signature.trim()}>Send</button></p>
+    <p class="does"><button type="submit" class="main" disabled={!signature.trim()}>Submit</button></p>
   </form>
 {/if}

@@ -12,14 +12,14 @@ const old = $derived(of.failed !== undefined && net.now - of.at > 8000)
 {#if of.value !== undefined}
   {#if old}
     <p class="says" role="status">
-      {failure(of.failed)} These figures are of {seconds(of.at)}, {span(net.now - of.at)} ago.
-      <button type="button" onclick={() => of.refresh()}>Ask again</button>
+      {failure(of.failed)} These figures were last updated at {seconds(of.at)}, {span(net.now - of.at)} ago.
+      <button type="button" onclick={() => of.refresh()}>Retry</button>
     </p>
   {/if}
   <div class={{ old }}>{@render children(of.value)}</div>
 {:else if of.failed}
   <p class="says" role="status">{failure(of.failed)}</p>
-  <button type="button" onclick={() => of.refresh()}>Ask again</button>
+  <button type="button" onclick={() => of.refresh()}>Retry</button>
 {:else}
   <div class="late" aria-busy="true">
     <p class="out">Loading</p>

@@ -1,21 +1,21 @@
 <script lang="ts">
 // What happened to an account, newest first.
 import { coins, when } from '../lib/format.ts'
+import { activity } from '../lib/states.ts'
 import type { Schemas } from '../lib/types.ts'
-import { activity } from '../lib/words.ts'
 
 const { rows }: { rows: Schemas['Activity'][] } = $props()
-const coin = (a: Schemas['Activity']) => ({ symbol: a.symbol ?? '', decimals: a.decimals ?? 0 })
+const coin = (a: Schemas['Activity']) => ({ ...a, symbol: a.symbol ?? '', decimals: a.decimals ?? 0 })
 </script>
 
 {#if rows.length === 0}
-  <p>Nothing yet. Nodes see coins with their first block.</p>
+  <p>No activity yet. A deposit appears once it is in a block.</p>
 {:else}
   <table>
     <thead>
       <tr>
-        <th>When</th>
-        <th>What</th>
+        <th>Time</th>
+        <th>Type</th>
         <th class="n">Amount</th>
       </tr>
     </thead>

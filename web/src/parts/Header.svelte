@@ -32,7 +32,7 @@ async function find(e: Event) {
     if (first?.kind === 'outflow') location.hash = `#/payout/${first.id}`
     else if (account) location.hash = `#/account/${account}`
     else if (first?.kind === 'member') location.hash = '#/committee'
-    else answer = 'Nothing here has this name.'
+    else answer = 'No results found.'
     if (!answer) open = false
   } catch (error) {
     answer = failure(error)
@@ -59,10 +59,10 @@ async function find(e: Event) {
     {/if}
   </form>
   <span class={['live small', { off: !net.heard || silent() }]}>
-    {net.heard ? (silent() ? 'silent' : 'live') : 'connecting'}<span class="desk">{log}{net.node && ` · ${net.node}`}</span>
+    {net.heard ? (silent() ? 'offline' : 'live') : 'connecting'}<span class="desk">{log}{net.node && ` · ${net.node}`}</span>
   </span>
   <button type="button" class="seek small" onclick={() => (wallet.asking = true)}>
-    {wallet.current ? short(bare(wallet.current.signer)) : 'Connect'}
+    {wallet.current ? short(bare(wallet.current.signer)) : 'Connect wallet'}
   </button>
   <button
     type="button"

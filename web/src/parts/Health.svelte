@@ -13,18 +13,18 @@ const {
 const part = $derived(sold && Number(today) > 0 ? Math.min(Math.max(Number(sold.price) / Number(today), 0), 1) : 0)
 </script>
 
-<Term name="Health" />
+<Term name="Health factor" />
 {#if shown === null}
-  <p class="health"><b>–</b><span>Nothing is owed, so nothing can be sold.</span></p>
+  <p class="health"><b>–</b><span>Without debt, you cannot be liquidated.</span></p>
 {:else}
   <p class="health">
     <b>{shown}</b>
     <span
       >{sold
         ? sold.fallPermille > 0
-          ? `${symbol} may fall ${(sold.fallPermille / 10).toFixed(1)} % before any of it is sold.`
-          : `Anybody may sell some of your ${symbol} now.`
-        : `None of it is sold, however far ${symbol} falls.`}</span
+          ? `Liquidation starts if ${symbol} falls by ${(sold.fallPermille / 10).toFixed(1)}%.`
+          : `Your ${symbol} can be liquidated at the current price.`
+        : `There is no liquidation price for ${symbol}.`}</span
     >
   </p>
   {#if sold}
@@ -33,6 +33,8 @@ const part = $derived(sold && Number(today) > 0 ? Math.min(Math.max(Number(sold.
       <path d="M0 7H50" stroke-width="2" stroke-dasharray=".1 .9" />
       <path d="M0 7.5H50" stroke-width="5" stroke-dasharray=".2 9.77" />
     </svg>
-    <p class="marks small" style:--sold={part}><span>sold below {price(sold.price, 'up')}</span><span>today {price(today)}</span></p>
+    <p class="marks small" style:--sold={part}>
+      <span>Liquidation price<br>{price(sold.price, 'up')}</span><span>Current price<br>{price(today)}</span>
+    </p>
   {/if}
 {/if}

@@ -15,9 +15,9 @@ const factor = $derived(shown === null ? Number.POSITIVE_INFINITY : Number(shown
     {#if !delay}
       {factor < 1 ? 'This loan is at risk of liquidation now.' : 'Below 1, this loan can be liquidated.'}
     {:else if delay.reason === 'deposit'}
-      Coins that are on their way will make this loan healthy, so liquidation waits until {when(delay.until)} at the latest.
+      A pending deposit will make this loan healthy, so liquidation is delayed until {when(delay.until)} at the latest.
     {:else}
-      Because of an outage, liquidation waits until {when(delay.until)} at the latest.
+      A grace period after an outage delays liquidation until {when(delay.until)} at the latest.
     {/if}
     Add collateral or repay part of the debt.
   </p>

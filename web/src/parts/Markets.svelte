@@ -1,7 +1,7 @@
 <script lang="ts">
 import type { Pool } from 'coffer-sdk'
 import { net } from '../lib/cluster.svelte.ts'
-import { percent, price, rough, span, usd } from '../lib/format.ts'
+import { percent, price, rough, span, ticker, usd } from '../lib/format.ts'
 import { path, type Rates, rates } from '../lib/rates.ts'
 import { refusal } from '../lib/words.ts'
 import Coin from './Coin.svelte'
@@ -22,21 +22,21 @@ const blocked = (p: Pool) => p.blocks.find(b => b.operation === 'borrow')
 <section class="part">
   <header>
     <h2>Markets</h2>
-    <small>interest a year, as of now</small>
+    <small>Current variable rates</small>
   </header>
   <table>
     <thead>
       <tr>
-        <th>Coin</th>
-        <th class="n desk">Price, USD</th>
-        <th class="n">Can be borrowed</th>
-        <th class="n">Interest{past && pools.some(line) ? `, ${past.over}` : ''}</th>
+        <th>Asset</th>
+        <th class="n desk">Price</th>
+        <th class="n">Available to borrow</th>
+        <th class="n">Borrow APY{past && pools.some(line) ? ` (last ${past.over})` : ''}</th>
       </tr>
     </thead>
     <tbody>
       {#each pools as p (p.id)}
         <tr>
-          <th><Coin symbol={p.symbol} chain={p.chain} /></th>
+          <th><Coin symbol={ticker(p)} chain={p.chain} /></th>
           <td class={['n desk', { old: p.price?.stale }]}>
             {p.price ? price(p.price.low) : '–'}{#if p.price?.stale}
               <small>{span(p.price.ageSeconds * 1000)} old</small>
@@ -44,10 +44,10 @@ const blocked = (p: Pool) => p.blocks.find(b => b.operation === 'borrow')
           </td>
           <td class="n">
             {#if blocked(p)}
-              Not now<small>{Number(p.cash) > 0 ? refusal(blocked(p)?.code ?? '') : 'Nobody has lent any yet.'}</small>
+              Unavailable<small>{Number(p.cash) > 0 ? refusal(blocked(p)?.code ?? '') : 'The pool has no liquidity.'}</small>
             {:else}
               {rough(free(p), p)}{#if p.price}
-                <small>{usd(String(Math.floor(Number(free(p)) * Number(p.price.low))))}</small>
+                <small>{usd((Number(free(p)) * Number(p.price.low)).toFixed(8))}</small>
               {/if}
             {/if}
           </td>

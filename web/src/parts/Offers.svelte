@@ -1,6 +1,6 @@
 <script lang="ts">
 // An account's offers to repay with collateral, and the form that places one.
-import { bps, coins, typed, when } from '../lib/format.ts'
+import { bps, coins, mistyped, ticker, typed, when } from '../lib/format.ts'
 import type { Schemas } from '../lib/types.ts'
 import { sign, wallet } from '../lib/wallet.svelte.ts'
 
@@ -35,14 +35,16 @@ const terms = $derived.by(() => {
   const percent = typed(discount.replace('%', ''), 2)
   const trigger = typed(below, 2)
   const target = typed(restore, 2)
+  const wrong = mistyped(much, decimals) || mistyped(least, decimals)
+  if (wrong) return wrong
   if (amount === undefined || Number(amount) === 0) return 'Enter an amount above 0, or leave it empty to set no limit.'
   if (percent === undefined || Number(percent) >= 100) return 'Enter the discount in percent, with at most two decimals.'
-  if (minPrice === undefined) return 'Enter the lowest price that you accept.'
+  if (minPrice === undefined) return 'Enter the minimum price that you accept.'
   const common = { amount, minPrice, discount: percent }
   if (!standing) return common
-  if (trigger === undefined || Number(trigger) <= 1) return 'Enter a health factor above 1, where liquidation begins.'
+  if (trigger === undefined || Number(trigger) <= 1) return 'Enter a trigger health factor above 1. Liquidation starts below 1.'
   if (target === undefined || Number(target) <= Number(trigger) || Number(target) >= 100)
-    return 'The health factor to restore must be higher than the first, and below 100.'
+    return 'The target health factor must be above the trigger and below 100.'
   return { ...common, triggerHealthFactor: trigger, targetHealthFactor: target }
 })
 
@@ -56,14 +58,14 @@ function place(e: Event) {
   const pools = { pool: pair.debt.pool, collateralPool: pair.sold.pool }
   sign({
     ask: { action: 'Repay with collateral', signer, account: account.id, ...pools, ...terms, offerExpires },
-    says: `your ${pair.sold.symbol} is offered for sale to repay ${pair.debt.symbol}`,
+    says: `offer your ${ticker(pair.sold)} for sale to repay ${ticker(pair.debt)}`,
     next: back,
   })
 }
 
 function cancel(offer: number) {
   const signer = wallet.current?.signer
-  if (signer) sign({ ask: { action: 'Cancel offer', signer, account: account.id, offer }, says: `offer ${offer} is cancelled`, next: back })
+  if (signer) sign({ ask: { action: 'Cancel offer', signer, account: account.id, offer }, says: `cancel offer ${offer}`, next: back })
 }
 </script>
 
@@ -72,13 +74,13 @@ function cancel(offer: number) {
     <h2>Repay with collateral</h2>
     {#each offers as o (o.id)}
       <p>
-        Offer {o.id} sells {coin(o.collateralPool).symbol} at a discount of {bps(o.discountBps)} to repay
-        {o.amount ? `up to ${coins(o.amount, coin(o.pool))}` : coin(o.pool).symbol}, until {when(o.expires)}.
+        Offer {o.id} sells {ticker(coin(o.collateralPool))} at a discount of {bps(o.discountBps)} to repay
+        {o.amount ? `up to ${coins(o.amount, coin(o.pool))}` : ticker(coin(o.pool))}, until {when(o.expires)}.
         {#if o.triggerHealthFactor}
           Below a health factor of {o.triggerHealthFactor}, it sells enough to restore {o.targetHealthFactor}.
         {/if}
         {#if Number(o.minPrice) > 0}
-          Its lowest price is {coins(o.minPrice, coin(o.pool))}.
+          Its minimum price is {coins(o.minPrice, coin(o.pool))}.
         {/if}
         {#if o.code !== 'NOT_TRIGGERED'}
           {o.detail ? `It cannot be filled now: ${o.detail}.` : 'It is waiting for a buyer.'}
@@ -97,8 +99,8 @@ function cancel(offer: number) {
             <div class="field">
               <label for="{key}-pair">Repay</label>
               <select id="{key}-pair" value={nameOf(pair)} onchange={e => (chosen = e.currentTarget.value)}>
-                {#each pairs.map(nameOf) as name (name)}
-                  <option>{name}</option>
+                {#each pairs as p (nameOf(p))}
+                  <option value={nameOf(p)}>{ticker(p.debt)} with {ticker(p.sold)} ({nameOf(p)})</option>
                 {/each}
               </select>
             </div>
@@ -112,16 +114,16 @@ function cancel(offer: number) {
           </div>
           {#if standing}
             <div class="field">
-              <label for="{key}-below">Sell below a health factor of</label>
+              <label for="{key}-below">Trigger health factor (sell below it)</label>
               <input id="{key}-below" inputmode="decimal" autocomplete="off" bind:value={below}>
             </div>
             <div class="field">
-              <label for="{key}-restore">Sell enough to restore</label>
+              <label for="{key}-restore">Target health factor (sell enough to reach it)</label>
               <input id="{key}-restore" inputmode="decimal" autocomplete="off" bind:value={restore}>
             </div>
           {/if}
           <div class="field">
-            <label for="{key}-much">Most {pair.debt.symbol} to repay (optional)</label>
+            <label for="{key}-much">Maximum {ticker(pair.debt)} to repay (optional)</label>
             <input id="{key}-much" inputmode="decimal" autocomplete="off" bind:value={much}>
           </div>
           <div class="field">
@@ -129,11 +131,11 @@ function cancel(offer: number) {
             <input id="{key}-discount" inputmode="decimal" autocomplete="off" bind:value={discount}>
           </div>
           <div class="field">
-            <label for="{key}-least">Lowest price of 1 {pair.sold.symbol}, in {pair.debt.symbol}{standing ? ' (optional)' : ''}</label>
+            <label for="{key}-least">Minimum price of 1 {ticker(pair.sold)}, in {ticker(pair.debt)}{standing ? ' (optional)' : ''}</label>
             <input id="{key}-least" inputmode="decimal" autocomplete="off" bind:value={least}>
           </div>
           <p class="small" aria-live="polite">{typeof terms === 'string' ? terms : ''}</p>
-          <p class="does"><button type="submit" class="main" disabled={typeof terms === 'string'}>Read what you sign</button></p>
+          <p class="does"><button type="submit" class="main" disabled={typeof terms === 'string'}>Review offer</button></p>
         </form>
       </details>
     {/if}

@@ -2,7 +2,7 @@
 // What the connected wallet has open.
 import { account, type Coffer, loansOf } from 'coffer-sdk'
 import { live } from '../lib/cluster.svelte.ts'
-import { coins } from '../lib/format.ts'
+import { coins, exact } from '../lib/format.ts'
 import type { Schemas } from '../lib/types.ts'
 import { wallet } from '../lib/wallet.svelte.ts'
 
@@ -32,11 +32,12 @@ function says(a: Schemas['Account']): { what: string; state: string } | undefine
   if (!give || !take) return undefined
   if (l.phase === 'WAITING')
     return {
-      what: `${coins(l.amount, take)} for ${coins(l.collateral, give)}`,
-      state: Number(l.missing ?? 0) > 0 ? `Send ${coins(l.missing ?? '0', give, 'up')}` : 'Arriving',
+      what: `${coins(l.amount, take)} against ${coins(l.collateral, give)}`,
+      state: Number(l.missing ?? 0) > 0 ? `Send ${exact(l.missing ?? '0', give)}` : 'Deposit pending',
     }
-  if (Number(take.owed) > 0) return { what: `You owe ${coins(take.owed, take, 'up')}`, state: `Health ${a.health.healthFactorShown}` }
-  if (Number(give.supplied) > 0) return { what: `Repaid: ${coins(give.supplied, give)} wait for you`, state: 'Get them back' }
+  if (Number(take.owed) > 0)
+    return { what: `You owe ${coins(take.owed, take, 'up')}`, state: `Health factor ${a.health.healthFactorShown}` }
+  if (Number(give.supplied) > 0) return { what: 'Repaid', state: `${coins(give.supplied, give)} to withdraw` }
   return undefined
 }
 const open = $derived((loans.value ?? []).flatMap(a => (says(a) ? [{ id: a.id, ...says(a) }] : [])))
@@ -46,7 +47,7 @@ const open = $derived((loans.value ?? []).flatMap(a => (says(a) ? [{ id: a.id, .
   <section class="part">
     <header>
       <h2>Your loans</h2>
-      <small>of this wallet</small>
+      <small>Signed by the connected wallet</small>
     </header>
     <table>
       <tbody>

@@ -2,7 +2,7 @@
 // Coins that leave an account: withdrawn, borrowed or claimed. The whole text comes next, on the page that signs.
 import type { Pool } from 'coffer-sdk'
 import { net } from '../lib/cluster.svelte.ts'
-import { amount, bare, coins, short, typed } from '../lib/format.ts'
+import { amount, bare, editable, exact, mistyped, short, ticker, typed } from '../lib/format.ts'
 import { ownAddress, sign, wallet } from '../lib/wallet.svelte.ts'
 import { chainName } from '../lib/words.ts'
 
@@ -15,6 +15,7 @@ $effect(() => {
   if (!to && wallet.current?.test) to = ownAddress(net.client?.assets[pool.id]?.caip2 ?? '')
 })
 const wanted = $derived(typed(much, pool.decimals))
+const problem = $derived(mistyped(much, pool.decimals))
 const tooMuch = $derived(wanted !== undefined && Number(wanted) > Number(most))
 const ready = $derived(
   (action === 'Claim' || (wanted !== undefined && Number(wanted) > 0 && !tooMuch)) && to.trim() !== '' && wallet.current !== undefined,
@@ -24,12 +25,12 @@ function next(e: Event) {
   e.preventDefault()
   const signer = wallet.current?.signer
   if (!signer || (action !== 'Claim' && wanted === undefined)) return
-  const all = much === amount(most, pool) && most !== '0'
-  const what = action === 'Claim' ? `what waits in ${pool.symbol}` : coins(wanted ?? '0', pool)
+  const all = much === editable(most, pool) && most !== '0'
+  const what = action === 'Claim' ? `your suspended ${ticker(pool)}` : exact(wanted ?? '0', pool)
   const common = { signer, account, pool: pool.id, to }
   sign({
     ask: action === 'Claim' ? { action, ...common } : { action, ...common, amount: all ? 'max' : (wanted ?? '0') },
-    says: `${what} to ${short(bare(to.split('?')[0] ?? to))}`,
+    says: `${action.toLowerCase()} ${what} and send it to ${short(bare(to.split('?')[0] ?? to))}`,
     next: (_, outflow) => (outflow ? `#/payout/${outflow}` : '#/account'),
   })
 }
@@ -38,26 +39,39 @@ function next(e: Event) {
 <form onsubmit={next}>
   {#if action !== 'Claim'}
     <div class="field">
-      <label for="{key}-much">{action === 'Borrow' ? 'You borrow' : 'You withdraw'}</label>
+      <label for="{key}-much">Amount to {action.toLowerCase()}</label>
       <div class="sum">
-        <input id="{key}-much" inputmode="decimal" autocomplete="off" bind:value={much} aria-invalid={tooMuch} aria-describedby="{key}-why">
-        <button type="button" class="bare" onclick={() => (much = amount(most, pool))}>all</button>
+        <input
+          id="{key}-much"
+          inputmode="decimal"
+          autocomplete="off"
+          bind:value={much}
+          aria-invalid={tooMuch || problem !== ''}
+          aria-describedby="{key}-why"
+        >
+        <button type="button" class="bare" onclick={() => (much = editable(most, pool))}>Max</button>
       </div>
-      <p class="under small"><span>{pool.symbol} on {chainName(pool.chain)}</span><span>at most {amount(most, pool)}</span></p>
+      <p class="under small"><span>{ticker(pool)} on {chainName(pool.chain)}</span><span>Available: {amount(most, pool)}</span></p>
       <div id="{key}-why" aria-live="polite">
-        {#if tooMuch}
-          <div class="says"><p>That is more than can leave now.</p></div>
-          <button type="button" onclick={() => (much = amount(most, pool))}>Take {amount(most, pool)}</button>
+        {#if problem}
+          <div class="says"><p>{problem}</p></div>
+        {:else if tooMuch}
+          <div class="says"><p>This is more than you can {action.toLowerCase()} now.</p></div>
+          <button type="button" onclick={() => (much = editable(most, pool))}>Use {amount(most, pool)}</button>
         {/if}
       </div>
     </div>
   {/if}
   <div class="field">
-    <label for="{key}-to">To your address on {chainName(pool.chain)}</label>
+    <label for="{key}-to">Your address on {chainName(pool.chain)}</label>
     <input id="{key}-to" class="mono" autocomplete="off" spellcheck="false" bind:value={to}>
     {#if pool.chain === 'sol' || pool.chain === 'icp'}
       <p class="under small">A payout cannot carry a memo or destination tag. Do not use an exchange address that needs one.</p>
     {/if}
   </div>
-  <p class="does"><button type="submit" class="main" disabled={!ready}>Read what you sign</button></p>
+  <p class="does">
+    <button type="submit" class="main" disabled={!ready}>
+      Review {action === 'Withdraw' ? 'withdrawal' : action === 'Borrow' ? 'loan' : 'claim'}
+    </button>
+  </p>
 </form>

@@ -1,10 +1,10 @@
 <script lang="ts">
-// "Am I counted?" The proof is checked here, from the genesis' members on; no node is believed.
+// "Verify my balance." The proof is checked here, from the genesis' members on; no node is believed.
 import { type Coffer, CofferError } from 'coffer-sdk'
 import { onDestroy } from 'svelte'
 import { net } from '../lib/cluster.svelte.ts'
-import { coins } from '../lib/format.ts'
-import { failure } from '../lib/words.ts'
+import { coins, thousands } from '../lib/format.ts'
+import { count, failure } from '../lib/words.ts'
 
 const { c, id }: { c: Coffer; id: string } = $props()
 let waits = $state(false)
@@ -29,19 +29,22 @@ let asked = $state<ReturnType<typeof check>>()
 const coin = (pool: string) => c.assets[pool] ?? { symbol: pool, decimals: 8 }
 </script>
 
-<p class="does"><button type="button" onclick={() => (asked = check())}>Am I counted?</button></p>
+<p class="does"><button type="button" onclick={() => (asked = check())}>Verify my balance</button></p>
 {#if asked}
   {#await asked}
     <p class="small" role="status">
-      {waits ? 'The members sign the list of all accounts once a minute. You will be on the next one.' : 'Checking the proof'}
+      {waits ? 'Waiting for the next proof. The members sign a summary of all balances once a minute.' : 'Verifying the proof'}
     </p>
   {:then p}
     <div class="says" role="status">
-      <p><b>Yes.</b> This page checked it: {p.signers} members signed that you are one of {p.accounts} accounts.</p>
+      <p><b>Verified in your browser.</b> {p.signers} members signed a summary of {count(p.accounts, 'account')} that includes this one.</p>
       {#each p.pools.filter(x => Number(x.supplied) > 0 || Number(x.suspended) > 0) as x (x.pool)}
-        <p>{coins(x.supplied, coin(x.pool))} of the {coins(x.total, coin(x.pool))} that the cluster owes are yours.</p>
+        <p>The account holds {coins(x.supplied, coin(x.pool))} of the {coins(x.total, coin(x.pool))} that the cluster owes.</p>
       {/each}
-      <p class="small">As of #{p.rootHeight}; the log is at #{net.logIndex} now. It does not show what lies on the chains.</p>
+      <p class="small">
+        The proof is for log entry {thousands(String(p.rootHeight))}, and the latest entry is {thousands(String(net.logIndex))}. It does not
+        prove that the cluster holds these funds on chain.
+      </p>
     </div>
   {:catch error}
     <p class="says" role="alert">{failure(error)}</p>

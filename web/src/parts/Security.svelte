@@ -32,19 +32,19 @@ function ask(ask: Ask, says: string, also?: Wallet) {
 function link() {
   failed = undefined
   wallet.asking = w => {
-    if (account.controllers.includes(w.signer)) failed = `${short(bare(w.signer))} signs for this account already`
-    else ask({ action: 'Link wallet', signer, newWallet: w.signer }, `${short(bare(w.signer))} may sign for this account too`, w)
+    if (account.controllers.includes(w.signer)) failed = `The wallet ${short(bare(w.signer))} is already linked to this account`
+    else ask({ action: 'Link wallet', signer, newWallet: w.signer }, `link the wallet ${short(bare(w.signer))} to this account`, w)
   }
 }
 
 function add(e: Event) {
   e.preventDefault()
   const payee = to.includes(':') ? to : `${chain}:${to.trim()}`
-  ask({ action: 'Add payout address', signer, to: payee }, `coins may go to ${on(payee)}, a day from now`)
+  ask({ action: 'Add payout address', signer, to: payee }, `add ${on(payee)} to the payout allowlist, after a delay`)
 }
 </script>
 
-<h3>Wallets that sign</h3>
+<h3>Linked wallets</h3>
 <table>
   <tbody>
     {#each account.controllers as w (w)}
@@ -55,7 +55,7 @@ function add(e: Event) {
             <button
               type="button"
               aria-label="Remove {short(bare(w))}"
-              onclick={() => ask({ action: 'Unlink wallet', signer, wallet: w }, `${short(bare(w))} no longer signs for this account`)}
+              onclick={() => ask({ action: 'Unlink wallet', signer, wallet: w }, `unlink the wallet ${short(bare(w))} from this account`)}
             >
               Remove
             </button>
@@ -71,13 +71,16 @@ function add(e: Event) {
     <p class="says" role="alert">{failure(failed)}</p>
   {/if}
 {/if}
-<h3>Where coins may go</h3>
+<h3>Payout allowlist</h3>
 <p>
-  {list?.required ? 'To these addresses only' : 'To any address that is signed for'}{list?.ends
-    ? `; from ${when(list.ends)} on anywhere`
+  {list?.required ? 'Payouts can go only to the listed addresses' : 'Payouts can go to any address that you sign for'}{list?.ends
+    ? ` until ${when(list.ends)}, when the allowlist is turned off`
     : ''}.
   {#if !list?.required}
-    <span class="small">Allow listed addresses only, and who steals a wallet has to wait a day, in which you see it.</span>
+    <span class="small"
+      >With the allowlist on, a new address becomes active only after a delay (one day by default). This gives you time to react if your
+      wallet is stolen.</span
+    >
   {/if}
 </p>
 {#if list && list.addresses.length > 0}
@@ -88,7 +91,7 @@ function add(e: Event) {
           <th>
             <code title={a.to}>{on(a.to)}</code>
             {#if a.pending}
-              <small>from {when(a.from)} on</small>
+              <small>active from {when(a.from)}</small>
             {/if}
           </th>
           <td class="n">
@@ -96,7 +99,7 @@ function add(e: Event) {
               <button
                 type="button"
                 aria-label="Remove {on(a.to)}"
-                onclick={() => ask({ action: 'Remove payout address', signer, to: a.to }, `no coins to ${on(a.to)} any more`)}
+                onclick={() => ask({ action: 'Remove payout address', signer, to: a.to }, `remove ${on(a.to)} from the payout allowlist`)}
               >
                 Remove
               </button>
@@ -110,11 +113,11 @@ function add(e: Event) {
 {#if own}
   <form onsubmit={add}>
     <div class="field">
-      <label for="payee">Add an address to the list</label>
+      <label for="payee">Add an address to the allowlist</label>
       <input id="payee" class="mono" autocomplete="off" spellcheck="false" bind:value={to}>
     </div>
     <div class="field">
-      <label for="payee-chain">Its chain</label>
+      <label for="payee-chain">Network</label>
       <select id="payee-chain" bind:value={() => chain, c => (chosen = c)}>
         {#each chains as [caip2, name] (caip2)}
           <option value={caip2}>{chainName(name)}</option>
@@ -127,10 +130,10 @@ function add(e: Event) {
         type="button"
         onclick={() =>
           list?.required
-            ? ask({ action: 'Require payout list', signer, on: false }, 'coins may go anywhere again, a day from now')
-            : ask({ action: 'Require payout list', signer, on: true }, 'coins go to listed addresses only')}
+            ? ask({ action: 'Require payout list', signer, on: false }, 'turn off the payout allowlist, after a delay')
+            : ask({ action: 'Require payout list', signer, on: true }, 'allow payouts to listed addresses only')}
       >
-        {list?.required ? 'Let coins go anywhere' : 'Allow listed addresses only'}
+        {list?.required ? 'Turn allowlist off' : 'Turn allowlist on'}
       </button>
     </p>
   </form>

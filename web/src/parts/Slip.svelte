@@ -3,7 +3,7 @@
 import { type Coffer, CofferError } from 'coffer-sdk'
 import { untrack } from 'svelte'
 import { net } from '../lib/cluster.svelte.ts'
-import { coins, when } from '../lib/format.ts'
+import { coins, exact, when } from '../lib/format.ts'
 import { send, testnet } from '../lib/testnet.svelte.ts'
 import type { Schemas } from '../lib/types.ts'
 import { chainName, failure, refusal } from '../lib/words.ts'
@@ -78,7 +78,7 @@ async function faucet(address: string) {
   sent = ''
   try {
     await send(c, pool, address, amount ?? gift)
-    sent = 'Sent. Nodes see coins with their first block.'
+    sent = 'Sent. The deposit appears once it is in a block.'
   } catch (error) {
     sent = failure(error)
   }
@@ -92,34 +92,34 @@ const groups = (address: string) =>
 {#if asset}
   {#await shown}
     <div class="slip late" aria-busy="true">
-      <p class="out">Computing the address</p>
+      <p class="out">Deriving the deposit address</p>
       <i class="ghost a"></i>
     </div>
   {:then { address, icrc1, qr }}
     {#if quote && Number(quote.incoming) > 0}
       <p class="says" role="status">
-        {coins(quote.incoming, asset)} are on their way.
-        {covered ? 'That is enough: send nothing more.' : 'The amount below takes that into account.'}
+        A deposit of {coins(quote.incoming, asset)} is pending.
+        {covered ? 'It is enough, so do not send more.' : 'The amount below takes that into account.'}
       </p>
     {/if}
     {#if quote?.blocked && !covered}
-      <p class="risk" role="alert">This amount may not count now. {refusal(quote.blocked)}</p>
+      <p class="risk" role="alert">A deposit of this amount may not be credited now. {refusal(quote.blocked)}</p>
     {/if}
     <div class="slip">
       <Qr text={link(icrc1 ?? address)} by={qr} />
       <dl>
         {#if amount}
           <dt>{label}</dt>
-          <dd class="big">{coins(amount, asset, 'up')}</dd>
+          <dd class="big anywhere">{exact(amount, asset)}</dd>
         {/if}
-        <dt>To this address, on {chainName(asset.chain)} only</dt>
+        <dt>Send to this address on {chainName(asset.chain)}</dt>
         <dd class={['address', { hex: address.startsWith('0x') }]} data-address={icrc1 ?? address}>
           {#each groups(icrc1 ?? address) as part, i (i)}
             <span>{part}</span>
           {/each}
         </dd>
         {#if icrc1}
-          <dt>Exchanges want this instead</dt>
+          <dt>Account ID, for sending from an exchange</dt>
           <dd><code>{address}</code> <Copy text={address} /></dd>
         {/if}
         <dd class="does">
@@ -136,17 +136,17 @@ const groups = (address: string) =>
     <p class="small" aria-live="polite">{sent}</p>
     <p class="small">
       {#if quote && !covered}
-        The amount includes fees and holds if you send it by {when(quote.validUntil)}. What is not needed is credited to you.
+        The amount includes fees and is valid until {when(quote.validUntil)}. Any excess is credited to your account.
       {/if}
       {#if least}
-        At least {coins(least, asset, 'up')}, if you send it within the hour.
+        The minimum deposit for the next hour is {exact(least, asset)}.
       {/if}
       {#if fee && Number(fee) > 0}
         A network fee of about {coins(fee, asset, 'up')} is deducted.
       {/if}
       <DepositWarning {asset} />
       {#if !net.pinned}
-        This page was served by a node. Where real coins are at stake, compare the address at another operator’s.
+        A single node served this page. Before you send real funds, check that another operator’s node shows the same address.
       {/if}
     </p>
   {:catch error}

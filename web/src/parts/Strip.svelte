@@ -2,7 +2,7 @@
 // Under every page of a testnet: its wallet, prices, and nodes to stop.
 import { read } from 'coffer-sdk'
 import { live } from '../lib/cluster.svelte.ts'
-import { bare, price, short } from '../lib/format.ts'
+import { bare, mistyped, price, short, typed } from '../lib/format.ts'
 import { setPrice, startNode, stopNode } from '../lib/testnet.svelte.ts'
 import { wallet } from '../lib/wallet.svelte.ts'
 import { failure } from '../lib/words.ts'
@@ -30,12 +30,14 @@ async function act(what: string, done: Promise<unknown>) {
 
 <footer class="strip">
   <div class="wide">
-    <b>Test coins</b>
+    <b>Testnet</b>
     <span>Wallet {wallet.current ? short(bare(wallet.current.signer)) : '…'}</span>
     <form
       onsubmit={e => {
         e.preventDefault()
-        if (chosen) void act(`${chosen.symbol} at ${worth} USD`, setPrice(chosen.symbol, worth))
+        const usd = typed(worth, 8)
+        if (usd === undefined) said = mistyped(worth, 8)
+        else if (chosen) void act(`Set ${chosen.symbol} to ${price(usd)}`, setPrice(chosen.symbol, usd))
       }}
     >
       <label for="strip-asset">Price of</label>

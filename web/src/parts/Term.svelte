@@ -2,9 +2,12 @@
 // A word that opens its sentence at a click.
 const { name }: { name: keyof typeof terms } = $props()
 const terms = {
-  Health: 'What your collateral counts for, divided by what you owe. Below 1, part of it is sold to repay your debt.',
-  Collateral: 'The coins you leave here while you owe something. They stay yours, and go back to you when you have repaid.',
-  'Loan to value': 'What you owe, as a part of what your collateral is worth. You can borrow up to the limit; prices may carry it further.',
+  'Health factor':
+    'The value of your collateral, weighted by its liquidation threshold, divided by the value of your debt. Below 1, you can be liquidated.',
+  Collateral:
+    'The assets that back your debt. They are supplied to the pool, where they earn interest and can be lent to others. They can be liquidated if your health factor falls below 1.',
+  'Loan to value':
+    'Your debt as a percentage of the value of your collateral (LTV). You can borrow up to the maximum. Price changes and interest can push it higher.',
 }
 </script>
 
