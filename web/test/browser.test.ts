@@ -31,7 +31,7 @@ test('the form says what would be accepted, and a loan needs no mouse', async ()
   const { page, done } = await visit()
   const get = page.getByLabel('Amount to borrow', { exact: true }).first()
   await get.fill('10,000', { timeout: 60_000 })
-  await page.getByText('The comma in 10,000 is ambiguous').waitFor()
+  await page.locator('#why').getByText('The comma in 10,000 is ambiguous').waitFor()
   assert.ok(await button(page, 'Review loan').isDisabled())
   // The form must survive every prefix of an amount, including the empty and the ambiguous ones.
   const collateral = page.getByLabel('Collateral', { exact: true })
@@ -156,7 +156,7 @@ const everyCoin = (async () => {
   const paid: [page: Page, at: string, said: RegExp][] = []
   const further = [
     ['SOL on Solana', 'Borrow SOL', '5'],
-    ['USDC on Solana', 'Borrow USDC (Solana)', '500'],
+    ['USDC on Solana', 'Borrow USDC', '500'],
     ['ICP on the Internet Computer', 'Borrow ICP', '100'],
   ] as const
   for (const [coin, name, much] of further) {

@@ -79,6 +79,7 @@ test('USDC on the Internet Computer is shown as ckUSDC', () => {
 })
 
 test('a code or a timestamp from a node is not shown bare', () => {
+  assert.match(refusal('NO_LIQUIDITY', 'the pool has only 5 USDT available'), /\. The pool has only 5 USDT available\.$/)
   assert.equal(refusal('NEW_CODE'), 'The node returned the error code NEW_CODE.')
   assert.equal(waiting({ what: 'condition', have: 'FROZEN: the pool is frozen' }), 'Blocked: the pool is frozen')
   assert.match(waiting({ what: 'pause', peer: 'node-2', have: 'until 2020-06-15T10:00:00Z' }), /until \d+ Jun 2020, \d\d:\d\d$/)

@@ -57,10 +57,10 @@ const refusals: Record<string, string> = {
   NO_LEADER: 'The members are electing a leader. Try again in a moment.',
 }
 
-/** The explanation of a code, followed by what the node would have accepted, if it says so. */
+/** The explanation of a code, followed by the node's sentence about the limit that applies, if it sent one. */
 export function refusal(code: string, accepted?: string): string {
   const why = refusals[code] ?? sentence(wordsOf(code))
-  return accepted && accepted !== wordsOf(code) ? `${why} ${sentence(`Coffer would accept ${accepted}`)}` : why
+  return accepted && accepted !== wordsOf(code) ? `${why} ${sentence(accepted)}` : why
 }
 
 /** What went wrong with a call, for people. */

@@ -407,7 +407,8 @@ const example: Record<string, string> = { eth: '0x…', btc: 'bc1…' }
         </div>
         <div class="act">
           <p class="phone small">
-            Health factor {f.h.healthFactorShown ?? '–'}{f.sold ? ` · Liquidation price ${price(f.sold.price, 'up')}` : ''}
+            {f.problem ||
+              `Health factor ${f.h.healthFactorShown ?? '–'}${f.sold ? ` · Liquidation price ${price(f.sold.price, 'up')}` : ''}`}
           </p>
           <button type="submit" class="main large" disabled={!ask || f.over}>Review loan</button>
         </div>

@@ -124,7 +124,7 @@ const what = (b: Schemas['Ballot']) => b.effects.join('; ') || `Proposal of type
   <div class="facts">
     <p class="part"><b>{best.n - gone.length} of {best.n}</b><small>nodes online, {best.m} needed to sign</small></p>
     <p class="part">
-      <b>{count(Math.max(spare, 0), 'node')}</b
+      <b>{count(Math.max(spare, 0), gone.length > 0 ? 'more node' : 'node')}</b
       ><small>can go offline without stopping payouts. The cluster tolerates {count(best.f, 'faulty node')}.</small>
     </p>
     <p class="part">

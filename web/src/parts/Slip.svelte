@@ -136,7 +136,7 @@ const groups = (address: string) =>
     <p class="small" aria-live="polite">{sent}</p>
     <p class="small">
       {#if quote && !covered}
-        The amount includes fees and is valid until {when(quote.validUntil)}. Any excess is credited to your account.
+        The amount includes fees and is valid until {when(quote.validUntil)}. You keep any excess.
       {/if}
       {#if least}
         The minimum deposit for the next hour is {exact(least, asset)}.
