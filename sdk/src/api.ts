@@ -11,7 +11,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** The process answers */
+        /** Check that the process is alive */
         get: operations["healthz"];
         put?: never;
         post?: never;
@@ -28,7 +28,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** The node should get traffic */
+        /** Check that the node is ready for traffic */
         get: operations["readyz"];
         put?: never;
         post?: never;
@@ -45,7 +45,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** An account: controllers, next nonce, positions, health, addresses */
+        /** Get an account's controllers, next nonce, positions, health and deposit addresses */
         get: operations["get-account"];
         put?: never;
         post?: never;
@@ -62,7 +62,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** What an account did and what was done to it: how far each came, newest first */
+        /** List an account's activity with the status of each operation, newest first */
         get: operations["get-activities"];
         put?: never;
         post?: never;
@@ -80,8 +80,16 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Events of an account as a stream (SSE)
-         * @description Frames: `ledger` (all events of one LogIndex for the topics), `local` (what this node alone saw), `health` (an account's health factor passed a warning level, or is already below one), `beat` (every 5 s), `reset` (events are missing: take snapshots at its asOf). The id of a frame is the LogIndex through which this stream has sent everything: reconnect to any node with the last one, as EventSource does by itself, and nothing is left out.
+         * Stream an account's events (SSE)
+         * @description The stream has five kinds of frames:
+         *
+         *     - `ledger`: all events of one log index that match the topics.
+         *     - `local`: observations of this node that are not in the ledger.
+         *     - `health`: an account's health factor has crossed a warning level, or is already below one.
+         *     - `beat`: a heartbeat, sent every 5 seconds.
+         *     - `reset`: events are missing. Read the current state again, with `minIndex` set to the frame's `asOf`.
+         *
+         *     A frame's ID is the log index up to which the stream has sent every event. To resume without gaps, reconnect to any node with the last ID that you received. EventSource does this automatically.
          */
         get: operations["get-account-events"];
         put?: never;
@@ -100,8 +108,8 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * All that happened to an account, newest first, with price and fee
-         * @description From this node's own memory of the log: since says from which LogIndex on nothing is missing. JSON, or CSV with Accept: text/csv; CSV without a limit is everything.
+         * List an account's history with prices and fees, newest first
+         * @description The history comes from this node's own database, and is complete from the log index in `since`. The response is JSON, or CSV if you send `Accept: text/csv`. A CSV request without `limit` returns the entire history.
          */
         get: operations["get-account-history"];
         put?: never;
@@ -119,7 +127,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** An account's deposits, newest first */
+        /** List an account's deposits, newest first */
         get: operations["get-inflows"];
         put?: never;
         post?: never;
@@ -136,7 +144,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** An account's payouts, newest first */
+        /** List an account's payouts, newest first */
         get: operations["get-account-outflows"];
         put?: never;
         post?: never;
@@ -153,7 +161,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** An account's leaf and path in the Merkle-sum tree, to a certified head */
+        /** Get a Merkle-sum proof that an account's balances are included in a certified state */
         get: operations["get-proof"];
         put?: never;
         post?: never;
@@ -171,8 +179,8 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * An account's movements as a CSV file for people and tax tools
-         * @description One row for each movement, newest first, with a signed amount in whole coins and its value in US dollars. The amounts add up to the account's balances; debt is negative.
+         * Download an account statement as CSV
+         * @description The statement is meant for spreadsheets and tax tools. It has one row for each balance change, newest first, with a signed amount in whole coins and its value in US dollars. The amounts add up to the account's balances. Debt is negative.
          */
         get: operations["get-account-statement"];
         put?: never;
@@ -190,7 +198,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** All assets */
+        /** List all assets */
         get: operations["get-assets"];
         put?: never;
         post?: never;
@@ -207,7 +215,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Supply that operators locked to pay for losses before any depositor does */
+        /** List the bonds that operators have locked to cover losses ahead of depositors */
         get: operations["get-bonds"];
         put?: never;
         post?: never;
@@ -225,8 +233,8 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * The whole state under the last root, with who approved it
-         * @description For guardians and auditors: coffer guardian reads and checks it. A certificate of more members than can sign together, then the state, as frames of a length and CBOR. A new one each minute.
+         * Download the latest certified state snapshot
+         * @description Guardians and auditors use this snapshot, which `coffer guardian` downloads and verifies. The response is a sequence of length-prefixed CBOR frames. It begins with a certificate from more members than the signing threshold, followed by the state. A new snapshot is available every minute.
          */
         get: operations["get-books"];
         put?: never;
@@ -244,7 +252,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** The newest certificate at or above a LogIndex */
+        /** Get the newest certificate at or above a log index */
         get: operations["get-certificate"];
         put?: never;
         post?: never;
@@ -261,7 +269,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Chains as attested, and as this node follows them */
+        /** List the chains with their attested state and this node's view of them */
         get: operations["get-chains"];
         put?: never;
         post?: never;
@@ -278,7 +286,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** What a client pins, and the cluster in figures */
+        /** Get the cluster's identity, master keys and summary */
         get: operations["get-cluster"];
         put?: never;
         post?: never;
@@ -296,8 +304,16 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Events of topics as a stream (SSE)
-         * @description Frames: `ledger` (all events of one LogIndex for the topics), `local` (what this node alone saw), `health` (an account's health factor passed a warning level, or is already below one), `beat` (every 5 s), `reset` (events are missing: take snapshots at its asOf). The id of a frame is the LogIndex through which this stream has sent everything: reconnect to any node with the last one, as EventSource does by itself, and nothing is left out.
+         * Stream the events of one or more topics (SSE)
+         * @description The stream has five kinds of frames:
+         *
+         *     - `ledger`: all events of one log index that match the topics.
+         *     - `local`: observations of this node that are not in the ledger.
+         *     - `health`: an account's health factor has crossed a warning level, or is already below one.
+         *     - `beat`: a heartbeat, sent every 5 seconds.
+         *     - `reset`: events are missing. Read the current state again, with `minIndex` set to the frame's `asOf`.
+         *
+         *     A frame's ID is the log index up to which the stream has sent every event. To resume without gaps, reconnect to any node with the last ID that you received. EventSource does this automatically.
          */
         get: operations["get-events"];
         put?: never;
@@ -315,7 +331,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** The cluster's genesis, and where today's members listen */
+        /** Get the genesis and the peer addresses of the current members */
         get: operations["get-genesis"];
         put?: never;
         post?: never;
@@ -332,7 +348,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** A deposit: seen, confirmations, credited or suspended */
+        /** Get a deposit with its state and confirmations */
         get: operations["get-inflow"];
         put?: never;
         post?: never;
@@ -349,7 +365,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** What a deposit waits for, and what it is short of */
+        /** Explain what a deposit is waiting for, and any amount that is missing */
         get: operations["get-inflow-why"];
         put?: never;
         post?: never;
@@ -366,7 +382,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Accounts below health factor 1, by account id */
+        /** List the accounts with a health factor below 1, ordered by account ID */
         get: operations["get-liquidations"];
         put?: never;
         post?: never;
@@ -383,7 +399,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Liquidations that were done, newest first */
+        /** List past liquidations, newest first */
         get: operations["get-past-liquidations"];
         put?: never;
         post?: never;
@@ -400,7 +416,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** A liquidation: who repaid what, what was seized, health before and after */
+        /** Get a liquidation with its amounts and the health factor before and after */
         get: operations["get-liquidation"];
         put?: never;
         post?: never;
@@ -417,7 +433,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** A liquidation computed again from its record, number by number */
+        /** Recompute a liquidation from its record, step by step */
         get: operations["explain-liquidation"];
         put?: never;
         post?: never;
@@ -434,7 +450,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Seats of the epoch in force */
+        /** List the members of the current epoch */
         get: operations["get-members"];
         put?: never;
         post?: never;
@@ -451,7 +467,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Offers to repay with collateral that can be filled now, by account id */
+        /** List the offers that can be filled now, ordered by account ID */
         get: operations["get-offers"];
         put?: never;
         post?: never;
@@ -468,7 +484,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** All payouts that are under way, oldest first */
+        /** List all pending payouts, oldest first */
         get: operations["get-outflows"];
         put?: never;
         post?: never;
@@ -485,7 +501,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** A payout: state, fee, attempts, sessions, transaction */
+        /** Get a payout with its state, fee, attempts, signing sessions and transaction */
         get: operations["get-outflow"];
         put?: never;
         post?: never;
@@ -502,7 +518,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** What a payout waits for */
+        /** Explain what a payout is waiting for */
         get: operations["get-outflow-why"];
         put?: never;
         post?: never;
@@ -519,7 +535,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** All pools: rates, liquidity, caps, prices, fee quotes */
+        /** List all pools with their rates, liquidity, caps, prices and fee quotes */
         get: operations["get-pools"];
         put?: never;
         post?: never;
@@ -536,7 +552,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** One pool */
+        /** Get a pool */
         get: operations["get-pool"];
         put?: never;
         post?: never;
@@ -553,7 +569,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** How a pool's rates, indexes and price moved, from this node's memory */
+        /** Get the history of a pool's rates, indexes and price, as recorded by this node */
         get: operations["get-pool-history"];
         put?: never;
         post?: never;
@@ -574,7 +590,7 @@ export interface paths {
         put?: never;
         /**
          * Submit a signed request
-         * @description Waits until this replica applied it. The same text is one request, on any node and whatever signature comes with it.
+         * @description The call waits until this node has applied the request. Submitting is idempotent: the same signed message counts as one request, on any node and with any signature.
          */
         post: operations["post-request"];
         delete?: never;
@@ -592,7 +608,7 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** What a text would do now, signature, nonce and expiry aside */
+        /** Preview the result of a request, ignoring its signature, nonce and expiry */
         post: operations["preview-request"];
         delete?: never;
         options?: never;
@@ -610,8 +626,8 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * The text of a command
-         * @description A convenience. Never sign a node's text unseen: render it yourself and compare.
+         * Render the message to sign for a request
+         * @description This endpoint is a convenience. Never sign a message from a node without checking it: render the message yourself and compare the two.
          */
         post: operations["render-request"];
         delete?: never;
@@ -627,7 +643,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** What became of a request */
+        /** Get the result of a request */
         get: operations["get-request"];
         put?: never;
         post?: never;
@@ -645,8 +661,16 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Events of a request and its outflow as a stream (SSE)
-         * @description Frames: `ledger` (all events of one LogIndex for the topics), `local` (what this node alone saw), `health` (an account's health factor passed a warning level, or is already below one), `beat` (every 5 s), `reset` (events are missing: take snapshots at its asOf). The id of a frame is the LogIndex through which this stream has sent everything: reconnect to any node with the last one, as EventSource does by itself, and nothing is left out.
+         * Stream the events of a request and its payout (SSE)
+         * @description The stream has five kinds of frames:
+         *
+         *     - `ledger`: all events of one log index that match the topics.
+         *     - `local`: observations of this node that are not in the ledger.
+         *     - `health`: an account's health factor has crossed a warning level, or is already below one.
+         *     - `beat`: a heartbeat, sent every 5 seconds.
+         *     - `reset`: events are missing. Read the current state again, with `minIndex` set to the frame's `asOf`.
+         *
+         *     A frame's ID is the log index up to which the stream has sent every event. To resume without gaps, reconnect to any node with the last ID that you received. EventSource does this automatically.
          */
         get: operations["get-request-events"];
         put?: never;
@@ -664,7 +688,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Why a request came to what it came to, and what would have been accepted */
+        /** Explain the result of a request, and what would have been accepted instead */
         get: operations["get-request-why"];
         put?: never;
         post?: never;
@@ -681,7 +705,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** What an address, txid, text hash, account, outflow number or member name stands for */
+        /** Search by address, transaction ID, request ID, account ID, payout number or member name */
         get: operations["search"];
         put?: never;
         post?: never;
@@ -698,7 +722,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Signing sessions under way, as this node sees them */
+        /** List this node's active signing sessions */
         get: operations["get-sessions"];
         put?: never;
         post?: never;
@@ -715,7 +739,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** This node, public part */
+        /** Get this node's public status */
         get: operations["get-status"];
         put?: never;
         post?: never;
@@ -732,7 +756,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Proposals, who voted, when they take effect, what they change */
+        /** List proposals with their votes, timing and effects, and the current parameters */
         get: operations["get-votes"];
         put?: never;
         post?: never;
@@ -747,511 +771,511 @@ export type webhooks = Record<string, never>;
 export interface components {
     schemas: {
         Account: {
-            /** @description absent until the first epoch with keys is in force */
+            /** @description The account's deposit addresses. Absent until the cluster has generated its keys. */
             addresses?: components["schemas"]["Address"][];
             /**
              * Format: int64
-             * @description LogIndex that this answer shows
+             * @description The log index of the state that this response shows.
              */
             asOf: number;
-            /** @description CAIP-10 */
+            /** @description The wallets that can sign for the account, as CAIP-10 addresses. */
             controllers: string[];
             health: components["schemas"]["Health"];
-            /** @description 32 hex digits, from the cluster and its first wallet */
+            /** @description The account ID: 32 hex digits derived from the cluster and the account's first wallet. */
             id: string;
             /**
              * Format: date-time
-             * @description ledger time of its last request or deposit
+             * @description The ledger time of the account's last request or deposit.
              */
             lastActive: string;
-            /** @description terms of a simple loan, and how far it came */
+            /** @description The terms and progress of the account's simple loan. */
             loan?: components["schemas"]["Loan"];
             /**
              * Format: int64
-             * @description that the account's next request must carry
+             * @description The nonce that the account's next request must carry.
              */
             nextNonce: number;
-            /** @description its open offers to repay with collateral, oldest first */
+            /** @description The account's open offers to repay with collateral, oldest first. */
             offers?: components["schemas"]["Offer"][];
             /**
              * Format: int64
-             * @description payouts of the account that are not closed
+             * @description The number of the account's pending payouts.
              */
             openOutflows: number;
             /**
              * Format: date-time
-             * @description ledger time
+             * @description The ledger time at which the account was opened.
              */
             opened: string;
-            /** @description absent: coins may go anywhere, and nothing is listed */
+            /** @description The account's list of allowed payout addresses. If it is absent, payouts can go to any address. */
             payoutList?: components["schemas"]["PayoutList"];
-            /** @description of its last requests */
+            /** @description The results of the account's most recent requests. */
             results: components["schemas"]["Result"][];
         };
         Activities: {
-            /** @description newest first */
+            /** @description The account's operations, newest first. */
             activities: components["schemas"]["Activity"][];
             /**
              * Format: int64
-             * @description LogIndex that this answer shows
+             * @description The log index of the state that this response shows.
              */
             asOf: number;
-            /** @description deposits that this node alone saw; first page */
+            /** @description Deposits that this node has seen but that are not attested yet. Present only on the first page. */
             local?: components["schemas"]["Activity"][];
-            /** @description cursor of the next page */
+            /** @description The cursor of the next page. Absent on the last page. */
             next?: string;
             /**
              * Format: int64
-             * @description from this LogIndex on nothing is missing; of what is older, deposits and payouts are shown as far as the ledger keeps them, and the rest is in the history. 0: this node's memory cannot be read now
+             * @description The log index from which the list is complete. Older deposits and payouts appear as long as the ledger keeps them, and the rest is in the account's history. 0 means that this node cannot read its history at the moment.
              */
             since: number;
         };
         Activity: {
-            /** @description base units */
+            /** @description The amount, in base units. */
             amount: string;
             /**
              * Format: int64
-             * @description blocks that confirm it, its own counted
+             * @description The number of confirmations, including the transaction's own block.
              */
             confirmations: number;
             /**
              * Format: int32
-             * @description of the asset: so many digits of a base-unit amount stand behind the point
+             * @description The asset's number of decimals. One whole coin is 10^decimals base units.
              */
             decimals?: number;
-            /** @description what to do, where something is to be done */
+            /** @description An explanation, including the next step if you need to act. */
             detail?: string;
             /**
-             * @description stable name: its kind of thing and that one's id
+             * @description A stable ID that consists of the type and the ID of the underlying object.
              * @example outflow:17
              */
             id: string;
-            /** @description id of the deposit: txid:output */
+            /** @description The deposit ID, such as txid:vout on Bitcoin. */
             inflow?: string;
             /**
-             * @description what it is
+             * @description The type of the operation. liquidated means that this account was liquidated, and liquidates that it was the liquidator.
              * @enum {string}
              */
             kind: "supply" | "repay" | "borrow" | "withdraw" | "claim" | "repay-from-supply" | "liquidated" | "liquidates" | "loan" | "other" | "repay-with-collateral" | "fill-offer" | "suspense-applied";
             /**
              * Format: int64
-             * @description LogIndex of the liquidation, its id
+             * @description The liquidation's ID, which is its log index.
              */
             liquidation?: number;
             /**
              * Format: int64
-             * @description that did it, where it was done at once
+             * @description The log index of the operation, if it completed in a single step.
              */
             logIndex?: number;
             /**
              * Format: int64
-             * @description number of the payout
+             * @description The payout's number.
              */
             outflow?: number;
-            /** @description the payout that belongs to it is with its payee, finally */
+            /** @description True once the operation's payout has reached its destination and is final. */
             paid: boolean;
-            /** @description id of the pool, which is its asset's */
+            /** @description The pool ID, which equals the ID of its asset. */
             pool?: string;
             /**
-             * @description code that keeps it from going on
+             * @description The code that says why the operation cannot continue.
              * @enum {string}
              */
             reason?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /**
              * Format: int64
-             * @description 0: nothing on a chain
+             * @description The number of confirmations required. 0 if the operation has no transaction on a chain.
              */
             requiredConfirmations: number;
-            /** @description what is missing where it is too small */
+            /** @description The missing amount, if the deposit is too small. */
             shortfall?: components["schemas"]["Short"];
             /**
-             * @description of the ledger's state machine, where it has one
+             * @description The state of the underlying deposit, payout or loan, if there is one.
              * @enum {string}
              */
             state?: "CANCELLING" | "CREDITED" | "GRANTED" | "HELD" | "HOLD" | "MINED" | "OVER" | "PAID" | "PLANNED" | "QUEUED" | "REFUNDED" | "RETURNED" | "SEEN" | "SMALL" | "SUSPENSE" | "SWEEPING" | "UNDONE" | "UNPAID_PROVEN" | "WAITING";
             /**
-             * @description status word
+             * @description The status from the point of view of the account owner.
              * @enum {string}
              */
             status: "action_required" | "processing" | "confirming" | "active" | "completed" | "failed" | "expired";
-            /** @description of the asset, for people */
+            /** @description The asset's symbol, for display. */
             symbol?: string;
             /**
              * Format: date-time
-             * @description when it began
+             * @description The time at which the operation began.
              */
             time: string;
-            /** @description of the transaction on its chain */
+            /** @description The transaction ID on the chain. */
             txid?: string;
         };
         Addition: {
-            /** @description as an entry of [[Assets]] */
+            /** @description The asset, with the keys of an [[Assets]] entry in genesis.toml. */
             asset?: {
                 [key: string]: unknown;
             };
-            /** @description as an entry of [[Chains]] */
+            /** @description The chain, with the keys of a [[Chains]] entry in genesis.toml. */
             chain?: {
                 [key: string]: unknown;
             };
-            /** @description as an entry of [[Pools]] */
+            /** @description The pool, with the keys of a [[Pools]] entry in genesis.toml. */
             pool?: {
                 [key: string]: unknown;
             };
         };
         Address: {
-            /** @description as its chain writes it */
+            /** @description The address, in its chain's format. */
             address: string;
-            /** @description CAIP-2 id of the chain */
+            /** @description The chain's CAIP-2 ID. */
             caip2: string;
             /**
-             * @description word of the derivation path
+             * @description The chain's name, as used in the derivation path.
              * @example btc
              */
             chain: string;
-            /** @description on the Internet Computer the same account as principal and subaccount: the only form that its tokens know */
+            /** @description On the Internet Computer, the same account as a principal and subaccount. Tokens accept only this form. */
             icrc1?: string;
-            /** @description id of the master key */
+            /** @description The ID of the master key. */
             key: string;
-            /** @description CBOR in hex */
+            /** @description The derivation path as CBOR, in hex. */
             path: string;
             /**
-             * @description what a deposit there does
+             * @description A deposit to a supply address is supplied, and one to a repay address repays debt. A vault address belongs to the cluster.
              * @enum {string}
              */
             purpose: "supply" | "repay" | "vault";
             /**
-             * @description role of the derivation path
+             * @description The role in the derivation path.
              * @example minter
              */
             role: string;
-            /** @description on Bitcoin another one for the same, P2TR: cheaper for the cluster to spend from. Both are credited for ever */
+            /** @description On Bitcoin, a Taproot (P2TR) address for the same purpose, from which the cluster can spend more cheaply. Both addresses remain valid permanently. */
             taproot?: string;
         };
         Asset: {
-            /** @description CAIP-2 id of the chain */
+            /** @description The chain's CAIP-2 ID. */
             caip2: string;
-            /** @description name of the chain, such as btc */
+            /** @description The chain's name, such as btc. */
             chain: string;
             /**
              * Format: int32
-             * @description of the asset: so many digits of a base-unit amount stand behind the point
+             * @description The asset's number of decimals. One whole coin is 10^decimals base units.
              */
             decimals: number;
-            /** @description unchanging, and taken wherever an id is asked for */
+            /** @description A permanent ID, which you can use to look the object up. */
             id: string;
-            /** @description whether it can be supplied and borrowed */
+            /** @description True if the asset has a pool, so that it can be supplied and borrowed. */
             pool: boolean;
-            /** @description null before the first round of prices */
+            /** @description The current price, or null before the first price round. */
             price: components["schemas"]["Price"] | (null);
-            /** @description a dollar coin: as collateral worth 1 USD at most */
+            /** @description True for a US dollar stablecoin. As collateral, it is valued at no more than $1. */
             stable: boolean;
-            /** @description of the asset, for people */
+            /** @description The asset's symbol, for display. */
             symbol: string;
-            /** @description contract of the token; absent: the chain's own coin */
+            /** @description The token's contract. Absent for the chain's native coin. */
             token?: string;
         };
         Assets: {
             /**
              * Format: int64
-             * @description LogIndex that this answer shows
+             * @description The log index of the state that this response shows.
              */
             asOf: number;
-            /** @description all that are listed */
+            /** @description All listed assets. */
             assets: components["schemas"]["Asset"][];
         };
         AtRisk: {
-            /** @description those of this page */
+            /** @description The accounts on this page. */
             accounts: components["schemas"]["AtRiskAccount"][];
             /**
              * Format: int64
-             * @description LogIndex that this answer shows
+             * @description The log index of the state that this response shows.
              */
             asOf: number;
-            /** @description cursor of the next page */
+            /** @description The cursor of the next page. Absent on the last page. */
             next?: string;
         };
         AtRiskAccount: {
-            /** @description USD · 10⁸ of debt that anybody may have written off now, by a Liquidate request that names a collateral pool in which the account has nothing to seize */
+            /** @description The bad debt that can be written off now, in USD with 8 decimals. Anyone can trigger the write-off with a Liquidate request that names a collateral pool in which the account has nothing to seize. */
             badDebtValue?: string;
             /**
-             * @description OK, or why nobody may liquidate it now, such as GRACE or PRICE_SUSPECT
+             * @description OK if the account can be liquidated now. Otherwise, the code that says why not, such as GRACE or PRICE_SUSPECT.
              * @enum {string}
              */
             code: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
-            /** @description what secures the debt, USD with 8 decimals */
+            /** @description The value of the collateral, in USD with 8 decimals. */
             collateralValue: string;
-            /** @description what is owed, USD with 8 decimals */
+            /** @description The value of the debt, in USD with 8 decimals. */
             debtValue: string;
-            /** @description WAD; null where it owes nothing any more or cannot be weighed */
+            /** @description The health factor as a WAD (18 decimals). Null if the account no longer has debt or cannot be valued. */
             healthFactor: string | null;
             /**
-             * @description two decimals, for people
+             * @description The health factor with two decimals, for display.
              * @example 0.97
              */
             healthFactorShown: string | null;
-            /** @description unchanging, and taken wherever an id is asked for */
+            /** @description A permanent ID, which you can use to look the object up. */
             id: string;
             /**
              * Format: date-time
-             * @description when the ledger first found it there
+             * @description The time at which the ledger first found the health factor below 1.
              */
             since: string;
         };
         Attempt: {
-            /** @description its place in the hash chain */
+            /** @description The attempt's position in the ledger's hash chain. */
             at: string;
             /**
              * Format: int64
-             * @description number of the attempt, from 1
+             * @description The attempt's number, starting at 0.
              */
             attempt: number;
             /**
              * Format: date-time
-             * @description when the next attempt begins
+             * @description The time at which the next attempt begins.
              */
             deadline: string;
             /**
              * Format: int64
-             * @description number of the committee's epoch
+             * @description The epoch number.
              */
             epoch: number;
-            /** @description members that gave the attempt up */
+            /** @description The members that abandoned the attempt. */
             gaveUp: string[];
             /**
-             * @description what it is
+             * @description first: the first attempt. retry: the same transaction with other signers. bump: a higher fee. reprice: the current fee, which may be lower. cancel: a transaction that spends the anchor back to the cluster.
              * @enum {string}
              */
             kind: "first" | "retry" | "bump" | "reprice" | "cancel";
             /**
              * Format: int64
-             * @description that planned it
+             * @description The log index at which the attempt was planned.
              */
             logIndex: number;
             /**
              * Format: int64
-             * @description members that must sign
+             * @description The signing threshold: the number of members needed for a signature.
              */
             m: number;
             /**
              * Format: date-time
-             * @description ledger time
+             * @description The ledger time at which the attempt was planned.
              */
             planned: string;
-            /** @description member names, in the order in which committees are formed */
+            /** @description The names of the members, in the order in which they are selected to sign. */
             roster: string[];
         };
         AutoReturn: {
-            /** @description the collateral, including later top-ups */
+            /** @description The return of the collateral, including later top-ups. */
             collateral: components["schemas"]["Return"];
-            /** @description what was repaid beyond the debt; absent: it stays in the account */
+            /** @description The return of any amount repaid beyond the debt. If it is absent, an overpayment stays in the account. */
             overpayment?: components["schemas"]["Return"];
         };
         Ballot: {
-            /** @description the member that brought it */
+            /** @description The member that submitted the proposal. */
             by: string;
             /**
              * Format: int64
-             * @description between the last vote needed and the effect
+             * @description The delay between the deciding vote and the change, in seconds.
              */
             delaySeconds: number;
             /**
              * Format: date-time
-             * @description when it, or its next step, takes effect
+             * @description The time at which the proposal, or its next step, takes effect.
              */
             effective?: string;
-            /** @description what it changes, old → new */
+            /** @description A description of each change that the proposal makes. */
             effects: string[];
             /**
              * Format: date-time
-             * @description when it is over without a result
+             * @description The time at which the proposal expires unless it has passed.
              */
             expires?: string;
-            /** @description in hex */
+            /** @description The hash, in hex. */
             hash: string;
             /**
              * Format: int64
-             * @description members that must agree
+             * @description The number of yes votes required.
              */
             needs: number;
-            /** @description members that are against it */
+            /** @description The members that voted against the proposal. */
             no: string[];
             /**
              * Format: date-time
-             * @description until when they may; absent: they may not
+             * @description The time until which depositors can veto the proposal. Absent if they cannot.
              */
             objectUntil?: string;
             /**
              * Format: int64
-             * @description part of what depositors have that objects (Object); above half stops it
+             * @description The share of deposits whose owners have vetoed the proposal with an Object request, in basis points. A share above 50% stops the proposal.
              */
             objectedBps: number;
             /**
              * Format: date-time
-             * @description ledger time
+             * @description The ledger time at which the proposal was submitted.
              */
             opened: string;
             proposal: components["schemas"]["Proposal"];
             /**
              * Format: date-time
-             * @description when members may agree a second time
+             * @description The time from which members can cast their second vote.
              */
             secondFrom?: string;
             /**
-             * @description of the ledger's state machine
+             * @description open: members are voting. first passed: the proposal has passed the first of two votes. waiting: it has passed, and its delay is running. stepping: it is taking effect in steps.
              * @enum {string}
              */
             state: "open" | "first passed" | "waiting" | "stepping";
-            /** @description members that are for it */
+            /** @description The members that voted for the proposal. */
             yes: string[];
         };
         Beat: {
             /**
              * Format: int64
-             * @description committed LogIndexes that this node has not applied yet
+             * @description The number of committed log entries that this node has not applied yet.
              */
             lag: number;
-            /** @description name of the node that orders commands; empty: none now */
+            /** @description The name of the Raft leader. Empty if there is none at the moment. */
             leader: string;
             /**
              * Format: date-time
-             * @description the clock that members agree on: deadlines and interest go by it
+             * @description The time on the clock that the members agree on. Deadlines and interest use this clock.
              */
             ledgerTime: string;
             /**
              * Format: int64
-             * @description that this node has applied; the frame's id says what this stream has sent
+             * @description The last log index that this node has applied. To resume the stream, use the frame's ID instead.
              */
             logIndex: number;
         };
         Blamed: {
             /**
              * Format: date-time
-             * @description ledger time of the newest
+             * @description The ledger time of the latest proof.
              */
             at: string;
             /**
              * Format: int64
-             * @description number of the transaction that pays it, with others or alone
+             * @description The number of the batch: one or more payouts that share a transaction.
              */
             batch: number;
-            /** @description that its newest bad message failed, as the specification of signing numbers it; E6: two messages in one slot */
+            /** @description The check that the member's latest invalid message failed, as numbered in the signing specification. E6 means two different messages for the same slot. */
             check: string;
-            /** @description SHA-256 of the envelope: its name in evidence/ of the nodes that verified it */
+            /** @description The SHA-256 hash of the message envelope. It is the file's name in the evidence/ directory of the nodes that verified it. */
             evidence: string;
             /**
              * Format: date-time
-             * @description until when it stands last in new rosters; none: it does not any more
+             * @description The time until which the member is placed last among the signers of new attempts. Absent once that period has ended.
              */
             lastUntil?: string;
             /**
              * Format: int64
-             * @description at most one a minute counts
+             * @description The number of proofs. At most one per minute is counted.
              */
             proofs: number;
             /**
              * Format: int32
-             * @description number of the round
+             * @description The round of the signing protocol in which the invalid message was sent.
              */
             round: number;
-            /** @description id of the signing session */
+            /** @description The ID of the signing session. */
             session: string;
         };
         Block: {
             /**
-             * @description that it would be refused with; for supply, the reason of suspense
+             * @description The code with which the operation would be rejected. For supply, it is the reason for which a deposit would be suspended.
              * @enum {string}
              */
             code: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
-            /** @description what was found against the limit, in the same unit */
+            /** @description The value that was compared with limit. For HALTED, it is the reason for the halt. */
             found?: string;
-            /** @description rows of a page */
+            /** @description The limit that blocks the operation. */
             limit?: string;
             /**
-             * @description what is refused
+             * @description The operation that is blocked.
              * @enum {string}
              */
             operation: "supply" | "withdraw" | "borrow";
         };
         Bond: {
-            /** @description id of the account that holds it, which no wallet controls */
+            /** @description The ID of the account that holds the bond. No wallet controls this account. */
             account: string;
-            /** @description with what it earned, base units */
+            /** @description The bond including earned interest, in base units. */
             amount: string;
             /**
              * Format: int32
-             * @description of the asset: so many digits of a base-unit amount stand behind the point
+             * @description The asset's number of decimals. One whole coin is 10^decimals base units.
              */
             decimals: number;
-            /** @description name of the member whose seat it goes with */
+            /** @description The name of the member that the bond backs. */
             member: string;
-            /** @description as request texts name it */
+            /** @description The member's ID as it appears in signed messages. */
             memberId: string;
             /**
              * Format: date-time
-             * @description from when on the owner may have it back; absent while the member holds its seat
+             * @description The time from which the owner can release the bond. Absent while the member is on the committee.
              */
             opens?: string;
-            /** @description losses of other pools that it took over; it pays for none of its own until these are repaid, by a bond of the member in that coin or by a liquidator */
+            /** @description Losses that the bond has taken over from other pools. It covers no losses in its own pool until these debts are repaid, either by the member's bond in that asset or by a liquidator. */
             owes?: components["schemas"]["BondDebt"][];
-            /** @description id of the account that locked it and gets back what is left */
+            /** @description The ID of the account that locked the bond and receives what remains of it. */
             owner: string;
-            /** @description id of the pool, which is its asset's */
+            /** @description The pool ID, which equals the ID of its asset. */
             pool: string;
-            /** @description of the asset, for people */
+            /** @description The asset's symbol, for display. */
             symbol: string;
         };
         BondDebt: {
-            /** @description base units */
+            /** @description The amount, in base units. */
             amount: string;
             /**
              * Format: int32
-             * @description of the asset: so many digits of a base-unit amount stand behind the point
+             * @description The asset's number of decimals. One whole coin is 10^decimals base units.
              */
             decimals: number;
-            /** @description id of the pool, which is its asset's */
+            /** @description The pool ID, which equals the ID of its asset. */
             pool: string;
-            /** @description of the asset, for people */
+            /** @description The asset's symbol, for display. */
             symbol: string;
         };
         Bonds: {
             /**
              * Format: int64
-             * @description LogIndex that this answer shows
+             * @description The log index of the state that this response shows.
              */
             asOf: number;
-            /** @description one for each member and pool at most */
+            /** @description The bonds in the pools, at most one per member and pool. */
             bonds: components["schemas"]["Bond"][];
             /**
              * Format: int64
-             * @description what treasury, insurance accounts and bonds pay of losses before depositors do, in all pools, as a part of what these have
+             * @description The first-loss cover across all pools: the loss that treasuries, insurance accounts and bonds absorb ahead of depositors, in basis points of deposits.
              */
             coverBps: number;
-            /** @description Bitcoin that operators locked outside the pool, for who is robbed by members */
+            /** @description Bitcoin that operators have locked outside the pools, to compensate depositors for theft by members. */
             external: components["schemas"]["ExternalBond"][];
-            /** @description members that approved two histories, which costs them a part of their bonds in the pool */
+            /** @description Members that approved two conflicting histories. They lose some or all of their bonds in the pools. */
             faults: components["schemas"]["Fault"][];
             /**
              * Format: int64
-             * @description so many of them together
+             * @description The number of guardians needed to slash a bond.
              */
             guardianQuorum: number;
-            /** @description x-only keys of who can slash external bonds; none: there can be no such bonds */
+            /** @description The x-only public keys of the guardians, who can slash external bonds. If the list is empty, external bonds are not available. */
             guardians: string[];
             /**
              * Format: int64
-             * @description the smallest external bonds of as many members as can take everything, as a part of what they would find
+             * @description The theft cover: the sum of the m smallest external bonds, in basis points of the funds that m colluding members could steal.
              */
             theftCoverBps: number;
         };
         CapLeft: {
-            /** @description id of the asset, such as usdt.eth */
+            /** @description The asset ID, such as usdt.eth. */
             asset: string;
-            /** @description most that may leave within the window, base units */
+            /** @description The most that can be paid out within the window, in base units. */
             capacity: string;
-            /** @description base units that may still leave within the window */
+            /** @description The amount that can still be paid out within the window, in base units. */
             left: string;
             /**
-             * @description refills evenly over it
+             * @description The period over which the capacity refills evenly.
              * @enum {string}
              */
             window: "hour" | "day";
@@ -1259,1325 +1283,1325 @@ export interface components {
         Certificate: {
             /**
              * Format: int64
-             * @description LogIndex that this answer shows
+             * @description The log index of the state that this response shows.
              */
             asOf: number;
-            /** @description canonical CBOR in hex, for verifying */
+            /** @description The certificate as canonical CBOR in hex, for verification. */
             certificate: string;
             /**
              * Format: int64
-             * @description number of the committee's epoch
+             * @description The epoch number.
              */
             epoch: number;
-            /** @description hash of the log's chain at that LogIndex, in hex */
+            /** @description The head at that log index: a hash of the ledger's entire history, in hex. */
             head: string;
-            /** @description canonical CBOR in hex, ascending: those from the asked LogIndex to height, or the newest of them where they are over 4096 or some are not kept */
+            /** @description The headers from the requested log index to height, in ascending order, as canonical CBOR in hex. If there are more than 4,096 or some have been pruned, only the newest are included. */
             headers: string[];
             /**
              * Format: int64
-             * @description LogIndex that is certified
+             * @description The log index that is certified.
              */
             height: number;
-            /** @description names of the members whose approvals it holds */
+            /** @description The names of the members whose approvals the certificate contains. */
             signers: string[];
         };
         Chain: {
-            /** @description CAIP-2 id of the chain */
+            /** @description The chain's CAIP-2 ID. */
             caip2: string;
             /**
              * Format: int64
-             * @description sat/kvB, or base fee in wei
+             * @description The fee rate in the chain's own unit: sat/kvB on Bitcoin, and the base fee in wei on Ethereum.
              */
             feeRate: number;
             /**
              * Format: int64
-             * @description seconds since the rate was agreed on
+             * @description The number of seconds since the members agreed on the fee rate.
              */
             feeRateAgeSeconds?: number;
             /**
              * Format: int64
-             * @description blocks after which a block counts as final; 0: the chain says so itself
+             * @description The number of confirmations after which a block is final. 0 if the chain reports finality itself.
              */
             finality: number;
-            /** @description base units booked for fees, by the vault's role */
+            /** @description The float that the ledger records for each vault, in base units, by vault role. */
             gasFloats?: {
                 [key: string]: string;
             };
             /**
              * Format: int64
-             * @description largest that a FactQuorum attested
+             * @description The greatest block height that factQuorum members have attested.
              */
             height: number;
             local?: components["schemas"]["LocalChain"];
-            /** @description for people */
+            /** @description The display name. */
             name: string;
-            /** @description base units of the native coin that operators still have to send to a vault, by its role: until then its deposits are not swept or paid out */
+            /** @description The amount of the native coin that the operators must still send to each vault, in base units, by vault role. Until it arrives, the vault's sweeps and payouts wait. */
             needsFloat?: {
                 [key: string]: string;
             };
             /**
              * Format: date-time
-             * @description ledger time at which that was attested
+             * @description The ledger time at which the height was attested.
              */
             reached?: string;
-            /** @description Bitcoin: accounts and vaults have P2TR addresses besides */
+            /** @description On Bitcoin, true if accounts and vaults also have Taproot (P2TR) addresses. */
             taproot?: boolean;
             /**
              * Format: int64
-             * @description wei
+             * @description The priority fee. On Ethereum it is in wei.
              */
             tip?: number;
-            /** @description hot and gas addresses and the Bitcoin main address; absent until keys */
+            /** @description The cluster's vault addresses on this chain. Absent until the cluster has generated its keys. */
             vaults?: components["schemas"]["Address"][];
         };
         Chains: {
             /**
              * Format: int64
-             * @description LogIndex that this answer shows
+             * @description The log index of the state that this response shows.
              */
             asOf: number;
-            /** @description in the order of the genesis */
+            /** @description The supported chains. */
             chains: components["schemas"]["Chain"][];
         };
         Claims: {
-            /** @description base units of the asset */
+            /** @description The suspended amount that the account can claim, in base units. */
             amount: string;
             /**
-             * @description why it could not be credited
+             * @description The code that says why the amount was not credited.
              * @enum {string}
              */
             reason: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
-            /** @description a claim would be refused: too little would be left after the current network fee */
+            /** @description True if a claim would be rejected because too little would remain after the current network fee. */
             tooSmall?: boolean;
         };
         Cluster: {
             /**
              * Format: int64
-             * @description LogIndex that this answer shows
+             * @description The log index of the state that this response shows.
              */
             asOf: number;
-            /** @description nobody can borrow now, by vote */
+            /** @description True if the members have voted to disable borrowing in all pools. */
             borrowDisabled: boolean;
-            /** @description first words of request texts */
+            /** @description The name with which every signed message begins. */
             brand: string;
-            /** @description ledger time is behind after a standstill; requests wait */
+            /** @description True while ledger time is catching up after an outage. Requests must wait until it has caught up. */
             catchingUp: boolean;
-            /** @description in the order of the genesis */
+            /** @description The supported chains. */
             chains: components["schemas"]["Chain"][];
-            /** @description as request texts name it */
+            /** @description The cluster's identifier as it appears in signed messages. */
             cluster: string;
             /**
              * Format: int64
-             * @description number of the committee's epoch
+             * @description The epoch number.
              */
             epoch: number;
             /**
              * Format: date-time
-             * @description requests that expire by then are refused as LOST; none: a request may expire as soon as it likes
+             * @description A request must expire after this time, or it is rejected with LOST. Absent if there is no such restriction.
              */
             expireAfter?: string;
             /**
              * Format: date-time
-             * @description the same where several people sign for the Signer (P2WSH)
+             * @description The same as expireAfter, for multisig (P2WSH) signers.
              */
             expireAfterOfSeveral?: string;
             /**
              * Format: int64
-             * @description traitors tolerated
+             * @description The number of Byzantine members that the cluster tolerates.
              */
             f: number;
             /**
              * Format: int64
-             * @description members that must say the same for a fact to count
+             * @description The number of members that must attest the same fact before it counts.
              */
             factQuorum: number;
-            /** @description SHA-256 in hex */
+            /** @description The SHA-256 hash of the genesis, in hex. */
             genesis: string;
-            /** @description why nothing is signed */
+            /** @description Why all payouts are halted. Absent if they are not. */
             halted?: string;
-            /** @description hash of the log's chain at that LogIndex, in hex */
+            /** @description The head at that log index: a hash of the ledger's entire history, in hex. */
             head: string;
-            /** @description empty until the first epoch with keys is in force */
+            /** @description The master keys. Empty until the cluster has generated them. */
             keys: components["schemas"]["Key"][];
             /**
              * Format: int64
-             * @description agreed commands that this node has yet to carry out
+             * @description The number of committed log entries that this node has not applied yet.
              */
             lag?: number;
             /**
              * Format: date-time
-             * @description the clock that members agree on: deadlines and interest go by it
+             * @description The time on the clock that the members agree on. Deadlines and interest use this clock.
              */
             ledgerTime: string;
             /**
              * Format: int64
-             * @description number of the rules in force
+             * @description The active protocol version.
              */
             ledgerVersion: number;
             /**
              * Format: int64
-             * @description place in the log, the same on every node
+             * @description The position in the log, which is the same on every node.
              */
             logIndex: number;
             /**
              * Format: int64
-             * @description members needed for a signature
+             * @description The signing threshold: the number of members needed for a signature.
              */
             m: number;
-            /** @description of the epoch in force */
+            /** @description The members of the current epoch. */
             members: components["schemas"]["Member"][];
             /**
              * Format: int64
-             * @description members of the committee
+             * @description The number of members.
              */
             n: number;
-            /** @description for people */
+            /** @description The display name. */
             name: string;
-            /** @description outflows, by one member */
+            /** @description Present while a member has paused all payouts. */
             paused?: components["schemas"]["Paused"];
             /**
              * Format: int64
-             * @description approvals in a certificate
+             * @description The quorum: the number of approvals in a certificate.
              */
             q: number;
-            /** @description by which wallets may sign requests here: bip… on Bitcoin, eip… on Ethereum, solana… and ic-… for wallets of walletChains */
+            /** @description The signature schemes with which wallets can sign requests. Those that begin with bip are for Bitcoin, eip for Ethereum, solana for Solana and ic- for the Internet Computer. */
             schemes: ("bip322" | "bip137" | "eip191" | "eip712" | "solana" | "solana-offchain-v0" | "solana-offchain-v1" | "solana-offchain-ledger" | "ic-ed25519" | "ic-secp256k1")[];
-            /** @description CAIP-2 ids whose wallets may sign although no coins are there */
+            /** @description The CAIP-2 IDs of additional chains whose wallets can sign requests, although the cluster holds no coins there. */
             walletChains: string[];
         };
         Credit: {
             /**
              * Format: int64
-             * @description place in the log, the same on every node
+             * @description The position in the log, which is the same on every node.
              */
             logIndex: number;
             /**
-             * @description why it went to suspense; absent: it was credited
+             * @description The code that says why the deposit was suspended. Absent if it was credited.
              * @enum {string}
              */
             reason?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /**
              * Format: date-time
-             * @description ledger time
+             * @description The ledger time.
              */
             time: string;
         };
         Custody: {
-            /** @description at addresses of the cluster */
+            /** @description The balance at the cluster's addresses, in base units. */
             amount: string;
-            /** @description id of the asset, such as usdt.eth */
+            /** @description The asset ID, such as usdt.eth. */
             asset: string;
-            /** @description what custody must hold */
+            /** @description The amount that custody must hold according to the ledger, in base units. */
             books: string;
             /**
              * Format: date-time
-             * @description when the newest balance that covered the books was asked for; none or over ten minutes ago: nothing is signed
+             * @description The start time of the latest successful reconciliation. If it is absent or more than ten minutes old, members sign no payouts of this asset.
              */
             good?: string;
-            /** @description why nothing of the asset is planned or signed */
+            /** @description Why payouts of this asset are halted. Absent if they are not. */
             halted?: string;
             /**
              * Format: int64
-             * @description of the chain; 0: no balance counted yet
+             * @description The block height of the attested balance. 0 if no balance has been attested yet.
              */
             height: number;
-            /** @description what its own transactions took by then and the books still have */
+            /** @description The amount that the cluster's own transactions had paid out by that block but that the ledger still included, in base units. */
             leaving: string;
-            /** @description base units */
+            /** @description The shortfall of custody, in base units. */
             missing: string;
-            /** @description seen at the vaults beyond the books: strangers' coins, and floats that no vote has booked yet; on Ethereum it must stay there as well */
+            /** @description The balance of the vaults in excess of the ledger's records, in base units. It consists of unsolicited transfers and of floats that no vote has recorded yet. On Ethereum, custody must continue to hold it too. */
             unattributed: string;
-            /** @description of unattributed what lies at the gas address, the rest at the hot one (Ethereum) */
+            /** @description On Ethereum, the part of unattributed that is in the gas vault. The rest is in the hot vault. */
             unattributedAtGas: string;
         };
         Decided: {
-            /** @description name of the member */
+            /** @description The member that submitted the proposal. */
             by: string;
             /**
-             * @description of refused: why
+             * @description For the state refused, the code that says why.
              * @enum {string}
              */
             code?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
-            /** @description in hex */
+            /** @description The hash, in hex. */
             hash: string;
             proposal: components["schemas"]["Proposal"];
             /**
-             * @description of the ledger's state machine
+             * @description How the proposal ended.
              * @enum {string}
              */
             state: "done" | "refused" | "expired" | "withdrawn" | "vetoed";
             /**
              * Format: date-time
-             * @description ledger time
+             * @description The ledger time at which the proposal ended.
              */
             time: string;
         };
         DepositQuote: {
-            /** @description send exactly this, in one transfer. It covers fees and minimums, and what is not needed is credited. 0: what is incoming suffices at the current fees */
+            /** @description The amount to send in a single transfer, in base units. It covers fees and minimums, and any excess is credited. 0 means that the incoming transfers are enough at current fees. */
             amount: string;
-            /** @description id of the asset, such as usdt.eth */
+            /** @description The asset ID, such as usdt.eth. */
             asset: string;
-            /** @description code that says why amount cannot be relied on now: HALTED or PRICE_STALE if the fee is unknown, otherwise why the pool would not credit the deposit */
+            /** @description If present, amount is not reliable at the moment. The code is HALTED or PRICE_STALE if the fee is unknown, and otherwise says why the pool would not credit the deposit. */
             blocked?: string;
-            /** @description what is expected to be deducted from a transfer */
+            /** @description The fee that is expected to be deducted from a transfer, in base units. */
             fee: string;
-            /** @description sent already and not credited yet, including unconfirmed transfers that this node has seen; amount takes it into account */
+            /** @description The amount already sent but not credited yet, in base units, including unconfirmed transfers that this node has seen. The field amount already accounts for it. */
             incoming: string;
-            /** @description smallest transfer that is credited */
+            /** @description The smallest transfer that is credited, in base units. */
             minimum: string;
             /**
              * Format: date-time
-             * @description send it by then. The amount allows for network fees to double, and does not allow for price changes
+             * @description Send the transfer by this time. The amount allows for network fees to double, but not for price changes.
              */
             validUntil: string;
         };
         DroppedEpoch: {
-            /** @description members that others named as the cause: a hint, never proof */
+            /** @description The members that others named as the cause. This is a hint, not proof. */
             blamed?: string[];
             /**
-             * @description what ended it
+             * @description Why the preparation ended: a vote, its deadline, too many failed tries, or a rollback.
              * @enum {string}
              */
             how: "vote" | "deadline" | "tries" | "rollback";
-            /** @description what it is */
+            /** @description The change that the epoch would have made. */
             kind: string;
-            /** @description who was not ready for every key */
+            /** @description The members that were not ready for every key. */
             missing?: string[];
             /**
              * Format: int64
-             * @description of the epoch
+             * @description The epoch number.
              */
             number: number;
             /**
              * Format: date-time
-             * @description ledger time
+             * @description The ledger time.
              */
             time: string;
         };
         Event: {
-            /** @description id of the account, 32 hex digits */
+            /** @description The account ID: 32 hex digits. */
             account?: string;
-            /** @description base units of the asset */
+            /** @description The amount, in base units of the asset. */
             amount?: string;
-            /** @description id of the asset, such as usdt.eth */
+            /** @description The asset ID, such as usdt.eth. */
             asset?: string;
             /**
              * Format: int64
-             * @description number of the transaction that pays it, with others or alone
+             * @description The number of the batch: one or more payouts that share a transaction.
              */
             batch?: number;
-            /** @description base units of the asset */
+            /** @description The fee, in base units of the asset. */
             fee?: string;
-            /** @description what the account was debited, base units */
+            /** @description The amount debited from the account, in base units. */
             gross?: string;
-            /** @description id of the deposit: txid:output */
+            /** @description The deposit ID, such as txid:vout on Bitcoin. */
             inflow?: string;
-            /** @description of the outflow, or purpose of the inflow */
+            /** @description The kind of the payout, or the purpose of the deposit. */
             kind?: string;
-            /** @description for people */
+            /** @description The event type. */
             name: string;
-            /** @description gross less fee: what arrives, base units */
+            /** @description The amount that the destination receives, in base units: gross minus fee. */
             net?: string;
-            /** @description more about it, in words or ids */
+            /** @description Additional details, as text or IDs. */
             note?: string;
             /**
              * Format: int64
-             * @description number of the payout
+             * @description The payout's number.
              */
             outflow?: number;
-            /** @description of the batch */
+            /** @description The numbers of the payouts in the batch. */
             outflows?: number[];
-            /** @description lower price at this LogIndex */
+            /** @description The lower price at this log index, in USD with 8 decimals. */
             price?: string;
-            /** @description upper price at this LogIndex, USD with 8 decimals */
+            /** @description The upper price at this log index, in USD with 8 decimals. */
             priceHigh?: string;
-            /** @description code for which the amount was put into suspense instead of being credited */
+            /** @description If the amount was suspended instead of credited, the code that says why. */
             setAside?: string;
-            /** @description of the transaction on its chain */
+            /** @description The transaction ID on the chain. */
             txid?: string;
         };
         ExplainLeg: {
-            /** @description RAY (27 decimals): what one unit of debt has grown to */
+            /** @description The value to which one unit of debt has grown, as a RAY (27 decimals). */
             borrowIndex: string;
             /**
              * Format: date-time
-             * @description when that round closed
+             * @description The time at which that price round closed.
              */
             closed: string;
-            /** @description balance that counted */
+            /** @description The balance that counted as collateral, in base units. */
             collateral: string;
-            /** @description SupplyShares that counted: final deposits */
+            /** @description The supply shares that counted as collateral. Only finalized deposits count. */
             collateralShares: string;
-            /** @description what secures the debt, USD with 8 decimals */
+            /** @description The value of the collateral, in USD with 8 decimals. */
             collateralValue: string;
-            /** @description with interest, base units */
+            /** @description The debt including interest, in base units. */
             debt: string;
-            /** @description SupplyShares' counterpart: the debt over borrowIndex */
+            /** @description The debt shares: the debt divided by borrowIndex. */
             debtShares: string;
-            /** @description what is owed, USD with 8 decimals */
+            /** @description The value of the debt, in USD with 8 decimals. */
             debtValue: string;
             /**
              * Format: int32
-             * @description of the asset: so many digits of a base-unit amount stand behind the point
+             * @description The asset's number of decimals. One whole coin is 10^decimals base units.
              */
             decimals: number;
-            /** @description price of debt */
+            /** @description The price at which debt was valued, in USD with 8 decimals. */
             high: string;
             /**
              * Format: int64
-             * @description at this part of its value liquidation begins, bps
+             * @description The liquidation threshold: the ratio of debt to this asset's value above which an account can be liquidated, in basis points.
              */
             liquidationThresholdBps: number;
-            /** @description price of collateral */
+            /** @description The price at which collateral was valued, in USD with 8 decimals. */
             low: string;
-            /** @description id of the pool, which is its asset's */
+            /** @description The pool ID, which equals the ID of its asset. */
             pool: string;
             /**
              * Format: int64
-             * @description price round
+             * @description The number of the price round.
              */
             round: number;
-            /** @description RAY (27 decimals): what one SupplyShare has grown to */
+            /** @description The value to which one supply share has grown, as a RAY (27 decimals). */
             supplyIndex: string;
-            /** @description of the asset, for people */
+            /** @description The asset's symbol, for display. */
             symbol: string;
         };
         ExplainStep: {
-            /** @description whether both are equal */
+            /** @description True if the computed and recorded values are equal. */
             agrees: boolean;
-            /** @description as it follows now; exact */
+            /** @description The exact value as recomputed now. */
             computed: string;
-            /** @description as the log has it */
+            /** @description The value in the record. */
             recorded: string;
             /**
-             * @description name of the number
+             * @description The name of the value that the step computes.
              * @example repaid
              */
             what: string;
-            /** @description how it follows, with the numbers */
+            /** @description A sentence that explains the calculation, with its numbers. */
             words: string;
         };
         Explanation: {
-            /** @description every number of the record follows from its prices, indices, claims and request */
+            /** @description True if every number in the record follows from its prices, indexes, shares and request. */
             agrees: boolean;
             /**
              * Format: int64
-             * @description LogIndex that this answer shows
+             * @description The log index of the state that this response shows.
              */
             asOf: number;
-            /** @description first number that does not */
+            /** @description A description of the first mismatch, if there is one. */
             differs?: string;
-            /** @description the borrower's positions as they were weighed */
+            /** @description The borrower's positions as they were valued for the liquidation. */
             legs: components["schemas"]["ExplainLeg"][];
             liquidation: components["schemas"]["PastLiquidation"];
-            /** @description the record as the command's effect carries it: JSON from which anybody can compute the rest */
+            /** @description The record from the ledger's event, as JSON. Anyone can recompute the liquidation from it. */
             record: string;
-            /** @description in the order in which they follow */
+            /** @description The steps of the calculation, in order. */
             steps: components["schemas"]["ExplainStep"][];
         };
         ExternalBond: {
-            /** @description which anybody can make again of the keys of operator and guardians */
+            /** @description The bond's address. Anyone can derive it from the keys of the operator and the guardians. */
             address: string;
-            /** @description what it holds, base units */
+            /** @description The coin's value, in satoshis. */
             amount: string;
             /**
              * Format: int64
-             * @description for so many more it counts, until 30 days before it opens; 0: it does not, or it is for other guardians
+             * @description The number of blocks for which the bond still counts as cover. It counts until 30 days before the operator can reclaim it. 0 if it no longer counts, or was locked for different guardians.
              */
             blocks: number;
             /**
              * Format: int32
-             * @description of the asset: so many digits of a base-unit amount stand behind the point
+             * @description The asset's number of decimals. One whole coin is 10^decimals base units.
              */
             decimals: number;
             /**
              * Format: int64
-             * @description of its block
+             * @description The height of the block that contains the coin.
              */
             height: number;
-            /** @description name of the member it vouches for */
+            /** @description The name of the member that the bond backs. */
             member: string;
-            /** @description as request texts name it */
+            /** @description The member's ID as it appears in signed messages. */
             memberId: string;
-            /** @description txid:vout */
+            /** @description The coin, as txid:vout. */
             outpoint: string;
-            /** @description of the asset, for people */
+            /** @description The asset's symbol, for display. */
             symbol: string;
         };
         Fault: {
             /**
              * Format: date-time
-             * @description when it costs something, unless a vote waives it; absent: it did, or was waived
+             * @description The time at which the penalty applies, unless a vote waives it. Absent once it has been applied or waived.
              */
             due?: string;
             /**
              * Format: int64
-             * @description of the committee in which it approved both
+             * @description The epoch in which the member approved both histories.
              */
             epoch: number;
-            /** @description id of the member, its public key in hex */
+            /** @description The member's name. */
             member: string;
-            /** @description both histories were certified: it costs all bonds, else a twentieth */
+            /** @description True if both histories were certified. The member then loses all of its bonds, and otherwise 5% of them. */
             whole: boolean;
         };
         FeeQuote: {
             /**
              * Format: int64
-             * @description of the fee rate
+             * @description The age of the fee rate, in seconds.
              */
             ageSeconds: number;
-            /** @description taken from the amount, base units of the asset */
+            /** @description The fee that is deducted from the amount, in base units of the asset. */
             fee: string;
-            /** @description room for the rate to rise */
+            /** @description The suggested maximum fee, in base units. It allows for the fee rate to rise. */
             suggestedMaxFee: string;
             /**
-             * @description why there is no quote
+             * @description The code that says why no quote is available.
              * @enum {string}
              */
             unknown?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
         };
         Find: {
-            /** @description whose it is; absent: the cluster's own */
+            /** @description The account that the result belongs to. Absent if it belongs to the cluster. */
             account?: string;
-            /** @description name of the chain, such as btc */
+            /** @description The chain's name, such as btc. */
             chain?: string;
-            /** @description why an ignored transaction is not credited */
+            /** @description Why an ignored transaction is not credited. */
             detail?: string;
-            /** @description unchanging, and taken wherever an id is asked for */
+            /** @description A permanent ID, which you can use to look the object up. */
             id: string;
             /**
-             * @description ignored: a transaction that reached a deposit address and is never credited
+             * @description The type of the result. An inflow is a deposit and an outflow is a payout. ignored is a transaction that reached a deposit address but will not be credited.
              * @enum {string}
              */
             kind: "account" | "address" | "wallet" | "inflow" | "outflow" | "request" | "member" | "liquidation" | "ignored";
-            /** @description what its address is for */
+            /** @description The purpose of the address: supply, repay or vault. */
             purpose?: string;
         };
         Finds: {
             /**
              * Format: int64
-             * @description LogIndex that this answer shows
+             * @description The log index of the state that this response shows.
              */
             asOf: number;
-            /** @description best first */
+            /** @description The search results, best match first. */
             finds: components["schemas"]["Find"][];
         };
         GenesisFile: {
             /**
              * Format: int64
-             * @description LogIndex that this answer shows
+             * @description The log index of the state that this response shows.
              */
             asOf: number;
-            /** @description canonical CBOR in hex */
+            /** @description The genesis as canonical CBOR, in hex. */
             genesis: string;
-            /** @description members of the epoch in force, and where they listen */
+            /** @description The members of the current epoch with their peer addresses. */
             peers: components["schemas"]["Newcomer"][];
-            /** @description its hash, which names the cluster */
+            /** @description The hash of the genesis, which identifies the cluster. */
             sha256: string;
         };
         Health: {
-            /** @description what may still be borrowed, USD with 8 decimals */
+            /** @description The value that the account can still borrow, in USD with 8 decimals. */
             borrowableValue: string;
-            /** @description what secures the debt, USD with 8 decimals */
+            /** @description The value of the collateral, in USD with 8 decimals. */
             collateralValue: string;
-            /** @description what is owed, USD with 8 decimals */
+            /** @description The value of the debt, in USD with 8 decimals. */
             debtValue: string;
-            /** @description WAD; null without debt */
+            /** @description The health factor as a WAD (18 decimals), or null if there is no debt. */
             healthFactor: string | null;
             /**
-             * @description two decimals, half up; below 1 rounded down
+             * @description The health factor with two decimals, for display. It is rounded half up, or down if it is below 1.
              * @example 1.14
              */
             healthFactorShown: string | null;
-            /** @description present while the health factor is below 1 and liquidation has to wait */
+            /** @description Present while the health factor is below 1 but liquidation is delayed. */
             liquidationDelay?: components["schemas"]["LiquidationDelay"];
             /**
              * Format: int64
-             * @description where liquidation begins, weighted likewise
+             * @description The liquidation threshold, weighted by collateral value, in basis points.
              */
             liquidationLtvBps: number;
             /**
              * Format: int64
-             * @description debt to collateral value; null where there is debt and no collateral, or no price
+             * @description The ratio of debt to collateral value, in basis points. Null if there is debt without collateral, or if a price is missing.
              */
             ltvBps: number | null;
             /**
              * Format: int64
-             * @description limit for borrowing, weighted by collateral
+             * @description The loan-to-value limit for borrowing, weighted by collateral value, in basis points.
              */
             maxLtvBps: number;
-            /** @description one for each pool */
+            /** @description The account's position in each pool. */
             positions: components["schemas"]["Position"][];
             /**
-             * @description code that kept health from being computed, such as PRICE_STALE
+             * @description The code that says why health could not be computed, such as PRICE_STALE.
              * @enum {string}
              */
             unknown?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
-            /** @description LTV at 80 % of the limit or above */
+            /** @description True if the LTV has reached 80% of the loan-to-value limit. */
             warning: boolean;
         };
         HealthFrame: {
-            /** @description id of the account, 32 hex digits */
+            /** @description The account ID: 32 hex digits. */
             account: string;
             /**
-             * @description initial: the level when this stream began
+             * @description How the warning level changed. initial reports the level at the start of the stream.
              * @enum {string}
              */
             change: "initial" | "fell" | "recovered";
-            /** @description USD · 10⁸ */
+            /** @description The value of the collateral, in USD with 8 decimals. */
             collateralValue: string;
-            /** @description USD · 10⁸ */
+            /** @description The value of the debt, in USD with 8 decimals. */
             debtValue: string;
-            /** @description WAD; null without debt */
+            /** @description The health factor as a WAD (18 decimals), or null if there is no debt. */
             healthFactor: string | null;
             /**
-             * @description two decimals, for people
+             * @description The health factor with two decimals, for display.
              * @example 1.14
              */
             healthFactorShown: string | null;
             /**
              * Format: int64
-             * @description lowest level that the health factor fell below, 12000 for 1.2; 0: none. A level ends when the health factor is 3% above it
+             * @description The lowest warning level that the health factor has fallen below, in basis points: 12000 is 1.2, and 0 means none. A warning ends when the health factor is 3% above its level.
              */
             levelBps: number;
-            /** @description for each asset whose price alone can lead to a liquidation */
+            /** @description The liquidation price of each asset whose price alone can cause a liquidation. */
             liquidationPrices?: components["schemas"]["LiquidationPrice"][];
             /**
              * Format: int64
-             * @description of the state that was evaluated; do not resume from it
+             * @description The log index of the state that was evaluated. Do not resume a stream from it.
              */
             logIndex: number;
             /**
              * Format: date-time
-             * @description ledger time
+             * @description The ledger time.
              */
             time: string;
         };
         Height: {
-            /** @description name of the chain, such as btc */
+            /** @description The chain's name, such as btc. */
             chain: string;
-            /** @description in hex */
+            /** @description The hash, in hex. */
             hash: string;
             /**
              * Format: int64
-             * @description of the block
+             * @description The block height.
              */
             height: number;
         };
         History: {
             /**
              * Format: int64
-             * @description LogIndex that this answer shows
+             * @description The log index of the state that this response shows.
              */
             asOf: number;
-            /** @description cursor of the next page */
+            /** @description The cursor of the next page. Absent on the last page. */
             next?: string;
-            /** @description newest first */
+            /** @description The history rows, newest first. */
             rows: components["schemas"]["HistoryRow"][];
             /**
              * Format: int64
-             * @description from this LogIndex on nothing is missing
+             * @description The log index from which this node's history is complete.
              */
             since: number;
         };
         HistoryRow: {
-            /** @description base units of the asset */
+            /** @description The amount, in base units of the asset. */
             amount?: string;
             /**
-             * @description what the request came to
+             * @description The request's result: OK or a rejection code.
              * @enum {string}
              */
             code?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /**
              * Format: int32
-             * @description of the asset: so many digits of a base-unit amount stand behind the point
+             * @description The asset's number of decimals. One whole coin is 10^decimals base units.
              */
             decimals?: number;
-            /** @description of a payout, once planned, and part of its amount; of a deposit, deducted before its amount */
+            /** @description The fee, in base units. A payout's fee is known once the payout is planned, and is included in amount. A deposit's fee has already been deducted from amount. */
             fee?: string;
-            /** @description coins or claims moved, and this row alone counts it: sum amount, fee and net over these rows */
+            /** @description True for the one row that accounts for a balance change. To compute totals, sum amount, fee and net over these rows only. */
             final: boolean;
-            /** @description what was found against it */
+            /** @description The value that was compared with limit, in the same unit. */
             found?: string;
-            /** @description id of the deposit: txid:output */
+            /** @description The deposit ID, such as txid:vout on Bitcoin. */
             inflow?: string;
-            /** @description opened, supply, repay, suspense, deposit-seen, borrow, withdraw, claim, request, interest, accrued-interest, pending-payout, collateral-seized, opening-balance, or the name of another effect */
+            /** @description The type of the row: opened, supply, repay, suspense, deposit-seen, borrow, withdraw, claim, request, interest, accrued-interest, pending-payout, collateral-seized, opening-balance, or the name of another event. */
             kind: string;
-            /** @description bound that refused it */
+            /** @description The limit that caused the rejection. */
             limit?: string;
             /**
              * Format: int64
-             * @description place in the log, the same on every node
+             * @description The position in the log, which is the same on every node.
              */
             logIndex: number;
-            /** @description gross less fee: what arrives, base units */
+            /** @description The amount that the destination receives, in base units: gross minus fee. */
             net?: string;
-            /** @description more about it, in words or ids */
+            /** @description Additional details, as text or IDs. */
             note?: string;
             /**
              * Format: int64
-             * @description number of the payout
+             * @description The payout's number.
              */
             outflow?: number;
-            /** @description signed base units; over all rows they add up to the position's owed */
+            /** @description The signed change of the debt, in base units. The sum over all rows equals the position's owed. */
             owedChange?: string;
-            /** @description id of the pool, which is its asset's */
+            /** @description The pool ID, which equals the ID of its asset. */
             pool?: string;
-            /** @description lower price at this LogIndex, USD · 10⁸ per whole token */
+            /** @description The lower price of one whole coin at this log index, in USD with 8 decimals. */
             price?: string;
-            /** @description upper price at this LogIndex, USD with 8 decimals */
+            /** @description The upper price at this log index, in USD with 8 decimals. */
             priceHigh?: string;
-            /** @description SHA-256 of the request text, its id */
+            /** @description The request ID: the SHA-256 hash of the signed message. */
             request?: string;
             /**
-             * @description that the payout came to
+             * @description The state that the payout entered.
              * @enum {string}
              */
             state?: "QUEUED" | "PLANNED" | "MINED" | "CANCELLING" | "PAID" | "UNPAID_PROVEN" | "REFUNDED" | "HOLD";
-            /** @description signed base units; over all rows they add up to the position's supplied */
+            /** @description The signed change of the supplied balance, in base units. The sum over all rows equals the position's supplied. */
             suppliedChange?: string;
-            /** @description signed base units; over all rows they add up to the amount that is set aside */
+            /** @description The signed change of the suspended balance, in base units. The sum over all rows equals the suspended amount. */
             suspenseChange?: string;
-            /** @description of the asset, for people */
+            /** @description The asset's symbol, for display. */
             symbol?: string;
             /**
              * Format: date-time
-             * @description ledger time
+             * @description The ledger time.
              */
             time: string;
-            /** @description of the transaction on its chain */
+            /** @description The transaction ID on the chain. */
             txid?: string;
         };
         Inflow: {
-            /** @description as its chain writes it */
+            /** @description The address, in its chain's format. */
             address: string;
-            /** @description base units of the asset */
+            /** @description The amount, in base units of the asset. */
             amount: string;
-            /** @description id of the asset, such as usdt.eth */
+            /** @description The asset ID, such as usdt.eth. */
             asset: string;
-            /** @description name of the chain, such as btc */
+            /** @description The chain's name, such as btc. */
             chain: string;
             /**
              * Format: int64
-             * @description blocks that confirm it, its own counted
+             * @description The number of confirmations, including the transaction's own block.
              */
             confirmations: number;
             /**
              * Format: date-time
-             * @description when a quorum had attested it
+             * @description The time at which a quorum attested the deposit.
              */
             counted: string;
-            /** @description what was deducted for moving it into the vault; amount is what was left */
+            /** @description The fee deducted for moving the deposit to the vault, in base units. The field amount is what remained. */
             fee?: string;
             /**
              * Format: int64
-             * @description of the block
+             * @description The block height.
              */
             height: number;
-            /** @description unchanging, and taken wherever an id is asked for */
+            /** @description A permanent ID, which you can use to look the object up. */
             id: string;
-            /** @description of a SMALL deposit: the deposit to the same address that its amount was added to */
+            /** @description For a deposit in the state SMALL, the ID of the deposit at the same address to which its amount was added. */
             mergedInto?: string;
-            /** @description what its address is for */
+            /** @description The purpose of the address: supply, repay or vault. */
             purpose: string;
-            /** @description why it is in suspense */
+            /** @description The code that says why the deposit is suspended. */
             reason?: string;
             /**
              * Format: int64
-             * @description after which it is final
+             * @description The number of confirmations that the transaction needs.
              */
             requiredConfirmations: number;
-            /** @description where it is too small to count */
+            /** @description The missing amount, if the deposit is too small to be credited. */
             shortfall?: components["schemas"]["Short"];
             /**
-             * @description of the ledger's state machine
+             * @description SEEN: only this node has seen the deposit. WAITING: it is attested and is waiting for a sweep. SWEEPING: it is being moved to the vault. CREDITED: it is credited. SUSPENSE: it was suspended. SMALL: it is too small to spend. HELD: its sweep reverted twice, and the members must vote. UNDONE: a chain reorganization removed it.
              * @enum {string}
              */
             state: "SEEN" | "WAITING" | "SWEEPING" | "CREDITED" | "SUSPENSE" | "SMALL" | "HELD" | "UNDONE";
             /**
-             * @description status word
+             * @description The status from the point of view of the account owner.
              * @enum {string}
              */
             status: "action_required" | "processing" | "confirming" | "active" | "completed" | "failed" | "expired";
             /**
              * Format: int64
-             * @description outflow that carries it to the hot address
+             * @description The number of the payout that sweeps the deposit to the hot vault.
              */
             sweep?: number;
         };
         InflowDetail: {
-            /** @description id of the account, 32 hex digits */
+            /** @description The account ID: 32 hex digits. */
             account: string;
-            /** @description as its chain writes it */
+            /** @description The address, in its chain's format. */
             address: string;
-            /** @description base units of the asset */
+            /** @description The amount, in base units of the asset. */
             amount: string;
             /**
              * Format: int64
-             * @description LogIndex that this answer shows
+             * @description The log index of the state that this response shows.
              */
             asOf: number;
-            /** @description id of the asset, such as usdt.eth */
+            /** @description The asset ID, such as usdt.eth. */
             asset: string;
-            /** @description name of the chain, such as btc */
+            /** @description The chain's name, such as btc. */
             chain: string;
             /**
              * Format: int64
-             * @description blocks that confirm it, its own counted
+             * @description The number of confirmations, including the transaction's own block.
              */
             confirmations: number;
             /**
              * Format: date-time
-             * @description when a quorum had attested it
+             * @description The time at which a quorum attested the deposit.
              */
             counted: string;
-            /** @description how it was booked, as far as this node remembers */
+            /** @description How the deposit was credited or suspended, according to this node's history. */
             credits: components["schemas"]["Credit"][];
-            /** @description what was deducted for moving it into the vault; amount is what was left */
+            /** @description The fee deducted for moving the deposit to the vault, in base units. The field amount is what remained. */
             fee?: string;
             /**
              * Format: int64
-             * @description of the block
+             * @description The block height.
              */
             height: number;
-            /** @description unchanging, and taken wherever an id is asked for */
+            /** @description A permanent ID, which you can use to look the object up. */
             id: string;
-            /** @description where no quorum attested it yet: what this node saw */
+            /** @description This node's own observation, if a quorum has not attested the deposit yet. */
             local?: components["schemas"]["Sighting"];
-            /** @description of a SMALL deposit: the deposit to the same address that its amount was added to */
+            /** @description For a deposit in the state SMALL, the ID of the deposit at the same address to which its amount was added. */
             mergedInto?: string;
-            /** @description what its address is for */
+            /** @description The purpose of the address: supply, repay or vault. */
             purpose: string;
-            /** @description why it is in suspense */
+            /** @description The code that says why the deposit is suspended. */
             reason?: string;
             /**
              * Format: int64
-             * @description after which it is final
+             * @description The number of confirmations that the transaction needs.
              */
             requiredConfirmations: number;
-            /** @description where it is too small to count */
+            /** @description The missing amount, if the deposit is too small to be credited. */
             shortfall?: components["schemas"]["Short"];
             /**
-             * @description of the ledger's state machine
+             * @description SEEN: only this node has seen the deposit. WAITING: it is attested and is waiting for a sweep. SWEEPING: it is being moved to the vault. CREDITED: it is credited. SUSPENSE: it was suspended. SMALL: it is too small to spend. HELD: its sweep reverted twice, and the members must vote. UNDONE: a chain reorganization removed it.
              * @enum {string}
              */
             state: "SEEN" | "WAITING" | "SWEEPING" | "CREDITED" | "SUSPENSE" | "SMALL" | "HELD" | "UNDONE";
             /**
-             * @description status word
+             * @description The status from the point of view of the account owner.
              * @enum {string}
              */
             status: "action_required" | "processing" | "confirming" | "active" | "completed" | "failed" | "expired";
             /**
              * Format: int64
-             * @description outflow that carries it to the hot address
+             * @description The number of the payout that sweeps the deposit to the hot vault.
              */
             sweep?: number;
         };
         InflowWhy: {
-            /** @description id of the account, 32 hex digits */
+            /** @description The account ID: 32 hex digits. */
             account: string;
             /**
              * Format: int64
-             * @description LogIndex that this answer shows
+             * @description The log index of the state that this response shows.
              */
             asOf: number;
             /**
              * Format: int64
-             * @description blocks that confirm it, its own counted
+             * @description The number of confirmations, including the transaction's own block.
              */
             confirmations: number;
-            /** @description what became of it and what to do */
+            /** @description What happened to the deposit and what to do. */
             detail: string;
-            /** @description id of the deposit: txid:output */
+            /** @description The deposit ID, such as txid:vout on Bitcoin. */
             inflow: string;
             /**
              * Format: int64
-             * @description after which it is final
+             * @description The number of confirmations that the transaction needs.
              */
             requiredConfirmations: number;
             shortfall?: components["schemas"]["Short"];
             /**
-             * @description of the ledger's state machine
+             * @description SEEN: only this node has seen the deposit. WAITING: it is attested and is waiting for a sweep. SWEEPING: it is being moved to the vault. CREDITED: it is credited. SUSPENSE: it was suspended. SMALL: it is too small to spend. HELD: its sweep reverted twice, and the members must vote. UNDONE: a chain reorganization removed it.
              * @enum {string}
              */
             state: "SEEN" | "WAITING" | "SWEEPING" | "CREDITED" | "SUSPENSE" | "SMALL" | "HELD" | "UNDONE";
             /**
-             * @description status word
+             * @description The status from the point of view of the account owner.
              * @enum {string}
              */
             status: "action_required" | "processing" | "confirming" | "active" | "completed" | "failed" | "expired";
-            /** @description what the outflow that carries it waits for */
+            /** @description What the sweep that moves the deposit to the vault is waiting for. */
             sweep?: components["schemas"]["Why"];
-            /** @description what it waits for, most of it at once */
+            /** @description The conditions that are not met yet. */
             waitingFor: components["schemas"]["Waiting"][];
-            /** @description the same as waitingFor, which reads better */
+            /** @description An older name for waitingFor. */
             waiting_for: components["schemas"]["Waiting"][];
         };
         Inflows: {
             /**
              * Format: int64
-             * @description LogIndex that this answer shows
+             * @description The log index of the state that this response shows.
              */
             asOf: number;
-            /** @description newest first */
+            /** @description The deposits, newest first. */
             inflows: components["schemas"]["Inflow"][];
-            /** @description what this node alone saw; another may differ */
+            /** @description This node's own observations. Another node may report different ones. */
             local?: components["schemas"]["Sighting"][];
-            /** @description cursor of the next page */
+            /** @description The cursor of the next page. Absent on the last page. */
             next?: string;
         };
         Key: {
             /**
              * Format: int64
-             * @description number of the committee's epoch
+             * @description The epoch number.
              */
             epoch: number;
-            /** @description id of the master key */
+            /** @description The ID of the master key. */
             key: string;
-            /** @description hex */
+            /** @description The master public key, in hex. */
             masterPub: string;
             /**
-             * @description kind of the key
+             * @description The key's signature algorithm.
              * @enum {string}
              */
             scheme: "ecdsa" | "ed25519";
         };
         LedgerFrame: {
-            /** @description whose request it is */
+            /** @description The request's account. */
             account?: string;
             /**
-             * @description first line of the request text
+             * @description The request's action, as it appears on the first line of the signed message.
              * @enum {string}
              */
             action?: "Open account" | "Borrow" | "Withdraw" | "Repay from supply" | "Liquidate" | "Claim" | "Cover deficit" | "Open loan" | "Cancel outflow" | "Link wallet" | "Unlink wallet" | "Add payout address" | "Remove payout address" | "Require payout list" | "Lock bond" | "Release bond" | "Object" | "Redeem" | "Cancel" | "Repay with collateral" | "Cancel offer" | "Fill offer";
             /**
-             * @description what the request came to
+             * @description The request's result: OK or a rejection code.
              * @enum {string}
              */
             code?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
-            /** @description in the order in which they happened */
+            /** @description The events, in the order in which they happened. */
             events: components["schemas"]["Event"][];
             /**
              * Format: int64
-             * @description place in the log, the same on every node
+             * @description The position in the log, which is the same on every node.
              */
             logIndex: number;
-            /** @description SHA-256 of the text that was applied */
+            /** @description The ID of the request that was applied. */
             request?: string;
             /**
              * Format: date-time
-             * @description ledger time
+             * @description The ledger time.
              */
             time: string;
         };
         LiquidationDelay: {
             /**
-             * @description deposit: coins that Coffer holds would make the loan healthy; outage: the grace period after an outage, a halt or a pause
+             * @description deposit: coins that Coffer already holds would make the loan healthy. outage: the grace period after an outage, a halt or a pause has not ended.
              * @enum {string}
              */
             reason: "deposit" | "outage";
             /**
              * Format: date-time
-             * @description the latest end of the delay; it ends earlier if prices fall too far
+             * @description The latest time at which the delay ends. It ends earlier if prices fall too far.
              */
             until: string;
         };
         LiquidationDetail: {
             /**
              * Format: int64
-             * @description LogIndex that this answer shows
+             * @description The log index of the state that this response shows.
              */
             asOf: number;
-            /** @description what nothing was left to pay, by pool */
+            /** @description The bad debt that was written off, by pool. */
             badDebt: components["schemas"]["Loss"][];
-            /** @description id of the account that was liquidated */
+            /** @description The ID of the account that was liquidated. */
             borrower: string;
             /**
              * Format: int32
-             * @description of collateralPool's asset
+             * @description The number of decimals of the collateral asset.
              */
             collateralDecimals: number;
-            /** @description id of the pool whose asset secures the debt */
+            /** @description The ID of the collateral's pool. */
             collateralPool: string;
-            /** @description of collateralPool's asset */
+            /** @description The symbol of the collateral asset. */
             collateralSymbol: string;
             /**
              * Format: int32
-             * @description of debtPool's asset
+             * @description The number of decimals of the debt asset.
              */
             debtDecimals: number;
-            /** @description id of the pool that was owed */
+            /** @description The ID of the pool whose debt was repaid. */
             debtPool: string;
-            /** @description of debtPool's asset */
+            /** @description The symbol of the debt asset. */
             debtSymbol: string;
-            /** @description of the seized, to the treasury */
+            /** @description The part of the seized collateral that went to the treasury, in base units. */
             fee: string;
-            /** @description WAD; null without debt */
+            /** @description The health factor after the liquidation as a WAD (18 decimals), or null if no debt remained. */
             healthFactorAfter: string | null;
             /**
-             * @description healthFactorAfter for people
+             * @description healthFactorAfter with two decimals, for display.
              * @example 1.07
              */
             healthFactorAfterShown: string;
-            /** @description WAD */
+            /** @description The health factor before the liquidation, as a WAD (18 decimals). */
             healthFactorBefore: string;
             /**
-             * @description healthFactorBefore for people
+             * @description healthFactorBefore with two decimals, for display.
              * @example 0.97
              */
             healthFactorBeforeShown: string;
             /**
              * Format: int64
-             * @description LogIndex of the command
+             * @description The log index at which the liquidation was executed.
              */
             id: number;
-            /** @description id of the account that repaid */
+            /** @description The ID of the account that repaid the debt. */
             liquidator: string;
             /**
              * Format: int64
-             * @description that sends the liquidator his gain
+             * @description The number of the payout that sends the collateral to the liquidator.
              */
             outflow?: number;
-            /** @description base units of debtPool's asset */
+            /** @description The debt that was repaid, in base units. */
             repaid: string;
-            /** @description that asked for it */
+            /** @description The ID of the liquidator's request. */
             request?: string;
-            /** @description most to repay, or max */
+            /** @description The maximum that the liquidator offered to repay, in base units, or max. */
             requested: string;
-            /** @description fee included */
+            /** @description The collateral seized, including the fee, in base units. */
             seized: string;
             /**
              * Format: date-time
-             * @description ledger time
+             * @description The ledger time.
              */
             time: string;
         };
         LiquidationPrice: {
-            /** @description USD · 10⁸, if the other prices do not move */
+            /** @description The price at which the account can be liquidated if other prices stay the same, in USD with 8 decimals. */
             liquidationPrice: string;
-            /** @description id of the pool, which is its asset's */
+            /** @description The pool ID, which equals the ID of its asset. */
             pool: string;
         };
         Loan: {
-            /** @description base units of the asset */
+            /** @description The amount, in base units of the asset. */
             amount: string;
-            /** @description what goes back once the debt is repaid; absent: the owner withdraws it */
+            /** @description What is returned automatically once the debt is repaid. If it is absent, the owner withdraws the collateral. */
             autoReturn?: components["schemas"]["AutoReturn"];
-            /** @description the least to be supplied */
+            /** @description The minimum collateral to supply, in base units. */
             collateral: string;
-            /** @description id of the pool whose asset secures the debt */
+            /** @description The ID of the collateral's pool. */
             collateralPool: string;
-            /** @description what to send to the supply address to have the loan granted */
+            /** @description What to send to the supply address so that the loan is granted. */
             deposit?: components["schemas"]["DepositQuote"];
-            /** @description most that the fee may be, base units of the asset */
+            /** @description The maximum fee, in base units of the asset. */
             maxFee: string;
-            /** @description deposit.amount, unless it is 0 */
+            /** @description The collateral that you still have to send, equal to deposit.amount. Absent if it is 0. */
             missing?: string;
             /**
              * Format: int64
-             * @description that pays the loan
+             * @description The number of the payout that pays the loan.
              */
             outflow?: number;
             /**
-             * @description how far it came
+             * @description WAITING: the loan is waiting for collateral. GRANTED: the loan was granted. OVER: the deposit window ended first, and any collateral is to be returned. RETURNED: the collateral was returned, or there was too little to return.
              * @enum {string}
              */
             phase: "WAITING" | "GRANTED" | "OVER" | "RETURNED";
-            /** @description id of the pool, which is its asset's */
+            /** @description The pool ID, which equals the ID of its asset. */
             pool: string;
-            /** @description most that giving back may cost, in the collateral's asset */
+            /** @description The maximum fee for returning the collateral, in base units of the collateral asset. */
             refundMaxFee: string;
-            /** @description CAIP-10 id of where the collateral goes back to */
+            /** @description The collateral return address, in CAIP-10 form. */
             refundTo: string;
             /**
              * Format: int64
-             * @description that the terms amount to, bps
+             * @description The loan-to-value ratio of the signed terms, in basis points.
              */
             signedLtvBps: number;
             /**
-             * @description status word
+             * @description The status from the point of view of the account owner.
              * @enum {string}
              */
             status: "action_required" | "processing" | "confirming" | "active" | "completed" | "failed" | "expired";
-            /** @description address that is paid */
+            /** @description The destination address. */
             to: string;
             /**
              * Format: date-time
-             * @description end of the deposit window
+             * @description The end of the deposit window.
              */
             until: string;
             /**
-             * @description code that kept it from being granted or given back when last tried
+             * @description The code that blocked the last attempt to grant the loan or to return the collateral.
              * @enum {string}
              */
             waits?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
         };
         LocalChain: {
-            /** @description why it cannot be read now */
+            /** @description Why this node cannot read the chain at the moment. */
             failing?: string;
             /**
              * Format: int64
-             * @description largest height that cannot be undone
+             * @description The height of the newest final block.
              */
             final: number;
             /**
              * Format: int64
-             * @description of the block
+             * @description The height of the best block that this node has read.
              */
             height: number;
-            /** @description for people */
+            /** @description The display name. */
             name?: string;
             /**
              * Format: date-time
-             * @description when this node last read it, by its own clock
+             * @description The time at which this node last read the chain, on its own clock.
              */
             read: string;
         };
         LocalFrame: {
-            /** @description in the order of the genesis */
+            /** @description The supported chains. */
             chains?: components["schemas"]["LocalChain"][];
-            /** @description signing sessions under way at this node */
+            /** @description This node's active signing sessions. */
             sessions?: components["schemas"]["Session"][];
-            /** @description deposits that this node alone saw */
+            /** @description Deposits that this node has seen but that are not attested. */
             sightings?: components["schemas"]["Sighting"][];
-            /** @description that it belongs to */
+            /** @description The topic that the frame belongs to. */
             topic: string;
         };
         LocalStatus: {
-            /** @description what its operator should see to */
+            /** @description Problems that need the operator's attention. */
             care?: string[];
             /**
              * Format: int64
-             * @description until it refuses its clients for want of disk, as the last week went; absent: the disk does not fill
+             * @description The estimated number of days until the node rejects client requests for lack of disk space, based on the last week. Absent if disk usage is not growing.
              */
             diskDays?: number;
-            /** @description why this node signs nothing */
+            /** @description Why this node has stopped signing. Absent if it has not. */
             halted?: string;
-            /** @description ids of master keys it holds a KeyShare of */
+            /** @description The IDs of the master keys for which this node holds a key share. */
             keys: string[];
             /**
              * Format: int64
-             * @description prepared numbers for the next making of keys
+             * @description The number of pre-parameter sets that are ready for the next ECDSA key generation or resharing.
              */
             preParams: number;
             /**
              * Format: int64
-             * @description signing sessions under way that it takes part in
+             * @description The number of active signing sessions in which this node takes part.
              */
             sessions: number;
             /**
              * Format: date-time
-             * @description by this node's clock
+             * @description The time at which the node started, on its own clock.
              */
             started: string;
         };
         Loss: {
-            /** @description base units */
+            /** @description The part of the bad debt that the treasury covered, in base units. */
             coveredByTreasury: string;
-            /** @description owed with interest, base units */
+            /** @description The debt that was written off, in base units. */
             debt: string;
-            /** @description id of the pool, which is its asset's */
+            /** @description The pool ID, which equals the ID of its asset. */
             pool: string;
         };
         Member: {
-            /** @description what was proven against it since it took its seat */
+            /** @description Misbehavior in signing that has been proven against the member since it joined. */
             blamed?: components["schemas"]["Blamed"];
-            /** @description newest that it attested, by chain */
+            /** @description The newest block that the member has attested on each chain. */
             heights: components["schemas"]["Height"][];
-            /** @description its public key in hex */
+            /** @description The member's public key, in hex. */
             id: string;
             /**
              * Format: date-time
-             * @description when its last clock counted, or this node itself heard from it, whichever was later
+             * @description The time of the member's last accepted clock attestation, or of its last contact with this node, whichever is later.
              */
             lastHeard?: string;
-            /** @description for people */
+            /** @description The display name. */
             name: string;
-            /** @description who runs the node */
+            /** @description The node's operator. */
             operator: string;
-            /** @description whether it is asked to sign first */
+            /** @description True if the member has attested the time recently. Such members are selected first for signing. */
             present: boolean;
         };
         Members: {
             /**
              * Format: int64
-             * @description LogIndex that this answer shows
+             * @description The log index of the state that this response shows.
              */
             asOf: number;
             /**
              * Format: int64
-             * @description number of the committee's epoch
+             * @description The epoch number.
              */
             epoch: number;
-            /** @description of the epoch in force */
+            /** @description The members of the current epoch. */
             members: components["schemas"]["Member"][];
         };
         Need: {
-            /** @description where to send a float */
+            /** @description For a float, the address to send it to. */
             address?: string;
-            /** @description of a float, base units */
+            /** @description For a float, the amount to send, in base units. */
             amount?: string;
-            /** @description of a float */
+            /** @description For a float, the asset to send. */
             asset?: string;
             /**
-             * @description what it is
+             * @description The type of prerequisite that is missing.
              * @enum {string}
              */
             kind: "member" | "keys" | "float" | "chain" | "price" | "vote" | "deposit";
-            /** @description in words: what, where, and how to see to it */
+            /** @description A description of what is needed and how to provide it. */
             what: string;
         };
         NewRules: {
             /**
              * Format: date-time
-             * @description not before this ledger time, and not while an epoch is on its way
+             * @description The earliest ledger time of activation. Activation also waits for any epoch change in progress.
              */
             from: string;
-            /** @description why, by those who voted */
+            /** @description The reason that the voters gave. */
             text: string;
             /**
              * Format: int64
-             * @description number of the rules
+             * @description The protocol version.
              */
             version: number;
         };
         Newcomer: {
-            /** @description where peers reach it first, a multiaddr */
+            /** @description The multiaddr at which peers first contact the node. */
             addr?: string;
-            /** @description as coffer node init prints it */
+            /** @description The node's ID, as printed by coffer node init. */
             id: string;
-            /** @description for people */
+            /** @description The display name. */
             name: string;
-            /** @description who runs it; one seat each */
+            /** @description The node's operator. An operator can run only one member. */
             operator: string;
         };
         Next: {
             /**
              * Format: date-time
-             * @description ledger time
+             * @description The ledger time at which it happens.
              */
             at: string;
-            /** @description the thing, in a few words */
+            /** @description What happens automatically if the payout is still waiting at the time in at. */
             what: string;
         };
         NextEpoch: {
-            /** @description the committee in it, in words */
+            /** @description A description of the epoch's committee. */
             after: string;
             /**
              * Format: date-time
-             * @description when it was begun
+             * @description The time at which the preparation began.
              */
             began?: string;
             /**
              * Format: date-time
-             * @description when it is dropped and the present epoch remains; of a keygen none
+             * @description The time at which the preparation is abandoned and the current epoch continues. Key generation has no deadline.
              */
             deadline?: string;
-            /** @description one for each master key */
+            /** @description The progress of each master key. */
             keys: components["schemas"]["NextKey"][];
             /**
-             * @description what it is
+             * @description The change that the epoch makes. keygen is the initial key generation.
              * @enum {string}
              */
             kind: "keygen" | "admit" | "replace" | "evict" | "leave" | "refresh" | "rollback";
             /**
              * Format: int64
-             * @description of the epoch
+             * @description The epoch number.
              */
             number: number;
-            /** @description it waits for the certificate of the epoch in force */
+            /** @description True if the epoch is prepared and is waiting for the current committee's certificate. */
             opened: boolean;
-            /** @description what it waits for */
+            /** @description What the epoch is waiting for. */
             why: string;
         };
         NextKey: {
-            /** @description named by members that gave up a try: a hint, never proof */
+            /** @description The members that others blamed when they abandoned a try. This is a hint, not proof. */
             blamed?: string[];
             /**
              * Format: date-time
-             * @description of this try
+             * @description The deadline of the current try.
              */
             deadline?: string;
-            /** @description id of the master key */
+            /** @description The ID of the master key. */
             key: string;
-            /** @description who has not said that it is ready, or has not attested every test signature */
+            /** @description The members that have not reported that they are ready, or have not attested every test signature. */
             missing: string[];
-            /** @description who holds a new key share */
+            /** @description The members that hold a new key share. */
             ready: string[];
             /**
-             * @description how far it came
+             * @description The current stage.
              * @enum {string}
              */
             stage: "key shares" | "test signatures" | "done";
-            /** @description test signatures attested by all, of how many */
+            /** @description The number of test signatures that all members have attested, and the total. */
             tests?: string;
             /**
              * Format: int64
-             * @description at most; of a keygen any number
+             * @description The maximum number of tries. Absent for key generation, which has no limit.
              */
             tries?: number;
             /**
              * Format: int64
-             * @description number of the try, from 1
+             * @description The number of the try, starting at 1.
              */
             try: number;
         };
         Offer: {
-            /** @description id of the borrower's account */
+            /** @description The ID of the borrower's account. */
             account: string;
-            /** @description debt that fills may still repay, base units; absent: no limit */
+            /** @description The debt that fills can still repay, in base units. Absent if there is no limit. */
             amount?: string;
-            /** @description OK if the offer can be filled now, and otherwise the rejection that a fill would get */
+            /** @description OK if the offer can be filled now. Otherwise, the code with which a fill would be rejected. */
             code: string;
-            /** @description id of the pool whose supply is sold */
+            /** @description The ID of the pool whose collateral is sold. */
             collateralPool: string;
-            /** @description why the offer cannot be filled now, in words */
+            /** @description Why the offer cannot be filled now. */
             detail?: string;
             /**
              * Format: int64
-             * @description off the oracle price of the collateral: 100 is 1 %
+             * @description The discount on the collateral's oracle price, in basis points: 100 is 1%.
              */
             discountBps: number;
             /**
              * Format: date-time
-             * @description ledger time at which the offer ends
+             * @description The ledger time at which the offer expires.
              */
             expires: string;
-            /** @description of the borrower now, WAD; absent while prices are unreliable */
+            /** @description The borrower's current health factor, as a WAD (18 decimals). Absent while prices are unreliable. */
             healthFactor?: string;
-            /** @description of the borrower after this fill, WAD; absent if no debt would be left */
+            /** @description The borrower's health factor after the largest possible fill, as a WAD (18 decimals). Absent if no debt would remain. */
             healthFactorAfter?: string;
             /**
              * Format: int64
-             * @description number of the offer: the LogIndex of the request that placed it
+             * @description The offer's number, which is the log index of the request that placed it.
              */
             id: number;
-            /** @description lowest salePrice at which the offer sells; 0: no limit */
+            /** @description The lowest salePrice at which the offer can be filled. 0 means no limit. */
             minPrice: string;
             /**
              * Format: date-time
-             * @description ledger time until which the account's payout list delays the offer; absent: no delay
+             * @description The ledger time until which the account's payout list delays the offer. Absent if there is no delay.
              */
             opens?: string;
-            /** @description id of the pool whose debt is repaid */
+            /** @description The ID of the pool whose debt is repaid. */
             pool: string;
-            /** @description debt that the largest possible fill would repay, base units; only with code OK */
+            /** @description The debt that the largest possible fill would repay, in base units. Present only if code is OK. */
             repaid?: string;
-            /** @description value of repaid, USD with 8 decimals */
+            /** @description The value of repaid, in USD with 8 decimals. */
             repaidValue?: string;
-            /** @description debt that one whole coin of the collateral repays now, after the discount, base units; absent while prices are unreliable */
+            /** @description The debt that one whole coin of collateral repays now, after the discount, in base units. Absent while prices are unreliable. */
             salePrice?: string;
-            /** @description collateral that this fill would sell, base units */
+            /** @description The collateral that the largest possible fill would sell, in base units. */
             sold?: string;
-            /** @description value of sold, USD with 8 decimals */
+            /** @description The value of sold, in USD with 8 decimals. */
             soldValue?: string;
             /**
-             * @description a standing offer sells only enough to restore this health factor; two decimals
+             * @description A standing offer sells only enough to restore this health factor. It has two decimals.
              * @example 1.40
              */
             targetHealthFactor?: string;
             /**
-             * @description a standing offer sells only below this health factor; two decimals
+             * @description A standing offer can be filled only below this health factor. It has two decimals.
              * @example 1.15
              */
             triggerHealthFactor?: string;
@@ -2585,1205 +2609,1205 @@ export interface components {
         Offers: {
             /**
              * Format: int64
-             * @description LogIndex that this answer shows
+             * @description The log index of the state that this response shows.
              */
             asOf: number;
-            /** @description cursor of the following page; absent on the last */
+            /** @description The cursor of the next page. Absent on the last page. */
             next?: string;
-            /** @description ordered by account; a page may be empty although next is set */
+            /** @description The offers, ordered by account. A page can be empty even though next is set. */
             offers: components["schemas"]["Offer"][];
         };
         Outflow: {
-            /** @description id of the account, 32 hex digits */
+            /** @description The account ID: 32 hex digits. */
             account?: string;
-            /** @description chain resource that its transaction must consume */
+            /** @description The coin or nonce that the payout's transaction must consume. */
             anchor?: string;
-            /** @description id of the asset, such as usdt.eth */
+            /** @description The asset ID, such as usdt.eth. */
             asset: string;
             /**
              * Format: int64
-             * @description number of the transaction that pays it, with others or alone
+             * @description The number of the batch: one or more payouts that share a transaction.
              */
             batch?: number;
             /**
              * Format: int64
-             * @description how often it was bound to a chain resource
+             * @description The number of anchors that have been assigned to the payout.
              */
             binding: number;
-            /** @description fronted by the pool vault, with others in one transaction */
+            /** @description True for a small Bitcoin payout that the pool vault advances, in one transaction with other payouts. */
             boosted?: boolean;
-            /** @description name of the chain, such as btc */
+            /** @description The chain's name, such as btc. */
             chain: string;
             /**
              * Format: date-time
-             * @description when nothing more could happen to it
+             * @description The time at which the payout was settled.
              */
             closed?: string;
             /**
              * Format: int64
-             * @description blocks that confirm it, its own counted
+             * @description The number of confirmations, including the transaction's own block.
              */
             confirmations: number;
             /**
              * Format: date-time
-             * @description when it was accepted
+             * @description The time at which the payout was accepted.
              */
             created: string;
             /**
              * Format: int32
-             * @description of the asset: so many digits of a base-unit amount stand behind the point
+             * @description The asset's number of decimals. One whole coin is 10^decimals base units.
              */
             decimals: number;
-            /** @description fixed when planned */
+            /** @description The fee, in base units. It is fixed when the transaction is planned. */
             fee?: string;
-            /** @description what the account was debited */
+            /** @description The amount debited from the account, in base units. */
             gross: string;
             /**
              * Format: int64
-             * @description number of the payout
+             * @description The payout's number.
              */
             id: number;
             /**
-             * @description why it exists; sweep, gas, recoup and merge are the cluster's own
+             * @description The payout's purpose. refund is the claim of a suspended deposit. sweep, gas, recoup and merge are transfers between the cluster's own addresses.
              * @enum {string}
              */
             kind: "borrow" | "withdraw" | "refund" | "sweep" | "gas" | "recoup" | "merge";
-            /** @description most that the fee may be, base units of the asset */
+            /** @description The maximum fee, in base units of the asset. */
             maxFee: string;
-            /** @description gross less fee: what the chain sees */
+            /** @description The amount that the destination receives, in base units: gross minus fee. */
             net?: string;
-            /** @description the coins are with the payee, finally; nothing that follows takes this back */
+            /** @description True once the coins have reached the destination and the transaction is final. It never changes back. */
             paid: boolean;
             /**
              * Format: int64
-             * @description after which it is final
+             * @description The number of confirmations that the transaction needs.
              */
             requiredConfirmations: number;
             /**
-             * @description of the ledger's state machine
+             * @description QUEUED: no transaction is planned yet. PLANNED: the transaction is being signed or broadcast. MINED: it is in a block. CANCELLING: a transaction that cancels the payout is pending. PAID: the payout is final. UNPAID_PROVEN: the anchor was spent without making the payout. REFUNDED: the account's balance was restored. HOLD: the chain contradicts the ledger, and the members must vote.
              * @enum {string}
              */
             state: "QUEUED" | "PLANNED" | "MINED" | "CANCELLING" | "PAID" | "UNPAID_PROVEN" | "REFUNDED" | "HOLD";
             /**
-             * @description status word; active: a loan that is paid out and owed
+             * @description The status from the point of view of the account owner. active means a loan that has been paid out and is still owed.
              * @enum {string}
              */
             status: "action_required" | "processing" | "confirming" | "active" | "completed" | "failed" | "expired";
-            /** @description Bitcoin: 0x03 and the number of the address, in the minter's account book */
+            /** @description On Bitcoin, the destination's subaccount in the minter vault's accounts: 0x03 followed by the number of the address. */
             subaccount?: string;
-            /** @description of the asset, for people */
+            /** @description The asset's symbol, for display. */
             symbol: string;
-            /** @description address that is paid */
+            /** @description The destination address. */
             to: string;
-            /** @description of the final spend */
+            /** @description The ID of the final transaction. */
             txid?: string;
         };
         OutflowDetail: {
-            /** @description id of the account, 32 hex digits */
+            /** @description The account ID: 32 hex digits. */
             account?: string;
-            /** @description chain resource that its transaction must consume */
+            /** @description The coin or nonce that the payout's transaction must consume. */
             anchor?: string;
             /**
              * Format: int64
-             * @description LogIndex that this answer shows
+             * @description The log index of the state that this response shows.
              */
             asOf: number;
-            /** @description id of the asset, such as usdt.eth */
+            /** @description The asset ID, such as usdt.eth. */
             asset: string;
-            /** @description oldest first */
+            /** @description The attempts to make the payout, oldest first. */
             attempts: components["schemas"]["Attempt"][];
             /**
              * Format: int64
-             * @description number of the transaction that pays it, with others or alone
+             * @description The number of the batch: one or more payouts that share a transaction.
              */
             batch?: number;
             /**
              * Format: int64
-             * @description how often it was bound to a chain resource
+             * @description The number of anchors that have been assigned to the payout.
              */
             binding: number;
-            /** @description fronted by the pool vault, with others in one transaction */
+            /** @description True for a small Bitcoin payout that the pool vault advances, in one transaction with other payouts. */
             boosted?: boolean;
-            /** @description name of the chain, such as btc */
+            /** @description The chain's name, such as btc. */
             chain: string;
             /**
              * Format: date-time
-             * @description when nothing more could happen to it
+             * @description The time at which the payout was settled.
              */
             closed?: string;
             /**
              * Format: int64
-             * @description blocks that confirm it, its own counted
+             * @description The number of confirmations, including the transaction's own block.
              */
             confirmations: number;
             /**
              * Format: date-time
-             * @description when it was accepted
+             * @description The time at which the payout was accepted.
              */
             created: string;
             /**
              * Format: int32
-             * @description of the asset: so many digits of a base-unit amount stand behind the point
+             * @description The asset's number of decimals. One whole coin is 10^decimals base units.
              */
             decimals: number;
-            /** @description fixed when planned */
+            /** @description The fee, in base units. It is fixed when the transaction is planned. */
             fee?: string;
-            /** @description what the account was debited */
+            /** @description The amount debited from the account, in base units. */
             gross: string;
             /**
              * Format: int64
-             * @description number of the payout
+             * @description The payout's number.
              */
             id: number;
             /**
-             * @description why it exists; sweep, gas, recoup and merge are the cluster's own
+             * @description The payout's purpose. refund is the claim of a suspended deposit. sweep, gas, recoup and merge are transfers between the cluster's own addresses.
              * @enum {string}
              */
             kind: "borrow" | "withdraw" | "refund" | "sweep" | "gas" | "recoup" | "merge";
-            /** @description sessions this node took part in, and what it sent */
+            /** @description The signing sessions in which this node took part, and the transactions that it broadcast. */
             local: components["schemas"]["OutflowSessions"];
-            /** @description most that the fee may be, base units of the asset */
+            /** @description The maximum fee, in base units of the asset. */
             maxFee: string;
-            /** @description gross less fee: what the chain sees */
+            /** @description The amount that the destination receives, in base units: gross minus fee. */
             net?: string;
-            /** @description the coins are with the payee, finally; nothing that follows takes this back */
+            /** @description True once the coins have reached the destination and the transaction is final. It never changes back. */
             paid: boolean;
-            /** @description SHA-256 of the text that asked for it, where one did and this node remembers it */
+            /** @description The ID of the request that created the payout, if there was one and it is in this node's history. */
             request?: string;
             /**
              * Format: int64
-             * @description after which it is final
+             * @description The number of confirmations that the transaction needs.
              */
             requiredConfirmations: number;
             /**
-             * @description of the ledger's state machine
+             * @description QUEUED: no transaction is planned yet. PLANNED: the transaction is being signed or broadcast. MINED: it is in a block. CANCELLING: a transaction that cancels the payout is pending. PAID: the payout is final. UNPAID_PROVEN: the anchor was spent without making the payout. REFUNDED: the account's balance was restored. HOLD: the chain contradicts the ledger, and the members must vote.
              * @enum {string}
              */
             state: "QUEUED" | "PLANNED" | "MINED" | "CANCELLING" | "PAID" | "UNPAID_PROVEN" | "REFUNDED" | "HOLD";
             /**
-             * @description status word; active: a loan that is paid out and owed
+             * @description The status from the point of view of the account owner. active means a loan that has been paid out and is still owed.
              * @enum {string}
              */
             status: "action_required" | "processing" | "confirming" | "active" | "completed" | "failed" | "expired";
-            /** @description states that it came to, oldest first, as far as this node remembers */
+            /** @description The states that the payout has entered, oldest first, according to this node's history. */
             steps: components["schemas"]["OutflowStep"][];
-            /** @description Bitcoin: 0x03 and the number of the address, in the minter's account book */
+            /** @description On Bitcoin, the destination's subaccount in the minter vault's accounts: 0x03 followed by the number of the address. */
             subaccount?: string;
-            /** @description of the asset, for people */
+            /** @description The asset's symbol, for display. */
             symbol: string;
-            /** @description address that is paid */
+            /** @description The destination address. */
             to: string;
-            /** @description of the final spend */
+            /** @description The ID of the final transaction. */
             txid?: string;
         };
         OutflowSessions: {
-            /** @description under way */
+            /** @description The signing sessions that are in progress. */
             running: components["schemas"]["Session"][];
-            /** @description transactions that its chain endpoint took from this node, while none is final */
+            /** @description The transactions that this node has broadcast. They are listed until one of them is final. */
             sent: components["schemas"]["SentTransaction"][];
-            /** @description finished */
+            /** @description The signing sessions that have finished. */
             signed: components["schemas"]["SignedSession"][];
         };
         OutflowStep: {
             /**
              * Format: int64
-             * @description place in the log, the same on every node
+             * @description The position in the log, which is the same on every node.
              */
             logIndex: number;
             /**
-             * @description of the ledger's state machine
+             * @description The state in the ledger.
              * @enum {string}
              */
             state: "QUEUED" | "PLANNED" | "MINED" | "CANCELLING" | "PAID" | "UNPAID_PROVEN" | "REFUNDED" | "HOLD";
             /**
              * Format: date-time
-             * @description ledger time
+             * @description The ledger time.
              */
             time: string;
         };
         Outflows: {
             /**
              * Format: int64
-             * @description LogIndex that this answer shows
+             * @description The log index of the state that this response shows.
              */
             asOf: number;
-            /** @description cursor of the next page */
+            /** @description The cursor of the next page. Absent on the last page. */
             next?: string;
-            /** @description newest first */
+            /** @description The payouts. An account's payouts are listed newest first, and the cluster's pending payouts oldest first. */
             outflows: components["schemas"]["Outflow"][];
         };
         PastLiquidation: {
-            /** @description what nothing was left to pay, by pool */
+            /** @description The bad debt that was written off, by pool. */
             badDebt: components["schemas"]["Loss"][];
-            /** @description id of the account that was liquidated */
+            /** @description The ID of the account that was liquidated. */
             borrower: string;
             /**
              * Format: int32
-             * @description of collateralPool's asset
+             * @description The number of decimals of the collateral asset.
              */
             collateralDecimals: number;
-            /** @description id of the pool whose asset secures the debt */
+            /** @description The ID of the collateral's pool. */
             collateralPool: string;
-            /** @description of collateralPool's asset */
+            /** @description The symbol of the collateral asset. */
             collateralSymbol: string;
             /**
              * Format: int32
-             * @description of debtPool's asset
+             * @description The number of decimals of the debt asset.
              */
             debtDecimals: number;
-            /** @description id of the pool that was owed */
+            /** @description The ID of the pool whose debt was repaid. */
             debtPool: string;
-            /** @description of debtPool's asset */
+            /** @description The symbol of the debt asset. */
             debtSymbol: string;
-            /** @description of the seized, to the treasury */
+            /** @description The part of the seized collateral that went to the treasury, in base units. */
             fee: string;
-            /** @description WAD; null without debt */
+            /** @description The health factor after the liquidation as a WAD (18 decimals), or null if no debt remained. */
             healthFactorAfter: string | null;
             /**
-             * @description healthFactorAfter for people
+             * @description healthFactorAfter with two decimals, for display.
              * @example 1.07
              */
             healthFactorAfterShown: string;
-            /** @description WAD */
+            /** @description The health factor before the liquidation, as a WAD (18 decimals). */
             healthFactorBefore: string;
             /**
-             * @description healthFactorBefore for people
+             * @description healthFactorBefore with two decimals, for display.
              * @example 0.97
              */
             healthFactorBeforeShown: string;
             /**
              * Format: int64
-             * @description LogIndex of the command
+             * @description The log index at which the liquidation was executed.
              */
             id: number;
-            /** @description id of the account that repaid */
+            /** @description The ID of the account that repaid the debt. */
             liquidator: string;
             /**
              * Format: int64
-             * @description that sends the liquidator his gain
+             * @description The number of the payout that sends the collateral to the liquidator.
              */
             outflow?: number;
-            /** @description base units of debtPool's asset */
+            /** @description The debt that was repaid, in base units. */
             repaid: string;
-            /** @description that asked for it */
+            /** @description The ID of the liquidator's request. */
             request?: string;
-            /** @description most to repay, or max */
+            /** @description The maximum that the liquidator offered to repay, in base units, or max. */
             requested: string;
-            /** @description fee included */
+            /** @description The collateral seized, including the fee, in base units. */
             seized: string;
             /**
              * Format: date-time
-             * @description ledger time
+             * @description The ledger time.
              */
             time: string;
         };
         PastLiquidations: {
             /**
              * Format: int64
-             * @description LogIndex that this answer shows
+             * @description The log index of the state that this response shows.
              */
             asOf: number;
-            /** @description newest first */
+            /** @description The liquidations, newest first. */
             liquidations: components["schemas"]["PastLiquidation"][];
-            /** @description cursor of the next page */
+            /** @description The cursor of the next page. Absent on the last page. */
             next?: string;
             /**
              * Format: int64
-             * @description from this LogIndex on nothing is missing
+             * @description The log index from which this node's history is complete.
              */
             since: number;
         };
         Paused: {
-            /** @description name of the member */
+            /** @description The name of the member that imposed the pause. */
             by: string;
             /**
              * Format: date-time
-             * @description ledger time
+             * @description The ledger time at which the pause ends.
              */
             until: string;
         };
         Payee: {
             /**
              * Format: date-time
-             * @description from when it may be paid
+             * @description The time from which the address can receive payouts.
              */
             from: string;
-            /** @description that time is yet to come */
+            /** @description True until that time. */
             pending: boolean;
-            /** @description CAIP-10 */
+            /** @description The listed address, in CAIP-10 form. */
             to: string;
         };
         PayoutList: {
-            /** @description where its coins may go */
+            /** @description The addresses to which the account can make payouts. */
             addresses: components["schemas"]["Payee"][];
             /**
              * Format: date-time
-             * @description when that will no longer be required
+             * @description The time at which the requirement ends.
              */
             ends?: string;
-            /** @description only listed addresses are paid */
+            /** @description True if payouts can go only to listed addresses. */
             required: boolean;
         };
         PendingChange: {
-            /** @description the committee after it, in words */
+            /** @description A description of the committee after the change. */
             after: string;
-            /** @description who takes a seat */
+            /** @description The name of the member that joins. */
             in?: string;
             /**
-             * @description what it is
+             * @description The type of committee change.
              * @enum {string}
              */
             kind: "admit" | "replace" | "evict" | "leave" | "refresh" | "rollback";
-            /** @description who gives one up */
+            /** @description The name of the member that leaves. */
             out?: string;
             /**
              * Format: date-time
-             * @description when it was decided
+             * @description The time at which the change was approved.
              */
             since: string;
-            /** @description members that are not heard and needed */
+            /** @description The members that are required but offline. */
             waitsFor?: string[];
-            /** @description why it waits */
+            /** @description Why the change has not started. */
             why?: string;
         };
         Pool: {
-            /** @description false: the pool takes nothing new */
+            /** @description Always true. The fields paused, frozen and borrowEnabled say what the pool accepts. */
             active: boolean;
-            /** @description what nobody can do now, and why */
+            /** @description The operations that are currently blocked for all accounts, with the reasons. */
             blocks: components["schemas"]["Block"][];
             /**
              * Format: int64
-             * @description what a liquidator gets beyond the debt he repays: 500 is 5 % of its value
+             * @description The liquidation bonus, in basis points of the repaid debt's value: 500 is 5%.
              */
             bonusBps: number;
-            /** @description with interest on interest, RAY */
+            /** @description The borrow APY, as a RAY (27 decimals). */
             borrowApy: string;
-            /** @description 0: none */
+            /** @description The maximum total debt, in base units. 0 means no cap. */
             borrowCap: string;
-            /** @description whether it may be borrowed */
+            /** @description True if the asset can be borrowed. */
             borrowEnabled: boolean;
-            /** @description what the borrow cap leaves; absent: no cap */
+            /** @description The amount that can still be borrowed under the borrow cap, in base units. Absent if there is no cap. */
             borrowHeadroom?: string;
-            /** @description per year, RAY */
+            /** @description The borrow APR, as a RAY (27 decimals). */
             borrowRate: string;
-            /** @description owed to the pool with interest, base units */
+            /** @description The total debt to the pool including interest, in base units. */
             borrowed: string;
-            /** @description what the pool can pay out now, base units */
+            /** @description The pool's available liquidity, in base units. */
             cash: string;
-            /** @description name of the chain, such as btc */
+            /** @description The chain's name, such as btc. */
             chain: string;
-            /** @description borrow rate at 100 % utilisation, per year, RAY: what repayments are drawn by when nothing is left */
+            /** @description The borrow APR at 100% utilization, as a RAY (27 decimals). This rate encourages repayment when the pool has no liquidity left. */
             clearingRate: string;
             /**
              * Format: int64
-             * @description that as a part of what depositors have
+             * @description The first-loss cover, in basis points of deposits.
              */
             coverBps: number;
-            /** @description what treasury, insurance accounts and bonds pay of a loss before any depositor does */
+            /** @description The first-loss cover: the loss that the treasury, insurance accounts and bonds absorb ahead of depositors, in base units. */
             covers: string;
             /**
              * Format: int32
-             * @description of the asset: so many digits of a base-unit amount stand behind the point
+             * @description The asset's number of decimals. One whole coin is 10^decimals base units.
              */
             decimals: number;
-            /** @description bad debt that nothing has covered yet, base units */
+            /** @description The bad debt that has not been covered yet, in base units. */
             deficit: string;
-            /** @description what is expected to be deducted from a deposit to a new address, for moving it into the vault; absent without a current fee rate and prices */
+            /** @description The expected fee for moving a deposit from a new address to the vault, in base units. It is deducted from the deposit. Absent without a current fee rate and prices. */
             depositFee?: string;
-            /** @description nothing new is supplied or borrowed; repaying and withdrawing go on */
+            /** @description True if the pool accepts no new supply or loans. A freeze does not stop repayments or withdrawals. */
             frozen: boolean;
-            /** @description unchanging, and taken wherever an id is asked for */
+            /** @description A permanent ID, which you can use to look the object up. */
             id: string;
             /**
              * Format: int64
-             * @description what a liquidator gets for the debt he repays: 10500 is 105 % of its value, a bonus of 5 %; bonusBps is the 500
+             * @description The collateral that a liquidator receives, in basis points of the repaid debt's value. 10500 is 105%, which includes a bonus of 5%. The field bonusBps has the bonus alone.
              */
             liquidationBonusBps: number;
             /**
              * Format: int64
-             * @description at this part of its value liquidation begins, bps
+             * @description The liquidation threshold: the ratio of debt to this asset's value above which an account can be liquidated, in basis points.
              */
             liquidationThresholdBps: number;
             /**
              * Format: int64
-             * @description most that may be borrowed against it, bps of its value
+             * @description The loan-to-value limit: the most that can be borrowed against this asset, in basis points of its value.
              */
             ltvBps: number;
-            /** @description least that may be borrowed at once, base units */
+            /** @description The smallest amount that one request can borrow, in base units. */
             minBorrow: string;
-            /** @description smallest first deposit that is credited even if network fees double: it covers minSupply and depositFee, and is large enough to be moved into the vault */
+            /** @description The smallest first deposit that is credited even if network fees double, in base units. It covers minSupply and depositFee, and is large enough to be moved to the vault. */
             minDeposit: string;
             /**
              * Format: date-time
-             * @description minDeposit holds for a transfer that is sent by then; absent: the network fee is unknown now, and minDeposit leaves it out
+             * @description minDeposit is valid for a transfer sent by this time. If it is absent, the network fee is unknown and minDeposit does not include it.
              */
             minDepositValidUntil?: string;
-            /** @description least that a deposit must bring, base units */
+            /** @description The smallest amount that a deposit must supply after fees, in base units. */
             minSupply: string;
-            /** @description least that may be withdrawn at once, base units */
+            /** @description The smallest amount that one request can withdraw, in base units. */
             minWithdraw: string;
-            /** @description nothing of it moves for now */
+            /** @description True if the pool is paused. Only repayments and claims are possible. */
             paused: boolean;
             payoutFee: components["schemas"]["FeeQuote"];
-            /** @description null before the first round of prices */
+            /** @description The current price, or null before the first price round. */
             price: components["schemas"]["Price"] | (null);
-            /** @description base units */
+            /** @description The total of the queued payouts, in base units. */
             queuedAmount: string;
             /**
              * Format: int64
-             * @description payouts of this asset not planned yet
+             * @description The number of payouts of this asset that have no planned transaction yet.
              */
             queuedPayouts: number;
             /**
              * Format: int64
-             * @description part of the interest that the treasury keeps, bps
+             * @description The reserve factor: the share of interest that goes to the treasury, in basis points.
              */
             reserveFactorBps: number;
-            /** @description of cash: promised to payouts on their way, base units */
+            /** @description The amount reserved for pending payouts, in base units. */
             reserved: string;
-            /** @description owed by the pool with interest, base units */
+            /** @description The total supply including interest, in base units. */
             supplied: string;
-            /** @description with interest on interest, RAY */
+            /** @description The supply APY, as a RAY (27 decimals). */
             supplyApy: string;
-            /** @description 0: none */
+            /** @description The maximum total supply, in base units. 0 means no cap. */
             supplyCap: string;
-            /** @description what the supply cap leaves; absent: no cap */
+            /** @description The amount that can still be supplied under the supply cap, in base units. Absent if there is no cap. */
             supplyHeadroom?: string;
-            /** @description per year, RAY */
+            /** @description The supply APR, as a RAY (27 decimals). */
             supplyRate: string;
-            /** @description of the asset, for people */
+            /** @description The asset's symbol, for display. */
             symbol: string;
-            /** @description RAY */
+            /** @description The pool's utilization, as a RAY (27 decimals). */
             utilisation: string;
         };
         PoolDetail: {
-            /** @description false: the pool takes nothing new */
+            /** @description Always true. The fields paused, frozen and borrowEnabled say what the pool accepts. */
             active: boolean;
             /**
              * Format: int64
-             * @description LogIndex that this answer shows
+             * @description The log index of the state that this response shows.
              */
             asOf: number;
-            /** @description what nobody can do now, and why */
+            /** @description The operations that are currently blocked for all accounts, with the reasons. */
             blocks: components["schemas"]["Block"][];
             /**
              * Format: int64
-             * @description what a liquidator gets beyond the debt he repays: 500 is 5 % of its value
+             * @description The liquidation bonus, in basis points of the repaid debt's value: 500 is 5%.
              */
             bonusBps: number;
-            /** @description with interest on interest, RAY */
+            /** @description The borrow APY, as a RAY (27 decimals). */
             borrowApy: string;
-            /** @description 0: none */
+            /** @description The maximum total debt, in base units. 0 means no cap. */
             borrowCap: string;
-            /** @description whether it may be borrowed */
+            /** @description True if the asset can be borrowed. */
             borrowEnabled: boolean;
-            /** @description what the borrow cap leaves; absent: no cap */
+            /** @description The amount that can still be borrowed under the borrow cap, in base units. Absent if there is no cap. */
             borrowHeadroom?: string;
-            /** @description per year, RAY */
+            /** @description The borrow APR, as a RAY (27 decimals). */
             borrowRate: string;
-            /** @description owed to the pool with interest, base units */
+            /** @description The total debt to the pool including interest, in base units. */
             borrowed: string;
-            /** @description what the pool can pay out now, base units */
+            /** @description The pool's available liquidity, in base units. */
             cash: string;
-            /** @description name of the chain, such as btc */
+            /** @description The chain's name, such as btc. */
             chain: string;
-            /** @description borrow rate at 100 % utilisation, per year, RAY: what repayments are drawn by when nothing is left */
+            /** @description The borrow APR at 100% utilization, as a RAY (27 decimals). This rate encourages repayment when the pool has no liquidity left. */
             clearingRate: string;
             /**
              * Format: int64
-             * @description that as a part of what depositors have
+             * @description The first-loss cover, in basis points of deposits.
              */
             coverBps: number;
-            /** @description what treasury, insurance accounts and bonds pay of a loss before any depositor does */
+            /** @description The first-loss cover: the loss that the treasury, insurance accounts and bonds absorb ahead of depositors, in base units. */
             covers: string;
             /**
              * Format: int32
-             * @description of the asset: so many digits of a base-unit amount stand behind the point
+             * @description The asset's number of decimals. One whole coin is 10^decimals base units.
              */
             decimals: number;
-            /** @description bad debt that nothing has covered yet, base units */
+            /** @description The bad debt that has not been covered yet, in base units. */
             deficit: string;
-            /** @description what is expected to be deducted from a deposit to a new address, for moving it into the vault; absent without a current fee rate and prices */
+            /** @description The expected fee for moving a deposit from a new address to the vault, in base units. It is deducted from the deposit. Absent without a current fee rate and prices. */
             depositFee?: string;
-            /** @description nothing new is supplied or borrowed; repaying and withdrawing go on */
+            /** @description True if the pool accepts no new supply or loans. A freeze does not stop repayments or withdrawals. */
             frozen: boolean;
-            /** @description unchanging, and taken wherever an id is asked for */
+            /** @description A permanent ID, which you can use to look the object up. */
             id: string;
             /**
              * Format: int64
-             * @description what a liquidator gets for the debt he repays: 10500 is 105 % of its value, a bonus of 5 %; bonusBps is the 500
+             * @description The collateral that a liquidator receives, in basis points of the repaid debt's value. 10500 is 105%, which includes a bonus of 5%. The field bonusBps has the bonus alone.
              */
             liquidationBonusBps: number;
             /**
              * Format: int64
-             * @description at this part of its value liquidation begins, bps
+             * @description The liquidation threshold: the ratio of debt to this asset's value above which an account can be liquidated, in basis points.
              */
             liquidationThresholdBps: number;
             /**
              * Format: int64
-             * @description most that may be borrowed against it, bps of its value
+             * @description The loan-to-value limit: the most that can be borrowed against this asset, in basis points of its value.
              */
             ltvBps: number;
-            /** @description least that may be borrowed at once, base units */
+            /** @description The smallest amount that one request can borrow, in base units. */
             minBorrow: string;
-            /** @description smallest first deposit that is credited even if network fees double: it covers minSupply and depositFee, and is large enough to be moved into the vault */
+            /** @description The smallest first deposit that is credited even if network fees double, in base units. It covers minSupply and depositFee, and is large enough to be moved to the vault. */
             minDeposit: string;
             /**
              * Format: date-time
-             * @description minDeposit holds for a transfer that is sent by then; absent: the network fee is unknown now, and minDeposit leaves it out
+             * @description minDeposit is valid for a transfer sent by this time. If it is absent, the network fee is unknown and minDeposit does not include it.
              */
             minDepositValidUntil?: string;
-            /** @description least that a deposit must bring, base units */
+            /** @description The smallest amount that a deposit must supply after fees, in base units. */
             minSupply: string;
-            /** @description least that may be withdrawn at once, base units */
+            /** @description The smallest amount that one request can withdraw, in base units. */
             minWithdraw: string;
-            /** @description nothing of it moves for now */
+            /** @description True if the pool is paused. Only repayments and claims are possible. */
             paused: boolean;
             payoutFee: components["schemas"]["FeeQuote"];
-            /** @description null before the first round of prices */
+            /** @description The current price, or null before the first price round. */
             price: components["schemas"]["Price"] | (null);
-            /** @description base units */
+            /** @description The total of the queued payouts, in base units. */
             queuedAmount: string;
             /**
              * Format: int64
-             * @description payouts of this asset not planned yet
+             * @description The number of payouts of this asset that have no planned transaction yet.
              */
             queuedPayouts: number;
             /**
              * Format: int64
-             * @description part of the interest that the treasury keeps, bps
+             * @description The reserve factor: the share of interest that goes to the treasury, in basis points.
              */
             reserveFactorBps: number;
-            /** @description of cash: promised to payouts on their way, base units */
+            /** @description The amount reserved for pending payouts, in base units. */
             reserved: string;
-            /** @description owed by the pool with interest, base units */
+            /** @description The total supply including interest, in base units. */
             supplied: string;
-            /** @description with interest on interest, RAY */
+            /** @description The supply APY, as a RAY (27 decimals). */
             supplyApy: string;
-            /** @description 0: none */
+            /** @description The maximum total supply, in base units. 0 means no cap. */
             supplyCap: string;
-            /** @description what the supply cap leaves; absent: no cap */
+            /** @description The amount that can still be supplied under the supply cap, in base units. Absent if there is no cap. */
             supplyHeadroom?: string;
-            /** @description per year, RAY */
+            /** @description The supply APR, as a RAY (27 decimals). */
             supplyRate: string;
-            /** @description of the asset, for people */
+            /** @description The asset's symbol, for display. */
             symbol: string;
-            /** @description RAY */
+            /** @description The pool's utilization, as a RAY (27 decimals). */
             utilisation: string;
         };
         PoolFigures: {
-            /** @description per year with interest on interest, RAY (27 decimals) */
+            /** @description The borrow APY, as a RAY (27 decimals). */
             borrowApy: string;
-            /** @description per year, RAY (27 decimals) */
+            /** @description The borrow APR, as a RAY (27 decimals). */
             borrowRate: string;
-            /** @description what the pool can pay out now, base units */
+            /** @description The pool's available liquidity, in base units. */
             cash: string;
-            /** @description id of the pool, which is its asset's */
+            /** @description The pool ID, which equals the ID of its asset. */
             pool: string;
-            /** @description per year with interest on interest, RAY (27 decimals) */
+            /** @description The supply APY, as a RAY (27 decimals). */
             supplyApy: string;
-            /** @description per year, RAY (27 decimals) */
+            /** @description The supply APR, as a RAY (27 decimals). */
             supplyRate: string;
-            /** @description borrowed part of what is supplied, RAY (27 decimals) */
+            /** @description The utilization: the share of the pool's supply that is lent out, as a RAY (27 decimals). */
             utilisation: string;
         };
         PoolHistory: {
             /**
              * Format: int64
-             * @description LogIndex that this answer shows
+             * @description The log index of the state that this response shows.
              */
             asOf: number;
-            /** @description the first of each step */
+            /** @description The first recorded point of each interval, oldest first. */
             points: components["schemas"]["PoolPoint"][];
             /**
              * Format: int64
-             * @description LogIndex from which on this node remembers: what is older has no rows
+             * @description The log index at which this node's history begins. There are no points before it.
              */
             since: number;
         };
         PoolPoint: {
-            /** @description with interest on interest, RAY */
+            /** @description The borrow APY, as a RAY (27 decimals). */
             borrowApy: string;
-            /** @description what a debt of 1 at the beginning has grown to, RAY */
+            /** @description The value to which a debt of 1 has grown since the pool was created, as a RAY (27 decimals). */
             borrowIndex: string;
             /**
              * Format: int64
-             * @description place in the log, the same on every node
+             * @description The position in the log, which is the same on every node.
              */
             logIndex: number;
-            /** @description lower price, USD · 10⁸ per whole token; absent before the first round */
+            /** @description The lower price of one whole coin, in USD with 8 decimals. Absent before the first price round. */
             price?: string;
-            /** @description upper price at this LogIndex, USD with 8 decimals */
+            /** @description The upper price at this log index, in USD with 8 decimals. */
             priceHigh?: string;
-            /** @description with interest on interest, RAY */
+            /** @description The supply APY, as a RAY (27 decimals). */
             supplyApy: string;
-            /** @description what a deposit of 1 at the beginning has grown to, RAY */
+            /** @description The value to which a deposit of 1 has grown since the pool was created, as a RAY (27 decimals). */
             supplyIndex: string;
             /**
              * Format: date-time
-             * @description ledger time
+             * @description The ledger time.
              */
             time: string;
-            /** @description RAY */
+            /** @description The pool's utilization, as a RAY (27 decimals). */
             utilisation: string;
         };
         Pools: {
             /**
              * Format: int64
-             * @description LogIndex that this answer shows
+             * @description The log index of the state that this response shows.
              */
             asOf: number;
-            /** @description in the order of the genesis */
+            /** @description All pools, ordered by ID. */
             pools: components["schemas"]["Pool"][];
         };
         Position: {
-            /** @description RAY */
+            /** @description The borrow APY, as a RAY (27 decimals). */
             borrowApy: string;
-            /** @description the part that counts: final deposits */
+            /** @description The part of supplied that counts as collateral, in base units. Only finalized deposits count. */
             collateral: string;
             /**
              * Format: int32
-             * @description of the asset: so many digits of a base-unit amount stand behind the point
+             * @description The asset's number of decimals. One whole coin is 10^decimals base units.
              */
             decimals: number;
-            /** @description repayment.amount: send this to owe nothing; the excess becomes supply */
+            /** @description The amount to send to repay the debt in full, equal to repayment.amount. Any excess becomes supply. */
             fullRepay?: string;
-            /** @description USD · 10⁸ at which liquidation begins, the others unmoved */
+            /** @description The price at which the account can be liquidated if other prices stay the same, in USD with 8 decimals. */
             liquidationPrice?: string;
-            /** @description most that Borrow would accept now; the fee comes out of it */
+            /** @description The largest amount that Borrow would accept now, in base units. The fee is deducted from this amount. */
             maxBorrow: string;
-            /** @description code with which more than maxBorrow is rejected */
+            /** @description The code with which an amount above maxBorrow is rejected. */
             maxBorrowLimit?: string;
-            /** @description most that Repay from supply would repay now */
+            /** @description The largest amount that Repay from supply would repay now, in base units. */
             maxRepayFromSupply?: string;
-            /** @description most that Withdraw would accept now */
+            /** @description The largest amount that Withdraw would accept now, in base units. */
             maxWithdraw: string;
-            /** @description code with which more than maxWithdraw is rejected */
+            /** @description The code with which an amount above maxWithdraw is rejected. */
             maxWithdrawLimit?: string;
-            /** @description with interest */
+            /** @description The debt including interest, in base units. */
             owed: string;
-            /** @description USD with 8 decimals */
+            /** @description The value of the debt, in USD with 8 decimals. */
             owedValue: string;
-            /** @description id of the pool, which is its asset's */
+            /** @description The pool ID, which equals the ID of its asset. */
             pool: string;
-            /** @description what to send to the repay address to end the debt */
+            /** @description What to send to the repay address to repay the debt in full. */
             repayment?: components["schemas"]["DepositQuote"];
-            /** @description balance with interest */
+            /** @description The supplied balance including interest, in base units. */
             supplied: string;
-            /** @description USD with 8 decimals */
+            /** @description The value of the supplied balance, in USD with 8 decimals. */
             suppliedValue: string;
-            /** @description RAY */
+            /** @description The supply APY, as a RAY (27 decimals). */
             supplyApy: string;
             suspense?: components["schemas"]["Claims"];
-            /** @description of the asset, for people */
+            /** @description The asset's symbol, for display. */
             symbol: string;
-            /** @description what to send to the supply address to restore the health factor; present below the target, for assets that the account supplies */
+            /** @description What to send to the supply address to restore the health factor. Present if the health factor is below the target and the account has supplied this asset. */
             topUp?: components["schemas"]["TopUp"];
         };
         Preview: {
-            /** @description of a refusal: what would be accepted, in words and whole coins */
+            /** @description A sentence that says what would be accepted instead, with amounts in whole coins. */
             accepted?: string;
-            /** @description as the action would leave it; Open loan: as if the collateral were there and the loan granted */
+            /** @description The account's health after the request. For Open loan, it assumes that the collateral has arrived and the loan has been granted. */
             after?: components["schemas"]["Health"];
             /**
              * Format: int64
-             * @description LogIndex that this answer shows
+             * @description The log index of the state that this response shows.
              */
             asOf: number;
             before?: components["schemas"]["Health"];
             /**
-             * @description OK, or the name of the refusal
+             * @description OK, or the rejection code.
              * @enum {string}
              */
             code: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
-            /** @description of a refusal: its cause, in words */
+            /** @description If the request would be rejected, the reason. */
             detail?: string;
-            /** @description fee quote now, in the asset */
+            /** @description The current fee quote, in base units. */
             fee?: string;
-            /** @description what was found against the limit, in the same unit */
+            /** @description The value that was compared with limit, in the same unit. */
             found?: string;
-            /** @description what the account would be debited */
+            /** @description The amount that would be debited from the account, in base units. */
             gross?: string;
-            /** @description rows of a page */
+            /** @description The limit that would cause the rejection. */
             limit?: string;
             /**
              * Format: int64
-             * @description collateral that a liquidation takes beyond the debt it repays: 500 is 5 % of that debt. The largest among the account's collateral; absent without debt
+             * @description The collateral that a liquidation takes beyond the debt that it repays, in basis points of that debt: 500 is 5%. This is the largest value among the account's collateral assets. Absent if there is no debt.
              */
             liquidationPenaltyBps?: number;
-            /** @description terms that an Open loan would fix */
+            /** @description The terms that Open loan would set. */
             loan?: components["schemas"]["Loan"];
-            /** @description gross less that fee */
+            /** @description The amount that the destination would receive, in base units: gross minus fee. */
             net?: string;
-            /** @description that Repay with collateral would place, with what a fill would do now */
+            /** @description The offer that Repay with collateral would place, with the result of filling it now. */
             offer?: components["schemas"]["Offer"];
-            /** @description why coins paid to a payee may be lost. If present, the request is accepted only with allowDoubtfulPayee */
+            /** @description A warning that coins sent to a destination address may be lost. If it is present, the request is accepted only with allowDoubtfulPayee. */
             payeeDoubt?: string;
-            /** @description present if a payee is on a chain where exchanges may ask for a memo, which a payout cannot carry */
+            /** @description A notice that a payout cannot carry a memo. Present if a destination is on a chain where exchanges may require one. */
             payeeNotice?: string;
-            /** @description that the action is about */
+            /** @description The ID of the pool that the request affects. */
             pool?: string;
-            /** @description with the APYs that the action would leave */
+            /** @description The pool's liquidity, utilization and rates after the request. */
             poolAfter?: components["schemas"]["PoolFigures"];
             poolBefore?: components["schemas"]["PoolFigures"];
         };
         PreviewRequest: {
-            /** @description as it is signed, line by line */
+            /** @description The request message, exactly as it is signed. */
             text: string;
         };
         Price: {
             /**
              * Format: int64
-             * @description seconds since it was agreed on
+             * @description The number of seconds since the members agreed on the value.
              */
             ageSeconds: number;
             /**
              * Format: date-time
-             * @description since when that is above the parameter; a warning, nothing is refused for it
+             * @description The time since which fromTwapBps has exceeded the alert threshold. This is only a warning, and causes no rejections.
              */
             alertSince?: string;
             /**
              * Format: date-time
-             * @description when nothing more could happen to it
+             * @description The time at which the price round closed.
              */
             closed: string;
             /**
              * Format: int64
-             * @description distance of low or high, whichever is farther, from the average
+             * @description The distance of low or high from twap, whichever is greater, in basis points.
              */
             fromTwapBps?: number;
-            /** @description what debt weighs */
+            /** @description The price at which debt is valued, in USD with 8 decimals. */
             high: string;
-            /** @description what collateral is worth */
+            /** @description The price at which collateral is valued, in USD with 8 decimals. */
             low: string;
-            /** @description members whose reports the round closed on */
+            /** @description The members whose reports determined the price. */
             reporters: string[];
             /**
              * Format: int64
-             * @description number of the round
+             * @description The round number.
              */
             round: number;
-            /** @description too old to borrow on, or to withdraw with debt */
+            /** @description True if the price is too old for borrowing, or for withdrawing from an account that has debt. */
             stale: boolean;
-            /** @description jumped in one round and is not confirmed: gates take the worse of old and new, nothing is liquidated on it */
+            /** @description True if the price moved sharply in one round and is not confirmed yet. Borrowing and withdrawing then use the less favorable of the old and new prices, and the price cannot trigger a liquidation. */
             suspect: boolean;
             /**
              * Format: date-time
-             * @description ledger time
+             * @description The ledger time since which the price has been unconfirmed.
              */
             suspectSince?: string;
-            /** @description time-weighted average of the 30 minutes before the round closed; absent in the first */
+            /** @description The time-weighted average price over the 30 minutes before the round closed, in USD with 8 decimals. Absent in the first round. */
             twap?: string;
         };
         Probe: {
             /**
              * Format: int64
-             * @description LogIndex that this answer shows
+             * @description The log index of the state that this response shows.
              */
             asOf: number;
-            /** @description always true: a node that is not is refused with a problem document */
+            /** @description Always true. If the check fails, the node returns a problem document instead. */
             ok: boolean;
-            /** @description why */
+            /** @description Not used. A failed check returns a problem document with the reason. */
             reason?: string[];
         };
         Problem: {
-            /** @description what would be accepted, in words and whole coins */
+            /** @description A sentence that says what would be accepted instead, with amounts in whole coins. */
             accepted?: string;
             /**
              * Format: int64
-             * @description LogIndex that this answer shows
+             * @description The log index of the state that this response shows.
              */
             asOf: number;
             /**
-             * @description stable name of the refusal
+             * @description A stable code that identifies the error.
              * @enum {string}
              */
             code: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
-            /** @description what happened and what to do */
+            /** @description What happened and what to do. */
             detail?: string;
-            /** @description what was found against it */
+            /** @description The value that was compared with limit, in the same unit. */
             found?: string;
-            /** @description the bound that was hit */
+            /** @description The limit that caused the rejection. */
             limit?: string;
             /**
              * Format: int64
-             * @description that applied the refused request; absent: nothing was logged
+             * @description The log index at which the ledger rejected the request. Absent if the request did not enter the log.
              */
             logIndex?: number;
-            /** @description that the refusal is about */
+            /** @description The ID of the pool that the rejection concerns. */
             pool?: string;
-            /** @description SHA-256 of the request text, or of this call */
+            /** @description The request ID (the SHA-256 hash of the signed message), or a random ID for this call. */
             requestId: string;
             /**
              * Format: int64
-             * @description seconds to wait, as in Retry-After
+             * @description The number of seconds to wait, as in the Retry-After header.
              */
             retryAfter?: number;
-            /** @description the same text may be sent again */
+            /** @description True if you can repeat the call, with the same signed message if it had one. */
             retryable: boolean;
             /**
              * Format: int64
-             * @description HTTP status
+             * @description The HTTP status code.
              */
             status: number;
-            /** @description of the HTTP status */
+            /** @description The name of the HTTP status. */
             title: string;
-            /** @description URI of the kind of problem; absent: code says it */
+            /** @description A URI for the problem type. If it is absent, use code. */
             type?: string;
         };
         Program: {
-            /** @description of the source that the program was built from */
+            /** @description The source commit from which the node's binary was built. */
             commit?: string;
-            /** @description of the node */
+            /** @description The node's name. */
             name: string;
-            /** @description empty: the node is not connected */
+            /** @description The release that the node runs. Empty if the node is not connected. */
             release?: string;
             /**
              * Format: int64
-             * @description newest version that it knows
+             * @description The newest protocol version that the node supports.
              */
             rules: number;
         };
         Proof: {
-            /** @description id of the account, 32 hex digits */
+            /** @description The account ID: 32 hex digits. */
             account: string;
             /**
              * Format: int64
-             * @description LogIndex that this answer shows
+             * @description The log index of the state that this response shows.
              */
             asOf: number;
-            /** @description hash of the log's chain at that LogIndex, in hex */
+            /** @description The head at that log index: a hash of the ledger's entire history, in hex. */
             head: string;
             /**
              * Format: int64
-             * @description LogIndex of the certified head that names the root
+             * @description The log index of the certified head that commits to the Merkle root.
              */
             height: number;
-            /** @description canonical CBOR in hex: members since genesis, certificate, account, path, sums */
+            /** @description The proof as canonical CBOR, in hex. It contains the membership history since genesis, the certificate, the account, the Merkle path and the sums. */
             proof: string;
             /**
              * Format: int64
-             * @description LogIndex whose state is proven
+             * @description The log index of the state that is proven.
              */
             rootHeight: number;
         };
         Proposal: {
-            /** @description of chain, asset: what is listed */
+            /** @description For chain and asset, what to list. */
             add?: components["schemas"]["Addition"];
-            /** @description of gas-float: the vault's */
+            /** @description For gas-float, the vault's address. */
             address?: string;
-            /** @description of top-up, gas-float, btc-float, book: base units */
+            /** @description For top-up, gas-float, btc-float and book, the amount, in base units. */
             amount?: string;
-            /** @description of book on Ethereum, in place of a coin */
+            /** @description For book on a chain other than Bitcoin, the asset. It takes the place of coin. */
             asset?: string;
             /**
              * Format: int64
-             * @description of leave-hold, cancel
+             * @description For leave-hold and cancel, the batch number.
              */
             batch?: number;
             /**
              * Format: int64
-             * @description of leave-hold to paid by a planned transaction: which of the batch's
+             * @description For leave-hold with the outcome paid, which of the batch's planned transactions made the payout.
              */
             body?: number;
-            /** @description of set */
+            /** @description For set, the parameters to change. */
             changes?: components["schemas"]["Setting"][];
-            /** @description of btc-float, book: txid:vout */
+            /** @description For btc-float and book, the coin, as txid:vout. */
             coin?: string;
-            /** @description of leave-hold on Ethereum: wei that the chain took of our sender */
+            /** @description For leave-hold on Ethereum, the fee that the cluster's sending address paid, in wei. */
             fee?: string;
-            /** @description of stop, lift: paused, frozen, borrow-off, withdraw-off or halt */
+            /** @description For stop and lift, the flag: paused, frozen, borrow-off, withdraw-off or halt. */
             flag?: string;
-            /** @description of lift of halt: the cause that it lifts; of waive: the member charged */
+            /** @description For lifting a halt, the cause of the halt. For waive, the member whose penalty is waived. */
             halt?: string;
             /**
              * Format: int64
-             * @description of leave-hold to paid on Bitcoin: the block of the planned transaction
+             * @description For leave-hold with the outcome paid on Bitcoin, the block height of the planned transaction.
              */
             height?: number;
             /**
-             * @description what it is
+             * @description set changes parameters. stop and lift set and clear a flag. socialise spreads a pool's deficit over its depositors. resume ends a pause. waive cancels a member's penalty. leave-hold and cancel resolve a batch of payouts. top-up, gas-float and btc-float fund the vaults. book credits an unattributed balance to the treasury. admit, replace, evict, refresh, abort and rollback change the committee or its key shares. chain and asset list a new chain or asset.
              * @enum {string}
              */
             kind: "set" | "stop" | "lift" | "socialise" | "resume" | "waive" | "leave-hold" | "cancel" | "top-up" | "gas-float" | "btc-float" | "book" | "admit" | "replace" | "evict" | "refresh" | "abort" | "rollback" | "chain" | "asset";
-            /** @description of leave-hold: paid, refund, requeue or resume; of cancel: refund or requeue */
+            /** @description For leave-hold: paid, refund, requeue or resume. For cancel: refund or requeue. */
             outcome?: string;
             /**
              * Format: int64
-             * @description of leave-hold: one of the batch's payouts; 0: all
+             * @description For leave-hold, one payout of the batch. 0 means all of them.
              */
             outflow?: number;
-            /** @description of stop, lift, socialise; empty: all */
+            /** @description For stop, lift and socialise, the pool. If it is absent, stop and lift apply to the whole cluster. */
             pool?: string;
-            /** @description of admit, replace, evict, refresh, abort, rollback */
+            /** @description For admit, replace, evict, refresh, abort and rollback, the committee change. */
             seats?: components["schemas"]["Seats"];
-            /** @description for the public: why; part of what is voted */
+            /** @description The public reason for the proposal. It is part of what the members vote on. */
             text: string;
-            /** @description of leave-hold: what paid it, consumed its anchor, or killed what made the anchor */
+            /** @description For leave-hold, the transaction that made the payout, consumed its anchor, or invalidated the transaction that created the anchor. */
             txid?: string;
         };
         RenderRequest: {
-            /** @description default: the one this signer opens; Open loan: always the one of signer and nonce */
+            /** @description The account ID. The default is the account that the signer opens. For Open loan, the ID is always derived from the signer and the nonce. */
             account?: string;
             /**
-             * @description what is asked for
+             * @description The action to request.
              * @example Borrow
              * @enum {string}
              */
             action: "Open account" | "Borrow" | "Withdraw" | "Repay from supply" | "Liquidate" | "Claim" | "Cover deficit" | "Open loan" | "Cancel outflow" | "Link wallet" | "Unlink wallet" | "Add payout address" | "Remove payout address" | "Require payout list" | "Lock bond" | "Release bond" | "Object" | "Redeem" | "Cancel" | "Repay with collateral" | "Cancel offer" | "Fill offer";
-            /** @description base units, or max */
+            /** @description The amount in base units, or max. */
             amount?: string;
-            /** @description return the collateral to refundTo once the debt is repaid (Open loan, from rules version 3 on) */
+            /** @description For Open loan, return the collateral to refundTo once the debt is repaid. Requires protocol version 3. */
             autoReturn?: boolean;
-            /** @description CAIP-10 (Liquidate); absent: none */
+            /** @description For Liquidate, the CAIP-10 address to which the seized collateral is paid out. By default, it stays in the account. */
             autoWithdrawTo?: string;
-            /** @description account id (Liquidate, Fill offer) */
+            /** @description For Liquidate and Fill offer, the ID of the borrower's account. */
             borrower?: string;
-            /** @description base units (Open loan) */
+            /** @description For Open loan, the collateral, in base units. */
             collateral?: string;
-            /** @description (Open loan, Liquidate, Repay with collateral, Fill offer) */
+            /** @description For Open loan, Liquidate, Repay with collateral and Fill offer, the ID of the collateral's pool. */
             collateralPool?: string;
             /**
              * Format: int64
-             * @description off the oracle price: 100 is 1 % (Repay with collateral)
+             * @description For Repay with collateral, the discount on the oracle price, in basis points: 100 is 1%.
              */
             discountBps?: number;
             /**
              * Format: date-time
-             * @description default: 5 minutes of ledger time ahead
+             * @description The request's expiry. The default is 5 minutes after the current ledger time.
              */
             expires?: string;
-            /** @description base units, what the node suggests where absent; of a Liquidate in the collateral's asset */
+            /** @description The maximum fee, in base units. For Liquidate, it is in the collateral asset. The default is the node's suggestion. */
             maxFee?: string;
-            /** @description least debt that one whole coin of the collateral must repay, base units; absent: no limit (Repay with collateral) */
+            /** @description For Repay with collateral, the least debt that one whole coin of collateral must repay, in base units. By default, there is no limit. */
             minPrice?: string;
-            /** @description CAIP-10 (Link wallet) */
+            /** @description For Link wallet, the wallet to link, as a CAIP-10 address. */
             newWallet?: string;
             /**
              * Format: int64
-             * @description default: the account's next; Open loan: the signer's first that has no account
+             * @description The nonce. The default is the account's next nonce. For Open loan, it is the signer's first nonce that has no account yet.
              */
             nonce?: number;
             /**
              * Format: int64
-             * @description number of the offer (Cancel offer, Fill offer)
+             * @description For Cancel offer and Fill offer, the offer's number.
              */
             offer?: number;
             /**
              * Format: date-time
-             * @description default: in a day, and for a standing offer in 365 days (Repay with collateral)
+             * @description For Repay with collateral, the offer's expiry. The default is one day from now, or 365 days for a standing offer.
              */
             offerExpires?: string;
-            /** @description Require payout list */
+            /** @description For Require payout list, whether the list is required. */
             on?: boolean;
             /**
              * Format: int64
-             * @description number (Cancel outflow)
+             * @description For Cancel outflow, the number of the payout.
              */
             outflow?: number;
-            /** @description CAIP-10 that an overpayment is returned to (with autoReturn); absent: it stays in the account */
+            /** @description With autoReturn, the CAIP-10 address to which an overpayment is returned. By default, an overpayment stays in the account. */
             overpaymentTo?: string;
-            /** @description id of the pool, which is its asset's */
+            /** @description The pool ID, which equals the ID of its asset. */
             pool?: string;
-            /** @description CAIP-10 (Open loan) */
+            /** @description For Open loan, the collateral return address, in CAIP-10 form. */
             refundTo?: string;
             /**
-             * @description how the signer will sign; with eip712 the answer has typedData
+             * @description The signature scheme that the signer will use. With eip712, the response includes typedData.
              * @example eip712
              * @enum {string}
              */
             scheme?: "bip322" | "bip137" | "eip191" | "eip712" | "solana" | "solana-offchain-v0" | "solana-offchain-v1" | "solana-offchain-ledger" | "ic-ed25519" | "ic-secp256k1";
-            /** @description CAIP-10 */
+            /** @description The wallet that will sign, as a CAIP-10 address. */
             signer: string;
             /**
-             * @description that a standing offer restores; two decimals (Repay with collateral)
+             * @description For Repay with collateral, the health factor that a standing offer restores. It has two decimals.
              * @example 1.40
              */
             targetHealthFactor?: string;
-            /** @description CAIP-10 */
+            /** @description The destination, as a CAIP-10 address. */
             to?: string;
             /**
-             * @description below which a standing offer sells; two decimals (Repay with collateral)
+             * @description For Repay with collateral, the health factor below which a standing offer can be filled. It has two decimals.
              * @example 1.15
              */
             triggerHealthFactor?: string;
-            /** @description CAIP-10 (Unlink wallet) */
+            /** @description For Unlink wallet, the wallet to unlink, as a CAIP-10 address. */
             wallet?: string;
         };
         Request: {
-            /** @description id of the account, 32 hex digits */
+            /** @description The account ID: 32 hex digits. */
             account?: string;
             /**
              * Format: int64
-             * @description LogIndex that this answer shows
+             * @description The log index of the state that this response shows.
              */
             asOf: number;
             /**
-             * @description OK or the refusal
+             * @description OK, or the rejection code.
              * @enum {string}
              */
             code?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
-            /** @description SHA-256 of the text */
+            /** @description The request ID: the SHA-256 hash of the signed message. */
             id: string;
             /**
              * Format: int64
-             * @description that applied it
+             * @description The log index at which the request was applied.
              */
             logIndex?: number;
             /**
              * Format: int64
-             * @description of the account's requests, counted from 0
+             * @description The request's nonce. An account's nonces start at 0.
              */
             nonce: number;
             /**
              * Format: int64
-             * @description that it created
+             * @description The number of the payout that the request created.
              */
             outflow?: number;
-            /** @description its outflow is paid: the coins are with the payee, finally */
+            /** @description True once the request's payout has reached its destination and is final. */
             paid: boolean;
             /**
-             * @description pending: this replica has not applied it yet
+             * @description pending until this node has applied the request, and applied afterward.
              * @enum {string}
              */
             phase: "pending" | "applied";
             /**
-             * @description status word of the outflow
+             * @description The status of the request's payout.
              * @enum {string}
              */
             status?: "action_required" | "processing" | "confirming" | "active" | "completed" | "failed" | "expired";
         };
         RequestWhy: {
-            /** @description what would have been accepted, in words */
+            /** @description A sentence that says what would have been accepted instead. */
             accepted?: string;
-            /** @description id of the account, 32 hex digits */
+            /** @description The account ID: 32 hex digits. */
             account: string;
             /**
-             * @description absent where only the stored result is left
+             * @description The request's action. Absent if this node has only the stored result.
              * @enum {string}
              */
             action?: "Open account" | "Borrow" | "Withdraw" | "Repay from supply" | "Liquidate" | "Claim" | "Cover deficit" | "Open loan" | "Cancel outflow" | "Link wallet" | "Unlink wallet" | "Add payout address" | "Remove payout address" | "Require payout list" | "Lock bond" | "Release bond" | "Object" | "Redeem" | "Cancel" | "Repay with collateral" | "Cancel offer" | "Fill offer";
-            /** @description asked for; base units, or max */
+            /** @description The requested amount in base units, or max. */
             amount?: string;
             /**
              * Format: int64
-             * @description LogIndex that this answer shows
+             * @description The log index of the state that this response shows.
              */
             asOf: number;
             /**
-             * @description OK, or the name of the refusal
+             * @description OK, or the rejection code.
              * @enum {string}
              */
             code?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /**
              * Format: int32
-             * @description of the asset: so many digits of a base-unit amount stand behind the point
+             * @description The asset's number of decimals. One whole coin is 10^decimals base units.
              */
             decimals?: number;
-            /** @description what the code means and what to do */
+            /** @description What the code means and what to do. */
             detail?: string;
-            /** @description what was found against it */
+            /** @description The value that was compared with limit, in the same unit. */
             found?: string;
-            /** @description bound that refused it, as the log has it */
+            /** @description The limit that caused the rejection, as recorded in the log. */
             limit?: string;
             /**
              * Format: int64
-             * @description that applied it
+             * @description The log index at which the request was applied.
              */
             logIndex?: number;
-            /** @description most that this action would be accepted for at asOf; base units */
+            /** @description The largest amount that this action would accept at asOf, in base units. */
             mostNow?: string;
             /**
              * Format: int64
-             * @description of the account at asOf: what the next text must carry
+             * @description The nonce that the account's next request must carry, at asOf.
              */
             nextNonce: number;
             /**
              * Format: int64
-             * @description of the account's requests, counted from 0
+             * @description The request's nonce. An account's nonces start at 0.
              */
             nonce: number;
-            /** @description the text is answered for good; otherwise it may be sent again until it expires */
+            /** @description True if the request used its nonce, so that its result is final. Otherwise you can submit it again until it expires. */
             nonceUsed: boolean;
-            /** @description that it created, and what that waits for */
+            /** @description The payout that the request created, and what that payout is waiting for. */
             outflow?: components["schemas"]["Why"];
-            /** @description id of the pool, which is its asset's */
+            /** @description The pool ID, which equals the ID of its asset. */
             pool?: string;
-            /** @description SHA-256 of the request text, its id */
+            /** @description The request ID: the SHA-256 hash of the signed message. */
             request: string;
             /**
-             * @description of the ledger's state machine
+             * @description pending: this node has not applied the request yet. accepted: it was executed. refused: it was rejected.
              * @enum {string}
              */
             state: "pending" | "accepted" | "refused";
-            /** @description of the asset, for people */
+            /** @description The asset's symbol, for display. */
             symbol?: string;
             /**
              * Format: date-time
-             * @description ledger time
+             * @description The ledger time.
              */
             time?: string;
         };
         Reset: {
             /**
              * Format: int64
-             * @description the stream goes on after this LogIndex: take snapshots at least this new
+             * @description The stream continues after this log index. Read the current state again, at this index or later.
              */
             asOf: number;
             /**
              * Format: int64
-             * @description events are kept from this LogIndex on
+             * @description The oldest log index for which this node has events.
              */
             kept: number;
             /**
-             * @description forgotten: this node keeps no older events; slow: the reader was too late
+             * @description forgotten: this node no longer has the older events. slow: the client fell too far behind.
              * @enum {string}
              */
             reason: "forgotten" | "slow";
         };
         Result: {
             /**
-             * @description OK, or the name of the refusal
+             * @description OK, or the rejection code.
              * @enum {string}
              */
             code: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /**
              * Format: int64
-             * @description place in the log, the same on every node
+             * @description The position in the log, which is the same on every node.
              */
             logIndex: number;
             /**
              * Format: int64
-             * @description of the account's requests, counted from 0
+             * @description The request's nonce. An account's nonces start at 0.
              */
             nonce: number;
             /**
              * Format: int64
-             * @description number of the payout
+             * @description The payout's number.
              */
             outflow?: number;
-            /** @description SHA-256 of the request text, its id */
+            /** @description The request ID: the SHA-256 hash of the signed message. */
             request: string;
         };
         Return: {
-            /** @description most that one payout may cost, in base units of the pool's asset */
+            /** @description The maximum fee for one payout, in base units of the pool's asset. */
             maxFee: string;
             /**
              * Format: int64
-             * @description the newest payout of this return
+             * @description The number of the latest payout of this return.
              */
             outflow?: number;
-            /** @description id of the pool, which is its asset's */
+            /** @description The pool ID, which equals the ID of its asset. */
             pool: string;
             /**
-             * @description PENDING: the loan is not repaid yet. CONFIRMING: a Bitcoin deposit is not final yet. WAITING: an attempt is scheduled. SENDING: a payout is under way. COMPLETE: nothing is left that is worth its fee. FAILED: a payout was refunded and is not repeated, so the owner has to withdraw
+             * @description PENDING: the loan is not repaid yet. CONFIRMING: a Bitcoin deposit is not final yet. WAITING: an attempt is scheduled. SENDING: a payout is in progress. COMPLETE: nothing remains that is worth its fee. FAILED: a payout was refunded and will not be repeated, so the owner must withdraw the funds.
              * @enum {string}
              */
             state: "PENDING" | "CONFIRMING" | "WAITING" | "SENDING" | "COMPLETE" | "FAILED";
-            /** @description CAIP-10 */
+            /** @description The return address, in CAIP-10 form. */
             to: string;
             /**
-             * @description code that blocked the last attempt, such as NO_LIQUIDITY
+             * @description The code that blocked the last attempt, such as NO_LIQUIDITY.
              * @enum {string}
              */
             waits?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
@@ -3791,536 +3815,536 @@ export interface components {
         Row: {
             /**
              * Format: int64
-             * @description members that may be traitors
+             * @description The number of Byzantine members that the cluster tolerates.
              */
             f?: number;
             /**
              * Format: int64
-             * @description members that must say the same for a fact to count
+             * @description The number of members that must attest the same fact before it counts.
              */
             factQuorum?: number;
             /**
              * Format: int64
-             * @description members that must sign
+             * @description The signing threshold: the number of members needed for a signature.
              */
             m?: number;
             /**
              * Format: int64
-             * @description members
+             * @description The number of members.
              */
             n?: number;
         };
         Rules: {
-            /** @description newer rules that wait for their time */
+            /** @description A protocol version that has been approved but is not active yet. */
             decided?: components["schemas"]["NewRules"];
             /**
              * Format: int64
-             * @description number of the rules that the ledger goes by
+             * @description The active protocol version.
              */
             inForce: number;
-            /** @description of all nodes that get the log */
+            /** @description The software that each node receiving the log runs. */
             programs: components["schemas"]["Program"][];
             /**
              * Format: int64
-             * @description newest version that the program of every node knows; 0: one is not connected
+             * @description The newest protocol version that every node supports. 0 if a node is not connected.
              */
             ready: number;
-            /** @description that count now, and this node's own */
+            /** @description The votes that currently count, and this node's own vote. */
             votes: components["schemas"]["RulesVote"][];
         };
         RulesVote: {
-            /** @description name of the member */
+            /** @description The member's name. */
             by: string;
-            /** @description false: it waits until every program knows them */
+            /** @description False while the vote is waiting for every node to support the version. */
             counts: boolean;
-            /** @description the word is against it */
+            /** @description True for a vote to cancel the upgrade. */
             off?: boolean;
-            /** @description why, for the public */
+            /** @description The public reason for the vote. */
             text: string;
             /**
              * Format: int64
-             * @description number of the rules
+             * @description The protocol version that the vote concerns.
              */
             to: number;
         };
         Seat: {
             /**
              * Format: int64
-             * @description in force; of resharing: the next; of retired: its last
+             * @description The current epoch. For the state resharing it is the next epoch, and for retired it is the member's last.
              */
             epoch?: number;
-            /** @description id of the member, its public key in hex */
+            /** @description The member's ID, which is its public key in hex. */
             member: string;
-            /** @description for people */
+            /** @description The display name. */
             name: string;
             /**
-             * @description of the ledger's state machine
+             * @description The node's stage in the membership life cycle.
              * @enum {string}
              */
             state: "candidate" | "admitted" | "resharing" | "active" | "leaving" | "retired";
             /**
              * Format: date-time
-             * @description when its quarantine, or the vote about it, ends
+             * @description The time at which the node's quarantine, or the vote about it, ends.
              */
             until?: string;
         };
         Seats: {
             /**
              * Format: int64
-             * @description of abort: the one that is being prepared; of rollback: the one to go back to
+             * @description For abort, the epoch that is being prepared. For rollback, the epoch to return to.
              */
             epoch?: number;
-            /** @description of admit, replace: who takes a seat */
+            /** @description For admit and replace, the node that joins. */
             in?: components["schemas"]["Newcomer"];
-            /** @description of evict, replace: the member that goes, by name or id */
+            /** @description For evict and replace, the name or ID of the member that leaves. */
             out?: string;
-            /** @description the committee after it; of all but abort */
+            /** @description The committee's size and thresholds after the change. Not allowed for abort. */
             row?: components["schemas"]["Row"];
-            /** @description of replace: without the first quarantine */
+            /** @description For replace, skip the quarantine before the new member receives its key shares. */
             urgent?: boolean;
         };
         SentTransaction: {
             /**
              * Format: int64
-             * @description number of the attempt, from 1
+             * @description The attempt's number, starting at 0.
              */
             attempt: number;
             /**
              * Format: date-time
-             * @description when it was first taken
+             * @description The time at which the chain node first accepted the transaction.
              */
             time: string;
-            /** @description of the transaction on its chain */
+            /** @description The transaction ID on the chain. */
             txid: string;
         };
         Session: {
             /**
              * Format: int64
-             * @description number of the attempt, from 1
+             * @description The attempt's number, starting at 0.
              */
             attempt: number;
             /**
              * Format: int64
-             * @description number of the transaction that pays it, with others or alone
+             * @description The number of the batch: one or more payouts that share a transaction.
              */
             batch: number;
             /**
              * Format: int64
-             * @description number of the transaction's input, from 0
+             * @description The index of the transaction input, starting at 0.
              */
             input: number;
-            /** @description names of the members that sign */
+            /** @description The names of the members that sign. */
             parties: string[];
             /**
              * Format: int64
-             * @description that the protocol is in, from 1
+             * @description The current round of the signing protocol, starting at 1.
              */
             round: number;
-            /** @description id of the signing session */
+            /** @description The ID of the signing session. */
             session: string;
             /**
              * Format: date-time
-             * @description since when
+             * @description The time at which the session started.
              */
             since: string;
             /**
              * Format: int64
-             * @description number of the committee within the attempt, from 0
+             * @description The number of the group of signers within the attempt, starting at 0.
              */
             turn: number;
-            /** @description names of members whose messages are missing */
+            /** @description The names of the members whose messages have not arrived. */
             waitingFor: string[];
         };
         Sessions: {
             /**
              * Format: int64
-             * @description LogIndex that this answer shows
+             * @description The log index of the state that this response shows.
              */
             asOf: number;
-            /** @description signing sessions under way at this node */
+            /** @description This node's active signing sessions. */
             sessions: components["schemas"]["Session"][];
         };
         Setting: {
-            /** @description for people */
+            /** @description The parameter's name. */
             name: string;
-            /** @description empty: of the whole cluster */
+            /** @description The pool that the parameter belongs to. Absent for a parameter of the whole cluster. */
             pool?: string;
-            /** @description digits, true or false */
+            /** @description The parameter's value, such as an integer, true or false. */
             value: string;
         };
         Short: {
-            /** @description of these amounts, where it is not the pool beside them: a simple loan's collateral */
+            /** @description The asset of these amounts, if it differs from the enclosing object's pool. This is the case for a simple loan's collateral. */
             asset?: string;
-            /** @description what was found against the limit, in the same unit */
+            /** @description The amount that has arrived, in the same unit as minimum. */
             found: string;
-            /** @description least that counts, base units */
+            /** @description The smallest amount that is credited, in base units. */
             minimum: string;
-            /** @description base units */
+            /** @description The difference between minimum and found, in base units. */
             missing: string;
-            /** @description sending what is missing to the same address completes it; otherwise each deposit counts by itself, and the next must be the minimum */
+            /** @description If true, sending the missing amount to the same address completes the deposit. If false, deposits do not add up, and the next one must reach the minimum by itself. */
             topUp: boolean;
             /**
              * Format: date-time
-             * @description with topUp: missing holds for a transfer that is sent by then, even if network fees double
+             * @description With topUp, the missing amount is enough for a transfer sent by this time, even if network fees double.
              */
             validUntil?: string;
         };
         Sighting: {
-            /** @description as its chain writes it */
+            /** @description The address, in its chain's format. */
             address: string;
-            /** @description base units of the asset */
+            /** @description The amount, in base units of the asset. */
             amount: string;
-            /** @description id of the asset, such as usdt.eth */
+            /** @description The asset ID, such as usdt.eth. */
             asset?: string;
-            /** @description name of the chain, such as btc */
+            /** @description The chain's name, such as btc. */
             chain: string;
             /**
              * Format: int64
-             * @description blocks that confirm it, its own counted
+             * @description The number of confirmations, including the transaction's own block.
              */
             confirmations: number;
             /**
              * Format: date-time
-             * @description when this node recorded the transfer of an unlisted token
+             * @description The time at which this node recorded the transfer of an unlisted token.
              */
             firstSeen?: string;
             /**
              * Format: int64
-             * @description of its block; absent: in none yet
+             * @description The height of the transaction's block. Absent if it is not in a block yet.
              */
             height?: number;
-            /** @description why it will never count */
+            /** @description Why the transfer will not be credited. */
             ignored?: string;
             /**
              * Format: int64
-             * @description after which it is final
+             * @description The number of confirmations that the transaction needs.
              */
             requiredConfirmations: number;
-            /** @description what is missing before it counts: send that to the same address */
+            /** @description The amount that you must still send to the same address before the deposit is credited. */
             shortfall?: components["schemas"]["Short"];
             /**
-             * @description status word: what it means to its owner
+             * @description The status from the point of view of the account owner.
              * @enum {string}
              */
             status: "action_required" | "processing" | "confirming" | "active" | "completed" | "failed" | "expired";
-            /** @description contract of the token; absent: the chain's own coin */
+            /** @description The token's contract, if the token is not listed. */
             token?: string;
-            /** @description of the transaction on its chain */
+            /** @description The transaction ID on the chain. */
             txid: string;
         };
         Signed: {
-            /** @description base58 of 32 bytes (solana-offchain-v0) */
+            /** @description For solana-offchain-v0, the application domain: 32 bytes in base58. */
             applicationDomain?: string;
             /**
              * Format: int32
-             * @description envelope format (solana-offchain); absent: by the text
+             * @description For the solana-offchain schemes, the message format of the envelope. By default, it is inferred from the message.
              */
             format?: number;
-            /** @description DER public key in hex (ic- schemes) */
+            /** @description For the ic- schemes, the DER-encoded public key, in hex. */
             publicKey?: string;
             /**
-             * @description how the wallet signed; never guessed
+             * @description The signature scheme that the wallet used. The node does not detect it.
              * @example bip322
              * @enum {string}
              */
             scheme: "bip322" | "bip137" | "eip191" | "eip712" | "solana" | "solana-offchain-v0" | "solana-offchain-v1" | "solana-offchain-ledger" | "ic-ed25519" | "ic-secp256k1";
-            /** @description as the wallet gave it: base64 or hex, by its scheme */
+            /** @description The signature as the wallet returned it. Its encoding depends on the scheme. */
             signature: string;
         };
         SignedSession: {
             /**
              * Format: int64
-             * @description number of the attempt, from 1
+             * @description The attempt's number, starting at 0.
              */
             attempt: number;
             /**
              * Format: date-time
-             * @description by this node's clock
+             * @description The time at which the session finished, on this node's clock.
              */
             finished: string;
             /**
              * Format: int64
-             * @description number of the transaction's input, from 0
+             * @description The index of the transaction input, starting at 0.
              */
             input: number;
-            /** @description names of the members that sign */
+            /** @description The names of the members that sign. */
             parties: string[];
-            /** @description id of the signing session */
+            /** @description The ID of the signing session. */
             session: string;
-            /** @description r‖s in hex */
+            /** @description The signature as r followed by s, in hex. */
             signature: string;
             /**
              * Format: int64
-             * @description number of the committee within the attempt, from 0
+             * @description The number of the group of signers within the attempt, starting at 0.
              */
             turn: number;
-            /** @description of the transaction on its chain */
+            /** @description The transaction ID on the chain. */
             txid?: string;
         };
         Status: {
             /**
              * Format: int64
-             * @description LogIndex through which this node has applied the log
+             * @description The last log index that this node has applied.
              */
             applied: number;
             /**
              * Format: int64
-             * @description LogIndex that this answer shows
+             * @description The log index of the state that this response shows.
              */
             asOf: number;
-            /** @description nobody can borrow now, by vote */
+            /** @description True if the members have voted to disable borrowing in all pools. */
             borrowOff?: boolean;
-            /** @description of assets that have one */
+            /** @description The outflow caps of the assets that have one. */
             caps: components["schemas"]["CapLeft"][];
-            /** @description ledger time is behind after a standstill; requests wait */
+            /** @description True while ledger time is catching up after an outage. Requests must wait until it has caught up. */
             catchingUp: boolean;
-            /** @description in the order of the genesis */
+            /** @description The supported chains. */
             chains: components["schemas"]["Chain"][];
-            /** @description of the committee: decided and not begun */
+            /** @description Committee changes that have been approved but have not started. */
             changes: components["schemas"]["PendingChange"][];
-            /** @description HEIGHT:HEAD of the newest certified head, for the operator of a node that joins */
+            /** @description The newest certified head as HEIGHT:HEAD. The operator of a joining node needs it. */
             checkpoint?: string;
-            /** @description as request texts name it */
+            /** @description The cluster's identifier as it appears in signed messages. */
             cluster: string;
-            /** @description what the chains hold beside the books, by asset */
+            /** @description The latest reconciliation of each asset's custody with the ledger. */
             custody: components["schemas"]["Custody"][];
             /**
              * Format: date-time
-             * @description when the next drill is due, once there are keys
+             * @description The time at which the next recovery drill is due. Absent until the cluster has keys.
              */
             drillDue?: string;
             /**
              * Format: date-time
-             * @description when a drill of the KeyShares in force was last told; none: none was
+             * @description The time at which the last recovery drill with the current key shares was recorded. Absent if there has been none.
              */
             drilled?: string;
-            /** @description the last epoch number that led to nothing */
+            /** @description The most recent epoch whose preparation was abandoned. */
             droppedEpoch?: components["schemas"]["DroppedEpoch"];
             /**
              * Format: int64
-             * @description number of the committee's epoch
+             * @description The epoch number.
              */
             epoch: number;
             /**
              * Format: int64
-             * @description traitors tolerated
+             * @description The number of Byzantine members that the cluster tolerates.
              */
             f: number;
-            /** @description why nothing is signed */
+            /** @description Why all payouts are halted. Absent if they are not. */
             halted?: string;
             /**
              * Format: int64
-             * @description committed LogIndexes that this node has not applied yet
+             * @description The number of committed log entries that this node has not applied yet.
              */
             lag: number;
-            /** @description name of the node that orders commands; empty: none now */
+            /** @description The name of the Raft leader. Empty if there is none at the moment. */
             leader?: string;
             /**
              * Format: date-time
-             * @description the clock that members agree on: deadlines and interest go by it
+             * @description The time on the clock that the members agree on. Deadlines and interest use this clock.
              */
             ledgerTime: string;
             local: components["schemas"]["LocalStatus"];
             /**
              * Format: int64
-             * @description members that must sign
+             * @description The signing threshold: the number of members needed for a signature.
              */
             m: number;
             /**
              * Format: int64
-             * @description members heard from beyond the m that signing needs; negative: signing waits
+             * @description The number of online members beyond the m needed to sign. If it is negative, signing has stopped.
              */
             maySpare: number;
-            /** @description id of the member, its public key in hex */
+            /** @description The member's ID, which is its public key in hex. */
             member: string;
-            /** @description of the epoch in force */
+            /** @description The members of the current epoch. */
             members: components["schemas"]["Member"][];
             /**
              * Format: int64
-             * @description members of the committee
+             * @description The number of members.
              */
             n: number;
-            /** @description for people */
+            /** @description The display name. */
             name: string;
-            /** @description what a new cluster lacks for its first loan, in the order in which it can be seen to; none: nothing */
+            /** @description What a new cluster still needs before it can make its first loan, in the order in which to provide it. Absent if nothing is missing. */
             needs?: components["schemas"]["Need"][];
-            /** @description the epoch that is being prepared or opened */
+            /** @description The epoch that is being prepared or activated. */
             nextEpoch?: components["schemas"]["NextEpoch"];
-            /** @description why it should get no traffic */
+            /** @description The reasons why this node should not receive traffic. */
             notReady?: string[];
             /**
              * Format: date-time
-             * @description by this node's clock; ledger time stands still while too few members are up
+             * @description The time on this node's clock. Ledger time stops while too few members are online.
              */
             now: string;
             /**
              * Format: date-time
-             * @description when the oldest open payout was accepted
+             * @description The time at which the oldest pending payout was accepted.
              */
             oldestOpenOutflow?: string;
-            /** @description by state */
+            /** @description The number of pending payouts, by state. */
             openOutflows: {
                 [key: string]: number;
             };
-            /** @description by state, when the oldest was accepted */
+            /** @description The time at which the oldest pending payout was accepted, by state. */
             openOutflowsSince: {
                 [key: string]: string;
             };
             paused?: components["schemas"]["Paused"];
-            /** @description the checkpoint as HEIGHT:HEAD:EPOCH:MEMBERS, which serves however late the node joins; absent under rules version 1, where the checkpoint does */
+            /** @description The checkpoint as HEIGHT:HEAD:EPOCH:MEMBERS, which stays usable however late the node joins. Absent under protocol version 1, where checkpoint is enough. */
             pin?: string;
-            /** @description by id of the asset */
+            /** @description The current prices, by asset ID. */
             prices: {
                 [key: string]: components["schemas"]["Price"] | (null);
             };
-            /** @description whether this node should get traffic */
+            /** @description True if this node should receive traffic. */
             ready: boolean;
-            /** @description leader or follower, at the moment */
+            /** @description The node's current Raft role, such as leader, follower or non-voter. */
             role: string;
             rules: components["schemas"]["Rules"];
-            /** @description everybody who is, was or may become a member */
+            /** @description All current, former and prospective members. */
             seats: components["schemas"]["Seat"][];
-            /** @description of the program */
+            /** @description The version of the node's binary. */
             version: string;
         };
         Submission: {
-            /** @description the user has read the payeeDoubt of the preview and consents to this payee */
+            /** @description Set this once the user has read the preview's payeeDoubt and confirmed the destination. */
             allowDoubtfulPayee?: boolean;
-            /** @description base58 of 32 bytes (solana-offchain-v0) */
+            /** @description For solana-offchain-v0, the application domain: 32 bytes in base58. */
             applicationDomain?: string;
-            /** @description the new wallet's signature over the same text, by a scheme of its own (Link wallet) */
+            /** @description For Link wallet, the new wallet's signature of the same message. It can use a different scheme. */
             coSignature?: components["schemas"]["Signed"];
             /**
              * Format: int32
-             * @description envelope format (solana-offchain); absent: by the text
+             * @description For the solana-offchain schemes, the message format of the envelope. By default, it is inferred from the message.
              */
             format?: number;
-            /** @description DER public key in hex (ic- schemes) */
+            /** @description For the ic- schemes, the DER-encoded public key, in hex. */
             publicKey?: string;
             /**
-             * @description how the wallet signed; never guessed
+             * @description The signature scheme that the wallet used. The node does not detect it.
              * @example bip322
              * @enum {string}
              */
             scheme: "bip322" | "bip137" | "eip191" | "eip712" | "solana" | "solana-offchain-v0" | "solana-offchain-v1" | "solana-offchain-ledger" | "ic-ed25519" | "ic-secp256k1";
-            /** @description as the wallet gave it: base64 or hex, by its scheme */
+            /** @description The signature as the wallet returned it. Its encoding depends on the scheme. */
             signature: string;
-            /** @description the request, exactly as the wallet showed it */
+            /** @description The request message, exactly as the wallet signed it. */
             text: string;
         };
         Text: {
             /**
              * Format: int64
-             * @description LogIndex that this answer shows
+             * @description The log index of the state that this response shows.
              */
             asOf: number;
-            /** @description SHA-256 of the text: the request's id */
+            /** @description The request ID: the SHA-256 hash of the message. */
             id: string;
-            /** @description for people, before they deposit: what their wallet has to be able to do later */
+            /** @description A notice to show before the user deposits. It says what their wallet must be able to sign later. */
             notice?: string;
-            /** @description why coins paid to a payee may be lost. If present, the request is accepted only with allowDoubtfulPayee */
+            /** @description A warning that coins sent to a destination address may be lost. If it is present, the request is accepted only with allowDoubtfulPayee. */
             payeeDoubt?: string;
-            /** @description present if a payee is on a chain where exchanges may ask for a memo, which a payout cannot carry */
+            /** @description A notice that a payout cannot carry a memo. Present if a destination is on a chain where exchanges may require one. */
             payeeNotice?: string;
-            /** @description as it is signed, line by line */
+            /** @description The request message, exactly as it is signed. */
             text: string;
-            /** @description the same command for eth_signTypedData_v4, as JSON text */
+            /** @description The same request as a JSON string for eth_signTypedData_v4. */
             typedData?: string;
         };
         TopUp: {
-            /** @description send exactly this, in one transfer. It covers fees and minimums, and what is not needed is credited. 0: what is incoming suffices at the current fees */
+            /** @description The amount to send in a single transfer, in base units. It covers fees and minimums, and any excess is credited. 0 means that the incoming transfers are enough at current fees. */
             amount: string;
-            /** @description id of the asset, such as usdt.eth */
+            /** @description The asset ID, such as usdt.eth. */
             asset: string;
-            /** @description code that says why amount cannot be relied on now: HALTED or PRICE_STALE if the fee is unknown, otherwise why the pool would not credit the deposit */
+            /** @description If present, amount is not reliable at the moment. The code is HALTED or PRICE_STALE if the fee is unknown, and otherwise says why the pool would not credit the deposit. */
             blocked?: string;
-            /** @description what is expected to be deducted from a transfer */
+            /** @description The fee that is expected to be deducted from a transfer, in base units. */
             fee: string;
-            /** @description sent already and not credited yet, including unconfirmed transfers that this node has seen; amount takes it into account */
+            /** @description The amount already sent but not credited yet, in base units, including unconfirmed transfers that this node has seen. The field amount already accounts for it. */
             incoming: string;
-            /** @description smallest transfer that is credited */
+            /** @description The smallest transfer that is credited, in base units. */
             minimum: string;
             /**
              * Format: int64
-             * @description health factor that the deposit restores: 15000 is 1.5
+             * @description The health factor that the deposit restores, in basis points: 15000 is 1.5.
              */
             targetHealthFactorBps: number;
             /**
              * Format: date-time
-             * @description send it by then. The amount allows for network fees to double, and does not allow for price changes
+             * @description Send the transfer by this time. The amount allows for network fees to double, but not for price changes.
              */
             validUntil: string;
         };
         Votes: {
             /**
              * Format: int64
-             * @description LogIndex that this answer shows
+             * @description The log index of the state that this response shows.
              */
             asOf: number;
-            /** @description the last 32 */
+            /** @description The last 32 proposals that ended. */
             decided: components["schemas"]["Decided"][];
             /**
              * Format: int64
-             * @description counted up with each change of parameters
+             * @description A counter that increases with every parameter change.
              */
             paramsVersion: number;
             paused?: components["schemas"]["Paused"];
-            /** @description oldest first */
+            /** @description The pending proposals, oldest first. */
             proposals: components["schemas"]["Ballot"][];
-            /** @description what proposals may change, as in force */
+            /** @description The current values of the parameters that proposals can change. */
             settings: components["schemas"]["Setting"][];
         };
         Waiting: {
-            /** @description what there is of it */
+            /** @description The current state of the condition, for display. */
             have?: string;
-            /** @description what it takes */
+            /** @description What is required to continue, for display. */
             need?: string;
-            /** @description name of the member that it is about */
+            /** @description The name of the member that the condition concerns. */
             peer?: string;
             /**
              * Format: date-time
-             * @description since when
+             * @description The time at which the wait began.
              */
             since?: string;
-            /** @description the thing, in a few words */
+            /** @description The kind of condition, as a stable name such as confirmations, halt or fee rate. The names prior outflow (an earlier payout), tick (the next planning step) and flip certificate (epoch activation) use older terms. */
             what: string;
         };
         Why: {
             /**
              * Format: int64
-             * @description LogIndex that this answer shows
+             * @description The log index of the state that this response shows.
              */
             asOf: number;
             /**
              * Format: int64
-             * @description number of the attempt, from 1
+             * @description The attempt's number, starting at 0.
              */
             attempt?: number;
             next?: components["schemas"]["Next"];
             /**
              * Format: int64
-             * @description number of the payout
+             * @description The payout's number.
              */
             outflow: number;
-            /** @description members that stand last in the attempt's roster for what was proven against them */
+            /** @description The members that are placed last among the attempt's signers because of proven misbehavior. */
             passedOver?: string[];
-            /** @description the same as passedOver, which reads better */
+            /** @description An older name for passedOver. */
             passed_over?: string[];
-            /** @description id of the signing session */
+            /** @description The ID of the signing session. */
             session?: string;
             /**
-             * @description of the ledger's state machine
+             * @description The state in the ledger.
              * @enum {string}
              */
             state: "QUEUED" | "PLANNED" | "MINED" | "CANCELLING" | "PAID" | "UNPAID_PROVEN" | "REFUNDED" | "HOLD";
             /**
              * Format: int64
-             * @description number of the committee within the attempt, from 0
+             * @description The number of the group of signers within the attempt, starting at 0.
              */
             turn?: number;
-            /** @description what it waits for, most of it at once */
+            /** @description The conditions that are not met yet. */
             waitingFor: components["schemas"]["Waiting"][];
-            /** @description the same as waitingFor, which reads better */
+            /** @description An older name for waitingFor. */
             waiting_for: components["schemas"]["Waiting"][];
         };
     };
@@ -4335,11 +4359,11 @@ export interface operations {
     healthz: {
         parameters: {
             query?: {
-                /** @description wait until this replica reached this LogIndex */
+                /** @description Wait until this node has applied this log index. */
                 minIndex?: number;
-                /** @description how long at most, up to 30s */
+                /** @description The maximum time to wait, up to 30s. */
                 wait?: string;
-                /** @description linearizable: not older than anything acknowledged before */
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
                 consistency?: string;
             };
             header?: never;
@@ -4378,13 +4402,13 @@ export interface operations {
             /** @description Too Many Requests */
             429: {
                 headers: {
-                    /** @description calls at once, when none was made for a while */
+                    /** @description The number of calls allowed in a burst. */
                     "RateLimit-Limit"?: number;
-                    /** @description calls left of these */
+                    /** @description The number of calls that remain in the current burst. */
                     "RateLimit-Remaining"?: number;
-                    /** @description seconds until all are left again */
+                    /** @description The number of seconds until the full burst is available again. */
                     "RateLimit-Reset"?: number;
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -4404,7 +4428,7 @@ export interface operations {
             /** @description Service Unavailable */
             503: {
                 headers: {
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -4417,11 +4441,11 @@ export interface operations {
     readyz: {
         parameters: {
             query?: {
-                /** @description wait until this replica reached this LogIndex */
+                /** @description Wait until this node has applied this log index. */
                 minIndex?: number;
-                /** @description how long at most, up to 30s */
+                /** @description The maximum time to wait, up to 30s. */
                 wait?: string;
-                /** @description linearizable: not older than anything acknowledged before */
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
                 consistency?: string;
             };
             header?: never;
@@ -4460,13 +4484,13 @@ export interface operations {
             /** @description Too Many Requests */
             429: {
                 headers: {
-                    /** @description calls at once, when none was made for a while */
+                    /** @description The number of calls allowed in a burst. */
                     "RateLimit-Limit"?: number;
-                    /** @description calls left of these */
+                    /** @description The number of calls that remain in the current burst. */
                     "RateLimit-Remaining"?: number;
-                    /** @description seconds until all are left again */
+                    /** @description The number of seconds until the full burst is available again. */
                     "RateLimit-Reset"?: number;
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -4486,7 +4510,7 @@ export interface operations {
             /** @description Service Unavailable */
             503: {
                 headers: {
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -4499,16 +4523,16 @@ export interface operations {
     "get-account": {
         parameters: {
             query?: {
-                /** @description wait until this replica reached this LogIndex */
+                /** @description Wait until this node has applied this log index. */
                 minIndex?: number;
-                /** @description how long at most, up to 30s */
+                /** @description The maximum time to wait, up to 30s. */
                 wait?: string;
-                /** @description linearizable: not older than anything acknowledged before */
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
                 consistency?: string;
             };
             header?: never;
             path: {
-                /** @description 32 lower-case hex digits */
+                /** @description The account ID: 32 lowercase hex digits. */
                 id: string;
             };
             cookie?: never;
@@ -4545,13 +4569,13 @@ export interface operations {
             /** @description Too Many Requests */
             429: {
                 headers: {
-                    /** @description calls at once, when none was made for a while */
+                    /** @description The number of calls allowed in a burst. */
                     "RateLimit-Limit"?: number;
-                    /** @description calls left of these */
+                    /** @description The number of calls that remain in the current burst. */
                     "RateLimit-Remaining"?: number;
-                    /** @description seconds until all are left again */
+                    /** @description The number of seconds until the full burst is available again. */
                     "RateLimit-Reset"?: number;
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -4571,7 +4595,7 @@ export interface operations {
             /** @description Service Unavailable */
             503: {
                 headers: {
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -4584,20 +4608,20 @@ export interface operations {
     "get-activities": {
         parameters: {
             query?: {
-                /** @description wait until this replica reached this LogIndex */
+                /** @description Wait until this node has applied this log index. */
                 minIndex?: number;
-                /** @description how long at most, up to 30s */
+                /** @description The maximum time to wait, up to 30s. */
                 wait?: string;
-                /** @description linearizable: not older than anything acknowledged before */
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
                 consistency?: string;
-                /** @description next of the page before */
+                /** @description The value of next from the previous page. */
                 cursor?: string;
-                /** @description rows of a page */
+                /** @description The maximum number of items per page. */
                 limit?: number;
             };
             header?: never;
             path: {
-                /** @description 32 lower-case hex digits */
+                /** @description The account ID: 32 lowercase hex digits. */
                 id: string;
             };
             cookie?: never;
@@ -4634,13 +4658,13 @@ export interface operations {
             /** @description Too Many Requests */
             429: {
                 headers: {
-                    /** @description calls at once, when none was made for a while */
+                    /** @description The number of calls allowed in a burst. */
                     "RateLimit-Limit"?: number;
-                    /** @description calls left of these */
+                    /** @description The number of calls that remain in the current burst. */
                     "RateLimit-Remaining"?: number;
-                    /** @description seconds until all are left again */
+                    /** @description The number of seconds until the full burst is available again. */
                     "RateLimit-Reset"?: number;
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -4660,7 +4684,7 @@ export interface operations {
             /** @description Service Unavailable */
             503: {
                 headers: {
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -4673,17 +4697,17 @@ export interface operations {
     "get-account-events": {
         parameters: {
             query?: {
-                /** @description LogIndex after which to begin; on any node. Absent: now */
+                /** @description Start after this log index, which is the same on every node. By default, the stream starts now. */
                 after?: number;
-                /** @description health factors below which an account is warned: at most 8, comma-separated, or none. If given, the stream begins with a health frame for every account. Absent: 1.5,1.2,1.05,1 */
+                /** @description Up to 8 comma-separated health factors below which the stream sends a warning, or none to disable warnings. If you set levels, the stream begins with a health frame for every account. The default is 1.5,1.2,1.05,1. */
                 levels?: string;
             };
             header?: {
-                /** @description as after; the larger counts */
+                /** @description An alternative to after. If both are given, the larger one applies. */
                 "Last-Event-ID"?: string;
             };
             path: {
-                /** @description 32 lower-case hex digits */
+                /** @description The account ID: 32 lowercase hex digits. */
                 id: string;
             };
             cookie?: never;
@@ -4711,13 +4735,13 @@ export interface operations {
             /** @description Too Many Requests */
             429: {
                 headers: {
-                    /** @description calls at once, when none was made for a while */
+                    /** @description The number of calls allowed in a burst. */
                     "RateLimit-Limit"?: number;
-                    /** @description calls left of these */
+                    /** @description The number of calls that remain in the current burst. */
                     "RateLimit-Remaining"?: number;
-                    /** @description seconds until all are left again */
+                    /** @description The number of seconds until the full burst is available again. */
                     "RateLimit-Reset"?: number;
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -4737,7 +4761,7 @@ export interface operations {
             /** @description Service Unavailable */
             503: {
                 headers: {
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -4750,23 +4774,23 @@ export interface operations {
     "get-account-history": {
         parameters: {
             query?: {
-                /** @description wait until this replica reached this LogIndex */
+                /** @description Wait until this node has applied this log index. */
                 minIndex?: number;
-                /** @description how long at most, up to 30s */
+                /** @description The maximum time to wait, up to 30s. */
                 wait?: string;
-                /** @description linearizable: not older than anything acknowledged before */
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
                 consistency?: string;
-                /** @description next of the page before */
+                /** @description The value of next from the previous page. */
                 cursor?: string;
-                /** @description rows of a page */
+                /** @description The maximum number of items per page. */
                 limit?: number;
             };
             header?: {
-                /** @description text/csv for CSV */
+                /** @description Set this to text/csv to receive CSV. */
                 Accept?: string;
             };
             path: {
-                /** @description 32 lower-case hex digits */
+                /** @description The account ID: 32 lowercase hex digits. */
                 id: string;
             };
             cookie?: never;
@@ -4808,13 +4832,13 @@ export interface operations {
             /** @description Too Many Requests */
             429: {
                 headers: {
-                    /** @description calls at once, when none was made for a while */
+                    /** @description The number of calls allowed in a burst. */
                     "RateLimit-Limit"?: number;
-                    /** @description calls left of these */
+                    /** @description The number of calls that remain in the current burst. */
                     "RateLimit-Remaining"?: number;
-                    /** @description seconds until all are left again */
+                    /** @description The number of seconds until the full burst is available again. */
                     "RateLimit-Reset"?: number;
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -4834,7 +4858,7 @@ export interface operations {
             /** @description Service Unavailable */
             503: {
                 headers: {
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -4847,20 +4871,20 @@ export interface operations {
     "get-inflows": {
         parameters: {
             query?: {
-                /** @description wait until this replica reached this LogIndex */
+                /** @description Wait until this node has applied this log index. */
                 minIndex?: number;
-                /** @description how long at most, up to 30s */
+                /** @description The maximum time to wait, up to 30s. */
                 wait?: string;
-                /** @description linearizable: not older than anything acknowledged before */
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
                 consistency?: string;
-                /** @description next of the page before */
+                /** @description The value of next from the previous page. */
                 cursor?: string;
-                /** @description rows of a page */
+                /** @description The maximum number of items per page. */
                 limit?: number;
             };
             header?: never;
             path: {
-                /** @description 32 lower-case hex digits */
+                /** @description The account ID: 32 lowercase hex digits. */
                 id: string;
             };
             cookie?: never;
@@ -4897,13 +4921,13 @@ export interface operations {
             /** @description Too Many Requests */
             429: {
                 headers: {
-                    /** @description calls at once, when none was made for a while */
+                    /** @description The number of calls allowed in a burst. */
                     "RateLimit-Limit"?: number;
-                    /** @description calls left of these */
+                    /** @description The number of calls that remain in the current burst. */
                     "RateLimit-Remaining"?: number;
-                    /** @description seconds until all are left again */
+                    /** @description The number of seconds until the full burst is available again. */
                     "RateLimit-Reset"?: number;
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -4923,7 +4947,7 @@ export interface operations {
             /** @description Service Unavailable */
             503: {
                 headers: {
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -4936,20 +4960,20 @@ export interface operations {
     "get-account-outflows": {
         parameters: {
             query?: {
-                /** @description wait until this replica reached this LogIndex */
+                /** @description Wait until this node has applied this log index. */
                 minIndex?: number;
-                /** @description how long at most, up to 30s */
+                /** @description The maximum time to wait, up to 30s. */
                 wait?: string;
-                /** @description linearizable: not older than anything acknowledged before */
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
                 consistency?: string;
-                /** @description next of the page before */
+                /** @description The value of next from the previous page. */
                 cursor?: string;
-                /** @description rows of a page */
+                /** @description The maximum number of items per page. */
                 limit?: number;
             };
             header?: never;
             path: {
-                /** @description 32 lower-case hex digits */
+                /** @description The account ID: 32 lowercase hex digits. */
                 id: string;
             };
             cookie?: never;
@@ -4986,13 +5010,13 @@ export interface operations {
             /** @description Too Many Requests */
             429: {
                 headers: {
-                    /** @description calls at once, when none was made for a while */
+                    /** @description The number of calls allowed in a burst. */
                     "RateLimit-Limit"?: number;
-                    /** @description calls left of these */
+                    /** @description The number of calls that remain in the current burst. */
                     "RateLimit-Remaining"?: number;
-                    /** @description seconds until all are left again */
+                    /** @description The number of seconds until the full burst is available again. */
                     "RateLimit-Reset"?: number;
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -5012,7 +5036,7 @@ export interface operations {
             /** @description Service Unavailable */
             503: {
                 headers: {
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -5025,16 +5049,16 @@ export interface operations {
     "get-proof": {
         parameters: {
             query?: {
-                /** @description wait until this replica reached this LogIndex */
+                /** @description Wait until this node has applied this log index. */
                 minIndex?: number;
-                /** @description how long at most, up to 30s */
+                /** @description The maximum time to wait, up to 30s. */
                 wait?: string;
-                /** @description linearizable: not older than anything acknowledged before */
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
                 consistency?: string;
             };
             header?: never;
             path: {
-                /** @description 32 lower-case hex digits */
+                /** @description The account ID: 32 lowercase hex digits. */
                 id: string;
             };
             cookie?: never;
@@ -5071,13 +5095,13 @@ export interface operations {
             /** @description Too Many Requests */
             429: {
                 headers: {
-                    /** @description calls at once, when none was made for a while */
+                    /** @description The number of calls allowed in a burst. */
                     "RateLimit-Limit"?: number;
-                    /** @description calls left of these */
+                    /** @description The number of calls that remain in the current burst. */
                     "RateLimit-Remaining"?: number;
-                    /** @description seconds until all are left again */
+                    /** @description The number of seconds until the full burst is available again. */
                     "RateLimit-Reset"?: number;
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -5097,7 +5121,7 @@ export interface operations {
             /** @description Service Unavailable */
             503: {
                 headers: {
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -5110,16 +5134,16 @@ export interface operations {
     "get-account-statement": {
         parameters: {
             query?: {
-                /** @description wait until this replica reached this LogIndex */
+                /** @description Wait until this node has applied this log index. */
                 minIndex?: number;
-                /** @description how long at most, up to 30s */
+                /** @description The maximum time to wait, up to 30s. */
                 wait?: string;
-                /** @description linearizable: not older than anything acknowledged before */
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
                 consistency?: string;
             };
             header?: never;
             path: {
-                /** @description 32 lower-case hex digits */
+                /** @description The account ID: 32 lowercase hex digits. */
                 id: string;
             };
             cookie?: never;
@@ -5159,13 +5183,13 @@ export interface operations {
             /** @description Too Many Requests */
             429: {
                 headers: {
-                    /** @description calls at once, when none was made for a while */
+                    /** @description The number of calls allowed in a burst. */
                     "RateLimit-Limit"?: number;
-                    /** @description calls left of these */
+                    /** @description The number of calls that remain in the current burst. */
                     "RateLimit-Remaining"?: number;
-                    /** @description seconds until all are left again */
+                    /** @description The number of seconds until the full burst is available again. */
                     "RateLimit-Reset"?: number;
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -5185,7 +5209,7 @@ export interface operations {
             /** @description Service Unavailable */
             503: {
                 headers: {
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -5198,11 +5222,11 @@ export interface operations {
     "get-assets": {
         parameters: {
             query?: {
-                /** @description wait until this replica reached this LogIndex */
+                /** @description Wait until this node has applied this log index. */
                 minIndex?: number;
-                /** @description how long at most, up to 30s */
+                /** @description The maximum time to wait, up to 30s. */
                 wait?: string;
-                /** @description linearizable: not older than anything acknowledged before */
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
                 consistency?: string;
             };
             header?: never;
@@ -5241,13 +5265,13 @@ export interface operations {
             /** @description Too Many Requests */
             429: {
                 headers: {
-                    /** @description calls at once, when none was made for a while */
+                    /** @description The number of calls allowed in a burst. */
                     "RateLimit-Limit"?: number;
-                    /** @description calls left of these */
+                    /** @description The number of calls that remain in the current burst. */
                     "RateLimit-Remaining"?: number;
-                    /** @description seconds until all are left again */
+                    /** @description The number of seconds until the full burst is available again. */
                     "RateLimit-Reset"?: number;
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -5267,7 +5291,7 @@ export interface operations {
             /** @description Service Unavailable */
             503: {
                 headers: {
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -5280,11 +5304,11 @@ export interface operations {
     "get-bonds": {
         parameters: {
             query?: {
-                /** @description wait until this replica reached this LogIndex */
+                /** @description Wait until this node has applied this log index. */
                 minIndex?: number;
-                /** @description how long at most, up to 30s */
+                /** @description The maximum time to wait, up to 30s. */
                 wait?: string;
-                /** @description linearizable: not older than anything acknowledged before */
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
                 consistency?: string;
             };
             header?: never;
@@ -5323,13 +5347,13 @@ export interface operations {
             /** @description Too Many Requests */
             429: {
                 headers: {
-                    /** @description calls at once, when none was made for a while */
+                    /** @description The number of calls allowed in a burst. */
                     "RateLimit-Limit"?: number;
-                    /** @description calls left of these */
+                    /** @description The number of calls that remain in the current burst. */
                     "RateLimit-Remaining"?: number;
-                    /** @description seconds until all are left again */
+                    /** @description The number of seconds until the full burst is available again. */
                     "RateLimit-Reset"?: number;
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -5349,7 +5373,7 @@ export interface operations {
             /** @description Service Unavailable */
             503: {
                 headers: {
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -5368,7 +5392,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Frames */
+            /** @description Length-prefixed CBOR frames */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -5398,13 +5422,13 @@ export interface operations {
             /** @description Too Many Requests */
             429: {
                 headers: {
-                    /** @description calls at once, when none was made for a while */
+                    /** @description The number of calls allowed in a burst. */
                     "RateLimit-Limit"?: number;
-                    /** @description calls left of these */
+                    /** @description The number of calls that remain in the current burst. */
                     "RateLimit-Remaining"?: number;
-                    /** @description seconds until all are left again */
+                    /** @description The number of seconds until the full burst is available again. */
                     "RateLimit-Reset"?: number;
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -5424,7 +5448,7 @@ export interface operations {
             /** @description Service Unavailable */
             503: {
                 headers: {
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -5437,16 +5461,16 @@ export interface operations {
     "get-certificate": {
         parameters: {
             query?: {
-                /** @description wait until this replica reached this LogIndex */
+                /** @description Wait until this node has applied this log index. */
                 minIndex?: number;
-                /** @description how long at most, up to 30s */
+                /** @description The maximum time to wait, up to 30s. */
                 wait?: string;
-                /** @description linearizable: not older than anything acknowledged before */
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
                 consistency?: string;
             };
             header?: never;
             path: {
-                /** @description LogIndex */
+                /** @description The log index. */
                 index: number;
             };
             cookie?: never;
@@ -5483,13 +5507,13 @@ export interface operations {
             /** @description Too Many Requests */
             429: {
                 headers: {
-                    /** @description calls at once, when none was made for a while */
+                    /** @description The number of calls allowed in a burst. */
                     "RateLimit-Limit"?: number;
-                    /** @description calls left of these */
+                    /** @description The number of calls that remain in the current burst. */
                     "RateLimit-Remaining"?: number;
-                    /** @description seconds until all are left again */
+                    /** @description The number of seconds until the full burst is available again. */
                     "RateLimit-Reset"?: number;
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -5509,7 +5533,7 @@ export interface operations {
             /** @description Service Unavailable */
             503: {
                 headers: {
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -5522,11 +5546,11 @@ export interface operations {
     "get-chains": {
         parameters: {
             query?: {
-                /** @description wait until this replica reached this LogIndex */
+                /** @description Wait until this node has applied this log index. */
                 minIndex?: number;
-                /** @description how long at most, up to 30s */
+                /** @description The maximum time to wait, up to 30s. */
                 wait?: string;
-                /** @description linearizable: not older than anything acknowledged before */
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
                 consistency?: string;
             };
             header?: never;
@@ -5565,13 +5589,13 @@ export interface operations {
             /** @description Too Many Requests */
             429: {
                 headers: {
-                    /** @description calls at once, when none was made for a while */
+                    /** @description The number of calls allowed in a burst. */
                     "RateLimit-Limit"?: number;
-                    /** @description calls left of these */
+                    /** @description The number of calls that remain in the current burst. */
                     "RateLimit-Remaining"?: number;
-                    /** @description seconds until all are left again */
+                    /** @description The number of seconds until the full burst is available again. */
                     "RateLimit-Reset"?: number;
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -5591,7 +5615,7 @@ export interface operations {
             /** @description Service Unavailable */
             503: {
                 headers: {
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -5604,11 +5628,11 @@ export interface operations {
     "get-cluster": {
         parameters: {
             query?: {
-                /** @description wait until this replica reached this LogIndex */
+                /** @description Wait until this node has applied this log index. */
                 minIndex?: number;
-                /** @description how long at most, up to 30s */
+                /** @description The maximum time to wait, up to 30s. */
                 wait?: string;
-                /** @description linearizable: not older than anything acknowledged before */
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
                 consistency?: string;
             };
             header?: never;
@@ -5647,13 +5671,13 @@ export interface operations {
             /** @description Too Many Requests */
             429: {
                 headers: {
-                    /** @description calls at once, when none was made for a while */
+                    /** @description The number of calls allowed in a burst. */
                     "RateLimit-Limit"?: number;
-                    /** @description calls left of these */
+                    /** @description The number of calls that remain in the current burst. */
                     "RateLimit-Remaining"?: number;
-                    /** @description seconds until all are left again */
+                    /** @description The number of seconds until the full burst is available again. */
                     "RateLimit-Reset"?: number;
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -5673,7 +5697,7 @@ export interface operations {
             /** @description Service Unavailable */
             503: {
                 headers: {
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -5686,15 +5710,15 @@ export interface operations {
     "get-events": {
         parameters: {
             query: {
-                /** @description comma-separated, at most 64: account:<id>, request:<id>, outflow:<n>, markets, cluster, sessions */
+                /** @description Up to 64 comma-separated topics: account:<id>, request:<id>, outflow:<n>, markets, cluster or sessions. */
                 topics: string;
-                /** @description LogIndex after which to begin; on any node. Absent: now */
+                /** @description Start after this log index, which is the same on every node. By default, the stream starts now. */
                 after?: number;
-                /** @description health factors below which an account is warned: at most 8, comma-separated, or none. If given, the stream begins with a health frame for every account. Absent: 1.5,1.2,1.05,1 */
+                /** @description Up to 8 comma-separated health factors below which the stream sends a warning, or none to disable warnings. If you set levels, the stream begins with a health frame for every account. The default is 1.5,1.2,1.05,1. */
                 levels?: string;
             };
             header?: {
-                /** @description as after; the larger counts */
+                /** @description An alternative to after. If both are given, the larger one applies. */
                 "Last-Event-ID"?: string;
             };
             path?: never;
@@ -5723,13 +5747,13 @@ export interface operations {
             /** @description Too Many Requests */
             429: {
                 headers: {
-                    /** @description calls at once, when none was made for a while */
+                    /** @description The number of calls allowed in a burst. */
                     "RateLimit-Limit"?: number;
-                    /** @description calls left of these */
+                    /** @description The number of calls that remain in the current burst. */
                     "RateLimit-Remaining"?: number;
-                    /** @description seconds until all are left again */
+                    /** @description The number of seconds until the full burst is available again. */
                     "RateLimit-Reset"?: number;
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -5749,7 +5773,7 @@ export interface operations {
             /** @description Service Unavailable */
             503: {
                 headers: {
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -5762,11 +5786,11 @@ export interface operations {
     "get-genesis": {
         parameters: {
             query?: {
-                /** @description wait until this replica reached this LogIndex */
+                /** @description Wait until this node has applied this log index. */
                 minIndex?: number;
-                /** @description how long at most, up to 30s */
+                /** @description The maximum time to wait, up to 30s. */
                 wait?: string;
-                /** @description linearizable: not older than anything acknowledged before */
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
                 consistency?: string;
             };
             header?: never;
@@ -5805,13 +5829,13 @@ export interface operations {
             /** @description Too Many Requests */
             429: {
                 headers: {
-                    /** @description calls at once, when none was made for a while */
+                    /** @description The number of calls allowed in a burst. */
                     "RateLimit-Limit"?: number;
-                    /** @description calls left of these */
+                    /** @description The number of calls that remain in the current burst. */
                     "RateLimit-Remaining"?: number;
-                    /** @description seconds until all are left again */
+                    /** @description The number of seconds until the full burst is available again. */
                     "RateLimit-Reset"?: number;
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -5831,7 +5855,7 @@ export interface operations {
             /** @description Service Unavailable */
             503: {
                 headers: {
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -5844,18 +5868,18 @@ export interface operations {
     "get-inflow": {
         parameters: {
             query?: {
-                /** @description wait until this replica reached this LogIndex */
+                /** @description Wait until this node has applied this log index. */
                 minIndex?: number;
-                /** @description how long at most, up to 30s */
+                /** @description The maximum time to wait, up to 30s. */
                 wait?: string;
-                /** @description linearizable: not older than anything acknowledged before */
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
                 consistency?: string;
-                /** @description whose it is: needed for what only this node saw */
+                /** @description The deposit's account. It is needed for a deposit that is not attested yet. */
                 account?: string;
             };
             header?: never;
             path: {
-                /** @description outpoint on Bitcoin; transaction and log position elsewhere; of ether, address@height. A transaction with one deposit is enough */
+                /** @description The deposit ID: the outpoint on Bitcoin, address@height for ether, and otherwise the transaction ID with the transfer's position. The transaction ID alone is enough if the transaction contains only one deposit. */
                 id: string;
             };
             cookie?: never;
@@ -5892,13 +5916,13 @@ export interface operations {
             /** @description Too Many Requests */
             429: {
                 headers: {
-                    /** @description calls at once, when none was made for a while */
+                    /** @description The number of calls allowed in a burst. */
                     "RateLimit-Limit"?: number;
-                    /** @description calls left of these */
+                    /** @description The number of calls that remain in the current burst. */
                     "RateLimit-Remaining"?: number;
-                    /** @description seconds until all are left again */
+                    /** @description The number of seconds until the full burst is available again. */
                     "RateLimit-Reset"?: number;
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -5918,7 +5942,7 @@ export interface operations {
             /** @description Service Unavailable */
             503: {
                 headers: {
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -5931,18 +5955,18 @@ export interface operations {
     "get-inflow-why": {
         parameters: {
             query?: {
-                /** @description wait until this replica reached this LogIndex */
+                /** @description Wait until this node has applied this log index. */
                 minIndex?: number;
-                /** @description how long at most, up to 30s */
+                /** @description The maximum time to wait, up to 30s. */
                 wait?: string;
-                /** @description linearizable: not older than anything acknowledged before */
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
                 consistency?: string;
-                /** @description whose it is: needed for what only this node saw */
+                /** @description The deposit's account. It is needed for a deposit that is not attested yet. */
                 account?: string;
             };
             header?: never;
             path: {
-                /** @description outpoint on Bitcoin; transaction and log position elsewhere; of ether, address@height. A transaction with one deposit is enough */
+                /** @description The deposit ID: the outpoint on Bitcoin, address@height for ether, and otherwise the transaction ID with the transfer's position. The transaction ID alone is enough if the transaction contains only one deposit. */
                 id: string;
             };
             cookie?: never;
@@ -5979,13 +6003,13 @@ export interface operations {
             /** @description Too Many Requests */
             429: {
                 headers: {
-                    /** @description calls at once, when none was made for a while */
+                    /** @description The number of calls allowed in a burst. */
                     "RateLimit-Limit"?: number;
-                    /** @description calls left of these */
+                    /** @description The number of calls that remain in the current burst. */
                     "RateLimit-Remaining"?: number;
-                    /** @description seconds until all are left again */
+                    /** @description The number of seconds until the full burst is available again. */
                     "RateLimit-Reset"?: number;
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -6005,7 +6029,7 @@ export interface operations {
             /** @description Service Unavailable */
             503: {
                 headers: {
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -6018,15 +6042,15 @@ export interface operations {
     "get-liquidations": {
         parameters: {
             query?: {
-                /** @description wait until this replica reached this LogIndex */
+                /** @description Wait until this node has applied this log index. */
                 minIndex?: number;
-                /** @description how long at most, up to 30s */
+                /** @description The maximum time to wait, up to 30s. */
                 wait?: string;
-                /** @description linearizable: not older than anything acknowledged before */
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
                 consistency?: string;
-                /** @description next of the page before */
+                /** @description The value of next from the previous page. */
                 cursor?: string;
-                /** @description rows of a page */
+                /** @description The maximum number of items per page. */
                 limit?: number;
             };
             header?: never;
@@ -6065,13 +6089,13 @@ export interface operations {
             /** @description Too Many Requests */
             429: {
                 headers: {
-                    /** @description calls at once, when none was made for a while */
+                    /** @description The number of calls allowed in a burst. */
                     "RateLimit-Limit"?: number;
-                    /** @description calls left of these */
+                    /** @description The number of calls that remain in the current burst. */
                     "RateLimit-Remaining"?: number;
-                    /** @description seconds until all are left again */
+                    /** @description The number of seconds until the full burst is available again. */
                     "RateLimit-Reset"?: number;
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -6091,7 +6115,7 @@ export interface operations {
             /** @description Service Unavailable */
             503: {
                 headers: {
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -6104,15 +6128,15 @@ export interface operations {
     "get-past-liquidations": {
         parameters: {
             query?: {
-                /** @description wait until this replica reached this LogIndex */
+                /** @description Wait until this node has applied this log index. */
                 minIndex?: number;
-                /** @description how long at most, up to 30s */
+                /** @description The maximum time to wait, up to 30s. */
                 wait?: string;
-                /** @description linearizable: not older than anything acknowledged before */
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
                 consistency?: string;
-                /** @description next of the page before */
+                /** @description The value of next from the previous page. */
                 cursor?: string;
-                /** @description rows of a page */
+                /** @description The maximum number of items per page. */
                 limit?: number;
             };
             header?: never;
@@ -6151,13 +6175,13 @@ export interface operations {
             /** @description Too Many Requests */
             429: {
                 headers: {
-                    /** @description calls at once, when none was made for a while */
+                    /** @description The number of calls allowed in a burst. */
                     "RateLimit-Limit"?: number;
-                    /** @description calls left of these */
+                    /** @description The number of calls that remain in the current burst. */
                     "RateLimit-Remaining"?: number;
-                    /** @description seconds until all are left again */
+                    /** @description The number of seconds until the full burst is available again. */
                     "RateLimit-Reset"?: number;
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -6177,7 +6201,7 @@ export interface operations {
             /** @description Service Unavailable */
             503: {
                 headers: {
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -6190,16 +6214,16 @@ export interface operations {
     "get-liquidation": {
         parameters: {
             query?: {
-                /** @description wait until this replica reached this LogIndex */
+                /** @description Wait until this node has applied this log index. */
                 minIndex?: number;
-                /** @description how long at most, up to 30s */
+                /** @description The maximum time to wait, up to 30s. */
                 wait?: string;
-                /** @description linearizable: not older than anything acknowledged before */
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
                 consistency?: string;
             };
             header?: never;
             path: {
-                /** @description LogIndex of the command that did it */
+                /** @description The liquidation's ID, which is the log index at which it was executed. */
                 id: number;
             };
             cookie?: never;
@@ -6236,13 +6260,13 @@ export interface operations {
             /** @description Too Many Requests */
             429: {
                 headers: {
-                    /** @description calls at once, when none was made for a while */
+                    /** @description The number of calls allowed in a burst. */
                     "RateLimit-Limit"?: number;
-                    /** @description calls left of these */
+                    /** @description The number of calls that remain in the current burst. */
                     "RateLimit-Remaining"?: number;
-                    /** @description seconds until all are left again */
+                    /** @description The number of seconds until the full burst is available again. */
                     "RateLimit-Reset"?: number;
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -6262,7 +6286,7 @@ export interface operations {
             /** @description Service Unavailable */
             503: {
                 headers: {
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -6275,16 +6299,16 @@ export interface operations {
     "explain-liquidation": {
         parameters: {
             query?: {
-                /** @description wait until this replica reached this LogIndex */
+                /** @description Wait until this node has applied this log index. */
                 minIndex?: number;
-                /** @description how long at most, up to 30s */
+                /** @description The maximum time to wait, up to 30s. */
                 wait?: string;
-                /** @description linearizable: not older than anything acknowledged before */
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
                 consistency?: string;
             };
             header?: never;
             path: {
-                /** @description LogIndex of the command that did it */
+                /** @description The liquidation's ID, which is the log index at which it was executed. */
                 id: number;
             };
             cookie?: never;
@@ -6321,13 +6345,13 @@ export interface operations {
             /** @description Too Many Requests */
             429: {
                 headers: {
-                    /** @description calls at once, when none was made for a while */
+                    /** @description The number of calls allowed in a burst. */
                     "RateLimit-Limit"?: number;
-                    /** @description calls left of these */
+                    /** @description The number of calls that remain in the current burst. */
                     "RateLimit-Remaining"?: number;
-                    /** @description seconds until all are left again */
+                    /** @description The number of seconds until the full burst is available again. */
                     "RateLimit-Reset"?: number;
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -6347,7 +6371,7 @@ export interface operations {
             /** @description Service Unavailable */
             503: {
                 headers: {
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -6360,11 +6384,11 @@ export interface operations {
     "get-members": {
         parameters: {
             query?: {
-                /** @description wait until this replica reached this LogIndex */
+                /** @description Wait until this node has applied this log index. */
                 minIndex?: number;
-                /** @description how long at most, up to 30s */
+                /** @description The maximum time to wait, up to 30s. */
                 wait?: string;
-                /** @description linearizable: not older than anything acknowledged before */
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
                 consistency?: string;
             };
             header?: never;
@@ -6403,13 +6427,13 @@ export interface operations {
             /** @description Too Many Requests */
             429: {
                 headers: {
-                    /** @description calls at once, when none was made for a while */
+                    /** @description The number of calls allowed in a burst. */
                     "RateLimit-Limit"?: number;
-                    /** @description calls left of these */
+                    /** @description The number of calls that remain in the current burst. */
                     "RateLimit-Remaining"?: number;
-                    /** @description seconds until all are left again */
+                    /** @description The number of seconds until the full burst is available again. */
                     "RateLimit-Reset"?: number;
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -6429,7 +6453,7 @@ export interface operations {
             /** @description Service Unavailable */
             503: {
                 headers: {
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -6442,15 +6466,15 @@ export interface operations {
     "get-offers": {
         parameters: {
             query?: {
-                /** @description wait until this replica reached this LogIndex */
+                /** @description Wait until this node has applied this log index. */
                 minIndex?: number;
-                /** @description how long at most, up to 30s */
+                /** @description The maximum time to wait, up to 30s. */
                 wait?: string;
-                /** @description linearizable: not older than anything acknowledged before */
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
                 consistency?: string;
-                /** @description next of the page before */
+                /** @description The value of next from the previous page. */
                 cursor?: string;
-                /** @description rows of a page */
+                /** @description The maximum number of items per page. */
                 limit?: number;
             };
             header?: never;
@@ -6489,13 +6513,13 @@ export interface operations {
             /** @description Too Many Requests */
             429: {
                 headers: {
-                    /** @description calls at once, when none was made for a while */
+                    /** @description The number of calls allowed in a burst. */
                     "RateLimit-Limit"?: number;
-                    /** @description calls left of these */
+                    /** @description The number of calls that remain in the current burst. */
                     "RateLimit-Remaining"?: number;
-                    /** @description seconds until all are left again */
+                    /** @description The number of seconds until the full burst is available again. */
                     "RateLimit-Reset"?: number;
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -6515,7 +6539,7 @@ export interface operations {
             /** @description Service Unavailable */
             503: {
                 headers: {
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -6528,15 +6552,15 @@ export interface operations {
     "get-outflows": {
         parameters: {
             query?: {
-                /** @description wait until this replica reached this LogIndex */
+                /** @description Wait until this node has applied this log index. */
                 minIndex?: number;
-                /** @description how long at most, up to 30s */
+                /** @description The maximum time to wait, up to 30s. */
                 wait?: string;
-                /** @description linearizable: not older than anything acknowledged before */
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
                 consistency?: string;
-                /** @description next of the page before */
+                /** @description The value of next from the previous page. */
                 cursor?: string;
-                /** @description rows of a page */
+                /** @description The maximum number of items per page. */
                 limit?: number;
             };
             header?: never;
@@ -6575,13 +6599,13 @@ export interface operations {
             /** @description Too Many Requests */
             429: {
                 headers: {
-                    /** @description calls at once, when none was made for a while */
+                    /** @description The number of calls allowed in a burst. */
                     "RateLimit-Limit"?: number;
-                    /** @description calls left of these */
+                    /** @description The number of calls that remain in the current burst. */
                     "RateLimit-Remaining"?: number;
-                    /** @description seconds until all are left again */
+                    /** @description The number of seconds until the full burst is available again. */
                     "RateLimit-Reset"?: number;
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -6601,7 +6625,7 @@ export interface operations {
             /** @description Service Unavailable */
             503: {
                 headers: {
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -6614,16 +6638,16 @@ export interface operations {
     "get-outflow": {
         parameters: {
             query?: {
-                /** @description wait until this replica reached this LogIndex */
+                /** @description Wait until this node has applied this log index. */
                 minIndex?: number;
-                /** @description how long at most, up to 30s */
+                /** @description The maximum time to wait, up to 30s. */
                 wait?: string;
-                /** @description linearizable: not older than anything acknowledged before */
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
                 consistency?: string;
             };
             header?: never;
             path: {
-                /** @description number of the payout */
+                /** @description The payout's number. */
                 id: number;
             };
             cookie?: never;
@@ -6660,13 +6684,13 @@ export interface operations {
             /** @description Too Many Requests */
             429: {
                 headers: {
-                    /** @description calls at once, when none was made for a while */
+                    /** @description The number of calls allowed in a burst. */
                     "RateLimit-Limit"?: number;
-                    /** @description calls left of these */
+                    /** @description The number of calls that remain in the current burst. */
                     "RateLimit-Remaining"?: number;
-                    /** @description seconds until all are left again */
+                    /** @description The number of seconds until the full burst is available again. */
                     "RateLimit-Reset"?: number;
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -6686,7 +6710,7 @@ export interface operations {
             /** @description Service Unavailable */
             503: {
                 headers: {
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -6699,16 +6723,16 @@ export interface operations {
     "get-outflow-why": {
         parameters: {
             query?: {
-                /** @description wait until this replica reached this LogIndex */
+                /** @description Wait until this node has applied this log index. */
                 minIndex?: number;
-                /** @description how long at most, up to 30s */
+                /** @description The maximum time to wait, up to 30s. */
                 wait?: string;
-                /** @description linearizable: not older than anything acknowledged before */
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
                 consistency?: string;
             };
             header?: never;
             path: {
-                /** @description number of the payout */
+                /** @description The payout's number. */
                 id: number;
             };
             cookie?: never;
@@ -6745,13 +6769,13 @@ export interface operations {
             /** @description Too Many Requests */
             429: {
                 headers: {
-                    /** @description calls at once, when none was made for a while */
+                    /** @description The number of calls allowed in a burst. */
                     "RateLimit-Limit"?: number;
-                    /** @description calls left of these */
+                    /** @description The number of calls that remain in the current burst. */
                     "RateLimit-Remaining"?: number;
-                    /** @description seconds until all are left again */
+                    /** @description The number of seconds until the full burst is available again. */
                     "RateLimit-Reset"?: number;
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -6771,7 +6795,7 @@ export interface operations {
             /** @description Service Unavailable */
             503: {
                 headers: {
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -6784,11 +6808,11 @@ export interface operations {
     "get-pools": {
         parameters: {
             query?: {
-                /** @description wait until this replica reached this LogIndex */
+                /** @description Wait until this node has applied this log index. */
                 minIndex?: number;
-                /** @description how long at most, up to 30s */
+                /** @description The maximum time to wait, up to 30s. */
                 wait?: string;
-                /** @description linearizable: not older than anything acknowledged before */
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
                 consistency?: string;
             };
             header?: never;
@@ -6827,13 +6851,13 @@ export interface operations {
             /** @description Too Many Requests */
             429: {
                 headers: {
-                    /** @description calls at once, when none was made for a while */
+                    /** @description The number of calls allowed in a burst. */
                     "RateLimit-Limit"?: number;
-                    /** @description calls left of these */
+                    /** @description The number of calls that remain in the current burst. */
                     "RateLimit-Remaining"?: number;
-                    /** @description seconds until all are left again */
+                    /** @description The number of seconds until the full burst is available again. */
                     "RateLimit-Reset"?: number;
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -6853,7 +6877,7 @@ export interface operations {
             /** @description Service Unavailable */
             503: {
                 headers: {
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -6866,20 +6890,20 @@ export interface operations {
     "get-pool": {
         parameters: {
             query?: {
-                /** @description wait until this replica reached this LogIndex */
+                /** @description Wait until this node has applied this log index. */
                 minIndex?: number;
-                /** @description how long at most, up to 30s */
+                /** @description The maximum time to wait, up to 30s. */
                 wait?: string;
-                /** @description linearizable: not older than anything acknowledged before */
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
                 consistency?: string;
-                /** @description an address that is to be paid: payoutFee is of a payment to it */
+                /** @description A destination address. If given, payoutFee is quoted for a payout to this address. */
                 to?: string;
-                /** @description of that payment, in base units */
+                /** @description The amount of that payout, in base units. */
                 amount?: string;
             };
             header?: never;
             path: {
-                /** @description id of the pool, such as usdt.eth */
+                /** @description The pool ID, such as usdt.eth. */
                 id: string;
             };
             cookie?: never;
@@ -6925,13 +6949,13 @@ export interface operations {
             /** @description Too Many Requests */
             429: {
                 headers: {
-                    /** @description calls at once, when none was made for a while */
+                    /** @description The number of calls allowed in a burst. */
                     "RateLimit-Limit"?: number;
-                    /** @description calls left of these */
+                    /** @description The number of calls that remain in the current burst. */
                     "RateLimit-Remaining"?: number;
-                    /** @description seconds until all are left again */
+                    /** @description The number of seconds until the full burst is available again. */
                     "RateLimit-Reset"?: number;
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -6951,7 +6975,7 @@ export interface operations {
             /** @description Service Unavailable */
             503: {
                 headers: {
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -6964,20 +6988,20 @@ export interface operations {
     "get-pool-history": {
         parameters: {
             query?: {
-                /** @description wait until this replica reached this LogIndex */
+                /** @description Wait until this node has applied this log index. */
                 minIndex?: number;
-                /** @description how long at most, up to 30s */
+                /** @description The maximum time to wait, up to 30s. */
                 wait?: string;
-                /** @description linearizable: not older than anything acknowledged before */
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
                 consistency?: string;
-                /** @description begin of the first step; default: 720 steps ago, which is 30 days of hours */
+                /** @description The start of the first interval. The default is 720 intervals ago, which is 30 days with a step of 1h. */
                 from?: string;
-                /** @description one point for each: 1h, or 1m of the last day */
+                /** @description The interval between points, from 1m to 720h. The node keeps one point per minute for the last day, and one per hour before that. */
                 step?: string;
             };
             header?: never;
             path: {
-                /** @description unchanging, and taken wherever an id is asked for */
+                /** @description The pool ID, such as usdt.eth. */
                 id: string;
             };
             cookie?: never;
@@ -7014,13 +7038,13 @@ export interface operations {
             /** @description Too Many Requests */
             429: {
                 headers: {
-                    /** @description calls at once, when none was made for a while */
+                    /** @description The number of calls allowed in a burst. */
                     "RateLimit-Limit"?: number;
-                    /** @description calls left of these */
+                    /** @description The number of calls that remain in the current burst. */
                     "RateLimit-Remaining"?: number;
-                    /** @description seconds until all are left again */
+                    /** @description The number of seconds until the full burst is available again. */
                     "RateLimit-Reset"?: number;
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -7040,7 +7064,7 @@ export interface operations {
             /** @description Service Unavailable */
             503: {
                 headers: {
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -7053,7 +7077,7 @@ export interface operations {
     "post-request": {
         parameters: {
             query?: {
-                /** @description how long at most, up to 30s */
+                /** @description The maximum time to wait, up to 30s. */
                 wait?: string;
             };
             header?: never;
@@ -7076,7 +7100,7 @@ export interface operations {
                     "application/json": components["schemas"]["Request"];
                 };
             };
-            /** @description Not applied yet: see Location */
+            /** @description The request has not been applied yet. Poll the URL in the Location header. */
             202: {
                 headers: {
                     Location?: string;
@@ -7152,13 +7176,13 @@ export interface operations {
             /** @description Too Many Requests */
             429: {
                 headers: {
-                    /** @description calls at once, when none was made for a while */
+                    /** @description The number of calls allowed in a burst. */
                     "RateLimit-Limit"?: number;
-                    /** @description calls left of these */
+                    /** @description The number of calls that remain in the current burst. */
                     "RateLimit-Remaining"?: number;
-                    /** @description seconds until all are left again */
+                    /** @description The number of seconds until the full burst is available again. */
                     "RateLimit-Reset"?: number;
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -7178,7 +7202,7 @@ export interface operations {
             /** @description Service Unavailable */
             503: {
                 headers: {
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -7249,13 +7273,13 @@ export interface operations {
             /** @description Too Many Requests */
             429: {
                 headers: {
-                    /** @description calls at once, when none was made for a while */
+                    /** @description The number of calls allowed in a burst. */
                     "RateLimit-Limit"?: number;
-                    /** @description calls left of these */
+                    /** @description The number of calls that remain in the current burst. */
                     "RateLimit-Remaining"?: number;
-                    /** @description seconds until all are left again */
+                    /** @description The number of seconds until the full burst is available again. */
                     "RateLimit-Reset"?: number;
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -7275,7 +7299,7 @@ export interface operations {
             /** @description Service Unavailable */
             503: {
                 headers: {
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -7346,13 +7370,13 @@ export interface operations {
             /** @description Too Many Requests */
             429: {
                 headers: {
-                    /** @description calls at once, when none was made for a while */
+                    /** @description The number of calls allowed in a burst. */
                     "RateLimit-Limit"?: number;
-                    /** @description calls left of these */
+                    /** @description The number of calls that remain in the current burst. */
                     "RateLimit-Remaining"?: number;
-                    /** @description seconds until all are left again */
+                    /** @description The number of seconds until the full burst is available again. */
                     "RateLimit-Reset"?: number;
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -7372,7 +7396,7 @@ export interface operations {
             /** @description Service Unavailable */
             503: {
                 headers: {
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -7385,18 +7409,18 @@ export interface operations {
     "get-request": {
         parameters: {
             query?: {
-                /** @description whose request it is: needed where this node has not seen it since its start */
+                /** @description The request's account. It is needed if this node has not seen the request since it started. */
                 account?: string;
-                /** @description how long to wait for it to be applied, and for minIndex, up to 30s */
+                /** @description The maximum time to wait for the request to be applied and for minIndex, up to 30s. */
                 wait?: string;
-                /** @description wait until this replica reached this LogIndex */
+                /** @description Wait until this node has applied this log index. */
                 minIndex?: number;
-                /** @description linearizable: not older than anything acknowledged before */
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
                 consistency?: string;
             };
             header?: never;
             path: {
-                /** @description SHA-256 of the text in hex */
+                /** @description The request ID: the SHA-256 hash of the signed message, in hex. */
                 id: string;
             };
             cookie?: never;
@@ -7433,13 +7457,13 @@ export interface operations {
             /** @description Too Many Requests */
             429: {
                 headers: {
-                    /** @description calls at once, when none was made for a while */
+                    /** @description The number of calls allowed in a burst. */
                     "RateLimit-Limit"?: number;
-                    /** @description calls left of these */
+                    /** @description The number of calls that remain in the current burst. */
                     "RateLimit-Remaining"?: number;
-                    /** @description seconds until all are left again */
+                    /** @description The number of seconds until the full burst is available again. */
                     "RateLimit-Reset"?: number;
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -7459,7 +7483,7 @@ export interface operations {
             /** @description Service Unavailable */
             503: {
                 headers: {
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -7472,17 +7496,17 @@ export interface operations {
     "get-request-events": {
         parameters: {
             query?: {
-                /** @description LogIndex after which to begin; on any node. Absent: now */
+                /** @description Start after this log index, which is the same on every node. By default, the stream starts now. */
                 after?: number;
-                /** @description health factors below which an account is warned: at most 8, comma-separated, or none. If given, the stream begins with a health frame for every account. Absent: 1.5,1.2,1.05,1 */
+                /** @description Up to 8 comma-separated health factors below which the stream sends a warning, or none to disable warnings. If you set levels, the stream begins with a health frame for every account. The default is 1.5,1.2,1.05,1. */
                 levels?: string;
             };
             header?: {
-                /** @description as after; the larger counts */
+                /** @description An alternative to after. If both are given, the larger one applies. */
                 "Last-Event-ID"?: string;
             };
             path: {
-                /** @description SHA-256 of the text in hex */
+                /** @description The request ID: the SHA-256 hash of the signed message, in hex. */
                 id: string;
             };
             cookie?: never;
@@ -7510,13 +7534,13 @@ export interface operations {
             /** @description Too Many Requests */
             429: {
                 headers: {
-                    /** @description calls at once, when none was made for a while */
+                    /** @description The number of calls allowed in a burst. */
                     "RateLimit-Limit"?: number;
-                    /** @description calls left of these */
+                    /** @description The number of calls that remain in the current burst. */
                     "RateLimit-Remaining"?: number;
-                    /** @description seconds until all are left again */
+                    /** @description The number of seconds until the full burst is available again. */
                     "RateLimit-Reset"?: number;
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -7536,7 +7560,7 @@ export interface operations {
             /** @description Service Unavailable */
             503: {
                 headers: {
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -7549,18 +7573,18 @@ export interface operations {
     "get-request-why": {
         parameters: {
             query?: {
-                /** @description wait until this replica reached this LogIndex */
+                /** @description Wait until this node has applied this log index. */
                 minIndex?: number;
-                /** @description how long at most, up to 30s */
+                /** @description The maximum time to wait, up to 30s. */
                 wait?: string;
-                /** @description linearizable: not older than anything acknowledged before */
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
                 consistency?: string;
-                /** @description whose request it is: needed where this node does not remember it */
+                /** @description The request's account. It is needed if the request is not in this node's history. */
                 account?: string;
             };
             header?: never;
             path: {
-                /** @description SHA-256 of the text in hex */
+                /** @description The request ID: the SHA-256 hash of the signed message, in hex. */
                 id: string;
             };
             cookie?: never;
@@ -7597,13 +7621,13 @@ export interface operations {
             /** @description Too Many Requests */
             429: {
                 headers: {
-                    /** @description calls at once, when none was made for a while */
+                    /** @description The number of calls allowed in a burst. */
                     "RateLimit-Limit"?: number;
-                    /** @description calls left of these */
+                    /** @description The number of calls that remain in the current burst. */
                     "RateLimit-Remaining"?: number;
-                    /** @description seconds until all are left again */
+                    /** @description The number of seconds until the full burst is available again. */
                     "RateLimit-Reset"?: number;
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -7623,7 +7647,7 @@ export interface operations {
             /** @description Service Unavailable */
             503: {
                 headers: {
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -7636,13 +7660,13 @@ export interface operations {
     search: {
         parameters: {
             query: {
-                /** @description wait until this replica reached this LogIndex */
+                /** @description Wait until this node has applied this log index. */
                 minIndex?: number;
-                /** @description how long at most, up to 30s */
+                /** @description The maximum time to wait, up to 30s. */
                 wait?: string;
-                /** @description linearizable: not older than anything acknowledged before */
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
                 consistency?: string;
-                /** @description address, CAIP-10, txid, Solana signature, ICP block index, explorer URL, text hash, account, outflow number or member name */
+                /** @description An address (plain or CAIP-10), transaction ID, Solana signature, ICP block index, block explorer URL, request ID, account ID, payout number or member name. */
                 q: string;
             };
             header?: never;
@@ -7681,13 +7705,13 @@ export interface operations {
             /** @description Too Many Requests */
             429: {
                 headers: {
-                    /** @description calls at once, when none was made for a while */
+                    /** @description The number of calls allowed in a burst. */
                     "RateLimit-Limit"?: number;
-                    /** @description calls left of these */
+                    /** @description The number of calls that remain in the current burst. */
                     "RateLimit-Remaining"?: number;
-                    /** @description seconds until all are left again */
+                    /** @description The number of seconds until the full burst is available again. */
                     "RateLimit-Reset"?: number;
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -7707,7 +7731,7 @@ export interface operations {
             /** @description Service Unavailable */
             503: {
                 headers: {
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -7720,11 +7744,11 @@ export interface operations {
     "get-sessions": {
         parameters: {
             query?: {
-                /** @description wait until this replica reached this LogIndex */
+                /** @description Wait until this node has applied this log index. */
                 minIndex?: number;
-                /** @description how long at most, up to 30s */
+                /** @description The maximum time to wait, up to 30s. */
                 wait?: string;
-                /** @description linearizable: not older than anything acknowledged before */
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
                 consistency?: string;
             };
             header?: never;
@@ -7763,13 +7787,13 @@ export interface operations {
             /** @description Too Many Requests */
             429: {
                 headers: {
-                    /** @description calls at once, when none was made for a while */
+                    /** @description The number of calls allowed in a burst. */
                     "RateLimit-Limit"?: number;
-                    /** @description calls left of these */
+                    /** @description The number of calls that remain in the current burst. */
                     "RateLimit-Remaining"?: number;
-                    /** @description seconds until all are left again */
+                    /** @description The number of seconds until the full burst is available again. */
                     "RateLimit-Reset"?: number;
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -7789,7 +7813,7 @@ export interface operations {
             /** @description Service Unavailable */
             503: {
                 headers: {
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -7802,11 +7826,11 @@ export interface operations {
     "get-status": {
         parameters: {
             query?: {
-                /** @description wait until this replica reached this LogIndex */
+                /** @description Wait until this node has applied this log index. */
                 minIndex?: number;
-                /** @description how long at most, up to 30s */
+                /** @description The maximum time to wait, up to 30s. */
                 wait?: string;
-                /** @description linearizable: not older than anything acknowledged before */
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
                 consistency?: string;
             };
             header?: never;
@@ -7845,13 +7869,13 @@ export interface operations {
             /** @description Too Many Requests */
             429: {
                 headers: {
-                    /** @description calls at once, when none was made for a while */
+                    /** @description The number of calls allowed in a burst. */
                     "RateLimit-Limit"?: number;
-                    /** @description calls left of these */
+                    /** @description The number of calls that remain in the current burst. */
                     "RateLimit-Remaining"?: number;
-                    /** @description seconds until all are left again */
+                    /** @description The number of seconds until the full burst is available again. */
                     "RateLimit-Reset"?: number;
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -7871,7 +7895,7 @@ export interface operations {
             /** @description Service Unavailable */
             503: {
                 headers: {
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -7884,11 +7908,11 @@ export interface operations {
     "get-votes": {
         parameters: {
             query?: {
-                /** @description wait until this replica reached this LogIndex */
+                /** @description Wait until this node has applied this log index. */
                 minIndex?: number;
-                /** @description how long at most, up to 30s */
+                /** @description The maximum time to wait, up to 30s. */
                 wait?: string;
-                /** @description linearizable: not older than anything acknowledged before */
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
                 consistency?: string;
             };
             header?: never;
@@ -7927,13 +7951,13 @@ export interface operations {
             /** @description Too Many Requests */
             429: {
                 headers: {
-                    /** @description calls at once, when none was made for a while */
+                    /** @description The number of calls allowed in a burst. */
                     "RateLimit-Limit"?: number;
-                    /** @description calls left of these */
+                    /** @description The number of calls that remain in the current burst. */
                     "RateLimit-Remaining"?: number;
-                    /** @description seconds until all are left again */
+                    /** @description The number of seconds until the full burst is available again. */
                     "RateLimit-Reset"?: number;
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -7953,7 +7977,7 @@ export interface operations {
             /** @description Service Unavailable */
             503: {
                 headers: {
-                    /** @description seconds before the same call is worth another try */
+                    /** @description The number of seconds to wait before you try again. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
