@@ -118,7 +118,7 @@ func (a *asked) Set(asset, price string) error {
 
 func TestControlFromAnotherTerminal(t *testing.T) {
 	ctx, dir := t.Context(), t.TempDir()
-	if _, err := DialControl(dir); err == nil || !strings.Contains(err.Error(), "no testnet runs in "+dir) {
+	if _, err := DialControl(dir); err == nil || !strings.Contains(err.Error(), "no testnet is running in "+dir) {
 		t.Error(err)
 	}
 	var world asked
@@ -176,7 +176,7 @@ func TestControlFromAnotherTerminal(t *testing.T) {
 	if err := control.Stop(ctx); err != nil {
 		t.Error(err)
 	}
-	if _, err := client.Mine(ctx, 1); err == nil || !strings.Contains(err.Error(), "no testnet runs") {
+	if _, err := client.Mine(ctx, 1); err == nil || !strings.Contains(err.Error(), "no testnet is running") {
 		t.Error(err)
 	}
 }

@@ -554,7 +554,7 @@ func (n *Network) Begin(ctx context.Context, name string) error {
 	case <-p.Done():
 		return n.StartNode(ctx, i)
 	default:
-		return fmt.Errorf("%s runs", name)
+		return fmt.Errorf("%s is already running", name)
 	}
 }
 

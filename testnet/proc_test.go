@@ -149,7 +149,7 @@ func TestPickedPortIsReserved(t *testing.T) {
 func TestOneTestnetPerDirectory(t *testing.T) {
 	dir := t.TempDir()
 	unlock := must[func()](t)(LockDir(dir))
-	if _, err := LockDir(dir); err == nil || !strings.Contains(err.Error(), "already runs") {
+	if _, err := LockDir(dir); err == nil || !strings.Contains(err.Error(), "already running") {
 		t.Error(err)
 	}
 	unlock()

@@ -140,7 +140,11 @@ func (c *change) back(i int) {
 	name := fmt.Sprint("node-", i)
 	c.until(name+" is back", func() bool {
 		start := commandOf(c.ctx, c.program, "testnet", "start", name, "--dir", c.dir)
-		return start.Run() == nil || strings.Contains(start.err.String(), name+" runs")
+		if start.Run() == nil {
+			return true
+		}
+		text := start.err.String() // c.program may be an earlier release, which uses the second wording
+		return strings.Contains(text, name+" is already running") || strings.Contains(text, name+" runs")
 	})
 }
 

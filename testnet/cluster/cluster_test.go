@@ -236,7 +236,7 @@ func up(t *testing.T, ctx context.Context, program, dir string, more ...string) 
 func interrupt(t *testing.T, c *coffer, dir string) {
 	t.Helper()
 	second := command(t.Context(), "testnet", "--dir", dir)
-	if err := second.Run(); err == nil || !strings.Contains(second.err.String(), "already runs in") {
+	if err := second.Run(); err == nil || !strings.Contains(second.err.String(), "already running in") {
 		t.Errorf("a second testnet in one directory: %v\n%s", err, second.err.String())
 	}
 	if err := c.Process.Signal(os.Interrupt); err != nil {
@@ -279,7 +279,7 @@ func somebodyDies(t *testing.T, ctx context.Context, dir string) {
 		if s.Run() == nil {
 			break
 		}
-		if text := s.err.String(); !strings.Contains(text, "node-2 runs") || time.Now().After(end) { // its end is not seen yet
+		if text := s.err.String(); !strings.Contains(text, "node-2 is already running") || time.Now().After(end) { // its end is not seen yet
 			t.Fatalf("start node-2: %s", text)
 		}
 	}
