@@ -285,7 +285,9 @@ func (u *upgrade) agree() {
 }
 
 // alarm is what a node logs of an error, or of another's message that it does not take.
-var alarm = regexp.MustCompile(`level=ERROR|msg="?(refused|signature refused|case refused|a member broke)`)
+// The first line has the wording of earlier releases, and the second has this release's.
+var alarm = regexp.MustCompile(`level=ERROR|msg="?(refused|signature refused|case refused|a member broke|` +
+	`rejected a Raft request|rejected a peer's (connection|signature|evidence)|a member violated)`)
 
 // calm: no node logged an alarm since the network began.
 func (u *upgrade) calm() {
