@@ -345,7 +345,7 @@ func newEvidenceCmd() *cobra.Command {
 	}
 	cmd.AddCommand(controlCmd(&cobra.Command{
 		Use: "submit FILE", Short: "Submit evidence that a member approved conflicting histories",
-		Long: `Submits a file that a node wrote to DIR/consensus/contradictions. It proves that a member approved
+		Long: `Submits a file that a node wrote to DIR/raft/contradictions. It proves that a member approved
 two different heads at the same height. A member writes each approval to disk before sending it,
 so no crash, clock error or network failure can make an honest member do this.
 
