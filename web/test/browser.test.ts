@@ -342,7 +342,7 @@ const refuse = (route: Route, code: string, more: object = {}) =>
 test('a text that a node does not read as it was written is not signed', async () => {
   const { page, done } = await visit('#/account')
   await page.route('**/v1/requests/preview', route => refuse(route, 'MALFORMED'))
-  await button(page, 'Turn allowlist on').click({ timeout: 30_000 })
+  await button(page, 'Turn payout list on').click({ timeout: 30_000 })
   await page.getByRole('alert').waitFor()
   assert.ok(await button(page, 'Sign').isDisabled())
   await done()

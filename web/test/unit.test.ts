@@ -2,15 +2,16 @@ import assert from 'node:assert/strict'
 import { readdir, readFile, stat } from 'node:fs/promises'
 import { test } from 'node:test'
 import { gzipSync } from 'node:zlib'
+import { CofferError } from 'coffer-sdk'
 import codes from 'coffer-sdk/codes.json'
 import { decodeQR } from 'qr/decode.js'
 import * as f from '../src/lib/format.ts'
 import { worse } from '../src/lib/health.ts'
-import { payout, title } from '../src/lib/journey.ts'
+import { loan, payout, title } from '../src/lib/journey.ts'
 import { qr } from '../src/lib/qr.ts'
 import { path } from '../src/lib/rates.ts'
-import { payoutState, waiting } from '../src/lib/states.ts'
-import { choice, plain, refusal } from '../src/lib/words.ts'
+import { activity, payoutState, waiting } from '../src/lib/states.ts'
+import { choice, failure, plain, refusal } from '../src/lib/words.ts'
 
 const nb = (text: string) => text.replaceAll(' ', '\u00a0')
 const btc = { symbol: 'BTC', decimals: 8 }
@@ -82,7 +83,40 @@ test('a code or a timestamp from a node is not shown bare', () => {
   assert.match(refusal('NO_LIQUIDITY', 'the pool has only 5 USDT available'), /\. The pool has only 5 USDT available\.$/)
   assert.equal(refusal('NEW_CODE'), 'The node returned the error code NEW_CODE.')
   assert.equal(waiting({ what: 'condition', have: 'FROZEN: the pool is frozen' }), 'Blocked: the pool is frozen')
+  assert.equal(waiting({ what: 'condition', have: 'the pool is frozen (FROZEN)' }), 'Blocked: the pool is frozen')
+  assert.equal(waiting({ what: 'balance', have: 'HALTED, a reason' }), 'Payouts are halted: a reason')
+  assert.doesNotMatch(failure(new CofferError('FEE_DOUBTFUL')), /maxFee/)
   assert.match(waiting({ what: 'pause', peer: 'node-2', have: 'until 2020-06-15T10:00:00Z' }), /until \d+ Jun 2020, \d\d:\d\d$/)
+})
+
+test('the state of a deposit says what the node knows about it', () => {
+  const state = (a: object) =>
+    activity({ kind: 'supply', ...btc, confirmations: 1, requiredConfirmations: 6, ...a } as Parameters<typeof activity>[0]).state
+  const ignored = 'the transfer will not be credited: a reason'
+  for (const status of ['action_required', 'failed'])
+    assert.equal(state({ state: 'SEEN', status, detail: ignored }), 'The transfer will not be credited: a reason.')
+  assert.equal(state({ state: 'SEEN', status: 'confirming' }), '1 of 6 confirmations')
+  const suspended = { state: 'SUSPENSE', reason: 'PAUSED' }
+  assert.equal(
+    state({ ...suspended, status: 'action_required', detail: 'the deposit protects your loan' }),
+    'Suspended. The deposit protects your loan.',
+  )
+  assert.match(state({ ...suspended, status: 'completed' }), /^No longer suspended/)
+  assert.match(state({ state: 'SMALL', status: 'completed' }), /^Combined with another deposit/)
+})
+
+test('a loan asks for the rest of its collateral after a partial deposit', () => {
+  const stops = (missing?: string) =>
+    loan(
+      {
+        account: { loan: { phase: 'WAITING', collateral: '0.5', collateralPool: 'btc', missing, until: '2026-01-01T10:00:00Z' } },
+        activities: [{ kind: 'supply', pool: 'btc', confirmations: 1, requiredConfirmations: 6 }],
+      } as unknown as Parameters<typeof loan>[0],
+      { ...btc, chain: 'btc' },
+    )
+  assert.equal(title(stops('0.0001')), `Send ${nb('0.0001 BTC')}`)
+  assert.doesNotMatch(JSON.stringify(stops('0.0001')), /sent|close this page/)
+  assert.equal(title(stops()), '1 of 6 confirmations')
 })
 
 test('each refusal has a sentence', () => {

@@ -77,7 +77,8 @@ export const deposits = (v: LoanView) => v.activities.filter(a => a.kind === 'su
 export function loan({ account, activities, payout: o, why, left }: LoanView, collateral: Coin & { chain: string }): Stop[] {
   const l = account.loan
   if (!l) return []
-  const came = deposits({ account, activities }).at(0)
+  // A partial deposit does not complete the first step. The node has already deducted pending deposits from what is missing.
+  const came = Number(l.missing) > 0 ? undefined : deposits({ account, activities }).at(0)
   const granted = l.phase === 'GRANTED'
   const arrived = granted || (came !== undefined && came.requiredConfirmations > 0 && came.confirmations >= came.requiredConfirmations)
   const pledge = coins(l.collateral, collateral)

@@ -11,7 +11,10 @@ const onHold = 'On hold until the operators vote'
 
 const waits: Record<string, (w: Waiting) => string> = {
   halt: w => `Payouts are halted: ${w.have}`,
-  balance: w => `Waiting for the members to reconcile custody with the ledger (${w.have})`,
+  balance: w =>
+    w.have?.startsWith('HALTED, ')
+      ? w.have.replace('HALTED,', 'Payouts are halted:')
+      : `Waiting for the members to reconcile custody with the ledger (${w.have})`,
   pause: w => `${w.peer} has paused payouts ${localTimes(w.have)}`,
   'catching up': () => 'The cluster is catching up after an outage',
   'flip certificate': () => 'Waiting for the next epoch to be activated',
@@ -26,7 +29,7 @@ const waits: Record<string, (w: Waiting) => string> = {
   price: () => 'Waiting for a current oracle price',
   'fee rate': w => (w.need ? `The network requires ${w.have}, but you allowed ${w.need}` : 'Waiting for a current network fee rate'),
   tick: () => 'Next in the queue',
-  condition: w => `Blocked: ${w.have?.replace(/^[A-Z_]+: /, '') ?? 'the node gave no reason'}`,
+  condition: w => `Blocked: ${w.have?.replace(/^[A-Z_]+: | \([A-Z_]+\)$/, '') ?? 'the node gave no reason'}`,
   'gas float': w => `The cluster has too little to pay network fees. It has ${w.have} and needs ${w.need}`,
   coins: w => `Waiting for funds to become available. The cluster has ${w.have}`,
   refusal: w => `${w.peer} refuses to sign: ${w.have}`,
@@ -111,7 +114,9 @@ const statuses: Record<string, string> = {
 }
 
 function deposit(a: Schemas['Activity'], coin: Coin): string {
-  if (a.state === 'SEEN' && a.status === 'failed') return `Not credited. ${a.detail ? sentence(a.detail) : ''}`
+  // Without a shortfall, a node explains a transfer that it has only seen if the transfer will not be credited.
+  if (a.state === 'SEEN' && a.detail && !a.shortfall) return sentence(a.detail)
+  if (a.state === 'SMALL' && a.status === 'completed') return 'Combined with another deposit to the same address'
   if (a.shortfall) {
     const by = a.shortfall.validUntil ? ` by ${when(a.shortfall.validUntil)}` : ''
     return a.shortfall.topUp
@@ -128,7 +133,8 @@ function deposit(a: Schemas['Activity'], coin: Coin): string {
         ? `Credited and earning interest. It counts as collateral after ${count(left, 'more confirmation')}`
         : 'Credited'
     case 'SUSPENSE':
-      return `Suspended: received but not credited. ${a.reason ? refusal(a.reason) : ''}`
+      if (a.status === 'completed') return 'No longer suspended: claimed, or applied to your loan'
+      return a.detail ? `Suspended. ${sentence(a.detail)}` : 'Suspended: received but not credited'
     case 'SMALL':
       return 'Too small to be credited'
     case 'UNDONE':

@@ -51,6 +51,7 @@ const refusals: Record<string, string> = {
   BORROW_DISABLED: borrowingOff,
   DESTINATION_REFUSED: 'Coffer cannot pay to this address. Check the address and its network.',
   BAD_SIGNATURE: 'The signature does not match the message and its signer. The request was not executed.',
+  FEE_DOUBTFUL: 'The network fee could exceed 5% of the amount. Use a larger amount, or try again later.',
   NO_ANSWER: 'The nodes are not responding.',
   NOT_SIGNED: 'The wallet did not sign the message. Nothing was submitted.',
   NO_KEYS: makingKeys,

@@ -330,6 +330,8 @@ const example: Record<string, string> = { eth: '0x…', btc: 'bc1…' }
                       >at least
                       {amount(toDecimal(f.units - toUnits(seen.prepared.command.maxFee ?? '0', take.decimals), take.decimals), take)}</small
                     >
+                  {:else}
+                    <small>minus the network fee</small>
                   {/if}
                 </th>
                 <td class="n"></td>

@@ -113,9 +113,10 @@ const mine = $derived(
     {:else}
       <p class="ref">Loan {short(id)} · updated at {clock(data.at)} from {net.node}</p>
       {#if view.waits}
-        {#if deposits(view).length === 0}
+        {#if deposits(view).length === 0 || Number(view.loan.missing) > 0}
           <h1>
-            Send <b class="wrap anywhere">{exact(view.loan.missing ?? view.loan.collateral, view.give)}</b> to borrow
+            {deposits(view).length > 0 ? 'Send another' : 'Send'}
+            <b class="wrap anywhere">{exact(view.loan.missing ?? view.loan.collateral, view.give)}</b> to borrow
             <b>{coins(view.loan.amount, view.take)}</b>.
           </h1>
         {:else}
@@ -217,10 +218,9 @@ const mine = $derived(
               />
               <p class="small">
                 The amount includes interest for the next hour. Any overpayment
-                {view.auto && view.loan.autoReturn?.overpayment ? 'is returned to you' : 'is credited to the loan’s account'}.{view.take
-                  .chain === 'eth'
-                  ? ' You need some ETH for gas.'
-                  : ''}
+                {view.auto && view.loan.autoReturn?.overpayment
+                  ? 'is returned if it covers the network fee'
+                  : 'is credited to the loan’s account'}.{view.take.chain === 'eth' ? ' You need some ETH for gas.' : ''}
               </p>
             </section>
           {/if}

@@ -94,7 +94,7 @@ function cancel(offer: number) {
       <details>
         <summary>Make an offer</summary>
         <form onsubmit={place}>
-          <p>Buyers repay your debt and receive collateral at a discount. This costs less than a liquidation, but nobody has to buy.</p>
+          <p>Buyers repay your debt and receive collateral at a discount. This can cost less than a liquidation, but nobody has to buy.</p>
           {#if pairs.length > 1}
             <div class="field">
               <label for="{key}-pair">Repay</label>

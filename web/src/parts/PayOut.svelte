@@ -26,7 +26,9 @@ function next(e: Event) {
   const signer = wallet.current?.signer
   if (!signer || (action !== 'Claim' && wanted === undefined)) return
   const all = much === editable(most, pool) && most !== '0'
-  const what = action === 'Claim' ? `your suspended ${ticker(pool)}` : exact(wanted ?? '0', pool)
+  // The SDK determines the maximum, so the message to sign can name a different amount than the field.
+  const what =
+    action === 'Claim' ? `your suspended ${ticker(pool)}` : all ? `the maximum amount of ${ticker(pool)}` : exact(wanted ?? '0', pool)
   const common = { signer, account, pool: pool.id, to }
   sign({
     ask: action === 'Claim' ? { action, ...common } : { action, ...common, amount: all ? 'max' : (wanted ?? '0') },

@@ -40,7 +40,7 @@ function link() {
 function add(e: Event) {
   e.preventDefault()
   const payee = to.includes(':') ? to : `${chain}:${to.trim()}`
-  ask({ action: 'Add payout address', signer, to: payee }, `add ${on(payee)} to the payout allowlist, after a delay`)
+  ask({ action: 'Add payout address', signer, to: payee }, `add ${on(payee)} to the payout list, after a delay`)
 }
 </script>
 
@@ -71,14 +71,14 @@ function add(e: Event) {
     <p class="says" role="alert">{failure(failed)}</p>
   {/if}
 {/if}
-<h3>Payout allowlist</h3>
+<h3>Payout list</h3>
 <p>
   {list?.required ? 'Payouts can go only to the listed addresses' : 'Payouts can go to any address that you sign for'}{list?.ends
-    ? ` until ${when(list.ends)}, when the allowlist is turned off`
+    ? ` until ${when(list.ends)}, when the payout list is turned off`
     : ''}.
   {#if !list?.required}
     <span class="small"
-      >With the allowlist on, a new address becomes active only after a delay (one day by default). This gives you time to react if your
+      >With the payout list on, a new address becomes active only after a delay (one day by default). This gives you time to react if your
       wallet is stolen.</span
     >
   {/if}
@@ -99,7 +99,7 @@ function add(e: Event) {
               <button
                 type="button"
                 aria-label="Remove {on(a.to)}"
-                onclick={() => ask({ action: 'Remove payout address', signer, to: a.to }, `remove ${on(a.to)} from the payout allowlist`)}
+                onclick={() => ask({ action: 'Remove payout address', signer, to: a.to }, `remove ${on(a.to)} from the payout list`)}
               >
                 Remove
               </button>
@@ -113,7 +113,7 @@ function add(e: Event) {
 {#if own}
   <form onsubmit={add}>
     <div class="field">
-      <label for="payee">Add an address to the allowlist</label>
+      <label for="payee">Add an address to the payout list</label>
       <input id="payee" class="mono" autocomplete="off" spellcheck="false" bind:value={to}>
     </div>
     <div class="field">
@@ -130,10 +130,10 @@ function add(e: Event) {
         type="button"
         onclick={() =>
           list?.required
-            ? ask({ action: 'Require payout list', signer, on: false }, 'turn off the payout allowlist, after a delay')
+            ? ask({ action: 'Require payout list', signer, on: false }, 'turn off the payout list, after a delay')
             : ask({ action: 'Require payout list', signer, on: true }, 'allow payouts to listed addresses only')}
       >
-        {list?.required ? 'Turn allowlist off' : 'Turn allowlist on'}
+        {list?.required ? 'Turn payout list off' : 'Turn payout list on'}
       </button>
     </p>
   </form>
