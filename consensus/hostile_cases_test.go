@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"math"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -266,7 +268,16 @@ func TestSlowSnapshotHoldsNobody(t *testing.T) {
 		r, w := io.Pipe()
 		defer w.Close()
 		m := s.honest[0]
-		m.fence.handle(raft.RPC{Reader: r, RespChan: make(chan raft.RPCResponse, 1), Command: &raft.InstallSnapshotRequest{
+		answer := make(chan raft.RPCResponse, 1)
+		go func() { // An answer ends the download, and with it a write that nobody would read.
+			select {
+			case a := <-answer:
+				r.CloseWithError(fmt.Errorf("the request was answered: %+v, %w", a.Response, a.Error))
+			case <-t.Context().Done():
+			}
+		}()
+		synctest.Wait() // A request of the real leader at the same instant would end the download at once.
+		m.fence.handle(raft.RPC{Reader: r, RespChan: answer, Command: &raft.InstallSnapshotRequest{
 			RPCHeader: s.faulty.header(), SnapshotVersion: 1, Term: m.term() + 1, LastLogIndex: 1 << 20, LastLogTerm: 1, Size: 1 << 20,
 			Configuration: raft.EncodeConfiguration(m.raft.GetConfiguration().Configuration()), ConfigurationIndex: 1}})
 		if _, err := w.Write([]byte{0}); err != nil {
