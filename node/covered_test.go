@@ -287,10 +287,10 @@ func TestBackupToIsChecked(t *testing.T) {
 	}
 	public := secret.Recipient().String()
 	for want, b := range map[string]BackupTo{
-		"":              {},
-		"whole path":    {"backups", []string{public}},
-		"no recipients": {"/backups", nil},
-		"begin with":    {"/backups", []string{public, secret.String()}},
+		"":                    {},
+		"absolute path":       {"backups", []string{public}},
+		"recipients is empty": {"/backups", nil},
+		"begin with":          {"/backups", []string{public, secret.String()}},
 	} {
 		err := b.validate()
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) || strings.Contains(errors.Join(err, errors.New("")).Error(), "SECRET") {

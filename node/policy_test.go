@@ -52,11 +52,11 @@ func TestLocalLimits(t *testing.T) {
 		t.Errorf("refused: %q, %v", why, n.refusals)
 	}
 	for text, cfg := range map[string]Config{
-		"not listed":         {Limits: []Limit{{Asset: "doge", Hour: "1"}}},
-		"nothing is limited": {Limits: []Limit{{Asset: "btc"}}},
-		`"one"`:              {Limits: []Limit{{Asset: "btc", Hour: "one"}}},
-		"a loopback address": {Screen: "http://screen.example.org"},
-		"http or https":      {Screen: "ftp://127.0.0.1"},
+		"not listed":          {Limits: []Limit{{Asset: "doge", Hour: "1"}}},
+		"set at least one of": {Limits: []Limit{{Asset: "btc"}}},
+		`"one"`:               {Limits: []Limit{{Asset: "btc", Hour: "one"}}},
+		"a loopback address":  {Screen: "http://screen.example.org"},
+		"http or https":       {Screen: "ftp://127.0.0.1"},
 	} {
 		if err := cfg.validatePolicy(c.s.Listing); err == nil || !strings.Contains(err.Error(), text) {
 			t.Errorf("%+v: %v", cfg, err)

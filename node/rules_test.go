@@ -101,7 +101,7 @@ func TestOperatorsDecideOnRules(t *testing.T) {
 	}
 	for want, in := range map[string]client.RulesWord{
 		"install a release": {To: ledger.NewestRules + 1, Yes: true},
-		"nothing newer":     {To: ledger.FirstRules, Yes: true},
+		"no newer version":  {To: ledger.FirstRules, Yes: true},
 	} {
 		if err := last.take(in); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%+v: %v, want %q", in, err, want)

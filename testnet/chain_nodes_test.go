@@ -148,7 +148,7 @@ func TestBitcoinFaucetMinesFundsAndResumes(t *testing.T) {
 	}{
 		{"bc1qw508d6qejxtdg4y5r3zarvary0c5xw7kv8f3t4", 1e6, "not a Bitcoin regtest address"},
 		{"nonsense", 1e6, "not a Bitcoin regtest address"},
-		{receiver, 293, "at a time"},
+		{receiver, 293, "must be between"},
 		{receiver, 21e14, "too few mature coins"},
 	} {
 		if _, err := b.Fund(ctx, c.address, c.sats); err == nil || !strings.Contains(err.Error(), c.want) {

@@ -31,7 +31,7 @@ func TestChainsOfANewNetwork(t *testing.T) {
 		"without npm":           {node: "v20.1.0", has: "btc eth icp", says: needs},
 		"without, and asked":    {chosen: []string{"btc", "eth", "sol"}, fails: needs},
 		"without, and not":      {chosen: []string{"btc", "eth"}, has: "btc eth"},
-		"asked for what is not": {chosen: []string{"doge"}, fails: "a testnet can have btc, eth, sol, icp"},
+		"asked for what is not": {chosen: []string{"doge"}, fails: "a testnet supports btc, eth, sol, icp"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			bin := t.TempDir()

@@ -34,7 +34,7 @@ func TestProcDeathIsOneLine(t *testing.T) {
 	cfg := shell(t, "echo one; echo two; echo three; echo four >&2; exit 7")
 	cfg.Ready = func(context.Context) error { return errors.New("never") }
 	_, err := StartProc(testContext(t), cfg)
-	want := "child died (exit status 7); its last words: two | three | four; log: " + cfg.Dir + "/logs/child.log"
+	want := "child died (exit status 7); its last output: two | three | four; log: " + cfg.Dir + "/logs/child.log"
 	if err == nil || err.Error() != want {
 		t.Errorf("got  %v\nwant %s", err, want)
 	}

@@ -155,7 +155,7 @@ func TestRefusesLogWithHole(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.Close()
-	if _, err := open(dir, testMemTable); !errors.Is(err, ErrCorrupt) || !strings.Contains(err.Error(), "entry: 4 ") {
+	if _, err := open(dir, testMemTable); !errors.Is(err, ErrCorrupt) || !strings.Contains(err.Error(), "entry 4 cannot be read") {
 		t.Fatalf("open: %v", err)
 	}
 }

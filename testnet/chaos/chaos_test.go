@@ -146,8 +146,8 @@ func TestOracleSeesWrongPayments(t *testing.T) {
 	for want, paid := range map[string][]moved{
 		"again in 2":       {pay("1", "a", 50), pay("2", "a", 50)},
 		"no request names": {pay("1", "z", 1)},
-		"asked for were":   {pay("1", "a", 101)},
-		"was refused":      {pay("1", "b", 98)},
+		"the request was for":   {pay("1", "a", 101)},
+		"was rejected":      {pay("1", "b", 98)},
 	} {
 		if wrong := judgePayments(paid, asked); len(wrong) != 1 || !strings.Contains(wrong[0], want) {
 			t.Errorf("%v: %v, want %q", paid, wrong, want)
@@ -164,7 +164,7 @@ func TestOracleSeesLostRequests(t *testing.T) {
 		{lookedUp{Known: true, Code: "OK", LogIndex: 700, Next: 21, Recent: true}, ""},
 		{lookedUp{Next: 40}, ""}, // older than what replicas keep, and counted
 		{lookedUp{Next: 20}, "next nonce is 20"},
-		{lookedUp{Known: true, Code: "OK", LogIndex: 701, Next: 21}, "at LogIndex 701"},
+		{lookedUp{Known: true, Code: "OK", LogIndex: 701, Next: 21}, "at log index 701"},
 		{lookedUp{Known: true, Code: "LIMIT", LogIndex: 700, Next: 21}, "LIMIT"},
 		{lookedUp{Next: 21, Recent: true}, "not among"},
 	} {
