@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"strings"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
 // Accounts is the table of all accounts, with the methods of table. What a
@@ -30,10 +32,10 @@ type Accounts struct {
 
 // book is what a fold leaves behind: rows, and where the finder looks (risk.go).
 type book struct {
-	rows  rows     // by accountKey: marks and packed account (appendRow)
-	risk  rows     // all marks, by riskKey, with nothing behind them
-	fresh []string // keys of accounts that wait to be weighed
-	unset bool     // no mark holds
+	rows  storage.Rows // by accountKey: marks and packed account (appendRow)
+	risk  storage.Rows // all marks, by riskKey, with nothing behind them
+	fresh []string     // keys of accounts that wait to be weighed
+	unset bool         // no mark holds
 
 	pools         []seen // what the marks rely on; replaced, never written to
 	unfinalCounts bool   // likewise
@@ -48,7 +50,7 @@ type book struct {
 func (b *book) copy() *book {
 	c := *b
 	c.room = nil
-	c.rows, c.risk = b.rows.copy(), b.risk.copy()
+	c.rows, c.risk = b.rows.Copy(), b.risk.Copy()
 	c.fresh, c.changed = slices.Clip(b.fresh), slices.Clip(b.changed)
 	return &c
 }
@@ -123,7 +125,7 @@ func (t *Accounts) get(id AccountID) (Account, bool) {
 		return Account{}, false
 	}
 	key := accountKey(id)
-	row, ok := t.book.rows.get(key)
+	row, ok := t.book.rows.Get(key)
 	if !ok {
 		return Account{}, false
 	}
@@ -150,7 +152,7 @@ func (t *Accounts) has(id AccountID) bool {
 	if i := t.touched(id); i >= 0 || t.book == nil {
 		return i >= 0 && !t.recent[i].gone
 	}
-	_, ok := t.book.rows.get(accountKey(id))
+	_, ok := t.book.rows.Get(accountKey(id))
 	return ok
 }
 
@@ -184,7 +186,7 @@ func (t *Accounts) change(id AccountID, c change) {
 		old, was = now.Positions, !now.gone
 		c.key, c.row, c.positions, c.unfinal = now.key, now.row, now.positions, now.unfinal
 	} else if c.key = accountKey(id); t.book != nil {
-		if c.row, was = t.book.rows.get(c.key); was {
+		if c.row, was = t.book.rows.Get(c.key); was {
 			before := unpackLending(packedOf(c.row))
 			c.positions, c.unfinal, old = before.Positions, before.Unfinal, before.Positions
 		}
@@ -230,7 +232,7 @@ func (t *Accounts) move(old, now []Position) {
 
 // holding is a new entry of held, in the place of the one before.
 func (t *Accounts) holding(pool string) *shares {
-	i, found := slices.BinarySearchFunc(t.held, pool, func(h *shares, p string) int { return cmpText(h.pool, p) })
+	i, found := slices.BinarySearchFunc(t.held, pool, func(h *shares, p string) int { return strings.Compare(h.pool, p) })
 	h := &shares{pool: pool}
 	if found {
 		*h, t.held[i] = *t.held[i], h
@@ -254,7 +256,7 @@ func (t *Accounts) holds(pool string) (supply, debt fixed.Wide) {
 func (t *Accounts) writable() *book {
 	switch {
 	case t.book == nil:
-		t.book = &book{rows: newRows(), risk: newRows()}
+		t.book = &book{rows: storage.NewRows(), risk: storage.NewRows()}
 	case !t.mine:
 		t.book = t.book.copy()
 	}
@@ -286,9 +288,9 @@ func (t *Accounts) fold() {
 		if c.gone {
 			if c.row != "" {
 				for _, m := range marksOf(c.row) {
-					b.risk.delete(riskKey(m, c.key))
+					b.risk.Delete(riskKey(m, c.key))
 				}
-				b.rows.delete(c.key)
+				b.rows.Delete(c.key)
 			}
 			continue
 		}
@@ -302,7 +304,7 @@ func (t *Accounts) fold() {
 			b.fresh = append(b.fresh, c.key)
 		}
 		b.room = packAccount(buf, c.Account)
-		b.rows.set(c.key, b.room)
+		b.rows.Set(c.key, b.room)
 	}
 }
 
@@ -327,7 +329,7 @@ func (t *Accounts) All() iter.Seq2[AccountID, Account] {
 		if f.book == nil {
 			return
 		}
-		for key, row := range f.book.rows.from("") {
+		for key, row := range f.book.rows.From("") {
 			a := must(unpackAccount(packedOf(row)))
 			a.ID = keyAccount(key)
 			if !yield(a.ID, a) {
@@ -346,7 +348,7 @@ func (t *Accounts) From(id AccountID) iter.Seq2[AccountID, Account] {
 		if f.book == nil {
 			return
 		}
-		for key, row := range f.book.rows.from(accountKey(id)) {
+		for key, row := range f.book.rows.From(accountKey(id)) {
 			a := must(unpackAccount(packedOf(row)))
 			a.ID = keyAccount(key)
 			if !yield(a.ID, a) {
@@ -365,22 +367,15 @@ func (t *Accounts) keys() []AccountID {
 	return ids
 }
 
-// packedRow is an account as it stands in a snapshot.
-type packedRow struct {
-	_      struct{} `cbor:",toarray"`
-	Key    []byte
-	Packed []byte
-}
-
 // packedRows walks the accounts as they stand in a snapshot.
-func (t *Accounts) packedRows() iter.Seq[packedRow] {
-	return func(yield func(packedRow) bool) {
+func (t *Accounts) packedRows() iter.Seq[storage.PackedRow] {
+	return func(yield func(storage.PackedRow) bool) {
 		f := t.folded()
 		if f.book == nil {
 			return
 		}
-		for key, row := range f.book.rows.from("") {
-			if !yield(packedRow{Key: []byte(key), Packed: []byte(packedOf(row))}) {
+		for key, row := range f.book.rows.From("") {
+			if !yield(storage.PackedRow{Key: []byte(key), Packed: []byte(packedOf(row))}) {
 				return
 			}
 		}
@@ -389,18 +384,18 @@ func (t *Accounts) packedRows() iter.Seq[packedRow] {
 
 // MarshalCBOR writes the rows in ascending order, so equal tables are equal bytes.
 func (t Accounts) MarshalCBOR() ([]byte, error) {
-	list := make([]packedRow, 0, t.n)
+	list := make([]storage.PackedRow, 0, t.n)
 	for r := range t.packedRows() {
 		list = append(list, r)
 	}
-	return encMode.Marshal(list)
+	return storage.EncMode.Marshal(list)
 }
 
 // UnmarshalCBOR reads what MarshalCBOR wrote and refuses accounts that are not
 // packed in their one form, out of order or doubled.
 func (t *Accounts) UnmarshalCBOR(b []byte) error {
-	var list []packedRow
-	if err := decMode.Unmarshal(b, &list); err != nil {
+	var list []storage.PackedRow
+	if err := storage.DecMode.Unmarshal(b, &list); err != nil {
 		return err
 	}
 	l := newAccountLoading(t)
@@ -414,16 +409,16 @@ func (t *Accounts) UnmarshalCBOR(b []byte) error {
 // accountLoading fills a table with packed rows in ascending order.
 type accountLoading struct {
 	t    *Accounts
-	rows *loading
+	rows *storage.Loader
 	last string
 }
 
 func newAccountLoading(t *Accounts) *accountLoading {
 	*t = Accounts{own: true}
-	return &accountLoading{t: t, rows: newLoading()}
+	return &accountLoading{t: t, rows: storage.NewLoader()}
 }
 
-func (l *accountLoading) add(list []packedRow) error {
+func (l *accountLoading) add(list []storage.PackedRow) error {
 	for _, r := range list {
 		key := string(r.Key)
 		if !isAccountKey(key) || key <= l.last {
@@ -438,12 +433,12 @@ func (l *accountLoading) add(list []packedRow) error {
 		}
 		l.t.move(nil, a.Positions)
 		l.t.n++
-		l.rows.add(key, unmarkedHead+string(r.Packed))
+		l.rows.Add(key, unmarkedHead+string(r.Packed))
 		l.last = key
 	}
 	return nil
 }
 
 func (l *accountLoading) done() {
-	l.t.book, l.t.mine = &book{rows: l.rows.done(), risk: newRows(), unset: true}, true
+	l.t.book, l.t.mine = &book{rows: l.rows.Done(), risk: storage.NewRows(), unset: true}, true
 }

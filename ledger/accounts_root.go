@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
 // The accounts' part of a state root: a Merkle-sum tree (spec: consensus §12).
@@ -117,7 +118,7 @@ func changedSuspense(at []uint16, old, now []suspended) []uint16 {
 // wholeTree hashes every row.
 func (b *book) wholeTree(susp []suspended) *accountTree {
 	var at []uint16
-	for key := range b.rows.from("") {
+	for key := range b.rows.From("") {
 		if k := bucketOf(key); len(at) == 0 || at[len(at)-1] != k {
 			at = append(at, k)
 		}
@@ -174,10 +175,10 @@ type leaf struct {
 }
 
 // bucketLeaves are the leaves of one bucket, ascending by key.
-func bucketLeaves(r *rows, susp []suspended, at uint16) []leaf {
+func bucketLeaves(r *storage.Rows, susp []suspended, at uint16) []leaf {
 	var leaves []leaf
 	start := keyOfHex + string([]byte{byte(at >> 8), byte(at)})
-	for key, row := range r.from(start) {
+	for key, row := range r.From(start) {
 		if bucketOf(key) != at {
 			break
 		}

@@ -13,6 +13,7 @@ import (
 	"testing/iotest"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/storage"
 	"pgregory.net/rapid"
 )
 
@@ -215,11 +216,11 @@ func TestSnapshotStream(t *testing.T) {
 		}
 		frames = append(frames, f)
 	}
-	var one, two []packedRow
+	var one, two []storage.PackedRow
 	if Unmarshal(frames[1], &one) != nil || Unmarshal(frames[2], &two) != nil {
 		t.Fatal("frames of accounts do not decode")
 	}
-	frame := func(rows ...packedRow) []byte { return Marshal(rows) }
+	frame := func(rows ...storage.PackedRow) []byte { return Marshal(rows) }
 	for name, list := range map[string][][]byte{
 		"accounts swapped":    {frames[0], frames[2], frames[1], frames[3], nil},
 		"an account twice":    {frames[0], frames[1], frames[1], frames[2], frames[3], nil},

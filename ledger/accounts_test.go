@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/storage"
 	"pgregory.net/rapid"
 )
 
@@ -111,7 +112,7 @@ func FuzzPackedAccount(f *testing.F) {
 			t.Fatalf("%x read as %+v", b, a)
 		}
 		var back Account
-		if err := decMode.Unmarshal(Marshal(a), &back); err != nil {
+		if err := storage.DecMode.Unmarshal(Marshal(a), &back); err != nil {
 			return // a text that is no UTF-8: CBOR refuses it, and so would a snapshot's other tables
 		}
 		if string(packAccount(nil, back)) != string(b) {
@@ -215,11 +216,11 @@ func TestAccountsLikeAMap(t *testing.T) {
 				r.Fatalf("copy %d: holds %s and %s of supply, accounts %s", i, s1, s2, supply)
 			}
 			if f := c.table.folded(); f.book != nil {
-				if err := f.book.rows.check(); err != nil {
+				if err := f.book.rows.Check(); err != nil {
 					r.Fatal(err)
 				}
-				if f.book.rows.n != len(c.model) {
-					r.Fatalf("%d rows counted of %d", f.book.rows.n, len(c.model))
+				if f.book.rows.Count != len(c.model) {
+					r.Fatalf("%d rows counted of %d", f.book.rows.Count, len(c.model))
 				}
 			}
 		}
@@ -228,14 +229,14 @@ func TestAccountsLikeAMap(t *testing.T) {
 
 // What is written into a snapshot by a liar does not become an account.
 func TestAccountsRefuse(t *testing.T) {
-	row := func(key string, a Account) packedRow {
-		return packedRow{Key: []byte(key), Packed: packAccount(nil, a)}
+	row := func(key string, a Account) storage.PackedRow {
+		return storage.PackedRow{Key: []byte(key), Packed: packAccount(nil, a)}
 	}
 	one, two := accountKey(scaleID(0)), accountKey(scaleID(1))
 	if two < one {
 		one, two = two, one
 	}
-	for name, list := range map[string][]packedRow{
+	for name, list := range map[string][]storage.PackedRow{
 		"out of order": {row(two, Account{}), row(one, Account{})},
 		"doubled":      {row(one, Account{}), row(one, Account{})},
 		"no key":       {row("", Account{})},
@@ -250,7 +251,7 @@ func TestAccountsRefuse(t *testing.T) {
 		}
 	}
 	var a Accounts
-	if err := Unmarshal(Marshal([]packedRow{row(one, Account{}), row(two, Account{})}), &a); err != nil || a.len() != 2 {
+	if err := Unmarshal(Marshal([]storage.PackedRow{row(one, Account{}), row(two, Account{})}), &a); err != nil || a.len() != 2 {
 		t.Errorf("two accounts: %d, %v", a.len(), err)
 	}
 }

@@ -105,7 +105,7 @@ func (s *State) root() Hash {
 	totals, rest := s.liabilities(), Hash(sha256.Sum256(Marshal(&other)))
 	h := rootHash(accounts, totals, rest)
 	b, rows := s.Accounts.book, s.Accounts.book.rows
-	b.rows = rows.copy() // proofs keep the original, to which nobody writes any more
+	b.rows = rows.Copy() // proofs keep the original, to which nobody writes any more
 	b.rooted = &rooted{root: h, rows: rows, tree: b.tree, n: uint64(s.Accounts.n), totals: totals, rest: rest, books: s.Frozen()}
 	return h
 }

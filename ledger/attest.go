@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
@@ -191,7 +192,7 @@ func (x *execution) prices(m MemberID, reports []PriceReport) Code {
 		}
 		code = OK
 		seat := s.Seats.at(m.String())
-		i, found := slices.BinarySearchFunc(seat.Reports, r.Asset, func(p PriceReport, a string) int { return cmpText(p.Asset, a) })
+		i, found := slices.BinarySearchFunc(seat.Reports, r.Asset, func(p PriceReport, a string) int { return strings.Compare(p.Asset, a) })
 		switch {
 		case !found:
 			seat.Reports = slices.Insert(slices.Clone(seat.Reports), i, r)
@@ -507,21 +508,11 @@ func withMember(ms []MemberID, m MemberID) []MemberID {
 }
 
 func upsert[T any](list []T, v T, key func(T) string) []T {
-	i, found := slices.BinarySearchFunc(list, key(v), func(t T, k string) int { return cmpText(key(t), k) })
+	i, found := slices.BinarySearchFunc(list, key(v), func(t T, k string) int { return strings.Compare(key(t), k) })
 	list = slices.Clone(list)
 	if found {
 		list[i] = v
 		return list
 	}
 	return slices.Insert(list, i, v)
-}
-
-func cmpText(a, b string) int {
-	switch {
-	case a < b:
-		return -1
-	case a > b:
-		return 1
-	}
-	return 0
 }

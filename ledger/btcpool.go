@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -335,7 +336,7 @@ func (x *execution) planMerge(vault Watch, coins []Coin) Code {
 		return NoLiquidity // nothing that can anchor
 	}
 	coins[0], coins[i] = coins[i], coins[0]
-	slices.SortFunc(coins[1:], func(a, b Coin) int { return cmpText(a.Outpoint, b.Outpoint) })
+	slices.SortFunc(coins[1:], func(a, b Coin) int { return strings.Compare(a.Outpoint, b.Outpoint) })
 	tx := BitcoinTx{LockTime: tip, Rate: rate.Rate}
 	var sum uint64
 	for _, k := range coins {

@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/address"
@@ -424,7 +425,7 @@ func TestRoster(t *testing.T) {
 		return hex.EncodeToString(h[:])
 	}
 	want := memberIDs(e)
-	slices.SortFunc(want, func(a, b MemberID) int { return cmpText(rank(a), rank(b)) })
+	slices.SortFunc(want, func(a, b MemberID) int { return strings.Compare(rank(a), rank(b)) })
 	if got := c.s.roster(e, batch, attempt); !slices.Equal(got, want) {
 		t.Fatalf("roster %v, want %v", got, want)
 	}

@@ -4,6 +4,7 @@ import (
 	"crypto/ed25519"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/address"
@@ -43,8 +44,8 @@ func fourChains(g *Genesis) {
 		p.Asset, p.MinSupply, p.MinBorrow, p.MinWithdraw = a.ID, fixed.New(100_000), fixed.New(100_000), fixed.New(100_000)
 		g.Assets, g.Pools = append(g.Assets, a), append(g.Pools, p)
 	}
-	slices.SortFunc(g.Assets, func(a, b AssetParam) int { return cmpText(a.ID, b.ID) })
-	slices.SortFunc(g.Pools, func(a, b PoolParam) int { return cmpText(a.Asset, b.Asset) })
+	slices.SortFunc(g.Assets, func(a, b AssetParam) int { return strings.Compare(a.ID, b.ID) })
+	slices.SortFunc(g.Pools, func(a, b PoolParam) int { return strings.Compare(a.Asset, b.Asset) })
 }
 
 type numbered struct {
@@ -94,7 +95,7 @@ func (c *numbered) time(ms uint64) {
 			for asset, price := range map[string]string{"btc": "5000000000000", "eth": "250000000000", "usdt.eth": "100000000", "icp": "500000000", "sol": "15000000000", "usdc.sol": "100000000", "usdc.icp": "100000000"} {
 				all = append(all, PriceReport{Asset: asset, Round: round, Price: n(price), Observed: c.s.Millis})
 			}
-			slices.SortFunc(all, func(a, b PriceReport) int { return cmpText(a.Asset, b.Asset) })
+			slices.SortFunc(all, func(a, b PriceReport) int { return strings.Compare(a.Asset, b.Asset) })
 			c.all(KindPrice, all)
 		}
 	}

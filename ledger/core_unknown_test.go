@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
 // What a rules version does not know it refuses, for ever and whoever says it: a later
@@ -19,7 +20,7 @@ type anyMap map[uint64]any
 func widened(t *testing.T, v any, key uint64, value any) anyMap {
 	t.Helper()
 	f := anyMap{}
-	if err := decMode.Unmarshal(Marshal(v), &f); err != nil {
+	if err := storage.DecMode.Unmarshal(Marshal(v), &f); err != nil {
 		t.Fatal(err)
 	}
 	f[key] = value

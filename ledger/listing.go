@@ -1,6 +1,9 @@
 package ledger
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // Listing is what a cluster deals in.
 type Listing struct {
@@ -30,8 +33,8 @@ func (s *State) list() {
 func (l Listing) with(chains []ChainParam, assets []AssetParam) Listing {
 	l.Chains = slices.Concat(l.Chains, chains)
 	l.Assets = slices.Concat(l.Assets, assets)
-	slices.SortFunc(l.Chains, func(a, b ChainParam) int { return cmpText(a.Name, b.Name) })
-	slices.SortFunc(l.Assets, func(a, b AssetParam) int { return cmpText(a.ID, b.ID) })
+	slices.SortFunc(l.Chains, func(a, b ChainParam) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(l.Assets, func(a, b AssetParam) int { return strings.Compare(a.ID, b.ID) })
 	l.Wallets = slices.DeleteFunc(slices.Clone(l.Wallets), func(id string) bool {
 		return slices.ContainsFunc(chains, func(c ChainParam) bool { return c.CAIP2 == id })
 	})

@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
@@ -50,7 +51,7 @@ func (t *Outflows) delete(id uint64) {
 }
 
 func (t *Outflows) reserve(asset string) *reserve {
-	i, found := slices.BinarySearchFunc(t.reserved, asset, func(r reserve, a string) int { return cmpText(r.asset, a) })
+	i, found := slices.BinarySearchFunc(t.reserved, asset, func(r reserve, a string) int { return strings.Compare(r.asset, a) })
 	if !found {
 		t.reserved = slices.Insert(t.reserved, i, reserve{asset: asset})
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
 // fields is the packed form of an account but for its id: a line for each
@@ -123,7 +124,7 @@ func (p *packing) number(v *uint64) {
 		p.at++
 		return
 	}
-	n, size := uvarint(p.in[p.at:])
+	n, size := storage.Uvarint(p.in[p.at:])
 	if size == 0 || size > 1 && p.in[p.at+size-1] == 0 {
 		p.fail()
 		return
@@ -269,7 +270,7 @@ var nibbles = func() (n [256]byte) {
 // isAccountKey reports whether key is what accountKey gives for some id.
 func isAccountKey(key string) bool {
 	switch {
-	case len(key) < 2 || len(key) > maxKeyBytes:
+	case len(key) < 2 || len(key) > storage.MaxKeyBytes:
 		return false
 	case key[:1] == keyOfHex:
 		return len(key) == 1+16

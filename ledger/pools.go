@@ -5,6 +5,7 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/coffer-network/coffer/ledger/internal/storage"
 	"github.com/fxamacker/cbor/v2"
 )
 
@@ -123,24 +124,24 @@ func (t *Pools) keys() []string {
 
 // MarshalCBOR writes what a table does.
 func (t Pools) MarshalCBOR() ([]byte, error) {
-	list := make([]row[string, *Pool], 0, len(t.list))
+	list := make([]storage.Row[string, *Pool], 0, len(t.list))
 	for _, r := range t.list {
-		list = append(list, row[string, *Pool]{K: r.id, V: r.pool})
+		list = append(list, storage.Row[string, *Pool]{K: r.id, V: r.pool})
 	}
-	return encMode.Marshal(list)
+	return storage.EncMode.Marshal(list)
 }
 
 // UnmarshalCBOR reads what MarshalCBOR wrote, and refuses pools out of order or
 // doubled.
 func (t *Pools) UnmarshalCBOR(b []byte) error {
-	n, b, err := arrayOf(b)
+	n, b, err := storage.ArrayOf(b)
 	if err != nil {
 		return err
 	}
 	*t = Pools{own: true}
 	for range n {
-		var r row[string, *Pool]
-		if b, err = decMode.UnmarshalFirst(b, &r); err != nil {
+		var r storage.Row[string, *Pool]
+		if b, err = storage.DecMode.UnmarshalFirst(b, &r); err != nil {
 			return err
 		}
 		if last := len(t.list) - 1; r.V == nil || last >= 0 && t.list[last].id >= r.K {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/storage"
 	"pgregory.net/rapid"
 )
 
@@ -59,7 +60,7 @@ func TestPoolsLikeAMap(t *testing.T) {
 		}
 	})
 	var back Pools
-	for name, list := range map[string][]row[string, *Pool]{
+	for name, list := range map[string][]storage.Row[string, *Pool]{
 		"out of order": {{K: "b", V: &Pool{}}, {K: "a", V: &Pool{}}},
 		"doubled":      {{K: "a", V: &Pool{}}, {K: "a", V: &Pool{}}},
 		"no pool":      {{K: "a"}},

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
 // Liability is what the cluster owes in one pool, as a root holds it.
@@ -46,7 +47,7 @@ type AccountProof struct {
 // rooted is what proofs under the last root are made from.
 type rooted struct {
 	root   Hash
-	rows   rows
+	rows   storage.Rows
 	tree   *accountTree
 	n      uint64
 	totals []Liability
@@ -86,7 +87,7 @@ func (s *State) Prove(id AccountID, c Certificate) (p AccountProof, err error) {
 	r := s.Accounts.book.rooted
 	key := accountKey(id)
 	at := bucketOf(key)
-	rows := r.rows.copy()
+	rows := r.rows.Copy()
 	leaves := bucketLeaves(&rows, r.tree.suspended, at)
 	i, found := slices.BinarySearchFunc(leaves, key, func(l leaf, k string) int { return strings.Compare(l.key, k) })
 	if !found {
@@ -237,7 +238,7 @@ func (p AccountProof) leaf() (SumNode, error) {
 // plain reports whether no other list hashes like this one.
 func plain(list []Owed) bool {
 	for i, o := range list {
-		if len(o.Pool) > maxKeyBytes || i > 0 && list[i-1].Pool >= o.Pool {
+		if len(o.Pool) > storage.MaxKeyBytes || i > 0 && list[i-1].Pool >= o.Pool {
 			return false
 		}
 	}

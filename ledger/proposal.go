@@ -3,6 +3,7 @@ package ledger
 import (
 	"crypto/sha256"
 	"slices"
+	"strings"
 )
 
 // ProposalKind says what a proposal would do. The list is closed: what is not
@@ -90,7 +91,7 @@ func (p Proposal) wellFormed() bool {
 	case ProposeSet:
 		bare.Changes = nil
 		for i, c := range p.Changes {
-			if i > 0 && (cmpText(p.Changes[i-1].Pool, c.Pool) > 0 || p.Changes[i-1].Pool == c.Pool && p.Changes[i-1].Name >= c.Name) {
+			if i > 0 && (strings.Compare(p.Changes[i-1].Pool, c.Pool) > 0 || p.Changes[i-1].Pool == c.Pool && p.Changes[i-1].Name >= c.Name) {
 				return false
 			}
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/storage"
 	"pgregory.net/rapid"
 )
 
@@ -258,7 +259,7 @@ func TestHostileSnapshots(t *testing.T) {
 		return b.Bytes()
 	}
 	row := func(key string, packed []byte) []byte {
-		return Marshal([]packedRow{{Key: []byte(key), Packed: packed}})
+		return Marshal([]storage.PackedRow{{Key: []byte(key), Packed: packed}})
 	}
 	many := func(head byte, size int, element ...byte) []byte { // an array of as many elements as size bytes hold
 		n := size / len(element)

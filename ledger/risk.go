@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
 // The finder: which accounts may have fallen below HF 1, without asking all.
@@ -170,14 +171,14 @@ type finder struct {
 	at     []int   // their pools' numbers
 	weighs Account // that account: its lists are used again
 
-	risk []edit // what becomes of book.risk, once all are weighed
-	room []byte // for a row
+	risk []storage.Edit // what becomes of book.risk, once all are weighed
+	room []byte         // for a row
 }
 
 // newFinder has marks that hold. Where many wait, one walk sets them cheaper.
 func newFinder(s *State) *finder {
 	f := &finder{s: s, book: s.Accounts.writable()}
-	if !f.prepare() || len(f.book.fresh) > f.book.rows.n/8 {
+	if !f.prepare() || len(f.book.fresh) > f.book.rows.Count/8 {
 		f.mark()
 	}
 	return f
@@ -238,7 +239,7 @@ func (f *finder) candidates() []string {
 		}
 	}
 	keys = f.scan(keys, alwaysPair, 0)
-	slices.SortFunc(keys, compareKeys)
+	slices.SortFunc(keys, storage.CompareKeys)
 	return slices.Compact(keys)
 }
 
@@ -246,7 +247,7 @@ func pairOf(c, d int) uint16 { return uint16(c)<<8 | uint16(d) }
 
 // scan adds the accounts with a mark of the pair at rank last or below.
 func (f *finder) scan(keys []string, pair uint16, last uint32) []string {
-	for k := range f.book.risk.from(string(binary.BigEndian.AppendUint16(nil, pair))) {
+	for k := range f.book.risk.From(string(binary.BigEndian.AppendUint16(nil, pair))) {
 		at := mark{uint16(k[0])<<8 | uint16(k[1]), uint32(k[2])<<24 | uint32(k[3])<<16 | uint32(k[4])<<8 | uint32(k[5])}
 		if at.pair != pair || at.rank > last {
 			break
@@ -260,7 +261,7 @@ func (f *finder) scan(keys []string, pair uint16, last uint32) []string {
 // its marks are set to what it is now, so that it is found no sooner than it
 // must.
 func (f *finder) weigh(key string) bool {
-	row, ok := f.book.rows.get(key)
+	row, ok := f.book.rows.Get(key)
 	if !ok {
 		return false
 	}
@@ -416,23 +417,23 @@ func farther(old, marks []mark) bool {
 // mark sets the marks of all accounts anew, in one walk.
 func (f *finder) mark() {
 	b := f.book
-	accounts, entries := newLoading(), make([]string, 0, b.risk.n)
-	for key, row := range b.rows.from("") {
+	accounts, entries := storage.NewLoader(), make([]string, 0, b.risk.Count)
+	for key, row := range b.rows.From("") {
 		f.weighs.unpackLending(packedOf(row))
 		weighed, _ := f.weighLegs(&f.weighs)
 		marks := f.marks(weighed)
 		f.room = appendRow(f.room[:0], marks, false, packedOf(row))
-		accounts.add(key, string(f.room))
+		accounts.Add(key, string(f.room))
 		for _, m := range marks {
 			entries = append(entries, riskKey(m, key))
 		}
 	}
 	slices.Sort(entries)
-	risk := newLoading()
+	risk := storage.NewLoader()
 	for _, e := range entries {
-		risk.add(e, "")
+		risk.Add(e, "")
 	}
-	b.rows, b.risk, b.fresh, b.unset = accounts.done(), risk.done(), nil, false
+	b.rows, b.risk, b.fresh, b.unset = accounts.Done(), risk.Done(), nil, false
 }
 
 // remark replaces the marks of an account: in its row now, while the page is at
@@ -441,22 +442,22 @@ func (f *finder) remark(key, row string, marks []mark) {
 	old := marksOf(row)
 	for _, m := range old {
 		if !slices.Contains(marks, m) {
-			f.risk = append(f.risk, edit{key: riskKey(m, key), gone: true})
+			f.risk = append(f.risk, storage.Edit{Key: riskKey(m, key), Gone: true})
 		}
 	}
 	for _, m := range marks {
 		if !slices.Contains(old, m) {
-			f.risk = append(f.risk, edit{key: riskKey(m, key)})
+			f.risk = append(f.risk, storage.Edit{Key: riskKey(m, key)})
 		}
 	}
 	f.room = appendRow(f.room[:0], marks, false, packedOf(row))
-	f.book.rows.set(key, f.room)
+	f.book.rows.Set(key, f.room)
 }
 
 // settle writes what remark left: marks that one price has passed lie in few
 // pages, and each of them is written once.
 func (f *finder) settle() {
-	slices.SortFunc(f.risk, func(a, b edit) int { return compareKeys(a.key, b.key) })
-	f.book.risk.apply(f.risk)
+	slices.SortFunc(f.risk, func(a, b storage.Edit) int { return storage.CompareKeys(a.Key, b.Key) })
+	f.book.risk.Apply(f.risk)
 	f.risk = nil
 }

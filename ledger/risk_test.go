@@ -28,9 +28,9 @@ func checkMarks(s *State) error {
 		return nil
 	}
 	n := 0
-	for key, row := range b.rows.from("") {
+	for key, row := range b.rows.From("") {
 		for _, m := range marksOf(row) {
-			if _, ok := b.risk.get(riskKey(m, key)); !ok {
+			if _, ok := b.risk.Get(riskKey(m, key)); !ok {
 				return fmt.Errorf("account %s: its mark %v is in no list", keyAccount(key), m)
 			}
 			n++
@@ -39,8 +39,8 @@ func checkMarks(s *State) error {
 			return fmt.Errorf("account %s waits for nothing", keyAccount(key))
 		}
 	}
-	if n != b.risk.n {
-		return fmt.Errorf("%d marks listed, %d set", b.risk.n, n)
+	if n != b.risk.Count {
+		return fmt.Errorf("%d marks listed, %d set", b.risk.Count, n)
 	}
 	return nil
 }
@@ -217,7 +217,7 @@ func TestMarksOfAnAccountReadBefore(t *testing.T) {
 	var before moment
 	x.begin(&before)
 	marks := func(key string) string {
-		row, _ := x.s.Accounts.book.rows.get(key)
+		row, _ := x.s.Accounts.book.rows.Get(key)
 		return marksHead(row)
 	}
 	moved := 0

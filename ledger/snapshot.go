@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+
+	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
 // A state as a stream: frames of a length and CBOR. The first is the state
@@ -28,6 +30,9 @@ const (
 	maxFrame = 1 << 30
 )
 
+// chunkMode decodes one frame of rows.
+var chunkMode = storage.NewDecoder(chunkRows)
+
 // Encode writes the state. s must not change meanwhile.
 func (s *State) Encode(w io.Writer) error {
 	rest := *s
@@ -35,7 +40,7 @@ func (s *State) Encode(w io.Writer) error {
 	if err := writeFrame(w, Marshal(&rest)); err != nil {
 		return err
 	}
-	chunk, size := make([]packedRow, 0, chunkRows), 0
+	chunk, size := make([]storage.PackedRow, 0, chunkRows), 0
 	for r := range s.Watched.packedRows() {
 		if chunk = append(chunk, r); len(chunk) == chunkRows {
 			if err := writeFrame(w, Marshal(chunk)); err != nil {
@@ -105,7 +110,7 @@ func readState(r io.Reader) (*State, error) {
 	if s.Accounts.len() > 0 {
 		return nil, errors.New("accounts in the first frame")
 	}
-	if s.Watched.rows.n > 0 {
+	if s.Watched.rows.Count > 0 {
 		return nil, errors.New("addresses in the first frame")
 	}
 	if err := s.Watched.fill(func(w *Watches) error { return readWatches(r, w, s.Watched.n) }); err != nil {
@@ -125,8 +130,8 @@ func readState(r io.Reader) (*State, error) {
 			l.done()
 			return s, nil
 		}
-		var chunk []packedRow
-		if err := unmarshal(chunkMode, b, &chunk); err != nil {
+		var chunk []storage.PackedRow
+		if err := storage.UnmarshalWith(chunkMode, b, &chunk); err != nil {
 			return nil, err
 		}
 		size := 0
@@ -153,8 +158,8 @@ func readWatches(r io.Reader, w *Watches, n uint64) error {
 		if err != nil {
 			return err
 		}
-		var chunk []packedRow
-		if err := unmarshal(chunkMode, b, &chunk); err != nil {
+		var chunk []storage.PackedRow
+		if err := storage.UnmarshalWith(chunkMode, b, &chunk); err != nil {
 			return err
 		}
 		if want := min(n-w.n, chunkRows); uint64(len(chunk)) != want {

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
 // Watches are the addresses of ours, numbered as they were registered. None is
@@ -17,8 +18,8 @@ import (
 // the root. Each account has two on every chain: rows are packed (rows.go), and
 // addresses are their 20 bytes.
 type Watches struct {
-	rows   rows // by watchKey: packed watch
-	log    rows // by number, 4 bytes: watchKey
+	rows   storage.Rows // by watchKey: packed watch
+	log    storage.Rows // by number, 4 bytes: watchKey
 	n      uint64
 	head   Hash // of all rows, in order of their numbers
 	shared bool // somebody else may see the pages: see table
@@ -32,14 +33,14 @@ func (t *Watches) put(w Watch) { t.add(watchKey(w.Chain+"/"+w.Address), string(p
 
 func (t *Watches) add(key, packed string) {
 	switch {
-	case t.rows.n == 0:
-		t.rows, t.log = newRows(), newRows()
+	case t.rows.Count == 0:
+		t.rows, t.log = storage.NewRows(), storage.NewRows()
 	case t.shared:
-		t.rows, t.log = t.rows.copy(), t.log.copy()
+		t.rows, t.log = t.rows.Copy(), t.log.Copy()
 	}
 	t.shared = false
-	t.rows.set(key, []byte(packed))
-	t.log.set(string(binary.BigEndian.AppendUint32(nil, uint32(t.n))), []byte(key))
+	t.rows.Set(key, []byte(packed))
+	t.log.Set(string(binary.BigEndian.AppendUint32(nil, uint32(t.n))), []byte(key))
 	t.n++
 	h := sha256.New()
 	h.Write(t.head[:])
@@ -53,10 +54,10 @@ func (t *Watches) add(key, packed string) {
 func (t *Watches) Get(key string) (Watch, bool) { return t.get(key) }
 
 func (t *Watches) get(key string) (Watch, bool) {
-	if t.rows.n == 0 {
+	if t.rows.Count == 0 {
 		return Watch{}, false
 	}
-	packed, ok := t.rows.get(watchKey(key))
+	packed, ok := t.rows.Get(watchKey(key))
 	if !ok {
 		return Watch{}, false
 	}
@@ -67,10 +68,10 @@ func (t *Watches) get(key string) (Watch, bool) {
 func (t *Watches) at(key string) Watch { w, _ := t.get(key); return w }
 
 func (t *Watches) has(key string) bool {
-	if t.rows.n == 0 {
+	if t.rows.Count == 0 {
 		return false
 	}
-	_, ok := t.rows.get(watchKey(key))
+	_, ok := t.rows.Get(watchKey(key))
 	return ok
 }
 
@@ -79,10 +80,10 @@ func (t *Watches) Len() int { return int(t.n) }
 
 // Number returns the "chain/address" with a number.
 func (t *Watches) Number(n uint64) (string, bool) {
-	if n >= t.n || t.log.n == 0 {
+	if n >= t.n || t.log.Count == 0 {
 		return "", false
 	}
-	key, ok := t.log.get(string(binary.BigEndian.AppendUint32(nil, uint32(n))))
+	key, ok := t.log.Get(string(binary.BigEndian.AppendUint32(nil, uint32(n))))
 	return watchName(key), ok
 }
 
@@ -98,14 +99,14 @@ func (t *Watches) All() iter.Seq2[string, Watch] {
 	}
 }
 
-func (t *Watches) packedRows() iter.Seq[packedRow] {
-	return func(yield func(packedRow) bool) {
-		if t.log.n == 0 {
+func (t *Watches) packedRows() iter.Seq[storage.PackedRow] {
+	return func(yield func(storage.PackedRow) bool) {
+		if t.log.Count == 0 {
 			return
 		}
-		for _, key := range t.log.from("") {
-			packed, _ := t.rows.get(key)
-			if !yield(packedRow{Key: []byte(key), Packed: []byte(packed)}) {
+		for _, key := range t.log.From("") {
+			packed, _ := t.rows.Get(key)
+			if !yield(storage.PackedRow{Key: []byte(key), Packed: []byte(packed)}) {
 				return
 			}
 		}
@@ -117,10 +118,10 @@ func (t *Watches) packedRows() iter.Seq[packedRow] {
 func (t *Watches) bare() Watches { return Watches{n: t.n, head: t.head} }
 
 // load adds rows in the order of their numbers, each in its one form.
-func (t *Watches) load(list []packedRow) error {
+func (t *Watches) load(list []storage.PackedRow) error {
 	for _, r := range list {
 		key, packed := string(r.Key), string(r.Packed)
-		if len(key) < 2 || len(key) > maxKeyBytes || len(packed) > maxWatch {
+		if len(key) < 2 || len(key) > storage.MaxKeyBytes || len(packed) > maxWatch {
 			return fmt.Errorf("address %x: %w", key, errWatch)
 		}
 		name := watchName(key)
@@ -135,8 +136,8 @@ func (t *Watches) load(list []packedRow) error {
 
 // check: all rows are there.
 func (t *Watches) check() error {
-	if uint64(t.rows.n) != t.n || uint64(t.log.n) != t.n {
-		return fmt.Errorf("%d addresses, %d numbers, %d were registered", t.rows.n, t.log.n, t.n)
+	if uint64(t.rows.Count) != t.n || uint64(t.log.Count) != t.n {
+		return fmt.Errorf("%d addresses, %d numbers, %d were registered", t.rows.Count, t.log.Count, t.n)
 	}
 	return nil
 }
@@ -250,7 +251,7 @@ func unpackWatch(name, packed string) (w Watch, err error) {
 	w = Watch{Chain: chain, Address: addr, Path: accountPath(id, chain, purpose), Key: KeyECDSA1, Pub: []byte(packed[18:head]), Account: hex16(id), Purpose: purpose}
 	rest := packed[head:]
 	for _, to := range []*uint64{&w.Path.Counter, &w.From} {
-		n, size := uvarint(rest)
+		n, size := storage.Uvarint(rest)
 		if size == 0 {
 			return Watch{}, errWatch
 		}
@@ -267,7 +268,7 @@ type watchesCBOR struct {
 	_    struct{} `cbor:",toarray"`
 	N    uint64
 	Head Hash
-	Rows []packedRow
+	Rows []storage.PackedRow
 }
 
 // MarshalCBOR writes number, hash and rows.
@@ -276,13 +277,13 @@ func (t Watches) MarshalCBOR() ([]byte, error) {
 	for r := range t.packedRows() {
 		c.Rows = append(c.Rows, r)
 	}
-	return encMode.Marshal(c)
+	return storage.EncMode.Marshal(c)
 }
 
 // UnmarshalCBOR reads what MarshalCBOR wrote.
 func (t *Watches) UnmarshalCBOR(b []byte) error {
 	var c watchesCBOR
-	if err := decMode.Unmarshal(b, &c); err != nil {
+	if err := storage.DecMode.Unmarshal(b, &c); err != nil {
 		return err
 	}
 	*t = Watches{n: c.N, head: c.Head}

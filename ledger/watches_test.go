@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/internal/storage"
 	"pgregory.net/rapid"
 )
 
@@ -117,7 +118,7 @@ func TestWatches(t *testing.T) {
 // they were registered in, are no table.
 func TestHostileWatches(t *testing.T) {
 	c, _, _ := lent(t)
-	var rows []packedRow
+	var rows []storage.PackedRow
 	for r := range c.s.Watched.packedRows() {
 		rows = append(rows, r)
 	}
@@ -126,25 +127,27 @@ func TestHostileWatches(t *testing.T) {
 		t.Fatal(err)
 	}
 	last := rows[len(rows)-1]
-	with := func(r ...packedRow) []packedRow { return append(slices.Clone(rows[:len(rows)-1]), r...) }
+	with := func(r ...storage.PackedRow) []storage.PackedRow {
+		return append(slices.Clone(rows[:len(rows)-1]), r...)
+	}
 	plain := append([]byte{otherWatch}, Marshal(must(unpackWatch(watchName(string(last.Key)), string(last.Packed))))...)
-	for name, list := range map[string][]packedRow{
+	for name, list := range map[string][]storage.PackedRow{
 		"none":                 nil,
 		"one missing":          rows[:len(rows)-1],
 		"one twice":            append(slices.Clone(rows), last),
-		"two swapped":          append([]packedRow{rows[1], rows[0]}, rows[2:]...),
-		"a name in full":       with(packedRow{Key: []byte("\x00" + watchName(string(last.Key))), Packed: last.Packed}),
-		"a row in full":        with(packedRow{Key: last.Key, Packed: plain}),
-		"a byte more":          with(packedRow{Key: last.Key, Packed: append(slices.Clone(last.Packed), 0)}),
-		"a byte less":          with(packedRow{Key: last.Key, Packed: last.Packed[:len(last.Packed)-1]}),
-		"no byte":              with(packedRow{Key: last.Key}),
-		"no key":               with(packedRow{Packed: last.Packed}),
-		"a key of one byte":    with(packedRow{Key: last.Key[:1], Packed: last.Packed}),
-		"a key of 20 bytes":    with(packedRow{Key: last.Key[:20], Packed: last.Packed}),
-		"a kind of none":       with(packedRow{Key: append([]byte{9}, last.Key[1:]...), Packed: last.Packed}),
-		"no chain":             with(packedRow{Key: []byte("\x00abc"), Packed: last.Packed}),
-		"another's public key": with(packedRow{Key: last.Key, Packed: append(slices.Clone(last.Packed[:20]), append([]byte{last.Packed[20] ^ 1}, last.Packed[21:]...)...)}),
-		"another address":      with(packedRow{Key: append(slices.Clone(last.Key[:20]), last.Key[20]^1), Packed: last.Packed}),
+		"two swapped":          append([]storage.PackedRow{rows[1], rows[0]}, rows[2:]...),
+		"a name in full":       with(storage.PackedRow{Key: []byte("\x00" + watchName(string(last.Key))), Packed: last.Packed}),
+		"a row in full":        with(storage.PackedRow{Key: last.Key, Packed: plain}),
+		"a byte more":          with(storage.PackedRow{Key: last.Key, Packed: append(slices.Clone(last.Packed), 0)}),
+		"a byte less":          with(storage.PackedRow{Key: last.Key, Packed: last.Packed[:len(last.Packed)-1]}),
+		"no byte":              with(storage.PackedRow{Key: last.Key}),
+		"no key":               with(storage.PackedRow{Packed: last.Packed}),
+		"a key of one byte":    with(storage.PackedRow{Key: last.Key[:1], Packed: last.Packed}),
+		"a key of 20 bytes":    with(storage.PackedRow{Key: last.Key[:20], Packed: last.Packed}),
+		"a kind of none":       with(storage.PackedRow{Key: append([]byte{9}, last.Key[1:]...), Packed: last.Packed}),
+		"no chain":             with(storage.PackedRow{Key: []byte("\x00abc"), Packed: last.Packed}),
+		"another's public key": with(storage.PackedRow{Key: last.Key, Packed: append(slices.Clone(last.Packed[:20]), append([]byte{last.Packed[20] ^ 1}, last.Packed[21:]...)...)}),
+		"another address":      with(storage.PackedRow{Key: append(slices.Clone(last.Key[:20]), last.Key[20]^1), Packed: last.Packed}),
 	} {
 		w := bare.bare()
 		if err := w.fill(func(w *Watches) error { return w.load(list) }); err == nil {

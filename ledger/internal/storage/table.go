@@ -1,4 +1,4 @@
-package ledger
+package storage
 
 import (
 	"cmp"
@@ -9,7 +9,7 @@ import (
 	"github.com/tidwall/btree"
 )
 
-// table is a sorted map with copies in constant time: a copy shares all nodes
+// Table is a sorted map with copies in constant time: a copy shares all nodes
 // with the original and either side copies what it changes. That gives Apply
 // its way back (what was comes in the place of what is), readers their view, the
 // snapshot its frozen body and every iteration one order.
@@ -17,7 +17,7 @@ import (
 // A value put into a table is never changed in place again: a slice inside it
 // is replaced, not written to. The tree holds pointers, since a write copies
 // the nodes on its way and most values are larger than all their keys.
-type table[K cmp.Ordered, V any] struct{ tree[K] }
+type Table[K cmp.Ordered, V any] struct{ tree[K] }
 
 // tree is all of a table but the type of its values. Why not one type for both:
 // each package that names State compiles every method of its fifty tables anew,
@@ -27,40 +27,35 @@ type tree[K cmp.Ordered] struct {
 	shared bool               // somebody else may see the nodes: they are copied before a write
 }
 
-// Get, All, From and Len are for readers of a view.
-func (t *table[K, V]) Get(k K) (V, bool) { return t.get(k) }
-
-func (t *table[K, V]) get(k K) (v V, ok bool) {
-	if p := t.row(k); p != nil {
+func (t *Table[K, V]) Get(k K) (v V, ok bool) {
+	if p := t.Row(k); p != nil {
 		return *p, true
 	}
 	return v, false
 }
 
-// row is the value of k, only to be read, or nil.
-func (t *table[K, V]) row(k K) *V {
+// Row is the value of k, only to be read, or nil.
+func (t *Table[K, V]) Row(k K) *V {
 	if p := t.find(k); p != nil {
 		return p.(*V) // of another type it would be a fault, and no missing row
 	}
 	return nil
 }
 
-// at returns the value of k, or the zero value.
-func (t *table[K, V]) at(k K) V { v, _ := t.get(k); return v }
+// At returns the value of k, or the zero value.
+func (t *Table[K, V]) At(k K) V { v, _ := t.Get(k); return v }
 
-func (t *table[K, V]) put(k K, v V) { t.set(k, &v) }
+func (t *Table[K, V]) Put(k K, v V) { t.set(k, &v) }
 
 // All walks in ascending order of keys. The table must not change meanwhile.
-func (t *table[K, V]) All() iter.Seq2[K, V] {
+func (t *Table[K, V]) All() iter.Seq2[K, V] {
 	return func(yield func(K, V) bool) {
 		t.scan(func(k K, p any) bool { return yield(k, *p.(*V)) })
 	}
 }
 
-func (t *table[K, V]) all() iter.Seq2[K, V] { return t.All() }
-
-// first is the row of the smallest key.
-func (t *table[K, V]) first() (k K, v V, ok bool) {
+// First is the row of the smallest key.
+func (t *Table[K, V]) First() (k K, v V, ok bool) {
 	k, p, ok := t.min()
 	if ok {
 		v = *p.(*V)
@@ -69,7 +64,7 @@ func (t *table[K, V]) first() (k K, v V, ok bool) {
 }
 
 // From walks in ascending order beginning at the first key ≥ k.
-func (t *table[K, V]) From(k K) iter.Seq2[K, V] {
+func (t *Table[K, V]) From(k K) iter.Seq2[K, V] {
 	return func(yield func(K, V) bool) {
 		t.ascend(k, func(k K, p any) bool { return yield(k, *p.(*V)) })
 	}
@@ -77,10 +72,10 @@ func (t *table[K, V]) From(k K) iter.Seq2[K, V] {
 
 // UnmarshalCBOR reads what MarshalCBOR wrote. Unmarshal of the whole compares
 // bytes afterwards, which catches rows in another order or doubled.
-func (t *table[K, V]) UnmarshalCBOR(b []byte) error {
+func (t *Table[K, V]) UnmarshalCBOR(b []byte) error {
 	return t.unmarshal(b, func(b []byte) (K, any, []byte, error) {
-		var r row[K, *V]
-		b, err := decMode.UnmarshalFirst(b, &r)
+		var r Row[K, *V]
+		b, err := DecMode.UnmarshalFirst(b, &r)
 		if err == nil && r.V == nil {
 			err = ErrNotCanonical
 		}
@@ -96,24 +91,23 @@ func (t *tree[K]) find(k K) any {
 	return p
 }
 
-func (t *tree[K]) has(k K) bool   { return t.find(k) != nil }
+func (t *tree[K]) Has(k K) bool   { return t.find(k) != nil }
 func (t *tree[K]) set(k K, p any) { t.part(); t.m.Set(k, p) }
-func (t *tree[K]) delete(k K)     { t.part(); t.m.Delete(k) }
-func (t *tree[K]) Len() int       { return t.len() }
+func (t *tree[K]) Delete(k K)     { t.part(); t.m.Delete(k) }
 
 // IsZero has an empty table left out where its field says omitzero.
-func (t tree[K]) IsZero() bool { return t.len() == 0 }
+func (t tree[K]) IsZero() bool { return t.Len() == 0 }
 
-func (t *tree[K]) len() int {
+func (t *tree[K]) Len() int {
 	if t.m == nil {
 		return 0
 	}
 	return t.m.Len()
 }
 
-// share marks the table, after which it may be copied by assignment: whichever
+// Share marks the table, after which it may be copied by assignment: whichever
 // is written to parts from the others.
-func (t *tree[K]) share() { t.shared = true }
+func (t *tree[K]) Share() { t.shared = true }
 
 // part gives the table a tree of its own, which copies every node of another
 // before it writes to it.
@@ -150,15 +144,15 @@ func (t *tree[K]) ascend(k K, yield func(K, any) bool) {
 	}
 }
 
-// keys returns all keys, ascending; for loops that change the table.
-func (t *tree[K]) keys() []K {
+// Keys returns all keys, ascending; for loops that change the table.
+func (t *tree[K]) Keys() []K {
 	if t.m == nil {
 		return nil
 	}
 	return t.m.Keys()
 }
 
-type row[K cmp.Ordered, V any] struct {
+type Row[K cmp.Ordered, V any] struct {
 	_ struct{} `cbor:",toarray"`
 	K K
 	V V
@@ -166,18 +160,18 @@ type row[K cmp.Ordered, V any] struct {
 
 // MarshalCBOR writes the rows in ascending order, so equal tables are equal bytes.
 func (t tree[K]) MarshalCBOR() ([]byte, error) {
-	list := make([]row[K, any], 0, t.len())
+	list := make([]Row[K, any], 0, t.Len())
 	t.scan(func(k K, p any) bool {
-		list = append(list, row[K, any]{K: k, V: p})
+		list = append(list, Row[K, any]{K: k, V: p})
 		return true
 	})
-	return encMode.Marshal(list)
+	return EncMode.Marshal(list)
 }
 
 // unmarshal reads row by row: a list is many times larger than the bytes that a
 // stranger needs to promise one.
 func (t *tree[K]) unmarshal(b []byte, first func([]byte) (K, any, []byte, error)) error {
-	n, b, err := arrayOf(b)
+	n, b, err := ArrayOf(b)
 	if err != nil {
 		return err
 	}
@@ -196,8 +190,8 @@ func (t *tree[K]) unmarshal(b []byte, first func([]byte) (K, any, []byte, error)
 	return nil
 }
 
-// arrayOf reads the head of a CBOR array, in its shortest form.
-func arrayOf(b []byte) (elements uint64, rest []byte, err error) {
+// ArrayOf reads the head of a CBOR array, in its shortest form.
+func ArrayOf(b []byte) (elements uint64, rest []byte, err error) {
 	const array = 4 << 5
 	if len(b) == 0 || b[0]>>5 != array>>5 {
 		return 0, nil, fmt.Errorf("a table: %w", ErrNotCanonical)
@@ -222,6 +216,6 @@ func arrayOf(b []byte) (elements uint64, rest []byte, err error) {
 }
 
 var (
-	_ cbor.Marshaler   = table[string, int]{}
-	_ cbor.Unmarshaler = (*table[string, int])(nil)
+	_ cbor.Marshaler   = Table[string, int]{}
+	_ cbor.Unmarshaler = (*Table[string, int])(nil)
 )

@@ -1,14 +1,16 @@
-package ledger
+package storage
 
 import (
 	"cmp"
 	"encoding/binary"
+	"errors"
+	"fmt"
 	"iter"
 	"slices"
 	"strings"
 )
 
-// rows is a sorted map from short keys to packed values. Rows lie one after
+// Rows is a sorted map from short keys to packed values. Rows lie one after
 // the other in pages, and a tree of shelves finds the page: a million small rows
 // cost their own bytes and a fifth, not a pointer, a header and a half-empty node
 // each. Pages are strings: a copy of the map shares them, a write makes one
@@ -16,10 +18,10 @@ import (
 //
 // Where pages begin and end depends on the order of the writes. Nothing that
 // replicas compare may see it.
-type rows struct {
-	top *shelf // nil: empty
-	n   int
-	own *owner
+type Rows struct {
+	top   *shelf // nil: empty
+	Count int
+	own   *owner
 }
 
 // shelf is a node of the tree: pages, or shelves below, ascending. It knows the
@@ -44,18 +46,18 @@ const (
 	pageBytes = 1024
 	// sparseBytes is where a page that lost a row joins one beside it.
 	sparseBytes = pageBytes / 4
-	maxKeyBytes = 255
+	MaxKeyBytes = 255
 	// shelfWidth is what a shelf holds at most. A write to a copied map copies one
 	// shelf of each level.
 	shelfWidth  = 32
 	sparseShelf = shelfWidth / 4
 )
 
-func newRows() rows { return rows{own: new(owner)} }
+func NewRows() Rows { return Rows{own: new(owner)} }
 
-// copy returns a map of its own. The original is read only, so any number of
+// Copy returns a map of its own. The original is read only, so any number of
 // goroutines may copy it; it must not be written to while the copy is in use.
-func (r *rows) copy() rows { return rows{top: r.top, n: r.n, own: new(owner)} }
+func (r *Rows) Copy() Rows { return Rows{top: r.top, Count: r.Count, own: new(owner)} }
 
 // prefix is the first 8 bytes of a key, zeros after its end: keys are ordered
 // like their prefixes, where these differ.
@@ -70,8 +72,8 @@ func prefix(key string) (p uint64) {
 	return p
 }
 
-// compareKeys is strings.Compare, which mostly their prefixes decide.
-func compareKeys(a, b string) int {
+// CompareKeys is strings.Compare, which mostly their prefixes decide.
+func CompareKeys(a, b string) int {
 	if p, q := prefix(a), prefix(b); p != q {
 		return cmp.Compare(p, q)
 	}
@@ -172,7 +174,7 @@ func (s *shelf) remove(i int) {
 }
 
 // writable is the shelf that at points to, or a copy in its place.
-func (r *rows) writable(at **shelf) *shelf {
+func (r *Rows) writable(at **shelf) *shelf {
 	s := *at
 	if s.own != r.own {
 		c := &shelf{own: r.own, first: s.first}
@@ -191,14 +193,14 @@ func rowAt(page string, i int) (key, value string, end int) {
 	k := i + 1 + int(page[i])
 	n, size := uint64(page[k]), 1
 	if n >= 0x80 {
-		n, size = uvarint(page[k:])
+		n, size = Uvarint(page[k:])
 	}
 	v := k + size
 	return page[i+1 : k], page[v : v+int(n)], v + int(n)
 }
 
-// uvarint is binary.Uvarint of a string; size 0: too short or too long.
-func uvarint(s string) (n uint64, size int) {
+// Uvarint is binary.Uvarint of a string; size 0: too short or too long.
+func Uvarint(s string) (n uint64, size int) {
 	for i := 0; i < len(s) && i < binary.MaxVarintLen64; i++ {
 		if s[i] < 0x80 {
 			if i == binary.MaxVarintLen64-1 && s[i] > 1 {
@@ -227,7 +229,7 @@ func seek(page, key string) (start, end int, value string, found bool) {
 }
 
 // page is the page that holds key, or would.
-func (r *rows) page(key string) string {
+func (r *Rows) page(key string) string {
 	s, p := r.top, prefix(key)
 	if s == nil {
 		return ""
@@ -238,27 +240,27 @@ func (r *rows) page(key string) string {
 	return s.pages[s.find(key, p)]
 }
 
-func (r *rows) get(key string) (string, bool) {
+func (r *Rows) Get(key string) (string, bool) {
 	_, _, v, ok := seek(r.page(key), key)
 	return v, ok
 }
 
-// edit is what becomes of one row.
-type edit struct {
-	key   string
-	value []byte
-	gone  bool
+// Edit is what becomes of one row.
+type Edit struct {
+	Key   string
+	Value []byte
+	Gone  bool
 }
 
-func (r *rows) set(key string, value []byte) { r.apply([]edit{{key: key, value: value}}) }
+func (r *Rows) Set(key string, value []byte) { r.Apply([]Edit{{Key: key, Value: value}}) }
 
-func (r *rows) delete(key string) { r.apply([]edit{{key: key, gone: true}}) }
+func (r *Rows) Delete(key string) { r.Apply([]Edit{{Key: key, Gone: true}}) }
 
-// apply makes edits, which ascend by key. Those that fall in one page write it
+// Apply makes edits, which ascend by key. Those that fall in one page write it
 // once.
-func (r *rows) apply(edits []edit) {
+func (r *Rows) Apply(edits []Edit) {
 	for len(edits) > 0 {
-		if len(edits[0].key) > maxKeyBytes {
+		if len(edits[0].Key) > MaxKeyBytes {
 			panic("rows: a key too long")
 		}
 		if r.top == nil {
@@ -281,30 +283,30 @@ func (r *rows) apply(edits []edit) {
 }
 
 // begin puts the first page into an empty map.
-func (r *rows) begin(page string) {
+func (r *Rows) begin(page string) {
 	r.top = &shelf{own: r.own, pages: make([]string, 0, shelfWidth)}
 	r.top.insert(0, page, nil)
 }
 
 // merge is a page after the first n edits: at least one, and as many as have
 // prefixes below bound and leave the page small enough to be cut in two.
-func (r *rows) merge(page string, edits []edit, bound uint64) (merged string, n int) {
+func (r *Rows) merge(page string, edits []Edit, bound uint64) (merged string, n int) {
 	var room [pageBytes + 512]byte // mostly enough
 	out, at := room[:0], 0
-	for n == 0 || n < len(edits) && len(out)+len(page)-at < pageBytes*3/2 && prefix(edits[n].key) < bound {
+	for n == 0 || n < len(edits) && len(out)+len(page)-at < pageBytes*3/2 && prefix(edits[n].Key) < bound {
 		e := &edits[n]
-		start, end, _, found := seek(page[at:], e.key)
+		start, end, _, found := seek(page[at:], e.Key)
 		out = append(out, page[at:at+start]...)
 		at += end
-		if !e.gone {
-			out = append(append(out, byte(len(e.key))), e.key...)
-			out = append(binary.AppendUvarint(out, uint64(len(e.value))), e.value...)
+		if !e.Gone {
+			out = append(append(out, byte(len(e.Key))), e.Key...)
+			out = append(binary.AppendUvarint(out, uint64(len(e.Value))), e.Value...)
 		}
 		switch {
-		case found && e.gone:
-			r.n--
-		case !found && !e.gone:
-			r.n++
+		case found && e.Gone:
+			r.Count--
+		case !found && !e.Gone:
+			r.Count++
 		}
 		n++
 	}
@@ -312,7 +314,7 @@ func (r *rows) merge(page string, edits []edit, bound uint64) (merged string, n 
 }
 
 // grow puts beside the top what did not fit in it, if any.
-func (r *rows) grow(right *shelf) {
+func (r *Rows) grow(right *shelf) {
 	if right == nil {
 		return
 	}
@@ -324,15 +326,15 @@ func (r *rows) grow(right *shelf) {
 
 // put makes the first n edits in what at points to, all in one page. bound is the
 // prefix of what comes behind it. It returns what did not fit.
-func (r *rows) put(at **shelf, edits []edit, bound uint64) (n int, right *shelf) {
+func (r *Rows) put(at **shelf, edits []Edit, bound uint64) (n int, right *shelf) {
 	s := r.writable(at)
-	i := s.find(edits[0].key, prefix(edits[0].key))
+	i := s.find(edits[0].Key, prefix(edits[0].Key))
 	if i+1 < s.len() {
 		bound = s.first[i+1]
 	}
 	if s.below == nil {
 		page, n := r.merge(s.pages[i], edits, bound)
-		return n, s.putPage(i, edits[n-1].key, page)
+		return n, s.putPage(i, edits[n-1].Key, page)
 	}
 	n, more := r.put(&s.below[i], edits, bound)
 	if s.below[i].len() == 0 {
@@ -350,7 +352,7 @@ func (r *rows) put(at **shelf, edits []edit, bound uint64) (n int, right *shelf)
 }
 
 // join makes one shelf of those at i and right of it, if they leave room enough.
-func (r *rows) join(s *shelf, i int) {
+func (r *Rows) join(s *shelf, i int) {
 	if i+1 >= s.len() || s.below[i].len()+s.below[i+1].len() > shelfWidth*3/4 {
 		return
 	}
@@ -423,9 +425,9 @@ func cutPage(page, last string) (left, right string) {
 	return strings.Clone(page[:cut]), strings.Clone(page[cut:])
 }
 
-// from walks in ascending order beginning at the first key ≥ the given one. The
+// From walks in ascending order beginning at the first key ≥ the given one. The
 // map must not change meanwhile.
-func (r *rows) from(key string) iter.Seq2[string, string] {
+func (r *Rows) From(key string) iter.Seq2[string, string] {
 	return func(yield func(string, string) bool) {
 		if r.top != nil {
 			r.top.walk(key, yield)
@@ -451,15 +453,15 @@ func (s *shelf) walk(key string, yield func(string, string) bool) bool {
 	return true
 }
 
-// loading fills an empty map with rows in ascending order.
-type loading struct {
-	r    rows
+// Loader fills an empty map with rows in ascending order.
+type Loader struct {
+	r    Rows
 	page strings.Builder
 }
 
-func newLoading() *loading { return &loading{r: newRows()} }
+func NewLoader() *Loader { return &Loader{r: NewRows()} }
 
-func (l *loading) add(key, value string) {
+func (l *Loader) Add(key, value string) {
 	var length [binary.MaxVarintLen64]byte
 	size := binary.PutUvarint(length[:], uint64(len(value)))
 	if need := 1 + len(key) + size + len(value); l.page.Len() > 0 && l.page.Len()+need > pageBytes*7/8 {
@@ -469,10 +471,10 @@ func (l *loading) add(key, value string) {
 	l.page.WriteString(key)
 	l.page.Write(length[:size])
 	l.page.WriteString(value)
-	l.r.n++
+	l.r.Count++
 }
 
-func (l *loading) flush() {
+func (l *Loader) flush() {
 	page := strings.Clone(l.page.String()) // no larger than what it holds
 	l.page.Reset()
 	if l.r.top == nil {
@@ -482,9 +484,68 @@ func (l *loading) flush() {
 	l.r.grow(l.r.top.add(page))
 }
 
-func (l *loading) done() rows {
+func (l *Loader) Done() Rows {
 	if l.page.Len() > 0 {
 		l.flush()
 	}
 	return l.r
+}
+
+// PackedRow is an account as it stands in a snapshot.
+type PackedRow struct {
+	_      struct{} `cbor:",toarray"`
+	Key    []byte
+	Packed []byte
+}
+
+// Check verifies the structure of the tree, and that a search finds every row.
+func (r *Rows) Check() error {
+	n, last := 0, ""
+	var depth func(s *shelf) (int, error)
+	depth = func(s *shelf) (int, error) {
+		if s.len() == 0 || s.len() > shelfWidth || len(s.pages) > 0 && len(s.below) > 0 {
+			return 0, fmt.Errorf("a shelf of %d pages and %d shelves", len(s.pages), len(s.below))
+		}
+		deep := 0
+		for i := range s.len() {
+			if s.first[i] != prefix(s.firstOf(i)) {
+				return 0, fmt.Errorf("%x under the prefix %x", s.firstOf(i), s.first[i])
+			}
+			if s.below != nil {
+				d, err := depth(s.below[i])
+				if err != nil {
+					return 0, err
+				}
+				if i > 0 && d != deep {
+					return 0, fmt.Errorf("depths %d and %d under one shelf", deep, d)
+				}
+				deep = d
+				continue
+			}
+			page, rows := s.pages[i], 0
+			for at := 0; at < len(page); rows++ {
+				k, v, next := rowAt(page, at)
+				if n > 0 && k <= last {
+					return 0, fmt.Errorf("%x after %x", k, last)
+				}
+				if got, ok := r.Get(k); !ok || got != v {
+					return 0, fmt.Errorf("%x is not found", k)
+				}
+				n, last, at = n+1, k, next
+			}
+			if rows == 0 {
+				return 0, errors.New("an empty page")
+			}
+		}
+		return deep + 1, nil
+	}
+	if r.top != nil {
+		if _, err := depth(r.top); err != nil {
+			return err
+		}
+	}
+	if n != r.Count {
+		return fmt.Errorf("%d rows counted of %d", r.Count, n)
+	}
+	return nil
 }

@@ -1,7 +1,7 @@
-package ledger
+package storage
 
 import (
-	"errors"
+	"crypto/sha256"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,58 +10,6 @@ import (
 
 	"pgregory.net/rapid"
 )
-
-// check: every row is where a search looks for it, and shelves are what they say.
-func (r *rows) check() error {
-	n, last := 0, ""
-	var depth func(s *shelf) (int, error)
-	depth = func(s *shelf) (int, error) {
-		if s.len() == 0 || s.len() > shelfWidth || len(s.pages) > 0 && len(s.below) > 0 {
-			return 0, fmt.Errorf("a shelf of %d pages and %d shelves", len(s.pages), len(s.below))
-		}
-		deep := 0
-		for i := range s.len() {
-			if s.first[i] != prefix(s.firstOf(i)) {
-				return 0, fmt.Errorf("%x under the prefix %x", s.firstOf(i), s.first[i])
-			}
-			if s.below != nil {
-				d, err := depth(s.below[i])
-				if err != nil {
-					return 0, err
-				}
-				if i > 0 && d != deep {
-					return 0, fmt.Errorf("depths %d and %d under one shelf", deep, d)
-				}
-				deep = d
-				continue
-			}
-			page, rows := s.pages[i], 0
-			for at := 0; at < len(page); rows++ {
-				k, v, next := rowAt(page, at)
-				if n > 0 && k <= last {
-					return 0, fmt.Errorf("%x after %x", k, last)
-				}
-				if got, ok := r.get(k); !ok || got != v {
-					return 0, fmt.Errorf("%x is not found", k)
-				}
-				n, last, at = n+1, k, next
-			}
-			if rows == 0 {
-				return 0, errors.New("an empty page")
-			}
-		}
-		return deep + 1, nil
-	}
-	if r.top != nil {
-		if _, err := depth(r.top); err != nil {
-			return err
-		}
-	}
-	if n != r.n {
-		return fmt.Errorf("%d rows counted of %d", r.n, n)
-	}
-	return nil
-}
 
 // rows do what a sorted map does, and copies stay as they are: with keys whose
 // first 8 bytes are the same, keys that are the beginning of others, values
@@ -85,29 +33,29 @@ func TestRowsLikeAMap(t *testing.T) {
 		return fmt.Sprintf("%x", i*7919%1000)
 	}
 	type copied struct {
-		rows  *rows
+		rows  *Rows
 		model map[string]string
 	}
-	same := func(r *rows, model map[string]string) error {
-		if err := r.check(); err != nil {
+	same := func(r *Rows, model map[string]string) error {
+		if err := r.Check(); err != nil {
 			return err
 		}
 		keys := slices.Sorted(maps.Keys(model))
 		i := 0
-		for k, v := range r.from("") {
+		for k, v := range r.From("") {
 			if i >= len(keys) || keys[i] != k || model[k] != v {
 				return fmt.Errorf("row %d is %x", i, k)
 			}
 			i++
 		}
-		if i != len(keys) || r.n != len(keys) {
+		if i != len(keys) || r.Count != len(keys) {
 			return fmt.Errorf("%d of %d rows", i, len(keys))
 		}
 		return nil
 	}
 	deepest := 0
 	rapid.Check(t, func(t *rapid.T) {
-		r, model := newRows(), map[string]string{}
+		r, model := NewRows(), map[string]string{}
 		var copies []copied
 		for step := range rapid.IntRange(1, 30).Draw(t, "steps") {
 			from, count := rapid.IntRange(0, 3000).Draw(t, "from"), rapid.OneOf(rapid.IntRange(1, 300), rapid.IntRange(1, 300), rapid.IntRange(1, 300), rapid.Just(4_000)).Draw(t, "count")
@@ -118,38 +66,38 @@ func TestRowsLikeAMap(t *testing.T) {
 			case "set":
 				for i := range count {
 					k := key(max(from+i*by, 0))
-					r.set(k, []byte(value))
+					r.Set(k, []byte(value))
 					model[k] = value
 				}
 			case "delete":
 				for i := range count * 3 {
 					k := key(max(from+i*by, 0))
-					r.delete(k)
+					r.Delete(k)
 					delete(model, k)
 				}
 			case "apply":
-				edits := map[string]edit{}
+				edits := map[string]Edit{}
 				for i := range count {
 					k := key(max(from+i*by, 0))
-					edits[k] = edit{key: k, value: []byte(value), gone: i%3 == 0}
+					edits[k] = Edit{Key: k, Value: []byte(value), Gone: i%3 == 0}
 					if model[k] = value; i%3 == 0 {
 						delete(model, k)
 					}
 				}
-				var list []edit
+				var list []Edit
 				for _, k := range slices.Sorted(maps.Keys(edits)) {
 					list = append(list, edits[k])
 				}
-				r.apply(list)
+				r.Apply(list)
 			default: // the original is not written to again
-				c, d := r.copy(), r.copy()
+				c, d := r.Copy(), r.Copy()
 				copies = append(copies, copied{&c, maps.Clone(model)})
 				r = d
 			}
 			start := key(from)
 			want := slices.Sorted(maps.Keys(model))
 			at, _ := slices.BinarySearch(want, start)
-			for k := range r.from(start) {
+			for k := range r.From(start) {
 				if at >= len(want) || k != want[at] {
 					t.Fatalf("from %x: %x", start, k)
 				}
@@ -157,7 +105,7 @@ func TestRowsLikeAMap(t *testing.T) {
 					break
 				}
 			}
-			if v, ok := r.get(start); ok != (slices.Contains(want, start)) || v != model[start] {
+			if v, ok := r.Get(start); ok != (slices.Contains(want, start)) || v != model[start] {
 				t.Fatalf("%x: %q, %v", start, v, ok)
 			}
 			d := 0
@@ -180,7 +128,7 @@ func TestRowsLikeAMap(t *testing.T) {
 // Rows that come in their order fill pages and shelves, in whatever way they
 // come; rows in any order fill three quarters.
 func TestRowsFill(t *testing.T) {
-	filled := func(r *rows) (pages, bytes int) {
+	filled := func(r *Rows) (pages, bytes int) {
 		var count func(s *shelf)
 		count = func(s *shelf) {
 			for _, b := range s.below {
@@ -195,18 +143,18 @@ func TestRowsFill(t *testing.T) {
 		count(r.top)
 		return pages, bytes
 	}
-	ordered, random, loaded := newRows(), newRows(), newLoading()
+	ordered, random, loaded := NewRows(), NewRows(), NewLoader()
 	for i := range 50_000 {
-		ordered.set(fmt.Sprintf("%05d", i), []byte("twenty bytes of text"))
-		random.set(scaleID(i), []byte("twenty bytes of text"))
-		loaded.add(fmt.Sprintf("%05d", i), "twenty bytes of text")
+		ordered.Set(fmt.Sprintf("%05d", i), []byte("twenty bytes of text"))
+		random.Set(fmt.Sprintf("%.16x", sha256.Sum256(fmt.Append(nil, "account", i))), []byte("twenty bytes of text"))
+		loaded.Add(fmt.Sprintf("%05d", i), "twenty bytes of text")
 	}
-	read := loaded.done()
+	read := loaded.Done()
 	for name, c := range map[string]struct {
-		r     *rows
+		r     *Rows
 		least int // per cent of pageBytes
 	}{"in order": {&ordered, 95}, "loaded": {&read, 83}, "in any order": {&random, 72}} {
-		if err := c.r.check(); err != nil {
+		if err := c.r.Check(); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
 		if pages, bytes := filled(c.r); bytes*100 < pages*pageBytes*c.least {

@@ -1,4 +1,4 @@
-package ledger
+package storage
 
 import (
 	"bytes"
@@ -13,7 +13,7 @@ import (
 // would be two hashes of one fact, so decoding refuses whatever encoding would
 // not have produced.
 var (
-	encMode = must(cbor.EncOptions{
+	EncMode = Must(cbor.EncOptions{
 		Sort:          cbor.SortCoreDeterministic,
 		ShortestFloat: cbor.ShortestFloat16,
 		NaNConvert:    cbor.NaNConvertReject,
@@ -22,13 +22,12 @@ var (
 		NilContainers: cbor.NilContainerAsEmpty,
 		TagsMd:        cbor.TagsForbidden,
 	}.EncMode())
-	decMode   = decoder(1 << 24) // a snapshot section of the stated 10⁷ accounts
-	chunkMode = decoder(chunkRows)
+	DecMode = NewDecoder(1 << 24) // a snapshot section of the stated 10⁷ accounts
 )
 
-// decoder refuses arrays of more elements before it takes room for them.
-func decoder(elements int) cbor.DecMode {
-	return must(cbor.DecOptions{
+// NewDecoder refuses arrays of more elements before it takes room for them.
+func NewDecoder(elements int) cbor.DecMode {
+	return Must(cbor.DecOptions{
 		DupMapKey:         cbor.DupMapKeyEnforcedAPF,
 		IndefLength:       cbor.IndefLengthForbidden,
 		TagsMd:            cbor.TagsForbidden,
@@ -40,7 +39,7 @@ func decoder(elements int) cbor.DecMode {
 	}.DecMode())
 }
 
-func must[T any](v T, err error) T {
+func Must[T any](v T, err error) T {
 	if err != nil {
 		panic(err)
 	}
@@ -53,7 +52,7 @@ var ErrNotCanonical = errors.New("not the canonical encoding")
 // Marshal returns the one encoding of v.
 // It panics for a type that has none, which is a mistake of ours.
 func Marshal(v any) []byte {
-	b, err := encMode.Marshal(v)
+	b, err := EncMode.Marshal(v)
 	if err != nil {
 		panic(fmt.Sprintf("ledger: encode %T: %v", v, err))
 	}
@@ -62,9 +61,9 @@ func Marshal(v any) []byte {
 
 // Unmarshal decodes b into v and refuses bytes that Marshal(v) would not give:
 // unknown fields, doubled keys, other lengths, trailing bytes.
-func Unmarshal(b []byte, v any) error { return unmarshal(decMode, b, v) }
+func Unmarshal(b []byte, v any) error { return UnmarshalWith(DecMode, b, v) }
 
-func unmarshal(mode cbor.DecMode, b []byte, v any) error {
+func UnmarshalWith(mode cbor.DecMode, b []byte, v any) error {
 	if err := mode.Unmarshal(b, v); err != nil {
 		return err
 	}
