@@ -8,6 +8,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // A command that leaves an account which Check would reject is undone at once.
@@ -128,7 +129,7 @@ func TestBondWithOnlyDebtLoadsAndIsWrittenOff(t *testing.T) {
 	c.voteRules3()
 	c.restart()
 	cmd := c.liquidate(saver, "max", "", "0")
-	cmd.Borrower, cmd.Pool, cmd.Amount = must(hexBytes16(bond)), "btc", c.s.Grammar().MaxAmount("btc")
+	cmd.Borrower, cmd.Pool, cmd.Amount = must(core.HexBytes16(bond)), "btc", c.s.Grammar().MaxAmount("btc")
 	c.accepts(lender, cmd)
 	if c.s.Bonds.has(bond) {
 		t.Errorf("after the write-off the bond has %+v", c.s.Accounts.at(bond).Positions)

@@ -2,7 +2,6 @@ package ledger
 
 import (
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -44,8 +43,6 @@ type Unaddressed struct {
 }
 
 const (
-	// maxAssets: what a member says of all of them fits in one attestation.
-	maxAssets = maxReports
 	// addressSlice is for how many accounts addresses on a new chain are derived at one
 	// advance of ledger time: two each, some 60 µs an address, and four on Bitcoin.
 	addressSlice = 100
@@ -71,9 +68,9 @@ func (s *State) MayAdd(a Addition) error {
 	}
 	l := s.Listing
 	if _, ok := l.Chain(a.Asset.Chain); !ok {
-		l = l.with(s.proposedChains(), nil)
+		l = l.With(s.proposedChains(), nil)
 	}
-	return l.mayAddAsset(*a.Asset, *a.Pool)
+	return l.MayAddAsset(*a.Asset, *a.Pool)
 }
 
 // proposedChains are those about which members vote, or which wait for their time.
@@ -87,11 +84,11 @@ func (s *State) proposedChains() (all []ChainParam) {
 }
 
 func (s *State) mayAddChain(c ChainParam) error {
-	if err := c.validate(s.Version); err != nil {
+	if err := c.Validate(s.Version); err != nil {
 		return err
 	}
 	for _, old := range s.Chains {
-		if old.gains(c) {
+		if old.Gains(c) {
 			return nil
 		}
 		if old.Name == c.Name || old.CAIP2 == c.CAIP2 {
@@ -111,46 +108,6 @@ func (s *State) mayAddChain(c ChainParam) error {
 	root, err := hex.DecodeString(c.RootKey)
 	if err != nil || hex.EncodeToString(root) != c.RootKey || len(root) > 1000 || c.RootKey != "" && !known.Root {
 		return fmt.Errorf("chain %s: invalid root key %.40q: only the Internet Computer has one, and it must be in lowercase hex", c.Name, c.RootKey)
-	}
-	return nil
-}
-
-// gains reports whether next is the listed chain c, with Taproot addresses besides.
-func (c ChainParam) gains(next ChainParam) bool {
-	was := c.Taproot
-	c.Taproot = true
-	return !was && c == next
-}
-
-func (l Listing) mayAddAsset(a AssetParam, p PoolParam) error {
-	chain, ok := l.Chain(a.Chain)
-	if !ok {
-		return fmt.Errorf("asset %s: chain %q is not listed, and no vote to list it is open", a.ID, a.Chain)
-	}
-	if _, ok := l.Asset(a.ID); ok {
-		return fmt.Errorf("asset %s is already listed", a.ID)
-	}
-	for _, old := range l.Assets {
-		if old.Chain == a.Chain && old.Token == a.Token {
-			return fmt.Errorf("the same coin is already listed as asset %s", old.ID)
-		}
-	}
-	if len(l.Assets) >= maxAssets {
-		return fmt.Errorf("the limit of %d listed assets has been reached", len(l.Assets))
-	}
-	if err := a.validate(); err != nil {
-		return err
-	}
-	// How its amounts are written in requests.
-	spelt := address.Grammar{Brand: "x", Chains: []string{chain.CAIP2}, Pools: map[string]address.Asset{a.ID: {Symbol: a.Symbol, Decimals: a.Decimals, Chain: chain.CAIP2}}}
-	if err := spelt.Validate(); err != nil {
-		return err
-	}
-	if p.Asset != a.ID {
-		return errors.New("the pool is for a different asset")
-	}
-	if err := p.Validate(); err != nil {
-		return fmt.Errorf("pool %s: %w", p.Asset, err)
 	}
 	return nil
 }

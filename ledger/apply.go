@@ -3,6 +3,8 @@ package ledger
 import (
 	"crypto/sha256"
 	"fmt"
+
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // Result is what one command came to.
@@ -12,18 +14,6 @@ type Result struct {
 	Events  []Event
 	Request *Request // that the command is; nil: none. Not under the head
 	Panics  []string // the text of each panic, for the operator's log. Not under the head
-}
-
-// Event is one effect of a command. Effects are under the head (spec: consensus
-// R2), so they are the same on every replica.
-type Event struct {
-	Name    string    `cbor:"1,keyasint"`
-	Account AccountID `cbor:"2,keyasint"`
-	Asset   string    `cbor:"3,keyasint"`
-	Amount  string    `cbor:"4,keyasint"`
-	Outflow uint64    `cbor:"5,keyasint"`
-	Batch   uint64    `cbor:"6,keyasint"`
-	Note    string    `cbor:"7,keyasint"`
 }
 
 // NewState is the state before the first command.
@@ -64,9 +54,9 @@ func (s *State) ExecuteWith(raw []byte, v Verdicts) Result {
 }
 
 func (s *State) execute(raw []byte, x *execution) Result {
-	opening, root := s.Opening, s.Time()/rootSeconds
+	opening, root := s.Opening, s.Time()/core.RootSeconds
 	code := x.run(raw)
-	return s.close(x, raw, code, opening == nil && s.Opening != nil, s.Version >= 2 && s.Time()/rootSeconds > root)
+	return s.close(x, raw, code, opening == nil && s.Opening != nil, s.Version >= 2 && s.Time()/core.RootSeconds > root)
 }
 
 // close ends a command that came to code, and which may have opened an epoch or come

@@ -7,11 +7,11 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // Limits of one attestation (spec: consensus §9).
 const (
-	maxReports     = 64
 	maxOpenRaised  = 4096
 	maxTextInFacts = 200 // ids, addresses, hashes: the longest is an outpoint
 )
@@ -180,7 +180,7 @@ const (
 // still to come, and the second of one round. MALFORMED: none was left.
 func (x *execution) prices(m MemberID, reports []PriceReport) Code {
 	s := x.s
-	if len(reports) == 0 || len(reports) > maxReports {
+	if len(reports) == 0 || len(reports) > core.MaxReports {
 		return Malformed
 	}
 	code := Malformed
@@ -331,7 +331,7 @@ const feeWindowMillis = 600_000 // at most ×2 or ÷2 per window
 
 func (x *execution) fees(m MemberID, reports []FeeReport) Code {
 	s := x.s
-	if len(reports) == 0 || len(reports) > maxReports {
+	if len(reports) == 0 || len(reports) > core.MaxReports {
 		return Malformed
 	}
 	for _, r := range reports {
@@ -389,7 +389,7 @@ func (x *execution) closeFee(chain string) {
 // money follows from a tip alone: what does, names its block hash itself.
 func (x *execution) heights(m MemberID, reports []HeightReport) Code {
 	s := x.s
-	if len(reports) == 0 || len(reports) > maxReports {
+	if len(reports) == 0 || len(reports) > core.MaxReports {
 		return Malformed
 	}
 	e := s.Epoch()

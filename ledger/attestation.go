@@ -113,29 +113,6 @@ type Clock struct {
 	Millis uint64 `cbor:"1,keyasint"`
 }
 
-// PriceReport is one member's median of its venues for one oracle round.
-type PriceReport struct {
-	Asset    string    `cbor:"1,keyasint"`
-	Round    uint64    `cbor:"2,keyasint"`
-	Price    fixed.Int `cbor:"3,keyasint"` // USD · 10⁸
-	Observed uint64    `cbor:"4,keyasint"` // ledger time, ms, not later than the member has seen
-}
-
-// FeeReport is one member's estimate of a chain's fees.
-type FeeReport struct {
-	Chain  string `cbor:"1,keyasint"`
-	Rate   uint64 `cbor:"2,keyasint"`
-	Tip    uint64 `cbor:"3,keyasint"`
-	Millis uint64 `cbor:"4,keyasint"` // ledger time when it arrived; 0 in the attestation
-}
-
-// HeightReport is a member's best block of a chain (Ethereum: finalized).
-type HeightReport struct {
-	Chain  string `cbor:"1,keyasint"`
-	Height uint64 `cbor:"2,keyasint"`
-	Hash   string `cbor:"3,keyasint"`
-}
-
 // InflowFact says that a transaction paid an address of ours.
 type InflowFact struct {
 	Chain   string    `cbor:"1,keyasint"`

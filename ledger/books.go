@@ -9,6 +9,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // The books of a cluster are its whole state under the last root. Whoever keeps them, with
@@ -23,17 +24,13 @@ func (s *State) BooksUnder(c Certificate) (*State, error) {
 	return s.Accounts.book.rooted.books, nil
 }
 
-// Strong reports whether a certificate has the words of more members than can sign
-// together, or of all.
-func (c Certificate) Strong(e Epoch) bool { return len(c.Signatures) > min(e.M, e.N()-1) }
-
 // CheckBooks verifies that s, as it was read from elsewhere, is what enough members of
 // the cluster with that genesis approved. It computes the root anew.
 func (s *State) CheckBooks(genesis Hash, c Certificate) error {
 	if s.Cluster != genesis {
 		return fmt.Errorf("the snapshot belongs to cluster %s, expected %s", s.Cluster, genesis)
 	}
-	e, err := lastEpoch(genesis, s.Epochs, s.Flips)
+	e, err := core.LastEpoch(genesis, s.Epochs, s.Flips)
 	if err != nil {
 		return err
 	}
@@ -47,25 +44,6 @@ func (s *State) CheckBooks(genesis Hash, c Certificate) error {
 		return fmt.Errorf("the snapshot has state root %s, but the approved root is %s", got, c.Approval.Root)
 	}
 	return nil
-}
-
-// lastEpoch follows the committees by their certificates, from the genesis' on. Numbers
-// may be skipped, because an aborted epoch uses its number up.
-func lastEpoch(genesis Hash, epochs []Epoch, flips []Certificate) (e Epoch, err error) {
-	if len(epochs) != len(flips)+1 {
-		return e, fmt.Errorf("%d epochs do not match %d activation certificates", len(epochs), len(flips))
-	}
-	e = epochs[0]
-	for i, next := range epochs[1:] {
-		if err := flips[i].Verify(genesis, e); err != nil {
-			return e, fmt.Errorf("members of epoch %d: %w", next.Number, err)
-		}
-		if next.Number <= e.Number || flips[i].Approval.Members != next.MembersHash() {
-			return e, fmt.Errorf("the members of epoch %d differ from those that epoch %d certified", next.Number, e.Number)
-		}
-		e = next
-	}
-	return e, nil
 }
 
 // Claim is what an account has lost, if nothing of what the cluster held is left.

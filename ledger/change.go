@@ -3,6 +3,8 @@ package ledger
 import (
 	"fmt"
 	"slices"
+
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // How the committee changes (spec: committee §3). What is voted becomes a SeatChange
@@ -34,17 +36,6 @@ func (k ChangeKind) String() string {
 	}
 	return [...]string{"admit", "replace", "evict", "leave", "refresh", "rollback"}[k-1]
 }
-
-// Row is what a change says of the epoch after it (spec: consensus §6.4).
-type Row struct {
-	N          int `cbor:"1,keyasint"` // members
-	F          int `cbor:"2,keyasint"` // traitors tolerated
-	M          int `cbor:"3,keyasint"` // SigningThreshold
-	FactQuorum int `cbor:"4,keyasint"`
-}
-
-// Row is an epoch's own.
-func (e Epoch) Row() Row { return Row{N: e.N(), F: e.F, M: e.M, FactQuorum: e.FactQuorum} }
 
 // Seats is what a proposal about members says: who comes, who goes, and the row
 // after it.
@@ -90,7 +81,7 @@ func refuse(code Code, format string, args ...any) *refusal {
 // wellFormedSeats: nothing is filled that the kind does not use.
 func (p Proposal) wellFormedSeats() bool {
 	c := p.Seats
-	if c == nil || c.In != nil && !c.In.wellFormed() {
+	if c == nil || c.In != nil && !c.In.WellFormed() {
 		return false
 	}
 	in, out := c.In != nil, c.Out != MemberID{}
@@ -109,21 +100,6 @@ func (p Proposal) wellFormedSeats() bool {
 		return *c == Seats{Epoch: c.Epoch} && c.Epoch != 0
 	}
 	return false
-}
-
-const maxMemberText = 128 // bytes of an operator or an address; a name has a quarter
-
-func (m Member) wellFormed() bool {
-	for _, t := range []struct {
-		text  string
-		least int
-		most  int
-	}{{m.Name, 1, maxMemberText / 4}, {m.Operator, 1, maxMemberText}, {m.Addr, 0, maxMemberText}} {
-		if len(t.text) < t.least || len(t.text) > t.most || slices.ContainsFunc([]rune(t.text), func(r rune) bool { return r <= ' ' && r != ' ' || r == 0x7f }) {
-			return false
-		}
-	}
-	return m.ID != MemberID{}
 }
 
 // change is what a proposal would put into the queue.
@@ -157,9 +133,9 @@ func (s *State) possibleSeats(p Proposal) *refusal {
 	case ProposeAbort:
 		switch n := s.Next; {
 		case n == nil || n.Kind == NextKeygen || n.Epoch.Number != p.Seats.Epoch:
-			return refuse(BadParam, notPrepared1, p.Seats.Epoch)
+			return refuse(BadParam, core.NotPrepared1, p.Seats.Epoch)
 		case s.Opening != nil:
-			return refuse(NotAllowed, openedAlready1, p.Seats.Epoch, s.Opening.Height)
+			return refuse(NotAllowed, core.OpenedAlready1, p.Seats.Epoch, s.Opening.Height)
 		}
 		return nil
 	case ProposeRollback:
@@ -167,7 +143,7 @@ func (s *State) possibleSeats(p Proposal) *refusal {
 	case ProposeEvict:
 		if i := s.admitted(p.Seats.Out); i >= 0 {
 			if now := s.Epoch().Row(); p.Seats.Row != now {
-				return refuse(BadParam, rowStays1, now, p.Seats.Row)
+				return refuse(BadParam, core.RowStays1, now, p.Seats.Row)
 			}
 			return nil
 		}
@@ -177,7 +153,7 @@ func (s *State) possibleSeats(p Proposal) *refusal {
 		}
 	}
 	if len(s.Changes) >= maxQueued {
-		return refuse(Limit, changesWait1, len(s.Changes), maxQueued)
+		return refuse(Limit, core.ChangesWait1, len(s.Changes), maxQueued)
 	}
 	return s.possibleChange(p.change())
 }
@@ -190,16 +166,16 @@ func (s *State) mayAdmit(c Seats) *refusal {
 			continue
 		}
 		if other.In != nil && !c.Urgent {
-			return refuse(NotAllowed, admittedBefore1, other.In.Name, other.Since)
+			return refuse(NotAllowed, core.AdmittedBefore1, other.In.Name, other.Since)
 		}
 	}
 	if n := s.Next; n != nil && n.Change != nil && n.Change.In != nil && (n.Change.In.ID == c.In.ID || !c.Urgent) {
-		return refuse(NotAllowed, seatedBefore1, n.Change.In.Name, n.Epoch.Number)
+		return refuse(NotAllowed, core.SeatedBefore1, n.Change.In.Name, n.Epoch.Number)
 	}
 	if !c.Urgent {
 		for id, until := range s.Quarantine.all() {
 			if until > s.Millis {
-				return refuse(NotAllowed, quarantined1, id, until)
+				return refuse(NotAllowed, core.Quarantined1, id, until)
 			}
 		}
 	}
@@ -210,23 +186,23 @@ func (s *State) mayAdmit(c Seats) *refusal {
 func (s *State) possibleChange(c SeatChange) *refusal {
 	e := s.Epoch()
 	if e.Number == 0 {
-		return refuse(NotAllowed, noKeys1)
+		return refuse(NotAllowed, core.NoKeys1)
 	}
 	if c.In != nil && e.Has(c.In.ID) {
-		return refuse(BadParam, seatHeld1, c.In.ID)
+		return refuse(BadParam, core.SeatHeld1, c.In.ID)
 	}
 	if (c.Out != MemberID{}) && !e.Has(c.Out) {
-		return refuse(BadParam, noSeat1, c.Out)
+		return refuse(BadParam, core.NoSeat1, c.Out)
 	}
 	next := s.after(c)
 	if next.N() != c.Row.N {
-		return refuse(BadParam, otherN1, next.N(), c.Row.N)
+		return refuse(BadParam, core.OtherN1, next.N(), c.Row.N)
 	}
 	if err := next.Validate(s.Params.AllowNoFaultTolerance); err != nil {
 		return refuse(BadParam, "%v", err)
 	}
 	if have, need := s.holders(c), e.M; len(have) < need {
-		return refuse(BadParam, fewDealers1, len(have), need)
+		return refuse(BadParam, core.FewDealers1, len(have), need)
 	}
 	fresh := 0
 	for _, m := range next.Members {
@@ -235,7 +211,7 @@ func (s *State) possibleChange(c SeatChange) *refusal {
 		}
 	}
 	if most := next.N() - fresh + min(fresh, 1); most < next.M {
-		return refuse(BadParam, fewSeasoned1, fresh, next.N(), most, next.M)
+		return refuse(BadParam, core.FewSeasoned1, fresh, next.N(), most, next.M)
 	}
 	return nil
 }

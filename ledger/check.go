@@ -266,7 +266,7 @@ func (s *State) checkIndexes() error {
 			in, ok := s.Inflows.get(id)
 			a, _ := s.Asset(in.Asset)
 			credited := in.State == InflowCredited || in.State == InflowSuspense
-			if !ok || in.Address+"/"+in.Asset != key || in.State != InflowWaiting && !(a.isNative() && credited) {
+			if !ok || in.Address+"/"+in.Asset != key || in.State != InflowWaiting && !(a.IsNative() && credited) {
 				return fmt.Errorf("waiting at %s: deposit %s is in state %d", key, id, in.State)
 			}
 		}

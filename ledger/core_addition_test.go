@@ -11,6 +11,7 @@ import (
 	"github.com/btcsuite/btcd/btcutil/base58"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 func addChain() Proposal {
@@ -238,7 +239,7 @@ func TestAdditionsRefused(t *testing.T) {
 // The 65th asset would not fit in a member's word about prices.
 func TestAssetsAreLimited(t *testing.T) {
 	c := newCluster(t, func(g *Genesis) {
-		for len(g.Assets) < maxAssets {
+		for len(g.Assets) < core.MaxAssets {
 			a := g.Assets[2]
 			a.ID, a.Token = "x"+hex.EncodeToString([]byte{byte(len(g.Assets))}), address.EthereumAddress([20]byte{byte(len(g.Assets))})
 			g.Assets = append(g.Assets, a)

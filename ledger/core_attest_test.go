@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // Each refusal of an attestation has its name and changes nothing, the number
@@ -56,7 +58,7 @@ func TestAttestationRefusals(t *testing.T) {
 		"a clock beyond reason": {body(KindClock, Clock{Millis: maxClockMillis + 1}), Malformed, true},
 
 		"no prices":               {body(KindPrice, []PriceReport{}), Malformed, true},
-		"too many prices":         {body(KindPrice, make([]PriceReport, maxReports+1)), Malformed, true},
+		"too many prices":         {body(KindPrice, make([]PriceReport, core.MaxReports+1)), Malformed, true},
 		"a price of 0":            {body(KindPrice, price(func(r *PriceReport) { r.Price = n("0") })), Malformed, true},
 		"a price of the future":   {body(KindPrice, price(func(r *PriceReport) { r.Observed++ })), Malformed, true},
 		"a price too old":         {body(KindPrice, price(func(r *PriceReport) { r.Observed -= 60_001 })), Malformed, true},

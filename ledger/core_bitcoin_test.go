@@ -6,6 +6,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 func (c *cluster) withdrawBTC(w wallet, sats string) Outflow {
@@ -148,7 +149,7 @@ func TestGaveUp(t *testing.T) {
 			t.Errorf("%s: %s", name, code)
 		}
 	}
-	if code := c.say(1, KindGaveUp, GaveUp{Batch: b.ID, Blamed: make([]MemberID, maxReports+1)}); code != Malformed {
+	if code := c.say(1, KindGaveUp, GaveUp{Batch: b.ID, Blamed: make([]MemberID, core.MaxReports+1)}); code != Malformed {
 		t.Errorf("blaming everybody: %s", code)
 	}
 	c.say(1, KindGaveUp, word)

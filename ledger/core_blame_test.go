@@ -3,6 +3,8 @@ package ledger
 import (
 	"slices"
 	"testing"
+
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // word is a member's word against another about a session of a batch.
@@ -24,7 +26,7 @@ func (c *cluster) firstTurns(m MemberID, batches uint64) (n int) {
 	return n
 }
 
-func short(g *Genesis) { g.Params.BlameSeconds = minBlameSeconds }
+func short(g *Genesis) { g.Params.BlameSeconds = core.MinBlameSeconds }
 
 // f words do nothing, f+1 put the member last in new rosters, also behind the
 // absent, in an attempt that is planned and in a snapshot; after BlameSeconds of
@@ -68,7 +70,7 @@ func TestBlamedMemberComesLast(t *testing.T) {
 	if n := c.firstTurns(culprit, 30); n != 0 {
 		t.Fatalf("blamed, and in turn 0 of %d batches", n)
 	}
-	if until := c.s.LastUntil(culprit); until != row.Millis+minBlameSeconds*1000 {
+	if until := c.s.LastUntil(culprit); until != row.Millis+core.MinBlameSeconds*1000 {
 		t.Errorf("last until %d", until)
 	}
 	c.s = restored(t, c.s)
@@ -101,7 +103,7 @@ func TestBlamedMemberComesLast(t *testing.T) {
 
 	c.tick(c.s.LastUntil(culprit) - c.s.Millis)
 	if n := c.firstTurns(culprit, 30); n == 0 || c.s.LastUntil(culprit) != 0 {
-		t.Fatalf("still last after %d s", minBlameSeconds)
+		t.Fatalf("still last after %d s", core.MinBlameSeconds)
 	}
 	if c.s.Blamed.at(culprit.String()) != row {
 		t.Error("its row is gone with its term")
@@ -251,7 +253,7 @@ func TestBlameAcrossEpochs(t *testing.T) {
 
 // Nothing but bounds that an argument was given for may be voted.
 func TestBlameSecondsBounds(t *testing.T) {
-	for sec, ok := range map[uint64]bool{0: false, minBlameSeconds - 1: false, minBlameSeconds: true, maxBlameSeconds: true, maxBlameSeconds + 1: false} {
+	for sec, ok := range map[uint64]bool{0: false, core.MinBlameSeconds - 1: false, core.MinBlameSeconds: true, core.MaxBlameSeconds: true, core.MaxBlameSeconds + 1: false} {
 		p := DefaultParams()
 		p.BlameSeconds = sec
 		if err := p.Validate(); err == nil != ok {

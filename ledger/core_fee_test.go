@@ -5,6 +5,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // A chain fee beyond the client's, found when the pool's cash is reserved for
@@ -64,7 +65,7 @@ func TestFeeLossCoveredByTreasury(t *testing.T) {
 
 // A round of boosted payouts must take some time: nothing else may be voted.
 func TestBoostSecondsBounds(t *testing.T) {
-	for sec, ok := range map[uint64]bool{0: false, 1: true, maxPeriod: true, maxPeriod + 1: false} {
+	for sec, ok := range map[uint64]bool{0: false, 1: true, core.MaxPeriod: true, core.MaxPeriod + 1: false} {
 		p := DefaultParams()
 		p.BoostSeconds = sec
 		if err := p.Validate(); (err == nil) != ok {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 	"pgregory.net/rapid"
 )
 
@@ -338,7 +339,7 @@ func TestOutflowCapModel(t *testing.T) {
 		}
 		custody()
 		drawn := []*big.Rat{new(big.Rat), new(big.Rat)}
-		spans := []uint64{hourMillis, dayMillis}
+		spans := []uint64{core.HourMillis, core.DayMillis}
 		caps := func() []*big.Rat {
 			h, d := s.Capacities("x")
 			hv, _ := h.Uint64()
@@ -442,7 +443,7 @@ func TestOutflowCapRemembersItsPeak(t *testing.T) {
 		if (err == nil) != (version > FirstRules) {
 			t.Errorf("rules %d: signers say %v", version, err)
 		}
-		s.Millis += dayMillis + 1
+		s.Millis += core.DayMillis + 1
 		if x.refillCaps(); s.Buckets.len() != 0 {
 			t.Errorf("rules %d: kept after a day without payouts: %+v", version, s.Buckets.at("x"))
 		}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // young is a cluster without keys, where time may leap, whose FactQuorum of 2
@@ -388,7 +389,7 @@ func TestVoteStepsDown(t *testing.T) {
 		before := c.s.Pools.at("btc").Param
 		c.leap(day)
 		after := c.s.Pools.at("btc").Param
-		if before.LTV-after.LTV > maxStepBps || before.LT-after.LT > maxStepBps {
+		if before.LTV-after.LTV > core.MaxStepBps || before.LT-after.LT > core.MaxStepBps {
 			t.Fatalf("ltv %d to %d, lt %d to %d within a day", before.LTV, after.LTV, before.LT, after.LT)
 		}
 		if c.s.Ballots.len() == 0 {
@@ -725,7 +726,7 @@ func TestVotesAreDeterministic(t *testing.T) {
 
 // Every parameter is either voted under one name or listed here as fixed.
 func TestSettingsNameEveryParameter(t *testing.T) {
-	check := func(of any, rows []setting, fixed ...string) {
+	check := func(of any, rows []core.Param, fixed ...string) {
 		t.Helper()
 		v := reflect.ValueOf(of).Elem()
 		names := map[string]bool{}
@@ -734,7 +735,7 @@ func TestSettingsNameEveryParameter(t *testing.T) {
 			if names[r.Name] {
 				t.Errorf("%s is named twice", r.Name)
 			}
-			names[r.Name], at[reflect.ValueOf(r.to).Pointer()] = true, true
+			names[r.Name], at[reflect.ValueOf(r.To).Pointer()] = true, true
 		}
 		for i := range v.NumField() {
 			name := v.Type().Field(i).Name
@@ -748,15 +749,15 @@ func TestSettingsNameEveryParameter(t *testing.T) {
 		}
 	}
 	var p PoolParam
-	check(&p, p.settings(), "Asset", "MinDebt", "EmodeID")
+	check(&p, p.Settings(), "Asset", "MinDebt", "EmodeID")
 	var all Params
-	check(&all, all.settings(), "RoundSeconds", "AllowNoFaultTolerance",
+	check(&all, all.Settings(), "RoundSeconds", "AllowNoFaultTolerance",
 		"LiftSeconds", "SetSeconds", "LowerSeconds", "StepSeconds", "SocialiseSeconds", "ProposalSeconds",
 		"PayoutDelaySeconds", "LoanWindowSeconds", "LoanSlippageBps",
 		"AdmitSeconds", "SeatSeconds", "RollbackSeconds")
 	c := young(t)
 	for _, v := range c.s.Settings() {
-		if r, ok := c.s.setting(Change{v.Pool, v.Name, ""}); !ok || r.text() != v.Value || !r.set(v.Value) {
+		if r, ok := c.s.setting(Change{v.Pool, v.Name, ""}); !ok || r.Text() != v.Value || !r.Set(v.Value) {
 			t.Errorf("%+v does not read back", v)
 		}
 	}

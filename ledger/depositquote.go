@@ -70,7 +70,7 @@ func (s *State) depositTermsAt(a AssetParam, at string, purpose Purpose) (now, w
 		now.least, now.eachAlone = now.least.Max(fixed.New(s.Params.MinCoin)), true
 		return now, now, OK
 	}
-	now.eachAlone = s.Version < 3 && !a.isNative()
+	now.eachAlone = s.Version < 3 && !a.IsNative()
 	cost, code := s.expectedSweepCost(a, at)
 	if code == OK { // An earlier sweep may use up the gas that the address holds.
 		cost, code = s.sweepCostOf(a, Sender{Received: s.Senders.at(at).Received}, cost.gas, cost.fundingGas)
@@ -129,8 +129,8 @@ func (s *State) pendingDeposits(id AccountID, a AssetParam, purpose Purpose, sig
 		i, known := sweeps[in.Outflow]
 		if !known {
 			o := s.Outflows.at(in.Outflow)
-			sweep := pendingSweep{fee: o.Charge, refuels: !a.numbered() && o.State == Queued}
-			if a.numbered() {
+			sweep := pendingSweep{fee: o.Charge, refuels: !a.Numbered() && o.State == Queued}
+			if a.Numbered() {
 				sweep.fee = addCapped(o.Charge, subFloored(o.Gross, o.Net))
 			}
 			i, p.sweeps = len(p.sweeps), append(p.sweeps, sweep)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // quoteTrial is a cluster with all chains in which one user follows the quotes for one asset.
@@ -205,7 +206,7 @@ func TestQuotedCollateralGrantsTheLoanInEveryAsset(t *testing.T) {
 	forEveryAsset(t, quoteRuns, func(q quoteTrial) {
 		collateral := q.worth(q.asset, pickOne[uint64](q.wholeWorld, 100, 2_000))
 		leg := q.s.emptyLeg(q.asset, asClosed)
-		usd, _ := must(fixed.MulDivFloor(must(leg.collValue(collateral)), fixed.New(leg.LTV), fixed.New(bpsScale*1e8))).Uint64()
+		usd, _ := must(fixed.MulDivFloor(must(leg.collValue(collateral)), fixed.New(leg.LTV), fixed.New(core.BpsScale*1e8))).Uint64()
 		amount := subFloored(q.worth(q.other, usd/pickOne[uint64](q.wholeWorld, 1, 1, 2)), fixed.New(3)) // often at the limit
 		terms := q.plainPayout(address.ActionBorrow, q.other, amount, payeePlain)
 		terms.MaxFee = q.units(q.other, must(fixed.DivFloor(amount, fixed.New(2))))

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // Dip is an account that was below HF 1 at the last evaluation: when ledger time
@@ -64,7 +65,7 @@ func (s *State) graced(a Account, h Health) bool {
 		return true
 	}
 	age := s.Millis - d.Since
-	if age < minFirstDipSeconds*1000 || age >= limit {
+	if age < core.MinFirstDipSeconds*1000 || age >= limit {
 		return age < limit
 	}
 	for _, at := range a.Positions {

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // How fee estimates are scheduled from rules version 3 on. Every asset has its own slots for
@@ -21,7 +23,7 @@ const (
 )
 
 // MaxReports is how many reports one attestation may carry.
-const MaxReports = maxReports
+const MaxReports = core.MaxReports
 
 // awaited reports whether the request is a first one that members are still expected to answer.
 func (a GasAsk) awaited(millis uint64) bool {

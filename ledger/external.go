@@ -6,6 +6,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // An external bond is Bitcoin that an operator locked outside the pool, where no KeyShares
@@ -174,9 +175,9 @@ func (s *State) theftCoverWith(pool string, amount fixed.Int) uint64 {
 	}
 	cover := s.TheftCover()
 	if there.IsZero() && !cover.IsZero() {
-		return maxCoverBps
+		return core.MaxCoverBps
 	}
-	return min(partBps(&c, cover, there), maxCoverBps)
+	return min(partBps(&c, cover, there), core.MaxCoverBps)
 }
 
 // uncovered is COVERAGE where less than a vote asked for is covered: against theft, of what
@@ -189,14 +190,6 @@ func (s *State) uncovered(least uint64, covered func() uint64) Code {
 		return Uncovered
 	}
 	return OK
-}
-
-// validGuardians: none, or as many as can guard bonds.
-func (p Params) validGuardians() error {
-	if len(p.Guardians) == 0 && p.GuardianQuorum == 0 {
-		return nil
-	}
-	return address.CheckGuardians(p.Guardians, p.GuardianQuorum)
 }
 
 // checkExternal: every coin lies at an address of a member.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // Gas is what the chain says it costs, from rules version 2 on: before a transaction
@@ -142,7 +143,7 @@ func (x *execution) asked(o Outflow, code Code, room *int) Code {
 func (s *State) callOfOutflow(o Outflow) GasAsk {
 	a, _ := s.Asset(o.Asset)
 	from, _ := s.senderOf(o)
-	if a.numbered() {
+	if a.Numbered() {
 		from, _ = s.Vault(a.Chain, address.RoleHot)
 	}
 	return callOf(from.Address, o.To, a, o.Gross)
@@ -163,7 +164,7 @@ func (x *execution) askGas(of string, ask GasAsk, room *int) {
 func (s *State) gasRoom() int { return maxGasAsks - len(s.GasAsks()) }
 
 func callOf(from, to string, a AssetParam, amount fixed.Int) GasAsk {
-	if a.numbered() {
+	if a.Numbered() {
 		return GasAsk{Chain: a.Chain, From: from, To: to, Value: amount, Data: []byte(a.Token)}
 	}
 	if a.Token == "" {
@@ -193,7 +194,7 @@ func (x *execution) forgetGas() {
 // middle counts, and what waited for it is planned.
 func (x *execution) gas(m MemberID, reports []GasReport) Code {
 	s := x.s
-	if s.Version < 2 || len(reports) == 0 || len(reports) > maxReports {
+	if s.Version < 2 || len(reports) == 0 || len(reports) > core.MaxReports {
 		return Malformed
 	}
 	e, agreed := s.Epoch(), false
@@ -259,7 +260,7 @@ func (x *execution) wouldFail(of string) {
 	s := x.s
 	if id, payout := outflowOfAsk(of); payout {
 		o := s.Outflows.at(id)
-		if a, _ := s.Asset(o.Asset); o.State == Queued && (o.ownCoin(a) || a.numbered()) {
+		if a, _ := s.Asset(o.Asset); o.State == Queued && (o.ownCoin(a) || a.Numbered()) {
 			x.avoid(o)
 			x.refund(o, fixed.Int{}, true)
 		}

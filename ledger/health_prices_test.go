@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // explainedLiquidation returns the record of the last command, which must follow from its facts.
@@ -141,7 +142,7 @@ func TestStaleDustDoesNotHoldUpLiquidatorsPayouts(t *testing.T) {
 func TestBorrowThatWaitsForStaleSupplyPaysInterest(t *testing.T) {
 	c, _, borrower := withICP(t, 3, "200000", "5000000000000")
 	id := accountOf(c.cluster, borrower)
-	c.later(90 * 24 * hourMillis) // The treasury earns something.
+	c.later(90 * 24 * core.HourMillis) // The treasury earns something.
 	c.deposit(id, "btc", PurposeSupply, "100000000")
 	c.refreshFees()
 	c.tick(15_000 - c.s.Millis%15_000 - 1)
@@ -149,7 +150,7 @@ func TestBorrowThatWaitsForStaleSupplyPaysInterest(t *testing.T) {
 	c.accepts(borrower, c.borrowUSDT(c.s.MaxBorrow(id, "usdt.eth").String()))
 	for i := 0; i < 30 && c.state(next) == Queued; i++ {
 		c.tick(1000)
-		c.later(hourMillis)
+		c.later(core.HourMillis)
 		c.refreshFees()
 	}
 	o := c.s.Outflows.at(next)

@@ -7,22 +7,6 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
-// InflowDepth is the confirmations that a block's inflows of total base units
-// need before they count (spec: outflows §8.2). Deposits that are swept first
-// count at the sweep depth: their credit waits for the sweep's finality.
-func (l Listing) InflowDepth(chain string, total uint64) uint64 {
-	c, _ := l.Chain(chain)
-	if chain != Bitcoin {
-		return max(c.Sweep, 1)
-	}
-	const smallSats = 100_000
-	if total < smallSats {
-		return 1
-	}
-	per := c.BlockSubsidy / 4
-	return min(max((total+per-1)/per, 2), 12)
-}
-
 // inflow counts a deposit. Nothing an inflow carries can be refused: what
 // cannot be credited goes to a claimable suspense balance.
 func (x *execution) inflow(m MemberID, f InflowFact) Code {
@@ -47,7 +31,7 @@ func (x *execution) inflow(m MemberID, f InflowFact) Code {
 	if !ok || w.Account == "" {
 		return NotAllowed // third-party and unknown scripts are never credited
 	}
-	if a.isNative() {
+	if a.IsNative() {
 		return x.nativeInflow(m, w, f)
 	}
 	if s.Counted(f.ID) {
@@ -232,10 +216,10 @@ func (x *execution) planSweep(key string) Code {
 	first := s.Inflows.at(ids[0])
 	a, _ := s.Asset(first.Asset)
 	sender := s.Senders.at(first.Address)
-	if a.isNative() {
+	if a.IsNative() {
 		return x.planNativeSweep(key, ids)
 	}
-	if a.numbered() {
+	if a.Numbered() {
 		return x.planNumberedSweep(ids, rest, a)
 	}
 	if s.HaltOf(a.ID) != "" {
@@ -313,7 +297,7 @@ func (s *State) SweepLeast(address, asset string) (fixed.Int, Code) {
 	if ids := s.Waiting.at(address + "/" + asset); len(ids) > 0 {
 		cost, known = s.estimated(ids[0])
 	}
-	if !a.numbered() {
+	if !a.Numbered() {
 		if !known {
 			cost = a.Gas
 		}
@@ -357,7 +341,7 @@ func (s *State) nextSweep(ids []string) (now, later []string) {
 // swept credits what a final sweep brought in, or puts it back to wait. kept: what the
 // token took for itself, each deposit's part by its amount.
 func (x *execution) swept(o Outflow, paid bool, kept fixed.Int) {
-	if a, _ := x.s.Asset(o.Asset); a.isNative() {
+	if a, _ := x.s.Asset(o.Asset); a.IsNative() {
 		if !paid {
 			x.s.uncarry(o, true)
 		}

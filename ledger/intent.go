@@ -3,7 +3,6 @@ package ledger
 import (
 	"crypto/sha256"
 	"encoding/hex"
-	"errors"
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger/address"
@@ -205,11 +204,3 @@ func (x *execution) cancelOutflow(r Request) Code {
 }
 
 func hex16(id [16]byte) AccountID { return hex.EncodeToString(id[:]) }
-
-func hexBytes16(id AccountID) ([16]byte, error) {
-	b, err := hex.DecodeString(id)
-	if err != nil || len(b) != 16 {
-		return [16]byte{}, errors.New("not an account id")
-	}
-	return [16]byte(b), nil
-}

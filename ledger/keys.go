@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // keygenMillis is the deadline of one keygen attempt: with three members
@@ -262,7 +263,7 @@ func (x *execution) watchAccount(id AccountID) (before bool) {
 }
 
 func (x *execution) watchAccountOn(id AccountID, chain string) (before bool) {
-	raw := must(hexBytes16(id))
+	raw := must(core.HexBytes16(id))
 	for _, purpose := range []Purpose{PurposeSupply, PurposeRepay} {
 		for _, w := range x.s.derive(accountPath(raw, chain, purpose)) {
 			if x.s.Watched.has(chain + "/" + w.Address) {
@@ -333,7 +334,7 @@ func (s *State) AddressOf(id AccountID, chain string, purpose Purpose) (Watch, b
 // AddressesOf returns an account's addresses on a chain for a purpose: none, one, or on Bitcoin a
 // P2WPKH and then a P2TR one.
 func (s *State) AddressesOf(id AccountID, chain string, purpose Purpose) (all []Watch) {
-	raw, err := hexBytes16(id)
+	raw, err := core.HexBytes16(id)
 	if err != nil || !s.Keys.has(KeyECDSA1) {
 		return nil
 	}

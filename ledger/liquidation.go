@@ -1,6 +1,9 @@
 package ledger
 
-import "github.com/coffer-network/coffer/ledger/fixed"
+import (
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+)
 
 // Constants of liquidation (spec: lending §13). A leftover below minLeftover
 // would not pay the next liquidator's trouble; positions below closeFully are
@@ -89,7 +92,7 @@ func seizeUpTo(legs []leg, coll, debt int, requested fixed.Int, rules seizeRules
 	cv, dv := c.Int(col.collValue(cb)), c.Int(deb.debtValue(db))
 	bonus := fixed.New(rules.Bonus)
 
-	r := seizure{CloseFactor: bpsScale, MaxDebt: db, HF: *h.HF}
+	r := seizure{CloseFactor: core.BpsScale, MaxDebt: db, HF: *h.HF}
 	if !cv.Less(closeFully) && !dv.Less(closeFully) && closeFactorHF.Less(*h.HF) {
 		r.CloseFactor, _ = closeFactor.Uint64()
 		if limit := c.MulDivFloor(h.DebtValue, closeFactor, fixed.Bps); limit.Less(dv) {

@@ -1,6 +1,10 @@
 package ledger
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/coffer-network/coffer/ledger/internal/core"
+)
 
 func TestLoansWithDustTakeNoTurns(t *testing.T) {
 	for version, ready := range map[uint64]int{2: 1, 3: 0} {
@@ -11,7 +15,7 @@ func TestLoansWithDustTakeNoTurns(t *testing.T) {
 		if c.s.LoansReady.len() != ready {
 			t.Errorf("rules %d: %d loans are looked at in every beat while the window is open", version, c.s.LoansReady.len())
 		}
-		c.later(25 * hourMillis)
+		c.later(25 * core.HourMillis)
 		c.refreshFees()
 		c.beat()
 		if l := c.loan(id); l.Phase != LoanOver || c.s.LoansReady.len() != ready {

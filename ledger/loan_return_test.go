@@ -7,6 +7,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // returningLoan is a granted loan that asked for an automatic return.
@@ -64,7 +65,7 @@ func bitcoinLoan(c *cluster, a *address.Command) {
 func (r returningLoan) asks(cmd address.Command) {
 	r.t.Helper()
 	r.accepts(r.owner, cmd, func(a *address.Command) {
-		a.Account, a.Nonce = must(hexBytes16(r.id)), r.s.Accounts.at(r.id).Nonce
+		a.Account, a.Nonce = must(core.HexBytes16(r.id)), r.s.Accounts.at(r.id).Nonce
 	})
 }
 
@@ -116,7 +117,7 @@ func TestCollateralReturnsHoweverTheDebtEnds(t *testing.T) {
 				r.prices("2300000000000", "250000000000", "100000000")
 			}
 			cmd := r.liquidate(r.owner, "max", "", "0")
-			cmd.Borrower = must(hexBytes16(r.id))
+			cmd.Borrower = must(core.HexBytes16(r.id))
 			r.accepts(r.lender, cmd)
 		},
 	} {
@@ -235,14 +236,14 @@ func TestReturnInPartsWithoutLiquidity(t *testing.T) {
 	// A trickle of cash is not worth a fee, and the attempts become rarer.
 	debtor := accountOf(r.cluster, r.lender)
 	r.deposit(debtor, "btc", PurposeRepay, "12000")
-	r.skip(dayMillis)
+	r.skip(core.DayMillis)
 	r.expect(ReturnWaiting, NoLiquidity, 1)
 	if delay := r.loan(r.id).Return.Due - r.s.Millis; delay < loanDeferMillis/2 || delay > loanDeferMillis+1 {
 		t.Errorf("after a day the next attempt is in %d ms", delay)
 	}
 
 	r.deposit(debtor, "btc", PurposeRepay, "80000000")
-	r.skip(hourMillis)
+	r.skip(core.HourMillis)
 	r.rounds(4)
 	r.expect(ReturnComplete, "", 2)
 }

@@ -30,9 +30,6 @@ import (
 // NativeID names the deposit that an address's balance at a final height shows.
 func NativeID(addr string, height uint64) string { return fmt.Sprintf("%s@%d", addr, height) }
 
-// isNative reports whether an asset is the coin that its chain's gas is paid in.
-func (a AssetParam) isNative() bool { return a.Chain == Ethereum && a.Token == "" }
-
 // NativeWord says what a member makes of a balance that it has read.
 type NativeWord uint8
 
@@ -164,7 +161,7 @@ func (x *execution) nativeSpent(o Outflow, from Sender, value, fee fixed.Int, he
 		return from.spend(used)
 	}
 	from.Spent, from.Settled = must(fixed.Add(from.Spent, used)), max(from.Settled, height)
-	if !a.isNative() {
+	if !a.IsNative() {
 		return from.spend(used)
 	}
 	// Of what the pool loses here the value arrives at the hot address, and the rest
@@ -192,7 +189,7 @@ func (x *execution) nativeSpent(o Outflow, from Sender, value, fee fixed.Int, he
 
 // ownCoin: an outflow of the pool's own native coin to a client, which pays its gas
 // out of the same coin.
-func (o Outflow) ownCoin(a AssetParam) bool { return a.isNative() && o.Account != "" }
+func (o Outflow) ownCoin(a AssetParam) bool { return a.IsNative() && o.Account != "" }
 
 // sendGas has the gas address send a deposit address what a sweep costs. With a gas limit of 0
 // members estimate the transfer first.

@@ -68,24 +68,14 @@ const (
 	maxNumberedTries = 20     // then nothing more is signed, and the end of the last one decides
 )
 
-func (a AssetParam) numbered() bool { return Numbered(a.Chain) }
-
-// Numbered reports whether a chain's payments carry numbers of their sender.
-func Numbered(chain string) bool { return address.ChainOf(chain).Numbered }
-
-// paysItself: the chain takes what a payment costs in the asset that is paid.
-func (a AssetParam) paysItself() bool {
-	return a.numbered() && (a.Token == "" || !address.ChainOf(a.Chain).Float)
-}
-
 // byFloat: the operators' coins pay what a transaction costs.
-func (a AssetParam) byFloat(o Outflow) bool {
-	return address.ChainOf(a.Chain).Float && (o.Kind == OutflowSweep || !a.paysItself())
+func byFloat(a AssetParam, o Outflow) bool {
+	return address.ChainOf(a.Chain).Float && (o.Kind == OutflowSweep || !a.PaysItself())
 }
 
 // costOf is what a payment on a numbered chain costs, in the asset that is paid.
 func (s *State) costOf(a AssetParam, cost uint64) (fixed.Int, Code) {
-	if a.paysItself() {
+	if a.PaysItself() {
 		return fixed.New(cost), OK
 	}
 	return s.feeIn(a, fixed.New(cost))
@@ -117,7 +107,7 @@ func (x *execution) planNumbered(o Outflow) Code {
 	switch {
 	case !s.numberedSlotFree(o, sender):
 		return OutflowCap
-	case a.byFloat(o) && sender.Float.Less(fixed.New(cost)):
+	case byFloat(a, o) && sender.Float.Less(fixed.New(cost)):
 		return NoLiquidity // of the operators' float, which pays it
 	}
 	tx := NumberedTx{Number: sender.Next, Amount: must(fixed.Sub(o.Gross, fee)), Created: s.Millis}
@@ -214,7 +204,7 @@ func (x *execution) finalNumbered(b Batch, f FinalFact) {
 	hot, _ := s.Vault(b.Chain, address.RoleHot)
 	sender := s.Senders.at(hot.Address)
 	sender.Open--
-	if a.byFloat(o) {
+	if byFloat(a, o) {
 		sender = sender.spend(f.Fee)
 	}
 	s.Senders.put(sender.Address, sender)
@@ -320,11 +310,6 @@ func (s *State) WatchedAt(chain, text string) (Watch, bool) {
 	return s.Watched.get(chain + "/" + address.ChainOf(chain).Watched(text))
 }
 
-// Knows reports whether an asset's ledger can have an account of this name.
-func (a AssetParam) Knows(to string) bool {
-	return a.Token == "" || address.ChainOf(a.Chain).TokensKnow(to)
-}
-
 // sweptNumbered credits what arrived, or has the deposits wait again.
 func (x *execution) sweptNumbered(o Outflow, paid bool, cost fixed.Int) {
 	if paid {
@@ -364,7 +349,7 @@ const lostNumbers = 100_000
 func (x *execution) loseNumbers() {
 	s := x.s
 	for _, a := range s.Assets {
-		if a.numbered() {
+		if a.Numbered() {
 			s.setHalt(a.ID, "HALT: "+s.cause(CauseQuenched, a.Chain))
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // Offer is a borrower's signed offer to sell collateral for the repayment of debt, from
@@ -101,7 +102,7 @@ func (x *execution) placeOffer(r Request) Code {
 	switch a := s.Accounts.at(r.account); {
 	case c.Err() != nil:
 		return Malformed
-	case bpsScale+o.DiscountBps > coll.Param.Bonus:
+	case core.BpsScale+o.DiscountBps > coll.Param.Bonus:
 		return DiscountTooHigh
 	case o.Until <= s.Millis || o.Until > s.Millis+MaxOfferSeconds*1000:
 		return OfferExpiry
@@ -192,7 +193,7 @@ func (s *State) checkOffers() error {
 		count++
 		pools := s.Pools.has(o.Pool) && s.Pools.has(o.CollateralPool) && o.Pool != o.CollateralPool
 		factors := o.Trigger == 0 && o.Target == 0 || 100 < o.Trigger && o.Trigger < o.Target
-		if key != o.key() || count > MaxAccountOffers || !pools || !factors || o.Left.IsZero() || o.DiscountBps >= bpsScale {
+		if key != o.key() || count > MaxAccountOffers || !pools || !factors || o.Left.IsZero() || o.DiscountBps >= core.BpsScale {
 			return fmt.Errorf("offer %s, number %d of its account: %+v", key, count, o)
 		}
 	}

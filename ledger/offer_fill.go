@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // EventOfferFilled is emitted twice for each fill, and the Note of both is the OfferFill. In
@@ -68,9 +69,9 @@ func (s *State) saleOf(a Account, o Offer) (z sale, code Code) {
 
 	// A discount of 5% would take 5.26% more collateral than it repays, and the bonus may have
 	// been lowered since the offer was signed. No fill costs more than a liquidation does now.
-	more, less := uint64(bpsScale), bpsScale-o.DiscountBps
-	if bonus := s.Pools.at(o.CollateralPool).Param.Bonus; more*bpsScale > bonus*less {
-		more, less = bonus, bpsScale
+	more, less := uint64(core.BpsScale), core.BpsScale-o.DiscountBps
+	if bonus := s.Pools.at(o.CollateralPool).Param.Bonus; more*core.BpsScale > bonus*less {
+		more, less = bonus, core.BpsScale
 	}
 	var c fixed.Calc
 	z.gives = c.Wide(fixed.Product(z.debt.High, c.Pow10(z.coll.Decimals)).Mul(fixed.New(more).Wide()))
@@ -114,7 +115,7 @@ func (h Health) compare(hundredths uint64) int {
 	if h.DebtValue.IsZero() {
 		return 1
 	}
-	return h.SumLT.Cmp(fixed.Product(h.DebtValue, fixed.New(hundredths*(bpsScale/100))))
+	return h.SumLT.Cmp(fixed.Product(h.DebtValue, fixed.New(hundredths*(core.BpsScale/100))))
 }
 
 // price is the debt that one whole coin of the collateral repays, rounded down.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 	"pgregory.net/rapid"
 )
 
@@ -72,7 +73,7 @@ func (c offerCluster) place(units string, change ...func(*address.OfferTerms)) u
 
 func (c offerCluster) fillRequest(offer uint64, units string) address.Command {
 	return address.Command{
-		Action: address.ActionFillOffer, Amount: c.usdt(units), Pool: "usdt.eth", CollateralPool: "btc", Borrower: must(hexBytes16(c.id)), Offer: offer,
+		Action: address.ActionFillOffer, Amount: c.usdt(units), Pool: "usdt.eth", CollateralPool: "btc", Borrower: must(core.HexBytes16(c.id)), Offer: offer,
 	}
 }
 
@@ -465,9 +466,9 @@ func brokenOfferTerm(before, after *State, o Offer) string {
 		return "it repaid more than the amount"
 	case mul(repaid, collCoin).Cmp(mul(sold, num(o.MinPrice))) < 0:
 		return "it sold below the price limit"
-	case mul(soldValue, big.NewInt(int64(bpsScale-o.DiscountBps))).Cmp(mul(repaidValue, big.NewInt(bpsScale))) > 0:
+	case mul(soldValue, big.NewInt(int64(core.BpsScale-o.DiscountBps))).Cmp(mul(repaidValue, big.NewInt(core.BpsScale))) > 0:
 		return "it exceeded the discount"
-	case mul(soldValue, big.NewInt(bpsScale)).Cmp(mul(repaidValue, big.NewInt(int64(coll.Param.Bonus)))) > 0:
+	case mul(soldValue, big.NewInt(core.BpsScale)).Cmp(mul(repaidValue, big.NewInt(int64(coll.Param.Bonus)))) > 0:
 		return "it cost more than a liquidation"
 	case after.Pools.at(o.Pool).Deficit != debt.Deficit || after.Pools.at(o.Pool).Cash != debt.Cash:
 		return "it changed the pool's deficit or cash"

@@ -5,6 +5,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // offersScanned bounds the offers that one call of FillableOffers weighs, at some 10 µs each.
@@ -89,7 +90,7 @@ func (s *State) offerNumbers(r Request, code Code) (limit, found string) {
 	now, amount := s.synced(r.account), v.Repaid.Min(requestedFill(r))
 	switch code {
 	case DiscountTooHigh:
-		return strconv.FormatUint(s.Pools.at(r.CollateralPool).Param.Bonus-bpsScale, 10), strconv.FormatUint(r.Terms.DiscountBps, 10)
+		return strconv.FormatUint(s.Pools.at(r.CollateralPool).Param.Bonus-core.BpsScale, 10), strconv.FormatUint(r.Terms.DiscountBps, 10)
 	case OfferExpiry:
 		return address.FormatTime(int64(s.Time() + MaxOfferSeconds)), address.FormatTime(r.Terms.Until)
 	case OfferLimit:

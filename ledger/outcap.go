@@ -7,36 +7,11 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
-// Outflow caps (spec: committee §5 S4, outflows ). Whatever else goes
-// wrong, only so much of an asset leaves in an hour and in a day: two buckets for
-// each pool, which payouts to clients draw on when they are planned, and which
-// refill linearly in ledger time.
-//
-//	accepted ≤ hourly capacity ──► waits in order ──level ≥ min(gross, capacity)──► planned, drawn
-//	                                  └─ 24 h ──► REFUNDED
-//
-// The level may go negative, so every accepted payout fits some day. What custody
-// moves between its own vaults draws on nothing.
-//
-// Why what was drawn is kept, and not the level: a capacity is a share of custody
-// and moves with it; a bucket that nobody drew on is full at any capacity.
-//
-// Why nothing is given back when a payout is proven unpaid: a bucket bounds what
-// signatures can exist for, and the one that was planned had its part of it.
-
-const (
-	hourMillis = 3_600_000
-	dayMillis  = 86_400_000
-
-	// maxCapBps is the largest share of custody that may be a capacity: a hundred
-	// times all there is, which is no cap in practice.
-	maxCapBps = 1_000_000
-
-	// An account takes at most this part of a bucket while others wait.
-	capShare = 4
-)
+// An account takes at most this part of a bucket while others wait.
+const capShare = 4
 
 // DefaultCapHourBps and DefaultCapDayBps are the shares of custody that may leave
 // in an hour and a day where operators say nothing else.
@@ -166,7 +141,7 @@ func (s *State) buckets(asset string) Buckets {
 	hour, day := s.Capacities(asset)
 	dt := s.Millis - min(b.Millis, s.Millis)
 	return Buckets{
-		Hour: b.Hour.refill(hour, dt, hourMillis), Day: b.Day.refill(day, dt, dayMillis), Millis: s.Millis,
+		Hour: b.Hour.refill(hour, dt, core.HourMillis), Day: b.Day.refill(day, dt, core.DayMillis), Millis: s.Millis,
 		HourPeak: b.HourPeak.Max(hour), DayPeak: b.DayPeak.Max(day),
 	}
 }
@@ -193,7 +168,7 @@ func (x *execution) refillCaps() {
 // oldDraws are those of an asset that are more than a day old.
 func (s *State) oldDraws(asset string) (keys []string) {
 	for key := range s.Draws.From(drawKey(asset, 0, 0)) {
-		if key >= drawKey(asset, s.Millis-min(dayMillis, s.Millis), 0) {
+		if key >= drawKey(asset, s.Millis-min(core.DayMillis, s.Millis), 0) {
 			break
 		}
 		keys = append(keys, key)
@@ -216,7 +191,7 @@ func (s *State) idle(asset string, b Buckets) bool {
 		return false
 	}
 	if s.Version >= 2 {
-		for key := range s.Draws.From(drawKey(asset, b.Millis+1-min(dayMillis, b.Millis), 0)) {
+		for key := range s.Draws.From(drawKey(asset, b.Millis+1-min(core.DayMillis, b.Millis), 0)) {
 			return key >= drawKey(asset, b.Millis+1, 0)
 		}
 	}
@@ -307,8 +282,8 @@ func (t *capTurn) count(s *State, asset string) {
 		return
 	}
 	t.had[asset] = hadOf{}
-	hour := drawKey(asset, s.Millis+1-min(hourMillis, s.Millis), 0)
-	for key, d := range s.Draws.From(drawKey(asset, s.Millis+1-min(dayMillis, s.Millis), 0)) {
+	hour := drawKey(asset, s.Millis+1-min(core.HourMillis, s.Millis), 0)
+	for key, d := range s.Draws.From(drawKey(asset, s.Millis+1-min(core.DayMillis, s.Millis), 0)) {
 		if key >= drawKey(asset, s.Millis+1, 0) {
 			break
 		}
@@ -491,7 +466,7 @@ func (s *State) WaitsForCap(o Outflow) (w CapWait, waits bool) {
 		c    Cap
 		rest uint64
 		span uint64
-	}{{"hour", hour, b.Hour.Rest, hourMillis}, {"day", day, b.Day.Rest, dayMillis}} {
+	}{{"hour", hour, b.Hour.Rest, core.HourMillis}, {"day", day, b.Day.Rest, core.DayMillis}} {
 		if x.c.lets(o.Gross) {
 			continue
 		}
@@ -539,7 +514,7 @@ func (s *State) CapsKept(batch uint64) error {
 			name string
 			span uint64
 			of   func(Draw) Cap
-		}{{"hour", hourMillis, func(d Draw) Cap { return d.Hour }}, {"day", dayMillis, func(d Draw) Cap { return d.Day }}} {
+		}{{"hour", core.HourMillis, func(d Draw) Cap { return d.Hour }}, {"day", core.DayMillis, func(d Draw) Cap { return d.Day }}} {
 			if c := w.of(d); !c.lets(o.Gross) {
 				return fmt.Errorf("outflow cap: outflow %d of %s %s: %s of the %s's %s were drawn", id, o.Gross, o.Asset, c.Drawn, w.name, c.Capacity)
 			}
@@ -578,7 +553,7 @@ func (s *State) window(asset string, at, span uint64, of func(Draw) Cap) (sum, m
 // a client has its draw.
 func (s *State) checkCaps() error {
 	for asset, b := range s.Buckets.all() {
-		if !s.Pools.has(asset) || s.idle(asset, b) || b.Millis > s.Millis || b.Hour.Rest >= hourMillis || b.Day.Rest >= dayMillis {
+		if !s.Pools.has(asset) || s.idle(asset, b) || b.Millis > s.Millis || b.Hour.Rest >= core.HourMillis || b.Day.Rest >= core.DayMillis {
 			return fmt.Errorf("buckets of %s: %+v", asset, b)
 		}
 	}

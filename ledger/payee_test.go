@@ -11,6 +11,7 @@ import (
 	"github.com/btcsuite/btcd/btcutil/base58"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 	"pgregory.net/rapid"
 )
 
@@ -140,7 +141,7 @@ func (w payeeWorld) requests(asset string, to address.CAIP10) map[string]Request
 		"loan refund": loan(other, asset, w.walletAddress(other, 0), to),
 		"liquidation": read(w.liquidator[asset], address.Command{
 			Action: address.ActionLiquidate, Pool: other, Amount: amount(other, 1_000), CollateralPool: asset,
-			Borrower: must(hexBytes16(w.victim[asset])), AutoWithdrawTo: to, MaxFee: amount(asset, 100),
+			Borrower: must(core.HexBytes16(w.victim[asset])), AutoWithdrawTo: to, MaxFee: amount(asset, 100),
 		}),
 	}
 	if w.s.Version >= 3 {

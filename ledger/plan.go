@@ -305,7 +305,7 @@ func (x *execution) planEthereum(o Outflow) Code {
 	fee := fixed.Int{}
 	switch o.Kind {
 	case OutflowSweep:
-		if a.isNative() { // out of the coin that it moves
+		if a.IsNative() { // out of the coin that it moves
 			fee = must(fixed.Mul(fixed.New(gas), fixed.New(feeCap)))
 			if s.Version >= 2 { // after the gas that earlier ones left there
 				fee = must(fixed.Sub(fee, lesser(fee, sender.Float)))
@@ -335,7 +335,7 @@ func (x *execution) planEthereum(o Outflow) Code {
 		switch {
 		case o.ownCoin(a):
 			cost, have = o.Gross, s.nativeFree(a) // gross holds the gas
-		case a.isNative():
+		case a.IsNative():
 			cost = must(fixed.Add(cost, o.Gross))
 		}
 		committed, free := s.ethereumSlot(sender)
@@ -497,7 +497,7 @@ func (s *State) Quote(asset, to string, gross fixed.Int) (fee, suggested fixed.I
 		}
 		return fixed.New((vsize*rate.Rate+999)/1000 + topUp), fixed.New((vsize*min(c.MaxRate, quoteRoom*rate.Rate)+999)/1000 + topUp), OK
 	}
-	if a.numbered() {
+	if a.Numbered() {
 		cost, code := s.usualCost(a)
 		if code != OK {
 			return fixed.Int{}, fixed.Int{}, code
@@ -525,7 +525,7 @@ func (s *State) QuoteGas(asset string, need uint64) (fee, suggested fixed.Int, c
 	if !ok {
 		return fixed.Int{}, fixed.Int{}, UnknownPool
 	}
-	if a.numbered() {
+	if a.Numbered() {
 		return s.quoteNumbered(a, need)
 	}
 	return s.quoteGas(a, withRoom(need))

@@ -43,7 +43,7 @@ func (s *State) WaitsForPlan(o Outflow) (w PlanWait) {
 		w.Have, w.Unswept = s.nativeFree(a), p.Unswept
 		return w
 	}
-	if a.numbered() {
+	if a.Numbered() {
 		hot, _ := s.Vault(a.Chain, address.RoleHot)
 		native, _ := s.Native(a.Chain)
 		w.Asset, w.Have, w.Need = native.ID, s.Senders.at(hot.Address).Float, fixed.New(address.ChainOf(a.Chain).Most)

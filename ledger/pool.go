@@ -2,34 +2,6 @@ package ledger
 
 import "github.com/coffer-network/coffer/ledger/fixed"
 
-// PoolParam are the parameters of one pool. Its id is the asset's id. Rates and
-// ratios in bps (10⁴), amounts in base units; caps of 0 mean none.
-type PoolParam struct {
-	Asset         string    `cbor:"1,keyasint"`
-	Base          uint64    `cbor:"2,keyasint"` // borrow rate at utilisation 0
-	Opt           uint64    `cbor:"3,keyasint"` // optimal utilisation
-	S1            uint64    `cbor:"4,keyasint"` // slope up to it
-	S2            uint64    `cbor:"5,keyasint"` // slope beyond it
-	RF            uint64    `cbor:"6,keyasint"` // reserve factor
-	LTV           uint64    `cbor:"7,keyasint"`
-	LT            uint64    `cbor:"8,keyasint"` // LiquidationThreshold
-	Bonus         uint64    `cbor:"9,keyasint"` // 10500 = 5 %
-	LiqFee        uint64    `cbor:"10,keyasint"`
-	SupplyCap     fixed.Int `cbor:"11,keyasint"`
-	BorrowCap     fixed.Int `cbor:"12,keyasint"`
-	SameAsset     bool      `cbor:"13,keyasint"` // whether one may borrow what one supplies
-	SameAssetDust fixed.Int `cbor:"14,keyasint"`
-	MinSupply     fixed.Int `cbor:"15,keyasint"`
-	MinBorrow     fixed.Int `cbor:"16,keyasint"`
-	MinWithdraw   fixed.Int `cbor:"17,keyasint"`
-	MinDebt       fixed.Int `cbor:"18,keyasint"` // reserved, 0
-	EmodeID       uint64    `cbor:"19,keyasint"` // reserved, 0
-	CapHourBps    uint64    `cbor:"20,keyasint"` // of custody, that may leave in an hour; 0: no share (see outcap.go)
-	CapDayBps     uint64    `cbor:"21,keyasint"` // and in a day
-	CapHour       fixed.Int `cbor:"22,keyasint"` // base units that may leave in an hour at most; 0: no amount
-	CapDay        fixed.Int `cbor:"23,keyasint"`
-}
-
 // Pool is the lending book of one asset (spec: lending §3).
 type Pool struct {
 	Param          PoolParam `cbor:"1,keyasint"`

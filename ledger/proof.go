@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
@@ -158,7 +159,7 @@ func (p AccountProof) Verify(genesis Hash) (Proven, error) {
 	if got := p.Genesis.Hash(); got != genesis {
 		return out, fmt.Errorf("the proof is for genesis %s, expected %s", got, genesis)
 	}
-	e, err := lastEpoch(genesis, append([]Epoch{p.Genesis.Epoch}, p.Epochs...), p.Flips)
+	e, err := core.LastEpoch(genesis, append([]Epoch{p.Genesis.Epoch}, p.Epochs...), p.Flips)
 	if err != nil {
 		return out, err
 	}

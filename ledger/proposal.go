@@ -4,6 +4,8 @@ import (
 	"crypto/sha256"
 	"slices"
 	"strings"
+
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // ProposalKind says what a proposal would do. The list is closed: what is not
@@ -43,7 +45,6 @@ const (
 const (
 	maxChanges      = 16  // a pool's whole set
 	maxProposalText = 280 // bytes: two lines on a screen
-	maxStepBps      = 100 // by which LTV and LiquidationThreshold may fall a day (spec: committee §9)
 )
 
 // Proposal is what members vote on. Its hash is what they sign, so the text is
@@ -193,7 +194,7 @@ func (s *State) possible(p Proposal) Code {
 func (s *State) changed(changes []Change) (pools []PoolParam, all Params, code Code) {
 	all = s.Params
 	for _, c := range changes {
-		rows := all.settings()
+		rows := all.Settings()
 		if c.Pool != "" {
 			if !s.Pools.has(c.Pool) {
 				return nil, all, UnknownPool
@@ -201,13 +202,13 @@ func (s *State) changed(changes []Change) (pools []PoolParam, all Params, code C
 			if len(pools) == 0 || pools[len(pools)-1].Asset != c.Pool {
 				pools = append(pools, s.Pools.at(c.Pool).Param)
 			}
-			rows = pools[len(pools)-1].settings()
+			rows = pools[len(pools)-1].Settings()
 		}
-		v, ok := settingNamed(rows, c.Name)
-		if s.Version < 2 && c.guards() || s.Version < 3 && c.Name == settingOutageGrace {
+		v, ok := core.SettingNamed(rows, c.Name)
+		if s.Version < 2 && c.guards() || s.Version < 3 && c.Name == core.SettingOutageGrace {
 			ok = false
 		}
-		if !ok || v.text() == c.Value || !v.set(c.Value) {
+		if !ok || v.Text() == c.Value || !v.Set(c.Value) {
 			return nil, all, BadParam
 		}
 	}
@@ -218,13 +219,13 @@ func (s *State) changed(changes []Change) (pools []PoolParam, all Params, code C
 }
 
 // setting is what a change is about, as it stands.
-func (s *State) setting(c Change) (setting, bool) {
+func (s *State) setting(c Change) (core.Param, bool) {
 	if c.Pool == "" {
 		p := s.Params
-		return settingNamed(p.settings(), c.Name)
+		return core.SettingNamed(p.Settings(), c.Name)
 	}
 	p := s.Pools.at(c.Pool).Param
-	return settingNamed(p.settings(), c.Name)
+	return core.SettingNamed(p.Settings(), c.Name)
 }
 
 func (s *State) flag(pool string, f Flag) (on bool, code Code) {
@@ -287,10 +288,10 @@ func (s *State) Terms(p Proposal) Terms {
 func (s *State) delayOf(c Change) uint64 {
 	v, _ := s.setting(c)
 	switch {
-	case c.stepped() && v.falls(c.Value), c.Name == settingGuardians, c.Name == settingGuardianQuorum:
+	case c.stepped() && v.Falls(c.Value), c.Name == core.SettingGuardians, c.Name == core.SettingGuardianQuorum:
 		return s.Params.LowerSeconds * 1000
-	case c.Pool != "" && isCap(c.Name) && v.falls(c.Value),
-		c.Pool == "" && c.Name == settingEIP712 && c.Value == "false":
+	case c.Pool != "" && core.IsCap(c.Name) && v.Falls(c.Value),
+		c.Pool == "" && c.Name == core.SettingEIP712 && c.Value == "false":
 		return 0
 	}
 	return s.Params.SetSeconds * 1000
@@ -298,11 +299,13 @@ func (s *State) delayOf(c Change) uint64 {
 
 // guards: what has to do with external bonds and coverage, and came with the second rules.
 func (c Change) guards() bool {
-	return c.Pool == "" && slices.Contains([]string{settingGuardians, settingGuardianQuorum, settingTheftCover, settingLossCover, settingDepositorVeto}, c.Name)
+	return c.Pool == "" && slices.Contains([]string{core.SettingGuardians, core.SettingGuardianQuorum, core.SettingTheftCover, core.SettingLossCover, core.SettingDepositorVeto}, c.Name)
 }
 
 // stepped: what borrowers stand on, which must not fall under them at once.
-func (c Change) stepped() bool { return c.Pool != "" && (c.Name == settingLTV || c.Name == settingLT) }
+func (c Change) stepped() bool {
+	return c.Pool != "" && (c.Name == core.SettingLTV || c.Name == core.SettingLT)
+}
 
 // carryOut does what a proposal says, at the moment it takes effect, and
 // validates it again: the ledger has changed since the vote. TIMELOCK with a
@@ -368,17 +371,17 @@ func (x *execution) carryOutChanges(b Ballot) (left []Change, next uint64, code 
 		if !ok {
 			return nil, 0, UnknownPool
 		}
-		if b.Stepping && !v.falls(c.Value) {
+		if b.Stepping && !v.Falls(c.Value) {
 			continue // fell this far by other means
 		}
 		if s.delayOf(c) > b.Delay {
 			return nil, 0, BadParam // it turned into a change that has to wait longer
 		}
-		if c.stepped() && v.falls(c.Value) {
+		if c.stepped() && v.Falls(c.Value) {
 			if last, ok := s.Lowered.get(c.Pool + "/" + c.Name); ok {
 				next = max(next, last+s.Params.StepSeconds*1000)
 			}
-			step := v.step(c.Value)
+			step := v.Step(c.Value)
 			if step != c.Value {
 				left = append(left, c)
 			}

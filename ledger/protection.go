@@ -28,9 +28,6 @@ const (
 const EventDelayed = "liquidation-delayed"
 
 const (
-	// MaxDelayMillis is the total by which the liquidations of one loan are delayed. A loan
-	// lasts until the account has no debt.
-	MaxDelayMillis = dayMillis
 
 	// defaultOutageGraceSeconds leaves a borrower about an hour to notice and to send bitcoin, and
 	// the deposit six blocks to count.

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 func (l failingLoan) openEtherSweep() {
@@ -18,7 +19,7 @@ func (l failingLoan) openEtherSweep() {
 
 func (l failingLoan) liquidation() Code {
 	return l.ask(l.lender, address.Command{
-		Action: address.ActionLiquidate, Borrower: must(hexBytes16(l.borrower.id)), Pool: l.debt, Amount: l.s.Grammar().MaxAmount(l.debt),
+		Action: address.ActionLiquidate, Borrower: must(core.HexBytes16(l.borrower.id)), Pool: l.debt, Amount: l.s.Grammar().MaxAmount(l.debt),
 		CollateralPool: l.collateral, MaxFee: l.units(l.collateral, n("0")),
 	})
 }

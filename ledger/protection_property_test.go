@@ -9,6 +9,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // protectionObstacles are the ways in which a deposit of an asset can be kept from counting.
@@ -19,7 +20,7 @@ var protectionObstacles = []struct {
 	{"none", func(*wholeWorld, string) {}},
 	{"freeze", func(w *wholeWorld, asset string) { w.carry(stop(asset, FlagFrozen)) }},
 	{"pool pause", func(w *wholeWorld, asset string) { w.carry(stop(asset, FlagPaused)) }},
-	{"cap", func(w *wholeWorld, asset string) { w.carry(setting1(asset, settingSupplyCap, "1")) }},
+	{"cap", func(w *wholeWorld, asset string) { w.carry(setting1(asset, core.SettingSupplyCap, "1")) }},
 	{"halt", func(w *wholeWorld, _ string) { w.carry(stop("", FlagHalt)) }},
 	{"asset halt", func(w *wholeWorld, asset string) { w.carry(stop(asset, FlagHalt)) }},
 	{"member pause", func(w *wholeWorld, _ string) { w.say(w.member(), KindPause, Pause{Seconds: 600}) }},
@@ -82,9 +83,9 @@ func (w *wholeWorld) playProtection(asset string, obstruct func(*wholeWorld, str
 	fallen := w.prices[collateral] / wasBps * hfBps
 	// The shortfall is closed by as much of the debt, or by collateral at its liquidation threshold.
 	debtUSD, _ := must(fixed.DivFloor(before.DebtValue, oneUSD)).Uint64()
-	usd := debtUSD * (bpsScale - hfBps) / bpsScale
+	usd := debtUSD * (core.BpsScale - hfBps) / core.BpsScale
 	if asset != debt {
-		usd = usd * bpsScale / w.s.Pools.at(asset).Param.LT
+		usd = usd * core.BpsScale / w.s.Pools.at(asset).Param.LT
 	}
 	if asset == collateral {
 		usd = usd * wasBps / hfBps
@@ -105,7 +106,7 @@ func (w *wholeWorld) playProtection(asset string, obstruct func(*wholeWorld, str
 
 	liquidate := func() Code {
 		return w.ask(lender, address.Command{
-			Action: address.ActionLiquidate, Borrower: must(hexBytes16(borrower.id)), Pool: debt, Amount: w.s.Grammar().MaxAmount(debt),
+			Action: address.ActionLiquidate, Borrower: must(core.HexBytes16(borrower.id)), Pool: debt, Amount: w.s.Grammar().MaxAmount(debt),
 			CollateralPool: collateral, MaxFee: w.units(collateral, fixed.Int{}),
 		})
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 var (
@@ -268,7 +269,7 @@ func (l *failingLoans) obstruct() { l.obstructAsset(l.asset()) }
 
 func (l *failingLoans) obstructAsset(asset string) {
 	l.carry(pickOne(l.wholeWorld, stop(asset, FlagFrozen), stop(asset, FlagPaused), stop(asset, FlagPaused), stop(asset, FlagHalt), stop("", FlagHalt),
-		setting1(asset, settingSupplyCap, "1")))
+		setting1(asset, core.SettingSupplyCap, "1")))
 }
 
 // resumeSweeps lifts pauses and halts. Freezes stay, and so do the limits of pools with a deficit.
@@ -294,7 +295,7 @@ func (l *failingLoans) liquidateAll() {
 			for _, collateral := range l.assets {
 				if at := l.s.Accounts.at(u.id); !at.position(debt).Debt.IsZero() && l.unhealthy(u) && (collateral == debt || !at.position(collateral).Supply.IsZero()) {
 					l.ask(l.lender, address.Command{
-						Action: address.ActionLiquidate, Borrower: must(hexBytes16(u.id)), Pool: debt, Amount: l.s.Grammar().MaxAmount(debt),
+						Action: address.ActionLiquidate, Borrower: must(core.HexBytes16(u.id)), Pool: debt, Amount: l.s.Grammar().MaxAmount(debt),
 						CollateralPool: collateral, MaxFee: l.units(collateral, fixed.Int{}),
 					})
 				}
@@ -360,7 +361,7 @@ func (l *failingLoans) wait() {
 	for range 2 { // The long steps skip evaluations, so one comes first, after any vote that is due.
 		l.pass(15_000)
 	}
-	for range pickOne[uint64](l.wholeWorld, 2, 13, 26, 26) * hourMillis / interval {
+	for range pickOne[uint64](l.wholeWorld, 2, 13, 26, 26) * core.HourMillis / interval {
 		lines := len(l.trace)
 		if !l.refused(u) {
 			break

@@ -6,6 +6,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // Prices of bitcoin for the borrower of dipped, who owes 37,000 USDT against 1 BTC.
@@ -63,7 +64,7 @@ func TestDelaysOfOneLoanEndAfterOneDay(t *testing.T) {
 	c.runFor(11 * 3_600)
 	c.wantLiquidation("after 23 hours of delay", Grace, lender, borrower)
 	why, until := c.s.LiquidationDelay(accountOf(c, borrower))
-	if left := until - c.s.Millis; why != DelayDeposit || left > hourMillis || left < hourMillis-300_000 {
+	if left := until - c.s.Millis; why != DelayDeposit || left > core.HourMillis || left < core.HourMillis-300_000 {
 		t.Fatalf("the borrower is told %q for %d ms more", why, left)
 	}
 	c.runFor(3_600)
@@ -77,7 +78,7 @@ func TestNewLoanHasItsOwnDelays(t *testing.T) {
 	c.liftHalt()
 	c.repayAll(borrower)
 	id := accountOf(c, borrower)
-	if c.s.Delays.at(id).UsedMillis < hourMillis {
+	if c.s.Delays.at(id).UsedMillis < core.HourMillis {
 		t.Fatalf("the first loan's record is %+v", c.s.Delays.at(id))
 	}
 	c.accepts(borrower, c.payout(address.ActionBorrow, "btc", "1000000", payeeBTC(1), "10000"))
@@ -242,7 +243,7 @@ func TestDebtAssetAtSupplyAddressRepays(t *testing.T) {
 func TestOutageGraceIsSetFromRules3On(t *testing.T) {
 	for version, want := range map[uint64]Code{2: BadParam, 3: OK} {
 		c := running(t, func(g *Genesis) { g.Version = version })
-		if code := c.s.possible(setting1("", settingOutageGrace, "600")); code != want {
+		if code := c.s.possible(setting1("", core.SettingOutageGrace, "600")); code != want {
 			t.Errorf("rules version %d: %s, want %s", version, code, want)
 		}
 	}
@@ -365,7 +366,7 @@ func TestEtherProtectsALoanBehindAStoppedSweep(t *testing.T) {
 		w.pass(15_000)
 		w.pass(65_000)
 		if code := w.ask(lender, address.Command{
-			Action: address.ActionLiquidate, Borrower: must(hexBytes16(borrower.id)), Pool: "usdt.eth", Amount: w.s.Grammar().MaxAmount("usdt.eth"),
+			Action: address.ActionLiquidate, Borrower: must(core.HexBytes16(borrower.id)), Pool: "usdt.eth", Amount: w.s.Grammar().MaxAmount("usdt.eth"),
 			CollateralPool: "eth", MaxFee: w.units("eth", fixed.Int{}),
 		}); code == OK {
 			t.Errorf("liquidated, with %d open sweeps at the address of the top-up", w.s.Senders.at(to.Address).Open)

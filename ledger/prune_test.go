@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // liquidateDust has the empty account of a simple loan ask for 1,000 wei of a borrower's
@@ -52,7 +53,7 @@ func TestPruningLoanThatHoldsDust(t *testing.T) {
 	t.Run("pruned under rules 2", func(t *testing.T) {
 		c := base.apart()
 		c.t = t
-		c.later(73 * hourMillis)
+		c.later(73 * core.HourMillis)
 		if c.s.LoansReady.has(loan) || !c.failsUnderRules3() {
 			t.Fatal("rules 2 indexed the loan")
 		}
@@ -64,7 +65,7 @@ func TestPruningLoanThatHoldsDust(t *testing.T) {
 		c := base.apart()
 		c.t = t
 		c.voteRules3()
-		c.later(73 * hourMillis)
+		c.later(73 * core.HourMillis)
 		settled(t, c)
 	})
 }
@@ -93,7 +94,7 @@ func TestEmptyLoansKeepNobodyOut(t *testing.T) {
 	c.refreshFees()
 	c.refresh()
 	c.accepts(flooder, address.Command{Action: address.ActionCancel}, func(a *address.Command) { // Activity does not protect it.
-		a.Account, a.Nonce = must(hexBytes16(oldest)), c.s.Accounts.at(oldest).Nonce
+		a.Account, a.Nonce = must(core.HexBytes16(oldest)), c.s.Accounts.at(oldest).Nonce
 	})
 	older := c.s.View()
 	older.Version = 2
@@ -141,7 +142,7 @@ func TestFreeRequestsDoNotKeepAccountTableFull(t *testing.T) {
 	c.broken = true // Check would walk all of them after every command.
 	flooder := ethWallet(50)
 	model := c.open(flooder)
-	c.later(24 * hourMillis)
+	c.later(24 * core.HourMillis)
 	c.accepts(flooder, address.Command{Action: address.ActionCancel})
 	for i := 0; c.s.Idle.len() < maxIdle; i++ { // The others are copies, for speed.
 		a := c.s.Accounts.at(model)

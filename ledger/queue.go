@@ -6,6 +6,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // The payout queue from rules version 3 on (spec: outflows R-11). Each chain is planned on its
@@ -32,7 +33,7 @@ const (
 
 	// coinWaitMillis is two rounds of six Bitcoin blocks. A payout that has lacked coins for
 	// this long is no longer passed by younger ones while change is on its way back.
-	coinWaitMillis = 2 * hourMillis
+	coinWaitMillis = 2 * core.HourMillis
 
 	// maxUnplannedKept is how many payouts that were refunded without ever being planned stay
 	// in the state. They cost their owner nothing, so the oldest are forgotten.

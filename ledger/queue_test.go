@@ -5,6 +5,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // Two lenders have had their quarter of the caps, and nobody else waits. Both are paid as the
@@ -18,7 +19,7 @@ func TestAccountsPastTheirQuarterArePaid(t *testing.T) {
 		c.settle()
 		a, b := c.leave(ws[0], 1_500), c.leave(ws[1], 1_500)
 		for range 2 {
-			c.later(hourMillis)
+			c.later(core.HourMillis)
 			c.rounds(1)
 		}
 		if c.state(a) != want || c.state(b) != want {
@@ -79,7 +80,7 @@ func TestLargePayoutIsNotStarvedOfCoins(t *testing.T) {
 		oldest := c.payments()[0]
 		c.withdrawBTC(user, "60000")
 		c.pay(oldest)
-		c.later(hourMillis / 2)
+		c.later(core.HourMillis / 2)
 		c.refreshFees()
 		if c.tick(1000); c.state(large) != Queued {
 			return
@@ -99,7 +100,7 @@ func TestInterestOfAnUnpaidBorrow(t *testing.T) {
 	base.refresh()
 	base.accepts(honest, base.borrowUSDT("30000000000"))
 	base.settle()
-	base.later(20 * 365 * dayMillis) // the treasury grows, so that it could bear the interest
+	base.later(20 * 365 * core.DayMillis) // the treasury grows, so that it could bear the interest
 	base.refreshFees()
 	for name, tc := range map[string]struct {
 		cause  func(c *cluster)
@@ -121,7 +122,7 @@ func TestInterestOfAnUnpaidBorrow(t *testing.T) {
 		c.accepts(user, c.borrowUSDT(c.s.Pools.at("usdt.eth").Cash.String()))
 		tc.cause(c)
 		c.tick(2000)
-		c.later(dayMillis - 60_000)
+		c.later(core.DayMillis - 60_000)
 		c.refreshFees()
 		c.tick(60_000)
 		if owes := c.s.Accounts.at(id).indebted(); c.state(out) != Refunded || owes == tc.waived {
@@ -230,7 +231,7 @@ func TestCancelledPayoutsStarveNoAccountPastItsQuarter(t *testing.T) {
 		c.deposit(c.open(stranger), "usdt.eth", PurposeSupply, "10000000")
 		c.leave(ws[0], 4_000)
 		c.settle()
-		c.later(2 * hourMillis)
+		c.later(2 * core.HourMillis)
 		c.refreshFees()
 		c.estimating = true // members answer a second after they are asked
 		held := c.s.suppliedIn(accountOf(c, stranger), "usdt.eth")
@@ -361,7 +362,7 @@ func TestExpiredBorrowPaysInterest(t *testing.T) {
 	}
 	borrow(btcWallet(2), "10000000000")
 	c.lands(c.payment(), markerFor+10_000)
-	c.later(365 * dayMillis) // the treasury grows, so that it can bear the interest
+	c.later(365 * core.DayMillis) // the treasury grows, so that it can bear the interest
 	c.time(30_000)
 	out := borrow(user, c.s.Pools.at("usdc.sol").Cash.String())
 	treasury := c.s.Pools.at("usdc.sol").TreasuryShares

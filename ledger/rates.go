@@ -1,10 +1,8 @@
 package ledger
 
 import (
-	"errors"
-	"fmt"
-
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // yearSeconds is the year of all rates.
@@ -13,50 +11,6 @@ const yearSeconds = 31_536_000
 var year = fixed.New(yearSeconds)
 
 var rayPerBps = must(fixed.DivFloor(fixed.Ray, fixed.Bps)) // without remainder
-
-// Bounds of pool parameters (spec: lending §3). maxSeizure is lt·bonus: below
-// 10⁴ by enough that a partial liquidation between HF 0.95 and 1 raises HF.
-const (
-	bpsScale      = 10_000
-	maxSeizureBps = 9_500
-	minOptBps     = 100
-	maxOptBps     = 9_900
-	maxRateBps    = 100_000 // 1000 % a year
-	maxReserveBps = 5_000
-)
-
-// Validate says which constraint a pool's parameters break.
-func (p PoolParam) Validate() error {
-	switch {
-	case p.LTV > p.LT:
-		return fmt.Errorf("the loan-to-value limit (LTV) of %d bps exceeds the liquidation threshold (LT) of %d bps", p.LTV, p.LT)
-	case p.LT > bpsScale:
-		return fmt.Errorf("the liquidation threshold (LT) is %d bps, but must be at most %d", p.LT, bpsScale)
-	case p.Bonus < bpsScale || p.Bonus > 2*bpsScale:
-		return fmt.Errorf("the liquidation bonus (Bonus) is %d bps including the repaid amount, but must be between %d and %d", p.Bonus, bpsScale, 2*bpsScale)
-	case p.LT*p.Bonus > maxSeizureBps*bpsScale:
-		return fmt.Errorf("the liquidation threshold plus its bonus (LT × Bonus) is %d bps, but must be at most %d", p.LT*p.Bonus/bpsScale, maxSeizureBps)
-	case p.LiqFee > bpsScale:
-		return fmt.Errorf("the liquidation fee (LiqFee) is %d bps, but must be at most %d", p.LiqFee, bpsScale)
-	case p.Opt < minOptBps || p.Opt > maxOptBps:
-		return fmt.Errorf("the optimal utilization (Opt) is %d bps, but must be between %d and %d", p.Opt, minOptBps, maxOptBps)
-	case p.S1 > p.S2:
-		return fmt.Errorf("the first rate slope (S1) of %d bps exceeds the second (S2) of %d bps", p.S1, p.S2)
-	case p.Base > maxRateBps || p.S2 > maxRateBps || p.Base+p.S1+p.S2 > maxRateBps:
-		return fmt.Errorf("the maximum borrow rate (Base + S1 + S2) must be at most %d bps", maxRateBps)
-	case p.RF > maxReserveBps:
-		return fmt.Errorf("the reserve factor (RF) is %d bps, but must be at most %d", p.RF, maxReserveBps)
-	case p.MinSupply.IsZero() || p.MinBorrow.IsZero() || p.MinWithdraw.IsZero():
-		return errors.New("the minimum amounts (MinSupply, MinBorrow, MinWithdraw) must be above 0")
-	case p.CapHourBps > maxCapBps || p.CapDayBps > maxCapBps:
-		return fmt.Errorf("the outflow caps are %d bps per hour and %d bps per day, but must be at most %d", p.CapHourBps, p.CapDayBps, maxCapBps)
-	case p.CapDayBps != 0 && p.CapDayBps < p.CapHourBps || !p.CapDay.IsZero() && p.CapDay.Less(p.CapHour):
-		return errors.New("the daily outflow cap is below the hourly cap")
-	case !p.MinDebt.IsZero() || p.EmodeID != 0:
-		return errors.New("the parameters MinDebt and EmodeID are reserved and must be 0")
-	}
-	return nil
-}
 
 // utilisation is what share of the liquidity is lent out, in RAY.
 func (p *Pool) utilisation() (fixed.Int, error) {
@@ -91,7 +45,7 @@ func (p *Pool) rates() (borrow, supply fixed.Int, err error) {
 	}
 	us := c.MulDivFloor(debt, fixed.Ray, c.Add(c.Add(p.Cash, debt), p.Deficit))
 	supply = c.MulDivFloor(borrow, us, fixed.Ray)
-	supply = c.MulDivFloor(supply, fixed.New(bpsScale-p.Param.RF), fixed.Bps)
+	supply = c.MulDivFloor(supply, fixed.New(core.BpsScale-p.Param.RF), fixed.Bps)
 	return borrow, supply, c.Err()
 }
 

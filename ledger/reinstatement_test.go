@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // Coins delay a liquidation, the price falls further, and debt is written off before they count.
@@ -42,7 +43,7 @@ func (w *wholeWorld) playReinstatement(asset string, purpose Purpose, obstacle P
 		w.pass(15_000)
 		w.pass(65_000)
 		if code := w.ask(lender, address.Command{
-			Action: address.ActionLiquidate, Borrower: must(hexBytes16(borrower.id)), Pool: debt, Amount: w.s.Grammar().MaxAmount(debt),
+			Action: address.ActionLiquidate, Borrower: must(core.HexBytes16(borrower.id)), Pool: debt, Amount: w.s.Grammar().MaxAmount(debt),
 			CollateralPool: "btc", MaxFee: w.units("btc", n("0")),
 		}); code != want {
 			w.fail("a liquidation has another result", "%s, want %s", code, want)
@@ -109,7 +110,7 @@ func (l failingLoan) fallTo(percent uint64) {
 func (l failingLoan) writeOff() {
 	l.fallTo(44)
 	l.accepted("liquidation", l.ask(l.lender, address.Command{
-		Action: address.ActionLiquidate, Borrower: must(hexBytes16(l.borrower.id)), Pool: l.debt, Amount: l.s.Grammar().MaxAmount(l.debt),
+		Action: address.ActionLiquidate, Borrower: must(core.HexBytes16(l.borrower.id)), Pool: l.debt, Amount: l.s.Grammar().MaxAmount(l.debt),
 		CollateralPool: l.collateral, MaxFee: l.units(l.collateral, n("0")),
 	}))
 	l.wantDeficit(40_000, 41_000)

@@ -539,7 +539,7 @@ func (s *State) has(b Batch, from string) fixed.Int {
 	switch {
 	case o.ownCoin(a):
 		return must(fixed.Add(sender.Float, must(fixed.Add(s.nativeFree(a), s.mostTaken(b, a)))))
-	case a.isNative() && o.Kind == OutflowSweep:
+	case a.IsNative() && o.Kind == OutflowSweep:
 		return must(fixed.Add(sender.Float, sender.Unswept))
 	}
 	return sender.Float

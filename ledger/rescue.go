@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // This file applies the coins that Coffer holds for a borrower to a loan that needs them
@@ -270,7 +271,7 @@ func (s *State) missingCollateral(c *fixed.Calc, id AccountID, pool string) fixe
 	a.Unfinal = nil // Supply that is not final yet will count, so no more is needed in its place.
 	h, code := s.weighAccount(a, asClosed)
 	l := s.emptyLeg(pool, asClosed)
-	wanted := fixed.Product(h.DebtValue, fixed.New(bpsScale+100))
+	wanted := fixed.Product(h.DebtValue, fixed.New(core.BpsScale+100))
 	if code != OK || l.LT == 0 || !h.SumLT.Less(wanted) {
 		return fixed.Int{}
 	}

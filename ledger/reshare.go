@@ -3,6 +3,8 @@ package ledger
 import (
 	"fmt"
 	"slices"
+
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // The next epoch of a cluster that has keys: every key is reshared to its
@@ -154,25 +156,25 @@ func (x *execution) dropNext(how string) {
 func (s *State) mayRollBack(c Seats) *refusal {
 	n := len(s.Epochs)
 	if n < 3 {
-		return refuse(BadParam, noEpochBefore1, s.Epoch().Number)
+		return refuse(BadParam, core.NoEpochBefore1, s.Epoch().Number)
 	}
 	e, info := s.Epochs[n-2], s.Infos.at(s.Epoch().Number)
 	end := info.Flipped + s.Params.RollbackSeconds*1000
 	switch {
 	case c.Epoch != e.Number:
-		return refuse(BadParam, otherBefore1, c.Epoch, e.Number)
+		return refuse(BadParam, core.OtherBefore1, c.Epoch, e.Number)
 	case info.Kind != NextReshare:
-		return refuse(BadParam, isRollback1, s.Epoch().Number)
+		return refuse(BadParam, core.IsRollback1, s.Epoch().Number)
 	case info.Evicted:
-		return refuse(NotAllowed, evicted1, s.Epoch().Number)
+		return refuse(NotAllowed, core.Evicted1, s.Epoch().Number)
 	case s.Millis >= end:
-		return refuse(NotAllowed, wayClosed1, s.Epoch().Number, info.Flipped, end, s.Millis)
+		return refuse(NotAllowed, core.WayClosed1, s.Epoch().Number, info.Flipped, end, s.Millis)
 	case c.Row != e.Row():
-		return refuse(BadParam, otherRow1, e.Number, e.Row(), c.Row)
+		return refuse(BadParam, core.OtherRow1, e.Number, e.Row(), c.Row)
 	}
 	for _, g := range s.Infos.at(e.Number).Keys {
 		if wiped := s.Wiped.at(g.String()); len(wiped) > 0 {
-			return refuse(NotAllowed, sharesWiped1, len(wiped), g)
+			return refuse(NotAllowed, core.SharesWiped1, len(wiped), g)
 		}
 	}
 	return nil

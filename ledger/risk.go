@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
@@ -354,7 +355,7 @@ func (f *finder) least() (fixed.Bound, bool) {
 		}
 		if !l.Debt.IsZero() {
 			b = c.AddMul(b, c.Int(l.debtValue(c.Add(l.Debt, one))), fixed.Bps)
-			k += bpsScale
+			k += core.BpsScale
 		}
 	}
 	b = c.AddMul(b, fixed.New(k), fixed.New(domain))

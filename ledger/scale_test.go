@@ -13,6 +13,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // The benchmarks of a full ledger (spec: consensus §12): accounts of three
@@ -363,7 +364,7 @@ func BenchmarkScaleMarks(b *testing.B) {
 // addAddresses registers the four addresses of an account, as if derived.
 func (s *State) addAddresses(i int) {
 	id := scaleID(i)
-	raw := must(hexBytes16(id))
+	raw := must(core.HexBytes16(id))
 	for _, chain := range []string{Bitcoin, Ethereum} {
 		for _, purpose := range []Purpose{PurposeSupply, PurposeRepay} {
 			h := sha256.Sum256(fmt.Append(nil, chain, purpose, i))

@@ -307,7 +307,7 @@ func (x *execution) settle(b Batch, o Outflow, a Attempt, f FinalFact, cost fixe
 		defer s.sweepEnded(o)
 	}
 	asset, _ := s.Asset(o.Asset)
-	if o.ownCoin(asset) || o.Account != "" && asset.paysItself() {
+	if o.ownCoin(asset) || o.Account != "" && asset.PaysItself() {
 		taken = cost
 	}
 	switch {
@@ -328,7 +328,7 @@ func (x *execution) settle(b Batch, o Outflow, a Attempt, f FinalFact, cost fixe
 		x.freeHeir(o.ID)
 		x.bookFee(o.Asset, fixed.Int{}, taken)
 		s.refreshRates()
-	case o.Kind == OutflowSweep && asset.numbered():
+	case o.Kind == OutflowSweep && asset.Numbered():
 		if !paid {
 			x.move(o, Refunded)
 		}

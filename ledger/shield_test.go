@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 func TestShieldNamesHarmfulRequestsUnderOlderRules(t *testing.T) {
@@ -16,7 +17,7 @@ func TestShieldNamesHarmfulRequestsUnderOlderRules(t *testing.T) {
 	c.refreshFees()
 	c.refresh()
 	loan := c.openLoan(borrower, 1)
-	fromLoan := func(a *address.Command) { a.Account = must(hexBytes16(loan)) }
+	fromLoan := func(a *address.Command) { a.Account = must(core.HexBytes16(loan)) }
 	withdraw := c.text(ethWallet(8), c.payout(address.ActionWithdraw, "usdt.eth", "20000000", payeeETH, "10000000"))
 	replace := c.text(rival, c.lock(0, "usdt.eth", "2000000"))
 	for _, text := range []string{withdraw, replace, c.text(rival, c.liquidate(btcWallet(2), "max", "", "0"))} {

@@ -216,7 +216,7 @@ func (x *execution) compare(a AssetParam, c Check, f BalanceFact) {
 		}
 		row.Unattributed = theirs
 	}
-	if s.Version >= 3 && a.numbered() {
+	if s.Version >= 3 && a.Numbered() {
 		// Unlike on Ethereum, nothing rests on this figure: the fee of a failed attempt is booked
 		// minutes late, so it may be a little too high. It only bounds what a vote may book.
 		row.Unattributed, _ = s.beyondBooks(a, c, f)
@@ -270,7 +270,7 @@ func (s *State) beyondBooks(a AssetParam, c Check, f BalanceFact) (hot, gas fixe
 		return hot, gas
 	}
 	var float, due fixed.Int // at the gas address
-	if a.isNative() {
+	if a.IsNative() {
 		for _, role := range address.ChainOf(Ethereum).Vaults {
 			v, ok := s.Vault(Ethereum, role)
 			from := s.Senders.at(v.Address)
@@ -313,7 +313,7 @@ func (s *State) beyondBooks(a AssetParam, c Check, f BalanceFact) (hot, gas fixe
 // can add to.
 func (s *State) refillable(a AssetParam) bool {
 	hot, _ := s.Vault(a.Chain, address.RoleHot)
-	return s.Version >= 3 && a.numbered() && a.Token == "" && s.Senders.at(hot.Address).Booked
+	return s.Version >= 3 && a.Numbered() && a.Token == "" && s.Senders.at(hot.Address).Booked
 }
 
 // atHot is what of Unattributed lies at the hot address.
@@ -436,7 +436,7 @@ func (s *State) taken(at Attempt, a AssetParam) fixed.Int {
 		}
 		return fixed.New(out)
 	case at.Ethereum != nil && !s.fromVault(at.Ethereum.From):
-		if !a.isNative() {
+		if !a.IsNative() {
 			return fixed.Int{}
 		}
 		// A sweep of native coins takes its gas out of them; others burn what we sent for it.
@@ -578,15 +578,15 @@ func (s *State) waitingAt(a AssetParam, c *Check, last string) string {
 			continue
 		}
 		var there fixed.Int
-		if a.isNative() {
+		if a.IsNative() {
 			there = s.Senders.at(addr).Unswept
 		}
 		for _, id := range ids {
 			in := s.Inflows.at(id)
 			switch {
-			case a.isNative() && in.Height > c.Height:
+			case a.IsNative() && in.Height > c.Height:
 				there = must(fixed.Sub(there, lesser(there, in.Amount)))
-			case !a.isNative() && in.Height <= c.Height && in.Reverts == 0 && !in.Doubtful:
+			case !a.IsNative() && in.Height <= c.Height && in.Reverts == 0 && !in.Doubtful:
 				there = must(fixed.Add(there, in.Amount))
 			}
 		}
@@ -618,7 +618,7 @@ func (s *State) HaltOf(asset string) string {
 
 // spentWith is an asset and what pays for its transactions.
 func (s *State) spentWith(a AssetParam) []string {
-	if n, ok := s.Native(a.Chain); ok && n.ID != a.ID && !a.paysItself() {
+	if n, ok := s.Native(a.Chain); ok && n.ID != a.ID && !a.PaysItself() {
 		return []string{a.ID, n.ID}
 	}
 	return []string{a.ID}

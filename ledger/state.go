@@ -154,54 +154,6 @@ type State struct {
 	poolAt    []string            // where coins of Bitcoin's pool vault are; likewise
 }
 
-// AccountID is 32 lower-case hex digits (spec: requests §1.2).
-type AccountID = string
-
-// Seat is what the ledger heard from one member.
-type Seat struct {
-	Seq     uint64         `cbor:"1,keyasint"` // highest attestation number
-	Millis  uint64         `cbor:"2,keyasint"` // last attested clock; 0: never
-	Heard   uint64         `cbor:"3,keyasint"` // ledger time of that
-	Raised  uint64         `cbor:"4,keyasint"` // open tallies first raised by it
-	Reports []PriceReport  `cbor:"5,keyasint"` // newest per asset, sorted by asset
-	Fees    []FeeReport    `cbor:"6,keyasint"` // newest per chain, sorted by chain
-	Heights []HeightReport `cbor:"7,keyasint"` // newest per chain, sorted by chain
-}
-
-// Price is a closed oracle round of one asset, USD · 10⁸ per whole token.
-type Price struct {
-	Low     fixed.Int `cbor:"1,keyasint"` // lower middle: what collateral is worth
-	High    fixed.Int `cbor:"2,keyasint"` // upper middle: what debt weighs
-	Millis  uint64    `cbor:"3,keyasint"` // ledger time when it closed
-	Round   uint64    `cbor:"4,keyasint"`
-	Suspect uint64    `cbor:"5,keyasint"` // ledger time since when; 0: not suspect (spec: lending §12.4)
-	SusLow  fixed.Int `cbor:"6,keyasint"` // the price before it became suspect
-	SusHigh fixed.Int `cbor:"7,keyasint"`
-
-	JumpMillis uint64    `cbor:"10,keyasint"` // ledger time of the newest jump while suspect
-	JumpLow    fixed.Int `cbor:"11,keyasint"` // what it jumped to: what a later round must confirm
-	JumpHigh   fixed.Int `cbor:"12,keyasint"`
-	TWAP       fixed.Int `cbor:"13,keyasint"` // of the 30 minutes before it closed; 0: none yet (spec: lending §12.5)
-	Alert      uint64    `cbor:"14,keyasint"` // ledger time since when it is far from TWAP; 0: it is not
-}
-
-// FeeRate is the agreed price of a chain's block space. Bitcoin: Rate in
-// sat/kvB. Ethereum: Rate is the base fee and Tip the priority fee, in wei.
-type FeeRate struct {
-	Rate       uint64 `cbor:"1,keyasint"`
-	Tip        uint64 `cbor:"2,keyasint"`
-	Millis     uint64 `cbor:"3,keyasint"`
-	BaseRate   uint64 `cbor:"4,keyasint"` // Rate when the window began; it may double or halve per window
-	BaseTip    uint64 `cbor:"5,keyasint"`
-	BaseMillis uint64 `cbor:"6,keyasint"`
-}
-
-// ChainTip is the largest height that a FactQuorum attested.
-type ChainTip struct {
-	Height uint64 `cbor:"1,keyasint"`
-	Millis uint64 `cbor:"2,keyasint"` // ledger time when it was reached
-}
-
 // Tally is a fact on its way to a quorum.
 type Tally struct {
 	Kind    Kind       `cbor:"1,keyasint"`

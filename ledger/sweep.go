@@ -251,7 +251,7 @@ func (x *execution) planDueSweeps(chain string) {
 func (x *execution) lookAtDeposits(t *sweepTurn, key string) bool {
 	s, a := x.s, t.asset
 	at, _, _ := strings.Cut(key, "/")
-	if from := s.Senders.at(at); !s.Waiting.has(key) || from.Open > 0 || a.isNative() && from.GasOpen > 0 {
+	if from := s.Senders.at(at); !s.Waiting.has(key) || from.Open > 0 || a.IsNative() && from.GasOpen > 0 {
 		return true // an address on Ethereum has one sweep at a time, and is due again when that is final
 	}
 	ask := s.Gas.at(key)
@@ -270,14 +270,14 @@ func (x *execution) lookAtDeposits(t *sweepTurn, key string) bool {
 			return true
 		}
 	}
-	if s.sum(s.Waiting.at(key)).Less(cost.least) && !a.isNative() {
+	if s.sum(s.Waiting.at(key)).Less(cost.least) && !a.IsNative() {
 		return true // dust is not even estimated
 	}
 	if !t.hasSlot(total) {
 		return false
 	}
 	switch {
-	case a.isNative():
+	case a.IsNative():
 		if x.planNativeSweep(key, ids) == OK {
 			t.add(total, true)
 		}
@@ -337,7 +337,7 @@ func (x *execution) createSweep(a AssetParam, at string, ids, rest []string, cos
 	hot, _ := s.Vault(a.Chain, address.RoleHot)
 	o := Outflow{Kind: OutflowSweep, Asset: a.ID, Gross: s.sum(ids), To: hot.Address, From: at, Carries: ids, Gas: cost.gas, Charge: cost.charge}
 	from := s.Senders.at(at)
-	if a.numbered() {
+	if a.Numbered() {
 		o.To, o.Net = s.signer(hot).Address, must(fixed.Sub(o.Gross, cost.stays))
 		if address.ChainOf(a.Chain).Float && !cost.stays.IsZero() {
 			from.Received, from.Float = cost.stays, cost.stays
@@ -374,7 +374,7 @@ func (s *State) carry(o Outflow, rest []string) {
 // float has paid for the attempt.
 func (s *State) uncarry(o Outflow, reverted bool) {
 	key := o.From + "/" + o.Asset
-	if a, _ := s.Asset(o.Asset); a.isNative() { // ether is credited already, and never merged
+	if a, _ := s.Asset(o.Asset); a.IsNative() { // ether is credited already, and never merged
 		s.Waiting.put(key, slices.Concat(o.Carries, s.Waiting.at(key)))
 		return
 	}

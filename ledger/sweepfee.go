@@ -33,12 +33,12 @@ func (s *State) sweepCostAt(a AssetParam, at string) (sweepCost, Code) {
 	gas, known := s.estimated(key)
 	fundingGas := uint64(0)
 	switch {
-	case a.numbered() && !known:
+	case a.Numbered() && !known:
 		var code Code
 		if gas, code = s.usualCost(a); code != OK {
 			return sweepCost{}, code
 		}
-	case !a.numbered() && !a.isNative():
+	case !a.Numbered() && !a.IsNative():
 		var funded bool
 		fundingGas, funded = s.estimated(key + fundingSuffix)
 		known = known && funded
@@ -52,7 +52,7 @@ func (s *State) sweepCostAt(a AssetParam, at string) (sweepCost, Code) {
 // assumes the gas that the last new address needed, and at least what the asset is listed with.
 func (s *State) expectedSweepCost(a AssetParam, at string) (sweepCost, Code) {
 	cost, code := s.sweepCostAt(a, at)
-	if code != OK || cost.estimated || a.numbered() || a.isNative() {
+	if code != OK || cost.estimated || a.Numbered() || a.IsNative() {
 		return cost, code
 	}
 	return s.sweepCostOf(a, Sender{}, max(s.SweepGas.at(a.ID), a.Gas+transferGas)-transferGas, transferGas)
@@ -128,7 +128,7 @@ func (s *State) SweepLacksFloat(at, asset string) (native string, have, need fix
 	coin, _ := s.Native(a.Chain)
 	cost, code := s.sweepCostAt(a, at)
 	have = s.sweepFloat(a.Chain)
-	return coin.ID, have, cost.float, code == OK && !a.isNative() && have.Less(cost.float)
+	return coin.ID, have, cost.float, code == OK && !a.IsNative() && have.Less(cost.float)
 }
 
 // takesFromSweepFloat is what an open outflow is expected to take from that float.
@@ -137,7 +137,7 @@ func (s *State) takesFromSweepFloat(o Outflow, a AssetParam) fixed.Int {
 	case o.Kind == OutflowGas:
 		fee, _ := s.gasCost(Ethereum, max(o.Gas, transferGas)) // without a fee rate nothing is swept anyway
 		return must(fixed.Add(o.Gross, fee))
-	case o.Kind == OutflowSweep && a.numbered() && a.byFloat(o):
+	case o.Kind == OutflowSweep && a.Numbered() && byFloat(a, o):
 		return fixed.New(o.Gas)
 	}
 	return fixed.Int{}
@@ -175,7 +175,7 @@ func (s *State) countFeeAsCollateral(in Inflow) {
 func (s *State) chargeMoreGas(o Outflow, wei fixed.Int) (Outflow, bool) {
 	a, _ := s.Asset(o.Asset)
 	fee, code := s.gasCost(Ethereum, transferGas)
-	if s.Version < 3 || code != OK || a.isNative() {
+	if s.Version < 3 || code != OK || a.IsNative() {
 		return o, false
 	}
 	more, code := s.feeIn(a, must(fixed.Add(wei, fee)))

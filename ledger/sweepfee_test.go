@@ -5,6 +5,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // lessFees is an amount less all that was deducted from an account's deposits.
@@ -216,7 +217,7 @@ func TestUnderfundedSmallSweepBlocksNoRepayment(t *testing.T) {
 	c.all(KindInflow, repay)
 	for range 30 {
 		c.settle()
-		c.later(hourMillis)
+		c.later(core.HourMillis)
 		c.refresh()
 		c.feeRate(Ethereum, 8*gweiCore, gweiCore)
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // accrualSeconds: the operation tick runs when ledger time passes a multiple of
@@ -368,7 +369,7 @@ func (x *execution) gaveUp(m MemberID, g GaveUp) Code {
 	if !ok || b.Done || b.Spent != nil || b.Newest().K != g.Attempt {
 		return OK // about an attempt that is no more
 	}
-	if len(g.Blamed) > maxReports {
+	if len(g.Blamed) > core.MaxReports {
 		return Malformed
 	}
 	a := b.Newest()

@@ -96,18 +96,6 @@ func (s *State) alert(old, n Price, past []PastRound) Price {
 	return n
 }
 
-// FromTWAP is how far low or high, whichever is farther, was from the average
-// when the round closed, in bps rounded up; ok is false without an average.
-func (p Price) FromTWAP() (bps uint64, ok bool) {
-	if p.TWAP.IsZero() {
-		return 0, false
-	}
-	var c fixed.Calc
-	far := c.Sub(p.Low.Max(p.TWAP), p.Low.Min(p.TWAP)).Max(c.Sub(p.High.Max(p.TWAP), p.High.Min(p.TWAP)))
-	bps, ok = c.MulDivCeil(far, fixed.Bps, p.TWAP).Uint64()
-	return bps, ok && c.Err() == nil
-}
-
 // checkRounds: what is kept of past rounds is bounded and in order.
 func (s *State) checkRounds() error {
 	for asset, r := range s.Rounds.all() {

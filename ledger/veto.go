@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // Depositors' voice: those with more than half of all that is lent, less what they owe, stop a
@@ -24,7 +25,7 @@ const maxObjections = 1000
 // Vetoable reports whether depositors may object to a ballot now.
 func (s *State) Vetoable(b Ballot) bool {
 	may := s.Params.DepositorVeto || slices.ContainsFunc(b.Proposal.Changes, func(c Change) bool {
-		return c.Name == settingGuardians || c.Name == settingGuardianQuorum
+		return c.Name == core.SettingGuardians || c.Name == core.SettingGuardianQuorum
 	})
 	return may && b.Passed != 0 && !b.Stepping && s.Millis <= b.Passed+b.Delay/2
 }
@@ -113,4 +114,4 @@ func (s *State) ObjectedBps(b Ballot) uint64 {
 }
 
 // vetoed: more than half of them do.
-func (s *State) vetoed(b Ballot) bool { return s.ObjectedBps(b) > bpsScale/2 }
+func (s *State) vetoed(b Ballot) bool { return s.ObjectedBps(b) > core.BpsScale/2 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
@@ -216,7 +217,7 @@ func accountPath(id [16]byte, chain string, purpose Purpose) address.Path {
 }
 
 func packWatch(w Watch) []byte {
-	id, err := hexBytes16(w.Account)
+	id, err := core.HexBytes16(w.Account)
 	path := accountPath(id, w.Chain, w.Purpose)
 	path.Counter = w.Path.Counter
 	if err != nil || hex16(id) != w.Account || w.Path != path || w.Key != KeyECDSA1 || len(w.Pub) != pubBytes {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // This file is the whole-ledger test's model of time, markets and chains. It derives its facts
@@ -164,7 +165,7 @@ func (w *wholeWorld) transfer(to Watch, asset string, amount fixed.Int) {
 func (w *wholeWorld) transferAs(id string, to Watch, asset string, amount fixed.Int) {
 	w.note("   %s %s arrive at %.12s (account %.6s, purpose %d)", amount, asset, to.Address, to.Account, to.Purpose)
 	w.heights[to.Chain]++
-	if a, _ := w.s.Asset(asset); a.isNative() {
+	if a, _ := w.s.Asset(asset); a.IsNative() {
 		w.received[to.Address] = must(fixed.Add(w.received[to.Address], amount))
 		w.countEther()
 		return
@@ -200,7 +201,7 @@ func (w *wholeWorld) estimate() {
 			reports = append(reports, GasReport{Of: of, Gas: gas})
 		}
 	}
-	for part := range slices.Chunk(reports, maxReports) {
+	for part := range slices.Chunk(reports, core.MaxReports) {
 		w.agree(KindGas, part)
 	}
 }
@@ -333,7 +334,7 @@ func (w *wholeWorld) reportBalance(asset, role string, surplus, shortfall fixed.
 	} else {
 		f.Amount = must(fixed.Add(f.Amount, must(fixed.Add(row.Unattributed, surplus))))
 	}
-	if gas, ok := w.s.Vault(a.Chain, address.RoleGas); ok && a.isNative() {
+	if gas, ok := w.s.Vault(a.Chain, address.RoleGas); ok && a.IsNative() {
 		f.AtGas = must(fixed.Add(w.s.Senders.at(gas.Address).Float, row.AtGas))
 		if role == address.RoleGas {
 			f.AtGas = must(fixed.Add(f.AtGas, surplus))
@@ -369,7 +370,7 @@ func (w *wholeWorld) waitForDeadline() {
 
 // stall stops all members for a while, after which ledger time catches up in its own steps.
 func (w *wholeWorld) stall() {
-	ms := pickOne[uint64](w, 30_000, 30_000, 200_000, 200_000, 200_000, hourMillis, hourMillis, 3*dayMillis)
+	ms := pickOne[uint64](w, 30_000, 30_000, 200_000, 200_000, 200_000, core.HourMillis, core.HourMillis, 3*core.DayMillis)
 	w.note("   the cluster stands still for %d ms", ms)
 	w.catchUp(w.s.Millis + ms)
 }
@@ -387,7 +388,7 @@ func (w *wholeWorld) movePrices() {
 		})
 		if len(collateral) > 0 && h.HF != nil && h.HF.Less(lowest) && !w.awkward(4) {
 			hfBps, _ := must(fixed.MulDivFloor(*h.HF, fixed.Bps, fixed.Wad)).Uint64()
-			lowest, assets, bps = *h.HF, collateral, pickOne[uint64](w, 10_001, 9_990, 9_400, 7_000, 5_000)*bpsScale/max(hfBps, 1)
+			lowest, assets, bps = *h.HF, collateral, pickOne[uint64](w, 10_001, 9_990, 9_400, 7_000, 5_000)*core.BpsScale/max(hfBps, 1)
 		}
 	}
 	for _, asset := range assets {

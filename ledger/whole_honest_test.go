@@ -7,6 +7,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // This file ends a run of the whole-ledger test: members lift what they and the chains caused,
@@ -16,7 +17,7 @@ const (
 	// honestMillis bounds each stage of an honest user's business. It leaves room for a few
 	// rounds of batched Bitcoin payouts, and is far below the day after which other users'
 	// queued payouts expire.
-	honestMillis = hourMillis
+	honestMillis = core.HourMillis
 	// repairRounds bounds the rounds of votes with which members repair the cluster.
 	repairRounds = 16
 )
@@ -112,15 +113,15 @@ func (w *wholeWorld) writeDown(pool string) Proposal {
 // parameters stay as members set them.
 func (w *wholeWorld) usualSettings() (all []Proposal) {
 	for _, pool := range append(w.s.Pools.keys(), "") {
-		usual := w.catalog.Params.settings()
+		usual := w.catalog.Params.Settings()
 		if i := slices.IndexFunc(w.catalog.Pools, func(p PoolParam) bool { return p.Asset == pool }); i >= 0 {
-			usual = w.catalog.Pools[i].settings()
+			usual = w.catalog.Pools[i].Settings()
 		}
 		p := Proposal{Kind: ProposeSet}
 		for _, v := range usual {
-			c := Change{pool, v.Name, v.text()}
-			stays := c.stepped() || slices.Contains([]string{"bonus", settingGuardians, settingGuardianQuorum, settingDepositorVeto}, c.Name)
-			if now, _ := w.s.setting(c); now.text() != c.Value && !stays {
+			c := Change{pool, v.Name, v.Text()}
+			stays := c.stepped() || slices.Contains([]string{"bonus", core.SettingGuardians, core.SettingGuardianQuorum, core.SettingDepositorVeto}, c.Name)
+			if now, _ := w.s.setting(c); now.Text() != c.Value && !stays {
 				p.Changes = append(p.Changes, c)
 			}
 		}
@@ -196,7 +197,7 @@ func (w *wholeWorld) ampleDeposit(asset string) fixed.Int {
 			owed = c.Add(owed, l.Amount)
 		}
 	}
-	return must(c.Add(w.worth(asset, 500_000), c.Mul(owed, fixed.New(bpsScale/DefaultCapHourBps))), c.Err())
+	return must(c.Add(w.worth(asset, 500_000), c.Mul(owed, fixed.New(core.BpsScale/DefaultCapHourBps))), c.Err())
 }
 
 func (w *wholeWorld) accepted(what string, code Code) {

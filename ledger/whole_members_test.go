@@ -8,6 +8,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // This file is what the members of the whole-ledger test do: votes, changes of the committee
@@ -85,12 +86,12 @@ func (w *wholeWorld) changeSetting() {
 	switch {
 	case v.Name == "insurance":
 		v.Value = w.user().id
-	case v.Name == settingLT || v.Name == settingLTV: // they fall in steps, each of which takes time
+	case v.Name == core.SettingLT || v.Name == core.SettingLTV: // they fall in steps, each of which takes time
 		v.Value = decimal(number + pickOne[uint64](w, 0, 99, 100, 149, 151, 250) - 250 + 50)
-	case isCap(v.Name) && w.oneIn(2):
+	case core.IsCap(v.Name) && w.oneIn(2):
 		v.Value = w.amount(pool).String()
 	case err == nil:
-		v.Value = decimal(pickOne(w, 0, 1, number-1, number+1, number/2, number*2, bpsScale))
+		v.Value = decimal(pickOne(w, 0, 1, number-1, number+1, number/2, number*2, core.BpsScale))
 	default:
 		v.Value = strconv.FormatBool(v.Value != "true")
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // This file is what the users of the whole-ledger test do with offers to repay with collateral.
@@ -50,7 +51,7 @@ func (w *wholeWorld) fillOffer() {
 	for _, u := range slices.Backward(w.users) {
 		before := w.s.View()
 		code := w.ask(u, address.Command{
-			Action: address.ActionFillOffer, Pool: o.Pool, CollateralPool: o.CollateralPool, Borrower: must(hexBytes16(o.Account)), Offer: o.ID,
+			Action: address.ActionFillOffer, Pool: o.Pool, CollateralPool: o.CollateralPool, Borrower: must(core.HexBytes16(o.Account)), Offer: o.ID,
 			Amount: w.unitsOrMax(o.Pool, w.upTo(o.Pool, w.balance(u.id, o.Pool))),
 		})
 		if code != OK {

@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"runtime/debug"
 	"slices"
+
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // This file turns a seed into one run of the whole-ledger test. It uses swarm testing: each run
@@ -136,7 +138,7 @@ func (r wholeRun) play(reached wholeCoverage) (trace []string, failure wholeFail
 		w.serveHonestUsers()
 	}
 	w.note("everything that is left expires")
-	w.progress(4 * dayMillis)
+	w.progress(4 * core.DayMillis)
 	check(w)
 	return nil, wholeFailure{}
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // This file is what the users of the whole-ledger test do: requests and deposits, with a
@@ -315,7 +316,7 @@ func (w *wholeWorld) liquidate() {
 func (w *wholeWorld) liquidateAs(u, borrower wholeUser, pool, collateral string) {
 	owed, _ := w.s.FullRepay(borrower.id, pool, 0)
 	c := address.Command{
-		Action: address.ActionLiquidate, Borrower: must(hexBytes16(borrower.id)), Pool: pool, Amount: w.unitsOrMax(pool, w.upTo(pool, owed)),
+		Action: address.ActionLiquidate, Borrower: must(core.HexBytes16(borrower.id)), Pool: pool, Amount: w.unitsOrMax(pool, w.upTo(pool, owed)),
 		CollateralPool: collateral, MaxFee: w.units(collateral, fixed.Int{}),
 	}
 	if w.oneIn(5) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/decred/dcrd/dcrec/secp256k1/v4"
 )
 
@@ -278,7 +279,7 @@ func (w *wholeWorld) attest(kind Kind, body any) {
 
 // intent completes a user's request with its account, signer, nonce and expiry.
 func (w *wholeWorld) intent(u wholeUser, c address.Command) *Intent {
-	c.Account, c.Signer, c.Cluster, c.Expires = must(hexBytes16(u.id)), u.wallet, w.s.ClusterName(), int64(w.s.Time()+30)
+	c.Account, c.Signer, c.Cluster, c.Expires = must(core.HexBytes16(u.id)), u.wallet, w.s.ClusterName(), int64(w.s.Time()+30)
 	if a := w.s.Accounts.at(u.id); c.Action != address.ActionOpenAccount && c.Action != address.ActionOpenLoan && len(a.Wallets) > 0 {
 		c.Nonce, c.Signer = a.Nonce, must(address.ParseCAIP10(pickOne(w, a.Wallets...)))
 	}

@@ -1,4 +1,4 @@
-package ledger
+package core
 
 import (
 	"crypto/ed25519"
@@ -8,6 +8,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
 // Hash is a SHA-256 value.
@@ -50,26 +52,9 @@ func (m MemberID) Verify(domain string, body []byte, sig [64]byte) bool {
 	return ed25519.Verify(m[:], append([]byte(domain), body...), sig[:])
 }
 
-// Member is one seat of an epoch.
-type Member struct {
-	ID       MemberID `cbor:"1,keyasint"`
-	Name     string   `cbor:"2,keyasint"` // for people; unique in the epoch
-	Operator string   `cbor:"3,keyasint"` // who runs it; one seat per operator
-	Addr     string   `cbor:"4,keyasint"` // first multiaddr, a hint
-}
-
 // MaxMembers of an epoch: what a signature costs grows with the pairs of signers
 // (spec: committee §1).
 const MaxMembers = 10
-
-// Epoch is a member set and its generation of KeyShares (spec: consensus R7).
-type Epoch struct {
-	Number     uint64   `cbor:"1,keyasint"`
-	Members    []Member `cbor:"2,keyasint"` // sorted by ID
-	F          int      `cbor:"3,keyasint"` // traitors tolerated
-	M          int      `cbor:"4,keyasint"` // SigningThreshold: members needed for a signature
-	FactQuorum int      `cbor:"5,keyasint"`
-}
 
 // N is the number of seats.
 func (e Epoch) N() int { return len(e.Members) }
@@ -120,17 +105,8 @@ func (e Epoch) Validate(allowNoFaultTolerance bool) error {
 // MembersHash is M_i of spec consensus R3: what an approval says about the
 // member set that the next certificates are counted with.
 func (e Epoch) MembersHash() Hash {
-	body := Marshal([]any{e.Number, e.Members, e.N(), e.F, e.C(), e.M, e.Q(), e.FactQuorum})
+	body := storage.Marshal([]any{e.Number, e.Members, e.N(), e.F, e.C(), e.M, e.Q(), e.FactQuorum})
 	return sha256.Sum256(append([]byte("coffer/members/1"), body...))
-}
-
-// Header is what the head at one height hashes (spec: consensus R2).
-type Header struct {
-	Height  uint64 `cbor:"1,keyasint"`
-	Prev    Hash   `cbor:"2,keyasint"` // head of Height-1; the genesis hash at height 1
-	Command Hash   `cbor:"3,keyasint"` // SHA-256 of the command's bytes
-	Result  Hash   `cbor:"4,keyasint"` // SHA-256 of code and effects
-	Root    Hash   `cbor:"5,keyasint"` // state root where one is folded, else zero
 }
 
 // Head is H_i of spec consensus R2.
@@ -147,46 +123,10 @@ func (h Header) Head() Hash {
 // a multiple of rootSeconds.
 const (
 	RootInterval = 4096
-	rootSeconds  = 60
+	RootSeconds  = 60
 )
 
-// Approval is what a member promises about one head (spec: consensus R3).
-type Approval struct {
-	Cluster    Hash   `cbor:"1,keyasint"`
-	Epoch      uint64 `cbor:"2,keyasint"` // the epoch whose members count
-	Height     uint64 `cbor:"3,keyasint"`
-	Head       Hash   `cbor:"4,keyasint"`
-	RootHeight uint64 `cbor:"5,keyasint"` // last height ≤ Height that folds a root; 0 before the first
-	Root       Hash   `cbor:"6,keyasint"`
-	Members    Hash   `cbor:"7,keyasint"` // MembersHash of the epoch open after Height
-}
-
 const approvalDomain = "coffer/approval/1"
-
-// MemberSig is one member's signature over something said elsewhere.
-type MemberSig struct {
-	Member MemberID `cbor:"1,keyasint"`
-	Sig    [64]byte `cbor:"2,keyasint"`
-}
-
-// SignApproval signs a with a node's identity key.
-func SignApproval(key ed25519.PrivateKey, a Approval) MemberSig {
-	return MemberSig{
-		Member: MemberID(key.Public().(ed25519.PublicKey)),
-		Sig:    Sign(key, approvalDomain, Marshal(a)),
-	}
-}
-
-// VerifyApproval reports whether s is a signature over a.
-func VerifyApproval(a Approval, s MemberSig) bool {
-	return s.Member.Verify(approvalDomain, Marshal(a), s.Sig)
-}
-
-// Certificate is Q equal approvals of one head (spec: consensus R4).
-type Certificate struct {
-	Approval   Approval    `cbor:"1,keyasint"`
-	Signatures []MemberSig `cbor:"2,keyasint"` // sorted by member, each once
-}
 
 // Verify checks c against the members it claims to speak for. The caller says
 // which epoch that is; a certificate never brings its own member set.
@@ -212,4 +152,12 @@ func (c Certificate) Verify(cluster Hash, e Epoch) error {
 		}
 	}
 	return nil
+}
+
+func HexBytes16(id AccountID) ([16]byte, error) {
+	b, err := hex.DecodeString(id)
+	if err != nil || len(b) != 16 {
+		return [16]byte{}, errors.New("not an account id")
+	}
+	return [16]byte(b), nil
 }

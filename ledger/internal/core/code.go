@@ -1,4 +1,4 @@
-package ledger
+package core
 
 // Code is the verdict of Apply on a command: OK, or the stable name of a
 // refusal (spec: lending §7). Codes are part of the API and of the head chain:

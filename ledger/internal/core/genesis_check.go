@@ -1,4 +1,4 @@
-package ledger
+package core
 
 import (
 	"encoding/hex"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
 // The word of a chain in derivation paths, parameters and attestations.
@@ -41,7 +42,7 @@ func (g Genesis) Validate() error {
 		if i > 0 && g.Chains[i-1].Name >= c.Name {
 			return errors.New("chains must be sorted by name and have no duplicates")
 		}
-		if err := c.validate(g.Version); err != nil {
+		if err := c.Validate(g.Version); err != nil {
 			return err
 		}
 	}
@@ -84,8 +85,8 @@ func (g Genesis) Validate() error {
 	return g.Params.Validate()
 }
 
-// validate says what is wrong with a chain's parameters under rules version v.
-func (c ChainParam) validate(v uint64) error {
+// Validate says what is wrong with a chain's parameters under rules version v.
+func (c ChainParam) Validate(v uint64) error {
 	if known := address.ChainOf(c.Name); known.Name == "" || v < known.Rules {
 		return fmt.Errorf("chain %q is not known to this release", c.Name)
 	}
@@ -135,16 +136,16 @@ func (c ChainParam) checkChallenge() error {
 	return nil
 }
 
-// maxPeriod bounds every period among the parameters, in seconds: what a vote
+// MaxPeriod bounds every period among the parameters, in seconds: what a vote
 // could make longer for ever would never come. Sums of times stay far from
 // overflow.
-const maxPeriod = 30 * 86_400
+const MaxPeriod = 30 * 86_400
 
 // Validate says which bound the parameters break.
 func (p Params) Validate() error {
 	for _, ms := range []uint64{p.PresenceMillis, p.AttemptMillis, p.FeeMaxAgeMillis} {
-		if ms == 0 || ms > maxPeriod*1000 {
-			return fmt.Errorf("a period in the parameters is %d ms, but must be between 1 and %d ms", ms, maxPeriod*1000)
+		if ms == 0 || ms > MaxPeriod*1000 {
+			return fmt.Errorf("a period in the parameters is %d ms, but must be between 1 and %d ms", ms, MaxPeriod*1000)
 		}
 	}
 	for _, sec := range []uint64{
@@ -152,19 +153,19 @@ func (p Params) Validate() error {
 		p.LiftSeconds, p.SetSeconds, p.LowerSeconds, p.StepSeconds, p.SocialiseSeconds, p.ProposalSeconds,
 		p.AdmitSeconds, p.SeatSeconds, p.ReshareSeconds, p.TrySeconds, p.RollbackSeconds,
 	} {
-		if sec == 0 || sec > maxPeriod {
-			return fmt.Errorf("a period in the parameters is %d s, but must be between 1 and %d s", sec, maxPeriod)
+		if sec == 0 || sec > MaxPeriod {
+			return fmt.Errorf("a period in the parameters is %d s, but must be between 1 and %d s", sec, MaxPeriod)
 		}
 	}
 	switch {
-	case p.DeviationBps == 0 || p.DeviationBps > bpsScale:
-		return fmt.Errorf("the price deviation limit (DeviationBps) is %d bps, but must be between 1 and %d", p.DeviationBps, bpsScale)
-	case p.TWAPAlertBps > bpsScale:
-		return fmt.Errorf("the price alert threshold (TWAPAlertBps) is %d bps, but must be at most %d", p.TWAPAlertBps, bpsScale)
+	case p.DeviationBps == 0 || p.DeviationBps > BpsScale:
+		return fmt.Errorf("the price deviation limit (DeviationBps) is %d bps, but must be between 1 and %d", p.DeviationBps, BpsScale)
+	case p.TWAPAlertBps > BpsScale:
+		return fmt.Errorf("the price alert threshold (TWAPAlertBps) is %d bps, but must be at most %d", p.TWAPAlertBps, BpsScale)
 	case p.MinCoin > 100_000_000:
 		return fmt.Errorf("the minimum coin size (MinCoin) is %d sats, but must be at most 1 BTC", p.MinCoin)
-	case p.BlameSeconds < minBlameSeconds || p.BlameSeconds > maxBlameSeconds:
-		return fmt.Errorf("the blame period (BlameSeconds) is %d s, but must be between %d and %d", p.BlameSeconds, minBlameSeconds, maxBlameSeconds)
+	case p.BlameSeconds < MinBlameSeconds || p.BlameSeconds > MaxBlameSeconds:
+		return fmt.Errorf("the blame period (BlameSeconds) is %d s, but must be between %d and %d", p.BlameSeconds, MinBlameSeconds, MaxBlameSeconds)
 	case p.SweepMultiple == 0 || p.SweepMultiple > 1000:
 		return fmt.Errorf("the sweep multiple (SweepMultiple) is %d, but must be between 1 and 1000", p.SweepMultiple)
 	}
@@ -174,28 +175,28 @@ func (p Params) Validate() error {
 // Bounds of BlameSeconds: below ten minutes a traitor would be in the next
 // committee but one, and a week is as long as operators take to vote.
 const (
-	minBlameSeconds = 600
-	maxBlameSeconds = 7 * 86_400
+	MinBlameSeconds = 600
+	MaxBlameSeconds = 7 * 86_400
 )
 
 // Bounds of the policy layer (spec: lending §8.4).
 const (
-	minFirstDipSeconds  = 15 // one round
+	MinFirstDipSeconds  = 15 // one round
 	maxFirstDipSeconds  = 60
 	maxRepayGraceSec    = 3_600
 	maxLiquidatorSec    = 7 * 86_400
 	maxTargetPercent    = 200 // of HF 1: beyond it a liquidation would close sound loans
 	maxInsuranceBps     = 10_000
-	maxCoverBps         = 100_000
+	MaxCoverBps         = 100_000
 	maxFreezeDeficitBps = 10_000
 )
 
 // validatePolicy says which bound a parameter of the policy layer breaks.
 func (p Params) validatePolicy() error {
-	most := must(fixed.MulDivFloor(fixed.Wad, fixed.New(maxTargetPercent), fixed.New(100)))
+	most := storage.Must(fixed.MulDivFloor(fixed.Wad, fixed.New(maxTargetPercent), fixed.New(100)))
 	switch {
-	case p.FirstDipSeconds != 0 && p.FirstDipSeconds < minFirstDipSeconds || p.FirstDipSeconds > maxFirstDipSeconds:
-		return fmt.Errorf("the first-dip grace period (FirstDipSeconds) is %d s, but must be 0 or between %d and %d", p.FirstDipSeconds, minFirstDipSeconds, maxFirstDipSeconds)
+	case p.FirstDipSeconds != 0 && p.FirstDipSeconds < MinFirstDipSeconds || p.FirstDipSeconds > maxFirstDipSeconds:
+		return fmt.Errorf("the first-dip grace period (FirstDipSeconds) is %d s, but must be 0 or between %d and %d", p.FirstDipSeconds, MinFirstDipSeconds, maxFirstDipSeconds)
 	case p.RepayGraceSec > maxRepayGraceSec:
 		return fmt.Errorf("the repayment grace period (RepayGraceSec) is %d s, but must be at most %d", p.RepayGraceSec, maxRepayGraceSec)
 	case p.OutageGraceSeconds > MaxDelayMillis/1000:
@@ -210,15 +211,56 @@ func (p Params) validatePolicy() error {
 		return fmt.Errorf("the insurance share (InsuranceBps) is %d bps, but must be at most %d", p.InsuranceBps, maxInsuranceBps)
 	case p.validGuardians() != nil:
 		return p.validGuardians()
-	case max(p.TheftCoverBps, p.LossCoverBps) > maxCoverBps:
-		return fmt.Errorf("the required bond coverage is %d bps, but must be at most %d", max(p.TheftCoverBps, p.LossCoverBps), maxCoverBps)
+	case max(p.TheftCoverBps, p.LossCoverBps) > MaxCoverBps:
+		return fmt.Errorf("the required bond coverage is %d bps, but must be at most %d", max(p.TheftCoverBps, p.LossCoverBps), MaxCoverBps)
 	case len(p.Insurance) > MaxInsurance:
 		return fmt.Errorf("there are %d insurance accounts, but the limit is %d", len(p.Insurance), MaxInsurance)
 	}
 	for i, id := range p.Insurance {
-		if b, err := hexBytes16(id); err != nil || hex.EncodeToString(b[:]) != id || slices.Contains(p.Insurance[:i], id) {
+		if b, err := HexBytes16(id); err != nil || hex.EncodeToString(b[:]) != id || slices.Contains(p.Insurance[:i], id) {
 			return fmt.Errorf("insurance account %q must be 32 lowercase hex digits and must appear only once", id)
 		}
 	}
 	return nil
+}
+
+// Validate says which constraint a pool's parameters break.
+func (p PoolParam) Validate() error {
+	switch {
+	case p.LTV > p.LT:
+		return fmt.Errorf("the loan-to-value limit (LTV) of %d bps exceeds the liquidation threshold (LT) of %d bps", p.LTV, p.LT)
+	case p.LT > BpsScale:
+		return fmt.Errorf("the liquidation threshold (LT) is %d bps, but must be at most %d", p.LT, BpsScale)
+	case p.Bonus < BpsScale || p.Bonus > 2*BpsScale:
+		return fmt.Errorf("the liquidation bonus (Bonus) is %d bps including the repaid amount, but must be between %d and %d", p.Bonus, BpsScale, 2*BpsScale)
+	case p.LT*p.Bonus > maxSeizureBps*BpsScale:
+		return fmt.Errorf("the liquidation threshold plus its bonus (LT × Bonus) is %d bps, but must be at most %d", p.LT*p.Bonus/BpsScale, maxSeizureBps)
+	case p.LiqFee > BpsScale:
+		return fmt.Errorf("the liquidation fee (LiqFee) is %d bps, but must be at most %d", p.LiqFee, BpsScale)
+	case p.Opt < minOptBps || p.Opt > maxOptBps:
+		return fmt.Errorf("the optimal utilization (Opt) is %d bps, but must be between %d and %d", p.Opt, minOptBps, maxOptBps)
+	case p.S1 > p.S2:
+		return fmt.Errorf("the first rate slope (S1) of %d bps exceeds the second (S2) of %d bps", p.S1, p.S2)
+	case p.Base > maxRateBps || p.S2 > maxRateBps || p.Base+p.S1+p.S2 > maxRateBps:
+		return fmt.Errorf("the maximum borrow rate (Base + S1 + S2) must be at most %d bps", maxRateBps)
+	case p.RF > maxReserveBps:
+		return fmt.Errorf("the reserve factor (RF) is %d bps, but must be at most %d", p.RF, maxReserveBps)
+	case p.MinSupply.IsZero() || p.MinBorrow.IsZero() || p.MinWithdraw.IsZero():
+		return errors.New("the minimum amounts (MinSupply, MinBorrow, MinWithdraw) must be above 0")
+	case p.CapHourBps > maxCapBps || p.CapDayBps > maxCapBps:
+		return fmt.Errorf("the outflow caps are %d bps per hour and %d bps per day, but must be at most %d", p.CapHourBps, p.CapDayBps, maxCapBps)
+	case p.CapDayBps != 0 && p.CapDayBps < p.CapHourBps || !p.CapDay.IsZero() && p.CapDay.Less(p.CapHour):
+		return errors.New("the daily outflow cap is below the hourly cap")
+	case !p.MinDebt.IsZero() || p.EmodeID != 0:
+		return errors.New("the parameters MinDebt and EmodeID are reserved and must be 0")
+	}
+	return nil
+}
+
+// validGuardians: none, or as many as can guard bonds.
+func (p Params) validGuardians() error {
+	if len(p.Guardians) == 0 && p.GuardianQuorum == 0 {
+		return nil
+	}
+	return address.CheckGuardians(p.Guardians, p.GuardianQuorum)
 }

@@ -1,0 +1,16 @@
+package core
+
+// Event is one effect of a command. Effects are under the head (spec: consensus
+// R2), so they are the same on every replica.
+type Event struct {
+	Name    string    `cbor:"1,keyasint"`
+	Account AccountID `cbor:"2,keyasint"`
+	Asset   string    `cbor:"3,keyasint"`
+	Amount  string    `cbor:"4,keyasint"`
+	Outflow uint64    `cbor:"5,keyasint"`
+	Batch   uint64    `cbor:"6,keyasint"`
+	Note    string    `cbor:"7,keyasint"`
+}
+
+// AccountID is 32 lower-case hex digits (spec: requests §1.2).
+type AccountID = string

@@ -1,0 +1,142 @@
+package core
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/coffer-network/coffer/ledger/address"
+)
+
+// Listing is what a cluster deals in.
+type Listing struct {
+	Chains  []ChainParam // sorted by name
+	Assets  []AssetParam // sorted by id
+	Wallets []string     // of Genesis.Wallets those that are no chain of Chains
+}
+
+// Listing is what the cluster begins with.
+func (g Genesis) Listing() Listing {
+	return Listing{Chains: g.Chains, Assets: g.Assets, Wallets: g.Wallets}
+}
+
+// With is l and further chains and assets, in lists of their own. A chain may have stood
+// among those whose wallets sign alone.
+func (l Listing) With(chains []ChainParam, assets []AssetParam) Listing {
+	l.Chains = slices.Concat(l.Chains, chains)
+	l.Assets = slices.Concat(l.Assets, assets)
+	slices.SortFunc(l.Chains, func(a, b ChainParam) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(l.Assets, func(a, b AssetParam) int { return strings.Compare(a.ID, b.ID) })
+	l.Wallets = slices.DeleteFunc(slices.Clone(l.Wallets), func(id string) bool {
+		return slices.ContainsFunc(chains, func(c ChainParam) bool { return c.CAIP2 == id })
+	})
+	return l
+}
+
+// Chain returns the parameters of a chain.
+func (l Listing) Chain(name string) (ChainParam, bool) {
+	for _, c := range l.Chains {
+		if c.Name == name {
+			return c, true
+		}
+	}
+	return ChainParam{}, false
+}
+
+// Asset returns the parameters of an asset.
+func (l Listing) Asset(id string) (AssetParam, bool) {
+	for _, a := range l.Assets {
+		if a.ID == id {
+			return a, true
+		}
+	}
+	return AssetParam{}, false
+}
+
+// Native returns the asset that pays a chain's fees.
+func (l Listing) Native(chain string) (AssetParam, bool) {
+	for _, a := range l.Assets {
+		if a.Chain == chain && a.Token == "" {
+			return a, true
+		}
+	}
+	return AssetParam{}, false
+}
+
+// TokenAsset returns the asset of a token, as its chain names it.
+func (l Listing) TokenAsset(chain, token string) (AssetParam, bool) {
+	for _, a := range l.Assets {
+		if a.Chain == chain && a.Token == token && token != "" {
+			return a, true
+		}
+	}
+	return AssetParam{}, false
+}
+
+// IsNative reports whether an asset is the coin that its chain's gas is paid in.
+func (a AssetParam) IsNative() bool { return a.Chain == Ethereum && a.Token == "" }
+
+func (a AssetParam) Numbered() bool { return Numbered(a.Chain) }
+
+// Numbered reports whether a chain's payments carry numbers of their sender.
+func Numbered(chain string) bool { return address.ChainOf(chain).Numbered }
+
+// PaysItself: the chain takes what a payment costs in the asset that is paid.
+func (a AssetParam) PaysItself() bool {
+	return a.Numbered() && (a.Token == "" || !address.ChainOf(a.Chain).Float)
+}
+
+// Knows reports whether an asset's ledger can have an account of this name.
+func (a AssetParam) Knows(to string) bool {
+	return a.Token == "" || address.ChainOf(a.Chain).TokensKnow(to)
+}
+
+// InflowDepth is the confirmations that a block's inflows of total base units
+// need before they count (spec: outflows §8.2). Deposits that are swept first
+// count at the sweep depth: their credit waits for the sweep's finality.
+func (l Listing) InflowDepth(chain string, total uint64) uint64 {
+	c, _ := l.Chain(chain)
+	if chain != Bitcoin {
+		return max(c.Sweep, 1)
+	}
+	const smallSats = 100_000
+	if total < smallSats {
+		return 1
+	}
+	per := c.BlockSubsidy / 4
+	return min(max((total+per-1)/per, 2), 12)
+}
+
+func (l Listing) MayAddAsset(a AssetParam, p PoolParam) error {
+	chain, ok := l.Chain(a.Chain)
+	if !ok {
+		return fmt.Errorf("asset %s: chain %q is not listed, and no vote to list it is open", a.ID, a.Chain)
+	}
+	if _, ok := l.Asset(a.ID); ok {
+		return fmt.Errorf("asset %s is already listed", a.ID)
+	}
+	for _, old := range l.Assets {
+		if old.Chain == a.Chain && old.Token == a.Token {
+			return fmt.Errorf("the same coin is already listed as asset %s", old.ID)
+		}
+	}
+	if len(l.Assets) >= MaxAssets {
+		return fmt.Errorf("the limit of %d listed assets has been reached", len(l.Assets))
+	}
+	if err := a.validate(); err != nil {
+		return err
+	}
+	// How its amounts are written in requests.
+	spelt := address.Grammar{Brand: "x", Chains: []string{chain.CAIP2}, Pools: map[string]address.Asset{a.ID: {Symbol: a.Symbol, Decimals: a.Decimals, Chain: chain.CAIP2}}}
+	if err := spelt.Validate(); err != nil {
+		return err
+	}
+	if p.Asset != a.ID {
+		return errors.New("the pool is for a different asset")
+	}
+	if err := p.Validate(); err != nil {
+		return fmt.Errorf("pool %s: %w", p.Asset, err)
+	}
+	return nil
+}
