@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/accounts"
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
@@ -124,12 +125,12 @@ func (t *Accounts) get(id AccountID) (Account, bool) {
 	if t.book == nil {
 		return Account{}, false
 	}
-	key := accountKey(id)
+	key := accounts.Key(id)
 	row, ok := t.book.rows.Get(key)
 	if !ok {
 		return Account{}, false
 	}
-	a := must(unpackAccount(packedOf(row)))
+	a := must(accounts.Unpack(accounts.PackedOf(row)))
 	a.ID = id
 	if t.busy && len(t.recent) < maxRead {
 		t.part()
@@ -152,7 +153,7 @@ func (t *Accounts) has(id AccountID) bool {
 	if i := t.touched(id); i >= 0 || t.book == nil {
 		return i >= 0 && !t.recent[i].gone
 	}
-	_, ok := t.book.rows.Get(accountKey(id))
+	_, ok := t.book.rows.Get(accounts.Key(id))
 	return ok
 }
 
@@ -185,9 +186,9 @@ func (t *Accounts) change(id AccountID, c change) {
 		now := &t.recent[i]
 		old, was = now.Positions, !now.gone
 		c.key, c.row, c.positions, c.unfinal = now.key, now.row, now.positions, now.unfinal
-	} else if c.key = accountKey(id); t.book != nil {
+	} else if c.key = accounts.Key(id); t.book != nil {
 		if c.row, was = t.book.rows.Get(c.key); was {
-			before := unpackLending(packedOf(c.row))
+			before := accounts.UnpackLending(accounts.PackedOf(c.row))
 			c.positions, c.unfinal, old = before.Positions, before.Unfinal, before.Positions
 		}
 	}
@@ -212,7 +213,7 @@ func (t *Accounts) change(id AccountID, c change) {
 // move books the difference of two lists of positions in held.
 func (t *Accounts) move(old, now []Position) {
 	for _, at := range now {
-		was := Account{Positions: old}.position(at.Pool)
+		was := Account{Positions: old}.Position(at.Pool)
 		if was == at {
 			continue
 		}
@@ -287,23 +288,23 @@ func (t *Accounts) fold() {
 		}
 		if c.gone {
 			if c.row != "" {
-				for _, m := range marksOf(c.row) {
+				for _, m := range accounts.MarksOf(c.row) {
 					b.risk.Delete(riskKey(m, c.key))
 				}
 				b.rows.Delete(c.key)
 			}
 			continue
 		}
-		head := unmarkedHead
+		head := accounts.UnmarkedHead
 		if c.row != "" {
-			head = marksHead(c.row)
+			head = accounts.MarksHead(c.row)
 		}
 		buf := append(b.room[:0], head...)
-		if !waits(head) && c.indebted() && !(c.row != "" && improved(Account{Positions: c.positions, Unfinal: c.unfinal}, c.Account)) {
-			buf[0] |= unmarked
+		if !accounts.Waits(head) && c.Indebted() && !(c.row != "" && improved(Account{Positions: c.positions, Unfinal: c.unfinal}, c.Account)) {
+			buf[0] |= accounts.Unmarked
 			b.fresh = append(b.fresh, c.key)
 		}
-		b.room = packAccount(buf, c.Account)
+		b.room = accounts.Pack(buf, c.Account)
 		b.rows.Set(c.key, b.room)
 	}
 }
@@ -330,8 +331,8 @@ func (t *Accounts) All() iter.Seq2[AccountID, Account] {
 			return
 		}
 		for key, row := range f.book.rows.From("") {
-			a := must(unpackAccount(packedOf(row)))
-			a.ID = keyAccount(key)
+			a := must(accounts.Unpack(accounts.PackedOf(row)))
+			a.ID = accounts.IDOfKey(key)
 			if !yield(a.ID, a) {
 				return
 			}
@@ -348,9 +349,9 @@ func (t *Accounts) From(id AccountID) iter.Seq2[AccountID, Account] {
 		if f.book == nil {
 			return
 		}
-		for key, row := range f.book.rows.From(accountKey(id)) {
-			a := must(unpackAccount(packedOf(row)))
-			a.ID = keyAccount(key)
+		for key, row := range f.book.rows.From(accounts.Key(id)) {
+			a := must(accounts.Unpack(accounts.PackedOf(row)))
+			a.ID = accounts.IDOfKey(key)
 			if !yield(a.ID, a) {
 				return
 			}
@@ -375,7 +376,7 @@ func (t *Accounts) packedRows() iter.Seq[storage.PackedRow] {
 			return
 		}
 		for key, row := range f.book.rows.From("") {
-			if !yield(storage.PackedRow{Key: []byte(key), Packed: []byte(packedOf(row))}) {
+			if !yield(storage.PackedRow{Key: []byte(key), Packed: []byte(accounts.PackedOf(row))}) {
 				return
 			}
 		}
@@ -421,10 +422,10 @@ func newAccountLoading(t *Accounts) *accountLoading {
 func (l *accountLoading) add(list []storage.PackedRow) error {
 	for _, r := range list {
 		key := string(r.Key)
-		if !isAccountKey(key) || key <= l.last {
-			return fmt.Errorf("account %x after %x: %w", key, l.last, errPacked)
+		if !accounts.IsKey(key) || key <= l.last {
+			return fmt.Errorf("account %x after %x: %w", key, l.last, accounts.ErrPacked)
 		}
-		a, err := unpackAccount(string(r.Packed))
+		a, err := accounts.Unpack(string(r.Packed))
 		if err != nil {
 			return fmt.Errorf("account %x: %w", key, err)
 		}
@@ -433,7 +434,7 @@ func (l *accountLoading) add(list []storage.PackedRow) error {
 		}
 		l.t.move(nil, a.Positions)
 		l.t.n++
-		l.rows.Add(key, unmarkedHead+string(r.Packed))
+		l.rows.Add(key, accounts.UnmarkedHead+string(r.Packed))
 		l.last = key
 	}
 	return nil

@@ -121,7 +121,7 @@ func TestBondWithOnlyDebtLoadsAndIsWrittenOff(t *testing.T) {
 	c.s.Coins.put(outpoint, coin)
 	c.accepts(lender, c.lock(0, "usdt.eth", "1000000"))
 	bond := c.s.BondID(member, "usdt.eth")
-	if a := c.s.Accounts.at(bond); !c.s.supplyShares(bond, "usdt.eth").IsZero() || !a.indebted() {
+	if a := c.s.Accounts.at(bond); !c.s.supplyShares(bond, "usdt.eth").IsZero() || !a.Indebted() {
 		t.Fatalf("the bond has %+v", a.Positions)
 	}
 	c.restart()

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/accounts"
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
@@ -62,7 +63,7 @@ func (a suspended) compare(b suspended) int {
 }
 
 func bucketOf(key string) uint16 {
-	if key[:1] != keyOfHex {
+	if key[:1] != accounts.KeyOfHex {
 		return buckets - 1
 	}
 	return uint16(key[1])<<8 | uint16(key[2])
@@ -73,19 +74,38 @@ func (s *State) suspense() []suspended {
 	list := make([]suspended, 0, s.Suspense.len())
 	for key, e := range s.Suspense.all() {
 		i := strings.LastIndexByte(key, '/')
-		list = append(list, suspended{accountKey(key[:i]), key[i+1:], e.Amount})
+		list = append(list, suspended{accounts.Key(key[:i]), key[i+1:], e.Amount})
 	}
 	slices.SortFunc(list, suspended.compare)
 	return list
+}
+
+// commit computes the state root from the accounts, the pools and the hash of the rest of the state.
+func (s *State) commit(rest Hash) *rooted {
+	tree, totals := s.Accounts.root(s.suspense()), s.liabilities()
+	b, rows := s.Accounts.book, s.Accounts.book.rows
+	b.rows = rows.Copy() // proofs keep the original, to which nobody writes any more
+	return &rooted{root: rootHash(tree, totals, rest), rows: rows, tree: b.tree, n: uint64(s.Accounts.n), totals: totals, rest: rest}
+}
+
+// keep remembers the result of commit for proofs, in place of the previous one.
+func (t *Accounts) keep(r *rooted) { t.book.rooted = r }
+
+// under returns what was kept for a state root, or nil if that root is not the newest.
+func (t *Accounts) under(root Hash) *rooted {
+	if t.book == nil || t.book.rooted == nil || t.book.rooted.root != root {
+		return nil
+	}
+	return t.book.rooted
 }
 
 // root is the accounts' part of S_i, with the suspense that is owed beside them.
 func (t *Accounts) root(susp []suspended) Hash {
 	b := t.writable()
 	if b.tree == nil || len(b.changed) >= buckets { // then some may not be there
-		b.tree = b.wholeTree(susp)
+		b.tree = wholeTree(&b.rows, susp)
 	} else if at := changedSuspense(b.changed, b.tree.suspended, susp); len(at) > 0 {
-		b.tree = b.nextTree(b.tree, at, susp)
+		b.tree = nextTree(&b.rows, b.tree, at, susp)
 	}
 	b.changed = nil
 	return accountsHash(uint64(t.n), b.tree.top[1])
@@ -116,18 +136,18 @@ func changedSuspense(at []uint16, old, now []suspended) []uint16 {
 }
 
 // wholeTree hashes every row.
-func (b *book) wholeTree(susp []suspended) *accountTree {
+func wholeTree(rows *storage.Rows, susp []suspended) *accountTree {
 	var at []uint16
-	for key := range b.rows.From("") {
+	for key := range rows.From("") {
 		if k := bucketOf(key); len(at) == 0 || at[len(at)-1] != k {
 			at = append(at, k)
 		}
 	}
-	return b.nextTree(new(accountTree), changedSuspense(at, nil, susp), susp)
+	return nextTree(rows, new(accountTree), changedSuspense(at, nil, susp), susp)
 }
 
 // nextTree hashes the buckets that changed, and each node above them once.
-func (b *book) nextTree(old *accountTree, changed []uint16, susp []suspended) *accountTree {
+func nextTree(rows *storage.Rows, old *accountTree, changed []uint16, susp []suspended) *accountTree {
 	t := *old
 	t.suspended = susp
 	slices.Sort(changed)
@@ -142,7 +162,7 @@ func (b *book) nextTree(old *accountTree, changed []uint16, susp []suspended) *a
 		var dirty []int
 		for in < len(changed) && changed[in]>>8 == n {
 			i := 256 + int(changed[in]&255)
-			block[i] = treeOf(nodesOf(bucketLeaves(&b.rows, susp, changed[in])))
+			block[i] = treeOf(nodesOf(bucketLeaves(rows, susp, changed[in])))
 			dirty = append(dirty, i)
 			in++
 		}
@@ -177,12 +197,12 @@ type leaf struct {
 // bucketLeaves are the leaves of one bucket, ascending by key.
 func bucketLeaves(r *storage.Rows, susp []suspended, at uint16) []leaf {
 	var leaves []leaf
-	start := keyOfHex + string([]byte{byte(at >> 8), byte(at)})
+	start := accounts.KeyOfHex + string([]byte{byte(at >> 8), byte(at)})
 	for key, row := range r.From(start) {
 		if bucketOf(key) != at {
 			break
 		}
-		leaves = append(leaves, leaf{key: key, packed: packedOf(row)})
+		leaves = append(leaves, leaf{key: key, packed: accounts.PackedOf(row)})
 	}
 	i, _ := slices.BinarySearchFunc(susp, start, func(e suspended, k string) int { return strings.Compare(e.key, k) })
 	for ; i < len(susp) && bucketOf(susp[i].key) == at; i++ {
@@ -200,7 +220,7 @@ func nodesOf(leaves []leaf) []SumNode {
 	for i, l := range leaves {
 		var positions []Position
 		if l.packed != "" {
-			positions = unpackLending(l.packed).Positions
+			positions = accounts.UnpackLending(l.packed).Positions
 		}
 		nodes[i] = must(leafNode(l.key, l.packed, positions, l.suspended))
 	}

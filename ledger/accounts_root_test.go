@@ -13,6 +13,7 @@ import (
 	"testing/iotest"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/accounts"
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 	"pgregory.net/rapid"
 )
@@ -71,23 +72,23 @@ func accountsRoot(s *State) Hash {
 	}
 	rows := map[string][]byte{}
 	for id, a := range s.Accounts.all() {
-		rows[accountKey(id)] = packAccount(nil, a)
+		rows[accounts.Key(id)] = accounts.Pack(nil, a)
 	}
 	for key := range s.Suspense.all() {
-		if k := accountKey(strings.Split(key, "/")[0]); rows[k] == nil {
+		if k := accounts.Key(strings.Split(key, "/")[0]); rows[k] == nil {
 			rows[k] = []byte{}
 		}
 	}
 	leaves := make([][]node, 1<<16)
 	for _, key := range slices.Sorted(maps.Keys(rows)) {
 		n := node{owed: map[string][2]*big.Int{}}
-		for _, p := range s.Accounts.at(keyAccount(key)).Positions {
+		for _, p := range s.Accounts.at(accounts.IDOfKey(key)).Positions {
 			if !p.Supply.IsZero() {
 				add(n, p.Pool, units(p.Supply), new(big.Int))
 			}
 		}
 		for k, e := range s.Suspense.all() {
-			if id, pool, _ := strings.Cut(k, "/"); accountKey(id) == key {
+			if id, pool, _ := strings.Cut(k, "/"); accounts.Key(id) == key {
 				add(n, pool, new(big.Int), units(e.Amount))
 			}
 		}

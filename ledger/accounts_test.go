@@ -1,7 +1,6 @@
 package ledger
 
 import (
-	"fmt"
 	"maps"
 	"reflect"
 	"slices"
@@ -9,113 +8,32 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/accounts"
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 	"pgregory.net/rapid"
 )
-
-// fill sets every field below v to something that is not zero, different each
-// time.
-func fill(t *testing.T, v reflect.Value, next *uint64) {
-	t.Helper()
-	*next++
-	switch {
-	case v.Type() == reflect.TypeFor[fixed.Int]():
-		v.Set(reflect.ValueOf(fixed.New(*next)))
-	case v.Kind() == reflect.Uint64:
-		v.SetUint(*next)
-	case v.Kind() == reflect.Uint8:
-		v.SetUint(*next % 256)
-	case v.Kind() == reflect.String:
-		v.SetString(fmt.Sprint("text ", *next))
-	case v.Kind() == reflect.Bool:
-		v.SetBool(true)
-	case v.Kind() == reflect.Slice:
-		v.Set(reflect.MakeSlice(v.Type(), 2, 2))
-		for i := range 2 {
-			fill(t, v.Index(i), next)
-		}
-	case v.Kind() == reflect.Array:
-		for i := range v.Len() {
-			fill(t, v.Index(i), next)
-		}
-	case v.Kind() == reflect.Pointer:
-		v.Set(reflect.New(v.Type().Elem()))
-		fill(t, v.Elem(), next)
-	case v.Kind() == reflect.Struct:
-		for i := range v.NumField() {
-			fill(t, v.Field(i), next)
-		}
-	default:
-		t.Fatalf("a field of kind %s: teach fill and packing what it is", v.Kind())
-	}
-}
-
-// A field that Account.fields forgets would be lost at the next fold.
-func TestPackedAccount(t *testing.T) {
-	var a Account
-	next := uint64(0)
-	fill(t, reflect.ValueOf(&a).Elem(), &next)
-	packed := string(packAccount(nil, a))
-	back, err := unpackAccount(packed)
-	if err != nil {
-		t.Fatal(err)
-	}
-	back.ID = a.ID // is the key
-	for i := range reflect.TypeFor[Account]().NumField() {
-		if name := reflect.TypeFor[Account]().Field(i).Name; !reflect.DeepEqual(reflect.ValueOf(a).Field(i).Interface(), reflect.ValueOf(back).Field(i).Interface()) {
-			t.Errorf("%s: put %+v, got %+v: is there a line for it in Account.fields?", name, reflect.ValueOf(a).Field(i), reflect.ValueOf(back).Field(i))
-		}
-	}
-	if got := string(packAccount(nil, back)); got != packed {
-		t.Error("packing again gives other bytes")
-	}
-	for i := range len(packed) {
-		if _, err := unpackAccount(packed[:i]); err == nil {
-			t.Fatalf("the first %d of %d bytes are read as an account", i, len(packed))
-		}
-	}
-	if _, err := unpackAccount(packed + "\x00"); err == nil {
-		t.Error("a byte too many is read")
-	}
-	empty := string(packAccount(nil, Account{}))
-	if a, err := unpackAccount(empty); err != nil || !reflect.DeepEqual(a, Account{}) {
-		t.Errorf("the empty account: %+v, %v", a, err)
-	}
-	for name, spoilt := range map[string]string{
-		"long varint":     "\x80\x00" + empty[1:],
-		"a flag of 2":     strings.Replace(string(packAccount(nil, Account{Credited: true})), "\x01", "\x02", 1),
-		"a known name":    strings.Replace(string(packAccount(nil, Account{Positions: []Position{{Pool: "btx", Supply: fixed.New(1)}}})), "btx", "btc", 1),
-		"leading zero":    strings.Replace(string(packAccount(nil, Account{Positions: []Position{{Pool: "btc", Supply: fixed.New(7)}}})), "\x01\x07", "\x02\x00\x07", 1),
-		"a huge list":     "\xff\xff\xff\xff\x0f" + empty[1:],
-		"an unknown name": strings.Replace(string(packAccount(nil, Account{Positions: []Position{{Pool: "usdc.sol", Supply: fixed.New(7)}}})), "\x07\x01\x07", "\x7f\x01\x07", 1),
-	} {
-		if _, err := unpackAccount(spoilt); err == nil {
-			t.Errorf("%s: read as an account", name)
-		}
-	}
-}
 
 // Whatever is read packs to the same bytes again, and CBOR agrees about it.
 func FuzzPackedAccount(f *testing.F) {
 	s, ids := scaleState(f, 4)
 	for _, id := range ids {
-		f.Add(packAccount(nil, s.Accounts.at(id)))
+		f.Add(accounts.Pack(nil, s.Accounts.at(id)))
 	}
-	f.Add(packAccount(nil, Account{}))
-	f.Add(packAccount(nil, Account{Wallets: []string{"a", ""}, Results: []Stored{{Nonce: 1, Code: OK}}, Unfinal: []Unfinal{{Pool: "x", Chain: "btc"}}}))
+	f.Add(accounts.Pack(nil, Account{}))
+	f.Add(accounts.Pack(nil, Account{Wallets: []string{"a", ""}, Results: []Stored{{Nonce: 1, Code: OK}}, Unfinal: []Unfinal{{Pool: "x", Chain: "btc"}}}))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		a, err := unpackAccount(string(b))
+		a, err := accounts.Unpack(string(b))
 		if err != nil {
 			return
 		}
-		if string(packAccount(nil, a)) != string(b) {
+		if string(accounts.Pack(nil, a)) != string(b) {
 			t.Fatalf("%x read as %+v", b, a)
 		}
 		var back Account
 		if err := storage.DecMode.Unmarshal(Marshal(a), &back); err != nil {
 			return // a text that is no UTF-8: CBOR refuses it, and so would a snapshot's other tables
 		}
-		if string(packAccount(nil, back)) != string(b) {
+		if string(accounts.Pack(nil, back)) != string(b) {
 			t.Fatalf("%x: CBOR gives %+v, packed was %+v", b, back, a)
 		}
 	})
@@ -196,7 +114,7 @@ func TestAccountsLikeAMap(t *testing.T) {
 			var supply, debt fixed.Wide
 			for id, a := range c.table.all() {
 				got[id] = a
-				order = append(order, accountKey(id))
+				order = append(order, accounts.Key(id))
 				for _, p := range a.Positions {
 					supply, debt = must(supply.Add(p.Supply.Wide())), must(debt.Add(p.Debt.Wide()))
 				}
@@ -230,9 +148,9 @@ func TestAccountsLikeAMap(t *testing.T) {
 // What is written into a snapshot by a liar does not become an account.
 func TestAccountsRefuse(t *testing.T) {
 	row := func(key string, a Account) storage.PackedRow {
-		return storage.PackedRow{Key: []byte(key), Packed: packAccount(nil, a)}
+		return storage.PackedRow{Key: []byte(key), Packed: accounts.Pack(nil, a)}
 	}
-	one, two := accountKey(scaleID(0)), accountKey(scaleID(1))
+	one, two := accounts.Key(scaleID(0)), accounts.Key(scaleID(1))
 	if two < one {
 		one, two = two, one
 	}
@@ -240,7 +158,7 @@ func TestAccountsRefuse(t *testing.T) {
 		"out of order": {row(two, Account{}), row(one, Account{})},
 		"doubled":      {row(one, Account{}), row(one, Account{})},
 		"no key":       {row("", Account{})},
-		"hex as text":  {row(keyOfText+scaleID(0), Account{})},
+		"hex as text":  {row(accounts.KeyOfText+scaleID(0), Account{})},
 		"other bytes":  {{Key: []byte(one), Packed: []byte{1}}},
 		"another tag":  {row("\x02"+one[1:], Account{})},
 		"short key":    {row(one[:16], Account{})},

@@ -91,13 +91,10 @@ func (s *State) close(x *execution, raw []byte, code Code, opened, due bool) Res
 func (s *State) root() Hash {
 	other := *s
 	other.Accounts, other.Watched = Accounts{}, s.Watched.bare()
-	accounts := s.Accounts.root(s.suspense())
-	totals, rest := s.liabilities(), Hash(sha256.Sum256(Marshal(&other)))
-	h := rootHash(accounts, totals, rest)
-	b, rows := s.Accounts.book, s.Accounts.book.rows
-	b.rows = rows.Copy() // proofs keep the original, to which nobody writes any more
-	b.rooted = &rooted{root: h, rows: rows, tree: b.tree, n: uint64(s.Accounts.n), totals: totals, rest: rest, books: s.Frozen()}
-	return h
+	c := s.commit(sha256.Sum256(Marshal(&other)))
+	c.state = s.Frozen()
+	s.Accounts.keep(c)
+	return c.root
 }
 
 // Apply applies one command without folding it. It never fails: a refusal is a

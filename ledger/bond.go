@@ -108,7 +108,7 @@ func (x *execution) lockBond(r Request) Code {
 // deposit undone after it was locked, the bond would hold coins that never came.
 func (s *State) lockable(id AccountID, pool string) fixed.Int {
 	a := s.Accounts.at(id)
-	at := a.position(pool)
+	at := a.Position(pool)
 	return must(fixed.Sub(at.Supply, lesser(at.Supply, s.unfinal(a, pool))))
 }
 
@@ -147,7 +147,7 @@ func (x *execution) releaseBond(r Request) Code {
 
 func (x *execution) endBond(id AccountID, b Bond) Code {
 	s := x.s
-	if s.Accounts.at(id).indebted() {
+	if s.Accounts.at(id).Indebted() {
 		return HasDebt
 	}
 	x.forwardDeposits(id, b)
@@ -185,15 +185,15 @@ func (s *State) moveSupply(from, to AccountID, pool string, shares fixed.Int) Co
 	if code != OK {
 		return code
 	}
-	at := giver.position(pool)
+	at := giver.Position(pool)
 	if at.Supply.Less(shares) {
 		return InsufficientBalance
 	}
 	var c fixed.Calc
 	at.Supply = c.Sub(at.Supply, shares)
-	s.Accounts.put(from, giver.noteHeld(p, at.Supply).withPosition(at))
+	s.Accounts.put(from, noteHeld(giver, p, at.Supply).WithPosition(at))
 	taker, _, _ := s.book(to, pool)
-	at = taker.position(pool)
+	at = taker.Position(pool)
 	at.Supply = c.Add(at.Supply, shares)
 	return s.store(&c, taker, at, p)
 }
@@ -238,7 +238,7 @@ func (x *execution) bear(pool string, loss fixed.Int) {
 // bondsIn are the bonds that pay for what their own pool loses: who owes something does not.
 func (s *State) bondsIn(pool string) (ids []AccountID) {
 	for id, b := range s.Bonds.all() {
-		if b.Pool == pool && !s.Accounts.at(id).indebted() {
+		if b.Pool == pool && !s.Accounts.at(id).Indebted() {
 			ids = append(ids, id)
 		}
 	}
@@ -264,8 +264,8 @@ func (s *State) covers(pool string) fixed.Int {
 	var c fixed.Calc
 	var sum fixed.Int
 	for _, id := range s.Params.Insurance {
-		if a := s.Accounts.at(id); !a.indebted() {
-			sum = c.Add(sum, a.position(pool).Supply)
+		if a := s.Accounts.at(id); !a.Indebted() {
+			sum = c.Add(sum, a.Position(pool).Supply)
 		}
 	}
 	for _, id := range s.bondsIn(pool) {

@@ -87,11 +87,11 @@ func TestForwardedDepositStaysReversible(t *testing.T) {
 	c.all(KindInflow, f)
 	c.voteRules3()
 	a := c.s.Accounts.at(owner)
-	if at := a.position("btc"); at.Supply != n("1000000") || !c.s.collateral(a, at).IsZero() {
+	if at := a.Position("btc"); at.Supply != n("1000000") || !c.s.collateral(a, at).IsZero() {
 		t.Fatalf("the owner has %s, of which %s is collateral before it is final", at.Supply, c.s.collateral(a, at))
 	}
 	c.undo(f)
-	if !c.s.supplyShares(owner, "btc").IsZero() || c.s.Accounts.at(bond).indebted() {
+	if !c.s.supplyShares(owner, "btc").IsZero() || c.s.Accounts.at(bond).Indebted() {
 		t.Errorf("after the reversal the owner has %+v and the bond %+v", c.s.Accounts.at(owner).Positions, c.s.Accounts.at(bond).Positions)
 	}
 }

@@ -207,7 +207,7 @@ func TestBondsKeepTheBooks(t *testing.T) {
 			var owes fixed.Int
 			for id, a := range c.s.Accounts.all() {
 				sum = must(fixed.Add(sum, c.s.suppliedIn(id, "usdt.eth")))
-				owes = must(fixed.Add(owes, must(fixed.MulDivCeil(a.position("usdt.eth").Debt, c.s.Pools.at("usdt.eth").BorrowIndex, fixed.Ray))))
+				owes = must(fixed.Add(owes, must(fixed.MulDivCeil(a.Position("usdt.eth").Debt, c.s.Pools.at("usdt.eth").BorrowIndex, fixed.Ray))))
 			}
 			return must(fixed.Sub(sum, owes))
 		}

@@ -37,7 +37,7 @@ func (x *execution) takeOver(pool string, loss fixed.Int) {
 			continue
 		}
 		a, p, _ := s.book(b.id, pool)
-		at := a.position(pool)
+		at := a.Position(pool)
 		owes := c.MulDivCeil(part, fixed.Ray, p.BorrowIndex)
 		at.Debt, p.DebtShares, p.Deficit = c.Add(at.Debt, owes), c.Add(p.DebtShares, owes), c.Sub(p.Deficit, part)
 		if code := s.store(&c, a, at, p.mend(s.Params.FreezeDeficitBps)); code != OK {
@@ -77,7 +77,7 @@ func (s *State) mayTakeOver(id AccountID, pool string) fixed.Int {
 func (x *execution) payOwed(m MemberID, pool string) Code {
 	s, from := x.s, x.s.BondID(m, pool)
 	for id, b := range s.Bonds.all() {
-		if b.Member != m || s.Accounts.at(id).position(pool).Debt.IsZero() {
+		if b.Member != m || s.Accounts.at(id).Position(pool).Debt.IsZero() {
 			continue
 		}
 		if code := s.moveSupply(from, id, pool, s.supplyShares(from, pool)); code != OK {

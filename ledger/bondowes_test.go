@@ -22,7 +22,7 @@ func TestBondsInOtherCoinsTakeLossesOver(t *testing.T) {
 	c.accepts(lender, c.liquidate(borrower, "max", "", "0"))
 	owes := func() fixed.Int {
 		p := c.s.Pools.at("usdt.eth")
-		return must(fixed.MulDivCeil(c.s.Accounts.at(id).position("usdt.eth").Debt, p.BorrowIndex, fixed.Ray))
+		return must(fixed.MulDivCeil(c.s.Accounts.at(id).Position("usdt.eth").Debt, p.BorrowIndex, fixed.Ray))
 	}
 	if p := c.s.Pools.at("usdt.eth"); !p.Deficit.IsZero() || p.Frozen || !near(owes(), loss) {
 		t.Fatalf("deficit %s, frozen %v, the bond owes %s of a loss of %s", p.Deficit, p.Frozen, owes(), loss)

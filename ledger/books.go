@@ -18,10 +18,11 @@ import (
 
 // BooksUnder returns the state whose root a certificate names; ErrNoProof: it is not at hand.
 func (s *State) BooksUnder(c Certificate) (*State, error) {
-	if s.Accounts.book == nil || s.Accounts.book.rooted == nil || s.Accounts.book.rooted.root != c.Approval.Root {
+	r := s.Accounts.under(c.Approval.Root)
+	if r == nil {
 		return nil, ErrNoProof
 	}
-	return s.Accounts.book.rooted.books, nil
+	return r.state.(*State), nil
 }
 
 // CheckBooks verifies that s, as it was read from elsewhere, is what enough members of

@@ -212,7 +212,7 @@ func (s *State) backedWithoutBrokenChains(id AccountID) Code {
 		return OK
 	}
 	a := s.Accounts.at(id)
-	if !a.indebted() {
+	if !a.Indebted() {
 		return OK
 	}
 	legs, code := s.legs(s.withoutStaleSupply(a, s.Params.PriceMaxAge), cautious)

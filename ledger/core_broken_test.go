@@ -150,9 +150,9 @@ func TestBrokenSums(t *testing.T) {
 	position := func(who wallet, pool string, change func(*Position)) func(*State) {
 		return func(s *State) {
 			a := s.Accounts.at(accountOf(c, who))
-			at := a.position(pool)
+			at := a.Position(pool)
 			change(&at)
-			s.Accounts.put(a.ID, a.withPosition(at))
+			s.Accounts.put(a.ID, a.WithPosition(at))
 		}
 	}
 	outflow := func(change func(*Outflow)) func(*State) {

@@ -99,7 +99,7 @@ func TestEthereumPaid(t *testing.T) {
 	if want := must(fixed.Sub(float, f.Fee)); s.Float != want || s.Open != 0 {
 		t.Errorf("float %s, want %s", s.Float, want)
 	}
-	if debt := c.s.Accounts.at(accountOf(c, w)).position("usdt.eth").Debt; debt.Less(n("999999000")) {
+	if debt := c.s.Accounts.at(accountOf(c, w)).Position("usdt.eth").Debt; debt.Less(n("999999000")) {
 		t.Errorf("debt %s: the whole amount is owed", debt)
 	}
 }
@@ -118,7 +118,7 @@ func TestFault33_EthereumReverts(t *testing.T) {
 		t.Fatalf("outflow %+v", got)
 	}
 	// 50,000 gwei at 2,500 USD: 0.125 USDT stay owed, and a little interest.
-	debt := c.s.Accounts.at(id).position("usdt.eth").Debt
+	debt := c.s.Accounts.at(id).Position("usdt.eth").Debt
 	if debt.Less(n("124000")) || n("126000").Less(debt) {
 		t.Errorf("debt after the refund %s shares, want the gas alone", debt)
 	}
@@ -246,7 +246,7 @@ func TestFault59_GatesAtEveryPlan(t *testing.T) {
 	if c.tick(1000); c.s.Outflows.at(first).State != Refunded {
 		t.Fatalf("after the fall it is %s", c.s.Outflows.at(first).State)
 	}
-	if a := c.s.Accounts.at(id); a.Outflows != 0 || n("1000000").Less(a.position("usdt.eth").Debt) {
+	if a := c.s.Accounts.at(id); a.Outflows != 0 || n("1000000").Less(a.Position("usdt.eth").Debt) {
 		t.Errorf("account %+v", a)
 	}
 	// Fails after a plan: cancelled on the chain, and not given back without proof.
@@ -410,7 +410,7 @@ func TestRepayment(t *testing.T) {
 	}
 	c.refresh()
 	c.deposit(id, "usdt.eth", PurposeRepay, "700000000")
-	p := c.s.Accounts.at(id).position("usdt.eth")
+	p := c.s.Accounts.at(id).Position("usdt.eth")
 	if !p.Debt.IsZero() || p.Supply.Less(c.lessFees(id, "99000000")) {
 		t.Errorf("position %+v", p)
 	}
@@ -443,7 +443,7 @@ func TestRepaidWithALittleMore(t *testing.T) {
 		if in.State != want.state || in.Reason != want.reason || rules == 1 != !left.IsZero() {
 			t.Errorf("rules %d: inflow %+v, %s in suspense", rules, in, left)
 		}
-		if p := c.s.Accounts.at(id).position("usdt.eth"); !p.Debt.IsZero() || p.Supply.IsZero() == (rules == 2) {
+		if p := c.s.Accounts.at(id).Position("usdt.eth"); !p.Debt.IsZero() || p.Supply.IsZero() == (rules == 2) {
 			t.Errorf("rules %d: position %+v", rules, p)
 		}
 	}

@@ -301,7 +301,7 @@ func TestFault33_HundredReverts(t *testing.T) {
 		t.Errorf("pool %+v, was %+v", after, before)
 	}
 	// A hundred times 50,000 gwei at 2,500 USD, and a little interest.
-	debt := c.s.Accounts.at(id).position("usdt.eth").Debt
+	debt := c.s.Accounts.at(id).Position("usdt.eth").Debt
 	if debt.Less(n("12490000")) || n("12510000").Less(debt) || c.s.Accounts.at(id).Outflows != 0 {
 		t.Errorf("debt %s, %d open", debt, c.s.Accounts.at(id).Outflows)
 	}

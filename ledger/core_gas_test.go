@@ -128,8 +128,8 @@ func TestTokenThatReverts(t *testing.T) {
 		}
 		c.tick(1000)
 	}
-	if a := c.s.Accounts.at(accountOf(c, w)); len(a.Refused) != 0 || n("10").Less(a.position("usdt.eth").Debt) {
-		t.Errorf("the client bears it: refused %v, owes %s", a.Refused, a.position("usdt.eth").Debt)
+	if a := c.s.Accounts.at(accountOf(c, w)); len(a.Refused) != 0 || n("10").Less(a.Position("usdt.eth").Debt) {
+		t.Errorf("the client bears it: refused %v, owes %s", a.Refused, a.Position("usdt.eth").Debt)
 	}
 }
 

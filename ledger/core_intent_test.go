@@ -395,12 +395,12 @@ func TestFault58_SeventeenthOpenOutflow(t *testing.T) {
 		t.Errorf("another account: %s", code)
 	}
 	first := c.s.Queue.keys()[0]
-	debt := c.s.Accounts.at(id).position("usdt.eth").Debt
+	debt := c.s.Accounts.at(id).Position("usdt.eth").Debt
 	c.accepts(borrower, address.Command{Action: address.ActionCancelOutflow, Outflow: first})
 	if o := c.s.Outflows.at(first); o.State != Refunded {
 		t.Errorf("cancelled outflow is %s", o.State)
 	}
-	if got := c.s.Accounts.at(id).position("usdt.eth").Debt; !got.Less(debt) {
+	if got := c.s.Accounts.at(id).Position("usdt.eth").Debt; !got.Less(debt) {
 		t.Errorf("the cancel left the debt at %s", got)
 	}
 	if code := c.ask(borrower, address.Command{Action: address.ActionCancelOutflow, Outflow: first}); code != NotAllowed {

@@ -518,5 +518,5 @@ func TestRepayGrace(t *testing.T) {
 // fullDebt is what an account owes of USDT at this moment.
 func (s *State) fullDebt(id AccountID) (fixed.Int, error) {
 	s.sync()
-	return fixed.MulDivCeil(s.Accounts.at(id).position("usdt.eth").Debt, s.Pools.at("usdt.eth").BorrowIndex, fixed.Ray)
+	return fixed.MulDivCeil(s.Accounts.at(id).Position("usdt.eth").Debt, s.Pools.at("usdt.eth").BorrowIndex, fixed.Ray)
 }

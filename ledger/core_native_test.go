@@ -420,7 +420,7 @@ func TestNativeBorrow(t *testing.T) {
 	if o.Kind != OutflowBorrow || o.State != Paid || e.wei[payeeETH] != o.Net || must(fixed.Add(o.Net, o.Fee)) != n("900000000000000001") {
 		t.Fatalf("%s has %s: %+v", payeeETH, e.wei[payeeETH], o)
 	}
-	owed := func() fixed.Int { return e.s.synced(id).Accounts.at(id).position("eth").Debt }
+	owed := func() fixed.Int { return e.s.synced(id).Accounts.at(id).Position("eth").Debt }
 	if got := owed(); got.Less(n("900000000000000001")) {
 		t.Fatalf("owes %s", got)
 	}

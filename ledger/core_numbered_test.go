@@ -155,7 +155,7 @@ func TestICPAsCollateral(t *testing.T) {
 	if code := c.ask(w, borrow); code != OK {
 		t.Fatalf("borrow BTC against ICP: %s", code)
 	}
-	if h := c.s.Accounts.at(id); h.position("btc").Debt.IsZero() {
+	if h := c.s.Accounts.at(id); h.Position("btc").Debt.IsZero() {
 		t.Error("owes nothing")
 	}
 
@@ -474,7 +474,7 @@ func TestTokenBesideICP(t *testing.T) {
 	c.all(KindInflow, c.inflowTo(id, "usdc.icp", PurposeRepay, "1100000000"))
 	c.time(1000)
 	c.lands(c.payment(), tokenFee)
-	if owed := c.s.Accounts.at(id).position("usdc.icp").Debt; !owed.IsZero() {
+	if owed := c.s.Accounts.at(id).Position("usdc.icp").Debt; !owed.IsZero() {
 		t.Errorf("still owes %s", owed)
 	}
 	if o := c.withdraws(w, "icp", "10000000000", identifier, "20000"); o.State != Planned {

@@ -215,7 +215,7 @@ func TestLeaveHoldUnclear(t *testing.T) {
 		c.some(3, KindFinal, c.finalFact(b, OutcomeUnclear))
 		from := b.Newest().Ethereum.From
 		was := c.s.Senders.at(from)
-		debt := c.s.Accounts.at(accountOf(c, w)).position("usdt.eth").Debt
+		debt := c.s.Accounts.at(accountOf(c, w)).Position("usdt.eth").Debt
 		if d := c.agreed(ProposeLeaveHold, OutflowAct{Batch: b.ID, Outcome: how, TxID: "tx", Fee: fixed.New(gweiCore)}); d.How != DecidedDone {
 			t.Fatalf("%+v", d)
 		}
@@ -227,7 +227,7 @@ func TestLeaveHoldUnclear(t *testing.T) {
 		if got := c.s.Outflows.at(o.ID).State; got != want {
 			t.Errorf("%s: outflow %s", how, got)
 		}
-		if left := c.s.Accounts.at(accountOf(c, w)).position("usdt.eth").Debt; (how == VoteRefund) != left.Less(fixed.New(100)) || debt.IsZero() { // interest is waived as far as the treasury bears it
+		if left := c.s.Accounts.at(accountOf(c, w)).Position("usdt.eth").Debt; (how == VoteRefund) != left.Less(fixed.New(100)) || debt.IsZero() { // interest is waived as far as the treasury bears it
 			t.Errorf("%s: debt %s of %s", how, left, debt)
 		}
 	}

@@ -237,12 +237,12 @@ func TestRepayFromSupply(t *testing.T) {
 		}
 		return *h.HF
 	}
-	was, before := health(), c.s.Accounts.at(id).position("usdt.eth")
+	was, before := health(), c.s.Accounts.at(id).Position("usdt.eth")
 	c.accepts(borrower, request("1000000000"))
 	if q := c.s.Pools.at("usdt.eth"); q.Cash != p.Cash || q.Credited != p.Credited || q.Reserved != p.Reserved {
 		t.Errorf("cash %s, credited %s, reserved %s; before %s, %s, %s", q.Cash, q.Credited, q.Reserved, p.Cash, p.Credited, p.Reserved)
 	}
-	at := c.s.Accounts.at(id).position("usdt.eth")
+	at := c.s.Accounts.at(id).Position("usdt.eth")
 	if !at.Supply.Less(before.Supply) || !at.Debt.Less(before.Debt) || c.s.Outflows.len() != int(c.s.NextOutflow-1) {
 		t.Errorf("position %+v, before %+v", at, before)
 	}
@@ -253,7 +253,7 @@ func TestRepayFromSupply(t *testing.T) {
 		t.Errorf("more than is supplied: %s", code)
 	}
 	c.accepts(borrower, request("max"))
-	if at := c.s.Accounts.at(id).position("usdt.eth"); !at.Supply.IsZero() || at.Debt.IsZero() {
+	if at := c.s.Accounts.at(id).Position("usdt.eth"); !at.Supply.IsZero() || at.Debt.IsZero() {
 		t.Errorf("max with less supply than debt leaves %+v", at)
 	}
 	if code := c.ask(borrower, request("max")); code != InsufficientBalance {
@@ -263,7 +263,7 @@ func TestRepayFromSupply(t *testing.T) {
 	c.s.mint(id, "usdt.eth", fixed.New(50_000_000_000))
 	c.given("usdt.eth", fixed.New(50_000_000_000))
 	c.accepts(borrower, request("50000000000"))
-	at = c.s.Accounts.at(id).position("usdt.eth")
+	at = c.s.Accounts.at(id).Position("usdt.eth")
 	if !at.Debt.IsZero() || at.Supply.IsZero() {
 		t.Errorf("position %+v", at)
 	}
@@ -356,7 +356,7 @@ func TestRepayFromSupplyOfAnImpairedPool(t *testing.T) {
 	if code := c.ask(borrower, cmd); code != OK {
 		t.Fatalf("within the limit: %s", code)
 	}
-	if h := c.s.Accounts.at(id).held(c.s.Pools.at("usdt.eth")); h.Withdrawn != n("1000000") {
+	if h := heldIn(c.s.Accounts.at(id), c.s.Pools.at("usdt.eth")); h.Withdrawn != n("1000000") {
 		t.Errorf("counted %s against the limit", h.Withdrawn)
 	}
 }

@@ -86,7 +86,7 @@ func TestUndoneDepositBecomesDebt(t *testing.T) {
 			t.Fatalf("batch %+v", b.Newest().Bitcoin)
 		}
 		c.undo(f)
-		at := c.s.Accounts.at(id).position("btc")
+		at := c.s.Accounts.at(id).Position("btc")
 		p := c.s.Pools.at("btc")
 		if !at.Supply.IsZero() || at.Debt != n("40000000") || p.Missing != n("40000000") || !p.Cash.IsZero() || !p.Deficit.IsZero() {
 			t.Fatalf("position %+v, pool %+v", at, p)
@@ -223,7 +223,7 @@ func TestUndoneDepositComesBackSpent(t *testing.T) {
 	if c.s.Coins.has(f.ID) {
 		t.Errorf("a spent coin is in custody: %+v", c.s.Coins.at(f.ID))
 	}
-	if a := c.s.Accounts.at(id).position("btc"); a.Supply.IsZero() && !a.Debt.IsZero() {
+	if a := c.s.Accounts.at(id).Position("btc"); a.Supply.IsZero() && !a.Debt.IsZero() {
 		t.Errorf("position %+v", a)
 	}
 	if p := c.s.Pools.at("btc"); !p.Missing.IsZero() || !p.Deficit.IsZero() {

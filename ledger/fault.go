@@ -97,7 +97,7 @@ func (x *execution) dueFaults() {
 		}
 		member, _, _ := strings.Cut(key, "/")
 		for id, b := range s.Bonds.all() {
-			if b.Member.String() == member && !s.Accounts.at(id).indebted() { // else it answers for its debt
+			if b.Member.String() == member && !s.Accounts.at(id).Indebted() { // else it answers for its debt
 				x.fine(id, b, f.Whole)
 			}
 		}
@@ -110,7 +110,7 @@ func (x *execution) dueFaults() {
 func (x *execution) fine(id AccountID, b Bond, whole bool) {
 	s := x.s
 	a, p, _ := s.book(id, b.Pool)
-	at := a.position(b.Pool)
+	at := a.Position(b.Pool)
 	var c fixed.Calc
 	part := at.Supply
 	if !whole {

@@ -230,54 +230,8 @@ func (s *State) fresh(a Account, maxAge uint64, more ...string) Code {
 // evaluated. An account without debt passes without a price.
 func (s *State) gates(id AccountID) Code {
 	a := s.Accounts.at(id)
-	if !a.indebted() {
+	if !a.Indebted() {
 		return OK
 	}
 	return s.passGates(a, s.Params.PriceMaxAge, Health.gate)
-}
-
-// indebted reports whether the account owes anything.
-func (a Account) indebted() bool {
-	for _, p := range a.Positions {
-		if !p.Debt.IsZero() {
-			return true
-		}
-	}
-	return false
-}
-
-// position returns the account's place in a pool.
-func (a Account) position(pool string) Position {
-	for _, p := range a.Positions {
-		if p.Pool == pool {
-			return p
-		}
-	}
-	return Position{Pool: pool}
-}
-
-// withPosition returns the account with one position replaced. The list is a
-// new one, sorted and without empty entries, so that snapshots are canonical.
-func (a Account) withPosition(n Position) Account {
-	room := len(a.Positions)
-	if was := a.position(n.Pool); was.Supply.IsZero() && was.Debt.IsZero() {
-		room++
-	}
-	list := make([]Position, 0, room)
-	placed := n.Supply.IsZero() && n.Debt.IsZero() // an empty one has no place
-	for _, p := range a.Positions {
-		if !placed && p.Pool > n.Pool {
-			list, placed = append(list, n), true
-		}
-		if p.Pool != n.Pool {
-			list = append(list, p)
-		}
-	}
-	if !placed {
-		list = append(list, n)
-	}
-	if a.Positions = list; len(list) == 0 {
-		a.Positions = nil
-	}
-	return a
 }

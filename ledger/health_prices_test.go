@@ -146,7 +146,7 @@ func TestBorrowThatWaitsForStaleSupplyPaysInterest(t *testing.T) {
 	c.deposit(id, "btc", PurposeSupply, "100000000")
 	c.refreshFees()
 	c.tick(15_000 - c.s.Millis%15_000 - 1)
-	before, next := c.s.Accounts.at(id).position("usdt.eth").Debt, c.s.NextOutflow
+	before, next := c.s.Accounts.at(id).Position("usdt.eth").Debt, c.s.NextOutflow
 	c.accepts(borrower, c.borrowUSDT(c.s.MaxBorrow(id, "usdt.eth").String()))
 	for i := 0; i < 30 && c.state(next) == Queued; i++ {
 		c.tick(1000)
@@ -154,7 +154,7 @@ func TestBorrowThatWaitsForStaleSupplyPaysInterest(t *testing.T) {
 		c.refreshFees()
 	}
 	o := c.s.Outflows.at(next)
-	if debt := c.s.Accounts.at(id).position("usdt.eth").Debt; o.State != Refunded || !before.Less(debt) {
+	if debt := c.s.Accounts.at(id).Position("usdt.eth").Debt; o.State != Refunded || !before.Less(debt) {
 		t.Errorf("the borrow is %s, and the debt went from %s to %s shares", o.State, before, debt)
 	}
 }

@@ -22,14 +22,6 @@ type Impairment struct {
 	First  uint64    `cbor:"5,keyasint"` // outflows from this id on were withdrawn under the limit
 }
 
-// Held is what an account held in a pool when it became impaired.
-type Held struct {
-	Pool      string    `cbor:"1,keyasint"`
-	Epoch     uint64    `cbor:"2,keyasint"` // of the impairment it is about
-	Shares    fixed.Int `cbor:"3,keyasint"` // SupplyShares
-	Withdrawn fixed.Int `cbor:"4,keyasint"` // since then, refunds taken off, base units
-}
-
 // overDeficit reports Deficit·10⁴ > bps·⌊claims⌋. Overflow counts as no.
 func (p Pool) overDeficit(bps uint64) (claims fixed.Int, over bool) {
 	var c fixed.Calc
@@ -62,37 +54,30 @@ func (p Pool) mend(bps uint64) Pool {
 	return p
 }
 
-// held returns what the account held when p became impaired, given its present
+// heldIn returns what the account held when p became impaired, given its present
 // position.
-func (a Account) held(p Pool) Held {
+func heldIn(a Account, p Pool) Held {
 	for _, h := range a.Held {
 		if h.Pool == p.Param.Asset && h.Epoch == p.Impaired.Epoch {
 			return h
 		}
 	}
-	return Held{Pool: p.Param.Asset, Epoch: p.Impaired.Epoch, Shares: a.position(p.Param.Asset).Supply}
+	return Held{Pool: p.Param.Asset, Epoch: p.Impaired.Epoch, Shares: a.Position(p.Param.Asset).Supply}
 }
 
 // noteHeld keeps what a held before its SupplyShares in p become supply, and
 // forgets what is about an impairment that is over. a is the account as before.
-func (a Account) noteHeld(p Pool, supply fixed.Int) Account {
+func noteHeld(a Account, p Pool, supply fixed.Int) Account {
 	if !p.Impaired.Open {
 		if i := slices.IndexFunc(a.Held, func(h Held) bool { return h.Pool == p.Param.Asset }); i >= 0 {
-			return a.withHeld(slices.Delete(slices.Clone(a.Held), i, i+1))
+			return a.WithHeld(slices.Delete(slices.Clone(a.Held), i, i+1))
 		}
 		return a
 	}
-	if supply == a.position(p.Param.Asset).Supply {
+	if supply == a.Position(p.Param.Asset).Supply {
 		return a
 	}
-	return a.withHeld(upsert(a.Held, a.held(p), func(h Held) string { return h.Pool }))
-}
-
-func (a Account) withHeld(list []Held) Account {
-	if a.Held = list; len(list) == 0 {
-		a.Held = nil
-	}
-	return a
+	return a.WithHeld(upsert(a.Held, heldIn(a, p), func(h Held) string { return h.Pool }))
 }
 
 // mayWithdraw is how much more a may withdraw from p under the limit. ok is
@@ -105,7 +90,7 @@ func (s *State) mayWithdraw(a Account, p Pool) (left fixed.Int, ok bool) {
 	if !p.Impaired.Open || s.Params.FreezeDeficitBps == 0 {
 		return fixed.Int{}, false
 	}
-	m, h := p.Impaired, a.held(p)
+	m, h := p.Impaired, heldIn(a, p)
 	var c fixed.Calc
 	if p.Deficit.Less(m.Claims) {
 		balance := c.MulDivFloor(h.Shares, m.Index, fixed.Ray)
@@ -118,16 +103,16 @@ func (s *State) mayWithdraw(a Account, p Pool) (left fixed.Int, ok bool) {
 }
 
 // withdrew counts an amount against the limit of p.
-func (a Account) withdrew(p Pool, amount fixed.Int) (Account, error) {
+func withdrew(a Account, p Pool, amount fixed.Int) (Account, error) {
 	if !p.Impaired.Open {
 		return a, nil
 	}
-	h := a.held(p)
+	h := heldIn(a, p)
 	var err error
 	if h.Withdrawn, err = fixed.Add(h.Withdrawn, amount); err != nil {
 		return a, err
 	}
-	return a.withHeld(upsert(a.Held, h, func(h Held) string { return h.Pool })), nil
+	return a.WithHeld(upsert(a.Held, h, func(h Held) string { return h.Pool })), nil
 }
 
 // returned takes a refunded withdrawal off what counts against the limit, if it
@@ -138,7 +123,7 @@ func (s *State) returned(o Outflow, amount fixed.Int) {
 		return
 	}
 	a := s.Accounts.at(o.Account)
-	h := a.held(p)
+	h := heldIn(a, p)
 	h.Withdrawn = must(fixed.Sub(h.Withdrawn, amount.Min(h.Withdrawn)))
-	s.Accounts.put(a.ID, a.withHeld(upsert(a.Held, h, func(h Held) string { return h.Pool })))
+	s.Accounts.put(a.ID, a.WithHeld(upsert(a.Held, h, func(h Held) string { return h.Pool })))
 }

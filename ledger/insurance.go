@@ -28,7 +28,7 @@ func (x *execution) sweepInsurance() {
 		return
 	}
 	id := s.Params.Insurance[0]
-	if a, ok := s.Accounts.get(id); !ok || a.indebted() {
+	if a, ok := s.Accounts.get(id); !ok || a.Indebted() {
 		return
 	}
 	for _, pool := range s.Pools.keys() {
@@ -42,7 +42,7 @@ func (x *execution) sweepInsurance() {
 			continue
 		}
 		a := s.Accounts.at(id)
-		at := a.position(pool)
+		at := a.Position(pool)
 		at.Supply = c.Add(at.Supply, part)
 		p.SupplyShares = c.Add(p.SupplyShares, part)
 		p.TreasuryShares = c.Sub(p.TreasuryShares, part)

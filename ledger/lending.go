@@ -27,14 +27,14 @@ func (s *State) store(c *fixed.Calc, a Account, at Position, p Pool) Code {
 	if c.Err() != nil {
 		return Arith
 	}
-	s.Accounts.put(a.ID, a.noteHeld(p, at.Supply).withPosition(at))
+	s.Accounts.put(a.ID, noteHeld(a, p, at.Supply).WithPosition(at))
 	s.Pools.put(at.Pool, p)
 	return OK
 }
 
 // supplyShares returns an account's SupplyShares in a pool.
 func (s *State) supplyShares(id AccountID, pool string) fixed.Int {
-	return s.Accounts.at(id).position(pool).Supply
+	return s.Accounts.at(id).Position(pool).Supply
 }
 
 // supply credits an inflow (spec: lending §6.1). An arriving coin cannot be
@@ -54,7 +54,7 @@ func (s *State) creditSupply(id AccountID, pool string, amount fixed.Int, left b
 	if code != OK {
 		return "", code
 	}
-	at := a.position(pool)
+	at := a.Position(pool)
 	var c fixed.Calc
 	minted := c.MulDivFloor(amount, fixed.Ray, p.SupplyIndex)
 	why, code := s.supplyRefusal(at, p, amount, left)
@@ -108,7 +108,7 @@ func (s *State) coverRefuses(p Pool, amount fixed.Int) Code {
 // repaysInstead reports whether a deposit to a supply address repays debt. From rules version 3
 // on it does if the account owes the asset and the deposit would otherwise be set aside.
 func (s *State) repaysInstead(in Inflow, anySize bool) bool {
-	at := s.Accounts.at(in.Account).position(in.Asset)
+	at := s.Accounts.at(in.Account).Position(in.Asset)
 	if s.Version < 3 || at.Debt.IsZero() {
 		return false
 	}
@@ -165,7 +165,7 @@ func (s *State) payDebt(id AccountID, pool string, amount fixed.Int) (burnt, pai
 	if code != OK {
 		return fixed.Int{}, fixed.Int{}, code
 	}
-	at := a.position(pool)
+	at := a.Position(pool)
 	var c fixed.Calc
 	debt := c.MulDivCeil(at.Debt, p.BorrowIndex, fixed.Ray)
 	paid, burnt = debt, at.Debt
@@ -229,14 +229,14 @@ func (s *State) withdraw(id AccountID, pool string, amount fixed.Int, max bool) 
 	if p.WithdrawOff {
 		return gross, Halted
 	}
-	if a.indebted() {
+	if a.Indebted() {
 		if code := s.fresh(s.withoutStaleSupply(a, s.Params.PriceMaxAge), s.Params.PriceMaxAge); code != OK {
 			return gross, code
 		}
 	}
 	s.sync()
 	p = s.Pools.at(pool)
-	at := a.position(pool)
+	at := a.Position(pool)
 	var c fixed.Calc
 	burn := c.MulDivCeil(amount, fixed.Ray, p.SupplyIndex)
 	if max {
@@ -255,7 +255,7 @@ func (s *State) withdraw(id AccountID, pool string, amount fixed.Int, max bool) 
 	if p.Cash.Less(amount) {
 		return gross, NoLiquidity
 	}
-	a, err := a.withdrew(p, amount)
+	a, err := withdrew(a, p, amount)
 	if err != nil {
 		return gross, Arith
 	}
@@ -318,7 +318,7 @@ func (s *State) borrowBeside(id AccountID, pool string, amount fixed.Int, ownSup
 	}
 	s.sync()
 	p = s.Pools.at(pool)
-	at := a.position(pool)
+	at := a.Position(pool)
 	var c fixed.Calc
 	own := c.MulDivFloor(at.Supply, p.SupplyIndex, fixed.Ray)
 	mint := c.MulDivCeil(amount, fixed.Ray, p.BorrowIndex)
@@ -333,7 +333,7 @@ func (s *State) borrowBeside(id AccountID, pool string, amount fixed.Int, ownSup
 	case !p.Param.BorrowCap.IsZero() && p.Param.BorrowCap.Less(total):
 		return minted, BorrowCap
 	}
-	if s.Delays.has(id) && !a.indebted() { // A new loan begins.
+	if s.Delays.has(id) && !a.Indebted() { // A new loan begins.
 		s.Delays.delete(id)
 	}
 	at.Debt = c.Add(at.Debt, mint)
@@ -374,7 +374,7 @@ func (s *State) repayFromSupply(id AccountID, pool string, amount fixed.Int, max
 	}
 	s.sync()
 	a, p, _ := s.book(id, pool)
-	at := a.position(pool)
+	at := a.Position(pool)
 	if at.Debt.IsZero() {
 		return paid, NoDebt
 	}
@@ -399,7 +399,7 @@ func (s *State) repayFromSupply(id AccountID, pool string, amount fixed.Int, max
 	if left, limited := s.mayWithdraw(a, p); limited && left.Less(paid) {
 		return paid, DeficitLimit
 	}
-	a, err := a.withdrew(p, paid)
+	a, err := withdrew(a, p, paid)
 	if err != nil {
 		return paid, Arith
 	}
@@ -517,7 +517,7 @@ func (s *State) waive(o Outflow, back fixed.Int) (r refunded, done bool, code Co
 	if code != OK {
 		return r, false, code
 	}
-	at := a.position(o.Asset)
+	at := a.Position(o.Asset)
 	var c fixed.Calc
 	need := fixed.Int{}
 	if owed := c.MulDivCeil(o.Minted, p.BorrowIndex, fixed.Ray); back.Less(owed) {
@@ -543,7 +543,7 @@ func (s *State) mint(id AccountID, pool string, amount fixed.Int) (minted fixed.
 	if code != OK {
 		return minted, code
 	}
-	at := a.position(pool)
+	at := a.Position(pool)
 	var c fixed.Calc
 	minted = c.MulDivFloor(amount, fixed.Ray, p.SupplyIndex)
 	at.Supply = c.Add(at.Supply, minted)

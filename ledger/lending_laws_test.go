@@ -276,7 +276,7 @@ func (st *step) law(before, after *State) error {
 			touched = true
 		}
 		for _, at := range a.Positions {
-			b := before.Accounts.at(id).position(at.Pool)
+			b := before.Accounts.at(id).Position(at.Pool)
 			if !touched && st.op != "fail" && st.op != "revert" && at != b {
 				return fmt.Errorf("I13: claims of %s in %s changed", id, at.Pool)
 			}
@@ -287,7 +287,7 @@ func (st *step) law(before, after *State) error {
 	}
 	switch st.op {
 	case "borrow", "withdraw": // I27
-		if a := after.Accounts.at(st.who); a.indebted() && after.fresh(after.withoutStaleSupply(a, after.Params.PriceMaxAge), after.Params.PriceMaxAge) != OK {
+		if a := after.Accounts.at(st.who); a.Indebted() && after.fresh(after.withoutStaleSupply(a, after.Params.PriceMaxAge), after.Params.PriceMaxAge) != OK {
 			return fmt.Errorf("I27: accepted at a stale price")
 		}
 	case "liquidate":
@@ -399,7 +399,7 @@ func writeOffLaw(after *State, a Account, l liquidation) error {
 		share := c.Add(c.MulDivCeil(fixed.New(1), p.BorrowIndex, fixed.Ray), fixed.New(1))
 		rounding = c.Add(rounding, c.Add(c.MulDivCeil(share, after.Prices.at(bad.Pool).High, c.Pow10(p.Decimals)), fixed.New(2)))
 	}
-	if c.Add(owes, rounding).Less(has) || c.Add(has, rounding).Less(owes) || after.Version < 3 && a.indebted() {
+	if c.Add(owes, rounding).Less(has) || c.Add(has, rounding).Less(owes) || after.Version < 3 && a.Indebted() {
 		return fmt.Errorf("I20: after a write-off the borrower has %s and owes %s", has, owes)
 	}
 	return nil

@@ -138,7 +138,7 @@ func TestWorkedExample(t *testing.T) {
 		s.refreshRates()
 	}
 	want(t, s, OK, func(s *State) Code { _, _, code := s.repay("alice", "usdt.eth", debt); return code })
-	if p := s.Accounts.at("alice").position("usdt.eth"); !p.Debt.IsZero() || !p.Supply.IsZero() {
+	if p := s.Accounts.at("alice").Position("usdt.eth"); !p.Debt.IsZero() || !p.Supply.IsZero() {
 		t.Errorf("left after a full repayment: %+v", p)
 	}
 	want(t, s, OK, func(s *State) Code {

@@ -294,8 +294,8 @@ func (s *State) settleClaims(l *liquidation, actor AccountID, debtor Account, co
 	if code != OK {
 		return code
 	}
-	own, owed := liquidator.position(debt.Pool), debtor.position(debt.Pool)
-	counted := s.collateral(debtor, debtor.position(coll.Pool))
+	own, owed := liquidator.Position(debt.Pool), debtor.Position(debt.Pool)
+	counted := s.collateral(debtor, debtor.Position(coll.Pool))
 	if err := l.convert(coll, debt, counted, owed.Debt, p.SupplyIndex, p.BorrowIndex, s.Pools.at(coll.Pool).SupplyIndex); err != nil {
 		return Arith
 	}
@@ -307,7 +307,7 @@ func (s *State) settleClaims(l *liquidation, actor AccountID, debtor Account, co
 			return DeficitLimit
 		}
 		var err error
-		if liquidator, err = liquidator.withdrew(p, l.Repaid); err != nil {
+		if liquidator, err = withdrew(liquidator, p, l.Repaid); err != nil {
 			return Arith
 		}
 	}
@@ -315,7 +315,7 @@ func (s *State) settleClaims(l *liquidation, actor AccountID, debtor Account, co
 	owed.Debt = c.Sub(owed.Debt, l.DebtBurnt)
 	p.SupplyShares = c.Sub(p.SupplyShares, l.LiquidatorBurnt)
 	p.DebtShares = c.Sub(p.DebtShares, l.DebtBurnt)
-	s.Accounts.put(debtor.ID, debtor.withPosition(owed))
+	s.Accounts.put(debtor.ID, debtor.WithPosition(owed))
 	if code := s.store(&c, liquidator, own, p); code != OK {
 		return code
 	}
@@ -325,13 +325,13 @@ func (s *State) settleClaims(l *liquidation, actor AccountID, debtor Account, co
 	}
 	p = s.Pools.at(coll.Pool)
 	debtor, liquidator = s.Accounts.at(debtor.ID), s.Accounts.at(actor)
-	has, gets := debtor.position(coll.Pool), liquidator.position(coll.Pool)
+	has, gets := debtor.Position(coll.Pool), liquidator.Position(coll.Pool)
 	treasury := c.Sub(l.SharesSeized, l.SharesToActor)
 	has.Supply = c.Sub(has.Supply, l.SharesSeized)
 	gets.Supply = c.Add(gets.Supply, l.SharesToActor)
 	p.SupplyShares = c.Sub(p.SupplyShares, treasury)
 	p.TreasuryShares = c.Add(p.TreasuryShares, treasury)
-	s.Accounts.put(debtor.ID, debtor.noteHeld(p, has.Supply).withPosition(has))
+	s.Accounts.put(debtor.ID, noteHeld(debtor, p, has.Supply).WithPosition(has))
 	return s.store(&c, liquidator, gets, p)
 }
 
@@ -354,7 +354,7 @@ func (l *liquidation) convert(coll, debt leg, counted, owed, debtSupplyIndex, de
 // actorGates holds a liquidator who owes something himself to his own gates.
 func (s *State) actorGates(id AccountID) Code {
 	a := s.Accounts.at(id)
-	if !a.indebted() {
+	if !a.Indebted() {
 		return OK
 	}
 	if code := s.passGates(a, s.Params.LiquidationAge, Health.gate); code != OK {
@@ -430,10 +430,10 @@ func (s *State) coverDeficit(id AccountID, pool string, amount fixed.Int) (cover
 		return covered, code
 	case p.Deficit.IsZero():
 		return covered, NoDeficit
-	case a.indebted():
+	case a.Indebted():
 		return covered, HasDebt
 	}
-	at := a.position(pool)
+	at := a.Position(pool)
 	var c fixed.Calc
 	covered = amount.Min(p.Deficit)
 	burn := c.MulDivCeil(covered, fixed.Ray, p.SupplyIndex)

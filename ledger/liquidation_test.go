@@ -85,10 +85,10 @@ func TestUnfinalSupplyIsNotSeized(t *testing.T) {
 	price(s, "btc", "3000000000000") // all that counts does not cover the debt
 	want(t, s, OK, liquidates("bob", "alice", "usdt.eth", "btc"))
 	left := s.Accounts.at("alice")
-	if got := left.position("btc").Supply; got != n("50000000") {
+	if got := left.Position("btc").Supply; got != n("50000000") {
 		t.Errorf("%s left, want what was not final", got)
 	}
-	if !left.indebted() || !s.Pools.at("usdt.eth").Deficit.IsZero() {
+	if !left.Indebted() || !s.Pools.at("usdt.eth").Deficit.IsZero() {
 		t.Error("a debt was written off though a deposit is on its way")
 	}
 	s.Tips.put("btc", ChainTip{Height: 6})

@@ -118,7 +118,7 @@ func (b backing) excess(c *fixed.Calc, shares fixed.Int) fixed.Int {
 // writeOffAlone answers a request to liquidate that would repay nothing, because the
 // collateral pool holds nothing of value to seize. It only writes off bad debt.
 func (s *State) writeOffAlone(borrower AccountID, debtPool string) (liquidation, Code) {
-	if s.Accounts.at(borrower).position(debtPool).Debt.IsZero() {
+	if s.Accounts.at(borrower).Position(debtPool).Debt.IsZero() {
 		return liquidation{}, NoCollateral
 	}
 	lost, code := s.writeOff(borrower)
@@ -160,7 +160,7 @@ func (s *State) noteReversalDebt(c *fixed.Calc, id AccountID, pool string, amoun
 // Those rules kept no record of it, so as much of the deposit counts as the account still owes.
 func (s *State) noteEarlierReversal(in Inflow) {
 	var c fixed.Calc
-	owed := c.MulDivCeil(s.Accounts.at(in.Account).position(in.Asset).Debt, s.Pools.at(in.Asset).BorrowIndex, fixed.Ray)
+	owed := c.MulDivCeil(s.Accounts.at(in.Account).Position(in.Asset).Debt, s.Pools.at(in.Asset).BorrowIndex, fixed.Ray)
 	noted := owed.Min(s.ReversalDebts.at(in.Account + "/" + in.Asset).Owed)
 	s.noteReversalDebt(&c, in.Account, in.Asset, in.Amount.Min(must(c.Sub(owed, noted), c.Err())))
 }

@@ -78,7 +78,7 @@ func TestDebtWithoutCollateralIsWrittenOff(t *testing.T) {
 			continue
 		}
 		e, _ := c.event(EventWrittenOff)
-		if p := c.s.Pools.at("btc"); c.s.Accounts.at(id).indebted() || !near(p.Deficit, n("50000000")) || !p.Frozen || e.Account != id {
+		if p := c.s.Pools.at("btc"); c.s.Accounts.at(id).Indebted() || !near(p.Deficit, n("50000000")) || !p.Frozen || e.Account != id {
 			t.Fatalf("deficit %s, frozen %v, event %+v", p.Deficit, p.Frozen, e)
 		}
 		c.restart()

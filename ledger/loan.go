@@ -233,7 +233,7 @@ func (x *execution) grantLoan(id AccountID, l Loan) Code {
 	acc := s.Accounts.at(id)
 	var c fixed.Calc
 	need := l.needs(&c, s.Pools.at(l.CollateralPool))
-	have := c.Add(s.collateral(acc, acc.position(l.CollateralPool)), fixed.New(loanRounding))
+	have := c.Add(s.collateral(acc, acc.Position(l.CollateralPool)), fixed.New(loanRounding))
 	if c.Err() != nil {
 		return Arith
 	}

@@ -113,7 +113,7 @@ func (x *execution) scheduleReturns(before *State) {
 		if row == nil || row.Phase != LoanGranted || !row.AutoReturns() {
 			continue
 		}
-		l, repaid := *row, !s.Accounts.at(w.id).indebted()
+		l, repaid := *row, !s.Accounts.at(w.id).Indebted()
 		if !repaid && !l.Return.Repaid {
 			continue
 		}
@@ -248,7 +248,7 @@ func (s *State) returnableSupply(p payment, supplied fixed.Int) (fixed.Int, Code
 			amount, why = most, code
 		}
 	}
-	shares := a.position(p.pool).Supply
+	shares := a.Position(p.pool).Supply
 	final := must(fixed.Sub(shares, s.unfinal(a, p.pool).Min(shares)))
 	limit(must(fixed.MulDivFloor(final, pool.SupplyIndex, fixed.Ray)), notFinal)
 	limit(pool.Cash, NoLiquidity)

@@ -162,7 +162,7 @@ func TestLoanWithoutAutoReturnKeepsItsCollateral(t *testing.T) {
 	c.rounds(3)
 	r.repay()
 	c.rounds(3)
-	if a := c.s.Accounts.at(r.id); a.indebted() || c.loan(r.id).Phase != LoanGranted || len(r.returned("btc")) != 0 {
+	if a := c.s.Accounts.at(r.id); a.Indebted() || c.loan(r.id).Phase != LoanGranted || len(r.returned("btc")) != 0 {
 		t.Errorf("positions %+v, payouts %+v", a.Positions, r.returned("btc"))
 	}
 }

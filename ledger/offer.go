@@ -67,7 +67,7 @@ func (s *State) offersOf(id AccountID) (list []Offer) {
 // empty for an open one.
 func (s *State) lapsed(a Account, o Offer) string {
 	switch {
-	case a.position(o.Pool).Debt.IsZero():
+	case a.Position(o.Pool).Debt.IsZero():
 		return "repaid"
 	case o.Until <= s.Millis:
 		return "expired"
@@ -106,9 +106,9 @@ func (x *execution) placeOffer(r Request) Code {
 		return DiscountTooHigh
 	case o.Until <= s.Millis || o.Until > s.Millis+MaxOfferSeconds*1000:
 		return OfferExpiry
-	case a.position(o.Pool).Debt.IsZero():
+	case a.Position(o.Pool).Debt.IsZero():
 		return NoDebt
-	case a.position(o.CollateralPool).Supply.IsZero():
+	case a.Position(o.CollateralPool).Supply.IsZero():
 		return NoCollateral
 	case len(s.offersOf(o.Account)) >= MaxAccountOffers || s.Offers.len() >= MaxOffers || s.crowdedOut(o):
 		return OfferLimit
@@ -175,7 +175,7 @@ func (s *State) crowdedOut(o Offer) bool {
 	}
 	a := s.Accounts.at(o.Account)
 	var c fixed.Calc
-	debt, err := s.leg(a, a.position(o.Pool), price, asClosed)
+	debt, err := s.leg(a, a.Position(o.Pool), price, asClosed)
 	small := c.Int(debt.debtValue(debt.Debt)).Less(c.Mul(oneUSD, fixed.New(leastCrowdedUSD)))
 	return small && err == nil && c.Err() == nil
 }

@@ -64,8 +64,8 @@ func (s *State) saleOf(a Account, o Offer) (z sale, code Code) {
 		return z, code
 	}
 	var errColl, errDebt error
-	z.coll, errColl = s.leg(a, a.position(o.CollateralPool), s.Prices.at(o.CollateralPool), asClosed)
-	z.debt, errDebt = s.leg(a, a.position(o.Pool), s.Prices.at(o.Pool), asClosed)
+	z.coll, errColl = s.leg(a, a.Position(o.CollateralPool), s.Prices.at(o.CollateralPool), asClosed)
+	z.debt, errDebt = s.leg(a, a.Position(o.Pool), s.Prices.at(o.Pool), asClosed)
 
 	// A discount of 5% would take 5.26% more collateral than it repays, and the bonus may have
 	// been lowered since the offer was signed. No fill costs more than a liquidation does now.
@@ -127,13 +127,13 @@ func (z sale) price(c *fixed.Calc) fixed.Int {
 // It sells at most available, and rounds in the borrower's favor.
 func (z sale) trade(c *fixed.Calc, repaid, available fixed.Int) (liquidation, Account) {
 	a := z.borrower
-	has, owes := a.position(z.coll.Pool), a.position(z.debt.Pool)
+	has, owes := a.Position(z.coll.Pool), a.Position(z.debt.Pool)
 	dp, cp := z.s.Pools.row(z.debt.Pool), z.s.Pools.row(z.coll.Pool)
 	var l liquidation
 	l.Repaid, l.Seized = repaid, c.Narrow(fixed.WideFloor(repaid.Wide(), z.gives, z.takes)).Min(available)
 	c.Int(fixed.Int{}, l.convert(z.coll, z.debt, z.s.collateral(a, has), owes.Debt, dp.SupplyIndex, dp.BorrowIndex, cp.SupplyIndex))
 	has.Supply, owes.Debt = c.Sub(has.Supply, l.SharesSeized), c.Sub(owes.Debt, l.DebtBurnt)
-	return l, a.withPosition(has).withPosition(owes)
+	return l, a.WithPosition(has).WithPosition(owes)
 }
 
 // fill returns the largest fill that repays at most requested, and the borrower's account after it.
@@ -202,7 +202,7 @@ func (x *execution) fillOffer(r Request) Code {
 	if s.lockable(r.account, o.Pool).Less(l.LiquidatorBurnt) {
 		return InsufficientBalance // A deposit that can still be undone must not buy another asset.
 	}
-	seller, err := z.borrower.withdrew(s.Pools.at(o.CollateralPool), l.Seized) // It is sold at par, as in a withdrawal.
+	seller, err := withdrew(z.borrower, s.Pools.at(o.CollateralPool), l.Seized) // It is sold at par, as in a withdrawal.
 	if err != nil {
 		return Arith
 	}
@@ -246,7 +246,7 @@ func (x *execution) recordFill(o Offer, f OfferFill) {
 	note := string(must(json.Marshal(f)))
 	x.emit(Event{Name: EventOfferFilled, Account: f.Borrower, Asset: f.DebtPool, Amount: f.Repaid.String(), Note: note})
 	x.emit(Event{Name: EventOfferFilled, Account: f.Filler, Asset: f.CollPool, Amount: f.Sold.String(), Note: note})
-	if o.Left.IsZero() || x.s.Accounts.at(o.Account).position(o.Pool).Debt.IsZero() {
+	if o.Left.IsZero() || x.s.Accounts.at(o.Account).Position(o.Pool).Debt.IsZero() {
 		x.endOffer(o, "filled")
 	} else {
 		x.s.Offers.put(o.key(), o)

@@ -153,7 +153,7 @@ func TestOfferRepaysSmallLoans(t *testing.T) {
 		t.Errorf("a debt of 5 USD was not protected: %+v", f)
 	}
 	c.fill(all, "max")
-	if c.s.Accounts.at(c.id).indebted() || c.s.Offers.len() != 0 {
+	if c.s.Accounts.at(c.id).Indebted() || c.s.Offers.len() != 0 {
 		t.Errorf("positions %+v and %d offers are left", c.s.Accounts.at(c.id).Positions, c.s.Offers.len())
 	}
 }
@@ -338,7 +338,7 @@ func TestFillCountsAgainstBothDeficitLimits(t *testing.T) {
 	}
 	c = impair("usdt.eth", "70000000000")
 	lender := c.s.Accounts.at(accountOf(c.cluster, c.lender))
-	c.s.Accounts.put(lender.ID, must(lender.withdrew(c.s.Pools.at("usdt.eth"), n("15000000000"))))
+	c.s.Accounts.put(lender.ID, must(withdrew(lender, c.s.Pools.at("usdt.eth"), n("15000000000"))))
 	if first, second := apply(c, "10000000000"), apply(c, "10000000000"); first != OK || second != DeficitLimit {
 		t.Errorf("within and beyond the filler's limit: %s, %s", first, second)
 	}

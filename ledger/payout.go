@@ -70,7 +70,7 @@ func (x *execution) addPayee(r Request) Code {
 	if p.find(to) >= 0 {
 		return OK
 	}
-	if len(p.Payees) >= maxPayees || s.Version >= 3 && len(p.Payees) >= maxIdlePayees && s.Accounts.at(r.account).idle() {
+	if len(p.Payees) >= maxPayees || s.Version >= 3 && len(p.Payees) >= maxIdlePayees && isIdle(s.Accounts.at(r.account)) {
 		return NotAllowed
 	}
 	p.Payees = append(slices.Clone(p.Payees), Payee{To: to, From: s.Millis + s.Params.PayoutDelaySeconds*1000})

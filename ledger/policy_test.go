@@ -85,7 +85,7 @@ func TestDeficitLimit(t *testing.T) {
 	// Claims that change hands by a liquidation carry no right to leave with them.
 	w = s.View()
 	a, b := w.Accounts.at("carol"), w.Accounts.at("dave") // who has not touched anything yet
-	from, to := a.position("usdt.eth"), b.position("usdt.eth")
+	from, to := a.Position("usdt.eth"), b.Position("usdt.eth")
 	var c fixed.Calc
 	q := w.Pools.at("usdt.eth")
 	moved := n("20000000000")

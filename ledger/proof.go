@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/accounts"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
@@ -53,7 +54,7 @@ type rooted struct {
 	n      uint64
 	totals []Liability
 	rest   Hash
-	books  *State // all of it
+	state  any // the frozen ledger.State under this root
 }
 
 func (s *State) liabilities() []Liability {
@@ -82,11 +83,25 @@ var ErrNotThere = errors.New("ledger: the account did not exist at the certified
 // Prove makes the proof of an account under a certificate of this ledger's own
 // chain. Errors are ErrNoProof and ErrNotThere.
 func (s *State) Prove(id AccountID, c Certificate) (p AccountProof, err error) {
-	if s.Accounts.book == nil || s.Accounts.book.rooted == nil || s.Accounts.book.rooted.root != c.Approval.Root {
+	r := s.Accounts.under(c.Approval.Root)
+	if r == nil {
 		return p, ErrNoProof
 	}
-	r := s.Accounts.book.rooted
-	key := accountKey(id)
+	if p, err = r.prove(id); err != nil {
+		return p, err
+	}
+	p.Genesis, p.Certificate = s.Genesis, c
+	for n, e := range s.Epochs[1:] {
+		if e.Number <= c.Approval.Epoch {
+			p.Epochs, p.Flips = append(p.Epochs, e), append(p.Flips, s.Flips[n])
+		}
+	}
+	return p, nil
+}
+
+// prove returns the part of a proof that leads from an account to the state root.
+func (r *rooted) prove(id AccountID) (p AccountProof, err error) {
+	key := accounts.Key(id)
 	at := bucketOf(key)
 	rows := r.rows.Copy()
 	leaves := bucketLeaves(&rows, r.tree.suspended, at)
@@ -95,15 +110,10 @@ func (s *State) Prove(id AccountID, c Certificate) (p AccountProof, err error) {
 		return p, ErrNotThere
 	}
 	p = AccountProof{
-		Genesis: s.Genesis, Certificate: c, Account: id, Packed: []byte(leaves[i].packed), Accounts: r.n, Totals: r.totals, Rest: r.rest,
+		Account: id, Packed: []byte(leaves[i].packed), Accounts: r.n, Totals: r.totals, Rest: r.rest,
 	}
 	for _, e := range leaves[i].suspended {
 		p.Suspended = append(p.Suspended, Owed{Pool: e.pool, Suspended: e.amount})
-	}
-	for n, e := range s.Epochs[1:] {
-		if e.Number <= c.Approval.Epoch {
-			p.Epochs, p.Flips = append(p.Epochs, e), append(p.Flips, s.Flips[n])
-		}
 	}
 	for nodes := nodesOf(leaves); len(nodes) > 1; i /= 2 {
 		if j := i ^ 1; j < len(nodes) {
@@ -214,13 +224,13 @@ func (p AccountProof) Verify(genesis Hash) (Proven, error) {
 
 // leaf is computed from the account itself, so that its sums are the account's.
 func (p AccountProof) leaf() (SumNode, error) {
-	key := accountKey(p.Account)
-	if !isAccountKey(key) {
+	key := accounts.Key(p.Account)
+	if !accounts.IsKey(key) {
 		return SumNode{}, fmt.Errorf("%q is not an account id", p.Account)
 	}
 	var positions []Position
 	if len(p.Packed) > 0 {
-		a, err := unpackAccount(string(p.Packed))
+		a, err := accounts.Unpack(string(p.Packed))
 		if err != nil {
 			return SumNode{}, err
 		}

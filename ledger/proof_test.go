@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/accounts"
 )
 
 // provable is a ledger with a root, and the certificate over it.
@@ -127,13 +128,13 @@ func TestProofTampered(t *testing.T) {
 	}
 	for name, spoil := range map[string]func(p *AccountProof){
 		"leaf: a lower balance": func(p *AccountProof) {
-			a := must(unpackAccount(string(p.Packed)))
+			a := must(accounts.Unpack(string(p.Packed)))
 			for i := range a.Positions {
 				if !a.Positions[i].Supply.IsZero() {
 					a.Positions[i].Supply = fixed.New(1)
 				}
 			}
-			p.Packed = packAccount(nil, a)
+			p.Packed = accounts.Pack(nil, a)
 		},
 		"leaf: less suspense":   func(p *AccountProof) { p.Suspended[0].Suspended = fixed.New(10) },
 		"leaf: no suspense":     func(p *AccountProof) { p.Suspended = nil },

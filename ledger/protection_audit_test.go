@@ -81,7 +81,7 @@ func (a *loanAudit) afterCommand(r Result) {
 		a.pledgedAt = d.PledgedAt
 		a.noteDelay()
 	}
-	if !a.s.Accounts.at(a.id).indebted() { // The loan has ended.
+	if !a.s.Accounts.at(a.id).Indebted() { // The loan has ended.
 		a.coins = slices.DeleteFunc(a.coins, func(c *delayingCoins) bool { return a.lossUSD(c) == 0 })
 	}
 }

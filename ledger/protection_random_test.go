@@ -293,7 +293,7 @@ func (l *failingLoans) liquidateAll() {
 	for _, u := range l.users {
 		for _, debt := range l.assets {
 			for _, collateral := range l.assets {
-				if at := l.s.Accounts.at(u.id); !at.position(debt).Debt.IsZero() && l.unhealthy(u) && (collateral == debt || !at.position(collateral).Supply.IsZero()) {
+				if at := l.s.Accounts.at(u.id); !at.Position(debt).Debt.IsZero() && l.unhealthy(u) && (collateral == debt || !at.Position(collateral).Supply.IsZero()) {
 					l.ask(l.lender, address.Command{
 						Action: address.ActionLiquidate, Borrower: must(core.HexBytes16(u.id)), Pool: debt, Amount: l.s.Grammar().MaxAmount(debt),
 						CollateralPool: collateral, MaxFee: l.units(collateral, fixed.Int{}),

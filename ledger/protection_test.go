@@ -100,7 +100,7 @@ func (c *cluster) repayAll(borrower wallet) {
 	for range 4 {
 		c.settle()
 	}
-	if c.s.Accounts.at(accountOf(c, borrower)).indebted() {
+	if c.s.Accounts.at(accountOf(c, borrower)).Indebted() {
 		c.t.Fatal("the repayment was not credited")
 	}
 	p := c.s.Pools.at("btc")
@@ -234,7 +234,7 @@ func TestDebtAssetAtSupplyAddressRepays(t *testing.T) {
 		c, _, borrower := dipped(t, btcSound, func(g *Genesis) { g.Version = version })
 		id := accountOf(c, borrower)
 		c.deposit(id, "usdt.eth", PurposeSupply, "37100000000")
-		if owes, aside := c.s.Accounts.at(id).indebted(), c.s.Suspense.has(id+"/usdt.eth"); owes == repays || aside == repays {
+		if owes, aside := c.s.Accounts.at(id).Indebted(), c.s.Suspense.has(id+"/usdt.eth"); owes == repays || aside == repays {
 			t.Errorf("rules version %d: debt is left: %v, coins are set aside: %v", version, owes, aside)
 		}
 	}

@@ -29,8 +29,8 @@ const (
 	MaxOpenLoans = 10_000
 )
 
-// idle reports whether the account was opened and never credited.
-func (a Account) idle() bool { return len(a.Wallets) > 0 && !a.Credited }
+// isIdle reports whether the account was opened and never credited.
+func isIdle(a Account) bool { return len(a.Wallets) > 0 && !a.Credited }
 
 // idleIn is the index of an account that is idle, and its key there: what comes
 // first goes first.
@@ -48,14 +48,14 @@ func idleKey(millis uint64, id AccountID) string { return fmt.Sprintf("%016x/%s"
 func (s *State) putActive(a Account) {
 	old := s.Accounts.at(a.ID)
 	crowded := s.Version >= 3 && s.Idle.len() >= crowdedIdle
-	if old.idle() {
+	if isIdle(old) {
 		in, key := s.idleIn(old)
 		in.delete(key)
 	}
-	if !crowded || !old.idle() || !a.idle() {
+	if !crowded || !isIdle(old) || !isIdle(a) {
 		a.Active = s.Millis
 	}
-	if a.idle() {
+	if isIdle(a) {
 		in, key := s.idleIn(a)
 		in.put(key, a.ID)
 	}
@@ -70,7 +70,7 @@ func (s *State) keepForDeposit(in Inflow) {
 		return
 	}
 	a := s.Accounts.at(in.Account)
-	if !a.idle() || in.Amount.Max(s.sum(s.Waiting.at(in.Address+"/"+in.Asset))).Less(s.Pools.at(in.Asset).Param.MinSupply) {
+	if !isIdle(a) || in.Amount.Max(s.sum(s.Waiting.at(in.Address+"/"+in.Asset))).Less(s.Pools.at(in.Asset).Param.MinSupply) {
 		return
 	}
 	a.Credited = true
@@ -185,7 +185,7 @@ func (x *execution) reopen(r Request) Account {
 func (s *State) checkIdle() error {
 	idle := 0
 	for _, a := range s.Accounts.all() {
-		if !a.idle() {
+		if !isIdle(a) {
 			continue
 		}
 		idle++
@@ -201,7 +201,7 @@ func (s *State) checkIdle() error {
 
 // checkIdleIndex verifies that an account is in its index if it is idle.
 func (s *State) checkIdleIndex(a Account) error {
-	if !a.idle() {
+	if !isIdle(a) {
 		return nil
 	}
 	if in, key := s.idleIn(a); in.at(key) != a.ID {

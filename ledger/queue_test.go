@@ -125,7 +125,7 @@ func TestInterestOfAnUnpaidBorrow(t *testing.T) {
 		c.later(core.DayMillis - 60_000)
 		c.refreshFees()
 		c.tick(60_000)
-		if owes := c.s.Accounts.at(id).indebted(); c.state(out) != Refunded || owes == tc.waived {
+		if owes := c.s.Accounts.at(id).Indebted(); c.state(out) != Refunded || owes == tc.waived {
 			t.Errorf("%s: the borrow is %s, interest is owed: %v", name, c.state(out), owes)
 		}
 	}
@@ -376,7 +376,7 @@ func TestExpiredBorrowPaysInterest(t *testing.T) {
 	if c.state(out) != Refunded {
 		t.Fatalf("the borrow is %s", c.state(out))
 	}
-	if !c.s.Accounts.at(id).indebted() {
+	if !c.s.Accounts.at(id).Indebted() {
 		t.Errorf("the pool's cash was held for 40 minutes and no interest is owed; treasury shares went from %s to %s", treasury, c.s.Pools.at("usdc.sol").TreasuryShares)
 	}
 }

@@ -258,7 +258,7 @@ func (s *State) FullRepay(id AccountID, pool string, secondsAhead uint64) (fixed
 	if code != OK {
 		return fixed.Int{}, code
 	}
-	shares := a.position(pool).Debt
+	shares := a.Position(pool).Debt
 	if shares.IsZero() {
 		return fixed.Int{}, NoDebt
 	}
@@ -287,7 +287,7 @@ func (s *State) FullRepay(id AccountID, pool string, secondsAhead uint64) (fixed
 // there is final or not.
 func (s *State) LoanMissing(id AccountID) fixed.Int {
 	v, l := s.synced(id), s.Loans.at(id)
-	p, at := v.Pools.at(l.CollateralPool), v.Accounts.at(id).position(l.CollateralPool)
+	p, at := v.Pools.at(l.CollateralPool), v.Accounts.at(id).Position(l.CollateralPool)
 	var c fixed.Calc
 	need := l.needs(&c, p)
 	have := c.Add(at.Supply, fixed.New(loanRounding))

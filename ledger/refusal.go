@@ -356,7 +356,7 @@ func (s *State) suppliedIn(account AccountID, pool string) fixed.Int {
 // owedIn is an account's debt in a pool at ledger time, rounded up.
 func (s *State) owedIn(account AccountID, pool string) fixed.Int {
 	v := s.synced(account)
-	n, err := fixed.MulDivCeil(v.Accounts.at(account).position(pool).Debt, v.Pools.at(pool).BorrowIndex, fixed.Ray)
+	n, err := fixed.MulDivCeil(v.Accounts.at(account).Position(pool).Debt, v.Pools.at(pool).BorrowIndex, fixed.Ray)
 	if err != nil {
 		return fixed.Int{}
 	}

@@ -101,7 +101,7 @@ func (x *execution) reinstateIn(c *fixed.Calc, id AccountID, pool string, most f
 		return fixed.Int{}
 	}
 	a, p, _ := s.book(id, pool)
-	at := a.position(pool)
+	at := a.Position(pool)
 	shares, mended := c.MulDivCeil(amount, fixed.Ray, p.BorrowIndex), amount.Min(p.Deficit)
 	at.Debt, p.DebtShares, p.Deficit = c.Add(at.Debt, shares), c.Add(p.DebtShares, shares), c.Sub(p.Deficit, mended)
 	p.TreasuryShares = c.Add(p.TreasuryShares, c.MulDivFloor(c.Sub(amount, mended), fixed.Ray, p.SupplyIndex))

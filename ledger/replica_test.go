@@ -12,6 +12,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/accounts"
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 	"pgregory.net/rapid"
 )
@@ -249,8 +250,8 @@ func TestHostileSnapshots(t *testing.T) {
 	rest := *c.s.View()
 	rest.Accounts, rest.Watched = Accounts{}, c.s.Watched.bare()
 	first := Marshal(&rest)
-	packed := packAccount(nil, Account{Wallets: []string{"w"}})
-	id := accountKey(scaleID(0))
+	packed := accounts.Pack(nil, Account{Wallets: []string{"w"}})
+	id := accounts.Key(scaleID(0))
 	stream := func(frames ...[]byte) []byte {
 		var b bytes.Buffer
 		for _, f := range frames {
@@ -273,14 +274,14 @@ func TestHostileSnapshots(t *testing.T) {
 		return slices.Concat(first[:table+1], many(0x80, 8<<20, element...), first[table+1+len(Marshal(c.s.Inflows)):])
 	}
 	for name, raw := range map[string][]byte{
-		"an id of 20 bytes":             stream(first, row(keyOfHex+strings.Repeat("x", 20), packed), nil),
-		"an id of 254 bytes":            stream(first, row(keyOfHex+strings.Repeat("x", 254), packed), nil),
-		"an id of 15 bytes":             stream(first, row(keyOfHex+strings.Repeat("x", 15), packed), nil),
+		"an id of 20 bytes":             stream(first, row(accounts.KeyOfHex+strings.Repeat("x", 20), packed), nil),
+		"an id of 254 bytes":            stream(first, row(accounts.KeyOfHex+strings.Repeat("x", 254), packed), nil),
+		"an id of 15 bytes":             stream(first, row(accounts.KeyOfHex+strings.Repeat("x", 15), packed), nil),
 		"an id of no byte":              stream(first, row("", packed), nil),
-		"an id of one byte":             stream(first, row(keyOfHex, packed), nil),
+		"an id of one byte":             stream(first, row(accounts.KeyOfHex, packed), nil),
 		"an id of another kind":         stream(first, row("\x02abc", packed), nil),
-		"an id as a text":               stream(first, row(keyOfText+scaleID(0), packed), nil),
-		"an id of 300 bytes":            stream(first, row(keyOfText+strings.Repeat("x", 300), packed), nil),
+		"an id as a text":               stream(first, row(accounts.KeyOfText+scaleID(0), packed), nil),
+		"an id of 300 bytes":            stream(first, row(accounts.KeyOfText+strings.Repeat("x", 300), packed), nil),
 		"an account of no byte":         stream(first, row(id, nil), nil),
 		"an account and a byte":         stream(first, row(id, append(slices.Clone(packed), 0)), nil),
 		"an account less a byte":        stream(first, row(id, packed[:len(packed)-1]), nil),

@@ -281,7 +281,7 @@ func (s *State) missingCollateral(c *fixed.Calc, id AccountID, pool string) fixe
 // Pledged reports whether an account's suspense in a pool is committed to its loan.
 func (s *State) Pledged(id AccountID, pool string) bool {
 	since, pledged := s.Pledges.get(pool + "/" + id)
-	return pledged && (s.Accounts.at(id).indebted() || s.owesWrittenOff(id, since))
+	return pledged && (s.Accounts.at(id).Indebted() || s.owesWrittenOff(id, since))
 }
 
 // depositCredited applies a deposit that has protected its account's loan and was then set aside.
@@ -291,12 +291,12 @@ func (x *execution) depositCredited(in Inflow) {
 	if s.Version < 3 {
 		return
 	}
-	protected := s.Accounts.at(in.Account).indebted() && in.Millis <= s.Delays.at(in.Account).PledgedAt
+	protected := s.Accounts.at(in.Account).Indebted() && in.Millis <= s.Delays.at(in.Account).PledgedAt
 	if (protected || s.owesWrittenOff(in.Account, in.Millis)) && s.Suspense.has(in.Account+"/"+in.Asset) {
 		x.pledge(in.Account, in.Asset, in.Millis)
 	}
 	s.endReinstatement(in.Account)
-	if s.Dips.has(in.Account) && s.Accounts.at(in.Account).indebted() {
+	if s.Dips.has(in.Account) && s.Accounts.at(in.Account).Indebted() {
 		x.protect(in.Account, &queuedPayouts{})
 	}
 }

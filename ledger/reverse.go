@@ -126,7 +126,7 @@ func (s *State) clawBack(in Inflow) Code {
 			s.Suspense.put(key, e)
 		}
 	}
-	at := a.position(in.Asset)
+	at := a.Position(in.Asset)
 	part := lesser(left, c.MulDivFloor(at.Supply, p.SupplyIndex, fixed.Ray))
 	burn := lesser(at.Supply, c.MulDivCeil(part, fixed.Ray, p.SupplyIndex))
 	at.Supply, p.SupplyShares = c.Sub(at.Supply, burn), c.Sub(p.SupplyShares, burn)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/accounts"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
@@ -58,12 +59,6 @@ const (
 	maxRiskPools = 255
 )
 
-// mark is a pair and the rank of its T.
-type mark struct {
-	pair uint16
-	rank uint32
-}
-
 // seen is what the marks of a pool rely on.
 type seen struct {
 	pool string
@@ -71,56 +66,10 @@ type seen struct {
 	top  fixed.Wide // the largest X_d at which any mark was set
 }
 
-// Rows of accounts carry their marks before the packed account: their count,
-// with unmarked added while the account waits to be weighed, and the marks.
-const (
-	unmarked  = 0x80
-	markBytes = 6
-)
-
-func appendRow(b []byte, marks []mark, waits bool, packed string) []byte {
-	head := byte(len(marks))
-	if waits {
-		head |= unmarked
-	}
-	b = append(b, head)
-	for _, m := range marks {
-		b = m.append(b)
-	}
-	return append(b, packed...)
-}
-
-func (m mark) append(b []byte) []byte {
-	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint16(b, m.pair), m.rank)
-}
-
-// marksHead is what comes before the packed account of a row.
-func marksHead(row string) string { return row[:len(row)-len(packedOf(row))] }
-
-// unmarkedHead is that of an account without a mark.
-const unmarkedHead = "\x00"
-
-// packedOf is the packed account of a row.
-func packedOf(row string) string { return row[1+markBytes*int(row[0]&^unmarked):] }
-
-func waits(row string) bool { return row[0]&unmarked != 0 }
-
-func marksOf(row string) []mark {
-	list := make([]mark, row[0]&^unmarked)
-	for i := range list {
-		e := row[1+markBytes*i:]
-		list[i] = mark{
-			pair: uint16(e[0])<<8 | uint16(e[1]),
-			rank: uint32(e[2])<<24 | uint32(e[3])<<16 | uint32(e[4])<<8 | uint32(e[5]),
-		}
-	}
-	return list
-}
-
 // riskKey is where a mark of an account lies in book.risk: by pair, then rank.
-func riskKey(m mark, key string) string {
-	var b [markBytes + 40]byte
-	return string(append(m.append(b[:0]), key...))
+func riskKey(m accounts.Mark, key string) string {
+	var b [accounts.MarkBytes + 40]byte
+	return string(append(m.Append(b[:0]), key...))
 }
 
 // improved reports whether an account that was touched can only be healthier
@@ -130,12 +79,12 @@ func improved(old, now Account) bool {
 		return false
 	}
 	for _, was := range old.Positions {
-		if now.position(was.Pool).Supply.Less(was.Supply) {
+		if now.Position(was.Pool).Supply.Less(was.Supply) {
 			return false
 		}
 	}
 	for _, is := range now.Positions {
-		if old.position(is.Pool).Debt.Less(is.Debt) {
+		if old.Position(is.Pool).Debt.Less(is.Debt) {
 			return false
 		}
 	}
@@ -151,7 +100,7 @@ func (s *State) unhealthy() []AccountID {
 	ids := make([]AccountID, 0, len(keys))
 	for _, key := range keys {
 		if f.weigh(key) {
-			ids = append(ids, keyAccount(key))
+			ids = append(ids, accounts.IDOfKey(key))
 		}
 	}
 	f.settle()
@@ -249,11 +198,11 @@ func pairOf(c, d int) uint16 { return uint16(c)<<8 | uint16(d) }
 // scan adds the accounts with a mark of the pair at rank last or below.
 func (f *finder) scan(keys []string, pair uint16, last uint32) []string {
 	for k := range f.book.risk.From(string(binary.BigEndian.AppendUint16(nil, pair))) {
-		at := mark{uint16(k[0])<<8 | uint16(k[1]), uint32(k[2])<<24 | uint32(k[3])<<16 | uint32(k[4])<<8 | uint32(k[5])}
-		if at.pair != pair || at.rank > last {
+		at := accounts.Mark{uint16(k[0])<<8 | uint16(k[1]), uint32(k[2])<<24 | uint32(k[3])<<16 | uint32(k[4])<<8 | uint32(k[5])}
+		if at.Pair != pair || at.Rank > last {
 			break
 		}
-		keys = append(keys, k[markBytes:])
+		keys = append(keys, k[accounts.MarkBytes:])
 	}
 	return keys
 }
@@ -266,12 +215,12 @@ func (f *finder) weigh(key string) bool {
 	if !ok {
 		return false
 	}
-	f.weighs.unpackLending(packedOf(row))
+	f.weighs.UnpackLending(accounts.PackedOf(row))
 	weighed, below := f.weighLegs(&f.weighs)
-	if below && !waits(row) {
+	if below && !accounts.Waits(row) {
 		return true // its marks found it, and will again
 	}
-	if marks := f.marks(weighed); waits(row) || farther(marksOf(row), marks) {
+	if marks := f.marks(weighed); accounts.Waits(row) || farther(accounts.MarksOf(row), marks) {
 		f.remark(key, row, marks)
 	}
 	return below
@@ -288,7 +237,7 @@ const (
 
 // weighLegs weighs an account.
 func (f *finder) weighLegs(a *Account) (o outcome, below bool) {
-	if !a.indebted() {
+	if !a.Indebted() {
 		return noDebt, false
 	}
 	f.legs, f.at = f.legs[:0], f.at[:0]
@@ -314,7 +263,7 @@ func (f *finder) weighLegs(a *Account) (o outcome, below bool) {
 }
 
 // marks says where the marks of the account that was just weighed belong.
-func (f *finder) marks(o outcome) (marks []mark) {
+func (f *finder) marks(o outcome) (marks []accounts.Mark) {
 	if o == noDebt {
 		return nil
 	}
@@ -324,7 +273,7 @@ func (f *finder) marks(o outcome) (marks []mark) {
 		}
 	}
 	if len(marks) == 0 || len(marks) > maxPairs {
-		marks = []mark{{pair: alwaysPair}}
+		marks = []accounts.Mark{{Pair: alwaysPair}}
 	}
 	return marks
 }
@@ -379,8 +328,8 @@ func counted(l *leg) fixed.Int {
 }
 
 // pairs are the marks of the weighed account at h. None: they cannot be formed.
-func (f *finder) pairs(h fixed.Bound) []mark {
-	var marks []mark
+func (f *finder) pairs(h fixed.Bound) []accounts.Mark {
+	var marks []accounts.Mark
 	for i := range f.legs {
 		if counted(&f.legs[i]).IsZero() {
 			continue
@@ -394,7 +343,7 @@ func (f *finder) pairs(h fixed.Bound) []mark {
 			if err != nil || x.IsZero() { // worth nothing now: it may grow to anything
 				return nil
 			}
-			marks = append(marks, mark{pair: pairOf(f.at[i], f.at[j]), rank: h.MulDown(ratio).Rank()})
+			marks = append(marks, accounts.Mark{Pair: pairOf(f.at[i], f.at[j]), Rank: h.MulDown(ratio).Rank()})
 		}
 	}
 	return marks
@@ -402,13 +351,13 @@ func (f *finder) pairs(h fixed.Bound) []mark {
 
 // farther reports whether new marks are worth a write: others, or a tenth of a
 // per cent away. Who stays within it is weighed at the next search again.
-func farther(old, marks []mark) bool {
+func farther(old, marks []accounts.Mark) bool {
 	const step = 1 << 12 // a doubling is 2²² ranks
 	if len(old) != len(marks) {
 		return true
 	}
 	for i, m := range marks {
-		if m.pair != old[i].pair || m.rank > old[i].rank+step {
+		if m.Pair != old[i].Pair || m.Rank > old[i].Rank+step {
 			return true
 		}
 	}
@@ -418,13 +367,13 @@ func farther(old, marks []mark) bool {
 // mark sets the marks of all accounts anew, in one walk.
 func (f *finder) mark() {
 	b := f.book
-	accounts, entries := storage.NewLoader(), make([]string, 0, b.risk.Count)
+	loaded, entries := storage.NewLoader(), make([]string, 0, b.risk.Count)
 	for key, row := range b.rows.From("") {
-		f.weighs.unpackLending(packedOf(row))
+		f.weighs.UnpackLending(accounts.PackedOf(row))
 		weighed, _ := f.weighLegs(&f.weighs)
 		marks := f.marks(weighed)
-		f.room = appendRow(f.room[:0], marks, false, packedOf(row))
-		accounts.Add(key, string(f.room))
+		f.room = accounts.AppendRow(f.room[:0], marks, false, accounts.PackedOf(row))
+		loaded.Add(key, string(f.room))
 		for _, m := range marks {
 			entries = append(entries, riskKey(m, key))
 		}
@@ -434,13 +383,13 @@ func (f *finder) mark() {
 	for _, e := range entries {
 		risk.Add(e, "")
 	}
-	b.rows, b.risk, b.fresh, b.unset = accounts.Done(), risk.Done(), nil, false
+	b.rows, b.risk, b.fresh, b.unset = loaded.Done(), risk.Done(), nil, false
 }
 
 // remark replaces the marks of an account: in its row now, while the page is at
 // hand, in book.risk when settle comes.
-func (f *finder) remark(key, row string, marks []mark) {
-	old := marksOf(row)
+func (f *finder) remark(key, row string, marks []accounts.Mark) {
+	old := accounts.MarksOf(row)
 	for _, m := range old {
 		if !slices.Contains(marks, m) {
 			f.risk = append(f.risk, storage.Edit{Key: riskKey(m, key), Gone: true})
@@ -451,7 +400,7 @@ func (f *finder) remark(key, row string, marks []mark) {
 			f.risk = append(f.risk, storage.Edit{Key: riskKey(m, key)})
 		}
 	}
-	f.room = appendRow(f.room[:0], marks, false, packedOf(row))
+	f.room = accounts.AppendRow(f.room[:0], marks, false, accounts.PackedOf(row))
 	f.book.rows.Set(key, f.room)
 }
 

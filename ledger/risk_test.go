@@ -6,13 +6,14 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/accounts"
 	"pgregory.net/rapid"
 )
 
 // walked is what unhealthy must return: everybody, weighed.
 func walked(s *State) (ids []AccountID) {
 	for id, a := range s.Accounts.all() {
-		if h, code := s.weighAccount(a, asClosed); a.indebted() && code == OK && !h.Healthy() {
+		if h, code := s.weighAccount(a, asClosed); a.Indebted() && code == OK && !h.Healthy() {
 			ids = append(ids, id)
 		}
 	}
@@ -29,14 +30,14 @@ func checkMarks(s *State) error {
 	}
 	n := 0
 	for key, row := range b.rows.From("") {
-		for _, m := range marksOf(row) {
+		for _, m := range accounts.MarksOf(row) {
 			if _, ok := b.risk.Get(riskKey(m, key)); !ok {
-				return fmt.Errorf("account %s: its mark %v is in no list", keyAccount(key), m)
+				return fmt.Errorf("account %s: its mark %v is in no list", accounts.IDOfKey(key), m)
 			}
 			n++
 		}
-		if waits(row) && !slices.Contains(b.fresh, key) {
-			return fmt.Errorf("account %s waits for nothing", keyAccount(key))
+		if accounts.Waits(row) && !slices.Contains(b.fresh, key) {
+			return fmt.Errorf("account %s waits for nothing", accounts.IDOfKey(key))
 		}
 	}
 	if n != b.risk.Count {
@@ -130,15 +131,15 @@ func TestFinderIsComplete(t *testing.T) {
 			case "liquidate":
 				if ids := walked(w); len(ids) > 0 {
 					for _, coll := range w.Accounts.at(ids[0]).Positions {
-						_, code = w.View().liquidate("whale", ids[0], w.Accounts.at(ids[0]).owes(), coll.Pool, fixed.Max)
+						_, code = w.View().liquidate("whale", ids[0], owesIn(w.Accounts.at(ids[0])), coll.Pool, fixed.Max)
 						if code == OK {
-							_, code = w.liquidate("whale", ids[0], w.Accounts.at(ids[0]).owes(), coll.Pool, fixed.Max)
+							_, code = w.liquidate("whale", ids[0], owesIn(w.Accounts.at(ids[0])), coll.Pool, fixed.Max)
 							break
 						}
 					}
 				}
 			case "pruned":
-				if !w.Accounts.at(who).indebted() && len(w.Accounts.at(who).Positions) == 0 {
+				if !w.Accounts.at(who).Indebted() && len(w.Accounts.at(who).Positions) == 0 {
 					w.Accounts.delete(who)
 				}
 			case "restore":
@@ -218,7 +219,7 @@ func TestMarksOfAnAccountReadBefore(t *testing.T) {
 	x.begin(&before)
 	marks := func(key string) string {
 		row, _ := x.s.Accounts.book.rows.Get(key)
-		return marksHead(row)
+		return accounts.MarksHead(row)
 	}
 	moved := 0
 	for range 40 {
@@ -227,7 +228,7 @@ func TestMarksOfAnAccountReadBefore(t *testing.T) {
 		p.High = p.Low
 		x.s.Prices.put("btc", p)
 		for _, key := range newFinder(x.s).candidates() {
-			before, a := marks(key), x.s.Accounts.at(keyAccount(key))
+			before, a := marks(key), x.s.Accounts.at(accounts.IDOfKey(key))
 			x.s.unhealthy()
 			if marks(key) != before {
 				moved++

@@ -262,7 +262,7 @@ func BenchmarkScaleOperation(b *testing.B) {
 			return code
 		}},
 		{"repay", func(s *State, who AccountID, i int) Code {
-			_, _, code := s.repay(who, s.Accounts.at(who).owes(), fixed.New(1))
+			_, _, code := s.repay(who, owesIn(s.Accounts.at(who)), fixed.New(1))
 			return code
 		}},
 		{"withdraw", func(s *State, who AccountID, i int) Code {
@@ -271,7 +271,7 @@ func BenchmarkScaleOperation(b *testing.B) {
 			return code
 		}},
 		{"borrow", func(s *State, who AccountID, i int) Code {
-			in := s.Accounts.at(who).owes()
+			in := owesIn(s.Accounts.at(who))
 			minted, code := s.borrow(who, in, fixed.New(1))
 			open(s, Outflow{Kind: OutflowBorrow, Account: who, Asset: in, Gross: fixed.New(1), Minted: minted})
 			return code
@@ -299,8 +299,8 @@ func BenchmarkScaleOperation(b *testing.B) {
 	}
 }
 
-// owes is a pool in which the account owes.
-func (a Account) owes() string {
+// owesIn is a pool in which the account owes.
+func owesIn(a Account) string {
 	for _, p := range a.Positions {
 		if !p.Debt.IsZero() {
 			return p.Pool

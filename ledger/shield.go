@@ -22,7 +22,7 @@ func (s *State) Shield(r Request) string {
 	switch {
 	case r.pays() && len(a.Refused) >= shieldRefused && s.Millis-a.Refused[len(a.Refused)-shieldRefused].Millis < refusedDestinationMillis:
 		return "too many destinations rejected a payout from this account within a day: try again tomorrow"
-	case r.Action == address.ActionLiquidate && a.idle() && s.Loans.has(a.ID):
+	case r.Action == address.ActionLiquidate && isIdle(a) && s.Loans.has(a.ID):
 		return "the account of a simple loan cannot liquidate before it has received a deposit"
 	case r.Action == address.ActionLockBond || r.Action == address.ActionReleaseBond:
 		id := s.BondID(r.Member, r.Pool)

@@ -172,7 +172,7 @@ func TestQuotedRepaymentEndsTheDebt(t *testing.T) {
 		c.accepts(w, c.payout(address.ActionBorrow, "usdt.eth", units, payeeETH, "1000000"))
 		c.settle()
 		c.deposit(id, "usdt.eth", PurposeRepay, c.s.QuoteRepayment(id, "usdt.eth", nil).Send.String())
-		if owed := c.s.Accounts.at(id).position("usdt.eth").Debt; !owed.IsZero() {
+		if owed := c.s.Accounts.at(id).Position("usdt.eth").Debt; !owed.IsZero() {
 			t.Errorf("of %s, %s shares are still owed", units, owed)
 		}
 	}

@@ -383,7 +383,7 @@ func (w *wholeWorld) movePrices() {
 	for _, u := range w.users {
 		h, _ := w.s.Health(u.id)
 		collateral := slices.DeleteFunc(w.s.Pools.keys(), func(pool string) bool {
-			at := w.s.Accounts.at(u.id).position(pool)
+			at := w.s.Accounts.at(u.id).Position(pool)
 			return at.Supply.IsZero() || !at.Debt.IsZero()
 		})
 		if len(collateral) > 0 && h.HF != nil && h.HF.Less(lowest) && !w.awkward(4) {

@@ -146,7 +146,7 @@ func (w *wholeWorld) serveHonestUsers() {
 	}
 	w.within("deposit", func() string {
 		for _, asset := range assets {
-			if a := w.s.Accounts.at(users[asset].id); w.s.collateral(a, a.position(asset)).IsZero() {
+			if a := w.s.Accounts.at(users[asset].id); w.s.collateral(a, a.Position(asset)).IsZero() {
 				return fmt.Sprintf("%s of %.6s is not credited", asset, users[asset].id)
 			}
 		}

@@ -47,7 +47,7 @@ func (w *wholeWorld) checkReturns() {
 		if !l.AutoReturns() || l.Phase != LoanGranted {
 			continue
 		}
-		if l.Return.Repaid == w.s.Accounts.at(id).indebted() {
+		if l.Return.Repaid == w.s.Accounts.at(id).Indebted() {
 			w.fail("a loan is wrong about being repaid", "%s: %+v, %+v", id, l.Return, w.s.Accounts.at(id).Positions)
 		}
 		for _, v := range w.s.Returns(id) {
@@ -62,7 +62,7 @@ func (w *wholeWorld) checkReturns() {
 // checkReturnPayout verifies a payout that an automatic return has just made.
 func (w *wholeWorld) checkReturnPayout(e Event) {
 	l := w.s.Loans.at(e.Account)
-	if w.s.Accounts.at(e.Account).indebted() || w.s.bitcoinPending(l.Return.RepaymentHeight) {
+	if w.s.Accounts.at(e.Account).Indebted() || w.s.bitcoinPending(l.Return.RepaymentHeight) {
 		w.fail("a return precedes a final repayment", "%+v: %+v", e, l)
 	}
 	to := l.RefundTo

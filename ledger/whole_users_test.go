@@ -263,7 +263,7 @@ func (w *wholeWorld) borrow() {
 	w.ask(u, w.payout(u, address.ActionBorrow, pool, w.upTo(pool, w.payable(pool, w.s.MaxBorrow(u.id, pool)))))
 }
 
-func (w *wholeWorld) owes(u wholeUser) bool { return w.s.Accounts.at(u.id).indebted() }
+func (w *wholeWorld) owes(u wholeUser) bool { return w.s.Accounts.at(u.id).Indebted() }
 
 func (w *wholeWorld) unhealthy(u wholeUser) bool {
 	h, code := w.s.Health(u.id)
@@ -274,7 +274,7 @@ func (w *wholeWorld) unhealthy(u wholeUser) bool {
 func (w *wholeWorld) debtor(fits func(wholeUser) bool) (wholeUser, string) {
 	w.prepare(func() bool { return slices.ContainsFunc(w.users, w.owes) }, w.borrow)
 	u := pickMostly(w, w.users, fits)
-	return u, pickMostly(w, w.assets, func(pool string) bool { return !w.s.Accounts.at(u.id).position(pool).Debt.IsZero() })
+	return u, pickMostly(w, w.assets, func(pool string) bool { return !w.s.Accounts.at(u.id).Position(pool).Debt.IsZero() })
 }
 
 func (w *wholeWorld) repay() {
@@ -344,7 +344,7 @@ func (w *wholeWorld) poolInDeficit() string {
 
 func (w *wholeWorld) coverDeficit() {
 	pool := w.poolInDeficit()
-	u := pickMostly(w, w.users, func(u wholeUser) bool { return !w.balance(u.id, pool).IsZero() && !w.s.Accounts.at(u.id).indebted() })
+	u := pickMostly(w, w.users, func(u wholeUser) bool { return !w.balance(u.id, pool).IsZero() && !w.s.Accounts.at(u.id).Indebted() })
 	deficit := w.s.Pools.at(pool).Deficit
 	if !deficit.IsZero() && !w.s.insures(u.id) {
 		w.carry(setting1("", "insurance", u.id))

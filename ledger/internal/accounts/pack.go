@@ -1,4 +1,4 @@
-package ledger
+package accounts
 
 import (
 	"encoding/binary"
@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
@@ -65,7 +66,7 @@ var names = []string{
 	"btc", "eth", "icp", "sol", "usdc.eth", "usdt.eth", "usdc.sol", // pools of spec lending §13; chains are named like their coins
 }
 
-var errPacked = errors.New("ledger: not a packed account")
+var ErrPacked = errors.New("ledger: not a packed account")
 
 // packing walks the fields of a value in one of two directions; writing, it only
 // reads them, since they may be shared. Numbers are varints in their shortest
@@ -82,35 +83,35 @@ type packing struct {
 	bad     bool // reading: not what writing gives
 }
 
-// packAccount returns the packed form without the id.
-func packAccount(b []byte, a Account) []byte {
+// Pack returns the packed form without the id.
+func Pack(b []byte, a Account) []byte {
 	p := packing{writing: true, out: b}
 	a.fields(&p)
 	return p.out
 }
 
-// unpackAccount reads what packAccount wrote. Texts are parts of packed.
-func unpackAccount(packed string) (a Account, err error) {
+// Unpack reads what packAccount wrote. Texts are parts of packed.
+func Unpack(packed string) (a Account, err error) {
 	p := packing{in: packed}
 	a.fields(&p)
 	if p.bad || p.at != len(p.in) {
-		return Account{}, errPacked
+		return Account{}, ErrPacked
 	}
 	return a, nil
 }
 
-// unpackLending reads only Positions and Unfinal, into the lists that a has.
-func (a *Account) unpackLending(packed string) {
+// UnpackLending reads only Positions and Unfinal, into the lists that a has.
+func (a *Account) UnpackLending(packed string) {
 	a.Positions, a.Unfinal = a.Positions[:0], a.Unfinal[:0]
 	p := packing{in: packed}
 	if a.lending(&p); p.bad {
-		panic(errPacked) // every row was packed or read whole before
+		panic(ErrPacked) // every row was packed or read whole before
 	}
 }
 
-// unpackLending is an account of which only Positions and Unfinal are read.
-func unpackLending(packed string) (a Account) {
-	a.unpackLending(packed)
+// UnpackLending is an account of which only Positions and Unfinal are read.
+func UnpackLending(packed string) (a Account) {
+	a.UnpackLending(packed)
 	return a
 }
 
@@ -181,7 +182,7 @@ func (p *packing) name(v *string) {
 	}
 }
 
-func (p *packing) hash(v *Hash) {
+func (p *packing) hash(v *core.Hash) {
 	if p.writing {
 		p.out = append(p.out, v[:]...)
 		return
@@ -237,23 +238,23 @@ func (p *packing) fail() { p.bad, p.at = true, len(p.in) }
 // An account's key is its id in 16 bytes behind a zero; another text, which no
 // request can name, keeps its letters behind a one. Keys are ordered like ids.
 const (
-	keyOfHex  = "\x00"
-	keyOfText = "\x01"
+	KeyOfHex  = "\x00"
+	KeyOfText = "\x01"
 )
 
-func accountKey(id AccountID) string {
+func Key(id core.AccountID) string {
 	var b [1 + 16]byte
 	if len(id) == 32 {
 		for i := range 16 {
 			hi, lo := nibbles[id[2*i]], nibbles[id[2*i+1]]
 			if hi|lo > 15 {
-				return keyOfText + id
+				return KeyOfText + id
 			}
 			b[1+i] = hi<<4 | lo
 		}
 		return string(b[:])
 	}
-	return keyOfText + id
+	return KeyOfText + id
 }
 
 // nibbles are the values of lower-case hex digits, and 0xff.
@@ -267,19 +268,19 @@ var nibbles = func() (n [256]byte) {
 	return n
 }()
 
-// isAccountKey reports whether key is what accountKey gives for some id.
-func isAccountKey(key string) bool {
+// IsKey reports whether key is what accountKey gives for some id.
+func IsKey(key string) bool {
 	switch {
 	case len(key) < 2 || len(key) > storage.MaxKeyBytes:
 		return false
-	case key[:1] == keyOfHex:
+	case key[:1] == KeyOfHex:
 		return len(key) == 1+16
 	}
-	return key[:1] == keyOfText && accountKey(key[1:]) == key
+	return key[:1] == KeyOfText && Key(key[1:]) == key
 }
 
-func keyAccount(key string) AccountID {
-	if key[:1] == keyOfHex {
+func IDOfKey(key string) core.AccountID {
+	if key[:1] == KeyOfHex {
 		var b [32]byte
 		hex.Encode(b[:], []byte(key[1:]))
 		return string(b[:])

@@ -1,0 +1,116 @@
+package accounts
+
+import (
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+)
+
+// Account is one client (spec: lending §3). Balances are derived, never stored.
+type Account struct {
+	ID        core.AccountID `cbor:"1,keyasint"`
+	Wallets   []string       `cbor:"2,keyasint"`  // CAIP-10 controllers
+	Nonce     uint64         `cbor:"3,keyasint"`  // Intent nonce expected next
+	Results   []Stored       `cbor:"4,keyasint"`  // last 16, ascending by nonce
+	Positions []Position     `cbor:"5,keyasint"`  // sorted by pool, none empty
+	Opened    uint64         `cbor:"6,keyasint"`  // ledger time, ms
+	Active    uint64         `cbor:"7,keyasint"`  // ledger time of its last activity, ms
+	Outflows  uint64         `cbor:"8,keyasint"`  // open ones
+	Credited  bool           `cbor:"9,keyasint"`  // whether a deposit was ever credited
+	Refused   []Refused      `cbor:"10,keyasint"` // destinations that reverted a payout
+	Unfinal   []Unfinal      `cbor:"11,keyasint"` // supply that is no collateral yet, in order of arrival
+
+	Held       []Held `cbor:"20,keyasint"` // what it held when a pool became impaired, sorted by pool
+	Liquidated uint64 `cbor:"21,keyasint"` // ledger time when it last liquidated somebody, ms; 0: never
+}
+
+// Stored is the remembered answer to one request.
+type Stored struct {
+	Nonce   uint64    `cbor:"1,keyasint"`
+	Text    core.Hash `cbor:"2,keyasint"` // SHA-256: the request id
+	Code    core.Code `cbor:"3,keyasint"`
+	Height  uint64    `cbor:"4,keyasint"` // LogIndex that applied it
+	Outflow uint64    `cbor:"5,keyasint"` // that it created; 0: none
+}
+
+// Position is an account's claims in one pool.
+type Position struct {
+	Pool   string    `cbor:"1,keyasint"`
+	Supply fixed.Int `cbor:"2,keyasint"` // SupplyShares
+	Debt   fixed.Int `cbor:"3,keyasint"` // DebtShares
+}
+
+// Refused is a destination that is refused for a while.
+type Refused struct {
+	To     string `cbor:"1,keyasint"`
+	Millis uint64 `cbor:"2,keyasint"` // ledger time when it reverted
+}
+
+// Unfinal is supply from an inflow that a reorganisation could still take away:
+// it earns and may leave, but is no collateral (spec: lending §8.4).
+type Unfinal struct {
+	Pool   string    `cbor:"1,keyasint"`
+	Shares fixed.Int `cbor:"2,keyasint"` // SupplyShares
+	Chain  string    `cbor:"3,keyasint"`
+	Height uint64    `cbor:"4,keyasint"` // of the inflow's block
+}
+
+// Held is what an account held in a pool when it became impaired.
+type Held struct {
+	Pool      string    `cbor:"1,keyasint"`
+	Epoch     uint64    `cbor:"2,keyasint"` // of the impairment it is about
+	Shares    fixed.Int `cbor:"3,keyasint"` // SupplyShares
+	Withdrawn fixed.Int `cbor:"4,keyasint"` // since then, refunds taken off, base units
+}
+
+func (a Account) WithHeld(list []Held) Account {
+	if a.Held = list; len(list) == 0 {
+		a.Held = nil
+	}
+	return a
+}
+
+// Indebted reports whether the account owes anything.
+func (a Account) Indebted() bool {
+	for _, p := range a.Positions {
+		if !p.Debt.IsZero() {
+			return true
+		}
+	}
+	return false
+}
+
+// Position returns the account's place in a pool.
+func (a Account) Position(pool string) Position {
+	for _, p := range a.Positions {
+		if p.Pool == pool {
+			return p
+		}
+	}
+	return Position{Pool: pool}
+}
+
+// WithPosition returns the account with one position replaced. The list is a
+// new one, sorted and without empty entries, so that snapshots are canonical.
+func (a Account) WithPosition(n Position) Account {
+	room := len(a.Positions)
+	if was := a.Position(n.Pool); was.Supply.IsZero() && was.Debt.IsZero() {
+		room++
+	}
+	list := make([]Position, 0, room)
+	placed := n.Supply.IsZero() && n.Debt.IsZero() // an empty one has no place
+	for _, p := range a.Positions {
+		if !placed && p.Pool > n.Pool {
+			list, placed = append(list, n), true
+		}
+		if p.Pool != n.Pool {
+			list = append(list, p)
+		}
+	}
+	if !placed {
+		list = append(list, n)
+	}
+	if a.Positions = list; len(list) == 0 {
+		a.Positions = nil
+	}
+	return a
+}
