@@ -9,6 +9,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/accounts"
 	"github.com/coffer-network/coffer/ledger/internal/storage"
+	"github.com/coffer-network/coffer/ledger/internal/proofs"
 )
 
 // Accounts is the table of all accounts, with the methods of table. What a
@@ -41,9 +42,9 @@ type book struct {
 	pools         []seen // what the marks rely on; replaced, never written to
 	unfinalCounts bool   // likewise
 
-	tree    *accountTree // of the last root; nil: none yet (accounts_root.go)
-	changed []uint16     // buckets that differ from tree
-	rooted  *rooted      // what the last root was computed from, for proofs
+	tree    *proofs.Tree       // of the last root; nil: none yet (accounts_root.go)
+	changed []uint16           // buckets that differ from tree
+	rooted  *proofs.Commitment // what the last root was computed from, for proofs
 
 	room []byte // for packing, of the one who may write to it
 }
@@ -283,8 +284,8 @@ func (t *Accounts) fold() {
 		if c.same {
 			continue
 		}
-		if b.tree != nil && len(b.changed) < buckets {
-			b.changed = append(b.changed, bucketOf(c.key))
+		if b.tree != nil && len(b.changed) < proofs.Buckets {
+			b.changed = append(b.changed, proofs.BucketOf(c.key))
 		}
 		if c.gone {
 			if c.row != "" {

@@ -92,9 +92,9 @@ func (s *State) root() Hash {
 	other := *s
 	other.Accounts, other.Watched = Accounts{}, s.Watched.bare()
 	c := s.commit(sha256.Sum256(Marshal(&other)))
-	c.state = s.Frozen()
+	c.State = s.Frozen()
 	s.Accounts.keep(c)
-	return c.root
+	return c.Root
 }
 
 // Apply applies one command without folding it. It never fails: a refusal is a

@@ -22,7 +22,7 @@ func (s *State) BooksUnder(c Certificate) (*State, error) {
 	if r == nil {
 		return nil, ErrNoProof
 	}
-	return r.state.(*State), nil
+	return r.State.(*State), nil
 }
 
 // CheckBooks verifies that s, as it was read from elsewhere, is what enough members of

@@ -12,6 +12,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/accounts"
+	"github.com/coffer-network/coffer/ledger/internal/proofs"
 )
 
 // provable is a ledger with a root, and the certificate over it.
@@ -144,7 +145,7 @@ func TestProofTampered(t *testing.T) {
 		"path: a hash":          func(p *AccountProof) { p.Path[3].Node.Hash[0]++ },
 		"path: a side":          func(p *AccountProof) { p.Path[0].Left = !p.Path[0].Left },
 		"path: a step less":     func(p *AccountProof) { p.Path = p.Path[1:] },
-		"path: too long":        func(p *AccountProof) { p.Path = append(p.Path, make([]Step, maxPath)...) },
+		"path: too long":        func(p *AccountProof) { p.Path = append(p.Path, make([]Step, proofs.MaxPath)...) },
 		"sum: lower":            func(p *AccountProof) { withSums(p).Node.Owed[0].Suspended = fixed.New(4) },
 		"sum: left out":         func(p *AccountProof) { withSums(p).Node.Owed = nil },
 		"sum: a pool twice":     func(p *AccountProof) { o := &withSums(p).Node; o.Owed = append(o.Owed, o.Owed[0]) },
