@@ -7,24 +7,8 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
-
-// What votes list beside the genesis, which never changes (from rules version 2 on):
-// a chain, then its assets, each with its pool. Nothing is ever taken off again; a
-// pool that should go is frozen.
-
-// Kinds of proposals that list something. Others of the list are in proposal.go.
-const (
-	ProposeChain ProposalKind = 30
-	ProposeAsset ProposalKind = 31 // with its pool
-)
-
-// Addition is what a proposal lists: a chain, or an asset with its pool.
-type Addition struct {
-	Chain *ChainParam `cbor:"1,keyasint,omitempty"`
-	Asset *AssetParam `cbor:"2,keyasint,omitempty"`
-	Pool  *PoolParam  `cbor:"3,keyasint,omitempty"`
-}
 
 // Added is what votes have listed.
 type Added struct {
@@ -47,13 +31,6 @@ const (
 	// advance of ledger time: two each, some 60 µs an address, and four on Bitcoin.
 	addressSlice = 100
 )
-
-func (a Addition) wellFormed(k ProposalKind) bool {
-	if k == ProposeChain {
-		return a.Chain != nil && a.Asset == nil && a.Pool == nil
-	}
-	return a.Chain == nil && a.Asset != nil && a.Pool != nil
-}
 
 // MayAdd says why a cannot be listed; nil: it can. What the genesis takes for granted
 // because operators wrote it together is checked here too: a chain whose addresses
@@ -101,7 +78,7 @@ func (s *State) mayAddChain(c ChainParam) error {
 		return fmt.Errorf("chain %s: %.60q is not a valid CAIP-2 id for this chain: it must begin with %s: and name a known network", c.Name, c.CAIP2, known.Namespace)
 	}
 	for _, n := range []uint64{c.Start, c.Final, c.Sweep, c.MaxRate, c.MinTip, c.BlockSubsidy} {
-		if n > maxClockMillis {
+		if n > core.MaxClockMillis {
 			return fmt.Errorf("chain %s: %d is too large for a block height or fee rate", c.Name, n)
 		}
 	}

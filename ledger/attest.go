@@ -10,12 +10,6 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
-// Limits of one attestation (spec: consensus §9).
-const (
-	maxOpenRaised  = 4096
-	maxTextInFacts = 200 // ids, addresses, hashes: the longest is an outpoint
-)
-
 // attestation applies a member's word. A number is used up even if the body is
 // then refused: the member simply says it again under the next one.
 func (x *execution) attestation(a *Attestation) Code {
@@ -26,7 +20,7 @@ func (x *execution) attestation(a *Attestation) Code {
 	if !s.maySay(a.Member, a.Kind) {
 		return NotAllowed
 	}
-	if !x.verdicts.Verdict(a.check()) {
+	if !x.verdicts.Verdict(a.SignatureCheck()) {
 		return BadSignature
 	}
 	id := a.Member.String()
@@ -42,91 +36,82 @@ func (x *execution) attestation(a *Attestation) Code {
 func (x *execution) say(a *Attestation) Code {
 	switch a.Kind {
 	case KindClock:
-		return handle(x, a, (*execution).clock)
+		return handle(a, x.clock)
 	case KindPrice:
-		return handle(x, a, (*execution).prices)
+		return handle(a, x.prices)
 	case KindFee:
-		return handle(x, a, (*execution).fees)
+		return handle(a, x.fees)
 	case KindHeight:
-		return handle(x, a, (*execution).heights)
+		return handle(a, x.heights)
 	case KindInflow:
-		return handle(x, a, (*execution).inflow)
+		return handle(a, x.inflow)
 	case KindSpent:
-		return handle(x, a, (*execution).spent)
+		return handle(a, x.spent)
 	case KindUnmined:
-		return handle(x, a, (*execution).unmined)
+		return handle(a, x.unmined)
 	case KindFinal:
-		return handle(x, a, (*execution).final)
+		return handle(a, x.final)
 	case KindFloat:
-		return handle(x, a, (*execution).float)
+		return handle(a, x.float)
 	case KindGaveUp:
-		return handle(x, a, (*execution).gaveUp)
+		return handle(a, x.gaveUp)
 	case KindFeeAbsurd:
-		return handle(x, a, (*execution).feeAbsurd)
+		return handle(a, x.feeAbsurd)
 	case KindReversed:
-		return handle(x, a, (*execution).reversed)
+		return handle(a, x.reversed)
 	case KindDeepFork:
-		return handle(x, a, (*execution).deepFork)
+		return handle(a, x.deepFork)
 	case KindForeign:
-		return handle(x, a, (*execution).foreign)
+		return handle(a, x.foreign)
 	case KindBalance:
-		return handle(x, a, (*execution).balance)
+		return handle(a, x.balance)
 	case KindDescendants:
-		return handle(x, a, (*execution).descendants)
+		return handle(a, x.descendants)
 	case KindShareReady:
-		return handle(x, a, (*execution).shareReady)
+		return handle(a, x.shareReady)
 	case KindTestSig:
-		return handle(x, a, (*execution).testSig)
+		return handle(a, x.testSig)
 	case KindFlip:
-		return handle(x, a, (*execution).flip)
+		return handle(a, x.flip)
 	case KindRepaySeen:
-		return handle(x, a, (*execution).repaySeen)
+		return handle(a, x.repaySeen)
 	case KindRefusal:
-		return handle(x, a, (*execution).refuses)
+		return handle(a, x.refuses)
 	case KindVote:
-		return handle(x, a, (*execution).vote)
+		return handle(a, x.vote)
 	case KindPause:
-		return handle(x, a, (*execution).pause)
+		return handle(a, x.pause)
 	case KindLeave:
-		return handle(x, a, (*execution).leave)
+		return handle(a, x.leave)
 	case KindWiped:
-		return handle(x, a, (*execution).wiped)
+		return handle(a, x.wiped)
 	case KindBlame:
-		return handle(x, a, (*execution).blame)
+		return handle(a, x.blame)
 	case KindDrill:
-		return handle(x, a, (*execution).drill)
+		return handle(a, x.drill)
 	case KindGas:
-		return handle(x, a, (*execution).gas)
+		return handle(a, x.gas)
 	case KindRecent:
-		return handle(x, a, (*execution).recent)
+		return handle(a, x.recent)
 	case KindEvidence:
-		return handle(x, a, (*execution).evidence)
+		return handle(a, x.evidence)
 	case KindBondKey:
-		return handle(x, a, (*execution).bondKey)
+		return handle(a, x.bondKey)
 	}
 	return Malformed
 }
 
-func handle[T any](x *execution, a *Attestation, f func(*execution, MemberID, T) Code) Code {
+func handle[T any](a *Attestation, f func(MemberID, T) Code) Code {
 	var body T
 	if err := Unmarshal(a.Body, &body); err != nil {
 		return Malformed
 	}
-	return f(x, a.Member, body)
+	return f(a.Member, body)
 }
-
-// Clocks: ledger time is a rank of all seats' clocks (spec: consensus §7).
-
-const (
-	maxAheadMillis = 60_000 // a clock further ahead counts only as far as Q seats say so
-	minStepMillis  = 10_000
-	// maxClockMillis keeps every sum of clocks far from overflow: the year 10889.
-	maxClockMillis = 1 << 48
-)
 
 func (x *execution) clock(m MemberID, c Clock) Code {
 	s := x.s
-	if c.Millis > maxClockMillis {
+	if c.Millis > core.MaxClockMillis {
 		return Malformed
 	}
 	seat := s.Seats.at(m.String())
@@ -142,14 +127,14 @@ func (x *execution) clock(m MemberID, c Clock) Code {
 		clocks = append(clocks, s.Seats.at(mm.ID.String()).Millis)
 	}
 	raw := ledgerClock(clocks, s.Millis, e.N(), e.F, e.C(), e.Q())
-	step := max(minStepMillis, (max(raw, s.Millis)-s.Millis)/16)
+	step := max(core.MinStepMillis, (max(raw, s.Millis)-s.Millis)/16)
 	if e.Number == 0 { // nothing accrues before the first keys
-		step = maxClockMillis
+		step = core.MaxClockMillis
 	}
 	s.Raw = raw
 	before := s.Millis
 	s.Millis = max(s.Millis, min(raw, s.Millis+step))
-	s.Catching = raw > s.Millis+minStepMillis
+	s.Catching = raw > s.Millis+core.MinStepMillis
 	if s.Millis > before {
 		x.tick()
 	}
@@ -160,7 +145,7 @@ func (x *execution) clock(m MemberID, c Clock) Code {
 func ledgerClock(clocks []uint64, now uint64, n, f, c, q int) uint64 {
 	sorted := slices.Sorted(slices.Values(clocks))
 	far := sorted[n-q] // Q-th largest
-	ahead := max(now+maxAheadMillis, far)
+	ahead := max(now+core.MaxAheadMillis, far)
 	k := min(c+(n-c+1)/2, n-f) // counted from 1, ascending
 	return min(sorted[k-1], ahead)
 }
@@ -335,7 +320,7 @@ func (x *execution) fees(m MemberID, reports []FeeReport) Code {
 		return Malformed
 	}
 	for _, r := range reports {
-		if _, ok := s.Chain(r.Chain); !ok || r.Millis != 0 || r.Rate > maxClockMillis || r.Tip > maxClockMillis {
+		if _, ok := s.Chain(r.Chain); !ok || r.Millis != 0 || r.Rate > core.MaxClockMillis || r.Tip > core.MaxClockMillis {
 			return Malformed
 		}
 		r.Millis = s.Millis
@@ -394,7 +379,7 @@ func (x *execution) heights(m MemberID, reports []HeightReport) Code {
 	}
 	e := s.Epoch()
 	for _, r := range reports {
-		if _, ok := s.Chain(r.Chain); !ok || len(r.Hash) > maxTextInFacts || r.Height > maxClockMillis {
+		if _, ok := s.Chain(r.Chain); !ok || len(r.Hash) > core.MaxTextInFacts || r.Height > core.MaxClockMillis {
 			return Malformed
 		}
 		seat := s.Seats.at(m.String())
@@ -435,7 +420,7 @@ func (x *execution) fact(m MemberID, kind Kind, body any, quorum int) bool {
 	t, known := s.Tally.get(key)
 	if !known {
 		seat := s.Seats.at(m.String())
-		if seat.Raised >= maxOpenRaised {
+		if seat.Raised >= core.MaxOpenRaised {
 			s.dropOldestTally(m)
 			seat = s.Seats.at(m.String())
 		}
@@ -443,7 +428,7 @@ func (x *execution) fact(m MemberID, kind Kind, body any, quorum int) bool {
 		s.Seats.put(m.String(), seat)
 		t = Tally{Kind: kind, First: m, Height: s.Height}
 	}
-	t.Members = withMember(t.Members, m)
+	t.Members = core.WithMember(t.Members, m)
 	n := 0
 	for _, mm := range t.Members {
 		if e.Has(mm) {
@@ -494,17 +479,6 @@ func (s *State) dropOldestTally(m MemberID) {
 func (s *State) Heard(m MemberID, kind Kind, body any) bool {
 	t, ok := s.Tally.get(factKey(kind, body))
 	return ok && slices.Contains(t.Members, m)
-}
-
-// Small helpers over sorted slices; all return new slices, because what is in a
-// table is never written to.
-
-func withMember(ms []MemberID, m MemberID) []MemberID {
-	i, found := slices.BinarySearchFunc(ms, m, func(a, b MemberID) int { return slices.Compare(a[:], b[:]) })
-	if found {
-		return ms
-	}
-	return slices.Insert(slices.Clone(ms), i, m)
 }
 
 func upsert[T any](list []T, v T, key func(T) string) []T {

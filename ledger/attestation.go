@@ -1,8 +1,6 @@
 package ledger
 
 import (
-	"crypto/ed25519"
-
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
@@ -39,73 +37,6 @@ type CoSignature struct {
 	Scheme    string         `cbor:"1,keyasint"`
 	Signature string         `cbor:"2,keyasint"`
 	Extras    address.Extras `cbor:"3,keyasint"`
-}
-
-// Kind names what an attestation says (spec: consensus §7).
-type Kind uint8
-
-const (
-	KindClock       Kind = 1  // Clock: a rank of all seats
-	KindPrice       Kind = 2  // []PriceReport: median
-	KindFee         Kind = 3  // []FeeReport: median
-	KindHeight      Kind = 4  // HeightReport: fact, FactQuorum
-	KindInflow      Kind = 5  // InflowFact: fact, Q
-	KindSpent       Kind = 6  // SpentFact: fact, Q
-	KindUnmined     Kind = 7  // UnminedFact: fact, Q
-	KindFinal       Kind = 8  // FinalFact: fact, Q
-	KindFloat       Kind = 9  // FloatFact: fact, Q
-	KindGaveUp      Kind = 10 // GaveUp: f+1
-	KindFeeAbsurd   Kind = 11 // FeeAbsurd: f+1
-	KindShareReady  Kind = 12 // ShareReady: every member of the new epoch
-	KindTestSig     Kind = 13 // TestSig: every member of the new epoch
-	KindFlip        Kind = 14 // Certificate: itself
-	KindRepaySeen   Kind = 15 // RepaySeenFact: fact, FactQuorum
-	KindReversed    Kind = 18 // ReversedFact: fact, Q
-	KindDeepFork    Kind = 19 // DeepForkFact: fact, Q
-	KindForeign     Kind = 24 // ForeignFact: fact, Q
-	KindDescendants Kind = 22 // Descendants: median
-	KindRefusal     Kind = 21 // Refusal: one member
-	KindBalance     Kind = 20 // BalanceFact: fact, Q
-	KindVote        Kind = 16 // Vote: as committee §9 says of its proposal
-	KindPause       Kind = 17 // Pause: one member
-	KindLeave       Kind = 23 // Leave: the member itself
-	KindWiped       Kind = 27 // Wiped: every holder of an old generation
-	KindBlame       Kind = 26 // Blame: f+1
-	KindDrill       Kind = 25 // Drill: itself
-	KindGas         Kind = 28 // []GasReport: median
-)
-
-// Attestation is a member's signed word.
-type Attestation struct {
-	Cluster Hash     `cbor:"1,keyasint"`
-	Member  MemberID `cbor:"2,keyasint"`
-	Seq     uint64   `cbor:"3,keyasint"` // from 1, strictly growing per seat
-	Kind    Kind     `cbor:"4,keyasint"`
-	Body    []byte   `cbor:"5,keyasint"` // canonical CBOR of the kind's type
-	Sig     [64]byte `cbor:"6,keyasint"`
-}
-
-const attestationDomain = "coffer/attestation/1"
-
-func (a Attestation) signed() []byte {
-	return Marshal([]any{a.Cluster, a.Member, a.Seq, a.Kind, a.Body})
-}
-
-// NewAttestation signs body as key's member.
-func NewAttestation(key ed25519.PrivateKey, cluster Hash, seq uint64, kind Kind, body any) *Attestation {
-	a := &Attestation{
-		Cluster: cluster, Member: MemberID(key.Public().(ed25519.PublicKey)),
-		Seq: seq, Kind: kind, Body: Marshal(body),
-	}
-	a.Sig = Sign(key, attestationDomain, a.signed())
-	return a
-}
-
-// check is the member's signature, to be judged.
-func (a Attestation) check() SignatureCheck {
-	return SignatureCheck{
-		Scheme: schemeMember, Address: string(a.Member[:]), Message: append([]byte(attestationDomain), a.signed()...), Signature: string(a.Sig[:]),
-	}
 }
 
 // Clock is a member's clock, Unix milliseconds.

@@ -37,16 +37,6 @@ func (k ChangeKind) String() string {
 	return [...]string{"admit", "replace", "evict", "leave", "refresh", "rollback"}[k-1]
 }
 
-// Seats is what a proposal about members says: who comes, who goes, and the row
-// after it.
-type Seats struct {
-	In     *Member  `cbor:"1,keyasint,omitempty"` // admit, replace
-	Out    MemberID `cbor:"2,keyasint"`           // evict, replace
-	Row    Row      `cbor:"3,keyasint"`           // all but abort
-	Urgent bool     `cbor:"4,keyasint"`           // replace: without the first quarantine
-	Epoch  uint64   `cbor:"5,keyasint"`           // abort: the number planned; rollback: the epoch to go back to
-}
-
 // Leave is a member's own word that it gives up its seat. It may lower n, and the
 // FactQuorum where n asks for it, but neither m nor f: those are for Q members.
 type Leave struct {
@@ -78,32 +68,8 @@ func refuse(code Code, format string, args ...any) *refusal {
 	return &refusal{code, fmt.Sprintf(format, args...)}
 }
 
-// wellFormedSeats: nothing is filled that the kind does not use.
-func (p Proposal) wellFormedSeats() bool {
-	c := p.Seats
-	if c == nil || c.In != nil && !c.In.WellFormed() {
-		return false
-	}
-	in, out := c.In != nil, c.Out != MemberID{}
-	switch p.Kind {
-	case ProposeAdmit:
-		return in && !out && !c.Urgent && c.Epoch == 0
-	case ProposeReplace:
-		return in && out && c.In.ID != c.Out && c.Epoch == 0
-	case ProposeEvict:
-		return !in && out && !c.Urgent && c.Epoch == 0
-	case ProposeRefresh:
-		return !in && !out && !c.Urgent && c.Epoch == 0
-	case ProposeRollback:
-		return !in && !out && !c.Urgent
-	case ProposeAbort:
-		return *c == Seats{Epoch: c.Epoch} && c.Epoch != 0
-	}
-	return false
-}
-
-// change is what a proposal would put into the queue.
-func (p Proposal) change() SeatChange {
+// seatChangeOf is what a proposal would put into the queue.
+func seatChangeOf(p Proposal) SeatChange {
 	kinds := map[ProposalKind]ChangeKind{
 		ProposeAdmit: ChangeAdmit, ProposeReplace: ChangeReplace, ProposeEvict: ChangeEvict, ProposeRefresh: ChangeRefresh, ProposeRollback: ChangeRollback,
 	}
@@ -113,12 +79,12 @@ func (p Proposal) change() SeatChange {
 // WhyNot says why a proposal about members, or one that lists something, cannot be
 // carried out now, with the numbers that decided; empty: it can, or is about something else.
 func (s *State) WhyNot(p Proposal) string {
-	if p.Add != nil && p.wellFormed() {
+	if p.Add != nil && p.WellFormed() {
 		if err := s.MayAdd(*p.Add); err != nil {
 			return err.Error()
 		}
 	}
-	if p.Seats == nil || !p.wellFormed() {
+	if p.Seats == nil || !p.WellFormed() {
 		return ""
 	}
 	if r := s.possibleSeats(p); r != nil {
@@ -155,7 +121,7 @@ func (s *State) possibleSeats(p Proposal) *refusal {
 	if len(s.Changes) >= maxQueued {
 		return refuse(Limit, core.ChangesWait1, len(s.Changes), maxQueued)
 	}
-	return s.possibleChange(p.change())
+	return s.possibleChange(seatChangeOf(p))
 }
 
 // mayAdmit: one newcomer at a time, from admission to the end of quarantine; a
@@ -255,7 +221,7 @@ func (x *execution) carryOutSeats(p Proposal) Code {
 		x.emit(Event{Name: "candidate-dropped", Note: p.Seats.Out.String()})
 		s.Changes = slices.Delete(slices.Clone(s.Changes), i, i+1)
 	default:
-		c := p.change()
+		c := seatChangeOf(p)
 		c.Since, c.From = s.Millis, s.Millis
 		if c.In != nil && !p.Seats.Urgent {
 			c.From += s.Params.AdmitSeconds * 1000
@@ -355,7 +321,7 @@ func (x *execution) endQuarantines() {
 // present: the ledger heard the member's clock lately.
 func (s *State) present(m MemberID) bool {
 	seat := s.Seats.at(m.String())
-	return seat.Millis+s.Params.PresenceMillis >= s.Millis && seat.Millis <= s.Raw+maxAheadMillis
+	return seat.Millis+s.Params.PresenceMillis >= s.Millis && seat.Millis <= s.Raw+core.MaxAheadMillis
 }
 
 // WaitsFor are the members without whom a queued change cannot be begun now: its

@@ -19,7 +19,7 @@ func TestAttestationRefusals(t *testing.T) {
 	sign := func(change func(*Attestation), key ed25519.PrivateKey) *Attestation {
 		a := NewAttestation(key, c.s.Cluster, fresh, KindClock, clock)
 		change(a)
-		a.Sig = Sign(key, attestationDomain, a.signed())
+		a.Sig = Sign(key, core.AttestationDomain, a.Signed())
 		return a
 	}
 	body := func(kind Kind, body any) *Attestation {
@@ -37,7 +37,7 @@ func TestAttestationRefusals(t *testing.T) {
 		change(&f)
 		return body(KindInflow, f)
 	}
-	long := strings.Repeat("x", maxTextInFacts+1)
+	long := strings.Repeat("x", core.MaxTextInFacts+1)
 	for name, tc := range map[string]struct {
 		a    *Attestation
 		code Code
@@ -55,7 +55,7 @@ func TestAttestationRefusals(t *testing.T) {
 		"another kind's body":   {sign(func(a *Attestation) { a.Kind = KindPrice }, c.keys[1]), Malformed, true},
 		"no body":               {sign(func(a *Attestation) { a.Body = nil }, c.keys[1]), Malformed, true},
 		"a body with more":      {sign(func(a *Attestation) { a.Body = append(a.Body, 0) }, c.keys[1]), Malformed, true},
-		"a clock beyond reason": {body(KindClock, Clock{Millis: maxClockMillis + 1}), Malformed, true},
+		"a clock beyond reason": {body(KindClock, Clock{Millis: core.MaxClockMillis + 1}), Malformed, true},
 
 		"no prices":               {body(KindPrice, []PriceReport{}), Malformed, true},
 		"too many prices":         {body(KindPrice, make([]PriceReport, core.MaxReports+1)), Malformed, true},
@@ -66,9 +66,9 @@ func TestAttestationRefusals(t *testing.T) {
 		"a price of no asset":     {body(KindPrice, price(func(r *PriceReport) { r.Asset = "doge" })), Malformed, true},
 		"a fee of no chain":       {body(KindFee, []FeeReport{{Chain: "doge", Rate: 1}}), Malformed, true},
 		"a fee with a time":       {body(KindFee, []FeeReport{{Chain: "btc", Rate: 1, Millis: 1}}), Malformed, true},
-		"a fee beyond reason":     {body(KindFee, []FeeReport{{Chain: "btc", Rate: maxClockMillis + 1}}), Malformed, true},
+		"a fee beyond reason":     {body(KindFee, []FeeReport{{Chain: "btc", Rate: core.MaxClockMillis + 1}}), Malformed, true},
 		"a height of no chain":    {body(KindHeight, []HeightReport{{Chain: "doge", Height: 1}}), Malformed, true},
-		"a height beyond reason":  {body(KindHeight, []HeightReport{{Chain: "btc", Height: maxClockMillis + 1}}), Malformed, true},
+		"a height beyond reason":  {body(KindHeight, []HeightReport{{Chain: "btc", Height: core.MaxClockMillis + 1}}), Malformed, true},
 		"a block hash too long":   {body(KindHeight, []HeightReport{{Chain: "btc", Height: 1, Hash: long}}), Malformed, true},
 		"an inflow of nothing":    {inflow(func(f *InflowFact) { f.Amount = n("0") }), Malformed, true},
 		"an inflow's id too long": {inflow(func(f *InflowFact) { f.ID = long }), Malformed, true},
@@ -229,20 +229,20 @@ func TestOpenTalliesAreBounded(t *testing.T) {
 		}
 		c.s.Height++
 	}
-	for i := range maxOpenRaised + 10 {
+	for i := range core.MaxOpenRaised + 10 {
 		raise(i)
 	}
-	if got := c.s.Tally.len(); got != maxOpenRaised+1 {
-		t.Errorf("%d open tallies, want %d and the honest one", got, maxOpenRaised)
+	if got := c.s.Tally.len(); got != core.MaxOpenRaised+1 {
+		t.Errorf("%d open tallies, want %d and the honest one", got, core.MaxOpenRaised)
 	}
-	if seat := c.s.Seats.at(idOf(c.keys[liar]).String()); seat.Raised != maxOpenRaised {
+	if seat := c.s.Seats.at(idOf(c.keys[liar]).String()); seat.Raised != core.MaxOpenRaised {
 		t.Errorf("the liar answers for %d", seat.Raised)
 	}
 	flood.ID = fmt.Sprintf("%064x:0", 0)
 	if c.s.Heard(idOf(c.keys[liar]), KindInflow, flood) {
 		t.Error("the oldest was kept")
 	}
-	flood.ID = fmt.Sprintf("%064x:0", maxOpenRaised)
+	flood.ID = fmt.Sprintf("%064x:0", core.MaxOpenRaised)
 	if !c.s.Heard(idOf(c.keys[liar]), KindInflow, flood) {
 		t.Error("a newer one was dropped")
 	}

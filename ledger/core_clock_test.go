@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 	"pgregory.net/rapid"
 )
 
@@ -139,8 +140,8 @@ func TestClockLiars(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		r := rapid.SampledFrom(relations).Draw(t, "row")
 		now := rapid.Uint64Range(1_000_000, 2_000_000).Draw(t, "now")
-		honest := rapid.SliceOfN(rapid.Uint64Range(now, now+maxAheadMillis), r.n-r.f, r.n-r.f).Draw(t, "honest")
-		lies := rapid.SliceOfN(rapid.OneOf(rapid.Just(uint64(0)), rapid.Just(uint64(maxClockMillis)), rapid.Uint64Range(0, 4_000_000)), r.f, r.f).Draw(t, "lies")
+		honest := rapid.SliceOfN(rapid.Uint64Range(now, now+core.MaxAheadMillis), r.n-r.f, r.n-r.f).Draw(t, "honest")
+		lies := rapid.SliceOfN(rapid.OneOf(rapid.Just(uint64(0)), rapid.Just(uint64(core.MaxClockMillis)), rapid.Uint64Range(0, 4_000_000)), r.f, r.f).Draw(t, "lies")
 		all := rapid.Permutation(append(slices.Clone(honest), lies...)).Draw(t, "seats")
 		if got := clockOf(all, now, r.n, r.f); got > slices.Max(honest) {
 			t.Fatalf("time %d, the latest honest clock is %d", got, slices.Max(honest))
@@ -242,7 +243,7 @@ func TestClockCatchesUp(t *testing.T) {
 func TestFault46_OneClockFarAhead(t *testing.T) {
 	c := running(t)
 	now := c.s.Millis
-	c.say(3, KindClock, Clock{Millis: maxClockMillis})
+	c.say(3, KindClock, Clock{Millis: core.MaxClockMillis})
 	if c.s.Millis != now {
 		t.Errorf("one liar moved time by %d", c.s.Millis-now)
 	}

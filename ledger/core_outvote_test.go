@@ -172,7 +172,7 @@ func TestLeaveHoldRefusals(t *testing.T) {
 		"nothing":          act(ProposeTopUp, OutflowAct{}),
 		"an act of others": {Kind: ProposeResume, Text: "x", Act: &OutflowAct{Batch: 1}},
 	} {
-		if p.wellFormed() {
+		if p.WellFormed() {
 			t.Errorf("%s: well formed", name)
 		}
 	}
@@ -634,7 +634,7 @@ func TestStrangersOnEthereum(t *testing.T) {
 			t.Errorf("%s: %s", name, code)
 		}
 	}
-	if act(ProposeBook, OutflowAct{Asset: "usdt.eth", Coin: "x:0", Amount: n("7")}).wellFormed() || act(ProposeBTCFloat, OutflowAct{Asset: "usdt.eth", Amount: n("7")}).wellFormed() {
+	if act(ProposeBook, OutflowAct{Asset: "usdt.eth", Coin: "x:0", Amount: n("7")}).WellFormed() || act(ProposeBTCFloat, OutflowAct{Asset: "usdt.eth", Amount: n("7")}).WellFormed() {
 		t.Error("a coin and an asset, or a float that names one, is well formed")
 	}
 	if row := weigh(more(books, 1_000)); row.Good != row.Newest.Asked || row.Unattributed != n("1000") || c.s.Books("usdt.eth").String() != books {

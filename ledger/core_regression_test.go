@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // "at most ×2 or ÷2 per 10 min" (spec: outflows §7). attest.go, closeFee: the
@@ -25,7 +26,7 @@ func TestRegressionFeeQuadruplesAtAWindowsEnd(t *testing.T) {
 // (spec: consensus §7). tick.go, roster: it is, for as long as it lies ahead.
 func TestRegressionFarClockIsPresence(t *testing.T) {
 	c := running(t)
-	c.say(3, KindClock, Clock{Millis: maxClockMillis})
+	c.say(3, KindClock, Clock{Millis: core.MaxClockMillis})
 	for range 60 {
 		for i := range 3 {
 			c.say(i, KindClock, Clock{Millis: c.s.Millis + 1000})

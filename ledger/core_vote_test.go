@@ -188,10 +188,10 @@ func TestVoteRefusals(t *testing.T) {
 	other := p
 	other.Text = "for another reason"
 	long := p
-	long.Text = strings.Repeat("x", maxProposalText+1)
+	long.Text = strings.Repeat("x", core.MaxProposalText+1)
 	many := p
 	many.Changes = nil
-	for i := range maxChanges + 1 {
+	for i := range core.MaxChanges + 1 {
 		many.Changes = append(many.Changes, Change{"btc", fmt.Sprintf("%02d", i), "1"})
 	}
 	body := func(p Proposal) Vote { return Vote{Hash: p.Hash(), Yes: true, Proposal: &p} }
@@ -539,7 +539,7 @@ func TestVoteIsCountedAtAFlip(t *testing.T) {
 	c.propose(0, q)
 	c.yes(1, q)
 	b := c.s.Ballots.at(q.Hash().String())
-	b.Yes = withMember(b.Yes, idOf(memberKey(9)))
+	b.Yes = core.WithMember(b.Yes, idOf(memberKey(9)))
 	c.s.Ballots.put(q.Hash().String(), b)
 	c.flip()
 	if c.s.Ballots.at(q.Hash().String()).Passed != 0 {

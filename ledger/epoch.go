@@ -3,9 +3,11 @@ package ledger
 import (
 	"bytes"
 	"crypto/ed25519"
+	"slices"
+
+	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/decred/dcrd/dcrec/secp256k1/v4"
 	"github.com/decred/dcrd/dcrec/secp256k1/v4/ecdsa"
-	"slices"
 )
 
 // shareReady counts members that hold a new KeyShare. Different transcripts or
@@ -36,7 +38,7 @@ func (x *execution) shareReady(m MemberID, r ShareReady) Code {
 		return OK
 	}
 	k.Pub, k.Transcript = r.Pub, r.Transcript
-	k.Ready = withMember(k.Ready, m)
+	k.Ready = core.WithMember(k.Ready, m)
 	s.setNextKey(i, k)
 	if len(k.Ready) == s.Next.Epoch.N() && len(k.Tests) == 0 {
 		s.closeBatch(k.Batch)
@@ -78,7 +80,7 @@ func (x *execution) testSig(m MemberID, t TestSig) Code {
 	if j < 0 {
 		return NotAllowed
 	}
-	k.Tested[j].Members = withMember(k.Tested[j].Members, m)
+	k.Tested[j].Members = core.WithMember(k.Tested[j].Members, m)
 	if len(k.Tested[j].Members) == s.Next.Epoch.N() {
 		s.closeBatch(t.Batch)
 	}

@@ -141,3 +141,83 @@ func DefaultParams() Params { return core.DefaultParams() }
 func Numbered(chain string) bool { return core.Numbered(chain) }
 
 func KnowsRules(v uint64) bool { return core.KnowsRules(v) }
+
+type (
+	Kind           = core.Kind
+	Attestation    = core.Attestation
+	SignatureCheck = core.SignatureCheck
+	ProposalKind   = core.ProposalKind
+	Flag           = core.Flag
+	Proposal       = core.Proposal
+	Change         = core.Change
+	Seats          = core.Seats
+	OutflowAct     = core.OutflowAct
+	Addition       = core.Addition
+)
+
+const (
+	KindClock        = core.KindClock
+	KindPrice        = core.KindPrice
+	KindFee          = core.KindFee
+	KindHeight       = core.KindHeight
+	KindInflow       = core.KindInflow
+	KindSpent        = core.KindSpent
+	KindUnmined      = core.KindUnmined
+	KindFinal        = core.KindFinal
+	KindFloat        = core.KindFloat
+	KindGaveUp       = core.KindGaveUp
+	KindFeeAbsurd    = core.KindFeeAbsurd
+	KindShareReady   = core.KindShareReady
+	KindTestSig      = core.KindTestSig
+	KindFlip         = core.KindFlip
+	KindRepaySeen    = core.KindRepaySeen
+	KindReversed     = core.KindReversed
+	KindDeepFork     = core.KindDeepFork
+	KindForeign      = core.KindForeign
+	KindDescendants  = core.KindDescendants
+	KindRefusal      = core.KindRefusal
+	KindBalance      = core.KindBalance
+	KindVote         = core.KindVote
+	KindPause        = core.KindPause
+	KindLeave        = core.KindLeave
+	KindWiped        = core.KindWiped
+	KindBlame        = core.KindBlame
+	KindDrill        = core.KindDrill
+	KindGas          = core.KindGas
+	KindBondKey      = core.KindBondKey
+	KindEvidence     = core.KindEvidence
+	KindRecent       = core.KindRecent
+	ProposeSet       = core.ProposeSet
+	ProposeStop      = core.ProposeStop
+	ProposeLift      = core.ProposeLift
+	ProposeSocialise = core.ProposeSocialise
+	ProposeResume    = core.ProposeResume
+	ProposeWaive     = core.ProposeWaive
+	ProposeAdmit     = core.ProposeAdmit
+	ProposeReplace   = core.ProposeReplace
+	ProposeEvict     = core.ProposeEvict
+	ProposeRefresh   = core.ProposeRefresh
+	ProposeAbort     = core.ProposeAbort
+	ProposeRollback  = core.ProposeRollback
+	ProposeChain     = core.ProposeChain
+	ProposeAsset     = core.ProposeAsset
+	ProposeLeaveHold = core.ProposeLeaveHold
+	ProposeCancel    = core.ProposeCancel
+	ProposeTopUp     = core.ProposeTopUp
+	ProposeGasFloat  = core.ProposeGasFloat
+	ProposeBTCFloat  = core.ProposeBTCFloat
+	ProposeBook      = core.ProposeBook
+	FlagPaused       = core.FlagPaused
+	FlagFrozen       = core.FlagFrozen
+	FlagBorrowOff    = core.FlagBorrowOff
+	FlagHalt         = core.FlagHalt
+	FlagWithdrawOff  = core.FlagWithdrawOff
+	VotePaid         = core.VotePaid
+	VoteRefund       = core.VoteRefund
+	VoteRequeue      = core.VoteRequeue
+	VoteResume       = core.VoteResume
+)
+
+func NewAttestation(key ed25519.PrivateKey, cluster Hash, seq uint64, kind Kind, body any) *Attestation {
+	return core.NewAttestation(key, cluster, seq, kind, body)
+}

@@ -9,14 +9,6 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
-// An external bond is Bitcoin that an operator locked outside the pool, where no KeyShares
-// reach it: he alone can take it back, after 90 days, and guardians can at any time
-// (address.BondTerms). Members watch it on the chain; the ledger counts it and never
-// spends it (spec: committee §6).
-
-// KindBondKey is an operator's key for his external bond: the member itself.
-const KindBondKey Kind = 30
-
 // BondKey is a member's word that what is locked under a key, in hex, is its own bond.
 type BondKey struct {
 	Key string `cbor:"1,keyasint"`

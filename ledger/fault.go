@@ -9,13 +9,6 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
-// The one fault of a member that costs money, since it proves itself: it approved two
-// histories that exclude each other. A promise is on disk before an approval leaves, so no
-// crash, clock or network makes an honest member do that (spec: committee §7).
-
-// KindEvidence is a Contradiction: itself.
-const KindEvidence Kind = 31
-
 // Contradiction are two approvals of one height in one epoch with different heads, each
 // with whoever signed it.
 type Contradiction struct {

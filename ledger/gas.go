@@ -199,7 +199,7 @@ func (x *execution) gas(m MemberID, reports []GasReport) Code {
 	}
 	e, agreed := s.Epoch(), false
 	for _, r := range reports {
-		if len(r.Of) > maxTextInFacts {
+		if len(r.Of) > core.MaxTextInFacts {
 			return Malformed
 		}
 		if !s.WantsGas(m, r.Of) {

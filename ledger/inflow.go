@@ -5,13 +5,14 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // inflow counts a deposit. Nothing an inflow carries can be refused: what
 // cannot be credited goes to a claimable suspense balance.
 func (x *execution) inflow(m MemberID, f InflowFact) Code {
 	s := x.s
-	if len(f.ID) > maxTextInFacts || len(f.Address) > maxTextInFacts || len(f.Block) > maxTextInFacts || f.Amount.IsZero() {
+	if len(f.ID) > core.MaxTextInFacts || len(f.Address) > core.MaxTextInFacts || len(f.Block) > core.MaxTextInFacts || f.Amount.IsZero() {
 		return Malformed
 	}
 	a, ok := s.Asset(f.Asset)

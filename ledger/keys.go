@@ -140,7 +140,7 @@ func testRosters(e Epoch, fresh func(MemberID) bool) [][]MemberID {
 	covered := 0 // of old
 	for _, m := range new {
 		start := min(covered, max(len(old)-(e.M-1), 0))
-		rs = append(rs, withMember(old[start:min(start+e.M-1, len(old))], m))
+		rs = append(rs, core.WithMember(old[start:min(start+e.M-1, len(old))], m))
 		covered = max(covered, start+e.M-1)
 	}
 	for ; covered < len(old); covered += e.M {
@@ -151,7 +151,7 @@ func testRosters(e Epoch, fresh func(MemberID) bool) [][]MemberID {
 		rs[i] = slices.Clone(r)
 		for _, m := range memberIDs(e) {
 			if len(rs[i]) < e.M {
-				rs[i] = withMember(rs[i], m)
+				rs[i] = core.WithMember(rs[i], m)
 			}
 		}
 	}

@@ -3,6 +3,7 @@ package ledger
 import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // Some chains, Solana and the Internet Computer among them, are paid on in numbered
@@ -46,9 +47,6 @@ func (tx NumberedTx) swept() bool { return tx.Owner.Path != tx.Payer.Path }
 
 // NumberedAnchor names what at most one transaction of a sender consumes.
 func NumberedAnchor(sender string, number uint64) string { return EthereumAnchor(sender, number) }
-
-// KindRecent is a block that the next transactions of a chain may name: fact, Q.
-const KindRecent Kind = 29
 
 // RecentFact says that a finalized block's hash is good for transactions.
 type RecentFact struct {
@@ -186,7 +184,7 @@ type RecentBlock struct {
 
 func (x *execution) recent(m MemberID, f RecentFact) Code {
 	s := x.s
-	if _, ok := s.Chain(f.Chain); !ok || !address.ChainOf(f.Chain).Recent || f.Height%RecentEvery != 0 || f.Height > maxClockMillis || len(f.Hash) > maxTextInFacts {
+	if _, ok := s.Chain(f.Chain); !ok || !address.ChainOf(f.Chain).Recent || f.Height%RecentEvery != 0 || f.Height > core.MaxClockMillis || len(f.Hash) > core.MaxTextInFacts {
 		return Malformed
 	}
 	if f.Height <= s.Blocks.at(f.Chain).Height || !x.fact(m, KindRecent, f, s.Epoch().Q()) {

@@ -474,9 +474,9 @@ func (s *State) WaitsForCap(o Outflow) (w CapWait, waits bool) {
 		need := fixed.Product(must(fixed.Sub(x.c.Drawn, room)), fixed.New(x.span))
 		need = must(need.Sub(fixed.New(x.rest).Wide()))
 		ms := must(fixed.WideCeil(need, fixed.New(1).Wide(), x.c.Capacity.Wide()))
-		until := s.Millis + maxClockMillis
+		until := s.Millis + core.MaxClockMillis
 		if n, err := ms.Int(); err == nil {
-			if v, ok := n.Uint64(); ok && v < maxClockMillis {
+			if v, ok := n.Uint64(); ok && v < core.MaxClockMillis {
 				until = s.Millis + v
 			}
 		}

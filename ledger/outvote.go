@@ -8,46 +8,6 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
-// What members vote about outflows and about coins of their own (spec: committee
-// §9, outflows §2.2, §6.2, §7). None of it pays anybody: a payment is only ever
-// what a client is owed, planned by the tick, bound to an anchor. A vote says how
-// a contradiction is read, has an anchor spent back to us, or has a coin counted
-// that the chain's facts then must show.
-
-// Kinds of proposals about outflows. Others of the list are in proposal.go.
-const (
-	ProposeLeaveHold ProposalKind = 20 // what a batch on HOLD came to
-	ProposeCancel    ProposalKind = 21 // spends a batch's anchor back to ourselves
-	ProposeTopUp     ProposalKind = 22 // the minter advances coins to the pool vault
-	ProposeGasFloat  ProposalKind = 23 // books native coin that operators brought to a vault
-	ProposeBTCFloat  ProposalKind = 24 // books a coin that operators brought to the pool vault
-	ProposeBook      ProposalKind = 25 // books what strangers sent to a vault
-)
-
-// Outcomes that votes name.
-const (
-	VotePaid    = "paid"    // it was paid; TxID says by what
-	VoteRefund  = "refund"  // it was not and cannot be: the account has it back
-	VoteRequeue = "requeue" // it was not and cannot be under this anchor: it is owed
-	VoteResume  = "resume"  // nothing is known: it goes on under the same anchor
-)
-
-// OutflowAct is what a proposal about outflows or coins says. Fields that its
-// kind does not use are zero. Book names a coin on Bitcoin, elsewhere an asset.
-type OutflowAct struct {
-	Batch   uint64    `cbor:"1,keyasint"`  // LeaveHold, Cancel
-	Outflow uint64    `cbor:"2,keyasint"`  // LeaveHold: one of the batch's; 0: all
-	Outcome string    `cbor:"3,keyasint"`  // LeaveHold; Cancel: refund or requeue, of what the cancel leaves unpaid
-	Body    uint64    `cbor:"4,keyasint"`  // LeaveHold, paid by one of ours: which transaction
-	TxID    string    `cbor:"5,keyasint"`  // LeaveHold: what paid it, or what consumed its anchor or killed the anchor's creator
-	Fee     fixed.Int `cbor:"6,keyasint"`  // LeaveHold on Ethereum: wei that the chain took of our sender
-	Height  uint64    `cbor:"7,keyasint"`  // LeaveHold, paid on Bitcoin by one of ours: its block
-	Amount  fixed.Int `cbor:"8,keyasint"`  // TopUp, GasFloat, BTCFloat, Book: base units
-	Coin    string    `cbor:"9,keyasint"`  // BTCFloat, Book: "txid:vout"
-	Address string    `cbor:"10,keyasint"` // GasFloat: the vault's
-	Asset   string    `cbor:"11,keyasint"` // Book: of Ethereum
-}
-
 // HoldCause is why a batch went on HOLD: it decides which outcomes are possible.
 type HoldCause uint8
 
@@ -75,44 +35,6 @@ const (
 	wantedMillis = 604_800_000 // until a coin that never came is forgotten
 	maxWanted    = 64
 )
-
-// actsOn: the kind is one of this file's.
-func (k ProposalKind) actsOn() bool { return k >= ProposeLeaveHold && k <= ProposeBook }
-
-// wellFormed: nothing is filled that the kind does not use.
-func (a OutflowAct) wellFormed(k ProposalKind) bool {
-	if len(a.TxID) > maxTextInFacts || len(a.Coin) > maxTextInFacts || len(a.Address) > maxTextInFacts || len(a.Asset) > maxTextInFacts {
-		return false
-	}
-	bare := a
-	switch k {
-	case ProposeLeaveHold:
-		if a.Batch == 0 || (a.TxID == "") != (a.Outcome == VoteResume) || !slices.Contains([]string{VotePaid, VoteRefund, VoteRequeue, VoteResume}, a.Outcome) {
-			return false
-		}
-		bare.Batch, bare.Outflow, bare.Outcome, bare.TxID, bare.Fee = 0, 0, "", "", fixed.Int{}
-		if a.Outcome == VotePaid {
-			bare.Body, bare.Height = 0, 0
-		}
-	case ProposeCancel:
-		if a.Batch == 0 || a.Outcome != VoteRefund && a.Outcome != VoteRequeue {
-			return false
-		}
-		bare.Batch, bare.Outcome = 0, ""
-	case ProposeTopUp:
-		bare.Amount = fixed.Int{}
-	case ProposeGasFloat:
-		bare.Amount, bare.Address = fixed.Int{}, ""
-	case ProposeBTCFloat:
-		bare.Amount, bare.Coin = fixed.Int{}, ""
-	case ProposeBook:
-		if (a.Coin == "") == (a.Asset == "") {
-			return false
-		}
-		bare.Amount, bare.Coin, bare.Asset = fixed.Int{}, "", ""
-	}
-	return bare == OutflowAct{} && (k <= ProposeCancel || !a.Amount.IsZero())
-}
 
 // outflowTerms are those of spec committee §9.
 func (s *State) outflowTerms(k ProposalKind) Terms {

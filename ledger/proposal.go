@@ -1,138 +1,6 @@
 package ledger
 
-import (
-	"crypto/sha256"
-	"slices"
-	"strings"
-
-	"github.com/coffer-network/coffer/ledger/internal/core"
-)
-
-// ProposalKind says what a proposal would do. The list is closed: what is not
-// in it cannot be voted on. Members and keys get rows of their own.
-type ProposalKind uint8
-
-const (
-	ProposeSet       ProposalKind = 1 // Changes of parameters
-	ProposeStop      ProposalKind = 2 // sets a flag that stops something
-	ProposeLift      ProposalKind = 3 // takes such a flag off again
-	ProposeSocialise ProposalKind = 4 // spreads a pool's Deficit over its suppliers
-	ProposeResume    ProposalKind = 5 // ends the pauses of single members
-
-	ProposeWaive ProposalKind = 6 // what a member is charged with (fault.go)
-
-	ProposeAdmit    ProposalKind = 10 // a node that is to take a seat
-	ProposeReplace  ProposalKind = 11 // a node in the place of a member
-	ProposeEvict    ProposalKind = 12 // a member, or an admitted node, goes
-	ProposeRefresh  ProposalKind = 13 // new KeyShares for the same members, or another row
-	ProposeAbort    ProposalKind = 14 // of the epoch that is being prepared
-	ProposeRollback ProposalKind = 15 // to the epoch before, soon after a flip
-)
-
-// Flag is something that votes stop. Set always means stopped.
-type Flag uint8
-
-const (
-	FlagPaused    Flag = 1 // of a pool: nothing but repay and claim
-	FlagFrozen    Flag = 2 // of a pool: no new supply, no new debt
-	FlagBorrowOff Flag = 3 // of a pool, or of all: no new debt
-	FlagHalt      Flag = 4 // all outflows, or those of an asset: nothing is planned or signed
-
-	FlagWithdrawOff Flag = 5 // of a pool, from rules version 3 on: no withdrawals
-)
-
-// Limits of a proposal.
-const (
-	maxChanges      = 16  // a pool's whole set
-	maxProposalText = 280 // bytes: two lines on a screen
-)
-
-// Proposal is what members vote on. Its hash is what they sign, so the text is
-// part of it: the same change for another reason is another proposal.
-type Proposal struct {
-	Kind    ProposalKind `cbor:"1,keyasint"`
-	Text    string       `cbor:"2,keyasint"`            // for the public: why
-	Changes []Change     `cbor:"3,keyasint"`            // of Set: sorted by pool and name, each once
-	Pool    string       `cbor:"4,keyasint"`            // of Stop, Lift, Socialise; empty: the whole cluster. Of FlagHalt: an asset
-	Flag    Flag         `cbor:"5,keyasint"`            // of Stop, Lift
-	Halt    string       `cbor:"6,keyasint"`            // of Lift of FlagHalt: the cause that it lifts, and no other. Of Waive: "member/epoch"
-	Seats   *Seats       `cbor:"10,keyasint,omitempty"` // of those about members
-	Act     *OutflowAct  `cbor:"20,keyasint,omitempty"` // of those about outflows and coins (outvote.go)
-	Add     *Addition    `cbor:"30,keyasint,omitempty"` // of those that list something (addition.go)
-}
-
-// Change gives one parameter another value, in its one spelling: decimal digits
-// (bps, base units, seconds: as the parameter is kept), or true and false. Pool
-// is empty for those of the whole cluster.
-type Change struct {
-	Pool  string `cbor:"1,keyasint"`
-	Name  string `cbor:"2,keyasint"`
-	Value string `cbor:"3,keyasint"`
-}
-
-const proposalDomain = "coffer/proposal/1"
-
-// Hash names a proposal.
-func (p Proposal) Hash() Hash { return sha256.Sum256(append([]byte(proposalDomain), Marshal(p)...)) }
-
-// publicText: what everybody reads beside a vote is there, and two lines at most.
-func publicText(t string) bool {
-	return t != "" && len(t) <= maxProposalText && !slices.ContainsFunc([]rune(t), func(r rune) bool { return r < ' ' || r == 0x7f })
-}
-
-// wellFormed: nothing is filled that the kind does not use, so that one
-// proposal has one hash.
-func (p Proposal) wellFormed() bool {
-	if !publicText(p.Text) {
-		return false
-	}
-	bare := p
-	bare.Kind, bare.Text = 0, ""
-	switch p.Kind {
-	case ProposeSet:
-		bare.Changes = nil
-		for i, c := range p.Changes {
-			if i > 0 && (strings.Compare(p.Changes[i-1].Pool, c.Pool) > 0 || p.Changes[i-1].Pool == c.Pool && p.Changes[i-1].Name >= c.Name) {
-				return false
-			}
-		}
-		if len(p.Changes) == 0 || len(p.Changes) > maxChanges {
-			return false
-		}
-	case ProposeStop, ProposeLift:
-		switch {
-		case p.Flag < FlagPaused || p.Flag > FlagWithdrawOff,
-			p.Pool == "" && p.Flag != FlagBorrowOff && p.Flag != FlagHalt,
-			(p.Halt != "") != (p.Kind == ProposeLift && p.Flag == FlagHalt):
-			return false
-		}
-		bare.Pool, bare.Flag, bare.Halt = "", 0, ""
-	case ProposeSocialise:
-		bare.Pool = ""
-	case ProposeResume:
-	case ProposeWaive:
-		if p.Halt == "" {
-			return false
-		}
-		bare.Halt = ""
-	case ProposeAdmit, ProposeReplace, ProposeEvict, ProposeRefresh, ProposeAbort, ProposeRollback:
-		if !p.wellFormedSeats() {
-			return false
-		}
-		bare.Seats = nil
-	case ProposeChain, ProposeAsset:
-		if p.Add == nil || !p.Add.wellFormed(p.Kind) {
-			return false
-		}
-		bare.Add = nil
-	default:
-		if !p.Kind.actsOn() || p.Act == nil || !p.Act.wellFormed(p.Kind) {
-			return false
-		}
-		bare.Act = nil
-	}
-	return bare.Act == nil && bare.Add == nil && len(bare.Changes) == 0 && bare.Pool == "" && bare.Flag == 0 && bare.Halt == "" && bare.Seats == nil
-}
+import "github.com/coffer-network/coffer/ledger/internal/core"
 
 // possible says whether p could be carried out now, apart from steps and time:
 // when it is proposed, so that nobody votes on what cannot be.
@@ -181,7 +49,7 @@ func (s *State) possible(p Proposal) Code {
 		}
 		return OK
 	}
-	if p.Kind.actsOn() {
+	if p.Kind.ActsOn() {
 		return s.outflowPossible(p.Kind, *p.Act)
 	}
 	return Malformed
@@ -205,7 +73,7 @@ func (s *State) changed(changes []Change) (pools []PoolParam, all Params, code C
 			rows = pools[len(pools)-1].Settings()
 		}
 		v, ok := core.SettingNamed(rows, c.Name)
-		if s.Version < 2 && c.guards() || s.Version < 3 && c.Name == core.SettingOutageGrace {
+		if s.Version < 2 && c.Guards() || s.Version < 3 && c.Name == core.SettingOutageGrace {
 			ok = false
 		}
 		if !ok || v.Text() == c.Value || !v.Set(c.Value) {
@@ -275,7 +143,7 @@ func (s *State) Terms(p Proposal) Terms {
 	case ProposeChain, ProposeAsset:
 		return Terms{Quorum: e.Q(), DelayMillis: t.SetSeconds * 1000}
 	}
-	if p.Kind.actsOn() {
+	if p.Kind.ActsOn() {
 		return s.outflowTerms(p.Kind)
 	}
 	r := Terms{Quorum: e.Q()}
@@ -288,23 +156,13 @@ func (s *State) Terms(p Proposal) Terms {
 func (s *State) delayOf(c Change) uint64 {
 	v, _ := s.setting(c)
 	switch {
-	case c.stepped() && v.Falls(c.Value), c.Name == core.SettingGuardians, c.Name == core.SettingGuardianQuorum:
+	case c.Stepped() && v.Falls(c.Value), c.Name == core.SettingGuardians, c.Name == core.SettingGuardianQuorum:
 		return s.Params.LowerSeconds * 1000
 	case c.Pool != "" && core.IsCap(c.Name) && v.Falls(c.Value),
 		c.Pool == "" && c.Name == core.SettingEIP712 && c.Value == "false":
 		return 0
 	}
 	return s.Params.SetSeconds * 1000
-}
-
-// guards: what has to do with external bonds and coverage, and came with the second rules.
-func (c Change) guards() bool {
-	return c.Pool == "" && slices.Contains([]string{core.SettingGuardians, core.SettingGuardianQuorum, core.SettingTheftCover, core.SettingLossCover, core.SettingDepositorVeto}, c.Name)
-}
-
-// stepped: what borrowers stand on, which must not fall under them at once.
-func (c Change) stepped() bool {
-	return c.Pool != "" && (c.Name == core.SettingLTV || c.Name == core.SettingLT)
 }
 
 // carryOut does what a proposal says, at the moment it takes effect, and
@@ -319,7 +177,7 @@ func (x *execution) carryOut(b Ballot) (left []Change, next uint64, code Code) {
 		code := x.carryOutSeats(p)
 		return nil, s.Millis, code
 	}
-	if p.Kind.actsOn() {
+	if p.Kind.ActsOn() {
 		return nil, 0, x.carryOutAct(p.Kind, *p.Act)
 	}
 	if p.Add != nil {
@@ -377,7 +235,7 @@ func (x *execution) carryOutChanges(b Ballot) (left []Change, next uint64, code 
 		if s.delayOf(c) > b.Delay {
 			return nil, 0, BadParam // it turned into a change that has to wait longer
 		}
-		if c.stepped() && v.Falls(c.Value) {
+		if c.Stepped() && v.Falls(c.Value) {
 			if last, ok := s.Lowered.get(c.Pool + "/" + c.Name); ok {
 				next = max(next, last+s.Params.StepSeconds*1000)
 			}

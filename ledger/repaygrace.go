@@ -1,6 +1,9 @@
 package ledger
 
-import "github.com/coffer-network/coffer/ledger/fixed"
+import (
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+)
 
 // SeenRepay is a repayment that a quorum saw with at least one confirmation and
 // that is not credited yet. It is evidence, not money: it never changes debt or
@@ -37,7 +40,7 @@ func seenKey(id AccountID, inflow string) string { return id + "/" + inflow }
 // credited by it, and the debtor gains an hour at most.
 func (x *execution) repaySeen(m MemberID, f RepaySeenFact) Code {
 	s := x.s
-	if len(f.ID) > maxTextInFacts || len(f.Address) > maxTextInFacts || f.Amount.IsZero() {
+	if len(f.ID) > core.MaxTextInFacts || len(f.Address) > core.MaxTextInFacts || f.Amount.IsZero() {
 		return Malformed
 	}
 	a, ok := s.Asset(f.Asset)

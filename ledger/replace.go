@@ -6,6 +6,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // What is planned for a batch after its first attempt. Every transaction of a
@@ -213,7 +214,7 @@ func (x *execution) feeAbsurd(m MemberID, f FeeAbsurd) Code {
 	if e, ok := s.epochNumber(a.Epoch); !ok || !e.Has(m) {
 		return NotAllowed
 	}
-	a.Absurd = withMember(a.Absurd, m)
+	a.Absurd = core.WithMember(a.Absurd, m)
 	b.Attempts = slices.Clone(b.Attempts)
 	b.Attempts[len(b.Attempts)-1] = a
 	s.Batches.put(b.ID, b)

@@ -131,11 +131,11 @@ func (x *execution) dropNext(how string) {
 		}
 		for _, m := range n.Epoch.Members {
 			if !slices.Contains(k.Ready, m.ID) {
-				d.Missing = withMember(d.Missing, m.ID)
+				d.Missing = core.WithMember(d.Missing, m.ID)
 			}
 		}
 		for _, m := range k.Blamed {
-			d.Blamed = withMember(d.Blamed, m)
+			d.Blamed = core.WithMember(d.Blamed, m)
 		}
 	}
 	if c := *n.Change; c.In != nil {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // What chains take back. Below finality a reorganisation is a matter of course;
@@ -70,7 +71,7 @@ func (s *State) forgetRecent() {
 func (x *execution) reversed(m MemberID, f ReversedFact) Code {
 	s := x.s
 	in, ok := s.Inflows.get(f.ID)
-	if len(f.ID) > maxTextInFacts || len(f.Block) > maxTextInFacts {
+	if len(f.ID) > core.MaxTextInFacts || len(f.Block) > core.MaxTextInFacts {
 		return Malformed
 	}
 	if key := recentKey(in.Chain, in.Height, f.ID); !ok || in.State == InflowUndone || s.Recent.at(key) != f.Block || f.Block == "" {
@@ -184,7 +185,7 @@ func (x *execution) deepFork(m MemberID, f DeepForkFact) Code {
 // until members have looked, and what is gone is booked as the loss it is.
 func (x *execution) foreign(m MemberID, f ForeignFact) Code {
 	s := x.s
-	if len(f.Resource) > maxTextInFacts || len(f.TxID) > maxTextInFacts || len(f.Block) > maxTextInFacts {
+	if len(f.Resource) > core.MaxTextInFacts || len(f.TxID) > core.MaxTextInFacts || len(f.Block) > core.MaxTextInFacts {
 		return Malformed
 	}
 	if f.Chain == Bitcoin && s.External.has(f.Resource) {

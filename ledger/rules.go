@@ -5,6 +5,8 @@ import (
 	"crypto/ed25519"
 	"slices"
 	"strconv"
+
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // RulesChange puts newer rules in force, or calls that off while it waits.
@@ -65,7 +67,7 @@ func (s *State) TakesVote(c RulesChange, v RulesVote) bool {
 // MayChangeRules reports whether c can be decided now, votes apart.
 func (s *State) MayChangeRules(c RulesChange) bool {
 	switch {
-	case c.Cluster != s.Cluster || c.Epoch != s.Epoch().Number || c.From != s.Version || !publicText(c.Text):
+	case c.Cluster != s.Cluster || c.Epoch != s.Epoch().Number || c.From != s.Version || !core.PublicText(c.Text):
 		return false
 	case c.Off:
 		return s.NewRules != nil && c.To == s.NewRules.To

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // newOutflow queues an outflow. The caller has moved what pays it.
@@ -97,7 +98,7 @@ func (s *State) batchOf(id, body uint64) (Batch, Attempt, bool) {
 // spent: the anchor of a batch is spent in the best chain.
 func (x *execution) spent(m MemberID, f SpentFact) Code {
 	s := x.s
-	if len(f.Block) > maxTextInFacts {
+	if len(f.Block) > core.MaxTextInFacts {
 		return Malformed
 	}
 	b, a, ok := s.batchOf(f.Batch, f.Body)
@@ -209,7 +210,7 @@ func (x *execution) hold(b Batch, cause HoldCause, height uint64, why string) {
 // become paid, unpaid, spendable or owed again.
 func (x *execution) final(m MemberID, f FinalFact) Code {
 	s := x.s
-	if len(f.TxID) > maxTextInFacts || len(f.Block) > maxTextInFacts {
+	if len(f.TxID) > core.MaxTextInFacts || len(f.Block) > core.MaxTextInFacts {
 		return Malformed
 	}
 	b, a, ok := s.batchOf(f.Batch, f.Body)

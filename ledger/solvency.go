@@ -9,6 +9,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // Solvency (spec: committee §5, lending §14 I6). Each minute the ledger names a
@@ -160,7 +161,7 @@ func (x *execution) balance(m MemberID, f BalanceFact) Code {
 		return UnknownPool
 	case !s.Epoch().Has(m):
 		return NotAllowed
-	case len(f.Block) > maxTextInFacts, (f.Asked == 0) != (f.Block == ""), !f.parts(a.Chain):
+	case len(f.Block) > core.MaxTextInFacts, (f.Asked == 0) != (f.Block == ""), !f.parts(a.Chain):
 		return Malformed
 	}
 	row := s.Solvency.at(a.ID)

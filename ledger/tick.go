@@ -260,7 +260,7 @@ func (x *execution) openAttempt(b Batch, a Attempt) {
 		a.Fresh = nil
 		for _, m := range a.Roster {
 			if s.Quarantined(m) {
-				a.Fresh = withMember(a.Fresh, m)
+				a.Fresh = core.WithMember(a.Fresh, m)
 			}
 		}
 	}
@@ -292,7 +292,7 @@ func (s *State) roster(e Epoch, batch, attempt uint64) []MemberID {
 		switch seat := s.Seats.at(m.String()); {
 		case s.LastUntil(m) != 0:
 			blamed = append(blamed, m)
-		case seat.Millis+s.Params.PresenceMillis >= s.Millis && seat.Millis <= s.Raw+maxAheadMillis:
+		case seat.Millis+s.Params.PresenceMillis >= s.Millis && seat.Millis <= s.Raw+core.MaxAheadMillis:
 			present = append(present, m)
 		default:
 			absent = append(absent, m)
@@ -384,7 +384,7 @@ func (x *execution) gaveUp(m MemberID, g GaveUp) Code {
 		return NotAllowed
 	}
 	x.noteBlamed(b, g.Blamed)
-	a.Gave = withMember(a.Gave, m)
+	a.Gave = core.WithMember(a.Gave, m)
 	b.Attempts = slices.Clone(b.Attempts)
 	b.Attempts[len(b.Attempts)-1] = a
 	s.Batches.put(b.ID, b)
@@ -420,7 +420,7 @@ func (x *execution) noteBlamed(b Batch, blamed []MemberID) {
 		}
 		for _, m := range blamed {
 			if s.Next.Epoch.Has(m) || s.Epoch().Has(m) {
-				k.Blamed = withMember(k.Blamed, m)
+				k.Blamed = core.WithMember(k.Blamed, m)
 			}
 		}
 		s.setNextKey(i, k)

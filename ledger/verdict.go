@@ -1,52 +1,6 @@
 package ledger
 
-import (
-	"crypto/sha256"
-	"encoding/binary"
-
-	"github.com/coffer-network/coffer/ledger/address"
-)
-
-// SignatureCheck is one signature to judge, with everything its verdict depends
-// on: equal checks have equal verdicts, on every node and at any time, whatever
-// state the ledger is in (spec: requests §5).
-type SignatureCheck struct {
-	Scheme    string // of address.Schemes, or schemeMember
-	Network   string
-	Address   string // of a member: its id's 32 bytes
-	Message   []byte
-	Signature string // as on the wire of the scheme; of a member: 64 bytes
-	Extras    address.Extras
-}
-
-// schemeMember is a member's own signature, under a domain.
-const schemeMember = "member"
-
-// Verify judges the signature: tens to hundreds of microseconds.
-func (c SignatureCheck) Verify() bool {
-	if c.Scheme == schemeMember {
-		return len(c.Address) == len(MemberID{}) && len(c.Signature) == 64 &&
-			MemberID([]byte(c.Address)).Verify("", c.Message, [64]byte([]byte(c.Signature)))
-	}
-	return address.Verify(c.Scheme, c.Network, c.Address, c.Message, c.Signature, c.Extras)
-}
-
-// Key is what a verdict is kept under: a hash over all of c, each part with its
-// length, so that no two checks share one.
-func (c SignatureCheck) Key() Hash {
-	format := ""
-	if c.Extras.Format != nil {
-		format = string([]byte{*c.Extras.Format})
-	}
-	b := make([]byte, 0, 1024) // mostly enough
-	for _, part := range [...]string{c.Scheme, c.Network, c.Address, c.Signature, c.Extras.ApplicationDomain, format} {
-		b = append(binary.BigEndian.AppendUint64(b, uint64(len(part))), part...)
-	}
-	for _, part := range [...][]byte{c.Message, c.Extras.PublicKeyDER} {
-		b = append(binary.BigEndian.AppendUint64(b, uint64(len(part))), part...)
-	}
-	return sha256.Sum256(b)
-}
+import "github.com/coffer-network/coffer/ledger/address"
 
 // Verdicts says whether a signature is good. It must answer what Verify would:
 // it may have asked before, never anybody else.
@@ -71,7 +25,7 @@ func (s *State) SignatureChecks(d *Decoded) []SignatureCheck {
 	case d.request != nil:
 		return s.intentChecks(*d.request, d.Intent)
 	case a != nil && a.Cluster == s.Cluster && s.maySay(a.Member, a.Kind):
-		return []SignatureCheck{a.check()}
+		return []SignatureCheck{a.SignatureCheck()}
 	}
 	return nil
 }

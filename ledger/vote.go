@@ -3,6 +3,8 @@ package ledger
 import (
 	"cmp"
 	"slices"
+
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // Vote is a member's word about a proposal. The first one brings the proposal
@@ -75,7 +77,7 @@ func (x *execution) vote(m MemberID, v Vote) Code {
 	}
 	key := v.Hash.String()
 	b, open := s.Ballots.get(key)
-	if v.Proposal != nil && (v.Proposal.Hash() != v.Hash || !v.Proposal.wellFormed() || !open && !v.Yes) {
+	if v.Proposal != nil && (v.Proposal.Hash() != v.Hash || !v.Proposal.WellFormed() || !open && !v.Yes) {
 		return Malformed
 	}
 	if v.Proposal != nil && v.Proposal.Flag == FlagWithdrawOff && s.Version < 3 {
@@ -100,9 +102,9 @@ func (x *execution) vote(m MemberID, v Vote) Code {
 	case v.Yes && b.First != 0 && s.Millis < b.First+s.Params.SocialiseSeconds*1000:
 		return Timelock
 	case v.Yes:
-		b.Yes, b.No = withMember(b.Yes, m), without(b.No, m)
+		b.Yes, b.No = core.WithMember(b.Yes, m), without(b.No, m)
 	default:
-		b.Yes, b.No = without(b.Yes, m), withMember(b.No, m)
+		b.Yes, b.No = without(b.Yes, m), core.WithMember(b.No, m)
 	}
 	s.Ballots.put(key, b)
 	if len(b.Yes) == 0 && b.First == 0 {

@@ -120,7 +120,7 @@ func (w *wholeWorld) usualSettings() (all []Proposal) {
 		p := Proposal{Kind: ProposeSet}
 		for _, v := range usual {
 			c := Change{pool, v.Name, v.Text()}
-			stays := c.stepped() || slices.Contains([]string{"bonus", core.SettingGuardians, core.SettingGuardianQuorum, core.SettingDepositorVeto}, c.Name)
+			stays := c.Stepped() || slices.Contains([]string{"bonus", core.SettingGuardians, core.SettingGuardianQuorum, core.SettingDepositorVeto}, c.Name)
 			if now, _ := w.s.setting(c); now.Text() != c.Value && !stays {
 				p.Changes = append(p.Changes, c)
 			}

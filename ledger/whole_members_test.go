@@ -111,7 +111,7 @@ func (w *wholeWorld) lifts() (all []Proposal) {
 			if f == FlagHalt {
 				p.Halt = w.s.HaltCause(pool)
 			}
-			if p.wellFormed() && w.s.possible(p) == OK {
+			if p.WellFormed() && w.s.possible(p) == OK {
 				all = append(all, p)
 			}
 		}

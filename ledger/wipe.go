@@ -3,6 +3,8 @@ package ledger
 import (
 	"fmt"
 	"slices"
+
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // Wiped says that a member has destroyed its KeyShare of a generation: it proves
@@ -76,7 +78,7 @@ func (x *execution) wiped(m MemberID, w Wiped) Code {
 	if !s.holder(m, g) || s.WhyKeep(g) != "" {
 		return NotAllowed
 	}
-	s.Wiped.put(g.String(), withMember(s.Wiped.at(g.String()), m))
+	s.Wiped.put(g.String(), core.WithMember(s.Wiped.at(g.String()), m))
 	x.emit(Event{Name: "wiped", Note: m.String() + " " + g.String()})
 	return OK
 }

@@ -161,3 +161,14 @@ func HexBytes16(id AccountID) ([16]byte, error) {
 	}
 	return [16]byte(b), nil
 }
+
+// Small helpers over sorted slices; all return new slices, because what is in a
+// table is never written to.
+
+func WithMember(ms []MemberID, m MemberID) []MemberID {
+	i, found := slices.BinarySearchFunc(ms, m, func(a, b MemberID) int { return slices.Compare(a[:], b[:]) })
+	if found {
+		return ms
+	}
+	return slices.Insert(slices.Clone(ms), i, m)
+}

@@ -49,3 +49,18 @@ const MaxAssets = MaxReports
 const MaxReports = 64
 
 const maxMemberText = 128 // bytes of an operator or an address; a name has a quarter
+
+// Limits of one attestation (spec: consensus §9).
+const (
+	MaxOpenRaised  = 4096
+	MaxTextInFacts = 200 // ids, addresses, hashes: the longest is an outpoint
+)
+
+// Clocks: ledger time is a rank of all seats' clocks (spec: consensus §7).
+
+const (
+	MaxAheadMillis = 60_000 // a clock further ahead counts only as far as Q seats say so
+	MinStepMillis  = 10_000
+	// MaxClockMillis keeps every sum of clocks far from overflow: the year 10889.
+	MaxClockMillis = 1 << 48
+)
