@@ -8,6 +8,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/batches"
 )
 
 // The two tiers of Bitcoin payouts (spec: outflows §6). Coins that clients
@@ -343,8 +344,8 @@ func (x *execution) planMerge(vault Watch, coins []Coin) Code {
 		tx.Inputs = append(tx.Inputs, s.input(k))
 		sum += k.Sats
 	}
-	own := scriptLen(vault.Address)
-	tx.Fee = (bitcoinVSize(len(coins), taproots(tx.Inputs), own, own)*rate.Rate + 999) / 1000
+	own := batches.ScriptLen(vault.Address)
+	tx.Fee = (batches.BitcoinVSize(len(coins), batches.Taproots(tx.Inputs), own, own)*rate.Rate + 999) / 1000
 	if sum < tx.Fee || (sum-tx.Fee)/2 < dustSats+spendVB(vault.Address)*c.MaxRate/1000 {
 		return BelowMin
 	}

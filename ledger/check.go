@@ -142,7 +142,7 @@ func (s *State) checkAttempts(b Batch) error {
 		}
 		switch {
 		case a.Bitcoin != nil:
-			if i > 0 && !a.Cancels() && !slices.Equal(a.Bitcoin.payments(), b.Attempts[0].Bitcoin.payments()) {
+			if i > 0 && !a.Cancels() && !slices.Equal(a.Bitcoin.Payments(), b.Attempts[0].Bitcoin.Payments()) {
 				return fmt.Errorf("attempt %d does not pay what the first did", a.K)
 			}
 			var in, out uint64
@@ -165,7 +165,7 @@ func (s *State) checkAttempts(b Batch) error {
 				return fmt.Errorf("attempt %d does not consume %s", a.K, b.Anchor)
 			}
 		case a.Numbered != nil:
-			if a.numberedAnchor() != b.Anchor {
+			if a.NumberedAnchor() != b.Anchor {
 				return fmt.Errorf("attempt %d does not consume %s", a.K, b.Anchor)
 			}
 		default:

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/internal/batches"
 )
 
 // seats is a cluster whose committee changes: it knows the key of everybody who
@@ -852,7 +853,7 @@ func TestNoTwoInQuarantine(t *testing.T) {
 			seen[fmt.Sprint(c)] = true
 		}
 		old := r.n - r.fresh
-		if want := binomial(old, r.m) + uint64(r.fresh)*binomial(old, r.m-1); uint64(len(seen)) != want {
+		if want := batches.Binomial(old, r.m) + uint64(r.fresh)*batches.Binomial(old, r.m-1); uint64(len(seen)) != want {
 			t.Errorf("%+v: %d committees, want %d", r, len(seen), want)
 		}
 		reached := map[MemberID]bool{}

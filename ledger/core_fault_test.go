@@ -34,7 +34,7 @@ func TestFault02_ReplacementWithoutTheAnchor(t *testing.T) {
 	}
 	u2 := a.Bitcoin.Inputs[1]
 	vault, _ := c.s.Vault(Bitcoin, address.RoleMinter)
-	owed := a.Bitcoin.payments()[0]
+	owed := a.Bitcoin.Payments()[0]
 	pays := []Payment{
 		{Asset: "btc", To: owed.Address, Amount: fixed.New(owed.Sats)},
 		{Asset: "btc", To: vault.Address, Amount: fixed.New(u2.Sats - owed.Sats - 2*a.Bitcoin.Fee)},
@@ -66,14 +66,14 @@ func TestFault16_RateBelowTheFloor(t *testing.T) {
 	o := c.withdrawBTC(w, "40000000")
 	c.tick(1000)
 	b := c.payment()
-	if got := b.Newest().rate(); got < chain.MinRate {
+	if got := b.Newest().FeeRate(); got < chain.MinRate {
 		t.Fatalf("planned at %d sat/kvB", got)
 	}
 	c.mine(Bitcoin, firstBumpBlocks)
 	c.tick(1000)
 	now, a := c.newest(b)
-	if a.Kind != AttemptBump || a.rate() < chain.MinRate*5/4 {
-		t.Fatalf("attempt %+v at %d", a, a.rate())
+	if a.Kind != AttemptBump || a.FeeRate() < chain.MinRate*5/4 {
+		t.Fatalf("attempt %+v at %d", a, a.FeeRate())
 	}
 	c.pay(now)
 	if got := c.s.Outflows.at(o.ID).State; got != Paid {
@@ -140,8 +140,8 @@ func TestFault23_SameAddressTwice(t *testing.T) {
 	ids := []uint64{c.small(w, "30000", 1, "5000"), c.small(w, "30000", 1, "5000")}
 	c.round()
 	b := c.batchOf(ids[0])
-	if c.batchOf(ids[1]).ID != b.ID || len(b.Newest().Bitcoin.payments()) != 2 {
-		t.Fatalf("payments %+v", b.Newest().Bitcoin.payments())
+	if c.batchOf(ids[1]).ID != b.ID || len(b.Newest().Bitcoin.Payments()) != 2 {
+		t.Fatalf("payments %+v", b.Newest().Bitcoin.Payments())
 	}
 	spends, pays := reads(c, b)
 	if err := c.s.VerifySpend(b.ID, 0, spends, pays); err != nil {

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/internal/batches"
 	"github.com/decred/dcrd/dcrec/secp256k1/v4"
 )
 
@@ -395,7 +396,7 @@ func TestCommittees(t *testing.T) {
 			}
 		}
 		grow(0, nil)
-		if got := binomial(r.n, a.M); got != uint64(len(all)) {
+		if got := batches.Binomial(r.n, a.M); got != uint64(len(all)) {
 			t.Fatalf("n=%d m=%d: %d combinations, counted %d", r.n, a.M, got, len(all))
 		}
 		for turn := range 2 * len(all) {
@@ -446,7 +447,7 @@ func TestRoster(t *testing.T) {
 	orders := map[string]bool{}
 	for i := range uint64(32) {
 		var s string
-		for _, m := range sortedByRank(e.Members, c.s.Head, batch, i) {
+		for _, m := range batches.SortedByRank(e.Members, c.s.Head, batch, i) {
 			s += m.String()[:8]
 		}
 		orders[s] = true

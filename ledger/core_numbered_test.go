@@ -190,7 +190,7 @@ func TestNumberedRetries(t *testing.T) {
 		c.time(first.Newest().Deadline - c.s.Millis + 5_000)
 		b := c.s.Batches.at(o.Batch)
 		a := b.Newest()
-		if len(b.Attempts) != 1 || a.Body != 1 || a.numberedAnchor() != first.Anchor || a.Deadline <= first.Newest().Deadline {
+		if len(b.Attempts) != 1 || a.Body != 1 || a.NumberedAnchor() != first.Anchor || a.Deadline <= first.Newest().Deadline {
 			t.Fatalf("%s: %+v after %+v", pool, b, first)
 		}
 		if pool == "icp" && (a.Numbered.Created != first.Newest().Numbered.Created || a.Numbered.Expiry <= first.Newest().Numbered.Expiry) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/batches"
 )
 
 // feeRate sets a chain's agreed rate, as fresh as it can be.
@@ -38,7 +39,7 @@ func TestFault17_BumpRule(t *testing.T) {
 		t.Fatalf("attempt %d after five blocks", a.K)
 	}
 	var rates, fees []uint64
-	rates, fees = append(rates, b.Newest().rate()), append(fees, first.Fee)
+	rates, fees = append(rates, b.Newest().FeeRate()), append(fees, first.Fee)
 	for i, blocks := range []uint64{1, nextBumpBlocks, nextBumpBlocks} {
 		c.mine(Bitcoin, blocks)
 		c.tick(1000)
@@ -47,13 +48,13 @@ func TestFault17_BumpRule(t *testing.T) {
 			t.Fatalf("attempt %+v", a)
 		}
 		tx := a.Bitcoin
-		if tx.Inputs[0].Outpoint != b.Anchor || !slices.Equal(tx.payments(), first.payments()) {
+		if tx.Inputs[0].Outpoint != b.Anchor || !slices.Equal(tx.Payments(), first.Payments()) {
 			t.Fatalf("bump %d pays or spends something else: %+v", i, tx)
 		}
-		if tx.Rate < slices.Max(rates)*5/4 || tx.Fee < slices.Max(fees)+tx.vsize() {
+		if tx.Rate < slices.Max(rates)*5/4 || tx.Fee < slices.Max(fees)+tx.VSize() {
 			t.Errorf("bump %d: %d sats at %d, after %v at %v", i, tx.Fee, tx.Rate, fees, rates)
 		}
-		rates, fees = append(rates, a.rate()), append(fees, tx.Fee)
+		rates, fees = append(rates, a.FeeRate()), append(fees, tx.Fee)
 	}
 	if err := c.s.Check(); err != nil {
 		t.Fatal(err)
@@ -88,8 +89,8 @@ func TestFault14_BumpWaitsAtTheCap(t *testing.T) {
 		}
 	}
 	now, a := c.newest(b)
-	if len(now.Attempts) != 2 || a.rate() > chain.MaxRate+1 || now.Stuck == 0 || stuck != 1 {
-		t.Errorf("%d transactions at %d of %d, stuck %d, said %d times", len(now.Attempts), a.rate(), chain.MaxRate, now.Stuck, stuck)
+	if len(now.Attempts) != 2 || a.FeeRate() > chain.MaxRate+1 || now.Stuck == 0 || stuck != 1 {
+		t.Errorf("%d transactions at %d of %d, stuck %d, said %d times", len(now.Attempts), a.FeeRate(), chain.MaxRate, now.Stuck, stuck)
 	}
 }
 
@@ -308,7 +309,7 @@ func TestFault56_FeeAbsurd(t *testing.T) {
 			body = 1
 		}
 		_, a := c.newest(b)
-		was := a.rate()
+		was := a.FeeRate()
 		p, _ := c.s.Chain(chain)
 		if a.Body != body || !c.s.FeeIsAbsurd(chain, a, FeeReport{Chain: chain, Rate: p.MinRate, Tip: 1}) && chain == Bitcoin {
 			t.Fatalf("%s: %d at %d, and the floor is not absurd", chain, a.Body, was)
@@ -332,8 +333,8 @@ func TestFault56_FeeAbsurd(t *testing.T) {
 		c.some(2, KindFeeAbsurd, f)
 		c.tick(1)
 		now, a := c.newest(b)
-		if a.Body != body+1 || a.rate() >= was || a.Kind != AttemptReprice {
-			t.Fatalf("%s: attempt %+v at %d after %d", chain, a, a.rate(), was)
+		if a.Body != body+1 || a.FeeRate() >= was || a.Kind != AttemptReprice {
+			t.Fatalf("%s: attempt %+v at %d after %d", chain, a, a.FeeRate(), was)
 		}
 		spends, pays := reads(c, now)
 		if err := c.s.VerifySpend(b.ID, a.K, spends, pays); err != nil {
@@ -485,8 +486,8 @@ func TestFault17_FeeMaxDecides(t *testing.T) {
 	if a.Body != 1 || len(tx.Inputs) != 2 || tx.Inputs[0].Outpoint != b.Anchor || c.s.Outflows.at(o.ID).State != Planned {
 		t.Fatalf("attempt %+v", a)
 	}
-	if want := first.Fee + tx.vsize(); tx.Fee != want || (tx.vsize()*tx.Rate+999)/1000 >= want {
-		t.Errorf("fee %d at %d for %d vB, want %d", tx.Fee, tx.Rate, tx.vsize(), want)
+	if want := first.Fee + tx.VSize(); tx.Fee != want || (tx.VSize()*tx.Rate+999)/1000 >= want {
+		t.Errorf("fee %d at %d for %d vB, want %d", tx.Fee, tx.Rate, tx.VSize(), want)
 	}
 	c.backed()
 }
@@ -497,10 +498,10 @@ func TestFault17_FeeMaxDecides(t *testing.T) {
 func TestCancelAtTheBodyLimit(t *testing.T) {
 	c, _, o, b := planned(t)
 	b = c.s.Batches.at(b.ID)
-	for b.bodies() < maxBodies { // as if every bump had found room below the cap
+	for b.Bodies() < batches.MaxBodies { // as if every bump had found room below the cap
 		next := b.Newest()
 		next.K, next.Body, next.Kind = next.K+1, next.Body+1, AttemptBump
-		if b.full(false) {
+		if b.Full(false) {
 			break
 		}
 		b.Attempts = append(b.Attempts, next)
@@ -508,15 +509,15 @@ func TestCancelAtTheBodyLimit(t *testing.T) {
 	c.s.Batches.put(b.ID, b)
 	c.mine(Bitcoin, firstBumpBlocks)
 	c.tick(c.s.Params.AttemptMillis * 4)
-	if now, _ := c.newest(b); now.bodies() != b.bodies() {
-		t.Fatalf("bumped beyond the limit: %d", now.bodies())
+	if now, _ := c.newest(b); now.Bodies() != b.Bodies() {
+		t.Fatalf("bumped beyond the limit: %d", now.Bodies())
 	}
 	c.feeRate(Bitcoin, 2_000, 0)
 	c.refresh()
 	c.agreed(ProposeCancel, OutflowAct{Batch: b.ID, Outcome: VoteRefund})
 	now, a := c.newest(b)
 	if !a.Cancels() {
-		t.Fatalf("%d transactions, and no cancel", now.bodies())
+		t.Fatalf("%d transactions, and no cancel", now.Bodies())
 	}
 	c.all(KindFinal, c.finalFact(now, OutcomeSelf))
 	if got := c.s.Outflows.at(o.ID).State; got != Refunded {
@@ -545,12 +546,12 @@ func TestFault57_DescendantsAreOutbid(t *testing.T) {
 		if a.Body == 0 {
 			return 0, 0, now.Stuck != 0
 		}
-		for _, p := range a.Bitcoin.payments() {
-			if !slices.Contains(b.Newest().Bitcoin.payments(), p) {
+		for _, p := range a.Bitcoin.Payments() {
+			if !slices.Contains(b.Newest().Bitcoin.Payments(), p) {
 				t.Errorf("a payee pays: %+v", p)
 			}
 		}
-		return a.Bitcoin.Fee, a.Bitcoin.vsize(), now.Stuck != 0
+		return a.Bitcoin.Fee, a.Bitcoin.VSize(), now.Stuck != 0
 	}
 	plain, vsize, _ := bump(0)
 	if plain == 0 {

@@ -10,9 +10,9 @@ import (
 	btcd "github.com/btcsuite/btcd/blockchain"
 	"github.com/btcsuite/btcd/btcutil"
 	"github.com/btcsuite/btcd/wire"
-
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/batches"
 )
 
 const taprootBegins = "bcrt1p"
@@ -28,7 +28,7 @@ func weight(tx *BitcoinTx) int64 {
 		m.AddTxIn(spent)
 	}
 	for _, o := range tx.Outputs {
-		m.AddTxOut(wire.NewTxOut(int64(o.Sats), scriptOf(o.Address)))
+		m.AddTxOut(wire.NewTxOut(int64(o.Sats), batches.ScriptOf(o.Address)))
 	}
 	return btcd.GetTransactionWeight(btcutil.NewTx(m))
 }
@@ -38,8 +38,8 @@ func weight(tx *BitcoinTx) int64 {
 func (c *cluster) paysRight(b Batch) *BitcoinTx {
 	c.t.Helper()
 	tx := b.Newest().Bitcoin
-	if vsize := uint64(weight(tx)+3) / 4; tx.vsize() != vsize {
-		c.t.Errorf("batch %d is taken for %d vB, and has %d", b.ID, tx.vsize(), vsize)
+	if vsize := uint64(weight(tx)+3) / 4; tx.VSize() != vsize {
+		c.t.Errorf("batch %d is taken for %d vB, and has %d", b.ID, tx.VSize(), vsize)
 	}
 	vault, _ := c.s.Vault(Bitcoin, b.Vault)
 	for _, in := range tx.Inputs {
@@ -51,7 +51,7 @@ func (c *cluster) paysRight(b Batch) *BitcoinTx {
 		if in.Taproot {
 			script = must(address.TaprootScript(in.Pub))
 		}
-		if !bytes.Equal(script, scriptOf(k.Address)) {
+		if !bytes.Equal(script, batches.ScriptOf(k.Address)) {
 			c.t.Errorf("batch %d: the key of an input is not that of %s", b.ID, k.Address)
 		}
 	}
@@ -111,7 +111,7 @@ func (c *cluster) paysFromBoth(w wallet, sats string) {
 	c.withdrawBTC(w, sats)
 	c.tick(1000)
 	tx := c.paysRight(c.payment())
-	if k := taproots(tx.Inputs); k == 0 || k == len(tx.Inputs) {
+	if k := batches.Taproots(tx.Inputs); k == 0 || k == len(tx.Inputs) {
 		c.t.Errorf("%d of %d inputs are Taproot", k, len(tx.Inputs))
 	}
 	c.pay(c.payment())

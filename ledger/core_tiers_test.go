@@ -189,7 +189,7 @@ func TestFault22_HundredAndOne(t *testing.T) {
 			used = append(used, in.Outpoint)
 		}
 		var least, most uint64
-		for i, out := range tx.payments() {
+		for i, out := range tx.Payments() {
 			o := c.s.Outflows.at(out.Outflow)
 			if out.Address != o.To || out.Sats != sats(o.Net) || b.Outflows[i] != o.ID {
 				t.Fatalf("output %+v for %+v", out, o)
@@ -244,7 +244,7 @@ func TestFault04_BumpKeepsEveryOutput(t *testing.T) {
 	c.mine(Bitcoin, firstBumpBlocks)
 	c.tick(1000)
 	now, a := c.newest(b)
-	if a.Kind != AttemptBump || !slices.Equal(a.Bitcoin.payments(), b.Newest().Bitcoin.payments()) || len(a.Bitcoin.payments()) != 5 {
+	if a.Kind != AttemptBump || !slices.Equal(a.Bitcoin.Payments(), b.Newest().Bitcoin.Payments()) || len(a.Bitcoin.Payments()) != 5 {
 		t.Fatalf("attempt %+v", a.Bitcoin)
 	}
 	c.pay(now)

@@ -21,13 +21,6 @@ type Descendants struct {
 	Sats  uint64 `cbor:"2,keyasint"`
 }
 
-// DescendantWord is what the ledger keeps of it.
-type DescendantWord struct {
-	Member MemberID `cbor:"1,keyasint"`
-	Sats   uint64   `cbor:"2,keyasint"`
-	Millis uint64   `cbor:"3,keyasint"` // ledger time when it arrived
-}
-
 // descendants takes a member's word about an open Bitcoin batch; about any other it
 // changes nothing.
 func (x *execution) descendants(m MemberID, f Descendants) Code {

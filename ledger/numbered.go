@@ -6,48 +6,6 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
-// Some chains, Solana and the Internet Computer among them, are paid on in numbered
-// transactions that live for minutes. The number is the sender's next one and the batch's
-// anchor: the chain takes one transaction of it at most (Solana by a marker, ICP by time and
-// memo). A retry has the same number and new bytes, since the old ones die: a batch keeps its
-// newest attempt alone, which outlives all before it (spec: outflows §5). What sets these
-// chains apart from each other stands in address.Chain.
-
-// NumberedTx fixes a numbered payment. Adapters make one transaction of it, and leave out what
-// theirs does not say.
-type NumberedTx struct {
-	Payer  Signer    `cbor:"1,keyasint"` // whose number it is: the hot vault
-	Number uint64    `cbor:"2,keyasint"`
-	Owner  Signer    `cbor:"3,keyasint"` // whose coins move: the payer, or the deposit address that is swept
-	Token  string    `cbor:"4,keyasint"` // empty: the chain's native coin
-	To     string    `cbor:"5,keyasint"`
-	Amount fixed.Int `cbor:"6,keyasint"`
-	Fee    fixed.Int `cbor:"7,keyasint"` // beside the amount, where the chain takes it of the same asset
-
-	Decimals uint8  `cbor:"8,keyasint"`
-	Units    uint64 `cbor:"9,keyasint"`  // of computing, at most
-	Price    uint64 `cbor:"10,keyasint"` // of a unit, as agreed
-	Tip      uint64 `cbor:"11,keyasint"` // likewise; on Solana the lamports that keep the marker
-
-	Block   string `cbor:"12,keyasint"` // recent one that it names
-	Height  uint64 `cbor:"13,keyasint"` // of that block
-	Created uint64 `cbor:"14,keyasint"` // ms; no retry changes it
-	Expiry  uint64 `cbor:"15,keyasint"` // ms; beyond it the transaction is dead
-}
-
-// Signer is a key of ours that signs.
-type Signer struct {
-	Address string       `cbor:"1,keyasint"`
-	Pub     []byte       `cbor:"2,keyasint"` // 32 bytes
-	Path    address.Path `cbor:"3,keyasint"`
-}
-
-// swept reports whether a payment moves a deposit, and not what the vault has.
-func (tx NumberedTx) swept() bool { return tx.Owner.Path != tx.Payer.Path }
-
-// NumberedAnchor names what at most one transaction of a sender consumes.
-func NumberedAnchor(sender string, number uint64) string { return EthereumAnchor(sender, number) }
-
 // RecentFact says that a finalized block's hash is good for transactions.
 type RecentFact struct {
 	Chain  string `cbor:"1,keyasint"`
@@ -119,7 +77,7 @@ func (x *execution) planNumbered(o Outflow) Code {
 	s.Gas.delete(gasKey(o.ID))
 	sender.Next, sender.Open = sender.Next+1, sender.Open+1
 	s.Senders.put(sender.Address, sender)
-	b := x.newBatch(a.Chain, next.numberedAnchor(), hot, []Outflow{o}, []fixed.Int{fee})
+	b := x.newBatch(a.Chain, next.NumberedAnchor(), hot, []Outflow{o}, []fixed.Int{fee})
 	next.Kind = AttemptFirst
 	x.openAttempt(b, next)
 	return OK
@@ -147,10 +105,6 @@ func (s *State) numberedTx(o Outflow, a AssetParam, hot Watch, tx NumberedTx) (n
 func (s *State) signer(w Watch) Signer {
 	c, _ := s.Chain(w.Chain)
 	return Signer{must(address.ChainOf(w.Chain).Signer(c.CAIP2, w.Pub)), w.Pub, w.Path}
-}
-
-func (a Attempt) numberedAnchor() string {
-	return NumberedAnchor(a.Numbered.Payer.Address, a.Numbered.Number)
 }
 
 // tryAgain plans the next attempt of a numbered payment, whose last one had its time. Where
@@ -284,17 +238,6 @@ func (s *State) usualCost(a AssetParam) (uint64, Code) {
 		return 0, Halted
 	}
 	return cost(rate.Rate, rate.Tip), OK
-}
-
-// taken is what a transaction takes out of custody of an asset at most.
-func (tx NumberedTx) taken(a AssetParam) (most fixed.Int) {
-	if c := address.ChainOf(a.Chain); c.Float && a.Token == "" {
-		most = fixed.New(c.Most)
-	}
-	if tx.Token == a.Token && !tx.swept() {
-		most = must(fixed.Add(most, must(fixed.Add(tx.Amount, tx.Fee))))
-	}
-	return most
 }
 
 // PaidAt is how an address of ours is paid in every asset: the one that it is watched by may be

@@ -8,16 +8,6 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
-// HoldCause is why a batch went on HOLD: it decides which outcomes are possible.
-type HoldCause uint8
-
-const (
-	HeldForeign HoldCause = 1 // a final transaction that was never planned consumed its anchor
-	HeldUnclear HoldCause = 2 // ours is final and succeeded, and does not show the payment
-	HeldUndone  HoldCause = 3 // what made its anchor left the chain
-	HeldFork    HoldCause = 4 // its chain forked beyond finality
-)
-
 // WantedCoin is a coin that a vote lets in. It is counted when a quorum sees it
 // final at a vault's address.
 type WantedCoin struct {

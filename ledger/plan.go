@@ -7,6 +7,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/batches"
 )
 
 // Bitcoin (spec: outflows §3.1, §6.4, §7).
@@ -17,52 +18,18 @@ const (
 	maxNoChange = 5_000 // sats that may go to the fee rather than into change
 )
 
-// Weights of an input with its signature at its largest, of a P2WPKH and of a P2TR coin.
-const (
-	keyHashWeight = 272
-	taprootWeight = 230
-)
-
-// Lengths of the output scripts of our own addresses.
-const (
-	keyHashScript = 22
-	taprootScript = 34
-)
-
-// bitcoinVSize is the size of a transaction in vB, taproot being how many of its inputs are of
-// P2TR coins and all others of P2WPKH ones (spec: outflows §7).
-func bitcoinVSize(inputs, taproot int, scriptLens ...int) uint64 {
-	w := 42 + keyHashWeight*(inputs-taproot) + taprootWeight*taproot
-	for _, l := range scriptLens {
-		w += 4 * (9 + l)
-	}
-	return uint64(w+3) / 4
-}
-
 // spendVB is what spending a coin at an address of ours costs later, vB.
 func spendVB(addr string) uint64 {
-	if isTaproot(addr) {
-		return (taprootWeight + 3) / 4
+	if batches.IsTaproot(addr) {
+		return (batches.TaprootWeight + 3) / 4
 	}
-	return keyHashWeight / 4
+	return batches.KeyHashWeight / 4
 }
-
-func isTaproot(addr string) bool { return scriptLen(addr) == taprootScript }
 
 // input is how a transaction spends a coin.
 func (s *State) input(k Coin) BitcoinIn {
 	w := s.Watched.at(Bitcoin + "/" + k.Address)
-	return BitcoinIn{Outpoint: k.Outpoint, Sats: k.Sats, Pub: w.Pub, Path: w.Path, Taproot: isTaproot(k.Address)}
-}
-
-// taproots counts the inputs of P2TR coins.
-func taproots(ins []BitcoinIn) (n int) {
-	for _, in := range ins {
-		if in.Taproot {
-			n++
-		}
-	}
-	return n
+	return BitcoinIn{Outpoint: k.Outpoint, Sats: k.Sats, Pub: w.Pub, Path: w.Path, Taproot: batches.IsTaproot(k.Address)}
 }
 
 // recipient is one output to plan: what it takes from the account, and where it goes.
@@ -180,13 +147,13 @@ func (s *State) bitcoinPlan(vault Watch, heir string, pays []recipient, waiting 
 		parts, change = 1, change+topUp
 	}
 	for range parts {
-		lens = append(lens, scriptLen(vault.Address))
+		lens = append(lens, batches.ScriptLen(vault.Address))
 	}
 	tx = BitcoinTx{LockTime: tip, Rate: rate.Rate}
 	for _, k := range picked {
 		tx.Inputs = append(tx.Inputs, s.input(k))
 	}
-	fee := kvb(bitcoinVSize(len(picked), taproots(tx.Inputs), lens...))
+	fee := kvb(batches.BitcoinVSize(len(picked), batches.Taproots(tx.Inputs), lens...))
 	n := uint64(len(pays))
 	tx.Fee = fee
 	fee += topUp
@@ -371,11 +338,6 @@ func (x *execution) planEthereum(o Outflow) Code {
 	return OK
 }
 
-// EthereumAnchor names the resource that one transaction of a sender consumes.
-func EthereumAnchor(sender string, sequence uint64) string {
-	return fmt.Sprintf("%s:%d", sender, sequence)
-}
-
 // senderOf: payouts leave the hot address, gas for sweeps a funding address of
 // its own, so that sweeps never hold up clients; a sweep leaves its deposit
 // address.
@@ -476,9 +438,9 @@ func (s *State) Quote(asset, to string, gross fixed.Int) (fee, suggested fixed.I
 		if !ok {
 			return fixed.Int{}, fixed.Int{}, Halted
 		}
-		vsize := bitcoinVSize(1, 0, 34, keyHashScript) // before the coins are known: one input, change, the largest payee
+		vsize := batches.BitcoinVSize(1, 0, 34, batches.KeyHashScript) // before the coins are known: one input, change, the largest payee
 		if c.Taproot {
-			vsize = bitcoinVSize(1, 1, 34, taprootScript)
+			vsize = batches.BitcoinVSize(1, 1, 34, batches.TaprootScript)
 		}
 		var topUp uint64
 		if sats, ok := gross.Uint64(); ok {
@@ -488,7 +450,7 @@ func (s *State) Quote(asset, to string, gross fixed.Int) (fee, suggested fixed.I
 			}
 			if vault, ok := s.Vault(Bitcoin, role); ok {
 				if tx, fees, code := s.bitcoinPlan(vault, "", []recipient{{to, sats}}, 0); code == OK {
-					vsize = tx.vsize()
+					vsize = tx.VSize()
 					if paid, _ := fees[0].Uint64(); paid > tx.Fee {
 						topUp = paid - tx.Fee
 					}

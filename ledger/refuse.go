@@ -18,12 +18,6 @@ type Refusal struct {
 	Reason  string `cbor:"3,keyasint"` // printable ASCII
 }
 
-// Refuser is a member that refuses an attempt.
-type Refuser struct {
-	Member MemberID `cbor:"1,keyasint"`
-	Reason string   `cbor:"2,keyasint"`
-}
-
 func (x *execution) refuses(m MemberID, f Refusal) Code {
 	s := x.s
 	b, ok := s.Batches.get(f.Batch)
@@ -45,23 +39,4 @@ func (x *execution) refuses(m MemberID, f Refusal) Code {
 	s.Batches.put(b.ID, b)
 	x.emit(Event{Name: "signer-refuses", Batch: b.ID, Note: m.String() + " " + f.Reason})
 	return OK
-}
-
-// RefusedBy returns why a member refuses an attempt; empty: it does not.
-func (a Attempt) RefusedBy(m MemberID) string {
-	for _, r := range a.Refused {
-		if r.Member == m {
-			return r.Reason
-		}
-	}
-	return ""
-}
-
-// refusers are the members that refuse an attempt, in the order of their ids.
-func (a Attempt) refusers() []MemberID {
-	var ms []MemberID
-	for _, r := range a.Refused {
-		ms = append(ms, r.Member)
-	}
-	return ms
 }

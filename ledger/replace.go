@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
@@ -15,13 +14,6 @@ import (
 // while the ones before it may still be on their way (spec: outflows §1, §3.2).
 
 const (
-	// maxBodies bounds the distinct transactions of a batch; then the last is
-	// retried for ever (spec: outflows §2.2).
-	maxBodies = 64
-
-	// cancelBodies of them are kept for a cancel and its bumps: what was bumped as
-	// often as it may be must still be cancelled when its gates fail or a vote says so.
-	cancelBodies = 8
 
 	// Bitcoin's cadence, in blocks without a spend of the anchor.
 	firstBumpBlocks = 6
@@ -148,14 +140,14 @@ func failsForGood(c Code) bool { return c == HealthFactor || c == MaxLTV || c ==
 // bumpDue: the chain's cadence has passed without a spend of the anchor. A batch
 // of 64 transactions only retries.
 func (s *State) bumpDue(b Batch) bool {
-	if b.full(false) {
+	if b.Full(false) {
 		return false
 	}
 	if b.Chain == Ethereum {
 		return s.Millis >= b.Planned+bumpMillis
 	}
 	wait := uint64(nextBumpBlocks)
-	if b.bodies() == 1 {
+	if b.Bodies() == 1 {
 		wait = firstBumpBlocks
 	}
 	return s.Tips.at(b.Chain).Height >= b.Tip+wait
@@ -179,27 +171,18 @@ func (s *State) Holds(b Batch) bool {
 func (s *State) absurd(b Batch) bool {
 	a := b.Newest()
 	e, ok := s.epochNumber(a.Epoch)
-	if !ok || len(a.Absurd) < e.F+1 || b.full(false) {
+	if !ok || len(a.Absurd) < e.F+1 || b.Full(false) {
 		return false
 	}
 	rate, ok := s.freshRate(b.Chain)
 	if !ok {
 		return false
 	}
-	was, is := a.rate(), rate.Rate
+	was, is := a.FeeRate(), rate.Rate
 	if a.Ethereum != nil {
 		is = rate.Tip + 2*rate.Rate
 	}
 	return 3*is <= 2*was || 2*is >= 3*was
-}
-
-// rate is what a transaction pays for its size: sat/kvB, or wei a gas.
-func (a Attempt) rate() uint64 {
-	if a.Bitcoin == nil {
-		return a.Ethereum.FeeCap
-	}
-	vsize := a.Bitcoin.vsize()
-	return max(a.Bitcoin.Rate, (a.Bitcoin.Fee*1000+vsize-1)/vsize)
 }
 
 // feeAbsurd: a member's own estimate is more than threefold away from what an
@@ -232,36 +215,13 @@ func (s *State) FeeIsAbsurd(chain string, a Attempt, r FeeReport) bool {
 	if a.Ethereum != nil {
 		own = min(max(r.Tip, p.MinTip)+2*own, p.MaxRate)
 	}
-	return own > absurdFactor*a.rate() || a.rate() > absurdFactor*own
-}
-
-// Cancels reports whether the transaction pays nobody and only consumes the
-// anchor. What it is follows from its content: a retry of a cancel is one too.
-func (a Attempt) Cancels() bool {
-	switch {
-	case a.Bitcoin != nil:
-		return !slices.ContainsFunc(a.Bitcoin.Outputs, func(o BitcoinOut) bool { return o.Outflow != 0 })
-	case a.Ethereum != nil:
-		return a.Ethereum.To == a.Ethereum.From && a.Ethereum.Value.IsZero() && len(a.Ethereum.Data) == 0
-	}
-	return false
-}
-
-// bodies is how many distinct transactions were planned.
-func (b Batch) bodies() uint64 { return b.Newest().Body + 1 }
-
-// full: no further transaction may be planned, a cancel or one that is none.
-func (b Batch) full(cancel bool) bool {
-	if cancel || b.Newest().Cancels() {
-		return b.bodies() >= maxBodies
-	}
-	return b.bodies() >= maxBodies-cancelBodies
+	return own > absurdFactor*a.FeeRate() || a.FeeRate() > absurdFactor*own
 }
 
 // replace plans another transaction for a batch, on its anchor. What a cancel
 // replaces is never paid by this batch again. It reports whether it could.
 func (x *execution) replace(b Batch, kind AttemptKind) bool {
-	if b.full(kind == AttemptCancel) {
+	if b.Full(kind == AttemptCancel) {
 		return false
 	}
 	var short fixed.Int // wei that a sender lacks
@@ -270,7 +230,7 @@ func (x *execution) replace(b Batch, kind AttemptKind) bool {
 		if b.Newest().Cancels() {
 			kind = AttemptCancel // a cancel is replaced by a dearer cancel
 		}
-		next := Attempt{K: b.Newest().K + 1, Kind: kind, Body: b.bodies()}
+		next := Attempt{K: b.Newest().K + 1, Kind: kind, Body: b.Bodies()}
 		var code Code
 		switch b.Chain {
 		case Bitcoin:
@@ -326,7 +286,7 @@ func (x *execution) replaceBitcoin(b Batch, kind AttemptKind) (*BitcoinTx, Code)
 		if s.dead(*a.Bitcoin) {
 			continue // no mempool holds it, and none has to be outbid
 		}
-		rateMax, feeMax = max(rateMax, a.rate()), max(feeMax, a.Bitcoin.Fee)
+		rateMax, feeMax = max(rateMax, a.FeeRate()), max(feeMax, a.Bitcoin.Fee)
 	}
 	rate := max(today.Rate, min((rateMax*5+3)/4, c.MaxRate), rateMax+minRelayKvB)
 	least := feeMax + s.descendantFees(b.ID) // what is built upon an attempt goes with it
@@ -370,7 +330,7 @@ func (x *execution) replaceBitcoin(b Batch, kind AttemptKind) (*BitcoinTx, Code)
 		spare = spare[1:]
 	}
 	slices.SortFunc(tx.Inputs[1:], func(a, b BitcoinIn) int { return cmp.Compare(a.Outpoint, b.Outpoint) })
-	if tx.Fee*1000 > tx.vsize()*c.MaxRate+maxNoChange*1000 {
+	if tx.Fee*1000 > tx.VSize()*c.MaxRate+maxNoChange*1000 {
 		return nil, FeeTooHigh
 	}
 	x.freeze(tx, b.ID)
@@ -390,7 +350,7 @@ func (s *State) dead(tx BitcoinTx) bool {
 // outputs fills in what a replacement pays. NoLiquidity: the inputs do not reach.
 func (s *State) outputs(tx *BitcoinTx, b Batch, kind AttemptKind, vault string, sum, rate, least uint64) Code {
 	fee := func() uint64 {
-		vsize := tx.vsize()
+		vsize := tx.VSize()
 		f := (vsize*rate + 999) / 1000
 		if least > 0 {
 			f = max(f, least+vsize*minRelayKvB/1000)
@@ -418,7 +378,7 @@ func (s *State) outputs(tx *BitcoinTx, b Batch, kind AttemptKind, vault string, 
 		return OK
 	}
 	var paid uint64
-	tx.Outputs = b.Attempts[0].Bitcoin.payments()
+	tx.Outputs = b.Attempts[0].Bitcoin.Payments()
 	for _, o := range tx.Outputs {
 		paid += o.Sats
 	}
@@ -465,31 +425,6 @@ func (x *execution) freeze(tx BitcoinTx, batch uint64) {
 			s.Coins.put(in.Outpoint, k)
 		}
 	}
-}
-
-// payments are the outputs that pay outflows, in order.
-func (tx BitcoinTx) payments() []BitcoinOut {
-	return slices.DeleteFunc(slices.Clone(tx.Outputs), func(o BitcoinOut) bool { return o.Outflow == 0 })
-}
-
-// vsize is the size of the transaction with every signature at its largest, vB.
-func (tx BitcoinTx) vsize() uint64 {
-	lens := make([]int, len(tx.Outputs))
-	for i, o := range tx.Outputs {
-		lens[i] = scriptLen(o.Address)
-	}
-	return bitcoinVSize(len(tx.Inputs), taproots(tx.Inputs), lens...)
-}
-
-// scriptLen is the length of the output script of an address that was valid
-// when it was planned.
-func scriptLen(to string) int {
-	for _, net := range []string{address.Mainnet, address.Testnet, address.Regtest} {
-		if script, err := address.ScriptOf(net, to); err == nil {
-			return len(script)
-		}
-	}
-	return 34
 }
 
 // replaceEthereum makes the next transaction of a batch: the same sequence, both

@@ -398,7 +398,7 @@ func (s *State) leaving(a AssetParam, height uint64) (sure, unsure fixed.Int) {
 		if b.Kind != BatchPay || b.Chain != a.Chain {
 			continue
 		}
-		if body, ok := b.bodySpent(); ok && b.Chain == Bitcoin && b.Spent.Height <= height {
+		if body, ok := b.BodySpent(); ok && b.Chain == Bitcoin && b.Spent.Height <= height {
 			sure = must(fixed.Add(sure, s.taken(body, a)))
 			continue
 		}
@@ -414,14 +414,6 @@ func (s *State) leaving(a AssetParam, height uint64) (sure, unsure fixed.Int) {
 		}
 	}
 	return sure, unsure
-}
-
-// bodySpent is the transaction that is attested to have spent the anchor.
-func (b Batch) bodySpent() (Attempt, bool) {
-	if b.Spent == nil {
-		return Attempt{}, false
-	}
-	return b.Body(b.Spent.Body)
 }
 
 // taken is what a transaction takes out of custody of an asset at most, its fee
@@ -447,7 +439,7 @@ func (s *State) taken(at Attempt, a AssetParam) fixed.Int {
 	case at.Ethereum != nil && at.Ethereum.To == a.Token:
 		return transferred(at.Ethereum.Data)
 	case at.Numbered != nil:
-		return at.Numbered.taken(a)
+		return at.Numbered.Taken(a)
 	}
 	return fixed.Int{}
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/batches"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
@@ -250,7 +251,7 @@ func (x *execution) openAttempt(b Batch, a Attempt) {
 	e, try := s.signers(b.Key)
 	if len(a.Roster) == 0 {
 		if a.Roster = s.roster(e, b.ID, a.K); len(b.Attempts) > 0 {
-			a.Roster = last(a.Roster, b.Newest().refusers())
+			a.Roster = last(a.Roster, b.Newest().Refusers())
 		}
 	}
 	if a.M == 0 {
@@ -288,7 +289,7 @@ func (x *execution) openAttempt(b Batch, a Attempt) {
 // is joined, and spoilt.
 func (s *State) roster(e Epoch, batch, attempt uint64) []MemberID {
 	var present, absent, blamed []MemberID
-	for _, m := range sortedByRank(e.Members, s.Head, batch, attempt) {
+	for _, m := range batches.SortedByRank(e.Members, s.Head, batch, attempt) {
 		switch seat := s.Seats.at(m.String()); {
 		case s.LastUntil(m) != 0:
 			blamed = append(blamed, m)
@@ -329,7 +330,7 @@ func (x *execution) retry(b Batch) {
 		return
 	}
 	span := min(2*(a.Deadline-a.Millis), maxAttemptMillis)
-	gave := append(slices.Clone(a.Gave), a.refusers()...)
+	gave := append(slices.Clone(a.Gave), a.Refusers()...)
 	a.K, a.Kind, a.Gave, a.Refused = a.K+1, AttemptRetry, nil, nil
 	a.Deadline = x.s.Millis + span
 	if b.Kind == BatchPay {
@@ -425,30 +426,6 @@ func (x *execution) noteBlamed(b Batch, blamed []MemberID) {
 		}
 		s.setNextKey(i, k)
 	}
-}
-
-// Signatures is how many an attempt needs.
-func (a Attempt) Signatures() int {
-	switch {
-	case a.Bitcoin != nil:
-		return len(a.Bitcoin.Inputs)
-	case a.Numbered != nil && a.Numbered.Owner.Address != a.Numbered.Payer.Address:
-		return 2
-	}
-	return 1
-}
-
-// Newest is the attempt that may be signed.
-func (b Batch) Newest() Attempt { return b.Attempts[len(b.Attempts)-1] }
-
-// Body returns the newest attempt with the given transaction.
-func (b Batch) Body(body uint64) (Attempt, bool) {
-	for i := len(b.Attempts) - 1; i >= 0; i-- {
-		if b.Attempts[i].Body == body {
-			return b.Attempts[i], true
-		}
-	}
-	return Attempt{}, false
 }
 
 func (s *State) closeBatch(id uint64) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/batches"
 )
 
 // VerifySpend refuses an unsigned transaction that pays an outflow without
@@ -94,7 +95,7 @@ func (s *State) verifyChange(b Batch, spends []string, pays, left []Payment) err
 	}
 	fee := c.Sub(in, out)
 	chain, _ := s.Chain(Bitcoin)
-	vsize := bitcoinVSize(len(spends), 0, 34) + uint64(len(pays))*43
+	vsize := batches.BitcoinVSize(len(spends), 0, 34) + uint64(len(pays))*43
 	most := fixed.New(vsize*chain.MaxRate/1000 + maxNoChange)
 	if c.Err() != nil || most.Less(fee) {
 		return fmt.Errorf("batch %d: the fee of %s sats exceeds the limit of %s", b.ID, fee, most)

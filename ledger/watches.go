@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/internal/batches"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
@@ -174,9 +175,9 @@ func watchKey(name string) string {
 			script, err := address.ScriptOf(network, addr)
 			switch {
 			case err != nil:
-			case len(script) == keyHashScript:
+			case len(script) == batches.KeyHashScript:
 				return string(append([]byte{watchBitcoin + byte(i)}, script[2:]...))
-			case len(script) == taprootScript && script[0] == opTaproot:
+			case len(script) == batches.TaprootScript && script[0] == opTaproot:
 				return string(append([]byte{watchTaproot + byte(i)}, script[2:]...))
 			}
 		}

@@ -253,7 +253,7 @@ func (w *wholeWorld) confirm(b Batch, final bool) {
 	if b = w.s.Batches.at(b.ID); b.Done {
 		return
 	}
-	a, mined := b.bodySpent()
+	a, mined := b.BodySpent()
 	if !mined {
 		if a = b.Newest(); w.oneIn(4) { // an older transaction wins the race
 			a = pickOne(w, b.Attempts...)

@@ -183,7 +183,7 @@ func (w *wholeWorld) decideAct(kind ProposalKind, a OutflowAct) {
 // holdExits are the proposals that would take a batch out of HOLD.
 func (w *wholeWorld) holdExits(b Batch) (all []Proposal) {
 	a := b.Newest()
-	if mined, ok := b.bodySpent(); ok {
+	if mined, ok := b.BodySpent(); ok {
 		a = mined
 	}
 	var fee fixed.Int

@@ -1,4 +1,4 @@
-package ledger
+package batches
 
 import (
 	"crypto/sha256"
@@ -36,7 +36,7 @@ func (tx BitcoinTx) TxID() string {
 	}
 	b = compactSize(b, len(tx.Outputs))
 	for _, o := range tx.Outputs {
-		script := scriptOf(o.Address)
+		script := ScriptOf(o.Address)
 		if script == nil {
 			return ""
 		}
@@ -59,8 +59,8 @@ func compactSize(b []byte, n int) []byte {
 	return binary.LittleEndian.AppendUint16(append(b, 0xfd), uint16(n))
 }
 
-// scriptOf is the output script of an address that was valid when it was planned.
-func scriptOf(to string) []byte {
+// ScriptOf is the output script of an address that was valid when it was planned.
+func ScriptOf(to string) []byte {
 	for _, net := range []string{address.Mainnet, address.Testnet, address.Regtest} {
 		if script, err := address.ScriptOf(net, to); err == nil {
 			return script

@@ -1,21 +1,23 @@
-package ledger
+package batches
 
 import (
 	"crypto/sha256"
 	"encoding/binary"
 	"slices"
+
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // TurnLimit is how many turns of one attempt a member joins: four times every
 // committee of a 3-of-4 cluster. Then only the deadline helps.
 const TurnLimit = 16
 
-// sortedByRank orders members by SHA256("coffer/roster/1" ‖ At ‖ batch ‖ attempt ‖ member):
+// SortedByRank orders members by SHA256("coffer/roster/1" ‖ At ‖ batch ‖ attempt ‖ member):
 // an order nobody chose (spec: signing §3).
-func sortedByRank(members []Member, at Hash, batch, attempt uint64) []MemberID {
+func SortedByRank(members []core.Member, at core.Hash, batch, attempt uint64) []core.MemberID {
 	type ranked struct {
-		id   MemberID
-		rank Hash
+		id   core.MemberID
+		rank core.Hash
 	}
 	rs := make([]ranked, len(members))
 	for i, m := range members {
@@ -25,7 +27,7 @@ func sortedByRank(members []Member, at Hash, batch, attempt uint64) []MemberID {
 		rs[i] = ranked{m.ID, sha256.Sum256(append(b, m.ID[:]...))}
 	}
 	slices.SortFunc(rs, func(a, b ranked) int { return slices.Compare(a.rank[:], b.rank[:]) })
-	ids := make([]MemberID, len(rs))
+	ids := make([]core.MemberID, len(rs))
 	for i, r := range rs {
 		ids[i] = r.id
 	}
@@ -38,7 +40,7 @@ func sortedByRank(members []Member, at Hash, batch, attempt uint64) []MemberID {
 //
 // Combinations with two members in quarantine are left out; no epoch is planned in
 // which no other is left.
-func (a Attempt) Committee(turn uint64) []MemberID {
+func (a Attempt) Committee(turn uint64) []core.MemberID {
 	round := a.round()
 	if len(round) == 0 {
 		return nil
@@ -49,7 +51,7 @@ func (a Attempt) Committee(turn uint64) []MemberID {
 // NextTurn is the lowest turn from at on whose committee fits; false: none of the
 // round does, and at it is. It looks at each committee once: where c of n are
 // missing the only one left may be the last (at 7 of 10 the 120th).
-func (a Attempt) NextTurn(at uint64, fits func(committee []MemberID) bool) (turn uint64, ok bool) {
+func (a Attempt) NextTurn(at uint64, fits func(committee []core.MemberID) bool) (turn uint64, ok bool) {
 	round := a.round()
 	size := uint64(len(round))
 	for t := at; t < at+size; t++ {
@@ -67,7 +69,7 @@ func (a Attempt) LastTurn() uint64 { return TurnLimit * uint64(len(a.round())) }
 
 // round lists the combinations that turns go through, again and again.
 func (a Attempt) round() []uint64 {
-	all := binomial(len(a.Roster), a.M)
+	all := Binomial(len(a.Roster), a.M)
 	fit := make([]uint64, 0, all)
 	for k := range all {
 		if len(a.Fresh) < 2 || a.fresh(k) < 2 {
@@ -87,23 +89,23 @@ func (a Attempt) fresh(k uint64) (n int) {
 	return n
 }
 
-func (a Attempt) combination(k uint64) []MemberID {
+func (a Attempt) combination(k uint64) []core.MemberID {
 	n, m := len(a.Roster), a.M
-	ids := make([]MemberID, 0, m)
+	ids := make([]core.MemberID, 0, m)
 	for pos := 0; len(ids) < m; pos++ {
-		with := binomial(n-pos-1, m-len(ids)-1) // combinations that take pos
+		with := Binomial(n-pos-1, m-len(ids)-1) // combinations that take pos
 		if k < with {
 			ids = append(ids, a.Roster[pos])
 		} else {
 			k -= with
 		}
 	}
-	slices.SortFunc(ids, func(a, b MemberID) int { return slices.Compare(a[:], b[:]) })
+	slices.SortFunc(ids, func(a, b core.MemberID) int { return slices.Compare(a[:], b[:]) })
 	return ids
 }
 
-// binomial is exact for the at most 10 members there are.
-func binomial(n, k int) uint64 {
+// Binomial is exact for the at most 10 members there are.
+func Binomial(n, k int) uint64 {
 	if k < 0 || k > n {
 		return 0
 	}
