@@ -1,7 +1,6 @@
 package ledger
 
 import (
-	"crypto/sha256"
 	"fmt"
 	"slices"
 	"strings"
@@ -17,7 +16,7 @@ func (x *execution) attestation(a *Attestation) Code {
 	if a.Cluster != s.Cluster {
 		return WrongCluster
 	}
-	if !s.maySay(a.Member, a.Kind) {
+	if !s.committee().MayAttest(a.Member, a.Kind) {
 		return NotAllowed
 	}
 	if !x.verdicts.Verdict(a.SignatureCheck()) {
@@ -68,27 +67,27 @@ func (x *execution) say(a *Attestation) Code {
 	case KindDescendants:
 		return handle(a, x.descendants)
 	case KindShareReady:
-		return handle(a, x.shareReady)
+		return handle(a, x.committee().ShareReady)
 	case KindTestSig:
-		return handle(a, x.testSig)
+		return handle(a, x.committee().TestSig)
 	case KindFlip:
 		return handle(a, x.flip)
 	case KindRepaySeen:
 		return handle(a, x.repaySeen)
 	case KindRefusal:
-		return handle(a, x.refuses)
+		return handle(a, x.committee().Refuses)
 	case KindVote:
 		return handle(a, x.vote)
 	case KindPause:
 		return handle(a, x.pause)
 	case KindLeave:
-		return handle(a, x.leave)
+		return handle(a, x.committee().Leave)
 	case KindWiped:
-		return handle(a, x.wiped)
+		return handle(a, x.committee().Wiped)
 	case KindBlame:
-		return handle(a, x.blame)
+		return handle(a, x.committee().Blame)
 	case KindDrill:
-		return handle(a, x.drill)
+		return handle(a, x.committee().Drill)
 	case KindGas:
 		return handle(a, x.gas)
 	case KindRecent:
@@ -404,81 +403,6 @@ func (x *execution) heights(m MemberID, reports []HeightReport) Code {
 		}
 	}
 	return OK
-}
-
-// Facts.
-
-// fact counts m's word for a fact and reports whether it has just come to
-// quorum. Only current members count, whoever spoke before them.
-func (x *execution) fact(m MemberID, kind Kind, body any, quorum int) bool {
-	s := x.s
-	e := s.Epoch()
-	if !e.Has(m) {
-		return false
-	}
-	key := factKey(kind, body)
-	t, known := s.Tally.get(key)
-	if !known {
-		seat := s.Seats.at(m.String())
-		if seat.Raised >= core.MaxOpenRaised {
-			s.dropOldestTally(m)
-			seat = s.Seats.at(m.String())
-		}
-		seat.Raised++
-		s.Seats.put(m.String(), seat)
-		t = Tally{Kind: kind, First: m, Height: s.Height}
-	}
-	t.Members = core.WithMember(t.Members, m)
-	n := 0
-	for _, mm := range t.Members {
-		if e.Has(mm) {
-			n++
-		}
-	}
-	if n < quorum {
-		s.Tally.put(key, t)
-		return false
-	}
-	s.Tally.put(key, t)
-	s.dropTally(key)
-	return true
-}
-
-func factKey(kind Kind, body any) string {
-	h := sha256.Sum256(Marshal([]any{kind, body}))
-	return Hash(h).String()
-}
-
-func (s *State) dropTally(key string) {
-	t, ok := s.Tally.get(key)
-	if !ok {
-		return
-	}
-	s.Tally.delete(key)
-	seat := s.Seats.at(t.First.String())
-	if seat.Raised > 0 {
-		seat.Raised--
-	}
-	s.Seats.put(t.First.String(), seat)
-}
-
-// dropOldestTally makes room for a member that raised too many facts nobody
-// else saw. What was dropped may be raised again.
-func (s *State) dropOldestTally(m MemberID) {
-	var oldest string
-	var height uint64
-	for k, t := range s.Tally.all() {
-		if t.First == m && (oldest == "" || t.Height < height) {
-			oldest, height = k, t.Height
-		}
-	}
-	s.dropTally(oldest)
-}
-
-// Heard reports whether the ledger has m's word for a fact still being tallied.
-func (s *State) Heard(m MemberID, kind Kind, body any) bool {
-	t, ok := s.Tally.get(factKey(kind, body))
-	return ok && slices.Contains(t.Members, m)
 }
 
 func upsert[T any](list []T, v T, key func(T) string) []T {

@@ -126,32 +126,9 @@ type FloatFact struct {
 	Amount  fixed.Int `cbor:"3,keyasint"`
 }
 
-// GaveUp says that a member cannot sign an attempt any more.
-type GaveUp struct {
-	Batch   uint64     `cbor:"1,keyasint"`
-	Attempt uint64     `cbor:"2,keyasint"`
-	Blamed  []MemberID `cbor:"3,keyasint"` // sorted; a hint, never proof
-}
-
 // FeeAbsurd says that a member's own estimate is more than threefold away from
 // what a transaction pays.
 type FeeAbsurd struct {
 	Batch uint64 `cbor:"1,keyasint"`
 	Body  uint64 `cbor:"2,keyasint"` // which of the batch's transactions
-}
-
-// ShareReady says that a member has staged its KeyShare, read it back and
-// decrypted it.
-type ShareReady struct {
-	Key        string `cbor:"1,keyasint"`
-	Epoch      uint64 `cbor:"2,keyasint"`
-	Try        uint64 `cbor:"3,keyasint"`
-	Pub        []byte `cbor:"4,keyasint"`
-	Transcript Hash   `cbor:"5,keyasint"`
-}
-
-// TestSig is a test signature that a member has verified.
-type TestSig struct {
-	Batch     uint64 `cbor:"1,keyasint"`
-	Signature []byte `cbor:"2,keyasint"` // r‖s, or Ed25519's 64 bytes
 }

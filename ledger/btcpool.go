@@ -288,7 +288,7 @@ func (x *execution) poolFloat(m MemberID, w Watch, f InflowFact) Code {
 	if n < s.Params.MinCoin {
 		return BelowMin
 	}
-	if !x.fact(m, KindInflow, f, s.Epoch().Q()) {
+	if !x.committee().CountFact(m, KindInflow, f, s.Epoch().Q()) {
 		return OK
 	}
 	defer x.moves(Bitcoin, f.Height)()
@@ -354,7 +354,7 @@ func (x *execution) planMerge(vault Watch, coins []Coin) Code {
 	tx.Outputs = []BitcoinOut{{Address: vault.Address, Sats: half, Outflow: o.ID}, {Address: vault.Address, Sats: sum - tx.Fee - half}}
 	b := x.newBatch(Bitcoin, tx.Inputs[0].Outpoint, vault, []Outflow{o}, []fixed.Int{{}})
 	x.freeze(tx, b.ID)
-	x.openAttempt(b, Attempt{Kind: AttemptFirst, Bitcoin: &tx})
+	x.committee().OpenAttempt(b, Attempt{Kind: AttemptFirst, Bitcoin: &tx})
 	return OK
 }
 

@@ -75,13 +75,13 @@ func (s *State) Check() error {
 	if err := s.checkTiers(); err != nil {
 		return err
 	}
-	if err := s.checkBlamed(); err != nil {
+	if err := s.committee().CheckBlamed(); err != nil {
 		return err
 	}
 	if err := errors.Join(s.checkBonds(), s.checkExternal(), s.checkProtection(), s.checkOffers()); err != nil {
 		return err
 	}
-	if err := s.checkCommittee(); err != nil {
+	if err := s.committee().CheckCommittee(); err != nil {
 		return fmt.Errorf("committee: %w", err)
 	}
 	anchors := map[string]uint64{}

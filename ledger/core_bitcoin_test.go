@@ -6,6 +6,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/committee"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
@@ -111,7 +112,7 @@ func TestFault03_RetryHasTheSameBytes(t *testing.T) {
 		c.tick(1000)
 		now := c.s.Batches.at(b.ID)
 		a := now.Newest()
-		span = min(2*span, maxAttemptMillis)
+		span = min(2*span, committee.MaxAttemptMillis)
 		if a.K != k || a.Kind != AttemptRetry || a.Body != first.Body || len(now.Attempts) != 1 {
 			t.Fatalf("attempt %d: %+v", k, a)
 		}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/coffer-network/coffer/ledger/internal/committee"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
@@ -15,7 +16,7 @@ func word(culprit MemberID, b Batch, session byte) Blame {
 // firstTurns counts how often m stands in turn 0 of the next batches.
 func (c *cluster) firstTurns(m MemberID, batches uint64) (n int) {
 	for i := range batches {
-		a := Attempt{M: c.s.Epoch().M, Roster: c.s.roster(c.s.Epoch(), c.s.NextBatch+i, 0)}
+		a := Attempt{M: c.s.Epoch().M, Roster: c.s.committee().Roster(c.s.Epoch(), c.s.NextBatch+i, 0)}
 		if len(a.Roster) != c.s.Epoch().N() {
 			c.t.Fatalf("a roster of %d", len(a.Roster))
 		}
@@ -97,7 +98,7 @@ func TestBlamedMemberComesLast(t *testing.T) {
 			}
 		}
 	}
-	if r := c.s.roster(c.s.Epoch(), 99, 0); r[3] != culprit || r[2] != idOf(c.keys[quiet]) {
+	if r := c.s.committee().Roster(c.s.Epoch(), 99, 0); r[3] != culprit || r[2] != idOf(c.keys[quiet]) {
 		t.Errorf("with one absent the roster is %v", r)
 	}
 
@@ -136,7 +137,7 @@ func TestBlameCountsOnceAMinute(t *testing.T) {
 	if row := c.s.Blamed.at(culprit.String()); row != first || c.s.AwaitsBlame(idOf(c.keys[0]), word(culprit, b, 30)) {
 		t.Fatalf("%d proofs of one minute count", row.Count)
 	}
-	c.tick(blameEveryMillis)
+	c.tick(committee.BlameEveryMillis)
 	c.some(3, KindBlame, f)
 	if row := c.s.Blamed.at(culprit.String()); row != first {
 		t.Fatalf("said late, it counts again: %+v", row)
@@ -203,12 +204,12 @@ func TestBlameRefusals(t *testing.T) {
 	// A batch that is over is blamed for two hours.
 	now := c.s.Batches.at(b.ID)
 	x := &execution{s: c.s.View()}
-	x.s.Millis = now.Newest().Millis + maxBlameMillis
-	if code := x.s.blameCode(word(culprit, now, 4)); code != OK {
+	x.s.Millis = now.Newest().Millis + committee.MaxBlameMillis
+	if code := x.s.committee().BlameCode(word(culprit, now, 4)); code != OK {
 		t.Errorf("two hours after its plan: %s", code)
 	}
 	x.s.Millis++
-	if code := x.s.blameCode(word(culprit, now, 4)); code != Expired {
+	if code := x.s.committee().BlameCode(word(culprit, now, 4)); code != Expired {
 		t.Errorf("later: %s", code)
 	}
 }

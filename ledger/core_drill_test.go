@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/coffer-network/coffer/ledger/internal/committee"
 )
 
 // drill is what m operators hold in their hands when they have signed.
@@ -33,8 +35,8 @@ func TestDrill(t *testing.T) {
 	}
 	refused := func(what string, want Code, d Drill) {
 		t.Helper()
-		before := c.s.drills()
-		if code := c.by(ms[0], KindDrill, d); code != want || !slices.Equal(before, c.s.drills()) {
+		before := c.s.committee().Drills()
+		if code := c.by(ms[0], KindDrill, d); code != want || !slices.Equal(before, c.s.committee().Drills()) {
 			t.Errorf("%s: %s, want %s", what, code, want)
 		}
 	}
@@ -91,7 +93,7 @@ func TestDrill(t *testing.T) {
 	if _, ok := c.s.Drilled(); !ok {
 		t.Error("a rollback forgets the drills of its key shares")
 	}
-	for i := range maxDrills - 1 {
+	for i := range committee.MaxDrills - 1 {
 		if code := c.by(ms[i%4], KindDrill, c.drill(fmt.Sprint("drill ", i), 1)); code != OK {
 			t.Fatalf("drill %d: %s", i, code)
 		}

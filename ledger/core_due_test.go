@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/committee"
 	"pgregory.net/rapid"
 )
 
@@ -39,7 +40,7 @@ func TestKeygenDeadline(t *testing.T) {
 	if first.Try != 1 {
 		t.Fatalf("planned %+v", first)
 	}
-	for range 2 * keygenMillis / 5000 {
+	for range 2 * committee.KeygenMillis / 5000 {
 		c.tick(5000)
 	}
 	if k := c.nextKey(KeyECDSA1); k.Try < 2 || k.Batch != first.Batch {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/internal/batches"
+	"github.com/coffer-network/coffer/ledger/internal/committee"
 )
 
 // seats is a cluster whose committee changes: it knows the key of everybody who
@@ -46,7 +47,7 @@ func (c *seats) by(m MemberID, kind Kind, body any) Code {
 
 // members of the epoch in force, but those left out.
 func (c *seats) members(without ...MemberID) []MemberID {
-	return slices.DeleteFunc(memberIDs(c.s.Epoch()), func(m MemberID) bool { return slices.Contains(without, m) })
+	return slices.DeleteFunc(committee.MemberIDs(c.s.Epoch()), func(m MemberID) bool { return slices.Contains(without, m) })
 }
 
 // each has every one of ms say it.
@@ -80,7 +81,7 @@ func (c *seats) wait(ms uint64, without ...MemberID) {
 			}
 		}
 		for _, m := range all {
-			if !slices.Contains(without, m) && c.s.maySay(m, KindClock) {
+			if !slices.Contains(without, m) && c.s.committee().MayAttest(m, KindClock) {
 				if code := c.by(m, KindClock, at); code != OK {
 					c.t.Fatalf("clock of %s: %s", c.name(m), code)
 				}
@@ -131,7 +132,7 @@ func (c *seats) reshare() {
 	if c.s.Next == nil {
 		c.t.Fatal("nothing is prepared")
 	}
-	next := memberIDs(c.s.Next.Epoch)
+	next := committee.MemberIDs(c.s.Next.Epoch)
 	for _, key := range []string{KeyECDSA1, KeyEd255191} {
 		c.ready(key, next)
 	}
@@ -837,7 +838,7 @@ func TestNoTwoInQuarantine(t *testing.T) {
 	for _, r := range []struct{ n, m, fresh int }{{4, 2, 2}, {5, 3, 2}, {7, 4, 2}, {7, 5, 3}, {10, 7, 3}} {
 		_, members := coreMembers(r.n)
 		e := Epoch{Members: members, M: r.m}
-		a := Attempt{Roster: memberIDs(e), M: r.m, Fresh: memberIDs(e)[:r.fresh]}
+		a := Attempt{Roster: committee.MemberIDs(e), M: r.m, Fresh: committee.MemberIDs(e)[:r.fresh]}
 		seen := map[string]bool{}
 		for turn := range uint64(300) {
 			in := 0
@@ -857,7 +858,7 @@ func TestNoTwoInQuarantine(t *testing.T) {
 			t.Errorf("%+v: %d committees, want %d", r, len(seen), want)
 		}
 		reached := map[MemberID]bool{}
-		for _, roster := range testRosters(e, func(m MemberID) bool { return slices.Contains(a.Fresh, m) }) {
+		for _, roster := range committee.TestRosters(e, func(m MemberID) bool { return slices.Contains(a.Fresh, m) }) {
 			in := 0
 			for i, m := range roster {
 				reached[m] = true

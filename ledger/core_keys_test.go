@@ -12,6 +12,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/internal/batches"
+	"github.com/coffer-network/coffer/ledger/internal/committee"
 	"github.com/decred/dcrd/dcrec/secp256k1/v4"
 )
 
@@ -425,9 +426,9 @@ func TestRoster(t *testing.T) {
 		h := sha256.Sum256(append(b, m[:]...))
 		return hex.EncodeToString(h[:])
 	}
-	want := memberIDs(e)
+	want := committee.MemberIDs(e)
 	slices.SortFunc(want, func(a, b MemberID) int { return strings.Compare(rank(a), rank(b)) })
-	if got := c.s.roster(e, batch, attempt); !slices.Equal(got, want) {
+	if got := c.s.committee().Roster(e, batch, attempt); !slices.Equal(got, want) {
 		t.Fatalf("roster %v, want %v", got, want)
 	}
 	// The first by rank falls silent for longer than PresenceMillis.
@@ -439,7 +440,7 @@ func TestRoster(t *testing.T) {
 			}
 		}
 	}
-	got := c.s.roster(e, batch, attempt)
+	got := c.s.committee().Roster(e, batch, attempt)
 	if got[3] != silent {
 		t.Errorf("the silent member stands at %d", slices.Index(got, silent))
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/internal/committee"
 )
 
 // A member that will not sign says why, in the open: it stays on the attempt, ends
@@ -22,7 +23,7 @@ func TestRefusal(t *testing.T) {
 		return slices.IndexFunc(c.s.Epoch().Members, func(x Member) bool { return x.ID == m })
 	}
 	why := "local limit: 40000000 btc in one payout, this node signs 100"
-	for _, bad := range []string{"", strings.Repeat("x", maxRefusalText+1), "a\nb", "caffè"} {
+	for _, bad := range []string{"", strings.Repeat("x", committee.MaxRefusalText+1), "a\nb", "caffè"} {
 		if code := c.say(0, KindRefusal, Refusal{Batch: b.ID, Reason: bad}); code != Malformed {
 			t.Errorf("%q: %s", bad, code)
 		}

@@ -81,7 +81,7 @@ func (x *execution) bondCoin(m MemberID, f InflowFact) Code {
 	case !ok || sats < minBondSats:
 		return BelowMin
 	}
-	if x.fact(m, KindInflow, f, s.Epoch().Q()) {
+	if x.committee().CountFact(m, KindInflow, f, s.Epoch().Q()) {
 		s.External.put(f.ID, ExternalBond{Address: f.Address, Sats: sats, Height: f.Height})
 		x.emit(Event{Name: "external-bond", Asset: btcAsset, Amount: f.Amount.String(), Note: f.ID})
 	}
@@ -90,7 +90,7 @@ func (x *execution) bondCoin(m MemberID, f InflowFact) Code {
 
 // bondSpent takes off what was taken back, renewed or slashed.
 func (x *execution) bondSpent(m MemberID, f ForeignFact) Code {
-	if s := x.s; x.fact(m, KindForeign, f, s.Epoch().Q()) {
+	if s := x.s; x.committee().CountFact(m, KindForeign, f, s.Epoch().Q()) {
 		b := s.External.at(f.Resource)
 		s.External.delete(f.Resource)
 		x.emit(Event{Name: "external-bond-spent", Asset: btcAsset, Amount: fixed.New(b.Sats).String(), Note: f.TxID})

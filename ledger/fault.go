@@ -58,7 +58,7 @@ func (x *execution) evidence(_ MemberID, d Contradiction) Code {
 	if s.Version < 2 {
 		return Malformed // as to 6dae4d2, which does not know it
 	}
-	e, ok := s.epochNumber(d.Told[0].Approval.Epoch)
+	e, ok := s.committee().EpochNumber(d.Told[0].Approval.Epoch)
 	if !ok {
 		return BadParam
 	}

@@ -38,7 +38,7 @@ func (x *execution) inflow(m MemberID, f InflowFact) Code {
 	if s.Counted(f.ID) {
 		return DuplicateInflow
 	}
-	if !x.fact(m, KindInflow, f, s.Epoch().Q()) {
+	if !x.committee().CountFact(m, KindInflow, f, s.Epoch().Q()) {
 		return OK
 	}
 	defer x.moves(f.Chain, f.Height)()
@@ -161,7 +161,7 @@ func (x *execution) float(m MemberID, f FloatFact) Code {
 	if sender.Booked || f.Amount.Less(c.Float) {
 		return OK
 	}
-	if !x.fact(m, KindFloat, f, s.Epoch().Q()) {
+	if !x.committee().CountFact(m, KindFloat, f, s.Epoch().Q()) {
 		return OK
 	}
 	defer x.moves(f.Chain, s.seenBy(f.Chain))()

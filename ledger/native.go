@@ -104,7 +104,7 @@ func (x *execution) nativeInflow(m MemberID, w Watch, f InflowFact) Code {
 	if !s.worthSweep(more, from) {
 		return BelowMin
 	}
-	if !x.fact(m, KindInflow, f, s.Epoch().Q()) {
+	if !x.committee().CountFact(m, KindInflow, f, s.Epoch().Q()) {
 		return OK
 	}
 	defer x.moves(f.Chain, f.Height)()

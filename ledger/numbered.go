@@ -79,7 +79,7 @@ func (x *execution) planNumbered(o Outflow) Code {
 	s.Senders.put(sender.Address, sender)
 	b := x.newBatch(a.Chain, next.NumberedAnchor(), hot, []Outflow{o}, []fixed.Int{fee})
 	next.Kind = AttemptFirst
-	x.openAttempt(b, next)
+	x.committee().OpenAttempt(b, next)
 	return OK
 }
 
@@ -123,7 +123,7 @@ func (x *execution) tryAgain(b Batch) {
 		return
 	}
 	next.K, next.Kind, next.Body = was.K+1, AttemptReprice, was.Body+1
-	x.openAttempt(b, next)
+	x.committee().OpenAttempt(b, next)
 	b = s.Batches.at(b.ID)
 	b.Attempts = b.Attempts[len(b.Attempts)-1:]
 	s.Batches.put(b.ID, b)
@@ -141,7 +141,7 @@ func (x *execution) recent(m MemberID, f RecentFact) Code {
 	if _, ok := s.Chain(f.Chain); !ok || !address.ChainOf(f.Chain).Recent || f.Height%RecentEvery != 0 || f.Height > core.MaxClockMillis || len(f.Hash) > core.MaxTextInFacts {
 		return Malformed
 	}
-	if f.Height <= s.Blocks.at(f.Chain).Height || !x.fact(m, KindRecent, f, s.Epoch().Q()) {
+	if f.Height <= s.Blocks.at(f.Chain).Height || !x.committee().CountFact(m, KindRecent, f, s.Epoch().Q()) {
 		return OK
 	}
 	s.Blocks.put(f.Chain, RecentBlock{Height: f.Height, Hash: f.Hash, Millis: s.Millis})

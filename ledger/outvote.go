@@ -414,7 +414,7 @@ func (x *execution) wantedCoin(m MemberID, w Watch, f InflowFact) Code {
 	if n != want.Sats || want.Float && !pool || f.Height+wantedBlocks < s.Tips.at(Bitcoin).Height || s.knownCoin(f.ID) {
 		return NotAllowed
 	}
-	if !x.fact(m, KindInflow, f, s.Epoch().Q()) {
+	if !x.committee().CountFact(m, KindInflow, f, s.Epoch().Q()) {
 		return OK
 	}
 	defer x.moves(Bitcoin, f.Height)()

@@ -222,7 +222,7 @@ func (x *execution) planBitcoinBatch(vault Watch, os []Outflow) (too []uint64, c
 	}
 	b := x.newBatch(Bitcoin, tx.Inputs[0].Outpoint, vault, os, fees)
 	x.freeze(tx, b.ID)
-	x.openAttempt(b, Attempt{Kind: AttemptFirst, Bitcoin: &tx})
+	x.committee().OpenAttempt(b, Attempt{Kind: AttemptFirst, Bitcoin: &tx})
 	return nil, OK
 }
 
@@ -334,7 +334,7 @@ func (x *execution) planEthereum(o Outflow) Code {
 	sender.Next++
 	s.Senders.put(sender.Address, sender)
 	b := x.newBatch(Ethereum, EthereumAnchor(from.Address, tx.Sequence), from, []Outflow{o}, []fixed.Int{fee})
-	x.openAttempt(b, Attempt{Kind: AttemptFirst, Ethereum: &tx})
+	x.committee().OpenAttempt(b, Attempt{Kind: AttemptFirst, Ethereum: &tx})
 	return OK
 }
 

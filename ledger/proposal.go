@@ -39,8 +39,8 @@ func (s *State) possible(p Proposal) Code {
 		}
 		return OK
 	case ProposeAdmit, ProposeReplace, ProposeEvict, ProposeRefresh, ProposeAbort, ProposeRollback:
-		if r := s.possibleSeats(p); r != nil {
-			return r.code
+		if r := s.committee().PossibleSeats(p); r != nil {
+			return r.Code
 		}
 		return OK
 	case ProposeChain, ProposeAsset:
@@ -174,7 +174,7 @@ func (x *execution) carryOut(b Ballot) (left []Change, next uint64, code Code) {
 		return x.carryOutChanges(b)
 	}
 	if p.Seats != nil {
-		code := x.carryOutSeats(p)
+		code := x.committee().CarryOutSeats(p)
 		return nil, s.Millis, code
 	}
 	if p.Kind.ActsOn() {

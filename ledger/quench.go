@@ -99,7 +99,7 @@ func (x *execution) quench(next Epoch, c Certificate) {
 	s.Params.AllowNoFaultTolerance = s.Params.AllowNoFaultTolerance || next.M == next.N()
 	s.Opening = nil
 	if s.Next != nil {
-		x.dropNext(DroppedByQuench)
+		x.committee().DropNext(DroppedByQuench)
 	}
 	s.LastEpoch = next.Number
 	s.Epochs = append(slices.Clip(s.Epochs), next)
@@ -108,7 +108,7 @@ func (x *execution) quench(next Epoch, c Certificate) {
 	for _, g := range s.Infos.at(old.Number).Keys {
 		n.Keys = append(n.Keys, NextKey{Key: g.Key, Epoch: g.Epoch, Try: g.Try})
 	}
-	x.enter(old, n)
+	x.committee().Enter(old, n)
 	info := s.Infos.at(next.Number)
 	info.Proven = s.Height + 1
 	s.Infos.put(next.Number, info)
@@ -135,7 +135,7 @@ func (x *execution) followQuench() {
 	if s.Epoch().Number != s.Quenched.Epoch || s.Next != nil || slices.ContainsFunc(s.Changes, func(c SeatChange) bool { return c.Kind == ChangeRefresh }) {
 		return
 	}
-	x.queue(SeatChange{Kind: ChangeRefresh, Row: s.Epoch().Row(), Since: s.Millis, From: s.Millis})
+	x.committee().Queue(SeatChange{Kind: ChangeRefresh, Row: s.Epoch().Row(), Since: s.Millis, From: s.Millis})
 }
 
 // spendBack plans what comes before the first payout.
@@ -287,7 +287,7 @@ func (x *execution) useSequence(vault Watch) Code {
 	o := x.newOutflow(Outflow{Kind: OutflowMerge, Asset: native.ID, To: vault.Address})
 	b := x.newBatch(Ethereum, EthereumAnchor(tx.From, tx.Sequence), vault, []Outflow{o}, []fixed.Int{{}})
 	x.move(s.Outflows.at(o.ID), Cancelling)
-	x.openAttempt(b, Attempt{Kind: AttemptCancel, Ethereum: &tx})
+	x.committee().OpenAttempt(b, Attempt{Kind: AttemptCancel, Ethereum: &tx})
 	return OK
 }
 

@@ -55,7 +55,7 @@ func (x *execution) repaySeen(m MemberID, f RepaySeenFact) Code {
 	if in, ok := s.Inflows.get(f.ID); ok && in.State != InflowWaiting && in.State != InflowSweeping || s.Seen.has(key) {
 		return DuplicateInflow
 	}
-	if !x.fact(m, KindRepaySeen, f, s.Epoch().FactQuorum) || s.Seen.len() >= maxSeen || len(s.seen(w.Account)) >= maxSeenOfAccount {
+	if !x.committee().CountFact(m, KindRepaySeen, f, s.Epoch().FactQuorum) || s.Seen.len() >= maxSeen || len(s.seen(w.Account)) >= maxSeenOfAccount {
 		return OK
 	}
 	s.Seen.put(key, SeenRepay{Asset: f.Asset, Amount: f.Amount, Until: s.Millis + s.Params.RepayGraceSec*1000})

@@ -34,7 +34,7 @@ const (
 func (x *execution) retryDue() {
 	for _, id := range x.s.Live.keys() {
 		if b := x.s.Batches.at(id); b.Spent == nil && !b.Done { // one before it may have dropped the next epoch
-			x.again(b, x.s.Millis > b.Newest().Deadline || x.s.lost(b))
+			x.again(b, x.s.Millis > b.Newest().Deadline || x.s.committee().Lost(b))
 		}
 	}
 }
@@ -53,7 +53,7 @@ func (x *execution) retryPayments(chain string) {
 func (x *execution) retryKeys() {
 	for _, id := range x.s.Live.keys() {
 		if b := x.s.Batches.at(id); b.Kind != BatchPay && !b.Done {
-			x.again(b, x.s.Millis > b.Newest().Deadline || x.s.lost(b))
+			x.again(b, x.s.Millis > b.Newest().Deadline || x.s.committee().Lost(b))
 		}
 	}
 }
@@ -63,7 +63,7 @@ func (x *execution) retryKeys() {
 func (x *execution) again(b Batch, over bool) {
 	if b.Kind != BatchPay {
 		if over {
-			x.retry(b)
+			x.committee().Retry(b)
 		}
 		return
 	}
@@ -100,7 +100,7 @@ func (x *execution) again(b Batch, over bool) {
 	case reprice && x.replace(b, AttemptReprice):
 	case due && x.replace(b, AttemptBump):
 	case over:
-		x.retry(x.s.Batches.at(b.ID))
+		x.committee().Retry(x.s.Batches.at(b.ID))
 	}
 }
 
@@ -170,7 +170,7 @@ func (s *State) Holds(b Batch) bool {
 // fast as the market (spec: outflows §7).
 func (s *State) absurd(b Batch) bool {
 	a := b.Newest()
-	e, ok := s.epochNumber(a.Epoch)
+	e, ok := s.committee().EpochNumber(a.Epoch)
 	if !ok || len(a.Absurd) < e.F+1 || b.Full(false) {
 		return false
 	}
@@ -194,7 +194,7 @@ func (x *execution) feeAbsurd(m MemberID, f FeeAbsurd) Code {
 		return OK // about a transaction that is no more the newest, or soon is not
 	}
 	a := b.Newest()
-	if e, ok := s.epochNumber(a.Epoch); !ok || !e.Has(m) {
+	if e, ok := s.committee().EpochNumber(a.Epoch); !ok || !e.Has(m) {
 		return NotAllowed
 	}
 	a.Absurd = core.WithMember(a.Absurd, m)
@@ -250,7 +250,7 @@ func (x *execution) replace(b Batch, kind AttemptKind) bool {
 				}
 			}
 		}
-		x.openAttempt(x.s.Batches.at(b.ID), next)
+		x.committee().OpenAttempt(x.s.Batches.at(b.ID), next)
 		return OK
 	})
 	if !short.IsZero() {

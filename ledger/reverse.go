@@ -77,7 +77,7 @@ func (x *execution) reversed(m MemberID, f ReversedFact) Code {
 	if key := recentKey(in.Chain, in.Height, f.ID); !ok || in.State == InflowUndone || s.Recent.at(key) != f.Block || f.Block == "" {
 		return OK // not counted, or counted from another block by now
 	}
-	if !x.fact(m, KindReversed, f, s.Epoch().Q()) {
+	if !x.committee().CountFact(m, KindReversed, f, s.Epoch().Q()) {
 		return OK
 	}
 	s.Recent.delete(recentKey(in.Chain, in.Height, f.ID))
@@ -168,7 +168,7 @@ func (x *execution) deepFork(m MemberID, f DeepForkFact) Code {
 	if _, ok := s.Chain(f.Chain); !ok {
 		return Malformed
 	}
-	if s.OutflowsHalt != "" || !x.fact(m, KindDeepFork, f, s.Epoch().Q()) {
+	if s.OutflowsHalt != "" || !x.committee().CountFact(m, KindDeepFork, f, s.Epoch().Q()) {
 		return OK
 	}
 	for _, id := range s.Live.keys() {
@@ -196,7 +196,7 @@ func (x *execution) foreign(m MemberID, f ForeignFact) Code {
 	if f.Chain == Bitcoin && !held || f.Chain != Bitcoin && (s.OutflowsHalt != "" || s.quenching()) { // then each sequence has a batch that says so
 		return OK
 	}
-	if !x.fact(m, KindForeign, f, s.Epoch().Q()) {
+	if !x.committee().CountFact(m, KindForeign, f, s.Epoch().Q()) {
 		return OK
 	}
 	x.halt(s.cause(CauseUnplanned, f.TxID, f.Resource))

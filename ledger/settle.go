@@ -105,7 +105,7 @@ func (x *execution) spent(m MemberID, f SpentFact) Code {
 	if !ok && !(f.Foreign && s.Live.has(f.Batch)) || b.Spent != nil && !f.Foreign {
 		return OK // already settled, or known: after a fork, unmined comes first
 	}
-	if !x.fact(m, KindSpent, f, s.Epoch().Q()) {
+	if !x.committee().CountFact(m, KindSpent, f, s.Epoch().Q()) {
 		return OK
 	}
 	if f.Foreign {
@@ -164,7 +164,7 @@ func (x *execution) unmined(m MemberID, f UnminedFact) Code {
 	if !ok || b.Done || b.Spent == nil || b.Spent.Block != f.Block {
 		return OK
 	}
-	if !x.fact(m, KindUnmined, f, s.Epoch().Q()) {
+	if !x.committee().CountFact(m, KindUnmined, f, s.Epoch().Q()) {
 		return OK
 	}
 	b.Spent = nil
@@ -191,7 +191,7 @@ func (x *execution) hold(b Batch, cause HoldCause, height uint64, why string) {
 			x.move(o, Hold)
 		}
 	}
-	x.s.closeBatch(b.ID)
+	x.s.committee().CloseBatch(b.ID)
 	if x.s.held(b) {
 		x.s.OnHold.put(b.ID, x.s.Millis)
 	}
@@ -244,7 +244,7 @@ func (x *execution) final(m MemberID, f FinalFact) Code {
 		(s.Version < 2 || f.Outcome != OutcomePaid || o.Kind != OutflowSweep || f.Kept.IsZero() || !f.Kept.Less(o.Gross)) {
 		return Malformed
 	}
-	if !x.fact(m, KindFinal, f, s.Epoch().Q()) {
+	if !x.committee().CountFact(m, KindFinal, f, s.Epoch().Q()) {
 		return OK
 	}
 	if f.Outcome == OutcomeUnclear {
@@ -252,7 +252,7 @@ func (x *execution) final(m MemberID, f FinalFact) Code {
 		return OK
 	}
 	defer x.moves(b.Chain, f.Height)()
-	s.closeBatch(b.ID)
+	s.committee().CloseBatch(b.ID)
 	x.settleBatch(b, a, f)
 	return OK
 }

@@ -154,14 +154,6 @@ type State struct {
 	poolAt    []string            // where coins of Bitcoin's pool vault are; likewise
 }
 
-// Tally is a fact on its way to a quorum.
-type Tally struct {
-	Kind    Kind       `cbor:"1,keyasint"`
-	First   MemberID   `cbor:"2,keyasint"`
-	Members []MemberID `cbor:"3,keyasint"` // sorted
-	Height  uint64     `cbor:"4,keyasint"` // LogIndex when raised
-}
-
 // Purpose says what coins that arrive at an address of ours are for.
 type Purpose uint8
 
@@ -280,69 +272,8 @@ func (t *Senders) at(address string) Sender {
 	return s
 }
 
-// Key is one master key of the cluster.
-type Key struct {
-	ID    string `cbor:"1,keyasint"`
-	Curve string `cbor:"2,keyasint"` // "secp256k1" or "ed25519"
-	Pub   []byte `cbor:"3,keyasint"` // compressed; empty until generated
-	Epoch uint64 `cbor:"4,keyasint"` // whose KeyShares sign
-	Try   uint64 `cbor:"5,keyasint"` // attempt of the keygen or resharing that made them
-}
-
-// Opening is an epoch whose conditions are met and whose flip certificate is
-// not in the log yet. Nothing is planned meanwhile (spec: consensus R7).
-type Opening struct {
-	Height uint64 `cbor:"1,keyasint"`
-	Head   Hash   `cbor:"2,keyasint"` // filled when the head of Height is known
-	Root   Hash   `cbor:"3,keyasint"`
-	Epoch  Epoch  `cbor:"4,keyasint"`
-}
-
-// NextEpoch is the plan for new KeyShares.
-type NextEpoch struct {
-	Epoch    Epoch       `cbor:"1,keyasint"`
-	Keys     []NextKey   `cbor:"2,keyasint"` // sorted by key id
-	Kind     NextKind    `cbor:"3,keyasint"`
-	Began    uint64      `cbor:"4,keyasint"`           // ledger time, ms
-	Deadline uint64      `cbor:"5,keyasint"`           // resharing: ledger time when it is dropped, ms
-	Change   *SeatChange `cbor:"6,keyasint,omitempty"` // what it is for; of a keygen nothing
-}
-
-// NextKey is what is known of one key's new generation.
-type NextKey struct {
-	Key        string     `cbor:"1,keyasint"`
-	Batch      uint64     `cbor:"2,keyasint"` // of its sessions; attempt = try
-	Try        uint64     `cbor:"3,keyasint"`
-	Pub        []byte     `cbor:"4,keyasint"`
-	Transcript Hash       `cbor:"5,keyasint"`
-	Ready      []MemberID `cbor:"6,keyasint"` // ShareReady heard from, sorted
-	Tests      []uint64   `cbor:"7,keyasint"` // batches of its test signatures
-	Tested     []TestSeen `cbor:"8,keyasint"`
-	Epoch      uint64     `cbor:"9,keyasint"`  // of the generation: this epoch's number, but of a rollback an older one
-	Blamed     []MemberID `cbor:"10,keyasint"` // named by members that gave up a try, sorted
-}
-
-// TestSeen records who attested one test signature.
-type TestSeen struct {
-	Batch   uint64     `cbor:"1,keyasint"`
-	Members []MemberID `cbor:"2,keyasint"`
-}
-
 // Time is ledger time in whole seconds, rounded down: the clock of lending.
 func (s *State) Time() uint64 { return s.Millis / 1000 }
-
-// Epoch is the epoch in force.
-func (s *State) Epoch() Epoch { return s.Epochs[len(s.Epochs)-1] }
-
-// epochNumber returns the epoch e, in force or past.
-func (s *State) epochNumber(e uint64) (Epoch, bool) {
-	for i := len(s.Epochs) - 1; i >= 0; i-- {
-		if s.Epochs[i].Number == e {
-			return s.Epochs[i], true
-		}
-	}
-	return Epoch{}, false
-}
 
 // clusterName is Genesis.ClusterName without hashing the genesis again.
 // ClusterName is what requests name this cluster by, as Genesis.ClusterName

@@ -6,7 +6,6 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
-	"github.com/coffer-network/coffer/ledger/internal/batches"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
@@ -245,115 +244,8 @@ func (x *execution) plan(o Outflow) Code {
 	return x.planNumbered(o)
 }
 
-// openAttempt fills what every attempt has in common and puts it on the batch.
-func (x *execution) openAttempt(b Batch, a Attempt) {
-	s := x.s
-	e, try := s.signers(b.Key)
-	if len(a.Roster) == 0 {
-		if a.Roster = s.roster(e, b.ID, a.K); len(b.Attempts) > 0 {
-			a.Roster = last(a.Roster, b.Newest().Refusers())
-		}
-	}
-	if a.M == 0 {
-		a.M, a.Epoch, a.Try = e.M, e.Number, try
-	}
-	if b.Kind == BatchPay {
-		a.Fresh = nil
-		for _, m := range a.Roster {
-			if s.Quarantined(m) {
-				a.Fresh = core.WithMember(a.Fresh, m)
-			}
-		}
-	}
-	a.Height, a.At, a.Millis = s.Height+1, s.Head, s.Millis
-	if a.Deadline == 0 {
-		a.Deadline = s.Millis + s.Params.AttemptMillis
-	}
-	if a.Kind != AttemptRetry {
-		b.Tip, b.Planned, b.Stuck = s.Tips.at(b.Chain).Height, s.Millis, 0
-	}
-	b.Attempts = append(slices.Clone(b.Attempts), a)
-	s.Batches.put(b.ID, b)
-	s.Live.put(b.ID, a.Height)
-	s.PlannedAt = a.Height
-	x.emit(Event{Name: "attempt", Batch: b.ID})
-}
-
-// roster orders the members of an epoch for one attempt. Those whose clock the
-// ledger has not heard lately come behind the others, and behind them those
-// against whom something was proven (spec: signing §3, §10). Nobody is left out:
-// where m members are left with the last one, it signs.
-//
-// Why the blamed behind the absent: members skip a turn with somebody they know
-// dead at no cost, and who came back meanwhile signs; a turn with the blamed one
-// is joined, and spoilt.
-func (s *State) roster(e Epoch, batch, attempt uint64) []MemberID {
-	var present, absent, blamed []MemberID
-	for _, m := range batches.SortedByRank(e.Members, s.Head, batch, attempt) {
-		switch seat := s.Seats.at(m.String()); {
-		case s.LastUntil(m) != 0:
-			blamed = append(blamed, m)
-		case seat.Millis+s.Params.PresenceMillis >= s.Millis && seat.Millis <= s.Raw+core.MaxAheadMillis:
-			present = append(present, m)
-		default:
-			absent = append(absent, m)
-		}
-	}
-	return slices.Concat(present, absent, blamed)
-}
-
-// signers are the members and the try whose KeyShares of a key sign now.
-func (s *State) signers(key string) (e Epoch, try uint64) {
-	k, ok := s.Keys.get(key)
-	if !ok {
-		return s.Epoch(), 0
-	}
-	e, _ = s.epochNumber(k.Epoch)
-	return e, k.Try
-}
-
 // broken: the halt is a mistake of ours. What broke stays off until a vote.
 func (s *State) broken() bool { return strings.HasPrefix(s.OutflowsHalt, string(Broken)) }
-
-const maxAttemptMillis = 3_600_000
-
-// retry plans the same bytes again: the next committee, a longer deadline.
-func (x *execution) retry(b Batch) {
-	a := b.Newest()
-	switch b.Kind {
-	case BatchKeygen, BatchReshare:
-		if x.s.Next != nil {
-			if i := slices.IndexFunc(x.s.Next.Keys, func(k NextKey) bool { return k.Batch == b.ID }); i >= 0 {
-				x.nextTry(i)
-			}
-		}
-		return
-	}
-	span := min(2*(a.Deadline-a.Millis), maxAttemptMillis)
-	gave := append(slices.Clone(a.Gave), a.Refusers()...)
-	a.K, a.Kind, a.Gave, a.Refused = a.K+1, AttemptRetry, nil, nil
-	a.Deadline = x.s.Millis + span
-	if b.Kind == BatchPay {
-		e, try := x.s.signers(b.Key) // of an older epoch the attempt was, and its bytes stay
-		a.M, a.Epoch, a.Try = e.M, e.Number, try
-		a.Roster = last(x.s.roster(e, b.ID, a.K), gave)
-	}
-	b.Attempts = slices.Clone(b.Attempts[:len(b.Attempts)-1]) // retries keep their bytes: only the newest is stored
-	x.openAttempt(b, a)
-}
-
-// last moves those who gave up behind the others: they could not sign.
-func last(roster, gave []MemberID) []MemberID {
-	var first, end []MemberID
-	for _, m := range roster {
-		if slices.Contains(gave, m) {
-			end = append(end, m)
-		} else {
-			first = append(first, m)
-		}
-	}
-	return append(first, end...)
-}
 
 // gaveUp: at f+1 words, one of them honest, the next attempt is planned; that of a
 // resharing already by the word of one who needs a share of it and has none.
@@ -374,7 +266,7 @@ func (x *execution) gaveUp(m MemberID, g GaveUp) Code {
 		return Malformed
 	}
 	a := b.Newest()
-	e, ok := s.epochNumber(a.Epoch)
+	e, ok := s.committee().EpochNumber(a.Epoch)
 	if !ok { // key generation and first test signatures of the epoch being prepared
 		if s.Next == nil {
 			return OK
@@ -384,54 +276,14 @@ func (x *execution) gaveUp(m MemberID, g GaveUp) Code {
 	if !e.Has(m) && !slices.Contains(a.Dealers, m) {
 		return NotAllowed
 	}
-	x.noteBlamed(b, g.Blamed)
+	x.committee().NoteBlamed(b, g.Blamed)
 	a.Gave = core.WithMember(a.Gave, m)
 	b.Attempts = slices.Clone(b.Attempts)
 	b.Attempts[len(b.Attempts)-1] = a
 	s.Batches.put(b.ID, b)
 	halted := s.OutflowsHalt != "" && (b.Kind == BatchPay || s.broken())
-	if (len(a.Gave) >= e.F+1 || s.lost(b)) && !halted && s.Opening == nil && !s.Catching {
+	if (len(a.Gave) >= e.F+1 || s.committee().Lost(b)) && !halted && s.Opening == nil && !s.Catching {
 		x.again(b, true)
 	}
 	return OK
-}
-
-// lost reports that one who is to hold a share of the resharing b has given up its newest
-// attempt and has said of none. Each tick asks too: the word may have come while ledger
-// time caught up and nothing was planned, and nobody says it twice.
-func (s *State) lost(b Batch) bool {
-	if b.Kind != BatchReshare || s.Next == nil {
-		return false
-	}
-	i := slices.IndexFunc(s.Next.Keys, func(k NextKey) bool { return k.Batch == b.ID })
-	return i >= 0 && slices.ContainsFunc(b.Newest().Gave, func(m MemberID) bool {
-		return s.Next.Epoch.Has(m) && !slices.Contains(s.Next.Keys[i].Ready, m)
-	})
-}
-
-// noteBlamed keeps whom members name when a session of the next epoch fails.
-func (x *execution) noteBlamed(b Batch, blamed []MemberID) {
-	s := x.s
-	if s.Next == nil || b.Kind != BatchReshare {
-		return
-	}
-	for i, k := range s.Next.Keys {
-		if k.Batch != b.ID {
-			continue
-		}
-		for _, m := range blamed {
-			if s.Next.Epoch.Has(m) || s.Epoch().Has(m) {
-				k.Blamed = core.WithMember(k.Blamed, m)
-			}
-		}
-		s.setNextKey(i, k)
-	}
-}
-
-func (s *State) closeBatch(id uint64) {
-	b := s.Batches.at(id)
-	b.Done = true
-	s.Batches.put(id, b)
-	s.Live.delete(id)
-	s.Children.delete(id)
 }

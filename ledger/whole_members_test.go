@@ -8,6 +8,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/committee"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
@@ -44,7 +45,7 @@ func describeProposal(p Proposal) string {
 
 // voteOn has members vote for as long as a ballot is open.
 func (w *wholeWorld) voteOn(hash Hash, yes bool) {
-	for _, m := range memberIDs(w.s.Epoch()) {
+	for _, m := range committee.MemberIDs(w.s.Epoch()) {
 		if b, open := w.s.Ballots.get(hash.String()); open && b.Passed == 0 {
 			w.say(m, KindVote, Vote{Hash: hash, Yes: yes})
 		}
@@ -282,7 +283,7 @@ func (w *wholeWorld) advanceEpoch() {
 	s, signer := w.s, wholeSigner
 	signer.s = s
 	if s.Opening != nil {
-		signers := memberIDs(s.Epoch())[:s.Epoch().Q()]
+		signers := committee.MemberIDs(s.Epoch())[:s.Epoch().Q()]
 		cert := Certificate{Approval: Approval{
 			Cluster: s.Cluster, Epoch: s.Epoch().Number, Height: s.Opening.Height, Head: s.Opening.Head,
 			RootHeight: s.Opening.Height, Root: s.Opening.Root, Members: s.Opening.Epoch.MembersHash(),
@@ -297,7 +298,7 @@ func (w *wholeWorld) advanceEpoch() {
 		}
 		speakers := []MemberID{w.member()}
 		if !slices.Contains(s.Infos.at(s.Epoch().Number).Tests, id) {
-			speakers = memberIDs(s.Next.Epoch)
+			speakers = committee.MemberIDs(s.Next.Epoch)
 		}
 		kind, body := KindTestSig, any(nil)
 		if b.Kind == BatchTest {
@@ -339,7 +340,7 @@ func rowFor(n int) Row {
 func (w *wholeWorld) changeCommittee() {
 	e := w.s.Epoch()
 	in := newcomer(5 + w.rng.IntN(3))
-	out := pickMostly(w, memberIDs(e), func(m MemberID) bool {
+	out := pickMostly(w, committee.MemberIDs(e), func(m MemberID) bool {
 		return slices.ContainsFunc(w.assets, func(pool string) bool { return w.s.Bonds.has(w.s.BondID(m, pool)) })
 	})
 	switch w.rng.IntN(5) {
@@ -394,7 +395,7 @@ func (w *wholeWorld) drill() {
 // equivocate shows that one member, or a whole quorum, approved two histories.
 func (w *wholeWorld) equivocate() {
 	e := w.s.Epoch()
-	signers := memberIDs(e)[:pickOne(w, 1, 1, e.Q())]
+	signers := committee.MemberIDs(e)[:pickOne(w, 1, 1, e.Q())]
 	var d Contradiction
 	for i := range d.Told {
 		d.Told[i] = certifiedBy(Approval{Cluster: w.s.Cluster, Epoch: e.Number, Height: w.s.Height, Head: Hash{byte(i)}}, signers)
@@ -421,7 +422,7 @@ func (w *wholeWorld) lockExternalBond() {
 
 func (w *wholeWorld) decideRules(to uint64, off bool) {
 	d := RulesDecision{Change: RulesChange{Cluster: w.s.Cluster, Epoch: w.s.Epoch().Number, From: w.s.Version, To: to, Off: off, Text: "new rules"}}
-	for _, m := range memberIDs(w.s.Epoch()) {
+	for _, m := range committee.MemberIDs(w.s.Epoch()) {
 		if !w.s.Quarantined(m) {
 			d.Votes = append(d.Votes, d.Change.Vote(wholeNodes[m], w.s.Millis+2*RulesVoteMillis))
 		}

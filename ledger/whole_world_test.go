@@ -9,6 +9,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/committee"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/decred/dcrd/dcrec/secp256k1/v4"
 )
@@ -257,7 +258,7 @@ func (w *wholeWorld) say(m MemberID, kind Kind, body any) Code {
 // agree has enough members attest something, and returns the first one's result.
 func (w *wholeWorld) agree(kind Kind, body any) Code {
 	e := w.s.Epoch()
-	members, first := memberIDs(e), w.rng.IntN(e.N())
+	members, first := committee.MemberIDs(e), w.rng.IntN(e.N())
 	count := max(e.Q(), e.FactQuorum, 2*e.F+1)
 	if w.oneIn(8) {
 		count = e.N()

@@ -14,3 +14,9 @@ type Event struct {
 
 // AccountID is 32 lower-case hex digits (spec: requests §1.2).
 type AccountID = string
+
+// Emitter appends to the events of the log entry that is being applied.
+type Emitter struct{ Events *[]Event }
+
+// Emit records an effect of the log entry.
+func (m Emitter) Emit(e Event) { *m.Events = append(*m.Events, e) }

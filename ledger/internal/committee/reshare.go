@@ -1,9 +1,10 @@
-package ledger
+package committee
 
 import (
 	"fmt"
 	"slices"
 
+	"github.com/coffer-network/coffer/ledger/internal/batches"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
@@ -46,12 +47,12 @@ func (g Generation) String() string { return fmt.Sprintf("%s/%d/%d", g.Key, g.Ep
 
 // Dropped is an epoch number that was used up and led to nothing.
 type Dropped struct {
-	Epoch   uint64     `cbor:"1,keyasint"`
-	Kind    ChangeKind `cbor:"2,keyasint"`
-	How     string     `cbor:"3,keyasint"`
-	Millis  uint64     `cbor:"4,keyasint"` // ledger time
-	Missing []MemberID `cbor:"5,keyasint"` // who was not ready for every key, sorted
-	Blamed  []MemberID `cbor:"6,keyasint"` // whom members named when they gave up, sorted: a hint, never proof
+	Epoch   uint64          `cbor:"1,keyasint"`
+	Kind    ChangeKind      `cbor:"2,keyasint"`
+	How     string          `cbor:"3,keyasint"`
+	Millis  uint64          `cbor:"4,keyasint"` // ledger time
+	Missing []core.MemberID `cbor:"5,keyasint"` // who was not ready for every key, sorted
+	Blamed  []core.MemberID `cbor:"6,keyasint"` // whom members named when they gave up, sorted: a hint, never proof
 }
 
 // Why an epoch number led to nothing.
@@ -67,35 +68,35 @@ const (
 const maxDropped = 16
 
 // planReshares begins the next epoch.
-func (x *execution) planReshares(c SeatChange) {
-	s := x.s
-	s.LastEpoch++
+func (x *Execution) planReshares(c SeatChange) {
+	s := x.State
+	*s.LastEpoch++
 	next := s.after(c)
-	next.Number = s.LastEpoch
+	next.Number = *s.LastEpoch
 	n := &NextEpoch{Epoch: next, Kind: NextReshare, Began: s.Millis, Deadline: s.Millis + s.Params.ReshareSeconds*1000, Change: &c}
-	for _, k := range s.Keys.keys() {
+	for _, k := range s.Keys.Keys() {
 		n.Keys = append(n.Keys, NextKey{Key: k})
 	}
-	s.Next = n
-	x.emit(Event{Name: "epoch-planned", Note: fmt.Sprintf("%d %s", next.Number, c.Kind)})
+	*s.Next = n
+	x.Emit(core.Event{Name: "epoch-planned", Note: fmt.Sprintf("%d %s", next.Number, c.Kind)})
 	for i := range n.Keys {
 		x.planReshare(i)
 	}
 }
 
 // planReshare plans a key's next try, or drops the epoch if there is none left.
-func (x *execution) planReshare(i int) {
-	s := x.s
-	n, k := s.Next, s.Next.Keys[i]
+func (x *Execution) planReshare(i int) {
+	s := x.State
+	n, k := *s.Next, (*s.Next).Keys[i]
 	switch {
 	case s.Millis >= n.Deadline:
-		x.dropNext(DroppedByDeadline)
+		x.DropNext(DroppedByDeadline)
 		return
 	case k.Try >= MaxReshareTries:
-		x.dropNext(DroppedByTries)
+		x.DropNext(DroppedByTries)
 		return
 	}
-	x.planTry(i, BatchReshare, Attempt{
+	x.planTry(i, batches.BatchReshare, batches.Attempt{
 		Deadline: min(s.Millis+s.Params.TrySeconds*1000, n.Deadline), Dealers: s.dealers(k.Batch, k.Try+1),
 	})
 }
@@ -103,31 +104,31 @@ func (x *execution) planReshare(i int) {
 // dealers are the m members that hold the present KeyShares and deal: not who is
 // to go by eviction or is replaced, those heard lately first, another order each
 // try.
-func (s *State) dealers(batch, try uint64) []MemberID {
-	holders := s.holders(*s.Next.Change)
-	ids := slices.DeleteFunc(s.roster(s.Epoch(), batch, try), func(m MemberID) bool { return !slices.Contains(holders, m) })
+func (s *State) dealers(batch, try uint64) []core.MemberID {
+	holders := s.holders(*(*s.Next).Change)
+	ids := slices.DeleteFunc(s.Roster(s.Epoch(), batch, try), func(m core.MemberID) bool { return !slices.Contains(holders, m) })
 	ids = ids[:min(s.Epoch().M, len(ids))]
-	slices.SortFunc(ids, func(a, b MemberID) int { return slices.Compare(a[:], b[:]) })
+	slices.SortFunc(ids, func(a, b core.MemberID) int { return slices.Compare(a[:], b[:]) })
 	return ids
 }
 
-// lateReshare drops what is past its deadline.
-func (x *execution) lateReshare() {
-	if n := x.s.Next; n != nil && n.Kind == NextReshare && x.s.Millis >= n.Deadline {
-		x.dropNext(DroppedByDeadline)
+// LateReshare drops what is past its deadline.
+func (x *Execution) LateReshare() {
+	if n := *x.State.Next; n != nil && n.Kind == NextReshare && x.State.Millis >= n.Deadline {
+		x.DropNext(DroppedByDeadline)
 	}
 }
 
-// dropNext gives up the epoch that is being prepared. Its number is used up; who
+// DropNext gives up the epoch that is being prepared. Its number is used up; who
 // was to come in stays admitted and waits for another vote.
-func (x *execution) dropNext(how string) {
-	s := x.s
-	n := s.Next
+func (x *Execution) DropNext(how string) {
+	s := x.State
+	n := *s.Next
 	d := Dropped{Epoch: n.Epoch.Number, Kind: n.Change.Kind, How: how, Millis: s.Millis}
 	for _, k := range n.Keys {
-		s.closeBatch(k.Batch)
+		s.CloseBatch(k.Batch)
 		for _, t := range k.Tests {
-			s.closeBatch(t)
+			s.CloseBatch(t)
 		}
 		for _, m := range n.Epoch.Members {
 			if !slices.Contains(k.Ready, m.ID) {
@@ -140,12 +141,12 @@ func (x *execution) dropNext(how string) {
 	}
 	if c := *n.Change; c.In != nil {
 		c.Failed = s.Millis
-		s.Changes = append(slices.Clip(s.Changes), c)
+		*s.Changes = append(slices.Clip(*s.Changes), c)
 	}
-	list := append(slices.Clip(s.Dropped), d)
-	s.Dropped = list[max(0, len(list)-maxDropped):]
-	s.Next = nil
-	x.emit(Event{Name: "epoch-dropped", Note: fmt.Sprintf("%d %s", d.Epoch, how)})
+	list := append(slices.Clip(*s.Dropped), d)
+	*s.Dropped = list[max(0, len(list)-maxDropped):]
+	*s.Next = nil
+	x.Emit(core.Event{Name: "epoch-dropped", Note: fmt.Sprintf("%d %s", d.Epoch, how)})
 }
 
 // mayRollBack: only soon after a flip by resharing, and not after an eviction,
@@ -153,28 +154,28 @@ func (x *execution) dropNext(how string) {
 //
 // Why the ledger does not ask for m failed sessions: turns never touch the log,
 // so Q members judge that.
-func (s *State) mayRollBack(c Seats) *refusal {
+func (s *State) mayRollBack(c core.Seats) *refusal {
 	n := len(s.Epochs)
 	if n < 3 {
-		return refuse(BadParam, core.NoEpochBefore1, s.Epoch().Number)
+		return refuse(core.BadParam, core.NoEpochBefore1, s.Epoch().Number)
 	}
-	e, info := s.Epochs[n-2], s.Infos.at(s.Epoch().Number)
+	e, info := s.Epochs[n-2], s.Infos.At(s.Epoch().Number)
 	end := info.Flipped + s.Params.RollbackSeconds*1000
 	switch {
 	case c.Epoch != e.Number:
-		return refuse(BadParam, core.OtherBefore1, c.Epoch, e.Number)
+		return refuse(core.BadParam, core.OtherBefore1, c.Epoch, e.Number)
 	case info.Kind != NextReshare:
-		return refuse(BadParam, core.IsRollback1, s.Epoch().Number)
+		return refuse(core.BadParam, core.IsRollback1, s.Epoch().Number)
 	case info.Evicted:
-		return refuse(NotAllowed, core.Evicted1, s.Epoch().Number)
+		return refuse(core.NotAllowed, core.Evicted1, s.Epoch().Number)
 	case s.Millis >= end:
-		return refuse(NotAllowed, core.WayClosed1, s.Epoch().Number, info.Flipped, end, s.Millis)
+		return refuse(core.NotAllowed, core.WayClosed1, s.Epoch().Number, info.Flipped, end, s.Millis)
 	case c.Row != e.Row():
-		return refuse(BadParam, core.OtherRow1, e.Number, e.Row(), c.Row)
+		return refuse(core.BadParam, core.OtherRow1, e.Number, e.Row(), c.Row)
 	}
-	for _, g := range s.Infos.at(e.Number).Keys {
-		if wiped := s.Wiped.at(g.String()); len(wiped) > 0 {
-			return refuse(NotAllowed, core.SharesWiped1, len(wiped), g)
+	for _, g := range s.Infos.At(e.Number).Keys {
+		if wiped := s.Wiped.At(g.String()); len(wiped) > 0 {
+			return refuse(core.NotAllowed, core.SharesWiped1, len(wiped), g)
 		}
 	}
 	return nil
@@ -185,56 +186,56 @@ func (s *State) mayRollBack(c Seats) *refusal {
 //
 // Why no test signatures first: that generation signed before, and the new one
 // may be unable to sign at all. Nothing is wiped before they are made.
-func (x *execution) rollBack(to uint64) {
-	s := x.s
-	if s.Next != nil {
-		x.dropNext(DroppedByRollback)
+func (x *Execution) rollBack(to uint64) {
+	s := x.State
+	if *s.Next != nil {
+		x.DropNext(DroppedByRollback)
 	}
-	s.LastEpoch++
-	next, _ := s.epochNumber(to)
-	next.Number = s.LastEpoch
+	*s.LastEpoch++
+	next, _ := s.EpochNumber(to)
+	next.Number = *s.LastEpoch
 	c := SeatChange{Kind: ChangeRollback, Row: next.Row(), Since: s.Millis, From: s.Millis}
 	n := &NextEpoch{Epoch: next, Kind: NextRollback, Began: s.Millis, Change: &c}
-	for _, g := range s.Infos.at(to).Keys {
-		n.Keys = append(n.Keys, NextKey{Key: g.Key, Epoch: g.Epoch, Try: g.Try, Pub: s.Keys.at(g.Key).Pub})
+	for _, g := range s.Infos.At(to).Keys {
+		n.Keys = append(n.Keys, NextKey{Key: g.Key, Epoch: g.Epoch, Try: g.Try, Pub: s.Keys.At(g.Key).Pub})
 	}
-	s.Next = n
-	s.Opening = &Opening{Epoch: next}
-	x.emit(Event{Name: "epoch-opened", Note: fmt.Sprintf("%d %s", next.Number, c.Kind)})
+	*s.Next = n
+	*s.Opening = &Opening{Epoch: next}
+	x.Emit(core.Event{Name: "epoch-opened", Note: fmt.Sprintf("%d %s", next.Number, c.Kind)})
 }
 
-// enter is what changes beside the keys when an epoch comes into force.
-func (x *execution) enter(old Epoch, n *NextEpoch) {
-	s := x.s
+// Enter is what changes beside the keys when an epoch comes into force.
+func (x *Execution) Enter(old core.Epoch, n *NextEpoch) {
+	s := x.State
 	e := n.Epoch
 	if old.Number != 0 {
-		before := s.Infos.at(old.Number)
+		before := s.Infos.At(old.Number)
 		for _, t := range before.Tests { // of KeyShares that no new attempt uses
-			s.closeBatch(t)
+			s.CloseBatch(t)
 		}
 		before.Tests = nil
-		s.Infos.put(old.Number, before)
+		s.Infos.Put(old.Number, before)
 	}
 	info := EpochInfo{Flipped: s.Millis, Height: s.Height + 1, Kind: n.Kind, Evicted: n.Change != nil && n.Change.Kind == ChangeEvict}
 	for _, k := range n.Keys {
 		info.Keys = append(info.Keys, Generation{Key: k.Key, Epoch: k.Epoch, Try: k.Try})
 	}
-	s.Infos.put(e.Number, info)
-	for _, id := range s.Quarantine.keys() {
-		if !slices.ContainsFunc(e.Members, func(m Member) bool { return m.ID.String() == id }) {
-			s.Quarantine.delete(id)
+	s.Infos.Put(e.Number, info)
+	for _, id := range s.Quarantine.Keys() {
+		if !slices.ContainsFunc(e.Members, func(m core.Member) bool { return m.ID.String() == id }) {
+			s.Quarantine.Delete(id)
 		}
 	}
 	for _, m := range e.Members {
-		if !s.Seats.has(m.ID.String()) {
-			s.Seats.put(m.ID.String(), Seat{})
+		if !s.Seats.Has(m.ID.String()) {
+			s.Seats.Put(m.ID.String(), core.Seat{})
 		}
 		if n.Kind == NextReshare && !old.Has(m.ID) {
-			s.Quarantine.put(m.ID.String(), s.Millis+s.Params.SeatSeconds*1000)
+			s.Quarantine.Put(m.ID.String(), s.Millis+s.Params.SeatSeconds*1000)
 		}
 	}
-	s.Changes = slices.DeleteFunc(slices.Clone(s.Changes), func(c SeatChange) bool {
-		return c.In != nil && e.Has(c.In.ID) || c.In == nil && c.Out != MemberID{} && !e.Has(c.Out)
+	*s.Changes = slices.DeleteFunc(slices.Clone(*s.Changes), func(c SeatChange) bool {
+		return c.In != nil && e.Has(c.In.ID) || c.In == nil && c.Out != core.MemberID{} && !e.Has(c.Out)
 	})
 	s.forgetBlamed()
 	s.dropTallies()
@@ -246,16 +247,16 @@ func (x *execution) enter(old Epoch, n *NextEpoch) {
 // Why not count them again: a tally holds the hash of its fact, so one that a
 // lower quorum completes could not be carried out, and nobody would say it twice.
 func (s *State) dropTallies() {
-	for _, key := range s.Tally.keys() {
-		s.dropTally(key)
+	for _, key := range s.Tally.Keys() {
+		s.DropTally(key)
 	}
 }
 
 // tested notes that an active test signature is made.
-func (x *execution) tested(batch uint64) {
-	s := x.s
+func (x *Execution) tested(batch uint64) {
+	s := x.State
 	e := s.Epoch().Number
-	info := s.Infos.at(e)
+	info := s.Infos.At(e)
 	i := slices.Index(info.Tests, batch)
 	if i < 0 {
 		return
@@ -263,7 +264,7 @@ func (x *execution) tested(batch uint64) {
 	info.Tests = slices.Delete(slices.Clone(info.Tests), i, i+1)
 	if len(info.Tests) == 0 {
 		info.Proven = s.Height + 1
-		x.emit(Event{Name: "epoch-proven", Note: fmt.Sprint(e)})
+		x.Emit(core.Event{Name: "epoch-proven", Note: fmt.Sprint(e)})
 	}
-	s.Infos.put(e, info)
+	s.Infos.Put(e, info)
 }

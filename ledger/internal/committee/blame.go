@@ -1,10 +1,13 @@
-package ledger
+package committee
 
 import (
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/coffer-network/coffer/ledger/internal/batches"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // Culprits (spec: signing §10). What a member of a session signed and no honest
@@ -23,26 +26,26 @@ const (
 	// session may be: one retry may come between a proof and the order of the
 	// words about it.
 	maxBlameAttempts = 1
-	// maxBlameMillis is how long after its attempt was planned a session may be
+	// MaxBlameMillis is how long after its attempt was planned a session may be
 	// blamed: an attempt lasts an hour at most, and whoever was away for another
 	// still says what it verified.
-	maxBlameMillis = 2 * maxAttemptMillis
-	// blameEveryMillis: one proof a minute counts. A traitor signs as many bad
+	MaxBlameMillis = 2 * MaxAttemptMillis
+	// BlameEveryMillis: one proof a minute counts. A traitor signs as many bad
 	// envelopes as it likes, and n words about each would fill the log; what a
 	// second one in the same minute would change is nothing.
-	blameEveryMillis = 60_000
+	BlameEveryMillis = 60_000
 	maxCheckName     = 3
 )
 
 // Blame says that its sender verified evidence against a member.
 type Blame struct {
-	Member   MemberID `cbor:"1,keyasint"` // the culprit
-	Evidence Hash     `cbor:"2,keyasint"` // SHA-256 over what its sender verified: that of others may be of other envelopes
-	Session  Hash     `cbor:"3,keyasint"`
-	Round    uint8    `cbor:"4,keyasint"`
-	Check    string   `cbor:"5,keyasint"` // that failed, as spec signing §8.2 numbers it; E6: two messages in one slot
-	Batch    uint64   `cbor:"6,keyasint"` // of the session
-	Attempt  uint64   `cbor:"7,keyasint"`
+	Member   core.MemberID `cbor:"1,keyasint"` // the culprit
+	Evidence core.Hash     `cbor:"2,keyasint"` // SHA-256 over what its sender verified: that of others may be of other envelopes
+	Session  core.Hash     `cbor:"3,keyasint"`
+	Round    uint8         `cbor:"4,keyasint"`
+	Check    string        `cbor:"5,keyasint"` // that failed, as spec signing §8.2 numbers it; E6: two messages in one slot
+	Batch    uint64        `cbor:"6,keyasint"` // of the session
+	Attempt  uint64        `cbor:"7,keyasint"`
 }
 
 // Culprit is what was proven against a member since it took its seat.
@@ -57,44 +60,44 @@ type Culprit struct {
 // member. Which of its envelopes showed it first differs, where it sent every party
 // another bad one.
 func (f Blame) thing() Blame {
-	f.Evidence, f.Round, f.Check = Hash{}, 0, ""
+	f.Evidence, f.Round, f.Check = core.Hash{}, 0, ""
 	return f
 }
 
-// blame counts a member's word against another.
-func (x *execution) blame(m MemberID, f Blame) Code {
-	s := x.s
-	if code := s.blameCode(f); code != OK {
+// Blame counts a member's word against another.
+func (x *Execution) Blame(m core.MemberID, f Blame) core.Code {
+	s := x.State
+	if code := s.BlameCode(f); code != core.OK {
 		return code
 	}
 	id := f.Member.String()
-	row := s.Blamed.at(id)
+	row := s.Blamed.At(id)
 	if s.alreadyBlamed(row, f) {
-		return OK
+		return core.OK
 	}
-	if !x.fact(m, KindBlame, f.thing(), s.Epoch().F+1) {
-		return OK
+	if !x.CountFact(m, core.KindBlame, f.thing(), s.Epoch().F+1) {
+		return core.OK
 	}
-	s.Blamed.put(id, Culprit{Count: row.Count + 1, Newest: f, Millis: s.Millis, Height: s.Height + 1})
-	x.emit(Event{Name: "blame", Batch: f.Batch, Note: fmt.Sprintf("%s %s %d %s", f.Member, f.Check, f.Round, f.Session)})
-	return OK
+	s.Blamed.Put(id, Culprit{Count: row.Count + 1, Newest: f, Millis: s.Millis, Height: s.Height + 1})
+	x.Emit(core.Event{Name: "blame", Batch: f.Batch, Note: fmt.Sprintf("%s %s %d %s", f.Member, f.Check, f.Round, f.Session)})
+	return core.OK
 }
 
-// blameCode is why a word does not count: MALFORMED, what names no session that
+// BlameCode is why a word does not count: MALFORMED, what names no session that
 // can have been; NOT_ALLOWED, the culprit holds no seat; EXPIRED, the session is
 // one of long ago, whose words were said then.
-func (s *State) blameCode(f Blame) Code {
-	b, ok := s.Batches.get(f.Batch)
-	if !ok || f.Attempt > b.Newest().K || !checkName(f.Check) || f.Session == (Hash{}) {
-		return Malformed
+func (s *State) BlameCode(f Blame) core.Code {
+	b, ok := s.Batches.Get(f.Batch)
+	if !ok || f.Attempt > b.Newest().K || !checkName(f.Check) || f.Session == (core.Hash{}) {
+		return core.Malformed
 	}
 	if !s.Epoch().Has(f.Member) {
-		return NotAllowed
+		return core.NotAllowed
 	}
-	if a := b.Newest(); f.Attempt+maxBlameAttempts < a.K || a.Millis+maxBlameMillis < s.Millis {
-		return Expired
+	if a := b.Newest(); f.Attempt+maxBlameAttempts < a.K || a.Millis+MaxBlameMillis < s.Millis {
+		return core.Expired
 	}
-	return OK
+	return core.OK
 }
 
 // checkName: a letter and a number.
@@ -103,18 +106,18 @@ func checkName(c string) bool {
 }
 
 func (s *State) alreadyBlamed(row Culprit, f Blame) bool {
-	return row.Count > 0 && (row.Newest.Session == f.Session || row.Millis+blameEveryMillis > s.Millis)
+	return row.Count > 0 && (row.Newest.Session == f.Session || row.Millis+BlameEveryMillis > s.Millis)
 }
 
 // AwaitsBlame reports whether m's word would count now, and has not been heard.
-func (s *State) AwaitsBlame(m MemberID, f Blame) bool {
-	return s.Epoch().Has(m) && s.blameCode(f) == OK && !s.alreadyBlamed(s.Blamed.at(f.Member.String()), f) && !s.Heard(m, KindBlame, f.thing())
+func (s *State) AwaitsBlame(m core.MemberID, f Blame) bool {
+	return s.Epoch().Has(m) && s.BlameCode(f) == core.OK && !s.alreadyBlamed(s.Blamed.At(f.Member.String()), f) && !s.Heard(m, core.KindBlame, f.thing())
 }
 
 // LastUntil is the ledger time, ms, until which a member stands last in new
 // rosters for what was proven against it; 0: it does not.
-func (s *State) LastUntil(m MemberID) uint64 {
-	row, ok := s.Blamed.get(m.String())
+func (s *State) LastUntil(m core.MemberID) uint64 {
+	row, ok := s.Blamed.Get(m.String())
 	if until := row.Millis + s.Params.BlameSeconds*1000; ok && until > s.Millis {
 		return until
 	}
@@ -123,10 +126,10 @@ func (s *State) LastUntil(m MemberID) uint64 {
 
 // PassedOver lists who stood last in the rosters of the time when a was planned
 // for what had been proven against it.
-func (s *State) PassedOver(a Attempt) []MemberID {
-	var out []MemberID
+func (s *State) PassedOver(a batches.Attempt) []core.MemberID {
+	var out []core.MemberID
 	for _, m := range a.Roster {
-		if row, ok := s.Blamed.get(m.String()); ok && row.Height < a.Height && row.Millis+s.Params.BlameSeconds*1000 > a.Millis {
+		if row, ok := s.Blamed.Get(m.String()); ok && row.Height < a.Height && row.Millis+s.Params.BlameSeconds*1000 > a.Millis {
 			out = append(out, m)
 		}
 	}
@@ -136,25 +139,27 @@ func (s *State) PassedOver(a Attempt) []MemberID {
 // forgetBlamed drops the rows of who holds no seat any more. Who stays keeps
 // its row, with new KeyShares too: they are not what failed.
 func (s *State) forgetBlamed() {
-	for _, id := range s.Blamed.keys() {
-		if !slices.ContainsFunc(s.Epoch().Members, func(m Member) bool { return m.ID.String() == id }) {
-			s.Blamed.delete(id)
+	for _, id := range s.Blamed.Keys() {
+		if !slices.ContainsFunc(s.Epoch().Members, func(m core.Member) bool { return m.ID.String() == id }) {
+			s.Blamed.Delete(id)
 		}
 	}
 }
 
-// checkBlamed: a row is of a member, and by words that could count.
-func (s *State) checkBlamed() error {
-	for id, r := range s.Blamed.all() {
+// CheckBlamed: a row is of a member, and by words that could count.
+func (s *State) CheckBlamed() error {
+	for id, r := range s.Blamed.All() {
 		if r.Newest.Member.String() != id || !s.Epoch().Has(r.Newest.Member) {
 			return fmt.Errorf("%s has a blame record but is not a member", id)
 		}
-		if r.Count == 0 || !checkName(r.Newest.Check) || !s.Batches.has(r.Newest.Batch) || r.Millis > s.Millis || r.Height > s.Height {
+		if r.Count == 0 || !checkName(r.Newest.Check) || !s.Batches.Has(r.Newest.Batch) || r.Millis > s.Millis || r.Height > s.Height {
 			return fmt.Errorf("%s has an invalid blame record: %+v", id, r)
 		}
 	}
-	if s.Blamed.len() > MaxMembers {
+	if s.Blamed.Len() > core.MaxMembers {
 		return errors.New("there are more blame records than a committee can have members")
 	}
 	return nil
 }
+
+const MaxAttemptMillis = 3_600_000

@@ -1,9 +1,11 @@
-package ledger
+package committee
 
 import (
 	"crypto/sha256"
 	"encoding/binary"
 	"slices"
+
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // Drill is the proof that the backups of m operators reproduce the keys: test
@@ -27,7 +29,7 @@ type Drilled struct {
 // are five years of neglect. Names are kept so that none counts twice.
 const (
 	MaxDrillName = 64 // bytes
-	maxDrills    = 64 // of one generation
+	MaxDrills    = 64 // of one generation
 )
 
 // DrillName reports whether a drill may be called so: 1 to MaxDrillName bytes, all of
@@ -39,7 +41,7 @@ func DrillName(name string) bool {
 // DrillMessage is what a drill signs of a key: KeyShares of an epoch prove
 // nothing about those of another. Like a test signature's it begins with words
 // that no chain can parse (spec: signing §6).
-func DrillMessage(cluster Hash, key string, epoch uint64, name string) Hash {
+func DrillMessage(cluster core.Hash, key string, epoch uint64, name string) core.Hash {
 	b := append([]byte("coffer/drill/1"), cluster[:]...)
 	b = append(b, byte(len(key)))
 	b = append(b, key...)
@@ -47,38 +49,38 @@ func DrillMessage(cluster Hash, key string, epoch uint64, name string) Hash {
 	return sha256.Sum256(append(b, name...))
 }
 
-// drill notes one: BAD_SIGNATURE also for one of KeyShares that are not in force,
+// Drill notes one: BAD_SIGNATURE also for one of KeyShares that are not in force,
 // BAD_PARAM for a name that was told before, LIMIT.
-func (x *execution) drill(_ MemberID, d Drill) Code {
-	s := x.s
-	info := s.Infos.at(s.Epoch().Number)
-	known := s.drills()
+func (x *Execution) Drill(_ core.MemberID, d Drill) core.Code {
+	s := x.State
+	info := s.Infos.At(s.Epoch().Number)
+	known := s.Drills()
 	switch {
 	case !DrillName(d.Name), len(info.Keys) == 0 || len(d.Signatures) != len(info.Keys):
-		return Malformed
+		return core.Malformed
 	case slices.ContainsFunc(known, func(o Drilled) bool { return o.Name == d.Name }):
-		return BadParam
-	case len(known) >= maxDrills:
-		return Limit
+		return core.BadParam
+	case len(known) >= MaxDrills:
+		return core.Limit
 	}
 	for i, g := range info.Keys {
-		k := s.Keys.at(g.Key)
-		if !VerifyKey(k.Curve, k.Pub, DrillMessage(s.Cluster, g.Key, g.Epoch, d.Name), d.Signatures[i]) {
-			return BadSignature
+		k := s.Keys.At(g.Key)
+		if !VerifyKey(k.Curve, k.Pub, DrillMessage(*s.Cluster, g.Key, g.Epoch, d.Name), d.Signatures[i]) {
+			return core.BadSignature
 		}
 	}
 	info.Drills = append(slices.Clip(info.Drills), Drilled{Name: d.Name, Millis: s.Millis})
-	s.Infos.put(s.Epoch().Number, info)
-	x.emit(Event{Name: "drilled", Note: d.Name})
-	return OK
+	s.Infos.Put(s.Epoch().Number, info)
+	x.Emit(core.Event{Name: "drilled", Note: d.Name})
+	return core.OK
 }
 
-// drills are those of the KeyShares in force, oldest first. A rollback brings back
+// Drills are those of the KeyShares in force, oldest first. A rollback brings back
 // those of its generation.
-func (s *State) drills() (all []Drilled) {
-	now := s.Infos.at(s.Epoch().Number).Keys
+func (s *State) Drills() (all []Drilled) {
+	now := s.Infos.At(s.Epoch().Number).Keys
 	for _, e := range s.Epochs {
-		if info := s.Infos.at(e.Number); slices.Equal(info.Keys, now) {
+		if info := s.Infos.At(e.Number); slices.Equal(info.Keys, now) {
 			all = append(all, info.Drills...)
 		}
 	}
@@ -89,8 +91,8 @@ func (s *State) drills() (all []Drilled) {
 // ms. False: none was; then it is when their epoch came into force, from which on
 // one is due. 0: there are no keys.
 func (s *State) Drilled() (millis uint64, ok bool) {
-	if all := s.drills(); len(all) > 0 {
+	if all := s.Drills(); len(all) > 0 {
 		return all[len(all)-1].Millis, true
 	}
-	return s.Infos.at(s.Epoch().Number).Flipped, false
+	return s.Infos.At(s.Epoch().Number).Flipped, false
 }

@@ -1,9 +1,10 @@
-package ledger
+package committee
 
 import (
 	"fmt"
 	"slices"
 
+	"github.com/coffer-network/coffer/ledger/internal/batches"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
@@ -18,22 +19,22 @@ type Wiped struct {
 // be. The certificate is the caller's to have: without one this state may be a
 // traitor leader's private branch (spec: signing §11).
 func (s *State) WhyKeep(g Generation) string {
-	if g.Epoch > s.LastEpoch || g.Epoch == 0 || g.Try == 0 {
-		return fmt.Sprintf("epoch %d is not known yet: the latest epoch is %d", g.Epoch, s.LastEpoch)
+	if g.Epoch > *s.LastEpoch || g.Epoch == 0 || g.Try == 0 {
+		return fmt.Sprintf("epoch %d is not known yet: the latest epoch is %d", g.Epoch, *s.LastEpoch)
 	}
-	if s.Next != nil {
-		for _, k := range s.Next.Keys {
-			if k.Key == g.Key && k.generation(s.Next) == g {
-				return fmt.Sprintf("it is needed for epoch %d, which is being prepared", s.Next.Epoch.Number)
+	if *s.Next != nil {
+		for _, k := range (*s.Next).Keys {
+			if k.Key == g.Key && k.generation(*s.Next) == g {
+				return fmt.Sprintf("it is needed for epoch %d, which is being prepared", (*s.Next).Epoch.Number)
 			}
-			if k.Key == g.Key && g.Epoch == s.Next.Epoch.Number && g.Try > k.Try {
+			if k.Key == g.Key && g.Epoch == (*s.Next).Epoch.Number && g.Try > k.Try {
 				return fmt.Sprintf("try %d is not planned yet: the current try is %d", g.Try, k.Try)
 			}
 		}
 	}
 	last := -1 // the newest epoch that signs or signed with it
 	for i, e := range s.Epochs {
-		if slices.Contains(s.Infos.at(e.Number).Keys, g) {
+		if slices.Contains(s.Infos.At(e.Number).Keys, g) {
 			last = i
 		}
 	}
@@ -43,19 +44,19 @@ func (s *State) WhyKeep(g Generation) string {
 	if last == len(s.Epochs)-1 {
 		return fmt.Sprintf("the active epoch %d signs with it", s.Epoch().Number)
 	}
-	for id := range s.Live.all() {
-		if b := s.Batches.at(id); b.Key == g.Key && b.Newest().Epoch == g.Epoch && b.Newest().Try == g.Try && b.Kind != BatchReshare {
+	for id := range s.Live.All() {
+		if b := s.Batches.At(id); b.Key == g.Key && b.Newest().Epoch == g.Epoch && b.Newest().Try == g.Try && b.Kind != batches.BatchReshare {
 			return fmt.Sprintf("attempt %d of batch %d is still open and uses it", b.Newest().K, id)
 		}
 	}
 	proven := false
 	for _, e := range s.Epochs[last+1:] {
-		proven = proven || s.Infos.at(e.Number).Proven != 0
+		proven = proven || s.Infos.At(e.Number).Proven != 0
 	}
 	if !proven {
 		return fmt.Sprintf("not every member and key has produced a test signature since epoch %d", s.Epochs[last+1].Number)
 	}
-	flip := s.Infos.at(s.Epochs[last+1].Number)
+	flip := s.Infos.At(s.Epochs[last+1].Number)
 	if end := flip.Flipped + s.Params.RollbackSeconds*1000; !flip.Evicted && s.Millis < end {
 		return fmt.Sprintf("a vote can roll back to it until ledger time %d ms (now %d ms)", end, s.Millis)
 	}
@@ -71,30 +72,30 @@ func (k NextKey) generation(n *NextEpoch) Generation {
 	return g
 }
 
-// wiped notes that a member wiped a generation it held.
-func (x *execution) wiped(m MemberID, w Wiped) Code {
-	s := x.s
+// Wiped notes that a member wiped a generation it held.
+func (x *Execution) Wiped(m core.MemberID, w Wiped) core.Code {
+	s := x.State
 	g := w.Generation
 	if !s.holder(m, g) || s.WhyKeep(g) != "" {
-		return NotAllowed
+		return core.NotAllowed
 	}
-	s.Wiped.put(g.String(), core.WithMember(s.Wiped.at(g.String()), m))
-	x.emit(Event{Name: "wiped", Note: m.String() + " " + g.String()})
-	return OK
+	s.Wiped.Put(g.String(), core.WithMember(s.Wiped.At(g.String()), m))
+	x.Emit(core.Event{Name: "wiped", Note: m.String() + " " + g.String()})
+	return core.OK
 }
 
 // AwaitsWiped reports whether the ledger takes m's word that it wiped g, and has
 // not heard it.
-func (s *State) AwaitsWiped(m MemberID, g Generation) bool {
+func (s *State) AwaitsWiped(m core.MemberID, g Generation) bool {
 	return s.holder(m, g) && !s.HasWiped(m, g) && s.WhyKeep(g) == ""
 }
 
 // holder: m was a member of an epoch that signed with g.
-func (s *State) holder(m MemberID, g Generation) bool {
-	return slices.ContainsFunc(s.Epochs, func(e Epoch) bool { return e.Has(m) && slices.Contains(s.Infos.at(e.Number).Keys, g) })
+func (s *State) holder(m core.MemberID, g Generation) bool {
+	return slices.ContainsFunc(s.Epochs, func(e core.Epoch) bool { return e.Has(m) && slices.Contains(s.Infos.At(e.Number).Keys, g) })
 }
 
 // HasWiped reports whether the ledger heard so.
-func (s *State) HasWiped(m MemberID, g Generation) bool {
-	return slices.Contains(s.Wiped.at(g.String()), m)
+func (s *State) HasWiped(m core.MemberID, g Generation) bool {
+	return slices.Contains(s.Wiped.At(g.String()), m)
 }

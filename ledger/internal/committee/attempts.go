@@ -1,0 +1,199 @@
+package committee
+
+import (
+	"slices"
+
+	"github.com/coffer-network/coffer/ledger/internal/batches"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+)
+
+// OpenAttempt fills what every attempt has in common and puts it on the batch.
+func (x *Execution) OpenAttempt(b batches.Batch, a batches.Attempt) {
+	s := x.State
+	e, try := s.signers(b.Key)
+	if len(a.Roster) == 0 {
+		if a.Roster = s.Roster(e, b.ID, a.K); len(b.Attempts) > 0 {
+			a.Roster = last(a.Roster, b.Newest().Refusers())
+		}
+	}
+	if a.M == 0 {
+		a.M, a.Epoch, a.Try = e.M, e.Number, try
+	}
+	if b.Kind == batches.BatchPay {
+		a.Fresh = nil
+		for _, m := range a.Roster {
+			if s.Quarantined(m) {
+				a.Fresh = core.WithMember(a.Fresh, m)
+			}
+		}
+	}
+	a.Height, a.At, a.Millis = s.Height+1, s.Head, s.Millis
+	if a.Deadline == 0 {
+		a.Deadline = s.Millis + s.Params.AttemptMillis
+	}
+	if a.Kind != batches.AttemptRetry {
+		b.Tip, b.Planned, b.Stuck = s.Tips.At(b.Chain).Height, s.Millis, 0
+	}
+	b.Attempts = append(slices.Clone(b.Attempts), a)
+	s.Batches.Put(b.ID, b)
+	s.Live.Put(b.ID, a.Height)
+	*s.PlannedAt = a.Height
+	x.Emit(core.Event{Name: "attempt", Batch: b.ID})
+}
+
+// Roster orders the members of an epoch for one attempt. Those whose clock the
+// ledger has not heard lately come behind the others, and behind them those
+// against whom something was proven (spec: signing §3, §10). Nobody is left out:
+// where m members are left with the last one, it signs.
+//
+// Why the blamed behind the absent: members skip a turn with somebody they know
+// dead at no cost, and who came back meanwhile signs; a turn with the blamed one
+// is joined, and spoilt.
+func (s *State) Roster(e core.Epoch, batch, attempt uint64) []core.MemberID {
+	var present, absent, blamed []core.MemberID
+	for _, m := range batches.SortedByRank(e.Members, s.Head, batch, attempt) {
+		switch seat := s.Seats.At(m.String()); {
+		case s.LastUntil(m) != 0:
+			blamed = append(blamed, m)
+		case seat.Millis+s.Params.PresenceMillis >= s.Millis && seat.Millis <= s.Raw+core.MaxAheadMillis:
+			present = append(present, m)
+		default:
+			absent = append(absent, m)
+		}
+	}
+	return slices.Concat(present, absent, blamed)
+}
+
+// signers are the members and the try whose KeyShares of a key sign now.
+func (s *State) signers(key string) (e core.Epoch, try uint64) {
+	k, ok := s.Keys.Get(key)
+	if !ok {
+		return s.Epoch(), 0
+	}
+	e, _ = s.EpochNumber(k.Epoch)
+	return e, k.Try
+}
+
+// Retry plans the same bytes again: the next committee, a longer deadline.
+func (x *Execution) Retry(b batches.Batch) {
+	a := b.Newest()
+	switch b.Kind {
+	case batches.BatchKeygen, batches.BatchReshare:
+		if *x.State.Next != nil {
+			if i := slices.IndexFunc((*x.State.Next).Keys, func(k NextKey) bool { return k.Batch == b.ID }); i >= 0 {
+				x.nextTry(i)
+			}
+		}
+		return
+	}
+	span := min(2*(a.Deadline-a.Millis), MaxAttemptMillis)
+	gave := append(slices.Clone(a.Gave), a.Refusers()...)
+	a.K, a.Kind, a.Gave, a.Refused = a.K+1, batches.AttemptRetry, nil, nil
+	a.Deadline = x.State.Millis + span
+	if b.Kind == batches.BatchPay {
+		e, try := x.State.signers(b.Key) // of an older epoch the attempt was, and its bytes stay
+		a.M, a.Epoch, a.Try = e.M, e.Number, try
+		a.Roster = last(x.State.Roster(e, b.ID, a.K), gave)
+	}
+	b.Attempts = slices.Clone(b.Attempts[:len(b.Attempts)-1]) // retries keep their bytes: only the newest is stored
+	x.OpenAttempt(b, a)
+}
+
+// last moves those who gave up behind the others: they could not sign.
+func last(roster, gave []core.MemberID) []core.MemberID {
+	var first, end []core.MemberID
+	for _, m := range roster {
+		if slices.Contains(gave, m) {
+			end = append(end, m)
+		} else {
+			first = append(first, m)
+		}
+	}
+	return append(first, end...)
+}
+
+// Lost reports that one who is to hold a share of the resharing b has given up its newest
+// attempt and has said of none. Each tick asks too: the word may have come while ledger
+// time caught up and nothing was planned, and nobody says it twice.
+func (s *State) Lost(b batches.Batch) bool {
+	if b.Kind != batches.BatchReshare || *s.Next == nil {
+		return false
+	}
+	i := slices.IndexFunc((*s.Next).Keys, func(k NextKey) bool { return k.Batch == b.ID })
+	return i >= 0 && slices.ContainsFunc(b.Newest().Gave, func(m core.MemberID) bool {
+		return (*s.Next).Epoch.Has(m) && !slices.Contains((*s.Next).Keys[i].Ready, m)
+	})
+}
+
+// NoteBlamed keeps whom members name when a session of the next epoch fails.
+func (x *Execution) NoteBlamed(b batches.Batch, blamed []core.MemberID) {
+	s := x.State
+	if *s.Next == nil || b.Kind != batches.BatchReshare {
+		return
+	}
+	for i, k := range (*s.Next).Keys {
+		if k.Batch != b.ID {
+			continue
+		}
+		for _, m := range blamed {
+			if (*s.Next).Epoch.Has(m) || s.Epoch().Has(m) {
+				k.Blamed = core.WithMember(k.Blamed, m)
+			}
+		}
+		s.setNextKey(i, k)
+	}
+}
+
+func (s *State) CloseBatch(id uint64) {
+	b := s.Batches.At(id)
+	b.Done = true
+	s.Batches.Put(id, b)
+	s.Live.Delete(id)
+	s.Children.Delete(id)
+}
+
+// GaveUp says that a member cannot sign an attempt any more.
+type GaveUp struct {
+	Batch   uint64          `cbor:"1,keyasint"`
+	Attempt uint64          `cbor:"2,keyasint"`
+	Blamed  []core.MemberID `cbor:"3,keyasint"` // sorted; a hint, never proof
+}
+
+// MaxRefusalText is the longest reason of a signer, bytes.
+const MaxRefusalText = 160
+
+// Refusal says that a member will not sign what an attempt pays, and why: its own
+// check of the outflow caps, a stricter limit of its operator, its screening
+// (spec: committee §5). It is no vote and changes no plan; the member comes last
+// in the rosters that follow, and everybody can read the reason.
+//
+// Why it does not bring the next attempt at once, as GaveUp does: a reason stays
+// what it is, and attempts would follow each other as fast as refusals.
+type Refusal struct {
+	Batch   uint64 `cbor:"1,keyasint"`
+	Attempt uint64 `cbor:"2,keyasint"`
+	Reason  string `cbor:"3,keyasint"` // printable ASCII
+}
+
+func (x *Execution) Refuses(m core.MemberID, f Refusal) core.Code {
+	s := x.State
+	b, ok := s.Batches.Get(f.Batch)
+	if !ok || b.Kind != batches.BatchPay || b.Done || b.Spent != nil || b.Newest().K != f.Attempt {
+		return core.OK // about an attempt that is no more
+	}
+	if f.Reason == "" || len(f.Reason) > MaxRefusalText || slices.ContainsFunc([]byte(f.Reason), func(c byte) bool { return c < ' ' || c > '~' }) {
+		return core.Malformed
+	}
+	a := b.Newest()
+	if e, ok := s.EpochNumber(a.Epoch); !ok || !e.Has(m) {
+		return core.NotAllowed
+	}
+	a.Refused = slices.DeleteFunc(slices.Clone(a.Refused), func(r batches.Refuser) bool { return r.Member == m })
+	a.Refused = append(a.Refused, batches.Refuser{m, f.Reason})
+	slices.SortFunc(a.Refused, func(a, b batches.Refuser) int { return slices.Compare(a.Member[:], b.Member[:]) })
+	b.Attempts = slices.Clone(b.Attempts)
+	b.Attempts[len(b.Attempts)-1] = a
+	s.Batches.Put(b.ID, b)
+	x.Emit(core.Event{Name: "signer-refuses", Batch: b.ID, Note: m.String() + " " + f.Reason})
+	return core.OK
+}

@@ -1,0 +1,351 @@
+package committee
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/coffer-network/coffer/ledger/internal/core"
+)
+
+// How the committee changes (spec: committee §3). What is voted becomes a SeatChange
+// in a queue; a tick takes the first that can be done and plans the next epoch
+// with it. One epoch is prepared at a time:
+//
+//	vote, leave ──► Changes ──tick──► Next ──all ready──► Opening ──flip──► in force
+//	                  ▲                │
+//	                  └── who came in ─┴─ abort, deadline, three tries: dropped, number used up
+//
+// A node that was admitted stands in the queue until its first quarantine is
+// over and its clock is heard; it holds nothing and nothing that it says counts.
+
+// ChangeKind says what a change does.
+type ChangeKind uint8
+
+const (
+	ChangeAdmit    ChangeKind = 1 // In takes a seat of its own
+	ChangeReplace  ChangeKind = 2 // In takes the seat of Out
+	ChangeEvict    ChangeKind = 3 // Out loses its seat and takes no part
+	ChangeLeave    ChangeKind = 4 // Out gives up its seat, by its own word
+	ChangeRefresh  ChangeKind = 5 // the same members, or the same with another row
+	ChangeRollback ChangeKind = 6 // back to the members and KeyShares of the epoch before
+)
+
+func (k ChangeKind) String() string {
+	if k < ChangeAdmit || k > ChangeRollback {
+		return fmt.Sprintf("change %d", uint8(k))
+	}
+	return [...]string{"admit", "replace", "evict", "leave", "refresh", "rollback"}[k-1]
+}
+
+// Leave is a member's own word that it gives up its seat. It may lower n, and the
+// FactQuorum where n asks for it, but neither m nor f: those are for Q members.
+type Leave struct {
+	Row core.Row `cbor:"1,keyasint"`
+}
+
+// SeatChange is a change of the committee that was decided and is not done.
+type SeatChange struct {
+	Kind   ChangeKind    `cbor:"1,keyasint"`
+	In     *core.Member  `cbor:"2,keyasint,omitempty"`
+	Out    core.MemberID `cbor:"3,keyasint"`
+	Row    core.Row      `cbor:"4,keyasint"`
+	Since  uint64        `cbor:"5,keyasint"` // ledger time when it was decided, ms
+	From   uint64        `cbor:"6,keyasint"` // ledger time when the first quarantine is over, ms
+	Failed uint64        `cbor:"7,keyasint"` // ledger time when its epoch was dropped, ms: it waits for another vote; 0: never
+}
+
+// maxQueued changes that are not done. The committee has at most ten seats.
+const maxQueued = 16
+
+// refusal is why a change is not possible, with the numbers that decided. Its
+// sentences are frozen (rules1.go).
+type refusal struct {
+	Code core.Code
+	Why  string
+}
+
+func refuse(code core.Code, format string, args ...any) *refusal {
+	return &refusal{code, fmt.Sprintf(format, args...)}
+}
+
+// seatChangeOf is what a proposal would put into the queue.
+func seatChangeOf(p core.Proposal) SeatChange {
+	kinds := map[core.ProposalKind]ChangeKind{
+		core.ProposeAdmit: ChangeAdmit, core.ProposeReplace: ChangeReplace, core.ProposeEvict: ChangeEvict, core.ProposeRefresh: ChangeRefresh, core.ProposeRollback: ChangeRollback,
+	}
+	return SeatChange{Kind: kinds[p.Kind], In: p.Seats.In, Out: p.Seats.Out, Row: p.Seats.Row}
+}
+
+// PossibleSeats says what stands against a proposal about members.
+func (s *State) PossibleSeats(p core.Proposal) *refusal {
+	switch p.Kind {
+	case core.ProposeAbort:
+		switch n := *s.Next; {
+		case n == nil || n.Kind == NextKeygen || n.Epoch.Number != p.Seats.Epoch:
+			return refuse(core.BadParam, core.NotPrepared1, p.Seats.Epoch)
+		case *s.Opening != nil:
+			return refuse(core.NotAllowed, core.OpenedAlready1, p.Seats.Epoch, (*s.Opening).Height)
+		}
+		return nil
+	case core.ProposeRollback:
+		return s.mayRollBack(*p.Seats)
+	case core.ProposeEvict:
+		if i := s.admitted(p.Seats.Out); i >= 0 {
+			if now := s.Epoch().Row(); p.Seats.Row != now {
+				return refuse(core.BadParam, core.RowStays1, now, p.Seats.Row)
+			}
+			return nil
+		}
+	case core.ProposeAdmit, core.ProposeReplace:
+		if r := s.mayAdmit(*p.Seats); r != nil {
+			return r
+		}
+	}
+	if len(*s.Changes) >= maxQueued {
+		return refuse(core.Limit, core.ChangesWait1, len(*s.Changes), maxQueued)
+	}
+	return s.possibleChange(seatChangeOf(p))
+}
+
+// mayAdmit: one newcomer at a time, from admission to the end of quarantine; a
+// dead node may be replaced at any time by as many votes (spec: committee §3.4).
+func (s *State) mayAdmit(c core.Seats) *refusal {
+	for _, other := range *s.Changes {
+		if other.In != nil && other.In.ID == c.In.ID {
+			continue
+		}
+		if other.In != nil && !c.Urgent {
+			return refuse(core.NotAllowed, core.AdmittedBefore1, other.In.Name, other.Since)
+		}
+	}
+	if n := *s.Next; n != nil && n.Change != nil && n.Change.In != nil && (n.Change.In.ID == c.In.ID || !c.Urgent) {
+		return refuse(core.NotAllowed, core.SeatedBefore1, n.Change.In.Name, n.Epoch.Number)
+	}
+	if !c.Urgent {
+		for id, until := range s.Quarantine.All() {
+			if until > s.Millis {
+				return refuse(core.NotAllowed, core.Quarantined1, id, until)
+			}
+		}
+	}
+	return nil
+}
+
+// possibleChange judges the epoch that a change would lead to.
+func (s *State) possibleChange(c SeatChange) *refusal {
+	e := s.Epoch()
+	if e.Number == 0 {
+		return refuse(core.NotAllowed, core.NoKeys1)
+	}
+	if c.In != nil && e.Has(c.In.ID) {
+		return refuse(core.BadParam, core.SeatHeld1, c.In.ID)
+	}
+	if (c.Out != core.MemberID{}) && !e.Has(c.Out) {
+		return refuse(core.BadParam, core.NoSeat1, c.Out)
+	}
+	next := s.after(c)
+	if next.N() != c.Row.N {
+		return refuse(core.BadParam, core.OtherN1, next.N(), c.Row.N)
+	}
+	if err := next.Validate(s.Params.AllowNoFaultTolerance); err != nil {
+		return refuse(core.BadParam, "%v", err)
+	}
+	if have, need := s.holders(c), e.M; len(have) < need {
+		return refuse(core.BadParam, core.FewDealers1, len(have), need)
+	}
+	fresh := 0
+	for _, m := range next.Members {
+		if s.Quarantined(m.ID) || !e.Has(m.ID) {
+			fresh++
+		}
+	}
+	if most := next.N() - fresh + min(fresh, 1); most < next.M {
+		return refuse(core.BadParam, core.FewSeasoned1, fresh, next.N(), most, next.M)
+	}
+	return nil
+}
+
+// holders are the members that may deal from the present KeyShares: not who is
+// evicted or replaced.
+func (s *State) holders(c SeatChange) []core.MemberID {
+	return slices.DeleteFunc(MemberIDs(s.Epoch()), func(m core.MemberID) bool { return m == c.Out && c.Kind != ChangeLeave })
+}
+
+// after is the epoch that a change leads to, without a number.
+func (s *State) after(c SeatChange) core.Epoch {
+	next := core.Epoch{F: c.Row.F, M: c.Row.M, FactQuorum: c.Row.FactQuorum}
+	for _, m := range s.Epoch().Members {
+		if m.ID != c.Out {
+			next.Members = append(next.Members, m)
+		}
+	}
+	if c.In != nil {
+		next.Members = append(next.Members, *c.In)
+	}
+	slices.SortFunc(next.Members, func(a, b core.Member) int { return slices.Compare(a.ID[:], b.ID[:]) })
+	return next
+}
+
+// CarryOutSeats does what a vote about members decided.
+func (x *Execution) CarryOutSeats(p core.Proposal) core.Code {
+	s := x.State
+	if *s.Opening != nil {
+		return core.Timelock // until the flip: nothing is planned, and who counts is about to change
+	}
+	if r := s.PossibleSeats(p); r != nil {
+		return r.Code
+	}
+	switch i := s.admitted(p.Seats.Out); {
+	case p.Kind == core.ProposeAbort:
+		x.DropNext(DroppedByVote)
+	case p.Kind == core.ProposeRollback:
+		x.rollBack(p.Seats.Epoch)
+	case p.Kind == core.ProposeEvict && i >= 0:
+		x.Emit(core.Event{Name: "candidate-dropped", Note: p.Seats.Out.String()})
+		*s.Changes = slices.Delete(slices.Clone(*s.Changes), i, i+1)
+	default:
+		c := seatChangeOf(p)
+		c.Since, c.From = s.Millis, s.Millis
+		if c.In != nil && !p.Seats.Urgent {
+			c.From += s.Params.AdmitSeconds * 1000
+		}
+		x.Queue(c)
+	}
+	return core.OK
+}
+
+// Queue puts a change behind the others, in the place of one about the same
+// node. A node admitted again goes on with the quarantine that it began.
+func (x *Execution) Queue(c SeatChange) {
+	s := x.State
+	list := slices.DeleteFunc(slices.Clone(*s.Changes), func(o SeatChange) bool {
+		same := c.In != nil && o.In != nil && o.In.ID == c.In.ID
+		if same {
+			c.Since, c.From = o.Since, min(o.From, c.From)
+		}
+		return same || o.In == nil && o.Out == c.Out && o.Kind != ChangeRefresh && c.In == nil || o.Kind == ChangeRefresh && c.Kind == ChangeRefresh
+	})
+	*s.Changes = append(list, c)
+	note := c.Out
+	if c.In != nil {
+		note = c.In.ID
+	}
+	x.Emit(core.Event{Name: "change-" + c.Kind.String(), Note: note.String()})
+}
+
+// admitted is where in the queue a node waits for its seat, or -1.
+func (s *State) admitted(id core.MemberID) int {
+	return slices.IndexFunc(*s.Changes, func(c SeatChange) bool { return c.In != nil && c.In.ID == id })
+}
+
+// Leave queues a member's own exit.
+//
+// Why not with any row: one member would set m and f for all. Where the rest of
+// the row cannot stay, the others vote to evict who wants to go.
+func (x *Execution) Leave(m core.MemberID, l Leave) core.Code {
+	s := x.State
+	e := s.Epoch()
+	if !e.Has(m) {
+		return core.NotAllowed
+	}
+	c := SeatChange{Kind: ChangeLeave, Out: m, Row: l.Row, Since: s.Millis, From: s.Millis}
+	left := s.after(c)
+	if l.Row.F != e.F || l.Row.M != e.M || l.Row.FactQuorum != min(e.FactQuorum, left.N()-left.C()) {
+		return core.BadParam
+	}
+	switch r := s.possibleChange(c); {
+	case r != nil:
+		return r.Code
+	case len(*s.Changes) >= maxQueued:
+		return core.Limit
+	}
+	x.Queue(c)
+	return core.OK
+}
+
+// LeaveRow is the only row with which m may leave by its own word.
+func (s *State) LeaveRow(m core.MemberID) core.Row {
+	e := s.Epoch()
+	left := s.after(SeatChange{Out: m, Row: e.Row()})
+	return core.Row{N: left.N(), F: e.F, M: e.M, FactQuorum: min(e.FactQuorum, left.N()-left.C())}
+}
+
+// Quarantined reports whether a member took its seat too lately to be trusted
+// with more than one signature's part (spec: committee §3.4).
+func (s *State) Quarantined(m core.MemberID) bool { return s.Quarantine.At(m.String()) > s.Millis }
+
+// QuarantineUntil is when the last quarantine ends, ledger time in ms; 0: nobody
+// is in quarantine.
+func (s *State) QuarantineUntil() (until uint64) {
+	for _, u := range s.Quarantine.All() {
+		if u > s.Millis {
+			until = max(until, u)
+		}
+	}
+	return until
+}
+
+// present: the ledger heard the member's clock lately.
+func (s *State) present(m core.MemberID) bool {
+	seat := s.Seats.At(m.String())
+	return seat.Millis+s.Params.PresenceMillis >= s.Millis && seat.Millis <= s.Raw+core.MaxAheadMillis
+}
+
+// WaitsFor are the members without whom a queued change cannot be begun now: its
+// resharing needs all of the next epoch.
+func (s *State) WaitsFor(c SeatChange) []core.MemberID {
+	var absent []core.MemberID
+	for _, m := range s.after(c).Members {
+		if !s.present(m.ID) {
+			absent = append(absent, m.ID)
+		}
+	}
+	return absent
+}
+
+// due says that a change can be begun now. One that needs a silent member waits
+// and lets others pass: a session without it would only use up the tries.
+func (s *State) due(c SeatChange) bool { return s.WhyWaits(c) == "" }
+
+// WhyWaits says why a queued change is not begun now, with the numbers that
+// decide; empty: the next tick may take it.
+func (s *State) WhyWaits(c SeatChange) string {
+	present := slices.DeleteFunc(s.holders(c), func(m core.MemberID) bool { return !s.present(m) })
+	switch absent := s.WaitsFor(c); {
+	case c.Failed != 0:
+		return fmt.Sprintf("its epoch was abandoned at ledger time %d ms: another vote is needed", c.Failed)
+	case c.From > s.Millis:
+		return fmt.Sprintf("the first quarantine lasts until ledger time %d ms (now %d ms)", c.From, s.Millis)
+	case len(absent) > 0:
+		return fmt.Sprintf("%d of the %d members of the new committee are offline, and all of them are needed", len(absent), s.after(c).N())
+	case len(present) < s.Epoch().M:
+		return fmt.Sprintf("only %d members that can reshare the keys are online, but m = %d are needed", len(present), s.Epoch().M)
+	}
+	return ""
+}
+
+// PlanChange begins the first change that can be done.
+func (x *Execution) PlanChange() {
+	s := x.State
+	i := slices.IndexFunc(*s.Changes, s.due)
+	if i < 0 {
+		return
+	}
+	c := (*s.Changes)[i]
+	list := slices.Delete(slices.Clone(*s.Changes), i, i+1)
+	if r := s.possibleChange(c); r != nil { // the committee has changed since the vote
+		why := string(r.Code)
+		if s.Version == 1 {
+			why = r.Why
+		}
+		x.Emit(core.Event{Name: "change-void", Note: c.Kind.String() + ": " + why})
+		if c.In != nil && !s.Epoch().Has(c.In.ID) {
+			c.Failed = s.Millis
+			list = append(list, c)
+		}
+		*s.Changes = list
+		return
+	}
+	*s.Changes = list
+	x.planReshares(c)
+}

@@ -1,0 +1,92 @@
+package committee
+
+import (
+	"crypto/sha256"
+	"slices"
+
+	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/storage"
+)
+
+// Tally is a fact on its way to a quorum.
+type Tally struct {
+	Kind    core.Kind       `cbor:"1,keyasint"`
+	First   core.MemberID   `cbor:"2,keyasint"`
+	Members []core.MemberID `cbor:"3,keyasint"` // sorted
+	Height  uint64          `cbor:"4,keyasint"` // LogIndex when raised
+}
+
+// Facts.
+
+// CountFact counts m's word for a fact and reports whether it has just come to
+// quorum. Only current members count, whoever spoke before them.
+func (x *Execution) CountFact(m core.MemberID, kind core.Kind, body any, quorum int) bool {
+	s := x.State
+	e := s.Epoch()
+	if !e.Has(m) {
+		return false
+	}
+	key := factKey(kind, body)
+	t, known := s.Tally.Get(key)
+	if !known {
+		seat := s.Seats.At(m.String())
+		if seat.Raised >= core.MaxOpenRaised {
+			s.dropOldestTally(m)
+			seat = s.Seats.At(m.String())
+		}
+		seat.Raised++
+		s.Seats.Put(m.String(), seat)
+		t = Tally{Kind: kind, First: m, Height: s.Height}
+	}
+	t.Members = core.WithMember(t.Members, m)
+	n := 0
+	for _, mm := range t.Members {
+		if e.Has(mm) {
+			n++
+		}
+	}
+	if n < quorum {
+		s.Tally.Put(key, t)
+		return false
+	}
+	s.Tally.Put(key, t)
+	s.DropTally(key)
+	return true
+}
+
+func factKey(kind core.Kind, body any) string {
+	h := sha256.Sum256(storage.Marshal([]any{kind, body}))
+	return core.Hash(h).String()
+}
+
+func (s *State) DropTally(key string) {
+	t, ok := s.Tally.Get(key)
+	if !ok {
+		return
+	}
+	s.Tally.Delete(key)
+	seat := s.Seats.At(t.First.String())
+	if seat.Raised > 0 {
+		seat.Raised--
+	}
+	s.Seats.Put(t.First.String(), seat)
+}
+
+// dropOldestTally makes room for a member that raised too many facts nobody
+// else saw. What was dropped may be raised again.
+func (s *State) dropOldestTally(m core.MemberID) {
+	var oldest string
+	var height uint64
+	for k, t := range s.Tally.All() {
+		if t.First == m && (oldest == "" || t.Height < height) {
+			oldest, height = k, t.Height
+		}
+	}
+	s.DropTally(oldest)
+}
+
+// Heard reports whether the ledger has m's word for a fact still being tallied.
+func (s *State) Heard(m core.MemberID, kind core.Kind, body any) bool {
+	t, ok := s.Tally.Get(factKey(kind, body))
+	return ok && slices.Contains(t.Members, m)
+}
