@@ -8,8 +8,9 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/accounts"
-	"github.com/coffer-network/coffer/ledger/internal/storage"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/proofs"
+	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
 // Accounts is the table of all accounts, with the methods of table. What a
@@ -430,8 +431,8 @@ func (l *accountLoading) add(list []storage.PackedRow) error {
 		if err != nil {
 			return fmt.Errorf("account %x: %w", key, err)
 		}
-		if l.t.n == maxAccounts {
-			return fmt.Errorf("more than %d accounts", maxAccounts)
+		if l.t.n == core.MaxAccounts {
+			return fmt.Errorf("more than %d accounts", core.MaxAccounts)
 		}
 		l.t.move(nil, a.Positions)
 		l.t.n++

@@ -152,7 +152,6 @@ func ledgerClock(clocks []uint64, now uint64, n, f, c, q int) uint64 {
 // Prices (spec: lending §12).
 
 const (
-	reportMaxMillis  = 60_000 // a report older than this never counts
 	suspectMinMillis = 60_000
 	suspectMaxMillis = 600_000
 	suspectCalmBps   = 100
@@ -171,7 +170,7 @@ func (x *execution) prices(m MemberID, reports []PriceReport) Code {
 	closed := false
 	for _, r := range reports {
 		if _, ok := s.Asset(r.Asset); !ok || r.Price.IsZero() || r.Observed > s.Millis ||
-			s.Millis-r.Observed > reportMaxMillis || r.Round > s.Time()/s.Params.RoundSeconds {
+			s.Millis-r.Observed > core.ReportMaxMillis || r.Round > s.Time()/s.Params.RoundSeconds {
 			continue
 		}
 		code = OK
@@ -216,7 +215,7 @@ func (x *execution) closeRound(asset string, round uint64) bool {
 	var used []Reported
 	for _, m := range e.Members {
 		for _, r := range s.Seats.at(m.ID.String()).Reports {
-			if r.Asset == asset && r.Round == round && s.Millis-r.Observed <= reportMaxMillis {
+			if r.Asset == asset && r.Round == round && s.Millis-r.Observed <= core.ReportMaxMillis {
 				used = append(used, Reported{Member: m.ID, Price: r.Price, Observed: r.Observed})
 			}
 		}
@@ -324,7 +323,7 @@ func (x *execution) fees(m MemberID, reports []FeeReport) Code {
 		}
 		r.Millis = s.Millis
 		seat := s.Seats.at(m.String())
-		seat.Fees = upsert(seat.Fees, r, func(f FeeReport) string { return f.Chain })
+		seat.Fees = core.Upsert(seat.Fees, r, func(f FeeReport) string { return f.Chain })
 		s.Seats.put(m.String(), seat)
 		x.closeFee(r.Chain)
 	}
@@ -382,7 +381,7 @@ func (x *execution) heights(m MemberID, reports []HeightReport) Code {
 			return Malformed
 		}
 		seat := s.Seats.at(m.String())
-		seat.Heights = upsert(seat.Heights, r, func(h HeightReport) string { return h.Chain })
+		seat.Heights = core.Upsert(seat.Heights, r, func(h HeightReport) string { return h.Chain })
 		s.Seats.put(m.String(), seat)
 
 		var hs []uint64
@@ -403,14 +402,4 @@ func (x *execution) heights(m MemberID, reports []HeightReport) Code {
 		}
 	}
 	return OK
-}
-
-func upsert[T any](list []T, v T, key func(T) string) []T {
-	i, found := slices.BinarySearchFunc(list, key(v), func(t T, k string) int { return strings.Compare(key(t), k) })
-	list = slices.Clone(list)
-	if found {
-		list[i] = v
-		return list
-	}
-	return slices.Insert(list, i, v)
 }

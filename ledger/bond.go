@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // Bond is supply that pays for what its pool loses before any depositor does. Whoever
@@ -109,16 +110,16 @@ func (x *execution) lockBond(r Request) Code {
 func (s *State) lockable(id AccountID, pool string) fixed.Int {
 	a := s.Accounts.at(id)
 	at := a.Position(pool)
-	return must(fixed.Sub(at.Supply, lesser(at.Supply, s.unfinal(a, pool))))
+	return must(fixed.Sub(at.Supply, core.Lesser(at.Supply, s.unfinal(a, pool))))
 }
 
 // leastBond is the least that an account may lock in a pool for the member of the bond id:
 // what a deposit must be, and more than there is of somebody else's.
 func (s *State) leastBond(by, id AccountID, p Pool) fixed.Int {
-	least := greater(p.Param.MinSupply, fixed.New(1))
+	least := core.Greater(p.Param.MinSupply, fixed.New(1))
 	if b, ok := s.Bonds.get(id); ok && b.Owner != by {
 		var c fixed.Calc
-		least = greater(least, c.Add(c.MulDivCeil(s.supplyShares(id, p.Param.Asset), p.SupplyIndex, fixed.Ray), fixed.New(1)))
+		least = core.Greater(least, c.Add(c.MulDivCeil(s.supplyShares(id, p.Param.Asset), p.SupplyIndex, fixed.Ray), fixed.New(1)))
 	}
 	return least
 }
@@ -249,7 +250,7 @@ func (s *State) bondsIn(pool string) (ids []AccountID) {
 // that goes. Who owes something pays nothing.
 func (s *State) pays(id AccountID, pool string, part fixed.Int) fixed.Int {
 	has, err := fixed.MulDivFloor(s.supplyShares(id, pool), s.Pools.at(pool).SupplyIndex, fixed.Ray)
-	if part = lesser(part, has); err != nil || part.IsZero() {
+	if part = core.Lesser(part, has); err != nil || part.IsZero() {
 		return fixed.Int{}
 	}
 	covered, code := s.coverDeficit(id, pool, part)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // bondBeforeListing has a bond of 1 USDT that was locked before ICP and Taproot were
@@ -110,7 +111,7 @@ func TestReturningDepositToBondAddressIsCreditedOnce(t *testing.T) {
 	c.tick(1000)
 	c.undo(f)
 	c.pay(c.payment())
-	c.mine(Bitcoin, reversalWindow)
+	c.mine(Bitcoin, core.ReversalWindow)
 	c.refresh()
 	c.accepts(rival, c.writeOffOf(w, "btc"))
 	f.Height, f.Block = c.s.Tips.at(Bitcoin).Height, "block-3"

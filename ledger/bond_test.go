@@ -7,6 +7,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 func (c *cluster) lock(i int, pool, units string) address.Command {
@@ -36,7 +37,7 @@ func bonded(t *testing.T, one, two string, more ...func(*Genesis)) (c *cluster, 
 
 // near: but for what a moment's interest makes.
 func near(a, b fixed.Int) bool {
-	return must(fixed.Sub(greater(a, b), lesser(a, b))).Less(fixed.New(1000))
+	return must(fixed.Sub(core.Greater(a, b), core.Lesser(a, b))).Less(fixed.New(1000))
 }
 
 // What a pool loses, bonds pay by their size, and depositors nothing while they last.

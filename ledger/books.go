@@ -73,7 +73,7 @@ func (s *State) Claims(paid ...uint64) (list []Claim, err error) {
 		adds(id, asset, e.Amount)
 	}
 	for _, o := range s.Outflows.all() {
-		if o.reserves() && !slices.Contains(paid, o.ID) {
+		if o.Reserves() && !slices.Contains(paid, o.ID) {
 			adds(o.Account, o.Asset, o.Gross)
 		}
 	}

@@ -1,7 +1,6 @@
 package ledger
 
 import (
-	"encoding/binary"
 	"fmt"
 	"slices"
 	"strings"
@@ -72,14 +71,6 @@ func (s *State) mapAddress(to string) uint64 {
 	s.Mapped.put(to, n)
 	s.MappedTo.put(n, to)
 	return n
-}
-
-// MappedSubaccount is the place of an outflow in the minter's account book, 0x03
-// and the number of its address.
-func (o Outflow) MappedSubaccount() (address.Subaccount, bool) {
-	s := address.Subaccount{Kind: address.SubMapped}
-	binary.BigEndian.PutUint64(s.Number[8:], o.Mapped)
-	return s, o.Mapped != 0
 }
 
 // accrueBoost notes a boosted payout that was accepted: its client was debited, so M

@@ -5,6 +5,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // deposited is a cluster with an account that was credited 0.5 BTC beside its 1
@@ -135,7 +136,7 @@ func TestUndoneSuspense(t *testing.T) {
 // Deep enough, nothing is remembered to be undone.
 func TestRecentIsForgotten(t *testing.T) {
 	c, _, f := deposited(t, PurposeSupply)
-	c.mine(Bitcoin, reversalWindow+20)
+	c.mine(Bitcoin, core.ReversalWindow+20)
 	c.tick(20_000)
 	if got := c.s.RecentInflows(Bitcoin); len(got) != 0 {
 		t.Errorf("%+v", got)

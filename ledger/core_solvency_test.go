@@ -8,6 +8,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // asked lets the next minute begin and returns what is asked for of an asset.
@@ -25,10 +26,10 @@ func (c *cluster) asked(asset string) Check {
 // what is owed at deposit addresses lying there, and at the gas address its float.
 func (c *cluster) counts(asset string, k Check, units string) Solvency {
 	c.t.Helper()
-	f := BalanceFact{Asset: asset, Asked: k.Asked, Height: k.Height, Block: "block-s", Amount: n(units), Waiting: lesser(k.Owed, n(units))}
+	f := BalanceFact{Asset: asset, Asked: k.Asked, Height: k.Height, Block: "block-s", Amount: n(units), Waiting: core.Lesser(k.Owed, n(units))}
 	if gas, _ := c.s.Vault(Ethereum, address.RoleGas); asset == "eth" {
 		from := c.s.Senders.at(gas.Address)
-		f.AtGas = lesser(must(fixed.Sub(from.Float, lesser(from.Due, from.Float))), must(fixed.Sub(f.Amount, f.Waiting)))
+		f.AtGas = core.Lesser(must(fixed.Sub(from.Float, core.Lesser(from.Due, from.Float))), must(fixed.Sub(f.Amount, f.Waiting)))
 	}
 	c.some(3, KindBalance, f)
 	row := c.s.Solvency.at(asset)

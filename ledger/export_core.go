@@ -221,3 +221,46 @@ const (
 func NewAttestation(key ed25519.PrivateKey, cluster Hash, seq uint64, kind Kind, body any) *Attestation {
 	return core.NewAttestation(key, cluster, seq, kind, body)
 }
+
+type (
+	Inflow       = core.Inflow
+	InflowState  = core.InflowState
+	Purpose      = core.Purpose
+	OutflowState = core.OutflowState
+	OutflowKind  = core.OutflowKind
+	Outflow      = core.Outflow
+	Stall        = core.Stall
+)
+
+const (
+	InflowWaiting   = core.InflowWaiting
+	InflowSweeping  = core.InflowSweeping
+	InflowCredited  = core.InflowCredited
+	InflowSuspense  = core.InflowSuspense
+	InflowSmall     = core.InflowSmall
+	InflowUndone    = core.InflowUndone
+	InflowHeld      = core.InflowHeld
+	PurposeSupply   = core.PurposeSupply
+	PurposeRepay    = core.PurposeRepay
+	PurposeVault    = core.PurposeVault
+	PurposeBond     = core.PurposeBond
+	Queued          = core.Queued
+	Planned         = core.Planned
+	Mined           = core.Mined
+	Cancelling      = core.Cancelling
+	Paid            = core.Paid
+	UnpaidProven    = core.UnpaidProven
+	Refunded        = core.Refunded
+	Hold            = core.Hold
+	OutflowBorrow   = core.OutflowBorrow
+	OutflowWithdraw = core.OutflowWithdraw
+	OutflowRefund   = core.OutflowRefund
+	OutflowSweep    = core.OutflowSweep
+	OutflowGas      = core.OutflowGas
+	OutflowRecoup   = core.OutflowRecoup
+	OutflowMerge    = core.OutflowMerge
+	StallCaps       = core.StallCaps
+	StallTerms      = core.StallTerms
+)
+
+func DepositTransaction(id string) string { return core.DepositTransaction(id) }

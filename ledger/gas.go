@@ -260,7 +260,7 @@ func (x *execution) wouldFail(of string) {
 	s := x.s
 	if id, payout := outflowOfAsk(of); payout {
 		o := s.Outflows.at(id)
-		if a, _ := s.Asset(o.Asset); o.State == Queued && (o.ownCoin(a) || a.Numbered()) {
+		if a, _ := s.Asset(o.Asset); o.State == Queued && (o.OwnCoin(a) || a.Numbered()) {
 			x.avoid(o)
 			x.refund(o, fixed.Int{}, true)
 		}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // Impairment is the moment when a pool's Deficit grew beyond FreezeDeficitBps of
@@ -77,7 +78,7 @@ func noteHeld(a Account, p Pool, supply fixed.Int) Account {
 	if supply == a.Position(p.Param.Asset).Supply {
 		return a
 	}
-	return a.WithHeld(upsert(a.Held, heldIn(a, p), func(h Held) string { return h.Pool }))
+	return a.WithHeld(core.Upsert(a.Held, heldIn(a, p), func(h Held) string { return h.Pool }))
 }
 
 // mayWithdraw is how much more a may withdraw from p under the limit. ok is
@@ -112,7 +113,7 @@ func withdrew(a Account, p Pool, amount fixed.Int) (Account, error) {
 	if h.Withdrawn, err = fixed.Add(h.Withdrawn, amount); err != nil {
 		return a, err
 	}
-	return a.WithHeld(upsert(a.Held, h, func(h Held) string { return h.Pool })), nil
+	return a.WithHeld(core.Upsert(a.Held, h, func(h Held) string { return h.Pool })), nil
 }
 
 // returned takes a refunded withdrawal off what counts against the limit, if it
@@ -125,5 +126,5 @@ func (s *State) returned(o Outflow, amount fixed.Int) {
 	a := s.Accounts.at(o.Account)
 	h := heldIn(a, p)
 	h.Withdrawn = must(fixed.Sub(h.Withdrawn, amount.Min(h.Withdrawn)))
-	s.Accounts.put(a.ID, a.WithHeld(upsert(a.Held, h, func(h Held) string { return h.Pool })))
+	s.Accounts.put(a.ID, a.WithHeld(core.Upsert(a.Held, h, func(h Held) string { return h.Pool })))
 }

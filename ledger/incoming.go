@@ -1,6 +1,10 @@
 package ledger
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/coffer-network/coffer/ledger/internal/core"
+)
 
 // Inflows is the table of all attested deposits. It indexes those that are not credited yet, and
 // those that were undone, by their account. The indexes follow from the rows, so they are in no
@@ -11,10 +15,8 @@ type Inflows struct {
 	undone   table[string, struct{}] // "account/inflow"
 }
 
-func (in Inflow) incoming() bool { return in.State == InflowWaiting || in.State == InflowSweeping }
-
 func (t *Inflows) put(id string, in Inflow) {
-	if old := t.row(id); old != nil && old.incoming() {
+	if old := t.row(id); old != nil && old.Incoming() {
 		t.incoming.delete(old.Account + "/" + id)
 	} else if old != nil && old.State == InflowUndone {
 		t.undone.delete(old.Account + "/" + id)
@@ -24,7 +26,7 @@ func (t *Inflows) put(id string, in Inflow) {
 }
 
 func (t *Inflows) index(id string, in Inflow) {
-	if in.incoming() {
+	if in.Incoming() {
 		t.incoming.put(in.Account+"/"+id, struct{}{})
 	} else if in.State == InflowUndone {
 		t.undone.put(in.Account+"/"+id, struct{}{})
@@ -63,7 +65,7 @@ func (s *State) Incoming(id AccountID) []Inflow {
 func (s *State) expectedBack(id AccountID) []Inflow {
 	var all []Inflow
 	for _, inflow := range keysBelow(&s.Inflows.undone, id+"/", s.Inflows.undone.len()) {
-		if in := s.Inflows.at(inflow); s.Tips.at(in.Chain).Height <= in.Height+reversalWindow {
+		if in := s.Inflows.at(inflow); s.Tips.at(in.Chain).Height <= in.Height+core.ReversalWindow {
 			all = append(all, in)
 		}
 	}

@@ -93,9 +93,6 @@ func (x *execution) storeResult(r Request, code Code, outflow uint64) {
 	x.s.Accounts.put(acc.ID, acc)
 }
 
-// maxAccounts is the hard limit of spec consensus §9.
-const maxAccounts = 10_000_000
-
 // operate is the business of a request, after its nonce is used up.
 func (x *execution) operate(r Request) Code {
 	switch r.Action {

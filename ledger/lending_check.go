@@ -120,7 +120,7 @@ func (s *State) checkLending() error {
 		}
 	}
 	for _, o := range s.Outflows.all() {
-		if o.reserves() {
+		if o.Reserves() {
 			t := sums[o.Asset]
 			t.reserved = c.Add(t.reserved, o.Gross)
 			sums[o.Asset] = t

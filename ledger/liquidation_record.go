@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // EventLiquidated is the name of the event whose Note is a LiquidationRecord.
@@ -285,7 +286,7 @@ func (x *execution) autoWithdraw(r Request, l liquidation) Code {
 		return Malformed
 	}
 	if most, _ := x.s.Capacities(r.CollateralPool); !most.IsZero() {
-		gained = lesser(gained, most)
+		gained = core.Lesser(gained, most)
 	}
 	_, code := x.payOut(payment{
 		kind: OutflowWithdraw, account: r.account, pool: r.CollateralPool, amount: gained, maxFee: maxFee, to: r.AutoWithdrawTo, refused: r.refused,

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // EventWrittenOff is the name of the event of a write-off without a liquidation. Its
@@ -152,7 +153,7 @@ func (s *State) noteReversalDebt(c *fixed.Calc, id AccountID, pool string, amoun
 		return
 	}
 	d := s.ReversalDebts.at(id + "/" + pool)
-	d.Owed, d.Until = c.Add(d.Owed, amount), s.Tips.at(s.Pools.at(pool).Chain).Height+reversalWindow
+	d.Owed, d.Until = c.Add(d.Owed, amount), s.Tips.at(s.Pools.at(pool).Chain).Height+core.ReversalWindow
 	s.ReversalDebts.put(id+"/"+pool, d)
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // A lender sends an insolvent borrower 3 USD that are not final, and then leaves.
@@ -69,7 +70,7 @@ func TestDebtWithoutCollateralIsWrittenOff(t *testing.T) {
 		c.tick(1000)
 		c.undo(f)
 		c.pay(c.payment())
-		c.mine(Bitcoin, reversalWindow)
+		c.mine(Bitcoin, core.ReversalWindow)
 		c.refresh()
 		if code := c.ask(stranger, c.writeOffOf(w, "btc")); code != want {
 			t.Fatalf("rules %d: %s, want %s", version, code, want)
@@ -121,7 +122,7 @@ func TestWriteOffDoesNotReleaseQueuedWithdrawal(t *testing.T) {
 	c.all(KindInflow, f)
 	o := c.withdrawBTC(w, "50000000")
 	c.undo(f)
-	c.mine(Bitcoin, reversalWindow)
+	c.mine(Bitcoin, core.ReversalWindow)
 	code := c.ask(second, c.writeOffOf(w, "btc"))
 	c.settle()
 	if p := c.s.Pools.at("btc"); c.state(o.ID) == Paid || !p.Deficit.IsZero() {
@@ -140,7 +141,7 @@ func TestWriteOffRefundsQueuedWithdrawal(t *testing.T) {
 	c.tick(1000)
 	o := c.withdrawBTC(w, "1000000")
 	c.undo(f)
-	c.mine(Bitcoin, reversalWindow)
+	c.mine(Bitcoin, core.ReversalWindow)
 	cmd := c.writeOffOf(w, "btc")
 	cmd.CollateralPool, cmd.MaxFee = "usdt.eth", c.s.Grammar().Amount("usdt.eth", "0")
 	c.accepts(lender, cmd)
@@ -224,7 +225,7 @@ func TestDepositUndoneUnderRules2IsCreditedOnce(t *testing.T) {
 	c.undo(f)
 	c.pay(c.payment())
 	c.voteRules3()
-	c.mine(Bitcoin, reversalWindow)
+	c.mine(Bitcoin, core.ReversalWindow)
 	c.refresh()
 	c.accepts(second, c.writeOffOf(w, "btc"))
 	f.Height, f.Block = c.s.Tips.at(Bitcoin).Height, "block-3"

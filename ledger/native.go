@@ -6,6 +6,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // The native coin of Ethereum as a pool's asset (spec: outflows §8.4). A deposit
@@ -155,7 +156,7 @@ func (x *execution) nativeSpent(o Outflow, from Sender, value, fee fixed.Int, he
 	used := must(fixed.Add(value, fee))
 	a, _ := s.Asset(o.Asset)
 	if s.fromVault(from.Address) {
-		if o.ownCoin(a) {
+		if o.OwnCoin(a) {
 			return from // out of the pool's coin: its book bears the gas (see settle)
 		}
 		return from.spend(used)
@@ -166,7 +167,7 @@ func (x *execution) nativeSpent(o Outflow, from Sender, value, fee fixed.Int, he
 	}
 	// Of what the pool loses here the value arrives at the hot address, and the rest
 	// the float there makes good. Beyond the pool's coin it is gas that was sent.
-	took := lesser(used, from.Unswept)
+	took := core.Lesser(used, from.Unswept)
 	from.Unswept = must(fixed.Sub(from.Unswept, took))
 	from = from.spend(must(fixed.Sub(used, took)))
 	p := s.Pools.at(o.Asset)
@@ -186,10 +187,6 @@ func (x *execution) nativeSpent(o Outflow, from Sender, value, fee fixed.Int, he
 	s.Senders.put(hot.Address, float)
 	return from
 }
-
-// ownCoin: an outflow of the pool's own native coin to a client, which pays its gas
-// out of the same coin.
-func (o Outflow) ownCoin(a AssetParam) bool { return a.IsNative() && o.Account != "" }
 
 // sendGas has the gas address send a deposit address what a sweep costs. With a gas limit of 0
 // members estimate the transfer first.
@@ -224,14 +221,14 @@ func (s *State) nativeFree(a AssetParam) fixed.Int {
 	gone := c.Add(c.Add(p.Missing, p.Unswept), s.Senders.at(hot.Address).Due)
 	for id := range s.Live.all() {
 		b := s.Batches.at(id)
-		if b.Kind == BatchPay && b.Chain == a.Chain && s.Outflows.at(b.Outflows[0]).ownCoin(a) {
+		if b.Kind == BatchPay && b.Chain == a.Chain && s.Outflows.at(b.Outflows[0]).OwnCoin(a) {
 			gone = c.Add(gone, s.mostTaken(b, a))
 		}
 	}
 	if c.Err() != nil {
 		panic("native coin at the hot address: " + c.Err().Error())
 	}
-	return must(fixed.Sub(have, lesser(have, gone)))
+	return must(fixed.Sub(have, core.Lesser(have, gone)))
 }
 
 // mostTaken is the most that any transaction of a batch takes of an asset.

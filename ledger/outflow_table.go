@@ -20,25 +20,16 @@ type reserve struct {
 	amount fixed.Wide
 }
 
-// reserves reports whether an outflow is a part of its pool's Reserved.
-func (o Outflow) reserves() bool {
-	switch o.Kind {
-	case OutflowBorrow, OutflowWithdraw, OutflowRefund:
-		return o.State != Paid && o.State != Refunded
-	}
-	return false
-}
-
 func (t *Outflows) put(id uint64, o Outflow) {
 	old, was := t.table.get(id)
 	if !t.own {
 		t.reserved, t.own = slices.Clone(t.reserved), true
 	}
-	if o.reserves() {
+	if o.Reserves() {
 		r := t.reserve(o.Asset)
 		r.amount = must(r.amount.Add(o.Gross.Wide()))
 	}
-	if was && old.reserves() {
+	if was && old.Reserves() {
 		r := t.reserve(old.Asset)
 		r.amount = must(r.amount.Sub(old.Gross.Wide()))
 	}
@@ -81,7 +72,7 @@ func (t *Outflows) UnmarshalCBOR(b []byte) error {
 		return err
 	}
 	for _, o := range t.all() {
-		if o.reserves() {
+		if o.Reserves() {
 			r := t.reserve(o.Asset)
 			r.amount = must(r.amount.Add(o.Gross.Wide()))
 		}

@@ -233,7 +233,7 @@ func (x *execution) anchorGone(b Batch, a OutflowAct) {
 	if b.Chain == Ethereum {
 		x.finalEthereum(b, b.Newest(), FinalFact{Outcome: OutcomeReverted, Fee: a.Fee})
 		o := s.Outflows.at(b.Outflows[0])
-		if asset, _ := s.Asset(o.Asset); o.ownCoin(asset) {
+		if asset, _ := s.Asset(o.Asset); o.OwnCoin(asset) {
 			x.bookFee(o.Asset, fixed.Int{}, a.Fee)
 		}
 		return

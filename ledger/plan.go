@@ -8,6 +8,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/batches"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // Bitcoin (spec: outflows §3.1, §6.4, §7).
@@ -275,7 +276,7 @@ func (x *execution) planEthereum(o Outflow) Code {
 		if a.IsNative() { // out of the coin that it moves
 			fee = must(fixed.Mul(fixed.New(gas), fixed.New(feeCap)))
 			if s.Version >= 2 { // after the gas that earlier ones left there
-				fee = must(fixed.Sub(fee, lesser(fee, sender.Float)))
+				fee = must(fixed.Sub(fee, core.Lesser(fee, sender.Float)))
 			}
 			if !fee.Less(o.Gross) {
 				return FeeTooHigh
@@ -300,13 +301,13 @@ func (x *execution) planEthereum(o Outflow) Code {
 	if o.Kind != OutflowSweep {
 		cost, have := must(fixed.Mul(fixed.New(gas), fixed.New(feeCap))), sender.Float
 		switch {
-		case o.ownCoin(a):
+		case o.OwnCoin(a):
 			cost, have = o.Gross, s.nativeFree(a) // gross holds the gas
 		case a.IsNative():
 			cost = must(fixed.Add(cost, o.Gross))
 		}
 		committed, free := s.ethereumSlot(sender)
-		if !o.ownCoin(a) {
+		if !o.OwnCoin(a) {
 			cost = must(fixed.Add(cost, committed))
 		}
 		if have.Less(cost) {

@@ -38,7 +38,7 @@ func (s *State) WaitsForPlan(o Outflow) (w PlanWait) {
 		}
 		return w
 	}
-	if o.ownCoin(a) {
+	if o.OwnCoin(a) {
 		p := s.Pools.at(a.ID)
 		w.Have, w.Unswept = s.nativeFree(a), p.Unswept
 		return w

@@ -152,7 +152,7 @@ func (s *State) delayOfLoan(a Account, queued *queuedPayouts) (why DelayReason, 
 	if b.supply.Less(b.debt) {
 		return "", 0 // Lenders would pay for a grace period.
 	}
-	if s.Millis < s.Delays.at(a.ID).EtherUntil || queued.hidesEther(s, a.ID) {
+	if s.Millis < s.Delays.at(a.ID).EtherUntil || hidesEther(queued, s, a.ID) {
 		return DelayOutage, until
 	}
 	if end := s.graceEnd(legs, b); s.Time() < end {
@@ -190,7 +190,7 @@ func (x *execution) protect(id AccountID, queued *queuedPayouts) {
 	}
 	was := s.Delays.at(id)
 	d := Delay{UsedMillis: s.usedMillis(was), PledgedAt: was.PledgedAt, EtherUntil: was.EtherUntil}
-	if queued.hidesEther(s, id) {
+	if hidesEther(queued, s, id) {
 		d.EtherUntil = s.Millis + countEtherMillis
 	}
 	if d.Reason, _ = s.delayOfLoan(a, queued); d.Reason != "" && s.liquidationPossible(legs) {

@@ -1,6 +1,10 @@
 package ledger
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/coffer-network/coffer/ledger/internal/core"
+)
 
 // Accounts that nobody has paid for (spec: lending §3). Opening is free, so what
 // was opened and never credited with a coin is dropped again: an account after
@@ -83,7 +87,7 @@ func (s *State) keepForDeposit(in Inflow) {
 // room reports whether one more account may be opened, or one more loan.
 func (s *State) room(loan bool) bool {
 	switch {
-	case s.Accounts.len() >= maxAccounts:
+	case s.Accounts.len() >= core.MaxAccounts:
 		return false
 	case loan && s.Version >= 3:
 		// By its age, not its activity: its owner could keep the oldest loan active for free.

@@ -9,19 +9,6 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
-// The payout queue from rules version 3 on (spec: outflows R-11). Each chain is planned on its
-// own and each asset has its own limits, so that trouble with one does not reach the others.
-
-// Stall records that a queued payout was passed over for a reason that its owner can avoid. If
-// such a borrow is refunded, its interest is not waived; otherwise a borrower could hold the
-// cash of a pool for a day at no cost.
-type Stall uint8
-
-const (
-	StallCaps  Stall = 1 // it had to wait for an outflow cap, or for the price of supply that its gates need
-	StallTerms Stall = 2 // its Max fee was too low, or a payment to its payee would fail
-)
-
 const (
 	// maxFailedPlans is how many plans of an asset may fail in one tick before the remaining
 	// payouts are only sampled. A plan costs up to a millisecond, and 10,000 may be queued.

@@ -473,7 +473,7 @@ func (s *State) has(b Batch, from string) fixed.Int {
 	o, sender := s.Outflows.at(b.Outflows[0]), s.Senders.at(from)
 	a, _ := s.Asset(o.Asset)
 	switch {
-	case o.ownCoin(a):
+	case o.OwnCoin(a):
 		return must(fixed.Add(sender.Float, must(fixed.Add(s.nativeFree(a), s.mostTaken(b, a)))))
 	case a.IsNative() && o.Kind == OutflowSweep:
 		return must(fixed.Add(sender.Float, sender.Unswept))

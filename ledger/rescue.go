@@ -26,7 +26,7 @@ type queuedPayouts struct {
 // hidesEther reports whether a halt or a member's pause has held up a sweep of one of the account's
 // addresses on Ethereum. Members cannot count ether there until it is final (NativeReceived), so the
 // ledger cannot know whether a top-up has arrived, and treats this as an outage for the account.
-func (q *queuedPayouts) hidesEther(s *State, id AccountID) bool {
+func hidesEther(q *queuedPayouts, s *State, id AccountID) bool {
 	ether, listed := s.Native(Ethereum)
 	if !listed || !s.Pools.has(ether.ID) {
 		return false
@@ -50,8 +50,8 @@ func (q *queuedPayouts) hidesEther(s *State, id AccountID) bool {
 	return q.unswept[id]
 }
 
-// of returns those of an account that can be refunded now.
-func (q *queuedPayouts) of(s *State, a Account) (all []Outflow) {
+// queuedOf returns those of an account that can be refunded now.
+func queuedOf(q *queuedPayouts, s *State, a Account) (all []Outflow) {
 	if a.Outflows == 0 || s.quenching() { // After a disaster recovery a queued payout may have been paid.
 		return nil
 	}
@@ -88,7 +88,7 @@ func (s *State) heldFor(c *fixed.Calc, a Account, queued *queuedPayouts) map[str
 	for _, pool := range keysBelow(&s.Suspense, a.ID+"/", s.Pools.len()) {
 		held[pool] = s.Suspense.at(a.ID + "/" + pool).Amount
 	}
-	for _, o := range queued.of(s, a) {
+	for _, o := range queuedOf(queued, s, a) {
 		held[o.Asset] = c.Add(held[o.Asset], o.Gross)
 	}
 	type sweep struct {
@@ -170,7 +170,7 @@ func (x *execution) rescue(id AccountID, queued *queuedPayouts) {
 		legs, code := s.legs(s.Accounts.at(id), generous)
 		return code == OK && !healthy(legs)
 	}
-	for _, o := range queued.of(s, s.Accounts.at(id)) {
+	for _, o := range queuedOf(queued, s, s.Accounts.at(id)) {
 		x.refund(o, fixed.Int{}, true)
 	}
 	for _, pool := range keysBelow(&s.Suspense, id+"/", s.Pools.len()) {

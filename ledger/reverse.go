@@ -9,16 +9,6 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
-// What chains take back. Below finality a reorganisation is a matter of course;
-// what it undoes after the ledger counted it is taken back in the open (spec:
-// outflows §8.3). At or beyond finality nothing is taken back automatically:
-// signing stops until members have looked (§3.8).
-
-// reversalWindow is for how many blocks a credited deposit is compared with its
-// block: far beyond any depth at which one counts, and well inside what a
-// follower remembers.
-const reversalWindow = 72
-
 func recentKey(chain string, height uint64, id string) string {
 	return fmt.Sprintf("%s/%016d/%s", chain, height, id)
 }
@@ -54,7 +44,7 @@ func splitRecent(key string) (chain string, height uint64, id string) {
 func (s *State) forgetRecent() {
 	for _, key := range s.Recent.keys() {
 		chain, height, _ := splitRecent(key)
-		if height+reversalWindow < s.Tips.at(chain).Height {
+		if height+core.ReversalWindow < s.Tips.at(chain).Height {
 			s.Recent.delete(key)
 		}
 	}
@@ -119,7 +109,7 @@ func (s *State) clawBack(in Inflow) Code {
 	var c fixed.Calc
 	if in.State == InflowSuspense || s.Version >= 2 { // a repayment may have left a part there
 		e := s.Suspense.at(key)
-		part := lesser(left, e.Amount)
+		part := core.Lesser(left, e.Amount)
 		left, p.Suspended, p.Credited = c.Sub(left, part), c.Sub(p.Suspended, part), c.Sub(p.Credited, part)
 		if e.Amount = c.Sub(e.Amount, part); e.Amount.IsZero() {
 			s.Suspense.delete(key)
@@ -128,8 +118,8 @@ func (s *State) clawBack(in Inflow) Code {
 		}
 	}
 	at := a.Position(in.Asset)
-	part := lesser(left, c.MulDivFloor(at.Supply, p.SupplyIndex, fixed.Ray))
-	burn := lesser(at.Supply, c.MulDivCeil(part, fixed.Ray, p.SupplyIndex))
+	part := core.Lesser(left, c.MulDivFloor(at.Supply, p.SupplyIndex, fixed.Ray))
+	burn := core.Lesser(at.Supply, c.MulDivCeil(part, fixed.Ray, p.SupplyIndex))
 	at.Supply, p.SupplyShares = c.Sub(at.Supply, burn), c.Sub(p.SupplyShares, burn)
 	owes := c.MulDivCeil(c.Sub(left, part), fixed.Ray, p.BorrowIndex)
 	at.Debt, p.DebtShares = c.Add(at.Debt, owes), c.Add(p.DebtShares, owes)
@@ -143,7 +133,7 @@ func (s *State) clawBack(in Inflow) Code {
 // as somebody's debt, treasury or deficit, and it is taken from the next cash that
 // comes, a refund of those payouts above all.
 func (p Pool) settleMissing() Pool {
-	part := lesser(p.Missing, p.Cash)
+	part := core.Lesser(p.Missing, p.Cash)
 	if part.IsZero() {
 		return p
 	}

@@ -144,14 +144,14 @@ func (x *execution) gasArrived(o Outflow, arrived bool) {
 // sender come in: a sweep may be final here before the gas it burnt is attested
 // mined again.
 func (s Sender) spend(wei fixed.Int) Sender {
-	paid := lesser(wei, s.Float)
+	paid := core.Lesser(wei, s.Float)
 	s.Float = must(fixed.Sub(s.Float, paid))
 	s.Due = must(fixed.Add(s.Due, must(fixed.Sub(wei, paid))))
 	return s
 }
 
 func (s Sender) receive(wei fixed.Int) Sender {
-	owed := lesser(wei, s.Due)
+	owed := core.Lesser(wei, s.Due)
 	s.Due = must(fixed.Sub(s.Due, owed))
 	s.Float = must(fixed.Add(s.Float, must(fixed.Sub(wei, owed))))
 	return s
@@ -308,7 +308,7 @@ func (x *execution) settle(b Batch, o Outflow, a Attempt, f FinalFact, cost fixe
 		defer s.sweepEnded(o)
 	}
 	asset, _ := s.Asset(o.Asset)
-	if o.ownCoin(asset) || o.Account != "" && asset.PaysItself() {
+	if o.OwnCoin(asset) || o.Account != "" && asset.PaysItself() {
 		taken = cost
 	}
 	switch {
@@ -399,7 +399,7 @@ func (x *execution) giveBack(o Outflow, cost, taken fixed.Int) {
 	if code != OK {
 		spent = o.MaxFee
 	}
-	x.refund(o, lesser(spent, o.MaxFee), true)
+	x.refund(o, core.Lesser(spent, o.MaxFee), true)
 	x.bookFee(o.Asset, fixed.Int{}, taken)
 	x.s.refreshRates()
 }
@@ -422,8 +422,8 @@ func (x *execution) bookFee(pool string, fee, taken fixed.Int) {
 		// Missing until some comes; refusing the fact would halt everything.
 		p.Missing, p.FeeLosses = c.Add(p.Missing, loss), c.Add(p.FeeLosses, loss)
 		p = p.settleMissing()
-		burn := lesser(p.TreasuryShares, c.MulDivCeil(loss, fixed.Ray, p.SupplyIndex))
-		covered := lesser(loss, c.MulDivFloor(burn, p.SupplyIndex, fixed.Ray))
+		burn := core.Lesser(p.TreasuryShares, c.MulDivCeil(loss, fixed.Ray, p.SupplyIndex))
+		covered := core.Lesser(loss, c.MulDivFloor(burn, p.SupplyIndex, fixed.Ray))
 		p.TreasuryShares = c.Sub(p.TreasuryShares, burn)
 		rest = c.Sub(loss, covered)
 		p.Deficit = c.Add(p.Deficit, rest)
@@ -433,20 +433,6 @@ func (x *execution) bookFee(pool string, fee, taken fixed.Int) {
 	}
 	s.Pools.put(pool, p)
 	x.bear(pool, rest)
-}
-
-func greater(a, b fixed.Int) fixed.Int {
-	if a.Less(b) {
-		return b
-	}
-	return a
-}
-
-func lesser(a, b fixed.Int) fixed.Int {
-	if b.Less(a) {
-		return b
-	}
-	return a
 }
 
 // finalBitcoin burns the inputs of the transaction that confirmed, credits its

@@ -105,9 +105,9 @@ type Balance struct {
 
 // Missing is how much is not there.
 func (b Balance) Missing() fixed.Int {
-	have := must(fixed.Add(must(fixed.Sub(b.Amount, lesser(b.Beyond, b.Amount))), b.Leaving))
+	have := must(fixed.Add(must(fixed.Sub(b.Amount, core.Lesser(b.Beyond, b.Amount))), b.Leaving))
 	want := must(fixed.Add(b.Books, b.Nobodys))
-	return must(fixed.Sub(want, lesser(have, want)))
+	return must(fixed.Sub(want, core.Lesser(have, want)))
 }
 
 // Move is what facts about blocks of one height did to the books of an asset.
@@ -203,7 +203,7 @@ func (x *execution) compare(a AssetParam, c Check, f BalanceFact) {
 	b.Books, b.Unsure, gone = s.booksAt(a, c)
 	b.Leaving, unsure = s.leaving(a, c.Height)
 	b.Unsure = must(fixed.Add(b.Unsure, unsure))
-	b.Beyond = must(fixed.Sub(f.Waiting, lesser(c.Owed, f.Waiting)))
+	b.Beyond = must(fixed.Sub(f.Waiting, core.Lesser(c.Owed, f.Waiting)))
 
 	row := s.Solvency.at(a.ID)
 	if a.Chain == Ethereum {
@@ -211,7 +211,7 @@ func (x *execution) compare(a AssetParam, c Check, f BalanceFact) {
 	}
 	row.Open, row.Newest = nil, b
 	if a.Chain == Bitcoin {
-		theirs := must(fixed.Sub(f.Strangers, lesser(gone, f.Strangers))) // to whoever looked late, what was ours until then is a stranger's
+		theirs := must(fixed.Sub(f.Strangers, core.Lesser(gone, f.Strangers))) // to whoever looked late, what was ours until then is a stranger's
 		if row.Unattributed.Less(theirs) {
 			x.emit(Event{Name: "unattributed", Asset: a.ID, Amount: theirs.String()})
 		}
@@ -234,8 +234,8 @@ func (x *execution) compare(a AssetParam, c Check, f BalanceFact) {
 			row.Good = b.Asked
 		}
 		hot, gas := s.beyondBooks(a, c, f)
-		gas = greater(gas, row.AtGas)
-		if more := must(fixed.Add(gas, greater(hot, row.atHot()))); row.Unattributed.Less(more) {
+		gas = core.Greater(gas, row.AtGas)
+		if more := must(fixed.Add(gas, core.Greater(hot, row.atHot()))); row.Unattributed.Less(more) {
 			x.emit(Event{Name: "unattributed", Asset: a.ID, Amount: more.String()})
 			row.Unattributed, row.AtGas = more, gas
 		}
@@ -257,7 +257,7 @@ func (x *execution) compare(a AssetParam, c Check, f BalanceFact) {
 // shortage says in numbers what is wrong.
 func (s *State) shortage(b Balance) string {
 	return s.cause(CauseShort, strconv.FormatUint(b.Height, 10), b.Amount.String(), b.Beyond.String(), b.Leaving.String(), b.Books.String(),
-		b.Nobodys.String(), b.Missing().String(), lesser(b.Missing(), b.Unsure).String())
+		b.Nobodys.String(), b.Missing().String(), core.Lesser(b.Missing(), b.Unsure).String())
 }
 
 // beyondBooks is what each vault held at a balance's block and the books do not have,
@@ -307,7 +307,7 @@ func (s *State) beyondBooks(a AssetParam, c Check, f BalanceFact) (hot, gas fixe
 	if calc.Err() != nil {
 		panic("uncredited balance of " + a.ID + ": " + calc.Err().Error())
 	}
-	return must(fixed.Sub(haveHot, lesser(owed, haveHot))), must(fixed.Sub(haveGas, lesser(float, haveGas)))
+	return must(fixed.Sub(haveHot, core.Lesser(owed, haveHot))), must(fixed.Sub(haveGas, core.Lesser(float, haveGas)))
 }
 
 // refillable reports whether an asset is the native coin of a numbered chain whose float a vote
@@ -353,7 +353,7 @@ func (s *State) Books(asset string) fixed.Int {
 		return fixed.Int{}
 	}
 	owed, less := s.books(a)
-	return must(fixed.Sub(owed, lesser(owed, less)))
+	return must(fixed.Sub(owed, core.Lesser(owed, less)))
 }
 
 // booksAt is what the books held at a check's block: what they hold now, less what
@@ -382,7 +382,7 @@ func (s *State) booksAt(a AssetParam, c Check) (books, unsure, gone fixed.Int) {
 	} else {
 		unsure = must(fixed.Add(unsure, c.Late))
 	}
-	return must(fixed.Sub(owed, lesser(owed, less))), unsure, gone
+	return must(fixed.Sub(owed, core.Lesser(owed, less))), unsure, gone
 }
 
 // leaving is what transactions of ours took out of custody at or below a height and
@@ -478,7 +478,7 @@ func (x *execution) moves(chain string, height uint64) func() {
 			}
 			owed, less := x.s.books(a)
 			up, down := must(fixed.Add(owed, was.less)), must(fixed.Add(was.owed, less))
-			in, out := must(fixed.Sub(up, lesser(up, down))), must(fixed.Sub(down, lesser(up, down)))
+			in, out := must(fixed.Sub(up, core.Lesser(up, down))), must(fixed.Sub(down, core.Lesser(up, down)))
 			if !in.IsZero() || !out.IsZero() {
 				x.s.noteMove(a.ID, height, in, out)
 			}
@@ -578,7 +578,7 @@ func (s *State) waitingAt(a AssetParam, c *Check, last string) string {
 			in := s.Inflows.at(id)
 			switch {
 			case a.IsNative() && in.Height > c.Height:
-				there = must(fixed.Sub(there, lesser(there, in.Amount)))
+				there = must(fixed.Sub(there, core.Lesser(there, in.Amount)))
 			case !a.IsNative() && in.Height <= c.Height && in.Reverts == 0 && !in.Doubtful:
 				there = must(fixed.Add(there, in.Amount))
 			}

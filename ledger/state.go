@@ -154,16 +154,6 @@ type State struct {
 	poolAt    []string            // where coins of Bitcoin's pool vault are; likewise
 }
 
-// Purpose says what coins that arrive at an address of ours are for.
-type Purpose uint8
-
-const (
-	PurposeSupply Purpose = 1
-	PurposeRepay  Purpose = 2
-	PurposeVault  Purpose = 3 // a vault's own address: change, sweeps, floats
-	PurposeBond   Purpose = 4 // nothing of ours: an external bond
-)
-
 // Watch is an address of ours that chain followers look for.
 type Watch struct {
 	Chain   string       `cbor:"1,keyasint"`
@@ -175,40 +165,6 @@ type Watch struct {
 	Purpose Purpose      `cbor:"7,keyasint"`
 	From    uint64       `cbor:"8,keyasint"` // chain height from which it is effective
 }
-
-// Inflow is a deposit that a quorum attested.
-type Inflow struct {
-	ID      string      `cbor:"1,keyasint"` // Bitcoin "txid:vout"; Ethereum "txhash:logindex", of its native coin "address@height"
-	Chain   string      `cbor:"2,keyasint"`
-	Asset   string      `cbor:"3,keyasint"`
-	Address string      `cbor:"4,keyasint"`
-	Account AccountID   `cbor:"5,keyasint"`
-	Purpose Purpose     `cbor:"6,keyasint"`
-	Amount  fixed.Int   `cbor:"7,keyasint"`
-	Height  uint64      `cbor:"8,keyasint"` // of its block
-	State   InflowState `cbor:"9,keyasint"`
-	Outflow uint64      `cbor:"10,keyasint"` // the sweep that carries it; 0: none
-	Reason  string      `cbor:"11,keyasint"` // why it is in suspense
-	Millis  uint64      `cbor:"12,keyasint"` // ledger time when it counted
-	Reverts uint64      `cbor:"13,keyasint"` // sweeps that carried it and moved nothing
-
-	Fee        fixed.Int `cbor:"14,keyasint,omitzero"`  // deducted for its sweep; Amount is what was left
-	Doubtful   bool      `cbor:"15,keyasint,omitempty"` // the estimate of its sweep failed, so it may not be there
-	MergedInto string    `cbor:"16,keyasint,omitempty"` // of InflowSmall: the deposit that its amount was added to
-}
-
-// InflowState is where a counted inflow stands.
-type InflowState uint8
-
-const (
-	InflowWaiting  InflowState = 1 // attested; to be swept before it is credited
-	InflowSweeping InflowState = 2 // a sweep is planned for it
-	InflowCredited InflowState = 3
-	InflowSuspense InflowState = 4 // claimable
-	InflowSmall    InflowState = 5 // below min_coin: worth less than its spending
-	InflowUndone   InflowState = 7 // its block was undone, and what it gave taken back: it counts again if it comes back
-	InflowHeld     InflowState = 6 // its own sweep reverted twice: what was attested is not there; a vote decides
-)
 
 // Suspended is what an account may claim of one asset.
 type Suspended struct {

@@ -3,6 +3,7 @@ package ledger
 import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // From rules version 3 on, depositors pay what their sweeps take from the operators' floats
@@ -150,7 +151,7 @@ func (s *State) nativeCharge(from Sender) fixed.Int {
 	if s.Version < 3 || code != OK || !from.Unswept.IsZero() {
 		return fixed.Int{}
 	}
-	return must(fixed.Sub(cost, lesser(cost, from.Float)))
+	return must(fixed.Sub(cost, core.Lesser(cost, from.Float)))
 }
 
 // sweepPrepaid reports whether an address holds at least half of the gas for a sweep of ether,

@@ -66,7 +66,7 @@ func (s *State) leastObjection(list []Objection) Objection {
 		list = slices.Clone(list)
 		for i, o := range list {
 			now, _ := s.stake(o.Account)
-			list[i].Value = lesser(o.Value, now)
+			list[i].Value = core.Lesser(o.Value, now)
 		}
 	}
 	return slices.MinFunc(list, func(a, b Objection) int { return a.Value.Cmp(b.Value) })
@@ -84,7 +84,7 @@ func (s *State) stake(id AccountID) (fixed.Int, Code) {
 	for _, l := range legs {
 		has, owes = c.Add(has, c.Int(l.collValue(l.Supply))), c.Add(owes, c.Int(l.debtValue(l.Debt)))
 	}
-	has = c.Sub(has, lesser(has, owes))
+	has = c.Sub(has, core.Lesser(has, owes))
 	if c.Err() != nil {
 		return fixed.Int{}, Arith
 	}
@@ -100,7 +100,7 @@ func (s *State) ObjectedBps(b Ballot) uint64 {
 	var against, has, owes fixed.Int
 	for _, o := range b.Objections {
 		now, _ := s.stake(o.Account)
-		against = c.Add(against, lesser(o.Value, now))
+		against = c.Add(against, core.Lesser(o.Value, now))
 	}
 	for id, p := range s.Pools.rows() {
 		shares, unit, price := p.SupplyShares, c.Pow10(p.Decimals), s.Prices.at(id)
@@ -110,7 +110,7 @@ func (s *State) ObjectedBps(b Ballot) uint64 {
 		has = c.Add(has, c.MulDivCeil(c.MulDivCeil(shares, p.SupplyIndex, fixed.Ray), price.High, unit))
 		owes = c.Add(owes, c.MulDivFloor(c.MulDivFloor(p.DebtShares, p.BorrowIndex, fixed.Ray), price.Low, unit))
 	}
-	return partBps(&c, against, c.Sub(has, lesser(has, owes)))
+	return partBps(&c, against, c.Sub(has, core.Lesser(has, owes)))
 }
 
 // vetoed: more than half of them do.

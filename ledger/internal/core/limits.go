@@ -64,3 +64,18 @@ const (
 	// MaxClockMillis keeps every sum of clocks far from overflow: the year 10889.
 	MaxClockMillis = 1 << 48
 )
+
+// What chains take back. Below finality a reorganisation is a matter of course;
+// what it undoes after the ledger counted it is taken back in the open (spec:
+// outflows §8.3). At or beyond finality nothing is taken back automatically:
+// signing stops until members have looked (§3.8).
+
+// ReversalWindow is for how many blocks a credited deposit is compared with its
+// block: far beyond any depth at which one counts, and well inside what a
+// follower remembers.
+const ReversalWindow = 72
+
+// MaxAccounts is the hard limit of spec consensus §9.
+const MaxAccounts = 10_000_000
+
+const ReportMaxMillis = 60_000 // a report older than this never counts

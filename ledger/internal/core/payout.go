@@ -1,0 +1,132 @@
+package core
+
+import (
+	"encoding/binary"
+
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/fixed"
+)
+
+// An outflow is one thing owed to the outside world:
+//
+//	         Intent accepted (debt or supply moved, outflow created: one Apply)
+//	                  │
+//	                  ▼                 never planned: Cancel outflow, gates, 24 h
+//	               QUEUED ────────────────────────────────────────────► REFUNDED
+//	                  │ ▲                                                  ▲
+//	tick: plan        │ │ binding+1 (may be paid again)                    │ refund
+//	anchor, attempt 0 │ └──────────────────────────────┐                   │
+//	                  ▼                                │                   │
+//	┌────────────► PLANNED(k) ──tick: cancel──► CANCELLING(k) ──final,──► UNPAID_PROVEN
+//	│ k+1: retry /    │  ▲                        │      not paying o       ▲
+//	│ bump, reprice   │  │ Unmined                │ final, paying o         │
+//	└─────────────────┤  │ (reorg < F)            ▼                         │
+//	                  │  │                      PAID                        │
+//	                  ▼  │                        ▲                         │
+//	                MINED(j) ──final, paying o────┘                         │
+//	                  └────────final, not paying o (revert, own other tx)───┘
+//
+//	any state but PAID, REFUNDED ──contradiction──► HOLD
+//
+// Signed and seen in a mempool are no states: what a node holds or sees
+// changes nothing. There is no way back from PLANNED to QUEUED without proof,
+// since a certificate may exist that the ledger cannot see (spec: outflows §2).
+type OutflowState uint8
+
+const (
+	Queued       OutflowState = 1 // owed, never planned under this binding
+	Planned      OutflowState = 2 // the newest attempt may be signed and broadcast
+	Mined        OutflowState = 3 // the anchor is spent in the best chain, not final
+	Cancelling   OutflowState = 4 // the newest attempt spends the anchor back to us
+	Paid         OutflowState = 5 // the anchor's final spend pays it
+	UnpaidProven OutflowState = 6 // the anchor's final spend does not pay it
+	Refunded     OutflowState = 7 // the account has it back
+	Hold         OutflowState = 8 // contradiction: nothing is signed, only a vote leaves it
+)
+
+func (s OutflowState) String() string {
+	return [...]string{"", "QUEUED", "PLANNED", "MINED", "CANCELLING", "PAID", "UNPAID_PROVEN", "REFUNDED", "HOLD"}[s]
+}
+
+// OutflowKind says why an outflow exists.
+type OutflowKind uint8
+
+const (
+	OutflowBorrow   OutflowKind = 1
+	OutflowWithdraw OutflowKind = 2
+	OutflowRefund   OutflowKind = 3 // a claim from suspense
+	OutflowSweep    OutflowKind = 4 // custody's own: a deposit address into the hot address
+	OutflowGas      OutflowKind = 5 // custody's own: gas for a sweep
+	OutflowRecoup   OutflowKind = 6 // custody's own: the minter pays the pool back what it fronted
+	OutflowMerge    OutflowKind = 7 // custody's own: many small coins of a vault into few
+)
+
+func (k OutflowKind) String() string {
+	return [...]string{"", "borrow", "withdraw", "refund", "sweep", "gas", "recoup", "merge"}[k]
+}
+
+// Outflow is one payment owed.
+type Outflow struct {
+	ID      uint64       `cbor:"1,keyasint"`
+	Kind    OutflowKind  `cbor:"2,keyasint"`
+	Account AccountID    `cbor:"3,keyasint"`  // empty for custody's own
+	Asset   string       `cbor:"4,keyasint"`  // also the pool's id
+	Gross   fixed.Int    `cbor:"5,keyasint"`  // what the account was debited
+	MaxFee  fixed.Int    `cbor:"6,keyasint"`  // signed by the client, in the asset
+	Fee     fixed.Int    `cbor:"7,keyasint"`  // fixed when planned
+	Net     fixed.Int    `cbor:"8,keyasint"`  // Gross − Fee: what the chain sees
+	To      string       `cbor:"9,keyasint"`  // canonical address on the asset's chain
+	Minted  fixed.Int    `cbor:"10,keyasint"` // DebtShares minted for a borrow
+	State   OutflowState `cbor:"11,keyasint"`
+	Batch   uint64       `cbor:"12,keyasint"` // that pays it; 0: none yet
+	Binding uint64       `cbor:"13,keyasint"` // counter of anchors given to it
+	Created uint64       `cbor:"14,keyasint"` // ledger time, ms
+	Closed  uint64       `cbor:"15,keyasint"` // ledger time of PAID or REFUNDED, ms
+	TxID    string       `cbor:"16,keyasint"` // of the final spend
+	From    string       `cbor:"17,keyasint"` // sweep: the swept address; else empty
+	After   uint64       `cbor:"18,keyasint"` // outflow that must be MINED before this is planned (gas before sweep)
+	Carries []string     `cbor:"19,keyasint"` // sweep: ids of the inflows it brings in
+	Mapped  uint64       `cbor:"22,keyasint"` // Bitcoin: number of its address; 0: custody's own
+	Boosted bool         `cbor:"21,keyasint"` // Bitcoin: fronted by the pool, in a batch (see BitcoinPool)
+	Drew    uint64       `cbor:"23,keyasint"` // ledger time when it was last planned anew and drew on the caps; 0: never
+	Heir    string       `cbor:"20,keyasint"` // Bitcoin, QUEUED again: the coin that must be its next anchor (spec: outflows §3.4)
+
+	Gas uint64 `cbor:"24,keyasint,omitempty"` // sweep of a token, and gas for it: the gas limit that was paid for
+
+	Charge fixed.Int `cbor:"25,keyasint,omitzero"`  // sweep: what its deposits pay for the float's expense (sweepfee.go)
+	Stall  Stall     `cbor:"26,keyasint,omitempty"` // why it was passed over in the queue (queue.go)
+}
+
+// The payout queue from rules version 3 on (spec: outflows R-11). Each chain is planned on its
+// own and each asset has its own limits, so that trouble with one does not reach the others.
+
+// Stall records that a queued payout was passed over for a reason that its owner can avoid. If
+// such a borrow is refunded, its interest is not waived; otherwise a borrower could hold the
+// cash of a pool for a day at no cost.
+type Stall uint8
+
+const (
+	StallCaps  Stall = 1 // it had to wait for an outflow cap, or for the price of supply that its gates need
+	StallTerms Stall = 2 // its Max fee was too low, or a payment to its payee would fail
+)
+
+// MappedSubaccount is the place of an outflow in the minter's account book, 0x03
+// and the number of its address.
+func (o Outflow) MappedSubaccount() (address.Subaccount, bool) {
+	s := address.Subaccount{Kind: address.SubMapped}
+	binary.BigEndian.PutUint64(s.Number[8:], o.Mapped)
+	return s, o.Mapped != 0
+}
+
+// OwnCoin: an outflow of the pool's own native coin to a client, which pays its gas
+// out of the same coin.
+func (o Outflow) OwnCoin(a AssetParam) bool { return a.IsNative() && o.Account != "" }
+
+// Reserves reports whether an outflow is a part of its pool's Reserved.
+func (o Outflow) Reserves() bool {
+	switch o.Kind {
+	case OutflowBorrow, OutflowWithdraw, OutflowRefund:
+		return o.State != Paid && o.State != Refunded
+	}
+	return false
+}
