@@ -105,6 +105,9 @@ func (t *Accounts) end(was *Accounts) {
 	}
 }
 
+// detach makes a copy that was taken in the middle of a command safe for concurrent readers.
+func (t *Accounts) detach() { t.busy = false }
+
 func (t *Accounts) touched(id AccountID) int {
 	for i := range t.recent {
 		if t.recent[i].ID == id {

@@ -3,6 +3,7 @@ package ledger
 import (
 	"errors"
 	"fmt"
+	"iter"
 )
 
 // write is one element of the list of accounts that the current command has written,
@@ -19,17 +20,26 @@ func (s *State) checkWritten(before *State) error {
 	if s.Version < 3 {
 		return nil
 	}
-	checked := AccountID("")
-	for w := s.Accounts.written; w != nil && w != before.Accounts.written; w = w.before {
-		if w.id == checked {
-			continue
-		}
-		checked = w.id
-		if err := s.checkAccount(w.id); err != nil {
+	for id := range s.Accounts.writtenSince(&before.Accounts) {
+		if err := s.checkAccount(id); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// writtenSince lists the accounts that the current command has written since an earlier copy of the
+// table, newest first. An account can occur more than once.
+func (t *Accounts) writtenSince(before *Accounts) iter.Seq[AccountID] {
+	return func(yield func(AccountID) bool) {
+		last := AccountID("")
+		for w := t.written; w != nil && w != before.written; w = w.before {
+			if w.id != last && !yield(w.id) {
+				return
+			}
+			last = w.id
+		}
+	}
 }
 
 // checkAccount verifies the invariants of one account, which may have been deleted, and

@@ -106,7 +106,7 @@ func (x *execution) carryOutAddition(a Addition) (next uint64, code Code) {
 			added.Chains = append(slices.Clip(added.Chains), *c)
 		}
 		if s.Accounts.len() > 0 {
-			added.Unaddressed = append(slices.Clip(added.Unaddressed), Unaddressed{Chain: c.Name, From: hex16([16]byte{})})
+			added.Unaddressed = append(slices.Clip(added.Unaddressed), Unaddressed{Chain: c.Name, From: core.Hex16([16]byte{})})
 		}
 		s.Added = &added
 		s.list()

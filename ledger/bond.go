@@ -32,7 +32,7 @@ const bondMillis = 90 * 86_400_000
 // BondID is the account of a member's bond in a pool.
 func (s *State) BondID(m MemberID, pool string) AccountID {
 	h := sha256.Sum256([]byte("coffer/bond\x00" + s.ClusterName() + "\x00" + m.String() + "\x00" + pool))
-	return hex16([16]byte(h[:16]))
+	return core.Hex16([16]byte(h[:16]))
 }
 
 // BondOpens is the ledger time, ms, from which a member's bonds can be had back; 0: it

@@ -8,6 +8,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/batches"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // The two tiers of Bitcoin payouts (spec: outflows §6). Coins that clients
@@ -337,7 +338,7 @@ func (x *execution) planMerge(vault Watch, coins []Coin) Code {
 	}
 	own := batches.ScriptLen(vault.Address)
 	tx.Fee = (batches.BitcoinVSize(len(coins), batches.Taproots(tx.Inputs), own, own)*rate.Rate + 999) / 1000
-	if sum < tx.Fee || (sum-tx.Fee)/2 < dustSats+spendVB(vault.Address)*c.MaxRate/1000 {
+	if sum < tx.Fee || (sum-tx.Fee)/2 < core.DustSats+spendVB(vault.Address)*c.MaxRate/1000 {
 		return BelowMin
 	}
 	half := (sum - tx.Fee) / 2

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // A panic in the ledger is a bug in Coffer. The work that caused it is always rolled back.
@@ -88,7 +89,7 @@ func (x *execution) requestPanicked() {
 		x.useNonce(r)
 		x.storeResult(r, Broken, 0)
 		if r.Action == address.ActionLiquidate {
-			x.stopWithdrawals(hex16(r.Borrower))
+			x.stopWithdrawals(core.Hex16(r.Borrower))
 		}
 	})
 }

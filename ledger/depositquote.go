@@ -1,6 +1,9 @@
 package ledger
 
-import "github.com/coffer-network/coffer/ledger/fixed"
+import (
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+)
 
 // This file computes how much a user has to send to a deposit address so that a given amount is
 // credited. It only reads the state, and it models the deposits of every rules version.
@@ -91,7 +94,7 @@ func (s *State) depositTermsAt(a AssetParam, at string, purpose Purpose) (now, w
 	if a.Chain == Ethereum && a.Token != "" { // A rise of fees can make a second gas transfer necessary.
 		worst.fee = c.Add(worst.fee, now.fee)
 	}
-	return now, worst, arith(&c)
+	return now, worst, core.CodeOf(&c)
 }
 
 // leastSupply is the smallest credit that a pool accepts. It must also be worth one share.

@@ -12,3 +12,8 @@ type (
 	Unfinal  = accounts.Unfinal
 	Held     = accounts.Held
 )
+
+type (
+	Payouts = accounts.Payouts
+	Payee   = accounts.Payee
+)

@@ -1,9 +1,8 @@
 package ledger
 
 import (
-	"strings"
-
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
 // Inflows is the table of all attested deposits. It indexes those that are not credited yet, and
@@ -55,7 +54,7 @@ func (t *Inflows) UnmarshalCBOR(b []byte) error {
 // wait for their sweep or are in one. They are sorted by id.
 func (s *State) Incoming(id AccountID) []Inflow {
 	var all []Inflow
-	for _, inflow := range keysBelow(&s.Inflows.incoming, id+"/", s.Inflows.incoming.len()) {
+	for _, inflow := range storage.KeysBelow(&s.Inflows.incoming.rw, id+"/", s.Inflows.incoming.len()) {
 		all = append(all, s.Inflows.at(inflow))
 	}
 	return all
@@ -64,23 +63,10 @@ func (s *State) Incoming(id AccountID) []Inflow {
 // expectedBack returns an account's deposits that were undone and usually confirm again.
 func (s *State) expectedBack(id AccountID) []Inflow {
 	var all []Inflow
-	for _, inflow := range keysBelow(&s.Inflows.undone, id+"/", s.Inflows.undone.len()) {
+	for _, inflow := range storage.KeysBelow(&s.Inflows.undone.rw, id+"/", s.Inflows.undone.len()) {
 		if in := s.Inflows.at(inflow); s.Tips.at(in.Chain).Height <= in.Height+core.ReversalWindow {
 			all = append(all, in)
 		}
 	}
 	return all
-}
-
-// keysBelow returns the first keys of a table that begin with a prefix, without that prefix.
-func keysBelow[V any](t *table[string, V], prefix string, most int) []string {
-	var keys []string
-	for key := range t.From(prefix) {
-		rest, ok := strings.CutPrefix(key, prefix)
-		if !ok || len(keys) == most {
-			break
-		}
-		keys = append(keys, rest)
-	}
-	return keys
 }

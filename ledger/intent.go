@@ -2,7 +2,6 @@ package ledger
 
 import (
 	"crypto/sha256"
-	"encoding/hex"
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger/address"
@@ -199,5 +198,3 @@ func (x *execution) cancelOutflow(r Request) Code {
 	x.refund(o, fixed.Int{}, true)
 	return OK
 }
-
-func hex16(id [16]byte) AccountID { return hex.EncodeToString(id[:]) }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // Request is a client's text, taken apart. It is the same whenever it is read: how
@@ -27,7 +28,7 @@ func (s *State) Read(text string) (Request, error) {
 	c, err := g.Parse(text)
 	r := Request{Command: c, ID: RequestID(text), text: text, grammar: g, refused: errors.Is(err, address.ErrDestination)}
 	if c != nil {
-		r.account = hex16(c.Account)
+		r.account = core.Hex16(c.Account)
 	}
 	return r, err
 }

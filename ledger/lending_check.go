@@ -3,6 +3,7 @@ package ledger
 import (
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 
@@ -50,25 +51,30 @@ func (s *State) checkBook(p *Pool) error {
 func (s *State) checkTouched(before *State) error {
 	var room [16]string
 	moved := room[:0]
+	moved = s.Outflows.reservedSince(&before.Outflows, moved)
+	if err := s.checkChangedPools(&before.Pools, &before.Accounts, moved); err != nil {
+		return err
+	}
+	return s.checkWritten(before)
+}
+
+// checkChangedPools verifies the invariants of each pool that differs from the given earlier tables,
+// whose accounts hold other sums than they did, or that is listed in moved.
+func (s *State) checkChangedPools(pools *Pools, accounts *Accounts, moved []string) error {
 	for i, h := range s.Accounts.held {
-		if was := before.Accounts.held; i >= len(was) || was[i] != h {
+		if was := accounts.held; i >= len(was) || was[i] != h {
 			moved = append(moved, h.pool)
 		}
 	}
-	for i, r := range s.Outflows.reserved {
-		if was := before.Outflows.reserved; i >= len(was) || was[i] != r {
-			moved = append(moved, r.asset)
-		}
-	}
 	for i, r := range s.Pools.list {
-		if was := before.Pools.list; i < len(was) && was[i].pool == r.pool && !slices.Contains(moved, r.id) {
+		if was := pools.list; i < len(was) && was[i].pool == r.pool && !slices.Contains(moved, r.id) {
 			continue
 		}
 		if err := errors.Join(s.checkBook(r.pool), s.checkSums(r.id, r.pool)); err != nil {
 			return err
 		}
 	}
-	return s.checkWritten(before)
+	return nil
 }
 
 // sums is what the rows of other tables say of a pool.
@@ -76,7 +82,7 @@ type sums struct{ supply, debt, reserved fixed.Wide }
 
 func (s *State) sums(pool string) (u sums) {
 	u.supply, u.debt = s.Accounts.holds(pool)
-	u.reserved = s.Outflows.reserves(pool)
+	u.reserved = s.reservedIn(pool)
 	return u
 }
 
@@ -94,10 +100,15 @@ func (s *State) checkSums(id string, p *Pool) error {
 	return nil
 }
 
-// checkLending verifies I1 to I5 and I7 (spec: lending §14) by walking everything, and
+func (s *State) checkLending() error { return s.checkBalances(s.Outflows.all()) }
+
+// reservedIn is the sum of the open payouts of a pool.
+func (s *State) reservedIn(pool string) fixed.Wide { return s.Outflows.reserves(pool) }
+
+// checkBalances verifies I1 to I5 and I7 (spec: lending §14) by walking everything, and
 // with it the sums that checkTouched relies on. I4, nothing negative and
 // all below 2¹²⁸, is what fixed.Int is.
-func (s *State) checkLending() error {
+func (s *State) checkBalances(outflows iter.Seq2[uint64, Outflow]) error {
 	for id, p := range s.Pools.rows() {
 		if err := errors.Join(s.checkBook(p), s.checkSums(id, p)); err != nil {
 			return err
@@ -119,7 +130,7 @@ func (s *State) checkLending() error {
 			sums[at.Pool] = t
 		}
 	}
-	for _, o := range s.Outflows.all() {
+	for _, o := range outflows {
 		if o.Reserves() {
 			t := sums[o.Asset]
 			t.reserved = c.Add(t.reserved, o.Gross)

@@ -231,7 +231,7 @@ func (x *execution) liquidate(r Request) Code {
 	if code := x.refundBeforeWriteOff(r, amount); code != OK {
 		return code
 	}
-	borrower := hex16(r.Borrower)
+	borrower := core.Hex16(r.Borrower)
 	before := x.s.View()
 	before.sync()
 	s := x.s

@@ -87,7 +87,7 @@ func (s *State) awaitsReturn(id AccountID, legs []leg, b backing) bool {
 // would write off debt. Only that debt keeps them from passing the gates. The answer is HALTED
 // while one of them may have been paid in a history that the ledger does not know.
 func (x *execution) refundBeforeWriteOff(r Request, amount fixed.Int) Code {
-	s, borrower := x.s, hex16(r.Borrower)
+	s, borrower := x.s, core.Hex16(r.Borrower)
 	if s.Version < 3 || s.Accounts.at(borrower).Outflows == 0 {
 		return OK
 	}

@@ -338,7 +338,7 @@ func TestReturnAttemptsAreBounded(t *testing.T) {
 	model := r.loan(r.id)
 	model.Return.Due = 0
 	for i := range 2 * maxLoansLooked { // Copies, for speed. They hold nothing, so one attempt completes each.
-		id := hex16([16]byte{byte(i), byte(i >> 8)})
+		id := core.Hex16([16]byte{byte(i), byte(i >> 8)})
 		r.s.Accounts.put(id, Account{ID: id})
 		r.s.putReturn(id, model, 1)
 	}

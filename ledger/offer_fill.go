@@ -182,7 +182,7 @@ func (z sale) lowers(c *fixed.Calc, after Account, how pricing) bool {
 // fillOffer repays a borrower's debt from the filler's supply, in exchange for collateral.
 // It settles as a liquidation does, but the treasury takes no fee and no debt is written off.
 func (x *execution) fillOffer(r Request) Code {
-	s, borrower := x.s, hex16(r.Borrower)
+	s, borrower := x.s, core.Hex16(r.Borrower)
 	o, ok := s.openOffer(borrower, r.Offer)
 	switch {
 	case !ok || o.Pool != r.Pool || o.CollateralPool != r.CollateralPool:

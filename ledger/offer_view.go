@@ -82,7 +82,7 @@ func (s *State) FillableOffers(cursor string, limit int) (list []OfferView, next
 // Other codes are explained in words, and have no numbers.
 func (s *State) offerNumbers(r Request, code Code) (limit, found string) {
 	var v OfferView
-	for _, open := range s.OffersOf(hex16(r.Borrower)) {
+	for _, open := range s.OffersOf(core.Hex16(r.Borrower)) {
 		if open.ID == r.Offer {
 			v = open
 		}

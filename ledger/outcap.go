@@ -581,7 +581,7 @@ func (s *State) capNumbers(c *address.Command, amount fixed.Int) (limit, found s
 	case c.Action == address.ActionLiquidate:
 		asset, amount = c.CollateralPool, fixed.Int{}
 	case c.Amount.Max:
-		amount = s.suppliedIn(hex16(c.Account), c.Pool)
+		amount = s.suppliedIn(core.Hex16(c.Account), c.Pool)
 	}
 	hour, _ := s.Capacities(asset)
 	if amount.IsZero() {

@@ -59,6 +59,16 @@ func (t *Outflows) reserves(asset string) fixed.Wide {
 	return fixed.Wide{}
 }
 
+// reservedSince appends the assets whose reserved sum differs from that of an earlier copy of the table.
+func (t *Outflows) reservedSince(before *Outflows, assets []string) []string {
+	for i, r := range t.reserved {
+		if was := before.reserved; i >= len(was) || was[i] != r {
+			assets = append(assets, r.asset)
+		}
+	}
+	return assets
+}
+
 // share is table.share.
 func (t *Outflows) share() {
 	t.table.share()

@@ -15,39 +15,6 @@ const maxPayees = 64
 // accounts are free, and 200,000 full lists would exceed the 1 GiB of a snapshot frame.
 const maxIdlePayees = 4
 
-// Payouts are an account's rules about where its coins may go (spec: requests
-// §4.3).
-type Payouts struct {
-	Required bool    `cbor:"1,keyasint"` // only listed addresses are paid
-	Off      uint64  `cbor:"2,keyasint"` // ledger time, ms, from which Required ends; 0: no end is asked for
-	Payees   []Payee `cbor:"3,keyasint"` // sorted by To
-}
-
-// Payee is a listed address.
-type Payee struct {
-	To   string `cbor:"1,keyasint"` // CAIP-10
-	From uint64 `cbor:"2,keyasint"` // ledger time, ms, from which it may be paid
-}
-
-// Requires reports whether only listed addresses may be paid at ledger time
-// millis.
-func (p Payouts) Requires(millis uint64) bool {
-	return p.Required && (p.Off == 0 || millis < p.Off)
-}
-
-// allows reports whether coins may go to an address at ledger time millis.
-func (p Payouts) allows(to string, millis uint64) bool {
-	if !p.Requires(millis) {
-		return true
-	}
-	i := p.find(to)
-	return i >= 0 && p.Payees[i].From <= millis
-}
-
-func (p Payouts) find(to string) int {
-	return slices.IndexFunc(p.Payees, func(e Payee) bool { return e.To == to })
-}
-
 // putPayouts stores rules, and none where there are none, so that snapshots are
 // canonical.
 func (s *State) putPayouts(id AccountID, p Payouts) {
@@ -67,7 +34,7 @@ func (x *execution) addPayee(r Request) Code {
 		return DestinationRefused
 	}
 	p := s.Payouts.at(r.account)
-	if p.find(to) >= 0 {
+	if p.Find(to) >= 0 {
 		return OK
 	}
 	if len(p.Payees) >= maxPayees || s.Version >= 3 && len(p.Payees) >= maxIdlePayees && isIdle(s.Accounts.at(r.account)) {
@@ -85,7 +52,7 @@ func (x *execution) addPayee(r Request) Code {
 func (x *execution) removePayee(r Request) Code {
 	s, to := x.s, r.To.String()
 	p := s.Payouts.at(r.account)
-	i := p.find(to)
+	i := p.Find(to)
 	if i < 0 {
 		return DestinationNotList
 	}
@@ -161,7 +128,7 @@ func (x *execution) payOut(p payment) (Outflow, Code) {
 	if a, _ := s.Asset(p.pool); p.refused || !a.Knows(p.to.Address) || s.refusedDestination(p.account, p.to) {
 		return o, DestinationRefused
 	}
-	if !s.Payouts.at(p.account).allows(p.to.String(), s.Millis) {
+	if !s.Payouts.at(p.account).Allows(p.to.String(), s.Millis) {
 		return o, DestinationNotList
 	}
 	if s.OutflowsHalt != "" || s.HaltOf(p.pool) != "" {

@@ -14,7 +14,6 @@ import (
 // Bitcoin (spec: outflows §3.1, §6.4, §7).
 
 const (
-	dustSats    = 546 // for every script type; 294 would do for P2WPKH
 	maxInputs   = 100
 	maxNoChange = 5_000 // sats that may go to the fee rather than into change
 )
@@ -108,7 +107,7 @@ func (s *State) bitcoinPlan(vault Watch, heir string, pays []recipient, waiting 
 	}
 	kvb := func(vsize uint64) uint64 { return (vsize*rate.Rate + 999) / 1000 }
 	worthKeeping := func(change uint64) bool {
-		return change >= dustSats+kvb(spendVB(vault.Address)) || change > maxNoChange
+		return change >= core.DustSats+kvb(spendVB(vault.Address)) || change > maxNoChange
 	}
 	// Change that goes to the miners is the pool's loss, and a client can choose it. From rules
 	// version 3 on, one further coin makes it worth keeping: the smallest that does so alone,
@@ -144,7 +143,7 @@ func (s *State) bitcoinPlan(vault Watch, heir string, pays []recipient, waiting 
 	}
 	var topUp uint64 // Without a further coin, the payees pay what the change lacks to be relayed.
 	if s.Version >= 3 && parts == 0 && change > 0 {
-		topUp = dustSats - min(change, dustSats)
+		topUp = core.DustSats - min(change, core.DustSats)
 		parts, change = 1, change+topUp
 	}
 	for range parts {
@@ -163,7 +162,7 @@ func (s *State) bitcoinPlan(vault Watch, heir string, pays []recipient, waiting 
 		if i == 0 {
 			part += fee % n
 		}
-		if n == 1 && (part >= p.Gross || p.Gross-part < dustSats) {
+		if n == 1 && (part >= p.Gross || p.Gross-part < core.DustSats) {
 			return tx, nil, BelowMin
 		}
 		fees = append(fees, fixed.New(part))
@@ -213,7 +212,7 @@ func (x *execution) planBitcoinBatch(vault Watch, os []Outflow) (too []uint64, c
 		return nil, code
 	}
 	for i, o := range os {
-		if o.MaxFee.Less(fees[i]) && o.Account != "" || tx.Outputs[i].Sats < dustSats {
+		if o.MaxFee.Less(fees[i]) && o.Account != "" || tx.Outputs[i].Sats < core.DustSats {
 			too = append(too, o.ID) // it waits, others pass it
 		}
 		tx.Outputs[i].Outflow = o.ID

@@ -7,6 +7,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // EventRefused is the name of the event of an Intent that used up its nonce and
@@ -50,7 +51,7 @@ func (s *State) Refusal(r Request, code Code) RefusalRecord {
 // Intent nonce, so the state after it is the one it was judged on.
 func (s *State) refusalNumbers(r Request, code Code) (limit, found string) {
 	c, amount := r.Command, s.asked(r.Command)
-	account, pool := hex16(c.Account), s.Pools.at(c.Pool)
+	account, pool := core.Hex16(c.Account), s.Pools.at(c.Pool)
 	acc := s.Accounts.at(account)
 	switch code {
 	case WrongCluster:
@@ -102,15 +103,15 @@ func (s *State) refusalNumbers(r Request, code Code) (limit, found string) {
 	case HealthFactor, MaxLTV, NoCollateral:
 		return s.gateNumbers(c, code, amount)
 	case Healthy:
-		if h, code := s.Health(hex16(c.Borrower)); code == OK && h.HF != nil {
+		if h, code := s.Health(core.Hex16(c.Borrower)); code == OK && h.HF != nil {
 			found = h.HF.String()
 		}
 		return fixed.Wad.String(), found
 	case Grace:
-		if why, _ := s.LiquidationDelay(hex16(c.Borrower)); why != "" {
+		if why, _ := s.LiquidationDelay(core.Hex16(c.Borrower)); why != "" {
 			return "", ""
 		}
-		if d, ok := s.Dips.get(hex16(c.Borrower)); ok {
+		if d, ok := s.Dips.get(core.Hex16(c.Borrower)); ok {
 			found = strconv.FormatUint((s.Millis-d.Since)/1000, 10)
 		}
 		return strconv.FormatUint(s.Params.FirstDipSeconds, 10), found
@@ -173,10 +174,10 @@ func (s *State) asked(c *address.Command) fixed.Int {
 		amount, _ := fixed.Parse(c.Amount.Units)
 		return amount
 	}
-	account := hex16(c.Account)
+	account := core.Hex16(c.Account)
 	switch c.Action {
 	case address.ActionLiquidate:
-		return s.owedIn(hex16(c.Borrower), c.Pool)
+		return s.owedIn(core.Hex16(c.Borrower), c.Pool)
 	case address.ActionRepayFromSupply:
 		return s.suppliedIn(account, c.Pool).Min(s.owedIn(account, c.Pool))
 	}
@@ -193,7 +194,7 @@ func (s *State) minimumNumbers(c *address.Command, amount fixed.Int) (limit, fou
 	case address.ActionBorrow:
 		least = pool.MinBorrow
 	case address.ActionLockBond:
-		return s.leastBond(hex16(c.Account), s.BondID(c.Member, c.Pool), s.Pools.at(c.Pool)).String(), amount.String()
+		return s.leastBond(core.Hex16(c.Account), s.BondID(c.Member, c.Pool), s.Pools.at(c.Pool)).String(), amount.String()
 	case address.ActionOpenLoan:
 		least = pool.MinBorrow
 		coll, _ := fixed.Parse(c.Collateral.Units)
@@ -203,13 +204,13 @@ func (s *State) minimumNumbers(c *address.Command, amount fixed.Int) (limit, fou
 	}
 	switch { // all there is has no least but what the fee must leave
 	case c.Action == address.ActionClaim:
-		amount = s.Suspense.at(hex16(c.Account) + "/" + c.Pool).Amount
+		amount = s.Suspense.at(core.Hex16(c.Account) + "/" + c.Pool).Amount
 	case !c.Amount.Max && amount.Less(least):
 		return least.String(), amount.String()
 	}
 	keep := fixed.New(1)
 	if c.Pool == Bitcoin {
-		keep = fixed.New(dustSats)
+		keep = fixed.New(core.DustSats)
 	}
 	fee, _ := fixed.Parse(c.MaxFee.Units)
 	return sumText(fee, keep), amount.String()
@@ -219,8 +220,8 @@ func (s *State) minimumNumbers(c *address.Command, amount fixed.Int) (limit, fou
 // must be left of both legs against the smaller that would be, or the health
 // factor below which a part lowers it against the borrower's.
 func (s *State) seizureNumbers(c *address.Command, code Code, amount fixed.Int) (limit, found string) {
-	v := s.synced(hex16(c.Borrower))
-	debtor := v.Accounts.at(hex16(c.Borrower))
+	v := s.synced(core.Hex16(c.Borrower))
+	debtor := v.Accounts.at(core.Hex16(c.Borrower))
 	legs, ok := v.legs(debtor, generous)
 	h, err := weigh(legs)
 	p := v.Pools.at(c.CollateralPool).Param
@@ -288,7 +289,7 @@ func (s *State) wouldBe(c *address.Command, amount fixed.Int) (wouldWeigh, bool)
 	if c.Action == address.ActionOpenLoan {
 		return s.loanWouldBe(c, amount)
 	}
-	account := hex16(c.Account)
+	account := core.Hex16(c.Account)
 	h, code := s.Health(account)
 	price, priced := s.Prices.get(c.Pool)
 	pool, known := s.Pools.get(c.Pool)

@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
 // A write-off does not wait for a borrower's coins that are on their way or pledged, although they
@@ -27,7 +29,7 @@ func (s *State) awaitsCoins(id AccountID, millis uint64) bool {
 			return true
 		}
 	}
-	for _, pool := range keysBelow(&s.Suspense, id+"/", s.Pools.len()) {
+	for _, pool := range storage.KeysBelow(&s.Suspense.rw, id+"/", s.Pools.len()) {
 		if since, pledged := s.Pledges.get(pool + "/" + id); pledged && since <= millis {
 			return true
 		}
@@ -44,14 +46,14 @@ func (s *State) noteReinstatable(c *fixed.Calc, id AccountID, pool string, amoun
 
 // owesWrittenOff reports whether an account has debt that its coins from a time will reinstate.
 func (s *State) owesWrittenOff(id AccountID, since uint64) bool {
-	return slices.ContainsFunc(keysBelow(&s.Reinstatable, id+"/", s.Pools.len()), func(pool string) bool {
+	return slices.ContainsFunc(storage.KeysBelow(&s.Reinstatable.rw, id+"/", s.Pools.len()), func(pool string) bool {
 		return since <= s.Reinstatable.at(id+"/"+pool).Millis
 	})
 }
 
 // leftToReinstate is owesWrittenOff without the write-offs that have just been reinstated in full.
 func (s *State) leftToReinstate(id AccountID, since uint64) bool {
-	return slices.ContainsFunc(keysBelow(&s.Reinstatable, id+"/", s.Pools.len()), func(pool string) bool {
+	return slices.ContainsFunc(storage.KeysBelow(&s.Reinstatable.rw, id+"/", s.Pools.len()), func(pool string) bool {
 		r := s.Reinstatable.at(id + "/" + pool)
 		return since <= r.Millis && !r.Amount.IsZero()
 	})
@@ -81,13 +83,13 @@ func (x *execution) reinstateByValue(id AccountID, asset string, amount fixed.In
 		var c fixed.Calc
 		coins := s.emptyLeg(asset, asClosed)
 		value := c.MulDivFloor(c.Int(coins.collValue(amount)), fixed.Bps, fixed.New(s.Pools.row(asset).Param.Bonus))
-		for _, pool := range keysBelow(&s.Reinstatable, id+"/", s.Pools.len()) {
+		for _, pool := range storage.KeysBelow(&s.Reinstatable.rw, id+"/", s.Pools.len()) {
 			debt := s.emptyLeg(pool, asClosed)
 			owed := x.reinstateIn(&c, id, pool, c.MulDivFloor(value, c.Pow10(debt.Decimals), debt.High), since)
 			value = c.Sub(value, c.Int(debt.debtValue(owed)).Min(value))
 		}
 		s.refreshRates()
-		return arith(&c)
+		return core.CodeOf(&c)
 	})
 }
 
@@ -123,7 +125,7 @@ func (s *State) undoneMillis(in Inflow) uint64 {
 
 // endReinstatement forgets the write-offs of an account for which no more coins are expected.
 func (s *State) endReinstatement(id AccountID) {
-	for _, pool := range keysBelow(&s.Reinstatable, id+"/", s.Pools.len()) {
+	for _, pool := range storage.KeysBelow(&s.Reinstatable.rw, id+"/", s.Pools.len()) {
 		if r := s.Reinstatable.at(id + "/" + pool); r.Amount.IsZero() || !s.awaitsCoins(id, r.Millis) {
 			s.Reinstatable.delete(id + "/" + pool)
 		}

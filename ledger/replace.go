@@ -367,7 +367,7 @@ func (s *State) outputs(tx *BitcoinTx, b Batch, kind AttemptKind, vault string, 
 		}
 		n := uint64(len(tx.Outputs))
 		tx.Fee = fee()
-		if sum < tx.Fee || (sum-tx.Fee)/n < dustSats+cost {
+		if sum < tx.Fee || (sum-tx.Fee)/n < core.DustSats+cost {
 			return NoLiquidity
 		}
 		part := (sum - tx.Fee) / n
@@ -389,7 +389,7 @@ func (s *State) outputs(tx *BitcoinTx, b Batch, kind AttemptKind, vault string, 
 	alone := tx.Outputs
 	tx.Outputs = append(slices.Clone(alone), BitcoinOut{Address: vault})
 	tx.Fee = fee()
-	if sum >= paid+tx.Fee+dustSats+cost {
+	if sum >= paid+tx.Fee+core.DustSats+cost {
 		tx.Outputs[len(alone)].Sats = sum - paid - tx.Fee
 		return OK
 	}

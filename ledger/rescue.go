@@ -5,6 +5,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
 // This file applies the coins that Coffer holds for a borrower to a loan that needs them
@@ -85,7 +86,7 @@ func (s *State) incomingFor(id AccountID) []Inflow {
 // while the token refuses to move it. One that screening refused is never attested.
 func (s *State) heldFor(c *fixed.Calc, a Account, queued *queuedPayouts) map[string]fixed.Int {
 	held := map[string]fixed.Int{}
-	for _, pool := range keysBelow(&s.Suspense, a.ID+"/", s.Pools.len()) {
+	for _, pool := range storage.KeysBelow(&s.Suspense.rw, a.ID+"/", s.Pools.len()) {
 		held[pool] = s.Suspense.at(a.ID + "/" + pool).Amount
 	}
 	for _, o := range queuedOf(queued, s, a) {
@@ -173,7 +174,7 @@ func (x *execution) rescue(id AccountID, queued *queuedPayouts) {
 	for _, o := range queuedOf(queued, s, s.Accounts.at(id)) {
 		x.refund(o, fixed.Int{}, true)
 	}
-	for _, pool := range keysBelow(&s.Suspense, id+"/", s.Pools.len()) {
+	for _, pool := range storage.KeysBelow(&s.Suspense.rw, id+"/", s.Pools.len()) {
 		if needed() {
 			x.pledge(id, pool, s.Millis)
 		}
@@ -242,7 +243,7 @@ func (x *execution) applySuspense(id AccountID, pool string, since uint64) Code 
 	if !supplied.IsZero() {
 		x.emit(Event{Name: EventSuspenseApplied, Account: id, Asset: pool, Amount: supplied.String(), Note: "supply"})
 	}
-	return arith(&c)
+	return core.CodeOf(&c)
 }
 
 // keepUnfinal marks shares that were minted from suspense as not final, as far as they may come
@@ -325,7 +326,7 @@ func (x *execution) releaseRescued() {
 		if !s.seizable(pool) {
 			continue
 		}
-		for _, id := range keysBelow(&s.Pledges, pool+"/", maxReleased) {
+		for _, id := range storage.KeysBelow(&s.Pledges.rw, pool+"/", maxReleased) {
 			if s.Pledged(id, pool) {
 				x.pledge(id, pool, s.Millis)
 			}
@@ -333,7 +334,7 @@ func (x *execution) releaseRescued() {
 			s.endReinstatement(id)
 		}
 		// A withdrawal that is not paid yet can come back as supply, so it makes no room below the cap.
-		if ids := keysBelow(&s.Ceilings, pool+"/", maxReleased); len(ids) > 0 && s.admitsSupply(s.Pools.at(pool), s.Pools.row(pool).Reserved) {
+		if ids := storage.KeysBelow(&s.Ceilings.rw, pool+"/", maxReleased); len(ids) > 0 && s.admitsSupply(s.Pools.at(pool), s.Pools.row(pool).Reserved) {
 			for _, id := range ids {
 				s.Ceilings.delete(pool + "/" + id)
 			}

@@ -1,5 +1,7 @@
 package ledger
 
+import "github.com/coffer-network/coffer/ledger/internal/core"
+
 // Conversion is the progress of the walk over all accounts that begins when rules
 // version 3 takes effect. The walk repairs what older rules could write, and Check
 // accepts those defects only in accounts that it has not reached.
@@ -15,7 +17,7 @@ const conversionSlice = 1000
 // has become 3 or higher. It runs outside the guard of a command, so every step that
 // could panic must be a task. Steps that concern every account belong in convertAccount.
 func (x *execution) enterRules3() {
-	x.s.Converting = &Conversion{From: hex16([16]byte{})}
+	x.s.Converting = &Conversion{From: core.Hex16([16]byte{})}
 	x.task("convert", (*execution).convertInflows)
 	x.task("convert", (*execution).convertAccounts)
 }

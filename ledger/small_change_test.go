@@ -5,6 +5,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // A user withdraws slightly less than their own coin. Before rules version 3 the change went to
@@ -12,7 +13,7 @@ import (
 func TestSmallChangeCostsThePoolNothing(t *testing.T) {
 	const coin = 200_000
 	for _, otherCoin := range []bool{false, true} {
-		for _, change := range []uint64{0, 1, 3, dustSats - 1, dustSats, dustSats + 100} {
+		for _, change := range []uint64{0, 1, 3, core.DustSats - 1, core.DustSats, core.DustSats + 100} {
 			c, user := running(t), btcWallet(1)
 			c.deposit(c.open(user), btcAsset, PurposeSupply, decimal(coin))
 			if otherCoin {
@@ -33,7 +34,7 @@ func TestSmallChangeCostsThePoolNothing(t *testing.T) {
 			}
 			var held uint64
 			for _, k := range c.s.Coins.all() {
-				if held += k.Sats; k.Sats < dustSats {
+				if held += k.Sats; k.Sats < core.DustSats {
 					t.Errorf("change %d, other coin %v: an output of %d sat is not relayed", change, otherCoin, k.Sats)
 				}
 			}

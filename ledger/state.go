@@ -234,7 +234,7 @@ func (s *State) Time() uint64 { return s.Millis / 1000 }
 // clusterName is Genesis.ClusterName without hashing the genesis again.
 // ClusterName is what requests name this cluster by, as Genesis.ClusterName
 // works it out from the genesis each time.
-func (s *State) ClusterName() string { return s.Genesis.Name + "/" + s.Cluster.String()[:32] }
+func (s *State) ClusterName() string { e := s.env(); return e.ClusterName() }
 
 // View returns a copy that stays as it is while s goes on. Constant time.
 func (s *State) View() *State {
@@ -243,7 +243,8 @@ func (s *State) View() *State {
 		s.Grammar() // once for all views
 	}
 	v := *s
-	v.frozen, v.Accounts.busy = false, false
+	v.frozen = false
+	v.Accounts.detach()
 	if s.Opening != nil {
 		o := *s.Opening
 		v.Opening = &o // close writes to it

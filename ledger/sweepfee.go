@@ -78,7 +78,7 @@ func (s *State) sweepCostOf(a AssetParam, from Sender, gas, fundingGas uint64) (
 	case !chain.Float:
 		cost.stays = whole
 		cost.least = c.Mul(whole, s.sweepMultiple())
-		return cost, arith(&c)
+		return cost, core.CodeOf(&c)
 	default:
 		cost.float = whole
 		if a.Token == "" && from.Received.IsZero() {
@@ -93,14 +93,7 @@ func (s *State) sweepCostOf(a AssetParam, from Sender, gas, fundingGas uint64) (
 	if cost.charge, code = s.feeIn(a, cost.float); code != OK {
 		return cost, code
 	}
-	return cost, arith(&c)
-}
-
-func arith(c *fixed.Calc) Code {
-	if c.Err() != nil {
-		return Arith
-	}
-	return OK
+	return cost, core.CodeOf(&c)
 }
 
 // sweepMultiple is how many times its cost an amount must be worth to be swept. From rules

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // maxWallets is how many controllers an account has at most (spec: requests
@@ -25,7 +26,7 @@ func (s *State) ownAccount(wallet string) AccountID {
 	if err != nil {
 		return ""
 	}
-	return hex16(address.AccountID(s.ClusterName(), c))
+	return core.Hex16(address.AccountID(s.ClusterName(), c))
 }
 
 // linkedTo is the account that a wallet controls, "" for none. The simple loans
@@ -51,7 +52,7 @@ func (s *State) LinkedTo(wallet address.CAIP10) AccountID { return s.Linked.at(w
 // another one: whoever lost the first key would take it for his, and miss his coins.
 // Where coins lie under the wallet's own id it may be opened (from rules version 2 on).
 func (s *State) OpensSecond(c *address.Command) bool {
-	return s.Version >= 2 && c.Action == address.ActionOpenAccount && s.LinkedTo(c.Signer) != "" && !s.Accounts.has(hex16(c.Account))
+	return s.Version >= 2 && c.Action == address.ActionOpenAccount && s.LinkedTo(c.Signer) != "" && !s.Accounts.has(core.Hex16(c.Account))
 }
 
 // linkWallet makes a second wallet a controller, whose signature the prelude

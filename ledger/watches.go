@@ -221,7 +221,7 @@ func packWatch(w Watch) []byte {
 	id, err := core.HexBytes16(w.Account)
 	path := accountPath(id, w.Chain, w.Purpose)
 	path.Counter = w.Path.Counter
-	if err != nil || hex16(id) != w.Account || w.Path != path || w.Key != KeyECDSA1 || len(w.Pub) != pubBytes {
+	if err != nil || core.Hex16(id) != w.Account || w.Path != path || w.Key != KeyECDSA1 || len(w.Pub) != pubBytes {
 		return append([]byte{otherWatch}, Marshal(w)...)
 	}
 	b := append(make([]byte, 0, 1+16+1+1+5+pubBytes), usualWatch)
@@ -250,7 +250,7 @@ func unpackWatch(name, packed string) (w Watch, err error) {
 		return w, errWatch
 	}
 	id, purpose := [16]byte([]byte(packed[1:17])), Purpose(packed[17])
-	w = Watch{Chain: chain, Address: addr, Path: accountPath(id, chain, purpose), Key: KeyECDSA1, Pub: []byte(packed[18:head]), Account: hex16(id), Purpose: purpose}
+	w = Watch{Chain: chain, Address: addr, Path: accountPath(id, chain, purpose), Key: KeyECDSA1, Pub: []byte(packed[18:head]), Account: core.Hex16(id), Purpose: purpose}
 	rest := packed[head:]
 	for _, to := range []*uint64{&w.Path.Counter, &w.From} {
 		n, size := storage.Uvarint(rest)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 	"pgregory.net/rapid"
 )
@@ -17,7 +18,7 @@ func someWatch(r *rapid.T) Watch {
 	id := [16]byte(rapid.SliceOfN(rapid.Byte(), 16, 16).Draw(r, "id"))
 	twenty := rapid.SliceOfN(rapid.Byte(), 20, 20).Draw(r, "address")
 	w := Watch{
-		Key: KeyECDSA1, Pub: rapid.SliceOfN(rapid.Byte(), 33, 33).Draw(r, "pub"), Account: hex16(id),
+		Key: KeyECDSA1, Pub: rapid.SliceOfN(rapid.Byte(), 33, 33).Draw(r, "pub"), Account: core.Hex16(id),
 		Purpose: rapid.SampledFrom([]Purpose{PurposeSupply, PurposeRepay, PurposeVault}).Draw(r, "purpose"),
 		From:    rapid.SampledFrom([]uint64{0, 1, 127, 128, 1 << 40}).Draw(r, "from"),
 	}

@@ -355,7 +355,7 @@ func (w *wholeWorld) coverDeficit() {
 // openLoanAs completes the request for a payout to one that opens a simple loan.
 func (w *wholeWorld) openLoanAs(wallet address.CAIP10, c address.Command, pool string, collateral fixed.Int, refundTo address.CAIP10) (wholeUser, Code) {
 	c.Action, c.Nonce, c.CollateralPool, c.Collateral, c.RefundTo = address.ActionOpenLoan, w.next(), pool, w.units(pool, collateral), refundTo
-	u := wholeUser{wallet, hex16(address.LoanID(w.s.ClusterName(), wallet, c.Nonce))}
+	u := wholeUser{wallet, core.Hex16(address.LoanID(w.s.ClusterName(), wallet, c.Nonce))}
 	return u, w.ask(u, c)
 }
 

@@ -30,3 +30,10 @@ func Lesser(a, b fixed.Int) fixed.Int {
 	}
 	return a
 }
+
+func CodeOf(c *fixed.Calc) Code {
+	if c.Err() != nil {
+		return Arith
+	}
+	return OK
+}

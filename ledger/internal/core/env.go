@@ -11,5 +11,8 @@ type Env struct {
 	*Listing
 }
 
+// ClusterName is the name by which requests refer to this cluster.
+func (e *Env) ClusterName() string { return e.Genesis.Name + "/" + e.Cluster.String()[:32] }
+
 // Time is ledger time in whole seconds, rounded down.
 func (e *Env) Time() uint64 { return e.Millis / 1000 }

@@ -172,3 +172,5 @@ func WithMember(ms []MemberID, m MemberID) []MemberID {
 	}
 	return slices.Insert(slices.Clone(ms), i, m)
 }
+
+func Hex16(id [16]byte) AccountID { return hex.EncodeToString(id[:]) }

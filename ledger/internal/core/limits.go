@@ -79,3 +79,5 @@ const ReversalWindow = 72
 const MaxAccounts = 10_000_000
 
 const ReportMaxMillis = 60_000 // a report older than this never counts
+
+const DustSats = 546 // for every script type; 294 would do for P2WPKH

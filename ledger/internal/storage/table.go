@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"iter"
+	"strings"
 
 	"github.com/fxamacker/cbor/v2"
 	"github.com/tidwall/btree"
@@ -219,3 +220,16 @@ var (
 	_ cbor.Marshaler   = Table[string, int]{}
 	_ cbor.Unmarshaler = (*Table[string, int])(nil)
 )
+
+// KeysBelow returns the first keys of a table that begin with a prefix, without that prefix.
+func KeysBelow[V any](t *Table[string, V], prefix string, most int) []string {
+	var keys []string
+	for key := range t.From(prefix) {
+		rest, ok := strings.CutPrefix(key, prefix)
+		if !ok || len(keys) == most {
+			break
+		}
+		keys = append(keys, rest)
+	}
+	return keys
+}
