@@ -3,15 +3,9 @@ package ledger
 import (
 	"errors"
 	"fmt"
-	"iter"
-)
 
-// write is one element of the list of accounts that the current command has written,
-// newest first. Elements never change, so copies of a state share them.
-type write struct {
-	id     AccountID
-	before *write
-}
+	"github.com/coffer-network/coffer/ledger/internal/lending"
+)
 
 // checkWritten runs checkAccount for the accounts written since before. From rules
 // version 3 on it follows every command, so that a command cannot leave an account that
@@ -20,26 +14,12 @@ func (s *State) checkWritten(before *State) error {
 	if s.Version < 3 {
 		return nil
 	}
-	for id := range s.Accounts.writtenSince(&before.Accounts) {
+	for id := range s.Accounts.rw.WrittenSince(&before.Accounts.rw) {
 		if err := s.checkAccount(id); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-// writtenSince lists the accounts that the current command has written since an earlier copy of the
-// table, newest first. An account can occur more than once.
-func (t *Accounts) writtenSince(before *Accounts) iter.Seq[AccountID] {
-	return func(yield func(AccountID) bool) {
-		last := AccountID("")
-		for w := t.written; w != nil && w != before.written; w = w.before {
-			if w.id != last && !yield(w.id) {
-				return
-			}
-			last = w.id
-		}
-	}
 }
 
 // checkAccount verifies the invariants of one account, which may have been deleted, and
@@ -54,7 +34,7 @@ func (s *State) checkAccount(id AccountID) error {
 	}
 	err := s.checkLists(a)
 	if b, ok := s.Bonds.get(id); ok {
-		err = errors.Join(err, s.checkBond(id, b))
+		err = errors.Join(err, s.lending().CheckBond(id, b))
 	}
 	if l, ok := s.Loans.get(id); ok {
 		err = errors.Join(err, s.checkLoan(id, l))
@@ -68,7 +48,7 @@ func (s *State) checkLists(a Account) error {
 	if len(a.Wallets) > maxWallets {
 		return fmt.Errorf("account %s: %d wallets", a.ID, len(a.Wallets))
 	}
-	if s.converted(a.ID) && (len(a.Refused) > maxRefused || len(a.Results) > storedResults || len(a.Unfinal) > maxUnfinal+s.Pools.len()) {
+	if s.converted(a.ID) && (len(a.Refused) > maxRefused || len(a.Results) > storedResults || len(a.Unfinal) > lending.MaxUnfinal+s.Pools.Len()) {
 		return fmt.Errorf("account %s: %d refused destinations, %d stored results, %d deposits that are not final",
 			a.ID, len(a.Refused), len(a.Results), len(a.Unfinal))
 	}

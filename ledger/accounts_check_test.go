@@ -29,7 +29,7 @@ func TestCommandsCheckTheAccountsTheyWrite(t *testing.T) {
 		"a funded loan in no index":  edit(loan, func(a *Account) { a.Credited = true }),
 		"an idle account moved":      edit(idle, func(a *Account) { a.Active++ }),
 		"a list beyond its bound":    edit(idle, func(a *Account) { a.Refused = refusedList(maxRefused+1, 1) }),
-		"a loan without its account": func(s *State) { s.Accounts.delete(loan) },
+		"a loan without its account": func(s *State) { s.Accounts.rw.Delete(loan) },
 	} {
 		for version, want := range map[uint64]Code{2: OK, 3: Broken} {
 			x := &execution{s: base.s.View()}
@@ -75,7 +75,7 @@ func TestOversizedAccountLoadsUntilItIsConverted(t *testing.T) {
 	a := c.s.Accounts.at(accountOf(c, lender))
 	a.Refused = refusedList(86_400, c.s.Millis)
 	c.s.Accounts.put(a.ID, a)
-	c.s.Accounts.fold()
+	c.s.Accounts.rw.Fold()
 	c.restart()
 
 	read := func(s *State, spoil func([]byte) []byte) error {
@@ -114,14 +114,14 @@ func TestBondWithOnlyDebtLoadsAndIsWrittenOff(t *testing.T) {
 		p := c.s.Pools.at(loss.pool)
 		p.Cash, p.Deficit, p.FeeLosses = must(fixed.Sub(p.Cash, n(loss.units))), n(loss.units), must(fixed.Add(p.FeeLosses, n(loss.units)))
 		c.s.Pools.put(loss.pool, p)
-		(&execution{s: c.s}).takeOver(loss.pool, n(loss.units))
+		(&execution{s: c.s}).lending().TakeOver(loss.pool, n(loss.units))
 	}
 	outpoint, coin, _ := c.s.Coins.first() // Custody has lost the same 1,000 sat.
 	coin.Sats -= 1000
 	c.s.Coins.put(outpoint, coin)
 	c.accepts(lender, c.lock(0, "usdt.eth", "1000000"))
 	bond := c.s.BondID(member, "usdt.eth")
-	if a := c.s.Accounts.at(bond); !c.s.supplyShares(bond, "usdt.eth").IsZero() || !a.Indebted() {
+	if a := c.s.Accounts.at(bond); !c.s.lending().SupplyShares(bond, "usdt.eth").IsZero() || !a.Indebted() {
 		t.Fatalf("the bond has %+v", a.Positions)
 	}
 	c.restart()

@@ -71,7 +71,7 @@ func accountsRoot(s *State) Hash {
 		return above(over(list[:half]), over(list[half:]))
 	}
 	rows := map[string][]byte{}
-	for id, a := range s.Accounts.all() {
+	for id, a := range s.Accounts.All() {
 		rows[accounts.Key(id)] = accounts.Pack(nil, a)
 	}
 	for key := range s.Suspense.all() {
@@ -105,7 +105,7 @@ func accountsRoot(s *State) Hash {
 		all[i] = over(list)
 	}
 	top := over(all)
-	return sha256.Sum256(slices.Concat([]byte("coffer/accounts/2"), binary.BigEndian.AppendUint64(nil, uint64(s.Accounts.len())), top.hash, sums(top)))
+	return sha256.Sum256(slices.Concat([]byte("coffer/accounts/2"), binary.BigEndian.AppendUint64(nil, uint64(s.Accounts.Len())), top.hash, sums(top)))
 }
 
 func rootOf(t testing.TB, s *State) Hash {
@@ -113,7 +113,7 @@ func rootOf(t testing.TB, s *State) Hash {
 	accounts := accountsRoot(s)
 	other := s.View()
 	other.Accounts, other.Watched = Accounts{}, s.Watched.bare()
-	rest, owed := sha256.Sum256(Marshal(other)), sha256.Sum256(Marshal(s.liabilities()))
+	rest, owed := sha256.Sum256(Marshal(other)), sha256.Sum256(Marshal(s.lending().Liabilities()))
 	return sha256.Sum256(slices.Concat([]byte("coffer/root/2"), accounts[:], owed[:], rest[:]))
 }
 
@@ -141,7 +141,7 @@ func TestAccountsRoot(t *testing.T) {
 						s.Accounts.put(id, a)
 					}
 				case "delete":
-					s.Accounts.delete(id)
+					s.Accounts.rw.Delete(id)
 				case "view": // goes its own way: nothing of it may be seen
 					v := s.View()
 					v.Accounts.put(id, Account{ID: id, Nonce: 99})
@@ -151,7 +151,7 @@ func TestAccountsRoot(t *testing.T) {
 				case "claim":
 					s.Suspense.delete(id + "/btc")
 				case "find": // marks are under no root
-					s.unhealthy()
+					s.lending().Unhealthy()
 				}
 			}
 			got := s.root()
@@ -183,7 +183,7 @@ func TestSnapshotStream(t *testing.T) {
 	for i := range 2*chunkRows + 5 {
 		s.Accounts.put(scaleID(i), Account{ID: scaleID(i), Nonce: 1})
 	}
-	s.Accounts.fold()
+	s.Accounts.rw.Fold()
 	var b bytes.Buffer
 	if err := s.Encode(&b); err != nil {
 		t.Fatal(err)

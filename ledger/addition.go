@@ -8,6 +8,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
 // Added is what votes have listed.
@@ -105,7 +106,7 @@ func (x *execution) carryOutAddition(a Addition) (next uint64, code Code) {
 		} else {
 			added.Chains = append(slices.Clip(added.Chains), *c)
 		}
-		if s.Accounts.len() > 0 {
+		if s.Accounts.Len() > 0 {
 			added.Unaddressed = append(slices.Clip(added.Unaddressed), Unaddressed{Chain: c.Name, From: core.Hex16([16]byte{})})
 		}
 		s.Added = &added
@@ -117,14 +118,14 @@ func (x *execution) carryOutAddition(a Addition) (next uint64, code Code) {
 		return 0, OK
 	}
 	if _, ok := s.Chain(a.Asset.Chain); !ok {
-		return s.Millis + accrualSeconds*1000, Timelock
+		return s.Millis + lending.AccrualSeconds*1000, Timelock
 	}
 	added.Assets = append(slices.Clip(added.Assets), *a.Asset)
 	s.Added = &added
 	s.list()
-	s.Pools.put(a.Asset.ID, newPool(*a.Pool, *a.Asset, s.Time()))
+	s.Pools.put(a.Asset.ID, lending.NewPool(*a.Pool, *a.Asset, s.Time()))
 	x.emit(Event{Name: "asset-listed", Asset: a.Asset.ID})
-	return 0, s.refreshRates()
+	return 0, s.lending().RefreshRates()
 }
 
 // addressAccounts registers the addresses of a slice of the accounts that are older than

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
 // Result is what one command came to.
@@ -32,10 +33,10 @@ func NewState(g Genesis) (*State, error) {
 	}
 	for _, p := range g.Pools {
 		a, _ := s.Asset(p.Asset)
-		s.Pools.put(p.Asset, newPool(p, a, s.Time()))
+		s.Pools.put(p.Asset, lending.NewPool(p, a, s.Time()))
 	}
-	s.LastTick = s.Time() / accrualSeconds
-	s.LastInsured = s.Time() / insuranceSeconds
+	s.LastTick = s.Time() / lending.AccrualSeconds
+	s.LastInsured = s.Time() / lending.InsuranceSeconds
 	return s, nil
 }
 
@@ -63,7 +64,7 @@ func (s *State) execute(raw []byte, x *execution) Result {
 // to the time of a root: the head covers what it left.
 func (s *State) close(x *execution, raw []byte, code Code, opened, due bool) Result {
 	renewed := x.renew()
-	s.Accounts.fold()
+	s.Accounts.rw.Fold()
 	s.Height++
 	res := sha256.New()
 	res.Write(Marshal([]any{code, x.events}))
@@ -91,9 +92,9 @@ func (s *State) close(x *execution, raw []byte, code Code, opened, due bool) Res
 func (s *State) root() Hash {
 	other := *s
 	other.Accounts, other.Watched = Accounts{}, s.Watched.bare()
-	c := s.commit(sha256.Sum256(Marshal(&other)))
+	c := s.lending().Commit(sha256.Sum256(Marshal(&other)))
 	c.State = s.Frozen()
-	s.Accounts.keep(c)
+	s.Accounts.rw.Keep(c)
 	return c.Root
 }
 
@@ -102,7 +103,7 @@ func (s *State) root() Hash {
 func (s *State) Apply(c Command) Code {
 	x := &execution{s: s, verdicts: computed{}}
 	code := x.apply(c)
-	s.Accounts.fold()
+	s.Accounts.rw.Fold()
 	return code
 }
 
@@ -123,14 +124,14 @@ type execution struct {
 // which it shares every table (State.share): nothing is undone one by one.
 type moment struct {
 	s        State
-	accounts Accounts // as they were before they were shared
+	accounts lending.Accounts // as they were before they were shared
 	events   []Event
 }
 
 // begin starts a part that is kept or taken back as a whole. The caller has the
 // moment among its own variables: a copy of 2 kB, for which no room is allocated.
 func (x *execution) begin(m *moment) {
-	m.accounts, m.events = x.s.Accounts.begin(), x.events
+	m.accounts, m.events = x.s.Accounts.rw.Begin(), x.events
 	x.s.share()
 	m.s = *x.s
 }
@@ -138,11 +139,11 @@ func (x *execution) begin(m *moment) {
 // back ends a part that changes nothing.
 func (x *execution) back(m *moment) {
 	*x.s, x.events = m.s, m.events
-	x.s.Accounts = m.accounts
+	x.s.Accounts.rw = m.accounts
 }
 
 // keep ends a part that stays.
-func (x *execution) keep(m *moment) { x.s.Accounts.end(&m.accounts) }
+func (x *execution) keep(m *moment) { x.s.Accounts.rw.End(&m.accounts) }
 
 // trial is an execution of its own on a copy, to be dropped.
 func (x *execution) trial() *execution { return &execution{s: x.s.View(), verdicts: x.verdicts} }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
 // attestation applies a member's word. A number is used up even if the body is
@@ -149,14 +150,6 @@ func ledgerClock(clocks []uint64, now uint64, n, f, c, q int) uint64 {
 	return min(sorted[k-1], ahead)
 }
 
-// Prices (spec: lending §12).
-
-const (
-	suspectMinMillis = 60_000
-	suspectMaxMillis = 600_000
-	suspectCalmBps   = 100
-)
-
 // prices takes a member's reports. Those that cannot count are dropped one by
 // one, so that an old price of one asset costs nobody the others: of an unknown
 // asset, zero, observed more than a minute ago or later than now, of a round
@@ -193,8 +186,8 @@ func (x *execution) prices(m MemberID, reports []PriceReport) Code {
 		closed = x.closeRound(r.Asset, r.Round) || closed
 	}
 	if closed { // spec: lending §6.7, price
-		s.sync()
-		s.refreshRates()
+		s.lending().Sync()
+		s.lending().RefreshRates()
 		x.noteDips()
 	}
 	return code
@@ -233,15 +226,15 @@ func (x *execution) closeRound(asset string, round uint64) bool {
 		n.High = n.Low
 	}
 	if had {
-		n = s.suspect(old, n)
+		n = s.lending().Suspect(old, n)
 		if s.Millis-old.Millis > s.Params.LiquidationAge*1000 {
 			s.extendGrace(asset)
 		}
 	}
 	past := s.Rounds.at(asset).Past
-	n = s.alert(old, n, past)
+	n = s.lending().Alert(old, n, past)
 	s.Prices.put(asset, n)
-	s.Rounds.put(asset, Rounds{Reports: used, Past: keepRound(past, n)})
+	s.Rounds.put(asset, Rounds{Reports: used, Past: lending.KeepRound(past, n)})
 	x.emit(Event{Name: "price", Asset: asset, Amount: n.Low.String(), Note: n.High.String()})
 	for _, r := range used {
 		x.emit(Event{Name: "price-report", Asset: asset, Amount: r.Price.String(),
@@ -256,56 +249,6 @@ func (x *execution) closeRound(asset string, round uint64) bool {
 // reportNote names a report in an event: round, member, when it was observed.
 func reportNote(m MemberID, r PriceReport) string {
 	return fmt.Sprintf("%d %s %d", r.Round, m, r.Observed)
-}
-
-// suspect is the deviation rule: a jump of more than DeviationBps from one round
-// to the next makes a price suspect. It ends when a round at least a minute
-// after the newest jump is within 1 % of it, and ten minutes after the first at
-// the latest, since a crash must not block liquidations for long.
-//
-// Why not calm from round to round: a price that is led away in steps below 1 %
-// would end the suspicion that its own first step raised.
-func (s *State) suspect(old, n Price) Price {
-	bps := s.Params.DeviationBps
-	jumped := deviates(old.Low, n.Low, bps) || deviates(old.High, n.High, bps)
-	switch {
-	case old.Suspect == 0 && !jumped:
-		return n
-	case old.Suspect == 0:
-		n.Suspect, n.SusLow, n.SusHigh = s.Millis, old.Low, old.High
-	case s.Millis-old.Suspect >= suspectMaxMillis:
-		return n
-	default:
-		n.Suspect, n.SusLow, n.SusHigh = old.Suspect, old.SusLow, old.SusHigh
-	}
-	if jumped {
-		n.JumpMillis, n.JumpLow, n.JumpHigh = s.Millis, n.Low, n.High
-		return n
-	}
-	calm := !deviates(old.JumpLow, n.Low, suspectCalmBps) && !deviates(old.JumpHigh, n.High, suspectCalmBps)
-	if calm && s.Millis-old.JumpMillis >= suspectMinMillis {
-		return Price{Low: n.Low, High: n.High, Millis: n.Millis, Round: n.Round}
-	}
-	n.JumpMillis, n.JumpLow, n.JumpHigh = old.JumpMillis, old.JumpLow, old.JumpHigh
-	return n
-}
-
-// Suspected reports whether p is suspect now: no round need close for the ten
-// minutes to pass.
-func (s *State) Suspected(p Price) bool {
-	return p.Suspect != 0 && s.Millis-p.Suspect < suspectMaxMillis
-}
-
-// deviates reports |b − a|·10⁴ > bps·a. Overflow counts as a deviation.
-func deviates(a, b fixed.Int, bps uint64) bool {
-	far, near := a, b
-	if far.Less(near) {
-		far, near = near, far
-	}
-	var c fixed.Calc
-	d := c.Mul(c.Sub(far, near), fixed.New(10_000))
-	l := c.Mul(a, fixed.New(bps))
-	return c.Err() != nil || l.Less(d)
 }
 
 // Fee rates (spec: outflows §7).

@@ -26,7 +26,7 @@ func (x *execution) forwardDeposits(id AccountID, b Bond) {
 	if s.Version < 3 {
 		return
 	}
-	for _, pool := range s.Pools.keys() {
+	for _, pool := range s.Pools.rw.Keys() {
 		var c fixed.Calc
 		var amount fixed.Int
 		if e, ok := s.Suspense.get(id + "/" + pool); ok {
@@ -35,9 +35,9 @@ func (x *execution) forwardDeposits(id AccountID, b Bond) {
 			s.Suspense.put(b.Owner+"/"+pool, e)
 		}
 		code := OK
-		if shares := s.supplyShares(id, pool); pool != b.Pool && !shares.IsZero() {
+		if shares := s.lending().SupplyShares(id, pool); pool != b.Pool && !shares.IsZero() {
 			amount = c.Add(amount, c.MulDivFloor(shares, s.Pools.at(pool).SupplyIndex, fixed.Ray))
-			code = s.moveSupply(id, b.Owner, pool, shares)
+			code = s.lending().MoveSupply(id, b.Owner, pool, shares)
 		}
 		if code != OK || c.Err() != nil { // Both accounts together hold no more than the pool.
 			panic(fmt.Sprintf("forward %s of bond %s: %s, %v", pool, id, code, c.Err()))
@@ -65,10 +65,10 @@ func (s *State) forwardReversible(id AccountID, b Bond, pool string, withSupply 
 	if !slices.ContainsFunc(bond.Unfinal, forwarded) {
 		return
 	}
-	owner, _, _ := s.book(b.Owner, pool)
+	owner, _, _ := s.lending().Book(b.Owner, pool)
 	for _, u := range bond.Unfinal {
 		if forwarded(u) {
-			owner = s.addUnfinal(owner, Inflow{Asset: pool, Chain: u.Chain, Height: u.Height}, u.Shares)
+			owner = s.lending().AddUnfinal(owner, Inflow{Asset: pool, Chain: u.Chain, Height: u.Height}, u.Shares)
 		}
 	}
 	bond.Unfinal = slices.DeleteFunc(slices.Clone(bond.Unfinal), forwarded)

@@ -10,6 +10,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
 // The books of a cluster are its whole state under the last root. Whoever keeps them, with
@@ -18,7 +19,7 @@ import (
 
 // BooksUnder returns the state whose root a certificate names; ErrNoProof: it is not at hand.
 func (s *State) BooksUnder(c Certificate) (*State, error) {
-	r := s.Accounts.under(c.Approval.Root)
+	r := s.Accounts.rw.Under(c.Approval.Root)
 	if r == nil {
 		return nil, ErrNoProof
 	}
@@ -84,20 +85,20 @@ func (s *State) Claims(paid ...uint64) (list []Claim, err error) {
 		}
 		delete(more, id)
 	}
-	for id, a := range s.Accounts.all() {
-		if s.Bonds.has(id) || s.insures(id) {
+	for id, a := range s.Accounts.All() {
+		if s.Bonds.has(id) || s.lending().Insures(id) {
 			delete(more, id)
 			continue
 		}
 		// Dust of an asset that has no price yet must not keep guardians from paying anybody.
 		a.Positions = slices.DeleteFunc(slices.Clone(a.Positions), func(at Position) bool { return at.Debt.IsZero() && !s.Prices.has(at.Pool) })
-		legs, code := s.legs(a, asClosed)
+		legs, code := s.lending().Legs(a, lending.AsClosed)
 		if code != OK {
 			return nil, fmt.Errorf("account %s cannot be valued: %s", id, code)
 		}
 		var has, owes fixed.Int
 		for _, l := range legs {
-			has, owes = c.Add(has, c.Int(l.collValue(l.Supply))), c.Add(owes, c.Int(l.debtValue(l.Debt)))
+			has, owes = c.Add(has, c.Int(l.CollValue(l.Supply))), c.Add(owes, c.Int(l.DebtValue(l.Debt)))
 		}
 		claim(id, has, owes)
 	}

@@ -49,7 +49,7 @@ func TestBooksAreWhatMembersApproved(t *testing.T) {
 	}
 	for name, spoil := range map[string]func(*State){
 		"a balance": func(s *State) {
-			for id, a := range s.Accounts.all() {
+			for id, a := range s.Accounts.All() {
 				a.Positions = []Position{{Pool: "btc", Supply: fixed.New(1)}}
 				s.Accounts.put(id, a)
 				break

@@ -31,7 +31,7 @@ func (s *State) Check() error {
 			}
 		}
 	}
-	for id, a := range s.Accounts.all() {
+	for id, a := range s.Accounts.All() {
 		if a.Outflows != open[id] {
 			return fmt.Errorf("account %s: %d open payouts, counted %d", id, a.Outflows, open[id])
 		}
@@ -39,7 +39,7 @@ func (s *State) Check() error {
 	if err := s.checkIndexes(); err != nil {
 		return err
 	}
-	if err := s.checkRounds(); err != nil {
+	if err := s.lending().CheckRounds(); err != nil {
 		return err
 	}
 	if err := s.checkWallets(); err != nil {
@@ -78,7 +78,7 @@ func (s *State) Check() error {
 	if err := s.committee().CheckBlamed(); err != nil {
 		return err
 	}
-	if err := errors.Join(s.checkBonds(), s.checkExternal(), s.checkProtection(), s.checkOffers()); err != nil {
+	if err := errors.Join(s.lending().CheckBonds(), s.checkExternal(), s.checkProtection(), s.lending().CheckOffers()); err != nil {
 		return err
 	}
 	if err := s.committee().CheckCommittee(); err != nil {
@@ -179,7 +179,7 @@ func (s *State) checkAttempts(b Batch) error {
 // account only, and every payout list is as it is stored once.
 func (s *State) checkWallets() error {
 	linked := 0
-	for id, a := range s.Accounts.all() {
+	for id, a := range s.Accounts.All() {
 		if err := s.checkLists(a); err != nil {
 			return err
 		}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
 // A panic in the ledger is a bug in Coffer. The work that caused it is always rolled back.
@@ -53,8 +54,8 @@ func (s *State) checkRestored() (err error) {
 			err = errState
 		}
 	}()
-	for id, p := range s.Pools.rows() {
-		err = errors.Join(err, s.checkBook(p), s.checkSums(id, p))
+	for id, p := range s.Pools.rw.Rows() {
+		err = errors.Join(err, s.lending().CheckBook(p), s.lending().CheckSums(id, p))
 	}
 	if err != nil || s.Millis < s.Panics.Checked+fullCheckMillis {
 		return err
@@ -216,7 +217,7 @@ func (s *State) backedWithoutBrokenChains(id AccountID) Code {
 	if !a.Indebted() {
 		return OK
 	}
-	legs, code := s.legs(s.withoutStaleSupply(a, s.Params.PriceMaxAge), cautious)
+	legs, code := s.lending().Legs(s.lending().WithoutStaleSupply(a, s.Params.PriceMaxAge), lending.Cautious)
 	if code != OK {
 		return code
 	}
@@ -225,7 +226,7 @@ func (s *State) backedWithoutBrokenChains(id AccountID) Code {
 			legs[i].LT, legs[i].LTV = 0, 0
 		}
 	}
-	if h, err := sumUp(legs); err != nil || h.gate() != OK {
+	if h, err := lending.SumUp(legs); err != nil || h.Gate() != OK {
 		return Halted
 	}
 	return OK

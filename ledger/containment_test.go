@@ -182,8 +182,8 @@ func TestPanicInAFactHaltsOnlyItsChain(t *testing.T) {
 		t.Errorf("a bond that leaves the loan to the halted chain's assets: %s", code)
 	}
 	spent, id := c.s.View(), accountOf(c.cluster, both)
-	if code := spent.moveSupply(id, accountOf(c.cluster, w), "btc", n("50000000")); code != OK || spent.actorGates(id) != Halted {
-		t.Errorf("a liquidator who leaves the loan to the halted chain's assets: %s, %s", code, spent.actorGates(id))
+	if code := spent.lending().MoveSupply(id, accountOf(c.cluster, w), "btc", n("50000000")); code != OK || spent.lending().ActorGates(id) != Halted {
+		t.Errorf("a liquidator who leaves the loan to the halted chain's assets: %s, %s", code, spent.lending().ActorGates(id))
 	}
 	if c.time(1000); c.state(o) != Planned {
 		t.Errorf("a loan against Bitcoin is %s", c.state(o))

@@ -73,7 +73,7 @@ func TestChainByVote(t *testing.T) {
 	}
 
 	// The way to everybody's addresses: some ticks, the same for who joins in between.
-	ids := c.s.Accounts.keys()
+	ids := c.s.Accounts.rw.Keys()
 	count := func() (n int) {
 		for _, id := range ids {
 			w, ok := c.s.AddressOf(id, ICP, PurposeSupply)

@@ -168,7 +168,7 @@ func TestBrokenSums(t *testing.T) {
 		"I2, shares of nobody": pool(func(p *Pool) {
 			p.SupplyShares, p.Cash = must(fixed.Add(p.SupplyShares, one)), must(fixed.Add(p.Cash, one))
 		}),
-		"I2, an account gone":     func(s *State) { s.Accounts.delete(accountOf(c, lender)) },
+		"I2, an account gone":     func(s *State) { s.Accounts.rw.Delete(accountOf(c, lender)) },
 		"I3, a debt forgotten":    position(borrower, "usdt.eth", func(p *Position) { p.Debt = must(fixed.Sub(p.Debt, one)) }),
 		"I3, a debt of nobody":    pool(func(p *Pool) { p.DebtShares = must(fixed.Add(p.DebtShares, one)) }),
 		"I3, a debt elsewhere":    position(lender, "btc", func(p *Position) { p.Debt = one }),

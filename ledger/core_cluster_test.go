@@ -510,7 +510,7 @@ func lent(t testing.TB, change ...func(*Genesis)) (c *cluster, lender, borrower 
 	l, b := c.open(lender), c.open(borrower)
 	c.deposit(l, "usdt.eth", PurposeSupply, "100000000000")
 	c.deposit(b, "btc", PurposeSupply, "100000000")
-	if c.s.supplyShares(l, "usdt.eth").IsZero() || c.s.supplyShares(b, "btc").IsZero() {
+	if c.s.lending().SupplyShares(l, "usdt.eth").IsZero() || c.s.lending().SupplyShares(b, "btc").IsZero() {
 		t.Fatal("the deposits were not credited")
 	}
 	c.refresh()
@@ -551,7 +551,7 @@ func TestRunningCluster(t *testing.T) {
 	}
 	ids := []AccountID{accountOf(c, lender), accountOf(c, borrower)}
 	slices.SortFunc(ids, cmp.Compare)
-	if got := c.s.Accounts.keys(); !slices.Equal(got, ids) {
+	if got := c.s.Accounts.rw.Keys(); !slices.Equal(got, ids) {
 		t.Errorf("accounts %v, want %v", got, ids)
 	}
 	// A replica restored from the snapshot goes on byte by byte like this one.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
 // borrowed is a cluster with a borrow of 1,000 USDT planned.
@@ -193,14 +194,14 @@ func TestFault58_FeeRisesAboveMaxFee(t *testing.T) {
 	rise()
 	dear := c.s.NextOutflow
 	c.accepts(lender, c.payout(address.ActionWithdraw, "usdt.eth", "100000000", payeeETH, "10000000"))
-	shares := c.s.supplyShares(accountOf(c, lender), "usdt.eth")
+	shares := c.s.lending().SupplyShares(accountOf(c, lender), "usdt.eth")
 	c.tick(1000)
 	if a, b := c.s.Outflows.at(cheap).State, c.s.Outflows.at(dear).State; a != Queued || b != Planned {
 		t.Fatalf("the cheap one is %s, the one behind it %s", a, b)
 	}
 	limit := c.s.Params.QueueSeconds * 1000
 	c.s.Millis = c.s.Outflows.at(cheap).Created + limit
-	c.s.LastTick = c.s.Time() / accrualSeconds
+	c.s.LastTick = c.s.Time() / lending.AccrualSeconds
 	rise()
 	(&execution{s: c.s}).expire(c.s.Queue.keys())
 	if got := c.s.Outflows.at(cheap).State; got != Queued {
@@ -210,7 +211,7 @@ func TestFault58_FeeRisesAboveMaxFee(t *testing.T) {
 	if got := c.s.Outflows.at(cheap).State; got != Refunded {
 		t.Errorf("after 24 h it is %s", got)
 	}
-	if got := c.s.supplyShares(accountOf(c, lender), "usdt.eth"); !shares.Less(got) {
+	if got := c.s.lending().SupplyShares(accountOf(c, lender), "usdt.eth"); !shares.Less(got) {
 		t.Error("the supply did not come back")
 	}
 }
@@ -256,7 +257,7 @@ func TestFault59_GatesAtEveryPlan(t *testing.T) {
 	b := c.payment()
 	set("3000000000000")
 	c.s.Millis = b.Newest().Deadline
-	c.s.LastTick = c.s.Time() / accrualSeconds
+	c.s.LastTick = c.s.Time() / lending.AccrualSeconds
 	for _, a := range []string{"btc", "eth", "usdt.eth"} {
 		p := c.s.Prices.at(a)
 		p.Millis = c.s.Millis
@@ -289,7 +290,7 @@ func TestSweep(t *testing.T) {
 	id := c.open(w)
 	f := c.inflowTo(id, "usdt.eth", PurposeSupply, "500000000")
 	c.all(KindInflow, f)
-	credited := func() bool { return !c.s.supplyShares(id, "usdt.eth").IsZero() }
+	credited := func() bool { return !c.s.lending().SupplyShares(id, "usdt.eth").IsZero() }
 	if in := c.s.Inflows.at(f.ID); in.State != InflowWaiting || credited() {
 		t.Fatalf("inflow %+v", in)
 	}
@@ -326,7 +327,7 @@ func TestSweep(t *testing.T) {
 		t.Fatal("two sweeps of one address at once")
 	}
 	c.some(3, KindFinal, c.finalFact(sweep, OutcomePaid))
-	if got := c.s.supplyShares(id, "usdt.eth"); got != c.lessFees(id, "500000000") {
+	if got := c.s.lending().SupplyShares(id, "usdt.eth"); got != c.lessFees(id, "500000000") {
 		t.Fatalf("credited %s", got)
 	}
 	if in := c.s.Inflows.at(f.ID); in.State != InflowCredited {
@@ -336,7 +337,7 @@ func TestSweep(t *testing.T) {
 		c.tick(1000)
 		c.pay(c.payment())
 	}
-	if got := c.s.supplyShares(id, "usdt.eth"); got != c.lessFees(id, "1200000000") {
+	if got := c.s.lending().SupplyShares(id, "usdt.eth"); got != c.lessFees(id, "1200000000") {
 		t.Errorf("with the second deposit %s", got)
 	}
 	if in := c.s.Inflows.at(later.ID); in.State != InflowCredited {
@@ -355,7 +356,7 @@ func TestSweepReverted(t *testing.T) {
 	c.tick(1000)
 	sweep := c.payment()
 	c.some(3, KindFinal, c.finalFact(sweep, OutcomeReverted))
-	if in := c.s.Inflows.at(f.ID); in.State != InflowWaiting || in.Outflow != 0 || !c.s.supplyShares(id, "usdt.eth").IsZero() {
+	if in := c.s.Inflows.at(f.ID); in.State != InflowWaiting || in.Outflow != 0 || !c.s.lending().SupplyShares(id, "usdt.eth").IsZero() {
 		t.Fatalf("inflow %+v", in)
 	}
 	for range 2 { // gas for what the revert took, then the sweep
@@ -367,7 +368,7 @@ func TestSweepReverted(t *testing.T) {
 			c.pay(b)
 		}
 	}
-	if got := c.s.supplyShares(id, "usdt.eth"); got != c.lessFees(id, "500000000") {
+	if got := c.s.lending().SupplyShares(id, "usdt.eth"); got != c.lessFees(id, "500000000") {
 		t.Errorf("credited %s", got)
 	}
 }
@@ -390,7 +391,7 @@ func TestSweepWaitsForMore(t *testing.T) {
 		c.pay(c.payment())
 	}
 	// 0.9 USDT alone is below min_supply: claimable, never lost.
-	if got := c.s.supplyShares(id, "usdt.eth"); got != n("7000000") {
+	if got := c.s.lending().SupplyShares(id, "usdt.eth"); got != n("7000000") {
 		t.Errorf("credited %s", got)
 	}
 	if e := c.s.Suspense.at(id + "/usdt.eth"); e.Amount != n("900000") || e.Reason != string(BelowMin) {

@@ -21,7 +21,7 @@ func TestFeeLossBeyondCash(t *testing.T) {
 	if !p.Cash.IsZero() || !p.TreasuryShares.IsZero() || p.Deficit != fixed.New(260) {
 		t.Errorf("cash %s, treasury %s, deficit %s", p.Cash, p.TreasuryShares, p.Deficit)
 	}
-	if err := x.s.checkBook(&p); err != nil {
+	if err := x.s.lending().CheckBook(&p); err != nil {
 		t.Error(err)
 	}
 }
@@ -48,8 +48,8 @@ func TestFeeLossCoveredByTreasury(t *testing.T) {
 		}
 	}
 	x.bookFee("btc", fixed.Int{}, take)
-	x.s.refreshRates()
-	c.s.Accounts.fold()
+	x.s.lending().RefreshRates()
+	c.s.Accounts.rw.Fold()
 	p = c.s.Pools.at("btc")
 	if p.Missing != fixed.New(1_000) {
 		t.Errorf("missing %s", p.Missing)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
 // dipped is a running cluster whose borrower owes 37,000 USDT on 1 BTC, with BTC
@@ -225,7 +226,7 @@ func TestAutoWithdrawAboveTheHourlyCapacity(t *testing.T) {
 	}
 	seized, _ := c.event(EventLiquidates)
 	p = c.s.Pools.at("btc")
-	left := must(fixed.MulDivFloor(c.s.supplyShares(accountOf(c, lender), "btc"), p.SupplyIndex, fixed.Ray))
+	left := must(fixed.MulDivFloor(c.s.lending().SupplyShares(accountOf(c, lender), "btc"), p.SupplyIndex, fixed.Ray))
 	gone := must(fixed.Sub(n(seized.Amount), left))
 	if gone.Less(fixed.New(999_998)) || fixed.New(1_000_002).Less(gone) {
 		t.Errorf("of %s seized %s is left", seized.Amount, left)
@@ -353,7 +354,7 @@ func TestInsuranceSweep(t *testing.T) {
 	sweep := func(spoil func(*State)) *State {
 		x := &execution{s: c.s.View()}
 		spoil(x.s)
-		x.sweepInsurance()
+		x.lending().SweepInsurance()
 		if err := x.s.Check(); err != nil {
 			t.Fatal(err)
 		}
@@ -361,7 +362,7 @@ func TestInsuranceSweep(t *testing.T) {
 	}
 	s := sweep(func(*State) {})
 	q, want := s.Pools.at("usdt.eth"), must(fixed.MulDivFloor(earned, fixed.New(2_000), fixed.Bps))
-	if got := s.supplyShares(id, "usdt.eth"); got != want || must(fixed.Sub(p.TreasuryShares, want)) != q.TreasuryShares || !q.Uninsured.IsZero() {
+	if got := s.lending().SupplyShares(id, "usdt.eth"); got != want || must(fixed.Sub(p.TreasuryShares, want)) != q.TreasuryShares || !q.Uninsured.IsZero() {
 		t.Errorf("swept %s, want %s; treasury %s; uninsured %s", got, want, q.TreasuryShares, q.Uninsured)
 	}
 	if must(fixed.Add(p.SupplyShares, p.TreasuryShares)) != must(fixed.Add(q.SupplyShares, q.TreasuryShares)) || p.SupplyIndex != q.SupplyIndex {
@@ -384,12 +385,12 @@ func TestInsuranceSweep(t *testing.T) {
 	}
 	_ = lender
 	// The timer does it.
-	mark := c.s.Time() / insuranceSeconds
-	c.s.Millis = (mark+1)*insuranceSeconds*1000 - 1000
-	c.s.LastTick = c.s.Time() / accrualSeconds
+	mark := c.s.Time() / lending.InsuranceSeconds
+	c.s.Millis = (mark+1)*lending.InsuranceSeconds*1000 - 1000
+	c.s.LastTick = c.s.Time() / lending.AccrualSeconds
 	c.tick(2000)
-	if c.s.LastInsured != mark+1 || c.s.supplyShares(id, "usdt.eth").IsZero() {
-		t.Errorf("mark %d, want %d; %s held", c.s.LastInsured, mark+1, c.s.supplyShares(id, "usdt.eth"))
+	if c.s.LastInsured != mark+1 || c.s.lending().SupplyShares(id, "usdt.eth").IsZero() {
+		t.Errorf("mark %d, want %d; %s held", c.s.LastInsured, mark+1, c.s.lending().SupplyShares(id, "usdt.eth"))
 	}
 }
 
@@ -410,7 +411,7 @@ func TestRepayGrace(t *testing.T) {
 		t.Fatal("a window below quorum")
 	}
 	c.some(3, KindRepaySeen, seen)
-	if got := c.s.onTheWay(id, "usdt.eth"); got != n("20000000000") {
+	if got := c.s.lending().OnTheWay(id, "usdt.eth"); got != n("20000000000") {
 		t.Fatalf("%s on the way", got)
 	}
 	if code := c.say(3, KindRepaySeen, seen); code != DuplicateInflow {
@@ -447,14 +448,14 @@ func TestRepayGrace(t *testing.T) {
 	for name, change := range map[string]func(*cluster){
 		"off": func(c *cluster) { c.s.Params.RepayGraceSec = 0 },
 		"over": func(c *cluster) {
-			w := c.s.Seen.at(seenKey(id, f.ID))
+			w := c.s.Seen.at(lending.SeenKey(id, f.ID))
 			w.Until = c.s.Millis
-			c.s.Seen.put(seenKey(id, f.ID), w)
+			c.s.Seen.put(lending.SeenKey(id, f.ID), w)
 		},
 		"worth dust": func(c *cluster) {
-			w := c.s.Seen.at(seenKey(id, f.ID))
+			w := c.s.Seen.at(lending.SeenKey(id, f.ID))
 			w.Amount = n("999999999")
-			c.s.Seen.put(seenKey(id, f.ID), w)
+			c.s.Seen.put(lending.SeenKey(id, f.ID), w)
 		},
 	} {
 		if got := repaid(view(change)); got.Less(half) || must(fixed.Add(half, fixed.New(1))).Less(got) {
@@ -465,9 +466,9 @@ func TestRepayGrace(t *testing.T) {
 		t.Errorf("below HF 0.95: repaid %s of %s", got, debt)
 	}
 	all := view(func(c *cluster) {
-		w := c.s.Seen.at(seenKey(id, f.ID))
+		w := c.s.Seen.at(lending.SeenKey(id, f.ID))
 		w.Amount = debt
-		c.s.Seen.put(seenKey(id, f.ID), w)
+		c.s.Seen.put(lending.SeenKey(id, f.ID), w)
 	})
 	if code := all.ask(lender, all.liquidate(borrower, "max", "", "0")); code != Grace {
 		t.Errorf("all of it on the way: %s", code)
@@ -490,33 +491,33 @@ func TestRepayGrace(t *testing.T) {
 	if code := done.say(0, KindRepaySeen, seen); code != DuplicateInflow {
 		t.Errorf("after the credit: %s", code)
 	}
-	old := view(func(c *cluster) { c.s.Millis += 1_800_000 + seenKeptMillis + 1; c.s.forgetSeen() })
+	old := view(func(c *cluster) { c.s.Millis += 1_800_000 + lending.SeenKeptMillis + 1; c.s.lending().ForgetSeen() })
 	if old.s.Seen.len() != 0 {
 		t.Error("kept for ever")
 	}
 	full := view(func(c *cluster) { // of others: no window more, whoever asks
-		for i := 0; c.s.Seen.len() < maxSeen; i++ {
-			c.s.Seen.put(seenKey(scaleID(i), "x"), SeenRepay{Asset: "btc", Until: c.s.Millis})
+		for i := 0; c.s.Seen.len() < lending.MaxSeen; i++ {
+			c.s.Seen.put(lending.SeenKey(scaleID(i), "x"), SeenRepay{Asset: "btc", Until: c.s.Millis})
 		}
 		late := seen
 		late.ID = hex.EncodeToString(seedOf("late", 0)) + ":0"
 		c.some(3, KindRepaySeen, late)
 	})
-	if got := full.s.Seen.len(); got != maxSeen {
-		t.Errorf("%d windows, want %d", got, maxSeen)
+	if got := full.s.Seen.len(); got != lending.MaxSeen {
+		t.Errorf("%d windows, want %d", got, lending.MaxSeen)
 	}
-	for i := range 2 * maxSeenOfAccount { // a list that stays short
+	for i := range 2 * lending.MaxSeenOfAccount { // a list that stays short
 		many := seen
 		many.ID = hex.EncodeToString(seedOf("seen", i)) + ":0"
 		c.some(3, KindRepaySeen, many)
 	}
-	if got := len(c.s.seen(id)); got != maxSeenOfAccount {
+	if got := len(c.s.lending().SeenRepayments(id)); got != lending.MaxSeenOfAccount {
 		t.Errorf("%d windows of one account", got)
 	}
 }
 
 // fullDebt is what an account owes of USDT at this moment.
 func (s *State) fullDebt(id AccountID) (fixed.Int, error) {
-	s.sync()
+	s.lending().Sync()
 	return fixed.MulDivCeil(s.Accounts.at(id).Position("usdt.eth").Debt, s.Pools.at("usdt.eth").BorrowIndex, fixed.Ray)
 }

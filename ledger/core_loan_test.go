@@ -164,7 +164,7 @@ func TestLoanRefundFails(t *testing.T) {
 	}
 	c.beat()
 	c.beat()
-	if l := c.loan(id); c.s.NextOutflow != open || l.Phase != LoanReturned || c.s.supplyShares(id, "btc").IsZero() {
+	if l := c.loan(id); c.s.NextOutflow != open || l.Phase != LoanReturned || c.s.lending().SupplyShares(id, "btc").IsZero() {
 		t.Errorf("%+v, next outflow %d, want %d", l, c.s.NextOutflow, open)
 	}
 }

@@ -129,7 +129,7 @@ func TestNativeDeposit(t *testing.T) {
 		t.Fatal("two words are enough")
 	}
 	e.all(KindInflow, f)
-	supplied := func() fixed.Int { return e.s.supplyShares(id, "eth") }
+	supplied := func() fixed.Int { return e.s.lending().SupplyShares(id, "eth") }
 	if supplied() != e.lessFees(id, oneEther) {
 		t.Fatalf("credited %s", supplied())
 	}
@@ -236,8 +236,8 @@ func TestNativeBesideTokens(t *testing.T) {
 	e.tick(1000)
 	e.lands(e.payment(), OutcomePaid)
 	f := e.counts(addr)
-	if f.Amount != n(oneEther) || e.s.supplyShares(id, "eth") != must(fixed.Sub(n(oneEther), e.s.Inflows.at(f.ID).Fee)) {
-		t.Fatalf("received %s, credited %s", f.Amount, e.s.supplyShares(id, "eth"))
+	if f.Amount != n(oneEther) || e.s.lending().SupplyShares(id, "eth") != must(fixed.Sub(n(oneEther), e.s.Inflows.at(f.ID).Fee)) {
+		t.Fatalf("received %s, credited %s", f.Amount, e.s.lending().SupplyShares(id, "eth"))
 	}
 	e.exact(addr)
 	e.tick(1000)
@@ -321,12 +321,12 @@ func TestNativeRevertAndBump(t *testing.T) {
 	e.exact(addr)
 	e.refresh()
 	e.feeRate(Ethereum, gweiCore, gweiCore)
-	held := e.s.supplyShares(id, "eth")
+	held := e.s.lending().SupplyShares(id, "eth")
 	e.accepts(w, e.payout(address.ActionWithdraw, "eth", "400000000000000000", payeeETH, "1000000000000000"))
 	e.tick(1000)
 	e.lands(e.payment(), OutcomeReverted)
 	e.exact(addr)
-	if lost := must(fixed.Sub(held, e.s.supplyShares(id, "eth"))); lost != fixed.New(50_000*gweiCore) {
+	if lost := must(fixed.Sub(held, e.s.lending().SupplyShares(id, "eth"))); lost != fixed.New(50_000*gweiCore) {
 		t.Errorf("the client lost %s, want the gas", lost)
 	}
 }
@@ -441,12 +441,12 @@ func TestNativeBorrow(t *testing.T) {
 	if got := owed(); !got.IsZero() {
 		t.Errorf("owes %s", got)
 	}
-	if got := e.s.suppliedIn(id, "eth"); got.Less(e.lessFees(id, "99999000000000000")) || !got.Less(n("100000000000000000")) {
+	if got := e.s.lending().SuppliedIn(id, "eth"); got.Less(e.lessFees(id, "99999000000000000")) || !got.Less(n("100000000000000000")) {
 		t.Errorf("supplied %s, want what was beyond 0.9 and its interest", got)
 	}
 	settle()
 	e.exact(supply, repay)
-	have := e.s.suppliedIn(id, "eth")
+	have := e.s.lending().SuppliedIn(id, "eth")
 	e.refresh()
 	if code := e.ask(borrower, e.payout(address.ActionWithdraw, "eth", have.String(), payeeETH, "1000000000000000")); code != OK {
 		t.Fatalf("the excess is not to be had: %s", code)

@@ -235,7 +235,7 @@ func TestNumberedPaymentThatNeverLands(t *testing.T) {
 	c := onFourChains(t)
 	w := ethWallet(7)
 	id := c.supplied(w, "sol", "20000000000", markerFor+10_000)
-	before := c.s.supplyShares(id, "sol")
+	before := c.s.lending().SupplyShares(id, "sol")
 	o := c.withdraws(w, "sol", "10000000000", payeeSOL, "4000000")
 	seen := map[string]bool{}
 	for range maxReverts + 2 {
@@ -253,7 +253,7 @@ func TestNumberedPaymentThatNeverLands(t *testing.T) {
 	if got := c.s.Outflows.at(o.ID); got.State != Refunded || len(seen) != maxReverts+1 {
 		t.Errorf("%s after %d numbers", got.State, len(seen))
 	}
-	if after := c.s.supplyShares(id, "sol"); after.Less(before) {
+	if after := c.s.lending().SupplyShares(id, "sol"); after.Less(before) {
 		t.Errorf("%s shares, had %s", after, before)
 	}
 }

@@ -31,7 +31,7 @@ func capped(t testing.TB, lenders int, change ...func(*PoolParam)) (c *cluster, 
 		w := ethWallet(50 + i)
 		id := c.open(w)
 		c.deposit(id, "usdt.eth", PurposeSupply, "25000000000")
-		if c.s.supplyShares(id, "usdt.eth").IsZero() {
+		if c.s.lending().SupplyShares(id, "usdt.eth").IsZero() {
 			t.Fatal("a deposit was not credited")
 		}
 		ws = append(ws, w)
@@ -236,13 +236,13 @@ func TestOutflowCapShrinks(t *testing.T) {
 	if !waits || w.Until-c.s.Outflows.at(big).Drew != 3_600_000 { // 5,000 of them
 		t.Errorf("waits %v until %d ms after the draw", waits, w.Until-c.s.Outflows.at(big).Drew)
 	}
-	before := c.s.supplyShares(accountOf(c, ws[1]), "usdt.eth")
+	before := c.s.lending().SupplyShares(accountOf(c, ws[1]), "usdt.eth")
 	p = c.s.Pools.at("usdt.eth")
 	p.Param.CapHourBps, p.Param.CapHour, p.Param.CapDay = 0, n("1000000"), n("1000000") // one USDT an hour: it waits for months
 	c.s.Pools.put("usdt.eth", p)
 	c.s.Params.QueueSeconds = 600
 	c.live(700_000)
-	if c.state(next) != Refunded || !before.Less(c.s.supplyShares(accountOf(c, ws[1]), "usdt.eth")) {
+	if c.state(next) != Refunded || !before.Less(c.s.lending().SupplyShares(accountOf(c, ws[1]), "usdt.eth")) {
 		t.Errorf("after its time it is %s", c.state(next))
 	}
 }
@@ -463,7 +463,7 @@ func TestCapacity(t *testing.T) {
 		{0, "0", 1, "0"}, {500, "0", 1, "550"}, {500, "0", 4, "137"}, {500, "200", 1, "200"}, {500, "200", 4, "50"},
 		{10, "0", 1, "50"}, {0, "300", 1, "300"}, {0, "300", 4, "75"}, {0, "7", 1, "50"}, {1_000_000, "0", 1, "1100000"},
 	} {
-		if got := p.capacity(tc.bps, n(tc.most), tc.divisor); got != n(tc.want) {
+		if got := p.Capacity(tc.bps, n(tc.most), tc.divisor); got != n(tc.want) {
 			t.Errorf("%d bps, at most %s, by %d: %s, want %s", tc.bps, tc.most, tc.divisor, got, tc.want)
 		}
 	}

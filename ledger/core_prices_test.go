@@ -331,7 +331,7 @@ func TestPriceAges(t *testing.T) {
 			limit = s.Params.LiquidationAge
 		}
 		s.Millis = s.Prices.at("btc").Millis + tc.age
-		if code := s.fresh(s.Accounts.at("alice"), limit); code != tc.want {
+		if code := s.lending().Fresh(s.Accounts.at("alice"), limit); code != tc.want {
 			t.Errorf("%s: %s, want %s", name, code, tc.want)
 		}
 	}

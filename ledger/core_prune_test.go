@@ -40,12 +40,12 @@ func TestPruning(t *testing.T) {
 	if !c.s.Accounts.has(id) {
 		t.Fatal("dropped although it was active")
 	}
-	others, watched, log := c.s.Accounts.len()-1, c.s.Watched.Len(), c.s.Watched.Len()
+	others, watched, log := c.s.Accounts.Len()-1, c.s.Watched.Len(), c.s.Watched.Len()
 	c.later(60_000)
 	if c.s.Accounts.has(id) || c.s.Payouts.has(id) || c.s.Idle.len() != 0 {
 		t.Fatalf("not dropped: %+v, %d idle", c.s.Accounts.at(id), c.s.Idle.len())
 	}
-	if c.s.Accounts.len() != others || !c.s.Accounts.has(accountOf(c, borrower)) {
+	if c.s.Accounts.Len() != others || !c.s.Accounts.has(accountOf(c, borrower)) {
 		t.Error("somebody else was dropped")
 	}
 	if c.s.Watched.Len() != watched || c.s.Watched.Len() != log {
@@ -58,14 +58,14 @@ func TestPruning(t *testing.T) {
 	// A late deposit is found, and credited to the id.
 	c.all(KindFee, []FeeReport{{Chain: Bitcoin, Rate: 2_000}, {Chain: Ethereum, Rate: gweiCore, Tip: gweiCore}})
 	c.deposit(id, "btc", PurposeSupply, "100000000")
-	if c.s.supplyShares(id, "btc").IsZero() {
+	if c.s.lending().SupplyShares(id, "btc").IsZero() {
 		t.Fatal("the late deposit is not the account's")
 	}
 	if code := c.ask(w, address.Command{Action: address.ActionCancel}); code != SignerNotLinked {
 		t.Errorf("before it is open again: %s", code)
 	}
 	c.later(pruneMillis + 60_000)
-	if c.s.supplyShares(id, "btc").IsZero() {
+	if c.s.lending().SupplyShares(id, "btc").IsZero() {
 		t.Fatal("coins without a wallet were dropped")
 	}
 	if code := c.openAgain(w); code != OK {
@@ -195,10 +195,10 @@ func TestIdleLimit(t *testing.T) {
 			c.s.Accounts.put(id, Account{ID: id, Wallets: []string{"w"}, Nonce: 1, Opened: c.s.Millis, Active: c.s.Millis})
 			in.put(key(id), id)
 		}
-		c.s.Accounts.fold()
+		c.s.Accounts.rw.Fold()
 	}
 	fill(&c.s.Idle, func(id AccountID) string { return idleKey(c.s.Millis, id) })
-	all := c.s.Accounts.len()
+	all := c.s.Accounts.Len()
 	w := ethWallet(31)
 	in := Command{Intent: w.sign(c.text(w, address.Command{Action: address.ActionOpenAccount}))}
 	before := c.s.root()
@@ -207,8 +207,8 @@ func TestIdleLimit(t *testing.T) {
 	}
 	c.s.Millis += c.s.Params.ExpirySeconds*1000 + 1
 	in = Command{Intent: w.sign(c.text(w, address.Command{Action: address.ActionOpenAccount}))}
-	if code := c.s.Apply(in); code != OK || c.s.Accounts.len() != all || c.s.Idle.len() != maxIdle {
-		t.Errorf("when the idlest may go: %s, %d accounts, %d idle", code, c.s.Accounts.len(), c.s.Idle.len())
+	if code := c.s.Apply(in); code != OK || c.s.Accounts.Len() != all || c.s.Idle.len() != maxIdle {
+		t.Errorf("when the idlest may go: %s, %d accounts, %d idle", code, c.s.Accounts.Len(), c.s.Idle.len())
 	}
 	if c.s.Accounts.has(fmt.Sprintf("%032x", 0)) || !c.s.Accounts.has(accountOf(c, borrower)) {
 		t.Error("not the idlest was dropped")
@@ -216,7 +216,7 @@ func TestIdleLimit(t *testing.T) {
 	c.s.Millis += pruneMillis
 	x := &execution{s: c.s}
 	x.pruneIdle()
-	c.s.Accounts.fold()
+	c.s.Accounts.rw.Fold()
 	if got := maxIdle - c.s.Idle.len(); got != maxPruned {
 		t.Errorf("%d dropped in one beat, want %d", got, maxPruned)
 	}
@@ -258,18 +258,18 @@ func TestNoValueIsPruned(t *testing.T) {
 			s := c.s
 			switch what := rapid.SampledFrom([]string{"nothing", "nothing", "supply", "suspense", "outflow", "late"}).Draw(r, "holds"); what {
 			case "supply": // without credit, as if something else had given it
-				if _, code := s.supply(id, "btc", n("100000")); code != OK {
+				if _, code := s.lending().Supply(id, "btc", n("100000")); code != OK {
 					r.Fatal(code)
 				}
 				giveCoin(s, 100_000)
-				c.s.refreshRates()
+				c.s.lending().RefreshRates()
 				holds[id] = what
 			case "suspense":
-				s.suspend(id, "btc", fixed.New(50_000), "PAUSED")
+				s.lending().Suspend(id, "btc", fixed.New(50_000), "PAUSED")
 				c.given("btc", fixed.New(50_000))
 				holds[id] = what
 			case "outflow":
-				s.supply(id, "btc", n("200000"))
+				s.lending().Supply(id, "btc", n("200000"))
 				giveCoin(s, 200_000)
 				x := &execution{s: s}
 				if _, code := x.payOut(payment{kind: OutflowWithdraw, account: id, pool: "btc", max: true, maxFee: fixed.New(20_000), to: must(address.SplitCAIP10(btcCAIP2 + ":" + payeeBTC(1)))}); code != OK {
@@ -281,10 +281,10 @@ func TestNoValueIsPruned(t *testing.T) {
 				c.deposit(id, "btc", PurposeSupply, "100000")
 				holds[id] = what
 			}
-			c.s.Accounts.fold()
+			c.s.Accounts.rw.Fold()
 			c.s.Millis += rapid.Uint64Range(0, 1000).Draw(r, "ms")
 		}
-		was := c.s.Accounts.keys()
+		was := c.s.Accounts.rw.Keys()
 		c.later(pruneMillis + 30_000)
 		for _, id := range was {
 			if what := holds[id]; what != "" && !c.s.Accounts.has(id) {

@@ -8,6 +8,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/batches"
+	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
 // feeRate sets a chain's agreed rate, as fresh as it can be.
@@ -162,7 +163,7 @@ func TestFault59_GatesFailAfterThePlan(t *testing.T) {
 	}
 	over := func() {
 		c.s.Millis = c.s.Batches.at(b.ID).Newest().Deadline
-		c.s.LastTick = c.s.Time() / accrualSeconds
+		c.s.LastTick = c.s.Time() / lending.AccrualSeconds
 	}
 	over()
 	price("4000000000000")
@@ -205,7 +206,7 @@ func TestFault59_GatesFailAfterThePlan(t *testing.T) {
 	}
 	// Final while the gates fail: refunded, less what it cost.
 	price("4000000000000")
-	before, pool := c.s.supplyShares(id, "btc"), c.s.Pools.at("btc")
+	before, pool := c.s.lending().SupplyShares(id, "btc"), c.s.Pools.at("btc")
 	for i := range 4 {
 		if code := c.say(i, KindFinal, c.finalFact(now, OutcomePaid)); code != Malformed {
 			t.Fatalf("a cancel said to pay: %s", code)
@@ -216,7 +217,7 @@ func TestFault59_GatesFailAfterThePlan(t *testing.T) {
 	if got.State != Refunded || got.Heir != "" {
 		t.Fatalf("outflow %+v", got)
 	}
-	if !before.Less(c.s.supplyShares(id, "btc")) {
+	if !before.Less(c.s.lending().SupplyShares(id, "btc")) {
 		t.Error("the supply did not come back")
 	}
 	if loss := must(fixed.Sub(c.s.Pools.at("btc").FeeLosses, pool.FeeLosses)); loss != fixed.New(a.Bitcoin.Fee) {

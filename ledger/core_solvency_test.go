@@ -159,7 +159,7 @@ func TestSolvencyBreachHaltsTheAsset(t *testing.T) {
 		t.Error("planned while halted")
 	}
 	c.deposit(id, "btc", PurposeRepay, "200000")
-	if got := c.s.supplyShares(id, "btc"); got != n("90200000") {
+	if got := c.s.lending().SupplyShares(id, "btc"); got != n("90200000") {
 		t.Errorf("a deposit is not recorded: %s", got)
 	}
 	c.feeRate(Ethereum, gweiCore, gweiCore)

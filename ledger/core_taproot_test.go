@@ -92,13 +92,13 @@ func (c *cluster) bothKinds(id AccountID) {
 // depositsAtBoth: who pays to either address of an account is credited.
 func (c *cluster) depositsAtBoth(id AccountID) {
 	c.t.Helper()
-	supplied := c.s.supplyShares(id, "btc")
+	supplied := c.s.lending().SupplyShares(id, "btc")
 	f := c.inflowTo(id, "btc", PurposeSupply, "100000000")
 	for i, w := range c.s.AddressesOf(id, Bitcoin, PurposeSupply) {
 		f.ID, f.Address = strings.Repeat("0e", 32)+":"+strconv.Itoa(i), w.Address
 		c.all(KindInflow, f)
 	}
-	if got := c.s.supplyShares(id, "btc"); got.Less(must(fixed.Add(supplied, n("199999999")))) {
+	if got := c.s.lending().SupplyShares(id, "btc"); got.Less(must(fixed.Add(supplied, n("199999999")))) {
 		c.t.Errorf("two deposits took the supply from %s to %s", supplied, got)
 	}
 	c.mine(Bitcoin, 12)

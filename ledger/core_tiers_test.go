@@ -8,6 +8,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
 const testFloat = 1_000_000 // sats of P
@@ -122,7 +123,7 @@ func TestFault21_BurnOnce(t *testing.T) {
 	for range 5 {
 		x := &execution{s: c.s}
 		x.burnBoost()
-		c.s.Accounts.fold()
+		c.s.Accounts.rw.Fold()
 		c.tick(1000)
 	}
 	ids := recoups()
@@ -327,11 +328,11 @@ func TestFault01_TwelveHourCleanup(t *testing.T) {
 	}
 	c.s.Millis += 13 * 3_600_000
 	c.s.Raw = c.s.Millis
-	c.s.LastTick = c.s.Time() / accrualSeconds
+	c.s.LastTick = c.s.Time() / lending.AccrualSeconds
 	c.feeRate(Bitcoin, 2_000, 0)
 	x := &execution{s: c.s}
 	x.reuseCoins()
-	c.s.Accounts.fold()
+	c.s.Accounts.rw.Fold()
 	if err := c.s.Check(); err != nil {
 		t.Fatal(err)
 	}
@@ -556,11 +557,11 @@ func TestCleanupAsksTheGates(t *testing.T) {
 	pool.Paused = true
 	c.s.Pools.put("btc", pool)
 	c.s.Millis += 13 * 3_600_000
-	c.s.Raw, c.s.LastTick = c.s.Millis, c.s.Time()/accrualSeconds
+	c.s.Raw, c.s.LastTick = c.s.Millis, c.s.Time()/lending.AccrualSeconds
 	c.feeRate(Bitcoin, 2_000, 0)
 	x := &execution{s: c.s}
 	x.reuseCoins()
-	c.s.Accounts.fold()
+	c.s.Accounts.rw.Fold()
 	if now, a := c.newest(b); a.Body != 0 || len(now.Attempts) != 1 {
 		t.Errorf("while its pool is paused, attempt %+v is planned", a)
 	}
@@ -570,7 +571,7 @@ func TestCleanupAsksTheGates(t *testing.T) {
 	c.feeRate(Bitcoin, 2_000, 0)
 	x = &execution{s: c.s}
 	x.reuseCoins()
-	c.s.Accounts.fold()
+	c.s.Accounts.rw.Fold()
 	if _, a := c.newest(b); a.Kind != AttemptBump {
 		t.Errorf("with the gates open, attempt %+v", a)
 	}
@@ -589,7 +590,7 @@ func TestMergeAnchorAndCancel(t *testing.T) {
 	if code := x.try(func(x *execution) Code { return x.planMerge(minter, x.s.spareCoins(minter.Address)) }); code != OK {
 		t.Fatal(code)
 	}
-	c.s.Accounts.fold()
+	c.s.Accounts.rw.Fold()
 	b := c.payment()
 	if b.Anchor == lent.Outpoint {
 		t.Error("a coin that an old transaction may spend is an anchor")
@@ -598,7 +599,7 @@ func TestMergeAnchorAndCancel(t *testing.T) {
 	if !x.replace(b, AttemptCancel) {
 		t.Fatal("no cancel")
 	}
-	c.s.Accounts.fold()
+	c.s.Accounts.rw.Fold()
 	now, _ := c.newest(b)
 	c.all(KindFinal, c.finalFact(now, OutcomeSelf))
 	if got := c.s.Outflows.at(b.Outflows[0]); got.State != Refunded || got.Heir != "" {
@@ -647,7 +648,7 @@ func TestBoostedBatchIsCancelled(t *testing.T) {
 	if !x.replace(b, AttemptCancel) {
 		t.Fatal("no cancel")
 	}
-	c.s.Accounts.fold()
+	c.s.Accounts.rw.Fold()
 	now, a := c.newest(b)
 	spends, pays := reads(c, now)
 	if err := c.s.VerifySpend(b.ID, a.K, spends, pays); err != nil {

@@ -356,7 +356,7 @@ func TestVoteSyncsAtTheOldParameters(t *testing.T) {
 	c.carried(setting1("usdt.eth", "base", "5000"))
 	c.tick(1_000)
 	after := c.s.Pools.at("usdt.eth")
-	want := before.accrue(c.s.Time())
+	want := before.Accrue(c.s.Time())
 	if after.BorrowIndex != want.BorrowIndex || after.Param.Base != 5000 || !before.BorrowRate.Less(after.BorrowRate) {
 		t.Errorf("index %s, want %s; rate %s after %s", after.BorrowIndex, want.BorrowIndex, after.BorrowRate, before.BorrowRate)
 	}

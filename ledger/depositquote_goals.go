@@ -1,6 +1,9 @@
 package ledger
 
-import "github.com/coffer-network/coffer/ledger/fixed"
+import (
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/lending"
+)
 
 // This file states what each kind of deposit has to achieve. quoteDeposit turns that into the
 // amount to send. Values are at the current prices.
@@ -40,7 +43,7 @@ func (s *State) QuoteRepayment(id AccountID, pool string, sighted []Sighted) Dep
 func (s *State) withMostInterest(pool string, debt fixed.Int, chain string) fixed.Int {
 	p := s.Pools.at(pool).Param
 	var c fixed.Calc
-	x := c.MulDivCeil(fixed.New(p.Base+p.S1+p.S2), c.Mul(rayPerBps, fixed.New(quoteSeconds+creditSeconds(chain))), year)
+	x := c.MulDivCeil(fixed.New(p.Base+p.S1+p.S2), c.Mul(lending.RayPerBps, fixed.New(quoteSeconds+creditSeconds(chain))), lending.Year)
 	growth := c.Add(x, c.MulDivCeil(x, x, fixed.Ray)) // e^x − 1 ≤ x + x² for x ≤ 1
 	if later := c.Add(debt, c.MulDivCeil(debt, growth, fixed.Ray)); c.Err() == nil {
 		return later
@@ -58,15 +61,15 @@ func (s *State) QuoteLoanCollateral(id AccountID, sighted []Sighted) DepositQuot
 		goal = depositGoal{gross: goal.net}
 	}
 	goalNow := goal
-	collateral, debt := v.emptyLeg(l.CollateralPool, cautious), v.emptyLeg(l.Pool, cautious)
+	collateral, debt := v.lending().EmptyLeg(l.CollateralPool, lending.Cautious), v.lending().EmptyLeg(l.Pool, lending.Cautious)
 	var c fixed.Calc
 	// Shares are rounded against the account twice on each side, by less than one share each time.
-	held := c.MulDivFloor(v.supplyShares(id, l.CollateralPool), p.SupplyIndex, fixed.Ray)
-	value := c.Int(debt.debtValue(c.Add(l.Amount, c.MulDivCeil(fixed.New(1), v.Pools.at(l.Pool).BorrowIndex, fixed.Ray))))
-	needed := collateral.unitsWorth(&c, c.MulDivCeil(value, fixed.Bps, fixed.New(min(collateral.LTV, l.LTV+s.Params.LoanSlippageBps))))
+	held := c.MulDivFloor(v.lending().SupplyShares(id, l.CollateralPool), p.SupplyIndex, fixed.Ray)
+	value := c.Int(debt.DebtValue(c.Add(l.Amount, c.MulDivCeil(fixed.New(1), v.Pools.at(l.Pool).BorrowIndex, fixed.Ray))))
+	needed := collateral.UnitsWorth(&c, c.MulDivCeil(value, fixed.Bps, fixed.New(min(collateral.LTV, l.LTV+s.Params.LoanSlippageBps))))
 	if c.Err() == nil && held.Less(needed) { // The calculation fails without a price.
 		goalNow.net = goalNow.net.Max(c.Sub(needed, held))
-		goal.net = goal.net.Max(addCapped(c.Sub(needed, held), shareRounding(p)))
+		goal.net = goal.net.Max(addCapped(c.Sub(needed, held), lending.ShareRounding(p)))
 	}
 	q := s.quoteSupply(id, l.CollateralPool, goalNow, goal, sighted)
 	last := l.Until - min(l.Until, creditSeconds(p.Chain)*1000)
@@ -81,26 +84,26 @@ func (s *State) QuoteTopUp(id AccountID, pool string, targetBps uint64, sighted 
 	v := s.synced(id)
 	a, p := v.Accounts.at(id), v.Pools.at(pool)
 	a.Unfinal = nil
-	legs, code := v.legs(a, asClosed)
+	legs, code := v.lending().Legs(a, lending.AsClosed)
 	if code != OK {
 		return DepositQuote{}, false
 	}
 	var c fixed.Calc
-	collateral := v.emptyLeg(pool, asClosed)
+	collateral := v.lending().EmptyLeg(pool, lending.AsClosed)
 	missing := func() fixed.Int {
-		h, err := sumUp(legs)
+		h, err := lending.SumUp(legs)
 		target := fixed.Product(h.DebtValue, fixed.New(targetBps))
 		if err != nil || !h.SumLT.Less(target) {
 			return fixed.Int{}
 		}
 		gap := c.Narrow(target.Sub(h.SumLT))
-		return collateral.unitsWorth(&c, c.MulDivCeil(gap, fixed.New(1), fixed.New(collateral.LT)))
+		return collateral.UnitsWorth(&c, c.MulDivCeil(gap, fixed.New(1), fixed.New(collateral.LT)))
 	}
 	now := missing()
 	for i := range legs {
 		legs[i].Debt = v.withMostInterest(legs[i].Pool, legs[i].Debt, p.Chain)
 	}
-	later := addCapped(missing(), shareRounding(p))
+	later := addCapped(missing(), lending.ShareRounding(p))
 	if c.Err() != nil || now.IsZero() {
 		return DepositQuote{}, false
 	}
@@ -113,25 +116,9 @@ func (s *State) quoteSupply(id AccountID, pool string, goalNow, goal depositGoal
 	if q.Code == OK && !q.Send.IsZero() {
 		var reason string
 		amount := subFloored(addCapped(q.Send, q.Incoming), q.Fee).Max(s.leastSupply(pool))
-		if reason, q.Code = s.scratch(id).View().supply(id, pool, amount); reason != "" {
+		if reason, q.Code = s.scratch(id).View().lending().Supply(id, pool, amount); reason != "" {
 			q.Code = Code(reason)
 		}
 	}
 	return q
-}
-
-// shareRounding bounds what a few deposits lose when they are rounded down to shares.
-func shareRounding(p Pool) fixed.Int {
-	return must(fixed.MulDivCeil(fixed.New(4), p.SupplyIndex, fixed.Ray))
-}
-
-// emptyLeg returns the prices and weights of a pool.
-func (s *State) emptyLeg(pool string, how pricing) leg {
-	p := s.Pools.at(pool)
-	return s.quote(&p, s.Prices.at(pool), how).empty
-}
-
-// unitsWorth is the smallest amount whose collValue is at least value.
-func (l *leg) unitsWorth(c *fixed.Calc, value fixed.Int) fixed.Int {
-	return c.MulDivCeil(value, c.Pow10(l.Decimals), l.Low)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
 // quoteTrial is a cluster with all chains in which one user follows the quotes for one asset.
@@ -74,7 +75,7 @@ func (q quoteTrial) run(scenario func(quoteTrial)) (failure any) {
 }
 
 func (q quoteTrial) newUser() wholeUser {
-	u, code := q.openAs(ethWallet(q.s.Accounts.len()).id)
+	u, code := q.openAs(ethWallet(q.s.Accounts.Len()).id)
 	q.accepted("account", code)
 	return u
 }
@@ -205,8 +206,8 @@ func TestQuotedRepaymentEndsTheDebtInEveryAsset(t *testing.T) {
 func TestQuotedCollateralGrantsTheLoanInEveryAsset(t *testing.T) {
 	forEveryAsset(t, quoteRuns, func(q quoteTrial) {
 		collateral := q.worth(q.asset, pickOne[uint64](q.wholeWorld, 100, 2_000))
-		leg := q.s.emptyLeg(q.asset, asClosed)
-		usd, _ := must(fixed.MulDivFloor(must(leg.collValue(collateral)), fixed.New(leg.LTV), fixed.New(core.BpsScale*1e8))).Uint64()
+		leg := q.s.lending().EmptyLeg(q.asset, lending.AsClosed)
+		usd, _ := must(fixed.MulDivFloor(must(leg.CollValue(collateral)), fixed.New(leg.LTV), fixed.New(core.BpsScale*1e8))).Uint64()
 		amount := subFloored(q.worth(q.other, usd/pickOne[uint64](q.wholeWorld, 1, 1, 2)), fixed.New(3)) // often at the limit
 		terms := q.plainPayout(address.ActionBorrow, q.other, amount, payeePlain)
 		terms.MaxFee = q.units(q.other, must(fixed.DivFloor(amount, fixed.New(2))))

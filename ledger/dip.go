@@ -3,16 +3,8 @@ package ledger
 import (
 	"slices"
 
-	"github.com/coffer-network/coffer/ledger/fixed"
-	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
-
-// Dip is an account that was below HF 1 at the last evaluation: when ledger time
-// passed a 15 s mark, or a price round closed.
-type Dip struct {
-	Since uint64 `cbor:"1,keyasint"` // ledger time of the evaluation that found it first, ms
-	Round uint64 `cbor:"2,keyasint"` // newest price round of its assets then
-}
 
 // noteDips evaluates who is below HF 1 (spec: lending §8.4, first-dip grace).
 // Afterwards an account is in Dips if and only if its HF is below 1 at indices
@@ -20,121 +12,22 @@ type Dip struct {
 // is not. Since and Round of one that was in Dips before stay.
 func (x *execution) noteDips() {
 	s := x.s
-	below := s.unhealthy()
+	below := s.lending().Unhealthy()
 	for _, id := range below {
 		if !s.Dips.has(id) {
-			s.Dips.put(id, Dip{Since: s.Millis, Round: s.newestRound(s.Accounts.at(id))})
+			s.Dips.put(id, Dip{Since: s.Millis, Round: s.lending().NewestRound(s.Accounts.at(id))})
 		}
 	}
-	var queued queuedPayouts
+	var queued lending.QueuedPayouts
 	for _, id := range s.Dips.keys() {
 		_, found := slices.BinarySearch(below, id)
 		if s.Version >= 3 {
 			x.containedTask("protection", func(x *execution) { x.protect(id, &queued) })
-			h, code := s.weighAccount(s.Accounts.at(id), asClosed)
+			h, code := s.lending().WeighAccount(s.Accounts.at(id), lending.AsClosed)
 			found = found && code == OK && !h.Healthy() // It may have been rescued.
 		}
 		if !found {
 			s.Dips.delete(id)
 		}
 	}
-}
-
-// newestRound is the newest closed round of the assets in an account's
-// positions.
-func (s *State) newestRound(a Account) (round uint64) {
-	for _, at := range a.Positions {
-		round = max(round, s.Prices.at(at.Pool).Round)
-	}
-	return round
-}
-
-// graced reports whether a liquidation must wait because the borrower has only
-// just fallen below HF 1: one bad round must not cost him his collateral. The
-// grace ends when every asset of his has closed a later round and 15 s passed,
-// or after FirstDipSeconds; at HF 0.95 and below there is none. One whom no
-// evaluation has found yet has his whole grace before him: the next is at most
-// 15 s away.
-func (s *State) graced(a Account, h Health) bool {
-	limit := s.Params.FirstDipSeconds * 1000
-	if limit == 0 || h.Healthy() || h.HF == nil || !closeFactorHF.Less(*h.HF) {
-		return false
-	}
-	d, ok := s.Dips.get(a.ID)
-	if !ok {
-		return true
-	}
-	age := s.Millis - d.Since
-	if age < core.MinFirstDipSeconds*1000 || age >= limit {
-		return age < limit
-	}
-	for _, at := range a.Positions {
-		if s.Prices.at(at.Pool).Round <= d.Round {
-			return true
-		}
-	}
-	return false
-}
-
-// AtRisk is an account that was below HF 1 at the last evaluation, as it stands
-// at ledger time.
-type AtRisk struct {
-	Account   AccountID
-	HF        *fixed.Int // WAD; nil: debt-free since, or not to be weighed
-	DebtValue fixed.Int  // USD · 10⁸
-	CollValue fixed.Int  // USD · 10⁸
-	Since     uint64     // ledger time of the evaluation that found it, ms
-	Code      Code       // why a liquidation would be refused now whatever its amount; OK: it would not
-	BadDebt   fixed.Int  // USD · 10⁸ that anybody may have written off now; always 0 before rules version 3
-}
-
-// AtRisk returns the accounts in Dips after the given one, ascending, at most
-// limit of them, each weighed at ledger time by the functions of liquidate.
-func (s *State) AtRisk(after AccountID, limit int) []AtRisk {
-	v := s.synced("")
-	v.Suspense = s.Suspense
-	var queued queuedPayouts
-	var out []AtRisk
-	for id, d := range s.Dips.From(after) {
-		if id == after {
-			continue
-		}
-		if len(out) >= limit {
-			break
-		}
-		a := s.Accounts.at(id)
-		h, code := v.weighAccount(a, asClosed)
-		r := AtRisk{Account: id, HF: h.HF, DebtValue: h.DebtValue, CollValue: h.CollValue, Since: d.Since, Code: code}
-		if code == OK {
-			if r.Code, r.BadDebt = v.exposure(a, &queued); r.Code == OK && h.Healthy() {
-				r.Code = Healthy
-			}
-		}
-		out = append(out, r)
-	}
-	return out
-}
-
-// exposure is OK if spared lets some request liquidate the account or write its debt off,
-// and also returns the value of its bad debt.
-func (s *State) exposure(a Account, queued *queuedPayouts) (code Code, bad fixed.Int) {
-	legs, _ := s.legs(a, generous)
-	if b, err := backingOf(legs); err == nil && s.Version >= 3 && s.insolvent(a.ID, legs, b) {
-		bad = must(fixed.Sub(b.debt, b.supply))
-	}
-	// The pair that is tried has reliable prices if any has.
-	var debtPool, collPool string
-	for _, l := range legs {
-		reliable := s.liquidationPriceCode(l.Pool) == OK
-		if !l.Debt.IsZero() && (reliable || debtPool == "") {
-			debtPool = l.Pool
-		}
-		if !l.Collateral.IsZero() && bad.IsZero() && (reliable || collPool == "") {
-			collPool = l.Pool
-		}
-	}
-	if code = s.spared(a, debtPool, collPool, queued); code != OK {
-		return code, fixed.Int{}
-	}
-	return OK, bad
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
 // BondKey is a member's word that what is locked under a key, in hex, is its own bond.
@@ -158,7 +159,7 @@ func (s *State) TheftCoverBps() uint64 { return s.theftCoverWith("", fixed.Int{}
 func (s *State) theftCoverWith(pool string, amount fixed.Int) uint64 {
 	var c fixed.Calc
 	var there fixed.Int
-	for id, p := range s.Pools.rows() {
+	for id, p := range s.Pools.rw.Rows() {
 		has := c.Add(c.Add(p.Cash, p.Reserved), p.Suspended)
 		if id == pool {
 			has = c.Add(has, amount)
@@ -169,19 +170,7 @@ func (s *State) theftCoverWith(pool string, amount fixed.Int) uint64 {
 	if there.IsZero() && !cover.IsZero() {
 		return core.MaxCoverBps
 	}
-	return min(partBps(&c, cover, there), core.MaxCoverBps)
-}
-
-// uncovered is COVERAGE where less than a vote asked for is covered: against theft, of what
-// lies there, for new supply; against bad debt for new loans.
-//
-// Why not both limits for both: supply is what bonds against bad debt are made of, and
-// would have to come in first.
-func (s *State) uncovered(least uint64, covered func() uint64) Code {
-	if least > 0 && covered() < least {
-		return Uncovered
-	}
-	return OK
+	return min(lending.PartBps(&c, cover, there), core.MaxCoverBps)
 }
 
 // checkExternal: every coin lies at an address of a member.

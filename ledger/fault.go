@@ -97,12 +97,12 @@ func (x *execution) dueFaults() {
 		f.Due = 0
 		s.Faults.put(key, f)
 	}
-	s.refreshRates()
+	s.lending().RefreshRates()
 }
 
 func (x *execution) fine(id AccountID, b Bond, whole bool) {
 	s := x.s
-	a, p, _ := s.book(id, b.Pool)
+	a, p, _ := s.lending().Book(id, b.Pool)
 	at := a.Position(b.Pool)
 	var c fixed.Calc
 	part := at.Supply
@@ -111,9 +111,9 @@ func (x *execution) fine(id AccountID, b Bond, whole bool) {
 	}
 	at.Supply, p.SupplyShares, p.TreasuryShares = c.Sub(at.Supply, part), c.Sub(p.SupplyShares, part), c.Add(p.TreasuryShares, part)
 	amount := c.MulDivFloor(part, p.SupplyIndex, fixed.Ray)
-	if code := s.store(&c, a, at, p); code != OK {
+	if code := s.lending().Store(&c, a, at, p); code != OK {
 		panic("fine of bond " + id + ": " + string(code))
 	}
-	s.dropEmpty(id)
+	s.lending().DropEmpty(id)
 	x.emit(Event{Name: "bond-fined", Account: b.Owner, Asset: b.Pool, Amount: amount.String(), Note: b.Member.String()})
 }

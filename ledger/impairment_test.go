@@ -20,7 +20,7 @@ func runOnDeficit(t *testing.T, version uint64) (c *cluster, runner, second wall
 	c.settle()
 	c.prices("3000000000000", "250000000000", "100000000")
 	c.accepts(liquidator, c.liquidate(borrower, "max", "", "0"))
-	may, limited := c.s.mayWithdraw(c.s.Accounts.at(accountOf(c, runner)), c.s.Pools.at("usdt.eth"))
+	may, limited := c.s.lending().MayWithdraw(c.s.Accounts.at(accountOf(c, runner)), c.s.Pools.at("usdt.eth"))
 	if !limited {
 		t.Fatal("the pool has no deficit limit")
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
 // inflow counts a deposit. Nothing an inflow carries can be refused: what
@@ -87,32 +88,32 @@ func (x *execution) creditPart(in Inflow, anySize bool) {
 	s := x.s
 	// One that was undone and is back pays what its undoing left owed, first of all.
 	repays := in.Purpose == PurposeRepay || in.State == InflowUndone
-	repayment := x.recoverWrittenOff(in)
+	repayment := x.lending().RecoverWrittenOff(in)
 	in.State = InflowCredited
-	s.Seen.delete(seenKey(in.Account, in.ID))
+	s.Seen.delete(lending.SeenKey(in.Account, in.ID))
 	in.Account = s.beneficiary(in.Account)
-	reinstated := x.reinstateAtPar(in.Account, in.Asset, repayment, in.Millis)
-	if !repays && (!reinstated.IsZero() || s.repaysInstead(in, anySize)) {
+	reinstated := x.lending().ReinstateAtPar(in.Account, in.Asset, repayment, in.Millis)
+	if !repays && (!reinstated.IsZero() || s.lending().RepaysInstead(in, anySize)) {
 		repays, in.Purpose = true, PurposeRepay
 	}
-	before, suspended := s.supplyShares(in.Account, in.Asset), s.Pools.at(in.Asset).Suspended
+	before, suspended := s.lending().SupplyShares(in.Account, in.Asset), s.Pools.at(in.Asset).Suspended
 	var reason string
 	left := in.Amount
 	if repays {
 		reason = x.lend(func(s *State) (why string, code Code) {
-			left, why, code = s.repay(in.Account, in.Asset, repayment)
+			left, why, code = s.lending().Repay(in.Account, in.Asset, repayment)
 			return why, code
 		})
 	} else {
 		reason = x.lend(func(s *State) (string, Code) {
-			s.sync()
-			return s.creditSupply(in.Account, in.Asset, in.Amount, anySize)
+			s.lending().Sync()
+			return s.lending().CreditSupply(in.Account, in.Asset, in.Amount, anySize)
 		})
 	}
 	s = x.s
 	// What was set aside reinstates debt when it is applied.
 	applied := must(fixed.Sub(repayment, must(fixed.Sub(s.Pools.at(in.Asset).Suspended, suspended))))
-	x.reinstateByValue(in.Account, in.Asset, must(fixed.Sub(applied, reinstated.Min(applied))), in.Millis)
+	x.lending().ReinstateByValue(in.Account, in.Asset, must(fixed.Sub(applied, reinstated.Min(applied))), in.Millis)
 	used := in.Amount
 	switch {
 	case reason == "":
@@ -125,8 +126,8 @@ func (x *execution) creditPart(in Inflow, anySize bool) {
 	}
 	acc := s.Accounts.at(in.Account)
 	acc.Credited = true
-	if got := s.supplyShares(in.Account, in.Asset); before.Less(got) {
-		acc = s.addUnfinal(acc, in, must(fixed.Sub(got, before)))
+	if got := s.lending().SupplyShares(in.Account, in.Asset); before.Less(got) {
+		acc = s.lending().AddUnfinal(acc, in, must(fixed.Sub(got, before)))
 	}
 	s.putActive(acc)
 	s.Inflows.put(in.ID, in)
@@ -144,7 +145,7 @@ func (x *execution) lend(f func(*State) (string, Code)) string {
 	if code != OK {
 		panic("booking a deposit: " + string(code))
 	}
-	x.s.refreshRates()
+	x.s.lending().RefreshRates()
 	return reason
 }
 

@@ -18,14 +18,14 @@ const refusedDestinationMillis = 86_400_000
 // Grammar is how requests to this cluster are spelled: the same object until something is
 // listed, or new rules are in force.
 func (s *State) Grammar() *address.Grammar {
-	if s.grammar != nil && len(s.grammar.Pools) == s.Pools.len() && s.grammar.Rules == s.Version { // none is ever taken out
+	if s.grammar != nil && len(s.grammar.Pools) == s.Pools.Len() && s.grammar.Rules == s.Version { // none is ever taken out
 		return s.grammar
 	}
 	gr := &address.Grammar{Brand: s.Genesis.Brand, Wallets: s.Wallets, Pools: map[string]address.Asset{}, Rules: s.Version}
 	for _, c := range s.Chains {
 		gr.Chains = append(gr.Chains, c.CAIP2)
 	}
-	for id := range s.Pools.rows() {
+	for id := range s.Pools.rw.Rows() {
 		a, _ := s.Asset(id)
 		c, _ := s.Chain(a.Chain)
 		gr.Pools[id] = address.Asset{Symbol: a.Symbol, Decimals: a.Decimals, Chain: c.CAIP2}
@@ -102,7 +102,7 @@ func (x *execution) operate(r Request) Code {
 	case address.ActionCancel:
 		return OK
 	case address.ActionBorrow:
-		x.endLapsedOffers(r.account)
+		x.lending().EndLapsedOffers(r.account)
 		return x.pay(r, OutflowBorrow)
 	case address.ActionWithdraw:
 		return x.pay(r, OutflowWithdraw)
@@ -173,11 +173,11 @@ func (x *execution) repayFromSupply(r Request) Code {
 }
 
 func (x *execution) repayOwnDebt(id AccountID, pool string, amount fixed.Int, all bool) Code {
-	paid, code := x.s.repayFromSupply(id, pool, amount, all)
+	paid, code := x.s.lending().RepayFromSupply(id, pool, amount, all)
 	if code != OK {
 		return code
 	}
-	x.s.refreshRates()
+	x.s.lending().RefreshRates()
 	x.emit(Event{Name: "repaid-from-supply", Account: id, Asset: pool, Amount: paid.String()})
 	return OK
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
 // The worked examples of spec lending §17 that TestWorkedExample does not walk
@@ -29,7 +30,7 @@ func TestWorkedExamples(t *testing.T) {
 	for u, want := range map[uint64]string{50: "580", 92: "900", 98: "23400"} {
 		p := usdc
 		p.Cash, p.DebtShares = fixed.New((100-u)*1_000_000), fixed.New(u*1_000_000)
-		borrow, _, err := p.rates()
+		borrow, _, err := p.Rates()
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -45,21 +46,21 @@ func TestWorkedExamples(t *testing.T) {
 		SupplyIndex: fixed.Ray, BorrowIndex: fixed.Ray, BorrowRate: must(fixed.MulDivFloor(fixed.Ray, n("5125"), n("100000"))),
 	}
 	year.SupplyRate = must(fixed.MulDivFloor(year.BorrowRate, n("45"), n("100"))) // half lent, less a tenth
-	year = year.accrue(yearSeconds)
+	year = year.Accrue(lending.YearSeconds)
 	near("BorrowIndex after a year", year.BorrowIndex, must(fixed.MulDivFloor(fixed.Ray, n("105259"), n("100000"))))
 	near("SupplyIndex after a year", year.SupplyIndex, must(fixed.MulDivFloor(fixed.Ray, n("102306"), n("100000"))))
 
-	legs := []leg{
+	legs := []lending.Leg{
 		{Pool: "btc", Decimals: 8, Low: n("5000000000000"), High: n("5000000000000"), Collateral: n("100000000"), LT: 8000},
 		{Pool: "usdt.eth", Decimals: 6, Low: n("100000000"), High: n("100000000"), Debt: n("41000000000")},
 	}
 	for fee, want := range map[uint64]string{0: "0", 200: "82000"} {
-		z, code := seize(legs, 0, 1, fixed.Max, seizeRules{Bonus: 11_000, Fee: fee})
+		z, code := lending.Seize(legs, 0, 1, fixed.Max, lending.SeizeRules{Bonus: 11_000, Fee: fee})
 		if code != OK || z.Repaid != n("20500000000") || z.Seized != n("45100000") || z.Fee != n(want) || z.HF.String()[:4] != "9756" {
 			t.Errorf("fee %d: %+v %s", fee, z, code)
 		}
-		after := with(with(legs, 0, func(l *leg) { l.Collateral = must(fixed.Sub(l.Collateral, z.Seized)) }), 1, func(l *leg) { l.Debt = must(fixed.Sub(l.Debt, z.Repaid)) })
-		if h, err := weigh(after); err != nil || h.HF.String()[:5] != "10712" {
+		after := lending.With(lending.With(legs, 0, func(l *lending.Leg) { l.Collateral = must(fixed.Sub(l.Collateral, z.Seized)) }), 1, func(l *lending.Leg) { l.Debt = must(fixed.Sub(l.Debt, z.Repaid)) })
+		if h, err := lending.Weigh(after); err != nil || h.HF.String()[:5] != "10712" {
 			t.Errorf("HF after: %v %v", h.HF, err)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/lending"
 	"pgregory.net/rapid"
 )
 
@@ -27,17 +28,17 @@ func TestLendingInvariants(t *testing.T) {
 			q.Param.RF = rapid.SampledFrom([]uint64{0, 1000, 5000}).Draw(r, "rf")
 			q.SupplyIndex = n(rapid.SampledFrom([]string{"1000000000000000000000000000", "1000000000000000000000000001", "1267650600228229401496703205376"}).Draw(r, "index"))
 			s.Pools.put(p, q)
-			if _, code := s.supply("whale", p, n("90000000000000000")); code != OK {
+			if _, code := s.lending().Supply("whale", p, n("90000000000000000")); code != OK {
 				r.Fatal(code)
 			}
 		}
 		for i, who := range users[:3] { // debtors close to their limit
 			coll, debt := pools[i], pools[(i+1)%3]
-			if _, code := s.supply(who, coll, n([]string{"100000000", "20000000000000000000", "50000000000"}[i])); code != OK {
+			if _, code := s.lending().Supply(who, coll, n([]string{"100000000", "20000000000000000000", "50000000000"}[i])); code != OK {
 				r.Fatal(code)
 			}
 			w := s.View()
-			if borrows(who, debt, s.MaxBorrow(who, debt).String())(w) == OK && w.refreshRates() == OK {
+			if borrows(who, debt, s.MaxBorrow(who, debt).String())(w) == OK && w.lending().RefreshRates() == OK {
 				s = w
 			}
 		}
@@ -52,11 +53,11 @@ func TestLendingInvariants(t *testing.T) {
 				at.Millis = w.Millis
 				w.Prices.put(p, at)
 			}
-			w.sync()
+			w.lending().Sync()
 			before := w.View()
 			op, code := randomOp(r, w, who, pool, amount)
 			if code == OK {
-				code = w.refreshRates()
+				code = w.lending().RefreshRates()
 			}
 			if code != OK {
 				continue
@@ -112,10 +113,10 @@ func randomOp(r *rapid.T, s *State, who, pool string, amount fixed.Int) (string,
 	var code Code
 	switch op := rapid.SampledFrom(ops).Draw(r, "op"); op {
 	case "supply":
-		_, code = s.supply(who, pool, amount)
+		_, code = s.lending().Supply(who, pool, amount)
 		return op, code
 	case "repay":
-		_, _, code = s.repay(who, pool, amount)
+		_, _, code = s.lending().Repay(who, pool, amount)
 		return op, code
 	case "borrow":
 		if rapid.Bool().Draw(r, "most") {
@@ -125,11 +126,11 @@ func randomOp(r *rapid.T, s *State, who, pool string, amount fixed.Int) (string,
 	case "withdraw":
 		return op, withdraws(who, pool, amount.String())(s)
 	case "withdraw all":
-		gross, code := s.withdraw(who, pool, fixed.Int{}, true)
+		gross, code := s.lending().Withdraw(who, pool, fixed.Int{}, true)
 		open(s, Outflow{Kind: OutflowWithdraw, Account: who, Asset: pool, Gross: gross})
 		return "withdraw", code
 	case "claim":
-		gross, code := s.claim(who, pool)
+		gross, code := s.lending().Claim(who, pool)
 		open(s, Outflow{Kind: OutflowRefund, Account: who, Asset: pool, Gross: gross})
 		return op, code
 	case "price":
@@ -153,7 +154,7 @@ func randomOp(r *rapid.T, s *State, who, pool string, amount fixed.Int) (string,
 		if rapid.Bool().Draw(r, "all") {
 			amount = fixed.Max
 		}
-		_, code = s.liquidate("whale", borrower, pool, coll, amount)
+		_, code = s.lending().Liquidate("whale", borrower, pool, coll, amount)
 		return op, code
 	case "settle":
 		for _, o := range s.Outflows.all() {
@@ -163,11 +164,11 @@ func randomOp(r *rapid.T, s *State, who, pool string, amount fixed.Int) (string,
 			how := rapid.SampledFrom([]string{"done", "fail", "revert"}).Draw(r, "how")
 			switch how {
 			case "done":
-				code = s.outflowDone(o.Asset, o.Gross)
+				code = s.lending().OutflowDone(o.Asset, o.Gross)
 			case "fail":
-				code = s.outflowFail(o)
+				code = s.lending().OutflowFail(o)
 			case "revert":
-				code = s.outflowRevert(o, must(fixed.DivFloor(o.Gross, fixed.New(7))))
+				code = s.lending().OutflowRevert(o, must(fixed.DivFloor(o.Gross, fixed.New(7))))
 			}
 			o.State = map[string]OutflowState{"done": Paid, "fail": Refunded, "revert": Refunded}[how]
 			s.Outflows.put(o.ID, o)
@@ -176,16 +177,16 @@ func randomOp(r *rapid.T, s *State, who, pool string, amount fixed.Int) (string,
 		return op, UnknownOutflow
 	case "cover":
 		pool = withDeficit(s, pool)
-		_, code = s.coverDeficit("whale", pool, amount)
+		_, code = s.lending().CoverDeficit("whale", pool, amount)
 		return op, code
 	default:
-		return op, s.socialise(withDeficit(s, pool))
+		return op, s.lending().Socialise(withDeficit(s, pool))
 	}
 }
 
 // withDeficit is a pool that has one, or else.
 func withDeficit(s *State, otherwise string) string {
-	for id, p := range s.Pools.all() {
+	for id, p := range s.Pools.All() {
 		if !p.Deficit.IsZero() {
 			return id
 		}
@@ -195,7 +196,7 @@ func withDeficit(s *State, otherwise string) string {
 
 // monotone compares the state before an operation, synced, with the one after.
 func monotone(before, after *State, op, who string) error {
-	for id, q := range after.Pools.all() {
+	for id, q := range after.Pools.All() {
 		p := before.Pools.at(id)
 		if q.BorrowIndex.Less(p.BorrowIndex) || q.SupplyIndex.Less(p.SupplyIndex) && op != "socialise" {
 			return fmt.Errorf("I8: an index of %s fell", id)
@@ -209,12 +210,12 @@ func monotone(before, after *State, op, who string) error {
 	}
 	switch op {
 	case "borrow", "withdraw":
-		if code := after.gates(who); code != OK {
+		if code := after.lending().Gates(who); code != OK {
 			return fmt.Errorf("I10: %s", code)
 		}
 	case "supply", "repay":
-		b, code := before.weighAccount(before.Accounts.at(who), asClosed)
-		a, code2 := after.weighAccount(after.Accounts.at(who), asClosed)
+		b, code := before.lending().WeighAccount(before.Accounts.at(who), lending.AsClosed)
+		a, code2 := after.lending().WeighAccount(after.Accounts.at(who), lending.AsClosed)
 		if code == Arith || code2 == Arith {
 			return nil // 2¹²⁷ units are worth more than a value can be
 		}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/lending"
 	"pgregory.net/rapid"
 )
 
@@ -17,7 +18,7 @@ var long = flag.Bool("long", false, "a hundred times as many sequences of TestLe
 type step struct {
 	op, who, pool string
 	amount        fixed.Int
-	l             liquidation // op liquidate: what it did
+	l             lending.Liquidation // op liquidate: what it did
 	borrower      string
 	coll          string
 }
@@ -49,17 +50,17 @@ func TestLendingLaws(t *testing.T) {
 			q.Param.BorrowCap = n(rapid.SampledFrom([]string{"0", "30000000000"}).Draw(r, "borrow cap"))
 			q.SupplyIndex = n(rapid.SampledFrom([]string{"1000000000000000000000000000", "1000000000000000000000000001", "1267650600228229401496703205376"}).Draw(r, "index"))
 			s.Pools.put(p, q)
-			if _, code := s.supply("whale", p, n("90000000000000000")); code != OK {
+			if _, code := s.lending().Supply("whale", p, n("90000000000000000")); code != OK {
 				r.Fatal(code)
 			}
 		}
 		for i, who := range users[:3] { // debtors close to their limit
 			coll, debt := pools[i], pools[(i+1)%3]
-			if _, code := s.supply(who, coll, n([]string{"100000000", "20000000000000000000", "50000000000"}[i])); code != OK {
+			if _, code := s.lending().Supply(who, coll, n([]string{"100000000", "20000000000000000000", "50000000000"}[i])); code != OK {
 				r.Fatal(code)
 			}
 			w := s.View()
-			if borrows(who, debt, s.MaxBorrow(who, debt).String())(w) == OK && w.refreshRates() == OK {
+			if borrows(who, debt, s.MaxBorrow(who, debt).String())(w) == OK && w.lending().RefreshRates() == OK {
 				s = w
 			}
 		}
@@ -76,9 +77,9 @@ func TestLendingLaws(t *testing.T) {
 					w.Prices.put(p, at)
 				}
 			}
-			w.sync()
+			w.lending().Sync()
 			if once := string(Marshal(w)); true { // I23
-				if w.sync(); string(Marshal(w)) != once {
+				if w.lending().Sync(); string(Marshal(w)) != once {
 					r.Fatal("I23: a second sync at one time changed something")
 				}
 			}
@@ -86,7 +87,7 @@ func TestLendingLaws(t *testing.T) {
 			was := string(Marshal(before))
 			code := st.do(r, w)
 			if code == OK {
-				code = w.refreshRates()
+				code = w.lending().RefreshRates()
 			}
 			if string(Marshal(before)) != was {
 				r.Fatalf("I28: %s %s reached behind its view", st.op, code)
@@ -142,7 +143,7 @@ func (st *step) do(r *rapid.T, s *State) Code {
 		return st.aim(r, s)
 	case "liquidate":
 		ill := []string{"a", "b", "c"}
-		if below := s.View().unhealthy(); len(below) > 0 && rapid.IntRange(0, 4).Draw(r, "aimed") > 0 {
+		if below := s.View().lending().Unhealthy(); len(below) > 0 && rapid.IntRange(0, 4).Draw(r, "aimed") > 0 {
 			ill = below
 		}
 		st.who, st.borrower = "whale", rapid.SampledFrom(ill).Draw(r, "borrower")
@@ -159,17 +160,17 @@ func (st *step) do(r *rapid.T, s *State) Code {
 			st.amount = fixed.Max
 		}
 		var code Code
-		st.l, code = s.liquidate(st.who, st.borrower, st.pool, st.coll, st.amount)
+		st.l, code = s.lending().Liquidate(st.who, st.borrower, st.pool, st.coll, st.amount)
 		return code
 	case "flag":
 		on := rapid.IntRange(0, 3).Draw(r, "on") == 0
-		flag := map[string]poolChange{"paused": {Paused: &on}, "frozen": {Frozen: &on}}
+		flag := map[string]lending.PoolChange{"paused": {Paused: &on}, "frozen": {Frozen: &on}}
 		off := !on
-		flag["borrow"] = poolChange{BorrowEnabled: &off}
-		return s.setPool(st.pool, flag[rapid.SampledFrom([]string{"paused", "frozen", "borrow"}).Draw(r, "flag")])
+		flag["borrow"] = lending.PoolChange{BorrowEnabled: &off}
+		return s.lending().SetPool(st.pool, flag[rapid.SampledFrom([]string{"paused", "frozen", "borrow"}).Draw(r, "flag")])
 	case "insure":
 		x := &execution{s: s}
-		x.sweepInsurance()
+		x.lending().SweepInsurance()
 		return OK
 	case "dips":
 		x := &execution{s: s}
@@ -203,11 +204,11 @@ func (st *step) aim(r *rapid.T, s *State) Code {
 	switch {
 	case len(holds) == 0:
 		st.op, st.pool = "supply", pool
-		_, code := s.supply(st.who, pool, n(map[string]string{"btc": "100000000", "eth": "20000000000000000000", "usdt.eth": "50000000000"}[pool]))
+		_, code := s.lending().Supply(st.who, pool, n(map[string]string{"btc": "100000000", "eth": "20000000000000000000", "usdt.eth": "50000000000"}[pool]))
 		if code == OK && pool == "btc" && rapid.Bool().Draw(r, "unfinal") { // a part of it is no collateral yet
 			tip := s.Tips.at("btc").Height
-			part := must(fixed.MulDivFloor(s.supplyShares(st.who, pool), fixed.New(1), fixed.New(3)))
-			s.Accounts.put(st.who, s.addUnfinal(s.Accounts.at(st.who), Inflow{Asset: "btc", Chain: "btc", Height: tip}, part))
+			part := must(fixed.MulDivFloor(s.lending().SupplyShares(st.who, pool), fixed.New(1), fixed.New(3)))
+			s.Accounts.put(st.who, s.lending().AddUnfinal(s.Accounts.at(st.who), Inflow{Asset: "btc", Chain: "btc", Height: tip}, part))
 		}
 		return code
 	case len(owes) == 0:
@@ -215,7 +216,7 @@ func (st *step) aim(r *rapid.T, s *State) Code {
 		return borrows(st.who, pool, s.MaxBorrow(st.who, pool).String())(s)
 	}
 	st.op = "price"
-	h, code := s.weighAccount(s.Accounts.at(st.who), asClosed)
+	h, code := s.lending().WeighAccount(s.Accounts.at(st.who), lending.AsClosed)
 	if code != OK || h.HF == nil || h.HF.IsZero() {
 		for asset, at := range map[string]string{"btc": "5000000000000", "eth": "300000000000", "usdt.eth": "100000000"} {
 			price(s, asset, at)
@@ -240,7 +241,7 @@ func (st *step) aim(r *rapid.T, s *State) Code {
 	if s.Params.RepayGraceSec > 0 && rapid.Bool().Draw(r, "a repayment on its way") {
 		debt, _ := s.FullRepay(st.who, owes[0], 0)
 		if part, err := fixed.MulDivFloor(debt, fixed.New(1), fixed.New(3)); err == nil {
-			s.Seen.put(seenKey(st.who, "x"), SeenRepay{Asset: owes[0], Amount: part, Until: s.Millis + rapid.SampledFrom([]uint64{1, 3_600_000}).Draw(r, "until")})
+			s.Seen.put(lending.SeenKey(st.who, "x"), SeenRepay{Asset: owes[0], Amount: part, Until: s.Millis + rapid.SampledFrom([]uint64{1, 3_600_000}).Draw(r, "until")})
 		}
 	}
 	x := &execution{s: s}
@@ -254,7 +255,7 @@ func (st *step) law(before, after *State) error {
 	if err := monotone(before, after, st.op, st.who); err != nil {
 		return err
 	}
-	for id, q := range after.Pools.all() {
+	for id, q := range after.Pools.All() {
 		p := before.Pools.at(id)
 		minted, lent := p.SupplyShares.Less(q.SupplyShares), p.DebtShares.Less(q.DebtShares)
 		total := must(fixed.MulDivFloor(must(fixed.Add(q.SupplyShares, q.TreasuryShares)), q.SupplyIndex, fixed.Ray))
@@ -270,9 +271,9 @@ func (st *step) law(before, after *State) error {
 			return fmt.Errorf("I25: debt of %s above its cap", id)
 		}
 	}
-	for id, a := range after.Accounts.all() { // I13, I14
+	for id, a := range after.Accounts.All() { // I13, I14
 		touched := id == st.who || id == st.borrower || st.op == "insure" && id == "whale"
-		if h, code := after.weighAccount(before.Accounts.at(id), asClosed); code == OK && !h.Healthy() && st.rescues(after) {
+		if h, code := after.lending().WeighAccount(before.Accounts.at(id), lending.AsClosed); code == OK && !h.Healthy() && st.rescues(after) {
 			touched = true
 		}
 		for _, at := range a.Positions {
@@ -287,14 +288,14 @@ func (st *step) law(before, after *State) error {
 	}
 	switch st.op {
 	case "borrow", "withdraw": // I27
-		if a := after.Accounts.at(st.who); a.Indebted() && after.fresh(after.withoutStaleSupply(a, after.Params.PriceMaxAge), after.Params.PriceMaxAge) != OK {
+		if a := after.Accounts.at(st.who); a.Indebted() && after.lending().Fresh(after.lending().WithoutStaleSupply(a, after.Params.PriceMaxAge), after.Params.PriceMaxAge) != OK {
 			return fmt.Errorf("I27: accepted at a stale price")
 		}
 	case "liquidate":
 		return st.seizureLaw(before, after)
 	case "dips":
-		for id, a := range after.Accounts.all() {
-			h, code := after.weighAccount(a, asClosed)
+		for id, a := range after.Accounts.All() {
+			h, code := after.lending().WeighAccount(a, lending.AsClosed)
 			if below := code == OK && !h.Healthy(); below != after.Dips.has(id) {
 				return fmt.Errorf("dips: %s below 1: %v, listed: %v", id, below, after.Dips.has(id))
 			}
@@ -306,44 +307,44 @@ func (st *step) law(before, after *State) error {
 // seizureLaw is I15 to I21 and I27.
 func (st *step) seizureLaw(before, after *State) error {
 	b, a := before.Accounts.at(st.borrower), after.Accounts.at(st.borrower)
-	h, code := before.weighAccount(b, generous)
+	h, code := before.lending().WeighAccount(b, lending.Generous)
 	relied := Account{Positions: slices.DeleteFunc(slices.Clone(b.Positions), func(at Position) bool {
 		return before.Version >= 3 && at.Pool != st.pool && at.Pool != st.coll
 	})}
-	if code != OK || h.Healthy() || before.fresh(relied, before.Params.LiquidationAge) != OK {
+	if code != OK || h.Healthy() || before.lending().Fresh(relied, before.Params.LiquidationAge) != OK {
 		return fmt.Errorf("I15: HF %v, %s", h.HF, code)
 	}
 	if st.who == st.borrower {
 		return fmt.Errorf("I21")
 	}
-	if err := writeOffLaw(after, a, st.l); err != nil || st.l.writeOffOnly {
+	if err := writeOffLaw(after, a, st.l); err != nil || st.l.WriteOffOnly {
 		return err
 	}
 	if before.Version >= 3 && st.l.Repaid.IsZero() {
 		return fmt.Errorf("I16: seized %s for nothing", st.l.Seized)
 	}
-	coll, debt := st.l.legs[st.l.coll], st.l.legs[st.l.debt]
+	coll, debt := st.l.Legs[st.l.Coll], st.l.Legs[st.l.Debt]
 	if st.l.MaxDebt.Less(st.l.Repaid) || debt.Debt.Less(st.l.Repaid) || coll.Collateral.Less(st.l.Seized) {
 		return fmt.Errorf("I16: repaid %s of %s, seized %s of %s", st.l.Repaid, st.l.MaxDebt, st.l.Seized, coll.Collateral)
 	}
 	var c fixed.Calc
-	left, rest := c.Int(debt.debtValue(c.Sub(debt.Debt, st.l.Repaid))), c.Int(coll.collValue(c.Sub(coll.Collateral, st.l.Seized)))
+	left, rest := c.Int(debt.DebtValue(c.Sub(debt.Debt, st.l.Repaid))), c.Int(coll.CollValue(c.Sub(coll.Collateral, st.l.Seized)))
 	cleared := st.l.Repaid == debt.Debt || st.l.Seized == coll.Collateral
-	if !cleared && (left.Less(minLeftover) || rest.Less(minLeftover)) {
+	if !cleared && (left.Less(lending.MinLeftover) || rest.Less(lending.MinLeftover)) {
 		return fmt.Errorf("I17: leftovers %s and %s", left, rest)
 	}
-	if covered := before.onTheWay(st.borrower, st.pool); h.HF != nil && closeFactorHF.Less(*h.HF) && !c.Int(debt.debtValue(covered.Min(debt.Debt))).Less(minLeftover) &&
+	if covered := before.lending().OnTheWay(st.borrower, st.pool); h.HF != nil && lending.CloseFactorHF.Less(*h.HF) && !c.Int(debt.DebtValue(covered.Min(debt.Debt))).Less(lending.MinLeftover) &&
 		c.Sub(debt.Debt, st.l.Repaid).Less(covered.Min(debt.Debt)) {
 		return fmt.Errorf("repay grace: repaid %s of %s, %s of it is on its way", st.l.Repaid, debt.Debt, covered)
 	}
-	after18, code := after.weighAccount(a, generous)
+	after18, code := after.lending().WeighAccount(a, lending.Generous)
 	big := fixed.New(10_000) // base units, and units of value: 10⁴ wei are worth none
-	repaidWorth := c.Int(debt.debtValue(st.l.Repaid))
+	repaidWorth := c.Int(debt.DebtValue(st.l.Repaid))
 	if code == OK && after18.HF != nil && after18.HF.Less(*h.HF) && !st.l.Repaid.Less(big) && !st.l.Seized.Less(big) && !repaidWorth.Less(big) &&
-		!h.below(fixed.New(coll.LT*st.l.rules.Bonus)) {
+		!h.Below(fixed.New(coll.LT*st.l.Rules.Bonus)) {
 		return fmt.Errorf("I18: HF from %s to %s by %s for %s, debt worth %s", h.HF, after18.HF, st.l.Seized, st.l.Repaid, h.DebtValue)
 	}
-	if before.Params.NotClosing && h.below(fixed.New(coll.LT*st.l.rules.Bonus)) && !cleared {
+	if before.Params.NotClosing && h.Below(fixed.New(coll.LT*st.l.Rules.Bonus)) && !cleared {
 		return fmt.Errorf("I18: no leg was cleared")
 	}
 	// Exact; but where all collateral is seized, the formula of §8.2 rounds its worth
@@ -352,27 +353,27 @@ func (st *step) seizureLaw(before, after *State) error {
 	if st.l.Seized == coll.Collateral {
 		repaid = c.Add(repaid, fixed.New(1))
 	}
-	worth := fixed.Product(c.Int(coll.collValue(st.l.Seized)), fixed.Bps)
-	paid := fixed.Product(c.Int(debt.debtValue(repaid)), fixed.New(st.l.rules.Bonus))
-	part := c.Sub(st.l.Seized, c.MulDivFloor(st.l.Seized, fixed.Bps, fixed.New(st.l.rules.Bonus)))
+	worth := fixed.Product(c.Int(coll.CollValue(st.l.Seized)), fixed.Bps)
+	paid := fixed.Product(c.Int(debt.DebtValue(repaid)), fixed.New(st.l.Rules.Bonus))
+	part := c.Sub(st.l.Seized, c.MulDivFloor(st.l.Seized, fixed.Bps, fixed.New(st.l.Rules.Bonus)))
 	if c.Err() != nil || paid.Less(worth) || part.Less(st.l.Fee) {
 		return fmt.Errorf("I19: seized %s for %s, fee %s of %s: %v", worth, paid, st.l.Fee, part, c.Err())
 	}
 	if st.coll != st.pool { // claims conserved, where the pool's own are not burnt for the debt too
-		gained := c.Sub(after.supplyShares(st.who, st.coll), before.supplyShares(st.who, st.coll))
-		lost := c.Sub(before.supplyShares(st.borrower, st.coll), after.supplyShares(st.borrower, st.coll))
+		gained := c.Sub(after.lending().SupplyShares(st.who, st.coll), before.lending().SupplyShares(st.who, st.coll))
+		lost := c.Sub(before.lending().SupplyShares(st.borrower, st.coll), after.lending().SupplyShares(st.borrower, st.coll))
 		if gained != st.l.SharesToActor || lost != st.l.SharesSeized {
 			return fmt.Errorf("I19: borrower lost %s, liquidator gained %s of %s", lost, gained, st.l.SharesSeized)
 		}
 	}
-	for id, q := range after.Pools.all() {
+	for id, q := range after.Pools.All() {
 		if p := before.Pools.at(id); p.Deficit.Less(q.Deficit) {
 			if len(st.l.BadDebt) == 0 {
 				return fmt.Errorf("I20: a deficit of %s without bad debt", id)
 			}
 		}
 	}
-	r, code := st.l.record(before, after, st.who, st.borrower, st.pool, st.coll, st.amount)
+	r, code := st.l.Record(before.lending(), after.lending(), st.who, st.borrower, st.pool, st.coll, st.amount)
 	if code != OK {
 		return nil // beyond what can be weighed
 	}
@@ -382,16 +383,16 @@ func (st *step) seizureLaw(before, after *State) error {
 
 // writeOffLaw is I20: after a write-off the borrower a still owes what the remaining supply
 // is worth, apart from the rounding of one share of each debt.
-func writeOffLaw(after *State, a Account, l liquidation) error {
+func writeOffLaw(after *State, a Account, l lending.Liquidation) error {
 	if len(l.BadDebt) == 0 {
 		return nil
 	}
-	legs, _ := after.legs(a, generous)
+	legs, _ := after.lending().Legs(a, lending.Generous)
 	var c fixed.Calc
 	var has, owes, rounding fixed.Int
 	for _, g := range legs {
-		if owes = c.Add(owes, c.Int(g.debtValue(g.Debt))); g.LT > 0 || after.Version >= 3 {
-			has = c.Add(has, c.Int(g.collValue(g.Supply)))
+		if owes = c.Add(owes, c.Int(g.DebtValue(g.Debt))); g.LT > 0 || after.Version >= 3 {
+			has = c.Add(has, c.Int(g.CollValue(g.Supply)))
 		}
 	}
 	for _, bad := range l.BadDebt {
@@ -425,10 +426,10 @@ func TestRoundingFavoursThePool(t *testing.T) {
 		in := func(s *State, parts ...uint64) fixed.Int {
 			for _, u := range parts {
 				if u > 0 {
-					s.supply("dave", "btc", fixed.New(u))
+					s.lending().Supply("dave", "btc", fixed.New(u))
 				}
 			}
-			gross, code := s.withdraw("dave", "btc", fixed.Int{}, true)
+			gross, code := s.lending().Withdraw("dave", "btc", fixed.Int{}, true)
 			if code != OK && code != InsufficientBalance {
 				r.Fatal(code)
 			}
@@ -441,7 +442,7 @@ func TestRoundingFavoursThePool(t *testing.T) {
 		out := func(s *State, parts ...uint64) fixed.Int {
 			for _, u := range parts {
 				if u > 0 {
-					if _, code := s.borrow("alice", "usdt.eth", fixed.New(u)); code != OK {
+					if _, code := s.lending().Borrow("alice", "usdt.eth", fixed.New(u)); code != OK {
 						r.Fatal(code)
 					}
 				}
@@ -463,8 +464,8 @@ func TestSyncInParts(t *testing.T) {
 		p.BorrowRate = must(fixed.MulDivFloor(fixed.Ray, fixed.New(rapid.Uint64Range(0, 30_000).Draw(r, "bps")), fixed.Bps))
 		p.SupplyRate = must(fixed.MulDivFloor(p.BorrowRate, fixed.New(1), fixed.New(2)))
 		a, b := rapid.Uint64Range(0, 86_400).Draw(r, "a"), rapid.Uint64Range(0, 86_400).Draw(r, "b")
-		parts, once := p.accrue(a).accrue(a+b), p.accrue(a+b)
-		x := must(fixed.MulDivCeil(p.BorrowRate, fixed.New(a+b), year))
+		parts, once := p.Accrue(a).Accrue(a+b), p.Accrue(a+b)
+		x := must(fixed.MulDivCeil(p.BorrowRate, fixed.New(a+b), lending.Year))
 		gap := must(fixed.Add(must(fixed.MulDivCeil(x, x, must(fixed.Mul(fixed.Ray, fixed.New(2))))), fixed.New(3)))
 		for name, v := range map[string][2]fixed.Int{"BorrowIndex": {parts.BorrowIndex, once.BorrowIndex}, "SupplyIndex": {parts.SupplyIndex, once.SupplyIndex}} {
 			more, err := fixed.Sub(must(fixed.Add(v[0], fixed.New(3))), v[1]) // a floor or ceil on each way

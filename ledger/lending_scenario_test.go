@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
 // scenario drives the operations as Apply does, below prelude and policy: one
@@ -32,7 +33,7 @@ func newScenario(t *testing.T, in fields) *scenario {
 		asset := AssetParam{ID: param.Asset, Decimals: uint8(p.u64("decimals"))}
 		s.Assets = append(s.Assets, asset)
 		s.Genesis.Pools = append(s.Genesis.Pools, param)
-		s.Pools.put(param.Asset, newPool(param, asset, s.Time()))
+		s.Pools.put(param.Asset, lending.NewPool(param, asset, s.Time()))
 	}
 	return &scenario{t: t, s: s}
 }
@@ -58,7 +59,7 @@ func runScenario(t *testing.T, v vector) {
 		w.Millis = now * 1000
 		ok, code := (&scenario{t: t, s: w}).do(step.Op, now, step.Args)
 		if code == OK {
-			w.refreshRates()
+			w.lending().RefreshRates()
 			sc.s = w
 		} else if string(before) != string(Marshal(sc.s)) {
 			t.Errorf("step %d %s: a refusal changed the state", i, step.Op) // I28
@@ -98,26 +99,26 @@ func (sc *scenario) do(op string, now uint64, f fields) (any, Code) {
 	switch op { // facts and ticks
 	case "price":
 		s.Prices.put(f.str("pool"), Price{Low: f.int("price"), High: f.int("price"), Millis: s.Millis})
-		s.sync()
+		s.lending().Sync()
 		return answer{}, OK
 	case "tick":
-		s.sync()
+		s.lending().Sync()
 		return answer{}, OK
 	case "set":
-		var n poolChange
+		var n lending.PoolChange
 		for k, to := range map[string]**bool{"paused": &n.Paused, "frozen": &n.Frozen, "borrow_enabled": &n.BorrowEnabled} {
 			if f.has(k) {
 				b := f.flag(k)
 				*to = &b
 			}
 		}
-		return answer{}, s.setPool(f.str("pool"), n)
+		return answer{}, s.lending().SetPool(f.str("pool"), n)
 	case "supply", "repay":
 		return sc.inflow(op, f)
 	case "outflow_done", "outflow_fail":
 		return sc.settle(op, f)
 	case "socialise":
-		code := s.socialise(f.str("pool"))
+		code := s.lending().Socialise(f.str("pool"))
 		return answer{"liquidity_index": s.Pools.at(f.str("pool")).SupplyIndex}, code
 	}
 
@@ -153,24 +154,24 @@ func (sc *scenario) intent(op, user string, f fields) (any, Code) {
 	}
 	switch op {
 	case "borrow":
-		minted, code := s.borrow(user, f.str("pool"), amount)
+		minted, code := s.lending().Borrow(user, f.str("pool"), amount)
 		return sc.outflow(Outflow{Kind: OutflowBorrow, Account: user, Asset: f.str("pool"), Gross: amount, Minted: minted}, minted), code
 	case "withdraw":
-		held := s.supplyShares(user, f.str("pool"))
-		gross, code := s.withdraw(user, f.str("pool"), amount, all)
+		held := s.lending().SupplyShares(user, f.str("pool"))
+		gross, code := s.lending().Withdraw(user, f.str("pool"), amount, all)
 		if code != OK {
 			return nil, code
 		}
-		burnt := must(fixed.Sub(held, s.supplyShares(user, f.str("pool"))))
+		burnt := must(fixed.Sub(held, s.lending().SupplyShares(user, f.str("pool"))))
 		return sc.outflow(Outflow{Kind: OutflowWithdraw, Account: user, Asset: f.str("pool"), Gross: gross}, burnt), OK
 	case "claim":
-		gross, code := s.claim(user, f.str("pool"))
+		gross, code := s.lending().Claim(user, f.str("pool"))
 		return sc.outflow(Outflow{Kind: OutflowRefund, Account: user, Asset: f.str("pool"), Gross: gross}, fixed.Int{}), code
 	case "liquidate":
 		if all {
 			amount = fixed.Max
 		}
-		l, code := s.liquidate(user, f.str("borrower"), f.str("debt_pool"), f.str("coll_pool"), amount)
+		l, code := s.lending().Liquidate(user, f.str("borrower"), f.str("debt_pool"), f.str("coll_pool"), amount)
 		if code != OK {
 			return nil, code
 		}
@@ -185,12 +186,12 @@ func (sc *scenario) intent(op, user string, f fields) (any, Code) {
 			"coll_shares_seized": l.SharesSeized, "coll_shares_to_liquidator": l.SharesToActor, "bad_debt": bad,
 		}, OK
 	case "cover_deficit":
-		held := s.supplyShares(user, f.str("pool"))
-		covered, code := s.coverDeficit(user, f.str("pool"), amount)
+		held := s.lending().SupplyShares(user, f.str("pool"))
+		covered, code := s.lending().CoverDeficit(user, f.str("pool"), amount)
 		if code != OK {
 			return nil, code
 		}
-		return answer{"covered": covered, "shares": must(fixed.Sub(held, s.supplyShares(user, f.str("pool"))))}, OK
+		return answer{"covered": covered, "shares": must(fixed.Sub(held, s.lending().SupplyShares(user, f.str("pool"))))}, OK
 	}
 	sc.t.Fatalf("unknown operation %q", op)
 	return nil, ""
@@ -213,24 +214,24 @@ func (sc *scenario) inflow(op string, f fields) (any, Code) {
 		}
 		s.Inflows.put(f.str("inflow"), Inflow{})
 	}
-	held := s.supplyShares(user, pool)
+	held := s.lending().SupplyShares(user, pool)
 	credit := func(amount fixed.Int, reason string) answer {
 		if reason != "" {
 			return answer{"suspense": amount, "reason": reason}
 		}
-		return answer{"shares": must(fixed.Sub(s.supplyShares(user, pool), held))}
+		return answer{"shares": must(fixed.Sub(s.lending().SupplyShares(user, pool), held))}
 	}
 	if op == "supply" {
-		reason, code := s.supply(user, pool, amount)
+		reason, code := s.lending().Supply(user, pool, amount)
 		if code != OK {
 			return nil, code
 		}
 		return credit(amount, reason), OK
 	}
 	w := s.View()
-	w.sync()
-	burnt, paid, _ := w.payDebt(user, pool, amount)
-	_, reason, code := s.repay(user, pool, amount)
+	w.lending().Sync()
+	burnt, paid, _ := w.lending().PayDebt(user, pool, amount)
+	_, reason, code := s.lending().Repay(user, pool, amount)
 	if code != OK {
 		return nil, code
 	}
@@ -248,13 +249,13 @@ func (sc *scenario) settle(op string, f fields) (any, Code) {
 		return nil, UnknownOutflow
 	}
 	if op == "outflow_done" {
-		code := s.outflowDone(o.Asset, o.Gross)
+		code := s.lending().OutflowDone(o.Asset, o.Gross)
 		o.State = Paid
 		s.Outflows.put(o.ID, o)
 		return answer{}, code
 	}
-	r, _ := s.View().refund(o, fixed.Int{}, true)
-	code := s.outflowFail(o)
+	r, _ := s.View().lending().Refund(o, fixed.Int{}, true)
+	code := s.lending().OutflowFail(o)
 	o.State = Refunded
 	s.Outflows.put(o.ID, o)
 	out := answer{}
@@ -273,14 +274,14 @@ func (sc *scenario) settle(op string, f fields) (any, Code) {
 func (sc *scenario) snapshot() any {
 	s := sc.s
 	pools, users, suspense := answer{}, answer{}, answer{}
-	for id, p := range s.Pools.all() {
+	for id, p := range s.Pools.All() {
 		pools[id] = answer{
 			"cash": p.Cash, "reserved": p.Reserved, "deficit": p.Deficit, "supply_shares": p.SupplyShares,
 			"treasury_shares": p.TreasuryShares, "debt_shares": p.DebtShares, "liquidity_index": p.SupplyIndex,
 			"borrow_index": p.BorrowIndex, "supply_rate": p.SupplyRate, "borrow_rate": p.BorrowRate, "ts": fixed.New(p.LastSync),
 		}
 	}
-	for id, a := range s.Accounts.all() {
+	for id, a := range s.Accounts.All() {
 		supply, debt := answer{}, answer{}
 		for _, p := range a.Positions {
 			if !p.Supply.IsZero() {
@@ -300,7 +301,7 @@ func (sc *scenario) snapshot() any {
 
 func (sc *scenario) health() any {
 	out := answer{}
-	for id := range sc.s.Accounts.all() {
+	for id := range sc.s.Accounts.All() {
 		h, code := sc.s.Health(id)
 		if code != OK {
 			sc.t.Errorf("health of %s: %s", id, code)

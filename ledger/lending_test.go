@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
 func n(s string) fixed.Int { return fixed.MustParse(s) }
@@ -28,7 +29,7 @@ func lendingState(t *testing.T) *State {
 			t.Fatal(err)
 		}
 		s.Genesis.Pools = append(s.Genesis.Pools, p)
-		s.Pools.put(a.ID, newPool(p, a, s.Time()))
+		s.Pools.put(a.ID, lending.NewPool(p, a, s.Time()))
 	}
 	price(s, "btc", "5000000000000")
 	price(s, "eth", "300000000000")
@@ -49,7 +50,7 @@ func want(t *testing.T, s *State, code Code, op func(*State) Code) {
 		t.Fatalf("code %s, want %s", got, code)
 	}
 	if code == OK {
-		w.refreshRates()
+		w.lending().RefreshRates()
 		*s = *w
 	}
 	if err := s.checkLending(); err != nil {
@@ -60,7 +61,7 @@ func want(t *testing.T, s *State, code Code, op func(*State) Code) {
 func supplied(t *testing.T, s *State, who, pool, amount string) {
 	t.Helper()
 	want(t, s, OK, func(s *State) Code {
-		reason, code := s.supply(who, pool, n(amount))
+		reason, code := s.lending().Supply(who, pool, n(amount))
 		if reason != "" {
 			t.Fatalf("suspended: %s", reason)
 		}
@@ -71,7 +72,7 @@ func supplied(t *testing.T, s *State, who, pool, amount string) {
 // borrows runs borrow and creates the outflow, as the command does.
 func borrows(who, pool, amount string) func(*State) Code {
 	return func(s *State) Code {
-		minted, code := s.borrow(who, pool, n(amount))
+		minted, code := s.lending().Borrow(who, pool, n(amount))
 		open(s, Outflow{Kind: OutflowBorrow, Account: who, Asset: pool, Gross: n(amount), Minted: minted})
 		return code
 	}
@@ -79,7 +80,7 @@ func borrows(who, pool, amount string) func(*State) Code {
 
 func withdraws(who, pool, amount string) func(*State) Code {
 	return func(s *State) Code {
-		gross, code := s.withdraw(who, pool, n(amount), false)
+		gross, code := s.lending().Withdraw(who, pool, n(amount), false)
 		open(s, Outflow{Kind: OutflowWithdraw, Account: who, Asset: pool, Gross: gross})
 		return code
 	}
@@ -134,15 +135,15 @@ func TestWorkedExample(t *testing.T) {
 	}
 	for range 240 {
 		s.Millis += 15_000
-		s.sync()
-		s.refreshRates()
+		s.lending().Sync()
+		s.lending().RefreshRates()
 	}
-	want(t, s, OK, func(s *State) Code { _, _, code := s.repay("alice", "usdt.eth", debt); return code })
+	want(t, s, OK, func(s *State) Code { _, _, code := s.lending().Repay("alice", "usdt.eth", debt); return code })
 	if p := s.Accounts.at("alice").Position("usdt.eth"); !p.Debt.IsZero() || !p.Supply.IsZero() {
 		t.Errorf("left after a full repayment: %+v", p)
 	}
 	want(t, s, OK, func(s *State) Code {
-		gross, code := s.withdraw("alice", "btc", fixed.Int{}, true)
+		gross, code := s.lending().Withdraw("alice", "btc", fixed.Int{}, true)
 		if gross != n("100000000") {
 			t.Errorf("withdrew %s", gross)
 		}
@@ -188,7 +189,7 @@ func TestBorrowRefusals(t *testing.T) {
 		{UnknownPool, "alice", "doge", "1", func(*State) {}},
 	}
 	want(t, s, OK, func(s *State) Code { // carol has collateral for half of it
-		_, code := s.supply("carol", "eth", n("333333333333333"))
+		_, code := s.lending().Supply("carol", "eth", n("333333333333333"))
 		return code
 	})
 	want(t, s, NoCollateral, borrows("nobody", "usdt.eth", "2000000"))
@@ -211,7 +212,7 @@ func TestPriceAge(t *testing.T) {
 	want(t, s, PriceStale, borrows("alice", "usdt.eth", "1000000"))
 	want(t, s, PriceStale, withdraws("alice", "btc", "1000"))
 	want(t, s, OK, withdraws("lender", "usdt.eth", "1000")) // without debt no price is needed
-	if code := s.gates("alice"); code != PriceStale {
+	if code := s.lending().Gates("alice"); code != PriceStale {
 		t.Errorf("gates %s", code)
 	}
 	s.Prices.delete("btc")
@@ -266,7 +267,7 @@ func TestUnfinalSupplyIsNoCollateral(t *testing.T) {
 	s.Tips.put("btc", ChainTip{Height: 104})
 	supplied(t, s, "lender", "usdt.eth", "100000000000")
 	supplied(t, s, "alice", "btc", "100000000")
-	a := s.addUnfinal(s.Accounts.at("alice"), Inflow{Asset: "btc", Chain: "btc", Height: 100}, n("100000000"))
+	a := s.lending().AddUnfinal(s.Accounts.at("alice"), Inflow{Asset: "btc", Chain: "btc", Height: 100}, n("100000000"))
 	s.Accounts.put("alice", a)
 	want(t, s, NoCollateral, borrows("alice", "usdt.eth", "1000000"))
 	want(t, s.View(), OK, withdraws("alice", "btc", "100000000"))
@@ -277,19 +278,19 @@ func TestUnfinalSupplyIsNoCollateral(t *testing.T) {
 	want(t, s, OK, borrows("alice", "usdt.eth", "1000000"))
 
 	// what is not final never carries the debt of what is
-	a = s.addUnfinal(s.Accounts.at("alice"), Inflow{Asset: "btc", Chain: "btc", Height: 101}, n("100000000"))
+	a = s.lending().AddUnfinal(s.Accounts.at("alice"), Inflow{Asset: "btc", Chain: "btc", Height: 101}, n("100000000"))
 	if len(a.Unfinal) != 1 {
 		t.Errorf("final entries kept: %+v", a.Unfinal)
 	}
 	s.Accounts.put("alice", a)
 	want(t, s, HealthFactor, withdraws("alice", "btc", "1000"))
-	for i := range uint64(2 * maxUnfinal) {
-		a = s.addUnfinal(a, Inflow{Asset: "btc", Chain: "btc", Height: 200 + i}, n("1"))
+	for i := range uint64(2 * lending.MaxUnfinal) {
+		a = s.lending().AddUnfinal(a, Inflow{Asset: "btc", Chain: "btc", Height: 200 + i}, n("1"))
 	}
-	if len(a.Unfinal) != maxUnfinal || s.unfinal(a, "btc") != n("100000064") {
-		t.Errorf("%d entries, %s shares", len(a.Unfinal), s.unfinal(a, "btc"))
+	if len(a.Unfinal) != lending.MaxUnfinal || s.lending().Unfinal(a, "btc") != n("100000064") {
+		t.Errorf("%d entries, %s shares", len(a.Unfinal), s.lending().Unfinal(a, "btc"))
 	}
-	if eth := s.addUnfinal(Account{}, Inflow{Asset: "eth", Chain: "eth", Height: 1 << 40}, n("1")); len(eth.Unfinal) != 0 {
+	if eth := s.lending().AddUnfinal(Account{}, Inflow{Asset: "eth", Chain: "eth", Height: 1 << 40}, n("1")); len(eth.Unfinal) != 0 {
 		t.Error("a chain that says itself what is final has no unfinal deposits")
 	}
 }
@@ -298,22 +299,22 @@ func TestUnfinalSupplyIsNoCollateral(t *testing.T) {
 func TestSuspenseAndClaim(t *testing.T) {
 	s := lendingState(t)
 	want(t, s, OK, func(s *State) Code {
-		reason, code := s.supply("alice", "btc", n("99"))
+		reason, code := s.lending().Supply("alice", "btc", n("99"))
 		if reason != string(BelowMin) {
 			t.Errorf("reason %q", reason)
 		}
 		return code
 	})
-	want(t, s, InsufficientBalance, func(s *State) Code { _, code := s.claim("bob", "btc"); return code })
+	want(t, s, InsufficientBalance, func(s *State) Code { _, code := s.lending().Claim("bob", "btc"); return code })
 	var o Outflow
 	want(t, s, OK, func(s *State) Code {
-		amount, code := s.claim("alice", "btc")
+		amount, code := s.lending().Claim("alice", "btc")
 		o = open(s, Outflow{Kind: OutflowRefund, Account: "alice", Asset: "btc", Gross: amount})
 		return code
 	})
-	want(t, s, InsufficientBalance, func(s *State) Code { _, code := s.claim("alice", "btc"); return code })
+	want(t, s, InsufficientBalance, func(s *State) Code { _, code := s.lending().Claim("alice", "btc"); return code })
 	want(t, s, OK, func(s *State) Code {
-		code := s.outflowFail(o)
+		code := s.lending().OutflowFail(o)
 		o.State = Refunded
 		s.Outflows.put(o.ID, o)
 		return code
@@ -321,7 +322,7 @@ func TestSuspenseAndClaim(t *testing.T) {
 	if got := s.Suspense.at("alice/btc").Amount; got != n("99") {
 		t.Errorf("back in suspense: %s", got)
 	}
-	want(t, s, UnknownOutflow, func(s *State) Code { return s.outflowFail(o) })
+	want(t, s, UnknownOutflow, func(s *State) Code { return s.lending().OutflowFail(o) })
 }
 
 // A borrow that failed for the account's own reason is repaid less what the
@@ -334,7 +335,7 @@ func TestRevertIsAnOrdinaryRepayment(t *testing.T) {
 	o := s.Outflows.at(s.NextOutflow)
 	s.Millis += 3_600_000
 	want(t, s, OK, func(s *State) Code {
-		code := s.outflowRevert(o, n("3000000"))
+		code := s.lending().OutflowRevert(o, n("3000000"))
 		o.State = Refunded
 		s.Outflows.put(o.ID, o)
 		return code
@@ -354,7 +355,7 @@ func TestRevertIsAnOrdinaryRepayment(t *testing.T) {
 // count as 3 (spec: lending §9).
 func TestSocialise(t *testing.T) {
 	s := lendingState(t)
-	socialise := func(s *State) Code { return s.socialise("btc") }
+	socialise := func(s *State) Code { return s.lending().Socialise("btc") }
 	want(t, s, NoDeficit, socialise)
 	one := fixed.New(1)
 	p := s.Pools.at("btc")
@@ -414,7 +415,7 @@ func TestPoolParamValidate(t *testing.T) {
 			t.Errorf("%s: accepted", name)
 		}
 		s := lendingState(t)
-		want(t, s, BadParam, func(s *State) Code { return s.setPool(p.Asset, poolChange{Param: &p}) })
+		want(t, s, BadParam, func(s *State) Code { return s.lending().SetPool(p.Asset, lending.PoolChange{Param: &p}) })
 	}
 }
 
@@ -423,7 +424,7 @@ func TestAccrualFreezesOnOverflow(t *testing.T) {
 	s := lendingState(t)
 	p := s.Pools.at("btc")
 	p.SupplyIndex, p.SupplyRate = fixed.Max, fixed.Ray
-	q := p.accrue(p.LastSync + 1)
+	q := p.Accrue(p.LastSync + 1)
 	if !q.Frozen || q.SupplyIndex != fixed.Max || q.LastSync != p.LastSync+1 {
 		t.Errorf("pool %+v", q)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
 // go test ./ledger -run TestLendingVectors -v -args -vectors FILE
@@ -294,7 +295,7 @@ func paramOf(f fields) PoolParam {
 }
 
 func poolOf(f fields) Pool {
-	p := newPool(paramOf(f.sub("params")), AssetParam{}, 0)
+	p := lending.NewPool(paramOf(f.sub("params")), AssetParam{}, 0)
 	for k, to := range map[string]*fixed.Int{
 		"cash": &p.Cash, "deficit": &p.Deficit, "supply_shares": &p.SupplyShares, "debt_shares": &p.DebtShares,
 		"treasury_shares": &p.TreasuryShares, "liquidity_index": &p.SupplyIndex, "borrow_index": &p.BorrowIndex,
@@ -308,8 +309,8 @@ func poolOf(f fields) Pool {
 
 func ratesVector(f fields) any {
 	p := poolOf(f)
-	u, err := p.utilisation()
-	borrow, supply, err2 := p.rates()
+	u, err := p.Utilisation()
+	borrow, supply, err2 := p.Rates()
 	if err := errors.Join(err, err2); err != nil {
 		return arithErr(err)
 	}
@@ -317,7 +318,7 @@ func ratesVector(f fields) any {
 }
 
 func linearVector(f fields) any {
-	n, err := linearFactor(f.int("rate"), f.u64("dt"))
+	n, err := lending.LinearFactor(f.int("rate"), f.u64("dt"))
 	if err != nil {
 		return arithErr(err)
 	}
@@ -325,7 +326,7 @@ func linearVector(f fields) any {
 }
 
 func compoundVector(f fields) any {
-	w, err := compoundFactor(f.int("rate"), f.u64("dt"))
+	w, err := lending.CompoundFactor(f.int("rate"), f.u64("dt"))
 	if err != nil {
 		return arithErr(err)
 	}
@@ -336,16 +337,16 @@ func accrueVector(f fields) any {
 	p := poolOf(f)
 	var c fixed.Calc
 	rate := func() (borrow, supply fixed.Int) {
-		b, s, err := p.rates()
+		b, s, err := p.Rates()
 		return c.Int(b, err), s
 	}
 	p.BorrowRate, p.SupplyRate = rate()
 	out := answer{"borrow_rate_before": p.BorrowRate, "supply_rate_before": p.SupplyRate}
-	p = p.accrue(f.u64("dt"))
+	p = p.Accrue(f.u64("dt"))
 	if p.Frozen {
 		f.t.Error("the pool froze")
 	}
-	again := p.accrue(p.LastSync)
+	again := p.Accrue(p.LastSync)
 	if again != p { // I23
 		f.t.Error("a second sync at one time changed the pool")
 	}
@@ -360,17 +361,17 @@ func accrueVector(f fields) any {
 }
 
 func apyVector(f fields) any {
-	n, err := yearlyYield(f.int("apr"), f.u64("interval_seconds"))
+	n, err := lending.YearlyYield(f.int("apr"), f.u64("interval_seconds"))
 	if err != nil {
 		return arithErr(err)
 	}
 	return answer{"apy": n}
 }
 
-func legsOf(f fields) []leg {
-	var legs []leg
+func legsOf(f fields) []lending.Leg {
+	var legs []lending.Leg
 	for _, p := range f.list("positions") {
-		legs = append(legs, leg{
+		legs = append(legs, lending.Leg{
 			Decimals: uint8(p.u64("decimals")), Low: p.int("price"), High: p.int("price"),
 			Supply: p.int("supply"), Collateral: p.int("supply"), Debt: p.int("debt"), LT: p.u64("lt"), LTV: p.u64("ltv"),
 		})
@@ -379,11 +380,11 @@ func legsOf(f fields) []leg {
 }
 
 func healthVector(f fields) any {
-	h, err := weigh(legsOf(f))
+	h, err := lending.Weigh(legsOf(f))
 	if err != nil {
 		return arithErr(err)
 	}
-	v, err := h.view()
+	v, err := h.View()
 	if err != nil {
 		return arithErr(err)
 	}
@@ -398,7 +399,7 @@ func healthVector(f fields) any {
 	return out
 }
 
-func most(f fields, of func([]leg, int, fixed.Int) fixed.Int) any {
+func most(f fields, of func([]lending.Leg, int, fixed.Int) fixed.Int) any {
 	limit := fixed.Max
 	if f.has("cash") {
 		limit = f.int("cash")
@@ -407,22 +408,22 @@ func most(f fields, of func([]leg, int, fixed.Int) fixed.Int) any {
 }
 
 func liquidationPriceVector(f fields) any {
-	return answer{"price": liquidationPrice(legsOf(f), int(f.u64("index")))}
+	return answer{"price": lending.LiquidationPrice(legsOf(f), int(f.u64("index")))}
 }
 
 func liquidationVector(f fields) any {
-	if f.int("min_max_close_factor_value") != closeFully || f.int("min_leftover_value") != minLeftover {
+	if f.int("min_max_close_factor_value") != lending.CloseFully || f.int("min_leftover_value") != lending.MinLeftover {
 		f.t.Error("other limits than ours")
 	}
 	legs, coll, debt := legsOf(f), int(f.u64("coll")), int(f.u64("debt"))
-	r, code := seize(legs, coll, debt, f.int("to_cover"), seizeRules{Bonus: f.u64("bonus_bps"), Fee: f.u64("fee_bps")})
+	r, code := lending.Seize(legs, coll, debt, f.int("to_cover"), lending.SeizeRules{Bonus: f.u64("bonus_bps"), Fee: f.u64("fee_bps")})
 	if code != OK {
 		return answer{"err": code}
 	}
 	var c fixed.Calc
 	legs[coll].Collateral = c.Sub(legs[coll].Collateral, r.Seized)
 	legs[debt].Debt = c.Sub(legs[debt].Debt, r.Repaid)
-	after, err := weigh(legs)
+	after, err := lending.Weigh(legs)
 	if err := errors.Join(err, c.Err()); err != nil {
 		return arithErr(err)
 	}
@@ -434,7 +435,7 @@ func liquidationVector(f fields) any {
 }
 
 func targetVector(f fields) any {
-	n, ok, err := targetRepay(f.int("debt_value"), f.wide("sum_lt"), f.u64("lt_bps"), f.u64("bonus_bps"), f.int("target_hf"))
+	n, ok, err := lending.TargetRepay(f.int("debt_value"), f.wide("sum_lt"), f.u64("lt_bps"), f.u64("bonus_bps"), f.int("target_hf"))
 	switch {
 	case err != nil:
 		return arithErr(err)
@@ -449,7 +450,7 @@ func priceGuardVector(f fields) any {
 	var c fixed.Calc
 	gap := c.Sub(old.Max(next), old.Min(next))
 	return answer{
-		"accept":              !deviates(old, next, f.u64("max_deviation_bps")),
+		"accept":              !lending.Deviates(old, next, f.u64("max_deviation_bps")),
 		"deviation_bps_floor": c.MulDivFloor(gap, fixed.Bps, old),
 	}
 }
@@ -553,25 +554,25 @@ func subaccountMappedVector(f fields) any {
 }
 
 // passes reports whether the legs pass both gates.
-func passes(legs []leg) bool {
-	h, err := weigh(legs)
-	return err == nil && h.gate() == OK
+func passes(legs []lending.Leg) bool {
+	h, err := lending.Weigh(legs)
+	return err == nil && h.Gate() == OK
 }
 
 // mostBorrow is the largest amount of a leg's asset, at most limit, whose debt
 // keeps both gates.
-func mostBorrow(legs []leg, i int, limit fixed.Int) fixed.Int {
-	return largest(limit, func(x fixed.Int) bool {
+func mostBorrow(legs []lending.Leg, i int, limit fixed.Int) fixed.Int {
+	return lending.Largest(limit, func(x fixed.Int) bool {
 		var c fixed.Calc
 		debt := c.Add(legs[i].Debt, x)
-		return c.Err() == nil && passes(with(legs, i, func(l *leg) { l.Debt = debt }))
+		return c.Err() == nil && passes(lending.With(legs, i, func(l *lending.Leg) { l.Debt = debt }))
 	})
 }
 
 // mostWithdraw is the largest amount of a leg's supply, at most limit, without
 // which both gates hold.
-func mostWithdraw(legs []leg, i int, limit fixed.Int) fixed.Int {
-	return largest(limit.Min(legs[i].Supply), func(x fixed.Int) bool {
+func mostWithdraw(legs []lending.Leg, i int, limit fixed.Int) fixed.Int {
+	return lending.Largest(limit.Min(legs[i].Supply), func(x fixed.Int) bool {
 		var c fixed.Calc
 		rest := c.Sub(legs[i].Supply, x)
 		free := c.Sub(legs[i].Supply, legs[i].Collateral) // not final: no collateral
@@ -579,6 +580,6 @@ func mostWithdraw(legs []leg, i int, limit fixed.Int) fixed.Int {
 		if free.Less(rest) {
 			left = c.Sub(rest, free)
 		}
-		return c.Err() == nil && passes(with(legs, i, func(l *leg) { l.Supply, l.Collateral = rest, left }))
+		return c.Err() == nil && passes(lending.With(legs, i, func(l *lending.Leg) { l.Supply, l.Collateral = rest, left }))
 	})
 }

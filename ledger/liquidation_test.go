@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
 // under returns a state where alice's loan is liquidatable and bob, who lent,
@@ -20,7 +21,7 @@ func under(t *testing.T) *State {
 
 func liquidates(who, whom, debt, coll string) func(*State) Code {
 	return func(s *State) Code {
-		_, code := s.liquidate(who, whom, debt, coll, fixed.Max)
+		_, code := s.lending().Liquidate(who, whom, debt, coll, fixed.Max)
 		return code
 	}
 }
@@ -39,7 +40,7 @@ func TestLiquidationRefusals(t *testing.T) {
 	p.Suspect, p.SusLow, p.SusHigh = s.Millis, p.Low, p.High
 	s.Prices.put("btc", p)
 	w = s.View()
-	w.Millis += suspectMaxMillis - 1
+	w.Millis += lending.SuspectMaxMillis - 1
 	want(t, w.View(), PriceSuspect, liquidates("bob", "alice", "usdt.eth", "btc"))
 	w.Millis++ // no round closed meanwhile: a crash blocks nobody longer (spec: lending §12.4)
 	want(t, w, OK, liquidates("bob", "alice", "usdt.eth", "btc"))
@@ -70,7 +71,7 @@ func TestLiquidatorsOwnGates(t *testing.T) {
 	s.Pools.put("btc", p)
 	want(t, s, HealthFactor, func(s *State) Code {
 		price(s, "eth", "390000000000")
-		_, code := s.liquidate("bob", "alice", "usdt.eth", "btc", fixed.Max)
+		_, code := s.lending().Liquidate("bob", "alice", "usdt.eth", "btc", fixed.Max)
 		return code
 	})
 }
@@ -80,7 +81,7 @@ func TestLiquidatorsOwnGates(t *testing.T) {
 func TestUnfinalSupplyIsNotSeized(t *testing.T) {
 	s := under(t)
 	supplied(t, s, "alice", "btc", "50000000")
-	a := s.addUnfinal(s.Accounts.at("alice"), Inflow{Asset: "btc", Chain: "btc", Height: 1}, n("50000000"))
+	a := s.lending().AddUnfinal(s.Accounts.at("alice"), Inflow{Asset: "btc", Chain: "btc", Height: 1}, n("50000000"))
 	s.Accounts.put("alice", a)
 	price(s, "btc", "3000000000000") // all that counts does not cover the debt
 	want(t, s, OK, liquidates("bob", "alice", "usdt.eth", "btc"))

@@ -6,6 +6,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
 // A lender sends an insolvent borrower 3 USD that are not final, and then leaves.
@@ -18,7 +19,7 @@ func TestUnfinalDustDoesNotPostponeWriteOff(t *testing.T) {
 		c.refresh()
 		c.accepts(liquidator, c.liquidate(borrower, "max", "", "0"))
 		c.explainedLiquidation()
-		if owed := c.s.owedIn(id, "usdt.eth"); version >= 3 && !near(owed, n("3000000")) {
+		if owed := c.s.lending().OwedIn(id, "usdt.eth"); version >= 3 && !near(owed, n("3000000")) {
 			t.Errorf("the borrower owes %s on a deposit of 3 USD", owed)
 		}
 		if code := c.ask(runner, c.payout(address.ActionWithdraw, "usdt.eth", c.lessFees(accountOf(c, runner), "50000000000").String(), payeeETH, "10000000")); code != want {
@@ -87,7 +88,7 @@ func TestDebtWithoutCollateralIsWrittenOff(t *testing.T) {
 		// The deposit confirms after all. Its owner has had it once already.
 		f.Height, f.Block = c.s.Tips.at(Bitcoin).Height, "block-3"
 		c.all(KindInflow, f)
-		has := must(fixed.Add(c.s.suppliedIn(id, "btc"), c.s.Suspense.at(id+"/btc").Amount))
+		has := must(fixed.Add(c.s.lending().SuppliedIn(id, "btc"), c.s.Suspense.at(id+"/btc").Amount))
 		if p := c.s.Pools.at("btc"); !has.IsZero() || !near(p.Deficit, fixed.Int{}) || c.s.ReversalDebts.len() != 0 {
 			t.Errorf("after the deposit came back its owner has %s, and the deficit is %s", has, p.Deficit)
 		}
@@ -96,8 +97,8 @@ func TestDebtWithoutCollateralIsWrittenOff(t *testing.T) {
 
 func TestLiquidationThatRepaysNothingIsRefused(t *testing.T) {
 	c, loan, code := liquidateDust(t, 3)
-	if code != NoCollateral || !c.s.supplyShares(loan, "eth").IsZero() {
-		t.Errorf("%s, and the empty account has %s wei", code, c.s.supplyShares(loan, "eth"))
+	if code != NoCollateral || !c.s.lending().SupplyShares(loan, "eth").IsZero() {
+		t.Errorf("%s, and the empty account has %s wei", code, c.s.lending().SupplyShares(loan, "eth"))
 	}
 }
 
@@ -109,7 +110,7 @@ func (c *cluster) writeOffOf(borrower wallet, pool string) address.Command {
 }
 
 func (c *cluster) holdsBTC(id AccountID) fixed.Int {
-	return must(fixed.Add(c.s.suppliedIn(id, "btc"), c.s.Suspense.at(id+"/btc").Amount))
+	return must(fixed.Add(c.s.lending().SuppliedIn(id, "btc"), c.s.Suspense.at(id+"/btc").Amount))
 }
 
 // The deposit is undone while its withdrawal is still queued, so nothing has been lost yet.
@@ -151,19 +152,19 @@ func TestWriteOffRefundsQueuedWithdrawal(t *testing.T) {
 }
 
 func TestRecordedWriteOffOfEarlierRulesIgnoresSupplyThatIsNoCollateral(t *testing.T) {
-	legs := []leg{{Supply: n("5"), Low: n("1")}, {Debt: n("9"), High: n("1")}}
+	legs := []lending.Leg{{Supply: n("5"), Low: n("1")}, {Debt: n("9"), High: n("1")}}
 	for want, lost := range map[string]BadDebt{"0": {Debt: n("9")}, "5": {Debt: n("4"), Shares: n("4")}} {
-		if b, err := recordedBacking(legs, []BadDebt{lost}); err != nil || b.supply != n(want) {
-			t.Errorf("%+v: a backing of %s, want %s: %v", lost, b.supply, want, err)
+		if b, err := lending.RecordedBacking(legs, []BadDebt{lost}); err != nil || b.Supply != n(want) {
+			t.Errorf("%+v: a backing of %s, want %s: %v", lost, b.Supply, want, err)
 		}
 	}
 }
 
 func TestSmallReversalDoesNotPostponeWriteOff(t *testing.T) {
 	c, liquidator, borrower := dipped(t, "3000000000000", underRules(3))
-	c.s.noteReversalDebt(&fixed.Calc{}, accountOf(c, borrower), "usdt.eth", n("100000000"))
+	c.s.lending().NoteReversalDebt(&fixed.Calc{}, accountOf(c, borrower), "usdt.eth", n("100000000"))
 	c.accepts(liquidator, c.liquidate(borrower, "max", "", "0"))
-	if owed := c.s.owedIn(accountOf(c, borrower), "usdt.eth"); !owed.IsZero() {
+	if owed := c.s.lending().OwedIn(accountOf(c, borrower), "usdt.eth"); !owed.IsZero() {
 		t.Errorf("the borrower still owes %s", owed)
 	}
 }
@@ -207,7 +208,7 @@ func TestBondsDoNotPayForOrdinaryReorganization(t *testing.T) {
 	}
 	f.Height, f.Block = c.s.Tips.at(Bitcoin).Height, "block-3"
 	c.all(KindInflow, f)
-	if left := c.s.suppliedIn(bond, "btc"); !near(left, n("60000000")) {
+	if left := c.s.lending().SuppliedIn(bond, "btc"); !near(left, n("60000000")) {
 		t.Errorf("the bond has %s of 60000000, and the treasury has %s", left, c.s.Pools.at("btc").TreasuryShares)
 	}
 }

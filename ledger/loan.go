@@ -3,6 +3,7 @@ package ledger
 import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
 // A simple loan is one signed request and then coins only (spec: lending F1):
@@ -60,7 +61,7 @@ const (
 	maxLoansLooked = 512
 	// loanRounding is how many SupplyShares may be missing from the collateral: one
 	// for the rounding of each of as many deposits.
-	loanRounding = maxUnfinal
+	loanRounding = lending.MaxUnfinal
 	// loanRefundBps of the collateral may be spent on giving it back even where the
 	// signed Max fee is worth less: that was signed for another chain.
 	loanRefundBps = 100
@@ -115,7 +116,7 @@ func (x *execution) openLoan(r Request) Code {
 // and fills in what follows from the prices of this moment.
 func (x *execution) tryTerms(id AccountID, l Loan) (Loan, Code) {
 	s := x.s
-	if reason, code := s.supply(id, l.CollateralPool, l.Collateral); code != OK {
+	if reason, code := s.lending().Supply(id, l.CollateralPool, l.Collateral); code != OK {
 		return l, code
 	} else if reason != "" {
 		return l, Code(reason)
@@ -124,7 +125,7 @@ func (x *execution) tryTerms(id AccountID, l Loan) (Loan, Code) {
 		return l, code
 	}
 	s = x.s
-	h, code := s.weighAccount(s.Accounts.at(id), cautious)
+	h, code := s.lending().WeighAccount(s.Accounts.at(id), lending.Cautious)
 	if code != OK {
 		return l, code
 	}
@@ -229,11 +230,11 @@ func (x *execution) advanceLoan(id AccountID) {
 // or not final yet.
 func (x *execution) grantLoan(id AccountID, l Loan) Code {
 	s := x.s
-	s.sync()
+	s.lending().Sync()
 	acc := s.Accounts.at(id)
 	var c fixed.Calc
 	need := l.needs(&c, s.Pools.at(l.CollateralPool))
-	have := c.Add(s.collateral(acc, acc.Position(l.CollateralPool)), fixed.New(loanRounding))
+	have := c.Add(s.lending().Collateral(acc, acc.Position(l.CollateralPool)), fixed.New(loanRounding))
 	if c.Err() != nil {
 		return Arith
 	}
@@ -245,8 +246,8 @@ func (x *execution) grantLoan(id AccountID, l Loan) Code {
 		return code
 	}
 	s = x.s
-	code = s.passGates(s.Accounts.at(id), s.Params.PriceMaxAge, func(h Health) Code {
-		if fixed.Product(h.CollValue, fixed.New(l.LTV+s.Params.LoanSlippageBps)).Less(h.debt()) {
+	code = s.lending().PassGates(s.Accounts.at(id), s.Params.PriceMaxAge, func(h Health) Code {
+		if fixed.Product(h.CollValue, fixed.New(l.LTV+s.Params.LoanSlippageBps)).Less(h.Debt()) {
 			return MaxLTV
 		}
 		return OK
@@ -267,9 +268,9 @@ func (x *execution) grantLoan(id AccountID, l Loan) Code {
 // automatic second payment (spec: lending §11.4).
 func (x *execution) returnLoan(id AccountID, l Loan) Code {
 	to := must(address.SplitCAIP10(l.RefundTo))
-	x.s.sync()
+	x.s.lending().Sync()
 	pool := x.s.Pools.at(l.CollateralPool)
-	supplied, err := fixed.MulDivFloor(x.s.supplyShares(id, l.CollateralPool), pool.SupplyIndex, fixed.Ray)
+	supplied, err := fixed.MulDivFloor(x.s.lending().SupplyShares(id, l.CollateralPool), pool.SupplyIndex, fixed.Ray)
 	if err != nil {
 		return Arith
 	}

@@ -98,7 +98,7 @@ func (s *State) noteReturnDeposit(in Inflow) {
 }
 
 func (s *State) bitcoinPending(height uint64) bool {
-	return height != 0 && s.pending(Unfinal{Chain: Bitcoin, Height: height})
+	return height != 0 && s.lending().Pending(Unfinal{Chain: Bitcoin, Height: height})
 }
 
 // scheduleReturns follows every command and task. For each account written since before, it
@@ -108,17 +108,17 @@ func (x *execution) scheduleReturns(before *State) {
 	if s.Version < 3 {
 		return
 	}
-	for w := s.Accounts.written; w != nil && w != before.Accounts.written; w = w.before {
-		row := s.Loans.row(w.id)
+	for w := s.Accounts.rw.Written; w != nil && w != before.Accounts.rw.Written; w = w.Before {
+		row := s.Loans.row(w.Id)
 		if row == nil || row.Phase != LoanGranted || !row.AutoReturns() {
 			continue
 		}
-		l, repaid := *row, !s.Accounts.at(w.id).Indebted()
+		l, repaid := *row, !s.Accounts.at(w.Id).Indebted()
 		if !repaid && !l.Return.Repaid {
 			continue
 		}
 		if !l.Return.Repaid {
-			x.emit(Event{Name: "loan-repaid", Account: w.id, Asset: l.Pool})
+			x.emit(Event{Name: "loan-repaid", Account: w.Id, Asset: l.Pool})
 		}
 		l.Return.Repaid, l.Return.Since = repaid, s.Millis
 		l.Return.Collateral.Code, l.Return.Overpayment.Code = "", ""
@@ -126,7 +126,7 @@ func (x *execution) scheduleReturns(before *State) {
 		if repaid {
 			due = s.Millis + 1
 		}
-		s.putReturn(w.id, l, due)
+		s.putReturn(w.Id, l, due)
 	}
 }
 
@@ -160,7 +160,7 @@ func (x *execution) attemptReturns() {
 // attemptReturn pays what each leg can pay now, and cancels the retry unless a leg is blocked.
 func (x *execution) attemptReturn(id AccountID) {
 	s := x.s
-	s.sync()
+	s.lending().Sync()
 	l, due := s.Loans.at(id), uint64(0)
 	for _, leg := range l.returnLegs() {
 		switch {
@@ -232,7 +232,7 @@ func (x *execution) returnLeg(id AccountID, leg returnTerms, depositHeight uint6
 
 // heldForReturn is what an account holds of an asset, in base units.
 func (s *State) heldForReturn(id AccountID, pool string) (supplied, suspended fixed.Int) {
-	supplied = must(fixed.MulDivFloor(s.supplyShares(id, pool), s.Pools.at(pool).SupplyIndex, fixed.Ray))
+	supplied = must(fixed.MulDivFloor(s.lending().SupplyShares(id, pool), s.Pools.at(pool).SupplyIndex, fixed.Ray))
 	return supplied, s.Suspense.at(id + "/" + pool).Amount
 }
 
@@ -249,10 +249,10 @@ func (s *State) returnableSupply(p payment, supplied fixed.Int) (fixed.Int, Code
 		}
 	}
 	shares := a.Position(p.pool).Supply
-	final := must(fixed.Sub(shares, s.unfinal(a, p.pool).Min(shares)))
+	final := must(fixed.Sub(shares, s.lending().Unfinal(a, p.pool).Min(shares)))
 	limit(must(fixed.MulDivFloor(final, pool.SupplyIndex, fixed.Ray)), notFinal)
 	limit(pool.Cash, NoLiquidity)
-	if left, limited := s.mayWithdraw(a, pool); limited {
+	if left, limited := s.lending().MayWithdraw(a, pool); limited {
 		limit(left, DeficitLimit)
 	}
 	if hour, _ := s.Capacities(p.pool); !hour.IsZero() {

@@ -260,7 +260,7 @@ func (s *State) checkNative() error {
 			return fmt.Errorf("sender %s: %s came in, %s went out or is there", addr, in, out)
 		}
 	}
-	for id, p := range s.Pools.all() {
+	for id, p := range s.Pools.All() {
 		if p.Unswept != unswept[id] {
 			return fmt.Errorf("pool %s: %s not swept, at its addresses %s", id, p.Unswept, unswept[id])
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/lending"
 	"pgregory.net/rapid"
 )
 
@@ -93,7 +94,7 @@ func (c offerCluster) rejectsFill(offer uint64, units string, want Code) {
 
 func (c offerCluster) ended(offer uint64, why string) {
 	c.t.Helper()
-	if e, _ := c.event(EventOfferEnded); e.Note != fmt.Sprint(offer, " ", why) || c.s.Offers.has(offerKey(c.id, offer)) {
+	if e, _ := c.event(EventOfferEnded); e.Note != fmt.Sprint(offer, " ", why) || c.s.Offers.has(lending.OfferKey(c.id, offer)) {
 		c.t.Fatalf("offer %d did not end as %s: %+v", offer, why, c.last.Events)
 	}
 }
@@ -123,8 +124,8 @@ func TestOfferIsFilledInParts(t *testing.T) {
 		t.Errorf("the rest: %+v", f)
 	}
 	c.ended(offer, "filled")
-	if c.s.suppliedIn(lender, "btc") != n("20000000") || c.s.suppliedIn(c.id, "btc") != n("80000000") || c.s.Pools.at("usdt.eth").Cash != cash {
-		t.Errorf("the filler has %s, the borrower %s", c.s.suppliedIn(lender, "btc"), c.s.suppliedIn(c.id, "btc"))
+	if c.s.lending().SuppliedIn(lender, "btc") != n("20000000") || c.s.lending().SuppliedIn(c.id, "btc") != n("80000000") || c.s.Pools.at("usdt.eth").Cash != cash {
+		t.Errorf("the filler has %s, the borrower %s", c.s.lending().SuppliedIn(lender, "btc"), c.s.lending().SuppliedIn(c.id, "btc"))
 	}
 	if c.s.Accounts.at(lender).Liquidated != c.s.Millis {
 		t.Error("the filler's payouts do not wait for fresh prices")
@@ -204,15 +205,15 @@ func TestSmallDebtsCannotFillTheTableOfOffers(t *testing.T) {
 		offers int
 		code   Code
 		kept   bool
-	}{{small, crowdedOffers, OK, true}, {small, crowdedOffers + 1, OfferLimit, false}, {large, crowdedOffers + 1, OK, true}, {large, MaxOffers, OfferLimit, true}} {
+	}{{small, lending.CrowdedOffers, OK, true}, {small, lending.CrowdedOffers + 1, OfferLimit, false}, {large, lending.CrowdedOffers + 1, OK, true}, {large, MaxOffers, OfferLimit, true}} {
 		c := tc.c
 		for c.s.Offers.len() < tc.offers { // These sort behind the borrower's.
 			c.s.Offers.put(fmt.Sprint("z", c.s.Offers.len()), Offer{})
 		}
 		_, code := c.preview(c.text(c.borrower, c.offer("max")))
 		x := &execution{s: c.s.View()}
-		x.sweepOffers()
-		if kept := x.s.Offers.has(offerKey(c.id, offer)); code != tc.code || kept != tc.kept {
+		x.lending().SweepOffers()
+		if kept := x.s.Offers.has(lending.OfferKey(c.id, offer)); code != tc.code || kept != tc.kept {
 			t.Errorf("case %d: a new offer is %s, the old one is kept: %v", i, code, kept)
 		}
 	}
@@ -247,7 +248,7 @@ func TestFillIsRejected(t *testing.T) {
 		"unfinal collateral":   {func(c offerCluster) { c.markUnfinal(c.id, "btc") }, NoCollateral},
 		"unfinal payment":      {func(c offerCluster) { c.markUnfinal(lender, "usdt.eth") }, InsufficientBalance},
 		"a stale gift": {func(c offerCluster) {
-			c.s.mint(c.id, "eth", fixed.New(1))
+			c.s.lending().Mint(c.id, "eth", fixed.New(1))
 			c.given("eth", fixed.New(1))
 			c.s.Prices.delete("eth")
 		}, OK},
@@ -266,7 +267,7 @@ func TestFillIsRejected(t *testing.T) {
 // markUnfinal makes all of an account's supply in a pool wait for Bitcoin blocks.
 func (c offerCluster) markUnfinal(id AccountID, pool string) {
 	in := Inflow{Asset: pool, Chain: Bitcoin, Height: c.s.Tips.at(Bitcoin).Height}
-	c.s.Accounts.put(id, c.s.addUnfinal(c.s.Accounts.at(id), in, c.s.supplyShares(id, pool)))
+	c.s.Accounts.put(id, c.s.lending().AddUnfinal(c.s.Accounts.at(id), in, c.s.lending().SupplyShares(id, pool)))
 }
 
 func TestFillHoldsTheFillerToTheirGates(t *testing.T) {
@@ -318,7 +319,7 @@ func TestFillCountsAgainstBothDeficitLimits(t *testing.T) {
 		c.changePool(pool, func(p *Pool) {
 			p.Deficit, p.FeeLosses, p.Cash = n(deficit), must(fixed.Add(p.FeeLosses, n(deficit))), must(fixed.Sub(p.Cash, n(deficit)))
 		})
-		c.s.refreshRates()
+		c.s.lending().RefreshRates()
 		if !c.s.Pools.at(pool).Impaired.Open {
 			t.Fatalf("%s is not impaired", pool)
 		}
@@ -330,15 +331,15 @@ func TestFillCountsAgainstBothDeficitLimits(t *testing.T) {
 		return code
 	}
 	c := impair("btc", "80000000")
-	if code := apply(c, "max"); code != OK || c.s.suppliedIn(c.id, "btc") != n("80000000") {
-		t.Errorf("with 80%% of the collateral's pool lost: %s, the borrower keeps %s", code, c.s.suppliedIn(c.id, "btc"))
+	if code := apply(c, "max"); code != OK || c.s.lending().SuppliedIn(c.id, "btc") != n("80000000") {
+		t.Errorf("with 80%% of the collateral's pool lost: %s, the borrower keeps %s", code, c.s.lending().SuppliedIn(c.id, "btc"))
 	}
 	if code := apply(c, "max"); code != DeficitLimit {
 		t.Errorf("beyond the borrower's limit: %s", code)
 	}
 	c = impair("usdt.eth", "70000000000")
 	lender := c.s.Accounts.at(accountOf(c.cluster, c.lender))
-	c.s.Accounts.put(lender.ID, must(withdrew(lender, c.s.Pools.at("usdt.eth"), n("15000000000"))))
+	c.s.Accounts.put(lender.ID, must(lending.Withdrew(lender, c.s.Pools.at("usdt.eth"), n("15000000000"))))
 	if first, second := apply(c, "10000000000"), apply(c, "10000000000"); first != OK || second != DeficitLimit {
 		t.Errorf("within and beyond the filler's limit: %s, %s", first, second)
 	}
@@ -362,8 +363,8 @@ func TestOffersEnd(t *testing.T) {
 
 	offer = c.place("max") // The next loan comes before the next sweep.
 	owed, _ := c.s.FullRepay(c.id, "usdt.eth", 0)
-	c.s.repay(c.id, "usdt.eth", owed)
-	c.s.refreshRates()
+	c.s.lending().Repay(c.id, "usdt.eth", owed)
+	c.s.lending().RefreshRates()
 	if open := c.s.OffersOf(c.id); len(open) != 0 {
 		t.Errorf("open without debt: %+v", open)
 	}
@@ -374,10 +375,10 @@ func TestOffersEnd(t *testing.T) {
 func TestOffersAreSweptAndListedInSlices(t *testing.T) {
 	c := newOfferCluster(t)
 	first, second := c.place("max"), c.place("max")
-	lapsed := c.s.Offers.at(offerKey(c.id, first))
-	for i := range offersScanned {
+	lapsed := c.s.Offers.at(lending.OfferKey(c.id, first))
+	for i := range lending.OffersScanned {
 		lapsed.Account = fmt.Sprintf("%032x", i)
-		c.s.Offers.put(lapsed.key(), lapsed)
+		c.s.Offers.put(lapsed.Key(), lapsed)
 	}
 	var pages [][]uint64
 	for cursor := ""; cursor != "" || pages == nil; {
@@ -392,7 +393,7 @@ func TestOffersAreSweptAndListedInSlices(t *testing.T) {
 	if want := [][]uint64{nil, {first}, {second}}; !slices.EqualFunc(pages, want, slices.Equal) {
 		t.Errorf("pages %v, want %v", pages, want)
 	}
-	for _, want := range []int{offersScanned - offersSwept + 2, 2} {
+	for _, want := range []int{lending.OffersScanned - lending.OffersSwept + 2, 2} {
 		if c.beat(); c.s.Offers.len() != want {
 			t.Errorf("%d offers after a beat, want %d", c.s.Offers.len(), want)
 		}
@@ -421,7 +422,7 @@ func TestFillsKeepTheOffersTerms(t *testing.T) {
 				continue
 			}
 			filled++
-			if broken := brokenOfferTerm(before, c.s, before.Offers.at(offerKey(c.id, offer))); broken != "" {
+			if broken := brokenOfferTerm(before, c.s, before.Offers.at(lending.OfferKey(c.id, offer))); broken != "" {
 				t.Fatalf("%s: %+v", broken, c.last.Events)
 			}
 		}
@@ -446,11 +447,11 @@ func brokenOfferTerm(before, after *State, o Offer) string {
 		d := new(big.Int).Sub(num(was), num(is))
 		return d.Add(d, big.NewInt(rounding))
 	}
-	owed, owes := before.owedIn(o.Account, o.Pool), after.owedIn(o.Account, o.Pool)
-	repaid, sold := fell(owed, owes, 2), fell(before.suppliedIn(o.Account, o.CollateralPool), after.suppliedIn(o.Account, o.CollateralPool), -2)
+	owed, owes := before.lending().OwedIn(o.Account, o.Pool), after.lending().OwedIn(o.Account, o.Pool)
+	repaid, sold := fell(owed, owes, 2), fell(before.lending().SuppliedIn(o.Account, o.CollateralPool), after.lending().SuppliedIn(o.Account, o.CollateralPool), -2)
 	debt, coll := before.Pools.at(o.Pool), before.Pools.at(o.CollateralPool)
 	debtCoin, collCoin := num(must(fixed.Pow10(debt.Decimals))), num(must(fixed.Pow10(coll.Decimals)))
-	low := before.quote(&coll, before.Prices.at(o.CollateralPool), asClosed).empty.Low
+	low := before.lending().Quote(&coll, before.Prices.at(o.CollateralPool), lending.AsClosed).Empty.Low
 	soldValue, repaidValue := mul(sold, num(low), debtCoin), mul(repaid, num(before.Prices.at(o.Pool).High), collCoin)
 	was, _ := before.Health(o.Account)
 	is, _ := after.Health(o.Account)

@@ -68,36 +68,6 @@ func drawKey(asset string, millis, outflow uint64) string {
 	return fmt.Sprintf("%s/%016x/%016x", asset, millis, outflow)
 }
 
-// custodyOf is what custody holds of an asset for clients, base units: what is
-// there to be paid out, to be claimed, and promised already.
-func (p Pool) custodyOf() fixed.Int {
-	var c fixed.Calc
-	v := c.Add(c.Add(p.Cash, p.Reserved), p.Suspended)
-	if c.Err() != nil {
-		return fixed.Max
-	}
-	return v
-}
-
-// capacity is a share of custody, at most an amount, at least one minimum
-// withdrawal. 0: there is no cap.
-func (p Pool) capacity(bps uint64, most fixed.Int, divisor uint64) fixed.Int {
-	if bps == 0 && most.IsZero() {
-		return fixed.Int{}
-	}
-	v := fixed.Max
-	if bps != 0 {
-		if part, err := fixed.MulDivFloor(p.custodyOf(), fixed.New(bps), fixed.Bps); err == nil {
-			v = part
-		}
-	}
-	if !most.IsZero() {
-		v = v.Min(most)
-	}
-	v = must(fixed.DivFloor(v, fixed.New(divisor)))
-	return v.Max(p.Param.MinWithdraw).Max(fixed.New(1))
-}
-
 // capDivisor divides every capacity: by 4 while a member of the epoch in force is
 // in quarantine (spec: committee §3.4).
 func (s *State) capDivisor() uint64 {
@@ -115,7 +85,7 @@ func (s *State) Capacities(asset string) (hour, day fixed.Int) {
 		return hour, day
 	}
 	d := s.capDivisor()
-	return p.capacity(p.Param.CapHourBps, p.Param.CapHour, d), p.capacity(p.Param.CapDayBps, p.Param.CapDay, d)
+	return p.Capacity(p.Param.CapHourBps, p.Param.CapHour, d), p.Capacity(p.Param.CapDayBps, p.Param.CapDay, d)
 }
 
 // refill gives back what has refilled in dt ms. Exact: what is less than a base
@@ -154,7 +124,7 @@ func (x *execution) refillCaps() {
 	for _, asset := range s.Buckets.keys() {
 		s.putBuckets(asset, s.buckets(asset))
 	}
-	for asset := range s.Pools.all() {
+	for asset := range s.Pools.All() {
 		for _, key := range s.oldDraws(asset) {
 			d := s.Draws.at(key)
 			o := s.Outflows.at(d.Outflow)
@@ -581,7 +551,7 @@ func (s *State) capNumbers(c *address.Command, amount fixed.Int) (limit, found s
 	case c.Action == address.ActionLiquidate:
 		asset, amount = c.CollateralPool, fixed.Int{}
 	case c.Amount.Max:
-		amount = s.suppliedIn(core.Hex16(c.Account), c.Pool)
+		amount = s.lending().SuppliedIn(core.Hex16(c.Account), c.Pool)
 	}
 	hour, _ := s.Capacities(asset)
 	if amount.IsZero() {

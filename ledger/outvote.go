@@ -103,9 +103,9 @@ func (x *execution) carryOutAct(k ProposalKind, a OutflowAct) Code {
 		if a.Asset != "" {
 			hot, _ := x.s.Vault(Ethereum, address.RoleHot)
 			x.s.takeUnattributed(a.Asset, hot.Address, a.Amount)
-			x.s.sync()
+			x.s.lending().Sync()
 			x.bookFee(a.Asset, a.Amount, fixed.Int{})
-			x.s.refreshRates()
+			x.s.lending().RefreshRates()
 			x.emit(Event{Name: "coin-booked", Asset: a.Asset, Amount: a.Amount.String()})
 			break
 		}
@@ -198,7 +198,7 @@ func (x *execution) leaveHold(a OutflowAct) Code {
 	for _, id := range ids {
 		x.settleHeld(x.s.Batches.at(b.ID), x.s.Outflows.at(id), a)
 	}
-	x.s.refreshRates()
+	x.s.lending().RefreshRates()
 	return OK
 }
 
@@ -258,7 +258,7 @@ func (x *execution) anchorGone(b Batch, a OutflowAct) {
 		return
 	}
 	s.coinGone(k, in.Height)
-	in.Millis = s.undoneMillis(in)
+	in.Millis = s.lending().UndoneMillis(in)
 	if code := s.clawBack(in); code != OK {
 		panic("claw back " + b.Anchor + ": " + string(code))
 	}
@@ -277,8 +277,8 @@ func (x *execution) settleHeld(b Batch, o Outflow, a OutflowAct) {
 		// A transaction that was never planned paid what was owed. On Bitcoin its
 		// input was booked as lost, so what is not owed any more is that much won back.
 		x.move(o, Paid)
-		s.sync()
-		if code := s.outflowDone(o.Asset, o.Gross); code != OK {
+		s.lending().Sync()
+		if code := s.lending().OutflowDone(o.Asset, o.Gross); code != OK {
 			panic("payout paid by another transaction: " + string(code))
 		}
 		won := o.Fee
@@ -429,9 +429,9 @@ func (x *execution) wantedCoin(m MemberID, w Watch, f InflowFact) Code {
 		if pool {
 			s.Two.Gained += n
 		}
-		s.sync()
+		s.lending().Sync()
 		x.bookFee(btcAsset, f.Amount, fixed.Int{})
-		s.refreshRates()
+		s.lending().RefreshRates()
 	}
 	x.emit(Event{Name: name, Asset: btcAsset, Amount: f.Amount.String(), Note: f.ID})
 	return OK

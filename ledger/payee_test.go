@@ -50,7 +50,7 @@ func newPayeeWorld(t *testing.T) payeeWorld {
 	})
 	w.time(15_000)
 	w.refresh()
-	assets := w.s.Pools.keys()
+	assets := w.s.Pools.rw.Keys()
 	for i, asset := range assets {
 		w.rich[asset], w.liquidator[asset] = ethWallet(200+i), ethWallet(300+i)
 		w.open(w.rich[asset])
@@ -58,14 +58,14 @@ func newPayeeWorld(t *testing.T) payeeWorld {
 		w.victim[asset] = w.open(ethWallet(400 + i))
 	}
 	supply := func(id AccountID, asset string, usd uint64) {
-		if why, code := w.s.supply(id, asset, w.dollars(asset, usd)); why != "" || code != OK {
+		if why, code := w.s.lending().Supply(id, asset, w.dollars(asset, usd)); why != "" || code != OK {
 			t.Fatalf("supply %s: %s %s", asset, why, code)
 		}
 	}
 	for _, asset := range assets {
 		id := accountOf(w.cluster, w.rich[asset])
 		supply(id, asset, 1_000_000)
-		w.s.suspend(id, asset, w.dollars(asset, 1_000), string(Frozen))
+		w.s.lending().Suspend(id, asset, w.dollars(asset, 1_000), string(Frozen))
 		pool := w.s.Pools.at(asset)
 		pool.Credited = must(fixed.Add(pool.Credited, w.dollars(asset, 1_000)))
 		w.s.Pools.put(asset, pool)
@@ -81,7 +81,7 @@ func newPayeeWorld(t *testing.T) payeeWorld {
 			t.Fatalf("borrow against %s: %s", asset, code)
 		}
 		w.s.Queue.delete(o.ID) // A loan that is still queued would be refunded instead of liquidated.
-		half := must(fixed.MulDivFloor(w.s.supplyShares(id, asset), fixed.New(1), fixed.New(2)))
+		half := must(fixed.MulDivFloor(w.s.lending().SupplyShares(id, asset), fixed.New(1), fixed.New(2)))
 		for holder, change := range map[AccountID]func(a, b fixed.Int) (fixed.Int, error){id: fixed.Sub, accountOf(w.cluster, w.rich[asset]): fixed.Add} {
 			a := w.s.Accounts.at(holder)
 			a.Positions = slices.Clone(a.Positions)
@@ -90,7 +90,7 @@ func newPayeeWorld(t *testing.T) payeeWorld {
 			w.s.Accounts.put(holder, a)
 		}
 	}
-	w.s.refreshRates()
+	w.s.lending().RefreshRates()
 	return w
 }
 
@@ -190,7 +190,7 @@ func (w payeeWorld) lostAddresses(t *rapid.T, asset string) (lost []string) {
 // that no user controls is not. Under rules version 2, the ledger tells nodes what to refuse.
 func TestPayoutsGoOnlyToControlledAddresses(t *testing.T) {
 	w := newPayeeWorld(t)
-	for _, asset := range w.s.Pools.keys() {
+	for _, asset := range w.s.Pools.rw.Keys() {
 		t.Run(asset, func(t *testing.T) {
 			rapid.Check(t, func(t *rapid.T) {
 				good := w.walletAddress(asset, rapid.IntRange(0, 1<<20).Draw(t, "key"))

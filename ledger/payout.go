@@ -6,6 +6,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
 // maxPayees bounds an account's payout list: every payment looks through it.
@@ -146,15 +147,15 @@ func (x *execution) payOut(p payment) (Outflow, Code) {
 	var code Code
 	switch p.kind {
 	case OutflowBorrow:
-		o.Minted, code = s.borrowBeside(p.account, p.pool, p.amount, p.besideSupply && s.Version >= 3)
+		o.Minted, code = s.lending().BorrowBeside(p.account, p.pool, p.amount, p.besideSupply && s.Version >= 3)
 	case OutflowWithdraw:
-		o.Gross, code = s.withdraw(p.account, p.pool, p.amount, p.max)
+		o.Gross, code = s.lending().Withdraw(p.account, p.pool, p.amount, p.max)
 	case OutflowRefund:
 		most, _ := s.Capacities(p.pool)
 		if most.IsZero() {
 			most = fixed.Max
 		}
-		o.Gross, code = s.claimUpTo(p.account, p.pool, most)
+		o.Gross, code = s.lending().ClaimUpTo(p.account, p.pool, most)
 	}
 	if code != OK {
 		return o, code
@@ -165,7 +166,7 @@ func (x *execution) payOut(p payment) (Outflow, Code) {
 		}
 	}
 	o = x.newOutflow(o) // before the rates: its id is older than a freeze that it brings about
-	s.refreshRates()
+	s.lending().RefreshRates()
 	return o, x.trimQueue(o)
 }
 
@@ -173,9 +174,9 @@ func (x *execution) payOut(p payment) (Outflow, Code) {
 func (s *State) mayPay(p payment, pool Pool) Code {
 	switch p.kind {
 	case OutflowBorrow:
-		return s.borrowable(pool, p.amount)
+		return s.lending().Borrowable(pool, p.amount)
 	case OutflowWithdraw:
-		return withdrawable(pool, p.amount, p.max)
+		return lending.Withdrawable(pool, p.amount, p.max)
 	}
 	return OK
 }

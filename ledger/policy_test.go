@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
 // impaired is a state whose USDT pool lost more than half a per cent: alice's
@@ -47,7 +48,10 @@ func TestDeficitLimit(t *testing.T) {
 	if got := mostUnderLimit(t, s, "dave"); got != limit("20000000000") {
 		t.Errorf("dave may withdraw %s, want %s", got, limit("20000000000"))
 	}
-	want(t, s.View(), DeficitLimit, func(s *State) Code { _, code := s.withdraw("carol", "usdt.eth", fixed.Int{}, true); return code })
+	want(t, s.View(), DeficitLimit, func(s *State) Code {
+		_, code := s.lending().Withdraw("carol", "usdt.eth", fixed.Int{}, true)
+		return code
+	})
 
 	// In parts it is no more, and a refund gives back what it took.
 	want(t, s, OK, withdraws("carol", "usdt.eth", "10000000000"))
@@ -57,7 +61,7 @@ func TestDeficitLimit(t *testing.T) {
 	}
 	w := s.View()
 	want(t, w, OK, func(s *State) Code {
-		code := s.outflowFail(o)
+		code := s.lending().OutflowFail(o)
 		o.State = Refunded
 		s.Outflows.put(o.ID, o)
 		return code
@@ -68,14 +72,14 @@ func TestDeficitLimit(t *testing.T) {
 	w = s.View()
 	old := o
 	old.ID = 0 // as if it had been withdrawn before the freeze
-	w.returned(old, n("10000000000"))
+	w.lending().Returned(old, n("10000000000"))
 	if got := mostUnderLimit(t, w, "carol"); got != must(fixed.Sub(limit("40000000000"), n("10000000000"))) {
 		t.Errorf("a refund from before the freeze raised the limit to %s", got)
 	}
 
 	// New coins raise nothing: they go to suspense.
 	w = s.View()
-	if reason, code := w.supply("dave", "usdt.eth", n("50000000000")); reason != string(Frozen) || code != OK {
+	if reason, code := w.lending().Supply("dave", "usdt.eth", n("50000000000")); reason != string(Frozen) || code != OK {
 		t.Errorf("supply into a frozen pool: %s %s", reason, code)
 	}
 	if got := mostUnderLimit(t, w, "dave"); got != limit("20000000000") {
@@ -90,7 +94,7 @@ func TestDeficitLimit(t *testing.T) {
 	q := w.Pools.at("usdt.eth")
 	moved := n("20000000000")
 	from.Supply, to.Supply = c.Sub(from.Supply, moved), c.Add(to.Supply, moved)
-	if w.store(&c, a, from, q) != OK || w.store(&c, b, to, q) != OK {
+	if w.lending().Store(&c, a, from, q) != OK || w.lending().Store(&c, b, to, q) != OK {
 		t.Fatal("not stored")
 	}
 	if got := mostUnderLimit(t, w, "dave"); got != limit("20000000000") {
@@ -114,9 +118,9 @@ func TestDeficitLimit(t *testing.T) {
 
 	// Cover or socialise ends it; the vote that lifts the freeze is another thing.
 	for name, end := range map[string]func(*State) Code{
-		"socialise": func(s *State) Code { return s.socialise("usdt.eth") },
+		"socialise": func(s *State) Code { return s.lending().Socialise("usdt.eth") },
 		"cover": func(s *State) Code {
-			_, code := s.coverDeficit("carol", "usdt.eth", fixed.Max)
+			_, code := s.lending().CoverDeficit("carol", "usdt.eth", fixed.Max)
 			return code
 		},
 	} {
@@ -127,7 +131,7 @@ func TestDeficitLimit(t *testing.T) {
 			t.Errorf("%s: open %v, frozen %v", name, p.Impaired.Open, p.Frozen)
 		}
 		want(t, w, OK, func(s *State) Code { // all he has
-			gross, code := s.withdraw("dave", "usdt.eth", fixed.Int{}, true)
+			gross, code := s.lending().Withdraw("dave", "usdt.eth", fixed.Int{}, true)
 			open(s, Outflow{Kind: OutflowWithdraw, Account: "dave", Asset: "usdt.eth", Gross: gross})
 			return code
 		})
@@ -143,7 +147,7 @@ func TestDeficitLimit(t *testing.T) {
 func TestDeficitLimitOfASecondTime(t *testing.T) {
 	s := impaired(t)
 	want(t, s, OK, withdraws("dave", "usdt.eth", "5000000000"))
-	want(t, s, OK, func(s *State) Code { return s.socialise("usdt.eth") })
+	want(t, s, OK, func(s *State) Code { return s.lending().Socialise("usdt.eth") })
 	p := s.Pools.at("usdt.eth")
 	p.Deficit, p.Frozen = n("1000000000"), false // of some 90,000: above 50 bps, covered by as much cash less
 	p.Cash, p.FeeLosses = must(fixed.Sub(p.Cash, p.Deficit)), must(fixed.Add(p.FeeLosses, p.Deficit))
@@ -152,7 +156,7 @@ func TestDeficitLimitOfASecondTime(t *testing.T) {
 	if p = s.Pools.at("usdt.eth"); p.Impaired.Epoch != 2 || !p.Impaired.Open {
 		t.Fatalf("%+v", p.Impaired)
 	}
-	held := must(fixed.MulDivFloor(s.supplyShares("dave", "usdt.eth"), p.SupplyIndex, fixed.Ray))
+	held := must(fixed.MulDivFloor(s.lending().SupplyShares("dave", "usdt.eth"), p.SupplyIndex, fixed.Ray))
 	limit := must(fixed.MulDivFloor(held, must(fixed.Sub(p.Impaired.Claims, p.Deficit)), p.Impaired.Claims))
 	if got := mostUnderLimit(t, s, "dave"); got != limit {
 		t.Errorf("%s, want %s: what was withdrawn the first time does not count", got, limit)
@@ -163,20 +167,20 @@ func TestDeficitLimitOfASecondTime(t *testing.T) {
 func TestFreezeOnDeficitBound(t *testing.T) {
 	for deficit, freezes := range map[string]bool{"0": false, "500": false, "501": true} {
 		p := Pool{SupplyShares: n("100000"), SupplyIndex: fixed.Ray, Deficit: n(deficit)}
-		if q := p.impair(50, 7); q.Frozen != freezes || q.Impaired.Open != freezes || freezes && (q.Impaired.First != 7 || q.Impaired.Claims != n("100000")) {
+		if q := p.Impair(50, 7); q.Frozen != freezes || q.Impaired.Open != freezes || freezes && (q.Impaired.First != 7 || q.Impaired.Claims != n("100000")) {
 			t.Errorf("deficit %s: %+v", deficit, q.Impaired)
 		}
-		if q := p.impair(0, 7); q.Frozen {
+		if q := p.Impair(0, 7); q.Frozen {
 			t.Error("frozen with the rule off")
 		}
 	}
-	p := Pool{SupplyShares: n("100000"), SupplyIndex: fixed.Ray, Deficit: n("600")}.impair(50, 7)
+	p := Pool{SupplyShares: n("100000"), SupplyIndex: fixed.Ray, Deficit: n("600")}.Impair(50, 7)
 	p.Deficit = n("501")
-	if !p.mend(50).Impaired.Open {
+	if !p.Mend(50).Impaired.Open {
 		t.Error("mended above the bound")
 	}
 	p.Deficit = n("500")
-	if p.mend(50).Impaired.Open {
+	if p.Mend(50).Impaired.Open {
 		t.Error("not mended at the bound")
 	}
 }
@@ -186,7 +190,7 @@ func TestFreezeOnDeficitBound(t *testing.T) {
 func TestNotClosing(t *testing.T) {
 	s := under(t) // HF 0.8648 below lt·bonus 0.88
 	part := func(s *State) Code {
-		_, code := s.liquidate("bob", "alice", "usdt.eth", "btc", n("10000000000"))
+		_, code := s.lending().Liquidate("bob", "alice", "usdt.eth", "btc", n("10000000000"))
 		return code
 	}
 	want(t, s.View(), OK, part)
@@ -201,11 +205,11 @@ func TestNotClosing(t *testing.T) {
 
 // A small coin on its way would make a small loan dust that nobody may touch.
 func TestDustOnTheWayProtectsNothing(t *testing.T) {
-	legs := []leg{
+	legs := []lending.Leg{
 		{Pool: "btc", Decimals: 8, Low: n("5000000000000"), High: n("5000000000000"), Collateral: n("3700000"), LT: 8000},
 		{Pool: "usdt.eth", Decimals: 6, Low: n("100000000"), High: n("100000000"), Debt: n("1500000000")},
 	}
-	r, code := seize(legs, 0, 1, fixed.Max, seizeRules{Bonus: 11_000, Fee: 1_000, Covered: n("500000000")})
+	r, code := lending.Seize(legs, 0, 1, fixed.Max, lending.SeizeRules{Bonus: 11_000, Fee: 1_000, Covered: n("500000000")})
 	if code != OK || r.Repaid != n("1500000000") {
 		t.Errorf("repaid %s, %s", r.Repaid, code)
 	}
@@ -220,13 +224,13 @@ func TestTargetHF(t *testing.T) {
 	want(t, s, OK, borrows("alice", "usdt.eth", "37000000000"))
 	s.Params.FirstDipSeconds = 0
 	price(s, "btc", "4500000000000") // HF 0.973
-	free, code := s.View().liquidate("bob", "alice", "usdt.eth", "btc", fixed.Max)
+	free, code := s.View().lending().Liquidate("bob", "alice", "usdt.eth", "btc", fixed.Max)
 	if code != OK || free.Repaid != n("18500000000") {
 		t.Fatalf("without a target: %s, %s", free.Repaid, code)
 	}
 	s.Params.TargetHF = n("1020000000000000000")
 	w := s.View()
-	l, code := w.liquidate("bob", "alice", "usdt.eth", "btc", fixed.Max)
+	l, code := w.lending().Liquidate("bob", "alice", "usdt.eth", "btc", fixed.Max)
 	if code != OK || !l.Repaid.Less(free.Repaid) {
 		t.Fatalf("with a target: %s, %s", l.Repaid, code)
 	}
@@ -235,12 +239,12 @@ func TestTargetHF(t *testing.T) {
 	if h.HF.Less(s.Params.TargetHF) || n("100000000000").Less(over) {
 		t.Errorf("HF %s, want %s", h.HF, s.Params.TargetHF)
 	}
-	less, code := s.View().liquidate("bob", "alice", "usdt.eth", "btc", n("1000000000"))
+	less, code := s.View().lending().Liquidate("bob", "alice", "usdt.eth", "btc", n("1000000000"))
 	if code != OK || less.Repaid != n("1000000000") {
 		t.Errorf("less than the target: %s, %s", less.Repaid, code)
 	}
 	s.Params.TargetHF = n("2000000000000000000") // all but dust of it would be repaid
-	if l, code := s.View().liquidate("bob", "alice", "usdt.eth", "btc", fixed.Max); code != OK || l.Repaid != free.Repaid {
+	if l, code := s.View().lending().Liquidate("bob", "alice", "usdt.eth", "btc", fixed.Max); code != OK || l.Repaid != free.Repaid {
 		t.Errorf("a target beyond the close factor: %s, %s", l.Repaid, code)
 	}
 
@@ -251,7 +255,7 @@ func TestTargetHF(t *testing.T) {
 	supplied(t, s, "alice", "btc", "3000000")
 	want(t, s, OK, borrows("alice", "usdt.eth", "1100000000"))
 	price(s, "btc", "4500000000000")
-	if l, code := s.liquidate("bob", "alice", "usdt.eth", "btc", fixed.Max); code != OK || l.Repaid != n("1100000000") {
+	if l, code := s.lending().Liquidate("bob", "alice", "usdt.eth", "btc", fixed.Max); code != OK || l.Repaid != n("1100000000") {
 		t.Errorf("a small loan: %s, %s", l.Repaid, code)
 	}
 }
@@ -262,7 +266,7 @@ func TestPolicyOff(t *testing.T) {
 	s.Tips.put("btc", ChainTip{Height: 104})
 	supplied(t, s, "lender", "usdt.eth", "100000000000")
 	supplied(t, s, "alice", "btc", "100000000")
-	s.Accounts.put("alice", s.addUnfinal(s.Accounts.at("alice"), Inflow{Asset: "btc", Chain: "btc", Height: 100}, n("100000000")))
+	s.Accounts.put("alice", s.lending().AddUnfinal(s.Accounts.at("alice"), Inflow{Asset: "btc", Chain: "btc", Height: 100}, n("100000000")))
 	want(t, s, NoCollateral, borrows("alice", "usdt.eth", "1000000"))
 	s.Params.UnfinalCounts = true
 	want(t, s, OK, borrows("alice", "usdt.eth", "1000000"))

@@ -2,16 +2,6 @@ package ledger
 
 import "errors"
 
-func (s *State) liabilities() []Liability {
-	var list []Liability
-	for id, p := range s.Pools.all() {
-		list = append(list, Liability{
-			Pool: id, Decimals: p.Decimals, Shares: p.SupplyShares, Treasury: p.TreasuryShares, Index: p.SupplyIndex, Suspended: p.Suspended,
-		})
-	}
-	return list
-}
-
 // ErrNoProof: the state under the certificate's root is not at hand. A state
 // that was restored has it from the next root on.
 var ErrNoProof = errors.New("ledger: the certified state root is not available yet")
@@ -19,7 +9,7 @@ var ErrNoProof = errors.New("ledger: the certified state root is not available y
 // Prove makes the proof of an account under a certificate of this ledger's own
 // chain. Errors are ErrNoProof and ErrNotThere.
 func (s *State) Prove(id AccountID, c Certificate) (p AccountProof, err error) {
-	r := s.Accounts.under(c.Approval.Root)
+	r := s.Accounts.rw.Under(c.Approval.Root)
 	if r == nil {
 		return p, ErrNoProof
 	}

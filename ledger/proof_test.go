@@ -54,10 +54,10 @@ func TestProof(t *testing.T) {
 	c, id, cert := provable(t)
 	genesis := c.s.Genesis.Hash()
 	want := map[string]fixed.Int{}
-	for pool := range c.s.Pools.all() {
+	for pool := range c.s.Pools.All() {
 		want[pool] = c.s.Suspense.at(id + "/" + pool).Amount
 	}
-	for account := range c.s.Accounts.all() {
+	for account := range c.s.Accounts.All() {
 		p, err := c.s.Prove(account, cert)
 		if err != nil {
 			t.Fatal(err)
@@ -72,7 +72,7 @@ func TestProof(t *testing.T) {
 			if x.Total != total {
 				t.Errorf("%s: total %s, the pool owes %s", x.Pool, x.Total, total)
 			}
-			if own := must(fixed.MulDivFloor(c.s.supplyShares(account, x.Pool), pool.SupplyIndex, fixed.Ray)); x.Supplied != own {
+			if own := must(fixed.MulDivFloor(c.s.lending().SupplyShares(account, x.Pool), pool.SupplyIndex, fixed.Ray)); x.Supplied != own {
 				t.Errorf("%s: %s supplied, the ledger owes %s", x.Pool, x.Supplied, own)
 			}
 			if account == id && x.Suspended != want[x.Pool] {
@@ -84,7 +84,7 @@ func TestProof(t *testing.T) {
 	a := c.s.Accounts.at(id)
 	a.Nonce += 7
 	c.s.Accounts.put(id, a)
-	c.s.Accounts.fold()
+	c.s.Accounts.rw.Fold()
 	if p, err := c.s.Prove(id, cert); err != nil {
 		t.Error(err)
 	} else if _, err := p.Verify(genesis); err != nil {

@@ -1,6 +1,9 @@
 package ledger
 
-import "github.com/coffer-network/coffer/ledger/internal/core"
+import (
+	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/lending"
+)
 
 // possible says whether p could be carried out now, apart from steps and time:
 // when it is proposed, so that nobody votes on what cannot be.
@@ -27,7 +30,7 @@ func (s *State) possible(p Proposal) Code {
 		}
 		return OK
 	case ProposeSocialise:
-		return s.View().socialise(p.Pool)
+		return s.View().lending().Socialise(p.Pool)
 	case ProposeWaive:
 		if s.Faults.at(p.Halt).Due == 0 {
 			return BadParam
@@ -190,7 +193,7 @@ func (x *execution) carryOut(b Ballot) (left []Change, next uint64, code Code) {
 	stop := p.Kind == ProposeStop
 	switch {
 	case p.Kind == ProposeSocialise:
-		code = x.socialise(p.Pool)
+		code = x.lending().Socialise(p.Pool)
 	case p.Kind == ProposeResume:
 		s.resume()
 	case p.Kind == ProposeWaive:
@@ -202,21 +205,21 @@ func (x *execution) carryOut(b Ballot) (left []Change, next uint64, code Code) {
 	case p.Pool == "":
 		s.BorrowOff = stop
 	case p.Flag == FlagPaused:
-		code = s.setPool(p.Pool, poolChange{Paused: &stop})
+		code = s.lending().SetPool(p.Pool, lending.PoolChange{Paused: &stop})
 	case p.Flag == FlagWithdrawOff:
 		pool := s.Pools.at(p.Pool)
 		pool.WithdrawOff = stop
 		s.Pools.put(p.Pool, pool)
 	case p.Flag == FlagFrozen:
-		code = s.setPool(p.Pool, poolChange{Frozen: &stop})
+		code = s.lending().SetPool(p.Pool, lending.PoolChange{Frozen: &stop})
 	default:
 		enabled := !stop
-		code = s.setPool(p.Pool, poolChange{BorrowEnabled: &enabled})
+		code = s.lending().SetPool(p.Pool, lending.PoolChange{BorrowEnabled: &enabled})
 	}
 	if code != "" && code != OK {
 		return nil, 0, code
 	}
-	return nil, 0, s.refreshRates()
+	return nil, 0, s.lending().RefreshRates()
 }
 
 // carryOutChanges makes the changes that are left, LTV and LiquidationThreshold
@@ -258,12 +261,12 @@ func (x *execution) carryOutChanges(b Ballot) (left []Change, next uint64, code 
 	if code != OK {
 		return nil, 0, code
 	}
-	s.sync() // at the old parameters
+	s.lending().Sync() // at the old parameters
 	s.Params = all
 	for _, p := range pools {
-		if code := s.setPool(p.Asset, poolChange{Param: &p}); code != OK {
+		if code := s.lending().SetPool(p.Asset, lending.PoolChange{Param: &p}); code != OK {
 			return nil, 0, code
 		}
 	}
-	return left, s.Millis + s.Params.StepSeconds*1000, s.refreshRates()
+	return left, s.Millis + s.Params.StepSeconds*1000, s.lending().RefreshRates()
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
 // This file is what TestFailingLoans demands after every command. It follows a borrower's coins
@@ -167,7 +168,7 @@ func (a *loanAudit) releaseUnpledged(r Result, done *auditedCommand) {
 		}
 		account := a.s.Accounts.at(a.id)
 		account.Unfinal = nil
-		if h, code := a.s.weighAccount(account, asClosed); code == OK && !h.Healthy() && a.usd(c.asset, c.amount) > auditToleranceUSD {
+		if h, code := a.s.lending().WeighAccount(account, lending.AsClosed); code == OK && !h.Healthy() && a.usd(c.asset, c.amount) > auditToleranceUSD {
 			a.fail("coins that delayed a liquidation can be claimed from an unhealthy loan", "%s %s at HF %s: %+v", c.amount, c.asset, h.HF, r.Events)
 		}
 		done.released = append(done.released, a.takeSuspense(c.asset, c.amount)...)
@@ -182,19 +183,19 @@ func (a *loanAudit) noteDelay() {
 			a.coins = append(a.coins, &delayingCoins{deposit: in.ID, asset: in.Asset, amount: in.Amount, lost: debts{}})
 		}
 	}
-	for _, pool := range a.s.Pools.keys() {
+	for _, pool := range a.s.Pools.rw.Keys() {
 		amount := a.s.Suspense.at(a.id + "/" + pool).Amount
 		for _, c := range a.coins {
 			if c.deposit == "" && c.asset == pool {
 				amount = lessOrZero(amount, c.amount)
 			}
 		}
-		if !amount.IsZero() && !a.s.seizable(pool) {
+		if !amount.IsZero() && !a.s.lending().Seizable(pool) {
 			a.coins = append(a.coins, &delayingCoins{asset: pool, amount: amount, lost: debts{}})
 		}
 	}
 	for _, r := range a.s.RecentInflows(Bitcoin) {
-		if in := a.s.Inflows.at(r.ID); in.Account == a.id && a.s.pending(Unfinal{Chain: Bitcoin, Height: in.Height}) {
+		if in := a.s.Inflows.at(r.ID); in.Account == a.id && a.s.lending().Pending(Unfinal{Chain: Bitcoin, Height: in.Height}) {
 			a.unfinal[r.ID] = true
 		}
 	}

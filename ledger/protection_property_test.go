@@ -10,6 +10,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
 // protectionObstacles are the ways in which a deposit of an asset can be kept from counting.
@@ -31,7 +32,7 @@ var protectionObstacles = []struct {
 // they cannot be taken back, and they end up in the loan. If they would not, it is liquidated.
 func TestHeldCoinsProtectLoans(t *testing.T) {
 	seed := firstWholeSeed()
-	for _, asset := range newProtectionWorld(seed).s.Pools.keys() {
+	for _, asset := range newProtectionWorld(seed).s.Pools.rw.Keys() {
 		for _, obstacle := range protectionObstacles {
 			for _, enough := range []bool{true, true, false} {
 				seed++
@@ -70,7 +71,7 @@ func (w *wholeWorld) failureOf(play func()) (failure wholeFailure) {
 
 func (w *wholeWorld) playProtection(asset string, obstruct func(*wholeWorld, string), enough bool) {
 	// The coins are of the asset that is owed, of the collateral, or of a third one.
-	others := slices.DeleteFunc(w.s.Pools.keys(), func(pool string) bool { return pool == asset })
+	others := slices.DeleteFunc(w.s.Pools.rw.Keys(), func(pool string) bool { return pool == asset })
 	w.rng.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
 	pair := pickOne(w, [2]string{asset, others[0]}, [2]string{others[0], asset}, [2]string{others[0], others[1]})
 	debt, collateral := pair[0], pair[1]
@@ -82,7 +83,7 @@ func (w *wholeWorld) playProtection(asset string, obstruct func(*wholeWorld, str
 	wasBps, _ := must(fixed.MulDivFloor(*before.HF, fixed.Bps, fixed.Wad)).Uint64()
 	fallen := w.prices[collateral] / wasBps * hfBps
 	// The shortfall is closed by as much of the debt, or by collateral at its liquidation threshold.
-	debtUSD, _ := must(fixed.DivFloor(before.DebtValue, oneUSD)).Uint64()
+	debtUSD, _ := must(fixed.DivFloor(before.DebtValue, lending.OneUSD)).Uint64()
 	usd := debtUSD * (core.BpsScale - hfBps) / core.BpsScale
 	if asset != debt {
 		usd = usd * core.BpsScale / w.s.Pools.at(asset).Param.LT
@@ -99,7 +100,7 @@ func (w *wholeWorld) playProtection(asset string, obstruct func(*wholeWorld, str
 	if w.oneIn(2) {
 		w.settle()
 	}
-	held := w.s.supplyShares(borrower.id, collateral)
+	held := w.s.lending().SupplyShares(borrower.id, collateral)
 	w.prices[collateral] = fallen
 	w.pass(15_000)
 	w.pass(65_000)
@@ -145,8 +146,8 @@ func (w *wholeWorld) playProtection(asset string, obstruct func(*wholeWorld, str
 		}
 		return ""
 	})
-	if w.s.supplyShares(borrower.id, collateral).Less(held) {
-		w.fail("collateral is gone", "%s of %s shares are left", w.s.supplyShares(borrower.id, collateral), held)
+	if w.s.lending().SupplyShares(borrower.id, collateral).Less(held) {
+		w.fail("collateral is gone", "%s of %s shares are left", w.s.lending().SupplyShares(borrower.id, collateral), held)
 	}
 }
 

@@ -153,7 +153,7 @@ func playFailingLoans(r wholeRun) (*wholeWorld, wholeFailure) {
 
 func (l *failingLoans) open() {
 	l.careful, l.losses = true, true
-	pools := l.s.Pools.keys()
+	pools := l.s.Pools.rw.Keys()
 	l.rng.Shuffle(len(pools), func(i, j int) { pools[i], pools[j] = pools[j], pools[i] })
 	if l.assets = pools[:pickOne(l.wholeWorld, 3, 3, 4)]; l.oneIn(2) && !slices.Contains(l.assets, btcAsset) {
 		l.assets[2] = btcAsset
@@ -308,7 +308,7 @@ func (l *failingLoans) liquidateAll() {
 func (l *failingLoans) undo() {
 	u := l.user()
 	r, found := pickWhere(l.wholeWorld, l.s.RecentInflows(Bitcoin), func(r RecentInflow) bool {
-		return l.s.Inflows.at(r.ID).Account == u.id && l.s.pending(Unfinal{Chain: Bitcoin, Height: r.Height})
+		return l.s.Inflows.at(r.ID).Account == u.id && l.s.lending().Pending(Unfinal{Chain: Bitcoin, Height: r.Height})
 	})
 	if found {
 		l.undone = append(l.undone, l.s.Inflows.at(r.ID))
@@ -385,10 +385,10 @@ func (l *failingLoans) refused(u wholeUser) bool {
 	positions := l.s.Accounts.at(u.id).Positions
 	return why != "" && slices.ContainsFunc(positions, func(debt Position) bool {
 		return !debt.Debt.IsZero() && slices.ContainsFunc(positions, func(collateral Position) bool {
-			if l.s.collateral(l.s.Accounts.at(u.id), collateral).IsZero() {
+			if l.s.lending().Collateral(l.s.Accounts.at(u.id), collateral).IsZero() {
 				return false
 			}
-			_, code := l.s.View().liquidate(l.lender.id, u.id, debt.Pool, collateral.Pool, fixed.Max)
+			_, code := l.s.View().lending().Liquidate(l.lender.id, u.id, debt.Pool, collateral.Pool, fixed.Max)
 			return code == Grace
 		})
 	})

@@ -87,7 +87,7 @@ func (s *State) keepForDeposit(in Inflow) {
 // room reports whether one more account may be opened, or one more loan.
 func (s *State) room(loan bool) bool {
 	switch {
-	case s.Accounts.len() >= core.MaxAccounts:
+	case s.Accounts.Len() >= core.MaxAccounts:
 		return false
 	case loan && s.Version >= 3:
 		// By its age, not its activity: its owner could keep the oldest loan active for free.
@@ -148,7 +148,7 @@ func (x *execution) prune(id AccountID) {
 		}
 		return
 	}
-	s.Accounts.delete(id)
+	s.Accounts.rw.Delete(id)
 	s.Payouts.delete(id)
 	s.Loans.delete(id)
 	x.emit(Event{Name: "account-pruned", Account: id})
@@ -160,7 +160,7 @@ func (s *State) valued(a Account) bool {
 	if len(a.Positions) > 0 || a.Outflows > 0 {
 		return true
 	}
-	for pool := range s.Pools.rows() {
+	for pool := range s.Pools.rw.Rows() {
 		if s.Suspense.has(a.ID + "/" + pool) {
 			return true
 		}
@@ -188,7 +188,7 @@ func (x *execution) reopen(r Request) Account {
 // checkIdle: the indexes have exactly the accounts never credited.
 func (s *State) checkIdle() error {
 	idle := 0
-	for _, a := range s.Accounts.all() {
+	for _, a := range s.Accounts.All() {
 		if !isIdle(a) {
 			continue
 		}

@@ -38,7 +38,7 @@ func liquidateDust(t *testing.T, version uint64) (c *cluster, loan AccountID, co
 
 func TestPruningLoanThatHoldsDust(t *testing.T) {
 	base, loan, code := liquidateDust(t, 2)
-	dust := base.s.supplyShares(loan, "eth")
+	dust := base.s.lending().SupplyShares(loan, "eth")
 	if code != OK || dust.IsZero() {
 		t.Fatalf("the liquidation under rules 2: %s, gained %s wei", code, dust)
 	}
@@ -46,8 +46,8 @@ func TestPruningLoanThatHoldsDust(t *testing.T) {
 		t.Helper()
 		c.beat()
 		c.restart()
-		if c.loan(loan).Phase != LoanReturned || c.s.supplyShares(loan, "eth") != dust {
-			t.Errorf("the loan is %s and holds %s wei", c.loan(loan).Phase, c.s.supplyShares(loan, "eth"))
+		if c.loan(loan).Phase != LoanReturned || c.s.lending().SupplyShares(loan, "eth") != dust {
+			t.Errorf("the loan is %s and holds %s wei", c.loan(loan).Phase, c.s.lending().SupplyShares(loan, "eth"))
 		}
 	}
 	t.Run("pruned under rules 2", func(t *testing.T) {
@@ -84,7 +84,7 @@ func TestEmptyLoansKeepNobodyOut(t *testing.T) {
 		c.s.Accounts.put(a.ID, a)
 		c.s.IdleLoans.put(idleKey(c.loan(model).Until, a.ID), a.ID)
 	}
-	c.s.Accounts.fold()
+	c.s.Accounts.rw.Fold()
 	open := func(s *State) Code { return s.Apply(Command{Intent: other.sign(c.loanText(other, 1))}) }
 	if code := open(c.s); code != Limit {
 		t.Errorf("while the text that opened the oldest loan may be valid: %s", code)
@@ -150,7 +150,7 @@ func TestFreeRequestsDoNotKeepAccountTableFull(t *testing.T) {
 		c.s.Accounts.put(a.ID, a)
 		c.s.Idle.put(idleKey(a.Active, a.ID), a.ID)
 	}
-	c.s.Accounts.fold()
+	c.s.Accounts.rw.Fold()
 	c.tick(1000)
 	active := c.s.Accounts.at(model).Active
 	c.accepts(flooder, address.Command{Action: address.ActionCancel})
@@ -187,12 +187,12 @@ func TestLoanWithCountedDepositIsNotEvicted(t *testing.T) {
 		c.s.Accounts.put(a.ID, a)
 		c.s.IdleLoans.put(idleKey(c.loan(model).Until, a.ID), a.ID)
 	}
-	c.s.Accounts.fold()
+	c.s.Accounts.rw.Fold()
 	c.run(Command{Intent: flooder.sign(c.loanText(flooder, 2))})
 	for range 3 {
 		c.settle()
 	}
 	if a := c.s.Accounts.at(id); !c.s.Loans.has(id) {
-		t.Errorf("the loan is gone; %s USDT lie in an account with %d wallets", c.s.suppliedIn(id, "usdt.eth"), len(a.Wallets))
+		t.Errorf("the loan is gone; %s USDT lie in an account with %d wallets", c.s.lending().SuppliedIn(id, "usdt.eth"), len(a.Wallets))
 	}
 }

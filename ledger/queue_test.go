@@ -136,13 +136,13 @@ func TestInterestOfAnUnpaidBorrow(t *testing.T) {
 func (c *cluster) fillQueue(id AccountID, stall Stall) {
 	x := &execution{s: c.s}
 	for c.s.Queue.len() < MaxOpenOutflows {
-		gross, code := c.s.withdraw(id, "usdt.eth", n("2000000"), false)
+		gross, code := c.s.lending().Withdraw(id, "usdt.eth", n("2000000"), false)
 		if code != OK {
 			c.t.Fatal(code)
 		}
 		x.newOutflow(Outflow{Kind: OutflowWithdraw, Account: id, Asset: "usdt.eth", Gross: gross, MaxFee: n("1000000"), To: payeeETH, Stall: stall})
 	}
-	c.s.Accounts.fold()
+	c.s.Accounts.rw.Fold()
 }
 
 // A full queue keeps out only payouts of its own asset that are no larger than all in it, and
@@ -234,7 +234,7 @@ func TestCancelledPayoutsStarveNoAccountPastItsQuarter(t *testing.T) {
 		c.later(2 * core.HourMillis)
 		c.refreshFees()
 		c.estimating = true // members answer a second after they are asked
-		held := c.s.suppliedIn(accountOf(c, stranger), "usdt.eth")
+		held := c.s.lending().SuppliedIn(accountOf(c, stranger), "usdt.eth")
 		honest, last := c.leave(ws[0], 1_500), uint64(0)
 		for range 120 {
 			if attacked {
@@ -259,7 +259,7 @@ func TestCancelledPayoutsStarveNoAccountPastItsQuarter(t *testing.T) {
 		}
 		if o := c.s.Outflows.at(honest); o.State == Queued {
 			t.Errorf("attacked %v: after two minutes the older payout is %s, although the caps let it (%v); the stranger had %s and has %s",
-				attacked, o.State, c.s.CapsLet(o), held, c.s.suppliedIn(accountOf(c, stranger), "usdt.eth"))
+				attacked, o.State, c.s.CapsLet(o), held, c.s.lending().SuppliedIn(accountOf(c, stranger), "usdt.eth"))
 		}
 	}
 }

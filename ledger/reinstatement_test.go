@@ -7,6 +7,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
 // Coins delay a liquidation, the price falls further, and debt is written off before they count.
@@ -210,7 +211,7 @@ func TestCoinsRepayTheDebtThatTheyReinstateInTheirOwnAsset(t *testing.T) {
 		l.settle()
 		l.progress(15_000)
 		l.wantDeficit(10_000, 11_000)
-		if h, _ := l.s.Health(l.borrower.id); oneUSD.Less(h.DebtValue) {
+		if h, _ := l.s.Health(l.borrower.id); lending.OneUSD.Less(h.DebtValue) {
 			l.fail("the reinstated debt is not repaid", "%s is owed", h.DebtValue)
 		}
 	})

@@ -47,10 +47,10 @@ func (b booking) run(s *State) Code {
 			if b.End == "refuse" {
 				return BadParam
 			}
-			return x.s.refreshRates()
+			return x.s.lending().RefreshRates()
 		})
 	})
-	s.Accounts.fold()
+	s.Accounts.rw.Fold()
 	s.OutflowsHalt = "" // or nothing would happen any more
 	return code
 }
@@ -60,19 +60,19 @@ func bookAll(x *execution, ops []bookingOp) {
 	for _, o := range ops {
 		switch o.Op {
 		case "supply":
-			if _, code := s.supply(o.Who, "btc", fixed.New(o.Units+5_100)); code == OK { // with the coin that it is
+			if _, code := s.lending().Supply(o.Who, "btc", fixed.New(o.Units+5_100)); code == OK { // with the coin that it is
 				giveCoin(s, o.Units+5_100)
 			}
 		case "borrow":
-			if code := s.borrowable(s.Pools.at("usdt.eth"), fixed.New(o.Units+1_000_000)); code == OK {
+			if code := s.lending().Borrowable(s.Pools.at("usdt.eth"), fixed.New(o.Units+1_000_000)); code == OK {
 				v := s.View()
-				if minted, code := v.borrow(o.Who, "usdt.eth", fixed.New(o.Units+1_000_000)); code == OK {
-					s.borrow(o.Who, "usdt.eth", fixed.New(o.Units+1_000_000))
+				if minted, code := v.lending().Borrow(o.Who, "usdt.eth", fixed.New(o.Units+1_000_000)); code == OK {
+					s.lending().Borrow(o.Who, "usdt.eth", fixed.New(o.Units+1_000_000))
 					x.newOutflow(Outflow{Kind: OutflowBorrow, Account: o.Who, Asset: "usdt.eth", Gross: fixed.New(o.Units + 1_000_000), Minted: minted, To: payeeETH})
 				}
 			}
 		case "repay":
-			s.repay(o.Who, "usdt.eth", fixed.New(o.Units))
+			s.lending().Repay(o.Who, "usdt.eth", fixed.New(o.Units))
 		case "touch":
 			if a, ok := s.Accounts.get(o.Who); ok {
 				a.Active += o.Units
@@ -84,7 +84,7 @@ func bookAll(x *execution, ops []bookingOp) {
 			}
 		case "drop":
 			if a, ok := s.Accounts.get(o.Who); ok && len(a.Positions) == 0 && a.Outflows == 0 {
-				s.Accounts.delete(o.Who)
+				s.Accounts.rw.Delete(o.Who)
 			}
 		}
 	}
@@ -107,7 +107,7 @@ func TestReplicasAgree(t *testing.T) {
 			s.Accounts.put(id, Account{ID: id, Nonce: 1, Credited: true})
 		}
 	}
-	s.Accounts.fold()
+	s.Accounts.rw.Fold()
 	base := s.Frozen()
 	did := map[string]int{}
 	rapid.Check(t, func(r *rapid.T) {
@@ -177,13 +177,13 @@ func TestReplicasAgree(t *testing.T) {
 					s.Millis += 15_000
 					x := &execution{s: s}
 					x.tick()
-					s.Accounts.fold()
+					s.Accounts.rw.Fold()
 					return fmt.Sprint(x.events)
 				})
 			case "other": // what nobody else may notice
 				switch did[kind]++; rapid.IntRange(0, 5).Draw(r, "what") {
 				case 0:
-					other.Accounts.fold()
+					other.Accounts.rw.Fold()
 				case 1:
 					other.root()
 				case 2:
@@ -197,7 +197,7 @@ func TestReplicasAgree(t *testing.T) {
 				case 4:
 					other.Frozen().Encode(io.Discard)
 				case 5:
-					other.Accounts.unmark()
+					other.Accounts.rw.Unmark()
 				}
 			case "restore":
 				var stream bytes.Buffer
@@ -322,9 +322,9 @@ func allocated() uint64 {
 // Tips, Senders and Pools left out of share.
 func TestViewMarksEveryTable(t *testing.T) {
 	s := new(State)
-	s.Pools.own, s.Outflows.own, s.Accounts.own, s.Accounts.mine = true, true, true, true
+	s.Pools.rw.Own, s.Outflows.own, s.Accounts.rw.Own, s.Accounts.rw.Mine = true, true, true, true
 	v := s.View()
-	if s.Pools.own || s.Outflows.own || s.Accounts.own || s.Accounts.mine {
+	if s.Pools.rw.Own || s.Outflows.own || s.Accounts.rw.Own || s.Accounts.rw.Mine {
 		t.Error("Pools, Outflows or Accounts go on writing in place")
 	}
 	marked := 0

@@ -82,16 +82,16 @@ func (x *execution) reversed(m MemberID, f ReversedFact) Code {
 	}
 	defer x.moves(in.Chain, in.Height)()
 	s.coinGone(k, in.Height)
-	in.Millis = s.undoneMillis(in)
+	in.Millis = s.lending().UndoneMillis(in)
 	if code := s.clawBack(in); code != OK {
 		panic("claw back " + f.ID + ": " + string(code))
 	}
 	if s.Version >= 3 {
-		s.dropEmpty(in.Account)
+		s.lending().DropEmpty(in.Account)
 	}
 	in.State, in.Reason = InflowUndone, ""
 	s.Inflows.put(f.ID, in)
-	s.refreshRates()
+	s.lending().RefreshRates()
 	x.emit(Event{Name: "reversed", Account: in.Account, Asset: in.Asset, Amount: in.Amount.String(), Note: f.ID})
 	return OK
 }
@@ -99,8 +99,8 @@ func (x *execution) reversed(m MemberID, f ReversedFact) Code {
 // clawBack takes an amount from an account that it was credited with and never
 // received.
 func (s *State) clawBack(in Inflow) Code {
-	s.sync()
-	a, p, code := s.book(in.Account, in.Asset)
+	s.lending().Sync()
+	a, p, code := s.lending().Book(in.Account, in.Asset)
 	if code != OK {
 		return code
 	}
@@ -123,26 +123,9 @@ func (s *State) clawBack(in Inflow) Code {
 	at.Supply, p.SupplyShares = c.Sub(at.Supply, burn), c.Sub(p.SupplyShares, burn)
 	owes := c.MulDivCeil(c.Sub(left, part), fixed.Ray, p.BorrowIndex)
 	at.Debt, p.DebtShares = c.Add(at.Debt, owes), c.Add(p.DebtShares, owes)
-	s.noteReversalDebt(&c, in.Account, in.Asset, c.Sub(left, part))
+	s.lending().NoteReversalDebt(&c, in.Account, in.Asset, c.Sub(left, part))
 	p.Missing, p.Credited = c.Add(p.Missing, left), c.Sub(p.Credited, left)
-	return s.store(&c, a, at, p)
-}
-
-// settleMissing takes out of cash what a chain took, back or as a fee. What cash
-// cannot bear was promised to payouts meanwhile: who bears it is booked already,
-// as somebody's debt, treasury or deficit, and it is taken from the next cash that
-// comes, a refund of those payouts above all.
-func (p Pool) settleMissing() Pool {
-	part := core.Lesser(p.Missing, p.Cash)
-	if part.IsZero() {
-		return p
-	}
-	var c fixed.Calc
-	p.Cash, p.Missing = c.Sub(p.Cash, part), c.Sub(p.Missing, part)
-	if c.Err() != nil {
-		panic("missing coins of pool " + p.Param.Asset + ": " + c.Err().Error())
-	}
-	return p
+	return s.lending().Store(&c, a, at, p)
 }
 
 // halt stops every signature until a vote lifts it.
@@ -226,7 +209,7 @@ func (x *execution) lose(k Coin, height uint64) {
 	if s.ofPool(k.Address) {
 		s.Two.Lost += k.Sats
 	}
-	s.sync()
+	s.lending().Sync()
 	x.bookFee(btcAsset, fixed.Int{}, fixed.New(k.Sats))
-	s.refreshRates()
+	s.lending().RefreshRates()
 }

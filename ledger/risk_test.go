@@ -7,13 +7,14 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/accounts"
+	"github.com/coffer-network/coffer/ledger/internal/lending"
 	"pgregory.net/rapid"
 )
 
 // walked is what unhealthy must return: everybody, weighed.
 func walked(s *State) (ids []AccountID) {
-	for id, a := range s.Accounts.all() {
-		if h, code := s.weighAccount(a, asClosed); a.Indebted() && code == OK && !h.Healthy() {
+	for id, a := range s.Accounts.All() {
+		if h, code := s.lending().WeighAccount(a, lending.AsClosed); a.Indebted() && code == OK && !h.Healthy() {
 			ids = append(ids, id)
 		}
 	}
@@ -24,24 +25,24 @@ func walked(s *State) (ids []AccountID) {
 // checkMarks: the entries of risk are those of the rows, none more, and who
 // waits is known.
 func checkMarks(s *State) error {
-	b := s.Accounts.folded().book
-	if b == nil || b.unset {
+	b := s.Accounts.rw.Folded().Book
+	if b == nil || b.Unset {
 		return nil
 	}
 	n := 0
-	for key, row := range b.rows.From("") {
+	for key, row := range b.Rows.From("") {
 		for _, m := range accounts.MarksOf(row) {
-			if _, ok := b.risk.Get(riskKey(m, key)); !ok {
+			if _, ok := b.Risk.Get(lending.RiskKey(m, key)); !ok {
 				return fmt.Errorf("account %s: its mark %v is in no list", accounts.IDOfKey(key), m)
 			}
 			n++
 		}
-		if accounts.Waits(row) && !slices.Contains(b.fresh, key) {
+		if accounts.Waits(row) && !slices.Contains(b.Fresh, key) {
 			return fmt.Errorf("account %s waits for nothing", accounts.IDOfKey(key))
 		}
 	}
-	if n != b.risk.Count {
-		return fmt.Errorf("%d marks listed, %d set", b.risk.Count, n)
+	if n != b.Risk.Count {
+		return fmt.Errorf("%d marks listed, %d set", b.Risk.Count, n)
 	}
 	return nil
 }
@@ -65,7 +66,7 @@ func TestFinderIsComplete(t *testing.T) {
 			q.Param.SameAsset, q.Param.MinBorrow, q.Param.MinSupply, q.Param.MinWithdraw = true, fixed.New(1), fixed.New(1), fixed.New(1)
 			q.SupplyIndex = n(rapid.SampledFrom([]string{"1000000000000000000000000000", "1000000000000000000000000001", "1267650600228229401496703205376"}).Draw(r, "index"))
 			s.Pools.put(p, q)
-			if _, code := s.supply("whale", p, fixed.New(unit[p]*1_000_000)); code != OK {
+			if _, code := s.lending().Supply("whale", p, fixed.New(unit[p]*1_000_000)); code != OK {
 				r.Fatal(code)
 			}
 		}
@@ -81,14 +82,14 @@ func TestFinderIsComplete(t *testing.T) {
 				at.Millis = w.Millis
 				w.Prices.put(p, at)
 			}
-			w.sync()
+			w.lending().Sync()
 			code := OK
 			switch rapid.SampledFrom([]string{"supply", "supply", "most", "most", "borrow", "repay", "withdraw", "withdraw most", "price", "price", "price", "socialise", "lt", "unfinal", "tip", "pruned", "restore", "liquidate", "params"}).Draw(r, "op") {
 			case "supply":
-				_, code = w.supply(who, pool, amount)
+				_, code = w.lending().Supply(who, pool, amount)
 			case "unfinal":
-				_, code = w.supply(who, "btc", amount)
-				a := w.addUnfinal(w.Accounts.at(who), Inflow{Asset: "btc", Chain: "btc", Height: w.Tips.at("btc").Height + 1}, amount)
+				_, code = w.lending().Supply(who, "btc", amount)
+				a := w.lending().AddUnfinal(w.Accounts.at(who), Inflow{Asset: "btc", Chain: "btc", Height: w.Tips.at("btc").Height + 1}, amount)
 				a.ID = who
 				w.Accounts.put(who, a)
 			case "tip":
@@ -100,7 +101,7 @@ func TestFinderIsComplete(t *testing.T) {
 					code = borrows(who, pool, most.String())(w)
 				}
 			case "repay":
-				_, _, code = w.repay(who, pool, amount)
+				_, _, code = w.lending().Repay(who, pool, amount)
 			case "withdraw most":
 				if most := w.MaxWithdraw(who, pool); !most.IsZero() {
 					code = withdraws(who, pool, most.String())(w)
@@ -120,27 +121,27 @@ func TestFinderIsComplete(t *testing.T) {
 				p := w.Pools.at(pool)
 				p.Deficit = must(fixed.MulDivFloor(p.SupplyShares, fixed.New(rapid.SampledFrom([]uint64{100, 7_000}).Draw(r, "loss")), fixed.Bps))
 				w.Pools.put(pool, p)
-				code = w.socialise(pool)
+				code = w.lending().Socialise(pool)
 			case "lt":
 				p := w.Pools.at(pool).Param
 				p.LT = rapid.SampledFrom([]uint64{0, 5_000, 8_000, 8_500}).Draw(r, "lt")
 				p.LTV = p.LT
-				code = w.setPool(pool, poolChange{Param: &p})
+				code = w.lending().SetPool(pool, lending.PoolChange{Param: &p})
 			case "params":
 				w.Params.UnfinalCounts = !w.Params.UnfinalCounts
 			case "liquidate":
 				if ids := walked(w); len(ids) > 0 {
 					for _, coll := range w.Accounts.at(ids[0]).Positions {
-						_, code = w.View().liquidate("whale", ids[0], owesIn(w.Accounts.at(ids[0])), coll.Pool, fixed.Max)
+						_, code = w.View().lending().Liquidate("whale", ids[0], owesIn(w.Accounts.at(ids[0])), coll.Pool, fixed.Max)
 						if code == OK {
-							_, code = w.liquidate("whale", ids[0], owesIn(w.Accounts.at(ids[0])), coll.Pool, fixed.Max)
+							_, code = w.lending().Liquidate("whale", ids[0], owesIn(w.Accounts.at(ids[0])), coll.Pool, fixed.Max)
 							break
 						}
 					}
 				}
 			case "pruned":
 				if !w.Accounts.at(who).Indebted() && len(w.Accounts.at(who).Positions) == 0 {
-					w.Accounts.delete(who)
+					w.Accounts.rw.Delete(who)
 				}
 			case "restore":
 				var back State
@@ -152,16 +153,16 @@ func TestFinderIsComplete(t *testing.T) {
 			if code != OK {
 				continue
 			}
-			w.refreshRates()
+			w.lending().RefreshRates()
 			s = w
 			if rapid.IntRange(0, 2).Draw(r, "search") == 0 {
 				continue // so that much happens between two searches
 			}
 			want := walked(s)
-			if got := s.unhealthy(); !slices.Equal(got, want) {
+			if got := s.lending().Unhealthy(); !slices.Equal(got, want) {
 				r.Fatalf("found %v, below HF 1 are %v", got, want)
 			}
-			if again := s.unhealthy(); !slices.Equal(again, want) {
+			if again := s.lending().Unhealthy(); !slices.Equal(again, want) {
 				r.Fatalf("found %v at once again, below HF 1 are %v", again, want)
 			}
 			if err := checkMarks(s); err != nil {
@@ -169,8 +170,8 @@ func TestFinderIsComplete(t *testing.T) {
 			}
 			found += len(want)
 			steps++
-			f := newFinder(s)
-			weighedCount += len(f.candidates())
+			f := lending.NewFinder(s.lending())
+			weighedCount += len(f.Candidates())
 		}
 	}
 	rapid.Check(t, run)
@@ -183,10 +184,10 @@ func TestFinderIsComplete(t *testing.T) {
 // What is searched grows with who can be affected: one asset of many moves.
 func TestFinderLooksAtFew(t *testing.T) {
 	s, _ := scaleState(t, 3_000)
-	if got := s.unhealthy(); len(got) != 0 {
+	if got := s.lending().Unhealthy(); len(got) != 0 {
 		t.Fatalf("%d below HF 1 at the beginning", len(got))
 	}
-	if n := len(newFinder(s).candidates()); n > 30 { // those within a tenth of a per cent
+	if n := len(lending.NewFinder(s.lending()).Candidates()); n > 30 { // those within a tenth of a per cent
 		t.Errorf("%d candidates while nothing has moved", n)
 	}
 	for _, move := range []struct {
@@ -197,8 +198,8 @@ func TestFinderLooksAtFew(t *testing.T) {
 		p.Low = must(fixed.MulDivCeil(p.Low, fixed.New(move.bps), fixed.Bps))
 		p.High = p.Low
 		s.Prices.put("btc", p)
-		n := len(newFinder(s).candidates())
-		got := s.unhealthy()
+		n := len(lending.NewFinder(s.lending()).Candidates())
+		got := s.lending().Unhealthy()
 		if want := walked(s); !slices.Equal(got, want) {
 			t.Fatalf("found %d of %d", len(got), len(want))
 		}
@@ -213,12 +214,12 @@ func TestFinderLooksAtFew(t *testing.T) {
 // read, whose marks are of before.
 func TestMarksOfAnAccountReadBefore(t *testing.T) {
 	s, _ := scaleState(t, 300)
-	s.markAll()
+	s.lending().MarkAll()
 	x := &execution{s: s}
 	var before moment
 	x.begin(&before)
 	marks := func(key string) string {
-		row, _ := x.s.Accounts.book.rows.Get(key)
+		row, _ := x.s.Accounts.rw.Book.Rows.Get(key)
 		return accounts.MarksHead(row)
 	}
 	moved := 0
@@ -227,9 +228,9 @@ func TestMarksOfAnAccountReadBefore(t *testing.T) {
 		p.Low = must(fixed.MulDivFloor(p.Low, fixed.New(9_950), fixed.Bps))
 		p.High = p.Low
 		x.s.Prices.put("btc", p)
-		for _, key := range newFinder(x.s).candidates() {
+		for _, key := range lending.NewFinder(x.s.lending()).Candidates() {
 			before, a := marks(key), x.s.Accounts.at(accounts.IDOfKey(key))
-			x.s.unhealthy()
+			x.s.lending().Unhealthy()
 			if marks(key) != before {
 				moved++
 			}
@@ -244,7 +245,7 @@ func TestMarksOfAnAccountReadBefore(t *testing.T) {
 		t.Fatal("no mark of an account that was read moved: the test proves nothing")
 	}
 	x.keep(&before)
-	s.Accounts.fold()
+	s.Accounts.rw.Fold()
 	if err := checkMarks(s); err != nil {
 		t.Fatal(err)
 	}

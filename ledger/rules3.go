@@ -30,9 +30,9 @@ func (x *execution) convertInflows() {
 	for _, in := range x.s.Inflows.all() {
 		switch key := in.Address + "/" + in.Asset; {
 		case in.State == InflowUndone:
-			x.s.noteEarlierReversal(in)
+			x.s.lending().NoteEarlierReversal(in)
 		case in.State != InflowWaiting && in.State != InflowSweeping:
-		case !summed[key] || !in.Amount.Less(x.s.Pools.row(in.Asset).Param.MinSupply):
+		case !summed[key] || !in.Amount.Less(x.s.Pools.rw.Row(in.Asset).Param.MinSupply):
 			summed[key] = true
 			x.s.keepForDeposit(in)
 		}
@@ -74,7 +74,7 @@ func (x *execution) convertAccount(id AccountID) {
 	}
 	if b, ok := s.Bonds.get(id); ok {
 		x.forwardDeposits(id, b)
-		s.dropEmpty(id)
+		s.lending().DropEmpty(id)
 	}
 }
 

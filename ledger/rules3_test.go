@@ -66,9 +66,9 @@ func TestConversionProceedsInSlices(t *testing.T) {
 			id := fmt.Sprintf("%032x", i)
 			c.s.Accounts.put(id, Account{ID: id, Refused: refusedList(maxRefused+1, c.s.Millis)})
 		}
-		c.s.Accounts.fold()
+		c.s.Accounts.rw.Fold()
 		repaired := func() (count int) {
-			for _, a := range c.s.Accounts.all() {
+			for _, a := range c.s.Accounts.All() {
 				if len(a.Refused) == maxRefused {
 					count++
 				}

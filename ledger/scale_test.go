@@ -14,6 +14,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
 // The benchmarks of a full ledger (spec: consensus §12): accounts of three
@@ -110,7 +111,7 @@ func scaleState(tb testing.TB, count int) (*State, []AccountID) {
 			tb.Fatal(err)
 		}
 		s.Assets, s.Genesis.Pools = append(s.Assets, a), append(s.Genesis.Pools, param)
-		s.Pools.put(p.id, newPool(param, a, s.Time()))
+		s.Pools.put(p.id, lending.NewPool(param, a, s.Time()))
 		price(s, p.id, p.price)
 	}
 	s.list()
@@ -122,7 +123,7 @@ func scaleState(tb testing.TB, count int) (*State, []AccountID) {
 		ids[i] = scaleID(i)
 	}
 	whale := Account{ID: scaleID(-1), Wallets: []string{scaleWallet(-1)}, Nonce: 1}
-	for _, p := range s.Pools.all() { // as much again as is owed, and then some
+	for _, p := range s.Pools.All() { // as much again as is owed, and then some
 		if p.DebtShares.IsZero() {
 			continue
 		}
@@ -132,24 +133,19 @@ func scaleState(tb testing.TB, count int) (*State, []AccountID) {
 		s.addShares(at)
 	}
 	s.Accounts.put(whale.ID, whale)
-	for id, p := range s.Pools.all() {
+	for id, p := range s.Pools.All() {
 		p.Cash = must(fixed.Add(p.SupplyShares, fixed.New(1_000_000)))
 		p.Cash = must(fixed.Sub(p.Cash, p.DebtShares))
 		p.Credited = must(fixed.Add(p.Cash, p.Reserved))
 		s.Pools.put(id, p)
 	}
-	if code := s.refreshRates(); code != OK {
+	if code := s.lending().RefreshRates(); code != OK {
 		tb.Fatal(code)
 	}
 	if err := s.checkLending(); err != nil {
 		tb.Fatal(err)
 	}
 	return s, ids
-}
-
-func scaleID(i int) AccountID {
-	h := sha256.Sum256(fmt.Append(nil, "account", i))
-	return hex.EncodeToString(h[:16])
 }
 
 func scaleWallet(i int) string {
@@ -258,21 +254,21 @@ func BenchmarkScaleOperation(b *testing.B) {
 		run  func(s *State, who AccountID, i int) Code
 	}{
 		{"supply", func(s *State, who AccountID, i int) Code {
-			_, code := s.supply(who, pool(i), fixed.New(1000))
+			_, code := s.lending().Supply(who, pool(i), fixed.New(1000))
 			return code
 		}},
 		{"repay", func(s *State, who AccountID, i int) Code {
-			_, _, code := s.repay(who, owesIn(s.Accounts.at(who)), fixed.New(1))
+			_, _, code := s.lending().Repay(who, owesIn(s.Accounts.at(who)), fixed.New(1))
 			return code
 		}},
 		{"withdraw", func(s *State, who AccountID, i int) Code {
-			gross, code := s.withdraw(whale, pool(i), fixed.New(1), false)
+			gross, code := s.lending().Withdraw(whale, pool(i), fixed.New(1), false)
 			open(s, Outflow{Kind: OutflowWithdraw, Account: whale, Asset: pool(i), Gross: gross})
 			return code
 		}},
 		{"borrow", func(s *State, who AccountID, i int) Code {
 			in := owesIn(s.Accounts.at(who))
-			minted, code := s.borrow(who, in, fixed.New(1))
+			minted, code := s.lending().Borrow(who, in, fixed.New(1))
 			open(s, Outflow{Kind: OutflowBorrow, Account: who, Asset: in, Gross: fixed.New(1), Minted: minted})
 			return code
 		}},
@@ -286,12 +282,12 @@ func BenchmarkScaleOperation(b *testing.B) {
 						if code := op.run(x.s, ids[(i*7919)%len(ids)], i); code != OK {
 							return code
 						}
-						return x.s.refreshRates()
+						return x.s.lending().RefreshRates()
 					})
 					if code != OK {
 						refused++
 					}
-					s.Accounts.fold()
+					s.Accounts.rw.Fold()
 				})
 				b.ReportMetric(float64(refused)/float64(b.N), "refused")
 			})
@@ -316,7 +312,7 @@ func BenchmarkScaleTick(b *testing.B) {
 			s.Millis += 15_000
 			x := &execution{s: s}
 			x.tick()
-			s.Accounts.fold()
+			s.Accounts.rw.Fold()
 		})
 	})
 }
@@ -325,7 +321,7 @@ func BenchmarkScaleTick(b *testing.B) {
 // positions in every pool.
 func BenchmarkScaleRound(b *testing.B) {
 	atScale(b, func(b *testing.B, s *State, ids []AccountID) {
-		s.markAll()
+		s.lending().MarkAll()
 		found := 0
 		var x *execution
 		measured(b, func(int) {
@@ -339,13 +335,13 @@ func BenchmarkScaleRound(b *testing.B) {
 					}
 					x.s.Prices.put(p.id, at)
 				}
-				x.s.sync()
-				x.s.refreshRates()
-				found = len(x.s.unhealthy())
+				x.s.lending().Sync()
+				x.s.lending().RefreshRates()
+				found = len(x.s.lending().Unhealthy())
 				return OK
 			})
 		})
-		looked := len(newFinder(x.s.View()).candidates())
+		looked := len(lending.NewFinder(x.s.View().lending()).Candidates())
 		b.ReportMetric(float64(found)/float64(len(ids))*100, "%-found")
 		b.ReportMetric(float64(looked)/float64(len(ids))*100, "%-weighed-next")
 	})
@@ -355,8 +351,8 @@ func BenchmarkScaleRound(b *testing.B) {
 func BenchmarkScaleMarks(b *testing.B) {
 	atScale(b, func(b *testing.B, s *State, _ []AccountID) {
 		measured(b, func(int) {
-			s.Accounts.unmark()
-			s.markAll()
+			s.Accounts.rw.Unmark()
+			s.lending().MarkAll()
 		})
 	})
 }
@@ -414,7 +410,7 @@ func BenchmarkScaleRoot(b *testing.B) {
 				s.Accounts.put(a.ID, a)
 				next++
 			}
-			s.Accounts.fold()
+			s.Accounts.rw.Fold()
 			b.StartTimer()
 			s.root()
 		})
@@ -431,7 +427,7 @@ func BenchmarkScaleSnapshot(b *testing.B) {
 			a := s.Accounts.at(ids[0]) // the first write parts from it
 			a.Nonce++
 			s.Accounts.put(a.ID, a)
-			s.Accounts.fold()
+			s.Accounts.rw.Fold()
 			pause = max(pause, time.Since(began))
 			if err := f.Encode(io.Discard); err != nil {
 				b.Fatal(err)
@@ -461,4 +457,9 @@ func BenchmarkScaleDips(b *testing.B) {
 			})
 		})
 	}
+}
+
+func scaleID(i int) AccountID {
+	h := sha256.Sum256(fmt.Append(nil, "account", i))
+	return hex.EncodeToString(h[:16])
 }

@@ -7,7 +7,7 @@ func (s *State) Settings() []Setting {
 	for _, v := range p.Settings() {
 		out = append(out, Setting{"", v.Name, v.Text()})
 	}
-	for id, pool := range s.Pools.all() {
+	for id, pool := range s.Pools.All() {
 		for _, v := range pool.Param.Settings() {
 			out = append(out, Setting{id, v.Name, v.Text()})
 		}

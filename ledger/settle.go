@@ -63,17 +63,17 @@ func (x *execution) move(o Outflow, to OutflowState) Outflow {
 // waived and what the chain took is the account's (spec: lending §11.4).
 func (x *execution) refund(o Outflow, spent fixed.Int, own bool) {
 	s := x.s
-	s.sync()
+	s.lending().Sync()
 	var code Code
 	if own {
-		code = s.outflowRevert(o, spent)
+		code = s.lending().OutflowRevert(o, spent)
 	} else {
-		code = s.outflowFail(o)
+		code = s.lending().OutflowFail(o)
 	}
 	if code != OK {
 		panic(fmt.Sprintf("refund payout %d: %s", o.ID, code))
 	}
-	s.refreshRates()
+	s.lending().RefreshRates()
 	x.move(s.Outflows.at(o.ID), Refunded)
 	if o.Boosted {
 		x.returnBoost(o)
@@ -328,7 +328,7 @@ func (x *execution) settle(b Batch, o Outflow, a Attempt, f FinalFact, cost fixe
 		x.move(o, Refunded) // it moved nothing; the next one takes other coins
 		x.freeHeir(o.ID)
 		x.bookFee(o.Asset, fixed.Int{}, taken)
-		s.refreshRates()
+		s.lending().RefreshRates()
 	case o.Kind == OutflowSweep && asset.Numbered():
 		if !paid {
 			x.move(o, Refunded)
@@ -348,14 +348,14 @@ func (x *execution) settle(b Batch, o Outflow, a Attempt, f FinalFact, cost fixe
 		x.swept(o, paid, kept)
 	case paid && o.Account == "": // from one vault of ours to another, at our own cost
 		x.bookFee(o.Asset, fixed.Int{}, taken)
-		s.refreshRates()
+		s.lending().RefreshRates()
 	case paid:
-		s.sync()
-		if code := s.outflowDone(o.Asset, o.Gross); code != OK {
+		s.lending().Sync()
+		if code := s.lending().OutflowDone(o.Asset, o.Gross); code != OK {
 			panic(fmt.Sprintf("payout %d done: %s", o.ID, code))
 		}
 		x.bookFee(o.Asset, o.Fee, taken)
-		s.refreshRates()
+		s.lending().RefreshRates()
 	case f.Outcome == OutcomeReverted && s.Version >= 2 && s.isToken(o) && b.Cancel == "":
 		// The token's doing, not the recipient's, whose code never runs: members are asked
 		// anew whether it takes the payment. What was burnt is the float's.
@@ -367,14 +367,14 @@ func (x *execution) settle(b Batch, o Outflow, a Attempt, f FinalFact, cost fixe
 	case f.Outcome == OutcomeExpired && o.Binding >= maxReverts:
 		x.refund(o, fixed.Int{}, s.Version >= 3) // a payee can make every attempt fail, so no interest is waived
 		x.bookFee(o.Asset, fixed.Int{}, taken)
-		s.refreshRates()
+		s.lending().RefreshRates()
 	case f.Outcome == OutcomeReverted:
 		x.avoid(o)
 		x.giveBack(o, cost, taken)
 	case b.Cancel == VoteRefund:
 		x.refund(o, fixed.Int{}, false)
 		x.bookFee(o.Asset, fixed.Int{}, taken)
-		s.refreshRates()
+		s.lending().RefreshRates()
 	case b.Cancel == "" && failsForGood(s.planGates(o)):
 		x.giveBack(o, cost, taken)
 	default:
@@ -382,7 +382,7 @@ func (x *execution) settle(b Batch, o Outflow, a Attempt, f FinalFact, cost fixe
 		// of this one. What the cancel cost is the pool's.
 		o = x.move(o, Queued)
 		x.bookFee(o.Asset, fixed.Int{}, taken)
-		s.refreshRates()
+		s.lending().RefreshRates()
 	}
 }
 
@@ -401,7 +401,7 @@ func (x *execution) giveBack(o Outflow, cost, taken fixed.Int) {
 	}
 	x.refund(o, core.Lesser(spent, o.MaxFee), true)
 	x.bookFee(o.Asset, fixed.Int{}, taken)
-	x.s.refreshRates()
+	x.s.lending().RefreshRates()
 }
 
 // bookFee gives the pool the client's fee less what the chain took in the
@@ -421,7 +421,7 @@ func (x *execution) bookFee(pool string, fee, taken fixed.Int) {
 		// Cash may have been reserved for others since the plan. What it cannot bear is
 		// Missing until some comes; refusing the fact would halt everything.
 		p.Missing, p.FeeLosses = c.Add(p.Missing, loss), c.Add(p.FeeLosses, loss)
-		p = p.settleMissing()
+		p = p.SettleMissing()
 		burn := core.Lesser(p.TreasuryShares, c.MulDivCeil(loss, fixed.Ray, p.SupplyIndex))
 		covered := core.Lesser(loss, c.MulDivFloor(burn, p.SupplyIndex, fixed.Ray))
 		p.TreasuryShares = c.Sub(p.TreasuryShares, burn)
@@ -432,7 +432,7 @@ func (x *execution) bookFee(pool string, fee, taken fixed.Int) {
 		panic(fmt.Sprintf("book fee of pool %s: %v", pool, err))
 	}
 	s.Pools.put(pool, p)
-	x.bear(pool, rest)
+	x.lending().Bear(pool, rest)
 }
 
 // finalBitcoin burns the inputs of the transaction that confirmed, credits its

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/coffer-network/coffer/ledger/internal/lending"
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
@@ -55,7 +56,7 @@ func (s *State) Encode(w io.Writer) error {
 		}
 		chunk = chunk[:0]
 	}
-	for r := range s.Accounts.packedRows() {
+	for r := range s.Accounts.rw.PackedRows() {
 		chunk, size = append(chunk, r), size+len(r.Packed)
 		if fullChunk(len(chunk), size) {
 			if err := writeFrame(w, Marshal(chunk)); err != nil {
@@ -107,7 +108,7 @@ func readState(r io.Reader) (*State, error) {
 	if err := Unmarshal(b, s); err != nil {
 		return nil, err
 	}
-	if s.Accounts.len() > 0 {
+	if s.Accounts.Len() > 0 {
 		return nil, errors.New("accounts in the first frame")
 	}
 	if s.Watched.rows.Count > 0 {
@@ -116,7 +117,7 @@ func readState(r io.Reader) (*State, error) {
 	if err := s.Watched.fill(func(w *Watches) error { return readWatches(r, w, s.Watched.n) }); err != nil {
 		return nil, err
 	}
-	l := newAccountLoading(&s.Accounts)
+	l := lending.NewAccountLoading(&s.Accounts.rw)
 	most := uint32(maxChunk)
 	if s.Version < 3 || s.Converting != nil {
 		most = maxUnconvertedChunk
@@ -127,7 +128,7 @@ func readState(r io.Reader) (*State, error) {
 			return nil, err
 		}
 		if len(b) == 0 {
-			l.done()
+			l.Done()
 			return s, nil
 		}
 		var chunk []storage.PackedRow
@@ -145,7 +146,7 @@ func readState(r io.Reader) (*State, error) {
 			return nil, fmt.Errorf("%w: a frame of %d accounts", ErrNotCanonical, len(chunk))
 		}
 		last = !fullChunk(len(chunk), size)
-		if err := l.add(chunk); err != nil {
+		if err := l.Add(chunk); err != nil {
 			return nil, err
 		}
 	}

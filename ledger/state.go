@@ -166,12 +166,6 @@ type Watch struct {
 	From    uint64       `cbor:"8,keyasint"` // chain height from which it is effective
 }
 
-// Suspended is what an account may claim of one asset.
-type Suspended struct {
-	Amount fixed.Int `cbor:"1,keyasint"`
-	Reason string    `cbor:"2,keyasint"`
-}
-
 // Coin is a Bitcoin output under the pool key.
 type Coin struct {
 	Outpoint string    `cbor:"1,keyasint"` // "txid:vout"
@@ -244,7 +238,7 @@ func (s *State) View() *State {
 	}
 	v := *s
 	v.frozen = false
-	v.Accounts.detach()
+	v.Accounts.rw.Detach()
 	if s.Opening != nil {
 		o := *s.Opening
 		v.Opening = &o // close writes to it
@@ -256,8 +250,8 @@ func (s *State) View() *State {
 // written to parts from the others, table by table. Next and the lists are
 // replaced, never written to.
 func (s *State) share() {
-	s.Pools.share()
-	s.Accounts.share()
+	s.Pools.rw.Share()
+	s.Accounts.rw.Share()
 	s.Watched.share()
 	s.Outflows.share()
 	s.Senders.share()
@@ -342,6 +336,6 @@ func (s *State) admit() error {
 	if err := s.Check(); err != nil {
 		return err
 	}
-	s.markAll()
+	s.lending().MarkAll()
 	return nil
 }

@@ -1,8 +1,10 @@
 package ledger
 
 import (
+	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/committee"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
 // This file hands each subject its part of the state. A part has pointers to the fields that the
@@ -14,6 +16,13 @@ func (s *State) env() core.Env {
 		Version: s.Version, Height: s.Height, Millis: s.Millis,
 		Cluster: &s.Cluster, Genesis: &s.Genesis, Params: &s.Params, Listing: &s.Listing,
 	}
+}
+
+// trier implements core.Trier.
+type trier execution
+
+func (t *trier) Try(f func() Code) Code {
+	return (*execution)(t).try(func(*execution) Code { return f() })
 }
 
 func (s *State) committee() *committee.State { v := s.committeePart(); return &v }
@@ -48,4 +57,71 @@ func (s *State) committeePart() committee.State {
 
 func (x *execution) committee() *committee.Execution {
 	return &committee.Execution{Emitter: core.Emitter{Events: &x.events}, State: x.s.committee()}
+}
+
+func (s *State) lending() *lending.State { v := s.lendingPart(); return &v }
+
+func (s *State) lendingPart() lending.State {
+	return lending.State{
+		Env:           s.env(),
+		Host:          (*lendingHost)(s),
+		Prices:        &s.Prices.rw,
+		Tips:          &s.Tips.rw,
+		Pools:         &s.Pools.rw,
+		Accounts:      &s.Accounts.rw,
+		Suspense:      &s.Suspense.rw,
+		NextOutflow:   &s.NextOutflow,
+		BorrowOff:     s.BorrowOff,
+		Rounds:        &s.Rounds.rw,
+		Dips:          &s.Dips.rw,
+		Seen:          &s.Seen.rw,
+		Payouts:       &s.Payouts.rw,
+		Bonds:         &s.Bonds.rw,
+		ReversalDebts: &s.ReversalDebts.rw,
+		Delays:        &s.Delays.rw,
+		Pledges:       &s.Pledges.rw,
+		Ceilings:      &s.Ceilings.rw,
+		Reinstatable:  &s.Reinstatable.rw,
+		Offers:        &s.Offers.rw,
+		OfferCursor:   &s.OfferCursor,
+	}
+}
+
+func (x *execution) lending() *lending.Execution {
+	return &lending.Execution{Emitter: core.Emitter{Events: &x.events}, State: x.s.lending(), Trier: (*trier)(x)}
+}
+
+// lendingHost implements lending.Host without exporting its methods on State.
+type lendingHost State
+
+func (h *lendingHost) HaltOf(asset string) string { return (*State)(h).HaltOf(asset) }
+
+func (h *lendingHost) View() *lending.State { return (*State)(h).View().lending() }
+
+func (h *lendingHost) AwaitsCoins(id AccountID, millis uint64) bool {
+	return (*State)(h).awaitsCoins(id, millis)
+}
+
+func (h *lendingHost) BackedWithoutBrokenChains(id AccountID) Code {
+	return (*State)(h).backedWithoutBrokenChains(id)
+}
+
+func (h *lendingHost) Converted(id AccountID) bool { return (*State)(h).converted(id) }
+
+func (h *lendingHost) DelayOfLoan(a Account, queued *lending.QueuedPayouts) (why DelayReason, until uint64) {
+	return (*State)(h).delayOfLoan(a, queued)
+}
+
+func (h *lendingHost) KeepUnfinal(c *fixed.Calc, id, pool string, shares fixed.Int) {
+	(*State)(h).keepUnfinal(c, id, pool, shares)
+}
+
+func (h *lendingHost) ReservedIn(pool string) fixed.Wide { return (*State)(h).reservedIn(pool) }
+
+func (h *lendingHost) Scratch(id AccountID) *lending.State { return (*State)(h).scratch(id).lending() }
+
+func (h *lendingHost) Synced(id AccountID) *lending.State { return (*State)(h).synced(id).lending() }
+
+func (h *lendingHost) TheftCoverWith(pool string, amount fixed.Int) uint64 {
+	return (*State)(h).theftCoverWith(pool, amount)
 }

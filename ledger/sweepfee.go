@@ -215,9 +215,9 @@ func (x *execution) collectCharge(o Outflow, kept fixed.Int) fixed.Int {
 		hot, _ := s.Vault(a.Chain, address.RoleHot)
 		s.Senders.put(hot.Address, s.Senders.at(hot.Address).receive(charge))
 	default:
-		s.sync()
+		s.lending().Sync()
 		x.bookFee(o.Asset, charge, fixed.Int{})
-		s.refreshRates()
+		s.lending().RefreshRates()
 	}
 	return charge
 }

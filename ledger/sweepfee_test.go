@@ -34,8 +34,8 @@ func TestTokenDepositPaysItsSweep(t *testing.T) {
 			t.Errorf("deposit %d: %s credited, fee %s, want %s", i, in.Amount, in.Fee, want)
 		}
 	}
-	if p := c.s.Pools.at("usdt.eth"); p.Cash != n("1000000000") || p.TreasuryShares != n("1190000") || c.s.suppliedIn(id, "usdt.eth") != n("998810000") {
-		t.Errorf("cash %s, treasury %s, supplied %s", p.Cash, p.TreasuryShares, c.s.suppliedIn(id, "usdt.eth"))
+	if p := c.s.Pools.at("usdt.eth"); p.Cash != n("1000000000") || p.TreasuryShares != n("1190000") || c.s.lending().SuppliedIn(id, "usdt.eth") != n("998810000") {
+		t.Errorf("cash %s, treasury %s, supplied %s", p.Cash, p.TreasuryShares, c.s.lending().SuppliedIn(id, "usdt.eth"))
 	}
 }
 
@@ -51,7 +51,7 @@ func TestSweepMinimumCoversTheWholeWay(t *testing.T) {
 		t.Fatalf("one below the minimum is in state %d", got)
 	}
 	c.deposit(id, "usdt.eth", PurposeSupply, "1")
-	if got := c.s.suppliedIn(id, "usdt.eth"); got != n("8167500") {
+	if got := c.s.lending().SuppliedIn(id, "usdt.eth"); got != n("8167500") {
 		t.Errorf("at the minimum %s is supplied, want both deposits less the fee", got)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"iter"
 
+	"github.com/coffer-network/coffer/ledger/internal/lending"
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
@@ -38,3 +39,32 @@ func (t *table[K, V]) len() int             { return t.rw.Len() }
 func (t *table[K, V]) put(k K, v V)         { t.rw.Put(k, v) }
 func (t *table[K, V]) delete(k K)           { t.rw.Delete(k) }
 func (t *table[K, V]) share()               { t.rw.Share() }
+
+// Accounts is the table of all accounts.
+type Accounts struct{ rw lending.Accounts }
+
+func (t *Accounts) Get(id AccountID) (Account, bool)                { return t.rw.Get(id) }
+func (t *Accounts) All() iter.Seq2[AccountID, Account]              { return t.rw.All() }
+func (t *Accounts) From(id AccountID) iter.Seq2[AccountID, Account] { return t.rw.From(id) }
+func (t *Accounts) Len() int                                        { return t.rw.Len() }
+func (t Accounts) MarshalCBOR() ([]byte, error)                     { return t.rw.MarshalCBOR() }
+func (t *Accounts) UnmarshalCBOR(b []byte) error                    { return t.rw.UnmarshalCBOR(b) }
+
+func (t *Accounts) get(id AccountID) (Account, bool) { return t.rw.Get(id) }
+func (t *Accounts) at(id AccountID) Account          { return t.rw.At(id) }
+func (t *Accounts) has(id AccountID) bool            { return t.rw.Has(id) }
+func (t *Accounts) put(id AccountID, a Account)      { t.rw.Put(id, a) }
+
+// Pools is the table of all pools.
+type Pools struct{ rw lending.Pools }
+
+func (t *Pools) Get(id string) (Pool, bool)   { return t.rw.Get(id) }
+func (t *Pools) All() iter.Seq2[string, Pool] { return t.rw.All() }
+func (t *Pools) Len() int                     { return t.rw.Len() }
+func (t Pools) MarshalCBOR() ([]byte, error)  { return t.rw.MarshalCBOR() }
+func (t *Pools) UnmarshalCBOR(b []byte) error { return t.rw.UnmarshalCBOR(b) }
+
+func (t *Pools) get(id string) (Pool, bool) { return t.rw.Get(id) }
+func (t *Pools) at(id string) Pool          { return t.rw.At(id) }
+func (t *Pools) has(id string) bool         { return t.rw.Has(id) }
+func (t *Pools) put(id string, p Pool)      { t.rw.Put(id, p) }

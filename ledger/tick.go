@@ -7,11 +7,8 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
-
-// accrualSeconds: the operation tick runs when ledger time passes a multiple of
-// this (spec: lending §4).
-const accrualSeconds = 15
 
 // Limits of what is open at once (spec: consensus §9, outflows §4.7).
 const (
@@ -25,21 +22,21 @@ const (
 // comes late or twice finds the same to do or nothing.
 func (x *execution) tick() {
 	s := x.s
-	mark := s.Time() / accrualSeconds
+	mark := s.Time() / lending.AccrualSeconds
 	beat := mark > s.LastTick
 	if s.Version >= 3 {
 		x.containedTask("outages", func(x *execution) { x.s.noteOutages() })
 	}
 	if beat && s.Pledges.len()+s.Ceilings.len() > 0 {
-		x.containedTask("pledges", (*execution).releaseRescued)
+		x.containedTask("pledges", func(x *execution) { x.lending().ReleaseRescued() })
 	}
 	if beat {
 		x.task("accrue", func(x *execution) {
 			x.s.LastTick = mark
-			x.s.sync()
-			x.s.refreshRates()
+			x.s.lending().Sync()
+			x.s.lending().RefreshRates()
 			x.noteDips()
-			x.s.forgetSeen()
+			x.s.lending().ForgetSeen()
 			x.s.forgetRecent()
 			x.refillCaps()
 			x.forgetWanted()
@@ -52,14 +49,14 @@ func (x *execution) tick() {
 			x.s.rotateSweeps()
 		})
 	}
-	if mark := x.s.Time() / insuranceSeconds; mark > x.s.LastInsured {
+	if mark := x.s.Time() / lending.InsuranceSeconds; mark > x.s.LastInsured {
 		x.task("insure", func(x *execution) {
 			x.s.LastInsured = mark
-			x.sweepInsurance()
+			x.lending().SweepInsurance()
 		})
 	}
 	if beat && x.s.Offers.len() > 0 {
-		x.containedTask("offers", (*execution).sweepOffers)
+		x.containedTask("offers", func(x *execution) { x.lending().SweepOffers() })
 	}
 	if beat && x.s.Faults.len() > 0 {
 		x.task("faults", (*execution).dueFaults)
@@ -185,7 +182,7 @@ func (x *execution) refused(o Outflow) bool {
 	if failsForGood(code) {
 		x.refund(o, fixed.Int{}, true) // QUEUED: never planned, or proven unpaid
 	}
-	if code == PriceStale && x.s.needsStaleSupply(o.Account) {
+	if code == PriceStale && x.s.lending().NeedsStaleSupply(o.Account) {
 		x.s.stall(o.ID, StallCaps) // It may be an ordinary outage, so the payout keeps its rank.
 	}
 	return code != OK
@@ -202,7 +199,7 @@ func (s *State) planGates(o Outflow) Code {
 	if s.Pools.at(o.Asset).Paused {
 		return Paused
 	}
-	if o.Kind == OutflowWithdraw && s.Pools.row(o.Asset).WithdrawOff {
+	if o.Kind == OutflowWithdraw && s.Pools.rw.Row(o.Asset).WithdrawOff {
 		return Halted
 	}
 	if o.Kind == OutflowRefund {
@@ -212,11 +209,11 @@ func (s *State) planGates(o Outflow) Code {
 		if s.Version >= 3 {
 			a.Positions = nil // Anybody can send it dust, and its gates check the prices that its debt depends on.
 		}
-		if code := s.fresh(a, s.Params.PriceMaxAge, o.Asset); code != OK {
+		if code := s.lending().Fresh(a, s.Params.PriceMaxAge, o.Asset); code != OK {
 			return code
 		}
 	}
-	return s.gates(o.Account)
+	return s.lending().Gates(o.Account)
 }
 
 // expire gives back those of the queued outflows that were never planned within their time.

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/lending"
 	"pgregory.net/rapid"
 )
 
@@ -18,11 +19,11 @@ func TestTWAP(t *testing.T) {
 		"no time under the first":        {[]PastRound{{start, n("5")}}, start, ""},
 		"one price":                      {[]PastRound{{start, n("5")}}, start + 1, "5"},
 		"weighted by time, rounded down": {[]PastRound{{start, n("10")}, {start + 1000, n("20")}}, start + 4000, "17"}, // 70/4
-		"only thirty minutes count":      {[]PastRound{{start, n("1000")}, {start + 60_000, n("7")}}, start + 60_000 + twapMillis, "7"},
-		"the one it began with counts":   {[]PastRound{{start, n("1800")}, {start + 60_000, n("0")}}, start + twapMillis + 59_000, "1"},
-		"the largest price":              {[]PastRound{{start, fixed.MustParse("340282366920938463463374607431768211455")}}, start + 2*twapMillis, "340282366920938463463374607431768211455"},
+		"only thirty minutes count":      {[]PastRound{{start, n("1000")}, {start + 60_000, n("7")}}, start + 60_000 + lending.TwapMillis, "7"},
+		"the one it began with counts":   {[]PastRound{{start, n("1800")}, {start + 60_000, n("0")}}, start + lending.TwapMillis + 59_000, "1"},
+		"the largest price":              {[]PastRound{{start, fixed.MustParse("340282366920938463463374607431768211455")}}, start + 2*lending.TwapMillis, "340282366920938463463374607431768211455"},
 	} {
-		got, ok := twap(tc.past, tc.now)
+		got, ok := lending.Twap(tc.past, tc.now)
 		if ok != (tc.want != "") || ok && got != n(tc.want) {
 			t.Errorf("%s: %s %v, want %q", name, got, ok, tc.want)
 		}
@@ -38,11 +39,11 @@ func TestTWAPForgetsNothingItNeeds(t *testing.T) {
 		for range rapid.IntRange(1, 300).Draw(t, "rounds") {
 			now += rapid.Uint64Range(15_130, 400_000).Draw(t, "gap")
 			p := Price{Low: fixed.New(rapid.Uint64Range(1, 1<<40).Draw(t, "price")), Millis: now}
-			kept, all = keepRound(kept, p), append(all, PastRound{now, p.Low})
+			kept, all = lending.KeepRound(kept, p), append(all, PastRound{now, p.Low})
 			at := now + rapid.Uint64Range(0, 20_000).Draw(t, "then")
-			a, ok := twap(kept, at)
-			b, okAll := twap(all, at)
-			if a != b || ok != okAll || len(kept) > maxPastRounds {
+			a, ok := lending.Twap(kept, at)
+			b, okAll := lending.Twap(all, at)
+			if a != b || ok != okAll || len(kept) > lending.MaxPastRounds {
 				t.Fatalf("%s %v of %d kept, %s %v of all", a, ok, len(kept), b, okAll)
 			}
 		}
@@ -70,7 +71,7 @@ func TestTWAPAlert(t *testing.T) {
 			t.Fatal("an alert at rest")
 		}
 	}
-	if got := len(c.s.Rounds.at("btc").Past); got != maxPastRounds {
+	if got := len(c.s.Rounds.at("btc").Past); got != lending.MaxPastRounds {
 		t.Fatalf("%d rounds kept", got)
 	}
 	if step("4875000000000") != 0 || at().TWAP != n("5000000000000") {

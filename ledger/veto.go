@@ -6,6 +6,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
 // Depositors' voice: those with more than half of all that is lent, less what they owe, stop a
@@ -75,14 +76,14 @@ func (s *State) leastObjection(list []Objection) Objection {
 // stake is what an account has in the pools beyond what it owes, USD · 10⁸.
 func (s *State) stake(id AccountID) (fixed.Int, Code) {
 	a := s.Accounts.at(id)
-	legs, code := s.legs(a, asClosed)
+	legs, code := s.lending().Legs(a, lending.AsClosed)
 	if code != OK {
 		return fixed.Int{}, code
 	}
 	var c fixed.Calc
 	var has, owes fixed.Int
 	for _, l := range legs {
-		has, owes = c.Add(has, c.Int(l.collValue(l.Supply))), c.Add(owes, c.Int(l.debtValue(l.Debt)))
+		has, owes = c.Add(has, c.Int(l.CollValue(l.Supply))), c.Add(owes, c.Int(l.DebtValue(l.Debt)))
 	}
 	has = c.Sub(has, core.Lesser(has, owes))
 	if c.Err() != nil {
@@ -102,15 +103,15 @@ func (s *State) ObjectedBps(b Ballot) uint64 {
 		now, _ := s.stake(o.Account)
 		against = c.Add(against, core.Lesser(o.Value, now))
 	}
-	for id, p := range s.Pools.rows() {
+	for id, p := range s.Pools.rw.Rows() {
 		shares, unit, price := p.SupplyShares, c.Pow10(p.Decimals), s.Prices.at(id)
-		for _, bond := range s.bondsIn(id) {
-			shares = c.Sub(shares, s.supplyShares(bond, id))
+		for _, bond := range s.lending().BondsIn(id) {
+			shares = c.Sub(shares, s.lending().SupplyShares(bond, id))
 		}
 		has = c.Add(has, c.MulDivCeil(c.MulDivCeil(shares, p.SupplyIndex, fixed.Ray), price.High, unit))
 		owes = c.Add(owes, c.MulDivFloor(c.MulDivFloor(p.DebtShares, p.BorrowIndex, fixed.Ray), price.Low, unit))
 	}
-	return partBps(&c, against, c.Sub(has, core.Lesser(has, owes)))
+	return lending.PartBps(&c, against, c.Sub(has, core.Lesser(has, owes)))
 }
 
 // vetoed: more than half of them do.

@@ -382,7 +382,7 @@ func (w *wholeWorld) movePrices() {
 	lowest := must(fixed.Mul(fixed.Wad, fixed.New(100)))
 	for _, u := range w.users {
 		h, _ := w.s.Health(u.id)
-		collateral := slices.DeleteFunc(w.s.Pools.keys(), func(pool string) bool {
+		collateral := slices.DeleteFunc(w.s.Pools.rw.Keys(), func(pool string) bool {
 			at := w.s.Accounts.at(u.id).Position(pool)
 			return at.Supply.IsZero() || !at.Debt.IsZero()
 		})

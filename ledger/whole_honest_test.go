@@ -89,7 +89,7 @@ func (w *wholeWorld) repairs() []Proposal {
 		}
 		all = append(all, pickOne(w, exits...))
 	}
-	for _, pool := range s.Pools.keys() {
+	for _, pool := range s.Pools.rw.Keys() {
 		if w.losses && s.Pools.at(pool).Impaired.Open {
 			all = append(all, w.writeDown(pool))
 		}
@@ -112,7 +112,7 @@ func (w *wholeWorld) writeDown(pool string) Proposal {
 // usualSettings are the proposals that would restore the settings of the catalog. Risk
 // parameters stay as members set them.
 func (w *wholeWorld) usualSettings() (all []Proposal) {
-	for _, pool := range append(w.s.Pools.keys(), "") {
+	for _, pool := range append(w.s.Pools.rw.Keys(), "") {
 		usual := w.catalog.Params.Settings()
 		if i := slices.IndexFunc(w.catalog.Pools, func(p PoolParam) bool { return p.Asset == pool }); i >= 0 {
 			usual = w.catalog.Pools[i].Settings()
@@ -136,7 +136,7 @@ func (w *wholeWorld) usualSettings() (all []Proposal) {
 // a part of the deposit. A further user takes a simple loan, repays it and gets the collateral back.
 func (w *wholeWorld) serveHonestUsers() {
 	const loanUSD = 1_000
-	assets, users := w.s.Pools.keys(), map[string]wholeUser{}
+	assets, users := w.s.Pools.rw.Keys(), map[string]wholeUser{}
 	w.progress(65_000)
 	for i, asset := range assets {
 		u, code := w.openAs(ethWallet(100 + i).id)
@@ -146,7 +146,7 @@ func (w *wholeWorld) serveHonestUsers() {
 	}
 	w.within("deposit", func() string {
 		for _, asset := range assets {
-			if a := w.s.Accounts.at(users[asset].id); w.s.collateral(a, a.Position(asset)).IsZero() {
+			if a := w.s.Accounts.at(users[asset].id); w.s.lending().Collateral(a, a.Position(asset)).IsZero() {
 				return fmt.Sprintf("%s of %.6s is not credited", asset, users[asset].id)
 			}
 		}

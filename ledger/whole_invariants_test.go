@@ -78,7 +78,7 @@ func (w *wholeWorld) checkInvariants() {
 			w.fail("a vault has lost a slot", "%d transactions of the %s vault on %s count as open, and none is", open, path.Role, path.Chain)
 		}
 	}
-	for _, asset := range append(w.s.Pools.keys(), "") {
+	for _, asset := range append(w.s.Pools.rw.Keys(), "") {
 		if cause := w.s.HaltCause(asset); strings.Contains(cause, string(Broken)) && !w.brokeEarlier {
 			w.fail("a halt is BROKEN", "%q: %s", asset, cause)
 		}

@@ -106,7 +106,7 @@ func (w *wholeWorld) stopSomething() {
 
 // lifts are the proposals that would lift every flag that is set.
 func (w *wholeWorld) lifts() (all []Proposal) {
-	for _, pool := range append(w.s.Pools.keys(), "") {
+	for _, pool := range append(w.s.Pools.rw.Keys(), "") {
 		for f := FlagPaused; f <= FlagHalt; f++ {
 			p := lift(pool, f)
 			if f == FlagHalt {

@@ -90,13 +90,13 @@ func (w *wholeWorld) asset() string { return pickOne(w, w.assets...) }
 func (w *wholeWorld) user() wholeUser { return pickOne(w, w.users...) }
 
 func (w *wholeWorld) balance(id AccountID, pool string) fixed.Int {
-	return must(fixed.MulDivFloor(w.s.supplyShares(id, pool), w.s.Pools.at(pool).SupplyIndex, fixed.Ray))
+	return must(fixed.MulDivFloor(w.s.lending().SupplyShares(id, pool), w.s.Pools.at(pool).SupplyIndex, fixed.Ray))
 }
 
 // supplier usually returns a user together with a pool that they supply.
 func (w *wholeWorld) supplier() (wholeUser, string) {
 	supplies := func(u wholeUser) func(string) bool {
-		return func(pool string) bool { return !w.s.supplyShares(u.id, pool).IsZero() }
+		return func(pool string) bool { return !w.s.lending().SupplyShares(u.id, pool).IsZero() }
 	}
 	u := pickMostly(w, w.users, func(u wholeUser) bool { return slices.ContainsFunc(w.assets, supplies(u)) })
 	return u, pickMostly(w, w.assets, supplies(u))
@@ -177,7 +177,7 @@ func (w *wholeWorld) supply(id AccountID, asset string, amount fixed.Int) {
 func (w *wholeWorld) depositToMany() {
 	asset := w.asset()
 	amount := pickOne(w, w.worth(asset, 20), w.amount(asset).Max(fixed.New(1)))
-	for _, id := range w.s.Accounts.keys() {
+	for _, id := range w.s.Accounts.rw.Keys() {
 		if !slices.ContainsFunc(w.users, func(u wholeUser) bool { return u.id == id }) || w.oneIn(4) {
 			w.supply(id, asset, amount)
 		}
@@ -192,7 +192,7 @@ func (w *wholeWorld) depositPlainly() {
 // deposit sends a few awkward amounts to one of all addresses that the cluster watches,
 // whoever owns it.
 func (w *wholeWorld) deposit() {
-	asset := pickOne(w, w.asset(), pickOne(w, w.s.Pools.keys()...))
+	asset := pickOne(w, w.asset(), pickOne(w, w.s.Pools.rw.Keys()...))
 	if chain := w.s.Pools.at(asset).Chain; w.target.Chain != chain || w.oneIn(2) {
 		var all []Watch
 		for _, at := range w.s.Watched.All() {
@@ -219,7 +219,7 @@ func (w *wholeWorld) withdraw() {
 func (w *wholeWorld) leaveDust() {
 	pools := make([]string, len(w.users))
 	for i, u := range w.users {
-		if pool := pickOne(w, w.s.Pools.keys()...); w.s.Accounts.at(u.id).Credited && !w.oneIn(4) {
+		if pool := pickOne(w, w.s.Pools.rw.Keys()...); w.s.Accounts.at(u.id).Credited && !w.oneIn(4) {
 			pools[i] = pool
 			w.supply(u.id, pool, w.worth(pool, 100))
 		}
@@ -346,7 +346,7 @@ func (w *wholeWorld) coverDeficit() {
 	pool := w.poolInDeficit()
 	u := pickMostly(w, w.users, func(u wholeUser) bool { return !w.balance(u.id, pool).IsZero() && !w.s.Accounts.at(u.id).Indebted() })
 	deficit := w.s.Pools.at(pool).Deficit
-	if !deficit.IsZero() && !w.s.insures(u.id) {
+	if !deficit.IsZero() && !w.s.lending().Insures(u.id) {
 		w.carry(setting1("", "insurance", u.id))
 	}
 	w.ask(u, address.Command{Action: address.ActionCoverDeficit, Pool: pool, Amount: w.units(pool, w.upTo(pool, deficit))})
@@ -421,7 +421,7 @@ func (w *wholeWorld) requirePayoutList() {
 func (w *wholeWorld) lockBond() {
 	u, pool := w.supplier()
 	m := pickOne(w, w.s.Epoch().Members[:2]...).ID
-	limit := pickOne(w, w.s.leastBond(u.id, w.s.BondID(m, pool), w.s.Pools.at(pool)), w.balance(u.id, pool))
+	limit := pickOne(w, w.s.lending().LeastBond(u.id, w.s.BondID(m, pool), w.s.Pools.at(pool)), w.balance(u.id, pool))
 	w.ask(u, address.Command{Action: address.ActionLockBond, Pool: pool, Member: m, Amount: w.units(pool, w.upTo(pool, limit))})
 }
 

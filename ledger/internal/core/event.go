@@ -20,3 +20,9 @@ type Emitter struct{ Events *[]Event }
 
 // Emit records an effect of the log entry.
 func (m Emitter) Emit(e Event) { *m.Events = append(*m.Events, e) }
+
+// Trier rolls back the whole state, and the events, of work that is rejected.
+type Trier interface {
+	// Try runs f and keeps its changes only if it returns OK.
+	Try(f func() Code) Code
+}

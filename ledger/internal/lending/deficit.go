@@ -1,10 +1,12 @@
-package ledger
+package lending
 
 import (
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/accounts"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
 // Impairment is the moment when a pool's Deficit grew beyond FreezeDeficitBps of
@@ -33,9 +35,9 @@ func (p Pool) overDeficit(bps uint64) (claims fixed.Int, over bool) {
 	return claims, fixed.Product(fixed.New(bps), claims).Less(fixed.Product(p.Deficit, fixed.Bps))
 }
 
-// impair freezes a pool whose Deficit has grown too large. next is the id of the
+// Impair freezes a pool whose Deficit has grown too large. next is the id of the
 // next outflow.
-func (p Pool) impair(bps, next uint64) Pool {
+func (p Pool) Impair(bps, next uint64) Pool {
 	if bps == 0 || p.Impaired.Open || p.Deficit.IsZero() {
 		return p
 	}
@@ -46,31 +48,31 @@ func (p Pool) impair(bps, next uint64) Pool {
 	return p
 }
 
-// mend ends the limit once a cover or socialise brought the Deficit below the
+// Mend ends the limit once a cover or socialise brought the Deficit below the
 // bound. The pool stays frozen: only a vote lifts that.
-func (p Pool) mend(bps uint64) Pool {
+func (p Pool) Mend(bps uint64) Pool {
 	if _, over := p.overDeficit(bps); !over || p.Deficit.IsZero() {
 		p.Impaired.Open = false
 	}
 	return p
 }
 
-// heldIn returns what the account held when p became impaired, given its present
+// HeldIn returns what the account held when p became impaired, given its present
 // position.
-func heldIn(a Account, p Pool) Held {
+func HeldIn(a accounts.Account, p Pool) accounts.Held {
 	for _, h := range a.Held {
 		if h.Pool == p.Param.Asset && h.Epoch == p.Impaired.Epoch {
 			return h
 		}
 	}
-	return Held{Pool: p.Param.Asset, Epoch: p.Impaired.Epoch, Shares: a.Position(p.Param.Asset).Supply}
+	return accounts.Held{Pool: p.Param.Asset, Epoch: p.Impaired.Epoch, Shares: a.Position(p.Param.Asset).Supply}
 }
 
 // noteHeld keeps what a held before its SupplyShares in p become supply, and
 // forgets what is about an impairment that is over. a is the account as before.
-func noteHeld(a Account, p Pool, supply fixed.Int) Account {
+func noteHeld(a accounts.Account, p Pool, supply fixed.Int) accounts.Account {
 	if !p.Impaired.Open {
-		if i := slices.IndexFunc(a.Held, func(h Held) bool { return h.Pool == p.Param.Asset }); i >= 0 {
+		if i := slices.IndexFunc(a.Held, func(h accounts.Held) bool { return h.Pool == p.Param.Asset }); i >= 0 {
 			return a.WithHeld(slices.Delete(slices.Clone(a.Held), i, i+1))
 		}
 		return a
@@ -78,20 +80,20 @@ func noteHeld(a Account, p Pool, supply fixed.Int) Account {
 	if supply == a.Position(p.Param.Asset).Supply {
 		return a
 	}
-	return a.WithHeld(core.Upsert(a.Held, heldIn(a, p), func(h Held) string { return h.Pool }))
+	return a.WithHeld(core.Upsert(a.Held, HeldIn(a, p), func(h accounts.Held) string { return h.Pool }))
 }
 
-// mayWithdraw is how much more a may withdraw from p under the limit. ok is
+// MayWithdraw is how much more a may withdraw from p under the limit. ok is
 // false where none holds.
 //
 // Claims that come to an account later, by a liquidation or a refund of older
 // outflows, do not raise it, and those it gives up do not lower it: all limits
 // together never exceed what the Deficit leaves of the claims of that moment.
-func (s *State) mayWithdraw(a Account, p Pool) (left fixed.Int, ok bool) {
+func (s *State) MayWithdraw(a accounts.Account, p Pool) (left fixed.Int, ok bool) {
 	if !p.Impaired.Open || s.Params.FreezeDeficitBps == 0 {
 		return fixed.Int{}, false
 	}
-	m, h := p.Impaired, heldIn(a, p)
+	m, h := p.Impaired, HeldIn(a, p)
 	var c fixed.Calc
 	if p.Deficit.Less(m.Claims) {
 		balance := c.MulDivFloor(h.Shares, m.Index, fixed.Ray)
@@ -103,28 +105,28 @@ func (s *State) mayWithdraw(a Account, p Pool) (left fixed.Int, ok bool) {
 	return c.Sub(left, h.Withdrawn), true
 }
 
-// withdrew counts an amount against the limit of p.
-func withdrew(a Account, p Pool, amount fixed.Int) (Account, error) {
+// Withdrew counts an amount against the limit of p.
+func Withdrew(a accounts.Account, p Pool, amount fixed.Int) (accounts.Account, error) {
 	if !p.Impaired.Open {
 		return a, nil
 	}
-	h := heldIn(a, p)
+	h := HeldIn(a, p)
 	var err error
 	if h.Withdrawn, err = fixed.Add(h.Withdrawn, amount); err != nil {
 		return a, err
 	}
-	return a.WithHeld(core.Upsert(a.Held, h, func(h Held) string { return h.Pool })), nil
+	return a.WithHeld(core.Upsert(a.Held, h, func(h accounts.Held) string { return h.Pool })), nil
 }
 
-// returned takes a refunded withdrawal off what counts against the limit, if it
+// Returned takes a refunded withdrawal off what counts against the limit, if it
 // was made under it.
-func (s *State) returned(o Outflow, amount fixed.Int) {
-	p := s.Pools.at(o.Asset)
+func (s *State) Returned(o core.Outflow, amount fixed.Int) {
+	p := s.Pools.At(o.Asset)
 	if !p.Impaired.Open || o.ID < p.Impaired.First {
 		return
 	}
-	a := s.Accounts.at(o.Account)
-	h := heldIn(a, p)
-	h.Withdrawn = must(fixed.Sub(h.Withdrawn, amount.Min(h.Withdrawn)))
-	s.Accounts.put(a.ID, a.WithHeld(core.Upsert(a.Held, h, func(h Held) string { return h.Pool })))
+	a := s.Accounts.At(o.Account)
+	h := HeldIn(a, p)
+	h.Withdrawn = storage.Must(fixed.Sub(h.Withdrawn, amount.Min(h.Withdrawn)))
+	s.Accounts.Put(a.ID, a.WithHeld(core.Upsert(a.Held, h, func(h accounts.Held) string { return h.Pool })))
 }

@@ -1,4 +1,4 @@
-package ledger
+package lending
 
 import (
 	"encoding/binary"
@@ -66,15 +66,15 @@ type seen struct {
 	top  fixed.Wide // the largest X_d at which any mark was set
 }
 
-// riskKey is where a mark of an account lies in book.risk: by pair, then rank.
-func riskKey(m accounts.Mark, key string) string {
+// RiskKey is where a mark of an account lies in book.risk: by pair, then rank.
+func RiskKey(m accounts.Mark, key string) string {
 	var b [accounts.MarkBytes + 40]byte
 	return string(append(m.Append(b[:0]), key...))
 }
 
 // improved reports whether an account that was touched can only be healthier
 // than before at any prices: its marks still hold.
-func improved(old, now Account) bool {
+func improved(old, now accounts.Account) bool {
 	if !slices.Equal(old.Unfinal, now.Unfinal) {
 		return false
 	}
@@ -91,44 +91,44 @@ func improved(old, now Account) bool {
 	return true
 }
 
-// unhealthy returns all accounts below HF 1 at the pools' indices and the closed
+// Unhealthy returns all accounts below HF 1 at the pools' indices and the closed
 // prices, ascending: those that weigh less than they owe, whoever was so before.
 // Accounts that cannot be weighed are not among them.
-func (s *State) unhealthy() []AccountID {
-	f := newFinder(s)
-	keys := f.candidates()
-	ids := make([]AccountID, 0, len(keys))
+func (s *State) Unhealthy() []core.AccountID {
+	f := NewFinder(s)
+	keys := f.Candidates()
+	ids := make([]core.AccountID, 0, len(keys))
 	for _, key := range keys {
 		if f.weigh(key) {
 			ids = append(ids, accounts.IDOfKey(key))
 		}
 	}
 	f.settle()
-	f.book.fresh = nil
+	f.book.Fresh = nil
 	slices.Sort(ids) // keys of texts come after all others
 	return ids
 }
 
-// markAll is the work of the next unhealthy, done ahead of it.
-func (s *State) markAll() { newFinder(s) }
+// MarkAll is the work of the next unhealthy, done ahead of it.
+func (s *State) MarkAll() { NewFinder(s) }
 
 // finder is one search.
 type finder struct {
 	s      *State
 	book   *book
-	quotes []quote // by the number that pairs give a pool
-	legs   []leg   // of the account being weighed
-	at     []int   // their pools' numbers
-	weighs Account // that account: its lists are used again
+	quotes []quote          // by the number that pairs give a pool
+	legs   []Leg            // of the account being weighed
+	at     []int            // their pools' numbers
+	weighs accounts.Account // that account: its lists are used again
 
 	risk []storage.Edit // what becomes of book.risk, once all are weighed
 	room []byte         // for a row
 }
 
-// newFinder has marks that hold. Where many wait, one walk sets them cheaper.
-func newFinder(s *State) *finder {
+// NewFinder has marks that hold. Where many wait, one walk sets them cheaper.
+func NewFinder(s *State) *finder {
 	f := &finder{s: s, book: s.Accounts.writable()}
-	if !f.prepare() || len(f.book.fresh) > f.book.rows.Count/8 {
+	if !f.prepare() || len(f.book.Fresh) > f.book.Rows.Count/8 {
 		f.mark()
 	}
 	return f
@@ -142,7 +142,7 @@ func (f *finder) prepare() bool {
 		b.unfinalCounts, hold = f.s.Params.UnfinalCounts, false
 	}
 	pools := slices.Clone(b.pools)
-	for id, p := range f.s.Pools.rows() {
+	for id, p := range f.s.Pools.Rows() {
 		i := slices.IndexFunc(pools, func(n seen) bool { return n.pool == id })
 		if i < 0 {
 			i = len(pools)
@@ -161,23 +161,23 @@ func (f *finder) prepare() bool {
 	b.pools = pools
 	f.quotes = make([]quote, len(pools))
 	for i, n := range pools {
-		if p := f.s.Pools.row(n.pool); p != nil {
+		if p := f.s.Pools.Row(n.pool); p != nil {
 			f.quotes[i] = f.quote(p)
 		}
 	}
-	return hold && !b.unset
+	return hold && !b.Unset
 }
 
 func (f *finder) quote(p *Pool) quote {
-	price, ok := f.s.Prices.get(p.Param.Asset)
-	q := f.s.quote(p, price, asClosed)
+	price, ok := f.s.Prices.Get(p.Param.Asset)
+	q := f.s.Quote(p, price, AsClosed)
 	q.priced = ok
 	return q
 }
 
-// candidates are the keys of all that may be below HF 1, ascending.
-func (f *finder) candidates() []string {
-	keys := slices.Clone(f.book.fresh)
+// Candidates are the keys of all that may be below HF 1, ascending.
+func (f *finder) Candidates() []string {
+	keys := slices.Clone(f.book.Fresh)
 	pools := min(len(f.quotes), maxRiskPools)
 	for c := range pools {
 		for d := range pools {
@@ -197,7 +197,7 @@ func pairOf(c, d int) uint16 { return uint16(c)<<8 | uint16(d) }
 
 // scan adds the accounts with a mark of the pair at rank last or below.
 func (f *finder) scan(keys []string, pair uint16, last uint32) []string {
-	for k := range f.book.risk.From(string(binary.BigEndian.AppendUint16(nil, pair))) {
+	for k := range f.book.Risk.From(string(binary.BigEndian.AppendUint16(nil, pair))) {
 		at := accounts.Mark{uint16(k[0])<<8 | uint16(k[1]), uint32(k[2])<<24 | uint32(k[3])<<16 | uint32(k[4])<<8 | uint32(k[5])}
 		if at.Pair != pair || at.Rank > last {
 			break
@@ -211,7 +211,7 @@ func (f *finder) scan(keys []string, pair uint16, last uint32) []string {
 // its marks are set to what it is now, so that it is found no sooner than it
 // must.
 func (f *finder) weigh(key string) bool {
-	row, ok := f.book.rows.Get(key)
+	row, ok := f.book.Rows.Get(key)
 	if !ok {
 		return false
 	}
@@ -236,7 +236,7 @@ const (
 )
 
 // weighLegs weighs an account.
-func (f *finder) weighLegs(a *Account) (o outcome, below bool) {
+func (f *finder) weighLegs(a *accounts.Account) (o outcome, below bool) {
 	if !a.Indebted() {
 		return noDebt, false
 	}
@@ -255,7 +255,7 @@ func (f *finder) weighLegs(a *Account) (o outcome, below bool) {
 		}
 		f.legs, f.at = append(f.legs, l), append(f.at, i)
 	}
-	h, err := sumUp(f.legs)
+	h, err := SumUp(f.legs)
 	if err != nil {
 		return everyTime, false
 	}
@@ -281,7 +281,7 @@ func (f *finder) marks(o outcome) (marks []accounts.Mark) {
 // number is the number that pairs give a pool, or -1.
 func (f *finder) number(pool string) int {
 	for i := range min(len(f.quotes), maxRiskPools) {
-		if f.quotes[i].empty.Pool == pool {
+		if f.quotes[i].Empty.Pool == pool {
 			return i
 		}
 	}
@@ -303,7 +303,7 @@ func (f *finder) least() (fixed.Bound, bool) {
 			k += l.LT
 		}
 		if !l.Debt.IsZero() {
-			b = c.AddMul(b, c.Int(l.debtValue(c.Add(l.Debt, one))), fixed.Bps)
+			b = c.AddMul(b, c.Int(l.DebtValue(c.Add(l.Debt, one))), fixed.Bps)
 			k += core.BpsScale
 		}
 	}
@@ -317,13 +317,13 @@ func (f *finder) least() (fixed.Bound, bool) {
 
 // counted is what a leg has in A: its value less that of a base unit, rounded
 // down; 0: it is none of the pairs.
-func counted(l *leg) fixed.Int {
+func counted(l *Leg) fixed.Int {
 	one := fixed.New(1)
 	if l.LT == 0 || !one.Less(l.Collateral) {
 		return fixed.Int{}
 	}
 	var c fixed.Calc
-	v := c.Int(l.collValue(c.Sub(l.Collateral, one)))
+	v := c.Int(l.CollValue(c.Sub(l.Collateral, one)))
 	return v // 0 after an error, which sumUp has met before
 }
 
@@ -367,15 +367,15 @@ func farther(old, marks []accounts.Mark) bool {
 // mark sets the marks of all accounts anew, in one walk.
 func (f *finder) mark() {
 	b := f.book
-	loaded, entries := storage.NewLoader(), make([]string, 0, b.risk.Count)
-	for key, row := range b.rows.From("") {
+	loaded, entries := storage.NewLoader(), make([]string, 0, b.Risk.Count)
+	for key, row := range b.Rows.From("") {
 		f.weighs.UnpackLending(accounts.PackedOf(row))
 		weighed, _ := f.weighLegs(&f.weighs)
 		marks := f.marks(weighed)
 		f.room = accounts.AppendRow(f.room[:0], marks, false, accounts.PackedOf(row))
 		loaded.Add(key, string(f.room))
 		for _, m := range marks {
-			entries = append(entries, riskKey(m, key))
+			entries = append(entries, RiskKey(m, key))
 		}
 	}
 	slices.Sort(entries)
@@ -383,7 +383,7 @@ func (f *finder) mark() {
 	for _, e := range entries {
 		risk.Add(e, "")
 	}
-	b.rows, b.risk, b.fresh, b.unset = loaded.Done(), risk.Done(), nil, false
+	b.Rows, b.Risk, b.Fresh, b.Unset = loaded.Done(), risk.Done(), nil, false
 }
 
 // remark replaces the marks of an account: in its row now, while the page is at
@@ -392,22 +392,22 @@ func (f *finder) remark(key, row string, marks []accounts.Mark) {
 	old := accounts.MarksOf(row)
 	for _, m := range old {
 		if !slices.Contains(marks, m) {
-			f.risk = append(f.risk, storage.Edit{Key: riskKey(m, key), Gone: true})
+			f.risk = append(f.risk, storage.Edit{Key: RiskKey(m, key), Gone: true})
 		}
 	}
 	for _, m := range marks {
 		if !slices.Contains(old, m) {
-			f.risk = append(f.risk, storage.Edit{Key: riskKey(m, key)})
+			f.risk = append(f.risk, storage.Edit{Key: RiskKey(m, key)})
 		}
 	}
 	f.room = accounts.AppendRow(f.room[:0], marks, false, accounts.PackedOf(row))
-	f.book.rows.Set(key, f.room)
+	f.book.Rows.Set(key, f.room)
 }
 
 // settle writes what remark left: marks that one price has passed lie in few
 // pages, and each of them is written once.
 func (f *finder) settle() {
 	slices.SortFunc(f.risk, func(a, b storage.Edit) int { return storage.CompareKeys(a.Key, b.Key) })
-	f.book.risk.Apply(f.risk)
+	f.book.Risk.Apply(f.risk)
 	f.risk = nil
 }

@@ -1,4 +1,4 @@
-package ledger
+package lending
 
 import (
 	"fmt"
@@ -17,7 +17,7 @@ import (
 // bytes of pool, and an operation writes two or three times.
 type Pools struct {
 	list []poolRow // ascending by id
-	own  bool      // nobody else sees the array of list
+	Own  bool      // nobody else sees the array of list
 	bps  uint64    // at which rows were rated
 }
 
@@ -37,32 +37,28 @@ func (t *Pools) find(id string) (int, bool) {
 	return len(t.list), false
 }
 
-// row is the pool, only to be read until the next put, or nil.
-func (t *Pools) row(id string) *Pool {
+// Row is the pool, only to be read until the next put, or nil.
+func (t *Pools) Row(id string) *Pool {
 	if i, found := t.find(id); found {
 		return t.list[i].pool
 	}
 	return nil
 }
 
-// Get, All and Len are for readers of a view.
-func (t *Pools) Get(id string) (Pool, bool) { return t.get(id) }
-
-func (t *Pools) get(id string) (p Pool, ok bool) {
-	if r := t.row(id); r != nil {
+func (t *Pools) Get(id string) (p Pool, ok bool) {
+	if r := t.Row(id); r != nil {
 		return *r, true
 	}
 	return p, false
 }
 
-// at returns the pool, or one without any field.
-func (t *Pools) at(id string) Pool { p, _ := t.get(id); return p }
+// At returns the pool, or one without any field.
+func (t *Pools) At(id string) Pool { p, _ := t.Get(id); return p }
 
-func (t *Pools) has(id string) bool { return t.row(id) != nil }
+func (t *Pools) Has(id string) bool { return t.Row(id) != nil }
 func (t *Pools) Len() int           { return len(t.list) }
-func (t *Pools) len() int           { return len(t.list) }
 
-func (t *Pools) put(id string, p Pool) {
+func (t *Pools) Put(id string, p Pool) {
 	t.part()
 	i, found := t.find(id)
 	if !found {
@@ -77,20 +73,20 @@ func (t *Pools) put(id string, p Pool) {
 
 // part gives the table a list of its own, with pools that others see.
 func (t *Pools) part() {
-	if t.own {
+	if t.Own {
 		return
 	}
-	t.list, t.own = slices.Clone(t.list), true
+	t.list, t.Own = slices.Clone(t.list), true
 	for i := range t.list {
 		t.list[i].mine = false
 	}
 }
 
-// share is table.share.
-func (t *Pools) share() { t.own = false }
+// Share is table.share.
+func (t *Pools) Share() { t.Own = false }
 
-// rows walks in ascending order of ids. The pools are only to be read.
-func (t *Pools) rows() iter.Seq2[string, *Pool] {
+// Rows walks in ascending order of ids. The pools are only to be read.
+func (t *Pools) Rows() iter.Seq2[string, *Pool] {
 	return func(yield func(string, *Pool) bool) {
 		for _, r := range t.list {
 			if !yield(r.id, r.pool) {
@@ -111,10 +107,8 @@ func (t *Pools) All() iter.Seq2[string, Pool] {
 	}
 }
 
-func (t *Pools) all() iter.Seq2[string, Pool] { return t.All() }
-
-// keys returns all ids, ascending.
-func (t *Pools) keys() []string {
+// Keys returns all ids, ascending.
+func (t *Pools) Keys() []string {
 	ids := make([]string, len(t.list))
 	for i, r := range t.list {
 		ids[i] = r.id
@@ -138,19 +132,19 @@ func (t *Pools) UnmarshalCBOR(b []byte) error {
 	if err != nil {
 		return err
 	}
-	*t = Pools{own: true}
+	*t = Pools{Own: true}
 	for range n {
 		var r storage.Row[string, *Pool]
 		if b, err = storage.DecMode.UnmarshalFirst(b, &r); err != nil {
 			return err
 		}
 		if last := len(t.list) - 1; r.V == nil || last >= 0 && t.list[last].id >= r.K {
-			return fmt.Errorf("pool %q: %w", r.K, ErrNotCanonical)
+			return fmt.Errorf("pool %q: %w", r.K, storage.ErrNotCanonical)
 		}
 		t.list = append(t.list, poolRow{id: r.K, pool: r.V})
 	}
 	if len(b) > 0 {
-		return ErrNotCanonical
+		return storage.ErrNotCanonical
 	}
 	return nil
 }

@@ -1,7 +1,8 @@
-package ledger
+package lending
 
 import (
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/accounts"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
@@ -10,9 +11,9 @@ import (
 // closed whole for the same reason.
 var (
 	closeFactor   = fixed.New(5_000)                   // bps of the total debt value
-	closeFactorHF = fixed.New(950_000_000_000_000_000) // WAD; at or below it all may be closed
-	closeFully    = fixed.New(2_000 * 100_000_000)     // USD · 10⁸
-	minLeftover   = fixed.New(1_000 * 100_000_000)     // USD · 10⁸
+	CloseFactorHF = fixed.New(950_000_000_000_000_000) // WAD; at or below it all may be closed
+	CloseFully    = fixed.New(2_000 * 100_000_000)     // USD · 10⁸
+	MinLeftover   = fixed.New(1_000 * 100_000_000)     // USD · 10⁸
 )
 
 // seizure is what one liquidation repays and takes, in base units.
@@ -25,10 +26,10 @@ type seizure struct {
 	HF          fixed.Int // before, WAD
 }
 
-// seizeRules is what one seizure depends on beside the legs and the amount. The
+// SeizeRules is what one seizure depends on beside the legs and the amount. The
 // fields below the first two are the policy layer's (spec: lending §8.4); their
 // zero values are off.
-type seizeRules struct {
+type SeizeRules struct {
 	Bonus   uint64    `json:"bonusBps"`            // of the collateral pool
 	Fee     uint64    `json:"feeBps"`              // of the collateral pool
 	Target  fixed.Int `json:"targetHf"`            // WAD; Target HF
@@ -36,76 +37,76 @@ type seizeRules struct {
 	Closing bool      `json:"notClosing,omitzero"` // NOT_CLOSING
 }
 
-// seize computes a liquidation of the debt leg against the collateral leg of
+// Seize computes a liquidation of the debt leg against the collateral leg of
 // one account (spec: lending §8.2): HEALTHY, NO_COLLATERAL, NO_DEBT, GRACE, DUST,
 // NOT_CLOSING. Limits of the policy layer never make a liquidation impossible
 // that they only mean to make smaller: where their amount would leave dust, they
 // do not bind.
-func seize(legs []leg, coll, debt int, requested fixed.Int, rules seizeRules) (seizure, Code) {
+func Seize(legs []Leg, coll, debt int, requested fixed.Int, rules SeizeRules) (seizure, core.Code) {
 	if rules.Target.IsZero() {
 		return seizeUpTo(legs, coll, debt, requested, rules)
 	}
-	h, err := weigh(legs)
+	h, err := Weigh(legs)
 	if err != nil {
-		return seizure{}, Arith
+		return seizure{}, core.Arith
 	}
 	limited := requested
 	if coll >= 0 && debt >= 0 && !legs[debt].Debt.IsZero() {
 		var c fixed.Calc
-		value, ok, err := targetRepay(h.DebtValue, h.SumLT, legs[coll].LT, rules.Bonus, rules.Target)
+		value, ok, err := TargetRepay(h.DebtValue, h.SumLT, legs[coll].LT, rules.Bonus, rules.Target)
 		if err != nil {
-			return seizure{}, Arith
+			return seizure{}, core.Arith
 		}
 		if ok {
 			limited = requested.Min(c.MulDivCeil(value, c.Pow10(legs[debt].Decimals), legs[debt].High))
 		}
 		if c.Err() != nil {
-			return seizure{}, Arith
+			return seizure{}, core.Arith
 		}
 	}
 	r, code := seizeUpTo(legs, coll, debt, limited, rules)
-	if code == Dust && limited.Less(requested) {
+	if code == core.Dust && limited.Less(requested) {
 		return seizeUpTo(legs, coll, debt, requested, rules)
 	}
 	return r, code
 }
 
-func seizeUpTo(legs []leg, coll, debt int, requested fixed.Int, rules seizeRules) (seizure, Code) {
-	h, err := weigh(legs)
+func seizeUpTo(legs []Leg, coll, debt int, requested fixed.Int, rules SeizeRules) (seizure, core.Code) {
+	h, err := Weigh(legs)
 	if err != nil {
-		return seizure{}, Arith
+		return seizure{}, core.Arith
 	}
 	if h.Healthy() {
-		return seizure{}, Healthy
+		return seizure{}, core.Healthy
 	}
 	if coll < 0 || legs[coll].Collateral.IsZero() || legs[coll].LT == 0 {
-		return seizure{}, NoCollateral
+		return seizure{}, core.NoCollateral
 	}
 	if debt < 0 || legs[debt].Debt.IsZero() {
-		return seizure{}, NoDebt
+		return seizure{}, core.NoDebt
 	}
 	var c fixed.Calc
 	col, deb := legs[coll], legs[debt]
 	cb, db := col.Collateral, deb.Debt
 	cp, dp := col.Low, deb.High
 	cu, du := c.Pow10(col.Decimals), c.Pow10(deb.Decimals)
-	cv, dv := c.Int(col.collValue(cb)), c.Int(deb.debtValue(db))
+	cv, dv := c.Int(col.CollValue(cb)), c.Int(deb.DebtValue(db))
 	bonus := fixed.New(rules.Bonus)
 
 	r := seizure{CloseFactor: core.BpsScale, MaxDebt: db, HF: *h.HF}
-	if !cv.Less(closeFully) && !dv.Less(closeFully) && closeFactorHF.Less(*h.HF) {
+	if !cv.Less(CloseFully) && !dv.Less(CloseFully) && CloseFactorHF.Less(*h.HF) {
 		r.CloseFactor, _ = closeFactor.Uint64()
 		if limit := c.MulDivFloor(h.DebtValue, closeFactor, fixed.Bps); limit.Less(dv) {
 			r.MaxDebt = c.MulDivFloor(limit, du, dp)
 		}
 	}
-	if rules.protects(c.Int(deb.debtValue(rules.Covered)), *h.HF) {
+	if rules.protects(c.Int(deb.DebtValue(rules.Covered)), *h.HF) {
 		open := fixed.Int{}
 		if rules.Covered.Less(db) {
 			open = c.Sub(db, rules.Covered)
 		}
 		if r.MaxDebt = r.MaxDebt.Min(open); open.IsZero() {
-			return seizure{}, Grace
+			return seizure{}, core.Grace
 		}
 	}
 	r.Repaid = requested.Min(r.MaxDebt)
@@ -120,32 +121,32 @@ func seizeUpTo(legs []leg, coll, debt int, requested fixed.Int, rules seizeRules
 	r.Fee = c.MulDivCeil(part, fixed.New(rules.Fee), fixed.Bps)
 
 	if r.Repaid != db && r.Seized != cb {
-		left := c.Int(deb.debtValue(c.Sub(db, r.Repaid)))
-		rest := c.Int(col.collValue(c.Sub(cb, r.Seized)))
-		if left.Less(minLeftover) || rest.Less(minLeftover) {
-			return r, Dust // with what it would have been
+		left := c.Int(deb.DebtValue(c.Sub(db, r.Repaid)))
+		rest := c.Int(col.CollValue(c.Sub(cb, r.Seized)))
+		if left.Less(MinLeftover) || rest.Less(MinLeftover) {
+			return r, core.Dust // with what it would have been
 		}
-		if rules.Closing && h.below(fixed.New(col.LT*rules.Bonus)) {
-			return seizure{}, NotClosing
+		if rules.Closing && h.Below(fixed.New(col.LT*rules.Bonus)) {
+			return seizure{}, core.NotClosing
 		}
 	}
 	if c.Err() != nil {
-		return seizure{}, Arith
+		return seizure{}, core.Arith
 	}
-	return r, OK
+	return r, core.OK
 }
 
 // protects reports whether repayments on their way, worth value, keep their
 // amount of the debt from being liquidated. Not at HF below 0.95, and not where
 // the protected rest would be dust, or a small coin on its way would stop a
 // liquidation whole.
-func (r seizeRules) protects(value, hf fixed.Int) bool {
-	return !r.Covered.IsZero() && !value.Less(minLeftover) && !hf.Less(closeFactorHF)
+func (r SeizeRules) protects(value, hf fixed.Int) bool {
+	return !r.Covered.IsZero() && !value.Less(MinLeftover) && !hf.Less(CloseFactorHF)
 }
 
-// below reports HF < ratio/10⁸, exactly: Σ v·LT·10⁴ < D·ratio. With lt·bonus, the
+// Below reports HF < ratio/10⁸, exactly: Σ v·LT·10⁴ < D·ratio. With lt·bonus, the
 // region where a partial liquidation lowers HF. Beyond 512 bits it says so.
-func (h Health) below(ratio fixed.Int) bool {
+func (h Health) Below(ratio fixed.Int) bool {
 	has, err := h.SumLT.Mul(fixed.Bps.Wide())
 	if err != nil {
 		return false
@@ -153,12 +154,12 @@ func (h Health) below(ratio fixed.Int) bool {
 	return has.Less(fixed.Product(h.DebtValue, ratio))
 }
 
-// targetRepay is the least debt value to repay so that HF reaches target (WAD)
+// TargetRepay is the least debt value to repay so that HF reaches target (WAD)
 // when one collateral is seized for it; 0 if it is there already, at most all
 // of the debt. ok is false where seizing lowers HF faster than repaying raises
 // it (spec: lending §8.4, Target HF). It advises liquidators; nothing enforces it
 // unless Params.TargetHF is set.
-func targetRepay(debtValue fixed.Int, sumLT fixed.Wide, ltBps, bonusBps uint64, target fixed.Int) (value fixed.Int, ok bool, err error) {
+func TargetRepay(debtValue fixed.Int, sumLT fixed.Wide, ltBps, bonusBps uint64, target fixed.Int) (value fixed.Int, ok bool, err error) {
 	var c fixed.Calc
 	scale := c.Mul(fixed.Bps, fixed.Bps)
 	has := c.Wide(sumLT.Mul(fixed.Product(fixed.Bps, fixed.Wad)))
@@ -175,8 +176,8 @@ func targetRepay(debtValue fixed.Int, sumLT fixed.Wide, ltBps, bonusBps uint64, 
 	return value.Min(debtValue), true, c.Err()
 }
 
-// liquidation is what liquidate did.
-type liquidation struct {
+// Liquidation is what liquidate did.
+type Liquidation struct {
 	seizure
 	LiquidatorBurnt fixed.Int // SupplyShares in the debt pool
 	DebtBurnt       fixed.Int // DebtShares of the borrower
@@ -184,11 +185,11 @@ type liquidation struct {
 	SharesToActor   fixed.Int // SupplyShares to the liquidator; the rest is the treasury's
 	BadDebt         []BadDebt // ascending by pool
 
-	rules      seizeRules
-	legs       []leg // of the borrower before, as weighed
-	coll, debt int   // their indices
+	Rules      SeizeRules
+	Legs       []Leg // of the borrower before, as weighed
+	Coll, Debt int   // their indices
 
-	writeOffOnly bool // nothing was repaid or seized, and only BadDebt is filled
+	WriteOffOnly bool // nothing was repaid or seized, and only BadDebt is filled
 }
 
 // BadDebt is what one pool lost by a liquidation, in base units.
@@ -200,32 +201,32 @@ type BadDebt struct {
 	Shares fixed.Int `json:"debtShares,omitzero"` // DebtShares that were written off if some are left; 0: all
 }
 
-// liquidate repays a borrower's debt out of the liquidator's supply and gives
+// Liquidate repays a borrower's debt out of the liquidator's supply and gives
 // him collateral in exchange, all in claims (spec: lending §6.6, §8.3). It
 // works at full utilisation, since no cash moves.
-func (s *State) liquidate(actor, borrower AccountID, debtPool, collPool string, amount fixed.Int) (l liquidation, code Code) {
-	debtor, ok := s.Accounts.get(borrower)
+func (s *State) Liquidate(actor, borrower core.AccountID, debtPool, collPool string, amount fixed.Int) (l Liquidation, code core.Code) {
+	debtor, ok := s.Accounts.Get(borrower)
 	if !ok {
-		return l, UnknownAccount
+		return l, core.UnknownAccount
 	}
-	s.sync() // the first of the checks that weigh; a refusal drops it
-	dp, okDebt := s.Pools.get(debtPool)
-	cp, okColl := s.Pools.get(collPool)
+	s.Sync() // the first of the checks that weigh; a refusal drops it
+	dp, okDebt := s.Pools.Get(debtPool)
+	cp, okColl := s.Pools.Get(collPool)
 	switch {
 	case !okDebt || !okColl:
-		return l, UnknownPool
+		return l, core.UnknownPool
 	case actor == borrower:
-		return l, SelfLiquidation
+		return l, core.SelfLiquidation
 	case dp.Paused || cp.Paused:
-		return l, Paused
+		return l, core.Paused
 	case s.Version < 3 && s.Time() < max(dp.LiqGraceUntil, cp.LiqGraceUntil):
-		return l, Grace
+		return l, core.Grace
 	}
-	if code := s.spared(debtor, debtPool, collPool, &queuedPayouts{}); code != OK {
+	if code := s.spared(debtor, debtPool, collPool, &QueuedPayouts{}); code != core.OK {
 		return l, code
 	}
-	legs, code := s.legs(debtor, generous)
-	if code != OK {
+	legs, code := s.Legs(debtor, Generous)
+	if code != core.OK {
 		return l, code
 	}
 	coll, debt := -1, -1
@@ -237,22 +238,22 @@ func (s *State) liquidate(actor, borrower AccountID, debtPool, collPool string, 
 			debt = i
 		}
 	}
-	l.legs, l.coll, l.debt = legs, coll, debt
-	l.rules = seizeRules{
+	l.Legs, l.Coll, l.Debt = legs, coll, debt
+	l.Rules = SeizeRules{
 		Bonus: cp.Param.Bonus, Fee: cp.Param.LiqFee, Target: s.Params.TargetHF, Closing: s.Params.NotClosing,
-		Covered: s.onTheWay(borrower, debtPool),
+		Covered: s.OnTheWay(borrower, debtPool),
 	}
-	l.seizure, code = seize(legs, coll, debt, amount, l.rules)
-	if s.Version >= 3 && (code == NoCollateral || code == OK && l.Repaid.IsZero()) {
+	l.seizure, code = Seize(legs, coll, debt, amount, l.Rules)
+	if s.Version >= 3 && (code == core.NoCollateral || code == core.OK && l.Repaid.IsZero()) {
 		return s.writeOffAlone(borrower, debtPool)
 	}
-	if code != OK {
+	if code != core.OK {
 		return l, code
 	}
-	if code := s.settleClaims(&l, actor, debtor, legs[coll], legs[debt]); code != OK {
+	if code := s.SettleClaims(&l, actor, debtor, legs[coll], legs[debt]); code != core.OK {
 		return l, code
 	}
-	if code := s.actorGates(actor); code != OK {
+	if code := s.ActorGates(actor); code != core.OK {
 		return l, code
 	}
 	l.BadDebt, code = s.writeOff(borrower)
@@ -265,80 +266,80 @@ func (s *State) liquidate(actor, borrower AccountID, debtPool, collPool string, 
 //
 // From rules version 3 on, only the prices of what is repaid and seized must be reliable,
 // if the borrower is below HF 1 even with generous values for the other positions.
-func (s *State) spared(debtor Account, debtPool, collPool string, queued *queuedPayouts) Code {
-	h, weighed := s.weighAccount(debtor, generous)
-	if weighed == OK && s.graced(debtor, h) {
-		return Grace
+func (s *State) spared(debtor accounts.Account, debtPool, collPool string, queued *QueuedPayouts) core.Code {
+	h, weighed := s.WeighAccount(debtor, Generous)
+	if weighed == core.OK && s.graced(debtor, h) {
+		return core.Grace
 	}
-	decisive := s.Version < 3 || weighed != OK || h.Healthy()
+	decisive := s.Version < 3 || weighed != core.OK || h.Healthy()
 	var assets []string
 	for _, at := range debtor.Positions {
 		if decisive || at.Pool == debtPool || at.Pool == collPool {
 			assets = append(assets, at.Pool)
 		}
 	}
-	if code := s.liquidationPriceCode(assets...); code != OK {
+	if code := s.liquidationPriceCode(assets...); code != core.OK {
 		return code
 	}
-	if why, _ := s.delayOfLoan(debtor, queued); why != "" {
-		return Grace
+	if why, _ := s.Host.DelayOfLoan(debtor, queued); why != "" {
+		return core.Grace
 	}
-	return OK
+	return core.OK
 }
 
-// settleClaims moves the claims of a liquidation: first those of the debt, then
+// SettleClaims moves the claims of a liquidation: first those of the debt, then
 // those of the collateral, since both may be in one pool.
-func (s *State) settleClaims(l *liquidation, actor AccountID, debtor Account, coll, debt leg) Code {
+func (s *State) SettleClaims(l *Liquidation, actor core.AccountID, debtor accounts.Account, coll, debt Leg) core.Code {
 	var c fixed.Calc
-	liquidator, p, code := s.book(actor, debt.Pool)
-	if code != OK {
+	liquidator, p, code := s.Book(actor, debt.Pool)
+	if code != core.OK {
 		return code
 	}
 	own, owed := liquidator.Position(debt.Pool), debtor.Position(debt.Pool)
-	counted := s.collateral(debtor, debtor.Position(coll.Pool))
-	if err := l.convert(coll, debt, counted, owed.Debt, p.SupplyIndex, p.BorrowIndex, s.Pools.at(coll.Pool).SupplyIndex); err != nil {
-		return Arith
+	counted := s.Collateral(debtor, debtor.Position(coll.Pool))
+	if err := l.convert(coll, debt, counted, owed.Debt, p.SupplyIndex, p.BorrowIndex, s.Pools.At(coll.Pool).SupplyIndex); err != nil {
+		return core.Arith
 	}
 	if own.Supply.Less(l.LiquidatorBurnt) {
-		return InsufficientBalance
+		return core.InsufficientBalance
 	}
 	if s.Version >= 3 { // Supply that repays a debt leaves the pool at par, as in a withdrawal.
-		if left, limited := s.mayWithdraw(liquidator, p); limited && left.Less(l.Repaid) {
-			return DeficitLimit
+		if left, limited := s.MayWithdraw(liquidator, p); limited && left.Less(l.Repaid) {
+			return core.DeficitLimit
 		}
 		var err error
-		if liquidator, err = withdrew(liquidator, p, l.Repaid); err != nil {
-			return Arith
+		if liquidator, err = Withdrew(liquidator, p, l.Repaid); err != nil {
+			return core.Arith
 		}
 	}
 	own.Supply = c.Sub(own.Supply, l.LiquidatorBurnt)
 	owed.Debt = c.Sub(owed.Debt, l.DebtBurnt)
 	p.SupplyShares = c.Sub(p.SupplyShares, l.LiquidatorBurnt)
 	p.DebtShares = c.Sub(p.DebtShares, l.DebtBurnt)
-	s.Accounts.put(debtor.ID, debtor.WithPosition(owed))
-	if code := s.store(&c, liquidator, own, p); code != OK {
+	s.Accounts.Put(debtor.ID, debtor.WithPosition(owed))
+	if code := s.Store(&c, liquidator, own, p); code != core.OK {
 		return code
 	}
 
-	if s.Ceilings.has(coll.Pool + "/" + debtor.ID) { // Changing hands gives such supply no borrowing power.
+	if s.Ceilings.Has(coll.Pool + "/" + debtor.ID) { // Changing hands gives such supply no borrowing power.
 		s.limitBorrowingPower(actor, coll.Pool)
 	}
-	p = s.Pools.at(coll.Pool)
-	debtor, liquidator = s.Accounts.at(debtor.ID), s.Accounts.at(actor)
+	p = s.Pools.At(coll.Pool)
+	debtor, liquidator = s.Accounts.At(debtor.ID), s.Accounts.At(actor)
 	has, gets := debtor.Position(coll.Pool), liquidator.Position(coll.Pool)
 	treasury := c.Sub(l.SharesSeized, l.SharesToActor)
 	has.Supply = c.Sub(has.Supply, l.SharesSeized)
 	gets.Supply = c.Add(gets.Supply, l.SharesToActor)
 	p.SupplyShares = c.Sub(p.SupplyShares, treasury)
 	p.TreasuryShares = c.Add(p.TreasuryShares, treasury)
-	s.Accounts.put(debtor.ID, noteHeld(debtor, p, has.Supply).WithPosition(has))
-	return s.store(&c, liquidator, gets, p)
+	s.Accounts.Put(debtor.ID, noteHeld(debtor, p, has.Supply).WithPosition(has))
+	return s.Store(&c, liquidator, gets, p)
 }
 
 // convert turns the amounts of a seizure into claims (spec: lending §8.3): those
 // of the liquidator and the debtor in the debt pool, and of the collateral, all
 // that counts where all is seized.
-func (l *liquidation) convert(coll, debt leg, counted, owed, debtSupplyIndex, debtBorrowIndex, collIndex fixed.Int) error {
+func (l *Liquidation) convert(coll, debt Leg, counted, owed, debtSupplyIndex, debtBorrowIndex, collIndex fixed.Int) error {
 	var c fixed.Calc
 	l.LiquidatorBurnt = c.MulDivCeil(l.Repaid, fixed.Ray, debtSupplyIndex)
 	if l.DebtBurnt = owed; l.Repaid != debt.Debt {
@@ -351,16 +352,16 @@ func (l *liquidation) convert(coll, debt leg, counted, owed, debtSupplyIndex, de
 	return c.Err()
 }
 
-// actorGates holds a liquidator who owes something himself to his own gates.
-func (s *State) actorGates(id AccountID) Code {
-	a := s.Accounts.at(id)
+// ActorGates holds a liquidator who owes something himself to his own gates.
+func (s *State) ActorGates(id core.AccountID) core.Code {
+	a := s.Accounts.At(id)
 	if !a.Indebted() {
-		return OK
+		return core.OK
 	}
-	if code := s.passGates(a, s.Params.LiquidationAge, Health.gate); code != OK {
+	if code := s.PassGates(a, s.Params.LiquidationAge, Health.Gate); code != core.OK {
 		return code
 	}
-	return s.backedWithoutBrokenChains(id)
+	return s.Host.BackedWithoutBrokenChains(id)
 }
 
 // writeOff recognises the debt of an account whose collateral is worth nothing
@@ -368,26 +369,26 @@ func (s *State) actorGates(id AccountID) Code {
 // §9). Supply that is not final yet counts here, or a deposit on its way would
 // be forgiven. From rules version 3 on, a little supply no longer prevents the
 // write-off of the debt that exceeds it (insolvent).
-func (s *State) writeOff(id AccountID) (lost []BadDebt, code Code) {
-	a := s.Accounts.at(id)
-	legs, code := s.legs(a, generous)
-	if code != OK {
+func (s *State) writeOff(id core.AccountID) (lost []BadDebt, code core.Code) {
+	a := s.Accounts.At(id)
+	legs, code := s.Legs(a, Generous)
+	if code != core.OK {
 		return nil, code
 	}
 	var c fixed.Calc
-	var backed backing
+	var backed Backing
 	if s.Version >= 3 {
 		var err error
-		if backed, err = backingOf(legs); err != nil {
-			return nil, Arith
+		if backed, err = BackingOf(legs); err != nil {
+			return nil, core.Arith
 		}
-		if !s.insolvent(id, legs, backed) {
-			return nil, OK
+		if !s.Insolvent(id, legs, backed) {
+			return nil, core.OK
 		}
 	} else {
 		for _, l := range legs {
-			if l.LT > 0 && !c.Int(l.collValue(l.Supply)).IsZero() {
-				return nil, OK
+			if l.LT > 0 && !c.Int(l.CollValue(l.Supply)).IsZero() {
+				return nil, core.OK
 			}
 		}
 	}
@@ -395,7 +396,7 @@ func (s *State) writeOff(id AccountID) (lost []BadDebt, code Code) {
 		if at.Debt.IsZero() {
 			continue
 		}
-		p := s.Pools.at(at.Pool)
+		p := s.Pools.At(at.Pool)
 		shares := backed.excess(&c, at.Debt)
 		left := c.MulDivCeil(shares, p.BorrowIndex, fixed.Ray)
 		covered := left.Min(c.MulDivFloor(p.TreasuryShares, p.SupplyIndex, fixed.Ray))
@@ -405,7 +406,7 @@ func (s *State) writeOff(id AccountID) (lost []BadDebt, code Code) {
 		p.Deficit = c.Add(p.Deficit, c.Sub(left, covered))
 		at.Debt = c.Sub(at.Debt, shares)
 		s.noteReinstatable(&c, id, at.Pool, s.noteWrittenOff(&c, id, at.Pool, left))
-		if code := s.store(&c, s.Accounts.at(id), at, p); code != OK {
+		if code := s.Store(&c, s.Accounts.At(id), at, p); code != core.OK {
 			return nil, code
 		}
 		bad := BadDebt{Pool: at.Pool, Debt: left, Covered: covered}
@@ -415,70 +416,70 @@ func (s *State) writeOff(id AccountID) (lost []BadDebt, code Code) {
 		lost = append(lost, bad)
 	}
 	if c.Err() != nil {
-		return nil, Arith
+		return nil, core.Arith
 	}
-	return lost, OK
+	return lost, core.OK
 }
 
-// coverDeficit burns SupplyShares of an insurance account against a pool's
+// CoverDeficit burns SupplyShares of an insurance account against a pool's
 // Deficit (spec: lending §6.7).
-func (s *State) coverDeficit(id AccountID, pool string, amount fixed.Int) (covered fixed.Int, code Code) {
-	s.sync()
-	a, p, code := s.book(id, pool)
+func (s *State) CoverDeficit(id core.AccountID, pool string, amount fixed.Int) (covered fixed.Int, code core.Code) {
+	s.Sync()
+	a, p, code := s.Book(id, pool)
 	switch {
-	case code != OK:
+	case code != core.OK:
 		return covered, code
 	case p.Deficit.IsZero():
-		return covered, NoDeficit
+		return covered, core.NoDeficit
 	case a.Indebted():
-		return covered, HasDebt
+		return covered, core.HasDebt
 	}
 	at := a.Position(pool)
 	var c fixed.Calc
 	covered = amount.Min(p.Deficit)
 	burn := c.MulDivCeil(covered, fixed.Ray, p.SupplyIndex)
 	if at.Supply.Less(burn) {
-		return covered, InsufficientBalance
+		return covered, core.InsufficientBalance
 	}
 	at.Supply = c.Sub(at.Supply, burn)
 	p.SupplyShares = c.Sub(p.SupplyShares, burn)
 	p.Deficit = c.Sub(p.Deficit, covered)
-	return covered, s.store(&c, a, at, p.mend(s.Params.FreezeDeficitBps))
+	return covered, s.Store(&c, a, at, p.Mend(s.Params.FreezeDeficitBps))
 }
 
-// socialise spreads a pool's Deficit over all who hold claims in it: the one
+// Socialise spreads a pool's Deficit over all who hold claims in it: the one
 // operation that lowers a SupplyIndex (spec: lending §9). The second term keeps
 // I1 exact where rounding the claims up would exceed the assets.
-func (s *State) socialise(pool string) Code {
-	s.sync()
-	p, ok := s.Pools.get(pool)
+func (s *State) Socialise(pool string) core.Code {
+	s.Sync()
+	p, ok := s.Pools.Get(pool)
 	if !ok {
-		return UnknownPool
+		return core.UnknownPool
 	}
 	if p.Deficit.IsZero() {
-		return NoDeficit
+		return core.NoDeficit
 	}
 	var c fixed.Calc
 	shares := c.Add(p.SupplyShares, p.TreasuryShares)
 	claims := c.MulDivCeil(shares, p.SupplyIndex, fixed.Ray)
 	if c.Err() != nil {
-		return Arith
+		return core.Arith
 	}
 	if !p.Deficit.Less(claims) {
-		return Insolvent
+		return core.Insolvent
 	}
 	index := c.MulDivFloor(p.SupplyIndex, c.Sub(claims, p.Deficit), claims)
 	assets := c.AddMul(fixed.Product(p.Cash, fixed.Ray), p.DebtShares, p.BorrowIndex)
 	if bound, err := fixed.WideFloor(assets, fixed.New(1).Wide(), shares.Wide()); err != nil {
-		return Arith
+		return core.Arith
 	} else if bound.Less(index.Wide()) {
 		index = c.Narrow(bound, nil)
 	}
 	p.SupplyIndex, p.Deficit, p.Impaired.Open = index, fixed.Int{}, false
 	if c.Err() != nil || index.IsZero() {
-		return Arith
+		return core.Arith
 	}
-	s.Accounts.unmark()
-	s.Pools.put(pool, p)
-	return OK
+	s.Accounts.Unmark()
+	s.Pools.Put(pool, p)
+	return core.OK
 }

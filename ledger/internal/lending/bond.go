@@ -1,0 +1,220 @@
+package lending
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"slices"
+
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/accounts"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/storage"
+)
+
+// Bond is supply that pays for what its pool loses before any depositor does. Whoever
+// locked it for a member, its operator as a rule, gets back what is left 90 days after
+// that member lost its seat (spec: lending §9).
+//
+// It lies in an account of its own, which earns as any other and which no wallet
+// controls, so that nobody withdraws it or borrows against it.
+//
+// Why one for each member and pool, which a larger one replaces: anybody may lock one.
+// Were there as many as want to, dust would make losses slow to share, and were there
+// few, dust would keep operators out.
+type Bond struct {
+	Owner  core.AccountID `cbor:"1,keyasint"`
+	Member core.MemberID  `cbor:"2,keyasint"`
+	Pool   string         `cbor:"3,keyasint"`
+}
+
+// BondMillis is how long a bond stays after its member lost the seat: what was done
+// until then may show later.
+const BondMillis = 90 * 86_400_000
+
+// BondID is the account of a member's bond in a pool.
+func (s *State) BondID(m core.MemberID, pool string) core.AccountID {
+	h := sha256.Sum256([]byte("coffer/bond\x00" + s.ClusterName() + "\x00" + m.String() + "\x00" + pool))
+	return core.Hex16([16]byte(h[:16]))
+}
+
+// Lockable are the SupplyShares that an account may lock: those of final deposits. Were a
+// deposit undone after it was locked, the bond would hold coins that never came.
+func (s *State) Lockable(id core.AccountID, pool string) fixed.Int {
+	a := s.Accounts.At(id)
+	at := a.Position(pool)
+	return storage.Must(fixed.Sub(at.Supply, core.Lesser(at.Supply, s.Unfinal(a, pool))))
+}
+
+// LeastBond is the least that an account may lock in a pool for the member of the bond id:
+// what a deposit must be, and more than there is of somebody else's.
+func (s *State) LeastBond(by, id core.AccountID, p Pool) fixed.Int {
+	least := core.Greater(p.Param.MinSupply, fixed.New(1))
+	if b, ok := s.Bonds.Get(id); ok && b.Owner != by {
+		var c fixed.Calc
+		least = core.Greater(least, c.Add(c.MulDivCeil(s.SupplyShares(id, p.Param.Asset), p.SupplyIndex, fixed.Ray), fixed.New(1)))
+	}
+	return least
+}
+
+func (s *State) DropBond(id core.AccountID) {
+	s.Bonds.Delete(id)
+	s.Accounts.Delete(id)
+}
+
+// DropEmpty ends a bond of which nothing is left, and nothing is owed.
+func (s *State) DropEmpty(id core.AccountID) {
+	if s.Bonds.Has(id) && len(s.Accounts.At(id).Positions) == 0 {
+		s.DropBond(id)
+	}
+}
+
+// MoveSupply gives SupplyShares of one account to another.
+func (s *State) MoveSupply(from, to core.AccountID, pool string, shares fixed.Int) core.Code {
+	giver, p, code := s.Book(from, pool)
+	if code != core.OK {
+		return code
+	}
+	at := giver.Position(pool)
+	if at.Supply.Less(shares) {
+		return core.InsufficientBalance
+	}
+	var c fixed.Calc
+	at.Supply = c.Sub(at.Supply, shares)
+	s.Accounts.Put(from, noteHeld(giver, p, at.Supply).WithPosition(at))
+	taker, _, _ := s.Book(to, pool)
+	at = taker.Position(pool)
+	at.Supply = c.Add(at.Supply, shares)
+	return s.Store(&c, taker, at, p)
+}
+
+// Bear has bonds pay for what a pool just lost beyond its TreasuryShares: those in the
+// pool, each by its size, then the others (bondowes.go). Insurance accounts come before them,
+// so where there are bonds they pay without being asked. What is left is Deficit (spec:
+// lending §9).
+func (x *Execution) Bear(pool string, loss fixed.Int) {
+	s := x.State
+	if loss.IsZero() || s.Bonds.Len() == 0 {
+		return
+	}
+	var c fixed.Calc
+	bonds := s.BondsIn(pool)
+	var all fixed.Int
+	for _, id := range bonds {
+		all = c.Add(all, s.SupplyShares(id, pool))
+	}
+	pays := func(id, told core.AccountID, event string, part fixed.Int) {
+		if paid := s.pays(id, pool, part); !paid.IsZero() {
+			loss = storage.Must(fixed.Sub(loss, paid))
+			x.Emit(core.Event{Name: event, Account: told, Asset: pool, Amount: paid.String()})
+		}
+	}
+	for _, id := range s.Params.Insurance {
+		pays(id, id, "covered", loss)
+	}
+	for _, id := range bonds {
+		own := s.SupplyShares(id, pool)
+		part := c.MulDivCeil(loss, own, all)
+		all = c.Sub(all, own)
+		pays(id, s.Bonds.At(id).Owner, "bond-paid", part)
+		s.DropEmpty(id)
+	}
+	if err := c.Err(); err != nil { // sums of what one pool holds
+		panic(fmt.Sprintf("bonds in pool %s: %v", pool, err))
+	}
+	x.TakeOver(pool, loss)
+}
+
+// BondsIn are the bonds that pay for what their own pool loses: who owes something does not.
+func (s *State) BondsIn(pool string) (ids []core.AccountID) {
+	for id, b := range s.Bonds.All() {
+		if b.Pool == pool && !s.Accounts.At(id).Indebted() {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// pays covers a part of a pool's Deficit with what an account supplies there, as far as
+// that goes. Who owes something pays nothing.
+func (s *State) pays(id core.AccountID, pool string, part fixed.Int) fixed.Int {
+	has, err := fixed.MulDivFloor(s.SupplyShares(id, pool), s.Pools.At(pool).SupplyIndex, fixed.Ray)
+	if part = core.Lesser(part, has); err != nil || part.IsZero() {
+		return fixed.Int{}
+	}
+	covered, code := s.CoverDeficit(id, pool, part)
+	if code != core.OK {
+		return fixed.Int{}
+	}
+	return covered
+}
+
+// covers are the SupplyShares of insurance accounts and bonds in a pool.
+func (s *State) covers(pool string) fixed.Int {
+	var c fixed.Calc
+	var sum fixed.Int
+	for _, id := range s.Params.Insurance {
+		if a := s.Accounts.At(id); !a.Indebted() {
+			sum = c.Add(sum, a.Position(pool).Supply)
+		}
+	}
+	for _, id := range s.BondsIn(pool) {
+		sum = c.Add(sum, s.SupplyShares(id, pool))
+	}
+	return sum
+}
+
+// CoverBps is how much of what depositors have in all pools is paid for before they lose
+// anything, by the prices of the coins.
+func (s *State) CoverBps() uint64 {
+	var c fixed.Calc
+	var covers, bears fixed.Int
+	for id := range s.Pools.Rows() {
+		m, _ := s.Market(id)
+		a, _ := s.Asset(id)
+		unit := c.Pow10(a.Decimals)
+		covers = c.Add(covers, c.MulDivFloor(m.Covers, m.Price.Low, unit))
+		bears = c.Add(bears, c.MulDivCeil(m.Bears, m.Price.High, unit))
+	}
+	return PartBps(&c, covers, bears)
+}
+
+func PartBps(c *fixed.Calc, part, of fixed.Int) uint64 {
+	if of.IsZero() {
+		return 0
+	}
+	n, _ := c.MulDivFloor(part, fixed.Bps, of).Uint64()
+	return n
+}
+
+// CheckBonds: each bond supplies one pool, of an account that nobody controls.
+func (s *State) CheckBonds() error {
+	for id, b := range s.Bonds.All() {
+		if err := s.CheckBond(id, b); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// CheckBond verifies one bond. A bond that has paid the debt of another one may have only
+// its own debt left. Rules version 2 also let deposits and their reversals reach a bond.
+func (s *State) CheckBond(id core.AccountID, b Bond) error {
+	a, ok := s.Accounts.Get(id)
+	foreign := slices.ContainsFunc(a.Positions, func(at accounts.Position) bool { return at.Pool != b.Pool && !at.Supply.IsZero() })
+	if !ok || id != s.BondID(b.Member, b.Pool) || len(a.Wallets) != 0 || s.Host.Converted(id) && (foreign || len(a.Positions) == 0) {
+		return fmt.Errorf("bond %s: %+v in %+v", id, b, a)
+	}
+	return nil
+}
+
+// uncovered is COVERAGE where less than a vote asked for is covered: against theft, of what
+// lies there, for new supply; against bad debt for new loans.
+//
+// Why not both limits for both: supply is what bonds against bad debt are made of, and
+// would have to come in first.
+func (s *State) uncovered(least uint64, covered func() uint64) core.Code {
+	if least > 0 && covered() < least {
+		return core.Uncovered
+	}
+	return core.OK
+}

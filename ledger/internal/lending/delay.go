@@ -1,0 +1,35 @@
+package lending
+
+import "github.com/coffer-network/coffer/ledger/internal/core"
+
+// QueuedPayouts finds the queued payouts of accounts. It reads the queue at most once.
+type QueuedPayouts struct {
+	ByAccount map[core.AccountID][]uint64
+	Unswept   map[core.AccountID]bool // see hidesEther
+}
+
+// From rules version 3 on, an unhealthy account is not liquidated while Coffer holds coins of its
+// own that would make it healthy, or while it has had no chance to send any (spec: lending §8.5).
+//
+// Coins that can be applied to the loan are applied as soon as it needs them (rescue.go), which
+// ends the question. Only coins that cannot be applied yet delay a liquidation: deposits that wait
+// for a sweep or for finality, and coins that are set aside in a pool that is paused or has no
+// reliable price.
+
+// DelayReason says why the liquidation of an unhealthy account has to wait.
+type DelayReason string
+
+// The values of DelayReason.
+const (
+	DelayDeposit DelayReason = "deposit" // coins that Coffer holds would make the account healthy
+	DelayOutage  DelayReason = "outage"  // the grace period of an outage, a halt or a pool's pause
+)
+
+// Delay is the record of the delays that a loan has had.
+type Delay struct {
+	UsedMillis uint64      `cbor:"1,keyasint"` // of MaxDelayMillis, until Since
+	Since      uint64      `cbor:"2,keyasint"` // ledger time, ms, from which the delay is not counted yet; 0: it costs nothing now
+	Reason     DelayReason `cbor:"3,keyasint"` // at the last evaluation; empty: it was not delayed
+	PledgedAt  uint64      `cbor:"4,keyasint"` // ledger time, ms: deposits attested by then have protected the loan
+	EtherUntil uint64      `cbor:"5,keyasint"` // ledger time, ms, by which ether that was hidden (hidesEther) is counted
+}

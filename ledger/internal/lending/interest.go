@@ -1,0 +1,194 @@
+package lending
+
+import (
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/storage"
+)
+
+// NewPool opens the book of an asset at ledger time now, in seconds.
+func NewPool(p core.PoolParam, a core.AssetParam, now uint64) Pool {
+	return Pool{
+		Param: p, Chain: a.Chain, Decimals: a.Decimals,
+		SupplyIndex: fixed.Ray, BorrowIndex: fixed.Ray,
+		BorrowRate: storage.Must(fixed.MulDivFloor(fixed.New(p.Base), fixed.Ray, fixed.Bps)),
+		LastSync:   now, Active: true, BorrowEnabled: true,
+	}
+}
+
+// LinearFactor is RAY + ⌊rate·dt/YEAR⌋: supply accrues linearly between
+// commands, so a supplier is never credited interest on interest that no
+// debtor was charged.
+func LinearFactor(rate fixed.Int, dt uint64) (fixed.Int, error) {
+	var c fixed.Calc
+	f := c.Add(fixed.Ray, c.MulDivFloor(rate, fixed.New(dt), Year))
+	return f, c.Err()
+}
+
+// CompoundFactor is the three-term series of e^(rate·dt/YEAR), in RAY: the
+// first term up, the others half up. Its result is Wide because only its
+// product with an index must fit.
+func CompoundFactor(rate fixed.Int, dt uint64) (fixed.Wide, error) {
+	var c fixed.Calc
+	x := c.MulDivCeil(rate, fixed.New(dt), Year)
+	half, sixth := c.DivFloor(x, fixed.New(2)), c.DivFloor(x, fixed.New(6))
+	ray := fixed.Ray.Wide()
+	third := c.Wide(fixed.WideHalfUp(x.Wide(), sixth.Wide(), ray))
+	sum := c.Wide(half.Wide().Add(third))
+	second := c.Wide(fixed.WideHalfUp(x.Wide(), sum, ray))
+	f := c.Wide(ray.Add(x.Wide()))
+	f = c.Wide(f.Add(second))
+	return f, c.Err()
+}
+
+// Accrue brings the pool to ledger time now (spec: lending §4, Sync). When an
+// index or a claim would not fit, the pool is frozen and stays as it is: time
+// cannot be refused.
+func (p Pool) Accrue(now uint64) Pool {
+	if now <= p.LastSync {
+		return p
+	}
+	dt := now - p.LastSync
+	p.LastSync = now
+
+	var c fixed.Calc
+	grown := c.Int(LinearFactor(p.SupplyRate, dt))
+	supplyIndex := c.MulDivFloor(grown, p.SupplyIndex, fixed.Ray)
+	borrowIndex := p.BorrowIndex
+	if !p.DebtShares.IsZero() { // an empty debt leaves its index alone, even at base > 0
+		f := c.Wide(CompoundFactor(p.BorrowRate, dt))
+		borrowIndex = c.Narrow(fixed.WideCeil(f, p.BorrowIndex.Wide(), fixed.Ray.Wide()))
+	}
+	interest := c.MulDivFloor(p.DebtShares, c.Sub(borrowIndex, p.BorrowIndex), fixed.Ray)
+	reserve := c.MulDivFloor(interest, fixed.New(p.Param.RF), fixed.Bps)
+	treasury := c.Add(p.TreasuryShares, c.MulDivFloor(reserve, fixed.Ray, supplyIndex))
+	if c.Err() != nil {
+		p.Frozen = true
+		return p
+	}
+	p.Uninsured = c.Add(p.Uninsured, c.Sub(treasury, p.TreasuryShares))
+	p.SupplyIndex, p.BorrowIndex, p.TreasuryShares = supplyIndex, borrowIndex, treasury
+	return p
+}
+
+// Sync brings all pools to ledger time, ascending.
+func (s *State) Sync() {
+	now := s.Time()
+	behind := func() bool { // mostly none is: most commands come within a second of another
+		for _, p := range s.Pools.Rows() {
+			if p.LastSync < now {
+				return true
+			}
+		}
+		return false
+	}
+	if !behind() {
+		return
+	}
+	for _, id := range s.Pools.Keys() {
+		if p := s.Pools.At(id); p.LastSync < now {
+			s.Pools.Put(id, p.Accrue(now))
+		}
+	}
+}
+
+// YearSeconds is the year of all rates.
+const YearSeconds = 31_536_000
+
+var Year = fixed.New(YearSeconds)
+
+var RayPerBps = storage.Must(fixed.DivFloor(fixed.Ray, fixed.Bps)) // without remainder
+
+// Utilisation is what share of the liquidity is lent out, in RAY.
+func (p *Pool) Utilisation() (fixed.Int, error) {
+	var c fixed.Calc
+	debt := c.MulDivCeil(p.DebtShares, p.BorrowIndex, fixed.Ray)
+	if debt.IsZero() {
+		return fixed.Int{}, c.Err()
+	}
+	u := c.RayDiv(debt, c.Add(p.Cash, debt))
+	return u, c.Err()
+}
+
+// Rates returns the yearly borrow and supply rate that follow from the book
+// (spec: lending §4). Deficit lowers only what suppliers get.
+func (p *Pool) Rates() (borrow, supply fixed.Int, err error) {
+	u, err := p.Utilisation()
+	if err != nil {
+		return fixed.Int{}, fixed.Int{}, err
+	}
+	var c fixed.Calc
+	ray := func(bps uint64) fixed.Int { return c.Mul(fixed.New(bps), RayPerBps) }
+	base, opt, s1, s2 := ray(p.Param.Base), ray(p.Param.Opt), ray(p.Param.S1), ray(p.Param.S2)
+	if opt.Less(u) {
+		over := c.RayDiv(c.Sub(u, opt), c.Sub(fixed.Ray, opt))
+		borrow = c.Add(c.Add(base, s1), c.RayMul(s2, over))
+	} else {
+		borrow = c.Add(base, c.RayDiv(c.RayMul(s1, u), opt))
+	}
+	debt := c.MulDivFloor(p.DebtShares, p.BorrowIndex, fixed.Ray)
+	if debt.IsZero() {
+		return borrow, fixed.Int{}, c.Err()
+	}
+	us := c.MulDivFloor(debt, fixed.Ray, c.Add(c.Add(p.Cash, debt), p.Deficit))
+	supply = c.MulDivFloor(borrow, us, fixed.Ray)
+	supply = c.MulDivFloor(supply, fixed.New(core.BpsScale-p.Param.RF), fixed.Bps)
+	return borrow, supply, c.Err()
+}
+
+// RefreshRates stores the rates that follow from the new state, and freezes a
+// pool whose Deficit has grown too large; the last step of every accepted
+// operation. A pool whose rates do not fit keeps its old ones and the answer is
+// ARITH.
+//
+// A pool that nobody has written to since it was rated needs nothing: what is
+// stored follows from the pool and bps alone.
+func (s *State) RefreshRates() (code core.Code) {
+	code = core.OK
+	t, bps := s.Pools, s.Params.FreezeDeficitBps
+	for i := range t.list {
+		if t.list[i].rated && t.bps == bps {
+			continue
+		}
+		was := t.list[i].pool
+		p := *was
+		if !p.Missing.IsZero() || !p.Deficit.IsZero() {
+			p = p.SettleMissing().Impair(bps, *s.NextOutflow)
+		}
+		borrow, supply, err := p.Rates()
+		if err == nil {
+			p.BorrowRate, p.SupplyRate = borrow, supply
+		} else {
+			code = core.Arith
+		}
+		if p != *was {
+			t.Put(t.list[i].id, p)
+		}
+		t.part()
+		t.list[i].rated = err == nil
+	}
+	t.bps = bps
+	return code
+}
+
+// YearlyYield turns a rate that compounds every interval seconds into what a
+// year yields. For showing only: it rounds half up throughout.
+func YearlyYield(rate fixed.Int, interval uint64) (fixed.Int, error) {
+	var c fixed.Calc
+	x := c.Add(fixed.Ray, c.MulDivHalfUp(rate, fixed.New(interval), Year))
+	y := fixed.Ray
+	for n := YearSeconds / interval; n > 0 && c.Err() == nil; n /= 2 {
+		if n%2 == 1 {
+			y = c.RayMul(y, x)
+		}
+		if n > 1 {
+			x = c.RayMul(x, x)
+		}
+	}
+	y = c.Sub(y, fixed.Ray)
+	return y, c.Err()
+}
+
+// AccrualSeconds: the operation tick runs when ledger time passes a multiple of
+// this (spec: lending §4).
+const AccrualSeconds = 15

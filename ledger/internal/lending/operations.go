@@ -1,0 +1,592 @@
+package lending
+
+import (
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/accounts"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+)
+
+// The operations of lending (spec: lending §6), below prelude and policy. Each
+// does its checks in the order of its table, syncs where the table says, and
+// then changes claims and cash.
+//
+// A code other than OK may leave s half changed: the caller runs the operation
+// where it can be taken back (execution.try). After OK the caller refreshes the
+// rates, once per command.
+
+// Book returns an account, which need not exist yet, and a pool, which must.
+func (s *State) Book(id core.AccountID, pool string) (accounts.Account, Pool, core.Code) {
+	p, ok := s.Pools.Get(pool)
+	if !ok {
+		return accounts.Account{}, Pool{}, core.UnknownPool
+	}
+	a := s.Accounts.At(id)
+	a.ID = id
+	return a, p, core.OK
+}
+
+// Store writes both back, a as it was before with at in place of its position,
+// and turns an error of arithmetic into its code.
+func (s *State) Store(c *fixed.Calc, a accounts.Account, at accounts.Position, p Pool) core.Code {
+	if c.Err() != nil {
+		return core.Arith
+	}
+	s.Accounts.Put(a.ID, noteHeld(a, p, at.Supply).WithPosition(at))
+	s.Pools.Put(at.Pool, p)
+	return core.OK
+}
+
+// SupplyShares returns an account's SupplyShares in a pool.
+func (s *State) SupplyShares(id core.AccountID, pool string) fixed.Int {
+	return s.Accounts.At(id).Position(pool).Supply
+}
+
+// Supply credits an inflow (spec: lending §6.1). An arriving coin cannot be
+// refused: if it may not be supplied, all of it goes to suspense for the reason
+// that is returned.
+func (s *State) Supply(id core.AccountID, pool string, amount fixed.Int) (reason string, code core.Code) {
+	s.Sync()
+	return s.CreditSupply(id, pool, amount, false)
+}
+
+// CreditSupply supplies a deposit, or what is left of one that repaid debt: that is
+// supplied however small it is, since a claim may cost more (from rules version 2 on).
+// Less than a share of it stays with the pool.
+func (s *State) CreditSupply(id core.AccountID, pool string, amount fixed.Int, left bool) (reason string, code core.Code) {
+	left = left && s.Version >= 2
+	a, p, code := s.Book(id, pool)
+	if code != core.OK {
+		return "", code
+	}
+	at := a.Position(pool)
+	var c fixed.Calc
+	minted := c.MulDivFloor(amount, fixed.Ray, p.SupplyIndex)
+	why, code := s.supplyRefusal(at, p, amount, left)
+	if code != core.OK {
+		return "", code
+	}
+	if why != "" {
+		s.Accounts.Put(id, a)
+		if p.Credited = c.Add(p.Credited, amount); c.Err() != nil {
+			return "", core.Arith
+		}
+		s.Pools.Put(pool, p)
+		return string(why), s.Suspend(id, pool, amount, string(why))
+	}
+	p.Credited = c.Add(p.Credited, amount)
+	at.Supply = c.Add(at.Supply, minted)
+	p.SupplyShares = c.Add(p.SupplyShares, minted)
+	p.Cash = c.Add(p.Cash, amount)
+	return "", s.Store(&c, a, at, p)
+}
+
+// supplyRefusal is why an amount cannot be added to a position's supply, or empty if it can.
+func (s *State) supplyRefusal(at accounts.Position, p Pool, amount fixed.Int, left bool) (why, code core.Code) {
+	var c fixed.Calc
+	minted := c.MulDivFloor(amount, fixed.Ray, p.SupplyIndex)
+	total := c.MulDivFloor(c.Add(c.Add(p.SupplyShares, p.TreasuryShares), minted), p.SupplyIndex, fixed.Ray)
+	switch {
+	case c.Err() != nil:
+		return "", core.Arith
+	case p.Paused:
+		why = core.Paused
+	case p.Frozen:
+		why = core.Frozen
+	case !left && (amount.Less(p.Param.MinSupply) || minted.IsZero()):
+		why = core.BelowMin
+	case !p.Param.SupplyCap.IsZero() && p.Param.SupplyCap.Less(total):
+		why = core.SupplyCap
+	case !p.Param.SameAsset && !at.Debt.IsZero():
+		why = core.SameAsset
+	case !left && s.coverRefuses(p, amount) != core.OK:
+		why = core.Uncovered
+	}
+	return why, core.OK
+}
+
+// coverRefuses is COVERAGE if bonds would not cover enough of the pool with the amount added.
+func (s *State) coverRefuses(p Pool, amount fixed.Int) core.Code {
+	return s.uncovered(s.Params.TheftCoverBps, func() uint64 { return s.Host.TheftCoverWith(p.Param.Asset, amount) })
+}
+
+// RepaysInstead reports whether a deposit to a supply address repays debt. From rules version 3
+// on it does if the account owes the asset and the deposit would otherwise be set aside.
+func (s *State) RepaysInstead(in core.Inflow, anySize bool) bool {
+	at := s.Accounts.At(in.Account).Position(in.Asset)
+	if s.Version < 3 || at.Debt.IsZero() {
+		return false
+	}
+	s.Sync()
+	why, _ := s.supplyRefusal(at, s.Pools.At(in.Asset), in.Amount, anySize)
+	return why != ""
+}
+
+// Suspend puts an amount where only a claim of the account gets it out.
+func (s *State) Suspend(id core.AccountID, asset string, amount fixed.Int, reason string) core.Code {
+	if amount.IsZero() {
+		return core.OK
+	}
+	key := id + "/" + asset
+	p := s.Pools.At(asset)
+	var c fixed.Calc
+	sum := c.Add(s.Suspense.At(key).Amount, amount)
+	p.Suspended = c.Add(p.Suspended, amount)
+	if c.Err() != nil {
+		return core.Arith
+	}
+	s.Suspense.Put(key, Suspended{Amount: sum, Reason: reason})
+	s.Pools.Put(asset, p)
+	return core.OK
+}
+
+// Repay books an inflow against the account's debt and supplies what is left
+// over (spec: lending §6.2). Neither pause nor freeze blocks it. The reason is why
+// left is in suspense.
+func (s *State) Repay(id core.AccountID, pool string, amount fixed.Int) (left fixed.Int, reason string, code core.Code) {
+	s.Sync()
+	_, paid, code := s.PayDebt(id, pool, amount)
+	if code != core.OK {
+		return left, "", code
+	}
+	p := s.Pools.At(pool)
+	var c fixed.Calc
+	p.Credited = c.Add(p.Credited, paid)
+	left = c.Sub(amount, paid)
+	if c.Err() != nil {
+		return left, "", core.Arith
+	}
+	s.Pools.Put(pool, p)
+	if left.IsZero() {
+		return left, "", core.OK
+	}
+	reason, code = s.CreditSupply(id, pool, left, !paid.IsZero())
+	return left, reason, code
+}
+
+// PayDebt burns DebtShares for at most amount, which becomes cash.
+func (s *State) PayDebt(id core.AccountID, pool string, amount fixed.Int) (burnt, paid fixed.Int, code core.Code) {
+	a, p, code := s.Book(id, pool)
+	if code != core.OK {
+		return fixed.Int{}, fixed.Int{}, code
+	}
+	at := a.Position(pool)
+	var c fixed.Calc
+	debt := c.MulDivCeil(at.Debt, p.BorrowIndex, fixed.Ray)
+	paid, burnt = debt, at.Debt
+	if amount.Less(debt) {
+		paid, burnt = amount, c.MulDivFloor(amount, fixed.Ray, p.BorrowIndex)
+	}
+	at.Debt = c.Sub(at.Debt, burnt)
+	p.DebtShares = c.Sub(p.DebtShares, burnt)
+	p.Cash = c.Add(p.Cash, paid)
+	return burnt, paid, s.Store(&c, a, at, p)
+}
+
+// Claim takes the whole suspense entry of an account out (spec: lending §6.3).
+func (s *State) Claim(id core.AccountID, asset string) (amount fixed.Int, code core.Code) {
+	return s.ClaimUpTo(id, asset, fixed.Max)
+}
+
+// ClaimUpTo is claim of an amount at most; the rest stays claimable.
+func (s *State) ClaimUpTo(id core.AccountID, asset string, most fixed.Int) (amount fixed.Int, code core.Code) {
+	s.Sync()
+	p, ok := s.Pools.Get(asset)
+	if !ok {
+		return fixed.Int{}, core.UnknownPool
+	}
+	key := id + "/" + asset
+	entry, ok := s.Suspense.Get(key)
+	if !ok {
+		return fixed.Int{}, core.InsufficientBalance
+	}
+	if s.Pledged(id, asset) {
+		return fixed.Int{}, core.HasDebt
+	}
+	var c fixed.Calc
+	amount = entry.Amount.Min(most)
+	p.Reserved = c.Add(p.Reserved, amount)
+	p.Suspended = c.Sub(p.Suspended, amount)
+	entry.Amount = c.Sub(entry.Amount, amount)
+	if c.Err() != nil {
+		return fixed.Int{}, core.Arith
+	}
+	if entry.Amount.IsZero() {
+		s.Suspense.Delete(key)
+	} else {
+		s.Suspense.Put(key, entry)
+	}
+	s.Pools.Put(asset, p)
+	return amount, core.OK
+}
+
+// Withdraw burns SupplyShares and reserves their amount for an outflow of gross
+// (spec: lending §6.4). max takes all. Without debt no price is needed, so a
+// lender can leave while the oracle is out.
+func (s *State) Withdraw(id core.AccountID, pool string, amount fixed.Int, max bool) (gross fixed.Int, code core.Code) {
+	a, p, code := s.Book(id, pool)
+	if code != core.OK {
+		return gross, code
+	}
+	if code := Withdrawable(p, amount, max); code != core.OK {
+		return gross, code
+	}
+	if p.WithdrawOff {
+		return gross, core.Halted
+	}
+	if a.Indebted() {
+		if code := s.Fresh(s.WithoutStaleSupply(a, s.Params.PriceMaxAge), s.Params.PriceMaxAge); code != core.OK {
+			return gross, code
+		}
+	}
+	s.Sync()
+	p = s.Pools.At(pool)
+	at := a.Position(pool)
+	var c fixed.Calc
+	burn := c.MulDivCeil(amount, fixed.Ray, p.SupplyIndex)
+	if max {
+		burn = at.Supply
+		amount = c.MulDivFloor(burn, p.SupplyIndex, fixed.Ray)
+	}
+	switch {
+	case c.Err() != nil:
+		return gross, core.Arith
+	case at.Supply.Less(burn) || burn.IsZero():
+		return gross, core.InsufficientBalance
+	}
+	if left, limited := s.MayWithdraw(a, p); limited && left.Less(amount) {
+		return gross, core.DeficitLimit
+	}
+	if p.Cash.Less(amount) {
+		return gross, core.NoLiquidity
+	}
+	a, err := Withdrew(a, p, amount)
+	if err != nil {
+		return gross, core.Arith
+	}
+	at.Supply = c.Sub(at.Supply, burn)
+	p.SupplyShares = c.Sub(p.SupplyShares, burn)
+	p.Cash = c.Sub(p.Cash, amount)
+	p.Reserved = c.Add(p.Reserved, amount)
+	if code := s.Store(&c, a, at, p); code != core.OK {
+		return gross, code
+	}
+	if code := s.Gates(id); code != core.OK {
+		return gross, code
+	}
+	return amount, s.Host.BackedWithoutBrokenChains(id)
+}
+
+// Withdrawable are checks 2 and 3 of spec lending §6.4.
+func Withdrawable(p Pool, amount fixed.Int, max bool) core.Code {
+	switch {
+	case p.Paused:
+		return core.Paused
+	case !max && amount.Less(p.Param.MinWithdraw):
+		return core.BelowMin
+	}
+	return core.OK
+}
+
+// Borrowable are checks 2 to 4 of spec lending §6.5.
+func (s *State) Borrowable(p Pool, amount fixed.Int) core.Code {
+	switch {
+	case p.Paused:
+		return core.Paused
+	case p.Frozen:
+		return core.Frozen
+	case !p.BorrowEnabled || s.BorrowOff:
+		return core.BorrowDisabled
+	case amount.Less(p.Param.MinBorrow):
+		return core.BelowMin
+	}
+	return s.uncovered(s.Params.LossCoverBps, s.CoverBps)
+}
+
+// Borrow mints DebtShares and reserves the amount for an outflow (spec: lending
+// §6.5).
+func (s *State) Borrow(id core.AccountID, pool string, amount fixed.Int) (minted fixed.Int, code core.Code) {
+	return s.BorrowBeside(id, pool, amount, false)
+}
+
+// BorrowBeside is borrow. With ownSupply, the account may supply the asset that it borrows.
+func (s *State) BorrowBeside(id core.AccountID, pool string, amount fixed.Int, ownSupply bool) (minted fixed.Int, code core.Code) {
+	a, p, code := s.Book(id, pool)
+	if code != core.OK {
+		return minted, code
+	}
+	if code := s.Borrowable(p, amount); code != core.OK {
+		return minted, code
+	}
+	if code := s.Fresh(s.WithoutStaleSupply(a, s.Params.PriceMaxAge), s.Params.PriceMaxAge, pool); code != core.OK {
+		return minted, code
+	}
+	s.Sync()
+	p = s.Pools.At(pool)
+	at := a.Position(pool)
+	var c fixed.Calc
+	own := c.MulDivFloor(at.Supply, p.SupplyIndex, fixed.Ray)
+	mint := c.MulDivCeil(amount, fixed.Ray, p.BorrowIndex)
+	total := c.MulDivCeil(c.Add(p.DebtShares, mint), p.BorrowIndex, fixed.Ray)
+	switch {
+	case !ownSupply && !p.Param.SameAsset && !at.Supply.IsZero() && !own.Less(p.Param.SameAssetDust):
+		return minted, core.SameAsset
+	case p.Cash.Less(amount):
+		return minted, core.NoLiquidity
+	case c.Err() != nil:
+		return minted, core.Arith
+	case !p.Param.BorrowCap.IsZero() && p.Param.BorrowCap.Less(total):
+		return minted, core.BorrowCap
+	}
+	if s.Delays.Has(id) && !a.Indebted() { // A new loan begins.
+		s.Delays.Delete(id)
+	}
+	at.Debt = c.Add(at.Debt, mint)
+	p.DebtShares = c.Add(p.DebtShares, mint)
+	p.Cash = c.Sub(p.Cash, amount)
+	p.Reserved = c.Add(p.Reserved, amount)
+	if code := s.Store(&c, a, at, p); code != core.OK {
+		return minted, code
+	}
+	code = s.PassGates(s.Accounts.At(id), s.Params.PriceMaxAge, func(h Health) core.Code {
+		if h.SumLTV.IsZero() {
+			return core.NoCollateral
+		}
+		return h.Gate()
+	})
+	if code != core.OK {
+		return minted, code
+	}
+	return mint, s.Host.BackedWithoutBrokenChains(id)
+}
+
+// RepayFromSupply pays debt with the account's own supply of the same pool
+// (spec: lending F14): withdraw and repay in one, so cash stays as it is and
+// full utilisation does not stand in the way. max takes as much as debt and
+// supply allow; beyond the debt nothing is taken. No price is needed: an account
+// that passes its gates passes them still.
+//
+// Codes, in this order: UNKNOWN_POOL; PAUSED and BELOW_MIN as for a withdrawal;
+// NO_DEBT; INSUFFICIENT_BALANCE; DEFICIT_LIMIT: it leaves the pool as a
+// withdrawal would.
+func (s *State) RepayFromSupply(id core.AccountID, pool string, amount fixed.Int, max bool) (paid fixed.Int, code core.Code) {
+	_, p, code := s.Book(id, pool)
+	if code != core.OK {
+		return paid, code
+	}
+	if code := Withdrawable(p, amount, max); code != core.OK {
+		return paid, code
+	}
+	s.Sync()
+	a, p, _ := s.Book(id, pool)
+	at := a.Position(pool)
+	if at.Debt.IsZero() {
+		return paid, core.NoDebt
+	}
+	var c fixed.Calc
+	own := c.MulDivFloor(at.Supply, p.SupplyIndex, fixed.Ray)
+	paid = c.MulDivCeil(at.Debt, p.BorrowIndex, fixed.Ray)
+	if max {
+		paid = paid.Min(own)
+	} else {
+		paid = paid.Min(amount)
+	}
+	burn := c.MulDivCeil(paid, fixed.Ray, p.SupplyIndex)
+	if max && paid == own {
+		burn = at.Supply
+	}
+	switch {
+	case c.Err() != nil:
+		return paid, core.Arith
+	case at.Supply.Less(burn) || burn.IsZero() || paid.IsZero():
+		return paid, core.InsufficientBalance
+	}
+	if left, limited := s.MayWithdraw(a, p); limited && left.Less(paid) {
+		return paid, core.DeficitLimit
+	}
+	a, err := Withdrew(a, p, paid)
+	if err != nil {
+		return paid, core.Arith
+	}
+	at.Supply = c.Sub(at.Supply, burn)
+	p.SupplyShares = c.Sub(p.SupplyShares, burn)
+	if code := s.Store(&c, a, at, p); code != core.OK {
+		return paid, code
+	}
+	if _, _, code := s.PayDebt(id, pool, paid); code != core.OK {
+		return paid, code
+	}
+	p = s.Pools.At(pool)
+	p.Cash = c.Sub(p.Cash, paid) // payDebt booked what never came in
+	s.Pools.Put(pool, p)
+	if c.Err() != nil {
+		return paid, core.Arith
+	}
+	return paid, core.OK
+}
+
+// OutflowDone closes the reservation of a paid outflow.
+func (s *State) OutflowDone(pool string, gross fixed.Int) core.Code {
+	s.Sync()
+	p, ok := s.Pools.Get(pool)
+	if !ok {
+		return core.UnknownPool
+	}
+	var c fixed.Calc
+	p.Reserved = c.Sub(p.Reserved, gross)
+	p.PaidOut = c.Add(p.PaidOut, gross)
+	if c.Err() != nil {
+		return core.Arith
+	}
+	s.Pools.Put(pool, p)
+	return core.OK
+}
+
+// refunded is what a refund did.
+type refunded struct {
+	Burnt  fixed.Int // DebtShares
+	Waived fixed.Int // interest the treasury bore
+	Minted fixed.Int // SupplyShares
+}
+
+// OutflowFail gives back an outflow that we proved unpaid, or never planned
+// (spec: lending §11.4). A borrower owes no interest for money he never had, as
+// far as the treasury can bear it.
+func (s *State) OutflowFail(o core.Outflow) core.Code {
+	_, code := s.Refund(o, fixed.Int{}, true)
+	return code
+}
+
+// OutflowRevert gives back an outflow that failed for a reason of the
+// account's: its destination, its gates, its own cancel. The account bears
+// spent, and no interest is waived.
+func (s *State) OutflowRevert(o core.Outflow, spent fixed.Int) core.Code {
+	_, code := s.Refund(o, spent, false)
+	return code
+}
+
+// Refund undoes what the acceptance of o did, less spent, which is booked like
+// the fee of a paid outflow: the native cost came from the gas float, so the
+// pool gains it as TreasuryShares (spec: outflows §7).
+func (s *State) Refund(o core.Outflow, spent fixed.Int, waive bool) (r refunded, code core.Code) {
+	if o.State == core.Paid || o.State == core.Refunded {
+		return r, core.UnknownOutflow
+	}
+	s.Sync()
+	p, ok := s.Pools.Get(o.Asset)
+	if !ok {
+		return r, core.UnknownPool
+	}
+	var c fixed.Calc
+	back := c.Sub(o.Gross, spent)
+	p.Reserved = c.Sub(p.Reserved, o.Gross)
+	p.Cash = c.Add(p.Cash, spent)
+	p.TreasuryShares = c.Add(p.TreasuryShares, c.MulDivFloor(spent, fixed.Ray, p.SupplyIndex))
+	if c.Err() != nil {
+		return r, core.Arith
+	}
+	s.Pools.Put(o.Asset, p)
+	switch o.Kind {
+	case core.OutflowRefund:
+		return r, s.Suspend(o.Account, o.Asset, back, "REFUND")
+	case core.OutflowWithdraw:
+		if r.Minted, code = s.Mint(o.Account, o.Asset, back); code == core.OK {
+			s.Returned(o, back)
+		}
+		return r, code
+	case core.OutflowBorrow:
+		if waive {
+			if r, done, code := s.waive(o, back); done || code != core.OK {
+				return r, code
+			}
+		}
+		burnt, paid, code := s.PayDebt(o.Account, o.Asset, back)
+		if code != core.OK {
+			return r, code
+		}
+		r.Burnt = burnt
+		excess, err := fixed.Sub(back, paid)
+		if err != nil {
+			return r, core.Arith
+		}
+		r.Minted, code = s.Mint(o.Account, o.Asset, excess)
+		return r, code
+	}
+	return r, core.UnknownOutflow // custody's own outflows reserve nothing
+}
+
+// waive burns exactly the DebtShares that the borrow minted, and TreasuryShares
+// for the interest on them. done is false when either is not there any more.
+func (s *State) waive(o core.Outflow, back fixed.Int) (r refunded, done bool, code core.Code) {
+	a, p, code := s.Book(o.Account, o.Asset)
+	if code != core.OK {
+		return r, false, code
+	}
+	at := a.Position(o.Asset)
+	var c fixed.Calc
+	need := fixed.Int{}
+	if owed := c.MulDivCeil(o.Minted, p.BorrowIndex, fixed.Ray); back.Less(owed) {
+		need = c.Sub(owed, back)
+	}
+	burn := c.MulDivCeil(need, fixed.Ray, p.SupplyIndex)
+	if c.Err() != nil {
+		return r, false, core.Arith
+	}
+	if at.Debt.Less(o.Minted) || p.TreasuryShares.Less(burn) {
+		return r, false, core.OK
+	}
+	at.Debt = c.Sub(at.Debt, o.Minted)
+	p.DebtShares = c.Sub(p.DebtShares, o.Minted)
+	p.TreasuryShares = c.Sub(p.TreasuryShares, burn)
+	p.Cash = c.Add(p.Cash, back)
+	return refunded{Burnt: o.Minted, Waived: need}, true, s.Store(&c, a, at, p)
+}
+
+// Mint supplies an amount past caps and flags: it was the account's before.
+func (s *State) Mint(id core.AccountID, pool string, amount fixed.Int) (minted fixed.Int, code core.Code) {
+	a, p, code := s.Book(id, pool)
+	if code != core.OK {
+		return minted, code
+	}
+	at := a.Position(pool)
+	var c fixed.Calc
+	minted = c.MulDivFloor(amount, fixed.Ray, p.SupplyIndex)
+	at.Supply = c.Add(at.Supply, minted)
+	p.SupplyShares = c.Add(p.SupplyShares, minted)
+	p.Cash = c.Add(p.Cash, amount)
+	return minted, s.Store(&c, a, at, p)
+}
+
+// PoolChange is what a vote may change of a pool; nil fields stay.
+type PoolChange struct {
+	Param         *core.PoolParam
+	Paused        *bool
+	Frozen        *bool
+	BorrowEnabled *bool
+}
+
+// SetPool stores a change after a sync at the old parameters (spec: lending
+// §6.7).
+func (s *State) SetPool(pool string, n PoolChange) core.Code {
+	p, ok := s.Pools.Get(pool)
+	if !ok {
+		return core.UnknownPool
+	}
+	if n.Param != nil && (n.Param.Asset != p.Param.Asset || n.Param.Validate() != nil) {
+		return core.BadParam
+	}
+	s.Sync()
+	p = s.Pools.At(pool)
+	if n.Param != nil {
+		p.Param = *n.Param
+	}
+	for _, f := range []struct {
+		to   *bool
+		flag *bool
+	}{{n.Paused, &p.Paused}, {n.Frozen, &p.Frozen}, {n.BorrowEnabled, &p.BorrowEnabled}} {
+		if f.to != nil {
+			*f.flag = *f.to
+		}
+	}
+	s.Pools.Put(pool, p)
+	return core.OK
+}

@@ -1,0 +1,64 @@
+package lending
+
+import (
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+)
+
+// Prices (spec: lending §12).
+
+const (
+	suspectMinMillis = 60_000
+	SuspectMaxMillis = 600_000
+	suspectCalmBps   = 100
+)
+
+// Suspect is the deviation rule: a jump of more than DeviationBps from one round
+// to the next makes a price suspect. It ends when a round at least a minute
+// after the newest jump is within 1 % of it, and ten minutes after the first at
+// the latest, since a crash must not block liquidations for long.
+//
+// Why not calm from round to round: a price that is led away in steps below 1 %
+// would end the suspicion that its own first step raised.
+func (s *State) Suspect(old, n core.Price) core.Price {
+	bps := s.Params.DeviationBps
+	jumped := Deviates(old.Low, n.Low, bps) || Deviates(old.High, n.High, bps)
+	switch {
+	case old.Suspect == 0 && !jumped:
+		return n
+	case old.Suspect == 0:
+		n.Suspect, n.SusLow, n.SusHigh = s.Millis, old.Low, old.High
+	case s.Millis-old.Suspect >= SuspectMaxMillis:
+		return n
+	default:
+		n.Suspect, n.SusLow, n.SusHigh = old.Suspect, old.SusLow, old.SusHigh
+	}
+	if jumped {
+		n.JumpMillis, n.JumpLow, n.JumpHigh = s.Millis, n.Low, n.High
+		return n
+	}
+	calm := !Deviates(old.JumpLow, n.Low, suspectCalmBps) && !Deviates(old.JumpHigh, n.High, suspectCalmBps)
+	if calm && s.Millis-old.JumpMillis >= suspectMinMillis {
+		return core.Price{Low: n.Low, High: n.High, Millis: n.Millis, Round: n.Round}
+	}
+	n.JumpMillis, n.JumpLow, n.JumpHigh = old.JumpMillis, old.JumpLow, old.JumpHigh
+	return n
+}
+
+// Suspected reports whether p is suspect now: no round need close for the ten
+// minutes to pass.
+func (s *State) Suspected(p core.Price) bool {
+	return p.Suspect != 0 && s.Millis-p.Suspect < SuspectMaxMillis
+}
+
+// Deviates reports |b − a|·10⁴ > bps·a. Overflow counts as a deviation.
+func Deviates(a, b fixed.Int, bps uint64) bool {
+	far, near := a, b
+	if far.Less(near) {
+		far, near = near, far
+	}
+	var c fixed.Calc
+	d := c.Mul(c.Sub(far, near), fixed.New(10_000))
+	l := c.Mul(a, fixed.New(bps))
+	return c.Err() != nil || l.Less(d)
+}

@@ -1,0 +1,74 @@
+package lending
+
+import (
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/accounts"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/storage"
+)
+
+// State is the lending part of the ledger's state. The fields are described in ledger.State.
+type State struct {
+	core.Env
+	Host Host
+
+	Prices        *storage.Table[string, core.Price]
+	Tips          *storage.Table[string, core.ChainTip]
+	Pools         *Pools
+	Accounts      *Accounts
+	Suspense      *storage.Table[string, Suspended]
+	NextOutflow   *uint64
+	BorrowOff     bool
+	Rounds        *storage.Table[string, Rounds]
+	Dips          *storage.Table[core.AccountID, Dip]
+	Seen          *storage.Table[string, SeenRepay]
+	Payouts       *storage.Table[core.AccountID, accounts.Payouts]
+	Bonds         *storage.Table[core.AccountID, Bond]
+	ReversalDebts *storage.Table[string, ReversalDebt]
+	Delays        *storage.Table[core.AccountID, Delay]
+	Pledges       *storage.Table[string, uint64]
+	Ceilings      *storage.Table[string, fixed.Int]
+	Reinstatable  *storage.Table[string, Reinstatable]
+	Offers        *storage.Table[string, Offer]
+	OfferCursor   *string
+}
+
+// Execution is a log entry that is being applied to a State.
+type Execution struct {
+	core.Emitter
+	State *State
+	core.Trier
+}
+
+// try keeps the changes of f only if it returns OK.
+func (x *Execution) try(f func(*Execution) core.Code) core.Code {
+	return x.Try(func() core.Code { return f(x) })
+}
+
+// Host gives lending what depends on other subjects. Package ledger implements it.
+type Host interface {
+	// View returns a copy of the whole state on which an operation can be tried.
+	View() *State
+	// Scratch returns a state with copies of the pools and of one account.
+	Scratch(id core.AccountID) *State
+	// Synced returns a Scratch state with interest accrued up to ledger time.
+	Synced(id core.AccountID) *State
+
+	// HaltOf returns why payouts of an asset are halted, or "".
+	HaltOf(asset string) string
+	// BackedWithoutBrokenChains rejects an account whose debt needs collateral on a chain that a bug has halted.
+	BackedWithoutBrokenChains(id core.AccountID) core.Code
+	// ReservedIn returns the sum of a pool's open payouts.
+	ReservedIn(pool string) fixed.Wide
+	// TheftCoverWith returns the cover by external bonds, in bps, after a further deposit.
+	TheftCoverWith(pool string, amount fixed.Int) uint64
+
+	// AwaitsCoins reports whether deposits of an account are still on their way.
+	AwaitsCoins(id core.AccountID, millis uint64) bool
+	// DelayOfLoan returns why, and until when, an account's liquidation is delayed.
+	DelayOfLoan(a accounts.Account, queued *QueuedPayouts) (why DelayReason, until uint64)
+	// KeepUnfinal marks shares from suspended deposits that are not final as no collateral yet.
+	KeepUnfinal(c *fixed.Calc, id, pool string, shares fixed.Int)
+	// Converted reports whether an account has been converted to protocol version 3.
+	Converted(id core.AccountID) bool
+}

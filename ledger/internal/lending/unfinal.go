@@ -1,0 +1,71 @@
+package lending
+
+import (
+	"slices"
+
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/accounts"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/storage"
+)
+
+// MaxUnfinal bounds an account's list of deposits that are not final. Beyond it
+// new ones join the newest of their pool, which is later at worst.
+const MaxUnfinal = 32
+
+// Pending reports whether u's block is below the depth F of its chain: F−1
+// blocks must stand on it. F = 0: only final blocks are attested at all.
+func (s *State) Pending(u accounts.Unfinal) bool {
+	c, ok := s.Chain(u.Chain)
+	return ok && c.Final > 0 && s.Tips.At(u.Chain).Height < u.Height+c.Final-1
+}
+
+// Unfinal returns the account's SupplyShares in a pool that are no collateral
+// yet. It may exceed what the account still holds: what leaves counts as final
+// first, which is against the actor.
+func (s *State) Unfinal(a accounts.Account, pool string) fixed.Int {
+	var sum fixed.Int
+	for _, u := range a.Unfinal {
+		if u.Pool != pool || !s.Pending(u) {
+			continue
+		}
+		var err error
+		if sum, err = fixed.Add(sum, u.Shares); err != nil {
+			return fixed.Max
+		}
+	}
+	return sum
+}
+
+// Collateral returns the SupplyShares of p that count in gates, HF and seizure.
+func (s *State) Collateral(a accounts.Account, p accounts.Position) fixed.Int {
+	if s.Params.UnfinalCounts {
+		return p.Supply
+	}
+	n, err := fixed.Sub(p.Supply, s.Unfinal(a, p.Pool))
+	if err != nil {
+		return fixed.Int{}
+	}
+	return n
+}
+
+// AddUnfinal notes that shares came from in, and forgets what has become final.
+func (s *State) AddUnfinal(a accounts.Account, in core.Inflow, shares fixed.Int) accounts.Account {
+	n := accounts.Unfinal{Pool: in.Asset, Shares: shares, Chain: in.Chain, Height: in.Height}
+	list := slices.DeleteFunc(slices.Clone(a.Unfinal), func(u accounts.Unfinal) bool { return !s.Pending(u) })
+	a.Unfinal = list
+	if shares.IsZero() || !s.Pending(n) {
+		return a
+	}
+	if len(list) >= MaxUnfinal {
+		for i := len(list) - 1; i >= 0; i-- {
+			if list[i].Pool == n.Pool {
+				n.Shares, n.Height = storage.Must(fixed.Add(list[i].Shares, n.Shares)), max(list[i].Height, n.Height)
+				a.Unfinal = append(slices.Delete(list, i, i+1), n)
+				return a
+			}
+		}
+	}
+	a.Unfinal = append(list, n)
+	return a
+}
