@@ -112,7 +112,7 @@ func rootOf(t testing.TB, s *State) Hash {
 	t.Helper()
 	accounts := accountsRoot(s)
 	other := s.View()
-	other.Accounts, other.Watched = Accounts{}, s.Watched.bare()
+	other.Accounts, other.Watched = Accounts{}, Watches{s.Watched.rw.Bare()}
 	rest, owed := sha256.Sum256(Marshal(other)), sha256.Sum256(Marshal(s.lending().Liabilities()))
 	return sha256.Sum256(slices.Concat([]byte("coffer/root/2"), accounts[:], owed[:], rest[:]))
 }

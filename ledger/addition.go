@@ -112,7 +112,7 @@ func (x *execution) carryOutAddition(a Addition) (next uint64, code Code) {
 		s.Added = &added
 		s.list()
 		if s.Keys.has(KeyECDSA1) { // else the first epoch with keys registers all
-			x.watchVaults([]ChainParam{*c})
+			x.custody().WatchVaults([]ChainParam{*c})
 		}
 		x.emit(Event{Name: "chain-listed", Note: c.Name})
 		return 0, OK
@@ -141,7 +141,7 @@ func (x *execution) addressAccounts() {
 			break
 		}
 		if s.Version < 3 || !s.Bonds.has(id) {
-			x.watchAccountOn(id, at.Chain)
+			x.custody().WatchAccountOn(id, at.Chain)
 		}
 		left--
 	}

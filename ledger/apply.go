@@ -91,7 +91,7 @@ func (s *State) close(x *execution, raw []byte, code Code, opened, due bool) Res
 // running hash.
 func (s *State) root() Hash {
 	other := *s
-	other.Accounts, other.Watched = Accounts{}, s.Watched.bare()
+	other.Accounts, other.Watched = Accounts{}, Watches{s.Watched.rw.Bare()}
 	c := s.lending().Commit(sha256.Sum256(Marshal(&other)))
 	c.State = s.Frozen()
 	s.Accounts.rw.Keep(c)

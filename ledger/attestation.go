@@ -44,17 +44,6 @@ type Clock struct {
 	Millis uint64 `cbor:"1,keyasint"`
 }
 
-// InflowFact says that a transaction paid an address of ours.
-type InflowFact struct {
-	Chain   string    `cbor:"1,keyasint"`
-	ID      string    `cbor:"2,keyasint"`
-	Address string    `cbor:"3,keyasint"`
-	Asset   string    `cbor:"4,keyasint"`
-	Amount  fixed.Int `cbor:"5,keyasint"`
-	Height  uint64    `cbor:"6,keyasint"`
-	Block   string    `cbor:"7,keyasint"`
-}
-
 // SpentFact says that the anchor of a batch is spent in the best chain by the
 // payload of an attempt, or by something the ledger never planned (Foreign). It
 // names the transaction, not the attempt: retries of one share their bytes, and

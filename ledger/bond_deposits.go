@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
 // From rules version 3 on, the account of a bond gets no deposit addresses. Those that it
@@ -54,7 +55,7 @@ func (x *execution) forwardDeposits(id AccountID, b Bond) {
 // reversal takes them back from the owner. Without withSupply, only suspense was forwarded.
 func (s *State) forwardReversible(id AccountID, b Bond, pool string, withSupply bool) {
 	for key := range s.Recent.all() {
-		_, _, inflow := splitRecent(key)
+		_, _, inflow := custody.SplitRecent(key)
 		if in := s.Inflows.at(inflow); in.Account == id && in.Asset == pool && (withSupply || in.State == InflowSuspense) {
 			in.Account = b.Owner
 			s.Inflows.put(inflow, in)

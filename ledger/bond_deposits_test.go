@@ -128,7 +128,7 @@ func TestDepositInReplacedBondStaysReversible(t *testing.T) {
 	c.deposit(c.open(rival), "btc", PurposeSupply, "100000000")
 	bond := c.s.BondID(c.s.Epoch().Members[0].ID, "btc")
 	c.s.Version = 2
-	(&execution{s: c.s}).watchAccount(bond) // as when a chain is listed
+	(&execution{s: c.s}).custody().WatchAccount(bond) // as when a chain is listed
 	c.s.Version = 3
 	f := c.inflowTo(bond, "btc", PurposeSupply, "1000000")
 	c.all(KindInflow, f)

@@ -10,6 +10,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
@@ -59,7 +60,7 @@ type Claim struct {
 // that much is taken off. Bonds and insurance accounts have no claim: to pay for losses is
 // what they are for. Payouts that arrived since are named in paid.
 func (s *State) Claims(paid ...uint64) (list []Claim, err error) {
-	btc := s.Prices.at(btcAsset).Low
+	btc := s.Prices.at(custody.BtcAsset).Low
 	if btc.IsZero() {
 		return nil, errors.New("the snapshot has no Bitcoin price")
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/batches"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
 // The two tiers of Bitcoin payouts (spec: outflows §6). Coins that clients
@@ -56,10 +57,8 @@ type BitcoinPool struct {
 func (s *State) boosts(o Outflow) bool {
 	c, _ := s.Chain(Bitcoin)
 	gross, small := o.Gross.Uint64()
-	return o.Asset == btcAsset && o.Account != "" && !c.Float.IsZero() && small && gross <= BoostLimit
+	return o.Asset == custody.BtcAsset && o.Account != "" && !c.Float.IsZero() && small && gross <= BoostLimit
 }
-
-const btcAsset = "btc"
 
 // mapAddress gives a Bitcoin address its number: the same address the same one,
 // for ever, and no number to two (spec: outflows S4). to is canonical, so one
@@ -162,10 +161,10 @@ func (x *execution) burnBoost() {
 	if !ok || !s.Two.Booked || s.Two.Boost <= BoostLimit {
 		return
 	}
-	o := x.newOutflow(Outflow{Kind: OutflowRecoup, Asset: btcAsset, Gross: fixed.New(s.Two.Boost), To: pool.Address})
+	o := x.newOutflow(Outflow{Kind: OutflowRecoup, Asset: custody.BtcAsset, Gross: fixed.New(s.Two.Boost), To: pool.Address})
 	x.s.Two.Recoup += x.s.Two.Boost
 	x.s.Two.Boost = 0
-	x.emit(Event{Name: "boost-burnt", Asset: btcAsset, Amount: o.Gross.String(), Outflow: o.ID})
+	x.emit(Event{Name: "boost-burnt", Asset: custody.BtcAsset, Amount: o.Gross.String(), Outflow: o.ID})
 }
 
 // planBoosted plans all pending boosted payouts, even a single one, oldest first
@@ -173,7 +172,7 @@ func (x *execution) burnBoost() {
 // more than its client signed, waits and holds up nobody (spec: outflows W4–W9).
 func (x *execution) planBoosted() {
 	pool, ok := x.s.Vault(Bitcoin, address.RolePool)
-	if !ok || !x.s.Two.Booked || x.s.HaltOf(btcAsset) != "" {
+	if !ok || !x.s.Two.Booked || x.s.HaltOf(custody.BtcAsset) != "" {
 		return
 	}
 	var pending []Outflow
@@ -253,7 +252,7 @@ func (s *State) waitingBehind(o Outflow) (n int) {
 		return 0
 	}
 	for id := range s.Queue.all() {
-		if other := s.Outflows.row(id); other.Asset == btcAsset && !other.Boosted && id != o.ID && other.Stall != StallTerms {
+		if other := s.Outflows.row(id); other.Asset == custody.BtcAsset && !other.Boosted && id != o.ID && other.Stall != StallTerms {
 			if n++; n == plentyCoins {
 				break
 			}
@@ -284,11 +283,11 @@ func (x *execution) poolFloat(m MemberID, w Watch, f InflowFact) Code {
 		return OK
 	}
 	defer x.moves(Bitcoin, f.Height)()
-	s.coinIn(f, n)
+	s.custody().CoinIn(f, n)
 	s.VaultCoins.put(f.ID, f.Height)
 	s.Two.Float += n
 	s.Two.Booked = !fixed.New(s.Two.Float).Less(c.Float)
-	x.emit(Event{Name: "float", Asset: btcAsset, Amount: f.Amount.String(), Note: f.Address})
+	x.emit(Event{Name: "float", Asset: custody.BtcAsset, Amount: f.Amount.String(), Note: f.Address})
 	return OK
 }
 
@@ -303,7 +302,7 @@ func (s *State) FloatWanted(w Watch) bool {
 func (x *execution) consolidate(role string, many int) {
 	s := x.s
 	vault, ok := s.Vault(Bitcoin, role)
-	if !ok || s.HaltOf(btcAsset) != "" {
+	if !ok || s.HaltOf(custody.BtcAsset) != "" {
 		return
 	}
 	coins := s.spareCoins(vault.Address)
@@ -342,7 +341,7 @@ func (x *execution) planMerge(vault Watch, coins []Coin) Code {
 		return BelowMin
 	}
 	half := (sum - tx.Fee) / 2
-	o := x.newOutflow(Outflow{Kind: OutflowMerge, Asset: btcAsset, Gross: fixed.New(half), To: vault.Address})
+	o := x.newOutflow(Outflow{Kind: OutflowMerge, Asset: custody.BtcAsset, Gross: fixed.New(half), To: vault.Address})
 	tx.Outputs = []BitcoinOut{{Address: vault.Address, Sats: half, Outflow: o.ID}, {Address: vault.Address, Sats: sum - tx.Fee - half}}
 	b := x.newBatch(Bitcoin, tx.Inputs[0].Outpoint, vault, []Outflow{o}, []fixed.Int{{}})
 	x.freeze(tx, b.ID)
@@ -383,7 +382,7 @@ func (x *execution) settleTier(o Outflow, b Batch, paid bool, cost uint64) {
 // transactions then conflict with it; the anchor never moves, so nothing is paid
 // twice.
 func (x *execution) reuseCoins() {
-	if x.s.HaltOf(btcAsset) != "" {
+	if x.s.HaltOf(custody.BtcAsset) != "" {
 		return // it would plan a bump for each
 	}
 	for _, p := range x.s.Coins.keys() {
@@ -422,7 +421,7 @@ func (s *State) checkTiers() error {
 			continue
 		}
 		all += k.Sats
-		if s.ofPool(k.Address) {
+		if s.custody().OfPool(k.Address) {
 			ofP += k.Sats
 		}
 	}
@@ -430,7 +429,7 @@ func (s *State) checkTiers() error {
 	if ofP+t.Boost+t.Recoup+t.Lost != t.Float+t.Pending+t.Over+t.Gained {
 		return fmt.Errorf("btc pool: its coins total %d sats, which does not match its ledger record %+v", ofP, t)
 	}
-	p, ok := s.Pools.get(btcAsset)
+	p, ok := s.Pools.get(custody.BtcAsset)
 	if !ok {
 		return nil
 	}

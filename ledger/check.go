@@ -253,7 +253,7 @@ func (s *State) checkIndexes() error {
 			return fmt.Errorf("queue: payout %d is %s", id, s.Outflows.at(id).State)
 		}
 	}
-	if err := s.Watched.check(); err != nil {
+	if err := s.Watched.rw.Check(); err != nil {
 		return err
 	}
 	for id := range s.Live.all() {

@@ -1,30 +1,6 @@
 package ledger
 
-import "github.com/coffer-network/coffer/ledger/fixed"
-
-// How coins of Bitcoin come and go, and which of them a balance counts. A coin has a
-// name, so what strangers send to our scripts is told from what the books have coin by
-// coin, and makes up for nothing that is gone:
-//
-//	from outside (a deposit, a float, what a vote lets in) ──Q──► Coins, numbered
-//	our own output ──planned──► known by its transaction's id ──final──► Coins, number 0
-//	anything else at our scripts: a stranger's, and in no balance
-
-// coinIn enters a coin that came from outside. A balance that was asked for before
-// does not count it: numbers tell, for every member alike (Check.Coins).
-func (s *State) coinIn(f InflowFact, sats uint64) {
-	s.CoinsIn++
-	s.Coins.put(f.ID, Coin{Outpoint: f.ID, Sats: sats, Address: f.Address, Height: f.Height, State: CoinAvailable, Number: s.CoinsIn})
-}
-
-// coinGone takes a coin out that is gone for good since the block of a height. Below
-// that block it is unspent, and whoever has applied this does not count it.
-func (s *State) coinGone(k Coin, height uint64) {
-	s.Coins.delete(k.Outpoint)
-	m := s.Moves.at(moveKey(btcAsset, height))
-	m.Gone = must(fixed.Add(m.Gone, fixed.New(k.Sats)))
-	s.Moves.put(moveKey(btcAsset, height), m)
-}
+import "github.com/coffer-network/coffer/ledger/internal/custody"
 
 // openOutputs names every output of the transactions of ours that may be in a block and
 // are not final, of batches under way and of those on HOLD, and says whether it goes to
@@ -39,7 +15,7 @@ func (s *State) openOutputs() (ours map[string]bool) {
 				}
 				txid := a.Bitcoin.TxID()
 				for i, o := range a.Bitcoin.Outputs {
-					ours[outpoint(txid, i)] = o.Outflow == 0 || s.Outflows.at(o.Outflow).Account == ""
+					ours[custody.Outpoint(txid, i)] = o.Outflow == 0 || s.Outflows.at(o.Outflow).Account == ""
 				}
 			}
 		}

@@ -2,33 +2,11 @@ package ledger
 
 import (
 	"errors"
-	"strings"
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
-
-// A panic in the ledger is a bug in Coffer. The work that caused it is always rolled back.
-// Under rules versions 1 and 2 all payouts halt as well. From version 3 on, what stops depends
-// on what was being applied:
-//
-//	a client's request, a simple loan, pruning    nothing
-//	a liquidation                                 withdrawals from the pools that the borrower owes
-//	an ordinary fact or task of one chain         that chain, whose assets also back no new loan
-//	anything else                                 all payouts
-//
-// The last row covers reversals, forks, unplanned spends, balances, prices and accruals: if
-// one of them cannot be applied, the books no longer describe the world. All payouts also halt
-// whenever the restored state fails its checks.
-
-// Panics records the panics that did not halt all payouts, so that every node can page its
-// operator about them.
-type Panics struct {
-	Count   uint64 `cbor:"1,keyasint"`
-	Last    uint64 `cbor:"2,keyasint"` // ledger time of the newest, ms
-	Checked uint64 `cbor:"3,keyasint"` // ledger time when Check last ran after one, ms
-}
 
 // fullCheckMillis is the least time between two runs of Check after a panic. Check takes
 // seconds for a million accounts, and a client who has found a panic can repeat it at will.
@@ -184,27 +162,14 @@ func (x *execution) chainPanicked(chain, what string) {
 		return
 	}
 	what += " of chain " + chain
-	if !x.contain(what) || s.brokenChain(chain) != "" {
+	if !x.contain(what) || s.custody().BrokenChain(chain) != "" {
 		return
 	}
 	why := string(Broken) + ": " + what
 	if earlier := s.HaltCause(holder); earlier != "" {
 		why += "; before that: " + earlier
 	}
-	s.setHalt(holder, why)
-}
-
-// brokenChain says why a panic has halted a chain, or returns "".
-func (s *State) brokenChain(chain string) string {
-	for _, a := range s.Assets {
-		if a.Chain != chain {
-			continue
-		}
-		if row := s.Solvency.row(a.ID); row != nil && strings.HasPrefix(row.Halt, string(Broken)) {
-			return a.ID + ": " + row.Halt
-		}
-	}
-	return ""
+	s.custody().SetHalt(holder, why)
 }
 
 // backedWithoutBrokenChains returns HALTED if an account's debt is only covered when collateral
@@ -222,7 +187,7 @@ func (s *State) backedWithoutBrokenChains(id AccountID) Code {
 		return code
 	}
 	for i, l := range legs {
-		if s.brokenChain(s.Pools.at(l.Pool).Chain) != "" {
+		if s.custody().BrokenChain(s.Pools.at(l.Pool).Chain) != "" {
 			legs[i].LT, legs[i].LTV = 0, 0
 		}
 	}
@@ -237,7 +202,7 @@ func (x *execution) chainTask(chain, name string, f func(*execution)) {
 	switch {
 	case x.s.Version < 3:
 		x.task(name, f)
-	case x.s.brokenChain(chain) == "":
+	case x.s.custody().BrokenChain(chain) == "":
 		x.guarded(succeeds(f), func() { x.chainPanicked(chain, name) })
 	}
 }

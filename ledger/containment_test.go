@@ -99,7 +99,7 @@ func TestPanicOnABadStateHaltsAllPayouts(t *testing.T) {
 			c.nothingIsHalted()
 		}
 		tc.spoil(c.s)
-		if code := c.ask(lender, c.payout(address.ActionWithdraw, "usdt.eth", "1000000000", payeeETH, "10000000")); code != Broken || !c.s.broken() {
+		if code := c.ask(lender, c.payout(address.ActionWithdraw, "usdt.eth", "1000000000", payeeETH, "10000000")); code != Broken || !c.s.custody().Broken() {
 			t.Errorf("%s: %s, halt %q", name, code, c.s.OutflowsHalt)
 		}
 	}
@@ -263,7 +263,7 @@ func TestScopeOfAPanicInAnAttestation(t *testing.T) {
 	} {
 		s := base.s.View()
 		s.ExecuteWith(Marshal(Command{Attestation: NewAttestation(base.keys[0], s.Cluster, 1<<40, tc.kind, tc.body)}), panickingVerdicts{})
-		if s.broken() != (tc.chain == "") {
+		if s.custody().Broken() != (tc.chain == "") {
 			t.Errorf("%s: all payouts: %q", name, s.OutflowsHalt)
 		}
 		for _, a := range s.Assets {

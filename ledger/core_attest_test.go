@@ -174,7 +174,7 @@ func TestFault48_SplitOverTwoTips(t *testing.T) {
 		if code := c.say(tc.member, KindInflow, tc.f); code != OK {
 			t.Fatal(code)
 		}
-		if c.s.Inflows.len() != 0 {
+		if c.s.Inflows.Len() != 0 {
 			t.Fatal("a fact counted without its quorum")
 		}
 	}
@@ -182,8 +182,8 @@ func TestFault48_SplitOverTwoTips(t *testing.T) {
 		t.Error("Heard does not say who spoke for what")
 	}
 	// A traitor on both sides completes one of them; the other can never follow.
-	if code := c.say(2, KindInflow, a); code != OK || c.s.Inflows.len() != 1 {
-		t.Fatalf("%s, %d inflows", code, c.s.Inflows.len())
+	if code := c.say(2, KindInflow, a); code != OK || c.s.Inflows.Len() != 1 {
+		t.Fatalf("%s, %d inflows", code, c.s.Inflows.Len())
 	}
 	if code := c.say(0, KindInflow, b); code != DuplicateInflow {
 		t.Errorf("the other story: %s", code)

@@ -565,3 +565,12 @@ func TestRunningCluster(t *testing.T) {
 		t.Errorf("restored replica: %s %v, want %s %v", b.Code, b.Header, a.Code, a.Header)
 	}
 }
+
+// enough is how much a random test must have met: rapid makes a fifth of its runs
+// with -short.
+func enough(n int) int {
+	if testing.Short() {
+		return n / 8
+	}
+	return n
+}

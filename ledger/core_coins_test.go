@@ -7,6 +7,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
 // blockchain is what is unspent on Bitcoin at scripts of ours, by outpoint, sats.
@@ -28,7 +29,7 @@ func (on blockchain) confirms(s *State, tx *BitcoinTx) {
 	}
 	for i, o := range tx.Outputs {
 		if o.Outflow == 0 || s.Outflows.at(o.Outflow).Account == "" {
-			on[outpoint(tx.TxID(), i)] = o.Sats
+			on[custody.Outpoint(tx.TxID(), i)] = o.Sats
 		}
 	}
 }
@@ -132,7 +133,7 @@ func TestStrangersCoinIsBooked(t *testing.T) {
 func TestSolvencyOfOwnChange(t *testing.T) {
 	c, _, _, b := planned(t)
 	tx := b.Newest().Bitcoin
-	change := outpoint(tx.TxID(), 1)
+	change := custody.Outpoint(tx.TxID(), 1)
 	on := c.chainOf()
 	on["stranger:0"] = 100_000_000
 	c.mine(Bitcoin, 20)
@@ -178,7 +179,7 @@ func TestSolvencyOfOwnChange(t *testing.T) {
 			t.Errorf("a vote may book %s of what is on HOLD", name)
 		}
 	}
-	if n := len(c.s.openOutputs()); n < len(tx.Outputs) || !c.s.knownCoin(change) || !c.s.knownCoin(outpoint(tx.TxID(), 0)) {
+	if n := len(c.s.openOutputs()); n < len(tx.Outputs) || !c.s.knownCoin(change) || !c.s.knownCoin(custody.Outpoint(tx.TxID(), 0)) {
 		t.Errorf("a vote may book an output of what is on HOLD: %d are known", n)
 	}
 

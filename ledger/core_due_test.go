@@ -17,9 +17,9 @@ func TestSenderBalanceInAnyOrder(t *testing.T) {
 		for range rapid.IntRange(1, 20).Draw(t, "facts") {
 			wei := rapid.Uint64Range(0, 1<<40).Draw(t, "wei")
 			if rapid.Bool().Draw(t, "received") {
-				s, in = s.receive(fixed.New(wei)), in+wei
+				s, in = s.Receive(fixed.New(wei)), in+wei
 			} else {
-				s, out = s.spend(fixed.New(wei)), out+wei
+				s, out = s.Spend(fixed.New(wei)), out+wei
 			}
 			float, _ := s.Float.Uint64()
 			due, _ := s.Due.Uint64()

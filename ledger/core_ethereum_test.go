@@ -435,7 +435,7 @@ func TestRepaidWithALittleMore(t *testing.T) {
 		debt, _ := c.s.FullRepay(id, "usdt.eth", 0)
 		c.deposit(id, "usdt.eth", PurposeRepay, must(fixed.Add(debt, fixed.New(50_000))).String())
 		var in Inflow
-		for _, x := range c.s.Inflows.all() {
+		for _, x := range c.s.Inflows.All() {
 			if x.Purpose == PurposeRepay {
 				in = x
 			}

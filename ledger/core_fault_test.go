@@ -9,6 +9,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
 // Rows of the fault table (spec: outflows §10) that no other file has by number.
@@ -251,7 +252,7 @@ func TestFault29_TenThousandDepositsOfOneSat(t *testing.T) {
 	f := c.inflowTo(id, "btc", PurposeSupply, "1")
 	coins, shares, cash := c.s.Coins.len(), c.s.lending().SupplyShares(id, "btc"), c.s.Pools.at("btc").Cash
 	for i := range 10_000 {
-		f.ID = outpoint(fmt.Sprintf("%064x", i), 0)
+		f.ID = custody.Outpoint(fmt.Sprintf("%064x", i), 0)
 		for m := range 3 { // through Apply, without fold and checks: it is the bounds that are looked at
 			c.seq++
 			if code := c.s.Apply(Command{Attestation: NewAttestation(c.keys[m], c.s.Cluster, c.seq, KindInflow, f)}); code != OK {

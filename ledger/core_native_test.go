@@ -370,7 +370,7 @@ func TestNativeSolvency(t *testing.T) {
 	addr := e.at(e.open(ethWallet(5)), PurposeSupply)
 	e.give(addr, oneEther)
 	e.counts(addr)
-	e.s.setHalt("eth", "so that no sweep is planned")
+	e.s.custody().SetHalt("eth", "so that no sweep is planned")
 	credited := e.lessFees(accountOf(e.cluster, ethWallet(5)), oneEther)
 	for units, missing := range map[string]string{must(fixed.Add(n("20000000000000000000"), credited)).String(): "0", "20000000000000000000": credited.String()} {
 		k := e.asked("eth")

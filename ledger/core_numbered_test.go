@@ -482,7 +482,7 @@ func TestTokenBesideICP(t *testing.T) {
 	}
 
 	// A token pays its fee itself.
-	c.s.setHalt("icp", "coins are missing")
+	c.s.custody().SetHalt("icp", "coins are missing")
 	if c.s.HaltOf("usdc.icp") != "" || c.s.HaltOf("icp") == "" {
 		t.Errorf("halted: ICP %q, the token %q", c.s.HaltOf("icp"), c.s.HaltOf("usdc.icp"))
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
 func act(k ProposalKind, a OutflowAct) Proposal {
@@ -270,7 +271,7 @@ func TestFault54_DeadCreator(t *testing.T) {
 	id := accountOf(c, w)
 	in := c.s.Inflows.at(b.Anchor)
 	c.deposit(id, "btc", PurposeSupply, "90000000")
-	c.undo(InflowFact{ID: in.ID, Block: c.s.Recent.at(recentKey(in.Chain, in.Height, in.ID))})
+	c.undo(InflowFact{ID: in.ID, Block: c.s.Recent.at(custody.RecentKey(in.Chain, in.Height, in.ID))})
 	if c.s.Outflows.at(o.ID).State != Hold || c.s.Batches.at(b.ID).Held != HeldUndone {
 		t.Fatalf("outflow %s", c.s.Outflows.at(o.ID).State)
 	}
@@ -416,7 +417,7 @@ func (c *cluster) vaultCoin(role string, i int, units string) InflowFact {
 		c.t.Fatalf("no vault %s", role)
 	}
 	return InflowFact{
-		Chain: Bitcoin, ID: outpoint(fmt.Sprintf("%064x", 0xbeef00+i), 0), Address: w.Address, Asset: "btc", Amount: n(units), Height: c.s.Tips.at(Bitcoin).Height, Block: "block-v",
+		Chain: Bitcoin, ID: custody.Outpoint(fmt.Sprintf("%064x", 0xbeef00+i), 0), Address: w.Address, Asset: "btc", Amount: n(units), Height: c.s.Tips.at(Bitcoin).Height, Block: "block-v",
 	}
 }
 
@@ -473,7 +474,7 @@ func TestVoteCoins(t *testing.T) {
 	c.round()
 	b := c.payment()
 	tx := b.Newest().Bitcoin
-	change := outpoint(tx.TxID(), 1)
+	change := custody.Outpoint(tx.TxID(), 1)
 	if tx.Outputs[1].Outflow != 0 {
 		t.Fatal("no change")
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
@@ -43,7 +44,7 @@ func (c *cluster) given(pool string, amount fixed.Int) {
 
 // giveCoin puts the coin that a direct booking stands for into custody.
 func giveCoin(s *State, sats uint64) {
-	at := outpoint("given", s.Coins.len())
+	at := custody.Outpoint("given", s.Coins.len())
 	s.Coins.put(at, Coin{Outpoint: at, Sats: sats, State: CoinAvailable})
 }
 

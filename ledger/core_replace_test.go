@@ -8,6 +8,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/batches"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
@@ -262,7 +263,7 @@ func TestFault55_PaidAgainOnTheHeir(t *testing.T) {
 	c.all(KindSpent, c.spentFact(b))
 	c.all(KindFinal, c.finalFact(b, OutcomeSelf))
 	got := c.s.Outflows.at(o.ID)
-	heir := outpoint(c.finalFact(b, OutcomeSelf).TxID, 0)
+	heir := custody.Outpoint(c.finalFact(b, OutcomeSelf).TxID, 0)
 	if got.State != Queued || got.Binding != 1 || got.Heir != heir || c.s.Coins.at(heir).State != CoinHeir {
 		t.Fatalf("outflow %+v", got)
 	}

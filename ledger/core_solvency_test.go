@@ -9,6 +9,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
 // asked lets the next minute begin and returns what is asked for of an asset.
@@ -52,7 +53,7 @@ func TestSolvencyIsAskedForEachMinute(t *testing.T) {
 		if open := c.s.Solvency.at(asset).Open; open == nil || open.Height != c.s.Tips.at(chain).Height || open.Asked != k.Asked {
 			t.Fatalf("%s: asked for %+v", asset, open)
 		}
-		if c.s.unproven(asset) == "" {
+		if c.s.custody().UnprovenAsset(asset) == "" {
 			t.Errorf("%s: proven before any word", asset)
 		}
 	}
@@ -80,8 +81,8 @@ func TestSolvencyIsAskedForEachMinute(t *testing.T) {
 	}
 	c.say(3, KindBalance, good)
 	row := c.s.Solvency.at("btc")
-	if row.Open != nil || row.Good != k.Asked || row.Newest.Amount != good.Amount || row.Newest.Books != good.Amount || c.s.unproven("btc") != "" {
-		t.Fatalf("after Q words: %+v, %s", row, c.s.unproven("btc"))
+	if row.Open != nil || row.Good != k.Asked || row.Newest.Amount != good.Amount || row.Newest.Books != good.Amount || c.s.custody().UnprovenAsset("btc") != "" {
+		t.Fatalf("after Q words: %+v, %s", row, c.s.custody().UnprovenAsset("btc"))
 	}
 	again, err := DecodeState(Marshal(c.s))
 	if err != nil || string(Marshal(again)) != string(Marshal(c.s)) {
@@ -89,11 +90,11 @@ func TestSolvencyIsAskedForEachMinute(t *testing.T) {
 	}
 	// Ten minutes are ledger time from when it was asked for.
 	c.tick(k.Asked + SolvencySeconds*1000 - c.s.Millis)
-	if why := c.s.unproven("btc"); why != "" {
+	if why := c.s.custody().UnprovenAsset("btc"); why != "" {
 		t.Errorf("after ten minutes: %s", why)
 	}
 	c.tick(1000)
-	if why := c.s.unproven("btc"); !strings.Contains(why, "601 s old, but the limit is 600") {
+	if why := c.s.custody().UnprovenAsset("btc"); !strings.Contains(why, "601 s old, but the limit is 600") {
 		t.Errorf("older than ten minutes: %q", why)
 	}
 }
@@ -192,7 +193,7 @@ func TestSolvencyBreachHaltsTheAsset(t *testing.T) {
 		t.Error("proven right after the lift")
 	}
 	c.counts("btc", c.asked("btc"), "100200000")
-	if why := c.s.unproven("btc"); why != "" {
+	if why := c.s.custody().UnprovenAsset("btc"); why != "" {
 		t.Errorf("after a good balance: %s", why)
 	}
 	if c.s.Outflows.at(o.ID).State != Planned {
@@ -212,8 +213,8 @@ func TestSolvencyHaltStopsEveryPlan(t *testing.T) {
 	free := c.s.View()
 	for _, s := range []*State{c.s, free} {
 		if c.s = s; s != free {
-			s.setHalt("btc", "a test")
-			s.setHalt("usdt.eth", "a test")
+			s.custody().SetHalt("btc", "a test")
+			s.custody().SetHalt("usdt.eth", "a test")
 		}
 		c.round()
 		c.feeRate(Ethereum, gweiCore, gweiCore)
@@ -569,7 +570,7 @@ func TestSolvencyInvariants(t *testing.T) {
 			slices.Reverse(r.Open.Words)
 		}),
 		"addresses unsorted": put(func(r *Solvency) { r.Open.At = []string{"b", "a"} }),
-		"an empty move":      func(s *State) { s.Moves.put(moveKey("btc", 7), Move{}) },
+		"an empty move":      func(s *State) { s.Moves.put(custody.MoveKey("btc", 7), Move{}) },
 		"a move of nothing":  func(s *State) { s.Moves.put("btc/7", Move{In: fixed.New(1)}) },
 	} {
 		v := c.s.View()
@@ -661,7 +662,7 @@ func TestSolvencyBalanceWanted(t *testing.T) {
 	c.counts("btc", *row().Open, "100000000")
 	c.tick(11_000)
 	wanted("good", false)
-	c.s.setHalt("btc", "a test")
+	c.s.custody().SetHalt("btc", "a test")
 	wanted("of a halted asset", false)
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
@@ -24,7 +25,7 @@ func tiers(t testing.TB, coins int, change ...func(*Genesis)) (c *cluster, w wal
 	}
 	for i := range coins {
 		f := InflowFact{
-			Chain: Bitcoin, ID: outpoint(fmt.Sprintf("%064x", 7000+i), 0), Address: pool.Address, Asset: "btc",
+			Chain: Bitcoin, ID: custody.Outpoint(fmt.Sprintf("%064x", 7000+i), 0), Address: pool.Address, Asset: "btc",
 			Amount: fixed.New(testFloat / uint64(coins)), Height: c.s.Tips.at(Bitcoin).Height, Block: "block-f",
 		}
 		c.some(3, KindInflow, f)
@@ -497,7 +498,7 @@ func TestPoolFloat(t *testing.T) {
 		v, _ := c.s.Vault(Bitcoin, role)
 		before := c.s.Coins.len()
 		for i := range 4 {
-			c.say(i, KindInflow, InflowFact{Chain: Bitcoin, ID: outpoint(fmt.Sprintf("%064x", 9999), 0), Address: v.Address, Asset: "btc", Amount: fixed.New(100_000), Height: 1, Block: "b"})
+			c.say(i, KindInflow, InflowFact{Chain: Bitcoin, ID: custody.Outpoint(fmt.Sprintf("%064x", 9999), 0), Address: v.Address, Asset: "btc", Amount: fixed.New(100_000), Height: 1, Block: "b"})
 		}
 		if c.s.Coins.len() != before || c.s.Two.Float != testFloat {
 			t.Errorf("a stranger's coin at %s is counted: %+v", role, c.s.Two)

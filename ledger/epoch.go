@@ -38,7 +38,7 @@ func (x *execution) flip(_ MemberID, c Certificate) Code {
 		s.Infos.put(s.Epoch().Number, info)
 	}
 	if len(s.Epochs) == 2 {
-		x.watchVaults(x.s.Chains)
+		x.custody().WatchVaults(x.s.Chains)
 	}
 	x.committee().PlanActiveTests()
 	x.countBallots()

@@ -7,6 +7,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
@@ -50,7 +51,7 @@ func (x *execution) bondKey(m MemberID, k BondKey) Code {
 	if !ok || t.Check() != nil {
 		return BadParam
 	}
-	at := must(t.Address(must(bitcoinNetwork(c))))
+	at := must(t.Address(must(custody.BitcoinNetwork(c))))
 	if v, known := s.Vouchers.get(at); known {
 		if v.Member != m {
 			return NotAllowed
@@ -67,7 +68,7 @@ func (x *execution) bondKey(m MemberID, k BondKey) Code {
 		return Limit
 	}
 	s.Vouchers.put(at, Vouched{Member: m, Terms: t})
-	s.watch(Watch{Chain: Bitcoin, Address: at, Purpose: PurposeBond, From: s.Tips.at(Bitcoin).Height})
+	s.custody().Watch(Watch{Chain: Bitcoin, Address: at, Purpose: PurposeBond, From: s.Tips.at(Bitcoin).Height})
 	x.emit(Event{Name: "bond-key", Note: at})
 	return OK
 }
@@ -84,7 +85,7 @@ func (x *execution) bondCoin(m MemberID, f InflowFact) Code {
 	}
 	if x.committee().CountFact(m, KindInflow, f, s.Epoch().Q()) {
 		s.External.put(f.ID, ExternalBond{Address: f.Address, Sats: sats, Height: f.Height})
-		x.emit(Event{Name: "external-bond", Asset: btcAsset, Amount: f.Amount.String(), Note: f.ID})
+		x.emit(Event{Name: "external-bond", Asset: custody.BtcAsset, Amount: f.Amount.String(), Note: f.ID})
 	}
 	return OK
 }
@@ -94,7 +95,7 @@ func (x *execution) bondSpent(m MemberID, f ForeignFact) Code {
 	if s := x.s; x.committee().CountFact(m, KindForeign, f, s.Epoch().Q()) {
 		b := s.External.at(f.Resource)
 		s.External.delete(f.Resource)
-		x.emit(Event{Name: "external-bond-spent", Asset: btcAsset, Amount: fixed.New(b.Sats).String(), Note: f.TxID})
+		x.emit(Event{Name: "external-bond-spent", Asset: custody.BtcAsset, Amount: fixed.New(b.Sats).String(), Note: f.TxID})
 	}
 	return OK
 }
@@ -121,7 +122,7 @@ func (s *State) BondCounts(b ExternalBond) uint64 {
 // together, USD · 10⁸: the sum of the m smallest external bonds. Old KeyShares sign for
 // ever, so the members of every epoch since the keys were made are asked, and the least counts.
 func (s *State) TheftCover() fixed.Int {
-	price := s.Prices.at(btcAsset).Low
+	price := s.Prices.at(custody.BtcAsset).Low
 	if len(s.Epochs) < 2 || s.External.len() == 0 || price.IsZero() {
 		return fixed.Int{}
 	}

@@ -142,7 +142,7 @@ func (x *execution) asked(o Outflow, code Code, room *int) Code {
 // callOfOutflow is the transaction that members estimate for an outflow.
 func (s *State) callOfOutflow(o Outflow) GasAsk {
 	a, _ := s.Asset(o.Asset)
-	from, _ := s.senderOf(o)
+	from, _ := s.custody().SenderOf(o)
 	if a.Numbered() {
 		from, _ = s.Vault(a.Chain, address.RoleHot)
 	}

@@ -4,13 +4,14 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
 // A Bitcoin payout is on hold because its chain forked, and the new branch spends its anchor in a
 // transaction that was never planned. Before rules version 3, no vote could end that hold.
 func TestForkHoldEndsAfterUnplannedSpend(t *testing.T) {
 	c, _, user := lent(t, soon)
-	c.accepts(user, c.payout(address.ActionWithdraw, btcAsset, "1000000", payeeBTC(1), "10000"))
+	c.accepts(user, c.payout(address.ActionWithdraw, custody.BtcAsset, "1000000", payeeBTC(1), "10000"))
 	c.tick(1_000)
 	b := c.payment()
 	c.all(KindSpent, c.spentFact(b))

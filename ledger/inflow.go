@@ -6,6 +6,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
@@ -62,9 +63,9 @@ func (x *execution) inflow(m MemberID, f InflowFact) Code {
 		if s.Coins.at(f.ID).State == CoinSpent {
 			s.Coins.delete(f.ID) // it is back, and what spends it is final
 		} else {
-			s.coinIn(f, sats)
+			s.custody().CoinIn(f, sats)
 		}
-		s.Recent.put(recentKey(f.Chain, f.Height, f.ID), f.Block)
+		s.Recent.put(custody.RecentKey(f.Chain, f.Height, f.ID), f.Block)
 		x.credit(in)
 	default:
 		in.State = InflowWaiting
@@ -166,7 +167,7 @@ func (x *execution) float(m MemberID, f FloatFact) Code {
 		return OK
 	}
 	defer x.moves(f.Chain, s.seenBy(f.Chain))()
-	sender = sender.receive(c.Float)
+	sender = sender.Receive(c.Float)
 	sender.Booked = true
 	s.Senders.put(f.Address, sender)
 	x.emit(Event{Name: "float", Amount: c.Float.String(), Note: f.Address})

@@ -127,15 +127,6 @@ func TestLendingLaws(t *testing.T) {
 	t.Log(ran, accepted, refused)
 }
 
-// enough is how much a random test must have met: rapid makes a fifth of its runs
-// with -short.
-func enough(n int) int {
-	if testing.Short() {
-		return n / 8
-	}
-	return n
-}
-
 // do runs a random operation, those of randomOp and the policy layer's own.
 func (st *step) do(r *rapid.T, s *State) Code {
 	switch st.op = rapid.SampledFrom([]string{"", "", "", "", "", "", "aim", "aim", "aim", "aim", "liquidate", "liquidate", "liquidate", "liquidate", "liquidate", "liquidate", "flag", "insure", "dips"}).Draw(r, "kind"); st.op {

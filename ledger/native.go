@@ -9,38 +9,6 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
-// The native coin of Ethereum as a pool's asset (spec: outflows §8.4). A deposit
-// address is credited with what it ever received, told from its balance at a final
-// height:
-//
-//	received = balance + what its own transactions took − gas that we sent it
-//
-// and the increase over what was counted before is the deposit. So a transfer out of
-// a contract, which leaves no log and is in no block's body, counts as any other, and
-// the same word twice counts once. It is final when it counts, so nothing undoes it.
-//
-// Why not traces of transactions: what a node says in a trace follows from no block
-// hash, few nodes offer them, and a balance cannot miss a way in which coins come.
-//
-// What is credited still lies at its own address (Unswept) and cannot be paid out
-// before a sweep has brought it to the hot address. The sweep's gas comes out of the
-// coin that it moves, and the hot address's float makes it good to the pool, as it
-// bears the gas of every other sweep (spec: outflows §7). From rules version 3 on the
-// deposit leaves that gas at the address, and the float bears only a later rise of fees.
-
-// NativeID names the deposit that an address's balance at a final height shows.
-func NativeID(addr string, height uint64) string { return fmt.Sprintf("%s@%d", addr, height) }
-
-// NativeWord says what a member makes of a balance that it has read.
-type NativeWord uint8
-
-const (
-	NativeNothing NativeWord = iota // nothing is there that is worth a word
-	NativeLater                     // transactions of ours are under way: the balance tells nothing yet
-	NativeMore                      // more was received than is counted, and it is worth a sweep
-	NativeSmall                     // more was received, and waits at its address for the rest of a sweep's worth
-)
-
 // NativeReceived is what a deposit address had received in all at a final height,
 // when its balance there was this. Every member that has applied what is final there
 // says the same.
@@ -51,7 +19,7 @@ func (s *State) NativeReceived(addr string, height uint64, balance fixed.Int) (f
 		return fixed.Int{}, NativeNothing
 	}
 	from := s.Senders.at(addr)
-	if !from.settled(height) {
+	if !from.IsSettled(height) {
 		return fixed.Int{}, NativeLater
 	}
 	var c fixed.Calc
@@ -67,12 +35,6 @@ func (s *State) NativeReceived(addr string, height uint64, balance fixed.Int) (f
 		return total, NativeSmall
 	}
 	return total, NativeMore
-}
-
-// settled: nothing that we do with a deposit address is under way, and all that was
-// done had happened by the height.
-func (f Sender) settled(height uint64) bool {
-	return f.Open == 0 && f.GasOpen == 0 && height >= f.Settled
 }
 
 // worthSweep: what would lie at an address is worth as many sweeps as the parameters
@@ -98,7 +60,7 @@ func (x *execution) nativeInflow(m MemberID, w Watch, f InflowFact) Code {
 		return Malformed
 	case s.Counted(f.ID) || !from.Received.Less(f.Amount):
 		return DuplicateInflow
-	case !from.settled(f.Height):
+	case !from.IsSettled(f.Height):
 		return Halted
 	}
 	more := must(fixed.Sub(f.Amount, from.Received))
@@ -110,7 +72,7 @@ func (x *execution) nativeInflow(m MemberID, w Watch, f InflowFact) Code {
 	}
 	defer x.moves(f.Chain, f.Height)()
 	charge := s.nativeCharge(from)
-	more, from = must(fixed.Sub(more, charge)), from.receive(charge)
+	more, from = must(fixed.Sub(more, charge)), from.Receive(charge)
 	from.Received, from.Unswept = f.Amount, must(fixed.Add(from.Unswept, more))
 	s.Senders.put(from.Address, from)
 	p := s.Pools.at(f.Asset)
@@ -159,29 +121,29 @@ func (x *execution) nativeSpent(o Outflow, from Sender, value, fee fixed.Int, he
 		if o.OwnCoin(a) {
 			return from // out of the pool's coin: its book bears the gas (see settle)
 		}
-		return from.spend(used)
+		return from.Spend(used)
 	}
 	from.Spent, from.Settled = must(fixed.Add(from.Spent, used)), max(from.Settled, height)
 	if !a.IsNative() {
-		return from.spend(used)
+		return from.Spend(used)
 	}
 	// Of what the pool loses here the value arrives at the hot address, and the rest
 	// the float there makes good. Beyond the pool's coin it is gas that was sent.
 	took := core.Lesser(used, from.Unswept)
 	from.Unswept = must(fixed.Sub(from.Unswept, took))
-	from = from.spend(must(fixed.Sub(used, took)))
+	from = from.Spend(must(fixed.Sub(used, took)))
 	p := s.Pools.at(o.Asset)
 	p.Unswept = must(fixed.Sub(p.Unswept, took))
 	s.Pools.put(o.Asset, p)
 	hot, _ := s.Vault(Ethereum, address.RoleHot)
-	float := s.Senders.at(hot.Address).spend(must(fixed.Sub(took, value)))
+	float := s.Senders.at(hot.Address).Spend(must(fixed.Sub(took, value)))
 	// Gas that was paid for and not needed is too little for a sweep of its own, and while
 	// it is the pool's, whoever supplied all of a pool cannot withdraw it. The float buys it.
 	if left := from.Unswept; s.Version >= 2 && !value.IsZero() && !float.Float.Less(left) {
 		p = s.Pools.at(o.Asset)
 		p.Unswept = must(fixed.Sub(p.Unswept, left))
 		s.Pools.put(o.Asset, p)
-		from, float = from.receive(left), float.spend(left)
+		from, float = from.Receive(left), float.Spend(left)
 		from.Unswept = fixed.Int{}
 	}
 	s.Senders.put(hot.Address, float)
@@ -246,7 +208,7 @@ func (s *State) mostTaken(b Batch, a AssetParam) (most fixed.Int) {
 func (s *State) checkNative() error {
 	unswept := map[string]fixed.Int{}
 	native, _ := s.Native(Ethereum)
-	for addr, f := range s.Senders.all() {
+	for addr, f := range s.Senders.All() {
 		if f.Received.Less(f.Unswept) {
 			return fmt.Errorf("sender %s: %s not swept of %s received", addr, f.Unswept, f.Received)
 		}

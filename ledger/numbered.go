@@ -157,7 +157,7 @@ func (x *execution) finalNumbered(b Batch, f FinalFact) {
 	sender := s.Senders.at(hot.Address)
 	sender.Open--
 	if byFloat(a, o) {
-		sender = sender.spend(f.Fee)
+		sender = sender.Spend(f.Fee)
 	}
 	s.Senders.put(sender.Address, sender)
 }
@@ -240,17 +240,6 @@ func (s *State) usualCost(a AssetParam) (uint64, Code) {
 	return cost(rate.Rate, rate.Tip), OK
 }
 
-// PaidAt is how an address of ours is paid in every asset: the one that it is watched by may be
-// the native coin's alone.
-func (w Watch) PaidAt() string {
-	return address.ChainOf(w.Chain).PaidAt(w.Address, w.Pub, w.Path.Subaccount)
-}
-
-// WatchedAt is the address of ours that a text names, in whichever of its forms.
-func (s *State) WatchedAt(chain, text string) (Watch, bool) {
-	return s.Watched.get(chain + "/" + address.ChainOf(chain).Watched(text))
-}
-
 // sweptNumbered credits what arrived, or has the deposits wait again.
 func (x *execution) sweptNumbered(o Outflow, paid bool, cost fixed.Int) {
 	if paid {
@@ -258,7 +247,7 @@ func (x *execution) sweptNumbered(o Outflow, paid bool, cost fixed.Int) {
 		return
 	}
 	if x.s.Senders.has(o.From) && !o.Fee.IsZero() { // nothing stayed there
-		x.s.Senders.delete(o.From)
+		x.s.Senders.rw.Delete(o.From)
 	}
 	x.s.uncarry(o, x.s.Version >= 3 && !cost.IsZero())
 }
@@ -291,7 +280,7 @@ func (x *execution) loseNumbers() {
 	s := x.s
 	for _, a := range s.Assets {
 		if a.Numbered() {
-			s.setHalt(a.ID, "HALT: "+s.cause(CauseQuenched, a.Chain))
+			s.custody().SetHalt(a.ID, "HALT: "+s.custody().Cause(CauseQuenched, a.Chain))
 		}
 	}
 	for _, c := range s.Chains {

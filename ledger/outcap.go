@@ -8,6 +8,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
 // An account takes at most this part of a bucket while others wait.
@@ -359,7 +360,7 @@ func (x *execution) would(f func(*execution) Code) bool { return f(x.trial()) ==
 // first, none of them before a standard one that waits for a bucket.
 func (x *execution) boostedNow(pending []Outflow) []Outflow {
 	t := capTurn{}
-	first := x.waitsForCap(btcAsset)
+	first := x.waitsForCap(custody.BtcAsset)
 	v := x.s.View() // draws are tried on it
 	var now []Outflow
 	for _, o := range pending {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
 // WantedCoin is a coin that a vote lets in. It is counted when a quorum sees it
@@ -96,7 +97,7 @@ func (x *execution) carryOutAct(k ProposalKind, a OutflowAct) Code {
 	case ProposeGasFloat:
 		native, _ := x.s.FloatAsset(a.Address)
 		x.s.takeUnattributed(native.ID, a.Address, a.Amount)
-		v := x.s.Senders.at(a.Address).receive(a.Amount)
+		v := x.s.Senders.at(a.Address).Receive(a.Amount)
 		x.s.Senders.put(a.Address, v)
 		x.emit(Event{Name: "float", Amount: a.Amount.String(), Note: a.Address})
 	case ProposeBTCFloat, ProposeBook:
@@ -110,7 +111,7 @@ func (x *execution) carryOutAct(k ProposalKind, a OutflowAct) Code {
 			break
 		}
 		x.s.Wanted.put(a.Coin, WantedCoin{Sats: sats(a.Amount), Float: k == ProposeBTCFloat, Millis: x.s.Millis})
-		x.emit(Event{Name: "coin-wanted", Asset: btcAsset, Amount: a.Amount.String(), Note: a.Coin})
+		x.emit(Event{Name: "coin-wanted", Asset: custody.BtcAsset, Amount: a.Amount.String(), Note: a.Coin})
 	}
 	return OK
 }
@@ -257,7 +258,7 @@ func (x *execution) anchorGone(b Batch, a OutflowAct) {
 		x.lose(k, b.HeldAt)
 		return
 	}
-	s.coinGone(k, in.Height)
+	s.custody().CoinGone(k, in.Height)
 	in.Millis = s.lending().UndoneMillis(in)
 	if code := s.clawBack(in); code != OK {
 		panic("claw back " + b.Anchor + ": " + string(code))
@@ -304,7 +305,7 @@ func (x *execution) settleHeld(b Batch, o Outflow, a OutflowAct) {
 // mayTopUp: the minter advances coins to the pool vault out of what is neither
 // promised nor claimed, and not before operators' own float is there.
 func (s *State) mayTopUp(amount fixed.Int) Code {
-	p, ok := s.Pools.get(btcAsset)
+	p, ok := s.Pools.get(custody.BtcAsset)
 	n, small := amount.Uint64()
 	if _, has := s.Vault(Bitcoin, address.RolePool); !ok || !has || !s.Two.Booked || !small || n <= BoostLimit {
 		return BadParam
@@ -320,10 +321,10 @@ func (s *State) mayTopUp(amount fixed.Int) Code {
 func (x *execution) topUp(amount fixed.Int) {
 	s := x.s
 	pool, _ := s.Vault(Bitcoin, address.RolePool)
-	o := x.newOutflow(Outflow{Kind: OutflowRecoup, Asset: btcAsset, Gross: amount, To: pool.Address})
+	o := x.newOutflow(Outflow{Kind: OutflowRecoup, Asset: custody.BtcAsset, Gross: amount, To: pool.Address})
 	x.s.Two.Recoup += sats(amount)
 	x.s.Two.Over += sats(amount)
-	x.emit(Event{Name: "top-up", Asset: btcAsset, Amount: amount.String(), Outflow: o.ID})
+	x.emit(Event{Name: "top-up", Asset: custody.BtcAsset, Amount: amount.String(), Outflow: o.ID})
 }
 
 // arrived: members saw that much at the vault, beyond all that is booked. What a vote
@@ -335,7 +336,7 @@ func (x *execution) topUp(amount fixed.Int) {
 // promise that waits would be booked on whatever a stranger sends meanwhile.
 func (s *State) arrived(asset, vault string, amount fixed.Int) Code {
 	row := s.Solvency.at(asset)
-	there := row.atHot()
+	there := row.AtHot()
 	if s.isGas(vault) {
 		there = row.AtGas
 	}
@@ -374,7 +375,7 @@ func (s *State) takeUnattributed(asset, vault string, amount fixed.Int) {
 // mayWant: a coin that could be ours already, or was, is never let in.
 func (s *State) mayWant(k ProposalKind, a OutflowAct) Code {
 	n, ok := a.Amount.Uint64()
-	if _, has := s.Pools.get(btcAsset); !ok || !has || n < s.Params.MinCoin || k == ProposeBTCFloat && !s.Two.Booked {
+	if _, has := s.Pools.get(custody.BtcAsset); !ok || !has || n < s.Params.MinCoin || k == ProposeBTCFloat && !s.Two.Booked {
 		return BadParam
 	}
 	switch {
@@ -420,7 +421,7 @@ func (x *execution) wantedCoin(m MemberID, w Watch, f InflowFact) Code {
 	defer x.moves(Bitcoin, f.Height)()
 	s.Wanted.delete(f.ID)
 	s.VaultCoins.put(f.ID, f.Height)
-	s.coinIn(f, n)
+	s.custody().CoinIn(f, n)
 	name := "float"
 	if want.Float {
 		s.Two.Float += n
@@ -430,10 +431,10 @@ func (x *execution) wantedCoin(m MemberID, w Watch, f InflowFact) Code {
 			s.Two.Gained += n
 		}
 		s.lending().Sync()
-		x.bookFee(btcAsset, f.Amount, fixed.Int{})
+		x.bookFee(custody.BtcAsset, f.Amount, fixed.Int{})
 		s.lending().RefreshRates()
 	}
-	x.emit(Event{Name: name, Asset: btcAsset, Amount: f.Amount.String(), Note: f.ID})
+	x.emit(Event{Name: name, Asset: custody.BtcAsset, Amount: f.Amount.String(), Note: f.ID})
 	return OK
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/batches"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
 // Bitcoin (spec: outflows §3.1, §6.4, §7).
@@ -58,7 +59,7 @@ func (s *State) bitcoinPlan(vault Watch, heir string, pays []recipient, waiting 
 	if !ok {
 		return tx, nil, Halted
 	}
-	net := must(bitcoinNetwork(c))
+	net := must(custody.BitcoinNetwork(c))
 	lens := make([]int, 0, len(pays)+1)
 	var gross uint64
 	for _, p := range pays {
@@ -235,7 +236,7 @@ func (x *execution) newBatch(chain, anchor string, vault Watch, os []Outflow, fe
 	for i, o := range os {
 		o.Batch, o.Heir, o.Fee = b.ID, "", fees[i]
 		o.Net = must(fixed.Sub(o.Gross, o.Fee))
-		if o.Asset == btcAsset && o.Account != "" {
+		if o.Asset == custody.BtcAsset && o.Account != "" {
 			o.Mapped = s.mapAddress(o.To)
 		}
 		x.move(s.draw(o), Planned)
@@ -264,7 +265,7 @@ func (x *execution) planEthereum(o Outflow) Code {
 	if feeCap > c.MaxRate {
 		return FeeTooHigh
 	}
-	from, ok := s.senderOf(o)
+	from, ok := s.custody().SenderOf(o)
 	if !ok {
 		return Halted
 	}
@@ -336,20 +337,6 @@ func (x *execution) planEthereum(o Outflow) Code {
 	b := x.newBatch(Ethereum, EthereumAnchor(from.Address, tx.Sequence), from, []Outflow{o}, []fixed.Int{fee})
 	x.committee().OpenAttempt(b, Attempt{Kind: AttemptFirst, Ethereum: &tx})
 	return OK
-}
-
-// senderOf: payouts leave the hot address, gas for sweeps a funding address of
-// its own, so that sweeps never hold up clients; a sweep leaves its deposit
-// address.
-func (s *State) senderOf(o Outflow) (Watch, bool) {
-	switch o.Kind {
-	case OutflowSweep:
-		w, ok := s.Watched.get(Ethereum + "/" + o.From)
-		return w, ok
-	case OutflowGas:
-		return s.Vault(Ethereum, address.RoleGas)
-	}
-	return s.Vault(Ethereum, address.RoleHot)
 }
 
 func transferData(to [20]byte, amount fixed.Int) []byte {

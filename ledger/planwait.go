@@ -50,7 +50,7 @@ func (s *State) WaitsForPlan(o Outflow) (w PlanWait) {
 		return w
 	}
 	native, _ := s.Native(a.Chain)
-	from, _ := s.senderOf(o)
+	from, _ := s.custody().SenderOf(o)
 	w.Asset, w.Have = native.ID, s.Senders.at(from.Address).Float
 	w.Need, _ = s.gasCost(a.Chain, max(a.Gas, transferGas)) // there is a rate, or the plan had said so
 	return w

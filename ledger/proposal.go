@@ -199,9 +199,9 @@ func (x *execution) carryOut(b Ballot) (left []Change, next uint64, code Code) {
 	case p.Kind == ProposeWaive:
 		s.Faults.put(p.Halt, Fault{})
 	case p.Flag == FlagHalt && stop:
-		s.setHalt(p.Pool, "vote: "+p.Text)
+		s.custody().SetHalt(p.Pool, "vote: "+p.Text)
 	case p.Flag == FlagHalt:
-		s.setHalt(p.Pool, "")
+		s.custody().SetHalt(p.Pool, "")
 	case p.Pool == "":
 		s.BorrowOff = stop
 	case p.Flag == FlagPaused:

@@ -12,6 +12,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
 var (
@@ -155,8 +156,8 @@ func (l *failingLoans) open() {
 	l.careful, l.losses = true, true
 	pools := l.s.Pools.rw.Keys()
 	l.rng.Shuffle(len(pools), func(i, j int) { pools[i], pools[j] = pools[j], pools[i] })
-	if l.assets = pools[:pickOne(l.wholeWorld, 3, 3, 4)]; l.oneIn(2) && !slices.Contains(l.assets, btcAsset) {
-		l.assets[2] = btcAsset
+	if l.assets = pools[:pickOne(l.wholeWorld, 3, 3, 4)]; l.oneIn(2) && !slices.Contains(l.assets, custody.BtcAsset) {
+		l.assets[2] = custody.BtcAsset
 	}
 	debt, collateral := l.assets[0], l.assets[1]
 	lender, borrower := l.lendAgainst(debt, collateral)

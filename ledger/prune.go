@@ -179,7 +179,7 @@ func (x *execution) reopen(r Request) Account {
 	s := x.s
 	a := s.Accounts.at(r.account)
 	a.ID, a.Wallets, a.Nonce, a.Opened = r.account, []string{r.Signer.String()}, r.Nonce+1, s.Millis
-	if x.watchAccount(r.account) {
+	if x.custody().WatchAccount(r.account) {
 		a.Nonce += s.Height + 1
 	}
 	return a

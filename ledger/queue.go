@@ -7,6 +7,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
 const (
@@ -67,7 +68,7 @@ func (s *State) inPlanOrder(ids []uint64) []uint64 {
 			gas = append(gas, id)
 		case o.Stall == StallTerms:
 			stalled = append(stalled, id)
-		case o.Asset == btcAsset && !o.Boosted && o.Account != "" && seen[o.Account]:
+		case o.Asset == custody.BtcAsset && !o.Boosted && o.Account != "" && seen[o.Account]:
 			further = append(further, id)
 		default:
 			first = append(first, id)
@@ -124,7 +125,7 @@ func (x *execution) planInTurn(t *queueTurn, o Outflow) {
 		}
 		return
 	case o.Account != "" && slices.Contains(t.unsure, o.Asset):
-		if o.Asset != btcAsset && t.slots.free(o.Asset) > 0 && !asked {
+		if o.Asset != custody.BtcAsset && t.slots.free(o.Asset) > 0 && !asked {
 			x.planOrRequest(t, o, false) // it is estimated along with the older one, but does not pass it
 		}
 		return

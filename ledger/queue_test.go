@@ -108,7 +108,7 @@ func TestInterestOfAnUnpaidBorrow(t *testing.T) {
 	}{
 		"its Max fee is too low":  {func(c *cluster) { c.gas = func(GasAsk) uint64 { return 1_500_000 } }, false},
 		"the token refuses it":    {func(c *cluster) { c.gas = func(GasAsk) uint64 { return 0 } }, false},
-		"the asset is halted":     {func(c *cluster) { c.s.setHalt("usdt.eth", "vote: test") }, true},
+		"the asset is halted":     {func(c *cluster) { c.s.custody().SetHalt("usdt.eth", "vote: test") }, true},
 		"members do not estimate": {func(c *cluster) { c.estimating = true }, true},
 		"it waits for a cap": {func(c *cluster) {
 			p := c.s.Pools.at("usdt.eth")

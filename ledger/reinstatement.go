@@ -5,7 +5,7 @@ import "github.com/coffer-network/coffer/ledger/internal/storage"
 // awaitsCoins reports whether an account has pledged coins, or uncredited or undone deposits, that were
 // attested by a time.
 func (s *State) awaitsCoins(id AccountID, millis uint64) bool {
-	for _, in := range append(s.incomingFor(id), s.expectedBack(id)...) {
+	for _, in := range append(s.incomingFor(id), s.custody().ExpectedBack(id)...) {
 		if in.Millis <= millis {
 			return true
 		}

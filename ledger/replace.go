@@ -277,7 +277,7 @@ func (x *execution) replaceBitcoin(b Batch, kind AttemptKind) (*BitcoinTx, Code)
 	s := x.s
 	c, _ := s.Chain(Bitcoin)
 	today, ok := s.freshRate(Bitcoin)
-	vault, has := s.vaultOf(b)
+	vault, has := s.custody().VaultOf(b)
 	if !ok || !has {
 		return nil, Halted
 	}
@@ -405,10 +405,10 @@ func (s *State) outputs(tx *BitcoinTx, b Batch, kind AttemptKind, vault string, 
 // first.
 func (s *State) spareCoins(vault string) []Coin {
 	tip := s.Tips.at(Bitcoin).Height
-	pool := s.ofPool(vault)
+	pool := s.custody().OfPool(vault)
 	var coins []Coin
 	for _, k := range s.Coins.all() {
-		if (k.State == CoinAvailable || k.State == CoinReusable) && k.Height > 0 && k.Height <= tip && s.ofPool(k.Address) == pool {
+		if (k.State == CoinAvailable || k.State == CoinReusable) && k.Height > 0 && k.Height <= tip && s.custody().OfPool(k.Address) == pool {
 			coins = append(coins, k)
 		}
 	}
@@ -492,6 +492,3 @@ func (x *execution) moreGas(b Batch, wei fixed.Int) {
 	o.After = x.sendGas(o.From, wei, 0)
 	x.s.Outflows.put(o.ID, o)
 }
-
-// vaultOf is the vault whose coins a batch spends.
-func (s *State) vaultOf(b Batch) (Watch, bool) { return s.Vault(Bitcoin, b.Vault) }

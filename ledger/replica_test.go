@@ -248,7 +248,7 @@ func TestReplicasAgree(t *testing.T) {
 func TestHostileSnapshots(t *testing.T) {
 	c, _, _ := lent(t)
 	rest := *c.s.View()
-	rest.Accounts, rest.Watched = Accounts{}, c.s.Watched.bare()
+	rest.Accounts, rest.Watched = Accounts{}, Watches{c.s.Watched.rw.Bare()}
 	first := Marshal(&rest)
 	packed := accounts.Pack(nil, Account{Wallets: []string{"w"}})
 	id := accounts.Key(scaleID(0))

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
@@ -164,8 +165,8 @@ func (s *State) keepUnfinal(c *fixed.Calc, id AccountID, pool string, shares fix
 	p := s.Pools.at(pool)
 	chain, _ := s.Chain(p.Chain)
 	tip := s.Tips.at(p.Chain).Height
-	for key := range s.Recent.From(recentKey(p.Chain, tip-min(tip, chain.Final), "")) {
-		name, _, inflow := splitRecent(key)
+	for key := range s.Recent.From(custody.RecentKey(p.Chain, tip-min(tip, chain.Final), "")) {
+		name, _, inflow := custody.SplitRecent(key)
 		if name != p.Chain || shares.IsZero() {
 			return
 		}

@@ -41,7 +41,7 @@ func TestDepositToABondsAddressDoesNotProtectTheBond(t *testing.T) {
 	c.accepts(lender, c.liquidate(borrower, "max", "", "0")) // The bond takes over the loss.
 	bond := c.s.BondID(c.s.Epoch().Members[0].ID, "btc")
 	c.s.Version = 2
-	(&execution{s: c.s}).watchAccount(bond) // as when a chain is listed
+	(&execution{s: c.s}).custody().WatchAccount(bond) // as when a chain is listed
 	c.s.Version = 3
 	c.voted(stop("usdt.eth", FlagHalt))
 	c.all(KindInflow, c.inflowTo(bond, "usdt.eth", PurposeRepay, "40000000000"))

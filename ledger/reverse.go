@@ -1,54 +1,10 @@
 package ledger
 
 import (
-	"fmt"
-	"strconv"
-	"strings"
-
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
-
-func recentKey(chain string, height uint64, id string) string {
-	return fmt.Sprintf("%s/%016d/%s", chain, height, id)
-}
-
-// RecentInflow is a deposit that was counted from a block that may still leave
-// its chain.
-type RecentInflow struct {
-	ID     string
-	Height uint64
-	Block  string
-}
-
-// RecentInflows are those of a chain, by height.
-func (s *State) RecentInflows(chain string) []RecentInflow {
-	var out []RecentInflow
-	for key, block := range s.Recent.all() {
-		name, height, id := splitRecent(key)
-		if name == chain {
-			out = append(out, RecentInflow{ID: id, Height: height, Block: block})
-		}
-	}
-	return out
-}
-
-func splitRecent(key string) (chain string, height uint64, id string) {
-	chain, rest, _ := strings.Cut(key, "/")
-	digits, id, _ := strings.Cut(rest, "/")
-	height, _ = strconv.ParseUint(digits, 10, 64)
-	return chain, height, id
-}
-
-// forgetRecent drops what no reorganisation below the window reaches any more.
-func (s *State) forgetRecent() {
-	for _, key := range s.Recent.keys() {
-		chain, height, _ := splitRecent(key)
-		if height+core.ReversalWindow < s.Tips.at(chain).Height {
-			s.Recent.delete(key)
-		}
-	}
-}
 
 // reversed: the block of a counted deposit left the best chain, and the deposit
 // with it. What it gave is taken back: from suspense, then from the account's
@@ -64,24 +20,24 @@ func (x *execution) reversed(m MemberID, f ReversedFact) Code {
 	if len(f.ID) > core.MaxTextInFacts || len(f.Block) > core.MaxTextInFacts {
 		return Malformed
 	}
-	if key := recentKey(in.Chain, in.Height, f.ID); !ok || in.State == InflowUndone || s.Recent.at(key) != f.Block || f.Block == "" {
+	if key := custody.RecentKey(in.Chain, in.Height, f.ID); !ok || in.State == InflowUndone || s.Recent.at(key) != f.Block || f.Block == "" {
 		return OK // not counted, or counted from another block by now
 	}
 	if !x.committee().CountFact(m, KindReversed, f, s.Epoch().Q()) {
 		return OK
 	}
-	s.Recent.delete(recentKey(in.Chain, in.Height, f.ID))
+	s.Recent.delete(custody.RecentKey(in.Chain, in.Height, f.ID))
 	k, held := s.Coins.get(f.ID)
 	if !held { // its spend is final, which rests on it
-		x.halt(s.cause(CauseDepositUndone, f.ID))
+		x.halt(s.custody().Cause(CauseDepositUndone, f.ID))
 		return OK
 	}
 	if b, ok := s.Batches.get(k.Batch); ok && b.Anchor == f.ID {
-		x.hold(b, HeldUndone, in.Height, s.cause(CauseAnchorUndone, f.ID))
+		x.hold(b, HeldUndone, in.Height, s.custody().Cause(CauseAnchorUndone, f.ID))
 		return OK
 	}
 	defer x.moves(in.Chain, in.Height)()
-	s.coinGone(k, in.Height)
+	s.custody().CoinGone(k, in.Height)
 	in.Millis = s.lending().UndoneMillis(in)
 	if code := s.clawBack(in); code != OK {
 		panic("claw back " + f.ID + ": " + string(code))
@@ -146,10 +102,10 @@ func (x *execution) deepFork(m MemberID, f DeepForkFact) Code {
 	}
 	for _, id := range s.Live.keys() {
 		if b := s.Batches.at(id); b.Kind == BatchPay && b.Chain == f.Chain && b.Spent != nil {
-			x.hold(b, HeldFork, b.Spent.Height, s.cause(CauseForked, f.Chain))
+			x.hold(b, HeldFork, b.Spent.Height, s.custody().Cause(CauseForked, f.Chain))
 		}
 	}
-	x.halt(s.cause(CauseForked, f.Chain))
+	x.halt(s.custody().Cause(CauseForked, f.Chain))
 	return OK
 }
 
@@ -172,11 +128,11 @@ func (x *execution) foreign(m MemberID, f ForeignFact) Code {
 	if !x.committee().CountFact(m, KindForeign, f, s.Epoch().Q()) {
 		return OK
 	}
-	x.halt(s.cause(CauseUnplanned, f.TxID, f.Resource))
+	x.halt(s.custody().Cause(CauseUnplanned, f.TxID, f.Resource))
 	if held {
 		// A batch that is held for a fork can neither resume nor be paid without its anchor.
 		if b, ok := s.Batches.get(k.Batch); ok && b.Anchor == f.Resource && (!b.Done || s.Version >= 3 && b.Held == HeldFork) {
-			x.hold(b, HeldForeign, f.Height, s.cause(CauseAnchorConsumed, f.TxID))
+			x.hold(b, HeldForeign, f.Height, s.custody().Cause(CauseAnchorConsumed, f.TxID))
 		}
 		defer x.moves(f.Chain, f.Height)()
 		x.lose(k, f.Height)
@@ -205,11 +161,11 @@ func (x *execution) lose(k Coin, height uint64) {
 		o.Heir = ""
 		s.Outflows.put(o.ID, o)
 	}
-	s.coinGone(k, height)
-	if s.ofPool(k.Address) {
+	s.custody().CoinGone(k, height)
+	if s.custody().OfPool(k.Address) {
 		s.Two.Lost += k.Sats
 	}
 	s.lending().Sync()
-	x.bookFee(btcAsset, fixed.Int{}, fixed.New(k.Sats))
+	x.bookFee(custody.BtcAsset, fixed.Int{}, fixed.New(k.Sats))
 	s.lending().RefreshRates()
 }

@@ -25,10 +25,10 @@ func TestSentencesOfTheFirstRules(t *testing.T) {
 			"at block 9 custody holds 8, 1 of it not counted yet and 7 was leaving, the books have 6 and 2 beside them was nobody's: 5 missing, of which 4 may be under way",
 			"short-of-its-book 9 8 1 7 6 2 5 4"},
 	} {
-		if got := old.cause(c.word, c.about...); got != c.first {
+		if got := old.custody().Cause(c.word, c.about...); got != c.first {
 			t.Errorf("version 1: %q, want %q", got, c.first)
 		}
-		if got := now.cause(c.word, c.about...); got != c.since {
+		if got := now.custody().Cause(c.word, c.about...); got != c.since {
 			t.Errorf("version 2: %q, want %q", got, c.since)
 		}
 	}

@@ -27,7 +27,7 @@ func (x *execution) enterRules3() {
 // Nearly all deposits are only read.
 func (x *execution) convertInflows() {
 	summed := map[string]bool{} // any amount of dust may wait at an address, and is added up once
-	for _, in := range x.s.Inflows.all() {
+	for _, in := range x.s.Inflows.All() {
 		switch key := in.Address + "/" + in.Asset; {
 		case in.State == InflowUndone:
 			x.s.lending().NoteEarlierReversal(in)

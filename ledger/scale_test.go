@@ -14,6 +14,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
@@ -365,13 +366,13 @@ func (s *State) addAddresses(i int) {
 		for _, purpose := range []Purpose{PurposeSupply, PurposeRepay} {
 			h := sha256.Sum256(fmt.Append(nil, chain, purpose, i))
 			w := Watch{
-				Chain: chain, Path: accountPath(raw, chain, purpose), Key: KeyECDSA1, Pub: append([]byte{2}, h[:]...),
+				Chain: chain, Path: custody.AccountPath(raw, chain, purpose), Key: KeyECDSA1, Pub: append([]byte{2}, h[:]...),
 				Account: id, Purpose: purpose, From: 800_000 + uint64(i),
 			}
 			if w.Address = address.EthereumAddress([20]byte(h[:20])); chain == Bitcoin {
 				w.Address = must(address.AddressOf(address.Mainnet, append([]byte{0, 20}, h[:20]...)))
 			}
-			s.Watched.put(w)
+			s.Watched.rw.Put(w)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
 // newOutflow queues an outflow. The caller has moved what pays it.
@@ -16,7 +17,7 @@ func (x *execution) newOutflow(o Outflow) Outflow {
 		o.Net = o.Gross
 	}
 	s.NextOutflow++
-	if o.Asset == btcAsset && o.Account != "" && s.Version < 3 { // later rules wait for the plan, which costs a fee
+	if o.Asset == custody.BtcAsset && o.Account != "" && s.Version < 3 { // later rules wait for the plan, which costs a fee
 		o.Mapped = s.mapAddress(o.To)
 	}
 	if o.Boosted = s.boosts(o); o.Boosted {
@@ -110,7 +111,7 @@ func (x *execution) spent(m MemberID, f SpentFact) Code {
 	}
 	if f.Foreign {
 		b = s.Batches.at(f.Batch)
-		x.hold(b, HeldForeign, f.Height, x.s.cause(CauseForeignSpend, b.Anchor))
+		x.hold(b, HeldForeign, f.Height, x.s.custody().Cause(CauseForeignSpend, b.Anchor))
 		return OK
 	}
 	b.Spent = &Spend{Body: a.Body, Height: f.Height, Block: f.Block}
@@ -133,28 +134,11 @@ func (x *execution) gasArrived(o Outflow, arrived bool) {
 	}
 	to := x.s.Senders.at(o.To)
 	if arrived {
-		to = to.receive(o.Net)
+		to = to.Receive(o.Net)
 	} else {
-		to = to.spend(o.Net)
+		to = to.Spend(o.Net)
 	}
 	x.s.Senders.put(o.To, to)
-}
-
-// spend and receive keep Float − Due exact, in whatever order the facts about a
-// sender come in: a sweep may be final here before the gas it burnt is attested
-// mined again.
-func (s Sender) spend(wei fixed.Int) Sender {
-	paid := core.Lesser(wei, s.Float)
-	s.Float = must(fixed.Sub(s.Float, paid))
-	s.Due = must(fixed.Add(s.Due, must(fixed.Sub(wei, paid))))
-	return s
-}
-
-func (s Sender) receive(wei fixed.Int) Sender {
-	owed := core.Lesser(wei, s.Due)
-	s.Due = must(fixed.Sub(s.Due, owed))
-	s.Float = must(fixed.Add(s.Float, must(fixed.Sub(wei, owed))))
-	return s
 }
 
 // unmined: the block of an attested spend left the best chain before finality.
@@ -202,7 +186,7 @@ func (x *execution) hold(b Batch, cause HoldCause, height uint64, why string) {
 	if o := x.s.Outflows.at(b.Outflows[0]); cause == HeldUnclear && x.s.isToken(o) && x.s.Version >= 2 {
 		halted = o.Asset // its own trouble
 	}
-	x.s.setHalt(halted, "HOLD: "+why)
+	x.s.custody().SetHalt(halted, "HOLD: "+why)
 	x.emit(Event{Name: "hold", Batch: b.ID, Note: why})
 }
 
@@ -248,7 +232,7 @@ func (x *execution) final(m MemberID, f FinalFact) Code {
 		return OK
 	}
 	if f.Outcome == OutcomeUnclear {
-		x.hold(b, HeldUnclear, f.Height, s.cause(CauseNoPayment, f.TxID))
+		x.hold(b, HeldUnclear, f.Height, s.custody().Cause(CauseNoPayment, f.TxID))
 		return OK
 	}
 	defer x.moves(b.Chain, f.Height)()
@@ -453,7 +437,7 @@ func (x *execution) finalBitcoin(b Batch, a Attempt, f FinalFact) {
 	}
 	for _, in := range a.Bitcoin.Inputs {
 		if k, ok := s.Coins.get(in.Outpoint); ok {
-			s.coinGone(k, f.Height)
+			s.custody().CoinGone(k, f.Height)
 			continue
 		}
 		// A deposit that was undone and is back, beside the old transaction that spends
@@ -464,7 +448,7 @@ func (x *execution) finalBitcoin(b Batch, a Attempt, f FinalFact) {
 		if out.Outflow != 0 && s.Outflows.at(out.Outflow).Account != "" {
 			continue
 		}
-		k := Coin{Outpoint: outpoint(f.TxID, i), Sats: out.Sats, Address: out.Address, Height: f.Height, State: CoinAvailable}
+		k := Coin{Outpoint: custody.Outpoint(f.TxID, i), Sats: out.Sats, Address: out.Address, Height: f.Height, State: CoinAvailable}
 		if out.Heir != 0 {
 			k.State, k.Heir = CoinHeir, out.Heir
 			o := s.Outflows.at(out.Heir)
@@ -513,5 +497,3 @@ func (s *State) heightOf(f FinalFact) uint64 {
 	}
 	return f.Height
 }
-
-func outpoint(txid string, index int) string { return fmt.Sprintf("%s:%d", txid, index) }

@@ -6,6 +6,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
 // A user withdraws slightly less than their own coin. Before rules version 3 the change went to
@@ -15,18 +16,18 @@ func TestSmallChangeCostsThePoolNothing(t *testing.T) {
 	for _, otherCoin := range []bool{false, true} {
 		for _, change := range []uint64{0, 1, 3, core.DustSats - 1, core.DustSats, core.DustSats + 100} {
 			c, user := running(t), btcWallet(1)
-			c.deposit(c.open(user), btcAsset, PurposeSupply, decimal(coin))
+			c.deposit(c.open(user), custody.BtcAsset, PurposeSupply, decimal(coin))
 			if otherCoin {
-				c.deposit(c.open(btcWallet(2)), btcAsset, PurposeSupply, "10000")
+				c.deposit(c.open(btcWallet(2)), custody.BtcAsset, PurposeSupply, "10000")
 			}
 			amount := fixed.New(coin - change)
-			quoted, maxFee, _ := c.s.Quote(btcAsset, payeeBTC(1), amount)
-			c.accepts(user, c.payout(address.ActionWithdraw, btcAsset, amount.String(), payeeBTC(1), maxFee.String()))
+			quoted, maxFee, _ := c.s.Quote(custody.BtcAsset, payeeBTC(1), amount)
+			c.accepts(user, c.payout(address.ActionWithdraw, custody.BtcAsset, amount.String(), payeeBTC(1), maxFee.String()))
 			c.tick(1_000)
 			b := c.payment()
 			c.pay(b)
 
-			if p := c.s.Pools.at(btcAsset); !p.FeeLosses.IsZero() || p.Frozen {
+			if p := c.s.Pools.at(custody.BtcAsset); !p.FeeLosses.IsZero() || p.Frozen {
 				t.Errorf("change %d, other coin %v: the pool lost %s sat; frozen: %v", change, otherCoin, p.FeeLosses, p.Frozen)
 			}
 			if fee := c.s.Outflows.at(b.Outflows[0]).Fee; fee != quoted {
@@ -38,7 +39,7 @@ func TestSmallChangeCostsThePoolNothing(t *testing.T) {
 					t.Errorf("change %d, other coin %v: an output of %d sat is not relayed", change, otherCoin, k.Sats)
 				}
 			}
-			if books := c.s.Books(btcAsset); books != fixed.New(held) {
+			if books := c.s.Books(custody.BtcAsset); books != fixed.New(held) {
 				t.Errorf("change %d, other coin %v: custody holds %d sat, the books say %s", change, otherCoin, held, books)
 			}
 		}
@@ -49,16 +50,16 @@ func TestSmallChangeCostsThePoolNothing(t *testing.T) {
 func TestDustCoinsDoNotRaiseTheFeeOfAnotherPayout(t *testing.T) {
 	c, _, w := lent(t, func(g *Genesis) { g.Chains[0].MaxRate = 200_000 })
 	c.feeRate(Bitcoin, 70_000, 0)
-	_, maxFee, _ := c.s.Quote(btcAsset, payeeBTC(1), n("1000000"))
+	_, maxFee, _ := c.s.Quote(custody.BtcAsset, payeeBTC(1), n("1000000"))
 	stranger := c.open(btcWallet(9))
-	c.deposit(stranger, btcAsset, PurposeSupply, "1000001")
+	c.deposit(stranger, custody.BtcAsset, PurposeSupply, "1000001")
 	for range 20 {
-		c.deposit(stranger, btcAsset, PurposeSupply, "546")
+		c.deposit(stranger, custody.BtcAsset, PurposeSupply, "546")
 	}
 	c.feeRate(Bitcoin, 70_000, 0)
 
 	out := c.s.NextOutflow
-	c.accepts(w, c.payout(address.ActionWithdraw, btcAsset, "1000000", payeeBTC(1), maxFee.String()))
+	c.accepts(w, c.payout(address.ActionWithdraw, custody.BtcAsset, "1000000", payeeBTC(1), maxFee.String()))
 	c.tick(1_000)
 	if o := c.s.Outflows.at(out); o.State != Planned {
 		t.Errorf("the payout is %s with stall %d", o.State, o.Stall)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/coffer-network/coffer/ledger/internal/custody"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
@@ -37,12 +38,12 @@ var chunkMode = storage.NewDecoder(chunkRows)
 // Encode writes the state. s must not change meanwhile.
 func (s *State) Encode(w io.Writer) error {
 	rest := *s
-	rest.Accounts, rest.Watched = Accounts{}, s.Watched.bare()
+	rest.Accounts, rest.Watched = Accounts{}, Watches{s.Watched.rw.Bare()}
 	if err := writeFrame(w, Marshal(&rest)); err != nil {
 		return err
 	}
 	chunk, size := make([]storage.PackedRow, 0, chunkRows), 0
-	for r := range s.Watched.packedRows() {
+	for r := range s.Watched.rw.PackedRows() {
 		if chunk = append(chunk, r); len(chunk) == chunkRows {
 			if err := writeFrame(w, Marshal(chunk)); err != nil {
 				return err
@@ -111,10 +112,10 @@ func readState(r io.Reader) (*State, error) {
 	if s.Accounts.Len() > 0 {
 		return nil, errors.New("accounts in the first frame")
 	}
-	if s.Watched.rows.Count > 0 {
+	if s.Watched.rw.Rows.Count > 0 {
 		return nil, errors.New("addresses in the first frame")
 	}
-	if err := s.Watched.fill(func(w *Watches) error { return readWatches(r, w, s.Watched.n) }); err != nil {
+	if err := s.Watched.rw.Fill(func(w *custody.Watches) error { return readWatches(r, w, s.Watched.rw.N) }); err != nil {
 		return nil, err
 	}
 	l := lending.NewAccountLoading(&s.Accounts.rw)
@@ -153,8 +154,8 @@ func readState(r io.Reader) (*State, error) {
 }
 
 // readWatches reads frames until there are n addresses.
-func readWatches(r io.Reader, w *Watches, n uint64) error {
-	for w.n < n {
+func readWatches(r io.Reader, w *custody.Watches, n uint64) error {
+	for w.N < n {
 		b, err := readFrame(r, maxChunk)
 		if err != nil {
 			return err
@@ -163,10 +164,10 @@ func readWatches(r io.Reader, w *Watches, n uint64) error {
 		if err := storage.UnmarshalWith(chunkMode, b, &chunk); err != nil {
 			return err
 		}
-		if want := min(n-w.n, chunkRows); uint64(len(chunk)) != want {
+		if want := min(n-w.N, chunkRows); uint64(len(chunk)) != want {
 			return fmt.Errorf("%w: a frame of %d addresses, want %d", ErrNotCanonical, len(chunk), want)
 		}
-		if err := w.load(chunk); err != nil {
+		if err := w.Load(chunk); err != nil {
 			return err
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
 // Solvency (spec: committee §5, lending §14 I6). Each minute the ledger names a
@@ -35,121 +36,11 @@ import (
 // than maxSolvencyAt deposit addresses are looked at in turn.
 
 const (
-	// SolvencySeconds: without a good balance that was asked for within this time
-	// nobody signs (spec: committee S5).
-	SolvencySeconds = 600
-
 	solvencySeconds = 60      // between two balances of an asset
 	askMillis       = 10_000  // below it an asked-for balance is the one being attested
 	shortMillis     = 300_000 // a shortage that what is under way may explain must be gone by then
 	maxSolvencyAt   = 256     // deposit addresses of one balance
 )
-
-// Solvency is what is known of one asset's custody.
-type Solvency struct {
-	Open   *Check  `cbor:"1,keyasint"` // being attested; nil: nothing
-	Newest Balance `cbor:"2,keyasint"` // last that counted; the zero value: none did
-	Good   uint64  `cbor:"3,keyasint"` // when the newest good one was asked for, ledger time, ms; 0: none, or halted since
-	Short  uint64  `cbor:"4,keyasint"` // since when it is short by what may be under way, ledger time, ms; 0: it is not
-	Halt   string  `cbor:"5,keyasint"` // why nothing of the asset is planned or signed; empty: nothing halts it
-	Last   string  `cbor:"6,keyasint"` // the last "address/asset" of Waiting that was looked at: the next ones follow
-
-	// Unattributed is what balances found at the vaults beyond the books, base units:
-	// strangers' coins, and what operators brought and no vote has booked. It is
-	// reserve of nobody. On Ethereum, where amounts alone tell it, what was there once
-	// must stay there (spec: lending I6); on Bitcoin coins have names, it is what the
-	// newest balance found, and nothing rests on it.
-	Unattributed fixed.Int `cbor:"7,keyasint"`
-	AtGas        fixed.Int `cbor:"8,keyasint"` // of Unattributed what lies at the gas address (Ethereum), the rest at the hot one
-}
-
-// Check is a balance that members are asked for.
-type Check struct {
-	Asked  uint64        `cbor:"1,keyasint"` // ledger time, ms: its name
-	Height uint64        `cbor:"2,keyasint"` // of the chain
-	At     []string      `cbor:"3,keyasint"` // deposit addresses to be looked at besides the vaults, sorted (Ethereum)
-	Owed   fixed.Int     `cbor:"4,keyasint"` // attested to wait at them at Height
-	Late   fixed.Int     `cbor:"5,keyasint"` // arrived at or below Height and was counted since: on Ethereum a member may have looked before it knew, on Bitcoin none counts it
-	Words  []BalanceWord `cbor:"6,keyasint"` // sorted by member
-	Coins  uint64        `cbor:"7,keyasint"` // number of the last coin that had come from outside by then (Bitcoin)
-}
-
-// BalanceWord is what one member says. Its first word about a check stays.
-type BalanceWord struct {
-	Member  MemberID  `cbor:"1,keyasint"`
-	Block   string    `cbor:"2,keyasint"`
-	Amount  fixed.Int `cbor:"3,keyasint"`
-	Waiting fixed.Int `cbor:"4,keyasint"`
-
-	Strangers fixed.Int `cbor:"5,keyasint"`
-	AtGas     fixed.Int `cbor:"6,keyasint"`
-}
-
-// as reports whether a fact says the same.
-func (w BalanceWord) as(f BalanceFact) bool {
-	return w == f.by(w.Member)
-}
-
-// Balance is one that counted, with what it was compared with.
-type Balance struct {
-	Asked   uint64    `cbor:"1,keyasint"` // ledger time, ms
-	Height  uint64    `cbor:"2,keyasint"`
-	Block   string    `cbor:"3,keyasint"`
-	Amount  fixed.Int `cbor:"4,keyasint"` // base units at addresses of ours
-	Leaving fixed.Int `cbor:"5,keyasint"` // what transactions of ours took out of custody by then that the books still have
-	Books   fixed.Int `cbor:"6,keyasint"` // what the books had at Height
-	Unsure  fixed.Int `cbor:"7,keyasint"` // what may be missing or not, as facts about it are still under way
-	Beyond  fixed.Int `cbor:"8,keyasint"` // of Amount what lies at deposit addresses and is not counted: it makes up for nothing
-	Nobodys fixed.Int `cbor:"9,keyasint"` // what balances before it had found beyond the books
-}
-
-// Missing is how much is not there.
-func (b Balance) Missing() fixed.Int {
-	have := must(fixed.Add(must(fixed.Sub(b.Amount, core.Lesser(b.Beyond, b.Amount))), b.Leaving))
-	want := must(fixed.Add(b.Books, b.Nobodys))
-	return must(fixed.Sub(want, core.Lesser(have, want)))
-}
-
-// Move is what facts about blocks of one height did to the books of an asset.
-type Move struct {
-	In  fixed.Int `cbor:"1,keyasint"`
-	Out fixed.Int `cbor:"2,keyasint"`
-
-	Gone fixed.Int `cbor:"3,keyasint"` // coins that it took, whole (Bitcoin)
-}
-
-// BalanceFact says what addresses of ours held of an asset at a block. Asked and
-// Height name the check; both 0 ask for one now.
-type BalanceFact struct {
-	Asset  string    `cbor:"1,keyasint"`
-	Asked  uint64    `cbor:"2,keyasint"`
-	Height uint64    `cbor:"3,keyasint"`
-	Block  string    `cbor:"4,keyasint"`
-	Amount fixed.Int `cbor:"5,keyasint"`
-
-	// Waiting is what of Amount lay at the deposit addresses that were asked about.
-	Waiting fixed.Int `cbor:"6,keyasint"`
-
-	// Strangers is what lay at vaults beside Amount (Bitcoin): coins that the ledger
-	// does not have and that no transaction of ours made.
-	Strangers fixed.Int `cbor:"7,keyasint"`
-
-	AtGas fixed.Int `cbor:"8,keyasint"` // of Amount what lay at the gas address (Ethereum)
-}
-
-func (f BalanceFact) by(m MemberID) BalanceWord {
-	return BalanceWord{m, f.Block, f.Amount, f.Waiting, f.Strangers, f.AtGas}
-}
-
-// parts: what a fact says of parts of its amount fits it and its chain.
-func (f BalanceFact) parts(chain string) bool {
-	var c fixed.Calc
-	apart := c.Add(f.Waiting, f.AtGas)
-	if chain == Bitcoin {
-		return c.Err() == nil && apart.IsZero()
-	}
-	return c.Err() == nil && !f.Amount.Less(apart) && f.Strangers.IsZero()
-}
 
 // balance takes a member's word. It has no tally: words live with their check, which
 // the next one replaces, so that what never comes to a quorum leaves nothing behind.
@@ -161,7 +52,7 @@ func (x *execution) balance(m MemberID, f BalanceFact) Code {
 		return UnknownPool
 	case !s.Epoch().Has(m):
 		return NotAllowed
-	case len(f.Block) > core.MaxTextInFacts, (f.Asked == 0) != (f.Block == ""), !f.parts(a.Chain):
+	case len(f.Block) > core.MaxTextInFacts, (f.Asked == 0) != (f.Block == ""), !f.Parts(a.Chain):
 		return Malformed
 	}
 	row := s.Solvency.at(a.ID)
@@ -180,12 +71,12 @@ func (x *execution) balance(m MemberID, f BalanceFact) Code {
 		return OK
 	}
 	n := *c
-	n.Words = slices.Insert(slices.Clone(c.Words), i, f.by(m))
+	n.Words = slices.Insert(slices.Clone(c.Words), i, f.By(m))
 	row.Open = &n
 	s.Solvency.put(a.ID, row)
 	same := 0
 	for _, w := range n.Words {
-		if w.as(f) && s.Epoch().Has(w.Member) {
+		if w.As(f) && s.Epoch().Has(w.Member) {
 			same++
 		}
 	}
@@ -235,7 +126,7 @@ func (x *execution) compare(a AssetParam, c Check, f BalanceFact) {
 		}
 		hot, gas := s.beyondBooks(a, c, f)
 		gas = core.Greater(gas, row.AtGas)
-		if more := must(fixed.Add(gas, core.Greater(hot, row.atHot()))); row.Unattributed.Less(more) {
+		if more := must(fixed.Add(gas, core.Greater(hot, row.AtHot()))); row.Unattributed.Less(more) {
 			x.emit(Event{Name: "unattributed", Asset: a.ID, Amount: more.String()})
 			row.Unattributed, row.AtGas = more, gas
 		}
@@ -256,7 +147,7 @@ func (x *execution) compare(a AssetParam, c Check, f BalanceFact) {
 
 // shortage says in numbers what is wrong.
 func (s *State) shortage(b Balance) string {
-	return s.cause(CauseShort, strconv.FormatUint(b.Height, 10), b.Amount.String(), b.Beyond.String(), b.Leaving.String(), b.Books.String(),
+	return s.custody().Cause(CauseShort, strconv.FormatUint(b.Height, 10), b.Amount.String(), b.Beyond.String(), b.Leaving.String(), b.Books.String(),
 		b.Nobodys.String(), b.Missing().String(), core.Lesser(b.Missing(), b.Unsure).String())
 }
 
@@ -287,8 +178,8 @@ func (s *State) beyondBooks(a AssetParam, c Check, f BalanceFact) (hot, gas fixe
 	owed, less := s.books(a)
 	owed, less = calc.Sub(owed, float), calc.Sub(less, due)
 	haveHot, haveGas := calc.Add(calc.Sub(calc.Sub(f.Amount, f.Waiting), f.AtGas), less), calc.Add(f.AtGas, due)
-	for key, m := range s.Moves.From(moveKey(a.ID, c.Height+1)) {
-		if asset, _ := splitMove(key); asset != a.ID {
+	for key, m := range s.Moves.From(custody.MoveKey(a.ID, c.Height+1)) {
+		if asset, _ := custody.SplitMove(key); asset != a.ID {
 			break
 		}
 		owed, float = calc.Add(owed, m.Out), calc.Add(float, m.Out) // of either; what came in above the block may have been below it
@@ -317,9 +208,6 @@ func (s *State) refillable(a AssetParam) bool {
 	return s.Version >= 3 && a.Numbered() && a.Token == "" && s.Senders.at(hot.Address).Booked
 }
 
-// atHot is what of Unattributed lies at the hot address.
-func (row Solvency) atHot() fixed.Int { return must(fixed.Sub(row.Unattributed, row.AtGas)) }
-
 // books is what the books of an asset have now and custody must hold: owed, which
 // is what its pool has in cash, reserved and suspended, and the operators' floats,
 // less what chains took and cash could not bear yet. They are apart because amounts
@@ -329,7 +217,7 @@ func (s *State) books(a AssetParam) (owed, less fixed.Int) {
 	if p, ok := s.Pools.get(a.ID); ok {
 		owed, less = c.Add(c.Add(p.Cash, p.Reserved), p.Suspended), c.Add(p.Missing, p.Unswept)
 	}
-	if a.ID == btcAsset {
+	if a.ID == custody.BtcAsset {
 		owed = c.Add(owed, fixed.New(s.Two.Float))
 	}
 	if chain := address.ChainOf(a.Chain); chain.Float && a.Token == "" {
@@ -365,8 +253,8 @@ func (s *State) booksAt(a AssetParam, c Check) (books, unsure, gone fixed.Int) {
 	owed, less := s.books(a)
 	owed = must(fixed.Add(owed, c.Owed))
 	chain, _ := s.Chain(a.Chain)
-	for key, m := range s.Moves.From(moveKey(a.ID, 0)) {
-		asset, height := splitMove(key)
+	for key, m := range s.Moves.From(custody.MoveKey(a.ID, 0)) {
+		asset, height := custody.SplitMove(key)
 		if asset != a.ID {
 			break
 		}
@@ -480,34 +368,10 @@ func (x *execution) moves(chain string, height uint64) func() {
 			up, down := must(fixed.Add(owed, was.less)), must(fixed.Add(was.owed, less))
 			in, out := must(fixed.Sub(up, core.Lesser(up, down))), must(fixed.Sub(down, core.Lesser(up, down)))
 			if !in.IsZero() || !out.IsZero() {
-				x.s.noteMove(a.ID, height, in, out)
+				x.s.custody().NoteMove(a.ID, height, in, out)
 			}
 		}
 	}
-}
-
-func (s *State) noteMove(asset string, height uint64, in, out fixed.Int) {
-	key := moveKey(asset, height)
-	m := s.Moves.at(key)
-	m.In, m.Out = must(fixed.Add(m.In, in)), must(fixed.Add(m.Out, out))
-	s.Moves.put(key, m)
-	row := s.Solvency.at(asset)
-	if row.Open != nil && height <= row.Open.Height && !in.IsZero() {
-		n := *row.Open
-		n.Late = must(fixed.Add(n.Late, in))
-		row.Open = &n
-		s.Solvency.put(asset, row)
-	}
-}
-
-func moveKey(asset string, height uint64) string { return fmt.Sprintf("%s/%016d", asset, height) }
-
-func splitMove(key string) (asset string, height uint64) {
-	asset, digits, _ := strings.Cut(key, "/")
-	for _, d := range []byte(digits) {
-		height = height*10 + uint64(d-'0')
-	}
-	return asset, height
 }
 
 // askBalances asks for every asset's balance, each minute, whatever else is halted.
@@ -529,8 +393,8 @@ func (x *execution) askBalance(a AssetParam) {
 	}
 	chain, _ := s.Chain(a.Chain)
 	var old []string
-	for key := range s.Moves.From(moveKey(a.ID, 0)) {
-		asset, height := splitMove(key)
+	for key := range s.Moves.From(custody.MoveKey(a.ID, 0)) {
+		asset, height := custody.SplitMove(key)
 		if asset != a.ID || height+chain.Final > tip+1 || height > tip {
 			break
 		}
@@ -593,30 +457,6 @@ func (s *State) waitingAt(a AssetParam, c *Check, last string) string {
 	return last
 }
 
-// HaltOf says why nothing of an asset may be planned or signed; empty: nothing
-// halts it. Where a transaction pays its fee in its chain's native asset, a halt of
-// that is one of every asset of the chain.
-func (s *State) HaltOf(asset string) string {
-	a, _ := s.Asset(asset)
-	for _, id := range s.spentWith(a) {
-		if why := s.Solvency.at(id).Halt; why != "" {
-			return id + ": " + why
-		}
-	}
-	if s.Panics.Count == 0 {
-		return ""
-	}
-	return s.brokenChain(a.Chain)
-}
-
-// spentWith is an asset and what pays for its transactions.
-func (s *State) spentWith(a AssetParam) []string {
-	if n, ok := s.Native(a.Chain); ok && n.ID != a.ID && !a.PaysItself() {
-		return []string{a.ID, n.ID}
-	}
-	return []string{a.ID}
-}
-
 // Halts is HaltOf for a batch: of any asset that it pays or pays with.
 func (s *State) Halts(b Batch) string { return s.haltOf(b) }
 
@@ -638,22 +478,11 @@ func (s *State) Unproven(b Batch) string {
 	}
 	for _, id := range b.Outflows {
 		a, _ := s.Asset(s.Outflows.at(id).Asset)
-		for _, asset := range s.spentWith(a) {
-			if why := s.unproven(asset); why != "" {
+		for _, asset := range s.custody().SpentWith(a) {
+			if why := s.custody().UnprovenAsset(asset); why != "" {
 				return asset + ": " + why
 			}
 		}
-	}
-	return ""
-}
-
-func (s *State) unproven(asset string) string {
-	row := s.Solvency.at(asset)
-	switch {
-	case row.Good == 0:
-		return "no reconciliation has shown yet that custody covers liabilities"
-	case s.Millis > row.Good+SolvencySeconds*1000:
-		return fmt.Sprintf("the last reconciliation in which custody covered liabilities is %d s old, but the limit is %d s", (s.Millis-row.Good)/1000, SolvencySeconds)
 	}
 	return ""
 }
@@ -666,7 +495,7 @@ func (s *State) BalanceWanted(asset string) bool {
 	a, ok := s.Asset(asset)
 	row := s.Solvency.at(asset)
 	switch {
-	case !ok || s.Catching || s.Tips.at(a.Chain).Height == 0 || row.Halt != "" || s.unproven(asset) == "":
+	case !ok || s.Catching || s.Tips.at(a.Chain).Height == 0 || row.Halt != "" || s.custody().UnprovenAsset(asset) == "":
 		return false
 	case s.Millis < row.Newest.Asked+askMillis:
 		return false
@@ -679,7 +508,7 @@ func (s *State) BalanceWanted(asset string) bool {
 			continue
 		}
 		for _, o := range b.Outflows {
-			if of, _ := s.Asset(s.Outflows.at(o).Asset); slices.Contains(s.spentWith(of), asset) {
+			if of, _ := s.Asset(s.Outflows.at(o).Asset); slices.Contains(s.custody().SpentWith(of), asset) {
 				return true
 			}
 		}
@@ -709,30 +538,6 @@ func (s *State) Asks(m MemberID, chain string) map[string]Check {
 		out[id] = *row.Open
 	}
 	return out
-}
-
-// HaltCause is why outflows, or those of one asset, are halted; empty: they are not.
-func (s *State) HaltCause(asset string) string {
-	if asset == "" {
-		return s.OutflowsHalt
-	}
-	return s.Solvency.at(asset).Halt
-}
-
-// setHalt is what votes do. A lifted asset is signed for again once a balance that is
-// asked for afterwards covers its books.
-func (s *State) setHalt(asset, why string) {
-	if asset == "" {
-		s.OutflowsHalt = why
-		return
-	}
-	row := s.Solvency.at(asset)
-	if why == "" {
-		row.Unattributed, row.AtGas = fixed.Int{}, fixed.Int{} // people looked, and what is gone of it was nobody's
-	}
-	row.Halt, row.Good, row.Short = why, 0, 0
-	row.Open = nil
-	s.Solvency.put(asset, row)
 }
 
 // checkSolvency: rows are of assets, words of members and in order, and what is
@@ -770,8 +575,8 @@ func (s *State) checkSolvency() error {
 		}
 	}
 	for key, m := range s.Moves.all() {
-		asset, height := splitMove(key)
-		if _, ok := s.Asset(asset); !ok || moveKey(asset, height) != key || m == (Move{}) {
+		asset, height := custody.SplitMove(key)
+		if _, ok := s.Asset(asset); !ok || custody.MoveKey(asset, height) != key || m == (Move{}) {
 			return fmt.Errorf("move %q of %s in, %s out", key, m.In, m.Out)
 		}
 	}

@@ -154,74 +154,6 @@ type State struct {
 	poolAt    []string            // where coins of Bitcoin's pool vault are; likewise
 }
 
-// Watch is an address of ours that chain followers look for.
-type Watch struct {
-	Chain   string       `cbor:"1,keyasint"`
-	Address string       `cbor:"2,keyasint"` // canonical text of the chain
-	Path    address.Path `cbor:"3,keyasint"`
-	Key     string       `cbor:"4,keyasint"`
-	Pub     []byte       `cbor:"5,keyasint"` // compressed child public key
-	Account AccountID    `cbor:"6,keyasint"` // empty for vaults
-	Purpose Purpose      `cbor:"7,keyasint"`
-	From    uint64       `cbor:"8,keyasint"` // chain height from which it is effective
-}
-
-// Coin is a Bitcoin output under the pool key.
-type Coin struct {
-	Outpoint string    `cbor:"1,keyasint"` // "txid:vout"
-	Sats     uint64    `cbor:"2,keyasint"`
-	Address  string    `cbor:"3,keyasint"`
-	Height   uint64    `cbor:"4,keyasint"` // of its block; 0: unconfirmed change
-	State    CoinState `cbor:"5,keyasint"`
-	Batch    uint64    `cbor:"6,keyasint"` // that froze it
-	Frozen   uint64    `cbor:"7,keyasint"` // ledger time when it was frozen
-	Heir     uint64    `cbor:"8,keyasint"` // CoinHeir: the outflow that is paid from it or not at all
-	Number   uint64    `cbor:"9,keyasint"` // the how-manieth that came from outside, from 1; 0: an output of a transaction of ours
-}
-
-// CoinState of spec outflows §6.2 I4.
-type CoinState uint8
-
-const (
-	CoinAvailable CoinState = 1
-	CoinFrozen    CoinState = 2
-	CoinSuspended CoinState = 3
-	CoinSpent     CoinState = 4 // by a final transaction of ours, before its deposit counts again; not in custody
-	CoinReusable  CoinState = 6 // of transactions that may still confirm, and never an anchor (spec: outflows §3.7)
-	CoinHeir      CoinState = 5 // kept as the next anchor of an outflow that was proven unpaid
-)
-
-// Sender is an Ethereum account of ours. The ledger owns its sequence: it is
-// assigned at plan, strictly contiguous, never re-read from a node.
-type Sender struct {
-	Address string    `cbor:"1,keyasint"`
-	Next    uint64    `cbor:"2,keyasint"` // sequence of the next transaction
-	Open    uint64    `cbor:"3,keyasint"` // batches in flight
-	Float   fixed.Int `cbor:"4,keyasint"` // wei for gas: of a vault the operators', of a deposit address what was sent for its sweeps
-	Booked  bool      `cbor:"5,keyasint"` // the genesis float has arrived
-	Due     fixed.Int `cbor:"6,keyasint"` // wei spent beyond Float, until the facts that bring it are counted
-
-	// Deposit addresses only, in wei, since genesis (native.go).
-	Received fixed.Int `cbor:"7,keyasint"`  // native deposits that counted
-	Unswept  fixed.Int `cbor:"8,keyasint"`  // of Received what is still there, the pool's
-	Gas      fixed.Int `cbor:"9,keyasint"`  // brought by final gas transfers of ours
-	Spent    fixed.Int `cbor:"10,keyasint"` // taken by its own final transactions, value and fee
-	Settled  uint64    `cbor:"11,keyasint"` // height of the newest of all these
-	GasOpen  uint64    `cbor:"12,keyasint"` // gas transfers to it that are not final
-
-	Swept uint64 `cbor:"13,keyasint,omitempty"` // ledger time when its last sweep ended, ms (from rules version 3 on)
-}
-
-// Senders has no row for an account's address before it first does something:
-// there are two for every account.
-type Senders struct{ table[string, Sender] }
-
-func (t *Senders) at(address string) Sender {
-	s, _ := t.get(address)
-	s.Address = address
-	return s
-}
-
 // Time is ledger time in whole seconds, rounded down: the clock of lending.
 func (s *State) Time() uint64 { return s.Millis / 1000 }
 
@@ -252,16 +184,16 @@ func (s *State) View() *State {
 func (s *State) share() {
 	s.Pools.rw.Share()
 	s.Accounts.rw.Share()
-	s.Watched.share()
+	s.Watched.rw.Share()
 	s.Outflows.share()
-	s.Senders.share()
+	s.Senders.rw.Share()
 	s.Seats.share()
 	s.Prices.share()
 	s.Rates.share()
 	s.Tips.share()
 	s.Tally.share()
 	s.Suspense.share()
-	s.Inflows.share()
+	s.Inflows.rw.Share()
 	s.Batches.share()
 	s.Coins.share()
 	s.Keys.share()
@@ -332,7 +264,7 @@ func (s *State) admit() error {
 		return errors.New("the ledger state does not match its genesis")
 	}
 	s.list()
-	s.findVaults()
+	s.custody().FindVaults()
 	if err := s.Check(); err != nil {
 		return err
 	}

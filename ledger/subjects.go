@@ -4,6 +4,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/committee"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
@@ -124,4 +125,30 @@ func (h *lendingHost) Synced(id AccountID) *lending.State { return (*State)(h).s
 
 func (h *lendingHost) TheftCoverWith(pool string, amount fixed.Int) uint64 {
 	return (*State)(h).theftCoverWith(pool, amount)
+}
+
+func (s *State) custody() *custody.State { v := s.custodyPart(); return &v }
+
+func (s *State) custodyPart() custody.State {
+	return custody.State{
+		Env:          s.env(),
+		Tips:         &s.Tips.rw,
+		Inflows:      &s.Inflows.rw,
+		Watched:      &s.Watched.rw,
+		Coins:        &s.Coins.rw,
+		Senders:      &s.Senders.rw,
+		OutflowsHalt: &s.OutflowsHalt,
+		Keys:         &s.Keys.rw,
+		Recent:       &s.Recent.rw,
+		Solvency:     &s.Solvency.rw,
+		Moves:        &s.Moves.rw,
+		CoinsIn:      &s.CoinsIn,
+		Panics:       &s.Panics,
+		VaultKeys:    &s.vaultKeys,
+		PoolAt:       &s.poolAt,
+	}
+}
+
+func (x *execution) custody() *custody.Execution {
+	return &custody.Execution{Emitter: core.Emitter{Events: &x.events}, State: x.s.custody()}
 }

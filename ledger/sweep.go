@@ -119,7 +119,7 @@ func (s *State) mergeSmallest(ids []string) []string {
 
 func (s *State) largestFirst(ids []string) []string {
 	ids = slices.Clone(ids)
-	slices.SortStableFunc(ids, func(a, b string) int { return s.Inflows.row(b).Amount.Cmp(s.Inflows.row(a).Amount) })
+	slices.SortStableFunc(ids, func(a, b string) int { return s.Inflows.rw.Row(b).Amount.Cmp(s.Inflows.rw.Row(a).Amount) })
 	return ids
 }
 
@@ -321,7 +321,7 @@ func (x *execution) requestSweepEstimates(t *sweepTurn, key string) bool {
 func (s *State) afterReverts(least fixed.Int, ids []string) fixed.Int {
 	reverts := uint64(1)
 	for _, id := range ids {
-		reverts = max(reverts, s.Inflows.row(id).Reverts)
+		reverts = max(reverts, s.Inflows.rw.Row(id).Reverts)
 	}
 	least, err := fixed.Mul(least, fixed.New(1<<min(reverts-1, 63)))
 	if err != nil {

@@ -324,7 +324,7 @@ func TestEmptyFloatQueuesNoSweep(t *testing.T) {
 	if _, _, _, short := c.s.SweepLacksFloat(at, "usdt.eth"); !short {
 		t.Error("the depositor is not told why")
 	}
-	c.s.Senders.put(gas.Address, c.s.Senders.at(gas.Address).receive(etherCore))
+	c.s.Senders.put(gas.Address, c.s.Senders.at(gas.Address).Receive(etherCore))
 	if c.rounds(4); c.s.Waiting.len() != 0 {
 		t.Errorf("after the refill %d addresses wait", c.s.Waiting.len())
 	}

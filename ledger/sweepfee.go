@@ -213,7 +213,7 @@ func (x *execution) collectCharge(o Outflow, kept fixed.Int) fixed.Int {
 	case charge.IsZero():
 	case a.Token == "":
 		hot, _ := s.Vault(a.Chain, address.RoleHot)
-		s.Senders.put(hot.Address, s.Senders.at(hot.Address).receive(charge))
+		s.Senders.put(hot.Address, s.Senders.at(hot.Address).Receive(charge))
 	default:
 		s.lending().Sync()
 		x.bookFee(o.Asset, charge, fixed.Int{})

@@ -11,7 +11,7 @@ import (
 // lessFees is an amount less all that was deducted from an account's deposits.
 func (c *cluster) lessFees(id AccountID, units string) fixed.Int {
 	left := n(units)
-	for _, in := range c.s.Inflows.all() {
+	for _, in := range c.s.Inflows.All() {
 		if in.Account == id {
 			left = must(fixed.Sub(left, in.Fee))
 		}

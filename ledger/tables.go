@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"iter"
 
+	"github.com/coffer-network/coffer/ledger/internal/custody"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
@@ -68,3 +69,53 @@ func (t *Pools) get(id string) (Pool, bool) { return t.rw.Get(id) }
 func (t *Pools) at(id string) Pool          { return t.rw.At(id) }
 func (t *Pools) has(id string) bool         { return t.rw.Has(id) }
 func (t *Pools) put(id string, p Pool)      { t.rw.Put(id, p) }
+
+// Watches are the cluster's addresses, numbered in the order of their registration.
+type Watches struct{ rw custody.Watches }
+
+// Get returns the watch of a "chain/address".
+func (t *Watches) Get(key string) (Watch, bool) { return t.rw.Get(key) }
+
+// Number returns the "chain/address" with a number.
+func (t *Watches) Number(n uint64) (string, bool) { return t.rw.Number(n) }
+
+func (t *Watches) All() iter.Seq2[string, Watch] { return t.rw.All() }
+func (t *Watches) Len() int                      { return t.rw.Len() }
+func (t Watches) MarshalCBOR() ([]byte, error)   { return t.rw.MarshalCBOR() }
+func (t *Watches) UnmarshalCBOR(b []byte) error  { return t.rw.UnmarshalCBOR(b) }
+
+func (t *Watches) get(key string) (Watch, bool) { return t.rw.Get(key) }
+func (t *Watches) at(key string) Watch          { return t.rw.At(key) }
+func (t *Watches) has(key string) bool          { return t.rw.Has(key) }
+
+// Inflows is the table of all attested deposits.
+type Inflows struct{ rw custody.Inflows }
+
+func (t *Inflows) Get(k string) (Inflow, bool)             { return t.rw.Get(k) }
+func (t *Inflows) All() iter.Seq2[string, Inflow]          { return t.rw.All() }
+func (t *Inflows) From(k string) iter.Seq2[string, Inflow] { return t.rw.From(k) }
+func (t *Inflows) Len() int                                { return t.rw.Len() }
+func (t Inflows) IsZero() bool                             { return t.rw.IsZero() }
+func (t Inflows) MarshalCBOR() ([]byte, error)             { return t.rw.MarshalCBOR() }
+func (t *Inflows) UnmarshalCBOR(b []byte) error            { return t.rw.UnmarshalCBOR(b) }
+
+func (t *Inflows) get(k string) (Inflow, bool) { return t.rw.Get(k) }
+func (t *Inflows) at(k string) Inflow          { return t.rw.At(k) }
+func (t *Inflows) has(k string) bool           { return t.rw.Has(k) }
+func (t *Inflows) put(k string, v Inflow)      { t.rw.Put(k, v) }
+
+// Senders is the table of the cluster's addresses that have sent or hold something.
+type Senders struct{ rw custody.Senders }
+
+func (t *Senders) Get(k string) (Sender, bool)             { return t.rw.Get(k) }
+func (t *Senders) All() iter.Seq2[string, Sender]          { return t.rw.All() }
+func (t *Senders) From(k string) iter.Seq2[string, Sender] { return t.rw.From(k) }
+func (t *Senders) Len() int                                { return t.rw.Len() }
+func (t Senders) IsZero() bool                             { return t.rw.IsZero() }
+func (t Senders) MarshalCBOR() ([]byte, error)             { return t.rw.MarshalCBOR() }
+func (t *Senders) UnmarshalCBOR(b []byte) error            { return t.rw.UnmarshalCBOR(b) }
+
+func (t *Senders) get(k string) (Sender, bool) { return t.rw.Get(k) }
+func (t *Senders) at(k string) Sender          { return t.rw.At(k) }
+func (t *Senders) has(k string) bool           { return t.rw.Has(k) }
+func (t *Senders) put(k string, v Sender)      { t.rw.Put(k, v) }

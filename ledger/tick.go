@@ -2,7 +2,6 @@ package ledger
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -37,7 +36,7 @@ func (x *execution) tick() {
 			x.s.lending().RefreshRates()
 			x.noteDips()
 			x.s.lending().ForgetSeen()
-			x.s.forgetRecent()
+			x.s.custody().ForgetRecent()
 			x.refillCaps()
 			x.forgetWanted()
 			x.forgetGas()
@@ -72,11 +71,11 @@ func (x *execution) tick() {
 	if s = x.s; s.Opening != nil {
 		return // an epoch is flipping: nothing is planned
 	}
-	if !s.broken() { // a halt of outflows is no reason to keep a traitor's seat
+	if !s.custody().Broken() { // a halt of outflows is no reason to keep a traitor's seat
 		x.task("epoch", (*execution).planEpoch)
 	}
 	if s = x.s; s.OutflowsHalt != "" {
-		if !s.broken() && !s.Catching {
+		if !s.custody().Broken() && !s.Catching {
 			x.task("retry", (*execution).retryKeys)
 		}
 		return
@@ -241,9 +240,6 @@ func (x *execution) plan(o Outflow) Code {
 	return x.planNumbered(o)
 }
 
-// broken: the halt is a mistake of ours. What broke stays off until a vote.
-func (s *State) broken() bool { return strings.HasPrefix(s.OutflowsHalt, string(Broken)) }
-
 // gaveUp: at f+1 words, one of them honest, the next attempt is planned; that of a
 // resharing already by the word of one who needs a share of it and has none.
 //
@@ -278,7 +274,7 @@ func (x *execution) gaveUp(m MemberID, g GaveUp) Code {
 	b.Attempts = slices.Clone(b.Attempts)
 	b.Attempts[len(b.Attempts)-1] = a
 	s.Batches.put(b.ID, b)
-	halted := s.OutflowsHalt != "" && (b.Kind == BatchPay || s.broken())
+	halted := s.OutflowsHalt != "" && (b.Kind == BatchPay || s.custody().Broken())
 	if (len(a.Gave) >= e.F+1 || s.committee().Lost(b)) && !halted && s.Opening == nil && !s.Catching {
 		x.again(b, true)
 	}

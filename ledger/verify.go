@@ -77,11 +77,11 @@ func (s *State) VerifySpend(batch, k uint64, spends []string, pays []Payment) er
 // verifyChange: whatever a Bitcoin transaction pays beyond its outflows goes to
 // the vault, at any of its addresses, and what it leaves to the miners is within bounds.
 func (s *State) verifyChange(b Batch, spends []string, pays, left []Payment) error {
-	if _, ok := s.vaultOf(b); !ok {
+	if _, ok := s.custody().VaultOf(b); !ok {
 		return fmt.Errorf("batch %d has no vault", b.ID)
 	}
 	for _, p := range left {
-		if !s.isVault(b.Vault, p.To) {
+		if !s.custody().IsVault(b.Vault, p.To) {
 			return fmt.Errorf("batch %d: the transaction pays %s sats to %s, which is neither a payout nor the vault", b.ID, p.Amount, p.To)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
 // This file is the whole-ledger test's model of time, markets and chains. It derives its facts
@@ -147,7 +148,7 @@ func (w *wholeWorld) bringFloats() {
 			switch v, ok := w.s.Vault(c.Name, role); {
 			case !ok || w.outages[c.Name]:
 			case w.s.FloatWanted(v):
-				w.transfer(v, btcAsset, must(fixed.MulDivCeil(c.Float, fixed.New(1), fixed.New(2))))
+				w.transfer(v, custody.BtcAsset, must(fixed.MulDivCeil(c.Float, fixed.New(1), fixed.New(2))))
 			case address.ChainOf(c.Name).Float && !w.s.Senders.at(v.Address).Booked:
 				w.agree(KindFloat, FloatFact{Chain: c.Name, Address: v.Address, Amount: c.Float})
 			}

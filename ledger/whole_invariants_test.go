@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
 // This file is what the whole-ledger test demands after every command and step.
@@ -72,7 +74,7 @@ func (w *wholeWorld) checkInvariants() {
 	if err := w.s.Check(); err != nil {
 		w.fail("Check fails", "%v", err)
 	}
-	for _, path := range vaults() {
+	for _, path := range custody.Vaults() {
 		vault, _ := w.s.Vault(path.Chain, path.Role)
 		if open := w.s.Senders.at(vault.Address).Open; open > 0 && !w.s.busyOn(path.Chain) && w.s.Genesis.Version >= repairedRules {
 			w.fail("a vault has lost a slot", "%d transactions of the %s vault on %s count as open, and none is", open, path.Role, path.Chain)

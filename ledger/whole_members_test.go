@@ -10,6 +10,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/committee"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
 // This file is what the members of the whole-ledger test do: votes, changes of the committee
@@ -222,10 +223,10 @@ func (w *wholeWorld) cancelPayment(b Batch) {
 
 func (w *wholeWorld) topUp() {
 	w.losses = true
-	if w.s.Pools.at(btcAsset).Cash.IsZero() {
-		w.supply(w.user().id, btcAsset, fixed.New(10*BoostLimit))
+	if w.s.Pools.at(custody.BtcAsset).Cash.IsZero() {
+		w.supply(w.user().id, custody.BtcAsset, fixed.New(10*BoostLimit))
 	}
-	w.decideAct(ProposeTopUp, OutflowAct{Amount: w.around(pickOne(w, fixed.New(BoostLimit), fixed.New(2*BoostLimit), w.s.Pools.at(btcAsset).Cash))})
+	w.decideAct(ProposeTopUp, OutflowAct{Amount: w.around(pickOne(w, fixed.New(BoostLimit), fixed.New(2*BoostLimit), w.s.Pools.at(custody.BtcAsset).Cash))})
 }
 
 // refillFloat sends the native coin to a vault and votes to book it as float.
@@ -242,9 +243,9 @@ func (w *wholeWorld) refillFloat() {
 
 // bookCoins sends coins to a vault and votes to book them for the treasury, or as Bitcoin's float.
 func (w *wholeWorld) bookCoins() {
-	asset := pickOne(w, btcAsset, w.asset())
+	asset := pickOne(w, custody.BtcAsset, w.asset())
 	amount := pickOne(w, w.amount(asset), w.worth(asset, 100))
-	if asset != btcAsset {
+	if asset != custody.BtcAsset {
 		w.reportBalance(asset, address.RoleHot, amount, fixed.Int{})
 		w.decideAct(ProposeBook, OutflowAct{Asset: asset, Amount: w.around(amount)})
 		return
@@ -414,7 +415,7 @@ func (w *wholeWorld) waive() {
 func (w *wholeWorld) lockExternalBond() {
 	w.say(w.member(), KindBondKey, BondKey{Key: pickOne(w, bondKeys[3:]...)})
 	if at := pickOne(w, w.s.Vouchers.keys()...); at != "" {
-		w.transfer(w.s.Watched.at(Bitcoin+"/"+at), btcAsset, w.around(fixed.New(minBondSats)))
+		w.transfer(w.s.Watched.at(Bitcoin+"/"+at), custody.BtcAsset, w.around(fixed.New(minBondSats)))
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
 // This file is what the users of the whole-ledger test do: requests and deposits, with a
@@ -46,7 +47,7 @@ func (w *wholeWorld) amount(asset string) fixed.Int {
 		p.Param.MinSupply, p.Param.MinWithdraw, p.Param.SupplyCap, p.Cash, p.Deficit, fee, swept, swept, hour,
 		must(fixed.Add(fee, fixed.New(address.ChainOf(p.Chain).Least))),
 	}
-	if asset == btcAsset {
+	if asset == custody.BtcAsset {
 		limits = append(limits, fixed.New(BoostLimit))
 	}
 	limit, _ := pickWhere(w, limits, func(v fixed.Int) bool { return !v.IsZero() })
@@ -411,7 +412,7 @@ func (w *wholeWorld) removePayee() {
 }
 
 func (w *wholeWorld) redeem() {
-	w.ask(w.user(), address.Command{Action: address.ActionRedeem, To: w.newPayee(btcAsset, payeePlain)})
+	w.ask(w.user(), address.Command{Action: address.ActionRedeem, To: w.newPayee(custody.BtcAsset, payeePlain)})
 }
 
 func (w *wholeWorld) requirePayoutList() {

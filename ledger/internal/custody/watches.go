@@ -1,4 +1,4 @@
-package ledger
+package custody
 
 import (
 	"crypto/sha256"
@@ -11,6 +11,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/internal/batches"
+	"github.com/coffer-network/coffer/ledger/internal/committee"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
@@ -20,30 +21,30 @@ import (
 // the root. Each account has two on every chain: rows are packed (rows.go), and
 // addresses are their 20 bytes.
 type Watches struct {
-	rows   storage.Rows // by watchKey: packed watch
+	Rows   storage.Rows // by watchKey: packed watch
 	log    storage.Rows // by number, 4 bytes: watchKey
-	n      uint64
-	head   Hash // of all rows, in order of their numbers
-	shared bool // somebody else may see the pages: see table
+	N      uint64
+	head   core.Hash // of all rows, in order of their numbers
+	shared bool      // somebody else may see the pages: see table
 }
 
-// share is table.share.
-func (t *Watches) share() { t.shared = true }
+// Share is table.share.
+func (t *Watches) Share() { t.shared = true }
 
-// put registers an address that is not registered yet.
-func (t *Watches) put(w Watch) { t.add(watchKey(w.Chain+"/"+w.Address), string(packWatch(w))) }
+// Put registers an address that is not registered yet.
+func (t *Watches) Put(w Watch) { t.add(watchKey(w.Chain+"/"+w.Address), string(packWatch(w))) }
 
 func (t *Watches) add(key, packed string) {
 	switch {
-	case t.rows.Count == 0:
-		t.rows, t.log = storage.NewRows(), storage.NewRows()
+	case t.Rows.Count == 0:
+		t.Rows, t.log = storage.NewRows(), storage.NewRows()
 	case t.shared:
-		t.rows, t.log = t.rows.Copy(), t.log.Copy()
+		t.Rows, t.log = t.Rows.Copy(), t.log.Copy()
 	}
 	t.shared = false
-	t.rows.Set(key, []byte(packed))
-	t.log.Set(string(binary.BigEndian.AppendUint32(nil, uint32(t.n))), []byte(key))
-	t.n++
+	t.Rows.Set(key, []byte(packed))
+	t.log.Set(string(binary.BigEndian.AppendUint32(nil, uint32(t.N))), []byte(key))
+	t.N++
 	h := sha256.New()
 	h.Write(t.head[:])
 	h.Write([]byte{byte(len(key))})
@@ -52,62 +53,59 @@ func (t *Watches) add(key, packed string) {
 	h.Sum(t.head[:0])
 }
 
-// Get returns the watch of a "chain/address".
-func (t *Watches) Get(key string) (Watch, bool) { return t.get(key) }
-
-func (t *Watches) get(key string) (Watch, bool) {
-	if t.rows.Count == 0 {
+func (t *Watches) Get(key string) (Watch, bool) {
+	if t.Rows.Count == 0 {
 		return Watch{}, false
 	}
-	packed, ok := t.rows.Get(watchKey(key))
+	packed, ok := t.Rows.Get(watchKey(key))
 	if !ok {
 		return Watch{}, false
 	}
-	return must(unpackWatch(key, packed)), true
+	return storage.Must(UnpackWatch(key, packed)), true
 }
 
-// at returns the watch, or one without any field.
-func (t *Watches) at(key string) Watch { w, _ := t.get(key); return w }
+// At returns the watch, or one without any field.
+func (t *Watches) At(key string) Watch { w, _ := t.Get(key); return w }
 
-func (t *Watches) has(key string) bool {
-	if t.rows.Count == 0 {
+func (t *Watches) Has(key string) bool {
+	if t.Rows.Count == 0 {
 		return false
 	}
-	_, ok := t.rows.Get(watchKey(key))
+	_, ok := t.Rows.Get(watchKey(key))
 	return ok
 }
 
 // Len is how many were registered: the next number.
-func (t *Watches) Len() int { return int(t.n) }
+func (t *Watches) Len() int { return int(t.N) }
 
 // Number returns the "chain/address" with a number.
 func (t *Watches) Number(n uint64) (string, bool) {
-	if n >= t.n || t.log.Count == 0 {
+	if n >= t.N || t.log.Count == 0 {
 		return "", false
 	}
 	key, ok := t.log.Get(string(binary.BigEndian.AppendUint32(nil, uint32(n))))
-	return watchName(key), ok
+	return WatchName(key), ok
 }
 
 // All walks in the order of numbers.
 func (t *Watches) All() iter.Seq2[string, Watch] {
 	return func(yield func(string, Watch) bool) {
-		for r := range t.packedRows() {
-			name := watchName(string(r.Key))
-			if !yield(name, must(unpackWatch(name, string(r.Packed)))) {
+		for r := range t.PackedRows() {
+			name := WatchName(string(r.Key))
+			if !yield(name, storage.Must(UnpackWatch(name, string(r.Packed)))) {
 				return
 			}
 		}
 	}
 }
 
-func (t *Watches) packedRows() iter.Seq[storage.PackedRow] {
+func (t *Watches) PackedRows() iter.Seq[storage.PackedRow] {
 	return func(yield func(storage.PackedRow) bool) {
 		if t.log.Count == 0 {
 			return
 		}
 		for _, key := range t.log.From("") {
-			packed, _ := t.rows.Get(key)
+			packed, _ := t.Rows.Get(key)
 			if !yield(storage.PackedRow{Key: []byte(key), Packed: []byte(packed)}) {
 				return
 			}
@@ -115,20 +113,20 @@ func (t *Watches) packedRows() iter.Seq[storage.PackedRow] {
 	}
 }
 
-// bare is t without its rows: what stands for them under a root, and before them
+// Bare is t without its rows: what stands for them under a root, and before them
 // in a snapshot.
-func (t *Watches) bare() Watches { return Watches{n: t.n, head: t.head} }
+func (t *Watches) Bare() Watches { return Watches{N: t.N, head: t.head} }
 
-// load adds rows in the order of their numbers, each in its one form.
-func (t *Watches) load(list []storage.PackedRow) error {
+// Load adds rows in the order of their numbers, each in its one form.
+func (t *Watches) Load(list []storage.PackedRow) error {
 	for _, r := range list {
 		key, packed := string(r.Key), string(r.Packed)
 		if len(key) < 2 || len(key) > storage.MaxKeyBytes || len(packed) > maxWatch {
 			return fmt.Errorf("address %x: %w", key, errWatch)
 		}
-		name := watchName(key)
-		w, err := unpackWatch(name, packed)
-		if err != nil || watchKey(name) != key || string(packWatch(w)) != packed || t.has(name) {
+		name := WatchName(key)
+		w, err := UnpackWatch(name, packed)
+		if err != nil || watchKey(name) != key || string(packWatch(w)) != packed || t.Has(name) {
 			return fmt.Errorf("address %q: %w", name, errWatch)
 		}
 		t.add(key, packed)
@@ -136,10 +134,10 @@ func (t *Watches) load(list []storage.PackedRow) error {
 	return nil
 }
 
-// check: all rows are there.
-func (t *Watches) check() error {
-	if uint64(t.rows.Count) != t.n || uint64(t.log.Count) != t.n {
-		return fmt.Errorf("%d addresses, %d numbers, %d were registered", t.rows.Count, t.log.Count, t.n)
+// Check: all rows are there.
+func (t *Watches) Check() error {
+	if uint64(t.Rows.Count) != t.N || uint64(t.log.Count) != t.N {
+		return fmt.Errorf("%d addresses, %d numbers, %d were registered", t.Rows.Count, t.log.Count, t.N)
 	}
 	return nil
 }
@@ -163,14 +161,14 @@ var watchNetworks = []string{address.Mainnet, address.Testnet, address.Regtest}
 
 // watchKey is the key of a "chain/address".
 func watchKey(name string) string {
-	if hexes, ok := strings.CutPrefix(name, Ethereum+"/0x"); ok && len(hexes) == 40 {
+	if hexes, ok := strings.CutPrefix(name, core.Ethereum+"/0x"); ok && len(hexes) == 40 {
 		if b, err := hex.DecodeString(hexes); err == nil {
-			if key := string(append([]byte{watchEthereum}, b...)); watchName(key) == name {
+			if key := string(append([]byte{watchEthereum}, b...)); WatchName(key) == name {
 				return key
 			}
 		}
 	}
-	if addr, ok := strings.CutPrefix(name, Bitcoin+"/"); ok {
+	if addr, ok := strings.CutPrefix(name, core.Bitcoin+"/"); ok {
 		for i, network := range watchNetworks {
 			script, err := address.ScriptOf(network, addr)
 			switch {
@@ -185,17 +183,17 @@ func watchKey(name string) string {
 	return string(watchText) + name
 }
 
-// watchName is the "chain/address" of a key.
-func watchName(key string) string {
+// WatchName is the "chain/address" of a key.
+func WatchName(key string) string {
 	switch i := int(key[0]) - watchBitcoin; {
 	case len(key) == 1+32 && key[0] >= watchTaproot && int(key[0]-watchTaproot) < len(watchNetworks):
-		return Bitcoin + "/" + must(address.AddressOf(watchNetworks[key[0]-watchTaproot], append([]byte{opTaproot, 32}, key[1:]...)))
+		return core.Bitcoin + "/" + storage.Must(address.AddressOf(watchNetworks[key[0]-watchTaproot], append([]byte{opTaproot, 32}, key[1:]...)))
 	case key[0] == watchText || len(key) != 21:
 		return key[1:]
 	case key[0] == watchEthereum:
-		return Ethereum + "/" + address.EthereumAddress([20]byte([]byte(key[1:])))
+		return core.Ethereum + "/" + address.EthereumAddress([20]byte([]byte(key[1:])))
 	case i >= 0 && i < len(watchNetworks):
-		return Bitcoin + "/" + must(address.AddressOf(watchNetworks[i], append([]byte{0, 20}, key[1:]...)))
+		return core.Bitcoin + "/" + storage.Must(address.AddressOf(watchNetworks[i], append([]byte{0, 20}, key[1:]...)))
 	}
 	return key[1:]
 }
@@ -204,14 +202,14 @@ func watchName(key string) string {
 // otherWatch and its CBOR.
 const (
 	usualWatch = 1
-	otherWatch = 2
+	OtherWatch = 2
 	pubBytes   = 33
 )
 
-// accountPath is where an account's address on a chain is derived.
-func accountPath(id [16]byte, chain string, purpose Purpose) address.Path {
+// AccountPath is where an account's address on a chain is derived.
+func AccountPath(id [16]byte, chain string, purpose core.Purpose) address.Path {
 	p := address.Path{Chain: chain, Role: address.ChainOf(chain).Deposit, Subaccount: address.DepositSubaccount(id)}
-	if purpose == PurposeRepay {
+	if purpose == core.PurposeRepay {
 		p.Subaccount = address.RepaySubaccount(id)
 	}
 	return p
@@ -219,10 +217,10 @@ func accountPath(id [16]byte, chain string, purpose Purpose) address.Path {
 
 func packWatch(w Watch) []byte {
 	id, err := core.HexBytes16(w.Account)
-	path := accountPath(id, w.Chain, w.Purpose)
+	path := AccountPath(id, w.Chain, w.Purpose)
 	path.Counter = w.Path.Counter
-	if err != nil || core.Hex16(id) != w.Account || w.Path != path || w.Key != KeyECDSA1 || len(w.Pub) != pubBytes {
-		return append([]byte{otherWatch}, Marshal(w)...)
+	if err != nil || core.Hex16(id) != w.Account || w.Path != path || w.Key != committee.KeyECDSA1 || len(w.Pub) != pubBytes {
+		return append([]byte{OtherWatch}, storage.Marshal(w)...)
 	}
 	b := append(make([]byte, 0, 1+16+1+1+5+pubBytes), usualWatch)
 	b = append(b, id[:]...)
@@ -232,15 +230,15 @@ func packWatch(w Watch) []byte {
 	return binary.AppendUvarint(b, w.From)
 }
 
-// unpackWatch reads what packWatch wrote, and a few forms more, which whoever
+// UnpackWatch reads what packWatch wrote, and a few forms more, which whoever
 // loads it finds by packing it again.
-func unpackWatch(name, packed string) (w Watch, err error) {
+func UnpackWatch(name, packed string) (w Watch, err error) {
 	chain, addr, ok := strings.Cut(name, "/")
 	if !ok || packed == "" {
 		return w, errWatch
 	}
-	if packed[0] == otherWatch {
-		if err := Unmarshal([]byte(packed[1:]), &w); err != nil || w.Chain != chain || w.Address != addr {
+	if packed[0] == OtherWatch {
+		if err := storage.Unmarshal([]byte(packed[1:]), &w); err != nil || w.Chain != chain || w.Address != addr {
 			return Watch{}, errWatch
 		}
 		return w, nil
@@ -249,8 +247,8 @@ func unpackWatch(name, packed string) (w Watch, err error) {
 	if packed[0] != usualWatch || len(packed) < head {
 		return w, errWatch
 	}
-	id, purpose := [16]byte([]byte(packed[1:17])), Purpose(packed[17])
-	w = Watch{Chain: chain, Address: addr, Path: accountPath(id, chain, purpose), Key: KeyECDSA1, Pub: []byte(packed[18:head]), Account: core.Hex16(id), Purpose: purpose}
+	id, purpose := [16]byte([]byte(packed[1:17])), core.Purpose(packed[17])
+	w = Watch{Chain: chain, Address: addr, Path: AccountPath(id, chain, purpose), Key: committee.KeyECDSA1, Pub: []byte(packed[18:head]), Account: core.Hex16(id), Purpose: purpose}
 	rest := packed[head:]
 	for _, to := range []*uint64{&w.Path.Counter, &w.From} {
 		n, size := storage.Uvarint(rest)
@@ -269,14 +267,14 @@ func unpackWatch(name, packed string) (w Watch, err error) {
 type watchesCBOR struct {
 	_    struct{} `cbor:",toarray"`
 	N    uint64
-	Head Hash
+	Head core.Hash
 	Rows []storage.PackedRow
 }
 
 // MarshalCBOR writes number, hash and rows.
 func (t Watches) MarshalCBOR() ([]byte, error) {
-	c := watchesCBOR{N: t.n, Head: t.head}
-	for r := range t.packedRows() {
+	c := watchesCBOR{N: t.N, Head: t.head}
+	for r := range t.PackedRows() {
 		c.Rows = append(c.Rows, r)
 	}
 	return storage.EncMode.Marshal(c)
@@ -288,22 +286,45 @@ func (t *Watches) UnmarshalCBOR(b []byte) error {
 	if err := storage.DecMode.Unmarshal(b, &c); err != nil {
 		return err
 	}
-	*t = Watches{n: c.N, head: c.Head}
+	*t = Watches{N: c.N, head: c.Head}
 	if len(c.Rows) == 0 {
 		return nil
 	}
-	return t.fill(func(w *Watches) error { return w.load(c.Rows) })
+	return t.Fill(func(w *Watches) error { return w.Load(c.Rows) })
 }
 
-// fill gives a bare table its rows.
-func (t *Watches) fill(load func(*Watches) error) error {
+// Fill gives a bare table its rows.
+func (t *Watches) Fill(load func(*Watches) error) error {
 	var w Watches
 	if err := load(&w); err != nil {
 		return err
 	}
-	if w.n != t.n || w.head != t.head {
-		return fmt.Errorf("the hash of %d addresses does not match the recorded hash of %d addresses", w.n, t.n)
+	if w.N != t.N || w.head != t.head {
+		return fmt.Errorf("the hash of %d addresses does not match the recorded hash of %d addresses", w.N, t.N)
 	}
 	*t = w
 	return nil
+}
+
+// Watch is an address of ours that chain followers look for.
+type Watch struct {
+	Chain   string         `cbor:"1,keyasint"`
+	Address string         `cbor:"2,keyasint"` // canonical text of the chain
+	Path    address.Path   `cbor:"3,keyasint"`
+	Key     string         `cbor:"4,keyasint"`
+	Pub     []byte         `cbor:"5,keyasint"` // compressed child public key
+	Account core.AccountID `cbor:"6,keyasint"` // empty for vaults
+	Purpose core.Purpose   `cbor:"7,keyasint"`
+	From    uint64         `cbor:"8,keyasint"` // chain height from which it is effective
+}
+
+// PaidAt is how an address of ours is paid in every asset: the one that it is watched by may be
+// the native coin's alone.
+func (w Watch) PaidAt() string {
+	return address.ChainOf(w.Chain).PaidAt(w.Address, w.Pub, w.Path.Subaccount)
+}
+
+// WatchedAt is the address of ours that a text names, in whichever of its forms.
+func (s *State) WatchedAt(chain, text string) (Watch, bool) {
+	return s.Watched.Get(chain + "/" + address.ChainOf(chain).Watched(text))
 }

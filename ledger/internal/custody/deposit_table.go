@@ -1,0 +1,72 @@
+package custody
+
+import (
+	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/storage"
+)
+
+// Inflows is the table of all attested deposits. It indexes those that are not credited yet, and
+// those that were undone, by their account. The indexes follow from the rows, so they are in no
+// snapshot and no root.
+type Inflows struct {
+	storage.Table[string, core.Inflow]
+	incoming storage.Table[string, struct{}] // "account/inflow"
+	undone   storage.Table[string, struct{}] // "account/inflow"
+}
+
+func (t *Inflows) Put(id string, in core.Inflow) {
+	if old := t.Row(id); old != nil && old.Incoming() {
+		t.incoming.Delete(old.Account + "/" + id)
+	} else if old != nil && old.State == core.InflowUndone {
+		t.undone.Delete(old.Account + "/" + id)
+	}
+	t.index(id, in)
+	t.Table.Put(id, in)
+}
+
+func (t *Inflows) index(id string, in core.Inflow) {
+	if in.Incoming() {
+		t.incoming.Put(in.Account+"/"+id, struct{}{})
+	} else if in.State == core.InflowUndone {
+		t.undone.Put(in.Account+"/"+id, struct{}{})
+	}
+}
+
+func (t *Inflows) Share() {
+	t.Table.Share()
+	t.incoming.Share()
+	t.undone.Share()
+}
+
+// UnmarshalCBOR reads the rows and builds their indexes.
+func (t *Inflows) UnmarshalCBOR(b []byte) error {
+	*t = Inflows{}
+	if err := t.Table.UnmarshalCBOR(b); err != nil {
+		return err
+	}
+	for id, in := range t.All() {
+		t.index(id, in)
+	}
+	return nil
+}
+
+// Incoming returns an account's deposits that are attested and not credited yet, because they
+// wait for their sweep or are in one. They are sorted by id.
+func (s *State) Incoming(id core.AccountID) []core.Inflow {
+	var all []core.Inflow
+	for _, inflow := range storage.KeysBelow(&s.Inflows.incoming, id+"/", s.Inflows.incoming.Len()) {
+		all = append(all, s.Inflows.At(inflow))
+	}
+	return all
+}
+
+// ExpectedBack returns an account's deposits that were undone and usually confirm again.
+func (s *State) ExpectedBack(id core.AccountID) []core.Inflow {
+	var all []core.Inflow
+	for _, inflow := range storage.KeysBelow(&s.Inflows.undone, id+"/", s.Inflows.undone.Len()) {
+		if in := s.Inflows.At(inflow); s.Tips.At(in.Chain).Height <= in.Height+core.ReversalWindow {
+			all = append(all, in)
+		}
+	}
+	return all
+}

@@ -1,0 +1,50 @@
+package custody
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/coffer-network/coffer/ledger/internal/core"
+)
+
+func RecentKey(chain string, height uint64, id string) string {
+	return fmt.Sprintf("%s/%016d/%s", chain, height, id)
+}
+
+// RecentInflow is a deposit that was counted from a block that may still leave
+// its chain.
+type RecentInflow struct {
+	ID     string
+	Height uint64
+	Block  string
+}
+
+// RecentInflows are those of a chain, by height.
+func (s *State) RecentInflows(chain string) []RecentInflow {
+	var out []RecentInflow
+	for key, block := range s.Recent.All() {
+		name, height, id := SplitRecent(key)
+		if name == chain {
+			out = append(out, RecentInflow{ID: id, Height: height, Block: block})
+		}
+	}
+	return out
+}
+
+func SplitRecent(key string) (chain string, height uint64, id string) {
+	chain, rest, _ := strings.Cut(key, "/")
+	digits, id, _ := strings.Cut(rest, "/")
+	height, _ = strconv.ParseUint(digits, 10, 64)
+	return chain, height, id
+}
+
+// ForgetRecent drops what no reorganisation below the window reaches any more.
+func (s *State) ForgetRecent() {
+	for _, key := range s.Recent.Keys() {
+		chain, height, _ := SplitRecent(key)
+		if height+core.ReversalWindow < s.Tips.At(chain).Height {
+			s.Recent.Delete(key)
+		}
+	}
+}

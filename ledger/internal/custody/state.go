@@ -1,0 +1,33 @@
+package custody
+
+import (
+	"github.com/coffer-network/coffer/ledger/internal/committee"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/storage"
+)
+
+// State is custody's part of the ledger's state. The fields are described in ledger.State.
+type State struct {
+	core.Env
+
+	Tips         *storage.Table[string, core.ChainTip]
+	Inflows      *Inflows
+	Watched      *Watches
+	Coins        *storage.Table[string, Coin]
+	Senders      *Senders
+	OutflowsHalt *string
+	Keys         *storage.Table[string, committee.Key]
+	Recent       *storage.Table[string, string]
+	Solvency     *storage.Table[string, Solvency]
+	Moves        *storage.Table[string, Move]
+	CoinsIn      *uint64
+	Panics       *Panics
+	VaultKeys    *map[string][]string
+	PoolAt       *[]string
+}
+
+// Execution is a log entry that is being applied to a State.
+type Execution struct {
+	core.Emitter
+	State *State
+}

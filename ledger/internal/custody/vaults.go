@@ -1,0 +1,172 @@
+package custody
+
+import (
+	"slices"
+
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/internal/batches"
+	"github.com/coffer-network/coffer/ledger/internal/committee"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/storage"
+)
+
+// Vaults are the paths of a chain's (spec: signing §4).
+func Vaults() (all []address.Path) {
+	for _, c := range address.Chains() {
+		for _, role := range c.Vaults {
+			all = append(all, address.Path{Chain: c.Name, Role: role})
+		}
+	}
+	return all
+}
+
+// FindVaults notes where the vaults are watched: deriving an address takes longer
+// than most commands. Derived, in no snapshot.
+func (s *State) FindVaults() {
+	*s.VaultKeys, *s.PoolAt = map[string][]string{}, nil
+	for _, p := range Vaults() {
+		if _, ok := s.Chain(p.Chain); !ok || !s.Keys.Has(committee.KeyECDSA1) {
+			continue
+		}
+		of := p.Chain + "/" + p.Role
+		for _, w := range s.derive(p) {
+			(*s.VaultKeys)[of] = append((*s.VaultKeys)[of], p.Chain+"/"+w.Address)
+			if p.Chain == core.Bitcoin && p.Role == address.RolePool {
+				*s.PoolAt = append(*s.PoolAt, w.Address)
+			}
+		}
+	}
+}
+
+// OfPool reports whether coins at an address of ours are the pool's. All others are the
+// minter's.
+func (s *State) OfPool(addr string) bool { return slices.Contains(*s.PoolAt, addr) }
+
+// IsVault reports whether an address is one of Bitcoin's vault of a role.
+func (s *State) IsVault(role, addr string) bool {
+	w, ok := s.Watched.Get(core.Bitcoin + "/" + addr)
+	return ok && w.Purpose == core.PurposeVault && w.Path.Role == role
+}
+
+// WatchVaults registers the vaults on chains that had none, or not at all their addresses.
+func (x *Execution) WatchVaults(on []core.ChainParam) {
+	x.State.FindVaults()
+	for _, p := range Vaults() {
+		if !slices.ContainsFunc(on, func(c core.ChainParam) bool { return c.Name == p.Chain }) {
+			continue
+		}
+		for _, w := range x.State.derive(p) {
+			w.Purpose, w.From = core.PurposeVault, x.State.Tips.At(p.Chain).Height
+			x.State.Watch(w)
+			if p.Chain != core.Bitcoin {
+				x.State.Senders.Put(w.Address, Sender{Address: w.Address})
+			}
+		}
+	}
+}
+
+// Watch registers an address of ours. Followers remember by its number how far
+// they have looked, so a number is never given twice.
+func (s *State) Watch(w Watch) {
+	if !s.Watched.Has(w.Chain + "/" + w.Address) {
+		s.Watched.Put(w)
+	}
+}
+
+// WatchAccount registers an account's deposit and repay addresses. It reports
+// whether there were any before.
+func (x *Execution) WatchAccount(id core.AccountID) (before bool) {
+	for _, c := range x.State.Chains {
+		if x.WatchAccountOn(id, c.Name) {
+			before = true
+		}
+	}
+	return before
+}
+
+func (x *Execution) WatchAccountOn(id core.AccountID, chain string) (before bool) {
+	raw := storage.Must(core.HexBytes16(id))
+	for _, purpose := range []core.Purpose{core.PurposeSupply, core.PurposeRepay} {
+		for _, w := range x.State.derive(AccountPath(raw, chain, purpose)) {
+			if x.State.Watched.Has(chain + "/" + w.Address) {
+				before = true
+				continue
+			}
+			w.Account, w.Purpose, w.From = id, purpose, x.State.Tips.At(chain).Height
+			x.State.Watch(w)
+		}
+	}
+	return before
+}
+
+// derive gives the addresses of ours at a path of its chain's key, all of which are credited
+// for ever: one, and where the chain has Taproot the P2TR one after it.
+func (s *State) derive(p address.Path) []Watch {
+	param, _ := s.Chain(p.Chain)
+	c := address.ChainOf(p.Chain)
+	all := []Watch{s.deriveAs(c, param.CAIP2, p)}
+	if param.Taproot {
+		all = append(all, s.deriveAs(c.Taproot(), param.CAIP2, p))
+	}
+	return all
+}
+
+func (s *State) deriveAs(c address.Chain, caip2 string, p address.Path) Watch {
+	id := committee.KeyECDSA1
+	if c.Key == address.KeyEd25519 {
+		id = committee.KeyEd255191
+	}
+	child, at, err := c.Derive(caip2, id, s.Keys.At(id).Pub, p)
+	return Watch{Chain: p.Chain, Address: storage.Must(at, err), Path: child.Path, Key: id, Pub: child.Pub}
+}
+
+func BitcoinNetwork(c core.ChainParam) (string, error) {
+	return address.BitcoinNetwork(c.CAIP2[len("bip122:"):])
+}
+
+// Vault returns the vault of a role, once there are keys, at the address where its change goes: the
+// last of VaultsOf.
+func (s *State) Vault(chain, role string) (Watch, bool) {
+	keys := (*s.VaultKeys)[chain+"/"+role]
+	if len(keys) == 0 {
+		return Watch{}, false
+	}
+	return s.Watched.Get(keys[len(keys)-1])
+}
+
+// VaultsOf returns the addresses of a vault, as AddressesOf does those of an account.
+func (s *State) VaultsOf(chain, role string) (all []Watch) {
+	for _, key := range (*s.VaultKeys)[chain+"/"+role] {
+		if w, ok := s.Watched.Get(key); ok {
+			all = append(all, w)
+		}
+	}
+	return all
+}
+
+// AddressOf returns an account's address on a chain for a purpose. AddressesOf has it first.
+func (s *State) AddressOf(id core.AccountID, chain string, purpose core.Purpose) (Watch, bool) {
+	all := s.AddressesOf(id, chain, purpose)
+	if len(all) == 0 {
+		return Watch{}, false
+	}
+	return all[0], true
+}
+
+// AddressesOf returns an account's addresses on a chain for a purpose: none, one, or on Bitcoin a
+// P2WPKH and then a P2TR one.
+func (s *State) AddressesOf(id core.AccountID, chain string, purpose core.Purpose) (all []Watch) {
+	raw, err := core.HexBytes16(id)
+	if err != nil || !s.Keys.Has(committee.KeyECDSA1) {
+		return nil
+	}
+	for _, w := range s.derive(AccountPath(raw, chain, purpose)) {
+		if w, ok := s.Watched.Get(chain + "/" + w.Address); ok {
+			all = append(all, w)
+		}
+	}
+	return all
+}
+
+// VaultOf is the vault whose coins a batch spends.
+func (s *State) VaultOf(b batches.Batch) (Watch, bool) { return s.Vault(core.Bitcoin, b.Vault) }
