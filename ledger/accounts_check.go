@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/coffer-network/coffer/ledger/internal/lending"
+	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
 // checkWritten runs checkAccount for the accounts written since before. From rules
@@ -48,7 +49,7 @@ func (s *State) checkLists(a Account) error {
 	if len(a.Wallets) > maxWallets {
 		return fmt.Errorf("account %s: %d wallets", a.ID, len(a.Wallets))
 	}
-	if s.converted(a.ID) && (len(a.Refused) > maxRefused || len(a.Results) > storedResults || len(a.Unfinal) > lending.MaxUnfinal+s.Pools.Len()) {
+	if s.converted(a.ID) && (len(a.Refused) > payouts.MaxRefused || len(a.Results) > storedResults || len(a.Unfinal) > lending.MaxUnfinal+s.Pools.Len()) {
 		return fmt.Errorf("account %s: %d refused destinations, %d stored results, %d deposits that are not final",
 			a.ID, len(a.Refused), len(a.Results), len(a.Unfinal))
 	}

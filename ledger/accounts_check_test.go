@@ -9,6 +9,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
 // A command that leaves an account which Check would reject is undone at once.
@@ -28,7 +29,7 @@ func TestCommandsCheckTheAccountsTheyWrite(t *testing.T) {
 		"a bond with a wallet":       edit(bond, func(a *Account) { a.Wallets, a.Credited = []string{"w"}, true }),
 		"a funded loan in no index":  edit(loan, func(a *Account) { a.Credited = true }),
 		"an idle account moved":      edit(idle, func(a *Account) { a.Active++ }),
-		"a list beyond its bound":    edit(idle, func(a *Account) { a.Refused = refusedList(maxRefused+1, 1) }),
+		"a list beyond its bound":    edit(idle, func(a *Account) { a.Refused = refusedList(payouts.MaxRefused+1, 1) }),
 		"a loan without its account": func(s *State) { s.Accounts.rw.Delete(loan) },
 	} {
 		for version, want := range map[uint64]Code{2: OK, 3: Broken} {
@@ -42,8 +43,8 @@ func TestCommandsCheckTheAccountsTheyWrite(t *testing.T) {
 }
 
 func TestRefusedDestinationsAreBounded(t *testing.T) {
-	const requests = 3 * maxRefused
-	for version, want := range map[uint64]int{2: requests, 3: maxRefused} {
+	const requests = 3 * payouts.MaxRefused
+	for version, want := range map[uint64]int{2: requests, 3: payouts.MaxRefused} {
 		e := newEthers(t, underRules(version))
 		w := ethWallet(7)
 		id := e.open(w)
@@ -98,8 +99,8 @@ func TestOversizedAccountLoadsUntilItIsConverted(t *testing.T) {
 
 	c.voteRules3()
 	c.restart()
-	if got := c.s.Accounts.at(a.ID).Refused; len(got) != maxRefused || got[maxRefused-1] != a.Refused[len(a.Refused)-1] {
-		t.Errorf("%d refused destinations are left, want the newest %d", len(got), maxRefused)
+	if got := c.s.Accounts.at(a.ID).Refused; len(got) != payouts.MaxRefused || got[payouts.MaxRefused-1] != a.Refused[len(a.Refused)-1] {
+		t.Errorf("%d refused destinations are left, want the newest %d", len(got), payouts.MaxRefused)
 	}
 }
 

@@ -148,6 +148,9 @@ func (x *execution) keep(m *moment) { x.s.Accounts.rw.End(&m.accounts) }
 // trial is an execution of its own on a copy, to be dropped.
 func (x *execution) trial() *execution { return &execution{s: x.s.View(), verdicts: x.verdicts} }
 
+// dryRun is a trial outside of any command.
+func (s *State) dryRun() *execution { return &execution{s: s.View(), verdicts: computed{}} }
+
 func (x *execution) emit(e Event) { x.events = append(x.events, e) }
 
 func (x *execution) run(raw []byte) Code {

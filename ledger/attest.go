@@ -46,17 +46,17 @@ func (x *execution) say(a *Attestation) Code {
 	case KindInflow:
 		return handle(a, x.inflow)
 	case KindSpent:
-		return handle(a, x.spent)
+		return handle(a, x.payouts().Spent)
 	case KindUnmined:
-		return handle(a, x.unmined)
+		return handle(a, x.payouts().Unmined)
 	case KindFinal:
-		return handle(a, x.final)
+		return handle(a, x.payouts().Final)
 	case KindFloat:
 		return handle(a, x.float)
 	case KindGaveUp:
 		return handle(a, x.gaveUp)
 	case KindFeeAbsurd:
-		return handle(a, x.feeAbsurd)
+		return handle(a, x.payouts().FeeAbsurd)
 	case KindReversed:
 		return handle(a, x.reversed)
 	case KindDeepFork:
@@ -66,7 +66,7 @@ func (x *execution) say(a *Attestation) Code {
 	case KindBalance:
 		return handle(a, x.balance)
 	case KindDescendants:
-		return handle(a, x.descendants)
+		return handle(a, x.payouts().Descendants)
 	case KindShareReady:
 		return handle(a, x.committee().ShareReady)
 	case KindTestSig:
@@ -80,7 +80,7 @@ func (x *execution) say(a *Attestation) Code {
 	case KindVote:
 		return handle(a, x.vote)
 	case KindPause:
-		return handle(a, x.pause)
+		return handle(a, x.payouts().Pause)
 	case KindLeave:
 		return handle(a, x.committee().Leave)
 	case KindWiped:
@@ -92,7 +92,7 @@ func (x *execution) say(a *Attestation) Code {
 	case KindGas:
 		return handle(a, x.gas)
 	case KindRecent:
-		return handle(a, x.recent)
+		return handle(a, x.payouts().Recent)
 	case KindEvidence:
 		return handle(a, x.evidence)
 	case KindBondKey:

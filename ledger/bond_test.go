@@ -228,7 +228,7 @@ func TestBondsKeepTheBooks(t *testing.T) {
 				})
 			case 2:
 				lost = fixed.New(1 + r.Uint64N(20_000_000_000))
-				x.bookFee("usdt.eth", fixed.Int{}, lost)
+				x.payouts().BookFee("usdt.eth", fixed.Int{}, lost)
 			case 3:
 				for id, b := range c.s.Bonds.all() {
 					if b.Member == m {

@@ -74,7 +74,7 @@ func (s *State) Claims(paid ...uint64) (list []Claim, err error) {
 		id, asset := key[:32], key[33:]
 		adds(id, asset, e.Amount)
 	}
-	for _, o := range s.Outflows.all() {
+	for _, o := range s.Outflows.All() {
 		if o.Reserves() && !slices.Contains(paid, o.ID) {
 			adds(o.Account, o.Asset, o.Gross)
 		}

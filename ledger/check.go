@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
 // Check verifies every invariant that the state can show by itself: the book of
@@ -14,7 +16,7 @@ func (s *State) Check() error {
 		return err
 	}
 	open := map[AccountID]uint64{}
-	for id, o := range s.Outflows.all() {
+	for id, o := range s.Outflows.All() {
 		if o.ID != id || o.State < Queued || o.State > Hold {
 			return fmt.Errorf("payout %d: state %d", id, o.State)
 		}
@@ -57,22 +59,22 @@ func (s *State) Check() error {
 	if err := s.checkAdded(); err != nil {
 		return err
 	}
-	if !s.checkVotes() {
+	if !s.payouts().CheckVotes() {
 		return fmt.Errorf("coins wanted by vote: %d, or one that is there", s.Wanted.len())
 	}
-	if err := s.checkCaps(); err != nil {
+	if err := s.payouts().CheckCaps(); err != nil {
 		return err
 	}
 	if err := s.checkSolvency(); err != nil {
 		return err
 	}
-	if err := s.checkNative(); err != nil {
+	if err := s.payouts().CheckNative(); err != nil {
 		return err
 	}
-	if err := s.checkDescendants(); err != nil {
+	if err := s.payouts().CheckDescendants(); err != nil {
 		return err
 	}
-	if err := s.checkTiers(); err != nil {
+	if err := s.payouts().CheckTiers(); err != nil {
 		return err
 	}
 	if err := s.committee().CheckBlamed(); err != nil {
@@ -100,7 +102,7 @@ func (s *State) Check() error {
 			return fmt.Errorf("batch %d: %w", id, err)
 		}
 	}
-	for id, o := range s.Outflows.all() {
+	for id, o := range s.Outflows.All() {
 		if k := s.Coins.at(o.Heir); o.Heir != "" && (o.State != Queued || k.State != CoinHeir || k.Heir != id) {
 			return fmt.Errorf("payout %d: %s, its heir %s is of %d in state %d", id, o.State, o.Heir, k.Heir, k.State)
 		}
@@ -120,17 +122,11 @@ func (s *State) Check() error {
 		if (c.State == CoinFrozen) != (c.Batch != 0) {
 			return fmt.Errorf("coin %s: state %d, batch %d", p, c.State, c.Batch)
 		}
-		if b, ok := s.Batches.get(c.Batch); c.Batch != 0 && (!ok || b.Done && !s.held(b)) {
+		if b, ok := s.Batches.get(c.Batch); c.Batch != 0 && (!ok || b.Done && !s.payouts().Held(b)) {
 			return fmt.Errorf("coin %s: frozen by batch %d, which is done", p, c.Batch)
 		}
 	}
 	return nil
-}
-
-// held: an outflow of the batch is on HOLD, so its coins stay where they are
-// until it leaves, whether or not the halt that came with it is lifted.
-func (s *State) held(b Batch) bool {
-	return slices.ContainsFunc(b.Outflows, func(id uint64) bool { return s.Outflows.at(id).State == Hold })
 }
 
 // checkAttempts: every transaction of a batch consumes its anchor, and inputs
@@ -197,7 +193,7 @@ func (s *State) checkWallets() error {
 		return fmt.Errorf("%d wallets are linked, %d in the index", linked, s.Linked.len())
 	}
 	for id, p := range s.Payouts.all() {
-		if !s.Accounts.has(id) || len(p.Payees) > maxPayees || !p.Required && (p.Off != 0 || len(p.Payees) == 0) {
+		if !s.Accounts.has(id) || len(p.Payees) > payouts.MaxPayees || !p.Required && (p.Off != 0 || len(p.Payees) == 0) {
 			return fmt.Errorf("account %s: payout list %+v", id, p)
 		}
 		for i := 1; i < len(p.Payees); i++ {

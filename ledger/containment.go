@@ -225,10 +225,10 @@ func succeeds(f func(*execution)) func(*execution) Code {
 // in force. Rules version 2 cannot split a fee over some sets of tiny deposits. A node keeps
 // such a fact back until version 3 is in force, so that only those deposits wait.
 func (s *State) FinalBreaks(f FinalFact) bool {
-	b, a, ok := s.batchOf(f.Batch, f.Body)
+	b, a, ok := s.payouts().BatchOf(f.Batch, f.Body)
 	if s.Version != 2 || !ok || f.Outcome != OutcomePaid || s.Outflows.at(b.Outflows[0]).Kind != OutflowSweep {
 		return false
 	}
 	x := &execution{s: s.View()}
-	return x.guarded(succeeds(func(x *execution) { x.settleBatch(b, a, f) }), func() {}) == Broken
+	return x.guarded(succeeds(func(x *execution) { x.payouts().SettleBatch(b, a, f) }), func() {}) == Broken
 }

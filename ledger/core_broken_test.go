@@ -175,7 +175,7 @@ func TestBrokenSums(t *testing.T) {
 		"I5, reserved for nobody": pool(func(p *Pool) { p.Reserved = must(fixed.Add(p.Reserved, one)) }),
 		"I5, paid and reserved":   outflow(func(o *Outflow) { o.State = Paid }),
 		"I5, another amount":      outflow(func(o *Outflow) { o.Gross = must(fixed.Add(o.Gross, one)) }),
-		"I5, an outflow gone":     func(s *State) { s.Outflows.delete(c.s.NextOutflow - 1) },
+		"I5, an outflow gone":     func(s *State) { s.Outflows.rw.Delete(c.s.NextOutflow - 1) },
 	} {
 		s := c.s.View()
 		before := Marshal(s)

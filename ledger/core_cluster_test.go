@@ -11,6 +11,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/payouts"
 	"github.com/decred/dcrd/dcrec/secp256k1/v4"
 	"github.com/decred/dcrd/dcrec/secp256k1/v4/ecdsa"
 )
@@ -185,7 +186,7 @@ func (c *cluster) raw(b []byte) Code {
 // estimate has members say what gas a transaction needs, until enough have.
 func (c *cluster) estimate(of string, ask GasAsk) {
 	c.t.Helper()
-	need := uint64(transferGas)
+	need := uint64(payouts.TransferGas)
 	if len(ask.Data) > 0 {
 		need = 80_000
 	}

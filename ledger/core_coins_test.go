@@ -171,15 +171,15 @@ func TestSolvencyOfOwnChange(t *testing.T) {
 	held := c.s
 	c.s = held.View()
 	x := &execution{s: c.s}
-	x.hold(c.s.Batches.at(b.ID), HeldFork, spent.Height, "a test")
+	x.payouts().Hold(c.s.Batches.at(b.ID), HeldFork, spent.Height, "a test")
 	good("on HOLD")
 	robbed("on HOLD, and its change is gone")
-	for name := range c.s.openOutputs() { // payouts too; seen failing with custody's own outputs alone
-		if !c.s.knownCoin(name) {
+	for name := range c.s.payouts().OpenOutputs() { // payouts too; seen failing with custody's own outputs alone
+		if !c.s.payouts().KnownCoin(name) {
 			t.Errorf("a vote may book %s of what is on HOLD", name)
 		}
 	}
-	if n := len(c.s.openOutputs()); n < len(tx.Outputs) || !c.s.knownCoin(change) || !c.s.knownCoin(custody.Outpoint(tx.TxID(), 0)) {
+	if n := len(c.s.payouts().OpenOutputs()); n < len(tx.Outputs) || !c.s.payouts().KnownCoin(change) || !c.s.payouts().KnownCoin(custody.Outpoint(tx.TxID(), 0)) {
 		t.Errorf("a vote may book an output of what is on HOLD: %d are known", n)
 	}
 

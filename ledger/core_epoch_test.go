@@ -294,7 +294,7 @@ func TestJoin(t *testing.T) {
 	if len(c.payments()) != 2 {
 		t.Fatalf("%d payments after the flip", len(c.payments()))
 	}
-	if c.s.capDivisor() != 4 {
+	if c.s.payouts().CapDivisor() != 4 {
 		t.Error("outflow caps are whole in quarantine")
 	}
 	c.proveTests()
@@ -302,7 +302,7 @@ func TestJoin(t *testing.T) {
 		t.Errorf("proven at %d, height %d", info.Proven, c.s.Height)
 	}
 	c.wait(130_000)
-	if c.s.QuarantineUntil() != 0 || c.s.capDivisor() != 1 || len(c.s.Changes) != 0 {
+	if c.s.QuarantineUntil() != 0 || c.s.payouts().CapDivisor() != 1 || len(c.s.Changes) != 0 {
 		t.Errorf("quarantine until %d, now %d", c.s.QuarantineUntil(), c.s.Millis)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
+	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
 // borrowed is a cluster with a borrow of 1,000 USDT planned.
@@ -73,12 +74,12 @@ func TestEthereumInFlight(t *testing.T) {
 	}
 	c.accepts(lender, c.payout(address.ActionWithdraw, "usdt.eth", "10000000", payeeETH, "5000000"))
 	c.tick(1000)
-	if got := len(c.payments()); got != maxSenderInFlight || c.s.Queue.len() != 1 {
+	if got := len(c.payments()); got != payouts.MaxSenderInFlight || c.s.Queue.len() != 1 {
 		t.Fatalf("%d in flight, %d waiting", got, c.s.Queue.len())
 	}
 	c.pay(c.payments()[0])
 	c.tick(1000)
-	if got := len(c.payments()); got != maxSenderInFlight || c.s.Queue.len() != 0 {
+	if got := len(c.payments()); got != payouts.MaxSenderInFlight || c.s.Queue.len() != 0 {
 		t.Errorf("%d in flight, %d waiting", got, c.s.Queue.len())
 	}
 }
@@ -143,7 +144,7 @@ func TestFault33_EthereumReverts(t *testing.T) {
 	}
 	// For a day, and for this account alone. The day is a jump here: the ledger
 	// compares nothing but its own time.
-	for after, want := range map[uint64]Code{refusedDestinationMillis - 10_000: DestinationRefused, refusedDestinationMillis + 1: OK} {
+	for after, want := range map[uint64]Code{payouts.RefusedDestinationMillis - 10_000: DestinationRefused, payouts.RefusedDestinationMillis + 1: OK} {
 		v := *c
 		v.s = c.s.View()
 		v.s.Millis = reverted + after
@@ -203,7 +204,7 @@ func TestFault58_FeeRisesAboveMaxFee(t *testing.T) {
 	c.s.Millis = c.s.Outflows.at(cheap).Created + limit
 	c.s.LastTick = c.s.Time() / lending.AccrualSeconds
 	rise()
-	(&execution{s: c.s}).expire(c.s.Queue.keys())
+	(&execution{s: c.s}).payouts().Expire(c.s.Queue.keys())
 	if got := c.s.Outflows.at(cheap).State; got != Queued {
 		t.Fatalf("at the limit it is %s", got)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/custody"
+	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
 // Rows of the fault table (spec: outflows §10) that no other file has by number.
@@ -27,7 +28,7 @@ func TestFault02_ReplacementWithoutTheAnchor(t *testing.T) {
 	c.deposit(id, "btc", PurposeSupply, "300000000")
 	c.refresh()
 	c.feeRate(Bitcoin, 18_000, 0)
-	c.mine(Bitcoin, firstBumpBlocks)
+	c.mine(Bitcoin, payouts.FirstBumpBlocks)
 	c.tick(1000)
 	now, a := c.newest(b)
 	if len(b.Newest().Bitcoin.Inputs) != 1 || len(a.Bitcoin.Inputs) != 2 || a.Bitcoin.Inputs[0].Outpoint != b.Anchor {
@@ -70,7 +71,7 @@ func TestFault16_RateBelowTheFloor(t *testing.T) {
 	if got := b.Newest().FeeRate(); got < chain.MinRate {
 		t.Fatalf("planned at %d sat/kvB", got)
 	}
-	c.mine(Bitcoin, firstBumpBlocks)
+	c.mine(Bitcoin, payouts.FirstBumpBlocks)
 	c.tick(1000)
 	now, a := c.newest(b)
 	if a.Kind != AttemptBump || a.FeeRate() < chain.MinRate*5/4 {
@@ -107,7 +108,7 @@ func TestFault18_NothingIsBuiltOnUnconfirmedChange(t *testing.T) {
 	waits("mined:")
 	c.all(KindUnmined, UnminedFact{Batch: b.ID, Block: first.Block})
 	waits("taken back:")
-	c.mine(Bitcoin, firstBumpBlocks)
+	c.mine(Bitcoin, payouts.FirstBumpBlocks)
 	c.tick(1000)
 	now, a := c.newest(b)
 	if a.Kind != AttemptBump {

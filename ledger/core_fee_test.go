@@ -16,7 +16,7 @@ func TestFeeLossBeyondCash(t *testing.T) {
 	p := x.s.Pools.at("btc")
 	p.Cash, p.Credited, p.SupplyShares, p.TreasuryShares = fixed.New(100), fixed.New(100), fixed.New(60), fixed.New(40)
 	x.s.Pools.put("btc", p)
-	x.bookFee("btc", fixed.Int{}, fixed.New(300))
+	x.payouts().BookFee("btc", fixed.Int{}, fixed.New(300))
 	p = x.s.Pools.at("btc")
 	if !p.Cash.IsZero() || !p.TreasuryShares.IsZero() || p.Deficit != fixed.New(260) {
 		t.Errorf("cash %s, treasury %s, deficit %s", p.Cash, p.TreasuryShares, p.Deficit)
@@ -35,7 +35,7 @@ func TestFeeLossCoveredByTreasury(t *testing.T) {
 	x := &execution{s: c.s}
 	gain := fixed.New(50_000) // what clients paid more than chains took
 	giveCoin(x.s, 50_000)
-	x.bookFee("btc", gain, fixed.Int{})
+	x.payouts().BookFee("btc", gain, fixed.Int{})
 	held := c.small(w, "299990000", 1, "10000")
 	p := x.s.Pools.at("btc")
 	take := must(fixed.Add(p.Cash, fixed.New(1_000))) // a little more than there is
@@ -47,7 +47,7 @@ func TestFeeLossCoveredByTreasury(t *testing.T) {
 			break
 		}
 	}
-	x.bookFee("btc", fixed.Int{}, take)
+	x.payouts().BookFee("btc", fixed.Int{}, take)
 	x.s.lending().RefreshRates()
 	c.s.Accounts.rw.Fold()
 	p = c.s.Pools.at("btc")

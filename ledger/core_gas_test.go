@@ -6,6 +6,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
 // needs is a cluster, of at least the second rules, whose members' nodes estimate as told.
@@ -35,14 +36,14 @@ func TestGasIsWhatTheChainSays(t *testing.T) {
 	c.estimating = true // by hand here
 	o := c.borrows(w)
 	asks := c.s.GasAsks()
-	if len(asks) != 1 || asks[gasKey(o)].To != coreToken || len(c.payments()) != 0 {
+	if len(asks) != 1 || asks[payouts.GasKey(o)].To != coreToken || len(c.payments()) != 0 {
 		t.Fatalf("asks %+v, %d payments", asks, len(c.payments()))
 	}
 	for i, gas := range []uint64{1 << 60, 150_000, 160_000} {
 		if len(c.payments()) != 0 {
 			t.Fatalf("planned after %d words", words)
 		}
-		c.say(i, KindGas, []GasReport{{Of: gasKey(o), Gas: gas}})
+		c.say(i, KindGas, []GasReport{{Of: payouts.GasKey(o), Gas: gas}})
 		words++
 	}
 	b := c.payment()
@@ -117,10 +118,10 @@ func TestTokenThatPauses(t *testing.T) {
 func TestTokenThatReverts(t *testing.T) {
 	c, w := needs(t, nil)
 	o := c.borrows(w)
-	for i := range maxReverts + 1 {
+	for i := range payouts.MaxReverts + 1 {
 		c.some(3, KindFinal, c.finalFact(c.payment(), OutcomeReverted))
 		want := Queued
-		if i == maxReverts {
+		if i == payouts.MaxReverts {
 			want = Refunded
 		}
 		if got := c.s.Outflows.at(o).State; got != want {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
 func swapText(old, new string) func(string) string {
@@ -252,7 +253,7 @@ func TestBusinessRefusals(t *testing.T) {
 		"another's outflow":           {cmd: address.Command{Action: address.ActionCancelOutflow, Outflow: 1}, code: UnknownOutflow},
 		"a destination that reverted": {cmd: to(payeeETH), spoil: state(func(s *State) {
 			a := s.Accounts.at(accountOf(c, borrower))
-			a.Refused = []Refused{{To: payeeETH, Millis: s.Millis - refusedDestinationMillis + 2000}}
+			a.Refused = []Refused{{To: payeeETH, Millis: s.Millis - payouts.RefusedDestinationMillis + 2000}}
 			s.Accounts.put(a.ID, a)
 		}), code: DestinationRefused},
 	} {
@@ -467,8 +468,8 @@ func TestPreview(t *testing.T) {
 		t.Error(code)
 	}
 	after, code := c.preview(c.text(borrower, c.borrowUSDT("20000000000")))
-	if code != OK || after.Outflows.len() != c.s.Outflows.len()+1 {
-		t.Errorf("%s, %d outflows", code, after.Outflows.len())
+	if code != OK || after.Outflows.Len() != c.s.Outflows.Len()+1 {
+		t.Errorf("%s, %d outflows", code, after.Outflows.Len())
 	}
 	if fee, most, code := c.s.Quote("usdt.eth", payeeETH, fixed.New(1_000_000_000)); code != OK || fee.IsZero() || most.Less(fee) {
 		t.Errorf("quote %s, at most %s, %s", fee, most, code)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
 // ethers is a cluster with a pool of ETH, and what the chain itself holds at every
@@ -303,7 +304,7 @@ func TestNativeRevertAndBump(t *testing.T) {
 	e.tick(1000)
 	sweep := e.payment()
 	e.feeRate(Ethereum, 3*gweiCore, 2*gweiCore)
-	e.tick(bumpMillis + 1000)
+	e.tick(payouts.BumpMillis + 1000)
 	e.feeRate(Ethereum, 3*gweiCore, 2*gweiCore)
 	e.refresh()
 	for range 3 {
@@ -341,7 +342,7 @@ func TestNativeGasAfterTheSweep(t *testing.T) {
 	e.tick(1000)
 	sweep := e.payment()
 	e.feeRate(Ethereum, 3*gweiCore, 2*gweiCore)
-	e.tick(bumpMillis + 1000)
+	e.tick(payouts.BumpMillis + 1000)
 	e.feeRate(Ethereum, 3*gweiCore, 2*gweiCore)
 	e.refresh()
 	e.tick(1000)

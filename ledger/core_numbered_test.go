@@ -9,6 +9,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
 const (
@@ -68,7 +69,7 @@ func onFourChains(t *testing.T, change ...func(*Genesis)) numbered {
 		case len(a.Data) > 0:
 			return 80_000
 		}
-		return transferGas
+		return payouts.TransferGas
 	}
 	hot, ok := c.s.Vault(Solana, address.RoleHot)
 	if !ok {
@@ -238,7 +239,7 @@ func TestNumberedPaymentThatNeverLands(t *testing.T) {
 	before := c.s.lending().SupplyShares(id, "sol")
 	o := c.withdraws(w, "sol", "10000000000", payeeSOL, "4000000")
 	seen := map[string]bool{}
-	for range maxReverts + 2 {
+	for range payouts.MaxReverts + 2 {
 		b := c.s.Batches.at(c.s.Outflows.at(o.ID).Batch)
 		if c.s.Outflows.at(o.ID).State != Planned {
 			break
@@ -250,7 +251,7 @@ func TestNumberedPaymentThatNeverLands(t *testing.T) {
 		c.all(KindFinal, FinalFact{Batch: b.ID, Body: b.Newest().Body, Outcome: OutcomeExpired, Height: c.block, Block: "x"})
 		c.time(1000)
 	}
-	if got := c.s.Outflows.at(o.ID); got.State != Refunded || len(seen) != maxReverts+1 {
+	if got := c.s.Outflows.at(o.ID); got.State != Refunded || len(seen) != payouts.MaxReverts+1 {
 		t.Errorf("%s after %d numbers", got.State, len(seen))
 	}
 	if after := c.s.lending().SupplyShares(id, "sol"); after.Less(before) {
@@ -310,7 +311,7 @@ func TestNumberedPaymentIsLeaving(t *testing.T) {
 	if k == nil {
 		t.Fatal("no balance is asked for")
 	}
-	books, _ := c.s.books(must(c.asset("sol")))
+	books, _ := c.s.payouts().Liabilities(must(c.asset("sol")))
 	left := must(fixed.Sub(books, must(fixed.Add(o.Net, fixed.New(markerFor+10_000)))))
 	c.some(3, KindBalance, BalanceFact{Asset: "sol", Asked: k.Asked, Height: k.Height, Block: "x", Amount: left})
 	if got := c.s.Solvency.at("sol"); got.Newest.Asked != k.Asked || got.Good != k.Asked || got.Halt != "" {
@@ -346,7 +347,7 @@ func TestQuenchOnNumberedChains(t *testing.T) {
 	if c.s.HaltOf("sol") == "" || c.s.HaltOf("icp") == "" || c.s.HaltOf("btc") != "" {
 		t.Errorf("halted: sol %q, icp %q, btc %q", c.s.HaltOf("sol"), c.s.HaltOf("icp"), c.s.HaltOf("btc"))
 	}
-	if got := c.s.Senders.at(hot.Address).Next; got < before+lostNumbers {
+	if got := c.s.Senders.at(hot.Address).Next; got < before+payouts.LostNumbers {
 		t.Errorf("number %d after %d", got, before)
 	}
 }
@@ -464,8 +465,8 @@ func TestTokenBesideICP(t *testing.T) {
 		t.Fatalf("%+v", tx)
 	}
 	for asset, want := range map[string]string{"icp": "0", "usdc.icp": "1000000000"} {
-		if a, _ := c.s.Asset(asset); c.s.mostTaken(b, a) != n(want) {
-			t.Errorf("it takes %s of %s", c.s.mostTaken(b, a), asset)
+		if a, _ := c.s.Asset(asset); c.s.payouts().MostTaken(b, a) != n(want) {
+			t.Errorf("it takes %s of %s", c.s.payouts().MostTaken(b, a), asset)
 		}
 	}
 	c.lands(b, tokenFee)

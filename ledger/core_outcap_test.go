@@ -10,6 +10,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/payouts"
 	"pgregory.net/rapid"
 )
 
@@ -227,7 +228,7 @@ func TestOutflowCapShrinks(t *testing.T) {
 	if c.state(big) != Planned {
 		t.Fatalf("the large one is %s", c.state(big))
 	}
-	if hour, _ := c.s.caps("usdt.eth"); hour.Drawn != n("9000000000") {
+	if hour, _ := c.s.payouts().Caps("usdt.eth"); hour.Drawn != n("9000000000") {
 		t.Errorf("%s drawn", hour.Drawn)
 	}
 	next := c.leave(ws[1], 1_000)
@@ -263,7 +264,7 @@ func TestCapsKept(t *testing.T) {
 	}
 	last := bs[2]
 	o := c.s.Outflows.at(last.Outflows[0])
-	key := drawKey(o.Asset, o.Drew, o.ID)
+	key := payouts.DrawKey(o.Asset, o.Drew, o.ID)
 	for name, plant := range map[string]func(*State){
 		"not drawn": func(s *State) { s.Draws.delete(key) },
 		"another amount": func(s *State) {
@@ -283,7 +284,7 @@ func TestCapsKept(t *testing.T) {
 		},
 		"more than refills": func(s *State) { // as if buckets had never been drawn on
 			for i := range uint64(6) {
-				s.Draws.put(drawKey(o.Asset, o.Drew-i, 1_000+i), Draw{Outflow: 1_000 + i, Gross: n("2500000000"), Hour: s.Draws.at(key).Hour, Day: s.Draws.at(key).Day})
+				s.Draws.put(payouts.DrawKey(o.Asset, o.Drew-i, 1_000+i), Draw{Outflow: 1_000 + i, Gross: n("2500000000"), Hour: s.Draws.at(key).Hour, Day: s.Draws.at(key).Day})
 			}
 		},
 	} {
@@ -358,8 +359,8 @@ func TestOutflowCapModel(t *testing.T) {
 				}
 			}
 			x := &execution{s: s}
-			x.refillCaps()
-			hour, day := s.caps("x")
+			x.payouts().RefillCaps()
+			hour, day := s.payouts().Caps("x")
 			for i, c := range []Cap{hour, day} {
 				got, _ := c.Drawn.Uint64()
 				diff := new(big.Rat).Sub(new(big.Rat).SetUint64(got), drawn[i])
@@ -397,7 +398,7 @@ func TestOutflowCapModel(t *testing.T) {
 				}
 			}
 			if s.CapsLet(o) {
-				o = s.draw(o)
+				o = s.payouts().Draw(o)
 				o.State, o.Batch = Planned, id
 				s.Outflows.put(id, o)
 				s.Batches.put(id, Batch{ID: id, Kind: BatchPay, Outflows: []uint64{id}, Attempts: []Attempt{{}}})
@@ -424,7 +425,7 @@ func TestOutflowCapRemembersItsPeak(t *testing.T) {
 		custody := func(cash string) {
 			s.Pools.put("x", Pool{Param: PoolParam{Asset: "x", CapHourBps: 1_000, CapDayBps: 3_000, MinWithdraw: n("1")}, Cash: n(cash)})
 			s.Millis += 300_000
-			x.refillCaps()
+			x.payouts().RefillCaps()
 		}
 		var err error
 		for id := uint64(1); id <= 3; id++ {
@@ -434,7 +435,7 @@ func TestOutflowCapRemembersItsPeak(t *testing.T) {
 			if !s.CapsLet(o) {
 				t.Fatalf("rules %d: the buckets are not full before payout %d", version, id)
 			}
-			o = s.draw(o)
+			o = s.payouts().Draw(o)
 			o.State, o.Batch = Planned, id
 			s.Outflows.put(id, o)
 			s.Batches.put(id, Batch{ID: id, Kind: BatchPay, Outflows: []uint64{id}, Attempts: []Attempt{{}}})
@@ -444,7 +445,7 @@ func TestOutflowCapRemembersItsPeak(t *testing.T) {
 			t.Errorf("rules %d: signers say %v", version, err)
 		}
 		s.Millis += core.DayMillis + 1
-		if x.refillCaps(); s.Buckets.len() != 0 {
+		if x.payouts().RefillCaps(); s.Buckets.len() != 0 {
 			t.Errorf("rules %d: kept after a day without payouts: %+v", version, s.Buckets.at("x"))
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/custody"
+	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
 func act(k ProposalKind, a OutflowAct) Proposal {
@@ -360,7 +361,7 @@ func TestVoteCancelWaits(t *testing.T) {
 	if _, a := c.newest(b); a.K != 0 {
 		t.Fatalf("attempt %+v", a)
 	}
-	c.mine(Bitcoin, firstBumpBlocks)
+	c.mine(Bitcoin, payouts.FirstBumpBlocks)
 	c.tick(c.s.Params.AttemptMillis + 1_000)
 	if _, a := c.newest(b); a.Body != 0 {
 		t.Fatalf("bumped: %+v", a)
@@ -485,7 +486,7 @@ func TestVoteCoins(t *testing.T) {
 	final.TxID = tx.TxID()
 	c.all(KindFinal, final)
 	c.s.Coins.delete(change) // as if it were spent again
-	if !c.s.knownCoin(change) {
+	if !c.s.payouts().KnownCoin(change) {
 		t.Error("our own change of before is not known any more")
 	}
 }

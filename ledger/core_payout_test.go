@@ -7,6 +7,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/custody"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
+	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
 func payee(to string) address.CAIP10 { return must(address.SplitCAIP10(ethCAIP2 + ":" + to)) }
@@ -38,7 +39,7 @@ func (c *cluster) given(pool string, amount fixed.Int) {
 	c.s.Pools.put(pool, p)
 	c.s.lending().RefreshRates()
 	if pool == "btc" {
-		giveCoin(c.s, sats(amount))
+		giveCoin(c.s, payouts.Sats(amount))
 	}
 }
 
@@ -134,7 +135,7 @@ func TestPayoutListRefusals(t *testing.T) {
 	own, _ := c.s.AddressOf(id, Bitcoin, PurposeSupply)
 	full := *c
 	full.s = c.s.View()
-	for i := range maxPayees {
+	for i := range payouts.MaxPayees {
 		if code := full.payees(borrower, address.ActionAddPayoutAddress, ethWallet(200+i).id); code != OK {
 			t.Fatal(code)
 		}
@@ -245,7 +246,7 @@ func TestRepayFromSupply(t *testing.T) {
 		t.Errorf("cash %s, credited %s, reserved %s; before %s, %s, %s", q.Cash, q.Credited, q.Reserved, p.Cash, p.Credited, p.Reserved)
 	}
 	at := c.s.Accounts.at(id).Position("usdt.eth")
-	if !at.Supply.Less(before.Supply) || !at.Debt.Less(before.Debt) || c.s.Outflows.len() != int(c.s.NextOutflow-1) {
+	if !at.Supply.Less(before.Supply) || !at.Debt.Less(before.Debt) || c.s.Outflows.Len() != int(c.s.NextOutflow-1) {
 		t.Errorf("position %+v, before %+v", at, before)
 	}
 	if now := health(); !was.Less(now) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/payouts"
 	"pgregory.net/rapid"
 )
 
@@ -272,7 +273,7 @@ func TestNoValueIsPruned(t *testing.T) {
 				s.lending().Supply(id, "btc", n("200000"))
 				giveCoin(s, 200_000)
 				x := &execution{s: s}
-				if _, code := x.payOut(payment{kind: OutflowWithdraw, account: id, pool: "btc", max: true, maxFee: fixed.New(20_000), to: must(address.SplitCAIP10(btcCAIP2 + ":" + payeeBTC(1)))}); code != OK {
+				if _, code := x.payouts().PayOut(payouts.Payment{Kind: OutflowWithdraw, Account: id, Pool: "btc", Max: true, MaxFee: fixed.New(20_000), To: must(address.SplitCAIP10(btcCAIP2 + ":" + payeeBTC(1)))}); code != OK {
 					r.Fatal(code)
 				}
 				c.s = x.s

@@ -10,6 +10,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/batches"
 	"github.com/coffer-network/coffer/ledger/internal/custody"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
+	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
 // feeRate sets a chain's agreed rate, as fresh as it can be.
@@ -33,7 +34,7 @@ func (c *cluster) newest(b Batch) (Batch, Attempt) {
 func TestFault17_BumpRule(t *testing.T) {
 	c, _, o, b := planned(t)
 	first := b.Newest().Bitcoin
-	if c.mine(Bitcoin, firstBumpBlocks-1); c.s.Millis > b.Newest().Deadline {
+	if c.mine(Bitcoin, payouts.FirstBumpBlocks-1); c.s.Millis > b.Newest().Deadline {
 		t.Fatal("the deadline interferes")
 	}
 	c.tick(1000)
@@ -42,7 +43,7 @@ func TestFault17_BumpRule(t *testing.T) {
 	}
 	var rates, fees []uint64
 	rates, fees = append(rates, b.Newest().FeeRate()), append(fees, first.Fee)
-	for i, blocks := range []uint64{1, nextBumpBlocks, nextBumpBlocks} {
+	for i, blocks := range []uint64{1, payouts.NextBumpBlocks, payouts.NextBumpBlocks} {
 		c.mine(Bitcoin, blocks)
 		c.tick(1000)
 		now, a := c.newest(b)
@@ -82,7 +83,7 @@ func TestFault14_BumpWaitsAtTheCap(t *testing.T) {
 	stuck := 0
 	for range 40 {
 		c.feeRate(Bitcoin, chain.MaxRate, 0)
-		c.mine(Bitcoin, firstBumpBlocks)
+		c.mine(Bitcoin, payouts.FirstBumpBlocks)
 		c.tick(1000)
 	}
 	for _, e := range c.emitted {
@@ -111,7 +112,7 @@ func TestCrashC08_OldAttemptConfirmsAfterABump(t *testing.T) {
 		t.Fatalf("%+v", b.Newest().Bitcoin)
 	}
 	c.feeRate(Bitcoin, 18_000, 0)
-	c.mine(Bitcoin, firstBumpBlocks)
+	c.mine(Bitcoin, payouts.FirstBumpBlocks)
 	c.tick(1000)
 	now, a := c.newest(b)
 	if a.Kind != AttemptBump || len(a.Bitcoin.Inputs) != 2 || a.Bitcoin.Inputs[0].Outpoint != b.Anchor {
@@ -190,7 +191,7 @@ func TestFault59_GatesFailAfterThePlan(t *testing.T) {
 	// The price recovers, and it stays a cancel: dearer, and the same bytes again.
 	over()
 	price("10000000000000")
-	c.mine(Bitcoin, firstBumpBlocks)
+	c.mine(Bitcoin, payouts.FirstBumpBlocks)
 	c.tick(1000)
 	if now, a = c.newest(b); !a.Cancels() || a.Body != 2 {
 		t.Fatalf("attempt %+v", a)
@@ -255,7 +256,7 @@ func TestFault55_PaidAgainOnTheHeir(t *testing.T) {
 	c.mine(Bitcoin, 6)
 	c.refresh()
 	x := &execution{s: c.s}
-	if !x.replace(b, AttemptCancel) {
+	if !x.payouts().Replace(b, AttemptCancel) {
 		t.Fatal("no cancel")
 	}
 	c.s = x.s
@@ -306,7 +307,7 @@ func TestFault56_FeeAbsurd(t *testing.T) {
 		body := uint64(0)
 		if chain == Bitcoin { // the test's first rate is near the floor
 			c.feeRate(chain, 18_000, 0)
-			c.mine(chain, firstBumpBlocks)
+			c.mine(chain, payouts.FirstBumpBlocks)
 			c.tick(1000)
 			body = 1
 		}
@@ -367,14 +368,14 @@ func TestFault31_FirstMinesAfterBumps(t *testing.T) {
 		if now.Stuck != 0 {
 			break
 		}
-		if waited := now.Planned - was.Planned; waited < bumpMillis || waited > bumpMillis+30_000 {
+		if waited := now.Planned - was.Planned; waited < payouts.BumpMillis || waited > payouts.BumpMillis+30_000 {
 			t.Fatalf("bump %d after %d ms", i, waited)
 		}
 		old, tx := a.Ethereum, next.Ethereum
 		if next.Body != a.Body+1 || tx.Sequence != first.Sequence || tx.To != first.To || string(tx.Data) != string(first.Data) {
 			t.Fatalf("bump %d: %+v", i, next)
 		}
-		if tx.FeeCap*100 < old.FeeCap*110 || tx.Tip*100 < old.Tip*110 || tx.FeeCap > maxFeeMultiple*first.FeeCap {
+		if tx.FeeCap*100 < old.FeeCap*110 || tx.Tip*100 < old.Tip*110 || tx.FeeCap > payouts.MaxFeeMultiple*first.FeeCap {
 			t.Errorf("bump %d: %d and %d after %d and %d", i, tx.FeeCap, tx.Tip, old.FeeCap, old.Tip)
 		}
 	}
@@ -414,7 +415,7 @@ func gap(t *testing.T, paymentWins bool) {
 	c.feeRate(Ethereum, gweiCore, gweiCore)
 	c.tick(c.s.Params.AttemptMillis + 1000)
 	now, a := c.newest(b)
-	if !a.Cancels() || a.Ethereum.Gas != transferGas || a.Ethereum.Sequence != b.Newest().Ethereum.Sequence {
+	if !a.Cancels() || a.Ethereum.Gas != payouts.TransferGas || a.Ethereum.Sequence != b.Newest().Ethereum.Sequence {
 		t.Fatalf("attempt %+v", a)
 	}
 	spends, _ := reads(c, now)
@@ -509,7 +510,7 @@ func TestCancelAtTheBodyLimit(t *testing.T) {
 		b.Attempts = append(b.Attempts, next)
 	}
 	c.s.Batches.put(b.ID, b)
-	c.mine(Bitcoin, firstBumpBlocks)
+	c.mine(Bitcoin, payouts.FirstBumpBlocks)
 	c.tick(c.s.Params.AttemptMillis * 4)
 	if now, _ := c.newest(b); now.Bodies() != b.Bodies() {
 		t.Fatalf("bumped beyond the limit: %d", now.Bodies())
@@ -542,7 +543,7 @@ func TestFault57_DescendantsAreOutbid(t *testing.T) {
 		}
 		c.tick(age)
 		c.feeRate(Bitcoin, 2_000, 0)
-		c.mine(Bitcoin, firstBumpBlocks)
+		c.mine(Bitcoin, payouts.FirstBumpBlocks)
 		c.tick(1000)
 		now, a := c.newest(b)
 		if a.Body == 0 {
@@ -570,7 +571,7 @@ func TestFault57_DescendantsAreOutbid(t *testing.T) {
 	}{
 		{"all see it", 0, []uint64{1_000, 1_000, 1_000, 1_000}, 1_000},
 		{"the upper middle of four", 0, []uint64{0, 900, 1_000, 5_000}, 1_000},
-		{"one liar high", 0, []uint64{1_000, 1_000, 1_000, maxDescendantSats}, 1_000},
+		{"one liar high", 0, []uint64{1_000, 1_000, 1_000, payouts.MaxDescendantSats}, 1_000},
 		{"one liar low", 0, []uint64{1_000, 1_000, 1_000, 0}, 1_000},
 		{"two words are none", 0, []uint64{1_000, 1_000}, 0},
 		{"it was long ago", 601_000, []uint64{1_000, 1_000, 1_000, 1_000}, 0},
@@ -596,7 +597,7 @@ func TestDescendantWords(t *testing.T) {
 	if c.s.WantsDescendants(id, some) || c.s.WantsDescendants(id, none) || !c.s.WantsDescendants(idOf(c.keys[1]), none) {
 		t.Error("what is worth a second word at once")
 	}
-	c.tick(descendantsEvery)
+	c.tick(payouts.DescendantsEvery)
 	if !c.s.WantsDescendants(id, none) || c.s.WantsDescendants(id, some) {
 		t.Error("what is worth a second word later")
 	}
@@ -604,7 +605,7 @@ func TestDescendantWords(t *testing.T) {
 	if w := c.s.Children.at(b.ID); len(w) != 1 || w[0].Sats != 0 {
 		t.Errorf("words %+v", w)
 	}
-	if code := c.say(0, KindDescendants, Descendants{b.ID, maxDescendantSats + 1}); code != Malformed {
+	if code := c.say(0, KindDescendants, Descendants{b.ID, payouts.MaxDescendantSats + 1}); code != Malformed {
 		t.Errorf("more than there is: %s", code)
 	}
 	c.pay(b)

@@ -6,6 +6,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
 // deposited is a cluster with an account that was credited 0.5 BTC beside its 1
@@ -98,7 +99,7 @@ func TestUndoneDepositBecomesDebt(t *testing.T) {
 			t.Error("a transaction of an undone coin may be signed")
 		}
 		// His payout is cancelled on its anchor and given back, and pays his debt.
-		c.mine(Bitcoin, firstBumpBlocks)
+		c.mine(Bitcoin, payouts.FirstBumpBlocks)
 		c.refresh()
 		c.tick(1000)
 		now, a := c.newest(b)

@@ -588,7 +588,7 @@ func TestSolvencyInvariants(t *testing.T) {
 // in leaving ("halted for what is on HOLD").
 func TestSolvencyOfAHold(t *testing.T) {
 	c, _, _, b := foreignHold(t)
-	taken := c.s.taken(b.Newest(), must2(c.s.Asset("btc")))
+	taken := c.s.payouts().Taken(b.Newest(), must2(c.s.Asset("btc")))
 	books := c.s.Books("btc")
 	left := must(fixed.Sub(books, taken))
 	k := c.asked("btc")
@@ -713,7 +713,7 @@ func TestSolvencyOfASweepsGas(t *testing.T) {
 	in := c.inflowTo(accountOf(c, w), "usdt.eth", PurposeSupply, "600000000")
 	at := Attempt{Ethereum: &EthereumTx{From: in.Address, To: c.hot().Address, Gas: 21_000, FeeCap: 3, Value: n("7")}}
 	for asset, want := range map[string]string{"eth": "63000", "usdt.eth": "0"} {
-		if got := c.s.taken(at, must2(c.s.Asset(asset))); got != n(want) {
+		if got := c.s.payouts().Taken(at, must2(c.s.Asset(asset))); got != n(want) {
 			t.Errorf("takes %s of %s, want %s", got, asset, want)
 		}
 	}

@@ -181,7 +181,7 @@ func TestVerifySpendByState(t *testing.T) {
 			},
 			"held": func(s *State) {
 				x := &execution{s: s}
-				x.hold(s.Batches.at(b.ID), HeldForeign, 1, "test")
+				x.payouts().Hold(s.Batches.at(b.ID), HeldForeign, 1, "test")
 				s.OutflowsHalt = ""
 			},
 			"paid to nothing": func(s *State) {

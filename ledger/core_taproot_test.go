@@ -221,7 +221,7 @@ func TestVoteBringsTaproot(t *testing.T) {
 	for _, role := range []string{address.RoleMinter, address.RolePool} {
 		a, _ := c.s.Vault(Bitcoin, role)
 		b, _ := restored.Vault(Bitcoin, role)
-		if a.Address != b.Address || !slices.Equal(c.s.spareCoins(a.Address), restored.spareCoins(b.Address)) {
+		if a.Address != b.Address || !slices.Equal(c.s.payouts().SpareCoins(a.Address), restored.payouts().SpareCoins(b.Address)) {
 			t.Errorf("a replica that began with a snapshot has other coins of %s", role)
 		}
 	}

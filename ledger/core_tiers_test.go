@@ -10,6 +10,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/custody"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
+	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
 const testFloat = 1_000_000 // sats of P
@@ -78,7 +79,7 @@ func TestFault20_TiersAtTheLimit(t *testing.T) {
 		t.Fatalf("at once: %s and %s", a.State, b.State)
 	}
 	// 50,000 of Boost are not paid back, 50,001 would be: whatever the time.
-	c.tick(burnSeconds * 1000)
+	c.tick(payouts.BurnSeconds * 1000)
 	if c.s.Two.Boost != 50_000 || c.s.Two.Recoup != 0 {
 		t.Errorf("burnt at exactly 50,000: %+v", c.s.Two)
 	}
@@ -94,11 +95,11 @@ func TestFault20_TiersAtTheLimit(t *testing.T) {
 		}
 	}
 	c.pay(b)
-	if got := c.s.Two; got.Pending != 0 || got.Fronted != 50_000 || got.Gained != sats(c.s.Outflows.at(at).Fee) {
+	if got := c.s.Two; got.Pending != 0 || got.Fronted != 50_000 || got.Gained != payouts.Sats(c.s.Outflows.at(at).Fee) {
 		t.Errorf("book %+v", got)
 	}
 	c.small(w, "5100", 3, "4000")
-	c.tick(burnSeconds * 1000)
+	c.tick(payouts.BurnSeconds * 1000)
 	if c.s.Two.Boost != 0 || c.s.Two.Recoup != 55_100 {
 		t.Errorf("not burnt at 55,100: %+v", c.s.Two)
 	}
@@ -113,17 +114,17 @@ func TestFault21_BurnOnce(t *testing.T) {
 		c.small(w, "40000", i, "10000")
 	}
 	recoups := func() (ids []uint64) {
-		for id, o := range c.s.Outflows.all() {
+		for id, o := range c.s.Outflows.All() {
 			if o.Kind == OutflowRecoup {
 				ids = append(ids, id)
 			}
 		}
 		return ids
 	}
-	c.tick(burnSeconds * 1000)
+	c.tick(payouts.BurnSeconds * 1000)
 	for range 5 {
 		x := &execution{s: c.s}
-		x.burnBoost()
+		x.payouts().BurnBoost()
 		c.s.Accounts.rw.Fold()
 		c.tick(1000)
 	}
@@ -147,7 +148,7 @@ func TestFault21_BurnOnce(t *testing.T) {
 	before := sum()
 	c.pay(b)
 	o := c.s.Outflows.at(ids[0])
-	if o.State != Paid || sum() != before+sats(o.Net) || c.s.Two.Recoup != 0 {
+	if o.State != Paid || sum() != before+payouts.Sats(o.Net) || c.s.Two.Recoup != 0 {
 		t.Errorf("outflow %+v, P went from %d to %d, %+v", o, before, sum(), c.s.Two)
 	}
 	c.round()
@@ -182,7 +183,7 @@ func TestFault22_HundredAndOne(t *testing.T) {
 	paid := map[string]int{}
 	batches := c.payments()
 	batches = slices.DeleteFunc(batches, func(b Batch) bool { return b.Vault != address.RolePool })
-	if len(batches) != 2 || len(batches[0].Outflows) != maxBatchOutflows || len(batches[1].Outflows) != 1 {
+	if len(batches) != 2 || len(batches[0].Outflows) != payouts.MaxBatchOutflows || len(batches[1].Outflows) != 1 {
 		t.Fatalf("%d batches", len(batches))
 	}
 	for _, b := range batches {
@@ -193,11 +194,11 @@ func TestFault22_HundredAndOne(t *testing.T) {
 		var least, most uint64
 		for i, out := range tx.Payments() {
 			o := c.s.Outflows.at(out.Outflow)
-			if out.Address != o.To || out.Sats != sats(o.Net) || b.Outflows[i] != o.ID {
+			if out.Address != o.To || out.Sats != payouts.Sats(o.Net) || b.Outflows[i] != o.ID {
 				t.Fatalf("output %+v for %+v", out, o)
 			}
 			paid[out.Address]++
-			fee := sats(o.Fee)
+			fee := payouts.Sats(o.Fee)
 			if i == 0 || fee < least {
 				least = fee
 			}
@@ -243,7 +244,7 @@ func TestFault04_BumpKeepsEveryOutput(t *testing.T) {
 	if code := c.ask(w, address.Command{Action: address.ActionCancelOutflow, Outflow: ids[3]}); code == OK {
 		t.Error("a planned payout was cancelled")
 	}
-	c.mine(Bitcoin, firstBumpBlocks)
+	c.mine(Bitcoin, payouts.FirstBumpBlocks)
 	c.tick(1000)
 	now, a := c.newest(b)
 	if a.Kind != AttemptBump || !slices.Equal(a.Bitcoin.Payments(), b.Newest().Bitcoin.Payments()) || len(a.Bitcoin.Payments()) != 5 {
@@ -278,7 +279,7 @@ func TestFault19_PoolWithoutCoins(t *testing.T) {
 		t.Fatalf("%s and %s", a, b)
 	}
 	b := c.batchOf(first)
-	if outs := b.Newest().Bitcoin.Outputs; len(outs) != 1+changePartsMost {
+	if outs := b.Newest().Bitcoin.Outputs; len(outs) != 1+payouts.ChangePartsMost {
 		t.Errorf("change of %v", outs)
 	}
 	c.pay(b)
@@ -332,7 +333,7 @@ func TestFault01_TwelveHourCleanup(t *testing.T) {
 	c.s.LastTick = c.s.Time() / lending.AccrualSeconds
 	c.feeRate(Bitcoin, 2_000, 0)
 	x := &execution{s: c.s}
-	x.reuseCoins()
+	x.payouts().ReuseCoins()
 	c.s.Accounts.rw.Fold()
 	if err := c.s.Check(); err != nil {
 		t.Fatal(err)
@@ -397,7 +398,7 @@ func TestFault53_AFurtherInputIsSpent(t *testing.T) {
 	}
 	c.feeRate(Bitcoin, 2_000, 0)
 	c.refresh()
-	c.mine(Bitcoin, firstBumpBlocks)
+	c.mine(Bitcoin, payouts.FirstBumpBlocks)
 	c.tick(1000)
 	now, a := c.newest(b)
 	if slices.ContainsFunc(a.Bitcoin.Inputs, func(in BitcoinIn) bool { return in.Outpoint == e }) || a.Bitcoin.Inputs[0].Outpoint != b.Anchor {
@@ -434,16 +435,16 @@ func TestDeadAttemptIsNotOutbid(t *testing.T) {
 	b.Attempts = slices.Clone(b.Attempts)
 	b.Attempts[0].Bitcoin = &tx
 	c.s.Batches.put(b.ID, b)
-	if c.s.dead(tx) {
+	if c.s.payouts().Dead(tx) {
 		t.Fatal("dead while its input is there")
 	}
 	c.pay(old) // takes e
-	if !c.s.dead(tx) {
+	if !c.s.payouts().Dead(tx) {
 		t.Fatal("not dead")
 	}
 	c.feeRate(Bitcoin, 2_000, 0)
 	c.refresh()
-	c.mine(Bitcoin, firstBumpBlocks)
+	c.mine(Bitcoin, payouts.FirstBumpBlocks)
 	c.tick(1000)
 	now, a := c.newest(b)
 	if a.Body == 0 || a.Bitcoin.Inputs[0].Outpoint != b.Anchor {
@@ -469,7 +470,7 @@ func TestFault27_ManySmallCoins(t *testing.T) {
 	for range 6 {
 		c.tick(1000)
 		for _, b := range c.payments() {
-			if n := len(b.Newest().Bitcoin.Inputs); n > maxInputs {
+			if n := len(b.Newest().Bitcoin.Inputs); n > payouts.MaxInputs {
 				t.Fatalf("%d inputs", n)
 			}
 			c.pay(b)
@@ -480,7 +481,7 @@ func TestFault27_ManySmallCoins(t *testing.T) {
 		t.Errorf("outflow %+v", got)
 	}
 	merges := 0
-	for _, o := range c.s.Outflows.all() {
+	for _, o := range c.s.Outflows.All() {
 		if o.Kind == OutflowMerge && o.State == Paid {
 			merges++
 		}
@@ -561,7 +562,7 @@ func TestCleanupAsksTheGates(t *testing.T) {
 	c.s.Raw, c.s.LastTick = c.s.Millis, c.s.Time()/lending.AccrualSeconds
 	c.feeRate(Bitcoin, 2_000, 0)
 	x := &execution{s: c.s}
-	x.reuseCoins()
+	x.payouts().ReuseCoins()
 	c.s.Accounts.rw.Fold()
 	if now, a := c.newest(b); a.Body != 0 || len(now.Attempts) != 1 {
 		t.Errorf("while its pool is paused, attempt %+v is planned", a)
@@ -571,7 +572,7 @@ func TestCleanupAsksTheGates(t *testing.T) {
 	c.s.Millis += 13 * 3_600_000
 	c.feeRate(Bitcoin, 2_000, 0)
 	x = &execution{s: c.s}
-	x.reuseCoins()
+	x.payouts().ReuseCoins()
 	c.s.Accounts.rw.Fold()
 	if _, a := c.newest(b); a.Kind != AttemptBump {
 		t.Errorf("with the gates open, attempt %+v", a)
@@ -583,12 +584,14 @@ func TestCleanupAsksTheGates(t *testing.T) {
 func TestMergeAnchorAndCancel(t *testing.T) {
 	c, _ := tiers(t, 4)
 	minter, _ := c.s.Vault(Bitcoin, address.RoleMinter)
-	coins := c.s.spareCoins(minter.Address)
+	coins := c.s.payouts().SpareCoins(minter.Address)
 	lent := coins[0]
 	lent.State = CoinReusable
 	c.s.Coins.put(lent.Outpoint, lent)
 	x := &execution{s: c.s}
-	if code := x.try(func(x *execution) Code { return x.planMerge(minter, x.s.spareCoins(minter.Address)) }); code != OK {
+	if code := x.try(func(x *execution) Code {
+		return x.payouts().PlanMerge(minter, x.s.payouts().SpareCoins(minter.Address))
+	}); code != OK {
 		t.Fatal(code)
 	}
 	c.s.Accounts.rw.Fold()
@@ -597,7 +600,7 @@ func TestMergeAnchorAndCancel(t *testing.T) {
 		t.Error("a coin that an old transaction may spend is an anchor")
 	}
 	x = &execution{s: c.s}
-	if !x.replace(b, AttemptCancel) {
+	if !x.payouts().Replace(b, AttemptCancel) {
 		t.Fatal("no cancel")
 	}
 	c.s.Accounts.rw.Fold()
@@ -626,7 +629,7 @@ func TestDearPayoutsHoldUpNobody(t *testing.T) {
 	}
 	c.mine(Bitcoin, 12)
 	c.refresh()
-	for i := range maxBatchOutflows {
+	for i := range payouts.MaxBatchOutflows {
 		c.small(wallets[i%7], "5100", i, "560")
 	}
 	last := c.small(wallets[6], "5100", 200, "4000")
@@ -646,7 +649,7 @@ func TestBoostedBatchIsCancelled(t *testing.T) {
 	c.round()
 	b := c.batchOf(ids[0])
 	x := &execution{s: c.s}
-	if !x.replace(b, AttemptCancel) {
+	if !x.payouts().Replace(b, AttemptCancel) {
 		t.Fatal("no cancel")
 	}
 	c.s.Accounts.rw.Fold()

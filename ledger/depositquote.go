@@ -74,9 +74,9 @@ func (s *State) depositTermsAt(a AssetParam, at string, purpose Purpose) (now, w
 		return now, now, OK
 	}
 	now.eachAlone = s.Version < 3 && !a.IsNative()
-	cost, code := s.expectedSweepCost(a, at)
+	cost, code := s.payouts().ExpectedSweepCost(a, at)
 	if code == OK { // An earlier sweep may use up the gas that the address holds.
-		cost, code = s.sweepCostOf(a, Sender{Received: s.Senders.at(at).Received}, cost.gas, cost.fundingGas)
+		cost, code = s.payouts().SweepCostOf(a, Sender{Received: s.Senders.at(at).Received}, cost.Gas, cost.FundingGas)
 	}
 	if code == OK {
 		now.swept, code = s.SweepLeast(at, a.ID)
@@ -85,12 +85,12 @@ func (s *State) depositTermsAt(a AssetParam, at string, purpose Purpose) (now, w
 		return now, now, code
 	}
 	if s.Version < 3 {
-		cost.charge = fixed.Int{}
+		cost.Charge = fixed.Int{}
 	}
 	headroom := fixed.New(feeHeadroom)
-	now.fee = c.Add(cost.stays, cost.charge)
+	now.fee = c.Add(cost.Stays, cost.Charge)
 	worst = now
-	worst.fee, worst.swept = c.Mul(now.fee, headroom), c.Mul(now.swept.Max(cost.least), headroom)
+	worst.fee, worst.swept = c.Mul(now.fee, headroom), c.Mul(now.swept.Max(cost.Least), headroom)
 	if a.Chain == Ethereum && a.Token != "" { // A rise of fees can make a second gas transfer necessary.
 		worst.fee = c.Add(worst.fee, now.fee)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
+	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
 // quoteTrial is a cluster with all chains in which one user follows the quotes for one asset.
@@ -83,7 +84,7 @@ func (q quoteTrial) newUser() wholeUser {
 // finish gives deposits the time for two sweeps in a row.
 func (q quoteTrial) finish() {
 	q.settle()
-	q.progress(sweepGapMillis)
+	q.progress(payouts.SweepGapMillis)
 	q.settle()
 }
 

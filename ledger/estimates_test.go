@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
 // answer has members estimate everything that is requested, except what they stay silent about.
@@ -81,7 +82,7 @@ func TestOutageOfOneAssetHoldsUpNoOther(t *testing.T) {
 	w := ethWallet(7)
 	c.supplied(w, "icp", "100000000000", icpFee)
 	c.estimating = true
-	for i := range maxGasAsks + 6 {
+	for i := range payouts.MaxGasAsks + 6 {
 		c.some(3, KindInflow, c.inflowTo(c.open(ethWallet(100+i)), "usdc.icp", PurposeSupply, "5000000"))
 	}
 	c.time(1000)

@@ -264,3 +264,7 @@ const (
 )
 
 func DepositTransaction(id string) string { return core.DepositTransaction(id) }
+
+type (
+	Terms = core.Terms
+)

@@ -23,10 +23,10 @@ func (x *execution) inflow(m MemberID, f InflowFact) Code {
 	}
 	w, ok := s.Watched.get(f.Chain + "/" + f.Address)
 	if ok && f.Chain == Bitcoin && w.Purpose == PurposeVault && s.Wants(f.ID) {
-		return x.wantedCoin(m, w, f)
+		return x.payouts().WantedCoin(m, w, f)
 	}
 	if ok && f.Chain == Bitcoin && w.Purpose == PurposeVault {
-		return x.poolFloat(m, w, f)
+		return x.payouts().PoolFloat(m, w, f)
 	}
 	if ok && w.Purpose == PurposeBond {
 		return x.bondCoin(m, f)
@@ -43,7 +43,7 @@ func (x *execution) inflow(m MemberID, f InflowFact) Code {
 	if !x.committee().CountFact(m, KindInflow, f, s.Epoch().Q()) {
 		return OK
 	}
-	defer x.moves(f.Chain, f.Height)()
+	defer x.payouts().Moves(f.Chain, f.Height)()
 	in := Inflow{
 		ID: f.ID, Chain: f.Chain, Asset: f.Asset, Address: f.Address, Account: w.Account,
 		Purpose: w.Purpose, Amount: f.Amount, Height: f.Height, Millis: s.Millis, State: s.Inflows.at(f.ID).State,
@@ -73,7 +73,7 @@ func (x *execution) inflow(m MemberID, f InflowFact) Code {
 		if acc, ok := s.Accounts.get(in.Account); ok {
 			s.putActive(acc) // is not dropped while its coins are on their way
 		}
-		s.wait(f.Address+"/"+f.Asset, in.ID)
+		s.payouts().Wait(f.Address+"/"+f.Asset, in.ID)
 		s.keepForDeposit(in)
 		x.emit(Event{Name: "inflow-waiting", Account: in.Account, Asset: in.Asset, Amount: in.Amount.String(), Note: in.ID})
 	}
@@ -166,7 +166,7 @@ func (x *execution) float(m MemberID, f FloatFact) Code {
 	if !x.committee().CountFact(m, KindFloat, f, s.Epoch().Q()) {
 		return OK
 	}
-	defer x.moves(f.Chain, s.seenBy(f.Chain))()
+	defer x.payouts().Moves(f.Chain, s.seenBy(f.Chain))()
 	sender = sender.Receive(c.Float)
 	sender.Booked = true
 	s.Senders.put(f.Address, sender)
@@ -197,161 +197,17 @@ func (s *State) seenBy(chain string) uint64 {
 	return hs[len(hs)-1-s.Epoch().F]
 }
 
-// planSweeps plans the way into the hot address for deposits that wait at their
-// own: one gas transfer where gas is missing, one token transfer. From rules version 3 on,
-// planDueSweeps takes its place.
-func (x *execution) planSweeps() {
-	room := x.s.gasRoom()
-	for _, key := range x.s.Waiting.keys() {
-		if x.try(func(x *execution) Code { return x.planSweep(key) }) == GasUnknown {
-			ids, _ := x.s.nextSweep(x.s.Waiting.at(key))
-			first := x.s.Inflows.at(ids[0])
-			a, _ := x.s.Asset(first.Asset)
-			hot, _ := x.s.Vault(a.Chain, address.RoleHot)
-			x.askGas(ids[0], callOf(first.Address, hot.Address, a, x.s.sum(ids)), &room)
-		}
-	}
-}
-
-func (x *execution) planSweep(key string) Code {
-	s := x.s
-	ids, rest := s.nextSweep(s.Waiting.at(key))
-	first := s.Inflows.at(ids[0])
-	a, _ := s.Asset(first.Asset)
-	sender := s.Senders.at(first.Address)
-	if a.IsNative() {
-		return x.planNativeSweep(key, ids)
-	}
-	if a.Numbered() {
-		return x.planNumberedSweep(ids, rest, a)
-	}
-	if s.HaltOf(a.ID) != "" {
-		return Halted
-	}
-	if sender.Open > 0 {
-		return OutflowCap // one sweep of an address at a time
-	}
-	gas, known := a.Gas, true
-	if s.Version >= 2 {
-		gas, known = s.estimated(ids[0])
-	}
-	cost, code := s.gasCost(Ethereum, gas)
-	if code != OK {
-		return code
-	}
-	total := s.sum(ids)
-	if least, code := s.worthCarrying(a, gas); code != OK {
-		return code
-	} else if total.Less(least) {
-		return BelowMin // waits at its address until more arrives
-	}
-	hot, ok := s.Vault(Ethereum, "hot")
-	if !ok {
-		return Halted
-	}
-	if !known {
-		return GasUnknown
-	}
-	var after uint64
-	if sender.Float.Less(cost) {
-		after = x.sendGas(first.Address, must(fixed.Sub(cost, sender.Float)), 0)
-		sender = s.Senders.at(first.Address)
-	}
-	sweep := Outflow{Kind: OutflowSweep, Asset: a.ID, Gross: total, To: hot.Address, From: first.Address, After: after, Carries: ids}
-	if s.Version >= 2 {
-		sweep.Gas = gas
-		s.Gas.delete(ids[0])
-	}
-	s.carry(x.newOutflow(sweep), rest)
-	sender.Open++
-	s.Senders.put(sender.Address, sender)
-	return OK
-}
-
-// worthCarrying is the least of a token that is swept.
-func (s *State) worthCarrying(a AssetParam, gas uint64) (fixed.Int, Code) {
-	cost, code := s.gasCost(Ethereum, gas)
-	if code != OK {
-		return fixed.Int{}, code
-	}
-	if cost, code = s.feeIn(a, cost); code != OK {
-		return fixed.Int{}, code
-	}
-	least, err := fixed.Mul(cost, fixed.New(s.Params.SweepMultiple))
-	if err != nil {
-		return fixed.Int{}, BelowMin
-	}
-	return least, OK
-}
-
-// SweepLeast is what has to lie at a deposit address before it is carried from there, at the
-// usual cost where members have not said another; "" is an address that holds nothing yet.
-// On Bitcoin coins stay where they are, and have to be worth their spending.
-func (s *State) SweepLeast(address, asset string) (fixed.Int, Code) {
-	a, _ := s.Asset(asset)
-	if a.Chain == Bitcoin {
-		return fixed.New(s.Params.MinCoin), OK
-	}
-	if s.Version >= 3 {
-		cost, code := s.expectedSweepCost(a, address)
-		return s.afterReverts(cost.least, s.Waiting.at(address+"/"+asset)), code
-	}
-	cost, known := uint64(0), false
-	if ids := s.Waiting.at(address + "/" + asset); len(ids) > 0 {
-		cost, known = s.estimated(ids[0])
-	}
-	if !a.Numbered() {
-		if !known {
-			cost = a.Gas
-		}
-		return s.worthCarrying(a, cost)
-	}
-	if !known {
-		var code Code
-		if cost, code = s.usualCost(a); code != OK {
-			return fixed.Int{}, code
-		}
-	}
-	return s.worthCarryingNumbered(a, address, cost)
-}
-
-// sum is what deposits brought together.
-func (s *State) sum(ids []string) (total fixed.Int) {
-	for _, id := range ids {
-		total = must(fixed.Add(total, s.Inflows.at(id).Amount))
-	}
-	return total
-}
-
-// nextSweep says which of the waiting deposits the next sweep carries: all, but
-// one that was in a reverted sweep goes alone, so that a deposit that is not
-// there (its block was reorganised away) holds up no other and burns gas twice
-// at most.
-func (s *State) nextSweep(ids []string) (now, later []string) {
-	if s.Inflows.at(ids[0]).Reverts > 0 {
-		return ids[:1:1], slices.Clone(ids[1:])
-	}
-	for _, id := range ids {
-		if s.Inflows.at(id).Reverts > 0 {
-			later = append(later, id)
-		} else {
-			now = append(now, id)
-		}
-	}
-	return now, later
-}
-
 // swept credits what a final sweep brought in, or puts it back to wait. kept: what the
 // token took for itself, each deposit's part by its amount.
 func (x *execution) swept(o Outflow, paid bool, kept fixed.Int) {
 	if a, _ := x.s.Asset(o.Asset); a.IsNative() {
 		if !paid {
-			x.s.uncarry(o, true)
+			x.s.payouts().Uncarry(o, true)
 		}
 		return // it was credited when it counted
 	}
 	if paid && !o.Charge.IsZero() {
-		kept = must(fixed.Add(kept, x.collectCharge(o, kept)))
+		kept = must(fixed.Add(kept, x.payouts().CollectCharge(o, kept)))
 	}
 	// From rules version 3 on the pool's minimum applies to a sweep as a whole. Otherwise the fee
 	// could push a deposit below it, although its owner had added what was said to be missing.
@@ -383,6 +239,6 @@ func (x *execution) swept(o Outflow, paid bool, kept fixed.Int) {
 			continue
 		}
 		x.s.Inflows.put(id, in)
-		x.s.wait(in.Address+"/"+in.Asset, id)
+		x.s.payouts().Wait(in.Address+"/"+in.Asset, id)
 	}
 }

@@ -11,10 +11,6 @@ import (
 // storedResults is how many answers an account keeps for repeated requests.
 const storedResults = 16
 
-// refusedDestinationMillis is for how long an address that reverted a payout is
-// refused for the account.
-const refusedDestinationMillis = 86_400_000
-
 // Grammar is how requests to this cluster are spelled: the same object until something is
 // listed, or new rules are in force.
 func (s *State) Grammar() *address.Grammar {
@@ -156,7 +152,7 @@ func (x *execution) pay(r Request, kind OutflowKind) Code {
 	if code != OK {
 		return code
 	}
-	_, code = x.payOut(p)
+	_, code = x.payouts().PayOut(p)
 	return code
 }
 
@@ -195,6 +191,6 @@ func (x *execution) cancelOutflow(r Request) Code {
 	if x.s.quenching() {
 		return Halted // it may have been paid
 	}
-	x.refund(o, fixed.Int{}, true)
+	x.payouts().Refund(o, fixed.Int{}, true)
 	return OK
 }

@@ -12,14 +12,14 @@ import "github.com/coffer-network/coffer/ledger/fixed"
 func (s *State) checkTouched(before *State) error {
 	var room [16]string
 	moved := room[:0]
-	moved = s.Outflows.reservedSince(&before.Outflows, moved)
+	moved = s.Outflows.rw.ReservedSince(&before.Outflows.rw, moved)
 	if err := s.lending().CheckChangedPools(&before.Pools.rw, &before.Accounts.rw, moved); err != nil {
 		return err
 	}
 	return s.checkWritten(before)
 }
 
-func (s *State) checkLending() error { return s.lending().CheckBalances(s.Outflows.all()) }
+func (s *State) checkLending() error { return s.lending().CheckBalances(s.Outflows.All()) }
 
 // reservedIn is the sum of the open payouts of a pool.
-func (s *State) reservedIn(pool string) fixed.Wide { return s.Outflows.reserves(pool) }
+func (s *State) reservedIn(pool string) fixed.Wide { return s.Outflows.rw.Reserves(pool) }

@@ -157,7 +157,7 @@ func randomOp(r *rapid.T, s *State, who, pool string, amount fixed.Int) (string,
 		_, code = s.lending().Liquidate("whale", borrower, pool, coll, amount)
 		return op, code
 	case "settle":
-		for _, o := range s.Outflows.all() {
+		for _, o := range s.Outflows.All() {
 			if o.State != Queued {
 				continue
 			}

@@ -22,7 +22,7 @@ func (s *State) payoutLimit(id AccountID, pool string, most fixed.Int, try func(
 	if most.IsZero() {
 		return RequestLimit{By: OK}
 	}
-	if s.overHour(pool, most) {
+	if s.payouts().OverHour(pool, most) {
 		hour, _ := s.Capacities(pool)
 		return RequestLimit{hour, OutflowCap}
 	}

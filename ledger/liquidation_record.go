@@ -6,6 +6,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
+	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
 // liquidate is the request of any account against a borrower below HF 1 (spec:
@@ -83,8 +84,8 @@ func (x *execution) autoWithdraw(r Request, l lending.Liquidation) Code {
 	if most, _ := x.s.Capacities(r.CollateralPool); !most.IsZero() {
 		gained = core.Lesser(gained, most)
 	}
-	_, code := x.payOut(payment{
-		kind: OutflowWithdraw, account: r.account, pool: r.CollateralPool, amount: gained, maxFee: maxFee, to: r.AutoWithdrawTo, refused: r.refused,
+	_, code := x.payouts().PayOut(payouts.Payment{
+		Kind: OutflowWithdraw, Account: r.account, Pool: r.CollateralPool, Amount: gained, MaxFee: maxFee, To: r.AutoWithdrawTo, Refused: r.refused,
 	})
 	return code
 }

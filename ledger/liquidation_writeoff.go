@@ -17,14 +17,14 @@ func (x *execution) refundBeforeWriteOff(r Request, amount fixed.Int) Code {
 		return OK
 	}
 	for _, id := range s.Queue.keys() {
-		o := s.Outflows.row(id)
+		o := s.Outflows.rw.Row(id)
 		if o.Account != borrower || o.Kind == OutflowRefund {
 			continue
 		}
 		if s.quenching() || s.OutflowsHalt != "" && o.Binding != 0 {
 			return Halted
 		}
-		x.refund(*o, fixed.Int{}, true)
+		x.payouts().Refund(*o, fixed.Int{}, true)
 	}
 	return OK
 }

@@ -4,6 +4,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
+	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
 // A simple loan is one signed request and then coins only (spec: lending F1):
@@ -80,10 +81,10 @@ func (x *execution) openLoan(r Request) Code {
 	if !s.Pools.has(r.CollateralPool) || !s.Pools.has(r.Pool) {
 		return UnknownPool
 	}
-	if a, _ := s.Asset(r.CollateralPool); r.refused || !a.Knows(r.RefundTo.Address) || s.refusedDestination(r.account, r.RefundTo) {
+	if a, _ := s.Asset(r.CollateralPool); r.refused || !a.Knows(r.RefundTo.Address) || s.payouts().RefusedDestination(r.account, r.RefundTo) {
 		return DestinationRefused
 	}
-	if a, _ := s.Asset(r.Pool); r.OverpaymentTo != (address.CAIP10{}) && (!a.Knows(r.OverpaymentTo.Address) || s.refusedDestination(r.account, r.OverpaymentTo)) {
+	if a, _ := s.Asset(r.Pool); r.OverpaymentTo != (address.CAIP10{}) && (!a.Knows(r.OverpaymentTo.Address) || s.payouts().RefusedDestination(r.account, r.OverpaymentTo)) {
 		return DestinationRefused
 	}
 	var c fixed.Calc
@@ -121,7 +122,7 @@ func (x *execution) tryTerms(id AccountID, l Loan) (Loan, Code) {
 	} else if reason != "" {
 		return l, Code(reason)
 	}
-	if _, code := x.payOut(l.borrow(id)); code != OK {
+	if _, code := x.payouts().PayOut(l.borrow(id)); code != OK {
 		return l, code
 	}
 	s = x.s
@@ -141,7 +142,7 @@ func (x *execution) tryTerms(id AccountID, l Loan) (Loan, Code) {
 	}
 	l.LTV, l.RefundFee = ltv, fee
 	to := must(address.SplitCAIP10(l.RefundTo))
-	return l, s.affordable(Outflow{Asset: l.CollateralPool, To: to.Address, Gross: l.Collateral, MaxFee: l.RefundFee})
+	return l, s.payouts().Affordable(Outflow{Asset: l.CollateralPool, To: to.Address, Gross: l.Collateral, MaxFee: l.RefundFee})
 }
 
 // open reports whether the loan is neither granted nor returned.
@@ -154,10 +155,10 @@ func (s *State) loanUnindexed(a Account, l Loan) bool {
 }
 
 // borrow is the payment that the terms ask for.
-func (l Loan) borrow(id AccountID) payment {
-	return payment{
-		kind: OutflowBorrow, account: id, pool: l.Pool, amount: l.Amount, maxFee: l.MaxFee, to: must(address.SplitCAIP10(l.To)),
-		besideSupply: l.Pool != l.CollateralPool,
+func (l Loan) borrow(id AccountID) payouts.Payment {
+	return payouts.Payment{
+		Kind: OutflowBorrow, Account: id, Pool: l.Pool, Amount: l.Amount, MaxFee: l.MaxFee, To: must(address.SplitCAIP10(l.To)),
+		BesideSupply: l.Pool != l.CollateralPool,
 	}
 }
 
@@ -241,7 +242,7 @@ func (x *execution) grantLoan(id AccountID, l Loan) Code {
 	if have.Less(need) {
 		return InsufficientBalance
 	}
-	o, code := x.payOut(l.borrow(id))
+	o, code := x.payouts().PayOut(l.borrow(id))
 	if code != OK {
 		return code
 	}
@@ -283,8 +284,8 @@ func (x *execution) returnLoan(id AccountID, l Loan) Code {
 			continue
 		}
 		code := x.try(func(x *execution) Code {
-			_, code := x.payOut(payment{
-				kind: part.kind, account: id, pool: l.CollateralPool, max: true, maxFee: l.RefundFee.Min(halfOf(part.held)), to: to,
+			_, code := x.payouts().PayOut(payouts.Payment{
+				Kind: part.kind, Account: id, Pool: l.CollateralPool, Max: true, MaxFee: l.RefundFee.Min(halfOf(part.held)), To: to,
 			})
 			return code
 		})

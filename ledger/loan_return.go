@@ -5,6 +5,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
 // From rules version 3 on, a simple loan can ask for an automatic return: whenever the loan
@@ -190,7 +191,7 @@ func (x *execution) returnLeg(id AccountID, leg returnTerms, depositHeight uint6
 	}
 	result := OK
 	for _, kind := range kinds {
-		p := payment{kind: kind, account: id, pool: leg.pool, to: must(address.SplitCAIP10(leg.To))}
+		p := payouts.Payment{Kind: kind, Account: id, Pool: leg.pool, To: must(address.SplitCAIP10(leg.To))}
 		held := supplied
 		if kind == OutflowRefund {
 			held = suspended
@@ -201,16 +202,16 @@ func (x *execution) returnLeg(id AccountID, leg returnTerms, depositHeight uint6
 		var code Code
 		switch {
 		case kind == OutflowWithdraw:
-			p.amount, code = s.returnableSupply(p, held)
+			p.Amount, code = s.returnableSupply(p, held)
 		case s.bitcoinPending(depositHeight):
 			code = notFinal
 		default:
-			p.amount, code = held, OK
+			p.Amount, code = held, OK
 		}
 		if code == OK {
-			p.max, p.maxFee = p.amount == held, leg.maxFee.Min(halfOf(p.amount))
+			p.Max, p.MaxFee = p.Amount == held, leg.maxFee.Min(halfOf(p.Amount))
 			code = x.try(func(x *execution) Code {
-				o, code := x.payOut(p)
+				o, code := x.payouts().PayOut(p)
 				if code == OK {
 					leg.Outflow = o.ID
 					x.emit(Event{Name: "loan-returned", Account: id, Asset: leg.pool, Outflow: o.ID})
@@ -219,7 +220,7 @@ func (x *execution) returnLeg(id AccountID, leg returnTerms, depositHeight uint6
 			})
 		}
 		// The signed collateral is larger than its fee limit, so a fee spike never makes it dust.
-		dust := p.max && (code == BelowMin || code == FeeTooHigh && !leg.maxFee.Less(held))
+		dust := p.Max && (code == BelowMin || code == FeeTooHigh && !leg.maxFee.Less(held))
 		switch {
 		case code == notFinal:
 			result = code
@@ -240,28 +241,28 @@ func (s *State) heldForReturn(id AccountID, pool string) (supplied, suspended fi
 // cash, its deficit limit and its hourly cap. Each payout costs the borrower a fee, so a part
 // leaves only if it is at least half of the whole, or if the fee is at most loanRefundBps of
 // it. Otherwise the code names the tightest limit.
-func (s *State) returnableSupply(p payment, supplied fixed.Int) (fixed.Int, Code) {
-	a, pool := s.Accounts.at(p.account), s.Pools.at(p.pool)
+func (s *State) returnableSupply(p payouts.Payment, supplied fixed.Int) (fixed.Int, Code) {
+	a, pool := s.Accounts.at(p.Account), s.Pools.at(p.Pool)
 	amount, why := supplied, OK
 	limit := func(most fixed.Int, code Code) {
 		if most.Less(amount) {
 			amount, why = most, code
 		}
 	}
-	shares := a.Position(p.pool).Supply
-	final := must(fixed.Sub(shares, s.lending().Unfinal(a, p.pool).Min(shares)))
+	shares := a.Position(p.Pool).Supply
+	final := must(fixed.Sub(shares, s.lending().Unfinal(a, p.Pool).Min(shares)))
 	limit(must(fixed.MulDivFloor(final, pool.SupplyIndex, fixed.Ray)), notFinal)
 	limit(pool.Cash, NoLiquidity)
 	if left, limited := s.lending().MayWithdraw(a, pool); limited {
 		limit(left, DeficitLimit)
 	}
-	if hour, _ := s.Capacities(p.pool); !hour.IsZero() {
+	if hour, _ := s.Capacities(p.Pool); !hour.IsZero() {
 		limit(hour, OutflowCap)
 	}
 	if why == OK {
 		return amount, OK
 	}
-	fee, _, code := s.Quote(p.pool, p.to.Address, amount)
+	fee, _, code := s.Quote(p.Pool, p.To.Address, amount)
 	cheap := code == OK && !fixed.Product(amount, fixed.New(loanRefundBps)).Less(fixed.Product(fee, fixed.Bps))
 	if amount.IsZero() || amount.Less(pool.Param.MinWithdraw) || !cheap && amount.Less(halfOf(supplied)) {
 		return amount, why

@@ -71,7 +71,7 @@ func (r returningLoan) asks(cmd address.Command) {
 
 // returned lists the account's payouts of an asset, apart from the loan itself.
 func (r returningLoan) returned(asset string) (all []Outflow) {
-	for _, o := range r.s.Outflows.all() {
+	for _, o := range r.s.Outflows.All() {
 		if o.Account == r.id && o.Asset == asset && o.Kind != OutflowBorrow {
 			all = append(all, o)
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/payouts"
 	"pgregory.net/rapid"
 )
 
@@ -75,8 +76,8 @@ func newPayeeWorld(t *testing.T) payeeWorld {
 		id := w.victim[asset]
 		supply(id, asset, 20_000)
 		other := otherAsset(asset)
-		loan := payment{kind: OutflowBorrow, account: id, pool: other, amount: w.dollars(other, 9_000), maxFee: w.dollars(other, 100), to: w.walletAddress(other, 0)}
-		o, code := (&execution{s: w.s}).payOut(loan)
+		loan := payouts.Payment{Kind: OutflowBorrow, Account: id, Pool: other, Amount: w.dollars(other, 9_000), MaxFee: w.dollars(other, 100), To: w.walletAddress(other, 0)}
+		o, code := (&execution{s: w.s}).payouts().PayOut(loan)
 		if code != OK {
 			t.Fatalf("borrow against %s: %s", asset, code)
 		}

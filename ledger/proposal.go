@@ -53,7 +53,7 @@ func (s *State) possible(p Proposal) Code {
 		return OK
 	}
 	if p.Kind.ActsOn() {
-		return s.outflowPossible(p.Kind, *p.Act)
+		return s.payouts().OutflowPossible(p.Kind, *p.Act)
 	}
 	return Malformed
 }
@@ -122,13 +122,6 @@ func (s *State) flag(pool string, f Flag) (on bool, code Code) {
 	return s.BorrowOff, OK
 }
 
-// Terms are what a proposal needs before it takes effect.
-type Terms struct {
-	Quorum      int
-	DelayMillis uint64 // of ledger time between the last vote needed and the effect
-	Twice       bool   // the quorum is needed a second time, SocialiseSeconds after the first
-}
-
 // Terms is the table of spec committee §9. What can only hold back new business
 // (a lower cap, a scheme switched off) waits for nothing, but needs Q: unlike a
 // stop, it takes the long delay to undo.
@@ -147,7 +140,7 @@ func (s *State) Terms(p Proposal) Terms {
 		return Terms{Quorum: e.Q(), DelayMillis: t.SetSeconds * 1000}
 	}
 	if p.Kind.ActsOn() {
-		return s.outflowTerms(p.Kind)
+		return s.payouts().OutflowTerms(p.Kind)
 	}
 	r := Terms{Quorum: e.Q()}
 	for _, c := range p.Changes {
@@ -181,7 +174,7 @@ func (x *execution) carryOut(b Ballot) (left []Change, next uint64, code Code) {
 		return nil, s.Millis, code
 	}
 	if p.Kind.ActsOn() {
-		return nil, 0, x.carryOutAct(p.Kind, *p.Act)
+		return nil, 0, x.payouts().CarryOutAct(p.Kind, *p.Act)
 	}
 	if p.Add != nil {
 		next, code = x.carryOutAddition(*p.Add)
@@ -195,7 +188,7 @@ func (x *execution) carryOut(b Ballot) (left []Change, next uint64, code Code) {
 	case p.Kind == ProposeSocialise:
 		code = x.lending().Socialise(p.Pool)
 	case p.Kind == ProposeResume:
-		s.resume()
+		s.payouts().Resume()
 	case p.Kind == ProposeWaive:
 		s.Faults.put(p.Halt, Fault{})
 	case p.Flag == FlagHalt && stop:

@@ -120,7 +120,7 @@ func TestDelayNeverPostponesWriteOff(t *testing.T) {
 func TestFrozenTokensProtectNothing(t *testing.T) {
 	c, lender, borrower, repayment := haltedRepayment(t)
 	c.wantLiquidation("while the tokens are expected", Grace, lender, borrower)
-	c.s.sweepEstimated(repayment.Address+"/usdt.eth", true)
+	c.s.payouts().SweepEstimated(repayment.Address+"/usdt.eth", true)
 	c.wantLiquidation("after the token has refused to move them", OK, lender, borrower)
 }
 

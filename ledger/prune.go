@@ -74,7 +74,7 @@ func (s *State) keepForDeposit(in Inflow) {
 		return
 	}
 	a := s.Accounts.at(in.Account)
-	if !isIdle(a) || in.Amount.Max(s.sum(s.Waiting.at(in.Address+"/"+in.Asset))).Less(s.Pools.at(in.Asset).Param.MinSupply) {
+	if !isIdle(a) || in.Amount.Max(s.payouts().Sum(s.Waiting.at(in.Address+"/"+in.Asset))).Less(s.Pools.at(in.Asset).Param.MinSupply) {
 		return
 	}
 	a.Credited = true

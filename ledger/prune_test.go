@@ -6,6 +6,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
 // liquidateDust has the empty account of a simple loan ask for 1,000 wei of a borrower's
@@ -121,16 +122,16 @@ func TestFreeAccountsListFewPayees(t *testing.T) {
 		c, w := running(t, underRules(version)), ethWallet(31)
 		id := c.open(w)
 		add := func(i int) Code { return c.payees(w, address.ActionAddPayoutAddress, ethWallet(100+i).id) }
-		for i := range maxIdlePayees {
+		for i := range payouts.MaxIdlePayees {
 			if code := add(i); code != OK {
 				t.Fatalf("rules %d: payee %d: %s", version, i, code)
 			}
 		}
-		if code := add(maxIdlePayees); code != want {
+		if code := add(payouts.MaxIdlePayees); code != want {
 			t.Errorf("rules %d: one more: %s, want %s", version, code, want)
 		}
 		c.send(id, "100000")
-		if code := add(maxIdlePayees); code != OK {
+		if code := add(payouts.MaxIdlePayees); code != OK {
 			t.Errorf("rules %d: one more after a deposit: %s", version, code)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
 // The way back when too few members keep their promises (spec: consensus §6.6).
@@ -113,7 +114,7 @@ func (x *execution) quench(next Epoch, c Certificate) {
 	info.Proven = s.Height + 1
 	s.Infos.put(next.Number, info)
 	s.Quenched = &Quenching{Epoch: next.Number}
-	x.loseNumbers()
+	x.payouts().LoseNumbers()
 	x.emit(Event{Name: "quenched", Note: next.MembersHash().String()})
 }
 
@@ -155,7 +156,7 @@ func (x *execution) spendBack() {
 			x.takeBack(b)
 		}
 	}
-	x.retryDue()
+	x.payouts().RetryDue()
 	done := true
 	for _, c := range s.Chains {
 		switch c.Name {
@@ -180,7 +181,7 @@ func (x *execution) takeBack(b Batch) {
 		b.Cancel = VoteRequeue
 		x.s.Batches.put(b.ID, b)
 	}
-	x.again(b, true)
+	x.payouts().Again(b, true)
 }
 
 // spendCoinsBack spends every coin of before to the vault it lies in, and reports whether
@@ -200,7 +201,7 @@ func (x *execution) spendCoinsBack(c ChainParam) bool {
 	until := s.Quenched.Bitcoin
 	for _, p := range s.Coins.keys() { // the other history may have given up what it is kept for
 		if k := s.Coins.at(p); k.State == CoinHeir && k.Height <= until {
-			x.freeHeir(k.Heir)
+			x.payouts().FreeHeir(k.Heir)
 		}
 	}
 	left := false
@@ -209,19 +210,19 @@ func (x *execution) spendCoinsBack(c ChainParam) bool {
 		if !ok {
 			continue
 		}
-		old := slices.DeleteFunc(x.s.spareCoins(vault.Address), func(k Coin) bool { return k.Height > until })
-		for part := range slices.Chunk(old, maxInputs-2) {
-			if !slices.ContainsFunc(part, x.s.anchors) { // any of today's will do
-				coins := x.s.spareCoins(vault.Address)
-				if i := slices.IndexFunc(coins, x.s.anchors); i >= 0 {
+		old := slices.DeleteFunc(x.s.payouts().SpareCoins(vault.Address), func(k Coin) bool { return k.Height > until })
+		for part := range slices.Chunk(old, payouts.MaxInputs-2) {
+			if !slices.ContainsFunc(part, x.s.payouts().Anchors) { // any of today's will do
+				coins := x.s.payouts().SpareCoins(vault.Address)
+				if i := slices.IndexFunc(coins, x.s.payouts().Anchors); i >= 0 {
 					part = append(slices.Clone(part), coins[i])
 				}
 			}
-			code := x.try(func(x *execution) Code { return x.planMerge(vault, part) })
+			code := x.try(func(x *execution) Code { return x.payouts().PlanMerge(vault, part) })
 			if code == BelowMin { // too little alone: with the largest of today's
-				coins := x.s.spareCoins(vault.Address)
-				if i := slices.IndexFunc(coins, func(k Coin) bool { return x.s.anchors(k) && !slices.Contains(part, k) }); i >= 0 {
-					code = x.try(func(x *execution) Code { return x.planMerge(vault, append(slices.Clone(part), coins[i])) })
+				coins := x.s.payouts().SpareCoins(vault.Address)
+				if i := slices.IndexFunc(coins, func(k Coin) bool { return x.s.payouts().Anchors(k) && !slices.Contains(part, k) }); i >= 0 {
+					code = x.try(func(x *execution) Code { return x.payouts().PlanMerge(vault, append(slices.Clone(part), coins[i])) })
 				}
 			}
 			left = left || code != BelowMin
@@ -233,7 +234,7 @@ func (x *execution) spendCoinsBack(c ChainParam) bool {
 }
 
 // maxHidden is how many sequences of a vault may be signed for beyond the chain's.
-const maxHidden = maxSenderInFlight
+const maxHidden = payouts.MaxSenderInFlight
 
 // useSequencesUp consumes the sequences of the vaults that the other history may have
 // signed for, and reports whether all are.
@@ -265,7 +266,7 @@ func (x *execution) useSequence(vault Watch) Code {
 	s := x.s
 	c, _ := s.Chain(Ethereum)
 	native, _ := s.Native(Ethereum)
-	rate, ok := s.freshRate(Ethereum)
+	rate, ok := s.payouts().FreshRate(Ethereum)
 	if !ok {
 		return Halted
 	}
@@ -273,20 +274,20 @@ func (x *execution) useSequence(vault Watch) Code {
 	switch {
 	case feeCap > c.MaxRate:
 		return FeeTooHigh
-	case from.Float.Less(must(fixed.Mul(fixed.New(transferGas), fixed.New(feeCap)))):
+	case from.Float.Less(must(fixed.Mul(fixed.New(payouts.TransferGas), fixed.New(feeCap)))):
 		return NoLiquidity
-	case from.Open >= maxSenderInFlight:
+	case from.Open >= payouts.MaxSenderInFlight:
 		return OutflowCap
 	}
 	tx := EthereumTx{
-		ChainID: must(chainID(c)), From: vault.Address, Pub: vault.Pub, Path: vault.Path, Sequence: from.Next,
-		To: vault.Address, Gas: transferGas, FeeCap: feeCap, Tip: min(rate.Tip, feeCap),
+		ChainID: must(payouts.ChainID(c)), From: vault.Address, Pub: vault.Pub, Path: vault.Path, Sequence: from.Next,
+		To: vault.Address, Gas: payouts.TransferGas, FeeCap: feeCap, Tip: min(rate.Tip, feeCap),
 	}
 	from.Next, from.Open = from.Next+1, from.Open+1
 	s.Senders.put(from.Address, from)
-	o := x.newOutflow(Outflow{Kind: OutflowMerge, Asset: native.ID, To: vault.Address})
-	b := x.newBatch(Ethereum, EthereumAnchor(tx.From, tx.Sequence), vault, []Outflow{o}, []fixed.Int{{}})
-	x.move(s.Outflows.at(o.ID), Cancelling)
+	o := x.payouts().NewOutflow(Outflow{Kind: OutflowMerge, Asset: native.ID, To: vault.Address})
+	b := x.payouts().NewBatch(Ethereum, EthereumAnchor(tx.From, tx.Sequence), vault, []Outflow{o}, []fixed.Int{{}})
+	x.payouts().Move(s.Outflows.at(o.ID), Cancelling)
 	x.committee().OpenAttempt(b, Attempt{Kind: AttemptCancel, Ethereum: &tx})
 	return OK
 }
@@ -323,7 +324,7 @@ func (s *State) busyOn(chain string) bool {
 // payment of the other history. It is booked, whoever it is from.
 func (s *State) comesBack(outpoint string) bool {
 	c, _ := s.Chain(Bitcoin)
-	return s.quenching() && (s.Two.Booked || c.Float.IsZero()) && !s.knownCoin(outpoint)
+	return s.quenching() && (s.Two.Booked || c.Float.IsZero()) && !s.payouts().KnownCoin(outpoint)
 }
 
 // hearing: a fact of a kind that an honest member said waits for others.

@@ -6,6 +6,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
 // Two lenders have had their quarter of the caps, and nobody else waits. Both are paid as the
@@ -140,7 +141,7 @@ func (c *cluster) fillQueue(id AccountID, stall Stall) {
 		if code != OK {
 			c.t.Fatal(code)
 		}
-		x.newOutflow(Outflow{Kind: OutflowWithdraw, Account: id, Asset: "usdt.eth", Gross: gross, MaxFee: n("1000000"), To: payeeETH, Stall: stall})
+		x.payouts().NewOutflow(Outflow{Kind: OutflowWithdraw, Account: id, Asset: "usdt.eth", Gross: gross, MaxFee: n("1000000"), To: payeeETH, Stall: stall})
 	}
 	c.s.Accounts.rw.Fold()
 }
@@ -187,14 +188,14 @@ func TestCancelledPayoutsLeaveNoTrace(t *testing.T) {
 	if c.settle(); c.s.Outflows.at(paid).Mapped != 1 {
 		t.Errorf("a paid one has the number %d", c.s.Outflows.at(paid).Mapped)
 	}
-	rows := c.s.Outflows.len()
+	rows := c.s.Outflows.Len()
 	c.fillQueue(accountOf(c, lender), 0)
 	x := &execution{s: c.s}
 	for _, id := range c.s.Queue.keys() {
-		x.refund(c.s.Outflows.at(id), fixed.Int{}, true)
+		x.payouts().Refund(c.s.Outflows.at(id), fixed.Int{}, true)
 	}
-	if c.s.Outflows.has(first) || !c.s.Outflows.has(paid) || c.s.Outflows.len() != rows+maxUnplannedKept-1 || c.s.Check() != nil {
-		t.Errorf("%d outflows are kept, %d before; %v", c.s.Outflows.len(), rows, c.s.Check())
+	if c.s.Outflows.has(first) || !c.s.Outflows.has(paid) || c.s.Outflows.Len() != rows+payouts.MaxUnplannedKept-1 || c.s.Check() != nil {
+		t.Errorf("%d outflows are kept, %d before; %v", c.s.Outflows.Len(), rows, c.s.Check())
 	}
 }
 
@@ -206,7 +207,7 @@ func TestStuckNumberedPayoutsHoldUpNobody(t *testing.T) {
 	c.supplied(stranger, "sol", "20000000000", markerFor+10_000)
 	c.supplied(w, "sol", "20000000000", markerFor+10_000)
 	c.supplied(w, "usdc.sol", "5000000000", markerFor+10_000)
-	for range maxSenderInFlight {
+	for range payouts.MaxSenderInFlight {
 		c.withdraws(stranger, "sol", "10000000", payeeSOL, "4000000")
 	}
 	if o := c.withdraws(w, "usdc.sol", "1000000000", payeeSOL, "4000000"); o.State != Planned {
@@ -331,7 +332,7 @@ func TestSplitPayoutCanBeBumped(t *testing.T) {
 	needsRules3(t)
 	for _, strangers := range []int{0, 15} {
 		c, o := splitPayout(t, 56_000, strangers)
-		c.mine(Bitcoin, firstBumpBlocks)
+		c.mine(Bitcoin, payouts.FirstBumpBlocks)
 		c.feeRate(Bitcoin, 80_000, 0)
 		c.tick(1000)
 		if b := c.s.Batches.at(o.Batch); b.Newest().Bitcoin.Rate < 80_000 {
@@ -366,7 +367,7 @@ func TestExpiredBorrowPaysInterest(t *testing.T) {
 	c.time(30_000)
 	out := borrow(user, c.s.Pools.at("usdc.sol").Cash.String())
 	treasury := c.s.Pools.at("usdc.sol").TreasuryShares
-	for range maxReverts + 1 {
+	for range payouts.MaxReverts + 1 {
 		c.later(600_000)
 		c.time(20_000)
 		b := c.payment()

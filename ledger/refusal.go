@@ -121,7 +121,7 @@ func (s *State) refusalNumbers(r Request, code Code) (limit, found string) {
 		return limit, strconv.FormatUint(oldest, 10)
 	case OutflowCap:
 		if acc.Outflows < MaxAccountOpen {
-			return s.capNumbers(c, amount)
+			return s.payouts().CapNumbers(c, amount)
 		}
 		return strconv.Itoa(MaxAccountOpen), strconv.FormatUint(acc.Outflows, 10)
 	case Limit:

@@ -8,6 +8,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
+	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
 // Coins delay a liquidation, the price falls further, and debt is written off before they count.
@@ -168,12 +169,12 @@ func TestFurtherDepositDoesNotReleasePledgedCoinsFromWrittenOffDebt(t *testing.T
 func TestMergedDepositsStillPayWrittenOffDebt(t *testing.T) {
 	playFailingLoan(t, "usdc.sol", "btc", func(l failingLoan) {
 		l.carry(stop("", FlagHalt))
-		for i := range uint64(maxWaitingAtAddress) {
+		for i := range uint64(payouts.MaxWaitingAtAddress) {
 			l.send("usdc.sol", 1_000+2*i)
 		}
 		l.writeOff()
 		l.pass(1_000)
-		for i := range uint64(maxWaitingAtAddress) { // Each absorbs the smallest of the earlier ones.
+		for i := range uint64(payouts.MaxWaitingAtAddress) { // Each absorbs the smallest of the earlier ones.
 			l.send("usdc.sol", 1_001+2*i)
 		}
 		l.liftFlag(FlagHalt)

@@ -68,7 +68,7 @@ func bookAll(x *execution, ops []bookingOp) {
 				v := s.View()
 				if minted, code := v.lending().Borrow(o.Who, "usdt.eth", fixed.New(o.Units+1_000_000)); code == OK {
 					s.lending().Borrow(o.Who, "usdt.eth", fixed.New(o.Units+1_000_000))
-					x.newOutflow(Outflow{Kind: OutflowBorrow, Account: o.Who, Asset: "usdt.eth", Gross: fixed.New(o.Units + 1_000_000), Minted: minted, To: payeeETH})
+					x.payouts().NewOutflow(Outflow{Kind: OutflowBorrow, Account: o.Who, Asset: "usdt.eth", Gross: fixed.New(o.Units + 1_000_000), Minted: minted, To: payeeETH})
 				}
 			}
 		case "repay":
@@ -322,9 +322,9 @@ func allocated() uint64 {
 // Tips, Senders and Pools left out of share.
 func TestViewMarksEveryTable(t *testing.T) {
 	s := new(State)
-	s.Pools.rw.Own, s.Outflows.own, s.Accounts.rw.Own, s.Accounts.rw.Mine = true, true, true, true
+	s.Pools.rw.Own, s.Outflows.rw.Own, s.Accounts.rw.Own, s.Accounts.rw.Mine = true, true, true, true
 	v := s.View()
-	if s.Pools.rw.Own || s.Outflows.own || s.Accounts.rw.Own || s.Accounts.rw.Mine {
+	if s.Pools.rw.Own || s.Outflows.rw.Own || s.Accounts.rw.Own || s.Accounts.rw.Mine {
 		t.Error("Pools, Outflows or Accounts go on writing in place")
 	}
 	marked := 0

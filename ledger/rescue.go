@@ -27,7 +27,7 @@ func hidesEther(q *lending.QueuedPayouts, s *State, id AccountID) bool {
 			open = append(open, s.Batches.row(batch).Outflows...)
 		}
 		for _, outflow := range open {
-			o := s.Outflows.row(outflow)
+			o := s.Outflows.rw.Row(outflow)
 			if o.Kind == OutflowSweep && (o.Created < pausedUntil || s.OutflowsHalt != "" || s.HaltOf(o.Asset) != "") {
 				q.Unswept[s.Watched.at(Ethereum+"/"+o.From).Account] = true
 			}
@@ -44,7 +44,7 @@ func queuedOf(q *lending.QueuedPayouts, s *State, a Account) (all []Outflow) {
 	if q.ByAccount == nil {
 		q.ByAccount = map[AccountID][]uint64{}
 		for id := range s.Queue.all() {
-			if o := s.Outflows.row(id); o.Account != "" {
+			if o := s.Outflows.rw.Row(id); o.Account != "" {
 				q.ByAccount[o.Account] = append(q.ByAccount[o.Account], id)
 			}
 		}
@@ -95,7 +95,7 @@ func (s *State) heldFor(c *fixed.Calc, a Account, queued *lending.QueuedPayouts)
 	for _, key := range sweeps {
 		amount := carried[key]
 		fee, _ := s.DepositFee(key.address, key.asset) // Without a fee rate it is zero.
-		if o := s.Outflows.row(key.outflow); o != nil {
+		if o := s.Outflows.rw.Row(key.outflow); o != nil {
 			if fee = o.Charge; !o.Net.IsZero() {
 				fee = c.Add(fee, c.Sub(o.Gross, o.Net.Min(o.Gross)))
 			}
@@ -145,7 +145,7 @@ func (x *execution) rescue(id AccountID, queued *lending.QueuedPayouts) {
 		return code == OK && !healthy(legs)
 	}
 	for _, o := range queuedOf(queued, s, s.Accounts.at(id)) {
-		x.refund(o, fixed.Int{}, true)
+		x.payouts().Refund(o, fixed.Int{}, true)
 	}
 	for _, pool := range storage.KeysBelow(&s.Suspense.rw, id+"/", s.Pools.Len()) {
 		if needed() {

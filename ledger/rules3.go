@@ -1,6 +1,9 @@
 package ledger
 
-import "github.com/coffer-network/coffer/ledger/internal/core"
+import (
+	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/payouts"
+)
 
 // Conversion is the progress of the walk over all accounts that begins when rules
 // version 3 takes effect. The walk repairs what older rules could write, and Check
@@ -65,8 +68,8 @@ func (x *execution) convertAccounts() {
 func (x *execution) convertAccount(id AccountID) {
 	s := x.s
 	a := s.Accounts.at(id)
-	if len(a.Refused) > maxRefused {
-		a.Refused = newestRefused(a.Refused)
+	if len(a.Refused) > payouts.MaxRefused {
+		a.Refused = payouts.NewestRefused(a.Refused)
 		s.Accounts.put(id, a)
 	}
 	if l, ok := s.Loans.get(id); ok && s.loanUnindexed(a, l) {

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"fmt"
 	"testing"
+
+	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
 // underRules starts a cluster with a rules version, which a vote can change within a minute.
@@ -64,12 +66,12 @@ func TestConversionProceedsInSlices(t *testing.T) {
 		const accounts = 2*conversionSlice + 10
 		for i := range accounts {
 			id := fmt.Sprintf("%032x", i)
-			c.s.Accounts.put(id, Account{ID: id, Refused: refusedList(maxRefused+1, c.s.Millis)})
+			c.s.Accounts.put(id, Account{ID: id, Refused: refusedList(payouts.MaxRefused+1, c.s.Millis)})
 		}
 		c.s.Accounts.rw.Fold()
 		repaired := func() (count int) {
 			for _, a := range c.s.Accounts.All() {
-				if len(a.Refused) == maxRefused {
+				if len(a.Refused) == payouts.MaxRefused {
 					count++
 				}
 			}

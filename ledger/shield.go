@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
 // shieldRefused is how many destinations may have refused an account's payouts within a
@@ -20,7 +21,7 @@ func (s *State) Shield(r Request) string {
 	}
 	a := s.Accounts.at(r.account)
 	switch {
-	case r.pays() && len(a.Refused) >= shieldRefused && s.Millis-a.Refused[len(a.Refused)-shieldRefused].Millis < refusedDestinationMillis:
+	case r.pays() && len(a.Refused) >= shieldRefused && s.Millis-a.Refused[len(a.Refused)-shieldRefused].Millis < payouts.RefusedDestinationMillis:
 		return "too many destinations rejected a payout from this account within a day: try again tomorrow"
 	case r.Action == address.ActionLiquidate && isIdle(a) && s.Loans.has(a.ID):
 		return "the account of a simple loan cannot liquidate before it has received a deposit"

@@ -5,6 +5,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
 func TestShieldNamesHarmfulRequestsUnderOlderRules(t *testing.T) {
@@ -31,7 +32,7 @@ func TestShieldNamesHarmfulRequestsUnderOlderRules(t *testing.T) {
 	a.Refused = refusedList(shieldRefused, c.s.Millis)
 	c.s.Accounts.put(owner, a)
 	newer, tomorrow := c.s.View(), c.s.View()
-	newer.Version, tomorrow.Millis = 3, c.s.Millis+refusedDestinationMillis
+	newer.Version, tomorrow.Millis = 3, c.s.Millis+payouts.RefusedDestinationMillis
 	for _, text := range []string{withdraw, replace, c.text(borrower, c.liquidate(btcWallet(2), "max", "", "0"), fromLoan)} {
 		if !shielded(c.s, text) || shielded(newer, text) {
 			t.Errorf("kept out under rules 2: %v, under rules 3: %v:\n%s", shielded(c.s, text), shielded(newer, text), text)

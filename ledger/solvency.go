@@ -1,7 +1,6 @@
 package ledger
 
 import (
-	"bytes"
 	"fmt"
 	"slices"
 	"strconv"
@@ -158,7 +157,7 @@ func (s *State) shortage(b Balance) string {
 // Why it may be held to ever after: nothing of ours takes from a vault what the books
 // do not have, and whatever they come to have of it (a float, a vote) is taken out.
 func (s *State) beyondBooks(a AssetParam, c Check, f BalanceFact) (hot, gas fixed.Int) {
-	if a.Chain != Ethereum && !s.refillable(a) {
+	if a.Chain != Ethereum && !s.payouts().Refillable(a) {
 		return hot, gas
 	}
 	var float, due fixed.Int // at the gas address
@@ -175,7 +174,7 @@ func (s *State) beyondBooks(a AssetParam, c Check, f BalanceFact) (hot, gas fixe
 		}
 	}
 	var calc fixed.Calc
-	owed, less := s.books(a)
+	owed, less := s.payouts().Liabilities(a)
 	owed, less = calc.Sub(owed, float), calc.Sub(less, due)
 	haveHot, haveGas := calc.Add(calc.Sub(calc.Sub(f.Amount, f.Waiting), f.AtGas), less), calc.Add(f.AtGas, due)
 	for key, m := range s.Moves.From(custody.MoveKey(a.ID, c.Height+1)) {
@@ -201,46 +200,13 @@ func (s *State) beyondBooks(a AssetParam, c Check, f BalanceFact) (hot, gas fixe
 	return must(fixed.Sub(haveHot, core.Lesser(owed, haveHot))), must(fixed.Sub(haveGas, core.Lesser(float, haveGas)))
 }
 
-// refillable reports whether an asset is the native coin of a numbered chain whose float a vote
-// can add to.
-func (s *State) refillable(a AssetParam) bool {
-	hot, _ := s.Vault(a.Chain, address.RoleHot)
-	return s.Version >= 3 && a.Numbered() && a.Token == "" && s.Senders.at(hot.Address).Booked
-}
-
-// books is what the books of an asset have now and custody must hold: owed, which
-// is what its pool has in cash, reserved and suspended, and the operators' floats,
-// less what chains took and cash could not bear yet. They are apart because amounts
-// have no sign.
-func (s *State) books(a AssetParam) (owed, less fixed.Int) {
-	var c fixed.Calc
-	if p, ok := s.Pools.get(a.ID); ok {
-		owed, less = c.Add(c.Add(p.Cash, p.Reserved), p.Suspended), c.Add(p.Missing, p.Unswept)
-	}
-	if a.ID == custody.BtcAsset {
-		owed = c.Add(owed, fixed.New(s.Two.Float))
-	}
-	if chain := address.ChainOf(a.Chain); chain.Float && a.Token == "" {
-		for _, role := range chain.Vaults {
-			if w, ok := s.Vault(a.Chain, role); ok {
-				from := s.Senders.at(w.Address)
-				owed, less = c.Add(owed, from.Float), c.Add(less, from.Due)
-			}
-		}
-	}
-	if c.Err() != nil {
-		panic("liabilities of " + a.ID + ": " + c.Err().Error())
-	}
-	return owed, less
-}
-
 // Books is what the books of an asset have now, and custody must hold, base units.
 func (s *State) Books(asset string) fixed.Int {
 	a, ok := s.Asset(asset)
 	if !ok {
 		return fixed.Int{}
 	}
-	owed, less := s.books(a)
+	owed, less := s.payouts().Liabilities(a)
 	return must(fixed.Sub(owed, core.Lesser(owed, less)))
 }
 
@@ -250,7 +216,7 @@ func (s *State) Books(asset string) fixed.Int {
 // were looking. On Bitcoin nobody counts what came in meanwhile: it is left out. gone,
 // a part of unsure, are coins that left above it, which some or all do not count.
 func (s *State) booksAt(a AssetParam, c Check) (books, unsure, gone fixed.Int) {
-	owed, less := s.books(a)
+	owed, less := s.payouts().Liabilities(a)
 	owed = must(fixed.Add(owed, c.Owed))
 	chain, _ := s.Chain(a.Chain)
 	for key, m := range s.Moves.From(custody.MoveKey(a.ID, 0)) {
@@ -287,96 +253,26 @@ func (s *State) leaving(a AssetParam, height uint64) (sure, unsure fixed.Int) {
 			continue
 		}
 		if body, ok := b.BodySpent(); ok && b.Chain == Bitcoin && b.Spent.Height <= height {
-			sure = must(fixed.Add(sure, s.taken(body, a)))
+			sure = must(fixed.Add(sure, s.payouts().Taken(body, a)))
 			continue
 		}
 		if Numbered(b.Chain) && b.Spent != nil && b.Spent.Height <= height { // nothing undoes it; what it cost is known a minute later
-			sure = must(fixed.Add(sure, s.mostTaken(b, a)))
+			sure = must(fixed.Add(sure, s.payouts().MostTaken(b, a)))
 			continue
 		}
-		unsure = must(fixed.Add(unsure, s.mostTaken(b, a)))
+		unsure = must(fixed.Add(unsure, s.payouts().MostTaken(b, a)))
 	}
 	for id := range s.OnHold.all() {
 		if b := s.Batches.at(id); b.Chain == a.Chain {
-			sure = must(fixed.Add(sure, s.mostTaken(b, a)))
+			sure = must(fixed.Add(sure, s.payouts().MostTaken(b, a)))
 		}
 	}
 	return sure, unsure
 }
 
-// taken is what a transaction takes out of custody of an asset at most, its fee
-// included: exact on Bitcoin. What goes to a vault of ours stays.
-func (s *State) taken(at Attempt, a AssetParam) fixed.Int {
-	switch {
-	case at.Bitcoin != nil:
-		out := at.Bitcoin.Fee
-		for _, o := range at.Bitcoin.Outputs {
-			if o.Outflow != 0 && s.Outflows.at(o.Outflow).Account != "" {
-				out += o.Sats
-			}
-		}
-		return fixed.New(out)
-	case at.Ethereum != nil && !s.fromVault(at.Ethereum.From):
-		if !a.IsNative() {
-			return fixed.Int{}
-		}
-		// A sweep of native coins takes its gas out of them; others burn what we sent for it.
-		return must(fixed.Mul(fixed.New(at.Ethereum.Gas), fixed.New(at.Ethereum.FeeCap)))
-	case at.Ethereum != nil && a.Token == "":
-		return must(fixed.Add(at.Ethereum.Value, must(fixed.Mul(fixed.New(at.Ethereum.Gas), fixed.New(at.Ethereum.FeeCap)))))
-	case at.Ethereum != nil && at.Ethereum.To == a.Token:
-		return transferred(at.Ethereum.Data)
-	case at.Numbered != nil:
-		return at.Numbered.Taken(a)
-	}
-	return fixed.Int{}
-}
-
-func (s *State) fromVault(addr string) bool {
-	return slices.ContainsFunc(address.Chains(), func(c address.Chain) bool {
-		return s.Watched.at(c.Name+"/"+addr).Purpose == PurposeVault
-	})
-}
-
-// transferred is the amount of a transfer(address,uint256) as transferData makes it.
-func transferred(data []byte) fixed.Int {
-	const size = 4 + 64
-	if len(data) != size {
-		return fixed.Int{}
-	}
-	return must(fixed.FromBytes(bytes.TrimLeft(data[4+32:], "\x00")))
-}
-
-// moves notes what a fact about a block of a chain does to the books: it is called
-// when the fact has come to its quorum, and what it returns when that is done.
-func (x *execution) moves(chain string, height uint64) func() {
-	type book struct{ owed, less fixed.Int }
-	before := map[string]book{}
-	for _, a := range x.s.Assets {
-		if a.Chain == chain {
-			owed, less := x.s.books(a)
-			before[a.ID] = book{owed, less}
-		}
-	}
-	return func() {
-		for _, a := range x.s.Assets {
-			was, ok := before[a.ID]
-			if !ok {
-				continue
-			}
-			owed, less := x.s.books(a)
-			up, down := must(fixed.Add(owed, was.less)), must(fixed.Add(was.owed, less))
-			in, out := must(fixed.Sub(up, core.Lesser(up, down))), must(fixed.Sub(down, core.Lesser(up, down)))
-			if !in.IsZero() || !out.IsZero() {
-				x.s.custody().NoteMove(a.ID, height, in, out)
-			}
-		}
-	}
-}
-
 // askBalances asks for every asset's balance, each minute, whatever else is halted.
 func (x *execution) askBalances() {
-	if x.s.Epoch().Number == 0 || x.s.Catching || !x.every("solvency", solvencySeconds) {
+	if x.s.Epoch().Number == 0 || x.s.Catching || !x.payouts().Every("solvency", solvencySeconds) {
 		return
 	}
 	for _, a := range x.s.Assets {
@@ -458,22 +354,13 @@ func (s *State) waitingAt(a AssetParam, c *Check, last string) string {
 }
 
 // Halts is HaltOf for a batch: of any asset that it pays or pays with.
-func (s *State) Halts(b Batch) string { return s.haltOf(b) }
-
-func (s *State) haltOf(b Batch) string {
-	for _, id := range b.Outflows {
-		if why := s.HaltOf(s.Outflows.at(id).Asset); why != "" {
-			return why
-		}
-	}
-	return ""
-}
+func (s *State) Halts(b Batch) string { return s.payouts().HaltOfBatch(b) }
 
 // Unproven says why no member may sign a batch of payments for want of solvency
 // (spec: committee S5): an asset is halted, or it has no good balance that was asked
 // for in the last ten minutes of ledger time. Empty: all are covered.
 func (s *State) Unproven(b Batch) string {
-	if why := s.haltOf(b); why != "" {
+	if why := s.payouts().HaltOfBatch(b); why != "" {
 		return "HALTED, " + why
 	}
 	for _, id := range b.Outflows {
@@ -565,11 +452,11 @@ func (s *State) checkSolvency() error {
 		}
 	}
 	for id := range s.OnHold.all() {
-		if b, ok := s.Batches.get(id); !ok || !s.held(b) {
+		if b, ok := s.Batches.get(id); !ok || !s.payouts().Held(b) {
 			return fmt.Errorf("batch %d is listed as on HOLD", id)
 		}
 	}
-	for id, o := range s.Outflows.all() {
+	for id, o := range s.Outflows.All() {
 		if o.State == Hold && !s.OnHold.has(o.Batch) {
 			return fmt.Errorf("payout %d is on HOLD, batch %d is not listed", id, o.Batch)
 		}

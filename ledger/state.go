@@ -185,7 +185,7 @@ func (s *State) share() {
 	s.Pools.rw.Share()
 	s.Accounts.rw.Share()
 	s.Watched.rw.Share()
-	s.Outflows.share()
+	s.Outflows.rw.Share()
 	s.Senders.rw.Share()
 	s.Seats.share()
 	s.Prices.share()

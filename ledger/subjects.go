@@ -6,6 +6,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/custody"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
+	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
 // This file hands each subject its part of the state. A part has pointers to the fields that the
@@ -17,13 +18,6 @@ func (s *State) env() core.Env {
 		Version: s.Version, Height: s.Height, Millis: s.Millis,
 		Cluster: &s.Cluster, Genesis: &s.Genesis, Params: &s.Params, Listing: &s.Listing,
 	}
-}
-
-// trier implements core.Trier.
-type trier execution
-
-func (t *trier) Try(f func() Code) Code {
-	return (*execution)(t).try(func(*execution) Code { return f() })
 }
 
 func (s *State) committee() *committee.State { v := s.committeePart(); return &v }
@@ -89,7 +83,7 @@ func (s *State) lendingPart() lending.State {
 }
 
 func (x *execution) lending() *lending.Execution {
-	return &lending.Execution{Emitter: core.Emitter{Events: &x.events}, State: x.s.lending(), Trier: (*trier)(x)}
+	return &lending.Execution{Emitter: core.Emitter{Events: &x.events}, State: x.s.lending(), Trier: (*executionHost)(x)}
 }
 
 // lendingHost implements lending.Host without exporting its methods on State.
@@ -152,3 +146,82 @@ func (s *State) custodyPart() custody.State {
 func (x *execution) custody() *custody.Execution {
 	return &custody.Execution{Emitter: core.Emitter{Events: &x.events}, State: x.s.custody()}
 }
+
+func (s *State) payouts() *payouts.State { v := s.payoutsPart(); return &v }
+
+func (s *State) payoutsPart() payouts.State {
+	return payouts.State{
+		Env:     s.env(),
+		Host:    (*payoutsHost)(s),
+		Lending: s.lendingPart(), Committee: s.committeePart(), Custody: s.custodyPart(),
+		Head:         s.Head,
+		Prices:       &s.Prices.rw,
+		Rates:        &s.Rates.rw,
+		Tips:         &s.Tips.rw,
+		Pools:        &s.Pools.rw,
+		Accounts:     &s.Accounts.rw,
+		Suspense:     &s.Suspense.rw,
+		Inflows:      &s.Inflows.rw,
+		Watched:      &s.Watched.rw,
+		Outflows:     &s.Outflows.rw,
+		Batches:      &s.Batches.rw,
+		NextOutflow:  &s.NextOutflow,
+		NextBatch:    &s.NextBatch,
+		Coins:        &s.Coins.rw,
+		Senders:      &s.Senders.rw,
+		OutflowsHalt: &s.OutflowsHalt,
+		Queue:        &s.Queue.rw,
+		Live:         &s.Live.rw,
+		Waiting:      &s.Waiting.rw,
+		Payouts:      &s.Payouts.rw,
+		Two:          &s.Two,
+		Marks:        &s.Marks.rw,
+		Mapped:       &s.Mapped.rw,
+		MappedTo:     &s.MappedTo.rw,
+		Pauses:       &s.Pauses.rw,
+		Buckets:      &s.Buckets.rw,
+		Draws:        &s.Draws.rw,
+		Solvency:     &s.Solvency.rw,
+		OnHold:       &s.OnHold.rw,
+		Wanted:       &s.Wanted.rw,
+		Children:     &s.Children.rw,
+		VaultCoins:   &s.VaultCoins.rw,
+		Gas:          &s.Gas.rw,
+		Blocks:       &s.Blocks.rw,
+		SweepsDue:    &s.SweepsDue.rw,
+		SweepCursor:  &s.SweepCursor,
+		SweepGas:     &s.SweepGas.rw,
+	}
+}
+
+func (x *execution) payouts() *payouts.Execution {
+	return &payouts.Execution{Emitter: core.Emitter{Events: &x.events}, State: x.s.payouts(), Host: (*executionHost)(x)}
+}
+
+// payoutsHost implements payouts.Host.
+type payoutsHost State
+
+func (h *payoutsHost) View() *payouts.State { return (*State)(h).View().payouts() }
+
+func (h *payoutsHost) ComesBack(outpoint string) bool { return (*State)(h).comesBack(outpoint) }
+
+func (h *payoutsHost) DryRun() *payouts.Execution { return (*State)(h).dryRun().payouts() }
+
+func (h *payoutsHost) ForgetUnplanned(o Outflow) { (*State)(h).forgetUnplanned(o) }
+
+func (h *payoutsHost) Quenching() bool { return (*State)(h).quenching() }
+
+// executionHost implements core.Trier and payouts.ExecutionHost.
+type executionHost execution
+
+func (h *executionHost) Try(f func() Code) Code {
+	return (*execution)(h).try(func(*execution) Code { return f() })
+}
+
+func (h *executionHost) Hidden(b Batch) { (*execution)(h).hidden(b) }
+
+func (h *executionHost) Swept(o Outflow, paid bool, kept fixed.Int) {
+	(*execution)(h).swept(o, paid, kept)
+}
+
+func (h *executionHost) Trial() *payouts.Execution { return (*execution)(h).trial().payouts() }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/payouts"
 	"pgregory.net/rapid"
 )
 
@@ -99,7 +100,7 @@ func TestSweepFeeSplitIsExact(t *testing.T) {
 			x.s.Inflows.put(in.ID, in)
 			o.Carries = append(o.Carries, in.ID)
 		}
-		o.Gross = x.s.sum(o.Carries)
+		o.Gross = x.s.payouts().Sum(o.Carries)
 		gross, _ := o.Gross.Uint64()
 		fee := rapid.Uint64Range(0, gross).Draw(r, "fee")
 		x.swept(o, true, fixed.New(fee))
@@ -227,18 +228,18 @@ func TestManyDepositsToOneAddressAreMerged(t *testing.T) {
 	needsRules3(t)
 	c := onFourChains(t)
 	id := c.open(ethWallet(7))
-	for range 3 * maxWaitingAtAddress {
+	for range 3 * payouts.MaxWaitingAtAddress {
 		c.some(3, KindInflow, c.inflowTo(id, "icp", PurposeSupply, "7"))
 	}
 	f := c.inflowTo(id, "icp", PurposeSupply, "100000000")
 	c.some(3, KindInflow, f)
 	c.time(1000)
 	b := c.payment()
-	if got := len(c.s.Outflows.at(b.Outflows[0]).Carries); got != maxWaitingAtAddress {
+	if got := len(c.s.Outflows.at(b.Outflows[0]).Carries); got != payouts.MaxWaitingAtAddress {
 		t.Errorf("the sweep carries %d deposits", got)
 	}
 	c.lands(b, icpFee)
-	if got := c.s.Pools.at("icp").Credited; got != fixed.New(100_000_000+3*maxWaitingAtAddress*7-icpFee) || c.s.Inflows.at(f.ID).State != InflowCredited {
+	if got := c.s.Pools.at("icp").Credited; got != fixed.New(100_000_000+3*payouts.MaxWaitingAtAddress*7-icpFee) || c.s.Inflows.at(f.ID).State != InflowCredited {
 		t.Errorf("%s credited, the large deposit is in state %d", got, c.s.Inflows.at(f.ID).State)
 	}
 }
@@ -256,16 +257,16 @@ func TestSmallDepositsDelayNobody(t *testing.T) {
 			c.some(3, KindInflow, c.inflowTo(c.open(ethWallet(from+i)), "icp", PurposeSupply, units))
 		}
 	}
-	send(1000, maxSweepsLooked+10, "1")
+	send(1000, payouts.MaxSweepsLooked+10, "1")
 	c.estimating = true
 	c.time(1000)
 	if c.time(1000); len(c.s.GasAsks()) != 0 || c.s.SweepsPending() {
 		t.Errorf("%d estimates are requested for dust; more to look at: %v", len(c.s.GasAsks()), c.s.SweepsPending())
 	}
 	c.estimating = false
-	send(2000, 3*maxSweepsStarting, "100000")
+	send(2000, 3*payouts.MaxSweepsStarting, "100000")
 	c.broken = false
-	if c.time(5000); len(c.payments()) != maxSweepsStarting {
+	if c.time(5000); len(c.payments()) != payouts.MaxSweepsStarting {
 		t.Fatalf("%d small sweeps are in flight", len(c.payments()))
 	}
 	f := c.inflowTo(id, "icp", PurposeSupply, "100000000")
@@ -280,7 +281,7 @@ func TestSmallDepositsDelayNobody(t *testing.T) {
 		}
 		c.time(1000)
 	}
-	if got := c.s.Waiting.len(); got != maxSweepsLooked+10 {
+	if got := c.s.Waiting.len(); got != payouts.MaxSweepsLooked+10 {
 		t.Errorf("%d addresses still wait, want only those with dust", got)
 	}
 }
@@ -415,14 +416,14 @@ func TestDepositBelowTheMinimumIsNotEstimated(t *testing.T) {
 	asked := 0
 	c.gas = func(a GasAsk) uint64 {
 		if len(a.Data) == 0 {
-			return transferGas
+			return payouts.TransferGas
 		}
 		asked++
 		return 80_000
 	}
 	c.all(KindInflow, c.inflowTo(c.open(ethWallet(5)), "usdt.eth", PurposeSupply, "3200000"))
 	for range 10 {
-		c.later(gasGoodMillis)
+		c.later(payouts.GasGoodMillis)
 		c.refreshFees()
 		c.tick(15_000)
 	}

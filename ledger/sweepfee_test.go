@@ -80,7 +80,7 @@ func TestSmallDepositsDoNotDrainTheFloat(t *testing.T) {
 			}
 		}
 	}
-	float, gained := c.s.sweepFloat(Ethereum), c.s.Pools.at("usdt.eth").FeeGains
+	float, gained := c.s.payouts().SweepFloat(Ethereum), c.s.Pools.at("usdt.eth").FeeGains
 	for i := range 130 {
 		units := "11250000"
 		if i >= 120 {
@@ -90,7 +90,7 @@ func TestSmallDepositsDoNotDrainTheFloat(t *testing.T) {
 	}
 	settle(8)
 	usdt, _ := c.s.Asset("usdt.eth")
-	spent, _ := c.s.feeIn(usdt, must(fixed.Sub(float, c.s.sweepFloat(Ethereum))))
+	spent, _ := c.s.payouts().FeeIn(usdt, must(fixed.Sub(float, c.s.payouts().SweepFloat(Ethereum))))
 	if paid := must(fixed.Sub(c.s.Pools.at("usdt.eth").FeeGains, gained)); spent.IsZero() || paid.Less(spent) {
 		t.Errorf("the float spent %s in USDT, depositors paid %s", spent, paid)
 	}
@@ -126,10 +126,10 @@ func TestSolanaFloatIsRepaidAndRefilled(t *testing.T) {
 	needsRules3(t)
 	c := onFourChains(t)
 	hot, _ := c.s.Vault(Solana, address.RoleHot)
-	had := c.s.sweepFloat(Solana)
+	had := c.s.payouts().SweepFloat(Solana)
 	c.supplied(ethWallet(7), "sol", "20000000", markerFor+10_000)
 	c.supplied(ethWallet(7), "sol", "6653200", markerFor+10_000)
-	if got := c.s.sweepFloat(Solana); got != had {
+	if got := c.s.payouts().SweepFloat(Solana); got != had {
 		t.Errorf("deposits of SOL took the float from %s to %s", had, got)
 	}
 
@@ -147,7 +147,7 @@ func TestSolanaFloatIsRepaidAndRefilled(t *testing.T) {
 	weigh(fixed.New(6_000_000_000))
 	weigh(more) // a surplus that shrinks is no shortage
 	c.voted(refill)
-	if got := c.s.sweepFloat(Solana); got != must(fixed.Add(had, more)) {
+	if got := c.s.payouts().SweepFloat(Solana); got != must(fixed.Add(had, more)) {
 		t.Errorf("the float holds %s", got)
 	}
 	for range 2 {

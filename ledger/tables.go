@@ -6,6 +6,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/internal/custody"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
+	"github.com/coffer-network/coffer/ledger/internal/payouts"
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
@@ -119,3 +120,19 @@ func (t *Senders) get(k string) (Sender, bool) { return t.rw.Get(k) }
 func (t *Senders) at(k string) Sender          { return t.rw.At(k) }
 func (t *Senders) has(k string) bool           { return t.rw.Has(k) }
 func (t *Senders) put(k string, v Sender)      { t.rw.Put(k, v) }
+
+// Outflows is the table of all payouts.
+type Outflows struct{ rw payouts.Outflows }
+
+func (t *Outflows) Get(k uint64) (Outflow, bool)             { return t.rw.Get(k) }
+func (t *Outflows) All() iter.Seq2[uint64, Outflow]          { return t.rw.All() }
+func (t *Outflows) From(k uint64) iter.Seq2[uint64, Outflow] { return t.rw.From(k) }
+func (t *Outflows) Len() int                                 { return t.rw.Len() }
+func (t Outflows) IsZero() bool                              { return t.rw.IsZero() }
+func (t Outflows) MarshalCBOR() ([]byte, error)              { return t.rw.MarshalCBOR() }
+func (t *Outflows) UnmarshalCBOR(b []byte) error             { return t.rw.UnmarshalCBOR(b) }
+
+func (t *Outflows) get(k uint64) (Outflow, bool) { return t.rw.Get(k) }
+func (t *Outflows) at(k uint64) Outflow          { return t.rw.At(k) }
+func (t *Outflows) has(k uint64) bool            { return t.rw.Has(k) }
+func (t *Outflows) put(k uint64, v Outflow)      { t.rw.Put(k, v) }

@@ -3,17 +3,8 @@ package ledger
 import (
 	"slices"
 
-	"github.com/coffer-network/coffer/ledger/address"
-	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
-)
-
-// Limits of what is open at once (spec: consensus §9, outflows §4.7).
-const (
-	MaxOpenOutflows   = 10_000
-	MaxAccountOpen    = 16
-	maxSenderInFlight = 16
 )
 
 // tick runs when ledger time advanced. Each task has a guard of its own: one
@@ -37,15 +28,15 @@ func (x *execution) tick() {
 			x.noteDips()
 			x.s.lending().ForgetSeen()
 			x.s.custody().ForgetRecent()
-			x.refillCaps()
-			x.forgetWanted()
-			x.forgetGas()
+			x.payouts().RefillCaps()
+			x.payouts().ForgetWanted()
+			x.payouts().ForgetGas()
 		})
 	}
 	if beat && x.s.Version >= 3 {
 		x.containedTask("estimates", func(x *execution) {
-			x.s.renewEstimates()
-			x.s.rotateSweeps()
+			x.s.payouts().RenewEstimates()
+			x.s.payouts().RotateSweeps()
 		})
 	}
 	if mark := x.s.Time() / lending.InsuranceSeconds; mark > x.s.LastInsured {
@@ -90,11 +81,11 @@ func (x *execution) tick() {
 	if x.s.Version >= 3 {
 		x.task("retry", (*execution).retryKeys)
 	}
-	x.eachChain("retry", (*execution).retryDue, (*execution).retryPayments) // key generations too, before there is an epoch with keys
+	x.eachChain("retry", func(x *execution) { x.payouts().RetryDue() }, func(x *execution, chain string) { x.payouts().RetryPayments(chain) }) // key generations too, before there is an epoch with keys
 	if x.s.Epoch().Number == 0 {
 		return
 	}
-	x.eachChain("expire", func(x *execution) { x.expire(x.s.Queue.keys()) }, func(x *execution, chain string) { x.expire(x.s.queued(chain)) })
+	x.eachChain("expire", func(x *execution) { x.payouts().Expire(x.s.Queue.keys()) }, func(x *execution, chain string) { x.payouts().Expire(x.s.payouts().Queued(chain)) })
 	if beat {
 		x.task("loans", (*execution).lookAtLoans)
 		x.task("prune", func(x *execution) { x.containedTask("prune", (*execution).pruneIdle) })
@@ -102,8 +93,8 @@ func (x *execution) tick() {
 	if _, _, paused := x.s.PausedBy(); paused {
 		return
 	}
-	x.eachChain("sweep", (*execution).planSweeps, (*execution).planDueSweeps)
-	x.eachChain("plan", (*execution).planQueue, (*execution).planPayouts)
+	x.eachChain("sweep", func(x *execution) { x.payouts().PlanSweeps() }, func(x *execution, chain string) { x.payouts().PlanDueSweeps(chain) })
+	x.eachChain("plan", func(x *execution) { x.payouts().PlanQueue() }, func(x *execution, chain string) { x.payouts().PlanPayouts(chain) })
 	x.bitcoinTasks()
 }
 
@@ -121,123 +112,6 @@ func (x *execution) eachChain(name string, together func(*execution), one func(x
 	for _, c := range x.s.Chains {
 		x.chainTask(c.Name, name, func(x *execution) { one(x, c.Name) })
 	}
-}
-
-// planQueue plans what is owed, oldest first, and passes over what cannot be
-// planned for a reason of its own (spec: outflows R-11). From rules version 3 on,
-// planPayouts takes its place.
-func (x *execution) planQueue() {
-	t, room := capTurn{}, x.s.gasRoom()
-	for _, id := range x.s.Queue.keys() {
-		o := x.s.Outflows.at(id)
-		if first := x.s.Outflows.at(o.After); o.After != 0 && first.State != Mined && first.State != Paid {
-			continue
-		}
-		if o.Boosted && o.Heir == "" {
-			continue // in rounds, many at once
-		}
-		if o.Account != "" && x.refused(o) {
-			continue
-		}
-		if x.s.refusedByToken(o) {
-			continue // for a reason of its own: it holds up nobody
-		}
-		if o.Account != "" && slices.Contains(t.unsure, o.Asset) {
-			if room > 0 {
-				x.tryPlan(o, &room) // members are asked about it too, and it passes nobody
-			}
-			continue
-		}
-		known := func(c Code) Code {
-			if c == GasUnknown && o.Account != "" {
-				t.unsure = append(t.unsure, o.Asset)
-			}
-			return c
-		}
-		if !t.next(x.s, o, func() bool { return known(x.tryPlan(o, &room)) == OK }) {
-			continue
-		}
-		code := known(x.planNow(o, &room))
-		if code == OK {
-			t.planned(o)
-		}
-		if a, _ := x.s.Asset(o.Asset); code == OutflowCap && a.Chain == Bitcoin {
-			x.consolidate(address.RoleMinter, maxInputs) // it waits for fewer, larger coins (spec: outflows U6)
-		}
-	}
-	for _, o := range t.rest(x.s) {
-		if x.s.CapsLet(o) {
-			x.planNow(o, &room)
-		}
-	}
-}
-
-// refused evaluates the gates of an account that owes anew, at the moment of
-// the plan: whoever orders the log could otherwise hold a borrow back and enter
-// it later, with hindsight, at the old price (spec: outflows R-12). What cannot
-// be evaluated waits; what fails before any plan is refunded.
-func (x *execution) refused(o Outflow) bool {
-	code := x.s.planGates(o)
-	if failsForGood(code) {
-		x.refund(o, fixed.Int{}, true) // QUEUED: never planned, or proven unpaid
-	}
-	if code == PriceStale && x.s.lending().NeedsStaleSupply(o.Account) {
-		x.s.stall(o.ID, StallCaps) // It may be an ordinary outage, so the payout keeps its rank.
-	}
-	return code != OK
-}
-
-// planGates is what every plan of an outflow of an account evaluates anew (spec:
-// outflows R-12): PAUSED; of an account that owes, both gates; of one that
-// liquidated lately, that the prices of what it holds and is paid are fresh.
-// Custody's own outflows and claims from suspense depend on no price.
-func (s *State) planGates(o Outflow) Code {
-	if o.Account == "" {
-		return OK
-	}
-	if s.Pools.at(o.Asset).Paused {
-		return Paused
-	}
-	if o.Kind == OutflowWithdraw && s.Pools.rw.Row(o.Asset).WithdrawOff {
-		return Halted
-	}
-	if o.Kind == OutflowRefund {
-		return OK
-	}
-	if a := s.Accounts.at(o.Account); a.Liquidated != 0 && s.Millis-a.Liquidated < s.Params.LiquidatorSec*1000 {
-		if s.Version >= 3 {
-			a.Positions = nil // Anybody can send it dust, and its gates check the prices that its debt depends on.
-		}
-		if code := s.lending().Fresh(a, s.Params.PriceMaxAge, o.Asset); code != OK {
-			return code
-		}
-	}
-	return s.lending().Gates(o.Account)
-}
-
-// expire gives back those of the queued outflows that were never planned within their time.
-func (x *execution) expire(queued []uint64) {
-	limit := x.s.Params.QueueSeconds * 1000
-	for _, id := range queued {
-		o := x.s.Outflows.at(id)
-		if o.Account != "" && (o.Binding == 0 || x.s.refusedByToken(o)) && x.s.Millis-o.Created > limit {
-			x.refund(o, fixed.Int{}, o.Stall != 0)
-		}
-	}
-}
-
-func (x *execution) plan(o Outflow) Code {
-	if x.s.HaltOf(o.Asset) != "" {
-		return Halted
-	}
-	a, _ := x.s.Asset(o.Asset)
-	switch a.Chain {
-	case Bitcoin:
-		return x.planBitcoin(o)
-	case Ethereum:
-		return x.planEthereum(o)
-	}
-	return x.planNumbered(o)
 }
 
 // gaveUp: at f+1 words, one of them honest, the next attempt is planned; that of a
@@ -276,7 +150,7 @@ func (x *execution) gaveUp(m MemberID, g GaveUp) Code {
 	s.Batches.put(b.ID, b)
 	halted := s.OutflowsHalt != "" && (b.Kind == BatchPay || s.custody().Broken())
 	if (len(a.Gave) >= e.F+1 || s.committee().Lost(b)) && !halted && s.Opening == nil && !s.Catching {
-		x.again(b, true)
+		x.payouts().Again(b, true)
 	}
 	return OK
 }

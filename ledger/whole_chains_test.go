@@ -9,6 +9,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/custody"
+	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
 // This file is the whole-ledger test's model of time, markets and chains. It derives its facts
@@ -222,9 +223,9 @@ func (w *wholeWorld) costOf(ask GasAsk) (cost uint64, answered bool) {
 	case w.paused[token] || payee == payeeRefuses:
 		return 0, true
 	case payee == payeeCostly && chain != ICP:
-		return ask.most(), true
+		return ask.Most(), true
 	case payee == payeeTooCostly && chain != ICP:
-		return ask.most() + 1, true
+		return ask.Most() + 1, true
 	}
 	return w.usualCost(chain, token), true
 }
@@ -241,7 +242,7 @@ func (w *wholeWorld) usualCost(chain, token string) uint64 {
 	case token != "":
 		return 80_000
 	}
-	return transferGas
+	return payouts.TransferGas
 }
 
 // payments are the open batches that pay, on chains that work.
@@ -259,7 +260,7 @@ func (w *wholeWorld) confirm(b Batch, final bool) {
 		if a = b.Newest(); w.oneIn(4) { // an older transaction wins the race
 			a = pickOne(w, b.Attempts...)
 		}
-		if a.Bitcoin != nil && !w.s.holdsAll(b, a) {
+		if a.Bitcoin != nil && !w.s.payouts().HoldsAll(b, a) {
 			return
 		}
 	}
@@ -459,9 +460,9 @@ func (w *wholeWorld) unmine(b Batch) {
 // leaveUnmined lets the chain go on without a payment, so that the ledger replaces it.
 func (w *wholeWorld) leaveUnmined(b Batch) {
 	if b.Chain == Bitcoin {
-		w.attest(KindDescendants, Descendants{Batch: b.ID, Sats: pickOne[uint64](w, 0, 1, 50_000, maxDescendantSats)})
+		w.attest(KindDescendants, Descendants{Batch: b.ID, Sats: pickOne[uint64](w, 0, 1, 50_000, payouts.MaxDescendantSats)})
 	}
-	w.heights[Bitcoin] += firstBumpBlocks
+	w.heights[Bitcoin] += payouts.FirstBumpBlocks
 	w.pass(w.s.Params.AttemptMillis + 1)
 }
 

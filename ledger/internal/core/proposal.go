@@ -255,8 +255,8 @@ type Seats struct {
 	In     *Member  `cbor:"1,keyasint,omitempty"` // admit, replace
 	Out    MemberID `cbor:"2,keyasint"`           // evict, replace
 	Row    Row      `cbor:"3,keyasint"`           // all but abort
-	Urgent bool          `cbor:"4,keyasint"`           // replace: without the first quarantine
-	Epoch  uint64        `cbor:"5,keyasint"`           // abort: the number planned; rollback: the epoch to go back to
+	Urgent bool     `cbor:"4,keyasint"`           // replace: without the first quarantine
+	Epoch  uint64   `cbor:"5,keyasint"`           // abort: the number planned; rollback: the epoch to go back to
 }
 
 // wellFormedSeats: nothing is filled that the kind does not use.
@@ -281,4 +281,11 @@ func (p Proposal) wellFormedSeats() bool {
 		return *c == Seats{Epoch: c.Epoch} && c.Epoch != 0
 	}
 	return false
+}
+
+// Terms are what a proposal needs before it takes effect.
+type Terms struct {
+	Quorum      int
+	DelayMillis uint64 // of ledger time between the last vote needed and the effect
+	Twice       bool   // the quorum is needed a second time, SocialiseSeconds after the first
 }

@@ -1,4 +1,4 @@
-package ledger
+package payouts
 
 import (
 	"errors"
@@ -7,6 +7,8 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/batches"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
 // VerifySpend refuses an unsigned transaction that pays an outflow without
@@ -15,17 +17,17 @@ import (
 // other code than the code that made them (chains.Chain's Reads), so a mistake
 // in the making is caught here. It is the only door to a signing session
 // (spec: outflows §1.1).
-func (s *State) VerifySpend(batch, k uint64, spends []string, pays []Payment) error {
-	b, ok := s.Batches.get(batch)
+func (s *State) VerifySpend(batch, k uint64, spends []string, pays []batches.Payment) error {
+	b, ok := s.Batches.Get(batch)
 	switch {
-	case !ok || b.Kind != BatchPay:
+	case !ok || b.Kind != batches.BatchPay:
 		return fmt.Errorf("batch %d: no transaction is planned", batch)
 	case b.Done:
 		return fmt.Errorf("batch %d is already settled", batch)
 	case s.Stopped() != "":
 		return errors.New(s.Stopped())
-	case s.haltOf(b) != "":
-		return fmt.Errorf("batch %d: %s", batch, s.haltOf(b))
+	case s.HaltOfBatch(b) != "":
+		return fmt.Errorf("batch %d: %s", batch, s.HaltOfBatch(b))
 	case b.Newest().K != k:
 		return fmt.Errorf("batch %d: attempt %d has been superseded by attempt %d", batch, k, b.Newest().K)
 	case !slices.Contains(spends, b.Anchor):
@@ -40,32 +42,32 @@ func (s *State) VerifySpend(batch, k uint64, spends []string, pays []Payment) er
 			return fmt.Errorf("batch %d: the transaction spends %s twice", batch, r)
 		}
 		seen[r] = true
-		if c, coin := s.Coins.get(r); b.Chain == Bitcoin && (!coin || c.State != CoinFrozen || c.Batch != batch) {
+		if c, coin := s.Coins.Get(r); b.Chain == core.Bitcoin && (!coin || c.State != custody.CoinFrozen || c.Batch != batch) {
 			return fmt.Errorf("batch %d: the transaction spends %s, which is not reserved for this batch", batch, r)
 		}
-		if b.Chain != Bitcoin && r != b.Anchor {
+		if b.Chain != core.Bitcoin && r != b.Anchor {
 			return fmt.Errorf("batch %d: the transaction spends %s, which is not reserved for this batch", batch, r)
 		}
 	}
 	left := slices.Clone(pays)
 	for _, id := range b.Outflows {
-		o, ok := s.Outflows.get(id)
-		if !ok || o.Batch != batch || o.State != Planned && o.State != Cancelling {
+		o, ok := s.Outflows.Get(id)
+		if !ok || o.Batch != batch || o.State != core.Planned && o.State != core.Cancelling {
 			return fmt.Errorf("batch %d: payout %d is not planned in this batch", batch, id)
 		}
-		if o.State == Cancelling {
+		if o.State == core.Cancelling {
 			continue // what it pays is left over below: nothing, but to ourselves
 		}
 		if o.Net.IsZero() || o.Gross.Less(o.Net) {
 			return fmt.Errorf("batch %d: payout %d of %s has the invalid net amount %s", batch, id, o.Gross, o.Net)
 		}
-		i := slices.Index(left, Payment{Asset: o.Asset, To: o.To, Amount: o.Net})
+		i := slices.Index(left, batches.Payment{Asset: o.Asset, To: o.To, Amount: o.Net})
 		if i < 0 {
 			return fmt.Errorf("batch %d: the transaction does not include payout %d", batch, id)
 		}
 		left = slices.Delete(left, i, i+1)
 	}
-	if b.Chain == Bitcoin {
+	if b.Chain == core.Bitcoin {
 		return s.verifyChange(b, spends, pays, left)
 	}
 	if len(left) > 0 {
@@ -76,29 +78,38 @@ func (s *State) VerifySpend(batch, k uint64, spends []string, pays []Payment) er
 
 // verifyChange: whatever a Bitcoin transaction pays beyond its outflows goes to
 // the vault, at any of its addresses, and what it leaves to the miners is within bounds.
-func (s *State) verifyChange(b Batch, spends []string, pays, left []Payment) error {
-	if _, ok := s.custody().VaultOf(b); !ok {
+func (s *State) verifyChange(b batches.Batch, spends []string, pays, left []batches.Payment) error {
+	if _, ok := s.Custody.VaultOf(b); !ok {
 		return fmt.Errorf("batch %d has no vault", b.ID)
 	}
 	for _, p := range left {
-		if !s.custody().IsVault(b.Vault, p.To) {
+		if !s.Custody.IsVault(b.Vault, p.To) {
 			return fmt.Errorf("batch %d: the transaction pays %s sats to %s, which is neither a payout nor the vault", b.ID, p.Amount, p.To)
 		}
 	}
 	var c fixed.Calc
 	in, out := fixed.Int{}, fixed.Int{}
 	for _, r := range spends {
-		in = c.Add(in, fixed.New(s.Coins.at(r).Sats))
+		in = c.Add(in, fixed.New(s.Coins.At(r).Sats))
 	}
 	for _, p := range pays {
 		out = c.Add(out, p.Amount)
 	}
 	fee := c.Sub(in, out)
-	chain, _ := s.Chain(Bitcoin)
+	chain, _ := s.Chain(core.Bitcoin)
 	vsize := batches.BitcoinVSize(len(spends), 0, 34) + uint64(len(pays))*43
 	most := fixed.New(vsize*chain.MaxRate/1000 + maxNoChange)
 	if c.Err() != nil || most.Less(fee) {
 		return fmt.Errorf("batch %d: the fee of %s sats exceeds the limit of %s", b.ID, fee, most)
 	}
 	return nil
+}
+
+func (s *State) HaltOfBatch(b batches.Batch) string {
+	for _, id := range b.Outflows {
+		if why := s.Custody.HaltOf(s.Outflows.At(id).Asset); why != "" {
+			return why
+		}
+	}
+	return ""
 }

@@ -1,4 +1,4 @@
-package ledger
+package payouts
 
 import (
 	"cmp"
@@ -10,12 +10,13 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/batches"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/custody"
+	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
 // Bitcoin (spec: outflows §3.1, §6.4, §7).
 
 const (
-	maxInputs   = 100
+	MaxInputs   = 100
 	maxNoChange = 5_000 // sats that may go to the fee rather than into change
 )
 
@@ -28,9 +29,9 @@ func spendVB(addr string) uint64 {
 }
 
 // input is how a transaction spends a coin.
-func (s *State) input(k Coin) BitcoinIn {
-	w := s.Watched.at(Bitcoin + "/" + k.Address)
-	return BitcoinIn{Outpoint: k.Outpoint, Sats: k.Sats, Pub: w.Pub, Path: w.Path, Taproot: batches.IsTaproot(k.Address)}
+func (s *State) input(k custody.Coin) batches.BitcoinIn {
+	w := s.Watched.At(core.Bitcoin + "/" + k.Address)
+	return batches.BitcoinIn{Outpoint: k.Outpoint, Sats: k.Sats, Pub: w.Pub, Path: w.Path, Taproot: batches.IsTaproot(k.Address)}
 }
 
 // recipient is one output to plan: what it takes from the account, and where it goes.
@@ -39,11 +40,11 @@ type recipient struct {
 	Gross uint64 // sats, the client's part of the fee included
 }
 
-// anchors reports whether a coin may be an anchor: final, and of no transaction
+// Anchors reports whether a coin may be an anchor: final, and of no transaction
 // that may still confirm (spec: outflows U3, §3.7).
-func (s *State) anchors(k Coin) bool {
-	c, _ := s.Chain(Bitcoin)
-	return k.State != CoinReusable && k.Height+c.Final-1 <= s.Tips.at(Bitcoin).Height
+func (s *State) Anchors(k custody.Coin) bool {
+	c, _ := s.Chain(core.Bitcoin)
+	return k.State != custody.CoinReusable && k.Height+c.Final-1 <= s.Tips.At(core.Bitcoin).Height
 }
 
 // bitcoinPlan fixes the transaction that pays the payees: coins of the vault
@@ -53,34 +54,34 @@ func (s *State) anchors(k Coin) bool {
 // neither paid nor fee comes back as change. From rules version 3 on, the minter
 // takes the smallest coin that suffices alone, and splits its change for the
 // payouts that are waiting.
-func (s *State) bitcoinPlan(vault Watch, heir string, pays []recipient, waiting int) (tx BitcoinTx, fees []fixed.Int, code Code) {
-	c, _ := s.Chain(Bitcoin)
-	rate, ok := s.freshRate(Bitcoin)
+func (s *State) bitcoinPlan(vault custody.Watch, heir string, pays []recipient, waiting int) (tx batches.BitcoinTx, fees []fixed.Int, code core.Code) {
+	c, _ := s.Chain(core.Bitcoin)
+	rate, ok := s.FreshRate(core.Bitcoin)
 	if !ok {
-		return tx, nil, Halted
+		return tx, nil, core.Halted
 	}
-	net := must(custody.BitcoinNetwork(c))
+	net := storage.Must(custody.BitcoinNetwork(c))
 	lens := make([]int, 0, len(pays)+1)
 	var gross uint64
 	for _, p := range pays {
 		script, err := address.ScriptOf(net, p.To)
 		if err != nil {
-			return tx, nil, DestinationRefused
+			return tx, nil, core.DestinationRefused
 		}
 		lens, gross = append(lens, len(script)), gross+p.Gross
 	}
-	tip := s.Tips.at(Bitcoin).Height
-	anchors := s.anchors
+	tip := s.Tips.At(core.Bitcoin).Height
+	anchors := s.Anchors
 
-	var picked []Coin
+	var picked []custody.Coin
 	var sum uint64
 	anchored := false
-	pick := func(k Coin) { picked, sum, anchored = append(picked, k), sum+k.Sats, anchored || anchors(k) }
+	pick := func(k custody.Coin) { picked, sum, anchored = append(picked, k), sum+k.Sats, anchored || anchors(k) }
 	if heir != "" {
-		pick(s.Coins.at(heir))
+		pick(s.Coins.At(heir))
 		anchored = true
 	}
-	spare := s.spareCoins(vault.Address)
+	spare := s.SpareCoins(vault.Address)
 	if s.Version >= 3 && heir == "" && vault.Path.Role == address.RoleMinter {
 		for i, k := range slices.Backward(spare) {
 			if k.Sats >= gross && anchors(k) {
@@ -104,7 +105,7 @@ func (s *State) bitcoinPlan(vault Watch, heir string, pays []recipient, waiting 
 		}
 	}
 	if sum < gross || !anchored {
-		return tx, nil, NoLiquidity
+		return tx, nil, core.NoLiquidity
 	}
 	kvb := func(vsize uint64) uint64 { return (vsize*rate.Rate + 999) / 1000 }
 	worthKeeping := func(change uint64) bool {
@@ -113,8 +114,8 @@ func (s *State) bitcoinPlan(vault Watch, heir string, pays []recipient, waiting 
 	// Change that goes to the miners is the pool's loss, and a client can choose it. From rules
 	// version 3 on, one further coin makes it worth keeping: the smallest that does so alone,
 	// because the payees pay for every input and a stranger can deposit many tiny coins.
-	unpicked := func(k Coin) bool { return !slices.Contains(picked, k) }
-	if s.Version >= 3 && sum > gross && !worthKeeping(sum-gross) && len(picked) < maxInputs {
+	unpicked := func(k custody.Coin) bool { return !slices.Contains(picked, k) }
+	if s.Version >= 3 && sum > gross && !worthKeeping(sum-gross) && len(picked) < MaxInputs {
 		for _, k := range slices.Backward(spare) {
 			if worthKeeping(sum-gross+k.Sats) && unpicked(k) {
 				pick(k)
@@ -122,23 +123,23 @@ func (s *State) bitcoinPlan(vault Watch, heir string, pays []recipient, waiting 
 			}
 		}
 	}
-	if len(picked) > maxInputs {
-		return tx, nil, OutflowCap // consolidate first
+	if len(picked) > MaxInputs {
+		return tx, nil, core.OutflowCap // consolidate first
 	}
 	first := 0
 	if heir == "" {
 		first = slices.IndexFunc(picked, anchors) // the largest anchor first, then ledger order
 	}
 	anchor := picked[first]
-	picked = append([]Coin{anchor}, slices.Delete(slices.Clone(picked), first, first+1)...)
-	slices.SortFunc(picked[1:], func(a, b Coin) int { return cmp.Compare(a.Outpoint, b.Outpoint) })
+	picked = append([]custody.Coin{anchor}, slices.Delete(slices.Clone(picked), first, first+1)...)
+	slices.SortFunc(picked[1:], func(a, b custody.Coin) int { return cmp.Compare(a.Outpoint, b.Outpoint) })
 
 	change := sum - gross
 	parts := uint64(0)
 	if worthKeeping(change) {
 		parts = changeParts(vault, change, len(spare)-len(picked))
 		if waiting > 0 {
-			left := slices.DeleteFunc(slices.Clone(spare), func(k Coin) bool { return !unpicked(k) })
+			left := slices.DeleteFunc(slices.Clone(spare), func(k custody.Coin) bool { return !unpicked(k) })
 			parts = max(parts, contendedParts(change, left, waiting))
 		}
 	}
@@ -150,7 +151,7 @@ func (s *State) bitcoinPlan(vault Watch, heir string, pays []recipient, waiting 
 	for range parts {
 		lens = append(lens, batches.ScriptLen(vault.Address))
 	}
-	tx = BitcoinTx{LockTime: tip, Rate: rate.Rate}
+	tx = batches.BitcoinTx{LockTime: tip, Rate: rate.Rate}
 	for _, k := range picked {
 		tx.Inputs = append(tx.Inputs, s.input(k))
 	}
@@ -164,13 +165,13 @@ func (s *State) bitcoinPlan(vault Watch, heir string, pays []recipient, waiting 
 			part += fee % n
 		}
 		if n == 1 && (part >= p.Gross || p.Gross-part < core.DustSats) {
-			return tx, nil, BelowMin
+			return tx, nil, core.BelowMin
 		}
 		fees = append(fees, fixed.New(part))
-		tx.Outputs = append(tx.Outputs, BitcoinOut{Address: p.To, Sats: p.Gross - min(part, p.Gross)})
+		tx.Outputs = append(tx.Outputs, batches.BitcoinOut{Address: p.To, Sats: p.Gross - min(part, p.Gross)})
 	}
 	for i := range parts {
-		out := BitcoinOut{Address: vault.Address, Sats: change / parts}
+		out := batches.BitcoinOut{Address: vault.Address, Sats: change / parts}
 		if i == 0 {
 			out.Sats += change % parts
 		}
@@ -179,37 +180,37 @@ func (s *State) bitcoinPlan(vault Watch, heir string, pays []recipient, waiting 
 	if parts == 0 {
 		tx.Fee += change
 	}
-	return tx, fees, OK
+	return tx, fees, core.OK
 }
 
-func (x *execution) planBitcoin(o Outflow) Code {
+func (x *Execution) planBitcoin(o core.Outflow) core.Code {
 	role := address.RoleMinter
 	if o.Boosted {
 		role = address.RolePool
 	}
-	vault, ok := x.s.Vault(Bitcoin, role)
+	vault, ok := x.State.Custody.Vault(core.Bitcoin, role)
 	if !ok {
-		return Halted
+		return core.Halted
 	}
-	_, code := x.planBitcoinBatch(vault, []Outflow{o})
+	_, code := x.planBitcoinBatch(vault, []core.Outflow{o})
 	return code
 }
 
 // planBitcoinBatch plans one transaction that pays the outflows, all of one vault
 // and, where they have one, of one heir. too lists those whose part of the fee is
 // more than they signed: then nothing is planned.
-func (x *execution) planBitcoinBatch(vault Watch, os []Outflow) (too []uint64, code Code) {
-	s := x.s
+func (x *Execution) planBitcoinBatch(vault custody.Watch, os []core.Outflow) (too []uint64, code core.Code) {
+	s := x.State
 	pays := make([]recipient, len(os))
 	for i, o := range os {
 		gross, ok := o.Gross.Uint64()
 		if !ok {
-			return nil, Arith
+			return nil, core.Arith
 		}
 		pays[i] = recipient{o.To, gross}
 	}
 	tx, fees, code := s.bitcoinPlan(vault, os[0].Heir, pays, s.waitingBehind(os[0]))
-	if code != OK {
+	if code != core.OK {
 		return nil, code
 	}
 	for i, o := range os {
@@ -219,27 +220,27 @@ func (x *execution) planBitcoinBatch(vault Watch, os []Outflow) (too []uint64, c
 		tx.Outputs[i].Outflow = o.ID
 	}
 	if len(too) > 0 {
-		return too, FeeTooHigh
+		return too, core.FeeTooHigh
 	}
-	b := x.newBatch(Bitcoin, tx.Inputs[0].Outpoint, vault, os, fees)
+	b := x.NewBatch(core.Bitcoin, tx.Inputs[0].Outpoint, vault, os, fees)
 	x.freeze(tx, b.ID)
-	x.committee().OpenAttempt(b, Attempt{Kind: AttemptFirst, Bitcoin: &tx})
-	return nil, OK
+	x.committee().OpenAttempt(b, batches.Attempt{Kind: batches.AttemptFirst, Bitcoin: &tx})
+	return nil, core.OK
 }
 
-// newBatch makes the batch that pays outflows under an anchor, and fixes their
+// NewBatch makes the batch that pays outflows under an anchor, and fixes their
 // fees.
-func (x *execution) newBatch(chain, anchor string, vault Watch, os []Outflow, fees []fixed.Int) Batch {
-	s := x.s
-	b := Batch{ID: s.NextBatch, Kind: BatchPay, Chain: chain, Key: vault.Key, Anchor: anchor, Vault: vault.Path.Role}
-	s.NextBatch++
+func (x *Execution) NewBatch(chain, anchor string, vault custody.Watch, os []core.Outflow, fees []fixed.Int) batches.Batch {
+	s := x.State
+	b := batches.Batch{ID: *s.NextBatch, Kind: batches.BatchPay, Chain: chain, Key: vault.Key, Anchor: anchor, Vault: vault.Path.Role}
+	*s.NextBatch++
 	for i, o := range os {
 		o.Batch, o.Heir, o.Fee = b.ID, "", fees[i]
-		o.Net = must(fixed.Sub(o.Gross, o.Fee))
+		o.Net = storage.Must(fixed.Sub(o.Gross, o.Fee))
 		if o.Asset == custody.BtcAsset && o.Account != "" {
 			o.Mapped = s.mapAddress(o.To)
 		}
-		x.move(s.draw(o), Planned)
+		x.Move(s.Draw(o), core.Planned)
 		b.Outflows = append(b.Outflows, o.ID)
 	}
 	return b
@@ -247,96 +248,96 @@ func (x *execution) newBatch(chain, anchor string, vault Watch, os []Outflow, fe
 
 // Ethereum (spec: outflows §4, §7).
 
-const transferGas = 21_000
+const TransferGas = 21_000
 
 // erc20Transfer is the selector of transfer(address,uint256).
 var erc20Transfer = []byte{0xa9, 0x05, 0x9c, 0xbb}
 
-func (x *execution) planEthereum(o Outflow) Code {
-	s := x.s
+func (x *Execution) planEthereum(o core.Outflow) core.Code {
+	s := x.State
 	a, _ := s.Asset(o.Asset)
-	rate, ok := s.freshRate(Ethereum)
+	rate, ok := s.FreshRate(core.Ethereum)
 	if !ok {
-		return Halted
+		return core.Halted
 	}
-	c, _ := s.Chain(Ethereum)
+	c, _ := s.Chain(core.Ethereum)
 	gas, known := s.gasOf(o, a)
 	feeCap := rate.Tip + 2*rate.Rate
 	if feeCap > c.MaxRate {
-		return FeeTooHigh
+		return core.FeeTooHigh
 	}
-	from, ok := s.custody().SenderOf(o)
+	from, ok := s.Custody.SenderOf(o)
 	if !ok {
-		return Halted
+		return core.Halted
 	}
-	sender := s.Senders.at(from.Address)
+	sender := s.Senders.At(from.Address)
 	fee := fixed.Int{}
 	switch o.Kind {
-	case OutflowSweep:
+	case core.OutflowSweep:
 		if a.IsNative() { // out of the coin that it moves
-			fee = must(fixed.Mul(fixed.New(gas), fixed.New(feeCap)))
+			fee = storage.Must(fixed.Mul(fixed.New(gas), fixed.New(feeCap)))
 			if s.Version >= 2 { // after the gas that earlier ones left there
-				fee = must(fixed.Sub(fee, core.Lesser(fee, sender.Float)))
+				fee = storage.Must(fixed.Sub(fee, core.Lesser(fee, sender.Float)))
 			}
 			if !fee.Less(o.Gross) {
-				return FeeTooHigh
+				return core.FeeTooHigh
 			}
 			break
 		}
 		// What was sent for gas bounds the price; it was exact when it was sent.
 		funded, _ := sender.Float.Uint64()
 		if feeCap = min(feeCap, funded/gas); feeCap < rate.Rate+1 {
-			return FeeTooHigh
+			return core.FeeTooHigh
 		}
-	case OutflowGas:
+	case core.OutflowGas:
 	default:
-		var code Code
-		if fee, code = s.feeIn(a, must(fixed.Mul(fixed.New(gas), fixed.New(feeCap)))); code != OK {
+		var code core.Code
+		if fee, code = s.FeeIn(a, storage.Must(fixed.Mul(fixed.New(gas), fixed.New(feeCap)))); code != core.OK {
 			return code
 		}
 		if o.MaxFee.Less(fee) || !fee.Less(o.Gross) {
-			return FeeTooHigh
+			return core.FeeTooHigh
 		}
 	}
-	if o.Kind != OutflowSweep {
-		cost, have := must(fixed.Mul(fixed.New(gas), fixed.New(feeCap))), sender.Float
+	if o.Kind != core.OutflowSweep {
+		cost, have := storage.Must(fixed.Mul(fixed.New(gas), fixed.New(feeCap))), sender.Float
 		switch {
 		case o.OwnCoin(a):
 			cost, have = o.Gross, s.nativeFree(a) // gross holds the gas
 		case a.IsNative():
-			cost = must(fixed.Add(cost, o.Gross))
+			cost = storage.Must(fixed.Add(cost, o.Gross))
 		}
 		committed, free := s.ethereumSlot(sender)
 		if !o.OwnCoin(a) {
-			cost = must(fixed.Add(cost, committed))
+			cost = storage.Must(fixed.Add(cost, committed))
 		}
 		if have.Less(cost) {
-			return NoLiquidity
+			return core.NoLiquidity
 		}
 		if !free {
-			return OutflowCap
+			return core.OutflowCap
 		}
 		sender.Open++
 	}
 	if !known {
-		return GasUnknown
+		return core.GasUnknown
 	}
-	s.Gas.delete(gasKey(o.ID))
-	chainID := must(chainID(c))
-	net := must(fixed.Sub(o.Gross, fee))
-	tx := EthereumTx{
+	s.Gas.Delete(GasKey(o.ID))
+	chainID := storage.Must(ChainID(c))
+	net := storage.Must(fixed.Sub(o.Gross, fee))
+	tx := batches.EthereumTx{
 		ChainID: chainID, From: from.Address, Pub: from.Pub, Path: from.Path, Sequence: sender.Next,
 		To: o.To, Value: net, Gas: gas, FeeCap: feeCap, Tip: min(rate.Tip, feeCap),
 	}
 	if a.Token != "" {
-		to := must(address.ParseEthereum(o.To))
+		to := storage.Must(address.ParseEthereum(o.To))
 		tx.To, tx.Value, tx.Data = a.Token, fixed.Int{}, transferData(to, net)
 	}
 	sender.Next++
-	s.Senders.put(sender.Address, sender)
-	b := x.newBatch(Ethereum, EthereumAnchor(from.Address, tx.Sequence), from, []Outflow{o}, []fixed.Int{fee})
-	x.committee().OpenAttempt(b, Attempt{Kind: AttemptFirst, Ethereum: &tx})
-	return OK
+	s.Senders.Put(sender.Address, sender)
+	b := x.NewBatch(core.Ethereum, batches.EthereumAnchor(from.Address, tx.Sequence), from, []core.Outflow{o}, []fixed.Int{fee})
+	x.committee().OpenAttempt(b, batches.Attempt{Kind: batches.AttemptFirst, Ethereum: &tx})
+	return core.OK
 }
 
 func transferData(to [20]byte, amount fixed.Int) []byte {
@@ -347,7 +348,7 @@ func transferData(to [20]byte, amount fixed.Int) []byte {
 	return b
 }
 
-func chainID(c ChainParam) (uint64, error) {
+func ChainID(c core.ChainParam) (uint64, error) {
 	var id uint64
 	_, err := fmt.Sscanf(c.CAIP2, "eip155:%d", &id)
 	return id, err
@@ -355,54 +356,54 @@ func chainID(c ChainParam) (uint64, error) {
 
 // Fees.
 
-// freshRate is a chain's agreed fee rate, unless too few members said it lately.
-func (s *State) freshRate(chain string) (FeeRate, bool) {
-	r, ok := s.Rates.get(chain)
+// FreshRate is a chain's agreed fee rate, unless too few members said it lately.
+func (s *State) FreshRate(chain string) (core.FeeRate, bool) {
+	r, ok := s.Rates.Get(chain)
 	return r, ok && s.Millis-r.Millis <= s.Params.FeeMaxAgeMillis
 }
 
 // gasCost is gas at the present fee cap, in wei.
-func (s *State) gasCost(chain string, gas uint64) (fixed.Int, Code) {
-	r, ok := s.freshRate(chain)
+func (s *State) gasCost(chain string, gas uint64) (fixed.Int, core.Code) {
+	r, ok := s.FreshRate(chain)
 	if !ok {
-		return fixed.Int{}, Halted
+		return fixed.Int{}, core.Halted
 	}
 	v, err := fixed.Mul(fixed.New(gas), fixed.New(r.Tip+2*r.Rate))
 	if err != nil {
-		return fixed.Int{}, Arith
+		return fixed.Int{}, core.Arith
 	}
-	return v, OK
+	return v, core.OK
 }
 
-// feeIn turns an amount of a chain's native asset into base units of a, at
+// FeeIn turns an amount of a chain's native asset into base units of a, at
 // ledger prices, rounded up.
-func (s *State) feeIn(a AssetParam, native fixed.Int) (fixed.Int, Code) {
+func (s *State) FeeIn(a core.AssetParam, native fixed.Int) (fixed.Int, core.Code) {
 	n, _ := s.Native(a.Chain)
 	if n.ID == a.ID {
-		return native, OK
+		return native, core.OK
 	}
 	pn, ok1 := s.freshPrice(n.ID)
 	pa, ok2 := s.freshPrice(a.ID)
 	if !ok1 || !ok2 {
-		return fixed.Int{}, PriceStale
+		return fixed.Int{}, core.PriceStale
 	}
 	var c fixed.Calc
 	usd := c.MulDivCeil(native, pn.High, c.Pow10(n.Decimals))
 	v := c.MulDivCeil(usd, c.Pow10(a.Decimals), pa.Low)
 	if c.Err() != nil {
-		return fixed.Int{}, Arith
+		return fixed.Int{}, core.Arith
 	}
-	return v, OK
+	return v, core.OK
 }
 
 // costIn is what a chain took for an outflow, in the outflow's asset.
-func (s *State) costIn(o Outflow, native fixed.Int) (fixed.Int, Code) {
+func (s *State) costIn(o core.Outflow, native fixed.Int) (fixed.Int, core.Code) {
 	a, _ := s.Asset(o.Asset)
-	return s.feeIn(a, native)
+	return s.FeeIn(a, native)
 }
 
-func (s *State) freshPrice(asset string) (Price, bool) {
-	p, ok := s.Prices.get(asset)
+func (s *State) freshPrice(asset string) (core.Price, bool) {
+	p, ok := s.Prices.Get(asset)
 	return p, ok && s.Millis-p.Millis <= s.Params.PriceMaxAge*1000
 }
 
@@ -414,16 +415,16 @@ const quoteRoom = 5
 
 // Quote is what an outflow of gross base units would cost now, and what a
 // client may safely sign as Max fee.
-func (s *State) Quote(asset, to string, gross fixed.Int) (fee, suggested fixed.Int, code Code) {
+func (s *State) Quote(asset, to string, gross fixed.Int) (fee, suggested fixed.Int, code core.Code) {
 	a, ok := s.Asset(asset)
 	if !ok {
-		return fixed.Int{}, fixed.Int{}, UnknownPool
+		return fixed.Int{}, fixed.Int{}, core.UnknownPool
 	}
 	c, _ := s.Chain(a.Chain)
-	if a.Chain == Bitcoin {
-		rate, ok := s.freshRate(Bitcoin)
+	if a.Chain == core.Bitcoin {
+		rate, ok := s.FreshRate(core.Bitcoin)
 		if !ok {
-			return fixed.Int{}, fixed.Int{}, Halted
+			return fixed.Int{}, fixed.Int{}, core.Halted
 		}
 		vsize := batches.BitcoinVSize(1, 0, 34, batches.KeyHashScript) // before the coins are known: one input, change, the largest payee
 		if c.Taproot {
@@ -432,11 +433,11 @@ func (s *State) Quote(asset, to string, gross fixed.Int) (fee, suggested fixed.I
 		var topUp uint64
 		if sats, ok := gross.Uint64(); ok {
 			role := address.RoleMinter
-			if s.boosts(Outflow{Asset: a.ID, Account: "any", Gross: gross}) {
+			if s.boosts(core.Outflow{Asset: a.ID, Account: "any", Gross: gross}) {
 				role = address.RolePool
 			}
-			if vault, ok := s.Vault(Bitcoin, role); ok {
-				if tx, fees, code := s.bitcoinPlan(vault, "", []recipient{{to, sats}}, 0); code == OK {
+			if vault, ok := s.Custody.Vault(core.Bitcoin, role); ok {
+				if tx, fees, code := s.bitcoinPlan(vault, "", []recipient{{to, sats}}, 0); code == core.OK {
 					vsize = tx.VSize()
 					if paid, _ := fees[0].Uint64(); paid > tx.Fee {
 						topUp = paid - tx.Fee
@@ -444,16 +445,16 @@ func (s *State) Quote(asset, to string, gross fixed.Int) (fee, suggested fixed.I
 				}
 			}
 		}
-		return fixed.New((vsize*rate.Rate+999)/1000 + topUp), fixed.New((vsize*min(c.MaxRate, quoteRoom*rate.Rate)+999)/1000 + topUp), OK
+		return fixed.New((vsize*rate.Rate+999)/1000 + topUp), fixed.New((vsize*min(c.MaxRate, quoteRoom*rate.Rate)+999)/1000 + topUp), core.OK
 	}
 	if a.Numbered() {
 		cost, code := s.usualCost(a)
-		if code != OK {
+		if code != core.OK {
 			return fixed.Int{}, fixed.Int{}, code
 		}
 		return s.quoteNumbered(a, cost)
 	}
-	gas := uint64(transferGas)
+	gas := uint64(TransferGas)
 	if a.Token != "" {
 		gas = a.Gas
 	}
@@ -469,29 +470,97 @@ func (s *State) Quote(asset, to string, gross fixed.Int) (fee, suggested fixed.I
 const unknownGas = 100_000
 
 // QuoteGas is Quote for a payment of Ethereum that a node has estimated.
-func (s *State) QuoteGas(asset string, need uint64) (fee, suggested fixed.Int, code Code) {
+func (s *State) QuoteGas(asset string, need uint64) (fee, suggested fixed.Int, code core.Code) {
 	a, ok := s.Asset(asset)
 	if !ok {
-		return fixed.Int{}, fixed.Int{}, UnknownPool
+		return fixed.Int{}, fixed.Int{}, core.UnknownPool
 	}
 	if a.Numbered() {
 		return s.quoteNumbered(a, need)
 	}
-	return s.quoteGas(a, withRoom(need))
+	return s.quoteGas(a, WithRoom(need))
 }
 
-func (s *State) quoteGas(a AssetParam, gas uint64) (fee, suggested fixed.Int, code Code) {
+func (s *State) quoteGas(a core.AssetParam, gas uint64) (fee, suggested fixed.Int, code core.Code) {
 	c, _ := s.Chain(a.Chain)
 	cost, code := s.gasCost(a.Chain, gas)
-	if code != OK {
+	if code != core.OK {
 		return fixed.Int{}, fixed.Int{}, code
 	}
-	if fee, code = s.feeIn(a, cost); code != OK {
+	if fee, code = s.FeeIn(a, cost); code != core.OK {
 		return fixed.Int{}, fixed.Int{}, code
 	}
-	if rate, _ := s.freshRate(a.Chain); quoteRoom*(rate.Tip+2*rate.Rate) < c.MaxRate {
-		return fee, must(fixed.Mul(fee, fixed.New(quoteRoom))), OK
+	if rate, _ := s.FreshRate(a.Chain); quoteRoom*(rate.Tip+2*rate.Rate) < c.MaxRate {
+		return fee, storage.Must(fixed.Mul(fee, fixed.New(quoteRoom))), core.OK
 	}
-	suggested, code = s.feeIn(a, must(fixed.Mul(fixed.New(gas), fixed.New(c.MaxRate))))
+	suggested, code = s.FeeIn(a, storage.Must(fixed.Mul(fixed.New(gas), fixed.New(c.MaxRate))))
 	return fee, suggested, code
+}
+
+// refused evaluates the gates of an account that owes anew, at the moment of
+// the plan: whoever orders the log could otherwise hold a borrow back and enter
+// it later, with hindsight, at the old price (spec: outflows R-12). What cannot
+// be evaluated waits; what fails before any plan is refunded.
+func (x *Execution) refused(o core.Outflow) bool {
+	code := x.State.PlanGates(o)
+	if failsForGood(code) {
+		x.Refund(o, fixed.Int{}, true) // QUEUED: never planned, or proven unpaid
+	}
+	if code == core.PriceStale && x.State.Lending.NeedsStaleSupply(o.Account) {
+		x.State.stall(o.ID, core.StallCaps) // It may be an ordinary outage, so the payout keeps its rank.
+	}
+	return code != core.OK
+}
+
+// PlanGates is what every plan of an outflow of an account evaluates anew (spec:
+// outflows R-12): PAUSED; of an account that owes, both gates; of one that
+// liquidated lately, that the prices of what it holds and is paid are fresh.
+// Custody's own outflows and claims from suspense depend on no price.
+func (s *State) PlanGates(o core.Outflow) core.Code {
+	if o.Account == "" {
+		return core.OK
+	}
+	if s.Pools.At(o.Asset).Paused {
+		return core.Paused
+	}
+	if o.Kind == core.OutflowWithdraw && s.Pools.Row(o.Asset).WithdrawOff {
+		return core.Halted
+	}
+	if o.Kind == core.OutflowRefund {
+		return core.OK
+	}
+	if a := s.Accounts.At(o.Account); a.Liquidated != 0 && s.Millis-a.Liquidated < s.Params.LiquidatorSec*1000 {
+		if s.Version >= 3 {
+			a.Positions = nil // Anybody can send it dust, and its gates check the prices that its debt depends on.
+		}
+		if code := s.Lending.Fresh(a, s.Params.PriceMaxAge, o.Asset); code != core.OK {
+			return code
+		}
+	}
+	return s.Lending.Gates(o.Account)
+}
+
+// Expire gives back those of the queued outflows that were never planned within their time.
+func (x *Execution) Expire(queued []uint64) {
+	limit := x.State.Params.QueueSeconds * 1000
+	for _, id := range queued {
+		o := x.State.Outflows.At(id)
+		if o.Account != "" && (o.Binding == 0 || x.State.refusedByToken(o)) && x.State.Millis-o.Created > limit {
+			x.Refund(o, fixed.Int{}, o.Stall != 0)
+		}
+	}
+}
+
+func (x *Execution) plan(o core.Outflow) core.Code {
+	if x.State.Custody.HaltOf(o.Asset) != "" {
+		return core.Halted
+	}
+	a, _ := x.State.Asset(o.Asset)
+	switch a.Chain {
+	case core.Bitcoin:
+		return x.planBitcoin(o)
+	case core.Ethereum:
+		return x.planEthereum(o)
+	}
+	return x.planNumbered(o)
 }

@@ -1,4 +1,4 @@
-package ledger
+package payouts
 
 import (
 	"cmp"
@@ -9,6 +9,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/custody"
+	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
 // An account takes at most this part of a bucket while others wait.
@@ -42,11 +43,11 @@ type Buckets struct {
 // batches that are open. Signers judge plans by them, and so does an operator's
 // own limit.
 type Draw struct {
-	Outflow uint64    `cbor:"1,keyasint"`
-	Account AccountID `cbor:"2,keyasint"`
-	Gross   fixed.Int `cbor:"3,keyasint"`
-	Hour    Cap       `cbor:"4,keyasint"` // capacities and what was drawn before it
-	Day     Cap       `cbor:"5,keyasint"`
+	Outflow uint64         `cbor:"1,keyasint"`
+	Account core.AccountID `cbor:"2,keyasint"`
+	Gross   fixed.Int      `cbor:"3,keyasint"`
+	Hour    Cap            `cbor:"4,keyasint"` // capacities and what was drawn before it
+	Day     Cap            `cbor:"5,keyasint"`
 }
 
 // Cap is a bucket at one moment, base units.
@@ -65,14 +66,14 @@ func (c Cap) lets(gross fixed.Int) bool {
 	return err == nil && !c.Capacity.Less(need)
 }
 
-func drawKey(asset string, millis, outflow uint64) string {
+func DrawKey(asset string, millis, outflow uint64) string {
 	return fmt.Sprintf("%s/%016x/%016x", asset, millis, outflow)
 }
 
-// capDivisor divides every capacity: by 4 while a member of the epoch in force is
+// CapDivisor divides every capacity: by 4 while a member of the epoch in force is
 // in quarantine (spec: committee §3.4).
-func (s *State) capDivisor() uint64 {
-	if s.QuarantineUntil() > 0 {
+func (s *State) CapDivisor() uint64 {
+	if s.Committee.QuarantineUntil() > 0 {
 		return 4
 	}
 	return 1
@@ -81,11 +82,11 @@ func (s *State) capDivisor() uint64 {
 // Capacities are what may leave of an asset in an hour and in a day, base units;
 // 0: there is no cap.
 func (s *State) Capacities(asset string) (hour, day fixed.Int) {
-	p, ok := s.Pools.get(asset)
+	p, ok := s.Pools.Get(asset)
 	if !ok {
 		return hour, day
 	}
-	d := s.capDivisor()
+	d := s.CapDivisor()
 	return p.Capacity(p.Param.CapHourBps, p.Param.CapHour, d), p.Capacity(p.Param.CapDayBps, p.Param.CapDay, d)
 }
 
@@ -95,20 +96,20 @@ func (d Drawn) refill(capacity fixed.Int, dt, window uint64) Drawn {
 	if d.Amount.IsZero() || capacity.IsZero() {
 		return Drawn{}
 	}
-	total := must(fixed.Product(capacity, fixed.New(dt)).Add(fixed.New(d.Rest).Wide()))
-	whole := must(fixed.WideFloor(total, fixed.New(1).Wide(), fixed.New(window).Wide()))
+	total := storage.Must(fixed.Product(capacity, fixed.New(dt)).Add(fixed.New(d.Rest).Wide()))
+	whole := storage.Must(fixed.WideFloor(total, fixed.New(1).Wide(), fixed.New(window).Wide()))
 	if !whole.Less(d.Amount.Wide()) {
 		return Drawn{}
 	}
-	back := must(whole.Int())
-	rest := must(must(total.Sub(fixed.Product(back, fixed.New(window)))).Int())
+	back := storage.Must(whole.Int())
+	rest := storage.Must(storage.Must(total.Sub(fixed.Product(back, fixed.New(window)))).Int())
 	left, _ := rest.Uint64() // below window
-	return Drawn{Amount: must(fixed.Sub(d.Amount, back)), Rest: left}
+	return Drawn{Amount: storage.Must(fixed.Sub(d.Amount, back)), Rest: left}
 }
 
 // buckets are those of an asset as of ledger time.
 func (s *State) buckets(asset string) Buckets {
-	b := s.Buckets.at(asset)
+	b := s.Buckets.At(asset)
 	hour, day := s.Capacities(asset)
 	dt := s.Millis - min(b.Millis, s.Millis)
 	return Buckets{
@@ -117,20 +118,20 @@ func (s *State) buckets(asset string) Buckets {
 	}
 }
 
-// refillCaps moves every bucket on, at the capacities of now: custody moves, and
+// RefillCaps moves every bucket on, at the capacities of now: custody moves, and
 // what refilled at the old ones stays refilled. It forgets draws that nothing
 // asks for any more.
-func (x *execution) refillCaps() {
-	s := x.s
-	for _, asset := range s.Buckets.keys() {
+func (x *Execution) RefillCaps() {
+	s := x.State
+	for _, asset := range s.Buckets.Keys() {
 		s.putBuckets(asset, s.buckets(asset))
 	}
 	for asset := range s.Pools.All() {
 		for _, key := range s.oldDraws(asset) {
-			d := s.Draws.at(key)
-			o := s.Outflows.at(d.Outflow)
-			if drawKey(o.Asset, o.Drew, o.ID) != key || o.State == Queued || o.State == Paid || o.State == Refunded {
-				s.Draws.delete(key)
+			d := s.Draws.At(key)
+			o := s.Outflows.At(d.Outflow)
+			if DrawKey(o.Asset, o.Drew, o.ID) != key || o.State == core.Queued || o.State == core.Paid || o.State == core.Refunded {
+				s.Draws.Delete(key)
 			}
 		}
 	}
@@ -138,8 +139,8 @@ func (x *execution) refillCaps() {
 
 // oldDraws are those of an asset that are more than a day old.
 func (s *State) oldDraws(asset string) (keys []string) {
-	for key := range s.Draws.From(drawKey(asset, 0, 0)) {
-		if key >= drawKey(asset, s.Millis-min(core.DayMillis, s.Millis), 0) {
+	for key := range s.Draws.From(DrawKey(asset, 0, 0)) {
+		if key >= DrawKey(asset, s.Millis-min(core.DayMillis, s.Millis), 0) {
 			break
 		}
 		keys = append(keys, key)
@@ -149,10 +150,10 @@ func (s *State) oldDraws(asset string) (keys []string) {
 
 func (s *State) putBuckets(asset string, b Buckets) {
 	if s.idle(asset, b) {
-		s.Buckets.delete(asset)
+		s.Buckets.Delete(asset)
 		return
 	}
-	s.Buckets.put(asset, b)
+	s.Buckets.Put(asset, b)
 }
 
 // idle: buckets hold nothing that is asked for, neither an amount nor the peaks that signers
@@ -162,15 +163,15 @@ func (s *State) idle(asset string, b Buckets) bool {
 		return false
 	}
 	if s.Version >= 2 {
-		for key := range s.Draws.From(drawKey(asset, b.Millis+1-min(core.DayMillis, b.Millis), 0)) {
-			return key >= drawKey(asset, b.Millis+1, 0)
+		for key := range s.Draws.From(DrawKey(asset, b.Millis+1-min(core.DayMillis, b.Millis), 0)) {
+			return key >= DrawKey(asset, b.Millis+1, 0)
 		}
 	}
 	return true
 }
 
-// caps are both buckets of an outflow's asset now.
-func (s *State) caps(asset string) (hour, day Cap) {
+// Caps are both buckets of an outflow's asset now.
+func (s *State) Caps(asset string) (hour, day Cap) {
 	b := s.buckets(asset)
 	hour.Capacity, day.Capacity = s.Capacities(asset)
 	hour.Drawn, day.Drawn = b.Hour.Amount, b.Day.Amount
@@ -179,18 +180,18 @@ func (s *State) caps(asset string) (hour, day Cap) {
 }
 
 // CapsLet reports whether both buckets let a payout be planned now.
-func (s *State) CapsLet(o Outflow) bool {
-	hour, day := s.caps(o.Asset)
+func (s *State) CapsLet(o core.Outflow) bool {
+	hour, day := s.Caps(o.Asset)
 	return o.Account == "" || hour.lets(o.Gross) && day.lets(o.Gross)
 }
 
 // DrawnBetween sums the gross of payouts of an asset planned from ledger time
 // from to ledger time to, both included, ms; of one account, or of all with
 // account empty. It knows a day.
-func (s *State) DrawnBetween(asset string, from, to uint64, account AccountID) (sum fixed.Int) {
+func (s *State) DrawnBetween(asset string, from, to uint64, account core.AccountID) (sum fixed.Int) {
 	var c fixed.Calc
-	for key, d := range s.Draws.From(drawKey(asset, from, 0)) {
-		if key >= drawKey(asset, to+1, 0) {
+	for key, d := range s.Draws.From(DrawKey(asset, from, 0)) {
+		if key >= DrawKey(asset, to+1, 0) {
 			break
 		}
 		if account == "" || d.Account == account {
@@ -203,12 +204,12 @@ func (s *State) DrawnBetween(asset string, from, to uint64, account AccountID) (
 	return sum
 }
 
-// draw books that a payout to a client is planned, and returns it with the time.
-func (s *State) draw(o Outflow) Outflow {
+// Draw books that a payout to a client is planned, and returns it with the time.
+func (s *State) Draw(o core.Outflow) core.Outflow {
 	if o.Account == "" {
 		return o
 	}
-	hour, day := s.caps(o.Asset)
+	hour, day := s.Caps(o.Asset)
 	b := s.buckets(o.Asset)
 	for _, w := range []struct {
 		d *Drawn
@@ -227,7 +228,7 @@ func (s *State) draw(o Outflow) Outflow {
 	b.HourPeak, b.DayPeak = fixed.Int{}, fixed.Int{}
 	s.putBuckets(o.Asset, b)
 	o.Drew = s.Millis
-	s.Draws.put(drawKey(o.Asset, o.Drew, o.ID), Draw{Outflow: o.ID, Account: o.Account, Gross: o.Gross, Hour: hour, Day: day})
+	s.Draws.Put(DrawKey(o.Asset, o.Drew, o.ID), Draw{Outflow: o.ID, Account: o.Account, Gross: o.Gross, Hour: hour, Day: day})
 	return o
 }
 
@@ -235,9 +236,9 @@ func (s *State) draw(o Outflow) Outflow {
 // its place, so nobody younger passes it; what waits for a reason of its own
 // holds up nobody; who has had his quarter comes after the others.
 type capTurn struct {
-	blocked []string  // assets of which something waits for a bucket
-	later   []Outflow // of accounts that have had their quarter, oldest first
-	unsure  []string  // assets of which something waits for members to say what gas it needs
+	blocked []string       // assets of which something waits for a bucket
+	later   []core.Outflow // of accounts that have had their quarter, oldest first
+	unsure  []string       // assets of which something waits for members to say what gas it needs
 	had     map[string]hadOf
 }
 
@@ -253,16 +254,16 @@ func (t *capTurn) count(s *State, asset string) {
 		return
 	}
 	t.had[asset] = hadOf{}
-	hour := drawKey(asset, s.Millis+1-min(core.HourMillis, s.Millis), 0)
-	for key, d := range s.Draws.From(drawKey(asset, s.Millis+1-min(core.DayMillis, s.Millis), 0)) {
-		if key >= drawKey(asset, s.Millis+1, 0) {
+	hour := DrawKey(asset, s.Millis+1-min(core.HourMillis, s.Millis), 0)
+	for key, d := range s.Draws.From(DrawKey(asset, s.Millis+1-min(core.DayMillis, s.Millis), 0)) {
+		if key >= DrawKey(asset, s.Millis+1, 0) {
 			break
 		}
 		t.took(asset, d.Account, d.Gross, key >= hour)
 	}
 }
 
-func (t *capTurn) took(asset string, account AccountID, gross fixed.Int, lately bool) {
+func (t *capTurn) took(asset string, account core.AccountID, gross fixed.Int, lately bool) {
 	var c fixed.Calc
 	h := t.had[asset+"/"+account]
 	if h.day = c.Add(h.day, gross); lately {
@@ -276,7 +277,7 @@ func (t *capTurn) took(asset string, account AccountID, gross fixed.Int, lately 
 
 // share: with this payout its account has had at most a quarter of each bucket
 // within its window, or it is its first one there.
-func (t *capTurn) share(s *State, o Outflow) bool {
+func (t *capTurn) share(s *State, o core.Outflow) bool {
 	t.count(s, o.Asset)
 	hour, day := s.Capacities(o.Asset)
 	had := t.had[o.Asset+"/"+o.Account]
@@ -288,19 +289,19 @@ func shareOf(capacity, had, gross fixed.Int) bool {
 		return true
 	}
 	need, err := fixed.Add(had, gross)
-	return err == nil && !must(fixed.DivFloor(capacity, fixed.New(capShare))).Less(need)
+	return err == nil && !storage.Must(fixed.DivFloor(capacity, fixed.New(capShare))).Less(need)
 }
 
 // next says what to do with an outflow that is not refused by its gates: plan it,
 // or not now. could reports whether it would be planned if buckets let it.
-func (t *capTurn) next(s *State, o Outflow, could func() bool) bool {
+func (t *capTurn) next(s *State, o core.Outflow, could func() bool) bool {
 	if o.Account == "" {
 		return true
 	}
 	if slices.Contains(t.blocked, o.Asset) {
 		return false
 	}
-	if slices.ContainsFunc(t.later, func(l Outflow) bool { return l.Asset == o.Asset && l.Account == o.Account }) {
+	if slices.ContainsFunc(t.later, func(l core.Outflow) bool { return l.Asset == o.Asset && l.Account == o.Account }) {
 		t.later = append(t.later, o) // behind its account's other ones
 		return false
 	}
@@ -320,7 +321,7 @@ func (t *capTurn) next(s *State, o Outflow, could func() bool) bool {
 }
 
 // planned notes a payout that the turn let through and that was planned.
-func (t *capTurn) planned(o Outflow) {
+func (t *capTurn) planned(o core.Outflow) {
 	if o.Account != "" {
 		t.took(o.Asset, o.Account, o.Gross, true)
 	}
@@ -329,24 +330,24 @@ func (t *capTurn) planned(o Outflow) {
 // rest are those who have had their quarter and for whom nobody else waits. From rules version
 // 3 on, if several such accounts wait, the oldest payout goes whenever the bucket is full: they
 // share all that refills, and the bucket itself is left for accounts that come later.
-func (t *capTurn) rest(s *State) []Outflow {
-	return slices.DeleteFunc(slices.Clone(t.later), func(o Outflow) bool {
+func (t *capTurn) rest(s *State) []core.Outflow {
+	return slices.DeleteFunc(slices.Clone(t.later), func(o core.Outflow) bool {
 		// Payouts that are requested and cancelled in turn could keep an estimate open for ever.
 		patient := s.Version < 3 || s.Millis-o.Created <= estimatePatienceMillis
 		if slices.Contains(t.blocked, o.Asset) || patient && slices.Contains(t.unsure, o.Asset) {
 			return true
 		}
-		oldest := t.later[slices.IndexFunc(t.later, func(l Outflow) bool { return l.Asset == o.Asset })]
+		oldest := t.later[slices.IndexFunc(t.later, func(l core.Outflow) bool { return l.Asset == o.Asset })]
 		if s.Version >= 3 && o.ID == oldest.ID && s.bucketFull(o.Asset) {
 			return false
 		}
-		return slices.ContainsFunc(t.later, func(l Outflow) bool { return l.Asset == o.Asset && l.Account != o.Account })
+		return slices.ContainsFunc(t.later, func(l core.Outflow) bool { return l.Asset == o.Asset && l.Account != o.Account })
 	})
 }
 
 // bucketFull reports whether nothing is drawn from the shorter bucket that an asset has.
 func (s *State) bucketFull(asset string) bool {
-	hour, day := s.caps(asset)
+	hour, day := s.Caps(asset)
 	if hour.Capacity.IsZero() {
 		return day.Drawn.IsZero()
 	}
@@ -354,26 +355,26 @@ func (s *State) bucketFull(asset string) bool {
 }
 
 // would reports whether f would plan something, and changes nothing.
-func (x *execution) would(f func(*execution) Code) bool { return f(x.trial()) == OK }
+func (x *Execution) would(f func(*Execution) core.Code) bool { return f(x.Host.Trial()) == core.OK }
 
 // boostedNow are those of a round's payouts that the buckets let through, oldest
 // first, none of them before a standard one that waits for a bucket.
-func (x *execution) boostedNow(pending []Outflow) []Outflow {
+func (x *Execution) boostedNow(pending []core.Outflow) []core.Outflow {
 	t := capTurn{}
 	first := x.waitsForCap(custody.BtcAsset)
-	v := x.s.View() // draws are tried on it
-	var now []Outflow
+	v := x.State.Host.View() // draws are tried on it
+	var now []core.Outflow
 	for _, o := range pending {
 		if first != 0 && o.ID > first {
 			t.blocked = []string{o.Asset}
 		}
 		payable := func() bool {
 			fee, _, code := v.Quote(o.Asset, o.To, o.Gross)
-			return code == OK && !o.MaxFee.Less(fee)
+			return code == core.OK && !o.MaxFee.Less(fee)
 		}
 		if t.next(v, o, payable) {
 			now = append(now, o)
-			v.draw(o)
+			v.Draw(o)
 			t.planned(o)
 		}
 	}
@@ -382,12 +383,12 @@ func (x *execution) boostedNow(pending []Outflow) []Outflow {
 			break
 		}
 		now = append(now, o)
-		v.draw(o)
+		v.Draw(o)
 	}
-	slices.SortFunc(now, func(a, b Outflow) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortFunc(now, func(a, b core.Outflow) int { return cmp.Compare(a.ID, b.ID) })
 	for _, o := range pending {
-		if _, let := slices.BinarySearchFunc(now, o.ID, func(n Outflow, id uint64) int { return cmp.Compare(n.ID, id) }); !let {
-			x.s.stall(o.ID, StallCaps)
+		if _, let := slices.BinarySearchFunc(now, o.ID, func(n core.Outflow, id uint64) int { return cmp.Compare(n.ID, id) }); !let {
+			x.State.stall(o.ID, core.StallCaps)
 		}
 	}
 	return now
@@ -395,22 +396,22 @@ func (x *execution) boostedNow(pending []Outflow) []Outflow {
 
 // waitsForCap is the oldest standard outflow of an asset that waits for nothing
 // but a bucket; 0: none does.
-func (x *execution) waitsForCap(asset string) uint64 {
-	for _, id := range x.s.Queue.keys() {
-		o := x.s.Outflows.at(id)
-		if o.Asset != asset || o.Account == "" || o.Boosted && o.Heir == "" || x.s.planGates(o) != OK || x.s.CapsLet(o) {
+func (x *Execution) waitsForCap(asset string) uint64 {
+	for _, id := range x.State.Queue.Keys() {
+		o := x.State.Outflows.At(id)
+		if o.Asset != asset || o.Account == "" || o.Boosted && o.Heir == "" || x.State.PlanGates(o) != core.OK || x.State.CapsLet(o) {
 			continue
 		}
-		if x.would(func(x *execution) Code { return x.plan(o) }) {
+		if x.would(func(x *Execution) core.Code { return x.plan(o) }) {
 			return id
 		}
 	}
 	return 0
 }
 
-// overHour: an amount that the hourly capacity would never let through at once
+// OverHour: an amount that the hourly capacity would never let through at once
 // is refused before anything moves (spec: outflows R-11).
-func (s *State) overHour(asset string, gross fixed.Int) bool {
+func (s *State) OverHour(asset string, gross fixed.Int) bool {
 	hour, _ := s.Capacities(asset)
 	return !hour.IsZero() && hour.Less(gross)
 }
@@ -426,11 +427,11 @@ type CapWait struct {
 
 // WaitsForCap says which bucket a queued payout waits for, the one that takes
 // longest; false: none, as far as buckets go.
-func (s *State) WaitsForCap(o Outflow) (w CapWait, waits bool) {
-	if o.Account == "" || o.State != Queued {
+func (s *State) WaitsForCap(o core.Outflow) (w CapWait, waits bool) {
+	if o.Account == "" || o.State != core.Queued {
 		return w, false
 	}
-	hour, day := s.caps(o.Asset)
+	hour, day := s.Caps(o.Asset)
 	b := s.buckets(o.Asset)
 	for _, x := range []struct {
 		name string
@@ -441,10 +442,10 @@ func (s *State) WaitsForCap(o Outflow) (w CapWait, waits bool) {
 		if x.c.lets(o.Gross) {
 			continue
 		}
-		room := must(fixed.Sub(x.c.Capacity, o.Gross.Min(x.c.Capacity)))
-		need := fixed.Product(must(fixed.Sub(x.c.Drawn, room)), fixed.New(x.span))
-		need = must(need.Sub(fixed.New(x.rest).Wide()))
-		ms := must(fixed.WideCeil(need, fixed.New(1).Wide(), x.c.Capacity.Wide()))
+		room := storage.Must(fixed.Sub(x.c.Capacity, o.Gross.Min(x.c.Capacity)))
+		need := fixed.Product(storage.Must(fixed.Sub(x.c.Drawn, room)), fixed.New(x.span))
+		need = storage.Must(need.Sub(fixed.New(x.rest).Wide()))
+		ms := storage.Must(fixed.WideCeil(need, fixed.New(1).Wide(), x.c.Capacity.Wide()))
 		until := s.Millis + core.MaxClockMillis
 		if n, err := ms.Int(); err == nil {
 			if v, ok := n.Uint64(); ok && v < core.MaxClockMillis {
@@ -468,16 +469,16 @@ func (s *State) WaitsForCap(o Outflow) (w CapWait, waits bool) {
 // refilled. The sums are made of the payouts themselves, by other code than the
 // buckets'.
 func (s *State) CapsKept(batch uint64) error {
-	b, ok := s.Batches.get(batch)
+	b, ok := s.Batches.Get(batch)
 	if !ok || b.Newest().Cancels() {
 		return nil // nobody is paid
 	}
 	for _, id := range b.Outflows {
-		o := s.Outflows.at(id)
+		o := s.Outflows.At(id)
 		if o.Account == "" {
 			continue
 		}
-		d, ok := s.Draws.get(drawKey(o.Asset, o.Drew, id))
+		d, ok := s.Draws.Get(DrawKey(o.Asset, o.Drew, id))
 		if !ok || d.Outflow != id || d.Gross != o.Gross {
 			return fmt.Errorf("outflow cap: outflow %d of %s %s was planned and not drawn", id, o.Gross, o.Asset)
 		}
@@ -504,39 +505,39 @@ func (s *State) CapsKept(batch uint64) error {
 func (s *State) window(asset string, at, span uint64, of func(Draw) Cap) (sum, most fixed.Wide, capped bool) {
 	largest, beyond := fixed.Int{}, fixed.Int{}
 	capped = true
-	for key, d := range s.Draws.From(drawKey(asset, at+1-min(span, at), 0)) {
-		if key >= drawKey(asset, at+1, 0) {
+	for key, d := range s.Draws.From(DrawKey(asset, at+1-min(span, at), 0)) {
+		if key >= DrawKey(asset, at+1, 0) {
 			break
 		}
 		c := of(d)
 		capped = capped && !c.Capacity.IsZero()
 		largest = largest.Max(c.Peak)
 		if c.Capacity.Less(d.Gross) {
-			beyond = beyond.Max(must(fixed.Sub(d.Gross, c.Capacity)))
+			beyond = beyond.Max(storage.Must(fixed.Sub(d.Gross, c.Capacity)))
 		}
-		sum = must(sum.Add(d.Gross.Wide()))
+		sum = storage.Must(sum.Add(d.Gross.Wide()))
 	}
-	most = must(must(largest.Wide().Add(largest.Wide())).Add(beyond.Wide()))
+	most = storage.Must(storage.Must(largest.Wide().Add(largest.Wide())).Add(beyond.Wide()))
 	return sum, most, capped
 }
 
-// checkCaps: buckets are of pools and hold something, and every planned payout of
+// CheckCaps: buckets are of pools and hold something, and every planned payout of
 // a client has its draw.
-func (s *State) checkCaps() error {
-	for asset, b := range s.Buckets.all() {
-		if !s.Pools.has(asset) || s.idle(asset, b) || b.Millis > s.Millis || b.Hour.Rest >= core.HourMillis || b.Day.Rest >= core.DayMillis {
+func (s *State) CheckCaps() error {
+	for asset, b := range s.Buckets.All() {
+		if !s.Pools.Has(asset) || s.idle(asset, b) || b.Millis > s.Millis || b.Hour.Rest >= core.HourMillis || b.Day.Rest >= core.DayMillis {
 			return fmt.Errorf("buckets of %s: %+v", asset, b)
 		}
 	}
-	for key, d := range s.Draws.all() {
-		if o, ok := s.Outflows.get(d.Outflow); !ok || o.Account != d.Account || o.Gross != d.Gross || o.Drew == 0 {
+	for key, d := range s.Draws.All() {
+		if o, ok := s.Outflows.Get(d.Outflow); !ok || o.Account != d.Account || o.Gross != d.Gross || o.Drew == 0 {
 			return fmt.Errorf("draw %s is of payout %d, %+v", key, d.Outflow, o)
 		}
 	}
-	for id := range s.Live.all() {
-		b := s.Batches.at(id)
+	for id := range s.Live.All() {
+		b := s.Batches.At(id)
 		for _, id := range b.Outflows {
-			if o := s.Outflows.at(id); o.Account != "" && !s.Draws.has(drawKey(o.Asset, o.Drew, id)) {
+			if o := s.Outflows.At(id); o.Account != "" && !s.Draws.Has(DrawKey(o.Asset, o.Drew, id)) {
 				return fmt.Errorf("payout %d: %s, planned and not drawn", id, o.State)
 			}
 		}
@@ -544,15 +545,15 @@ func (s *State) checkCaps() error {
 	return nil
 }
 
-// capNumbers are the hourly capacity that refused a request, and what it asked
+// CapNumbers are the hourly capacity that refused a request, and what it asked
 // for.
-func (s *State) capNumbers(c *address.Command, amount fixed.Int) (limit, found string) {
+func (s *State) CapNumbers(c *address.Command, amount fixed.Int) (limit, found string) {
 	asset := c.Pool
 	switch {
 	case c.Action == address.ActionLiquidate:
 		asset, amount = c.CollateralPool, fixed.Int{}
 	case c.Amount.Max:
-		amount = s.lending().SuppliedIn(core.Hex16(c.Account), c.Pool)
+		amount = s.Lending.SuppliedIn(core.Hex16(c.Account), c.Pool)
 	}
 	hour, _ := s.Capacities(asset)
 	if amount.IsZero() {

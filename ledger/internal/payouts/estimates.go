@@ -1,4 +1,4 @@
-package ledger
+package payouts
 
 import (
 	"cmp"
@@ -27,7 +27,7 @@ const MaxReports = core.MaxReports
 
 // awaited reports whether the request is a first one that members are still expected to answer.
 func (a GasAsk) awaited(millis uint64) bool {
-	return a.open() && !a.Repeated && millis-a.Millis <= estimatePatienceMillis
+	return a.Open() && !a.Repeated && millis-a.Millis <= estimatePatienceMillis
 }
 
 // lapsed reports whether members have stopped trying to answer the request.
@@ -35,8 +35,8 @@ func (a GasAsk) lapsed(millis uint64) bool {
 	return a.Asset != "" && millis-a.Millis > gasFailMillis
 }
 
-// outflowOfAsk returns the outflow that a request is for, or false for the request of a sweep.
-func outflowOfAsk(of string) (uint64, bool) {
+// OutflowOfAsk returns the outflow that a request is for, or false for the request of a sweep.
+func OutflowOfAsk(of string) (uint64, bool) {
 	id, err := strconv.ParseUint(of, 10, 64)
 	return id, err == nil
 }
@@ -46,60 +46,60 @@ type estimateSlots map[string]int
 
 func (s *State) estimateSlots(ofPayouts bool) estimateSlots {
 	used := estimateSlots{}
-	for of, a := range s.Gas.all() {
-		if _, payout := outflowOfAsk(of); a.awaited(s.Millis) && payout == ofPayouts {
+	for of, a := range s.Gas.All() {
+		if _, payout := OutflowOfAsk(of); a.awaited(s.Millis) && payout == ofPayouts {
 			used[a.Asset]++
 		}
 	}
 	return used
 }
 
-func (used estimateSlots) free(asset string) int { return maxGasAsks - used[asset] }
+func (used estimateSlots) free(asset string) int { return MaxGasAsks - used[asset] }
 
 // request asks members for an estimate unless they have been asked already.
 func (used estimateSlots) request(s *State, of, asset string, call GasAsk) {
-	if s.Gas.has(of) {
+	if s.Gas.Has(of) {
 		return
 	}
 	call.Millis, call.Asset = s.Millis, asset
-	s.Gas.put(of, call)
+	s.Gas.Put(of, call)
 	used[asset]++
 }
 
-// renewEstimates drops the estimates that are too old or no longer needed, and repeats the
+// RenewEstimates drops the estimates that are too old or no longer needed, and repeats the
 // requests that have waited longest since they failed or got no answer.
-func (s *State) renewEstimates() {
+func (s *State) RenewEstimates() {
 	var due []string
-	for _, of := range s.Gas.keys() {
-		switch a := s.Gas.at(of); {
-		case a.Asset == "" || !s.needsEstimate(of) || a.Gas != 0 && s.Millis-a.Millis > gasGoodMillis:
-			s.Gas.delete(of) // one without an asset is of earlier rules, and is requested again
+	for _, of := range s.Gas.Keys() {
+		switch a := s.Gas.At(of); {
+		case a.Asset == "" || !s.needsEstimate(of) || a.Gas != 0 && s.Millis-a.Millis > GasGoodMillis:
+			s.Gas.Delete(of) // one without an asset is of earlier rules, and is requested again
 		case a.Gas == 0 && a.lapsed(s.Millis):
 			due = append(due, of)
 		}
 	}
-	slices.SortStableFunc(due, func(a, b string) int { return cmp.Compare(s.Gas.row(a).Millis, s.Gas.row(b).Millis) })
+	slices.SortStableFunc(due, func(a, b string) int { return cmp.Compare(s.Gas.Row(a).Millis, s.Gas.Row(b).Millis) })
 	repeated := map[string]int{}
 	for _, of := range due {
-		a := s.Gas.at(of)
+		a := s.Gas.At(of)
 		if repeated[a.Asset]++; repeated[a.Asset] > maxRepeatedEstimates {
 			continue
 		}
 		if a.Fails {
 			a.Failures++
 		}
-		if s.Waiting.has(of) {
+		if s.Waiting.Has(of) {
 			call := s.sweepCall(of, a.Failures)
 			a.Value, a.Data = call.Value, call.Data
 		}
 		a.Millis, a.Words, a.Fails, a.Repeated = s.Millis, nil, false, true
-		s.Gas.put(of, a)
+		s.Gas.Put(of, a)
 	}
 }
 
 func (s *State) needsEstimate(of string) bool {
-	if id, payout := outflowOfAsk(of); payout {
-		return s.Queue.has(id)
+	if id, payout := OutflowOfAsk(of); payout {
+		return s.Queue.Has(id)
 	}
-	return s.Waiting.has(strings.TrimSuffix(of, fundingSuffix))
+	return s.Waiting.Has(strings.TrimSuffix(of, fundingSuffix))
 }

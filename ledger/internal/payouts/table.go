@@ -1,18 +1,20 @@
-package ledger
+package payouts
 
 import (
 	"slices"
 	"strings"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
 // Outflows is the table of all outflows. It knows what the open ones reserve of
 // each asset, so that I5 is checked after every command without a walk.
 type Outflows struct {
-	table[uint64, Outflow]
+	storage.Table[uint64, core.Outflow]
 	reserved []reserve // ascending by asset
-	own      bool      // nobody else sees its array
+	Own      bool      // nobody else sees its array
 }
 
 type reserve struct {
@@ -20,25 +22,25 @@ type reserve struct {
 	amount fixed.Wide
 }
 
-func (t *Outflows) put(id uint64, o Outflow) {
-	old, was := t.table.get(id)
-	if !t.own {
-		t.reserved, t.own = slices.Clone(t.reserved), true
+func (t *Outflows) Put(id uint64, o core.Outflow) {
+	old, was := t.Table.Get(id)
+	if !t.Own {
+		t.reserved, t.Own = slices.Clone(t.reserved), true
 	}
 	if o.Reserves() {
 		r := t.reserve(o.Asset)
-		r.amount = must(r.amount.Add(o.Gross.Wide()))
+		r.amount = storage.Must(r.amount.Add(o.Gross.Wide()))
 	}
 	if was && old.Reserves() {
 		r := t.reserve(old.Asset)
-		r.amount = must(r.amount.Sub(old.Gross.Wide()))
+		r.amount = storage.Must(r.amount.Sub(old.Gross.Wide()))
 	}
-	t.table.put(id, o)
+	t.Table.Put(id, o)
 }
 
-func (t *Outflows) delete(id uint64) {
-	t.put(id, Outflow{ID: id})
-	t.table.delete(id)
+func (t *Outflows) Delete(id uint64) {
+	t.Put(id, core.Outflow{ID: id})
+	t.Table.Delete(id)
 }
 
 func (t *Outflows) reserve(asset string) *reserve {
@@ -49,8 +51,8 @@ func (t *Outflows) reserve(asset string) *reserve {
 	return &t.reserved[i]
 }
 
-// reserves returns what all open outflows reserve of an asset.
-func (t *Outflows) reserves(asset string) fixed.Wide {
+// Reserves returns what all open outflows reserve of an asset.
+func (t *Outflows) Reserves(asset string) fixed.Wide {
 	for _, r := range t.reserved {
 		if r.asset == asset {
 			return r.amount
@@ -59,8 +61,8 @@ func (t *Outflows) reserves(asset string) fixed.Wide {
 	return fixed.Wide{}
 }
 
-// reservedSince appends the assets whose reserved sum differs from that of an earlier copy of the table.
-func (t *Outflows) reservedSince(before *Outflows, assets []string) []string {
+// ReservedSince appends the assets whose reserved sum differs from that of an earlier copy of the table.
+func (t *Outflows) ReservedSince(before *Outflows, assets []string) []string {
 	for i, r := range t.reserved {
 		if was := before.reserved; i >= len(was) || was[i] != r {
 			assets = append(assets, r.asset)
@@ -69,22 +71,22 @@ func (t *Outflows) reservedSince(before *Outflows, assets []string) []string {
 	return assets
 }
 
-// share is table.share.
-func (t *Outflows) share() {
-	t.table.share()
-	t.own = false
+// Share is table.share.
+func (t *Outflows) Share() {
+	t.Table.Share()
+	t.Own = false
 }
 
 // UnmarshalCBOR reads the rows and adds up what they reserve.
 func (t *Outflows) UnmarshalCBOR(b []byte) error {
-	*t = Outflows{own: true}
-	if err := t.table.UnmarshalCBOR(b); err != nil {
+	*t = Outflows{Own: true}
+	if err := t.Table.UnmarshalCBOR(b); err != nil {
 		return err
 	}
-	for _, o := range t.all() {
+	for _, o := range t.All() {
 		if o.Reserves() {
 			r := t.reserve(o.Asset)
-			r.amount = must(r.amount.Add(o.Gross.Wide()))
+			r.amount = storage.Must(r.amount.Add(o.Gross.Wide()))
 		}
 	}
 	return nil

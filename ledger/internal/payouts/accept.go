@@ -1,0 +1,174 @@
+package payouts
+
+import (
+	"slices"
+
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/accounts"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/lending"
+)
+
+// MaxPayees bounds an account's payout list: every payment looks through it.
+const MaxPayees = 64
+
+// MaxIdlePayees is the bound, from rules version 3 on, until the account is credited. Such
+// accounts are free, and 200,000 full lists would exceed the 1 GiB of a snapshot frame.
+const MaxIdlePayees = 4
+
+// PutPayouts stores rules, and none where there are none, so that snapshots are
+// canonical.
+func (s *State) PutPayouts(id core.AccountID, p accounts.Payouts) {
+	if !p.Required && len(p.Payees) == 0 {
+		s.Payouts.Delete(id)
+		return
+	}
+	s.Payouts.Put(id, p)
+}
+
+// Payment is coins that are to leave for an account.
+type Payment struct {
+	Kind    core.OutflowKind // OutflowBorrow, OutflowWithdraw or OutflowRefund, which takes the whole suspense
+	Account core.AccountID
+	Pool    string
+	Amount  fixed.Int
+	Max     bool // OutflowWithdraw: all there is
+	MaxFee  fixed.Int
+	To      address.CAIP10
+	Refused bool // to is no address that can be paid, as Parse found
+
+	BesideSupply bool // OutflowBorrow of a simple loan: from rules version 3 on, a gift of the asset is no SAME_ASSET
+}
+
+// PayOut is the only way coins begin to leave for an account, whoever asks: a
+// request, a liquidation, a loan that gives back. First the flags and the
+// minimum, then where the coins go and whether there is room and fee enough,
+// then the operation (spec: lending §6.3–6.5, §8.4).
+func (x *Execution) PayOut(p Payment) (core.Outflow, core.Code) {
+	s := x.State
+	o := core.Outflow{Kind: p.Kind, Account: p.Account, Asset: p.Pool, Gross: p.Amount, MaxFee: p.MaxFee, To: p.To.Address}
+	pool, ok := s.Pools.Get(p.Pool)
+	if !ok {
+		return o, core.UnknownPool
+	}
+	if code := s.mayPay(p, pool); code != core.OK {
+		return o, code
+	}
+	if a, _ := s.Asset(p.Pool); p.Refused || !a.Knows(p.To.Address) || s.RefusedDestination(p.Account, p.To) {
+		return o, core.DestinationRefused
+	}
+	if !s.Payouts.At(p.Account).Allows(p.To.String(), s.Millis) {
+		return o, core.DestinationNotList
+	}
+	if *s.OutflowsHalt != "" || s.Custody.HaltOf(p.Pool) != "" {
+		return o, core.Halted
+	}
+	if s.Accounts.At(p.Account).Outflows >= MaxAccountOpen {
+		return o, core.OutflowCap
+	}
+	known := p.Kind != core.OutflowRefund && !p.Max // else only the operation says how much it is
+	if known {
+		if code := s.Affordable(o); code != core.OK {
+			return o, code
+		}
+	}
+	var code core.Code
+	switch p.Kind {
+	case core.OutflowBorrow:
+		o.Minted, code = s.Lending.BorrowBeside(p.Account, p.Pool, p.Amount, p.BesideSupply && s.Version >= 3)
+	case core.OutflowWithdraw:
+		o.Gross, code = s.Lending.Withdraw(p.Account, p.Pool, p.Amount, p.Max)
+	case core.OutflowRefund:
+		most, _ := s.Capacities(p.Pool)
+		if most.IsZero() {
+			most = fixed.Max
+		}
+		o.Gross, code = s.Lending.ClaimUpTo(p.Account, p.Pool, most)
+	}
+	if code != core.OK {
+		return o, code
+	}
+	if !known {
+		if code := s.Affordable(o); code != core.OK {
+			return o, code
+		}
+	}
+	o = x.NewOutflow(o) // before the rates: its id is older than a freeze that it brings about
+	s.Lending.RefreshRates()
+	return o, x.trimQueue(o)
+}
+
+// mayPay are the operation's first checks, which come before the destination's.
+func (s *State) mayPay(p Payment, pool lending.Pool) core.Code {
+	switch p.Kind {
+	case core.OutflowBorrow:
+		return s.Lending.Borrowable(pool, p.Amount)
+	case core.OutflowWithdraw:
+		return lending.Withdrawable(pool, p.Amount, p.Max)
+	}
+	return core.OK
+}
+
+// Affordable: the quote is within the most that the client pays, and what that
+// leaves is worth sending.
+func (s *State) Affordable(o core.Outflow) core.Code {
+	if s.OverHour(o.Asset, o.Gross) {
+		return core.OutflowCap
+	}
+	fee, _, code := s.Quote(o.Asset, o.To, o.Gross)
+	switch {
+	case code != core.OK:
+		return code
+	case o.MaxFee.Less(fee):
+		return core.FeeTooHigh
+	case !s.paysEnough(o.Asset, o.Gross, o.MaxFee):
+		return core.BelowMin
+	}
+	return core.OK
+}
+
+// paysEnough: what is left after the largest fee must be worth sending.
+func (s *State) paysEnough(asset string, gross, maxFee fixed.Int) bool {
+	left, err := fixed.Sub(gross, maxFee)
+	if err != nil || left.IsZero() {
+		return false
+	}
+	a, _ := s.Asset(asset)
+	return a.Token != "" || !left.Less(fixed.New(address.ChainOf(a.Chain).Least))
+}
+
+// RefusedDestination: an address of ours, a token's contract, or one that
+// reverted a payout of the account lately. From rules version 3 on, it is also any
+// address that no user controls.
+func (s *State) RefusedDestination(id core.AccountID, to address.CAIP10) bool {
+	if s.Version >= 3 && s.Uncontrolled(to) != "" {
+		return true
+	}
+	for _, c := range s.Chains {
+		if c.CAIP2 != to.Chain() {
+			continue
+		}
+		_, token := s.TokenAsset(c.Name, to.Address)
+		if _, own := s.Custody.WatchedAt(c.Name, to.Address); token || own {
+			return true
+		}
+	}
+	if s.Senders.Has(to.Address) {
+		return true
+	}
+	return slices.ContainsFunc(s.Accounts.At(id).Refused, func(f accounts.Refused) bool {
+		return f.To == to.Address && s.Millis-f.Millis < RefusedDestinationMillis
+	})
+}
+
+// Limits of what is open at once (spec: consensus §9, outflows §4.7).
+const (
+	MaxOpenOutflows   = 10_000
+	MaxAccountOpen    = 16
+	MaxSenderInFlight = 16
+)
+
+// RefusedDestinationMillis is for how long an address that reverted a payout is
+// refused for the account.
+const RefusedDestinationMillis = 86_400_000

@@ -1,0 +1,62 @@
+package payouts
+
+import (
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
+)
+
+// ClawBack takes an amount from an account that it was credited with and never
+// received.
+func (s *State) ClawBack(in core.Inflow) core.Code {
+	s.Lending.Sync()
+	a, p, code := s.Lending.Book(in.Account, in.Asset)
+	if code != core.OK {
+		return code
+	}
+	key := in.Account + "/" + in.Asset
+	left := in.Amount
+	var c fixed.Calc
+	if in.State == core.InflowSuspense || s.Version >= 2 { // a repayment may have left a part there
+		e := s.Suspense.At(key)
+		part := core.Lesser(left, e.Amount)
+		left, p.Suspended, p.Credited = c.Sub(left, part), c.Sub(p.Suspended, part), c.Sub(p.Credited, part)
+		if e.Amount = c.Sub(e.Amount, part); e.Amount.IsZero() {
+			s.Suspense.Delete(key)
+		} else {
+			s.Suspense.Put(key, e)
+		}
+	}
+	at := a.Position(in.Asset)
+	part := core.Lesser(left, c.MulDivFloor(at.Supply, p.SupplyIndex, fixed.Ray))
+	burn := core.Lesser(at.Supply, c.MulDivCeil(part, fixed.Ray, p.SupplyIndex))
+	at.Supply, p.SupplyShares = c.Sub(at.Supply, burn), c.Sub(p.SupplyShares, burn)
+	owes := c.MulDivCeil(c.Sub(left, part), fixed.Ray, p.BorrowIndex)
+	at.Debt, p.DebtShares = c.Add(at.Debt, owes), c.Add(p.DebtShares, owes)
+	s.Lending.NoteReversalDebt(&c, in.Account, in.Asset, c.Sub(left, part))
+	p.Missing, p.Credited = c.Add(p.Missing, left), c.Sub(p.Credited, left)
+	return s.Lending.Store(&c, a, at, p)
+}
+
+// Halt stops every signature until a vote lifts it.
+func (x *Execution) Halt(why string) {
+	*x.State.OutflowsHalt = "HALT: " + why
+	x.Emit(core.Event{Name: "halt", Note: why})
+}
+
+// Lose books a coin that is gone since the block of a height.
+func (x *Execution) Lose(k custody.Coin, height uint64) {
+	s := x.State
+	if k.Heir != 0 {
+		o := s.Outflows.At(k.Heir)
+		o.Heir = ""
+		s.Outflows.Put(o.ID, o)
+	}
+	s.Custody.CoinGone(k, height)
+	if s.Custody.OfPool(k.Address) {
+		s.Two.Lost += k.Sats
+	}
+	s.Lending.Sync()
+	x.BookFee(custody.BtcAsset, fixed.Int{}, fixed.New(k.Sats))
+	s.Lending.RefreshRates()
+}

@@ -1,0 +1,296 @@
+package payouts
+
+import (
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/batches"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
+	"github.com/coffer-network/coffer/ledger/internal/storage"
+)
+
+// RecentFact says that a finalized block's hash is good for transactions.
+type RecentFact struct {
+	Chain  string `cbor:"1,keyasint"`
+	Height uint64 `cbor:"2,keyasint"` // in blocks, a multiple of RecentEvery
+	Hash   string `cbor:"3,keyasint"`
+}
+
+// RecentEvery: members name the same blocks.
+const RecentEvery = 25
+
+// OutcomeExpired: every attempt is dead, and none of them paid.
+const OutcomeExpired Outcome = 5
+
+const (
+	recentMillis     = 10_000 // for which a block may be named after a quorum told of it
+	maxNumberedTries = 20     // then nothing more is signed, and the end of the last one decides
+)
+
+// byFloat: the operators' coins pay what a transaction costs.
+func byFloat(a core.AssetParam, o core.Outflow) bool {
+	return address.ChainOf(a.Chain).Float && (o.Kind == core.OutflowSweep || !a.PaysItself())
+}
+
+// costOf is what a payment on a numbered chain costs, in the asset that is paid.
+func (s *State) costOf(a core.AssetParam, cost uint64) (fixed.Int, core.Code) {
+	if a.PaysItself() {
+		return fixed.New(cost), core.OK
+	}
+	return s.FeeIn(a, fixed.New(cost))
+}
+
+// planNumbered plans a payment or a sweep. Members have said what it costs.
+func (x *Execution) planNumbered(o core.Outflow) core.Code {
+	s := x.State
+	a, _ := s.Asset(o.Asset)
+	hot, ok := s.Custody.Vault(a.Chain, address.RoleHot)
+	if !ok {
+		return core.Halted
+	}
+	sender, cost := s.Senders.At(hot.Address), o.Gas
+	fee := storage.Must(fixed.Sub(o.Gross, o.Net)) // of a sweep: what stays at the address
+	if o.Kind != core.OutflowSweep {
+		var known bool
+		if cost, known = s.estimated(GasKey(o.ID)); !known {
+			return core.GasUnknown
+		}
+		var code core.Code
+		if fee, code = s.costOf(a, cost); code != core.OK {
+			return code
+		}
+		if o.MaxFee.Less(fee) || !fee.Less(o.Gross) {
+			return core.FeeTooHigh
+		}
+	}
+	switch {
+	case !s.numberedSlotFree(o, sender):
+		return core.OutflowCap
+	case byFloat(a, o) && sender.Float.Less(fixed.New(cost)):
+		return core.NoLiquidity // of the operators' float, which pays it
+	}
+	tx := batches.NumberedTx{Number: sender.Next, Amount: storage.Must(fixed.Sub(o.Gross, fee)), Created: s.Millis}
+	if !address.ChainOf(a.Chain).Float {
+		tx.Fee = fixed.New(cost)
+	}
+	next, code := s.numberedTx(o, a, hot, tx)
+	if code != core.OK {
+		return code
+	}
+	s.Gas.Delete(GasKey(o.ID))
+	sender.Next, sender.Open = sender.Next+1, sender.Open+1
+	s.Senders.Put(sender.Address, sender)
+	b := x.NewBatch(a.Chain, next.NumberedAnchor(), hot, []core.Outflow{o}, []fixed.Int{fee})
+	next.Kind = batches.AttemptFirst
+	x.committee().OpenAttempt(b, next)
+	return core.OK
+}
+
+// numberedTx makes the transaction of a number, amount, fee and time as it can be signed now.
+func (s *State) numberedTx(o core.Outflow, a core.AssetParam, hot custody.Watch, tx batches.NumberedTx) (next batches.Attempt, code core.Code) {
+	c, from := address.ChainOf(a.Chain), hot
+	if o.Kind == core.OutflowSweep {
+		from = s.Watched.At(a.Chain + "/" + o.From)
+	}
+	rate, ok := s.FreshRate(a.Chain)
+	block := s.Blocks.At(a.Chain)
+	if c.Float && !ok || c.Recent && (block.Hash == "" || s.Millis-block.Millis > recentMillis) {
+		return next, core.Halted
+	}
+	next.Deadline = s.Millis + c.TryMillis
+	tx.Payer, tx.Owner, tx.Token, tx.To, tx.Decimals = s.signer(hot), s.signer(from), a.Token, o.To, a.Decimals
+	tx.Units, tx.Price, tx.Tip, tx.Block, tx.Height, tx.Expiry = c.Units, rate.Rate, rate.Tip, block.Hash, block.Height, next.Deadline
+	next.Numbered = &tx
+	return next, core.OK
+}
+
+// signer is who signs for a vault, and is paid where it is: one may be watched by another name.
+func (s *State) signer(w custody.Watch) batches.Signer {
+	c, _ := s.Chain(w.Chain)
+	return batches.Signer{storage.Must(address.ChainOf(w.Chain).Signer(c.CAIP2, w.Pub)), w.Pub, w.Path}
+}
+
+// tryAgain plans the next attempt of a numbered payment, whose last one had its time. Where
+// it must not be paid any more nothing is planned: the chain takes none of the old ones a
+// few minutes later, and members say so.
+func (x *Execution) tryAgain(b batches.Batch) {
+	s, was := x.State, b.Newest()
+	if was.K+1 >= maxNumberedTries || s.batchGates(b) != gatesOpen {
+		return
+	}
+	o := s.Outflows.At(b.Outflows[0])
+	a, _ := s.Asset(o.Asset)
+	hot, _ := s.Custody.Vault(b.Chain, address.RoleHot)
+	next, code := s.numberedTx(o, a, hot, *was.Numbered)
+	if code != core.OK {
+		return
+	}
+	next.K, next.Kind, next.Body = was.K+1, batches.AttemptReprice, was.Body+1
+	x.committee().OpenAttempt(b, next)
+	b = s.Batches.At(b.ID)
+	b.Attempts = b.Attempts[len(b.Attempts)-1:]
+	s.Batches.Put(b.ID, b)
+}
+
+// RecentBlock is one that transactions may name.
+type RecentBlock struct {
+	Height uint64 `cbor:"1,keyasint"`
+	Hash   string `cbor:"2,keyasint"`
+	Millis uint64 `cbor:"3,keyasint"` // ledger time when a quorum told of it
+}
+
+func (x *Execution) Recent(m core.MemberID, f RecentFact) core.Code {
+	s := x.State
+	if _, ok := s.Chain(f.Chain); !ok || !address.ChainOf(f.Chain).Recent || f.Height%RecentEvery != 0 || f.Height > core.MaxClockMillis || len(f.Hash) > core.MaxTextInFacts {
+		return core.Malformed
+	}
+	if f.Height <= s.Blocks.At(f.Chain).Height || !x.committee().CountFact(m, core.KindRecent, f, s.Committee.Epoch().Q()) {
+		return core.OK
+	}
+	s.Blocks.Put(f.Chain, RecentBlock{Height: f.Height, Hash: f.Hash, Millis: s.Millis})
+	return core.OK
+}
+
+// finalNumbered books at the vault what a payment took of the operators' float.
+func (x *Execution) finalNumbered(b batches.Batch, f FinalFact) {
+	s := x.State
+	o := s.Outflows.At(b.Outflows[0])
+	a, _ := s.Asset(o.Asset)
+	hot, _ := s.Custody.Vault(b.Chain, address.RoleHot)
+	sender := s.Senders.At(hot.Address)
+	sender.Open--
+	if byFloat(a, o) {
+		sender = sender.Spend(f.Fee)
+	}
+	s.Senders.Put(sender.Address, sender)
+}
+
+// planNumberedSweep plans the way of deposits into the vault. What stays behind is not
+// credited: what an address has to keep, once, or what the chain takes of it.
+//
+// Why not at the pool's cost, as of Ethereum's: an address that holds nothing could be
+// opened a million times for nothing.
+func (x *Execution) planNumberedSweep(ids, rest []string, a core.AssetParam) core.Code {
+	s := x.State
+	hot, ok := s.Custody.Vault(a.Chain, address.RoleHot)
+	if !ok || s.Custody.HaltOf(a.ID) != "" {
+		return core.Halted
+	}
+	cost, known := s.estimated(ids[0])
+	if !known {
+		return core.GasUnknown
+	}
+	total, from := s.Sum(ids), s.Inflows.At(ids[0]).Address
+	if least, code := s.worthCarryingNumbered(a, from, cost); code != core.OK {
+		return code
+	} else if total.Less(least) {
+		return core.BelowMin // waits at its address until more arrives
+	}
+	c, stays := address.ChainOf(a.Chain), fixed.Int{}
+	kept := s.Senders.At(from)
+	switch {
+	case !c.Float:
+		stays = fixed.New(cost)
+	case a.Token == "" && kept.Received.IsZero():
+		stays = fixed.New(c.Keeps)
+		kept.Received, kept.Float = stays, stays
+	}
+	if !kept.Received.IsZero() {
+		s.Senders.Put(from, kept)
+	}
+	o := x.NewOutflow(core.Outflow{
+		Kind: core.OutflowSweep, Asset: a.ID, Gross: total, Net: storage.Must(fixed.Sub(total, stays)), To: s.signer(hot).Address, From: from, Carries: ids, Gas: cost,
+	})
+	s.carry(o, rest)
+	s.Gas.Delete(ids[0])
+	return core.OK
+}
+
+// worthCarryingNumbered is the least that is swept from an address. Native coin at a new one leaves
+// there what the address needs to be.
+func (s *State) worthCarryingNumbered(a core.AssetParam, from string, cost uint64) (fixed.Int, core.Code) {
+	least, code := s.costOf(a, cost)
+	if code != core.OK {
+		return least, code
+	}
+	if a.Token == "" && s.Senders.At(from).Received.IsZero() {
+		least = storage.Must(fixed.Add(least, fixed.New(address.ChainOf(a.Chain).Keeps)))
+	}
+	if least, err := fixed.Mul(least, fixed.New(s.Params.SweepMultiple)); err == nil {
+		return least, core.OK
+	}
+	return fixed.Int{}, core.BelowMin
+}
+
+// quoteNumbered is Quote where no member has estimated the payment.
+func (s *State) quoteNumbered(a core.AssetParam, cost uint64) (fee, suggested fixed.Int, code core.Code) {
+	if fee, code = s.costOf(a, cost); code != core.OK {
+		return fee, suggested, code
+	}
+	return fee, storage.Must(fixed.Mul(fee, fixed.New(quoteRoom))), core.OK
+}
+
+// usualCost is the least that a payment costs.
+func (s *State) usualCost(a core.AssetParam) (uint64, core.Code) {
+	cost := address.ChainOf(a.Chain).Cost
+	if cost == nil {
+		return a.Gas, core.OK // as the asset was listed
+	}
+	rate, ok := s.FreshRate(a.Chain)
+	if !ok {
+		return 0, core.Halted
+	}
+	return cost(rate.Rate, rate.Tip), core.OK
+}
+
+// sweptNumbered credits what arrived, or has the deposits wait again.
+func (x *Execution) sweptNumbered(o core.Outflow, paid bool, cost fixed.Int) {
+	if paid {
+		x.Host.Swept(o, true, o.Fee)
+		return
+	}
+	if x.State.Senders.Has(o.From) && !o.Fee.IsZero() { // nothing stayed there
+		x.State.Senders.Delete(o.From)
+	}
+	x.State.Uncarry(o, x.State.Version >= 3 && !cost.IsZero())
+}
+
+// freeNumbers is how many of the next numbers a member finds unused before it signs: a
+// cluster put back to old data is told by the ones it gave since.
+const freeNumbers = 100
+
+// FreeAnchors are the next anchors of a numbered chain's vault.
+func (s *State) FreeAnchors(chain string) (names []string) {
+	hot, ok := s.Custody.Vault(chain, address.RoleHot)
+	if !ok {
+		return nil
+	}
+	next, signer := s.Senders.At(hot.Address).Next, s.signer(hot).Address
+	for n := next; n < next+freeNumbers; n++ {
+		names = append(names, batches.NumberedAnchor(signer, n))
+	}
+	return names
+}
+
+// LostNumbers is more than a history that was given up can have used.
+const LostNumbers = 100_000
+
+// LoseNumbers: on numbered chains nothing of the other history can be spent back, and what it
+// paid leaves no coin that is missing by name. Its numbers are passed over, what is signed and
+// withheld dies by itself, and each asset waits for a vote: people compare the vault's
+// transactions with the books first.
+func (x *Execution) LoseNumbers() {
+	s := x.State
+	for _, a := range s.Assets {
+		if a.Numbered() {
+			s.Custody.SetHalt(a.ID, "HALT: "+s.Custody.Cause(core.CauseQuenched, a.Chain))
+		}
+	}
+	for _, c := range s.Chains {
+		if hot, ok := s.Custody.Vault(c.Name, address.RoleHot); ok && core.Numbered(c.Name) {
+			sender := s.Senders.At(hot.Address)
+			sender.Next += LostNumbers
+			s.Senders.Put(sender.Address, sender)
+		}
+	}
+}

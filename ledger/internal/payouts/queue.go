@@ -1,0 +1,338 @@
+package payouts
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/batches"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
+	"github.com/coffer-network/coffer/ledger/internal/storage"
+)
+
+const (
+	// maxFailedPlans is how many plans of an asset may fail in one tick before the remaining
+	// payouts are only sampled. A plan costs up to a millisecond, and 10,000 may be queued.
+	maxFailedPlans = 64
+
+	// maxEthereumOpen bounds the transactions of a vault on Ethereum that are not final. Only
+	// maxSenderInFlight of them may be unmined, which is what nodes keep for one sender.
+	maxEthereumOpen = 256
+
+	// coinWaitMillis is two rounds of six Bitcoin blocks. A payout that has lacked coins for
+	// this long is no longer passed by younger ones while change is on its way back.
+	coinWaitMillis = 2 * core.HourMillis
+
+	// MaxUnplannedKept is how many payouts that were refunded without ever being planned stay
+	// in the state. They cost their owner nothing, so the oldest are forgotten.
+	MaxUnplannedKept = 10_000
+)
+
+// queueTurn is one pass over the queue of a chain.
+type queueTurn struct {
+	capTurn
+	slots  estimateSlots
+	failed map[string]int // plans that failed, by asset
+	sample uint64         // beyond maxFailedPlans, one payout in so many is tried
+}
+
+// keepPlace lets no younger payout of the asset pass a client's payout in this turn.
+func (t *queueTurn) keepPlace(o core.Outflow) {
+	if o.Account != "" && o.Stall != core.StallTerms && !slices.Contains(t.unsure, o.Asset) {
+		t.unsure = append(t.unsure, o.Asset)
+	}
+}
+
+// Queued returns the ids of a chain's queued outflows, oldest first.
+func (s *State) Queued(chain string) (ids []uint64) {
+	for id := range s.Queue.All() {
+		if a, _ := s.Asset(s.Outflows.Row(id).Asset); a.Chain == chain {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// inPlanOrder sorts the queued outflows of a chain. They go oldest first, with three exceptions:
+//
+//   - Gas for sweeps goes in the order of what the sweeps are worth, largest first.
+//   - Each account's first payout of bitcoin goes before anybody's further ones, because every
+//     payout holds a coin for six blocks.
+//   - Payouts that stalled on their own terms go last.
+func (s *State) inPlanOrder(ids []uint64) []uint64 {
+	var gas, first, further, stalled []uint64
+	worth, seen := map[uint64]fixed.Int{}, map[core.AccountID]bool{}
+	for _, id := range ids {
+		switch o := s.Outflows.Row(id); {
+		case o.Kind == core.OutflowGas:
+			gas = append(gas, id)
+		case o.Stall == core.StallTerms:
+			stalled = append(stalled, id)
+		case o.Asset == custody.BtcAsset && !o.Boosted && o.Account != "" && seen[o.Account]:
+			further = append(further, id)
+		default:
+			first = append(first, id)
+			seen[o.Account] = seen[o.Account] || !o.Boosted
+			if o.After != 0 {
+				var c fixed.Calc // an overflow only affects the order
+				a, _ := s.Asset(o.Asset)
+				worth[o.After] = c.MulDivFloor(o.Gross, s.Prices.At(a.ID).Low, c.Pow10(a.Decimals))
+			}
+		}
+	}
+	slices.SortStableFunc(gas, func(a, b uint64) int { return worth[b].Cmp(worth[a]) })
+	return slices.Concat(gas, first, further, stalled)
+}
+
+// PlanPayouts plans the queued outflows of a chain.
+func (x *Execution) PlanPayouts(chain string) {
+	ids := x.State.Queued(chain)
+	if len(ids) == 0 {
+		return
+	}
+	t := queueTurn{slots: x.State.estimateSlots(true), failed: map[string]int{}, sample: uint64(len(ids)/maxFailedPlans + 1)}
+	for _, id := range x.State.inPlanOrder(ids) {
+		x.planInTurn(&t, x.State.Outflows.At(id))
+	}
+	for _, o := range t.rest(x.State) {
+		if o = x.State.Outflows.At(o.ID); x.State.CapsLet(o) {
+			x.planOrRequest(&t, o, true)
+		}
+	}
+	for _, o := range t.later {
+		x.State.stall(o.ID, core.StallCaps)
+	}
+}
+
+func (x *Execution) planInTurn(t *queueTurn, o core.Outflow) {
+	s := x.State
+	ask, asked := s.Gas.Get(GasKey(o.ID))
+	switch first := s.Outflows.At(o.After); {
+	case o.After != 0 && first.State != core.Mined && first.State != core.Paid:
+		return
+	case o.Boosted && o.Heir == "":
+		return // planBoosted pays these in rounds
+	case t.failed[o.Asset] >= maxFailedPlans && (binary.BigEndian.Uint64(s.Head[:])+o.ID)%t.sample != 0:
+		return
+	case o.Account != "" && x.refused(o):
+		return
+	case ask.Fails:
+		s.stall(o.ID, core.StallTerms)
+		return
+	case asked && ask.Open():
+		if ask.awaited(s.Millis) {
+			t.keepPlace(o)
+		}
+		return
+	case o.Account != "" && slices.Contains(t.unsure, o.Asset):
+		if o.Asset != custody.BtcAsset && t.slots.free(o.Asset) > 0 && !asked {
+			x.planOrRequest(t, o, false) // it is estimated along with the older one, but does not pass it
+		}
+		return
+	}
+	if !t.next(s, o, func() bool { return x.planOrRequest(t, o, false) == core.OK }) {
+		if slices.Contains(t.blocked, o.Asset) {
+			s.stall(o.ID, core.StallCaps)
+		}
+		return
+	}
+	if x.planOrRequest(t, o, true) == core.OK {
+		t.planned(o)
+	}
+}
+
+// planOrRequest plans an outflow, for real or on a copy. If that fails, it requests what is
+// missing: an estimate, more gas, or larger coins.
+func (x *Execution) planOrRequest(t *queueTurn, o core.Outflow, keep bool) (code core.Code) {
+	if keep {
+		code = x.try(func(x *Execution) core.Code { return x.plan(o) })
+	} else {
+		code = x.Host.Trial().plan(o)
+	}
+	if code == core.OK {
+		return core.OK
+	}
+	s := x.State
+	a, _ := s.Asset(o.Asset)
+	t.failed[o.Asset]++
+	switch {
+	case code == core.GasUnknown:
+		// A stalled payout is estimated again every ten minutes, and leaves half of the slots to the others.
+		if free := t.slots.free(a.ID); free > MaxGasAsks/2 || free > 0 && o.Stall != core.StallTerms {
+			t.slots.request(s, GasKey(o.ID), a.ID, s.callOfOutflow(o))
+		}
+		t.keepPlace(o)
+	case code == core.FeeTooHigh && s.aboveMaxRate(a.Chain):
+		// Nothing is planned on the chain, whatever its owner signed.
+	case code == core.FeeTooHigh && o.Kind == core.OutflowSweep:
+		x.refuelSweep(o, a)
+	case code == core.FeeTooHigh || code == core.BelowMin:
+		s.stall(o.ID, core.StallTerms)
+	case a.Chain == core.Bitcoin && (code == core.NoLiquidity || code == core.OutflowCap):
+		change := s.returningChange()
+		if !change.IsZero() && s.Millis-o.Created > coinWaitMillis {
+			t.keepPlace(o)
+		}
+		if keep && code == core.OutflowCap && change.Less(o.Gross) { // dust is not merged for a payout that the change will cover
+			x.Consolidate(address.RoleMinter, MaxInputs)
+		}
+	}
+	return code
+}
+
+// aboveMaxRate reports whether Ethereum's fees exceed the most that the cluster ever pays.
+func (s *State) aboveMaxRate(chain string) bool {
+	c, _ := s.Chain(chain)
+	r := s.Rates.At(chain)
+	return chain == core.Ethereum && r.Tip+2*r.Rate > c.MaxRate
+}
+
+// returningChange is the change of the minter's recent transactions that are not final yet. An
+// older transaction may be stuck, and nothing waits for it.
+func (s *State) returningChange() fixed.Int {
+	var sum uint64
+	for id := range s.Live.All() {
+		b := s.Batches.Row(id)
+		if b.Chain != core.Bitcoin || b.Vault != address.RoleMinter || s.Millis-b.Attempts[0].Millis >= coinWaitMillis {
+			continue
+		}
+		for _, out := range b.Newest().Bitcoin.Outputs {
+			if out.Outflow == 0 {
+				sum += out.Sats
+			}
+		}
+	}
+	return fixed.New(sum)
+}
+
+// stall records why a client's queued payout was passed over.
+func (s *State) stall(id uint64, why core.Stall) {
+	if o := s.Outflows.At(id); s.Version >= 3 && o.Account != "" && o.State == core.Queued && o.Stall < why {
+		o.Stall = why
+		s.Outflows.Put(id, o)
+	}
+}
+
+// numberedSlotFree reports whether one more transaction for an outflow may be in flight on a
+// numbered chain. These chains take transactions in any order, so a payout that has to be
+// retried gives up its slot; it ends after maxNumberedTries. Sweeps have slots of their own, which they get when they are created.
+func (s *State) numberedSlotFree(o core.Outflow, vault custody.Sender) bool {
+	if vault.Open < MaxSenderInFlight || s.Version < 3 {
+		return vault.Open < MaxSenderInFlight
+	}
+	first := 0
+	for id := range s.Live.All() {
+		b := s.Batches.Row(id)
+		if b.Kind != batches.BatchPay {
+			continue
+		}
+		if other := s.Outflows.Row(b.Outflows[0]); other.Asset == o.Asset && other.Kind != core.OutflowSweep && b.Newest().K == 0 {
+			first++
+		}
+	}
+	return o.Kind == core.OutflowSweep || first < MaxSenderInFlight
+}
+
+// ethereumSlot reports whether a vault on Ethereum may have one more transaction in flight, and
+// returns the most that its open transactions take from its float. From rules version 3 on a
+// transaction gives up its slot when it is mined, not a quarter of an hour later when it is final.
+func (s *State) ethereumSlot(vault custody.Sender) (committed fixed.Int, free bool) {
+	if s.Version < 3 || vault.Open == 0 {
+		return committed, vault.Open < MaxSenderInFlight
+	}
+	native, _ := s.Native(core.Ethereum)
+	unmined := 0
+	for id := range s.Live.All() {
+		b := s.Batches.Row(id)
+		if b.Chain != core.Ethereum || b.Newest().Ethereum.From != vault.Address {
+			continue
+		}
+		if b.Spent == nil {
+			unmined++
+		}
+		if o := s.Outflows.Row(b.Outflows[0]); o.Asset != native.ID || o.Account == "" { // ether for a client pays its own gas
+			committed = storage.Must(fixed.Add(committed, s.MostTaken(*b, native)))
+		}
+	}
+	return committed, unmined < MaxSenderInFlight && vault.Open < maxEthereumOpen
+}
+
+// trimQueue keeps an asset's queue within MaxOpenOutflows after a payout was added. It refunds
+// the oldest payout that stalled on its own terms, or else the smallest one. If that would be
+// the new payout, it returns OUTFLOW_CAP. To keep out a payout of some amount, a stranger must
+// therefore have 10,000 times that amount waiting.
+func (x *Execution) trimQueue(added core.Outflow) core.Code {
+	s := x.State
+	if s.Version < 3 || s.Queue.Len() <= MaxOpenOutflows {
+		return core.OK
+	}
+	count, victim := 0, &added
+	for id := range s.Queue.All() {
+		o := s.Outflows.Row(id)
+		if o.Asset != added.Asset || o.Account == "" {
+			continue
+		}
+		if count++; o.Binding == 0 && victim.Stall != core.StallTerms && (o.Stall == core.StallTerms || o.Gross.Less(victim.Gross)) {
+			victim = o
+		}
+	}
+	switch {
+	case count <= MaxOpenOutflows:
+		return core.OK
+	case victim.ID == added.ID || s.Host.Quenching(): // after a disaster recovery a queued payout may have been paid
+		return core.OutflowCap
+	}
+	x.Refund(*victim, fixed.Int{}, victim.Stall != 0)
+	return core.OK
+}
+
+// PlanQueue plans what is owed, oldest first, and passes over what cannot be
+// planned for a reason of its own (spec: outflows R-11). From rules version 3 on,
+// planPayouts takes its place.
+func (x *Execution) PlanQueue() {
+	t, room := capTurn{}, x.State.gasRoom()
+	for _, id := range x.State.Queue.Keys() {
+		o := x.State.Outflows.At(id)
+		if first := x.State.Outflows.At(o.After); o.After != 0 && first.State != core.Mined && first.State != core.Paid {
+			continue
+		}
+		if o.Boosted && o.Heir == "" {
+			continue // in rounds, many at once
+		}
+		if o.Account != "" && x.refused(o) {
+			continue
+		}
+		if x.State.refusedByToken(o) {
+			continue // for a reason of its own: it holds up nobody
+		}
+		if o.Account != "" && slices.Contains(t.unsure, o.Asset) {
+			if room > 0 {
+				x.tryPlan(o, &room) // members are asked about it too, and it passes nobody
+			}
+			continue
+		}
+		known := func(c core.Code) core.Code {
+			if c == core.GasUnknown && o.Account != "" {
+				t.unsure = append(t.unsure, o.Asset)
+			}
+			return c
+		}
+		if !t.next(x.State, o, func() bool { return known(x.tryPlan(o, &room)) == core.OK }) {
+			continue
+		}
+		code := known(x.planNow(o, &room))
+		if code == core.OK {
+			t.planned(o)
+		}
+		if a, _ := x.State.Asset(o.Asset); code == core.OutflowCap && a.Chain == core.Bitcoin {
+			x.Consolidate(address.RoleMinter, MaxInputs) // it waits for fewer, larger coins (spec: outflows U6)
+		}
+	}
+	for _, o := range t.rest(x.State) {
+		if x.State.CapsLet(o) {
+			x.planNow(o, &room)
+		}
+	}
+}

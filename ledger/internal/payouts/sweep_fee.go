@@ -1,0 +1,229 @@
+package payouts
+
+import (
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
+	"github.com/coffer-network/coffer/ledger/internal/storage"
+)
+
+// From rules version 3 on, depositors pay what their sweeps take from the operators' floats
+// (spec: outflows §8.7). Otherwise small deposits to new addresses would empty a float at no
+// cost, after which no repayment on that chain could be credited.
+//
+// The charge for a native coin stays in the float. The charge for a token goes to the pool's
+// treasury, like the fee of a token payout, and operators refill the float by a vote.
+
+// sweepCost is what the sweep of an address costs at the present fee rate and prices.
+type sweepCost struct {
+	estimated bool // by members; otherwise the figures are the least that a sweep can cost
+
+	Gas        uint64    // Ethereum: the gas limit of the sweep; numbered chains: its whole fee
+	FundingGas uint64    // Ethereum: the gas limit of the transfer that brings the sweep its gas
+	funding    fixed.Int // wei that this transfer brings; zero if the address has enough
+	float      fixed.Int // native base units that the float spends
+
+	// These are in base units of the asset that is swept.
+	Charge fixed.Int // what the depositor pays for the float's expense
+	Stays  fixed.Int // what does not reach the vault: the ledger's fee on ICP, an account's rent on Solana
+	Least  fixed.Int // the smallest amount that is swept
+}
+
+// sweepCostAt is the cost of the next sweep of an address by the members' estimates.
+func (s *State) sweepCostAt(a core.AssetParam, at string) (sweepCost, core.Code) {
+	key := at + "/" + a.ID
+	gas, known := s.estimated(key)
+	fundingGas := uint64(0)
+	switch {
+	case a.Numbered() && !known:
+		var code core.Code
+		if gas, code = s.usualCost(a); code != core.OK {
+			return sweepCost{}, code
+		}
+	case !a.Numbered() && !a.IsNative():
+		var funded bool
+		fundingGas, funded = s.estimated(key + fundingSuffix)
+		known = known && funded
+	}
+	cost, code := s.SweepCostOf(a, s.Senders.At(at), gas, fundingGas)
+	cost.estimated = known
+	return cost, code
+}
+
+// ExpectedSweepCost is sweepCostAt, except that without an estimate for a token on Ethereum it
+// assumes the gas that the last new address needed, and at least what the asset is listed with.
+func (s *State) ExpectedSweepCost(a core.AssetParam, at string) (sweepCost, core.Code) {
+	cost, code := s.sweepCostAt(a, at)
+	if code != core.OK || cost.estimated || a.Numbered() || a.IsNative() {
+		return cost, code
+	}
+	return s.SweepCostOf(a, custody.Sender{}, max(s.SweepGas.At(a.ID), a.Gas+TransferGas)-TransferGas, TransferGas)
+}
+
+func (s *State) SweepCostOf(a core.AssetParam, from custody.Sender, gas, fundingGas uint64) (sweepCost, core.Code) {
+	cost := sweepCost{Gas: gas, FundingGas: fundingGas}
+	var c fixed.Calc
+	whole := fixed.New(gas) // native base units for an address that holds no gas
+	switch chain := address.ChainOf(a.Chain); {
+	case a.Chain == core.Ethereum:
+		price, code := s.gasCost(core.Ethereum, 1)
+		if code != core.OK {
+			return cost, code
+		}
+		sweep, transfer := c.Mul(price, fixed.New(gas)), c.Mul(price, fixed.New(fundingGas))
+		whole = c.Add(sweep, transfer)
+		if from.Float.Less(sweep) {
+			cost.funding = c.Sub(sweep, from.Float)
+			cost.float = c.Add(cost.funding, transfer)
+		}
+	case !chain.Float:
+		cost.Stays = whole
+		cost.Least = c.Mul(whole, s.sweepMultiple())
+		return cost, core.CodeOf(&c)
+	default:
+		cost.float = whole
+		if a.Token == "" && from.Received.IsZero() {
+			cost.Stays = fixed.New(chain.Keeps)
+		}
+	}
+	least, code := s.FeeIn(a, whole)
+	if code != core.OK {
+		return cost, code
+	}
+	cost.Least = c.Mul(c.Add(least, cost.Stays), s.sweepMultiple())
+	if cost.Charge, code = s.FeeIn(a, cost.float); code != core.OK {
+		return cost, code
+	}
+	return cost, core.CodeOf(&c)
+}
+
+// sweepMultiple is how many times its cost an amount must be worth to be swept. From rules
+// version 3 on it is at least two, so that something is left after the charge.
+func (s *State) sweepMultiple() fixed.Int {
+	if s.Version >= 3 {
+		return fixed.New(max(s.Params.SweepMultiple, 2))
+	}
+	return fixed.New(s.Params.SweepMultiple)
+}
+
+// SweepFloat is what the float that pays for a chain's sweeps holds.
+func (s *State) SweepFloat(chain string) fixed.Int {
+	role := address.RoleHot
+	if chain == core.Ethereum {
+		role = address.RoleGas
+	}
+	vault, _ := s.Custody.Vault(chain, role)
+	return s.Senders.At(vault.Address).Float
+}
+
+// SweepLacksFloat reports whether the float is too small to pay for the next sweep of an address,
+// and returns the float's asset, what it holds and what the sweep needs.
+func (s *State) SweepLacksFloat(at, asset string) (native string, have, need fixed.Int, short bool) {
+	a, _ := s.Asset(asset)
+	coin, _ := s.Native(a.Chain)
+	cost, code := s.sweepCostAt(a, at)
+	have = s.SweepFloat(a.Chain)
+	return coin.ID, have, cost.float, code == core.OK && !a.IsNative() && have.Less(cost.float)
+}
+
+// takesFromSweepFloat is what an open outflow is expected to take from that float.
+func (s *State) takesFromSweepFloat(o core.Outflow, a core.AssetParam) fixed.Int {
+	switch {
+	case o.Kind == core.OutflowGas:
+		fee, _ := s.gasCost(core.Ethereum, max(o.Gas, TransferGas)) // without a fee rate nothing is swept anyway
+		return storage.Must(fixed.Add(o.Gross, fee))
+	case o.Kind == core.OutflowSweep && a.Numbered() && byFloat(a, o):
+		return fixed.New(o.Gas)
+	}
+	return fixed.Int{}
+}
+
+// NativeCharge is what a deposit of ether pays for its sweep. It stays at the address as gas.
+// Ether that joins an earlier deposit which is not swept yet pays nothing.
+func (s *State) NativeCharge(from custody.Sender) fixed.Int {
+	cost, code := s.gasCost(core.Ethereum, TransferGas)
+	if s.Version < 3 || code != core.OK || !from.Unswept.IsZero() {
+		return fixed.Int{}
+	}
+	return storage.Must(fixed.Sub(cost, core.Lesser(cost, from.Float)))
+}
+
+// sweepPrepaid reports whether an address holds at least half of the gas for a sweep of ether,
+// which is so unless fees have more than doubled since its deposit was charged.
+func (s *State) sweepPrepaid(from custody.Sender) bool {
+	cost, code := s.gasCost(core.Ethereum, TransferGas/2)
+	return code == core.OK && !from.Float.Less(cost)
+}
+
+// chargeMoreGas adds a further gas transfer to what a token's sweep charges, up to half of the
+// amount that it carries. It reports whether the charge covers the whole transfer.
+func (s *State) chargeMoreGas(o core.Outflow, wei fixed.Int) (core.Outflow, bool) {
+	a, _ := s.Asset(o.Asset)
+	fee, code := s.gasCost(core.Ethereum, TransferGas)
+	if s.Version < 3 || code != core.OK || a.IsNative() {
+		return o, false
+	}
+	more, code := s.FeeIn(a, storage.Must(fixed.Add(wei, fee)))
+	if code != core.OK {
+		return o, false
+	}
+	charge, half := storage.Must(fixed.Add(o.Charge, more)), storage.Must(fixed.DivFloor(o.Gross, fixed.New(2)))
+	o.Charge = o.Charge.Max(charge.Min(half))
+	return o, o.Charge == charge
+}
+
+// refuelSweep deals with a queued sweep on Ethereum that lacks gas because fees have risen. It gets
+// more gas if its deposits can pay for that. Otherwise they wait again, so that a small sweep does
+// not keep later deposits to its address from being swept.
+func (x *Execution) refuelSweep(o core.Outflow, a core.AssetParam) {
+	s := x.State
+	gas, _ := s.gasOf(o, a)
+	cost, code := s.gasCost(core.Ethereum, gas)
+	from := s.Senders.At(o.From)
+	if _, priced := s.FeeIn(a, cost); code != core.OK || priced != core.OK || from.GasOpen > 0 || !from.Float.Less(cost) {
+		return
+	}
+	wei := storage.Must(fixed.Sub(cost, from.Float))
+	if o, covered := s.chargeMoreGas(o, wei); covered {
+		o.After = x.sendGas(o.From, wei, 0)
+		s.Outflows.Put(o.ID, o)
+		return
+	}
+	from.Open--
+	s.Senders.Put(o.From, from)
+	s.Uncarry(x.Move(o, core.Refunded), false)
+	s.sweepEnded(o)
+}
+
+// CollectCharge books the charge of a final sweep and returns it. kept is what the chain or
+// the token has taken from the amount already.
+func (x *Execution) CollectCharge(o core.Outflow, kept fixed.Int) fixed.Int {
+	s := x.State
+	charge := o.Charge.Min(storage.Must(fixed.Sub(o.Gross, kept)))
+	switch a, _ := s.Asset(o.Asset); {
+	case charge.IsZero():
+	case a.Token == "":
+		hot, _ := s.Custody.Vault(a.Chain, address.RoleHot)
+		s.Senders.Put(hot.Address, s.Senders.At(hot.Address).Receive(charge))
+	default:
+		s.Lending.Sync()
+		x.BookFee(o.Asset, charge, fixed.Int{})
+		s.Lending.RefreshRates()
+	}
+	return charge
+}
+
+// DepositFee is what a deposit to an address is expected to lose on its way to the pool, in base
+// units of its asset. The address "" stands for a new one.
+func (s *State) DepositFee(at, asset string) (fixed.Int, core.Code) {
+	a, _ := s.Asset(asset)
+	if a.Chain == core.Bitcoin {
+		return fixed.Int{}, core.OK
+	}
+	cost, code := s.ExpectedSweepCost(a, at)
+	if code != core.OK || s.Version < 3 {
+		return cost.Stays, code
+	}
+	return storage.Must(fixed.Add(cost.Stays, cost.Charge)), core.OK
+}

@@ -1,0 +1,483 @@
+package payouts
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/batches"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
+	"github.com/coffer-network/coffer/ledger/internal/storage"
+)
+
+// WantedCoin is a coin that a vote lets in. It is counted when a quorum sees it
+// final at a vault's address.
+type WantedCoin struct {
+	Sats   uint64 `cbor:"1,keyasint"`
+	Float  bool   `cbor:"2,keyasint"` // capital of the pool vault; else it is the treasury's
+	Millis uint64 `cbor:"3,keyasint"` // ledger time of the vote's effect
+}
+
+const (
+	// A coin that a vote lets in is at most so many blocks old, and our own outputs
+	// at vaults are remembered for twice as long, so that none of them is let in again.
+	wantedBlocks = 1_008
+	vaultBlocks  = 2_016
+
+	wantedMillis = 604_800_000 // until a coin that never came is forgotten
+	maxWanted    = 64
+)
+
+// OutflowTerms are those of spec committee §9.
+func (s *State) OutflowTerms(k core.ProposalKind) core.Terms {
+	t := core.Terms{Quorum: s.Committee.Epoch().Q()}
+	switch k {
+	case core.ProposeLeaveHold:
+		t.DelayMillis = s.Params.LiftSeconds * 1000
+	case core.ProposeBook:
+		t.DelayMillis, t.Twice = s.Params.SocialiseSeconds*1000, true
+	}
+	return t
+}
+
+// OutflowPossible: the act could be carried out now.
+func (s *State) OutflowPossible(k core.ProposalKind, a core.OutflowAct) core.Code {
+	switch k {
+	case core.ProposeLeaveHold:
+		_, _, code := s.mayLeaveHold(a)
+		return code
+	case core.ProposeCancel:
+		b, ok := s.Batches.Get(a.Batch)
+		if !ok || b.Kind != batches.BatchPay || b.Done || b.Spent != nil || b.Newest().Cancels() {
+			return core.BadParam
+		}
+		if b.Chain == core.Ethereum && s.Outflows.At(b.Outflows[0]).Account == "" {
+			return core.BadParam // gas and sweeps go to our own addresses, which can always be paid, and their gas is exact
+		}
+		if a.Outcome == core.VoteRefund && slices.ContainsFunc(b.Outflows, func(id uint64) bool { return s.Outflows.At(id).Account == "" }) {
+			return core.BadParam // custody's own has nobody to be given back to
+		}
+		return core.OK
+	case core.ProposeTopUp:
+		return s.mayTopUp(a.Amount)
+	case core.ProposeGasFloat:
+		native, ok := s.FloatAsset(a.Address)
+		if !ok {
+			return core.BadParam
+		}
+		return s.arrived(native.ID, a.Address, a.Amount)
+	case core.ProposeBook:
+		if a.Asset == "" {
+			break
+		}
+		if p, ok := s.Asset(a.Asset); !ok || p.Chain != core.Ethereum || !s.Pools.Has(a.Asset) {
+			return core.UnknownPool
+		}
+		hot, _ := s.Custody.Vault(core.Ethereum, address.RoleHot) // a pool pays from there alone
+		return s.arrived(a.Asset, hot.Address, a.Amount)
+	}
+	return s.mayWant(k, a)
+}
+
+// CarryOutAct does what a vote about outflows says.
+func (x *Execution) CarryOutAct(k core.ProposalKind, a core.OutflowAct) core.Code {
+	if code := x.State.OutflowPossible(k, a); code != core.OK {
+		return code
+	}
+	switch k {
+	case core.ProposeLeaveHold:
+		return x.leaveHold(a)
+	case core.ProposeCancel:
+		b := x.State.Batches.At(a.Batch)
+		b.Cancel = a.Outcome
+		x.State.Batches.Put(b.ID, b)
+		x.event(b, "cancel-voted")
+		x.Again(b, true) // now, or as soon as it can be planned
+	case core.ProposeTopUp:
+		x.topUp(a.Amount)
+	case core.ProposeGasFloat:
+		native, _ := x.State.FloatAsset(a.Address)
+		x.State.takeUnattributed(native.ID, a.Address, a.Amount)
+		v := x.State.Senders.At(a.Address).Receive(a.Amount)
+		x.State.Senders.Put(a.Address, v)
+		x.Emit(core.Event{Name: "float", Amount: a.Amount.String(), Note: a.Address})
+	case core.ProposeBTCFloat, core.ProposeBook:
+		if a.Asset != "" {
+			hot, _ := x.State.Custody.Vault(core.Ethereum, address.RoleHot)
+			x.State.takeUnattributed(a.Asset, hot.Address, a.Amount)
+			x.State.Lending.Sync()
+			x.BookFee(a.Asset, a.Amount, fixed.Int{})
+			x.State.Lending.RefreshRates()
+			x.Emit(core.Event{Name: "coin-booked", Asset: a.Asset, Amount: a.Amount.String()})
+			break
+		}
+		x.State.Wanted.Put(a.Coin, WantedCoin{Sats: Sats(a.Amount), Float: k == core.ProposeBTCFloat, Millis: x.State.Millis})
+		x.Emit(core.Event{Name: "coin-wanted", Asset: custody.BtcAsset, Amount: a.Amount.String(), Note: a.Coin})
+	}
+	return core.OK
+}
+
+// HOLD.
+
+// mayLeaveHold: what the cause allows. Refund and requeue need that the anchor is
+// gone for good, or the old transaction could still pay; resume that it may not
+// be. The anchor stays write-once whatever is voted (spec: outflows §1).
+func (s *State) mayLeaveHold(a core.OutflowAct) (b batches.Batch, ids []uint64, code core.Code) {
+	b, ok := s.Batches.Get(a.Batch)
+	if !ok || b.Kind != batches.BatchPay || b.Held == 0 {
+		return b, nil, core.BadParam
+	}
+	for _, id := range b.Outflows {
+		if o := s.Outflows.At(id); o.State == core.Hold && o.Batch == b.ID && (a.Outflow == 0 || a.Outflow == id) {
+			ids = append(ids, id)
+		}
+	}
+	ours := a.Outcome == core.VotePaid && b.Held != batches.HeldForeign // by a transaction that was planned
+	whole := len(ids) == len(b.Outflows)
+	own := slices.ContainsFunc(ids, func(id uint64) bool { return s.Outflows.At(id).Account == "" })
+	switch {
+	case len(ids) == 0:
+		return b, nil, core.UnknownOutflow
+	case b.Chain != core.Ethereum && !a.Fee.IsZero(), !ours && (a.Body != 0 || a.Height != 0):
+		return b, nil, core.Malformed
+	case a.Outcome == core.VoteResume:
+		if b.Held == batches.HeldForeign || b.Held == batches.HeldUnclear || !whole || b.Freed || !s.holdsAnchor(b) {
+			return b, nil, core.NotAllowed
+		}
+	case ours:
+		t, has := b.Body(a.Body)
+		if !has || t.Cancels() || !whole || b.Freed || t.Bitcoin != nil && (!s.HoldsAll(b, t) || a.Height == 0 || a.Height > s.Tips.At(core.Bitcoin).Height) {
+			return b, nil, core.NotAllowed
+		}
+	case b.Held == batches.HeldFork:
+		return b, nil, core.NotAllowed // the chain has to say which branch is final: resume
+	case own && a.Outcome != core.VoteRequeue:
+		return b, nil, core.NotAllowed // custody's own is owed to itself
+	}
+	return b, ids, core.OK
+}
+
+func (s *State) holdsAnchor(b batches.Batch) bool {
+	return b.Chain != core.Bitcoin || s.Coins.At(b.Anchor).Batch == b.ID
+}
+
+func (s *State) HoldsAll(b batches.Batch, a batches.Attempt) bool {
+	return !slices.ContainsFunc(a.Bitcoin.Inputs, func(in batches.BitcoinIn) bool { return s.Coins.At(in.Outpoint).Batch != b.ID })
+}
+
+// leaveHold takes outflows of a batch out of HOLD.
+func (x *Execution) leaveHold(a core.OutflowAct) core.Code {
+	s := x.State
+	b, ids, code := s.mayLeaveHold(a)
+	if code != core.OK {
+		return code
+	}
+	x.event(b, "hold-left "+a.Outcome)
+	// What it does to the books happened in a block long before: a balance of an
+	// earlier one is of the books without it.
+	defer x.Moves(b.Chain, cmp.Or(a.Height, b.HeldAt))()
+	defer func() {
+		if !s.Held(b) {
+			s.OnHold.Delete(b.ID)
+		}
+	}()
+	switch {
+	case a.Outcome == core.VoteResume:
+		x.resumeBatch(b)
+		return core.OK
+	case a.Outcome == core.VotePaid && b.Held != batches.HeldForeign:
+		t, _ := b.Body(a.Body)
+		f := FinalFact{Batch: b.ID, Body: a.Body, Outcome: OutcomePaid, TxID: a.TxID, Fee: a.Fee, Height: a.Height}
+		if t.Bitcoin != nil {
+			f.Fee = fixed.New(t.Bitcoin.Fee)
+		}
+		b.Held = 0
+		s.Batches.Put(b.ID, b)
+		x.SettleBatch(b, t, f)
+		return core.OK
+	}
+	x.anchorGone(b, a)
+	for _, id := range ids {
+		x.settleHeld(x.State.Batches.At(b.ID), x.State.Outflows.At(id), a)
+	}
+	x.State.Lending.RefreshRates()
+	return core.OK
+}
+
+// resumeBatch lets a batch go on as it was, under the anchor that it has.
+func (x *Execution) resumeBatch(b batches.Batch) {
+	s := x.State
+	b.Done, b.Held = false, 0
+	s.Batches.Put(b.ID, b)
+	s.Live.Put(b.ID, b.Newest().Height)
+	to := core.Planned
+	if b.Newest().Cancels() {
+		to = core.Cancelling
+	}
+	if b.Spent != nil {
+		to = core.Mined
+	}
+	for _, id := range b.Outflows {
+		x.Move(s.Outflows.At(id), to)
+	}
+}
+
+// anchorGone books, once for a batch, that its anchor is consumed for good by
+// nothing of ours: every attempt is dead, what else they would have spent is free,
+// and the anchor is a loss, or a deposit that never was.
+func (x *Execution) anchorGone(b batches.Batch, a core.OutflowAct) {
+	s := x.State
+	if b.Freed {
+		return
+	}
+	b.Freed = true
+	s.Batches.Put(b.ID, b)
+	if b.Chain == core.Ethereum {
+		x.finalEthereum(b, b.Newest(), FinalFact{Outcome: OutcomeReverted, Fee: a.Fee})
+		o := s.Outflows.At(b.Outflows[0])
+		if asset, _ := s.Asset(o.Asset); o.OwnCoin(asset) {
+			x.BookFee(o.Asset, fixed.Int{}, a.Fee)
+		}
+		return
+	}
+	if core.Numbered(b.Chain) && s.Version >= 3 {
+		x.finalNumbered(b, FinalFact{}) // frees its slot at the vault
+		return
+	}
+	for _, p := range s.Coins.Keys() {
+		if k := s.Coins.At(p); k.Batch == b.ID && p != b.Anchor {
+			k.State, k.Batch, k.Frozen = custody.CoinAvailable, 0, 0
+			s.Coins.Put(p, k)
+		}
+	}
+	k, held := s.Coins.Get(b.Anchor)
+	if !held || k.Batch != b.ID {
+		return // booked when the quorum said so
+	}
+	in, deposit := s.Inflows.Get(b.Anchor)
+	if b.Held != batches.HeldUndone || !deposit || in.State == core.InflowUndone {
+		x.Lose(k, b.HeldAt)
+		return
+	}
+	s.Custody.CoinGone(k, in.Height)
+	in.Millis = s.Lending.UndoneMillis(in)
+	if code := s.ClawBack(in); code != core.OK {
+		panic("claw back " + b.Anchor + ": " + string(code))
+	}
+	in.State, in.Reason = core.InflowUndone, ""
+	s.Inflows.Put(in.ID, in)
+	x.Emit(core.Event{Name: "reversed", Account: in.Account, Asset: in.Asset, Amount: in.Amount.String(), Note: in.ID})
+}
+
+// settleHeld closes one outflow whose anchor is gone.
+func (x *Execution) settleHeld(b batches.Batch, o core.Outflow, a core.OutflowAct) {
+	s := x.State
+	o.TxID = a.TxID
+	s.Outflows.Put(o.ID, o)
+	switch a.Outcome {
+	case core.VotePaid:
+		// A transaction that was never planned paid what was owed. On Bitcoin its
+		// input was booked as lost, so what is not owed any more is that much won back.
+		x.Move(o, core.Paid)
+		s.Lending.Sync()
+		if code := s.Lending.OutflowDone(o.Asset, o.Gross); code != core.OK {
+			panic("payout paid by another transaction: " + string(code))
+		}
+		won := o.Fee
+		if b.Chain == core.Bitcoin {
+			won = o.Gross
+		}
+		if o.Boosted {
+			s.Two.Pending -= Sats(o.Gross)
+			s.Two.Fronted += Sats(o.Gross)
+			s.Two.Gained += Sats(o.Gross)
+		}
+		x.BookFee(o.Asset, won, fixed.Int{})
+	case core.VoteRefund:
+		x.Refund(x.Move(o, core.UnpaidProven), fixed.Int{}, false)
+	default:
+		b.Cancel = core.VoteRequeue
+		x.settle(b, o, batches.Attempt{}, FinalFact{Outcome: OutcomeSelf, TxID: a.TxID}, fixed.Int{})
+	}
+}
+
+// The pool vault and its floats.
+
+// mayTopUp: the minter advances coins to the pool vault out of what is neither
+// promised nor claimed, and not before operators' own float is there.
+func (s *State) mayTopUp(amount fixed.Int) core.Code {
+	p, ok := s.Pools.Get(custody.BtcAsset)
+	n, small := amount.Uint64()
+	if _, has := s.Custody.Vault(core.Bitcoin, address.RolePool); !ok || !has || !s.Two.Booked || !small || n <= BoostLimit {
+		return core.BadParam
+	}
+	if p.Cash.Less(amount) {
+		return core.NoLiquidity
+	}
+	return core.OK
+}
+
+// topUp is a recoup in advance: what P fronts next is paid back already (Over),
+// so clients' coins move between our own vaults and nobody is owed more.
+func (x *Execution) topUp(amount fixed.Int) {
+	s := x.State
+	pool, _ := s.Custody.Vault(core.Bitcoin, address.RolePool)
+	o := x.NewOutflow(core.Outflow{Kind: core.OutflowRecoup, Asset: custody.BtcAsset, Gross: amount, To: pool.Address})
+	x.State.Two.Recoup += Sats(amount)
+	x.State.Two.Over += Sats(amount)
+	x.Emit(core.Event{Name: "top-up", Asset: custody.BtcAsset, Amount: amount.String(), Outflow: o.ID})
+}
+
+// arrived: members saw that much at the vault, beyond all that is booked. What a vote
+// books of an asset that has no coins with names is there, then, whatever the voters
+// believe: it would be missing otherwise, and halt the chain, or lie at the one vault
+// and be spent by the books of the other.
+//
+// Why refused and not kept until it arrives: finality is a quarter of an hour, and a
+// promise that waits would be booked on whatever a stranger sends meanwhile.
+func (s *State) arrived(asset, vault string, amount fixed.Int) core.Code {
+	row := s.Solvency.At(asset)
+	there := row.AtHot()
+	if s.isGas(vault) {
+		there = row.AtGas
+	}
+	if there.Less(amount) {
+		return core.NotArrived
+	}
+	return core.OK
+}
+
+// FloatAsset returns the coin of the float at a vault's address, if a vote can add to that float.
+func (s *State) FloatAsset(vault string) (core.AssetParam, bool) {
+	for _, c := range s.Chains {
+		w := s.Watched.At(c.Name + "/" + vault)
+		if native, _ := s.Native(c.Name); w.Purpose == core.PurposeVault && (c.Name == core.Ethereum || s.Refillable(native)) {
+			return native, s.Senders.At(vault).Booked
+		}
+	}
+	return core.AssetParam{}, false
+}
+
+func (s *State) isGas(vault string) bool {
+	gas, ok := s.Custody.Vault(core.Ethereum, address.RoleGas)
+	return ok && gas.Address == vault
+}
+
+// takeUnattributed: what is booked is nobody's no longer.
+func (s *State) takeUnattributed(asset, vault string, amount fixed.Int) {
+	row := s.Solvency.At(asset)
+	if s.isGas(vault) {
+		row.AtGas = storage.Must(fixed.Sub(row.AtGas, amount))
+	}
+	row.Unattributed = storage.Must(fixed.Sub(row.Unattributed, amount))
+	s.Solvency.Put(asset, row)
+}
+
+// mayWant: a coin that could be ours already, or was, is never let in.
+func (s *State) mayWant(k core.ProposalKind, a core.OutflowAct) core.Code {
+	n, ok := a.Amount.Uint64()
+	if _, has := s.Pools.Get(custody.BtcAsset); !ok || !has || n < s.Params.MinCoin || k == core.ProposeBTCFloat && !s.Two.Booked {
+		return core.BadParam
+	}
+	switch {
+	case s.Wanted.Len() >= maxWanted:
+		return core.Limit
+	case s.Wanted.Has(a.Coin) || s.KnownCoin(a.Coin):
+		return core.DuplicateInflow
+	}
+	return core.OK
+}
+
+// KnownCoin: the ledger has, had, or may yet get a coin by its own transactions
+// or by a deposit.
+func (s *State) KnownCoin(coin string) bool {
+	if s.Coins.Has(coin) || s.VaultCoins.Has(coin) || s.Inflows.Has(coin) {
+		return true
+	}
+	_, open := s.OpenOutputs()[coin]
+	return open
+}
+
+// Wants reports whether a coin is let in that the ledger has not counted: by vote, or
+// after a Quench.
+func (s *State) Wants(outpoint string) bool {
+	return s.Wanted.Has(outpoint) || s.Host.ComesBack(outpoint)
+}
+
+// WantedCoin counts a coin at a vault's address that a vote let in: as capital of
+// the pool vault, or as the treasury's. NOT_ALLOWED: it is another amount, at
+// another vault, or too old to be told from our own.
+func (x *Execution) WantedCoin(m core.MemberID, w custody.Watch, f custody.InflowFact) core.Code {
+	s := x.State
+	n, small := f.Amount.Uint64()
+	want, voted := s.Wanted.Get(f.ID)
+	if !voted && small {
+		want.Sats = n
+	}
+	pool := w.Path.Role == address.RolePool
+	if n != want.Sats || want.Float && !pool || f.Height+wantedBlocks < s.Tips.At(core.Bitcoin).Height || s.KnownCoin(f.ID) {
+		return core.NotAllowed
+	}
+	if !x.committee().CountFact(m, core.KindInflow, f, s.Committee.Epoch().Q()) {
+		return core.OK
+	}
+	defer x.Moves(core.Bitcoin, f.Height)()
+	s.Wanted.Delete(f.ID)
+	s.VaultCoins.Put(f.ID, f.Height)
+	s.Custody.CoinIn(f, n)
+	name := "float"
+	if want.Float {
+		s.Two.Float += n
+	} else {
+		name = "coin-booked"
+		if pool {
+			s.Two.Gained += n
+		}
+		s.Lending.Sync()
+		x.BookFee(custody.BtcAsset, f.Amount, fixed.Int{})
+		s.Lending.RefreshRates()
+	}
+	x.Emit(core.Event{Name: name, Asset: custody.BtcAsset, Amount: f.Amount.String(), Note: f.ID})
+	return core.OK
+}
+
+// ForgetWanted drops coins that never came, and our own outputs that are too old
+// to be taken for others'.
+func (x *Execution) ForgetWanted() {
+	s := x.State
+	for _, p := range s.Wanted.Keys() {
+		if s.Wanted.At(p).Millis+wantedMillis <= s.Millis {
+			s.Wanted.Delete(p)
+		}
+	}
+	for _, p := range s.VaultCoins.Keys() {
+		if s.VaultCoins.At(p)+vaultBlocks < s.Tips.At(core.Bitcoin).Height {
+			s.VaultCoins.Delete(p)
+		}
+	}
+}
+
+// CheckVotes: what votes want is not there yet.
+func (s *State) CheckVotes() bool {
+	for p, w := range s.Wanted.All() {
+		if s.Coins.Has(p) || w.Sats == 0 || w.Float && !s.Two.Booked {
+			return false
+		}
+	}
+	return s.Wanted.Len() <= maxWanted
+}
+
+// Held: an outflow of the batch is on HOLD, so its coins stay where they are
+// until it leaves, whether or not the halt that came with it is lifted.
+func (s *State) Held(b batches.Batch) bool {
+	return slices.ContainsFunc(b.Outflows, func(id uint64) bool { return s.Outflows.At(id).State == core.Hold })
+}
+
+// Refillable reports whether an asset is the native coin of a numbered chain whose float a vote
+// can add to.
+func (s *State) Refillable(a core.AssetParam) bool {
+	hot, _ := s.Custody.Vault(a.Chain, address.RoleHot)
+	return s.Version >= 3 && a.Numbered() && a.Token == "" && s.Senders.At(hot.Address).Booked
+}
