@@ -242,3 +242,79 @@ func (x *execution) swept(o Outflow, paid bool, kept fixed.Int) {
 		x.s.payouts().Wait(in.Address+"/"+in.Asset, id)
 	}
 }
+
+// nativeInflow counts what a deposit address received since it was last counted.
+// f.Amount is all that it ever did. DUPLICATE_INFLOW: no more than was counted.
+// BELOW_MIN: not worth a sweep yet. HALTED: transactions of ours are under way.
+func (x *execution) nativeInflow(m MemberID, w Watch, f InflowFact) Code {
+	s := x.s
+	from := s.Senders.at(f.Address)
+	switch {
+	case f.ID != NativeID(f.Address, f.Height):
+		return Malformed
+	case s.Counted(f.ID) || !from.Received.Less(f.Amount):
+		return DuplicateInflow
+	case !from.IsSettled(f.Height):
+		return Halted
+	}
+	more := must(fixed.Sub(f.Amount, from.Received))
+	if !s.payouts().WorthSweep(more, from) {
+		return BelowMin
+	}
+	if !x.committee().CountFact(m, KindInflow, f, s.Epoch().Q()) {
+		return OK
+	}
+	defer x.payouts().Moves(f.Chain, f.Height)()
+	charge := s.payouts().NativeCharge(from)
+	more, from = must(fixed.Sub(more, charge)), from.Receive(charge)
+	from.Received, from.Unswept = f.Amount, must(fixed.Add(from.Unswept, more))
+	s.Senders.put(from.Address, from)
+	p := s.Pools.at(f.Asset)
+	p.Unswept = must(fixed.Add(p.Unswept, more))
+	s.Pools.put(f.Asset, p)
+	key := f.Address + "/" + f.Asset
+	s.Waiting.put(key, append(slices.Clone(s.Waiting.at(key)), f.ID))
+	s.payouts().SweepDue(key)
+	x.credit(Inflow{
+		ID: f.ID, Chain: f.Chain, Asset: f.Asset, Address: f.Address, Account: w.Account,
+		Purpose: w.Purpose, Amount: more, Fee: charge, Height: f.Height, Millis: s.Millis,
+	})
+	return OK
+}
+
+// countFeeAsCollateral lowers what a simple loan still waits for by the fee of a deposit, so
+// that sending exactly the collateral that was signed grants the loan.
+func (s *State) countFeeAsCollateral(in Inflow) {
+	l, ok := s.Loans.get(in.Account)
+	if ok && !in.Fee.IsZero() && l.Phase == LoanWaiting && l.CollateralPool == in.Asset {
+		l.Fees = must(fixed.Add(l.Fees, in.Fee)).Min(l.Collateral)
+		s.Loans.put(in.Account, l)
+	}
+}
+
+// repaySeen opens one window for one inflow. FactQuorum is enough: nothing is
+// credited by it, and the debtor gains an hour at most.
+func (x *execution) repaySeen(m MemberID, f RepaySeenFact) Code {
+	s := x.s
+	if len(f.ID) > core.MaxTextInFacts || len(f.Address) > core.MaxTextInFacts || f.Amount.IsZero() {
+		return Malformed
+	}
+	a, ok := s.Asset(f.Asset)
+	if !ok || a.Chain != f.Chain || !s.Pools.has(f.Asset) {
+		return UnknownPool
+	}
+	w, ok := s.Watched.get(f.Chain + "/" + f.Address)
+	if !ok || w.Account == "" || w.Purpose != PurposeRepay || s.Params.RepayGraceSec == 0 {
+		return NotAllowed
+	}
+	key := lending.SeenKey(w.Account, f.ID)
+	if in, ok := s.Inflows.get(f.ID); ok && in.State != InflowWaiting && in.State != InflowSweeping || s.Seen.has(key) {
+		return DuplicateInflow
+	}
+	if !x.committee().CountFact(m, KindRepaySeen, f, s.Epoch().FactQuorum) || s.Seen.len() >= lending.MaxSeen || len(s.lending().SeenRepayments(w.Account)) >= lending.MaxSeenOfAccount {
+		return OK
+	}
+	s.Seen.put(key, SeenRepay{Asset: f.Asset, Amount: f.Amount, Until: s.Millis + s.Params.RepayGraceSec*1000})
+	x.emit(Event{Name: "repay-seen", Account: w.Account, Asset: f.Asset, Amount: f.Amount.String(), Note: f.ID})
+	return OK
+}

@@ -1,5 +1,194 @@
 package ledger
 
+import (
+	"encoding/hex"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/lending"
+)
+
+// Added is what votes have listed.
+type Added struct {
+	Chains      []ChainParam  `cbor:"1,keyasint"` // in the order in which they came into force, as Assets
+	Assets      []AssetParam  `cbor:"2,keyasint"`
+	Unaddressed []Unaddressed `cbor:"3,keyasint"` // chains on which not every account has its addresses yet
+
+	Taproot bool `cbor:"4,keyasint,omitempty"` // Bitcoin was listed again, with further addresses
+}
+
+// Unaddressed are the accounts without addresses on a chain: those from From on that
+// were opened before the chain came into force.
+type Unaddressed struct {
+	Chain string    `cbor:"1,keyasint"`
+	From  AccountID `cbor:"2,keyasint"`
+}
+
+const (
+	// addressSlice is for how many accounts addresses on a new chain are derived at one
+	// advance of ledger time: two each, some 60 µs an address, and four on Bitcoin.
+	addressSlice = 100
+)
+
+// MayAdd says why a cannot be listed; nil: it can. What the genesis takes for granted
+// because operators wrote it together is checked here too: a chain whose addresses
+// cannot be derived would halt everything. An asset may be proposed while its chain is
+// still being voted on.
+func (s *State) MayAdd(a Addition) error {
+	if s.Version < 2 {
+		return fmt.Errorf("listing a chain or asset by vote needs protocol version 2 or later, but version %d is active", s.Version)
+	}
+	if a.Chain != nil {
+		return s.mayAddChain(*a.Chain)
+	}
+	l := s.Listing
+	if _, ok := l.Chain(a.Asset.Chain); !ok {
+		l = l.With(s.proposedChains(), nil)
+	}
+	return l.MayAddAsset(*a.Asset, *a.Pool)
+}
+
+// proposedChains are those about which members vote, or which wait for their time.
+func (s *State) proposedChains() (all []ChainParam) {
+	for _, b := range s.Ballots.all() {
+		if b.Proposal.Kind == ProposeChain {
+			all = append(all, *b.Proposal.Add.Chain)
+		}
+	}
+	return all
+}
+
+func (s *State) mayAddChain(c ChainParam) error {
+	if err := c.Validate(s.Version); err != nil {
+		return err
+	}
+	for _, old := range s.Chains {
+		if old.Gains(c) {
+			return nil
+		}
+		if old.Name == c.Name || old.CAIP2 == c.CAIP2 {
+			return fmt.Errorf("chain %s (%s) is already listed", old.Name, old.CAIP2)
+		}
+	}
+	known := address.ChainOf(c.Name)
+	id, err := address.SplitCAIP10(c.CAIP2 + ":x")
+	if err != nil || id.Namespace != known.Namespace || id.Network() == "" {
+		return fmt.Errorf("chain %s: %.60q is not a valid CAIP-2 id for this chain: it must begin with %s: and name a known network", c.Name, c.CAIP2, known.Namespace)
+	}
+	for _, n := range []uint64{c.Start, c.Final, c.Sweep, c.MaxRate, c.MinTip, c.BlockSubsidy} {
+		if n > core.MaxClockMillis {
+			return fmt.Errorf("chain %s: %d is too large for a block height or fee rate", c.Name, n)
+		}
+	}
+	root, err := hex.DecodeString(c.RootKey)
+	if err != nil || hex.EncodeToString(root) != c.RootKey || len(root) > 1000 || c.RootKey != "" && !known.Root {
+		return fmt.Errorf("chain %s: invalid root key %.40q: only the Internet Computer has one, and it must be in lowercase hex", c.Name, c.RootKey)
+	}
+	return nil
+}
+
+// carryOutAddition lists what was voted. An asset waits for its chain: TIMELOCK until next.
+func (x *execution) carryOutAddition(a Addition) (next uint64, code Code) {
+	s := x.s
+	if s.MayAdd(a) != nil {
+		return 0, BadParam
+	}
+	var added Added
+	if s.Added != nil {
+		added = *s.Added
+	}
+	if c := a.Chain; c != nil {
+		if _, again := s.Chain(c.Name); again {
+			added.Taproot = true
+		} else {
+			added.Chains = append(slices.Clip(added.Chains), *c)
+		}
+		if s.Accounts.Len() > 0 {
+			added.Unaddressed = append(slices.Clip(added.Unaddressed), Unaddressed{Chain: c.Name, From: core.Hex16([16]byte{})})
+		}
+		s.Added = &added
+		s.list()
+		if s.Keys.has(KeyECDSA1) { // else the first epoch with keys registers all
+			x.custody().WatchVaults([]ChainParam{*c})
+		}
+		x.emit(Event{Name: "chain-listed", Note: c.Name})
+		return 0, OK
+	}
+	if _, ok := s.Chain(a.Asset.Chain); !ok {
+		return s.Millis + lending.AccrualSeconds*1000, Timelock
+	}
+	added.Assets = append(slices.Clip(added.Assets), *a.Asset)
+	s.Added = &added
+	s.list()
+	s.Pools.put(a.Asset.ID, lending.NewPool(*a.Pool, *a.Asset, s.Time()))
+	x.emit(Event{Name: "asset-listed", Asset: a.Asset.ID})
+	return 0, s.lending().RefreshRates()
+}
+
+// addressAccounts registers the addresses of a slice of the accounts that are older than
+// a chain. Whoever is opened meanwhile has them at once.
+func (x *execution) addressAccounts() {
+	s := x.s
+	added := *s.Added
+	at := added.Unaddressed[0]
+	left, next := addressSlice, AccountID("")
+	for id := range s.Accounts.From(at.From) {
+		if left == 0 {
+			next = id
+			break
+		}
+		if s.Version < 3 || !s.Bonds.has(id) {
+			x.custody().WatchAccountOn(id, at.Chain)
+		}
+		left--
+	}
+	if added.Unaddressed = slices.Clone(added.Unaddressed); next != "" {
+		added.Unaddressed[0].From = next
+	} else {
+		added.Unaddressed = added.Unaddressed[1:]
+		x.emit(Event{Name: "chain-addressed", Note: at.Chain})
+	}
+	s.Added = &added
+}
+
+// Addressless reports whether an account still waits for its addresses on a chain.
+func (s *State) Addressless(id AccountID, chain string) bool {
+	return s.Added != nil && slices.ContainsFunc(s.Added.Unaddressed, func(u Unaddressed) bool {
+		return u.Chain == chain && strings.Compare(u.From, id) <= 0
+	})
+}
+
+// checkAdded: what votes listed is there, and once.
+func (s *State) checkAdded() error {
+	for i := 1; i < len(s.Chains); i++ {
+		if s.Chains[i-1].Name >= s.Chains[i].Name {
+			return fmt.Errorf("chain %s is listed twice", s.Chains[i].Name)
+		}
+	}
+	for i := 1; i < len(s.Assets); i++ {
+		if s.Assets[i-1].ID >= s.Assets[i].ID {
+			return fmt.Errorf("asset %s is listed twice", s.Assets[i].ID)
+		}
+	}
+	if s.Added == nil {
+		return nil
+	}
+	for _, a := range s.Added.Assets {
+		if _, ok := s.Chain(a.Chain); !ok || !s.Pools.has(a.ID) {
+			return fmt.Errorf("asset %s: chain listed: %v, pool: %v", a.ID, ok, s.Pools.has(a.ID))
+		}
+	}
+	for _, u := range s.Added.Unaddressed {
+		if !(s.Added.Taproot && u.Chain == Bitcoin) && !slices.ContainsFunc(s.Added.Chains, func(c ChainParam) bool { return c.Name == u.Chain }) {
+			return fmt.Errorf("accounts get addresses on chain %q, which no vote listed", u.Chain)
+		}
+	}
+	return nil
+}
+
 // list works out the listing in force.
 func (s *State) list() {
 	s.Listing, s.grammar = s.Genesis.Listing(), nil

@@ -3,8 +3,10 @@ package ledger
 import (
 	"strconv"
 
+	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
 // placeOffer stores an offer. It needs no price, so a borrower can place one during an outage.
@@ -51,4 +53,113 @@ func (x *execution) cancelOffer(r Request) Code {
 	}
 	x.lending().EndOffer(o, "cancelled")
 	return OK
+}
+
+// fillOffer repays a borrower's debt from the filler's supply, in exchange for collateral.
+// It settles as a liquidation does, but the treasury takes no fee and no debt is written off.
+func (x *execution) fillOffer(r Request) Code {
+	s, borrower := x.s, core.Hex16(r.Borrower)
+	o, ok := s.lending().OpenOffer(borrower, r.Offer)
+	switch {
+	case !ok || o.Pool != r.Pool || o.CollateralPool != r.CollateralPool:
+		return UnknownOffer
+	case r.account == borrower:
+		return SelfLiquidation
+	}
+	s.lending().Sync()
+	z, code := s.lending().SaleOf(s.Accounts.at(borrower), o)
+	if code != OK {
+		return code
+	}
+	l, _, code := z.Fill(requestedFill(r))
+	if code != OK {
+		return code
+	}
+	if s.lending().Lockable(r.account, o.Pool).Less(l.LiquidatorBurnt) {
+		return InsufficientBalance // A deposit that can still be undone must not buy another asset.
+	}
+	seller, err := lending.Withdrew(z.Borrower, s.Pools.at(o.CollateralPool), l.Seized) // It is sold at par, as in a withdrawal.
+	if err != nil {
+		return Arith
+	}
+	if code := s.lending().SettleClaims(&l, r.account, seller, z.Coll, z.Debt); code != OK {
+		return code
+	}
+	if code := s.lending().Gates(r.account); code != OK {
+		return code
+	}
+	if code := s.backedWithoutBrokenChains(r.account); code != OK {
+		return code
+	}
+	if o.Left != fixed.Max {
+		o.Left = must(fixed.Sub(o.Left, l.Repaid))
+	}
+	after, code := s.lending().WeighAccount(s.Accounts.at(borrower), lending.Generous)
+	if code != OK {
+		return code
+	}
+	filler := s.Accounts.at(r.account)
+	filler.Liquidated = s.Millis
+	s.Accounts.put(filler.ID, filler)
+	s.lending().RefreshRates()
+	x.lending().RecordFill(o, OfferFill{
+		Offer: o.ID, Borrower: borrower, Filler: r.account, DebtPool: o.Pool, CollPool: o.CollateralPool,
+		Repaid: l.Repaid, Sold: l.Seized, HFBefore: z.Before.HF, HFAfter: after.HF,
+	})
+	return OK
+}
+
+// requestedFill is the most that a Fill offer request may repay.
+func requestedFill(r Request) fixed.Int {
+	if r.Amount.Max {
+		return fixed.Max
+	}
+	return must(fixed.Parse(r.Amount.Units)) // The grammar admits nothing else.
+}
+
+// offerNumbers are the bound and the value found for a rejected request about an offer.
+// Other codes are explained in words, and have no numbers.
+func (s *State) offerNumbers(r Request, code Code) (limit, found string) {
+	var v OfferView
+	for _, open := range s.OffersOf(core.Hex16(r.Borrower)) {
+		if open.ID == r.Offer {
+			v = open
+		}
+	}
+	now, amount := s.synced(r.account), v.Repaid.Min(requestedFill(r))
+	switch code {
+	case DiscountTooHigh:
+		return strconv.FormatUint(s.Pools.at(r.CollateralPool).Param.Bonus-core.BpsScale, 10), strconv.FormatUint(r.Terms.DiscountBps, 10)
+	case OfferExpiry:
+		return address.FormatTime(int64(s.Time() + MaxOfferSeconds)), address.FormatTime(r.Terms.Until)
+	case OfferLimit:
+		if own := len(s.OffersOf(r.account)); own >= MaxAccountOffers {
+			return strconv.Itoa(MaxAccountOffers), strconv.Itoa(own)
+		}
+		if s.Offers.len() < MaxOffers {
+			return strconv.Itoa(lending.CrowdedOffers), strconv.Itoa(s.Offers.len())
+		}
+		return strconv.Itoa(MaxOffers), strconv.Itoa(s.Offers.len())
+	case NotTriggered:
+		if v.HF != nil {
+			return must(fixed.MulDivFloor(fixed.New(v.Trigger), fixed.Wad, fixed.New(100))).String(), v.HF.String()
+		}
+	case LowersHealth:
+		if v.Code == code && v.HF != nil && v.HFAfter != nil { // Otherwise only rounding lowers it, in a part.
+			return v.HF.String(), v.HFAfter.String()
+		}
+	case Timelock:
+		return address.FormatTime(int64(v.Opens / 1000)), address.FormatTime(int64(s.Time()))
+	case PriceLimit:
+		return v.MinPrice.String(), v.Price.String()
+	case InsufficientBalance:
+		if final, err := fixed.MulDivFloor(now.lending().Lockable(r.account, r.Pool), now.Pools.at(r.Pool).SupplyIndex, fixed.Ray); err == nil {
+			return final.String(), amount.String()
+		}
+	case DeficitLimit:
+		if left, _ := now.lending().MayWithdraw(now.Accounts.at(r.account), now.Pools.at(r.Pool)); v.Code == OK { // The limit is the filler's.
+			return left.String(), amount.String()
+		}
+	}
+	return "", ""
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
@@ -78,4 +79,50 @@ func (r Request) payment(kind OutflowKind) (payouts.Payment, Code) {
 		}
 	}
 	return p, OK
+}
+
+// RefusesPayee reports whether the rules in force refuse one of a request's payees.
+func (s *State) RefusesPayee(r Request) bool {
+	return r.refused || slices.ContainsFunc(r.Payees(), func(to address.CAIP10) bool { return s.payouts().RefusedDestination(r.account, to) })
+}
+
+// forgetUnplanned notes a payout that was refunded, and if it was never planned, forgets the
+// oldest such payout beyond maxUnplannedKept. The borrow of a simple loan is kept with its loan.
+func (s *State) forgetUnplanned(o Outflow) {
+	if s.Version < 3 || o.Batch != 0 || o.Binding != 0 || s.Loans.at(o.Account).Outflow == o.ID {
+		return
+	}
+	first, oldest, _ := s.FreeRefunds.first()
+	s.FreeRefunds.put(first+uint64(s.FreeRefunds.len()), o.ID)
+	if s.FreeRefunds.len() > payouts.MaxUnplannedKept {
+		s.FreeRefunds.delete(first)
+		s.Outflows.rw.Delete(oldest)
+	}
+}
+
+// BorrowLimit is MaxBorrow within the hourly outflow cap.
+func (s *State) BorrowLimit(id AccountID, pool string) RequestLimit {
+	return s.payoutLimit(id, pool, s.MaxBorrow(id, pool), func(v *State, amount fixed.Int) Code {
+		_, code := v.lending().Borrow(id, pool, amount)
+		return code
+	})
+}
+
+// WithdrawLimit is MaxWithdraw within the hourly outflow cap.
+func (s *State) WithdrawLimit(id AccountID, pool string) RequestLimit {
+	return s.payoutLimit(id, pool, s.MaxWithdraw(id, pool), func(v *State, amount fixed.Int) Code {
+		_, code := v.lending().Withdraw(id, pool, amount, false)
+		return code
+	})
+}
+
+func (s *State) payoutLimit(id AccountID, pool string, most fixed.Int, try func(*State, fixed.Int) Code) RequestLimit {
+	if most.IsZero() {
+		return RequestLimit{By: OK}
+	}
+	if s.payouts().OverHour(pool, most) {
+		hour, _ := s.Capacities(pool)
+		return RequestLimit{hour, OutflowCap}
+	}
+	return RequestLimit{most, try(s.synced(id).View(), addCapped(most, fixed.New(1)))}
 }

@@ -3,8 +3,10 @@ package ledger
 import (
 	"slices"
 
+	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
+	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
 // tick runs when ledger time advanced. Each task has a guard of its own: one
@@ -151,6 +153,125 @@ func (x *execution) gaveUp(m MemberID, g GaveUp) Code {
 	halted := s.OutflowsHalt != "" && (b.Kind == BatchPay || s.custody().Broken())
 	if (len(a.Gave) >= e.F+1 || s.committee().Lost(b)) && !halted && s.Opening == nil && !s.Catching {
 		x.payouts().Again(b, true)
+	}
+	return OK
+}
+
+// bitcoinTasks are the timers of spec outflows §6.3 that plan something.
+func (x *execution) bitcoinTasks() {
+	if _, ok := x.s.Chain(Bitcoin); !ok {
+		return
+	}
+	x.chainTask(Bitcoin, "rates", func(x *execution) { x.payouts().NoteRate() })
+	x.chainTask(Bitcoin, "burn", func(x *execution) {
+		if x.payouts().Every("burn", payouts.BurnSeconds) {
+			x.payouts().BurnBoost()
+		}
+	})
+	x.chainTask(Bitcoin, "boost", func(x *execution) {
+		if x.payouts().Every("boost", x.s.Params.BoostSeconds) {
+			x.payouts().PlanBoosted()
+		}
+	})
+	x.chainTask(Bitcoin, "reuse", func(x *execution) {
+		if x.payouts().Every("reuse", payouts.ReuseSeconds) {
+			x.payouts().ReuseCoins()
+		}
+	})
+	x.chainTask(Bitcoin, "consolidate", func(x *execution) {
+		if x.payouts().Every("consolidate", payouts.ConsolidateSeconds) && x.s.payouts().CheapToday() {
+			for _, role := range []string{address.RoleMinter, address.RolePool} {
+				x.payouts().Consolidate(role, payouts.ManyCoins)
+			}
+		}
+	})
+}
+
+// retryKeys is retryDue for the sessions that make KeyShares and test them: a halt
+// of outflows does not stop those.
+func (x *execution) retryKeys() {
+	for _, id := range x.s.Live.keys() {
+		if b := x.s.Batches.at(id); b.Kind != BatchPay && !b.Done {
+			x.payouts().Again(b, x.s.Millis > b.Newest().Deadline || x.s.committee().Lost(b))
+		}
+	}
+}
+
+// noteDips evaluates who is below HF 1 (spec: lending §8.4, first-dip grace).
+// Afterwards an account is in Dips if and only if its HF is below 1 at indices
+// as synced and closed prices, however old; an account that cannot be weighed
+// is not. Since and Round of one that was in Dips before stay.
+func (x *execution) noteDips() {
+	s := x.s
+	below := s.lending().Unhealthy()
+	for _, id := range below {
+		if !s.Dips.has(id) {
+			s.Dips.put(id, Dip{Since: s.Millis, Round: s.lending().NewestRound(s.Accounts.at(id))})
+		}
+	}
+	var queued lending.QueuedPayouts
+	for _, id := range s.Dips.keys() {
+		_, found := slices.BinarySearch(below, id)
+		if s.Version >= 3 {
+			x.containedTask("protection", func(x *execution) { x.protect(id, &queued) })
+			h, code := s.lending().WeighAccount(s.Accounts.at(id), lending.AsClosed)
+			found = found && code == OK && !h.Healthy() // It may have been rescued.
+		}
+		if !found {
+			s.Dips.delete(id)
+		}
+	}
+}
+
+// gas takes a member's estimates. Once 2f+1 are there for a transaction, the upper
+// middle counts, and what waited for it is planned.
+func (x *execution) gas(m MemberID, reports []GasReport) Code {
+	s := x.s
+	if s.Version < 2 || len(reports) == 0 || len(reports) > core.MaxReports {
+		return Malformed
+	}
+	e, agreed := s.Epoch(), false
+	for _, r := range reports {
+		if len(r.Of) > core.MaxTextInFacts {
+			return Malformed
+		}
+		if !s.WantsGas(m, r.Of) {
+			continue
+		}
+		a := s.Gas.at(r.Of)
+		a.Words = append(slices.Clone(a.Words), GasWord{m, r.Gas})
+		slices.SortFunc(a.Words, func(a, b GasWord) int { return slices.Compare(a.Member[:], b.Member[:]) })
+		var said []uint64
+		for _, w := range a.Words {
+			switch {
+			case !e.Has(w.Member):
+			case w.Gas == 0 || w.Gas > a.Most():
+				said = append(said, payouts.TooMuch) // dearer than any
+			default:
+				said = append(said, w.Gas)
+			}
+		}
+		if len(said) >= 2*e.F+1 {
+			slices.Sort(said)
+			need := said[len(said)/2]
+			agreed, a.Millis = true, s.Millis
+			if a.Fails = need == payouts.TooMuch; !a.Fails {
+				a.Gas = need // exact on numbered chains
+				if a.Chain == "" {
+					a.Gas = payouts.WithRoom(need)
+				}
+			}
+		}
+		s.Gas.put(r.Of, a)
+		if _, payout := payouts.OutflowOfAsk(r.Of); s.Version >= 3 && !payout && !a.Open() {
+			s.payouts().SweepEstimated(r.Of, a.Fails)
+		} else if a.Fails {
+			x.payouts().WouldFail(r.Of)
+		}
+		s = x.s
+	}
+	if agreed {
+		x.tick()
 	}
 	return OK
 }

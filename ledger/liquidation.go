@@ -3,6 +3,7 @@ package ledger
 import (
 	"fmt"
 
+	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
@@ -88,4 +89,54 @@ func (x *execution) autoWithdraw(r Request, l lending.Liquidation) Code {
 		Kind: OutflowWithdraw, Account: r.account, Pool: r.CollateralPool, Amount: gained, MaxFee: maxFee, To: r.AutoWithdrawTo, Refused: r.refused,
 	})
 	return code
+}
+
+// refundBeforeWriteOff refunds a borrower's queued withdrawals and borrows if the liquidation
+// would write off debt. Only that debt keeps them from passing the gates. The answer is HALTED
+// while one of them may have been paid in a history that the ledger does not know.
+func (x *execution) refundBeforeWriteOff(r Request, amount fixed.Int) Code {
+	s, borrower := x.s, core.Hex16(r.Borrower)
+	if s.Version < 3 || s.Accounts.at(borrower).Outflows == 0 {
+		return OK
+	}
+	if l, code := s.View().lending().Liquidate(r.account, borrower, r.Pool, r.CollateralPool, amount); code != OK || len(l.BadDebt) == 0 {
+		return OK
+	}
+	for _, id := range s.Queue.keys() {
+		o := s.Outflows.rw.Row(id)
+		if o.Account != borrower || o.Kind == OutflowRefund {
+			continue
+		}
+		if s.quenching() || s.OutflowsHalt != "" && o.Binding != 0 {
+			return Halted
+		}
+		x.payouts().Refund(*o, fixed.Int{}, true)
+	}
+	return OK
+}
+
+// cover is the request of an insurance account to burn claims of its own
+// against a pool's Deficit (spec: lending §6.7).
+func (x *execution) cover(r Request) Code {
+	s := x.s
+	if !s.Pools.has(r.Pool) {
+		return UnknownPool
+	}
+	if !s.lending().Insures(r.account) {
+		return NotAllowed
+	}
+	amount, err := fixed.Parse(r.Amount.Units)
+	if err != nil {
+		return Malformed
+	}
+	if amount.IsZero() {
+		return BelowMin
+	}
+	covered, code := s.lending().CoverDeficit(r.account, r.Pool, amount)
+	if code != OK {
+		return code
+	}
+	s.lending().RefreshRates()
+	x.emit(Event{Name: "covered", Account: r.account, Asset: r.Pool, Amount: covered.String(), Note: address.ActionCoverDeficit})
+	return OK
 }
