@@ -124,25 +124,7 @@ func (m *mailbox) take() (kind byte, body []byte, ok bool) {
 
 // sendGossip keeps a gossip stream to the peer and beats on it.
 func (h *Host) sendGossip(l *link) {
-	wait := time.Duration(0)
-	for {
-		if l.awaitUp(l.ctx) != nil {
-			return
-		}
-		began := time.Now()
-		err := h.gossipStream(l)
-		if l.ctx.Err() != nil {
-			return
-		}
-		h.log.Debug("gossip stream ended", "peer", l.pid, "err", err)
-		if time.Since(began) > backoffMax {
-			wait = 0
-		}
-		wait = nextBackoff(wait)
-		if sleep(l.ctx, wait) != nil {
-			return
-		}
-	}
+	h.keepStream(l, "gossip stream ended", l.awaitUp, h.gossipStream)
 }
 
 func (h *Host) gossipStream(l *link) error {

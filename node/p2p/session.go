@@ -151,32 +151,17 @@ func (o *outbox) empty() bool {
 
 // sendSession writes the outbox of a link into one stream after another.
 func (h *Host) sendSession(l *link) {
-	wait := time.Duration(0)
-	for {
+	ready := func(ctx context.Context) error {
 		for l.out.empty() {
 			select {
 			case <-l.out.wake:
-			case <-l.ctx.Done():
-				return
+			case <-ctx.Done():
+				return ctx.Err()
 			}
 		}
-		if l.awaitUp(l.ctx) != nil {
-			return
-		}
-		began := time.Now()
-		err := h.sessionStream(l)
-		if l.ctx.Err() != nil {
-			return
-		}
-		h.log.Debug("session stream ended", "peer", l.pid, "err", err)
-		if time.Since(began) > backoffMax {
-			wait = 0
-		}
-		wait = nextBackoff(wait)
-		if sleep(l.ctx, wait) != nil {
-			return
-		}
+		return l.awaitUp(ctx)
 	}
+	h.keepStream(l, "session stream ended", ready, h.sessionStream)
 }
 
 // sessionStream sends until the stream breaks.
