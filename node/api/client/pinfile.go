@@ -5,9 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
-	"path/filepath"
 
 	"github.com/coffer-network/coffer/ledger/address/typed"
 )
@@ -57,23 +55,5 @@ func LoadPin(file string) (*Pin, error) {
 // Save writes a new file. It never overwrites one: a pin that is replaced in silence holds
 // nobody to anything.
 func (p *Pin) Save(file string) error {
-	b, err := json.MarshalIndent(p, "", "  ")
-	if err != nil {
-		return fmt.Errorf("encode pin: %w", err)
-	}
-	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
-		return fmt.Errorf("create directory for pin file: %w", err)
-	}
-	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if errors.Is(err, fs.ErrExist) {
-		return fmt.Errorf("pin file %s already exists and will not be overwritten", file)
-	}
-	if err != nil {
-		return fmt.Errorf("write pin: %w", err)
-	}
-	_, err = f.Write(append(b, '\n'))
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return fmt.Errorf("write pin %s: %w", file, err)
-	}
-	return nil
+	return saveJSON(file, p, "pin", "pin file", fmt.Errorf("pin file %s already exists and will not be overwritten", file))
 }

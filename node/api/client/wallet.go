@@ -9,16 +9,15 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/btcsuite/btcd/btcutil/base58"
+	"github.com/decred/dcrd/dcrec/secp256k1/v4"
+
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/secret"
-	"github.com/decred/dcrd/dcrec/secp256k1/v4"
 )
 
 // Wallet holds one Bitcoin and one Ethereum key and the pin of the cluster they
@@ -88,28 +87,12 @@ func (w *Wallet) GoString() string { return w.String() }
 // Save writes a new file that only its owner may read. It never overwrites one:
 // keys that are gone are coins that are gone.
 func (w *Wallet) Save(file string) error {
-	b, err := json.MarshalIndent(walletFile{
+	content := walletFile{
 		Version: 1, Warning: walletWarning, Pin: w.pin,
 		Bitcoin: hex.EncodeToString(w.bitcoin.Serialize()), Ethereum: hex.EncodeToString(w.ethereum.Serialize()),
-	}, "", "  ")
-	if err != nil {
-		return fmt.Errorf("encode wallet: %w", err)
 	}
-	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
-		return fmt.Errorf("create directory for wallet: %w", err)
-	}
-	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if errors.Is(err, fs.ErrExist) {
-		return fmt.Errorf("wallet %s already exists and will not be overwritten, because it holds keys: choose another path with --file", file)
-	}
-	if err != nil {
-		return fmt.Errorf("write wallet: %w", err)
-	}
-	_, err = f.Write(append(b, '\n'))
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return fmt.Errorf("write wallet %s: %w", file, err)
-	}
-	return nil
+	exists := fmt.Errorf("wallet %s already exists and will not be overwritten, because it holds keys: choose another path with --file", file)
+	return saveJSON(file, content, "wallet", "wallet", exists)
 }
 
 // LoadWallet reads what Save wrote.
