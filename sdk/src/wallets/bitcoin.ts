@@ -1,6 +1,6 @@
 import { bech32, bech32m } from '@scure/base'
 import { CofferError } from '../index.js'
-import { asked, type Found, walletOf } from './index.js'
+import { asked, type Found, walletOf } from './wallet.js'
 
 interface UniSat {
   requestAccounts(): Promise<string[]>

@@ -1,6 +1,6 @@
 import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js'
 import { payee } from '../address.js'
-import { asked, type Found, walletOf } from './index.js'
+import { asked, type Found, walletOf } from './wallet.js'
 
 interface Announced {
   info: { uuid: string; name: string; icon: string }

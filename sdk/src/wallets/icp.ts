@@ -1,6 +1,6 @@
 import { bytesToHex, hexToBytes } from '@noble/hashes/utils.js'
 import { principalOf, principalText } from '../address.js'
-import { asked, type Found, walletOf } from './index.js'
+import { asked, type Found, walletOf } from './wallet.js'
 
 interface Plug {
   requestConnect(): Promise<{ derKey?: ArrayBuffer | Uint8Array; toDer?(): ArrayBuffer | Uint8Array }>

@@ -1,6 +1,6 @@
 import { signerOf } from '../address.js'
 import type { Signed } from '../index.js'
-import { type Wallet, walletOf } from './index.js'
+import { type Wallet, walletOf } from './wallet.js'
 
 /**
  * A wallet elsewhere: a device, another machine, a terminal. `give` shows the text, to be signed to the letter and without a line end, and

@@ -1,7 +1,7 @@
 import { utf8ToBytes } from '@noble/hashes/utils.js'
 import { base58 } from '@scure/base'
 import { CofferError } from '../index.js'
-import { asked, type Found, walletOf } from './index.js'
+import { asked, type Found, walletOf } from './wallet.js'
 
 interface Account {
   address: string

@@ -3,7 +3,7 @@
  * here; the page keeps its token for the tab and takes it out of the address. Nothing here exists on a real cluster.
  */
 import { type Coffer, type Signed, toUnits } from 'coffer-sdk'
-import type { Wallet } from './wallet.svelte.ts'
+import type { Wallet } from './types.ts'
 import { pace } from './words.ts'
 
 const kept = 'coffer.testnet'

@@ -2,7 +2,8 @@
 import { account, accountOf, type Coffer, CofferError, type Pool, pools, prepare, submit, toUnits } from 'coffer-sdk'
 import { ticker } from './format.ts'
 import { faucet } from './testnet.svelte.ts'
-import { type Wallet, wallet } from './wallet.svelte.ts'
+import type { Wallet } from './types.ts'
+import { wallet } from './wallet.svelte.ts'
 import { refusal } from './words.ts'
 
 export interface Terms {

@@ -1,16 +1,7 @@
 /** Who signs. A page asks for a signature only by `sign`, which shows the whole text first. */
 import type { Ask, Prepared, Signed } from 'coffer-sdk'
 import { testnet, testWallets } from './testnet.svelte.ts'
-
-export interface Wallet {
-  name: string
-  /** CAIP-10 */
-  signer: string
-  scheme: Signed['scheme']
-  sign(text: string): Promise<Signed>
-  /** Of the testnet: its coins come from the faucet. */
-  test?: boolean
-}
+import type { Wallet } from './types.ts'
 
 export const wallet = $state({
   current: undefined as Wallet | undefined,

@@ -2,7 +2,8 @@
 // Which wallet signs. Coins may come from any; only the text needs one that signs texts.
 import type { Coffer, Signed } from 'coffer-sdk'
 import { net } from '../lib/cluster.svelte.ts'
-import { type Wallet, wallet } from '../lib/wallet.svelte.ts'
+import type { Wallet } from '../lib/types.ts'
+import { wallet } from '../lib/wallet.svelte.ts'
 import { failure } from '../lib/words.ts'
 
 /** Whoever asked for a wallet gets it; otherwise it is the one that signs from now on. */

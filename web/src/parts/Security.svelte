@@ -3,8 +3,8 @@
 import type { Ask } from 'coffer-sdk'
 import { net } from '../lib/cluster.svelte.ts'
 import { bare, short, when } from '../lib/format.ts'
-import type { Schemas } from '../lib/types.ts'
-import { sign, type Wallet, wallet } from '../lib/wallet.svelte.ts'
+import type { Schemas, Wallet } from '../lib/types.ts'
+import { sign, wallet } from '../lib/wallet.svelte.ts'
 import { chainName, failure } from '../lib/words.ts'
 
 const { account, own }: { account: Schemas['Account']; own: boolean } = $props()
