@@ -16,6 +16,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/tss"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
@@ -112,7 +113,7 @@ func Backup(dir, path string, passphrase []byte, to ...age.Recipient) (BackupHea
 	if err != nil {
 		return BackupHeader{}, err
 	}
-	ks, key, err := openKeystore(dir, passphrase, nil)
+	ks, key, err := datadir.OpenKeystore(dir, passphrase, nil)
 	if err != nil {
 		return BackupHeader{}, err
 	}
@@ -142,9 +143,9 @@ func sealBackup(ks *keystore.Keystore, key ed25519.PrivateKey, g ledger.Genesis,
 	if err != nil {
 		return h, nil, fmt.Errorf("backup: %w", err)
 	}
-	now := readInForce(ks)
+	now := datadir.ReadInForce(ks)
 	if now.Epoch == 0 {
-		now = newestInForce(states)
+		now = datadir.NewestInForce(states)
 	}
 	h.Epoch, h.Height = now.Epoch, now.Height
 	if err := c.take(ks, &h, now, states, all); err != nil {
@@ -175,7 +176,7 @@ func sealBackup(ks *keystore.Keystore, key ed25519.PrivateKey, g ledger.Genesis,
 // take reads the KeyShares that belong into the backup, and names them in its header. Of a
 // keystore that was restored it takes what was made there since: its joined set has a gap,
 // which is of the others, and a backup of a backup would hide that.
-func (c *backupContent) take(ks *keystore.Keystore, h *BackupHeader, now inForce, states map[keystore.ShareID]keystore.ShareState, all bool) error {
+func (c *backupContent) take(ks *keystore.Keystore, h *BackupHeader, now datadir.InForce, states map[keystore.ShareID]keystore.ShareState, all bool) error {
 	_, restored, err := ks.Restored()
 	if err != nil {
 		return fmt.Errorf("backup: %w", err)
@@ -248,16 +249,16 @@ func backupKey(s keystore.KeyShare) BackupKey {
 // of each key the newest before them, which a rollback puts in force again; and
 // those that are staged for an epoch to come. One that a rollback left is none of
 // these: nothing leads back to it, and m copies of it sign for the same addresses.
-func planBackup(now inForce, states map[keystore.ShareID]keystore.ShareState) []keystore.ShareID {
+func planBackup(now datadir.InForce, states map[keystore.ShareID]keystore.ShareState) []keystore.ShareID {
 	before := map[string]keystore.ShareID{}
 	for _, id := range now.Shares {
-		for _, x := range everInForce(states) {
+		for _, x := range datadir.EverInForce(states) {
 			if x.Key == id.Key && x.Epoch < id.Epoch {
 				before[id.Key] = x
 			}
 		}
 	}
-	ids := sharesOf(states, func(id keystore.ShareID, s keystore.ShareState) bool {
+	ids := datadir.SharesOf(states, func(id keystore.ShareID, s keystore.ShareState) bool {
 		return slices.Contains(now.Shares, id) || before[id.Key] == id || s == keystore.Staged && id.Epoch > now.Epoch
 	})
 	for _, id := range now.Shares {
@@ -266,22 +267,6 @@ func planBackup(now inForce, states map[keystore.ShareID]keystore.ShareState) []
 		}
 	}
 	return ids
-}
-
-// newestInForce guesses without a note: wrong after a rollback.
-func newestInForce(states map[keystore.ShareID]keystore.ShareState) (f inForce) {
-	for _, id := range everInForce(states) { // newer ones later
-		f.Epoch = max(f.Epoch, id.Epoch)
-		f.Shares = append(slices.DeleteFunc(f.Shares, func(old keystore.ShareID) bool { return old.Key == id.Key }), id)
-	}
-	return f
-}
-
-// everInForce are those of epochs that came into force, in order of key and epoch.
-func everInForce(states map[keystore.ShareID]keystore.ShareState) []keystore.ShareID {
-	return sharesOf(states, func(_ keystore.ShareID, s keystore.ShareState) bool {
-		return s == keystore.Active || s == keystore.Retired
-	})
 }
 
 // ReadBackupHeader reads what a backup says of itself in clear. Nothing of it is
@@ -315,8 +300,8 @@ func splitBackup(path string) (h BackupHeader, header, sealed []byte, err error)
 	return h, rest[:n], rest[n:], nil
 }
 
-// inForce are the KeyShares that the cluster signed with when the backup was made.
-func (h BackupHeader) inForce() (ids []keystore.ShareID) {
+// activeShares are the KeyShares that the cluster signed with when the backup was made.
+func (h BackupHeader) activeShares() (ids []keystore.ShareID) {
 	for _, k := range h.Keys {
 		if k.InForce {
 			ids = append(ids, k.id())

@@ -16,6 +16,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
@@ -53,7 +54,7 @@ func backupRunning(dir, path string, passphrase []byte, to []age.Recipient) (h B
 	if err != nil {
 		return h, err
 	}
-	id, err := readIdentity(dir)
+	id, err := datadir.ReadIdentity(dir)
 	if err != nil {
 		return h, err
 	}

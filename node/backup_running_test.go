@@ -15,6 +15,7 @@ import (
 
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/apitest"
+	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/testnet/unit"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
@@ -71,7 +72,7 @@ func (a alive) Backup(recipient, proof string) error { return a.n.sealTo(recipie
 func TestBackupOfARunningNode(t *testing.T) {
 	d := newDeposit(t, false)
 	dir := d.dirs[0]
-	ks, key, err := openKeystore(dir, []byte("p"), nil)
+	ks, key, err := datadir.OpenKeystore(dir, []byte("p"), nil)
 	if err != nil {
 		t.Fatal(err)
 	}

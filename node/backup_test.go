@@ -17,6 +17,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/tss"
 	"github.com/coffer-network/coffer/tss/keystore"
 	"github.com/coffer-network/coffer/tss/tsstest"
@@ -164,7 +165,7 @@ func TestBackupWipeRestore(t *testing.T) {
 	if _, err := LoadConfig(dir); err != nil {
 		t.Errorf("configuration: %v", err)
 	}
-	ks, key, err := openKeystore(dir, []byte("q"), nil)
+	ks, key, err := datadir.OpenKeystore(dir, []byte("q"), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -204,7 +205,7 @@ func TestBackupWipeRestore(t *testing.T) {
 	net := tss.NewLoopback()
 	stores := []*keystore.Keystore{ks}
 	for i := 1; i < 4; i++ {
-		k, _, err := openKeystore(d.dirs[i], []byte("p"), nil)
+		k, _, err := datadir.OpenKeystore(d.dirs[i], []byte("p"), nil)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/node/secret"
 )
@@ -33,7 +34,7 @@ func (c Config) Check(g ledger.Genesis) (notes []string, err error) {
 	if _, err := c.metricsToken(); err != nil {
 		notes = append(notes, err.Error()+": the metrics token is disabled")
 	}
-	id, err := readIdentity(c.Dir)
+	id, err := datadir.ReadIdentity(c.Dir)
 	if err != nil {
 		return nil, err
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
@@ -140,13 +141,13 @@ func disk(t *testing.T, key ed25519.PrivateKey, passphrase string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := ks.Put(identityName, key.Seed()); err != nil {
+	if err := ks.Put(datadir.IdentityName, key.Seed()); err != nil {
 		t.Fatal(err)
 	}
 	if err := ks.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(filepath.Join(dir, identityFile), []byte(idOf(key).String()+"\n"), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, datadir.IdentityFile), []byte(idOf(key).String()+"\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	return dir
@@ -191,8 +192,8 @@ func TestOpenRefusals(t *testing.T) {
 				for _, f := range files {
 					write(t, f, func(b []byte) []byte {
 						// The record is sealed: any change within its body shows.
-						if i := strings.Index(string(b), identityName); i >= 0 {
-							b[i+len(identityName)+40] ^= 1
+						if i := strings.Index(string(b), datadir.IdentityName); i >= 0 {
+							b[i+len(datadir.IdentityName)+40] ^= 1
 							rotted++
 						}
 						return b
@@ -209,15 +210,15 @@ func TestOpenRefusals(t *testing.T) {
 			}
 		}, is: keystore.ErrMode},
 		"no identity": {spoil: func(t *testing.T, dir string, _ *Config) {
-			if err := os.Remove(filepath.Join(dir, identityFile)); err != nil {
+			if err := os.Remove(filepath.Join(dir, datadir.IdentityFile)); err != nil {
 				t.Fatal(err)
 			}
 		}, is: os.ErrNotExist, says: "coffer node init"},
 		"an identity that is none": {spoil: func(t *testing.T, dir string, _ *Config) {
-			write(t, filepath.Join(dir, identityFile), func([]byte) []byte { return []byte("hello") })
+			write(t, filepath.Join(dir, datadir.IdentityFile), func([]byte) []byte { return []byte("hello") })
 		}, says: "does not contain a member id"},
 		"another node's identity file": {spoil: func(t *testing.T, dir string, _ *Config) {
-			write(t, filepath.Join(dir, identityFile), func([]byte) []byte { return []byte(idOf(keys[1]).String()) })
+			write(t, filepath.Join(dir, datadir.IdentityFile), func([]byte) []byte { return []byte(idOf(keys[1]).String()) })
 		}, is: keystore.ErrPassphrase}, // the file key is bound to the node
 		"an endpoint missing": {spoil: func(_ *testing.T, _ string, c *Config) { c.Chains = nil }, says: "no endpoint is configured for chain"},
 		"a chain nobody knows": {spoil: func(_ *testing.T, _ string, c *Config) {
@@ -299,7 +300,7 @@ func TestGenesisFile(t *testing.T) {
 	if err != nil || got.Hash() != g.Hash() {
 		t.Fatalf("read back %v", err)
 	}
-	file := filepath.Join(dir, genesisFile)
+	file := filepath.Join(dir, datadir.GenesisFile)
 	good, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)

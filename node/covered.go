@@ -15,6 +15,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
@@ -144,15 +145,15 @@ func (b *backups) toCover() (c toCover, err error) {
 	if err != nil {
 		return c, err
 	}
-	f := readInForce(b.keys)
+	f := datadir.ReadInForce(b.keys)
 	if f.Epoch == 0 {
-		f = newestInForce(states)
+		f = datadir.NewestInForce(states)
 	}
 	c.epoch = f.Epoch
 	if c.now, err = madeHere(b.keys, f.Shares); err != nil {
 		return c, err
 	}
-	c.staged, err = madeHere(b.keys, sharesOf(states, func(id keystore.ShareID, s keystore.ShareState) bool {
+	c.staged, err = madeHere(b.keys, datadir.SharesOf(states, func(id keystore.ShareID, s keystore.ShareState) bool {
 		return s == keystore.Staged && id.Epoch > f.Epoch && !slices.Contains(c.now, id)
 	}))
 	return c, err

@@ -15,6 +15,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/tss"
 	"github.com/coffer-network/coffer/tss/keystore"
 	"github.com/coffer-network/coffer/tss/tsstest"
@@ -33,7 +34,7 @@ type saver struct {
 func newSaver(t *testing.T) *saver {
 	t.Helper()
 	d := newDeposit(t, false)
-	ks, key, err := openKeystore(d.dirs[0], []byte("p"), nil)
+	ks, key, err := datadir.OpenKeystore(d.dirs[0], []byte("p"), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -169,7 +170,7 @@ func TestNodeMakesItsOwnBackups(t *testing.T) {
 
 	// The flip: one more, for a drill asks which KeyShares are in force.
 	id := keystore.ShareID{Key: next.Key, Epoch: 5, Try: 1}
-	if err := errors.Join(s.keys.Activate(id), s.keys.Put(inForceName, ledger.Marshal(inForce{Epoch: 5, Height: 9, Shares: []keystore.ShareID{id}}))); err != nil {
+	if err := errors.Join(s.keys.Activate(id), s.keys.Put(datadir.InForceName, ledger.Marshal(datadir.InForce{Epoch: 5, Height: 9, Shares: []keystore.ShareID{id}}))); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.look(); err != nil {
@@ -245,12 +246,14 @@ func TestBackupBeforeAnythingIsInForce(t *testing.T) {
 		t.Skip("one backup after the other")
 	}
 	for what, prepare := range map[string]func(*saver) error{
-		"the first key generation": func(s *saver) error { return s.keys.Put(inForceName, ledger.Marshal(inForce{Epoch: 4})) },
+		"the first key generation": func(s *saver) error {
+			return s.keys.Put(datadir.InForceName, ledger.Marshal(datadir.InForce{Epoch: 4}))
+		},
 		"restored": func(s *saver) error {
 			return s.keys.MarkRestored(keystore.Restored{Epoch: 4, Shares: []keystore.ShareID{{Key: sol.ID, Epoch: 4, Try: 1}}})
 		},
 		"lost": func(s *saver) error {
-			return s.keys.Put(inForceName, ledger.Marshal(inForce{Epoch: 4, Shares: []keystore.ShareID{{Key: sol.ID, Epoch: 4, Try: 2}}}))
+			return s.keys.Put(datadir.InForceName, ledger.Marshal(datadir.InForce{Epoch: 4, Shares: []keystore.ShareID{{Key: sol.ID, Epoch: 4, Try: 2}}}))
 		},
 	} {
 		s := newSaver(t)

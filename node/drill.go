@@ -154,7 +154,7 @@ func drilled(cluster ledger.Hash, key string, epoch uint64, name string) []byte 
 // force. Their place in the hash chain is none: no plan of the ledger has such an At.
 func drillRequests(h BackupHeader, c *backupContent, o DrillOptions) ([]tss.Request, error) {
 	at := sha256.Sum256(append([]byte("coffer/drill-at/1"), drilled(h.Cluster, "", 0, o.Name)...))
-	now := h.inForce()
+	now := h.activeShares()
 	var rs []tss.Request
 	for _, s := range c.Shares {
 		if !slices.Contains(now, s.ID) {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/tss"
 	"github.com/coffer-network/coffer/tss/keystore"
@@ -115,7 +116,7 @@ func (d deposit) refresh(t *testing.T, epochs ...uint64) {
 	var signers []*tss.Signer
 	net := tss.NewLoopback()
 	for i, key := range d.keys {
-		ks, _, err := openKeystore(d.dirs[i], []byte("p"), nil)
+		ks, _, err := datadir.OpenKeystore(d.dirs[i], []byte("p"), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -145,12 +146,12 @@ func (d deposit) refresh(t *testing.T, epochs ...uint64) {
 	wg.Wait()
 	older, newer := keystore.ShareID{Key: sol.ID, Epoch: 4, Try: 1}, keystore.ShareID{Key: sol.ID, Epoch: 5, Try: 1}
 	for i, ks := range stores {
-		f := inForce{Epoch: epochs[i], Height: 100 * epochs[i], Shares: []keystore.ShareID{older}}
-		err := ks.Put(inForceName, ledger.Marshal(f))
+		f := datadir.InForce{Epoch: epochs[i], Height: 100 * epochs[i], Shares: []keystore.ShareID{older}}
+		err := ks.Put(datadir.InForceName, ledger.Marshal(f))
 		switch f.Epoch {
 		case 5:
 			f.Shares = []keystore.ShareID{newer}
-			err = errors.Join(ks.Activate(newer), ks.Retire(older), ks.Put(inForceName, ledger.Marshal(f)))
+			err = errors.Join(ks.Activate(newer), ks.Retire(older), ks.Put(datadir.InForceName, ledger.Marshal(f)))
 		case 6:
 			err = errors.Join(err, ks.Activate(newer), ks.Retire(older), ks.Retire(newer))
 		}
@@ -225,7 +226,7 @@ func TestDrillAfterRollback(t *testing.T) {
 	if _, err := Restore(files[3], o, by); err != nil {
 		t.Fatal(err)
 	}
-	ks, _, err := openKeystore(o.Dir, []byte("q"), nil)
+	ks, _, err := datadir.OpenKeystore(o.Dir, []byte("q"), nil)
 	if err != nil {
 		t.Fatal(err)
 	}

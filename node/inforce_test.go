@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
@@ -49,14 +50,14 @@ func TestWhatIsInForceIsNoted(t *testing.T) {
 	}
 	is := func(when string, epoch uint64, shares []keystore.ShareID) {
 		t.Helper()
-		got := readInForce(ks)
+		got := datadir.ReadInForce(ks)
 		if info, _ := c.s.Infos.Get(epoch); got.Epoch != epoch || got.Height != info.Height || !slices.Equal(got.Shares, shares) {
 			t.Fatalf("%s: %+v, want epoch %d with %v since height %d", when, got, epoch, shares, info.Height)
 		}
 	}
 	young := newCluster(t).s
 	node.noteInForce(young)
-	if f := readInForce(ks); f.Epoch != 0 || f.Shares != nil {
+	if f := datadir.ReadInForce(ks); f.Epoch != 0 || f.Shares != nil {
 		t.Fatalf("before there are keys: %+v", f)
 	}
 	node.noteInForce(c.s)
@@ -72,10 +73,10 @@ func TestWhatIsInForceIsNoted(t *testing.T) {
 	n().noteInForce(first)
 	is("a replay after a restart", 3, ids(1))
 
-	if err := ks.Put(inForceName, []byte{0xff}); err != nil {
+	if err := ks.Put(datadir.InForceName, []byte{0xff}); err != nil {
 		t.Fatal(err)
 	}
-	if f := readInForce(ks); f.Epoch != 0 || f.Shares != nil {
+	if f := datadir.ReadInForce(ks); f.Epoch != 0 || f.Shares != nil {
 		t.Errorf("a damaged note: %+v", f)
 	}
 	n().noteInForce(c.s)
@@ -83,7 +84,7 @@ func TestWhatIsInForceIsNoted(t *testing.T) {
 
 	stranger := n()
 	stranger.self = ledger.MemberID{9}
-	if err := ks.Put(inForceName, nil); err != nil {
+	if err := ks.Put(datadir.InForceName, nil); err != nil {
 		t.Fatal(err)
 	}
 	stranger.noteInForce(c.s)
@@ -98,11 +99,11 @@ func TestPlanBackup(t *testing.T) {
 	id := func(epoch, try uint64) keystore.ShareID { return keystore.ShareID{Key: "k", Epoch: epoch, Try: try} }
 	const S, A, R, W = keystore.Staged, keystore.Active, keystore.Retired, keystore.Wiped
 	type states = map[keystore.ShareID]keystore.ShareState
-	note := func(epoch uint64, of keystore.ShareID) inForce {
-		return inForce{Epoch: epoch, Shares: []keystore.ShareID{of}}
+	note := func(epoch uint64, of keystore.ShareID) datadir.InForce {
+		return datadir.InForce{Epoch: epoch, Shares: []keystore.ShareID{of}}
 	}
 	for when, tc := range map[string]struct {
-		now  inForce
+		now  datadir.InForce
 		held states
 		want string
 	}{
@@ -113,11 +114,11 @@ func TestPlanBackup(t *testing.T) {
 		"a flip cut short":    {note(2, id(2, 1)), states{id(1, 1): A, id(2, 1): S}, "1/1 2/1"},
 		"staged":              {note(3, id(1, 1)), states{id(1, 1): R, id(2, 7): S, id(4, 1): S, id(4, 2): S}, "1/1 4/1 4/2"},
 		"not held":            {note(2, id(2, 1)), states{id(1, 1): A}, "1/1 2/1"},
-		"no note":             {inForce{}, states{id(1, 1): R, id(2, 1): A, id(3, 1): S}, "1/1 2/1 3/1"},
-		"no note, a rollback": {inForce{}, states{id(1, 1): R, id(2, 1): R}, "1/1 2/1"},
+		"no note":             {datadir.InForce{}, states{id(1, 1): R, id(2, 1): A, id(3, 1): S}, "1/1 2/1 3/1"},
+		"no note, a rollback": {datadir.InForce{}, states{id(1, 1): R, id(2, 1): R}, "1/1 2/1"},
 	} {
 		if tc.now.Epoch == 0 {
-			tc.now = newestInForce(tc.held)
+			tc.now = datadir.NewestInForce(tc.held)
 		}
 		var got []string
 		for _, x := range planBackup(tc.now, tc.held) {
@@ -135,12 +136,12 @@ func TestPlanBackup(t *testing.T) {
 func TestNoBackupOfWhatIsNotHeld(t *testing.T) {
 	d := newDeposit(t, false)
 	to, _ := cheap(t, backupPass)
-	for what, f := range map[string]inForce{
+	for what, f := range map[string]datadir.InForce{
 		"an epoch it has no share of": {Epoch: 5, Height: 9, Shares: []keystore.ShareID{{Key: sol.ID, Epoch: 5, Try: 1}}},
 		"no seat":                     {Epoch: 5, Height: 9},
 	} {
-		ks, _, err := openKeystore(d.dirs[0], []byte("p"), nil)
-		if err := errors.Join(err, ks.Put(inForceName, ledger.Marshal(f)), ks.Close()); err != nil {
+		ks, _, err := datadir.OpenKeystore(d.dirs[0], []byte("p"), nil)
+		if err := errors.Join(err, ks.Put(datadir.InForceName, ledger.Marshal(f)), ks.Close()); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := Backup(d.dirs[0], filepath.Join(t.TempDir(), "b"), []byte("p"), to); !errors.Is(err, ErrNotHeld) {

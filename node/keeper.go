@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/node/plan"
 	"github.com/coffer-network/coffer/tss"
 	"github.com/coffer-network/coffer/tss/keystore"
@@ -115,7 +116,7 @@ func (w *keeper) run(ctx context.Context) {
 	done := make(chan string, 16)
 	tick := time.NewTicker(500 * time.Millisecond)
 	defer tick.Stop()
-	active, noted := map[keystore.ShareID]bool{}, readInForce(w.keys).Epoch
+	active, noted := map[keystore.ShareID]bool{}, datadir.ReadInForce(w.keys).Epoch
 	wiper := w.newWiper()
 	for {
 		v, changed, ok := w.believed()

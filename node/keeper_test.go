@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
@@ -202,7 +203,7 @@ func TestKeeperKeepsWhatALieLetsGo(t *testing.T) {
 func TestKeeperMissesNothingOfPastEpochs(t *testing.T) {
 	c := running(t)
 	w := c.keeper(0)
-	if err := w.keys.Put(inForceName, ledger.Marshal(inForce{Epoch: 2, Height: 99})); err != nil {
+	if err := w.keys.Put(datadir.InForceName, ledger.Marshal(datadir.InForce{Epoch: 2, Height: 99})); err != nil {
 		t.Fatal(err)
 	}
 	var looks atomic.Int32

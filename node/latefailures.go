@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/node/internal/failedsets"
 	"github.com/coffer-network/coffer/node/plan"
 	"github.com/coffer-network/coffer/tss"
@@ -124,7 +125,7 @@ type FailedSet = failedsets.Set
 // SigningFailures lists the failed sets of the node in dir, which may be running. With reset it
 // also starts their counts again, and returns where the old record was put.
 func SigningFailures(dir string, reset bool) (sets []FailedSet, aside string, err error) {
-	if _, err := readIdentity(dir); err != nil {
+	if _, err := datadir.ReadIdentity(dir); err != nil {
 		return nil, "", err
 	}
 	record, err := failedsets.Open(dir)

@@ -16,19 +16,21 @@ import (
 	"sync"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/consensus"
 	"github.com/coffer-network/coffer/consensus/raftlog"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/history"
+	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/node/plan"
 	"github.com/coffer-network/coffer/tss"
 	"github.com/coffer-network/coffer/tss/keystore"
 	"github.com/coffer-network/coffer/web"
-	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
 )
 
 // Kinds of requests between members (p2p.Request).
@@ -69,7 +71,9 @@ type Node struct {
 // Open opens what a node keeps on disk and joins its peers. Run does the work;
 // Close must follow either way. A wrong passphrase is keystore.ErrPassphrase.
 func Open(cfg Config, g ledger.Genesis, passphrase []byte, log *slog.Logger) (*Node, error) {
-	return open(cfg, g, log, func() (*keystore.Keystore, ed25519.PrivateKey, error) { return openKeystore(cfg.Dir, passphrase, log) })
+	return open(cfg, g, log, func() (*keystore.Keystore, ed25519.PrivateKey, error) {
+		return datadir.OpenKeystore(cfg.Dir, passphrase, log)
+	})
 }
 
 func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keystore.Keystore, ed25519.PrivateKey, error)) (_ *Node, err error) {
@@ -207,7 +211,7 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 		Address:     raftAddress,
 		Checkpoints: cfg.Checkpoints,
 		Forwarder:   forwarder{n.peers}, Gossip: gossip{n.peers},
-		Promises: n.keys, Mark: marks{n.keys}, Room: n.room.admits,
+		Promises: n.keys, Mark: datadir.RaftMarks{Keys: n.keys}, Room: n.room.admits,
 		Sign:       func(a ledger.Approval) ledger.MemberSig { return ledger.SignApproval(n.key, a) },
 		MayApprove: n.approver.mayApprove, Arrived: n.app.arrived, Undone: n.app.undone,
 		SignSlot:      func(s consensus.Slot) ledger.MemberSig { return consensus.SignSlot(n.key, s) },
@@ -473,8 +477,3 @@ func (f forwarder) Forward(ctx context.Context, leader ledger.MemberID, request 
 type gossip struct{ h *p2p.Host }
 
 func (g gossip) Broadcast(kind uint8, body []byte) { _ = g.h.Broadcast(kind, body) } // what matters is sent again
-
-type marks struct{ k *keystore.Keystore }
-
-func (m marks) SaveRaftMark(b []byte) error   { return m.k.Put("raft-mark", b) }
-func (m marks) LastRaftMark() ([]byte, error) { return m.k.Get("raft-mark") }

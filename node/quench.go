@@ -18,6 +18,7 @@ import (
 	"github.com/coffer-network/coffer/consensus"
 	"github.com/coffer-network/coffer/consensus/raftlog"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
@@ -79,11 +80,11 @@ func openStopped(dir string, passphrase []byte) (*stoppedNode, error) {
 	if err != nil {
 		return nil, err
 	}
-	keys, key, err := openKeystore(dir, passphrase, nil)
+	keys, key, err := datadir.OpenKeystore(dir, passphrase, nil)
 	if err != nil {
 		return nil, err
 	}
-	self, err := readIdentity(dir)
+	self, err := datadir.ReadIdentity(dir)
 	return &stoppedNode{dir, g, cfg, keys, self, func(a ledger.Approval) ledger.MemberSig { return ledger.SignApproval(key, a) }}, err
 }
 
@@ -97,7 +98,7 @@ func (n *stoppedNode) ledgerAt(dir string, log consensus.Store) (consensus.Confi
 	a.log = slog.New(slog.DiscardHandler)
 	a.strikes, err = n.cfg.strikes(a.state.Cluster)
 	return consensus.Config{
-		Self: n.self, Cluster: a.state.Cluster, Dir: dir, App: a, Log: log, Promises: n.keys, Mark: marks{n.keys}, Logger: a.log,
+		Self: n.self, Cluster: a.state.Cluster, Dir: dir, App: a, Log: log, Promises: n.keys, Mark: datadir.RaftMarks{Keys: n.keys}, Logger: a.log,
 		Address: raftAddress,
 	}, a, err
 }

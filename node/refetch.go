@@ -10,6 +10,7 @@ import (
 	"github.com/coffer-network/coffer/consensus"
 	"github.com/coffer-network/coffer/consensus/raftlog"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
@@ -34,7 +35,7 @@ func refetch(dir string, passphrase []byte, force bool) (aside string, err error
 	if err != nil {
 		return "", err
 	}
-	keys, identity, err := openKeystore(dir, passphrase, nil)
+	keys, identity, err := datadir.OpenKeystore(dir, passphrase, nil)
 	if err != nil {
 		return "", err
 	}
@@ -57,7 +58,7 @@ func refetch(dir string, passphrase []byte, force bool) (aside string, err error
 
 // storeConfig describes the raft directory of a stopped node, without its store and its ledger.
 func storeConfig(dir string, g ledger.Genesis, keys *keystore.Keystore) consensus.Config {
-	return consensus.Config{Dir: filepath.Join(dir, "raft"), Cluster: g.Hash(), Promises: keys, Mark: marks{keys}}
+	return consensus.Config{Dir: filepath.Join(dir, "raft"), Cluster: g.Hash(), Promises: keys, Mark: datadir.RaftMarks{Keys: keys}}
 }
 
 // replaceLog puts the raft directory aside, and an empty one in its place that the other members fill.

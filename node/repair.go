@@ -9,6 +9,7 @@ import (
 	"github.com/coffer-network/coffer/consensus"
 	"github.com/coffer-network/coffer/consensus/raftlog"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/datadir"
 )
 
 // Repairs is what Repair found and fixed. The zero value means that nothing was wrong.
@@ -63,7 +64,7 @@ func (n *stoppedNode) neverRan() (bool, error) {
 		return false, err
 	}
 	promise, err1 := n.keys.LastPromise()
-	mark, err2 := marks{n.keys}.LastRaftMark()
+	mark, err2 := datadir.RaftMarks{Keys: n.keys}.LastRaftMark()
 	return len(promise) == 0 && len(mark) == 0, errors.Join(err1, err2)
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/coffer-network/coffer/consensus/malice"
 	"github.com/coffer-network/coffer/consensus/raftlog"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/datadir"
 )
 
 // bars writes the file by which a node refuses to start without a rules version.
@@ -47,7 +48,7 @@ func TestRepair_KeepsTheLog(t *testing.T) {
 		noError(t, n.withLog(func(log *raftlog.Store) error {
 			return errors.Join(log.SetUint64([]byte("CurrentTerm"), math.MaxUint64),
 				log.StoreLog(&malice.Entry{Index: last, Term: math.MaxUint64, Data: ledger.Marshal([][]byte{forged})}),
-				marks{n.keys}.SaveRaftMark(ledger.Marshal(map[int]uint64{1: math.MaxUint64, 2: math.MaxUint64, 3: last})))
+				datadir.RaftMarks{Keys: n.keys}.SaveRaftMark(ledger.Marshal(map[int]uint64{1: math.MaxUint64, 2: math.MaxUint64, 3: last})))
 		}))
 	})
 	for range 2 { // first the term alone, then the bar too
@@ -121,7 +122,7 @@ func TestRepair_ReplacesAMissingLog(t *testing.T) {
 	r := newRuin(t)
 	r.promises(0, r.State)
 	r.stopped(0, func(n *stoppedNode) {
-		noError(t, marks{n.keys}.SaveRaftMark(ledger.Marshal(map[int]uint64{1: math.MaxUint64, 2: 1, 3: 5})))
+		noError(t, datadir.RaftMarks{Keys: n.keys}.SaveRaftMark(ledger.Marshal(map[int]uint64{1: math.MaxUint64, 2: 1, 3: 5})))
 	})
 	if done := r.refusesUntilRepaired(0); done.Refetch == "" || done.Term != math.MaxUint64 {
 		t.Errorf("repaired %+v", done)

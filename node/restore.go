@@ -13,6 +13,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
@@ -80,7 +81,7 @@ func Restore(path string, o RestoreOptions, by ...age.Identity) (BackupHeader, e
 	}
 	// Last: a directory without it is no node, so a restore cut short is not
 	// started by mistake.
-	return h, os.WriteFile(filepath.Join(o.Dir, identityFile), []byte(h.Node.String()+"\n"), 0o600)
+	return h, os.WriteFile(filepath.Join(o.Dir, datadir.IdentityFile), []byte(h.Node.String()+"\n"), 0o600)
 }
 
 // mayRestore says whether the world allows it (spec: committee §11).
@@ -115,7 +116,7 @@ func (c *backupContent) restoreKeystore(h BackupHeader, o RestoreOptions) error 
 	if err := ks.AddJoined(c.Joined); err != nil {
 		return err
 	}
-	now := h.inForce()
+	now := h.activeShares()
 	for _, s := range c.Shares {
 		if err := ks.StageKeyShare(s); err != nil {
 			return err
@@ -131,14 +132,14 @@ func (c *backupContent) restoreKeystore(h BackupHeader, o RestoreOptions) error 
 		}
 	}
 	if h.Epoch > 0 { // what lies before it in the log is passed by
-		if err := ks.Put(inForceName, ledger.Marshal(inForce{Epoch: h.Epoch, Height: h.Height, Shares: now})); err != nil {
+		if err := ks.Put(datadir.InForceName, ledger.Marshal(datadir.InForce{Epoch: h.Epoch, Height: h.Height, Shares: now})); err != nil {
 			return err
 		}
 	}
 	if err := ks.Put("attestation-seq", binary.BigEndian.AppendUint64(nil, c.Seq)); err != nil {
 		return err
 	}
-	return ks.Put(identityName, c.Seed)
+	return ks.Put(datadir.IdentityName, c.Seed)
 }
 
 // restored knows whether this node's keystore was restored, and has no KeyShares of its own yet.

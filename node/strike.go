@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/datadir"
 )
 
 // StrikeConfig is one [[strike]] of node.toml: a command that ends every process that
@@ -74,7 +75,7 @@ func SignStrike(dir string, passphrase []byte, command string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	ks, key, err := openKeystore(dir, passphrase, nil)
+	ks, key, err := datadir.OpenKeystore(dir, passphrase, nil)
 	if err != nil {
 		return "", err
 	}

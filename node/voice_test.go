@@ -7,6 +7,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/node/plan"
 )
 
@@ -20,7 +21,7 @@ func TestSaidPricesOutliveTheProcess(t *testing.T) {
 		t.Fatal(err)
 	}
 	open := func() *voice {
-		ks, _, err := openKeystore(dir, []byte(testPassphrase), quiet)
+		ks, _, err := datadir.OpenKeystore(dir, []byte(testPassphrase), quiet)
 		if err != nil {
 			t.Fatal(err)
 		}

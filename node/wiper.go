@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
@@ -53,7 +54,7 @@ const wipeEvery = 5 * time.Second
 // They go on signing what names them.
 func planRetirements(v *ledger.State, states map[keystore.ShareID]keystore.ShareState) []keystore.ShareID {
 	inForce := planActivations(v)
-	return sharesOf(states, func(id keystore.ShareID, s keystore.ShareState) bool {
+	return datadir.SharesOf(states, func(id keystore.ShareID, s keystore.ShareState) bool {
 		return s == keystore.Active && id.Epoch < v.Epoch().Number && !slices.Contains(inForce, id)
 	})
 }
@@ -61,21 +62,9 @@ func planRetirements(v *ledger.State, states map[keystore.ShareID]keystore.Share
 // planWipes says which KeyShares nothing needs any more by v. Staged ones are
 // among them where their plan or their try was dropped.
 func planWipes(v *ledger.State, states map[keystore.ShareID]keystore.ShareState) []keystore.ShareID {
-	return sharesOf(states, func(id keystore.ShareID, s keystore.ShareState) bool {
+	return datadir.SharesOf(states, func(id keystore.ShareID, s keystore.ShareState) bool {
 		return (s == keystore.Staged || s == keystore.Retired) && v.WhyKeep(generation(id)) == ""
 	})
-}
-
-func sharesOf(states map[keystore.ShareID]keystore.ShareState, want func(keystore.ShareID, keystore.ShareState) bool) (ids []keystore.ShareID) {
-	for id, s := range states {
-		if want(id, s) {
-			ids = append(ids, id)
-		}
-	}
-	slices.SortFunc(ids, func(a, b keystore.ShareID) int {
-		return cmp.Or(cmp.Compare(a.Key, b.Key), cmp.Compare(a.Epoch, b.Epoch), cmp.Compare(a.Try, b.Try))
-	})
-	return ids
 }
 
 func generation(id keystore.ShareID) ledger.Generation {

@@ -1,0 +1,64 @@
+package datadir
+
+import (
+	"crypto/ed25519"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"runtime/debug"
+	"strings"
+
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/tss/keystore"
+)
+
+// A node's directory holds, beside node.toml and genesis.cbor:
+//
+//	identity.pub  the member id in hex, which every keystore record is bound to
+//	keystore/     the identity key, KeyShares, promises, joined sessions; encrypted
+//	raft/         the log, the heads, the snapshots
+const (
+	IdentityFile = "identity.pub"
+	IdentityName = "identity"
+)
+
+// ReadIdentity reads the member id of the node in dir, which is no secret.
+func ReadIdentity(dir string) (id ledger.MemberID, err error) {
+	text, err := os.ReadFile(filepath.Join(dir, IdentityFile))
+	if err != nil {
+		return id, fmt.Errorf("no node found in %s (create one with `coffer node init`): %w", dir, err)
+	}
+	b, err := hex.DecodeString(strings.TrimSpace(string(text)))
+	if err != nil || len(b) != ed25519.PublicKeySize {
+		return id, fmt.Errorf("%s does not contain a member id", filepath.Join(dir, IdentityFile))
+	}
+	return ledger.MemberID(b), nil
+}
+
+// OpenKeystore opens the keystore in dir and returns it with the identity key.
+func OpenKeystore(dir string, passphrase []byte, log *slog.Logger) (*keystore.Keystore, ed25519.PrivateKey, error) {
+	id, err := ReadIdentity(dir)
+	if err != nil {
+		return nil, nil, err
+	}
+	ks, err := keystore.Open(filepath.Join(dir, "keystore"), passphrase, keystore.Options{Node: id, Log: log})
+	if err != nil {
+		return nil, nil, err
+	}
+	debug.FreeOSMemory() // unwrapping took 256 MiB, once
+	seed, err := ks.Get(IdentityName)
+	if err != nil || len(seed) != ed25519.SeedSize {
+		ks.Close()
+		return nil, nil, fmt.Errorf("read identity: %w", errors.Join(err, errors.New("not in the keystore")))
+	}
+	key := ed25519.NewKeyFromSeed(seed)
+	clear(seed)
+	if !key.Public().(ed25519.PublicKey).Equal(ed25519.PublicKey(id[:])) {
+		ks.Close()
+		return nil, nil, fmt.Errorf("the identity key in the keystore does not match %s", IdentityFile)
+	}
+	return ks, key, nil
+}
