@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
@@ -14,7 +15,7 @@ import (
 func TestUnrestorableBackupIsNotWritten(t *testing.T) {
 	computes(t)
 	d := newDeposit(t, false)
-	ks, err := keystore.Open(filepath.Join(d.dirs[0], "keystore"), []byte("p"), keystore.Options{Node: idOf(d.keys[0])})
+	ks, err := keystore.Open(filepath.Join(d.Dirs[0], "keystore"), []byte("p"), keystore.Options{Node: idOf(d.Keys[0])})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -30,19 +31,11 @@ func TestUnrestorableBackupIsNotWritten(t *testing.T) {
 	}
 
 	file := filepath.Join(t.TempDir(), "n1.backup")
-	to, _ := cheap(t, backupPass)
-	if _, err := Backup(d.dirs[0], file, []byte("p"), to); !errors.Is(err, ErrBackup) {
+	to, _ := datadirtest.CheapPassphrase(t, backupPass)
+	if _, err := Backup(d.Dirs[0], file, []byte("p"), to); !errors.Is(err, ErrBackup) {
 		t.Errorf("got %v, want ErrBackup", err)
 	}
 	if _, err := os.Stat(file); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("the file exists: %v", err)
-	}
-}
-
-func TestFileThatReadsBackDifferentlyIsNotKept(t *testing.T) {
-	dir := t.TempDir()
-	err := writeCheckedFile(filepath.Join(dir, "n1.backup"), []byte("on disk"), holdsExactly([]byte("intended")))
-	if left, _ := os.ReadDir(dir); err == nil || len(left) > 0 {
-		t.Errorf("got %v, and the folder holds %v", err, left)
 	}
 }

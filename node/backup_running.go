@@ -17,6 +17,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/internal/datadir"
+	"github.com/coffer-network/coffer/node/internal/keybackup"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
@@ -73,7 +74,7 @@ func backupRunning(dir, path string, passphrase []byte, to []age.Recipient) (h B
 	}
 	sealed := filepath.Join(dir, sealedFile)
 	defer os.Remove(sealed)
-	h, header, body, err := splitBackup(sealed)
+	h, header, body, err := keybackup.Split(sealed)
 	if err != nil {
 		return h, err
 	}
@@ -81,16 +82,16 @@ func backupRunning(dir, path string, passphrase []byte, to []age.Recipient) (h B
 	if err != nil { // it is of another command
 		return h, fmt.Errorf("backup: another backup was requested at the same time, try again: %w", err)
 	}
-	plain, err := io.ReadAll(io.LimitReader(r, maxBackup))
+	plain, err := io.ReadAll(io.LimitReader(r, keybackup.MaxBytes))
 	if err != nil {
 		return h, fmt.Errorf("%w: %w", ErrBackup, err)
 	}
 	defer clear(plain)
-	out, err := packBackup(header, plain, to)
+	out, err := keybackup.Pack(header, plain, to)
 	if err != nil {
 		return h, err
 	}
-	if err := writeNewFile(path, out); err != nil {
+	if err := keybackup.WriteNewFile(path, out); err != nil {
 		return h, err
 	}
 	if err := giveOrder(ctx, dir, "/backed-up", new(struct{})); err != nil && !errors.Is(err, errOldNode) {
@@ -127,12 +128,12 @@ func (b *backups) sealTo(recipient, proof string) error {
 		return err
 	}
 	b.mu.Lock()
-	b.sealed = h.covers(ledger.Hash{}, "")
+	b.sealed = coveredBy(h, ledger.Hash{}, "")
 	b.mu.Unlock()
 	return writeFile(filepath.Join(b.cfg.Dir, sealedFile), out)
 }
 
-// seal packs the backup of a node that runs; all as sealBackup.
+// seal packs the backup of a node that runs; all as keybackup.Seal.
 func (b *backups) seal(all bool, to ...age.Recipient) (BackupHeader, []byte, error) {
 	config, err := os.ReadFile(filepath.Join(b.cfg.Dir, "node.toml"))
 	if err != nil {
@@ -142,5 +143,5 @@ func (b *backups) seal(all bool, to ...age.Recipient) (BackupHeader, []byte, err
 	if err != nil {
 		return BackupHeader{}, nil, err
 	}
-	return sealBackup(b.keys, b.key, g, config, all, to)
+	return keybackup.Seal(b.keys, b.key, g, config, all, to)
 }

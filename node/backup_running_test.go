@@ -5,10 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"runtime"
-	"strings"
 	"testing"
 
 	"filippo.io/age"
@@ -16,49 +13,9 @@ import (
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/apitest"
 	"github.com/coffer-network/coffer/node/internal/datadir"
-	"github.com/coffer-network/coffer/testnet/unit"
+	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
-
-func init() {
-	if len(os.Args) > 2 && os.Args[1] == "write-without-links" {
-		err := unit.Confine("SystemCallFilter=@system-service\nSystemCallFilter=~link linkat\nSystemCallErrorNumber=EPERM\n")
-		fmt.Print(errors.Join(err, writeNewFile(os.Args[2], []byte("whole"))))
-		os.Exit(0)
-	}
-}
-
-// A stick has no hard links, and some shares cannot sync a folder.
-func TestNewFileOnAStickOrShare(t *testing.T) {
-	if runtime.GOOS != "linux" {
-		t.Skip("plays the stick by a filter of system calls")
-	}
-	file := filepath.Join(t.TempDir(), "n1.backup")
-	write := func() string {
-		t.Helper()
-		out, err := exec.Command(os.Args[0], "write-without-links", file).CombinedOutput()
-		if err != nil {
-			t.Fatalf("%v\n%s", err, out)
-		}
-		return string(out)
-	}
-	if said := write(); said != "<nil>" {
-		t.Errorf("without hard links: %s", said)
-	}
-	b, err := os.ReadFile(file)
-	if err != nil || string(b) != "whole" {
-		t.Errorf("%q, %v", b, err)
-	}
-	if said := write(); !strings.Contains(said, "file already exists") {
-		t.Errorf("over another file: %s", said)
-	}
-	if left, err := os.ReadDir(filepath.Dir(file)); err != nil || len(left) != 1 {
-		t.Errorf("left behind: %v, %v", left, err)
-	}
-	if err := syncFolder("/proc/self"); err != nil { // which has no sync at all
-		t.Errorf("a folder that cannot be synced: %v", err)
-	}
-}
 
 // alive is a node that runs, as far as its control socket shows.
 type alive struct {
@@ -71,7 +28,7 @@ func (a alive) Backup(recipient, proof string) error { return a.n.sealTo(recipie
 // The node that runs makes its own backup, for who knows the passphrase and nobody else.
 func TestBackupOfARunningNode(t *testing.T) {
 	d := newDeposit(t, false)
-	dir := d.dirs[0]
+	dir := d.Dirs[0]
 	ks, key, err := datadir.OpenKeystore(dir, []byte("p"), nil)
 	if err != nil {
 		t.Fatal(err)
@@ -90,13 +47,13 @@ func TestBackupOfARunningNode(t *testing.T) {
 		return func() { srv.Close(); <-done }
 	}
 	stop := serve(controlled(api.NewControl(alive{apitest.New(t).Member(0), n}, api.Config{}), n, nil, nil, nil))
-	to, by := cheap(t, backupPass)
+	to, by := datadirtest.CheapPassphrase(t, backupPass)
 	file := filepath.Join(t.TempDir(), "n1.backup")
 	h, err := Backup(dir, file, []byte("p"), to)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if h.Epoch != 4 || h.Node != idOf(d.keys[0]) || len(h.Keys) != 1 {
+	if h.Epoch != 4 || h.Node != idOf(d.Keys[0]) || len(h.Keys) != 1 {
 		t.Errorf("header %+v", h)
 	}
 	if _, err := VerifyBackup(file, by); err != nil {

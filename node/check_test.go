@@ -12,15 +12,17 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/coffer-network/coffer/ledger"
 	"github.com/pelletier/go-toml/v2"
+
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
 )
 
 // What Open refuses, the check refuses before it, and the other way round.
 func TestCheckSaysWhatTheStartSays(t *testing.T) {
 	g, keys := testGenesis(testStart)
-	dir := disk(t, keys[0], "p")
-	stranger := disk(t, ed25519.NewKeyFromSeed(seedOf("stranger", 0)), "p")
+	dir := datadirtest.Dir(t, keys[0], "p")
+	stranger := datadirtest.Dir(t, ed25519.NewKeyFromSeed(seedOf("stranger", 0)), "p")
 	for name, spoil := range map[string]func(*Config, *ledger.Genesis){
 		"nothing":                        func(*Config, *ledger.Genesis) {},
 		"a listen address that is none":  func(c *Config, _ *ledger.Genesis) { c.Listen = "127.0.0.1:7105" },
@@ -78,7 +80,7 @@ func TestCredentials(t *testing.T) {
 	inURL := strings.Replace(srv.URL, "http://", "http://us:p%40ss%2F1@", 1)
 	ask := func(btc, eth ChainConfig) []Reached {
 		t.Helper()
-		c := testConfig(disk(t, keys[0], "p"))
+		c := testConfig(datadirtest.Dir(t, keys[0], "p"))
 		btc.Name, eth.Name = ledger.Bitcoin, ledger.Ethereum
 		c.Chains = []ChainConfig{btc, eth}
 		got, err := c.Reach(t.Context(), g)

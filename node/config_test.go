@@ -15,6 +15,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/datadir"
+	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
@@ -132,27 +133,6 @@ func TestConfigValidate(t *testing.T) {
 	}
 }
 
-// disk is the directory of a node whose keystore is cheap to open. It mirrors
-// what Init writes.
-func disk(t *testing.T, key ed25519.PrivateKey, passphrase string) string {
-	t.Helper()
-	dir := t.TempDir()
-	ks, err := keystore.Init(filepath.Join(dir, "keystore"), []byte(passphrase), keystore.Options{Node: idOf(key), Drawn: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := ks.Put(datadir.IdentityName, key.Seed()); err != nil {
-		t.Fatal(err)
-	}
-	if err := ks.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(filepath.Join(dir, datadir.IdentityFile), []byte(idOf(key).String()+"\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return dir
-}
-
 // A node that cannot open what it must not lose says why, and leaves nothing
 // behind: no port, no half-open store.
 func TestOpenRefusals(t *testing.T) {
@@ -227,7 +207,7 @@ func TestOpenRefusals(t *testing.T) {
 		"a peer address that is none": {spoil: func(_ *testing.T, _ string, c *Config) { c.Listen = "here" }, says: "listen"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			dir := disk(t, keys[0], testPassphrase)
+			dir := datadirtest.Dir(t, keys[0], testPassphrase)
 			c := testConfig(dir)
 			if tc.spoil != nil {
 				tc.spoil(t, dir, &c)
@@ -257,7 +237,7 @@ func TestOpenRefusals(t *testing.T) {
 	}
 	t.Run("no seat in the genesis", func(t *testing.T) {
 		key := ed25519.NewKeyFromSeed(seedOf("stranger", 0))
-		dir := disk(t, key, testPassphrase)
+		dir := datadirtest.Dir(t, key, testPassphrase)
 		if n, err := Open(testConfig(dir), g, []byte(testPassphrase), quiet); err == nil || !strings.Contains(err.Error(), "is not a member in the genesis") {
 			if n != nil {
 				n.Close()
@@ -271,7 +251,7 @@ func TestOpenRefusals(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer l.Close()
-		c := testConfig(disk(t, keys[0], testPassphrase))
+		c := testConfig(datadirtest.Dir(t, keys[0], testPassphrase))
 		c.API = l.Addr().String()
 		if _, err := Open(c, g, []byte(testPassphrase), quiet); err == nil || !strings.Contains(err.Error(), c.API) || !strings.Contains(err.Error(), "choose another") {
 			t.Errorf("a port in use: %v", err)
@@ -281,7 +261,7 @@ func TestOpenRefusals(t *testing.T) {
 
 // An identity is made once: a second Init would lose KeyShares and promises.
 func TestInitRefusesASecondTime(t *testing.T) {
-	dir := disk(t, ed25519.NewKeyFromSeed(seedOf("member", 0)), testPassphrase)
+	dir := datadirtest.Dir(t, ed25519.NewKeyFromSeed(seedOf("member", 0)), testPassphrase)
 	if _, err := Init(dir, []byte("again")); err == nil {
 		t.Error("made a second identity")
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/datadir"
+	"github.com/coffer-network/coffer/node/internal/keybackup"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
@@ -56,12 +57,8 @@ func noteCovered(ks *keystore.Keystore, name string, c covered) error {
 	return nil
 }
 
-func (h BackupHeader) covers(to ledger.Hash, file string) covered {
-	c := covered{To: to, File: file, Epoch: h.Epoch, Millis: h.Millis}
-	for _, k := range h.Keys {
-		c.Shares = append(c.Shares, k.id())
-	}
-	return c
+func coveredBy(h BackupHeader, to ledger.Hash, file string) covered {
+	return covered{To: to, File: file, Epoch: h.Epoch, Millis: h.Millis, Shares: keybackup.ShareIDs(h)}
 }
 
 // backups makes a node's own ones, and knows what they hold.
@@ -279,7 +276,7 @@ func (b *backups) coverNow(ctx context.Context, to BackupTo) error {
 	}
 	name := backupName(b.self, h.Millis)
 	err = b.aside.do(ctx, func() error {
-		return writeCheckedFile(filepath.Join(to.Folder, name), out, func(path string) error {
+		return keybackup.WriteCheckedFile(filepath.Join(to.Folder, name), out, func(path string) error {
 			_, err := VerifyBackup(path, once)
 			return err
 		})
@@ -287,7 +284,7 @@ func (b *backups) coverNow(ctx context.Context, to BackupTo) error {
 	if err != nil {
 		return err
 	}
-	c := h.covers(to.id(), name)
+	c := coveredBy(h, to.id(), name)
 	c.Asked = wanted.all()
 	b.mu.Lock()
 	b.folder = c // first: a keystore that takes no note does not fill the folder

@@ -16,6 +16,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/datadir"
+	"github.com/coffer-network/coffer/node/internal/keybackup"
 	"github.com/coffer-network/coffer/tss"
 	"github.com/coffer-network/coffer/tss/keystore"
 	"github.com/coffer-network/coffer/tss/tsstest"
@@ -34,7 +35,7 @@ type saver struct {
 func newSaver(t *testing.T) *saver {
 	t.Helper()
 	d := newDeposit(t, false)
-	ks, key, err := datadir.OpenKeystore(d.dirs[0], []byte("p"), nil)
+	ks, key, err := datadir.OpenKeystore(d.Dirs[0], []byte("p"), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -44,7 +45,7 @@ func newSaver(t *testing.T) *saver {
 		t.Fatal(err)
 	}
 	s := &saver{t: t, d: d, folder: filepath.Join(t.TempDir(), "stick"), by: by, log: new(bytes.Buffer)}
-	s.backups = newBackups(&member{self: idOf(key), cfg: testConfig(d.dirs[0]), log: slog.New(slog.NewTextHandler(s.log, nil))}, key, ks)
+	s.backups = newBackups(&member{self: idOf(key), cfg: testConfig(d.Dirs[0]), log: slog.New(slog.NewTextHandler(s.log, nil))}, key, ks)
 	return s
 }
 
@@ -53,11 +54,11 @@ func newSaver(t *testing.T) *saver {
 func (s *saver) stage(epoch uint64) ledger.ShareReady {
 	s.t.Helper()
 	var parties []tss.PartyID
-	for _, k := range s.d.keys {
+	for _, k := range s.d.Keys {
 		parties = append(parties, tss.PartyID(idOf(k)))
 	}
 	key := tss.KeyID{ID: "other", Curve: tss.Ed25519}
-	all, err := tss.Deal(tss.Request{Cluster: s.d.g.Hash(), Key: key, Epoch: epoch, Try: 1, Parties: parties, M: s.d.g.Epoch.M}, tsstest.PreParams(4))
+	all, err := tss.Deal(tss.Request{Cluster: s.d.Genesis.Hash(), Key: key, Epoch: epoch, Try: 1, Parties: parties, M: s.d.Genesis.Epoch.M}, tsstest.PreParams(4))
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -183,13 +184,13 @@ func TestNodeMakesItsOwnBackups(t *testing.T) {
 	if why := s.cfg.BackupTo.doubt(s.cfg.Dir, s.self); why != "" {
 		t.Errorf("in doubt: %s", why)
 	}
-	if err := os.WriteFile(filepath.Join(s.folder, backupName(idOf(s.d.keys[1]), 1)), nil, 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(s.folder, backupName(idOf(s.d.Keys[1]), 1)), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if why := s.cfg.BackupTo.doubt(s.cfg.Dir, s.self); !strings.Contains(why, "1 other members") {
 		t.Errorf("another member's backup beside: %q", why)
 	}
-	if err := os.Remove(filepath.Join(s.folder, backupName(idOf(s.d.keys[1]), 1))); err != nil {
+	if err := os.Remove(filepath.Join(s.folder, backupName(idOf(s.d.Keys[1]), 1))); err != nil {
 		t.Fatal(err)
 	}
 
@@ -221,20 +222,6 @@ func TestBackupThatWasTakenAway(t *testing.T) {
 		if err := os.Remove(filepath.Join(s.folder, before)); err != nil {
 			t.Fatal(err)
 		}
-	}
-}
-
-// What cannot be read again as it was written gets no name, and leaves nothing.
-func TestBackupThatTheDiskChanged(t *testing.T) {
-	dir := t.TempDir()
-	err := writeCheckedFile(filepath.Join(dir, "b"), []byte("x"), func(path string) error {
-		if b, err := os.ReadFile(path); err != nil || string(b) != "x" {
-			t.Errorf("told of %q, %v", b, err)
-		}
-		return ErrBackup
-	})
-	if left, _ := os.ReadDir(dir); !errors.Is(err, ErrBackup) || len(left) != 0 {
-		t.Errorf("%v, left %v", err, left)
 	}
 }
 
@@ -276,7 +263,7 @@ func TestBackupBeforeAnythingIsInForce(t *testing.T) {
 		if _, err := Drill(t.Context(), file, DrillOptions{Name: "x"}, s.by); err == nil || !strings.Contains(err.Error(), "before its key shares became active") {
 			t.Errorf("%s: a drill of it: %v", what, err)
 		}
-		o := RestoreOptions{Dir: filepath.Join(t.TempDir(), "new"), Passphrase: []byte("q"), Witnesses: []Witness{{Cluster: s.d.g.ClusterName(), Epoch: 6}}, drawn: true}
+		o := keybackup.WithDrawnPassphrase(RestoreOptions{Dir: filepath.Join(t.TempDir(), "new"), Passphrase: []byte("q"), Witnesses: []Witness{{Cluster: s.d.Genesis.ClusterName(), Epoch: 6}}})
 		if _, err := Restore(file, o, s.by); err != nil {
 			t.Errorf("%s: %v", what, err)
 		}

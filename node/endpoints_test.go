@@ -12,6 +12,7 @@ import (
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
 )
 
 // rentedNode shows a chain of hashes, and none where it is down.
@@ -134,7 +135,7 @@ func TestSeveralEndpoints(t *testing.T) {
 // each is told apart by host and port.
 func TestTwoEndpointsInTheFile(t *testing.T) {
 	g, keys := testGenesis(testStart)
-	c := testConfig(disk(t, keys[0], "p"))
+	c := testConfig(datadirtest.Dir(t, keys[0], "p"))
 	c.Chains = append(c.Chains, ChainConfig{Name: ledger.Ethereum, URL: "http://127.0.0.1:2/hunter2", User: "u", Password: "hunter2"})
 	if err := c.Save(); err != nil {
 		t.Fatal(err)

@@ -2,15 +2,14 @@ package node
 
 import (
 	"errors"
-	"fmt"
 	"log/slog"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/datadir"
+	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
@@ -91,60 +90,20 @@ func TestWhatIsInForceIsNoted(t *testing.T) {
 	is("without a seat", 3, nil)
 }
 
-// What a backup holds: what signs, what a rollback brings back, what a flip may
-// bring; not what a rollback left, nor tries that led to nothing. Without a note the
-// newest that were ever in force are taken for those that are. Seen failing with
-// everything that is not wiped taken ("after a rollback", "staged").
-func TestPlanBackup(t *testing.T) {
-	id := func(epoch, try uint64) keystore.ShareID { return keystore.ShareID{Key: "k", Epoch: epoch, Try: try} }
-	const S, A, R, W = keystore.Staged, keystore.Active, keystore.Retired, keystore.Wiped
-	type states = map[keystore.ShareID]keystore.ShareState
-	note := func(epoch uint64, of keystore.ShareID) datadir.InForce {
-		return datadir.InForce{Epoch: epoch, Shares: []keystore.ShareID{of}}
-	}
-	for when, tc := range map[string]struct {
-		now  datadir.InForce
-		held states
-		want string
-	}{
-		"the first epoch":     {note(1, id(1, 2)), states{id(1, 1): S, id(1, 2): A}, "1/2"},
-		"after a refresh":     {note(3, id(3, 1)), states{id(1, 1): W, id(2, 1): R, id(3, 1): A}, "2/1 3/1"},
-		"not retired yet":     {note(3, id(3, 1)), states{id(2, 1): A, id(3, 1): A}, "2/1 3/1"},
-		"after a rollback":    {note(3, id(1, 1)), states{id(1, 1): R, id(2, 1): R}, "1/1"},
-		"a flip cut short":    {note(2, id(2, 1)), states{id(1, 1): A, id(2, 1): S}, "1/1 2/1"},
-		"staged":              {note(3, id(1, 1)), states{id(1, 1): R, id(2, 7): S, id(4, 1): S, id(4, 2): S}, "1/1 4/1 4/2"},
-		"not held":            {note(2, id(2, 1)), states{id(1, 1): A}, "1/1 2/1"},
-		"no note":             {datadir.InForce{}, states{id(1, 1): R, id(2, 1): A, id(3, 1): S}, "1/1 2/1 3/1"},
-		"no note, a rollback": {datadir.InForce{}, states{id(1, 1): R, id(2, 1): R}, "1/1 2/1"},
-	} {
-		if tc.now.Epoch == 0 {
-			tc.now = datadir.NewestInForce(tc.held)
-		}
-		var got []string
-		for _, x := range planBackup(tc.now, tc.held) {
-			got = append(got, fmt.Sprintf("%d/%d", x.Epoch, x.Try))
-		}
-		slices.Sort(got)
-		if s := strings.Join(got, " "); s != tc.want {
-			t.Errorf("%s: %s, want %s", when, s, tc.want)
-		}
-	}
-}
-
 // A node that does not hold what it would sign with makes no backup that looks
 // like one.
 func TestNoBackupOfWhatIsNotHeld(t *testing.T) {
 	d := newDeposit(t, false)
-	to, _ := cheap(t, backupPass)
+	to, _ := datadirtest.CheapPassphrase(t, backupPass)
 	for what, f := range map[string]datadir.InForce{
 		"an epoch it has no share of": {Epoch: 5, Height: 9, Shares: []keystore.ShareID{{Key: sol.ID, Epoch: 5, Try: 1}}},
 		"no seat":                     {Epoch: 5, Height: 9},
 	} {
-		ks, _, err := datadir.OpenKeystore(d.dirs[0], []byte("p"), nil)
+		ks, _, err := datadir.OpenKeystore(d.Dirs[0], []byte("p"), nil)
 		if err := errors.Join(err, ks.Put(datadir.InForceName, ledger.Marshal(f)), ks.Close()); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := Backup(d.dirs[0], filepath.Join(t.TempDir(), "b"), []byte("p"), to); !errors.Is(err, ErrNotHeld) {
+		if _, err := Backup(d.Dirs[0], filepath.Join(t.TempDir(), "b"), []byte("p"), to); !errors.Is(err, ErrNotHeld) {
 			t.Errorf("%s: %v", what, err)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
 )
 
 var icpParam = ledger.ChainParam{Name: ledger.ICP, CAIP2: "icp:test", MinRate: 1, MaxRate: 1}
@@ -15,7 +16,7 @@ var icpParam = ledger.ChainParam{Name: ledger.ICP, CAIP2: "icp:test", MinRate: 1
 // is open, at the next start too, which has no ledger yet; an asset more opens its chain anew.
 func TestChainsThatVotesList(t *testing.T) {
 	g, keys := testGenesis(testStart)
-	c := testConfig(disk(t, keys[0], "p"))
+	c := testConfig(datadirtest.Dir(t, keys[0], "p"))
 	c.Chains = append(c.Chains, ChainConfig{Name: ledger.ICP, URL: "http://127.0.0.1:2"})
 	if err := c.Validate(g); err != nil {
 		t.Fatal(err)
@@ -86,7 +87,7 @@ func TestChainsThatVotesList(t *testing.T) {
 // The operator's yes waits for his endpoint, and for price venues.
 func TestReadyForAVote(t *testing.T) {
 	_, keys := testGenesis(testStart)
-	c := testConfig(disk(t, keys[0], "p"))
+	c := testConfig(datadirtest.Dir(t, keys[0], "p"))
 	n := &backend{member: member{cfg: c}}
 	if err := n.Ready(t.Context(), ledger.Addition{Chain: &icpParam}); err == nil || !strings.Contains(err.Error(), "no endpoint for chain icp") {
 		t.Error(err)

@@ -15,6 +15,7 @@ import (
 	"github.com/coffer-network/coffer/consensus/raftlog"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/history"
+	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
@@ -25,7 +26,7 @@ func TestQuench_NamedHistorySettlesAContradiction(t *testing.T) {
 	g, keys := testGenesis(testStart)
 	var dirs, files []string
 	for i, command := range []string{"one", "another"} {
-		dir := disk(t, keys[i], "p")
+		dir := datadirtest.Dir(t, keys[i], "p")
 		c := testConfig(dir)
 		if err := errors.Join(SaveGenesis(dir, g), c.Save(), os.MkdirAll(filepath.Join(dir, "raft"), 0o700)); err != nil {
 			t.Fatal(err)
@@ -95,7 +96,7 @@ func newRuin(t *testing.T) *ruin {
 	r.genesis, _ = testGenesis(testStart)
 	info, _ := r.State.Infos.Get(r.State.Epoch().Number)
 	for i, key := range r.keys {
-		r.dirs[i] = disk(t, key, "p")
+		r.dirs[i] = datadirtest.Dir(t, key, "p")
 		noError(t, SaveGenesis(r.dirs[i], r.genesis), testConfig(r.dirs[i]).Save())
 		r.stopped(i, func(n *stoppedNode) {
 			for _, k := range info.Keys {

@@ -8,13 +8,15 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
 )
 
 // A node whose log is gone or damaged says so in one line, with the command that brings it
 // back, and that command does: without a vote, and not where nothing is wrong.
 func TestRefetch(t *testing.T) {
 	g, keys := testGenesis(testStart)
-	dir := disk(t, keys[0], testPassphrase)
+	dir := datadirtest.Dir(t, keys[0], testPassphrase)
 	if err := SaveGenesis(dir, g); err != nil {
 		t.Fatal(err)
 	}

@@ -14,6 +14,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+
+	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
 )
 
 // journal is a log that is read while it is written.
@@ -40,7 +42,7 @@ func (j *journal) String() string {
 // set before the rest was checked ("wrong").
 func TestReload(t *testing.T) {
 	g, keys := testGenesis(testStart)
-	dir := disk(t, keys[0], "p")
+	dir := datadirtest.Dir(t, keys[0], "p")
 	if err := SaveGenesis(dir, g); err != nil {
 		t.Fatal(err)
 	}

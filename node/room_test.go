@@ -22,6 +22,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
 )
 
 // fakeDisk is what a room looks at in tests.
@@ -173,7 +174,7 @@ func TestFreeDisk(t *testing.T) {
 // the line in Status ("status: [no leader …").
 func TestOpenedOnAShortDisk(t *testing.T) {
 	g, keys := testGenesis(testStart)
-	dir := disk(t, keys[0], testPassphrase)
+	dir := datadirtest.Dir(t, keys[0], testPassphrase)
 	c := testConfig(dir)
 	c.Disk = DiskLimits{LowMiB: mib, FullMiB: mib} // a TiB
 	if free, err := FreeDisk(dir); err != nil || free >= mib*mib {

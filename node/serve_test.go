@@ -3,12 +3,14 @@ package node
 import (
 	"slices"
 	"testing"
+
+	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
 )
 
 // The node takes its name from the genesis, which must not look like a change of node.toml.
 func TestReloadWorksAfterARewind(t *testing.T) {
 	g, keys := testGenesis(testStart)
-	dir := disk(t, keys[0], "p")
+	dir := datadirtest.Dir(t, keys[0], "p")
 	file := testConfig(dir)
 	noError(t, SaveGenesis(dir, g), file.Save())
 	cfg, err := LoadConfig(dir)

@@ -8,13 +8,14 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/internal/datadir"
+	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
 	"github.com/coffer-network/coffer/node/plan"
 )
 
 // What was signed is on disk: another life reads it.
 func TestSaidPricesOutliveTheProcess(t *testing.T) {
 	key := ed25519.NewKeyFromSeed(seedOf("member", 0))
-	dir := disk(t, key, testPassphrase)
+	dir := datadirtest.Dir(t, key, testPassphrase)
 	quiet := slog.New(slog.DiscardHandler)
 	app, err := newApp(running(t).s.Genesis, nil)
 	if err != nil {

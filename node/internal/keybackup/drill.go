@@ -1,4 +1,4 @@
-package node
+package keybackup
 
 import (
 	"context"
@@ -124,7 +124,10 @@ func Drill(ctx context.Context, path string, o DrillOptions, by ...age.Identity)
 			res.N = max(res.N, k.N)
 		}
 	}
-	sleep(ctx, drillLinger)
+	select {
+	case <-ctx.Done():
+	case <-time.After(drillLinger):
+	}
 	return res, nil
 }
 
@@ -138,7 +141,7 @@ var ErrDrillName = errors.New("drill: this backup was already used in a drill wi
 // Another copy of the backup knows nothing of it.
 func useDrillName(path, name string) error {
 	h := sha256.Sum256([]byte(name))
-	err := writeNewFile(path+".drill-"+hex.EncodeToString(h[:8]), []byte(name+"\n"))
+	err := WriteNewFile(path+".drill-"+hex.EncodeToString(h[:8]), []byte(name+"\n"))
 	if errors.Is(err, os.ErrExist) {
 		return ErrDrillName
 	}
@@ -199,4 +202,11 @@ func (c *backupContent) drillKeystore(dir string, h BackupHeader, o DrillOptions
 		}
 	}
 	return ks, nil
+}
+
+// transport carries the frames of a drill's signing sessions.
+type transport struct{ host *p2p.Host }
+
+func (t transport) Send(ctx context.Context, to tss.PartyID, frame []byte) error {
+	return t.host.Send(ctx, p2p.ID(to), frame)
 }

@@ -1,4 +1,4 @@
-package node
+package keybackup
 
 import (
 	"bytes"
@@ -9,18 +9,19 @@ import (
 	"syscall"
 )
 
-func mayWrite(path string) error {
+// MayWrite returns an error that wraps os.ErrExist unless path is free.
+func MayWrite(path string) error {
 	if _, err := os.Lstat(path); !errors.Is(err, os.ErrNotExist) {
 		return fmt.Errorf("write %s: %w", path, os.ErrExist)
 	}
 	return nil
 }
 
-// writeNewFile writes a file with mode 0600 under another name first, so that what carries
+// WriteNewFile writes a file with mode 0600 under another name first, so that what carries
 // path is whole, and syncs it and its folder. A stick or a share may know no modes, no hard
 // links, and no way to sync a folder; the file is on it all the same.
-func writeNewFile(path string, b []byte) error {
-	return writeCheckedFile(path, b, holdsExactly(b))
+func WriteNewFile(path string, b []byte) error {
+	return WriteCheckedFile(path, b, holdsExactly(b))
 }
 
 // holdsExactly returns a check that reads a file back and compares it with want.
@@ -34,10 +35,10 @@ func holdsExactly(want []byte) func(path string) error {
 	}
 }
 
-// writeCheckedFile gives the file its name only if check, which is told where it lies until
+// WriteCheckedFile gives the file its name only if check, which is told where it lies until
 // then, finds nothing wrong.
-func writeCheckedFile(path string, b []byte, check func(path string) error) error {
-	if err := mayWrite(path); err != nil {
+func WriteCheckedFile(path string, b []byte, check func(path string) error) error {
+	if err := MayWrite(path); err != nil {
 		return err
 	}
 	f, err := os.CreateTemp(filepath.Dir(path), ".backup-*") // mode 0600

@@ -1,11 +1,10 @@
-package node
+package keybackup
 
 import (
 	"context"
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"net"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -14,21 +13,12 @@ import (
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/datadir"
+	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
 	"github.com/coffer-network/coffer/node/p2p"
+	"github.com/coffer-network/coffer/node/plan/plantest"
 	"github.com/coffer-network/coffer/tss"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
-
-// freeAddr is a loopback multiaddr nobody listens at.
-func freeAddr(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return fmt.Sprintf("/ip4/127.0.0.1/tcp/%d", l.Addr().(*net.TCPAddr).Port)
-}
 
 // Three of four operators prove from their backups alone, over the network, that
 // they could sign; two are too few, and whoever has another name for the drill is
@@ -36,13 +26,13 @@ func freeAddr(t *testing.T) string {
 // another name, when the name was not signed.
 func TestDrill(t *testing.T) {
 	computes(t)
-	d := newDeposit(t, false)
-	to, by := cheap(t, backupPass)
+	d := datadirtest.NewOperators(t, false)
+	to, by := datadirtest.CheapPassphrase(t, backupPass)
 	var files, addrs []string
 	for i := range 3 {
 		files = append(files, filepath.Join(t.TempDir(), "b"))
-		addrs = append(addrs, freeAddr(t))
-		if _, err := Backup(d.dirs[i], files[i], []byte("p"), to); err != nil {
+		addrs = append(addrs, datadirtest.FreeAddr(t))
+		if _, err := writeBackup(d.Dirs[i], files[i], []byte("p"), to); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -55,7 +45,7 @@ func TestDrill(t *testing.T) {
 				o := DrillOptions{Listen: addrs[i], Name: names[i], Wait: wait, Log: quietLog}
 				for j := range names {
 					if j != i {
-						o.Peers = append(o.Peers, p2p.Peer{ID: p2p.ID(idOf(d.keys[j])), Addr: addrs[j], Role: p2p.Member})
+						o.Peers = append(o.Peers, p2p.Peer{ID: p2p.ID(plantest.IDOf(d.Keys[j])), Addr: addrs[j], Role: p2p.Member})
 					}
 				}
 				results[i], errs[i] = Drill(context.Background(), files[i], o, by)
@@ -80,10 +70,10 @@ func TestDrill(t *testing.T) {
 			t.Fatal(r, err)
 		}
 		sig := tss.Signature{R: [32]byte(b[:32]), S: [32]byte(b[32:])}
-		if err := tss.Verify(tss.Ed25519, d.pub, [32]byte{}, drilled(d.g.Hash(), sol.ID, 4, "may"), sig); err != nil {
+		if err := tss.Verify(tss.Ed25519, d.Pub, [32]byte{}, drilled(d.Genesis.Hash(), datadirtest.Ed25519Key.ID, 4, "may"), sig); err != nil {
 			t.Error(err)
 		}
-		if !ledger.VerifyKey(ledger.CurveEd25519, d.pub, ledger.DrillMessage(d.g.Hash(), sol.ID, 4, "may"), b) {
+		if !ledger.VerifyKey(ledger.CurveEd25519, d.Pub, ledger.DrillMessage(d.Genesis.Hash(), datadirtest.Ed25519Key.ID, 4, "may"), b) {
 			t.Error("the ledger would not take what the drill signed")
 		}
 	}
@@ -106,61 +96,6 @@ func TestDrill(t *testing.T) {
 	}
 }
 
-// refresh has all four operators deal the key anew for epoch 5. Each keystore is
-// left as its ledger had it then: in that epoch, or 4, or 6, which is a rollback to
-// the key shares of 4.
-func (d deposit) refresh(t *testing.T, epochs ...uint64) {
-	t.Helper()
-	var parties []tss.PartyID
-	var stores []*keystore.Keystore
-	var signers []*tss.Signer
-	net := tss.NewLoopback()
-	for i, key := range d.keys {
-		ks, _, err := datadir.OpenKeystore(d.dirs[i], []byte("p"), nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer ks.Close()
-		id := tss.PartyID(idOf(key))
-		s, err := tss.New(tss.Config{Identity: key, Cluster: d.g.Hash(), Keystore: ks, Transport: net.Node(id), JoinWait: 20 * time.Second, SilenceMin: 30 * time.Second})
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer s.Close()
-		net.Attach(id, s)
-		parties, stores, signers = append(parties, id), append(stores, ks), append(signers, s)
-	}
-	r := tss.Request{
-		Cluster: d.g.Hash(), Kind: tss.Reshare, Key: sol, Epoch: 5, Try: 1, Batch: 2, Parties: parties, M: 3,
-		From: tss.Generation{Epoch: 4, Try: 1, M: 3, Pub: d.pub, Holders: parties[:3]},
-	}
-	r.Session = tss.SessionName(r)
-	var wg sync.WaitGroup
-	for i, s := range signers {
-		wg.Go(func() {
-			if _, err := s.Reshare(context.Background(), r); err != nil {
-				t.Errorf("operator %d: %v", i, err)
-			}
-		})
-	}
-	wg.Wait()
-	older, newer := keystore.ShareID{Key: sol.ID, Epoch: 4, Try: 1}, keystore.ShareID{Key: sol.ID, Epoch: 5, Try: 1}
-	for i, ks := range stores {
-		f := datadir.InForce{Epoch: epochs[i], Height: 100 * epochs[i], Shares: []keystore.ShareID{older}}
-		err := ks.Put(datadir.InForceName, ledger.Marshal(f))
-		switch f.Epoch {
-		case 5:
-			f.Shares = []keystore.ShareID{newer}
-			err = errors.Join(ks.Activate(newer), ks.Retire(older), ks.Put(datadir.InForceName, ledger.Marshal(f)))
-		case 6:
-			err = errors.Join(err, ks.Activate(newer), ks.Retire(older), ks.Retire(newer))
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-}
-
 // After a rollback operators prove what the cluster signs with, the older key shares,
 // whatever else their backups hold, and a seat is restored to those; who has a backup
 // of the epoch that was left holds up the drill and is told the epochs. Seen failing
@@ -168,13 +103,13 @@ func (d deposit) refresh(t *testing.T, epochs ...uint64) {
 // Drill ("active key shares of epoch 5") and by Restore ("epoch 4 is retired").
 func TestDrillAfterRollback(t *testing.T) {
 	computes(t)
-	d := newDeposit(t, false)
-	d.refresh(t, 6, 6, 5, 4) // the third and the fourth were stopped before it
-	to, by := cheap(t, backupPass)
+	d := datadirtest.NewOperators(t, false)
+	d.Refresh(t, 6, 6, 5, 4) // the third and the fourth were stopped before it
+	to, by := datadirtest.CheapPassphrase(t, backupPass)
 	files, addrs := make([]string, 4), make([]string, 4)
 	for i, want := range []string{"6 since 600: 4 ", "6 since 600: 4 ", "5 since 500: (4) 5 ", "4 since 400: 4 (5) "} {
-		files[i], addrs[i] = filepath.Join(t.TempDir(), "b"), freeAddr(t)
-		h, err := Backup(d.dirs[i], files[i], []byte("p"), to)
+		files[i], addrs[i] = filepath.Join(t.TempDir(), "b"), datadirtest.FreeAddr(t)
+		h, err := writeBackup(d.Dirs[i], files[i], []byte("p"), to)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -197,7 +132,7 @@ func TestDrillAfterRollback(t *testing.T) {
 			o := DrillOptions{Listen: addrs[i], Name: name, Wait: wait, Log: quietLog}
 			for _, j := range who {
 				if j != i {
-					o.Peers = append(o.Peers, p2p.Peer{ID: p2p.ID(idOf(d.keys[j])), Addr: addrs[j], Role: p2p.Member})
+					o.Peers = append(o.Peers, p2p.Peer{ID: p2p.ID(plantest.IDOf(d.Keys[j])), Addr: addrs[j], Role: p2p.Member})
 				}
 			}
 			wg.Go(func() { results[x], errs[x] = Drill(context.Background(), files[i], o, by) })
@@ -214,7 +149,7 @@ func TestDrillAfterRollback(t *testing.T) {
 		if err != nil || r.N != 4 || len(r.Keys) != 1 || r.Keys[0].Epoch != 4 {
 			t.Fatalf("signed with epoch %d: %+v %v", r.Keys[0].Epoch, r, err)
 		}
-		if !ledger.VerifyKey(ledger.CurveEd25519, d.pub, ledger.DrillMessage(d.g.Hash(), sol.ID, 4, "may"), b) {
+		if !ledger.VerifyKey(ledger.CurveEd25519, d.Pub, ledger.DrillMessage(d.Genesis.Hash(), datadirtest.Ed25519Key.ID, 4, "may"), b) {
 			t.Error("the ledger would not take what the drill signed")
 		}
 	}
@@ -222,7 +157,7 @@ func TestDrillAfterRollback(t *testing.T) {
 		t.Errorf("one of them before the rollback: %v", err)
 	}
 
-	o := RestoreOptions{Dir: filepath.Join(t.TempDir(), "new"), Passphrase: []byte("q"), Witnesses: []Witness{{From: "n2", Cluster: d.g.ClusterName(), Epoch: 5}}, drawn: true}
+	o := RestoreOptions{Dir: filepath.Join(t.TempDir(), "new"), Passphrase: []byte("q"), Witnesses: []Witness{{From: "n2", Cluster: d.Genesis.ClusterName(), Epoch: 5}}, drawn: true}
 	if _, err := Restore(files[3], o, by); err != nil {
 		t.Fatal(err)
 	}

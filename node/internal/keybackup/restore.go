@@ -1,4 +1,4 @@
-package node
+package keybackup
 
 import (
 	"encoding/binary"
@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"sync"
 	"time"
 
 	"filippo.io/age"
@@ -35,6 +34,13 @@ type RestoreOptions struct {
 	Alone     bool
 
 	drawn bool // as a keystore has it
+}
+
+// WithDrawnPassphrase returns o for a passphrase that a program drew at random, which is not
+// stretched. It is a function so that it does not become part of the API of package node.
+func WithDrawnPassphrase(o RestoreOptions) RestoreOptions {
+	o.drawn = true
+	return o
 }
 
 var (
@@ -73,7 +79,7 @@ func Restore(path string, o RestoreOptions, by ...age.Identity) (BackupHeader, e
 	if err := c.restoreKeystore(h, o); err != nil {
 		return h, fmt.Errorf("restore: %w", err)
 	}
-	if err := SaveGenesis(o.Dir, g); err != nil {
+	if err := datadir.SaveGenesis(o.Dir, g); err != nil {
 		return h, fmt.Errorf("restore: %w", err)
 	}
 	if err := os.WriteFile(filepath.Join(o.Dir, "node.toml"), c.Config, 0o600); err != nil {
@@ -140,77 +146,4 @@ func (c *backupContent) restoreKeystore(h BackupHeader, o RestoreOptions) error 
 		return err
 	}
 	return ks.Put(datadir.IdentityName, c.Seed)
-}
-
-// restored knows whether this node's keystore was restored, and has no KeyShares of its own yet.
-type restored struct {
-	*member
-	keys *keystore.Keystore
-
-	mu    sync.Mutex
-	why   string // "": it was not, or has them
-	began bool   // by a Quench: it only signs nothing with KeyShares of the backup
-}
-
-func newRestored(m *member, keys *keystore.Keystore) (*restored, error) {
-	r := &restored{member: m, keys: keys}
-	return r, r.load()
-}
-
-// learner reports whether this node neither signs, approves nor votes; why is for people. If
-// nobody knows, it is one.
-func (r *restored) learner() (is bool, why string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.why != "" && !r.began, r.why
-}
-
-// marked: the keystore was restored, and no KeyShares made here are in force yet.
-func (r *restored) marked() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.why != ""
-}
-
-func (r *restored) beginAnew() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.began = true
-}
-
-var errLearner = errors.New("this node was restored from a backup and does not approve or vote until the next resharing")
-
-// load reads the keystore's mark.
-func (r *restored) load() error {
-	mark, marked, err := r.keys.Restored()
-	if err != nil {
-		return fmt.Errorf("read the keystore's restore marker: %w", err)
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.why = ""
-	if marked {
-		r.why = fmt.Sprintf("this node was restored from a backup of epoch %d on %s and does not sign, approve or vote until the next resharing (coffer vote refresh)",
-			mark.Epoch, time.UnixMilli(int64(mark.Millis)).UTC().Format(time.DateOnly))
-	}
-	return nil
-}
-
-// end asks the keystore whether the epoch in force has KeyShares made here, and if so
-// this node is a full member again.
-func (r *restored) end(v *ledger.State) {
-	if !r.marked() {
-		return
-	}
-	if err := r.keys.EndRestored(planActivations(v)); err != nil {
-		r.log.Debug("restored node is still waiting for new key shares", "why", err)
-		return
-	}
-	if err := r.load(); err != nil {
-		r.log.Error("cannot read the keystore's restore marker", "err", err)
-		return
-	}
-	if !r.marked() {
-		r.log.Info("restored node has new active key shares and is a full member again")
-	}
 }

@@ -1,0 +1,128 @@
+package keybackup
+
+import (
+	"crypto/ed25519"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"filippo.io/age"
+
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/datadir"
+	"github.com/coffer-network/coffer/tss/keystore"
+)
+
+// Seal packs what the keystore holds. With all, a KeyShare in force that is not there
+// is an error; without, the backup is of those that are, so that a member that lost one can
+// still be dealt another.
+func Seal(ks *keystore.Keystore, key ed25519.PrivateKey, g ledger.Genesis, config []byte, all bool, to []age.Recipient) (h BackupHeader, out []byte, err error) {
+	c := backupContent{Seed: key.Seed(), Genesis: ledger.Marshal(g), Config: config}
+	defer c.wipe()
+	h = BackupHeader{Cluster: g.Hash(), Name: g.ClusterName(), Node: ledger.MemberID(key.Public().(ed25519.PublicKey)), Millis: uint64(time.Now().UnixMilli())}
+	states, err := ks.ShareStates()
+	if err != nil {
+		return h, nil, fmt.Errorf("backup: %w", err)
+	}
+	now := datadir.ReadInForce(ks)
+	if now.Epoch == 0 {
+		now = datadir.NewestInForce(states)
+	}
+	h.Epoch, h.Height = now.Epoch, now.Height
+	if err := c.take(ks, &h, now, states, all); err != nil {
+		return h, nil, err
+	}
+	if c.Joined, err = ks.JoinedLines(); err != nil {
+		return h, nil, fmt.Errorf("backup: %w", err)
+	}
+	if b, err := ks.Get("attestation-seq"); err != nil {
+		return h, nil, fmt.Errorf("backup: %w", err)
+	} else if len(b) == 8 {
+		c.Seq = binary.BigEndian.Uint64(b)
+	}
+	header := ledger.Marshal(h)
+	c.Header = sha256.Sum256(header)
+	plain := ledger.Marshal(c)
+	defer clear(plain)
+	// Only the recipients can decrypt the file, so the content is checked before it is encrypted.
+	read, err := decodeBackup(h, header, plain)
+	if err != nil {
+		return h, nil, fmt.Errorf("backup: the content failed the restore check: %w", err)
+	}
+	read.wipe()
+	out, err = Pack(header, plain, to)
+	return h, out, err
+}
+
+// take reads the KeyShares that belong into the backup, and names them in its header. Of a
+// keystore that was restored it takes what was made there since: its joined set has a gap,
+// which is of the others, and a backup of a backup would hide that.
+func (c *backupContent) take(ks *keystore.Keystore, h *BackupHeader, now datadir.InForce, states map[keystore.ShareID]keystore.ShareState, all bool) error {
+	_, restored, err := ks.Restored()
+	if err != nil {
+		return fmt.Errorf("backup: %w", err)
+	}
+	signing := false
+	for _, id := range planBackup(now, states) {
+		old, err := ks.CameFromBackup(id)
+		if err != nil {
+			return fmt.Errorf("backup: %w", err)
+		}
+		if restored && old {
+			continue
+		}
+		signs := slices.Contains(now.Shares, id)
+		s, _, err := ks.KeyShare(id)
+		switch {
+		case err == nil:
+			k := backupKey(s)
+			k.InForce = signs
+			signing = signing || signs
+			c.Shares, h.Keys = append(c.Shares, s), append(h.Keys, k)
+		case signs && all:
+			return fmt.Errorf("%w: %w", ErrNotHeld, err)
+		}
+	}
+	if !signing { // those of an earlier epoch alone would pass for a backup
+		for i := len(c.Shares) - 1; i >= 0; i-- {
+			if c.Shares[i].ID.Epoch <= h.Epoch {
+				c.Shares[i].Wipe()
+				c.Shares, h.Keys = slices.Delete(c.Shares, i, i+1), slices.Delete(h.Keys, i, i+1)
+			}
+		}
+	}
+	switch {
+	case signing || stagedOnly(h.Epoch, c.ids()):
+		return nil
+	case restored:
+		return errors.New("backup: this keystore was restored and has no new key shares yet; keep the backup that it was restored from")
+	}
+	return fmt.Errorf("%w (epoch %d)", ErrNotHeld, now.Epoch)
+}
+
+// planBackup picks what a seat that comes back may need: the KeyShares in force;
+// of each key the newest before them, which a rollback puts in force again; and
+// those that are staged for an epoch to come. One that a rollback left is none of
+// these: nothing leads back to it, and m copies of it sign for the same addresses.
+func planBackup(now datadir.InForce, states map[keystore.ShareID]keystore.ShareState) []keystore.ShareID {
+	before := map[string]keystore.ShareID{}
+	for _, id := range now.Shares {
+		for _, x := range datadir.EverInForce(states) {
+			if x.Key == id.Key && x.Epoch < id.Epoch {
+				before[id.Key] = x
+			}
+		}
+	}
+	ids := datadir.SharesOf(states, func(id keystore.ShareID, s keystore.ShareState) bool {
+		return slices.Contains(now.Shares, id) || before[id.Key] == id || s == keystore.Staged && id.Epoch > now.Epoch
+	})
+	for _, id := range now.Shares {
+		if _, held := states[id]; !held {
+			ids = append(ids, id) // and whoever reads it says that it is not there
+		}
+	}
+	return ids
+}
