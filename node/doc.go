@@ -27,6 +27,7 @@
 // others through small interfaces. The type member holds what all workers share, and the type
 // backend answers the calls of package api.
 //
-// The package also implements the operator's tools, such as [Backup], [Restore] and [Drill].
-// DESIGN.md describes the design.
+// The package also exports the operator's tools, such as [Backup], [Restore], [Drill] and [Repair].
+// Most are implemented in internal/keybackup and internal/recovery. DESIGN.md describes the
+// design.
 package node

@@ -26,6 +26,7 @@ import (
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/history"
 	"github.com/coffer-network/coffer/node/internal/datadir"
+	"github.com/coffer-network/coffer/node/internal/recovery"
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/node/plan"
 	"github.com/coffer-network/coffer/tss"
@@ -93,7 +94,7 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 	}
 	defer func() {
 		if err != nil {
-			err = cfg.wayBack(err)
+			err = recovery.WithRemedy(err, cfg.Dir)
 			n.Close()
 		}
 	}()
@@ -193,7 +194,7 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 	if n.raft, err = raftlog.Open(filepath.Join(cfg.Dir, "raft", "log")); err != nil {
 		return nil, err
 	}
-	if began, err := quenched(n.keys, n.raft); err != nil {
+	if began, err := recovery.Quenched(n.keys, n.raft); err != nil {
 		return nil, err
 	} else if began {
 		n.restored.beginAnew()
@@ -359,7 +360,7 @@ func (n *Node) Run(ctx context.Context) error {
 	select {
 	case <-ctx.Done():
 	case <-n.cons.Done():
-		err = n.config().wayBack(n.cons.Err())
+		err = recovery.WithRemedy(n.cons.Err(), n.config().Dir)
 	}
 	stop, done := context.WithTimeout(context.Background(), 5*time.Second)
 	defer done()
@@ -462,6 +463,14 @@ type transport struct{ h *p2p.Host }
 
 func (t transport) Send(ctx context.Context, to tss.PartyID, frame []byte) error {
 	return t.h.Send(ctx, p2p.ID(to), frame)
+}
+
+func raftAddress(m ledger.MemberID) string {
+	a, err := p2p.RaftAddress(p2p.ID(m))
+	if err != nil {
+		return ""
+	}
+	return string(a)
 }
 
 type forwarder struct{ h *p2p.Host }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/recovery"
 )
 
 // The files were written, the nodes ran again, and the operators then pass the old files.
@@ -66,9 +67,9 @@ func TestQuench_InterruptedBeginIsCompleted(t *testing.T) {
 		if i == 0 {
 			noError(t, os.Rename(at+".before-1", at))
 		}
-		r.stopped(i, func(n *stoppedNode) {
-			note, err := readQuenchNote(n.keys)
-			noError(t, err, n.keys.Put(quenchName, ledger.Marshal(quenchNote{Signed: note.Signed})))
+		r.stopped(i, func(n *recovery.StoppedNode) {
+			note, err := recovery.ReadQuenchNote(n.Keys)
+			noError(t, err, n.Keys.Put(recovery.QuenchName, ledger.Marshal(recovery.QuenchNote{Signed: note.Signed})))
 		})
 		if err := r.start(i); err == nil || !strings.Contains(err.Error(), "coffer node disaster-recovery") {
 			t.Errorf("seat %d before the step is repeated: %v", i, err)

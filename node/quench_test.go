@@ -16,6 +16,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/history"
 	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
+	"github.com/coffer-network/coffer/node/internal/recovery"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
@@ -98,21 +99,21 @@ func newRuin(t *testing.T) *ruin {
 	for i, key := range r.keys {
 		r.dirs[i] = datadirtest.Dir(t, key, "p")
 		noError(t, SaveGenesis(r.dirs[i], r.genesis), testConfig(r.dirs[i]).Save())
-		r.stopped(i, func(n *stoppedNode) {
+		r.stopped(i, func(n *recovery.StoppedNode) {
 			for _, k := range info.Keys {
 				id := keystore.ShareID{Key: k.Key, Epoch: k.Epoch, Try: k.Try}
-				noError(t, n.keys.StageKeyShare(keystore.KeyShare{ID: id, Curve: "test", M: 3, Pub: []byte{1}, Secret: []byte{1}}))
+				noError(t, n.Keys.StageKeyShare(keystore.KeyShare{ID: id, Curve: "test", M: 3, Pub: []byte{1}, Secret: []byte{1}}))
 			}
 		})
 	}
 	return r
 }
 
-func (r *ruin) stopped(i int, f func(*stoppedNode)) {
+func (r *ruin) stopped(i int, f func(*recovery.StoppedNode)) {
 	r.t.Helper()
 	n, err := openStopped(r.dirs[i], []byte("p"))
 	noError(r.t, err)
-	defer n.keys.Close()
+	defer n.Keys.Close()
 	f(n)
 }
 
@@ -129,9 +130,9 @@ func (r *ruin) holds(i int, after uint64, commands ...[]byte) {
 }
 
 func (r *ruin) promises(i int, s *ledger.State) {
-	r.stopped(i, func(n *stoppedNode) {
+	r.stopped(i, func(n *recovery.StoppedNode) {
 		p := consensus.Promise{Epoch: s.Epoch().Number, Height: s.Height, Head: s.Head, Term: 1, Index: s.Height}
-		noError(r.t, n.keys.SavePromise(ledger.Marshal(p)))
+		noError(r.t, n.Keys.SavePromise(ledger.Marshal(p)))
 	})
 }
 

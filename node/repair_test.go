@@ -16,6 +16,7 @@ import (
 	"github.com/coffer-network/coffer/consensus/raftlog"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/datadir"
+	"github.com/coffer-network/coffer/node/internal/recovery"
 )
 
 // bars writes the file by which a node refuses to start without a rules version.
@@ -44,12 +45,13 @@ func TestRepair_KeepsTheLog(t *testing.T) {
 	r.forks(0)
 	last := r.State.Height + 1
 	forged := ledger.Marshal(ledger.Command{Rules: &ledger.RulesDecision{Change: ledger.RulesChange{From: 3, To: 99, Text: "forged"}}})
-	r.stopped(0, func(n *stoppedNode) {
-		noError(t, n.withLog(func(log *raftlog.Store) error {
-			return errors.Join(log.SetUint64([]byte("CurrentTerm"), math.MaxUint64),
-				log.StoreLog(&malice.Entry{Index: last, Term: math.MaxUint64, Data: ledger.Marshal([][]byte{forged})}),
-				datadir.RaftMarks{Keys: n.keys}.SaveRaftMark(ledger.Marshal(map[int]uint64{1: math.MaxUint64, 2: math.MaxUint64, 3: last})))
-		}))
+	r.stopped(0, func(n *recovery.StoppedNode) {
+		log, err := raftlog.Open(filepath.Join(r.dirs[0], "raft", "log"))
+		noError(t, err)
+		noError(t, log.SetUint64([]byte("CurrentTerm"), math.MaxUint64),
+			log.StoreLog(&malice.Entry{Index: last, Term: math.MaxUint64, Data: ledger.Marshal([][]byte{forged})}),
+			datadir.RaftMarks{Keys: n.Keys}.SaveRaftMark(ledger.Marshal(map[int]uint64{1: math.MaxUint64, 2: math.MaxUint64, 3: last})),
+			log.Close())
 	})
 	for range 2 { // first the term alone, then the bar too
 		if _, err := Refetch(r.dirs[0], []byte("p")); err == nil || !strings.Contains(err.Error(), "coffer node repair") {
@@ -60,7 +62,7 @@ func TestRepair_KeepsTheLog(t *testing.T) {
 	if done := r.refusesUntilRepaired(0); done != (Repairs{Rules: 99, Term: math.MaxUint64}) {
 		t.Errorf("repaired %+v", done)
 	}
-	h, err := readHistory(r.files(0)[0])
+	h, err := recovery.ReadHistory(r.files(0)[0])
 	if err != nil || h.Index != last || h.Promise.Head != r.State.Head {
 		t.Errorf("the node holds %+v, %v", h.Holding, err)
 	}
@@ -112,7 +114,7 @@ func TestRepair_ReplacesALogAtAFalseIndex(t *testing.T) {
 	_, err = ForceRefetch(r.dirs[1], []byte("p"))
 	noError(t, err, r.start(1))
 	for _, file := range r.files(0, 1) {
-		if h, err := readHistory(file); err != nil || h.Snapshot != nil || h.Promise.Head != r.State.Head || h.Promise.Index != 0 {
+		if h, err := recovery.ReadHistory(file); err != nil || h.Snapshot != nil || h.Promise.Head != r.State.Head || h.Promise.Index != 0 {
 			t.Errorf("the node holds %+v, %v", h.Holding, err)
 		}
 	}
@@ -121,8 +123,8 @@ func TestRepair_ReplacesALogAtAFalseIndex(t *testing.T) {
 func TestRepair_ReplacesAMissingLog(t *testing.T) {
 	r := newRuin(t)
 	r.promises(0, r.State)
-	r.stopped(0, func(n *stoppedNode) {
-		noError(t, datadir.RaftMarks{Keys: n.keys}.SaveRaftMark(ledger.Marshal(map[int]uint64{1: math.MaxUint64, 2: 1, 3: 5})))
+	r.stopped(0, func(n *recovery.StoppedNode) {
+		noError(t, datadir.RaftMarks{Keys: n.Keys}.SaveRaftMark(ledger.Marshal(map[int]uint64{1: math.MaxUint64, 2: 1, 3: 5})))
 	})
 	if done := r.refusesUntilRepaired(0); done.Refetch == "" || done.Term != math.MaxUint64 {
 		t.Errorf("repaired %+v", done)

@@ -3,7 +3,6 @@ package node
 import (
 	"bytes"
 	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/datadir"
+	"github.com/coffer-network/coffer/node/internal/recovery"
 )
 
 // StrikeConfig is one [[strike]] of node.toml: a command that ends every process that
@@ -53,7 +53,7 @@ func (c Config) strikes(cluster ledger.Hash) ([]signedStrike, error) {
 		}
 		s := signedStrike{Strike: st}
 		for _, text := range x.Signatures {
-			m, err := parseMemberSig(text)
+			m, err := recovery.ParseMemberSig(text)
 			if err != nil {
 				return nil, fmt.Errorf("strike %s: %w", x.Command, err)
 			}
@@ -82,25 +82,10 @@ func SignStrike(dir string, passphrase []byte, command string) (string, error) {
 	defer ks.Close()
 	s := st.Sign(key)
 	clear(key)
-	return formatMemberSig(s), nil
+	return recovery.FormatMemberSig(s), nil
 }
 
 // What operators hand each other: MEMBER:SIGNATURE, in hex.
-
-func formatMemberSig(s ledger.MemberSig) string {
-	return s.Member.String() + ":" + hex.EncodeToString(s.Sig[:])
-}
-
-func parseMemberSig(text string) (m ledger.MemberSig, err error) {
-	member, sig, _ := strings.Cut(strings.TrimSpace(text), ":")
-	err = m.Member.UnmarshalText([]byte(member))
-	b, err1 := hex.DecodeString(sig)
-	if err != nil || err1 != nil || len(b) != len(m.Sig) {
-		return m, fmt.Errorf("signature %q must have the form MEMBER:SIGNATURE, both in hex", text)
-	}
-	m.Sig = [64]byte(b)
-	return m, nil
-}
 
 // struck reports whether a command is not to be executed. One whose signatures do not
 // suffice is executed, and said to be.

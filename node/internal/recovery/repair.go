@@ -1,4 +1,4 @@
-package node
+package recovery
 
 import (
 	"errors"
@@ -20,20 +20,16 @@ type Repairs struct {
 	Aside   string // where the old log was put, if there was one
 }
 
-// Repair finds out why the stopped node in dir cannot take part in consensus, and fixes it. The
+// Repair finds out why the stopped node cannot take part in consensus, and fixes it. The
 // node keeps its log unless that is lost, damaged or at a false position. It always keeps its
 // promise. An interrupted repair is completed by the next one.
-func Repair(dir string, passphrase []byte) (r Repairs, err error) {
-	n, err := openStopped(dir, passphrase)
-	if err != nil {
-		return r, err
-	}
-	defer n.keys.Close()
+func Repair(n *StoppedNode) (r Repairs, err error) {
+	defer n.Keys.Close()
 	if unused, err := n.neverRan(); unused || err != nil {
 		return r, err
 	}
 	failure := n.withLog(func(log *raftlog.Store) error {
-		cfg, _, err := n.ledgerAt(filepath.Join(dir, "raft"), log)
+		cfg, _, err := n.ledgerAt(filepath.Join(n.dir, "raft"), log)
 		if err != nil {
 			return err
 		}
@@ -45,7 +41,7 @@ func Repair(dir string, passphrase []byte) (r Repairs, err error) {
 	if _, old := errors.AsType[*ledger.RulesError](failure); old {
 		return r, failure
 	}
-	cfg := storeConfig(dir, n.genesis, n.keys)
+	cfg := storeConfig(n.dir, n.cfg.Genesis, n.Keys)
 	loss, err := logLoss(cfg)
 	switch {
 	case loss == nil && failure != nil:
@@ -59,17 +55,17 @@ func Repair(dir string, passphrase []byte) (r Repairs, err error) {
 
 // neverRan reports whether the node has no raft directory, and its keystore has seen none. Such a
 // node has lost nothing, and must not be kept from voting.
-func (n *stoppedNode) neverRan() (bool, error) {
+func (n *StoppedNode) neverRan() (bool, error) {
 	if _, err := os.Stat(filepath.Join(n.dir, "raft")); !errors.Is(err, os.ErrNotExist) {
 		return false, err
 	}
-	promise, err1 := n.keys.LastPromise()
-	mark, err2 := datadir.RaftMarks{Keys: n.keys}.LastRaftMark()
+	promise, err1 := n.Keys.LastPromise()
+	mark, err2 := datadir.RaftMarks{Keys: n.Keys}.LastRaftMark()
 	return len(promise) == 0 && len(mark) == 0, errors.Join(err1, err2)
 }
 
 // withLog calls f with the node's raft store, if it has one.
-func (n *stoppedNode) withLog(f func(*raftlog.Store) error) error {
+func (n *StoppedNode) withLog(f func(*raftlog.Store) error) error {
 	path := filepath.Join(n.dir, "raft", "log")
 	if _, err := os.Stat(path); err != nil {
 		return err

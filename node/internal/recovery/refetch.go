@@ -1,4 +1,4 @@
-package node
+package recovery
 
 import (
 	"errors"
@@ -17,21 +17,10 @@ import (
 // ErrLogWhole: nothing is wrong with the log that is to be fetched again.
 var ErrLogWhole = errors.New("this node's log is intact: start the node")
 
-// Refetch has the node in dir fetch its log again from the other members, at its next start, and
-// returns where what is left of the present one was put: it may be deleted once the node has
-// caught up. The keystore must be whole; no vote is needed. A running node's is refused.
-func Refetch(dir string, passphrase []byte) (aside string, err error) {
-	return refetch(dir, passphrase, false)
-}
-
-// ForceRefetch is Refetch for a log that appears to be whole. The node does not vote until it has
-// caught up, so the other members must be able to elect a leader without it.
-func ForceRefetch(dir string, passphrase []byte) (aside string, err error) {
-	return refetch(dir, passphrase, true)
-}
-
-func refetch(dir string, passphrase []byte, force bool) (aside string, err error) {
-	g, err := LoadGenesis(dir)
+// Refetch puts the log of the stopped node in dir aside, so that the node fetches it from the other
+// members at its next start. Unless force is set, it refuses a log that is intact.
+func Refetch(dir string, passphrase []byte, force bool) (aside string, err error) {
+	g, err := datadir.LoadGenesis(dir)
 	if err != nil {
 		return "", err
 	}
@@ -45,7 +34,7 @@ func refetch(dir string, passphrase []byte, force bool) (aside string, err error
 	if !force {
 		loss, err := logLoss(cfg)
 		if err != nil {
-			return "", Config{Dir: dir}.wayBack(err)
+			return "", WithRemedy(err, dir)
 		}
 		if loss == nil {
 			return "", ErrLogWhole
@@ -112,18 +101,18 @@ func logLoss(c consensus.Config) (loss, err error) {
 	return err, nil
 }
 
-// wayBack adds to an error of the raft directory the command that fixes it.
-func (c Config) wayBack(err error) error {
+// WithRemedy adds to an error of the raft directory the command that fixes it.
+func WithRemedy(err error, dir string) error {
 	_, old := errors.AsType[*ledger.RulesError](err)
 	switch {
 	case errors.Is(err, consensus.ErrRaftBehind) || errors.Is(err, raftlog.ErrCorrupt):
-		return fmt.Errorf("%w; run `coffer node refetch --dir %s` to fetch the log from the other members", err, c.Dir)
+		return fmt.Errorf("%w; run `coffer node refetch --dir %s` to fetch the log from the other members", err, dir)
 	case errors.Is(err, consensus.ErrImpossibleTerm):
-		return fmt.Errorf("%w; check this machine's clock, then run `coffer node repair --dir %s`", err, c.Dir)
+		return fmt.Errorf("%w; check this machine's clock, then run `coffer node repair --dir %s`", err, dir)
 	case errors.Is(err, consensus.ErrFalseIndex):
-		return fmt.Errorf("%w; run `coffer node repair --dir %s`", err, c.Dir)
+		return fmt.Errorf("%w; run `coffer node repair --dir %s`", err, dir)
 	case old:
-		return fmt.Errorf("%w; if the members never voted for that version, run `coffer node repair --dir %s`", err, c.Dir)
+		return fmt.Errorf("%w; if the members never voted for that version, run `coffer node repair --dir %s`", err, dir)
 	}
 	return err
 }

@@ -1,4 +1,4 @@
-package node
+package recovery
 
 import (
 	"cmp"
@@ -26,7 +26,7 @@ func digestOf(s *ledger.State) ledger.Hash { return sha256.Sum256(ledger.Marshal
 
 // replay plays the node's log into the empty directory dir, and samples its first state at or
 // above height. close must follow.
-func (o *ownLedger) replay(n *stoppedNode, dir string, height uint64) error {
+func (o *ownLedger) replay(n *StoppedNode, dir string, height uint64) error {
 	cfg, a, err := n.ledgerAt(dir, nil)
 	if err != nil {
 		return err
@@ -41,13 +41,13 @@ func (o *ownLedger) replay(n *stoppedNode, dir string, height uint64) error {
 	}()
 	o.replayed, err = consensus.Replay(cfg, r, func(v consensus.View, _ [][]byte) error {
 		if o.digest == (ledger.Hash{}) && v.Height >= height {
-			o.sampled, o.digest = v.Height, digestOf(a.state)
+			o.sampled, o.digest = v.Height, digestOf(a.State())
 		}
 		return nil
 	})
 	r.CloseWithError(err)
 	if err := cmp.Or(<-exported, err); err != nil {
-		return fmt.Errorf("read this node's own ledger: %w", n.cfg.wayBack(err))
+		return fmt.Errorf("read this node's own ledger: %w", WithRemedy(err, n.dir))
 	}
 	return nil
 }
@@ -90,7 +90,7 @@ func (q *Quench) contradictions() (found []string, err error) {
 			own += " (its file is out of date: write new files with --out)"
 		}
 	}
-	note, err := readQuenchNote(q.node.keys)
+	note, err := ReadQuenchNote(q.node.Keys)
 	if err != nil {
 		return nil, err
 	}
@@ -122,7 +122,7 @@ func (q *Quench) partingHeight() uint64 {
 // cutRecords removes from the accounts' histories what the chosen history does not hold. The
 // node would otherwise serve those records, and skip the new ones of the same heights.
 func (q *Quench) cutRecords() error {
-	records := history.Open(history.Config{Dir: filepath.Join(q.node.dir, "history"), Cluster: q.State.Cluster}.Keep(cmp.Or(q.node.cfg.HistoryMiB, defaultHistoryMiB)))
+	records := history.Open(history.Config{Dir: filepath.Join(q.node.dir, "history"), Cluster: q.State.Cluster}.Keep(q.node.cfg.HistoryMiB))
 	records.Cut(q.parted)
 	if err := records.Close(); err != nil {
 		return fmt.Errorf("truncate the account history: %w", err)

@@ -1,25 +1,19 @@
-package node
+package recovery
 
 import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/coffer-network/coffer/consensus"
 	"github.com/coffer-network/coffer/consensus/raftlog"
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node/internal/datadir"
-	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
@@ -29,154 +23,6 @@ import (
 //
 // Why no line in node.toml: a node that is restored later, from a backup with that file in it,
 // would begin there once more and forget what it promised since.
-
-// SeatHistory is the file of one seat.
-type SeatHistory struct {
-	consensus.Holding
-	File string
-	seatAbout
-}
-
-// seatAbout is what a seat says beside its history.
-type seatAbout struct {
-	Shares   []keystore.ShareID `cbor:"1,keyasint"`
-	Restored bool               `cbor:"2,keyasint"` // from a backup: it has no ledger of its own
-}
-
-// quenchNote is the keystore's. A node whose operator signed a Quench does not run before it
-// has begun there; one that was restored takes part again since.
-type quenchNote struct {
-	Signed *ledger.Approval `cbor:"1,keyasint,omitempty"`
-	Term   uint64           `cbor:"2,keyasint,omitempty"` // with which the new log begins; 0: there is none yet
-	Begun  bool             `cbor:"3,keyasint,omitempty"` // the node has started with it
-}
-
-const quenchName = "quench"
-
-func readQuenchNote(keys *keystore.Keystore) (q quenchNote, err error) {
-	b, err := keys.Get(quenchName)
-	if err != nil || len(b) == 0 {
-		return q, err
-	}
-	return q, ledger.Unmarshal(b, &q)
-}
-
-// stoppedNode is one that does not run: its keystore would be locked.
-type stoppedNode struct {
-	dir     string
-	genesis ledger.Genesis
-	cfg     Config
-	keys    *keystore.Keystore
-	self    ledger.MemberID
-	sign    func(ledger.Approval) ledger.MemberSig
-}
-
-func openStopped(dir string, passphrase []byte) (*stoppedNode, error) {
-	g, err := LoadGenesis(dir)
-	if err != nil {
-		return nil, err
-	}
-	cfg, err := LoadConfig(dir)
-	if err != nil {
-		return nil, err
-	}
-	keys, key, err := datadir.OpenKeystore(dir, passphrase, nil)
-	if err != nil {
-		return nil, err
-	}
-	self, err := datadir.ReadIdentity(dir)
-	return &stoppedNode{dir, g, cfg, keys, self, func(a ledger.Approval) ledger.MemberSig { return ledger.SignApproval(key, a) }}, err
-}
-
-// ledgerAt is the configuration for a raft directory of this node, with a ledger at genesis.
-func (n *stoppedNode) ledgerAt(dir string, log consensus.Store) (consensus.Config, *app, error) {
-	judges := newVerifier(0, prometheus.NewRegistry())
-	a, err := newApp(n.genesis, judges)
-	if err != nil {
-		return consensus.Config{}, nil, err
-	}
-	a.log = slog.New(slog.DiscardHandler)
-	a.strikes, err = n.cfg.strikes(a.state.Cluster)
-	return consensus.Config{
-		Self: n.self, Cluster: a.state.Cluster, Dir: dir, App: a, Log: log, Promises: n.keys, Mark: datadir.RaftMarks{Keys: n.keys}, Logger: a.log,
-		Address: raftAddress,
-	}, a, err
-}
-
-func raftAddress(m ledger.MemberID) string {
-	a, err := p2p.RaftAddress(p2p.ID(m))
-	if err != nil {
-		return ""
-	}
-	return string(a)
-}
-
-// export writes what the node holds; nothing, where it has no log.
-func (n *stoppedNode) export(w io.Writer) (h SeatHistory, err error) {
-	shares, err := n.keys.Shares()
-	if err != nil {
-		return h, err
-	}
-	for _, s := range shares {
-		if s.Err == nil && s.State != keystore.Wiped {
-			h.Shares = append(h.Shares, s.ID)
-		}
-	}
-	if _, h.Restored, err = n.keys.Restored(); err != nil {
-		return h, err
-	}
-	at := filepath.Join(n.dir, "raft")
-	if err := os.MkdirAll(at, 0o700); err != nil {
-		return h, err
-	}
-	log, err := raftlog.Open(filepath.Join(at, "log"))
-	if err != nil {
-		return h, err
-	}
-	defer log.Close()
-	cfg, _, err := n.ledgerAt(at, log)
-	if err != nil {
-		return h, err
-	}
-	h.Holding, err = consensus.Export(cfg, ledger.Marshal(h.seatAbout), w)
-	return h, err
-}
-
-// WriteHistory writes to a new file what the stopped node in dir holds of the log, and which
-// KeyShares. Nothing of it is secret among operators.
-func WriteHistory(dir string, passphrase []byte, file string) (h SeatHistory, err error) {
-	n, err := openStopped(dir, passphrase)
-	if err != nil {
-		return h, err
-	}
-	defer n.keys.Close()
-	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return h, err
-	}
-	h, err = n.export(f)
-	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return h, errors.Join(n.cfg.wayBack(err), os.Remove(file))
-	}
-	h.File = file
-	return h, nil
-}
-
-func readHistory(file string) (h SeatHistory, err error) {
-	f, err := os.Open(file)
-	if err != nil {
-		return h, err
-	}
-	defer f.Close()
-	if h.Holding, err = consensus.ReadHolding(f); err != nil {
-		return h, fmt.Errorf("%s: %w", file, err)
-	}
-	h.File = file
-	if err := ledger.Unmarshal(h.About, &h.seatAbout); err != nil {
-		return h, fmt.Errorf("%s: %w", file, err)
-	}
-	return h, nil
-}
 
 // Quench is one history, chosen from the files of all seats, and how this node stands to it.
 type Quench struct {
@@ -194,8 +40,8 @@ type Quench struct {
 	gone     []ledger.MemberID
 	own      ownLedger
 	parted   uint64 // from this height on, this node's records may not be of the chosen history
-	node     *stoppedNode
-	app      *app
+	node     *StoppedNode
+	app      Ledger
 	log      *raftlog.Store
 	replayed *consensus.Replayed
 }
@@ -209,14 +55,10 @@ var (
 	ErrUnseen = errors.New("this node has no ledger to compare with")
 )
 
-// ReadQuench reads the files of all seats, on the stopped node in dir. gone are names of
+// ReadQuench reads the files of all seats, on the stopped node. gone are names of
 // members whose seats are given up; of is whose history is taken even if others contradict it,
 // and "" is raft's choice. Close must follow.
-func ReadQuench(dir string, passphrase []byte, files, gone []string, of string) (_ *Quench, err error) {
-	n, err := openStopped(dir, passphrase)
-	if err != nil {
-		return nil, err
-	}
+func ReadQuench(n *StoppedNode, files, gone []string, of string) (_ *Quench, err error) {
 	q := &Quench{node: n}
 	defer func() {
 		if err != nil {
@@ -224,11 +66,11 @@ func ReadQuench(dir string, passphrase []byte, files, gone []string, of string) 
 		}
 	}()
 	for _, file := range files {
-		h, err := readHistory(file)
+		h, err := ReadHistory(file)
 		if err != nil {
 			return nil, err
 		}
-		if h.Cluster != n.genesis.Hash() {
+		if h.Cluster != n.cfg.Genesis.Hash() {
 			return nil, fmt.Errorf("%s belongs to another cluster", file)
 		}
 		if slices.ContainsFunc(q.Seats, func(o SeatHistory) bool { return o.Self == h.Self }) {
@@ -317,13 +159,13 @@ func (q *Quench) replay(of string) error {
 				return err
 			}
 		}
-		q.Replayed = q.Replayed || q.own.sampled == v.Height && q.own.digest == digestOf(a.state)
+		q.Replayed = q.Replayed || q.own.sampled == v.Height && q.own.digest == digestOf(a.State())
 		return nil
 	})
 	if err != nil {
 		return fmt.Errorf("%s: %w", q.Chosen.File, err)
 	}
-	q.State = a.state
+	q.State = a.State()
 	promised := consensus.Checkpoint{Height: q.own.Promise.Height, Head: q.own.Promise.Head}
 	q.Replayed = q.Replayed || q.replayed.Proves(promised) || slices.ContainsFunc(n.cfg.Checkpoints, q.replayed.Proves)
 	q.parted = q.partingHeight()
@@ -355,14 +197,6 @@ func (q *Quench) weigh() error {
 	return nil
 }
 
-// name is a member's of the genesis, or the beginning of his id.
-func (n *stoppedNode) name(m ledger.MemberID) string {
-	if i := n.genesis.Epoch.Seat(m); i >= 0 {
-		return n.genesis.Epoch.Members[i].Name
-	}
-	return m.String()[:8]
-}
-
 // Name is a member's, of the epoch in force.
 func (q *Quench) Name(m ledger.MemberID) string {
 	if e := q.State.Epoch(); e.Has(m) {
@@ -376,7 +210,7 @@ func (q *Quench) Name(m ledger.MemberID) string {
 func (q *Quench) Counts(signatures []string) (sigs []ledger.MemberSig, err error) {
 	e := q.State.Epoch()
 	for _, text := range signatures {
-		s, err := parseMemberSig(text)
+		s, err := ParseMemberSig(text)
 		if err != nil {
 			return nil, err
 		}
@@ -391,8 +225,8 @@ func (q *Quench) Counts(signatures []string) (sigs []ledger.MemberSig, err error
 
 // unfinishedNote returns the keystore's note, or an error if the node has run beyond the epoch
 // that this quench ends. Going back there would make it forget its promises.
-func (q *Quench) unfinishedNote() (quenchNote, error) {
-	note, err := readQuenchNote(q.node.keys)
+func (q *Quench) unfinishedNote() (QuenchNote, error) {
+	note, err := ReadQuenchNote(q.node.Keys)
 	if err != nil {
 		return note, err
 	}
@@ -415,10 +249,10 @@ func (q *Quench) Sign(others []ledger.MemberSig) (string, error) {
 	if s := note.Signed; s != nil && s.Epoch == q.Approval.Epoch && *s != q.Approval {
 		return "", fmt.Errorf("this node has already signed another history of epoch %d, at height %d, and can sign only one", s.Epoch, s.Height)
 	}
-	if err := q.node.keys.Put(quenchName, ledger.Marshal(quenchNote{Signed: &q.Approval})); err != nil {
+	if err := q.node.Keys.Put(QuenchName, ledger.Marshal(QuenchNote{Signed: &q.Approval})); err != nil {
 		return "", err
 	}
-	return formatMemberSig(q.node.sign(q.Approval)), nil
+	return FormatMemberSig(q.node.sign(q.Approval)), nil
 }
 
 // Begin has this node go on from the history, signed by Q members, at its next start. It
@@ -432,14 +266,14 @@ func (q *Quench) Begin(sigs []ledger.MemberSig) (head ledger.Hash, aside string,
 		return head, "", err
 	}
 	cert := ledger.Certificate{Approval: q.Approval, Signatures: sigs[:need]} // the same on every node
-	res, err := q.app.state.Quench(cert, q.gone)
+	res, err := q.app.State().Quench(cert, q.gone)
 	if err != nil {
 		return head, "", err
 	}
-	q.app.publish()
+	q.app.Publish()
 	// The keystore is about to forget the old log. Until the note names the new log's term the node
 	// does not start, and the same command completes the work.
-	if err := q.node.keys.Put(quenchName, ledger.Marshal(quenchNote{Signed: &q.Approval})); err != nil {
+	if err := q.node.Keys.Put(QuenchName, ledger.Marshal(QuenchNote{Signed: &q.Approval})); err != nil {
 		return head, "", err
 	}
 	term, err := q.replayed.Begin(res.Header, cert)
@@ -475,7 +309,7 @@ func (q *Quench) Begin(sigs []ledger.MemberSig) (head ledger.Hash, aside string,
 	if err := errors.Join(dir.Sync(), dir.Close()); err != nil {
 		return head, aside, err
 	}
-	return res.Header.Head(), aside, q.node.keys.Put(quenchName, ledger.Marshal(quenchNote{Signed: &q.Approval, Term: term}))
+	return res.Header.Head(), aside, q.node.Keys.Put(QuenchName, ledger.Marshal(QuenchNote{Signed: &q.Approval, Term: term}))
 }
 
 // Close ends it. What was not begun leaves nothing.
@@ -487,28 +321,9 @@ func (q *Quench) Close() error {
 	if q.log != nil {
 		errs = append(errs, q.log.Close())
 	}
-	errs = append(errs, os.RemoveAll(filepath.Join(q.node.dir, "raft.new")), q.node.keys.Close())
+	errs = append(errs, os.RemoveAll(filepath.Join(q.node.dir, "raft.new")), q.node.Keys.Close())
 	return errors.Join(errs...)
 }
 
 // Time is ledger time at the end of the history.
 func (q *Quench) Time() time.Time { return time.UnixMilli(int64(q.State.Millis)).UTC() }
-
-// quenched says whether this node began anew by a Quench: then a restored seat takes part
-// again, since nobody expects anything of it from before. An error says that it may not run.
-func quenched(keys *keystore.Keystore, log *raftlog.Store) (bool, error) {
-	note, err := readQuenchNote(keys)
-	if err != nil || note.Begun || note == (quenchNote{}) {
-		return note.Begun, err
-	}
-	term, err := log.GetUint64([]byte("CurrentTerm")) // raft's name for it
-	if err != nil && err.Error() != "not found" {
-		return false, err
-	}
-	if note.Term == 0 || term < note.Term {
-		return false, errors.New("this node's operator signed a disaster recovery, so the node cannot run on its old history: " +
-			"run `coffer node disaster-recovery` with the other members' signatures to complete the recovery")
-	}
-	note.Begun = true
-	return true, keys.Put(quenchName, ledger.Marshal(note))
-}

@@ -1,0 +1,91 @@
+package recovery
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+
+	"github.com/coffer-network/coffer/consensus"
+	"github.com/coffer-network/coffer/consensus/raftlog"
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/tss/keystore"
+)
+
+// SeatHistory is the file of one seat.
+type SeatHistory struct {
+	consensus.Holding
+	File string
+	seatAbout
+}
+
+// seatAbout is what a seat says beside its history.
+type seatAbout struct {
+	Shares   []keystore.ShareID `cbor:"1,keyasint"`
+	Restored bool               `cbor:"2,keyasint"` // from a backup: it has no ledger of its own
+}
+
+// export writes what the node holds; nothing, where it has no log.
+func (n *StoppedNode) export(w io.Writer) (h SeatHistory, err error) {
+	shares, err := n.Keys.Shares()
+	if err != nil {
+		return h, err
+	}
+	for _, s := range shares {
+		if s.Err == nil && s.State != keystore.Wiped {
+			h.Shares = append(h.Shares, s.ID)
+		}
+	}
+	if _, h.Restored, err = n.Keys.Restored(); err != nil {
+		return h, err
+	}
+	at := filepath.Join(n.dir, "raft")
+	if err := os.MkdirAll(at, 0o700); err != nil {
+		return h, err
+	}
+	log, err := raftlog.Open(filepath.Join(at, "log"))
+	if err != nil {
+		return h, err
+	}
+	defer log.Close()
+	cfg, _, err := n.ledgerAt(at, log)
+	if err != nil {
+		return h, err
+	}
+	h.Holding, err = consensus.Export(cfg, ledger.Marshal(h.seatAbout), w)
+	return h, err
+}
+
+// WriteHistory writes to a new file what the stopped node holds of the log, and which
+// KeyShares. Nothing of it is secret among operators.
+func WriteHistory(n *StoppedNode, file string) (h SeatHistory, err error) {
+	defer n.Keys.Close()
+	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return h, err
+	}
+	h, err = n.export(f)
+	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
+		return h, errors.Join(WithRemedy(err, n.dir), os.Remove(file))
+	}
+	h.File = file
+	return h, nil
+}
+
+// ReadHistory reads a file that WriteHistory wrote.
+func ReadHistory(file string) (h SeatHistory, err error) {
+	f, err := os.Open(file)
+	if err != nil {
+		return h, err
+	}
+	defer f.Close()
+	if h.Holding, err = consensus.ReadHolding(f); err != nil {
+		return h, fmt.Errorf("%s: %w", file, err)
+	}
+	h.File = file
+	if err := ledger.Unmarshal(h.About, &h.seatAbout); err != nil {
+		return h, fmt.Errorf("%s: %w", file, err)
+	}
+	return h, nil
+}

@@ -1,0 +1,67 @@
+package recovery
+
+import (
+	"log/slog"
+
+	"github.com/coffer-network/coffer/consensus"
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/datadir"
+	"github.com/coffer-network/coffer/tss/keystore"
+)
+
+// Config is what the tools need from a node's configuration and from package node.
+type Config struct {
+	Genesis     ledger.Genesis
+	Checkpoints []consensus.Checkpoint
+	HistoryMiB  int
+	RaftAddress func(ledger.MemberID) string
+	NewLedger   func() (Ledger, error) // returns one at genesis
+}
+
+// Ledger is a replica of the ledger that applies commands exactly as a running node does.
+type Ledger struct {
+	App     consensus.App
+	State   func() *ledger.State // returns the state that App works on
+	Publish func()               // tells App that the state was changed directly
+}
+
+// StoppedNode is the data directory of a node that is not running. Each tool that is given one
+// closes its keystore.
+type StoppedNode struct {
+	Keys *keystore.Keystore
+
+	dir  string
+	cfg  Config
+	self ledger.MemberID
+	sign func(ledger.Approval) ledger.MemberSig
+}
+
+// Open opens the node in dir. It fails if the node is running, because the keystore is then locked.
+func Open(dir string, passphrase []byte, cfg Config) (*StoppedNode, error) {
+	keys, key, err := datadir.OpenKeystore(dir, passphrase, nil)
+	if err != nil {
+		return nil, err
+	}
+	self, err := datadir.ReadIdentity(dir)
+	return &StoppedNode{keys, dir, cfg, self, func(a ledger.Approval) ledger.MemberSig { return ledger.SignApproval(key, a) }}, err
+}
+
+// ledgerAt is the configuration for a raft directory of this node, with a ledger at genesis.
+func (n *StoppedNode) ledgerAt(dir string, log consensus.Store) (consensus.Config, Ledger, error) {
+	a, err := n.cfg.NewLedger()
+	if err != nil {
+		return consensus.Config{}, a, err
+	}
+	return consensus.Config{
+		Self: n.self, Cluster: a.State().Cluster, Dir: dir, App: a.App, Log: log, Promises: n.Keys, Mark: datadir.RaftMarks{Keys: n.Keys},
+		Logger: slog.New(slog.DiscardHandler), Address: n.cfg.RaftAddress,
+	}, a, nil
+}
+
+// name is a member's of the genesis, or the beginning of his id.
+func (n *StoppedNode) name(m ledger.MemberID) string {
+	if i := n.cfg.Genesis.Epoch.Seat(m); i >= 0 {
+		return n.cfg.Genesis.Epoch.Members[i].Name
+	}
+	return m.String()[:8]
+}

@@ -1,0 +1,91 @@
+package node
+
+import (
+	"cmp"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/recovery"
+)
+
+// Package recovery defines and documents the types and errors of repairs and disaster recovery.
+type (
+	Quench      = recovery.Quench
+	SeatHistory = recovery.SeatHistory
+	Repairs     = recovery.Repairs
+)
+
+var (
+	ErrHistories  = recovery.ErrHistories  // the members' histories contradict each other
+	ErrSharesLost = recovery.ErrSharesLost // too few key shares remain to sign
+	ErrUnseen     = recovery.ErrUnseen     // this node cannot verify the history by itself
+	ErrLogWhole   = recovery.ErrLogWhole   // the log is intact and need not be fetched again
+)
+
+// WriteHistory writes the log of the stopped node in dir, and the list of its key shares, to a new
+// file for disaster recovery.
+func WriteHistory(dir string, passphrase []byte, file string) (SeatHistory, error) {
+	n, err := openStopped(dir, passphrase)
+	if err != nil {
+		return SeatHistory{}, err
+	}
+	return recovery.WriteHistory(n, file)
+}
+
+// ReadQuench chooses one history from the files of all members, on the stopped node in dir. gone
+// names the members to remove. of names the member whose history is taken even if others contradict
+// it; if it is empty, the newest history is taken. The caller must close the result.
+func ReadQuench(dir string, passphrase []byte, files, gone []string, of string) (*Quench, error) {
+	n, err := openStopped(dir, passphrase)
+	if err != nil {
+		return nil, err
+	}
+	return recovery.ReadQuench(n, files, gone, of)
+}
+
+// Repair finds out why the stopped node in dir cannot take part in consensus, and fixes it. The
+// node keeps its promise, and keeps its log unless that is lost, damaged or at a false position.
+func Repair(dir string, passphrase []byte) (Repairs, error) {
+	n, err := openStopped(dir, passphrase)
+	if err != nil {
+		return Repairs{}, err
+	}
+	return recovery.Repair(n)
+}
+
+// Refetch has the node in dir fetch its log again from the other members, at its next start, and
+// returns where what is left of the present one was put: it may be deleted once the node has
+// caught up. The keystore must be whole; no vote is needed. A running node's is refused.
+func Refetch(dir string, passphrase []byte) (aside string, err error) {
+	return recovery.Refetch(dir, passphrase, false)
+}
+
+// ForceRefetch is Refetch for a log that appears to be whole. The node does not vote until it has
+// caught up, so the other members must be able to elect a leader without it.
+func ForceRefetch(dir string, passphrase []byte) (aside string, err error) {
+	return recovery.Refetch(dir, passphrase, true)
+}
+
+func openStopped(dir string, passphrase []byte) (*recovery.StoppedNode, error) {
+	g, err := LoadGenesis(dir)
+	if err != nil {
+		return nil, err
+	}
+	cfg, err := LoadConfig(dir)
+	if err != nil {
+		return nil, err
+	}
+	newLedger := func() (recovery.Ledger, error) {
+		a, err := newApp(g, newVerifier(0, prometheus.NewRegistry()))
+		if err != nil {
+			return recovery.Ledger{}, err
+		}
+		a.strikes, err = cfg.strikes(a.state.Cluster)
+		return recovery.Ledger{App: a, State: func() *ledger.State { return a.state }, Publish: a.publish}, err
+	}
+	return recovery.Open(dir, passphrase, recovery.Config{
+		Genesis: g, Checkpoints: cfg.Checkpoints, HistoryMiB: cmp.Or(cfg.HistoryMiB, defaultHistoryMiB),
+		RaftAddress: raftAddress, NewLedger: newLedger,
+	})
+}
