@@ -8,7 +8,7 @@ import (
 )
 
 // Promise is what a member has bound itself to: it approves only heads that descend
-// from this one, until a certificate takes its place (spec: consensus R3, release.go).
+// from this one, until a certificate takes its place (spec: consensus R3, promise_release.go).
 type Promise struct {
 	Epoch   uint64      `cbor:"1,keyasint"`
 	Members ledger.Hash `cbor:"2,keyasint"` // what the approval said of the next member set
@@ -66,7 +66,7 @@ const (
 
 // approvalPlan is everything the choice of a height depends on.
 type approvalPlan struct {
-	confirmed uint64 // applied, and Q members hold it (told.go)
+	confirmed uint64 // applied, and Q members hold it (head_confirmation.go)
 	rooted    uint64 // lowest height whose last root this node knows
 	promised  uint64 // height of the last promise
 	signed    uint64 // last height signed since the start

@@ -49,7 +49,7 @@ type pool struct {
 	sigs  map[ledger.Approval]map[ledger.MemberID]ledger.MemberSig
 	turns turns
 
-	holds map[ledger.MemberID]*holding // what the others told and approved (told.go)
+	holds map[ledger.MemberID]*holding // what the others told and approved (head_confirmation.go)
 	// confirmed is the highest height that Q members ever held; what they hold now may be less.
 	confirmed uint64
 	heads     turns // how often they tell

@@ -34,7 +34,7 @@ type guardedLog struct {
 	bars   bars
 	behind behind
 
-	again atomic.Bool // the log was lost and is fetched from the others (again.go)
+	again atomic.Bool // the log was lost and is fetched from the others (refetch.go)
 }
 
 // raftMark is how far raft's store came. A store that holds less has forgotten

@@ -304,7 +304,7 @@ type Consensus struct {
 	unproven atomic.Uint64
 
 	unread   error       // why a snapshot was not restored, at the start
-	disputed atomic.Bool // a snapshot was refused that has another head than the promised one (release.go)
+	disputed atomic.Bool // a snapshot was refused that has another head than the promised one (promise_release.go)
 
 	mu      sync.Mutex
 	at      applied
@@ -473,7 +473,7 @@ const (
 )
 
 // serverID is a member's name in raft's configuration. The suffix is its
-// incarnation (spec: consensus §3), always the first: again.go says why.
+// incarnation (spec: consensus §3), always the first: refetch.go says why.
 func serverID(m ledger.MemberID) raft.ServerID { return raft.ServerID(m.String() + "-0") }
 
 // Height is the height this replica has applied.
