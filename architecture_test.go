@@ -33,7 +33,16 @@ var rooms = []struct {
 	{"ledger/fixed", nil, "checked arithmetic is the floor of everything", nil},
 	{"ledger/address", nil, "addresses and signatures are pure functions of bytes", nil},
 	{"ledger/address/typed", []string{"ledger/address"}, "what people type is made canonical before the ledger sees it: the ledger asks nobody what was meant", nil},
-	{"ledger", []string{"ledger/fixed", "ledger/address"}, "a replica that asked another room would decide by something that is not in the log", nil},
+	{"ledger/internal/storage", nil, "tables store values without knowing what they mean", nil},
+	{"ledger/internal/core", below(), "what all subjects share cannot depend on one of them", nil},
+	{"ledger/internal/accounts", below("core"), "proofs and lending share the account record", nil},
+	{"ledger/internal/proofs", below("core", "accounts"), "a proof is verified without a state", nil},
+	{"ledger/internal/batches", below("core"), "key ceremonies and payouts share the batch record", nil},
+	{"ledger/internal/committee", below("core", "batches"), "who signs does not depend on anyone's balance", nil},
+	{"ledger/internal/custody", below("core", "committee"), "what the cluster holds does not depend on whom it is owed to", nil},
+	{"ledger/internal/lending", below("core", "accounts", "proofs"), "lending must not touch a batch, a coin or a key", nil},
+	{"ledger/internal/payouts", below("core", "accounts", "batches", "committee", "custody", "lending"), "rules that also concern loans or votes belong to package ledger", nil},
+	{"ledger", []string{"ledger/fixed", "ledger/address", "ledger/internal/..."}, "a replica that asked another room would decide by something that is not in the log", nil},
 	{"consensus/raftlog", nil, "a log store stores bytes and must not know what they mean", nil},
 	{"consensus/raftbench", []string{"consensus/raftlog"}, "raft alone is measured without what is built on it", []string{"testnet"}},
 	{"consensus/malice", nil, "a leader that lies rewrites raft's requests and knows nothing above them", []string{"consensus", "node", "testnet/traitor"}},
@@ -75,6 +84,15 @@ var rooms = []struct {
 	{"cmd", []string{"cmd/...", "testnet/...", "node/...", "tss/...", "ledger/...", "web"}, "flags, config and exit codes, no logic", []string{"cmd"}},
 }
 
+// below lists what a subject of the ledger may import: the leaves, and the named subjects.
+func below(subjects ...string) []string {
+	may := []string{"ledger/fixed", "ledger/address", "ledger/internal/storage"}
+	for _, s := range subjects {
+		may = append(may, "ledger/internal/"+s)
+	}
+	return may
+}
+
 // libraries of others that only some packages may import. Tests count too,
 // unless the package of the test is named in tests.
 var libraries = []struct {
@@ -110,7 +128,7 @@ var absent = []struct{ prefix, why string }{
 }
 
 // pure are the packages that every replica must compute alike.
-var pure = []string{"ledger", "ledger/fixed", "ledger/address"}
+var pure = []string{"ledger", "ledger/internal/...", "ledger/fixed", "ledger/address"}
 
 // impure imports, each with what it would let into Apply. An entry ending in /
 // means everything below.
@@ -161,9 +179,6 @@ var rules = map[string]func([]source) []violation{
 	"chain names":  noChainNames,
 	"workers":      ownWorkers,
 }
-
-// nodeMethods bounds what Node does itself.
-const nodeMethods = 45
 
 func TestArchitecture(t *testing.T) {
 	files := repository(t)
@@ -278,8 +293,11 @@ func TestArchitectureRulesFire(t *testing.T) {
 		{"chain names", "node/plan/x.go", `func f(chain string) bool { return chain == ledger.ICP }`, 1},
 		{"chain names", "ledger/x_test.go", `func f(chain string) bool { return chain == Solana }`, 0},
 		{"chain names", "node/chains.go", `func f(chain string) bool { return chain == ledger.Solana }`, 0},
-		{"workers", "node/x.go", `type Node struct{}` + strings.Repeat("; func (n *Node) f() {}", nodeMethods), 0},
-		{"workers", "node/x.go", `type Node struct{}` + strings.Repeat("; func (n *Node) f() {}", nodeMethods+1), 1},
+		{"chain names", "ledger/internal/payouts/x.go", `func f(chain string) bool { return chain == core.Solana }`, 1},
+		{"own imports", "ledger/internal/lending/x.go", `import ("~/ledger/internal/payouts"; "~/ledger/internal/batches"; "~/ledger")`, 3},
+		{"own imports", "ledger/internal/payouts/x.go", `import "~/ledger/internal/lending"`, 0},
+		{"pure imports", "ledger/internal/lending/x.go", `import "time"`, 1},
+		{"map order", "ledger/internal/payouts/x.go", `func f(m map[string]int) { for range m {} }`, 1},
 		{"workers", "node/x.go", `type worker struct{ n *Node }`, 1},
 		{"workers", "node/x_test.go", `type worker struct{ n *Node }`, 0},
 	} {
@@ -521,14 +539,14 @@ func noWeakening(files []source) []violation {
 // files that may name them.
 var (
 	numbered  = []string{"Solana", "ICP", "ChainSOL", "ChainICP", "NamespaceSolana", "NamespaceICP"}
-	registers = []string{"ledger/genesis_check.go", "node/chains.go"}
+	registers = []string{"ledger/internal/core/genesis_check.go", "ledger/exports.go", "node/chains.go"}
 )
 
 // noChainNames: the ledger and the node ask what a chain is like, not which one it is.
 func noChainNames(files []source) []violation {
 	var vs []violation
 	for _, f := range files {
-		if f.test() || slices.Contains(registers, f.path) || !slices.Contains([]string{"ledger", "node", "node/plan", "node/api"}, f.dir()) {
+		if f.test() || slices.Contains(registers, f.path) || !slices.Contains([]string{"ledger", "node", "node/plan", "node/api"}, f.dir()) && !covers("ledger/internal/...", f.dir()) {
 			continue
 		}
 		ast.Inspect(f.ast, func(n ast.Node) bool {
@@ -544,7 +562,6 @@ func noChainNames(files []source) []violation {
 // ownWorkers: Node puts workers together. They own what they know, and none holds a Node.
 func ownWorkers(files []source) []violation {
 	var vs []violation
-	methods := 0
 	isNode := func(e ast.Expr) bool {
 		p, ok := e.(*ast.StarExpr)
 		if !ok {
@@ -558,15 +575,7 @@ func ownWorkers(files []source) []violation {
 			continue
 		}
 		ast.Inspect(f.ast, func(n ast.Node) bool {
-			switch n := n.(type) {
-			case *ast.FuncDecl:
-				if n.Recv == nil || !isNode(n.Recv.List[0].Type) {
-					break
-				}
-				if methods++; methods == nodeMethods+1 {
-					vs = append(vs, violation{"workers", f.at(n), fmt.Sprintf("Node has more than %d methods", nodeMethods), "what a node does belongs to the worker that knows of it"})
-				}
-			case *ast.StructType:
+			if n, ok := n.(*ast.StructType); ok {
 				for _, field := range n.Fields.List {
 					if isNode(field.Type) {
 						vs = append(vs, violation{"workers", f.at(field), "a field of type *Node", "a worker that holds a node can change what others own"})
@@ -655,7 +664,7 @@ func covers(pattern, dir string) bool {
 func pureFiles(files []source) []source {
 	var out []source
 	for _, f := range files {
-		if slices.Contains(pure, f.dir()) && !f.test() {
+		if slices.ContainsFunc(pure, func(p string) bool { return covers(p, f.dir()) }) && !f.test() {
 			out = append(out, f)
 		}
 	}

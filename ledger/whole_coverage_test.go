@@ -6,6 +6,7 @@ import (
 	"go/parser"
 	"go/token"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -41,10 +42,12 @@ func wantedCoverage(t *testing.T) map[string]string {
 			wanted[actionCovered(must(strconv.Unquote(c.literal)))] = c.name
 		}
 	}
-	for _, c := range declaredConstants(t, ".") {
+	kinds := 0
+	for _, c := range slices.Concat(declaredConstants(t, "."), declaredConstants(t, "internal/*")) {
 		if c.typeName != "Kind" && c.typeName != "ProposalKind" {
 			continue
 		}
+		kinds++
 		number, err := strconv.ParseUint(c.literal, 0, 8)
 		if err != nil {
 			t.Fatalf("the constant %s needs an explicit number: %v", c.name, err)
@@ -54,6 +57,9 @@ func wantedCoverage(t *testing.T) map[string]string {
 		} else {
 			wanted[proposalCovered(ProposalKind(number))] = c.name
 		}
+	}
+	if kinds < 50 {
+		t.Fatalf("only %d kinds of attestations and proposals were found in the source", kinds)
 	}
 	for from := FirstRules; from < NewestRules; from++ {
 		for to := from + 1; to <= NewestRules; to++ {
@@ -91,8 +97,11 @@ func constantsOf(d *ast.GenDecl) (all []declaredConstant) {
 		v := spec.(*ast.ValueSpec)
 		for i, name := range v.Names {
 			c := declaredConstant{name: name.Name}
-			if typ, ok := v.Type.(*ast.Ident); ok {
+			switch typ := v.Type.(type) {
+			case *ast.Ident:
 				c.typeName = typ.Name
+			case *ast.SelectorExpr:
+				c.typeName = typ.Sel.Name
 			}
 			if i < len(v.Values) {
 				if literal, ok := v.Values[i].(*ast.BasicLit); ok {
