@@ -1,9 +1,9 @@
 package payouts
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -112,16 +112,6 @@ func (x *Execution) Every(task string, seconds uint64) bool {
 	return true
 }
 
-// NoteRate keeps the agreed rate of each hour for a week.
-func (x *Execution) NoteRate() {
-	r, ok := x.State.FreshRate(core.Bitcoin)
-	if !ok || !x.Every("rates", 3600) {
-		return
-	}
-	hours := append(slices.Clone(x.State.Two.Hourly), r.Rate)
-	x.State.Two.Hourly = hours[max(0, len(hours)-rateHours):]
-}
-
 // BurnBoost pays P back in one outflow from M as soon as it is worth one (spec:
 // outflows W8). The amount leaves Boost in the same step, so the task may run as
 // often as it likes.
@@ -192,45 +182,6 @@ func (x *Execution) PlanBoosted() {
 	}
 }
 
-// changeParts is into how many outputs change is split: P must not be left with
-// one coin that is frozen for a whole block (spec: outflows U5).
-func changeParts(vault custody.Watch, change uint64, left int) uint64 {
-	if vault.Path.Role != address.RolePool || left >= plentyCoins {
-		return 1
-	}
-	const worthwhile = 2 * BoostLimit // a part that cannot pay a few payouts serves nobody
-	return min(max(change/worthwhile, 1), ChangePartsMost)
-}
-
-// contendedParts is into how many outputs the minter's change is split while other payouts wait
-// and too few coins are left for them. Otherwise each would wait six blocks for the change of the
-// one before (spec: outflows U5).
-func contendedParts(change uint64, left []custody.Coin, waiting int) uint64 {
-	const worthwhile = 2 * BoostLimit // a standard payout is larger than BoostLimit
-	for _, k := range left {
-		if k.Sats >= worthwhile {
-			waiting--
-		}
-	}
-	return max(min(change/worthwhile, uint64(max(waiting, 0))+1, ChangePartsMost), 1)
-}
-
-// waitingBehind counts the other standard payouts of bitcoin in the queue. It is 0 for a payout
-// whose Max fee was too low before, so that this one does not have to pay for further outputs.
-func (s *State) waitingBehind(o core.Outflow) (n int) {
-	if s.Version < 3 || o.Boosted || o.Stall == core.StallTerms {
-		return 0
-	}
-	for id := range s.Queue.All() {
-		if other := s.Outflows.Row(id); other.Asset == custody.BtcAsset && !other.Boosted && id != o.ID && other.Stall != core.StallTerms {
-			if n++; n == plentyCoins {
-				break
-			}
-		}
-	}
-	return n
-}
-
 // PoolFloat books the operators' coins at P's main address, up to what genesis
 // promised. Later coins there are our own change, or not for us to count.
 //
@@ -267,68 +218,6 @@ func (s *State) FloatWanted(w custody.Watch) bool {
 	return w.Chain == core.Bitcoin && w.Purpose == core.PurposeVault && w.Path.Role == address.RolePool && !c.Float.IsZero() && !s.Two.Booked
 }
 
-// Consolidate merges the smallest coins of a vault that has more than a number of
-// them into two.
-func (x *Execution) Consolidate(role string, many int) {
-	s := x.State
-	vault, ok := s.Custody.Vault(core.Bitcoin, role)
-	if !ok || s.Custody.HaltOf(custody.BtcAsset) != "" {
-		return
-	}
-	coins := s.SpareCoins(vault.Address)
-	if len(coins) <= many {
-		return
-	}
-	x.try(func(x *Execution) core.Code { return x.PlanMerge(vault, coins[max(0, len(coins)-MaxInputs):]) })
-}
-
-// PlanMerge spends coins of a vault to the vault: one half is an outflow of ours,
-// so that it is settled like every other, the other half is change.
-func (x *Execution) PlanMerge(vault custody.Watch, coins []custody.Coin) core.Code {
-	s := x.State
-	c, _ := s.Chain(core.Bitcoin)
-	rate, ok := s.FreshRate(core.Bitcoin)
-	if !ok {
-		return core.Halted
-	}
-	tip := s.Tips.At(core.Bitcoin).Height
-	coins = slices.Clone(coins)
-	i := slices.IndexFunc(coins, s.Anchors)
-	if i < 0 {
-		return core.NoLiquidity // nothing that can anchor
-	}
-	coins[0], coins[i] = coins[i], coins[0]
-	slices.SortFunc(coins[1:], func(a, b custody.Coin) int { return strings.Compare(a.Outpoint, b.Outpoint) })
-	tx := batches.BitcoinTx{LockTime: tip, Rate: rate.Rate}
-	var sum uint64
-	for _, k := range coins {
-		tx.Inputs = append(tx.Inputs, s.input(k))
-		sum += k.Sats
-	}
-	own := batches.ScriptLen(vault.Address)
-	tx.Fee = (batches.BitcoinVSize(len(coins), batches.Taproots(tx.Inputs), own, own)*rate.Rate + 999) / 1000
-	if sum < tx.Fee || (sum-tx.Fee)/2 < core.DustSats+spendVB(vault.Address)*c.MaxRate/1000 {
-		return core.BelowMin
-	}
-	half := (sum - tx.Fee) / 2
-	o := x.NewOutflow(core.Outflow{Kind: core.OutflowMerge, Asset: custody.BtcAsset, Gross: fixed.New(half), To: vault.Address})
-	tx.Outputs = []batches.BitcoinOut{{Address: vault.Address, Sats: half, Outflow: o.ID}, {Address: vault.Address, Sats: sum - tx.Fee - half}}
-	b := x.NewBatch(core.Bitcoin, tx.Inputs[0].Outpoint, vault, []core.Outflow{o}, []fixed.Int{{}})
-	x.freeze(tx, b.ID)
-	x.committee().OpenAttempt(b, batches.Attempt{Kind: batches.AttemptFirst, Bitcoin: &tx})
-	return core.OK
-}
-
-// CheapToday: the agreed rate is among the lowest quarter of a week's.
-func (s *State) CheapToday() bool {
-	r, ok := s.FreshRate(core.Bitcoin)
-	if !ok || len(s.Two.Hourly) == 0 {
-		return false
-	}
-	week := slices.Sorted(slices.Values(s.Two.Hourly))
-	return r.Rate <= week[(len(week)-1)/4]
-}
-
 // settleTier books what the end of an outflow means for P. cost is what the
 // chain took for it.
 func (x *Execution) settleTier(o core.Outflow, b batches.Batch, paid bool, cost uint64) {
@@ -344,37 +233,6 @@ func (x *Execution) settleTier(o core.Outflow, b batches.Batch, paid bool, cost 
 		p.Pending -= Sats(o.Gross)
 		p.Fronted += Sats(o.Gross)
 		p.Gained += Sats(o.Fee)
-	}
-}
-
-// ReuseCoins is the twelve-hour clean-up done soundly (spec: outflows §3.7): what
-// a batch has held for so long without being its anchor may serve others, whose
-// transactions then conflict with it; the anchor never moves, so nothing is paid
-// twice.
-func (x *Execution) ReuseCoins() {
-	if x.State.Custody.HaltOf(custody.BtcAsset) != "" {
-		return // it would plan a bump for each
-	}
-	for _, p := range x.State.Coins.Keys() {
-		k := x.State.Coins.At(p)
-		if k.State != custody.CoinFrozen || x.State.Millis-k.Frozen < ReuseSeconds*1000 {
-			continue
-		}
-		b := x.State.Batches.At(k.Batch)
-		if b.Done || b.Spent != nil {
-			continue // on HOLD, or about to be settled
-		}
-		if p == b.Anchor {
-			k.Frozen = x.State.Millis
-		} else {
-			k.State, k.Batch, k.Frozen = custody.CoinReusable, 0, 0
-		}
-		x.State.Coins.Put(p, k)
-		// A payment is planned only past its gates; what waits or fails there is
-		// again's to decide (spec: outflows R-12).
-		if p == b.Anchor && (b.Newest().Cancels() || x.State.batchGates(b) == gatesOpen) {
-			x.Replace(b, batches.AttemptBump)
-		}
 	}
 }
 
@@ -410,4 +268,66 @@ func (s *State) CheckTiers() error {
 		return fmt.Errorf("custody holds %d sats and owes %s", all, owed)
 	}
 	return nil
+}
+
+// mayTopUp: the minter advances coins to the pool vault out of what is neither
+// promised nor claimed, and not before operators' own float is there.
+func (s *State) mayTopUp(amount fixed.Int) core.Code {
+	p, ok := s.Pools.Get(custody.BtcAsset)
+	n, small := amount.Uint64()
+	if _, has := s.Custody.Vault(core.Bitcoin, address.RolePool); !ok || !has || !s.Two.Booked || !small || n <= BoostLimit {
+		return core.BadParam
+	}
+	if p.Cash.Less(amount) {
+		return core.NoLiquidity
+	}
+	return core.OK
+}
+
+// topUp is a recoup in advance: what P fronts next is paid back already (Over),
+// so clients' coins move between our own vaults and nobody is owed more.
+func (x *Execution) topUp(amount fixed.Int) {
+	s := x.State
+	pool, _ := s.Custody.Vault(core.Bitcoin, address.RolePool)
+	o := x.NewOutflow(core.Outflow{Kind: core.OutflowRecoup, Asset: custody.BtcAsset, Gross: amount, To: pool.Address})
+	x.State.Two.Recoup += Sats(amount)
+	x.State.Two.Over += Sats(amount)
+	x.Emit(core.Event{Name: "top-up", Asset: custody.BtcAsset, Amount: amount.String(), Outflow: o.ID})
+}
+
+// boostedNow are those of a round's payouts that the buckets let through, oldest
+// first, none of them before a standard one that waits for a bucket.
+func (x *Execution) boostedNow(pending []core.Outflow) []core.Outflow {
+	t := capTurn{}
+	first := x.waitsForCap(custody.BtcAsset)
+	v := x.State.Host.View() // draws are tried on it
+	var now []core.Outflow
+	for _, o := range pending {
+		if first != 0 && o.ID > first {
+			t.blocked = []string{o.Asset}
+		}
+		payable := func() bool {
+			fee, _, code := v.Quote(o.Asset, o.To, o.Gross)
+			return code == core.OK && !o.MaxFee.Less(fee)
+		}
+		if t.next(v, o, payable) {
+			now = append(now, o)
+			v.Draw(o)
+			t.planned(o)
+		}
+	}
+	for _, o := range t.rest(v) {
+		if !v.CapsLet(o) {
+			break
+		}
+		now = append(now, o)
+		v.Draw(o)
+	}
+	slices.SortFunc(now, func(a, b core.Outflow) int { return cmp.Compare(a.ID, b.ID) })
+	for _, o := range pending {
+		if _, let := slices.BinarySearchFunc(now, o.ID, func(n core.Outflow, id uint64) int { return cmp.Compare(n.ID, id) }); !let {
+			x.State.stall(o.ID, core.StallCaps)
+		}
+	}
+	return now
 }

@@ -1,14 +1,12 @@
 package payouts
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
-	"github.com/coffer-network/coffer/ledger/internal/custody"
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
@@ -356,43 +354,6 @@ func (s *State) bucketFull(asset string) bool {
 
 // would reports whether f would plan something, and changes nothing.
 func (x *Execution) would(f func(*Execution) core.Code) bool { return f(x.Host.Trial()) == core.OK }
-
-// boostedNow are those of a round's payouts that the buckets let through, oldest
-// first, none of them before a standard one that waits for a bucket.
-func (x *Execution) boostedNow(pending []core.Outflow) []core.Outflow {
-	t := capTurn{}
-	first := x.waitsForCap(custody.BtcAsset)
-	v := x.State.Host.View() // draws are tried on it
-	var now []core.Outflow
-	for _, o := range pending {
-		if first != 0 && o.ID > first {
-			t.blocked = []string{o.Asset}
-		}
-		payable := func() bool {
-			fee, _, code := v.Quote(o.Asset, o.To, o.Gross)
-			return code == core.OK && !o.MaxFee.Less(fee)
-		}
-		if t.next(v, o, payable) {
-			now = append(now, o)
-			v.Draw(o)
-			t.planned(o)
-		}
-	}
-	for _, o := range t.rest(v) {
-		if !v.CapsLet(o) {
-			break
-		}
-		now = append(now, o)
-		v.Draw(o)
-	}
-	slices.SortFunc(now, func(a, b core.Outflow) int { return cmp.Compare(a.ID, b.ID) })
-	for _, o := range pending {
-		if _, let := slices.BinarySearchFunc(now, o.ID, func(n core.Outflow, id uint64) int { return cmp.Compare(n.ID, id) }); !let {
-			x.State.stall(o.ID, core.StallCaps)
-		}
-	}
-	return now
-}
 
 // waitsForCap is the oldest standard outflow of an asset that waits for nothing
 // but a bucket; 0: none does.

@@ -21,10 +21,6 @@ const (
 	// maxSenderInFlight of them may be unmined, which is what nodes keep for one sender.
 	maxEthereumOpen = 256
 
-	// coinWaitMillis is two rounds of six Bitcoin blocks. A payout that has lacked coins for
-	// this long is no longer passed by younger ones while change is on its way back.
-	coinWaitMillis = 2 * core.HourMillis
-
 	// MaxUnplannedKept is how many payouts that were refunded without ever being planned stay
 	// in the state. They cost their owner nothing, so the oldest are forgotten.
 	MaxUnplannedKept = 10_000
@@ -187,24 +183,6 @@ func (s *State) aboveMaxRate(chain string) bool {
 	c, _ := s.Chain(chain)
 	r := s.Rates.At(chain)
 	return chain == core.Ethereum && r.Tip+2*r.Rate > c.MaxRate
-}
-
-// returningChange is the change of the minter's recent transactions that are not final yet. An
-// older transaction may be stuck, and nothing waits for it.
-func (s *State) returningChange() fixed.Int {
-	var sum uint64
-	for id := range s.Live.All() {
-		b := s.Batches.Row(id)
-		if b.Chain != core.Bitcoin || b.Vault != address.RoleMinter || s.Millis-b.Attempts[0].Millis >= coinWaitMillis {
-			continue
-		}
-		for _, out := range b.Newest().Bitcoin.Outputs {
-			if out.Outflow == 0 {
-				sum += out.Sats
-			}
-		}
-	}
-	return fixed.New(sum)
 }
 
 // stall records why a client's queued payout was passed over.

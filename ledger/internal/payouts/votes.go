@@ -12,24 +12,6 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// WantedCoin is a coin that a vote lets in. It is counted when a quorum sees it
-// final at a vault's address.
-type WantedCoin struct {
-	Sats   uint64 `cbor:"1,keyasint"`
-	Float  bool   `cbor:"2,keyasint"` // capital of the pool vault; else it is the treasury's
-	Millis uint64 `cbor:"3,keyasint"` // ledger time of the vote's effect
-}
-
-const (
-	// A coin that a vote lets in is at most so many blocks old, and our own outputs
-	// at vaults are remembered for twice as long, so that none of them is let in again.
-	wantedBlocks = 1_008
-	vaultBlocks  = 2_016
-
-	wantedMillis = 604_800_000 // until a coin that never came is forgotten
-	maxWanted    = 64
-)
-
 // OutflowTerms are those of spec committee §9.
 func (s *State) OutflowTerms(k core.ProposalKind) core.Terms {
 	t := core.Terms{Quorum: s.Committee.Epoch().Q()}
@@ -157,14 +139,6 @@ func (s *State) mayLeaveHold(a core.OutflowAct) (b batches.Batch, ids []uint64, 
 		return b, nil, core.NotAllowed // custody's own is owed to itself
 	}
 	return b, ids, core.OK
-}
-
-func (s *State) holdsAnchor(b batches.Batch) bool {
-	return b.Chain != core.Bitcoin || s.Coins.At(b.Anchor).Batch == b.ID
-}
-
-func (s *State) HoldsAll(b batches.Batch, a batches.Attempt) bool {
-	return !slices.ContainsFunc(a.Bitcoin.Inputs, func(in batches.BitcoinIn) bool { return s.Coins.At(in.Outpoint).Batch != b.ID })
 }
 
 // leaveHold takes outflows of a batch out of HOLD.
@@ -303,33 +277,6 @@ func (x *Execution) settleHeld(b batches.Batch, o core.Outflow, a core.OutflowAc
 	}
 }
 
-// The pool vault and its floats.
-
-// mayTopUp: the minter advances coins to the pool vault out of what is neither
-// promised nor claimed, and not before operators' own float is there.
-func (s *State) mayTopUp(amount fixed.Int) core.Code {
-	p, ok := s.Pools.Get(custody.BtcAsset)
-	n, small := amount.Uint64()
-	if _, has := s.Custody.Vault(core.Bitcoin, address.RolePool); !ok || !has || !s.Two.Booked || !small || n <= BoostLimit {
-		return core.BadParam
-	}
-	if p.Cash.Less(amount) {
-		return core.NoLiquidity
-	}
-	return core.OK
-}
-
-// topUp is a recoup in advance: what P fronts next is paid back already (Over),
-// so clients' coins move between our own vaults and nobody is owed more.
-func (x *Execution) topUp(amount fixed.Int) {
-	s := x.State
-	pool, _ := s.Custody.Vault(core.Bitcoin, address.RolePool)
-	o := x.NewOutflow(core.Outflow{Kind: core.OutflowRecoup, Asset: custody.BtcAsset, Gross: amount, To: pool.Address})
-	x.State.Two.Recoup += Sats(amount)
-	x.State.Two.Over += Sats(amount)
-	x.Emit(core.Event{Name: "top-up", Asset: custody.BtcAsset, Amount: amount.String(), Outflow: o.ID})
-}
-
 // arrived: members saw that much at the vault, beyond all that is booked. What a vote
 // books of an asset that has no coins with names is there, then, whatever the voters
 // believe: it would be missing otherwise, and halt the chain, or lie at the one vault
@@ -373,100 +320,6 @@ func (s *State) takeUnattributed(asset, vault string, amount fixed.Int) {
 	}
 	row.Unattributed = storage.Must(fixed.Sub(row.Unattributed, amount))
 	s.Solvency.Put(asset, row)
-}
-
-// mayWant: a coin that could be ours already, or was, is never let in.
-func (s *State) mayWant(k core.ProposalKind, a core.OutflowAct) core.Code {
-	n, ok := a.Amount.Uint64()
-	if _, has := s.Pools.Get(custody.BtcAsset); !ok || !has || n < s.Params.MinCoin || k == core.ProposeBTCFloat && !s.Two.Booked {
-		return core.BadParam
-	}
-	switch {
-	case s.Wanted.Len() >= maxWanted:
-		return core.Limit
-	case s.Wanted.Has(a.Coin) || s.KnownCoin(a.Coin):
-		return core.DuplicateInflow
-	}
-	return core.OK
-}
-
-// KnownCoin: the ledger has, had, or may yet get a coin by its own transactions
-// or by a deposit.
-func (s *State) KnownCoin(coin string) bool {
-	if s.Coins.Has(coin) || s.VaultCoins.Has(coin) || s.Inflows.Has(coin) {
-		return true
-	}
-	_, open := s.OpenOutputs()[coin]
-	return open
-}
-
-// Wants reports whether a coin is let in that the ledger has not counted: by vote, or
-// after a Quench.
-func (s *State) Wants(outpoint string) bool {
-	return s.Wanted.Has(outpoint) || s.Host.ComesBack(outpoint)
-}
-
-// WantedCoin counts a coin at a vault's address that a vote let in: as capital of
-// the pool vault, or as the treasury's. NOT_ALLOWED: it is another amount, at
-// another vault, or too old to be told from our own.
-func (x *Execution) WantedCoin(m core.MemberID, w custody.Watch, f custody.InflowFact) core.Code {
-	s := x.State
-	n, small := f.Amount.Uint64()
-	want, voted := s.Wanted.Get(f.ID)
-	if !voted && small {
-		want.Sats = n
-	}
-	pool := w.Path.Role == address.RolePool
-	if n != want.Sats || want.Float && !pool || f.Height+wantedBlocks < s.Tips.At(core.Bitcoin).Height || s.KnownCoin(f.ID) {
-		return core.NotAllowed
-	}
-	if !x.committee().CountFact(m, core.KindInflow, f, s.Committee.Epoch().Q()) {
-		return core.OK
-	}
-	defer x.Moves(core.Bitcoin, f.Height)()
-	s.Wanted.Delete(f.ID)
-	s.VaultCoins.Put(f.ID, f.Height)
-	s.Custody.CoinIn(f, n)
-	name := "float"
-	if want.Float {
-		s.Two.Float += n
-	} else {
-		name = "coin-booked"
-		if pool {
-			s.Two.Gained += n
-		}
-		s.Lending.Sync()
-		x.BookFee(custody.BtcAsset, f.Amount, fixed.Int{})
-		s.Lending.RefreshRates()
-	}
-	x.Emit(core.Event{Name: name, Asset: custody.BtcAsset, Amount: f.Amount.String(), Note: f.ID})
-	return core.OK
-}
-
-// ForgetWanted drops coins that never came, and our own outputs that are too old
-// to be taken for others'.
-func (x *Execution) ForgetWanted() {
-	s := x.State
-	for _, p := range s.Wanted.Keys() {
-		if s.Wanted.At(p).Millis+wantedMillis <= s.Millis {
-			s.Wanted.Delete(p)
-		}
-	}
-	for _, p := range s.VaultCoins.Keys() {
-		if s.VaultCoins.At(p)+vaultBlocks < s.Tips.At(core.Bitcoin).Height {
-			s.VaultCoins.Delete(p)
-		}
-	}
-}
-
-// CheckVotes: what votes want is not there yet.
-func (s *State) CheckVotes() bool {
-	for p, w := range s.Wanted.All() {
-		if s.Coins.Has(p) || w.Sats == 0 || w.Float && !s.Two.Booked {
-			return false
-		}
-	}
-	return s.Wanted.Len() <= maxWanted
 }
 
 // Held: an outflow of the batch is on HOLD, so its coins stay where they are

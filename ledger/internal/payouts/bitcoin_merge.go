@@ -1,0 +1,83 @@
+package payouts
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/batches"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
+)
+
+// Consolidate merges the smallest coins of a vault that has more than a number of
+// them into two.
+func (x *Execution) Consolidate(role string, many int) {
+	s := x.State
+	vault, ok := s.Custody.Vault(core.Bitcoin, role)
+	if !ok || s.Custody.HaltOf(custody.BtcAsset) != "" {
+		return
+	}
+	coins := s.SpareCoins(vault.Address)
+	if len(coins) <= many {
+		return
+	}
+	x.try(func(x *Execution) core.Code { return x.PlanMerge(vault, coins[max(0, len(coins)-MaxInputs):]) })
+}
+
+// PlanMerge spends coins of a vault to the vault: one half is an outflow of ours,
+// so that it is settled like every other, the other half is change.
+func (x *Execution) PlanMerge(vault custody.Watch, coins []custody.Coin) core.Code {
+	s := x.State
+	c, _ := s.Chain(core.Bitcoin)
+	rate, ok := s.FreshRate(core.Bitcoin)
+	if !ok {
+		return core.Halted
+	}
+	tip := s.Tips.At(core.Bitcoin).Height
+	coins = slices.Clone(coins)
+	i := slices.IndexFunc(coins, s.Anchors)
+	if i < 0 {
+		return core.NoLiquidity // nothing that can anchor
+	}
+	coins[0], coins[i] = coins[i], coins[0]
+	slices.SortFunc(coins[1:], func(a, b custody.Coin) int { return strings.Compare(a.Outpoint, b.Outpoint) })
+	tx := batches.BitcoinTx{LockTime: tip, Rate: rate.Rate}
+	var sum uint64
+	for _, k := range coins {
+		tx.Inputs = append(tx.Inputs, s.input(k))
+		sum += k.Sats
+	}
+	own := batches.ScriptLen(vault.Address)
+	tx.Fee = (batches.BitcoinVSize(len(coins), batches.Taproots(tx.Inputs), own, own)*rate.Rate + 999) / 1000
+	if sum < tx.Fee || (sum-tx.Fee)/2 < core.DustSats+spendVB(vault.Address)*c.MaxRate/1000 {
+		return core.BelowMin
+	}
+	half := (sum - tx.Fee) / 2
+	o := x.NewOutflow(core.Outflow{Kind: core.OutflowMerge, Asset: custody.BtcAsset, Gross: fixed.New(half), To: vault.Address})
+	tx.Outputs = []batches.BitcoinOut{{Address: vault.Address, Sats: half, Outflow: o.ID}, {Address: vault.Address, Sats: sum - tx.Fee - half}}
+	b := x.NewBatch(core.Bitcoin, tx.Inputs[0].Outpoint, vault, []core.Outflow{o}, []fixed.Int{{}})
+	x.freeze(tx, b.ID)
+	x.committee().OpenAttempt(b, batches.Attempt{Kind: batches.AttemptFirst, Bitcoin: &tx})
+	return core.OK
+}
+
+// NoteRate keeps the agreed rate of each hour for a week.
+func (x *Execution) NoteRate() {
+	r, ok := x.State.FreshRate(core.Bitcoin)
+	if !ok || !x.Every("rates", 3600) {
+		return
+	}
+	hours := append(slices.Clone(x.State.Two.Hourly), r.Rate)
+	x.State.Two.Hourly = hours[max(0, len(hours)-rateHours):]
+}
+
+// CheapToday: the agreed rate is among the lowest quarter of a week's.
+func (s *State) CheapToday() bool {
+	r, ok := s.FreshRate(core.Bitcoin)
+	if !ok || len(s.Two.Hourly) == 0 {
+		return false
+	}
+	week := slices.Sorted(slices.Values(s.Two.Hourly))
+	return r.Rate <= week[(len(week)-1)/4]
+}

@@ -1,0 +1,268 @@
+package payouts
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/batches"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
+	"github.com/coffer-network/coffer/ledger/internal/storage"
+)
+
+// Bitcoin (spec: outflows §3.1, §6.4, §7).
+
+const (
+	MaxInputs   = 100
+	maxNoChange = 5_000 // sats that may go to the fee rather than into change
+)
+
+// coinWaitMillis is two rounds of six Bitcoin blocks. A payout that has lacked coins for
+// this long is no longer passed by younger ones while change is on its way back.
+const coinWaitMillis = 2 * core.HourMillis
+
+// recipient is one output to plan: what it takes from the account, and where it goes.
+type recipient struct {
+	To    string
+	Gross uint64 // sats, the client's part of the fee included
+}
+
+// bitcoinPlan fixes the transaction that pays the payees: coins of the vault
+// largest first, the anchor among them with F confirmations; an heir is the
+// anchor of what it is kept for (spec: outflows B2, U2, U3). The fee is split
+// evenly over the payees, the remainder to the first; whatever of the coins is
+// neither paid nor fee comes back as change. From rules version 3 on, the minter
+// takes the smallest coin that suffices alone, and splits its change for the
+// payouts that are waiting.
+func (s *State) bitcoinPlan(vault custody.Watch, heir string, pays []recipient, waiting int) (tx batches.BitcoinTx, fees []fixed.Int, code core.Code) {
+	c, _ := s.Chain(core.Bitcoin)
+	rate, ok := s.FreshRate(core.Bitcoin)
+	if !ok {
+		return tx, nil, core.Halted
+	}
+	net := storage.Must(custody.BitcoinNetwork(c))
+	lens := make([]int, 0, len(pays)+1)
+	var gross uint64
+	for _, p := range pays {
+		script, err := address.ScriptOf(net, p.To)
+		if err != nil {
+			return tx, nil, core.DestinationRefused
+		}
+		lens, gross = append(lens, len(script)), gross+p.Gross
+	}
+	tip := s.Tips.At(core.Bitcoin).Height
+	anchors := s.Anchors
+
+	var picked []custody.Coin
+	var sum uint64
+	anchored := false
+	pick := func(k custody.Coin) { picked, sum, anchored = append(picked, k), sum+k.Sats, anchored || anchors(k) }
+	if heir != "" {
+		pick(s.Coins.At(heir))
+		anchored = true
+	}
+	spare := s.SpareCoins(vault.Address)
+	if s.Version >= 3 && heir == "" && vault.Path.Role == address.RoleMinter {
+		for i, k := range slices.Backward(spare) {
+			if k.Sats >= gross && anchors(k) {
+				spare = slices.Insert(slices.Delete(spare, i, i+1), 0, k)
+				break
+			}
+		}
+	}
+	for _, k := range spare {
+		if sum >= gross {
+			break
+		}
+		pick(k)
+	}
+	if !anchored { // enough coins; the smallest that can anchor joins them
+		for _, k := range slices.Backward(spare[len(picked):]) {
+			if anchors(k) {
+				pick(k)
+				break
+			}
+		}
+	}
+	if sum < gross || !anchored {
+		return tx, nil, core.NoLiquidity
+	}
+	kvb := func(vsize uint64) uint64 { return (vsize*rate.Rate + 999) / 1000 }
+	worthKeeping := func(change uint64) bool {
+		return change >= core.DustSats+kvb(spendVB(vault.Address)) || change > maxNoChange
+	}
+	// Change that goes to the miners is the pool's loss, and a client can choose it. From rules
+	// version 3 on, one further coin makes it worth keeping: the smallest that does so alone,
+	// because the payees pay for every input and a stranger can deposit many tiny coins.
+	unpicked := func(k custody.Coin) bool { return !slices.Contains(picked, k) }
+	if s.Version >= 3 && sum > gross && !worthKeeping(sum-gross) && len(picked) < MaxInputs {
+		for _, k := range slices.Backward(spare) {
+			if worthKeeping(sum-gross+k.Sats) && unpicked(k) {
+				pick(k)
+				break
+			}
+		}
+	}
+	if len(picked) > MaxInputs {
+		return tx, nil, core.OutflowCap // consolidate first
+	}
+	first := 0
+	if heir == "" {
+		first = slices.IndexFunc(picked, anchors) // the largest anchor first, then ledger order
+	}
+	anchor := picked[first]
+	picked = append([]custody.Coin{anchor}, slices.Delete(slices.Clone(picked), first, first+1)...)
+	slices.SortFunc(picked[1:], func(a, b custody.Coin) int { return cmp.Compare(a.Outpoint, b.Outpoint) })
+
+	change := sum - gross
+	parts := uint64(0)
+	if worthKeeping(change) {
+		parts = changeParts(vault, change, len(spare)-len(picked))
+		if waiting > 0 {
+			left := slices.DeleteFunc(slices.Clone(spare), func(k custody.Coin) bool { return !unpicked(k) })
+			parts = max(parts, contendedParts(change, left, waiting))
+		}
+	}
+	var topUp uint64 // Without a further coin, the payees pay what the change lacks to be relayed.
+	if s.Version >= 3 && parts == 0 && change > 0 {
+		topUp = core.DustSats - min(change, core.DustSats)
+		parts, change = 1, change+topUp
+	}
+	for range parts {
+		lens = append(lens, batches.ScriptLen(vault.Address))
+	}
+	tx = batches.BitcoinTx{LockTime: tip, Rate: rate.Rate}
+	for _, k := range picked {
+		tx.Inputs = append(tx.Inputs, s.input(k))
+	}
+	fee := kvb(batches.BitcoinVSize(len(picked), batches.Taproots(tx.Inputs), lens...))
+	n := uint64(len(pays))
+	tx.Fee = fee
+	fee += topUp
+	for i, p := range pays {
+		part := fee / n
+		if i == 0 {
+			part += fee % n
+		}
+		if n == 1 && (part >= p.Gross || p.Gross-part < core.DustSats) {
+			return tx, nil, core.BelowMin
+		}
+		fees = append(fees, fixed.New(part))
+		tx.Outputs = append(tx.Outputs, batches.BitcoinOut{Address: p.To, Sats: p.Gross - min(part, p.Gross)})
+	}
+	for i := range parts {
+		out := batches.BitcoinOut{Address: vault.Address, Sats: change / parts}
+		if i == 0 {
+			out.Sats += change % parts
+		}
+		tx.Outputs = append(tx.Outputs, out)
+	}
+	if parts == 0 {
+		tx.Fee += change
+	}
+	return tx, fees, core.OK
+}
+
+func (x *Execution) planBitcoin(o core.Outflow) core.Code {
+	role := address.RoleMinter
+	if o.Boosted {
+		role = address.RolePool
+	}
+	vault, ok := x.State.Custody.Vault(core.Bitcoin, role)
+	if !ok {
+		return core.Halted
+	}
+	_, code := x.planBitcoinBatch(vault, []core.Outflow{o})
+	return code
+}
+
+// planBitcoinBatch plans one transaction that pays the outflows, all of one vault
+// and, where they have one, of one heir. too lists those whose part of the fee is
+// more than they signed: then nothing is planned.
+func (x *Execution) planBitcoinBatch(vault custody.Watch, os []core.Outflow) (too []uint64, code core.Code) {
+	s := x.State
+	pays := make([]recipient, len(os))
+	for i, o := range os {
+		gross, ok := o.Gross.Uint64()
+		if !ok {
+			return nil, core.Arith
+		}
+		pays[i] = recipient{o.To, gross}
+	}
+	tx, fees, code := s.bitcoinPlan(vault, os[0].Heir, pays, s.waitingBehind(os[0]))
+	if code != core.OK {
+		return nil, code
+	}
+	for i, o := range os {
+		if o.MaxFee.Less(fees[i]) && o.Account != "" || tx.Outputs[i].Sats < core.DustSats {
+			too = append(too, o.ID) // it waits, others pass it
+		}
+		tx.Outputs[i].Outflow = o.ID
+	}
+	if len(too) > 0 {
+		return too, core.FeeTooHigh
+	}
+	b := x.NewBatch(core.Bitcoin, tx.Inputs[0].Outpoint, vault, os, fees)
+	x.freeze(tx, b.ID)
+	x.committee().OpenAttempt(b, batches.Attempt{Kind: batches.AttemptFirst, Bitcoin: &tx})
+	return nil, core.OK
+}
+
+// changeParts is into how many outputs change is split: P must not be left with
+// one coin that is frozen for a whole block (spec: outflows U5).
+func changeParts(vault custody.Watch, change uint64, left int) uint64 {
+	if vault.Path.Role != address.RolePool || left >= plentyCoins {
+		return 1
+	}
+	const worthwhile = 2 * BoostLimit // a part that cannot pay a few payouts serves nobody
+	return min(max(change/worthwhile, 1), ChangePartsMost)
+}
+
+// contendedParts is into how many outputs the minter's change is split while other payouts wait
+// and too few coins are left for them. Otherwise each would wait six blocks for the change of the
+// one before (spec: outflows U5).
+func contendedParts(change uint64, left []custody.Coin, waiting int) uint64 {
+	const worthwhile = 2 * BoostLimit // a standard payout is larger than BoostLimit
+	for _, k := range left {
+		if k.Sats >= worthwhile {
+			waiting--
+		}
+	}
+	return max(min(change/worthwhile, uint64(max(waiting, 0))+1, ChangePartsMost), 1)
+}
+
+// waitingBehind counts the other standard payouts of bitcoin in the queue. It is 0 for a payout
+// whose Max fee was too low before, so that this one does not have to pay for further outputs.
+func (s *State) waitingBehind(o core.Outflow) (n int) {
+	if s.Version < 3 || o.Boosted || o.Stall == core.StallTerms {
+		return 0
+	}
+	for id := range s.Queue.All() {
+		if other := s.Outflows.Row(id); other.Asset == custody.BtcAsset && !other.Boosted && id != o.ID && other.Stall != core.StallTerms {
+			if n++; n == plentyCoins {
+				break
+			}
+		}
+	}
+	return n
+}
+
+// returningChange is the change of the minter's recent transactions that are not final yet. An
+// older transaction may be stuck, and nothing waits for it.
+func (s *State) returningChange() fixed.Int {
+	var sum uint64
+	for id := range s.Live.All() {
+		b := s.Batches.Row(id)
+		if b.Chain != core.Bitcoin || b.Vault != address.RoleMinter || s.Millis-b.Attempts[0].Millis >= coinWaitMillis {
+			continue
+		}
+		for _, out := range b.Newest().Bitcoin.Outputs {
+			if out.Outflow == 0 {
+				sum += out.Sats
+			}
+		}
+	}
+	return fixed.New(sum)
+}

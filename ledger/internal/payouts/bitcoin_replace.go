@@ -1,0 +1,192 @@
+package payouts
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/coffer-network/coffer/ledger/internal/batches"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
+)
+
+const (
+	// Bitcoin's cadence, in blocks without a spend of the anchor.
+	FirstBumpBlocks = 6
+	NextBumpBlocks  = 3
+	minRelayKvB     = 1_000 // sat/kvB that a replacement pays for its own size
+)
+
+// Holds reports whether a batch holds everything that its newest transaction
+// spends. It does not when a further input was undone with its block, was spent,
+// or serves another batch by now: then nobody signs, and another transaction is
+// planned at once.
+func (s *State) Holds(b batches.Batch) bool {
+	tx := b.Newest().Bitcoin
+	return tx == nil || !slices.ContainsFunc(tx.Inputs, func(in batches.BitcoinIn) bool {
+		k := s.Coins.At(in.Outpoint)
+		return k.Batch != b.ID && k.State != custody.CoinReusable
+	})
+}
+
+// replaceBitcoin makes the next transaction of a batch: the same anchor first,
+// every output of the batch as it was, the rest to the vault (spec: outflows
+// B1, B3, B7). The fee is what BIP-125 as both backends have it demands against
+// every attempt ever planned, whichever of them is in a mempool (§3.2).
+func (x *Execution) replaceBitcoin(b batches.Batch, kind batches.AttemptKind) (*batches.BitcoinTx, core.Code) {
+	s := x.State
+	c, _ := s.Chain(core.Bitcoin)
+	today, ok := s.FreshRate(core.Bitcoin)
+	vault, has := s.Custody.VaultOf(b)
+	if !ok || !has {
+		return nil, core.Halted
+	}
+	var rateMax, feeMax uint64
+	for _, a := range b.Attempts {
+		if s.Dead(*a.Bitcoin) {
+			continue // no mempool holds it, and none has to be outbid
+		}
+		rateMax, feeMax = max(rateMax, a.FeeRate()), max(feeMax, a.Bitcoin.Fee)
+	}
+	rate := max(today.Rate, min((rateMax*5+3)/4, c.MaxRate), rateMax+minRelayKvB)
+	least := feeMax + s.descendantFees(b.ID) // what is built upon an attempt goes with it
+	if kind == batches.AttemptReprice && today.Rate < rateMax {
+		rate, least = today.Rate, 0 // whichever of the two lands: it is one payment
+	}
+	if rate > c.MaxRate {
+		return nil, core.FeeTooHigh
+	}
+
+	// Whatever the batch still holds of the newest inputs, then further coins.
+	tx := batches.BitcoinTx{LockTime: s.Tips.At(core.Bitcoin).Height, Rate: rate}
+	var sum uint64
+	add := func(k custody.Coin) {
+		tx.Inputs = append(tx.Inputs, s.input(k))
+		sum += k.Sats
+	}
+	for _, in := range b.Newest().Bitcoin.Inputs {
+		if k, ok := s.Coins.Get(in.Outpoint); ok && k.Batch == b.ID {
+			add(k)
+		}
+	}
+	if len(tx.Inputs) == 0 || tx.Inputs[0].Outpoint != b.Anchor {
+		return nil, core.Halted // the anchor is not ours to spend: facts will say why
+	}
+	spare := s.SpareCoins(vault.Address)
+	for {
+		if code := s.outputs(&tx, b, kind, vault.Address, sum, rate, least); code != core.NoLiquidity {
+			if code != core.OK {
+				return nil, code
+			}
+			break
+		}
+		if len(spare) == 0 {
+			return nil, core.NoLiquidity
+		}
+		if len(tx.Inputs) == MaxInputs {
+			return nil, core.OutflowCap
+		}
+		add(spare[0])
+		spare = spare[1:]
+	}
+	slices.SortFunc(tx.Inputs[1:], func(a, b batches.BitcoinIn) int { return cmp.Compare(a.Outpoint, b.Outpoint) })
+	if tx.Fee*1000 > tx.VSize()*c.MaxRate+maxNoChange*1000 {
+		return nil, core.FeeTooHigh
+	}
+	x.freeze(tx, b.ID)
+	return &tx, core.OK
+}
+
+// Dead: an input of a transaction is spent at finality by another, so it never
+// confirms and no node holds it. A deposit that was undone may come back, and with
+// it what spends it.
+func (s *State) Dead(tx batches.BitcoinTx) bool {
+	return slices.ContainsFunc(tx.Inputs, func(in batches.BitcoinIn) bool {
+		k, held := s.Coins.Get(in.Outpoint)
+		return held && k.State == custody.CoinSpent || !held && s.Inflows.At(in.Outpoint).State != core.InflowUndone
+	})
+}
+
+// outputs fills in what a replacement pays. NoLiquidity: the inputs do not reach.
+func (s *State) outputs(tx *batches.BitcoinTx, b batches.Batch, kind batches.AttemptKind, vault string, sum, rate, least uint64) core.Code {
+	fee := func() uint64 {
+		vsize := tx.VSize()
+		f := (vsize*rate + 999) / 1000
+		if least > 0 {
+			f = max(f, least+vsize*minRelayKvB/1000)
+		}
+		return f
+	}
+	cost := (spendVB(vault)*rate + 999) / 1000
+	if kind == batches.AttemptCancel {
+		// Each outflow gets an heir of its own: one that is refunded frees its part,
+		// one that is paid again descends from it, and none waits for another (§3.4).
+		tx.Outputs = nil
+		for _, id := range b.Outflows {
+			tx.Outputs = append(tx.Outputs, batches.BitcoinOut{Address: vault, Heir: id})
+		}
+		n := uint64(len(tx.Outputs))
+		tx.Fee = fee()
+		if sum < tx.Fee || (sum-tx.Fee)/n < core.DustSats+cost {
+			return core.NoLiquidity
+		}
+		part := (sum - tx.Fee) / n
+		for i := range tx.Outputs {
+			tx.Outputs[i].Sats = part
+		}
+		tx.Outputs[0].Sats += (sum - tx.Fee) % n
+		return core.OK
+	}
+	var paid uint64
+	tx.Outputs = b.Attempts[0].Bitcoin.Payments()
+	for _, o := range tx.Outputs {
+		paid += o.Sats
+	}
+	tx.Fee = fee()
+	if sum < paid+tx.Fee {
+		return core.NoLiquidity
+	}
+	alone := tx.Outputs
+	tx.Outputs = append(slices.Clone(alone), batches.BitcoinOut{Address: vault})
+	tx.Fee = fee()
+	if sum >= paid+tx.Fee+core.DustSats+cost {
+		tx.Outputs[len(alone)].Sats = sum - paid - tx.Fee
+		return core.OK
+	}
+	tx.Outputs = alone
+	if sum-paid-fee() > maxNoChange {
+		return core.NoLiquidity // too much to leave to the miners: another coin makes it change
+	}
+	tx.Fee = sum - paid
+	return core.OK
+}
+
+// ReuseCoins is the twelve-hour clean-up done soundly (spec: outflows §3.7): what
+// a batch has held for so long without being its anchor may serve others, whose
+// transactions then conflict with it; the anchor never moves, so nothing is paid
+// twice.
+func (x *Execution) ReuseCoins() {
+	if x.State.Custody.HaltOf(custody.BtcAsset) != "" {
+		return // it would plan a bump for each
+	}
+	for _, p := range x.State.Coins.Keys() {
+		k := x.State.Coins.At(p)
+		if k.State != custody.CoinFrozen || x.State.Millis-k.Frozen < ReuseSeconds*1000 {
+			continue
+		}
+		b := x.State.Batches.At(k.Batch)
+		if b.Done || b.Spent != nil {
+			continue // on HOLD, or about to be settled
+		}
+		if p == b.Anchor {
+			k.Frozen = x.State.Millis
+		} else {
+			k.State, k.Batch, k.Frozen = custody.CoinReusable, 0, 0
+		}
+		x.State.Coins.Put(p, k)
+		// A payment is planned only past its gates; what waits or fails there is
+		// again's to decide (spec: outflows R-12).
+		if p == b.Anchor && (b.Newest().Cancels() || x.State.batchGates(b) == gatesOpen) {
+			x.Replace(b, batches.AttemptBump)
+		}
+	}
+}

@@ -1,0 +1,38 @@
+package payouts
+
+import (
+	"fmt"
+
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/batches"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+)
+
+// verifyChange: whatever a Bitcoin transaction pays beyond its outflows goes to
+// the vault, at any of its addresses, and what it leaves to the miners is within bounds.
+func (s *State) verifyChange(b batches.Batch, spends []string, pays, left []batches.Payment) error {
+	if _, ok := s.Custody.VaultOf(b); !ok {
+		return fmt.Errorf("batch %d has no vault", b.ID)
+	}
+	for _, p := range left {
+		if !s.Custody.IsVault(b.Vault, p.To) {
+			return fmt.Errorf("batch %d: the transaction pays %s sats to %s, which is neither a payout nor the vault", b.ID, p.Amount, p.To)
+		}
+	}
+	var c fixed.Calc
+	in, out := fixed.Int{}, fixed.Int{}
+	for _, r := range spends {
+		in = c.Add(in, fixed.New(s.Coins.At(r).Sats))
+	}
+	for _, p := range pays {
+		out = c.Add(out, p.Amount)
+	}
+	fee := c.Sub(in, out)
+	chain, _ := s.Chain(core.Bitcoin)
+	vsize := batches.BitcoinVSize(len(spends), 0, 34) + uint64(len(pays))*43
+	most := fixed.New(vsize*chain.MaxRate/1000 + maxNoChange)
+	if c.Err() != nil || most.Less(fee) {
+		return fmt.Errorf("batch %d: the fee of %s sats exceeds the limit of %s", b.ID, fee, most)
+	}
+	return nil
+}
