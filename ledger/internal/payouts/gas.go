@@ -92,20 +92,6 @@ func (s *State) WantsGas(m core.MemberID, of string) bool {
 // GasKey names the ask of an outflow. That of deposits to be swept is the first one's id.
 func GasKey(outflow uint64) string { return strconv.FormatUint(outflow, 10) }
 
-// gasOf is the gas limit to plan an outflow with. False: members are to be asked, and
-// it is the least that any transaction needs.
-func (s *State) gasOf(o core.Outflow, a core.AssetParam) (uint64, bool) {
-	switch {
-	case s.Version < 2 && a.Token != "":
-		return a.Gas, true
-	case s.Version < 2:
-		return TransferGas, true
-	case o.Gas != 0:
-		return o.Gas, true
-	}
-	return s.estimated(GasKey(o.ID))
-}
-
 func (s *State) estimated(of string) (uint64, bool) {
 	if a, ok := s.Gas.Get(of); ok && a.Gas != 0 {
 		return a.Gas, true

@@ -1,9 +1,6 @@
 package payouts
 
 import (
-	"fmt"
-	"slices"
-
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/batches"
@@ -30,133 +27,12 @@ func (x *Execution) NewBatch(chain, anchor string, vault custody.Watch, os []cor
 	return b
 }
 
-// Ethereum (spec: outflows §4, §7).
-
-const TransferGas = 21_000
-
-// erc20Transfer is the selector of transfer(address,uint256).
-var erc20Transfer = []byte{0xa9, 0x05, 0x9c, 0xbb}
-
-func (x *Execution) planEthereum(o core.Outflow) core.Code {
-	s := x.State
-	a, _ := s.Asset(o.Asset)
-	rate, ok := s.FreshRate(core.Ethereum)
-	if !ok {
-		return core.Halted
-	}
-	c, _ := s.Chain(core.Ethereum)
-	gas, known := s.gasOf(o, a)
-	feeCap := rate.Tip + 2*rate.Rate
-	if feeCap > c.MaxRate {
-		return core.FeeTooHigh
-	}
-	from, ok := s.Custody.SenderOf(o)
-	if !ok {
-		return core.Halted
-	}
-	sender := s.Senders.At(from.Address)
-	fee := fixed.Int{}
-	switch o.Kind {
-	case core.OutflowSweep:
-		if a.IsNative() { // out of the coin that it moves
-			fee = storage.Must(fixed.Mul(fixed.New(gas), fixed.New(feeCap)))
-			if s.Version >= 2 { // after the gas that earlier ones left there
-				fee = storage.Must(fixed.Sub(fee, core.Lesser(fee, sender.Float)))
-			}
-			if !fee.Less(o.Gross) {
-				return core.FeeTooHigh
-			}
-			break
-		}
-		// What was sent for gas bounds the price; it was exact when it was sent.
-		funded, _ := sender.Float.Uint64()
-		if feeCap = min(feeCap, funded/gas); feeCap < rate.Rate+1 {
-			return core.FeeTooHigh
-		}
-	case core.OutflowGas:
-	default:
-		var code core.Code
-		if fee, code = s.FeeIn(a, storage.Must(fixed.Mul(fixed.New(gas), fixed.New(feeCap)))); code != core.OK {
-			return code
-		}
-		if o.MaxFee.Less(fee) || !fee.Less(o.Gross) {
-			return core.FeeTooHigh
-		}
-	}
-	if o.Kind != core.OutflowSweep {
-		cost, have := storage.Must(fixed.Mul(fixed.New(gas), fixed.New(feeCap))), sender.Float
-		switch {
-		case o.OwnCoin(a):
-			cost, have = o.Gross, s.nativeFree(a) // gross holds the gas
-		case a.IsNative():
-			cost = storage.Must(fixed.Add(cost, o.Gross))
-		}
-		committed, free := s.ethereumSlot(sender)
-		if !o.OwnCoin(a) {
-			cost = storage.Must(fixed.Add(cost, committed))
-		}
-		if have.Less(cost) {
-			return core.NoLiquidity
-		}
-		if !free {
-			return core.OutflowCap
-		}
-		sender.Open++
-	}
-	if !known {
-		return core.GasUnknown
-	}
-	s.Gas.Delete(GasKey(o.ID))
-	chainID := storage.Must(ChainID(c))
-	net := storage.Must(fixed.Sub(o.Gross, fee))
-	tx := batches.EthereumTx{
-		ChainID: chainID, From: from.Address, Pub: from.Pub, Path: from.Path, Sequence: sender.Next,
-		To: o.To, Value: net, Gas: gas, FeeCap: feeCap, Tip: min(rate.Tip, feeCap),
-	}
-	if a.Token != "" {
-		to := storage.Must(address.ParseEthereum(o.To))
-		tx.To, tx.Value, tx.Data = a.Token, fixed.Int{}, transferData(to, net)
-	}
-	sender.Next++
-	s.Senders.Put(sender.Address, sender)
-	b := x.NewBatch(core.Ethereum, batches.EthereumAnchor(from.Address, tx.Sequence), from, []core.Outflow{o}, []fixed.Int{fee})
-	x.committee().OpenAttempt(b, batches.Attempt{Kind: batches.AttemptFirst, Ethereum: &tx})
-	return core.OK
-}
-
-func transferData(to [20]byte, amount fixed.Int) []byte {
-	b := append(slices.Clone(erc20Transfer), make([]byte, 64)...)
-	copy(b[4+12:], to[:])
-	raw := amount.Bytes()
-	copy(b[4+64-len(raw):], raw)
-	return b
-}
-
-func ChainID(c core.ChainParam) (uint64, error) {
-	var id uint64
-	_, err := fmt.Sscanf(c.CAIP2, "eip155:%d", &id)
-	return id, err
-}
-
 // Fees.
 
 // FreshRate is a chain's agreed fee rate, unless too few members said it lately.
 func (s *State) FreshRate(chain string) (core.FeeRate, bool) {
 	r, ok := s.Rates.Get(chain)
 	return r, ok && s.Millis-r.Millis <= s.Params.FeeMaxAgeMillis
-}
-
-// gasCost is gas at the present fee cap, in wei.
-func (s *State) gasCost(chain string, gas uint64) (fixed.Int, core.Code) {
-	r, ok := s.FreshRate(chain)
-	if !ok {
-		return fixed.Int{}, core.Halted
-	}
-	v, err := fixed.Mul(fixed.New(gas), fixed.New(r.Tip+2*r.Rate))
-	if err != nil {
-		return fixed.Int{}, core.Arith
-	}
-	return v, core.OK
 }
 
 // FeeIn turns an amount of a chain's native asset into base units of a, at
@@ -249,10 +125,6 @@ func (s *State) Quote(asset, to string, gross fixed.Int) (fee, suggested fixed.I
 	return fee, suggested, code
 }
 
-// unknownGas, with quoteRoom, lets a payment reach a new account or a contract wallet, where
-// nobody has estimated it.
-const unknownGas = 100_000
-
 // QuoteGas is Quote for a payment of Ethereum that a node has estimated.
 func (s *State) QuoteGas(asset string, need uint64) (fee, suggested fixed.Int, code core.Code) {
 	a, ok := s.Asset(asset)
@@ -263,22 +135,6 @@ func (s *State) QuoteGas(asset string, need uint64) (fee, suggested fixed.Int, c
 		return s.quoteNumbered(a, need)
 	}
 	return s.quoteGas(a, WithRoom(need))
-}
-
-func (s *State) quoteGas(a core.AssetParam, gas uint64) (fee, suggested fixed.Int, code core.Code) {
-	c, _ := s.Chain(a.Chain)
-	cost, code := s.gasCost(a.Chain, gas)
-	if code != core.OK {
-		return fixed.Int{}, fixed.Int{}, code
-	}
-	if fee, code = s.FeeIn(a, cost); code != core.OK {
-		return fixed.Int{}, fixed.Int{}, code
-	}
-	if rate, _ := s.FreshRate(a.Chain); quoteRoom*(rate.Tip+2*rate.Rate) < c.MaxRate {
-		return fee, storage.Must(fixed.Mul(fee, fixed.New(quoteRoom))), core.OK
-	}
-	suggested, code = s.FeeIn(a, storage.Must(fixed.Mul(fixed.New(gas), fixed.New(c.MaxRate))))
-	return fee, suggested, code
 }
 
 // refused evaluates the gates of an account that owes anew, at the moment of

@@ -9,17 +9,12 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/batches"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/custody"
-	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
 const (
 	// maxFailedPlans is how many plans of an asset may fail in one tick before the remaining
 	// payouts are only sampled. A plan costs up to a millisecond, and 10,000 may be queued.
 	maxFailedPlans = 64
-
-	// maxEthereumOpen bounds the transactions of a vault on Ethereum that are not final. Only
-	// maxSenderInFlight of them may be unmined, which is what nodes keep for one sender.
-	maxEthereumOpen = 256
 
 	// MaxUnplannedKept is how many payouts that were refunded without ever being planned stay
 	// in the state. They cost their owner nothing, so the oldest are forgotten.
@@ -178,13 +173,6 @@ func (x *Execution) planOrRequest(t *queueTurn, o core.Outflow, keep bool) (code
 	return code
 }
 
-// aboveMaxRate reports whether Ethereum's fees exceed the most that the cluster ever pays.
-func (s *State) aboveMaxRate(chain string) bool {
-	c, _ := s.Chain(chain)
-	r := s.Rates.At(chain)
-	return chain == core.Ethereum && r.Tip+2*r.Rate > c.MaxRate
-}
-
 // stall records why a client's queued payout was passed over.
 func (s *State) stall(id uint64, why core.Stall) {
 	if o := s.Outflows.At(id); s.Version >= 3 && o.Account != "" && o.State == core.Queued && o.Stall < why {
@@ -211,30 +199,6 @@ func (s *State) numberedSlotFree(o core.Outflow, vault custody.Sender) bool {
 		}
 	}
 	return o.Kind == core.OutflowSweep || first < MaxSenderInFlight
-}
-
-// ethereumSlot reports whether a vault on Ethereum may have one more transaction in flight, and
-// returns the most that its open transactions take from its float. From rules version 3 on a
-// transaction gives up its slot when it is mined, not a quarter of an hour later when it is final.
-func (s *State) ethereumSlot(vault custody.Sender) (committed fixed.Int, free bool) {
-	if s.Version < 3 || vault.Open == 0 {
-		return committed, vault.Open < MaxSenderInFlight
-	}
-	native, _ := s.Native(core.Ethereum)
-	unmined := 0
-	for id := range s.Live.All() {
-		b := s.Batches.Row(id)
-		if b.Chain != core.Ethereum || b.Newest().Ethereum.From != vault.Address {
-			continue
-		}
-		if b.Spent == nil {
-			unmined++
-		}
-		if o := s.Outflows.Row(b.Outflows[0]); o.Asset != native.ID || o.Account == "" { // ether for a client pays its own gas
-			committed = storage.Must(fixed.Add(committed, s.MostTaken(*b, native)))
-		}
-	}
-	return committed, unmined < MaxSenderInFlight && vault.Open < maxEthereumOpen
 }
 
 // trimQueue keeps an asset's queue within MaxOpenOutflows after a payout was added. It refunds

@@ -1,7 +1,6 @@
 package payouts
 
 import (
-	"bytes"
 	"fmt"
 	"slices"
 
@@ -127,22 +126,6 @@ func (x *Execution) Spent(m core.MemberID, f SpentFact) core.Code {
 		}
 	}
 	return core.OK
-}
-
-// gasArrived books gas for a sweep on its sender as soon as it is mined, and
-// takes it back when that block leaves the chain: a sweep that then lacks gas
-// waits in the mempool, which costs time and no money.
-func (x *Execution) gasArrived(o core.Outflow, arrived bool) {
-	if o.Kind != core.OutflowGas {
-		return
-	}
-	to := x.State.Senders.At(o.To)
-	if arrived {
-		to = to.Receive(o.Net)
-	} else {
-		to = to.Spend(o.Net)
-	}
-	x.State.Senders.Put(o.To, to)
 }
 
 // Unmined: the block of an attested spend left the best chain before finality.
@@ -423,29 +406,6 @@ func (x *Execution) BookFee(pool string, fee, taken fixed.Int) {
 	x.lending().Bear(pool, rest)
 }
 
-// finalEthereum books what the final transaction took at its sender: gas from its
-// float, and of the native coin what it moved.
-func (x *Execution) finalEthereum(b batches.Batch, a batches.Attempt, f FinalFact) {
-	s := x.State
-	value := fixed.Int{}
-	if len(a.Ethereum.Data) == 0 && f.Outcome == OutcomePaid {
-		value = a.Ethereum.Value
-	}
-	from := x.nativeSpent(s.Outflows.At(b.Outflows[0]), s.Senders.At(a.Ethereum.From), value, f.Fee, s.heightOf(f))
-	if from.Open > 0 && s.fromVault(from.Address) {
-		from.Open--
-	}
-	s.Senders.Put(from.Address, from)
-}
-
-// heightOf is a final fact's height. What a vote says has none: it is of the past.
-func (s *State) heightOf(f FinalFact) uint64 {
-	if f.Height == 0 {
-		return s.Tips.At(core.Ethereum).Height
-	}
-	return f.Height
-}
-
 // Liabilities is what the books of an asset have now and custody must hold: owed, which
 // is what its pool has in cash, reserved and suspended, and the operators' floats,
 // less what chains took and cash could not bear yet. They are apart because amounts
@@ -504,15 +464,6 @@ func (s *State) fromVault(addr string) bool {
 	return slices.ContainsFunc(address.Chains(), func(c address.Chain) bool {
 		return s.Watched.At(c.Name+"/"+addr).Purpose == core.PurposeVault
 	})
-}
-
-// transferred is the amount of a transfer(address,uint256) as transferData makes it.
-func transferred(data []byte) fixed.Int {
-	const size = 4 + 64
-	if len(data) != size {
-		return fixed.Int{}
-	}
-	return storage.Must(fixed.FromBytes(bytes.TrimLeft(data[4+32:], "\x00")))
 }
 
 // Moves notes what a fact about a block of a chain does to the books: it is called

@@ -479,22 +479,6 @@ func (x *Execution) planSweep(key string) core.Code {
 	return core.OK
 }
 
-// worthCarrying is the least of a token that is swept.
-func (s *State) worthCarrying(a core.AssetParam, gas uint64) (fixed.Int, core.Code) {
-	cost, code := s.gasCost(core.Ethereum, gas)
-	if code != core.OK {
-		return fixed.Int{}, code
-	}
-	if cost, code = s.FeeIn(a, cost); code != core.OK {
-		return fixed.Int{}, code
-	}
-	least, err := fixed.Mul(cost, fixed.New(s.Params.SweepMultiple))
-	if err != nil {
-		return fixed.Int{}, core.BelowMin
-	}
-	return least, core.OK
-}
-
 // SweepLeast is what has to lie at a deposit address before it is carried from there, at the
 // usual cost where members have not said another; "" is an address that holds nothing yet.
 // On Bitcoin coins stay where they are, and have to be worth their spending.

@@ -139,63 +139,6 @@ func (s *State) takesFromSweepFloat(o core.Outflow, a core.AssetParam) fixed.Int
 	return fixed.Int{}
 }
 
-// NativeCharge is what a deposit of ether pays for its sweep. It stays at the address as gas.
-// Ether that joins an earlier deposit which is not swept yet pays nothing.
-func (s *State) NativeCharge(from custody.Sender) fixed.Int {
-	cost, code := s.gasCost(core.Ethereum, TransferGas)
-	if s.Version < 3 || code != core.OK || !from.Unswept.IsZero() {
-		return fixed.Int{}
-	}
-	return storage.Must(fixed.Sub(cost, core.Lesser(cost, from.Float)))
-}
-
-// sweepPrepaid reports whether an address holds at least half of the gas for a sweep of ether,
-// which is so unless fees have more than doubled since its deposit was charged.
-func (s *State) sweepPrepaid(from custody.Sender) bool {
-	cost, code := s.gasCost(core.Ethereum, TransferGas/2)
-	return code == core.OK && !from.Float.Less(cost)
-}
-
-// chargeMoreGas adds a further gas transfer to what a token's sweep charges, up to half of the
-// amount that it carries. It reports whether the charge covers the whole transfer.
-func (s *State) chargeMoreGas(o core.Outflow, wei fixed.Int) (core.Outflow, bool) {
-	a, _ := s.Asset(o.Asset)
-	fee, code := s.gasCost(core.Ethereum, TransferGas)
-	if s.Version < 3 || code != core.OK || a.IsNative() {
-		return o, false
-	}
-	more, code := s.FeeIn(a, storage.Must(fixed.Add(wei, fee)))
-	if code != core.OK {
-		return o, false
-	}
-	charge, half := storage.Must(fixed.Add(o.Charge, more)), storage.Must(fixed.DivFloor(o.Gross, fixed.New(2)))
-	o.Charge = o.Charge.Max(charge.Min(half))
-	return o, o.Charge == charge
-}
-
-// refuelSweep deals with a queued sweep on Ethereum that lacks gas because fees have risen. It gets
-// more gas if its deposits can pay for that. Otherwise they wait again, so that a small sweep does
-// not keep later deposits to its address from being swept.
-func (x *Execution) refuelSweep(o core.Outflow, a core.AssetParam) {
-	s := x.State
-	gas, _ := s.gasOf(o, a)
-	cost, code := s.gasCost(core.Ethereum, gas)
-	from := s.Senders.At(o.From)
-	if _, priced := s.FeeIn(a, cost); code != core.OK || priced != core.OK || from.GasOpen > 0 || !from.Float.Less(cost) {
-		return
-	}
-	wei := storage.Must(fixed.Sub(cost, from.Float))
-	if o, covered := s.chargeMoreGas(o, wei); covered {
-		o.After = x.sendGas(o.From, wei, 0)
-		s.Outflows.Put(o.ID, o)
-		return
-	}
-	from.Open--
-	s.Senders.Put(o.From, from)
-	s.Uncarry(x.Move(o, core.Refunded), false)
-	s.sweepEnded(o)
-}
-
 // CollectCharge books the charge of a final sweep and returns it. kept is what the chain or
 // the token has taken from the amount already.
 func (x *Execution) CollectCharge(o core.Outflow, kept fixed.Int) fixed.Int {

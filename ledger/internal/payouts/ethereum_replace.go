@@ -1,0 +1,80 @@
+package payouts
+
+import (
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/batches"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/storage"
+)
+
+const (
+	// Ethereum's: ledger time without a spend, and how far from the first plan.
+	BumpMillis     = 180_000
+	MaxFeeMultiple = 5
+)
+
+// replaceEthereum makes the next transaction of a batch: the same sequence, both
+// fees at least a tenth above every attempt before it, which is what nodes ask
+// (spec: outflows §4.1). The pool's float bears it; the value never changes.
+func (s *State) replaceEthereum(b batches.Batch, kind batches.AttemptKind) (next *batches.EthereumTx, short fixed.Int, code core.Code) {
+	c, _ := s.Chain(core.Ethereum)
+	today, ok := s.FreshRate(core.Ethereum)
+	if !ok {
+		return nil, short, core.Halted
+	}
+	tx := *b.Newest().Ethereum
+	var tipMax, capMax uint64
+	for _, a := range b.Attempts {
+		tipMax, capMax = max(tipMax, a.Ethereum.Tip), max(capMax, a.Ethereum.FeeCap)
+	}
+	tip := max(today.Tip, (tipMax*110+99)/100, tipMax+1)
+	feeCap := max(tip+2*today.Rate, (capMax*110+99)/100, capMax+1)
+	most := min(c.MaxRate, MaxFeeMultiple*b.Attempts[0].Ethereum.FeeCap)
+	if kind == batches.AttemptReprice && today.Tip+2*today.Rate < capMax {
+		feeCap = today.Tip + 2*today.Rate
+		tip = min(today.Tip, feeCap)
+	} else if feeCap > most {
+		// The market may be above what this payout may cost; a replacement that still
+		// outbids the attempts before it is worth having.
+		feeCap = most
+		tip = min(tip, feeCap)
+		if feeCap*100 < capMax*110 || tip*100 < tipMax*110 || feeCap <= capMax || tip <= tipMax {
+			return nil, short, core.FeeTooHigh
+		}
+	}
+	if kind == batches.AttemptCancel {
+		tx.To, tx.Value, tx.Data, tx.Gas = tx.From, fixed.Int{}, nil, TransferGas
+	}
+	tx.FeeCap, tx.Tip = feeCap, tip
+	cost := storage.Must(fixed.Add(storage.Must(fixed.Mul(fixed.New(tx.Gas), fixed.New(feeCap))), tx.Value))
+	if have := s.has(b, tx.From); have.Less(cost) {
+		return nil, storage.Must(fixed.Sub(cost, have)), core.NoLiquidity
+	}
+	return &tx, short, core.OK
+}
+
+// has is what a sender may put into a transaction of a batch, wei: its float, and
+// where the batch moves the pool's own coin that too.
+func (s *State) has(b batches.Batch, from string) fixed.Int {
+	o, sender := s.Outflows.At(b.Outflows[0]), s.Senders.At(from)
+	a, _ := s.Asset(o.Asset)
+	switch {
+	case o.OwnCoin(a):
+		return storage.Must(fixed.Add(sender.Float, storage.Must(fixed.Add(s.nativeFree(a), s.MostTaken(b, a)))))
+	case a.IsNative() && o.Kind == core.OutflowSweep:
+		return storage.Must(fixed.Add(sender.Float, sender.Unswept))
+	}
+	return sender.Float
+}
+
+// moreGas sends a sweep's address what a dearer sweep costs: its gas was exact
+// when it was planned. One transfer at a time; the sweep waits for it.
+func (x *Execution) moreGas(b batches.Batch, wei fixed.Int) {
+	o := x.State.Outflows.At(b.Outflows[0])
+	if o.Kind != core.OutflowSweep || o.After != 0 && x.State.Outflows.At(o.After).State != core.Paid {
+		return
+	}
+	o, _ = x.State.chargeMoreGas(o, wei)
+	o.After = x.sendGas(o.From, wei, 0)
+	x.State.Outflows.Put(o.ID, o)
+}

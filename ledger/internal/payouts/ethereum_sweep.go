@@ -1,0 +1,117 @@
+package payouts
+
+import (
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
+	"github.com/coffer-network/coffer/ledger/internal/storage"
+)
+
+// planNativeSweep plans the way into the hot address for coin that is credited.
+func (x *Execution) planNativeSweep(key string, ids []string) core.Code {
+	s := x.State
+	first := s.Inflows.At(ids[0])
+	from := s.Senders.At(first.Address)
+	hot, ok := s.Custody.Vault(core.Ethereum, address.RoleHot)
+	switch {
+	case s.Custody.HaltOf(first.Asset) != "" || !ok:
+		return core.Halted
+	case from.Open > 0 || from.GasOpen > 0:
+		return core.OutflowCap // one sweep of an address at a time
+	case !s.WorthSweep(fixed.Int{}, from) && (s.Version < 3 || !s.sweepPrepaid(from)):
+		return core.BelowMin // gas became dearer
+	}
+	x.NewOutflow(core.Outflow{
+		Kind: core.OutflowSweep, Asset: first.Asset, Gross: from.Unswept, To: hot.Address, From: first.Address, Carries: ids,
+	})
+	s.Waiting.Delete(key)
+	from.Open++
+	s.Senders.Put(from.Address, from)
+	return core.OK
+}
+
+// sendGas has the gas address send a deposit address what a sweep costs. With a gas limit of 0
+// members estimate the transfer first.
+func (x *Execution) sendGas(to string, wei fixed.Int, limit uint64) uint64 {
+	s := x.State
+	native, _ := s.Native(core.Ethereum)
+	o := x.NewOutflow(core.Outflow{Kind: core.OutflowGas, Asset: native.ID, Gross: wei, To: to, Gas: limit})
+	from := s.Senders.At(to)
+	from.GasOpen++
+	s.Senders.Put(to, from)
+	return o.ID
+}
+
+// worthCarrying is the least of a token that is swept.
+func (s *State) worthCarrying(a core.AssetParam, gas uint64) (fixed.Int, core.Code) {
+	cost, code := s.gasCost(core.Ethereum, gas)
+	if code != core.OK {
+		return fixed.Int{}, code
+	}
+	if cost, code = s.FeeIn(a, cost); code != core.OK {
+		return fixed.Int{}, code
+	}
+	least, err := fixed.Mul(cost, fixed.New(s.Params.SweepMultiple))
+	if err != nil {
+		return fixed.Int{}, core.BelowMin
+	}
+	return least, core.OK
+}
+
+// NativeCharge is what a deposit of ether pays for its sweep. It stays at the address as gas.
+// Ether that joins an earlier deposit which is not swept yet pays nothing.
+func (s *State) NativeCharge(from custody.Sender) fixed.Int {
+	cost, code := s.gasCost(core.Ethereum, TransferGas)
+	if s.Version < 3 || code != core.OK || !from.Unswept.IsZero() {
+		return fixed.Int{}
+	}
+	return storage.Must(fixed.Sub(cost, core.Lesser(cost, from.Float)))
+}
+
+// sweepPrepaid reports whether an address holds at least half of the gas for a sweep of ether,
+// which is so unless fees have more than doubled since its deposit was charged.
+func (s *State) sweepPrepaid(from custody.Sender) bool {
+	cost, code := s.gasCost(core.Ethereum, TransferGas/2)
+	return code == core.OK && !from.Float.Less(cost)
+}
+
+// chargeMoreGas adds a further gas transfer to what a token's sweep charges, up to half of the
+// amount that it carries. It reports whether the charge covers the whole transfer.
+func (s *State) chargeMoreGas(o core.Outflow, wei fixed.Int) (core.Outflow, bool) {
+	a, _ := s.Asset(o.Asset)
+	fee, code := s.gasCost(core.Ethereum, TransferGas)
+	if s.Version < 3 || code != core.OK || a.IsNative() {
+		return o, false
+	}
+	more, code := s.FeeIn(a, storage.Must(fixed.Add(wei, fee)))
+	if code != core.OK {
+		return o, false
+	}
+	charge, half := storage.Must(fixed.Add(o.Charge, more)), storage.Must(fixed.DivFloor(o.Gross, fixed.New(2)))
+	o.Charge = o.Charge.Max(charge.Min(half))
+	return o, o.Charge == charge
+}
+
+// refuelSweep deals with a queued sweep on Ethereum that lacks gas because fees have risen. It gets
+// more gas if its deposits can pay for that. Otherwise they wait again, so that a small sweep does
+// not keep later deposits to its address from being swept.
+func (x *Execution) refuelSweep(o core.Outflow, a core.AssetParam) {
+	s := x.State
+	gas, _ := s.gasOf(o, a)
+	cost, code := s.gasCost(core.Ethereum, gas)
+	from := s.Senders.At(o.From)
+	if _, priced := s.FeeIn(a, cost); code != core.OK || priced != core.OK || from.GasOpen > 0 || !from.Float.Less(cost) {
+		return
+	}
+	wei := storage.Must(fixed.Sub(cost, from.Float))
+	if o, covered := s.chargeMoreGas(o, wei); covered {
+		o.After = x.sendGas(o.From, wei, 0)
+		s.Outflows.Put(o.ID, o)
+		return
+	}
+	from.Open--
+	s.Senders.Put(o.From, from)
+	s.Uncarry(x.Move(o, core.Refunded), false)
+	s.sweepEnded(o)
+}
