@@ -165,63 +165,6 @@ func (x *Execution) finalNumbered(b batches.Batch, f FinalFact) {
 	s.Senders.Put(sender.Address, sender)
 }
 
-// planNumberedSweep plans the way of deposits into the vault. What stays behind is not
-// credited: what an address has to keep, once, or what the chain takes of it.
-//
-// Why not at the pool's cost, as of Ethereum's: an address that holds nothing could be
-// opened a million times for nothing.
-func (x *Execution) planNumberedSweep(ids, rest []string, a core.AssetParam) core.Code {
-	s := x.State
-	hot, ok := s.Custody.Vault(a.Chain, address.RoleHot)
-	if !ok || s.Custody.HaltOf(a.ID) != "" {
-		return core.Halted
-	}
-	cost, known := s.estimated(ids[0])
-	if !known {
-		return core.GasUnknown
-	}
-	total, from := s.Sum(ids), s.Inflows.At(ids[0]).Address
-	if least, code := s.worthCarryingNumbered(a, from, cost); code != core.OK {
-		return code
-	} else if total.Less(least) {
-		return core.BelowMin // waits at its address until more arrives
-	}
-	c, stays := address.ChainOf(a.Chain), fixed.Int{}
-	kept := s.Senders.At(from)
-	switch {
-	case !c.Float:
-		stays = fixed.New(cost)
-	case a.Token == "" && kept.Received.IsZero():
-		stays = fixed.New(c.Keeps)
-		kept.Received, kept.Float = stays, stays
-	}
-	if !kept.Received.IsZero() {
-		s.Senders.Put(from, kept)
-	}
-	o := x.NewOutflow(core.Outflow{
-		Kind: core.OutflowSweep, Asset: a.ID, Gross: total, Net: storage.Must(fixed.Sub(total, stays)), To: s.signer(hot).Address, From: from, Carries: ids, Gas: cost,
-	})
-	s.carry(o, rest)
-	s.Gas.Delete(ids[0])
-	return core.OK
-}
-
-// worthCarryingNumbered is the least that is swept from an address. Native coin at a new one leaves
-// there what the address needs to be.
-func (s *State) worthCarryingNumbered(a core.AssetParam, from string, cost uint64) (fixed.Int, core.Code) {
-	least, code := s.costOf(a, cost)
-	if code != core.OK {
-		return least, code
-	}
-	if a.Token == "" && s.Senders.At(from).Received.IsZero() {
-		least = storage.Must(fixed.Add(least, fixed.New(address.ChainOf(a.Chain).Keeps)))
-	}
-	if least, err := fixed.Mul(least, fixed.New(s.Params.SweepMultiple)); err == nil {
-		return least, core.OK
-	}
-	return fixed.Int{}, core.BelowMin
-}
-
 // quoteNumbered is Quote where no member has estimated the payment.
 func (s *State) quoteNumbered(a core.AssetParam, cost uint64) (fee, suggested fixed.Int, code core.Code) {
 	if fee, code = s.costOf(a, cost); code != core.OK {
@@ -243,54 +186,22 @@ func (s *State) usualCost(a core.AssetParam) (uint64, core.Code) {
 	return cost(rate.Rate, rate.Tip), core.OK
 }
 
-// sweptNumbered credits what arrived, or has the deposits wait again.
-func (x *Execution) sweptNumbered(o core.Outflow, paid bool, cost fixed.Int) {
-	if paid {
-		x.Host.Swept(o, true, o.Fee)
-		return
+// numberedSlotFree reports whether one more transaction for an outflow may be in flight on a
+// numbered chain. These chains take transactions in any order, so a payout that has to be
+// retried gives up its slot; it ends after maxNumberedTries. Sweeps have slots of their own, which they get when they are created.
+func (s *State) numberedSlotFree(o core.Outflow, vault custody.Sender) bool {
+	if vault.Open < MaxSenderInFlight || s.Version < 3 {
+		return vault.Open < MaxSenderInFlight
 	}
-	if x.State.Senders.Has(o.From) && !o.Fee.IsZero() { // nothing stayed there
-		x.State.Senders.Delete(o.From)
-	}
-	x.State.Uncarry(o, x.State.Version >= 3 && !cost.IsZero())
-}
-
-// freeNumbers is how many of the next numbers a member finds unused before it signs: a
-// cluster put back to old data is told by the ones it gave since.
-const freeNumbers = 100
-
-// FreeAnchors are the next anchors of a numbered chain's vault.
-func (s *State) FreeAnchors(chain string) (names []string) {
-	hot, ok := s.Custody.Vault(chain, address.RoleHot)
-	if !ok {
-		return nil
-	}
-	next, signer := s.Senders.At(hot.Address).Next, s.signer(hot).Address
-	for n := next; n < next+freeNumbers; n++ {
-		names = append(names, batches.NumberedAnchor(signer, n))
-	}
-	return names
-}
-
-// LostNumbers is more than a history that was given up can have used.
-const LostNumbers = 100_000
-
-// LoseNumbers: on numbered chains nothing of the other history can be spent back, and what it
-// paid leaves no coin that is missing by name. Its numbers are passed over, what is signed and
-// withheld dies by itself, and each asset waits for a vote: people compare the vault's
-// transactions with the books first.
-func (x *Execution) LoseNumbers() {
-	s := x.State
-	for _, a := range s.Assets {
-		if a.Numbered() {
-			s.Custody.SetHalt(a.ID, "HALT: "+s.Custody.Cause(core.CauseQuenched, a.Chain))
+	first := 0
+	for id := range s.Live.All() {
+		b := s.Batches.Row(id)
+		if b.Kind != batches.BatchPay {
+			continue
+		}
+		if other := s.Outflows.Row(b.Outflows[0]); other.Asset == o.Asset && other.Kind != core.OutflowSweep && b.Newest().K == 0 {
+			first++
 		}
 	}
-	for _, c := range s.Chains {
-		if hot, ok := s.Custody.Vault(c.Name, address.RoleHot); ok && core.Numbered(c.Name) {
-			sender := s.Senders.At(hot.Address)
-			sender.Next += LostNumbers
-			s.Senders.Put(sender.Address, sender)
-		}
-	}
+	return o.Kind == core.OutflowSweep || first < MaxSenderInFlight
 }

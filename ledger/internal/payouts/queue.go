@@ -6,7 +6,6 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
-	"github.com/coffer-network/coffer/ledger/internal/batches"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
@@ -179,26 +178,6 @@ func (s *State) stall(id uint64, why core.Stall) {
 		o.Stall = why
 		s.Outflows.Put(id, o)
 	}
-}
-
-// numberedSlotFree reports whether one more transaction for an outflow may be in flight on a
-// numbered chain. These chains take transactions in any order, so a payout that has to be
-// retried gives up its slot; it ends after maxNumberedTries. Sweeps have slots of their own, which they get when they are created.
-func (s *State) numberedSlotFree(o core.Outflow, vault custody.Sender) bool {
-	if vault.Open < MaxSenderInFlight || s.Version < 3 {
-		return vault.Open < MaxSenderInFlight
-	}
-	first := 0
-	for id := range s.Live.All() {
-		b := s.Batches.Row(id)
-		if b.Kind != batches.BatchPay {
-			continue
-		}
-		if other := s.Outflows.Row(b.Outflows[0]); other.Asset == o.Asset && other.Kind != core.OutflowSweep && b.Newest().K == 0 {
-			first++
-		}
-	}
-	return o.Kind == core.OutflowSweep || first < MaxSenderInFlight
 }
 
 // trimQueue keeps an asset's queue within MaxOpenOutflows after a payout was added. It refunds
