@@ -1,8 +1,6 @@
 package payouts
 
 import (
-	"slices"
-
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/accounts"
@@ -138,37 +136,9 @@ func (s *State) paysEnough(asset string, gross, maxFee fixed.Int) bool {
 	return a.Token != "" || !left.Less(fixed.New(address.ChainOf(a.Chain).Least))
 }
 
-// RefusedDestination: an address of ours, a token's contract, or one that
-// reverted a payout of the account lately. From rules version 3 on, it is also any
-// address that no user controls.
-func (s *State) RefusedDestination(id core.AccountID, to address.CAIP10) bool {
-	if s.Version >= 3 && s.Uncontrolled(to) != "" {
-		return true
-	}
-	for _, c := range s.Chains {
-		if c.CAIP2 != to.Chain() {
-			continue
-		}
-		_, token := s.TokenAsset(c.Name, to.Address)
-		if _, own := s.Custody.WatchedAt(c.Name, to.Address); token || own {
-			return true
-		}
-	}
-	if s.Senders.Has(to.Address) {
-		return true
-	}
-	return slices.ContainsFunc(s.Accounts.At(id).Refused, func(f accounts.Refused) bool {
-		return f.To == to.Address && s.Millis-f.Millis < RefusedDestinationMillis
-	})
-}
-
 // Limits of what is open at once (spec: consensus §9, outflows §4.7).
 const (
 	MaxOpenOutflows   = 10_000
 	MaxAccountOpen    = 16
 	MaxSenderInFlight = 16
 )
-
-// RefusedDestinationMillis is for how long an address that reverted a payout is
-// refused for the account.
-const RefusedDestinationMillis = 86_400_000

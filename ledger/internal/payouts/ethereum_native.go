@@ -74,16 +74,6 @@ func (s *State) nativeFree(a core.AssetParam) fixed.Int {
 	return storage.Must(fixed.Sub(have, core.Lesser(have, gone)))
 }
 
-// MostTaken is the most that any transaction of a batch takes of an asset.
-func (s *State) MostTaken(b batches.Batch, a core.AssetParam) (most fixed.Int) {
-	for _, at := range b.Attempts {
-		if t := s.Taken(at, a); most.Less(t) {
-			most = t
-		}
-	}
-	return most
-}
-
 // CheckNative: the wei of every deposit address is accounted for, and a pool's
 // unswept coin is what lies at them.
 func (s *State) CheckNative() error {

@@ -1,6 +1,10 @@
 package payouts
 
-import "github.com/coffer-network/coffer/ledger/fixed"
+import (
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/batches"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+)
 
 // SpentFact says that the anchor of a batch is spent in the best chain by the
 // payload of an attempt, or by something the ledger never planned (Foreign). It
@@ -48,4 +52,122 @@ type FinalFact struct {
 type FeeAbsurd struct {
 	Batch uint64 `cbor:"1,keyasint"`
 	Body  uint64 `cbor:"2,keyasint"` // which of the batch's transactions
+}
+
+// BatchOf returns an open batch that facts may speak about.
+func (s *State) BatchOf(id, body uint64) (batches.Batch, batches.Attempt, bool) {
+	b, ok := s.Batches.Get(id)
+	if !ok || b.Kind != batches.BatchPay || b.Done {
+		return batches.Batch{}, batches.Attempt{}, false
+	}
+	if core.Numbered(b.Chain) { // whichever of its transactions it was
+		return b, b.Newest(), true
+	}
+	a, ok := b.Body(body)
+	return b, a, ok
+}
+
+// Spent: the anchor of a batch is spent in the best chain.
+func (x *Execution) Spent(m core.MemberID, f SpentFact) core.Code {
+	s := x.State
+	if len(f.Block) > core.MaxTextInFacts {
+		return core.Malformed
+	}
+	b, a, ok := s.BatchOf(f.Batch, f.Body)
+	if !ok && !(f.Foreign && s.Live.Has(f.Batch)) || b.Spent != nil && !f.Foreign {
+		return core.OK // already settled, or known: after a fork, unmined comes first
+	}
+	if !x.committee().CountFact(m, core.KindSpent, f, s.Committee.Epoch().Q()) {
+		return core.OK
+	}
+	if f.Foreign {
+		b = s.Batches.At(f.Batch)
+		x.Hold(b, batches.HeldForeign, f.Height, x.State.Custody.Cause(core.CauseForeignSpend, b.Anchor))
+		return core.OK
+	}
+	b.Spent = &batches.Spend{Body: a.Body, Height: f.Height, Block: f.Block}
+	s.Batches.Put(b.ID, b)
+	for _, id := range b.Outflows {
+		if o := s.Outflows.At(id); o.State == core.Planned || o.State == core.Cancelling {
+			x.Move(o, core.Mined)
+			x.gasArrived(o, true)
+		}
+	}
+	return core.OK
+}
+
+// Unmined: the block of an attested spend left the best chain before finality.
+func (x *Execution) Unmined(m core.MemberID, f UnminedFact) core.Code {
+	s := x.State
+	b, ok := s.Batches.Get(f.Batch)
+	if !ok || b.Done || b.Spent == nil || b.Spent.Block != f.Block {
+		return core.OK
+	}
+	if !x.committee().CountFact(m, core.KindUnmined, f, s.Committee.Epoch().Q()) {
+		return core.OK
+	}
+	b.Spent = nil
+	s.Batches.Put(b.ID, b)
+	again := core.Planned
+	if b.Newest().Cancels() {
+		again = core.Cancelling
+	}
+	for _, id := range b.Outflows {
+		if o := s.Outflows.At(id); o.State == core.Mined {
+			x.Move(o, again)
+			x.gasArrived(o, false)
+		}
+	}
+	return core.OK
+}
+
+// Final: the anchor is spent beyond the finality depth. Only now does anything
+// become paid, unpaid, spendable or owed again.
+func (x *Execution) Final(m core.MemberID, f FinalFact) core.Code {
+	s := x.State
+	if len(f.TxID) > core.MaxTextInFacts || len(f.Block) > core.MaxTextInFacts {
+		return core.Malformed
+	}
+	b, a, ok := s.BatchOf(f.Batch, f.Body)
+	if !ok {
+		return core.OK
+	}
+	switch f.Outcome {
+	case OutcomePaid, OutcomeUnclear:
+		if a.Cancels() {
+			return core.Malformed // it pays nobody
+		}
+	case OutcomeSelf:
+		if !a.Cancels() {
+			return core.Malformed
+		}
+	case OutcomeReverted:
+		if a.Bitcoin != nil || core.Numbered(b.Chain) {
+			return core.Malformed // no transaction there fails in a block, or it uses nothing up
+		}
+	case OutcomeExpired:
+		if !core.Numbered(b.Chain) {
+			return core.Malformed
+		}
+		if f.Body != a.Body {
+			return core.OK // another attempt was planned meanwhile, which may still pay
+		}
+	default:
+		return core.Malformed
+	}
+	if o := s.Outflows.At(b.Outflows[0]); f.Kept != nil &&
+		(s.Version < 2 || f.Outcome != OutcomePaid || o.Kind != core.OutflowSweep || f.Kept.IsZero() || !f.Kept.Less(o.Gross)) {
+		return core.Malformed
+	}
+	if !x.committee().CountFact(m, core.KindFinal, f, s.Committee.Epoch().Q()) {
+		return core.OK
+	}
+	if f.Outcome == OutcomeUnclear {
+		x.Hold(b, batches.HeldUnclear, f.Height, s.Custody.Cause(core.CauseNoPayment, f.TxID))
+		return core.OK
+	}
+	defer x.Moves(b.Chain, f.Height)()
+	s.Committee.CloseBatch(b.ID)
+	x.SettleBatch(b, a, f)
+	return core.OK
 }

@@ -6,7 +6,6 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
-	"github.com/coffer-network/coffer/ledger/internal/accounts"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
@@ -99,12 +98,6 @@ func (s *State) estimated(of string) (uint64, bool) {
 	return TransferGas, false
 }
 
-// planNow plans an outflow, or has members asked what gas it needs. room is for so many
-// further asks.
-func (x *Execution) planNow(o core.Outflow, room *int) core.Code {
-	return x.asked(o, x.try(func(x *Execution) core.Code { return x.plan(o) }), room)
-}
-
 // PayoutCall is the transaction that would pay somebody now, for who estimates it; false:
 // of another chain, or none of the first rules' business.
 func (s *State) PayoutCall(asset, to string, gross fixed.Int) (GasAsk, bool) {
@@ -114,19 +107,6 @@ func (s *State) PayoutCall(asset, to string, gross fixed.Int) (GasAsk, bool) {
 		return GasAsk{}, false
 	}
 	return callOf(from.Address, to, a, gross.Max(fixed.New(1))), true // nothing makes no account and no holder
-}
-
-// tryPlan is planNow on a copy.
-func (x *Execution) tryPlan(o core.Outflow, room *int) core.Code {
-	return x.asked(o, x.Host.Trial().plan(o), room)
-}
-
-func (x *Execution) asked(o core.Outflow, code core.Code, room *int) core.Code {
-	if code != core.GasUnknown {
-		return code
-	}
-	x.askGas(GasKey(o.ID), x.State.callOfOutflow(o), room)
-	return code
 }
 
 // callOfOutflow is the transaction that members estimate for an outflow.
@@ -139,20 +119,6 @@ func (s *State) callOfOutflow(o core.Outflow) GasAsk {
 	return callOf(from.Address, o.To, a, o.Gross)
 }
 
-// askGas has members estimate a payment of an asset.
-func (x *Execution) askGas(of string, ask GasAsk, room *int) {
-	s := x.State
-	if s.Gas.Has(of) || *room <= 0 {
-		return
-	}
-	*room--
-	ask.Millis = s.Millis
-	s.Gas.Put(of, ask)
-}
-
-// gasRoom is how many transactions more members may be asked about now.
-func (s *State) gasRoom() int { return MaxGasAsks - len(s.GasAsks()) }
-
 func callOf(from, to string, a core.AssetParam, amount fixed.Int) GasAsk {
 	if a.Numbered() {
 		return GasAsk{Chain: a.Chain, From: from, To: to, Value: amount, Data: []byte(a.Token)}
@@ -161,23 +127,6 @@ func callOf(from, to string, a core.AssetParam, amount fixed.Int) GasAsk {
 		return GasAsk{From: from, To: to, Value: amount}
 	}
 	return GasAsk{From: from, To: a.Token, Data: transferData(storage.Must(address.ParseEthereum(to)), amount)}
-}
-
-// ForgetGas drops estimates that are too old to plan with, and what nobody answered. From
-// rules version 3 on, renewEstimates takes its place.
-func (x *Execution) ForgetGas() {
-	if x.State.Version >= 3 {
-		return
-	}
-	for _, of := range x.State.Gas.Keys() {
-		a, good := x.State.Gas.At(of), uint64(GasGoodMillis)
-		if a.Gas == 0 {
-			good = gasFailMillis
-		}
-		if x.State.Millis-a.Millis > good {
-			x.State.Gas.Delete(of)
-		}
-	}
 }
 
 // WithRoom is the limit for an estimate: the chain may ask for more by the time the
@@ -215,26 +164,6 @@ func (x *Execution) WouldFail(of string) {
 		s.Inflows.Put(id, in)
 	}
 	s.Waiting.Put(key, slices.Concat(ids[1:], rest, ids[:1])) // the first has been asked about
-}
-
-// avoid has an account's destination refused for a day.
-func (x *Execution) avoid(o core.Outflow) {
-	s := x.State
-	acc := s.Accounts.At(o.Account)
-	recent := slices.DeleteFunc(slices.Clone(acc.Refused), func(r accounts.Refused) bool { return s.Millis-r.Millis >= RefusedDestinationMillis })
-	acc.Refused = append(recent, accounts.Refused{To: o.To, Millis: s.Millis})
-	if s.Version >= 3 {
-		acc.Refused = NewestRefused(acc.Refused)
-	}
-	s.Accounts.Put(acc.ID, acc)
-}
-
-// MaxRefused is how many refused destinations an account remembers from rules version 3
-// on: one for each payout that it can have open.
-const MaxRefused = MaxAccountOpen
-
-func NewestRefused(list []accounts.Refused) []accounts.Refused {
-	return list[max(len(list)-MaxRefused, 0):]
 }
 
 // refusedByToken reports whether a queued payout is one that its token would not take

@@ -1,8 +1,11 @@
 package payouts
 
 import (
+	"slices"
+
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/accounts"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
@@ -50,3 +53,51 @@ func (s *State) TooSmallToClaim(id core.AccountID, asset string) bool {
 	}
 	return !held.IsZero() && !s.paysEnough(asset, held, fee)
 }
+
+// avoid has an account's destination refused for a day.
+func (x *Execution) avoid(o core.Outflow) {
+	s := x.State
+	acc := s.Accounts.At(o.Account)
+	recent := slices.DeleteFunc(slices.Clone(acc.Refused), func(r accounts.Refused) bool { return s.Millis-r.Millis >= RefusedDestinationMillis })
+	acc.Refused = append(recent, accounts.Refused{To: o.To, Millis: s.Millis})
+	if s.Version >= 3 {
+		acc.Refused = NewestRefused(acc.Refused)
+	}
+	s.Accounts.Put(acc.ID, acc)
+}
+
+// MaxRefused is how many refused destinations an account remembers from rules version 3
+// on: one for each payout that it can have open.
+const MaxRefused = MaxAccountOpen
+
+func NewestRefused(list []accounts.Refused) []accounts.Refused {
+	return list[max(len(list)-MaxRefused, 0):]
+}
+
+// RefusedDestination: an address of ours, a token's contract, or one that
+// reverted a payout of the account lately. From rules version 3 on, it is also any
+// address that no user controls.
+func (s *State) RefusedDestination(id core.AccountID, to address.CAIP10) bool {
+	if s.Version >= 3 && s.Uncontrolled(to) != "" {
+		return true
+	}
+	for _, c := range s.Chains {
+		if c.CAIP2 != to.Chain() {
+			continue
+		}
+		_, token := s.TokenAsset(c.Name, to.Address)
+		if _, own := s.Custody.WatchedAt(c.Name, to.Address); token || own {
+			return true
+		}
+	}
+	if s.Senders.Has(to.Address) {
+		return true
+	}
+	return slices.ContainsFunc(s.Accounts.At(id).Refused, func(f accounts.Refused) bool {
+		return f.To == to.Address && s.Millis-f.Millis < RefusedDestinationMillis
+	})
+}
+
+// RefusedDestinationMillis is for how long an address that reverted a payout is
+// refused for the account.
+const RefusedDestinationMillis = 86_400_000

@@ -209,51 +209,13 @@ func (x *Execution) trimQueue(added core.Outflow) core.Code {
 	return core.OK
 }
 
-// PlanQueue plans what is owed, oldest first, and passes over what cannot be
-// planned for a reason of its own (spec: outflows R-11). From rules version 3 on,
-// planPayouts takes its place.
-func (x *Execution) PlanQueue() {
-	t, room := capTurn{}, x.State.gasRoom()
-	for _, id := range x.State.Queue.Keys() {
+// Expire gives back those of the queued outflows that were never planned within their time.
+func (x *Execution) Expire(queued []uint64) {
+	limit := x.State.Params.QueueSeconds * 1000
+	for _, id := range queued {
 		o := x.State.Outflows.At(id)
-		if first := x.State.Outflows.At(o.After); o.After != 0 && first.State != core.Mined && first.State != core.Paid {
-			continue
-		}
-		if o.Boosted && o.Heir == "" {
-			continue // in rounds, many at once
-		}
-		if o.Account != "" && x.refused(o) {
-			continue
-		}
-		if x.State.refusedByToken(o) {
-			continue // for a reason of its own: it holds up nobody
-		}
-		if o.Account != "" && slices.Contains(t.unsure, o.Asset) {
-			if room > 0 {
-				x.tryPlan(o, &room) // members are asked about it too, and it passes nobody
-			}
-			continue
-		}
-		known := func(c core.Code) core.Code {
-			if c == core.GasUnknown && o.Account != "" {
-				t.unsure = append(t.unsure, o.Asset)
-			}
-			return c
-		}
-		if !t.next(x.State, o, func() bool { return known(x.tryPlan(o, &room)) == core.OK }) {
-			continue
-		}
-		code := known(x.planNow(o, &room))
-		if code == core.OK {
-			t.planned(o)
-		}
-		if a, _ := x.State.Asset(o.Asset); code == core.OutflowCap && a.Chain == core.Bitcoin {
-			x.Consolidate(address.RoleMinter, MaxInputs) // it waits for fewer, larger coins (spec: outflows U6)
-		}
-	}
-	for _, o := range t.rest(x.State) {
-		if x.State.CapsLet(o) {
-			x.planNow(o, &room)
+		if o.Account != "" && (o.Binding == 0 || x.State.refusedByToken(o)) && x.State.Millis-o.Created > limit {
+			x.Refund(o, fixed.Int{}, o.Stall != 0)
 		}
 	}
 }

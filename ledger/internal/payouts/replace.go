@@ -1,8 +1,6 @@
 package payouts
 
 import (
-	"slices"
-
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/batches"
 	"github.com/coffer-network/coffer/ledger/internal/core"
@@ -12,13 +10,6 @@ import (
 // batch consumes its anchor, so at most one of them ever confirms, whatever is
 // signed and whoever sends it when; that is why any of these may be planned
 // while the ones before it may still be on their way (spec: outflows §1, §3.2).
-
-const (
-
-	// absurdFactor is how far a member's own estimate must be from a plan before
-	// it says so.
-	absurdFactor = 3
-)
 
 // RetryDue plans the next attempt of every batch whose anchor nobody has spent
 // and that needs one.
@@ -85,41 +76,6 @@ func (x *Execution) Again(b batches.Batch, over bool) {
 	}
 }
 
-type gateState uint8
-
-const (
-	gatesOpen gateState = iota
-	gatesWait           // cannot be evaluated, or stopped: what is paid waits
-	gatesFail           // one of the outflows must not be paid any more
-)
-
-// batchGates evaluates, for every outflow of a batch, what every plan that pays
-// it evaluates anew (spec: outflows R-12).
-func (s *State) batchGates(b batches.Batch) gateState {
-	if b.Cancel != "" {
-		return gatesFail // by vote
-	}
-	worst := gatesOpen
-	for _, id := range b.Outflows {
-		o := s.Outflows.At(id)
-		switch {
-		case o.State == core.Hold:
-			return gatesWait
-		case failsForGood(s.PlanGates(o)):
-			return gatesFail
-		case s.PlanGates(o) != core.OK:
-			worst = gatesWait
-		}
-	}
-	return worst
-}
-
-// failsForGood: the account has become too weak. Everything else is a matter of
-// waiting.
-func failsForGood(c core.Code) bool {
-	return c == core.HealthFactor || c == core.MaxLTV || c == core.NoCollateral
-}
-
 // bumpDue: the chain's cadence has passed without a spend of the anchor. A batch
 // of 64 transactions only retries.
 func (s *State) bumpDue(b batches.Batch) bool {
@@ -134,59 +90,6 @@ func (s *State) bumpDue(b batches.Batch) bool {
 		wait = FirstBumpBlocks
 	}
 	return s.Tips.At(b.Chain).Height >= b.Tip+wait
-}
-
-// absurd: f+1 members, one of them honest, find the price of the newest
-// transaction absurd, and so does the agreed rate by now, which may not move as
-// fast as the market (spec: outflows §7).
-func (s *State) absurd(b batches.Batch) bool {
-	a := b.Newest()
-	e, ok := s.Committee.EpochNumber(a.Epoch)
-	if !ok || len(a.Absurd) < e.F+1 || b.Full(false) {
-		return false
-	}
-	rate, ok := s.FreshRate(b.Chain)
-	if !ok {
-		return false
-	}
-	was, is := a.FeeRate(), rate.Rate
-	if a.Ethereum != nil {
-		is = rate.Tip + 2*rate.Rate
-	}
-	return 3*is <= 2*was || 2*is >= 3*was
-}
-
-// FeeAbsurd: a member's own estimate is more than threefold away from what an
-// attempt pays.
-func (x *Execution) FeeAbsurd(m core.MemberID, f FeeAbsurd) core.Code {
-	s := x.State
-	b, ok := s.Batches.Get(f.Batch)
-	if !ok || b.Kind != batches.BatchPay || b.Done || b.Spent != nil || b.Newest().Body != f.Body || core.Numbered(b.Chain) {
-		return core.OK // about a transaction that is no more the newest, or soon is not
-	}
-	a := b.Newest()
-	if e, ok := s.Committee.EpochNumber(a.Epoch); !ok || !e.Has(m) {
-		return core.NotAllowed
-	}
-	a.Absurd = core.WithMember(a.Absurd, m)
-	b.Attempts = slices.Clone(b.Attempts)
-	b.Attempts[len(b.Attempts)-1] = a
-	s.Batches.Put(b.ID, b)
-	return core.OK
-}
-
-// FeeIsAbsurd reports whether a member whose own estimate is r should say so of
-// an attempt: compared as the ledger compares, clamped alike.
-func (s *State) FeeIsAbsurd(chain string, a batches.Attempt, r core.FeeReport) bool {
-	if core.Numbered(chain) {
-		return false
-	}
-	p, _ := s.Chain(chain)
-	own := min(max(r.Rate, p.MinRate), p.MaxRate)
-	if a.Ethereum != nil {
-		own = min(max(r.Tip, p.MinTip)+2*own, p.MaxRate)
-	}
-	return own > absurdFactor*a.FeeRate() || a.FeeRate() > absurdFactor*own
 }
 
 // Replace plans another transaction for a batch, on its anchor. What a cancel

@@ -1,6 +1,13 @@
 package payouts
 
-import "github.com/coffer-network/coffer/ledger/internal/core"
+import (
+	"fmt"
+	"slices"
+
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
+)
 
 // outflowArrows are the arrows of the picture; every change of state goes
 // through one of them.
@@ -11,4 +18,78 @@ var outflowArrows = map[core.OutflowState][]core.OutflowState{
 	core.Cancelling:   {core.Mined, core.Paid, core.UnpaidProven, core.Hold},
 	core.UnpaidProven: {core.Queued, core.Refunded, core.Hold},
 	core.Hold:         {core.Planned, core.Mined, core.Cancelling, core.Paid, core.UnpaidProven}, // by vote
+}
+
+// NewOutflow queues an outflow. The caller has moved what pays it.
+func (x *Execution) NewOutflow(o core.Outflow) core.Outflow {
+	s := x.State
+	o.ID, o.State, o.Created = *s.NextOutflow, core.Queued, s.Millis
+	if o.Net.IsZero() {
+		o.Net = o.Gross
+	}
+	*s.NextOutflow++
+	if o.Asset == custody.BtcAsset && o.Account != "" && s.Version < 3 { // later rules wait for the plan, which costs a fee
+		o.Mapped = s.mapAddress(o.To)
+	}
+	if o.Boosted = s.boosts(o); o.Boosted {
+		x.accrueBoost(o)
+	}
+	s.Outflows.Put(o.ID, o)
+	s.Queue.Put(o.ID, o.Created)
+	if o.Account != "" {
+		acc := s.Accounts.At(o.Account)
+		acc.Outflows++
+		s.Accounts.Put(acc.ID, acc)
+	}
+	x.Emit(core.Event{Name: "outflow", Account: o.Account, Asset: o.Asset, Amount: o.Gross.String(), Outflow: o.ID, Note: o.Kind.String()})
+	return o
+}
+
+// Move takes an outflow along one arrow of the picture.
+func (x *Execution) Move(o core.Outflow, to core.OutflowState) core.Outflow {
+	if !slices.Contains(outflowArrows[o.State], to) {
+		panic(fmt.Sprintf("payout %d: invalid state transition from %s to %s", o.ID, o.State, to))
+	}
+	s := x.State
+	o.State = to
+	s.Queue.Delete(o.ID)
+	switch to {
+	case core.Queued:
+		o.Binding, o.Batch = o.Binding+1, 0
+		s.Queue.Put(o.ID, o.Created)
+	case core.Paid, core.Refunded:
+		o.Closed = s.Millis
+		if o.Account != "" {
+			acc := s.Accounts.At(o.Account)
+			acc.Outflows--
+			s.Accounts.Put(acc.ID, acc)
+		}
+	}
+	s.Outflows.Put(o.ID, o)
+	x.Emit(core.Event{Name: "outflow-state", Account: o.Account, Asset: o.Asset, Outflow: o.ID, Batch: o.Batch, Note: to.String()})
+	return o
+}
+
+// Refund gives an account back what an outflow did not pay. own: it failed for
+// a reason of the account's (its gates, its destination), so no interest is
+// waived and what the chain took is the account's (spec: lending §11.4).
+func (x *Execution) Refund(o core.Outflow, spent fixed.Int, own bool) {
+	s := x.State
+	s.Lending.Sync()
+	var code core.Code
+	if own {
+		code = s.Lending.OutflowRevert(o, spent)
+	} else {
+		code = s.Lending.OutflowFail(o)
+	}
+	if code != core.OK {
+		panic(fmt.Sprintf("refund payout %d: %s", o.ID, code))
+	}
+	s.Lending.RefreshRates()
+	x.Move(s.Outflows.At(o.ID), core.Refunded)
+	if o.Boosted {
+		x.returnBoost(o)
+	}
+	x.FreeHeir(o.ID)
+	s.Host.ForgetUnplanned(o)
 }

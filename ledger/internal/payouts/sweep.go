@@ -3,7 +3,6 @@ package payouts
 import (
 	"fmt"
 	"math/bits"
-	"slices"
 	"strings"
 
 	"github.com/coffer-network/coffer/ledger/address"
@@ -90,58 +89,6 @@ func (s *State) SweepsPending() bool {
 		return s.Waiting.Len() > 0
 	}
 	return s.SweepsDue.Len() > 0
-}
-
-// Wait adds deposits to those that wait under a key.
-func (s *State) Wait(key string, ids ...string) {
-	ids = slices.Concat(s.Waiting.At(key), ids)
-	if s.Version >= 3 && len(ids) > MaxWaitingAtAddress {
-		ids = s.mergeSmallest(ids)
-	}
-	s.Waiting.Put(key, ids)
-	s.SweepDue(key)
-}
-
-// mergeSmallest adds the amounts of the smallest deposits to the next larger one, so that
-// maxWaitingAtAddress are left. Nothing is lost: they are credited with that deposit.
-func (s *State) mergeSmallest(ids []string) []string {
-	ids = s.largestFirst(ids)
-	into := s.Inflows.At(ids[MaxWaitingAtAddress-1])
-	for _, id := range ids[MaxWaitingAtAddress:] {
-		in := s.Inflows.At(id)
-		into.Amount = storage.Must(fixed.Add(into.Amount, in.Amount))
-		into.Height, into.Reverts, into.Doubtful = max(into.Height, in.Height), max(into.Reverts, in.Reverts), into.Doubtful || in.Doubtful
-		into.Millis = min(into.Millis, in.Millis) // Coins that are owed to a loan stay so (rescue.go).
-		in.State, in.MergedInto = core.InflowSmall, into.ID
-		s.Inflows.Put(id, in)
-	}
-	s.Inflows.Put(into.ID, into)
-	return slices.Clip(ids[:MaxWaitingAtAddress])
-}
-
-func (s *State) largestFirst(ids []string) []string {
-	ids = slices.Clone(ids)
-	slices.SortStableFunc(ids, func(a, b string) int { return s.Inflows.Row(b).Amount.Cmp(s.Inflows.Row(a).Amount) })
-	return ids
-}
-
-// selectDeposits chooses the deposits of an address that its next sweep carries: normally all.
-// A failed estimate means that the token is paused, or that one deposit is gone because its
-// block was reorganized. The ledger cannot tell which, so successive estimates try all
-// deposits, one alone, and all but that one, for each deposit in turn.
-func (s *State) selectDeposits(key string, failures uint64) (now, later []string) {
-	ids := s.Waiting.At(key)
-	if failures%3 == 0 || len(ids) == 1 {
-		return ids, nil
-	}
-	ids = s.largestFirst(ids)
-	i := int(failures / 3 % uint64(len(ids)))
-	one := []string{ids[i]}
-	others := slices.Delete(ids, i, i+1)
-	if failures%3 == 1 {
-		return one, others
-	}
-	return others, one
 }
 
 // sweepCall is the transaction that members estimate for the next sweep of an address.
@@ -358,41 +305,6 @@ func (x *Execution) createSweep(a core.AssetParam, at string, ids, rest []string
 	s.SweepDue(key)
 }
 
-// carry notes that a sweep carries its deposits, and that only the rest still waits.
-func (s *State) carry(o core.Outflow, rest []string) {
-	for _, id := range o.Carries {
-		in := s.Inflows.At(id)
-		in.State, in.Outflow = core.InflowSweeping, o.ID
-		s.Inflows.Put(id, in)
-	}
-	key := o.From + "/" + o.Asset
-	s.Waiting.Delete(key)
-	if len(rest) > 0 {
-		s.Waiting.Put(key, rest)
-	}
-}
-
-// Uncarry has the deposits of a sweep that moved nothing wait again. reverted says that the
-// float has paid for the attempt.
-func (s *State) Uncarry(o core.Outflow, reverted bool) {
-	key := o.From + "/" + o.Asset
-	if a, _ := s.Asset(o.Asset); a.IsNative() { // ether is credited already, and never merged
-		s.Waiting.Put(key, slices.Concat(o.Carries, s.Waiting.At(key)))
-		return
-	}
-	for _, id := range o.Carries {
-		in := s.Inflows.At(id)
-		in.State, in.Outflow = core.InflowWaiting, 0
-		if reverted {
-			in.Reverts++
-		}
-		s.Inflows.Put(id, in)
-	}
-	later := s.Waiting.At(key)
-	s.Waiting.Put(key, o.Carries)
-	s.Wait(key, later...)
-}
-
 // sweepEnded makes every asset at the address of a finished sweep or gas transfer due.
 func (s *State) sweepEnded(o core.Outflow) {
 	at := o.From
@@ -406,132 +318,4 @@ func (s *State) sweepEnded(o core.Outflow) {
 	for _, a := range s.Assets {
 		s.SweepDue(at + "/" + a.ID)
 	}
-}
-
-// PlanSweeps plans the way into the hot address for deposits that wait at their
-// own: one gas transfer where gas is missing, one token transfer. From rules version 3 on,
-// planDueSweeps takes its place.
-func (x *Execution) PlanSweeps() {
-	room := x.State.gasRoom()
-	for _, key := range x.State.Waiting.Keys() {
-		if x.try(func(x *Execution) core.Code { return x.planSweep(key) }) == core.GasUnknown {
-			ids, _ := x.State.nextSweep(x.State.Waiting.At(key))
-			first := x.State.Inflows.At(ids[0])
-			a, _ := x.State.Asset(first.Asset)
-			hot, _ := x.State.Custody.Vault(a.Chain, address.RoleHot)
-			x.askGas(ids[0], callOf(first.Address, hot.Address, a, x.State.Sum(ids)), &room)
-		}
-	}
-}
-
-func (x *Execution) planSweep(key string) core.Code {
-	s := x.State
-	ids, rest := s.nextSweep(s.Waiting.At(key))
-	first := s.Inflows.At(ids[0])
-	a, _ := s.Asset(first.Asset)
-	sender := s.Senders.At(first.Address)
-	if a.IsNative() {
-		return x.planNativeSweep(key, ids)
-	}
-	if a.Numbered() {
-		return x.planNumberedSweep(ids, rest, a)
-	}
-	if s.Custody.HaltOf(a.ID) != "" {
-		return core.Halted
-	}
-	if sender.Open > 0 {
-		return core.OutflowCap // one sweep of an address at a time
-	}
-	gas, known := a.Gas, true
-	if s.Version >= 2 {
-		gas, known = s.estimated(ids[0])
-	}
-	cost, code := s.gasCost(core.Ethereum, gas)
-	if code != core.OK {
-		return code
-	}
-	total := s.Sum(ids)
-	if least, code := s.worthCarrying(a, gas); code != core.OK {
-		return code
-	} else if total.Less(least) {
-		return core.BelowMin // waits at its address until more arrives
-	}
-	hot, ok := s.Custody.Vault(core.Ethereum, "hot")
-	if !ok {
-		return core.Halted
-	}
-	if !known {
-		return core.GasUnknown
-	}
-	var after uint64
-	if sender.Float.Less(cost) {
-		after = x.sendGas(first.Address, storage.Must(fixed.Sub(cost, sender.Float)), 0)
-		sender = s.Senders.At(first.Address)
-	}
-	sweep := core.Outflow{Kind: core.OutflowSweep, Asset: a.ID, Gross: total, To: hot.Address, From: first.Address, After: after, Carries: ids}
-	if s.Version >= 2 {
-		sweep.Gas = gas
-		s.Gas.Delete(ids[0])
-	}
-	s.carry(x.NewOutflow(sweep), rest)
-	sender.Open++
-	s.Senders.Put(sender.Address, sender)
-	return core.OK
-}
-
-// SweepLeast is what has to lie at a deposit address before it is carried from there, at the
-// usual cost where members have not said another; "" is an address that holds nothing yet.
-// On Bitcoin coins stay where they are, and have to be worth their spending.
-func (s *State) SweepLeast(address, asset string) (fixed.Int, core.Code) {
-	a, _ := s.Asset(asset)
-	if a.Chain == core.Bitcoin {
-		return fixed.New(s.Params.MinCoin), core.OK
-	}
-	if s.Version >= 3 {
-		cost, code := s.ExpectedSweepCost(a, address)
-		return s.afterReverts(cost.Least, s.Waiting.At(address+"/"+asset)), code
-	}
-	cost, known := uint64(0), false
-	if ids := s.Waiting.At(address + "/" + asset); len(ids) > 0 {
-		cost, known = s.estimated(ids[0])
-	}
-	if !a.Numbered() {
-		if !known {
-			cost = a.Gas
-		}
-		return s.worthCarrying(a, cost)
-	}
-	if !known {
-		var code core.Code
-		if cost, code = s.usualCost(a); code != core.OK {
-			return fixed.Int{}, code
-		}
-	}
-	return s.worthCarryingNumbered(a, address, cost)
-}
-
-// Sum is what deposits brought together.
-func (s *State) Sum(ids []string) (total fixed.Int) {
-	for _, id := range ids {
-		total = storage.Must(fixed.Add(total, s.Inflows.At(id).Amount))
-	}
-	return total
-}
-
-// nextSweep says which of the waiting deposits the next sweep carries: all, but
-// one that was in a reverted sweep goes alone, so that a deposit that is not
-// there (its block was reorganised away) holds up no other and burns gas twice
-// at most.
-func (s *State) nextSweep(ids []string) (now, later []string) {
-	if s.Inflows.At(ids[0]).Reverts > 0 {
-		return ids[:1:1], slices.Clone(ids[1:])
-	}
-	for _, id := range ids {
-		if s.Inflows.At(id).Reverts > 0 {
-			later = append(later, id)
-		} else {
-			now = append(now, id)
-		}
-	}
-	return now, later
 }

@@ -170,3 +170,34 @@ func (s *State) DepositFee(at, asset string) (fixed.Int, core.Code) {
 	}
 	return storage.Must(fixed.Add(cost.Stays, cost.Charge)), core.OK
 }
+
+// SweepLeast is what has to lie at a deposit address before it is carried from there, at the
+// usual cost where members have not said another; "" is an address that holds nothing yet.
+// On Bitcoin coins stay where they are, and have to be worth their spending.
+func (s *State) SweepLeast(address, asset string) (fixed.Int, core.Code) {
+	a, _ := s.Asset(asset)
+	if a.Chain == core.Bitcoin {
+		return fixed.New(s.Params.MinCoin), core.OK
+	}
+	if s.Version >= 3 {
+		cost, code := s.ExpectedSweepCost(a, address)
+		return s.afterReverts(cost.Least, s.Waiting.At(address+"/"+asset)), code
+	}
+	cost, known := uint64(0), false
+	if ids := s.Waiting.At(address + "/" + asset); len(ids) > 0 {
+		cost, known = s.estimated(ids[0])
+	}
+	if !a.Numbered() {
+		if !known {
+			cost = a.Gas
+		}
+		return s.worthCarrying(a, cost)
+	}
+	if !known {
+		var code core.Code
+		if cost, code = s.usualCost(a); code != core.OK {
+			return fixed.Int{}, code
+		}
+	}
+	return s.worthCarryingNumbered(a, address, cost)
+}

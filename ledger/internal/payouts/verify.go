@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/batches"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/custody"
+	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
 // VerifySpend refuses an unsigned transaction that pays an outflow without
@@ -82,4 +84,63 @@ func (s *State) HaltOfBatch(b batches.Batch) string {
 		}
 	}
 	return ""
+}
+
+// CapsKept is what every signer asks before it signs what a batch pays (spec:
+// committee S4): that each of its payouts was drawn, that the buckets let it, and
+// that all that was planned of the asset in the hour and the day up to it is no
+// more than buckets can ever let through in that time: one that was full and what
+// refilled. The sums are made of the payouts themselves, by other code than the
+// buckets'.
+func (s *State) CapsKept(batch uint64) error {
+	b, ok := s.Batches.Get(batch)
+	if !ok || b.Newest().Cancels() {
+		return nil // nobody is paid
+	}
+	for _, id := range b.Outflows {
+		o := s.Outflows.At(id)
+		if o.Account == "" {
+			continue
+		}
+		d, ok := s.Draws.Get(DrawKey(o.Asset, o.Drew, id))
+		if !ok || d.Outflow != id || d.Gross != o.Gross {
+			return fmt.Errorf("outflow cap: outflow %d of %s %s was planned and not drawn", id, o.Gross, o.Asset)
+		}
+		for _, w := range []struct {
+			name string
+			span uint64
+			of   func(Draw) Cap
+		}{{"hour", core.HourMillis, func(d Draw) Cap { return d.Hour }}, {"day", core.DayMillis, func(d Draw) Cap { return d.Day }}} {
+			if c := w.of(d); !c.lets(o.Gross) {
+				return fmt.Errorf("outflow cap: outflow %d of %s %s: %s of the %s's %s were drawn", id, o.Gross, o.Asset, c.Drawn, w.name, c.Capacity)
+			}
+			if sum, most, capped := s.window(o.Asset, o.Drew, w.span, w.of); capped && most.Less(sum) {
+				return fmt.Errorf("outflow cap: %s %s were planned in the %s up to outflow %d, at most %s can be", sum, o.Asset, w.name, id, most)
+			}
+		}
+	}
+	return nil
+}
+
+// window sums what was planned of an asset in the span that ends at a ledger
+// time, and the most that a bucket lets through in it: twice its largest
+// capacity, and what one payout may take beyond a capacity that shrank.
+// capped: there was a capacity all the time.
+func (s *State) window(asset string, at, span uint64, of func(Draw) Cap) (sum, most fixed.Wide, capped bool) {
+	largest, beyond := fixed.Int{}, fixed.Int{}
+	capped = true
+	for key, d := range s.Draws.From(DrawKey(asset, at+1-min(span, at), 0)) {
+		if key >= DrawKey(asset, at+1, 0) {
+			break
+		}
+		c := of(d)
+		capped = capped && !c.Capacity.IsZero()
+		largest = largest.Max(c.Peak)
+		if c.Capacity.Less(d.Gross) {
+			beyond = beyond.Max(storage.Must(fixed.Sub(d.Gross, c.Capacity)))
+		}
+		sum = storage.Must(sum.Add(d.Gross.Wide()))
+	}
+	most = storage.Must(storage.Must(largest.Wide().Add(largest.Wide())).Add(beyond.Wide()))
+	return sum, most, capped
 }

@@ -57,3 +57,49 @@ func (s *State) WaitsForPlan(o core.Outflow) (w PlanWait) {
 	w.Need, _ = s.gasCost(a.Chain, max(a.Gas, TransferGas)) // there is a rate, or the plan had said so
 	return w
 }
+
+// CapWait is why a queued payout waits for a bucket.
+type CapWait struct {
+	Window   string    // "hour" or "day"
+	Capacity fixed.Int // base units
+	Drawn    fixed.Int // base units
+	Until    uint64    // ledger time, ms, when enough has refilled at the present capacity
+	Share    bool      // the account has had its quarter, and others wait
+}
+
+// WaitsForCap says which bucket a queued payout waits for, the one that takes
+// longest; false: none, as far as buckets go.
+func (s *State) WaitsForCap(o core.Outflow) (w CapWait, waits bool) {
+	if o.Account == "" || o.State != core.Queued {
+		return w, false
+	}
+	hour, day := s.Caps(o.Asset)
+	b := s.buckets(o.Asset)
+	for _, x := range []struct {
+		name string
+		c    Cap
+		rest uint64
+		span uint64
+	}{{"hour", hour, b.Hour.Rest, core.HourMillis}, {"day", day, b.Day.Rest, core.DayMillis}} {
+		if x.c.lets(o.Gross) {
+			continue
+		}
+		room := storage.Must(fixed.Sub(x.c.Capacity, o.Gross.Min(x.c.Capacity)))
+		need := fixed.Product(storage.Must(fixed.Sub(x.c.Drawn, room)), fixed.New(x.span))
+		need = storage.Must(need.Sub(fixed.New(x.rest).Wide()))
+		ms := storage.Must(fixed.WideCeil(need, fixed.New(1).Wide(), x.c.Capacity.Wide()))
+		until := s.Millis + core.MaxClockMillis
+		if n, err := ms.Int(); err == nil {
+			if v, ok := n.Uint64(); ok && v < core.MaxClockMillis {
+				until = s.Millis + v
+			}
+		}
+		if !waits || until > w.Until {
+			w, waits = CapWait{Window: x.name, Capacity: x.c.Capacity, Drawn: x.c.Drawn, Until: until}, true
+		}
+	}
+	if t := (capTurn{}); !waits && !t.share(s, o) {
+		return CapWait{Window: "hour", Capacity: hour.Capacity, Drawn: t.had[o.Asset+"/"+o.Account].hour, Share: true}, true
+	}
+	return w, waits
+}

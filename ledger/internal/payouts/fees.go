@@ -1,0 +1,149 @@
+package payouts
+
+import (
+	"fmt"
+
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/batches"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+)
+
+// FreshRate is a chain's agreed fee rate, unless too few members said it lately.
+func (s *State) FreshRate(chain string) (core.FeeRate, bool) {
+	r, ok := s.Rates.Get(chain)
+	return r, ok && s.Millis-r.Millis <= s.Params.FeeMaxAgeMillis
+}
+
+// FeeIn turns an amount of a chain's native asset into base units of a, at
+// ledger prices, rounded up.
+func (s *State) FeeIn(a core.AssetParam, native fixed.Int) (fixed.Int, core.Code) {
+	n, _ := s.Native(a.Chain)
+	if n.ID == a.ID {
+		return native, core.OK
+	}
+	pn, ok1 := s.freshPrice(n.ID)
+	pa, ok2 := s.freshPrice(a.ID)
+	if !ok1 || !ok2 {
+		return fixed.Int{}, core.PriceStale
+	}
+	var c fixed.Calc
+	usd := c.MulDivCeil(native, pn.High, c.Pow10(n.Decimals))
+	v := c.MulDivCeil(usd, c.Pow10(a.Decimals), pa.Low)
+	if c.Err() != nil {
+		return fixed.Int{}, core.Arith
+	}
+	return v, core.OK
+}
+
+// costIn is what a chain took for an outflow, in the outflow's asset.
+func (s *State) costIn(o core.Outflow, native fixed.Int) (fixed.Int, core.Code) {
+	a, _ := s.Asset(o.Asset)
+	return s.FeeIn(a, native)
+}
+
+func (s *State) freshPrice(asset string) (core.Price, bool) {
+	p, ok := s.Prices.Get(asset)
+	return p, ok && s.Millis-p.Millis <= s.Params.PriceMaxAge*1000
+}
+
+// quoteRoom: a payout goes out until the chain has become so many times dearer.
+//
+// Why not the chain's highest rate: where that is a hundred times today's, no small payout
+// would be worth more than its Max fee.
+const quoteRoom = 5
+
+// Quote is what an outflow of gross base units would cost now, and what a
+// client may safely sign as Max fee.
+func (s *State) Quote(asset, to string, gross fixed.Int) (fee, suggested fixed.Int, code core.Code) {
+	a, ok := s.Asset(asset)
+	if !ok {
+		return fixed.Int{}, fixed.Int{}, core.UnknownPool
+	}
+	c, _ := s.Chain(a.Chain)
+	if a.Chain == core.Bitcoin {
+		rate, ok := s.FreshRate(core.Bitcoin)
+		if !ok {
+			return fixed.Int{}, fixed.Int{}, core.Halted
+		}
+		vsize := batches.BitcoinVSize(1, 0, 34, batches.KeyHashScript) // before the coins are known: one input, change, the largest payee
+		if c.Taproot {
+			vsize = batches.BitcoinVSize(1, 1, 34, batches.TaprootScript)
+		}
+		var topUp uint64
+		if sats, ok := gross.Uint64(); ok {
+			role := address.RoleMinter
+			if s.boosts(core.Outflow{Asset: a.ID, Account: "any", Gross: gross}) {
+				role = address.RolePool
+			}
+			if vault, ok := s.Custody.Vault(core.Bitcoin, role); ok {
+				if tx, fees, code := s.bitcoinPlan(vault, "", []recipient{{to, sats}}, 0); code == core.OK {
+					vsize = tx.VSize()
+					if paid, _ := fees[0].Uint64(); paid > tx.Fee {
+						topUp = paid - tx.Fee
+					}
+				}
+			}
+		}
+		return fixed.New((vsize*rate.Rate+999)/1000 + topUp), fixed.New((vsize*min(c.MaxRate, quoteRoom*rate.Rate)+999)/1000 + topUp), core.OK
+	}
+	if a.Numbered() {
+		cost, code := s.usualCost(a)
+		if code != core.OK {
+			return fixed.Int{}, fixed.Int{}, code
+		}
+		return s.quoteNumbered(a, cost)
+	}
+	gas := uint64(TransferGas)
+	if a.Token != "" {
+		gas = a.Gas
+	}
+	fee, suggested, code = s.quoteGas(a, gas)
+	if a.Token == "" && s.Version >= 2 {
+		_, suggested, code = s.quoteGas(a, unknownGas)
+	}
+	return fee, suggested, code
+}
+
+// QuoteGas is Quote for a payment of Ethereum that a node has estimated.
+func (s *State) QuoteGas(asset string, need uint64) (fee, suggested fixed.Int, code core.Code) {
+	a, ok := s.Asset(asset)
+	if !ok {
+		return fixed.Int{}, fixed.Int{}, core.UnknownPool
+	}
+	if a.Numbered() {
+		return s.quoteNumbered(a, need)
+	}
+	return s.quoteGas(a, WithRoom(need))
+}
+
+// BookFee gives the pool the client's fee less what the chain took in the
+// pool's asset: a gain mints TreasuryShares, a loss burns them, and beyond them
+// it is Deficit (spec: outflows §7).
+func (x *Execution) BookFee(pool string, fee, taken fixed.Int) {
+	s := x.State
+	p := s.Pools.At(pool)
+	var c fixed.Calc
+	var rest fixed.Int
+	if taken.Less(fee) {
+		gain := c.Sub(fee, taken)
+		p.Cash, p.FeeGains = c.Add(p.Cash, gain), c.Add(p.FeeGains, gain)
+		p.TreasuryShares = c.Add(p.TreasuryShares, c.MulDivFloor(gain, fixed.Ray, p.SupplyIndex))
+	} else if fee.Less(taken) {
+		loss := c.Sub(taken, fee)
+		// Cash may have been reserved for others since the plan. What it cannot bear is
+		// Missing until some comes; refusing the fact would halt everything.
+		p.Missing, p.FeeLosses = c.Add(p.Missing, loss), c.Add(p.FeeLosses, loss)
+		p = p.SettleMissing()
+		burn := core.Lesser(p.TreasuryShares, c.MulDivCeil(loss, fixed.Ray, p.SupplyIndex))
+		covered := core.Lesser(loss, c.MulDivFloor(burn, p.SupplyIndex, fixed.Ray))
+		p.TreasuryShares = c.Sub(p.TreasuryShares, burn)
+		rest = c.Sub(loss, covered)
+		p.Deficit = c.Add(p.Deficit, rest)
+	}
+	if err := c.Err(); err != nil {
+		panic(fmt.Sprintf("book fee of pool %s: %v", pool, err))
+	}
+	s.Pools.Put(pool, p)
+	x.lending().Bear(pool, rest)
+}

@@ -1,0 +1,60 @@
+package payouts
+
+import (
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/storage"
+)
+
+// arrived: members saw that much at the vault, beyond all that is booked. What a vote
+// books of an asset that has no coins with names is there, then, whatever the voters
+// believe: it would be missing otherwise, and halt the chain, or lie at the one vault
+// and be spent by the books of the other.
+//
+// Why refused and not kept until it arrives: finality is a quarter of an hour, and a
+// promise that waits would be booked on whatever a stranger sends meanwhile.
+func (s *State) arrived(asset, vault string, amount fixed.Int) core.Code {
+	row := s.Solvency.At(asset)
+	there := row.AtHot()
+	if s.isGas(vault) {
+		there = row.AtGas
+	}
+	if there.Less(amount) {
+		return core.NotArrived
+	}
+	return core.OK
+}
+
+// FloatAsset returns the coin of the float at a vault's address, if a vote can add to that float.
+func (s *State) FloatAsset(vault string) (core.AssetParam, bool) {
+	for _, c := range s.Chains {
+		w := s.Watched.At(c.Name + "/" + vault)
+		if native, _ := s.Native(c.Name); w.Purpose == core.PurposeVault && (c.Name == core.Ethereum || s.Refillable(native)) {
+			return native, s.Senders.At(vault).Booked
+		}
+	}
+	return core.AssetParam{}, false
+}
+
+// Refillable reports whether an asset is the native coin of a numbered chain whose float a vote
+// can add to.
+func (s *State) Refillable(a core.AssetParam) bool {
+	hot, _ := s.Custody.Vault(a.Chain, address.RoleHot)
+	return s.Version >= 3 && a.Numbered() && a.Token == "" && s.Senders.At(hot.Address).Booked
+}
+
+func (s *State) isGas(vault string) bool {
+	gas, ok := s.Custody.Vault(core.Ethereum, address.RoleGas)
+	return ok && gas.Address == vault
+}
+
+// takeUnattributed: what is booked is nobody's no longer.
+func (s *State) takeUnattributed(asset, vault string, amount fixed.Int) {
+	row := s.Solvency.At(asset)
+	if s.isGas(vault) {
+		row.AtGas = storage.Must(fixed.Sub(row.AtGas, amount))
+	}
+	row.Unattributed = storage.Must(fixed.Sub(row.Unattributed, amount))
+	s.Solvency.Put(asset, row)
+}

@@ -1,0 +1,215 @@
+package payouts
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/batches"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
+)
+
+// Hold stops everything about a batch: only a vote leaves it.
+func (x *Execution) Hold(b batches.Batch, cause batches.HoldCause, height uint64, why string) {
+	b.Held, b.HeldAt = cause, height
+	x.State.Batches.Put(b.ID, b)
+	for _, id := range b.Outflows {
+		if o := x.State.Outflows.At(id); o.State != core.Paid && o.State != core.Refunded && o.State != core.Hold {
+			x.Move(o, core.Hold)
+		}
+	}
+	x.State.Committee.CloseBatch(b.ID)
+	if x.State.Held(b) {
+		x.State.OnHold.Put(b.ID, x.State.Millis)
+	}
+	if cause == batches.HeldForeign {
+		x.Host.Hidden(b)
+	}
+	halted := "" // everything
+	if o := x.State.Outflows.At(b.Outflows[0]); cause == batches.HeldUnclear && x.State.isToken(o) && x.State.Version >= 2 {
+		halted = o.Asset // its own trouble
+	}
+	x.State.Custody.SetHalt(halted, "HOLD: "+why)
+	x.Emit(core.Event{Name: "hold", Batch: b.ID, Note: why})
+}
+
+// Held: an outflow of the batch is on HOLD, so its coins stay where they are
+// until it leaves, whether or not the halt that came with it is lifted.
+func (s *State) Held(b batches.Batch) bool {
+	return slices.ContainsFunc(b.Outflows, func(id uint64) bool { return s.Outflows.At(id).State == core.Hold })
+}
+
+// mayLeaveHold: what the cause allows. Refund and requeue need that the anchor is
+// gone for good, or the old transaction could still pay; resume that it may not
+// be. The anchor stays write-once whatever is voted (spec: outflows §1).
+func (s *State) mayLeaveHold(a core.OutflowAct) (b batches.Batch, ids []uint64, code core.Code) {
+	b, ok := s.Batches.Get(a.Batch)
+	if !ok || b.Kind != batches.BatchPay || b.Held == 0 {
+		return b, nil, core.BadParam
+	}
+	for _, id := range b.Outflows {
+		if o := s.Outflows.At(id); o.State == core.Hold && o.Batch == b.ID && (a.Outflow == 0 || a.Outflow == id) {
+			ids = append(ids, id)
+		}
+	}
+	ours := a.Outcome == core.VotePaid && b.Held != batches.HeldForeign // by a transaction that was planned
+	whole := len(ids) == len(b.Outflows)
+	own := slices.ContainsFunc(ids, func(id uint64) bool { return s.Outflows.At(id).Account == "" })
+	switch {
+	case len(ids) == 0:
+		return b, nil, core.UnknownOutflow
+	case b.Chain != core.Ethereum && !a.Fee.IsZero(), !ours && (a.Body != 0 || a.Height != 0):
+		return b, nil, core.Malformed
+	case a.Outcome == core.VoteResume:
+		if b.Held == batches.HeldForeign || b.Held == batches.HeldUnclear || !whole || b.Freed || !s.holdsAnchor(b) {
+			return b, nil, core.NotAllowed
+		}
+	case ours:
+		t, has := b.Body(a.Body)
+		if !has || t.Cancels() || !whole || b.Freed || t.Bitcoin != nil && (!s.HoldsAll(b, t) || a.Height == 0 || a.Height > s.Tips.At(core.Bitcoin).Height) {
+			return b, nil, core.NotAllowed
+		}
+	case b.Held == batches.HeldFork:
+		return b, nil, core.NotAllowed // the chain has to say which branch is final: resume
+	case own && a.Outcome != core.VoteRequeue:
+		return b, nil, core.NotAllowed // custody's own is owed to itself
+	}
+	return b, ids, core.OK
+}
+
+// leaveHold takes outflows of a batch out of HOLD.
+func (x *Execution) leaveHold(a core.OutflowAct) core.Code {
+	s := x.State
+	b, ids, code := s.mayLeaveHold(a)
+	if code != core.OK {
+		return code
+	}
+	x.event(b, "hold-left "+a.Outcome)
+	// What it does to the books happened in a block long before: a balance of an
+	// earlier one is of the books without it.
+	defer x.Moves(b.Chain, cmp.Or(a.Height, b.HeldAt))()
+	defer func() {
+		if !s.Held(b) {
+			s.OnHold.Delete(b.ID)
+		}
+	}()
+	switch {
+	case a.Outcome == core.VoteResume:
+		x.resumeBatch(b)
+		return core.OK
+	case a.Outcome == core.VotePaid && b.Held != batches.HeldForeign:
+		t, _ := b.Body(a.Body)
+		f := FinalFact{Batch: b.ID, Body: a.Body, Outcome: OutcomePaid, TxID: a.TxID, Fee: a.Fee, Height: a.Height}
+		if t.Bitcoin != nil {
+			f.Fee = fixed.New(t.Bitcoin.Fee)
+		}
+		b.Held = 0
+		s.Batches.Put(b.ID, b)
+		x.SettleBatch(b, t, f)
+		return core.OK
+	}
+	x.anchorGone(b, a)
+	for _, id := range ids {
+		x.settleHeld(x.State.Batches.At(b.ID), x.State.Outflows.At(id), a)
+	}
+	x.State.Lending.RefreshRates()
+	return core.OK
+}
+
+// resumeBatch lets a batch go on as it was, under the anchor that it has.
+func (x *Execution) resumeBatch(b batches.Batch) {
+	s := x.State
+	b.Done, b.Held = false, 0
+	s.Batches.Put(b.ID, b)
+	s.Live.Put(b.ID, b.Newest().Height)
+	to := core.Planned
+	if b.Newest().Cancels() {
+		to = core.Cancelling
+	}
+	if b.Spent != nil {
+		to = core.Mined
+	}
+	for _, id := range b.Outflows {
+		x.Move(s.Outflows.At(id), to)
+	}
+}
+
+// anchorGone books, once for a batch, that its anchor is consumed for good by
+// nothing of ours: every attempt is dead, what else they would have spent is free,
+// and the anchor is a loss, or a deposit that never was.
+func (x *Execution) anchorGone(b batches.Batch, a core.OutflowAct) {
+	s := x.State
+	if b.Freed {
+		return
+	}
+	b.Freed = true
+	s.Batches.Put(b.ID, b)
+	if b.Chain == core.Ethereum {
+		x.finalEthereum(b, b.Newest(), FinalFact{Outcome: OutcomeReverted, Fee: a.Fee})
+		o := s.Outflows.At(b.Outflows[0])
+		if asset, _ := s.Asset(o.Asset); o.OwnCoin(asset) {
+			x.BookFee(o.Asset, fixed.Int{}, a.Fee)
+		}
+		return
+	}
+	if core.Numbered(b.Chain) && s.Version >= 3 {
+		x.finalNumbered(b, FinalFact{}) // frees its slot at the vault
+		return
+	}
+	for _, p := range s.Coins.Keys() {
+		if k := s.Coins.At(p); k.Batch == b.ID && p != b.Anchor {
+			k.State, k.Batch, k.Frozen = custody.CoinAvailable, 0, 0
+			s.Coins.Put(p, k)
+		}
+	}
+	k, held := s.Coins.Get(b.Anchor)
+	if !held || k.Batch != b.ID {
+		return // booked when the quorum said so
+	}
+	in, deposit := s.Inflows.Get(b.Anchor)
+	if b.Held != batches.HeldUndone || !deposit || in.State == core.InflowUndone {
+		x.Lose(k, b.HeldAt)
+		return
+	}
+	s.Custody.CoinGone(k, in.Height)
+	in.Millis = s.Lending.UndoneMillis(in)
+	if code := s.ClawBack(in); code != core.OK {
+		panic("claw back " + b.Anchor + ": " + string(code))
+	}
+	in.State, in.Reason = core.InflowUndone, ""
+	s.Inflows.Put(in.ID, in)
+	x.Emit(core.Event{Name: "reversed", Account: in.Account, Asset: in.Asset, Amount: in.Amount.String(), Note: in.ID})
+}
+
+// settleHeld closes one outflow whose anchor is gone.
+func (x *Execution) settleHeld(b batches.Batch, o core.Outflow, a core.OutflowAct) {
+	s := x.State
+	o.TxID = a.TxID
+	s.Outflows.Put(o.ID, o)
+	switch a.Outcome {
+	case core.VotePaid:
+		// A transaction that was never planned paid what was owed. On Bitcoin its
+		// input was booked as lost, so what is not owed any more is that much won back.
+		x.Move(o, core.Paid)
+		s.Lending.Sync()
+		if code := s.Lending.OutflowDone(o.Asset, o.Gross); code != core.OK {
+			panic("payout paid by another transaction: " + string(code))
+		}
+		won := o.Fee
+		if b.Chain == core.Bitcoin {
+			won = o.Gross
+		}
+		if o.Boosted {
+			s.Two.Pending -= Sats(o.Gross)
+			s.Two.Fronted += Sats(o.Gross)
+			s.Two.Gained += Sats(o.Gross)
+		}
+		x.BookFee(o.Asset, won, fixed.Int{})
+	case core.VoteRefund:
+		x.Refund(x.Move(o, core.UnpaidProven), fixed.Int{}, false)
+	default:
+		b.Cancel = core.VoteRequeue
+		x.settle(b, o, batches.Attempt{}, FinalFact{Outcome: OutcomeSelf, TxID: a.TxID}, fixed.Int{})
+	}
+}
