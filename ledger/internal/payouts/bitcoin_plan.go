@@ -165,12 +165,16 @@ func (s *State) bitcoinPlan(vault custody.Watch, heir string, pays []recipient, 
 	return tx, fees, core.OK
 }
 
-func (x *Execution) planBitcoin(o core.Outflow) core.Code {
-	role := address.RoleMinter
-	if o.Boosted {
-		role = address.RolePool
+// bitcoinVault is the vault that pays a boosted or a standard payout.
+func (s *State) bitcoinVault(boosted bool) (custody.Watch, bool) {
+	if boosted {
+		return s.Custody.Vault(core.Bitcoin, address.RolePool)
 	}
-	vault, ok := x.State.Custody.Vault(core.Bitcoin, role)
+	return s.Custody.Vault(core.Bitcoin, address.RoleMinter)
+}
+
+func (bitcoinPlanner) plan(x *Execution, o core.Outflow, _ core.AssetParam) core.Code {
+	vault, ok := x.State.bitcoinVault(o.Boosted)
 	if !ok {
 		return core.Halted
 	}
@@ -249,6 +253,22 @@ func (s *State) waitingBehind(o core.Outflow) (n int) {
 	return n
 }
 
+// planFailed lets a payout that lacks coins keep its place, or merges coins for it.
+func (bitcoinPlanner) planFailed(x *Execution, t *queueTurn, o core.Outflow, code core.Code, keep bool) bool {
+	if code != core.NoLiquidity && code != core.OutflowCap {
+		return false
+	}
+	s := x.State
+	change := s.returningChange()
+	if !change.IsZero() && s.Millis-o.Created > coinWaitMillis {
+		t.keepPlace(o)
+	}
+	if keep && code == core.OutflowCap && change.Less(o.Gross) { // dust is not merged for a payout that the change will cover
+		x.Consolidate(address.RoleMinter, MaxInputs)
+	}
+	return true
+}
+
 // returningChange is the change of the minter's recent transactions that are not final yet. An
 // older transaction may be stuck, and nothing waits for it.
 func (s *State) returningChange() fixed.Int {
@@ -265,4 +285,37 @@ func (s *State) returningChange() fixed.Int {
 		}
 	}
 	return fixed.New(sum)
+}
+
+func (bitcoinPlanner) shortage(s *State, o core.Outflow, a core.AssetParam) PlanWait {
+	w := PlanWait{Code: core.NoLiquidity, Asset: a.ID, Need: o.Gross}
+	vault, _ := s.bitcoinVault(o.Boosted)
+	for _, k := range s.SpareCoins(vault.Address) {
+		w.Have = storage.Must(fixed.Add(w.Have, fixed.New(k.Sats)))
+	}
+	return w
+}
+
+func (bitcoinPlanner) quote(s *State, a core.AssetParam, to string, gross fixed.Int) (fee, suggested fixed.Int, code core.Code) {
+	c, _ := s.Chain(a.Chain)
+	rate, ok := s.FreshRate(core.Bitcoin)
+	if !ok {
+		return fixed.Int{}, fixed.Int{}, core.Halted
+	}
+	vsize := batches.BitcoinVSize(1, 0, 34, batches.KeyHashScript) // before the coins are known: one input, change, the largest payee
+	if c.Taproot {
+		vsize = batches.BitcoinVSize(1, 1, 34, batches.TaprootScript)
+	}
+	var topUp uint64
+	if sats, ok := gross.Uint64(); ok {
+		if vault, ok := s.bitcoinVault(s.boosts(core.Outflow{Asset: a.ID, Account: "any", Gross: gross})); ok {
+			if tx, fees, code := s.bitcoinPlan(vault, "", []recipient{{to, sats}}, 0); code == core.OK {
+				vsize = tx.VSize()
+				if paid, _ := fees[0].Uint64(); paid > tx.Fee {
+					topUp = paid - tx.Fee
+				}
+			}
+		}
+	}
+	return fixed.New((vsize*rate.Rate+999)/1000 + topUp), fixed.New((vsize*min(c.MaxRate, quoteRoom*rate.Rate)+999)/1000 + topUp), core.OK
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/batches"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/custody"
@@ -16,6 +17,23 @@ const (
 	minRelayKvB     = 1_000 // sat/kvB that a replacement pays for its own size
 )
 
+func (bitcoinPlanner) again(x *Execution, b batches.Batch, over bool) {
+	x.retryOrReplace(b, over, x.State.bumpDue(b) || !x.State.Holds(b))
+}
+
+// bumpDue: Bitcoin's cadence has passed without a spend of the anchor. A batch
+// of 64 transactions only retries.
+func (s *State) bumpDue(b batches.Batch) bool {
+	if b.Full(false) {
+		return false
+	}
+	wait := uint64(NextBumpBlocks)
+	if b.Bodies() == 1 {
+		wait = FirstBumpBlocks
+	}
+	return s.Tips.At(b.Chain).Height >= b.Tip+wait
+}
+
 // Holds reports whether a batch holds everything that its newest transaction
 // spends. It does not when a further input was undone with its block, was spent,
 // or serves another batch by now: then nobody signs, and another transaction is
@@ -26,6 +44,11 @@ func (s *State) Holds(b batches.Batch) bool {
 		k := s.Coins.At(in.Outpoint)
 		return k.Batch != b.ID && k.State != custody.CoinReusable
 	})
+}
+
+func (bitcoinPlanner) replace(x *Execution, b batches.Batch, next *batches.Attempt) (short fixed.Int, code core.Code) {
+	next.Bitcoin, code = x.replaceBitcoin(b, next.Kind)
+	return short, code
 }
 
 // replaceBitcoin makes the next transaction of a batch: the same anchor first,

@@ -8,10 +8,13 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
-// finalBitcoin burns the inputs of the transaction that confirmed, credits its
+// failsWith is always false: no transaction fails in a block, and none expires.
+func (bitcoinPlanner) failsWith(Outcome) bool { return false }
+
+// settle burns the inputs of the transaction that confirmed, credits its
 // change and frees what only the other transactions of the batch would have
 // spent: they are dead, since they all consume the anchor.
-func (x *Execution) finalBitcoin(b batches.Batch, a batches.Attempt, f FinalFact) {
+func (bitcoinPlanner) settle(x *Execution, b batches.Batch, a batches.Attempt, f FinalFact) {
 	s := x.State
 	for _, other := range b.Attempts {
 		if other.Bitcoin == nil {
@@ -47,6 +50,34 @@ func (x *Execution) finalBitcoin(b batches.Batch, a batches.Attempt, f FinalFact
 		s.Coins.Put(k.Outpoint, k)
 		s.VaultCoins.Put(k.Outpoint, k.Height)
 	}
+}
+
+// release frees the batch's further inputs. Its anchor is a loss, or a deposit that never was.
+func (bitcoinPlanner) release(x *Execution, b batches.Batch, _ core.OutflowAct) {
+	s := x.State
+	for _, p := range s.Coins.Keys() {
+		if k := s.Coins.At(p); k.Batch == b.ID && p != b.Anchor {
+			k.State, k.Batch, k.Frozen = custody.CoinAvailable, 0, 0
+			s.Coins.Put(p, k)
+		}
+	}
+	k, held := s.Coins.Get(b.Anchor)
+	if !held || k.Batch != b.ID {
+		return // booked when the quorum said so
+	}
+	in, deposit := s.Inflows.Get(b.Anchor)
+	if b.Held != batches.HeldUndone || !deposit || in.State == core.InflowUndone {
+		x.Lose(k, b.HeldAt)
+		return
+	}
+	s.Custody.CoinGone(k, in.Height)
+	in.Millis = s.Lending.UndoneMillis(in)
+	if code := s.ClawBack(in); code != core.OK {
+		panic("claw back " + b.Anchor + ": " + string(code))
+	}
+	in.State, in.Reason = core.InflowUndone, ""
+	s.Inflows.Put(in.ID, in)
+	x.Emit(core.Event{Name: "reversed", Account: in.Account, Asset: in.Asset, Amount: in.Amount.String(), Note: in.ID})
 }
 
 func (s *State) holdsAnchor(b batches.Batch) bool {

@@ -24,11 +24,10 @@ const maxEthereumOpen = 256
 // erc20Transfer is the selector of transfer(address,uint256).
 var erc20Transfer = []byte{0xa9, 0x05, 0x9c, 0xbb}
 
-func (x *Execution) planEthereum(o core.Outflow) core.Code {
+func (ethereumPlanner) plan(x *Execution, o core.Outflow, a core.AssetParam) core.Code {
 	s := x.State
-	a, _ := s.Asset(o.Asset)
 	rate, ok := s.FreshRate(core.Ethereum)
-	if !ok {
+	if !ok || a.Chain != core.Ethereum {
 		return core.Halted
 	}
 	c, _ := s.Chain(core.Ethereum)
@@ -135,11 +134,36 @@ func (s *State) ethereumSlot(vault custody.Sender) (committed fixed.Int, free bo
 	return committed, unmined < MaxSenderInFlight && vault.Open < maxEthereumOpen
 }
 
+// planFailed deals with fees that have risen beyond the chain's limit or beyond a sweep's gas.
+func (ethereumPlanner) planFailed(x *Execution, _ *queueTurn, o core.Outflow, code core.Code, _ bool) bool {
+	if code != core.FeeTooHigh {
+		return false
+	}
+	switch a, _ := x.State.Asset(o.Asset); {
+	case x.State.aboveMaxRate(a.Chain):
+		return true // Nothing is planned on the chain, whatever its owner signed.
+	case o.Kind == core.OutflowSweep:
+		x.refuelSweep(o, a)
+		return true
+	}
+	return false
+}
+
 // aboveMaxRate reports whether Ethereum's fees exceed the most that the cluster ever pays.
 func (s *State) aboveMaxRate(chain string) bool {
 	c, _ := s.Chain(chain)
 	r := s.Rates.At(chain)
-	return chain == core.Ethereum && r.Tip+2*r.Rate > c.MaxRate
+	return r.Tip+2*r.Rate > c.MaxRate
+}
+
+func (ethereumPlanner) shortage(s *State, o core.Outflow, a core.AssetParam) PlanWait {
+	if o.OwnCoin(a) {
+		return PlanWait{Code: core.NoLiquidity, Asset: a.ID, Have: s.nativeFree(a), Need: o.Gross, Unswept: s.Pools.At(a.ID).Unswept}
+	}
+	native, _ := s.Native(a.Chain)
+	from, _ := s.Custody.SenderOf(o)
+	need, _ := s.gasCost(a.Chain, max(a.Gas, TransferGas)) // there is a rate, or the plan had said so
+	return PlanWait{Code: core.NoLiquidity, Asset: native.ID, Have: s.Senders.At(from.Address).Float, Need: need}
 }
 
 // gasOf is the gas limit to plan an outflow with. False: members are to be asked, and
@@ -190,6 +214,18 @@ func (s *State) gasCost(chain string, gas uint64) (fixed.Int, core.Code) {
 		return fixed.Int{}, core.Arith
 	}
 	return v, core.OK
+}
+
+func (ethereumPlanner) quote(s *State, a core.AssetParam, _ string, _ fixed.Int) (fee, suggested fixed.Int, code core.Code) {
+	gas := uint64(TransferGas)
+	if a.Token != "" {
+		gas = a.Gas
+	}
+	fee, suggested, code = s.quoteGas(a, gas)
+	if a.Token == "" && s.Version >= 2 {
+		_, suggested, code = s.quoteGas(a, unknownGas)
+	}
+	return fee, suggested, code
 }
 
 // unknownGas, with quoteRoom, lets a payment reach a new account or a contract wallet, where

@@ -13,6 +13,20 @@ const (
 	MaxFeeMultiple = 5
 )
 
+func (ethereumPlanner) again(x *Execution, b batches.Batch, over bool) {
+	s := x.State
+	due := !b.Full(false) && s.Millis >= b.Planned+BumpMillis
+	// A gap in a sequence holds up every later one (spec: outflows §4.2).
+	if waits := x.retryOrReplace(b, over, due); waits && s.Millis > b.Newest().Deadline+s.Params.AttemptMillis {
+		x.Replace(b, batches.AttemptCancel)
+	}
+}
+
+func (ethereumPlanner) replace(x *Execution, b batches.Batch, next *batches.Attempt) (short fixed.Int, code core.Code) {
+	next.Ethereum, short, code = x.State.replaceEthereum(b, next.Kind)
+	return short, code
+}
+
 // replaceEthereum makes the next transaction of a batch: the same sequence, both
 // fees at least a tenth above every attempt before it, which is what nodes ask
 // (spec: outflows §4.1). The pool's float bears it; the value never changes.

@@ -9,9 +9,11 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// finalEthereum books what the final transaction took at its sender: gas from its
+func (ethereumPlanner) failsWith(outcome Outcome) bool { return outcome == OutcomeReverted }
+
+// settle books what the final transaction took at its sender: gas from its
 // float, and of the native coin what it moved.
-func (x *Execution) finalEthereum(b batches.Batch, a batches.Attempt, f FinalFact) {
+func (ethereumPlanner) settle(x *Execution, b batches.Batch, a batches.Attempt, f FinalFact) {
 	s := x.State
 	value := fixed.Int{}
 	if len(a.Ethereum.Data) == 0 && f.Outcome == OutcomePaid {
@@ -22,6 +24,15 @@ func (x *Execution) finalEthereum(b batches.Batch, a batches.Attempt, f FinalFac
 		from.Open--
 	}
 	s.Senders.Put(from.Address, from)
+}
+
+// release books the nonce as used up by a transaction that cost the fee named in the vote.
+func (p ethereumPlanner) release(x *Execution, b batches.Batch, act core.OutflowAct) {
+	p.settle(x, b, b.Newest(), FinalFact{Outcome: OutcomeReverted, Fee: act.Fee})
+	o := x.State.Outflows.At(b.Outflows[0])
+	if asset, _ := x.State.Asset(o.Asset); o.OwnCoin(asset) {
+		x.BookFee(o.Asset, fixed.Int{}, act.Fee)
+	}
 }
 
 // heightOf is a final fact's height. What a vote says has none: it is of the past.

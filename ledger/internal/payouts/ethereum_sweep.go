@@ -8,6 +8,31 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
+// startSweep occupies the deposit address and sends it the gas that it lacks.
+func (ethereumPlanner) startSweep(x *Execution, o *core.Outflow, _ custody.Watch, cost sweepCost) {
+	from := x.State.Senders.At(o.From)
+	from.Open++
+	x.State.Senders.Put(o.From, from)
+	if !cost.funding.IsZero() {
+		o.After = x.sendGas(o.From, cost.funding, cost.FundingGas)
+	}
+}
+
+func (ethereumPlanner) settleSweep(x *Execution, o core.Outflow, f FinalFact, _ fixed.Int) {
+	s, paid := x.State, f.Outcome == OutcomePaid
+	from := s.Senders.At(o.From)
+	from.Open--
+	s.Senders.Put(o.From, from)
+	if !paid {
+		x.Move(o, core.Refunded)
+	}
+	var kept fixed.Int
+	if f.Kept != nil {
+		kept = *f.Kept
+	}
+	x.Host.Swept(o, paid, kept)
+}
+
 // planNativeSweep plans the way into the hot address for coin that is credited.
 func (x *Execution) planNativeSweep(key string, ids []string) core.Code {
 	s := x.State
@@ -41,6 +66,63 @@ func (x *Execution) sendGas(to string, wei fixed.Int, limit uint64) uint64 {
 	from.GasOpen++
 	s.Senders.Put(to, from)
 	return o.ID
+}
+
+func (ethereumPlanner) planLegacySweep(x *Execution, a core.AssetParam, key string, ids, rest []string) core.Code {
+	if a.IsNative() {
+		return x.planNativeSweep(key, ids)
+	}
+	s := x.State
+	first := s.Inflows.At(ids[0])
+	sender := s.Senders.At(first.Address)
+	if s.Custody.HaltOf(a.ID) != "" {
+		return core.Halted
+	}
+	if sender.Open > 0 {
+		return core.OutflowCap // one sweep of an address at a time
+	}
+	gas, known := a.Gas, true
+	if s.Version >= 2 {
+		gas, known = s.estimated(ids[0])
+	}
+	cost, code := s.gasCost(core.Ethereum, gas)
+	if code != core.OK {
+		return code
+	}
+	total := s.Sum(ids)
+	if least, code := s.worthCarrying(a, gas); code != core.OK {
+		return code
+	} else if total.Less(least) {
+		return core.BelowMin // waits at its address until more arrives
+	}
+	hot, ok := s.Custody.Vault(core.Ethereum, "hot")
+	if !ok {
+		return core.Halted
+	}
+	if !known {
+		return core.GasUnknown
+	}
+	var after uint64
+	if sender.Float.Less(cost) {
+		after = x.sendGas(first.Address, storage.Must(fixed.Sub(cost, sender.Float)), 0)
+		sender = s.Senders.At(first.Address)
+	}
+	sweep := core.Outflow{Kind: core.OutflowSweep, Asset: a.ID, Gross: total, To: hot.Address, From: first.Address, After: after, Carries: ids}
+	if s.Version >= 2 {
+		sweep.Gas = gas
+		s.Gas.Delete(ids[0])
+	}
+	s.carry(x.NewOutflow(sweep), rest)
+	sender.Open++
+	s.Senders.Put(sender.Address, sender)
+	return core.OK
+}
+
+func (ethereumPlanner) legacySweepLeast(s *State, a core.AssetParam, _ string, gas uint64, known bool) (fixed.Int, core.Code) {
+	if !known {
+		gas = a.Gas
+	}
+	return s.worthCarrying(a, gas)
 }
 
 // worthCarrying is the least of a token that is swept.

@@ -141,15 +141,11 @@ func (x *Execution) Final(m core.MemberID, f FinalFact) core.Code {
 		if !a.Cancels() {
 			return core.Malformed
 		}
-	case OutcomeReverted:
-		if a.Bitcoin != nil || core.Numbered(b.Chain) {
-			return core.Malformed // no transaction there fails in a block, or it uses nothing up
-		}
-	case OutcomeExpired:
-		if !core.Numbered(b.Chain) {
+	case OutcomeReverted, OutcomeExpired:
+		if !plannerOf(b.Chain).failsWith(f.Outcome) {
 			return core.Malformed
 		}
-		if f.Body != a.Body {
+		if f.Outcome == OutcomeExpired && f.Body != a.Body {
 			return core.OK // another attempt was planned meanwhile, which may still pay
 		}
 	default:

@@ -3,9 +3,7 @@ package payouts
 import (
 	"fmt"
 
-	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
-	"github.com/coffer-network/coffer/ledger/internal/batches"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
@@ -60,49 +58,7 @@ func (s *State) Quote(asset, to string, gross fixed.Int) (fee, suggested fixed.I
 	if !ok {
 		return fixed.Int{}, fixed.Int{}, core.UnknownPool
 	}
-	c, _ := s.Chain(a.Chain)
-	if a.Chain == core.Bitcoin {
-		rate, ok := s.FreshRate(core.Bitcoin)
-		if !ok {
-			return fixed.Int{}, fixed.Int{}, core.Halted
-		}
-		vsize := batches.BitcoinVSize(1, 0, 34, batches.KeyHashScript) // before the coins are known: one input, change, the largest payee
-		if c.Taproot {
-			vsize = batches.BitcoinVSize(1, 1, 34, batches.TaprootScript)
-		}
-		var topUp uint64
-		if sats, ok := gross.Uint64(); ok {
-			role := address.RoleMinter
-			if s.boosts(core.Outflow{Asset: a.ID, Account: "any", Gross: gross}) {
-				role = address.RolePool
-			}
-			if vault, ok := s.Custody.Vault(core.Bitcoin, role); ok {
-				if tx, fees, code := s.bitcoinPlan(vault, "", []recipient{{to, sats}}, 0); code == core.OK {
-					vsize = tx.VSize()
-					if paid, _ := fees[0].Uint64(); paid > tx.Fee {
-						topUp = paid - tx.Fee
-					}
-				}
-			}
-		}
-		return fixed.New((vsize*rate.Rate+999)/1000 + topUp), fixed.New((vsize*min(c.MaxRate, quoteRoom*rate.Rate)+999)/1000 + topUp), core.OK
-	}
-	if a.Numbered() {
-		cost, code := s.usualCost(a)
-		if code != core.OK {
-			return fixed.Int{}, fixed.Int{}, code
-		}
-		return s.quoteNumbered(a, cost)
-	}
-	gas := uint64(TransferGas)
-	if a.Token != "" {
-		gas = a.Gas
-	}
-	fee, suggested, code = s.quoteGas(a, gas)
-	if a.Token == "" && s.Version >= 2 {
-		_, suggested, code = s.quoteGas(a, unknownGas)
-	}
-	return fee, suggested, code
+	return plannerOf(a.Chain).quote(s, a, to, gross)
 }
 
 // QuoteGas is Quote for a payment of Ethereum that a node has estimated.

@@ -7,7 +7,6 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/batches"
 	"github.com/coffer-network/coffer/ledger/internal/core"
-	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
 // Hold stops everything about a batch: only a vote leaves it.
@@ -145,41 +144,7 @@ func (x *Execution) anchorGone(b batches.Batch, a core.OutflowAct) {
 	}
 	b.Freed = true
 	s.Batches.Put(b.ID, b)
-	if b.Chain == core.Ethereum {
-		x.finalEthereum(b, b.Newest(), FinalFact{Outcome: OutcomeReverted, Fee: a.Fee})
-		o := s.Outflows.At(b.Outflows[0])
-		if asset, _ := s.Asset(o.Asset); o.OwnCoin(asset) {
-			x.BookFee(o.Asset, fixed.Int{}, a.Fee)
-		}
-		return
-	}
-	if core.Numbered(b.Chain) && s.Version >= 3 {
-		x.finalNumbered(b, FinalFact{}) // frees its slot at the vault
-		return
-	}
-	for _, p := range s.Coins.Keys() {
-		if k := s.Coins.At(p); k.Batch == b.ID && p != b.Anchor {
-			k.State, k.Batch, k.Frozen = custody.CoinAvailable, 0, 0
-			s.Coins.Put(p, k)
-		}
-	}
-	k, held := s.Coins.Get(b.Anchor)
-	if !held || k.Batch != b.ID {
-		return // booked when the quorum said so
-	}
-	in, deposit := s.Inflows.Get(b.Anchor)
-	if b.Held != batches.HeldUndone || !deposit || in.State == core.InflowUndone {
-		x.Lose(k, b.HeldAt)
-		return
-	}
-	s.Custody.CoinGone(k, in.Height)
-	in.Millis = s.Lending.UndoneMillis(in)
-	if code := s.ClawBack(in); code != core.OK {
-		panic("claw back " + b.Anchor + ": " + string(code))
-	}
-	in.State, in.Reason = core.InflowUndone, ""
-	s.Inflows.Put(in.ID, in)
-	x.Emit(core.Event{Name: "reversed", Account: in.Account, Asset: in.Asset, Amount: in.Amount.String(), Note: in.ID})
+	plannerOf(b.Chain).release(x, b, a)
 }
 
 // settleHeld closes one outflow whose anchor is gone.

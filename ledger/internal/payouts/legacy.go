@@ -4,9 +4,7 @@ import (
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger/address"
-	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
-	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
 // How payouts, sweeps and estimates are scheduled under protocol versions 1 and 2. For later
@@ -31,56 +29,8 @@ func (x *Execution) PlanSweeps() {
 func (x *Execution) planSweep(key string) core.Code {
 	s := x.State
 	ids, rest := s.nextSweep(s.Waiting.At(key))
-	first := s.Inflows.At(ids[0])
-	a, _ := s.Asset(first.Asset)
-	sender := s.Senders.At(first.Address)
-	if a.IsNative() {
-		return x.planNativeSweep(key, ids)
-	}
-	if a.Numbered() {
-		return x.planNumberedSweep(ids, rest, a)
-	}
-	if s.Custody.HaltOf(a.ID) != "" {
-		return core.Halted
-	}
-	if sender.Open > 0 {
-		return core.OutflowCap // one sweep of an address at a time
-	}
-	gas, known := a.Gas, true
-	if s.Version >= 2 {
-		gas, known = s.estimated(ids[0])
-	}
-	cost, code := s.gasCost(core.Ethereum, gas)
-	if code != core.OK {
-		return code
-	}
-	total := s.Sum(ids)
-	if least, code := s.worthCarrying(a, gas); code != core.OK {
-		return code
-	} else if total.Less(least) {
-		return core.BelowMin // waits at its address until more arrives
-	}
-	hot, ok := s.Custody.Vault(core.Ethereum, "hot")
-	if !ok {
-		return core.Halted
-	}
-	if !known {
-		return core.GasUnknown
-	}
-	var after uint64
-	if sender.Float.Less(cost) {
-		after = x.sendGas(first.Address, storage.Must(fixed.Sub(cost, sender.Float)), 0)
-		sender = s.Senders.At(first.Address)
-	}
-	sweep := core.Outflow{Kind: core.OutflowSweep, Asset: a.ID, Gross: total, To: hot.Address, From: first.Address, After: after, Carries: ids}
-	if s.Version >= 2 {
-		sweep.Gas = gas
-		s.Gas.Delete(ids[0])
-	}
-	s.carry(x.NewOutflow(sweep), rest)
-	sender.Open++
-	s.Senders.Put(sender.Address, sender)
-	return core.OK
+	a, _ := s.Asset(s.Inflows.At(ids[0]).Asset)
+	return sweeperOf(a.Chain).planLegacySweep(x, a, key, ids, rest)
 }
 
 // nextSweep says which of the waiting deposits the next sweep carries: all, but

@@ -40,10 +40,9 @@ func (s *State) costOf(a core.AssetParam, cost uint64) (fixed.Int, core.Code) {
 	return s.FeeIn(a, fixed.New(cost))
 }
 
-// planNumbered plans a payment or a sweep. Members have said what it costs.
-func (x *Execution) planNumbered(o core.Outflow) core.Code {
+// plan plans a payment or a sweep. Members have said what it costs.
+func (numberedPlanner) plan(x *Execution, o core.Outflow, a core.AssetParam) core.Code {
 	s := x.State
-	a, _ := s.Asset(o.Asset)
 	hot, ok := s.Custody.Vault(a.Chain, address.RoleHot)
 	if !ok {
 		return core.Halted
@@ -86,6 +85,16 @@ func (x *Execution) planNumbered(o core.Outflow) core.Code {
 	return core.OK
 }
 
+func (numberedPlanner) planFailed(*Execution, *queueTurn, core.Outflow, core.Code, bool) bool {
+	return false
+}
+
+func (numberedPlanner) shortage(s *State, _ core.Outflow, a core.AssetParam) PlanWait {
+	hot, _ := s.Custody.Vault(a.Chain, address.RoleHot)
+	native, _ := s.Native(a.Chain)
+	return PlanWait{Code: core.NoLiquidity, Asset: native.ID, Have: s.Senders.At(hot.Address).Float, Need: fixed.New(address.ChainOf(a.Chain).Most)}
+}
+
 // numberedTx makes the transaction of a number, amount, fee and time as it can be signed now.
 func (s *State) numberedTx(o core.Outflow, a core.AssetParam, hot custody.Watch, tx batches.NumberedTx) (next batches.Attempt, code core.Code) {
 	c, from := address.ChainOf(a.Chain), hot
@@ -110,12 +119,12 @@ func (s *State) signer(w custody.Watch) batches.Signer {
 	return batches.Signer{storage.Must(address.ChainOf(w.Chain).Signer(c.CAIP2, w.Pub)), w.Pub, w.Path}
 }
 
-// tryAgain plans the next attempt of a numbered payment, whose last one had its time. Where
+// again plans the next attempt of a numbered payment, whose last one had its time. Where
 // it must not be paid any more nothing is planned: the chain takes none of the old ones a
 // few minutes later, and members say so.
-func (x *Execution) tryAgain(b batches.Batch) {
+func (numberedPlanner) again(x *Execution, b batches.Batch, over bool) {
 	s, was := x.State, b.Newest()
-	if was.K+1 >= maxNumberedTries || s.batchGates(b) != gatesOpen {
+	if !over || was.K+1 >= maxNumberedTries || s.batchGates(b) != gatesOpen {
 		return
 	}
 	o := s.Outflows.At(b.Outflows[0])
@@ -130,6 +139,11 @@ func (x *Execution) tryAgain(b batches.Batch) {
 	b = s.Batches.At(b.ID)
 	b.Attempts = b.Attempts[len(b.Attempts)-1:]
 	s.Batches.Put(b.ID, b)
+}
+
+// replace always fails: a numbered transaction cannot be outbid or cancelled, and expires instead.
+func (numberedPlanner) replace(*Execution, batches.Batch, *batches.Attempt) (fixed.Int, core.Code) {
+	return fixed.Int{}, core.Halted
 }
 
 // RecentBlock is one that transactions may name.
@@ -151,8 +165,11 @@ func (x *Execution) Recent(m core.MemberID, f RecentFact) core.Code {
 	return core.OK
 }
 
-// finalNumbered books at the vault what a payment took of the operators' float.
-func (x *Execution) finalNumbered(b batches.Batch, f FinalFact) {
+// failsWith excludes OutcomeReverted, because a transaction that fails does not use up its number.
+func (numberedPlanner) failsWith(outcome Outcome) bool { return outcome == OutcomeExpired }
+
+// settle books at the vault what a payment took of the operators' float.
+func (numberedPlanner) settle(x *Execution, b batches.Batch, _ batches.Attempt, f FinalFact) {
 	s := x.State
 	o := s.Outflows.At(b.Outflows[0])
 	a, _ := s.Asset(o.Asset)
@@ -163,6 +180,21 @@ func (x *Execution) finalNumbered(b batches.Batch, f FinalFact) {
 		sender = sender.Spend(f.Fee)
 	}
 	s.Senders.Put(sender.Address, sender)
+}
+
+// release frees the batch's slot at the vault, from protocol version 3 on.
+func (p numberedPlanner) release(x *Execution, b batches.Batch, _ core.OutflowAct) {
+	if x.State.Version >= 3 {
+		p.settle(x, b, batches.Attempt{}, FinalFact{})
+	}
+}
+
+func (numberedPlanner) quote(s *State, a core.AssetParam, _ string, _ fixed.Int) (fee, suggested fixed.Int, code core.Code) {
+	cost, code := s.usualCost(a)
+	if code != core.OK {
+		return fixed.Int{}, fixed.Int{}, code
+	}
+	return s.quoteNumbered(a, cost)
 }
 
 // quoteNumbered is Quote where no member has estimated the payment.

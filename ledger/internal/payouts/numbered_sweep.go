@@ -4,15 +4,16 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// planNumberedSweep plans the way of deposits into the vault. What stays behind is not
+// planLegacySweep plans the way of deposits into the vault. What stays behind is not
 // credited: what an address has to keep, once, or what the chain takes of it.
 //
 // Why not at the pool's cost, as of Ethereum's: an address that holds nothing could be
 // opened a million times for nothing.
-func (x *Execution) planNumberedSweep(ids, rest []string, a core.AssetParam) core.Code {
+func (numberedPlanner) planLegacySweep(x *Execution, a core.AssetParam, _ string, ids, rest []string) core.Code {
 	s := x.State
 	hot, ok := s.Custody.Vault(a.Chain, address.RoleHot)
 	if !ok || s.Custody.HaltOf(a.ID) != "" {
@@ -48,6 +49,16 @@ func (x *Execution) planNumberedSweep(ids, rest []string, a core.AssetParam) cor
 	return core.OK
 }
 
+func (numberedPlanner) legacySweepLeast(s *State, a core.AssetParam, at string, cost uint64, known bool) (fixed.Int, core.Code) {
+	if !known {
+		var code core.Code
+		if cost, code = s.usualCost(a); code != core.OK {
+			return fixed.Int{}, code
+		}
+	}
+	return s.worthCarryingNumbered(a, at, cost)
+}
+
 // worthCarryingNumbered is the least that is swept from an address. Native coin at a new one leaves
 // there what the address needs to be.
 func (s *State) worthCarryingNumbered(a core.AssetParam, from string, cost uint64) (fixed.Int, core.Code) {
@@ -64,12 +75,24 @@ func (s *State) worthCarryingNumbered(a core.AssetParam, from string, cost uint6
 	return fixed.Int{}, core.BelowMin
 }
 
-// sweptNumbered credits what arrived, or has the deposits wait again.
-func (x *Execution) sweptNumbered(o core.Outflow, paid bool, cost fixed.Int) {
-	if paid {
+// startSweep leaves out of the sweep what stays at the address.
+func (numberedPlanner) startSweep(x *Execution, o *core.Outflow, hot custody.Watch, cost sweepCost) {
+	s := x.State
+	o.To, o.Net = s.signer(hot).Address, storage.Must(fixed.Sub(o.Gross, cost.Stays))
+	if a, _ := s.Asset(o.Asset); address.ChainOf(a.Chain).Float && !cost.Stays.IsZero() {
+		from := s.Senders.At(o.From)
+		from.Received, from.Float = cost.Stays, cost.Stays
+		s.Senders.Put(o.From, from)
+	}
+}
+
+// settleSweep credits what arrived, or has the deposits wait again.
+func (numberedPlanner) settleSweep(x *Execution, o core.Outflow, f FinalFact, cost fixed.Int) {
+	if f.Outcome == OutcomePaid {
 		x.Host.Swept(o, true, o.Fee)
 		return
 	}
+	x.Move(o, core.Refunded)
 	if x.State.Senders.Has(o.From) && !o.Fee.IsZero() { // nothing stayed there
 		x.State.Senders.Delete(o.From)
 	}

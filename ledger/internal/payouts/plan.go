@@ -31,11 +31,5 @@ func (x *Execution) plan(o core.Outflow) core.Code {
 		return core.Halted
 	}
 	a, _ := x.State.Asset(o.Asset)
-	switch a.Chain {
-	case core.Bitcoin:
-		return x.planBitcoin(o)
-	case core.Ethereum:
-		return x.planEthereum(o)
-	}
-	return x.planNumbered(o)
+	return plannerOf(a.Chain).plan(x, o, a)
 }

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/custody"
@@ -154,20 +153,9 @@ func (x *Execution) planOrRequest(t *queueTurn, o core.Outflow, keep bool) (code
 			t.slots.request(s, GasKey(o.ID), a.ID, s.callOfOutflow(o))
 		}
 		t.keepPlace(o)
-	case code == core.FeeTooHigh && s.aboveMaxRate(a.Chain):
-		// Nothing is planned on the chain, whatever its owner signed.
-	case code == core.FeeTooHigh && o.Kind == core.OutflowSweep:
-		x.refuelSweep(o, a)
+	case plannerOf(a.Chain).planFailed(x, t, o, code, keep):
 	case code == core.FeeTooHigh || code == core.BelowMin:
 		s.stall(o.ID, core.StallTerms)
-	case a.Chain == core.Bitcoin && (code == core.NoLiquidity || code == core.OutflowCap):
-		change := s.returningChange()
-		if !change.IsZero() && s.Millis-o.Created > coinWaitMillis {
-			t.keepPlace(o)
-		}
-		if keep && code == core.OutflowCap && change.Less(o.Gross) { // dust is not merged for a payout that the change will cover
-			x.Consolidate(address.RoleMinter, MaxInputs)
-		}
 	}
 	return code
 }

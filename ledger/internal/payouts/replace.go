@@ -42,30 +42,25 @@ func (x *Execution) Again(b batches.Batch, over bool) {
 	if _, _, paused := x.State.PausedBy(); paused || x.State.HaltOfBatch(b) != "" {
 		return
 	}
-	if core.Numbered(b.Chain) {
-		if over {
-			x.tryAgain(b)
-		}
-		return
-	}
-	due, reprice := x.State.bumpDue(b) || !x.State.Holds(b), x.State.absurd(b)
+	plannerOf(b.Chain).again(x, b, over)
+}
+
+// retryOrReplace plans the next attempt on a chain whose transactions stay valid until they are
+// replaced. due says that a bump is due. It reports whether the batch waits at its gates.
+func (x *Execution) retryOrReplace(b batches.Batch, over, due bool) (waits bool) {
+	reprice := x.State.absurd(b)
 	if !over && !due && !reprice && (b.Cancel == "" || b.Newest().Cancels()) {
-		return
+		return false
 	}
 	if !b.Newest().Cancels() {
 		switch x.State.batchGates(b) {
 		case gatesFail:
-			due = x.Replace(b, batches.AttemptCancel)
-			if !due && over {
+			if !x.Replace(b, batches.AttemptCancel) && over {
 				x.event(b, "cancel-waits")
 			}
-			return // never again the payment: what cannot be cancelled yet waits
+			return false // never again the payment: what cannot be cancelled yet waits
 		case gatesWait:
-			// A gap in a sequence holds up every later one (spec: outflows §4.2).
-			if b.Chain == core.Ethereum && x.State.Millis > b.Newest().Deadline+x.State.Params.AttemptMillis {
-				x.Replace(b, batches.AttemptCancel)
-			}
-			return
+			return true
 		}
 	}
 	switch {
@@ -74,22 +69,7 @@ func (x *Execution) Again(b batches.Batch, over bool) {
 	case over:
 		x.committee().Retry(x.State.Batches.At(b.ID))
 	}
-}
-
-// bumpDue: the chain's cadence has passed without a spend of the anchor. A batch
-// of 64 transactions only retries.
-func (s *State) bumpDue(b batches.Batch) bool {
-	if b.Full(false) {
-		return false
-	}
-	if b.Chain == core.Ethereum {
-		return s.Millis >= b.Planned+BumpMillis
-	}
-	wait := uint64(NextBumpBlocks)
-	if b.Bodies() == 1 {
-		wait = FirstBumpBlocks
-	}
-	return s.Tips.At(b.Chain).Height >= b.Tip+wait
+	return false
 }
 
 // Replace plans another transaction for a batch, on its anchor. What a cancel
@@ -106,15 +86,7 @@ func (x *Execution) Replace(b batches.Batch, kind batches.AttemptKind) bool {
 		}
 		next := batches.Attempt{K: b.Newest().K + 1, Kind: kind, Body: b.Bodies()}
 		var code core.Code
-		switch b.Chain {
-		case core.Bitcoin:
-			next.Bitcoin, code = x.replaceBitcoin(b, kind)
-		case core.Ethereum:
-			next.Ethereum, short, code = x.State.replaceEthereum(b, kind)
-		default:
-			code = core.Halted
-		}
-		if code != core.OK {
+		if short, code = plannerOf(b.Chain).replace(x, b, &next); code != core.OK {
 			return code
 		}
 		if kind == batches.AttemptCancel {

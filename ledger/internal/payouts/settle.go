@@ -11,14 +11,7 @@ import (
 
 // SettleBatch closes the outflows of a batch by the transaction that is final.
 func (x *Execution) SettleBatch(b batches.Batch, a batches.Attempt, f FinalFact) {
-	switch {
-	case a.Bitcoin != nil:
-		x.finalBitcoin(b, a, f)
-	case a.Ethereum != nil:
-		x.finalEthereum(b, a, f)
-	default:
-		x.finalNumbered(b, f)
-	}
+	plannerOf(b.Chain).settle(x, b, a, f)
 	parts := split(f.Fee, len(b.Outflows))
 	for i, id := range b.Outflows {
 		x.settle(b, x.State.Outflows.At(id), a, f, parts[i])
@@ -81,23 +74,8 @@ func (x *Execution) settle(b batches.Batch, o core.Outflow, a batches.Attempt, f
 		x.FreeHeir(o.ID)
 		x.BookFee(o.Asset, fixed.Int{}, taken)
 		s.Lending.RefreshRates()
-	case o.Kind == core.OutflowSweep && asset.Numbered():
-		if !paid {
-			x.Move(o, core.Refunded)
-		}
-		x.sweptNumbered(o, paid, cost)
 	case o.Kind == core.OutflowSweep:
-		from := s.Senders.At(o.From)
-		from.Open--
-		s.Senders.Put(o.From, from)
-		if !paid {
-			x.Move(o, core.Refunded)
-		}
-		var kept fixed.Int
-		if f.Kept != nil {
-			kept = *f.Kept
-		}
-		x.Host.Swept(o, paid, kept)
+		sweeperOf(asset.Chain).settleSweep(x, o, f, cost)
 	case paid && o.Account == "": // from one vault of ours to another, at our own cost
 		x.BookFee(o.Asset, fixed.Int{}, taken)
 		s.Lending.RefreshRates()

@@ -285,20 +285,7 @@ func (x *Execution) createSweep(a core.AssetParam, at string, ids, rest []string
 	key := at + "/" + a.ID
 	hot, _ := s.Custody.Vault(a.Chain, address.RoleHot)
 	o := core.Outflow{Kind: core.OutflowSweep, Asset: a.ID, Gross: s.Sum(ids), To: hot.Address, From: at, Carries: ids, Gas: cost.Gas, Charge: cost.Charge}
-	from := s.Senders.At(at)
-	if a.Numbered() {
-		o.To, o.Net = s.signer(hot).Address, storage.Must(fixed.Sub(o.Gross, cost.Stays))
-		if address.ChainOf(a.Chain).Float && !cost.Stays.IsZero() {
-			from.Received, from.Float = cost.Stays, cost.Stays
-			s.Senders.Put(at, from)
-		}
-	} else {
-		from.Open++
-		s.Senders.Put(at, from)
-		if !cost.funding.IsZero() {
-			o.After = x.sendGas(at, cost.funding, cost.FundingGas)
-		}
-	}
+	sweeperOf(a.Chain).startSweep(x, &o, hot, cost)
 	s.Gas.Delete(key)
 	s.Gas.Delete(key + fundingSuffix)
 	s.carry(x.NewOutflow(o), rest)

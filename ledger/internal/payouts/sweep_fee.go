@@ -161,7 +161,7 @@ func (x *Execution) CollectCharge(o core.Outflow, kept fixed.Int) fixed.Int {
 // units of its asset. The address "" stands for a new one.
 func (s *State) DepositFee(at, asset string) (fixed.Int, core.Code) {
 	a, _ := s.Asset(asset)
-	if a.Chain == core.Bitcoin {
+	if _, swept := plannerOf(a.Chain).(sweeper); !swept {
 		return fixed.Int{}, core.OK
 	}
 	cost, code := s.ExpectedSweepCost(a, at)
@@ -176,7 +176,8 @@ func (s *State) DepositFee(at, asset string) (fixed.Int, core.Code) {
 // On Bitcoin coins stay where they are, and have to be worth their spending.
 func (s *State) SweepLeast(address, asset string) (fixed.Int, core.Code) {
 	a, _ := s.Asset(asset)
-	if a.Chain == core.Bitcoin {
+	p, swept := plannerOf(a.Chain).(sweeper)
+	if !swept {
 		return fixed.New(s.Params.MinCoin), core.OK
 	}
 	if s.Version >= 3 {
@@ -187,17 +188,5 @@ func (s *State) SweepLeast(address, asset string) (fixed.Int, core.Code) {
 	if ids := s.Waiting.At(address + "/" + asset); len(ids) > 0 {
 		cost, known = s.estimated(ids[0])
 	}
-	if !a.Numbered() {
-		if !known {
-			cost = a.Gas
-		}
-		return s.worthCarrying(a, cost)
-	}
-	if !known {
-		var code core.Code
-		if cost, code = s.usualCost(a); code != core.OK {
-			return fixed.Int{}, code
-		}
-	}
-	return s.worthCarryingNumbered(a, address, cost)
+	return p.legacySweepLeast(s, a, address, cost, known)
 }
