@@ -11,21 +11,78 @@
 // The package does no I/O. Package consensus orders the log, package chains reads and
 // writes the external chains, and package tss signs transactions.
 //
-// The main files, by subject:
+// # Packages
 //
-//   - Execution: state.go, apply.go, tick.go (scheduled work), rules.go (protocol
-//     versions), check.go (invariants) and containment.go (what halts after a panic).
-//   - Requests: judge.go (common checks), intent.go (actions) and refusal.go.
-//   - Attestations: attestation.go (formats) and attest.go (counting).
-//   - Lending: pool.go, lending.go, rates.go, health.go, liquidation.go, loan.go (simple
-//     loans), offer.go and bond.go.
-//   - Deposits: inflow.go, sweep.go and reverse.go (reorganizations).
-//   - Payouts: payout.go (acceptance), outflow.go (states), queue.go, plan.go, numbered.go
-//     (Solana and ICP), replace.go (later attempts), verify.go and settle.go.
-//   - Safety limits: outcap.go (outflow caps), solvency.go (reconciliation) and pause.go.
-//   - Governance: proposal.go, vote.go, change.go (membership), epoch.go, keys.go,
-//     reshare.go and quench.go (disaster recovery).
-//   - Storage: table.go, rows.go, accounts.go, accounts_root.go and snapshot.go.
+// Each subject is a package below internal, with a doc.go that lists its files. A package
+// imports only packages that precede it here:
+//
+//	storage    deterministic CBOR and copy-on-write tables
+//	core       shared types: codes, events, the genesis, attestations and proposals
+//	accounts   the account record and its packed form
+//	proofs     the liabilities tree and account proofs
+//	batches    the records of batches and attempts, and signing turns
+//	committee  members, epochs, key ceremonies, blame and the counting of facts
+//	custody    watched addresses, coins, nonces, deposit records and halts
+//	lending    pools, balances, interest, health, liquidation, bonds and offers
+//	payouts    the queue, outflow caps, planning, sweeps and settlement
+//
+// # Files
+//
+// This package holds the state, applies log entries and implements the rules that span subjects.
+//
+// State and execution:
+//
+//	state.go              State and its copies
+//	subjects.go           the part of the state that each subject gets
+//	tables.go             read-only wrappers of the tables
+//	exports.go            exported names that are implemented in the packages below
+//	apply.go              Execute, Apply, rollback and the state root
+//	tick.go               scheduled work
+//	check.go              invariants
+//	containment.go        what halts after a panic
+//	strike.go             log entries that operators skip
+//	rules.go, rules3.go   protocol versions, and the conversion to version 3
+//	snapshot.go           snapshots
+//	certified_state.go    the certified state that guardians keep
+//
+// Requests:
+//
+//	request.go            parsing, common checks and previews
+//	verdict.go            signature checks
+//	intent.go             dispatch by action
+//	payout.go             borrows, withdrawals, their limits and payout lists
+//	liquidation.go        requests to liquidate and to cover a deficit
+//	offer.go              requests to place, cancel and fill offers
+//	bond.go               requests to lock and release bonds
+//	wallets.go            linked wallets
+//	refusal.go            the details of a rejection
+//	prune.go              limits on idle accounts
+//
+// Attestations, deposits and reconciliation:
+//
+//	attestation.go        the formats of log entries
+//	attest.go             dispatch by kind; time, prices, fee rates and heights
+//	inflow.go             crediting a deposit on any chain (inflow, then credit)
+//	reverse.go            reorganizations and unplanned spends
+//	deposit_quote.go      how much to deposit for a repayment, a top-up or a loan
+//	solvency.go           reconciliation
+//
+// Loans:
+//
+//	loan.go               simple loans, with loan_defer.go and loan_return.go
+//	protection.go         grace periods and delays of liquidation
+//	rescue.go             funds that Coffer holds for a borrower at risk
+//	quote.go              scratch states for queries
+//
+// Governance:
+//
+//	vote.go, veto.go      counting votes and depositors' vetoes
+//	proposal.go           the terms and effects of proposals
+//	listing.go            adding chains and assets
+//	epoch.go              epoch activation
+//	equivocation.go       fines for members who approved conflicting heads
+//	external_bond.go      bonds on Bitcoin
+//	disaster_recovery.go  resuming after too many members lost their data
 //
 // Identifiers use some older names: an Intent is a request, an Inflow is a deposit, an
 // Outflow is a payout, and the rules version is the protocol version.

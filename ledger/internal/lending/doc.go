@@ -1,0 +1,22 @@
+// Package lending implements pools, balances, interest and liquidation:
+//
+//   - Tables: pool.go, pool_table.go and account_table.go.
+//   - Operations: supply, borrow, repay and withdraw (operations.go), and interest (interest.go).
+//   - Health: health.go, the risk index (risk.go), prices (oracle.go, twap.go, stale_prices.go)
+//     and deposits that are not final (unfinal.go).
+//   - Liquidation: liquidation.go, liquidation_record.go, grace periods (first_dip.go,
+//     repay_grace.go, delay.go) and the use of suspended deposits (rescue.go).
+//   - Losses: writeoff.go, reinstatement.go, deficit.go, insurance.go, bond.go and bond_debt.go.
+//   - Offers: offer.go, offer_fill.go and offer_view.go.
+//   - Queries: views.go, limits.go and the details of rejections (refusal.go).
+//
+// Invariants, which check.go verifies (spec: lending §14):
+//
+//   - A pool's cash, debt and deficit cover the claims of its suppliers and its treasury.
+//   - A pool's supply and debt shares equal the sums over its accounts.
+//   - Every unit that was credited is accounted for, and the reserved amount equals the open payouts.
+//
+// The package cannot reach a batch, a coin or a key. It asks [Host] for what depends on other
+// subjects. Package ledger authenticates requests, rolls back rejected operations, and implements
+// simple loans and the decision to delay a liquidation.
+package lending
