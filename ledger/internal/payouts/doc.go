@@ -1,12 +1,17 @@
 // Package payouts takes a payout from its acceptance to its settlement:
 //
-//   - Acceptance: accept.go and payee.go.
-//   - Queue: queue.go, wait.go, outflow caps (caps.go) and pauses (pause.go).
-//   - Planning: plan.go, numbered.go, bitcoin_pool.go, gas.go and estimates.go.
-//   - Later attempts: replace.go and descendants.go.
+//   - Acceptance: accept.go, payee.go and fees.go.
+//   - Queue: table.go, queue.go, wait.go, the borrower's collateral (gates.go), outflow caps
+//     (caps.go, caps_turn.go) and pauses (pause.go).
+//   - Planning: plan.go, gas estimates (gas.go, estimates.go), later attempts (replace.go,
+//     fee_absurd.go) and the scheduling of protocol versions 1 and 2 (legacy.go).
 //   - The check before signing: verify.go.
-//   - Settlement: facts.go, settle.go, states.go, loss.go and decisions by vote (votes.go).
-//   - Sweeps of deposits to a vault: sweep.go, sweep_fee.go and ether.go.
+//   - Settlement: facts.go, settle.go, states.go, liabilities.go and loss.go.
+//   - Decisions by vote: votes.go, hold.go and floats.go.
+//   - Sweeps of deposits to a vault: sweep.go, sweep_deposits.go and sweep_fee.go.
+//
+// Each family of chains implements the interface in planner.go: Bitcoin in bitcoin_*.go, Ethereum
+// in ethereum_*.go, and Solana and ICP in numbered*.go.
 //
 // Invariants:
 //
