@@ -202,7 +202,7 @@ func TestDebugRunShowsNoSecret(t *testing.T) {
 	run(ecdsaKey, 3, doomed, doomed[0].ID, doomed[1].ID)
 
 	text := log.String()
-	for _, want := range []string{"key share staged", "signed", "S6", "crashed", "no usable key share"} {
+	for _, want := range []string{"key share staged", "signing session completed", "S6", "crashed", "no usable key share"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the run did not show %q", want)
 		}
