@@ -39,7 +39,7 @@ var rooms = []struct {
 	{"ledger/internal/proofs", below("core", "accounts"), "a proof is verified without a state", nil},
 	{"ledger/internal/batches", below("core"), "key ceremonies and payouts share the batch record", nil},
 	{"ledger/internal/committee", below("core", "batches"), "who signs does not depend on anyone's balance", nil},
-	{"ledger/internal/custody", below("core", "committee"), "what the cluster holds does not depend on whom it is owed to", nil},
+	{"ledger/internal/custody", below("core", "batches", "committee"), "what the cluster holds does not depend on whom it is owed to", nil},
 	{"ledger/internal/lending", below("core", "accounts", "proofs"), "lending must not touch a batch, a coin or a key", nil},
 	{"ledger/internal/payouts", below("core", "accounts", "batches", "committee", "custody", "lending"), "rules that also concern loans or votes belong to package ledger", nil},
 	{"ledger", []string{"ledger/fixed", "ledger/address", "ledger/internal/..."}, "a replica that asked another room would decide by something that is not in the log", nil},

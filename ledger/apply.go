@@ -118,6 +118,8 @@ type execution struct {
 
 	authorized bool // the request's signature and nonce were accepted
 	panics     []string
+
+	payoutsPart *payoutsPart // reused by payouts; nil until it is needed
 }
 
 // moment is what an execution was, to go back to. It is a copy of the state, with

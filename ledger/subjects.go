@@ -194,8 +194,23 @@ func (s *State) payoutsPart() payouts.State {
 	}
 }
 
+// payoutsPart is the memory for the payouts' part of an execution. That part is 1 kB and escapes to
+// the heap, and a tick needs it some thirty times, so an execution allocates it only once.
+type payoutsPart struct {
+	execution payouts.Execution
+	state     payouts.State
+}
+
+// payouts refills the part at every call. A call that is still running then sees newer copies of the
+// values that it only reads, and none of them changes while it runs.
 func (x *execution) payouts() *payouts.Execution {
-	return &payouts.Execution{Emitter: core.Emitter{Events: &x.events}, State: x.s.payouts(), Host: (*executionHost)(x)}
+	if x.payoutsPart == nil {
+		x.payoutsPart = new(payoutsPart)
+	}
+	p := x.payoutsPart
+	p.state = x.s.payoutsPart()
+	p.execution = payouts.Execution{Emitter: core.Emitter{Events: &x.events}, State: &p.state, Host: (*executionHost)(x)}
+	return &p.execution
 }
 
 // payoutsHost implements payouts.Host.

@@ -67,7 +67,7 @@ type recordedRun struct {
 func (h *recordedRun) observe(s *ledger.State, r ledger.Result) {
 	rec := history.Record{Height: r.Header.Height}
 	if h.state = s; h.recorder != nil {
-		rec = h.recorder.Record(s.lending(), r.lending())
+		rec = h.recorder.Record(s, r)
 	}
 	if h.recorder == nil || s.Height%97 == 0 { // the end of a batch
 		h.recorder = history.NewRecorder(s.Frozen())

@@ -47,10 +47,10 @@ const (
 type Attestation struct {
 	Cluster Hash     `cbor:"1,keyasint"`
 	Member  MemberID `cbor:"2,keyasint"`
-	Seq     uint64        `cbor:"3,keyasint"` // from 1, strictly growing per seat
-	Kind    Kind          `cbor:"4,keyasint"`
-	Body    []byte        `cbor:"5,keyasint"` // canonical CBOR of the kind's type
-	Sig     [64]byte      `cbor:"6,keyasint"`
+	Seq     uint64   `cbor:"3,keyasint"` // from 1, strictly growing per seat
+	Kind    Kind     `cbor:"4,keyasint"`
+	Body    []byte   `cbor:"5,keyasint"` // canonical CBOR of the kind's type
+	Sig     [64]byte `cbor:"6,keyasint"`
 }
 
 const AttestationDomain = "coffer/attestation/1"
