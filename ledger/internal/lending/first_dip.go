@@ -1,6 +1,8 @@
 package lending
 
 import (
+	"slices"
+
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/accounts"
 	"github.com/coffer-network/coffer/ledger/internal/core"
@@ -111,4 +113,29 @@ func (s *State) exposure(a accounts.Account, queued *QueuedPayouts) (code core.C
 		return code, fixed.Int{}
 	}
 	return core.OK, bad
+}
+
+// NoteDips records the accounts that have fallen below a health factor of 1, and forgets those that
+// have recovered. From protocol version 3 on it first calls protect for each recorded account, which
+// may make the account healthy.
+func (x *Execution) NoteDips(protect func(core.AccountID, *QueuedPayouts)) {
+	s := x.State
+	below := s.Unhealthy()
+	for _, id := range below {
+		if !s.Dips.Has(id) {
+			s.Dips.Put(id, Dip{Since: s.Millis, Round: s.NewestRound(s.Accounts.At(id))})
+		}
+	}
+	var queued QueuedPayouts
+	for _, id := range s.Dips.Keys() {
+		_, found := slices.BinarySearch(below, id)
+		if s.Version >= 3 {
+			protect(id, &queued)
+			h, code := s.WeighAccount(s.Accounts.At(id), AsClosed)
+			found = found && code == core.OK && !h.Healthy() // It may have been rescued.
+		}
+		if !found {
+			s.Dips.Delete(id)
+		}
+	}
 }
