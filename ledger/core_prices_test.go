@@ -317,22 +317,3 @@ func TestPriceLog(t *testing.T) {
 		t.Errorf("reports %v make %+v", ps, p)
 	}
 }
-
-// The ages of spec lending §12: at the second it still counts, past it not.
-func TestPriceAges(t *testing.T) {
-	for name, tc := range map[string]struct {
-		age  uint64
-		want Code
-	}{"a borrow, of its age": {120_000, OK}, "a borrow, older": {120_001, PriceStale}, "a liquidation, of its age": {900_000, OK}, "a liquidation, older": {900_001, PriceStale}} {
-		s := lendingState(t)
-		supplied(t, s, "alice", "btc", "100000000")
-		limit := s.Params.PriceMaxAge
-		if tc.age > 200_000 {
-			limit = s.Params.LiquidationAge
-		}
-		s.Millis = s.Prices.at("btc").Millis + tc.age
-		if code := s.lending().Fresh(s.Accounts.at("alice"), limit); code != tc.want {
-			t.Errorf("%s: %s, want %s", name, code, tc.want)
-		}
-	}
-}

@@ -6,7 +6,6 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
-	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
 // A lender sends an insolvent borrower 3 USD that are not final, and then leaves.
@@ -148,15 +147,6 @@ func TestWriteOffRefundsQueuedWithdrawal(t *testing.T) {
 	c.accepts(lender, cmd)
 	if deficit := c.s.Pools.at("btc").Deficit; c.state(o.ID) != Refunded || !near(deficit, n("49000000")) {
 		t.Errorf("the withdrawal is %s, and the deficit is %s", c.state(o.ID), deficit)
-	}
-}
-
-func TestRecordedWriteOffOfEarlierRulesIgnoresSupplyThatIsNoCollateral(t *testing.T) {
-	legs := []lending.Leg{{Supply: n("5"), Low: n("1")}, {Debt: n("9"), High: n("1")}}
-	for want, lost := range map[string]BadDebt{"0": {Debt: n("9")}, "5": {Debt: n("4"), Shares: n("4")}} {
-		if b, err := lending.RecordedBacking(legs, []BadDebt{lost}); err != nil || b.Supply != n(want) {
-			t.Errorf("%+v: a backing of %s, want %s: %v", lost, b.Supply, want, err)
-		}
 	}
 }
 

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"testing"
 
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 	"pgregory.net/rapid"
 )
@@ -66,6 +68,24 @@ func TestPoolsLikeAMap(t *testing.T) {
 	} {
 		if err := back.UnmarshalCBOR(storage.Marshal(list)); err == nil {
 			t.Errorf("%s: read as pools", name)
+		}
+	}
+}
+
+// Rates follow each write of a pool, though the next is in place of the last.
+// Seen red with a put that leaves a pool rated.
+func TestRatesFollowEachWrite(t *testing.T) {
+	s, _ := scaleState(t, 20)
+	for i := range uint64(4) {
+		p := s.Pools.At("btc")
+		p.Cash = must(fixed.Add(p.Cash, fixed.New(1_000_000*(i+1))))
+		s.Pools.Put("btc", p)
+		if code := s.state().RefreshRates(); code != core.OK {
+			t.Fatal(code)
+		}
+		p = s.Pools.At("btc")
+		if borrow, supply, err := p.Rates(); err != nil || p.BorrowRate != borrow || p.SupplyRate != supply {
+			t.Fatalf("write %d: rates %s and %s, should be %s and %s, %v", i, p.BorrowRate, p.SupplyRate, borrow, supply, err)
 		}
 	}
 }

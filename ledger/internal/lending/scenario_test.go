@@ -1,28 +1,29 @@
-package ledger
+package lending
 
 import (
 	"encoding/json"
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
-	"github.com/coffer-network/coffer/ledger/internal/lending"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
 // scenario drives the operations as Apply does, below prelude and policy: one
 // price, no clock clamp, the Intent nonce kept around the operation.
 type scenario struct {
 	t *testing.T
-	s *State
+	s *fixture
 }
 
 func newScenario(t *testing.T, in fields) *scenario {
 	in.t = t
-	var ps Params
+	var ps core.Params
 	if in.has("options") {
 		o := in.sub("options")
 		ps.PriceMaxAge, ps.LiquidationAge = o.u64("stale"), o.u64("stale_liq")
 	}
-	s := &State{Millis: in.u64("genesis_ts") * 1000, NextOutflow: 1}
+	s := &fixture{Millis: in.u64("genesis_ts") * 1000, NextOutflow: 1}
 	s.Params = ps
 	for _, p := range in.list("pools") {
 		param := paramOf(p.sub("params"))
@@ -30,10 +31,10 @@ func newScenario(t *testing.T, in fields) *scenario {
 		if err := param.Validate(); err != nil {
 			t.Fatalf("pool %s: %v", param.Asset, err)
 		}
-		asset := AssetParam{ID: param.Asset, Decimals: uint8(p.u64("decimals"))}
+		asset := core.AssetParam{ID: param.Asset, Decimals: uint8(p.u64("decimals"))}
 		s.Assets = append(s.Assets, asset)
 		s.Genesis.Pools = append(s.Genesis.Pools, param)
-		s.Pools.put(param.Asset, lending.NewPool(param, asset, s.Time()))
+		s.Pools.Put(param.Asset, NewPool(param, asset, s.time()))
 	}
 	return &scenario{t: t, s: s}
 }
@@ -53,26 +54,26 @@ func runScenario(t *testing.T, v vector) {
 	}
 	for i, step := range out.Steps {
 		step.Args.t = t
-		before := Marshal(sc.s)
-		w := sc.s.View()
+		before := storage.Marshal(sc.s)
+		w := sc.s.clone()
 		now, _ := step.Now.Uint64()
 		w.Millis = now * 1000
 		ok, code := (&scenario{t: t, s: w}).do(step.Op, now, step.Args)
-		if code == OK {
-			w.lending().RefreshRates()
+		if code == core.OK {
+			w.state().RefreshRates()
 			sc.s = w
-		} else if string(before) != string(Marshal(sc.s)) {
+		} else if string(before) != string(storage.Marshal(sc.s)) {
 			t.Errorf("step %d %s: a refusal changed the state", i, step.Op) // I28
 		}
 		what := v.ID + " step " + fixed.New(uint64(i)).String() + " " + step.Op
-		if code == OK {
+		if code == core.OK {
 			same(t, what, answer{"ok": ok}, wrap(step.Expect))
 		} else {
 			same(t, what, answer{"err": code}, wrap(step.Expect))
 		}
 		same(t, what+" state", sc.snapshot(), step.Expect["state"])
 		same(t, what+" health", sc.health(), step.Expect["health"])
-		if err := sc.s.checkLending(); err != nil {
+		if err := sc.s.check(); err != nil {
 			t.Errorf("%s: %v", what, err)
 		}
 		if t.Failed() {
@@ -94,58 +95,58 @@ func wrap(expect map[string]json.RawMessage) json.RawMessage {
 	return b
 }
 
-func (sc *scenario) do(op string, now uint64, f fields) (any, Code) {
+func (sc *scenario) do(op string, now uint64, f fields) (any, core.Code) {
 	s := sc.s
 	switch op { // facts and ticks
 	case "price":
-		s.Prices.put(f.str("pool"), Price{Low: f.int("price"), High: f.int("price"), Millis: s.Millis})
-		s.lending().Sync()
-		return answer{}, OK
+		s.Prices.Put(f.str("pool"), core.Price{Low: f.int("price"), High: f.int("price"), Millis: s.Millis})
+		s.state().Sync()
+		return answer{}, core.OK
 	case "tick":
-		s.lending().Sync()
-		return answer{}, OK
+		s.state().Sync()
+		return answer{}, core.OK
 	case "set":
-		var n lending.PoolChange
+		var n PoolChange
 		for k, to := range map[string]**bool{"paused": &n.Paused, "frozen": &n.Frozen, "borrow_enabled": &n.BorrowEnabled} {
 			if f.has(k) {
 				b := f.flag(k)
 				*to = &b
 			}
 		}
-		return answer{}, s.lending().SetPool(f.str("pool"), n)
+		return answer{}, s.state().SetPool(f.str("pool"), n)
 	case "supply", "repay":
 		return sc.inflow(op, f)
 	case "outflow_done", "outflow_fail":
 		return sc.settle(op, f)
 	case "socialise":
-		code := s.lending().Socialise(f.str("pool"))
-		return answer{"liquidity_index": s.Pools.at(f.str("pool")).SupplyIndex}, code
+		code := s.state().Socialise(f.str("pool"))
+		return answer{"liquidity_index": s.Pools.At(f.str("pool")).SupplyIndex}, code
 	}
 
 	user := f.str("user") // Intents
-	a, ok := s.Accounts.get(user)
+	a, ok := s.Accounts.Get(user)
 	switch {
 	case !ok:
-		return nil, UnknownAccount
+		return nil, core.UnknownAccount
 	case f.has("expiry") && f.u64("expiry") < now:
-		return nil, Expired
+		return nil, core.Expired
 	case f.has("expiry") && f.u64("expiry") > now+600:
-		return nil, ExpiryTooFar
+		return nil, core.ExpiryTooFar
 	case f.has("nonce") && f.u64("nonce") != a.Nonce:
-		return nil, BadNonce
-	case f.has("pool") && !s.Pools.has(f.str("pool")):
-		return nil, UnknownPool
+		return nil, core.BadNonce
+	case f.has("pool") && !s.Pools.Has(f.str("pool")):
+		return nil, core.UnknownPool
 	}
 	out, code := sc.intent(op, user, f)
-	if code == OK && f.has("nonce") {
-		a = s.Accounts.at(user)
+	if code == core.OK && f.has("nonce") {
+		a = s.Accounts.At(user)
 		a.Nonce++
-		s.Accounts.put(user, a)
+		s.Accounts.Put(user, a)
 	}
 	return out, code
 }
 
-func (sc *scenario) intent(op, user string, f fields) (any, Code) {
+func (sc *scenario) intent(op, user string, f fields) (any, core.Code) {
 	s := sc.s
 	all := f.has("amount") && string(f.m["amount"]) == `"max"`
 	var amount fixed.Int
@@ -154,25 +155,25 @@ func (sc *scenario) intent(op, user string, f fields) (any, Code) {
 	}
 	switch op {
 	case "borrow":
-		minted, code := s.lending().Borrow(user, f.str("pool"), amount)
-		return sc.outflow(Outflow{Kind: OutflowBorrow, Account: user, Asset: f.str("pool"), Gross: amount, Minted: minted}, minted), code
+		minted, code := s.state().Borrow(user, f.str("pool"), amount)
+		return sc.outflow(core.Outflow{Kind: core.OutflowBorrow, Account: user, Asset: f.str("pool"), Gross: amount, Minted: minted}, minted), code
 	case "withdraw":
-		held := s.lending().SupplyShares(user, f.str("pool"))
-		gross, code := s.lending().Withdraw(user, f.str("pool"), amount, all)
-		if code != OK {
+		held := s.state().SupplyShares(user, f.str("pool"))
+		gross, code := s.state().Withdraw(user, f.str("pool"), amount, all)
+		if code != core.OK {
 			return nil, code
 		}
-		burnt := must(fixed.Sub(held, s.lending().SupplyShares(user, f.str("pool"))))
-		return sc.outflow(Outflow{Kind: OutflowWithdraw, Account: user, Asset: f.str("pool"), Gross: gross}, burnt), OK
+		burnt := must(fixed.Sub(held, s.state().SupplyShares(user, f.str("pool"))))
+		return sc.outflow(core.Outflow{Kind: core.OutflowWithdraw, Account: user, Asset: f.str("pool"), Gross: gross}, burnt), core.OK
 	case "claim":
-		gross, code := s.lending().Claim(user, f.str("pool"))
-		return sc.outflow(Outflow{Kind: OutflowRefund, Account: user, Asset: f.str("pool"), Gross: gross}, fixed.Int{}), code
+		gross, code := s.state().Claim(user, f.str("pool"))
+		return sc.outflow(core.Outflow{Kind: core.OutflowRefund, Account: user, Asset: f.str("pool"), Gross: gross}, fixed.Int{}), code
 	case "liquidate":
 		if all {
 			amount = fixed.Max
 		}
-		l, code := s.lending().Liquidate(user, f.str("borrower"), f.str("debt_pool"), f.str("coll_pool"), amount)
-		if code != OK {
+		l, code := s.state().Liquidate(user, f.str("borrower"), f.str("debt_pool"), f.str("coll_pool"), amount)
+		if code != core.OK {
 			return nil, code
 		}
 		bad := answer{}
@@ -184,14 +185,14 @@ func (sc *scenario) intent(op, user string, f fields) (any, Code) {
 			"coll_to_liquidator":       must(fixed.Sub(l.Seized, l.Fee)),
 			"liquidator_shares_burned": l.LiquidatorBurnt, "debt_shares_burned": l.DebtBurnt,
 			"coll_shares_seized": l.SharesSeized, "coll_shares_to_liquidator": l.SharesToActor, "bad_debt": bad,
-		}, OK
+		}, core.OK
 	case "cover_deficit":
-		held := s.lending().SupplyShares(user, f.str("pool"))
-		covered, code := s.lending().CoverDeficit(user, f.str("pool"), amount)
-		if code != OK {
+		held := s.state().SupplyShares(user, f.str("pool"))
+		covered, code := s.state().CoverDeficit(user, f.str("pool"), amount)
+		if code != core.OK {
 			return nil, code
 		}
-		return answer{"covered": covered, "shares": must(fixed.Sub(held, s.lending().SupplyShares(user, f.str("pool"))))}, OK
+		return answer{"covered": covered, "shares": must(fixed.Sub(held, s.state().SupplyShares(user, f.str("pool"))))}, core.OK
 	}
 	sc.t.Fatalf("unknown operation %q", op)
 	return nil, ""
@@ -199,70 +200,70 @@ func (sc *scenario) intent(op, user string, f fields) (any, Code) {
 
 // outflow does what the command does after the operation: it creates the
 // outflow.
-func (sc *scenario) outflow(o Outflow, shares fixed.Int) any {
-	o.ID, o.State = sc.s.NextOutflow, Queued
+func (sc *scenario) outflow(o core.Outflow, shares fixed.Int) any {
+	o.ID, o.State = sc.s.NextOutflow, core.Queued
 	sc.s.NextOutflow++
-	sc.s.Outflows.put(o.ID, o)
+	sc.s.Outflows.Put(o.ID, o)
 	return answer{"outflow": fixed.New(o.ID), "amount": o.Gross, "shares": shares}
 }
 
-func (sc *scenario) inflow(op string, f fields) (any, Code) {
+func (sc *scenario) inflow(op string, f fields) (any, core.Code) {
 	s, user, pool, amount := sc.s, f.str("user"), f.str("pool"), f.int("amount")
 	if f.has("inflow") {
-		if s.Inflows.has(f.str("inflow")) {
-			return nil, DuplicateInflow
+		if s.Inflows.Has(f.str("inflow")) {
+			return nil, core.DuplicateInflow
 		}
-		s.Inflows.put(f.str("inflow"), Inflow{})
+		s.Inflows.Put(f.str("inflow"), core.Inflow{})
 	}
-	held := s.lending().SupplyShares(user, pool)
+	held := s.state().SupplyShares(user, pool)
 	credit := func(amount fixed.Int, reason string) answer {
 		if reason != "" {
 			return answer{"suspense": amount, "reason": reason}
 		}
-		return answer{"shares": must(fixed.Sub(s.lending().SupplyShares(user, pool), held))}
+		return answer{"shares": must(fixed.Sub(s.state().SupplyShares(user, pool), held))}
 	}
 	if op == "supply" {
-		reason, code := s.lending().Supply(user, pool, amount)
-		if code != OK {
+		reason, code := s.state().Supply(user, pool, amount)
+		if code != core.OK {
 			return nil, code
 		}
-		return credit(amount, reason), OK
+		return credit(amount, reason), core.OK
 	}
-	w := s.View()
-	w.lending().Sync()
-	burnt, paid, _ := w.lending().PayDebt(user, pool, amount)
-	_, reason, code := s.lending().Repay(user, pool, amount)
-	if code != OK {
+	w := s.clone()
+	w.state().Sync()
+	burnt, paid, _ := w.state().PayDebt(user, pool, amount)
+	_, reason, code := s.state().Repay(user, pool, amount)
+	if code != core.OK {
 		return nil, code
 	}
 	out := answer{"repaid": paid, "shares": burnt}
 	if excess := must(fixed.Sub(amount, paid)); !excess.IsZero() {
 		out["excess"], out["excess_credit"] = excess, credit(excess, reason)
 	}
-	return out, OK
+	return out, core.OK
 }
 
-func (sc *scenario) settle(op string, f fields) (any, Code) {
+func (sc *scenario) settle(op string, f fields) (any, core.Code) {
 	s := sc.s
-	o, ok := s.Outflows.get(f.u64("outflow"))
-	if !ok || o.State == Paid || o.State == Refunded {
-		return nil, UnknownOutflow
+	o, ok := s.Outflows.Get(f.u64("outflow"))
+	if !ok || o.State == core.Paid || o.State == core.Refunded {
+		return nil, core.UnknownOutflow
 	}
 	if op == "outflow_done" {
-		code := s.lending().OutflowDone(o.Asset, o.Gross)
-		o.State = Paid
-		s.Outflows.put(o.ID, o)
+		code := s.state().OutflowDone(o.Asset, o.Gross)
+		o.State = core.Paid
+		s.Outflows.Put(o.ID, o)
 		return answer{}, code
 	}
-	r, _ := s.View().lending().Refund(o, fixed.Int{}, true)
-	code := s.lending().OutflowFail(o)
-	o.State = Refunded
-	s.Outflows.put(o.ID, o)
+	r, _ := s.clone().state().Refund(o, fixed.Int{}, true)
+	code := s.state().OutflowFail(o)
+	o.State = core.Refunded
+	s.Outflows.Put(o.ID, o)
 	out := answer{}
 	switch o.Kind {
-	case OutflowWithdraw:
+	case core.OutflowWithdraw:
 		out["refund_shares"] = r.Minted
-	case OutflowBorrow:
+	case core.OutflowBorrow:
 		out["burned_debt_shares"], out["interest_waived"] = r.Burnt, r.Waived
 		if !r.Minted.IsZero() {
 			out["excess_supply_shares"] = r.Minted
@@ -293,17 +294,17 @@ func (sc *scenario) snapshot() any {
 		}
 		users[id] = answer{"nonce": fixed.New(a.Nonce), "supply_shares": supply, "debt_shares": debt}
 	}
-	for key, e := range s.Suspense.all() {
+	for key, e := range s.Suspense.All() {
 		suspense[key] = e.Amount
 	}
-	return answer{"now": fixed.New(s.Time()), "pools": pools, "users": users, "suspense": suspense}
+	return answer{"now": fixed.New(s.time()), "pools": pools, "users": users, "suspense": suspense}
 }
 
 func (sc *scenario) health() any {
 	out := answer{}
 	for id := range sc.s.Accounts.All() {
-		h, code := sc.s.Health(id)
-		if code != OK {
+		h, code := sc.s.state().Health(id)
+		if code != core.OK {
 			sc.t.Errorf("health of %s: %s", id, code)
 		}
 		out[id] = answer{"coll_value": h.CollValue, "debt_value": h.DebtValue, "hf": h.HF}

@@ -1,4 +1,4 @@
-package ledger
+package lending
 
 import (
 	"bytes"
@@ -13,10 +13,10 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
-	"github.com/coffer-network/coffer/ledger/internal/lending"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
-// go test ./ledger -run TestLendingVectors -v -args -vectors FILE
+// go test ./ledger/internal/lending -run TestLendingVectors -v -args -vectors FILE
 var vectorsFile = flag.String("vectors", "testdata/lending.json", "lending vectors")
 
 type vector struct {
@@ -282,8 +282,8 @@ func interestOwedVector(f fields) any {
 	return answer{"interest": owed}
 }
 
-func paramOf(f fields) PoolParam {
-	p := PoolParam{Base: f.u64("base"), Opt: f.u64("opt"), S1: f.u64("s1"), S2: f.u64("s2"), RF: f.u64("rf")}
+func paramOf(f fields) core.PoolParam {
+	p := core.PoolParam{Base: f.u64("base"), Opt: f.u64("opt"), S1: f.u64("s1"), S2: f.u64("s2"), RF: f.u64("rf")}
 	if !f.has("ltv") {
 		return p
 	}
@@ -295,7 +295,7 @@ func paramOf(f fields) PoolParam {
 }
 
 func poolOf(f fields) Pool {
-	p := lending.NewPool(paramOf(f.sub("params")), AssetParam{}, 0)
+	p := NewPool(paramOf(f.sub("params")), core.AssetParam{}, 0)
 	for k, to := range map[string]*fixed.Int{
 		"cash": &p.Cash, "deficit": &p.Deficit, "supply_shares": &p.SupplyShares, "debt_shares": &p.DebtShares,
 		"treasury_shares": &p.TreasuryShares, "liquidity_index": &p.SupplyIndex, "borrow_index": &p.BorrowIndex,
@@ -318,7 +318,7 @@ func ratesVector(f fields) any {
 }
 
 func linearVector(f fields) any {
-	n, err := lending.LinearFactor(f.int("rate"), f.u64("dt"))
+	n, err := LinearFactor(f.int("rate"), f.u64("dt"))
 	if err != nil {
 		return arithErr(err)
 	}
@@ -326,7 +326,7 @@ func linearVector(f fields) any {
 }
 
 func compoundVector(f fields) any {
-	w, err := lending.CompoundFactor(f.int("rate"), f.u64("dt"))
+	w, err := CompoundFactor(f.int("rate"), f.u64("dt"))
 	if err != nil {
 		return arithErr(err)
 	}
@@ -361,17 +361,17 @@ func accrueVector(f fields) any {
 }
 
 func apyVector(f fields) any {
-	n, err := lending.YearlyYield(f.int("apr"), f.u64("interval_seconds"))
+	n, err := YearlyYield(f.int("apr"), f.u64("interval_seconds"))
 	if err != nil {
 		return arithErr(err)
 	}
 	return answer{"apy": n}
 }
 
-func legsOf(f fields) []lending.Leg {
-	var legs []lending.Leg
+func legsOf(f fields) []Leg {
+	var legs []Leg
 	for _, p := range f.list("positions") {
-		legs = append(legs, lending.Leg{
+		legs = append(legs, Leg{
 			Decimals: uint8(p.u64("decimals")), Low: p.int("price"), High: p.int("price"),
 			Supply: p.int("supply"), Collateral: p.int("supply"), Debt: p.int("debt"), LT: p.u64("lt"), LTV: p.u64("ltv"),
 		})
@@ -380,7 +380,7 @@ func legsOf(f fields) []lending.Leg {
 }
 
 func healthVector(f fields) any {
-	h, err := lending.Weigh(legsOf(f))
+	h, err := Weigh(legsOf(f))
 	if err != nil {
 		return arithErr(err)
 	}
@@ -399,7 +399,7 @@ func healthVector(f fields) any {
 	return out
 }
 
-func most(f fields, of func([]lending.Leg, int, fixed.Int) fixed.Int) any {
+func most(f fields, of func([]Leg, int, fixed.Int) fixed.Int) any {
 	limit := fixed.Max
 	if f.has("cash") {
 		limit = f.int("cash")
@@ -408,22 +408,22 @@ func most(f fields, of func([]lending.Leg, int, fixed.Int) fixed.Int) any {
 }
 
 func liquidationPriceVector(f fields) any {
-	return answer{"price": lending.LiquidationPrice(legsOf(f), int(f.u64("index")))}
+	return answer{"price": LiquidationPrice(legsOf(f), int(f.u64("index")))}
 }
 
 func liquidationVector(f fields) any {
-	if f.int("min_max_close_factor_value") != lending.CloseFully || f.int("min_leftover_value") != lending.MinLeftover {
+	if f.int("min_max_close_factor_value") != CloseFully || f.int("min_leftover_value") != MinLeftover {
 		f.t.Error("other limits than ours")
 	}
 	legs, coll, debt := legsOf(f), int(f.u64("coll")), int(f.u64("debt"))
-	r, code := lending.Seize(legs, coll, debt, f.int("to_cover"), lending.SeizeRules{Bonus: f.u64("bonus_bps"), Fee: f.u64("fee_bps")})
-	if code != OK {
+	r, code := Seize(legs, coll, debt, f.int("to_cover"), SeizeRules{Bonus: f.u64("bonus_bps"), Fee: f.u64("fee_bps")})
+	if code != core.OK {
 		return answer{"err": code}
 	}
 	var c fixed.Calc
 	legs[coll].Collateral = c.Sub(legs[coll].Collateral, r.Seized)
 	legs[debt].Debt = c.Sub(legs[debt].Debt, r.Repaid)
-	after, err := lending.Weigh(legs)
+	after, err := Weigh(legs)
 	if err := errors.Join(err, c.Err()); err != nil {
 		return arithErr(err)
 	}
@@ -435,7 +435,7 @@ func liquidationVector(f fields) any {
 }
 
 func targetVector(f fields) any {
-	n, ok, err := lending.TargetRepay(f.int("debt_value"), f.wide("sum_lt"), f.u64("lt_bps"), f.u64("bonus_bps"), f.int("target_hf"))
+	n, ok, err := TargetRepay(f.int("debt_value"), f.wide("sum_lt"), f.u64("lt_bps"), f.u64("bonus_bps"), f.int("target_hf"))
 	switch {
 	case err != nil:
 		return arithErr(err)
@@ -450,7 +450,7 @@ func priceGuardVector(f fields) any {
 	var c fixed.Calc
 	gap := c.Sub(old.Max(next), old.Min(next))
 	return answer{
-		"accept":              !lending.Deviates(old, next, f.u64("max_deviation_bps")),
+		"accept":              !Deviates(old, next, f.u64("max_deviation_bps")),
 		"deviation_bps_floor": c.MulDivFloor(gap, fixed.Bps, old),
 	}
 }
@@ -554,25 +554,25 @@ func subaccountMappedVector(f fields) any {
 }
 
 // passes reports whether the legs pass both gates.
-func passes(legs []lending.Leg) bool {
-	h, err := lending.Weigh(legs)
-	return err == nil && h.Gate() == OK
+func passes(legs []Leg) bool {
+	h, err := Weigh(legs)
+	return err == nil && h.Gate() == core.OK
 }
 
 // mostBorrow is the largest amount of a leg's asset, at most limit, whose debt
 // keeps both gates.
-func mostBorrow(legs []lending.Leg, i int, limit fixed.Int) fixed.Int {
-	return lending.Largest(limit, func(x fixed.Int) bool {
+func mostBorrow(legs []Leg, i int, limit fixed.Int) fixed.Int {
+	return Largest(limit, func(x fixed.Int) bool {
 		var c fixed.Calc
 		debt := c.Add(legs[i].Debt, x)
-		return c.Err() == nil && passes(lending.With(legs, i, func(l *lending.Leg) { l.Debt = debt }))
+		return c.Err() == nil && passes(With(legs, i, func(l *Leg) { l.Debt = debt }))
 	})
 }
 
 // mostWithdraw is the largest amount of a leg's supply, at most limit, without
 // which both gates hold.
-func mostWithdraw(legs []lending.Leg, i int, limit fixed.Int) fixed.Int {
-	return lending.Largest(limit.Min(legs[i].Supply), func(x fixed.Int) bool {
+func mostWithdraw(legs []Leg, i int, limit fixed.Int) fixed.Int {
+	return Largest(limit.Min(legs[i].Supply), func(x fixed.Int) bool {
 		var c fixed.Calc
 		rest := c.Sub(legs[i].Supply, x)
 		free := c.Sub(legs[i].Supply, legs[i].Collateral) // not final: no collateral
@@ -580,6 +580,6 @@ func mostWithdraw(legs []lending.Leg, i int, limit fixed.Int) fixed.Int {
 		if free.Less(rest) {
 			left = c.Sub(rest, free)
 		}
-		return c.Err() == nil && passes(lending.With(legs, i, func(l *lending.Leg) { l.Supply, l.Collateral = rest, left }))
+		return c.Err() == nil && passes(With(legs, i, func(l *Leg) { l.Supply, l.Collateral = rest, left }))
 	})
 }

@@ -1,4 +1,4 @@
-package ledger
+package lending
 
 import (
 	"fmt"
@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
-	"github.com/coffer-network/coffer/ledger/internal/lending"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 	"pgregory.net/rapid"
 )
 
@@ -21,24 +21,24 @@ func TestLendingInvariants(t *testing.T) {
 	pools := []string{"btc", "eth", "usdt.eth"}
 	run := func(r *rapid.T) {
 		s := lendingState(t)
-		s.Version = rapid.Uint64Range(FirstRules, NewestRules).Draw(r, "rules")
+		s.Version = rapid.Uint64Range(core.FirstRules, core.NewestRules).Draw(r, "rules")
 		for _, p := range pools {
-			q := s.Pools.at(p)
+			q := s.Pools.At(p)
 			q.Param.SameAsset = rapid.Bool().Draw(r, "same asset")
 			q.Param.RF = rapid.SampledFrom([]uint64{0, 1000, 5000}).Draw(r, "rf")
 			q.SupplyIndex = n(rapid.SampledFrom([]string{"1000000000000000000000000000", "1000000000000000000000000001", "1267650600228229401496703205376"}).Draw(r, "index"))
-			s.Pools.put(p, q)
-			if _, code := s.lending().Supply("whale", p, n("90000000000000000")); code != OK {
+			s.Pools.Put(p, q)
+			if _, code := s.state().Supply("whale", p, n("90000000000000000")); code != core.OK {
 				r.Fatal(code)
 			}
 		}
 		for i, who := range users[:3] { // debtors close to their limit
 			coll, debt := pools[i], pools[(i+1)%3]
-			if _, code := s.lending().Supply(who, coll, n([]string{"100000000", "20000000000000000000", "50000000000"}[i])); code != OK {
+			if _, code := s.state().Supply(who, coll, n([]string{"100000000", "20000000000000000000", "50000000000"}[i])); code != core.OK {
 				r.Fatal(code)
 			}
-			w := s.View()
-			if borrows(who, debt, s.MaxBorrow(who, debt).String())(w) == OK && w.lending().RefreshRates() == OK {
+			w := s.clone()
+			if borrows(who, debt, s.state().MaxBorrow(who, debt).String())(w) == core.OK && w.state().RefreshRates() == core.OK {
 				s = w
 			}
 		}
@@ -46,20 +46,20 @@ func TestLendingInvariants(t *testing.T) {
 		for range steps {
 			who, pool := rapid.SampledFrom(users).Draw(r, "who"), rapid.SampledFrom(pools).Draw(r, "pool")
 			amount := n(rapid.SampledFrom(amounts).Draw(r, "amount"))
-			w := s.View()
+			w := s.clone()
 			w.Millis += rapid.SampledFrom([]uint64{0, 1, 7, 60, 3600, 86400, 2592000}).Draw(r, "dt") * 1000
 			for _, p := range pools { // fresh prices, so that gates are what refuses
-				at := w.Prices.at(p)
+				at := w.Prices.At(p)
 				at.Millis = w.Millis
-				w.Prices.put(p, at)
+				w.Prices.Put(p, at)
 			}
-			w.lending().Sync()
-			before := w.View()
+			w.state().Sync()
+			before := w.clone()
 			op, code := randomOp(r, w, who, pool, amount)
-			if code == OK {
-				code = w.lending().RefreshRates()
+			if code == core.OK {
+				code = w.state().RefreshRates()
 			}
-			if code != OK {
+			if code != core.OK {
 				continue
 			}
 			if !stands(r, w, op) {
@@ -96,54 +96,54 @@ func checkRound(t *testing.T, round int, property func(*rapid.T)) {
 
 // stands demands that the books hold, added exactly, and reports whether the rules in force keep
 // them: rules 1 drop what makes a pool too full (TestFullPoolIsNotBroken).
-func stands(r *rapid.T, s *State, op string) bool {
-	if s.checkLending() == nil {
+func stands(r *rapid.T, s *fixture, op string) bool {
+	if s.check() == nil {
 		return true
 	}
-	exact := s.View()
-	exact.Version = NewestRules
-	if err := exact.checkLending(); err != nil {
+	exact := s.clone()
+	exact.Version = core.NewestRules
+	if err := exact.check(); err != nil {
 		r.Fatalf("%s: %v", op, err)
 	}
 	return false
 }
 
-func randomOp(r *rapid.T, s *State, who, pool string, amount fixed.Int) (string, Code) {
+func randomOp(r *rapid.T, s *fixture, who, pool string, amount fixed.Int) (string, core.Code) {
 	ops := []string{"supply", "supply", "repay", "borrow", "borrow", "withdraw", "withdraw all", "claim", "price", "liquidate", "liquidate", "liquidate", "settle", "settle", "cover", "socialise"}
-	var code Code
+	var code core.Code
 	switch op := rapid.SampledFrom(ops).Draw(r, "op"); op {
 	case "supply":
-		_, code = s.lending().Supply(who, pool, amount)
+		_, code = s.state().Supply(who, pool, amount)
 		return op, code
 	case "repay":
-		_, _, code = s.lending().Repay(who, pool, amount)
+		_, _, code = s.state().Repay(who, pool, amount)
 		return op, code
 	case "borrow":
 		if rapid.Bool().Draw(r, "most") {
-			amount = s.MaxBorrow(who, pool)
+			amount = s.state().MaxBorrow(who, pool)
 		}
 		return op, borrows(who, pool, amount.String())(s)
 	case "withdraw":
 		return op, withdraws(who, pool, amount.String())(s)
 	case "withdraw all":
-		gross, code := s.lending().Withdraw(who, pool, fixed.Int{}, true)
-		open(s, Outflow{Kind: OutflowWithdraw, Account: who, Asset: pool, Gross: gross})
+		gross, code := s.state().Withdraw(who, pool, fixed.Int{}, true)
+		open(s, core.Outflow{Kind: core.OutflowWithdraw, Account: who, Asset: pool, Gross: gross})
 		return "withdraw", code
 	case "claim":
-		gross, code := s.lending().Claim(who, pool)
-		open(s, Outflow{Kind: OutflowRefund, Account: who, Asset: pool, Gross: gross})
+		gross, code := s.state().Claim(who, pool)
+		open(s, core.Outflow{Kind: core.OutflowRefund, Account: who, Asset: pool, Gross: gross})
 		return op, code
 	case "price":
-		p := s.Prices.at(pool)
+		p := s.Prices.At(pool)
 		pct := fixed.New(rapid.SampledFrom([]uint64{90, 20, 50, 70, 97, 101, 110, 140, 300}).Draw(r, "pct"))
 		p.Low = must(fixed.MulDivCeil(p.Low, pct, fixed.New(100)))
 		p.High = p.Low
-		s.Prices.put(pool, p)
-		return op, OK
+		s.Prices.Put(pool, p)
+		return op, core.OK
 	case "liquidate":
 		borrower := rapid.SampledFrom([]string{"a", "b", "c"}).Draw(r, "borrower")
 		coll := pool
-		for _, at := range s.Accounts.at(borrower).Positions { // aim where there is something
+		for _, at := range s.Accounts.At(borrower).Positions { // aim where there is something
 			if !at.Debt.IsZero() {
 				pool = at.Pool
 			}
@@ -154,38 +154,38 @@ func randomOp(r *rapid.T, s *State, who, pool string, amount fixed.Int) (string,
 		if rapid.Bool().Draw(r, "all") {
 			amount = fixed.Max
 		}
-		_, code = s.lending().Liquidate("whale", borrower, pool, coll, amount)
+		_, code = s.state().Liquidate("whale", borrower, pool, coll, amount)
 		return op, code
 	case "settle":
 		for _, o := range s.Outflows.All() {
-			if o.State != Queued {
+			if o.State != core.Queued {
 				continue
 			}
 			how := rapid.SampledFrom([]string{"done", "fail", "revert"}).Draw(r, "how")
 			switch how {
 			case "done":
-				code = s.lending().OutflowDone(o.Asset, o.Gross)
+				code = s.state().OutflowDone(o.Asset, o.Gross)
 			case "fail":
-				code = s.lending().OutflowFail(o)
+				code = s.state().OutflowFail(o)
 			case "revert":
-				code = s.lending().OutflowRevert(o, must(fixed.DivFloor(o.Gross, fixed.New(7))))
+				code = s.state().OutflowRevert(o, must(fixed.DivFloor(o.Gross, fixed.New(7))))
 			}
-			o.State = map[string]OutflowState{"done": Paid, "fail": Refunded, "revert": Refunded}[how]
-			s.Outflows.put(o.ID, o)
+			o.State = map[string]core.OutflowState{"done": core.Paid, "fail": core.Refunded, "revert": core.Refunded}[how]
+			s.Outflows.Put(o.ID, o)
 			return how, code
 		}
-		return op, UnknownOutflow
+		return op, core.UnknownOutflow
 	case "cover":
 		pool = withDeficit(s, pool)
-		_, code = s.lending().CoverDeficit("whale", pool, amount)
+		_, code = s.state().CoverDeficit("whale", pool, amount)
 		return op, code
 	default:
-		return op, s.lending().Socialise(withDeficit(s, pool))
+		return op, s.state().Socialise(withDeficit(s, pool))
 	}
 }
 
 // withDeficit is a pool that has one, or else.
-func withDeficit(s *State, otherwise string) string {
+func withDeficit(s *fixture, otherwise string) string {
 	for id, p := range s.Pools.All() {
 		if !p.Deficit.IsZero() {
 			return id
@@ -195,9 +195,9 @@ func withDeficit(s *State, otherwise string) string {
 }
 
 // monotone compares the state before an operation, synced, with the one after.
-func monotone(before, after *State, op, who string) error {
+func monotone(before, after *fixture, op, who string) error {
 	for id, q := range after.Pools.All() {
-		p := before.Pools.at(id)
+		p := before.Pools.At(id)
 		if q.BorrowIndex.Less(p.BorrowIndex) || q.SupplyIndex.Less(p.SupplyIndex) && op != "socialise" {
 			return fmt.Errorf("I8: an index of %s fell", id)
 		}
@@ -210,16 +210,16 @@ func monotone(before, after *State, op, who string) error {
 	}
 	switch op {
 	case "borrow", "withdraw":
-		if code := after.lending().Gates(who); code != OK {
+		if code := after.state().Gates(who); code != core.OK {
 			return fmt.Errorf("I10: %s", code)
 		}
 	case "supply", "repay":
-		b, code := before.lending().WeighAccount(before.Accounts.at(who), lending.AsClosed)
-		a, code2 := after.lending().WeighAccount(after.Accounts.at(who), lending.AsClosed)
-		if code == Arith || code2 == Arith {
+		b, code := before.state().WeighAccount(before.Accounts.At(who), AsClosed)
+		a, code2 := after.state().WeighAccount(after.Accounts.At(who), AsClosed)
+		if code == core.Arith || code2 == core.Arith {
 			return nil // 2¹²⁷ units are worth more than a value can be
 		}
-		if code != OK || code2 != OK {
+		if code != core.OK || code2 != core.OK {
 			return fmt.Errorf("health: %s, %s", code, code2)
 		}
 		if b.HF != nil && a.HF != nil && a.HF.Less(*b.HF) {

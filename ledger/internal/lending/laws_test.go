@@ -1,4 +1,4 @@
-package ledger
+package lending
 
 import (
 	"flag"
@@ -7,25 +7,27 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
-	"github.com/coffer-network/coffer/ledger/internal/lending"
+	"github.com/coffer-network/coffer/ledger/internal/accounts"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/storage"
 	"pgregory.net/rapid"
 )
 
-// go test ./ledger -run TestLendingLaws -args -long
+// go test ./ledger/internal/lending -run TestLendingLaws -args -long
 var long = flag.Bool("long", false, "a hundred times as many sequences of TestLendingLaws")
 
 // step is one operation with what its laws are about.
 type step struct {
 	op, who, pool string
 	amount        fixed.Int
-	l             lending.Liquidation // op liquidate: what it did
+	l             Liquidation // op liquidate: what it did
 	borrower      string
 	coll          string
 }
 
 // TestLendingLaws runs random sequences over the fuzz alphabet of spec lending
 // §14, with the policy layer on and every flag set now and then, and demands the
-// invariants of operations after each: those of the books by checkLending, the
+// invariants of operations after each: those of the books by CheckBalances, the
 // others by law. A refused operation leaves the bytes as they were (I28).
 func TestLendingLaws(t *testing.T) {
 	accepted, refused, ran := map[string]int{}, map[string]int{}, 0
@@ -33,34 +35,34 @@ func TestLendingLaws(t *testing.T) {
 	pools := []string{"btc", "eth", "usdt.eth"}
 	run := func(r *rapid.T) {
 		s := lendingState(t)
-		s.Version = rapid.Uint64Range(FirstRules, NewestRules).Draw(r, "rules")
+		s.Version = rapid.Uint64Range(core.FirstRules, core.NewestRules).Draw(r, "rules")
 		s.Params.NotClosing = rapid.Bool().Draw(r, "not closing")
 		s.Params.FirstDipSeconds = rapid.SampledFrom([]uint64{0, 15, 60}).Draw(r, "first dip")
 		s.Params.TargetHF = n(rapid.SampledFrom([]string{"0", "1050000000000000000"}).Draw(r, "target"))
 		s.Params.FreezeDeficitBps = rapid.SampledFrom([]uint64{0, 50}).Draw(r, "freeze")
-		s.Params.Insurance = []AccountID{"whale"}
+		s.Params.Insurance = []core.AccountID{"whale"}
 		s.Params.RepayGraceSec = rapid.SampledFrom([]uint64{0, 3600}).Draw(r, "repay grace")
 		s.Params.OnePrice = rapid.Bool().Draw(r, "one price")
 		s.Params.UnfinalCounts = rapid.Bool().Draw(r, "unfinal counts")
 		for _, p := range pools {
-			q := s.Pools.at(p)
+			q := s.Pools.At(p)
 			q.Param.SameAsset = rapid.Bool().Draw(r, "same asset")
 			q.Param.RF = rapid.SampledFrom([]uint64{0, 1000, 5000}).Draw(r, "rf")
 			q.Param.SupplyCap = n(rapid.SampledFrom([]string{"0", "100000000000000000"}).Draw(r, "cap"))
 			q.Param.BorrowCap = n(rapid.SampledFrom([]string{"0", "30000000000"}).Draw(r, "borrow cap"))
 			q.SupplyIndex = n(rapid.SampledFrom([]string{"1000000000000000000000000000", "1000000000000000000000000001", "1267650600228229401496703205376"}).Draw(r, "index"))
-			s.Pools.put(p, q)
-			if _, code := s.lending().Supply("whale", p, n("90000000000000000")); code != OK {
+			s.Pools.Put(p, q)
+			if _, code := s.state().Supply("whale", p, n("90000000000000000")); code != core.OK {
 				r.Fatal(code)
 			}
 		}
 		for i, who := range users[:3] { // debtors close to their limit
 			coll, debt := pools[i], pools[(i+1)%3]
-			if _, code := s.lending().Supply(who, coll, n([]string{"100000000", "20000000000000000000", "50000000000"}[i])); code != OK {
+			if _, code := s.state().Supply(who, coll, n([]string{"100000000", "20000000000000000000", "50000000000"}[i])); code != core.OK {
 				r.Fatal(code)
 			}
-			w := s.View()
-			if borrows(who, debt, s.MaxBorrow(who, debt).String())(w) == OK && w.lending().RefreshRates() == OK {
+			w := s.clone()
+			if borrows(who, debt, s.state().MaxBorrow(who, debt).String())(w) == core.OK && w.state().RefreshRates() == core.OK {
 				s = w
 			}
 		}
@@ -68,31 +70,31 @@ func TestLendingLaws(t *testing.T) {
 			ran++
 			st := step{who: rapid.SampledFrom(users).Draw(r, "who"), pool: rapid.SampledFrom(pools).Draw(r, "pool")}
 			st.amount = n(rapid.SampledFrom([]string{"1", "2", "3", "10", "100", "999", "1000", "123456", "1000000", "250000000", "40000000000", "7000000000000000000", "170141183460469231731687303715884105728"}).Draw(r, "amount"))
-			w := s.View()
+			w := s.clone()
 			w.Millis += rapid.SampledFrom([]uint64{0, 1, 7, 60, 3600, 86400, 2592000}).Draw(r, "dt") * 1000
 			if rapid.IntRange(0, 9).Draw(r, "fresh") > 0 { // else gates meet stale prices
 				for _, p := range pools {
-					at := w.Prices.at(p)
-					at.Millis, at.Round = w.Millis, w.Time()/15
-					w.Prices.put(p, at)
+					at := w.Prices.At(p)
+					at.Millis, at.Round = w.Millis, w.time()/15
+					w.Prices.Put(p, at)
 				}
 			}
-			w.lending().Sync()
-			if once := string(Marshal(w)); true { // I23
-				if w.lending().Sync(); string(Marshal(w)) != once {
+			w.state().Sync()
+			if once := string(storage.Marshal(w)); true { // I23
+				if w.state().Sync(); string(storage.Marshal(w)) != once {
 					r.Fatal("I23: a second sync at one time changed something")
 				}
 			}
-			before := w.View()
-			was := string(Marshal(before))
+			before := w.clone()
+			was := string(storage.Marshal(before))
 			code := st.do(r, w)
-			if code == OK {
-				code = w.lending().RefreshRates()
+			if code == core.OK {
+				code = w.state().RefreshRates()
 			}
-			if string(Marshal(before)) != was {
+			if string(storage.Marshal(before)) != was {
 				r.Fatalf("I28: %s %s reached behind its view", st.op, code)
 			}
-			if code != OK {
+			if code != core.OK {
 				refused[st.op+" "+string(code)]++
 				continue
 			}
@@ -128,18 +130,18 @@ func TestLendingLaws(t *testing.T) {
 }
 
 // do runs a random operation, those of randomOp and the policy layer's own.
-func (st *step) do(r *rapid.T, s *State) Code {
+func (st *step) do(r *rapid.T, s *fixture) core.Code {
 	switch st.op = rapid.SampledFrom([]string{"", "", "", "", "", "", "aim", "aim", "aim", "aim", "liquidate", "liquidate", "liquidate", "liquidate", "liquidate", "liquidate", "flag", "insure", "dips"}).Draw(r, "kind"); st.op {
 	case "aim":
 		return st.aim(r, s)
 	case "liquidate":
 		ill := []string{"a", "b", "c"}
-		if below := s.View().lending().Unhealthy(); len(below) > 0 && rapid.IntRange(0, 4).Draw(r, "aimed") > 0 {
+		if below := s.clone().state().Unhealthy(); len(below) > 0 && rapid.IntRange(0, 4).Draw(r, "aimed") > 0 {
 			ill = below
 		}
 		st.who, st.borrower = "whale", rapid.SampledFrom(ill).Draw(r, "borrower")
 		st.coll = st.pool
-		for _, at := range s.Accounts.at(st.borrower).Positions { // aim where there is something
+		for _, at := range s.Accounts.At(st.borrower).Positions { // aim where there is something
 			if !at.Debt.IsZero() {
 				st.pool = at.Pool
 			}
@@ -150,28 +152,26 @@ func (st *step) do(r *rapid.T, s *State) Code {
 		if rapid.IntRange(0, 3).Draw(r, "all") > 0 {
 			st.amount = fixed.Max
 		}
-		var code Code
-		st.l, code = s.lending().Liquidate(st.who, st.borrower, st.pool, st.coll, st.amount)
+		var code core.Code
+		st.l, code = s.state().Liquidate(st.who, st.borrower, st.pool, st.coll, st.amount)
 		return code
 	case "flag":
 		on := rapid.IntRange(0, 3).Draw(r, "on") == 0
-		flag := map[string]lending.PoolChange{"paused": {Paused: &on}, "frozen": {Frozen: &on}}
+		flag := map[string]PoolChange{"paused": {Paused: &on}, "frozen": {Frozen: &on}}
 		off := !on
-		flag["borrow"] = lending.PoolChange{BorrowEnabled: &off}
-		return s.lending().SetPool(st.pool, flag[rapid.SampledFrom([]string{"paused", "frozen", "borrow"}).Draw(r, "flag")])
+		flag["borrow"] = PoolChange{BorrowEnabled: &off}
+		return s.state().SetPool(st.pool, flag[rapid.SampledFrom([]string{"paused", "frozen", "borrow"}).Draw(r, "flag")])
 	case "insure":
-		x := &execution{s: s}
-		x.lending().SweepInsurance()
-		return OK
+		s.execution().SweepInsurance()
+		return core.OK
 	case "dips":
-		x := &execution{s: s}
-		x.noteDips()
-		return OK
+		s.noteDips()
+		return core.OK
 	}
-	var code Code
+	var code core.Code
 	if st.op, code = randomOp(r, s, st.who, st.pool, st.amount); st.op == "liquidate" {
 		st.op = "" // one of its own draws; those of above are looked at closely
-		return Healthy
+		return core.Healthy
 	} else if st.op == "cover" {
 		st.who = "whale"
 	}
@@ -180,10 +180,10 @@ func (st *step) do(r *rapid.T, s *State) Code {
 
 // aim brings a borrower just below HF 1: it supplies for him, borrows all he may,
 // or lets the prices of his collateral fall so far.
-func (st *step) aim(r *rapid.T, s *State) Code {
+func (st *step) aim(r *rapid.T, s *fixture) core.Code {
 	st.who = rapid.SampledFrom([]string{"a", "b", "c"}).Draw(r, "borrower")
 	var holds, owes []string
-	for _, at := range s.Accounts.at(st.who).Positions {
+	for _, at := range s.Accounts.At(st.who).Positions {
 		if !at.Supply.IsZero() {
 			holds = append(holds, at.Pool)
 		}
@@ -195,29 +195,29 @@ func (st *step) aim(r *rapid.T, s *State) Code {
 	switch {
 	case len(holds) == 0:
 		st.op, st.pool = "supply", pool
-		_, code := s.lending().Supply(st.who, pool, n(map[string]string{"btc": "100000000", "eth": "20000000000000000000", "usdt.eth": "50000000000"}[pool]))
-		if code == OK && pool == "btc" && rapid.Bool().Draw(r, "unfinal") { // a part of it is no collateral yet
-			tip := s.Tips.at("btc").Height
-			part := must(fixed.MulDivFloor(s.lending().SupplyShares(st.who, pool), fixed.New(1), fixed.New(3)))
-			s.Accounts.put(st.who, s.lending().AddUnfinal(s.Accounts.at(st.who), Inflow{Asset: "btc", Chain: "btc", Height: tip}, part))
+		_, code := s.state().Supply(st.who, pool, n(map[string]string{"btc": "100000000", "eth": "20000000000000000000", "usdt.eth": "50000000000"}[pool]))
+		if code == core.OK && pool == "btc" && rapid.Bool().Draw(r, "unfinal") { // a part of it is no collateral yet
+			tip := s.Tips.At("btc").Height
+			part := must(fixed.MulDivFloor(s.state().SupplyShares(st.who, pool), fixed.New(1), fixed.New(3)))
+			s.Accounts.Put(st.who, s.state().AddUnfinal(s.Accounts.At(st.who), core.Inflow{Asset: "btc", Chain: "btc", Height: tip}, part))
 		}
 		return code
 	case len(owes) == 0:
 		st.op, st.pool = "borrow", pool
-		return borrows(st.who, pool, s.MaxBorrow(st.who, pool).String())(s)
+		return borrows(st.who, pool, s.state().MaxBorrow(st.who, pool).String())(s)
 	}
 	st.op = "price"
-	h, code := s.lending().WeighAccount(s.Accounts.at(st.who), lending.AsClosed)
-	if code != OK || h.HF == nil || h.HF.IsZero() {
+	h, code := s.state().WeighAccount(s.Accounts.At(st.who), AsClosed)
+	if code != core.OK || h.HF == nil || h.HF.IsZero() {
 		for asset, at := range map[string]string{"btc": "5000000000000", "eth": "300000000000", "usdt.eth": "100000000"} {
 			price(s, asset, at)
 		}
-		return OK
+		return core.OK
 	}
 	target := n(rapid.SampledFrom([]string{"999999999999000000", "999000000000000000", "990000000000000000", "960000000000000000", "950000000000000001", "940000000000000000", "800000000000000000"}).Draw(r, "HF"))
 	spread := fixed.New(rapid.SampledFrom([]uint64{10_000, 10_000, 10_010}).Draw(r, "spread"))
 	for _, id := range holds {
-		p := s.Prices.at(id)
+		p := s.Prices.At(id)
 		var c fixed.Calc
 		p.Low = c.MulDivFloor(p.Low, target, *h.HF)
 		p.High = c.MulDivCeil(p.Low, spread, fixed.Bps)
@@ -225,29 +225,28 @@ func (st *step) aim(r *rapid.T, s *State) Code {
 			p.High = p.Low
 		}
 		if c.Err() != nil || p.Low.IsZero() {
-			return Arith
+			return core.Arith
 		}
-		s.Prices.put(id, p)
+		s.Prices.Put(id, p)
 	}
 	if s.Params.RepayGraceSec > 0 && rapid.Bool().Draw(r, "a repayment on its way") {
-		debt, _ := s.FullRepay(st.who, owes[0], 0)
+		debt, _ := s.state().FullRepay(st.who, owes[0], 0)
 		if part, err := fixed.MulDivFloor(debt, fixed.New(1), fixed.New(3)); err == nil {
-			s.Seen.put(lending.SeenKey(st.who, "x"), SeenRepay{Asset: owes[0], Amount: part, Until: s.Millis + rapid.SampledFrom([]uint64{1, 3_600_000}).Draw(r, "until")})
+			s.Seen.Put(SeenKey(st.who, "x"), SeenRepay{Asset: owes[0], Amount: part, Until: s.Millis + rapid.SampledFrom([]uint64{1, 3_600_000}).Draw(r, "until")})
 		}
 	}
-	x := &execution{s: s}
-	x.noteDips()
-	return OK
+	s.noteDips()
+	return core.OK
 }
 
 // law says which invariant of spec lending §14 the step broke. before is synced
 // to the time of after.
-func (st *step) law(before, after *State) error {
+func (st *step) law(before, after *fixture) error {
 	if err := monotone(before, after, st.op, st.who); err != nil {
 		return err
 	}
 	for id, q := range after.Pools.All() {
-		p := before.Pools.at(id)
+		p := before.Pools.At(id)
 		minted, lent := p.SupplyShares.Less(q.SupplyShares), p.DebtShares.Less(q.DebtShares)
 		total := must(fixed.MulDivFloor(must(fixed.Add(q.SupplyShares, q.TreasuryShares)), q.SupplyIndex, fixed.Ray))
 		owed := must(fixed.MulDivCeil(q.DebtShares, q.BorrowIndex, fixed.Ray))
@@ -264,11 +263,11 @@ func (st *step) law(before, after *State) error {
 	}
 	for id, a := range after.Accounts.All() { // I13, I14
 		touched := id == st.who || id == st.borrower || st.op == "insure" && id == "whale"
-		if h, code := after.lending().WeighAccount(before.Accounts.at(id), lending.AsClosed); code == OK && !h.Healthy() && st.rescues(after) {
+		if h, code := after.state().WeighAccount(before.Accounts.At(id), AsClosed); code == core.OK && !h.Healthy() && st.rescues(after) {
 			touched = true
 		}
 		for _, at := range a.Positions {
-			b := before.Accounts.at(id).Position(at.Pool)
+			b := before.Accounts.At(id).Position(at.Pool)
 			if !touched && st.op != "fail" && st.op != "revert" && at != b {
 				return fmt.Errorf("I13: claims of %s in %s changed", id, at.Pool)
 			}
@@ -279,16 +278,16 @@ func (st *step) law(before, after *State) error {
 	}
 	switch st.op {
 	case "borrow", "withdraw": // I27
-		if a := after.Accounts.at(st.who); a.Indebted() && after.lending().Fresh(after.lending().WithoutStaleSupply(a, after.Params.PriceMaxAge), after.Params.PriceMaxAge) != OK {
+		if a := after.Accounts.At(st.who); a.Indebted() && after.state().Fresh(after.state().WithoutStaleSupply(a, after.Params.PriceMaxAge), after.Params.PriceMaxAge) != core.OK {
 			return fmt.Errorf("I27: accepted at a stale price")
 		}
 	case "liquidate":
 		return st.seizureLaw(before, after)
 	case "dips":
 		for id, a := range after.Accounts.All() {
-			h, code := after.lending().WeighAccount(a, lending.AsClosed)
-			if below := code == OK && !h.Healthy(); below != after.Dips.has(id) {
-				return fmt.Errorf("dips: %s below 1: %v, listed: %v", id, below, after.Dips.has(id))
+			h, code := after.state().WeighAccount(a, AsClosed)
+			if below := code == core.OK && !h.Healthy(); below != after.Dips.Has(id) {
+				return fmt.Errorf("dips: %s below 1: %v, listed: %v", id, below, after.Dips.Has(id))
 			}
 		}
 	}
@@ -296,13 +295,13 @@ func (st *step) law(before, after *State) error {
 }
 
 // seizureLaw is I15 to I21 and I27.
-func (st *step) seizureLaw(before, after *State) error {
-	b, a := before.Accounts.at(st.borrower), after.Accounts.at(st.borrower)
-	h, code := before.lending().WeighAccount(b, lending.Generous)
-	relied := Account{Positions: slices.DeleteFunc(slices.Clone(b.Positions), func(at Position) bool {
+func (st *step) seizureLaw(before, after *fixture) error {
+	b, a := before.Accounts.At(st.borrower), after.Accounts.At(st.borrower)
+	h, code := before.state().WeighAccount(b, Generous)
+	relied := accounts.Account{Positions: slices.DeleteFunc(slices.Clone(b.Positions), func(at accounts.Position) bool {
 		return before.Version >= 3 && at.Pool != st.pool && at.Pool != st.coll
 	})}
-	if code != OK || h.Healthy() || before.lending().Fresh(relied, before.Params.LiquidationAge) != OK {
+	if code != core.OK || h.Healthy() || before.state().Fresh(relied, before.Params.LiquidationAge) != core.OK {
 		return fmt.Errorf("I15: HF %v, %s", h.HF, code)
 	}
 	if st.who == st.borrower {
@@ -321,17 +320,17 @@ func (st *step) seizureLaw(before, after *State) error {
 	var c fixed.Calc
 	left, rest := c.Int(debt.DebtValue(c.Sub(debt.Debt, st.l.Repaid))), c.Int(coll.CollValue(c.Sub(coll.Collateral, st.l.Seized)))
 	cleared := st.l.Repaid == debt.Debt || st.l.Seized == coll.Collateral
-	if !cleared && (left.Less(lending.MinLeftover) || rest.Less(lending.MinLeftover)) {
+	if !cleared && (left.Less(MinLeftover) || rest.Less(MinLeftover)) {
 		return fmt.Errorf("I17: leftovers %s and %s", left, rest)
 	}
-	if covered := before.lending().OnTheWay(st.borrower, st.pool); h.HF != nil && lending.CloseFactorHF.Less(*h.HF) && !c.Int(debt.DebtValue(covered.Min(debt.Debt))).Less(lending.MinLeftover) &&
+	if covered := before.state().OnTheWay(st.borrower, st.pool); h.HF != nil && CloseFactorHF.Less(*h.HF) && !c.Int(debt.DebtValue(covered.Min(debt.Debt))).Less(MinLeftover) &&
 		c.Sub(debt.Debt, st.l.Repaid).Less(covered.Min(debt.Debt)) {
 		return fmt.Errorf("repay grace: repaid %s of %s, %s of it is on its way", st.l.Repaid, debt.Debt, covered)
 	}
-	after18, code := after.lending().WeighAccount(a, lending.Generous)
+	after18, code := after.state().WeighAccount(a, Generous)
 	big := fixed.New(10_000) // base units, and units of value: 10⁴ wei are worth none
 	repaidWorth := c.Int(debt.DebtValue(st.l.Repaid))
-	if code == OK && after18.HF != nil && after18.HF.Less(*h.HF) && !st.l.Repaid.Less(big) && !st.l.Seized.Less(big) && !repaidWorth.Less(big) &&
+	if code == core.OK && after18.HF != nil && after18.HF.Less(*h.HF) && !st.l.Repaid.Less(big) && !st.l.Seized.Less(big) && !repaidWorth.Less(big) &&
 		!h.Below(fixed.New(coll.LT*st.l.Rules.Bonus)) {
 		return fmt.Errorf("I18: HF from %s to %s by %s for %s, debt worth %s", h.HF, after18.HF, st.l.Seized, st.l.Repaid, h.DebtValue)
 	}
@@ -351,21 +350,21 @@ func (st *step) seizureLaw(before, after *State) error {
 		return fmt.Errorf("I19: seized %s for %s, fee %s of %s: %v", worth, paid, st.l.Fee, part, c.Err())
 	}
 	if st.coll != st.pool { // claims conserved, where the pool's own are not burnt for the debt too
-		gained := c.Sub(after.lending().SupplyShares(st.who, st.coll), before.lending().SupplyShares(st.who, st.coll))
-		lost := c.Sub(before.lending().SupplyShares(st.borrower, st.coll), after.lending().SupplyShares(st.borrower, st.coll))
+		gained := c.Sub(after.state().SupplyShares(st.who, st.coll), before.state().SupplyShares(st.who, st.coll))
+		lost := c.Sub(before.state().SupplyShares(st.borrower, st.coll), after.state().SupplyShares(st.borrower, st.coll))
 		if gained != st.l.SharesToActor || lost != st.l.SharesSeized {
 			return fmt.Errorf("I19: borrower lost %s, liquidator gained %s of %s", lost, gained, st.l.SharesSeized)
 		}
 	}
 	for id, q := range after.Pools.All() {
-		if p := before.Pools.at(id); p.Deficit.Less(q.Deficit) {
+		if p := before.Pools.At(id); p.Deficit.Less(q.Deficit) {
 			if len(st.l.BadDebt) == 0 {
 				return fmt.Errorf("I20: a deficit of %s without bad debt", id)
 			}
 		}
 	}
-	r, code := st.l.Record(before.lending(), after.lending(), st.who, st.borrower, st.pool, st.coll, st.amount)
-	if code != OK {
+	r, code := st.l.Record(before.state(), after.state(), st.who, st.borrower, st.pool, st.coll, st.amount)
+	if code != core.OK {
 		return nil // beyond what can be weighed
 	}
 	_, err := ExplainLiquidation(must(ParseLiquidation(r.Note())))
@@ -374,11 +373,11 @@ func (st *step) seizureLaw(before, after *State) error {
 
 // writeOffLaw is I20: after a write-off the borrower a still owes what the remaining supply
 // is worth, apart from the rounding of one share of each debt.
-func writeOffLaw(after *State, a Account, l lending.Liquidation) error {
+func writeOffLaw(after *fixture, a accounts.Account, l Liquidation) error {
 	if len(l.BadDebt) == 0 {
 		return nil
 	}
-	legs, _ := after.lending().Legs(a, lending.Generous)
+	legs, _ := after.state().Legs(a, Generous)
 	var c fixed.Calc
 	var has, owes, rounding fixed.Int
 	for _, g := range legs {
@@ -387,9 +386,9 @@ func writeOffLaw(after *State, a Account, l lending.Liquidation) error {
 		}
 	}
 	for _, bad := range l.BadDebt {
-		p := after.Pools.at(bad.Pool)
+		p := after.Pools.At(bad.Pool)
 		share := c.Add(c.MulDivCeil(fixed.New(1), p.BorrowIndex, fixed.Ray), fixed.New(1))
-		rounding = c.Add(rounding, c.Add(c.MulDivCeil(share, after.Prices.at(bad.Pool).High, c.Pow10(p.Decimals)), fixed.New(2)))
+		rounding = c.Add(rounding, c.Add(c.MulDivCeil(share, after.Prices.At(bad.Pool).High, c.Pow10(p.Decimals)), fixed.New(2)))
 	}
 	if c.Add(owes, rounding).Less(has) || c.Add(has, rounding).Less(owes) || after.Version < 3 && a.Indebted() {
 		return fmt.Errorf("I20: after a write-off the borrower has %s and owes %s", has, owes)
@@ -404,44 +403,44 @@ func TestRoundingFavoursThePool(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		s := lendingState(t)
 		for _, id := range []string{"btc", "usdt.eth"} {
-			p := s.Pools.at(id)
+			p := s.Pools.At(id)
 			p.SupplyIndex = n(rapid.SampledFrom([]string{"1000000000000000000000000001", "1712345678901234567890123457", "1267650600228229401496703205376"}).Draw(r, "si"))
 			p.BorrowIndex = n(rapid.SampledFrom([]string{"1000000000000000000000000001", "1912345678901234567890123457", "1267650600228229401496703205376"}).Draw(r, "bi"))
 			p.Param.MinSupply, p.Param.MinBorrow, p.Param.MinWithdraw = fixed.New(1), fixed.New(1), fixed.New(1)
-			s.Pools.put(id, p)
+			s.Pools.Put(id, p)
 		}
 		supplied(t, s, "lender", "usdt.eth", "100000000000")
 		supplied(t, s, "alice", "btc", "100000000")
 		units := rapid.Uint64Range(1, 1_000_000).Draw(r, "units")
 		first := rapid.Uint64Range(0, units).Draw(r, "first")
-		in := func(s *State, parts ...uint64) fixed.Int {
+		in := func(s *fixture, parts ...uint64) fixed.Int {
 			for _, u := range parts {
 				if u > 0 {
-					s.lending().Supply("dave", "btc", fixed.New(u))
+					s.state().Supply("dave", "btc", fixed.New(u))
 				}
 			}
-			gross, code := s.lending().Withdraw("dave", "btc", fixed.Int{}, true)
-			if code != OK && code != InsufficientBalance {
+			gross, code := s.state().Withdraw("dave", "btc", fixed.Int{}, true)
+			if code != core.OK && code != core.InsufficientBalance {
 				r.Fatal(code)
 			}
 			return gross
 		}
-		whole, split := in(s.View(), units), in(s.View(), first, units-first)
+		whole, split := in(s.clone(), units), in(s.clone(), first, units-first)
 		if fixed.New(units).Less(whole) || whole.Less(split) {
 			r.Fatalf("deposit %d, whole %s, in parts %s", units, whole, split)
 		}
-		out := func(s *State, parts ...uint64) fixed.Int {
+		out := func(s *fixture, parts ...uint64) fixed.Int {
 			for _, u := range parts {
 				if u > 0 {
-					if _, code := s.lending().Borrow("alice", "usdt.eth", fixed.New(u)); code != OK {
+					if _, code := s.state().Borrow("alice", "usdt.eth", fixed.New(u)); code != core.OK {
 						r.Fatal(code)
 					}
 				}
 			}
-			debt, _ := s.FullRepay("alice", "usdt.eth", 0)
+			debt, _ := s.state().FullRepay("alice", "usdt.eth", 0)
 			return debt
 		}
-		whole, split = out(s.View(), units), out(s.View(), first, units-first)
+		whole, split = out(s.clone(), units), out(s.clone(), first, units-first)
 		if whole.Less(fixed.New(units)) || split.Less(whole) {
 			r.Fatalf("borrowed %d, owes %s, in parts %s", units, whole, split)
 		}
@@ -451,12 +450,12 @@ func TestRoundingFavoursThePool(t *testing.T) {
 // "sync(a) then sync(b) ≥ sync(a+b), by less than x²/2" (I24), at held rates.
 func TestSyncInParts(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
-		p := Pool{Param: PoolParam{RF: 1000}, SupplyShares: n("1000000000000"), DebtShares: n("900000000000"), Cash: n("200000000000"), SupplyIndex: fixed.Ray, BorrowIndex: fixed.Ray}
+		p := Pool{Param: core.PoolParam{RF: 1000}, SupplyShares: n("1000000000000"), DebtShares: n("900000000000"), Cash: n("200000000000"), SupplyIndex: fixed.Ray, BorrowIndex: fixed.Ray}
 		p.BorrowRate = must(fixed.MulDivFloor(fixed.Ray, fixed.New(rapid.Uint64Range(0, 30_000).Draw(r, "bps")), fixed.Bps))
 		p.SupplyRate = must(fixed.MulDivFloor(p.BorrowRate, fixed.New(1), fixed.New(2)))
 		a, b := rapid.Uint64Range(0, 86_400).Draw(r, "a"), rapid.Uint64Range(0, 86_400).Draw(r, "b")
 		parts, once := p.Accrue(a).Accrue(a+b), p.Accrue(a+b)
-		x := must(fixed.MulDivCeil(p.BorrowRate, fixed.New(a+b), lending.Year))
+		x := must(fixed.MulDivCeil(p.BorrowRate, fixed.New(a+b), Year))
 		gap := must(fixed.Add(must(fixed.MulDivCeil(x, x, must(fixed.Mul(fixed.Ray, fixed.New(2))))), fixed.New(3)))
 		for name, v := range map[string][2]fixed.Int{"BorrowIndex": {parts.BorrowIndex, once.BorrowIndex}, "SupplyIndex": {parts.SupplyIndex, once.SupplyIndex}} {
 			more, err := fixed.Sub(must(fixed.Add(v[0], fixed.New(3))), v[1]) // a floor or ceil on each way
@@ -468,6 +467,6 @@ func TestSyncInParts(t *testing.T) {
 }
 
 // rescues reports whether the step may apply the coins of unhealthy accounts to their loans.
-func (st *step) rescues(s *State) bool {
+func (st *step) rescues(s *fixture) bool {
 	return s.Version >= 3 && (st.op == "price" || st.op == "dips")
 }
