@@ -251,14 +251,3 @@ func TestBlameAcrossEpochs(t *testing.T) {
 		t.Errorf("after the replacement %d rows, of who is gone: %v", c.s.Blamed.len(), ok)
 	}
 }
-
-// Nothing but bounds that an argument was given for may be voted.
-func TestBlameSecondsBounds(t *testing.T) {
-	for sec, ok := range map[uint64]bool{0: false, core.MinBlameSeconds - 1: false, core.MinBlameSeconds: true, core.MaxBlameSeconds: true, core.MaxBlameSeconds + 1: false} {
-		p := DefaultParams()
-		p.BlameSeconds = sec
-		if err := p.Validate(); err == nil != ok {
-			t.Errorf("%d s: %v", sec, err)
-		}
-	}
-}

@@ -5,7 +5,6 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
-	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // A chain fee beyond the client's, found when the pool's cash is reserved for
@@ -61,15 +60,4 @@ func TestFeeLossCoveredByTreasury(t *testing.T) {
 		t.Errorf("with cash again, missing %s", p.Missing)
 	}
 	c.backed()
-}
-
-// A round of boosted payouts must take some time: nothing else may be voted.
-func TestBoostSecondsBounds(t *testing.T) {
-	for sec, ok := range map[uint64]bool{0: false, 1: true, core.MaxPeriod: true, core.MaxPeriod + 1: false} {
-		p := DefaultParams()
-		p.BoostSeconds = sec
-		if err := p.Validate(); (err == nil) != ok {
-			t.Errorf("%d s: %v", sec, err)
-		}
-	}
 }

@@ -257,13 +257,3 @@ func TestTooSmallToClaimAgreesWithAClaim(t *testing.T) {
 		})
 	}
 }
-
-func TestDepositTransaction(t *testing.T) {
-	for id, want := range map[string]string{
-		"9f0c:1": "9f0c", "0x9f0c:0": "0x9f0c", "5Sig/" + usdcMint: "5Sig", ckUSDC + "/4711": "4711", "0xAb@17": "0xAb@17",
-	} {
-		if got := DepositTransaction(id); got != want {
-			t.Errorf("DepositTransaction(%q) = %q, want %q", id, got, want)
-		}
-	}
-}

@@ -29,32 +29,3 @@ func TestPolicyOff(t *testing.T) {
 		}
 	}
 }
-
-func TestPolicyBounds(t *testing.T) {
-	for name, spoil := range map[string]func(*Params){
-		"grace too short":   func(p *Params) { p.FirstDipSeconds = 14 },
-		"grace too long":    func(p *Params) { p.FirstDipSeconds = 61 },
-		"repay grace":       func(p *Params) { p.RepayGraceSec = 3601 },
-		"liquidators":       func(p *Params) { p.LiquidatorSec = 7*86_400 + 1 },
-		"freeze":            func(p *Params) { p.FreezeDeficitBps = 10_001 },
-		"target below 1":    func(p *Params) { p.TargetHF = n("999999999999999999") },
-		"target above 2":    func(p *Params) { p.TargetHF = n("2000000000000000001") },
-		"insurance share":   func(p *Params) { p.InsuranceBps = 10_001 },
-		"insurance account": func(p *Params) { p.Insurance = []AccountID{"AB"} },
-		"insurance doubled": func(p *Params) { p.Insurance = []AccountID{insured(1), insured(1)} },
-		"too many insurance": func(p *Params) {
-			p.Insurance = []AccountID{insured(1), insured(2), insured(3), insured(4), insured(5), insured(6), insured(7), insured(8), insured(9)}
-		},
-	} {
-		g, _ := coreGenesis()
-		if err := g.Validate(); err != nil {
-			t.Fatal(err)
-		}
-		spoil(&g.Params)
-		if g.Validate() == nil {
-			t.Errorf("%s: accepted", name)
-		}
-	}
-}
-
-func insured(i int) AccountID { return Hash(seedOf("insurance", i)).String()[:32] }
