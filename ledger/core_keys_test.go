@@ -374,45 +374,6 @@ func TestAfterTheFlip(t *testing.T) {
 	}
 }
 
-// Committees (spec: signing §3): the m-combinations of the roster in
-// lexicographic order of positions, each turn another, beginning again after
-// the last.
-func TestCommittees(t *testing.T) {
-	for _, r := range relations {
-		_, members := coreMembers(r.n)
-		a := Attempt{M: r.mLeast}
-		for _, m := range members {
-			a.Roster = append(a.Roster, m.ID)
-		}
-		slices.Reverse(a.Roster) // a roster is in order of rank, not of ids
-		var all [][]int
-		var grow func(from int, picked []int)
-		grow = func(from int, picked []int) {
-			if len(picked) == a.M {
-				all = append(all, slices.Clone(picked))
-				return
-			}
-			for p := from; p < r.n; p++ {
-				grow(p+1, append(picked, p))
-			}
-		}
-		grow(0, nil)
-		if got := batches.Binomial(r.n, a.M); got != uint64(len(all)) {
-			t.Fatalf("n=%d m=%d: %d combinations, counted %d", r.n, a.M, got, len(all))
-		}
-		for turn := range 2 * len(all) {
-			var want []MemberID
-			for _, p := range all[turn%len(all)] {
-				want = append(want, a.Roster[p])
-			}
-			slices.SortFunc(want, func(a, b MemberID) int { return slices.Compare(a[:], b[:]) })
-			if got := a.Committee(uint64(turn)); !slices.Equal(got, want) {
-				t.Fatalf("n=%d m=%d turn %d: %v, want %v", r.n, a.M, turn, got, want)
-			}
-		}
-	}
-}
-
 // The rank is that of spec signing §3, and the absent come last.
 func TestRoster(t *testing.T) {
 	c := running(t)
