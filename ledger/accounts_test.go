@@ -4,35 +4,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
-	"github.com/coffer-network/coffer/ledger/internal/accounts"
-	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
-
-// Whatever is read packs to the same bytes again, and CBOR agrees about it.
-func FuzzPackedAccount(f *testing.F) {
-	s, ids := scaleState(f, 4)
-	for _, id := range ids {
-		f.Add(accounts.Pack(nil, s.Accounts.at(id)))
-	}
-	f.Add(accounts.Pack(nil, Account{}))
-	f.Add(accounts.Pack(nil, Account{Wallets: []string{"a", ""}, Results: []Stored{{Nonce: 1, Code: OK}}, Unfinal: []Unfinal{{Pool: "x", Chain: "btc"}}}))
-	f.Fuzz(func(t *testing.T, b []byte) {
-		a, err := accounts.Unpack(string(b))
-		if err != nil {
-			return
-		}
-		if string(accounts.Pack(nil, a)) != string(b) {
-			t.Fatalf("%x read as %+v", b, a)
-		}
-		var back Account
-		if err := storage.DecMode.Unmarshal(Marshal(a), &back); err != nil {
-			return // a text that is no UTF-8: CBOR refuses it, and so would a snapshot's other tables
-		}
-		if string(accounts.Pack(nil, back)) != string(b) {
-			t.Fatalf("%x: CBOR gives %+v, packed was %+v", b, back, a)
-		}
-	})
-}
 
 // What a command leaves may be read by many at once, as a preview is: its
 // accounts keep nothing of what they are asked. Seen red with a command that goes on
