@@ -318,46 +318,6 @@ func BenchmarkScaleTick(b *testing.B) {
 	})
 }
 
-// A price round and who fell below HF 1 in it: one account in a hundred, with
-// positions in every pool.
-func BenchmarkScaleRound(b *testing.B) {
-	atScale(b, func(b *testing.B, s *State, ids []AccountID) {
-		s.lending().MarkAll()
-		found := 0
-		var x *execution
-		measured(b, func(int) {
-			x = &execution{s: s.View()}
-			x.guard("round", func(x *execution) Code {
-				for _, p := range scalePools {
-					at := x.s.Prices.at(p.id)
-					if !p.stable {
-						at.Low = must(fixed.MulDivFloor(at.Low, fixed.New(9_330), fixed.Bps))
-						at.High = at.Low
-					}
-					x.s.Prices.put(p.id, at)
-				}
-				x.s.lending().Sync()
-				x.s.lending().RefreshRates()
-				found = len(x.s.lending().Unhealthy())
-				return OK
-			})
-		})
-		looked := len(lending.NewFinder(x.s.View().lending()).Candidates())
-		b.ReportMetric(float64(found)/float64(len(ids))*100, "%-found")
-		b.ReportMetric(float64(looked)/float64(len(ids))*100, "%-weighed-next")
-	})
-}
-
-// Setting all marks, as after a restore.
-func BenchmarkScaleMarks(b *testing.B) {
-	atScale(b, func(b *testing.B, s *State, _ []AccountID) {
-		measured(b, func(int) {
-			s.Accounts.rw.Unmark()
-			s.lending().MarkAll()
-		})
-	})
-}
-
 // addAddresses registers the four addresses of an account, as if derived.
 func (s *State) addAddresses(i int) {
 	id := scaleID(i)
