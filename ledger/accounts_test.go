@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"reflect"
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -10,13 +11,14 @@ import (
 // accounts keep nothing of what they are asked. Seen red with a command that goes on
 // as one when it is kept.
 func TestReadersKeepNothing(t *testing.T) {
+	unpacked := func(s *State) int { return reflect.ValueOf(s.Accounts.rw).FieldByName("recent").Len() }
 	s, ids := scaleState(t, 40)
 	s.Accounts.rw.Fold()
 	x := &execution{s: s.View(), verdicts: computed{}}
 	if code := x.guard("preview", func(x *execution) Code {
 		return x.try(func(x *execution) Code {
 			_, code := x.s.lending().Supply(ids[0], "btc", fixed.New(1000))
-			if kept := len(x.s.Accounts.rw.Recent); kept != 1 {
+			if kept := unpacked(x.s); kept != 1 {
 				t.Errorf("a command keeps %d accounts of one", kept)
 			}
 			return code
@@ -25,11 +27,11 @@ func TestReadersKeepNothing(t *testing.T) {
 		t.Fatal(code)
 	}
 	for name, v := range map[string]*State{"kept": x.s, "view": s.View(), "frozen": s.Frozen(), "state": s} {
-		before := len(v.Accounts.rw.Recent)
+		before := unpacked(v)
 		for _, id := range ids {
 			v.Accounts.get(id)
 		}
-		if after := len(v.Accounts.rw.Recent); after != before {
+		if after := unpacked(v); after != before {
 			t.Errorf("%s: reading left %d accounts behind", name, after-before)
 		}
 	}

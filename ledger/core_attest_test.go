@@ -19,7 +19,7 @@ func TestAttestationRefusals(t *testing.T) {
 	sign := func(change func(*Attestation), key ed25519.PrivateKey) *Attestation {
 		a := NewAttestation(key, c.s.Cluster, fresh, KindClock, clock)
 		change(a)
-		a.Sig = Sign(key, core.AttestationDomain, a.Signed())
+		a.Sig = Sign(key, core.AttestationDomain, Marshal([]any{a.Cluster, a.Member, a.Seq, a.Kind, a.Body}))
 		return a
 	}
 	body := func(kind Kind, body any) *Attestation {

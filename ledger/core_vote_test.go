@@ -356,7 +356,10 @@ func TestVoteSyncsAtTheOldParameters(t *testing.T) {
 	c.carried(setting1("usdt.eth", "base", "5000"))
 	c.tick(1_000)
 	after := c.s.Pools.at("usdt.eth")
-	want := before.Accrue(c.s.Time())
+	unchanged := c.s.View()
+	unchanged.Pools.put("usdt.eth", before)
+	unchanged.lending().Sync()
+	want := unchanged.Pools.at("usdt.eth")
 	if after.BorrowIndex != want.BorrowIndex || after.Param.Base != 5000 || !before.BorrowRate.Less(after.BorrowRate) {
 		t.Errorf("index %s, want %s; rate %s after %s", after.BorrowIndex, want.BorrowIndex, after.BorrowRate, before.BorrowRate)
 	}

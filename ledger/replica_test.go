@@ -322,9 +322,20 @@ func allocated() uint64 {
 // Tips, Senders and Pools left out of share.
 func TestViewMarksEveryTable(t *testing.T) {
 	s := new(State)
-	s.Pools.rw.Own, s.Outflows.rw.Own, s.Accounts.rw.Own, s.Accounts.rw.Mine = true, true, true, true
+	s.Pools.put("btc", Pool{})
+	s.Outflows.put(1, Outflow{ID: 1})
+	s.Accounts.put("a", Account{ID: "a"})
+	s.Accounts.rw.Fold()
+	s.Accounts.put("b", Account{ID: "b"})
+	inPlace := func() []bool {
+		flag := func(table any, name string) bool { return reflect.ValueOf(table).FieldByName(name).Bool() }
+		return []bool{flag(s.Pools.rw, "own"), s.Outflows.rw.Own, flag(s.Accounts.rw, "own"), flag(s.Accounts.rw, "mine")}
+	}
+	if slices.Contains(inPlace(), false) {
+		t.Fatalf("tables that were written to are shared: %v", inPlace())
+	}
 	v := s.View()
-	if s.Pools.rw.Own || s.Outflows.rw.Own || s.Accounts.rw.Own || s.Accounts.rw.Mine {
+	if slices.Contains(inPlace(), true) {
 		t.Error("Pools, Outflows or Accounts go on writing in place")
 	}
 	marked := 0

@@ -77,7 +77,7 @@ func (x *Execution) planTests(i int) {
 	k.Tests, k.Tested = nil, nil
 	old := s.Epoch()
 	fresh := func(m core.MemberID) bool { return (*s.Next).Kind == NextReshare && (!old.Has(m) || s.Quarantined(m)) }
-	for _, roster := range TestRosters((*s.Next).Epoch, fresh) {
+	for _, roster := range testRosters((*s.Next).Epoch, fresh) {
 		id := x.planTest(k.generation(*s.Next), (*s.Next).Epoch, roster)
 		k.Tests = append(k.Tests, id)
 		k.Tested = append(k.Tested, TestSeen{Batch: id})
@@ -91,7 +91,7 @@ func (x *Execution) PlanActiveTests() {
 	e := x.State.Epoch()
 	info := x.State.Infos.At(e.Number)
 	for _, g := range info.Keys {
-		for _, roster := range TestRosters(e, x.State.Quarantined) {
+		for _, roster := range testRosters(e, x.State.Quarantined) {
 			info.Tests = append(info.Tests, x.planTest(g, e, roster))
 		}
 	}
@@ -108,9 +108,9 @@ func (x *Execution) planTest(g Generation, e core.Epoch, roster []core.MemberID)
 	return b.ID
 }
 
-// TestRosters are committees of m that together hold every member, none of them
+// testRosters are committees of m that together hold every member, none of them
 // with two that are fresh: whoever is in quarantine signs with m−1 that are not.
-func TestRosters(e core.Epoch, fresh func(core.MemberID) bool) [][]core.MemberID {
+func testRosters(e core.Epoch, fresh func(core.MemberID) bool) [][]core.MemberID {
 	var old, new []core.MemberID
 	for _, m := range e.Members {
 		if fresh(m.ID) {

@@ -35,7 +35,7 @@ func TestNoTwoInQuarantine(t *testing.T) {
 			t.Errorf("%+v: %d committees, want %d", r, len(seen), want)
 		}
 		reached := map[core.MemberID]bool{}
-		for _, roster := range TestRosters(e, func(m core.MemberID) bool { return slices.Contains(a.Fresh, m) }) {
+		for _, roster := range testRosters(e, func(m core.MemberID) bool { return slices.Contains(a.Fresh, m) }) {
 			in := 0
 			for i, m := range roster {
 				reached[m] = true

@@ -55,7 +55,7 @@ type Attestation struct {
 
 const AttestationDomain = "coffer/attestation/1"
 
-func (a Attestation) Signed() []byte {
+func (a Attestation) signed() []byte {
 	return storage.Marshal([]any{a.Cluster, a.Member, a.Seq, a.Kind, a.Body})
 }
 
@@ -65,14 +65,14 @@ func NewAttestation(key ed25519.PrivateKey, cluster Hash, seq uint64, kind Kind,
 		Cluster: cluster, Member: MemberID(key.Public().(ed25519.PublicKey)),
 		Seq: seq, Kind: kind, Body: storage.Marshal(body),
 	}
-	a.Sig = Sign(key, AttestationDomain, a.Signed())
+	a.Sig = Sign(key, AttestationDomain, a.signed())
 	return a
 }
 
 // SignatureCheck is the member's signature, to be judged.
 func (a Attestation) SignatureCheck() SignatureCheck {
 	return SignatureCheck{
-		Scheme: schemeMember, Address: string(a.Member[:]), Message: append([]byte(AttestationDomain), a.Signed()...), Signature: string(a.Sig[:]),
+		Scheme: schemeMember, Address: string(a.Member[:]), Message: append([]byte(AttestationDomain), a.signed()...), Signature: string(a.Sig[:]),
 	}
 }
 

@@ -30,7 +30,7 @@ type Row struct {
 // Row is an epoch's own.
 func (e Epoch) Row() Row { return Row{N: e.N(), F: e.F, M: e.M, FactQuorum: e.FactQuorum} }
 
-func (m Member) WellFormed() bool {
+func (m Member) wellFormed() bool {
 	for _, t := range []struct {
 		text  string
 		least int

@@ -136,16 +136,16 @@ func (c ChainParam) checkChallenge() error {
 	return nil
 }
 
-// MaxPeriod bounds every period among the parameters, in seconds: what a vote
+// maxPeriod bounds every period among the parameters, in seconds: what a vote
 // could make longer for ever would never come. Sums of times stay far from
 // overflow.
-const MaxPeriod = 30 * 86_400
+const maxPeriod = 30 * 86_400
 
 // Validate says which bound the parameters break.
 func (p Params) Validate() error {
 	for _, ms := range []uint64{p.PresenceMillis, p.AttemptMillis, p.FeeMaxAgeMillis} {
-		if ms == 0 || ms > MaxPeriod*1000 {
-			return fmt.Errorf("a period in the parameters is %d ms, but must be between 1 and %d ms", ms, MaxPeriod*1000)
+		if ms == 0 || ms > maxPeriod*1000 {
+			return fmt.Errorf("a period in the parameters is %d ms, but must be between 1 and %d ms", ms, maxPeriod*1000)
 		}
 	}
 	for _, sec := range []uint64{
@@ -153,8 +153,8 @@ func (p Params) Validate() error {
 		p.LiftSeconds, p.SetSeconds, p.LowerSeconds, p.StepSeconds, p.SocialiseSeconds, p.ProposalSeconds,
 		p.AdmitSeconds, p.SeatSeconds, p.ReshareSeconds, p.TrySeconds, p.RollbackSeconds,
 	} {
-		if sec == 0 || sec > MaxPeriod {
-			return fmt.Errorf("a period in the parameters is %d s, but must be between 1 and %d s", sec, MaxPeriod)
+		if sec == 0 || sec > maxPeriod {
+			return fmt.Errorf("a period in the parameters is %d s, but must be between 1 and %d s", sec, maxPeriod)
 		}
 	}
 	switch {

@@ -19,7 +19,7 @@ func TestBlameSecondsBounds(t *testing.T) {
 
 // A round of boosted payouts must take some time: nothing else may be voted.
 func TestBoostSecondsBounds(t *testing.T) {
-	for sec, ok := range map[uint64]bool{0: false, 1: true, MaxPeriod: true, MaxPeriod + 1: false} {
+	for sec, ok := range map[uint64]bool{0: false, 1: true, maxPeriod: true, maxPeriod + 1: false} {
 		p := DefaultParams()
 		p.BoostSeconds = sec
 		if err := p.Validate(); (err == nil) != ok {

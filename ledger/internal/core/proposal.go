@@ -262,7 +262,7 @@ type Seats struct {
 // wellFormedSeats: nothing is filled that the kind does not use.
 func (p Proposal) wellFormedSeats() bool {
 	c := p.Seats
-	if c == nil || c.In != nil && !c.In.WellFormed() {
+	if c == nil || c.In != nil && !c.In.wellFormed() {
 		return false
 	}
 	in, out := c.In != nil, c.Out != MemberID{}

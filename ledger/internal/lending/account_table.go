@@ -21,12 +21,12 @@ import (
 // It also knows what all accounts together hold in each pool, so that I2 and I3
 // are checked after every command without walking anybody.
 type Accounts struct {
-	Book *book // as of the last fold; nil: empty
-	Mine bool  // nobody else sees book: it may be written in place
+	book *book // as of the last fold; nil: empty
+	mine bool  // nobody else sees book: it may be written in place
 
-	Recent []change  // since the last fold, in order of the first touch
+	recent []change  // since the last fold, in order of the first touch
 	held   []*shares // of all accounts, ascending by pool; replaced, never written to
-	Own    bool      // nobody else sees the arrays of recent and held
+	own    bool      // nobody else sees the arrays of recent and held
 	busy   bool      // in the middle of a command: nobody else reads it, so that get may write to recent
 	n      int
 
@@ -35,10 +35,10 @@ type Accounts struct {
 
 // book is what a fold leaves behind: rows, and where the finder looks (risk.go).
 type book struct {
-	Rows  storage.Rows // by accountKey: marks and packed account (appendRow)
-	Risk  storage.Rows // all marks, by riskKey, with nothing behind them
-	Fresh []string     // keys of accounts that wait to be weighed
-	Unset bool         // no mark holds
+	rows  storage.Rows // by accountKey: marks and packed account (appendRow)
+	risk  storage.Rows // all marks, by riskKey, with nothing behind them
+	fresh []string     // keys of accounts that wait to be weighed
+	unset bool         // no mark holds
 
 	pools         []seen // what the marks rely on; replaced, never written to
 	unfinalCounts bool   // likewise
@@ -53,8 +53,8 @@ type book struct {
 func (b *book) copy() *book {
 	c := *b
 	c.room = nil
-	c.Rows, c.Risk = b.Rows.Copy(), b.Risk.Copy()
-	c.Fresh, c.changed = slices.Clip(b.Fresh), slices.Clip(b.changed)
+	c.rows, c.risk = b.rows.Copy(), b.risk.Copy()
+	c.fresh, c.changed = slices.Clip(b.fresh), slices.Clip(b.changed)
 	return &c
 }
 
@@ -85,7 +85,7 @@ const (
 )
 
 // Share is table.share. Copies share the book until one of them folds.
-func (t *Accounts) Share() { t.Mine, t.Own = false, false }
+func (t *Accounts) Share() { t.mine, t.own = false, false }
 
 // Begin makes t the table of one command, which leaves alone what it was: that
 // comes back if the command changes nothing, and end ends it otherwise.
@@ -99,7 +99,7 @@ func (t *Accounts) Begin() (was Accounts) {
 // End makes t the owner again of what it still shares with what it was, which
 // nobody can see any more.
 func (t *Accounts) End(was *Accounts) {
-	t.Mine = t.Mine || was.Mine && t.Book == was.Book
+	t.mine = t.mine || was.mine && t.book == was.book
 	if t.busy = was.busy; !t.busy {
 		t.Written = nil
 	}
@@ -109,8 +109,8 @@ func (t *Accounts) End(was *Accounts) {
 func (t *Accounts) Detach() { t.busy = false }
 
 func (t *Accounts) touched(id core.AccountID) int {
-	for i := range t.Recent {
-		if t.Recent[i].ID == id {
+	for i := range t.recent {
+		if t.recent[i].ID == id {
 			return i
 		}
 	}
@@ -119,32 +119,32 @@ func (t *Accounts) touched(id core.AccountID) int {
 
 func (t *Accounts) Get(id core.AccountID) (accounts.Account, bool) {
 	if i := t.touched(id); i >= 0 {
-		if t.Recent[i].gone {
+		if t.recent[i].gone {
 			return accounts.Account{}, false
 		}
-		return t.Recent[i].Account, true
+		return t.recent[i].Account, true
 	}
-	if t.Book == nil {
+	if t.book == nil {
 		return accounts.Account{}, false
 	}
 	key := accounts.Key(id)
-	row, ok := t.Book.Rows.Get(key)
+	row, ok := t.book.rows.Get(key)
 	if !ok {
 		return accounts.Account{}, false
 	}
 	a := storage.Must(accounts.Unpack(accounts.PackedOf(row)))
 	a.ID = id
-	if t.busy && len(t.Recent) < maxRead {
+	if t.busy && len(t.recent) < maxRead {
 		t.part()
-		t.Recent = append(t.Recent, change{Account: a, same: true, key: key, row: row, positions: a.Positions, unfinal: a.Unfinal})
+		t.recent = append(t.recent, change{Account: a, same: true, key: key, row: row, positions: a.Positions, unfinal: a.Unfinal})
 	}
 	return a, true
 }
 
 // part gives the table arrays of its own.
 func (t *Accounts) part() {
-	if !t.Own {
-		t.Recent, t.held, t.Own = slices.Clone(t.Recent), slices.Clone(t.held), true
+	if !t.own {
+		t.recent, t.held, t.own = slices.Clone(t.recent), slices.Clone(t.held), true
 	}
 }
 
@@ -152,10 +152,10 @@ func (t *Accounts) part() {
 func (t *Accounts) At(id core.AccountID) accounts.Account { a, _ := t.Get(id); return a }
 
 func (t *Accounts) Has(id core.AccountID) bool {
-	if i := t.touched(id); i >= 0 || t.Book == nil {
-		return i >= 0 && !t.Recent[i].gone
+	if i := t.touched(id); i >= 0 || t.book == nil {
+		return i >= 0 && !t.recent[i].gone
 	}
-	_, ok := t.Book.Rows.Get(accounts.Key(id))
+	_, ok := t.book.rows.Get(accounts.Key(id))
 	return ok
 }
 
@@ -183,11 +183,11 @@ func (t *Accounts) change(id core.AccountID, c change) {
 	var old []accounts.Position
 	was := false
 	if i >= 0 {
-		now := &t.Recent[i]
+		now := &t.recent[i]
 		old, was = now.Positions, !now.gone
 		c.key, c.row, c.positions, c.unfinal = now.key, now.row, now.positions, now.unfinal
-	} else if c.key = accounts.Key(id); t.Book != nil {
-		if c.row, was = t.Book.Rows.Get(c.key); was {
+	} else if c.key = accounts.Key(id); t.book != nil {
+		if c.row, was = t.book.rows.Get(c.key); was {
 			before := accounts.UnpackLending(accounts.PackedOf(c.row))
 			c.positions, c.unfinal, old = before.Positions, before.Unfinal, before.Positions
 		}
@@ -201,13 +201,13 @@ func (t *Accounts) change(id core.AccountID, c change) {
 		t.n++
 	}
 	if i >= 0 {
-		t.Recent[i] = c
+		t.recent[i] = c
 		return
 	}
-	if len(t.Recent) == maxRecent {
+	if len(t.recent) == maxRecent {
 		t.Fold()
 	}
-	t.Recent = append(t.Recent, c)
+	t.recent = append(t.recent, c)
 }
 
 // move books the difference of two lists of positions in held.
@@ -256,24 +256,24 @@ func (t *Accounts) holds(pool string) (supply, debt fixed.Wide) {
 // writable is the book, with everything in it, for its owner to write to.
 func (t *Accounts) writable() *book {
 	switch {
-	case t.Book == nil:
-		t.Book = &book{Rows: storage.NewRows(), Risk: storage.NewRows()}
-	case !t.Mine:
-		t.Book = t.Book.copy()
+	case t.book == nil:
+		t.book = &book{rows: storage.NewRows(), risk: storage.NewRows()}
+	case !t.mine:
+		t.book = t.book.copy()
 	}
-	t.Mine = true
+	t.mine = true
 	t.Fold()
-	return t.Book
+	return t.book
 }
 
 // Fold packs what was touched into the book. Nobody writes to the book while
 // something is touched (writable), so a row is what it was at the first touch.
 func (t *Accounts) Fold() {
-	if len(t.Recent) == 0 {
+	if len(t.recent) == 0 {
 		return
 	}
-	recent := t.Recent
-	t.Recent = nil
+	recent := t.recent
+	t.recent = nil
 	if !slices.ContainsFunc(recent, func(c change) bool { return !c.same }) {
 		return
 	}
@@ -289,9 +289,9 @@ func (t *Accounts) Fold() {
 		if c.gone {
 			if c.row != "" {
 				for _, m := range accounts.MarksOf(c.row) {
-					b.Risk.Delete(RiskKey(m, c.key))
+					b.risk.Delete(riskKey(m, c.key))
 				}
-				b.Rows.Delete(c.key)
+				b.rows.Delete(c.key)
 			}
 			continue
 		}
@@ -302,23 +302,23 @@ func (t *Accounts) Fold() {
 		buf := append(b.room[:0], head...)
 		if !accounts.Waits(head) && c.Indebted() && !(c.row != "" && improved(accounts.Account{Positions: c.positions, Unfinal: c.unfinal}, c.Account)) {
 			buf[0] |= accounts.Unmarked
-			b.Fresh = append(b.Fresh, c.key)
+			b.fresh = append(b.fresh, c.key)
 		}
 		b.room = accounts.Pack(buf, c.Account)
-		b.Rows.Set(c.key, b.room)
+		b.rows.Set(c.key, b.room)
 	}
 }
 
 // Unmark says that no mark holds: a SupplyIndex fell.
-func (t *Accounts) Unmark() { t.writable().Unset = true }
+func (t *Accounts) Unmark() { t.writable().unset = true }
 
-// Folded is t, or a copy of it, with nothing outside its book.
-func (t *Accounts) Folded() *Accounts {
-	if len(t.Recent) == 0 {
+// folded is t, or a copy of it, with nothing outside its book.
+func (t *Accounts) folded() *Accounts {
+	if len(t.recent) == 0 {
 		return t
 	}
 	c := *t
-	c.Mine = false
+	c.mine = false
 	c.Fold()
 	return &c
 }
@@ -326,11 +326,11 @@ func (t *Accounts) Folded() *Accounts {
 // All walks in ascending order of ids. The table must not change meanwhile.
 func (t *Accounts) All() iter.Seq2[core.AccountID, accounts.Account] {
 	return func(yield func(core.AccountID, accounts.Account) bool) {
-		f := t.Folded()
-		if f.Book == nil {
+		f := t.folded()
+		if f.book == nil {
 			return
 		}
-		for key, row := range f.Book.Rows.From("") {
+		for key, row := range f.book.rows.From("") {
 			a := storage.Must(accounts.Unpack(accounts.PackedOf(row)))
 			a.ID = accounts.IDOfKey(key)
 			if !yield(a.ID, a) {
@@ -343,11 +343,11 @@ func (t *Accounts) All() iter.Seq2[core.AccountID, accounts.Account] {
 // From walks in ascending order beginning at the first id ≥ the given one.
 func (t *Accounts) From(id core.AccountID) iter.Seq2[core.AccountID, accounts.Account] {
 	return func(yield func(core.AccountID, accounts.Account) bool) {
-		f := t.Folded()
-		if f.Book == nil {
+		f := t.folded()
+		if f.book == nil {
 			return
 		}
-		for key, row := range f.Book.Rows.From(accounts.Key(id)) {
+		for key, row := range f.book.rows.From(accounts.Key(id)) {
 			a := storage.Must(accounts.Unpack(accounts.PackedOf(row)))
 			a.ID = accounts.IDOfKey(key)
 			if !yield(a.ID, a) {
@@ -369,11 +369,11 @@ func (t *Accounts) Keys() []core.AccountID {
 // PackedRows walks the accounts as they stand in a snapshot.
 func (t *Accounts) PackedRows() iter.Seq[storage.PackedRow] {
 	return func(yield func(storage.PackedRow) bool) {
-		f := t.Folded()
-		if f.Book == nil {
+		f := t.folded()
+		if f.book == nil {
 			return
 		}
-		for key, row := range f.Book.Rows.From("") {
+		for key, row := range f.book.rows.From("") {
 			if !yield(storage.PackedRow{Key: []byte(key), Packed: []byte(accounts.PackedOf(row))}) {
 				return
 			}
@@ -413,7 +413,7 @@ type accountLoading struct {
 }
 
 func NewAccountLoading(t *Accounts) *accountLoading {
-	*t = Accounts{Own: true}
+	*t = Accounts{own: true}
 	return &accountLoading{t: t, rows: storage.NewLoader()}
 }
 
@@ -439,7 +439,7 @@ func (l *accountLoading) Add(list []storage.PackedRow) error {
 }
 
 func (l *accountLoading) Done() {
-	l.t.Book, l.t.Mine = &book{Rows: l.rows.Done(), Risk: storage.NewRows(), Unset: true}, true
+	l.t.book, l.t.mine = &book{rows: l.rows.Done(), risk: storage.NewRows(), unset: true}, true
 }
 
 // write is one element of the list of accounts that the current command has written,
@@ -477,29 +477,29 @@ func (s *State) suspense() []proofs.Suspense {
 // Commit computes the state root from the accounts, the pools and the hash of the rest of the state.
 func (s *State) Commit(rest core.Hash) *proofs.Commitment {
 	tree, totals := s.Accounts.root(s.suspense()), s.Liabilities()
-	b, rows := s.Accounts.Book, s.Accounts.Book.Rows
-	b.Rows = rows.Copy() // proofs keep the original, to which nobody writes any more
+	b, rows := s.Accounts.book, s.Accounts.book.rows
+	b.rows = rows.Copy() // proofs keep the original, to which nobody writes any more
 	return &proofs.Commitment{Root: proofs.RootHash(tree, totals, rest), Rows: rows, Tree: b.tree, Accounts: uint64(s.Accounts.n), Totals: totals, Rest: rest}
 }
 
 // Keep remembers the result of commit for proofs, in place of the previous one.
-func (t *Accounts) Keep(r *proofs.Commitment) { t.Book.rooted = r }
+func (t *Accounts) Keep(r *proofs.Commitment) { t.book.rooted = r }
 
 // Under returns what was kept for a state root, or nil if that root is not the newest.
 func (t *Accounts) Under(root core.Hash) *proofs.Commitment {
-	if t.Book == nil || t.Book.rooted == nil || t.Book.rooted.Root != root {
+	if t.book == nil || t.book.rooted == nil || t.book.rooted.Root != root {
 		return nil
 	}
-	return t.Book.rooted
+	return t.book.rooted
 }
 
 // root is the accounts' part of S_i, with the suspense that is owed beside them.
 func (t *Accounts) root(susp []proofs.Suspense) core.Hash {
 	b := t.writable()
 	if b.tree == nil || len(b.changed) >= proofs.Buckets { // then some may not be there
-		b.tree = proofs.WholeTree(&b.Rows, susp)
+		b.tree = proofs.WholeTree(&b.rows, susp)
 	} else if at := proofs.ChangedSuspense(b.changed, b.tree.Suspended, susp); len(at) > 0 {
-		b.tree = proofs.NextTree(&b.Rows, b.tree, at, susp)
+		b.tree = proofs.NextTree(&b.rows, b.tree, at, susp)
 	}
 	b.changed = nil
 	return proofs.AccountsHash(uint64(t.n), b.tree.Top[1])

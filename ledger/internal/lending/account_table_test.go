@@ -111,12 +111,12 @@ func TestAccountsLikeAMap(t *testing.T) {
 			if storage.Must(s1.Add(s2)) != supply || storage.Must(d1.Add(d2)) != debt {
 				r.Fatalf("copy %d: holds %s and %s of supply, accounts %s", i, s1, s2, supply)
 			}
-			if f := c.table.Folded(); f.Book != nil {
-				if err := f.Book.Rows.Check(); err != nil {
+			if f := c.table.folded(); f.book != nil {
+				if err := f.book.rows.Check(); err != nil {
 					r.Fatal(err)
 				}
-				if f.Book.Rows.Count != len(c.model) {
-					r.Fatalf("%d rows counted of %d", f.Book.Rows.Count, len(c.model))
+				if f.book.rows.Count != len(c.model) {
+					r.Fatalf("%d rows counted of %d", f.book.rows.Count, len(c.model))
 				}
 			}
 		}

@@ -41,7 +41,7 @@ func (x *Execution) TakeOver(pool string, loss fixed.Int) {
 		at := a.Position(pool)
 		owes := c.MulDivCeil(part, fixed.Ray, p.BorrowIndex)
 		at.Debt, p.DebtShares, p.Deficit = c.Add(at.Debt, owes), c.Add(p.DebtShares, owes), c.Sub(p.Deficit, part)
-		if code := s.Store(&c, a, at, p.Mend(s.Params.FreezeDeficitBps)); code != core.OK {
+		if code := s.Store(&c, a, at, p.mend(s.Params.FreezeDeficitBps)); code != core.OK {
 			panic(fmt.Sprintf("bond %s takes over %s %s: %s", b.id, part, pool, code))
 		}
 		x.Emit(core.Event{Name: "bond-owes", Account: s.Bonds.At(b.id).Owner, Asset: pool, Amount: part.String()})

@@ -35,9 +35,9 @@ func (p Pool) overDeficit(bps uint64) (claims fixed.Int, over bool) {
 	return claims, fixed.Product(fixed.New(bps), claims).Less(fixed.Product(p.Deficit, fixed.Bps))
 }
 
-// Impair freezes a pool whose Deficit has grown too large. next is the id of the
+// impair freezes a pool whose Deficit has grown too large. next is the id of the
 // next outflow.
-func (p Pool) Impair(bps, next uint64) Pool {
+func (p Pool) impair(bps, next uint64) Pool {
 	if bps == 0 || p.Impaired.Open || p.Deficit.IsZero() {
 		return p
 	}
@@ -48,9 +48,9 @@ func (p Pool) Impair(bps, next uint64) Pool {
 	return p
 }
 
-// Mend ends the limit once a cover or socialise brought the Deficit below the
+// mend ends the limit once a cover or socialise brought the Deficit below the
 // bound. The pool stays frozen: only a vote lifts that.
-func (p Pool) Mend(bps uint64) Pool {
+func (p Pool) mend(bps uint64) Pool {
 	if _, over := p.overDeficit(bps); !over || p.Deficit.IsZero() {
 		p.Impaired.Open = false
 	}
@@ -118,9 +118,9 @@ func Withdrew(a accounts.Account, p Pool, amount fixed.Int) (accounts.Account, e
 	return a.WithHeld(core.Upsert(a.Held, h, func(h accounts.Held) string { return h.Pool })), nil
 }
 
-// Returned takes a refunded withdrawal off what counts against the limit, if it
+// returned takes a refunded withdrawal off what counts against the limit, if it
 // was made under it.
-func (s *State) Returned(o core.Outflow, amount fixed.Int) {
+func (s *State) returned(o core.Outflow, amount fixed.Int) {
 	p := s.Pools.At(o.Asset)
 	if !p.Impaired.Open || o.ID < p.Impaired.First {
 		return

@@ -96,7 +96,7 @@ func TestDeficitLimit(t *testing.T) {
 	w = s.clone()
 	old := o
 	old.ID = 0 // as if it had been withdrawn before the freeze
-	w.state().Returned(old, n("10000000000"))
+	w.state().returned(old, n("10000000000"))
 	if got := mostUnderLimit(t, w, "carol"); got != must(fixed.Sub(limit("40000000000"), n("10000000000"))) {
 		t.Errorf("a refund from before the freeze raised the limit to %s", got)
 	}
@@ -191,20 +191,20 @@ func TestDeficitLimitOfASecondTime(t *testing.T) {
 func TestFreezeOnDeficitBound(t *testing.T) {
 	for deficit, freezes := range map[string]bool{"0": false, "500": false, "501": true} {
 		p := Pool{SupplyShares: n("100000"), SupplyIndex: fixed.Ray, Deficit: n(deficit)}
-		if q := p.Impair(50, 7); q.Frozen != freezes || q.Impaired.Open != freezes || freezes && (q.Impaired.First != 7 || q.Impaired.Claims != n("100000")) {
+		if q := p.impair(50, 7); q.Frozen != freezes || q.Impaired.Open != freezes || freezes && (q.Impaired.First != 7 || q.Impaired.Claims != n("100000")) {
 			t.Errorf("deficit %s: %+v", deficit, q.Impaired)
 		}
-		if q := p.Impair(0, 7); q.Frozen {
+		if q := p.impair(0, 7); q.Frozen {
 			t.Error("frozen with the rule off")
 		}
 	}
-	p := Pool{SupplyShares: n("100000"), SupplyIndex: fixed.Ray, Deficit: n("600")}.Impair(50, 7)
+	p := Pool{SupplyShares: n("100000"), SupplyIndex: fixed.Ray, Deficit: n("600")}.impair(50, 7)
 	p.Deficit = n("501")
-	if !p.Mend(50).Impaired.Open {
+	if !p.mend(50).Impaired.Open {
 		t.Error("mended above the bound")
 	}
 	p.Deficit = n("500")
-	if p.Mend(50).Impaired.Open {
+	if p.mend(50).Impaired.Open {
 		t.Error("not mended at the bound")
 	}
 }

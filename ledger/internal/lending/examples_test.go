@@ -30,7 +30,7 @@ func TestWorkedExamples(t *testing.T) {
 	for u, want := range map[uint64]string{50: "580", 92: "900", 98: "23400"} {
 		p := usdc
 		p.Cash, p.DebtShares = fixed.New((100-u)*1_000_000), fixed.New(u*1_000_000)
-		borrow, _, err := p.Rates()
+		borrow, _, err := p.rates()
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -46,7 +46,7 @@ func TestWorkedExamples(t *testing.T) {
 		SupplyIndex: fixed.Ray, BorrowIndex: fixed.Ray, BorrowRate: must(fixed.MulDivFloor(fixed.Ray, n("5125"), n("100000"))),
 	}
 	year.SupplyRate = must(fixed.MulDivFloor(year.BorrowRate, n("45"), n("100"))) // half lent, less a tenth
-	year = year.Accrue(YearSeconds)
+	year = year.accrue(yearSeconds)
 	near("BorrowIndex after a year", year.BorrowIndex, must(fixed.MulDivFloor(fixed.Ray, n("105259"), n("100000"))))
 	near("SupplyIndex after a year", year.SupplyIndex, must(fixed.MulDivFloor(fixed.Ray, n("102306"), n("100000"))))
 
@@ -55,12 +55,12 @@ func TestWorkedExamples(t *testing.T) {
 		{Pool: "usdt.eth", Decimals: 6, Low: n("100000000"), High: n("100000000"), Debt: n("41000000000")},
 	}
 	for fee, want := range map[uint64]string{0: "0", 200: "82000"} {
-		z, code := Seize(legs, 0, 1, fixed.Max, SeizeRules{Bonus: 11_000, Fee: fee})
+		z, code := seize(legs, 0, 1, fixed.Max, SeizeRules{Bonus: 11_000, Fee: fee})
 		if code != core.OK || z.Repaid != n("20500000000") || z.Seized != n("45100000") || z.Fee != n(want) || z.HF.String()[:4] != "9756" {
 			t.Errorf("fee %d: %+v %s", fee, z, code)
 		}
-		after := With(With(legs, 0, func(l *Leg) { l.Collateral = must(fixed.Sub(l.Collateral, z.Seized)) }), 1, func(l *Leg) { l.Debt = must(fixed.Sub(l.Debt, z.Repaid)) })
-		if h, err := Weigh(after); err != nil || h.HF.String()[:5] != "10712" {
+		after := with(with(legs, 0, func(l *Leg) { l.Collateral = must(fixed.Sub(l.Collateral, z.Seized)) }), 1, func(l *Leg) { l.Debt = must(fixed.Sub(l.Debt, z.Repaid)) })
+		if h, err := weigh(after); err != nil || h.HF.String()[:5] != "10712" {
 			t.Errorf("HF after: %v %v", h.HF, err)
 		}
 	}

@@ -33,7 +33,7 @@ func (s *State) NewestRound(a accounts.Account) (round uint64) {
 // 15 s away.
 func (s *State) graced(a accounts.Account, h Health) bool {
 	limit := s.Params.FirstDipSeconds * 1000
-	if limit == 0 || h.Healthy() || h.HF == nil || !CloseFactorHF.Less(*h.HF) {
+	if limit == 0 || h.Healthy() || h.HF == nil || !closeFactorHF.Less(*h.HF) {
 		return false
 	}
 	d, ok := s.Dips.Get(a.ID)

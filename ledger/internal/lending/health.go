@@ -43,8 +43,8 @@ type Health struct {
 	HF        *fixed.Int // WAD, rounded down, for showing; nil: no debt
 }
 
-// Weigh adds up the legs.
-func Weigh(legs []Leg) (Health, error) {
+// weigh adds up the legs.
+func weigh(legs []Leg) (Health, error) {
 	h, err := SumUp(legs)
 	if err != nil || h.DebtValue.IsZero() {
 		return h, err
@@ -202,7 +202,7 @@ func (s *State) WeighAccount(a accounts.Account, how pricing) (Health, core.Code
 	if code != core.OK {
 		return Health{}, code
 	}
-	h, err := Weigh(legs)
+	h, err := weigh(legs)
 	if err != nil {
 		return Health{}, core.Arith
 	}

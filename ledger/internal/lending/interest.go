@@ -16,19 +16,19 @@ func NewPool(p core.PoolParam, a core.AssetParam, now uint64) Pool {
 	}
 }
 
-// LinearFactor is RAY + ⌊rate·dt/YEAR⌋: supply accrues linearly between
+// linearFactor is RAY + ⌊rate·dt/YEAR⌋: supply accrues linearly between
 // commands, so a supplier is never credited interest on interest that no
 // debtor was charged.
-func LinearFactor(rate fixed.Int, dt uint64) (fixed.Int, error) {
+func linearFactor(rate fixed.Int, dt uint64) (fixed.Int, error) {
 	var c fixed.Calc
 	f := c.Add(fixed.Ray, c.MulDivFloor(rate, fixed.New(dt), Year))
 	return f, c.Err()
 }
 
-// CompoundFactor is the three-term series of e^(rate·dt/YEAR), in RAY: the
+// compoundFactor is the three-term series of e^(rate·dt/YEAR), in RAY: the
 // first term up, the others half up. Its result is Wide because only its
 // product with an index must fit.
-func CompoundFactor(rate fixed.Int, dt uint64) (fixed.Wide, error) {
+func compoundFactor(rate fixed.Int, dt uint64) (fixed.Wide, error) {
 	var c fixed.Calc
 	x := c.MulDivCeil(rate, fixed.New(dt), Year)
 	half, sixth := c.DivFloor(x, fixed.New(2)), c.DivFloor(x, fixed.New(6))
@@ -41,10 +41,10 @@ func CompoundFactor(rate fixed.Int, dt uint64) (fixed.Wide, error) {
 	return f, c.Err()
 }
 
-// Accrue brings the pool to ledger time now (spec: lending §4, Sync). When an
+// accrue brings the pool to ledger time now (spec: lending §4, Sync). When an
 // index or a claim would not fit, the pool is frozen and stays as it is: time
 // cannot be refused.
-func (p Pool) Accrue(now uint64) Pool {
+func (p Pool) accrue(now uint64) Pool {
 	if now <= p.LastSync {
 		return p
 	}
@@ -52,11 +52,11 @@ func (p Pool) Accrue(now uint64) Pool {
 	p.LastSync = now
 
 	var c fixed.Calc
-	grown := c.Int(LinearFactor(p.SupplyRate, dt))
+	grown := c.Int(linearFactor(p.SupplyRate, dt))
 	supplyIndex := c.MulDivFloor(grown, p.SupplyIndex, fixed.Ray)
 	borrowIndex := p.BorrowIndex
 	if !p.DebtShares.IsZero() { // an empty debt leaves its index alone, even at base > 0
-		f := c.Wide(CompoundFactor(p.BorrowRate, dt))
+		f := c.Wide(compoundFactor(p.BorrowRate, dt))
 		borrowIndex = c.Narrow(fixed.WideCeil(f, p.BorrowIndex.Wide(), fixed.Ray.Wide()))
 	}
 	interest := c.MulDivFloor(p.DebtShares, c.Sub(borrowIndex, p.BorrowIndex), fixed.Ray)
@@ -87,20 +87,20 @@ func (s *State) Sync() {
 	}
 	for _, id := range s.Pools.Keys() {
 		if p := s.Pools.At(id); p.LastSync < now {
-			s.Pools.Put(id, p.Accrue(now))
+			s.Pools.Put(id, p.accrue(now))
 		}
 	}
 }
 
-// YearSeconds is the year of all rates.
-const YearSeconds = 31_536_000
+// yearSeconds is the year of all rates.
+const yearSeconds = 31_536_000
 
-var Year = fixed.New(YearSeconds)
+var Year = fixed.New(yearSeconds)
 
 var RayPerBps = storage.Must(fixed.DivFloor(fixed.Ray, fixed.Bps)) // without remainder
 
-// Utilisation is what share of the liquidity is lent out, in RAY.
-func (p *Pool) Utilisation() (fixed.Int, error) {
+// utilisation is what share of the liquidity is lent out, in RAY.
+func (p *Pool) utilisation() (fixed.Int, error) {
 	var c fixed.Calc
 	debt := c.MulDivCeil(p.DebtShares, p.BorrowIndex, fixed.Ray)
 	if debt.IsZero() {
@@ -110,10 +110,10 @@ func (p *Pool) Utilisation() (fixed.Int, error) {
 	return u, c.Err()
 }
 
-// Rates returns the yearly borrow and supply rate that follow from the book
+// rates returns the yearly borrow and supply rate that follow from the book
 // (spec: lending §4). Deficit lowers only what suppliers get.
-func (p *Pool) Rates() (borrow, supply fixed.Int, err error) {
-	u, err := p.Utilisation()
+func (p *Pool) rates() (borrow, supply fixed.Int, err error) {
+	u, err := p.utilisation()
 	if err != nil {
 		return fixed.Int{}, fixed.Int{}, err
 	}
@@ -153,9 +153,9 @@ func (s *State) RefreshRates() (code core.Code) {
 		was := t.list[i].pool
 		p := *was
 		if !p.Missing.IsZero() || !p.Deficit.IsZero() {
-			p = p.SettleMissing().Impair(bps, *s.NextOutflow)
+			p = p.SettleMissing().impair(bps, *s.NextOutflow)
 		}
-		borrow, supply, err := p.Rates()
+		borrow, supply, err := p.rates()
 		if err == nil {
 			p.BorrowRate, p.SupplyRate = borrow, supply
 		} else {
@@ -171,13 +171,13 @@ func (s *State) RefreshRates() (code core.Code) {
 	return code
 }
 
-// YearlyYield turns a rate that compounds every interval seconds into what a
+// yearlyYield turns a rate that compounds every interval seconds into what a
 // year yields. For showing only: it rounds half up throughout.
-func YearlyYield(rate fixed.Int, interval uint64) (fixed.Int, error) {
+func yearlyYield(rate fixed.Int, interval uint64) (fixed.Int, error) {
 	var c fixed.Calc
 	x := c.Add(fixed.Ray, c.MulDivHalfUp(rate, fixed.New(interval), Year))
 	y := fixed.Ray
-	for n := YearSeconds / interval; n > 0 && c.Err() == nil; n /= 2 {
+	for n := yearSeconds / interval; n > 0 && c.Err() == nil; n /= 2 {
 		if n%2 == 1 {
 			y = c.RayMul(y, x)
 		}

@@ -313,17 +313,17 @@ func (st *step) seizureLaw(before, after *fixture) error {
 	if before.Version >= 3 && st.l.Repaid.IsZero() {
 		return fmt.Errorf("I16: seized %s for nothing", st.l.Seized)
 	}
-	coll, debt := st.l.Legs[st.l.Coll], st.l.Legs[st.l.Debt]
+	coll, debt := st.l.legs[st.l.coll], st.l.legs[st.l.debt]
 	if st.l.MaxDebt.Less(st.l.Repaid) || debt.Debt.Less(st.l.Repaid) || coll.Collateral.Less(st.l.Seized) {
 		return fmt.Errorf("I16: repaid %s of %s, seized %s of %s", st.l.Repaid, st.l.MaxDebt, st.l.Seized, coll.Collateral)
 	}
 	var c fixed.Calc
 	left, rest := c.Int(debt.DebtValue(c.Sub(debt.Debt, st.l.Repaid))), c.Int(coll.CollValue(c.Sub(coll.Collateral, st.l.Seized)))
 	cleared := st.l.Repaid == debt.Debt || st.l.Seized == coll.Collateral
-	if !cleared && (left.Less(MinLeftover) || rest.Less(MinLeftover)) {
+	if !cleared && (left.Less(minLeftover) || rest.Less(minLeftover)) {
 		return fmt.Errorf("I17: leftovers %s and %s", left, rest)
 	}
-	if covered := before.state().OnTheWay(st.borrower, st.pool); h.HF != nil && CloseFactorHF.Less(*h.HF) && !c.Int(debt.DebtValue(covered.Min(debt.Debt))).Less(MinLeftover) &&
+	if covered := before.state().OnTheWay(st.borrower, st.pool); h.HF != nil && closeFactorHF.Less(*h.HF) && !c.Int(debt.DebtValue(covered.Min(debt.Debt))).Less(minLeftover) &&
 		c.Sub(debt.Debt, st.l.Repaid).Less(covered.Min(debt.Debt)) {
 		return fmt.Errorf("repay grace: repaid %s of %s, %s of it is on its way", st.l.Repaid, debt.Debt, covered)
 	}
@@ -331,10 +331,10 @@ func (st *step) seizureLaw(before, after *fixture) error {
 	big := fixed.New(10_000) // base units, and units of value: 10⁴ wei are worth none
 	repaidWorth := c.Int(debt.DebtValue(st.l.Repaid))
 	if code == core.OK && after18.HF != nil && after18.HF.Less(*h.HF) && !st.l.Repaid.Less(big) && !st.l.Seized.Less(big) && !repaidWorth.Less(big) &&
-		!h.Below(fixed.New(coll.LT*st.l.Rules.Bonus)) {
+		!h.below(fixed.New(coll.LT*st.l.rules.Bonus)) {
 		return fmt.Errorf("I18: HF from %s to %s by %s for %s, debt worth %s", h.HF, after18.HF, st.l.Seized, st.l.Repaid, h.DebtValue)
 	}
-	if before.Params.NotClosing && h.Below(fixed.New(coll.LT*st.l.Rules.Bonus)) && !cleared {
+	if before.Params.NotClosing && h.below(fixed.New(coll.LT*st.l.rules.Bonus)) && !cleared {
 		return fmt.Errorf("I18: no leg was cleared")
 	}
 	// Exact; but where all collateral is seized, the formula of §8.2 rounds its worth
@@ -344,8 +344,8 @@ func (st *step) seizureLaw(before, after *fixture) error {
 		repaid = c.Add(repaid, fixed.New(1))
 	}
 	worth := fixed.Product(c.Int(coll.CollValue(st.l.Seized)), fixed.Bps)
-	paid := fixed.Product(c.Int(debt.DebtValue(repaid)), fixed.New(st.l.Rules.Bonus))
-	part := c.Sub(st.l.Seized, c.MulDivFloor(st.l.Seized, fixed.Bps, fixed.New(st.l.Rules.Bonus)))
+	paid := fixed.Product(c.Int(debt.DebtValue(repaid)), fixed.New(st.l.rules.Bonus))
+	part := c.Sub(st.l.Seized, c.MulDivFloor(st.l.Seized, fixed.Bps, fixed.New(st.l.rules.Bonus)))
 	if c.Err() != nil || paid.Less(worth) || part.Less(st.l.Fee) {
 		return fmt.Errorf("I19: seized %s for %s, fee %s of %s: %v", worth, paid, st.l.Fee, part, c.Err())
 	}
@@ -454,7 +454,7 @@ func TestSyncInParts(t *testing.T) {
 		p.BorrowRate = must(fixed.MulDivFloor(fixed.Ray, fixed.New(rapid.Uint64Range(0, 30_000).Draw(r, "bps")), fixed.Bps))
 		p.SupplyRate = must(fixed.MulDivFloor(p.BorrowRate, fixed.New(1), fixed.New(2)))
 		a, b := rapid.Uint64Range(0, 86_400).Draw(r, "a"), rapid.Uint64Range(0, 86_400).Draw(r, "b")
-		parts, once := p.Accrue(a).Accrue(a+b), p.Accrue(a+b)
+		parts, once := p.accrue(a).accrue(a+b), p.accrue(a+b)
 		x := must(fixed.MulDivCeil(p.BorrowRate, fixed.New(a+b), Year))
 		gap := must(fixed.Add(must(fixed.MulDivCeil(x, x, must(fixed.Mul(fixed.Ray, fixed.New(2))))), fixed.New(3)))
 		for name, v := range map[string][2]fixed.Int{"BorrowIndex": {parts.BorrowIndex, once.BorrowIndex}, "SupplyIndex": {parts.SupplyIndex, once.SupplyIndex}} {

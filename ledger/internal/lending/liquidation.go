@@ -11,9 +11,9 @@ import (
 // closed whole for the same reason.
 var (
 	closeFactor   = fixed.New(5_000)                   // bps of the total debt value
-	CloseFactorHF = fixed.New(950_000_000_000_000_000) // WAD; at or below it all may be closed
-	CloseFully    = fixed.New(2_000 * 100_000_000)     // USD · 10⁸
-	MinLeftover   = fixed.New(1_000 * 100_000_000)     // USD · 10⁸
+	closeFactorHF = fixed.New(950_000_000_000_000_000) // WAD; at or below it all may be closed
+	closeFully    = fixed.New(2_000 * 100_000_000)     // USD · 10⁸
+	minLeftover   = fixed.New(1_000 * 100_000_000)     // USD · 10⁸
 )
 
 // seizure is what one liquidation repays and takes, in base units.
@@ -37,23 +37,23 @@ type SeizeRules struct {
 	Closing bool      `json:"notClosing,omitzero"` // NOT_CLOSING
 }
 
-// Seize computes a liquidation of the debt leg against the collateral leg of
+// seize computes a liquidation of the debt leg against the collateral leg of
 // one account (spec: lending §8.2): HEALTHY, NO_COLLATERAL, NO_DEBT, GRACE, DUST,
 // NOT_CLOSING. Limits of the policy layer never make a liquidation impossible
 // that they only mean to make smaller: where their amount would leave dust, they
 // do not bind.
-func Seize(legs []Leg, coll, debt int, requested fixed.Int, rules SeizeRules) (seizure, core.Code) {
+func seize(legs []Leg, coll, debt int, requested fixed.Int, rules SeizeRules) (seizure, core.Code) {
 	if rules.Target.IsZero() {
 		return seizeUpTo(legs, coll, debt, requested, rules)
 	}
-	h, err := Weigh(legs)
+	h, err := weigh(legs)
 	if err != nil {
 		return seizure{}, core.Arith
 	}
 	limited := requested
 	if coll >= 0 && debt >= 0 && !legs[debt].Debt.IsZero() {
 		var c fixed.Calc
-		value, ok, err := TargetRepay(h.DebtValue, h.SumLT, legs[coll].LT, rules.Bonus, rules.Target)
+		value, ok, err := targetRepay(h.DebtValue, h.SumLT, legs[coll].LT, rules.Bonus, rules.Target)
 		if err != nil {
 			return seizure{}, core.Arith
 		}
@@ -72,7 +72,7 @@ func Seize(legs []Leg, coll, debt int, requested fixed.Int, rules SeizeRules) (s
 }
 
 func seizeUpTo(legs []Leg, coll, debt int, requested fixed.Int, rules SeizeRules) (seizure, core.Code) {
-	h, err := Weigh(legs)
+	h, err := weigh(legs)
 	if err != nil {
 		return seizure{}, core.Arith
 	}
@@ -94,7 +94,7 @@ func seizeUpTo(legs []Leg, coll, debt int, requested fixed.Int, rules SeizeRules
 	bonus := fixed.New(rules.Bonus)
 
 	r := seizure{CloseFactor: core.BpsScale, MaxDebt: db, HF: *h.HF}
-	if !cv.Less(CloseFully) && !dv.Less(CloseFully) && CloseFactorHF.Less(*h.HF) {
+	if !cv.Less(closeFully) && !dv.Less(closeFully) && closeFactorHF.Less(*h.HF) {
 		r.CloseFactor, _ = closeFactor.Uint64()
 		if limit := c.MulDivFloor(h.DebtValue, closeFactor, fixed.Bps); limit.Less(dv) {
 			r.MaxDebt = c.MulDivFloor(limit, du, dp)
@@ -123,10 +123,10 @@ func seizeUpTo(legs []Leg, coll, debt int, requested fixed.Int, rules SeizeRules
 	if r.Repaid != db && r.Seized != cb {
 		left := c.Int(deb.DebtValue(c.Sub(db, r.Repaid)))
 		rest := c.Int(col.CollValue(c.Sub(cb, r.Seized)))
-		if left.Less(MinLeftover) || rest.Less(MinLeftover) {
+		if left.Less(minLeftover) || rest.Less(minLeftover) {
 			return r, core.Dust // with what it would have been
 		}
-		if rules.Closing && h.Below(fixed.New(col.LT*rules.Bonus)) {
+		if rules.Closing && h.below(fixed.New(col.LT*rules.Bonus)) {
 			return seizure{}, core.NotClosing
 		}
 	}
@@ -141,12 +141,12 @@ func seizeUpTo(legs []Leg, coll, debt int, requested fixed.Int, rules SeizeRules
 // the protected rest would be dust, or a small coin on its way would stop a
 // liquidation whole.
 func (r SeizeRules) protects(value, hf fixed.Int) bool {
-	return !r.Covered.IsZero() && !value.Less(MinLeftover) && !hf.Less(CloseFactorHF)
+	return !r.Covered.IsZero() && !value.Less(minLeftover) && !hf.Less(closeFactorHF)
 }
 
-// Below reports HF < ratio/10⁸, exactly: Σ v·LT·10⁴ < D·ratio. With lt·bonus, the
+// below reports HF < ratio/10⁸, exactly: Σ v·LT·10⁴ < D·ratio. With lt·bonus, the
 // region where a partial liquidation lowers HF. Beyond 512 bits it says so.
-func (h Health) Below(ratio fixed.Int) bool {
+func (h Health) below(ratio fixed.Int) bool {
 	has, err := h.SumLT.Mul(fixed.Bps.Wide())
 	if err != nil {
 		return false
@@ -154,12 +154,12 @@ func (h Health) Below(ratio fixed.Int) bool {
 	return has.Less(fixed.Product(h.DebtValue, ratio))
 }
 
-// TargetRepay is the least debt value to repay so that HF reaches target (WAD)
+// targetRepay is the least debt value to repay so that HF reaches target (WAD)
 // when one collateral is seized for it; 0 if it is there already, at most all
 // of the debt. ok is false where seizing lowers HF faster than repaying raises
 // it (spec: lending §8.4, Target HF). It advises liquidators; nothing enforces it
 // unless Params.TargetHF is set.
-func TargetRepay(debtValue fixed.Int, sumLT fixed.Wide, ltBps, bonusBps uint64, target fixed.Int) (value fixed.Int, ok bool, err error) {
+func targetRepay(debtValue fixed.Int, sumLT fixed.Wide, ltBps, bonusBps uint64, target fixed.Int) (value fixed.Int, ok bool, err error) {
 	var c fixed.Calc
 	scale := c.Mul(fixed.Bps, fixed.Bps)
 	has := c.Wide(sumLT.Mul(fixed.Product(fixed.Bps, fixed.Wad)))
@@ -185,9 +185,9 @@ type Liquidation struct {
 	SharesToActor   fixed.Int // SupplyShares to the liquidator; the rest is the treasury's
 	BadDebt         []BadDebt // ascending by pool
 
-	Rules      SeizeRules
-	Legs       []Leg // of the borrower before, as weighed
-	Coll, Debt int   // their indices
+	rules      SeizeRules
+	legs       []Leg // of the borrower before, as weighed
+	coll, debt int   // their indices
 
 	WriteOffOnly bool // nothing was repaid or seized, and only BadDebt is filled
 }
@@ -238,12 +238,12 @@ func (s *State) Liquidate(actor, borrower core.AccountID, debtPool, collPool str
 			debt = i
 		}
 	}
-	l.Legs, l.Coll, l.Debt = legs, coll, debt
-	l.Rules = SeizeRules{
+	l.legs, l.coll, l.debt = legs, coll, debt
+	l.rules = SeizeRules{
 		Bonus: cp.Param.Bonus, Fee: cp.Param.LiqFee, Target: s.Params.TargetHF, Closing: s.Params.NotClosing,
 		Covered: s.OnTheWay(borrower, debtPool),
 	}
-	l.seizure, code = Seize(legs, coll, debt, amount, l.Rules)
+	l.seizure, code = seize(legs, coll, debt, amount, l.rules)
 	if s.Version >= 3 && (code == core.NoCollateral || code == core.OK && l.Repaid.IsZero()) {
 		return s.writeOffAlone(borrower, debtPool)
 	}
@@ -444,7 +444,7 @@ func (s *State) CoverDeficit(id core.AccountID, pool string, amount fixed.Int) (
 	at.Supply = c.Sub(at.Supply, burn)
 	p.SupplyShares = c.Sub(p.SupplyShares, burn)
 	p.Deficit = c.Sub(p.Deficit, covered)
-	return covered, s.Store(&c, a, at, p.Mend(s.Params.FreezeDeficitBps))
+	return covered, s.Store(&c, a, at, p.mend(s.Params.FreezeDeficitBps))
 }
 
 // Socialise spreads a pool's Deficit over all who hold claims in it: the one

@@ -80,7 +80,7 @@ type Seizure struct {
 func (l Liquidation) Record(before, after *State, actor, borrower core.AccountID, debtPool, collPool string, amount fixed.Int) (LiquidationRecord, core.Code) {
 	r := LiquidationRecord{
 		ID: before.Height + 1, Millis: before.Millis, Liquidator: actor, Borrower: borrower,
-		DebtPool: debtPool, CollPool: collPool, Requested: amount, Rules: l.Rules,
+		DebtPool: debtPool, CollPool: collPool, Requested: amount, Rules: l.rules,
 		DebtIndex: before.Pools.At(debtPool).SupplyIndex, CollIndex: before.Pools.At(collPool).SupplyIndex,
 		BadDebt: l.BadDebt, HFBefore: l.HF, Seizure: l.claims(),
 	}
@@ -88,9 +88,9 @@ func (l Liquidation) Record(before, after *State, actor, borrower core.AccountID
 	for i, at := range a.Positions {
 		p, price := before.Pools.At(at.Pool), before.Prices.At(at.Pool)
 		r.Legs = append(r.Legs, LegRecord{
-			Pool: at.Pool, Decimals: p.Decimals, Low: l.Legs[i].Low, High: l.Legs[i].High, Round: price.Round, Closed: price.Millis,
+			Pool: at.Pool, Decimals: p.Decimals, Low: l.legs[i].Low, High: l.legs[i].High, Round: price.Round, Closed: price.Millis,
 			SupplyIndex: p.SupplyIndex, BorrowIndex: p.BorrowIndex,
-			Supply: at.Supply, Collateral: before.Collateral(a, at), Debt: at.Debt, LT: l.Legs[i].LT, LTV: l.Legs[i].LTV,
+			Supply: at.Supply, Collateral: before.Collateral(a, at), Debt: at.Debt, LT: l.legs[i].LT, LTV: l.legs[i].LTV,
 		})
 	}
 	h, code := after.WeighAccount(after.Accounts.At(borrower), Generous)
@@ -151,7 +151,7 @@ func ExplainLiquidation(r LiquidationRecord) (Seizure, error) {
 	if c.Err() != nil {
 		return Seizure{}, fmt.Errorf("%w: balances: %w", ErrExplained, c.Err())
 	}
-	z, code := Seize(legs, coll, debt, r.Requested, r.Rules)
+	z, code := seize(legs, coll, debt, r.Requested, r.Rules)
 	if code != core.OK {
 		return Seizure{}, fmt.Errorf("%w: the liquidation would have been rejected with %s", ErrExplained, code)
 	}
@@ -192,7 +192,7 @@ func (r LiquidationRecord) after(legs []Leg, coll, debt int, z Seizure) (*fixed.
 	for _, b := range r.BadDebt {
 		lost[b.Pool] = b
 	}
-	backed, err := RecordedBacking(legs, r.BadDebt)
+	backed, err := recordedBacking(legs, r.BadDebt)
 	for i, g := range left {
 		bad, ok := lost[g.Pool]
 		if !ok {
@@ -207,7 +207,7 @@ func (r LiquidationRecord) after(legs []Leg, coll, debt int, z Seizure) (*fixed.
 		}
 		legs[i].Debt = c.MulDivCeil(c.Sub(g.Debt, shares), g.BorrowIndex, fixed.Ray)
 	}
-	h, err := Weigh(legs)
+	h, err := weigh(legs)
 	if err != nil || c.Err() != nil {
 		return nil, errors.Join(err, c.Err())
 	}

@@ -40,7 +40,7 @@ func TestLiquidationRefusals(t *testing.T) {
 	p.Suspect, p.SusLow, p.SusHigh = s.Millis, p.Low, p.High
 	s.Prices.Put("btc", p)
 	w = s.clone()
-	w.Millis += SuspectMaxMillis - 1
+	w.Millis += suspectMaxMillis - 1
 	want(t, w.clone(), core.PriceSuspect, liquidates("bob", "alice", "usdt.eth", "btc"))
 	w.Millis++ // no round closed meanwhile: a crash blocks nobody longer (spec: lending §12.4)
 	want(t, w, core.OK, liquidates("bob", "alice", "usdt.eth", "btc"))
@@ -120,7 +120,7 @@ func TestDustOnTheWayProtectsNothing(t *testing.T) {
 		{Pool: "btc", Decimals: 8, Low: n("5000000000000"), High: n("5000000000000"), Collateral: n("3700000"), LT: 8000},
 		{Pool: "usdt.eth", Decimals: 6, Low: n("100000000"), High: n("100000000"), Debt: n("1500000000")},
 	}
-	r, code := Seize(legs, 0, 1, fixed.Max, SeizeRules{Bonus: 11_000, Fee: 1_000, Covered: n("500000000")})
+	r, code := seize(legs, 0, 1, fixed.Max, SeizeRules{Bonus: 11_000, Fee: 1_000, Covered: n("500000000")})
 	if code != core.OK || r.Repaid != n("1500000000") {
 		t.Errorf("repaid %s, %s", r.Repaid, code)
 	}

@@ -144,7 +144,7 @@ func (s *State) Suspend(id core.AccountID, asset string, amount fixed.Int, reaso
 // left is in suspense.
 func (s *State) Repay(id core.AccountID, pool string, amount fixed.Int) (left fixed.Int, reason string, code core.Code) {
 	s.Sync()
-	_, paid, code := s.PayDebt(id, pool, amount)
+	_, paid, code := s.payDebt(id, pool, amount)
 	if code != core.OK {
 		return left, "", code
 	}
@@ -163,8 +163,8 @@ func (s *State) Repay(id core.AccountID, pool string, amount fixed.Int) (left fi
 	return left, reason, code
 }
 
-// PayDebt burns DebtShares for at most amount, which becomes cash.
-func (s *State) PayDebt(id core.AccountID, pool string, amount fixed.Int) (burnt, paid fixed.Int, code core.Code) {
+// payDebt burns DebtShares for at most amount, which becomes cash.
+func (s *State) payDebt(id core.AccountID, pool string, amount fixed.Int) (burnt, paid fixed.Int, code core.Code) {
 	a, p, code := s.Book(id, pool)
 	if code != core.OK {
 		return fixed.Int{}, fixed.Int{}, code
@@ -182,8 +182,8 @@ func (s *State) PayDebt(id core.AccountID, pool string, amount fixed.Int) (burnt
 	return burnt, paid, s.Store(&c, a, at, p)
 }
 
-// Claim takes the whole suspense entry of an account out (spec: lending §6.3).
-func (s *State) Claim(id core.AccountID, asset string) (amount fixed.Int, code core.Code) {
+// claim takes the whole suspense entry of an account out (spec: lending §6.3).
+func (s *State) claim(id core.AccountID, asset string) (amount fixed.Int, code core.Code) {
 	return s.ClaimUpTo(id, asset, fixed.Max)
 }
 
@@ -412,7 +412,7 @@ func (s *State) RepayFromSupply(id core.AccountID, pool string, amount fixed.Int
 	if code := s.Store(&c, a, at, p); code != core.OK {
 		return paid, code
 	}
-	if _, _, code := s.PayDebt(id, pool, paid); code != core.OK {
+	if _, _, code := s.payDebt(id, pool, paid); code != core.OK {
 		return paid, code
 	}
 	p = s.Pools.At(pool)
@@ -452,7 +452,7 @@ type refunded struct {
 // (spec: lending §11.4). A borrower owes no interest for money he never had, as
 // far as the treasury can bear it.
 func (s *State) OutflowFail(o core.Outflow) core.Code {
-	_, code := s.Refund(o, fixed.Int{}, true)
+	_, code := s.refund(o, fixed.Int{}, true)
 	return code
 }
 
@@ -460,14 +460,14 @@ func (s *State) OutflowFail(o core.Outflow) core.Code {
 // account's: its destination, its gates, its own cancel. The account bears
 // spent, and no interest is waived.
 func (s *State) OutflowRevert(o core.Outflow, spent fixed.Int) core.Code {
-	_, code := s.Refund(o, spent, false)
+	_, code := s.refund(o, spent, false)
 	return code
 }
 
-// Refund undoes what the acceptance of o did, less spent, which is booked like
+// refund undoes what the acceptance of o did, less spent, which is booked like
 // the fee of a paid outflow: the native cost came from the gas float, so the
 // pool gains it as TreasuryShares (spec: outflows §7).
-func (s *State) Refund(o core.Outflow, spent fixed.Int, waive bool) (r refunded, code core.Code) {
+func (s *State) refund(o core.Outflow, spent fixed.Int, waive bool) (r refunded, code core.Code) {
 	if o.State == core.Paid || o.State == core.Refunded {
 		return r, core.UnknownOutflow
 	}
@@ -490,7 +490,7 @@ func (s *State) Refund(o core.Outflow, spent fixed.Int, waive bool) (r refunded,
 		return r, s.Suspend(o.Account, o.Asset, back, "REFUND")
 	case core.OutflowWithdraw:
 		if r.Minted, code = s.Mint(o.Account, o.Asset, back); code == core.OK {
-			s.Returned(o, back)
+			s.returned(o, back)
 		}
 		return r, code
 	case core.OutflowBorrow:
@@ -499,7 +499,7 @@ func (s *State) Refund(o core.Outflow, spent fixed.Int, waive bool) (r refunded,
 				return r, code
 			}
 		}
-		burnt, paid, code := s.PayDebt(o.Account, o.Asset, back)
+		burnt, paid, code := s.payDebt(o.Account, o.Asset, back)
 		if code != core.OK {
 			return r, code
 		}

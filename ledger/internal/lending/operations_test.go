@@ -158,14 +158,14 @@ func TestSuspenseAndClaim(t *testing.T) {
 		}
 		return code
 	})
-	want(t, s, core.InsufficientBalance, func(s *fixture) core.Code { _, code := s.state().Claim("bob", "btc"); return code })
+	want(t, s, core.InsufficientBalance, func(s *fixture) core.Code { _, code := s.state().claim("bob", "btc"); return code })
 	var o core.Outflow
 	want(t, s, core.OK, func(s *fixture) core.Code {
-		amount, code := s.state().Claim("alice", "btc")
+		amount, code := s.state().claim("alice", "btc")
 		o = open(s, core.Outflow{Kind: core.OutflowRefund, Account: "alice", Asset: "btc", Gross: amount})
 		return code
 	})
-	want(t, s, core.InsufficientBalance, func(s *fixture) core.Code { _, code := s.state().Claim("alice", "btc"); return code })
+	want(t, s, core.InsufficientBalance, func(s *fixture) core.Code { _, code := s.state().claim("alice", "btc"); return code })
 	want(t, s, core.OK, func(s *fixture) core.Code {
 		code := s.state().OutflowFail(o)
 		o.State = core.Refunded
@@ -254,7 +254,7 @@ func TestAccrualFreezesOnOverflow(t *testing.T) {
 	s := lendingState(t)
 	p := s.Pools.At("btc")
 	p.SupplyIndex, p.SupplyRate = fixed.Max, fixed.Ray
-	q := p.Accrue(p.LastSync + 1)
+	q := p.accrue(p.LastSync + 1)
 	if !q.Frozen || q.SupplyIndex != fixed.Max || q.LastSync != p.LastSync+1 {
 		t.Errorf("pool %+v", q)
 	}

@@ -9,7 +9,7 @@ import (
 
 const (
 	suspectMinMillis = 60_000
-	SuspectMaxMillis = 600_000
+	suspectMaxMillis = 600_000
 	suspectCalmBps   = 100
 )
 
@@ -22,13 +22,13 @@ const (
 // would end the suspicion that its own first step raised.
 func (s *State) Suspect(old, n core.Price) core.Price {
 	bps := s.Params.DeviationBps
-	jumped := Deviates(old.Low, n.Low, bps) || Deviates(old.High, n.High, bps)
+	jumped := deviates(old.Low, n.Low, bps) || deviates(old.High, n.High, bps)
 	switch {
 	case old.Suspect == 0 && !jumped:
 		return n
 	case old.Suspect == 0:
 		n.Suspect, n.SusLow, n.SusHigh = s.Millis, old.Low, old.High
-	case s.Millis-old.Suspect >= SuspectMaxMillis:
+	case s.Millis-old.Suspect >= suspectMaxMillis:
 		return n
 	default:
 		n.Suspect, n.SusLow, n.SusHigh = old.Suspect, old.SusLow, old.SusHigh
@@ -37,7 +37,7 @@ func (s *State) Suspect(old, n core.Price) core.Price {
 		n.JumpMillis, n.JumpLow, n.JumpHigh = s.Millis, n.Low, n.High
 		return n
 	}
-	calm := !Deviates(old.JumpLow, n.Low, suspectCalmBps) && !Deviates(old.JumpHigh, n.High, suspectCalmBps)
+	calm := !deviates(old.JumpLow, n.Low, suspectCalmBps) && !deviates(old.JumpHigh, n.High, suspectCalmBps)
 	if calm && s.Millis-old.JumpMillis >= suspectMinMillis {
 		return core.Price{Low: n.Low, High: n.High, Millis: n.Millis, Round: n.Round}
 	}
@@ -48,11 +48,11 @@ func (s *State) Suspect(old, n core.Price) core.Price {
 // Suspected reports whether p is suspect now: no round need close for the ten
 // minutes to pass.
 func (s *State) Suspected(p core.Price) bool {
-	return p.Suspect != 0 && s.Millis-p.Suspect < SuspectMaxMillis
+	return p.Suspect != 0 && s.Millis-p.Suspect < suspectMaxMillis
 }
 
-// Deviates reports |b − a|·10⁴ > bps·a. Overflow counts as a deviation.
-func Deviates(a, b fixed.Int, bps uint64) bool {
+// deviates reports |b − a|·10⁴ > bps·a. Overflow counts as a deviation.
+func deviates(a, b fixed.Int, bps uint64) bool {
 	far, near := a, b
 	if far.Less(near) {
 		far, near = near, far

@@ -17,7 +17,7 @@ import (
 // bytes of pool, and an operation writes two or three times.
 type Pools struct {
 	list []poolRow // ascending by id
-	Own  bool      // nobody else sees the array of list
+	own  bool      // nobody else sees the array of list
 	bps  uint64    // at which rows were rated
 }
 
@@ -73,17 +73,17 @@ func (t *Pools) Put(id string, p Pool) {
 
 // part gives the table a list of its own, with pools that others see.
 func (t *Pools) part() {
-	if t.Own {
+	if t.own {
 		return
 	}
-	t.list, t.Own = slices.Clone(t.list), true
+	t.list, t.own = slices.Clone(t.list), true
 	for i := range t.list {
 		t.list[i].mine = false
 	}
 }
 
 // Share is table.share.
-func (t *Pools) Share() { t.Own = false }
+func (t *Pools) Share() { t.own = false }
 
 // Rows walks in ascending order of ids. The pools are only to be read.
 func (t *Pools) Rows() iter.Seq2[string, *Pool] {
@@ -132,7 +132,7 @@ func (t *Pools) UnmarshalCBOR(b []byte) error {
 	if err != nil {
 		return err
 	}
-	*t = Pools{Own: true}
+	*t = Pools{own: true}
 	for range n {
 		var r storage.Row[string, *Pool]
 		if b, err = storage.DecMode.UnmarshalFirst(b, &r); err != nil {

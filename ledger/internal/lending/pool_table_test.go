@@ -84,7 +84,7 @@ func TestRatesFollowEachWrite(t *testing.T) {
 			t.Fatal(code)
 		}
 		p = s.Pools.At("btc")
-		if borrow, supply, err := p.Rates(); err != nil || p.BorrowRate != borrow || p.SupplyRate != supply {
+		if borrow, supply, err := p.rates(); err != nil || p.BorrowRate != borrow || p.SupplyRate != supply {
 			t.Fatalf("write %d: rates %s and %s, should be %s and %s, %v", i, p.BorrowRate, p.SupplyRate, borrow, supply, err)
 		}
 	}

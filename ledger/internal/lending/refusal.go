@@ -82,7 +82,7 @@ func (s *State) SeizureNumbers(c *address.Command, code core.Code, amount fixed.
 	v := s.Host.Synced(core.Hex16(c.Borrower))
 	debtor := v.Accounts.At(core.Hex16(c.Borrower))
 	legs, ok := v.Legs(debtor, Generous)
-	h, err := Weigh(legs)
+	h, err := weigh(legs)
 	p := v.Pools.At(c.CollateralPool).Param
 	coll := slices.IndexFunc(legs, func(g Leg) bool { return g.Pool == c.CollateralPool })
 	debt := slices.IndexFunc(legs, func(g Leg) bool { return g.Pool == c.Pool })
@@ -94,15 +94,15 @@ func (s *State) SeizureNumbers(c *address.Command, code core.Code, amount fixed.
 		limit := calc.MulDivFloor(fixed.New(p.LT*p.Bonus), fixed.Wad, calc.Mul(fixed.Bps, fixed.Bps))
 		return limit.String(), h.HF.String()
 	}
-	z, _ := Seize(legs, coll, debt, amount, SeizeRules{
+	z, _ := seize(legs, coll, debt, amount, SeizeRules{
 		Bonus: p.Bonus, Fee: p.LiqFee, Target: v.Params.TargetHF, Closing: v.Params.NotClosing, Covered: v.OnTheWay(debtor.ID, c.Pool),
 	})
 	left := calc.Int(legs[debt].DebtValue(calc.Sub(legs[debt].Debt, z.Repaid)))
 	rest := calc.Int(legs[coll].CollValue(calc.Sub(legs[coll].Collateral, z.Seized)))
 	if calc.Err() != nil {
-		return MinLeftover.String(), ""
+		return minLeftover.String(), ""
 	}
-	return MinLeftover.String(), left.Min(rest).String()
+	return minLeftover.String(), left.Min(rest).String()
 }
 
 // Jumped is by how many bps of the price before the farthest suspect price

@@ -91,7 +91,7 @@ func (x *Execution) reinstateIn(c *fixed.Calc, id core.AccountID, pool string, m
 	shares, mended := c.MulDivCeil(amount, fixed.Ray, p.BorrowIndex), amount.Min(p.Deficit)
 	at.Debt, p.DebtShares, p.Deficit = c.Add(at.Debt, shares), c.Add(p.DebtShares, shares), c.Sub(p.Deficit, mended)
 	p.TreasuryShares = c.Add(p.TreasuryShares, c.MulDivFloor(c.Sub(amount, mended), fixed.Ray, p.SupplyIndex))
-	s.Store(c, a, at, p.Mend(s.Params.FreezeDeficitBps))
+	s.Store(c, a, at, p.mend(s.Params.FreezeDeficitBps))
 	r.Amount = c.Sub(r.Amount, amount)
 	s.Reinstatable.Put(key, r)
 	x.Emit(core.Event{Name: EventReinstated, Account: id, Asset: pool, Amount: amount.String()})

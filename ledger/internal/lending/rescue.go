@@ -53,7 +53,7 @@ func (x *Execution) applySuspense(id core.AccountID, pool string, since uint64) 
 	if reinstated := x.ReinstateAtPar(id, pool, entry.Amount, since); s.Seizable(pool) {
 		x.ReinstateByValue(id, pool, c.Sub(entry.Amount, reinstated), since)
 	}
-	_, repaid, code := s.PayDebt(id, pool, entry.Amount)
+	_, repaid, code := s.payDebt(id, pool, entry.Amount)
 	if code != core.OK {
 		return code
 	}

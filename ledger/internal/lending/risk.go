@@ -66,8 +66,8 @@ type seen struct {
 	top  fixed.Wide // the largest X_d at which any mark was set
 }
 
-// RiskKey is where a mark of an account lies in book.risk: by pair, then rank.
-func RiskKey(m accounts.Mark, key string) string {
+// riskKey is where a mark of an account lies in book.risk: by pair, then rank.
+func riskKey(m accounts.Mark, key string) string {
 	var b [accounts.MarkBytes + 40]byte
 	return string(append(m.Append(b[:0]), key...))
 }
@@ -95,8 +95,8 @@ func improved(old, now accounts.Account) bool {
 // prices, ascending: those that weigh less than they owe, whoever was so before.
 // Accounts that cannot be weighed are not among them.
 func (s *State) Unhealthy() []core.AccountID {
-	f := NewFinder(s)
-	keys := f.Candidates()
+	f := newFinder(s)
+	keys := f.candidates()
 	ids := make([]core.AccountID, 0, len(keys))
 	for _, key := range keys {
 		if f.weigh(key) {
@@ -104,13 +104,13 @@ func (s *State) Unhealthy() []core.AccountID {
 		}
 	}
 	f.settle()
-	f.book.Fresh = nil
+	f.book.fresh = nil
 	slices.Sort(ids) // keys of texts come after all others
 	return ids
 }
 
 // MarkAll is the work of the next unhealthy, done ahead of it.
-func (s *State) MarkAll() { NewFinder(s) }
+func (s *State) MarkAll() { newFinder(s) }
 
 // finder is one search.
 type finder struct {
@@ -125,10 +125,10 @@ type finder struct {
 	room []byte         // for a row
 }
 
-// NewFinder has marks that hold. Where many wait, one walk sets them cheaper.
-func NewFinder(s *State) *finder {
+// newFinder has marks that hold. Where many wait, one walk sets them cheaper.
+func newFinder(s *State) *finder {
 	f := &finder{s: s, book: s.Accounts.writable()}
-	if !f.prepare() || len(f.book.Fresh) > f.book.Rows.Count/8 {
+	if !f.prepare() || len(f.book.fresh) > f.book.rows.Count/8 {
 		f.mark()
 	}
 	return f
@@ -165,7 +165,7 @@ func (f *finder) prepare() bool {
 			f.quotes[i] = f.quote(p)
 		}
 	}
-	return hold && !b.Unset
+	return hold && !b.unset
 }
 
 func (f *finder) quote(p *Pool) quote {
@@ -175,9 +175,9 @@ func (f *finder) quote(p *Pool) quote {
 	return q
 }
 
-// Candidates are the keys of all that may be below HF 1, ascending.
-func (f *finder) Candidates() []string {
-	keys := slices.Clone(f.book.Fresh)
+// candidates are the keys of all that may be below HF 1, ascending.
+func (f *finder) candidates() []string {
+	keys := slices.Clone(f.book.fresh)
 	pools := min(len(f.quotes), maxRiskPools)
 	for c := range pools {
 		for d := range pools {
@@ -197,7 +197,7 @@ func pairOf(c, d int) uint16 { return uint16(c)<<8 | uint16(d) }
 
 // scan adds the accounts with a mark of the pair at rank last or below.
 func (f *finder) scan(keys []string, pair uint16, last uint32) []string {
-	for k := range f.book.Risk.From(string(binary.BigEndian.AppendUint16(nil, pair))) {
+	for k := range f.book.risk.From(string(binary.BigEndian.AppendUint16(nil, pair))) {
 		at := accounts.Mark{uint16(k[0])<<8 | uint16(k[1]), uint32(k[2])<<24 | uint32(k[3])<<16 | uint32(k[4])<<8 | uint32(k[5])}
 		if at.Pair != pair || at.Rank > last {
 			break
@@ -211,7 +211,7 @@ func (f *finder) scan(keys []string, pair uint16, last uint32) []string {
 // its marks are set to what it is now, so that it is found no sooner than it
 // must.
 func (f *finder) weigh(key string) bool {
-	row, ok := f.book.Rows.Get(key)
+	row, ok := f.book.rows.Get(key)
 	if !ok {
 		return false
 	}
@@ -367,15 +367,15 @@ func farther(old, marks []accounts.Mark) bool {
 // mark sets the marks of all accounts anew, in one walk.
 func (f *finder) mark() {
 	b := f.book
-	loaded, entries := storage.NewLoader(), make([]string, 0, b.Risk.Count)
-	for key, row := range b.Rows.From("") {
+	loaded, entries := storage.NewLoader(), make([]string, 0, b.risk.Count)
+	for key, row := range b.rows.From("") {
 		f.weighs.UnpackLending(accounts.PackedOf(row))
 		weighed, _ := f.weighLegs(&f.weighs)
 		marks := f.marks(weighed)
 		f.room = accounts.AppendRow(f.room[:0], marks, false, accounts.PackedOf(row))
 		loaded.Add(key, string(f.room))
 		for _, m := range marks {
-			entries = append(entries, RiskKey(m, key))
+			entries = append(entries, riskKey(m, key))
 		}
 	}
 	slices.Sort(entries)
@@ -383,7 +383,7 @@ func (f *finder) mark() {
 	for _, e := range entries {
 		risk.Add(e, "")
 	}
-	b.Rows, b.Risk, b.Fresh, b.Unset = loaded.Done(), risk.Done(), nil, false
+	b.rows, b.risk, b.fresh, b.unset = loaded.Done(), risk.Done(), nil, false
 }
 
 // remark replaces the marks of an account: in its row now, while the page is at
@@ -392,22 +392,22 @@ func (f *finder) remark(key, row string, marks []accounts.Mark) {
 	old := accounts.MarksOf(row)
 	for _, m := range old {
 		if !slices.Contains(marks, m) {
-			f.risk = append(f.risk, storage.Edit{Key: RiskKey(m, key), Gone: true})
+			f.risk = append(f.risk, storage.Edit{Key: riskKey(m, key), Gone: true})
 		}
 	}
 	for _, m := range marks {
 		if !slices.Contains(old, m) {
-			f.risk = append(f.risk, storage.Edit{Key: RiskKey(m, key)})
+			f.risk = append(f.risk, storage.Edit{Key: riskKey(m, key)})
 		}
 	}
 	f.room = accounts.AppendRow(f.room[:0], marks, false, accounts.PackedOf(row))
-	f.book.Rows.Set(key, f.room)
+	f.book.rows.Set(key, f.room)
 }
 
 // settle writes what remark left: marks that one price has passed lie in few
 // pages, and each of them is written once.
 func (f *finder) settle() {
 	slices.SortFunc(f.risk, func(a, b storage.Edit) int { return storage.CompareKeys(a.Key, b.Key) })
-	f.book.Risk.Apply(f.risk)
+	f.book.risk.Apply(f.risk)
 	f.risk = nil
 }

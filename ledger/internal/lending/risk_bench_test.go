@@ -90,7 +90,7 @@ func BenchmarkScaleRound(b *testing.B) {
 				return core.OK
 			})
 		})
-		looked := len(NewFinder(v.clone().state()).Candidates())
+		looked := len(newFinder(v.clone().state()).candidates())
 		b.ReportMetric(float64(found)/float64(len(ids))*100, "%-found")
 		b.ReportMetric(float64(looked)/float64(len(ids))*100, "%-weighed-next")
 	})

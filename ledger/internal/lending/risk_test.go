@@ -26,24 +26,24 @@ func walked(s *fixture) (ids []core.AccountID) {
 // checkMarks: the entries of risk are those of the rows, none more, and who
 // waits is known.
 func checkMarks(s *fixture) error {
-	b := s.Accounts.Folded().Book
-	if b == nil || b.Unset {
+	b := s.Accounts.folded().book
+	if b == nil || b.unset {
 		return nil
 	}
 	n := 0
-	for key, row := range b.Rows.From("") {
+	for key, row := range b.rows.From("") {
 		for _, m := range accounts.MarksOf(row) {
-			if _, ok := b.Risk.Get(RiskKey(m, key)); !ok {
+			if _, ok := b.risk.Get(riskKey(m, key)); !ok {
 				return fmt.Errorf("account %s: its mark %v is in no list", accounts.IDOfKey(key), m)
 			}
 			n++
 		}
-		if accounts.Waits(row) && !slices.Contains(b.Fresh, key) {
+		if accounts.Waits(row) && !slices.Contains(b.fresh, key) {
 			return fmt.Errorf("account %s waits for nothing", accounts.IDOfKey(key))
 		}
 	}
-	if n != b.Risk.Count {
-		return fmt.Errorf("%d marks listed, %d set", b.Risk.Count, n)
+	if n != b.risk.Count {
+		return fmt.Errorf("%d marks listed, %d set", b.risk.Count, n)
 	}
 	return nil
 }
@@ -171,8 +171,8 @@ func TestFinderIsComplete(t *testing.T) {
 			}
 			found += len(want)
 			steps++
-			f := NewFinder(s.state())
-			weighedCount += len(f.Candidates())
+			f := newFinder(s.state())
+			weighedCount += len(f.candidates())
 		}
 	}
 	rapid.Check(t, run)
@@ -188,7 +188,7 @@ func TestFinderLooksAtFew(t *testing.T) {
 	if got := s.state().Unhealthy(); len(got) != 0 {
 		t.Fatalf("%d below HF 1 at the beginning", len(got))
 	}
-	if n := len(NewFinder(s.state()).Candidates()); n > 30 { // those within a tenth of a per cent
+	if n := len(newFinder(s.state()).candidates()); n > 30 { // those within a tenth of a per cent
 		t.Errorf("%d candidates while nothing has moved", n)
 	}
 	for _, move := range []struct {
@@ -199,7 +199,7 @@ func TestFinderLooksAtFew(t *testing.T) {
 		p.Low = must(fixed.MulDivCeil(p.Low, fixed.New(move.bps), fixed.Bps))
 		p.High = p.Low
 		s.Prices.Put("btc", p)
-		n := len(NewFinder(s.state()).Candidates())
+		n := len(newFinder(s.state()).candidates())
 		got := s.state().Unhealthy()
 		if want := walked(s); !slices.Equal(got, want) {
 			t.Fatalf("found %d of %d", len(got), len(want))
@@ -218,7 +218,7 @@ func TestMarksOfAnAccountReadBefore(t *testing.T) {
 	s.state().MarkAll()
 	was := s.Accounts.Begin()
 	marks := func(key string) string {
-		row, _ := s.Accounts.Book.Rows.Get(key)
+		row, _ := s.Accounts.book.rows.Get(key)
 		return accounts.MarksHead(row)
 	}
 	moved := 0
@@ -227,7 +227,7 @@ func TestMarksOfAnAccountReadBefore(t *testing.T) {
 		p.Low = must(fixed.MulDivFloor(p.Low, fixed.New(9_950), fixed.Bps))
 		p.High = p.Low
 		s.Prices.Put("btc", p)
-		for _, key := range NewFinder(s.state()).Candidates() {
+		for _, key := range newFinder(s.state()).candidates() {
 			before, a := marks(key), s.Accounts.At(accounts.IDOfKey(key))
 			s.state().Unhealthy()
 			if marks(key) != before {

@@ -166,7 +166,7 @@ func (sc *scenario) intent(op, user string, f fields) (any, core.Code) {
 		burnt := must(fixed.Sub(held, s.state().SupplyShares(user, f.str("pool"))))
 		return sc.outflow(core.Outflow{Kind: core.OutflowWithdraw, Account: user, Asset: f.str("pool"), Gross: gross}, burnt), core.OK
 	case "claim":
-		gross, code := s.state().Claim(user, f.str("pool"))
+		gross, code := s.state().claim(user, f.str("pool"))
 		return sc.outflow(core.Outflow{Kind: core.OutflowRefund, Account: user, Asset: f.str("pool"), Gross: gross}, fixed.Int{}), code
 	case "liquidate":
 		if all {
@@ -231,7 +231,7 @@ func (sc *scenario) inflow(op string, f fields) (any, core.Code) {
 	}
 	w := s.clone()
 	w.state().Sync()
-	burnt, paid, _ := w.state().PayDebt(user, pool, amount)
+	burnt, paid, _ := w.state().payDebt(user, pool, amount)
 	_, reason, code := s.state().Repay(user, pool, amount)
 	if code != core.OK {
 		return nil, code
@@ -255,7 +255,7 @@ func (sc *scenario) settle(op string, f fields) (any, core.Code) {
 		s.Outflows.Put(o.ID, o)
 		return answer{}, code
 	}
-	r, _ := s.clone().state().Refund(o, fixed.Int{}, true)
+	r, _ := s.clone().state().refund(o, fixed.Int{}, true)
 	code := s.state().OutflowFail(o)
 	o.State = core.Refunded
 	s.Outflows.Put(o.ID, o)

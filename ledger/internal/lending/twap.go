@@ -14,7 +14,7 @@ import (
 // looks at one round.
 
 const (
-	TwapMillis = 1_800_000
+	twapMillis = 1_800_000
 	// MaxPastRounds is 30 minutes of rounds of 15 s, less the one that has just
 	// closed. Shorter rounds are averaged over less: the state stays bounded whatever RoundSeconds becomes.
 	MaxPastRounds = 120
@@ -43,24 +43,24 @@ type PastRound struct {
 // 30 minutes needs.
 func KeepRound(past []PastRound, n core.Price) []PastRound {
 	past = append(slices.Clone(past), PastRound{n.Millis, n.Low})
-	for len(past) > 1 && past[1].Millis+TwapMillis <= n.Millis || len(past) > MaxPastRounds {
+	for len(past) > 1 && past[1].Millis+twapMillis <= n.Millis || len(past) > MaxPastRounds {
 		past = past[1:]
 	}
 	return past
 }
 
-// Twap is the average of the rounds over the 30 minutes before now, or since
+// twap is the average of the rounds over the 30 minutes before now, or since
 // the first, each weighted by the milliseconds for which it was the newest;
 // rounded down. ok is false where no time has passed under any price.
 //
 // It cannot overflow: a price below 2¹²⁸ times 1.8 million fits a Wide.
-func Twap(past []PastRound, now uint64) (_ fixed.Int, ok bool) {
+func twap(past []PastRound, now uint64) (_ fixed.Int, ok bool) {
 	if len(past) == 0 || now <= past[0].Millis {
 		return fixed.Int{}, false
 	}
 	from := past[0].Millis
-	if now > TwapMillis {
-		from = max(from, now-TwapMillis)
+	if now > twapMillis {
+		from = max(from, now-twapMillis)
 	}
 	var c fixed.Calc
 	var sum fixed.Wide
@@ -81,13 +81,13 @@ func Twap(past []PastRound, now uint64) (_ fixed.Int, ok bool) {
 // or high is away from that by more than TWAPAlertBps. Nothing else in the
 // ledger reads either.
 func (s *State) Alert(old, n core.Price, past []PastRound) core.Price {
-	avg, ok := Twap(past, n.Millis)
+	avg, ok := twap(past, n.Millis)
 	if !ok {
 		return n
 	}
 	n.TWAP = avg
 	bps := s.Params.TWAPAlertBps
-	switch far := Deviates(avg, n.Low, bps) || Deviates(avg, n.High, bps); {
+	switch far := deviates(avg, n.Low, bps) || deviates(avg, n.High, bps); {
 	case bps == 0 || !far:
 	case old.Alert != 0:
 		n.Alert = old.Alert

@@ -19,11 +19,11 @@ func TestTWAP(t *testing.T) {
 		"no time under the first":        {[]PastRound{{start, n("5")}}, start, ""},
 		"one price":                      {[]PastRound{{start, n("5")}}, start + 1, "5"},
 		"weighted by time, rounded down": {[]PastRound{{start, n("10")}, {start + 1000, n("20")}}, start + 4000, "17"}, // 70/4
-		"only thirty minutes count":      {[]PastRound{{start, n("1000")}, {start + 60_000, n("7")}}, start + 60_000 + TwapMillis, "7"},
-		"the one it began with counts":   {[]PastRound{{start, n("1800")}, {start + 60_000, n("0")}}, start + TwapMillis + 59_000, "1"},
-		"the largest price":              {[]PastRound{{start, fixed.MustParse("340282366920938463463374607431768211455")}}, start + 2*TwapMillis, "340282366920938463463374607431768211455"},
+		"only thirty minutes count":      {[]PastRound{{start, n("1000")}, {start + 60_000, n("7")}}, start + 60_000 + twapMillis, "7"},
+		"the one it began with counts":   {[]PastRound{{start, n("1800")}, {start + 60_000, n("0")}}, start + twapMillis + 59_000, "1"},
+		"the largest price":              {[]PastRound{{start, fixed.MustParse("340282366920938463463374607431768211455")}}, start + 2*twapMillis, "340282366920938463463374607431768211455"},
 	} {
-		got, ok := Twap(tc.past, tc.now)
+		got, ok := twap(tc.past, tc.now)
 		if ok != (tc.want != "") || ok && got != n(tc.want) {
 			t.Errorf("%s: %s %v, want %q", name, got, ok, tc.want)
 		}
@@ -41,8 +41,8 @@ func TestTWAPForgetsNothingItNeeds(t *testing.T) {
 			p := core.Price{Low: fixed.New(rapid.Uint64Range(1, 1<<40).Draw(t, "price")), Millis: now}
 			kept, all = KeepRound(kept, p), append(all, PastRound{now, p.Low})
 			at := now + rapid.Uint64Range(0, 20_000).Draw(t, "then")
-			a, ok := Twap(kept, at)
-			b, okAll := Twap(all, at)
+			a, ok := twap(kept, at)
+			b, okAll := twap(all, at)
 			if a != b || ok != okAll || len(kept) > MaxPastRounds {
 				t.Fatalf("%s %v of %d kept, %s %v of all", a, ok, len(kept), b, okAll)
 			}

@@ -309,8 +309,8 @@ func poolOf(f fields) Pool {
 
 func ratesVector(f fields) any {
 	p := poolOf(f)
-	u, err := p.Utilisation()
-	borrow, supply, err2 := p.Rates()
+	u, err := p.utilisation()
+	borrow, supply, err2 := p.rates()
 	if err := errors.Join(err, err2); err != nil {
 		return arithErr(err)
 	}
@@ -318,7 +318,7 @@ func ratesVector(f fields) any {
 }
 
 func linearVector(f fields) any {
-	n, err := LinearFactor(f.int("rate"), f.u64("dt"))
+	n, err := linearFactor(f.int("rate"), f.u64("dt"))
 	if err != nil {
 		return arithErr(err)
 	}
@@ -326,7 +326,7 @@ func linearVector(f fields) any {
 }
 
 func compoundVector(f fields) any {
-	w, err := CompoundFactor(f.int("rate"), f.u64("dt"))
+	w, err := compoundFactor(f.int("rate"), f.u64("dt"))
 	if err != nil {
 		return arithErr(err)
 	}
@@ -337,16 +337,16 @@ func accrueVector(f fields) any {
 	p := poolOf(f)
 	var c fixed.Calc
 	rate := func() (borrow, supply fixed.Int) {
-		b, s, err := p.Rates()
+		b, s, err := p.rates()
 		return c.Int(b, err), s
 	}
 	p.BorrowRate, p.SupplyRate = rate()
 	out := answer{"borrow_rate_before": p.BorrowRate, "supply_rate_before": p.SupplyRate}
-	p = p.Accrue(f.u64("dt"))
+	p = p.accrue(f.u64("dt"))
 	if p.Frozen {
 		f.t.Error("the pool froze")
 	}
-	again := p.Accrue(p.LastSync)
+	again := p.accrue(p.LastSync)
 	if again != p { // I23
 		f.t.Error("a second sync at one time changed the pool")
 	}
@@ -361,7 +361,7 @@ func accrueVector(f fields) any {
 }
 
 func apyVector(f fields) any {
-	n, err := YearlyYield(f.int("apr"), f.u64("interval_seconds"))
+	n, err := yearlyYield(f.int("apr"), f.u64("interval_seconds"))
 	if err != nil {
 		return arithErr(err)
 	}
@@ -380,7 +380,7 @@ func legsOf(f fields) []Leg {
 }
 
 func healthVector(f fields) any {
-	h, err := Weigh(legsOf(f))
+	h, err := weigh(legsOf(f))
 	if err != nil {
 		return arithErr(err)
 	}
@@ -408,22 +408,22 @@ func most(f fields, of func([]Leg, int, fixed.Int) fixed.Int) any {
 }
 
 func liquidationPriceVector(f fields) any {
-	return answer{"price": LiquidationPrice(legsOf(f), int(f.u64("index")))}
+	return answer{"price": liquidationPrice(legsOf(f), int(f.u64("index")))}
 }
 
 func liquidationVector(f fields) any {
-	if f.int("min_max_close_factor_value") != CloseFully || f.int("min_leftover_value") != MinLeftover {
+	if f.int("min_max_close_factor_value") != closeFully || f.int("min_leftover_value") != minLeftover {
 		f.t.Error("other limits than ours")
 	}
 	legs, coll, debt := legsOf(f), int(f.u64("coll")), int(f.u64("debt"))
-	r, code := Seize(legs, coll, debt, f.int("to_cover"), SeizeRules{Bonus: f.u64("bonus_bps"), Fee: f.u64("fee_bps")})
+	r, code := seize(legs, coll, debt, f.int("to_cover"), SeizeRules{Bonus: f.u64("bonus_bps"), Fee: f.u64("fee_bps")})
 	if code != core.OK {
 		return answer{"err": code}
 	}
 	var c fixed.Calc
 	legs[coll].Collateral = c.Sub(legs[coll].Collateral, r.Seized)
 	legs[debt].Debt = c.Sub(legs[debt].Debt, r.Repaid)
-	after, err := Weigh(legs)
+	after, err := weigh(legs)
 	if err := errors.Join(err, c.Err()); err != nil {
 		return arithErr(err)
 	}
@@ -435,7 +435,7 @@ func liquidationVector(f fields) any {
 }
 
 func targetVector(f fields) any {
-	n, ok, err := TargetRepay(f.int("debt_value"), f.wide("sum_lt"), f.u64("lt_bps"), f.u64("bonus_bps"), f.int("target_hf"))
+	n, ok, err := targetRepay(f.int("debt_value"), f.wide("sum_lt"), f.u64("lt_bps"), f.u64("bonus_bps"), f.int("target_hf"))
 	switch {
 	case err != nil:
 		return arithErr(err)
@@ -450,7 +450,7 @@ func priceGuardVector(f fields) any {
 	var c fixed.Calc
 	gap := c.Sub(old.Max(next), old.Min(next))
 	return answer{
-		"accept":              !Deviates(old, next, f.u64("max_deviation_bps")),
+		"accept":              !deviates(old, next, f.u64("max_deviation_bps")),
 		"deviation_bps_floor": c.MulDivFloor(gap, fixed.Bps, old),
 	}
 }
@@ -555,24 +555,24 @@ func subaccountMappedVector(f fields) any {
 
 // passes reports whether the legs pass both gates.
 func passes(legs []Leg) bool {
-	h, err := Weigh(legs)
+	h, err := weigh(legs)
 	return err == nil && h.Gate() == core.OK
 }
 
 // mostBorrow is the largest amount of a leg's asset, at most limit, whose debt
 // keeps both gates.
 func mostBorrow(legs []Leg, i int, limit fixed.Int) fixed.Int {
-	return Largest(limit, func(x fixed.Int) bool {
+	return largest(limit, func(x fixed.Int) bool {
 		var c fixed.Calc
 		debt := c.Add(legs[i].Debt, x)
-		return c.Err() == nil && passes(With(legs, i, func(l *Leg) { l.Debt = debt }))
+		return c.Err() == nil && passes(with(legs, i, func(l *Leg) { l.Debt = debt }))
 	})
 }
 
 // mostWithdraw is the largest amount of a leg's supply, at most limit, without
 // which both gates hold.
 func mostWithdraw(legs []Leg, i int, limit fixed.Int) fixed.Int {
-	return Largest(limit.Min(legs[i].Supply), func(x fixed.Int) bool {
+	return largest(limit.Min(legs[i].Supply), func(x fixed.Int) bool {
 		var c fixed.Calc
 		rest := c.Sub(legs[i].Supply, x)
 		free := c.Sub(legs[i].Supply, legs[i].Collateral) // not final: no collateral
@@ -580,6 +580,6 @@ func mostWithdraw(legs []Leg, i int, limit fixed.Int) fixed.Int {
 		if free.Less(rest) {
 			left = c.Sub(rest, free)
 		}
-		return c.Err() == nil && passes(With(legs, i, func(l *Leg) { l.Supply, l.Collateral = rest, left }))
+		return c.Err() == nil && passes(with(legs, i, func(l *Leg) { l.Supply, l.Collateral = rest, left }))
 	})
 }

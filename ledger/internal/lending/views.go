@@ -100,9 +100,9 @@ func (s *State) PositionOf(id core.AccountID) ([]PositionView, HealthView) {
 		return views, HealthView{Code: core.PriceStale}
 	}
 	for i := range views {
-		views[i].LiquidationPrice = LiquidationPrice(legs, i)
+		views[i].LiquidationPrice = liquidationPrice(legs, i)
 	}
-	h, err := Weigh(legs)
+	h, err := weigh(legs)
 	if err != nil {
 		return views, HealthView{Code: core.Arith}
 	}
@@ -113,9 +113,9 @@ func (s *State) PositionOf(id core.AccountID) ([]PositionView, HealthView) {
 	return views, shown
 }
 
-// Largest returns the largest n ≤ limit for which ok holds, given that ok holds
+// largest returns the largest n ≤ limit for which ok holds, given that ok holds
 // up to some number and not beyond; 0 if it holds for none.
-func Largest(limit fixed.Int, ok func(fixed.Int) bool) fixed.Int {
+func largest(limit fixed.Int, ok func(fixed.Int) bool) fixed.Int {
 	if ok(limit) {
 		return limit
 	}
@@ -138,19 +138,19 @@ func Largest(limit fixed.Int, ok func(fixed.Int) bool) fixed.Int {
 	}
 }
 
-// With returns a copy of the legs with one replaced.
-func With(legs []Leg, i int, change func(*Leg)) []Leg {
+// with returns a copy of the legs with one replaced.
+func with(legs []Leg, i int, change func(*Leg)) []Leg {
 	n := append([]Leg(nil), legs...)
 	change(&n[i])
 	return n
 }
 
-// LiquidationPrice is the price of one leg's asset at which the account becomes
+// liquidationPrice is the price of one leg's asset at which the account becomes
 // liquidatable, the others' fixed: for collateral the highest such price, for
 // debt the lowest. nil when no price of it alone decides.
-func LiquidationPrice(legs []Leg, i int) *fixed.Int {
+func liquidationPrice(legs []Leg, i int) *fixed.Int {
 	liquidatable := func(price fixed.Int) bool {
-		h, err := Weigh(With(legs, i, func(l *Leg) { l.Low, l.High = price, price }))
+		h, err := weigh(with(legs, i, func(l *Leg) { l.Low, l.High = price, price }))
 		return err == nil && !h.Healthy()
 	}
 	var c fixed.Calc
@@ -164,7 +164,7 @@ func LiquidationPrice(legs []Leg, i int) *fixed.Int {
 		if !liquidatable(fixed.Int{}) {
 			return nil
 		}
-		p := Largest(fixed.Max, liquidatable)
+		p := largest(fixed.Max, liquidatable)
 		return &p
 	}
 	if liquidatable(fixed.Int{}) {
@@ -172,10 +172,10 @@ func LiquidationPrice(legs []Leg, i int) *fixed.Int {
 	}
 	// Prices beyond what can be weighed count as liquidatable: debt only grows.
 	sound := func(price fixed.Int) bool {
-		h, err := Weigh(With(legs, i, func(l *Leg) { l.Low, l.High = price, price }))
+		h, err := weigh(with(legs, i, func(l *Leg) { l.Low, l.High = price, price }))
 		return err == nil && h.Healthy()
 	}
-	p, err := fixed.Add(Largest(fixed.Max, sound), fixed.New(1))
+	p, err := fixed.Add(largest(fixed.Max, sound), fixed.New(1))
 	if err != nil {
 		return nil
 	}
@@ -217,7 +217,7 @@ func largestAccepted(limit, least fixed.Int, accepts func(fixed.Int) bool) fixed
 	if limit.Less(least) || !accepts(least) {
 		return fixed.Int{}
 	}
-	return Largest(limit, func(x fixed.Int) bool { return x.Less(least) || accepts(x) })
+	return largest(limit, func(x fixed.Int) bool { return x.Less(least) || accepts(x) })
 }
 
 // maxRepaySteps bounds how finely FullRepay looks ahead: an hour of ticks.
@@ -286,9 +286,9 @@ func (s *State) Market(pool string) (MarketView, core.Code) {
 		Pool:        p,
 		Supplied:    c.MulDivFloor(c.Add(p.SupplyShares, p.TreasuryShares), p.SupplyIndex, fixed.Ray),
 		Borrowed:    c.MulDivCeil(p.DebtShares, p.BorrowIndex, fixed.Ray),
-		Utilisation: c.Int(p.Utilisation()),
-		SupplyAPY:   c.Int(YearlyYield(p.SupplyRate, AccrualSeconds)),
-		BorrowAPY:   c.Int(YearlyYield(p.BorrowRate, AccrualSeconds)),
+		Utilisation: c.Int(p.utilisation()),
+		SupplyAPY:   c.Int(yearlyYield(p.SupplyRate, AccrualSeconds)),
+		BorrowAPY:   c.Int(yearlyYield(p.BorrowRate, AccrualSeconds)),
 		Price:       v.Prices.At(pool),
 	}
 	m.CoverBps = PartBps(&c, m.Covers, m.Bears)

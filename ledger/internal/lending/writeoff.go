@@ -27,9 +27,9 @@ func BackingOf(legs []Leg) (b Backing, err error) {
 	return b, c.Err()
 }
 
-// RecordedBacking is the backing from which a recorded write-off follows. Before rules
+// recordedBacking is the backing from which a recorded write-off follows. Before rules
 // version 3, debt was written off whole, and supply that was no collateral did not count.
-func RecordedBacking(legs []Leg, lost []BadDebt) (Backing, error) {
+func recordedBacking(legs []Leg, lost []BadDebt) (Backing, error) {
 	if !slices.ContainsFunc(lost, func(b BadDebt) bool { return !b.Shares.IsZero() }) {
 		legs = slices.Clone(legs)
 		for i := range legs {
@@ -66,7 +66,7 @@ func (s *State) Insolvent(id core.AccountID, legs []Leg, b Backing) bool {
 			seizable = c.Add(seizable, c.Int(l.CollValue(l.Collateral)))
 		}
 	}
-	return seizable.Less(MinLeftover)
+	return seizable.Less(minLeftover)
 }
 
 // awaitsReturn reports whether at least half of an account's shortfall comes from deposits
@@ -178,7 +178,7 @@ func (x *Execution) RecoverWrittenOff(in core.Inflow) fixed.Int {
 	mended := back.Min(p.Deficit)
 	p.Credited, p.Cash, p.Deficit = c.Add(p.Credited, back), c.Add(p.Cash, back), c.Sub(p.Deficit, mended)
 	p.TreasuryShares = c.Add(p.TreasuryShares, c.MulDivFloor(c.Sub(back, mended), fixed.Ray, p.SupplyIndex))
-	s.Pools.Put(in.Asset, p.Mend(s.Params.FreezeDeficitBps))
+	s.Pools.Put(in.Asset, p.mend(s.Params.FreezeDeficitBps))
 	x.Emit(core.Event{Name: "debt-recovered", Account: in.Account, Asset: in.Asset, Amount: back.String(), Note: in.ID})
 	return storage.Must(c.Sub(in.Amount, back), c.Err())
 }
