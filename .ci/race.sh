@@ -20,10 +20,10 @@ done
 others=$(go list ./node/... ./consensus/... ./chains/... | grep -v -e '/consensus$' -e '/released$')
 
 if [ "${1:-}" = build ]; then
-	exec go list -race -export -test ./consensus ./tss/... $others ./ledger ./ledger/address >/dev/null
+	exec go list -race -export -test ./consensus ./tss/... $others ./ledger ./ledger/address ./ledger/internal/lending >/dev/null
 fi
 bash .ci/race-bubbles.sh ./consensus
 go test -race -short -timeout 30m -exec "$plain" ./tss/... # alone: its sessions have deadlines
 go test -race -short -timeout 30m -exec "$plain" $others
 # Readers share a view of the ledger. And in the only build with cgo libsecp256k1 agrees with what is without.
-go test -race -run 'TestReadersChangeNothing|TestWalletSignatureVectors|TestLendingVectors' ./ledger ./ledger/address
+go test -race -run 'TestReadersChangeNothing|TestWalletSignatureVectors|TestLendingVectors' ./ledger ./ledger/address ./ledger/internal/lending

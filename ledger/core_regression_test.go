@@ -23,7 +23,7 @@ func TestRegressionFeeQuadruplesAtAWindowsEnd(t *testing.T) {
 }
 
 // "A single attestation more than 60 s beyond raw is not shown as presence"
-// (spec: consensus §7). tick.go, roster: it is, for as long as it lies ahead.
+// (spec: consensus §7). committee/attempts.go, Roster: it is, for as long as it lies ahead.
 func TestRegressionFarClockIsPresence(t *testing.T) {
 	c := running(t)
 	c.say(3, KindClock, Clock{Millis: core.MaxClockMillis})
@@ -40,7 +40,7 @@ func TestRegressionFarClockIsPresence(t *testing.T) {
 	}
 }
 
-// settle.go, spent: the fourth member's word comes after the count and opens a
+// payouts/facts.go, Spent: the fourth member's word comes after the count and opens a
 // tally that nothing ever closes.
 func TestRegressionLateSpentLeavesATally(t *testing.T) {
 	c, _, _, b := planned(t)
@@ -50,7 +50,7 @@ func TestRegressionLateSpentLeavesATally(t *testing.T) {
 	}
 }
 
-// intent.go, prelude: with a full ledger a client cannot even cancel.
+// request.go, prelude: with a full ledger a client cannot even cancel.
 func TestRegressionFullLedgerRefusesCancel(t *testing.T) {
 	c, _, w := lent(t)
 	id := c.s.NextOutflow

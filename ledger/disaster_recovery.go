@@ -19,7 +19,7 @@ import (
 //
 // A payment of the other history consumes something that was ours then. So once all of
 // that is consumed by transactions that this ledger planned, none can land any more, and
-// those that did show as foreign spends, which members look into (outvote.go).
+// those that did show as foreign spends, which members look into (payouts/hold.go).
 
 // Quenching is how far that is.
 type Quenching struct {

@@ -64,7 +64,7 @@ func (x *execution) evidence(_ MemberID, d Contradiction) Code {
 	}
 	ms, whole, err := d.Culprits(s.Cluster, e)
 	if err != nil || slices.ContainsFunc(s.Flips, func(c Certificate) bool { return c.Approval == d.Told[0].Approval || c.Approval == d.Told[1].Approval }) {
-		return BadParam // what put an epoch in force, operators may have adopted by hand (quench.go)
+		return BadParam // what put an epoch in force, operators may have adopted by hand (disaster_recovery.go)
 	}
 	code := DuplicateInflow
 	for _, m := range ms {

@@ -50,7 +50,7 @@ func (x *execution) inflow(m MemberID, f InflowFact) Code {
 	}
 	if s.Version >= 3 && in.State == InflowUndone {
 		in.Account = s.Inflows.at(f.ID).Account // It was taken back from this account, which may not be the address's own.
-		in.Millis = s.Inflows.at(f.ID).Millis   // Coins that are owed to a loan stay so (reinstatement.go).
+		in.Millis = s.Inflows.at(f.ID).Millis   // Coins that are owed to a loan stay so (lending/reinstatement.go).
 	}
 	switch f.Chain {
 	case Bitcoin:

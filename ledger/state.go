@@ -56,7 +56,7 @@ type State struct {
 	LastEpoch  uint64                    `cbor:"75,keyasint"` // highest epoch number ever planned: none is used twice
 	Wiped      table[string, []MemberID] `cbor:"76,keyasint"` // by generation of KeyShares: who said that it destroyed its own, sorted
 	Dropped    []Dropped                 `cbor:"77,keyasint"` // the last 16 epoch numbers that led to nothing, oldest first
-	Blamed     table[string, Culprit]    `cbor:"78,keyasint"` // members against whom something was proven (blame.go)
+	Blamed     table[string, Culprit]    `cbor:"78,keyasint"` // members against whom something was proven (committee/blame.go)
 
 	LastTick  uint64 `cbor:"32,keyasint"` // the 15 s multiple of the last accrual
 	Catching  bool   `cbor:"33,keyasint"` // ledger time lags: no Intents, no plans
@@ -101,7 +101,7 @@ type State struct {
 	OnHold   table[uint64, uint64]   `cbor:"97,keyasint"` // batches with an outflow on HOLD, with the ledger time since when
 
 	Wanted     table[string, WantedCoin]       `cbor:"70,keyasint"` // coins that votes let in, by outpoint
-	Children   table[uint64, []DescendantWord] `cbor:"95,keyasint"` // by open Bitcoin batch: what members see built upon it (descendants.go)
+	Children   table[uint64, []DescendantWord] `cbor:"95,keyasint"` // by open Bitcoin batch: what members see built upon it (payouts/bitcoin_descendants.go)
 	VaultCoins table[string, uint64]           `cbor:"71,keyasint"` // our own outputs at vaults, with their height, for two weeks of blocks
 	CoinsIn    uint64                          `cbor:"79,keyasint"` // coins that ever came from outside: the last one's Number
 
@@ -109,13 +109,13 @@ type State struct {
 	RulesSeen uint64     `cbor:"99,keyasint,omitempty"`  // newest version ever decided (Needs); 0: none
 	RulesOff  uint64     `cbor:"100,keyasint,omitempty"` // votes on rules that end by then were given before a change was called off; 0: none was
 
-	Quenched *Quenching `cbor:"101,keyasint,omitempty"` // operators adopted this history by hand (quench.go); nil: never, or long ago
+	Quenched *Quenching `cbor:"101,keyasint,omitempty"` // operators adopted this history by hand (disaster_recovery.go); nil: never, or long ago
 
-	Gas table[string, GasAsk] `cbor:"102,keyasint,omitzero"` // transactions to be estimated before they are planned (gas.go)
+	Gas table[string, GasAsk] `cbor:"102,keyasint,omitzero"` // transactions to be estimated before they are planned (payouts/gas.go)
 
-	Blocks table[string, RecentBlock] `cbor:"103,keyasint,omitzero"` // by chain: the newest that its transactions may name (numbered.go)
+	Blocks table[string, RecentBlock] `cbor:"103,keyasint,omitzero"` // by chain: the newest that its transactions may name (payouts/numbered.go)
 
-	Added *Added `cbor:"104,keyasint,omitempty"` // what votes listed beside the genesis (addition.go); replaced, never written to
+	Added *Added `cbor:"104,keyasint,omitempty"` // what votes listed beside the genesis (listing.go); replaced, never written to
 
 	Bonds table[AccountID, Bond] `cbor:"105,keyasint,omitzero"` // by the account that holds one
 
@@ -126,22 +126,22 @@ type State struct {
 	Converting *Conversion `cbor:"120,keyasint,omitempty"` // accounts are being converted to rules version 3 (rules3.go); replaced, never written to
 
 	LoansDeferred table[string, AccountID]    `cbor:"121,keyasint,omitzero"` // simple loans that wait for their owners, by when they are due (loan_defer.go)
-	ReversalDebts table[string, ReversalDebt] `cbor:"122,keyasint,omitzero"` // by "account/asset" (liquidation_writeoff.go)
+	ReversalDebts table[string, ReversalDebt] `cbor:"122,keyasint,omitzero"` // by "account/asset" (lending/writeoff.go)
 
 	LoanReturns table[string, AccountID] `cbor:"170,keyasint,omitzero"` // repaid loans, by the next attempt to return their collateral (loan_return.go)
 
 	Panics      Panics                `cbor:"140,keyasint,omitzero"`  // that did not halt all payouts (containment.go)
-	SweepsDue   table[string, string] `cbor:"141,keyasint,omitzero"`  // keys of Waiting that the tick looks at, by asset and size (sweep.go)
+	SweepsDue   table[string, string] `cbor:"141,keyasint,omitzero"`  // keys of Waiting that the tick looks at, by asset and size (payouts/sweep.go)
 	SweepCursor string                `cbor:"142,keyasint,omitempty"` // the key of Waiting at which the rotation continues
 	SweepGas    table[string, uint64] `cbor:"143,keyasint,omitzero"`  // by token: the gas last estimated for the sweep of a new address, with its funding
-	FreeRefunds table[uint64, uint64] `cbor:"144,keyasint,omitzero"`  // outflows that were refunded and never planned, in that order (queue.go)
+	FreeRefunds table[uint64, uint64] `cbor:"144,keyasint,omitzero"`  // outflows that were refunded and never planned, in that order (payout.go)
 
 	Delays       table[AccountID, Delay]     `cbor:"150,keyasint,omitzero"` // of loans whose liquidation was delayed (protection.go)
-	Pledges      table[string, uint64]       `cbor:"151,keyasint,omitzero"` // "pool/account": suspense that is committed to a loan, with the ledger time from which it is, ms (rescue.go)
-	Ceilings     table[string, fixed.Int]    `cbor:"152,keyasint,omitzero"` // "pool/account": the most SupplyShares that count in the gates (rescue.go)
-	Reinstatable table[string, Reinstatable] `cbor:"153,keyasint,omitzero"` // by "account/asset" (reinstatement.go)
+	Pledges      table[string, uint64]       `cbor:"151,keyasint,omitzero"` // "pool/account": suspense that is committed to a loan, with the ledger time from which it is, ms (lending/rescue.go)
+	Ceilings     table[string, fixed.Int]    `cbor:"152,keyasint,omitzero"` // "pool/account": the most SupplyShares that count in the gates (lending/rescue.go)
+	Reinstatable table[string, Reinstatable] `cbor:"153,keyasint,omitzero"` // by "account/asset" (lending/reinstatement.go)
 
-	Offers      table[string, Offer] `cbor:"160,keyasint,omitzero"`  // to repay with collateral, by "account/number" (offer.go)
+	Offers      table[string, Offer] `cbor:"160,keyasint,omitzero"`  // to repay with collateral, by "account/number" (lending/offer.go)
 	OfferCursor string               `cbor:"161,keyasint,omitempty"` // the key of Offers at which the sweep continues
 
 	Listing `cbor:"-"` // in force, from these two (list)

@@ -202,25 +202,9 @@ func (x *execution) retryKeys() {
 // as synced and closed prices, however old; an account that cannot be weighed
 // is not. Since and Round of one that was in Dips before stay.
 func (x *execution) noteDips() {
-	s := x.s
-	below := s.lending().Unhealthy()
-	for _, id := range below {
-		if !s.Dips.has(id) {
-			s.Dips.put(id, Dip{Since: s.Millis, Round: s.lending().NewestRound(s.Accounts.at(id))})
-		}
-	}
-	var queued lending.QueuedPayouts
-	for _, id := range s.Dips.keys() {
-		_, found := slices.BinarySearch(below, id)
-		if s.Version >= 3 {
-			x.containedTask("protection", func(x *execution) { x.protect(id, &queued) })
-			h, code := s.lending().WeighAccount(s.Accounts.at(id), lending.AsClosed)
-			found = found && code == OK && !h.Healthy() // It may have been rescued.
-		}
-		if !found {
-			s.Dips.delete(id)
-		}
-	}
+	x.lending().NoteDips(func(id AccountID, queued *lending.QueuedPayouts) {
+		x.containedTask("protection", func(x *execution) { x.protect(id, queued) })
+	})
 }
 
 // gas takes a member's estimates. Once 2f+1 are there for a transaction, the upper

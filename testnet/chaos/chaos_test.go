@@ -144,10 +144,10 @@ func TestOracleSeesWrongPayments(t *testing.T) {
 		t.Errorf("what was owed is held to be wrong: %v", wrong)
 	}
 	for want, paid := range map[string][]moved{
-		"again in 2":       {pay("1", "a", 50), pay("2", "a", 50)},
-		"no request names": {pay("1", "z", 1)},
-		"the request was for":   {pay("1", "a", 101)},
-		"was rejected":      {pay("1", "b", 98)},
+		"again in 2":          {pay("1", "a", 50), pay("2", "a", 50)},
+		"no request names":    {pay("1", "z", 1)},
+		"the request was for": {pay("1", "a", 101)},
+		"was rejected":        {pay("1", "b", 98)},
 	} {
 		if wrong := judgePayments(paid, asked); len(wrong) != 1 || !strings.Contains(wrong[0], want) {
 			t.Errorf("%v: %v, want %q", paid, wrong, want)

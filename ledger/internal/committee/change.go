@@ -58,7 +58,7 @@ type SeatChange struct {
 const maxQueued = 16
 
 // refusal is why a change is not possible, with the numbers that decided. Its
-// sentences are frozen (rules1.go).
+// sentences are frozen (core/sentences1.go).
 type refusal struct {
 	Code core.Code
 	Why  string

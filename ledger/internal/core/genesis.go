@@ -92,14 +92,14 @@ type Params struct {
 	Insurance        []AccountID `cbor:"29,keyasint"` // may cover deficits; the first earns the sweep. At most MaxInsurance
 
 	// OutageGraceSeconds is how long nobody is liquidated after an outage, a halt or the pause of a
-	// pool (protection.go), from rules version 3 on. 0: two hours.
+	// pool (ledger/protection.go), from rules version 3 on. 0: two hours.
 	OutageGraceSeconds uint64 `cbor:"70,keyasint,omitempty" toml:",omitempty"`
 
-	// External bonds (external.go), from rules version 2 on. 0: no limit.
+	// External bonds (ledger/external_bond.go), from rules version 2 on. 0: no limit.
 	Guardians      []string `cbor:"60,keyasint,omitempty" toml:",omitempty"` // x-only keys, ascending, that can slash them
 	GuardianQuorum uint64   `cbor:"61,keyasint,omitempty" toml:",omitempty"` // so many together
 	TheftCoverBps  uint64   `cbor:"62,keyasint,omitempty" toml:",omitempty"` // covered against theft below this part, new supply is not taken
-	DepositorVeto  bool     `cbor:"64,keyasint,omitempty" toml:",omitempty"` // depositors may stop what members decide (veto.go)
+	DepositorVeto  bool     `cbor:"64,keyasint,omitempty" toml:",omitempty"` // depositors may stop what members decide (ledger/veto.go)
 	LossCoverBps   uint64   `cbor:"63,keyasint,omitempty" toml:",omitempty"` // covered against bad debt below this part, nobody borrows
 
 	BoostSeconds uint64 `cbor:"40,keyasint"` // between two rounds of boosted Bitcoin payouts (spec: outflows W4)
@@ -177,7 +177,7 @@ type PoolParam struct {
 	MinWithdraw   fixed.Int `cbor:"17,keyasint"`
 	MinDebt       fixed.Int `cbor:"18,keyasint"` // reserved, 0
 	EmodeID       uint64    `cbor:"19,keyasint"` // reserved, 0
-	CapHourBps    uint64    `cbor:"20,keyasint"` // of custody, that may leave in an hour; 0: no share (see outcap.go)
+	CapHourBps    uint64    `cbor:"20,keyasint"` // of custody, that may leave in an hour; 0: no share (see payouts/caps.go)
 	CapDayBps     uint64    `cbor:"21,keyasint"` // and in a day
 	CapHour       fixed.Int `cbor:"22,keyasint"` // base units that may leave in an hour at most; 0: no amount
 	CapDay        fixed.Int `cbor:"23,keyasint"`

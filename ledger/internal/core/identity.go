@@ -24,7 +24,7 @@ type MemberID [32]byte
 func (m MemberID) String() string { return hex.EncodeToString(m[:]) }
 
 // MarshalText and UnmarshalText: hex, for files that people edit. The canonical
-// encoding is that of codec.go.
+// encoding is that of storage/codec.go.
 func (h Hash) MarshalText() ([]byte, error)      { return hexText(h[:]), nil }
 func (h *Hash) UnmarshalText(b []byte) error     { return fromHexText(h[:], b) }
 func (m MemberID) MarshalText() ([]byte, error)  { return hexText(m[:]), nil }

@@ -93,8 +93,8 @@ type Outflow struct {
 
 	Gas uint64 `cbor:"24,keyasint,omitempty"` // sweep of a token, and gas for it: the gas limit that was paid for
 
-	Charge fixed.Int `cbor:"25,keyasint,omitzero"`  // sweep: what its deposits pay for the float's expense (sweepfee.go)
-	Stall  Stall     `cbor:"26,keyasint,omitempty"` // why it was passed over in the queue (queue.go)
+	Charge fixed.Int `cbor:"25,keyasint,omitzero"`  // sweep: what its deposits pay for the float's expense (payouts/sweep_fee.go)
+	Stall  Stall     `cbor:"26,keyasint,omitempty"` // why it was passed over in the queue (payouts/queue.go)
 }
 
 // The payout queue from rules version 3 on (spec: outflows R-11). Each chain is planned on its

@@ -20,7 +20,7 @@ const (
 	ProposeSocialise ProposalKind = 4 // spreads a pool's Deficit over its suppliers
 	ProposeResume    ProposalKind = 5 // ends the pauses of single members
 
-	ProposeWaive ProposalKind = 6 // what a member is charged with (fault.go)
+	ProposeWaive ProposalKind = 6 // what a member is charged with (ledger/equivocation.go)
 
 	ProposeAdmit    ProposalKind = 10 // a node that is to take a seat
 	ProposeReplace  ProposalKind = 11 // a node in the place of a member
@@ -58,8 +58,8 @@ type Proposal struct {
 	Flag    Flag         `cbor:"5,keyasint"`            // of Stop, Lift
 	Halt    string       `cbor:"6,keyasint"`            // of Lift of FlagHalt: the cause that it lifts, and no other. Of Waive: "member/epoch"
 	Seats   *Seats       `cbor:"10,keyasint,omitempty"` // of those about members
-	Act     *OutflowAct  `cbor:"20,keyasint,omitempty"` // of those about outflows and coins (outvote.go)
-	Add     *Addition    `cbor:"30,keyasint,omitempty"` // of those that list something (addition.go)
+	Act     *OutflowAct  `cbor:"20,keyasint,omitempty"` // of those about outflows and coins (payouts/votes.go)
+	Add     *Addition    `cbor:"30,keyasint,omitempty"` // of those that list something (ledger/listing.go)
 }
 
 // Change gives one parameter another value, in its one spelling: decimal digits

@@ -6,7 +6,7 @@ import "fmt"
 // began with it, under their heads, so nobody rewords them; who wants to tell
 // people something else says it where it is shown.
 
-// Sentence1 is a cause (cause.go).
+// Sentence1 is a cause (custody/halt.go).
 func Sentence1(word string, about []string) string {
 	switch word {
 	case CauseForeignSpend:

@@ -7,10 +7,10 @@ import "fmt"
 // programs that know a version compute the same under it, for ever.
 //
 //	1  what release 6dae4d2 computes
-//	2  what release aa717f2 computes: causes are typed (cause.go),
-//	   and what a sweep of the native coin leaves of its gas is no longer the pool's (native.go);
-//	   votes list chains and assets (addition.go); losses are borne by insurance accounts and
-//	   bonds before they are Deficit (bond.go)
+//	2  what release aa717f2 computes: causes are typed (sentences1.go),
+//	   and what a sweep of the native coin leaves of its gas is no longer the pool's (payouts/ethereum_settle.go);
+//	   votes list chains and assets (ledger/listing.go); losses are borne by insurance accounts and
+//	   bonds before they are Deficit (lending/bond.go)
 //	3  open until a release contains it; CHANGELOG.md lists what it changes
 //
 // Whatever changes one of these asks State.Version. An attempt keeps the rules that

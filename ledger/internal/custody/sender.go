@@ -19,7 +19,7 @@ type Sender struct {
 	Booked  bool      `cbor:"5,keyasint"` // the genesis float has arrived
 	Due     fixed.Int `cbor:"6,keyasint"` // wei spent beyond Float, until the facts that bring it are counted
 
-	// Deposit addresses only, in wei, since genesis (native.go).
+	// Deposit addresses only, in wei, since genesis (payouts/ethereum_native.go).
 	Received fixed.Int `cbor:"7,keyasint"`  // native deposits that counted
 	Unswept  fixed.Int `cbor:"8,keyasint"`  // of Received what is still there, the pool's
 	Gas      fixed.Int `cbor:"9,keyasint"`  // brought by final gas transfers of ours

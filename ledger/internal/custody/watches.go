@@ -18,7 +18,7 @@ import (
 
 // Watches are the addresses of ours, numbered as they were registered. None is
 // ever changed or taken off, so one running hash stands for all of them under
-// the root. Each account has two on every chain: rows are packed (rows.go), and
+// the root. Each account has two on every chain: rows are packed (storage/rows.go), and
 // addresses are their 20 bytes.
 type Watches struct {
 	Rows   storage.Rows // by watchKey: packed watch

@@ -43,7 +43,7 @@ type book struct {
 	pools         []seen // what the marks rely on; replaced, never written to
 	unfinalCounts bool   // likewise
 
-	tree    *proofs.Tree       // of the last root; nil: none yet (accounts_root.go)
+	tree    *proofs.Tree       // of the last root; nil: none yet (proofs/tree.go)
 	changed []uint16           // buckets that differ from tree
 	rooted  *proofs.Commitment // what the last root was computed from, for proofs
 

@@ -88,7 +88,7 @@ func (s *State) MoveSupply(from, to core.AccountID, pool string, shares fixed.In
 }
 
 // Bear has bonds pay for what a pool just lost beyond its TreasuryShares: those in the
-// pool, each by its size, then the others (bondowes.go). Insurance accounts come before them,
+// pool, each by its size, then the others (bond_debt.go). Insurance accounts come before them,
 // so where there are bonds they pay without being asked. What is left is Deficit (spec:
 // lending §9).
 func (x *Execution) Bear(pool string, loss fixed.Int) {

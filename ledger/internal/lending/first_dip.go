@@ -16,9 +16,9 @@ type Dip struct {
 	Round uint64 `cbor:"2,keyasint"` // newest price round of its assets then
 }
 
-// NewestRound is the newest closed round of the assets in an account's
+// newestRound is the newest closed round of the assets in an account's
 // positions.
-func (s *State) NewestRound(a accounts.Account) (round uint64) {
+func (s *State) newestRound(a accounts.Account) (round uint64) {
 	for _, at := range a.Positions {
 		round = max(round, s.Prices.At(at.Pool).Round)
 	}
@@ -123,7 +123,7 @@ func (x *Execution) NoteDips(protect func(core.AccountID, *QueuedPayouts)) {
 	below := s.Unhealthy()
 	for _, id := range below {
 		if !s.Dips.Has(id) {
-			s.Dips.Put(id, Dip{Since: s.Millis, Round: s.NewestRound(s.Accounts.At(id))})
+			s.Dips.Put(id, Dip{Since: s.Millis, Round: s.newestRound(s.Accounts.At(id))})
 		}
 	}
 	var queued QueuedPayouts

@@ -8,7 +8,7 @@ import (
 )
 
 // This file applies the coins that Coffer holds for a borrower to a loan that needs them
-// (protection.go).
+// (ledger/protection.go).
 
 // EventSuspenseApplied is the name of the event of coins that left suspense for a loan. Its Note is
 // "repay" or "supply".
