@@ -651,7 +651,7 @@ func TestRollbackOutlivesItsWindow(t *testing.T) {
 	for range 4 {
 		c.wait(100_000)
 		for _, g := range g1 {
-			if c.s.WhyKeep(g) == "" || c.by(before[0], KindWiped, Wiped{g}) != NotAllowed {
+			if c.s.WhyKeep(g) == "" || c.by(before[0], KindWiped, Wiped{Generation: g}) != NotAllowed {
 				t.Fatalf("%s may be wiped while the rollback waits for its certificate", g)
 			}
 		}
@@ -735,7 +735,7 @@ func TestWhoLeftFollowsUntilItHasWiped(t *testing.T) {
 		if !follows(gone) {
 			t.Fatalf("cut off before it wiped %s", g)
 		}
-		if code := c.by(gone, KindWiped, Wiped{g}); code != OK {
+		if code := c.by(gone, KindWiped, Wiped{Generation: g}); code != OK {
 			t.Fatalf("wiped %s: %s", g, code)
 		}
 	}
@@ -773,13 +773,13 @@ func TestWhyKeep(t *testing.T) {
 			t.Errorf("%s: %s may be wiped: %q, want %q", what, g, why, want)
 		}
 	}
-	keeps("unknown epoch", Generation{KeyECDSA1, 3, 1}, "not known")
-	keeps("being prepared", Generation{KeyECDSA1, 2, 1}, "being prepared")
-	keeps("a try to come", Generation{KeyECDSA1, 2, 2}, "not planned yet")
+	keeps("unknown epoch", Generation{Key: KeyECDSA1, Epoch: 3, Try: 1}, "not known")
+	keeps("being prepared", Generation{Key: KeyECDSA1, Epoch: 2, Try: 1}, "being prepared")
+	keeps("a try to come", Generation{Key: KeyECDSA1, Epoch: 2, Try: 2}, "not planned yet")
 	keeps("in force", g[0], "signs with it")
 	k := c.nextKey(KeyECDSA1)
 	c.each(before[:2], KindGaveUp, GaveUp{Batch: k.Batch, Attempt: 1})
-	if why := c.s.WhyKeep(Generation{KeyECDSA1, 2, 1}); why != "" {
+	if why := c.s.WhyKeep(Generation{Key: KeyECDSA1, Epoch: 2, Try: 1}); why != "" {
 		t.Errorf("a dropped try: %s", why)
 	}
 	account := c.open(ethWallet(1))
@@ -799,7 +799,7 @@ func TestWhyKeep(t *testing.T) {
 		t.Fatalf("attempt of epoch %d", a.Epoch)
 	}
 	keeps("no tests yet", g[0], "has produced a test signature")
-	if code := c.by(before[0], KindWiped, Wiped{g[0]}); code != NotAllowed {
+	if code := c.by(before[0], KindWiped, Wiped{Generation: g[0]}); code != NotAllowed {
 		t.Errorf("wiped before its time: %s", code)
 	}
 	c.proveTests()
@@ -809,8 +809,8 @@ func TestWhyKeep(t *testing.T) {
 		}
 	}
 	c.pay(pay)
-	c.each(before, KindWiped, Wiped{g[0]})
-	if !c.s.HasWiped(before[3], g[0]) || c.by(m.ID, KindWiped, Wiped{g[0]}) != NotAllowed || c.by(before[0], KindWiped, Wiped{Generation{KeyECDSA1, 2, 1}}) != NotAllowed {
+	c.each(before, KindWiped, Wiped{Generation: g[0]})
+	if !c.s.HasWiped(before[3], g[0]) || c.by(m.ID, KindWiped, Wiped{Generation: g[0]}) != NotAllowed || c.by(before[0], KindWiped, Wiped{Generation: Generation{Key: KeyECDSA1, Epoch: 2, Try: 1}}) != NotAllowed {
 		t.Error("wiped by who held it, and what was held")
 	}
 	// Without its test signatures a later epoch frees nothing.

@@ -166,10 +166,10 @@ func TestICPAsCollateral(t *testing.T) {
 	}
 	b := c.s.Batches.at(o.Batch)
 	tx := b.Newest().Numbered
-	if tx.To != payeeICP || tx.Amount != o.Net || tx.Fee != o.Fee || b.Key != KeyEd255191 || c.s.VerifySpend(b.ID, 0, []string{b.Anchor}, []Payment{{"icp", payeeICP, o.Net}}) != nil {
-		t.Errorf("%+v, %v", tx, c.s.VerifySpend(b.ID, 0, []string{b.Anchor}, []Payment{{"icp", payeeICP, o.Net}}))
+	if tx.To != payeeICP || tx.Amount != o.Net || tx.Fee != o.Fee || b.Key != KeyEd255191 || c.s.VerifySpend(b.ID, 0, []string{b.Anchor}, []Payment{{Asset: "icp", To: payeeICP, Amount: o.Net}}) != nil {
+		t.Errorf("%+v, %v", tx, c.s.VerifySpend(b.ID, 0, []string{b.Anchor}, []Payment{{Asset: "icp", To: payeeICP, Amount: o.Net}}))
 	}
-	if c.s.VerifySpend(b.ID, 0, []string{"another:1"}, []Payment{{"icp", payeeICP, o.Net}}) == nil {
+	if c.s.VerifySpend(b.ID, 0, []string{"another:1"}, []Payment{{Asset: "icp", To: payeeICP, Amount: o.Net}}) == nil {
 		t.Error("a payment without its number is signed")
 	}
 	c.lands(b, icpFee)

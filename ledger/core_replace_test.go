@@ -589,8 +589,8 @@ func TestFault57_DescendantsAreOutbid(t *testing.T) {
 func TestDescendantWords(t *testing.T) {
 	c, _, _, b := planned(t)
 	id := idOf(c.keys[0])
-	some, none := Descendants{b.ID, 700}, Descendants{b.ID, 0}
-	if c.s.WantsDescendants(id, none) || !c.s.WantsDescendants(id, some) || c.s.WantsDescendants(id, Descendants{b.ID + 1, 700}) {
+	some, none := Descendants{Batch: b.ID, Sats: 700}, Descendants{Batch: b.ID, Sats: 0}
+	if c.s.WantsDescendants(id, none) || !c.s.WantsDescendants(id, some) || c.s.WantsDescendants(id, Descendants{Batch: b.ID + 1, Sats: 700}) {
 		t.Error("what is worth a first word")
 	}
 	c.say(0, KindDescendants, some)
@@ -605,7 +605,7 @@ func TestDescendantWords(t *testing.T) {
 	if w := c.s.Children.at(b.ID); len(w) != 1 || w[0].Sats != 0 {
 		t.Errorf("words %+v", w)
 	}
-	if code := c.say(0, KindDescendants, Descendants{b.ID, payouts.MaxDescendantSats + 1}); code != Malformed {
+	if code := c.say(0, KindDescendants, Descendants{Batch: b.ID, Sats: payouts.MaxDescendantSats + 1}); code != Malformed {
 		t.Errorf("more than there is: %s", code)
 	}
 	c.pay(b)

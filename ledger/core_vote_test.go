@@ -61,7 +61,7 @@ func (c *cluster) carried(p Proposal) {
 }
 
 func setting1(pool, name, value string) Proposal {
-	return Proposal{Kind: ProposeSet, Text: "because", Changes: []Change{{pool, name, value}}}
+	return Proposal{Kind: ProposeSet, Text: "because", Changes: []Change{{Pool: pool, Name: name, Value: value}}}
 }
 
 func stop(pool string, f Flag) Proposal {
@@ -131,7 +131,7 @@ func TestVoteQuorumsAndDelays(t *testing.T) {
 		"the same asset":   {nil, setting1("btc", "same_asset", "true"), 3, 2 * day, param(func(p PoolParam) bool { return p.SameAsset })},
 		"ltv down":         {nil, setting1("btc", "ltv", "7450"), 3, 7 * day, param(func(p PoolParam) bool { return p.LTV == 7450 })},
 		"lt down":          {nil, setting1("btc", "lt", "7950"), 3, 7 * day, param(func(p PoolParam) bool { return p.LT == 7950 })},
-		"one of each": {nil, Proposal{Kind: ProposeSet, Text: "x", Changes: []Change{{"", "queue_seconds", "1000"}, {"btc", "lt", "7950"}, {"btc", "supply_cap", "5"}}}, 3, 7 * day,
+		"one of each": {nil, Proposal{Kind: ProposeSet, Text: "x", Changes: []Change{{Pool: "", Name: "queue_seconds", Value: "1000"}, {Pool: "btc", Name: "lt", Value: "7950"}, {Pool: "btc", Name: "supply_cap", Value: "5"}}}, 3, 7 * day,
 			func(s *State) bool {
 				p := s.Pools.at("btc").Param
 				return p.LT == 7950 && p.SupplyCap == fixed.New(5) && s.Params.QueueSeconds == 1000
@@ -192,7 +192,7 @@ func TestVoteRefusals(t *testing.T) {
 	many := p
 	many.Changes = nil
 	for i := range core.MaxChanges + 1 {
-		many.Changes = append(many.Changes, Change{"btc", fmt.Sprintf("%02d", i), "1"})
+		many.Changes = append(many.Changes, Change{Pool: "btc", Name: fmt.Sprintf("%02d", i), Value: "1"})
 	}
 	body := func(p Proposal) Vote { return Vote{Hash: p.Hash(), Yes: true, Proposal: &p} }
 	foreign := memberKey(9)
@@ -208,8 +208,8 @@ func TestVoteRefusals(t *testing.T) {
 		"too long a text":                {body(long), Malformed},
 		"no change":                      {body(Proposal{Kind: ProposeSet, Text: "x"}), Malformed},
 		"too many changes":               {body(many), Malformed},
-		"changes not sorted":             {body(Proposal{Kind: ProposeSet, Text: "x", Changes: []Change{{"btc", "s2", "1"}, {"btc", "s1", "1"}}}), Malformed},
-		"a change twice":                 {body(Proposal{Kind: ProposeSet, Text: "x", Changes: []Change{{"btc", "s1", "1"}, {"btc", "s1", "2"}}}), Malformed},
+		"changes not sorted":             {body(Proposal{Kind: ProposeSet, Text: "x", Changes: []Change{{Pool: "btc", Name: "s2", Value: "1"}, {Pool: "btc", Name: "s1", Value: "1"}}}), Malformed},
+		"a change twice":                 {body(Proposal{Kind: ProposeSet, Text: "x", Changes: []Change{{Pool: "btc", Name: "s1", Value: "1"}, {Pool: "btc", Name: "s1", Value: "2"}}}), Malformed},
 		"a kind that is none":            {body(Proposal{Kind: 99, Text: "x"}), Malformed},
 		"no kind":                        {body(Proposal{Text: "x"}), Malformed},
 		"a set with a flag":              {body(Proposal{Kind: ProposeSet, Text: "x", Changes: p.Changes, Flag: FlagFrozen}), Malformed},
@@ -272,7 +272,7 @@ func TestVoteConstraints(t *testing.T) {
 	set := func(pool string, pairs ...string) Proposal {
 		p := Proposal{Kind: ProposeSet, Text: "x"}
 		for i := 0; i < len(pairs); i += 2 {
-			p.Changes = append(p.Changes, Change{pool, pairs[i], pairs[i+1]})
+			p.Changes = append(p.Changes, Change{Pool: pool, Name: pairs[i], Value: pairs[i+1]})
 		}
 		return p
 	}
@@ -370,11 +370,11 @@ func TestVoteSyncsAtTheOldParameters(t *testing.T) {
 func TestVoteStepsDown(t *testing.T) {
 	const day = 86_400
 	c := young(t)
-	p := Proposal{Kind: ProposeSet, Text: "x", Changes: []Change{{"btc", "lt", "7750"}, {"btc", "ltv", "7250"}}}
+	p := Proposal{Kind: ProposeSet, Text: "x", Changes: []Change{{Pool: "btc", Name: "lt", Value: "7750"}, {Pool: "btc", Name: "ltv", Value: "7250"}}}
 	c.carried(p)
 	again := p
 	again.Text = "the same at once"
-	again.Changes = []Change{{"btc", "ltv", "7200"}}
+	again.Changes = []Change{{Pool: "btc", Name: "ltv", Value: "7200"}}
 	c.carried(again)
 	at := func(lt, ltv uint64) {
 		t.Helper()
@@ -760,7 +760,7 @@ func TestSettingsNameEveryParameter(t *testing.T) {
 		"AdmitSeconds", "SeatSeconds", "RollbackSeconds")
 	c := young(t)
 	for _, v := range c.s.Settings() {
-		if r, ok := c.s.setting(Change{v.Pool, v.Name, ""}); !ok || r.Text() != v.Value || !r.Set(v.Value) {
+		if r, ok := c.s.setting(Change{Pool: v.Pool, Name: v.Name, Value: ""}); !ok || r.Text() != v.Value || !r.Set(v.Value) {
 			t.Errorf("%+v does not read back", v)
 		}
 	}

@@ -166,7 +166,7 @@ func TestSupplyThatIsNoCollateralStillBacksDebt(t *testing.T) {
 	c.open(second)
 	c.accepts(borrower, c.borrowUSDT("20000000000"))
 	c.settle()
-	c.carried(Proposal{Kind: ProposeSet, Text: "no collateral", Changes: []Change{{"btc", "lt", "0"}, {"btc", "ltv", "0"}}})
+	c.carried(Proposal{Kind: ProposeSet, Text: "no collateral", Changes: []Change{{Pool: "btc", Name: "lt", Value: "0"}, {Pool: "btc", Name: "ltv", Value: "0"}}})
 	for i := 0; i < 1000 && c.s.Pools.at("btc").Param.LT > 0; i++ {
 		c.tick(5_000)
 	}

@@ -229,7 +229,7 @@ func TestAdditionsRefused(t *testing.T) {
 	both.Add.Chain, bare.Add, pool.Add.Asset = addChain().Add.Chain, nil, nil
 	more := addChain()
 	more.Pool = "btc"
-	for _, p := range []Proposal{both, bare, pool, more, {Kind: ProposeSet, Text: "x", Changes: []Change{{"btc", "ltv", "7600"}}, Add: addChain().Add}} {
+	for _, p := range []Proposal{both, bare, pool, more, {Kind: ProposeSet, Text: "x", Changes: []Change{{Pool: "btc", Name: "ltv", Value: "7600"}}, Add: addChain().Add}} {
 		if code := c.propose(1, p); code != Malformed {
 			t.Errorf("%+v: %s", p, code)
 		}

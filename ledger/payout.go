@@ -122,7 +122,7 @@ func (s *State) payoutLimit(id AccountID, pool string, most fixed.Int, try func(
 	}
 	if s.payouts().OverHour(pool, most) {
 		hour, _ := s.Capacities(pool)
-		return RequestLimit{hour, OutflowCap}
+		return RequestLimit{Amount: hour, By: OutflowCap}
 	}
-	return RequestLimit{most, try(s.synced(id).View(), addCapped(most, fixed.New(1)))}
+	return RequestLimit{Amount: most, By: try(s.synced(id).View(), addCapped(most, fixed.New(1)))}
 }

@@ -269,11 +269,11 @@ func (s *State) Settings() []Setting {
 	var out []Setting
 	p := s.Params
 	for _, v := range p.Settings() {
-		out = append(out, Setting{"", v.Name, v.Text()})
+		out = append(out, Setting{Pool: "", Name: v.Name, Value: v.Text()})
 	}
 	for id, pool := range s.Pools.All() {
 		for _, v := range pool.Param.Settings() {
-			out = append(out, Setting{id, v.Name, v.Text()})
+			out = append(out, Setting{Pool: id, Name: v.Name, Value: v.Text()})
 		}
 	}
 	return out

@@ -145,7 +145,7 @@ func (s *State) Beyond(raw []byte) error {
 	if Unmarshal(raw, &c) != nil || !s.Decides(c.Rules) {
 		return nil
 	}
-	return &RulesError{c.Rules.Change.To}
+	return &RulesError{Needs: c.Rules.Change.To}
 }
 
 // Needs is the newest version that was ever decided here: who does not know it

@@ -258,7 +258,7 @@ func (s *State) Frozen() *State {
 // admit checks a state from elsewhere and makes ready what is not in it.
 func (s *State) admit() error {
 	if !KnowsRules(s.Needs()) {
-		return &RulesError{s.Needs()}
+		return &RulesError{Needs: s.Needs()}
 	}
 	if s.Genesis.Hash() != s.Cluster || len(s.Epochs) == 0 {
 		return errors.New("the ledger state does not match its genesis")

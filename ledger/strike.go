@@ -40,7 +40,7 @@ func (s Strike) String() string { return fmt.Sprintf("%d:%s", s.Height, s.Comman
 
 // Sign signs s with a member's identity key.
 func (s Strike) Sign(key ed25519.PrivateKey) MemberSig {
-	return MemberSig{MemberID(key.Public().(ed25519.PublicKey)), Sign(key, strikeDomain, Marshal(s))}
+	return MemberSig{Member: MemberID(key.Public().(ed25519.PublicKey)), Sig: Sign(key, strikeDomain, Marshal(s))}
 }
 
 // ErrStrike: fewer than Q members of the epoch in force have signed a Strike.

@@ -43,7 +43,7 @@ func TestStrike(t *testing.T) {
 		"one twice":           append(slices.Clone(few), few[0]),
 		"a stranger":          append(slices.Clone(few), st.Sign(stranger)),
 		"for another command": append(slices.Clone(few), other.Sign(keys[len(few)])),
-		"another member's":    append(slices.Clone(few), MemberSig{sigs[len(few)].Member, few[0].Sig}),
+		"another member's":    append(slices.Clone(few), MemberSig{Member: sigs[len(few)].Member, Sig: few[0].Sig}),
 	} {
 		if err := st.Verify(s.Epoch(), sigs); !errors.Is(err, ErrStrike) {
 			t.Errorf("%s: %v", name, err)

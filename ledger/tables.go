@@ -87,7 +87,6 @@ func (t *Watches) UnmarshalCBOR(b []byte) error  { return t.rw.UnmarshalCBOR(b) 
 
 func (t *Watches) get(key string) (Watch, bool) { return t.rw.Get(key) }
 func (t *Watches) at(key string) Watch          { return t.rw.At(key) }
-func (t *Watches) has(key string) bool          { return t.rw.Has(key) }
 
 // Inflows is the table of all attested deposits.
 type Inflows struct{ rw custody.Inflows }
@@ -116,10 +115,8 @@ func (t Senders) IsZero() bool                             { return t.rw.IsZero(
 func (t Senders) MarshalCBOR() ([]byte, error)             { return t.rw.MarshalCBOR() }
 func (t *Senders) UnmarshalCBOR(b []byte) error            { return t.rw.UnmarshalCBOR(b) }
 
-func (t *Senders) get(k string) (Sender, bool) { return t.rw.Get(k) }
-func (t *Senders) at(k string) Sender          { return t.rw.At(k) }
-func (t *Senders) has(k string) bool           { return t.rw.Has(k) }
-func (t *Senders) put(k string, v Sender)      { t.rw.Put(k, v) }
+func (t *Senders) at(k string) Sender     { return t.rw.At(k) }
+func (t *Senders) put(k string, v Sender) { t.rw.Put(k, v) }
 
 // Outflows is the table of all payouts.
 type Outflows struct{ rw payouts.Outflows }

@@ -223,7 +223,7 @@ func (x *execution) gas(m MemberID, reports []GasReport) Code {
 			continue
 		}
 		a := s.Gas.at(r.Of)
-		a.Words = append(slices.Clone(a.Words), GasWord{m, r.Gas})
+		a.Words = append(slices.Clone(a.Words), GasWord{Member: m, Gas: r.Gas})
 		slices.SortFunc(a.Words, func(a, b GasWord) int { return slices.Compare(a.Member[:], b.Member[:]) })
 		var said []uint64
 		for _, w := range a.Words {

@@ -119,7 +119,7 @@ func (w *wholeWorld) usualSettings() (all []Proposal) {
 		}
 		p := Proposal{Kind: ProposeSet}
 		for _, v := range usual {
-			c := Change{pool, v.Name, v.Text()}
+			c := Change{Pool: pool, Name: v.Name, Value: v.Text()}
 			stays := c.Stepped() || slices.Contains([]string{"bonus", core.SettingGuardians, core.SettingGuardianQuorum, core.SettingDepositorVeto}, c.Name)
 			if now, _ := w.s.setting(c); now.Text() != c.Value && !stays {
 				p.Changes = append(p.Changes, c)

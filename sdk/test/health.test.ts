@@ -18,7 +18,9 @@ interface Vector {
   out: Record<string, string | null>
 }
 
-const all: Vector[] = JSON.parse(readFileSync(new URL('../../../ledger/internal/lending/testdata/lending.json', import.meta.url), 'utf8')).vectors
+const all: Vector[] = JSON.parse(
+  readFileSync(new URL('../../../ledger/internal/lending/testdata/lending.json', import.meta.url), 'utf8'),
+).vectors
 const of = (kind: string): Vector[] => all.filter(v => v.kind === kind)
 
 const pool = (p: Position, cash?: string | null): Pool => {

@@ -189,7 +189,7 @@ func (x *Execution) Refuses(m core.MemberID, f Refusal) core.Code {
 		return core.NotAllowed
 	}
 	a.Refused = slices.DeleteFunc(slices.Clone(a.Refused), func(r batches.Refuser) bool { return r.Member == m })
-	a.Refused = append(a.Refused, batches.Refuser{m, f.Reason})
+	a.Refused = append(a.Refused, batches.Refuser{Member: m, Reason: f.Reason})
 	slices.SortFunc(a.Refused, func(a, b batches.Refuser) int { return slices.Compare(a.Member[:], b.Member[:]) })
 	b.Attempts = slices.Clone(b.Attempts)
 	b.Attempts[len(b.Attempts)-1] = a

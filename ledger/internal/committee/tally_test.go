@@ -10,7 +10,8 @@ func TestFactCountsEachCurrentMemberOnce(t *testing.T) {
 	x, ids := fourMembers()
 	s := x.State
 	count := func(m core.MemberID, fact string) bool { return x.CountFact(m, core.KindInflow, fact, 3) }
-	if count(ids[0], "a") || count(ids[0], "a") || count(core.MemberID{9}, "a") || count(ids[2], "b") || count(ids[1], "a") {
+	first, repeated := count(ids[0], "a"), count(ids[0], "a")
+	if first || repeated || count(core.MemberID{9}, "a") || count(ids[2], "b") || count(ids[1], "a") {
 		t.Fatal("two members reached a quorum of three")
 	}
 	s.Epochs = append(s.Epochs, core.Epoch{Number: 1, Members: s.Epoch().Members[1:]})

@@ -198,7 +198,7 @@ func pairOf(c, d int) uint16 { return uint16(c)<<8 | uint16(d) }
 // scan adds the accounts with a mark of the pair at rank last or below.
 func (f *finder) scan(keys []string, pair uint16, last uint32) []string {
 	for k := range f.book.risk.From(string(binary.BigEndian.AppendUint16(nil, pair))) {
-		at := accounts.Mark{uint16(k[0])<<8 | uint16(k[1]), uint32(k[2])<<24 | uint32(k[3])<<16 | uint32(k[4])<<8 | uint32(k[5])}
+		at := accounts.Mark{Pair: uint16(k[0])<<8 | uint16(k[1]), Rank: uint32(k[2])<<24 | uint32(k[3])<<16 | uint32(k[4])<<8 | uint32(k[5])}
 		if at.Pair != pair || at.Rank > last {
 			break
 		}

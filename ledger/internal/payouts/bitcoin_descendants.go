@@ -38,7 +38,7 @@ func (x *Execution) Descendants(m core.MemberID, f Descendants) core.Code {
 		return w.Member == m || !s.Committee.Epoch().Has(w.Member)
 	})
 	i, _ := slices.BinarySearchFunc(words, m, func(w batches.DescendantWord, m core.MemberID) int { return slices.Compare(w.Member[:], m[:]) })
-	s.Children.Put(f.Batch, slices.Insert(words, i, batches.DescendantWord{m, f.Sats, s.Millis}))
+	s.Children.Put(f.Batch, slices.Insert(words, i, batches.DescendantWord{Member: m, Sats: f.Sats, Millis: s.Millis}))
 	return core.OK
 }
 

@@ -116,7 +116,7 @@ func (s *State) numberedTx(o core.Outflow, a core.AssetParam, hot custody.Watch,
 // signer is who signs for a vault, and is paid where it is: one may be watched by another name.
 func (s *State) signer(w custody.Watch) batches.Signer {
 	c, _ := s.Chain(w.Chain)
-	return batches.Signer{storage.Must(address.ChainOf(w.Chain).Signer(c.CAIP2, w.Pub)), w.Pub, w.Path}
+	return batches.Signer{Address: storage.Must(address.ChainOf(w.Chain).Signer(c.CAIP2, w.Pub)), Pub: w.Pub, Path: w.Path}
 }
 
 // again plans the next attempt of a numbered payment, whose last one had its time. Where
