@@ -24,9 +24,9 @@ decision takes effect after an hour.
   requeue   As for refund, but the payouts are queued again with a new anchor.
   resume    The outcome is unknown. The batch continues with its current anchor.
 
-The anchor is the coin or nonce that every attempt of the batch consumes. The ledger accepts
-refund and requeue only if the anchor is permanently spent, and rejects any outcome that does not
-fit the reason for the hold.`,
+The anchor is the coin or nonce that every attempt of the batch consumes. The ledger rejects
+an outcome that does not fit the reason for the hold, but it does not check --txid. Vote refund or
+requeue only if a final transaction has made the batch impossible. Otherwise it can be paid twice.`,
 		Example: "  coffer vote leave-hold 17 requeue --txid 9f2c… --text 'see the incident report' --dir ./n1",
 		Args:    args(cobra.ExactArgs(2)),
 	}, false, func(_ string, a []string) (client.Proposal, error) {
