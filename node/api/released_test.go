@@ -2,8 +2,11 @@ package api_test
 
 import (
 	"fmt"
+	"io/fs"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path"
 	"strconv"
 	"testing"
 
@@ -57,10 +60,6 @@ func TestReleased(t *testing.T) {
 // vocabulary notes the words that programs compare and the documents do not list.
 func vocabulary(t *testing.T, f released.Facts) {
 	t.Helper()
-	events, err := released.Load(t, "ledger").Words("ledger", "Event.Name")
-	if err != nil {
-		t.Fatal(err)
-	}
 	note := func(subject string, words []string) {
 		if len(words) == 0 {
 			t.Errorf("%s: no words were found", subject)
@@ -69,7 +68,7 @@ func vocabulary(t *testing.T, f released.Facts) {
 			f.Add(subject, w)
 		}
 	}
-	note("name of an event", events)
+	note("name of an event", eventNames(t))
 	own := released.Load(t, "node/api")
 	for subject, field := range map[string]string{
 		"state of an inflow": "Inflow.State", "status of an inflow": "Inflow.Status", "status of an outflow": "Outflow.Status",
@@ -84,6 +83,23 @@ func vocabulary(t *testing.T, f released.Facts) {
 	note("state of an outflow", names[ledger.OutflowState]())
 	note("kind of an outflow", names[ledger.OutflowKind]())
 	note("kind of an attempt", names[ledger.AttemptKind]())
+}
+
+// eventNames lists the events of package ledger and of each subject that has a part of the state.
+func eventNames(t *testing.T) (all []string) {
+	t.Helper()
+	parts, err := fs.Glob(os.DirFS("../.."), "ledger/internal/*/state.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, file := range append(parts, "ledger/state.go") {
+		words, err := released.Load(t, path.Dir(file)).Words("ledger/internal/core", "Event.Name")
+		if err != nil {
+			t.Fatal(err)
+		}
+		all = append(all, words...)
+	}
+	return all
 }
 
 // names are those of an enumeration from 1 on, whose String ends in a panic.
