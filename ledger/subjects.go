@@ -10,8 +10,8 @@ import (
 )
 
 // This file hands each subject its part of the state. A part has pointers to the fields that the
-// subject may change and copies of the values that it only reads, so it is made for one call and
-// never kept. Each accessor is small enough to be inlined, which keeps the part off the heap.
+// subject may change and copies of the values that it only reads, so callers must ask for it again
+// for every call. The accessors are inlined, which keeps most parts off the heap; see payoutsPart.
 
 func (s *State) env() core.Env {
 	return core.Env{
