@@ -525,6 +525,14 @@ func (c *Consensus) shuns(m ledger.MemberID) bool {
 	return s != nil && time.Now().Before(s.until)
 }
 
+// shunsOnComplaints reports whether m is shunned without a proof against it.
+func (g *grievances) shunsOnComplaints(m ledger.MemberID, now time.Time) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	s := g.shunned[m]
+	return s != nil && now.Before(s.until) && s.reason != ReasonEquivocated
+}
+
 // Shunned is a member whose raft streams and votes this node refuses.
 type Shunned struct {
 	Member ledger.MemberID

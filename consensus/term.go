@@ -172,8 +172,8 @@ func (t *terms) claim(peer ledger.MemberID, term uint64) error {
 	leader.claimed = now
 	if now.Sub(leader.active) > t.elections(idleElections) {
 		epoch, leaderless := t.c.now().Epoch, 0
-		for m, p := range t.peers {
-			if m != peer && epoch.Has(m) && now.Sub(p.asked) <= t.elections(askElections) && p.asked.Sub(p.askingSince) >= t.elections(askElections) {
+		for _, m := range epoch.Members {
+			if m.ID != peer && t.leaderless(m.ID, now) {
 				leaderless++
 			}
 		}
@@ -185,6 +185,15 @@ func (t *terms) claim(peer ledger.MemberID, term uint64) error {
 		return errTermOver
 	}
 	return nil
+}
+
+// leaderless reports whether the member has been asking for pre-votes. One that is shunned because of
+// complaints cannot ask this node, and may be honest, so it counts as asking. There are never enough
+// of these to give up a leader without another member.
+func (t *terms) leaderless(m ledger.MemberID, now time.Time) bool {
+	p := t.of(m)
+	return t.c.grieve.shunsOnComplaints(m, now) ||
+		now.Sub(p.asked) <= t.elections(askElections) && p.asked.Sub(p.askingSince) >= t.elections(askElections)
 }
 
 // follows reports whether the peer's claim to the term still stands.
