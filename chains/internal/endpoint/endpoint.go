@@ -20,6 +20,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -44,7 +45,8 @@ type Endpoint struct {
 	URL    string       // scheme, host and port, by which Client knows it
 	Client *http.Client // asks nobody else
 
-	secrets *strings.Replacer
+	secrets  *strings.Replacer
+	requests atomic.Uint64 // sent so far, retries included
 }
 
 // New talks to nobody yet. Each question may take as long as timeout.
@@ -70,10 +72,17 @@ func New(a Address, timeout time.Duration) (*Endpoint, error) {
 	}
 	e.secrets = strings.NewReplacer(hide...)
 	e.Client = &http.Client{
-		Timeout: timeout, Transport: &transport{to: u, as: a},
+		Timeout: timeout, Transport: &transport{to: u, as: a, requests: &e.requests},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 	return e, nil
+}
+
+// Budget returns a function that reports whether n more requests have been sent to the endpoint
+// since Budget was called, by any caller.
+func (e *Endpoint) Budget(n uint64) (exhausted func() bool) {
+	end := e.requests.Load() + n
+	return func() bool { return e.requests.Load() >= end }
 }
 
 // Hide takes out of an error's text what an endpoint repeated of its own address or of who
@@ -103,8 +112,9 @@ func (h hidden) Unwrap() error { return h.error }
 
 // transport gives a request the address and the credentials that the client does not know.
 type transport struct {
-	to *url.URL
-	as Address
+	to       *url.URL
+	as       Address
+	requests *atomic.Uint64
 
 	mu    sync.Mutex
 	until time.Time // before it the endpoint wants no questions
@@ -138,6 +148,7 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 		if user != "" || password != "" {
 			q.SetBasicAuth(user, password)
 		}
+		t.requests.Add(1)
 		resp, err := http.DefaultTransport.RoundTrip(q)
 		if err != nil {
 			return nil, err

@@ -199,6 +199,10 @@ type Limits struct {
 	Steps uint64 // blocks read per step; a rescan has as many again
 	Chunk uint64 // blocks per Read
 
+	// Exhausted reports whether the step has used its budget of requests; nil means no budget.
+	// A step always reads one chunk of new blocks and one of a rescan, so that both make progress.
+	Exhausted func() bool
+
 	// Longest: a branch is better only if it has more blocks. Work of a few
 	// blocks is counted so on Bitcoin; elsewhere votes count.
 	Longest bool
@@ -210,6 +214,11 @@ type Limits struct {
 	// Fits says why a block cannot follow its parent, as far as headers tell;
 	// nil: not asked.
 	Fits func(parent, child Block) error
+}
+
+// allows reports whether a step that may read left more blocks starts another chunk.
+func (l Limits) allows(left uint64) bool {
+	return left > 0 && (left == l.Steps || l.Exhausted == nil || !l.Exhausted())
 }
 
 // Load decodes a cursor; an empty one begins at start.
@@ -308,11 +317,15 @@ func (s *State) Step(ctx context.Context, v chains.View, src Source, lim Limits)
 		err = s.advance(ctx, w, src, best, lim)
 	}
 	// A node that is asked too much answers some of it: that is kept, or no step would ever end.
-	if err != nil && (s.Next <= next || !errors.Is(err, chains.ErrTransport) || ctx.Err() != nil) {
-		return 0, err
+	progress := s.Next > next
+	if err == nil {
+		left := s.again()
+		if err = s.rescan(ctx, w, src, lim); err != nil {
+			progress, err = progress || s.again() < left, fmt.Errorf("rescan: %w", err)
+		}
 	}
-	if err := s.rescan(ctx, w, src, lim); err != nil {
-		return 0, fmt.Errorf("rescan: %w", err)
+	if err != nil && (!progress || !Transient(err) || ctx.Err() != nil) {
+		return 0, err
 	}
 	if n := max(len(s.Inflows)+len(s.Spends), s.Coins.Len()); n > maxEvents {
 		return 0, fmt.Errorf("%w: %d, at most %d", chains.ErrPicture, n, maxEvents)
@@ -429,7 +442,7 @@ func (s *State) Look(first uint64, early bool) {
 var errMoved = errors.New("the best chain changed while it was being read")
 
 func (s *State) advance(ctx context.Context, w Want, src Source, best uint64, lim Limits) error {
-	for left := lim.Steps; left > 0 && s.Next <= best; {
+	for left := lim.Steps; lim.allows(left) && s.Next <= best; {
 		n := min(left, lim.Chunk, best+1-s.Next)
 		found, err := read(ctx, w, src, s.Next, s.Next+n-1)
 		if err != nil {
@@ -457,7 +470,7 @@ func (s *State) advance(ctx context.Context, w Want, src Source, best uint64, li
 }
 
 func (s *State) rescan(ctx context.Context, w Want, src Source, lim Limits) error {
-	for left := lim.Steps; left > 0 && s.Rescan != nil && len(s.Blocks) > 0; {
+	for left := lim.Steps; lim.allows(left) && s.Rescan != nil && len(s.Blocks) > 0; {
 		r := *s.Rescan
 		r.Upto = min(r.Upto, s.Next) // what a fork took was read anew, with all addresses
 		if r.Upto <= r.First {
