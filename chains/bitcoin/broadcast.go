@@ -54,7 +54,7 @@ func (c *Chain) classify(ctx context.Context, tx *wire.MsgTx) (class, err error)
 	switch err := c.rpc.call(ctx, &text, "getrawtransaction", id, 0); {
 	case err == nil:
 		return nil, nil
-	case errors.Is(err, chains.ErrTransport):
+	case errors.Is(err, chains.ErrTransport), errors.Is(err, chains.ErrEndpoint):
 		return nil, err
 	}
 	for n := range tx.TxOut {

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"reflect"
 	"time"
 
 	"github.com/coffer-network/coffer/chains"
@@ -82,6 +83,11 @@ func (c *client) ask(ctx context.Context, out any, method string, params ...any)
 	if resp.StatusCode == http.StatusUnauthorized || resp.StatusCode == http.StatusForbidden {
 		return fmt.Errorf("%w: %w: %s: status %d", chains.ErrTransport, chains.ErrCredentials, method, resp.StatusCode)
 	}
+	switch resp.StatusCode {
+	case http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
+		// An error object in such a response comes from a gateway and says nothing about the request.
+		return fmt.Errorf("%w: %s: status %d: %.200s", chains.ErrTransport, method, resp.StatusCode, c.Hide(errors.New(string(bytes.TrimSpace(b)))))
+	}
 	// Core answers an RPC error with status 500 and a body, so the body counts.
 	if err := json.Unmarshal(b, &answer); err != nil {
 		return fmt.Errorf("%w: %s: status %d", chains.ErrTransport, method, resp.StatusCode)
@@ -94,6 +100,11 @@ func (c *client) ask(ctx context.Context, out any, method string, params ...any)
 	}
 	if resp.StatusCode != http.StatusOK {
 		return fmt.Errorf("%w: %s: status %d", chains.ErrTransport, method, resp.StatusCode)
+	}
+	// Decoding null would leave a zero value. A caller for which null is an answer, as it is for a
+	// spent output, decodes into a pointer.
+	if string(answer.Result) == "null" && reflect.TypeOf(out).Elem().Kind() != reflect.Pointer {
+		return fmt.Errorf("%w: %s: the result is null", chains.ErrEndpoint, method)
 	}
 	if err := json.Unmarshal(answer.Result, out); err != nil {
 		return fmt.Errorf("%w: %s: %w", chains.ErrEndpoint, method, err)
