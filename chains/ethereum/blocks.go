@@ -195,7 +195,7 @@ func (c *Chain) arrivals(ctx context.Context, found []follow.Found, told []bool,
 		return fmt.Errorf("logs: %w", err)
 	}
 	for i, p := range parts {
-		if batch[i].Error != nil && len(contracts) > 0 {
+		if (batch[i].Error != nil || p.logs == nil) && len(contracts) > 0 {
 			var err error
 			if p.logs, err = c.logs(ctx, contracts, p.in.Hash, p.recipients); err != nil {
 				return fmt.Errorf("logs of block %d: %w", p.in.Height, err)
@@ -214,6 +214,9 @@ func (c *Chain) logs(ctx context.Context, contracts []string, block string, reci
 	err = c.rpc.CallContext(ctx, &logs, "eth_getLogs", map[string]any{
 		"blockHash": block, "address": contracts, "topics": []any{erc20.Transfer, nil, recipients},
 	})
+	if err == nil && logs == nil { // A block without such events has an empty list.
+		return nil, fmt.Errorf("%w: it returned null instead of a list of logs", chains.ErrBehind)
+	}
 	if err == nil || !tooMuch(err) || len(recipients) == 1 {
 		return logs, transport(err)
 	}

@@ -85,7 +85,7 @@ func (c *Chain) fails(ctx context.Context, ask ledger.GasAsk, err error) bool {
 // others say it in words.
 func reverts(err error) bool {
 	var e rpc.Error
-	if !errors.As(err, &e) {
+	if !errors.As(err, &e) || rateLimited(err) {
 		return false
 	}
 	text := strings.ToLower(e.Error())

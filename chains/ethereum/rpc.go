@@ -2,10 +2,13 @@ package ethereum
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
 	"net/http"
+	"slices"
+	"strings"
 	"sync/atomic"
 
 	"github.com/ethereum/go-ethereum/rpc"
@@ -22,16 +25,34 @@ type caller struct {
 
 // CallContext puts one question.
 func (n caller) CallContext(ctx context.Context, result any, method string, args ...any) error {
-	return n.at.Hide(n.Client.CallContext(ctx, result, method, args...))
+	return n.at.Hide(n.Client.CallContext(ctx, &nonEmpty{result}, method, args...))
 }
 
 // BatchCallContext puts several in one request.
 func (n caller) BatchCallContext(ctx context.Context, batch []rpc.BatchElem) error {
-	err := n.at.Hide(n.Client.BatchCallContext(ctx, batch))
+	sent := slices.Clone(batch)
+	for i := range sent {
+		sent[i].Result = &nonEmpty{sent[i].Result}
+	}
+	err := n.at.Hide(n.Client.BatchCallContext(ctx, sent))
 	for i := range batch {
-		batch[i].Error = n.at.Hide(batch[i].Error)
+		batch[i].Error = n.at.Hide(sent[i].Error)
 	}
 	return err
+}
+
+// nonEmpty decodes a result and rejects the empty string, which go-ethereum would read as a balance,
+// a nonce or a height of zero.
+type nonEmpty struct{ into any }
+
+func (r *nonEmpty) UnmarshalJSON(b []byte) error {
+	switch {
+	case r.into == nil:
+		return nil
+	case string(b) == `""`:
+		return errors.New("the result is an empty string")
+	}
+	return json.Unmarshal(b, r.into)
 }
 
 // lot is how many questions of a kind a node was found to answer at once.
@@ -39,17 +60,29 @@ type lot struct {
 	most int64 // and never more
 	less atomic.Int64
 	all  bool // an answer that one question is refused counts as one about all: they ask for much
+
+	throttled atomic.Bool // the last request was answered with HTTP 429
 }
+
+// size is the number of calls that the next request may contain.
+func (l *lot) size() int64 { return max(l.most-l.less.Load(), 1) }
 
 // ask puts questions in as few requests as the node answers: it may bound their number, the
 // size of the answer or the time for it, and anybody can fill blocks to the limit. What is
 // refused to a single question stands in its Error.
 func (n caller) ask(ctx context.Context, l *lot, questions []rpc.BatchElem) error {
 	for len(questions) > 0 {
-		size := min(int64(len(questions)), max(l.most-l.less.Load(), 1))
+		size := min(int64(len(questions)), l.size())
 		part := questions[:size]
 		err := n.some(ctx, part, l.all)
+		// The transport has already waited and retried after HTTP 429. Smaller requests would be more
+		// numerous, so the size is blamed only if no request of this kind has passed since the last 429.
+		var response rpc.HTTPError
+		throttled := errors.As(err, &response) && rateLimited(err)
+		again := l.throttled.Swap(throttled)
 		switch {
+		case throttled && !again:
+			return transport(err)
 		case err == nil:
 			questions = questions[size:]
 			if less := l.less.Load(); less > 0 {
@@ -61,7 +94,7 @@ func (n caller) ask(ctx context.Context, l *lot, questions []rpc.BatchElem) erro
 		}
 		l.less.Store(l.most - size/2)
 		var broken net.Error
-		if errors.As(err, &broken) {
+		if errors.As(err, &broken) || throttled {
 			return transport(err) // it took its time already: less is asked for with the next step
 		}
 	}
@@ -90,6 +123,9 @@ func (n caller) some(ctx context.Context, part []rpc.BatchElem, all bool) error 
 func tooMuch(err error) bool {
 	var long *http.MaxBytesError
 	var answer rpc.HTTPError
+	if rateLimited(err) {
+		return false // Splitting the request would only add load.
+	}
 	return asRPC(err) || limited(err) || errors.As(err, &long) || errors.As(err, &answer) && answer.StatusCode != http.StatusUnauthorized && answer.StatusCode != http.StatusForbidden
 }
 
@@ -107,10 +143,32 @@ func limited(err error) bool {
 		return false
 	}
 	switch e.ErrorCode() {
-	case -32002, -32003, -32005, -32007, http.StatusTooManyRequests:
+	case -32002, -32003, -32005:
 		return true
 	}
-	return false
+	return rateLimited(err)
+}
+
+// rateLimited reports whether the endpoint rejected a request because of how often it is called.
+// Some providers say so only in the text of an error. The reason of a revert is chosen by a
+// contract, so it does not count.
+func rateLimited(err error) bool {
+	var response rpc.HTTPError
+	if errors.As(err, &response) {
+		return response.StatusCode == http.StatusTooManyRequests
+	}
+	var e rpc.Error
+	if !errors.As(err, &e) {
+		return false
+	}
+	text := strings.ToLower(e.Error())
+	switch code := e.ErrorCode(); {
+	case code == http.StatusTooManyRequests, code == -32007:
+		return true
+	case code == 3, strings.Contains(text, "revert"):
+		return false
+	}
+	return strings.Contains(text, "rate limit") || strings.Contains(text, "too many requests")
 }
 
 // unknown: the node does not know the method, whatever it is asked about.

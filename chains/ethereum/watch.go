@@ -30,6 +30,9 @@ const (
 	// below the 25 MB at which geth cuts a batch's answer.
 	stepBlocks  = 64
 	chunkBlocks = 16
+	// stepRequests is the budget after which a step starts no further chunk. A chunk takes two
+	// requests with up to 500 watched addresses, and one more for each further 500.
+	stepRequests = 100
 
 	// callTimeout is for a batch from a busy node on the same host.
 	callTimeout = 30 * time.Second
@@ -65,6 +68,8 @@ type Chain struct {
 	rich    atomic.Pointer[rich]
 	small   atomic.Pointer[map[string]chains.Seen] // by address, as each was met last
 	last    atomic.Pointer[executed]
+
+	progress follow.Progress
 
 	whole, events, state, pair lot // blocks, logs, balances, and the questions of word
 }
@@ -119,26 +124,37 @@ func (c *Chain) Watch(ctx context.Context, v chains.View, cur chains.Cursor) (ch
 }
 
 func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o chains.Observations, _ chains.Cursor, err error) {
-	s, err := follow.Load(cur, c.param.CAIP2, c.param.Start)
+	s, err := follow.Load(c.progress.Resume(cur), c.param.CAIP2, c.param.Start)
 	if err != nil {
 		return o, nil, err
-	}
-	if err := c.checkChain(ctx); err != nil {
-		return o, nil, err
-	}
-	behind, err := s.Step(ctx, v, c, follow.Limits{Start: c.param.Start, Steps: stepBlocks, Chunk: chunkBlocks})
-	if err != nil {
-		return o, nil, err
-	}
-	if err := c.finalize(ctx, s); err != nil {
-		return o, nil, fmt.Errorf("finalized block: %w", err)
 	}
 	anchors := map[string]bool{}
 	for _, a := range v.Anchors {
 		anchors[a.Name] = true
 	}
 	unplanned := func(p follow.Spend) bool { return beyond(v.Sequence, p.Resource) }
-	s.Prune(v, s.Final, func(p follow.Spend) bool { return anchors[p.Resource] || unplanned(p) })
+	open := func(p follow.Spend) bool { return anchors[p.Resource] || unplanned(p) }
+	defer func() {
+		if follow.Transient(err) {
+			s.Prune(v, s.Final, open)
+			c.progress.Keep(cur, s.Cursor())
+		}
+	}()
+	if err := c.checkChain(ctx); err != nil {
+		return o, nil, err
+	}
+	// A chunk is lost as a whole, so it shrinks with the requests that the endpoint accepts.
+	chunk := uint64(min(c.whole.size(), c.events.size()))
+	behind, err := s.Step(ctx, v, c, follow.Limits{
+		Start: c.param.Start, Steps: stepBlocks, Chunk: chunk, Exhausted: c.rpc.at.Budget(stepRequests),
+	})
+	if err != nil {
+		return o, nil, err
+	}
+	if err := c.finalize(ctx, s); err != nil {
+		return o, nil, fmt.Errorf("finalized block: %w", err)
+	}
+	s.Prune(v, s.Final, open)
 
 	o = s.Observe(c.name, behind)
 	if hash := s.Hash(s.Final); hash != "" && s.Final > 0 {
