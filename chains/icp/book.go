@@ -55,10 +55,13 @@ func (m move) identity() string {
 // atOnce is how many blocks are asked for in one question; a ledger may give less.
 const atOnce = 500
 
-// look returns the tip, and up to n blocks from a height on where the same answer has them.
-func (b *book) look(ctx context.Context, from, n uint64) (t tip, some []block, err error) {
+// tokenPage is the most blocks that a token's ledger returns for one query.
+const tokenPage = 100
+
+// queryTip returns one replica's tip, and up to n blocks from a height on if its reply has them.
+func (b *book) queryTip(ctx context.Context, from, n uint64) (t tip, some []block, err error) {
 	if b.native {
-		v, err := b.c.query(ctx, b.id, "query_encoded_blocks", wire.Rec(map[string]any{"start": from, "length": n}))
+		v, err := b.c.query(ctx, b.id, "query_encoded_blocks", wire.Rec(map[string]any{"start": from, "length": n}), b.c.cacheBuster())
 		if err != nil {
 			return t, nil, err
 		}
@@ -75,7 +78,7 @@ func (b *book) look(ctx context.Context, from, n uint64) (t tip, some []block, e
 		}
 		return tip{length: length, hash: hex.EncodeToString(cert.Data(b.id)), time: cert.Time}, some, nil
 	}
-	v, err := b.c.query(ctx, b.id, "icrc3_get_tip_certificate")
+	v, err := b.c.query(ctx, b.id, "icrc3_get_tip_certificate", b.c.cacheBuster())
 	if err != nil {
 		return t, nil, err
 	}
@@ -110,12 +113,15 @@ func (b *book) look(ctx context.Context, from, n uint64) (t tip, some []block, e
 // blocks reads some from a height on: at least one, at most n. Whoever asks checks that each is the
 // parent of the next: archives and endpoints can serve others.
 func (b *book) blocks(ctx context.Context, from, n uint64) ([]block, error) {
-	found, err := b.ask(ctx, from, min(n, atOnce))
+	var found []block
+	err := retryLagging(ctx, func() (err error) {
+		if found, err = b.ask(ctx, from, min(n, atOnce)); err == nil && len(found) == 0 {
+			err = fmt.Errorf("%w: it has no such block", chains.ErrBehind)
+		}
+		return err
+	})
 	if err != nil {
 		return nil, fmt.Errorf("blocks from %d: %w", from, err)
-	}
-	if len(found) == 0 {
-		return nil, fmt.Errorf("%w: it has no block %d", chains.ErrBehind, from)
 	}
 	return found[:min(uint64(len(found)), n)], nil
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/chains/internal/endpoint"
+	"github.com/coffer-network/coffer/chains/internal/follow"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 )
@@ -42,6 +43,12 @@ type Chain struct {
 	mu     sync.Mutex
 	dead   map[string]uint64 // anchors that are proven unpaid, with the end of their newest envelope
 	recent map[string]recent // by canister
+
+	certifiedAt map[string]uint64       // time of the newest verified certificate in ns, by canister
+	searches    map[string]*search      // unfinished searches for expired payouts, by canister
+	placed      map[uint64]follow.Block // results of source.before since the last successful step
+
+	progress follow.Progress
 }
 
 // New returns the adapter for a replica or a gateway to the network; it talks to nobody yet.
@@ -54,6 +61,7 @@ func New(cfg Config) (*Chain, error) {
 		return nil, fmt.Errorf("icp: %w", err)
 	}
 	c := &Chain{name: cfg.Chain.Name, param: cfg.Chain, assets: map[string]string{}, root: cfg.RootKey, now: cfg.Now, at: at, dead: map[string]uint64{}, recent: map[string]recent{}}
+	c.certifiedAt, c.searches, c.placed = map[string]uint64{}, map[string]*search{}, map[uint64]follow.Block{}
 	if c.now == nil {
 		c.now = time.Now
 	}

@@ -3,6 +3,7 @@ package icp
 import (
 	"context"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -24,6 +25,9 @@ const callsAtOnce = 8
 // is asked about. Why not balances alone: no ledger tells one of the past.
 func (c *Chain) Custody(ctx context.Context, v chains.View, cur chains.Cursor, ask chains.Ask) (chains.Held, error) {
 	h, err := c.custody(ctx, v, cur, ask)
+	if errors.Is(err, chains.ErrBehind) {
+		err = fmt.Errorf("%w: %w", chains.ErrNoBalance, err)
+	}
 	if err != nil {
 		return chains.Held{}, fmt.Errorf("custody of %s on %s at %d: %w", ask.Asset, c.name, ask.Height, err)
 	}
@@ -113,7 +117,7 @@ func (b *book) balances(ctx context.Context, accounts map[string]address.ICPAcco
 	if err := calls.Wait(); err != nil {
 		return nil, err
 	}
-	after, _, err := b.look(ctx, 0, 0)
+	after, _, err := b.look(ctx, 0, 0) // It is at least as new as every balance.
 	if err != nil {
 		return nil, err
 	}

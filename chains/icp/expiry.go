@@ -16,12 +16,13 @@ const drift = 2 * time.Minute
 // certified that its newest envelope is dead. Why not go by what the follower saw: it may have read a
 // block before it knew whose account pays there, or have begun above it, and what is called unpaid is
 // paid again.
+//
+// A search that needs more requests than the step has left, or that fails, continues in the next step.
+// Nothing is reported until it is complete.
 func (c *Chain) prove(ctx context.Context, src *source) (dead []chains.SeenSpend, err error) {
-	due := map[string]bool{}
-	since := src.tip.time
+	next := &search{due: map[string]uint64{}, rest: src.tip, since: src.tip.time}
 	for _, a := range src.view.Anchors {
-		t := newest(a)
-		p := t.Numbered
+		p := newest(a).Numbered
 		if _, seen := src.state.Spends[a.Name]; seen || src.tip.time <= p.Expiry*1_000_000 {
 			continue
 		}
@@ -29,37 +30,76 @@ func (c *Chain) prove(ctx context.Context, src *source) (dead []chains.SeenSpend
 			dead = append(dead, expired(a))
 			continue
 		}
-		due[a.Name], since = true, min(since, p.Created*1_000_000)
+		next.due[a.Name], next.since = p.Expiry, min(next.since, p.Created*1_000_000)
 	}
-	if len(due) == 0 {
+	s := c.takeSearch(src.id, next)
+	if len(next.due) == 0 {
 		return dead, nil
 	}
-	var paid []block
-	err = src.back(ctx, src.tip, func(b block) bool {
-		if due[paidBy(b.from, b.number)] {
-			paid = append(paid, b)
-		}
-		return b.time+uint64(drift) < since
-	})
-	if err != nil {
-		return nil, err
-	}
-	for _, b := range paid {
-		place, err := src.place(ctx, b)
-		if err != nil {
-			return nil, err
-		}
-		src.state.Spends[paidBy(b.from, b.number)] = spend(b, place)
-	}
+	err = s.run(ctx, src)
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if err != nil || s.rest.length > 0 {
+		c.searches[string(src.id)] = s
+		return dead, err
+	}
 	for _, a := range src.view.Anchors {
-		if _, seen := src.state.Spends[a.Name]; due[a.Name] && !seen {
+		// An anchor that has had another attempt since the search began needs a newer tip.
+		expiry, searched := s.due[a.Name]
+		if _, seen := src.state.Spends[a.Name]; searched && !seen && next.due[a.Name] == expiry {
 			dead = append(dead, expired(a))
-			c.dead[a.Name] = newest(a).Numbered.Expiry
+			c.dead[a.Name] = expiry
 		}
 	}
 	return dead, nil
+}
+
+// search is a walk back from a certified tip, in which the payments of expired anchors are looked for.
+type search struct {
+	due   map[string]uint64 // expiry in ms by anchor; each is before the time of the tip
+	since uint64            // earliest creation time of their transfers, in ns
+	rest  tip               // the blocks that remain to be read; none if the walk is complete
+	paid  []block           // the payments found so far
+}
+
+// takeSearch removes and returns a ledger's unfinished search. If there is none, it returns next.
+func (c *Chain) takeSearch(canister []byte, next *search) *search {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	s, ok := c.searches[string(canister)]
+	if !ok {
+		return next
+	}
+	delete(c.searches, string(canister))
+	return s
+}
+
+// run continues the walk, and records the payments that it has found in the follower's state.
+func (s *search) run(ctx context.Context, src *source) error {
+	blocks := 0
+	err := src.back(ctx, s.rest, func(b block) bool {
+		if _, due := s.due[paidBy(b.from, b.number)]; due {
+			s.paid = append(s.paid, b)
+		}
+		if b.time+uint64(drift) < s.since {
+			s.rest = tip{}
+			return true
+		}
+		s.rest = tip{length: b.height, hash: b.parent}
+		blocks++
+		return blocks%atOnce == 0 && src.exhausted()
+	})
+	if err != nil {
+		return err
+	}
+	for _, b := range s.paid {
+		place, err := src.place(ctx, b)
+		if err != nil {
+			return err
+		}
+		src.state.Spends[paidBy(b.from, b.number)] = spend(b, place)
+	}
+	return nil
 }
 
 // expired: every envelope is dead, and none left a block.

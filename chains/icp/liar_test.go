@@ -36,15 +36,13 @@ func (w *world) rewrite(t *testing.T, node http.Handler, method string, change f
 		if q.Content.Method != method {
 			return false
 		}
-		said := httptest.NewRecorder()
-		node.ServeHTTP(said, r)
 		var a struct {
 			Status string `cbor:"status"`
 			Reply  struct {
 				Arg []byte `cbor:"arg"`
 			} `cbor:"reply"`
 		}
-		if err := wire.Decoder.Unmarshal(said.Body.Bytes(), &a); err != nil {
+		if err := wire.Decoder.Unmarshal(recorded(node, r), &a); err != nil {
 			t.Error(err)
 		}
 		v, err := wire.DecodeOne(a.Reply.Arg)

@@ -34,8 +34,17 @@ type response struct {
 	Status      string               `cbor:"status"`
 	Reply       struct{ Arg []byte } `cbor:"reply"`
 	Message     string               `cbor:"reject_message"`
+	RejectCode  uint64               `cbor:"reject_code"`
+	ErrorCode   string               `cbor:"error_code"`
 	Certificate []byte               `cbor:"certificate"`
 	RootKey     []byte               `cbor:"root_key"`
+}
+
+// overloaded reports whether a replica rejected the request for a reason that passes by itself, such
+// as a full queue. A canister without cycles has the same reject code, but may stay that way.
+func (r response) overloaded() bool {
+	const sysTransient, outOfCycles = 2, "IC0207"
+	return r.RejectCode == sysTransient && r.ErrorCode != outOfCycles
 }
 
 // errWaits: the replica took a call, and says nothing yet about its end.
@@ -69,6 +78,9 @@ func (c *Chain) post(ctx context.Context, path string, body []byte) (r response,
 	case resp.StatusCode == http.StatusOK:
 		if err := wire.Decoder.Unmarshal(b, &r); err != nil {
 			return r, fmt.Errorf("%w: %w", chains.ErrEndpoint, err)
+		}
+		if r.overloaded() {
+			return r, c.at.Hide(fmt.Errorf("%w: %.200q", chains.ErrTransport, r.Message))
 		}
 		return r, nil
 	case resp.StatusCode == http.StatusAccepted:
@@ -160,6 +172,7 @@ func (c *Chain) certificate(b, canister []byte) (*wire.Certificate, error) {
 	if at := time.Unix(0, int64(cert.Time)); at.Before(c.now().Add(-oldest)) {
 		return nil, fmt.Errorf("%w: its latest state is from %s", chains.ErrBehind, at.UTC().Format(time.RFC3339))
 	}
+	c.noteCertified(canister, cert.Time)
 	return cert, nil
 }
 

@@ -26,6 +26,8 @@ type source struct {
 	some   []block // read with the tip
 	behind uint64  // blocks that are not read after the step
 	icp    *source // by whose heights the chain is told; itself on the ICP ledger
+
+	exhausted func() bool // reports whether the step has used its budget of requests
 }
 
 // Best implements follow.Source.
@@ -141,6 +143,12 @@ func (s *source) before(ctx context.Context, nanos uint64) (follow.Block, error)
 	if i := sort.Search(len(known), func(i int) bool { return known[i].Nanos >= nanos }); i > 0 || known[0].Height == 0 {
 		return known[max(i-1, 0)], nil
 	}
+	s.c.mu.Lock()
+	at, ok := s.c.placed[nanos]
+	s.c.mu.Unlock()
+	if ok {
+		return at, nil
+	}
 	height, err := s.since(ctx, nanos, known[0].Height)
 	if err != nil {
 		return follow.Block{}, err
@@ -149,7 +157,11 @@ func (s *source) before(ctx context.Context, nanos uint64) (follow.Block, error)
 	if err != nil {
 		return follow.Block{}, err
 	}
-	return follow.Block{Height: b[0].height, Hash: b[0].hash}, nil
+	at = follow.Block{Height: b[0].height, Hash: b[0].hash}
+	s.c.mu.Lock()
+	defer s.c.mu.Unlock()
+	s.c.placed[nanos] = at // The binary search is not repeated if this step fails.
+	return at, nil
 }
 
 // paidBy names a number as blocks show it, who know accounts and no principals.

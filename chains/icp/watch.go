@@ -17,6 +17,11 @@ import (
 // stepBlocks bounds a step; the main network makes as many in an hour or more.
 const stepBlocks = 2000
 
+// stepRequests is the budget after which a step starts no further page of blocks on any ledger, apart
+// from each ledger's first. stepBlocks take 4 requests on the ICP ledger and 20 on a token's, and
+// twice as many from an archive.
+const stepRequests = 100
+
 // position is where the follower stands on each ledger, ICP's first.
 type position struct {
 	Chain string `cbor:"1,keyasint"`
@@ -42,10 +47,20 @@ func (c *Chain) Watch(ctx context.Context, v chains.View, cur chains.Cursor) (ch
 }
 
 func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o chains.Observations, _ chains.Cursor, err error) {
-	at, err := c.position(cur)
+	at, err := c.position(c.progress.Resume(cur))
 	if err != nil {
 		return o, nil, err
 	}
+	defer func() {
+		if follow.Transient(err) {
+			c.progress.Keep(cur, ledger.Marshal(at))
+			return
+		}
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		clear(c.placed)
+	}()
+	exhausted := c.at.Budget(stepRequests)
 	// ICP's ledger is asked last, since blocks of others are told by its heights.
 	steps := make([]*source, len(at.Books))
 	var stopped []chains.Ignored
@@ -61,7 +76,7 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 		if s == nil || steps[0].behind > 0 {
 			continue
 		}
-		s.icp = steps[0]
+		s.icp, s.exhausted = steps[0], exhausted
 		more, err := c.follow(ctx, s)
 		if errors.Is(err, errEarly) {
 			o.Behind++
@@ -143,22 +158,20 @@ func (c *Chain) begin(ctx context.Context, v chains.View, r *read) (*source, err
 	if s.state, err = follow.Load(r.State, c.param.CAIP2, s.start); err != nil {
 		return nil, err
 	}
-	if s.tip, s.some, err = s.look(ctx, s.state.Next-min(s.state.Next, 1), atOnce); err != nil {
+	err = retryLagging(ctx, func() (err error) {
+		s.tip, s.some, err = s.lookOnce(ctx, s.state.Next-min(s.state.Next, 1), atOnce)
+		switch started := len(s.state.Blocks) > 0; {
+		case err != nil:
+			return err
+		case s.tip.length == 0 && (s.native || started):
+			return fmt.Errorf("%w: it has no blocks", chains.ErrBehind)
+		case started && !r.Unsure && s.tip.length < s.state.Next:
+			return fmt.Errorf("%w: it has %d blocks, but this node has read %d", chains.ErrBehind, s.tip.length, s.state.Next)
+		}
+		return nil
+	})
+	if err != nil {
 		return nil, err
-	}
-	if s.tip.length == 0 && (s.native || len(s.state.Blocks) > 0) {
-		return nil, fmt.Errorf("%w: it has no blocks", chains.ErrBehind)
-	}
-	if !s.native {
-		if len(r.State) == 0 {
-			if s.start, err = c.startOf(ctx, s); err != nil {
-				return nil, err
-			}
-			s.state.Next = s.start
-		}
-		if v.Watched != nil {
-			s.view.Watched = fromNow{v.Watched, s.state.Next}
-		}
 	}
 	s.view.Anchors = nil
 	for _, a := range v.Anchors {
@@ -174,15 +187,15 @@ func (c *Chain) begin(ctx context.Context, v chains.View, r *read) (*source, err
 // the chain's start is nowhere written, and its time is.
 //
 // Why not begin near its tip: payments that a restored ledger has forgotten would not be seen.
+//
+// The ICP ledger must have been read up to its tip, so that its start block is known to exist. If the
+// token has had no block since then, the follower starts with its last one.
 func (c *Chain) startOf(ctx context.Context, s *source) (uint64, error) {
 	first, err := c.book(c.canister("")).blocks(ctx, c.param.Start, 1)
-	if errors.Is(err, chains.ErrBehind) {
-		return s.tip.length, nil // it is still to come
-	}
 	if err != nil {
 		return 0, err
 	}
-	return s.since(ctx, first[0].time, s.tip.length)
+	return s.since(ctx, first[0].time, s.tip.length-1)
 }
 
 // fromNow are the watched addresses on a ledger with heights of its own: one that is new is looked for
@@ -203,7 +216,20 @@ func (c *Chain) follow(ctx context.Context, src *source) (o chains.Observations,
 		return o, nil
 	}
 	s, r := src.state, src.read
-	behind, err := s.Step(ctx, src.view, src, follow.Limits{Start: src.start, Steps: stepBlocks, Chunk: atOnce})
+	page := uint64(atOnce)
+	if !src.native {
+		page = tokenPage
+		if len(r.State) == 0 {
+			if src.start, err = c.startOf(ctx, src); err != nil {
+				return o, err
+			}
+			s.Next = src.start
+		}
+		if src.view.Watched != nil {
+			src.view.Watched = fromNow{src.view.Watched, s.Next}
+		}
+	}
+	behind, err := s.Step(ctx, src.view, src, follow.Limits{Start: src.start, Steps: stepBlocks, Chunk: page, Exhausted: src.exhausted})
 	src.behind = behind
 	head, some := s.Head()
 	if err == nil && behind == 0 && some && head.Hash != src.tip.hash {
@@ -229,6 +255,7 @@ func (c *Chain) follow(ctx context.Context, src *source) (o chains.Observations,
 	if behind == 0 {
 		s.Final = head.Height
 		if dead, err = c.prove(ctx, src); err != nil {
+			r.keep(s.Cursor(), false)
 			return o, fmt.Errorf("look for payouts: %w", err)
 		}
 	}

@@ -245,6 +245,7 @@ func TestCustody(t *testing.T) {
 	ask("ckx", at, "700000070", "70")
 	// A balance of a moment that the token's subnet has not come to may still change.
 	w.Ahead(-time.Minute)
+	e.Chain = w.adapter(t) // The old adapter has seen the subnet at a later time.
 	if h, err := e.Custody(ctx, e.view, e.cursor, chains.Ask{Asset: "ckx", Height: at + 1}); !errors.Is(err, chains.ErrNoBalance) {
 		t.Errorf("of a subnet that is late: %+v, %v", h, err)
 	}

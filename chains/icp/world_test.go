@@ -86,7 +86,15 @@ func (w *world) fund(t *testing.T, ledger, to string, units uint64) uint64 {
 
 func (w *world) adapter(t *testing.T) *icp.Chain {
 	t.Helper()
-	c, err := icp.New(icp.Config{Chain: param, Assets: assets, URL: w.url, RootKey: w.RootKey(), Now: w.now})
+	return w.adapterFrom(t, param.Start)
+}
+
+// adapterFrom returns an adapter for a chain that starts at the given height.
+func (w *world) adapterFrom(t *testing.T, start uint64) *icp.Chain {
+	t.Helper()
+	chain := param
+	chain.Start = start
+	c, err := icp.New(icp.Config{Chain: chain, Assets: assets, URL: w.url, RootKey: w.RootKey(), Now: w.now})
 	if err != nil {
 		t.Fatal(err)
 	}

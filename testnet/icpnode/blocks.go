@@ -166,7 +166,7 @@ func (b *book) query(n *Node, method string, arg []byte, replicated bool) ([]byt
 	case "icrc3_get_tip_certificate":
 		if !native && !replicated {
 			t, _ := tree(b.tipTree())
-			return wire.Encode(wire.Some(wire.Rec(map[string]any{"certificate": n.certificate(b.on, nil), "hash_tree": marshal(t)}))), nil
+			return wire.Encode(wire.Some(wire.Rec(map[string]any{"certificate": b.dataCertificate(n), "hash_tree": marshal(t)}))), nil
 		}
 	case "icrc3_get_blocks":
 		if !native {
@@ -197,7 +197,7 @@ func (b *book) encodedBlocks(n *Node, v any, replicated bool) []byte {
 	}
 	certificate := wire.Opt{}
 	if !replicated {
-		certificate = wire.Some(n.certificate(b.on, nil))
+		certificate = wire.Some(b.dataCertificate(n))
 	}
 	return wire.Encode(wire.Rec(map[string]any{
 		"certificate": certificate, "blocks": append([]any{}, b.blocks[from:to]...), "chain_length": uint64(len(b.blocks)),
@@ -217,6 +217,8 @@ func (b *book) valueBlocks(v any, first, end int) ([]byte, error) {
 		if !ok || !also || !start.IsUint64() || !length.IsUint64() {
 			return nil, errors.New("no range")
 		}
+		// The limit also applies to the range that is referred to the archive.
+		length = new(big.Int).SetUint64(min(length.Uint64(), uint64(mostICRC3-len(blocks))))
 		from, to := span(start.Uint64(), length.Uint64(), first, end, mostICRC3-len(blocks))
 		for i := from; i < to; i++ {
 			blocks = append(blocks, wire.Rec(map[string]any{"id": big.NewInt(int64(i)), "block": b.blocks[i]}))

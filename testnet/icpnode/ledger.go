@@ -19,6 +19,10 @@ const (
 	drift  = time.Minute
 
 	maxMemo = 32
+
+	// A ledger that holds archiveAt blocks moves the oldest archiveBlocks to its archive, as the ICP
+	// ledger does.
+	archiveAt, archiveBlocks = 2000, 1000
 )
 
 // minter is who makes coins; what is sent there is burnt.
@@ -57,6 +61,11 @@ type book struct {
 	seen     map[string]uint64 // block by what makes two transfers one
 	archived int               // blocks that the archive has
 	journal  func(canister []byte, k kept) error
+
+	history []stamp   // by block
+	shown   int       // the most blocks that a client has been shown
+	lagNext bool      // the next query for blocks reaches a lagging replica
+	asOf    time.Time // the time of a lagging replica's copy; zero for the ledger itself
 }
 
 // Move is what a block says of accounts, by their identifiers. A mint has no From, a burn no To.
@@ -104,6 +113,10 @@ func (b *book) add(e entry, at time.Time) (uint64, error) {
 	block, hash := b.encode(e, b.tip, at)
 	index := uint64(len(b.blocks))
 	b.blocks, b.tip = append(b.blocks, block), hash[:]
+	b.history = append(b.history, stamp{at, b.tip})
+	if len(b.blocks)-b.archived >= archiveAt {
+		b.archived += archiveBlocks
+	}
 	if e.Created != 0 {
 		b.seen[e.same()] = index
 	}

@@ -58,6 +58,9 @@ type Node struct {
 	slow     bool
 	old      bool // who asks now does so by version 2, whose certificates have a subnet's canisters in one list
 	file     *os.File
+
+	served int               // requests to the network's interface so far
+	cache  map[string]cached // replies to queries
 }
 
 // request is a call: taken, and later answered.
@@ -71,7 +74,7 @@ type request struct {
 
 // New returns a network as it was left, or a new one.
 func New(cfg Config) (*Node, error) {
-	n := &Node{now: cfg.Now, requests: map[[32]byte]*request{}}
+	n := &Node{now: cfg.Now, requests: map[[32]byte]*request{}, cache: map[string]cached{}}
 	if n.now == nil {
 		n.now = time.Now
 	}
@@ -224,6 +227,9 @@ func (n *Node) execute(r *request, update bool) ([]byte, error) {
 			return reply, err
 		}
 	}
+	if !update && readsBlocks(r.method) {
+		return n.replicaQuery(b, r)
+	}
 	return b.query(n, r.method, r.arg, update)
 }
 
@@ -241,6 +247,10 @@ func (n *Node) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case len(part) == 4 && part[1] == "api" && part[3] == "status":
 		answer(w, map[string]any{"root_key": n.root.der, "replica_health_status": "healthy", "ic_api_version": "0.18.0"})
 	case len(part) == 6 && part[1] == "api" && r.Method == http.MethodPost:
+		if n.throttles() {
+			http.Error(w, "too many requests", http.StatusTooManyRequests)
+			return
+		}
 		id, err := address.ParsePrincipal(part[4])
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusBadRequest)
@@ -387,6 +397,9 @@ func (n *Node) call(w http.ResponseWriter, version string, id [32]byte, r *reque
 		w.WriteHeader(http.StatusAccepted)
 		return
 	}
+	if b := n.ledgers[string(r.canister)]; b != nil {
+		b.noteShown()
+	}
 	status := dir{"request_status": dir{string(id[:]): known.state}}
 	answer(w, map[string]any{"status": "replied", "certificate": n.certificate(n.subnetOf(r.canister), status)})
 }
@@ -424,7 +437,16 @@ func (n *Node) answerQuery(w http.ResponseWriter, id [32]byte, r *request) {
 	out["signatures"] = []any{map[string]any{
 		"timestamp": at, "identity": n.replicaID(), "signature": ed25519.Sign(n.replica, append([]byte("\x0bic-response"), h[:]...)),
 	}}
-	answer(w, out)
+	answerIndefinite(w, out)
+}
+
+// answerIndefinite writes a map of indefinite length, which is how replicas encode a query reply.
+func answerIndefinite(w http.ResponseWriter, fields map[string]any) {
+	const tagBytes, indefiniteMap, end = 3, 0xbf, 0xff
+	b := marshal(fields)
+	b[tagBytes] = indefiniteMap // A map of fewer than 24 fields has a header of one byte.
+	w.Header().Set("Content-Type", "application/cbor")
+	_, _ = w.Write(append(b, end))
 }
 
 // answer writes CBOR with the tag that says so.

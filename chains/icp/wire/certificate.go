@@ -32,9 +32,10 @@ const (
 	StateRoot       = "\x0dic-state-root"
 )
 
-// Decoder reads what replicas answer. Their trees are as deep as their maps.
+// Decoder reads what replicas answer. Their trees are as deep as their maps. Replicas write a
+// query reply as a map of indefinite length, to which the same limits of size and nesting apply.
 var Decoder = func() cbor.DecMode {
-	m, err := cbor.DecOptions{MaxNestedLevels: 256, DupMapKey: cbor.DupMapKeyEnforcedAPF, IndefLength: cbor.IndefLengthForbidden}.DecMode()
+	m, err := cbor.DecOptions{MaxNestedLevels: 256, DupMapKey: cbor.DupMapKeyEnforcedAPF}.DecMode()
 	if err != nil {
 		panic(err)
 	}

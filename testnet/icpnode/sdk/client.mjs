@@ -68,7 +68,9 @@ for (const identity of [Ed25519KeyIdentity.generate(), Secp256k1KeyIdentity.gene
     assert.ok('CreatedInFuture' in (await coins.icrc1_transfer({ ...pay, created_at_time: [now + 120n * 1000000000n] })).Err)
     assert.equal((await coins.icrc1_transfer({ ...pay, amount: 1n << 40n })).Err.InsufficientFunds.balance, 99989995n)
     if (canisterId === token) {
-      const read = await coins.icrc3_get_blocks([{ start: first.Ok, length: 5n }])
+      const blocks = () => coins.icrc3_get_blocks([{ start: first.Ok, length: 5n }])
+      let read = await blocks()
+      if (read.blocks.length === 0) read = await blocks() // The first replica lagged.
       assert.equal(read.blocks[0].id, first.Ok)
       assert.ok(read.blocks[0].block.Map.some(([name]) => name === 'phash'))
       continue
