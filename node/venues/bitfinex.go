@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"strings"
+	"time"
 )
 
 // bitfinex is GET /v2/tickers?symbols=tBTCUSD,tETHUSD: one call for all assets, as it takes 90 a
@@ -13,6 +14,7 @@ func bitfinex(base string) *Venue {
 	const bid, ask, last = 1, 3, 7
 	pairs := map[string]string{"BTC": "tBTCUSD", "ETH": "tETHUSD", "ICP": "tICPUSD", "SOL": "tSOLUSD", "USDC": "tUDCUSD", "USDT": "tUSTUSD"}
 	return &Venue{
+		minInterval: time.Second,
 		url: func(symbol string) (string, bool) {
 			p, ok := pairs[symbol]
 			return base + "/v2/tickers?symbols=" + p, ok

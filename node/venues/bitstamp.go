@@ -30,7 +30,7 @@ func bitstamp(base string) *Venue {
 			if err != nil || sec <= 0 || a.Bid == "" || a.Ask == "" {
 				return ticker{}, fmt.Errorf("the response lacks a bid, ask or time")
 			}
-			return ticker{a.Last, a.Bid, a.Ask, time.Unix(sec, 0)}, nil
+			return ticker{Last: a.Last, Bid: a.Bid, Ask: a.Ask, At: time.Unix(sec, 0)}, nil
 		},
 	}
 }

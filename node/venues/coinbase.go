@@ -29,7 +29,7 @@ func coinbase(base string) *Venue {
 			if a.Bid == "" || a.Ask == "" || a.Time.IsZero() {
 				return ticker{}, fmt.Errorf("the response lacks a bid, ask or time")
 			}
-			return ticker{a.Price, a.Bid, a.Ask, a.Time}, nil
+			return ticker{Last: a.Price, Bid: a.Bid, Ask: a.Ask, Traded: a.Time}, nil
 		},
 	}
 }

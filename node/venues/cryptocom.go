@@ -42,7 +42,7 @@ func cryptocom(base string) *Venue {
 			if t.Bid == "" || t.Ask == "" || t.Millis <= 0 {
 				return ticker{}, errors.New("the response lacks a bid, ask or time")
 			}
-			return ticker{t.Last, t.Bid, t.Ask, time.UnixMilli(t.Millis)}, nil
+			return ticker{Last: t.Last, Bid: t.Bid, Ask: t.Ask, At: time.UnixMilli(t.Millis)}, nil
 		},
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"time"
 )
 
 // gemini is GET /v1/pubticker/btcusd (developer.gemini.com/trading/rest-api/market-data/get-ticker).
@@ -12,6 +13,8 @@ import (
 func gemini(base string) *Venue {
 	pairs := map[string]string{"BTC": "btcusd", "ETH": "ethusd", "SOL": "solusd", "USDC": "usdcusd"}
 	return &Venue{
+		// Gemini recommends 60 requests a minute from one address and allows 120. Four markets take 30.
+		minInterval: 8 * time.Second,
 		url: func(symbol string) (string, bool) {
 			p, ok := pairs[symbol]
 			return base + "/v1/pubticker/" + p, ok

@@ -17,6 +17,7 @@ func kraken(base string) *Venue {
 		"USDC": {"USDCUSD", "USDCUSD"}, "USDT": {"USDTUSD", "USDTZUSD"},
 	}
 	return &Venue{
+		minInterval: time.Second,
 		url: func(symbol string) (string, bool) {
 			p, ok := pairs[symbol]
 			return base + "/0/public/Ticker?pair=" + p.asked, ok
@@ -30,24 +31,26 @@ func kraken(base string) *Venue {
 		},
 		parse: func(symbol string, body []byte) (ticker, error) {
 			var a struct {
-				Error  []string `json:"error"`
-				Result map[string]struct {
-					Ask  []string `json:"a"` // price, whole lots, lots
-					Bid  []string `json:"b"`
-					Last []string `json:"c"` // price, volume
-				} `json:"result"`
+				Error  []string                   `json:"error"`
+				Result map[string]json.RawMessage `json:"result"`
 			}
 			if err := json.Unmarshal(body, &a); err != nil {
 				return ticker{}, fmt.Errorf("decode the response: %w", err)
 			}
-			if len(a.Error) > 0 {
+			// Errors about some pairs come together with the results for the others.
+			raw, ok := a.Result[pairs[symbol].answered]
+			if !ok && len(a.Error) > 0 {
 				return ticker{}, fmt.Errorf("the venue returned the error %.80q", a.Error[0])
 			}
-			r, ok := a.Result[pairs[symbol].answered]
-			if !ok || len(r.Ask) == 0 || len(r.Bid) == 0 || len(r.Last) == 0 {
+			var r struct {
+				Ask  []string `json:"a"` // price, whole lots, lots
+				Bid  []string `json:"b"`
+				Last []string `json:"c"` // price, volume
+			}
+			if json.Unmarshal(raw, &r) != nil || len(r.Ask) == 0 || len(r.Bid) == 0 || len(r.Last) == 0 {
 				return ticker{}, fmt.Errorf("the response has no price for %s", pairs[symbol].answered)
 			}
-			return ticker{r.Last[0], r.Bid[0], r.Ask[0], time.Time{}}, nil
+			return ticker{Last: r.Last[0], Bid: r.Bid[0], Ask: r.Ask[0]}, nil
 		},
 	}
 }

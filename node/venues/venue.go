@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -27,6 +28,13 @@ const (
 
 	maxBody      = 16 << 10 // a ticker of one pair has less than 1 KiB
 	maxSpreadBps = 500      // between bid and ask: wider is no market
+
+	// maxQuiet is how long a market may go without a trade before its order book counts as frozen.
+	maxQuiet = 15 * time.Minute
+	// defaultPause and maxPause say how long a venue is left alone after HTTP 429. The default
+	// skips about two rounds, and the maximum limits the harm of a wrong Retry-After header.
+	defaultPause = 10 * time.Second
+	maxPause     = 5 * time.Minute
 )
 
 // ErrNotListed says that a venue has no market of the asset in US dollars.
@@ -43,6 +51,7 @@ type Quote struct {
 type ticker struct {
 	Last, Bid, Ask string
 	At             time.Time
+	Traded         time.Time // time of the last trade; zero if the venue does not report it
 }
 
 // Venue is one place to ask.
@@ -56,14 +65,19 @@ type Venue struct {
 	all     func(symbols []string) string // its address; nil: each is asked for
 	mu      sync.Mutex
 	symbols []string
-	round   time.Time // of the last question
-	last    answer
+
+	minInterval time.Duration     // between requests for one URL; zero if responses are not reused
+	recent      map[string]answer // the last response by URL, if minInterval is set
+	pausedUntil time.Time         // the venue has asked for no requests before this time
 }
 
 type answer struct {
 	body []byte
-	date time.Time // zero: it has none
+	date time.Time // when the venue produced it
 	err  error
+
+	asked time.Time     // when it was requested
+	pause time.Duration // how long the venue wants no requests
 }
 
 // real are the public venues: where they are, how they are asked and read.
@@ -169,14 +183,30 @@ func (v *Venue) Expect(symbols []string) {
 func (v *Venue) ask(ctx context.Context, symbol string, now time.Time) answer {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if v.all == nil || !slices.Contains(v.symbols, symbol) {
-		u, _ := v.url(symbol)
-		return v.get(ctx, u)
+	u, _ := v.url(symbol)
+	if v.all != nil {
+		if i, expected := slices.BinarySearch(v.symbols, symbol); !expected { // The asset was listed later.
+			v.symbols = slices.Insert(v.symbols, i, symbol)
+		}
+		u = v.all(v.symbols)
 	}
-	if !now.Equal(v.round) {
-		v.round, v.last = now, v.get(ctx, v.all(v.symbols))
+	if a, ok := v.recent[u]; ok && now.Sub(a.asked).Abs() < v.minInterval {
+		return a
 	}
-	return v.last
+	if now.Before(v.pausedUntil) {
+		return answer{err: fmt.Errorf("the venue is rate limiting this node for another %s", v.pausedUntil.Sub(now).Round(time.Second))}
+	}
+	a := v.get(ctx, u, now)
+	if a.asked = now; a.pause > 0 {
+		v.pausedUntil = now.Add(a.pause)
+	}
+	if v.minInterval > 0 {
+		if v.recent == nil {
+			v.recent = map[string]answer{}
+		}
+		v.recent[u] = a
+	}
+	return a
 }
 
 // Quote asks for symbol's price in US dollars. ErrNotListed: there is no such
@@ -194,9 +224,10 @@ func (v *Venue) Quote(ctx context.Context, symbol string, now time.Time) (Quote,
 		return Quote{}, err
 	}
 	if t.At.IsZero() {
-		if t.At = a.date; t.At.IsZero() {
-			t.At = now
-		}
+		t.At = a.date
+	}
+	if quiet := now.Sub(t.Traded); !t.Traded.IsZero() && (quiet > maxQuiet || quiet < -MaxAge) {
+		return Quote{}, fmt.Errorf("the time of the last trade, %s, is too far from the current time", t.Traded.UTC().Format(time.RFC3339))
 	}
 	if age := now.Sub(t.At); age > MaxAge || age < -MaxAge {
 		return Quote{}, fmt.Errorf("the price's timestamp %s is too far from the current time", t.At.UTC().Format(time.RFC3339))
@@ -205,7 +236,7 @@ func (v *Venue) Quote(ctx context.Context, symbol string, now time.Time) (Quote,
 	return Quote{Price: p, At: t.At}, err
 }
 
-func (v *Venue) get(ctx context.Context, u string) (a answer) {
+func (v *Venue) get(ctx context.Context, u string, now time.Time) (a answer) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, u, nil)
 	if err != nil {
 		return answer{err: secret.Hide(err)}
@@ -218,7 +249,7 @@ func (v *Venue) get(ctx context.Context, u string) (a answer) {
 	}
 	defer res.Body.Close()
 	if res.StatusCode != http.StatusOK {
-		return answer{err: fmt.Errorf("the venue responded with %s", res.Status)}
+		return answer{err: fmt.Errorf("the venue responded with %s", res.Status), pause: pauseAfter(res, now)}
 	}
 	if a.body, err = io.ReadAll(io.LimitReader(res.Body, maxBody+1)); err != nil {
 		return answer{err: err}
@@ -226,8 +257,31 @@ func (v *Venue) get(ctx context.Context, u string) (a answer) {
 	if len(a.body) > maxBody {
 		return answer{err: fmt.Errorf("the response exceeds %d bytes", maxBody)}
 	}
-	a.date, _ = http.ParseTime(res.Header.Get("Date"))
+	if a.date, err = http.ParseTime(res.Header.Get("Date")); err != nil {
+		a.date = now
+	}
+	// Some caches replace the Date header, and only Age shows how old the response is.
+	if seconds, err := strconv.ParseUint(res.Header.Get("Age"), 10, 32); err == nil {
+		if stored := now.Add(-time.Duration(seconds) * time.Second); stored.Before(a.date) {
+			a.date = stored
+		}
+	}
 	return a
+}
+
+// pauseAfter returns how long a venue wants no requests after a response. It is zero unless the
+// status is 429.
+func pauseAfter(res *http.Response, now time.Time) time.Duration {
+	if res.StatusCode != http.StatusTooManyRequests {
+		return 0
+	}
+	pause, after := defaultPause, res.Header.Get("Retry-After")
+	if seconds, err := strconv.ParseUint(after, 10, 32); err == nil {
+		pause = time.Duration(seconds) * time.Second
+	} else if at, err := http.ParseTime(after); err == nil {
+		pause = at.Sub(now)
+	}
+	return min(pause, maxPause)
 }
 
 // price is the last trade, or the nearer of bid and ask where the book has left

@@ -29,11 +29,13 @@ type stand struct {
 	about string // how it names what it answers about; empty: it does not
 	other string // the same, of something else
 	bare  bool   // its numbers need no quotes
+
+	traded bool // its time is that of the last trade, and old is just over maxQuiet before now
 }
 
 var stands = map[string]stand{
 	"coinbase": {path: "/products/BTC-USD/ticker", last: `"50000.12"`, bid: `"49999.00"`, time: "2023-11-14T22:13:18.512345Z",
-		old: "2023-11-14T22:12:19Z", ahead: "2023-11-14T22:14:21Z", none: "USDC"},
+		old: "2023-11-14T21:58:19Z", ahead: "2023-11-14T22:14:21Z", none: "USDC", traded: true},
 	"kraken":   {path: "/0/public/Ticker?pair=XBTUSD", last: `"50000.12000"`, bid: `"49999.00000"`, none: "DOGE", about: "XXBTZUSD", other: "XETHZUSD"},
 	"bitstamp": {path: "/api/v2/ticker/btcusd/", last: `"50000.12"`, bid: `"49999"`, time: "1699999998", old: "1699999939", ahead: "1700000061", none: "ICP"},
 	"bitfinex": {path: "/v2/tickers?symbols=tBTCUSD", last: `50000.12`, bid: `49999`, none: "DOGE", about: "tBTCUSD", other: "tETHUSD", bare: true},
@@ -109,12 +111,16 @@ func TestVenueContract(t *testing.T) {
 		}
 		if name == "kraken" {
 			bad["an error with status 200"] = say(`{"error":["EQuery:Unknown asset pair"]}`)
-			bad["an error beside a result"] = put(`"error":[]`, `"error":["EGeneral:Internal error"]`)
 		}
 		if name == "crypto.com" {
 			bad["an error beside a result"] = put(`"code":0`, `"code":10001`)
 		}
-		if st.time == "" {
+		byHeader := st.time == "" || st.traded
+		if byHeader {
+			bad["cached a minute ago"] = func(w http.ResponseWriter, _ *http.Request) {
+				w.Header().Set("Age", "61")
+				io.WriteString(w, good)
+			}
 			bad["dated a minute ago"] = func(w http.ResponseWriter, _ *http.Request) {
 				w.Header().Set("Date", now.Add(-61*time.Second).UTC().Format(http.TimeFormat))
 				io.WriteString(w, good)
@@ -128,40 +134,40 @@ func TestVenueContract(t *testing.T) {
 			answer(w, r)
 		}))
 		defer s.Close()
-		v := open(t, name, s.URL, Strict(s.Client()))
+		v := func() *Venue { return open(t, name, s.URL, Strict(s.Client())) } // Each is new, so it reuses no response.
 
 		t.Run(name, func(t *testing.T) {
 			answer = say(good)
-			q, err := v.Quote(context.Background(), "BTC", now)
+			q, err := v().Quote(context.Background(), "BTC", now)
 			if err != nil || q.Price.String() != "5000012000000" || asked != st.path {
 				t.Fatalf("%s: %s %v", asked, q.Price, err)
 			}
-			if age := now.Sub(q.At); st.time == "" && age != 0 || st.time != "" && (age < time.Second || age > 2*time.Second) {
+			if age := now.Sub(q.At); byHeader && age != 0 || !byHeader && (age < time.Second || age > 2*time.Second) {
 				t.Errorf("%s old", age)
 			}
-			if st.time == "" { // no Date either: the time of asking
+			if byHeader { // no Date either: the time of asking
 				answer = func(w http.ResponseWriter, _ *http.Request) { w.Header()["Date"] = nil; io.WriteString(w, good) }
-				if q, err := v.Quote(context.Background(), "BTC", now); err != nil || !q.At.Equal(now) {
+				if q, err := v().Quote(context.Background(), "BTC", now); err != nil || !q.At.Equal(now) {
 					t.Errorf("without a date: %s %v", q.At, err)
 				}
 			}
 			if st.bid != "" {
 				for last, want := range map[string]string{`"49000"`: "4999900000000", `"51000"`: "5000100000000", `"50000.123456789"`: "5000012345678"} {
 					answer = put(st.last, last)
-					if q, err := v.Quote(context.Background(), "BTC", now); err != nil || q.Price.String() != want {
+					if q, err := v().Quote(context.Background(), "BTC", now); err != nil || q.Price.String() != want {
 						t.Errorf("last %s: %s %v, want %s", last, q.Price, err, want)
 					}
 				}
 			}
 			for what, r := range bad {
 				answer = r
-				if q, err := v.Quote(context.Background(), "BTC", now); err == nil {
+				if q, err := v().Quote(context.Background(), "BTC", now); err == nil {
 					t.Errorf("%s: %s", what, q.Price)
 				}
 			}
 			if st.none != "" {
 				asked = ""
-				if _, err := v.Quote(context.Background(), st.none, now); !errors.Is(err, ErrNotListed) || asked != "" || v.Lists(st.none) {
+				if _, err := v().Quote(context.Background(), st.none, now); !errors.Is(err, ErrNotListed) || asked != "" || v().Lists(st.none) {
 					t.Errorf("an asset that is not listed: %v, asked %q", err, asked)
 				}
 			}
@@ -211,7 +217,7 @@ func TestOneCallForAll(t *testing.T) {
 		v.Expect(append(symbols, "DOGE", "BTC"))
 		for round := range 2 {
 			refuse = round == 1
-			now := time.Now()
+			now := time.Now().Add(time.Duration(round) * 3 * time.Second)
 			for i, symbol := range symbols {
 				q, err := v.Quote(context.Background(), symbol, now)
 				if !refuse && (err != nil || q.Price.String() != fmt.Sprint(100+i, "00000000")) || refuse && err == nil {
