@@ -49,7 +49,7 @@ var (
 	descChange   = desc("coffer_change_waiting_seconds", "Longest time for which a committee change has been waiting, either past its quarantine or for another vote.")
 	descBlamed   = desc("coffer_member_proofs_total", "Signing protocol violations by a member that f+1 members have verified since it joined.", "peer")
 	descSpare    = desc("coffer_members_spare", "Reachable members in excess of the signing threshold m. Signing stops while this is negative.")
-	descHeard    = desc("coffer_member_last_heard_seconds", "Seconds since this node last received a message from the peer.", "peer")
+	descHeard    = desc("coffer_member_last_heard_seconds", "Seconds since this node last received a message from the peer, or since the node started if it has received none.", "peer")
 	descHalted   = desc("coffer_halted", "1 for each active cause that stops payouts. The causes broken, halt, hold and vote stop all payouts, and node means that this node does not sign.", "why")
 	descAsset    = desc("coffer_asset_halted", "1 while payouts of the asset are halted, for example because custody is below liabilities.", "asset")
 	descCustody  = desc("coffer_custody_units", "Custody balance that a quorum last attested, including payouts in flight, in base units.", "asset")
@@ -59,6 +59,7 @@ var (
 	descPanic    = desc("coffer_ledger_panic_age_seconds", "Seconds of ledger time since a bug in the ledger last rejected a request or halted one chain. Absent if that has never happened.")
 	descWithdraw = desc("coffer_withdrawals_stopped", "1 while withdrawals from a pool are stopped.", "asset")
 	descFloat    = desc("coffer_float_ratio", "Balance of an operators' float, as a fraction of the amount configured for the chain.", "chain", "vault")
+	descFloatNow = desc("coffer_float_units", "Balance of an operators' float, in base units of the chain's native coin.", "chain", "vault")
 	descPaused   = desc("coffer_paused", "1 while payouts are paused.")
 	descReady    = desc("coffer_ready", "1 if /readyz reports that this node is ready.")
 	descPre      = desc("coffer_preparams", "Unused sets of ECDSA pre-parameters in the keystore.")
@@ -67,8 +68,8 @@ var (
 	descStuck    = desc("coffer_batches_stuck_at_cap", "Open batches whose next fee increase would exceed their fee cap.", "chain")
 	descTally    = desc("coffer_tally_age_seconds", "Seconds since this node first saw the oldest fact that a quorum has not attested yet.", "kind")
 	descRunning  = desc("coffer_sessions_running", "Signing sessions that this node has joined and not finished.")
-	descChainAge = desc("coffer_chain_height_age_seconds", "Seconds of ledger time since a quorum last attested a new block of the chain.", "chain")
-	descRead     = desc("coffer_chain_read_age_seconds", "Seconds since this node last read the chain from its chain node.", "chain")
+	descChainAge = desc("coffer_chain_height_age_seconds", "Seconds of ledger time since a quorum last attested a new block of the chain, or since the genesis if it has attested none.", "chain")
+	descRead     = desc("coffer_chain_read_age_seconds", "Seconds since this node last read the chain from its chain node, or since the node started if it has not read it yet.", "chain")
 	descRateAge  = desc("coffer_fee_rate_age_seconds", "Seconds of ledger time since members last agreed on the chain's fee rate.", "chain")
 	descPriceAge = desc("coffer_price_age_seconds", "Seconds of ledger time since members last agreed on the asset's price.", "asset")
 	descCap      = desc("coffer_cap_left_ratio", "Remaining fraction of an outflow cap, from 0 to 1.", "asset", "window")
@@ -86,17 +87,35 @@ var (
 func (collector) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		descHeight, descLag, descCertLag, descLeading, descLeader, descEpoch, descOpening, descTry, descLeft, descNotReady, descDropped, descChanges, descChange,
-		descSpare, descBlamed, descHeard, descHalted, descAsset, descPaused, descReady, descCustody, descOwed, descProven, descDisputed, descPanic, descWithdraw, descFloat,
+		descSpare, descBlamed, descHeard, descHalted, descAsset, descPaused, descReady, descCustody, descOwed, descProven, descDisputed, descPanic, descWithdraw, descFloat, descFloatNow,
 		descPre, descOpen, descOldest, descStuck, descTally, descRunning, descChainAge, descRead, descRateAge, descPriceAge, descCap, descCover, descWanted, descBond, descDrill, descBackup, descFree, descDays, descSync, descEquiv,
 	} {
 		ch <- d
 	}
 }
 
-func (c collector) Collect(ch chan<- prometheus.Metric) {
-	gauge := func(d *prometheus.Desc, v float64, labels ...string) {
-		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, labels...)
+// sendTo returns a function that sends samples to ch. All are gauges, except for the two counters.
+func sendTo(ch chan<- prometheus.Metric) func(d *prometheus.Desc, v float64, labels ...string) {
+	return func(d *prometheus.Desc, v float64, labels ...string) {
+		kind := prometheus.GaugeValue
+		if d == descBlamed || d == descEquiv {
+			kind = prometheus.CounterValue
+		}
+		ch <- prometheus.MustNewConstMetric(d, kind, v, labels...)
 	}
+}
+
+// age returns the seconds since an event, or since the node's start if the event has not happened
+// yet. Omitting the series instead would silence its alert whenever the node restarts during a fault.
+func (c collector) age(event time.Time) float64 {
+	if event.IsZero() {
+		event = c.n.started
+	}
+	return time.Since(event).Seconds()
+}
+
+func (c collector) Collect(ch chan<- prometheus.Metric) {
+	gauge := sendTo(ch)
 	v, st, raft := c.n.View(), c.n.Status(), c.n.cons.Status()
 	gauge(descHeight, float64(v.Height))
 	gauge(descLag, float64(st.Commit-min(v.Height, st.Commit)))
@@ -111,17 +130,16 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 		gauge(descDays, days)
 	}
 	gauge(descSync, time.Duration(c.n.room.slow.Load()).Seconds())
-	ch <- prometheus.MustNewConstMetric(descEquiv, prometheus.CounterValue, float64(raft.Equivocated))
+	gauge(descEquiv, float64(raft.Equivocated))
 	c.coverage(v, gauge)
 	for _, m := range v.Epoch().Members {
-		if heard := c.n.peers.LastHeard(p2p.ID(m.ID)); m.ID != c.n.self && !heard.IsZero() {
-			gauge(descHeard, time.Since(heard).Seconds(), m.Name)
+		if m.ID != c.n.self {
+			gauge(descHeard, c.age(c.n.peers.LastHeard(p2p.ID(m.ID))), m.Name)
 		}
 	}
-	for _, x := range st.Chains {
-		if !x.Read.IsZero() {
-			gauge(descRead, time.Since(x.Read).Seconds(), x.Name)
-		}
+	reads := c.n.observer.reads()
+	for _, x := range v.Chains {
+		gauge(descRead, c.age(reads[x.Name].Read), x.Name)
 	}
 	gauge(descHalted, one(st.Halted != ""), "node")
 	gauge(descRunning, float64(len(c.n.Sessions())))
@@ -212,8 +230,9 @@ func ofLedger(v *ledger.State, gone []ledger.MemberID, gauge func(d *prometheus.
 
 	for _, c := range v.Chains {
 		gauge(descStuck, float64(stuck[c.Name]), c.Name)
-		if tip, ok := v.Tips.Get(c.Name); ok && tip.Millis != 0 {
-			gauge(descChainAge, seconds(tip.Millis), c.Name)
+		if v.Epoch().Number > 0 { // Members attest no heights before the cluster has keys.
+			tip, _ := v.Tips.Get(c.Name)
+			gauge(descChainAge, seconds(max(tip.Millis, v.Genesis.Millis)), c.Name)
 		}
 		if r, ok := v.Rates.Get(c.Name); ok && r.Millis != 0 {
 			gauge(descRateAge, seconds(r.Millis), c.Name)
@@ -236,22 +255,38 @@ func ofLedger(v *ledger.State, gone []ledger.MemberID, gauge func(d *prometheus.
 	}
 }
 
-// ofFloats are the gauges of the floats that operators have brought.
+// ofFloats reports every float, from the moment at which its vault has an address.
 func ofFloats(v *ledger.State, gauge func(d *prometheus.Desc, v float64, labels ...string)) {
 	for _, c := range v.Chains {
-		if c.Float.IsZero() {
-			continue
-		}
-		if p := v.Two; c.Name == ledger.Bitcoin && p.Booked {
-			gauge(descFloat, (float64(p.Float+p.Gained)-float64(p.Lost))/units(c.Float), c.Name, address.RolePool)
-		}
 		for _, role := range address.ChainOf(c.Name).Vaults {
-			vault, _ := v.Vault(c.Name, role)
-			if s, _ := v.Senders.Get(vault.Address); s.Booked {
-				gauge(descFloat, units(s.Float)/units(c.Float), c.Name, role)
+			balance, ok := floatOf(v, c, role)
+			if !ok {
+				continue
+			}
+			gauge(descFloatNow, balance, c.Name, role)
+			if !c.Float.IsZero() {
+				gauge(descFloat, balance/units(c.Float), c.Name, role)
 			}
 		}
 	}
+}
+
+// floatOf returns the balance of a vault's float in base units, and whether the vault has a float.
+// The balance is zero until the whole initial amount has arrived.
+func floatOf(v *ledger.State, c ledger.ChainParam, role string) (balance float64, ok bool) {
+	vault, exists := v.Vault(c.Name, role)
+	switch {
+	case !exists:
+		return 0, false
+	case address.ChainOf(c.Name).Float:
+		sender, _ := v.Senders.Get(vault.Address)
+		return units(sender.Float), true
+	case role != address.RolePool || c.Float.IsZero():
+		return 0, false
+	case !v.Two.Booked:
+		return 0, true
+	}
+	return float64(v.Two.Float+v.Two.Gained) - float64(v.Two.Lost), true
 }
 
 // ofCommittee are the gauges of a committee that changes.

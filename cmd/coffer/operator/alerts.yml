@@ -2,301 +2,381 @@
 #
 # docs/runbook.md gives the symptom, cause and steps for each alert, under the alert's name.
 # An alert with the severity "page" needs attention at once. A "ticket" can wait for working hours.
-# These rules cannot fire while the node is down, so also alert on Prometheus's own metric "up".
+# The rules expect the node's scrape job to be named "coffer".
 groups:
   - name: coffer
     rules:
+      - alert: NodeDown
+        expr: up{job="coffer"} == 0
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "Prometheus cannot scrape the node at {{ $labels.instance }}, so no other alert can fire for it."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#nodedown
+      - alert: NodeMissing
+        expr: absent(up{job="coffer"})
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "Prometheus has no target in the job coffer, so it would not notice a dead node."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#nodemissing
       - alert: Broken
         expr: coffer_halted{why="broken"} == 1
         labels: {severity: page}
         annotations:
           summary: "A log entry triggered a bug in Coffer, and all payouts are halted."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#broken
       - alert: LedgerBug
         expr: coffer_ledger_panic_age_seconds < 3600
         labels: {severity: page}
         annotations:
           summary: "A log entry triggered a bug in Coffer within the last hour and was rolled back."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#ledgerbug
       - alert: WithdrawalsStopped
         expr: coffer_withdrawals_stopped == 1
         labels: {severity: page}
         annotations:
           summary: "Withdrawals from the {{ $labels.asset }} pool are stopped."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#withdrawalsstopped
       - alert: FloatLow
-        expr: coffer_float_ratio < 0.25
+        expr: coffer_float_ratio < 0.25 or coffer_float_units == 0
         labels: {severity: page}
         annotations:
-          summary: "The float in the {{ $labels.vault }} vault on {{ $labels.chain }} is below a quarter of its initial amount."
+          summary: "The float in the {{ $labels.vault }} vault on {{ $labels.chain }} is empty or below a quarter of its initial amount."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#floatlow
       - alert: Insolvent
         expr: coffer_asset_halted == 1
         labels: {severity: page}
         annotations:
           summary: "Payouts of {{ $labels.asset }} are halted, possibly because custody holds less than the ledger owes."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#insolvent
       - alert: SolvencyUnknown
         expr: coffer_solvency_age_seconds > 300
         for: 2m
         labels: {severity: page}
         annotations:
           summary: "No reconciliation has confirmed the custody of {{ $labels.asset }} for five minutes."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#solvencyunknown
       - alert: SolvencyDisputed
         expr: coffer_solvency_disputed == 1
         for: 1m
         labels: {severity: page}
         annotations:
           summary: "This node sees less {{ $labels.asset }} in custody than the other members attested."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#solvencydisputed
       - alert: OutflowsHalted
         expr: coffer_halted{why=~"halt|hold|vote"} == 1
         labels: {severity: page}
         annotations:
           summary: "All payouts are halted until a vote lifts the halt."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#outflowshalted
       - alert: NodeSignsNothing
         expr: coffer_halted{why="node"} == 1
         for: 1m
         labels: {severity: page}
         annotations:
           summary: "This node cannot sign because it lacks a key share or its disk has failed."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#nodesignsnothing
       - alert: Forked
         expr: coffer_forked_height > 0
         labels: {severity: page}
         annotations:
           summary: "Other members hold a different history or state than this node."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#forked
       - alert: StateUnproven
         expr: coffer_unproven_height > 0
         for: 10m
         labels: {severity: page}
         annotations:
           summary: "Too few members have confirmed the snapshot that this node received, so it does not sign."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#stateunproven
       - alert: PromiseContradicted
         expr: coffer_contradicted_height > 0
         for: 10m
         labels: {severity: page}
         annotations:
           summary: "This node's history contradicts a head that it approved earlier, so it does not sign."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#promisecontradicted
       - alert: SnapshotFailed
         expr: coffer_snapshots_failed > 0
         labels: {severity: page}
         annotations:
           summary: "This node could not write or verify a snapshot, so its log keeps growing."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#snapshotfailed
       - alert: Shunned
         expr: coffer_complaints > 1 or coffer_shunned_members > 0
         labels: {severity: ticket}
         annotations:
           summary: "Members have complained about the leader or have rejected it."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#shunned
       - alert: Equivocation
         expr: increase(coffer_equivocations_total[1h]) > 0
         labels: {severity: page}
         annotations:
           summary: "A member approved two different heads at the same height."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#equivocation
       - alert: LeaderProved
         expr: coffer_leaders_proved > 0
         labels: {severity: page}
         annotations:
           summary: "A leader signed two different entries for the same position in the log."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#leaderproved
       - alert: TransactionRefused
         expr: increase(coffer_signer_refusals_total{check="transaction"}[10m]) > 2
         labels: {severity: page}
         annotations:
           summary: "This node repeatedly refused to sign transactions that do not match its ledger."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#transactionrefused
       - alert: LedgerBehindChain
         expr: increase(coffer_signer_refusals_total{check="fence"}[10m]) > 12
         labels: {severity: page}
         annotations:
           summary: "A chain shows payouts that this node's ledger does not know, so the node does not sign there."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#ledgerbehindchain
       - alert: OwnLimitRefuses
         expr: increase(coffer_signer_refusals_total{check=~"caps|limit|screening"}[1h]) > 0
         labels: {severity: ticket}
         annotations:
           summary: "This node refused to sign a payout because of an outflow cap, a local limit or screening."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#ownlimitrefuses
       - alert: NoSpareSigner
         expr: coffer_members_spare <= 0
         for: 1m
         labels: {severity: page}
         annotations:
           summary: "No more members are online than are needed to sign."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#nosparesigner
       - alert: MemberSilent
         expr: coffer_member_last_heard_seconds > 60
         labels: {severity: ticket}
         annotations:
           summary: "This node has had no contact with {{ $labels.peer }} for a minute."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#membersilent
       - alert: NoLeader
         expr: coffer_leader_known == 0
         for: 30s
         labels: {severity: page}
         annotations:
           summary: "This node has no leader and rejects requests."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#noleader
       - alert: LeaderUnsteady
         expr: increase(coffer_leader_changes_total[10m]) > 3
         labels: {severity: ticket}
         annotations:
           summary: "The leader changed more than three times in ten minutes."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#leaderunsteady
       - alert: ReplicaBehind
         expr: coffer_applied_lag_entries > 2048
         for: 1m
         labels: {severity: ticket}
         annotations:
           summary: "This node is more than 2,048 log entries behind the cluster."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#replicabehind
       - alert: NoCertificates
         expr: coffer_certified_lag_entries > 4096
         for: 1m
         labels: {severity: page}
         annotations:
           summary: "Too few members approve the log, so no new payouts are signed."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#nocertificates
       - alert: FlipOpen
         expr: coffer_epoch_opening == 1
         for: 5m
         labels: {severity: page}
         annotations:
           summary: "The next epoch has waited five minutes for its activation, and no new payouts are planned."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#flipopen
       - alert: ReshareStuck
         expr: coffer_reshare_try > 1 or coffer_reshare_left_seconds < 300
         labels: {severity: ticket}
         annotations:
           summary: "A resharing has failed at least once or is close to its deadline."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#resharestuck
       - alert: ChangeDropped
         expr: coffer_epoch_dropped > coffer_epoch
         labels: {severity: ticket}
         annotations:
           summary: "A committee change was abandoned because its resharing failed."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#changedropped
       - alert: ChangeWaits
         expr: coffer_change_waiting_seconds > 3600
         labels: {severity: ticket}
         annotations:
           summary: "An approved committee change has waited more than an hour to begin."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#changewaits
       - alert: OutflowOld
         expr: coffer_outflow_oldest_seconds{state=~"QUEUED|PLANNED|CANCELLING"} > 1800
         labels: {severity: page}
         annotations:
           summary: "A payout of {{ $labels.asset }} has waited more than half an hour."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#outflowold
       - alert: StuckAtFeeCap
         expr: coffer_batches_stuck_at_cap > 0
         for: 10m
         labels: {severity: ticket}
         annotations:
           summary: "A payout on {{ $labels.chain }} needs a higher network fee than the cluster allows."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#stuckatfeecap
       - alert: BroadcastRefused
         expr: increase(coffer_broadcast_total{answer="refused"}[10m]) > 0
         labels: {severity: page}
         annotations:
           summary: "The chain node for {{ $labels.chain }} rejected a signed transaction."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#broadcastrefused
       - alert: SessionCulprit
-        expr: sum by (peer) (increase(coffer_session_culprits_total[1h])) >= 3 or increase(coffer_member_proofs_total[1h]) > 0
+        expr: sum without (strength, reason) (increase(coffer_session_culprits_total[1h])) >= 3 or increase(coffer_member_proofs_total[1h]) > 0
         labels: {severity: ticket}
         annotations:
           summary: "Signing sessions are failing because of {{ $labels.peer }}."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#sessionculprit
       - alert: LateSigningFailures
         expr: coffer_signer_sets > 0 or coffer_abandoned_sessions > 64
         labels: {severity: page}
         annotations:
           summary: "ECDSA sessions failed in a way that can leak secrets to a malicious signer."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#latesigningfailures
       - alert: TallyOld
         expr: coffer_tally_age_seconds > 600
         labels: {severity: ticket}
         annotations:
           summary: "An attested chain event has lacked a quorum for ten minutes."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#tallyold
       - alert: ChainUnread
         expr: coffer_chain_read_age_seconds > 60
+        for: 30s
         labels: {severity: page}
         annotations:
           summary: "This node has not been able to read {{ $labels.chain }} for a minute."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#chainunread
+      # This rule covers every chain, including future ones, except those with a rule of their own.
+      - alert: ChainStale
+        expr: coffer_chain_height_age_seconds{chain!~"btc|eth"} > 600
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The cluster has seen no new block on {{ $labels.chain }} for ten minutes."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#chainstale
       - alert: BitcoinStale
         expr: coffer_chain_height_age_seconds{chain="btc"} > 3600
+        for: 1m
         labels: {severity: ticket}
         annotations:
           summary: "The cluster has seen no new Bitcoin block for an hour."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#bitcoinstale
       - alert: EthereumStale
         expr: coffer_chain_height_age_seconds{chain="eth"} > 1200
+        for: 1m
         labels: {severity: ticket}
         annotations:
           summary: "The cluster has seen no new finalized Ethereum block for 20 minutes."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#ethereumstale
       - alert: PriceStale
         expr: coffer_price_age_seconds > 120
         labels: {severity: page}
         annotations:
           summary: "The price of {{ $labels.asset }} is more than two minutes old."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#pricestale
       - alert: FeeRateStale
         expr: coffer_fee_rate_age_seconds > 600
         labels: {severity: ticket}
         annotations:
           summary: "The fee rate of {{ $labels.chain }} is more than ten minutes old, so no new payouts are planned there."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#feeratestale
       - alert: VenueFails
         expr: increase(coffer_venue_failures_total[10m]) > 20
         labels: {severity: ticket}
         annotations:
           summary: "The price venue {{ $labels.venue }} keeps failing."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#venuefails
       - alert: CapNearlyUsed
         expr: coffer_cap_left_ratio < 0.1
         labels: {severity: ticket}
         annotations:
           summary: "Less than a tenth of the outflow cap of {{ $labels.asset }} for the {{ $labels.window }} is left."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#capnearlyused
       - alert: CoverageLow
         expr: coffer_coverage_bps < on(instance, kind) coffer_coverage_wanted_bps
         for: 5m
         labels: {severity: ticket}
         annotations:
           summary: "The bonds against {{ $labels.kind }} cover less than the members voted to require."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#coveragelow
       - alert: BondEnds
         expr: coffer_bond_days_left < 14
         labels: {severity: ticket}
         annotations:
           summary: "The external bond of {{ $labels.member }} stops counting in less than 14 days."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#bondends
       - alert: DiskShort
         expr: coffer_disk_free_bytes < 4294967296
         for: 5m
         labels: {severity: page}
         annotations:
           summary: "Less than 4 GiB is free on the disk of the data directory."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#diskshort
       - alert: DiskFills
         expr: coffer_disk_days_left < 14
         for: 6h
         labels: {severity: ticket}
         annotations:
           summary: "At its current rate of growth, this node will run short of disk space within two weeks."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#diskfills
       - alert: DiskSlow
         expr: coffer_log_sync_seconds > 0.2
         for: 2m
         labels: {severity: ticket}
         annotations:
           summary: "Writes to the log are so slow that this node rejects requests."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#diskslow
       - alert: DrillOld
         expr: coffer_drill_age_seconds > 2592000
         for: 1h
         labels: {severity: ticket}
         annotations:
           summary: "No recovery drill has been recorded for 30 days."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#drillold
       - alert: BackupOld
         expr: coffer_backup_missing > 0
         for: 10m
         labels: {severity: ticket}
         annotations:
           summary: "This node holds key shares that are in no backup."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#backupold
       - alert: PreparamsLow
         expr: coffer_preparams < 1
         for: 30m
         labels: {severity: ticket}
         annotations:
           summary: "This node has had no pre-parameters for half an hour, which would delay a resharing."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#preparamslow
       - alert: SessionChildDied
         expr: increase(coffer_session_children_died_total[1h]) > 0
         labels: {severity: page}
         annotations:
           summary: "A process that ran a signing session has crashed."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#sessionchilddied
       - alert: LoopRestarted
         expr: increase(coffer_loop_restarts_total[1h]) > 0
         labels: {severity: ticket}
         annotations:
           summary: "The background task {{ $labels.loop }} stalled and was restarted."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#looprestarted
       - alert: NotReady
         expr: coffer_ready == 0
         for: 5m
         labels: {severity: ticket}
         annotations:
           summary: "This node has not been ready to serve clients for five minutes."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#notready
       - alert: HistoryFails
         expr: increase(coffer_history_failures_total[1h]) > 0
         labels: {severity: ticket}
         annotations:
           summary: "This node could not read or write its history files."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#historyfails
       - alert: Paused
         expr: coffer_paused == 1
         labels: {severity: ticket}
         annotations:
           summary: "An operator has paused all payouts."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#paused

@@ -1,0 +1,153 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"maps"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/node/api/apitest"
+	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
+	"github.com/coffer-network/coffer/node/plan/plantest"
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+)
+
+// scrapeIsolatedNode starts a node whose peers, chain nodes and price servers all fail, and returns
+// its name and what Prometheus would read from it.
+func scrapeIsolatedNode(t *testing.T) (name, metrics string) {
+	t.Helper()
+	broken := httptest.NewServer(http.NotFoundHandler())
+	defer broken.Close()
+	g, keys := plantest.Genesis(plantest.Start)
+	for i := range g.Epoch.Members {
+		g.Epoch.Members[i].Addr = fmt.Sprint("/ip4/127.0.0.1/tcp/", broken.Listener.Addr().(*net.TCPAddr).Port)
+	}
+	const token = "a-token-for-the-metrics"
+	c := testConfig(datadirtest.Dir(t, keys[0], testPassphrase))
+	c.Operator, c.MetricsToken = "127.0.0.1:0", filepath.Join(t.TempDir(), "token")
+	for i := range c.Chains {
+		c.Chains[i].URL = broken.URL
+	}
+	for i := range c.Prices {
+		c.Prices[i] = fmt.Sprint(broken.URL, "/", i, "/{asset}")
+	}
+	noError(t, os.WriteFile(c.MetricsToken, []byte(token), 0o600))
+	n, err := Open(c, g, []byte(testPassphrase), slog.New(slog.DiscardHandler))
+	noError(t, err)
+	ctx, stop := context.WithCancel(t.Context())
+	ended := make(chan error, 1)
+	go func() { ended <- n.Run(ctx); stop() }()
+	defer func() {
+		stop()
+		noError(t, <-ended)
+		noError(t, n.Close())
+	}()
+
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.operator.Addr().String()+"/metrics", http.NoBody)
+	noError(t, err)
+	req.Header.Set("Authorization", "Bearer "+token)
+	resp, err := http.DefaultClient.Do(req)
+	noError(t, err)
+	defer resp.Body.Close()
+	body, err := io.ReadAll(resp.Body)
+	if err != nil || resp.StatusCode != http.StatusOK {
+		t.Fatalf("status %d, %v: %s", resp.StatusCode, err, body)
+	}
+	return g.Epoch.Members[0].Name, string(body)
+}
+
+// A node that has never reached a chain or a peer still exports the series that alert on it.
+func TestMetricsOfAnIsolatedNode(t *testing.T) {
+	self, metrics := scrapeIsolatedNode(t)
+	for _, want := range []string{
+		`coffer_chain_read_age_seconds{chain="btc"} `, `coffer_chain_read_age_seconds{chain="eth"} `,
+		`coffer_member_last_heard_seconds{peer="node-2"} `, "# TYPE coffer_member_proofs_total counter",
+	} {
+		if !strings.Contains(metrics, want) {
+			t.Errorf("the metrics lack %s", want)
+		}
+	}
+	if strings.Contains(metrics, `coffer_member_last_heard_seconds{peer="`+self+`"}`) {
+		t.Error("the node reports itself as a silent peer")
+	}
+	t.Run("promtool", func(t *testing.T) { promtool(t, metrics, "check", "metrics") })
+}
+
+func withEveryChain(g *ledger.Genesis) {
+	g.Wallets = nil // A listed chain may not also be named as a chain of wallets only.
+	apitest.WithSolanaAndICP(g)
+}
+
+// The series that exist only in a cluster with keys and payouts are valid too.
+func TestMetricsOfAPayingCluster(t *testing.T) {
+	c, _ := paying(t, withEveryChain)
+	r := prometheus.NewRegistry()
+	r.MustRegister(prometheus.CollectorFunc(func(ch chan<- prometheus.Metric) { ofLedger(c.s, nil, sendTo(ch)) }))
+	w := httptest.NewRecorder()
+	promhttp.HandlerFor(r, promhttp.HandlerOpts{}).ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/metrics", http.NoBody))
+	metrics := w.Body.String()
+	for _, chain := range address.Chains() { // Nobody has attested a height of Solana or ICP.
+		if want := `coffer_chain_height_age_seconds{chain="` + chain.Name + `"} `; !strings.Contains(metrics, want) {
+			t.Errorf("the metrics lack %s", want)
+		}
+	}
+	t.Run("promtool", func(t *testing.T) { promtool(t, metrics, "check", "metrics") })
+}
+
+// Every float is exported, including one that has not arrived and one without an initial amount.
+func TestMetricsOfFloats(t *testing.T) {
+	floats := func(g *ledger.Genesis) {
+		withEveryChain(g)
+		for i, c := range g.Chains {
+			switch c.Name {
+			case ledger.Bitcoin:
+				g.Chains[i].Float = fixed.New(5_000_000)
+			case ledger.Solana:
+				g.Chains[i].Float = fixed.Int{}
+			}
+		}
+	}
+	check := func(when string, v *ledger.State, want map[string]float64) {
+		t.Helper()
+		got := map[string]float64{}
+		ofFloats(v, func(d *prometheus.Desc, value float64, labels ...string) {
+			got[strings.TrimPrefix(fqName.FindStringSubmatch(d.String())[1], "coffer_float_")+" "+strings.Join(labels, " ")] = value
+		})
+		if !maps.Equal(got, want) {
+			t.Errorf("%s: got %v, want %v", when, got, want)
+		}
+	}
+	check("before the vaults exist", plantest.New(t, floats).State, nil)
+
+	c := running(t, floats)
+	want := map[string]float64{
+		"units btc pool": 0, "units eth hot": 0, "units eth gas": 0, "units sol hot": 0,
+		"ratio btc pool": 0, "ratio eth hot": 0, "ratio eth gas": 0,
+	}
+	check("before the floats arrive", c.s, want)
+
+	c.floats()
+	pool, _ := c.s.Vault(ledger.Bitcoin, address.RolePool)
+	for i, sats := range []uint64{2_000_000, 3_000_000} {
+		c.All(ledger.KindInflow, ledger.InflowFact{
+			Chain: ledger.Bitcoin, ID: fmt.Sprintf("%064x:0", i+1), Address: pool.Address, Asset: "btc", Amount: fixed.New(sats), Height: 190, Block: "b",
+		})
+		maps.Copy(want, map[string]float64{
+			"units eth hot": 1e19, "units eth gas": 1e19, "ratio eth hot": 1, "ratio eth gas": 1,
+			"units btc pool": float64(i) * 5e6, "ratio btc pool": float64(i),
+		})
+		check(fmt.Sprintf("after %d of two coins", i+1), c.s, want)
+	}
+}
