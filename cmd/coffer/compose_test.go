@@ -161,7 +161,7 @@ func TestComposeSetUp(t *testing.T) {
 	if got := services["prometheus"].Secrets; !slices.Equal(got, []string{filepath.Base(cfg.MetricsToken)}) {
 		t.Errorf("Prometheus has the secrets %v, want only the metrics token", got)
 	}
-	if host, _, _ := net.SplitHostPort(cfg.API); !loopback.Is(host) {
-		t.Errorf("the API listens on %s, want loopback", cfg.API)
+	if host, _, _ := net.SplitHostPort(cfg.API); !loopback.Is(host) || services["coffer"].Environment["COFFER_API"] != "http://"+cfg.API {
+		t.Errorf("the API listens on %s, want the loopback address in COFFER_API", cfg.API)
 	}
 }

@@ -19,6 +19,8 @@ services:
     # Load the image from a release that you have verified. Never run a registry's image of this name.
     pull_policy: never
     command: [node, start, --dir, /var/lib/coffer, --passphrase-file, /run/secrets/passphrase]
+    environment:
+      COFFER_API: http://127.0.0.1:7001 # For commands such as "docker compose run --rm coffer status".
     user: "65532:65532"
     read_only: true
     tmpfs: [/tmp]
