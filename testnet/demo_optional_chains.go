@@ -350,7 +350,7 @@ type solanaTx struct {
 
 // transaction is nil where the chain has none of this name.
 func (l *solLoan) transaction(ctx context.Context, txid string) (t *solanaTx, err error) {
-	err = solana.Call(ctx, l.Solana.URL, &t, "getTransaction", txid, map[string]any{"encoding": "base64", "maxSupportedTransactionVersion": 1})
+	err = solana.Call(ctx, solana.Archive(l.Solana.URL), &t, "getTransaction", txid, map[string]any{"encoding": "base64", "maxSupportedTransactionVersion": 1})
 	return t, err
 }
 

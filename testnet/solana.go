@@ -14,6 +14,10 @@ import (
 // SolanaBlockEvery is the real chain's time for a slot.
 const SolanaBlockEvery = 200 * time.Millisecond
 
+// solanaRate is how many calls of one method the node answers in ten seconds. A public endpoint
+// allows each client 40. Here all members and the faucet share one allowance, and they poll faster.
+const solanaRate = "1000"
+
 // Solana is the testnet's Solana node with its faucet.
 type Solana struct {
 	*Proc
@@ -34,7 +38,7 @@ func StartSolana(ctx context.Context, dir string, port int) (*Solana, error) {
 	s := &Solana{URL: "http://" + Loopback(port)}
 	s.Proc, err = StartProc(ctx, ProcConfig{
 		Name: "solana", Path: node, Dir: dir,
-		Args:  []string{script, "--port", strconv.Itoa(port), "--slot", strconv.FormatInt(SolanaBlockEvery.Milliseconds(), 10), "--state", filepath.Join(dir, "solana")},
+		Args:  []string{script, "--port", strconv.Itoa(port), "--slot", strconv.FormatInt(SolanaBlockEvery.Milliseconds(), 10), "--rate", solanaRate, "--state", filepath.Join(dir, "solana")},
 		Ready: func(ctx context.Context) error { return solana.Call(ctx, s.URL, &s.Mint, "faucet_mint") },
 	})
 	if err != nil {

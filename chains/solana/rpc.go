@@ -49,9 +49,14 @@ const (
 	codeContextSlot = -32016 // minContextSlot is not reached
 )
 
-// call asks the node. Errors are *rpcError, ErrTransport, ErrBehind or ErrEndpoint.
+// call asks the node, and asks again if a lagging replica answered.
+// Errors are *rpcError, ErrTransport, ErrBehind or ErrEndpoint.
 func (c *client) call(ctx context.Context, out any, method string, params ...any) error {
-	if err := c.Hide(c.ask(ctx, out, method, append([]any{}, params...))); err != nil {
+	err := patiently(ctx, func() (bool, error) {
+		err := c.ask(ctx, out, method, append([]any{}, params...))
+		return !refusedWith(err, codeContextSlot, codeNoBlock, codeNoBlockYet), err
+	})
+	if err := c.Hide(err); err != nil {
 		return fmt.Errorf("%s: %w", method, err)
 	}
 	return nil
@@ -110,9 +115,16 @@ func asRPC(err error) bool {
 	return errors.As(err, &e) && !errors.Is(err, chains.ErrBehind) && !errors.Is(err, chains.ErrTransport)
 }
 
+// refusedWith reports whether the node answered with one of the given error codes.
+func refusedWith(err error, codes ...int) bool {
+	var e *rpcError
+	return errors.As(err, &e) && slices.Contains(codes, e.Code)
+}
+
 // patiently asks again what a node may have some hundred milliseconds later, until it is done.
+// The second try follows at once, because a load balancer sends it to another replica.
 func patiently(ctx context.Context, ask func() (done bool, err error)) error {
-	const tries, pause = 5, 200 * time.Millisecond
+	const tries, pause = 6, 200 * time.Millisecond
 	for try := 1; ; try++ {
 		if done, err := ask(); done || try == tries {
 			return err
@@ -120,7 +132,7 @@ func patiently(ctx context.Context, ask func() (done bool, err error)) error {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-time.After(pause):
+		case <-time.After(pause * time.Duration(min(try-1, 1))):
 		}
 	}
 }
@@ -209,11 +221,7 @@ func (c *client) block(ctx context.Context, slot uint64) (spot, error) {
 		Height *uint64 `json:"blockHeight"`
 		Hash   string  `json:"blockhash"`
 	}
-	err := patiently(ctx, func() (bool, error) {
-		err := c.call(ctx, &b, "getBlock", slot, options(0, map[string]any{"transactionDetails": "none", "rewards": false, "maxSupportedTransactionVersion": 1}))
-		var e *rpcError
-		return !errors.As(err, &e) || e.Code != codeNoBlock && e.Code != codeNoBlockYet, err
-	})
+	err := c.call(ctx, &b, "getBlock", slot, options(0, map[string]any{"transactionDetails": "none", "rewards": false, "maxSupportedTransactionVersion": 1}))
 	if err != nil {
 		return spot{}, err
 	}
@@ -233,7 +241,7 @@ func (c *client) below(ctx context.Context, known spot, height uint64) (spot, er
 	for span := min(2*back+16, widest); ; span = min(4*span, widest) {
 		from := known.Slot - min(known.Slot, span)
 		var slots []uint64
-		if err := c.call(ctx, &slots, "getBlocks", from, known.Slot, options(0, nil)); err != nil {
+		if err := c.call(ctx, &slots, "getBlocks", from, known.Slot, options(known.Slot, nil)); err != nil {
 			return spot{}, err
 		}
 		if n := uint64(len(slots)); n > back {
@@ -304,9 +312,12 @@ func (t *transaction) failed() bool { return len(t.Meta.Err) > 0 && string(t.Met
 // transaction reads one that a history names.
 func (c *client) transaction(ctx context.Context, id string) (*transaction, error) {
 	var t *transaction
-	err := c.call(ctx, &t, "getTransaction", id, options(0, map[string]any{"encoding": "base64", "maxSupportedTransactionVersion": 1}))
-	if err != nil {
-		return nil, err
+	// The method has no minContextSlot, and a lagging replica answers null. Another one may have it.
+	for try := 0; try < 2 && t == nil; try++ {
+		err := c.call(ctx, &t, "getTransaction", id, options(0, map[string]any{"encoding": "base64", "maxSupportedTransactionVersion": 1}))
+		if err != nil {
+			return nil, err
+		}
 	}
 	if t == nil || t.Meta == nil || len(t.Body) != 2 {
 		return nil, fmt.Errorf("%w: it lists transaction %s but does not return it", chains.ErrBehind, id)

@@ -173,7 +173,7 @@ func TestHistoryLags(t *testing.T) {
 	proxy.Next("getSignaturesForAddress", rpcproxy.Result([]any{}))
 	sameAmounts(t, "no history", w.watch(v, &cursor), map[string]uint64{})
 	sameAmounts(t, "with history", w.watch(v, &cursor), map[string]uint64{first: sol})
-	proxy.Next("getTransaction", rpcproxy.Result(nil))
+	proxy.Next("getTransaction", rpcproxy.Result(nil), rpcproxy.Result(nil))
 	second := w.give(ours, sol) + "/" + ours
 	w.mine(1)
 	o := w.watch(v, &cursor)

@@ -163,7 +163,7 @@ const besideLamports = 5_000_000
 
 // readSolana reads the history of the vault, which pays for every transaction of ours.
 func (r *chaosRun) readSolana(ctx context.Context, cl *client.Cluster, bs []*bringer) (held map[string]*big.Int, out []moved, err error) {
-	url, vault := r.net.Solana.URL, vaultOf(cl, ledger.Solana)
+	url, vault := solana.Archive(r.net.Solana.URL), vaultOf(cl, ledger.Solana)
 	ours := append(deposits(bs, solPool, usdcPool), vault)
 	held = map[string]*big.Int{solPool: new(big.Int), usdcPool: new(big.Int)}
 	for _, at := range ours {

@@ -139,7 +139,7 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			if act.call != nil {
 				act.call(&c)
 			}
-			if a, status, err = p.forward(r.Context(), r.Header, c); err != nil {
+			if a, status, err = p.forward(r.Context(), r.Header, w.Header(), c); err != nil {
 				http.Error(w, err.Error(), http.StatusBadGateway)
 				return
 			}
@@ -175,7 +175,7 @@ func plain(w http.ResponseWriter, status int, body []byte) {
 	_, _ = w.Write(body) // the client's loss
 }
 
-func (p *Proxy) forward(ctx context.Context, h http.Header, c Call) (a Answer, status int, err error) {
+func (p *Proxy) forward(ctx context.Context, h, reply http.Header, c Call) (a Answer, status int, err error) {
 	b, err := json.Marshal(c)
 	if err != nil {
 		return a, 0, err
@@ -193,6 +193,9 @@ func (p *Proxy) forward(ctx context.Context, h http.Header, c Call) (a Answer, s
 		return a, 0, err
 	}
 	defer resp.Body.Close()
+	if after := resp.Header.Get("Retry-After"); after != "" {
+		reply.Set("Retry-After", after)
+	}
 	if b, err = io.ReadAll(io.LimitReader(resp.Body, maxBody)); err != nil {
 		return a, 0, err
 	}

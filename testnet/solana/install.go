@@ -107,6 +107,10 @@ func Start(ctx context.Context, args ...string) (url string, stop func(), err er
 	return "http://127.0.0.1:" + port, stop, nil
 }
 
+// Archive returns the URL at which the node at url serves its whole history, without a rate limit
+// and without a lagging replica. It is for audits of what happened on the chain, not for adapters.
+func Archive(url string) string { return strings.TrimSuffix(url, "/") + "/archive" }
+
 // Call asks a node.
 func Call(ctx context.Context, url string, out any, method string, params ...any) error {
 	body, err := json.Marshal(map[string]any{"jsonrpc": "2.0", "id": 1, "method": method, "params": append([]any{}, params...)})

@@ -6,8 +6,23 @@
 //
 //   node node.mjs --port 8899 --slot 200 --state FILE
 //
+// Like a public endpoint in front of Agave nodes without long-term storage, it
+//
+//   --keep 3000        keeps the history of this many blocks and silently omits what is older;
+//   --accounts 100     refuses a call for more accounts;
+//   --signatures 1000  refuses a larger page of signatures;
+//   --rate 40          answers HTTP 429 after this many calls of one method in ten seconds (0: never);
+//   --replica 20       lets a lagging replica answer one in this many calls of a method (0: none),
+//   --lag 2            which is this many slots behind. It lacks the newest blocks and transactions and
+//                      refuses a higher minContextSlot. The state of accounts is always the newest.
+//
+// The method node_configure changes these settings, as in [{"rate": 5}], and returns the previous
+// ones. The method node_prune drops the history below a slot, by default below the newest block.
+// At the path /archive the node has its whole history, no rate limit and no replica.
+//
 // It says "listening on PORT" when it answers. With --state it goes on where it stopped. With --tied
 // it ends with whoever started it, when its standard input does.
+import { isUtf8 } from 'node:buffer'
 import { createHash } from 'node:crypto'
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
@@ -19,15 +34,26 @@ import * as system from '@solana-program/system'
 import * as token from '@solana-program/token'
 import { LiteSVM } from 'litesvm'
 
+const settings = { keep: 3000, accounts: 100, signatures: 1000, rate: 40, replica: 20, lag: 2 }
 const { values: flags } = parseArgs({
-  options: { port: { type: 'string', default: '0' }, slot: { type: 'string', default: '200' }, state: { type: 'string' }, tied: { type: 'boolean' } },
+  options: {
+    port: { type: 'string', default: '0' }, slot: { type: 'string', default: '200' }, state: { type: 'string' }, tied: { type: 'boolean' },
+    ...Object.fromEntries(Object.keys(settings).map(name => [name, { type: 'string' }])),
+  },
 })
+for (const name in settings) settings[name] = Number(flags[name] ?? settings[name])
 const slotMillis = Number(flags.slot)
 
 const LIFE = 150 // blocks in which a blockhash is good
 const KEPT = 20_000 // blocks without transactions that are remembered
 const NEAR = 600 // blocks below the newest that are there even if nobody ran the chain then
-const MOST = 1 << 20 // bytes of a question
+const MOST = 50 << 10 // bytes of a request, as in Agave
+const STATUS_CACHE = 300 // slots in which a signature is found without a search of the history
+const RATE_MILLIS = 10_000
+const RATE_BLOCKS = 50 // the same period, where blocks come only when asked
+
+const TOKEN_2022 = 'TokenzQdBNbLqP5VEhdkAS6EPFLC1PHnBqCXEpPxuEb'
+const MEMO_PROGRAMS = ['Memo1UhkJRfHyvLMcVucJwxXeuD728EqVDDwQDxFMNo', 'MemoSq4gqABAXKb96qnH8TysNcWxMyWCqXgDLGmfcHr']
 
 const base58 = kit.getBase58Decoder()
 const sha256 = (...parts) => parts.reduce((hash, part) => hash.update(part), createHash('sha256')).digest()
@@ -36,6 +62,7 @@ const refuse = (code, message, data) => Object.assign(new Error(message), { code
 // The faucet's key is known to all: its coins exist on this chain alone.
 const faucet = await kit.createKeyPairSignerFromPrivateKeyBytes(sha256('coffer testnet faucet'))
 const mint = (await kit.createKeyPairSignerFromPrivateKeyBytes(sha256('coffer testnet USDC'))).address
+const mint2022 = (await kit.createKeyPairSignerFromPrivateKeyBytes(sha256('coffer testnet Token-2022'))).address
 
 let svm
 let missed = 0
@@ -51,11 +78,14 @@ if (flags.state && existsSync(flags.state)) {
 } else {
   svm = new LiteSVM()
   svm.setAccount({ address: faucet.address, data: new Uint8Array(), lamports: 10n ** 15n, programAddress: system.SYSTEM_PROGRAM_ADDRESS, executable: false })
-  svm.setAccount({
-    address: mint, lamports: 10n ** 7n, programAddress: token.TOKEN_PROGRAM_ADDRESS, executable: false,
-    data: token.getMintEncoder().encode({ mintAuthority: faucet.address, supply: 0n, decimals: 6, isInitialized: true, freezeAuthority: faucet.address }),
-  })
+  for (const [address, programAddress] of [[mint, token.TOKEN_PROGRAM_ADDRESS], [mint2022, TOKEN_2022]]) {
+    svm.setAccount({
+      address, lamports: 10n ** 7n, programAddress, executable: false,
+      data: token.getMintEncoder().encode({ mintAuthority: faucet.address, supply: 0n, decimals: 6, isInitialized: true, freezeAuthority: faucet.address }),
+    })
+  }
 }
+chain.kept ??= [] // slots of the blocks whose history is served, oldest first
 svm.withBlockhashCheck(false) // it knows the newest one alone
 
 const alive = hash => chain.height - (chain.hashes.get(hash) ?? -Infinity) <= LIFE
@@ -70,13 +100,23 @@ function tokenOf(address) {
 }
 
 const balances = keys => keys.map(key => Number(svm.getBalance(key) ?? 0n))
+// Agave records token balances only for a transaction that names a token program.
 const tokenBalances = keys => keys.flatMap((key, accountIndex) => {
-  const t = tokenOf(key)
+  const t = (keys.includes(token.TOKEN_PROGRAM_ADDRESS) || keys.includes(TOKEN_2022)) && tokenOf(key)
   return t ? [{ accountIndex, mint: t.mint, owner: t.owner, programId: token.TOKEN_PROGRAM_ADDRESS, uiTokenAmount: amountOf(t) }] : []
 })
 const amountOf = t => {
   const { decimals } = token.getMintDecoder().decode(svm.getAccount(t.mint).data)
   return { amount: String(t.amount), decimals, uiAmount: Number(t.amount) / 10 ** decimals, uiAmountString: String(Number(t.amount) / 10 ** decimals) }
+}
+
+// memoOf joins the memos of a message as Agave does for an entry of an address's history.
+function memoOf({ staticAccounts, instructions, instructionHeaders, instructionPayloads }) {
+  const all = instructions ?? instructionHeaders.map((h, i) => ({ programAddressIndex: h.programAccountIndex, data: instructionPayloads[i].instructionData }))
+  const memos = all.filter(i => MEMO_PROGRAMS.includes(staticAccounts[i.programAddressIndex])).map(({ data = new Uint8Array() }) => {
+    return `[${data.length}] ${isUtf8(data) ? Buffer.from(data).toString() : '(unparseable)'}`
+  })
+  return memos.length > 0 ? memos.join('; ') : null
 }
 
 function read(raw) {
@@ -87,11 +127,12 @@ function read(raw) {
   } catch {
     throw refuse(-32602, 'failed to deserialize the transaction')
   }
+  if (raw.length > (message.version === 1 ? 4096 : 1232)) throw refuse(-32602, `transaction too large: ${raw.length} bytes`)
   if (message.addressTableLookups?.length) throw refuse(-32602, 'address lookup tables are not emulated')
   const signature = Object.values(tx.signatures)[0]
   if (!signature) throw refuse(-32003, 'Transaction signature verification failure')
   return {
-    tx, raw, id: base58.decode(signature), version: message.version, keys: message.staticAccounts, blockhash: message.lifetimeToken,
+    tx, raw, id: base58.decode(signature), version: message.version, keys: message.staticAccounts, blockhash: message.lifetimeToken, memo: memoOf(message),
     content: sha256(tx.messageBytes).toString('hex'), // a second signature of the same message is the same transaction
   }
 }
@@ -120,7 +161,7 @@ function nextBlock() {
     const err = failure(result)
     chain.done.set(t.content, chain.height)
     chain.txs.set(t.id, {
-      slot: chain.slot, time: block.time, err, raw: t.raw, version: t.version,
+      slot: chain.slot, time: block.time, err, raw: t.raw, version: t.version, memo: t.memo,
       meta: {
         err, status: err ? { Err: err } : { Ok: null }, fee, preBalances: before, postBalances: after, preTokenBalances: tokensBefore, postTokenBalances: tokenBalances(t.keys),
         computeUnitsConsumed: Number(result.meta?.().computeUnitsConsumed() ?? result.computeUnitsConsumed()), loadedAddresses: { writable: [], readonly: [] },
@@ -137,6 +178,8 @@ function nextBlock() {
   block.hash = chain.hash = svm.latestBlockhash()
   chain.hashes.set(block.hash, block.height)
   chain.blocks.set(block.slot, block)
+  chain.kept.push(block.slot)
+  trim()
   for (const [hash, height] of chain.hashes) if (chain.height - height > LIFE) chain.hashes.delete(hash); else break
   for (const [content, height] of chain.done) if (chain.height - height > 2 * LIFE) chain.done.delete(content); else break
   for (const [slot, old] of chain.blocks) {
@@ -144,6 +187,11 @@ function nextBlock() {
     if (old.txs.length === 0) chain.blocks.delete(slot)
   }
   if (flags.state && block.txs.length > 0) save()
+}
+
+// Agave limits its ledger by size, so the time for which the node was stopped costs no history.
+function trim() {
+  chain.kept.splice(0, chain.kept.length - Math.max(settings.keep, 1))
 }
 
 function save() {
@@ -195,18 +243,27 @@ const encoded = (t, { encoding, maxSupportedTransactionVersion } = {}) => {
   return { meta: t.meta, transaction: [Buffer.from(t.raw).toString('base64'), 'base64'], version: t.version }
 }
 
+// served is the range of slots of which the node that answers the current call has the history.
+let served
+const has = slot => slot >= served.first && slot <= served.last
+const atMost = (list, most) => {
+  if (list.length > most) throw refuse(-32602, `Too many inputs provided; max ${most}`)
+}
+
 const methods = {
   getHealth: () => 'ok',
   getVersion: () => ({ 'solana-core': 'litesvm', 'feature-set': 0 }),
   getGenesisHash: () => 'EtWTRABZaYq6iMfeYKouRu166VU2xqa1wcaWoxPkrZBG', // devnet's, by which wallets know where they are
   getSlot: () => chain.slot,
   getBlockHeight: () => chain.height,
+  getFirstAvailableBlock: () => served.first,
+  minimumLedgerSlot: () => served.first,
   getLatestBlockhash: () => inContext({ blockhash: chain.hash, lastValidBlockHeight: chain.height + LIFE }),
   isBlockhashValid: hash => inContext(alive(hash)),
   getBalance: address => inContext(Number(svm.getBalance(address) ?? 0n)),
   getAccountInfo: (address, options) => inContext(show(address, options)),
   getMultipleAccounts: (addresses, options) => {
-    if (addresses.length > 100) throw refuse(-32602, 'Too many inputs provided; max 100')
+    atMost(addresses, settings.accounts)
     return inContext(addresses.map(address => show(address, options)))
   },
   getTokenAccountBalance: address => {
@@ -225,41 +282,52 @@ const methods = {
     }
     return inContext(5000 * header.numSignerAccounts + Math.ceil(units * price / 1e6))
   },
-  getRecentPrioritizationFees: () => [{ slot: chain.slot, prioritizationFee: 0 }],
+  getRecentPrioritizationFees: addresses => {
+    atMost(addresses ?? [], 128)
+    return [{ slot: chain.slot, prioritizationFee: 0 }]
+  },
   getBlocks: (from, to = chain.slot) => {
     if (to - from > 500_000) throw refuse(-32602, 'Slot range too large; max 500000')
     const slots = []
-    for (let slot = Math.max(from, 0); slot <= Math.min(to, chain.slot); slot++) if (chain.blocks.has(slot)) slots.push(slot)
+    for (let slot = Math.max(from, served.first); slot <= Math.min(to, served.last); slot++) if (chain.blocks.has(slot)) slots.push(slot)
     return slots
   },
   getBlock: (slot, options = {}) => {
     const b = chain.blocks.get(slot)
-    if (!b) throw refuse(-32009, `Slot ${slot} was skipped, or missing in long-term storage`)
+    if (slot > served.last) throw refuse(-32004, `Block not available for slot ${slot}`)
+    if (slot < served.first) throw refuse(-32001, `Block ${slot} cleaned up, does not exist on node. First available block: ${served.first}`)
+    if (!b) throw refuse(-32007, `Slot ${slot} was skipped, or missing due to ledger jump to recent snapshot`)
     const block = { blockhash: b.hash, previousBlockhash: b.parent, parentSlot: slot - 1, blockHeight: b.height, blockTime: b.time }
     return options.transactionDetails === 'none' ? block : { ...block, transactions: b.txs.map(id => encoded(chain.txs.get(id), options)) }
   },
-  getSignaturesForAddress: (address, { before, until, limit = 1000 } = {}) => {
-    let ids = (chain.touched.get(address) ?? []).toReversed()
-    if (before) ids = ids.slice(ids.indexOf(before) + 1)
+  getSignaturesForAddress: (address, { before, until, limit = settings.signatures } = {}) => {
+    if (limit < 1 || limit > settings.signatures) throw refuse(-32602, `Invalid limit; max ${settings.signatures}`)
+    let ids = (chain.touched.get(address) ?? []).filter(id => has(chain.txs.get(id).slot)).reverse()
+    if (before) ids = ids.includes(before) ? ids.slice(ids.indexOf(before) + 1) : [] // an unknown signature is no error
     if (until && ids.includes(until)) ids = ids.slice(0, ids.indexOf(until))
     return ids.slice(0, limit).map(signature => {
-      const { slot, err, time } = chain.txs.get(signature)
-      return { signature, slot, err, memo: null, blockTime: time, confirmationStatus: 'finalized' }
+      const { slot, err, time, memo = null } = chain.txs.get(signature)
+      return { signature, slot, err, memo, blockTime: time, confirmationStatus: 'finalized' }
     })
   },
-  getSignatureStatuses: ids => inContext(ids.map(id => {
-    const t = chain.txs.get(id)
-    return t ? { slot: t.slot, confirmations: null, err: t.err, status: t.meta.status, confirmationStatus: 'finalized' } : null
-  })),
+  getSignatureStatuses: (ids, { searchTransactionHistory = false } = {}) => {
+    atMost(ids, 256)
+    return inContext(ids.map(id => {
+      const t = chain.txs.get(id)
+      const found = t && (chain.slot - t.slot <= STATUS_CACHE || searchTransactionHistory && has(t.slot))
+      return found ? { slot: t.slot, confirmations: null, err: t.err, status: t.meta.status, confirmationStatus: 'finalized' } : null
+    }))
+  },
   getTransaction: (id, options) => {
     const t = chain.txs.get(id)
-    return t ? { slot: t.slot, blockTime: t.time, ...encoded(t, options) } : null
+    return t && has(t.slot) ? { slot: t.slot, blockTime: t.time, ...encoded(t, options) } : null
   },
   sendTransaction: (text, options = {}) => send(options.encoding === 'base64' ? Buffer.from(text, 'base64') : kit.getBase58Encoder().encode(text), options),
 
   // The faucet and, where blocks come only when asked, the clock.
   requestAirdrop: (address, lamports) => pay([system.getTransferSolInstruction({ source: faucet, destination: address, amount: BigInt(lamports) })]),
   faucet_mint: () => mint,
+  faucet_mint2022: () => mint2022,
   faucet_token: async (owner, amount) => {
     const [ata] = await token.findAssociatedTokenPda({ owner, mint, tokenProgram: token.TOKEN_PROGRAM_ADDRESS })
     return pay([
@@ -275,13 +343,50 @@ const methods = {
     for (let i = 0; i < blocks; i++) nextBlock()
     return chain.height
   },
+  node_prune: (slot = chain.slot) => {
+    chain.kept = chain.kept.filter(kept => kept >= Math.min(slot, chain.slot))
+    return chain.kept[0]
+  },
+  node_configure: (changes = {}) => {
+    const unknown = Object.keys(changes).find(name => !Object.hasOwn(settings, name))
+    if (unknown) throw refuse(-32602, `there is no setting ${unknown}`)
+    const previous = { ...settings }
+    Object.assign(settings, changes)
+    trim()
+    usage.clear()
+    return previous
+  },
 }
 
-async function answer({ id = null, method, params = [] }) {
+// usage counts the calls of each method: in all, and in the current period of the rate limit.
+const usage = new Map()
+const metered = method => Object.hasOwn(methods, method) && !/^(faucet_|clock_|node_|requestAirdrop)/.test(method)
+function usageOf(method) {
+  if (!usage.has(method)) usage.set(method, { total: 0, calls: 0, ends: 0 })
+  return usage.get(method)
+}
+
+// retryAfter counts a call. It returns null if the call is within the rate limit, and otherwise the
+// seconds to wait. Where blocks come only when asked, they are the clock, and a refusal ends the
+// period: the caller meets the limit, but no test waits for it.
+function retryAfter(method) {
+  if (!metered(method) || settings.rate === 0) return null
+  const [now, period] = slotMillis > 0 ? [performance.now(), RATE_MILLIS] : [chain.height, RATE_BLOCKS]
+  const u = usageOf(method)
+  if (now >= u.ends) Object.assign(u, { calls: 0, ends: now + period })
+  if (++u.calls <= settings.rate) return null
+  if (slotMillis > 0) return Math.ceil((u.ends - now) / 1000)
+  u.ends = 0
+  return 0
+}
+
+async function answer({ id = null, method, params = [] }, archive) {
   try {
     if (!Object.hasOwn(methods, method)) throw refuse(-32601, 'Method not found')
     const least = params.findLast(p => p?.minContextSlot)?.minContextSlot
-    if (least > chain.slot) throw refuse(-32016, 'Minimum context slot has not been reached', { contextSlot: chain.slot })
+    const lags = !archive && metered(method) && settings.replica > 0 && ++usageOf(method).total % settings.replica === 0
+    served = { first: archive ? 0 : chain.kept[0], last: Math.max(chain.slot - (lags ? settings.lag : 0), 0) }
+    if (least > served.last) throw refuse(-32016, 'Minimum context slot has not been reached', { contextSlot: served.last })
     return { jsonrpc: '2.0', id, result: await methods[method](...params) }
   } catch (error) {
     return { jsonrpc: '2.0', id, error: { code: error.code | 0 || -32602, message: error.message, data: error.data } }
@@ -301,8 +406,16 @@ const server = createServer(async (request, response) => {
   } catch {
     return response.writeHead(400).end()
   }
+  const calls = [asked].flat().map(call => call ?? {})
+  const archive = request.url === '/archive'
   response.setHeader('content-type', 'application/json')
-  response.end(JSON.stringify(Array.isArray(asked) ? await Promise.all(asked.map(answer)) : await answer(asked)))
+  const wait = archive ? undefined : calls.map(call => retryAfter(call.method)).find(seconds => seconds !== null)
+  if (wait !== undefined) {
+    const error = { code: 429, message: 'Too many requests for a specific RPC call' }
+    return response.writeHead(429, { 'retry-after': wait }).end(JSON.stringify({ jsonrpc: '2.0', error, id: asked.id ?? null }))
+  }
+  const answers = await Promise.all(calls.map(call => answer(call, archive)))
+  response.end(JSON.stringify(Array.isArray(asked) ? answers : answers[0]))
 })
 
 for (let i = 0; i <= Math.min(missed, NEAR); i++) nextBlock()
