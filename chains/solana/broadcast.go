@@ -63,7 +63,7 @@ func (c *Chain) classify(ctx context.Context, tx *solana.Transaction, id string)
 		if err := c.node.call(ctx, &known, "getSignatureStatuses", []string{id}, map[string]any{"searchTransactionHistory": true}); err != nil {
 			return nil, err
 		}
-		if len(known.Value) == 1 && known.Value[0] != nil && (len(known.Value[0].Err) == 0 || string(known.Value[0].Err) == "null") {
+		if len(known.Value) == 1 && known.Value[0] != nil && !known.Value[0].failed() {
 			return nil, nil
 		}
 		return chains.ErrAnchorSpent, nil

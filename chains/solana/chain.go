@@ -51,7 +51,7 @@ func New(cfg Config) (*Chain, error) {
 	if err != nil {
 		return nil, fmt.Errorf("solana: %w", err)
 	}
-	c := &Chain{node: client{at}, name: cfg.Chain.Name, param: cfg.Chain, tokens: map[solana.PublicKey]listed{}}
+	c := &Chain{node: client{Endpoint: at}, name: cfg.Chain.Name, param: cfg.Chain, tokens: map[solana.PublicKey]listed{}}
 	for _, a := range cfg.Assets {
 		if a.Chain != cfg.Chain.Name {
 			continue

@@ -51,7 +51,7 @@ func (r *reading) numbers(ctx context.Context, v chains.View, markers []*account
 		}
 		n := &r.s.Numbers[at]
 		if paid != (n.TxID != "") || over && n.Whole <= dead {
-			err := r.attempts(ctx, n, paid)
+			err := r.attempts(ctx, n, paid, newest.Numbered.Height)
 			if errors.Is(err, chains.ErrTransport) || ctx.Err() != nil {
 				return nil, fmt.Errorf("history of number %s: %w", a.Name, err)
 			}
@@ -62,6 +62,9 @@ func (r *reading) numbers(ctx context.Context, v chains.View, markers []*account
 			r.stir(newest.Numbered)
 		}
 		if paid != (n.TxID != "") {
+			if paid && over {
+				r.ignored = append(r.ignored, chains.Ignored{Address: a.Name, Reason: "it is paid, but the payment has not been found in the chain node's history"})
+			}
 			continue // the node's history does not say yet what its state does
 		}
 		seen := chains.SeenSpend{
@@ -83,13 +86,19 @@ func (r *reading) numbers(ctx context.Context, v chains.View, markers []*account
 
 // attempts reads on in a marker's history. What counts there is what is a payment of this number:
 // anybody may name the marker, and another payout of ours may even pay it.
-func (r *reading) attempts(ctx context.Context, n *number, paid bool) error {
+//
+// It fails if the node has pruned blocks that are unread and above height, the block that the newest
+// attempt names. The fees paid in them would be missing from the cost.
+func (r *reading) attempts(ctx context.Context, n *number, paid bool, height uint64) error {
 	payer, marker, err := parseAnchor(n.Anchor)
 	if err != nil {
 		return err
 	}
 	found, all, err := r.next(ctx, marker, n.Slot)
 	if err != nil {
+		return err
+	}
+	if err := r.c.node.keepsAbove(ctx, n.Slot, height); err != nil {
 		return err
 	}
 	more := *n

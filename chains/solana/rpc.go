@@ -29,7 +29,11 @@ const (
 )
 
 // client speaks JSON-RPC to a node. Why not solana-go's: it has no limit on what it reads.
-type client struct{ *endpoint.Endpoint }
+type client struct {
+	*endpoint.Endpoint
+
+	accountLimit, historyLimit pageLimit
+}
 
 // rpcError is the node's own refusal, as against not reaching it.
 type rpcError struct {
@@ -47,7 +51,16 @@ const (
 	codeNoBlockYet  = -32014
 	codeUnhealthy   = -32005 // behind the cluster
 	codeContextSlot = -32016 // minContextSlot is not reached
+	codeCleanedUp   = -32001 // the block has been pruned
+	codeNoHistory   = -32011 // the node keeps no transaction history
+	codeNoStorage   = -32019 // its long-term storage is unreachable
+	codeRateLimit   = -32429 // used by providers, beside the code 429
+	codeNoMethod    = -32601
+	codeInternal    = -32603
 )
+
+// errPruned means that a result depends on blocks that the node does not have.
+var errPruned = errors.New("the chain node lacks that part of the history")
 
 // call asks the node, and asks again if a lagging replica answered.
 // Errors are *rpcError, ErrTransport, ErrBehind or ErrEndpoint.
@@ -77,14 +90,22 @@ func (c *client) ask(ctx context.Context, out any, method string, params []any) 
 		return fmt.Errorf("%w: %w", chains.ErrTransport, err)
 	}
 	defer func() { _ = resp.Body.Close() }()
+	// The status comes first, because providers put error codes of their own into these responses.
+	// The endpoint's transport has already waited and tried again after a 429.
+	switch resp.StatusCode {
+	case http.StatusUnauthorized, http.StatusForbidden:
+		return fmt.Errorf("%w: %w: status %d", chains.ErrTransport, chains.ErrCredentials, resp.StatusCode)
+	case http.StatusTooManyRequests:
+		return fmt.Errorf("%w: the endpoint is rate limiting this node (status %d)", chains.ErrTransport, resp.StatusCode)
+	case http.StatusRequestEntityTooLarge:
+		return &rpcError{Code: resp.StatusCode, Message: "the request is too large"}
+	}
 	b, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer+1))
 	switch {
 	case err != nil:
 		return fmt.Errorf("%w: %w", chains.ErrTransport, err)
 	case len(b) > maxAnswer:
-		return fmt.Errorf("%w: more than %d bytes", chains.ErrEndpoint, maxAnswer)
-	case resp.StatusCode == http.StatusUnauthorized || resp.StatusCode == http.StatusForbidden:
-		return fmt.Errorf("%w: %w: status %d", chains.ErrTransport, chains.ErrCredentials, resp.StatusCode)
+		return fmt.Errorf("%w: %w", chains.ErrEndpoint, errTooLarge)
 	}
 	var answer struct {
 		Result json.RawMessage `json:"result"`
@@ -96,12 +117,16 @@ func (c *client) ask(ctx context.Context, out any, method string, params []any) 
 	switch e := answer.Error; {
 	case e != nil && (e.Code == codeUnhealthy || e.Code == codeContextSlot):
 		return fmt.Errorf("%w: %w", chains.ErrBehind, e)
-	case e != nil && e.Code == http.StatusTooManyRequests:
+	case e != nil && (e.Code == http.StatusTooManyRequests || e.Code == codeRateLimit || resp.StatusCode >= http.StatusBadGateway):
 		return fmt.Errorf("%w: %w", chains.ErrTransport, e)
 	case e != nil:
 		return e
 	case resp.StatusCode != http.StatusOK:
 		return fmt.Errorf("%w: status %d", chains.ErrTransport, resp.StatusCode)
+	}
+	// Decoding null would leave a zero or an empty list. Only an unknown transaction is null.
+	if string(answer.Result) == "null" && method != "getTransaction" {
+		return fmt.Errorf("%w: the result is null", chains.ErrEndpoint)
 	}
 	if err := json.Unmarshal(answer.Result, out); err != nil {
 		return fmt.Errorf("%w: %w", chains.ErrEndpoint, err)
@@ -184,29 +209,49 @@ func (a *account) data() []byte {
 	return b
 }
 
+// wellFormed reports whether the account is absent, or has every field and the requested part of
+// its data. A missing field would otherwise read as a balance of zero or as an unused marker.
+func (a *account) wellFormed(offset, length uint64) bool {
+	if a == nil {
+		return true
+	}
+	return a.Lamports > 0 && a.Owner != "" && a.Space != nil && len(a.Data) == 2 &&
+		uint64(len(a.data())) == min(length, *a.Space-min(offset, *a.Space))
+}
+
 // accounts asks for their state, with length bytes of data from offset on. All is of the slot
 // that is returned, or later, which is not before least.
 func (c *client) accounts(ctx context.Context, keys []solana.PublicKey, offset, length int, least uint64) (out []*account, slot uint64, err error) {
-	for group := range slices.Chunk(keys, accountsAtOnce) {
+	out, slot, _, err = c.accountsBetween(ctx, keys, offset, length, least)
+	return out, slot, err
+}
+
+// accountsBetween is like accounts, but returns the slots of both the oldest and the newest state.
+// They differ if the accounts take several calls.
+func (c *client) accountsBetween(ctx context.Context, keys []solana.PublicKey, offset, length int, least uint64) (out []*account, first, last uint64, err error) {
+	for len(out) < len(keys) {
 		var answer inContext[[]*account]
-		err := c.call(ctx, &answer, "getMultipleAccounts", group, options(max(slot, least), map[string]any{
-			"encoding": "base64", "dataSlice": map[string]int{"offset": offset, "length": length},
-		}))
+		rest, floor := keys[len(out):], max(first, least)
+		n, err := c.accountLimit.fetch(min(len(rest), accountsAtOnce), func(n int) error {
+			return c.call(ctx, &answer, "getMultipleAccounts", rest[:n], options(floor, map[string]any{
+				"encoding": "base64", "dataSlice": map[string]int{"offset": offset, "length": length},
+			}))
+		})
 		if err != nil {
-			return nil, 0, err
+			return nil, 0, 0, err
 		}
-		if len(answer.Value) != len(group) || slices.ContainsFunc(answer.Value, func(a *account) bool { return a != nil && (a.Space == nil || len(a.Data) != 2) }) {
-			return nil, 0, fmt.Errorf("%w: malformed accounts", chains.ErrEndpoint)
+		if len(answer.Value) != n || slices.ContainsFunc(answer.Value, func(a *account) bool { return !a.wellFormed(uint64(offset), uint64(length)) }) {
+			return nil, 0, 0, fmt.Errorf("%w: malformed accounts", chains.ErrEndpoint)
 		}
-		if answer.Context.Slot < max(slot, least) {
-			return nil, 0, fmt.Errorf("%w: at slot %d, was at %d", chains.ErrBehind, answer.Context.Slot, max(slot, least))
+		if answer.Context.Slot < floor {
+			return nil, 0, 0, fmt.Errorf("%w: at slot %d, was at %d", chains.ErrBehind, answer.Context.Slot, floor)
 		}
-		if slot == 0 {
-			slot = answer.Context.Slot
+		if len(out) == 0 {
+			first = answer.Context.Slot
 		}
-		out = append(out, answer.Value...)
+		out, last = append(out, answer.Value...), max(last, answer.Context.Slot)
 	}
-	return out, slot, nil
+	return out, first, last, nil
 }
 
 // spot is a finalized block.
@@ -252,9 +297,38 @@ func (c *client) below(ctx context.Context, known spot, height uint64) (spot, er
 			return b, err
 		}
 		if from == 0 || span == widest {
-			return spot{}, fmt.Errorf("%w: it lists no block %d", chains.ErrEndpoint, height)
+			return spot{}, fmt.Errorf("%w: %w: it lists no block %d", chains.ErrEndpoint, errPruned, height)
 		}
 	}
+}
+
+// hasBlocks verifies that the node has both blocks and all between them. A node omits without an
+// error what it has pruned, and what it skipped when it restarted from a snapshot.
+func (c *client) hasBlocks(ctx context.Context, from, to spot) error {
+	var slots []uint64
+	if err := c.call(ctx, &slots, "getBlocks", from.Slot, to.Slot, options(to.Slot, nil)); err != nil {
+		return err
+	}
+	if from.Height+uint64(len(slots)) != to.Height+1 {
+		return fmt.Errorf("%w: it has %d of the blocks %d to %d", errPruned, len(slots), from.Height, to.Height)
+	}
+	return nil
+}
+
+// keepsAbove verifies that the node has not pruned any block that is above both a slot and a height.
+func (c *client) keepsAbove(ctx context.Context, slot, height uint64) error {
+	var first uint64
+	if err := c.call(ctx, &first, "getFirstAvailableBlock"); err != nil {
+		return err
+	}
+	if first <= max(slot, height)+1 { // a block's height is never above its slot
+		return nil
+	}
+	b, err := c.block(ctx, first)
+	if err == nil && b.Height > height+1 {
+		err = fmt.Errorf("%w: its oldest block is %d, and block %d is needed", errPruned, b.Height, height+1)
+	}
+	return err
 }
 
 // mention is a transaction that names an account.
@@ -264,18 +338,33 @@ type mention struct {
 	Err  json.RawMessage `json:"err"`
 }
 
-// history is what names an account, newest first, from one transaction downwards.
+func (m mention) failed() bool { return len(m.Err) > 0 && string(m.Err) != "null" }
+
+// history is what names an account, newest first, from one transaction downwards. It returns
+// historyAtOnce entries, or fewer if the node has no more, in as many calls as that takes.
 func (c *client) history(ctx context.Context, key solana.PublicKey, before string, least uint64) ([]mention, error) {
-	more := map[string]any{"limit": historyAtOnce}
-	if before != "" {
-		more["before"] = before
-	}
 	var out []mention
-	err := c.call(ctx, &out, "getSignaturesForAddress", key, options(least, more))
-	if err == nil && len(out) > historyAtOnce {
-		err = fmt.Errorf("%w: %d transactions for %d", chains.ErrEndpoint, len(out), historyAtOnce)
+	for size := historyAtOnce; len(out) < historyAtOnce; before = out[len(out)-1].ID {
+		var page []mention
+		var err error
+		size, err = c.historyLimit.fetch(min(size, historyAtOnce-len(out)), func(n int) error {
+			more := map[string]any{"limit": n}
+			if before != "" {
+				more["before"] = before
+			}
+			return c.call(ctx, &page, "getSignaturesForAddress", key, options(least, more))
+		})
+		if err != nil {
+			return nil, err
+		}
+		if len(page) > size {
+			return nil, fmt.Errorf("%w: %d transactions for %d", chains.ErrEndpoint, len(page), size)
+		}
+		if out = append(out, page...); len(page) < size {
+			break
+		}
 	}
-	return out, err
+	return out, nil
 }
 
 // transaction is one in a block, with what it did to balances.
@@ -337,10 +426,24 @@ func (c *client) transaction(ctx context.Context, id string) (*transaction, erro
 	if len(t.Meta.Before) != len(t.keys) || len(t.Meta.After) != len(t.keys) {
 		return nil, fmt.Errorf("%w: the balances of transaction %s do not match its accounts", chains.ErrEndpoint, id)
 	}
+	if slices.Contains(t.keys, solana.TokenProgramID) && (t.Meta.Had == nil || t.Meta.Has == nil) {
+		return nil, fmt.Errorf("%w: transaction %s has no token balances", chains.ErrEndpoint, id)
+	}
 	return t, nil
 }
 
+// records reports whether the transaction's metadata has the balance of an account. Nodes record
+// token balances only if the transaction names a token program; any other leaves them unchanged.
+// A token account that the transaction creates or closes is recorded on one side only.
+func (t *transaction) records(key, mint solana.PublicKey) bool {
+	i := slices.Index(t.keys, key)
+	return i >= 0 && (mint.IsZero() || slices.ContainsFunc(slices.Concat(t.Meta.Had, t.Meta.Has), func(h holding) bool {
+		return h.Index == i && h.Mint == mint.String()
+	}))
+}
+
 // change is what the transaction found at an account and what it left: lamports, or units of a token.
+// Unless the transaction records the account, both are zero and only their difference is meaningful.
 func (t *transaction) change(key, mint solana.PublicKey) (before, after uint64) {
 	i := slices.Index(t.keys, key)
 	if i < 0 {

@@ -442,7 +442,7 @@ func TestNodeMisbehaves(t *testing.T) {
 		"503":                       {"getMultipleAccounts", rpcproxy.Status(503), chains.ErrTransport},
 		"403":                       {"getMultipleAccounts", rpcproxy.Status(403), chains.ErrCredentials},
 		"garbage":                   {"getMultipleAccounts", rpcproxy.Garbage(), chains.ErrTransport},
-		"too much":                  {"getMultipleAccounts", rpcproxy.Huge(maxAnswer + 1), chains.ErrEndpoint},
+		"too much":                  {"getBlock", rpcproxy.Huge(maxAnswer + 1), chains.ErrEndpoint},
 		"behind its cluster":        {"getMultipleAccounts", rpcproxy.Error(-32005, "a-rented-key is behind"), chains.ErrBehind},
 		"asked too much":            {"getMultipleAccounts", rpcproxy.Error(429, "a-rented-key had its share"), chains.ErrTransport},
 		"fewer accounts":            {"getMultipleAccounts", state(), chains.ErrEndpoint},

@@ -85,7 +85,7 @@ if (flags.state && existsSync(flags.state)) {
     })
   }
 }
-chain.kept ??= [] // slots of the blocks whose history is served, oldest first
+chain.kept ??= [...chain.blocks.keys()] // slots of the blocks whose history is served, oldest first
 svm.withBlockhashCheck(false) // it knows the newest one alone
 
 const alive = hash => chain.height - (chain.hashes.get(hash) ?? -Infinity) <= LIFE
@@ -183,7 +183,7 @@ function nextBlock() {
   for (const [hash, height] of chain.hashes) if (chain.height - height > LIFE) chain.hashes.delete(hash); else break
   for (const [content, height] of chain.done) if (chain.height - height > 2 * LIFE) chain.done.delete(content); else break
   for (const [slot, old] of chain.blocks) {
-    if (chain.height - old.height <= KEPT) break
+    if (chain.height - old.height <= KEPT || slot >= chain.kept[0]) break
     if (old.txs.length === 0) chain.blocks.delete(slot)
   }
   if (flags.state && block.txs.length > 0) save()

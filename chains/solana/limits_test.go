@@ -1,0 +1,166 @@
+package solana
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"sync/atomic"
+	"testing"
+
+	"github.com/gagliardetto/solana-go"
+	"github.com/gagliardetto/solana-go/programs/system"
+
+	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/testnet/rpcproxy"
+)
+
+// setNode changes settings of the shared node until the test ends.
+func (w *world) setNode(settings map[string]int) {
+	w.t.Helper()
+	var previous map[string]int
+	w.ask(&previous, "node_configure", settings)
+	direct, err := New(Config{Chain: config.Chain, URL: url})
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	ctx := context.WithoutCancel(w.t.Context())
+	w.t.Cleanup(func() {
+		if err := direct.node.call(ctx, new(map[string]int), "node_configure", previous); err != nil {
+			w.t.Error(err)
+		}
+	})
+}
+
+// viaProxy puts a proxy between the node and the adapters that the test makes from now on.
+func (w *world) viaProxy() *rpcproxy.Proxy {
+	proxy := rpcproxy.Start(w.cfg.URL)
+	w.t.Cleanup(proxy.Close)
+	w.cfg.URL = proxy.URL
+	return proxy
+}
+
+// giveWithMemo has a funded third party send lamports, with a memo unless it is empty.
+func (w *world) giveWithMemo(sender, to string, lamports uint64, memo []byte) {
+	w.t.Helper()
+	key := solana.PrivateKey(keyOf(sender))
+	does := []solana.Instruction{system.NewTransferInstruction(lamports, key.PublicKey(), solana.MustPublicKeyFromBase58(to)).Build()}
+	if len(memo) > 0 {
+		does = append(does, solana.NewInstruction(solana.MemoProgramID, nil, memo))
+	}
+	tx, err := solana.NewTransaction(does, solana.MustHashFromBase58(w.again(payout()).Block), solana.TransactionPayer(key.PublicKey()))
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	if _, err := tx.Sign(func(solana.PublicKey) *solana.PrivateKey { return &key }); err != nil {
+		w.t.Fatal(err)
+	}
+	raw, err := tx.MarshalBinary()
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	w.send(chains.Raw{Bytes: raw})
+}
+
+// A history whose memos make a full page larger than maxAnswer is read in smaller pages.
+func TestLongMemosDoNotHideAHistory(t *testing.T) {
+	w := open(t)
+	const memos = 750
+	ours, sender := addressOf(t.Name()), t.Name()+" sender"
+	w.give(addressOf(sender), sol)
+	deposit := w.give(ours, sol)
+	w.mine(1)
+	for i := range uint64(memos) {
+		w.giveWithMemo(sender, ours, i, bytes.Repeat([]byte{1}, 950))
+	}
+	w.mine(1)
+	node, key := &w.chain.node, solana.MustPublicKeyFromBase58(ours)
+	if err := node.call(t.Context(), new([]mention), "getSignaturesForAddress", key); !errors.Is(err, errTooLarge) {
+		t.Fatalf("a full page: %v", err)
+	}
+	got, err := node.history(t.Context(), key, "", 0)
+	if err != nil || len(got) != memos+1 || got[memos].ID != deposit {
+		t.Errorf("%d entries, %v; want %d, the oldest being the deposit", len(got), err, memos+1)
+	}
+	if node.historyLimit.learned.Load() != nil {
+		t.Error("the memos at one address lowered the page size for all")
+	}
+}
+
+// The client finds a provider's lower limits, reads everything within them, and remembers them.
+func TestLowerLimitsOfAProvider(t *testing.T) {
+	w := open(t)
+	keys := make([]solana.PublicKey, 12)
+	var want []string
+	for i := range keys {
+		keys[i] = solana.MustPublicKeyFromBase58(addressOf(fmt.Sprint(t.Name(), i)))
+		w.give(keys[i].String(), sol+uint64(i))
+		want = append(want, w.give(addressOf(t.Name()), sol))
+	}
+	slices.Reverse(want)
+	w.mine(1)
+	w.setNode(map[string]int{"accounts": 5, "signatures": 5, "rate": 0, "replica": 0})
+	proxy := w.viaProxy()
+	node := &w.adapter().node
+	proxy.Next("getMultipleAccounts", rpcproxy.Status(http.StatusRequestEntityTooLarge))
+	for _, calls := range []int{2 + 4, 4} { // 12 and 6 are refused once, and 3 is accepted
+		before := proxy.Calls("getMultipleAccounts")
+		got, _, err := node.accounts(t.Context(), keys, 0, 0, 0)
+		if n := proxy.Calls("getMultipleAccounts") - before; err != nil || len(got) != len(keys) || n != calls {
+			t.Fatalf("%d accounts in %d calls, want %d calls: %v", len(got), n, calls, err)
+		}
+		for i, a := range got {
+			if a.Lamports != sol+uint64(i) {
+				t.Errorf("account %d has %d lamports", i, a.Lamports)
+			}
+		}
+	}
+	got, err := node.history(t.Context(), solana.MustPublicKeyFromBase58(addressOf(t.Name())), "", 0)
+	if err != nil || !slices.EqualFunc(got, want, func(m mention, id string) bool { return m.ID == id }) {
+		t.Errorf("history %v, %v; want %v", got, err, want)
+	}
+}
+
+// A rate limit or a failing gateway is no refusal of the call, whatever code its body has.
+func TestStatusComesBeforeTheErrorCode(t *testing.T) {
+	for _, x := range []struct{ status, code int }{{429, -32429}, {429, -32005}, {429, -32602}, {200, -32429}, {502, -32000}} {
+		var calls atomic.Int32
+		server := httptest.NewServer(http.HandlerFunc(func(out http.ResponseWriter, _ *http.Request) {
+			calls.Add(1)
+			out.Header().Set("Retry-After", "0")
+			out.WriteHeader(x.status)
+			_, _ = fmt.Fprintf(out, `{"jsonrpc":"2.0","error":{"code":%d,"message":"not now"},"id":1}`, x.code)
+		}))
+		c, err := New(Config{Chain: config.Chain, URL: server.URL})
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, _, err = c.node.accounts(t.Context(), make([]solana.PublicKey, accountsAtOnce), 0, 0, 0)
+		if !errors.Is(err, chains.ErrTransport) || asRPC(err) || calls.Load() > 4 {
+			t.Errorf("%+v: %v after %d calls", x, err, calls.Load())
+		}
+		server.Close()
+	}
+}
+
+// The client waits out a rate limit and asks again after a lagging replica.
+func TestRateLimitsAndReplicasAreRetried(t *testing.T) {
+	w := open(t)
+	id := w.give(addressOf(t.Name()), sol)
+	w.mine(1)
+	var slot uint64
+	w.ask(&slot, "getSlot")
+	w.setNode(map[string]int{"rate": 2, "replica": 2})
+	node := &w.chain.node
+	for range 4 {
+		_, _, state := node.accounts(t.Context(), []solana.PublicKey{solana.SystemProgramID}, 0, 0, slot)
+		_, block := node.block(t.Context(), slot)
+		_, transaction := node.transaction(t.Context(), id)
+		if err := errors.Join(state, block, transaction); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
