@@ -15,7 +15,7 @@ import (
 const SolanaBlockEvery = 200 * time.Millisecond
 
 // solanaRate is how many calls of one method the node answers in ten seconds. A public endpoint
-// allows each client 40. Here all members and the faucet share one allowance, and they poll faster.
+// allows each client 40. Here all members and the faucet share one allowance.
 const solanaRate = "1000"
 
 // Solana is the testnet's Solana node with its faucet.
