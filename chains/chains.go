@@ -145,6 +145,7 @@ type View struct {
 	// Uncertified is how many of the newest numbers of Watched no certificate is known to cover.
 	// A rewind can give those to other addresses.
 	Uncertified uint64
+	Focus       *Focus // nil: all addresses are polled in turn, at full speed
 }
 
 // Watched is the addresses of ours on one chain. Each has a number, which is
@@ -230,6 +231,8 @@ type Observations struct {
 	Gas []ledger.GasReport // what the node estimated; of numbered chains what a payment costs beside its amount, base units of the native asset
 
 	Recent *ledger.RecentFact // newest block that transactions may name (Solana); nil: none is known
+
+	Polling *Polling // nil: the adapter reads blocks, and ignores View.Focus
 }
 
 // Left reports whether the block is known to be off the best chain. False for

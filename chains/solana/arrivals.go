@@ -2,13 +2,13 @@ package solana
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/gagliardetto/solana-go"
 
@@ -22,9 +22,19 @@ const (
 	amountAt, amountBytes = 64, 8
 	// stepTransactions bounds what one step reads of one account's history.
 	stepTransactions = 64
-	// stepBudget is after how many transactions a step leaves the remaining accounts to the next
-	// round. The same step brings the estimates and the recent block, which payouts wait for.
-	stepBudget = 256
+	// stepBudget is after how many requests for deposits a step leaves the rest of the backlog to the
+	// next step. The same step brings the estimates and the recent block, which payouts wait for.
+	stepBudget = 128
+	// stepTime ends the reading earlier on a slow endpoint, once stepLeast requests are made. A second
+	// endpoint can confirm a step only while its blockhash is valid, which is 30 seconds.
+	stepTime, stepLeast = 5 * time.Second, 16
+	// historyPatience is for how many slots, about ten minutes, a history must fail to explain a balance
+	// before it counts as pruned. Nodes write histories a few slots later than balances.
+	historyPatience = 3_000
+	// maxFailureWait is the longest wait, in slots, before a history that failed is requested again.
+	maxFailureWait = 300
+	// unreachableAfter is after how many failures in a row the operator is told.
+	unreachableAfter = 4
 	// maxPages bounds the way down to it, a thousand transactions each: who would hide a deposit
 	// behind more pays for half a million signatures.
 	maxPages = 100
@@ -38,6 +48,35 @@ type held struct {
 	// Look: read it again though the amount may be the same, since a payment of ours took some
 	// out while a deposit may have come in.
 	Look bool `cbor:"4,keyasint,omitempty"`
+
+	// The other fields exist only while the account is in the backlog.
+	Owner   string   `cbor:"5,keyasint,omitempty"`
+	Debtor  bool     `cbor:"6,keyasint,omitempty"`
+	Seen    uint64   `cbor:"7,keyasint,omitempty"`  // the newest balance
+	Read    []effect `cbor:"8,keyasint,omitempty"`  // transactions above Slot that were read already
+	Retry   uint64   `cbor:"9,keyasint,omitempty"`  // the slot from which it is due
+	Missing uint64   `cbor:"10,keyasint,omitempty"` // the balance less what the history explains; wraps
+	Since   uint64   `cbor:"11,keyasint,omitempty"` // the slot since which Missing has been the same
+
+	Failures    uint64 `cbor:"12,keyasint,omitempty"` // in a row, without progress
+	Unreachable bool   `cbor:"13,keyasint,omitempty"` // the last one was an ErrTransport
+}
+
+// effect is what one transaction did to a balance.
+type effect struct {
+	ID     string `cbor:"1,keyasint"`
+	Change uint64 `cbor:"2,keyasint"` // wraps if the balance fell
+}
+
+// waiting reports whether the account is in the backlog.
+func (h *held) waiting() bool { return h.Look && h.Owner != "" }
+
+// gain estimates what has arrived. After a sweep, that can be the whole balance.
+func (h *held) gain() uint64 {
+	if h.Seen > h.Amount {
+		return h.Seen - h.Amount
+	}
+	return h.Seen
 }
 
 func compareHeld(h held, key solana.PublicKey) int { return bytes.Compare(h.Key[:], key[:]) }
@@ -83,57 +122,6 @@ func cutID(id string, key solana.PublicKey) (txid string, ok bool) {
 	return strings.CutSuffix(id, "/"+key.String())
 }
 
-// looking is what one step asks the state of: markers, the vaults whose floats are told, then purses
-// of watched addresses.
-type looking struct {
-	keys   []solana.PublicKey
-	purses []purse
-	next   uint64 // where the round goes on
-	whole  bool   // it ends with this step
-}
-
-func (c *Chain) look(s *state, v chains.View) (l looking, err error) {
-	for _, a := range v.Anchors {
-		_, marker, err := parseAnchor(a.Name)
-		if err != nil {
-			return l, fmt.Errorf("batch %d: %w", a.Batch, err)
-		}
-		l.keys = append(l.keys, marker)
-	}
-	for _, a := range v.Floats {
-		vault, err := parseKey(a)
-		if err != nil {
-			return l, fmt.Errorf("vault %.50q: %w", a, err)
-		}
-		l.keys = append(l.keys, vault)
-	}
-	if v.Watched != nil {
-		all := v.Watched.Registered()
-		if l.next = s.Next; l.next >= all {
-			l.next = 0
-		}
-		for last := min(l.next+stepNumbers, all); l.next < last && len(l.purses) < stepAccounts; l.next++ {
-			a, ok := v.Watched.Number(l.next)
-			if !ok {
-				continue
-			}
-			owner, err := parseKey(a)
-			if err != nil {
-				return l, fmt.Errorf("address %.50q: %w", a, err)
-			}
-			l.purses = append(l.purses, c.purses(owner)...)
-		}
-		l.whole = l.next >= all
-	}
-	for _, p := range l.purses {
-		l.keys = append(l.keys, p.key)
-	}
-	if len(l.keys) == 0 { // the answer tells the newest slot all the same
-		l.keys = []solana.PublicKey{solana.SystemProgramID}
-	}
-	return l, nil
-}
-
 // reading is one step's look at histories.
 type reading struct {
 	c       *Chain
@@ -141,7 +129,18 @@ type reading struct {
 	head    spot
 	heights map[uint64]spot // by slot
 	ignored []chains.Ignored
-	read    int // transactions of purses
+	markers int // open payouts, which share stepTransactions
+
+	unexplained []chains.Unexplained
+	requests    int       // for blocks, and for the histories and transactions of purses
+	began       time.Time // when the reading of purses began
+}
+
+// errBudget means that the step has used its budget. What was read is kept.
+var errBudget = errors.New("the step has used its budget of requests")
+
+func (r *reading) exhausted() bool {
+	return r.requests >= stepBudget || r.requests >= stepLeast && time.Since(r.began) > stepTime
 }
 
 func (r *reading) block(ctx context.Context, slot uint64) (spot, error) {
@@ -149,6 +148,7 @@ func (r *reading) block(ctx context.Context, slot uint64) (spot, error) {
 	if ok {
 		return b, nil
 	}
+	r.requests++
 	b, err := r.c.node.block(ctx, slot)
 	if err == nil {
 		r.heights[slot] = b
@@ -156,107 +156,152 @@ func (r *reading) block(ctx context.Context, slot uint64) (spot, error) {
 	return b, err
 }
 
-// largestGainFirst returns the indexes of purses, ordered by how much their balance has grown since
-// their history was read, so that dust is read last.
-func (s *state) largestGainFirst(purses []purse, now []*account) []int {
-	order, gains := make([]int, len(purses)), make([]uint64, len(purses))
-	for i, p := range purses {
-		order[i], gains[i] = i, amountOf(now[i], p.mint)
-		if at, there := slices.BinarySearchFunc(s.Held, p.key, compareHeld); there && !s.Held[at].Look {
-			gains[i] -= min(gains[i], s.Held[at].Amount)
-		}
-	}
-	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(gains[b], gains[a]) })
-	return order
-}
-
-// arrivals reads the histories of purses that changed.
-func (r *reading) arrivals(ctx context.Context, l looking, now []*account) error {
-	for _, i := range r.s.largestGainFirst(l.purses, now) {
-		if r.read >= stepBudget && r.s.Rescan == nil {
-			break
-		}
-		p := l.purses[i]
-		amount := amountOf(now[i], p.mint)
-		at, there := slices.BinarySearchFunc(r.s.Held, p.key, compareHeld)
-		if !there {
-			if amount == 0 && (r.s.Rescan == nil || now[i] == nil) {
-				continue
-			}
-			r.s.Held = slices.Insert(r.s.Held, at, held{Key: p.key})
-		}
-		h := &r.s.Held[at]
-		if r.s.Rescan != nil {
-			*h = held{Key: p.key}
-		} else if h.Amount == amount && !h.Look {
-			continue
-		}
-		err := r.arrived(ctx, p, h, amount)
-		if errors.Is(err, chains.ErrTransport) || ctx.Err() != nil {
-			return fmt.Errorf("history of %s: %w", p.key, err)
-		}
-		if err != nil { // it is read again, and must not keep the rest from being seen
-			r.ignored = append(r.ignored, chains.Ignored{Address: p.owner.String(), Reason: "cannot read its history: " + err.Error()})
-		}
+// arrivals puts the purses whose balance has changed into the backlog, and reads as much of it as
+// the budget allows. A failed request ends the reading or skips one purse, and never fails the step.
+func (r *reading) arrivals(ctx context.Context, l *looking, now []*account) error {
+	for i, p := range l.purses {
+		r.compare(p, now[i])
 	}
 	if r.s.Next = l.next; l.whole {
 		r.s.Next, r.s.Rescan = 0, nil
 	}
+	r.requests, r.began = 0, time.Now()
+	for _, h := range r.s.due() {
+		i, queried := l.index[h.Key]
+		if !queried {
+			continue
+		}
+		if r.exhausted() {
+			break
+		}
+		p, read := l.purses[i].purse, len(h.Read)
+		err := r.arrived(ctx, p, h)
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		if err == nil || errors.Is(err, errBudget) || len(h.Read) > read {
+			h.Failures, h.Unreachable = 0, false
+		} else {
+			h.Retry = r.head.Slot + min(uint64(1)<<(2*min(h.Failures, 8))-1, maxFailureWait)
+			h.Failures, h.Unreachable = h.Failures+1, errors.Is(err, chains.ErrTransport)
+		}
+		if errors.Is(err, chains.ErrTransport) || errors.Is(err, errBudget) {
+			break
+		}
+		if err != nil {
+			r.ignored = append(r.ignored, chains.Ignored{Address: p.owner.String(), Reason: "cannot read its history: " + err.Error()})
+		}
+	}
 	return nil
+}
+
+// compare puts a purse into the backlog if its history has to be read.
+func (r *reading) compare(p polled, now *account) {
+	amount := amountOf(now, p.mint)
+	was, known := r.s.held(p.key)
+	rescan := r.s.Rescan != nil && p.rotated && (known || now != nil)
+	if !rescan && !was.Look && was.Amount == amount {
+		return
+	}
+	h := r.s.enqueue(p.purse)
+	if rescan {
+		*h = held{Key: h.Key, Look: true, Owner: h.Owner}
+	} else if was.waiting() && was.Seen == amount {
+		h.Retry = was.Retry
+	}
+	h.Seen, h.Debtor = amount, h.Debtor || p.debtor
 }
 
 // arrived reads what happened at a purse since it was last read. The balance is remembered only
 // when the transactions explain it: nodes write histories later than state, and a transaction
 // that is missing today is there in the next step.
-func (r *reading) arrived(ctx context.Context, p purse, h *held, amount uint64) error {
-	found, all, err := r.next(ctx, p.key, h.Slot)
+func (r *reading) arrived(ctx context.Context, p purse, h *held) error {
+	before := r.requests
+	found, all, err := r.oldest(ctx, p.key, h.Slot, stepTransactions)
 	if err != nil {
 		return err
 	}
-	r.read += len(found)
+	// The pages of a long history are charged afterwards, or they would leave nothing for its transactions.
+	pages := r.requests - before
+	r.requests = before
+	defer func() { r.requests += pages }()
 	sum, slot := h.Amount, h.Slot
 	for _, m := range found {
-		t, err := r.c.node.transaction(ctx, m.ID)
-		if err != nil {
-			return err
+		i := slices.IndexFunc(h.Read, func(e effect) bool { return e.ID == m.ID })
+		if i < 0 {
+			if r.exhausted() {
+				return errBudget
+			}
+			change, err := r.deposit(ctx, p, m)
+			if err != nil {
+				return err
+			}
+			i, h.Read = len(h.Read), append(h.Read, effect{m.ID, change})
 		}
-		if t.Slot != m.Slot {
-			return fmt.Errorf("%w: transaction %s is in slots %d and %d", chains.ErrEndpoint, m.ID, m.Slot, t.Slot)
-		}
-		before, after := t.change(p.key, p.mint)
-		sum, slot = sum+after-before, t.Slot // wraps, and back
-		if after <= before {
-			continue
-		}
+		sum, slot = sum+h.Read[i].Change, m.Slot
+	}
+	h.Read = nil
+	switch {
+	case !all:
+		h.Slot, h.Amount = slot, sum
+	case sum == h.Seen:
+		*h = held{Key: h.Key, Slot: slot, Amount: sum}
+	case r.pruned(h, h.Seen-sum):
+		r.unexplained = append(r.unexplained, chains.Unexplained{Address: h.Owner, Asset: p.asset, Balance: h.Seen})
+		*h = held{Key: h.Key, Slot: slot, Amount: h.Seen}
+	}
+	return nil
+}
+
+// pruned reports whether the same amount has been missing from a history for historyPatience. If
+// not, it schedules the next try, each time eight times as far from the first.
+func (r *reading) pruned(h *held, missing uint64) bool {
+	if missing != h.Missing {
+		h.Missing, h.Since, h.Retry = missing, r.head.Slot, 0
+		return false
+	}
+	waited := r.head.Slot - h.Since
+	h.Retry = h.Since + min(8*waited+1, historyPatience)
+	return waited >= historyPatience
+}
+
+// deposit reads one transaction, records it if it paid the purse, and returns the change of the balance.
+func (r *reading) deposit(ctx context.Context, p purse, m mention) (change uint64, err error) {
+	r.requests++
+	t, err := r.c.node.transaction(ctx, m.ID)
+	if err != nil {
+		return 0, err
+	}
+	if t.Slot != m.Slot {
+		return 0, fmt.Errorf("%w: transaction %s is in slots %d and %d", chains.ErrEndpoint, m.ID, m.Slot, t.Slot)
+	}
+	before, after := t.change(p.key, p.mint)
+	if after > before {
 		b, err := r.block(ctx, t.Slot)
 		if err != nil {
-			return err
-		}
-		if r.s.Rescan != nil && b.Height < *r.s.Rescan {
-			continue
+			return 0, err
 		}
 		r.s.add(ledger.InflowFact{
 			Chain: r.c.name, ID: inflowID(t.id, p.key), Address: p.owner.String(), Asset: p.asset,
 			Amount: fixed.New(after - before), Height: b.Height, Block: b.Hash,
 		})
 	}
-	switch {
-	case !all:
-		h.Slot, h.Amount, h.Look = slot, sum, true
-	case sum == amount:
-		h.Slot, h.Amount, h.Look = r.head.Slot, sum, false
-	}
-	return nil
+	return after - before, nil
 }
 
-// next is the part of an account's history above a slot that one step reads, oldest first, and
-// whether that is all. Its last slot is whole, so that the next step can begin above it.
+// next is the part of a marker's history that one step reads. Each open payout has an equal share.
 func (r *reading) next(ctx context.Context, key solana.PublicKey, slot uint64) (found []mention, all bool, err error) {
+	return r.oldest(ctx, key, slot, max(stepTransactions/max(r.markers, 1), 1))
+}
+
+// oldest returns about limit transactions of an account above a slot, oldest first, and whether
+// that is all. Its last slot is whole, so that the next step can begin above it.
+func (r *reading) oldest(ctx context.Context, key solana.PublicKey, slot uint64, limit int) (found []mention, all bool, err error) {
 	found, err = r.since(ctx, key, slot)
-	if err != nil || len(found) <= stepTransactions {
+	if err != nil || len(found) <= limit {
 		return found, true, err
 	}
-	end := stepTransactions
+	end := limit
 	for end < len(found) && found[end].Slot == found[end-1].Slot {
 		end++
 	}
@@ -269,6 +314,7 @@ func (r *reading) since(ctx context.Context, key solana.PublicKey, slot uint64) 
 	var found []mention
 	before := ""
 	for range maxPages {
+		r.requests++
 		page, err := r.c.node.history(ctx, key, before, r.head.Slot)
 		if err != nil {
 			return nil, err

@@ -36,18 +36,14 @@ func TestDustDoesNotLengthenAStep(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := proxy.Calls("getTransaction"); got > stepBudget+stepTransactions {
+	if got := proxy.Calls("getTransaction"); got > stepBudget+stepTransactions/2 {
 		t.Errorf("one step read %d transactions", got)
 	}
 	if !slices.ContainsFunc(o.Inflows, func(in chains.Seen) bool { return in.Fact.Address == honest }) {
 		t.Error("the first step does not report the deposit of 10 SOL")
 	}
-	for range 2 {
-		if o, cursor, err = c.Watch(t.Context(), v, cursor); err != nil {
-			t.Fatal(err)
-		}
-	}
+	o, _ = w.drain(v, &cursor)
 	if len(o.Inflows) != addresses*stepTransactions+1 {
-		t.Errorf("after three steps %d deposits are reported", len(o.Inflows))
+		t.Errorf("in the end %d deposits are reported", len(o.Inflows))
 	}
 }

@@ -18,7 +18,7 @@ const (
 	// window is how many blocks back custody can be asked about: two minutes, twice what a
 	// question waits for its answers.
 	window = 600
-	// stepAccounts bounds the accounts that one step looks at, in a round through all.
+	// stepAccounts is how many accounts of the round through all a step looks at if it has no focus.
 	stepAccounts = 400
 	// stepNumbers bounds how many addresses of all chains it looks through for them.
 	stepNumbers = 20_000
@@ -34,9 +34,11 @@ type state struct {
 	Recent  spot                `cbor:"3,keyasint"`
 	Inflows []ledger.InflowFact `cbor:"4,keyasint"` // by id
 	Numbers []number            `cbor:"5,keyasint"` // of open batches, by anchor
-	Held    []held              `cbor:"6,keyasint"` // accounts that ever had something, by key
+	Held    []held              `cbor:"6,keyasint"` // the backlog, and accounts that this step has read, by key
 	Next    uint64              `cbor:"7,keyasint"` // the view's address that is looked at next
-	Rescan  *uint64             `cbor:"8,keyasint"` // the round reads all histories down to this height
+	Rescan  *uint64             `cbor:"8,keyasint"` // the round reads all histories from their beginning
+
+	settled balances // accounts that ever had something; an entry of Held takes precedence
 }
 
 // head is the newest block read.
@@ -53,20 +55,6 @@ func (s *state) note(b spot) {
 	if !there {
 		s.Blocks = slices.Insert(s.Blocks, i, b)
 	}
-}
-
-func (c *Chain) load(cur chains.Cursor) (*state, error) {
-	s := &state{Chain: c.param.CAIP2}
-	if len(cur) > 0 {
-		*s = state{}
-		if err := ledger.Unmarshal(cur, s); err != nil {
-			return nil, fmt.Errorf("%w: %w", chains.ErrCursor, err)
-		}
-		if s.Chain != c.param.CAIP2 {
-			return nil, fmt.Errorf("%w: it is for %.80q, expected %s", chains.ErrCursor, s.Chain, c.param.CAIP2)
-		}
-	}
-	return s, nil
 }
 
 // Watch implements chains.Chain. Blocks are not read: a step asks for the state of accounts, and
@@ -91,7 +79,11 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 	if err != nil {
 		return o, nil, err
 	}
-	now, slot, err := c.node.accounts(ctx, look.keys, amountAt, amountBytes, s.head().Slot)
+	keys := look.keys
+	if len(keys) == 0 { // the answer tells the newest slot all the same
+		keys = []solana.PublicKey{solana.SystemProgramID}
+	}
+	now, slot, err := c.node.accounts(ctx, keys, amountAt, amountBytes, s.head().Slot)
 	if err != nil {
 		return o, nil, err
 	}
@@ -103,33 +95,43 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 		if was := s.head(); head.Height <= was.Height {
 			return o, nil, fmt.Errorf("%w: block %d in slot %d, %d in slot %d", chains.ErrEndpoint, head.Height, slot, was.Height, was.Slot)
 		}
+		if head.Height > s.head().Height+life/2 { // A sweep stays in the view for at least this long.
+			s.doubtUnswept()
+		}
 		s.note(head)
 	}
 	markers, floats, purses := now[:len(v.Anchors)], now[len(v.Anchors):len(look.keys)-len(look.purses)], now[len(look.keys)-len(look.purses):]
 	for i, a := range v.Floats {
 		o.Floats = append(o.Floats, ledger.FloatFact{Chain: c.name, Address: a, Amount: fixed.New(amountOf(floats[i], solana.PublicKey{}))})
 	}
-	read := &reading{c: c, s: s, head: head, heights: map[uint64]spot{}}
+	// Whatever can fail the step comes before the deposits, so that it cannot discard their progress.
+	if v.Focus != nil && !v.Focus.Recent {
+		s.Recent = spot{}
+	} else if err := c.recent(ctx, s, head); err != nil {
+		return o, nil, fmt.Errorf("recent block: %w", err)
+	}
+	if err := c.costs(ctx, v, head, &o); err != nil {
+		return o, nil, fmt.Errorf("fees: %w", err)
+	}
+	read := &reading{c: c, s: s, head: head, heights: map[uint64]spot{head.Slot: head}, markers: len(v.Anchors)}
 	if o.Spends, err = read.numbers(ctx, v, markers); err != nil {
 		return o, nil, err
 	}
 	if err := read.arrivals(ctx, look, purses); err != nil {
 		return o, nil, err
 	}
-	if err := c.recent(ctx, s, head); err != nil {
-		return o, nil, fmt.Errorf("recent block: %w", err)
-	}
 	s.prune(v, head)
 	if n := len(s.Inflows) + len(s.Numbers); n > maxEvents {
 		return o, nil, fmt.Errorf("%w: %d, at most %d", chains.ErrPicture, n, maxEvents)
-	}
-	if err := c.costs(ctx, v, head, &o); err != nil {
-		return o, nil, fmt.Errorf("fees: %w", err)
 	}
 	c.last.Store(&head)
 
 	o.Head = ledger.HeightReport{Chain: c.name, Height: head.Height, Hash: head.Hash}
 	o.Ignored = read.ignored
+	o.Polling = &chains.Polling{
+		Backlog: len(s.due()), Unexplained: read.unexplained,
+		Unreachable: slices.ContainsFunc(s.backlog(), func(h *held) bool { return h.Unreachable && h.Failures >= unreachableAfter }),
+	}
 	o.Tip = o.Head // nothing but finalized blocks is read
 	o.Blocks = make(map[uint64]string, len(s.Blocks))
 	for _, b := range s.Blocks {
@@ -146,7 +148,7 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 	if s.Rescan != nil && v.Watched != nil {
 		o.Again = v.Watched.Registered() - min(s.Next, v.Watched.Registered())
 	}
-	return o, ledger.Marshal(*s), nil
+	return o, s.cursor(), nil
 }
 
 func watches(v chains.View, address string) bool {
@@ -162,7 +164,10 @@ func watches(v chains.View, address string) bool {
 func (s *state) prune(v chains.View, head spot) {
 	old := func(height uint64) bool { return height+window < head.Height }
 	s.Blocks = slices.DeleteFunc(s.Blocks, func(b spot) bool { return old(b.Height) || b != head && b.Height%ledger.RecentEvery != 0 })
-	s.Inflows = slices.DeleteFunc(s.Inflows, func(f ledger.InflowFact) bool { return v.Counted != nil && v.Counted(f.ID) })
+	s.Inflows = slices.DeleteFunc(s.Inflows, func(f ledger.InflowFact) bool {
+		// The ledger never counts what arrives at a vault, such as a sweep.
+		return v.Counted != nil && v.Counted(f.ID) || old(f.Height) && slices.Contains(v.Vaults, f.Address)
+	})
 	s.Numbers = slices.DeleteFunc(s.Numbers, func(n number) bool {
 		return !slices.ContainsFunc(v.Anchors, func(a chains.Anchor) bool { return a.Name == n.Anchor })
 	})
@@ -202,7 +207,7 @@ func (c *Chain) Rescan(cur chains.Cursor, height uint64) (chains.Cursor, error) 
 		height = min(height, *s.Rescan)
 	}
 	s.Rescan, s.Next = &height, 0
-	return ledger.Marshal(*s), nil
+	return s.cursor(), nil
 }
 
 // Reach asks the node which chain it is of, once.
@@ -239,16 +244,9 @@ func (c *Chain) Confirms(ctx context.Context, _ chains.View, o chains.Observatio
 	if err != nil || !known.Value {
 		return false, err
 	}
-	was, shown := c.sure.Load(), map[ledger.InflowFact]bool{}
-	for _, in := range o.Inflows {
-		if was == nil || !(*was)[in.Fact] {
-			if ok, err := c.shows(ctx, in.Fact); err != nil || !ok {
-				return false, err
-			}
-		}
-		shown[in.Fact] = true
+	if ok, err := c.showsAll(ctx, o.Inflows); err != nil || !ok {
+		return false, err
 	}
-	c.sure.Store(&shown)
 	var anchors []string
 	for _, p := range o.Spends {
 		anchors = append(anchors, p.Anchor)
@@ -261,6 +259,28 @@ func (c *Chain) Confirms(ctx context.Context, _ chains.View, o chains.Observatio
 		if slices.Contains(gone, p.Anchor) != (p.Outcome != ledger.OutcomeExpired) {
 			return false, nil
 		}
+	}
+	return true, nil
+}
+
+// showsAll reports whether the node has all of the inflows. It remembers those that it has confirmed
+// even if it fails, so that a list that takes longer than the caller waits is finished by later calls.
+func (c *Chain) showsAll(ctx context.Context, inflows []chains.Seen) (bool, error) {
+	shown := map[ledger.InflowFact]bool{}
+	if was := c.sure.Load(); was != nil {
+		for _, in := range inflows {
+			shown[in.Fact] = (*was)[in.Fact]
+		}
+	}
+	defer c.sure.Store(&shown)
+	for _, in := range inflows {
+		if shown[in.Fact] {
+			continue
+		}
+		if ok, err := c.shows(ctx, in.Fact); err != nil || !ok {
+			return false, err
+		}
+		shown[in.Fact] = true
 	}
 	return true, nil
 }
