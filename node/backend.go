@@ -47,7 +47,10 @@ type backend struct {
 	broadcaster *broadcaster
 }
 
-var _ api.Backend = (*backend)(nil)
+var (
+	_ api.Backend         = (*backend)(nil)
+	_ api.AddressObserver = (*backend)(nil)
+)
 
 // Submit has a command ordered and waits until this replica applied it. Its signatures
 // were judged for the API, so that nobody lists them when it arrives.

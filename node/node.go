@@ -253,6 +253,7 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 		}
 	})
 	n.peers.HandleGossip(gossipRules, n.rules.hear)
+	n.peers.HandleGossip(gossipHints, n.observer.hearHints)
 	watchConsensus(n.reg, n.cons.Status)
 	n.seats = &seats{member: &n.member, peers: n.peers, raft: cons}
 	n.stops = newStops(&n.member, n.started, n.peers, n.unable)
@@ -319,6 +320,7 @@ func (n *Node) Run(ctx context.Context) error {
 				})
 			})
 		},
+		func(ctx context.Context) { n.observer.announceHints(ctx, n.peers) },
 		func(ctx context.Context) { n.figures.watch(ctx, &n.member, n.cons.Leader) },
 		func(ctx context.Context) { n.settings.anew(ctx, "venues", n.oracle.watch) },
 		func(ctx context.Context) {

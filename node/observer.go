@@ -17,6 +17,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/internal/polling"
 	"github.com/coffer-network/coffer/node/plan"
 )
 
@@ -28,6 +29,7 @@ type observer struct {
 	*member
 	scales scales
 	strays strays
+	hints  polling.Hints
 
 	mu      sync.Mutex
 	seen    map[string]chains.Observations
@@ -103,6 +105,8 @@ func (n *observer) follow(ctx context.Context, name string) {
 	var seen bool                // that step went well
 	var asked uint64             // ledger time of the newest transaction that was estimated
 	var certified certifiedView
+	poll := poller{hints: &n.hints, ledger: polling.ChainLedger{Chain: name}}
+	var rescanned bool // a rescan waits for its first step
 	save := func() {
 		saved = time.Now()
 		if err := n.strays.save(); err != nil { // before the cursor passes their blocks
@@ -120,7 +124,7 @@ func (n *observer) follow(ctx context.Context, name string) {
 			if height, ok := n.takeRescan(name); ok {
 				// On disk at once: who asked is not asked again after a crash.
 				if next, err := chain.Rescan(cursor, height); err == nil {
-					cursor, due = next, time.Time{}
+					cursor, due, rescanned = next, time.Time{}, true
 					save()
 				} else {
 					n.log.Warn("cannot start the rescan", slog.String("chain", name), slog.Any("err", err))
@@ -130,9 +134,11 @@ func (n *observer) follow(ctx context.Context, name string) {
 			certified.advance(n.member)
 			view.Counted, view.Uncertified = certified.counted(v), certified.uncertifiedAddresses(v)
 			newest := newestAsk(view.Gas)
-			if !time.Now().Before(due) || newest > asked {
-				asked = newest
-				o, next, err := chain.Watch(ctx, view, cursor)
+			var wanted bool
+			view.Focus, wanted = poll.plan(v)
+			if (wanted || rescanned) && !time.Now().Before(due) || newest > asked {
+				asked, rescanned = newest, false
+				o, next, err := chain.Watch(poll.metered(ctx), view, cursor)
 				if errors.Is(err, chains.ErrCursor) {
 					cursor = nil
 				}
@@ -143,17 +149,18 @@ func (n *observer) follow(ctx context.Context, name string) {
 				due = time.Now().Add(pace.Next(time.Now(), o, err) - observeEvery/2) // ticks are not exact
 				if last, seen = o, err == nil; seen {
 					cursor = next
+					poll.done(o)
 					if again != (o.Again > 0) {
 						again = o.Again > 0
 						n.log.Info("rescan progress", slog.String("chain", name), slog.Uint64("left", o.Again))
 					}
-					if time.Since(saved) > 10*time.Second {
+					if time.Since(saved) > poll.saveEvery(cursor) {
 						save()
 					}
 				}
 			}
 			if seen {
-				if time.Since(untold) > untoldFor && !n.scales.weigh(ctx, v, name, chain, view, last, cursor) {
+				if time.Since(untold) > untoldFor && !n.scales.weigh(poll.metered(ctx), v, name, chain, view, last, cursor) {
 					untold = time.Now()
 				}
 				if last.Behind > 0 {
@@ -232,12 +239,22 @@ func (n *observer) noteChain(name string, height uint64, o chains.Observations, 
 		n.status[name] = st
 		return
 	}
-	if st.Failing != "" && !o.Forked {
+	unreachable := o.Polling != nil && o.Polling.Unreachable
+	if unreachable && st.Failing == "" {
+		n.log.Warn("cannot read the history of a deposit address", slog.String("chain", name), slog.Any("err", chains.ErrTransport))
+	}
+	if st.Failing != "" && !o.Forked && !unreachable {
 		n.log.Info("the chain is readable again", slog.String("chain", name))
 	}
 	st.Failing, st.Height, st.Final, st.Read = "", o.Head.Height, o.Tip.Height, time.Now()
+	if unreachable {
+		st.Failing = chains.ErrTransport.Error()
+	}
 	if o.Forked {
 		st.Failing = chains.ErrDeepFork.Error()
+	}
+	if o.Polling != nil {
+		n.reportUnexplained(name, o.Polling)
 	}
 	n.status[name] = st
 	n.seen[name], n.seenAt[name] = o, height

@@ -46,10 +46,13 @@ func (s *server) find(v view, id string) (ledger.Account, error) {
 	return a, nil
 }
 
-func (s *server) account(_ context.Context, v view, in *accountInput) (*client.Account, error) {
+func (s *server) account(ctx context.Context, v view, in *accountInput) (*client.Account, error) {
 	a, err := s.find(v, in.ID)
 	if err != nil {
 		return nil, err
+	}
+	if s.addresses != nil {
+		s.addresses.AddressesShown(admission.Caller(ctx), a.ID)
 	}
 	seen := s.b.Sightings(a.ID)
 	out := &client.Account{

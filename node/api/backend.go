@@ -70,6 +70,13 @@ type Backend interface {
 	EstimateGas(ctx context.Context, ask ledger.GasAsk) (uint64, error)
 }
 
+// AddressObserver is an optional interface of a Backend, which can use it to look for deposits sooner.
+type AddressObserver interface {
+	// AddressesShown is called when the API returns an account's deposit addresses. The caller is named
+	// as for rate limits. It must not block.
+	AddressesShown(caller string, account ledger.AccountID)
+}
+
 // Outcome is what became of a submitted command.
 type Outcome struct {
 	Height uint64 // LogIndex that applied it; of a repeated text, the first

@@ -61,6 +61,8 @@ type server struct {
 	history *history.Store
 	posted  *posted
 
+	addresses AddressObserver // nil: the backend is none
+
 	calls, posts, opens, byAccount, probed *buckets
 
 	closing <-chan struct{} // ends streams; nil: never
@@ -137,6 +139,7 @@ func newServer(b Backend, cfg Config) *server {
 		byAccount: newBuckets(accountPerSecond, accountBurst), probed: newBuckets(probesPerSecond, probesBurst),
 		flights: map[ledger.Hash]*flight{},
 	}
+	s.addresses, _ = b.(AddressObserver)
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
 	}
