@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"path/filepath"
 	"time"
@@ -18,6 +17,7 @@ import (
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/node/internal/keybackup"
+	"github.com/coffer-network/coffer/node/internal/localsocket"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
@@ -42,7 +42,7 @@ var ErrRunning = errors.New("backup: the node is running: stop it first")
 
 // runs reports whether a node runs in dir.
 func runs(dir string) bool {
-	c, err := net.Dial("unix", filepath.Join(dir, client.ControlSocket))
+	c, err := localsocket.Dial(context.Background(), filepath.Join(dir, client.ControlSocket))
 	if err != nil {
 		return false
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/internal/localsocket"
 	"github.com/coffer-network/coffer/node/plan"
 )
 
@@ -55,11 +56,10 @@ func listenControl(dir string) (net.Listener, error) {
 		return nil, err
 	}
 	defer os.RemoveAll(private)
-	l, err := net.Listen("unix", filepath.Join(private, "s"))
+	l, err := localsocket.Listen(filepath.Join(private, "s"))
 	if err != nil {
-		return nil, fmt.Errorf("listen in %s (the path may be too long for a socket): %w", dir, err)
+		return nil, fmt.Errorf("listen in %s: %w", dir, err)
 	}
-	l.(*net.UnixListener).SetUnlinkOnClose(false) // it would unlink the old name
 	err = os.Chmod(filepath.Join(private, "s"), 0o600)
 	if err == nil {
 		err = os.Rename(filepath.Join(private, "s"), name)

@@ -12,6 +12,7 @@ import (
 	"strconv"
 
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/internal/localsocket"
 )
 
 // Orders concern the process and not the ledger: take the settings anew, may it stop. They
@@ -63,7 +64,7 @@ const maxAnswer = 1 << 20
 // giveOrder has the node that runs in dir do something.
 func giveOrder(ctx context.Context, dir, path string, out any) error {
 	t := &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-		c, err := new(net.Dialer).DialContext(ctx, "unix", filepath.Join(dir, client.ControlSocket))
+		c, err := localsocket.Dial(ctx, filepath.Join(dir, client.ControlSocket))
 		if err != nil {
 			return nil, fmt.Errorf("no node is running in %s: %w", dir, err)
 		}

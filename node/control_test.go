@@ -18,6 +18,7 @@ import (
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/apitest"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/internal/localsocket"
 )
 
 // The control socket is its owner's alone, and a new life replaces the old one's.
@@ -52,6 +53,30 @@ func TestControlSocketIsPrivate(t *testing.T) {
 	}
 	if _, err := listenControl(filepath.Join(dir, strings.Repeat("x", 120))); err == nil {
 		t.Error("a directory that is none: listens")
+	}
+}
+
+// The data directory's path may be longer than a socket's address.
+func TestControlInALongDirectory(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), strings.Repeat("x", 120))
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if runs(dir) {
+		t.Error("a node is found before it listens")
+	}
+	l, err := listenControl(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	srv := api.HTTPServer(api.NewControl(apitest.NewWithKeys(t).Member(0), api.Config{}), slog.New(slog.DiscardHandler))
+	go func() { _ = srv.Serve(l) }()
+	defer srv.Close()
+	if _, err := client.NewControl(dir).Pause(t.Context(), time.Minute); err != nil {
+		t.Error(err)
+	}
+	if !runs(dir) {
+		t.Error("the node is not found")
 	}
 }
 
@@ -131,7 +156,7 @@ func TestControlReachesTheLedger(t *testing.T) {
 	}
 
 	raw := &http.Client{Transport: &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, "unix", filepath.Join(dir, client.ControlSocket))
+		return localsocket.Dial(ctx, filepath.Join(dir, client.ControlSocket))
 	}}}
 	h := c.View().Height
 	for name, tc := range map[string]struct {

@@ -175,8 +175,16 @@ func serveControl(e *testscript.Env, c *apitest.Cluster, i int) error {
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		return err
 	}
-	l, err := net.Listen("unix", filepath.Join(dir, client.ControlSocket))
+	short, err := os.MkdirTemp("/tmp", "coffer-") // $WORK may be too long for a socket's address.
 	if err != nil {
+		return err
+	}
+	e.Defer(func() { _ = os.RemoveAll(short) })
+	l, err := net.Listen("unix", filepath.Join(short, client.ControlSocket))
+	if err != nil {
+		return err
+	}
+	if err := os.Symlink(l.Addr().String(), filepath.Join(dir, client.ControlSocket)); err != nil {
 		return err
 	}
 	srv := &http.Server{Handler: api.NewControl(c.Member(i), api.Config{})}

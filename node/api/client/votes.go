@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"github.com/coffer-network/coffer/node/internal/localsocket"
 )
 
 // Setting is a parameter's value, or the value that a proposal gives it. Names
@@ -155,7 +157,7 @@ type Control struct{ *Client }
 func NewControl(dir string) *Control {
 	sock := filepath.Join(dir, ControlSocket)
 	t := &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-		c, err := new(net.Dialer).DialContext(ctx, "unix", sock)
+		c, err := localsocket.Dial(ctx, sock)
 		if err != nil {
 			return nil, fmt.Errorf("no node is running in %s: %w", dir, err)
 		}
