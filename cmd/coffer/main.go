@@ -144,7 +144,6 @@ Environment:
 		}
 		return &exitError{exitUsage, err}
 	})
-	root.CompletionOptions.HiddenDefaultCmd = true
 	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages ", fmt.Sprintf(".FlagUsagesWrapped %d ", terminalWidth)))
 	group := func(title string, cmds ...*cobra.Command) {
 		root.AddGroup(&cobra.Group{ID: title, Title: title + ":"})
@@ -161,7 +160,7 @@ Environment:
 	group("Node operation", newNodeCmd(), newVotesCmd(), newVoteCmd(), newPauseCmd(), newResumeCmd(), newWeighCmd(), newDrilledCmd(), newKeyCmd(), newBondCmd())
 	group("Theft insurance", newGuardianCmd(), newEvidenceCmd(), newRedeemCmd())
 	group("Testing and benchmarks", newTestnetCmd(), newBenchCmd(), newChaosCmd())
-	root.AddCommand(newVersionCmd())
+	root.AddCommand(newVersionCmd(), newCompletionCmd())
 	secondsToo(root)
 	addPayeeFlags(root, root)
 	return root
