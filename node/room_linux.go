@@ -1,3 +1,5 @@
+//go:build !nonlinux
+
 package node
 
 import "golang.org/x/sys/unix"

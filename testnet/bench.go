@@ -108,6 +108,9 @@ func (b SignBench) Run(ctx context.Context) (f SignFigures, err error) {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err == nil {
 		f.MaxRSSMiB = float64(u.Maxrss) / 1024
+		if runtime.GOOS == "darwin" { // macOS counts bytes, and Linux counts KiB.
+			f.MaxRSSMiB /= 1024
+		}
 	}
 	return f, nil
 }

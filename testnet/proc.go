@@ -52,7 +52,7 @@ type Proc struct {
 	done   chan struct{}
 	err    error // set before done is closed
 
-	signal sync.Mutex // held while signalling, so that no signal is sent to a pid already reaped
+	signal sync.Mutex // held while signalling, so that no signal follows the end of reap
 	reaped bool
 }
 
@@ -124,11 +124,10 @@ func (p *Proc) start() error {
 }
 
 func (p *Proc) reap(cmd *exec.Cmd) {
-	// First wait without reaping, so that the pid stays ours until no signal can be under way to it.
-	waitExit(p.pid)
+	_ = cmd.Wait() // The status is read from ProcessState.
 	p.signal.Lock()
-	_ = syscall.Kill(-p.pid, syscall.SIGKILL) // what the child itself started and left behind
-	_ = cmd.Wait()                            // the status is read from ProcessState
+	// Kill what the child left behind. The system does not reuse the group's ID while it has a member.
+	_ = syscall.Kill(-p.pid, syscall.SIGKILL)
 	p.reaped = true
 	p.signal.Unlock()
 	if !p.wanted.Load() {
@@ -202,7 +201,8 @@ func (p *Proc) Signal(sig syscall.Signal) error {
 	if p.reaped {
 		return nil
 	}
-	if err := syscall.Kill(-p.pid, sig); err != nil && !errors.Is(err, syscall.ESRCH) {
+	// macOS answers EPERM for a group whose members have all ended but are not reaped yet.
+	if err := syscall.Kill(-p.pid, sig); err != nil && !errors.Is(err, syscall.ESRCH) && !errors.Is(err, syscall.EPERM) {
 		return fmt.Errorf("send %s to %s: %w", sig, p.cfg.Name, err)
 	}
 	return nil

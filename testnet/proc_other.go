@@ -1,4 +1,4 @@
-//go:build unix && !linux
+//go:build !linux || nonlinux
 
 package testnet
 
@@ -10,9 +10,6 @@ import (
 // childAttributes puts the child into a group of its own. Outside Linux a testnet that is itself killed with
 // SIGKILL leaves its children behind: there is no parent-death signal.
 func childAttributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
-
-// waitExit is Linux's refinement; elsewhere the reaping itself waits.
-func waitExit(int) {}
 
 // cpuOf is known on Linux alone.
 func cpuOf(int) time.Duration { return 0 }

@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"runtime"
 	"testing"
 	"time"
 
@@ -52,7 +53,11 @@ func TestIdleConnectionsShutNobodyOut(t *testing.T) {
 	for range 1023 { // after a call the server waits a minute for the next
 		ask(dial("127.0.0.1"), "/healthz")
 	}
-	for _, from := range []string{"127.0.0.2", "127.0.0.1"} {
+	sources := []string{"127.0.0.2", "127.0.0.1"}
+	if runtime.GOOS != "linux" {
+		sources = sources[1:] // Other systems have only one IPv4 loopback address.
+	}
+	for _, from := range sources {
 		if r := ask(dial(from), "/readyz"); r.StatusCode != http.StatusOK {
 			t.Errorf("from %s: %s", from, r.Status)
 		}

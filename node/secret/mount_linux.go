@@ -1,3 +1,5 @@
+//go:build !nonlinux
+
 package secret
 
 import "golang.org/x/sys/unix"

@@ -3,7 +3,6 @@
 package chaos
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -12,7 +11,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -22,6 +20,7 @@ import (
 	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/testnet"
+	"github.com/coffer-network/coffer/testnet/internal/processes"
 	"github.com/coffer-network/coffer/testnet/traitor"
 )
 
@@ -756,14 +755,12 @@ func (r *chaosRun) sizes() map[string]processSize {
 
 // processesNaming lists processes whose command line names dir.
 func processesNaming(dir string) (left []string) {
-	files, err := filepath.Glob("/proc/[0-9]*/cmdline")
+	found, err := processes.Naming(dir)
 	if err != nil {
-		return nil
+		return []string{err.Error()}
 	}
-	for _, f := range files {
-		if b, err := os.ReadFile(f); err == nil && bytes.Contains(b, []byte(dir)) {
-			left = append(left, "process "+strings.ReplaceAll(strings.TrimRight(string(b), "\x00"), "\x00", " "))
-		}
+	for _, line := range found {
+		left = append(left, "process "+line)
 	}
 	return left
 }

@@ -1,3 +1,5 @@
+//go:build !nonlinux
+
 package chaos
 
 import (

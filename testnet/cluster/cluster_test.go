@@ -12,7 +12,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -23,6 +22,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/testnet"
+	running "github.com/coffer-network/coffer/testnet/internal/processes"
 	"github.com/coffer-network/coffer/testnet/solana"
 )
 
@@ -101,7 +101,7 @@ func TestChainNodesMissing(t *testing.T) {
 		c := installed(t, t.Context(), "testnet", "--dir", filepath.Join(t.TempDir(), "net"))
 		for name := range chainNodes {
 			if name != missing {
-				if err := os.Symlink("/bin/true", filepath.Join(c.Dir, name)); err != nil {
+				if err := os.WriteFile(filepath.Join(c.Dir, name), []byte("#!/bin/sh\n"), 0o700); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -148,6 +148,10 @@ func TestDemo(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.Env = append(c.Env, "XDG_CACHE_HOME="+cache)
+	library := filepath.Join(c.Dir, "Library") // macOS has its cache under $HOME, whatever that variable says.
+	if err := errors.Join(os.Mkdir(library, 0o700), os.Symlink(cache, filepath.Join(library, "Caches"))); err != nil {
+		t.Fatal(err)
+	}
 	if err := c.Run(); err != nil {
 		t.Fatalf("demo: %v\n%s\n%s%s", err, c.out.String(), c.err.String(), logs(dir))
 	}
@@ -627,23 +631,9 @@ func processesOf(t *testing.T, dir string) []string {
 // processes finds them with their ids.
 func processes(t *testing.T, dir string) map[int]string {
 	t.Helper()
-	if runtime.GOOS != "linux" {
-		t.Skip("looks into /proc")
-	}
-	found := map[int]string{}
-	entries, err := filepath.Glob("/proc/[0-9]*/cmdline")
+	found, err := running.Naming(dir)
 	if err != nil {
 		t.Fatal(err)
-	}
-	for _, e := range entries {
-		b, err := os.ReadFile(e)
-		pid, perr := strconv.Atoi(filepath.Base(filepath.Dir(e)))
-		if err != nil || perr != nil {
-			continue // ended meanwhile
-		}
-		if line := strings.ReplaceAll(string(b), "\x00", " "); strings.Contains(line, dir) {
-			found[pid] = line
-		}
 	}
 	return found
 }

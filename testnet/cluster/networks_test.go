@@ -4,6 +4,8 @@ import (
 	"flag"
 	"sync"
 	"testing"
+
+	"github.com/coffer-network/coffer/testnet/unit"
 )
 
 var committee = flag.Bool("committee", false, "run the tests in which a running network changes its committee or its program: a quarter of an hour")
@@ -32,7 +34,12 @@ func TestNetworks(t *testing.T) {
 		rests := sync.OnceFunc(func() { close(next) })
 		all.Go(func() {
 			defer rests()
-			t.Run(network.name, func(t *testing.T) { network.test(t, rests) })
+			t.Run(network.name, func(t *testing.T) {
+				if !unit.Supported && (network.name == "upgrade" || network.name == "stored") {
+					t.Skip("the test networks of releases 0.1.0 and 0.2.0 start only on Linux")
+				}
+				network.test(t, rests)
+			})
 		})
 		<-next
 	}

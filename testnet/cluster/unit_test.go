@@ -71,6 +71,9 @@ func become(program, root string, args []string) error {
 // confined is a program that runs this one, and each node under its unit.
 func confined(t *testing.T) string {
 	t.Helper()
+	if !unit.Supported {
+		return binary
+	}
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)

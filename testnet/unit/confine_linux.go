@@ -1,3 +1,5 @@
+//go:build !nonlinux
+
 package unit
 
 import (
@@ -7,6 +9,9 @@ import (
 	"github.com/elastic/go-seccomp-bpf/arch"
 	"golang.org/x/sys/unix"
 )
+
+// Supported reports whether this build contains the code for Linux, which can confine a process.
+const Supported = true
 
 // Confine puts this process, and all that it starts, under what a unit's text says of
 // system calls. There is no way back: a process does it for the program that it becomes.

@@ -89,7 +89,7 @@ func underUnit(file string) error {
 // first release's included: who replaces the program keeps his unit. Seen failing
 // ("signal: bad system call") with a priority lowered whatever confines the process.
 func TestUnderTheUnit(t *testing.T) {
-	if runtime.GOOS != "linux" {
+	if !unit.Supported {
 		t.Skip("systemd is Linux's")
 	}
 	for _, file := range []string{"../../testnet/unit/testdata/6dae4d2.service", "../../cmd/coffer/operator/coffer.service"} {
@@ -217,7 +217,7 @@ func TestChildHasNothing(t *testing.T) {
 	if len(r.Args) != 2 {
 		t.Errorf("arguments %q", r.Args)
 	}
-	if runtime.GOOS != "linux" {
+	if !unit.Supported {
 		return
 	}
 	for _, e := range []string{r.OpenErr, r.MakeErr, r.DialErr} {
@@ -368,7 +368,7 @@ func TestDeadWarmChild(t *testing.T) {
 
 // A child that eats memory ends itself, not the node.
 func TestMemoryIsLimited(t *testing.T) {
-	if runtime.GOOS != "linux" {
+	if !unit.Supported {
 		t.Skip("the limit is Linux's")
 	}
 	c := take(t, pool(t, 0))
@@ -381,6 +381,17 @@ func TestMemoryIsLimited(t *testing.T) {
 	// The race detector runs out of memory in its own words, with status 66.
 	if d := c.Death(); !strings.Contains(d.Cause, "out of memory") && !strings.Contains(d.Cause, "cannot allocate") && d.How != "exit status 66" {
 		t.Errorf("died of %v", d)
+	}
+}
+
+// A child has its own process group, so that a Ctrl-C does not reach it, and its priority can be lowered.
+func TestChildHasItsOwnGroup(t *testing.T) {
+	c := take(t, pool(t, 0))
+	if group, err := syscall.Getpgid(c.PID()); err != nil || group != c.PID() {
+		t.Errorf("process %d is in group %d, %v", c.PID(), group, err)
+	}
+	if err := c.Nice(); err != nil && !errors.Is(err, child.ErrConfined) {
+		t.Error(err)
 	}
 }
 

@@ -1,4 +1,4 @@
-//go:build !linux
+//go:build !linux || nonlinux
 
 package child
 
@@ -7,10 +7,13 @@ import (
 	"syscall"
 )
 
-// Elsewhere a child is a process of its own that ends with its pipe; the limits
-// are Linux's alone.
-func harden() error                    { return nil }
-func attributes() *syscall.SysProcAttr { return nil }
-func executable() (string, error)      { return os.Executable() }
-func nice(int) error                   { return nil }
-func confined() bool                   { return false }
+// harden does nothing: outside Linux, a child is a separate process that ends with its pipe, and is
+// not confined.
+func harden() error { return nil }
+
+// attributes gives the child its own process group, so that only the parent receives a Ctrl-C.
+func attributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
+
+func executable() (string, error) { return os.Executable() }
+func nice(pid int) error          { return syscall.Setpriority(syscall.PRIO_PGRP, pid, 19) }
+func confined() bool              { return false }

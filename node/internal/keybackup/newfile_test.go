@@ -6,7 +6,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"testing"
 
@@ -31,7 +30,7 @@ func init() {
 
 // A stick has no hard links, and some shares cannot sync a folder.
 func TestNewFileOnAStickOrShare(t *testing.T) {
-	if runtime.GOOS != "linux" {
+	if !unit.Supported {
 		t.Skip("plays the stick by a filter of system calls")
 	}
 	file := filepath.Join(t.TempDir(), "n1.backup")
