@@ -17,7 +17,7 @@ contents:
     dst: /usr/bin/coffer
     expand: true
     file_info: {mode: 0755}
-  - src: ${TMP_RELEASE}/coffer.service
+  - src: ${TMP_SERVICE}
     dst: /usr/lib/systemd/system/coffer.service
     expand: true
     file_info: {mode: 0644}
@@ -27,6 +27,35 @@ contents:
   - src: cmd/coffer/operator/alerts.yml
     dst: /usr/share/doc/coffer/alerts.yml
     file_info: {mode: 0644}
-  - src: docs
+  - src: ${TMP_RELEASE}/completions/coffer.bash
+    dst: /usr/share/bash-completion/completions/coffer
+    expand: true
+    file_info: {mode: 0644}
+  - src: ${TMP_RELEASE}/completions/coffer.zsh
+    dst: /usr/share/zsh/vendor-completions/_coffer
+    expand: true
+    file_info: {mode: 0644}
+  - src: ${TMP_RELEASE}/completions/coffer.fish
+    dst: /usr/share/fish/vendor_completions.d/coffer.fish
+    expand: true
+    file_info: {mode: 0644}
+  - src: ${TMP_RELEASE}/LICENSE
+    dst: /usr/share/doc/coffer/LICENSE
+    expand: true
+    file_info: {mode: 0644}
+  - src: ${TMP_RELEASE}/THIRD-PARTY-LICENSES
+    dst: /usr/share/doc/coffer/THIRD-PARTY-LICENSES
+    expand: true
+    file_info: {mode: 0644}
+  - src: ${TMP_RELEASE}/SECURITY.md
+    dst: /usr/share/doc/coffer/SECURITY.md
+    expand: true
+    file_info: {mode: 0644}
+  - src: ${TMP_RELEASE}/operator
+    dst: /usr/share/doc/coffer/operator
+    expand: true
+    type: tree
+  - src: ${TMP_RELEASE}/docs
     dst: /usr/share/doc/coffer/docs
+    expand: true
     type: tree

@@ -18,7 +18,8 @@ for job in \
 	"ahead go list -export -test ./..." \
 	"bash .ci/race.sh build" "bash .ci/fuzz.sh build" \
 	"ahead go run $(sed -n 's/^nfpm=//p' .ci/release) --version" \
-	"go mod verify" "bash .ci/lint.sh" "bash .ci/release-twice.sh"; do
+	"ahead go list -C .ci/pack -export -test ." "ahead bash .ci/macos.sh build" \
+	"go mod verify" "bash .ci/lint.sh" "bash .ci/release-twice.sh" "bash .ci/macos.sh cross"; do
 	TIMEFORMAT="$job: %0U + %0S s of processor time"
 	time $job
 done

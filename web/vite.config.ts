@@ -14,6 +14,7 @@ export default defineConfig({
   build: {
     target: 'es2022',
     cssTarget: ['chrome123', 'firefox120', 'safari17.5'], // the first with light-dark()
+    license: true, // dist/.vite/license.md, which releases ship and Go does not embed
     modulePreload: false,
     assetsInlineLimit: 0,
     // Names without hashes: a diff of dist shows what changed, and nodes serve these files with an ETag.
