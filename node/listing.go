@@ -113,16 +113,28 @@ func assetsOn(l ledger.Listing, chain string) []ledger.AssetParam {
 func (n *backend) Ready(ctx context.Context, a ledger.Addition) error {
 	c := n.config()
 	if a.Asset != nil {
-		return c.priced(*a.Asset)
+		if err := c.priced(*a.Asset); err != nil || a.Asset.Chain != ledger.Solana {
+			return err
+		}
+		// Solana's adapter verifies the mint. The ledger rejects an asset of an unlisted chain.
+		if p, ok := n.View().Listing.Chain(a.Asset.Chain); ok {
+			return c.usable(ctx, p, *a.Asset)
+		}
+		return nil
 	}
-	ends := c.endpointsOf(a.Chain.Name)
+	return c.usable(ctx, *a.Chain)
+}
+
+// usable verifies that this node has endpoints for a chain, and that each can serve the assets.
+func (c Config) usable(ctx context.Context, p ledger.ChainParam, assets ...ledger.AssetParam) error {
+	ends := c.endpointsOf(p.Name)
 	if len(ends) == 0 {
-		return fmt.Errorf("this node has no endpoint for chain %s: add a [[chain]] section with its name and url to node.toml, then run `coffer node reload`", a.Chain.Name)
+		return fmt.Errorf("this node has no endpoint for chain %s: add a [[chain]] section with its name and url to node.toml, then run `coffer node reload`", p.Name)
 	}
 	ctx, cancel := context.WithTimeout(ctx, reachWithin)
 	defer cancel()
 	for _, x := range ends {
-		chain, err := newChain(x, *a.Chain, nil)
+		chain, err := newChain(x, p, assets)
 		if err == nil {
 			err = chain.Reach(ctx)
 		}

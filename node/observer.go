@@ -300,6 +300,9 @@ func failing(err error) string {
 	if other := new(chains.NetworkError); errors.As(err, &other) {
 		return other.Error()
 	}
+	if asset := new(chains.AssetError); errors.As(err, &asset) {
+		return asset.Error()
+	}
 	for _, e := range []error{errAlone, chains.ErrCredentials, chains.ErrTransport, chains.ErrBehind, chains.ErrDeepFork, chains.ErrEndpoint, chains.ErrPicture, chains.ErrCursor} {
 		if errors.Is(err, e) {
 			return e.Error()

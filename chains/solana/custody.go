@@ -127,12 +127,8 @@ func spending(v chains.View, address string) bool {
 // still reports whether an amount of now is that of the block: the follower met it before, and
 // no other since. Nothing is known about an account that the follower has not met.
 func (s *state) still(key solana.PublicKey, amount uint64, at spot) bool {
-	i, there := slices.BinarySearchFunc(s.Held, key, compareHeld)
-	if !there {
-		return false
-	}
-	h := s.Held[i]
-	return h.Amount == amount && !h.Look && h.Slot <= at.Slot
+	h, known := s.held(key)
+	return known && h.Amount == amount && !h.Look && h.Slot <= at.Slot
 }
 
 // undo returns what a purse held after the block at, given its present amount. Undoing every later

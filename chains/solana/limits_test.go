@@ -68,6 +68,7 @@ func (w *world) giveWithMemo(sender, to string, lamports uint64, memo []byte) {
 // A history whose memos make a full page larger than maxAnswer is read in smaller pages.
 func TestLongMemosDoNotHideAHistory(t *testing.T) {
 	w := open(t)
+	w.setNode(map[string]int{"replica": 0}) // The call below names no least slot.
 	const memos = 750
 	ours, sender := addressOf(t.Name()), t.Name()+" sender"
 	w.give(addressOf(sender), sol)

@@ -4,12 +4,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
 )
 
 func TestUnusableMintsAreRejected(t *testing.T) {
 	w := open(t)
-	if err := w.chain.checkMints(t.Context()); err != nil {
+	if err := w.chain.Reach(t.Context()); err != nil {
 		t.Errorf("a classic mint: %v", err)
 	}
 	var mint2022 string
@@ -22,8 +23,9 @@ func TestUnusableMintsAreRejected(t *testing.T) {
 	} {
 		asset.ID, asset.Chain = "token.sol", ledger.Solana
 		w.cfg.Assets = []ledger.AssetParam{asset}
-		if err := w.adapter().checkMints(t.Context()); err == nil || !strings.Contains(err.Error(), want) {
+		if err := w.adapter().Reach(t.Context()); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
+		w.watch(chains.View{}, nil) // the chain is followed all the same
 	}
 }

@@ -150,8 +150,8 @@ func (r *reading) stir(p *ledger.NumberedTx) {
 		return
 	}
 	for _, purse := range r.c.purses(owner) {
-		if i := slices.IndexFunc(r.s.Held, func(h held) bool { return h.Key == purse.key }); i >= 0 {
-			r.s.Held[i].Look = true
+		if _, known := r.s.held(purse.key); known {
+			r.s.enqueue(purse)
 		}
 	}
 }

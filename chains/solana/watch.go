@@ -72,7 +72,7 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 	if err != nil {
 		return o, nil, err
 	}
-	if err := c.Reach(ctx); err != nil {
+	if err := c.checkNetwork(ctx); err != nil {
 		return o, nil, err
 	}
 	look, err := c.look(s, v)
@@ -210,8 +210,17 @@ func (c *Chain) Rescan(cur chains.Cursor, height uint64) (chains.Cursor, error) 
 	return s.cursor(), nil
 }
 
-// Reach asks the node which chain it is of, once.
+// Reach verifies the node's network and the listed tokens. Watch verifies only the network, so
+// that one unusable token does not stop the other assets.
 func (c *Chain) Reach(ctx context.Context) error {
+	if err := c.checkNetwork(ctx); err != nil {
+		return err
+	}
+	return c.checkMints(ctx)
+}
+
+// checkNetwork asks the node which chain it is of, once.
+func (c *Chain) checkNetwork(ctx context.Context) error {
 	if c.known.Load() {
 		return nil
 	}
@@ -233,7 +242,7 @@ func (c *Chain) Reach(ctx context.Context) error {
 // Confirms reports whether this node shows what a picture by another one rests on: its newest
 // block, which transactions paid us, and which numbers are used up.
 func (c *Chain) Confirms(ctx context.Context, _ chains.View, o chains.Observations) (bool, error) {
-	if err := c.Reach(ctx); err != nil {
+	if err := c.checkNetwork(ctx); err != nil {
 		return false, err
 	}
 	var known inContext[bool]

@@ -448,7 +448,7 @@ func TestNodeMisbehaves(t *testing.T) {
 		"fewer accounts":            {"getMultipleAccounts", state(), chains.ErrEndpoint},
 		"accounts of another form":  {"getMultipleAccounts", state(map[string]any{}, map[string]any{}), chains.ErrEndpoint},
 		"no block at the slot":      {"getBlock", rpcproxy.Result(map[string]any{}), chains.ErrEndpoint},
-		"a history that goes wrong": {"getSignaturesForAddress", rpcproxy.Truncate(), chains.ErrTransport},
+		"a block that is cut short": {"getBlock", rpcproxy.Truncate(), chains.ErrTransport},
 	} {
 		proxy.Next(x.method, x.act)
 		_, back, err := w.adapter().Watch(t.Context(), v, cursor)
