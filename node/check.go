@@ -2,7 +2,6 @@ package node
 
 import (
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 
@@ -18,18 +17,14 @@ func (c Config) Check(g ledger.Genesis) (notes []string, err error) {
 	if err := c.Validate(g); err != nil {
 		return nil, err
 	}
-	if err := p2p.CheckAddr(c.Listen); err != nil {
-		return nil, fmt.Errorf("listen: %w", err)
-	}
-	for key, addr := range map[string]string{"api": c.API, "operator": c.Operator} {
-		if _, port, err := net.SplitHostPort(addr); addr != "" && err == nil {
-			if _, err := net.LookupPort("tcp", port); err != nil {
-				return nil, fmt.Errorf("%s %q: invalid port", key, addr)
-			}
-		}
-	}
 	if _, err := c.openChains(g); err != nil {
-		return nil, err
+		return nil, c.redact(err)
+	}
+	for member, addr := range c.Peers {
+		if _, ok := memberID(member); !ok || p2p.CheckAddr(addr) != nil {
+			notes = append(notes, "peers: an entry is ignored, because it is not a member ID with an address such as /ip4/10.0.0.2/tcp/7101")
+			break
+		}
 	}
 	if _, err := c.metricsToken(); err != nil {
 		notes = append(notes, err.Error()+": the metrics token is disabled")

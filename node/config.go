@@ -3,9 +3,9 @@ package node
 import (
 	"cmp"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"os"
 	"strings"
 	"time"
@@ -17,7 +17,6 @@ import (
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/history"
 	"github.com/coffer-network/coffer/node/home"
-	"github.com/coffer-network/coffer/node/loopback"
 	"github.com/coffer-network/coffer/node/secret"
 	"github.com/coffer-network/coffer/web"
 	"github.com/pelletier/go-toml/v2"
@@ -134,7 +133,7 @@ func LoadConfig(dir string) (Config, error) {
 	for _, path := range c.paths() {
 		var err error
 		if *path, err = home.Expand(*path, nil); err != nil {
-			return Config{}, fmt.Errorf("configuration: %w", err)
+			return Config{}, errors.New("configuration: a path in node.toml begins with ~, but that home directory is unknown: write the full path")
 		}
 	}
 	return c, nil
@@ -155,6 +154,10 @@ func (c *Config) paths() []*string {
 // spell writes accounts in their one spelling, and localhost as the address that it
 // stands for where a price server is named: its client knows addresses alone.
 func (c *Config) spell() {
+	c.LogLevel, c.LogFormat = strings.ToLower(c.LogLevel), strings.ToLower(c.LogFormat)
+	if c.LogLevel == "warning" {
+		c.LogLevel = "warn"
+	}
 	for i := range c.Prices {
 		c.Prices[i] = typed.Local(c.Prices[i])
 	}
@@ -176,7 +179,9 @@ func (c Config) Save() error {
 }
 
 // Validate checks the configuration against genesis.
-func (c Config) Validate(g ledger.Genesis) error {
+func (c Config) Validate(g ledger.Genesis) error { return c.redact(c.validate(g)) }
+
+func (c Config) validate(g ledger.Genesis) error {
 	for _, have := range c.Chains {
 		if _, err := have.endpoint(); err != nil {
 			return fmt.Errorf("chain %s: %w", have.Name, err)
@@ -184,7 +189,7 @@ func (c Config) Validate(g ledger.Genesis) error {
 	}
 	for _, want := range g.Chains { // of those that votes listed, status says what is missing
 		if len(c.endpointsOf(want.Name)) == 0 {
-			return fmt.Errorf("no endpoint is configured for chain %s", want.Name)
+			return fmt.Errorf("no endpoint is configured for chain %s: add a [[chain]] table with its name and url to node.toml", want.Name)
 		}
 	}
 	for _, a := range g.Assets {
@@ -192,17 +197,8 @@ func (c Config) Validate(g ledger.Genesis) error {
 			return err
 		}
 	}
-	if _, _, err := net.SplitHostPort(c.API); err != nil {
-		return fmt.Errorf("api listener %q: %w", c.API, err)
-	}
-	if c.Operator != "" {
-		host, _, err := net.SplitHostPort(c.Operator)
-		if err != nil {
-			return fmt.Errorf("operator listener %q: %w", c.Operator, err)
-		}
-		if !loopback.Is(host) {
-			return fmt.Errorf("operator listener %q must be a loopback address", c.Operator)
-		}
+	if err := c.validateListeners(); err != nil {
+		return err
 	}
 	if _, err := api.ParseProxies(c.Proxies); err != nil {
 		return err
@@ -248,7 +244,7 @@ func (c Config) metricsToken() (string, error) {
 	}
 	b, err := secret.ReadShared(c.MetricsToken)
 	if err != nil {
-		return "", fmt.Errorf("metrics_token_file: %w", err)
+		return "", c.redact(fmt.Errorf("metrics_token_file: %w", err))
 	}
 	token := strings.TrimSpace(string(b))
 	if len(token) < 16 || len(token) > 1024 || strings.ContainsFunc(token, func(r rune) bool { return r <= ' ' || r > '~' }) {

@@ -64,9 +64,9 @@ func TestConfigFile(t *testing.T) {
 		"an unknown key of a chain": {string(text) + "\n[[chain]]\nname = \"btc\"\nurls = \"x\"\n", "urls"},
 		"the data directory":        {"Dir = \"/tmp\"\n" + string(text), "Dir"},
 		"a misspelt key":            {strings.Replace(string(text), "fee_every", "fee_evry", 1), "fee_evry"},
-		"no duration":               {strings.Replace(string(text), "5s", "often", 1), "often"},
+		"no duration":               {strings.Replace(string(text), "5s", "often", 1), "(fee_every): expected a duration"},
 		"a negative duration":       {strings.Replace(string(text), "5s", "-5s", 1), "negative"},
-		"another type":              {strings.Replace(string(text), "api = ", "api = 7 # ", 1), "API"},
+		"another type":              {strings.Replace(string(text), "api = ", "api = 7 # ", 1), "(api): expected text"},
 		"no TOML":                   {"{}", ""},
 		"a doubled key":             {string(text) + "\napi = \"127.0.0.1:1\"\n", ""},
 	} {

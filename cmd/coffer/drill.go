@@ -6,10 +6,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"log/slog"
-	"os"
 	"strings"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/userfile"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node"
@@ -103,7 +103,7 @@ did not use the active key shares, and a drill that is already recorded.`,
 		Example: "  coffer node drill --backup ./n1.backup --name 2026-05-01 --json … > drill.json\n  coffer record-drill drill.json --dir ./n1",
 		Args:    args(cobra.ExactArgs(1)),
 	}, func(ctx context.Context, s *session, c *client.Control, a []string) error {
-		b, err := os.ReadFile(a[0])
+		b, err := userfile.Read(a[0], userfile.MaxSettings)
 		if err == nil {
 			b, err = typed.File(b)
 		}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/coffer-network/coffer/internal/userfile"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
@@ -317,13 +318,9 @@ func printPayments(p *printer, pays []guardian.Payment) {
 }
 
 func readOrder(file string) (*guardian.Order, error) {
-	b, err := os.ReadFile(file)
-	if err != nil {
-		return nil, err
-	}
 	var o guardian.Order
-	if err := json.Unmarshal(b, &o); err != nil {
-		return nil, fmt.Errorf("%s is not a valid order file: %w", file, err)
+	if err := userfile.ReadJSON(file, userfile.MaxData, &o); err != nil {
+		return nil, fmt.Errorf("read the order file: %w", err)
 	}
 	return &o, nil
 }
@@ -354,7 +351,7 @@ members cancel the penalty with "coffer vote waive".`,
 		Example: "  coffer evidence submit ./n1/raft/contradictions/5f6c…-3 --dir ./n1",
 		Args:    args(cobra.ExactArgs(1)),
 	}, func(ctx context.Context, s *session, c *client.Control, a []string) error {
-		b, err := os.ReadFile(a[0])
+		b, err := userfile.Read(a[0], userfile.MaxData)
 		if err != nil {
 			return err
 		}
@@ -375,7 +372,7 @@ names the members.
 		Example: "  coffer evidence check theft.evidence --dir ./g1 --json",
 		Args:    args(cobra.ExactArgs(1)),
 	}, func(ctx context.Context, s *session, g *guardian.Guardian, a []string) error {
-		if b, err := os.ReadFile(a[0]); err == nil && !bytes.HasPrefix(b, []byte("{")) {
+		if b, err := userfile.Read(a[0], userfile.MaxData); err == nil && !bytes.HasPrefix(b, []byte("{")) {
 			names, err := g.CheckContradiction(a[0])
 			if err != nil {
 				return err

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/coffer-network/coffer/internal/userfile"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
@@ -139,7 +140,7 @@ func readProof(name string) (p ledger.AccountProof, err error) {
 	if info.Size() > maxProof {
 		return p, fmt.Errorf("read proof: %s has %d bytes, but the limit is %d", name, info.Size(), maxProof)
 	}
-	b, err := os.ReadFile(name)
+	b, err := userfile.Read(name, maxProof)
 	if err == nil {
 		b, err = typed.File(b)
 	}
@@ -148,7 +149,7 @@ func readProof(name string) (p ledger.AccountProof, err error) {
 	}
 	var file client.Proof
 	if err := json.Unmarshal(b, &file); err != nil {
-		return p, fmt.Errorf("read proof %s: the file is damaged or is not a proof, so export it again with coffer proof (%w)", name, err)
+		return p, fmt.Errorf("read proof %s: the file is damaged or is not a proof, so export it again with coffer proof (%s)", name, userfile.DescribeJSONError(b, err))
 	}
 	raw, err := hex.DecodeString(file.Proof)
 	if err != nil {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/chains/bitcoin"
+	"github.com/coffer-network/coffer/internal/userfile"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/plan"
 	"github.com/coffer-network/coffer/node/secret"
@@ -89,7 +90,7 @@ func Create(dir string, s Settings) (*Guardian, error) {
 // Open reads what is in a folder.
 func Open(dir string) (*Guardian, error) {
 	g := &Guardian{dir: dir, http: &http.Client{}, wait: othersWithin}
-	if err := readJSON(g.at(settingsFile), &g.Settings); err != nil {
+	if err := userfile.ReadJSON(g.at(settingsFile), userfile.MaxSettings, &g.Settings); err != nil {
 		return nil, fmt.Errorf("%s is not set up for watching (see coffer guardian init --help): %w", dir, err)
 	}
 	f, err := os.Open(g.at(booksFile))
@@ -442,12 +443,5 @@ func writeJSON(path string, v any) error {
 }
 
 func readJSON(path string, v any) error {
-	b, err := os.ReadFile(path)
-	if err != nil {
-		return err
-	}
-	if err := json.Unmarshal(b, v); err != nil {
-		return fmt.Errorf("%s: %w", path, err)
-	}
-	return nil
+	return userfile.ReadJSON(path, userfile.MaxData, v)
 }

@@ -3,6 +3,7 @@ package secret
 import (
 	"errors"
 	"net/url"
+	"strings"
 )
 
 // Hide leaves of the address in a request's error scheme, host and port alone: rented ones have
@@ -19,7 +20,8 @@ func Hide(err error) error {
 // Host is what may be shown of an address.
 func Host(address string) string {
 	u, err := url.Parse(address)
-	if err != nil || u.Host == "" {
+	// If a password contains / ? or #, the parser takes the credentials for the host.
+	if err != nil || u.Host == "" || strings.Contains(u.EscapedPath()+u.RawQuery+u.EscapedFragment(), "@") {
 		return "(no URL)"
 	}
 	return u.Scheme + "://" + u.Host

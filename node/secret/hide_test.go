@@ -31,6 +31,11 @@ func TestHide(t *testing.T) {
 			t.Errorf("%s: %v", what, err)
 		}
 	}
+	for _, address := range []string{"https://keykey:12/34@example.org", "https://keykey#1@example.org", "https://keykey?1@example.org"} {
+		if shown := Host(address); strings.Contains(shown, "keykey") {
+			t.Errorf("credentials with a reserved character are shown as %s", shown)
+		}
+	}
 	if err := Hide(&url.Error{Op: "Get", URL: "https://[::1]:8/keykey", Err: context.Canceled}); err.Error() != `Get "https://[::1]:8": context canceled` {
 		t.Errorf("%v", err)
 	}

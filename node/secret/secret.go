@@ -11,6 +11,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/coffer-network/coffer/internal/userfile"
 )
 
 // Read returns what the file holds.
@@ -27,7 +29,7 @@ func read(path string, others os.FileMode) ([]byte, error) {
 	}
 	switch mode := info.Mode().Perm(); {
 	case mode&others == 0 || mode&0o022 == 0 && credential(path) || readOnly(path):
-		return os.ReadFile(path)
+		return userfile.Read(path, userfile.MaxSettings)
 	default:
 		return nil, fmt.Errorf("%s is readable by other users (mode %04o), which is allowed only for a systemd credential or a read-only mount: run chmod %o %s", path, mode, 0o640&^others, path)
 	}

@@ -5,8 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 
+	"github.com/coffer-network/coffer/internal/userfile"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 )
 
@@ -34,7 +34,7 @@ func Meet(ctx context.Context, nodes ...*Client) (*Pin, error) {
 
 // LoadPin reads what Save wrote; fs.ErrNotExist where nothing did.
 func LoadPin(file string) (*Pin, error) {
-	b, err := os.ReadFile(file)
+	b, err := userfile.Read(file, userfile.MaxSettings)
 	if err != nil {
 		return nil, fmt.Errorf("read pin: %w", err)
 	}

@@ -1,7 +1,6 @@
 package client
 
 import (
-	"bytes"
 	"crypto/ed25519"
 	"crypto/sha256"
 	"encoding/hex"
@@ -15,6 +14,7 @@ import (
 	"github.com/btcsuite/btcd/btcutil/base58"
 	"github.com/decred/dcrd/dcrec/secp256k1/v4"
 
+	"github.com/coffer-network/coffer/internal/userfile"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/secret"
@@ -127,20 +127,10 @@ func LoadWallet(file string) (*Wallet, error) {
 // whereJSON says where a file is no JSON, or which key has a value of another kind. The
 // library's own words would quote what it read, and that may be a key.
 func whereJSON(b []byte, err error) string {
-	var syntax *json.SyntaxError
-	var kind *json.UnmarshalTypeError
-	switch {
-	case errors.As(err, &kind):
-		return fmt.Sprintf(" (%s: expected %s)", kind.Field, kind.Type)
-	case errors.As(err, &syntax):
-		line := 1 + bytes.Count(b[:min(max(int(syntax.Offset)-1, 0), len(b))], []byte("\n"))
-		text := fmt.Sprintf(" (line %d is not valid JSON", line)
-		if odd := typed.Odd(b, line); odd != "" {
-			text += ": " + odd
-		}
-		return text + ")"
+	if err == nil {
+		return ""
 	}
-	return ""
+	return " (" + userfile.DescribeJSONError(b, err) + ")"
 }
 
 var errKey = errors.New("not a private key")
