@@ -57,6 +57,17 @@ func ChangePassphrase(dir string, old, new []byte) error {
 	return keystore.ChangePassphrase(filepath.Join(dir, "keystore"), old, new, keystore.Options{Node: id})
 }
 
+// CheckPassphrase returns keystore.ErrPassphrase unless passphrase opens the keystore in dir. The
+// node may be running.
+func CheckPassphrase(dir string, passphrase []byte) error {
+	id, err := datadir.ReadIdentity(dir)
+	if err != nil {
+		return err
+	}
+	_, err = keystore.Prove(filepath.Join(dir, "keystore"), passphrase, id, nil)
+	return err
+}
+
 // LoadGenesis reads dir's genesis.
 func LoadGenesis(dir string) (ledger.Genesis, error) { return datadir.LoadGenesis(dir) }
 

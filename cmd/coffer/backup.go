@@ -19,15 +19,18 @@ import (
 )
 
 // backupKeys is how a backup is opened.
-type backupKeys struct{ passphrase, identity string }
+type backupKeys struct {
+	passphrase passphraseSource
+	identity   string
+}
 
 func (f *backupKeys) bind(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&f.passphrase, "backup-passphrase-file", "", "file (mode 0600) or descriptor with the backup's passphrase (default: prompt)")
+	f.passphrase.bind(cmd, "backup-passphrase", "Backup passphrase: ", "the backup's passphrase")
 	cmd.Flags().StringVar(&f.identity, "identity-file", "", "age identity file (mode 0600) that decrypts the backup instead of a passphrase")
 }
 
 func (f *backupKeys) read(twice bool) ([]byte, error) {
-	return passphraseFrom(f.passphrase, "coffer-backup-passphrase", "Backup passphrase: ", "--backup-passphrase-file", twice)
+	return f.passphrase.read(twice)
 }
 
 // identities opens a backup.
@@ -135,7 +138,7 @@ func recipientsOf(texts []string, keys backupKeys) ([]age.Recipient, error) {
 	for _, t := range texts {
 		r, err := age.ParseX25519Recipient(t)
 		if err != nil {
-			return nil, usagef("--recipient %q is not an age public key", t)
+			return nil, usagef("a --recipient is not an age public key, which begins with age1")
 		}
 		to = append(to, r)
 	}
@@ -187,7 +190,7 @@ Exits with code 3 if the backup's passphrase or identity file is wrong.`,
 			for _, u := range urls {
 				w, err := askWitness(cmd.Context(), u, h)
 				if err != nil {
-					return fmt.Errorf("restore: query %s: %w", u, err)
+					return fmt.Errorf("restore: query %s: %w", secret.Host(u), err)
 				}
 				o.Witnesses = append(o.Witnesses, w)
 			}

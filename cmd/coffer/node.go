@@ -2,7 +2,6 @@ package main
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -14,7 +13,6 @@ import (
 	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/node/secret"
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 )
 
 // exitPassphrase: the passphrase does not open the keystore. No retry loop.
@@ -33,8 +31,9 @@ func newNodeCmd() *cobra.Command {
 }
 
 type nodeFlags struct {
-	dir, passphrase string
-	json            bool
+	dir        string
+	passphrase passphraseSource
+	json       bool
 }
 
 func (f *nodeFlags) bind(cmd *cobra.Command) {
@@ -44,7 +43,7 @@ func (f *nodeFlags) bind(cmd *cobra.Command) {
 
 func (f *nodeFlags) bindOptional(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.dir, "dir", "", "data directory of the node")
-	cmd.Flags().StringVar(&f.passphrase, "passphrase-file", "", "file (mode 0600) with the keystore's passphrase (default: prompt)")
+	f.passphrase.bind(cmd, "passphrase", "Passphrase: ", "the keystore's passphrase")
 	cmd.Flags().BoolVar(&f.json, "json", false, "print one JSON document")
 }
 
@@ -56,8 +55,8 @@ func newNodeInitCmd() *cobra.Command {
 you enter in the genesis. Unless the directory already has a node.toml, the command also writes
 one that shows every setting and its default.
 
-You enter the keystore's passphrase twice on the terminal, or supply it with --passphrase-file. It
-is never read from a flag or an environment variable.`,
+You enter the keystore's passphrase twice on the terminal, or supply it with --passphrase-file or
+--passphrase-command. It is never read from a flag or an environment variable.`,
 		Example: "  coffer node init --dir ./n1",
 		Args:    args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -101,7 +100,8 @@ node.toml, genesis.cbor and the keystore. SIGHUP reloads node.toml, like "coffer
 --check validates the configuration without starting the node or asking for the passphrase. It
 prints the effective configuration and a summary of the genesis. Unless you pass --offline, it
 also checks that each chain node is on the right network. An unreachable chain node is reported
-but is not an error, because it may still be starting.
+but is not an error, because it may still be starting. With --passphrase-command, --check also runs
+that command and verifies the passphrase, unless you pass --offline.
 
 Exits with code 3 if the passphrase is wrong.`,
 		Example: "  coffer node start --dir ./n1 --passphrase-file ./pass",
@@ -119,6 +119,9 @@ Exits with code 3 if the passphrase is wrong.`,
 				cfg.LogFormat = logFormat
 			}
 			if check {
+				if err := f.checkCommand(offline); err != nil {
+					return err
+				}
 				return printCheck(cmd, cfg, g, offline, f.json)
 			}
 			if err := cfg.Validate(g); err != nil {
@@ -198,16 +201,33 @@ func printCheck(cmd *cobra.Command, cfg node.Config, g ledger.Genesis, offline, 
 	return nil
 }
 
+// checkCommand validates --passphrase-command. Unless offline is set, it also runs the command and
+// checks that its output opens the keystore.
+func (f *nodeFlags) checkCommand(offline bool) error {
+	if f.passphrase.command == "" {
+		return nil
+	}
+	if _, err := f.passphrase.parseCommand(); err != nil || offline {
+		return err
+	}
+	passphrase, err := f.read(false)
+	if err != nil {
+		return err
+	}
+	defer clear(passphrase)
+	return keyError(node.CheckPassphrase(f.dir, passphrase))
+}
+
 // read returns the passphrase; the caller clears it.
 func (f *nodeFlags) read(twice bool) ([]byte, error) {
-	return passphraseFrom(f.passphrase, "coffer-passphrase", "Passphrase: ", "--passphrase-file", twice)
+	return f.passphrase.read(twice)
 }
 
 // readNew returns a passphrase for a new keystore. One of a file may be short, with a
 // warning: scripts that a release ran go on.
 func (f *nodeFlags) readNew() ([]byte, error) {
 	p, err := f.read(true)
-	if f.passphrase == "" || err != nil || len(p) >= minPassphrase {
+	if f.passphrase.file == "" || err != nil || len(p) >= minPassphrase {
 		return longEnough(p, err)
 	}
 	fmt.Fprintf(os.Stderr, "coffer: warning: the passphrase has only %d bytes; use at least %d, because anyone with a copy of the keystore can try unlimited guesses\n", len(p), minPassphrase)
@@ -226,40 +246,6 @@ func longEnough(p []byte, err error) ([]byte, error) {
 		return nil, usagef("the passphrase has only %d bytes; use at least %d, because anyone with a copy of the encrypted file can try unlimited guesses", len(p), minPassphrase)
 	}
 	return p, err
-}
-
-// passphraseFrom reads a passphrase from a file, a systemd credential or the
-// terminal.
-func passphraseFrom(file, credential, prompt, flag string, twice bool) ([]byte, error) {
-	if file != "" {
-		return readPassphraseFile(file, twice)
-	}
-	if d := os.Getenv("CREDENTIALS_DIRECTORY"); d != "" { // a systemd credential
-		if p := filepath.Join(d, credential); fileExists(p) {
-			return readPassphraseFile(p, twice)
-		}
-	}
-	fd := int(os.Stdin.Fd())
-	if !term.IsTerminal(fd) {
-		return nil, usagef("cannot prompt for the passphrase without a terminal: pass %s", flag)
-	}
-	fmt.Fprint(os.Stderr, prompt)
-	p, err := readPassword()
-	fmt.Fprintln(os.Stderr)
-	if err != nil || !twice {
-		return p, err
-	}
-	fmt.Fprint(os.Stderr, "Repeat the passphrase: ")
-	q, err := readPassword()
-	fmt.Fprintln(os.Stderr)
-	if err != nil {
-		return nil, err
-	}
-	defer clear(q)
-	if string(p) != string(q) {
-		return nil, errors.New("the passphrases do not match")
-	}
-	return p, nil
 }
 
 func fileExists(p string) bool { _, err := os.Stat(p); return err == nil }

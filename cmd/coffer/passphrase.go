@@ -10,7 +10,7 @@ import (
 
 func newNodePassphraseCmd() *cobra.Command {
 	var f nodeFlags
-	var file string
+	var source passphraseSource
 	cmd := &cobra.Command{
 		Use: "passphrase", Short: "Change the passphrase of your node's keystore",
 		Long: `Changes the keystore's passphrase atomically: after a crash, either the old or the new passphrase
@@ -18,7 +18,8 @@ is valid. The node can keep running, and needs the new passphrase at its next st
 their own passphrases, which do not change.
 
 The current passphrase is read in the same way as by "coffer node start". The new one is read from
---new-passphrase-file, from the systemd credential coffer-new-passphrase, or from the terminal.
+--new-passphrase-file, --new-passphrase-command, the systemd credential coffer-new-passphrase, or
+the terminal.
 
 Exits with code 3 if the current passphrase is wrong.`,
 		Example: `  coffer node passphrase --dir ./n1
@@ -31,7 +32,7 @@ Exits with code 3 if the current passphrase is wrong.`,
 				return err
 			}
 			defer clear(old)
-			next, err := longEnough(passphraseFrom(file, "coffer-new-passphrase", "New passphrase: ", "--new-passphrase-file", true))
+			next, err := longEnough(source.read(true))
 			if err != nil {
 				return err
 			}
@@ -48,6 +49,6 @@ Exits with code 3 if the current passphrase is wrong.`,
 		},
 	}
 	f.bind(cmd)
-	cmd.Flags().StringVar(&file, "new-passphrase-file", "", "file (mode 0600) with the new passphrase (default: prompt)")
+	source.bind(cmd, "new-passphrase", "New passphrase: ", "the new passphrase")
 	return cmd
 }
