@@ -11,6 +11,7 @@ import (
 
 	"github.com/coffer-network/coffer/consensus"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/alert"
 	"github.com/coffer-network/coffer/node/history"
 	"github.com/coffer-network/coffer/node/venues"
@@ -29,7 +30,7 @@ const (
 
 // example has a value for every key: its default, or what one looks like.
 func example() Config {
-	return Config{
+	c := Config{
 		Name: "node-5", Listen: "/ip4/127.0.0.1/tcp/7101", API: "127.0.0.1:7001", Operator: "127.0.0.1:7201",
 		OperatorHosts: []string{"host.docker.internal"}, MetricsToken: "/etc/coffer-metrics-token", Proxies: []string{"127.0.0.1"},
 		APIs: []string{"https://node-1.example.org", "https://node-2.example.org"},
@@ -47,11 +48,20 @@ func example() Config {
 		FeeEvery: Duration(defaultFeeEvery), AliveAfter: Duration(defaultAliveAfter), JoinWait: Duration(defaultJoinWait), Silence: Duration(defaultSilence),
 		RaftMillis: defaultRaftMillis,
 	}
+	for _, chain := range address.Chains() {
+		if len(c.endpointsOf(chain.Name)) == 0 {
+			c.Chains = append(c.Chains, ChainConfig{Name: chain.Name, URL: "https://" + chain.Name + ".example.org"})
+		}
+	}
+	return c
 }
 
 // begun are the keys with which a new node begins; of all others the model says what would
 // stand there.
 var begun = map[string]bool{"listen": true, "api": true, "venues": true, "chain": true, "chain.name": true, "chain.url": true}
+
+// begunChains is the number of chains that a new node.toml enables: Bitcoin and Ethereum.
+const begunChains = 2
 
 // settingWords are what a new node.toml says of its keys. docs/config.md says more.
 var settingWords = map[string]string{
@@ -122,13 +132,16 @@ func settingsModel() ([]byte, error) {
 	var out strings.Builder
 	out.WriteString("# Configuration of this Coffer node. A setting that is commented out shows its default value, or\n" +
 		"# an example if it has no default. Validate this file with: coffer node start --check --dir DIR\n")
-	table, said := "", map[string]bool{}
+	table, said, chains := "", map[string]bool{}, 0
 	for line := range strings.Lines(string(all)) {
 		key, _, isKey := strings.Cut(line, " = ")
 		switch {
 		case strings.HasPrefix(line, "["):
 			table = strings.Trim(line, "[]\n")
 			key = table
+			if table == "chain" {
+				chains++
+			}
 		case !isKey:
 			continue
 		case table == "peers": // its keys are members
@@ -148,7 +161,7 @@ func settingsModel() ([]byte, error) {
 			fmt.Fprintf(&out, "# %s\n", strings.ReplaceAll(words, "\n", "\n# "))
 		}
 		said[key] = true
-		if !begun[key] {
+		if !begun[key] || table == "chain" && chains > begunChains {
 			out.WriteString("# ")
 		}
 		out.WriteString(line)

@@ -4,9 +4,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"strings"
+	"time"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/genesischeck"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node"
 	"github.com/pelletier/go-toml/v2"
 	"github.com/spf13/cobra"
@@ -15,7 +19,7 @@ import (
 // newNodeGenesisCmd shows a genesis as TOML, and makes one from it. Operators
 // agree on the file, each makes it, and compares the cluster string.
 func newNodeGenesisCmd() *cobra.Command {
-	var dir, from string
+	var dir, from, cluster string
 	var networks []string
 	var check, asJSON bool
 	cmd := &cobra.Command{
@@ -23,8 +27,9 @@ func newNodeGenesisCmd() *cobra.Command {
 		Long: `The genesis is the initial configuration that all nodes of a cluster share. The flags select what
 this command does:
 
-  --networks LIST         Print a TOML template for public networks. Choose at most one of
-                          bitcoin, testnet4 and signet, and one of ethereum, sepolia and hoodi.
+  --networks LIST         Print a TOML template for public networks. Choose at most one of each
+                          chain, either from the main networks (bitcoin, ethereum, solana, icp) or
+                          from the test networks (signet, testnet4, sepolia, hoodi, solana-devnet).
   --from FILE --check     Validate the edited template and print a summary. Write nothing.
   --from FILE --dir DIR   Validate it, print the summary and write DIR/genesis.cbor.
   --dir DIR               Print the genesis in DIR as TOML.
@@ -32,17 +37,22 @@ this command does:
 Every operator creates genesis.cbor from the same file. Compare the "cluster" line of the summary:
 it must be identical on every machine.
 
+The file is checked for mistakes that no vote could correct. To recreate the genesis of an existing
+cluster that has such a mistake, pass its "cluster" line with --cluster.
+
 A pool without an outflow cap gets the default of 5% of custody per hour and 20% per day.`,
 		Example: "  coffer node genesis --networks signet,sepolia > genesis.toml\n  coffer node genesis --from genesis.toml --check\n  coffer node genesis --from genesis.toml --dir ./n1",
 		Args:    args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			switch {
-			case networks != nil && (from != "" || dir != "" || check || asJSON):
+			case networks != nil && (from != "" || dir != "" || cluster != "" || check || asJSON):
 				return usagef("--networks prints a template and cannot be combined with other flags")
 			case networks != nil:
 				return writeGenesisModel(cmd.OutOrStdout(), networks)
 			case check && (from == "" || dir != ""):
 				return usagef("--check requires --from FILE, and cannot be combined with --dir because it writes nothing")
+			case cluster != "" && from == "":
+				return usagef("--cluster requires --from FILE")
 			case dir == "" && !check:
 				return usagef("--dir is required: pass the node's data directory")
 			}
@@ -57,11 +67,10 @@ A pool without an outflow cap gets the default of 5% of custody per hour and 20%
 				return toml.NewEncoder(cmd.OutOrStdout()).SetIndentTables(true).Encode(g)
 			}
 			g, err := readGenesis(from)
-			if err == nil && check {
-				if err = g.Validate(); err != nil {
-					err = fmt.Errorf("genesis: %w", err)
-				}
-			} else if err == nil {
+			if err == nil {
+				err = checkGenesis(g, dir, cluster)
+			}
+			if err == nil && !check {
 				err = node.SaveGenesis(dir, g)
 			}
 			if err != nil {
@@ -77,9 +86,44 @@ A pool without an outflow cap gets the default of 5% of custody per hour and 20%
 	cmd.Flags().StringVar(&dir, "dir", "", "data directory of the node")
 	cmd.Flags().StringVar(&from, "from", "", "TOML file to create the genesis from")
 	cmd.Flags().StringSliceVar(&networks, "networks", nil, "print a template for these public networks, such as signet,sepolia")
+	cmd.Flags().StringVar(&cluster, "cluster", "", "with --from, the existing cluster that the file must describe")
 	cmd.Flags().BoolVar(&check, "check", false, "with --from, validate and summarize the file without writing anything")
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print one JSON document")
 	return cmd
+}
+
+// checkGenesis applies the checks for a new cluster, unless g is the genesis of an existing one:
+// the cluster that the operator named, or the one whose genesis is already in dir.
+func checkGenesis(g ledger.Genesis, dir, cluster string) error {
+	exists := false
+	if cluster = strings.ToLower(typed.Clean(cluster)); cluster != "" {
+		if exists = cluster == g.ClusterName() || cluster == g.Hash().String(); !exists {
+			return fmt.Errorf("genesis: the file describes the cluster %s, which is not the one given with --cluster", g.ClusterName())
+		}
+	} else if dir != "" {
+		stored, err := node.LoadGenesis(dir)
+		exists = err == nil && stored.Hash() == g.Hash()
+	}
+	err := g.Validate()
+	if !exists {
+		err = genesischeck.Check(g, time.Now())
+	}
+	if err != nil {
+		return fmt.Errorf("genesis: %w", err)
+	}
+	return nil
+}
+
+// describeAsset says which coin an asset is.
+func describeAsset(a ledger.AssetParam) string {
+	text := fmt.Sprintf("%s with %d decimals, ", a.Symbol, a.Decimals)
+	if a.Stable {
+		text += "worth at most 1 USD as collateral, "
+	}
+	if a.Token == "" {
+		return text + "the native coin of " + a.Chain
+	}
+	return text + "a token on " + a.Chain + "\n         contract " + a.Token
 }
 
 // describeEpoch says in words who must sign and who may fail.
@@ -88,7 +132,7 @@ func describeEpoch(out io.Writer, g ledger.Genesis) {
 	fmt.Fprintf(out, "cluster  %s\n", g.ClusterName())
 	fmt.Fprintf(out, "members  %d, of which %d must sign together, %d may be Byzantine and %d may be offline during payouts\n", e.N(), e.M, e.F, e.C())
 	for _, m := range e.Members {
-		fmt.Fprintf(out, "         %s  %s  %s\n", m.Name, m.ID.String()[:16], m.Addr)
+		fmt.Fprintf(out, "         %s  %s  %s  operated by %q\n", typed.Printable(m.Name), m.ID.String()[:16], typed.Printable(m.Addr), m.Operator)
 	}
 	for _, c := range g.Chains {
 		final := "when the chain finalizes a block"
@@ -96,8 +140,15 @@ func describeEpoch(out io.Writer, g ledger.Genesis) {
 			final = fmt.Sprintf("after %d blocks", c.Final)
 		}
 		fmt.Fprintf(out, "chain    %s on %s\n", c.Name, networkOf(c))
-		fmt.Fprintf(out, "         read from height %d, final %s\n", c.Start, final)
+		if c.Name == ledger.Solana { // Its adapter reads accounts, so it has no first block.
+			fmt.Fprintf(out, "         final %s\n", final)
+		} else {
+			fmt.Fprintf(out, "         read from height %d, final %s\n", c.Start, final)
+		}
 		fmt.Fprintf(out, "         fee rate from %s to %s%s\n", human(fmt.Sprint(c.MinRate), 0, ""), human(fmt.Sprint(c.MaxRate), 0, ""), feeRateUnits[c.Name])
+	}
+	for _, a := range g.Assets {
+		fmt.Fprintf(out, "asset    %s: %s\n", a.ID, describeAsset(a))
 	}
 	for _, p := range g.Pools { // in percent: whoever wrote 75 for 75 % sees it here
 		fmt.Fprintf(out, "ratios   %s: LTV limit %s, liquidation threshold %s\n", p.Asset, bps(p.LTV), bps(p.LT))
@@ -112,11 +163,14 @@ func describeEpoch(out io.Writer, g ledger.Genesis) {
 }
 
 // feeRateUnits are the units of a chain's fee rates, where it has an established one.
-var feeRateUnits = map[string]string{ledger.Bitcoin: " sat/kvB", ledger.Ethereum: " wei per gas"}
+var feeRateUnits = map[string]string{ledger.Bitcoin: " sat/kvB", ledger.Ethereum: " wei per gas", ledger.Solana: " micro-lamports per compute unit"}
 
 func networkOf(c ledger.ChainParam) string {
 	if c.Challenge != "" {
 		return fmt.Sprintf("a custom signet, %s with the challenge %s", c.CAIP2, c.Challenge)
+	}
+	if c.RootKey != "" {
+		return fmt.Sprintf("%s with the root key %s", c.CAIP2, c.RootKey)
 	}
 	name := address.NetworkName(c.CAIP2)
 	if name == c.CAIP2 {

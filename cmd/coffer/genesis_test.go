@@ -17,7 +17,7 @@ func testGenesis() ledger.Genesis {
 	g := ledger.Genesis{
 		Version: ledger.NewestRules, Name: "test", Brand: "test", Millis: 7, Params: ledger.DefaultParams(),
 		Epoch:  ledger.Epoch{F: 1, M: 3, FactQuorum: 3},
-		Chains: []ledger.ChainParam{{Name: "eth", CAIP2: "eip155:1", MinRate: 1, MaxRate: 2, Float: fixed.MustParse("340282366920938463463374607431768211455")}},
+		Chains: []ledger.ChainParam{{Name: "eth", CAIP2: "eip155:1337", MinRate: 1, MaxRate: 2, Float: fixed.MustParse("340282366920938463463374607431768211455")}},
 	}
 	for i, n := range []string{"a", "b", "c", "d"} {
 		g.Epoch.Members = append(g.Epoch.Members, ledger.Member{ID: ledger.MemberID{byte(i + 1)}, Name: n, Operator: "o-" + n})

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	_ "embed"
 	"io"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"text/template"
 	"time"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/genesischeck"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
@@ -16,6 +18,14 @@ import (
 
 //go:embed genesismodel.toml
 var genesisModel string
+
+const maxClusterName = 24 // bytes
+
+// networkAliases are other names under which people know the public networks.
+var networkAliases = map[string]string{
+	"devnet": "solana-devnet", "mainnet-beta": "solana", "solana-mainnet": "solana", "solana-mainnet-beta": "solana",
+	"ic": "icp", "internet-computer": "icp",
+}
 
 // writeGenesisModel writes a genesis for earnest use on public networks, with what only its
 // operators know left open.
@@ -30,10 +40,19 @@ func writeGenesisModel(out io.Writer, networks []string) error {
 		names = append(names, n.Name)
 		of[strings.SplitN(n.CAIP2, ":", 2)[0]] = &on[i]
 	}
-	return template.Must(template.New("").Parse(genesisModel)).Execute(out, map[string]any{
-		"Networks": strings.Join(names, " and "), "Name": "coffer-" + strings.Join(names, "-"),
+	name := "coffer-" + strings.Join(names, "-")
+	if len(name) > maxClusterName {
+		name = "coffer-main"
+		if on[0].Test {
+			name = "coffer-test"
+		}
+	}
+	model := template.New("").Funcs(template.FuncMap{"issuedToken": genesischeck.IssuedToken})
+	return template.Must(model.Parse(genesisModel)).Execute(out, map[string]any{
+		"Networks": strings.Join(names, ", "), "Name": name,
 		"Version": ledger.NewestRules, "Millis": time.Now().UnixMilli(), "Members": []int{1, 2, 3, 4}, "Real": !on[0].Test,
 		"Bitcoin": of[address.NamespaceBitcoin], "Ethereum": of[address.NamespaceEthereum],
+		"Solana": of[address.NamespaceSolana], "ICP": of[address.NamespaceICP],
 	})
 }
 
@@ -41,7 +60,8 @@ func writeGenesisModel(out io.Writer, networks []string) error {
 func readNetworks(texts []string) (on []address.Network, err error) {
 	all := address.Networks()
 	for _, name := range strings.Fields(strings.Join(texts, " ")) {
-		i := slices.IndexFunc(all, func(n address.Network) bool { return n.Name == strings.ToLower(typed.Clean(name)) })
+		spelled := strings.ToLower(typed.Clean(name))
+		i := slices.IndexFunc(all, func(n address.Network) bool { return n.Name == cmp.Or(networkAliases[spelled], spelled) })
 		if i < 0 {
 			return nil, unknownNetwork(name, all)
 		}
@@ -74,7 +94,7 @@ func unknownNetwork(name string, all []address.Network) error {
 	if s := like.SuggestionsFor(strings.ToLower(name)); name != "" && len(s) > 0 {
 		hint = "; did you mean " + strings.Join(s, " or ") + "?"
 	} else if strings.Contains(strings.ToLower(name), "main") {
-		hint = "; the main networks are bitcoin and ethereum"
+		hint = "; the main networks are bitcoin, ethereum, solana and icp"
 	}
-	return usagef("--networks %s: expected a Bitcoin network, an Ethereum network or one of each, from %s%s", typed.Shown(name), strings.Join(names, ", "), hint)
+	return usagef("--networks %s: expected at most one network of each chain, from %s%s", typed.Shown(name), strings.Join(names, ", "), hint)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/node"
 )
 
 var leftOpen = regexp.MustCompile(`'<[^>]*>'`)
@@ -37,16 +38,19 @@ func filled(model string) string {
 // has the delays of the specifications, and caps that protect something.
 func TestGenesisModels(t *testing.T) {
 	for networks, chains := range map[string]string{
-		"signet,sepolia":    "bip122:00000008819873e925422c1ff0f99f7c eip155:11155111",
-		"Hoodi, Testnet4":   "bip122:00000000da84f2bafbbc53dee25a72ae eip155:560048",
-		"ETHEREUM\u00a0":    "eip155:1",
-		" bitcoin ethereum": "bip122:000000000019d6689c085ae165831e93 eip155:1",
+		"signet,sepolia":                      "bip122:00000008819873e925422c1ff0f99f7c eip155:11155111",
+		"Hoodi, Testnet4":                     "bip122:00000000da84f2bafbbc53dee25a72ae eip155:560048",
+		"ETHEREUM\u00a0":                      "eip155:1",
+		"signet,sepolia,devnet":               "bip122:00000008819873e925422c1ff0f99f7c eip155:11155111 solana:EtWTRABZaYq6iMfeYKouRu166VU2xqa1",
+		"ICP":                                 "icp:mainnet",
+		"bitcoin,ethereum,solana-mainnet,icp": "bip122:000000000019d6689c085ae165831e93 eip155:1 icp:mainnet solana:5eykt4UsFv8P8NJdTREpY1vzqKqZKvdp",
+		" bitcoin ethereum":                   "bip122:000000000019d6689c085ae165831e93 eip155:1",
 	} {
 		model, err := genesisCmd(t, "--networks", networks)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if real := strings.HasSuffix(chains, "eip155:1"); strings.Contains(model, "not audited") != real {
+		if real := strings.HasSuffix(chains, "eip155:1") || strings.Contains(chains, "icp:mainnet"); strings.Contains(model, "not audited") != real {
 			t.Errorf("%s: whoever puts in coins that are worth something is to be warned, and nobody else", networks)
 		}
 		file := filepath.Join(t.TempDir(), "genesis.toml")
@@ -70,6 +74,7 @@ func TestGenesisModels(t *testing.T) {
 		if strings.Join(on, " ") != chains {
 			t.Errorf("%s: on %v", networks, on)
 		}
+		checkNewSettingsSuffice(t, g)
 		want := ledger.DefaultParams()
 		want.TargetHF = fixed.MustParse("1100000000000000000")
 		want.OutageGraceSeconds = 7_200
@@ -81,6 +86,32 @@ func TestGenesisModels(t *testing.T) {
 				t.Errorf("%s: pool %s has no caps: %+v", networks, p.Asset, p)
 			}
 		}
+	}
+}
+
+// checkNewSettingsSuffice checks that a new node.toml, with its commented chains enabled, has an
+// endpoint for every chain of g and enough price venues for every asset.
+func checkNewSettingsSuffice(t *testing.T, g ledger.Genesis) {
+	t.Helper()
+	dir := t.TempDir()
+	if _, err := node.InitSettings(dir); err != nil {
+		t.Fatal(err)
+	}
+	file := filepath.Join(dir, "node.toml")
+	text, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	text = regexp.MustCompile(`# (\[\[chain\]\]\n)# (.*\n)# `).ReplaceAll(text, []byte("$1$2"))
+	if err := os.WriteFile(file, text, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	cfg, err := node.LoadConfig(dir)
+	if err == nil {
+		err = cfg.Validate(g)
+	}
+	if err != nil {
+		t.Errorf("%s: %v", g.Name, err)
 	}
 }
 
@@ -105,6 +136,10 @@ func TestGenesisCheckSaysHowFastMoneyLeaves(t *testing.T) {
 		"fee rate from " + human("1500", 0, "") + " to " + human("200000", 0, "sat/kvB"),
 		"take effect 2 days after the vote, lower ratios after 7 days",
 		"chain    btc on signet",
+		`operated by "operator 2"`,
+		"asset    btc: BTC with 8 decimals, the native coin of btc\n",
+		"asset    usdt.eth: USDT with 6 decimals",
+		"contract 0xaA8E23Fb1079EA71e0a56F48a2aA51851D8433D0",
 	} {
 		if !strings.Contains(said, want) {
 			t.Errorf("%q is not said:\n%s", want, said)
@@ -118,11 +153,12 @@ func TestGenesisCheckSaysHowFastMoneyLeaves(t *testing.T) {
 func TestNetworksThatMakeNoCluster(t *testing.T) {
 	for networks, cause := range map[string]string{
 		"singet,sepolia":  "did you mean signet?",
-		"mainnet":         "bitcoin and ethereum",
+		"mainnet":         "bitcoin, ethereum, solana and icp",
 		"holesky":         "sepolia, hoodi",
-		"":                "expected a Bitcoin network",
+		"":                "expected at most one network",
 		"signet,testnet4": "only one network of each chain",
 		"signet,signet":   "only one network of each chain",
+		"devnet,icp":      "worthless test coins",
 		"bitcoin,sepolia": "worthless test coins",
 		"signet,\x1b[2Jx": `\x1b`,
 	} {

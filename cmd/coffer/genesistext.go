@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -27,6 +28,9 @@ func readEntries(path string, whole bool) (ledger.Genesis, error) {
 	var g ledger.Genesis
 	if err := node.ReadTOML(path, &g, ratios); err != nil {
 		return g, fmt.Errorf("genesis: %w", err)
+	}
+	if reflect.ValueOf(g).IsZero() {
+		return g, fmt.Errorf("genesis: %s contains no settings", path)
 	}
 	for i := range g.Pools {
 		p := &g.Pools[i]
@@ -164,14 +168,21 @@ func (r *rewriter) walk(n *unstable.Node) error {
 	at := func(err error) error {
 		return fmt.Errorf("line %d (%s): %w", 1+bytes.Count(r.text[:from], []byte("\n")), key, err)
 	}
-	if text := string(v.Data); v.Kind == unstable.String && strings.HasPrefix(text, "<") && strings.HasSuffix(text, ">") {
+	text := string(v.Data)
+	if v.Kind == unstable.String && slices.Contains(templateKeys, strings.ToLower(key)) && strings.HasPrefix(text, "<") && strings.HasSuffix(text, ">") {
 		r.open = append(r.open, at(errors.New("replace the placeholder "+typed.Printable(text))))
 		return nil
 	}
-	if v.Kind != unstable.String || !isRatio(key) {
+	parse := basisPoints
+	if strings.EqualFold(key, "start") {
+		parse = blockHeight
+	} else if !isRatio(key) {
+		parse = nil
+	}
+	if v.Kind != unstable.String || parse == nil {
 		return r.walk(v)
 	}
-	points, err := basisPoints(key, string(v.Data))
+	points, err := parse(key, text)
 	if err != nil {
 		return at(err)
 	}
@@ -180,17 +191,40 @@ func (r *rewriter) walk(n *unstable.Node) error {
 	return nil
 }
 
+// templateKeys are the keys that have a placeholder in the template. The values of other keys are
+// never shown, in case the file is not a genesis and contains a secret.
+var templateKeys = []string{"id", "operator", "addr", "start", "token"}
+
+// groupedDigits matches a number as block explorers show it, such as 21,000,000.
+var groupedDigits = regexp.MustCompile(`^[0-9]{1,3}([,.'\pZ][0-9]{3})+$`)
+
+// blockHeight reads a height that was left in the quotes of its placeholder. It may be in hex, as
+// Ethereum nodes report it.
+func blockHeight(_, text string) (uint64, error) {
+	digits, base := strings.ReplaceAll(typed.Clean(text), "_", ""), 10
+	if rest, ok := strings.CutPrefix(digits, "0x"); ok {
+		digits, base = rest, 16
+	} else if groupedDigits.MatchString(digits) {
+		digits = strings.Join(strings.FieldsFunc(digits, func(r rune) bool { return r < '0' || r > '9' }), "")
+	}
+	height, err := strconv.ParseUint(digits, base, 63)
+	if err != nil {
+		return 0, errors.New("expected a block height, such as 250000")
+	}
+	return height, nil
+}
+
 // basisPoints reads a percentage. A Bonus is written with the whole in it, 10500 for 5 %,
 // and "105 %" is taken for the same.
 func basisPoints(key, text string) (uint64, error) {
 	number, percent := strings.CutSuffix(typed.Clean(text), "%")
 	units, err := typed.Amount(number, 2, "%")
 	if !percent || err != nil {
-		return 0, fmt.Errorf("%s: expected a percentage with at most two decimals, such as \"75%%\", or basis points without quotes, such as 7500", typed.Shown(text))
+		return 0, errors.New(`expected a percentage with at most two decimals, such as "75%", or basis points without quotes, such as 7500`)
 	}
 	n, err := strconv.ParseUint(units, 10, 64)
 	if err != nil {
-		return 0, fmt.Errorf("%s is too large", typed.Shown(text))
+		return 0, errors.New("the percentage is too large")
 	}
 	const whole = 10_000
 	if strings.EqualFold(key, "bonus") {

@@ -16,9 +16,10 @@ import (
 // lendingGenesis has assets and pools in their order.
 func lendingGenesis() ledger.Genesis {
 	g := testGenesis()
-	g.Chains = append([]ledger.ChainParam{{Name: "btc", CAIP2: "bip122:0f9188f13cb7b2c71f2a335e3a4fc328", Final: 6, BlockSubsidy: 1, MinRate: 1, MaxRate: 2}}, g.Chains...)
+	g.Chains = append([]ledger.ChainParam{{Name: "btc", CAIP2: "bip122:0f9188f13cb7b2c71f2a335e3a4fc328", Start: 1_234_567, Final: 6, BlockSubsidy: 1, MinRate: 1, MaxRate: 2}}, g.Chains...)
 	g.Assets = []ledger.AssetParam{
 		{ID: "btc", Symbol: "BTC", Decimals: 8, Chain: "btc"},
+		{ID: "eth", Symbol: "ETH", Decimals: 18, Chain: "eth", Gas: 21_000},
 		{ID: "usdt.eth", Symbol: "USDT", Decimals: 6, Chain: "eth", Token: "0x71C7656EC7ab88b098defB751B7401B5f6d8976F", Gas: 90_000},
 	}
 	for _, a := range g.Assets {
@@ -82,13 +83,16 @@ func TestGenesisTextAsOperatorsWriteIt(t *testing.T) {
 			return swap("Opt = 8000", `Opt = "80 %" # "x`)(swap("LT = 8000", `LT = "80%"`)(s))
 		},
 		"a token in small letters": func(s string) string {
-			return strings.ReplaceAll(s, g.Assets[1].Token, strings.ToLower(g.Assets[1].Token))
+			return strings.ReplaceAll(s, g.Assets[2].Token, strings.ToLower(g.Assets[2].Token))
 		},
+		"a height in quotes":          swap("Start = 1234567", "Start = '1234567'"),
+		"a height with commas":        swap("Start = 1234567", `Start = " 1,234,567"`),
+		"a height in hex":             swap("Start = 1234567", "Start = '0x12d687'"),
 		"a byte-order mark":           func(s string) string { return "\ufeff" + s },
 		"Windows line ends":           func(s string) string { return strings.ReplaceAll(s, "\n", "\r\n") },
 		"non-breaking blanks outside": func(s string) string { return strings.ReplaceAll(s, " = ", "\u00a0= ") },
 		"assets in another order": func(s string) string {
-			parts := strings.SplitAfter(s, "[[Assets]]")
+			parts := strings.SplitAfterN(s, "[[Assets]]", 3)
 			last, rest, _ := strings.Cut(parts[2], "[[Pools]]")
 			first := strings.TrimSuffix(parts[1], "[[Assets]]")
 			return parts[0] + last + "[[Assets]]" + first + "[[Pools]]" + rest
@@ -111,6 +115,10 @@ func TestGenesisTextIsRefusedWithLineKeyAndCause(t *testing.T) {
 		"a quoted number":          {"LTV = 7500", `LTV = "75"`, []string{"line ", "(LTV)", "7500"}},
 		"a ratio finer than known": {"LTV = 7500", `LTV = "75.001 %"`, []string{"(LTV)", "at most two decimals"}},
 		"a bonus of two meanings":  {"Bonus = 10500", `Bonus = "100 %"`, []string{"10000 for no bonus"}},
+		"a height that is none":    {"Start = 1234567", "Start = '1234.5'", []string{"(Start)", "expected a block height"}},
+		"another number in quotes": {"Final = 6", "Final = '6'", []string{"(Final)", "without quotes"}},
+		"too many decimals":        {"Decimals = 8", "Decimals = 800", []string{"line ", "(Decimals)", "0 to 255"}},
+		"an amount with a point":   {"MinSupply = '1'", "MinSupply = '0.5'", []string{"(MinSupply)", "base units"}},
 		"typographic quotes":       {"Name = 'test'", "Name = “test”", []string{"line ", "(Name)", "U+201C"}},
 		"another code page":        {"Brand = 'test'", "Brand = 't\xe9st'", []string{"line ", "0xe9", "UTF-8"}},
 		"an asset twice":           {"ID = 'usdt.eth'", "ID = 'btc'", []string{"asset btc is listed twice"}},

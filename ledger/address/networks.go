@@ -17,6 +17,9 @@ func Networks() []Network {
 		{"ethereum", NamespaceEthereum + ":1", false},
 		{"sepolia", NamespaceEthereum + ":11155111", true},
 		{"hoodi", NamespaceEthereum + ":560048", true},
+		{"solana", NamespaceSolana + ":5eykt4UsFv8P8NJdTREpY1vzqKqZKvdp", false},
+		{"solana-devnet", NamespaceSolana + ":EtWTRABZaYq6iMfeYKouRu166VU2xqa1", true},
+		{"icp", NamespaceICP + ":mainnet", false},
 	}
 }
 
