@@ -87,6 +87,14 @@ func manualLeadsToTheFirstLoan(t *testing.T, _ func()) {
 	if said := m.each("coffer node start --dir ./node --check")[2]; strings.Count(said, "reachable and on the correct network") != 2 {
 		t.Errorf("--check of the start:\n%s", said)
 	}
+	// The edits above left only loopback addresses in node.toml. A busy machine can miss a venue's timeout.
+	m.until("coffer node doctor finds no failure", func() bool {
+		said, err := m.shell(0, m.line("coffer node doctor")).CombinedOutput()
+		if err != nil {
+			t.Logf("%s", said)
+		}
+		return err == nil
+	})
 	for i := range ids {
 		m.starts(i)
 	}

@@ -217,7 +217,8 @@ func (t *transport) credentials() (user, password string, err error) {
 	}
 	b, err := os.ReadFile(t.as.Cookie)
 	if err != nil {
-		return "", "", fmt.Errorf("cookie_file: %w", err)
+		// The path is left out, because people paste the cookie itself in its place.
+		return "", "", fmt.Errorf("cannot read cookie_file: %w", errors.Unwrap(err))
 	}
 	user, password, ok := strings.Cut(strings.TrimSpace(string(b)), ":")
 	if !ok {
