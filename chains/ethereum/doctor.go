@@ -133,7 +133,12 @@ func (c *Chain) probeLogs(ctx context.Context, b sample) chains.Finding {
 				recipients[i] = common.BytesToHash(stranger(i).Bytes())
 			}
 			filter["blockHash"], filter["topics"] = b.hash(), []any{erc20.Transfer, nil, recipients}
-			return probe.Named("eth_getLogs", transport(c.rpc.CallContext(ctx, new([]types.Log), "eth_getLogs", filter)))
+			var logs []types.Log
+			err := transport(c.rpc.CallContext(ctx, &logs, "eth_getLogs", filter))
+			if err == nil && logs == nil {
+				err = errors.New("the result is null instead of a list")
+			}
+			return probe.Named("eth_getLogs", err)
 		})
 	}
 	all := limit(map[string]any{})

@@ -74,6 +74,8 @@ func TestDiagnose(t *testing.T) {
 	if f := probetest.Expect(t, diagnose(), "fees", chains.Failed, ""); !errors.Is(f.Err, chains.ErrRateLimited) {
 		t.Errorf("under a lasting rate limit: %+v", f)
 	}
+	proxy.Refuse(-32005, "Rate limit exceeded", probetest.Containing("eth_getTransactionCount"))
+	probetest.Expect(t, diagnose(), "rate limit", chains.Warning, "")
 	proxy.Intercept(nil)
 
 	calls.Always("eth_sendRawTransaction", rpcproxy.Result("0x01"))

@@ -51,7 +51,8 @@ func (r *Run) Check(name string, check func() chains.Finding) bool {
 	case r.ctx.Err() != nil:
 		r.stopped = true
 		f.Verdict, f.Err = chains.Failed, r.ctx.Err()
-	case f.Err != nil && r.meter.rejected.Load():
+	case f.Err != nil && throttled.MatchString(f.Err.Error()):
+		r.meter.limited.CompareAndSwap(0, 1) // The meter cannot see a rejection that has status 200.
 		f.Err = fmt.Errorf("%w: %w", chains.ErrRateLimited, f.Err)
 	case f.Err != nil && missing.MatchString(f.Err.Error()):
 		f.Summary, f.Advice = missingSummary, missingAdvice
@@ -162,6 +163,9 @@ func Age(what string, made, now time.Time, warn, fail time.Duration) chains.Find
 	}
 	return Pass("the newest %s is %s old", what, age)
 }
+
+// throttled matches how the adapters' clients and providers describe a rate limit.
+var throttled = regexp.MustCompile(`(?i)rate.?limit|too many requests|(status|error) (429|-32429)\b`)
 
 // missing matches the JSON-RPC code for an unknown method, and the words in which chain nodes,
 // proxies and canisters refuse one.
