@@ -37,7 +37,7 @@ func doctorDir(t *testing.T, replica *icpnode.Node) (dir string, configure func(
 	g.Epoch.Members[3].ID, g.Epoch.Members[3].Addr = id, "/ip4/127.0.0.1/tcp/7101"
 	slices.SortFunc(g.Epoch.Members, func(a, b ledger.Member) int { return slices.Compare(a.ID[:], b.ID[:]) })
 	g.Chains = []ledger.ChainParam{{Name: ledger.ICP, CAIP2: "icp:test", MinRate: 1, MaxRate: 1, RootKey: hex.EncodeToString(replica.RootKey())}}
-	g.Assets = []ledger.AssetParam{{ID: "icp", Symbol: "ICP", Decimals: 8, Chain: ledger.ICP}}
+	g.Assets = []ledger.AssetParam{{ID: "icp", Symbol: "ICP", Decimals: 8, Chain: ledger.ICP, Gas: 10_000}}
 	if err := node.SaveGenesis(dir, g); err != nil {
 		t.Fatal(err)
 	}
