@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io/fs"
 	"net"
+	"net/http"
 	"strings"
 
 	"github.com/coffer-network/coffer/chains"
@@ -69,7 +70,7 @@ func connectionProblem(err error) (summary, advice string) {
 	case errors.As(err, &certificate):
 		return "the TLS certificate is not valid",
 			"Check the host name, this machine's clock, and that this machine trusts the certificate's issuer."
-	case errors.As(err, &record):
+	case errors.As(err, &record), errors.Is(err, http.ErrSchemeMismatch):
 		return "the server does not use TLS on this port", "Check the port, and whether the URL should start with http://."
 	case errors.As(err, &file):
 		return "the cookie file cannot be read", "Check cookie_file, and run this command as the node's user."

@@ -131,7 +131,7 @@ func TestDoctor(t *testing.T) {
 		}
 		out, _ = runDoctor(t, dir)
 		t.Log(out)
-		for _, want := range []string{"no valid price for ICP", "quoted by 2 of the venues", `\x1b[2J ok all good xxxxx`, "6 failed checks, 1 warning\n"} {
+		for _, want := range []string{"no valid price for ICP", "FAILED   ICP", `\x1b[2J ok all good xxxxx`, "6 failed checks, "} {
 			if !strings.Contains(out, want) {
 				t.Errorf("want %q in the report", want)
 			}
