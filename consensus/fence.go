@@ -295,6 +295,13 @@ func (f *fence) handle(rpc raft.RPC) {
 		if _, led := f.c.Leader(); led && f.c.raft.State() == raft.Candidate {
 			f.commitOwn(0)
 		}
+		shown := *cmd
+		shown.ID = f.candidateID(cmd.ID)
+		rpc.Command = &shown
+	case *raft.RequestVoteRequest:
+		shown := *cmd
+		shown.ID = f.candidateID(cmd.ID)
+		rpc.Command = &shown
 	}
 	f.pass(rpc)
 }

@@ -18,7 +18,19 @@ func voter(m *member) raft.Server {
 
 // replace gives the last n seats of four to new members, and waits until the former ones have left.
 func (s *siege) replace(n int) {
-	seats, want := []int{0, 1, 2, 3}, ""
+	seated, want := s.admit(n)
+	s.sleep(voterLagFor)
+	s.flip()
+	s.configured(want, seated...)
+	s.sleep(time.Second)
+	s.former = slices.Clone(s.members[4-n : 4])
+	s.stop(s.former...)
+	s.members = seated
+}
+
+// admit prepares an epoch in which n members are new. It returns its members, also in the form that configured takes.
+func (s *siege) admit(n int) (seated []*member, want string) {
+	seats := []int{0, 1, 2, 3}
 	for i := range n {
 		seats[4-n+i] = 4 + i
 	}
@@ -29,7 +41,6 @@ func (s *siege) replace(n int) {
 		m.app.next = next
 		m.app.mu.Unlock()
 	}
-	var seated []*member
 	for _, i := range seats {
 		if i >= 4 {
 			m := s.newMember(i)
@@ -39,15 +50,13 @@ func (s *siege) replace(n int) {
 		}
 		seated, want = append(seated, s.members[i]), want+fmt.Sprint(i, " ")
 	}
-	s.sleep(voterLagFor)
+	return seated, want
+}
+
+func (s *siege) flip() {
 	s.submit(s.leader(), "open")
 	s.sleep(time.Second)
 	s.submit(s.leader(), "flip")
-	s.configured(want, seated...)
-	s.sleep(time.Second)
-	s.former = slices.Clone(s.members[4-n : 4])
-	s.stop(s.former...)
-	s.members = seated
 }
 
 // replaced is besiege after n members were replaced.
@@ -120,5 +129,35 @@ func TestSnapshotTakesNoVoteFromALaterMember(t *testing.T) {
 		if err := m.keepsVoters(without, []ledger.Epoch{s.epoch, *s.next, epochOf(2, 0, 1, 2)}); err != nil {
 			t.Errorf("after it has left: %v", err)
 		}
+	})
+}
+
+// The new member has the longest log, and needs the vote of a node that still takes it for a non-voter.
+func TestNodeThatMissedAPromotionVotesForTheNewMember(t *testing.T) {
+	virtual(t, 4, Settings{}, func(t *testing.T, c *cluster) {
+		s := newSiege(t, c)
+		seated, want := s.admit(1)
+		joined := seated[3]
+		s.cut(joined, true) // It gets no vote before it has caught up.
+		s.flip()
+		s.sleep(time.Minute)
+		s.stop(s.members[3])
+		s.members = seated
+		late := seated[slices.IndexFunc(seated, func(m *member) bool { return !m.Leading() })]
+		s.cut(late, true)
+		s.cut(joined, false)
+		s.sleep(time.Minute)
+		others := s.others(late)
+		s.configured(want, others...)
+
+		s.corrupt(others[0])
+		s.stop(s.faulty)
+		s.sleep(5 * time.Second)
+		term := joined.term() + 1
+		if err := s.appendAfter(joined, joined.fence.lastIndex(), term, false, &raft.Log{Type: raft.LogNoop, Term: term}); err != nil {
+			t.Fatal(err)
+		}
+		s.cut(late, false)
+		s.mustPay("with three of four members", recoverWithin)
 	})
 }

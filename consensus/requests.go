@@ -3,6 +3,7 @@ package consensus
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/hashicorp/raft"
 
@@ -150,6 +151,23 @@ func (f *fence) mayElect(lastIndex uint64) error {
 		return errShortLog
 	}
 	return nil
+}
+
+// candidateID returns the ID under which raft gets to see a candidate. Raft grants no vote to a non-voter of
+// its own configuration. A node that missed the promotion of a new member would therefore block every election
+// in which that member has the longest log. So a non-voter that has a seat in the ledger is shown under a
+// voter's ID. Raft uses the ID for this check only, and records its vote by the candidate's address.
+func (f *fence) candidateID(id []byte) []byte {
+	if from, err := memberOf(raft.ServerID(id)); err != nil || !f.c.now().Epoch.Has(from) {
+		return id
+	}
+	servers := f.c.raft.GetConfiguration().Configuration().Servers
+	candidate := slices.IndexFunc(servers, func(s raft.Server) bool { return s.ID == raft.ServerID(id) })
+	voter := slices.IndexFunc(servers, func(s raft.Server) bool { return s.Suffrage == raft.Voter })
+	if candidate < 0 || voter < 0 || servers[candidate].Suffrage == raft.Voter {
+		return id
+	}
+	return []byte(servers[voter].ID)
 }
 
 var bareHeader = raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}
