@@ -315,7 +315,7 @@ func (r *reading) since(ctx context.Context, key solana.PublicKey, slot uint64) 
 	before := ""
 	for range maxPages {
 		r.requests++
-		page, err := r.c.node.history(ctx, key, before, r.head.Slot)
+		page, err := r.c.node.history(ctx, key, before, slot, r.head.Slot)
 		if err != nil {
 			return nil, err
 		}
@@ -329,6 +329,9 @@ func (r *reading) since(ctx context.Context, key solana.PublicKey, slot uint64) 
 			}
 		}
 		if end || len(page) < historyAtOnce {
+			if !end && len(page) > 0 {
+				r.requests++ // for the empty page that followed
+			}
 			slices.Reverse(found)
 			return found, nil
 		}

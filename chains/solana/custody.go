@@ -174,7 +174,7 @@ func (c *Chain) undo(ctx context.Context, p purse, present uint64, at, newest sp
 func (c *Chain) historyAbove(ctx context.Context, key solana.PublicKey, at, newest spot) (later []mention, previous string, err error) {
 	before := ""
 	for range maxPages {
-		page, err := c.node.history(ctx, key, before, newest.Slot)
+		page, err := c.node.history(ctx, key, before, at.Slot, newest.Slot)
 		if err != nil {
 			return nil, "", err
 		}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -131,7 +132,7 @@ func (c *Chain) probeHistory(ctx context.Context, cur chains.Cursor, head spot) 
 // with its history. A listed mint has the kind of transaction that deposits are.
 func (c *Chain) probeTransactions(ctx context.Context, head spot) (key solana.PublicKey, recent []mention, err error) {
 	for _, key = range append(slices.Collect(maps.Keys(c.tokens)), solana.SystemProgramID) {
-		if recent, err = c.node.history(ctx, key, "", head.Slot); err != nil || len(recent) > 0 {
+		if recent, err = c.node.history(ctx, key, "", math.MaxUint64, head.Slot); err != nil || len(recent) > 0 {
 			break
 		}
 	}
@@ -153,8 +154,8 @@ func (c *Chain) probeTransactions(ctx context.Context, head spot) (key solana.Pu
 	return key, recent, c.node.call(ctx, new(inContext[[]*mention]), "getSignatureStatuses", ids, map[string]any{"searchTransactionHistory": true})
 }
 
-// probePages finds the page size of a history. The adapter takes a short page for the last one, so
-// an endpoint that shortens pages without an error hides deposits.
+// probePages finds the page size of a history. An endpoint may refuse a large page, or shorten it
+// without an error.
 func (c *Chain) probePages(ctx context.Context, key solana.PublicKey, head spot) chains.Finding {
 	var page, more []mention
 	var asked int
@@ -170,7 +171,7 @@ func (c *Chain) probePages(ctx context.Context, key solana.PublicKey, head spot)
 		return probe.Result(err, "")
 	}
 	if len(more) > 0 {
-		return probe.Fail(nil, "Raise the limit, or use another endpoint: the node could miss deposits.",
+		return probe.Warn(nil, "Raise the limit if you can: the node needs more requests to read a long history.",
 			"the endpoint silently shortens a page of %d signatures to %d", asked, len(page))
 	}
 	return f

@@ -46,7 +46,7 @@ func TestDiagnose(t *testing.T) {
 	proxy.Intercept(func(out http.ResponseWriter, body string) bool {
 		return probetest.Containing("getSignaturesForAddress", `"limit":1000`)(body) && json.NewEncoder(out).Encode(map[string]any{"result": newest}) == nil
 	})
-	probetest.Expect(t, diagnose(), "pages", chains.Failed, "silently shortens a page of 1000 signatures to 2")
+	probetest.Expect(t, diagnose(), "pages", chains.Warning, "silently shortens a page of 1000 signatures to 2")
 	proxy.Refuse(codeNoHistory, "Transaction history is not available from this node", probetest.Containing("getSignaturesForAddress"))
 	probetest.Expect(t, diagnose(), "transactions", chains.Failed, "no transaction history")
 	proxy.Intercept(nil)

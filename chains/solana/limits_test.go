@@ -3,6 +3,7 @@ package solana
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -15,6 +16,7 @@ import (
 	"github.com/gagliardetto/solana-go/programs/system"
 
 	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/testnet/rpcproxy"
 )
 
@@ -82,7 +84,7 @@ func TestLongMemosDoNotHideAHistory(t *testing.T) {
 	if err := node.call(t.Context(), new([]mention), "getSignaturesForAddress", key); !errors.Is(err, errTooLarge) {
 		t.Fatalf("a full page: %v", err)
 	}
-	got, err := node.history(t.Context(), key, "", 0)
+	got, err := node.history(t.Context(), key, "", 0, 0)
 	if err != nil || len(got) != memos+1 || got[memos].ID != deposit {
 		t.Errorf("%d entries, %v; want %d, the oldest being the deposit", len(got), err, memos+1)
 	}
@@ -119,7 +121,7 @@ func TestLowerLimitsOfAProvider(t *testing.T) {
 			}
 		}
 	}
-	got, err := node.history(t.Context(), solana.MustPublicKeyFromBase58(addressOf(t.Name())), "", 0)
+	got, err := node.history(t.Context(), solana.MustPublicKeyFromBase58(addressOf(t.Name())), "", 0, 0)
 	if err != nil || !slices.EqualFunc(got, want, func(m mention, id string) bool { return m.ID == id }) {
 		t.Errorf("history %v, %v; want %v", got, err, want)
 	}
@@ -163,5 +165,62 @@ func TestRateLimitsAndReplicasAreRetried(t *testing.T) {
 		if err := errors.Join(state, block, transaction); err != nil {
 			t.Fatal(err)
 		}
+	}
+}
+
+// shortenPages has the endpoint return at most so many signatures in a page, without an error.
+func (w *world) shortenPages(most int) {
+	w.viaProxy().Always("getSignaturesForAddress", rpcproxy.Change(func(result json.RawMessage) json.RawMessage {
+		var page []json.RawMessage
+		if json.Unmarshal(result, &page) == nil && len(page) > most {
+			result, _ = json.Marshal(page[:most])
+		}
+		return result
+	}))
+}
+
+func TestShortenedPagesHideNothing(t *testing.T) {
+	w := open(t)
+	w.setNode(map[string]int{"rate": 0, "replica": 0})
+	hot := signerOf(w.hot).Address
+	v, want := w.fund(1)
+	ours, _ := v.Watched.Number(0)
+	at := w.mine(1)
+	p := w.attempt(addressOf(t.Name()), sol)
+	w.broadcast(w.sign(p))
+	for i := range uint64(3) {
+		want[w.give(ours, 1+i)+"/"+ours] = 1 + i
+		w.give(hot, 1+i)
+		w.give(w.markerOf(p), 1+i)
+		w.mine(1)
+	}
+	w.shortenPages(2)
+	sameAmounts(t, "deposits", w.watch(v, nil), want)
+	w.wantCustody("custody", hot, "sol", at, 100*sol)
+	w.final()
+	if got := w.outcome(p); got.Outcome != ledger.OutcomePaid {
+		t.Errorf("the payout: %+v", got)
+	}
+}
+
+// With small pages, one new transaction at a busy address must not cost a walk through the old ones.
+func TestHistoryIsReadOnlyDownToWhatIsKnown(t *testing.T) {
+	w := open(t)
+	v, want := w.fund(1)
+	ours, _ := v.Watched.Number(0)
+	for range 40 {
+		want[w.give(ours, sol)+"/"+ours] = sol
+	}
+	w.mine(1)
+	w.setNode(map[string]int{"rate": 0, "replica": 0, "signatures": 3})
+	var cursor chains.Cursor
+	w.drain(v, &cursor)
+	want[w.give(ours, sol)+"/"+ours] = sol
+	w.mine(1)
+	proxy := w.viaProxy()
+	sameAmounts(t, "all", w.watch(v, &cursor), want)
+	const refused = 8 // from 1,000 down to 3
+	if calls := proxy.Calls("getSignaturesForAddress"); calls != refused+1 {
+		t.Errorf("%d requests for one page, want %d", calls, refused+1)
 	}
 }

@@ -341,8 +341,9 @@ type mention struct {
 func (m mention) failed() bool { return len(m.Err) > 0 && string(m.Err) != "null" }
 
 // history is what names an account, newest first, from one transaction downwards. It returns
-// historyAtOnce entries, or fewer if the node has no more, in as many calls as that takes.
-func (c *client) history(ctx context.Context, key solana.PublicKey, before string, least uint64) ([]mention, error) {
+// historyAtOnce entries, in as many calls as that takes, or fewer if it reaches one at or below the
+// slot floor or the node has no more. Only an empty page shows that, since a provider may shorten pages.
+func (c *client) history(ctx context.Context, key solana.PublicKey, before string, floor, least uint64) ([]mention, error) {
 	var out []mention
 	for size := historyAtOnce; len(out) < historyAtOnce; before = out[len(out)-1].ID {
 		var page []mention
@@ -360,7 +361,7 @@ func (c *client) history(ctx context.Context, key solana.PublicKey, before strin
 		if len(page) > size {
 			return nil, fmt.Errorf("%w: %d transactions for %d", chains.ErrEndpoint, len(page), size)
 		}
-		if out = append(out, page...); len(page) < size {
+		if out = append(out, page...); len(page) == 0 || page[len(page)-1].Slot <= floor {
 			break
 		}
 	}
