@@ -60,6 +60,8 @@ type held struct {
 
 	Failures    uint64 `cbor:"12,keyasint,omitempty"` // in a row, without progress
 	Unreachable bool   `cbor:"13,keyasint,omitempty"` // the last one was an ErrTransport
+
+	Turn uint64 `cbor:"14,keyasint,omitempty"` // the slot of the last step that read it and left it in the backlog
 }
 
 // effect is what one transaction did to a balance.
@@ -178,6 +180,9 @@ func (r *reading) arrivals(ctx context.Context, l *looking, now []*account) erro
 		err := r.arrived(ctx, p, h)
 		if ctx.Err() != nil {
 			return ctx.Err()
+		}
+		if h.waiting() {
+			h.Turn = r.head.Slot
 		}
 		if err == nil || errors.Is(err, errBudget) || len(h.Read) > read {
 			h.Failures, h.Unreachable = 0, false

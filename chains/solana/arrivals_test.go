@@ -86,7 +86,7 @@ func TestStepHasABudget(t *testing.T) {
 	proxy := w.viaProxy()
 	var cursor chains.Cursor
 	o := w.watch(v, &cursor)
-	const head, recent, overshoot = 1, 1, 2
+	const head, recent, overshoot = 1, 1, 3
 	if calls := historyCalls(proxy) + proxy.Calls("getBlock"); calls > stepBudget+head+recent+overshoot || o.Polling.Backlog == 0 {
 		t.Errorf("the first step made %d requests and left a backlog of %d", calls, o.Polling.Backlog)
 	}
@@ -170,7 +170,7 @@ func TestGapInAHistoryIsReadAgain(t *testing.T) {
 		}
 		result, _ = json.Marshal(list[:1])
 		return result
-	}))
+	}), rpcproxy.Result([]any{}))
 	o, _ := w.drain(v, new(chains.Cursor))
 	sameAmounts(t, "both", o, want)
 }
@@ -381,4 +381,57 @@ func BenchmarkCursor(b *testing.B) {
 	for b.Loop() {
 		change(b, c, cursor, 1, 100_000)
 	}
+}
+
+// One transaction can pay a lamport to dozens of debtors, so this costs a stranger little.
+func TestDustAtDebtorsDoesNotStarveOtherDeposits(t *testing.T) {
+	w := open(t)
+	w.setNode(map[string]int{"rate": 0, "replica": 0})
+	v, _ := w.fund(stepBudget / 2)
+	var cursor chains.Cursor
+	w.drain(v, &cursor)
+	v.Focus = &chains.Focus{}
+	for i := range v.Watched.Registered() {
+		debtor, _ := v.Watched.Number(i)
+		v.Focus.Debtors = append(v.Focus.Debtors, debtor)
+	}
+	ours := addressOf(t.Name())
+	v.Watched.(*chains.WatchList).Add(ours, 0)
+	v.Focus.Expected = []string{ours}
+	deposit := w.give(ours, sol) + "/" + ours
+	for range 3 {
+		for _, debtor := range v.Focus.Debtors {
+			w.give(debtor, 1)
+		}
+		w.mine(1)
+		if amounts(w.watch(v, &cursor))[deposit] == sol {
+			return
+		}
+	}
+	t.Error("the deposit is not reported while debtors receive dust")
+}
+
+// Anyone can name an address in many transactions. At a vault, the whole balance counts as the gain.
+func TestLongHistoriesDoNotStarveOtherDeposits(t *testing.T) {
+	w := open(t)
+	w.setNode(map[string]int{"rate": 0, "replica": 0})
+	v, _ := w.fund(2)
+	for range 4 * stepTransactions {
+		for i := range v.Watched.Registered() {
+			crowded, _ := v.Watched.Number(i)
+			w.give(crowded, sol)
+		}
+		w.mine(1)
+	}
+	var cursor chains.Cursor
+	ours := addressOf(t.Name())
+	v.Watched.(*chains.WatchList).Add(ours, 0)
+	deposit := w.give(ours, sol) + "/" + ours
+	w.mine(1)
+	for range 3 {
+		if amounts(w.watch(v, &cursor))[deposit] == sol {
+			return
+		}
+	}
+	t.Error("the deposit waits until the long histories are read")
 }

@@ -145,18 +145,30 @@ func (s *state) backlog() (out []*held) {
 	return out
 }
 
-// due returns the part of the backlog that waits for no retry, in the order in which it is read:
-// debtors first, and then the largest gain, so that dust is read last.
-func (s *state) due() []*held {
-	due := slices.DeleteFunc(s.backlog(), func(h *held) bool { return h.Retry > s.head().Slot })
-	slices.SortStableFunc(due, func(a, b *held) int {
+// due returns the part of the backlog that waits for no retry, in the order in which it is read.
+// Three queues take turns: debtors, other accounts, and histories that an earlier step left unfinished.
+// Anyone can send transactions to any address, so no queue may wait until another is empty. Within a
+// queue, the longest wait for another turn comes first, and then the largest gain, so dust is read last.
+func (s *state) due() (due []*held) {
+	all := slices.DeleteFunc(s.backlog(), func(h *held) bool { return h.Retry > s.head().Slot })
+	slices.SortStableFunc(all, func(a, b *held) int { return cmp.Or(cmp.Compare(a.Turn, b.Turn), cmp.Compare(b.gain(), a.gain())) })
+	var debtors, others, unfinished []*held
+	for _, h := range all {
 		switch {
-		case a.Debtor == b.Debtor:
-			return cmp.Compare(b.gain(), a.gain())
-		case a.Debtor:
-			return -1
+		case h.Turn != 0:
+			unfinished = append(unfinished, h)
+		case h.Debtor:
+			debtors = append(debtors, h)
+		default:
+			others = append(others, h)
 		}
-		return 1
-	})
+	}
+	for rank := 0; len(due) < len(all); rank++ {
+		for _, queue := range [][]*held{debtors, others, unfinished} {
+			if rank < len(queue) {
+				due = append(due, queue[rank])
+			}
+		}
+	}
 	return due
 }
