@@ -109,7 +109,7 @@ func TestLowerLimitsOfAProvider(t *testing.T) {
 	proxy := w.viaProxy()
 	node := &w.adapter().node
 	proxy.Next("getMultipleAccounts", rpcproxy.Status(http.StatusRequestEntityTooLarge))
-	for _, calls := range []int{2 + 4, 4} { // 12 and 6 are refused once, and 3 is accepted
+	for _, calls := range []int{3 + 4, 4} { // 12 is refused twice and 6 once, and 3 is accepted
 		before := proxy.Calls("getMultipleAccounts")
 		got, _, err := node.accounts(t.Context(), keys, 0, 0, 0)
 		if n := proxy.Calls("getMultipleAccounts") - before; err != nil || len(got) != len(keys) || n != calls {
@@ -219,8 +219,25 @@ func TestHistoryIsReadOnlyDownToWhatIsKnown(t *testing.T) {
 	w.mine(1)
 	proxy := w.viaProxy()
 	sameAmounts(t, "all", w.watch(v, &cursor), want)
-	const refused = 8 // from 1,000 down to 3
+	const refused = 9 // 1,000 twice, and then each half down to 7
 	if calls := proxy.Calls("getSignaturesForAddress"); calls != refused+1 {
 		t.Errorf("%d requests for one page, want %d", calls, refused+1)
+	}
+}
+
+// A refusal of two accounts would otherwise leave the client with one account a call for ten minutes.
+func TestPassingRefusalIsNoLimit(t *testing.T) {
+	w := open(t)
+	w.setNode(map[string]int{"rate": 0, "replica": 0})
+	proxy := w.viaProxy()
+	node := &w.adapter().node
+	proxy.Next("getMultipleAccounts", rpcproxy.Error(-32000, "try again"))
+	for _, count := range []int{2, accountsAtOnce} {
+		if _, _, err := node.accounts(t.Context(), make([]solana.PublicKey, count), 0, 0, 0); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if calls := proxy.Calls("getMultipleAccounts"); calls != 3 {
+		t.Errorf("%d requests, want 3", calls)
 	}
 }

@@ -25,12 +25,16 @@ type learnedLimit struct {
 
 // fetch calls ask for up to want entries, and halves their number for as long as the endpoint
 // refuses the call or its response is too large. It returns the number with which ask succeeded.
+// The first refusal may be a passing fault, so that call is repeated unchanged.
 func (l *pageLimit) fetch(want int, ask func(entries int) error) (int, error) {
 	if known := l.learned.Load(); known != nil && time.Now().Before(known.until) {
 		want = min(want, known.entries)
 	}
 	for refused := false; ; want /= 2 {
 		err := ask(want)
+		if !refused && want > 1 && mayBeLimit(err) {
+			err = ask(want)
+		}
 		switch {
 		case err == nil:
 			if refused {
@@ -41,10 +45,15 @@ func (l *pageLimit) fetch(want int, ask func(entries int) error) (int, error) {
 			return 0, err
 		case errors.Is(err, errTooLarge):
 			// The size depends on the memos at one address, so it says nothing about other calls.
-		case asRPC(err) && !refusedWith(err, codeNoMethod, codeInternal, codeNoHistory, codeNoStorage):
+		case mayBeLimit(err):
 			refused = true
 		default:
 			return 0, err
 		}
 	}
+}
+
+// mayBeLimit reports whether the endpoint may have refused a call because of its size.
+func mayBeLimit(err error) bool {
+	return asRPC(err) && !refusedWith(err, codeNoMethod, codeInternal, codeNoHistory, codeNoStorage)
 }
