@@ -133,6 +133,7 @@ type reading struct {
 	ignored []chains.Ignored
 	markers int // open payouts, which share stepTransactions
 
+	progressed  bool // a transaction of a marker was read
 	unexplained []chains.Unexplained
 	requests    int       // for blocks, and for the histories and transactions of purses
 	began       time.Time // when the reading of purses began
@@ -292,11 +293,6 @@ func (r *reading) deposit(ctx context.Context, p purse, m mention) (change uint6
 		})
 	}
 	return after - before, nil
-}
-
-// next is the part of a marker's history that one step reads. Each open payout has an equal share.
-func (r *reading) next(ctx context.Context, key solana.PublicKey, slot uint64) (found []mention, all bool, err error) {
-	return r.oldest(ctx, key, slot, max(stepTransactions/max(r.markers, 1), 1))
 }
 
 // oldest returns about limit transactions of an account above a slot, oldest first, and whether

@@ -218,6 +218,7 @@ func TestMarkerIsNamedOften(t *testing.T) {
 	if o := w.watch(v, &cursor); len(o.Spends) != 1 || o.Spends[0].Final {
 		t.Errorf("at once: %+v", o.Spends)
 	}
+	w.watch(v, &cursor) // reads the rest of the crowded block
 	for range 2 {
 		if o := w.watch(v, &cursor); len(o.Spends) != 1 || !o.Spends[0].Final || o.Spends[0].Fee != fixed.New(lost) {
 			t.Errorf("then: %+v, want a fee of %d", o.Spends, lost)

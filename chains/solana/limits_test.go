@@ -17,6 +17,7 @@ import (
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/testnet/rpcproxy"
 )
 
@@ -239,5 +240,39 @@ func TestPassingRefusalIsNoLimit(t *testing.T) {
 	}
 	if calls := proxy.Calls("getMultipleAccounts"); calls != 3 {
 		t.Errorf("%d requests, want 3", calls)
+	}
+}
+
+// A marker's address is predictable, and anyone can name it in many transactions of one block.
+func TestCrowdedMarkerDoesNotStopTheFollower(t *testing.T) {
+	for what, acts := range map[string][]rpcproxy.Act{"a reliable endpoint": nil, "a failing endpoint": failEvery(23)} {
+		w := open(t)
+		w.setNode(map[string]int{"rate": 0, "replica": 0})
+		p := w.attempt(addressOf(t.Name()+what), sol)
+		w.broadcast(w.sign(p))
+		for range 3 * stepTransactions {
+			w.give(w.markerOf(p), sol)
+		}
+		w.mine(1)
+		fee := 99*sol - w.has(signerOf(w.hot).Address)
+		w.final()
+		proxy := w.viaProxy()
+		proxy.Next("getTransaction", acts...)
+		v := chains.View{Anchors: []chains.Anchor{anchorOf(7, p)}}
+		var cursor chains.Cursor
+		var got chains.SeenSpend
+		for step := 0; step < 12 && !got.Final; step++ {
+			before := proxy.Calls("getTransaction")
+			o, next, _ := w.adapter().Watch(t.Context(), v, cursor)
+			if calls := proxy.Calls("getTransaction") - before; calls > stepTransactions {
+				t.Errorf("%s: one step read %d transactions", what, calls)
+			}
+			if cursor = next; len(o.Spends) > 0 {
+				got = o.Spends[0]
+			}
+		}
+		if got.Outcome != ledger.OutcomePaid || got.Fee != fixed.New(fee) {
+			t.Errorf("%s: %+v, want a payment with a fee of %d", what, got, fee)
+		}
 	}
 }

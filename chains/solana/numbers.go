@@ -26,11 +26,14 @@ type number struct {
 	Height uint64    `cbor:"5,keyasint"`
 	Block  string    `cbor:"6,keyasint"`
 	Cost   fixed.Int `cbor:"7,keyasint"` // lamports that the payer lost beside the payment
+
+	Read []string `cbor:"8,keyasint,omitempty"` // transactions above Slot that are accounted for already
 }
 
 // numbers tells of each anchor whether it was paid. Its marker's state alone says so; history only
 // tells by which transaction, and what all attempts cost.
 func (r *reading) numbers(ctx context.Context, v chains.View, markers []*account) (out []chains.SeenSpend, err error) {
+	var unreachable bool // the endpoint failed after this step had made progress
 	for i, a := range v.Anchors {
 		if len(a.Attempts) == 0 {
 			continue
@@ -51,7 +54,17 @@ func (r *reading) numbers(ctx context.Context, v chains.View, markers []*account
 		}
 		n := &r.s.Numbers[at]
 		if paid != (n.TxID != "") || over && n.Whole <= dead {
+			if unreachable {
+				continue
+			}
+			known := n.TxID
 			err := r.attempts(ctx, n, paid, newest.Numbered.Height)
+			if err == nil || n.TxID != known { // a call that fails may have found the payment first
+				r.stir(newest.Numbered)
+			}
+			if unreachable = errors.Is(err, chains.ErrTransport) && r.progressed && ctx.Err() == nil; unreachable {
+				continue // failing the step would discard what was read
+			}
 			if errors.Is(err, chains.ErrTransport) || ctx.Err() != nil {
 				return nil, fmt.Errorf("history of number %s: %w", a.Name, err)
 			}
@@ -59,7 +72,6 @@ func (r *reading) numbers(ctx context.Context, v chains.View, markers []*account
 				r.ignored = append(r.ignored, chains.Ignored{Address: a.Name, Reason: "cannot read its history: " + err.Error()})
 				continue
 			}
-			r.stir(newest.Numbered)
 		}
 		if paid != (n.TxID != "") {
 			if paid && over {
@@ -94,51 +106,69 @@ func (r *reading) attempts(ctx context.Context, n *number, paid bool, height uin
 	if err != nil {
 		return err
 	}
-	found, all, err := r.next(ctx, marker, n.Slot)
+	left := max(stepTransactions/max(r.markers, 1), 1) // each open payout has an equal share
+	found, all, err := r.oldest(ctx, marker, n.Slot, left)
 	if err != nil {
 		return err
 	}
 	if err := r.c.node.keepsAbove(ctx, n.Slot, height); err != nil {
 		return err
 	}
-	more := *n
-	var sum fixed.Calc
 	for _, m := range found {
-		t, err := r.c.node.transaction(ctx, m.ID)
-		if err != nil {
-			return err
-		}
-		more.Slot = m.Slot
-		o, err := parse(t.message)
-		if err != nil || o.payer != payer || ledger.NumberedAnchor(payer.String(), o.number) != n.Anchor {
+		if slices.Contains(n.Read, m.ID) {
 			continue
 		}
-		before, after := t.change(payer, solana.PublicKey{})
-		had, has := fixed.New(before), fixed.New(after)
-		if !t.failed() {
-			if o.mint.IsZero() && o.owner == payer {
-				has = sum.Add(has, fixed.New(o.amount))
-			} else if o.mint.IsZero() && o.to == payer {
-				had = sum.Add(had, fixed.New(o.amount))
-			}
-			b, err := r.block(ctx, t.Slot)
-			if err != nil {
-				return err
-			}
-			more.TxID, more.Height, more.Block = t.id, b.Height, b.Hash
+		if left--; left < 0 {
+			return nil
 		}
-		more.Cost = sum.Add(more.Cost, sum.Sub(had, has))
-	}
-	if err := sum.Err(); err != nil {
-		return fmt.Errorf("%w: cost of number %s: %w", chains.ErrEndpoint, n.Anchor, err)
+		if err := r.attempt(ctx, n, payer, m.ID); err != nil {
+			return err
+		}
+		n.Read, r.progressed = append(n.Read, m.ID), true
 	}
 	switch {
 	case !all:
-		*n = more
-	case paid == (more.TxID != ""):
-		more.Slot, more.Whole = r.head.Slot, r.head.Height
-		*n = more
+		n.Slot = found[len(found)-1].Slot
+		n.Read = slices.DeleteFunc(n.Read, func(id string) bool {
+			return slices.ContainsFunc(found, func(m mention) bool { return m.ID == id })
+		})
+	case paid == (n.TxID != ""):
+		n.Slot, n.Whole, n.Read = r.head.Slot, r.head.Height, nil
 	}
+	return nil
+}
+
+// attempt adds a transaction to n if it is an attempt of that number. An error leaves n unchanged.
+func (r *reading) attempt(ctx context.Context, n *number, payer solana.PublicKey, id string) error {
+	t, err := r.c.node.transaction(ctx, id)
+	if err != nil {
+		return err
+	}
+	o, err := parse(t.message)
+	if ours := err == nil && o.payer == payer && ledger.NumberedAnchor(payer.String(), o.number) == n.Anchor; !ours {
+		return nil
+	}
+	more := *n
+	var sum fixed.Calc
+	before, after := t.change(payer, solana.PublicKey{})
+	had, has := fixed.New(before), fixed.New(after)
+	if !t.failed() {
+		if o.mint.IsZero() && o.owner == payer {
+			has = sum.Add(has, fixed.New(o.amount))
+		} else if o.mint.IsZero() && o.to == payer {
+			had = sum.Add(had, fixed.New(o.amount))
+		}
+		b, err := r.block(ctx, t.Slot)
+		if err != nil {
+			return err
+		}
+		more.TxID, more.Height, more.Block = t.id, b.Height, b.Hash
+	}
+	more.Cost = sum.Add(more.Cost, sum.Sub(had, has))
+	if err := sum.Err(); err != nil {
+		return fmt.Errorf("%w: cost of number %s: %w", chains.ErrEndpoint, n.Anchor, err)
+	}
+	*n = more
 	return nil
 }
 
