@@ -336,7 +336,12 @@ func (r *reading) since(ctx context.Context, key solana.PublicKey, slot uint64) 
 			slices.Reverse(found)
 			return found, nil
 		}
-		found = found[max(0, len(found)-2*historyAtOnce):]
+		// Whole slots are kept, and one newer transaction, which shows that they are not all.
+		cut := max(0, len(found)-2*historyAtOnce)
+		for cut > 0 && found[cut-1].Slot == found[cut].Slot {
+			cut--
+		}
+		found = found[max(0, cut-1):]
 		before = page[len(page)-1].ID
 	}
 	return nil, fmt.Errorf("%w: more than %d transactions", chains.ErrPicture, maxPages*historyAtOnce)

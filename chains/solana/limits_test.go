@@ -276,3 +276,22 @@ func TestCrowdedMarkerDoesNotStopTheFollower(t *testing.T) {
 		}
 	}
 }
+
+// Of a long history only the oldest part is kept, which must not pass for all of it.
+func TestCrowdedBlockDoesNotEndAHistory(t *testing.T) {
+	w := open(t)
+	const crowd = 4 * historyAtOnce
+	history := []mention{{ID: "payment", Slot: 8}}
+	for i := range crowd {
+		history = append(history, mention{ID: fmt.Sprint(i), Slot: 7})
+	}
+	proxy := w.viaProxy()
+	for page := range slices.Chunk(history, historyAtOnce) {
+		proxy.Next("getSignaturesForAddress", rpcproxy.Result(page))
+	}
+	proxy.Next("getSignaturesForAddress", rpcproxy.Result([]any{}))
+	r := &reading{c: w.adapter(), head: spot{Slot: 9}}
+	if found, all, err := r.oldest(t.Context(), solana.PublicKey{}, 0, stepTransactions); err != nil || len(found) != crowd || all {
+		t.Errorf("%d transactions, all: %t, %v; want the %d of the first block", len(found), all, err, crowd)
+	}
+}
