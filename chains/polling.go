@@ -3,7 +3,7 @@ package chains
 // Focus tells an adapter that polls balances, instead of reading blocks, what to query in one step.
 // Other adapters ignore it. An address that it leaves out is queried later, so no deposit is lost.
 type Focus struct {
-	Debtors  []string // addresses of accounts with debt, whose histories are read first
+	Debtors  []string // addresses of accounts with debt, whose histories have a queue of their own
 	Expected []string // other addresses at which a deposit is likely
 	// Rotation is the least count of Watched numbers by which the round through all addresses
 	// advances. The adapter adds as many as cost no further request.
