@@ -147,17 +147,37 @@ func TestNodeThatMissedAPromotionVotesForTheNewMember(t *testing.T) {
 		s.cut(late, true)
 		s.cut(joined, false)
 		s.sleep(time.Minute)
-		others := s.others(late)
-		s.configured(want, others...)
-
-		s.corrupt(others[0])
-		s.stop(s.faulty)
-		s.sleep(5 * time.Second)
-		term := joined.term() + 1
-		if err := s.appendAfter(joined, joined.fence.lastIndex(), term, false, &raft.Log{Type: raft.LogNoop, Term: term}); err != nil {
-			t.Fatal(err)
-		}
-		s.cut(late, false)
-		s.mustPay("with three of four members", recoverWithin)
+		s.configured(want, s.others(late)...)
+		s.mustElect(joined, late)
 	})
+}
+
+// The node went offline before the new epoch began, so its ledger has the new member only as admitted.
+func TestNodeThatMissedAnEpochVotesForTheNewMember(t *testing.T) {
+	virtual(t, 4, Settings{}, func(t *testing.T, c *cluster) {
+		s := newSiege(t, c)
+		seated, want := s.admit(1)
+		s.sleep(voterLagFor)
+		late := seated[slices.IndexFunc(seated, func(m *member) bool { return !m.Leading() })]
+		s.cut(late, true)
+		s.flip()
+		s.sleep(time.Minute)
+		s.stop(s.members[3])
+		s.members = seated
+		s.configured(want, s.others(late)...)
+		s.mustElect(seated[3], late)
+	})
+}
+
+// mustElect stops one member, gives joined the longest log and reconnects late, whose vote joined then needs.
+func (s *siege) mustElect(joined, late *member) {
+	s.corrupt(s.others(late)[0])
+	s.stop(s.faulty)
+	s.sleep(5 * time.Second)
+	term := joined.term() + 1
+	if err := s.appendAfter(joined, joined.fence.lastIndex(), term, false, &raft.Log{Type: raft.LogNoop, Term: term}); err != nil {
+		s.t.Fatal(err)
+	}
+	s.cut(late, false)
+	s.mustPay("with three of four members", recoverWithin)
 }

@@ -155,12 +155,13 @@ func (f *fence) mayElect(lastIndex uint64) error {
 
 // candidateID returns the ID under which raft gets to see a candidate. Raft grants no vote to a non-voter of
 // its own configuration. A node that missed the promotion of a new member would therefore block every election
-// in which that member has the longest log. So a non-voter that has a seat in the ledger is shown under a
-// voter's ID. Raft uses the ID for this check only, and records its vote by the candidate's address.
+// in which that member has the longest log. So a non-voter is shown under a voter's ID. Raft uses the ID for
+// this check only, and records its vote by the candidate's address.
+//
+// The ledger is not consulted, because the node may also have missed the epoch that seated the candidate. This
+// is safe: an honest node stands for election only if its own log makes it a voter, the transport accepts
+// requests only from members, and a faulty member can claim leadership without any votes.
 func (f *fence) candidateID(id []byte) []byte {
-	if from, err := memberOf(raft.ServerID(id)); err != nil || !f.c.now().Epoch.Has(from) {
-		return id
-	}
 	servers := f.c.raft.GetConfiguration().Configuration().Servers
 	candidate := slices.IndexFunc(servers, func(s raft.Server) bool { return s.ID == raft.ServerID(id) })
 	voter := slices.IndexFunc(servers, func(s raft.Server) bool { return s.Suffrage == raft.Voter })
