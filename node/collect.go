@@ -69,7 +69,7 @@ var (
 	descTally    = desc("coffer_tally_age_seconds", "Seconds since this node first saw the oldest fact that a quorum has not attested yet.", "kind")
 	descRunning  = desc("coffer_sessions_running", "Signing sessions that this node has joined and not finished.")
 	descChainAge = desc("coffer_chain_height_age_seconds", "Seconds of ledger time since a quorum last attested a new block of the chain, or since the genesis if it has attested none.", "chain")
-	descRead     = desc("coffer_chain_read_age_seconds", "Seconds since this node last read the chain from its chain node, or since the node started if it has not read it yet.", "chain")
+	descRead     = desc("coffer_chain_read_age_seconds", "Seconds since this node last read the chain from its chain node, or since the node started if it has not read it yet. Absent until the cluster has keys.", "chain")
 	descRateAge  = desc("coffer_fee_rate_age_seconds", "Seconds of ledger time since members last agreed on the chain's fee rate.", "chain")
 	descPriceAge = desc("coffer_price_age_seconds", "Seconds of ledger time since members last agreed on the asset's price.", "asset")
 	descCap      = desc("coffer_cap_left_ratio", "Remaining fraction of an outflow cap, from 0 to 1.", "asset", "window")
@@ -114,6 +114,16 @@ func (c collector) age(event time.Time) float64 {
 	return time.Since(event).Seconds()
 }
 
+// chainReads reports every chain once the cluster has keys. Before that, the node reads no chain.
+func (c collector) chainReads(v *ledger.State, reads map[string]api.ChainStatus, gauge func(d *prometheus.Desc, v float64, labels ...string)) {
+	if v.Epoch().Number == 0 {
+		return
+	}
+	for _, x := range v.Chains {
+		gauge(descRead, c.age(reads[x.Name].Read), x.Name)
+	}
+}
+
 func (c collector) Collect(ch chan<- prometheus.Metric) {
 	gauge := sendTo(ch)
 	v, st, raft := c.n.View(), c.n.Status(), c.n.cons.Status()
@@ -137,10 +147,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 			gauge(descHeard, c.age(c.n.peers.LastHeard(p2p.ID(m.ID))), m.Name)
 		}
 	}
-	reads := c.n.observer.reads()
-	for _, x := range v.Chains {
-		gauge(descRead, c.age(reads[x.Name].Read), x.Name)
-	}
+	c.chainReads(v, c.n.observer.reads(), gauge)
 	gauge(descHalted, one(st.Halted != ""), "node")
 	gauge(descRunning, float64(len(c.n.Sessions())))
 	for kind, age := range c.figures.ages(time.Now()) {

@@ -13,10 +13,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/apitest"
 	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
 	"github.com/coffer-network/coffer/node/plan/plantest"
@@ -68,13 +70,14 @@ func scrapeIsolatedNode(t *testing.T) (name, metrics string) {
 	return g.Epoch.Members[0].Name, string(body)
 }
 
-// A node that has never reached a chain or a peer still exports the series that alert on it.
+// A node that has never reached a peer still exports the series that alert on it. It does not try to
+// read a chain before the cluster has keys, so ChainUnread must not fire yet.
 func TestMetricsOfAnIsolatedNode(t *testing.T) {
 	self, metrics := scrapeIsolatedNode(t)
-	for _, want := range []string{
-		`coffer_chain_read_age_seconds{chain="btc"} `, `coffer_chain_read_age_seconds{chain="eth"} `,
-		`coffer_member_last_heard_seconds{peer="node-2"} `, "# TYPE coffer_member_proofs_total counter",
-	} {
+	if strings.Contains(metrics, "coffer_chain_read_age_seconds{") {
+		t.Error("the node reports its chains as unread before the cluster has keys")
+	}
+	for _, want := range []string{`coffer_member_last_heard_seconds{peer="node-2"} `, "# TYPE coffer_member_proofs_total counter"} {
 		if !strings.Contains(metrics, want) {
 			t.Errorf("the metrics lack %s", want)
 		}
@@ -83,6 +86,17 @@ func TestMetricsOfAnIsolatedNode(t *testing.T) {
 		t.Error("the node reports itself as a silent peer")
 	}
 	t.Run("promtool", func(t *testing.T) { promtool(t, metrics, "check", "metrics") })
+}
+
+// Once the cluster has keys, a chain that was never read counts as unread since the node's start.
+func TestMetricsOfAChainThatWasNeverRead(t *testing.T) {
+	n := &backend{started: time.Now().Add(-time.Hour)}
+	ages := map[string]float64{}
+	reads := map[string]api.ChainStatus{ledger.Bitcoin: {Read: time.Now()}}
+	collector{n: n}.chainReads(running(t).s, reads, func(_ *prometheus.Desc, age float64, labels ...string) { ages[labels[0]] = age })
+	if len(ages) != 2 || ages[ledger.Bitcoin] >= 3600 || ages[ledger.Ethereum] < 3600 {
+		t.Errorf("got %v, want a recent read of btc, and none of eth for an hour", ages)
+	}
 }
 
 func withEveryChain(g *ledger.Genesis) {
