@@ -28,7 +28,7 @@ const (
 	// stepTime ends the reading earlier on a slow endpoint, once stepLeast requests are made. A second
 	// endpoint can confirm a step only while its blockhash is valid, which is 30 seconds.
 	stepTime, stepLeast = 5 * time.Second, 16
-	// historyPatience is for how many slots, about ten minutes, a history must fail to explain a balance
+	// historyPatience is for how many slots, 10 to 20 minutes, a history must fail to explain a balance
 	// before it counts as pruned. Nodes write histories a few slots later than balances.
 	historyPatience = 3_000
 	// maxFailureWait is the longest wait, in slots, before a history that failed is requested again.
