@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/internal/redact"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/secret"
 	"github.com/coffer-network/coffer/node/venues"
@@ -121,7 +122,7 @@ func diagnoseVenue(ctx context.Context, v venue, symbols []string) (quoted []str
 }
 
 // secrets returns everything that the node sends to chain endpoints and price servers to identify itself.
-func (c Config) secrets() (s secret.Secrets) {
+func (c Config) secrets() (s redact.Secrets) {
 	for _, x := range c.Chains {
 		s.AddURL(x.URL)
 		s.AddLogin(x.User, x.Password)

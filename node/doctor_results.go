@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/internal/redact"
 	"github.com/coffer-network/coffer/ledger/address/typed"
-	"github.com/coffer-network/coffer/node/secret"
 )
 
 // CheckResult is the outcome of one check of a Diagnosis. Its texts hold no secrets and no control characters.
@@ -32,7 +32,7 @@ func (r CheckResult) Warns() bool { return r.Status == chains.Warning }
 // maxErrorBytes bounds how much of the report a server can write in one check.
 const maxErrorBytes = 400
 
-func checkResults(findings []chains.Finding, secrets secret.Secrets) []CheckResult {
+func checkResults(findings []chains.Finding, secrets redact.Secrets) []CheckResult {
 	out := make([]CheckResult, len(findings))
 	for i, f := range findings {
 		r := CheckResult{Name: f.Check, Status: f.Verdict, Summary: f.Summary, Advice: f.Advice}

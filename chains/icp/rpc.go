@@ -113,7 +113,7 @@ func (c *Chain) query(ctx context.Context, canister []byte, method string, args 
 		return nil, fmt.Errorf("%s: %w", method, err)
 	}
 	if r.Status != "replied" {
-		return nil, fmt.Errorf("%s: %w: %w: %.200q", method, chains.ErrEndpoint, errStopped, r.Message)
+		return nil, c.at.Hide(fmt.Errorf("%s: %w: %w: %.200q", method, chains.ErrEndpoint, errStopped, r.Message))
 	}
 	v, err := wire.DecodeOne(r.Reply.Arg)
 	if err != nil {
@@ -143,7 +143,7 @@ func (c *Chain) call(ctx context.Context, canister []byte, id [32]byte, body []b
 		return nil, err
 	}
 	if r.Status != "replied" {
-		return nil, fmt.Errorf("%w: %s: %.200q", chains.ErrRefused, r.Status, r.Message)
+		return nil, c.at.Hide(fmt.Errorf("%w: %s: %.200q", chains.ErrRefused, r.Status, r.Message))
 	}
 	cert, err := c.certificate(r.Certificate, canister)
 	if err != nil {

@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/redact"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/secret"
 )
@@ -60,6 +61,8 @@ type Venue struct {
 	client *http.Client
 	url    func(symbol string) (string, bool)               // false: not listed
 	parse  func(symbol string, body []byte) (ticker, error) // of an answer 200
+
+	secrets redact.Secrets // in the URL of a price server
 
 	// Of a venue that limits its callers, one answer is about all symbols.
 	all     func(symbols []string) string // its address; nil: each is asked for
@@ -130,6 +133,7 @@ func Server(template string, client *http.Client) (*Venue, error) {
 	v := server(template)
 	u, _ := url.Parse(template)
 	v.name, v.client = u.Host, client // the rest may hold a key
+	v.secrets.AddURL(strings.ReplaceAll(template, "{asset}", ""))
 	return v, nil
 }
 
@@ -212,6 +216,11 @@ func (v *Venue) ask(ctx context.Context, symbol string, now time.Time) answer {
 // Quote asks for symbol's price in US dollars. ErrNotListed: there is no such
 // market here, and nobody was asked.
 func (v *Venue) Quote(ctx context.Context, symbol string, now time.Time) (Quote, error) {
+	q, err := v.quote(ctx, symbol, now)
+	return q, v.secrets.Hide(err)
+}
+
+func (v *Venue) quote(ctx context.Context, symbol string, now time.Time) (Quote, error) {
 	if !v.Lists(symbol) {
 		return Quote{}, ErrNotListed
 	}

@@ -303,3 +303,18 @@ func TestParsePrice(t *testing.T) {
 		}
 	}
 }
+
+func TestServerErrorsHoldNoKey(t *testing.T) {
+	const key = "Zq81xK0wTr55LmnB3vYd0p"
+	for _, body := range []string{`{"asset":"%s"}`, `{"asset":"BTC","time":"%s"}`, `{"asset":"BTC","time":"2023-11-14T22:13:20Z","price":"%s"}`} {
+		srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintf(w, body, key) }))
+		defer srv.Close()
+		v, err := Server(srv.URL+"/{asset}?key="+key, srv.Client())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := v.Quote(t.Context(), "BTC", now); err == nil || strings.Contains(err.Error(), key[:8]) {
+			t.Errorf("%s: %v", body, err)
+		}
+	}
+}

@@ -17,20 +17,20 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/coffer-network/coffer/internal/redact"
 )
 
 const (
 	// patience is how long one question waits for its turn, in all tries.
 	patience = 10 * time.Second
 	tries    = 4
-	// shortest is the least length of a word in an address that may be a key.
-	shortest = 6
-	longest  = 500 // of an error's text
 )
 
 // Address is where a node answers, and as whom it is asked.
@@ -45,8 +45,9 @@ type Endpoint struct {
 	URL    string       // scheme, host and port, by which Client knows it
 	Client *http.Client // asks nobody else
 
-	secrets  *strings.Replacer
-	requests atomic.Uint64 // sent so far, retries included
+	secrets   redact.Secrets
+	transport *transport
+	requests  atomic.Uint64 // sent so far, retries included
 }
 
 // New talks to nobody yet. Each question may take as long as timeout.
@@ -61,18 +62,11 @@ func New(a Address, timeout time.Duration) (*Endpoint, error) {
 	}
 	u.User, u.Fragment = nil, ""
 	e := &Endpoint{URL: u.Scheme + "://" + u.Host}
-	var hide []string
-	for _, word := range append(strings.FieldsFunc(u.Path+"&"+u.RawQuery, func(r rune) bool { return strings.ContainsRune("/&=", r) }), a.Password, a.User) {
-		if plain, err := url.QueryUnescape(word); err == nil && plain != word && len(plain) >= shortest {
-			hide = append(hide, plain, "xxxxx")
-		}
-		if len(word) >= shortest {
-			hide = append(hide, word, "xxxxx")
-		}
-	}
-	e.secrets = strings.NewReplacer(hide...)
+	e.secrets.AddURL(a.URL)
+	e.secrets.AddLogin(a.User, a.Password)
+	e.transport = &transport{to: u, as: a, requests: &e.requests}
 	e.Client = &http.Client{
-		Timeout: timeout, Transport: &transport{to: u, as: a, requests: &e.requests},
+		Timeout: timeout, Transport: e.transport,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 	return e, nil
@@ -91,24 +85,13 @@ func (e *Endpoint) Hide(err error) error {
 	if err == nil {
 		return nil
 	}
-	text := err.Error()
-	plain := e.secrets.Replace(text)
-	if len(plain) > longest {
-		plain = plain[:longest] + "…"
+	secrets := slices.Clone(e.secrets)
+	for _, cookie := range e.transport.sentCookies() {
+		user, password, _ := strings.Cut(cookie, ":")
+		secrets.AddLogin(user, password)
 	}
-	if plain != text {
-		return hidden{err, plain}
-	}
-	return err
+	return secrets.Hide(err)
 }
-
-type hidden struct {
-	error
-	text string
-}
-
-func (h hidden) Error() string { return h.text }
-func (h hidden) Unwrap() error { return h.error }
 
 // transport gives a request the address and the credentials that the client does not know.
 type transport struct {
@@ -116,8 +99,15 @@ type transport struct {
 	as       Address
 	requests *atomic.Uint64
 
-	mu    sync.Mutex
-	until time.Time // before it the endpoint wants no questions
+	mu      sync.Mutex
+	until   time.Time // before it the endpoint wants no questions
+	cookies [2]string // The current and the previous one, with which a request may still be in flight.
+}
+
+func (t *transport) sentCookies() [2]string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.cookies
 }
 
 func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -223,6 +213,11 @@ func (t *transport) credentials() (user, password string, err error) {
 	user, password, ok := strings.Cut(strings.TrimSpace(string(b)), ":")
 	if !ok {
 		return "", "", fmt.Errorf("cookie_file %s must contain user:password", t.as.Cookie)
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if cookie := user + ":" + password; cookie != t.cookies[0] {
+		t.cookies = [2]string{cookie, t.cookies[0]}
 	}
 	return user, password, nil
 }

@@ -165,3 +165,35 @@ func TestPathOfAQuestion(t *testing.T) {
 		}
 	}
 }
+
+// Servers shorten the keys that they quote, and proxies repeat the request's headers.
+func TestErrorsHoldNoPartOfASecret(t *testing.T) {
+	const key, password = "Zq81xK0wTr55LmnB3vYd", "7f3ac09be1d24468aa50"
+	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		user, password, _ := r.BasicAuth()
+		io.WriteString(w, "denied: "+r.URL.Path[:len(r.URL.Path)*3/4]+"… "+user+":"+password+" "+r.Header.Get("Authorization"))
+	}))
+	defer srv.Close()
+	cookie := filepath.Join(t.TempDir(), ".cookie")
+	if err := os.WriteFile(cookie, []byte("__cookie__:"+password), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for name, tc := range map[string]struct {
+		address Address
+		want    string
+	}{
+		"a shortened key":  {Address{URL: srv.URL + "/" + key}, "denied: /xxxxx… : "},
+		"a password":       {Address{URL: srv.URL, User: "operator", Password: password}, "denied: … xxxxx:xxxxx Basic xxxxx"},
+		"a short password": {Address{URL: srv.URL, User: "us", Password: "s3cr"}, "denied: … xxxxx:xxxxx Basic xxxxx"},
+		"a cookie":         {Address{URL: srv.URL, Cookie: cookie}, "denied: … xxxxx:xxxxx Basic xxxxx"},
+	} {
+		e := at(t, tc.address)
+		_, body, err := post(e)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := e.Hide(errors.New(body)).Error(); got != tc.want {
+			t.Errorf("%s: got %q, want %q", name, got, tc.want)
+		}
+	}
+}
