@@ -144,3 +144,6 @@ func (c Config) Reach(ctx context.Context, g ledger.Genesis) ([]Reached, error) 
 	wg.Wait()
 	return out, nil
 }
+
+// verifiesTokens reports whether the chain's adapter checks its tokens when it reaches an endpoint.
+func verifiesTokens(chain string) bool { return chain == ledger.Solana }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/node/genesischeck"
 	"github.com/coffer-network/coffer/node/secret"
 	"github.com/coffer-network/coffer/node/venues"
 )
@@ -111,12 +112,15 @@ func assetsOn(l ledger.Listing, chain string) []ledger.AssetParam {
 // Ready says what this node lacks for what members vote on; nil: nothing. Its operator's
 // yes waits for it, so a chain that is listed has Q members who read it.
 func (n *backend) Ready(ctx context.Context, a ledger.Addition) error {
+	if err := genesischeck.CheckAddition(n.View(), a); err != nil {
+		return err
+	}
 	c := n.config()
 	if a.Asset != nil {
-		if err := c.priced(*a.Asset); err != nil || a.Asset.Chain != ledger.Solana {
+		if err := c.priced(*a.Asset); err != nil || !verifiesTokens(a.Asset.Chain) {
 			return err
 		}
-		// Solana's adapter verifies the mint. The ledger rejects an asset of an unlisted chain.
+		// The ledger rejects an asset of an unlisted chain.
 		if p, ok := n.View().Listing.Chain(a.Asset.Chain); ok {
 			return c.usable(ctx, p, *a.Asset)
 		}

@@ -86,9 +86,15 @@ func TestChainsThatVotesList(t *testing.T) {
 
 // The operator's yes waits for his endpoint, and for price venues.
 func TestReadyForAVote(t *testing.T) {
-	_, keys := testGenesis(testStart)
+	g, keys := testGenesis(testStart)
 	c := testConfig(datadirtest.Dir(t, keys[0], "p"))
-	n := &backend{member: member{cfg: c}}
+	app, err := newApp(g, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	n := &backend{member: member{cfg: c, app: app}}
+	icpParam := icpParam
+	icpParam.RootKey = strings.Repeat("ab", 133)
 	if err := n.Ready(t.Context(), ledger.Addition{Chain: &icpParam}); err == nil || !strings.Contains(err.Error(), "no endpoint for chain icp") {
 		t.Error(err)
 	}
@@ -96,12 +102,55 @@ func TestReadyForAVote(t *testing.T) {
 	if err := n.Ready(t.Context(), ledger.Addition{Chain: &icpParam}); err == nil || !strings.Contains(err.Error(), "is unreachable") || strings.Contains(err.Error(), "hunter2") {
 		t.Error(err)
 	}
-	asset := ledger.Addition{Asset: &ledger.AssetParam{ID: "icp", Symbol: "ICP"}, Pool: &ledger.PoolParam{}}
+	asset := ledger.Addition{Asset: &ledger.AssetParam{ID: "icp", Symbol: "ICP", Decimals: 8, Chain: ledger.ICP, Gas: 10_000}, Pool: &ledger.PoolParam{}}
 	if err := n.Ready(t.Context(), asset); err != nil {
 		t.Error(err)
 	}
 	n.cfg.Prices = n.cfg.Prices[:2]
 	if err := n.Ready(t.Context(), asset); err == nil || !strings.Contains(err.Error(), "at least 3 are needed") {
 		t.Error(err)
+	}
+}
+
+// No vote can remove a chain or an asset, so a node rejects the mistakes that a new genesis rejects.
+func TestNoVoteForPermanentMistakes(t *testing.T) {
+	const tether = "0xdAC17F958D2ee523a2206206994597C13D831ec7"
+	icp := func(id, root string) ledger.Addition {
+		return ledger.Addition{Chain: &ledger.ChainParam{Name: ledger.ICP, CAIP2: id, RootKey: root, Start: 1, MinRate: 1, MaxRate: 1}}
+	}
+	asset := func(a ledger.AssetParam) ledger.Addition {
+		return ledger.Addition{Asset: &a, Pool: &ledger.PoolParam{}}
+	}
+	usdc := func(decimals uint8, token string) ledger.Addition {
+		return asset(ledger.AssetParam{ID: "usdc.eth", Symbol: "USDC", Decimals: decimals, Chain: ledger.Ethereum, Token: token, Gas: 100_000})
+	}
+	test := []ledger.ChainParam{{Name: ledger.Ethereum, CAIP2: "eip155:11155111"}}
+	main := []ledger.ChainParam{{Name: ledger.Ethereum, CAIP2: "eip155:1"}}
+	mixed := append([]ledger.ChainParam{{Name: ledger.Bitcoin, CAIP2: "bip122:00000008819873e925422c1ff0f99f7c"}}, main...)
+	const accepted = "no endpoint for chain icp" // The check that follows those for mistakes.
+	for name, tc := range map[string]struct {
+		listed []ledger.ChainParam
+		add    ledger.Addition
+		want   string
+	}{
+		"a main network beside a test network": {test, icp("icp:mainnet", ""), "worthless test coins"},
+		"a test network beside a main network": {main, icp("icp:test", strings.Repeat("ab", 133)), "worthless test coins"},
+		"two main networks":                    {main, icp("icp:mainnet", ""), accepted},
+		"a cluster that is already mixed":      {mixed, icp("icp:mainnet", ""), accepted},
+		"a test network without its root key":  {test, icp("icp:test", ""), "RootKey"},
+		"18 decimals for USDC":                 {test, usdc(18, tether), "USDC has 6"},
+		"another token's contract":             {main, usdc(6, tether), "is the contract of USDT"},
+		"six decimals for ICP":                 {main, asset(ledger.AssetParam{ID: "icp", Symbol: "ICP", Decimals: 6, Chain: ledger.ICP}), "Decimals = 8"},
+	} {
+		g, keys := testGenesis(testStart)
+		app, err := newApp(g, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		n := &backend{member: member{cfg: testConfig(datadirtest.Dir(t, keys[0], "p")), app: app}}
+		n.View().Chains = tc.listed
+		if err := n.Ready(t.Context(), tc.add); err == nil || !strings.Contains(err.Error(), tc.want) {
+			t.Errorf("%s: got %v, want %q", name, err, tc.want)
+		}
 	}
 }

@@ -7,11 +7,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/coffer-network/coffer/cmd/coffer/internal/genesischeck"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node"
+	"github.com/coffer-network/coffer/node/genesischeck"
 	"github.com/pelletier/go-toml/v2"
 	"github.com/spf13/cobra"
 )

@@ -40,6 +40,7 @@ func TestPermanentMistakes(t *testing.T) {
 		"another asset's symbol":       {"'USDT'", "'BTC'", "asset usdt.eth"},
 		"a stable BTC":                 {"Symbol = 'BTC'", "$0\nStable = true", "at most 1 USD"},
 		"another ID for ICP":           {"(ID|Asset) = 'icp'(\nSymbol = 'ICP')?", "$1 = 'icp.icp'$2", "native coin"},
+		"too low a fee for ICP":        {"Gas = 10_000", "Gas = 1", "transfer fee is 10000"},
 		"too little gas":               {"Gas = 100_000", "Gas = 21_000", "a token uses more"},
 		"tokens without a native coin": {"\\[\\[\\w+\\]\\]\n(ID|Asset) = 'sol'\n(.+\n)+", "", "native coin must be listed"},
 		"a tip above the highest rate": {"MinTip = 1_000_000_000", "MinTip = 200_000_000_000", "must not exceed MaxRate"},

@@ -9,10 +9,10 @@ import (
 	"text/template"
 	"time"
 
-	"github.com/coffer-network/coffer/cmd/coffer/internal/genesischeck"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
+	"github.com/coffer-network/coffer/node/genesischeck"
 	"github.com/spf13/cobra"
 )
 

@@ -13,6 +13,7 @@ import (
 const (
 	icpMainnet  = address.NamespaceICP + ":mainnet"
 	icpLedger   = "ryjl3-tyaaa-aaaaa-aaaba-cai"
+	icpFee      = 10_000 // Of the ICP ledger on the main network, in base units.
 	transferGas = 21_000 // The least that an Ethereum transaction uses.
 )
 
@@ -44,7 +45,7 @@ func checkAsset(a ledger.AssetParam, c ledger.ChainParam) error {
 	case a.Chain == ledger.Ethereum && (a.Gas < transferGas || a.Token != "" && a.Gas == transferGas):
 		return fmt.Errorf("its Gas is %d, but a transfer of ether uses %d, and a transfer of a token uses more", a.Gas, transferGas)
 	case a.Token == "":
-		return checkNative(a)
+		return cmp.Or(checkNative(a), checkICPFee(a, c))
 	}
 	return cmp.Or(checkToken(a), checkStablecoin(a, c))
 }
@@ -53,6 +54,15 @@ func checkNative(a ledger.AssetParam) error {
 	symbol, decimals := strings.ToUpper(a.Chain), nativeDecimals[a.Chain]
 	if a.ID != a.Chain || a.Symbol != symbol || a.Decimals != decimals {
 		return fmt.Errorf("an asset without a Token is the chain's native coin, which must have ID = '%s', Symbol = '%s' and Decimals = %d", a.Chain, symbol, decimals)
+	}
+	return nil
+}
+
+// checkICPFee protects fee quotes, which are based on Gas. A payout whose maximum fee is below the
+// ledger's real fee is never sent.
+func checkICPFee(a ledger.AssetParam, c ledger.ChainParam) error {
+	if a.Chain == ledger.ICP && isMain(c) && a.Gas < icpFee {
+		return fmt.Errorf("its Gas is %d, but the ICP ledger's transfer fee is %d base units, so fee quotes would be too low", a.Gas, icpFee)
 	}
 	return nil
 }

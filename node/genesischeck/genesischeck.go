@@ -1,5 +1,6 @@
 // Package genesischeck finds mistakes in the genesis of a new cluster. Most of a genesis is
-// permanent, so a mistake can be corrected only by founding another cluster.
+// permanent, so a mistake can be corrected only by founding another cluster. It finds the same
+// mistakes in the chains and assets that a vote would add, because no vote can remove those.
 //
 // These checks are stricter than [ledger.Genesis.Validate], which must keep accepting every genesis
 // that a release has accepted. Never apply them to the genesis of an existing cluster.
