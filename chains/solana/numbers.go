@@ -132,6 +132,14 @@ func (r *reading) attempts(ctx context.Context, n *number, paid bool, height uin
 		n.Read = slices.DeleteFunc(n.Read, func(id string) bool {
 			return slices.ContainsFunc(found, func(m mention) bool { return m.ID == id })
 		})
+		// Anyone can keep the history growing, so the outcome must not wait for its end.
+		if paid == (n.TxID != "") && r.head.Height > height+life {
+			b, err := r.block(ctx, n.Slot)
+			if err != nil {
+				return err
+			}
+			n.Whole = b.Height
+		}
 	case paid == (n.TxID != ""):
 		n.Slot, n.Whole, n.Read = r.head.Slot, r.head.Height, nil
 	}
