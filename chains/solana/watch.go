@@ -180,6 +180,7 @@ func (c *Chain) recent(ctx context.Context, s *state, head spot) error {
 	if height == s.Recent.Height {
 		return nil
 	}
+	skipped := s.Recent.Hash != "" && height > s.Recent.Height+ledger.RecentEvery
 	s.Recent = spot{}
 	b, err := c.node.below(ctx, head, height)
 	if err != nil {
@@ -192,6 +193,13 @@ func (c *Chain) recent(ctx context.Context, s *state, head spot) error {
 	if good.Value {
 		s.Recent = b
 		s.note(b)
+	}
+	// Members attest the block before it too, so that those whose steps are far apart have one in
+	// common. The step is of use without it.
+	if good.Value && skipped {
+		if before, err := c.node.below(ctx, b, height-ledger.RecentEvery); err == nil {
+			s.note(before)
+		}
 	}
 	return nil
 }
