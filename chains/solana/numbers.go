@@ -17,6 +17,9 @@ import (
 // doubt: twice the chain's limit.
 const life = 300
 
+// leastSlotMillis is the shortest slot time. It bounds how many blocks the chain adds in a period.
+const leastSlotMillis = 200
+
 // number is what the history of an open batch's marker told so far.
 type number struct {
 	Anchor string    `cbor:"1,keyasint"`
@@ -28,6 +31,8 @@ type number struct {
 	Cost   fixed.Int `cbor:"7,keyasint"` // lamports that the payer lost beside the payment
 
 	Read []string `cbor:"8,keyasint,omitempty"` // transactions above Slot that are accounted for already
+
+	Stirred uint64 `cbor:"9,keyasint,omitempty"` // height at which the marker's state last put the owner into the backlog
 }
 
 // numbers tells of each anchor whether it was paid. Its marker's state alone says so; history only
@@ -53,12 +58,18 @@ func (r *reading) numbers(ctx context.Context, v chains.View, markers []*account
 			r.s.Numbers = append(r.s.Numbers, number{Anchor: a.Name})
 		}
 		n := &r.s.Numbers[at]
+		// The coins have moved even if the marker's history cannot be read. The owner's history is
+		// read again at the end, because it may have lagged behind the state the first time.
+		if paid && (n.Stirred == 0 || over && n.Stirred <= dead) {
+			n.Stirred = r.head.Height
+			r.stir(newest.Numbered)
+		}
 		if paid != (n.TxID != "") || over && n.Whole <= dead {
 			if unreachable {
 				continue
 			}
 			known := n.TxID
-			err := r.attempts(ctx, n, paid, newest.Numbered.Height)
+			err := r.attempts(ctx, n, paid, earliest(newest), dead)
 			if err == nil || n.TxID != known { // a call that fails may have found the payment first
 				r.stir(newest.Numbered)
 			}
@@ -96,12 +107,20 @@ func (r *reading) numbers(ctx context.Context, v chains.View, markers []*account
 	return out, nil
 }
 
+// earliest returns a height above which all attempts of a payout were executed. The ledger keeps only
+// the newest attempt, so the height is counted back by the time since the first was planned.
+func earliest(newest ledger.Attempt) uint64 {
+	p := newest.Numbered
+	blocks := (newest.Millis - min(p.Created, newest.Millis)) / leastSlotMillis
+	return p.Height - min(blocks, p.Height)
+}
+
 // attempts reads on in a marker's history. What counts there is what is a payment of this number:
 // anybody may name the marker, and another payout of ours may even pay it.
 //
-// It fails if the node has pruned blocks that are unread and above height, the block that the newest
-// attempt names. The fees paid in them would be missing from the cost.
-func (r *reading) attempts(ctx context.Context, n *number, paid bool, height uint64) error {
+// It fails if the node has pruned blocks that are unread and above the height from. The fees paid in
+// them would be missing from the cost. No attempt can be executed above the height dead.
+func (r *reading) attempts(ctx context.Context, n *number, paid bool, from, dead uint64) error {
 	payer, marker, err := parseAnchor(n.Anchor)
 	if err != nil {
 		return err
@@ -111,7 +130,7 @@ func (r *reading) attempts(ctx context.Context, n *number, paid bool, height uin
 	if err != nil {
 		return err
 	}
-	if err := r.c.node.keepsAbove(ctx, n.Slot, height); err != nil {
+	if err := r.c.node.keepsAbove(ctx, n.Slot, from); err != nil {
 		return err
 	}
 	for _, m := range found {
@@ -133,7 +152,7 @@ func (r *reading) attempts(ctx context.Context, n *number, paid bool, height uin
 			return slices.ContainsFunc(found, func(m mention) bool { return m.ID == id })
 		})
 		// Anyone can keep the history growing, so the outcome must not wait for its end.
-		if paid == (n.TxID != "") && r.head.Height > height+life {
+		if paid == (n.TxID != "") && r.head.Height > dead {
 			b, err := r.block(ctx, n.Slot)
 			if err != nil {
 				return err

@@ -6,6 +6,7 @@ import (
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	node "github.com/coffer-network/coffer/testnet/solana"
 )
 
 // Anyone can name a marker in more transactions than a step reads. Those that come after the last
@@ -34,6 +35,61 @@ func TestPayoutIsFinalWhileItsMarkerIsFlooded(t *testing.T) {
 		}
 		if len(o.Spends) != 1 || o.Spends[0].Outcome != want || o.Spends[0].Fee != fixed.New(fee) {
 			t.Errorf("%+v, want outcome %d and a fee of %d", o.Spends, want, fee)
+		}
+	}
+}
+
+// The node has pruned a sweep, and a second deposit restores the balance that the follower knew.
+func TestDepositAfterASweepWhoseHistoryIsPruned(t *testing.T) {
+	w := open(t)
+	key := keyOf(t.Name())
+	from := signerOf(key)
+	v := chains.View{Watched: chains.Watch(map[string]uint64{from.Address: 0})}
+	account := w.tokenAccount(from.Address)
+	want := map[string]uint64{w.giveToken(from.Address, 5) + "/" + account: 5}
+	w.mine(3)
+	var cursor chains.Cursor
+	w.drain(v, &cursor)
+	sweep := w.attempt(signerOf(w.hot).Address, 5)
+	sweep.Owner, sweep.Token, sweep.Decimals = from, w.mint(), 6
+	w.broadcast(w.sign(sweep, key))
+	w.mine(1)
+	w.pruneAndGoOn()
+	want[w.giveToken(from.Address, 5)+"/"+account] = 5
+	w.mine(3)
+	v.Anchors = []chains.Anchor{anchorOf(7, sweep)}
+	if o := w.watch(v, &cursor); len(o.Spends) != 0 || len(o.Ignored) != 1 {
+		t.Fatalf("the marker's history is readable: %+v, reported %+v", o.Spends, o.Ignored)
+	}
+	v.Anchors = nil // The other members have concluded the sweep.
+	w.mine(3)
+	sameAmounts(t, "both", w.watch(v, &cursor), want)
+}
+
+// The ledger keeps only the newest attempt, but the fee includes earlier ones that failed.
+func TestPrunedEarlierAttemptLeavesNoOutcome(t *testing.T) {
+	for want, lamports := range map[ledger.Outcome]uint64{ledger.OutcomePaid: sol, ledger.OutcomeExpired: 1} {
+		w := open(t)
+		hot := signerOf(w.hot).Address
+		first := w.attempt(addressOf(t.Name()+hot), 1) // too little for a new account
+		first.Created = 1_000_000
+		w.send(w.sign(first))
+		w.mine(1)
+		w.pruneAndGoOn()
+		second := w.again(first)
+		second.Amount = fixed.New(lamports)
+		w.send(w.sign(second))
+		w.final()
+		fee := 100*sol - w.has(hot) - w.has(second.To)
+		v := chains.View{Anchors: []chains.Anchor{anchorOf(7, second)}}
+		v.Anchors[0].Attempts[0].Millis = first.Created + 200*(second.Height-first.Height)
+		var cursor chains.Cursor
+		if o := w.watch(v, &cursor); len(o.Spends) != 0 || len(o.Ignored) != 1 {
+			t.Errorf("on a pruned node: %+v, reported %+v; the fee is %d", o.Spends, o.Ignored, fee)
+		}
+		w.cfg.URL = node.Archive(url)
+		if o := w.watch(v, &cursor); len(o.Spends) != 1 || o.Spends[0].Outcome != want || o.Spends[0].Fee != fixed.New(fee) {
+			t.Errorf("with the history: %+v, want outcome %d and a fee of %d", o.Spends, want, fee)
 		}
 	}
 }
