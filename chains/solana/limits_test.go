@@ -295,3 +295,16 @@ func TestCrowdedBlockDoesNotEndAHistory(t *testing.T) {
 		t.Errorf("%d transactions, all: %t, %v; want the %d of the first block", len(found), all, err, crowd)
 	}
 }
+
+// An endpoint that served release 0.2.0 may lack the method that detects pruning.
+func TestPayoutConcludesWithoutTheFirstAvailableBlock(t *testing.T) {
+	w := open(t)
+	payout := w.attempt(addressOf(t.Name()+signerOf(w.hot).Address), sol)
+	w.send(w.sign(payout))
+	w.final()
+	w.viaProxy().Always("getFirstAvailableBlock", rpcproxy.Error(codeNoMethod, "Method not found"))
+	var cursor chains.Cursor
+	if o := w.watch(chains.View{Anchors: []chains.Anchor{anchorOf(7, payout)}}, &cursor); len(o.Spends) != 1 || o.Spends[0].Outcome != ledger.OutcomePaid {
+		t.Errorf("spends %+v, reported %+v", o.Spends, o.Ignored)
+	}
+}

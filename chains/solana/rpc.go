@@ -318,7 +318,10 @@ func (c *client) hasBlocks(ctx context.Context, from, to spot) error {
 // keepsAbove verifies that the node has not pruned any block that is above both a slot and a height.
 func (c *client) keepsAbove(ctx context.Context, slot, height uint64) error {
 	var first uint64
-	if err := c.call(ctx, &first, "getFirstAvailableBlock"); err != nil {
+	switch err := c.call(ctx, &first, "getFirstAvailableBlock"); {
+	case refusedWith(err, codeNoMethod): // release 0.2.0 did not need the method, and its endpoints must keep working
+		return nil
+	case err != nil:
 		return err
 	}
 	if first <= max(slot, height)+1 { // a block's height is never above its slot
