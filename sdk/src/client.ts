@@ -148,6 +148,8 @@ async function genesis(c: Coffer, signal?: AbortSignal): Promise<Pick<Coffer, 'g
 }
 
 interface Call {
+  /** The `id` that the answer must have. */
+  id?: string | undefined
   body?: unknown
   signal?: AbortSignal | undefined
   /** How long one node may take, ms. */
@@ -237,6 +239,8 @@ async function ask<T>(c: Coffer, path: string, call: Call = {}): Promise<T> {
     try {
       await vouch(c, c.nodes[at]!)
       const out = await fetchOnce<T>(c.nodes[at]!, path, call)
+      if (call.id !== undefined && (out as { id?: unknown }).id !== call.id)
+        throw new CofferError('NO_ANSWER', `${c.nodes[at]} returned a different account than the one requested`, { node: c.nodes[at]! })
       c.link.at = at
       return out
     } catch (e) {
@@ -271,7 +275,9 @@ export async function read<P extends Gets>(c: Coffer, path: P, params?: Params<P
     if (at.includes(`{${name}}`)) at = at.replace(`{${name}}`, encodeURIComponent(String(value)))
     else query.set(name, String(value))
   }
-  return inCoins(c.assets, await ask<Answer<P>>(c, query.size > 0 ? `${at}?${query}` : at, { signal }))
+  // Callers derive deposit addresses from an account's ID, so a node must not be able to replace it.
+  const id = /^\/v1\/accounts\/([0-9a-f]{32})$/.exec(at.toLowerCase())?.[1]
+  return inCoins(c.assets, await ask<Answer<P>>(c, query.size > 0 ? `${at}?${query}` : at, { signal, id }))
 }
 
 export type Pool = Schemas['Pool'] & { stable: boolean }

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import test, { type TestContext } from 'node:test'
 import { testWallet } from '../examples/wallet.js'
 import {
+  account,
   accountId,
   activities,
   type Code,
@@ -77,6 +78,16 @@ test('a deposit address: nobody pays it, and nobody reads it in the error', asyn
   await assert.rejects(depositAddress(c, { account: id, asset: 'btc', purpose: 'supply' }), (e: Error) => {
     return is('ADDRESS_MISMATCH')(e) && !JSON.stringify([e.message, e.stack, e]).includes(changed)
   })
+})
+
+test("an account's ID, from which the deposit address of somebody else would be derived", async t => {
+  const stranger = 'ab'.repeat(16)
+  const { c, liar } = await between(
+    t,
+    on(`/v1/accounts/${id}`, a => Object.assign(a, { id: stranger })),
+  )
+  assert.equal((await account(c, id)).id, id, 'the next node is asked')
+  await assert.rejects(account(await connect({ nodes: [liar], pin }), id), is('NO_ANSWER'))
 })
 
 test('a nonce, with which a text that is refused today would count tomorrow', async t => {
