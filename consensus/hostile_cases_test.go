@@ -221,7 +221,7 @@ func repeat(t *testing.T, send func()) {
 // The member never stops and is never shunned, and the others need every vote.
 //
 // Raft's timeouts are random, so the wait for a payout has no fixed bound. Under the worst of these attacks it is
-// usually below 20 s, and each further 10 s is about a fifth as likely. A member that is held stays so for 10 minutes.
+// usually below 20 s, and each further 10 s is about a fifth as likely.
 func TestPayoutsGoOnDuringAnAttackOnElections(t *testing.T) {
 	for name, attack := range map[string]func(s *siege) (to []*member, request func(*member) any){
 		"ever higher terms": func(s *siege) ([]*member, func(*member) any) {
@@ -254,7 +254,7 @@ func TestPayoutsGoOnDuringAnAttackOnElections(t *testing.T) {
 				s.sleep(time.Minute)
 				before := s.honest[0].term()
 				for range 3 {
-					s.mustPay("during the attack", recoverWithin)
+					s.mustPay("during the attack", 2*time.Minute)
 					s.sleep(time.Minute)
 				}
 				if n := s.honest[0].term() - before; n > 60 {

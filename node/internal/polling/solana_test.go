@@ -3,6 +3,7 @@ package polling
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -28,7 +29,7 @@ type network struct {
 
 func startNetwork(t *testing.T) *network {
 	at, stop, err := double.Start(t.Context(), "--slot", "0")
-	if err != nil && os.Getenv("CI") == "" {
+	if errors.Is(err, double.ErrNoNode) && os.Getenv("CI") == "" {
 		t.Skip(err)
 	}
 	if err != nil {

@@ -2,8 +2,8 @@
 // management service.
 //
 // No error contains the command's arguments or anything that it printed, because either may be a
-// secret. The command comes only from a flag: if node.toml could name one, whoever can write that
-// file or supply a backup could run code as the operator.
+// secret. The command comes only from a flag: if node.toml could name one, anyone who can write
+// that file or supply a backup could run code as the operator.
 package passcommand
 
 import (
