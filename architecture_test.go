@@ -31,8 +31,10 @@ var rooms = []struct {
 	from []string // who alone may import it; nil: whose own row says so
 }{
 	{"ledger/fixed", nil, "checked arithmetic is the floor of everything", nil},
-	{"ledger/address", nil, "addresses and signatures are pure functions of bytes", nil},
+	{"ledger/address", []string{"internal/iccert"}, "addresses and signatures are pure functions of bytes", nil},
 	{"ledger/address/typed", []string{"ledger/address"}, "what people type is made canonical before the ledger sees it: the ledger asks nobody what was meant", nil},
+	{"internal/iccert", nil, "the ledger and the chain adapter verify certificates alike, so it knows neither", nil},
+	{"internal/iccert/iccerttest", []string{"internal/iccert"}, "what issues test signatures must not share the ledger's reading of them", nil},
 	{"internal/redact", nil, "what removes secrets from a text knows nothing of what they open", nil},
 	{"internal/userfile", []string{"ledger/address/typed"}, "what reads people's files knows nothing of what they configure", nil},
 	{"ledger/internal/storage", nil, "tables store values without knowing what they mean", nil},
@@ -57,7 +59,7 @@ var rooms = []struct {
 	{"chains/ethereum", []string{"chains", "chains/internal/...", "ledger/..."}, "an adapter that imported another could not be added or dropped alone", nil},
 	{"chains/solana", []string{"chains", "chains/internal/...", "ledger/..."}, "an adapter that imported another could not be added or dropped alone", nil},
 	{"chains/icp", []string{"chains", "chains/icp/...", "chains/internal/...", "ledger/..."}, "an adapter that imported another could not be added or dropped alone", nil},
-	{"chains/icp/wire", nil, "what encodes and verifies knows neither ledgers nor payments", nil},
+	{"chains/icp/wire", []string{"internal/iccert"}, "what encodes and verifies knows neither ledgers nor payments", nil},
 	{"chains/chaintest", []string{"chains", "chains/internal/...", "ledger/..."}, "the contract must not favour one adapter", nil},
 	{"chains", []string{"ledger/..."}, "the interface belongs to no adapter, session or node", nil},
 	{"node/p2p", nil, "transport carries bytes: it must not be able to act on them", nil},
@@ -67,6 +69,7 @@ var rooms = []struct {
 	{"node/internal/localsocket", nil, "what opens a socket knows nothing of what is said over it", nil},
 	{"node/secret", []string{"internal/userfile"}, "what reads secrets knows nothing of what they open", nil},
 	{"node/internal/admission", nil, "what limits callers knows nothing of what they ask for", nil},
+	{"node/internal/logarchive", []string{"ledger", "node/internal/admission", "node/secret"}, "guardians share it with nodes, so it depends on neither", nil},
 	{"node/internal/datadir", []string{"ledger", "tss/keystore"}, "the running node and the offline tools share it, so it depends on neither", nil},
 	{"node/internal/datadir/datadirtest", []string{"ledger", "node/internal/datadir", "node/plan/plantest", "tss/..."}, "the tests of package node use it, so it cannot import that package", nil},
 	{"node/internal/keybackup", []string{"ledger", "node/internal/datadir", "node/p2p", "tss", "tss/keystore"}, "a backup is verified, restored and drilled without a node or a log", nil},
@@ -75,9 +78,10 @@ var rooms = []struct {
 	{"node/internal/tomlfile", []string{"internal/userfile", "ledger/address/typed"}, "what decodes a file knows nothing of what it configures", nil},
 	{"node/history", []string{"ledger", "node/internal/admission"}, "what remembers results can neither make nor ask for any", nil},
 	{"node/alert", []string{"ledger/...", "node/history", "node/loopback", "node/secret"}, "what posts to addresses outside must not be able to reach KeyShares, peers or the log", nil},
-	{"node/guardian", []string{"chains", "chains/bitcoin", "internal/userfile", "ledger/...", "node/internal/admission", "node/plan", "node/secret"}, "whoever judges the members has nothing of theirs but their books", []string{"cmd", "testnet"}},
+	{"node/internal/adapters", []string{"chains/...", "ledger"}, "nodes and guardians open a chain with the same code, so it depends on neither", nil},
+	{"node/guardian", []string{"chains", "chains/bitcoin", "internal/userfile", "ledger/...", "node/internal/adapters", "node/internal/admission", "node/internal/logarchive", "node/plan", "node/secret", "node/venues"}, "whoever judges the members has nothing of theirs but their books", []string{"cmd", "testnet"}},
 	{"node/plan", []string{"chains", "ledger/..."}, "a plan asks nobody: whoever plans alike, a simulated member too, needs no node", []string{"node", "testnet"}},
-	{"node/api", []string{"internal/userfile", "ledger/...", "node/api/...", "node/history", "node/internal/admission", "node/internal/localsocket", "node/loopback", "node/secret", "sdk"}, "the API declares the small interfaces it needs, so that it can be tested without a cluster", nil},
+	{"node/api", []string{"internal/userfile", "ledger/...", "node/api/...", "node/history", "node/internal/admission", "node/internal/localsocket", "node/internal/logarchive", "node/loopback", "node/secret", "sdk"}, "the API declares the small interfaces it needs, so that it can be tested without a cluster", nil},
 	{"sdk", nil, "what builders read is one text, wherever they find it", []string{"node"}},
 	{"web", nil, "what a page may load and reach is decided in one place, which knows no node", []string{"node", "testnet", "cmd"}},
 	{"node", []string{"node/...", "consensus/...", "tss/...", "chains/...", "internal/redact", "ledger/...", "web"}, "composition: every room meets here and nowhere else", []string{"node", "cmd", "testnet"}},
@@ -115,7 +119,7 @@ var libraries = []struct {
 	{"github.com/ethereum/go-ethereum", []string{"chains/ethereum", "testnet", "testnet/chaos", "testnet/ethnode"}, []string{"testnet/cluster"}, "its signature code differs with cgo, and it is slow to link: one adapter and the testnet's own node"},
 	{"github.com/holiman/uint256", []string{"ledger/fixed"}, []string{"chains/ethereum"}, "unchecked 256-bit arithmetic wraps"},
 	{"filippo.io/age", []string{"node", "node/internal/datadir/datadirtest", "node/internal/keybackup", "cmd/coffer"}, []string{"testnet/cluster"}, "backups alone: the keystore has its own form"},
-	{"github.com/consensys/gnark-crypto", []string{"chains/icp/wire", "testnet/icpnode"}, nil, "one place verifies what the Internet Computer certified, and one makes it up"},
+	{"github.com/consensys/gnark-crypto", []string{"internal/iccert", "internal/iccert/iccerttest", "testnet/icpnode"}, nil, "one place verifies what the Internet Computer certified, and one makes it up"},
 	{"github.com/nicholas-fedor/shoutrrr", []string{"cmd/coffer/internal/notify"}, nil, "only the user's own command sends notifications: a node never calls an address that a client names"},
 	{"github.com/gagliardetto/solana-go", []string{"chains/solana"}, []string{"tss"}, "one adapter"},
 }
@@ -134,7 +138,7 @@ var absent = []struct{ prefix, why string }{
 }
 
 // pure are the packages that every replica must compute alike.
-var pure = []string{"ledger", "ledger/internal/...", "ledger/fixed", "ledger/address"}
+var pure = []string{"ledger", "ledger/internal/...", "ledger/fixed", "ledger/address", "internal/iccert"}
 
 // impure imports, each with what it would let into Apply. An entry ending in /
 // means everything below.

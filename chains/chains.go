@@ -146,7 +146,16 @@ type View struct {
 	// A rewind can give those to other addresses.
 	Uncertified uint64
 	Focus       *Focus // nil: all addresses are polled in turn, at full speed
+	// Retired reports whether a key rotation has replaced the key of an address; nil: none has.
+	Retired func(address string) bool
+	// Emptied reports whether an address is a retired vault at which the ledger has nothing of an
+	// asset (ICP); nil: there is none.
+	Emptied func(vault, asset string) bool
 }
+
+// IsRetired reports whether an address is under a retired key. Somebody else may hold that key,
+// so such an address can lose funds, and transactions that it signs need not be the cluster's.
+func (v View) IsRetired(address string) bool { return v.Retired != nil && v.Retired(address) }
 
 // Watched is the addresses of ours on one chain. Each has a number, which is
 // permanent once it is certified. A reader that remembers the count therefore

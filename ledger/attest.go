@@ -97,6 +97,8 @@ func (x *execution) say(a *Attestation) Code {
 		return handle(a, x.evidence)
 	case KindBondKey:
 		return handle(a, x.bondKey)
+	case KindKeyNotice:
+		return handle(a, x.committee().SignKeyNotice)
 	}
 	return Malformed
 }

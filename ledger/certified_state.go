@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 
@@ -27,11 +28,28 @@ func (s *State) BooksUnder(c Certificate) (*State, error) {
 	return r.State.(*State), nil
 }
 
-// CheckBooks verifies that s, as it was read from elsewhere, is what enough members of
-// the cluster with that genesis approved. It computes the root anew.
+// CheckBooks verifies that s, as it was read from elsewhere, has the root that more members of its
+// last epoch approved than the signing threshold, and that its epochs descend from the genesis.
+//
+// That does not prove s honest. A quorum can certify an epoch of its own keys, so a guardian replays
+// the log or compares the signers with members that it knows.
 func (s *State) CheckBooks(genesis Hash, c Certificate) error {
-	if s.Cluster != genesis {
-		return fmt.Errorf("the snapshot belongs to cluster %s, expected %s", s.Cluster, genesis)
+	if err := s.checkCertified(genesis, c); err != nil {
+		return err
+	}
+	if e := s.Epoch(); !c.Strong(e) {
+		return fmt.Errorf("the snapshot is approved by only %d members, but more than the signing threshold of %d are needed", len(c.Signatures), e.M)
+	}
+	return nil
+}
+
+// checkCertified is CheckBooks with the approvals of a quorum.
+func (s *State) checkCertified(genesis Hash, c Certificate) error {
+	if s.Cluster != genesis || s.Genesis.Hash() != genesis {
+		return fmt.Errorf("the snapshot belongs to cluster %s, expected %s", s.Genesis.Hash(), genesis)
+	}
+	if len(s.Epochs) == 0 || s.Epochs[0].MembersHash() != s.Genesis.Epoch.MembersHash() {
+		return errors.New("the snapshot's first epoch is not the one in the genesis")
 	}
 	e, err := core.LastEpoch(genesis, s.Epochs, s.Flips)
 	if err != nil {
@@ -39,9 +57,6 @@ func (s *State) CheckBooks(genesis Hash, c Certificate) error {
 	}
 	if err := c.Verify(genesis, e); err != nil {
 		return err
-	}
-	if !c.Strong(e) {
-		return fmt.Errorf("the snapshot is approved by only %d members, fewer than the signing threshold of %d", len(c.Signatures), e.M)
 	}
 	if got := s.root(); got != c.Approval.Root {
 		return fmt.Errorf("the snapshot has state root %s, but the approved root is %s", got, c.Approval.Root)
@@ -55,40 +70,27 @@ type Claim struct {
 	Sats    uint64
 }
 
-// Claims are what all accounts are owed beyond what they owe: supply, suspense and payouts
-// under way, at the prices of the books, in satoshi. Who borrowed keeps what he has, so
-// that much is taken off. Bonds and insurance accounts have no claim: to pay for losses is
-// what they are for. Payouts that arrived since are named in paid.
+// Claims returns what each account is owed beyond its debt, in satoshi at this state's prices. It
+// counts supply, and the withdrawals and loans that are still open and not listed in paid.
+//
+// Suspended deposits have no claim, because the cover limit does not bound them and thieves could
+// use them to dilute everybody else. The same holds for RepaidLoans. Bonds and insurance accounts
+// have none, because they exist to bear losses.
 func (s *State) Claims(paid ...uint64) (list []Claim, err error) {
-	btc := s.Prices.at(custody.BtcAsset).Low
+	btc := s.claimPrice()
 	if btc.IsZero() {
 		return nil, errors.New("the snapshot has no Bitcoin price")
 	}
 	var c fixed.Calc
-	more := map[AccountID]fixed.Int{} // USD · 10⁸
-	adds := func(id AccountID, asset string, amount fixed.Int) {
-		a, _ := s.Asset(asset)
-		more[id] = c.Add(more[id], c.MulDivFloor(amount, s.Prices.at(asset).Low, c.Pow10(a.Decimals)))
-	}
-	for key, e := range s.Suspense.all() {
-		id, asset := key[:32], key[33:]
-		adds(id, asset, e.Amount)
-	}
+	open := map[AccountID]fixed.Int{} // USD · 10⁸
 	for _, o := range s.Outflows.All() {
-		if o.Reserves() && !slices.Contains(paid, o.ID) {
-			adds(o.Account, o.Asset, o.Gross)
+		if o.Reserves() && ReducesClaim(o) && !slices.Contains(paid, o.ID) {
+			open[o.Account] = c.Add(open[o.Account], s.claimValue(&c, o.Asset, o.Gross))
 		}
 	}
-	claim := func(id AccountID, has, owes fixed.Int) {
-		if has = c.Add(has, more[id]); owes.Less(has) {
-			sats, _ := c.MulDivFloor(c.Sub(has, owes), c.Pow10(8), btc).Uint64()
-			list = append(list, Claim{Account: id, Sats: sats})
-		}
-		delete(more, id)
-	}
+	repaid := s.repaidLoans(&c, paid)
 	for id, a := range s.Accounts.All() {
 		if s.Bonds.has(id) || s.lending().Insures(id) {
-			delete(more, id)
 			continue
 		}
 		// Dust of an asset that has no price yet must not keep guardians from paying anybody.
@@ -97,19 +99,84 @@ func (s *State) Claims(paid ...uint64) (list []Claim, err error) {
 		if code != OK {
 			return nil, fmt.Errorf("account %s cannot be valued: %s", id, code)
 		}
-		var has, owes fixed.Int
+		has, owes := subFloored(open[id], repaid[id]), fixed.Int{}
 		for _, l := range legs {
 			has, owes = c.Add(has, c.Int(l.CollValue(l.Supply))), c.Add(owes, c.Int(l.DebtValue(l.Debt)))
 		}
-		claim(id, has, owes)
-	}
-	for _, key := range s.Suspense.keys() { // of accounts that are gone
-		if id := key[:32]; !more[id].IsZero() {
-			claim(id, fixed.Int{}, fixed.Int{})
+		if owes.Less(has) {
+			sats, _ := c.MulDivFloor(c.Sub(has, owes), c.Pow10(8), btc).Uint64()
+			list = append(list, Claim{Account: id, Sats: sats})
 		}
 	}
 	return list, c.Err()
 }
+
+// RepaidLoans returns by how much each account's open loans exceed its debt, in satoshi. That part
+// was repaid before it was paid out, and is not in the account's claim.
+func (s *State) RepaidLoans() map[AccountID]uint64 {
+	var c fixed.Calc
+	sats := map[AccountID]uint64{}
+	repaid := s.repaidLoans(&c, nil)
+	for _, id := range slices.Sorted(maps.Keys(repaid)) {
+		sats[id], _ = c.MulDivFloor(repaid[id], c.Pow10(8), s.claimPrice()).Uint64()
+	}
+	return sats
+}
+
+// repaidLoans is RepaidLoans in USD · 10⁸, without the payouts that are listed in paid.
+func (s *State) repaidLoans(c *fixed.Calc, paid []uint64) map[AccountID]fixed.Int {
+	type position struct{ account, pool string }
+	var positions []position
+	open := map[position]fixed.Int{}
+	for _, o := range s.Outflows.All() {
+		if at := (position{o.Account, o.Asset}); o.Reserves() && o.Kind == OutflowBorrow && !slices.Contains(paid, o.ID) {
+			if _, known := open[at]; !known {
+				positions = append(positions, at)
+			}
+			open[at] = c.Add(open[at], o.Gross)
+		}
+	}
+	repaid := map[AccountID]fixed.Int{}
+	for _, at := range positions {
+		loans := open[at]
+		debt := c.MulDivCeil(s.Accounts.at(at.account).Position(at.pool).Debt, s.Pools.at(at.pool).BorrowIndex, fixed.Ray)
+		if debt.Less(loans) {
+			repaid[at.account] = c.Add(repaid[at.account], s.claimValue(c, at.pool, c.Sub(loans, debt)))
+		}
+	}
+	return repaid
+}
+
+// ReducesClaim reports whether a payout is part of its account's claim until it is paid. That holds
+// for withdrawals and loans, but not for the return of a suspended deposit.
+func ReducesClaim(o Outflow) bool { return o.Kind == OutflowWithdraw || o.Kind == OutflowBorrow }
+
+// claimPrice returns the price of one bitcoin at which claims are converted, in USD · 10⁸.
+func (s *State) claimPrice() fixed.Int { return s.Prices.at(custody.BtcAsset).Low }
+
+// ClaimSats values an amount as Claims values an open payout. The result is 0 for an asset without
+// a price, and at most the number of all satoshis, so that results can be added.
+func (s *State) ClaimSats(asset string, amount fixed.Int) uint64 {
+	const allSats = 21_000_000 * 100_000_000
+	if s.claimPrice().IsZero() {
+		return 0
+	}
+	var c fixed.Calc
+	sats, fits := c.MulDivFloor(s.claimValue(&c, asset, amount), c.Pow10(8), s.claimPrice()).Uint64()
+	if !fits || c.Err() != nil {
+		return allSats
+	}
+	return min(sats, allSats)
+}
+
+// claimValue returns the value of an amount in USD · 10⁸.
+func (s *State) claimValue(c *fixed.Calc, asset string, amount fixed.Int) fixed.Int {
+	a, _ := s.Asset(asset)
+	return c.MulDivFloor(amount, s.Prices.at(asset).Low, c.Pow10(a.Decimals))
+}
+
+// MinBondSats is the smallest coin that counts as an external bond.
+const MinBondSats = minBondSats
 
 // Redeems reads a request by which an account gives up its claim for coins at a Bitcoin
 // address, which guardians pay. Neither nonce nor expiry count: a claim is paid once.
@@ -124,7 +191,13 @@ func (s *State) Redeems(in Intent) (id AccountID, to string, err error) {
 		return "", "", fmt.Errorf("the request is for cluster %s, not for %s", r.Cluster, s.ClusterName())
 	case s.mayAsk(r) != OK:
 		return "", "", fmt.Errorf("%s does not control account %s", r.Signer, r.account)
-	case !(&execution{s: s, verdicts: computed{}}).signedBy(r, r.Signer, in.Scheme, in.Signature, in.Extras):
+	}
+	if in.Scheme == address.SchemeICDelegation {
+		// The session must have lasted until this state. The signer chooses Expires, so an old session
+		// key could backdate it, and guardians render one that no session outlasts.
+		r.Expires = int64(s.Time())
+	}
+	if !(&execution{s: s, verdicts: computed{}}).signedBy(r, r.Signer, in.Scheme, in.Signature, in.Extras) {
 		return "", "", errors.New("the signature does not match the signer and the message")
 	}
 	return r.account, r.To.Address, nil
@@ -153,6 +226,25 @@ const maxCertificate = 4 << 10
 
 // ReadBooks reads and checks the books of the cluster with that genesis.
 func ReadBooks(r io.Reader, genesis Hash) (s *State, c Certificate, err error) {
+	if s, c, err = readBooks(r); err != nil {
+		return nil, c, err
+	}
+	return s, c, s.CheckBooks(genesis, c)
+}
+
+// ReadCertifiedBooks is ReadBooks for a reader who has other grounds to trust the books, such as
+// having computed them. The approvals of a quorum suffice.
+func ReadCertifiedBooks(r io.Reader, genesis Hash) (s *State, c Certificate, err error) {
+	if s, c, err = readBooks(r); err != nil {
+		return nil, c, err
+	}
+	if s.Height != c.Approval.RootHeight {
+		return nil, c, fmt.Errorf("the snapshot has height %d, but the approved root has height %d", s.Height, c.Approval.RootHeight)
+	}
+	return s, c, s.checkCertified(genesis, c)
+}
+
+func readBooks(r io.Reader) (s *State, c Certificate, err error) {
 	b, err := readFrame(r, maxCertificate)
 	if err != nil {
 		return nil, c, err
@@ -160,10 +252,8 @@ func ReadBooks(r io.Reader, genesis Hash) (s *State, c Certificate, err error) {
 	if err := Unmarshal(b, &c); err != nil {
 		return nil, c, fmt.Errorf("certificate of the snapshot: %w", err)
 	}
-	if s, err = ReadState(r); err != nil {
-		return nil, c, err
-	}
-	return s, c, s.CheckBooks(genesis, c)
+	s, err = ReadState(r)
+	return s, c, err
 }
 
 // ErrNoProof: the state under the certificate's root is not at hand. A state

@@ -140,7 +140,7 @@ func (s *State) checkAttempts(b Batch) error {
 		}
 		switch {
 		case a.Bitcoin != nil:
-			if i > 0 && !a.Cancels() && !slices.Equal(a.Bitcoin.Payments(), b.Attempts[0].Bitcoin.Payments()) {
+			if i > 0 && !a.Cancels() && s.Outflows.at(b.Outflows[0]).Kind != OutflowMove && !slices.Equal(a.Bitcoin.Payments(), b.Attempts[0].Bitcoin.Payments()) {
 				return fmt.Errorf("attempt %d does not pay what the first did", a.K)
 			}
 			var in, out uint64

@@ -262,17 +262,19 @@ func (c *cluster) refresh() {
 }
 
 func (c *cluster) sign(key string, digest Hash) []byte {
-	if key == KeyEd255191 {
-		return ed25519.Sign(c.ed25519, digest[:])
+	secp, edwards := c.secrets(key)
+	if CurveOf(key) == CurveEd25519 {
+		return ed25519.Sign(edwards, digest[:])
 	}
-	return ecdsa.SignCompact(c.ecdsa, digest[:], true)[1:]
+	return ecdsa.SignCompact(secp, digest[:], true)[1:]
 }
 
 func (c *cluster) shareReady(key string) ShareReady {
 	k := c.nextKey(key)
 	r := ShareReady{Key: key, Epoch: c.s.Next.Epoch.Number, Try: k.Try, Transcript: sha256.Sum256([]byte(key))}
-	if r.Pub = c.ecdsa.PubKey().SerializeCompressed(); key == KeyEd255191 {
-		r.Pub = c.ed25519.Public().(ed25519.PublicKey)
+	secp, edwards := c.secrets(key)
+	if r.Pub = secp.PubKey().SerializeCompressed(); CurveOf(key) == CurveEd25519 {
+		r.Pub = edwards.Public().(ed25519.PublicKey)
 	}
 	return r
 }
@@ -290,12 +292,12 @@ func (c *cluster) nextKey(key string) NextKey {
 // keygen brings the planned keys to the opening of their epoch.
 func (c *cluster) keygen() {
 	c.t.Helper()
-	for _, key := range []string{KeyECDSA1, KeyEd255191} {
-		c.all(KindShareReady, c.shareReady(key))
+	for _, k := range c.s.Next.Keys {
+		c.all(KindShareReady, c.shareReady(k.Key))
 	}
-	for _, key := range []string{KeyECDSA1, KeyEd255191} {
-		for _, id := range c.nextKey(key).Tests {
-			c.all(KindTestSig, TestSig{Batch: id, Signature: c.sign(key, c.s.Batches.at(id).Digest)})
+	for _, k := range c.s.Next.Keys {
+		for _, id := range k.Tests {
+			c.all(KindTestSig, TestSig{Batch: id, Signature: c.sign(k.Key, c.s.Batches.at(id).Digest)})
 		}
 	}
 }

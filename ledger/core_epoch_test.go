@@ -132,12 +132,12 @@ func (c *seats) reshare() {
 		c.t.Fatal("nothing is prepared")
 	}
 	next := committee.MemberIDs(c.s.Next.Epoch)
-	for _, key := range []string{KeyECDSA1, KeyEd255191} {
-		c.ready(key, next)
+	for _, k := range c.s.Next.Keys {
+		c.ready(k.Key, next)
 	}
-	for _, key := range []string{KeyECDSA1, KeyEd255191} {
-		for _, id := range c.nextKey(key).Tests {
-			c.each(next, KindTestSig, TestSig{Batch: id, Signature: c.sign(key, c.s.Batches.at(id).Digest)})
+	for _, k := range c.s.Next.Keys {
+		for _, id := range k.Tests {
+			c.each(next, KindTestSig, TestSig{Batch: id, Signature: c.sign(k.Key, c.s.Batches.at(id).Digest)})
 		}
 	}
 	if c.s.Opening == nil {

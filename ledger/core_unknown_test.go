@@ -99,7 +99,7 @@ func TestUnknownProposals(t *testing.T) {
 	c, _, _ := lent(t)
 	an, seats := &OutflowAct{Batch: 1, Outcome: VoteRefund}, &Seats{}
 	for kind := range 256 {
-		if k := ProposalKind(kind); k >= ProposeSet && k <= ProposeResume || k >= ProposeAdmit && k <= ProposeRollback || k.ActsOn() {
+		if k := ProposalKind(kind); k >= ProposeSet && k <= ProposeResume || k >= ProposeAdmit && k <= ProposeRekey || k.ActsOn() {
 			continue
 		} else if kind > 40 && kind%50 != 0 && kind != 255 {
 			continue

@@ -1,6 +1,8 @@
 package ledger
 
 import (
+	"slices"
+
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
@@ -121,8 +123,13 @@ type pendingSweep struct {
 
 func (s *State) pendingDeposits(id AccountID, a AssetParam, purpose Purpose, sighted []Sighted) (p pendingDeposits) {
 	sweeps := map[uint64]int{}
+	var retired []Inflow
 	for _, in := range s.Incoming(id) {
 		if in.Asset != a.ID || in.Purpose != purpose || in.Doubtful || s.Version < 3 && in.Reverts > 0 {
+			continue
+		}
+		if s.RetiredAt(a.Chain, in.Address) && (in.State == InflowWaiting || a.Chain == Bitcoin) {
+			retired = append(retired, in)
 			continue
 		}
 		p.total = addCapped(p.total, in.Amount)
@@ -142,12 +149,45 @@ func (s *State) pendingDeposits(id AccountID, a AssetParam, purpose Purpose, sig
 		}
 		p.sweeps[i].amounts = append(p.sweeps[i].amounts, in.Amount)
 	}
+	s.addRetiredDeposits(&p, a, retired)
 	for _, x := range sighted {
 		if x.Asset == a.ID && x.Purpose == purpose {
 			p.sighted, p.total = append(p.sighted, x.Amount), addCapped(p.total, x.Amount)
 		}
 	}
 	return p
+}
+
+// addRetiredDeposits adds deposits at retired addresses. A transfer to the new address does not join
+// them, so they count only if they are worth a transaction of their own, and less its fee.
+func (s *State) addRetiredDeposits(p *pendingDeposits, a AssetParam, deposits []Inflow) {
+	var groups [][]Inflow // one for each transaction
+	for _, in := range deposits {
+		i := -1
+		if a.Chain != Bitcoin {
+			i = slices.IndexFunc(groups, func(group []Inflow) bool { return group[0].Address == in.Address })
+		}
+		if i < 0 {
+			i, groups = len(groups), append(groups, nil)
+		}
+		groups[i] = append(groups[i], in)
+	}
+	for _, group := range groups {
+		first := group[0]
+		var amounts []fixed.Int
+		var sum fixed.Int
+		for _, in := range group {
+			amounts, sum = append(amounts, in.Amount), addCapped(sum, in.Amount)
+		}
+		fee, moves := s.payouts().RetiredDepositFee(a, first.Address, sum)
+		if !moves && first.State == InflowWaiting {
+			continue
+		}
+		if a.Chain == Bitcoin { // Its terms have no fee, and so no headroom for a bump.
+			fee = must(fixed.Mul(fee.Max(s.Outflows.at(first.Outflow).Fee), fixed.New(feeHeadroom)))
+		}
+		p.sweeps, p.total = append(p.sweeps, pendingSweep{amounts: amounts, fee: fee, refuels: true}), addCapped(p.total, sum)
+	}
 }
 
 // credit returns what one sweep of these deposits adds to the account.

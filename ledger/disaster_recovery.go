@@ -113,13 +113,25 @@ func (x *execution) quench(next Epoch, c Certificate) {
 	info := s.Infos.at(next.Number)
 	info.Proven = s.Height + 1
 	s.Infos.put(next.Number, info)
-	s.Quenched = &Quenching{Epoch: next.Number}
+	s.Quenched = &Quenching{Epoch: next.Number, Senders: s.retiredSequenceEnds()}
 	x.payouts().LoseNumbers()
 	x.emit(Event{Name: "quenched", Note: next.MembersHash().String()})
 }
 
 // quenching: payouts wait for what follows a Quench.
 func (s *State) quenching() bool { return s.Quenched != nil && s.Quenched.Over == 0 }
+
+// keepsQuenchedShares reports whether a key still has its shares from before a Quench. A key
+// rotation that goes before the refresh begins a new epoch, but leaves the retired keys as they are.
+func (s *State) keepsQuenchedShares() bool {
+	if s.Quenched == nil {
+		return false
+	}
+	if s.Version < 3 { // Earlier versions have no rotation, and decide by the epoch alone.
+		return s.Epoch().Number == s.Quenched.Epoch
+	}
+	return slices.ContainsFunc(s.Infos.at(s.Epoch().Number).Keys, func(g Generation) bool { return g.Epoch <= s.Quenched.Epoch })
+}
 
 // Superseded: an attempt was planned before a Quench. Nobody signs it any more; what it
 // was for is planned anew.
@@ -133,7 +145,7 @@ func (x *execution) followQuench() {
 		s.Quenched = nil
 		return
 	}
-	if s.Epoch().Number != s.Quenched.Epoch || s.Next != nil || slices.ContainsFunc(s.Changes, func(c SeatChange) bool { return c.Kind == ChangeRefresh }) {
+	if !s.keepsQuenchedShares() || s.Next != nil || slices.ContainsFunc(s.Changes, func(c SeatChange) bool { return c.Kind == ChangeRefresh }) {
 		return
 	}
 	x.committee().Queue(SeatChange{Kind: ChangeRefresh, Row: s.Epoch().Row(), Since: s.Millis, From: s.Millis})
@@ -147,7 +159,7 @@ func (x *execution) spendBack() {
 		q.Void = s.Millis
 	}
 	s.Quenched = &q
-	if s.Epoch().Number == q.Epoch {
+	if s.keepsQuenchedShares() {
 		x.retryKeys()
 		return
 	}
@@ -163,6 +175,9 @@ func (x *execution) spendBack() {
 		case Bitcoin:
 			done = x.spendCoinsBack(c) && done
 		case Ethereum:
+			if s.KeyGeneration() > 1 { // The newest vaults have no gas before the floats have moved.
+				x.payouts().PlanMoves(Ethereum)
+			}
 			done = x.useSequencesUp() && done
 		}
 	}
@@ -171,6 +186,24 @@ func (x *execution) spendBack() {
 		q.Over = x.s.Millis
 		x.s.Quenched = &q
 		x.emit(Event{Name: "quench-over"})
+	}
+}
+
+// moveDuringRecovery continues a key rotation as soon as a disaster recovery has its new key shares,
+// because a thief does not wait for the rest. Unless payouts are halted, spendBack plans the moves on
+// Bitcoin and Ethereum.
+func (x *execution) moveDuringRecovery() {
+	s := x.s
+	if !s.quenching() || s.keepsQuenchedShares() || s.Catching || s.custody().Broken() {
+		return
+	}
+	if r, _ := s.Rotation(); !r.Proven {
+		return
+	}
+	for _, c := range s.Chains {
+		if (Numbered(c.Name) || x.s.OutflowsHalt != "") && x.s.custody().BrokenChain(c.Name) == "" {
+			x.chainTask(c.Name, "rekey", func(x *execution) { x.payouts().PlanMoves(c.Name) })
+		}
 	}
 }
 
@@ -205,6 +238,10 @@ func (x *execution) spendCoinsBack(c ChainParam) bool {
 		}
 	}
 	left := false
+	if s.KeyGeneration() > 1 { // Coins under retired keys are spent by their moves.
+		x.payouts().EvacuateBitcoin(until)
+		left = s.payouts().BitcoinUnmoved(until) || s.payouts().DepositsUnmoved(until)
+	}
 	for _, role := range []string{address.RoleMinter, address.RolePool} {
 		vault, ok := s.Vault(Bitcoin, role)
 		if !ok {
@@ -240,17 +277,22 @@ const maxHidden = payouts.MaxSenderInFlight
 // signed for, and reports whether all are.
 func (x *execution) useSequencesUp() bool {
 	q := *x.s.Quenched
-	if q.Senders == nil {
-		for _, role := range address.ChainOf(Ethereum).Vaults {
-			if v, ok := x.s.Vault(Ethereum, role); ok {
-				q.Senders = append(q.Senders, SequenceEnd{v.Address, x.s.Senders.at(v.Address).Next + maxHidden})
-			}
-		}
-		x.s.Quenched = &q
-	}
+	q.Senders = x.s.sequenceEnds()
+	x.s.Quenched = &q
 	done := !x.s.busyOn(Ethereum)
 	for _, end := range x.s.Quenched.Senders {
 		vault := x.s.Watched.at(Ethereum + "/" + end.Address)
+		if x.s.Retired(vault.Key) {
+			// The moves go first, and an empty vault can pay nobody. A token that stays behind could.
+			settled, empty := x.s.payouts().MovesSettled(end.Address)
+			if settled && empty {
+				continue
+			}
+			if !settled || !x.payouts().FuelNonces(end.Address, end.End) {
+				done = false
+				continue
+			}
+		}
 		for x.s.Senders.at(end.Address).Next < end.End {
 			done = false
 			if x.try(func(x *execution) Code { return x.useSequence(vault) }) != OK {
@@ -259,6 +301,45 @@ func (x *execution) useSequencesUp() bool {
 		}
 	}
 	return done
+}
+
+// sequenceEnds returns Quenched.Senders, with an entry for each quenchedVault that has none yet.
+func (s *State) sequenceEnds() []SequenceEnd {
+	ends := slices.Clone(s.Quenched.Senders)
+	for _, role := range address.ChainOf(Ethereum).Vaults {
+		v, ok := s.quenchedVault(role)
+		if ok && !slices.ContainsFunc(ends, func(end SequenceEnd) bool { return end.Address == v.Address }) {
+			ends = append(ends, SequenceEnd{v.Address, s.Senders.at(v.Address).Next + maxHidden})
+		}
+	}
+	return ends
+}
+
+// retiredSequenceEnds returns the vaults of an unfinished disaster recovery that a key rotation has
+// retired. The next recovery inherits them, because by itself it covers only the newest vaults.
+func (s *State) retiredSequenceEnds() (ends []SequenceEnd) {
+	if !s.quenching() {
+		return nil
+	}
+	for _, end := range s.sequenceEnds() {
+		if s.RetiredAt(Ethereum, end.Address) {
+			ends = append(ends, end)
+		}
+	}
+	return ends
+}
+
+// quenchedVault returns the Ethereum vault that the other history paid from: the newest one at the
+// time of the Quench. A key rotation may have retired it since.
+func (s *State) quenchedVault(role string) (Watch, bool) {
+	vault, ok := s.Vault(Ethereum, role)
+	keys := s.Infos.at(s.Quenched.Epoch).Keys
+	for _, earlier := range slices.Backward(s.RetiredVaults(Ethereum, role)) {
+		if !slices.ContainsFunc(keys, func(g Generation) bool { return g.Key == vault.Key }) {
+			vault = earlier
+		}
+	}
+	return vault, ok
 }
 
 // useSequence plans a transaction that pays nobody, under the next sequence.
@@ -295,29 +376,69 @@ func (x *execution) useSequence(vault Watch) Code {
 // hidden notes that somebody else's transaction consumed a sequence: as many behind it
 // may be signed for.
 func (x *execution) hidden(b Batch) {
-	if !x.s.quenching() || b.Chain != Ethereum {
+	if b.Chain == Ethereum {
+		tx := b.Newest().Ethereum
+		x.hiddenAt(tx.From, tx.Sequence)
+	}
+}
+
+// hiddenAt records that a foreign transaction used a sender's nonce. The lost history may have signed
+// maxHidden more after it, so the recovery has to use those up too.
+func (x *execution) hiddenAt(sender string, sequence uint64) {
+	if !x.s.quenching() {
 		return
 	}
 	q := *x.s.Quenched
 	q.Senders = slices.Clone(q.Senders)
 	for i, end := range q.Senders {
-		if tx := b.Newest().Ethereum; tx.From == end.Address {
-			q.Senders[i].End = max(end.End, tx.Sequence+1+maxHidden)
+		if sender == end.Address {
+			q.Senders[i].End = max(end.End, sequence+1+maxHidden)
 		}
 	}
 	x.s.Quenched = &q
 }
 
-// busyOn: a payment on a chain is under way, or on HOLD.
+// busyOn: a payment on a chain is under way, or on HOLD. Sweeps and moves of new deposits at
+// retired addresses do not count, because anybody can cause them.
 func (s *State) busyOn(chain string) bool {
 	for _, open := range []*table[uint64, uint64]{&s.Live, &s.OnHold} {
 		for id := range open.all() {
-			if b := s.Batches.at(id); b.Kind == BatchPay && b.Chain == chain {
+			if b := s.Batches.at(id); b.Kind == BatchPay && b.Chain == chain && !s.sweepsRetiredAddress(b) && !s.movesLaterCoins(b) {
 				return true
 			}
 		}
 	}
 	return false
+}
+
+// movesLaterCoins reports whether a batch is a Bitcoin move whose coins all arrived after the height
+// that a disaster recovery has recorded. Anybody can send such coins to a retired vault.
+func (s *State) movesLaterCoins(b Batch) bool {
+	if b.Chain != Bitcoin || b.Held != 0 || !s.quenching() || s.Outflows.at(b.Outflows[0]).Kind != OutflowMove {
+		return false
+	}
+	earlier := func(in BitcoinIn) bool { return s.Coins.at(in.Outpoint).Height <= s.Quenched.Bitcoin }
+	return !slices.ContainsFunc(b.Newest().Bitcoin.Inputs, earlier)
+}
+
+// sweepsRetiredAddress reports whether a batch is the sweep of a retired Ethereum address, or the gas
+// for one, and uses no nonce that a disaster recovery has to use up. Anybody can keep such batches
+// open with new deposits, so the recovery must not wait for them.
+func (s *State) sweepsRetiredAddress(b Batch) bool {
+	if b.Chain != Ethereum || b.Held != 0 || !s.quenching() {
+		return false
+	}
+	tx := b.Newest().Ethereum
+	switch o := s.Outflows.at(b.Outflows[0]); o.Kind {
+	case OutflowSweep:
+		return s.RetiredAt(Ethereum, o.From)
+	case OutflowGas:
+		needed := func(end SequenceEnd) bool { return end.Address == tx.From && tx.Sequence < end.End }
+		to, _ := s.WatchedAt(Ethereum, o.To)
+		return to.Account != "" && s.Retired(to.Key) && !slices.ContainsFunc(s.Quenched.Senders, needed)
+	default:
+		return false
+	}
 }
 
 // comesBack: a coin at a vault's address that is not in the books may be the change of a
@@ -363,7 +484,7 @@ func (s *State) QuenchWaits() string {
 	switch {
 	case !s.quenching():
 		return ""
-	case s.Epoch().Number == s.Quenched.Epoch:
+	case s.keepsQuenchedShares():
 		return "disaster recovery is in progress: payouts are waiting for new key shares, which requires all members to be online"
 	}
 	return "disaster recovery is in progress: payouts are waiting until the cluster has moved its coins to its own addresses"

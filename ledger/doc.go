@@ -80,6 +80,7 @@
 //	proposal.go           the terms and effects of proposals
 //	listing.go            adding chains and assets
 //	epoch.go              epoch activation
+//	rekey.go              key rotation
 //	equivocation.go       fines for members who approved conflicting heads
 //	external_bond.go      bonds on Bitcoin
 //	disaster_recovery.go  resuming after too many members lost their data

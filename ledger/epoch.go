@@ -24,7 +24,7 @@ func (x *execution) flip(_ MemberID, c Certificate) Code {
 	if err := c.Verify(s.Cluster, s.Epoch()); err != nil {
 		return BadSignature
 	}
-	next, old := s.Next, s.Epoch()
+	next, old, quenched := s.Next, s.Epoch(), s.keepsQuenchedShares()
 	s.Epochs = append(slices.Clip(s.Epochs), o.Epoch)
 	s.Flips = append(slices.Clip(s.Flips), c)
 	s.Opening, s.Next = nil, nil
@@ -32,13 +32,16 @@ func (x *execution) flip(_ MemberID, c Certificate) Code {
 		s.Keys.put(k.Key, Key{ID: k.Key, Curve: committee.CurveOf(k.Key), Pub: k.Pub, Epoch: k.Epoch, Try: k.Try})
 	}
 	x.committee().Enter(old, next)
-	if q := s.Quenched; q != nil && q.Epoch == old.Number { // whose KeyShares may have signed what nobody knows
+	if quenched { // the old KeyShares may have signed what nobody knows
 		info := s.Infos.at(s.Epoch().Number)
 		info.Evicted = true
 		s.Infos.put(s.Epoch().Number, info)
 	}
 	if len(s.Epochs) == 2 {
 		x.custody().WatchVaults(x.s.Chains)
+	}
+	if next.Kind == NextRekey {
+		x.addressNewKeys()
 	}
 	x.committee().PlanActiveTests()
 	x.countBallots()

@@ -90,7 +90,7 @@ func (x *execution) dueFaults() {
 		}
 		member, _, _ := strings.Cut(key, "/")
 		for id, b := range s.Bonds.all() {
-			if b.Member.String() == member && !s.Accounts.at(id).Indebted() { // else it answers for its debt
+			if b.Member.String() == member && (!s.Accounts.at(id).Indebted() || !s.lending().SpareShares(id, b.Pool).IsZero()) {
 				x.fine(id, b, f.Whole)
 			}
 		}
@@ -109,6 +109,7 @@ func (x *execution) fine(id AccountID, b Bond, whole bool) {
 	if !whole {
 		part = c.MulDivCeil(part, fixed.New(faultBps), fixed.Bps)
 	}
+	part = part.Min(s.lending().SpareShares(id, b.Pool))
 	at.Supply, p.SupplyShares, p.TreasuryShares = c.Sub(at.Supply, part), c.Sub(p.SupplyShares, part), c.Add(p.TreasuryShares, part)
 	amount := c.MulDivFloor(part, p.SupplyIndex, fixed.Ray)
 	if code := s.lending().Store(&c, a, at, p); code != OK {

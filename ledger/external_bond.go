@@ -6,9 +6,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
-	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/custody"
-	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
 // BondKey is a member's word that what is locked under a key, in hex, is its own bond.
@@ -133,7 +131,7 @@ func (s *State) TheftCover() fixed.Int {
 		}
 	}
 	least := ^uint64(0)
-	for _, e := range s.Epochs[1:] {
+	for _, e := range s.committee().ExposedEpochs() {
 		var sats []uint64
 		for _, m := range e.Members {
 			sats = append(sats, of[m.ID])
@@ -151,27 +149,6 @@ func (s *State) TheftCover() fixed.Int {
 		return fixed.Int{}
 	}
 	return worth
-}
-
-// TheftCoverBps is TheftCover as a part of what thieves would find, tenfold at most.
-func (s *State) TheftCoverBps() uint64 { return s.theftCoverWith("", fixed.Int{}) }
-
-// theftCoverWith is TheftCoverBps once a deposit is there, too: the first one has to be let in.
-func (s *State) theftCoverWith(pool string, amount fixed.Int) uint64 {
-	var c fixed.Calc
-	var there fixed.Int
-	for id, p := range s.Pools.rw.Rows() {
-		has := c.Add(c.Add(p.Cash, p.Reserved), p.Suspended)
-		if id == pool {
-			has = c.Add(has, amount)
-		}
-		there = c.Add(there, c.MulDivCeil(has, s.Prices.at(id).High, c.Pow10(p.Decimals)))
-	}
-	cover := s.TheftCover()
-	if there.IsZero() && !cover.IsZero() {
-		return core.MaxCoverBps
-	}
-	return min(lending.PartBps(&c, cover, there), core.MaxCoverBps)
 }
 
 // checkExternal: every coin lies at an address of a member.

@@ -60,24 +60,36 @@ func (x *execution) inflow(m MemberID, f InflowFact) Code {
 			s.Inflows.put(in.ID, in)
 			return OK
 		}
+		s.Recent.put(custody.RecentKey(f.Chain, f.Height, f.ID), f.Block)
+		if s.Retired(w.Key) && in.State != InflowUndone { // One that comes back was credited before the rotation.
+			x.awaitSweep(in)
+			return OK
+		}
 		if s.Coins.at(f.ID).State == CoinSpent {
 			s.Coins.delete(f.ID) // it is back, and what spends it is final
 		} else {
 			s.custody().CoinIn(f, sats)
 		}
-		s.Recent.put(custody.RecentKey(f.Chain, f.Height, f.ID), f.Block)
 		x.credit(in)
 	default:
-		in.State = InflowWaiting
-		s.Inflows.put(in.ID, in)
-		if acc, ok := s.Accounts.get(in.Account); ok {
-			s.putActive(acc) // is not dropped while its coins are on their way
-		}
-		s.payouts().Wait(f.Address+"/"+f.Asset, in.ID)
-		s.keepForDeposit(in)
-		x.emit(Event{Name: "inflow-waiting", Account: in.Account, Asset: in.Asset, Amount: in.Amount.String(), Note: in.ID})
+		x.awaitSweep(in)
 	}
 	return OK
+}
+
+// awaitSweep records a deposit that is credited only when it has reached a vault.
+func (x *execution) awaitSweep(in Inflow) {
+	s := x.s
+	in.State = InflowWaiting
+	s.Inflows.put(in.ID, in)
+	if acc, ok := s.Accounts.get(in.Account); ok {
+		s.putActive(acc) // is not dropped while its coins are on their way
+	}
+	if in.Chain != Bitcoin { // Each coin is moved by itself (payouts/bitcoin_rekey_deposits.go).
+		s.payouts().Wait(in.Address+"/"+in.Asset, in.ID)
+	}
+	s.keepForDeposit(in)
+	x.emit(Event{Name: "inflow-waiting", Account: in.Account, Asset: in.Asset, Amount: in.Amount.String(), Note: in.ID})
 }
 
 // credit books an inflow that is ours beyond doubt, once.
@@ -203,8 +215,10 @@ func (x *execution) swept(o Outflow, paid bool, kept fixed.Int) {
 	if a, _ := x.s.Asset(o.Asset); a.IsNative() {
 		if !paid {
 			x.s.payouts().Uncarry(o, true)
+			return
 		}
-		return // it was credited when it counted
+		x.creditSweptEther(o)
+		return // Any other ether was credited when it counted.
 	}
 	if paid && !o.Charge.IsZero() {
 		kept = must(fixed.Add(kept, x.payouts().CollectCharge(o, kept)))
@@ -267,6 +281,14 @@ func (x *execution) nativeInflow(m MemberID, w Watch, f InflowFact) Code {
 	defer x.payouts().Moves(f.Chain, f.Height)()
 	charge := s.payouts().NativeCharge(from)
 	more, from = must(fixed.Sub(more, charge)), from.Receive(charge)
+	in := Inflow{
+		ID: f.ID, Chain: f.Chain, Asset: f.Asset, Address: f.Address, Account: w.Account,
+		Purpose: w.Purpose, Amount: more, Fee: charge, Height: f.Height, Millis: s.Millis,
+	}
+	if s.Retired(w.Key) {
+		x.awaitEtherSweep(in, f.Amount)
+		return OK
+	}
 	from.Received, from.Unswept = f.Amount, must(fixed.Add(from.Unswept, more))
 	s.Senders.put(from.Address, from)
 	p := s.Pools.at(f.Asset)
@@ -275,10 +297,7 @@ func (x *execution) nativeInflow(m MemberID, w Watch, f InflowFact) Code {
 	key := f.Address + "/" + f.Asset
 	s.Waiting.put(key, append(slices.Clone(s.Waiting.at(key)), f.ID))
 	s.payouts().SweepDue(key)
-	x.credit(Inflow{
-		ID: f.ID, Chain: f.Chain, Asset: f.Asset, Address: f.Address, Account: w.Account,
-		Purpose: w.Purpose, Amount: more, Fee: charge, Height: f.Height, Millis: s.Millis,
-	})
+	x.credit(in)
 	return OK
 }
 

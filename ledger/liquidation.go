@@ -122,7 +122,7 @@ func (x *execution) cover(r Request) Code {
 	if !s.Pools.has(r.Pool) {
 		return UnknownPool
 	}
-	if !s.lending().Insures(r.account) {
+	if !s.lending().MayCover(r.account) {
 		return NotAllowed
 	}
 	amount, err := fixed.Parse(r.Amount.Units)

@@ -182,7 +182,7 @@ func (s *State) checkAdded() error {
 		}
 	}
 	for _, u := range s.Added.Unaddressed {
-		if !(s.Added.Taproot && u.Chain == Bitcoin) && !slices.ContainsFunc(s.Added.Chains, func(c ChainParam) bool { return c.Name == u.Chain }) {
+		if s.KeyGeneration() < 2 && !(s.Added.Taproot && u.Chain == Bitcoin) && !slices.ContainsFunc(s.Added.Chains, func(c ChainParam) bool { return c.Name == u.Chain }) {
 			return fmt.Errorf("accounts get addresses on chain %q, which no vote listed", u.Chain)
 		}
 	}

@@ -31,6 +31,11 @@ func (s *State) possible(p Proposal) Code {
 		return OK
 	case ProposeSocialise:
 		return s.View().lending().Socialise(p.Pool)
+	case ProposeSettle:
+		if s.MaySettle(*p.Settle) != nil {
+			return BadParam
+		}
+		return OK
 	case ProposeWaive:
 		if s.Faults.at(p.Halt).Due == 0 {
 			return BadParam
@@ -41,7 +46,7 @@ func (s *State) possible(p Proposal) Code {
 			return BadParam
 		}
 		return OK
-	case ProposeAdmit, ProposeReplace, ProposeEvict, ProposeRefresh, ProposeAbort, ProposeRollback:
+	case ProposeAdmit, ProposeReplace, ProposeEvict, ProposeRefresh, ProposeAbort, ProposeRollback, ProposeRekey:
 		if r := s.committee().PossibleSeats(p); r != nil {
 			return r.Code
 		}
@@ -132,9 +137,9 @@ func (s *State) Terms(p Proposal) Terms {
 		return Terms{Quorum: e.FactQuorum}
 	case ProposeLift:
 		return Terms{Quorum: e.Q(), DelayMillis: t.LiftSeconds * 1000}
-	case ProposeSocialise:
+	case ProposeSocialise, ProposeSettle:
 		return Terms{Quorum: e.Q(), DelayMillis: t.SocialiseSeconds * 1000, Twice: true}
-	case ProposeResume, ProposeWaive, ProposeAdmit, ProposeReplace, ProposeEvict, ProposeRefresh, ProposeAbort, ProposeRollback:
+	case ProposeResume, ProposeWaive, ProposeAdmit, ProposeReplace, ProposeEvict, ProposeRefresh, ProposeAbort, ProposeRollback, ProposeRekey:
 		return Terms{Quorum: e.Q()}
 	case ProposeChain, ProposeAsset:
 		return Terms{Quorum: e.Q(), DelayMillis: t.SetSeconds * 1000}
@@ -152,7 +157,8 @@ func (s *State) Terms(p Proposal) Terms {
 func (s *State) delayOf(c Change) uint64 {
 	v, _ := s.setting(c)
 	switch {
-	case c.Stepped() && v.Falls(c.Value), c.Name == core.SettingGuardians, c.Name == core.SettingGuardianQuorum:
+	case c.Stepped() && v.Falls(c.Value), c.Name == core.SettingGuardians, c.Name == core.SettingGuardianQuorum,
+		s.Version >= 3 && c.Name == core.SettingTheftCover && v.Falls(c.Value):
 		return s.Params.LowerSeconds * 1000
 	case c.Pool != "" && core.IsCap(c.Name) && v.Falls(c.Value),
 		c.Pool == "" && c.Name == core.SettingEIP712 && c.Value == "false":
@@ -187,6 +193,8 @@ func (x *execution) carryOut(b Ballot) (left []Change, next uint64, code Code) {
 	switch {
 	case p.Kind == ProposeSocialise:
 		code = x.lending().Socialise(p.Pool)
+	case p.Kind == ProposeSettle:
+		code = x.settleOrder(*p.Settle)
 	case p.Kind == ProposeResume:
 		s.payouts().Resume()
 	case p.Kind == ProposeWaive:
@@ -255,6 +263,7 @@ func (x *execution) carryOutChanges(b Ballot) (left []Change, next uint64, code 
 		return nil, 0, code
 	}
 	s.lending().Sync() // at the old parameters
+	s.VoluntaryInsurers = s.lending().VoluntaryAmong(all.Insurance)
 	s.Params = all
 	for _, p := range pools {
 		if code := s.lending().SetPool(p.Asset, lending.PoolChange{Param: &p}); code != OK {

@@ -56,7 +56,12 @@ func (s *State) refusalNumbers(r Request, code Code) (limit, found string) {
 		return s.lending().MinimumNumbers(c, amount)
 	case NoLiquidity:
 		return pool.Cash.String(), amount.String()
-	case Uncovered: // of a loan: an inflow is not refused
+	case Uncovered: // of a loan or its collateral: an inflow is not refused
+		if coll, err := fixed.Parse(c.Collateral.Units); err == nil && s.Version >= 3 {
+			if cover := s.synced("").theftCoverWith(c.CollateralPool, coll); cover < s.Params.TheftCoverBps {
+				return strconv.FormatUint(s.Params.TheftCoverBps, 10), strconv.FormatUint(cover, 10)
+			}
+		}
 		return strconv.FormatUint(s.Params.LossCoverBps, 10), strconv.FormatUint(s.CoverBps(), 10)
 	case BorrowCap:
 		m, _ := s.Market(c.Pool)

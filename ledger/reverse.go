@@ -26,6 +26,15 @@ func (x *execution) reversed(m MemberID, f ReversedFact) Code {
 		return OK
 	}
 	s.Recent.delete(custody.RecentKey(in.Chain, in.Height, f.ID))
+	if s.awaitsMove(f.ID) { // It was never credited, so it starts afresh if it comes back.
+		s.Inflows.rw.Delete(f.ID)
+		x.emit(Event{Name: "reversed", Account: in.Account, Asset: in.Asset, Amount: in.Amount.String(), Note: f.ID})
+		return OK
+	}
+	if in.Chain == Bitcoin && in.State == InflowSweeping { // It is the anchor of its move, which may be signed already.
+		x.payouts().Hold(s.Batches.at(s.Outflows.at(in.Outflow).Batch), HeldUndone, in.Height, s.custody().Cause(CauseAnchorUndone, f.ID))
+		return OK
+	}
 	k, held := s.Coins.get(f.ID)
 	if !held { // its spend is final, which rests on it
 		x.payouts().Halt(s.custody().Cause(CauseDepositUndone, f.ID))
@@ -78,8 +87,17 @@ func (x *execution) foreign(m MemberID, f ForeignFact) Code {
 	if len(f.Resource) > core.MaxTextInFacts || len(f.TxID) > core.MaxTextInFacts || len(f.Block) > core.MaxTextInFacts {
 		return Malformed
 	}
+	if s.RetiredNonce(f.Chain, f.Resource) {
+		return x.foreignNonce(m, f)
+	}
 	if f.Chain == Bitcoin && s.External.has(f.Resource) {
 		return x.bondSpent(m, f)
+	}
+	if f.Chain == Bitcoin && s.awaitsMove(f.Resource) {
+		if x.committee().CountFact(m, KindForeign, f, s.Epoch().Q()) {
+			x.payouts().LoseDeposit(f.Resource)
+		}
+		return OK
 	}
 	k, held := s.Coins.get(f.Resource)
 	held = held && k.State != CoinSpent                                                               // whose spend is known
@@ -112,4 +130,18 @@ func (s *State) Counted(inflow string) bool {
 func (s *State) Unspent(outpoint string) bool {
 	k, ok := s.Coins.get(outpoint)
 	return ok && k.State != CoinSpent || s.External.has(outpoint)
+}
+
+// InflowLost is the state of a deposit that somebody else spent from a retired address before it
+// was credited.
+const InflowLost = core.InflowLost
+
+// Follows reports whether the ledger needs to hear of a foreign spend of a Bitcoin output. Beyond
+// what is Unspent, those are the deposits that wait for their move, which are not in the books.
+func (s *State) Follows(outpoint string) bool { return s.Unspent(outpoint) || s.awaitsMove(outpoint) }
+
+// awaitsMove reports whether a Bitcoin output is a deposit at a retired address that has no move yet.
+func (s *State) awaitsMove(outpoint string) bool {
+	in := s.Inflows.rw.Row(outpoint)
+	return in != nil && in.Chain == Bitcoin && in.State == InflowWaiting
 }

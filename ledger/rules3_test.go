@@ -19,7 +19,7 @@ func (c *cluster) restart() {
 	c.t.Helper()
 	root := c.s.View().root()
 	cert := Certificate{Approval: c.certified().Approval}
-	cert.Approval.Root = root
+	cert.Approval.Root, cert.Approval.RootHeight, cert.Approval.Height = root, c.s.Height, c.s.Height
 	for _, k := range c.keys {
 		cert.Signatures = append(cert.Signatures, SignApproval(k, cert.Approval))
 	}

@@ -88,12 +88,18 @@ func (x *execution) balance(m MemberID, f BalanceFact) Code {
 // compare is I6 at the block that a quorum looked at.
 func (x *execution) compare(a AssetParam, c Check, f BalanceFact) {
 	s := x.s
+	if c.Vault != "" {
+		x.payouts().Recount(a, c, f.AtGas)
+		f.Waiting, f.AtGas = must(fixed.Add(f.Waiting, f.AtGas)), fixed.Int{}
+	}
 	b := Balance{Asked: c.Asked, Height: c.Height, Block: f.Block, Amount: f.Amount}
 	var gone, unsure fixed.Int
 	b.Books, b.Unsure, gone = s.booksAt(a, c)
 	b.Leaving, unsure = s.leaving(a, c.Height)
 	b.Unsure = must(fixed.Add(b.Unsure, unsure))
-	b.Beyond = must(fixed.Sub(f.Waiting, core.Lesser(c.Owed, f.Waiting)))
+	if retired, known := s.payouts().RetiredBalance(a, c.Height); known {
+		b.Beyond = must(fixed.Sub(f.Waiting, core.Lesser(must(fixed.Add(c.Owed, retired)), f.Waiting)))
+	}
 
 	row := s.Solvency.at(a.ID)
 	if a.Chain == Ethereum {
@@ -160,6 +166,10 @@ func (s *State) beyondBooks(a AssetParam, c Check, f BalanceFact) (hot, gas fixe
 	if a.Chain != Ethereum && !s.payouts().Refillable(a) {
 		return hot, gas
 	}
+	retired, known := s.payouts().RetiredBalance(a, c.Height)
+	if !known || c.Vault != "" {
+		return hot, gas // A move may have arrived, or the gas vault's balance was not reported.
+	}
 	var float, due fixed.Int // at the gas address
 	if a.IsNative() {
 		for _, role := range address.ChainOf(Ethereum).Vaults {
@@ -175,7 +185,7 @@ func (s *State) beyondBooks(a AssetParam, c Check, f BalanceFact) (hot, gas fixe
 	}
 	var calc fixed.Calc
 	owed, less := s.payouts().Liabilities(a)
-	owed, less = calc.Sub(owed, float), calc.Sub(less, due)
+	owed, less = calc.Sub(owed, float), calc.Add(calc.Sub(less, due), retired.Min(f.Waiting))
 	haveHot, haveGas := calc.Add(calc.Sub(calc.Sub(f.Amount, f.Waiting), f.AtGas), less), calc.Add(f.AtGas, due)
 	for key, m := range s.Moves.From(custody.MoveKey(a.ID, c.Height+1)) {
 		if asset, _ := custody.SplitMove(key); asset != a.ID {
@@ -300,7 +310,7 @@ func (x *execution) askBalance(a AssetParam) {
 		s.Moves.delete(key)
 	}
 	row := s.Solvency.at(a.ID)
-	c := Check{Asked: s.Millis, Height: tip}
+	c := Check{Asked: s.Millis, Height: tip, Vault: s.payouts().VaultToRecount(a, tip)}
 	if a.Chain == Bitcoin {
 		c.Coins = s.CoinsIn
 	}
@@ -337,6 +347,7 @@ func (s *State) waitingAt(a AssetParam, c *Check, last string) string {
 		for _, id := range ids {
 			in := s.Inflows.at(id)
 			switch {
+			case in.Incoming() && s.RetiredAt(a.Chain, addr): // It is not in the books before its sweep is final.
 			case a.IsNative() && in.Height > c.Height:
 				there = must(fixed.Sub(there, core.Lesser(there, in.Amount)))
 			case !a.IsNative() && in.Height <= c.Height && in.Reverts == 0 && !in.Doubtful:
@@ -360,6 +371,9 @@ func (s *State) Halts(b Batch) string { return s.payouts().HaltOfBatch(b) }
 // (spec: committee S5): an asset is halted, or it has no good balance that was asked
 // for in the last ten minutes of ledger time. Empty: all are covered.
 func (s *State) Unproven(b Batch) string {
+	if s.Evacuates(b) {
+		return ""
+	}
 	if why := s.payouts().HaltOfBatch(b); why != "" {
 		return "HALTED, " + why
 	}

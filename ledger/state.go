@@ -144,6 +144,9 @@ type State struct {
 	Offers      table[string, Offer] `cbor:"160,keyasint,omitzero"`  // to repay with collateral, by "account/number" (lending/offer.go)
 	OfferCursor string               `cbor:"161,keyasint,omitempty"` // the key of Offers at which the sweep continues
 
+	VoluntaryInsurers []AccountID           `cbor:"180,keyasint,omitempty"` // insurance accounts that pay only by request (lending/insurance.go); replaced, never written to
+	Settled           table[string, uint64] `cbor:"181,keyasint,omitzero"`  // guardians' orders by transaction ID, with the ledger time of their settlement, ms (settlement.go)
+
 	Listing `cbor:"-"` // in force, from these two (list)
 
 	frozen bool // readers share it; nobody writes to it
@@ -242,6 +245,7 @@ func (s *State) share() {
 	s.Vouchers.share()
 	s.External.share()
 	s.Faults.share()
+	s.Settled.share()
 	s.SweepsDue.share()
 	s.SweepGas.share()
 	s.FreeRefunds.share()

@@ -79,6 +79,8 @@ func (s *State) lendingPart() lending.State {
 		Reinstatable:  &s.Reinstatable.rw,
 		Offers:        &s.Offers.rw,
 		OfferCursor:   &s.OfferCursor,
+
+		VoluntaryInsurers: s.VoluntaryInsurers,
 	}
 }
 

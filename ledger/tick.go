@@ -67,6 +67,8 @@ func (x *execution) tick() {
 	if !s.custody().Broken() { // a halt of outflows is no reason to keep a traitor's seat
 		x.task("epoch", (*execution).planEpoch)
 	}
+	x.rotateKeys()
+	x.moveDuringRecovery()
 	if s = x.s; s.OutflowsHalt != "" {
 		if !s.custody().Broken() && !s.Catching {
 			x.task("retry", (*execution).retryKeys)
@@ -150,7 +152,7 @@ func (x *execution) gaveUp(m MemberID, g GaveUp) Code {
 	b.Attempts = slices.Clone(b.Attempts)
 	b.Attempts[len(b.Attempts)-1] = a
 	s.Batches.put(b.ID, b)
-	halted := s.OutflowsHalt != "" && (b.Kind == BatchPay || s.custody().Broken())
+	halted := s.OutflowsHalt != "" && (b.Kind == BatchPay && !s.Evacuates(b) || s.custody().Broken())
 	if (len(a.Gave) >= e.F+1 || s.committee().Lost(b)) && !halted && s.Opening == nil && !s.Catching {
 		x.payouts().Again(b, true)
 	}

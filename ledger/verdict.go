@@ -1,6 +1,10 @@
 package ledger
 
-import "github.com/coffer-network/coffer/ledger/address"
+import (
+	"slices"
+
+	"github.com/coffer-network/coffer/ledger/address"
+)
 
 // Verdicts says whether a signature is good. It must answer what Verify would:
 // it may have asked before, never anybody else.
@@ -56,16 +60,44 @@ func (s *State) walletCheck(r Request, by address.CAIP10, scheme, signature stri
 		return SignatureCheck{}, false
 	}
 	message, ok := r.Message(scheme, by)
-	return SignatureCheck{
+	c := SignatureCheck{
 		Scheme: scheme, Network: by.Network(), Address: by.Address, Message: message, Signature: signature, Extras: x,
-	}, ok
+	}
+	if scheme == address.SchemeICDelegation {
+		c.RootKey, c.Expires = s.rootKey(by.Chain()), r.Expires
+		ok = ok && c.RootKey != ""
+	}
+	return c, ok
 }
 
 // TakesScheme reports whether a wallet of the CAIP-2 namespace may sign requests
 // under the scheme. eip712 is off unless the parameters say otherwise (spec:
-// requests §2).
+// requests §2). ic-delegation needs protocol version 3 and a network whose root key is known.
 func (s *State) TakesScheme(scheme, namespace string) bool {
+	if scheme == address.SchemeICDelegation && (s.Version < 3 || !s.knowsRootKey()) {
+		return false
+	}
 	return address.SchemeFits(scheme, namespace) && (scheme != address.SchemeEIP712 || s.Params.EIP712)
+}
+
+// rootKey is the key that certifies canister signatures on a network, or "" if it is unknown. No
+// listing can replace the main network's key.
+func (s *State) rootKey(caip2 string) string {
+	if caip2 == address.ICPMainnet {
+		return address.ICPMainnetRootKey
+	}
+	for _, c := range s.Chains {
+		if c.CAIP2 == caip2 {
+			return c.RootKey
+		}
+	}
+	return ""
+}
+
+// knowsRootKey reports whether the wallets of some network with a known root key may sign.
+func (s *State) knowsRootKey() bool {
+	return slices.Contains(s.Wallets, address.ICPMainnet) ||
+		slices.ContainsFunc(s.Chains, func(c ChainParam) bool { return s.rootKey(c.CAIP2) != "" })
 }
 
 // signedBy reports whether a wallet signed the request.

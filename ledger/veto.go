@@ -26,7 +26,8 @@ const maxObjections = 1000
 // Vetoable reports whether depositors may object to a ballot now.
 func (s *State) Vetoable(b Ballot) bool {
 	may := s.Params.DepositorVeto || slices.ContainsFunc(b.Proposal.Changes, func(c Change) bool {
-		return c.Name == core.SettingGuardians || c.Name == core.SettingGuardianQuorum
+		// A higher cover limit is included, because another vote can make it a lower one while it waits.
+		return c.Name == core.SettingGuardians || c.Name == core.SettingGuardianQuorum || s.Version >= 3 && c.Name == core.SettingTheftCover
 	})
 	return may && b.Passed != 0 && !b.Stepping && s.Millis <= b.Passed+b.Delay/2
 }
@@ -98,20 +99,36 @@ func (s *State) ObjectedBps(b Ballot) uint64 {
 		return 0
 	}
 	var c fixed.Calc
-	var against, has, owes fixed.Int
+	var against fixed.Int
 	for _, o := range b.Objections {
 		now, _ := s.stake(o.Account)
 		against = c.Add(against, core.Lesser(o.Value, now))
 	}
+	total := s.depositorsTotal(&c)
+	if !b.Deposits.IsZero() { // A later deposit can help a veto, but cannot defeat one.
+		total = total.Min(b.Deposits)
+		against = against.Min(total)
+	}
+	return lending.PartBps(&c, against, total)
+}
+
+// depositorsTotal is what all depositors have beyond what they owe, USD · 10⁸.
+func (s *State) depositorsTotal(c *fixed.Calc) fixed.Int {
+	var has, owes fixed.Int
 	for id, p := range s.Pools.rw.Rows() {
-		shares, unit, price := p.SupplyShares, c.Pow10(p.Decimals), s.Prices.at(id)
+		shares, debt, unit, price := p.SupplyShares, p.DebtShares, c.Pow10(p.Decimals), s.Prices.at(id)
 		for _, bond := range s.lending().BondsIn(id) {
 			shares = c.Sub(shares, s.lending().SupplyShares(bond, id))
 		}
+		if s.Version >= 3 { // BondsIn includes the bonds with debt.
+			for bond := range s.Bonds.all() {
+				debt = c.Sub(debt, s.Accounts.at(bond).Position(id).Debt)
+			}
+		}
 		has = c.Add(has, c.MulDivCeil(c.MulDivCeil(shares, p.SupplyIndex, fixed.Ray), price.High, unit))
-		owes = c.Add(owes, c.MulDivFloor(c.MulDivFloor(p.DebtShares, p.BorrowIndex, fixed.Ray), price.Low, unit))
+		owes = c.Add(owes, c.MulDivFloor(c.MulDivFloor(debt, p.BorrowIndex, fixed.Ray), price.Low, unit))
 	}
-	return lending.PartBps(&c, against, c.Sub(has, core.Lesser(has, owes)))
+	return c.Sub(has, core.Lesser(has, owes))
 }
 
 // vetoed: more than half of them do.

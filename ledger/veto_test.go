@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 )
 
@@ -18,6 +19,23 @@ func TestEmptiedObjectionsKeepNobodyOut(t *testing.T) {
 		c.s.Ballots.put(p.Hash().String(), b)
 		if code := c.ask(lender, object(p.Hash())); code != want {
 			t.Errorf("rules %d: an objection with 100,000 USD: %s, want %s", version, code, want)
+		}
+	}
+}
+
+// All depositors object to new guardians, and an operator deposits 3 BTC just before the decision.
+func TestLateDepositDoesNotOutvoteAVeto(t *testing.T) {
+	for version, want := range map[uint64]string{2: DecidedDone, 3: DecidedVetoed} {
+		c, lender, borrower := lent(t, guarded, underRules(version), func(g *Genesis) { g.Params.LowerSeconds = 300 })
+		p := setting1("", "guardians", strings.Join(bondKeys[3:6], ","))
+		c.carried(p)
+		c.accepts(lender, object(p.Hash()))
+		c.accepts(borrower, object(p.Hash()))
+		c.tick(280_000)
+		c.deposit(c.open(btcWallet(66)), "btc", PurposeSupply, "300000000")
+		c.tick(30_000)
+		if got := c.lastDecided().How; got != want {
+			t.Errorf("protocol version %d: the proposal is %s, want %s", version, got, want)
 		}
 	}
 }

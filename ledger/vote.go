@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
@@ -36,6 +37,7 @@ type Ballot struct {
 	Stepping bool       `cbor:"11,keyasint"` // at least one step was made
 
 	Objections []Objection `cbor:"12,keyasint,omitempty"` // of depositors (veto.go)
+	Deposits   fixed.Int   `cbor:"13,keyasint,omitzero"`  // the depositors' total when it was opened, USD · 10⁸; from protocol version 3 on
 }
 
 // Decided is a proposal that is over.
@@ -72,6 +74,9 @@ func (x *execution) vote(m MemberID, v Vote) Code {
 	if v.Proposal != nil && (v.Proposal.Add != nil || v.Proposal.Kind == ProposeWaive) && s.Version < 2 {
 		return Malformed // as to 6dae4d2, which does not read it
 	}
+	if v.Proposal != nil && v.Proposal.Settle != nil && s.Version < 3 {
+		return Malformed // as to aa717f2, which cannot decode it
+	}
 	if !s.Epoch().Has(m) {
 		return NotAllowed
 	}
@@ -80,8 +85,8 @@ func (x *execution) vote(m MemberID, v Vote) Code {
 	if v.Proposal != nil && (v.Proposal.Hash() != v.Hash || !v.Proposal.WellFormed() || !open && !v.Yes) {
 		return Malformed
 	}
-	if v.Proposal != nil && v.Proposal.Flag == FlagWithdrawOff && s.Version < 3 {
-		return Malformed // as to aa717f2, which does not know this flag
+	if v.Proposal != nil && (v.Proposal.Flag == FlagWithdrawOff || v.Proposal.Kind == ProposeRekey) && s.Version < 3 {
+		return Malformed // as to aa717f2, which does not know them
 	}
 	if !open {
 		if v.Proposal == nil {
@@ -94,6 +99,9 @@ func (x *execution) vote(m MemberID, v Vote) Code {
 			return code
 		}
 		b = Ballot{Proposal: *v.Proposal, By: m, Opened: s.Millis, Left: v.Proposal.Changes}
+		if s.Version >= 3 {
+			b.Deposits = s.depositorsTotal(new(fixed.Calc))
+		}
 		x.emit(Event{Name: "proposal", Note: key})
 	}
 	switch {

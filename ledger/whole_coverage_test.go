@@ -17,6 +17,8 @@ import (
 // wholeCoverage is the set of commands that succeeded, and of events and defects that occurred.
 type wholeCoverage map[string]bool
 
+const delegationCovered = "a request signed with ic-delegation"
+
 func actionCovered(action string) string    { return "action " + action }
 func attestationCovered(k Kind) string      { return fmt.Sprint("attestation ", uint8(k)) }
 func proposalCovered(k ProposalKind) string { return fmt.Sprint("proposal ", uint8(k)) }
@@ -36,7 +38,7 @@ func tookEffect(before, after *State) bool {
 // wantedCoverage maps everything that must be reached to its name. The kinds of commands come
 // from the constants in the source, so a new one fails the test until an operation draws it.
 func wantedCoverage(t *testing.T) map[string]string {
-	wanted := map[string]string{}
+	wanted := map[string]string{delegationCovered: delegationCovered}
 	for _, c := range declaredConstants(t, "address") {
 		if strings.HasPrefix(c.name, "Action") {
 			wanted[actionCovered(must(strconv.Unquote(c.literal)))] = c.name

@@ -34,6 +34,8 @@ func describeProposal(p Proposal) string {
 	switch {
 	case p.Act != nil:
 		return fmt.Sprintf("%+v", *p.Act)
+	case p.Settle != nil:
+		return fmt.Sprintf("%+v", *p.Settle)
 	case p.Seats != nil:
 		return fmt.Sprintf("out %.6s, row %v, epoch %d", p.Seats.Out, p.Seats.Row, p.Seats.Epoch)
 	case p.Add != nil && p.Add.Chain != nil:
@@ -289,7 +291,7 @@ func (w *wholeWorld) advanceEpoch() {
 			Cluster: s.Cluster, Epoch: s.Epoch().Number, Height: s.Opening.Height, Head: s.Opening.Head,
 			RootHeight: s.Opening.Height, Root: s.Opening.Root, Members: s.Opening.Epoch.MembersHash(),
 		}}
-		w.say(w.member(), KindFlip, certifiedBy(cert.Approval, signers))
+		w.say(w.member(), KindFlip, certifiedByMembers(cert.Approval, signers))
 		return
 	}
 	for _, id := range s.Live.keys() {
@@ -313,7 +315,7 @@ func (w *wholeWorld) advanceEpoch() {
 	}
 }
 
-func certifiedBy(a Approval, signers []MemberID) Certificate {
+func certifiedByMembers(a Approval, signers []MemberID) Certificate {
 	c := Certificate{Approval: a}
 	for _, m := range signers {
 		c.Signatures = append(c.Signatures, SignApproval(wholeNodes[m], a))
@@ -399,7 +401,7 @@ func (w *wholeWorld) equivocate() {
 	signers := committee.MemberIDs(e)[:pickOne(w, 1, 1, e.Q())]
 	var d Contradiction
 	for i := range d.Told {
-		d.Told[i] = certifiedBy(Approval{Cluster: w.s.Cluster, Epoch: e.Number, Height: w.s.Height, Head: Hash{byte(i)}}, signers)
+		d.Told[i] = certifiedByMembers(Approval{Cluster: w.s.Cluster, Epoch: e.Number, Height: w.s.Height, Head: Hash{byte(i)}}, signers)
 	}
 	w.say(w.member(), KindEvidence, d)
 }

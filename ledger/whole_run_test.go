@@ -42,6 +42,10 @@ var wholeTopics = [][]wholeOperation{
 		(*wholeWorld).lockBond, (*wholeWorld).lockBond, (*wholeWorld).releaseBond, (*wholeWorld).lockExternalBond,
 		(*wholeWorld).equivocate, (*wholeWorld).waive, (*wholeWorld).list,
 	},
+	{ // insurance
+		(*wholeWorld).limitCover, (*wholeWorld).fillCoverRoom, (*wholeWorld).fillCoverRoom, (*wholeWorld).settleOrder,
+		(*wholeWorld).lockBond, (*wholeWorld).borrow, (*wholeWorld).liquidate,
+	},
 	{ // governance
 		(*wholeWorld).changeSetting, (*wholeWorld).changeSetting, (*wholeWorld).stopSomething,
 		(*wholeWorld).pause, (*wholeWorld).resume, (*wholeWorld).voteAgain, (*wholeWorld).object,
@@ -50,6 +54,7 @@ var wholeTopics = [][]wholeOperation{
 	{ // the committee
 		(*wholeWorld).changeCommittee, (*wholeWorld).changeCommittee, (*wholeWorld).advanceEpoch, (*wholeWorld).abortEpoch,
 		(*wholeWorld).rollBack, (*wholeWorld).wipe, (*wholeWorld).drill, (*wholeWorld).giveUp,
+		(*wholeWorld).rotateKeys, (*wholeWorld).signKeyNotice,
 	},
 	{ // slow payments
 		onPayment((*wholeWorld).mine), onPayment((*wholeWorld).unmine), onPayment((*wholeWorld).leaveUnmined),

@@ -4,6 +4,7 @@ import (
 	"encoding/hex"
 	"slices"
 
+	"github.com/coffer-network/coffer/internal/iccert/iccerttest"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
@@ -153,7 +154,12 @@ func (w *wholeWorld) payout(u wholeUser, action, pool string, amount fixed.Int) 
 }
 
 func (w *wholeWorld) wallet() address.CAIP10 {
-	return pickOne(w, ethWallet, btcWallet)(w.rng.IntN(8)).id
+	id := pickOne(w, ethWallet, btcWallet)(w.rng.IntN(8)).id
+	// Where the Internet Computer is listed, an Internet Identity takes the place of one of these wallets.
+	if _, listed := w.s.Chain(ICP); listed && id == ethWallet(7).id {
+		return must(address.ParseCAIP10(icpCAIP2 + ":" + address.Principal(iccerttest.NewSession(0).Principal())))
+	}
+	return id
 }
 
 func (w *wholeWorld) openAs(wallet address.CAIP10) (wholeUser, Code) {
@@ -347,7 +353,7 @@ func (w *wholeWorld) coverDeficit() {
 	pool := w.poolInDeficit()
 	u := pickMostly(w, w.users, func(u wholeUser) bool { return !w.balance(u.id, pool).IsZero() && !w.s.Accounts.at(u.id).Indebted() })
 	deficit := w.s.Pools.at(pool).Deficit
-	if !deficit.IsZero() && !w.s.lending().Insures(u.id) {
+	if !deficit.IsZero() && !w.s.lending().MayCover(u.id) {
 		w.carry(setting1("", "insurance", u.id))
 	}
 	w.ask(u, address.Command{Action: address.ActionCoverDeficit, Pool: pool, Amount: w.units(pool, w.upTo(pool, deficit))})

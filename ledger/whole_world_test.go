@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/coffer-network/coffer/internal/iccert/iccerttest"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/committee"
@@ -44,6 +45,8 @@ type wholeWorld struct {
 	unpriced map[string]bool // assets whose price feed has stopped
 	tokenFee bool            // the ERC-20 token keeps a part of each transfer
 	losses   bool            // the market, a chain, the members or earlier rules may have caused a deficit
+
+	settledOrders []string // transaction IDs of the orders that were settled
 }
 
 // wholeUser is an account, or a simple loan, and the wallet that opened it.
@@ -124,7 +127,7 @@ func (w *wholeWorld) drawCatalog() Genesis {
 	ether := g.Pools[0]
 	ether.Asset, ether.MinSupply, ether.MinBorrow, ether.MinWithdraw = "eth", fixed.New(gweiCore), fixed.New(gweiCore), fixed.New(gweiCore)
 	g.Pools = append(g.Pools, ether)
-	fourChains(&g)
+	withRootKey(max(*rules, 2), icpCAIP2, iccerttest.Root.Hex())(&g)
 	if !w.oneIn(3) {
 		g.Chains[0].Float = fixed.New(testFloat)
 	}
@@ -285,8 +288,13 @@ func (w *wholeWorld) intent(u wholeUser, c address.Command) *Intent {
 		c.Nonce, c.Signer = a.Nonce, must(address.ParseCAIP10(pickOne(w, a.Wallets...)))
 	}
 	scheme := func(wallet address.CAIP10) string {
-		if wallet.Namespace == address.NamespaceBitcoin {
+		switch {
+		case wallet.Namespace == address.NamespaceBitcoin:
 			return address.SchemeBIP322
+		case wallet.Namespace == address.NamespaceICP && w.s.Version < 3 && !w.awkward(4):
+			return address.SchemeICEd25519
+		case wallet.Namespace == address.NamespaceICP:
+			return address.SchemeICDelegation
 		}
 		return address.SchemeEIP191
 	}
@@ -299,12 +307,18 @@ func (w *wholeWorld) intent(u wholeUser, c address.Command) *Intent {
 
 // ask submits a user's request.
 func (w *wholeWorld) ask(u wholeUser, c address.Command) Code {
-	in, line := w.intent(u, c), len(w.trace)
+	in, line, version := w.intent(u, c), len(w.trace), w.s.Version
 	_, fields, _ := strings.Cut(in.Text, "Action: ")
 	fields, _, _ = strings.Cut(fields, "\nAccount: ")
 	w.note("   %.6s asks %s", u.id, strings.ReplaceAll(fields, "\n", ", "))
 	code := w.execute("request "+c.Action, Marshal(Command{Intent: in})).Code
 	w.trace[line] += ": " + string(code)
+	if code == OK && in.Scheme == address.SchemeICDelegation {
+		w.reached[delegationCovered] = true
+		if version < 3 {
+			panic("ic-delegation was accepted before protocol version 3")
+		}
+	}
 	// A Redeem request is addressed to guardians, so the ledger's correct answer is a rejection.
 	if code == OK || code == NotAllowed && c.Action == address.ActionRedeem {
 		w.reached[actionCovered(c.Action)] = true

@@ -9,6 +9,7 @@ import (
 	"github.com/coffer-network/coffer/consensus"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/history"
+	"github.com/coffer-network/coffer/node/internal/logarchive"
 )
 
 // app is the ledger as consensus drives it. Readers get frozen views.
@@ -19,6 +20,7 @@ type app struct {
 	told    []history.Record // last
 	strikes []signedStrike
 	trail   *trail
+	archive *logArchive // nil in offline tools
 	log     *slog.Logger
 
 	mu      sync.Mutex
@@ -86,7 +88,8 @@ func (a *app) Apply(txs [][]byte) ([]consensus.Result, error) {
 		}
 		a.trail.begins(a.state.Height+1, tx)
 		var r ledger.Result
-		if a.struck(tx) {
+		epoch, strike := a.state.Epoch().Number, a.struck(tx)
+		if strike != nil {
 			r = a.state.Strike(tx)
 		} else {
 			d, _ := a.judges.decode(a.state, tx)
@@ -96,6 +99,7 @@ func (a *app) Apply(txs [][]byte) ([]consensus.Result, error) {
 			a.log.Error("a log entry triggered a bug in the ledger and was rolled back", slog.Uint64("height", r.Header.Height), slog.String("panic", text))
 		}
 		rs[i] = consensus.Result{Header: r.Header, Code: r.Code}
+		a.archive.applied(a.state, logarchive.Entry{Header: r.Header, Command: tx, Strike: strike}, epoch)
 		if a.history != nil {
 			told = append(told, recorder.Record(a.state, r))
 		}

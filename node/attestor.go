@@ -58,7 +58,8 @@ func (n *attestor) run(ctx context.Context, advanced func()) {
 	for {
 		advanced()
 		v, _ := n.app.now()
-		said := plan.Attestations(v, n.world(ctx, v))
+		w := n.world(ctx, v)
+		said := append(plan.Attestations(v, w), planKeyNotice(v, w, n.voice.key)...)
 		if n.liar != nil {
 			said = n.liar.Lies(said)
 		}

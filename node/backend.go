@@ -36,6 +36,7 @@ type backend struct {
 	sigs     *signatures
 	keeper   *keeper
 	observer *observer
+	oracle   *oracle
 	approver *approver
 	voice    *voice
 	accuser  *accuser
@@ -112,7 +113,7 @@ func (n *backend) Status() api.NodeStatus {
 			"equivocations": s.Equivocated, "dir": n.cfg.Dir, "forked": s.Forked, "unproven": s.Unproven,
 		},
 	}
-	st.Started = n.started
+	st.Started, st.PriceSources = n.started, n.oracle.sources()
 	st.Heard, st.Gone = n.heard(v, st.Now)
 	switch votes := slices.ContainsFunc(n.cons.Servers(), func(s consensus.Server) bool { return s.Member == n.self && s.Votes }); {
 	case s.Leading:

@@ -2,46 +2,18 @@ package node
 
 import (
 	"context"
-	"encoding/hex"
-	"errors"
-	"fmt"
-	"net/url"
 	"sync"
 	"time"
 
 	"github.com/coffer-network/coffer/chains"
-	"github.com/coffer-network/coffer/chains/bitcoin"
-	"github.com/coffer-network/coffer/chains/ethereum"
-	"github.com/coffer-network/coffer/chains/icp"
-	"github.com/coffer-network/coffer/chains/solana"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/adapters"
 	"github.com/coffer-network/coffer/node/secret"
 )
 
-// newChain connects one chain. A further chain is one line here.
+// newChain connects one chain.
 func newChain(c ChainConfig, p ledger.ChainParam, assets []ledger.AssetParam) (adapter, error) {
-	at, err := c.endpoint()
-	if err != nil {
-		return nil, fmt.Errorf("chain %s: %w", c.Name, err)
-	}
-	switch c.Name {
-	case ledger.Bitcoin:
-		return bitcoin.New(bitcoin.Config{Chain: p, URL: at.url, User: at.user, Password: at.password, Cookie: c.Cookie})
-	case ledger.Ethereum:
-		return ethereum.New(ethereum.Config{Chain: p, Assets: assets, URL: at.url, User: at.user, Password: at.password})
-	case ledger.Solana:
-		return solana.New(solana.Config{Chain: p, Assets: assets, URL: at.url, User: at.user, Password: at.password})
-	case ledger.ICP:
-		root, err := hex.DecodeString(p.RootKey)
-		if err != nil {
-			return nil, fmt.Errorf("chain %s: root key: %w", c.Name, err)
-		}
-		if len(root) == 0 {
-			root = nil // the main network's
-		}
-		return icp.New(icp.Config{Chain: p, Assets: assets, URL: at.url, User: at.user, Password: at.password, RootKey: root})
-	}
-	return nil, fmt.Errorf("chain %q is not known to this release", c.Name)
+	return adapters.Open(adapters.Endpoint(c), p, assets)
 }
 
 // openChains connects those chains of a configuration that are listed; it talks to nobody yet.
@@ -65,33 +37,6 @@ func (c Config) openChains(g ledger.Genesis) (map[string]chains.Chain, error) {
 		}
 	}
 	return all, nil
-}
-
-// endpoint is where a chain's node answers, and as whom this one asks.
-type endpoint struct{ url, user, password string }
-
-// errNoURL does not quote what it is about: that may hold a password.
-var errNoURL = errors.New("url must have the form http://host:port or https://host:port")
-
-// endpoint takes the credentials from where they are given: the fields, or the URL. Where
-// both name some, each chain keeps to what it used in the first release.
-func (c ChainConfig) endpoint() (endpoint, error) {
-	u, err := url.Parse(c.URL)
-	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return endpoint{}, errNoURL
-	}
-	at := endpoint{user: c.User, password: c.Password}
-	fields := at.user != "" || at.password != ""
-	if c.Cookie != "" && (c.Name != ledger.Bitcoin || fields || u.User != nil) {
-		return endpoint{}, errors.New("cookie_file works only with Bitcoin Core and cannot be combined with a user or password")
-	}
-	if u.User != nil && (!fields || c.Name != ledger.Bitcoin) {
-		at.user = u.User.Username()
-		at.password, _ = u.User.Password()
-	}
-	u.User = nil
-	at.url = u.String()
-	return at, nil
 }
 
 // Reached is what became of one question to a chain's node.

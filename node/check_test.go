@@ -15,6 +15,7 @@ import (
 	"github.com/pelletier/go-toml/v2"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/adapters"
 	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
 )
 
@@ -141,7 +142,7 @@ func TestShownHidesSecrets(t *testing.T) {
 		t.Error("what is shown was taken from what is used")
 	}
 	c.Chains[0].URL = "http://rpc:hunter2@[::1"
-	if _, err := c.Chains[0].endpoint(); err == nil || strings.Contains(err.Error(), "hunter2") {
+	if err := adapters.Endpoint(c.Chains[0]).Check(); err == nil || strings.Contains(err.Error(), "hunter2") {
 		t.Errorf("a URL that is none: %v", err)
 	}
 }

@@ -299,7 +299,7 @@ func floatOf(v *ledger.State, c ledger.ChainParam, role string) (balance float64
 // ofCommittee are the gauges of a committee that changes.
 func ofCommittee(v *ledger.State, gauge func(d *prometheus.Desc, v float64, labels ...string)) {
 	try, dropped := uint64(0), uint64(0)
-	if n := v.Next; n != nil && n.Kind == ledger.NextReshare {
+	if n := v.Next; n != nil && n.Expires() {
 		for _, k := range n.Keys {
 			try = max(try, k.Try)
 		}
@@ -320,7 +320,7 @@ func ofCommittee(v *ledger.State, gauge func(d *prometheus.Desc, v float64, labe
 		longest = max(longest, v.Millis-min(max(c.From, c.Failed), v.Millis))
 		waiting[c.Kind.String()]++
 	}
-	for k := ledger.ChangeAdmit; k <= ledger.ChangeRefresh; k++ {
+	for _, k := range []ledger.ChangeKind{ledger.ChangeAdmit, ledger.ChangeReplace, ledger.ChangeEvict, ledger.ChangeLeave, ledger.ChangeRefresh, ledger.ChangeRekey} {
 		gauge(descChanges, float64(waiting[k.String()]), k.String())
 	}
 	gauge(descChange, float64(longest)/1000)

@@ -17,6 +17,7 @@ import (
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/history"
 	"github.com/coffer-network/coffer/node/home"
+	"github.com/coffer-network/coffer/node/internal/adapters"
 	"github.com/coffer-network/coffer/node/secret"
 	"github.com/coffer-network/coffer/web"
 	"github.com/pelletier/go-toml/v2"
@@ -183,7 +184,7 @@ func (c Config) Validate(g ledger.Genesis) error { return c.redact(c.validate(g)
 
 func (c Config) validate(g ledger.Genesis) error {
 	for _, have := range c.Chains {
-		if _, err := have.endpoint(); err != nil {
+		if err := adapters.Endpoint(have).Check(); err != nil {
 			return fmt.Errorf("chain %s: %w", have.Name, err)
 		}
 	}

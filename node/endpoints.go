@@ -10,16 +10,11 @@ import (
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/adapters"
 )
 
 // adapter is a chain as one endpoint shows it.
-type adapter interface {
-	chains.Chain
-	Reach(context.Context) error
-	// Confirms reports whether the endpoint shows what a picture by another one rests on.
-	// ErrBehind: it says itself that it is still syncing.
-	Confirms(context.Context, chains.View, chains.Observations) (bool, error)
-}
+type adapter = adapters.Adapter
 
 // endpoints are several nodes of one chain. They are followed by turns, which shares the
 // questions out, and the next one is where one fails.

@@ -31,7 +31,7 @@ func freeResources(v *ledger.State, chain string) (names []string) {
 	case ledger.Bitcoin:
 		tip, _ := v.Tips.Get(chain)
 		for name, k := range v.Coins.All() {
-			if k.State == ledger.CoinAvailable && k.Height > 0 && k.Height <= tip.Height {
+			if k.State == ledger.CoinAvailable && k.Height > 0 && k.Height <= tip.Height && !v.RetiredAt(chain, k.Address) {
 				names = append(names, name)
 			}
 		}
@@ -70,13 +70,21 @@ func (f *Fence) Check(ctx context.Context, v *ledger.State, name string, c chain
 			return fmt.Errorf("%w: %s, by %s at height %d", ErrFence, s.Anchor, s.TxID, s.Height)
 		}
 	}
-	gone, err := c.Consumed(ctx, ask)
+	if err := checkUnspent(ctx, name, c, ask); err != nil {
+		return err
+	}
+	f.seen = held
+	return nil
+}
+
+// checkUnspent fails if the chain has consumed one of the resources.
+func checkUnspent(ctx context.Context, name string, c chains.Chain, resources []string) error {
+	gone, err := c.Consumed(ctx, resources)
 	if err != nil {
 		return fmt.Errorf("compare the ledger with %s: %w", name, err)
 	}
 	if len(gone) > 0 {
 		return fmt.Errorf("%w: %s and %d more", ErrFence, gone[0], len(gone)-1)
 	}
-	f.seen = held
 	return nil
 }

@@ -145,7 +145,7 @@ func (w *keeper) run(ctx context.Context) {
 			})
 		}
 		if len(v.Changes) > 0 && v.Next == nil { // the sets are made before the session that wants them
-			w.readyPreParams(ctx)
+			w.readyPreParams(ctx, int(v.KeyGeneration()))
 		}
 		passed := v.Epoch().Number < max(noted, w.noted) // by a log that is replayed: its KeyShares may be wiped
 		for _, id := range planActivations(v) {
@@ -213,7 +213,7 @@ func (w *keeper) runKeygen(ctx context.Context, t keygenTask) {
 	defer w.sessions.drop(req.Session)
 	start := time.Now()
 	if req.Key.Curve == tss.Secp256k1 && receives {
-		if err := w.makePreParams(ctx); err != nil { // an earlier try may have used the set
+		if err := w.makePreParams(ctx, preParamsWanted(v, w.self)); err != nil { // an earlier try may have used the set
 			log.Error("cannot generate pre-parameters", slog.Any("err", err))
 			return
 		}
@@ -288,7 +288,7 @@ func (w *keeper) prepare(ctx context.Context) {
 		w.setPrepared()
 		return
 	}
-	if err := w.makePreParams(ctx); err != nil {
+	if err := w.makePreParams(ctx, 1); err != nil {
 		if ctx.Err() == nil {
 			w.log.Error("cannot generate pre-parameters: this node cannot take part in key generation", slog.Any("err", err))
 		}
@@ -297,33 +297,46 @@ func (w *keeper) prepare(ctx context.Context) {
 	w.setPrepared()
 }
 
-// readyPreParams has a set made in the background, unless one lies ready or is
+// preParamsWanted counts the ECDSA sessions that await this member. They run side by side after a
+// key rotation, and each uses up one set of pre-parameters.
+func preParamsWanted(v *ledger.State, self ledger.MemberID) (sets int) {
+	for _, t := range plan.Keygens(v, self) {
+		if ledger.CurveOf(t.Key.Key) == ledger.CurveSecp256k1 {
+			sets++
+		}
+	}
+	return sets
+}
+
+// readyPreParams has sets made in the background, unless enough lie ready or are
 // being made.
-func (w *keeper) readyPreParams(ctx context.Context) {
-	if have, err := w.keys.PreParams(); err != nil || have > 0 || !w.making.TryLock() {
+func (w *keeper) readyPreParams(ctx context.Context, sets int) {
+	if have, err := w.keys.PreParams(); err != nil || have >= sets || !w.making.TryLock() {
 		return
 	}
 	w.making.Unlock()
 	w.work.Go(func() {
-		if err := w.makePreParams(ctx); err != nil && ctx.Err() == nil {
+		if err := w.makePreParams(ctx, sets); err != nil && ctx.Err() == nil {
 			w.log.Error("cannot generate pre-parameters for the next key shares", slog.Any("err", err))
 		}
 	})
 }
 
-// makePreParams puts a set into the keystore's pool if it is empty. One that was
+// makePreParams fills the keystore's pool up to a number of sets. One that was
 // brought to a session is never used again.
-func (w *keeper) makePreParams(ctx context.Context) error {
+func (w *keeper) makePreParams(ctx context.Context, sets int) error {
 	w.making.Lock()
 	defer w.making.Unlock()
 	have, err := w.keys.PreParams()
-	if err != nil || have > 0 {
+	if err != nil || have >= sets {
 		return err
 	}
 	start := time.Now()
 	w.log.Info("generating pre-parameters")
-	if err := w.tss.MakePreParams(ctx); err != nil {
-		return err
+	for range sets - have {
+		if err := w.tss.MakePreParams(ctx); err != nil {
+			return err
+		}
 	}
 	w.log.Info("pre-parameters ready", slog.Duration("took", time.Since(start)))
 	return nil

@@ -61,7 +61,6 @@ type Node struct {
 	wg               sync.WaitGroup
 
 	signer   *signer
-	oracle   *oracle
 	attestor *attestor
 	settings *settings
 	seats    *seats
@@ -135,6 +134,7 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 		Dir: filepath.Join(cfg.Dir, "history"), Cluster: n.app.state.Cluster, Log: n.log, Failed: n.metrics.historyFailed,
 	}.Keep(cmp.Or(cfg.HistoryMiB, defaultHistoryMiB)))
 	n.app.history, n.app.log = n.history, n.log
+	n.app.archive = &logArchive{dir: filepath.Join(cfg.Dir, "log-archive"), view: n.View, log: n.log}
 	if n.app.strikes, err = cfg.strikes(n.app.state.Cluster); err != nil {
 		return nil, err
 	}
@@ -178,7 +178,7 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 	watchChildren(n.reg, n.tss.Stats)
 	n.accuser = newAccuser(&n.member, n.tss, n.peers)
 	n.keeper = newKeeper(&n.member, keeperNeeds{keys: n.keys, sessions: n.sessions, tss: n.tss, accuser: n.accuser, backups: n.backups, restored: n.restored})
-	n.signer = newSigner(&n.member, signerNeeds{sigs: n.sigs, sessions: n.sessions, tss: n.tss, peers: n.peers, observer: n.observer, approver: n.approver, accuser: n.accuser, failures: failures})
+	n.signer = newSigner(&n.member, signerNeeds{sigs: n.sigs, sessions: n.sessions, tss: n.tss, peers: n.peers, observer: n.observer, approver: n.approver, accuser: n.accuser, failures: failures, shares: n.keys})
 	n.hearSessions()
 
 	if err := os.MkdirAll(filepath.Join(cfg.Dir, "raft"), 0o700); err != nil {
@@ -320,6 +320,7 @@ func (n *Node) Run(ctx context.Context) error {
 				})
 			})
 		},
+		func(ctx context.Context) { n.app.archive.run(ctx, n.cons, n.room) },
 		func(ctx context.Context) { n.observer.announceHints(ctx, n.peers) },
 		func(ctx context.Context) { n.figures.watch(ctx, &n.member, n.cons.Leader) },
 		func(ctx context.Context) { n.settings.anew(ctx, "venues", n.oracle.watch) },
@@ -343,7 +344,7 @@ func (n *Node) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	servers := []*http.Server{n.serve(n.public, api.New(&n.backend, api.Config{Log: n.log, History: n.history, Version: Version, Proxies: proxies, Closing: streams.Done(), Web: app}))}
+	servers := []*http.Server{n.serve(n.public, api.New(&n.backend, api.Config{Log: n.log, History: n.history, Version: Version, Proxies: proxies, Closing: streams.Done(), Web: app, LogArchive: n.app.archive}))}
 	if n.operator != nil {
 		token, err := operatorToken(n.cfg.Dir)
 		if err != nil {

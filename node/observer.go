@@ -337,7 +337,7 @@ func (n *observer) sightings(account ledger.AccountID) []api.Sighting {
 	ours := map[string]bool{}
 	for _, c := range v.Chains {
 		for _, p := range []ledger.Purpose{ledger.PurposeSupply, ledger.PurposeRepay} {
-			for _, w := range v.AddressesOf(account, c.Name, p) {
+			for _, w := range v.AllAddressesOf(account, c.Name, p) {
 				ours[c.Name+"/"+w.Address] = true
 			}
 		}

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
@@ -83,11 +84,13 @@ type feed struct {
 	log     *slog.Logger
 	metrics *metrics
 	last    map[[2]string]fixed.Int // venue, symbol: its last good answer
+	health  *sourceHealth
 }
 
 // oracle keeps the newest price of each asset that enough venues agree on.
 type oracle struct {
 	*member
+	health atomic.Pointer[sourceHealth]
 
 	mu     sync.Mutex
 	prices map[string]ledger.PriceReport
@@ -108,7 +111,8 @@ func (n *oracle) newest() map[string]ledger.PriceReport {
 func (n *oracle) watch(ctx context.Context) {
 	client := venues.Client()
 	defer client.CloseIdleConnections()
-	vs, err := openVenues(n.config(), client)
+	cfg := n.config()
+	vs, err := openVenues(cfg, client)
 	if err != nil { // Validate refused it before
 		n.log.Error("cannot set up the price venues", slog.Any("err", err))
 		return
@@ -122,7 +126,8 @@ func (n *oracle) watch(ctx context.Context) {
 		n.metrics.asks(v.Name())
 		v.Expect(symbols)
 	}
-	f := feed{vs, n.log, n.metrics, map[[2]string]fixed.Int{}}
+	f := feed{vs, n.log, n.metrics, map[[2]string]fixed.Int{}, newSourceHealth(cfg)}
+	n.health.Store(f.health)
 	for {
 		v, _ := n.app.now()
 		round := time.Now()
@@ -176,7 +181,8 @@ func (f feed) median(ctx context.Context, symbol string, now time.Time) (venues.
 	wg.Wait()
 	var qs []venues.Quote
 	var bad error
-	for _, a := range answers {
+	for i, a := range answers {
+		f.health.record(i, symbol, a.err)
 		switch {
 		case errors.Is(a.err, venues.ErrNotListed):
 		case a.err != nil:

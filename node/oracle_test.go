@@ -19,6 +19,7 @@ import (
 func testFeed(t *testing.T, client *http.Client, urls ...string) feed {
 	t.Helper()
 	f := feed{log: slog.New(slog.DiscardHandler), metrics: newMetrics(prometheus.NewRegistry()), last: map[[2]string]fixed.Int{}}
+	f.health = newSourceHealth(Config{Prices: urls})
 	for _, u := range urls {
 		v, err := venues.Server(u, client)
 		if err != nil {

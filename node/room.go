@@ -8,14 +8,16 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/consensus"
+	"github.com/coffer-network/coffer/node/internal/logarchive"
 )
 
 // DiskLimits are when this node's disk takes no more commands of clients (spec:
 // consensus §9). They can be low and not off: a node whose disk is full ends.
 type DiskLimits struct {
-	LowMiB  int      `toml:"low_mib"`  // free of the data directory; below, clients of this node are refused; default 2048
-	FullMiB int      `toml:"full_mib"` // below, as leader it orders attestations only, whoever sends the rest; default 512
-	SyncP99 Duration `toml:"sync_p99"` // of the raft log over ten seconds; above, as with both; default 200 ms, at most 10 s
+	LowMiB  int      `toml:"low_mib"`           // free of the data directory; below, clients of this node are refused; default 2048
+	FullMiB int      `toml:"full_mib"`          // below, as leader it orders attestations only, whoever sends the rest; default 512
+	SyncP99 Duration `toml:"sync_p99"`          // of the raft log over ten seconds; above, as with both; default 200 ms, at most 10 s
+	LogMiB  int      `toml:"log_mib,omitempty"` // the most that the log archive for guardians may take; default 2048
 }
 
 const mib = 1 << 20
@@ -26,6 +28,9 @@ func (l DiskLimits) orDefault() DiskLimits {
 	}
 	if l.FullMiB == 0 {
 		l.FullMiB = min(512, l.LowMiB)
+	}
+	if l.LogMiB == 0 {
+		l.LogMiB = logarchive.DefaultMiB
 	}
 	l.SyncP99 = Duration(l.SyncP99.or(200 * time.Millisecond))
 	return l
@@ -38,6 +43,8 @@ func (l DiskLimits) validate() error {
 		return fmt.Errorf("disk: low_mib is %d and full_mib is %d, but they must satisfy 1 ≤ full_mib ≤ low_mib ≤ %d", l.LowMiB, l.FullMiB, mib)
 	case l.SyncP99 < Duration(time.Millisecond) || l.SyncP99 > Duration(10*time.Second):
 		return fmt.Errorf("disk: sync_p99 is %s, but must be between 1ms and 10s", time.Duration(l.SyncP99))
+	case l.LogMiB < logarchive.MinMiB || l.LogMiB > mib:
+		return fmt.Errorf("disk: log_mib is %d, but must be between %d and %d", l.LogMiB, logarchive.MinMiB, mib)
 	}
 	return nil
 }

@@ -109,12 +109,12 @@ func TestRoomFloors(t *testing.T) {
 }
 
 func TestDiskLimits(t *testing.T) {
-	for _, l := range []DiskLimits{{}, {LowMiB: 1, FullMiB: 1}, {LowMiB: 100}, {SyncP99: Duration(10 * time.Second)}} {
+	for _, l := range []DiskLimits{{}, {LowMiB: 1, FullMiB: 1}, {LowMiB: 100}, {LogMiB: 16}, {SyncP99: Duration(10 * time.Second)}} {
 		if err := l.validate(); err != nil {
 			t.Errorf("%+v: %v", l, err)
 		}
 	}
-	for _, l := range []DiskLimits{{LowMiB: -1}, {FullMiB: -1}, {LowMiB: 10, FullMiB: 11}, {FullMiB: 4096}, {LowMiB: mib + 1}, {SyncP99: 1}, {SyncP99: Duration(11 * time.Second)}} {
+	for _, l := range []DiskLimits{{LowMiB: -1}, {FullMiB: -1}, {LowMiB: 10, FullMiB: 11}, {FullMiB: 4096}, {LowMiB: mib + 1}, {LogMiB: 15}, {LogMiB: mib + 1}, {SyncP99: 1}, {SyncP99: Duration(11 * time.Second)}} {
 		g, _ := testGenesis(testStart)
 		c := testConfig("")
 		if c.Disk = l; c.Validate(g) == nil {

@@ -117,6 +117,7 @@ var settingWords = map[string]string{
 	"disk.low_mib":  "with less free space, the node rejects requests from its own clients",
 	"disk.full_mib": "with less free space, a leader also rejects requests forwarded by other nodes",
 	"disk.sync_p99": "while more than 1% of log writes are slower, both kinds are rejected",
+	"disk.log_mib":  "the size limit of the log archive, which the node keeps for guardians",
 
 	"backup_to":            "Automatic backups. Default: disabled.",
 	"backup_to.folder":     "an existing directory on another disk or machine",

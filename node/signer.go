@@ -46,6 +46,7 @@ type signerNeeds struct {
 	approver approving
 	accuser  accusing
 	failures *lateFailures
+	shares   shareReader
 }
 
 // observing is what a signer asks of who follows the chains.
@@ -232,7 +233,12 @@ func (w *signer) signAttempt(ctx context.Context, j plan.Job, log *slog.Logger) 
 		if !timely {
 			return &refusal{checkTimely, fmt.Errorf("%w: its planning time differs too much from the time at which this node received it", errGiveUp)}
 		}
-		if err := w.checkFence(ctx, v, j.Batch.Chain, spends); err != nil {
+		if v.Evacuates(j.Batch) {
+			if err := checkDestination(w.shares, v, j.Batch); err != nil {
+				return &refusal{checkTransaction, err}
+			}
+		}
+		if err := w.checkFence(ctx, v, j.Batch, spends); err != nil {
 			return &refusal{checkFence, err}
 		}
 	}
@@ -275,7 +281,8 @@ func (w *signer) inputs(v *ledger.State, j plan.Job) (inputs []chains.ToSign, sp
 }
 
 // checkFence asks one chain at a time, for whichever job comes.
-func (w *signer) checkFence(ctx context.Context, v *ledger.State, chain string, spends []string) error {
+func (w *signer) checkFence(ctx context.Context, v *ledger.State, b ledger.Batch, spends []string) error {
+	chain := b.Chain
 	picture := w.observer.picture(chain)
 	w.fenceMu.Lock()
 	defer w.fenceMu.Unlock()
@@ -287,6 +294,10 @@ func (w *signer) checkFence(ctx context.Context, v *ledger.State, chain string, 
 	c, ok := w.chain(chain)
 	if !ok {
 		return fmt.Errorf("this node does not follow chain %q", chain)
+	}
+	if v.Evacuates(b) {
+		// A thief may have taken other funds already, and a move pays nobody, so nobody twice.
+		return checkUnspent(ctx, chain, c, spends)
 	}
 	return f.Check(ctx, v, chain, c, spends, picture)
 }
@@ -475,7 +486,7 @@ func (w *signer) request(j plan.Job, t task, turn uint64, committee []ledger.Mem
 }
 
 func tssKey(id string) tss.KeyID {
-	if id == ledger.KeyEd255191 {
+	if ledger.CurveOf(id) == ledger.CurveEd25519 {
 		return tss.KeyID{ID: id, Curve: tss.Ed25519}
 	}
 	return tss.KeyID{ID: id, Curve: tss.Secp256k1}

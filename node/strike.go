@@ -87,9 +87,9 @@ func SignStrike(dir string, passphrase []byte, command string) (string, error) {
 
 // What operators hand each other: MEMBER:SIGNATURE, in hex.
 
-// struck reports whether a command is not to be executed. One whose signatures do not
+// struck returns the signatures by which a command is not to be executed, or nil. One whose signatures do not
 // suffice is executed, and said to be.
-func (a *app) struck(tx []byte) bool {
+func (a *app) struck(tx []byte) []ledger.MemberSig {
 	for _, s := range a.strikes {
 		if !s.At(a.state, tx) {
 			continue
@@ -99,9 +99,9 @@ func (a *app) struck(tx []byte) bool {
 			continue
 		}
 		a.log.Warn("skipped a log entry, as the operators agreed", slog.String("command", s.String()))
-		return true
+		return s.sigs
 	}
-	return false
+	return nil
 }
 
 // trail remembers on disk, not durably, which command is being applied: what ends the

@@ -60,10 +60,12 @@ func planRetirements(v *ledger.State, states map[keystore.ShareID]keystore.Share
 }
 
 // planWipes says which KeyShares nothing needs any more by v. Staged ones are
-// among them where their plan or their try was dropped.
+// among them where their plan or their try was dropped. A share that was once active stays if
+// the ledger lacks its key: disaster recovery has lost that rotation, and the key may hold funds.
 func planWipes(v *ledger.State, states map[keystore.ShareID]keystore.ShareState) []keystore.ShareID {
 	return datadir.SharesOf(states, func(id keystore.ShareID, s keystore.ShareState) bool {
-		return (s == keystore.Staged || s == keystore.Retired) && v.WhyKeep(generation(id)) == ""
+		_, known := v.Keys.Get(id.Key)
+		return (s == keystore.Staged || s == keystore.Retired && known) && v.WhyKeep(generation(id)) == ""
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 	"io"
 	"math/big"
 	"slices"
+	"strconv"
 	"sync"
 	"time"
 
@@ -88,15 +89,8 @@ func (n *Network) Demo(ctx context.Context, say io.Writer) (Result, error) {
 }
 
 func (d *demo) run(ctx context.Context) error {
-	if err := d.pickFollower(ctx); err != nil {
+	if err := d.openAccounts(ctx); err != nil {
 		return err
-	}
-	var err error
-	if d.lender, err = d.person(ctx, (*client.Wallet).SignerETH); err != nil {
-		return fmt.Errorf("lender: %w", err)
-	}
-	if d.borrower, err = d.person(ctx, (*client.Wallet).SignerBTC); err != nil {
-		return fmt.Errorf("borrower: %w", err)
 	}
 	to, err := freshEthereum()
 	if err != nil {
@@ -149,6 +143,46 @@ func (d *demo) carryOut(ctx context.Context, steps []demoStep) error {
 	return nil
 }
 
+// openAccounts opens the accounts of the lender and the borrower.
+func (d *demo) openAccounts(ctx context.Context) (err error) {
+	if err := d.pickFollower(ctx); err != nil {
+		return err
+	}
+	if d.lender, err = d.person(ctx, (*client.Wallet).SignerETH); err != nil {
+		return fmt.Errorf("lender: %w", err)
+	}
+	if d.borrower, err = d.person(ctx, (*client.Wallet).SignerBTC); err != nil {
+		return fmt.Errorf("borrower: %w", err)
+	}
+	return nil
+}
+
+// openLoan has the lender supply 60,000 USDT and the borrower deposit 1 BTC, and waits until a loan is paid.
+func (d *demo) openLoan(ctx context.Context, units int64) (*client.OutflowDetail, error) {
+	if _, err := d.fundToken(ctx, d.lender, "supply", 60_000*usdt); err != nil {
+		return nil, err
+	}
+	txid, err := d.fundBitcoin(ctx, d.borrower)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := d.credited(ctx, d.lender, usdtPool, "supply", strconv.Itoa(60_000*usdt)); err != nil {
+		return nil, err
+	}
+	if err := d.deposit(ctx, &Step{}, txid); err != nil {
+		return nil, err
+	}
+	to, err := freshEthereum()
+	if err != nil {
+		return nil, err
+	}
+	o, err := d.payout(ctx, d.borrower, address.ActionBorrow, to, units)
+	if err != nil {
+		return nil, err
+	}
+	return d.paid(ctx, o.ID)
+}
+
 // pickFollower: requests go to a node that does not lead, so that forwarding is part of what is shown.
 func (d *demo) pickFollower(ctx context.Context) error {
 	for _, np := range d.Nodes {
@@ -199,7 +233,14 @@ func (p *person) address(ctx context.Context, asset, purpose string) (string, er
 	if err != nil {
 		return "", err
 	}
-	at, err := p.DepositAddress(ctx, p.account, a, purpose)
+	var at client.Address
+	err = Poll(ctx, func() (bool, error) {
+		at, err = p.DepositAddress(ctx, p.account, a, purpose)
+		if errors.Is(err, client.ErrNoAddress) || errors.Is(err, client.ErrKeysUnconfirmed) {
+			return false, nil // New keys were activated a moment ago.
+		}
+		return true, err
+	})
 	return at.Pay(), err
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/testnet/solana"
+	"github.com/ethereum/go-ethereum/common"
 )
 
 // What the demo shows after the worked example, where the network has the chains: native Bitcoin lent against ICP, and
@@ -76,6 +77,10 @@ func (d *demo) fund(ctx context.Context, p *person, pool string, units uint64) e
 	}
 	at, err := p.address(ctx, pool, "supply")
 	if err != nil {
+		return err
+	}
+	if a.Chain == ledger.Ethereum {
+		_, err := d.Ethereum.FundETH(ctx, common.HexToAddress(at), new(big.Int).SetUint64(units))
 		return err
 	}
 	return d.Fund(ctx, a.Symbol, at, units)

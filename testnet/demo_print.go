@@ -3,6 +3,7 @@ package testnet
 import (
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"strings"
 
@@ -68,6 +69,7 @@ func (r Result) Print(w io.Writer) {
 Try next:
   go run ./cmd/coffer testnet                    Borrow in your browser, with test coins.
   go run ./cmd/coffer testnet --demo=insurance   See a theft by operators, and the compensation.
+  go run ./cmd/coffer testnet --demo=rekey       See all funds move to new keys after a leak.
   docs/tutorial.md                               Make your first loan on the command line.
 `)
 }
@@ -93,12 +95,29 @@ func (r Insured) Print(w io.Writer) {
 	}
 	fmt.Fprintln(w)
 	paragraph(w, "", "The demo showed that colluding operators can take everything in custody, and that guardians can then pay "+
-		"the depositors from the operators' bonds. These thieves did not attack the guardians, and the insurance does not yet withstand thieves who do.")
+		"the depositors from the operators' bonds. Although the thieves fought back, they lost "+readableDollars(-r.ThievesGainUSD)+" more than they stole.")
 	fmt.Fprint(w, `
 Read next:
-  docs/security.md    What the insurance covers, and its known weaknesses.
+  docs/security.md    What the insurance covers, and what it does not.
   docs/guardians.md   How to run a guardian.
 `)
+}
+
+// Print writes the summary of the key rotation demo and what to read next.
+func (r Rekeyed) Print(w io.Writer) {
+	if !r.printOutcome(w) {
+		return
+	}
+	paragraph(w, "", "The demo showed that a cluster can leave leaked keys behind without closing a loan. A rotation cannot outrun thieves who act first.")
+	fmt.Fprint(w, `
+Read next:
+  docs/committee.md   How to rotate the keys.
+`)
+}
+
+// readableDollars writes an amount of dollars with its cents.
+func readableDollars(usd float64) string {
+	return "$" + strings.TrimSpace(readable(int64(math.Round(usd*100)), 2, ""))
 }
 
 // enumerate joins items as in "a, b and c".

@@ -1,14 +1,12 @@
 package testnet
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
-	"math/big"
 	"os"
 	"path/filepath"
 	"slices"
@@ -17,12 +15,10 @@ import (
 
 	"github.com/btcsuite/btcd/btcec/v2"
 	"github.com/btcsuite/btcd/btcec/v2/schnorr"
-	"github.com/ethereum/go-ethereum/common"
-	"github.com/ethereum/go-ethereum/core/types"
-	"github.com/ethereum/go-ethereum/crypto"
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/guardian"
 	"github.com/coffer-network/coffer/testnet/thief"
@@ -33,6 +29,8 @@ type Insured struct {
 	Result
 	ClaimsUnpaid uint64 `json:"claims_unpaid"` // satoshi
 	Bore         []Bore `json:"bore"`
+
+	ThievesGainUSD float64 `json:"thieves_gain_usd"` // their loot and claims, less their bonds
 }
 
 // Bore says who has what, when all is over.
@@ -48,6 +46,9 @@ const (
 	bondSats       = oneBTC
 	patience       = 3 * time.Second // of guardians: no books explain a spend
 	payPerBond     = "1 BTC"
+	theftCoverBps  = 12_500 // as in the model genesis
+	accompliceUSDT = 1_000 * usdt
+	passes         = 5 // of the stolen coins through the accomplice's deposit address
 )
 
 // MakeGuardians makes the keys of a new network's guardians, for its genesis.
@@ -74,6 +75,10 @@ type theft struct {
 	order     *guardian.Order
 	pays      []guardian.Payment
 	paidIn    string
+
+	accomplice *person // the thieves' own account
+	forged     *forgedNode
+	stolenUSD  float64
 }
 
 // DemoTheft has three of four operators steal the pool, and guardians pay the depositors from the bonds of all.
@@ -91,22 +96,14 @@ func (d *theft) run(ctx context.Context) error {
 	if len(d.Genesis.Params.Guardians) != demoGuardians {
 		return errors.New("this network has no guardians: run the insurance demo in a new --dir")
 	}
-	if err := d.pickFollower(ctx); err != nil {
+	if err := d.openAccounts(ctx); err != nil {
 		return err
 	}
-	var err error
-	if d.lender, err = d.person(ctx, (*client.Wallet).SignerETH); err != nil {
-		return fmt.Errorf("lender: %w", err)
-	}
-	if d.borrower, err = d.person(ctx, (*client.Wallet).SignerBTC); err != nil {
-		return fmt.Errorf("borrower: %w", err)
-	}
-	if _, err := d.fundToken(ctx, d.lender, "supply", 60_000*usdt); err != nil {
-		return err
-	}
-	if _, err := d.fundBitcoin(ctx, d.borrower); err != nil {
-		return err
-	}
+	defer func() {
+		if d.forged != nil {
+			_ = d.forged.Close() // The demo is over.
+		}
+	}()
 	fmt.Fprintln(d.say)
 	return d.carryOut(ctx, []demoStep{
 		{"bond", ledger.Bitcoin, d.bond},
@@ -146,60 +143,59 @@ func (d *theft) bond(ctx context.Context, s *Step) error {
 	})
 }
 
-// coverage waits until deposits and a loan are in books that the guardians keep.
-func (d *theft) coverage(ctx context.Context, s *Step) error {
-	if _, err := d.credited(ctx, d.lender, usdtPool, "supply", fmt.Sprint(60_000*usdt)); err != nil {
+// coverage waits until deposits and a loan are in the guardians' snapshots.
+func (d *theft) coverage(ctx context.Context, s *Step) (err error) {
+	if d.accomplice, err = d.person(ctx, (*client.Wallet).SignerETH); err != nil {
+		return fmt.Errorf("accomplice: %w", err)
+	}
+	if _, err := d.fundToken(ctx, d.accomplice, "supply", accompliceUSDT); err != nil {
 		return err
 	}
-	if _, err := d.credited(ctx, d.borrower, btcPool, "supply", fmt.Sprint(oneBTC)); err != nil {
+	if _, err := d.openLoan(ctx, 10_000*usdt); err != nil {
 		return err
 	}
-	to, err := freshEthereum()
-	if err != nil {
-		return err
-	}
-	if err := Poll(ctx, func() (bool, error) { // until the deposit is final it is no collateral
-		p, err := d.borrower.position(ctx, btcPool)
-		return err == nil && p.Collateral == fmt.Sprint(oneBTC), nil
-	}); err != nil {
-		return err
-	}
-	o, err := d.payout(ctx, d.borrower, address.ActionBorrow, to, 10_000*usdt)
-	if err != nil {
-		return err
-	}
-	if _, err := d.paid(ctx, o.ID); err != nil {
+	if err := d.leaveDust(ctx); err != nil {
 		return err
 	}
 	b, err := d.follower.Bonds(ctx)
 	if err != nil {
 		return err
 	}
-	if b.TheftCoverBps == 0 {
-		return errors.New("the external bonds cover nothing")
+	if b.TheftCoverBps < theftCoverBps {
+		return fmt.Errorf("the external bonds cover only %d basis points", b.TheftCoverBps)
 	}
 	if err := d.watch(ctx); err != nil {
 		return err
 	}
-	s.what = fmt.Sprintf("Users deposit and borrow. Thieves would lose bonds worth at least %d.%02d%% of the funds in custody. %d guardians each keep a certified copy of the ledger.", b.TheftCoverBps/100, b.TheftCoverBps%100, demoGuardians)
+	s.what = fmt.Sprintf("Users deposit and borrow. Thieves would lose bonds worth at least %d.%02d%% of all supply. %d guardians each replay the log, and check it against their own chain nodes and prices.", b.TheftCoverBps/100, b.TheftCoverBps%100, demoGuardians)
 	return nil
 }
 
-// watch opens the guardians' folders and has each look until its books have the loan.
-func (d *theft) watch(ctx context.Context) error {
-	cookie := filepath.Join(d.Dir, "guardians.cookie")
-	rpc := d.Network.Bitcoin.RPC()
-	if err := os.WriteFile(cookie, []byte(rpc.User+":"+rpc.Password), 0o600); err != nil {
+// leaveDust has the thieves' accomplice withdraw all but ten cents, which is too little to pay on Bitcoin.
+func (d *theft) leaveDust(ctx context.Context) error {
+	in, err := d.credited(ctx, d.accomplice, usdtPool, "supply", strconv.Itoa(accompliceUSDT))
+	if err != nil {
 		return err
 	}
-	var nodes []string
-	for _, np := range d.Nodes {
-		nodes = append(nodes, np.API)
+	credited, err := strconv.ParseInt(in.Amount, 10, 64)
+	if err != nil {
+		return err
 	}
+	to, err := freshEthereum()
+	if err != nil {
+		return err
+	}
+	o, err := d.payout(ctx, d.accomplice, address.ActionWithdraw, to, credited-usdt/10)
+	if err == nil {
+		_, err = d.paid(ctx, o.ID)
+	}
+	return err
+}
+
+// watch opens the guardians' directories and has each look until its snapshot has the loan.
+func (d *theft) watch(ctx context.Context) error {
 	for i := range demoGuardians {
-		g, err := guardian.Create(guardianDir(d.Dir, i), guardian.Settings{
-			Genesis: d.Genesis.Hash(), Nodes: nodes, Bitcoin: rpc.URL, Cookie: cookie, Patience: guardian.Duration(patience),
-		})
+		g, err := d.newGuardian(guardianDir(d.Dir, i), ledger.Ethereum)
 		if err != nil {
 			return err
 		}
@@ -209,99 +205,109 @@ func (d *theft) watch(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for i, g := range d.guardians {
-		if err := Poll(ctx, func() (bool, error) {
-			r, err := g.Look(ctx)
-			return err == nil && r.Alarm == "" && r.Height >= now.LogIndex, nil
-		}); err != nil {
-			return fmt.Errorf("guardian %d has no copy of the ledger: %w", i+1, err)
-		}
+	if err := lookUntil(ctx, d.guardians, func(r guardian.Report) bool { return r.Alarm == "" && r.Height >= now.LogIndex }); err != nil {
+		return fmt.Errorf("no checked snapshot: %w", err)
 	}
-	d.before, err = guardian.Books(ctx, nodes[0], d.Genesis.Hash())
-	return err
+	d.before = d.guardians[0].Books()
+	return nil
 }
 
-// steal ends three of four nodes and spends what their KeyShares open together.
+// newGuardian sets up a guardian that watches Bitcoin and some other chains.
+func (n *Network) newGuardian(dir string, others ...string) (*guardian.Guardian, error) {
+	cookie, rpc := filepath.Join(n.Dir, "guardians.cookie"), n.Bitcoin.RPC()
+	if err := os.WriteFile(cookie, []byte(rpc.User+":"+rpc.Password), 0o600); err != nil {
+		return nil, err
+	}
+	s := guardian.Settings{
+		Genesis: n.Genesis.Hash(), Bitcoin: rpc.URL, Cookie: cookie, Patience: guardian.Duration(patience),
+		Venues: venueURLs(n.Prices.URL()),
+	}
+	for _, chain := range others {
+		*map[string]*string{ledger.Ethereum: &s.Ethereum, ledger.Solana: &s.Solana, ledger.ICP: &s.ICP}[chain] = n.chainURL(chain)
+	}
+	for _, np := range n.Nodes {
+		s.Nodes = append(s.Nodes, np.API)
+	}
+	return guardian.Create(dir, s)
+}
+
+// lookUntil has all guardians look once a second, until all their reports are as wanted.
+func lookUntil(ctx context.Context, guardians []*guardian.Guardian, wanted func(guardian.Report) bool) error {
+	for {
+		var lacking error
+		for i, g := range guardians {
+			if r, err := g.Look(ctx); err != nil || !wanted(r) {
+				lacking = errors.Join(fmt.Errorf("guardian %d is at height %d: %s", i+1, r.Height, cmp.Or(r.Alarm, r.Waiting)), err)
+			}
+		}
+		if lacking == nil {
+			return nil
+		}
+		select {
+		case <-time.After(time.Second):
+		case <-ctx.Done():
+			return lacking
+		}
+	}
+}
+
+// steal ends three of four nodes and spends what their key shares open together.
 func (d *theft) steal(ctx context.Context, s *Step) error {
-	passphrase, err := os.ReadFile(filepath.Join(d.Dir, passphraseFile))
+	thieves, err := d.conspire()
 	if err != nil {
 		return err
 	}
-	var operators []thief.Operator
-	for i, np := range d.Nodes[:d.M] {
-		np.Proc().Kill()
-		<-np.Proc().Done()
-		member := slices.IndexFunc(d.Genesis.Epoch.Members, func(m ledger.Member) bool { return m.Name == np.Name })
-		operators = append(operators, thief.Operator{Member: d.Genesis.Epoch.Members[member].ID, Dir: d.nodeDir(i)})
-	}
-	thieves, err := thief.Conspire(operators, bytes.TrimSpace(passphrase))
+	own, _ := d.before.AddressOf(d.accomplice.account, ledger.Bitcoin, ledger.PurposeSupply)
+	forged, err := thief.ForgeSnapshot(thieves.operators, thieves.passphrase, d.before, own, oneBTC/10)
 	if err != nil {
 		return err
 	}
-	to, err := d.freshBitcoin()
+	if d.forged, err = serveForged(d.Nodes[0].API, forged); err != nil {
+		return err
+	}
+	txid, sats, err := d.takeBitcoin(ctx, thieves, own)
 	if err != nil {
 		return err
 	}
-	tx, err := thieves.TakeBitcoin(d.before, to)
+	hideout, err := freshEthereum()
 	if err != nil {
 		return err
 	}
-	hash, err := d.Network.Bitcoin.RPC().Send(ctx, tx)
-	if err != nil {
-		return err
-	}
-	txid := hash.String()
-	dollars, err := d.takeTokens(ctx, thieves)
+	tokens, err := thieves.Take(ctx, d.before, d.Ethereum.URL(), usdtPool, hideout.Hex())
 	if err != nil {
 		return err
 	}
 	if _, err := d.Network.Bitcoin.Mine(ctx, bitcoinFinal+1); err != nil {
 		return err
 	}
+	d.stolenUSD = dollars(d.before, btcPool, fixed.New(uint64(sats))) + dollars(d.before, usdtPool, tokens.Amount)
 	s.TxID = &txid
-	s.what = fmt.Sprintf("%d operators combine their key shares and steal %s and %s.", d.M, readable(tx.TxOut[0].Value, 8, "BTC"), readable(dollars, 6, "USDT"))
+	s.what = fmt.Sprintf("%d operators combine their key shares and steal %s and %s. They pass the bitcoin through their own deposit address %d times, and serve a forged snapshot that credits them with an invented deposit.",
+		d.M, readable(sats, 8, "BTC"), readable(tokens.Amount, 6, "USDT"), passes)
 	return nil
 }
 
-// takeTokens takes the USDT of the vault that pays out.
-func (d *theft) takeTokens(ctx context.Context, thieves *thief.Thieves) (*big.Int, error) {
-	w, _ := d.before.Vault(ledger.Ethereum, address.RoleHot)
-	key, err := thieves.Key(d.before, w)
+// takeBitcoin steals all coins by way of a deposit address. It returns the first transaction and the loot.
+func (d *theft) takeBitcoin(ctx context.Context, thieves conspiracy, own ledger.Watch) (txid string, sats int64, err error) {
+	hideout, err := d.freshBitcoin()
 	if err != nil {
-		return nil, err
+		return "", 0, err
 	}
-	to, err := freshEthereum()
+	tx, err := thieves.TakeBitcoin(d.before, own.Address)
 	if err != nil {
-		return nil, err
+		return "", 0, err
 	}
-	from := common.HexToAddress(w.Address)
-	has, err := d.Ethereum.TokenBalance(ctx, from)
-	if err != nil {
-		return nil, err
+	txid = tx.TxHash().String()
+	for _, to := range append(slices.Repeat([]string{own.Address}, passes-1), hideout) {
+		if _, err := d.Network.Bitcoin.RPC().Send(ctx, tx); err != nil {
+			return "", 0, err
+		}
+		if tx, err = thieves.Pass(d.before, tx, own, to); err != nil {
+			return "", 0, err
+		}
 	}
-	data, err := d.Ethereum.abi.Pack("transfer", to, has)
-	if err != nil {
-		return nil, err
-	}
-	nonce, err := d.Ethereum.Client().PendingNonceAt(ctx, from)
-	if err != nil {
-		return nil, err
-	}
-	own, err := crypto.ToECDSA(key.Serialize())
-	if err != nil {
-		return nil, err
-	}
-	tx, err := types.SignNewTx(own, d.Ethereum.signer, &types.DynamicFeeTx{
-		ChainID: big.NewInt(EthChainID), Nonce: nonce, GasTipCap: big.NewInt(faucetTip), GasFeeCap: big.NewInt(20 * gwei), Gas: tokenGas, To: &d.Ethereum.token, Data: data,
-	})
-	if err != nil {
-		return nil, err
-	}
-	if err := d.Ethereum.Client().SendTransaction(ctx, tx); err != nil {
-		return nil, err
-	}
-	_, err = d.Ethereum.waitReceipt(ctx, tx.Hash())
-	return has, err
+	_, err = d.Network.Bitcoin.RPC().Send(ctx, tx)
+	return txid, tx.TxOut[0].Value, err
 }
 
 // halt: one node alone orders and signs nothing.
@@ -316,27 +322,49 @@ func (d *theft) halt(ctx context.Context, s *Step) error {
 
 // evidence: each guardian finds the theft by himself, and checks what another one shows.
 func (d *theft) evidence(ctx context.Context, s *Step) error {
-	for i, g := range d.guardians {
-		if err := Poll(ctx, func() (bool, error) {
-			r, err := g.Look(ctx)
-			return err == nil && r.Theft != nil, nil
-		}); err != nil {
-			return fmt.Errorf("guardian %d sees no theft: %w", i+1, err)
-		}
+	if err := lookUntil(ctx, d.guardians, func(r guardian.Report) bool { return r.Theft != nil }); err != nil {
+		return fmt.Errorf("no theft was found: %w", err)
+	}
+	if err := d.offerForgery(ctx); err != nil {
+		return err
 	}
 	t, err := d.guardians[1].CheckEvidence(ctx, filepath.Join(guardianDir(d.Dir, 0), "theft.evidence"))
 	if err != nil {
 		return err
 	}
 	s.TxID = &t.TxID
-	s.what = "Each guardian sees that a coin in custody was spent by a transaction that the ledger never planned."
+	s.what = "Each guardian ignores the forged snapshot, and sees that funds left custody in a transaction that the ledger never planned."
+	return nil
+}
+
+// offerForgery starts a new guardian, because only one without a copy of the ledger asks for
+// snapshots. It must pass over the forged one, although that is the newest and has a valid certificate.
+func (d *theft) offerForgery(ctx context.Context) error {
+	g, err := d.newGuardian(guardianDir(d.Dir, demoGuardians), ledger.Ethereum)
+	if err != nil {
+		return err
+	}
+	r, err := g.Look(ctx)
+	if err != nil {
+		return fmt.Errorf("new guardian: %w", err)
+	}
+	if d.forged.downloads.Load() == 0 {
+		return errors.New("no guardian downloaded the forged snapshot")
+	}
+	forged, err := guardian.Books(ctx, d.Nodes[0].API, d.Genesis.Hash())
+	if err != nil {
+		return fmt.Errorf("the forged snapshot is not certified: %w", err)
+	}
+	if r.Root == forged.Root || r.NewestRoot == forged.Root {
+		return errors.New("a guardian accepted the forged snapshot")
+	}
 	return nil
 }
 
 // slash: depositors say where to pay, and two of three guardians sign.
 func (d *theft) slash(ctx context.Context, s *Step) error {
 	g := d.guardians[0]
-	for _, p := range []*person{d.lender, d.borrower} {
+	for _, p := range []*person{d.accomplice, d.lender, d.borrower} {
 		to, err := d.freshBitcoin()
 		if err != nil {
 			return err
@@ -345,7 +373,7 @@ func (d *theft) slash(ctx context.Context, s *Step) error {
 		if err != nil {
 			return err
 		}
-		if _, err := g.TakeRequest(in); err != nil {
+		if _, err := g.TakeRequest(in); err != nil && p != d.accomplice { // Dust may be rejected at once.
 			return err
 		}
 	}
@@ -354,6 +382,9 @@ func (d *theft) slash(ctx context.Context, s *Step) error {
 		return err
 	}
 	for _, other := range d.guardians[1:] {
+		if _, err := other.Look(ctx); err != nil { // A guardian signs only after a look at the end of its notice.
+			return err
+		}
 		if _, err := other.Sign(ctx, o); err != nil {
 			return err
 		}
@@ -363,7 +394,7 @@ func (d *theft) slash(ctx context.Context, s *Step) error {
 		return err
 	}
 	d.order, d.pays, d.paidIn, s.TxID = o, pays, txid, &txid
-	s.what = fmt.Sprintf("%d of the %d guardians sign a transaction that seizes all %d bonds.", guardianQuorum, demoGuardians, len(d.Nodes))
+	s.what = fmt.Sprintf("The thieves file a claim of ten cents to block the payment, and it is skipped. %d of the %d guardians sign a transaction that seizes all %d bonds.", guardianQuorum, demoGuardians, len(d.Nodes))
 	_, err = d.Network.Bitcoin.Mine(ctx, 1)
 	return err
 }
@@ -395,17 +426,24 @@ func (d *theft) repayAll(ctx context.Context, s *Step) error {
 	}
 	slices.SortFunc(d.out.Bore, func(a, b Bore) int { return cmp.Compare(b.Who, a.Who) })
 	for id, sats := range claims {
-		d.out.ClaimsUnpaid += sats - paid[id]
+		if id != d.accomplice.account {
+			d.out.ClaimsUnpaid += sats - paid[id]
+		}
 	}
+	// The thieves may yet collect whatever their accomplice is owed.
+	d.out.ThievesGainUSD = d.stolenUSD + dollars(d.before, btcPool, fixed.New(claims[d.accomplice.account])) - dollars(d.before, btcPool, fixed.New(uint64(d.M)*bondSats))
 	d.out.Bore = append(d.out.Bore, Bore{"bonds of all operators", uint64(len(d.Nodes)) * bondSats, kept})
 	s.TxID, s.what = &d.paidIn, fmt.Sprintf("All %d depositors are paid in full. The guardians hold the remaining %s for operators whom they find innocent.", len(paid), readable(kept, 8, "BTC"))
 	if d.out.ClaimsUnpaid > 0 {
 		return fmt.Errorf("%d sats of claims are unpaid", d.out.ClaimsUnpaid)
 	}
+	if d.out.ThievesGainUSD > 0 {
+		return fmt.Errorf("the thieves gained %s", readableDollars(d.out.ThievesGainUSD))
+	}
 	return nil
 }
 
-func (d *theft) freshBitcoin() (string, error) {
+func (d *demo) freshBitcoin() (string, error) {
 	key, err := btcec.NewPrivateKey()
 	if err != nil {
 		return "", err

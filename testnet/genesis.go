@@ -42,7 +42,7 @@ func genesisOf(o Options, members []ledger.Member, bitcoinHeight, ethereumHeight
 	p.AllowNoFaultTolerance = o.NoFaultTolerance
 	p.TargetHF = fixed.MustParse("1100000000000000000") // 1.1, as in the model genesis, which gives the reason
 	if p.Guardians = o.Guardians; len(p.Guardians) > 0 {
-		p.GuardianQuorum = uint64(len(p.Guardians)/2 + 1)
+		p.GuardianQuorum, p.TheftCoverBps = uint64(len(p.Guardians)/2+1), theftCoverBps
 	}
 	// A vote's effect should be seen before the coffee is cold; in earnest users
 	// need days to leave.
@@ -112,8 +112,13 @@ func nodeConfig(dir string, peer, api, operator int, btc BitcoinRPC, ethURL, pri
 		// is slow is not refused.
 		Disk: node.DiskLimits{LowMiB: 2, FullMiB: 1, SyncP99: node.Duration(5 * time.Second)},
 	}
-	for _, v := range Venues() {
-		c.Prices = append(c.Prices, pricesURL+"/venue/"+v+"/{asset}")
-	}
+	c.Prices = venueURLs(pricesURL)
 	return c
+}
+
+func venueURLs(pricesURL string) (urls []string) {
+	for _, v := range Venues() {
+		urls = append(urls, pricesURL+"/venue/"+v+"/{asset}")
+	}
+	return urls
 }

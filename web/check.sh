@@ -35,24 +35,15 @@ done
 for install in "${installs[@]}"; do wait "$install"; done
 
 step "lint, types, unit tests, build"
-(cd sdk && npm run -s lint && npm run -s types && npm run -s build)
+(cd sdk && npm run -s lint && npm run -s types && npm run -s manifest && npm run -s build)
 (cd web && npm run -s build -- --outDir "$tmp/dist" --emptyOutDir && npm run -s check && npm run -s unit)
 # Not in place: Go embeds web/dist, and may be compiling.
 diff -rq "$tmp/dist" web/dist || fail "web/dist does not match its sources: run npm run build in web"
-changed=$(git ls-files --modified --deleted --others --exclude-standard sdk/src/api.ts web/dist | sort -u)
+changed=$(git ls-files --modified --deleted --others --exclude-standard package.json sdk/src/api.ts web/dist | sort -u)
 [ -z "$changed" ] || fail "these generated files differ from the committed ones: add them to the commit" "$changed"
 
-step "install the packed SDK and compile its examples"
-mkdir "$tmp/app"
-(cd sdk && npm pack --silent --pack-destination "$tmp/app" >/dev/null)
-cp -r sdk/examples "$tmp/app"
-tools=$PWD/sdk/node_modules
-(
-	cd "$tmp/app"
-	echo '{"type": "module"}' >package.json
-	npm install --ignore-scripts --no-audit --no-fund --loglevel=error ./coffer-sdk-*.tgz
-	"$tools/.bin/tsc" --strict --module nodenext --target es2022 --types node --typeRoots "$tools/@types" examples/*.ts
-)
+step "install the SDK as its README says"
+bash sdk/test/readme.sh install "$tmp/readme"
 
 step "wait for the testnet"
 until link=$(grep -om1 'http://127.0.0.1:[0-9]*/#/?t=[0-9a-f]*' "$tmp/log"); do
@@ -60,16 +51,12 @@ until link=$(grep -om1 'http://127.0.0.1:[0-9]*/#/?t=[0-9a-f]*' "$tmp/log"); do
 	sleep 1
 done
 
-step "test the SDK against the testnet"
+step "test the SDK and the programs of its README against the testnet"
+PATH=$tmp:$PATH bash sdk/test/readme.sh run "$tmp/readme" "$tmp/net" &
+readme=$!
 (cd sdk && COFFER_TESTNET=$tmp/net npm test -s)
 
-step "test the app in a browser, and run the borrow example"
-api=$(node -p 'JSON.parse(fs.readFileSync(process.argv[1])).api.join()' "$tmp/net/network.json")
-COFFER_API=$api node "$tmp/app/examples/borrow.js" | while read -r line; do
-	echo "$line"
-	[[ $line != "Send 0.5 BTC to "* ]] || "$tmp/coffer" testnet faucet BTC "${line##* }" 0.5 --dir "$tmp/net"
-done &
-example=$!
-(cd web && COFFER_APP=$link npm run -s browser)
-wait "$example"
+step "test the app in a browser"
+(cd web && COFFER_APP=$link COFFER_TESTNET=$tmp/net npm run -s browser)
+wait "$readme"
 step "all checks passed"

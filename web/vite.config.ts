@@ -16,6 +16,7 @@ export default defineConfig({
     cssTarget: ['chrome123', 'firefox120', 'safari17.5'], // the first with light-dark()
     license: true, // dist/.vite/license.md, which releases ship and Go does not embed
     modulePreload: false,
+    cssCodeSplit: false, // The styles of components that are loaded later are in app.css too.
     assetsInlineLimit: 0,
     // Names without hashes: a diff of dist shows what changed, and nodes serve these files with an ETag.
     rollupOptions: {

@@ -120,8 +120,8 @@ func page(name string, body []byte, policy string) http.Handler {
 		h.Set("Content-Security-Policy", policy)
 		h.Set("X-Content-Type-Options", "nosniff")
 		h.Set("Referrer-Policy", "no-referrer")
-		h.Set("Cross-Origin-Opener-Policy", "same-origin")
-		h.Set("Cache-Control", "no-cache") // names carry no hash: each load asks by the tag
+		h.Set("Cross-Origin-Opener-Policy", "same-origin-allow-popups") // Internet Identity answers through window.opener.
+		h.Set("Cache-Control", "no-cache")                              // names carry no hash: each load asks by the tag
 		h.Set("ETag", tag)
 		http.ServeContent(w, r, name, time.Time{}, bytes.NewReader(body))
 	})

@@ -42,7 +42,7 @@ func TestAPageLoadsAndReachesNothingElse(t *testing.T) {
 			"Content-Type": kind,
 			"Content-Security-Policy": "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; " +
 				"connect-src 'self' https://node-1.example.org http://127.0.0.1:7002; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
-			"X-Content-Type-Options": "nosniff", "Referrer-Policy": "no-referrer", "Cross-Origin-Opener-Policy": "same-origin", "Cache-Control": "no-cache",
+			"X-Content-Type-Options": "nosniff", "Referrer-Policy": "no-referrer", "Cross-Origin-Opener-Policy": "same-origin-allow-popups", "Cache-Control": "no-cache",
 		} {
 			if got := w.Header().Get(name); w.Code != http.StatusOK || got != want {
 				t.Errorf("%s: %d, %s is %q, want %q", path, w.Code, name, got, want)

@@ -363,7 +363,7 @@ func (f *Fake) custody(v chains.View, cur chains.Cursor, ask chains.Ask) (h chai
 		for _, owner := range slices.Compact(owners) {
 			held := books.balances[owner+"/"+ask.Asset]
 			h.Amount = sum.Add(h.Amount, held)
-			if !slices.Contains(v.Vaults, owner) {
+			if ask.Waits(v, owner) {
 				h.Waiting = sum.Add(h.Waiting, held)
 			} else if owner == ask.Apart {
 				h.Apart = sum.Add(h.Apart, held)

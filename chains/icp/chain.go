@@ -2,7 +2,7 @@ package icp
 
 import (
 	"bytes"
-	"encoding/base64"
+	"encoding/hex"
 	"fmt"
 	"strings"
 	"sync"
@@ -16,9 +16,6 @@ import (
 
 // Native is the canister of the ICP ledger. Every network of the kind has it there.
 const Native = "ryjl3-tyaaa-aaaaa-aaaba-cai"
-
-// rootKey is the main network's, in DER.
-const rootKey = "MIGCMB0GDSsGAQQBgtx8BQMBAgEGDCsGAQQBgtx8BQMCAQNhAIFMDm7HH6tYOwi9gTc8JVw8NxsuhIY8mKTx4It0I10U+12cDNVG2WhfkToMCyzFNBWDv0tDkuRn25bWW5u0y3FxEvhHLg1aTRRQX/10hLASkQkcX4e5iINGP5gJGguqrg=="
 
 // Config is a member's endpoint and what the ledger lists on the chain.
 type Config struct {
@@ -66,7 +63,7 @@ func New(cfg Config) (*Chain, error) {
 		c.now = time.Now
 	}
 	if c.root == nil {
-		if c.root, err = base64.StdEncoding.DecodeString(rootKey); err != nil {
+		if c.root, err = hex.DecodeString(address.ICPMainnetRootKey); err != nil {
 			return nil, fmt.Errorf("icp: root key: %w", err)
 		}
 	}

@@ -61,7 +61,7 @@ func (c *Chain) custody(ctx context.Context, v chains.View, cur chains.Cursor, a
 		later = func(k block) bool { return k.time > since }
 	}
 	accounts := map[string]address.ICPAccount{} // by identifier: an address may be given in two forms
-	vaults := map[string]bool{}
+	waits, vaults := map[string]bool{}, map[string]bool{}
 	for n, text := range append(slices.Clone(v.Vaults), ask.At...) {
 		a, err := address.ParseICPAccount(text)
 		if err != nil {
@@ -70,7 +70,9 @@ func (c *Chain) custody(ctx context.Context, v chains.View, cur chains.Cursor, a
 		if a.Owner != nil || accounts[a.ID].Owner == nil {
 			accounts[a.ID] = a
 		}
-		vaults[a.ID] = vaults[a.ID] || n < len(v.Vaults)
+		if !vaults[a.ID] {
+			waits[a.ID], vaults[a.ID] = ask.Waits(v, text), n < len(v.Vaults)
+		}
 	}
 	holds, err := b.balances(ctx, accounts, since, later)
 	if err != nil {
@@ -83,7 +85,7 @@ func (c *Chain) custody(ctx context.Context, v chains.View, cur chains.Cursor, a
 	var sum fixed.Calc
 	for _, id := range slices.Sorted(maps.Keys(holds)) {
 		h.Amount = sum.Add(h.Amount, holds[id])
-		if !vaults[id] {
+		if waits[id] {
 			h.Waiting = sum.Add(h.Waiting, holds[id])
 		} else if id == apart.ID {
 			h.Apart = holds[id]
@@ -107,7 +109,7 @@ func (b *book) balances(ctx context.Context, accounts map[string]address.ICPAcco
 	calls.SetLimit(callsAtOnce)
 	for id, a := range accounts {
 		calls.Go(func() error {
-			has, err := b.balance(ctx, a)
+			has, err := b.balance(ctx, a, b.c.ask)
 			mu.Lock()
 			defer mu.Unlock()
 			out[id] = has
@@ -150,13 +152,16 @@ func (b *book) balances(ctx context.Context, accounts map[string]address.ICPAcco
 	return out, nil
 }
 
-// balance is what an account holds now, as its subnet certifies it.
-func (b *book) balance(ctx context.Context, a address.ICPAccount) (fixed.Int, error) {
+// caller is Chain.ask, whose reply the subnet certifies, or Chain.query.
+type caller func(ctx context.Context, canister []byte, method string, args ...any) (any, error)
+
+// balance is what an account holds now.
+func (b *book) balance(ctx context.Context, a address.ICPAccount, call caller) (fixed.Int, error) {
 	if !b.native {
 		if a.Owner == nil {
 			return fixed.Int{}, fmt.Errorf("%w: a token's ledger does not support account identifiers such as %s", chains.ErrNoBalance, a.ID)
 		}
-		v, err := b.c.ask(ctx, b.id, "icrc1_balance_of", account(a))
+		v, err := call(ctx, b.id, "icrc1_balance_of", account(a))
 		if err != nil {
 			return fixed.Int{}, err
 		}
@@ -166,7 +171,7 @@ func (b *book) balance(ctx context.Context, a address.ICPAccount) (fixed.Int, er
 	if err != nil {
 		return fixed.Int{}, err
 	}
-	v, err := b.c.ask(ctx, b.id, "account_balance", wire.Rec(map[string]any{"account": id}))
+	v, err := call(ctx, b.id, "account_balance", wire.Rec(map[string]any{"account": id}))
 	if err != nil {
 		return fixed.Int{}, err
 	}

@@ -38,7 +38,7 @@ func (c *Chain) Diagnose(ctx context.Context, cur chains.Cursor, now time.Time) 
 		})
 		r.Check(name+" history", func() chains.Finding { return b.probeHistory(ctx, saved, t) })
 		r.Check(name+" balances", func() chains.Finding {
-			_, err := b.balance(ctx, address.ICPAccountOf(anonymous, [32]byte{}))
+			_, err := b.balance(ctx, address.ICPAccountOf(anonymous, [32]byte{}), c.ask)
 			if err != nil {
 				return probe.Fail(err, "Use an endpoint that forwards update calls to /api/v4.", "update calls fail, so the node can neither verify custody nor broadcast")
 			}

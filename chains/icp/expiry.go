@@ -78,7 +78,7 @@ func (c *Chain) takeSearch(canister []byte, next *search) *search {
 func (s *search) run(ctx context.Context, src *source) error {
 	blocks := 0
 	err := src.back(ctx, s.rest, func(b block) bool {
-		if _, due := s.due[paidBy(b.from, b.number)]; due {
+		if _, due := s.due[paidBy(b.from, b.number)]; due && !src.imitates(paidBy(b.from, b.number), b.identity()) {
 			s.paid = append(s.paid, b)
 		}
 		if b.time+uint64(drift) < s.since {

@@ -48,9 +48,31 @@ func (c *Chain) fees(ctx context.Context, v chains.View) ([]ledger.GasReport, er
 		if to.ID == t.minter {
 			t.fee = 0
 		}
+		if v.IsRetired(ask.From) {
+			lacks, err := c.book(canister).lacks(ctx, ask)
+			if errors.Is(err, errStopped) {
+				continue
+			}
+			if err != nil {
+				return nil, err
+			}
+			if lacks {
+				t.fee = 0
+			}
+		}
 		out = append(out, ledger.GasReport{Of: of, Gas: t.fee})
 	}
 	return out, nil
+}
+
+// lacks reports whether the sender of a transfer is known to hold less than its value.
+func (b *book) lacks(ctx context.Context, ask ledger.GasAsk) (bool, error) {
+	from, err := address.ParseICPAccount(ask.From)
+	if err != nil || from.Owner == nil && !b.native {
+		return false, err
+	}
+	has, err := b.balance(ctx, from, b.c.query)
+	return has.Less(ask.Value), err
 }
 
 // Estimate is the fee of a payment now, in units of what is paid; 0: its ledger knows no such payee.

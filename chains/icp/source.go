@@ -169,32 +169,51 @@ func paidBy(account string, number uint64) string {
 	return account + ":" + strconv.FormatUint(number, 10)
 }
 
-// sender is the cluster's principal: all that it has pays under its numbers.
+// sender is the cluster's principals, one for each key generation. All accounts of a principal pay
+// under the numbers of its vault.
 type sender struct {
-	name    string            // by which the ledger knows its next number
-	pays    map[string]bool   // identifiers of accounts that pay
-	anchors map[string]string // their names by what blocks show of them
-	next    uint64            // number that the ledger gives next
-	gives   bool              // it told so
+	pays    map[string]bool      // identifiers of accounts that pay
+	anchors map[string]string    // their names by what blocks show of them
+	exact   map[string]string    // likewise the identity of each transfer that is planned under a retired key
+	vaults  map[string]numbering // by identifier, the vaults whose next number the view tells
+	current numbering            // of the principal whose key is not retired
+	retired func(account string) bool
 }
 
-func senderOf(v chains.View) sender {
-	s := sender{pays: map[string]bool{}, anchors: map[string]string{}}
+// numbering is the sequence of one principal's numbers.
+type numbering struct {
+	name  string // by which the ledger knows its next number
+	next  uint64 // number that the ledger gives next
+	gives bool   // it told so
+}
+
+// senderOf returns the sender as the ledger canister of an asset sees it.
+func (c *Chain) senderOf(v chains.View, asset string) sender {
+	s := sender{pays: map[string]bool{}, anchors: map[string]string{}, exact: map[string]string{}, vaults: map[string]numbering{}, retired: v.IsRetired}
 	for _, text := range v.Vaults {
 		a, err := address.ParseICPAccount(text)
 		if err != nil {
 			continue
 		}
 		s.pays[a.ID] = true
-		if v.Sequence != nil && !s.gives {
-			s.name = a.String()
-			s.next, s.gives = v.Sequence(s.name)
+		if v.Sequence == nil || v.Emptied != nil && v.Emptied(a.String(), asset) {
+			continue
+		}
+		n := numbering{name: a.String()}
+		if n.next, n.gives = v.Sequence(n.name); n.gives {
+			s.vaults[a.ID] = n
+		}
+		if !s.current.gives && !v.IsRetired(a.ID) {
+			s.current = n
 		}
 	}
 	for _, a := range v.Anchors {
 		if p := newest(a).Numbered; p != nil {
 			from := payer(p)
 			s.pays[from], s.anchors[paidBy(from, p.Number)] = true, a.Name
+			if identity, err := c.identity(newest(a)); err == nil && v.IsRetired(p.Payer.Address) {
+				s.exact[paidBy(from, p.Number)] = identity
+			}
 		}
 	}
 	return s
@@ -209,10 +228,28 @@ func payer(p *ledger.NumberedTx) string {
 	return address.ICPAccountOf(owner, p.Owner.Path.Subaccount).ID
 }
 
+// numberingOf returns the numbers under which the account of a resource pays. It has none for an
+// account under a retired key, unless that is a vault in which the ledger still has some of the asset.
+func (s sender) numberingOf(resource string) numbering {
+	account, _, _ := strings.Cut(resource, ":")
+	if n, ok := s.vaults[account]; ok || s.retired(account) {
+		return n
+	}
+	return s.current
+}
+
+// imitates reports whether a transfer under a retired key bears the number of an open batch and is
+// not its payment. A token's ledger uses up no number, so the batch may still pay, or expire.
+func (s sender) imitates(resource, identity string) bool {
+	planned, ok := s.exact[resource]
+	return ok && identity != planned
+}
+
 // unplanned: the number is still to be given, so whoever used it was not this ledger.
 func (s sender) unplanned(p follow.Spend) bool {
 	number, err := numberIn(p.Resource)
-	return s.gives && err == nil && number >= s.next
+	n := s.numberingOf(p.Resource)
+	return n.gives && err == nil && number >= n.next
 }
 
 func numberIn(resource string) (uint64, error) {
@@ -229,7 +266,7 @@ func (s sender) anchor(resource string) string {
 	if err != nil {
 		return resource
 	}
-	return ledger.NumberedAnchor(s.name, number)
+	return ledger.NumberedAnchor(s.numberingOf(resource).name, number)
 }
 
 // identity is what the ledger planned as a block will say it.

@@ -150,7 +150,7 @@ func (c *Chain) Rescan(cur chains.Cursor, height uint64) (chains.Cursor, error) 
 
 // begin loads what was read of a ledger, and asks for its newest state.
 func (c *Chain) begin(ctx context.Context, v chains.View, r *read) (*source, error) {
-	s := &source{book: c.book(r.Canister), sender: senderOf(v), view: v, read: r}
+	s := &source{book: c.book(r.Canister), sender: c.senderOf(v, c.assets[string(r.Canister)]), view: v, read: r}
 	if s.native {
 		s.start = c.param.Start
 	}
@@ -251,6 +251,8 @@ func (c *Chain) follow(ctx context.Context, src *source) (o chains.Observations,
 		src.behind = 1
 		return chains.Observations{Behind: 1}, nil
 	}
+	// If an imitation has replaced the record of the real payment, prove finds that again.
+	maps.DeleteFunc(s.Spends, func(resource string, p follow.Spend) bool { return src.imitates(resource, p.Payload) })
 	var dead []chains.SeenSpend
 	if behind == 0 {
 		s.Final = head.Height

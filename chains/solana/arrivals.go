@@ -132,6 +132,7 @@ type reading struct {
 	heights map[uint64]spot // by slot
 	ignored []chains.Ignored
 	markers int // open payouts, which share stepTransactions
+	retired func(address string) bool
 
 	progressed  bool // a transaction of a marker was read
 	unexplained []chains.Unexplained

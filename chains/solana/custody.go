@@ -68,7 +68,7 @@ func (c *Chain) custody(ctx context.Context, v chains.View, cur chains.Cursor, a
 	for i, p := range mine {
 		amount, owner := fixed.New(units[i]), p.owner.String()
 		h.Amount = sum.Add(h.Amount, amount)
-		if !slices.Contains(v.Vaults, owner) {
+		if ask.Waits(v, owner) {
 			h.Waiting = sum.Add(h.Waiting, amount)
 		} else if owner == ask.Apart {
 			h.Apart = sum.Add(h.Apart, amount)

@@ -67,6 +67,12 @@ func (c *Chain) Diagnose(ctx context.Context, cur chains.Cursor, now time.Time) 
 		}
 		r.Check("fees", func() chains.Finding { return probe.Result(c.probeFees(ctx, head), "reports rent and fees") })
 	}
+	r.Check("wallets", func() chains.Finding {
+		if _, err := c.Blockhash(ctx); err != nil {
+			return probe.Warn(err, probe.Replace, "the endpoint serves no blockhash, so wallets cannot send deposits from the app")
+		}
+		return probe.Pass("serves a blockhash for the transactions of wallets")
+	})
 	r.Check("broadcast", func() chains.Finding {
 		// One byte is shorter than a signature.
 		err := c.node.call(ctx, new(string), "sendTransaction", base64.StdEncoding.EncodeToString([]byte{0}),
@@ -183,7 +189,7 @@ func (c *Chain) probeFees(ctx context.Context, head spot) error {
 	if err != nil {
 		return err
 	}
-	lamports, err := c.cost(ctx, ledger.GasAsk{From: from, To: to, Value: fixed.New(1)}, false, p, head)
+	lamports, err := c.cost(ctx, chains.View{}, ledger.GasAsk{From: from, To: to, Value: fixed.New(1)}, p, head)
 	if err == nil && lamports == 0 {
 		err = errors.New("the fee of a plain transfer cannot be estimated")
 	}

@@ -48,7 +48,7 @@ func (c *Chain) costs(ctx context.Context, v chains.View, head spot, o *chains.O
 	}
 	o.Fee = &ledger.FeeReport{Chain: c.name, Rate: p.unit, Tip: p.marker}
 	for _, of := range slices.Sorted(maps.Keys(v.Gas)) {
-		lamports, err := c.cost(ctx, v.Gas[of], slices.Contains(v.Vaults, v.Gas[of].To), p, head)
+		lamports, err := c.cost(ctx, v, v.Gas[of], p, head)
 		if asRPC(err) {
 			continue // what it cannot tell is asked again
 		}
@@ -95,7 +95,7 @@ func (c *Chain) Estimate(ctx context.Context, ask ledger.GasAsk) (uint64, error)
 	if head == nil || p == nil {
 		return 0, fmt.Errorf("estimate on %s: %w: no block has been read yet", c.name, chains.ErrBehind)
 	}
-	lamports, err := c.cost(ctx, ask, false, p, *head)
+	lamports, err := c.cost(ctx, chains.View{}, ask, p, *head)
 	if err != nil {
 		return 0, fmt.Errorf("estimate on %s: %w", c.name, err)
 	}
@@ -103,8 +103,9 @@ func (c *Chain) Estimate(ctx context.Context, ask ledger.GasAsk) (uint64, error)
 }
 
 // cost is how many lamports a payment takes beside its amount; 0: it would fail. A sweep is paid for
-// by the vault, which receives it.
-func (c *Chain) cost(ctx context.Context, a ledger.GasAsk, sweep bool, p *prices, head spot) (uint64, error) {
+// by a vault, and costs the same whichever that is. A vault pays for its own transfers to another one.
+func (c *Chain) cost(ctx context.Context, v chains.View, a ledger.GasAsk, p *prices, head spot) (uint64, error) {
+	sweep := slices.Contains(v.Vaults, a.To) && !slices.Contains(v.Vaults, a.From)
 	o := order{units: askedUnits, price: p.unit, marker: p.marker, block: solana.Hash(solana.MustPublicKeyFromBase58(head.Hash))}
 	var err error
 	if o.owner, err = parseKey(a.From); err != nil {
@@ -132,6 +133,11 @@ func (c *Chain) cost(ctx context.Context, a ledger.GasAsk, sweep bool, p *prices
 		}
 		look = append(look, account)
 	}
+	if v.IsRetired(a.From) {
+		if sends, err := c.canSend(ctx, o, head); err != nil || !sends {
+			return 0, err
+		}
+	}
 	has, _, err := c.node.accounts(ctx, look, 0, tokenState+1, head.Slot)
 	if err != nil {
 		return 0, err
@@ -143,7 +149,7 @@ func (c *Chain) cost(ctx context.Context, a ledger.GasAsk, sweep bool, p *prices
 	switch {
 	case !o.mint.IsZero() && !opened(has[1]):
 		lamports += p.token
-	case !o.mint.IsZero() && !takes(has[1], o):
+	case !o.mint.IsZero() && !usable(has[1], o.to, o.mint):
 		return 0, nil
 	}
 	message, err := c.encode(o)
@@ -170,11 +176,30 @@ func (c *Chain) cost(ctx context.Context, a ledger.GasAsk, sweep bool, p *prices
 // opened: a token account is there. Lamports alone, which anybody can send, do not make one.
 func opened(a *account) bool { return a != nil && a.Owner != solana.SystemProgramID.String() }
 
-// takes reports whether a token account can be paid: it is of this mint, the payee's, and not frozen.
-func takes(a *account, o order) bool {
+// canSend reports whether the owner of an order holds its amount, and can move it.
+func (c *Chain) canSend(ctx context.Context, o order, head spot) (bool, error) {
+	source := o.owner
+	if !o.mint.IsZero() {
+		var err error
+		if source, err = tokenAccount(o.owner, o.mint); err != nil {
+			return false, err
+		}
+	}
+	has, _, err := c.node.accounts(ctx, []solana.PublicKey{source}, 0, tokenState+1, head.Slot)
+	if err != nil || has[0] == nil {
+		return false, err
+	}
+	if o.mint.IsZero() {
+		return has[0].Lamports >= o.amount, nil
+	}
+	return usable(has[0], o.owner, o.mint) && binary.LittleEndian.Uint64(has[0].data()[amountAt:]) >= o.amount, nil
+}
+
+// usable reports whether a token account is of this mint and this owner, and is not frozen.
+func usable(a *account, owner, mint solana.PublicKey) bool {
 	data := a.data()
 	return a.Owner == solana.TokenProgramID.String() && a.space() == tokenBytes && len(data) > tokenState &&
-		solana.PublicKeyFromBytes(data[:32]) == o.mint && solana.PublicKeyFromBytes(data[32:64]) == o.to && data[tokenState] == initialized
+		solana.PublicKeyFromBytes(data[:32]) == mint && solana.PublicKeyFromBytes(data[32:64]) == owner && data[tokenState] == initialized
 }
 
 // amountOf is what an account's state says that it holds of an asset.

@@ -1,6 +1,7 @@
 package solana
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -33,7 +34,16 @@ type number struct {
 	Read []string `cbor:"8,keyasint,omitempty"` // transactions above Slot that are accounted for already
 
 	Stirred uint64 `cbor:"9,keyasint,omitempty"` // height at which the marker's state last put the owner into the backlog
+
+	// Forged says that somebody else has used the payer's retired key on the marker. They can
+	// create and remove it, so only its history tells whether the number was paid.
+	Forged bool `cbor:"10,keyasint,omitempty"`
+	// Late is the height above which a transaction of that key was disregarded; 0: none was.
+	Late uint64 `cbor:"11,keyasint,omitempty"`
 }
+
+// explains reports whether the history read so far agrees with the state of the marker.
+func (n *number) explains(marked bool) bool { return n.Forged || marked == (n.TxID != "") }
 
 // numbers tells of each anchor whether it was paid. Its marker's state alone says so; history only
 // tells by which transaction, and what all attempts cost.
@@ -58,18 +68,21 @@ func (r *reading) numbers(ctx context.Context, v chains.View, markers []*account
 			r.s.Numbers = append(r.s.Numbers, number{Anchor: a.Name})
 		}
 		n := &r.s.Numbers[at]
+		if n.Late != 0 && n.Late != dead { // That transaction may be an attempt which the view lacked then.
+			*n = number{Anchor: a.Name}
+		}
 		// The coins have moved even if the marker's history cannot be read. The owner's history is
 		// read again at the end, because it may have lagged behind the state the first time.
 		if paid && (n.Stirred == 0 || over && n.Stirred <= dead) {
 			n.Stirred = r.head.Height
 			r.stir(newest.Numbered)
 		}
-		if paid != (n.TxID != "") || over && n.Whole <= dead {
+		if !n.explains(paid) || over && n.Whole <= dead {
 			if unreachable {
 				continue
 			}
 			known := n.TxID
-			err := r.attempts(ctx, n, paid, earliest(newest), dead)
+			err := r.attempts(ctx, n, newest.Numbered, paid, earliest(newest), dead)
 			if err == nil || n.TxID != known { // a call that fails may have found the payment first
 				r.stir(newest.Numbered)
 			}
@@ -84,12 +97,13 @@ func (r *reading) numbers(ctx context.Context, v chains.View, markers []*account
 				continue
 			}
 		}
-		if paid != (n.TxID != "") {
+		if !n.explains(paid) {
 			if paid && over {
 				r.ignored = append(r.ignored, chains.Ignored{Address: a.Name, Reason: "it is paid, but the payment has not been found in the chain node's history"})
 			}
 			continue // the node's history does not say yet what its state does
 		}
+		paid = n.TxID != ""
 		seen := chains.SeenSpend{
 			Anchor: a.Name, Batch: a.Batch, Attempt: newest.K, TxID: n.TxID, Height: n.Height, Block: n.Block, Final: over && n.Whole > dead,
 		}
@@ -120,7 +134,7 @@ func earliest(newest ledger.Attempt) uint64 {
 //
 // It fails if the node has pruned blocks that are unread and above the height from. The fees paid in
 // them would be missing from the cost. No attempt can be executed above the height dead.
-func (r *reading) attempts(ctx context.Context, n *number, paid bool, from, dead uint64) error {
+func (r *reading) attempts(ctx context.Context, n *number, planned *ledger.NumberedTx, paid bool, from, dead uint64) error {
 	payer, marker, err := parseAnchor(n.Anchor)
 	if err != nil {
 		return err
@@ -140,7 +154,7 @@ func (r *reading) attempts(ctx context.Context, n *number, paid bool, from, dead
 		if left--; left < 0 {
 			return nil
 		}
-		if err := r.attempt(ctx, n, payer, m.ID); err != nil {
+		if err := r.attempt(ctx, n, planned, payer, m.ID, dead); err != nil {
 			return err
 		}
 		n.Read, r.progressed = append(n.Read, m.ID), true
@@ -152,27 +166,43 @@ func (r *reading) attempts(ctx context.Context, n *number, paid bool, from, dead
 			return slices.ContainsFunc(found, func(m mention) bool { return m.ID == id })
 		})
 		// Anyone can keep the history growing, so the outcome must not wait for its end.
-		if paid == (n.TxID != "") && r.head.Height > dead {
+		if n.explains(paid) && r.head.Height > dead {
 			b, err := r.block(ctx, n.Slot)
 			if err != nil {
 				return err
 			}
 			n.Whole = b.Height
 		}
-	case paid == (n.TxID != ""):
+	case n.explains(paid):
 		n.Slot, n.Whole, n.Read = r.head.Slot, r.head.Height, nil
 	}
 	return nil
 }
 
 // attempt adds a transaction to n if it is an attempt of that number. An error leaves n unchanged.
-func (r *reading) attempt(ctx context.Context, n *number, payer solana.PublicKey, id string) error {
+func (r *reading) attempt(ctx context.Context, n *number, planned *ledger.NumberedTx, payer solana.PublicKey, id string, dead uint64) error {
 	t, err := r.c.node.transaction(ctx, id)
 	if err != nil {
 		return err
 	}
 	o, err := parse(t.message)
-	if ours := err == nil && o.payer == payer && ledger.NumberedAnchor(payer.String(), o.number) == n.Anchor; !ours {
+	ours := err == nil && o.payer == payer && ledger.NumberedAnchor(payer.String(), o.number) == n.Anchor
+	if r.retired(payer.String()) && slices.Contains(t.signers, payer) {
+		canonical := err == nil && r.c.encodes(o, t.message)
+		if canonical && !ours {
+			return nil // The payment of another number cannot allocate this marker.
+		}
+		b, err := r.block(ctx, t.Slot)
+		if err != nil {
+			return err
+		}
+		if b.Height > dead { // Members who read the history earlier have not seen it, and all must agree.
+			n.Late = dead
+		}
+		ours = canonical && b.Height <= dead && o.carriesOut(planned)
+		n.Forged = n.Forged || !ours && !t.failed()
+	}
+	if !ours {
 		return nil
 	}
 	more := *n
@@ -197,6 +227,22 @@ func (r *reading) attempt(ctx context.Context, n *number, payer solana.PublicKey
 	}
 	*n = more
 	return nil
+}
+
+// encodes reports whether a message does what an order says, and nothing else.
+func (c *Chain) encodes(o order, message []byte) bool {
+	canonical, err := c.encode(o)
+	return err == nil && bytes.Equal(canonical, message)
+}
+
+// carriesOut reports whether an order is the planned payment. An attacker with a leaked key could
+// otherwise have a transfer to themselves taken for a sweep.
+func (o order) carriesOut(planned *ledger.NumberedTx) bool {
+	token := ""
+	if !o.mint.IsZero() {
+		token = o.mint.String()
+	}
+	return o.owner.String() == planned.Owner.Address && o.to.String() == planned.To && token == planned.Token && fixed.New(o.amount) == planned.Amount
 }
 
 // stir has the histories of those read again whose coins a payment moved: what came in beside it

@@ -390,6 +390,7 @@ type transaction struct {
 	id      string
 	message []byte
 	keys    []solana.PublicKey
+	signers []solana.PublicKey
 }
 
 type holding struct {
@@ -424,6 +425,7 @@ func (c *client) transaction(ctx context.Context, id string) (*transaction, erro
 		return nil, fmt.Errorf("%w: it returned a different transaction for %s: %w", chains.ErrEndpoint, id, err)
 	}
 	t.id, t.keys = id, slices.Concat(tx.Message.AccountKeys, t.Meta.Loaded.Writable, t.Meta.Loaded.Readonly)
+	t.signers = t.keys[:min(len(tx.Signatures), len(t.keys))]
 	if t.message, err = tx.Message.MarshalBinary(); err != nil {
 		return nil, fmt.Errorf("%w: transaction %s: %w", chains.ErrEndpoint, id, err)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/gagliardetto/solana-go"
 
@@ -113,7 +114,7 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 	if err := c.costs(ctx, v, head, &o); err != nil {
 		return o, nil, fmt.Errorf("fees: %w", err)
 	}
-	read := &reading{c: c, s: s, head: head, heights: map[uint64]spot{head.Slot: head}, markers: len(v.Anchors)}
+	read := &reading{c: c, s: s, head: head, heights: map[uint64]spot{head.Slot: head}, markers: len(v.Anchors), retired: v.IsRetired}
 	if o.Spends, err = read.numbers(ctx, v, markers); err != nil {
 		return o, nil, err
 	}
@@ -249,7 +250,7 @@ func (c *Chain) checkNetwork(ctx context.Context) error {
 
 // Confirms reports whether this node shows what a picture by another one rests on: its newest
 // block, which transactions paid us, and which numbers are used up.
-func (c *Chain) Confirms(ctx context.Context, _ chains.View, o chains.Observations) (bool, error) {
+func (c *Chain) Confirms(ctx context.Context, v chains.View, o chains.Observations) (bool, error) {
 	if err := c.checkNetwork(ctx); err != nil {
 		return false, err
 	}
@@ -273,11 +274,25 @@ func (c *Chain) Confirms(ctx context.Context, _ chains.View, o chains.Observatio
 		return false, err
 	}
 	for _, p := range o.Spends {
-		if slices.Contains(gone, p.Anchor) != (p.Outcome != ledger.OutcomeExpired) {
-			return false, nil
+		if slices.Contains(gone, p.Anchor) == (p.Outcome != ledger.OutcomeExpired) {
+			continue
+		}
+		if ok, err := c.showsForged(ctx, v, p); err != nil || !ok {
+			return false, err
 		}
 	}
 	return true, nil
+}
+
+// showsForged reports whether this node's history confirms an outcome that the state of its marker
+// contradicts. That is possible only under a retired key.
+func (c *Chain) showsForged(ctx context.Context, v chains.View, p chains.SeenSpend) (bool, error) {
+	i := slices.IndexFunc(v.Anchors, func(a chains.Anchor) bool { return a.Name == p.Anchor })
+	if payer, _, _ := strings.Cut(p.Anchor, ":"); i < 0 || !v.IsRetired(payer) {
+		return false, nil
+	}
+	own, _, err := c.watch(ctx, chains.View{Anchors: v.Anchors[i : i+1], Vaults: v.Vaults, Retired: v.Retired}, nil)
+	return len(own.Spends) == 1 && own.Spends[0].TxID == p.TxID, err
 }
 
 // showsAll reports whether the node has all of the inflows. It remembers those that it has confirmed

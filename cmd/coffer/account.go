@@ -122,7 +122,10 @@ deposit addresses.`,
 // showAccount shows the addresses only if each is the one derived here.
 func (s *session) showAccount(ctx context.Context, c *client.Client, a *client.Account) error {
 	if err := c.CheckAddresses(ctx, a); err != nil {
-		return err
+		if err := s.warnOfNewKeys(err); err != nil {
+			return err
+		}
+		a.Addresses = nil
 	}
 	if len(a.Addresses) > 0 {
 		s.warn("Before you send coins, run coffer deposit-address ASSET to check the network and token.")
@@ -203,7 +206,7 @@ also the ICRC-1 form of the same account for wallets.`,
 		}
 		at, err := c.DepositAddress(ctx, id, asset, purpose, others...)
 		if errors.Is(err, client.ErrNoAddress) {
-			return fmt.Errorf("%w: the cluster has not generated its keys yet", err)
+			return fmt.Errorf("%w: the cluster has not generated its keys yet, or has just rotated them: try again in a moment", err)
 		}
 		if err != nil {
 			return err

@@ -27,7 +27,8 @@ has left the committee.
 An external bond is Bitcoin locked in a script outside the cluster. It is meant to cover theft by
 members, who could steal the pool bonds along with everything else. The operator can reclaim it
 after 90 days. Guardians, who are not operators, can spend it at any time to pay depositors (see
-"coffer guardian"). This insurance does not yet withstand colluding operators.`
+"coffer guardian"). Payment is complete only while the theft cover is at least 100%, and it depends
+on honest guardians.`
 
 func newBondCmd() *cobra.Command {
 	cmd := askCmd(&cobra.Command{
@@ -80,7 +81,7 @@ func printBonds(p *printer, all *client.Bonds) {
 		}
 	}
 	p.row("")
-	p.row("Theft cover: " + bps(all.TheftCoverBps) + " of the funds in custody. This insurance does not yet withstand colluding operators.")
+	p.row("Theft cover: " + theftCoverText(all) + ".")
 	if len(all.External) > 0 {
 		p.row("MEMBER", "EXTERNAL BOND", "VALID FOR", "COIN")
 	}

@@ -20,7 +20,7 @@ import (
 // agree on the file, each makes it, and compares the cluster string.
 func newNodeGenesisCmd() *cobra.Command {
 	var dir, from, cluster string
-	var networks []string
+	var networks, guardians []string
 	var check, asJSON bool
 	cmd := &cobra.Command{
 		Use: "genesis", Short: "Create, check or show a cluster's genesis",
@@ -30,6 +30,8 @@ this command does:
   --networks LIST         Print a TOML template for public networks. Choose at most one of each
                           chain, either from the main networks (bitcoin, ethereum, solana, icp) or
                           from the test networks (signet, testnet4, sepolia, hoodi, solana-devnet).
+  --guardians KEYS        With --networks, insure deposits against theft. The cluster then accepts
+                          supply only while the operators' external bonds cover 125% of it.
   --from FILE --check     Validate the edited template and print a summary. Write nothing.
   --from FILE --dir DIR   Validate it, print the summary and write DIR/genesis.cbor.
   --dir DIR               Print the genesis in DIR as TOML.
@@ -46,9 +48,15 @@ A pool without an outflow cap gets the default of 5% of custody per hour and 20%
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			switch {
 			case networks != nil && (from != "" || dir != "" || cluster != "" || check || asJSON):
-				return usagef("--networks prints a template and cannot be combined with other flags")
+				return usagef("--networks prints a template and cannot be combined with other flags, except --guardians")
 			case networks != nil:
-				return writeGenesisModel(cmd.OutOrStdout(), networks)
+				err := writeGenesisModel(cmd.OutOrStdout(), networks, guardians)
+				if err == nil && guardians == nil {
+					fmt.Fprintln(cmd.ErrOrStderr(), noGuardiansWarning)
+				}
+				return err
+			case guardians != nil:
+				return usagef("--guardians requires --networks; in an existing file, set Guardians under [Params]")
 			case check && (from == "" || dir != ""):
 				return usagef("--check requires --from FILE, and cannot be combined with --dir because it writes nothing")
 			case cluster != "" && from == "":
@@ -86,6 +94,7 @@ A pool without an outflow cap gets the default of 5% of custody per hour and 20%
 	cmd.Flags().StringVar(&dir, "dir", "", "data directory of the node")
 	cmd.Flags().StringVar(&from, "from", "", "TOML file to create the genesis from")
 	cmd.Flags().StringSliceVar(&networks, "networks", nil, "print a template for these public networks, such as signet,sepolia")
+	cmd.Flags().StringSliceVar(&guardians, "guardians", nil, "with --networks, the public keys of the guardians, separated by commas")
 	cmd.Flags().StringVar(&cluster, "cluster", "", "with --from, the existing cluster that the file must describe")
 	cmd.Flags().BoolVar(&check, "check", false, "with --from, validate and summarize the file without writing anything")
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print one JSON document")
@@ -156,6 +165,11 @@ func describeEpoch(out io.Writer, g ledger.Genesis) {
 	}
 	if target := g.Params.TargetHF; !target.IsZero() {
 		fmt.Fprintf(out, "target   a liquidation repays only enough to restore a health factor of %s\n", ledger.DisplayHF(&target))
+	}
+	fmt.Fprintf(out, "theft    %s\n", genesisCoverText(g))
+	if p := g.Params; len(p.Guardians) > 0 {
+		fmt.Fprintf(out, "         any %d of these guardians can take the external bonds:\n", p.GuardianQuorum)
+		fmt.Fprintf(out, "         %s\n", strings.Join(p.Guardians, "\n         "))
 	}
 	fmt.Fprintf(out, "delays   higher caps and ratios take effect %s after the vote, lower ratios after %s\n", span(g.Params.SetSeconds), span(g.Params.LowerSeconds))
 	fmt.Fprintf(out, "         a halt or freeze is lifted %s after the vote\n", span(g.Params.LiftSeconds))

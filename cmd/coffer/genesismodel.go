@@ -29,7 +29,7 @@ var networkAliases = map[string]string{
 
 // writeGenesisModel writes a genesis for earnest use on public networks, with what only its
 // operators know left open.
-func writeGenesisModel(out io.Writer, networks []string) error {
+func writeGenesisModel(out io.Writer, networks, guardians []string) error {
 	on, err := readNetworks(networks)
 	if err != nil {
 		return err
@@ -39,6 +39,14 @@ func writeGenesisModel(out io.Writer, networks []string) error {
 	for i, n := range on {
 		names = append(names, n.Name)
 		of[strings.SplitN(n.CAIP2, ":", 2)[0]] = &on[i]
+	}
+	if guardians != nil {
+		if of[address.NamespaceBitcoin] == nil {
+			return usagef("--guardians requires a Bitcoin network in --networks, because external bonds are locked on Bitcoin")
+		}
+		if guardians, err = guardianKeys(guardians); err != nil {
+			return usagef("--guardians: %w", err)
+		}
 	}
 	name := "coffer-" + strings.Join(names, "-")
 	if len(name) > maxClusterName {
@@ -53,6 +61,7 @@ func writeGenesisModel(out io.Writer, networks []string) error {
 		"Version": ledger.NewestRules, "Millis": time.Now().UnixMilli(), "Members": []int{1, 2, 3, 4}, "Real": !on[0].Test,
 		"Bitcoin": of[address.NamespaceBitcoin], "Ethereum": of[address.NamespaceEthereum],
 		"Solana": of[address.NamespaceSolana], "ICP": of[address.NamespaceICP],
+		"Guardians": guardians, "GuardianQuorum": len(guardians)/2 + 1,
 	})
 }
 

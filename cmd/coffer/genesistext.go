@@ -67,6 +67,12 @@ func readEntries(path string, whole bool) (ledger.Genesis, error) {
 			g.Params.Insurance[i] = hex.EncodeToString(b)
 		}
 	}
+	if len(g.Params.Guardians) > 0 {
+		var wrong error
+		if g.Params.Guardians, wrong = guardianKeys(g.Params.Guardians); wrong != nil {
+			err = errors.Join(err, fmt.Errorf("the list Params.Guardians: %w", wrong))
+		}
+	}
 	if whole {
 		err = errors.Join(err, badParams(g.Params))
 	}
@@ -94,7 +100,7 @@ func badParams(p ledger.Params) error {
 	var errs []error
 	given := reflect.ValueOf(p)
 	for i := range given.NumField() {
-		if given.Field(i).Kind() != reflect.Uint64 {
+		if given.Field(i).Kind() != reflect.Uint64 || given.Type().Field(i).Name == "GuardianQuorum" { // It is valid only with its guardians.
 			continue
 		}
 		good := ledger.DefaultParams()
@@ -117,7 +123,7 @@ func badParams(p ledger.Params) error {
 // ratioKeys are the keys whose numbers are basis points.
 var ratioKeys = []string{
 	"base", "opt", "s1", "s2", "rf", "ltv", "lt", "bonus", "liqfee", "caphourbps", "capdaybps",
-	"deviationbps", "twapalertbps", "loanslippagebps", "freezedeficitbps", "insurancebps",
+	"deviationbps", "twapalertbps", "loanslippagebps", "freezedeficitbps", "insurancebps", "theftcoverbps", "losscoverbps",
 }
 
 // isRatio: also as votes name a parameter, cap_hour_bps.

@@ -120,6 +120,7 @@ var payoutStates = labels{
 var payoutKinds = labels{
 	"borrow": "loan", "withdraw": "withdrawal", "refund": "claim of a suspended deposit", "sweep": "sweep to a vault",
 	"gas": "gas for a sweep", "recoup": "refill of the Bitcoin float", "merge": "consolidation of a vault's coins",
+	"move": "move to new keys",
 }
 
 var attemptKinds = labels{
@@ -130,7 +131,7 @@ var attemptKinds = labels{
 var depositStates = labels{
 	"SEEN": "seen by this node, not attested yet", "WAITING": "waiting for its sweep to a vault", "SWEEPING": "being swept to a vault",
 	"CREDITED": "credited", "SUSPENSE": "suspended", "SMALL": "too small to credit", "HELD": "on hold until the operators vote",
-	"UNDONE": "reversed by a chain reorganization",
+	"UNDONE": "reversed by a chain reorganization", "LOST": "stolen from an address of a retired key",
 }
 
 var loanPhases = labels{
@@ -166,7 +167,8 @@ func eventLabel(name string) string {
 var eventLabels = labels{
 	"account": "account opened", "opened": "account opened", "suspense": "deposit suspended", "suspended": "deposit suspended",
 	"suspense-applied": "deposit applied", "inflow-waiting": "deposit seen", "inflow-held": "deposit on hold",
-	"repay-seen": "repayment seen", "reversed": "deposit reversed", "liquidates": "liquidation gain", "fill-offer": "offer filled",
+	"inflow-lost": "deposit stolen", "repay-seen": "repayment seen", "reversed": "deposit reversed",
+	"liquidates": "liquidation gain", "fill-offer": "offer filled",
 	"loan-over": "loan expired", "payee-added": "address listed", "payee-removed": "address unlisted",
 	"payout-list": "payout list set", "objection": "veto vote", "covered": "deficit covered", "insured": "insurance share",
 	"socialised": "loss socialized", "socialised-loss": "socialized loss", "bond-owes": "bond charged",

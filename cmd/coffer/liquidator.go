@@ -205,7 +205,7 @@ func (b *bot) round(ctx context.Context) error {
 		return err
 	}
 	if b.watching = false; !b.unfed {
-		if err := b.fund(ctx); err != nil {
+		if err := b.warnOfNewKeys(b.fund(ctx)); err != nil {
 			return err
 		}
 		b.unfed = true

@@ -86,6 +86,9 @@ until you withdraw them.`,
 			defer s.showReturnTerms(t)
 			return s.quote(ctx, c, action, asset)()
 		}
+		if err := c.FollowKeys(ctx); err != nil { // A loan is of no use without its deposit addresses.
+			return err
+		}
 		r, err := s.send(ctx, c, signer, nil, action, preview, yes)
 		if err != nil {
 			return later(explain(err, asset))

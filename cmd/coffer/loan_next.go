@@ -61,7 +61,7 @@ func (s *session) showNextStep(ctx context.Context, c *client.Client, a *client.
 		}
 		at, err := c.DepositAddress(ctx, a.ID, asset, client.Supply)
 		if err != nil {
-			return err
+			return s.warnOfNewKeys(err)
 		}
 		if !warned {
 			s.warnDeposit(asset, "collateral")

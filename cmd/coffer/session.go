@@ -132,7 +132,17 @@ func (s *session) wallet() (*client.Wallet, *client.Client, error) {
 		return nil, nil, err
 	}
 	c, err := s.client(w.Pin())
-	return w, c, err
+	if err != nil {
+		return nil, nil, err
+	}
+	c.OnNewKeys(func(pin *client.Pin) error {
+		if err := client.UpdateWallet(name, pin); err != nil {
+			return err
+		}
+		s.warn("The cluster has rotated its keys, and your deposit addresses have changed. Do not use addresses that you saved earlier.")
+		return nil
+	})
+	return w, c, nil
 }
 
 // show prints v as JSON, or what text writes.

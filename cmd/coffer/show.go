@@ -218,7 +218,12 @@ func newStatusCmd() *cobra.Command {
 			return err
 		}
 		assets, _ := c.Assets(ctx) // without them amounts are in base units
-		return s.show(st, func(p *printer) { statusRows(p, st, assets) })
+		return s.show(st, func(p *printer) {
+			statusRows(p, st, assets)
+			if bonds, err := c.Bonds(ctx); err == nil { // Nodes of release 0.1.0 have no bonds.
+				p.row("theft cover", theftCoverText(bonds))
+			}
+		})
 	})
 }
 
@@ -377,7 +382,7 @@ func ledgerTime(st *client.Status, now time.Time) string {
 
 // epochKinds and epochEndings translate why an epoch is prepared, and why one was abandoned.
 var (
-	epochKinds   = labels{"keygen": "key generation"}
+	epochKinds   = labels{"keygen": "key generation", "rekey": "key rotation"}
 	epochEndings = labels{"vote": "by vote", "deadline": "at its deadline", "tries": "after too many attempts", "rollback": "by a rollback"}
 )
 
@@ -434,6 +439,10 @@ func committeeRows(p *printer, st *client.Status) {
 			p.row("  key "+k.Key, text)
 		}
 	}
+	if r := st.Rotation; r != nil {
+		p.row("key rotation", rotationProgress(*r))
+		p.row("key fingerprint", r.Fingerprint)
+	}
 	if d := st.Dropped; d != nil {
 		text := fmt.Sprintf("%s, abandoned %s (%s)", epochKinds.of(d.Kind), epochEndings.of(d.How), d.Time.Format(time.RFC3339))
 		if len(d.Missing) > 0 {
@@ -441,6 +450,17 @@ func committeeRows(p *printer, st *client.Status) {
 		}
 		p.row(fmt.Sprintf("epoch %d not activated", d.Number), text)
 	}
+}
+
+func rotationProgress(r client.Rotation) string {
+	text := fmt.Sprintf("generation %d since epoch %d; ", r.Generation, r.Epoch)
+	switch {
+	case !r.Proven:
+		return text + "no funds move until the new keys have made their test signatures"
+	case r.Completed == nil:
+		return text + "funds are moving on " + strings.Join(r.Unmoved, ", ")
+	}
+	return text + "all funds had moved by " + r.Completed.Format(time.RFC3339)
 }
 
 // lastDrill says when backups were last proven to sign.

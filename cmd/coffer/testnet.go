@@ -35,7 +35,8 @@ While it runs, you can stop and restart single nodes with the "stop" and "start"
 
 --demo makes loans across these chains, from deposit to withdrawal, and exits with code 0 only if
 every step was confirmed on the chains. With --demo=insurance, three of four operators steal all
-funds, and guardians pay the depositors from the operators' bonds.`,
+funds, and guardians pay the depositors from the operators' bonds. With --demo=rekey, the cluster
+moves all funds to new keys while a loan is running.`,
 		Example: `  coffer testnet
   coffer testnet --demo --json
   coffer testnet --dir ./net --nodes 4 --threshold 3 --traitors 1`,
@@ -73,30 +74,37 @@ funds, and guardians pay the depositors from the operators' bonds.`,
 				n.Stop()
 				fmt.Fprintf(cmd.ErrOrStderr(), "The testnet has stopped. Resume it with: coffer testnet --dir %s\n", n.Dir)
 			}()
-			ended := func(printed, err error) error {
-				if printed == nil && err != nil {
-					return &shownError{fmt.Errorf("demo: %w", err)}
-				}
-				return printed
-			}
+			var printed error // Each result is encoded by its own type, from which node/released reads the JSON fields.
 			switch demo {
 			case "":
 				n.Describe(say)
 				return n.Wait(cmd.Context(), cmd.ErrOrStderr())
 			case demoInsurance:
-				r, err := n.DemoTheft(cmd.Context(), say)
-				if asJSON {
-					return ended(json.NewEncoder(out).Encode(r), err)
+				var r testnet.Insured
+				if r, err = n.DemoTheft(cmd.Context(), say); asJSON {
+					printed = json.NewEncoder(out).Encode(r)
+				} else {
+					r.Print(out)
 				}
-				r.Print(out)
-				return ended(nil, err)
+			case demoRekey:
+				var r testnet.Rekeyed
+				if r, err = n.DemoRekey(cmd.Context(), say); asJSON {
+					printed = json.NewEncoder(out).Encode(r)
+				} else {
+					r.Print(out)
+				}
+			default:
+				var r testnet.Result
+				if r, err = n.Demo(cmd.Context(), say); asJSON {
+					printed = json.NewEncoder(out).Encode(r)
+				} else {
+					r.Print(out)
+				}
 			}
-			r, err := n.Demo(cmd.Context(), say)
-			if asJSON {
-				return ended(json.NewEncoder(out).Encode(r), err)
+			if printed == nil && err != nil {
+				return &shownError{fmt.Errorf("demo: %w", err)}
 			}
-			r.Print(out)
-			return ended(nil, err)
+			return printed
 		},
 	}
 	f := cmd.Flags()
@@ -107,7 +115,7 @@ funds, and guardians pay the depositors from the operators' bonds.`,
 	f.BoolVar(&o.NoFaultTolerance, "no-fault-tolerance", false, "allow a threshold equal to the number of nodes")
 	f.IntVar(&o.APIPort, "api-port", 0, "API port of the first node; the others use the following ports (default: any free ports)")
 	f.StringSliceVar(&o.Chains, "chains", nil, "chains of a new network: btc,eth and optionally sol and icp (default: all four, or all but sol without Node.js)")
-	f.Var(&demo, "demo", "run the lending demo and exit; --demo=insurance runs the theft demo")
+	f.Var(&demo, "demo", "run the lending demo and exit; --demo=insurance shows a theft, and --demo=rekey a key rotation")
 	f.Lookup("demo").NoOptDefVal = "true"
 	f.BoolVar(&asJSON, "json", false, "with --demo, print the result as one JSON document on the last line")
 	cmd.AddCommand(newFaucetCmd(), newPriceCmd(), newMineCmd(), newStopCmd(), newStartCmd(), newEthNodeCmd())
@@ -117,18 +125,21 @@ funds, and guardians pay the depositors from the operators' bonds.`,
 // demoFlag was a bool in 0.1.0, and takes what that took.
 type demoFlag string
 
-const demoInsurance demoFlag = "insurance"
+const (
+	demoInsurance demoFlag = "insurance"
+	demoRekey     demoFlag = "rekey"
+)
 
 func (d *demoFlag) String() string { return cmp.Or(string(*d), "false") }
 func (d *demoFlag) Type() string   { return "bool" }
 func (d *demoFlag) Set(text string) error {
 	*d = demoFlag(strings.ToLower(typed.Clean(text)))
-	if *d == demoInsurance {
+	if *d == demoInsurance || *d == demoRekey {
 		return nil
 	}
 	on, err := strconv.ParseBool(text)
 	if err != nil {
-		return errors.New("expected --demo or --demo=insurance")
+		return errors.New("expected --demo, --demo=insurance or --demo=rekey")
 	}
 	if *d = ""; on {
 		*d = "lending"

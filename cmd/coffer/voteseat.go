@@ -135,10 +135,25 @@ func newVoteRefreshCmd() *cobra.Command {
 signing threshold (--m), the number of tolerated Byzantine members (--f) and the fact quorum.
 
 Refresh the key shares every 30 days, after an eviction, after a restore from backup, and whenever
-you suspect that a share has leaked.`,
+you suspect that a share has leaked. If m shares may have leaked, use "coffer vote rekey".`,
 		Example: "  coffer vote refresh --text 'monthly' --dir ./n1\n  coffer vote refresh --m 4 --text 'four must sign' --dir ./n1",
 		Args:    args(cobra.NoArgs),
 	}, "refresh", true, func(*client.Seats, []string) error { return nil })
+}
+
+func newVoteRekeyCmd() *cobra.Command {
+	return seatCmd(&cobra.Command{
+		Use: "rekey", Short: "Propose new keys, and move all funds to them",
+		Long: `Use this if somebody may have obtained m key shares of one epoch. The members generate new keys,
+and the cluster moves all funds to them, even while payouts are halted or paused. Every deposit
+address changes. Deposits to the old addresses are still credited, once they have been moved.
+
+The proposal takes effect as soon as a quorum agrees, and it cannot be rolled back. All members
+take part, so first replace any member that is offline or under suspicion. "coffer status" shows
+the progress. It requires protocol version 3.`,
+		Example: "  coffer vote rekey --text 'three backups were stolen' --dir ./n1",
+		Args:    args(cobra.NoArgs),
+	}, "rekey", false, func(*client.Seats, []string) error { return nil })
 }
 
 func newVoteAbortCmd() *cobra.Command {

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
@@ -10,7 +9,7 @@ import (
 
 func newWalletCmd() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "wallet", Short: "Create or show a wallet file for test networks",
+		Use: "wallet", Short: "Create, show or repin a wallet file for test networks",
 		Example: "  coffer wallet new --api http://127.0.0.1:7001\n  coffer wallet show",
 		Args:    args(cobra.NoArgs),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
@@ -32,6 +31,7 @@ any node that reports different ones.`,
 			Example: "  coffer wallet show\n  coffer wallet show --file ./wallet.json --json",
 			Args:    args(cobra.NoArgs),
 		}, true, walletShow),
+		newRepinCmd(),
 	)
 	return cmd
 }
@@ -65,7 +65,14 @@ func walletNew(ctx context.Context, s *session, _ []string) error {
 	if err != nil {
 		return err
 	}
-	w, err := client.NewWallet(pin)
+	// Rotated keys are never trusted on first use, so that the first keys still identify the cluster.
+	if c, err = s.client(pin); err != nil {
+		return err
+	}
+	if err := s.warnOfNewKeys(c.FollowKeys(ctx)); err != nil {
+		return err
+	}
+	w, err := client.NewWallet(c.Pin())
 	if err != nil {
 		return err
 	}
@@ -111,10 +118,6 @@ func (s *session) showWallet(file string, w *client.Wallet) error {
 			p.row("icp", r.ICP)
 		}
 		p.row("account", r.Account)
-		p.row("cluster", pin.Cluster)
-		p.row("genesis", pin.Genesis)
-		for _, k := range pin.Keys {
-			p.row("key "+k.Key, fmt.Sprintf("%s %s", k.Scheme, k.MasterPub))
-		}
+		pinRows(p, pin)
 	})
 }

@@ -99,7 +99,10 @@ func pinOf(cmd *cobra.Command, apis []string, file string) (*client.Pin, string,
 		if pin, err = client.Meet(ctx, nodes...); err != nil {
 			return nil, "", fmt.Errorf("%w (on first use, all specified nodes must respond and agree)", err)
 		}
-		return pin, file, pin.Save(file)
+		if err := pin.Save(file); err != nil {
+			return nil, "", err
+		}
+		return followKeys(ctx, cmd, apis, pin, file), file, nil
 	}
 	for _, n := range nodes {
 		_, err := n.Cluster(ctx)
@@ -111,7 +114,26 @@ func pinOf(cmd *cobra.Command, apis []string, file string) (*client.Pin, string,
 			fmt.Fprintln(cmd.ErrOrStderr(), "coffer: a node is unavailable, so the app will use the others:", err)
 		}
 	}
-	return pin, file, nil
+	return followKeys(ctx, cmd, apis, pin, file), file, nil
+}
+
+// followKeys advances the pin in file as far as any node can prove. A failure does not stop the
+// app, which follows key rotations too.
+func followKeys(ctx context.Context, cmd *cobra.Command, apis []string, pin *client.Pin, file string) *client.Pin {
+	unconfirmed := false
+	for _, url := range apis {
+		node, err := client.New(url, pin)
+		if err != nil {
+			continue
+		}
+		node.OnNewKeys(func(p *client.Pin) error { return p.Update(file) })
+		unconfirmed = errors.Is(node.FollowKeys(ctx), client.ErrKeysUnconfirmed) || unconfirmed
+		pin = node.Pin()
+	}
+	if unconfirmed {
+		fmt.Fprintf(cmd.ErrOrStderr(), "coffer: %v. For this app, add --pin %s\n", client.ErrKeysUnconfirmed, file)
+	}
+	return pin
 }
 
 // serveApp serves until ctx ends.

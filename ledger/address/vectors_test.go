@@ -128,7 +128,7 @@ func TestWalletSignatureVectors(t *testing.T) {
 		}
 	}
 	for _, s := range Schemes() {
-		if !seen[s] {
+		if !seen[s] && s != SchemeICDelegation { // It needs a root key, and delegation_test.go covers it.
 			t.Errorf("no vector for scheme %s", s)
 		}
 	}

@@ -20,6 +20,7 @@ const (
 	SchemeSolanaLedger = "solana-offchain-ledger"
 	SchemeICEd25519    = "ic-ed25519"
 	SchemeICSecp256k1  = "ic-secp256k1"
+	SchemeICDelegation = "ic-delegation" // from protocol version 3; see Delegated
 )
 
 // Extras is what a scheme needs beside address, message and signature, as the
@@ -27,7 +28,7 @@ const (
 type Extras struct {
 	ApplicationDomain string `cbor:"1,keyasint,omitempty"` // solana-offchain-v0: base58 of 32 bytes
 	Format            *uint8 `cbor:"2,keyasint,omitempty"` // solana-offchain-v0 and -ledger; nil: by the message
-	PublicKeyDER      []byte `cbor:"3,keyasint,omitempty"` // ic-ed25519, ic-secp256k1
+	PublicKeyDER      []byte `cbor:"3,keyasint,omitempty"` // the ic- schemes
 }
 
 // request is one signature to judge.
@@ -56,6 +57,7 @@ var schemes = [...]scheme{
 	{SchemeSolanaLedger, NamespaceSolana, verifySolanaLedger},
 	{SchemeICEd25519, NamespaceICP, verifyICEd25519},
 	{SchemeICSecp256k1, NamespaceICP, verifyICSecp256k1},
+	{SchemeICDelegation, NamespaceICP, func(request) bool { return false }},
 }
 
 func schemeOf(name string) (scheme, bool) {
@@ -87,6 +89,7 @@ func SchemeFits(name, namespace string) bool {
 // profile of spec requests §3: a pure function of its arguments, the same on
 // every node. An unknown scheme or network is false. For eip712 the message is
 // the 66 bytes that EIP-712 hashes (Grammar.Message); for all others the text.
+// It is false for ic-delegation, which needs a root key: use Delegated.Verify.
 //
 // A signature is not unique (trap 11): never take it for an id.
 func Verify(name, network, address string, message []byte, signature string, x Extras) bool {

@@ -169,6 +169,7 @@ var versions = map[uint64]known{
 			ledger.UnknownOffer, ledger.OfferLimit, ledger.OfferExpiry, ledger.DiscountTooHigh, ledger.NotTriggered, ledger.PriceLimit, ledger.LowersHealth,
 		},
 		actions:  []string{address.ActionRepayWithCollateral, address.ActionCancelOffer, address.ActionFillOffer},
+		schemes:  []string{address.SchemeICDelegation},
 		upgrades: []uint64{1, 2},
 	},
 }

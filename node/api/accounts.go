@@ -46,7 +46,8 @@ func (s *server) find(v view, id string) (ledger.Account, error) {
 	return a, nil
 }
 
-func (s *server) account(ctx context.Context, v view, in *accountInput) (*client.Account, error) {
+func (s *server) account(ctx context.Context, _ view, in *accountInput) (*client.Account, error) {
+	v, seen := s.withSightings(in.ID)
 	a, err := s.find(v, in.ID)
 	if err != nil {
 		return nil, err
@@ -54,12 +55,12 @@ func (s *server) account(ctx context.Context, v view, in *accountInput) (*client
 	if s.addresses != nil {
 		s.addresses.AddressesShown(admission.Caller(ctx), a.ID)
 	}
-	seen := s.b.Sightings(a.ID)
 	out := &client.Account{
 		ID: a.ID, Controllers: list(a.Wallets), NextNonce: a.Nonce, Opened: at(a.Opened), LastActive: at(a.Active),
 		Outflows: a.Outflows, Health: v.health(a, seen...), Addresses: v.addresses(a.ID), Results: []client.Result{},
 		PayoutList: v.payoutList(a.ID), Loan: v.loan(a, seen...), Offers: v.offers(a.ID),
 	}
+	out.SetAsOf(v.Height)
 	for _, r := range a.Results {
 		out.Results = append(out.Results, client.Result{
 			Nonce: r.Nonce, Request: r.Text.String(), Code: string(r.Code), LogIndex: r.Height, Outflow: r.Outflow,
@@ -157,7 +158,8 @@ func indebted(a ledger.Account) bool {
 
 // inflows walks all counted ones: they are pruned by finalised height, and an
 // index of them by account would be in every snapshot for this one question.
-func (s *server) inflows(ctx context.Context, v view, in *pageInput) (*client.Inflows, error) {
+func (s *server) inflows(ctx context.Context, _ view, in *pageInput) (*client.Inflows, error) {
+	v, seen := s.withSightings(in.ID)
 	if _, err := s.find(v, in.ID); err != nil {
 		return nil, err
 	}
@@ -178,7 +180,7 @@ func (s *server) inflows(ctx context.Context, v view, in *pageInput) (*client.In
 		return nil, err
 	}
 	out := &client.Inflows{Inflows: []client.Inflow{}, Next: next}
-	seen := s.b.Sightings(in.ID)
+	out.SetAsOf(v.Height)
 	for _, f := range page {
 		out.Inflows = append(out.Inflows, v.inflow(f, seen...))
 	}
@@ -249,6 +251,7 @@ var inflowStates = map[ledger.InflowState]struct{ name, status string }{
 	ledger.InflowSmall:    {"SMALL", actionRequired},
 	ledger.InflowHeld:     {"HELD", actionRequired},
 	ledger.InflowUndone:   {"UNDONE", failed},
+	ledger.InflowLost:     {"LOST", failed},
 }
 
 func (v view) inflow(f ledger.Inflow, seen ...Sighting) client.Inflow {

@@ -30,12 +30,13 @@ const maxScanned = 4096
 // activities joins what the ledger keeps with what this node remembers: the
 // ledger knows how far each came, the memory has what left no trace in it. An
 // operation is listed where it began, so that it never moves between pages.
-func (s *server) activities(ctx context.Context, v view, in *pageInput) (*client.Activities, error) {
+func (s *server) activities(ctx context.Context, _ view, in *pageInput) (*client.Activities, error) {
+	v, seen := s.withSightings(in.ID)
 	a, err := s.find(v, in.ID)
 	if err != nil {
 		return nil, err
 	}
-	list, err := v.keptActivities(ctx, a, s.b.Sightings(a.ID))
+	list, err := v.keptActivities(ctx, a, seen)
 	if err != nil {
 		return nil, err
 	}
@@ -52,8 +53,9 @@ func (s *server) activities(ctx context.Context, v view, in *pageInput) (*client
 		return nil, err
 	}
 	out := &client.Activities{Since: since, Activities: append([]client.Activity{}, page...), Next: next}
+	out.SetAsOf(v.Height)
 	if in.Cursor == "" {
-		for _, x := range s.b.Sightings(a.ID) {
+		for _, x := range seen {
 			out.Local = append(out.Local, v.seenActivity(x))
 		}
 	}

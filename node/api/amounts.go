@@ -13,6 +13,16 @@ import (
 // topUpTargetBps is the health factor below which a top-up is quoted, and which it restores.
 const topUpTargetBps = 15_000
 
+// withSightings returns the current view, and the transfers to an account that this node has seen
+// and that view has not counted. A node stops reporting a transfer once the ledger counts it, so
+// the sightings are read first: with an older view, the transfer would be in neither, and a quote
+// would ask for it again.
+func (s *server) withSightings(id ledger.AccountID) (view, []Sighting) {
+	seen := slices.Clone(s.b.Sightings(id))
+	v := s.view()
+	return v, slices.DeleteFunc(seen, func(x Sighting) bool { return v.Counted(x.TxID) })
+}
+
 // sighted returns the transfers that this node has seen and that the ledger has yet to count.
 func (v view) sighted(seen []Sighting) (all []ledger.Sighted) {
 	for _, x := range seen {
@@ -70,7 +80,7 @@ func (v view) resolveMax(c *address.Command, amount string) string {
 // deposit's size is not what holds it up.
 func (v view) shortfall(f ledger.Inflow, seen ...Sighting) *client.Short {
 	switch {
-	case f.State == ledger.InflowWaiting:
+	case f.State == ledger.InflowWaiting && f.Chain != ledger.Bitcoin: // A further coin would not help this one.
 		return v.waitingShortfall(f, v.sighted(seen))
 	case f.State == ledger.InflowSmall && f.MergedInto == "",
 		f.State == ledger.InflowSuspense && ledger.Code(f.Reason) == ledger.BelowMin && v.suspended(f):

@@ -1,6 +1,9 @@
 package api_test
 
 import (
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
@@ -84,6 +87,49 @@ func TestQuotesSubtractWhatTheNodeHasSeen(t *testing.T) {
 	w.sendQuoted(id, ledger.PurposeRepay, *whole.Repayment)
 	if p, _ := w.positionIn(id, "usdt.eth"); p.Owed != "0" || p.Repayment != nil {
 		t.Errorf("after the repayment: %+v", p)
+	}
+}
+
+// countingBackend has the ledger count a deposit while a request is being answered. Like a real
+// node, it then no longer reports the deposit as a sighting.
+type countingBackend struct {
+	*apitest.Cluster
+	counted chan func()
+}
+
+func (b countingBackend) Sightings(id ledger.AccountID) []api.Sighting {
+	select {
+	case count := <-b.counted:
+		count()
+	default:
+	}
+	return b.Cluster.Sightings(id)
+}
+
+func TestQuoteKeepsADepositThatIsCountedDuringTheRequest(t *testing.T) {
+	w := serve(t, apitest.NewWithKeys(t))
+	id := w.borrower()
+	w.payOut(w.wallet.SignerBTC(), address.ActionBorrow, "usdt.eth", "30000000000", w.wallet.SignerETH())
+	w.Settle()
+	before, _ := w.positionIn(id, "usdt.eth")
+
+	backend := countingBackend{Cluster: w.Cluster, counted: make(chan func(), 1)}
+	backend.counted <- func() { w.sendQuoted(id, ledger.PurposeRepay, *before.Repayment) }
+	answer := httptest.NewRecorder()
+	request := httptest.NewRequestWithContext(w.ctx, http.MethodGet, w.url+"/v1/accounts/"+id, nil)
+	api.New(backend, api.Config{History: w.History()}).ServeHTTP(answer, request)
+
+	var a client.Account
+	if err := json.Unmarshal(answer.Body.Bytes(), &a); err != nil || a.ID != id {
+		t.Fatalf("unexpected response %s: %v", answer.Body, err)
+	}
+	for _, p := range a.Health.Positions {
+		if p.Repayment != nil && p.Repayment.Amount != "0" {
+			t.Errorf("the repayment is requested again: %+v", p.Repayment)
+		}
+	}
+	if a.AsOf != w.View().Height {
+		t.Errorf("asOf is %d, but the response shows log index %d", a.AsOf, w.View().Height)
 	}
 }
 

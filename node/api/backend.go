@@ -94,6 +94,7 @@ var ErrUnknown = errors.New("outcome unknown")
 type Overloaded struct {
 	Limit string        // which limit was hit
 	After time.Duration // when to come again
+	Own   bool          // the limit is the caller's own, so the status is 429
 }
 
 func (o *Overloaded) Error() string { return "overloaded: " + o.Limit }

@@ -23,6 +23,11 @@ func (s *server) allBonds(_ context.Context, v view, _ *ReadInput) (*client.Bond
 	out := &client.Bonds{
 		Bonds: []client.Bond{}, CoverBps: v.CoverBps(), External: []client.ExternalBond{}, TheftCoverBps: v.TheftCoverBps(),
 		Guardians: append([]string{}, v.Params.Guardians...), GuardianQuorum: v.Params.GuardianQuorum, Faults: []client.Fault{},
+		Insured: v.Insured(), CoverLimitBps: v.Params.TheftCoverBps,
+	}
+	if room, limited := v.CoverRoom(); limited {
+		text := room.String()
+		out.CoverRoom = &text
 	}
 	for key, f := range v.Faults.All() {
 		member, epoch := faultOf(key)

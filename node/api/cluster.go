@@ -17,6 +17,7 @@ import (
 func (s *server) cluster(api huma.API) {
 	route(s, api, "get-cluster", "/v1/cluster", "Get the cluster's identity, master keys and summary", s.clusterInfo)
 	route(s, api, "get-genesis", "/v1/genesis", "Get the genesis and the peer addresses of the current members", s.genesis)
+	route(s, api, "get-keys", "/v1/keys", "List the master keys of every key generation, with the members' signatures", s.keyNotices)
 	route(s, api, "get-members", "/v1/members", "List the members of the current epoch", s.memberList)
 	route(s, api, "get-chains", "/v1/chains", "List the chains with their attested state and this node's view of them", s.chainList)
 	route(s, api, "get-sessions", "/v1/sessions", "List this node's active signing sessions", s.sessionList)
@@ -94,6 +95,18 @@ func (s *server) memberList(_ context.Context, v view, _ *ReadInput) (*client.Me
 	return &client.Members{Epoch: v.Epoch().Number, Members: v.members(s.b.Status())}, nil
 }
 
+// floatTargets returns the configured amount of each float on a chain, by vault role.
+func floatTargets(c ledger.ChainParam, vaults []client.Address) map[string]string {
+	out := map[string]string{}
+	for _, a := range vaults {
+		hasFloat := address.ChainOf(c.Name).Float || c.Name == ledger.Bitcoin && a.Role == address.RolePool
+		if hasFloat && !c.Float.IsZero() {
+			out[a.Role] = c.Float.String()
+		}
+	}
+	return out
+}
+
 func (v view) chains(local []ChainStatus) []client.Chain {
 	out := []client.Chain{}
 	for _, c := range v.Chains {
@@ -105,6 +118,7 @@ func (v view) chains(local []ChainStatus) []client.Chain {
 			age := v.age(r.Millis)
 			x.Rate, x.Tip, x.RateAge = r.Rate, r.Tip, &age
 		}
+		x.FloatTargets = floatTargets(c, x.Vaults)
 		for _, a := range x.Vaults {
 			f, ok := v.Senders.Get(a.Address)
 			if ok && f.Booked {
@@ -196,7 +210,7 @@ func (s *server) statusOf(v view) client.Status {
 		Members: v.members(st), Chains: v.chains(st.Chains), Prices: map[string]*client.Price{}, Open: map[string]uint64{},
 		OpenSince: map[string]time.Time{}, Caps: v.capsLeft(), Custody: v.custody(), BorrowOff: v.BorrowOff,
 		Seats: v.seating(), Changes: v.pendingChanges(), Next: v.nextEpoch(), Dropped: v.droppedEpoch(), Rules: v.rules(st), Needs: v.needs(),
-		Local: st.LocalStatus,
+		Rotation: v.rotation(), Local: st.LocalStatus,
 	}
 	out.Local.Sessions, out.Local.Started, out.Local.Keys = len(s.b.Sessions()), st.Started.UTC(), list(st.Keys)
 	out.Pin = st.Pin

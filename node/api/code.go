@@ -97,6 +97,7 @@ const (
 	unknownLiquidation ledger.Code = "UNKNOWN_LIQUIDATION"
 	unknownCertificate ledger.Code = "UNKNOWN_CERTIFICATE"
 	unknownProof       ledger.Code = "UNKNOWN_PROOF"
+	unknownLogEntry    ledger.Code = "UNKNOWN_LOG_ENTRY"
 	unknownPath        ledger.Code = "UNKNOWN_PATH"
 )
 
@@ -181,6 +182,7 @@ var advice = map[ledger.Code]string{
 	unknownLiquidation: "this node has no record of a liquidation at this log index: another node may have a longer history",
 	unknownCertificate: "there is no certificate at or above this log index yet",
 	unknownProof:       "no proof is available yet: try again in a minute. The ledger totals all balances once a minute, and a node that has just restarted must wait for the next total",
+	unknownLogEntry:    "this node has not archived the log entry: another node or a guardian may have it",
 	unknownPath:        "the path does not exist: /openapi.json lists all paths",
 }
 
@@ -191,7 +193,7 @@ func statusOf(c ledger.Code) int {
 	switch c {
 	case noLeader, timeout, overloaded, unavailable:
 		return http.StatusServiceUnavailable
-	case unknownRequest, unknownInflow, unknownLiquidation, unknownCertificate, unknownProof, unknownPath:
+	case unknownRequest, unknownInflow, unknownLiquidation, unknownCertificate, unknownProof, unknownLogEntry, unknownPath:
 		return http.StatusNotFound
 	case doubtfulPayee:
 		return http.StatusUnprocessableEntity

@@ -72,6 +72,17 @@ func (v view) nextEpoch() *client.NextEpoch {
 	return out
 }
 
+func (v view) rotation() *client.Rotation {
+	r, ok := v.Rotation()
+	if !ok {
+		return nil
+	}
+	return &client.Rotation{
+		Generation: v.KeyGeneration(), Fingerprint: v.KeyFingerprint(), Epoch: r.Epoch, Proven: r.Proven,
+		Unmoved: list(v.Unmoved()), Completed: atOrNil(r.Moved),
+	}
+}
+
 // NotReady names the members of the epoch that is being prepared that have not said
 // all that it needs of them, in the order of their seats.
 func NotReady(s *ledger.State) []string {
@@ -94,7 +105,7 @@ func (v view) nextKey(n *ledger.NextEpoch, k ledger.NextKey) client.NextKey {
 		x.Stage = "done" // that generation signed before
 		return x
 	}
-	if n.Kind == ledger.NextReshare {
+	if n.Expires() {
 		x.Tries = ledger.MaxReshareTries
 	}
 	if b, ok := v.Batches.Get(k.Batch); ok && !b.Done {

@@ -97,6 +97,7 @@ func (v view) pool(id string) (client.Pool, ledger.Code) {
 		MinSupply: par.MinSupply.String(), MinBorrow: par.MinBorrow.String(), MinWithdraw: par.MinWithdraw.String(),
 		Active: p.Active, Paused: p.Paused, Frozen: p.Frozen, BorrowEnabled: p.BorrowEnabled,
 		Price: v.price(id), Covers: m.Covers.String(), CoverBps: m.CoverBps,
+		RateModel: &client.RateModel{Base: par.Base, Optimal: par.Opt, Slope1: par.S1, Slope2: par.S2},
 	}
 	if fee, code := v.DepositFee("", id); code == ledger.OK {
 		out.DepositFee = fee.String()
@@ -167,6 +168,7 @@ func (v view) limits(out *client.Pool, m ledger.MarketView) {
 	}
 	price := v.price(out.ID)
 	leastBorrow, leastWithdraw := par.MinBorrow.Max(fixed.New(1)), par.MinWithdraw.Max(fixed.New(1))
+	coverRoom, coverLimited := v.CoverRoomIn(out.ID)
 	switch {
 	case p.Paused:
 		block("supply", ledger.Paused, "", "")
@@ -174,6 +176,8 @@ func (v view) limits(out *client.Pool, m ledger.MarketView) {
 		block("supply", ledger.Frozen, "", "")
 	case out.SupplyRoom != nil && !m.Supplied.Less(par.SupplyCap):
 		block("supply", ledger.SupplyCap, par.SupplyCap.String(), m.Supplied.String())
+	case coverLimited && coverRoom.Less(par.MinSupply.Max(fixed.New(1))):
+		block("supply", ledger.Uncovered, strconv.FormatUint(v.Params.TheftCoverBps, 10), strconv.FormatUint(v.TheftCoverBps(), 10))
 	}
 	switch {
 	case v.Catching:
@@ -198,6 +202,8 @@ func (v view) limits(out *client.Pool, m ledger.MarketView) {
 		block("borrow", ledger.Frozen, "", "")
 	case !p.BorrowEnabled || v.BorrowOff:
 		block("borrow", ledger.BorrowDisabled, "", "")
+	case v.Params.LossCoverBps > 0 && v.CoverBps() < v.Params.LossCoverBps:
+		block("borrow", ledger.Uncovered, strconv.FormatUint(v.Params.LossCoverBps, 10), strconv.FormatUint(v.CoverBps(), 10))
 	case price == nil || price.Stale:
 		found := ""
 		if price != nil {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/internal/admission"
 )
 
@@ -14,16 +15,46 @@ import (
 // waits for the node, and the node's chain endpoint is asked only within its limits.
 type metered struct {
 	Backend
-	asks, callerAsks *buckets
+	asks, callerAsks               *buckets
+	delegations, callerDelegations *buckets
 }
 
+// An ic-delegation signature takes a few milliseconds, so these rates use a fraction of one core.
+// Only a request that passed here enters the log, so they also bound the work of the other nodes.
+const (
+	delegationsPerSecond, delegationsBurst             = 20, 100
+	callerDelegationsPerSecond, callerDelegationsBurst = 1, 20
+)
+
 func newMetered(b Backend) metered {
-	return metered{b, newBuckets(asksPerSecond, asksBurst), newBuckets(callerAsksPerSecond, callerAsksBurst)}
+	return metered{
+		b, newBuckets(asksPerSecond, asksBurst), newBuckets(callerAsksPerSecond, callerAsksBurst),
+		newBuckets(delegationsPerSecond, delegationsBurst), newBuckets(callerDelegationsPerSecond, callerDelegationsBurst),
+	}
 }
 
 func (m metered) Verdict(ctx context.Context, c ledger.SignatureCheck) (bool, error) {
+	if c.Scheme == address.SchemeICDelegation {
+		if err := m.admitDelegation(admission.Caller(ctx), time.Now()); err != nil {
+			return false, err
+		}
+	}
 	defer admission.Idle(ctx)()
 	return m.Backend.Verdict(ctx, c)
+}
+
+// admitDelegation limits how many pairings callers can make the node compute. A caller on the
+// node's own machine has no name, and is bound only by the total.
+func (m metered) admitDelegation(caller string, now time.Time) error {
+	if caller != "" {
+		if after, ok := m.callerDelegations.take(caller, now); !ok {
+			return &Overloaded{Limit: "ic-delegation signatures per address", After: after, Own: true}
+		}
+	}
+	if after, ok := m.delegations.take("", now); !ok {
+		return &Overloaded{Limit: "ic-delegation signatures", After: after}
+	}
+	return nil
 }
 
 func (m metered) WaitHeight(ctx context.Context, height uint64) error {

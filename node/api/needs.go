@@ -37,9 +37,16 @@ func (v view) needs() []client.Need {
 		}
 	}
 	out = append(out, v.needsVotes()...)
+	if v.Params.TheftCoverBps > 0 && v.TheftCover().IsZero() {
+		add("deposit", "external bonds, without which no supply is accepted. Every operator runs coffer bond script KEY --dir DIR and sends at least 0.01 BTC to the address")
+		return out
+	}
 	var pools []string
 	for id, p := range v.Pools.All() {
 		if !p.Cash.IsZero() {
+			if v.CoverBps() < v.Params.LossCoverBps {
+				add("deposit", "bonds against bad debt, without which nobody can borrow. Supply an asset, and run coffer bond lock AMOUNT ASSET --member NAME")
+			}
 			return out
 		}
 		pools = append(pools, id)

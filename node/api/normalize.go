@@ -193,9 +193,18 @@ func (v view) asSigned(in ledger.Intent) (ledger.Intent, ledger.Request, error) 
 // badSignature says which of a request's signatures does not hold, and why as far as
 // it shows.
 func (v view) badSignature(c ledger.Request, in ledger.Intent) string {
+	uncertified := "" // the cause if no other is found, because verifying a certificate again costs too much
 	cause := func(by address.CAIP10, scheme, signature string, x address.Extras) string {
 		message, ok := c.Message(scheme, by)
 		if !ok || address.VerifySigner(scheme, by, message, signature, x) {
+			return ""
+		}
+		if scheme == address.SchemeICDelegation {
+			err := address.Delegated{Principal: by.Address, PublicKeyDER: x.PublicKeyDER, Message: message, Expires: c.Expires, Signature: signature}.Precheck()
+			if err != nil {
+				return err.Error()
+			}
+			uncertified = "the delegation is not certified by the Internet Computer network that this cluster uses"
 			return ""
 		}
 		s := typed.Signed{Scheme: scheme, Signer: by, Text: in.Text, Message: message, Signature: signature, Extras: x}
@@ -207,13 +216,16 @@ func (v view) badSignature(c ledger.Request, in ledger.Intent) string {
 	if why := cause(c.Signer, in.Scheme, in.Signature, in.Extras); why != "" {
 		return why
 	}
+	if c.Action != address.ActionLinkWallet {
+		return uncertified
+	}
 	if in.Co == nil {
 		return "the wallet to be linked must sign the same message, and its signature (coSignature) is missing"
 	}
 	if why := cause(c.NewWallet, in.Co.Scheme, in.Co.Signature, in.Co.Extras); why != "" {
 		return "for the wallet to be linked, " + why
 	}
-	return ""
+	return uncertified
 }
 
 // signed is a submission's signature in the spelling of its scheme.

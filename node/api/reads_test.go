@@ -19,7 +19,7 @@ import (
 // streams are the GET routes that answer with a stream: their frames carry the
 // LogIndex, and after says where to begin.
 var streams = map[string]bool{
-	"/v1/books": true, "/v1/events": true, "/v1/accounts/{id}/events": true, "/v1/requests/{id}/events": true,
+	"/v1/books": true, "/v1/log": true, "/v1/events": true, "/v1/accounts/{id}/events": true, "/v1/requests/{id}/events": true,
 	"/v1/accounts/{id}/statement": true, // a CSV file; TestStatementOfALiquidatedLoan checks its header X-As-Of
 }
 
@@ -52,11 +52,12 @@ func TestEveryReadWaitsForWhatItIsAskedFor(t *testing.T) {
 		"/v1/accounts/{id}/proof": account + "/proof",
 		"/v1/assets":              "/v1/assets", "/v1/bonds": "/v1/bonds", "/v1/certificates/{index}": "/v1/certificates/0", "/v1/chains": "/v1/chains", "/v1/cluster": "/v1/cluster", "/v1/genesis": "/v1/genesis",
 		"/v1/inflows/{id}": "/v1/inflows/" + last, "/v1/inflows/{id}/why": "/v1/inflows/" + last + "/why",
-		"/v1/liquidations": "/v1/liquidations", "/v1/liquidations/past": "/v1/liquidations/past",
+		"/v1/keys": "/v1/keys", "/v1/liquidations": "/v1/liquidations", "/v1/liquidations/past": "/v1/liquidations/past",
 		"/v1/liquidations/{id}": "/v1/liquidations/" + number(liquidation), "/v1/liquidations/{id}/explain": "/v1/liquidations/" + number(liquidation) + "/explain",
 		"/v1/members": "/v1/members", "/v1/offers": "/v1/offers", "/v1/outflows": "/v1/outflows", "/v1/outflows/{id}": outflow, "/v1/outflows/{id}/why": outflow + "/why",
 		"/v1/pools": "/v1/pools", "/v1/pools/{id}": "/v1/pools/btc", "/v1/pools/{id}/history": "/v1/pools/btc/history", "/v1/requests/{id}": request, "/v1/requests/{id}/why": request + "/why",
 		"/v1/search": "/v1/search?q=" + borrower, "/v1/sessions": "/v1/sessions", "/v1/status": "/v1/status", "/v1/votes": "/v1/votes",
+		"/v1/wallets/{wallet}": "/v1/wallets/" + w.wallet.SignerBTC().ID().String(),
 	}
 	_, _, doc := w.get("/openapi.json")
 	routes, ok := doc["paths"].(map[string]any)
@@ -66,6 +67,9 @@ func TestEveryReadWaitsForWhatItIsAskedFor(t *testing.T) {
 	for _, route := range slices.Sorted(maps.Keys(routes)) {
 		if _, reads := routes[route].(map[string]any)["get"]; !reads || streams[route] {
 			continue
+		}
+		if strings.HasPrefix(route, "/v1/solana/") {
+			continue // These routes read the chain, not the ledger.
 		}
 		path, ok := paths[route]
 		if !ok {

@@ -260,8 +260,11 @@ func lasts(code ledger.Code, in ledger.Intent) bool {
 	switch code {
 	case ledger.Malformed, ledger.WrongCluster, ledger.Expired, ledger.BadSignature, ledger.BadNonce, ledger.ExpiryTooFar:
 		return true
-	case ledger.SchemeUnsupported: // eip712 may have been switched on
-		return in.Scheme != address.SchemeEIP712 && (in.Co == nil || in.Co.Scheme != address.SchemeEIP712)
+	case ledger.SchemeUnsupported: // a vote may have enabled the scheme
+		byVote := func(scheme string) bool {
+			return scheme == address.SchemeEIP712 || scheme == address.SchemeICDelegation
+		}
+		return !byVote(in.Scheme) && (in.Co == nil || !byVote(in.Co.Scheme))
 	}
 	return false
 }
@@ -560,7 +563,7 @@ func (v view) composing(nonce *uint64, signer address.CAIP10) address.Now {
 const longerTexts = "the messages for borrowing and withdrawing are longer than this one, up to 500 bytes. Before you deposit, check that your wallet can sign messages of that length, or link a second wallet that can"
 
 // sessionKeys is said to whoever would open an account with a key that he has for a day.
-const sessionKeys = "Internet Identity and other delegated identities cannot sign requests, and a session key is lost when its session ends. Sign with an identity's own key, or with a Bitcoin, Ethereum or Solana wallet"
+const sessionKeys = "The principal of an Internet Identity exists only on the website where you signed in, so link a second wallet after your first deposit. Never open an account for a session key's own principal, because that key is lost when its session ends"
 
 // sentence is an action as the texts write it: a capital at its beginning alone.
 func sentence(action string) string {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/node/internal/admission"
+	"github.com/coffer-network/coffer/node/internal/logarchive"
 )
 
 // The classes of limit. docs/api.md lists them for clients.
@@ -54,6 +55,7 @@ var routeClasses = map[string]*admission.Class{
 	"GET /v1/genesis":                   classRead,
 	"GET /v1/inflows/{id}":              classRead,
 	"GET /v1/inflows/{id}/why":          classRead,
+	"GET /v1/keys":                      classRead,
 	"GET /v1/liquidations/{id}":         classRead,
 	"GET /v1/liquidations/{id}/explain": classRead,
 	"GET /v1/members":                   classRead,
@@ -78,11 +80,15 @@ var routeClasses = map[string]*admission.Class{
 	"GET /v1/pools/{id}/history":       classScan,
 	"GET /v1/status":                   classScan,
 	"GET /v1/votes":                    classScan,
+	"GET /v1/wallets/{wallet}":         classScan,
 
 	"GET /v1/pools/{id}":        classQuote,
 	"GET /v1/search":            classQuote,
 	"POST /v1/requests/preview": classQuote,
 	"POST /v1/requests/render":  classQuote,
+
+	"GET /v1/solana/balances/{address}": classQuote,
+	"GET /v1/solana/blockhash":          classQuote,
 
 	"POST /v1/requests": classSubmit,
 
@@ -92,6 +98,7 @@ var routeClasses = map[string]*admission.Class{
 
 	"GET /v1/accounts/{id}/statement": classExport,
 	"GET /v1/books":                   classBooks,
+	"GET " + logarchive.Path:          logarchive.Class,
 }
 
 // routeTable is a mux that serves each route within the limits of its class.

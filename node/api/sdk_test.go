@@ -34,7 +34,9 @@ func TestSDKKnowsTheAPI(t *testing.T) {
 	for _, code := range api.AllCodes() {
 		words[string(code)] = api.Advice(code)
 	}
-	for name, v := range map[string]any{"openapi.json": document, "src/codes.json": words, "testdata/addresses.json": derived(t)} {
+	for name, v := range map[string]any{
+		"openapi.json": document, "src/codes.json": words, "testdata/addresses.json": derived(t), "testdata/rotation.json": rotationVectors(t),
+	} {
 		path := filepath.Join("..", "..", "sdk", filepath.FromSlash(name))
 		var want bytes.Buffer
 		e := json.NewEncoder(&want)

@@ -22,6 +22,7 @@ const maxFinds = 16
 
 func (s *server) searches(api huma.API) {
 	route(s, api, "search", "/v1/search", "Search by address, transaction ID, request ID, account ID, payout number or member name", s.search)
+	route(s, api, "get-wallet", "/v1/wallets/{wallet}", "List a wallet's accounts and simple loans", s.wallet)
 }
 
 type searchInput struct {
@@ -91,11 +92,18 @@ func (v view) findAddress(q string, add func(client.Find)) {
 	for _, a := range typed.Addresses(q, signing...) {
 		for _, c := range v.Chains {
 			if w, ok := v.WatchedAt(c.Name, a.Address); ok && c.CAIP2 == a.Chain() {
-				add(client.Find{Kind: "address", ID: a.Address, Account: w.Account, Chain: c.Name, Purpose: purposeWord(w.Purpose)})
+				add(client.Find{Kind: "address", ID: a.Address, Account: w.Account, Chain: c.Name, Purpose: purposeWord(w.Purpose), Retired: v.Retired(w.Key)})
 			}
 		}
-		for _, id := range v.accountsOf(a) {
+		accounts := v.accountsOf(a)
+		for _, id := range accounts {
 			add(client.Find{Kind: "wallet", ID: a.String(), Account: id})
+		}
+		if len(accounts) > 0 {
+			continue // Released clients take a wallet for its account only if that is the sole result.
+		}
+		for _, id := range v.loansOf(a) {
+			add(client.Find{Kind: "loan", ID: id, Account: id, Wallet: a.String()})
 		}
 	}
 }
@@ -221,7 +229,7 @@ func (s *server) findEther(ctx context.Context, v view, q string) (f client.Find
 	if !ok || w.Account == "" {
 		return f, false
 	}
-	f = client.Find{Kind: "address", ID: to, Account: w.Account, Chain: ledger.Ethereum, Purpose: purposeWord(w.Purpose)}
+	f = client.Find{Kind: "address", ID: to, Account: w.Account, Chain: ledger.Ethereum, Purpose: purposeWord(w.Purpose), Retired: v.Retired(w.Key)}
 	counted := uint64(math.MaxUint64) // the first balance that it is in
 	for id, in := range v.Inflows.From(to + "@") {
 		if in.Address != to || !strings.HasPrefix(id, to+"@") {

@@ -15,7 +15,7 @@ import (
 // seats reads what a proposal about members says; nil for the other kinds.
 // The text says what cannot be read; empty: nothing.
 func (v view) seats(kind ledger.ProposalKind, p client.Proposal) (*ledger.Seats, string) {
-	about := kind >= ledger.ProposeAdmit && kind <= ledger.ProposeRollback
+	about := kind >= ledger.ProposeAdmit && kind <= ledger.ProposeRekey
 	switch {
 	case !about && p.Seats == nil:
 		return nil, ""
@@ -141,6 +141,8 @@ func (v view) seatsEffects(p ledger.Proposal) []string {
 		return append(out, fmt.Sprintf("epoch %d: its preparation is aborted, and its number is not reused", c.Epoch))
 	case ledger.ProposeRefresh:
 		out = append(out, "key shares: reshared among the same members; addresses do not change")
+	case ledger.ProposeRekey:
+		return append(out, "keys: the members generate new keys, and all funds move to them; every deposit address changes, and this cannot be undone")
 	case ledger.ProposeRollback:
 		out = append(out, fmt.Sprintf("key shares: the shares and members of epoch %d are restored under the next epoch number", c.Epoch))
 	}

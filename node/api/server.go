@@ -53,6 +53,8 @@ type Config struct {
 	Closing <-chan struct{}
 	// Web are pages that New serves beside the API, by their patterns: the browser app.
 	Web map[string]http.Handler
+	// LogArchive is served to guardians. If it is nil, the route answers 404.
+	LogArchive LogArchive
 }
 
 type server struct {
@@ -62,6 +64,7 @@ type server struct {
 	posted  *posted
 
 	addresses AddressObserver // nil: the backend is none
+	solana    SolanaReader    // nil if the backend does not implement it
 
 	calls, posts, opens, byAccount, probed *buckets
 
@@ -84,12 +87,14 @@ func New(b Backend, cfg Config) http.Handler {
 	s.liquidations(api)
 	s.bonds(api)
 	s.books(api)
+	s.logPages(api, cfg.LogArchive)
 	s.cluster(api)
 	s.votes(api)
 	s.probes(api)
 	s.events(api)
 	s.histories(api)
 	s.searches(api)
+	s.solanaWallets(api)
 	describe(api)
 	mux.HandleFunc("GET /llms.txt", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
@@ -140,6 +145,7 @@ func newServer(b Backend, cfg Config) *server {
 		flights: map[ledger.Hash]*flight{},
 	}
 	s.addresses, _ = b.(AddressObserver)
+	s.solana, _ = b.(SolanaReader)
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
 	}
@@ -386,6 +392,8 @@ func (s *server) answer(err error) error {
 		return p
 	case errors.As(err, &refusal):
 		return s.refused(refusal)
+	case errors.As(err, &o) && o.Own:
+		return s.tooMany(o.Limit, o.After)
 	case errors.As(err, &o):
 		p = s.problem(overloaded, "")
 		p.Limit = o.Limit

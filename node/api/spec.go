@@ -174,7 +174,7 @@ var vocabulary = func() map[string][]string {
 	for s := ledger.Queued; s <= ledger.Hold; s++ {
 		payouts = append(payouts, s.String())
 	}
-	for k := ledger.OutflowBorrow; k <= ledger.OutflowMerge; k++ {
+	for k := ledger.OutflowBorrow; k <= ledger.OutflowMove; k++ {
 		kinds = append(kinds, k.String())
 	}
 	for k := ledger.AttemptFirst; k <= ledger.AttemptCancel; k++ {

@@ -228,9 +228,9 @@ var meanings = map[string]string{
 	"NextEpoch.opened":            "True if the epoch is prepared and is waiting for the current committee's certificate.",
 	"NodeDetail.operator":         "Details for the operator: peers, disk, clock, chain nodes, and the configuration without secrets.",
 	"Outflow.id":                  "The payout's number.",
-	"Outflow.kind":                "The payout's purpose. refund is the claim of a suspended deposit. sweep, gas, recoup and merge are transfers between the cluster's own addresses.",
+	"Outflow.kind":                "The payout's purpose. refund is the claim of a suspended deposit. sweep, gas, recoup, merge and move are transfers between the cluster's own addresses. A move brings funds to new keys after a key rotation.",
 	"OutflowDetail.id":            "The payout's number.",
-	"OutflowDetail.kind":          "The payout's purpose. refund is the claim of a suspended deposit. sweep, gas, recoup and merge are transfers between the cluster's own addresses.",
+	"OutflowDetail.kind":          "The payout's purpose. refund is the claim of a suspended deposit. sweep, gas, recoup, merge and move are transfers between the cluster's own addresses. A move brings funds to new keys after a key rotation.",
 	"Preview.limit":               "The limit that would cause the rejection.",
 	"Problem.pool":                "The ID of the pool that the rejection concerns.",
 	"Problem.status":              "The HTTP status code.",
@@ -252,4 +252,5 @@ var meanings = map[string]string{
 
 const depositStates = "SEEN: only this node has seen the deposit. WAITING: it is attested and is waiting for a sweep. SWEEPING: it is being moved to the vault. " +
 	"CREDITED: it is credited. SUSPENSE: it was suspended. SMALL: it is too small to spend. " +
-	"HELD: its sweep reverted twice, and the members must vote. UNDONE: a chain reorganization removed it."
+	"HELD: its sweep reverted twice, and the members must vote. UNDONE: a chain reorganization removed it. " +
+	"LOST: somebody else spent it from an address of a retired key before it was credited."

@@ -212,7 +212,7 @@ func TestTheDocumentIsComplete(t *testing.T) {
 					}
 				}
 				for status, a := range op.Responses {
-					if len(a.Content) == 0 {
+					if len(a.Content) == 0 && status != "204" {
 						t.Errorf("%s: %s %s: %s has no body", name, method, path, status)
 					}
 				}

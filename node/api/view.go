@@ -74,11 +74,12 @@ func (v view) request(c *address.Command, id ledger.Hash, o Outcome) client.Requ
 	}
 }
 
-// keys are the master keys of the epoch in force.
+// keys are the master keys of the first generation. Released clients pin every key in this list
+// and derive addresses from the first of each scheme.
 func (v view) keys() []client.Key {
 	keys := []client.Key{}
 	for id, k := range v.Keys.All() {
-		if len(k.Pub) == 0 {
+		if len(k.Pub) == 0 || ledger.KeyGenerationOf(id) > 1 {
 			continue
 		}
 		scheme := address.KeyECDSA
@@ -172,7 +173,8 @@ func (v view) addressOf(all ...ledger.Watch) client.Address {
 	return a
 }
 
-// addresses are an account's own, once there are keys.
+// addresses are an account's own under the newest keys. After a key rotation it has none until
+// they are registered, because nobody should be sent to a retired address.
 func (v view) addresses(id ledger.AccountID) []client.Address {
 	var out []client.Address
 	for _, c := range v.Chains {

@@ -83,8 +83,8 @@ var (
 		ledger.ProposeLeaveHold: "leave-hold", ledger.ProposeCancel: "cancel", ledger.ProposeTopUp: "top-up",
 		ledger.ProposeGasFloat: "gas-float", ledger.ProposeBTCFloat: "btc-float", ledger.ProposeBook: "book",
 		ledger.ProposeAdmit: "admit", ledger.ProposeReplace: "replace", ledger.ProposeEvict: "evict",
-		ledger.ProposeRefresh: "refresh", ledger.ProposeAbort: "abort", ledger.ProposeRollback: "rollback",
-		ledger.ProposeChain: "chain", ledger.ProposeAsset: "asset",
+		ledger.ProposeRefresh: "refresh", ledger.ProposeAbort: "abort", ledger.ProposeRollback: "rollback", ledger.ProposeRekey: "rekey",
+		ledger.ProposeChain: "chain", ledger.ProposeAsset: "asset", ledger.ProposeSettle: "settle",
 	}
 	flagWords = map[ledger.Flag]string{
 		ledger.FlagPaused: "paused", ledger.FlagFrozen: "frozen", ledger.FlagBorrowOff: "borrow-off", ledger.FlagHalt: "halt",
@@ -120,6 +120,7 @@ func (v view) proposal(p ledger.Proposal) client.Proposal {
 	if p.Add != nil {
 		out.Add = additionSaid(*p.Add)
 	}
+	out.Settle = settlementShown(p.Settle)
 	return out
 }
 
@@ -169,6 +170,8 @@ func (v view) effects(p ledger.Proposal) []string {
 	case ledger.ProposeSocialise:
 		pool, _ := v.Pools.Get(p.Pool)
 		return []string{fmt.Sprintf("%s: deficit %s → 0; the pool's depositors bear the loss", where, v.coins(p.Pool, pool.Deficit))}
+	case ledger.ProposeSettle:
+		return []string{settlementEffect(*p.Settle)}
 	case ledger.ProposeResume:
 		return []string{"payouts: paused → resumed"}
 	case ledger.ProposeWaive:
@@ -264,7 +267,9 @@ func NewControl(b Controller, cfg Config) http.Handler {
 			MaxBodyBytes: maxBody, Errors: []int{400, 403, 404, 409, 413, 422, 500, 503},
 		}
 	}
-	huma.Register(api, post("vote", "/vote", "Submit a proposal, or vote on one"), c.vote)
+	vote := post("vote", "/vote", "Submit a proposal, or vote on one")
+	vote.MaxBodyBytes = ledger.MaxCommand // A settlement lists up to 500 payments.
+	huma.Register(api, vote, c.vote)
 	huma.Register(api, post("vote-rules", "/vote/rules", "Vote for or against a new protocol version"), c.voteRules)
 	huma.Register(api, post("pause", "/pause", "Pause all payouts for up to an hour"), c.pause)
 	huma.Register(api, post("leave", "/leave", "Leave the committee"), c.leave)
@@ -346,6 +351,9 @@ func (c control) proposal(p client.Proposal) (ledger.Proposal, string) {
 	var why string
 	if out.Seats, why = (view{c.b.View()}).seats(kind, p); why == "" {
 		out.Add, why = addition(c.b.View(), kind, p)
+	}
+	if why == "" {
+		out.Settle, why = view{c.b.View()}.settlement(kind, p.Settle)
 	}
 	return out, why
 }

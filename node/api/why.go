@@ -412,6 +412,8 @@ func (s *server) inflowWaits(ctx context.Context, v view, in *inflowInput) (*cli
 		}
 	case ledger.InflowUndone:
 		out.Detail = undone
+	case ledger.InflowLost:
+		out.Detail = "the deposit was sent to an address of a retired key, and somebody else spent it before it could be moved to the vault"
 	case ledger.InflowHeld:
 		out.Detail = "the transfer to the vault reverted twice, so the attested funds are not at the deposit address"
 		wait("halt", "the transfer to the vault reverted twice", "a vote that decides the outcome")
@@ -442,6 +444,13 @@ func (s *server) whySeen(v view, x *client.Sighting, out *client.InflowWhy, wait
 // whyWaiting is why what lies at an account's own address is not on its way.
 func (s *server) whyWaiting(v view, f foundInflow, out *client.InflowWhy, wait func(what, have, need string)) {
 	out.Detail = "the deposit has arrived at the deposit address, and is waiting to be moved to the vault"
+	if c, _ := v.Chain(f.Chain); f.Chain == ledger.Bitcoin {
+		out.Detail = "the deposit has arrived at an address of a retired key; it will be moved to the vault once it is final and worth the network fee"
+		if f.Confirmations < c.Final {
+			wait("confirmations", strconv.FormatUint(f.Confirmations, 10), strconv.FormatUint(c.Final, 10))
+		}
+		return
+	}
 	if halt := v.halted(f.Asset); halt != "" {
 		wait("halt", halt, "")
 	}

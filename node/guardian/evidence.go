@@ -2,43 +2,192 @@ package guardian
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// Evidence is a line of JSON, the Theft, and behind it the books that did not plan it. Who
-// reads it needs the genesis hash and a Bitcoin node, and believes nobody.
+// An evidence file holds the Theft as one line of JSON, followed by the guardian's snapshot. For
+// anyone else it only says where to look, because its author chooses everything in it.
 
-// writeEvidence is done once. by is the file of the books that speak.
-func (g *Guardian) writeEvidence(t Theft, by string) error {
-	if _, err := os.Stat(g.at(theftFile)); err == nil {
-		return nil
-	}
-	t.Found = time.Now().UTC()
-	line, err := json.Marshal(t)
-	if err != nil {
-		return err
-	}
-	books, err := os.ReadFile(by)
-	if err != nil {
-		return err
-	}
-	return replace(g.at(theftFile), append(append(line, '\n'), books...))
+// timeLayout is how messages show a deadline.
+const timeLayout = "2006-01-02 15:04 MST"
+
+// notice is the guardian's own record of when its notice period began. The time in the evidence
+// file does not count, because that file may have been copied from someone else.
+type notice struct {
+	Key   string    `json:"key"` // of the Theft
+	Since time.Time `json:"since"`
+	// Sealed means that the guardian has signed a slash, so the evidence is never withdrawn.
+	Sealed bool `json:"sealed,omitempty"`
 }
 
-// Judge has this guardian hold that the pool is lost, where his own Bitcoin node cannot show it:
-// key shares are gone, or coins of another chain while no member was left to say so.
+// noticeOf returns the notice of a theft. Its time is zero if this guardian has not given one.
+func (g *Guardian) noticeOf(t Theft) (notice, error) {
+	var n notice
+	if err := readJSON(g.at(noticeFile), &n); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return n, err
+	}
+	if n.Key != t.key() {
+		n = notice{Key: t.key(), Sealed: n.Sealed}
+	}
+	return n, nil
+}
+
+// writeEvidence replaces the evidence and starts its notice period.
+func (g *Guardian) writeEvidence(t Theft, now time.Time) (*Theft, error) {
+	n, err := g.noticeOf(t)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := os.Stat(g.at(theftFile)); err != nil {
+		n.Sealed = false // The guardian has removed the sealed evidence by hand.
+	}
+	t.Found = now.UTC()
+	line, err := json.Marshal(t)
+	if err != nil {
+		return nil, err
+	}
+	evidence := bytes.NewBuffer(append(line, '\n'))
+	if err := ledger.WriteBooks(evidence, g.books, g.cert); err != nil {
+		return nil, err
+	}
+	n.Since = t.Found
+	if err := writeJSON(g.at(noticeFile), n); err != nil {
+		return nil, err
+	}
+	return &t, replace(g.at(theftFile), evidence.Bytes())
+}
+
+// withdrawEvidence sets the evidence aside and ends its notice period.
+func (g *Guardian) withdrawEvidence() error {
+	if err := os.Remove(g.at(noticeFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return os.Rename(g.at(theftFile), g.at(withdrawnFile))
+}
+
+// sealEvidence keeps the evidence, and with it the closing snapshot, for good. It is called when the
+// guardian signs a slash, because a signature cannot be taken back.
+func (g *Guardian) sealEvidence() error {
+	t, err := g.Theft()
+	if err != nil {
+		return err
+	}
+	n, err := g.noticeOf(*t)
+	if err != nil {
+		return err
+	}
+	n.Sealed = true
+	return writeJSON(g.at(noticeFile), n)
+}
+
+// reviewEvidence withdraws evidence that a look has explained, and writes evidence of a proven loss.
+// It returns the evidence that the directory then holds, if any, and whether the look upholds it.
+func (g *Guardian) reviewEvidence(in inspection, now time.Time) (held *Theft, upheld bool, err error) {
+	held, err = g.Theft()
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, false, err
+	}
+	proven := slices.DeleteFunc(slices.Clone(in.losses), func(l loss) bool { return g.unproven(in, l) != "" })
+	if held != nil {
+		n, err := g.noticeOf(*held)
+		if err != nil {
+			return nil, false, err
+		}
+		if n.Since.IsZero() { // The file is from an earlier release, or from someone else.
+			n.Since = now
+			if err := writeJSON(g.at(noticeFile), n); err != nil {
+				return nil, false, err
+			}
+		}
+		if n.Sealed || !in.explains(*held, n) {
+			upheld = held.Judged != "" || slices.ContainsFunc(proven, func(l loss) bool { return l.key() == held.key() })
+			return held, upheld, nil
+		}
+		if err := g.withdrawEvidence(); err != nil {
+			return nil, false, err
+		}
+	}
+	if len(proven) == 0 || g.books == nil {
+		return nil, false, nil
+	}
+	held, err = g.writeEvidence(proven[0].Theft, now)
+	return held, err == nil, err
+}
+
+// explains reports whether a look has checked a theft again and found that nothing is missing.
+func (in inspection) explains(t Theft, n notice) bool {
+	if t.Judged != "" || in.excuse != "" {
+		return false
+	}
+	if d, open := in.doubts[t.key()]; open {
+		return t.Asset != "" && d.Since.After(n.Since) // That shortage was explained, and this is another.
+	}
+	if t.Told { // Earlier releases did not name the chain.
+		return in.complete
+	}
+	return in.checked[cmp.Or(t.Chain, ledger.Bitcoin)] && (t.Asset == "" || in.weighed[t.Asset])
+}
+
+// maySlash returns nil if this guardian may sign a slash now: its own notice period is over, and its
+// latest look was made after that and upheld the evidence. It needs no chain node.
+func (g *Guardian) maySlash() error {
+	t, err := g.Theft()
+	if errors.Is(err, fs.ErrNotExist) {
+		return errors.New("this guardian has not found a theft, and bonds can be slashed only after one")
+	}
+	if err != nil {
+		return err
+	}
+	n, err := g.noticeOf(*t)
+	if err != nil {
+		return err
+	}
+	look, err := g.lastLook()
+	if err != nil {
+		return err
+	}
+	switch end := n.Since.Add(time.Duration(g.Notice)); {
+	case n.Since.IsZero():
+		return errors.New("this guardian has not checked the evidence in its directory yet: run coffer guardian watch --once")
+	case time.Now().Before(end):
+		return fmt.Errorf("the order cannot be signed before %s: until then, the log may still explain the suspected theft", end.UTC().Format(timeLayout))
+	case look.Began.Before(end):
+		return errors.New("this guardian has not checked the log and the chains since its notice period ended: run coffer guardian watch --once")
+	case look.Upheld != t.key():
+		return errors.New("this guardian's last check could not confirm the theft: run coffer guardian watch --once, and resolve what it reports")
+	}
+	return nil
+}
+
+// Judge records this guardian's own finding that the pool is lost, in cases that its chain nodes
+// cannot prove. It replaces other evidence and starts a new notice period. No look withdraws it.
 func (g *Guardian) Judge(why string) error {
+	unlock, err := g.lock(context.Background())
+	if err != nil {
+		return err
+	}
+	defer unlock()
 	if g.books == nil {
 		return errors.New("this guardian has no snapshot that shows what depositors are owed: run coffer guardian watch first")
 	}
-	return g.writeEvidence(Theft{Judged: why}, g.at(booksFile))
+	if why == "" {
+		return errors.New("the reason for the finding must not be empty")
+	}
+	if t, err := g.Theft(); err == nil && t.Judged != "" {
+		return nil
+	}
+	_, err = g.writeEvidence(Theft{Judged: why}, time.Now())
+	return err
 }
 
 // Theft is what was found at any time.
@@ -86,51 +235,45 @@ func (g *Guardian) CheckContradiction(file string) (names []string, err error) {
 	return nil, errors.New("no member approved both histories in the file")
 }
 
-// CheckEvidence verifies a file by the reader's own Bitcoin node: more members than can sign
-// together approved books in which the coin is the pool's, and a transaction that these
-// books do not plan spends it in a block of the best chain.
+// CheckEvidence makes a look of its own and returns the loss that the file names, as this guardian
+// sees it. The file is only a hint: its snapshot, its time and its lists are ignored.
 func (g *Guardian) CheckEvidence(ctx context.Context, file string) (*Theft, error) {
-	t, raw, err := readEvidence(file)
+	hint, _, err := readEvidence(file)
 	if err != nil {
 		return nil, err
 	}
-	books, _, err := ledger.ReadBooks(bytes.NewReader(raw), g.Genesis)
-	if err != nil {
-		return nil, err
-	}
-	if txid, what, told := books.Unplanned(); t.Told && told && txid == t.TxID && what == t.Coin {
-		return t, nil
-	} else if t.Told || t.Judged != "" {
+	if hint.Judged != "" {
 		return nil, errors.New("it contains only one guardian's finding, which cannot be verified")
 	}
-	if _, ok := books.Coins.Get(t.Coin); !ok {
-		return nil, fmt.Errorf("coin %s is not in custody according to the file's snapshot", t.Coin)
-	}
-	chain, err := g.chain(books)
-	if err != nil {
+	g.inspected = inspection{}
+	if _, err := g.Look(ctx); err != nil && g.inspected.doubts == nil {
 		return nil, err
 	}
-	switch at, err := chain.HashAt(ctx, t.Height); {
-	case err != nil:
-		return nil, err
-	case at != t.Block:
-		return nil, fmt.Errorf("block %s is not in the best chain", t.Block)
+	return g.confirm(*hint)
+}
+
+// confirm returns the loss of the last look that matches a hint. It need not wait for Patience if
+// the log has reached the block of the loss.
+func (g *Guardian) confirm(hint Theft) (*Theft, error) {
+	in := g.inspected
+	i := slices.IndexFunc(in.losses, func(l loss) bool { return l.key() == hint.key() })
+	switch chain := cmp.Or(hint.Chain, ledger.Bitcoin); {
+	case i >= 0:
+	case len(in.problems) > 0:
+		return nil, fmt.Errorf("your chain nodes cannot confirm it: %s", in.problems[0])
+	case !in.checked[chain] || hint.Told && !in.complete:
+		return nil, errors.New("you have no node for its chain: add one with coffer guardian init")
+	default:
+		return nil, errors.New("your copy of the ledger and your chain nodes show no such loss")
 	}
-	switch by, err := chain.Spender(ctx, t.Block, t.Coin); {
-	case err != nil:
-		return nil, err
-	case by != t.TxID:
-		return nil, fmt.Errorf("coin %s was not spent by transaction %s", t.Coin, t.TxID)
+	l, d := in.losses[i], in.doubts[hint.key()]
+	why := g.unproven(in, l)
+	if d.Covered {
+		why = cmp.Or(in.excuse, l.inconclusive)
 	}
-	for _, b := range books.Batches.All() {
-		for _, a := range b.Attempts {
-			if a.Bitcoin == nil {
-				continue
-			}
-			if u, err := chain.Build(a); err == nil && u.TxID == t.TxID {
-				return nil, errors.New("the ledger planned this transaction")
-			}
-		}
+	if why != "" {
+		return nil, fmt.Errorf("%s, but this is unproven: %s", l.Theft, why)
 	}
-	return t, nil
+	l.Found = d.Since.UTC()
+	return &l.Theft, nil
 }

@@ -10,7 +10,7 @@ import (
 )
 
 func TestRedeemPaysOnlyControlledAddresses(t *testing.T) {
-	c := newCourt(t, 100_000_000)
+	c := newCourt(t)
 	who := c.depositor("btc", 100_000_000)
 	c.convene()
 	g := c.guardians[0]

@@ -21,12 +21,14 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/internal/admission"
+	"github.com/coffer-network/coffer/node/internal/logarchive"
 )
 
 // Watch looks every so often until ctx ends, and tells what it finds. Meanwhile it serves on
 // l, unless that is nil, what depositors need once the cluster is gone: the books, and where to
-// leave a request.
+// leave a request. It also serves the log to other guardians.
 func (g *Guardian) Watch(ctx context.Context, every time.Duration, l net.Listener, tell func(Report, error)) error {
+	g.every = every
 	var mu sync.Mutex // one at a time has the folder
 	if l != nil {
 		s := &http.Server{
@@ -88,6 +90,7 @@ func (g *Guardian) handler(mu *sync.Mutex) http.Handler {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) { gate.Serve(class, h, w, r) })
 	}
 	route("GET /v1/books", classBooks, func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, g.at(booksFile)) })
+	route("GET "+logarchive.Path, logarchive.Class, func(w http.ResponseWriter, r *http.Request) { g.log.Load().ServeHTTP(w, r) })
 	route("GET /{$}", classPage, func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")
 		w.Header().Set("Content-Security-Policy", "default-src 'self' 'unsafe-inline'; frame-ancestors 'none'")
@@ -149,14 +152,15 @@ func (g *Guardian) textFor(wallet, to string) (string, error) {
 	return Text(g.books, by, "", payee.Address)
 }
 
-// Books reads and checks what a guardian serves, or a node.
+// Books downloads the snapshot that a guardian or a node serves, and checks that a quorum of members
+// has certified it. That suffices to write a request, which the guardian checks against its own books.
 func Books(ctx context.Context, url string, genesis ledger.Hash) (*ledger.State, error) {
 	g := &Guardian{Settings: Settings{Genesis: genesis, Nodes: []string{url}}, http: &http.Client{}, wait: othersWithin}
-	a, err := g.newest(ctx)
-	if a.books == nil {
+	s, err := g.newest(ctx)
+	if s.state == nil {
 		return nil, errors.Join(errors.New("could not download a snapshot from the guardian"), err)
 	}
-	return a.books, nil
+	return s.state, nil
 }
 
 // Signer is a wallet that controls an account.

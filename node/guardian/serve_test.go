@@ -21,7 +21,7 @@ func (w stalledReader) Write(b []byte) (int, error) {
 }
 
 func TestSlowReadersHoldUpNeitherDepositorsNorTheGuardian(t *testing.T) {
-	c := newCourt(t, 100_000_000)
+	c := newCourt(t)
 	c.depositor("btc", 100_000_000)
 	c.convene()
 	var folder sync.Mutex

@@ -110,7 +110,7 @@ func (a *attribution) event(i int, e Entry) bool {
 			a.spread(i, negated(amount), Supplied)
 			a.spread(i, amount, Debt)
 		}
-	case "covered", "bond-locked":
+	case "covered", "bond-locked", ledger.EventClaimSettled:
 		a.spread(i, negated(amount), Supplied)
 	case "bond-released", "bond-deposit-forwarded":
 		a.spread(i, amount, Suspense, Supplied)
@@ -135,7 +135,7 @@ func (a *attribution) event(i int, e Entry) bool {
 		}
 	case ledger.EventWrittenOff:
 		a.spread(i, amount, Debt)
-	case ledger.EventReinstated:
+	case ledger.EventReinstated, ledger.EventClaimOverpaid:
 		a.spread(i, negated(amount), Debt)
 	case ledger.EventLiquidated:
 		l := a.record.Liquidation()

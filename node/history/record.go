@@ -88,7 +88,7 @@ func entryOf(s *ledger.State, e ledger.Event) Entry {
 		out.Outflows = b.Outflows
 	}
 	switch e.Name {
-	case "inflow-waiting", "credited", "suspended", "inflow-held":
+	case "inflow-waiting", "credited", "suspended", "inflow-held", "inflow-lost":
 		out.Inflow, _, _ = strings.Cut(e.Note, " ")
 		if in, ok := s.Inflows.Get(out.Inflow); ok {
 			out.Kind = map[ledger.Purpose]string{ledger.PurposeSupply: "supply", ledger.PurposeRepay: "repay"}[in.Purpose]

@@ -359,7 +359,7 @@ func finalFact(v *ledger.State, b ledger.Batch, body uint64, s chains.SeenSpend)
 	case s.Kept.IsZero():
 	case v.Version < 2:
 		f.Outcome = ledger.OutcomeUnclear
-	case o.Kind == ledger.OutflowSweep:
+	case o.Kind == ledger.OutflowSweep || o.Kind == ledger.OutflowMove:
 		f.Kept = &s.Kept
 	}
 	return f
@@ -376,9 +376,9 @@ func IsDeposit(v *ledger.State, f ledger.InflowFact) bool {
 // sequence it is enough to say so once: everything stands still then.
 func ours(v *ledger.State, chain, resource string) bool {
 	if chain != ledger.Bitcoin {
-		return v.OutflowsHalt == ""
+		return v.OutflowsHalt == "" || v.RetiredNonce(chain, resource)
 	}
-	return v.Unspent(resource)
+	return v.Follows(resource)
 }
 
 // isFloat: a coin of the operators at the pool's own address, while the ledger

@@ -32,8 +32,12 @@ func AskOf(v *ledger.State, chain, asset string, k ledger.Check) chains.Ask {
 	ask := chains.Ask{Asset: asset, Height: k.Height, At: k.At}
 	if chain == ledger.Bitcoin {
 		ask.Ours = v.Ours(k)
+	} else {
+		ask.At = slices.Concat(k.At, retiredVaults(v, chain))
 	}
-	if gas, ok := v.Vault(chain, address.RoleGas); ok {
+	if retired, ok := v.Watched.Get(chain + "/" + k.Vault); ok {
+		ask.Apart = retired.PaidAt()
+	} else if gas, ok := v.Vault(chain, address.RoleGas); ok {
 		ask.Apart = gas.Address
 	}
 	return ask

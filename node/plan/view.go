@@ -2,6 +2,7 @@ package plan
 
 import (
 	"maps"
+	"slices"
 	"strings"
 
 	"github.com/coffer-network/coffer/chains"
@@ -14,6 +15,7 @@ func ChainView(v *ledger.State, chain string) chains.View {
 	view := chains.View{
 		Watched: watched{v, chain + "/"},
 		Counted: v.Counted,
+		Retired: func(a string) bool { return v.RetiredAt(chain, a) },
 	}
 	for id := range v.Live.All() {
 		if b, ok := v.Batches.Get(id); ok && b.Kind == ledger.BatchPay && b.Chain == chain {
@@ -30,14 +32,17 @@ func ChainView(v *ledger.State, chain string) chains.View {
 			}
 		}
 	}
+	view.Vaults = append(view.Vaults, retiredVaults(v, chain)...)
 	switch {
 	case chain == ledger.Bitcoin:
-		view.Coin = v.Unspent
+		view.Coin = v.Follows
 	case c.Numbered:
-		if w, ok := v.Vault(chain, address.RoleHot); ok {
-			s, _ := v.Senders.Get(w.Address)
-			view.Sequence = func(a string) (uint64, bool) { return s.Next, a == w.PaidAt() }
+		vaults := map[string]ledger.Sender{}
+		for _, w := range slices.Concat(v.VaultsOf(chain, address.RoleHot), v.RetiredVaults(chain, address.RoleHot)) {
+			vaults[w.PaidAt()], _ = v.Senders.Get(w.Address)
 		}
+		view.Sequence = func(a string) (uint64, bool) { s, ok := vaults[a]; return s.Next, ok }
+		view.Emptied = func(a, asset string) bool { return v.RetiredAt(chain, a) && vaults[a].Holding(asset).Amount.IsZero() }
 	default:
 		view.Native = v.NativeReceived
 		view.Sequence = func(a string) (uint64, bool) {
@@ -47,6 +52,16 @@ func ChainView(v *ledger.State, chain string) chains.View {
 		}
 	}
 	return view
+}
+
+// retiredVaults returns the addresses of a chain's vaults under retired keys.
+func retiredVaults(v *ledger.State, chain string) (all []string) {
+	for _, role := range address.ChainOf(chain).Vaults {
+		for _, w := range v.RetiredVaults(chain, role) {
+			all = append(all, w.PaidAt())
+		}
+	}
+	return all
 }
 
 // Estimates are the payments of a chain that wait for what members say they cost.

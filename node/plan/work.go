@@ -29,7 +29,7 @@ func Signing(v *ledger.State, self ledger.MemberID) []Job {
 	stopped := paused || v.OutflowsHalt != ""
 	for id := range v.Live.All() {
 		b, ok := v.Batches.Get(id)
-		if !ok || b.Spent != nil || b.Kind == ledger.BatchKeygen || b.Kind == ledger.BatchReshare || stopped && b.Kind == ledger.BatchPay {
+		if !ok || b.Spent != nil || b.Kind == ledger.BatchKeygen || b.Kind == ledger.BatchReshare || stopped && b.Kind == ledger.BatchPay && !v.Evacuates(b) {
 			continue
 		}
 		if b.Kind == ledger.BatchPay && v.Halts(b) != "" {

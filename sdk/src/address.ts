@@ -1,8 +1,8 @@
-import { sha224 } from '@noble/hashes/sha2.js'
 import { keccak_256 } from '@noble/hashes/sha3.js'
-import { bytesToHex, concatBytes, hexToBytes, utf8ToBytes } from '@noble/hashes/utils.js'
-import { base32nopad } from '@scure/base'
+import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js'
 import { CofferError } from './codes.js'
+
+export { icpAccount, principalOf, principalText } from './principal.js'
 
 /** The one spelling of an Ethereum address (EIP-55) of its 40 digits. */
 export function checksummed(digits: string): string {
@@ -48,30 +48,4 @@ export function payee(typed: string, chain?: string): string {
 /** A signer as texts write it. */
 export function signerOf(typed: string): string {
   return payee(typed)
-}
-
-/** The principal that a key in DER signs for on the Internet Computer. */
-export const principalOf = (der: Uint8Array): Uint8Array => concatBytes(sha224(der), Uint8Array.of(2))
-
-const base32 = (b: Uint8Array): string => base32nopad.encode(b).toLowerCase()
-
-export const principalText = (owner: Uint8Array): string => base32(concatBytes(crc32(owner), owner)).replace(/.{5}(?=.)/g, '$&-')
-
-/** A principal's subaccount, other than the default one: as exchanges write it, and as wallets do. */
-export function icpAccount(owner: Uint8Array, subaccount: Uint8Array): { address: string; icrc1: string } {
-  const hash = sha224(concatBytes(utf8ToBytes('\naccount-id'), owner, subaccount))
-  const digits = bytesToHex(subaccount).replace(/^0+/, '')
-  return {
-    address: bytesToHex(concatBytes(crc32(hash), hash)),
-    icrc1: `${principalText(owner)}-${base32(crc32(concatBytes(owner, subaccount)))}.${digits}`,
-  }
-}
-
-function crc32(b: Uint8Array): Uint8Array {
-  let crc = 0xffffffff
-  for (const x of b) {
-    crc ^= x
-    for (let i = 0; i < 8; i++) crc = (crc >>> 1) ^ (crc & 1 ? 0xedb88320 : 0)
-  }
-  return hexToBytes(((crc ^ 0xffffffff) >>> 0).toString(16).padStart(8, '0'))
 }

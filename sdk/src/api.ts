@@ -375,6 +375,23 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/keys": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** List the master keys of every key generation, with the members' signatures */
+        get: operations["get-keys"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/liquidations": {
         parameters: {
             query?: never;
@@ -435,6 +452,26 @@ export interface paths {
         };
         /** Recompute a liquidation from its record, step by step */
         get: operations["explain-liquidation"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/log": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Download a page of the certified log
+         * @description Guardians replay this log, which `coffer guardian` downloads and verifies. A page holds consecutive log entries and a certificate that covers them. Status 404 means that the cluster has named no guardians. Status 410 means that this node lacks the entry, and the header `Coffer-Log-Next` gives the log index at which its archive continues.
+         */
+        get: operations["get-log"];
         put?: never;
         post?: never;
         delete?: never;
@@ -732,6 +769,40 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/solana/balances/{address}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Get the on-chain balances of a Solana address */
+        get: operations["get-solana-balances"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/solana/blockhash": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Get a recent Solana blockhash for a wallet's transaction */
+        get: operations["get-solana-blockhash"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/status": {
         parameters: {
             query?: never;
@@ -758,6 +829,23 @@ export interface paths {
         };
         /** List proposals with their votes, timing and effects, and the current parameters */
         get: operations["get-votes"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/wallets/{wallet}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** List a wallet's accounts and simple loans */
+        get: operations["get-wallet"];
         put?: never;
         post?: never;
         delete?: never;
@@ -880,7 +968,7 @@ export interface components {
              * @description The code that says why the operation cannot continue.
              * @enum {string}
              */
-            reason?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            reason?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /**
              * Format: int64
              * @description The number of confirmations required. 0 if the operation has no transaction on a chain.
@@ -892,7 +980,7 @@ export interface components {
              * @description The state of the underlying deposit, payout or loan, if there is one.
              * @enum {string}
              */
-            state?: "CANCELLING" | "CREDITED" | "GRANTED" | "HELD" | "HOLD" | "MINED" | "OVER" | "PAID" | "PLANNED" | "QUEUED" | "REFUNDED" | "RETURNED" | "SEEN" | "SMALL" | "SUSPENSE" | "SWEEPING" | "UNDONE" | "UNPAID_PROVEN" | "WAITING";
+            state?: "CANCELLING" | "CREDITED" | "GRANTED" | "HELD" | "HOLD" | "LOST" | "MINED" | "OVER" | "PAID" | "PLANNED" | "QUEUED" | "REFUNDED" | "RETURNED" | "SEEN" | "SMALL" | "SUSPENSE" | "SWEEPING" | "UNDONE" | "UNPAID_PROVEN" | "WAITING";
             /**
              * @description The status from the point of view of the account owner.
              * @enum {string}
@@ -1001,7 +1089,7 @@ export interface components {
              * @description OK if the account can be liquidated now. Otherwise, the code that says why not, such as GRACE or PRICE_SUSPECT.
              * @enum {string}
              */
-            code: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            code: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /** @description The value of the collateral, in USD with 8 decimals. */
             collateralValue: string;
             /** @description The value of the debt, in USD with 8 decimals. */
@@ -1185,7 +1273,7 @@ export interface components {
              * @description The code with which the operation would be rejected. For supply, it is the reason for which a deposit would be suspended.
              * @enum {string}
              */
-            code: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            code: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /** @description The value that was compared with limit. For HALTED, it is the reason for the halt. */
             found?: string;
             /** @description The limit that blocks the operation. */
@@ -1215,7 +1303,7 @@ export interface components {
              * @description The time from which the owner can release the bond. Absent while the member is on the committee.
              */
             opens?: string;
-            /** @description Losses that the bond has taken over from other pools. It covers no losses in its own pool until these debts are repaid, either by the member's bond in that asset or by a liquidator. */
+            /** @description Losses that the bond has taken over from other pools. They are repaid by the member's bond in that asset or by a liquidator. Until then, the bond covers losses in its own pool only with what these debts do not need as collateral, and before protocol version 3 not at all. */
             owes?: components["schemas"]["BondDebt"][];
             /** @description The ID of the account that locked the bond and receives what remains of it. */
             owner: string;
@@ -1250,6 +1338,13 @@ export interface components {
              * @description The first-loss cover across all pools: the loss that treasuries, insurance accounts and bonds absorb ahead of depositors, in basis points of deposits.
              */
             coverBps: number;
+            /**
+             * Format: int64
+             * @description The cover limit: the theft cover below which new deposits are suspended, in basis points. Absent if there is no limit.
+             */
+            coverLimitBps?: number;
+            /** @description The value that can still be supplied to all pools together under the cover limit, in USD with 8 decimals. Absent if there is no limit. */
+            coverRoomValue?: string;
             /** @description Bitcoin that operators have locked outside the pools, to compensate depositors for theft by members. */
             external: components["schemas"]["ExternalBond"][];
             /** @description Members that approved two conflicting histories. They lose some or all of their bonds in the pools. */
@@ -1261,9 +1356,11 @@ export interface components {
             guardianQuorum: number;
             /** @description The x-only public keys of the guardians, who can slash external bonds. If the list is empty, external bonds are not available. */
             guardians: string[];
+            /** @description True if both the theft cover and the cover limit are at least 100%, under protocol version 3 or later. Otherwise deposits are not insured against theft. */
+            insured?: boolean;
             /**
              * Format: int64
-             * @description The theft cover: the sum of the m smallest external bonds, in basis points of the funds that m colluding members could steal.
+             * @description The theft cover: the sum of the m smallest external bonds, in basis points of all supply and open withdrawals. Before protocol version 3, it is in basis points of the funds in custody.
              */
             theftCoverBps: number;
         };
@@ -1323,6 +1420,10 @@ export interface components {
              * @description The number of confirmations after which a block is final. 0 if the chain reports finality itself.
              */
             finality: number;
+            /** @description The amount of the native coin that each float is configured to start with, in base units, by vault role. */
+            floatTargets?: {
+                [key: string]: string;
+            };
             /** @description The float that the ledger records for each vault, in base units, by vault role. */
             gasFloats?: {
                 [key: string]: string;
@@ -1370,9 +1471,15 @@ export interface components {
              * @description The code that says why the amount was not credited.
              * @enum {string}
              */
-            reason: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            reason: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /** @description True if a claim would be rejected because too little would remain after the current network fee. */
             tooSmall?: boolean;
+        };
+        ClosingPrice: {
+            /** @description The asset's ID. */
+            asset: string;
+            /** @description The price of one whole token, in USD with 8 decimals. */
+            price: string;
         };
         Cluster: {
             /**
@@ -1421,7 +1528,7 @@ export interface components {
             halted?: string;
             /** @description The head at that log index: a hash of the ledger's entire history, in hex. */
             head: string;
-            /** @description The master keys. Empty until the cluster has generated them. */
+            /** @description The master keys of the first key generation, which identify the cluster. Empty until it has generated them. /v1/keys lists every generation. */
             keys: components["schemas"]["Key"][];
             /**
              * Format: int64
@@ -1465,9 +1572,18 @@ export interface components {
              */
             q: number;
             /** @description The signature schemes with which wallets can sign requests. Those that begin with bip are for Bitcoin, eip for Ethereum, solana for Solana and ic- for the Internet Computer. */
-            schemes: ("bip322" | "bip137" | "eip191" | "eip712" | "solana" | "solana-offchain-v0" | "solana-offchain-v1" | "solana-offchain-ledger" | "ic-ed25519" | "ic-secp256k1")[];
+            schemes: ("bip322" | "bip137" | "eip191" | "eip712" | "solana" | "solana-offchain-v0" | "solana-offchain-v1" | "solana-offchain-ledger" | "ic-ed25519" | "ic-secp256k1" | "ic-delegation")[];
             /** @description The CAIP-2 IDs of additional chains whose wallets can sign requests, although the cluster holds no coins there. */
             walletChains: string[];
+        };
+        Compensation: {
+            /** @description The account's ID. */
+            account: string;
+            /**
+             * Format: int64
+             * @description The payment, in satoshis.
+             */
+            sats: number;
         };
         Credit: {
             /**
@@ -1479,7 +1595,7 @@ export interface components {
              * @description The code that says why the deposit was suspended. Absent if it was credited.
              * @enum {string}
              */
-            reason?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            reason?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /**
              * Format: date-time
              * @description The ledger time.
@@ -1521,7 +1637,7 @@ export interface components {
              * @description For the state refused, the code that says why.
              * @enum {string}
              */
-            code?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            code?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /** @description The hash, in hex. */
             hash: string;
             proposal: components["schemas"]["Proposal"];
@@ -1758,7 +1874,7 @@ export interface components {
              * @description The code that says why no quote is available.
              * @enum {string}
              */
-            unknown?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            unknown?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
         };
         Find: {
             /** @description The account that the result belongs to. Absent if it belongs to the cluster. */
@@ -1770,12 +1886,16 @@ export interface components {
             /** @description A permanent ID, which you can use to look the object up. */
             id: string;
             /**
-             * @description The type of the result. An inflow is a deposit and an outflow is a payout. ignored is a transaction that reached a deposit address but will not be credited.
+             * @description The type of the result. A loan is a simple loan of a wallet that has no other account. An inflow is a deposit and an outflow is a payout. ignored is a transaction that reached a deposit address but will not be credited.
              * @enum {string}
              */
-            kind: "account" | "address" | "wallet" | "inflow" | "outflow" | "request" | "member" | "liquidation" | "ignored";
+            kind: "account" | "address" | "wallet" | "inflow" | "outflow" | "request" | "member" | "liquidation" | "ignored" | "loan";
             /** @description The purpose of the address: supply, repay or vault. */
             purpose?: string;
+            /** @description True if the address belongs to keys that a key rotation has replaced. Send nothing more to it. */
+            retired?: boolean;
+            /** @description The wallet that signed a loan, in CAIP-10 form. */
+            wallet?: string;
         };
         Finds: {
             /**
@@ -1836,7 +1956,7 @@ export interface components {
              * @description The code that says why health could not be computed, such as PRICE_STALE.
              * @enum {string}
              */
-            unknown?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            unknown?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /** @description True if the LTV has reached 80% of the loan-to-value limit. */
             warning: boolean;
         };
@@ -1911,7 +2031,7 @@ export interface components {
              * @description The request's result: OK or a rejection code.
              * @enum {string}
              */
-            code?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            code?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /**
              * Format: int32
              * @description The asset's number of decimals. One whole coin is 10^decimals base units.
@@ -2014,10 +2134,10 @@ export interface components {
             /** @description The missing amount, if the deposit is too small to be credited. */
             shortfall?: components["schemas"]["Short"];
             /**
-             * @description SEEN: only this node has seen the deposit. WAITING: it is attested and is waiting for a sweep. SWEEPING: it is being moved to the vault. CREDITED: it is credited. SUSPENSE: it was suspended. SMALL: it is too small to spend. HELD: its sweep reverted twice, and the members must vote. UNDONE: a chain reorganization removed it.
+             * @description SEEN: only this node has seen the deposit. WAITING: it is attested and is waiting for a sweep. SWEEPING: it is being moved to the vault. CREDITED: it is credited. SUSPENSE: it was suspended. SMALL: it is too small to spend. HELD: its sweep reverted twice, and the members must vote. UNDONE: a chain reorganization removed it. LOST: somebody else spent it from an address of a retired key before it was credited.
              * @enum {string}
              */
-            state: "SEEN" | "WAITING" | "SWEEPING" | "CREDITED" | "SUSPENSE" | "SMALL" | "HELD" | "UNDONE";
+            state: "SEEN" | "WAITING" | "SWEEPING" | "CREDITED" | "SUSPENSE" | "SMALL" | "HELD" | "UNDONE" | "LOST";
             /**
              * @description The status from the point of view of the account owner.
              * @enum {string}
@@ -2082,10 +2202,10 @@ export interface components {
             /** @description The missing amount, if the deposit is too small to be credited. */
             shortfall?: components["schemas"]["Short"];
             /**
-             * @description SEEN: only this node has seen the deposit. WAITING: it is attested and is waiting for a sweep. SWEEPING: it is being moved to the vault. CREDITED: it is credited. SUSPENSE: it was suspended. SMALL: it is too small to spend. HELD: its sweep reverted twice, and the members must vote. UNDONE: a chain reorganization removed it.
+             * @description SEEN: only this node has seen the deposit. WAITING: it is attested and is waiting for a sweep. SWEEPING: it is being moved to the vault. CREDITED: it is credited. SUSPENSE: it was suspended. SMALL: it is too small to spend. HELD: its sweep reverted twice, and the members must vote. UNDONE: a chain reorganization removed it. LOST: somebody else spent it from an address of a retired key before it was credited.
              * @enum {string}
              */
-            state: "SEEN" | "WAITING" | "SWEEPING" | "CREDITED" | "SUSPENSE" | "SMALL" | "HELD" | "UNDONE";
+            state: "SEEN" | "WAITING" | "SWEEPING" | "CREDITED" | "SUSPENSE" | "SMALL" | "HELD" | "UNDONE" | "LOST";
             /**
              * @description The status from the point of view of the account owner.
              * @enum {string}
@@ -2121,10 +2241,10 @@ export interface components {
             requiredConfirmations: number;
             shortfall?: components["schemas"]["Short"];
             /**
-             * @description SEEN: only this node has seen the deposit. WAITING: it is attested and is waiting for a sweep. SWEEPING: it is being moved to the vault. CREDITED: it is credited. SUSPENSE: it was suspended. SMALL: it is too small to spend. HELD: its sweep reverted twice, and the members must vote. UNDONE: a chain reorganization removed it.
+             * @description SEEN: only this node has seen the deposit. WAITING: it is attested and is waiting for a sweep. SWEEPING: it is being moved to the vault. CREDITED: it is credited. SUSPENSE: it was suspended. SMALL: it is too small to spend. HELD: its sweep reverted twice, and the members must vote. UNDONE: a chain reorganization removed it. LOST: somebody else spent it from an address of a retired key before it was credited.
              * @enum {string}
              */
-            state: "SEEN" | "WAITING" | "SWEEPING" | "CREDITED" | "SUSPENSE" | "SMALL" | "HELD" | "UNDONE";
+            state: "SEEN" | "WAITING" | "SWEEPING" | "CREDITED" | "SUSPENSE" | "SMALL" | "HELD" | "UNDONE" | "LOST";
             /**
              * @description The status from the point of view of the account owner.
              * @enum {string}
@@ -2166,6 +2286,36 @@ export interface components {
              */
             scheme: "ecdsa" | "ed25519";
         };
+        KeyNotice: {
+            /** @description The compressed secp256k1 master public key, in hex. */
+            ecdsa: string;
+            /** @description The Ed25519 master public key, in hex. */
+            ed25519: string;
+            /** @description The SHA-256 hash of the signed notice, in hex. A client computes it itself. */
+            fingerprint: string;
+            /**
+             * Format: int64
+             * @description The key generation. The first keys are generation 1, and each key rotation adds one.
+             */
+            generation: number;
+            /** @description The members' signatures. Empty for generation 1, which clients pin at first use. */
+            signatures: components["schemas"]["KeySignature"][];
+        };
+        KeyNotices: {
+            /**
+             * Format: int64
+             * @description The log index of the state that this response shows.
+             */
+            asOf: number;
+            /** @description One notice for each key generation, oldest first. Empty until the cluster has generated its keys. */
+            notices: components["schemas"]["KeyNotice"][];
+        };
+        KeySignature: {
+            /** @description The member's ID, which is its Ed25519 identity key in hex. */
+            member: string;
+            /** @description The Ed25519 signature, in hex. */
+            signature: string;
+        };
         LedgerFrame: {
             /** @description The request's account. */
             account?: string;
@@ -2178,7 +2328,7 @@ export interface components {
              * @description The request's result: OK or a rejection code.
              * @enum {string}
              */
-            code?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            code?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /** @description The events, in the order in which they happened. */
             events: components["schemas"]["Event"][];
             /**
@@ -2334,7 +2484,7 @@ export interface components {
              * @description The code that blocked the last attempt to grant the loan or to return the collateral.
              * @enum {string}
              */
-            waits?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            waits?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
         };
         LocalChain: {
             /** @description Why this node cannot read the chain at the moment. */
@@ -2384,6 +2534,8 @@ export interface components {
              * @description The number of pre-parameter sets that are ready for the next ECDSA key generation or resharing.
              */
             preParams: number;
+            /** @description The sources from which this node computes the prices that it reports. */
+            priceSources?: components["schemas"]["PriceSource"][];
             /**
              * Format: int64
              * @description The number of active signing sessions in which this node takes part.
@@ -2503,7 +2655,7 @@ export interface components {
              * @description The change that the epoch makes. keygen is the initial key generation.
              * @enum {string}
              */
-            kind: "keygen" | "admit" | "replace" | "evict" | "leave" | "refresh" | "rollback";
+            kind: "keygen" | "admit" | "replace" | "evict" | "leave" | "refresh" | "rollback" | "rekey";
             /**
              * Format: int64
              * @description The epoch number.
@@ -2668,10 +2820,10 @@ export interface components {
              */
             id: number;
             /**
-             * @description The payout's purpose. refund is the claim of a suspended deposit. sweep, gas, recoup and merge are transfers between the cluster's own addresses.
+             * @description The payout's purpose. refund is the claim of a suspended deposit. sweep, gas, recoup, merge and move are transfers between the cluster's own addresses. A move brings funds to new keys after a key rotation.
              * @enum {string}
              */
-            kind: "borrow" | "withdraw" | "refund" | "sweep" | "gas" | "recoup" | "merge";
+            kind: "borrow" | "withdraw" | "refund" | "sweep" | "gas" | "recoup" | "merge" | "move";
             /** @description The maximum fee, in base units of the asset. */
             maxFee: string;
             /** @description The amount that the destination receives, in base units: gross minus fee. */
@@ -2760,10 +2912,10 @@ export interface components {
              */
             id: number;
             /**
-             * @description The payout's purpose. refund is the claim of a suspended deposit. sweep, gas, recoup and merge are transfers between the cluster's own addresses.
+             * @description The payout's purpose. refund is the claim of a suspended deposit. sweep, gas, recoup, merge and move are transfers between the cluster's own addresses. A move brings funds to new keys after a key rotation.
              * @enum {string}
              */
-            kind: "borrow" | "withdraw" | "refund" | "sweep" | "gas" | "recoup" | "merge";
+            kind: "borrow" | "withdraw" | "refund" | "sweep" | "gas" | "recoup" | "merge" | "move";
             /** @description The signing sessions in which this node took part, and the transactions that it broadcast. */
             local: components["schemas"]["OutflowSessions"];
             /** @description The maximum fee, in base units of the asset. */
@@ -2957,7 +3109,7 @@ export interface components {
              * @description The type of committee change.
              * @enum {string}
              */
-            kind: "admit" | "replace" | "evict" | "leave" | "refresh" | "rollback";
+            kind: "admit" | "replace" | "evict" | "leave" | "refresh" | "rollback" | "rekey";
             /** @description The name of the member that leaves. */
             out?: string;
             /**
@@ -3058,6 +3210,8 @@ export interface components {
              * @description The number of payouts of this asset that have no planned transaction yet.
              */
             queuedPayouts: number;
+            /** @description The parameters that determine the borrow APR from the utilization. Nodes of release 0.2.0 and earlier omit it. */
+            rateModel?: components["schemas"]["RateModel"];
             /**
              * Format: int64
              * @description The reserve factor: the share of interest that goes to the treasury, in basis points.
@@ -3173,6 +3327,8 @@ export interface components {
              * @description The number of payouts of this asset that have no planned transaction yet.
              */
             queuedPayouts: number;
+            /** @description The parameters that determine the borrow APR from the utilization. Nodes of release 0.2.0 and earlier omit it. */
+            rateModel?: components["schemas"]["RateModel"];
             /**
              * Format: int64
              * @description The reserve factor: the share of interest that goes to the treasury, in basis points.
@@ -3319,7 +3475,7 @@ export interface components {
              * @description OK, or the rejection code.
              * @enum {string}
              */
-            code: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            code: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /** @description If the request would be rejected, the reason. */
             detail?: string;
             /** @description The current fee quote, in base units. */
@@ -3399,6 +3555,14 @@ export interface components {
             /** @description The time-weighted average price over the 30 minutes before the round closed, in USD with 8 decimals. Absent in the first round. */
             twap?: string;
         };
+        PriceSource: {
+            /** @description The symbols for which the latest request failed. */
+            failing: string[];
+            /** @description The name of a public venue. An operator's own price server is identified only by its position, as in price server 1. */
+            name: string;
+            /** @description The symbols for which the latest request returned a usable price. */
+            quoting: string[];
+        };
         Probe: {
             /**
              * Format: int64
@@ -3422,7 +3586,7 @@ export interface components {
              * @description A stable code that identifies the error.
              * @enum {string}
              */
-            code: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            code: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /** @description What happened and what to do. */
             detail?: string;
             /** @description The value that was compared with limit, in the same unit. */
@@ -3526,10 +3690,10 @@ export interface components {
              */
             height?: number;
             /**
-             * @description set changes parameters. stop and lift set and clear a flag. socialise spreads a pool's deficit over its depositors. resume ends a pause. waive cancels a member's penalty. leave-hold and cancel resolve a batch of payouts. top-up, gas-float and btc-float fund the vaults. book credits an unattributed balance to the treasury. admit, replace, evict, refresh, abort and rollback change the committee or its key shares. chain and asset list a new chain or asset.
+             * @description set changes parameters. stop and lift set and clear a flag. socialise spreads a pool's deficit over its depositors. resume ends a pause. waive cancels a member's penalty. settle deducts what guardians have paid from the depositors' accounts. leave-hold and cancel resolve a batch of payouts. top-up, gas-float and btc-float fund the vaults. book credits an unattributed balance to the treasury. admit, replace, evict, refresh, abort and rollback change the committee or its key shares. rekey replaces the keys. chain and asset list a new chain or asset.
              * @enum {string}
              */
-            kind: "set" | "stop" | "lift" | "socialise" | "resume" | "waive" | "leave-hold" | "cancel" | "top-up" | "gas-float" | "btc-float" | "book" | "admit" | "replace" | "evict" | "refresh" | "abort" | "rollback" | "chain" | "asset";
+            kind: "set" | "stop" | "lift" | "socialise" | "resume" | "waive" | "settle" | "leave-hold" | "cancel" | "top-up" | "gas-float" | "btc-float" | "book" | "admit" | "replace" | "evict" | "refresh" | "abort" | "rollback" | "rekey" | "chain" | "asset";
             /** @description For leave-hold: paid, refund, requeue or resume. For cancel: refund or requeue. */
             outcome?: string;
             /**
@@ -3539,12 +3703,36 @@ export interface components {
             outflow?: number;
             /** @description For stop, lift and socialise, the pool. If it is absent, stop and lift apply to the whole cluster. */
             pool?: string;
-            /** @description For admit, replace, evict, refresh, abort and rollback, the committee change. */
+            /** @description For admit, replace, evict, refresh, abort, rollback and rekey, the committee change. */
             seats?: components["schemas"]["Seats"];
+            /** @description For settle, the guardians' order. */
+            settle?: components["schemas"]["Settlement"];
             /** @description The public reason for the proposal. It is part of what the members vote on. */
             text: string;
             /** @description For leave-hold, the transaction that made the payout, consumed its anchor, or invalidated the transaction that created the anchor. */
             txid?: string;
+        };
+        RateModel: {
+            /**
+             * Format: int64
+             * @description The borrow APR at 0% utilization, in basis points.
+             */
+            baseRateBps: number;
+            /**
+             * Format: int64
+             * @description The utilization at which the second slope begins, in basis points.
+             */
+            optimalUtilisationBps: number;
+            /**
+             * Format: int64
+             * @description The increase of the borrow APR from 0% to the optimal utilization, in basis points.
+             */
+            slope1Bps: number;
+            /**
+             * Format: int64
+             * @description The increase of the borrow APR from the optimal utilization to 100%, in basis points.
+             */
+            slope2Bps: number;
         };
         RenderRequest: {
             /** @description The account ID. The default is the account that the signer opens. For Open loan, the ID is always derived from the signer and the nonce. */
@@ -3616,7 +3804,7 @@ export interface components {
              * @example eip712
              * @enum {string}
              */
-            scheme?: "bip322" | "bip137" | "eip191" | "eip712" | "solana" | "solana-offchain-v0" | "solana-offchain-v1" | "solana-offchain-ledger" | "ic-ed25519" | "ic-secp256k1";
+            scheme?: "bip322" | "bip137" | "eip191" | "eip712" | "solana" | "solana-offchain-v0" | "solana-offchain-v1" | "solana-offchain-ledger" | "ic-ed25519" | "ic-secp256k1" | "ic-delegation";
             /** @description The wallet that will sign, as a CAIP-10 address. */
             signer: string;
             /**
@@ -3646,7 +3834,7 @@ export interface components {
              * @description OK, or the rejection code.
              * @enum {string}
              */
-            code?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            code?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /** @description The request ID: the SHA-256 hash of the signed message. */
             id: string;
             /**
@@ -3698,7 +3886,7 @@ export interface components {
              * @description OK, or the rejection code.
              * @enum {string}
              */
-            code?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            code?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /**
              * Format: int32
              * @description The asset's number of decimals. One whole coin is 10^decimals base units.
@@ -3770,7 +3958,7 @@ export interface components {
              * @description OK, or the rejection code.
              * @enum {string}
              */
-            code: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            code: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /**
              * Format: int64
              * @description The position in the log, which is the same on every node.
@@ -3810,7 +3998,30 @@ export interface components {
              * @description The code that blocked the last attempt, such as NO_LIQUIDITY.
              * @enum {string}
              */
-            waits?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            waits?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+        };
+        Rotation: {
+            /**
+             * Format: date-time
+             * @description The time at which all such funds had moved.
+             */
+            completed?: string;
+            /**
+             * Format: int64
+             * @description The epoch that introduced them.
+             */
+            epoch: number;
+            /** @description Their fingerprint, which operators publish. A user must not take it from a node. */
+            fingerprint: string;
+            /**
+             * Format: int64
+             * @description The generation of the newest keys. The first keys are generation 1.
+             */
+            generation: number;
+            /** @description True once they have made their test signatures. No funds move before that. */
+            proven: boolean;
+            /** @description The chains on which retired keys control funds that are worth their network fee. */
+            unmoved: string[];
         };
         Row: {
             /**
@@ -3972,6 +4183,14 @@ export interface components {
             /** @description The parameter's value, such as an integer, true or false. */
             value: string;
         };
+        Settlement: {
+            /** @description The payments, in ascending order of accounts. */
+            payments: components["schemas"]["Compensation"][];
+            /** @description The prices at which the guardians valued the claims, in ascending order of assets. Other assets count at their last oracle price. */
+            prices?: components["schemas"]["ClosingPrice"][];
+            /** @description The ID of the order's Bitcoin transaction. */
+            txid: string;
+        };
         Short: {
             /** @description The asset of these amounts, if it differs from the enclosing object's pool. This is the case for a simple loan's collateral. */
             asset?: string;
@@ -4047,7 +4266,7 @@ export interface components {
              * @example bip322
              * @enum {string}
              */
-            scheme: "bip322" | "bip137" | "eip191" | "eip712" | "solana" | "solana-offchain-v0" | "solana-offchain-v1" | "solana-offchain-ledger" | "ic-ed25519" | "ic-secp256k1";
+            scheme: "bip322" | "bip137" | "eip191" | "eip712" | "solana" | "solana-offchain-v0" | "solana-offchain-v1" | "solana-offchain-ledger" | "ic-ed25519" | "ic-secp256k1" | "ic-delegation";
             /** @description The signature as the wallet returned it. Its encoding depends on the scheme. */
             signature: string;
         };
@@ -4080,6 +4299,30 @@ export interface components {
             turn: number;
             /** @description The transaction ID on the chain. */
             txid?: string;
+        };
+        SolanaBalance: {
+            /** @description The finalized balance, in base units. Tokens are counted only in the associated token account. */
+            amount: string;
+            /** @description The asset's ID. */
+            asset: string;
+        };
+        SolanaBalances: {
+            /**
+             * Format: int64
+             * @description The log index of the state that this response shows.
+             */
+            asOf: number;
+            /** @description One entry for each listed Solana asset, ordered by asset ID. */
+            balances: components["schemas"]["SolanaBalance"][];
+        };
+        SolanaBlockhash: {
+            /**
+             * Format: int64
+             * @description The log index of the state that this response shows.
+             */
+            asOf: number;
+            /** @description The newest confirmed blockhash of this node's Solana endpoint, in Base58. */
+            blockhash: string;
         };
         Status: {
             /**
@@ -4132,6 +4375,8 @@ export interface components {
             f: number;
             /** @description Why all payouts are halted. Absent if they are not. */
             halted?: string;
+            /** @description The latest key rotation. Absent while the cluster has its first keys. */
+            keyRotation?: components["schemas"]["Rotation"];
             /**
              * Format: int64
              * @description The number of committed log entries that this node has not applied yet.
@@ -4226,7 +4471,7 @@ export interface components {
              * @example bip322
              * @enum {string}
              */
-            scheme: "bip322" | "bip137" | "eip191" | "eip712" | "solana" | "solana-offchain-v0" | "solana-offchain-v1" | "solana-offchain-ledger" | "ic-ed25519" | "ic-secp256k1";
+            scheme: "bip322" | "bip137" | "eip191" | "eip712" | "solana" | "solana-offchain-v0" | "solana-offchain-v1" | "solana-offchain-ledger" | "ic-ed25519" | "ic-secp256k1" | "ic-delegation";
             /** @description The signature as the wallet returned it. Its encoding depends on the scheme. */
             signature: string;
             /** @description The request message, exactly as the wallet signed it. */
@@ -4308,6 +4553,19 @@ export interface components {
             since?: string;
             /** @description The kind of condition, as a stable name such as confirmations, halt or fee rate. The names prior outflow (an earlier payout), tick (the next planning step) and flip certificate (epoch activation) use older terms. */
             what: string;
+        };
+        WalletAccounts: {
+            /** @description The IDs of the accounts that the wallet controls: the one that it is linked to, and the one that it opened. */
+            accounts: string[];
+            /**
+             * Format: int64
+             * @description The log index of the state that this response shows.
+             */
+            asOf: number;
+            /** @description The account IDs of the simple loans that the wallet signed, in the order of their nonces. The search ends after 1,024 consecutive unused nonces, or at nonce 8,192. */
+            loans: string[];
+            /** @description The wallet's address, in CAIP-10 form. */
+            wallet: string;
         };
         Why: {
             /**
@@ -6039,6 +6297,88 @@ export interface operations {
             };
         };
     };
+    "get-keys": {
+        parameters: {
+            query?: {
+                /** @description Wait until this node has applied this log index. */
+                minIndex?: number;
+                /** @description The maximum time to wait, up to 30s. */
+                wait?: string;
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
+                consistency?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["KeyNotices"];
+                };
+            };
+            /** @description Bad Request */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not Found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too Many Requests */
+            429: {
+                headers: {
+                    /** @description The number of calls allowed in a burst. */
+                    "RateLimit-Limit"?: number;
+                    /** @description The number of calls that remain in the current burst. */
+                    "RateLimit-Remaining"?: number;
+                    /** @description The number of seconds until the full burst is available again. */
+                    "RateLimit-Reset"?: number;
+                    /** @description The number of seconds to wait before you try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal Server Error */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Service Unavailable */
+            503: {
+                headers: {
+                    /** @description The number of seconds to wait before you try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
     "get-liquidations": {
         parameters: {
             query?: {
@@ -6335,6 +6675,100 @@ export interface operations {
             };
             /** @description Not Found */
             404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too Many Requests */
+            429: {
+                headers: {
+                    /** @description The number of calls allowed in a burst. */
+                    "RateLimit-Limit"?: number;
+                    /** @description The number of calls that remain in the current burst. */
+                    "RateLimit-Remaining"?: number;
+                    /** @description The number of seconds until the full burst is available again. */
+                    "RateLimit-Reset"?: number;
+                    /** @description The number of seconds to wait before you try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal Server Error */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Service Unavailable */
+            503: {
+                headers: {
+                    /** @description The number of seconds to wait before you try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    "get-log": {
+        parameters: {
+            query: {
+                /** @description The log index of the first entry. */
+                from: number;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description A compressed page of the log */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/octet-stream": string;
+                };
+            };
+            /** @description The archive has no certified entry at or above this log index yet */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            /** @description Bad Request */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not Found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Gone */
+            410: {
                 headers: {
                     [name: string]: unknown;
                 };
@@ -7823,6 +8257,173 @@ export interface operations {
             };
         };
     };
+    "get-solana-balances": {
+        parameters: {
+            query?: {
+                /** @description Wait until this node has applied this log index. */
+                minIndex?: number;
+                /** @description The maximum time to wait, up to 30s. */
+                wait?: string;
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
+                consistency?: string;
+            };
+            header?: never;
+            path: {
+                /** @description A Solana address in Base58. */
+                address: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SolanaBalances"];
+                };
+            };
+            /** @description Bad Request */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not Found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too Many Requests */
+            429: {
+                headers: {
+                    /** @description The number of calls allowed in a burst. */
+                    "RateLimit-Limit"?: number;
+                    /** @description The number of calls that remain in the current burst. */
+                    "RateLimit-Remaining"?: number;
+                    /** @description The number of seconds until the full burst is available again. */
+                    "RateLimit-Reset"?: number;
+                    /** @description The number of seconds to wait before you try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal Server Error */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Service Unavailable */
+            503: {
+                headers: {
+                    /** @description The number of seconds to wait before you try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    "get-solana-blockhash": {
+        parameters: {
+            query?: {
+                /** @description Wait until this node has applied this log index. */
+                minIndex?: number;
+                /** @description The maximum time to wait, up to 30s. */
+                wait?: string;
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
+                consistency?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SolanaBlockhash"];
+                };
+            };
+            /** @description Bad Request */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not Found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too Many Requests */
+            429: {
+                headers: {
+                    /** @description The number of calls allowed in a burst. */
+                    "RateLimit-Limit"?: number;
+                    /** @description The number of calls that remain in the current burst. */
+                    "RateLimit-Remaining"?: number;
+                    /** @description The number of seconds until the full burst is available again. */
+                    "RateLimit-Reset"?: number;
+                    /** @description The number of seconds to wait before you try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal Server Error */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Service Unavailable */
+            503: {
+                headers: {
+                    /** @description The number of seconds to wait before you try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
     "get-status": {
         parameters: {
             query?: {
@@ -7928,6 +8529,91 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["Votes"];
+                };
+            };
+            /** @description Bad Request */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not Found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too Many Requests */
+            429: {
+                headers: {
+                    /** @description The number of calls allowed in a burst. */
+                    "RateLimit-Limit"?: number;
+                    /** @description The number of calls that remain in the current burst. */
+                    "RateLimit-Remaining"?: number;
+                    /** @description The number of seconds until the full burst is available again. */
+                    "RateLimit-Reset"?: number;
+                    /** @description The number of seconds to wait before you try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal Server Error */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Service Unavailable */
+            503: {
+                headers: {
+                    /** @description The number of seconds to wait before you try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    "get-wallet": {
+        parameters: {
+            query?: {
+                /** @description Wait until this node has applied this log index. */
+                minIndex?: number;
+                /** @description The maximum time to wait, up to 30s. */
+                wait?: string;
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
+                consistency?: string;
+            };
+            header?: never;
+            path: {
+                /** @description The wallet's address, in CAIP-10 form. */
+                wallet: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["WalletAccounts"];
                 };
             };
             /** @description Bad Request */

@@ -11,7 +11,7 @@ const written = new WeakMap<object, Uint8Array>()
 export const raw = (v: Cbor | undefined): Uint8Array => (typeof v === 'object' && v !== null && written.get(v)) || bad('expected a struct')
 
 /** Reads one value, and nothing may stand behind it. */
-export function decode(bytes: Uint8Array): Cbor {
+export function decode(bytes: Uint8Array, maxDepth = 32): Cbor {
   let at = 0
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   const take = (n: number): number => {
@@ -28,7 +28,7 @@ export function decode(bytes: Uint8Array): Cbor {
     return bad('indefinite lengths are not supported')
   }
   const value = (depth: number): Cbor => {
-    if (depth > 32) bad('the data is nested too deeply')
+    if (depth > maxDepth) bad('the data is nested too deeply')
     const start = at
     const head = view.getUint8(take(1))
     const major = head >> 5

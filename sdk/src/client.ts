@@ -1,6 +1,6 @@
 import { sha256 } from '@noble/hashes/sha2.js'
 import { bytesToHex, hexToBytes } from '@noble/hashes/utils.js'
-import { payee, signerOf } from './address.js'
+import { payee } from './address.js'
 import { toDecimal, toUnits } from './amount.js'
 import type { components, paths } from './api.js'
 import { decode, field, list, number, text } from './cbor.js'
@@ -8,7 +8,9 @@ import { type Code, CofferError, wordsOf } from './codes.js'
 import { type Asset, inCoins } from './coins.js'
 import { linkedAddress } from './link.js'
 import { resolveMax } from './most.js'
+import { signerOn, withScheme } from './signer.js'
 import { type Action, accountId, type Command, type Fields, type Grammar, loanId, render, textId } from './text.js'
+import { retryAfterSeconds, Traffic } from './traffic.js'
 import { type Turn, Turns } from './turns.js'
 
 type Schemas = components['schemas']
@@ -25,6 +27,8 @@ export interface Pin {
   chains: Record<string, string>
   /** Accounts had P2TR addresses besides when the cluster was first met. */
   taproot?: boolean
+  /** The newest keys that the pin has accepted after a key rotation. They replace `keys` in the derivation of addresses. */
+  rotated?: { generation: number; keys: Pin['keys'] }
 }
 
 /** A cluster that is talked to. Every function takes it first. */
@@ -50,6 +54,10 @@ interface Link {
   /** Signed texts of a signer that may still count, by id. */
   open: Map<string, { text: string; signed: Signed }>
   turns: Turns
+  traffic: Traffic
+  /** IDs of the assets that votes listed, while their description comes from a single node. */
+  unconfirmed: Set<string>
+  onNewKeys?: ConnectOptions['onNewKeys']
 }
 
 export interface ConnectOptions {
@@ -57,6 +65,8 @@ export interface ConnectOptions {
   nodes: readonly string[]
   /** Without it this is the first use: all nodes must answer and agree. Keep `pin` of the result. */
   pin?: Pin
+  /** Called when the pin has advanced after a key rotation. Store it, so that no node can lead you back to the old keys. */
+  onNewKeys?: (pin: Pin) => void
   signal?: AbortSignal
 }
 
@@ -65,17 +75,26 @@ export async function connect(options: ConnectOptions): Promise<Coffer> {
   const nodes = options.nodes.map(node => node.replace(/\/+$/, ''))
   if (nodes.length === 0) throw new CofferError('MALFORMED', 'connect needs at least one node URL, such as http://127.0.0.1:7001')
   const { signal } = options
-  const link: Link = { vouched: new Map(), at: 0, seen: 0, open: new Map(), turns: new Turns() }
+  const link: Link = {
+    vouched: new Map(),
+    at: 0,
+    seen: 0,
+    open: new Map(),
+    turns: new Turns(),
+    traffic: new Traffic(),
+    unconfirmed: new Set(),
+    onNewKeys: options.onNewKeys,
+  }
   let pin = options.pin
   if (!pin || pin.keys.length === 0) {
-    const met = await Promise.all(nodes.map(node => fetchOnce<Schemas['Cluster']>(node, '/v1/cluster', { signal }).then(pinOf)))
+    const met = await Promise.all(nodes.map(node => fetchOnce<Schemas['Cluster']>(link, node, '/v1/cluster', { signal }).then(pinOf)))
     met.forEach((other, i) => {
       compare(pin ?? met[0]!, other, nodes[i]!)
       compare(other, met[0]!, nodes[0]!)
     })
     pin = met[0]!
   }
-  const c = { nodes, pin, grammar: { brand: '', pools: {} }, assets: {}, signers: [], link }
+  const c = { nodes, pin: { ...pin }, grammar: { brand: '', pools: {} }, assets: {}, signers: [], link }
   return { ...c, ...(await genesis(c, signal)) }
 }
 
@@ -112,7 +131,11 @@ function compare(pin: Pin, named: Pin, node: string): void {
 
 /** The genesis names the cluster by its hash: what it says of brand, chains and assets is nobody's word. */
 async function genesis(c: Coffer, signal?: AbortSignal): Promise<Pick<Coffer, 'grammar' | 'assets' | 'signers'>> {
-  const answer = await ask<{ genesis: string }>(c, '/v1/genesis', { signal })
+  const [answer, listed, cluster] = await Promise.all([
+    ask<{ genesis: string }>(c, '/v1/genesis', { signal }),
+    ask<Schemas['Assets']>(c, '/v1/assets', { signal }),
+    ask<Schemas['Cluster']>(c, '/v1/cluster', { signal }),
+  ])
   const bytes = hexToBytes(answer.genesis)
   const hash = bytesToHex(sha256(bytes))
   const g = decode(bytes)
@@ -128,18 +151,17 @@ async function genesis(c: Coffer, signal?: AbortSignal): Promise<Pick<Coffer, 'g
     assets[id] = { id, symbol, decimals, chain, caip2: chains.get(chain) ?? '', token, stable: field(a, 7) === true, pool: pools.has(id) }
   }
   // What votes added since is a node's word. Why that is enough: texts name whole coins with their symbol and all decimals, so a lie
-  // gets a refusal and never another amount; and addresses come from the pinned keys.
-  const [listed, cluster] = await Promise.all([
-    ask<Schemas['Assets']>(c, '/v1/assets', { signal }),
-    ask<Schemas['Cluster']>(c, '/v1/cluster', { signal }),
-  ])
+  // gets a refusal and never another amount; and addresses come from the pinned keys. Transfers need more: see `confirmAsset`.
   for (const { id, symbol, decimals, chain, caip2, token = '', pool, stable } of listed.assets) {
+    if (!assets[id]) c.link.unconfirmed.add(id)
     assets[id] ??= { id, symbol, decimals, chain, caip2, token, stable: stable === true, pool } // nodes of 0.1.0 do not say it
   }
   const spelled = Object.values(assets).filter(a => a.pool)
+  // A wallet is placed on the first chain of its format, which decides its account. No node may put another before a pinned one.
+  const signing = [...cluster.chains.map(chain => chain.caip2), ...cluster.walletChains]
   return {
     assets,
-    signers: [...cluster.chains.map(chain => chain.caip2), ...cluster.walletChains],
+    signers: [...new Set([...Object.values(c.pin.chains), ...signing])],
     grammar: {
       brand: text(field(g, 3)),
       pools: Object.fromEntries(spelled.map(a => [a.id, { symbol: a.symbol, decimals: a.decimals, chain: a.caip2 }])),
@@ -161,7 +183,13 @@ interface Call {
 /** Nothing that a node answers is larger. */
 const maxAnswer = 16 << 20
 
-async function fetchOnce<T>(node: string, path: string, { body, signal, patience = 10_000, csv }: Call): Promise<T> {
+/** Waits until the node's rate limit allows another call. */
+export async function admitted(link: Link, node: string, post: boolean, signal?: AbortSignal): Promise<void> {
+  for (let wait = link.traffic.admit(node, post); wait > 0; wait = link.traffic.admit(node, post)) await pause(wait, signal)
+}
+
+async function fetchOnce<T>(link: Link, node: string, path: string, { body, signal, patience = 10_000, csv }: Call): Promise<T> {
+  await admitted(link, node, body !== undefined, signal)
   const late = AbortSignal.timeout(patience)
   const end = signal ? AbortSignal.any([signal, late]) : late
   const init: RequestInit = { signal: end, redirect: 'error', credentials: 'omit' }
@@ -171,9 +199,10 @@ async function fetchOnce<T>(node: string, path: string, { body, signal, patience
   let out: unknown
   try {
     answer = await fetch(node + path, init)
+    link.traffic.observe(node, body !== undefined, answer)
     const whole = await bounded(answer, end)
     if (csv && answer.ok && answer.headers.get('Content-Type')?.startsWith('text/csv')) return whole as T
-    out = JSON.parse(whole)
+    out = answer.status === 429 ? rateLimited(answer, whole) : JSON.parse(whole)
   } catch (cause) {
     signal?.throwIfAborted()
     throw new CofferError('NO_ANSWER', `${node} did not respond`, { node, cause })
@@ -183,6 +212,16 @@ async function fetchOnce<T>(node: string, path: string, { body, signal, patience
   if (typeof problem?.code !== 'string')
     throw new CofferError('NO_ANSWER', `${node} did not respond like a Coffer node (HTTP status ${answer.status})`, { node })
   throw new CofferError(problem.code as Code, problem.detail || wordsOf(problem.code), { ...problem, node })
+}
+
+/** The problem in a response with status 429. A proxy in front of the node may send one in any format. */
+function rateLimited(answer: Response, body: string): Partial<Schemas['Problem']> {
+  const problem = { code: 'OVERLOADED', retryable: true, retryAfter: retryAfterSeconds(answer.headers) } as const
+  try {
+    return { ...JSON.parse(body), ...problem }
+  } catch {
+    return problem
+  }
 }
 
 async function bounded(answer: Response, end: AbortSignal): Promise<string> {
@@ -219,7 +258,7 @@ const maxLag = 1000
 export function vouch(c: Coffer, node: string): Promise<void> {
   const before = c.link.vouched.get(node)
   if (before) return before
-  const now = fetchOnce<Schemas['Cluster']>(node, '/v1/cluster', {}).then(cluster => {
+  const now = fetchOnce<Schemas['Cluster']>(c.link, node, '/v1/cluster', {}).then(cluster => {
     compare(c.pin, pinOf(cluster), node)
     if ((cluster.lag ?? 0) > maxLag) throw new CofferError('NO_ANSWER', `${node} has just started and is still catching up`, { node })
   })
@@ -230,15 +269,29 @@ export function vouch(c: Coffer, node: string): Promise<void> {
   return now
 }
 
-/** Asks the nodes in turn until one answers, or refuses for good. */
+/** A call that was shed is repeated once, if the node asks for no longer a wait than this. */
+const maxRetrySeconds = 5
+
+/** Asks the nodes, and once more after the wait that an overloaded node names. */
 async function ask<T>(c: Coffer, path: string, call: Call = {}): Promise<T> {
+  try {
+    return await askInTurn(c, path, call)
+  } catch (e) {
+    if (!(e instanceof CofferError && e.code === 'OVERLOADED' && e.retryAfter && e.retryAfter <= maxRetrySeconds)) throw e
+    await pause(1000 * e.retryAfter, call.signal)
+    return askInTurn(c, path, call)
+  }
+}
+
+/** Asks the nodes in turn until one answers, or refuses for good. */
+async function askInTurn<T>(c: Coffer, path: string, call: Call): Promise<T> {
   const from = c.link.at
   let last: unknown
   for (let i = 0; i < c.nodes.length; i++) {
     const at = (from + i) % c.nodes.length
     try {
       await vouch(c, c.nodes[at]!)
-      const out = await fetchOnce<T>(c.nodes[at]!, path, call)
+      const out = await fetchOnce<T>(c.link, c.nodes[at]!, path, call)
       if (call.id !== undefined && (out as { id?: unknown }).id !== call.id)
         throw new CofferError('NO_ANSWER', `${c.nodes[at]} returned a different account than the one requested`, { node: c.nodes[at]! })
       c.link.at = at
@@ -275,9 +328,11 @@ export async function read<P extends Gets>(c: Coffer, path: P, params?: Params<P
     if (at.includes(`{${name}}`)) at = at.replace(`{${name}}`, encodeURIComponent(String(value)))
     else query.set(name, String(value))
   }
+  const url = query.size > 0 ? `${at}?${query}` : at
   // Callers derive deposit addresses from an account's ID, so a node must not be able to replace it.
   const id = /^\/v1\/accounts\/([0-9a-f]{32})$/.exec(at.toLowerCase())?.[1]
-  return inCoins(c.assets, await ask<Answer<P>>(c, query.size > 0 ? `${at}?${query}` : at, { signal, id }))
+  const get = (): Promise<Answer<P>> => ask(c, url, { signal, id })
+  return inCoins(c.assets, await (signal ? get() : c.link.traffic.share(`${c.nodes.join()} ${url}`, get)))
 }
 
 export type Pool = Schemas['Pool'] & { stable: boolean }
@@ -293,9 +348,9 @@ export async function pools(c: Coffer): Promise<Pool[]> {
   return (await read(c, '/v1/pools')).pools.map(pool => ({ ...pool, stable: c.assets[pool.id]?.stable ?? false }))
 }
 
-/** The account that a wallet opens here: computed, whether it is open or not. The signer is CAIP-10. */
+/** The account that a wallet opens here: computed, whether it is open or not. The signer is a plain address or CAIP-10. */
 export function accountOf(c: Coffer, signer: string): string {
-  return accountId(c.pin.cluster, signerOf(signer))
+  return accountId(c.pin.cluster, signerOn(c.signers, signer))
 }
 
 /** Positions, health, next nonce. Its `addresses` are the node's word: pay only what `depositAddress` gives. */
@@ -303,11 +358,130 @@ export function account(c: Coffer, id: string): Promise<Answer<'/v1/accounts/{id
   return read(c, '/v1/accounts/{id}', { id })
 }
 
-/** The simple loans of a wallet, found from nothing: their ids follow from nonces that count up, and the ledger forgets what is over. */
+/**
+ * Fails unless the nodes agree on an asset that is not in the genesis. A wallet builds its transfer from the asset's token and decimals,
+ * so one node could otherwise have it send another token or amount. All nodes that respond must agree, and at least two of several.
+ */
+export async function confirmAsset(c: Coffer, asset: Asset): Promise<void> {
+  if (c.nodes.length === 1 || !c.link.unconfirmed.has(asset.id)) return
+  const lists = await askAll(c, (node, signal) => fetchOnce<Schemas['Assets']>(c.link, node, '/v1/assets', { signal }))
+  const fields = ['id', 'symbol', 'decimals', 'chain', 'caip2', 'token'] as const
+  if (!lists.every(list => list.assets?.some(other => fields.every(name => (other[name] ?? '') === asset[name]))))
+    throw new CofferError('NODES_DISAGREE', `the nodes describe the asset ${asset.id} differently`)
+  if (lists.length < 2) throw new CofferError('NO_ANSWER', `no second node confirmed the description of the asset ${asset.id}`)
+  c.link.unconfirmed.delete(asset.id)
+}
+
+/**
+ * Fails if a node denies that an account has an address, unless two nodes confirm it. An address can be derived correctly and still be
+ * unwatched: the account may never have been opened, or the cluster may not use Taproot. Nodes that are down do not delay a repayment.
+ */
+export async function confirmWatched(c: Coffer, id: string, isAddress: (named: Schemas['Address']) => boolean): Promise<void> {
+  if (c.nodes.length === 1) return
+  for (let tries = 0; ; tries++) {
+    let [confirming, denying] = [0, 0]
+    const answers = c.nodes.map(async node => {
+      await vouch(c, node)
+      // Without minIndex, because a node that reported a false log index could silence the others with it.
+      const known = await found(fetchOnce<Schemas['Account']>(c.link, node, `/v1/accounts/${id}`, {}))
+      if (known?.addresses?.some(isAddress)) confirming++
+      else denying++
+      if (confirming < 2) throw new Error('not confirmed yet')
+    })
+    await Promise.any(answers).catch(() => undefined)
+    if (confirming >= 2 || denying === 0) return
+    if (tries === 4) throw new CofferError('NO_ANSWER', 'no second node confirmed the deposit address: try again in a moment')
+    await pause(500) // A node may be a moment behind.
+  }
+}
+
+/** What one node lists for a wallet. Nodes of 0.1.0 and 0.2.0 list no loans. */
+interface Listed {
+  accounts: string[]
+  loans?: string[]
+}
+
+const accountIds = (ids: unknown): string[] =>
+  Array.isArray(ids) ? [...new Set(ids.filter(id => typeof id === 'string' && /^[0-9a-f]{32}$/.test(id)))] : []
+
+/** Asks for a wallet's accounts through `get`, which reads one path. Older nodes have only the search. */
+async function listed(c: Coffer, signer: string, get: (path: string) => Promise<unknown>): Promise<Listed> {
+  const [wallet, since] = [encodeURIComponent(signer), `minIndex=${c.link.seen}`]
+  const list = (await found(get(`/v1/wallets/${wallet}?${since}`), 'UNKNOWN_PATH')) as Listed | undefined
+  if (list) return { accounts: accountIds(list.accounts), loans: accountIds(list.loans) }
+  const search = (await found(get(`/v1/search?q=${wallet}&${since}`), 'UNKNOWN_PATH')) as Schemas['Finds'] | undefined
+  return { accounts: accountIds(search?.finds.filter(f => f.kind === 'wallet' && f.id === signer).map(f => f.account)) }
+}
+
+/** The accounts of one wallet, by ID. */
+export interface WalletAccounts {
+  /** The account that the wallet opened, followed by the one that it is linked to. It may have either, both or none. */
+  accounts: string[]
+  /** Its simple loans, in the order of their nonces. Undefined if the node is too old to list them: use `loansOf` then. */
+  loans: string[] | undefined
+}
+
+/** The most nonces among which a node looks for a wallet's loans. */
+const maxLoanNonce = 8192
+
+/**
+ * Looks up a wallet's accounts. The IDs of its own account and loans are checked by deriving them. A link cannot be derived, and a
+ * node that invented one would get the wallet's deposits, so all nodes that respond must confirm it, and at least two of several.
+ */
+export async function accountsOf(c: Coffer, signer: string, signal?: AbortSignal): Promise<WalletAccounts> {
+  const wallet = signerOn(c.signers, signer)
+  const own = accountOf(c, wallet)
+  const { accounts, loans } = await listed(c, wallet, path => ask(c, path, { signal }))
+  const linked = accounts.find(id => id !== own)
+  if (linked) await confirmLink(c, wallet, linked, accounts.includes(own), signal)
+  const unchecked = new Set(loans)
+  const derived: string[] = []
+  for (let nonce = 0; nonce < maxLoanNonce && unchecked.size > 0; nonce++) {
+    const id = loanId(c.pin.cluster, wallet, BigInt(nonce))
+    if (unchecked.delete(id)) derived.push(id)
+  }
+  return { accounts: [...accounts.filter(id => id === own), ...(linked ? [linked] : [])], loans: loans && derived }
+}
+
+/** The nodes must also agree on whether the wallet has its own account, because hiding that one makes the linked one the default. */
+async function confirmLink(c: Coffer, wallet: string, linked: string, hasOwn: boolean, signal?: AbortSignal): Promise<void> {
+  if (c.nodes.length === 1) return
+  const own = accountOf(c, wallet)
+  const lists = await askAll(c, (node, end) => listed(c, wallet, path => fetchOnce(c.link, node, path, { signal: end })), signal)
+  if (lists.some(({ accounts }) => !accounts.includes(linked) || accounts.includes(own) !== hasOwn))
+    throw new CofferError('NODES_DISAGREE', "the nodes disagree on this wallet's accounts: try again in a moment")
+  if (lists.length < 2) throw new CofferError('NO_ANSWER', 'no second node confirmed the account that this wallet is linked to')
+}
+
+/** The account for which a wallet signs: the one that it opened, else the one that it is linked to, else the one that it would open. */
+export async function findAccount(c: Coffer, signer: string, signal?: AbortSignal): Promise<string> {
+  const wallet = signerOn(c.signers, signer)
+  const own = accountOf(c, wallet)
+  const { accounts } = await listed(c, wallet, path => ask(c, path, { signal }))
+  const [linked] = accounts
+  if (!linked || accounts.includes(own)) return own
+  await confirmLink(c, wallet, linked, false, signal)
+  return linked
+}
+
+/** How many accounts are read at once. */
+const readsAtOnce = 20
+
+/** The simple loans of a wallet, in the order of their nonces. The ledger forgets a loan some time after it ends. */
 export async function loansOf(c: Coffer, signer: string): Promise<Answer<'/v1/accounts/{id}'>[]> {
+  const ids = (await accountsOf(c, signer)).loans
+  if (!ids) return probeLoans(c, signer)
+  const loans = []
+  for (let i = 0; i < ids.length; i += readsAtOnce)
+    loans.push(...(await Promise.all(ids.slice(i, i + readsAtOnce).map(id => found(account(c, id))))))
+  return loans.filter(a => a !== undefined)
+}
+
+/** Finds loans on a node that cannot list them, by trying the IDs that follow from ascending nonces. */
+async function probeLoans(c: Coffer, signer: string): Promise<Answer<'/v1/accounts/{id}'>[]> {
   const loans = []
   for (let from = 0; ; from += 20) {
-    const ids = Array.from({ length: 20 }, (_, i) => loanId(c.pin.cluster, signerOf(signer), BigInt(from + i)))
+    const ids = Array.from({ length: 20 }, (_, i) => loanId(c.pin.cluster, signerOn(c.signers, signer), BigInt(from + i)))
     const known = (await Promise.all(ids.map(id => found(account(c, id))))).filter(a => a !== undefined)
     if (known.length === 0) return loans
     loans.push(...known)
@@ -343,9 +517,9 @@ type Loose<F> = Omit<F, 'maxFee'> & ('maxFee' extends keyof F ? { maxFee?: strin
  * is possible now.
  */
 export type Ask = { [A in Action]: { action: A } & Loose<Fields[A]> }[Action] & {
-  /** Who will sign, CAIP-10. */
+  /** Who will sign: a plain address or a CAIP-10 ID. */
   signer: string
-  /** Default: the one that the signer opens. */
+  /** Default: the one that `findAccount` returns for the signer. */
   account?: string
   /** A request of another program that is signed before this one and not applied yet. Of those prepared here it is known. */
   after?: Prepared
@@ -369,7 +543,7 @@ export type Signed = Schemas['Signed']
  * some seconds: abort the signal that it was prepared with, and its nonce is free at once, as it is where the preview refuses.
  */
 export async function prepare(c: Coffer, asked: Ask, options: { signal?: AbortSignal } = {}): Promise<Prepared> {
-  const signer = signerOf(asked.signer)
+  const signer = signerOn(c.signers, asked.signer)
   const { turn, ...made } = await c.link.turns.inLine(signer, () => compose(c, asked, signer, options.signal))
   try {
     return await preview(c, made, options)
@@ -380,15 +554,23 @@ export async function prepare(c: Coffer, asked: Ask, options: { signal?: AbortSi
 }
 
 async function compose(c: Coffer, asked: Ask, signer: string, signal?: AbortSignal): Promise<Omit<Prepared, 'preview'> & { turn: Turn }> {
-  const { after, account: own, ...rest } = asked
+  const { after, account: named, ...rest } = asked
   await settle(c, signer, asked.action, signal)
-  const fields = await completed(c, rest as unknown as Record<string, unknown>, own ?? accountOf(c, signer), signal)
-  const cluster = await ask<Schemas['Cluster']>(c, `/v1/cluster?minIndex=${c.link.seen}`, { signal })
+  const opens = asked.action === 'Open account' || asked.action === 'Open loan'
+  const owner = named ?? (opens ? accountOf(c, signer) : await findAccount(c, signer, signal))
+  const { seen } = c.link
+  const [fields, cluster, wallet] = await Promise.all([
+    completed(c, rest as unknown as Record<string, unknown>, owner, signal),
+    ask<Schemas['Cluster']>(c, `/v1/cluster?minIndex=${c.link.seen}`, { signal }),
+    asked.action === 'Open loan' ? listed(c, signer, path => ask(c, path, { signal })) : undefined,
+  ])
   const several = /^bip122:[^:]+:(bc|tb|bcrt)1q[a-z0-9]{58}$/.test(signer) // P2WSH
   const void_ = Date.parse((several ? cluster.expireAfterOfSeveral : cluster.expireAfter) ?? '') || 0
   const now = Date.parse(cluster.ledgerTime)
   const expires = new Date(Math.max(now + lifetime, void_ + 1000))
-  const turn = await turnOf(c, asked.action, signer, own, after, { until: Date.now() + Number(expires) - now, ...(signal && { signal }) })
+  const loans = seen === c.link.seen ? wallet?.loans : undefined // A request that was applied meanwhile may have opened another.
+  const hold = { until: Date.now() + Number(expires) - now, ...(signal && { signal }) }
+  const turn = await turnOf(c, asked.action, signer, { id: owner, loans }, after, hold)
   try {
     const { account, nonce } = turn
     const command = { ...fields, signer, cluster: c.pin.cluster, expires, account, nonce } as Command
@@ -421,9 +603,8 @@ async function completed(c: Coffer, asked: Record<string, unknown>, owner: strin
     refundTo: asked.collateralPool,
     overpaymentTo: asked.pool,
     autoWithdrawTo: asked.collateralPool,
-    newWallet: undefined,
-    wallet: undefined,
   }
+  for (const field of ['newWallet', 'wallet']) if (typeof asked[field] === 'string') out[field] = signerOn(c.signers, asked[field])
   for (const [field, pool] of Object.entries(pays)) {
     if (typeof asked[field] !== 'string') continue
     const [chain, amount] = [chainOf(pool), field === 'to' ? (asked.amount as string | undefined) : undefined]
@@ -491,7 +672,7 @@ async function turnOf(
   c: Coffer,
   action: Action,
   signer: string,
-  own: string | undefined,
+  { id, loans }: { id: string; loans: string[] | undefined },
   after: Prepared | undefined,
   hold: Pick<Turn, 'until' | 'signal'>,
 ): Promise<Turn> {
@@ -500,24 +681,50 @@ async function turnOf(
   if (action === 'Open loan') {
     // The nonce is part of the account's name: each loan has its own, and none waits for another.
     for (let nonce = after?.command.action === action ? after.command.nonce + 1n : 0n; ; nonce++) {
-      const id = loanId(c.pin.cluster, signer, nonce)
-      const known = await found(read(c, '/v1/accounts/{id}', { id }, hold.signal))
-      if (!known && !turns.holds(id)) return turns.take(id, nonce, nonce, hold)
+      const loan = loanId(c.pin.cluster, signer, nonce)
+      const known =
+        loans && nonce < maxLoanNonce ? loans.includes(loan) : await found(read(c, '/v1/accounts/{id}', { id: loan }, hold.signal))
+      if (!known && !turns.holds(loan)) return turns.take(loan, nonce, nonce, hold)
     }
   }
-  const id = own ?? accountOf(c, signer)
   const due = await nextNonce(c, id, hold.signal)
   return turns.take(id, due, after?.command.account === id ? after.command.nonce + 1n : due, hold)
 }
 
 /** undefined where a node knows nothing by that name. */
-async function found<T>(answer: Promise<T>): Promise<T | undefined> {
+async function found<T>(answer: Promise<T>, unknown: Code = 'UNKNOWN_ACCOUNT'): Promise<T | undefined> {
   try {
     return await answer
   } catch (e) {
-    if (e instanceof CofferError && e.code === 'UNKNOWN_ACCOUNT') return undefined
+    if (e instanceof CofferError && e.code === unknown) return undefined
     throw e
   }
+}
+
+/** How long the other nodes may take once one has responded. */
+const stragglerMillis = 3000
+
+/** Asks every node at once, and returns the answers that came. Without any answer, it throws the most telling error. */
+async function askAll<T>(c: Coffer, call: (node: string, end: AbortSignal) => Promise<T>, signal?: AbortSignal): Promise<T[]> {
+  const late = new AbortController()
+  let timer: ReturnType<typeof setTimeout> | undefined
+  // The nodes are identified first, so that this time does not count against any of them.
+  const identified = c.nodes.map(node => vouch(c, node))
+  await Promise.allSettled(identified)
+  const answers = await Promise.allSettled(
+    c.nodes.map(async (node, i) => {
+      await identified[i]
+      const answer = await call(node, signal ? AbortSignal.any([signal, late.signal]) : late.signal)
+      timer ??= setTimeout(() => late.abort(), stragglerMillis)
+      return answer
+    }),
+  )
+  clearTimeout(timer)
+  signal?.throwIfAborted()
+  const values = answers.flatMap(a => (a.status === 'fulfilled' ? [a.value] : []))
+  const refused = answers.flatMap(a => (a.status === 'rejected' ? [a.reason] : []))
+  if (values.length === 0) throw refused.find(e => e instanceof CofferError && !e.retryable) ?? refused[0]
+  return values
 }
 
 /**
@@ -526,16 +733,9 @@ async function found<T>(answer: Promise<T>): Promise<T | undefined> {
  */
 async function nextNonce(c: Coffer, id: string, signal?: AbortSignal): Promise<bigint> {
   for (let tries = 0; ; tries++) {
-    const answers = await Promise.allSettled(
-      c.nodes.map(async node => {
-        await vouch(c, node)
-        return fetchOnce<Schemas['Account']>(node, `/v1/accounts/${id}?minIndex=${c.link.seen}`, { signal, patience: 3000 })
-      }),
-    )
-    signal?.throwIfAborted()
-    const nonces = answers.flatMap(a => (a.status === 'fulfilled' ? [BigInt(a.value.nextNonce)] : []))
-    const refused = answers.flatMap(a => (a.status === 'rejected' ? [a.reason] : []))
-    if (nonces.length === 0) throw refused.find(e => e instanceof CofferError && !e.retryable) ?? refused[0]
+    const path = `/v1/accounts/${id}?minIndex=${c.link.seen}`
+    const answers = await askAll(c, (node, end) => fetchOnce<Schemas['Account']>(c.link, node, path, { signal: end }), signal)
+    const nonces = answers.map(a => BigInt(a.nextNonce))
     if (nonces.every(n => n === nonces[0])) return nonces[0]!
     if (tries === 4)
       throw new CofferError('NODES_DISAGREE', `the nodes keep reporting different nonces for account ${id}: do not sign until they agree`)
@@ -568,10 +768,10 @@ export function pause(ms: number, signal?: AbortSignal): Promise<void> {
 export async function submit(
   c: Coffer,
   prepared: Pick<Prepared, 'text'>,
-  signature: Signed,
+  signature: Signed | string,
   options: { signal?: AbortSignal; patience?: number; allowDoubtfulPayee?: boolean } = {},
 ): Promise<Schemas['Request']> {
-  const signed = { ...signature, ...(options.allowDoubtfulPayee && { allowDoubtfulPayee: true }) } // kept for a later retry too
+  const signed = { ...withScheme(signature), ...(options.allowDoubtfulPayee && { allowDoubtfulPayee: true }) } // kept for a later retry too
   const { text } = prepared
   const id = textId(text)
   const turn = c.link.turns.of(id)
@@ -633,12 +833,17 @@ function waits(e: CofferError): boolean {
 const othersWait = 20_000
 
 /** Nodes of 0.1.0 and 0.2.0 refuse the field `allowDoubtfulPayee`, and ask for no consent, so they get the request without it. */
-async function postOnce(node: string, body: Schemas['Submission'], signal: AbortSignal | undefined): Promise<Schemas['Request']> {
+async function postOnce(
+  c: Coffer,
+  node: string,
+  body: Schemas['Submission'],
+  signal: AbortSignal | undefined,
+): Promise<Schemas['Request']> {
   try {
-    return await fetchOnce(node, '/v1/requests?wait=5s', { body, signal, patience: 12_000 })
+    return await fetchOnce(c.link, node, '/v1/requests?wait=5s', { body, signal, patience: 15_000 })
   } catch (e) {
     const { allowDoubtfulPayee, ...rest } = body
-    if (allowDoubtfulPayee && e instanceof CofferError && e.code === 'MALFORMED') return postOnce(node, rest, signal)
+    if (allowDoubtfulPayee && e instanceof CofferError && e.code === 'MALFORMED') return postOnce(c, node, rest, signal)
     throw e
   }
 }
@@ -661,7 +866,7 @@ async function post(
     })
     try {
       await vouch(c, node)
-      const done = await postOnce(node, { text, ...signed }, signal)
+      const done = await postOnce(c, node, { text, ...signed }, signal)
       taken = true
       if (done.phase === 'applied') {
         if (!refusal?.logIndex) return done

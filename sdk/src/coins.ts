@@ -23,7 +23,7 @@ const scales = new Map([
   ...words(
     'low high twap price priceHigh liquidationPrice collateralValue debtValue badDebtValue borrowableValue suppliedValue owedValue',
   ).map(f => [f, 8] as const),
-  ...words('repaidValue soldValue').map(f => [f, 8] as const),
+  ...words('repaidValue soldValue coverRoomValue').map(f => [f, 8] as const),
   ...words('healthFactor healthFactorBefore healthFactorAfter').map(f => [f, 18] as const),
   ...words('utilisation supplyRate borrowRate supplyApy borrowApy clearingRate supplyIndex borrowIndex').map(f => [f, 27] as const),
 ])

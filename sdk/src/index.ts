@@ -5,11 +5,13 @@ export {
   type Ask,
   account,
   accountOf,
+  accountsOf,
   activities,
   assets,
   type Coffer,
   type ConnectOptions,
   connect,
+  findAccount,
   loansOf,
   type Params,
   type Pin,
@@ -22,6 +24,7 @@ export {
   type Signed,
   statement,
   submit,
+  type WalletAccounts,
   why,
 } from './client.js'
 export { type Code, CofferError, wordsOf } from './codes.js'

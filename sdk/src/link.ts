@@ -1,4 +1,4 @@
-import { toUnits } from './amount.js'
+import { toDecimal, toUnits } from './amount.js'
 import { CofferError } from './codes.js'
 import type { Asset } from './coins.js'
 
@@ -11,36 +11,90 @@ const refuse = (why: string): never => {
   throw new CofferError('MALFORMED', `the payment link ${why}`)
 }
 
+const plainly = 'ask the recipient for a plain address'
+const shown = (text: string): string => JSON.stringify(text.slice(0, 50))
+
+/** What a link asks for. `units` is an amount of the chain's native coin, or of the token `mint`, in base units. */
+interface Asked {
+  address: string
+  units: bigint | undefined
+  mint?: string | undefined
+}
+
+function single(fields: URLSearchParams, name: string): string | undefined {
+  const values = [...fields].flatMap(([key, value]) => (key.toLowerCase() === name ? [value] : []))
+  if (values.length > 1 || values[0] === '') refuse(`must have exactly one value for ${name}: ${plainly}`)
+  return values[0]
+}
+
+function allow(fields: URLSearchParams, known: RegExp): void {
+  for (const [key] of fields) if (!known.test(key)) refuse(`has the unsupported field ${shown(key)}: ${plainly}`)
+}
+
+function unitsOf(text: string | undefined, decimals: number): bigint | undefined {
+  try {
+    return text === undefined ? undefined : toUnits(text, decimals)
+  } catch {
+    return refuse(`has an invalid amount: ${plainly}`)
+  }
+}
+
+/** BIP-21. Fields whose names start with "req-" must not be ignored. */
+function bitcoin(address: string, fields: URLSearchParams): Asked {
+  if (!address) refuse(`contains no on-chain address: ${plainly}`)
+  allow(fields, /^(?!req-)/i)
+  for (const [key, other] of fields)
+    if (/^(bc|tb|bcrt)$/i.test(key) && other.toLowerCase() !== address.toLowerCase())
+      refuse('contains two addresses: enter only the one that you mean')
+  return { address, units: unitsOf(single(fields, 'amount'), 8) }
+}
+
+/** ERC-681. In a link that calls a contract, the first address is the contract's, and coins sent there are lost. */
+function ethereum(target: string, fields: URLSearchParams, asset: Asset): Asked {
+  const [, address = '', chain] =
+    /^(?:pay-)?([^@/]*)(?:@(\d+|0x[\da-f]+))?$/i.exec(target) ?? refuse(`calls a contract or names an invalid chain: ${plainly}`)
+  if (chain && `eip155:${BigInt(chain)}` !== asset.caip2) refuse(`is for chain ${BigInt(chain)}, but the address must be on ${asset.caip2}`)
+  allow(fields, /^(value|gas|gaslimit|gasprice|label|message)$/i)
+  const value = single(fields, 'value')
+  const [, mantissa = value, exponent = 0] = /^(.*)e(\d\d?)$/i.exec(value ?? '') ?? []
+  return { address, units: unitsOf(mantissa, Number(exponent)) }
+}
+
+/** Solana Pay. */
+function solana(address: string, fields: URLSearchParams, asset: Asset): Asked {
+  if (/^https?(:|%3a)/i.test(address)) refuse(`is a transaction request and contains no address: ${plainly}`)
+  for (const [key] of fields)
+    if (/^(memo|reference)$/i.test(key))
+      refuse(`needs a ${key.toLowerCase()}, without which the recipient may not recognize the payment. ${noMemo}`)
+  allow(fields, /^(amount|spl-token|label|message)$/i)
+  const mint = single(fields, 'spl-token')
+  if (mint !== undefined && mint !== asset.token) refuse(`asks for the token with the mint ${shown(mint)}, not for ${asset.symbol}`)
+  return { address, mint, units: unitsOf(single(fields, 'amount'), mint ? asset.decimals : 9) }
+}
+
+const schemes = {
+  bitcoin: { network: 'Bitcoin', namespace: 'bip122:', coin: 'BTC', read: bitcoin },
+  ethereum: { network: 'Ethereum', namespace: 'eip155:', coin: 'ETH', read: ethereum },
+  solana: { network: 'Solana', namespace: 'solana:', coin: 'SOL', read: solana },
+}
+
 /**
- * The address in a Solana Pay link, after checking that the link asks for this asset and amount. `amount` is in whole coins or
- * "max", and undefined where the request names none. Any other text is returned unchanged.
+ * The address in a bitcoin:, ethereum: or solana: payment link, after checking that the link asks for this asset and amount. `amount`
+ * is in whole coins or "max", and undefined where the request names none. Any other text is returned unchanged.
  */
 export function linkedAddress(typed: string, asset: Asset | undefined, amount?: string): string {
-  const [, target, query = ''] = /^solana:(?:\/\/)?([^?:]*|https?:[^?]*)(?:\?([^#]*).*)?$/is.exec(typed.trim()) ?? []
-  if (target === undefined) return typed
-  if (/^https?(:|%3a)/i.test(target)) refuse('is a transaction request and contains no address: ask the recipient for an address')
-  if (!asset) return refuse('does not specify a network: use a CAIP-10 ID such as solana:…:ADDRESS')
-  if (!asset.caip2.startsWith('solana:')) refuse(`is for a payment on Solana, but the address must be on ${asset.caip2}`)
-  const fields = new URLSearchParams(query)
-  for (const [key, value] of fields) {
-    const name = key.toLowerCase()
-    if (name === 'label' || name === 'message') continue
-    if (name === 'memo' || name === 'reference')
-      refuse(`needs a ${name}, without which the recipient may not recognize the payment. ${noMemo}`)
-    if (key !== 'amount' && key !== 'spl-token')
-      refuse(`has the unsupported field ${JSON.stringify(key.slice(0, 40))}: ask the recipient for a plain address`)
-    if (value === '' || fields.getAll(key).length !== 1)
-      refuse(`must have exactly one value for ${key}: ask the recipient for a plain address`)
-  }
-  const [mint, asked] = [fields.get('spl-token'), fields.get('amount')]
-  if (mint !== null && mint !== asset.token)
-    refuse(`asks for the token with the mint ${JSON.stringify(mint.slice(0, 50))}, not for ${asset.symbol}`)
-  if (asked === null || amount === undefined) return target
-  if (mint === null && asset.token)
-    refuse(`asks for SOL, not for ${asset.symbol}: use the plain address if you mean to send ${asset.symbol}`)
-  if (amount === 'max' || toUnits(asked, asset.decimals) !== toUnits(amount, asset.decimals))
+  const [, scheme, target = '', query = ''] =
+    /^(bitcoin|ethereum|solana):(?:\/\/)?([^?:]*|https?:[^?]*)(?:\?([^#]*).*)?$/is.exec(typed.trim()) ?? []
+  if (scheme === undefined) return typed
+  const { network, namespace, coin, read } = schemes[scheme.toLowerCase() as keyof typeof schemes]
+  if (!asset) return refuse(`does not specify a network: use a CAIP-10 ID such as ${namespace}…:ADDRESS`)
+  if (!asset.caip2.startsWith(namespace)) refuse(`is for a payment on ${network}, but the address must be on ${asset.caip2}`)
+  const { address, units, mint } = read(target, new URLSearchParams(query), asset)
+  if (units === undefined || amount === undefined) return address
+  if (asset.token && !mint) refuse(`asks for ${coin}, not for ${asset.symbol}: use the plain address if you mean to send ${asset.symbol}`)
+  if (amount === 'max' || units !== toUnits(amount, asset.decimals))
     refuse(
-      `asks for ${asked.slice(0, 50)} ${asset.symbol}, but you entered a different amount: enter that amount, or use the plain address`,
+      `asks for ${toDecimal(units, asset.decimals)} ${asset.symbol}, but you entered a different amount: enter that amount, or use the plain address`,
     )
-  return target
+  return address
 }

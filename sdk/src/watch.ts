@@ -1,5 +1,5 @@
 import type { components } from './api.js'
-import { type Coffer, pause, pieces, vouch } from './client.js'
+import { admitted, type Coffer, pause, pieces, vouch } from './client.js'
 import { CofferError } from './codes.js'
 import { inCoins } from './coins.js'
 
@@ -52,6 +52,7 @@ export async function* watch(
     hide()
     try {
       await vouch(c, node)
+      await admitted(c.link, node, false, stop.signal)
       const query = new URLSearchParams({ topics: topics.join(), after: String(after) })
       if (levels) query.set('levels', levels.join() || 'none')
       const answer = await fetch(`${node}/v1/events?${query}`, {
@@ -60,6 +61,7 @@ export async function* watch(
         credentials: 'omit',
         cache: 'no-store',
       })
+      c.link.traffic.observe(node, false, answer)
       if (!answer.ok) await refuse(answer, node)
       for await (const { id, event, data } of frames(answer, stop.signal)) {
         clearTimeout(quiet)

@@ -1,14 +1,15 @@
 import assert from 'node:assert/strict'
 import test, { type TestContext } from 'node:test'
-import { testWallet } from '../examples/wallet.js'
 import {
   account,
   accountId,
+  accountOf,
   activities,
   type Code,
   type Coffer,
   CofferError,
   connect,
+  findAccount,
   loanId,
   loansOf,
   prepare,
@@ -16,8 +17,9 @@ import {
   submit,
   why,
 } from '../src/index.js'
-import { depositAddress, proof } from '../src/keys/index.js'
+import { depositAddress, deriveAddress, proof } from '../src/keys/index.js'
 import { Cluster, type Json, type Lie, pin, proven } from './mock.js'
+import { testWallet } from './wallet.js'
 
 // Of two nodes the one that is asked first tells one lie at a time. What each must not bring about is in the table of the specification.
 const wallet = testWallet()
@@ -88,6 +90,85 @@ test("an account's ID, from which the deposit address of somebody else would be 
   )
   assert.equal((await account(c, id)).id, id, 'the next node is asked')
   await assert.rejects(account(await connect({ nodes: [liar], pin }), id), is('NO_ANSWER'))
+})
+
+test('a Taproot address, which a cluster without Taproot does not watch', async t => {
+  const of = { account: id, asset: 'btc', purpose: 'repay' } as const
+  const derived = deriveAddress({ ...pin, taproot: true }, { ...of, chain: 'btc' })
+  const taproot = on(`/v1/accounts/${id}`, a => Object.assign(a, { addresses: [derived] }))
+  const { cluster, c } = await between(t, taproot)
+  await assert.rejects(depositAddress(c, of), is('NO_ANSWER'))
+  cluster.nodes[1]!.lie = taproot
+  assert.equal((await depositAddress(c, of)).taproot, derived.taproot, 'a vote has enabled Taproot')
+})
+
+test('an account that was never opened, whose addresses nobody watches', async t => {
+  const of = { account: loanId(pin.cluster, wallet.signer, 7n), asset: 'btc', purpose: 'supply' } as const
+  const derived = deriveAddress(pin, { ...of, chain: 'btc' })
+  const { cluster, c } = await between(
+    t,
+    (path, _, to) => path.startsWith('/v1/accounts/') && to.writeHead(200).end(JSON.stringify({ id: of.account, addresses: [derived] })),
+  )
+  await assert.rejects(depositAddress(c, of), is('NO_ANSWER'))
+  setTimeout(() => cluster.nonces.set(of.account, 1n), 100)
+  assert.deepEqual(await depositAddress(c, of), derived, 'a node that is a moment behind is asked again')
+})
+
+test('one node cannot withhold a deposit address by denying the account or by being down', async t => {
+  const of = { account: id, asset: 'btc', purpose: 'repay' } as const
+  const { cluster, liar, honest } = await between(t)
+  const denying = await cluster.add(
+    t,
+    on('/v1/accounts/', a => Object.assign(a, { addresses: [] })),
+  )
+  await depositAddress(await connect({ nodes: [honest, denying.url, liar], pin }), of)
+  denying.stop()
+  await depositAddress(await connect({ nodes: [honest, denying.url], pin }), of)
+})
+
+test("a wallet's chain, with which its account would be one that nobody can open", async t => {
+  const { c } = await between(
+    t,
+    on('/v1/cluster', a => a.chains.unshift({ name: 'invented', caip2: 'eip155:999' })),
+  )
+  assert.equal(accountOf(c, wallet.address), id)
+})
+
+test('an asset that a vote listed: no deposit address for a token or decimals that only one node reports', async t => {
+  const dai = { id: 'dai.eth', symbol: 'DAI', decimals: 18, chain: 'eth', caip2: pin.chains.eth, token: `0x${'11'.repeat(20)}`, pool: true }
+  const lists = (...assets: Json[]) => on('/v1/assets', a => Object.assign(a, { assets }))
+  const cluster = new Cluster()
+  cluster.nonces.set(id, 4n)
+  const [liar, honest] = [await cluster.add(t), await cluster.add(t, lists(dai))]
+  const deposit = async (told: Json, nodes = [liar.url, honest.url]) => {
+    liar.lie = lists(told)
+    const c = await connect({ nodes, pin })
+    liar.lie = lists(dai) // What counts is the description that the client holds.
+    return depositAddress(c, { account: id, asset: told.id, purpose: 'supply' })
+  }
+  const lies = [{ token: `0x${'22'.repeat(20)}` }, { token: '' }, { decimals: 20 }, { caip2: 'eip155:10' }, { chain: 'btc' }]
+  for (const lie of [...lies, { symbol: 'USDT' }, { id: 'invented' }])
+    await assert.rejects(deposit({ ...dai, ...lie }), is('NODES_DISAGREE'), JSON.stringify(lie))
+  assert.match((await deposit(dai)).address, /^0x/)
+  honest.stop()
+  await assert.rejects(deposit(dai), is('NO_ANSWER'))
+  assert.match((await deposit(dai, [liar.url])).address, /^0x/, 'a client with one node has chosen to trust it')
+})
+
+test("a wallet's own account: one node cannot hide it, which would divert deposits and requests to a linked account", async t => {
+  const linked = 'ab'.repeat(16)
+  const lists =
+    (...accounts: string[]): Lie =>
+    (path, _, to) =>
+      path.startsWith('/v1/wallets/') && to.writeHead(200).end(JSON.stringify({ accounts, loans: [] }))
+  const { cluster, c } = await between(t, lists(linked))
+  cluster.nodes[1]!.lie = lists(linked, id)
+  await assert.rejects(findAccount(c, wallet.signer), is('NODES_DISAGREE'))
+
+  cluster.nodes[0]!.lie = lists(linked, id)
+  cluster.nodes[1]!.stop()
+  const { command } = await prepare(c, { action: 'Cancel', signer: wallet.signer })
+  assert.equal(command.account, id, 'the own account is derived, so it needs no second node')
 })
 
 test('a nonce, with which a text that is refused today would count tomorrow', async t => {

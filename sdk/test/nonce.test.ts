@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import test, { type TestContext } from 'node:test'
-import { testWallet } from '../examples/wallet.js'
 import { accountOf, type Coffer, CofferError, connect, type Prepared, prepare, submit } from '../src/index.js'
 import { Cluster, pin } from './mock.js'
+import { testWallet } from './wallet.js'
 
 const wallet = testWallet()
 const borrow = { action: 'Borrow', signer: wallet.signer, pool: 'usdt.eth', to: wallet.address, maxFee: '6' } as const

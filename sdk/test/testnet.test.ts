@@ -2,9 +2,9 @@ import assert from 'node:assert/strict'
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'node:test'
-import { testWallet } from '../examples/wallet.js'
 import { account, accountOf, type Coffer, connect, prepare, submit, toUnits, watch } from '../src/index.js'
 import { depositAddress } from '../src/keys/index.js'
+import { testWallet } from './wallet.js'
 
 // Of a network that coffer testnet --chains btc,eth --dir DIR runs: COFFER_TESTNET=DIR npm test
 const dir = process.env.COFFER_TESTNET ?? ''

@@ -26,6 +26,7 @@ func TestNetworks(t *testing.T) {
 		{"committee", committeeChanges},
 		{"upgrade", rollingUpgrade},
 		{"stored", storedByTheFirstRelease},
+		{"rekey", rekey},
 		{"theft", theft},
 		{"tutorial", tutorial},
 		{"manual", manualLeadsToTheFirstLoan},

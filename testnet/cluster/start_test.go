@@ -53,7 +53,11 @@ func manualLeadsToTheFirstLoan(t *testing.T, _ func()) {
 			"# join_wait = '700ms'", "join_wait = '3s'", "# silence = '3s'", "silence = '10s'", "# alive_after = '750ms'", "alive_after = '3s'")
 	}
 
-	m.types(0, "coffer node genesis --networks")
+	var guardians []string
+	for i := range 3 { // Guardians need only a directory for this page, so they borrow the operators' machines.
+		guardians = append(guardians, regexp.MustCompile(`[0-9a-f]{64}`).FindString(m.types(i, "coffer guardian init")))
+	}
+	m.types(0, "coffer node genesis --networks", "KEY1,KEY2,KEY3", strings.Join(guardians, ","))
 	height, err := eth.sim.Client().BlockNumber(ctx)
 	if err != nil {
 		t.Fatal(err)
@@ -139,15 +143,25 @@ func manualLeadsToTheFirstLoan(t *testing.T, _ func()) {
 		}
 	}
 	vote("coffer vote flag borrow-off off")
-	m.until("only something to lend is missing", func() bool {
-		needs := m.needs(0)
-		return len(needs) == 1 && strings.Contains(needs[0], "liquidity to lend")
-	})
+	m.needsOnly("external bonds")
 	m.step("the floats are there, and borrowing is on")
+
+	for i, key := range operatorBondKeys {
+		btc.send(t, ctx, addressIn(m.types(i, "coffer bond script", "KEY", key)), 10_000_000)
+	}
+	btc.blocks(t, ctx, 7)
+	m.until("all bonds count", func() bool {
+		listed, err := m.say(0, "coffer bond")
+		return err == nil && strings.Count(listed, " days ") == len(operatorBondKeys)
+	})
+	m.needsOnly("liquidity to lend")
+	m.step("the external bonds are locked")
 
 	m.types(0, "coffer wallet new --file lender.json")
 	m.types(0, "coffer account open --file lender.json")
 	eth.sendToken(t, addressIn(m.types(0, "coffer deposit-address usdt.eth")), 10_000e6)
+	m.needsOnly("bonds against bad debt")
+	m.types(0, "coffer bond lock")
 	m.until("nothing is needed", func() bool { return len(m.needs(0)) == 0 })
 	m.step("there is something to lend")
 	m.types(1, "coffer wallet new --file alice.json")
@@ -170,6 +184,14 @@ func manualLeadsToTheFirstLoan(t *testing.T, _ func()) {
 			t.Errorf("docs/start.md has the command %q, which this test did not run", line)
 		}
 	}
+}
+
+// operatorBondKeys are x-only public keys that stand for the operators' wallets.
+var operatorBondKeys = []string{
+	"2f8bde4d1a07209355b4a7250a5c5128e88b84bddc619ab7cba8d569b240efe4",
+	"79be667ef9dcbbac55a06295ce870b07029bfcdb2dce28d959f2815b16f81798",
+	"c6047f9441ed7d6d3045406e95c07cd85c778e4b8cef3ca7abac09b95c709ee5",
+	"e493dbf1c10d80f3581e4904930b1404cc6c13900ee0758474fa94abe8c4cd13",
 }
 
 // manual is docs/start.md as four operators type it.
@@ -335,6 +357,15 @@ func (m *manual) needs(machine int) (all []string) {
 		}
 	}
 	return all
+}
+
+// needsOnly waits until coffer status asks for one thing and nothing else.
+func (m *manual) needsOnly(what string) {
+	m.t.Helper()
+	m.until("the status asks only for "+what, func() bool {
+		needs := m.needs(0)
+		return len(needs) == 1 && strings.Contains(needs[0], what)
+	})
 }
 
 // edit changes a file as its owner does: what is to go, and what comes in its place.

@@ -13,16 +13,15 @@ import (
 	"github.com/coffer-network/coffer/testnet"
 )
 
-// theft: three of four operators put their key shares together and take everything. Guardians prove it
-// by their own Bitcoin node and pay every depositor from the bonds of all.
-func theft(t *testing.T, rests func()) {
-	dir := filepath.Join(t.TempDir(), "net")
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
+// runDemo runs a demo in a new directory and decodes its last line. It rests when the demo says restsAt.
+func runDemo(t *testing.T, name, restsAt string, rests func(), result any) (dir string) {
+	dir = filepath.Join(t.TempDir(), "net")
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Minute)
 	defer cancel()
-	c := command(ctx, "testnet", "--demo=insurance", "--json", "--dir", dir)
+	c := command(ctx, "testnet", "--demo="+name, "--json", "--dir", dir)
 	c.Stderr = writerFunc(func(b []byte) (int, error) {
-		if bytes.Contains(b, []byte("operators locked")) {
-			rests() // guardians wait for books, which members approve once a minute
+		if bytes.Contains(b, []byte(restsAt)) {
+			rests()
 		}
 		return c.err.Write(b)
 	})
@@ -30,9 +29,29 @@ func theft(t *testing.T, rests func()) {
 		t.Fatalf("demo: %v\n%s\n%s%s", err, c.out.String(), c.err.String(), logs(dir))
 	}
 	lines := strings.Split(strings.TrimSpace(c.out.String()), "\n")
-	var r testnet.Insured
-	if err := json.Unmarshal([]byte(lines[len(lines)-1]), &r); err != nil {
+	if err := json.Unmarshal([]byte(lines[len(lines)-1]), result); err != nil {
 		t.Fatal(err)
+	}
+	return dir
+}
+
+// rekey: the keys are rotated under a running loan, on all four chains.
+func rekey(t *testing.T, rests func()) {
+	var r testnet.Rekeyed
+	dir := runDemo(t, "rekey", "Alice withdraws", rests, &r)
+	if !r.OK || len(r.FeesUSD) != 4 {
+		t.Errorf("ok %v, fees %v", r.OK, r.FeesUSD)
+	}
+	noSecrets(t, dir)
+}
+
+// theft: three of four operators put their key shares together and take everything. Guardians prove it
+// by their own chain nodes and pay every depositor from the bonds of all.
+func theft(t *testing.T, rests func()) {
+	var r testnet.Insured
+	dir := runDemo(t, "insurance", "operators locked", rests, &r) // guardians wait for a state root, which comes once a minute
+	if r.ThievesGainUSD >= 0 {
+		t.Errorf("the thieves gained %.2f USD", r.ThievesGainUSD)
 	}
 	var names []string
 	for _, s := range r.Steps {

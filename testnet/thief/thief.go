@@ -1,6 +1,6 @@
 // Package thief simulates a theft by m colluding operators, for tests on test networks. [Conspire]
-// reconstructs the cluster's secp256k1 key from their key shares, and [Thieves] spend the BTC in
-// custody with it.
+// reconstructs the cluster's keys from their key shares, and [Thieves] spend the funds in custody
+// with them.
 //
 // The package needs only the operators' data directories and passphrase. The node therefore needs
 // no test mode in which it signs unplanned transactions.
@@ -24,8 +24,15 @@ import (
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
-// Thieves hold the cluster's secp256k1 key whole.
-type Thieves struct{ key *big.Int }
+// Thieves hold both private keys of one key generation.
+type Thieves struct {
+	generation uint64
+	key        *big.Int // secp256k1
+	edwards    *big.Int // Ed25519
+}
+
+// ErrNothing means that the thieves' keys control nothing that is worth its fee.
+var ErrNothing = errors.New("these keys control nothing that can be taken")
 
 // Operator is whose node's folder is used.
 type Operator struct {
@@ -35,21 +42,54 @@ type Operator struct {
 
 // Conspire puts the KeyShares in force of some operators together. Their nodes have ended.
 func Conspire(operators []Operator, passphrase []byte) (*Thieves, error) {
-	type share struct{ Xi, ShareID *big.Int }
-	var shares []share
-	var pub []byte
+	return ConspireGeneration(operators, passphrase, 1)
+}
+
+// ConspireGeneration is Conspire for the keys of any generation. The first one is 1.
+func ConspireGeneration(operators []Operator, passphrase []byte, generation uint64) (*Thieves, error) {
+	byCurve := map[string][]keystore.KeyShare{}
 	for _, o := range operators {
-		s, err := shareOf(o, passphrase)
+		shares, err := sharesOf(o, passphrase, generation)
 		if err != nil {
 			return nil, fmt.Errorf("key share in %s: %w", o.Dir, err)
 		}
+		for _, s := range shares {
+			byCurve[s.Curve] = append(byCurve[s.Curve], s)
+		}
+	}
+	return combine(generation, byCurve["secp256k1"], byCurve["ed25519"])
+}
+
+// combine reconstructs the keys of both curves.
+func combine(generation uint64, secp, edwards []keystore.KeyShare) (*Thieves, error) {
+	if len(secp) == 0 || len(edwards) == 0 {
+		return nil, fmt.Errorf("there are no active key shares of generation %d", generation)
+	}
+	t := &Thieves{generation: generation}
+	var err error
+	if t.key, err = interpolate(secp, btcec.S256().N); err != nil {
+		return nil, err
+	}
+	if t.edwards, err = interpolate(edwards, edwardsOrder()); err != nil {
+		return nil, err
+	}
+	if !bytes.Equal(t.child([32]byte{}).PubKey().SerializeCompressed(), secp[0].Pub) || !bytes.Equal(t.edwardsChild([32]byte{}).public(), edwards[0].Pub) {
+		return nil, errors.New("these key shares do not reconstruct the key: they are too few, or from different epochs")
+	}
+	return t, nil
+}
+
+// interpolate returns the secret of key shares in a group of order n.
+func interpolate(keyShares []keystore.KeyShare, n *big.Int) (*big.Int, error) {
+	type share struct{ Xi, ShareID *big.Int }
+	var shares []share
+	for _, s := range keyShares {
 		var x share
 		if err := json.Unmarshal(s.Secret, &x); err != nil || x.Xi == nil || x.ShareID == nil {
 			return nil, errors.New("the key share has an unknown format")
 		}
-		shares, pub = append(shares, x), s.Pub
+		shares = append(shares, x)
 	}
-	n := btcec.S256().N
 	key := new(big.Int)
 	for i, s := range shares { // Lagrange at 0
 		num, den := big.NewInt(1), big.NewInt(1)
@@ -62,30 +102,32 @@ func Conspire(operators []Operator, passphrase []byte) (*Thieves, error) {
 		part := new(big.Int).Mul(s.Xi, num)
 		key.Mod(key.Add(key, part.Mul(part, new(big.Int).ModInverse(den, n))), n)
 	}
-	t := &Thieves{key}
-	if !bytes.Equal(t.child([32]byte{}).PubKey().SerializeCompressed(), pub) {
-		return nil, errors.New("these key shares do not reconstruct the key: they are too few, or from different epochs")
-	}
-	return t, nil
+	return key, nil
 }
 
-func shareOf(o Operator, passphrase []byte) (s keystore.KeyShare, err error) {
+// sharesOf returns an operator's active key shares of a generation.
+func sharesOf(o Operator, passphrase []byte, generation uint64) ([]keystore.KeyShare, error) {
 	ks, err := keystore.Open(filepath.Join(o.Dir, "keystore"), passphrase, keystore.Options{Node: o.Member})
 	if err != nil {
-		return s, err
+		return nil, err
 	}
 	defer ks.Close()
 	all, err := ks.Shares()
 	if err != nil {
-		return s, err
+		return nil, err
 	}
+	var shares []keystore.KeyShare
 	for _, x := range all {
-		if x.ID.Key == ledger.KeyECDSA1 && x.State == keystore.Active {
-			s, _, err = ks.KeyShare(x.ID)
-			return s, err
+		if ledger.KeyGenerationOf(x.ID.Key) != generation || x.State != keystore.Active {
+			continue
 		}
+		s, _, err := ks.KeyShare(x.ID)
+		if err != nil {
+			return nil, err
+		}
+		shares = append(shares, s)
 	}
-	return s, errors.New("there is no active key share")
+	return shares, nil
 }
 
 func (t *Thieves) child(delta [32]byte) *btcec.PrivateKey {
@@ -109,7 +151,11 @@ func (t *Thieves) Key(s *ledger.State, w ledger.Watch) (*btcec.PrivateKey, error
 	return nil, fmt.Errorf("address %s is not derived from the key", w.Address)
 }
 
-// TakeBitcoin spends every coin that the books know to an address of the thieves.
+// controls reports whether an address is under the thieves' keys.
+func (t *Thieves) controls(w ledger.Watch) bool { return ledger.KeyGenerationOf(w.Key) == t.generation }
+
+// TakeBitcoin spends every coin of the ledger that is under the thieves' key to an address of theirs.
+// It returns ErrNothing if there is none.
 func (t *Thieves) TakeBitcoin(s *ledger.State, to string) (*wire.MsgTx, error) {
 	p, _ := s.Chain(ledger.Bitcoin)
 	network, err := address.BitcoinNetwork(p.CAIP2[len(address.NamespaceBitcoin)+1:])
@@ -120,7 +166,8 @@ func (t *Thieves) TakeBitcoin(s *ledger.State, to string) (*wire.MsgTx, error) {
 	var keys []*btcec.PrivateKey
 	total := int64(0)
 	for id, c := range s.Coins.All() {
-		if !s.Unspent(id) || c.Height == 0 {
+		w, _ := s.Watched.Get(ledger.Bitcoin + "/" + c.Address)
+		if !s.Unspent(id) || c.Height == 0 || !t.controls(w) {
 			continue
 		}
 		op, err := wire.NewOutPointFromString(id)
@@ -131,7 +178,6 @@ func (t *Thieves) TakeBitcoin(s *ledger.State, to string) (*wire.MsgTx, error) {
 		if err != nil {
 			return nil, err
 		}
-		w, _ := s.Watched.Get(ledger.Bitcoin + "/" + c.Address)
 		key, err := t.Key(s, w)
 		if err != nil {
 			return nil, err
@@ -141,7 +187,7 @@ func (t *Thieves) TakeBitcoin(s *ledger.State, to string) (*wire.MsgTx, error) {
 		keys, total = append(keys, key), total+int64(c.Sats)
 	}
 	if len(keys) == 0 {
-		return nil, errors.New("the pool has no coins")
+		return nil, ErrNothing
 	}
 	script, err := address.ScriptOf(network, to)
 	if err != nil {

@@ -18,6 +18,8 @@ const own = (pages: Record<string, Component>) => (Object.hasOwn(pages, route.pa
 /** Undefined: it is still coming. */
 const Page = $derived(route.page === '' ? Borrow : more && (own(more.pages) ?? more.Nothing))
 
+const manual = 'https://github.com/coffer-network/coffer/blob/main/docs'
+
 void start()
 void openTestWallet()
 const cluster = live(['cluster'], c => read(c, '/v1/cluster'))
@@ -55,9 +57,22 @@ $effect(() => {
 </div>
 <main class="wide">
   {#key `${route.page}/${route.id}`}
-    <div class="page"><Page /></div>
+    <div class="page">
+      {#if net.stalePin}
+        {#await import('./parts/StalePin.svelte') then m}
+          <m.default pin={net.stalePin} />
+        {/await}
+      {:else}
+        <Page />
+      {/if}
+    </div>
   {/key}
 </main>
+<section class="wide help small" aria-label="More information">
+  <a href="#/market">Markets</a>
+  <a href="{manual}/use.md" target="_blank" rel="noopener noreferrer">Help</a>
+  <a href="{manual}/glossary.md" target="_blank" rel="noopener noreferrer">Glossary</a>
+</section>
 {#if more}
   <more.Connect />
   {#if testnet.token}

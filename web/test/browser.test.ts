@@ -1,20 +1,12 @@
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { createRequire } from 'node:module'
-import { after, test as timed } from 'node:test'
+import { setTimeout as pause } from 'node:timers/promises'
 import { utf8ToBytes } from '@noble/hashes/utils.js'
 import { type Ask, accountOf, type Coffer, prepare, read, submit, watch } from 'coffer-sdk'
 import type { Page, Route } from 'playwright-core'
-import { close, cluster, command, origin, picture, visit } from './browser.ts'
+import { button, cluster, command, heading, origin, picture, test, visit } from './browser.ts'
 import { ethereumKey, personalSign, wallets } from './wallets.ts'
-
-after(close)
-
-/** One that hangs is named: the runner's own limit ends the whole file. */
-const test = (name: string, run: () => Promise<void>) => timed(name, { timeout: 240_000 }, run)
-
-const heading = (page: Page, text: RegExp, timeout = 120_000) => page.getByRole('heading', { level: 1, name: text }).waitFor({ timeout })
-const button = (page: Page, name: string | RegExp) => page.getByRole('button', { name, exact: typeof name === 'string' }).first()
 
 test('who knows no accounts clicks once, sees his loan paid, repays it and gets his coins back', async () => {
   const { page, done } = await visit()
@@ -59,7 +51,7 @@ test('the form says what would be accepted, and a loan needs no mouse', async ()
   await heading(page, /^You owe 15,000(\.\d+)? USDT/, 240_000)
   // This loan has no automatic return, so its owner signs again.
   await button(page, 'Send test coins').click()
-  await heading(page, /^Repaid\. You can withdraw your 0\.5/)
+  await heading(page, /^Repaid\. You can withdraw your 0\.(5|4999999)/) // Shares round down once the pool has earned interest.
   await button(page, 'Withdraw BTC').click()
   await heading(page, /^Review and sign: withdraw your BTC/)
   assert.match(await page.locator('pre.text').innerText(), /\nAction: Withdraw\nAmount: max BTC\n/)
@@ -146,8 +138,7 @@ const everyCoin = (async () => {
     await lender.page.getByText(/^Sent\./).waitFor()
     await button(lender.page, 'Close').click()
   }
-  const mine = lender.page.locator('section', { has: lender.page.getByRole('heading', { name: 'Your account' }) })
-  for (const coin of coins) await mine.getByText(coin.replace(' ', ''), { exact: false }).waitFor({ timeout: 120_000 })
+  for (const coin of coins) await button(lender.page, `Withdraw ${coin}`).waitFor({ timeout: 120_000 })
 
   const borrower = await visit('#/earn')
   await connect(borrower.page, 'Test wallet, the Internet Computer')
@@ -202,6 +193,11 @@ async function without(node: string, then: () => Promise<void>) {
   } finally {
     await command('start', { node })
   }
+  // A restarted node answers before it has replayed its log, and the next test may ask every node.
+  const c = await cluster()
+  for (const url of c.nodes)
+    while (!(await read({ ...c, nodes: [url] }, '/v1/status').catch(error => (error.retryable ? undefined : Promise.reject(error)))))
+      await pause(200)
 }
 
 test('a member that dies while it signs is named, and the payout arrives', async () => {

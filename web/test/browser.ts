@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
 import { mkdir } from 'node:fs/promises'
 import { delimiter, join } from 'node:path'
+import { after, test as timed } from 'node:test'
 import { type Coffer, connect, type Pin } from 'coffer-sdk'
 import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core'
 
@@ -38,6 +39,14 @@ export const open = () => {
   return browser
 }
 export const close = async () => (await browser)?.close()
+after(close)
+
+/** A test with a time limit of its own, so that a test that hangs is named. The runner's limit ends the whole file. */
+export const test = (name: string, run: () => Promise<void>) => timed(name, { timeout: 240_000 }, run)
+
+export const heading = (page: Page, text: RegExp, timeout = 120_000) =>
+  page.getByRole('heading', { level: 1, name: text }).waitFor({ timeout })
+export const button = (page: Page, name: string | RegExp) => page.getByRole('button', { name, exact: typeof name === 'string' }).first()
 
 const loopback = /^(https?:\/\/(127\.0\.0\.1|localhost)(:\d+)?\/|data:|blob:|about:)/
 

@@ -1,11 +1,16 @@
 // Tests are TypeScript, and Node.js 20 runs none: they are bundled first, with the sources that they look at.
+import { readdirSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { defineConfig } from 'rolldown'
 
 const here = name => fileURLToPath(new URL(name, import.meta.url))
 
+// NAME.unit.test.ts and NAME.browser.ts are found by their names. ONLY=NAME runs one of them, and ONLY=app the two below.
+const input = { 'app.unit.test': here('unit.test.ts'), 'app.browser': here('browser.test.ts') }
+for (const file of readdirSync(here('.'))) if (/\.(unit\.test|browser)\.ts$/.test(file)) input[file.slice(0, -'.ts'.length)] = here(file)
+
 export default defineConfig({
-  input: ['unit.test', 'browser.test'].map(name => here(`${name}.ts`)),
+  input,
   platform: 'node',
   external: ['playwright-core'],
   resolve: {
@@ -15,5 +20,5 @@ export default defineConfig({
       '@scure': here('../../sdk/node_modules/@scure'),
     },
   },
-  output: { dir: here('../node_modules/.test') },
+  output: { dir: here('../node_modules/.test'), cleanDir: true },
 })

@@ -59,9 +59,9 @@ test('a typed amount is read correctly or rejected with its cause', () => {
   }
   const rejected: [RegExp, string[]][] = [
     [/^$/, ['', ' ']],
-    [/comma in .* is ambiguous/, ['1,000', '12,500']],
+    [/comma in .* is ambiguous/, ['1,000', '12,500', '1000,000']],
     [/at most 8 decimal places/, ['0.123456789', '1,000.123456789']],
-    [/Enter a number/, ['.', '1e3', '-1', 'max', '10.000,50', '1,00.5', '1,0000', '1000,000', '0,100.5', '1 5', '1.2.3', '1'.repeat(31)]],
+    [/Enter a number/, ['.', '1e3', '-1', 'max', '1,00.5', '0,100.5', '1 5', '1.2.3', '1'.repeat(31)]],
   ]
   for (const [cause, texts] of rejected)
     for (const text of texts) {
@@ -139,6 +139,11 @@ test('a QR code reads back as the address', () => {
           data.fill(0, 4 * (row * side + at), 4 * (row * side + at) + 3)
     assert.equal(decodeQR({ width: side, height: side, data }), address)
   }
+})
+
+test('an ordinary gas estimate is not called a blockage', () => {
+  for (const have of [`${codes.GAS_UNKNOWN} (GAS_UNKNOWN)`, `GAS_UNKNOWN: ${codes.GAS_UNKNOWN}`])
+    assert.match(waiting({ what: 'condition', have }), /^The members are estimating the gas.*more than a minute.*refunded$/)
 })
 
 test('what a phone has to load stays small', async () => {

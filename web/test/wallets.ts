@@ -58,14 +58,14 @@ async function phantom(page: Page) {
   await page.exposeFunction('signed', (text: string) => [...ed25519.sign(utf8ToBytes(text), secret)])
   await page.addInitScript(
     ({ address, key }) => {
-      const account = { address, publicKey: Uint8Array.from(key) }
+      const account = { address, publicKey: Uint8Array.from(key), chains: ['solana:mainnet'], features: ['solana:signMessage'] }
       const signed = (window as unknown as { signed(text: string): Promise<number[]> }).signed
       const wallet = {
         version: '1.0.0',
         name: 'Phantom',
         icon: '',
         chains: ['solana:mainnet'],
-        accounts: [],
+        accounts: [account],
         features: {
           'standard:connect': { version: '1.0.0', connect: async () => ({ accounts: [account] }) },
           'solana:signMessage': {

@@ -298,13 +298,13 @@ func (s Signed) identity() string {
 	case len(s.Extras.PublicKeyDER) == 0:
 		return "publicKey is missing: scheme " + s.Scheme + " needs the identity's public key, DER-encoded in hex"
 	case len(s.Extras.PublicKeyDER) != want:
-		return fmt.Sprintf("publicKey has %d bytes, but a DER key of scheme %s has %d: a delegation, such as one from Internet Identity, cannot sign requests", len(s.Extras.PublicKeyDER), s.Scheme, want)
+		return fmt.Sprintf("publicKey has %d bytes, but a DER key of scheme %s has %d: a delegation, such as one from Internet Identity, needs scheme ic-delegation", len(s.Extras.PublicKeyDER), s.Scheme, want)
 	case !ok || len(b) != 64:
 		return "a signature of scheme " + s.Scheme + " must be 64 bytes in hex"
 	}
 	h := sha256.Sum224(s.Extras.PublicKeyDER)
 	if of := address.Principal(append(h[:], selfAuthenticating)); of != s.Signer.Address {
-		return fmt.Sprintf("publicKey belongs to %s, but the signer is %s: a delegation, such as one from Internet Identity, cannot sign requests", of, s.Signer.Address)
+		return fmt.Sprintf("publicKey belongs to %s, but the signer is %s: a delegation, such as one from Internet Identity, needs scheme ic-delegation", of, s.Signer.Address)
 	}
 	return ""
 }

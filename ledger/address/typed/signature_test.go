@@ -54,7 +54,7 @@ func TestSignaturesInEverySpelling(t *testing.T) {
 		}
 	}
 	for _, scheme := range address.Schemes() {
-		if tried[scheme] == 0 && scheme != address.SchemeEIP712 {
+		if tried[scheme] == 0 && scheme != address.SchemeEIP712 && scheme != address.SchemeICDelegation {
 			t.Errorf("no good signature of %s was tried", scheme)
 		}
 	}

@@ -68,7 +68,7 @@ type Payment struct {
 // NumberedTx fixes a numbered payment. Adapters make one transaction of it, and leave out what
 // theirs does not say.
 type NumberedTx struct {
-	Payer  Signer    `cbor:"1,keyasint"` // whose number it is: the hot vault
+	Payer  Signer    `cbor:"1,keyasint"` // whose number it is: the hot vault under the owner's key
 	Number uint64    `cbor:"2,keyasint"`
 	Owner  Signer    `cbor:"3,keyasint"` // whose coins move: the payer, or the deposit address that is swept
 	Token  string    `cbor:"4,keyasint"` // empty: the chain's native coin
@@ -85,6 +85,8 @@ type NumberedTx struct {
 	Height  uint64 `cbor:"13,keyasint"` // of that block
 	Created uint64 `cbor:"14,keyasint"` // ms; no retry changes it
 	Expiry  uint64 `cbor:"15,keyasint"` // ms; beyond it the transaction is dead
+
+	Move bool `cbor:"210,keyasint,omitempty"` // the payee is another vault, so the amount stays in custody
 }
 
 // Signer is a key of ours that signs.
@@ -106,7 +108,10 @@ func (tx NumberedTx) Taken(a core.AssetParam) (most fixed.Int) {
 		most = fixed.New(c.Most)
 	}
 	if tx.Token == a.Token && !tx.swept() {
-		most = storage.Must(fixed.Add(most, storage.Must(fixed.Add(tx.Amount, tx.Fee))))
+		most = storage.Must(fixed.Add(most, tx.Fee))
+		if !tx.Move {
+			most = storage.Must(fixed.Add(most, tx.Amount))
+		}
 	}
 	return most
 }

@@ -116,7 +116,7 @@ func last(roster, gave []core.MemberID) []core.MemberID {
 // attempt and has said of none. Each tick asks too: the word may have come while ledger
 // time caught up and nothing was planned, and nobody says it twice.
 func (s *State) Lost(b batches.Batch) bool {
-	if b.Kind != batches.BatchReshare || *s.Next == nil {
+	if *s.Next == nil || !s.makesShares(b) {
 		return false
 	}
 	i := slices.IndexFunc((*s.Next).Keys, func(k NextKey) bool { return k.Batch == b.ID })
@@ -128,7 +128,7 @@ func (s *State) Lost(b batches.Batch) bool {
 // NoteBlamed keeps whom members name when a session of the next epoch fails.
 func (x *Execution) NoteBlamed(b batches.Batch, blamed []core.MemberID) {
 	s := x.State
-	if *s.Next == nil || b.Kind != batches.BatchReshare {
+	if *s.Next == nil || !s.makesShares(b) {
 		return
 	}
 	for i, k := range (*s.Next).Keys {

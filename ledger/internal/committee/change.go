@@ -28,13 +28,14 @@ const (
 	ChangeLeave    ChangeKind = 4 // Out gives up its seat, by its own word
 	ChangeRefresh  ChangeKind = 5 // the same members, or the same with another row
 	ChangeRollback ChangeKind = 6 // back to the members and KeyShares of the epoch before
+	ChangeRekey    ChangeKind = 7 // the same members generate new keys
 )
 
 func (k ChangeKind) String() string {
-	if k < ChangeAdmit || k > ChangeRollback {
+	if k < ChangeAdmit || k > ChangeRekey {
 		return fmt.Sprintf("change %d", uint8(k))
 	}
-	return [...]string{"admit", "replace", "evict", "leave", "refresh", "rollback"}[k-1]
+	return [...]string{"admit", "replace", "evict", "leave", "refresh", "rollback", "rekey"}[k-1]
 }
 
 // Leave is a member's own word that it gives up its seat. It may lower n, and the
@@ -72,6 +73,7 @@ func refuse(code core.Code, format string, args ...any) *refusal {
 func seatChangeOf(p core.Proposal) SeatChange {
 	kinds := map[core.ProposalKind]ChangeKind{
 		core.ProposeAdmit: ChangeAdmit, core.ProposeReplace: ChangeReplace, core.ProposeEvict: ChangeEvict, core.ProposeRefresh: ChangeRefresh, core.ProposeRollback: ChangeRollback,
+		core.ProposeRekey: ChangeRekey,
 	}
 	return SeatChange{Kind: kinds[p.Kind], In: p.Seats.In, Out: p.Seats.Out, Row: p.Seats.Row}
 }
@@ -89,6 +91,8 @@ func (s *State) PossibleSeats(p core.Proposal) *refusal {
 		return nil
 	case core.ProposeRollback:
 		return s.mayRollBack(*p.Seats)
+	case core.ProposeRekey:
+		return s.mayRekey(*p.Seats)
 	case core.ProposeEvict:
 		if i := s.admitted(p.Seats.Out); i >= 0 {
 			if now := s.Epoch().Row(); p.Seats.Row != now {
@@ -200,6 +204,8 @@ func (x *Execution) CarryOutSeats(p core.Proposal) core.Code {
 		x.DropNext(DroppedByVote)
 	case p.Kind == core.ProposeRollback:
 		x.rollBack(p.Seats.Epoch)
+	case p.Kind == core.ProposeRekey:
+		x.queueRekey()
 	case p.Kind == core.ProposeEvict && i >= 0:
 		x.Emit(core.Event{Name: "candidate-dropped", Note: p.Seats.Out.String()})
 		*s.Changes = slices.Delete(slices.Clone(*s.Changes), i, i+1)
@@ -223,7 +229,7 @@ func (x *Execution) Queue(c SeatChange) {
 		if same {
 			c.Since, c.From = o.Since, min(o.From, c.From)
 		}
-		return same || o.In == nil && o.Out == c.Out && o.Kind != ChangeRefresh && c.In == nil || o.Kind == ChangeRefresh && c.Kind == ChangeRefresh
+		return same || o.In == nil && o.Out == c.Out && o.Kind != ChangeRefresh && o.Kind != ChangeRekey && c.In == nil || o.Kind == ChangeRefresh && c.Kind == ChangeRefresh
 	})
 	*s.Changes = append(list, c)
 	note := c.Out
@@ -332,6 +338,9 @@ func (x *Execution) PlanChange() {
 		return
 	}
 	c := (*s.Changes)[i]
+	if c.Kind == ChangeRekey {
+		c.Row = s.Epoch().Row() // a replacement or an eviction may have gone first
+	}
 	list := slices.Delete(slices.Clone(*s.Changes), i, i+1)
 	if r := s.possibleChange(c); r != nil { // the committee has changed since the vote
 		why := string(r.Code)

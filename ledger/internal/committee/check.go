@@ -51,7 +51,8 @@ func (s *State) CheckCommittee() error {
 	if e.Number > 0 && e.N()-fresh+min(fresh, 1) < e.M {
 		return fmt.Errorf("%d of %d members are in quarantine, m = %d", fresh, e.N(), e.M)
 	}
-	if len(*s.Changes) > maxQueued+1 || len(*s.Dropped) > maxDropped {
+	// A full queue still takes a key rotation, and the change of an epoch that was dropped.
+	if len(*s.Changes) > maxQueued+2 || len(*s.Dropped) > maxDropped {
 		return fmt.Errorf("%d changes wait, %d epochs were dropped", len(*s.Changes), len(*s.Dropped))
 	}
 	for _, c := range *s.Changes {
@@ -108,16 +109,16 @@ func (s *State) checkNext() error {
 	if err := n.Epoch.Validate(s.Params.AllowNoFaultTolerance); err != nil {
 		return err
 	}
-	if (n.Kind == NextKeygen) != (n.Change == nil) || n.Kind != NextKeygen && len(n.Keys) != s.Keys.Len() {
+	if (n.Kind == NextKeygen) != (n.Change == nil) || n.keepsKeys() && len(n.Keys) != s.Keys.Len() {
 		return fmt.Errorf("kind %d with %d keys of %d, for a change: %v", n.Kind, len(n.Keys), s.Keys.Len(), n.Change != nil)
 	}
 	for i, k := range n.Keys {
 		switch {
 		case i > 0 && n.Keys[i-1].Key >= k.Key:
 			return errors.New("keys are unsorted or have duplicates")
-		case n.Kind == NextReshare && k.Try > MaxReshareTries:
+		case n.Expires() && k.Try > MaxReshareTries:
 			return fmt.Errorf("key %s: try %d of %d", k.Key, k.Try, MaxReshareTries)
-		case n.Kind != NextKeygen && len(k.Pub) > 0 && !bytes.Equal(k.Pub, s.Keys.At(k.Key).Pub):
+		case n.keepsKeys() && len(k.Pub) > 0 && !bytes.Equal(k.Pub, s.Keys.At(k.Key).Pub):
 			return fmt.Errorf("key %s would change", k.Key)
 		}
 		for _, m := range k.Ready {

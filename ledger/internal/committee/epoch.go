@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/ed25519"
 	"slices"
+	"strings"
 
 	"github.com/coffer-network/coffer/ledger/internal/batches"
 	"github.com/coffer-network/coffer/ledger/internal/core"
@@ -111,6 +112,9 @@ func (x *Execution) ShareReady(m core.MemberID, r ShareReady) core.Code {
 	if (*s.Next).Kind == NextReshare && !bytes.Equal(s.Keys.At(r.Key).Pub, r.Pub) {
 		return core.Malformed // resharing never changes a key, so no address ever moves
 	}
+	if (*s.Next).Kind == NextRekey && s.hasKey(r.Pub) {
+		return core.Malformed // a retired key must never come back under a new name
+	}
 	if len(k.Ready) > 0 && (!bytes.Equal(k.Pub, r.Pub) || k.Transcript != r.Transcript) {
 		x.Emit(core.Event{Name: "keygen-disagreement", Batch: k.Batch, Note: r.Key})
 		x.nextTry(i)
@@ -181,7 +185,7 @@ const (
 )
 
 func CurveOf(key string) string {
-	if key == KeyEd255191 {
+	if strings.HasPrefix(key, ed25519Prefix) {
 		return CurveEd25519
 	}
 	return CurveSecp256k1

@@ -41,7 +41,7 @@ func (x *Execution) planKeygen(i int) {
 
 // nextTry plans another try of a key that is being made or reshared.
 func (x *Execution) nextTry(i int) {
-	if (*x.State.Next).Kind == NextReshare {
+	if (*x.State.Next).Expires() {
 		x.planReshare(i)
 		return
 	}
@@ -76,7 +76,7 @@ func (x *Execution) planTests(i int) {
 	k := (*s.Next).Keys[i]
 	k.Tests, k.Tested = nil, nil
 	old := s.Epoch()
-	fresh := func(m core.MemberID) bool { return (*s.Next).Kind == NextReshare && (!old.Has(m) || s.Quarantined(m)) }
+	fresh := func(m core.MemberID) bool { return (*s.Next).Expires() && (!old.Has(m) || s.Quarantined(m)) }
 	for _, roster := range testRosters((*s.Next).Epoch, fresh) {
 		id := x.planTest(k.generation(*s.Next), (*s.Next).Epoch, roster)
 		k.Tests = append(k.Tests, id)
@@ -87,12 +87,21 @@ func (x *Execution) planTests(i int) {
 
 // PlanActiveTests plans them once more after the flip, with the activated
 // KeyShares: the proof that older generations may be wiped.
+//
+// After a key rotation nothing is wiped, and all moves and payouts wait for these tests. Any m
+// members may therefore make them, and only the new keys are tested. Every member has already
+// signed with its new shares before the flip.
 func (x *Execution) PlanActiveTests() {
 	e := x.State.Epoch()
 	info := x.State.Infos.At(e.Number)
 	for _, g := range info.Keys {
-		for _, roster := range testRosters(e, x.State.Quarantined) {
-			info.Tests = append(info.Tests, x.planTest(g, e, roster))
+		switch {
+		case info.Kind != NextRekey:
+			for _, roster := range testRosters(e, x.State.Quarantined) {
+				info.Tests = append(info.Tests, x.planTest(g, e, roster))
+			}
+		case g.Epoch == e.Number:
+			info.Tests = append(info.Tests, x.planTest(g, e, MemberIDs(e)))
 		}
 	}
 	x.State.Infos.Put(e.Number, info)

@@ -3,6 +3,7 @@ package committee
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/coffer-network/coffer/ledger/internal/batches"
 	"github.com/coffer-network/coffer/ledger/internal/core"
@@ -19,6 +20,7 @@ const (
 	NextKeygen   NextKind = 0 // new keys: the first epoch with any
 	NextReshare  NextKind = 1 // the present keys, dealt anew
 	NextRollback NextKind = 2 // an older generation, as it lies in the keystores
+	NextRekey    NextKind = 3 // the next generation of keys (rekey.go)
 )
 
 // MaxReshareTries of one key for one epoch number (spec: committee §3.2).
@@ -29,11 +31,14 @@ type EpochInfo struct {
 	Flipped uint64       `cbor:"1,keyasint"` // ledger time when it came into force, ms
 	Height  uint64       `cbor:"2,keyasint"` // of that command
 	Kind    NextKind     `cbor:"3,keyasint"`
-	Evicted bool         `cbor:"4,keyasint"` // the epoch before lost a member by eviction
-	Keys    []Generation `cbor:"5,keyasint"` // KeyShares that it signs with, sorted by key
-	Tests   []uint64     `cbor:"6,keyasint"` // batches of its test signatures that are not made yet
-	Proven  uint64       `cbor:"7,keyasint"` // height at which every member had taken part in one, of every key; 0: not yet
-	Drills  []Drilled    `cbor:"8,keyasint"` // told while it was in force, oldest first
+	Evicted bool         `cbor:"4,keyasint"`           // the epoch before lost a member by eviction
+	Keys    []Generation `cbor:"5,keyasint"`           // KeyShares that it signs with, sorted by key
+	Tests   []uint64     `cbor:"6,keyasint"`           // batches of its test signatures that are not made yet
+	Proven  uint64       `cbor:"7,keyasint"`           // height at which all were made (PlanActiveTests); 0: not yet
+	Drills  []Drilled    `cbor:"8,keyasint"`           // told while it was in force, oldest first
+	Moved   uint64       `cbor:"9,keyasint,omitempty"` // NextRekey: ledger time when the retired keys held nothing any more, ms
+
+	Notice []core.MemberSig `cbor:"10,keyasint,omitempty"` // NextRekey: the signatures of the new keys' KeyNotice
 }
 
 // Generation names KeyShares of one key: those that one session made.
@@ -74,7 +79,12 @@ func (x *Execution) planReshares(c SeatChange) {
 	next := s.after(c)
 	next.Number = *s.LastEpoch
 	n := &NextEpoch{Epoch: next, Kind: NextReshare, Began: s.Millis, Deadline: s.Millis + s.Params.ReshareSeconds*1000, Change: &c}
-	for _, k := range s.Keys.Keys() {
+	keys := s.Keys.Keys()
+	if c.Kind == ChangeRekey {
+		generation := NewestGeneration(s.Keys) + 1
+		n.Kind, keys = NextRekey, []string{KeyID(CurveSecp256k1, generation), KeyID(CurveEd25519, generation)}
+	}
+	for _, k := range keys {
 		n.Keys = append(n.Keys, NextKey{Key: k})
 	}
 	*s.Next = n
@@ -96,9 +106,12 @@ func (x *Execution) planReshare(i int) {
 		x.DropNext(DroppedByTries)
 		return
 	}
-	x.planTry(i, batches.BatchReshare, batches.Attempt{
-		Deadline: min(s.Millis+s.Params.TrySeconds*1000, n.Deadline), Dealers: s.dealers(k.Batch, k.Try+1),
-	})
+	deadline := min(s.Millis+s.Params.TrySeconds*1000, n.Deadline)
+	if n.Kind == NextRekey {
+		x.planTry(i, batches.BatchKeygen, batches.Attempt{Deadline: deadline})
+		return
+	}
+	x.planTry(i, batches.BatchReshare, batches.Attempt{Deadline: deadline, Dealers: s.dealers(k.Batch, k.Try+1)})
 }
 
 // dealers are the m members that hold the present KeyShares and deal: not who is
@@ -114,7 +127,7 @@ func (s *State) dealers(batch, try uint64) []core.MemberID {
 
 // LateReshare drops what is past its deadline.
 func (x *Execution) LateReshare() {
-	if n := *x.State.Next; n != nil && n.Kind == NextReshare && x.State.Millis >= n.Deadline {
+	if n := *x.State.Next; n != nil && n.Expires() && x.State.Millis >= n.Deadline {
 		x.DropNext(DroppedByDeadline)
 	}
 }
@@ -164,6 +177,8 @@ func (s *State) mayRollBack(c core.Seats) *refusal {
 	switch {
 	case c.Epoch != e.Number:
 		return refuse(core.BadParam, core.OtherBefore1, c.Epoch, e.Number)
+	case info.Kind == NextRekey:
+		return refuse(core.NotAllowed, "epoch %d introduced new keys, which cannot be rolled back", s.Epoch().Number)
 	case info.Kind != NextReshare:
 		return refuse(core.BadParam, core.IsRollback1, s.Epoch().Number)
 	case info.Evicted:
@@ -219,6 +234,10 @@ func (x *Execution) Enter(old core.Epoch, n *NextEpoch) {
 	info := EpochInfo{Flipped: s.Millis, Height: s.Height + 1, Kind: n.Kind, Evicted: n.Change != nil && n.Change.Kind == ChangeEvict}
 	for _, k := range n.Keys {
 		info.Keys = append(info.Keys, Generation{Key: k.Key, Epoch: k.Epoch, Try: k.Try})
+	}
+	if n.Kind == NextRekey { // the retired keys keep their shares
+		info.Keys = append(info.Keys, s.Infos.At(old.Number).Keys...)
+		slices.SortFunc(info.Keys, func(a, b Generation) int { return strings.Compare(a.Key, b.Key) })
 	}
 	s.Infos.Put(e.Number, info)
 	for _, id := range s.Quarantine.Keys() {

@@ -51,7 +51,8 @@ func (s *State) WhyKeep(g Generation) string {
 	}
 	proven := false
 	for _, e := range s.Epochs[last+1:] {
-		proven = proven || s.Infos.At(e.Number).Proven != 0
+		info := s.Infos.At(e.Number)
+		proven = proven || info.Proven != 0 && info.Kind != NextRekey // A rotation tests only its own keys.
 	}
 	if !proven {
 		return fmt.Sprintf("not every member and key has produced a test signature since epoch %d", s.Epochs[last+1].Number)

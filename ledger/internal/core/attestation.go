@@ -94,6 +94,9 @@ const KindEvidence Kind = 31
 // KindRecent is a block that the next transactions of a chain may name: fact, Q.
 const KindRecent Kind = 29
 
+// KindKeyNotice is a member's signature of the newest keys, from protocol version 3 on.
+const KindKeyNotice Kind = 38
+
 // SignatureCheck is one signature to judge, with everything its verdict depends
 // on: equal checks have equal verdicts, on every node and at any time, whatever
 // state the ledger is in (spec: requests §5).
@@ -104,16 +107,25 @@ type SignatureCheck struct {
 	Message   []byte
 	Signature string // as on the wire of the scheme; of a member: 64 bytes
 	Extras    address.Extras
+
+	// The ledger sets these two for ic-delegation.
+	RootKey string // of the signer's network, in DER and hex
+	Expires int64  // of the request, in seconds
 }
 
 // schemeMember is a member's own signature, under a domain.
 const schemeMember = "member"
 
-// Verify judges the signature: tens to hundreds of microseconds.
+// Verify judges the signature: tens to hundreds of microseconds, and a few
+// milliseconds for ic-delegation.
 func (c SignatureCheck) Verify() bool {
 	if c.Scheme == schemeMember {
 		return len(c.Address) == len(MemberID{}) && len(c.Signature) == 64 &&
 			MemberID([]byte(c.Address)).Verify("", c.Message, [64]byte([]byte(c.Signature)))
+	}
+	if c.Scheme == address.SchemeICDelegation {
+		d := address.Delegated{Principal: c.Address, PublicKeyDER: c.Extras.PublicKeyDER, Message: c.Message, Expires: c.Expires, Signature: c.Signature}
+		return d.Verify(c.RootKey) == nil
 	}
 	return address.Verify(c.Scheme, c.Network, c.Address, c.Message, c.Signature, c.Extras)
 }
@@ -126,11 +138,11 @@ func (c SignatureCheck) Key() Hash {
 		format = string([]byte{*c.Extras.Format})
 	}
 	b := make([]byte, 0, 1024) // mostly enough
-	for _, part := range [...]string{c.Scheme, c.Network, c.Address, c.Signature, c.Extras.ApplicationDomain, format} {
+	for _, part := range [...]string{c.Scheme, c.Network, c.Address, c.Signature, c.Extras.ApplicationDomain, format, c.RootKey} {
 		b = append(binary.BigEndian.AppendUint64(b, uint64(len(part))), part...)
 	}
 	for _, part := range [...][]byte{c.Message, c.Extras.PublicKeyDER} {
 		b = append(binary.BigEndian.AppendUint64(b, uint64(len(part))), part...)
 	}
-	return sha256.Sum256(b)
+	return sha256.Sum256(binary.BigEndian.AppendUint64(b, uint64(c.Expires)))
 }

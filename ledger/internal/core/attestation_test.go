@@ -29,6 +29,8 @@ func TestSignatureCheckKey(t *testing.T) {
 		"signature":          func(c *SignatureCheck) { c.Signature = "ix" },
 		"domain":             func(c *SignatureCheck) { c.Extras.ApplicationDomain = "kx" },
 		"key":                func(c *SignatureCheck) { c.Extras.PublicKeyDER = []byte("mx") },
+		"root key":           func(c *SignatureCheck) { c.RootKey = "ab" },
+		"expiry":             func(c *SignatureCheck) { c.Expires = 1 },
 		"format 0":           func(c *SignatureCheck) { c.Extras.Format = &zero },
 		"format 1":           func(c *SignatureCheck) { c.Extras.Format = &one },
 	} {

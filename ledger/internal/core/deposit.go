@@ -49,6 +49,7 @@ const (
 	InflowSmall    InflowState = 5 // below min_coin: worth less than its spending
 	InflowUndone   InflowState = 7 // its block was undone, and what it gave taken back: it counts again if it comes back
 	InflowHeld     InflowState = 6 // its own sweep reverted twice: what was attested is not there; a vote decides
+	InflowLost     InflowState = 8 // somebody else spent it from a retired address before it was credited
 )
 
 // DepositTransaction returns the transaction of a deposit as wallets and explorers show it.

@@ -59,10 +59,11 @@ const (
 	OutflowGas      OutflowKind = 5 // custody's own: gas for a sweep
 	OutflowRecoup   OutflowKind = 6 // custody's own: the minter pays the pool back what it fronted
 	OutflowMerge    OutflowKind = 7 // custody's own: many small coins of a vault into few
+	OutflowMove     OutflowKind = 8 // custody's own: funds under a retired key to a vault of the newest keys
 )
 
 func (k OutflowKind) String() string {
-	return [...]string{"", "borrow", "withdraw", "refund", "sweep", "gas", "recoup", "merge"}[k]
+	return [...]string{"", "borrow", "withdraw", "refund", "sweep", "gas", "recoup", "merge", "move"}[k]
 }
 
 // Outflow is one payment owed.

@@ -22,12 +22,15 @@ const (
 
 	ProposeWaive ProposalKind = 6 // what a member is charged with (ledger/equivocation.go)
 
+	ProposeSettle ProposalKind = 7 // deducts what guardians paid from the accounts; from protocol version 3 on
+
 	ProposeAdmit    ProposalKind = 10 // a node that is to take a seat
 	ProposeReplace  ProposalKind = 11 // a node in the place of a member
 	ProposeEvict    ProposalKind = 12 // a member, or an admitted node, goes
 	ProposeRefresh  ProposalKind = 13 // new KeyShares for the same members, or another row
 	ProposeAbort    ProposalKind = 14 // of the epoch that is being prepared
 	ProposeRollback ProposalKind = 15 // to the epoch before, soon after a flip
+	ProposeRekey    ProposalKind = 16 // new keys, to which all funds move; from protocol version 3 on
 )
 
 // Flag is something that votes stop. Set always means stopped.
@@ -60,6 +63,8 @@ type Proposal struct {
 	Seats   *Seats       `cbor:"10,keyasint,omitempty"` // of those about members
 	Act     *OutflowAct  `cbor:"20,keyasint,omitempty"` // of those about outflows and coins (payouts/votes.go)
 	Add     *Addition    `cbor:"30,keyasint,omitempty"` // of those that list something (ledger/listing.go)
+
+	Settle *Settlement `cbor:"40,keyasint,omitempty"` // of Settle
 }
 
 // Change gives one parameter another value, in its one spelling: decimal digits
@@ -112,13 +117,18 @@ func (p Proposal) WellFormed() bool {
 		bare.Pool, bare.Flag, bare.Halt = "", 0, ""
 	case ProposeSocialise:
 		bare.Pool = ""
+	case ProposeSettle:
+		if p.Settle == nil || p.Settle.Check() != nil {
+			return false
+		}
+		bare.Settle = nil
 	case ProposeResume:
 	case ProposeWaive:
 		if p.Halt == "" {
 			return false
 		}
 		bare.Halt = ""
-	case ProposeAdmit, ProposeReplace, ProposeEvict, ProposeRefresh, ProposeAbort, ProposeRollback:
+	case ProposeAdmit, ProposeReplace, ProposeEvict, ProposeRefresh, ProposeAbort, ProposeRollback, ProposeRekey:
 		if !p.wellFormedSeats() {
 			return false
 		}
@@ -134,7 +144,7 @@ func (p Proposal) WellFormed() bool {
 		}
 		bare.Act = nil
 	}
-	return bare.Act == nil && bare.Add == nil && len(bare.Changes) == 0 && bare.Pool == "" && bare.Flag == 0 && bare.Halt == "" && bare.Seats == nil
+	return bare.Act == nil && bare.Add == nil && bare.Settle == nil && len(bare.Changes) == 0 && bare.Pool == "" && bare.Flag == 0 && bare.Halt == "" && bare.Seats == nil
 }
 
 // Guards: what has to do with external bonds and coverage, and came with the second rules.
@@ -273,7 +283,7 @@ func (p Proposal) wellFormedSeats() bool {
 		return in && out && c.In.ID != c.Out && c.Epoch == 0
 	case ProposeEvict:
 		return !in && out && !c.Urgent && c.Epoch == 0
-	case ProposeRefresh:
+	case ProposeRefresh, ProposeRekey:
 		return !in && !out && !c.Urgent && c.Epoch == 0
 	case ProposeRollback:
 		return !in && !out && !c.Urgent

@@ -36,6 +36,9 @@ type Check struct {
 	Late   fixed.Int     `cbor:"5,keyasint"` // arrived at or below Height and was counted since: on Ethereum a member may have looked before it knew, on Bitcoin none counts it
 	Words  []BalanceWord `cbor:"6,keyasint"` // sorted by member
 	Coins  uint64        `cbor:"7,keyasint"` // number of the last coin that had come from outside by then (Bitcoin)
+
+	// Vault is a retired vault whose balance members report as BalanceFact.AtGas, in place of the gas vault's.
+	Vault string `cbor:"200,keyasint,omitempty"`
 }
 
 // BalanceWord is what one member says. Its first word about a check stays.

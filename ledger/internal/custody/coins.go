@@ -4,6 +4,8 @@ import (
 	"fmt"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/committee"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
@@ -18,7 +20,28 @@ type Coin struct {
 	Frozen   uint64    `cbor:"7,keyasint"` // ledger time when it was frozen
 	Heir     uint64    `cbor:"8,keyasint"` // CoinHeir: the outflow that is paid from it or not at all
 	Number   uint64    `cbor:"9,keyasint"` // the how-manieth that came from outside, from 1; 0: an output of a transaction of ours
+
+	Rotations uint64 `cbor:"10,keyasint,omitempty"` // key rotations before its key was made
 }
+
+// Generation returns the generation of the coin's key.
+func (k Coin) Generation() uint64 { return k.Rotations + 1 }
+
+// NewCoin returns an available coin at an address of ours, without entering it in the books.
+func (s *State) NewCoin(outpoint, addr string, sats, height uint64) Coin {
+	return Coin{Outpoint: outpoint, Sats: sats, Address: addr, Height: height, State: CoinAvailable, Rotations: s.GenerationAt(addr) - 1}
+}
+
+// GenerationAt returns the key generation of a Bitcoin address of ours.
+func (s *State) GenerationAt(addr string) uint64 {
+	if s.KeyGeneration() < 2 {
+		return 1
+	}
+	return max(committee.KeyGenerationOf(s.Watched.At(core.Bitcoin+"/"+addr).Key), 1)
+}
+
+// RetiredCoin reports whether a key rotation has replaced the key of a coin.
+func (s *State) RetiredCoin(k Coin) bool { return k.Generation() < s.KeyGeneration() }
 
 // CoinState of spec outflows §6.2 I4.
 type CoinState uint8
@@ -44,7 +67,9 @@ const (
 // does not count it: numbers tell, for every member alike (Check.Coins).
 func (s *State) CoinIn(f InflowFact, sats uint64) {
 	*s.CoinsIn++
-	s.Coins.Put(f.ID, Coin{Outpoint: f.ID, Sats: sats, Address: f.Address, Height: f.Height, State: CoinAvailable, Number: *s.CoinsIn})
+	k := s.NewCoin(f.ID, f.Address, sats, f.Height)
+	k.Number = *s.CoinsIn
+	s.Coins.Put(f.ID, k)
 }
 
 // CoinGone takes a coin out that is gone for good since the block of a height. Below

@@ -1,6 +1,9 @@
 package custody
 
 import (
+	"fmt"
+	"iter"
+
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
@@ -12,21 +15,56 @@ type Inflows struct {
 	storage.Table[string, core.Inflow]
 	incoming storage.Table[string, struct{}] // "account/inflow"
 	undone   storage.Table[string, struct{}] // "account/inflow"
+	coins    storage.Table[string, string]   // the incoming ones on Bitcoin, by coinKey
+}
+
+// coinKey sorts larger deposits first.
+func coinKey(in core.Inflow) string {
+	sats, _ := in.Amount.Uint64()
+	return fmt.Sprintf("%016x/%s", ^sats, in.ID)
+}
+
+// UncreditedCoins iterates over the Bitcoin deposits at retired addresses that are waiting for
+// their move or are in one, largest first.
+func (t *Inflows) UncreditedCoins() iter.Seq[core.Inflow] {
+	return func(yield func(core.Inflow) bool) {
+		for _, id := range t.coins.All() {
+			if !yield(t.At(id)) {
+				return
+			}
+		}
+	}
 }
 
 func (t *Inflows) Put(id string, in core.Inflow) {
+	t.unindex(id)
+	t.index(id, in)
+	t.Table.Put(id, in)
+}
+
+// Delete forgets a deposit.
+func (t *Inflows) Delete(id string) {
+	t.unindex(id)
+	t.Table.Delete(id)
+}
+
+func (t *Inflows) unindex(id string) {
 	if old := t.Row(id); old != nil && old.Incoming() {
 		t.incoming.Delete(old.Account + "/" + id)
+		if old.Chain == core.Bitcoin {
+			t.coins.Delete(coinKey(*old))
+		}
 	} else if old != nil && old.State == core.InflowUndone {
 		t.undone.Delete(old.Account + "/" + id)
 	}
-	t.index(id, in)
-	t.Table.Put(id, in)
 }
 
 func (t *Inflows) index(id string, in core.Inflow) {
 	if in.Incoming() {
 		t.incoming.Put(in.Account+"/"+id, struct{}{})
+		if in.Chain == core.Bitcoin {
+			t.coins.Put(coinKey(in), id)
+		}
 	} else if in.State == core.InflowUndone {
 		t.undone.Put(in.Account+"/"+id, struct{}{})
 	}
@@ -36,6 +74,7 @@ func (t *Inflows) Share() {
 	t.Table.Share()
 	t.incoming.Share()
 	t.undone.Share()
+	t.coins.Share()
 }
 
 // UnmarshalCBOR reads the rows and builds their indexes.

@@ -28,6 +28,13 @@ type Sender struct {
 	GasOpen  uint64    `cbor:"12,keyasint"` // gas transfers to it that are not final
 
 	Swept uint64 `cbor:"13,keyasint,omitempty"` // ledger time when its last sweep ended, ms (from rules version 3 on)
+
+	// These are used only under a retired key. At a retired vault, Settled is the height of the
+	// last transaction that changed its balance.
+	Holdings   *[]Holding `cbor:"200,keyasint,omitempty"` // of a vault, sorted by asset; never changed in place
+	Closed     bool       `cbor:"201,keyasint,omitempty"` // a gas vault that funds no more sweeps
+	Raced      bool       `cbor:"202,keyasint,omitempty"` // of a vault: someone else has signed with its key
+	Uncredited fixed.Int  `cbor:"203,keyasint,omitzero"`  // of Received, the wei that are credited when their sweep is final
 }
 
 // Senders has no row for an account's address before it first does something:
@@ -83,13 +90,26 @@ func (f Sender) IsSettled(height uint64) bool {
 // address.
 func (s *State) SenderOf(o core.Outflow) (Watch, bool) {
 	switch o.Kind {
-	case core.OutflowSweep:
+	case core.OutflowSweep, core.OutflowMove:
 		w, ok := s.Watched.Get(core.Ethereum + "/" + o.From)
 		return w, ok
 	case core.OutflowGas:
-		return s.Vault(core.Ethereum, address.RoleGas)
+		return s.GasVaultFor(o.To)
 	}
 	return s.Vault(core.Ethereum, address.RoleHot)
+}
+
+// GasVaultFor returns the vault that sends gas to an Ethereum address. A retired gas vault serves
+// the retired addresses until its own move begins, because its successor is empty until then.
+func (s *State) GasVaultFor(to string) (Watch, bool) {
+	if s.RetiredAt(core.Ethereum, to) {
+		for _, w := range s.RetiredVaults(core.Ethereum, address.RoleGas) {
+			if from := s.Senders.At(w.Address); !from.Closed && !from.Raced && !from.Float.IsZero() {
+				return w, true
+			}
+		}
+	}
+	return s.Vault(core.Ethereum, address.RoleGas)
 }
 
 // Spend and receive keep Float − Due exact, in whatever order the facts about a

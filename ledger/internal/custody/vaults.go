@@ -28,8 +28,11 @@ func (s *State) FindVaults() {
 		if _, ok := s.Chain(p.Chain); !ok || !s.Keys.Has(committee.KeyECDSA1) {
 			continue
 		}
-		of := p.Chain + "/" + p.Role
 		for _, w := range s.derive(p) {
+			of := p.Chain + "/" + p.Role
+			if s.Retired(w.Key) {
+				of += retiredSuffix
+			}
 			(*s.VaultKeys)[of] = append((*s.VaultKeys)[of], p.Chain+"/"+w.Address)
 			if p.Chain == core.Bitcoin && p.Role == address.RolePool {
 				*s.PoolAt = append(*s.PoolAt, w.Address)
@@ -56,6 +59,9 @@ func (x *Execution) WatchVaults(on []core.ChainParam) {
 			continue
 		}
 		for _, w := range x.State.derive(p) {
+			if x.State.Retired(w.Key) && x.State.Watched.Has(p.Chain+"/"+w.Address) {
+				continue
+			}
 			w.Purpose, w.From = core.PurposeVault, x.State.Tips.At(p.Chain).Height
 			x.State.Watch(w)
 			if p.Chain != core.Bitcoin {
@@ -99,22 +105,31 @@ func (x *Execution) WatchAccountOn(id core.AccountID, chain string) (before bool
 	return before
 }
 
-// derive gives the addresses of ours at a path of its chain's key, all of which are credited
-// for ever: one, and where the chain has Taproot the P2TR one after it.
-func (s *State) derive(p address.Path) []Watch {
-	param, _ := s.Chain(p.Chain)
-	c := address.ChainOf(p.Chain)
-	all := []Watch{s.deriveAs(c, param.CAIP2, p)}
-	if param.Taproot {
-		all = append(all, s.deriveAs(c.Taproot(), param.CAIP2, p))
+// derive gives the addresses of ours at a path under every key generation, oldest first. All of
+// them are credited for ever. A new account gets addresses under retired keys too, because a
+// client with an old pin derives those.
+func (s *State) derive(p address.Path) (all []Watch) {
+	for generation := uint64(1); generation <= max(s.KeyGeneration(), 1); generation++ {
+		all = append(all, s.deriveUnder(generation, p)...)
 	}
 	return all
 }
 
-func (s *State) deriveAs(c address.Chain, caip2 string, p address.Path) Watch {
-	id := committee.KeyECDSA1
+// deriveUnder gives one address, and where the chain has Taproot the P2TR one after it.
+func (s *State) deriveUnder(generation uint64, p address.Path) []Watch {
+	param, _ := s.Chain(p.Chain)
+	c := address.ChainOf(p.Chain)
+	all := []Watch{s.deriveAs(generation, c, param.CAIP2, p)}
+	if param.Taproot {
+		all = append(all, s.deriveAs(generation, c.Taproot(), param.CAIP2, p))
+	}
+	return all
+}
+
+func (s *State) deriveAs(generation uint64, c address.Chain, caip2 string, p address.Path) Watch {
+	id := committee.KeyID(committee.CurveSecp256k1, generation)
 	if c.Key == address.KeyEd25519 {
-		id = committee.KeyEd255191
+		id = committee.KeyID(committee.CurveEd25519, generation)
 	}
 	child, at, err := c.Derive(caip2, id, s.Keys.At(id).Pub, p)
 	return Watch{Chain: p.Chain, Address: storage.Must(at, err), Path: child.Path, Key: id, Pub: child.Pub}
@@ -154,13 +169,27 @@ func (s *State) AddressOf(id core.AccountID, chain string, purpose core.Purpose)
 }
 
 // AddressesOf returns an account's addresses on a chain for a purpose: none, one, or on Bitcoin a
-// P2WPKH and then a P2TR one.
-func (s *State) AddressesOf(id core.AccountID, chain string, purpose core.Purpose) (all []Watch) {
+// P2WPKH and then a P2TR one. They are those of the newest keys, so an account has none until
+// its turn has come after a key rotation.
+func (s *State) AddressesOf(id core.AccountID, chain string, purpose core.Purpose) []Watch {
+	return s.AddressesUnder(s.KeyGeneration(), id, chain, purpose)
+}
+
+// AllAddressesOf is AddressesOf for every key generation, newest first.
+func (s *State) AllAddressesOf(id core.AccountID, chain string, purpose core.Purpose) (all []Watch) {
+	for generation := s.KeyGeneration(); generation > 0; generation-- {
+		all = append(all, s.AddressesUnder(generation, id, chain, purpose)...)
+	}
+	return all
+}
+
+// AddressesUnder is AddressesOf for one key generation.
+func (s *State) AddressesUnder(generation uint64, id core.AccountID, chain string, purpose core.Purpose) (all []Watch) {
 	raw, err := core.HexBytes16(id)
-	if err != nil || !s.Keys.Has(committee.KeyECDSA1) {
+	if err != nil || generation == 0 || generation > s.KeyGeneration() {
 		return nil
 	}
-	for _, w := range s.derive(AccountPath(raw, chain, purpose)) {
+	for _, w := range s.deriveUnder(generation, AccountPath(raw, chain, purpose)) {
 		if w, ok := s.Watched.Get(chain + "/" + w.Address); ok {
 			all = append(all, w)
 		}

@@ -100,7 +100,7 @@ func (x *Execution) Bear(pool string, loss fixed.Int) {
 	bonds := s.BondsIn(pool)
 	var all fixed.Int
 	for _, id := range bonds {
-		all = c.Add(all, s.SupplyShares(id, pool))
+		all = c.Add(all, s.SpareShares(id, pool))
 	}
 	pays := func(id, told core.AccountID, event string, part fixed.Int) {
 		if paid := s.pays(id, pool, part); !paid.IsZero() {
@@ -109,10 +109,17 @@ func (x *Execution) Bear(pool string, loss fixed.Int) {
 		}
 	}
 	for _, id := range s.Params.Insurance {
-		pays(id, id, "covered", loss)
+		if s.Insures(id) {
+			pays(id, id, "covered", loss)
+		}
 	}
 	for _, id := range bonds {
-		own := s.SupplyShares(id, pool)
+		own := s.SpareShares(id, pool)
+		if s.Version >= 3 { // A payment accrues interest, which changes what a bond with debt can spare.
+			if own = own.Min(all); own.IsZero() {
+				continue
+			}
+		}
 		part := c.MulDivCeil(loss, own, all)
 		all = c.Sub(all, own)
 		pays(id, s.Bonds.At(id).Owner, "bond-paid", part)
@@ -124,20 +131,44 @@ func (x *Execution) Bear(pool string, loss fixed.Int) {
 	x.TakeOver(pool, loss)
 }
 
-// BondsIn are the bonds that pay for what their own pool loses: who owes something does not.
+// BondsIn are the bonds that pay for what their own pool loses. Before protocol version 3, a bond
+// with debt does not.
 func (s *State) BondsIn(pool string) (ids []core.AccountID) {
 	for id, b := range s.Bonds.All() {
-		if b.Pool == pool && !s.Accounts.At(id).Indebted() {
+		if b.Pool == pool && (s.Version >= 3 || !s.Accounts.At(id).Indebted()) {
 			ids = append(ids, id)
 		}
 	}
 	return ids
 }
 
-// pays covers a part of a pool's Deficit with what an account supplies there, as far as
-// that goes. Who owes something pays nothing.
+// SpareShares are the SupplyShares with which a bond or an insurance account pays for losses and
+// fines in a pool. With debt there are none, except that from protocol version 3 on a bond keeps
+// only what its debt needs at a health factor of 1. The last prices count however old they are,
+// because a loss that is not borne now falls on the depositors.
+func (s *State) SpareShares(id core.AccountID, pool string) fixed.Int {
+	a := s.Accounts.At(id)
+	shares := a.Position(pool).Supply
+	if !a.Indebted() {
+		return shares
+	}
+	if s.Version < 3 || !s.Bonds.Has(id) {
+		return fixed.Int{}
+	}
+	h, code := s.WeighAccount(a, AsClosed)
+	l := s.EmptyLeg(pool, AsClosed)
+	var c fixed.Calc
+	units := l.UnitsWorth(&c, c.MulDivCeil(h.DebtValue, fixed.Bps, fixed.New(l.LT)))
+	needed := c.MulDivCeil(units, fixed.Ray, s.Pools.At(pool).SupplyIndex)
+	if code != core.OK || c.Err() != nil || shares.Less(needed) {
+		return fixed.Int{}
+	}
+	return c.Sub(shares, needed)
+}
+
+// pays covers a part of a pool's Deficit with an account's SpareShares, as far as they go.
 func (s *State) pays(id core.AccountID, pool string, part fixed.Int) fixed.Int {
-	has, err := fixed.MulDivFloor(s.SupplyShares(id, pool), s.Pools.At(pool).SupplyIndex, fixed.Ray)
+	has, err := fixed.MulDivFloor(s.SpareShares(id, pool), s.Pools.At(pool).SupplyIndex, fixed.Ray)
 	if part = core.Lesser(part, has); err != nil || part.IsZero() {
 		return fixed.Int{}
 	}
@@ -148,17 +179,17 @@ func (s *State) pays(id core.AccountID, pool string, part fixed.Int) fixed.Int {
 	return covered
 }
 
-// covers are the SupplyShares of insurance accounts and bonds in a pool.
+// covers are the SpareShares of insurance accounts and bonds in a pool.
 func (s *State) covers(pool string) fixed.Int {
 	var c fixed.Calc
 	var sum fixed.Int
 	for _, id := range s.Params.Insurance {
-		if a := s.Accounts.At(id); !a.Indebted() {
-			sum = c.Add(sum, a.Position(pool).Supply)
+		if s.Insures(id) {
+			sum = c.Add(sum, s.SpareShares(id, pool))
 		}
 	}
 	for _, id := range s.BondsIn(pool) {
-		sum = c.Add(sum, s.SupplyShares(id, pool))
+		sum = c.Add(sum, s.SpareShares(id, pool))
 	}
 	return sum
 }

@@ -13,8 +13,25 @@ import (
 // to read.
 const InsuranceSeconds = 43_200
 
-// Insures reports whether an account may cover deficits.
-func (s *State) Insures(id core.AccountID) bool { return slices.Contains(s.Params.Insurance, id) }
+// MayCover reports whether an account may cover deficits by its own request.
+func (s *State) MayCover(id core.AccountID) bool { return slices.Contains(s.Params.Insurance, id) }
+
+// Insures reports whether an account pays for losses without being asked, and therefore has no
+// claim after a theft. This holds only for accounts that were named before protocol version 3.
+// Members can name any account, so a later vote takes nothing from its owner.
+func (s *State) Insures(id core.AccountID) bool {
+	return s.MayCover(id) && !slices.Contains(s.VoluntaryInsurers, id)
+}
+
+// VoluntaryAmong returns those of a new list of insurance accounts that pay only by request.
+func (s *State) VoluntaryAmong(named []core.AccountID) (voluntary []core.AccountID) {
+	for _, id := range named {
+		if s.Version >= 3 && !s.Insures(id) {
+			voluntary = append(voluntary, id)
+		}
+	}
+	return voluntary
+}
 
 // SweepInsurance moves InsuranceBps of the TreasuryShares that the reserve
 // factor earned since the last sweep to the insurance account (spec: lending

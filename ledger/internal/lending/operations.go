@@ -98,7 +98,7 @@ func (s *State) supplyRefusal(at accounts.Position, p Pool, amount fixed.Int, le
 		why = core.SupplyCap
 	case !p.Param.SameAsset && !at.Debt.IsZero():
 		why = core.SameAsset
-	case !left && s.coverRefuses(p, amount) != core.OK:
+	case (!left || s.Version >= 3) && s.coverRefuses(p, amount) != core.OK:
 		why = core.Uncovered
 	}
 	return why, core.OK
@@ -507,6 +507,11 @@ func (s *State) refund(o core.Outflow, spent fixed.Int, waive bool) (r refunded,
 		excess, err := fixed.Sub(back, paid)
 		if err != nil {
 			return r, core.Arith
+		}
+		// The debt was repaid while the payout was open, so the excess is new supply. Without the
+		// limit, borrowing, repaying and canceling would multiply an account's supply.
+		if s.Version >= 3 && !excess.IsZero() && s.coverRefuses(p, excess) != core.OK {
+			return r, s.Suspend(o.Account, o.Asset, excess, string(core.Uncovered))
 		}
 		r.Minted, code = s.Mint(o.Account, o.Asset, excess)
 		return r, code

@@ -31,6 +31,8 @@ type State struct {
 	Reinstatable  *storage.Table[string, Reinstatable]
 	Offers        *storage.Table[string, Offer]
 	OfferCursor   *string
+
+	VoluntaryInsurers []core.AccountID
 }
 
 // Execution is a log entry that is being applied to a State.

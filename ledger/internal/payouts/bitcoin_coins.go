@@ -23,7 +23,8 @@ func (s *State) OpenOutputs() (ours map[string]bool) {
 				}
 				txid := a.Bitcoin.TxID()
 				for i, o := range a.Bitcoin.Outputs {
-					ours[custody.Outpoint(txid, i)] = o.Outflow == 0 || s.Outflows.At(o.Outflow).Account == ""
+					paid := s.Outflows.At(o.Outflow) // The books get a deposit that is being moved only when that is final.
+					ours[custody.Outpoint(txid, i)] = paid.Account == "" && len(paid.Carries) == 0
 				}
 			}
 		}
@@ -62,32 +63,45 @@ func (s *State) input(k custody.Coin) batches.BitcoinIn {
 // Anchors reports whether a coin may be an anchor: final, and of no transaction
 // that may still confirm (spec: outflows U3, §3.7).
 func (s *State) Anchors(k custody.Coin) bool {
+	return k.State != custody.CoinReusable && s.final(k.Height)
+}
+
+// final reports whether the Bitcoin block at a height is final.
+func (s *State) final(height uint64) bool {
 	c, _ := s.Chain(core.Bitcoin)
-	return k.State != custody.CoinReusable && k.Height+c.Final-1 <= s.Tips.At(core.Bitcoin).Height
+	return height+c.Final-1 <= s.Tips.At(core.Bitcoin).Height
 }
 
 // SpareCoins are the confirmed coins of a vault that no batch holds, largest
-// first.
+// first. They are all under the key of the given address.
 func (s *State) SpareCoins(vault string) []custody.Coin {
-	tip := s.Tips.At(core.Bitcoin).Height
-	pool := s.Custody.OfPool(vault)
+	return s.spareCoins(s.Custody.OfPool(vault), s.Custody.GenerationAt(vault))
+}
+
+func (s *State) spareCoins(pool bool, generation uint64) []custody.Coin {
 	var coins []custody.Coin
 	for _, k := range s.Coins.All() {
-		if (k.State == custody.CoinAvailable || k.State == custody.CoinReusable) && k.Height > 0 && k.Height <= tip && s.Custody.OfPool(k.Address) == pool {
+		if k.Generation() == generation && s.spare(k) && s.Custody.OfPool(k.Address) == pool {
 			coins = append(coins, k)
 		}
 	}
-	slices.SortFunc(coins, func(a, b custody.Coin) int {
-		return cmp.Or(cmp.Compare(b.Sats, a.Sats), cmp.Compare(a.Outpoint, b.Outpoint))
-	})
+	slices.SortFunc(coins, largestFirst)
 	return coins
+}
+
+func (s *State) spare(k custody.Coin) bool {
+	return (k.State == custody.CoinAvailable || k.State == custody.CoinReusable) && k.Height > 0 && k.Height <= s.Tips.At(core.Bitcoin).Height
+}
+
+func largestFirst(a, b custody.Coin) int {
+	return cmp.Or(cmp.Compare(b.Sats, a.Sats), cmp.Compare(a.Outpoint, b.Outpoint))
 }
 
 // freeze has a batch hold the coins of one of its transactions.
 func (x *Execution) freeze(tx batches.BitcoinTx, batch uint64) {
 	s := x.State
 	for _, in := range tx.Inputs {
-		if k := s.Coins.At(in.Outpoint); k.Batch != batch {
+		if k, _ := s.inputCoin(in.Outpoint); k.Batch != batch {
 			k.State, k.Batch, k.Frozen, k.Heir = custody.CoinFrozen, batch, s.Millis, 0
 			s.Coins.Put(in.Outpoint, k)
 		}

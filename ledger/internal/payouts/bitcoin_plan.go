@@ -60,6 +60,9 @@ func (s *State) bitcoinPlan(vault custody.Watch, heir string, pays []recipient, 
 	anchored := false
 	pick := func(k custody.Coin) { picked, sum, anchored = append(picked, k), sum+k.Sats, anchored || anchors(k) }
 	if heir != "" {
+		if s.Custody.RetiredCoin(s.Coins.At(heir)) {
+			return tx, nil, core.NoLiquidity // It waits for the heir's successor.
+		}
 		pick(s.Coins.At(heir))
 		anchored = true
 	}
@@ -177,6 +180,10 @@ func (bitcoinPlanner) plan(x *Execution, o core.Outflow, _ core.AssetParam) core
 	vault, ok := x.State.bitcoinVault(o.Boosted)
 	if !ok {
 		return core.Halted
+	}
+	if o.Kind == core.OutflowRecoup && x.State.Custody.RetiredAt(core.Bitcoin, o.To) {
+		pool, _ := x.State.Custody.Vault(core.Bitcoin, address.RolePool)
+		o.To = pool.Address
 	}
 	_, code := x.planBitcoinBatch(vault, []core.Outflow{o})
 	return code

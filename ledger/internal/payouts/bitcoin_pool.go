@@ -191,10 +191,10 @@ func (x *Execution) PoolFloat(m core.MemberID, w custody.Watch, f custody.Inflow
 	s := x.State
 	c, _ := s.Chain(core.Bitcoin)
 	n, ok := f.Amount.Uint64()
-	if w.Path.Role != address.RolePool || c.Float.IsZero() || !ok {
+	if w.Path.Role != address.RolePool || c.Float.IsZero() || !ok || s.Custody.Retired(w.Key) {
 		return core.NotAllowed
 	}
-	if s.Two.Booked || s.Coins.Has(f.ID) {
+	if s.Two.Booked || s.Coins.Has(f.ID) || s.Custody.KeyGeneration() > 1 && s.KnownCoin(f.ID) { // It may be the output of a move.
 		return core.DuplicateInflow
 	}
 	if n < s.Params.MinCoin {
@@ -215,7 +215,8 @@ func (x *Execution) PoolFloat(m core.MemberID, w custody.Watch, f custody.Inflow
 // FloatWanted reports whether an address of ours waits for the float of P.
 func (s *State) FloatWanted(w custody.Watch) bool {
 	c, _ := s.Chain(core.Bitcoin)
-	return w.Chain == core.Bitcoin && w.Purpose == core.PurposeVault && w.Path.Role == address.RolePool && !c.Float.IsZero() && !s.Two.Booked
+	return w.Chain == core.Bitcoin && w.Purpose == core.PurposeVault && w.Path.Role == address.RolePool && !c.Float.IsZero() && !s.Two.Booked &&
+		!s.Custody.Retired(w.Key)
 }
 
 // settleTier books what the end of an outflow means for P. cost is what the

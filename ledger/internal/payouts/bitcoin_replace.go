@@ -6,6 +6,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/batches"
+	"github.com/coffer-network/coffer/ledger/internal/committee"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
@@ -18,6 +19,9 @@ const (
 )
 
 func (bitcoinPlanner) again(x *Execution, b batches.Batch, over bool) {
+	if x.State.isBitcoinMove(b) {
+		b.Cancel = "" // A move already does what a cancel would do.
+	}
 	x.retryOrReplace(b, over, x.State.bumpDue(b) || !x.State.Holds(b))
 }
 
@@ -41,7 +45,7 @@ func (s *State) bumpDue(b batches.Batch) bool {
 func (s *State) Holds(b batches.Batch) bool {
 	tx := b.Newest().Bitcoin
 	return tx == nil || !slices.ContainsFunc(tx.Inputs, func(in batches.BitcoinIn) bool {
-		k := s.Coins.At(in.Outpoint)
+		k, _ := s.inputCoin(in.Outpoint)
 		return k.Batch != b.ID && k.State != custody.CoinReusable
 	})
 }
@@ -63,6 +67,10 @@ func (x *Execution) replaceBitcoin(b batches.Batch, kind batches.AttemptKind) (*
 	if !ok || !has {
 		return nil, core.Halted
 	}
+	retired := s.Custody.Retired(b.Key)
+	if retired && (!s.newKeysProven() || kind != batches.AttemptCancel && !s.isBitcoinMove(b)) {
+		return nil, core.Halted
+	}
 	var rateMax, feeMax uint64
 	for _, a := range b.Attempts {
 		if s.Dead(*a.Bitcoin) {
@@ -74,6 +82,9 @@ func (x *Execution) replaceBitcoin(b batches.Batch, kind batches.AttemptKind) (*
 	least := feeMax + s.descendantFees(b.ID) // what is built upon an attempt goes with it
 	if kind == batches.AttemptReprice && today.Rate < rateMax {
 		rate, least = today.Rate, 0 // whichever of the two lands: it is one payment
+	}
+	if rate > c.MaxRate && retired && (!s.Evacuates(b) || !s.Holds(b)) {
+		rate, least = c.MaxRate, 0 // It cannot outbid the earlier attempts, but they may never be signed.
 	}
 	if rate > c.MaxRate {
 		return nil, core.FeeTooHigh
@@ -87,14 +98,19 @@ func (x *Execution) replaceBitcoin(b batches.Batch, kind batches.AttemptKind) (*
 		sum += k.Sats
 	}
 	for _, in := range b.Newest().Bitcoin.Inputs {
-		if k, ok := s.Coins.Get(in.Outpoint); ok && k.Batch == b.ID {
+		if k, ok := s.inputCoin(in.Outpoint); ok && (k.Batch == b.ID || retired && k.State == custody.CoinReusable) {
 			add(k)
 		}
 	}
 	if len(tx.Inputs) == 0 || tx.Inputs[0].Outpoint != b.Anchor {
 		return nil, core.Halted // the anchor is not ours to spend: facts will say why
 	}
-	spare := s.SpareCoins(vault.Address)
+	var spare []custody.Coin
+	if !s.movesDeposit(b) {
+		spare = slices.DeleteFunc(s.spareCoins(s.Custody.OfPool(vault.Address), committee.KeyGenerationOf(b.Key)), func(k custody.Coin) bool {
+			return retired && slices.ContainsFunc(tx.Inputs, func(in batches.BitcoinIn) bool { return in.Outpoint == k.Outpoint })
+		})
+	}
 	for {
 		if code := s.outputs(&tx, b, kind, vault.Address, sum, rate, least); code != core.NoLiquidity {
 			if code != core.OK {
@@ -116,6 +132,7 @@ func (x *Execution) replaceBitcoin(b batches.Batch, kind batches.AttemptKind) (*
 		return nil, core.FeeTooHigh
 	}
 	x.freeze(tx, b.ID)
+	s.describeMove(b, tx)
 	return &tx, core.OK
 }
 
@@ -124,7 +141,7 @@ func (x *Execution) replaceBitcoin(b batches.Batch, kind batches.AttemptKind) (*
 // it what spends it.
 func (s *State) Dead(tx batches.BitcoinTx) bool {
 	return slices.ContainsFunc(tx.Inputs, func(in batches.BitcoinIn) bool {
-		k, held := s.Coins.Get(in.Outpoint)
+		k, held := s.inputCoin(in.Outpoint)
 		return held && k.State == custody.CoinSpent || !held && s.Inflows.At(in.Outpoint).State != core.InflowUndone
 	})
 }
@@ -140,6 +157,17 @@ func (s *State) outputs(tx *batches.BitcoinTx, b batches.Batch, kind batches.Att
 		return f
 	}
 	cost := (spendVB(vault)*rate + 999) / 1000
+	if s.Custody.Retired(b.Key) {
+		cost = 0 // An output that is barely worth spending is better than a coin under a retired key.
+	}
+	if s.isBitcoinMove(b) {
+		tx.Outputs = []batches.BitcoinOut{{Address: vault, Outflow: b.Outflows[0]}}
+		if tx.Fee = fee(); sum < tx.Fee+core.DustSats {
+			return core.NoLiquidity
+		}
+		tx.Outputs[0].Sats = sum - tx.Fee
+		return core.OK
+	}
 	if kind == batches.AttemptCancel {
 		// Each outflow gets an heir of its own: one that is refunded frees its part,
 		// one that is paid again descends from it, and none waits for another (§3.4).
@@ -193,7 +221,7 @@ func (x *Execution) ReuseCoins() {
 	}
 	for _, p := range x.State.Coins.Keys() {
 		k := x.State.Coins.At(p)
-		if k.State != custody.CoinFrozen || x.State.Millis-k.Frozen < ReuseSeconds*1000 {
+		if k.State != custody.CoinFrozen || x.State.Custody.RetiredCoin(k) || x.State.Millis-k.Frozen < ReuseSeconds*1000 {
 			continue
 		}
 		b := x.State.Batches.At(k.Batch)

@@ -16,6 +16,11 @@ func (bitcoinPlanner) failsWith(Outcome) bool { return false }
 // spent: they are dead, since they all consume the anchor.
 func (bitcoinPlanner) settle(x *Execution, b batches.Batch, a batches.Attempt, f FinalFact) {
 	s := x.State
+	s.describeMove(b, *a.Bitcoin)
+	if s.movesDeposit(b) {
+		x.creditMoved(b, *a.Bitcoin, f)
+		return
+	}
 	for _, other := range b.Attempts {
 		if other.Bitcoin == nil {
 			continue
@@ -40,7 +45,7 @@ func (bitcoinPlanner) settle(x *Execution, b batches.Batch, a batches.Attempt, f
 		if out.Outflow != 0 && s.Outflows.At(out.Outflow).Account != "" {
 			continue
 		}
-		k := custody.Coin{Outpoint: custody.Outpoint(f.TxID, i), Sats: out.Sats, Address: out.Address, Height: f.Height, State: custody.CoinAvailable}
+		k := s.Custody.NewCoin(custody.Outpoint(f.TxID, i), out.Address, out.Sats, f.Height)
 		if out.Heir != 0 {
 			k.State, k.Heir = custody.CoinHeir, out.Heir
 			o := s.Outflows.At(out.Heir)
@@ -81,9 +86,13 @@ func (bitcoinPlanner) release(x *Execution, b batches.Batch, _ core.OutflowAct) 
 }
 
 func (s *State) holdsAnchor(b batches.Batch) bool {
-	return b.Chain != core.Bitcoin || s.Coins.At(b.Anchor).Batch == b.ID
+	k, _ := s.inputCoin(b.Anchor)
+	return b.Chain != core.Bitcoin || k.Batch == b.ID
 }
 
 func (s *State) HoldsAll(b batches.Batch, a batches.Attempt) bool {
-	return !slices.ContainsFunc(a.Bitcoin.Inputs, func(in batches.BitcoinIn) bool { return s.Coins.At(in.Outpoint).Batch != b.ID })
+	return !slices.ContainsFunc(a.Bitcoin.Inputs, func(in batches.BitcoinIn) bool {
+		k, _ := s.inputCoin(in.Outpoint)
+		return k.Batch != b.ID
+	})
 }

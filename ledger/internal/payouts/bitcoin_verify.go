@@ -18,11 +18,15 @@ func (s *State) verifyChange(b batches.Batch, spends []string, pays, left []batc
 		if !s.Custody.IsVault(b.Vault, p.To) {
 			return fmt.Errorf("batch %d: the transaction pays %s sats to %s, which is neither a payout nor the vault", b.ID, p.Amount, p.To)
 		}
+		if s.Custody.RetiredAt(core.Bitcoin, p.To) && !s.Custody.Retired(b.Key) {
+			return fmt.Errorf("batch %d: the transaction returns %s sats to the retired vault %s", b.ID, p.Amount, p.To)
+		}
 	}
 	var c fixed.Calc
 	in, out := fixed.Int{}, fixed.Int{}
 	for _, r := range spends {
-		in = c.Add(in, fixed.New(s.Coins.At(r).Sats))
+		k, _ := s.inputCoin(r)
+		in = c.Add(in, fixed.New(k.Sats))
 	}
 	for _, p := range pays {
 		out = c.Add(out, p.Amount)

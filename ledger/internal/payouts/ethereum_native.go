@@ -47,7 +47,7 @@ func (s *State) WorthSweep(more fixed.Int, from custody.Sender) bool {
 		return false
 	}
 	var c fixed.Calc
-	least, have := c.Mul(cost, s.sweepMultiple()), c.Add(from.Unswept, more)
+	least, have := c.Mul(cost, s.sweepMultiple()), c.Add(c.Add(from.Unswept, from.Uncredited), more)
 	return c.Err() == nil && !have.Less(least)
 }
 
@@ -62,9 +62,10 @@ func (s *State) nativeFree(a core.AssetParam) fixed.Int {
 	}
 	have := c.Add(c.Add(p.Cash, p.Reserved), p.Suspended)
 	gone := c.Add(c.Add(p.Missing, p.Unswept), s.Senders.At(hot.Address).Due)
+	gone = c.Add(gone, s.atRetiredVaults(a))
 	for id := range s.Live.All() {
 		b := s.Batches.At(id)
-		if b.Kind == batches.BatchPay && b.Chain == a.Chain && s.Outflows.At(b.Outflows[0]).OwnCoin(a) {
+		if b.Kind == batches.BatchPay && b.Chain == a.Chain && s.Outflows.At(b.Outflows[0]).OwnCoin(a) && !s.Custody.Retired(b.Key) {
 			gone = c.Add(gone, s.MostTaken(b, a))
 		}
 	}
@@ -88,7 +89,7 @@ func (s *State) CheckNative() error {
 			continue
 		}
 		var c fixed.Calc
-		in, out := c.Add(c.Add(f.Gas, f.Received), f.Due), c.Add(c.Add(f.Spent, f.Float), f.Unswept)
+		in, out := c.Add(c.Add(f.Gas, f.Received), f.Due), c.Add(c.Add(f.Spent, f.Float), c.Add(f.Unswept, f.Uncredited))
 		if c.Err() != nil || in != out {
 			return fmt.Errorf("sender %s: %s came in, %s went out or is there", addr, in, out)
 		}

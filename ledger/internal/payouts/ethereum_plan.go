@@ -60,6 +60,14 @@ func (ethereumPlanner) plan(x *Execution, o core.Outflow, a core.AssetParam) cor
 			return core.FeeTooHigh
 		}
 	case core.OutflowGas:
+	case core.OutflowMove:
+		if !known {
+			return core.GasUnknown // No gas is sent for a token that cannot move.
+		}
+		var code core.Code
+		if fee, code = moveFee(o, a, gas, feeCap); code != core.OK {
+			return code
+		}
 	default:
 		var code core.Code
 		if fee, code = s.FeeIn(a, storage.Must(fixed.Mul(fixed.New(gas), fixed.New(feeCap)))); code != core.OK {
@@ -74,6 +82,11 @@ func (ethereumPlanner) plan(x *Execution, o core.Outflow, a core.AssetParam) cor
 		switch {
 		case o.OwnCoin(a):
 			cost, have = o.Gross, s.nativeFree(a) // gross holds the gas
+		case o.Kind == core.OutflowMove:
+			native, _ := s.Native(core.Ethereum)
+			if have = s.vaultBalance(from.Address, native); a.Token == "" {
+				cost = o.Gross
+			}
 		case a.IsNative():
 			cost = storage.Must(fixed.Add(cost, o.Gross))
 		}
@@ -136,6 +149,11 @@ func (s *State) ethereumSlot(vault custody.Sender) (committed fixed.Int, free bo
 
 // planFailed deals with fees that have risen beyond the chain's limit or beyond a sweep's gas.
 func (ethereumPlanner) planFailed(x *Execution, _ *queueTurn, o core.Outflow, code core.Code, _ bool) bool {
+	if o.Kind == core.OutflowMove && code == core.NoLiquidity {
+		a, _ := x.State.Asset(o.Asset)
+		x.fuelMove(o, a)
+		return true
+	}
 	if code != core.FeeTooHigh {
 		return false
 	}

@@ -44,6 +44,10 @@ func (s *State) replaceEthereum(b batches.Batch, kind batches.AttemptKind) (next
 	tip := max(today.Tip, (tipMax*110+99)/100, tipMax+1)
 	feeCap := max(tip+2*today.Rate, (capMax*110+99)/100, capMax+1)
 	most := min(c.MaxRate, MaxFeeMultiple*b.Attempts[0].Ethereum.FeeCap)
+	evacuates := kind == batches.AttemptCancel && s.Custody.Retired(b.Key)
+	if evacuates {
+		most = c.MaxRate // The moves have later nonces, and wait for this one.
+	}
 	if kind == batches.AttemptReprice && today.Tip+2*today.Rate < capMax {
 		feeCap = today.Tip + 2*today.Rate
 		tip = min(today.Tip, feeCap)
@@ -52,7 +56,9 @@ func (s *State) replaceEthereum(b batches.Batch, kind batches.AttemptKind) (next
 		// outbids the attempts before it is worth having.
 		feeCap = most
 		tip = min(tip, feeCap)
-		if feeCap*100 < capMax*110 || tip*100 < tipMax*110 || feeCap <= capMax || tip <= tipMax {
+		outbids := feeCap*100 >= capMax*110 && tip*100 >= tipMax*110 && feeCap > capMax && tip > tipMax
+		// During a halt nobody signs the payment, so its first cancel may be all that can use the nonce.
+		if !outbids && (!evacuates || b.Newest().Cancels()) {
 			return nil, short, core.FeeTooHigh
 		}
 	}
@@ -76,7 +82,10 @@ func (s *State) has(b batches.Batch, from string) fixed.Int {
 	case o.OwnCoin(a):
 		return storage.Must(fixed.Add(sender.Float, storage.Must(fixed.Add(s.nativeFree(a), s.MostTaken(b, a)))))
 	case a.IsNative() && o.Kind == core.OutflowSweep:
-		return storage.Must(fixed.Add(sender.Float, sender.Unswept))
+		return plus(plus(sender.Float, sender.Unswept), sender.Uncredited)
+	case s.fromVault(from) && s.Custody.RetiredAt(core.Ethereum, from):
+		native, _ := s.Native(core.Ethereum)
+		return s.vaultBalance(from, native)
 	}
 	return sender.Float
 }
@@ -85,7 +94,7 @@ func (s *State) has(b batches.Batch, from string) fixed.Int {
 // when it was planned. One transfer at a time; the sweep waits for it.
 func (x *Execution) moreGas(b batches.Batch, wei fixed.Int) {
 	o := x.State.Outflows.At(b.Outflows[0])
-	if o.Kind != core.OutflowSweep || o.After != 0 && x.State.Outflows.At(o.After).State != core.Paid {
+	if o.Kind != core.OutflowSweep || o.After != 0 && x.State.Outflows.At(o.After).State != core.Paid || x.State.unfunded(core.Ethereum, o.From) {
 		return
 	}
 	o, _ = x.State.chargeMoreGas(o, wei)

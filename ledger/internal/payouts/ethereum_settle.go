@@ -1,7 +1,6 @@
 package payouts
 
 import (
-	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/batches"
 	"github.com/coffer-network/coffer/ledger/internal/core"
@@ -24,6 +23,9 @@ func (ethereumPlanner) settle(x *Execution, b batches.Batch, a batches.Attempt, 
 		from.Open--
 	}
 	s.Senders.Put(from.Address, from)
+	if o := s.Outflows.At(b.Outflows[0]); o.Kind == core.OutflowMove && f.Outcome == OutcomePaid {
+		x.settleMove(o, f)
+	}
 }
 
 // release books the nonce as used up by a transaction that cost the fee named in the vote.
@@ -47,7 +49,7 @@ func (s *State) heightOf(f FinalFact) uint64 {
 // takes it back when that block leaves the chain: a sweep that then lacks gas
 // waits in the mempool, which costs time and no money.
 func (x *Execution) gasArrived(o core.Outflow, arrived bool) {
-	if o.Kind != core.OutflowGas {
+	if a, _ := x.State.Asset(o.Asset); o.Kind != core.OutflowGas || a.Numbered() || x.State.fromVault(o.To) {
 		return
 	}
 	to := x.State.Senders.At(o.To)
@@ -62,6 +64,9 @@ func (x *Execution) gasArrived(o core.Outflow, arrived bool) {
 // gasFinal notes that gas has arrived for good.
 func (x *Execution) gasFinal(o core.Outflow, height uint64) {
 	to := x.State.Senders.At(o.To)
+	if x.State.fromVault(o.To) { // A vault's float is in the books, which change only with final facts.
+		to = to.Receive(o.Net)
+	}
 	to.GasOpen--
 	to.Gas, to.Settled = storage.Must(fixed.Add(to.Gas, o.Net)), max(to.Settled, height)
 	x.State.Senders.Put(o.To, to)
@@ -83,6 +88,9 @@ func (x *Execution) nativeSpent(o core.Outflow, from custody.Sender, value, fee 
 	if !a.IsNative() {
 		return from.Spend(used)
 	}
+	if !value.IsZero() && !from.Uncredited.IsZero() {
+		from = s.admitUncredited(o.Asset, from)
+	}
 	// Of what the pool loses here the value arrives at the hot address, and the rest
 	// the float there makes good. Beyond the pool's coin it is gas that was sent.
 	took := core.Lesser(used, from.Unswept)
@@ -91,17 +99,16 @@ func (x *Execution) nativeSpent(o core.Outflow, from custody.Sender, value, fee 
 	p := s.Pools.At(o.Asset)
 	p.Unswept = storage.Must(fixed.Sub(p.Unswept, took))
 	s.Pools.Put(o.Asset, p)
-	hot, _ := s.Custody.Vault(core.Ethereum, address.RoleHot)
-	float := s.Senders.At(hot.Address).Spend(storage.Must(fixed.Sub(took, value)))
+	float := s.Senders.At(o.To).Spend(storage.Must(fixed.Sub(took, value)))
 	// Gas that was paid for and not needed is too little for a sweep of its own, and while
 	// it is the pool's, whoever supplied all of a pool cannot withdraw it. The float buys it.
-	if left := from.Unswept; s.Version >= 2 && !value.IsZero() && !float.Float.Less(left) {
+	if left := from.Unswept; s.Version >= 2 && !value.IsZero() && (!float.Float.Less(left) || s.Custody.RetiredAt(core.Ethereum, from.Address)) {
 		p = s.Pools.At(o.Asset)
 		p.Unswept = storage.Must(fixed.Sub(p.Unswept, left))
 		s.Pools.Put(o.Asset, p)
 		from, float = from.Receive(left), float.Spend(left)
 		from.Unswept = fixed.Int{}
 	}
-	s.Senders.Put(hot.Address, float)
+	s.Senders.Put(o.To, float)
 	return from
 }

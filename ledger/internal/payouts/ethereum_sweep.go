@@ -40,16 +40,21 @@ func (x *Execution) planNativeSweep(key string, ids []string) core.Code {
 	from := s.Senders.At(first.Address)
 	hot, ok := s.Custody.Vault(core.Ethereum, address.RoleHot)
 	switch {
-	case s.Custody.HaltOf(first.Asset) != "" || !ok:
+	case s.Custody.HaltOf(first.Asset) != "" && !s.Custody.RetiredAt(core.Ethereum, first.Address) || !ok:
 		return core.Halted
 	case from.Open > 0 || from.GasOpen > 0:
 		return core.OutflowCap // one sweep of an address at a time
 	case !s.WorthSweep(fixed.Int{}, from) && (s.Version < 3 || !s.sweepPrepaid(from)):
 		return core.BelowMin // gas became dearer
 	}
-	x.NewOutflow(core.Outflow{
-		Kind: core.OutflowSweep, Asset: first.Asset, Gross: from.Unswept, To: hot.Address, From: first.Address, Carries: ids,
+	gross := from.Unswept
+	if !from.Uncredited.IsZero() {
+		gross = minus(plus(gross, from.Uncredited), from.Due) // A cancelled sweep may have burnt some of it.
+	}
+	o := x.NewOutflow(core.Outflow{
+		Kind: core.OutflowSweep, Asset: first.Asset, Gross: gross, To: hot.Address, From: first.Address, Carries: ids,
 	})
+	s.markUncredited(ids, core.InflowSweeping, o.ID)
 	s.Waiting.Delete(key)
 	from.Open++
 	s.Senders.Put(from.Address, from)
@@ -145,7 +150,7 @@ func (s *State) worthCarrying(a core.AssetParam, gas uint64) (fixed.Int, core.Co
 // Ether that joins an earlier deposit which is not swept yet pays nothing.
 func (s *State) NativeCharge(from custody.Sender) fixed.Int {
 	cost, code := s.gasCost(core.Ethereum, TransferGas)
-	if s.Version < 3 || code != core.OK || !from.Unswept.IsZero() {
+	if s.Version < 3 || code != core.OK || !from.Unswept.IsZero() || !from.Uncredited.IsZero() {
 		return fixed.Int{}
 	}
 	return storage.Must(fixed.Sub(cost, core.Lesser(cost, from.Float)))
@@ -187,11 +192,18 @@ func (x *Execution) refuelSweep(o core.Outflow, a core.AssetParam) {
 		return
 	}
 	wei := storage.Must(fixed.Sub(cost, from.Float))
-	if o, covered := s.chargeMoreGas(o, wei); covered {
+	if o, covered := s.chargeMoreGas(o, wei); covered && !s.unfunded(core.Ethereum, o.From) {
 		o.After = x.sendGas(o.From, wei, 0)
 		s.Outflows.Put(o.ID, o)
 		return
 	}
+	x.withdrawSweep(o)
+}
+
+// withdrawSweep takes a sweep out of the queue, and has its deposits wait again.
+func (x *Execution) withdrawSweep(o core.Outflow) {
+	s := x.State
+	from := s.Senders.At(o.From)
 	from.Open--
 	s.Senders.Put(o.From, from)
 	s.Uncarry(x.Move(o, core.Refunded), false)

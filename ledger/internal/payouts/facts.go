@@ -44,7 +44,7 @@ type FinalFact struct {
 	Height  uint64    `cbor:"6,keyasint"`
 	Block   string    `cbor:"7,keyasint"`
 
-	Kept *fixed.Int `cbor:"8,keyasint,omitempty"` // of a sweep: what the token took of it for itself (rules 2)
+	Kept *fixed.Int `cbor:"8,keyasint,omitempty"` // of a sweep or move: what the token took of it for itself (rules 2)
 }
 
 // FeeAbsurd says that a member's own estimate is more than threefold away from
@@ -81,8 +81,7 @@ func (x *Execution) Spent(m core.MemberID, f SpentFact) core.Code {
 		return core.OK
 	}
 	if f.Foreign {
-		b = s.Batches.At(f.Batch)
-		x.Hold(b, batches.HeldForeign, f.Height, x.State.Custody.Cause(core.CauseForeignSpend, b.Anchor))
+		x.anchorTaken(s.Batches.At(f.Batch), f.Height)
 		return core.OK
 	}
 	b.Spent = &batches.Spend{Body: a.Body, Height: f.Height, Block: f.Block}
@@ -152,7 +151,7 @@ func (x *Execution) Final(m core.MemberID, f FinalFact) core.Code {
 		return core.Malformed
 	}
 	if o := s.Outflows.At(b.Outflows[0]); f.Kept != nil &&
-		(s.Version < 2 || f.Outcome != OutcomePaid || o.Kind != core.OutflowSweep || f.Kept.IsZero() || !f.Kept.Less(o.Gross)) {
+		(s.Version < 2 || f.Outcome != OutcomePaid || o.Kind != core.OutflowSweep && o.Kind != core.OutflowMove || f.Kept.IsZero() || !f.Kept.Less(o.Gross)) {
 		return core.Malformed
 	}
 	if !x.committee().CountFact(m, core.KindFinal, f, s.Committee.Epoch().Q()) {

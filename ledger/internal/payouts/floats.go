@@ -30,7 +30,7 @@ func (s *State) arrived(asset, vault string, amount fixed.Int) core.Code {
 func (s *State) FloatAsset(vault string) (core.AssetParam, bool) {
 	for _, c := range s.Chains {
 		w := s.Watched.At(c.Name + "/" + vault)
-		if native, _ := s.Native(c.Name); w.Purpose == core.PurposeVault && (c.Name == core.Ethereum || s.Refillable(native)) {
+		if native, _ := s.Native(c.Name); w.Purpose == core.PurposeVault && !s.Custody.Retired(w.Key) && (c.Name == core.Ethereum || s.Refillable(native)) {
 			return native, s.Senders.At(vault).Booked
 		}
 	}

@@ -114,7 +114,13 @@ func (s *State) callOfOutflow(o core.Outflow) GasAsk {
 	a, _ := s.Asset(o.Asset)
 	from, _ := s.Custody.SenderOf(o)
 	if a.Numbered() {
-		from, _ = s.Custody.Vault(a.Chain, address.RoleHot)
+		from, _ = s.numberingVault(o, a.Chain)
+	}
+	if a.Numbered() && o.Kind == core.OutflowMove {
+		return callOf(from.PaidAt(), o.To, a, o.Gross) // in the form in which a token's ledger tells its balance
+	}
+	if o.Kind == core.OutflowMove && a.IsNative() {
+		return callOf(from.Address, o.To, a, fixed.New(1)) // The amount changes with the fee rate; the gas does not.
 	}
 	return callOf(from.Address, o.To, a, o.Gross)
 }
@@ -146,7 +152,7 @@ func (x *Execution) WouldFail(of string) {
 	s := x.State
 	if id, payout := OutflowOfAsk(of); payout {
 		o := s.Outflows.At(id)
-		if a, _ := s.Asset(o.Asset); o.State == core.Queued && (o.OwnCoin(a) || a.Numbered()) {
+		if a, _ := s.Asset(o.Asset); o.State == core.Queued && o.Account != "" && (o.OwnCoin(a) || a.Numbered()) {
 			x.avoid(o)
 			x.Refund(o, fixed.Int{}, true)
 		}

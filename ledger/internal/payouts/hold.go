@@ -11,6 +11,10 @@ import (
 
 // Hold stops everything about a batch: only a vote leaves it.
 func (x *Execution) Hold(b batches.Batch, cause batches.HoldCause, height uint64, why string) {
+	if cause == batches.HeldForeign && x.State.movesDeposit(b) {
+		x.LoseDeposit(b.Anchor)
+		return
+	}
 	b.Held, b.HeldAt = cause, height
 	x.State.Batches.Put(b.ID, b)
 	for _, id := range b.Outflows {
@@ -152,6 +156,14 @@ func (x *Execution) settleHeld(b batches.Batch, o core.Outflow, a core.OutflowAc
 	s := x.State
 	o.TxID = a.TxID
 	s.Outflows.Put(o.ID, o)
+	if s.movesDeposit(b) { // The members have decided that the reversed deposit is gone for good.
+		x.LoseDeposit(b.Anchor)
+		return
+	}
+	if s.isBitcoinMove(b) {
+		x.dropMove(o)
+		return
+	}
 	switch a.Outcome {
 	case core.VotePaid:
 		// A transaction that was never planned paid what was owed. On Bitcoin its

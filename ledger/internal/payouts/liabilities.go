@@ -24,11 +24,9 @@ func (s *State) Liabilities(a core.AssetParam) (owed, less fixed.Int) {
 		owed = c.Add(owed, fixed.New(s.Two.Float))
 	}
 	if chain := address.ChainOf(a.Chain); chain.Float && a.Token == "" {
-		for _, role := range chain.Vaults {
-			if w, ok := s.Custody.Vault(a.Chain, role); ok {
-				from := s.Senders.At(w.Address)
-				owed, less = c.Add(owed, from.Float), c.Add(less, from.Due)
-			}
+		for _, w := range s.allVaults(a.Chain) {
+			from := s.Senders.At(w.Address)
+			owed, less = c.Add(owed, from.Float), c.Add(less, from.Due)
 		}
 	}
 	if c.Err() != nil {

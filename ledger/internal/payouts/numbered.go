@@ -29,7 +29,7 @@ const (
 
 // byFloat: the operators' coins pay what a transaction costs.
 func byFloat(a core.AssetParam, o core.Outflow) bool {
-	return address.ChainOf(a.Chain).Float && (o.Kind == core.OutflowSweep || !a.PaysItself())
+	return address.ChainOf(a.Chain).Float && (o.Account == "" || !a.PaysItself())
 }
 
 // costOf is what a payment on a numbered chain costs, in the asset that is paid.
@@ -40,35 +40,47 @@ func (s *State) costOf(a core.AssetParam, cost uint64) (fixed.Int, core.Code) {
 	return s.FeeIn(a, fixed.New(cost))
 }
 
-// plan plans a payment or a sweep. Members have said what it costs.
+// numberedFee returns what the transaction of an outflow costs, and how much less than its gross
+// amount arrives.
+func (s *State) numberedFee(o core.Outflow, a core.AssetParam) (cost uint64, fee fixed.Int, code core.Code) {
+	if o.Kind == core.OutflowSweep {
+		return o.Gas, storage.Must(fixed.Sub(o.Gross, o.Net)), core.OK // what stays at the address
+	}
+	cost, known := s.estimated(GasKey(o.ID))
+	switch {
+	case !known:
+		return 0, fee, core.GasUnknown
+	case o.Account == "" && byFloat(a, o):
+		return cost, fee, core.OK
+	}
+	if fee, code = s.costOf(a, cost); code == core.OK && (o.Account != "" && o.MaxFee.Less(fee) || !fee.Less(o.Gross)) {
+		code = core.FeeTooHigh
+	}
+	return cost, fee, code
+}
+
+// plan plans a payment, a sweep or a move. Members have said what it costs.
 func (numberedPlanner) plan(x *Execution, o core.Outflow, a core.AssetParam) core.Code {
 	s := x.State
-	hot, ok := s.Custody.Vault(a.Chain, address.RoleHot)
-	if !ok {
+	hot, ok := s.numberingVault(o, a.Chain)
+	if !ok || s.awaitsRecount(hot, a) {
 		return core.Halted
 	}
-	sender, cost := s.Senders.At(hot.Address), o.Gas
-	fee := storage.Must(fixed.Sub(o.Gross, o.Net)) // of a sweep: what stays at the address
-	if o.Kind != core.OutflowSweep {
-		var known bool
-		if cost, known = s.estimated(GasKey(o.ID)); !known {
-			return core.GasUnknown
-		}
-		var code core.Code
-		if fee, code = s.costOf(a, cost); code != core.OK {
-			return code
-		}
-		if o.MaxFee.Less(fee) || !fee.Less(o.Gross) {
-			return core.FeeTooHigh
-		}
+	cost, fee, code := s.numberedFee(o, a)
+	if code != core.OK {
+		return code
 	}
+	if o.Account == "" {
+		o.Gas = cost
+	}
+	sender := s.Senders.At(hot.Address)
 	switch {
 	case !s.numberedSlotFree(o, sender):
 		return core.OutflowCap
-	case byFloat(a, o) && sender.Float.Less(fixed.New(cost)):
+	case byFloat(a, o) && !s.affords(hot, o, cost):
 		return core.NoLiquidity // of the operators' float, which pays it
 	}
-	tx := batches.NumberedTx{Number: sender.Next, Amount: storage.Must(fixed.Sub(o.Gross, fee)), Created: s.Millis}
+	tx := batches.NumberedTx{Number: sender.Next, Amount: storage.Must(fixed.Sub(o.Gross, fee)), Created: s.Millis, Move: o.Kind == core.OutflowMove}
 	if !address.ChainOf(a.Chain).Float {
 		tx.Fee = fixed.New(cost)
 	}
@@ -83,6 +95,20 @@ func (numberedPlanner) plan(x *Execution, o core.Outflow, a core.AssetParam) cor
 	next.Kind = batches.AttemptFirst
 	x.committee().OpenAttempt(b, next)
 	return core.OK
+}
+
+// affords reports whether a vault can pay what an outflow takes from its float.
+func (s *State) affords(vault custody.Watch, o core.Outflow, cost uint64) bool {
+	if s.Custody.Retired(vault.Key) {
+		// If no float can refill the vault, a move is tried anyway: operators can send it SOL.
+		lacks := s.lacksFees(s.retiredVault(vault), o)
+		return lacks.IsZero() || o.Kind == core.OutflowMove && s.SweepFloat(vault.Chain).Less(plus(refillFor(vault.Chain, lacks), fixed.New(cost)))
+	}
+	need := fixed.New(cost)
+	if o.Kind == core.OutflowGas {
+		need = plus(need, o.Gross)
+	}
+	return !s.Senders.At(vault.Address).Float.Less(need)
 }
 
 func (numberedPlanner) planFailed(*Execution, *queueTurn, core.Outflow, core.Code, bool) bool {
@@ -127,10 +153,12 @@ func (numberedPlanner) again(x *Execution, b batches.Batch, over bool) {
 	if !over || was.K+1 >= maxNumberedTries || s.batchGates(b) != gatesOpen {
 		return
 	}
+	if s.Custody.Retired(b.Key) && (!s.Evacuates(b) || s.Millis-was.Numbered.Created >= retiredTryMillis) {
+		return
+	}
 	o := s.Outflows.At(b.Outflows[0])
 	a, _ := s.Asset(o.Asset)
-	hot, _ := s.Custody.Vault(b.Chain, address.RoleHot)
-	next, code := s.numberedTx(o, a, hot, *was.Numbered)
+	next, code := s.numberedTx(o, a, s.vaultUnder(b.Chain, b.Key), *was.Numbered)
 	if code != core.OK {
 		return
 	}
@@ -168,17 +196,30 @@ func (x *Execution) Recent(m core.MemberID, f RecentFact) core.Code {
 // failsWith excludes OutcomeReverted, because a transaction that fails does not use up its number.
 func (numberedPlanner) failsWith(outcome Outcome) bool { return outcome == OutcomeExpired }
 
-// settle books at the vault what a payment took of the operators' float.
+// settle books at the vault of a batch's key what the batch took of the operators' float, and what
+// it brought to another vault.
 func (numberedPlanner) settle(x *Execution, b batches.Batch, _ batches.Attempt, f FinalFact) {
 	s := x.State
 	o := s.Outflows.At(b.Outflows[0])
 	a, _ := s.Asset(o.Asset)
-	hot, _ := s.Custody.Vault(b.Chain, address.RoleHot)
-	sender := s.Senders.At(hot.Address)
-	sender.Open--
-	if byFloat(a, o) {
-		sender = sender.Spend(f.Fee)
+	vault, spent := s.vaultUnder(b.Chain, b.Key), f.Fee
+	switch paid := f.Outcome == OutcomePaid; {
+	case o.Kind == core.OutflowMove:
+		x.settleNumberedMove(vault, o, a, paid)
+	case o.Kind == core.OutflowGas && paid:
+		to := s.Senders.At(o.To)
+		to.Gas, spent = plus(to.Gas, o.Gross), plus(spent, o.Gross)
+		s.Senders.Put(o.To, to)
 	}
+	switch {
+	case !byFloat(a, o):
+	case s.Custody.Retired(b.Key):
+		s.spendAtRetired(vault, spent, plannedCost(b, o))
+	default:
+		s.Senders.Put(vault.Address, s.Senders.At(vault.Address).Spend(spent))
+	}
+	sender := s.Senders.At(vault.Address)
+	sender.Open--
 	s.Senders.Put(sender.Address, sender)
 }
 
@@ -235,5 +276,5 @@ func (s *State) numberedSlotFree(o core.Outflow, vault custody.Sender) bool {
 			first++
 		}
 	}
-	return o.Kind == core.OutflowSweep || first < MaxSenderInFlight
+	return o.Account == "" || first < MaxSenderInFlight
 }

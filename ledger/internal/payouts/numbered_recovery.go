@@ -38,8 +38,11 @@ func (x *Execution) LoseNumbers() {
 		}
 	}
 	for _, c := range s.Chains {
-		if hot, ok := s.Custody.Vault(c.Name, address.RoleHot); ok && core.Numbered(c.Name) {
-			sender := s.Senders.At(hot.Address)
+		if !core.Numbered(c.Name) {
+			continue
+		}
+		for _, vault := range s.allVaults(c.Name) {
+			sender := s.Senders.At(vault.Address)
 			sender.Next += LostNumbers
 			s.Senders.Put(sender.Address, sender)
 		}

@@ -96,5 +96,8 @@ func (numberedPlanner) settleSweep(x *Execution, o core.Outflow, f FinalFact, co
 	if x.State.Senders.Has(o.From) && !o.Fee.IsZero() { // nothing stayed there
 		x.State.Senders.Delete(o.From)
 	}
-	x.State.Uncarry(o, x.State.Version >= 3 && !cost.IsZero())
+	// No estimate shows that a thief has emptied the fee reserve of a retired vault, so such a sweep
+	// counts as reverted even if it cost nothing. Otherwise it would be repeated for ever.
+	a, _ := x.State.Asset(o.Asset)
+	x.State.Uncarry(o, x.State.Version >= 3 && !cost.IsZero() || byFloat(a, o) && x.State.evacuates(o))
 }

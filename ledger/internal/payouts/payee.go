@@ -7,6 +7,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/accounts"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
 // Uncontrolled says why no user can spend coins that are paid to an address, as the end of the
@@ -32,7 +33,8 @@ func (s *State) Uncontrolled(to address.CAIP10) string {
 		if own && w.Account != "" {
 			return "a deposit address of this cluster"
 		}
-		if hot, _ := s.Custody.Vault(c.Name, address.RoleHot); own || chain.SameOwner(to.Address, hot.PaidAt()) {
+		ownerOf := func(vault custody.Watch) bool { return chain.SameOwner(to.Address, vault.PaidAt()) }
+		if hot, _ := s.Custody.Vault(c.Name, address.RoleHot); own || ownerOf(hot) || slices.ContainsFunc(s.Custody.AllRetiredVaults(c.Name), ownerOf) {
 			return "one of the cluster's own addresses"
 		}
 	}

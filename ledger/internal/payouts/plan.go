@@ -27,9 +27,15 @@ func (x *Execution) NewBatch(chain, anchor string, vault custody.Watch, os []cor
 }
 
 func (x *Execution) plan(o core.Outflow) core.Code {
-	if x.State.Custody.HaltOf(o.Asset) != "" {
+	if x.State.Custody.HaltOf(o.Asset) != "" && !x.State.evacuates(o) {
 		return core.Halted
 	}
 	a, _ := x.State.Asset(o.Asset)
+	switch {
+	case x.State.awaitsMove(o, a):
+		return core.NoLiquidity
+	case o.Account == "" && a.Chain != core.Bitcoin && x.State.keysUnproven():
+		return core.Halted
+	}
 	return plannerOf(a.Chain).plan(x, o, a)
 }

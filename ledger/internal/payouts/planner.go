@@ -10,6 +10,8 @@ import (
 // planner is what differs between families of chains in planning, repeating and settling a
 // payout. Implementations have no state.
 type planner interface {
+	mover
+
 	// quote is State.Quote for a listed asset.
 	quote(s *State, a core.AssetParam, to string, gross fixed.Int) (fee, suggested fixed.Int, code core.Code)
 

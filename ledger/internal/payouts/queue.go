@@ -76,8 +76,9 @@ func (s *State) inPlanOrder(ids []uint64) []uint64 {
 }
 
 // PlanPayouts plans the queued outflows of a chain.
-func (x *Execution) PlanPayouts(chain string) {
-	ids := x.State.Queued(chain)
+func (x *Execution) PlanPayouts(chain string) { x.planQueued(x.State.Queued(chain)) }
+
+func (x *Execution) planQueued(ids []uint64) {
 	if len(ids) == 0 {
 		return
 	}
@@ -99,7 +100,7 @@ func (x *Execution) planInTurn(t *queueTurn, o core.Outflow) {
 	s := x.State
 	ask, asked := s.Gas.Get(GasKey(o.ID))
 	switch first := s.Outflows.At(o.After); {
-	case o.After != 0 && first.State != core.Mined && first.State != core.Paid:
+	case o.After != 0 && first.State != core.Mined && first.State != core.Paid && first.State != core.Refunded:
 		return
 	case o.Boosted && o.Heir == "":
 		return // planBoosted pays these in rounds

@@ -39,7 +39,7 @@ func (x *Execution) Again(b batches.Batch, over bool) {
 		}
 		return
 	}
-	if _, _, paused := x.State.PausedBy(); paused || x.State.HaltOfBatch(b) != "" {
+	if _, _, paused := x.State.PausedBy(); paused && !x.State.Evacuates(b) || x.State.HaltOfBatch(b) != "" {
 		return
 	}
 	plannerOf(b.Chain).again(x, b, over)
@@ -75,7 +75,7 @@ func (x *Execution) retryOrReplace(b batches.Batch, over, due bool) (waits bool)
 // Replace plans another transaction for a batch, on its anchor. What a cancel
 // replaces is never paid by this batch again. It reports whether it could.
 func (x *Execution) Replace(b batches.Batch, kind batches.AttemptKind) bool {
-	if b.Full(kind == batches.AttemptCancel) {
+	if b.Full(kind == batches.AttemptCancel || x.State.isBitcoinMove(b)) { // A move may have to drop a stolen input.
 		return false
 	}
 	var short fixed.Int // wei that a sender lacks

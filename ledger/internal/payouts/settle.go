@@ -11,6 +11,7 @@ import (
 
 // SettleBatch closes the outflows of a batch by the transaction that is final.
 func (x *Execution) SettleBatch(b batches.Batch, a batches.Attempt, f FinalFact) {
+	defer x.State.trackHoldings(b, f)()
 	plannerOf(b.Chain).settle(x, b, a, f)
 	parts := split(f.Fee, len(b.Outflows))
 	for i, id := range b.Outflows {
@@ -44,8 +45,8 @@ func (x *Execution) settle(b batches.Batch, o core.Outflow, a batches.Attempt, f
 	} else {
 		o = x.Move(o, core.UnpaidProven)
 	}
-	taken := fixed.Int{} // what the chain took in the outflow's own asset
-	if a.Bitcoin != nil {
+	taken := fixed.Int{}                         // what the chain took in the outflow's own asset
+	if a.Bitcoin != nil && len(o.Carries) == 0 { // A deposit to a retired address pays for its own move.
 		taken = cost
 		x.settleTier(o, b, paid, Sats(cost))
 	}
@@ -57,6 +58,10 @@ func (x *Execution) settle(b batches.Batch, o core.Outflow, a batches.Attempt, f
 		taken = cost
 	}
 	switch {
+	case o.Kind == core.OutflowMove && b.Chain != core.Bitcoin, o.Kind == core.OutflowGas && core.Numbered(b.Chain):
+		if !paid { // The planner's settle has booked it, and planMoves makes the next one.
+			x.Move(o, core.Refunded)
+		}
 	case o.Kind == core.OutflowGas:
 		if paid {
 			x.gasFinal(o, s.heightOf(f))
@@ -69,7 +74,7 @@ func (x *Execution) settle(b batches.Batch, o core.Outflow, a batches.Attempt, f
 		}
 	case o.Kind == core.OutflowMerge && b.Chain == core.Ethereum: // a sequence that was to be used up
 		x.Move(o, core.Refunded)
-	case o.Kind == core.OutflowMerge && !paid:
+	case (o.Kind == core.OutflowMerge || o.Kind == core.OutflowMove) && !paid:
 		x.Move(o, core.Refunded) // it moved nothing; the next one takes other coins
 		x.FreeHeir(o.ID)
 		x.BookFee(o.Asset, fixed.Int{}, taken)

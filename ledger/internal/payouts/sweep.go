@@ -44,6 +44,10 @@ const (
 
 	// fundingSuffix turns the key of a sweep's estimate into that of the gas transfer before it.
 	fundingSuffix = "#gas"
+
+	// retiredSweeps begins the entries of State.SweepsDue for addresses under retired keys. They
+	// are a list of their own because they are swept during a halt too.
+	retiredSweeps = "#retired/"
 )
 
 // sizeClass is the number of binary digits of an amount.
@@ -63,6 +67,9 @@ func (s *State) SweepDue(key string) {
 		return
 	}
 	at, asset, _ := strings.Cut(key, "/")
+	if a, _ := s.Asset(asset); s.Custody.RetiredAt(a.Chain, at) {
+		asset = retiredSweeps + asset
+	}
 	s.SweepsDue.Put(fmt.Sprintf("%s/%03d/%s", asset, 999-sizeClass(s.Sum(ids)), at), key)
 }
 
@@ -97,6 +104,9 @@ func (s *State) sweepCall(key string, failures uint64) GasAsk {
 	a, _ := s.Asset(asset)
 	hot, _ := s.Custody.Vault(a.Chain, address.RoleHot)
 	ids, _ := s.selectDeposits(key, failures)
+	if from := s.Watched.At(a.Chain + "/" + at); s.Custody.Retired(from.Key) {
+		at = from.PaidAt() // Members check its balance, which a token's ledger on ICP tells only in this form.
+	}
 	return callOf(at, hot.Address, a, s.Sum(ids))
 }
 
@@ -123,14 +133,16 @@ type sweepTurn struct {
 	committed      fixed.Int // what open outflows will still take from the float that pays for sweeps
 }
 
-func (s *State) newSweepTurn(a core.AssetParam) *sweepTurn {
+// newSweepTurn begins a pass over the retired addresses or over the others. Each kind has its own
+// slots, because whoever holds a retired key can keep its sweeps open for ever.
+func (s *State) newSweepTurn(a core.AssetParam, retired bool) *sweepTurn {
 	t := &sweepTurn{asset: a, slots: s.estimateSlots(false)}
 	count := func(id uint64) {
 		o := s.Outflows.Row(id)
 		if of, _ := s.Asset(o.Asset); of.Chain == a.Chain {
 			t.committed = storage.Must(fixed.Add(t.committed, s.takesFromSweepFloat(*o, of)))
 		}
-		if o.Kind == core.OutflowSweep && o.Asset == a.ID {
+		if o.Kind == core.OutflowSweep && o.Asset == a.ID && s.Custody.RetiredAt(a.Chain, o.From) == retired {
 			t.add(o.Gross, o.State != core.Mined && s.Millis-o.Created < sweepPatienceMillis)
 		}
 	}
@@ -169,27 +181,32 @@ func (t *sweepTurn) hasSlot(amount fixed.Int) bool {
 func (x *Execution) PlanDueSweeps(chain string) {
 	s := x.State
 	for _, a := range s.Assets {
-		if a.Chain != chain || s.Custody.HaltOf(a.ID) != "" {
-			continue
+		if a.Chain == chain && s.Custody.HaltOf(a.ID) == "" {
+			x.planDueSweeps(a, a.ID+"/")
 		}
-		var entries []string
-		for entry := range s.SweepsDue.From(a.ID + "/") {
-			if !strings.HasPrefix(entry, a.ID+"/") || len(entries) == MaxSweepsLooked {
-				break
-			}
-			entries = append(entries, entry)
+	}
+}
+
+// planDueSweeps looks at the entries of State.SweepsDue that begin with a prefix.
+func (x *Execution) planDueSweeps(a core.AssetParam, prefix string) {
+	s := x.State
+	var entries []string
+	for entry := range s.SweepsDue.From(prefix) {
+		if !strings.HasPrefix(entry, prefix) || len(entries) == MaxSweepsLooked {
+			break
 		}
-		if len(entries) == 0 {
-			continue
-		}
-		t := s.newSweepTurn(a)
-		for _, entry := range entries {
-			key := s.SweepsDue.At(entry)
-			s.SweepsDue.Delete(entry)
-			if !x.lookAtDeposits(t, key) {
-				s.SweepDue(key)
-				break
-			}
+		entries = append(entries, entry)
+	}
+	if len(entries) == 0 {
+		return
+	}
+	t := s.newSweepTurn(a, strings.HasPrefix(prefix, retiredSweeps))
+	for _, entry := range entries {
+		key := s.SweepsDue.At(entry)
+		s.SweepsDue.Delete(entry)
+		if !x.lookAtDeposits(t, key) {
+			s.SweepDue(key)
+			break
 		}
 	}
 }
@@ -240,8 +257,11 @@ func (x *Execution) lookAtDeposits(t *sweepTurn, key string) bool {
 		}
 		return true
 	}
+	if !cost.float.IsZero() && s.unfunded(a.Chain, at) {
+		return true
+	}
 	committed := storage.Must(fixed.Add(t.committed, cost.float))
-	if s.SweepFloat(a.Chain).Less(committed) {
+	if s.sweepFloatOf(a.Chain, at).Less(committed) {
 		return false
 	}
 	t.committed = committed
@@ -258,7 +278,7 @@ func (x *Execution) requestSweepEstimates(t *sweepTurn, key string) bool {
 	t.slots.request(s, key, a.ID, s.sweepCall(key, 0))
 	if a.Chain == core.Ethereum {
 		at, _, _ := strings.Cut(key, "/")
-		gas, _ := s.Custody.Vault(core.Ethereum, address.RoleGas)
+		gas, _ := s.Custody.GasVaultFor(at)
 		t.slots.request(s, key+fundingSuffix, a.ID, GasAsk{From: gas.Address, To: at, Value: fixed.New(1)})
 	}
 	return true

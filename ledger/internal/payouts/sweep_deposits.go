@@ -87,6 +87,7 @@ func (s *State) carry(o core.Outflow, rest []string) {
 func (s *State) Uncarry(o core.Outflow, reverted bool) {
 	key := o.From + "/" + o.Asset
 	if a, _ := s.Asset(o.Asset); a.IsNative() { // ether is credited already, and never merged
+		s.markUncredited(o.Carries, core.InflowWaiting, 0) // except at a retired address
 		s.Waiting.Put(key, slices.Concat(o.Carries, s.Waiting.At(key)))
 		return
 	}

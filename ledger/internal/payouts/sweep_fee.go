@@ -117,19 +117,29 @@ func (s *State) SweepFloat(chain string) fixed.Int {
 	return s.Senders.At(vault.Address).Float
 }
 
+// sweepFloatOf is SweepFloat for one address, which a retired gas vault may still serve.
+func (s *State) sweepFloatOf(chain, at string) fixed.Int {
+	if gas, ok := s.Custody.GasVaultFor(at); ok && chain == core.Ethereum {
+		return s.Senders.At(gas.Address).Float
+	}
+	return s.SweepFloat(chain)
+}
+
 // SweepLacksFloat reports whether the float is too small to pay for the next sweep of an address,
 // and returns the float's asset, what it holds and what the sweep needs.
 func (s *State) SweepLacksFloat(at, asset string) (native string, have, need fixed.Int, short bool) {
 	a, _ := s.Asset(asset)
 	coin, _ := s.Native(a.Chain)
 	cost, code := s.sweepCostAt(a, at)
-	have = s.SweepFloat(a.Chain)
+	have = s.sweepFloatOf(a.Chain, at)
 	return coin.ID, have, cost.float, code == core.OK && !a.IsNative() && have.Less(cost.float)
 }
 
 // takesFromSweepFloat is what an open outflow is expected to take from that float.
 func (s *State) takesFromSweepFloat(o core.Outflow, a core.AssetParam) fixed.Int {
 	switch {
+	case o.Kind == core.OutflowGas && a.Numbered():
+		return o.Gross
 	case o.Kind == core.OutflowGas:
 		fee, _ := s.gasCost(core.Ethereum, max(o.Gas, TransferGas)) // without a fee rate nothing is swept anyway
 		return storage.Must(fixed.Add(o.Gross, fee))
@@ -147,8 +157,7 @@ func (x *Execution) CollectCharge(o core.Outflow, kept fixed.Int) fixed.Int {
 	switch a, _ := s.Asset(o.Asset); {
 	case charge.IsZero():
 	case a.Token == "":
-		hot, _ := s.Custody.Vault(a.Chain, address.RoleHot)
-		s.Senders.Put(hot.Address, s.Senders.At(hot.Address).Receive(charge))
+		s.Senders.Put(o.To, s.Senders.At(o.To).Receive(charge))
 	default:
 		s.Lending.Sync()
 		x.BookFee(o.Asset, charge, fixed.Int{})

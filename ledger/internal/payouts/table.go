@@ -18,8 +18,21 @@ type Outflows struct {
 }
 
 type reserve struct {
-	asset  string
-	amount fixed.Wide
+	asset       string
+	amount      fixed.Wide
+	withdrawals fixed.Wide // the part of amount that was taken from supply
+}
+
+// count adds an open outflow to the sums of its asset, or subtracts it.
+func (t *Outflows) count(o core.Outflow, apply func(sum, gross fixed.Wide) (fixed.Wide, error)) {
+	if !o.Reserves() {
+		return
+	}
+	r := t.reserve(o.Asset)
+	r.amount = storage.Must(apply(r.amount, o.Gross.Wide()))
+	if o.Kind == core.OutflowWithdraw {
+		r.withdrawals = storage.Must(apply(r.withdrawals, o.Gross.Wide()))
+	}
 }
 
 func (t *Outflows) Put(id uint64, o core.Outflow) {
@@ -27,13 +40,9 @@ func (t *Outflows) Put(id uint64, o core.Outflow) {
 	if !t.Own {
 		t.reserved, t.Own = slices.Clone(t.reserved), true
 	}
-	if o.Reserves() {
-		r := t.reserve(o.Asset)
-		r.amount = storage.Must(r.amount.Add(o.Gross.Wide()))
-	}
-	if was && old.Reserves() {
-		r := t.reserve(old.Asset)
-		r.amount = storage.Must(r.amount.Sub(old.Gross.Wide()))
+	t.count(o, fixed.Wide.Add)
+	if was {
+		t.count(old, fixed.Wide.Sub)
 	}
 	t.Table.Put(id, o)
 }
@@ -61,10 +70,20 @@ func (t *Outflows) Reserves(asset string) fixed.Wide {
 	return fixed.Wide{}
 }
 
+// Withdrawals returns the sum of the open withdrawals of an asset.
+func (t *Outflows) Withdrawals(asset string) fixed.Wide {
+	for _, r := range t.reserved {
+		if r.asset == asset {
+			return r.withdrawals
+		}
+	}
+	return fixed.Wide{}
+}
+
 // ReservedSince appends the assets whose reserved sum differs from that of an earlier copy of the table.
 func (t *Outflows) ReservedSince(before *Outflows, assets []string) []string {
 	for i, r := range t.reserved {
-		if was := before.reserved; i >= len(was) || was[i] != r {
+		if was := before.reserved; i >= len(was) || was[i].asset != r.asset || was[i].amount != r.amount {
 			assets = append(assets, r.asset)
 		}
 	}
@@ -84,10 +103,7 @@ func (t *Outflows) UnmarshalCBOR(b []byte) error {
 		return err
 	}
 	for _, o := range t.All() {
-		if o.Reserves() {
-			r := t.reserve(o.Asset)
-			r.amount = storage.Must(r.amount.Add(o.Gross.Wide()))
-		}
+		t.count(o, fixed.Wide.Add)
 	}
 	return nil
 }

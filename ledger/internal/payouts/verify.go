@@ -25,7 +25,7 @@ func (s *State) VerifySpend(batch, k uint64, spends []string, pays []batches.Pay
 		return fmt.Errorf("batch %d: no transaction is planned", batch)
 	case b.Done:
 		return fmt.Errorf("batch %d is already settled", batch)
-	case s.Stopped() != "":
+	case s.Stopped() != "" && !s.Evacuates(b):
 		return errors.New(s.Stopped())
 	case s.HaltOfBatch(b) != "":
 		return fmt.Errorf("batch %d: %s", batch, s.HaltOfBatch(b))
@@ -37,13 +37,18 @@ func (s *State) VerifySpend(batch, k uint64, spends []string, pays []batches.Pay
 	if err := s.CapsKept(batch); err != nil {
 		return fmt.Errorf("batch %d: %w", batch, err)
 	}
+	if s.Evacuates(b) {
+		if err := s.verifyEvacuation(b, pays); err != nil {
+			return err
+		}
+	}
 	seen := map[string]bool{}
 	for _, r := range spends {
 		if seen[r] {
 			return fmt.Errorf("batch %d: the transaction spends %s twice", batch, r)
 		}
 		seen[r] = true
-		if c, coin := s.Coins.Get(r); b.Chain == core.Bitcoin && (!coin || c.State != custody.CoinFrozen || c.Batch != batch) {
+		if c, coin := s.inputCoin(r); b.Chain == core.Bitcoin && (!coin || c.State != custody.CoinFrozen || c.Batch != batch) {
 			return fmt.Errorf("batch %d: the transaction spends %s, which is not reserved for this batch", batch, r)
 		}
 		if b.Chain != core.Bitcoin && r != b.Anchor {
@@ -78,6 +83,9 @@ func (s *State) VerifySpend(batch, k uint64, spends []string, pays []batches.Pay
 }
 
 func (s *State) HaltOfBatch(b batches.Batch) string {
+	if s.Evacuates(b) {
+		return ""
+	}
 	for _, id := range b.Outflows {
 		if why := s.Custody.HaltOf(s.Outflows.At(id).Asset); why != "" {
 			return why

@@ -27,6 +27,10 @@ func (s *State) WaitsForPlan(o core.Outflow) (w PlanWait) {
 		return w
 	}
 	a, _ := s.Asset(o.Asset)
+	if s.awaitsMove(o, a) {
+		free, _ := s.movedFunds(a)
+		return PlanWait{Code: core.NoLiquidity, Asset: a.ID, Have: free, Need: o.Gross, Unswept: s.atRetiredVaults(a)}
+	}
 	return plannerOf(a.Chain).shortage(s, o, a)
 }
 

@@ -147,20 +147,7 @@ func (c *Cluster) withKeys() *Cluster {
 	c.t.Helper()
 	c.Tick(time.Second)
 	c.Tick(time.Second)
-	for _, k := range c.View().Next.Keys {
-		r := ledger.ShareReady{Key: k.Key, Epoch: 1, Try: k.Try, Transcript: sha256.Sum256([]byte(k.Key))}
-		if r.Pub = c.ecdsa.PubKey().SerializeCompressed(); k.Key == ledger.KeyEd255191 {
-			r.Pub = c.ed25519.Public().(ed25519.PublicKey)
-		}
-		c.Say(ledger.KindShareReady, r)
-	}
-	for _, k := range c.View().Next.Keys {
-		for _, batch := range k.Tests {
-			b, _ := c.View().Batches.Get(batch)
-			c.Say(ledger.KindTestSig, ledger.TestSig{Batch: batch, Signature: c.sign(k.Key, b.Digest)})
-		}
-	}
-	c.flip()
+	c.activateNext()
 	c.Tick(20 * time.Second)
 	c.Say(ledger.KindHeight, []ledger.HeightReport{{Chain: "btc", Height: 100, Hash: "b"}, {Chain: "eth", Height: 100, Hash: "e"}})
 	c.Say(ledger.KindFee, []ledger.FeeReport{{Chain: "btc", Rate: 1_000}, {Chain: "eth", Rate: 1_000_000_000, Tip: 1_000_000_000}})
@@ -206,10 +193,11 @@ func genesis() ledger.Genesis {
 }
 
 func (c *Cluster) sign(key string, digest ledger.Hash) []byte {
-	if key == ledger.KeyEd255191 {
-		return ed25519.Sign(c.ed25519, digest[:])
+	secp, edwards := c.secrets(key)
+	if ledger.CurveOf(key) == ledger.CurveEd25519 {
+		return ed25519.Sign(edwards, digest[:])
 	}
-	sig := ecdsa.SignCompact(c.ecdsa, digest[:], true)
+	sig := ecdsa.SignCompact(secp, digest[:], true)
 	return sig[1:]
 }
 
@@ -242,9 +230,10 @@ func (c *Cluster) flip() {
 	o := v.Opening
 	if o == nil {
 		c.t.Fatal("the test cluster opened no epoch")
+		return
 	}
 	a := ledger.Approval{
-		Cluster: v.Cluster, Epoch: 0, Height: o.Height, Head: o.Head, RootHeight: o.Height, Root: o.Root, Members: o.Epoch.MembersHash(),
+		Cluster: v.Cluster, Epoch: v.Epoch().Number, Height: o.Height, Head: o.Head, RootHeight: o.Height, Root: o.Root, Members: o.Epoch.MembersHash(),
 	}
 	cert := ledger.Certificate{Approval: a}
 	for _, k := range c.members[:v.Epoch().Q()] {

@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/coffer-network/coffer/ledger/address"
@@ -44,7 +45,10 @@ type Client struct {
 	base string
 	name string // of base what may be shown: what opens a node's proxy can stand in the rest
 	http *http.Client
-	pin  *Pin
+
+	pin      atomic.Pointer[Pin]
+	pinning  sync.Mutex // held while the pin advances
+	storePin func(*Pin) error
 
 	mu      sync.Mutex
 	seen    uint64 // LogIndex of the last write: later reads are not older
@@ -64,12 +68,13 @@ func New(base string, pin *Pin) (*Client, error) {
 		}
 		return nil, fmt.Errorf("API address %q: expected http://host:port", base)
 	}
-	return &Client{
+	c := &Client{
 		base: strings.TrimRight(base, "/"),
 		name: u.Scheme + "://" + u.Host,
 		http: &http.Client{Timeout: time.Minute, Transport: transport},
-		pin:  pin,
-	}, nil
+	}
+	c.pin.Store(pin)
+	return c, nil
 }
 
 // URL is the address of the node.
@@ -153,8 +158,8 @@ func (c *Client) Cluster(ctx context.Context) (*Cluster, error) {
 	if err := c.Get(ctx, "/v1/cluster", nil, &cl); err != nil {
 		return nil, err
 	}
-	if c.pin != nil {
-		if err := c.pin.Check(c.name, &cl); err != nil {
+	if pin := c.Pin(); pin != nil {
+		if err := pin.Check(c.name, &cl); err != nil {
 			return nil, err
 		}
 	}

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -30,6 +31,24 @@ func saveJSON(file string, v any, valueName, fileName string, exists error) erro
 	_, err = f.Write(append(b, '\n'))
 	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return fmt.Errorf("write %s %s: %w", valueName, file, err)
+	}
+	return nil
+}
+
+// replaceJSON replaces a file with one that holds v. After a crash the file has either its old or
+// its new content, which matters because a wallet holds keys.
+func replaceJSON(file string, v any) error {
+	target, err := filepath.EvalSymlinks(file)
+	if err != nil {
+		return fmt.Errorf("update %s: %w", file, err)
+	}
+	next := target + "." + rand.Text()
+	if err = saveJSON(next, v, "the new content", "it", fs.ErrExist); err == nil {
+		err = os.Rename(next, target)
+	}
+	if err != nil {
+		_ = os.Remove(next) // It may not have been created.
+		return fmt.Errorf("update %s: %w", file, err)
 	}
 	return nil
 }

@@ -18,8 +18,8 @@ const (
 )
 
 // Pin is what a client remembers of the cluster it first met. A node that later
-// names others is refused, not followed (spec: requests §6). Keys outlive every
-// epoch: one that changes is a theft or a move that certificates must prove.
+// names others is refused, not followed (spec: requests §6). Keys are those of the
+// first generation and never change. A key rotation sets Rotated.
 type Pin struct {
 	Cluster string            `json:"cluster"`
 	Genesis string            `json:"genesis"`
@@ -27,6 +27,8 @@ type Pin struct {
 	Chains  map[string]string `json:"chains"` // path word to CAIP-2
 	// Taproot: accounts had P2TR addresses besides when the cluster was first met.
 	Taproot bool `json:"taproot,omitempty"`
+	// Rotated replaces Keys in the derivation of addresses. It is nil until the pin has advanced.
+	Rotated *RotatedKeys `json:"rotated,omitempty"`
 }
 
 // PinnedKey is one master public key.
@@ -117,17 +119,27 @@ var ErrNoAddress = errors.New("the address does not exist yet")
 
 // DepositAddress derives an account's address for an asset from the pinned
 // keys, and returns it only if this node and every other one asked name the
-// same (spec: requests §6.1).
+// same (spec: requests §6.1). It follows a key rotation as FollowKeys does.
 func (c *Client) DepositAddress(ctx context.Context, account string, asset Asset, purpose string, others ...*Client) (Address, error) {
-	if c.pin == nil {
+	if c.Pin() == nil {
 		return Address{}, errNoPin
 	}
-	pin := c.pin
-	for _, n := range append([]*Client{c}, others...) {
-		cl, err := n.Cluster(ctx)
-		if err != nil {
+	nodes := append([]*Client{c}, others...)
+	clusters, accounts := make([]*Cluster, len(nodes)), make([]*Account, len(nodes))
+	for i, n := range nodes {
+		var err error
+		if clusters[i], err = n.Cluster(ctx); err != nil {
 			return Address{}, err
 		}
+		if accounts[i], err = n.Account(ctx, account); err != nil {
+			return Address{}, err
+		}
+		if err := c.followAddresses(ctx, n, accounts[i].Addresses); err != nil {
+			return Address{}, err
+		}
+	}
+	pin := c.Pin()
+	for _, cl := range clusters {
 		pin = pin.with(cl)
 	}
 	own, err := pin.Derive(account, asset.Chain, purpose)
@@ -135,11 +147,8 @@ func (c *Client) DepositAddress(ctx context.Context, account string, asset Asset
 		return Address{}, err
 	}
 	agreed := own
-	for _, n := range append([]*Client{c}, others...) {
-		a, err := n.Account(ctx, account)
-		if err != nil {
-			return Address{}, err
-		}
+	for at, n := range nodes {
+		a := accounts[at]
 		i := slices.IndexFunc(a.Addresses, func(x Address) bool { return x.Chain == asset.Chain && x.Purpose == purpose })
 		if i < 0 {
 			return Address{}, fmt.Errorf("%s address on %s for account %s at node %s: %w", purpose, asset.Chain, account, n.base, ErrNoAddress)
@@ -200,27 +209,28 @@ func (p *Pin) Derive(account, chain, purpose string) (Address, error) {
 	default:
 		return Address{}, fmt.Errorf("purpose %q: expected %s or %s", purpose, Supply, Repay)
 	}
-	i := slices.IndexFunc(p.Keys, func(k PinnedKey) bool { return k.Scheme == c.Key })
+	keys := p.NewestKeys()
+	i := slices.IndexFunc(keys, func(k PinnedKey) bool { return k.Scheme == c.Key })
 	if i < 0 {
 		return Address{}, fmt.Errorf("no %s master key is pinned", c.Key)
 	}
-	pub, err := hex.DecodeString(p.Keys[i].MasterPub)
+	pub, err := hex.DecodeString(keys[i].MasterPub)
 	if err != nil {
-		return Address{}, fmt.Errorf("pinned key %s: %w", p.Keys[i].Key, err)
+		return Address{}, fmt.Errorf("pinned key %s: %w", keys[i].Key, err)
 	}
-	child, at, err := c.Derive(caip2, p.Keys[i].Key, pub, path)
+	child, at, err := c.Derive(caip2, keys[i].Key, pub, path)
 	if err != nil {
 		return Address{}, err
 	}
 	a := Address{
 		Chain: chain, CAIP2: caip2, Purpose: purpose, Role: path.Role, Address: at,
-		Key: p.Keys[i].Key, Path: hex.EncodeToString(child.Path.Bytes()),
+		Key: keys[i].Key, Path: hex.EncodeToString(child.Path.Bytes()),
 	}
 	if paid := c.PaidAt(at, child.Pub, path.Subaccount); paid != at {
 		a.ICRC1 = paid
 	}
 	if p.Taproot && chain == address.ChainBTC {
-		_, a.Taproot, err = c.Taproot().Derive(caip2, p.Keys[i].Key, pub, path)
+		_, a.Taproot, err = c.Taproot().Derive(caip2, keys[i].Key, pub, path)
 	}
 	return a, err
 }
@@ -238,10 +248,13 @@ func (c *Client) CheckAddresses(ctx context.Context, a *Account) error {
 	if err != nil {
 		return err
 	}
-	if c.pin == nil {
+	if c.Pin() == nil {
 		return errNoPin
 	}
-	pin := c.pin.with(cl)
+	if err := c.followAddresses(ctx, c, a.Addresses); err != nil {
+		return err
+	}
+	pin := c.Pin().with(cl)
 	for _, named := range a.Addresses {
 		own, err := pin.Derive(a.ID, named.Chain, named.Purpose)
 		if err != nil {

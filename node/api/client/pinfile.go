@@ -57,3 +57,28 @@ func LoadPin(file string) (*Pin, error) {
 func (p *Pin) Save(file string) error {
 	return saveJSON(file, p, "pin", "pin file", fmt.Errorf("pin file %s already exists and will not be overwritten", file))
 }
+
+// Update stores the pin's rotated keys in an existing pin file, unless that has newer ones.
+func (p *Pin) Update(file string) error {
+	stored, err := LoadPin(file)
+	if err != nil {
+		return err
+	}
+	if err := stored.adopt(p); err != nil {
+		return fmt.Errorf("pin file %s: %w", file, err)
+	}
+	return replaceJSON(file, stored)
+}
+
+// adopt takes the rotated keys of another pin of the same cluster. A stored pin may be ahead of
+// it, because several programs can use one file.
+func (p *Pin) adopt(other *Pin) error {
+	if p.Genesis != other.Genesis {
+		return errors.New("it now belongs to another cluster")
+	}
+	if other.Generation() < p.Generation() {
+		return fmt.Errorf("it already has the newer key generation %d: run the command again", p.Generation())
+	}
+	p.Rotated = other.Rotated
+	return nil
+}

@@ -15,8 +15,8 @@ type Meta struct {
 	AsOf uint64 `json:"asOf" doc:"The log index of the state that this response shows."`
 }
 
-// SetAsOf stamps an answer.
-func (m *Meta) SetAsOf(height uint64) { m.AsOf = height }
+// SetAsOf stamps an answer, unless it already shows a later log index.
+func (m *Meta) SetAsOf(height uint64) { m.AsOf = max(m.AsOf, height) }
 
 // Problem is a refusal or failure (RFC 9457).
 type Problem struct {
@@ -77,12 +77,14 @@ type Finds struct {
 
 // Find is one thing that a query stands for.
 type Find struct {
-	Kind    string `json:"kind" enum:"account,address,wallet,inflow,outflow,request,member,liquidation,ignored" doc:"The type of the result. An inflow is a deposit and an outflow is a payout. ignored is a transaction that reached a deposit address but will not be credited."`
+	Kind    string `json:"kind" enum:"account,address,wallet,inflow,outflow,request,member,liquidation,ignored,loan" doc:"The type of the result. A loan is a simple loan of a wallet that has no other account. An inflow is a deposit and an outflow is a payout. ignored is a transaction that reached a deposit address but will not be credited."`
 	ID      string `json:"id"`
 	Account string `json:"account,omitempty" doc:"The account that the result belongs to. Absent if it belongs to the cluster."`
 	Chain   string `json:"chain,omitempty"`
 	Purpose string `json:"purpose,omitempty"`
 	Detail  string `json:"detail,omitempty" doc:"Why an ignored transaction is not credited."`
+	Wallet  string `json:"wallet,omitempty" doc:"The wallet that signed a loan, in CAIP-10 form."`
+	Retired bool   `json:"retired,omitempty" doc:"True if the address belongs to keys that a key rotation has replaced. Send nothing more to it."`
 }
 
 // Probe answers healthz and readyz.

@@ -62,6 +62,8 @@ type Chain struct {
 	Needs   map[string]string `json:"needsFloat,omitempty" doc:"The amount of the native coin that the operators must still send to each vault, in base units, by vault role. Until it arrives, the vault's sweeps and payouts wait."`
 	Taproot bool              `json:"taproot,omitempty" doc:"On Bitcoin, true if accounts and vaults also have Taproot (P2TR) addresses."`
 	Local   *LocalChain       `json:"local,omitempty"`
+
+	FloatTargets map[string]string `json:"floatTargets,omitempty" doc:"The amount of the native coin that each float is configured to start with, in base units, by vault role."`
 }
 
 // LocalChain is a chain as the node asked follows it.
@@ -87,7 +89,7 @@ type Cluster struct {
 	Name       string    `json:"name"`
 	Brand      string    `json:"brand" doc:"The name with which every signed message begins."`
 	Version    uint64    `json:"ledgerVersion"`
-	Keys       []Key     `json:"keys" doc:"The master keys. Empty until the cluster has generated them."`
+	Keys       []Key     `json:"keys" doc:"The master keys of the first key generation, which identify the cluster. Empty until it has generated them. /v1/keys lists every generation."`
 	Epoch      uint64    `json:"epoch"`
 	N          int       `json:"n"`
 	M          int       `json:"m" doc:"The signing threshold: the number of members needed for a signature."`
@@ -160,6 +162,7 @@ type Status struct {
 	Changes    []PendingChange      `json:"changes" doc:"Committee changes that have been approved but have not started."`
 	Next       *NextEpoch           `json:"nextEpoch,omitempty" doc:"The epoch that is being prepared or activated."`
 	Dropped    *DroppedEpoch        `json:"droppedEpoch,omitempty" doc:"The most recent epoch whose preparation was abandoned."`
+	Rotation   *Rotation            `json:"keyRotation,omitempty" doc:"The latest key rotation. Absent while the cluster has its first keys."`
 	Drilled    *time.Time           `json:"drilled,omitempty" doc:"The time at which the last recovery drill with the current key shares was recorded. Absent if there has been none."`
 	DrillDue   *time.Time           `json:"drillDue,omitempty" doc:"The time at which the next recovery drill is due. Absent until the cluster has keys."`
 	Rules      Rules                `json:"rules"`
@@ -202,7 +205,7 @@ type Seat struct {
 
 // PendingChange is a change of the committee that was decided and is not begun.
 type PendingChange struct {
-	Kind  string    `json:"kind" enum:"admit,replace,evict,leave,refresh,rollback" doc:"The type of committee change."`
+	Kind  string    `json:"kind" enum:"admit,replace,evict,leave,refresh,rollback,rekey" doc:"The type of committee change."`
 	In    string    `json:"in,omitempty" doc:"The name of the member that joins."`
 	Out   string    `json:"out,omitempty" doc:"The name of the member that leaves."`
 	After string    `json:"after" doc:"A description of the committee after the change."`
@@ -211,10 +214,20 @@ type PendingChange struct {
 	For   []string  `json:"waitsFor,omitempty" doc:"The members that are required but offline."`
 }
 
+// Rotation is the progress of a key rotation.
+type Rotation struct {
+	Generation  uint64     `json:"generation" doc:"The generation of the newest keys. The first keys are generation 1."`
+	Epoch       uint64     `json:"epoch" doc:"The epoch that introduced them."`
+	Fingerprint string     `json:"fingerprint" doc:"Their fingerprint, which operators publish. A user must not take it from a node."`
+	Proven      bool       `json:"proven" doc:"True once they have made their test signatures. No funds move before that."`
+	Unmoved     []string   `json:"unmoved" doc:"The chains on which retired keys control funds that are worth their network fee."`
+	Completed   *time.Time `json:"completed,omitempty" doc:"The time at which all such funds had moved."`
+}
+
 // NextEpoch is how far the preparation of an epoch came.
 type NextEpoch struct {
 	Number   uint64     `json:"number"`
-	Kind     string     `json:"kind" enum:"keygen,admit,replace,evict,leave,refresh,rollback" doc:"The change that the epoch makes. keygen is the initial key generation."`
+	Kind     string     `json:"kind" enum:"keygen,admit,replace,evict,leave,refresh,rollback,rekey" doc:"The change that the epoch makes. keygen is the initial key generation."`
 	After    string     `json:"after" doc:"A description of the epoch's committee."`
 	Began    *time.Time `json:"began,omitempty"`
 	Deadline *time.Time `json:"deadline,omitempty" doc:"The time at which the preparation is abandoned and the current epoch continues. Key generation has no deadline."`
@@ -264,6 +277,15 @@ type LocalStatus struct {
 	Halted    string    `json:"halted,omitempty"` // why it signs nothing
 	Care      []string  `json:"care,omitempty" doc:"Problems that need the operator's attention."`
 	DiskDays  *int      `json:"diskDays,omitempty" doc:"The estimated number of days until the node rejects client requests for lack of disk space, based on the last week. Absent if disk usage is not growing."`
+
+	PriceSources []PriceSource `json:"priceSources,omitempty" doc:"The sources from which this node computes the prices that it reports."`
+}
+
+// PriceSource is the health of one venue or price server, as one node sees it.
+type PriceSource struct {
+	Name    string   `json:"name" doc:"The name of a public venue. An operator's own price server is identified only by its position, as in price server 1."`
+	Quoting []string `json:"quoting" doc:"The symbols for which the latest request returned a usable price."`
+	Failing []string `json:"failing" doc:"The symbols for which the latest request failed."`
 }
 
 // NodeDetail is Status with what only operators see.

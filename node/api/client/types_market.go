@@ -72,6 +72,16 @@ type Pool struct {
 	Covers        string   `json:"covers" doc:"The first-loss cover: the loss that the treasury, insurance accounts and bonds absorb ahead of depositors, in base units."`
 	CoverBps      uint64   `json:"coverBps" doc:"The first-loss cover, in basis points of deposits."`
 	ClearingRate  string   `json:"clearingRate" doc:"The borrow APR at 100% utilization, as a RAY (27 decimals). This rate encourages repayment when the pool has no liquidity left."`
+
+	RateModel *RateModel `json:"rateModel,omitempty" doc:"The parameters that determine the borrow APR from the utilization. Nodes of release 0.2.0 and earlier omit it."`
+}
+
+// RateModel describes a pool's borrow APR as two straight lines that meet at the optimal utilization.
+type RateModel struct {
+	Base    uint64 `json:"baseRateBps" doc:"The borrow APR at 0% utilization, in basis points."`
+	Optimal uint64 `json:"optimalUtilisationBps" doc:"The utilization at which the second slope begins, in basis points."`
+	Slope1  uint64 `json:"slope1Bps" doc:"The increase of the borrow APR from 0% to the optimal utilization, in basis points."`
+	Slope2  uint64 `json:"slope2Bps" doc:"The increase of the borrow APR from the optimal utilization to 100%, in basis points."`
 }
 
 // Block is an operation that the pool refuses to everybody now.

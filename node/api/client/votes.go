@@ -22,7 +22,7 @@ type Setting struct {
 
 // Proposal is what members vote on.
 type Proposal struct {
-	Kind    string    `json:"kind" enum:"set,stop,lift,socialise,resume,waive,leave-hold,cancel,top-up,gas-float,btc-float,book,admit,replace,evict,refresh,abort,rollback,chain,asset" doc:"set changes parameters. stop and lift set and clear a flag. socialise spreads a pool's deficit over its depositors. resume ends a pause. waive cancels a member's penalty. leave-hold and cancel resolve a batch of payouts. top-up, gas-float and btc-float fund the vaults. book credits an unattributed balance to the treasury. admit, replace, evict, refresh, abort and rollback change the committee or its key shares. chain and asset list a new chain or asset."`
+	Kind    string    `json:"kind" enum:"set,stop,lift,socialise,resume,waive,settle,leave-hold,cancel,top-up,gas-float,btc-float,book,admit,replace,evict,refresh,abort,rollback,rekey,chain,asset" doc:"set changes parameters. stop and lift set and clear a flag. socialise spreads a pool's deficit over its depositors. resume ends a pause. waive cancels a member's penalty. settle deducts what guardians have paid from the depositors' accounts. leave-hold and cancel resolve a batch of payouts. top-up, gas-float and btc-float fund the vaults. book credits an unattributed balance to the treasury. admit, replace, evict, refresh, abort and rollback change the committee or its key shares. rekey replaces the keys. chain and asset list a new chain or asset."`
 	Text    string    `json:"text" doc:"The public reason for the proposal. It is part of what the members vote on." maxLength:"280"`
 	Changes []Setting `json:"changes,omitempty" doc:"For set, the parameters to change." maxItems:"16"`
 	Pool    string    `json:"pool,omitempty" doc:"For stop, lift and socialise, the pool. If it is absent, stop and lift apply to the whole cluster."`
@@ -41,9 +41,11 @@ type Proposal struct {
 	Address string `json:"address,omitempty" doc:"For gas-float, the vault's address."`
 	Asset   string `json:"asset,omitempty" doc:"For book on a chain other than Bitcoin, the asset. It takes the place of coin."`
 
-	Seats *Seats `json:"seats,omitempty" doc:"For admit, replace, evict, refresh, abort and rollback, the committee change."`
+	Seats *Seats `json:"seats,omitempty" doc:"For admit, replace, evict, refresh, abort, rollback and rekey, the committee change."`
 
 	Add *Addition `json:"add,omitempty" doc:"For chain and asset, what to list."`
+
+	Settle *Settlement `json:"settle,omitempty" doc:"For settle, the guardians' order."`
 }
 
 // Addition is a chain, or an asset with its pool, by the keys that a genesis.toml has.

@@ -87,12 +87,27 @@ func (w *Wallet) GoString() string { return w.String() }
 // Save writes a new file that only its owner may read. It never overwrites one:
 // keys that are gone are coins that are gone.
 func (w *Wallet) Save(file string) error {
-	content := walletFile{
+	exists := fmt.Errorf("wallet %s already exists and will not be overwritten, because it holds keys: choose another path with --file", file)
+	return saveJSON(file, w.atRest(), "wallet", "wallet", exists)
+}
+
+func (w *Wallet) atRest() walletFile {
+	return walletFile{
 		Version: 1, Warning: walletWarning, Pin: w.pin,
 		Bitcoin: hex.EncodeToString(w.bitcoin.Serialize()), Ethereum: hex.EncodeToString(w.ethereum.Serialize()),
 	}
-	exists := fmt.Errorf("wallet %s already exists and will not be overwritten, because it holds keys: choose another path with --file", file)
-	return saveJSON(file, content, "wallet", "wallet", exists)
+}
+
+// UpdateWallet stores a pin's rotated keys in an existing wallet file, unless that has newer ones.
+func UpdateWallet(file string, pin *Pin) error {
+	w, err := LoadWallet(file)
+	if err != nil {
+		return err
+	}
+	if err := w.pin.adopt(pin); err != nil {
+		return fmt.Errorf("wallet %s: %w", file, err)
+	}
+	return replaceJSON(file, w.atRest())
 }
 
 // LoadWallet reads what Save wrote.

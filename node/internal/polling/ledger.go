@@ -74,7 +74,8 @@ type ChainLedger struct {
 	Chain string
 	State *ledger.State
 
-	addresses map[ledger.AccountID][]string // deriving one takes a curve multiplication
+	addresses  map[ledger.AccountID][]string // deriving one takes a curve multiplication
+	generation uint64                        // of the newest keys when addresses was filled
 }
 
 // Accounts implements Ledger.
@@ -99,8 +100,12 @@ func (l *ChainLedger) All() iter.Seq[Account] {
 	}
 }
 
-// Addresses implements Ledger.
+// Addresses implements Ledger. It includes the addresses under retired keys, which a borrower may
+// have saved for repayments.
 func (l *ChainLedger) Addresses(id ledger.AccountID) []string {
+	if generation := l.State.KeyGeneration(); generation != l.generation {
+		l.addresses, l.generation = nil, generation
+	}
 	if known, ok := l.addresses[id]; ok {
 		return known
 	}
@@ -108,15 +113,16 @@ func (l *ChainLedger) Addresses(id ledger.AccountID) []string {
 		return nil
 	}
 	var out []string
+	complete := false
 	for _, purpose := range []ledger.Purpose{ledger.PurposeSupply, ledger.PurposeRepay} {
-		for _, w := range l.State.AddressesOf(id, l.Chain, purpose) {
-			out = append(out, w.Address)
+		for _, w := range l.State.AllAddressesOf(id, l.Chain, purpose) {
+			out, complete = append(out, w.Address), complete || !l.State.Retired(w.Key)
 		}
 	}
 	if l.addresses == nil {
 		l.addresses = map[ledger.AccountID][]string{}
 	}
-	if len(out) > 0 { // The accounts get their addresses some time after a chain is listed.
+	if complete { // The accounts get their addresses some time after a chain is listed or the keys are rotated.
 		l.addresses[id] = out
 	}
 	return out

@@ -50,3 +50,23 @@ func TestChainLedger(t *testing.T) {
 		t.Errorf("half an hour later: %+v", s)
 	}
 }
+
+func TestAddressesFollowAKeyRotation(t *testing.T) {
+	c := plantest.Running(t)
+	id := c.Open(plantest.WalletOf(t, 7))
+	l := &ChainLedger{Chain: ledger.Ethereum, State: c.State}
+	old := l.Addresses(id)
+	c.Rekey()
+	l.State = c.State
+	if got := l.Addresses(id); !slices.Equal(got, old) {
+		t.Errorf("before the account has new addresses: %v, want %v", got, old)
+	}
+	for range c.State.Chains { // Each tick registers the addresses of one chain.
+		c.Tick(1_000)
+	}
+	l.State = c.State
+	supply, _ := c.State.AddressOf(id, ledger.Ethereum, ledger.PurposeSupply)
+	if got := l.Addresses(id); len(got) != 4 || !slices.Contains(got, supply.Address) || !slices.Contains(got, old[1]) {
+		t.Errorf("after the rotation: %v, want %s beside %v", got, supply.Address, old)
+	}
+}

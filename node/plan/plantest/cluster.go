@@ -199,20 +199,51 @@ func (c *Cluster) Tick(ms uint64) {
 }
 
 func (c *Cluster) Ready(k ledger.NextKey) ledger.ShareReady {
-	r := ledger.ShareReady{Key: k.Key, Epoch: c.State.Next.Epoch.Number, Try: k.Try, Pub: c.ECDSA.PubKey().SerializeCompressed(), Transcript: ledger.Hash{1}}
-	if k.Key == ledger.KeyEd255191 {
-		r.Pub = c.ed25519.Public().(ed25519.PublicKey)
+	secp, edwards := c.secrets(k.Key)
+	r := ledger.ShareReady{Key: k.Key, Epoch: c.State.Next.Epoch.Number, Try: k.Try, Pub: secp.PubKey().SerializeCompressed(), Transcript: ledger.Hash{1}}
+	if ledger.CurveOf(k.Key) == ledger.CurveEd25519 {
+		r.Pub = edwards.Public().(ed25519.PublicKey)
 	}
 	return r
+}
+
+// secrets returns the private keys of a key's generation.
+func (c *Cluster) secrets(key string) (*secp256k1.PrivateKey, ed25519.PrivateKey) {
+	if ledger.KeyGenerationOf(key) <= 1 {
+		return c.ECDSA, c.ed25519
+	}
+	return secp256k1.PrivKeyFromBytes(SeedOf(key, 0)), ed25519.NewKeyFromSeed(SeedOf(key, 0))
+}
+
+// Rekey rotates the keys. The next ticks plan the moves and register the accounts' addresses.
+func (c *Cluster) Rekey() {
+	c.T.Helper()
+	p := ledger.Proposal{Kind: ledger.ProposeRekey, Text: "a backup has leaked", Seats: &ledger.Seats{Row: c.State.Epoch().Row()}}
+	c.Some(c.State.Epoch().Q(), ledger.KindVote, ledger.Vote{Hash: p.Hash(), Proposal: &p, Yes: true})
+	c.Tick(1000)
+	for _, k := range c.State.Next.Keys {
+		c.All(ledger.KindShareReady, c.Ready(k))
+	}
+	for _, k := range c.State.Next.Keys {
+		for _, id := range k.Tests {
+			c.All(ledger.KindTestSig, c.Test(id))
+		}
+	}
+	c.Say(0, ledger.KindFlip, c.Flip())
+	info, _ := c.State.Infos.Get(c.State.Epoch().Number)
+	for _, id := range info.Tests {
+		c.Say(0, ledger.KindTestSig, c.Test(id))
+	}
 }
 
 // Test is the test signature that a batch asks for.
 func (c *Cluster) Test(id uint64) ledger.TestSig {
 	b := c.Batch(id)
-	if b.Key == ledger.KeyEd255191 {
-		return ledger.TestSig{Batch: id, Signature: ed25519.Sign(c.ed25519, b.Digest[:])}
+	secp, edwards := c.secrets(b.Key)
+	if ledger.CurveOf(b.Key) == ledger.CurveEd25519 {
+		return ledger.TestSig{Batch: id, Signature: ed25519.Sign(edwards, b.Digest[:])}
 	}
-	return ledger.TestSig{Batch: id, Signature: ecdsa.SignCompact(c.ECDSA, b.Digest[:], true)[1:]}
+	return ledger.TestSig{Batch: id, Signature: ecdsa.SignCompact(secp, b.Digest[:], true)[1:]}
 }
 
 func (c *Cluster) Flip() ledger.Certificate {

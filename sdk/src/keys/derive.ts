@@ -6,7 +6,9 @@ import { keccak_256 } from '@noble/hashes/sha3.js'
 import { bytesToHex, concatBytes, hexToBytes, utf8ToBytes } from '@noble/hashes/utils.js'
 import { base58, bech32, bech32m } from '@scure/base'
 import { checksummed, icpAccount, principalOf } from '../address.js'
+import { confirmAsset, confirmWatched } from '../client.js'
 import { type Coffer, CofferError, type Pin, read } from '../index.js'
+import { followKeys, pinnedGeneration } from './rotation.js'
 
 /** Coins sent to the one are supplied and earn; to the other they repay debt. */
 export type Purpose = 'supply' | 'repay'
@@ -44,7 +46,7 @@ export function deriveAddress(pin: Pin, of: { account: string; chain: string; pu
   if (!/^[0-9a-f]{32}$/.test(account)) throw new CofferError('MALFORMED', 'the account ID must be 32 lowercase hex digits')
   const numbered = chain === 'sol' || chain === 'icp'
   const scheme = numbered ? 'ed25519' : 'ecdsa'
-  const master = pin.keys.find(key => key.scheme === scheme)
+  const master = (pin.rotated ?? pin).keys.find(key => key.scheme === scheme)
   if (!master) throw new CofferError('NO_KEYS')
   const role = roles[chain]!
   const subaccount = new Uint8Array(32)
@@ -68,23 +70,27 @@ const roles: Record<string, string> = { btc: 'minter', eth: 'deposit', sol: 'dep
 
 /**
  * Where to send coins for an account: derived here, and given only if the node names the same. An address is never taken from
- * a node, and one that differs is not even repeated.
+ * a node, and one that differs is not even repeated. After a key rotation, it advances `c.pin` to the new keys.
  */
 export async function depositAddress(c: Coffer, of: { account: string; asset: string; purpose: Purpose }): Promise<Derived> {
   const asset = Object.hasOwn(c.assets, of.asset) ? c.assets[of.asset] : undefined
   if (!asset)
     throw new CofferError('UNKNOWN_POOL', `unknown asset ${JSON.stringify(of.asset)}: the assets are ${Object.keys(c.assets).join(', ')}`)
-  const pin = { ...c.pin, chains: { [asset.chain]: asset.caip2, ...c.pin.chains } } // a vote may have added the chain
+  await confirmAsset(c, asset)
   const named = (await read(c, '/v1/accounts/{id}', { id: of.account })).addresses?.find(
     a => a.chain === asset.chain && a.purpose === of.purpose,
   )
   if (!named) throw new CofferError('NO_KEYS', 'the account has no deposit address on this chain yet: try again in a moment')
+  if (Number(String(named.key).split('-')[1]) > pinnedGeneration(c.pin)) await followKeys(c)
+  const pin = { ...c.pin, chains: { [asset.chain]: asset.caip2, ...c.pin.chains } } // a vote may have added the chain
   // Where a vote brought Taproot addresses, an account has one after a while.
   const own = deriveAddress(
     { ...pin, taproot: named.taproot !== undefined },
     { account: of.account, chain: asset.chain, purpose: of.purpose },
   )
-  if (Object.entries(own).some(([field, value]) => named[field as keyof typeof named] !== value)) throw new CofferError('ADDRESS_MISMATCH')
+  const isOwn = (a: typeof named): boolean => Object.entries(own).every(([field, value]) => a[field as keyof typeof a] === value)
+  if (!isOwn(named)) throw new CofferError('ADDRESS_MISMATCH')
+  await confirmWatched(c, of.account, isOwn)
   // Tokens of the Internet Computer know no account by its 64 digits.
   return asset.token && own.icrc1 ? { ...own, address: own.icrc1 } : own
 }

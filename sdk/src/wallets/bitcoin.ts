@@ -1,61 +1,166 @@
 import { bech32, bech32m } from '@scure/base'
-import { CofferError } from '../index.js'
-import { asked, type Found, walletOf } from './wallet.js'
+import { type Coffer, CofferError, read } from '../index.js'
+import * as providers from './bitcoin-providers.js'
+import { accountChanged, after, type Discovery, foundOf, poll, recipientOf, requireChain } from './connector.js'
+import { broadcast, step } from './errors.js'
+import { type Found, type Wallet, walletOf } from './wallet.js'
 
-interface UniSat {
-  requestAccounts(): Promise<string[]>
-  signMessage(text: string, type: 'bip322-simple'): Promise<string>
-}
-interface Xverse {
-  request(method: string, params: unknown): Promise<{ result?: unknown; error?: { message?: string } }>
+const networks: Record<string, providers.Network> = {
+  'bip122:000000000019d6689c085ae165831e93': {
+    name: 'Bitcoin Mainnet',
+    prefix: 'bc',
+    unisat: 'BITCOIN_MAINNET',
+    xverse: 'Mainnet',
+    leather: 'mainnet',
+    okx: 'bitcoin',
+  },
+  'bip122:000000000933ea01ad0ee984209779ba': {
+    name: 'Bitcoin Testnet3',
+    prefix: 'tb',
+    unisat: 'BITCOIN_TESTNET',
+    xverse: 'Testnet',
+    leather: 'testnet',
+    okx: 'bitcoinTestnet',
+  },
+  'bip122:00000000da84f2bafbbc53dee25a72ae': {
+    name: 'Bitcoin Testnet4',
+    prefix: 'tb',
+    unisat: 'BITCOIN_TESTNET4',
+    xverse: 'Testnet4',
+    leather: 'testnet4',
+    okx: 'bitcoinTestnet',
+  },
+  'bip122:00000008819873e925422c1ff0f99f7c': {
+    name: 'Bitcoin Signet',
+    prefix: 'tb',
+    unisat: 'BITCOIN_SIGNET',
+    xverse: 'Signet',
+    leather: 'signet',
+    okx: 'bitcoinSignet',
+  },
+  'bip122:0f9188f13cb7b2c71f2a335e3a4fc328': {
+    name: 'Bitcoin Regtest',
+    prefix: 'bcrt',
+    xverse: 'Regtest',
+    leather: 'devnet',
+    okx: 'bitcoin',
+  },
 }
 
-/** UniSat and Xverse. Both sign by BIP-322 only when told so. */
-export async function bitcoin(chain: string): Promise<Found[]> {
-  const { unisat, XverseProviders } = window as { unisat?: UniSat; XverseProviders?: { BitcoinProvider?: Xverse } }
-  const found: Found[] = []
-  if (unisat) {
-    const connect: Found['connect'] = async () => {
-      const [address = ''] = await asked(unisat.requestAccounts())
-      return walletOf(here(address, chain), 'bip322', async text => ({ signature: await unisat.signMessage(text, 'bip322-simple') }))
-    }
-    found.push({ name: 'UniSat', chain, connect })
+interface Injected {
+  unisat?: providers.UniSat
+  XverseProviders?: { BitcoinProvider?: providers.Xverse }
+  LeatherProvider?: providers.Rpc
+  okxwallet?: Partial<Record<NonNullable<providers.Network['okx']>, providers.Okx>>
+  phantom?: { bitcoin?: providers.Phantom }
+}
+
+/** UniSat, Xverse, Leather, OKX and Phantom. */
+export const bitcoin: Discovery = (c, chain, report) => {
+  const network = networks[chain]
+  if (!network) return () => undefined
+  const found = new Map<string, Found>()
+  const add = <P>(name: string, provider: P | undefined, driver: (provider: P, network: providers.Network) => providers.Driver): void => {
+    if (provider && !found.has(name)) found.set(name, connector(c, chain, network, name, driver(provider, network)))
   }
-  const xverse = XverseProviders?.BitcoinProvider
-  if (xverse) {
-    const ask = async <T>(method: string, params: unknown): Promise<T> => {
-      const { result, error } = await xverse.request(method, params)
-      if (result === undefined) throw new Error(error?.message ?? `the wallet rejected the ${method} call`)
-      return result as T
-    }
-    const connect: Found['connect'] = async () => {
-      const { addresses } = await asked(ask<{ addresses: { address: string }[] }>('wallet_connect', { addresses: ['payment', 'ordinals'] }))
-      const all = addresses.map(a => a.address)
-      const address = all.find(a => /^(bc|tb|bcrt)1q/.test(a)) ?? all.find(a => /^(bc|tb|bcrt)1p/.test(a)) ?? all[0] ?? ''
-      return walletOf(here(address, chain), 'bip322', message => ask('signMessage', { address, message, protocol: 'BIP322' }).then(signed))
-    }
-    found.push({ name: 'Xverse', chain, connect })
-  }
-  return found
+  return poll(() => {
+    const injected = window as Injected
+    add('UniSat', injected.unisat, providers.uniSat)
+    add('Xverse', injected.XverseProviders?.BitcoinProvider, providers.xverse)
+    add('Leather', injected.LeatherProvider, providers.leather)
+    add('OKX Wallet', network.okx && injected.okxwallet?.[network.okx], providers.okx)
+    add('Phantom', injected.phantom?.bitcoin, providers.phantom)
+    report([...found.values()])
+  })
 }
 
-const signed = (result: unknown): { signature: string } => ({ signature: (result as { signature: string }).signature })
+function connector(c: Coffer, chain: string, network: providers.Network, name: string, driver: providers.Driver): Found {
+  // A wallet that cannot be asked silently is resumed with its last address. Signing and sending still need the user's approval.
+  const last = driver.current ? undefined : remembered(`coffer.address.${chain}.${name}`)
+  const open = async (read: () => Promise<string | undefined>): Promise<Wallet | undefined> => {
+    const address = await read()
+    const opened = address ? wallet(c, chain, network, driver, address) : undefined
+    last?.set(address)
+    return opened
+  }
+  const { subscribe } = driver
+  return foundOf({
+    name,
+    chain,
+    connect: () => open(driver.connect),
+    resume: () => open(driver.current ?? (async () => last?.get())),
+    ...(subscribe && { subscribe: changed => subscribe(read => changed(() => open(read))) }),
+    async disconnect() {
+      last?.set(undefined)
+      await driver.disconnect?.()
+    },
+  })
+}
 
-const networks: Record<string, string> = { '000000000019d6689c085ae165831e93': 'bc', '0f9188f13cb7b2c71f2a335e3a4fc328': 'bcrt' }
+function remembered(key: string): { get(): string | undefined; set(value: string | undefined): void } {
+  return {
+    get: () => window.localStorage.getItem(key) ?? undefined,
+    set(value) {
+      try {
+        if (value) window.localStorage.setItem(key, value)
+        else window.localStorage.removeItem(key)
+      } catch {
+        // The browser blocks storage, so the connection ends with the page.
+      }
+    },
+  }
+}
+
+const maxSatoshis = 21_000_000n * 100_000_000n
+/** The wallet selects the coins, so the size of its transaction is unknown. This many virtual bytes spend six SegWit inputs. */
+const reservedBytes = 500n
+
+function wallet(c: Coffer, chain: string, network: providers.Network, driver: providers.Driver, address: string): Wallet {
+  const signing = walletOf(`${chain}:${signerAddress(address, network)}`, driver.scheme(address), text => driver.sign(address, text))
+  const { balance, send, current, requireNetwork } = driver
+  if (!belongsTo(address, network)) return signing
+  const check = async (offerSwitch: boolean): Promise<void> => {
+    await requireNetwork?.(offerSwitch)
+    if (current && (await current()) !== address) throw accountChanged()
+  }
+  return {
+    ...signing,
+    ...(balance && {
+      balance: asset =>
+        step('NO_ANSWER', async () => {
+          requireChain(asset, chain)
+          await check(false)
+          const [{ total, available }, { chains }] = await Promise.all([balance(), read(c, '/v1/chains')])
+          const satoshisPerKvB = BigInt(Math.max(1000, chains.find(on => on.caip2 === chain)?.feeRate ?? 0))
+          return { total, spendable: after(available, (satoshisPerKvB * reservedBytes) / 1000n) }
+        }),
+    }),
+    ...(send && {
+      async send(asset, to, units) {
+        const recipient = recipientOf(chain, asset, to, units, maxSatoshis)
+        if (!belongsTo(recipient, network)) throw new CofferError('MALFORMED', `${recipient} is not an address of ${network.name}`)
+        await step('NOT_SENT', () => check(true))
+        return broadcast(/^[0-9a-f]{64}$/i, () => send(recipient, Number(units)))
+      },
+    }),
+  }
+}
+
+const decode = (address: string) => bech32.decodeUnsafe(address) ?? bech32m.decodeUnsafe(address)
+
+function belongsTo(address: string, { prefix }: providers.Network): boolean {
+  const segwit = decode(address)
+  return segwit ? segwit.prefix === prefix : (prefix === 'bc' ? /^[13]/ : /^[mn2]/).test(address)
+}
 
 /**
- * The wallet's address as this chain writes it. No wallet has addresses of a local test network: there the same key's is taken, which
- * signatures do not tell apart. On other networks an address is never rewritten.
+ * The wallet's address as the network writes it. Most wallets have no regtest addresses, so there the same key's SegWit address is used,
+ * which has the same signatures. On other networks an address is never rewritten.
  */
-export function here(address: string, chain: string): string {
-  const hrp = networks[chain.replace('bip122:', '')] ?? 'tb'
-  const words = bech32.decodeUnsafe(address) ?? bech32m.decodeUnsafe(address)
-  if (words && hrp === 'bcrt') return `${chain}:${(words.words[0] === 0 ? bech32 : bech32m).encode(hrp, words.words)}`
-  const fits = words ? words.prefix === hrp : hrp !== 'bcrt' && (hrp === 'bc' ? /^[13]/ : /^[mn2]/).test(address)
-  if (!fits)
-    throw new CofferError(
-      'MALFORMED',
-      `${address} belongs to a different Bitcoin network: switch the wallet's network, or use a SegWit address`,
-    )
-  return `${chain}:${address}`
+function signerAddress(address: string, network: providers.Network): string {
+  if (belongsTo(address, network)) return address
+  const segwit = decode(address)
+  if (segwit && network.prefix === 'bcrt') return (segwit.words[0] === 0 ? bech32 : bech32m).encode('bcrt', segwit.words)
+  const advice = network.prefix === 'bcrt' ? 'select a SegWit address' : `switch it to ${network.name}`
+  throw new CofferError('WRONG_NETWORK', `the wallet's address ${address} belongs to a different network: ${advice}`)
 }

@@ -1,4 +1,5 @@
-import { CofferError, type Signed } from '../index.js'
+import { type Asset, CofferError, type Signed } from '../index.js'
+import { step } from './errors.js'
 
 /** Who signs a text. `sign` refuses texts that name another signer. */
 export interface Wallet {
@@ -6,6 +7,24 @@ export interface Wallet {
   signer: string
   scheme: Signed['scheme']
   sign(text: string): Promise<Signed>
+  /** What the wallet holds of an asset on its own chain. It is absent if the wallet cannot tell. */
+  balance?(asset: Asset): Promise<Balance>
+  /**
+   * Sends exactly so many base units of an asset on the wallet's own chain, and returns the transaction's ID.
+   * It first verifies that the wallet is on the asset's network. It is absent if the wallet cannot send.
+   * After the error SEND_UNKNOWN the transfer may have been sent, so it must not be retried without the user.
+   */
+  send?(asset: Asset, to: string, units: bigint): Promise<string>
+  /** Reports the wallet's new account after a change, or undefined after a disconnection. Call the result to stop. */
+  onChange?(listener: (next: Wallet | undefined) => void): () => void
+  disconnect?(): Promise<void>
+}
+
+/** Amounts in base units. */
+export interface Balance {
+  total: bigint
+  /** The most that one transfer can send, after the network fee. */
+  spendable: bigint
 }
 
 /** A wallet that this browser has. `connect` opens it and asks its user. */
@@ -15,7 +34,11 @@ export interface Found {
   icon?: string
   /** CAIP-2 id of the chain that its address will be on. */
   chain: string
+  /** What the user must know before connecting. Show it beside the wallet. */
+  notice?: string
   connect(): Promise<Wallet>
+  /** Connects without asking the user, if the wallet still trusts this page. A wallet is known by its name and chain. */
+  resume?(): Promise<Wallet | undefined>
 }
 
 /** The wallet that a family's calls make: its signer is compared with the text before anything opens. */
@@ -38,12 +61,6 @@ export function walletOf(
 }
 
 /** What a wallet answers; whatever it throws, and silence from a closed one, is NOT_SIGNED. */
-export async function asked<T>(answer: Promise<T>): Promise<T> {
-  try {
-    return await answer
-  } catch (cause) {
-    if (cause instanceof CofferError) throw cause
-    const said = (cause as { message?: unknown } | null)?.message
-    throw new CofferError('NOT_SIGNED', typeof said === 'string' ? `the wallet did not sign: ${said}` : undefined, { cause })
-  }
+export function asked<T>(answer: Promise<T>): Promise<T> {
+  return step('NOT_SIGNED', () => answer)
 }

@@ -4,6 +4,11 @@
  */
 import { type Coffer, CofferError, connect, type Pin, read, pools as readPools, watch } from 'coffer-sdk'
 import { onDestroy } from 'svelte'
+import { alone } from './alone.ts'
+import { storeKeys, withNewestKeys } from './rotated.ts'
+import { Rounds } from './rounds.ts'
+
+export { alone }
 
 interface Start {
   nodes: string[]
@@ -26,6 +31,8 @@ export const net = $state({
   now: Date.now(),
   /** Who serves the page has no pin to give: what it says of keys is checked against nothing but the other nodes. */
   pinned: false,
+  /** The pin that this browser stored on an earlier visit, if the nodes no longer match it. */
+  stalePin: undefined as Pin | undefined,
 })
 
 setInterval(() => {
@@ -40,17 +47,31 @@ const kept = 'coffer.pin'
 
 export async function start() {
   for (let wait = 500; !net.client; wait = Math.min(wait * 2, 8000)) {
+    let stored: Pin | undefined
     try {
-      const answer = await fetch('/_/start.json')
+      const answer = await fetch('/_/start.json', { signal: AbortSignal.timeout(10_000) })
+      // A busy server may still have a pin, so only a missing file means that there is none.
+      if (!answer.ok && answer.status !== 404) {
+        wait = Math.max(wait, 1000 * Math.min(Number(answer.headers.get('Retry-After')) || 0, 60))
+        throw new CofferError('NO_ANSWER')
+      }
       const { nodes, pin }: Start = answer.ok ? await answer.json() : { nodes: [] }
-      const remembered = pin ?? remember()
-      net.client = await connect({ nodes: nodes.length > 0 ? nodes : [location.origin], ...(remembered && { pin: remembered }) })
+      stored = pin ? undefined : remember()
+      const remembered = pin ?? stored
+      const c = await connect({
+        nodes: nodes.length > 0 ? nodes : [location.origin],
+        onNewKeys: storeKeys,
+        ...(remembered && { pin: remembered }),
+      })
+      net.client = { ...c, pin: withNewestKeys(c.pin) }
       net.pinned = pin !== undefined
       net.failed = undefined
-      if (!pin) localStorage.setItem(kept, JSON.stringify(net.client.pin))
+      if (!pin) store(c.pin)
       follow()
+      refreshAll()
     } catch (error) {
       net.failed = error
+      if (error instanceof CofferError && error.code === 'PIN_MISMATCH') net.stalePin = stored
       if (error instanceof CofferError && !error.retryable && error.code !== 'NO_KEYS') return
       await new Promise(done => setTimeout(done, wait))
     }
@@ -59,10 +80,25 @@ export async function start() {
 
 function remember(): Pin | undefined {
   try {
-    return JSON.parse(localStorage.getItem(kept) ?? '') as Pin
+    const pin = JSON.parse(localStorage.getItem(kept) ?? '') as Pin
+    return Array.isArray(pin.keys) && pin.chains ? pin : undefined
   } catch {
     return undefined
   }
+}
+
+function store(pin: Pin) {
+  try {
+    localStorage.setItem(kept, JSON.stringify(pin))
+  } catch {
+    // The browser blocks storage, so the pin lasts for this visit only.
+  }
+}
+
+/** Forgets the stored pin and starts again, which trusts whichever cluster answers. */
+export function resetPin() {
+  localStorage.removeItem(kept)
+  location.reload()
 }
 
 /** One snapshot that stays fresh while its page is shown. */
@@ -71,6 +107,8 @@ export class Live<T> {
   value = $state.raw<T>()
   at = $state(0)
   failed = $state.raw<unknown>()
+  /** When the reading of `value` began. */
+  began = Number.POSITIVE_INFINITY
   #busy = false
   #again = false
 
@@ -79,6 +117,11 @@ export class Live<T> {
     private readonly read: (c: Coffer) => Promise<T>,
   ) {}
 
+  get busy(): boolean {
+    return this.#busy
+  }
+
+  /** Reads at once, or after the reading in progress. Call it when the input changes; events are followed without it. */
   async refresh(): Promise<void> {
     if (!net.client) return
     if (this.#busy) {
@@ -87,7 +130,9 @@ export class Live<T> {
     }
     this.#busy = true
     try {
+      const began = Date.now()
       this.value = await this.read(net.client)
+      this.began = began
       this.at = Date.now()
       this.failed = undefined
     } catch (error) {
@@ -102,6 +147,9 @@ export class Live<T> {
 }
 
 const shown = new Set<Live<unknown>>()
+
+/** When the reading of the oldest snapshot on the page began. The page's figures may miss anything that happened later. */
+export const oldestReading = () => Math.min(Date.now(), ...[...shown].map(l => l.began))
 
 /** To be called while a component is made. It ends with the component. */
 export function live<T>(topics: string[], read: (c: Coffer) => Promise<T>): Live<T> {
@@ -132,15 +180,18 @@ function follow() {
     stream?.abort()
     stream = new AbortController()
     void listen(net.client, topics, stream.signal)
-    refreshAll()
   })
 }
 
 async function listen(c: Coffer, topics: string[], signal: AbortSignal) {
   while (!signal.aborted) {
     try {
+      let first = true
       for await (const frame of watch(c, topics, { after: 0, signal })) {
-        if (frame.node !== net.url) await meet(c, frame.node)
+        if (frame.node !== net.url) void meet(c, frame.node)
+        // The stream does not report what happened between the snapshots and its start.
+        if (first) changed()
+        first = false
         net.heard = Date.now()
         if (frame.kind === 'beat') {
           net.logIndex = frame.logIndex
@@ -157,35 +208,31 @@ async function listen(c: Coffer, topics: string[], signal: AbortSignal) {
   }
 }
 
-/** The same cluster, but this one node is asked and no other. */
-export const alone = (c: Coffer, url: string): Coffer => ({ ...c, nodes: [url], link: { ...c.link, at: 0 } })
-
 /** The stream comes from another node than before. */
 async function meet(c: Coffer, url: string) {
   if (net.url) net.left = { node: net.node, since: net.heard }
   net.url = url
   net.node = new URL(url).host
-  net.node = (await read(alone(c, url), '/v1/status')).name
+  const status = await read(alone(c, url), '/v1/status').catch(() => undefined)
+  if (status && net.url === url) net.node = status.name
   if (net.left?.node === net.node) net.left = undefined
 }
 
-let due = false
-function changed() {
-  if (due) return
-  due = true
-  setTimeout(() => {
-    due = false
-    refreshAll()
-  }, 150)
-}
+const calls = () => net.client?.link.traffic.calls(net.client.nodes[net.client.link.at] ?? '') ?? 0
+const rounds = new Rounds(calls, refreshAll)
+const changed = () => rounds.request()
 
+/** Starts all readings together, so that the SDK shares those that are identical. One that is in progress is left for the next round. */
 function refreshAll() {
-  for (const l of shown) void l.refresh()
+  for (const l of shown) {
+    if (l.busy) changed()
+    else void l.refresh()
+  }
 }
 
 // Interest grows and prices age without events; and where the stream is silent this goes on alone.
 setInterval(() => {
-  if (!document.hidden) refreshAll()
+  if (!document.hidden) changed()
 }, 5000)
 
 document.addEventListener('visibilitychange', () => {

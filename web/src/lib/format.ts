@@ -109,31 +109,59 @@ export function span(millis: number): string {
   return `${Math.floor(s / 86400)}${nbsp}days`
 }
 
+/** Removes the spaces, quotation marks and invisible characters that come with copied text. */
+export const cleaned = (text: string) => text.replace(/^[\s\p{Cf}\p{Pi}\p{Pf}"'`„]+|[\s\p{Cf}\p{Pi}\p{Pf}"'`]+$/gu, '')
+
 /** A comma before exactly three digits is a thousands separator in some countries and a decimal mark in others. */
-const ambiguous = /^[1-9]\d{0,2},\d{3}$/
+const ambiguous = /^[1-9]\d*,\d{3}$/
 
-/** Removes well-placed thousands separators and turns a decimal comma into a point. Anything doubtful is left in, and so is rejected. */
-function normalized(input: string): string {
-  const text = input.trim()
-  if (ambiguous.test(text)) return text
-  if (/^[1-9]\d{0,2}(,\d{3})+(\.\d*)?$/.test(text)) return text.replaceAll(',', '')
-  const joined = /^\d{1,3}([\s']\d{3})+([.,]\d*)?$/.test(text) ? text.replace(/[\s']/g, '') : text
-  return /^(\d+,\d{0,2}|0,\d+)$/.test(joined) ? joined.replace(',', '.') : joined
+/** Digits in groups of three, or in the Indian groups of two and three, with a decimal mark that differs from the separator. */
+const grouped = /^([1-9]\d{0,2}([.,\s'’_])(?:(?:\d{3}\2)*|(?:\d{2}\2)+)\d{3})(?:(?!\2)[.,](\d*))?$/
+
+/** Units below one coin, with the number of decimal places by which they are smaller. */
+const subunits: [symbol: string, name: RegExp, places: number][] = [
+  ['BTC', /^sat(oshi)?s?$/, 8],
+  ['ETH', /^gwei$/, 9],
+  ['ETH', /^wei$/, 18],
+]
+
+/** Reads an amount as the command line does. With a coin, its symbol or a smaller unit may stand beside the number. */
+function parsed(input: string, of: Coin | number): { value?: string; problem?: string } {
+  const coin = typeof of === 'number' ? undefined : of
+  const decimals = coin?.decimals ?? Number(of)
+  const text = cleaned(input).replace('₿', 'BTC')
+  if (text === '') return {}
+  const noNumber = { problem: 'Enter a number such as 10000.50, with a period as the decimal point.' }
+  const [, before = '', number = '', after = ''] = /^([a-z$€£¥]*)\s*([\d.,](?:[\d.,\s'’_]*[\d.,])?)\s*([a-z$€£¥]*)$/i.exec(text) ?? []
+  const unit = (before + after).toLowerCase()
+  let shift = 0
+  if (unit && !(coin && [coin.symbol, ticker(coin)].some(name => name.toLowerCase() === unit))) {
+    shift = subunits.find(([symbol, name]) => symbol === coin?.symbol && name.test(unit))?.[2] ?? 0
+    if (!shift) return coin ? { problem: `Enter the amount in ${ticker(coin)}, as a number such as 10000.50.` } : noNumber
+  }
+  if (ambiguous.test(number))
+    return {
+      problem: `The comma in ${number} is ambiguous. Enter ${number.replace(',', '')}, or use a period if you mean a decimal point.`,
+    }
+  const groups = grouped.exec(number)
+  const plain = /^(\d*)(?:[.,](\d*))?$/.exec(number)
+  const [whole = '', fraction = ''] = plain ? plain.slice(1) : groups ? [groups[1]?.replace(/\D/g, ''), groups[3]] : []
+  if (!(whole || fraction) || whole.length > 30 || number.startsWith(',')) return noNumber
+  if (fraction.replace(/0+$/, '').length > decimals - shift) return { problem: `Enter at most ${decimals - shift} decimal places.` }
+  const digits = whole.padStart(shift + 1, '0')
+  const point = digits.length - shift
+  const rest = digits.slice(point) + fraction
+  return { value: digits.slice(0, point) + (rest && `.${rest}`) }
 }
 
-/** A typed or pasted number as plain decimal text. Undefined if it is not a valid amount: `mistyped` then says why. */
-export function typed(text: string, decimals: number): string | undefined {
-  const [, whole = '', fraction = ''] = /^(\d{0,30})(?:\.(\d*))?$/.exec(normalized(text)) ?? []
-  if (!(whole || fraction) || fraction.replace(/0+$/, '').length > decimals) return undefined
-  return `${whole || '0'}${fraction && `.${fraction}`}`
-}
+/** A typed or pasted amount of a coin, or with so many decimals, as plain decimal text. If it is undefined, `mistyped` says why. */
+export const typed = (text: string, of: Coin | number): string | undefined => parsed(text, of).value
 
 /** Why `typed` rejects the input, as a sentence. Empty if the input is valid or blank. */
-export function mistyped(input: string, decimals: number): string {
-  const text = input.trim()
-  if (text === '' || typed(text, decimals) !== undefined) return ''
-  if (ambiguous.test(text))
-    return `The comma in ${text} is ambiguous. Enter ${text.replace(',', '')}, or use a period if you mean a decimal point.`
-  if (typed(text, text.length) !== undefined) return `Enter at most ${decimals} decimal places.`
-  return 'Enter a number such as 10000.50, with a period as the decimal point.'
+export const mistyped = (text: string, of: Coin | number): string => parsed(text, of).problem ?? ''
+
+/** A note for input such as 12.000, which is valid but may be meant as thousands. Empty for other input. */
+export function misread(input: string): string {
+  const [text] = /(?<![\d.,])[1-9]\d{0,2}\.\d\d0(?![\d.,])/.exec(input) ?? []
+  return text ? `${text} is read as ${Number(text)}. If you mean ${text.replace('.', '')}, leave out the period.` : ''
 }

@@ -74,22 +74,30 @@ export interface LoanView {
 export const deposits = (v: LoanView) => v.activities.filter(a => a.kind === 'supply' && a.pool === v.account.loan?.collateralPool)
 
 /** A simple loan until its coins are with the borrower. */
-export function loan({ account, activities, payout: o, why, left }: LoanView, collateral: Coin & { chain: string }): Stop[] {
+export function loan(
+  { account, activities, payout: o, why, left }: LoanView,
+  collateral: Coin & { chain: string },
+  unseen?: string,
+): Stop[] {
   const l = account.loan
   if (!l) return []
   // A partial deposit does not complete the first step. The node has already deducted pending deposits from what is missing.
-  const came = Number(l.missing) > 0 ? undefined : deposits({ account, activities }).at(0)
+  // Collateral that is added after the loan was granted is not part of this journey.
+  const before = deposits({ account, activities }).filter(a => !o || (a.state !== 'SEEN' && Date.parse(a.time) <= Date.parse(o.created)))
+  const came = Number(l.missing) > 0 ? undefined : before.at(0)
   const granted = l.phase === 'GRANTED'
   const arrived = granted || (came !== undefined && came.requiredConfirmations > 0 && came.confirmations >= came.requiredConfirmations)
   const pledge = coins(l.collateral, collateral)
   const stops: Stop[] = [{ what: 'Loan terms signed', at: 'done', time: account.opened }]
   if (came || granted) stops.push({ what: `${pledge} sent`, at: 'done', ...(came && { time: came.time }) })
+  else if (unseen) stops.push({ what: `${coins(unseen, collateral)} sent`, at: 'now', more: 'Coffer has not seen the transfer yet.' })
   else stops.push({ what: `Send ${exact(l.missing ?? l.collateral, collateral)}`, at: 'now', more: `by ${when(l.until)}` })
   if (arrived)
     stops.push({
       what: 'Collateral confirmed',
       at: granted ? 'done' : 'now',
-      ...(came && { more: `${came.requiredConfirmations} of ${came.requiredConfirmations} confirmations` }),
+      ...(came &&
+        came.requiredConfirmations > 0 && { more: `${came.requiredConfirmations} of ${came.requiredConfirmations} confirmations` }),
     })
   else if (came)
     stops.push({

@@ -1,6 +1,7 @@
 /** The account of whoever is connected, open or not, with all pools. */
-import { account, accountOf, activities, type Coffer, CofferError, pools } from 'coffer-sdk'
+import { account, accountOf, accountsOf, activities, type Coffer, CofferError, loansOf, pools, read } from 'coffer-sdk'
 import type { Live } from './cluster.svelte.ts'
+import type { Holding } from './portfolio.ts'
 import type { Schemas } from './types.ts'
 
 export interface Mine {
@@ -12,17 +13,83 @@ export interface Mine {
   pools: Awaited<ReturnType<typeof pools>>
 }
 
-export async function readAccount(c: Coffer, id: string): Promise<Mine> {
-  const all = await pools(c)
-  if (!id) return { c, id, account: undefined, activities: [], pools: all }
+/** Shares a wallet's lookup between pages and refreshes. It is repeated after `maxAgeMillis`, and after each request of this page. */
+function cached<T>(maxAgeMillis: number, lookUp: (c: Coffer, signer: string) => Promise<T>) {
+  let last: { key: string; at: number; result: Promise<T> } | undefined
+  return (c: Coffer, signer: string): Promise<T> => {
+    const key = `${signer} ${c.link.seen}`
+    if (last?.key === key && Math.abs(Date.now() - last.at) < maxAgeMillis) return last.result
+    const entry = { key, at: Date.now(), result: lookUp(c, signer) }
+    last = entry
+    entry.result.catch(() => {
+      if (last === entry) last = undefined
+    })
+    return entry.result
+  }
+}
+
+const walletAccounts = cached(10_000, accountsOf)
+/** Nodes of earlier releases cannot list a wallet's loans, and probing for them takes 20 calls or more. */
+const probedLoans = cached(300_000, async (c, signer) => (await loansOf(c, signer)).map(a => a.id))
+
+/** The account that the wallet opened, if it exists. It has no controller if it received coins after the ledger had pruned it. */
+const openedAccount = cached(60_000, async (c, signer) => {
+  const id = accountOf(c, signer)
+  const { finds } = await read(c, '/v1/search', { q: id })
+  return finds.some(f => f.kind === 'account' && f.id === id) ? [id] : []
+})
+
+/** The account for which a wallet signs, which may be one that it is linked to. It is '' if there is none. */
+export async function idOf(c: Coffer, signer: string | undefined): Promise<string> {
+  return (signer && (await walletAccounts(c, signer)).accounts[0]) || ''
+}
+
+/** Undefined if the ledger has no such account. */
+async function readHolding(c: Coffer, id: string, withActivities = true): Promise<Holding | undefined> {
   try {
-    const [a, list] = await Promise.all([account(c, id), activities(c, id)])
-    return { c, id, account: a, activities: [...(list.local ?? []), ...list.activities], pools: all }
+    const [a, list] = await Promise.all([account(c, id), withActivities ? activities(c, id) : undefined])
+    return { account: a, activities: [...(list?.local ?? []), ...(list?.activities ?? [])] }
   } catch (error) {
-    if (error instanceof CofferError && error.code === 'UNKNOWN_ACCOUNT') return { c, id, account: undefined, activities: [], pools: all }
+    if (error instanceof CofferError && error.code === 'UNKNOWN_ACCOUNT') return undefined
     throw error
   }
 }
 
-export const idOf = (c: Coffer, signer: string | undefined) => (signer ? accountOf(c, signer) : '')
+export async function readAccount(c: Coffer, named: string | Promise<string>): Promise<Mine> {
+  const readNamed = async () => {
+    const id = await named
+    return { id, held: id ? await readHolding(c, id) : undefined }
+  }
+  const [all, { id, held }] = await Promise.all([pools(c), readNamed()])
+  return { c, id, account: held?.account, activities: held?.activities ?? [], pools: all }
+}
+
+/** A browser opens six connections to a node, and calls that queue for one would time out. */
+const accountsAtOnce = 4
+
+async function readHoldings(c: Coffer, ids: string[], withActivities: boolean): Promise<Holding[]> {
+  const all: (Holding | undefined)[] = []
+  for (let i = 0; i < ids.length; i += accountsAtOnce)
+    all.push(...(await Promise.all(ids.slice(i, i + accountsAtOnce).map(id => readHolding(c, id, withActivities)))))
+  return all.filter(held => held !== undefined)
+}
+
+const loanIds = async (c: Coffer, signer: string) => (await walletAccounts(c, signer)).loans ?? probedLoans(c, signer)
+
+/** A wallet's simple loans, without their activities. */
+export const readLoans = async (c: Coffer, signer: string) => readHoldings(c, await loanIds(c, signer), false)
+
+export const isWallet = (subject: string) => subject.includes(':')
+
+/** Reads everything that belongs to a subject, which is a wallet in CAIP-10 form or a single account ID. */
+export async function readPortfolio(c: Coffer, subject: string) {
+  const readAll = async () => {
+    if (!isWallet(subject)) return readHoldings(c, [subject], true)
+    const [{ accounts }, own, loans] = await Promise.all([walletAccounts(c, subject), openedAccount(c, subject), loanIds(c, subject)])
+    return readHoldings(c, [...new Set([...accounts, ...own, ...loans])], true)
+  }
+  const [all, holdings] = await Promise.all([pools(c), readAll()])
+  return { c, pools: all, holdings }
+}
+
 export type LiveAccount = Live<Mine>

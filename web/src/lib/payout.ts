@@ -10,6 +10,9 @@ export interface Payout {
   left: string[]
 }
 
+/** How long another node may take, in milliseconds. The first node that is signing ends the wait. */
+const patience = 5000
+
 export async function readPayout(c: Coffer, id: number): Promise<Payout> {
   const look = async (on: Coffer, signal?: AbortSignal) => {
     const [o, w] = await Promise.all([read(on, '/v1/outflows/{id}', { id }, signal), read(on, '/v1/outflows/{id}/why', { id }, signal)])
@@ -18,8 +21,12 @@ export async function readPayout(c: Coffer, id: number): Promise<Payout> {
   let seen = await look(c)
   const signs = ({ o }: Pick<Payout, 'o'>) => o.state === 'PLANNED' && o.local.running.length > 0
   if (seen.o.state === 'PLANNED' && !signs(seen) && seen.o.local.signed.length === 0) {
-    const others = await Promise.all(c.nodes.map(url => look(alone(c, url), AbortSignal.timeout(1500)).catch(() => undefined)))
-    seen = others.find(x => x && signs(x)) ?? seen
+    const signer = async (url: string) => {
+      const other = await look(alone(c, url), AbortSignal.timeout(patience))
+      if (!signs(other)) throw new Error('this node is not signing the payout')
+      return other
+    }
+    seen = await Promise.any(c.nodes.map(signer)).catch(() => seen)
   }
   return { ...seen, left: remember(id, seen.o.local.running) }
 }

@@ -29,7 +29,11 @@ const waits: Record<string, (w: Waiting) => string> = {
   price: () => 'Waiting for a current oracle price',
   'fee rate': w => (w.need ? `The network requires ${w.have}, but you allowed ${w.need}` : 'Waiting for a current network fee rate'),
   tick: () => 'Next in the queue',
-  condition: w => `Blocked: ${w.have?.replace(/^[A-Z_]+: | \([A-Z_]+\)$/, '') ?? 'the node gave no reason'}`,
+  condition: w => {
+    const reason = w.have?.replace(/^[A-Z_]+: | \([A-Z_]+\)$/, '') ?? 'the node gave no reason'
+    // A gas estimate is an ordinary step of a payout on Ethereum.
+    return w.have?.includes('GAS_UNKNOWN') ? reason.replace(/^./, first => first.toUpperCase()) : `Blocked: ${reason}`
+  },
   'gas float': w => `The cluster has too little to pay network fees. It has ${w.have} and needs ${w.need}`,
   coins: w => `Waiting for funds to become available. The cluster has ${w.have}`,
   refusal: w => `${w.peer} refuses to sign: ${w.have}`,
@@ -139,6 +143,8 @@ function deposit(a: Schemas['Activity'], coin: Coin): string {
       return 'Too small to be credited'
     case 'UNDONE':
       return 'Reversed by a chain reorganization. It is credited again if it confirms again'
+    case 'LOST':
+      return 'Not credited: it was sent to a retired address, and somebody else spent it from there'
     case 'HELD':
       return onHold
   }

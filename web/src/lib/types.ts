@@ -1,16 +1,16 @@
-import type { Signed } from 'coffer-sdk'
 import type { components } from 'coffer-sdk/api.ts'
+import type { Wallet as Connector } from 'coffer-sdk/wallets'
 
 /** What a node answers, amounts as decimal text in whole coins. */
 export type Schemas = components['schemas']
 export type { Pool } from 'coffer-sdk'
 
-export interface Wallet {
+export interface Wallet extends Connector {
   name: string
-  /** CAIP-10 */
-  signer: string
-  scheme: Signed['scheme']
-  sign(text: string): Promise<Signed>
+  /** A data: URL. */
+  icon?: string | undefined
+  /** It is outside the browser, and the user pastes its signatures in. */
+  external?: boolean
   /** Of the testnet: its coins come from the faucet. */
   test?: boolean
 }

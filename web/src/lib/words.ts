@@ -53,7 +53,6 @@ const refusals: Record<string, string> = {
   BAD_SIGNATURE: 'The signature does not match the message and its signer. The request was not executed.',
   FEE_DOUBTFUL: 'The network fee could exceed 5% of the amount. Use a larger amount, or try again later.',
   NO_ANSWER: 'The nodes are not responding.',
-  NOT_SIGNED: 'The wallet did not sign the message. Nothing was submitted.',
   NO_KEYS: makingKeys,
   NO_LEADER: 'The members are electing a leader. Try again in a moment.',
 }
@@ -68,7 +67,7 @@ export function refusal(code: string, accepted?: string): string {
 export function failure(error: unknown): string {
   if (error instanceof Error) {
     const code = (error as { code?: unknown }).code
-    return typeof code === 'string' && refusals[code] ? refusals[code] : sentence(error.message)
+    return typeof code === 'string' && refusals[code] ? refusals[code] : sentence(plain(error.message.replace(/\s+/g, ' ').trim()))
   }
   return sentence(String(error))
 }

@@ -1,70 +1,69 @@
 <script lang="ts">
-import { health, mostLoan, type Pool, type Prepared, prepare, read, soldBelow, toDecimal, toUnits } from 'coffer-sdk'
+import { health, mostLoan, type Pool, read, soldBelow, toDecimal, toUnits } from 'coffer-sdk'
 import { live, net, pools } from '../lib/cluster.svelte.ts'
-import { amount, bps, coins, editable, exact, mistyped, percent, price, ticker, typed, usd } from '../lib/format.ts'
-import { worse } from '../lib/health.ts'
+import { discard, draft } from '../lib/draft.svelte.ts'
+import { amount, coins, editable, exact, misread, mistyped, price, ticker, typed, usd } from '../lib/format.ts'
+import { livePayee, walletAddress } from '../lib/payee.svelte.ts'
+import { liveQuote } from '../lib/quote.svelte.ts'
 import { testnet } from '../lib/testnet.svelte.ts'
-import { tryLoan } from '../lib/try.ts'
-import { ownAddress, sign, wallet } from '../lib/wallet.svelte.ts'
-import { chainName, choice, failure, refusal, usualWait } from '../lib/words.ts'
+import { sign, wallet } from '../lib/wallet.svelte.ts'
+import { chainName, choice } from '../lib/words.ts'
+import Address from '../parts/Address.svelte'
 import Fresh from '../parts/Fresh.svelte'
-import Health from '../parts/Health.svelte'
-import Line from '../parts/Line.svelte'
-import Markets from '../parts/Markets.svelte'
-import Term from '../parts/Term.svelte'
+import Icon from '../parts/Icon.svelte'
+import Submit from '../parts/Submit.svelte'
+
+/** The parts beside and below the form, and the testnet's. */
+const later = import('./extras.ts')
 
 const all = pools()
 const usable = $derived((all.value ?? []).filter(p => p.active && p.price))
 
-let giveId = $state('btc')
-let takeId = $state('usdt.eth')
-const give = $derived(usable.find(p => p.id === giveId) ?? usable[0])
-const take = $derived(usable.find(p => p.id === takeId && p.id !== give?.id) ?? usable.find(p => p.id !== give?.id))
-let send = $state('0.5')
-let want = $state('12000')
-let to = $state('')
-let back = $state('')
-let autoReturn = $state(true)
-let returnOverpayment = $state(true)
+const form = draft('borrow', { give: 'btc', take: 'usdt.eth', send: '0.5', want: '12000', autoReturn: true, returnOverpayment: true })
+const give = $derived(usable.find(p => p.id === form.give) ?? usable[0])
+const take = $derived(usable.find(p => p.id === form.take && p.id !== give?.id) ?? usable.find(p => p.id !== give?.id))
+
+/** Addresses are kept for each chain, so a change of asset neither loses one nor carries it to another chain. */
+const addresses = draft<Record<string, string | undefined>>('borrow addresses', {})
+const assetOf = (p: Pool | undefined) => p && net.client?.assets[p.id]
+const to = $derived(addresses[`to ${take?.chain}`] ?? walletAddress(assetOf(take)))
+const back = $derived(addresses[`back ${give?.chain}`] ?? walletAddress(assetOf(give)))
+const payee = livePayee(() => ({ text: to, asset: assetOf(take), amount: take && typed(form.want, take) }))
+const refundee = livePayee(() => ({ text: back, asset: assetOf(give) }))
+
 const rules = live(['cluster'], async c => (await read(c, '/v1/cluster')).ledgerVersion)
 /** The automatic return exists from rules version 3 on. */
 const mayReturn = $derived((rules.value ?? 0) >= 3)
-const returning = $derived(mayReturn && autoReturn)
-const returns = $derived(returning ? { autoReturn: true, ...(returnOverpayment && { overpaymentTo: to }) } : {})
-$effect(() => {
-  if (take && wallet.test.length > 0 && !to) to = ownAddress(c2(take))
-  if (give && wallet.test.length > 0 && !back) back = ownAddress(c2(give))
-})
-const c2 = (p: Pool) => net.client?.assets[p.id]?.caip2 ?? ''
+const returning = $derived(mayReturn && form.autoReturn)
 
 /** About as much worth in another coin, in two digits: for 0.5 BTC 170 SOL. */
 function worthIn(text: string, from: Pool | undefined, to: Pool | undefined): string {
-  const worth = Number((from && typed(text, from.decimals)) ?? 0) * Number(from?.price?.low ?? 0)
+  const worth = Number((from && typed(text, from)) ?? 0) * Number(from?.price?.low ?? 0)
   const n = worth / Number(to?.price?.low ?? 0)
   return to && Number.isFinite(n) && n > 0 ? editable(Number(n.toPrecision(2)).toFixed(Math.min(to.decimals, 8)), to) : text
 }
 function choose(side: 'give' | 'take', id: string) {
   const [from, other] = side === 'give' ? [give, take] : [take, give]
-  const next = usable.find(p => p.id === id)
-  if (id === other?.id && from) choose(side === 'give' ? 'take' : 'give', from.id) // they change places
-  if (side === 'give') {
-    send = worthIn(send, from, next)
-    giveId = id
-    back = ''
-  } else {
-    want = worthIn(want, from, next)
-    takeId = id
-    to = ''
+  const set = (at: 'give' | 'take', old: Pool | undefined, next: Pool | undefined) => {
+    const field = at === 'give' ? 'send' : 'want'
+    form[field] = worthIn(form[field], old, next)
+    form[at] = next?.id ?? ''
   }
+  if (id === other?.id) set(side === 'give' ? 'take' : 'give', other, from) // they change places
+  set(
+    side,
+    from,
+    usable.find(p => p.id === id),
+  )
 }
 
 /** All figures of the form. They are estimates until the node has looked at the very text. */
 const f = $derived.by(() => {
   if (!give || !take) return undefined
-  const collateral = typed(send, give.decimals) ?? '0'
-  const borrowed = typed(want, take.decimals) ?? '0'
-  const wrong = mistyped(send, give.decimals) || mistyped(want, take.decimals)
-  const problem = wrong || (Number(collateral) > 0 ? '' : 'Enter the amount of collateral.')
+  const collateral = typed(form.send, give) ?? '0'
+  const borrowed = typed(form.want, take) ?? '0'
+  const sendProblem = mistyped(form.send, give) || (Number(collateral) > 0 ? '' : 'Enter the amount of collateral.')
+  const wantProblem = mistyped(form.want, take) || (Number(borrowed) > 0 ? '' : 'Enter the amount to borrow.')
   const pledge = [{ pool: give, amount: collateral }]
   const debt = [{ pool: take, amount: borrowed }]
   const h = health(pledge, debt)
@@ -78,7 +77,9 @@ const f = $derived.by(() => {
   return {
     collateral,
     borrowed,
-    problem,
+    sendProblem,
+    wantProblem,
+    problem: sendProblem ? 'Enter a valid amount of collateral.' : wantProblem && 'Enter a valid amount to borrow.',
     h,
     most,
     end,
@@ -94,13 +95,11 @@ function slide(e: Event & { currentTarget: HTMLInputElement }) {
   if (!f || !take) return
   const n = (f.end * BigInt(e.currentTarget.value)) / 100n
   const unit = 10n ** BigInt(Math.max(n.toString().length - 3, 0)) // three digits are enough to slide to
-  want = editable(toDecimal((n / unit) * unit, take.decimals), take)
+  form.want = editable(toDecimal((n / unit) * unit, take.decimals), take)
 }
 
-// The node's own figures, 300 ms after the last change.
-let preview = $state.raw<{ of: string; prepared?: Prepared; failed?: unknown }>()
 const ask = $derived(
-  give && take && f && !f.problem && f.units > 0n && to && back && wallet.current && rules.value !== undefined
+  give && take && f && !f.problem && payee.address && refundee.address && wallet.current && rules.value !== undefined
     ? ({
         action: 'Open loan',
         signer: wallet.current.signer,
@@ -108,62 +107,40 @@ const ask = $derived(
         collateralPool: give.id,
         amount: f.borrowed,
         pool: take.id,
-        to,
-        refundTo: back,
-        ...returns,
+        to: payee.address,
+        refundTo: refundee.address,
+        ...(returning && { autoReturn: true, ...(form.returnOverpayment && { overpaymentTo: payee.address }) }),
       } as const)
     : undefined,
 )
-const key = $derived(ask && JSON.stringify(ask))
-const seen = $derived(preview && preview.of === key ? preview : undefined)
-$effect(() => {
-  const [asked, of, c] = [ask, key, net.client]
-  if (!asked || !of || !c) return
-  const stop = new AbortController()
-  const timer = setTimeout(async () => {
-    try {
-      preview = { of, prepared: await prepare(c, asked, { signal: stop.signal }) }
-    } catch (failed) {
-      if (!stop.signal.aborted) preview = { of, failed }
-    }
-  }, 300)
-  return () => {
-    clearTimeout(timer)
-    stop.abort()
-  }
-})
-const told = $derived(seen?.prepared?.preview)
+const quote = liveQuote(() => ask)
+const told = $derived(quote.value?.prepared.preview)
 /** One click on a testnet also lends what is missing. */
 const lacks = $derived(testnet.token !== '' && take !== undefined && f !== undefined && toUnits(take.cash, take.decimals) < f.units)
-const refused = $derived(told && told.code !== 'OK' && !(lacks && /^(NO_LIQUIDITY|OUTFLOW_CAP)$/.test(told.code)) ? told : undefined)
+const rejection = $derived(f?.over || (lacks && /^(NO_LIQUIDITY|OUTFLOW_CAP)$/.test(told?.code ?? '')) ? '' : quote.rejection)
+
+/** Why the loan cannot be reviewed yet. */
+const why = $derived.by(() => {
+  if (f?.problem) return f.problem
+  if (f?.over) return 'Borrow less, or add collateral.'
+  if (!payee.address) return `${payee.problem ? 'Correct' : 'Enter'} the address that receives the loan.`
+  if (!refundee.address) return `${refundee.problem ? 'Correct' : 'Enter'} the collateral return address.`
+  if (rejection) return 'This loan would be rejected, for the reason shown above.'
+  return ask ? '' : 'Waiting for a node to respond.'
+})
 
 function next() {
   if (!ask || !give || !take) return
   sign({
     ask,
     says: `borrow ${exact(ask.amount, take)} against ${exact(ask.collateral, give)}`,
-    next: p => `#/loan/${p.command.account}`,
+    next(p) {
+      discard('borrow')
+      discard('borrow addresses')
+      return `#/loan/${p.command.account}`
+    },
   })
 }
-
-let trying = $state<{ what: string; time: string }[]>([])
-let tried = $state<unknown>()
-async function go() {
-  if (!net.client || !ask || !give || !take) return
-  tried = undefined
-  trying = [{ what: 'Starting', time: new Date().toISOString() }]
-  try {
-    const terms = { give, take, collateral: ask.collateral, amount: ask.amount, to, refundTo: back, returns }
-    const id = await tryLoan(net.client, terms, step => {
-      trying = [...trying.filter(s => s.what !== 'Starting'), { what: step, time: new Date().toISOString() }]
-    })
-    location.hash = `#/loan/${id}`
-  } catch (error) {
-    tried = error
-    trying = []
-  }
-}
-const example: Record<string, string> = { eth: '0x…', btc: 'bc1…' }
 </script>
 
 <svelte:head><title>Borrow · Coffer</title></svelte:head>
@@ -173,6 +150,14 @@ const example: Record<string, string> = { eth: '0x…', btc: 'bc1…' }
 {:else}
   <h1>Borrow on one chain against <b class="wrap">collateral on another</b>.</h1>
 {/if}
+
+{#snippet note(id: string, text: string)}
+  <div {id} aria-live="polite">
+    {#if text}
+      <p class="says">{text}</p>
+    {/if}
+  </div>
+{/snippet}
 
 <Fresh of={all} rows={6}>
   {#snippet children(list)}
@@ -187,15 +172,9 @@ const example: Record<string, string> = { eth: '0x…', btc: 'bc1…' }
     {:else}
       {#if testnet.token}
         <section class="try">
-          {#if trying.length > 0}
-            <Line stops={trying.map((s, i) => ({ ...s, at: i === trying.length - 1 ? 'now' : 'done' }))} />
-          {:else}
-            <button type="button" class="main large" disabled={!ask} onclick={go}>Try it with test coins</button>
-            <p class="small">This signs the loan, sends the collateral from the test wallet, and tracks the payout.</p>
-            {#if tried}
-              <p class="says" role="alert">{failure(tried)}</p>
-            {/if}
-          {/if}
+          {#await later then m}
+            <m.Try {ask} {give} {take} {why} />
+          {/await}
         </section>
       {/if}
       <form
@@ -213,10 +192,11 @@ const example: Record<string, string> = { eth: '0x…', btc: 'bc1…' }
                 id="send"
                 inputmode="decimal"
                 autocomplete="off"
-                bind:value={send}
-                aria-invalid={mistyped(send, give.decimals) !== ''}
-                aria-describedby="why"
+                bind:value={form.send}
+                aria-invalid={f.sendProblem !== ''}
+                aria-describedby="send-why"
               >
+              <Icon symbol={ticker(give)} />
               <select aria-label="Collateral asset" bind:value={() => give.id, id => choose('give', id)}>
                 {#each usable as p (p.id)}
                   <option value={p.id}>{choice(p, usable)}</option>
@@ -224,6 +204,7 @@ const example: Record<string, string> = { eth: '0x…', btc: 'bc1…' }
               </select>
             </div>
             <p class="under small"><span>on {chainName(give.chain)}</span><span>{usd(f.h.collateralValue)}</span></p>
+            {@render note('send-why', f.sendProblem || misread(form.send))}
           </div>
           <div class="field">
             <label for="get">Amount to borrow</label>
@@ -232,10 +213,11 @@ const example: Record<string, string> = { eth: '0x…', btc: 'bc1…' }
                 id="get"
                 inputmode="decimal"
                 autocomplete="off"
-                bind:value={want}
-                aria-invalid={mistyped(want, take.decimals) !== '' || f.over || refused !== undefined}
-                aria-describedby="why"
+                bind:value={form.want}
+                aria-invalid={f.wantProblem !== '' || f.over || rejection !== ''}
+                aria-describedby="why over"
               >
+              <Icon symbol={ticker(take)} />
               <select aria-label="Asset to borrow" bind:value={() => take.id, id => choose('take', id)}>
                 {#each usable.filter(p => p.id !== give.id) as p (p.id)}
                   <option value={p.id}>{choice(p, usable)}</option>
@@ -243,6 +225,7 @@ const example: Record<string, string> = { eth: '0x…', btc: 'bc1…' }
               </select>
             </div>
             <p class="under small"><span>on {chainName(take.chain)}</span><span>{usd(f.h.debtValue, 'up')}</span></p>
+            {@render note('why', f.wantProblem || rejection || misread(form.want))}
           </div>
           <div class="slide" style:--at={f.at} style:--most={f.mostAt}>
             <input
@@ -252,7 +235,7 @@ const example: Record<string, string> = { eth: '0x…', btc: 'bc1…' }
               value={Math.round(f.at * 100)}
               oninput={slide}
               aria-label="Amount to borrow"
-              aria-valuetext="{want} {ticker(take)}, health factor {f.h.healthFactorShown ?? 'infinite'}{f.sold
+              aria-valuetext="{form.want} {ticker(take)}, health factor {f.h.healthFactorShown ?? 'infinite'}{f.sold
                 ? `, liquidation starts if ${ticker(give)} falls by ${Math.floor(f.sold.fallPermille / 10)}%`
                 : ''}"
             >
@@ -261,143 +244,46 @@ const example: Record<string, string> = { eth: '0x…', btc: 'bc1…' }
           <p class="small">
             <i class="hatch"></i> Above the borrow limit. Liquidation starts at {coins(toDecimal(f.end, take.decimals), take)} of debt.
           </p>
-          <div id="why" aria-live="polite">
-            {#if f.problem}
-              <div class="says"><p>{f.problem}</p></div>
-            {:else if f.over}
-              <div class="says">
-                <p>
-                  {Number(f.most) > 0
-                    ? `This exceeds the maximum by ${coins(toDecimal(f.units - toUnits(f.most, take.decimals), take.decimals), take, 'up')}.`
-                    : `You cannot borrow ${ticker(take)} now: the pool has no available liquidity, or the collateral is too small.`}
-                </p>
-              </div>
+          <div id="over" aria-live="polite">
+            {#if f.over && !f.problem}
+              <p class="says">
+                {Number(f.most) > 0
+                  ? `This exceeds the maximum by ${coins(toDecimal(f.units - toUnits(f.most, take.decimals), take.decimals), take, 'up')}.`
+                  : `You cannot borrow ${ticker(take)} now: the pool has no available liquidity, or the collateral is too small.`}
+              </p>
               {#if Number(f.most) > 0}
-                <button
-                  type="button"
-                  class="main"
-                  onclick={() => {
-                    want = editable(f.most, take)
-                  }}
-                >
-                  Use {amount(f.most, take)}
-                </button>
+                <button type="button" class="main" onclick={() => (form.want = editable(f.most, take))}>Use {amount(f.most, take)}</button>
               {/if}
-            {:else if refused}
-              <div class="says"><p>{refusal(refused.code, refused.accepted)}</p></div>
-            {:else if seen?.failed}
-              <div class="says"><p>{failure(seen.failed)}</p></div>
             {/if}
           </div>
         </div>
 
         <aside class="part" aria-label="Loan overview">
-          <Health shown={worse(told?.after, f.h)} symbol={ticker(give)} today={give.price?.low ?? '0'} sold={f.sold} />
-          <table>
-            <thead>
-              <tr>
-                <th><span class="out">Item</span></th>
-                <th class="n">Before</th>
-                <th class="n">After{told ? '' : ' (estimate)'}</th>
-              </tr>
-            </thead>
-            <tbody>
-              <tr>
-                <th>Debt</th>
-                <td class="n">0</td>
-                <td class="n"><strong>{coins(f.borrowed, take, 'up')}</strong></td>
-              </tr>
-              <tr>
-                <th><Term name="Loan to value" /><small>max {bps(give.ltvBps, 'down')}</small></th>
-                <td class="n">–</td>
-                <td class="n"><strong>{f.h.ltvBps === null ? '–' : bps(told?.after?.ltvBps ?? f.h.ltvBps)}</strong></td>
-              </tr>
-              <tr>
-                <th>Borrow APY <small>variable</small></th>
-                <td class="n">{percent(take.borrowApy, 'up')}</td>
-                <td class="n"><strong>{percent(told?.poolAfter?.borrowApy ?? take.borrowApy, 'up')}</strong></td>
-              </tr>
-              <tr>
-                <th>Liquidation penalty <small>of the liquidated debt</small></th>
-                <td class="n">–</td>
-                <td class="n"><strong>{bps(told?.liquidationPenaltyBps ?? give.bonusBps)}</strong></td>
-              </tr>
-              <tr>
-                <th>
-                  You receive
-                  {#if seen?.prepared && 'maxFee' in seen.prepared.command}
-                    <small
-                      >at least
-                      {amount(toDecimal(f.units - toUnits(seen.prepared.command.maxFee ?? '0', take.decimals), take.decimals), take)}</small
-                    >
-                  {:else}
-                    <small>minus the network fee</small>
-                  {/if}
-                </th>
-                <td class="n"></td>
-                <td class="n"><strong>{told?.net ? coins(told.net, take) : coins(f.borrowed, take)}</strong></td>
-              </tr>
-            </tbody>
-          </table>
-          <section class="part desk">
-            <h2>What happens next</h2>
-            <ol class="line">
-              <li class="now">
-                <span>now</span>
-                <div><b>Review and sign the loan</b><small>Signing does not move any funds.</small></div>
-              </li>
-              <li class="next">
-                <span>then</span>
-                <div>Send your {ticker(give)}<small>It is supplied to the pool and earns interest.</small></div>
-              </li>
-              <li class="next">
-                <span></span>
-                <div>Your deposit is final after {usualWait(give.chain, give.chain === 'btc' ? 6 : 0)}</div>
-              </li>
-              <li class="next">
-                <span></span>
-                <div>Coffer sends your {ticker(take)}</div>
-              </li>
-              <li class="next">
-                <span>later</span>
-                <div>
-                  Repay, and
-                  {returning ? `your ${ticker(give)} is returned automatically` : `sign a request to withdraw your ${ticker(give)}`}
-                </div>
-              </li>
-            </ol>
-          </section>
+          {#await later then m}
+            <m.LoanOverview {give} {take} {quote} borrowed={f.borrowed} estimate={f.h} sold={f.sold} />
+            <m.Steps {give} {take} {returning} />
+          {/await}
         </aside>
 
         <div class="part">
-          <div class="field">
-            <label for="to">Address that receives the {ticker(take)}</label><input
-              id="to"
-              class="mono"
-              autocomplete="off"
-              spellcheck="false"
-              bind:value={to}
-              placeholder="{example[take.chain] ?? ''} your address on {chainName(take.chain)}"
-            >
-          </div>
-          <div class="field">
-            <label for="back">Collateral return address</label><input
-              id="back"
-              class="mono"
-              autocomplete="off"
-              spellcheck="false"
-              bind:value={back}
-              placeholder="{example[give.chain] ?? ''} your address on {chainName(give.chain)}"
-            >
-            <p class="under small">Your collateral is returned here after you repay, or if the loan is not granted.</p>
-          </div>
+          <Address
+            label="Address that receives the {ticker(take)}"
+            bind:value={() => to, text => (addresses[`to ${take.chain}`] = text)}
+            {payee}
+          />
+          <Address
+            label="Collateral return address"
+            bind:value={() => back, text => (addresses[`back ${give.chain}`] = text)}
+            payee={refundee}
+            note="Your collateral is returned here after you repay, or if the loan is not granted."
+          />
           {#if mayReturn}
             <label class="option"
-              ><input type="checkbox" bind:checked={autoReturn}> Return my {ticker(give)} automatically after I repay</label
+              ><input type="checkbox" bind:checked={form.autoReturn}> Return my {ticker(give)} automatically after I repay</label
             >
-            {#if autoReturn}
+            {#if form.autoReturn}
               <label class="option">
-                <input type="checkbox" bind:checked={returnOverpayment}>
+                <input type="checkbox" bind:checked={form.returnOverpayment}>
                 Send any overpayment to the address that receives the loan
               </label>
             {/if}
@@ -408,11 +294,12 @@ const example: Record<string, string> = { eth: '0x…', btc: 'bc1…' }
           </p>
         </div>
         <div class="act">
-          <p class="phone small">
-            {f.problem ||
-              `Health factor ${f.h.healthFactorShown ?? '–'}${f.sold ? ` · Liquidation price ${price(f.sold.price, 'up')}` : ''}`}
-          </p>
-          <button type="submit" class="main large" disabled={!ask || f.over}>Review loan</button>
+          {#if !f.problem}
+            <p class="phone small">
+              Health factor {f.h.healthFactorShown ?? '–'}{f.sold ? ` · Liquidation price ${price(f.sold.price, 'up')}` : ''}
+            </p>
+          {/if}
+          <Submit label="Review loan" {why} large />
         </div>
       </form>
     {/if}
@@ -421,6 +308,23 @@ const example: Record<string, string> = { eth: '0x…', btc: 'bc1…' }
         <m.Open />
       {/await}
     {/if}
-    <Markets pools={list} />
+    {#await later then m}
+      <m.Markets pools={list} />
+    {/await}
   {/snippet}
 </Fresh>
+
+<style>
+.sum {
+  grid-template-columns: 1fr auto auto;
+  align-items: center;
+}
+.sum select {
+  border-left: 0;
+  padding-left: var(--s1);
+}
+/* Reserves the room of the part that is loaded later, so that the form does not move. */
+.try {
+  min-height: 5.25rem;
+}
+</style>

@@ -1,49 +1,53 @@
 <script lang="ts">
 // Is money at risk, do payouts flow, may one more node fail, what must an operator do. Every node is asked itself, each second.
-import { read, why } from 'coffer-sdk'
+import { type Coffer, read, why } from 'coffer-sdk'
+import { untrack } from 'svelte'
 import { alone, live, net } from '../lib/cluster.svelte.ts'
 import { coins, span, thousands, when } from '../lib/format.ts'
 import { waiting } from '../lib/states.ts'
 import type { Schemas } from '../lib/types.ts'
 import { chainName, count, plain } from '../lib/words.ts'
 import Copy from '../parts/Copy.svelte'
+import Floats from '../parts/Floats.svelte'
 import Fresh from '../parts/Fresh.svelte'
+import Icon from '../parts/Icon.svelte'
+import Prices from '../parts/Prices.svelte'
 
 type Status = Schemas['Status']
 interface Node {
   status?: Status
   sessions: Schemas['Session'][]
-  /** When it answered last, and since when it does not. */
-  heard: number
+  /** The time since which it has not responded, or 0. */
   silent: number
 }
 
+/** By URL. A node is listed only after its first request has succeeded or failed. */
 const nodes = $state<Record<string, Node>>({})
-const patience = 1500
+/** A node that is down refuses the connection at once. One that is only slow gets this many milliseconds. */
+const patience = 8000
 
-async function ask(url: string) {
-  const c = net.client
-  if (!c) return
-  nodes[url] ??= { sessions: [], heard: 0, silent: 0 }
-  const node = nodes[url]
+/** Asks one node until the page is closed, and pauses for a second after each response so that requests never pile up. */
+async function poll(c: Coffer, url: string, closed: AbortSignal) {
   const one = alone(c, url)
-  try {
-    const late = AbortSignal.timeout(patience)
-    const [status, now] = await Promise.all([read(one, '/v1/status', undefined, late), read(one, '/v1/sessions', undefined, late)])
-    Object.assign(node, { status, sessions: now.sessions, heard: Date.now(), silent: 0 })
-  } catch {
-    node.silent ||= Date.now()
+  while (!closed.aborted) {
+    if (!document.hidden || !nodes[url]) {
+      try {
+        const late = AbortSignal.any([closed, AbortSignal.timeout(patience)])
+        const [status, now] = await Promise.all([read(one, '/v1/status', undefined, late), read(one, '/v1/sessions', undefined, late)])
+        nodes[url] = { status, sessions: now.sessions, silent: 0 }
+      } catch {
+        if (!closed.aborted) nodes[url] = { ...nodes[url], sessions: [], silent: nodes[url]?.silent || Date.now() }
+      }
+    }
+    await new Promise(done => setTimeout(done, 1000))
   }
 }
 
 $effect(() => {
-  const urls = net.client?.nodes ?? []
-  const all = () => {
-    for (const url of urls) void ask(url)
-  }
-  all()
-  const timer = setInterval(all, 1000)
-  return () => clearInterval(timer)
+  const c = net.client
+  const page = new AbortController()
+  if (c) untrack(() => Promise.all(c.nodes.map(url => poll(c, url, page.signal))))
+  return () => page.abort()
 })
 
 const answering = $derived(Object.values(nodes).filter(n => n.status && !n.silent))
@@ -60,7 +64,8 @@ const rows = $derived(
       // Where fewer nodes are known than there are members, a member that was never asked is judged by what the others heard.
       const up = node ? !node.silent : asked >= (best?.n ?? 0) ? false : m.present
       const since = node?.silent || (m.lastHeard ? Date.parse(m.lastHeard) : 0)
-      return { m, node, up, since, status: node?.status }
+      const release = node?.status?.version || best?.rules?.programs?.find(p => p.name === m.name)?.release
+      return { m, node, up, since, release, status: node?.status }
     }),
 )
 const gone = $derived(rows.filter(r => !r.up))
@@ -147,6 +152,7 @@ const what = (b: Schemas['Ballot']) => b.effects.join('; ') || `Proposal of type
         <tr>
           <th>Node</th>
           <th>Status</th>
+          <th class="desk">Release</th>
           <th class="n desk">Log index</th>
           <th>Chains</th>
           <th class="desk">Proven misbehavior</th>
@@ -171,7 +177,11 @@ const what = (b: Schemas['Ballot']) => b.effects.join('; ') || `Proposal of type
               {:else}
                 <b class="coin">offline</b>{r.since ? `for ${span(net.now - r.since)}` : ''}
               {/if}
+              {#if r.release}
+                <span class="phone"><small class="anywhere">{plain(r.release)}</small></span>
+              {/if}
             </td>
+            <td class="desk">{plain(r.release || 'unknown')}</td>
             <td class="n desk">{r.up && r.status ? thousands(String(r.status.applied)) : '–'}</td>
             <td>{r.up && r.status ? chains(r.status) : 'unknown'}</td>
             <td class="desk">{r.m.blamed ? `${count(r.m.blamed.proofs, 'invalid message')} (latest: ${when(r.m.blamed.at)})` : 'none'}</td>
@@ -183,7 +193,7 @@ const what = (b: Schemas['Ballot']) => b.effects.join('; ') || `Proposal of type
 {:else}
   <h1>The <b>committee</b> jointly controls the funds.</h1>
   <section class="part">
-    {#if Object.values(nodes).some(n => n.silent)}
+    {#if net.failed || (asked > 0 && asked === net.client?.nodes.length)}
       <p class="says" role="status">The nodes are not responding. This page retries every second.</p>
     {:else}
       <div class="late" aria-busy="true">
@@ -210,7 +220,7 @@ const what = (b: Schemas['Ballot']) => b.effects.join('; ') || `Proposal of type
       {#snippet children(list)}
         {#each list as { o, w } (o.id)}
           <article class="item">
-            <h3><a href="#/payout/{o.id}">Payout {o.id}</a> · {coins(o.gross, o)} on {chainName(o.chain)}</h3>
+            <h3><a href="#/payout/{o.id}">Payout {o.id}</a> · <Icon symbol={o.symbol} /> {coins(o.gross, o)} on {chainName(o.chain)}</h3>
             <p>{o.paid ? 'Paid. The network fee will be recorded shortly.' : w.waitingFor.map(waiting).join('. ') || 'In progress'}</p>
             <small>Open for {span(net.now - Date.parse(o.created))}</small>
           </article>
@@ -249,3 +259,7 @@ const what = (b: Schemas['Ballot']) => b.effects.join('; ') || `Proposal of type
     </Fresh>
   </section>
 </div>
+{#if best}
+  <Floats status={best} />
+  <div class="two even"><Prices status={best} nodes={rows.flatMap(r => (r.up && r.status ? [r.status] : []))} /></div>
+{/if}

@@ -1,5 +1,7 @@
 <script lang="ts">
+import { untrack } from 'svelte'
 import { live, net } from '../lib/cluster.svelte.ts'
+import { draft } from '../lib/draft.svelte.ts'
 import { bps, coins, percent, rough, short, ticker } from '../lib/format.ts'
 import { idOf, readAccount } from '../lib/mine.svelte.ts'
 import { type Rates, rates } from '../lib/rates.ts'
@@ -15,14 +17,17 @@ import PayOut from '../parts/PayOut.svelte'
 import Proof from '../parts/Proof.svelte'
 import Slip from '../parts/Slip.svelte'
 
-const data = live(['markets'], c => readAccount(c, idOf(c, wallet.current?.signer)))
+const data = live(['markets'], async c => {
+  const signer = wallet.current?.signer
+  return { ...(await readAccount(c, idOf(c, signer))), signer }
+})
 $effect(() => {
   void wallet.current
-  void data.refresh()
+  untrack(() => data.refresh())
 })
 
-let chosen = $state('')
-let doing = $state<'deposit' | 'withdraw'>('deposit')
+const panel = draft('earn', { chosen: '', doing: 'deposit' })
+const { chosen, doing } = $derived(panel)
 const pool = $derived(data.value?.pools.find(p => p.id === chosen))
 const positions = $derived(data.value?.account?.health.positions.filter(p => Number(p.supplied) > 0) ?? [])
 const best = $derived([...positions].sort((a, b) => Number(b.suppliedValue) - Number(a.suppliedValue))[0])
@@ -40,8 +45,14 @@ $effect(() => {
 const gift = (p: Pool) => String(Number((10_000 / Number(p.price?.low || 1)).toPrecision(1)))
 
 function choose(id: string, what: 'deposit' | 'withdraw') {
-  chosen = id
-  doing = what
+  panel.chosen = id
+  panel.doing = what
+}
+
+/** Scrolls to the panel when it opens, and again when it changes to another asset or action. */
+function reveal(section: HTMLElement) {
+  void [chosen, doing]
+  seen(section)
 }
 
 function open() {
@@ -61,16 +72,19 @@ function open() {
 <Fresh of={data} rows={6}>
   {#snippet children(v)}
     {#if pool}
-      <section class="part" {@attach seen}>
+      <section class="part" {@attach reveal}>
         <header>
           <h2>{doing === 'deposit' ? 'Supply' : 'Withdraw'} {ticker(pool)}</h2>
-          <button type="button" onclick={() => (chosen = '')}>Close</button>
+          <button type="button" onclick={() => (panel.chosen = '')}>Close</button>
         </header>
         {#if blocked}
           <p class="says">{refusal(blocked.code)}</p>
         {/if}
         {#if !wallet.current}
           <p>Connect a wallet first. You use it to sign requests for your account.</p>
+          <p class="does"><button type="button" class="main" onclick={() => (wallet.asking = true)}>Connect wallet</button></p>
+        {:else if v.signer !== wallet.current.signer}
+          <p aria-busy="true">Loading your account…</p>
         {:else if !v.account}
           <p>This wallet has no account yet. Sign one message to open it. This is free and moves no funds.</p>
           <p class="does"><button type="button" class="main" onclick={open}>Open an account</button></p>
@@ -101,13 +115,18 @@ function open() {
             <dl class="rows">
               {#each positions as p (p.pool)}
                 <dt><Coin symbol={ticker(p)} chain={v.c.assets[p.pool]?.chain ?? ''} /></dt>
-                <dd>{coins(p.supplied, p)}<small>{percent(p.supplyApy)} APY</small></dd>
+                <dd class="position">
+                  <span>{coins(p.supplied, p)}<small>{percent(p.supplyApy)} APY</small></span>
+                  <button
+                    type="button"
+                    aria-label="Withdraw {ticker(p)} on {chainName(v.c.assets[p.pool]?.chain ?? '')}"
+                    onclick={() => choose(p.pool, 'withdraw')}
+                  >
+                    Withdraw
+                  </button>
+                </dd>
               {/each}
             </dl>
-            <p class="does">
-              <button type="button" class="main" onclick={() => choose(best?.pool ?? '', 'deposit')}>Supply</button>
-              <button type="button" onclick={() => choose(best?.pool ?? '', 'withdraw')}>Withdraw</button>
-            </p>
           {:else}
             <p>Your account is open. Choose an asset below to get its deposit address.</p>
           {/if}
@@ -168,3 +187,16 @@ function open() {
     </section>
   {/snippet}
 </Fresh>
+
+<style>
+.position {
+  display: flex;
+  flex-wrap: wrap;
+  justify-content: end;
+  align-items: center;
+  gap: var(--s1) var(--s3);
+}
+p + .does {
+  margin-top: var(--s3);
+}
+</style>

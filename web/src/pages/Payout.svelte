@@ -10,11 +10,14 @@ import { sign, wallet } from '../lib/wallet.svelte.ts'
 import { chainName } from '../lib/words.ts'
 import Copy from '../parts/Copy.svelte'
 import Fresh from '../parts/Fresh.svelte'
+import Icon from '../parts/Icon.svelte'
 import Line from '../parts/Line.svelte'
+import Tx from '../parts/Tx.svelte'
 
 const id = Number(route.id)
-const data = live([`outflow:${id}`, 'sessions'], c => readPayout(c, id))
-const stops = $derived(data.value ? payout(data.value.o, data.value.w, data.value.left) : [])
+const valid = /^\d{1,15}$/.test(route.id)
+const data = valid ? live([`outflow:${id}`, 'sessions'], c => readPayout(c, id)) : undefined
+const stops = $derived(data?.value ? payout(data.value.o, data.value.w, data.value.left) : [])
 const ended = (o: Schemas['OutflowDetail']) => o.paid || o.state === 'REFUNDED'
 /** What makes that at most one attempt can pay. */
 const anchors: Record<string, string> = {
@@ -27,71 +30,78 @@ const anchors: Record<string, string> = {
 
 <svelte:head><title>{title(stops) || 'Payout'} · Coffer</title></svelte:head>
 
-{#if !data.value}
-  <h1>Payout <b>{id}</b></h1>
-{/if}
-<Fresh of={data}>
-  {#snippet children({ o, w })}
-    <p class="ref">Payout {o.id} · {when(o.created)}{ended(o) ? '' : ` · open for ${span(net.now - Date.parse(o.created))}`}</p>
-    <h1><b>{coins(o.net ?? o.gross, o)}</b> on {chainName(o.chain)}: <b class="wrap">{payoutState(o)}</b>.</h1>
-    <section class="part">
-      <Line {stops} flat />
-    </section>
-    <div class="two">
+{#if !data}
+  <h1>Payout <b>not found</b>.</h1>
+  <p class="lead">The link must end with the payout’s number. You can also search for the recipient’s address.</p>
+{:else}
+  {#if !data.value}
+    <h1>Payout <b>{id}</b></h1>
+  {/if}
+  <Fresh of={data}>
+    {#snippet children({ o, w })}
+      {const txid = $derived(o.txid ?? o.local.sent.at(-1)?.txid)}
+      {const asset = $derived(net.client?.assets[o.asset])}
+      <p class="ref">Payout {o.id} · {when(o.created)}{ended(o) ? '' : ` · open for ${span(net.now - Date.parse(o.created))}`}</p>
+      <h1><b>{coins(o.net ?? o.gross, o)}</b> on {chainName(o.chain)}: <b class="wrap">{payoutState(o)}</b>.</h1>
       <section class="part">
-        <dl class="rows">
-          <dt>Recipient</dt>
-          <dd><code>{bare(o.to)}</code></dd>
-          <dt>You receive</dt>
-          <dd>
-            {coins(o.net ?? o.gross, o)}{#if !o.net}
-              <small>minus the network fee</small>
-            {/if}
-          </dd>
-          <dt>Network fee</dt>
-          <dd>{o.fee ? coins(o.fee, o, 'up') : 'Not known yet'}<small>max {coins(o.maxFee, o, 'up')}</small></dd>
-          <dt>Transaction</dt>
-          <dd>
-            {#if o.txid ?? o.local.sent.at(-1)}
-              <code>{o.txid ?? o.local.sent.at(-1)?.txid}</code> <Copy text={o.txid ?? o.local.sent.at(-1)?.txid ?? ''} />
-            {:else}
-              Not sent yet
-            {/if}
-          </dd>
-        </dl>
-        {#if o.state === 'QUEUED' && o.account && wallet.current}
-          <p class="does">
-            <button
-              type="button"
-              onclick={() =>
-                sign({
-                  ask: { action: 'Cancel outflow', outflow: o.id, signer: wallet.current?.signer ?? '', account: o.account ?? '' },
-                  says: `cancel payout ${o.id}`,
-                  next: () => `#/payout/${o.id}`,
-                })}
-            >
-              Cancel payout
-            </button>
-          </p>
-        {/if}
+        <Line {stops} flat />
       </section>
-      <aside class="part">
-        <details open>
-          <summary><b>Why a payout cannot be paid twice</b></summary>
-          <p class="small">
-            {#if o.attempts.length > 1}
-              This is attempt {o.attempts.length}.
-            {/if}
-            Every attempt {anchors[o.chain] ?? 'uses the same anchor'}, so {chainName(o.chain)} accepts at most one of them.
-            {#if o.anchor}
-              <code>{o.anchor}</code>
-            {/if}
-          </p>
-        </details>
-        {#if w.next}
-          <p class="small">Next step if the payout is still waiting at {when(w.next.at)}: {w.next.what}.</p>
-        {/if}
-      </aside>
-    </div>
-  {/snippet}
-</Fresh>
+      <div class="two">
+        <section class="part">
+          <dl class="rows">
+            <dt>Recipient</dt>
+            <dd><code>{bare(o.to)}</code></dd>
+            <dt>You receive</dt>
+            <dd>
+              <Icon symbol={o.symbol} /> {coins(o.net ?? o.gross, o)}{#if !o.net}
+                <small>minus the network fee</small>
+              {/if}
+            </dd>
+            <dt>Network fee</dt>
+            <dd>{o.fee ? coins(o.fee, o, 'up') : 'Not known yet'}<small>max {coins(o.maxFee, o, 'up')}</small></dd>
+            <dt>Transaction</dt>
+            <dd>
+              {#if txid}
+                <Tx chain={asset?.caip2 ?? ''} {txid} token={asset?.token} /> <Copy text={txid} />
+              {:else}
+                Not sent yet
+              {/if}
+            </dd>
+          </dl>
+          {#if o.state === 'QUEUED' && o.account && wallet.current}
+            <p class="does">
+              <button
+                type="button"
+                onclick={() =>
+                  sign({
+                    ask: { action: 'Cancel outflow', outflow: id, signer: wallet.current?.signer ?? '', account: o.account ?? '' },
+                    says: `cancel payout ${id}`,
+                    next: () => `#/payout/${id}`,
+                  })}
+              >
+                Cancel payout
+              </button>
+            </p>
+          {/if}
+        </section>
+        <aside class="part">
+          <details open>
+            <summary><b>Why a payout cannot be paid twice</b></summary>
+            <p class="small">
+              {#if o.attempts.length > 1}
+                This is attempt {o.attempts.length}.
+              {/if}
+              Every attempt {anchors[o.chain] ?? 'uses the same anchor'}, so {chainName(o.chain)} accepts at most one of them.
+              {#if o.anchor}
+                <code>{o.anchor}</code>
+              {/if}
+            </p>
+          </details>
+          {#if w.next}
+            <p class="small">Next step if the payout is still waiting at {when(w.next.at)}: {w.next.what}.</p>
+          {/if}
+        </aside>
+      </div>
+    {/snippet}
+  </Fresh>
+{/if}

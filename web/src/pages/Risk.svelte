@@ -4,6 +4,8 @@ import { live, net } from '../lib/cluster.svelte.ts'
 import { bps, coins, short, usd, when } from '../lib/format.ts'
 import { count, failure, refusal } from '../lib/words.ts'
 import Fresh from '../parts/Fresh.svelte'
+import Icon from '../parts/Icon.svelte'
+import Tx from '../parts/Tx.svelte'
 
 const risk = live(['markets'], c => read(c, '/v1/liquidations'))
 const bonds = live(['markets'], c => read(c, '/v1/bonds'))
@@ -80,13 +82,25 @@ const explained = $state<Record<number, ReturnType<typeof explain>>>({})
         <h3>Theft by colluding operators</h3>
         <p>
           {#if v.external.length > 0}
-            Guardians compensate depositors from the external bonds that operators have locked on Bitcoin. The theft cover is
-            <strong>{bps(v.theftCoverBps, 'down')}</strong> of the funds in custody. Do not rely on it: this insurance does not yet
-            withstand colluding operators.
+            The theft cover is <strong>{bps(v.theftCoverBps, 'down')}</strong> of deposits.
+            {#if !v.insured}
+              Deposits are <strong>not insured</strong>, because the cluster does not keep it at 100% or more.
+            {/if}
           {:else}
-            Theft is not covered, because no operator has locked an external bond.
+            Deposits are <strong>not insured</strong>, because no operator has locked an external bond.
+          {/if}
+          {#if v.coverRoomValue !== undefined}
+            There is room for {usd(v.coverRoomValue)} of new supply.
           {/if}
         </p>
+        {#if v.external.length > 0}
+          <p class="small">
+            Operators lock Bitcoin outside the pool. If coins are stolen or keys are lost, guardians can pay you from it, in Bitcoin, at the
+            last checked prices. Your balance is covered once it is credited as supply and appears in the guardians’ copy of the ledger.
+            Payment is complete, apart from fees, only while cover is at least 100%, and it depends on honest guardians. Uncredited or
+            suspended deposits, bad debt, an issuer’s freeze or seizure and the theft of your own key are not covered.
+          </p>
+        {/if}
       </article>
       {#if v.bonds.length > 0}
         <table>
@@ -125,7 +139,9 @@ const explained = $state<Record<number, ReturnType<typeof explain>>>({})
           <tbody>
             {#each v.external as b (b.outpoint)}
               <tr>
-                <th>{b.member}</th>
+                <th>
+                  {b.member}<small><Tx chain={net.client?.pin.chains.btc ?? ''} txid={b.outpoint.split(':')[0] ?? ''} brief /></small>
+                </th>
                 <td class="n">{coins(b.amount, b)}</td>
                 <td class="n desk">{b.blocks > 0 ? count(Math.ceil(b.blocks / 144), 'day') : 'none'}</td>
               </tr>
@@ -146,6 +162,7 @@ const explained = $state<Record<number, ReturnType<typeof explain>>>({})
       {#each v.liquidations as l (l.id)}
         <article class="item">
           <h3>
+            <Icon symbol={l.collateralSymbol} />
             {coins(l.seized, { pool: l.collateralPool, symbol: l.collateralSymbol, decimals: l.collateralDecimals })} liquidated to repay
             {coins(l.repaid, { pool: l.debtPool, symbol: l.debtSymbol, decimals: l.debtDecimals })} of debt
           </h3>

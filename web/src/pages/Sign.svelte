@@ -1,14 +1,18 @@
 <script lang="ts">
 // The whole text, what it would do now, and the one button that signs it.
-import { CofferError, type Prepared, prepare, preview, submit } from 'coffer-sdk'
+import { CofferError, preview, submit } from 'coffer-sdk'
+import { untrack } from 'svelte'
 import { net } from '../lib/cluster.svelte.ts'
-import { bare, bps, short, span } from '../lib/format.ts'
+import { bare, bps, coins, short, span } from '../lib/format.ts'
+import { type Quote, quote } from '../lib/quote.ts'
 import { signing, wallet, walletOf } from '../lib/wallet.svelte.ts'
 import { failure, refusal, sentence } from '../lib/words.ts'
 import Elsewhere from '../parts/Elsewhere.svelte'
+import Outcome from '../parts/Outcome.svelte'
 
 const asked = signing.asked
-let prepared = $state.raw<Prepared>()
+let quoted = $state.raw<Quote>()
+const prepared = $derived(quoted?.prepared)
 let checked = $state(0)
 /** Why there is no text to sign. */
 let failed = $state.raw<unknown>()
@@ -23,8 +27,29 @@ const code = $derived(prepared?.preview.code)
 const doubt = $derived(prepared?.preview.payeeDoubt)
 /** The user confirmed that they control a doubtful payee. */
 let consents = $state(false)
-const blocked = $derived(Boolean(doubt) && !consents)
-const fresh = $derived(code === 'OK' && net.now - checked < 10_000)
+/** A maximum fee above 5% of the amount, which the user must accept. */
+const highFee = $derived.by(() => {
+  const command = prepared?.command
+  if (!quoted?.costly || !command || !('maxFee' in command)) return undefined
+  const asset = net.client?.assets[command.pool]
+  return asset ? coins(command.maxFee, asset, 'up') : command.maxFee
+})
+/** The fee that the user accepted. A new message with another fee needs a new acceptance. */
+let acceptedFee = $state('')
+
+const checkEveryMillis = 8000
+/** The pause between two checks, and time for a slow node to answer. */
+const freshMillis = 20_000
+
+/** Why the message cannot be signed now. */
+const why = $derived.by(() => {
+  if (over) return 'Signing again could execute the request twice.'
+  if (failed) return 'The request could not be checked. Trying again shortly.'
+  if (code && code !== 'OK') return 'The request would be rejected now. It is checked again every few seconds.'
+  if (!code || net.now - checked > freshMillis) return 'Checking the request with a node…'
+  if (highFee && acceptedFee !== highFee) return 'Accept the network fee to continue.'
+  return doubt && !consents ? 'Confirm that you control the address to continue.' : ''
+})
 
 /** A text with less time left is replaced by a new one: wallets and their owners take a while. */
 const enough = 2 * 60_000
@@ -35,31 +60,41 @@ let shown = new AbortController()
 const says = (error: unknown, ...codes: string[]) => error instanceof CofferError && codes.includes(error.code)
 
 // Only a text that would be accepted now may be signed. It is asked about again, and stays as long as it would be.
+let checking = false
+let left = false
 async function check() {
-  if (!asked || !net.client || step || over) return
+  if (!asked || !net.client || step || over || checking) return
   const before = since
+  checking = true
   try {
-    let now = prepared && Number(prepared.command.expires) - Date.now() > enough ? await preview(net.client, prepared) : undefined
-    if (now?.preview.code !== 'OK') {
+    let now =
+      quoted && code === 'OK' && Number(quoted.prepared.command.expires) - Date.now() > enough
+        ? { ...quoted, prepared: await preview(net.client, quoted.prepared) }
+        : undefined
+    if (left || since !== before) return
+    if (now?.prepared.preview.code !== 'OK') {
+      checked = 0 // The old text gives up its nonce, so it must not be signed any more.
       shown.abort()
       shown = new AbortController()
-      now = await prepare(net.client, asked.ask, { signal: shown.signal })
+      now = await quote(net.client, asked.ask, shown.signal)
     }
-    if (since !== before) return // another was signed meanwhile
-    prepared = now
+    quoted = now
     checked = Date.now()
     failed = undefined
   } catch (error) {
     if ((error as Error).name === 'AbortError') return
     failed = error
     over ||= says(error, 'ALREADY_DONE')
+  } finally {
+    checking = false
   }
 }
 $effect(() => {
   if (!net.client) return
-  void check()
-  const again = setInterval(check, 8000)
+  untrack(check)
+  const again = setInterval(check, checkEveryMillis)
   return () => {
+    left = true
     clearInterval(again)
     shown.abort()
   }
@@ -93,7 +128,12 @@ async function go() {
   <h1>There is <b>nothing to sign</b>.</h1>
   <section class="part">
     <p>The request was already submitted, or the page was reloaded. Check your account before you start again.</p>
-    <a class="button main" href="#/">Go to the home page</a>
+    <div class="does ways">
+      {#if history.length > 1}
+        <button type="button" class="main" onclick={() => history.back()}>Back</button>
+      {/if}
+      <a class="button" href="#/account">Go to your account</a>
+    </div>
   </section>
 {:else}
   <h1>Review and sign: <b class="wrap">{asked.says}</b>.</h1>
@@ -113,6 +153,10 @@ async function go() {
       {/if}
     </section>
     <aside class="part">
+      {#if quoted && code === 'OK'}
+        <h2>What changes</h2>
+        <Outcome quote={quoted} />
+      {/if}
       <h2>Sign with</h2>
       <dl class="rows">
         <dt>Wallet</dt>
@@ -151,6 +195,12 @@ async function go() {
           <label><input type="checkbox" bind:checked={consents}> I control this address, and accept the loss if I am wrong</label>
         </p>
       {/if}
+      {#if highFee && code === 'OK'}
+        <label class="option">
+          <input type="checkbox" bind:checked={() => acceptedFee === highFee, on => (acceptedFee = on ? highFee : '')}>
+          I accept a network fee of up to {highFee}, which is more than 5% of the amount
+        </label>
+      {/if}
       {#if step === 'wallet'}
         {#if wallet.elsewhere}
           <Elsewhere />
@@ -162,9 +212,10 @@ async function go() {
         {#if !signer}
           <button type="button" class="main large" onclick={() => (wallet.asking = true)}>Connect {short(bare(asked.ask.signer))}</button>
         {:else}
-          <button type="button" class="main large" disabled={!fresh || step !== '' || over || blocked} onclick={go}>
+          <button type="button" class="main large" disabled={step !== '' || why !== ''} aria-describedby="why" onclick={go}>
             {step === 'wallet' ? 'Confirm in your wallet' : step === 'sending' ? 'Submitting' : 'Sign'}
           </button>
+          <p id="why" class="under small">{step ? '' : why}</p>
         {/if}
       </div>
       {#if over}
@@ -183,3 +234,10 @@ async function go() {
     </aside>
   </div>
 {/if}
+
+<style>
+.ways,
+h2:not(:first-child) {
+  margin-top: var(--s3);
+}
+</style>

@@ -3,13 +3,25 @@ import Account from './Account.svelte'
 import Committee from './Committee.svelte'
 import Earn from './Earn.svelte'
 import Loan from './Loan.svelte'
+import Market from './Market.svelte'
 import Nothing from './Nothing.svelte'
 import Payout from './Payout.svelte'
 import Risk from './Risk.svelte'
 import Sign from './Sign.svelte'
 
+export { search } from '../lib/search.ts'
 export { default as Connect } from '../parts/Connect.svelte'
+export { default as MarketTable } from '../parts/MarketTable.svelte'
 export { default as Open } from '../parts/Open.svelte'
 export { default as Strip } from '../parts/Strip.svelte'
 export { Nothing }
-export const pages = { account: Account, committee: Committee, earn: Earn, loan: Loan, payout: Payout, risk: Risk, sign: Sign }
+export const pages = {
+  account: Account,
+  committee: Committee,
+  earn: Earn,
+  loan: Loan,
+  market: Market,
+  payout: Payout,
+  risk: Risk,
+  sign: Sign,
+}

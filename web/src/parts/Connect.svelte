@@ -1,29 +1,50 @@
 <script lang="ts">
-// Which wallet signs. Coins may come from any; only the text needs one that signs texts.
-import type { Coffer, Signed } from 'coffer-sdk'
+// The wallet dialog: it connects the wallet that signs, a wallet that only sends, or one that a page asked for.
+import type { Signed } from 'coffer-sdk'
+import type { Found } from 'coffer-sdk/wallets'
 import { net } from '../lib/cluster.svelte.ts'
+import { adopt, chainOf, disconnect, external, iconOf, named, type Role, restore } from '../lib/connection.ts'
+import { bare, short } from '../lib/format.ts'
+import { route } from '../lib/route.svelte.ts'
 import type { Wallet } from '../lib/types.ts'
 import { wallet } from '../lib/wallet.svelte.ts'
 import { failure } from '../lib/words.ts'
-
-/** Whoever asked for a wallet gets it; otherwise it is the one that signs from now on. */
-function take(w: Wallet) {
-  const asked = wallet.asking
-  wallet.asking = false
-  if (typeof asked === 'function') asked(w)
-  else wallet.current = w
-}
+import WalletIcon from './WalletIcon.svelte'
 
 let dialog: HTMLDialogElement
 let address = $state('')
-let scheme = $state<Signed['scheme']>()
 let failed = $state<unknown>()
-const phone = /Android|iPhone|iPad/.test(navigator.userAgent)
+/** The wallet whose answer the dialog is waiting for. */
+let connecting = $state.raw<Found>()
+let found = $state.raw<Found[]>([])
+let keys = $state.raw<typeof import('../lib/keys.ts')>()
+let unloaded = $state(false)
+// An iPad calls itself a Macintosh.
+const phone = /Android|iPhone|iPad/.test(navigator.userAgent) || (/Macintosh/.test(navigator.userAgent) && navigator.maxTouchPoints > 1)
 
-const keys = () => import('../lib/keys.ts')
-const find = async (c: Coffer) => (await keys()).findWallets(c)
-const found = $derived(net.client && find(net.client))
-type Found = Awaited<ReturnType<typeof find>>[number]
+import('../lib/keys.ts').then(
+  loaded => (keys = loaded),
+  () => (unloaded = true),
+)
+$effect(() => {
+  if (!net.client) return
+  restore([])
+  return keys?.watchWallets(net.client, list => {
+    found = list
+    restore(list)
+  })
+})
+
+/** The chain on which a wallet is wanted only for sending. */
+const sendOn = $derived(typeof wallet.asking === 'object' ? wallet.asking.chain : undefined)
+const offered = $derived(found.filter(f => !sendOn || f.chain === sendOn))
+const connected = $derived(
+  [['signer', wallet.current] as const, ...Object.entries(wallet.senders)].flatMap(([role, w]) => (w ? [{ role, w }] : [])),
+)
+const links = $derived.by(() => {
+  void [route.page, route.id]
+  return phone ? (keys?.walletLinks(location.href) ?? []) : []
+})
 
 const networks: Record<string, { name: string; schemes: Signed['scheme'][] }> = {
   bip122: { name: 'Bitcoin', schemes: ['bip322', 'bip137'] },
@@ -44,77 +65,140 @@ const schemeNames: Partial<Record<Signed['scheme'], string>> = {
 }
 /** Two of the test wallet's keys are Bitcoin's. */
 const testName = (w: Wallet) => `${networks[w.signer.split(':')[0] ?? '']?.name}${/:(bc|tb|bcrt)1p/.test(w.signer) ? ', Taproot' : ''}`
+const networkName = (chain: string) => networks[chain.split(':')[0] ?? '']?.name ?? chain
+const title = (chain: string) => networkName(chain).replace(/^the /, '')
 const chains = $derived((net.client?.signers ?? []).filter(c => networks[c.split(':')[0] ?? '']))
-let chain = $state('')
-const schemes = $derived(networks[(chain || chains[0] || '').split(':')[0] ?? '']?.schemes ?? [])
+let chain = $derived(chains[0] ?? '')
+const schemes = $derived(networks[chain.split(':')[0] ?? '']?.schemes ?? [])
+let scheme = $derived(schemes[0])
 
 $effect(() => {
+  failed = undefined
+  connecting = undefined
   if (wallet.asking) dialog.showModal()
   else dialog.close()
 })
 
-async function connect(w: Found) {
-  failed = undefined
-  try {
-    take(Object.assign(await w.connect(), { name: w.name }))
-  } catch (error) {
-    failed = error
+/** The event comes late, so the dialog may be open again for another request. */
+function closed() {
+  if (!dialog.open) wallet.asking = false
+}
+
+/** Gives the wallet to whoever asked for it, or else its role. */
+function take(w: Wallet) {
+  const asked = wallet.asking
+  if (sendOn && !w.send) {
+    failed = `${w.name} cannot send from this page. Choose another wallet, or close this dialog and copy the address`
+    return
   }
+  if (typeof asked === 'function') asked(w)
+  else adopt(sendOn ?? 'signer', w)
+  wallet.asking = false
+}
+
+async function connect(f: Found) {
+  failed = undefined
+  connecting = f
+  // A late answer is dropped if the dialog was closed or another wallet was chosen, because it could take the wrong role.
+  try {
+    const w = named(await f.connect(), f)
+    if (connecting === f) take(w)
+  } catch (error) {
+    if (connecting === f) failed = error
+  }
+  if (connecting === f) connecting = undefined
+}
+
+async function end(role: Role) {
+  failed = undefined
+  await disconnect(role).catch(() => {
+    failed = 'This page has forgotten the wallet, but the wallet may still list it as connected. You can remove it there'
+  })
 }
 
 async function elsewhere(e: Event) {
   e.preventDefault()
   failed = undefined
   try {
-    const how = scheme && schemes.includes(scheme) ? scheme : schemes[0]
-    if (!how) return
-    const on = chain || chains[0]
-    const { paste } = await keys()
-    const w = paste(
-      address.includes(':') ? address : `${on}:${address.trim()}`,
-      how,
-      text =>
-        new Promise((take, stop) => {
-          wallet.elsewhere = { text, scheme: how, take, stop }
-        }),
-    )
-    take(Object.assign(w, { name: 'External signer' }))
+    if (scheme) take(await external(address.includes(':') ? address : `${chain}:${address.trim()}`, scheme))
   } catch (error) {
     failed = error
   }
 }
 </script>
 
-<dialog bind:this={dialog} onclose={() => (wallet.asking = false)} aria-labelledby="connect">
-  <h2 id="connect">Connect wallet</h2>
+<dialog bind:this={dialog} onclose={closed} aria-labelledby="connect">
+  <h2 id="connect">{sendOn ? `Send from a wallet on ${networkName(sendOn)}` : 'Connect wallet'}</h2>
   <p class="small">
-    Connect a Bitcoin, Ethereum or Solana wallet to sign your requests. You can send funds from any wallet or exchange. Internet Identity
-    and OISY cannot sign messages, so you need one of these wallets even if you hold only ICP.
+    {sendOn
+      ? 'This wallet only sends coins. The wallet that signs your requests does not change.'
+      : 'This wallet signs your requests and controls your account. You can send coins from it, from another wallet or from an exchange.'}
   </p>
-  {#if found}
-    {#await found then list}
+  {#if wallet.asking === true}
+    {#each connected as { role, w } (role)}
+      <p class="connected">
+        <span>
+          <WalletIcon icon={w.icon} /><b>{w.name}</b>
+          <code>{short(bare(w.signer))}</code>
+          <small>{role === 'signer' ? 'Signs your requests' : 'Only sends'} · {title(chainOf(w))}</small>
+        </span>
+        <button type="button" aria-label="Disconnect {w.name} on {networkName(chainOf(w))}" onclick={() => end(role)}>Disconnect</button>
+      </p>
+    {/each}
+  {/if}
+  {#each new Set(offered.map(f => f.chain)) as on (on)}
+    <fieldset>
+      <legend>{title(on)}</legend>
       <div class="does">
-        {#each list as w, i (i)}
-          <button type="button" class={{ main: i === 0 }} onclick={() => connect(w)}>{w.name}</button>
-        {:else}
-          <p>{phone ? 'Open this page in your wallet’s own browser.' : 'No wallet that can sign messages was found in this browser.'}</p>
+        {#each offered.filter(f => f.chain === on) as f, i (i)}
+          <button type="button" onclick={() => connect(f)}><WalletIcon icon={iconOf(f)} />{f.name}</button>
         {/each}
+      </div>
+      {#each offered.filter(f => f.chain === on && f.notice) as f (f.name)}
+        <p class="small">{f.notice}</p>
+      {/each}
+    </fieldset>
+  {:else}
+    {#if unloaded}
+      <p class="says">The code that connects wallets did not load. Reload the page.</p>
+    {:else}
+      <p>No wallet was found in this browser.{phone ? '' : ' Install or unlock one, and it appears here.'}</p>
+    {/if}
+  {/each}
+  {#if connecting}
+    <p class="says" role="status">Confirm the connection in {connecting.name}.</p>
+  {/if}
+  {#if failed}
+    <p class="says anywhere" role="alert">{failure(failed)}</p>
+  {/if}
+  {#if links.length > 0}
+    <fieldset>
+      <legend>Open this page in a wallet’s browser</legend>
+      <div class="does">
+        {#each links as { name, url } (name)}
+          <a class="button" href={url} rel="noreferrer">{name}</a>
+        {/each}
+      </div>
+    </fieldset>
+  {/if}
+  {#if !sendOn && wallet.test.length > 0}
+    <fieldset>
+      <legend>Testnet</legend>
+      <div class="does">
         {#each wallet.test as w (w.signer)}
           <button type="button" onclick={() => take(w)}>Test wallet, {testName(w)}</button>
         {/each}
       </div>
-    {:catch error}
-      <p class="says">{failure(error)}</p>
-    {/await}
+    </fieldset>
   {/if}
-  <details>
+  <details hidden={sendOn !== undefined}>
     <summary>Sign with a hardware wallet, a terminal or another device</summary>
     <form onsubmit={elsewhere}>
       <div class="field">
         <label for="else-chain">Network of the signing address</label>
         <select id="else-chain" bind:value={chain}>
           {#each chains as c (c)}
-            <option value={c}>{networks[c.split(':')[0] ?? '']?.name}</option>
+            <option value={c}>{title(c)}</option>
           {/each}
         </select>
       </div>
@@ -131,10 +215,33 @@ async function elsewhere(e: Event) {
         </select>
       </div>
       <p class="does"><button type="submit" disabled={!address.trim()}>Use this address</button></p>
+      <p class="small" role="status">{address.trim() ? '' : 'Enter the address first.'}</p>
     </form>
   </details>
-  {#if failed}
-    <p class="says" role="alert">{failure(failed)}</p>
-  {/if}
   <p class="does"><button type="button" onclick={() => (wallet.asking = false)}>Close</button></p>
 </dialog>
+
+<style>
+fieldset {
+  min-width: 0;
+  padding: 0;
+  border: 0;
+}
+legend {
+  padding: 0;
+  margin-bottom: var(--s1);
+  font-weight: 700;
+}
+.connected {
+  display: flex;
+  flex-wrap: wrap;
+  align-items: center;
+  justify-content: space-between;
+  gap: var(--s2);
+  padding: var(--s2) var(--s3);
+  background: var(--field);
+}
+.connected small {
+  display: block;
+}
+</style>

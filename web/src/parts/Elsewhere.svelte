@@ -13,6 +13,11 @@ function take(e: Event) {
   wallet.elsewhere = undefined
 }
 
+function cancel() {
+  asked?.stop(new Error('you canceled the request'))
+  wallet.elsewhere = undefined
+}
+
 function save() {
   const link = document.createElement('a')
   link.href = URL.createObjectURL(new Blob([asked?.text ?? '']))
@@ -42,6 +47,10 @@ function save() {
         <input id="public" class="mono" autocomplete="off" spellcheck="false" bind:value={publicKey}>
       </div>
     {/if}
-    <p class="does"><button type="submit" class="main" disabled={!signature.trim()}>Submit</button></p>
+    <p class="does">
+      <button type="submit" class="main" disabled={!signature.trim()}>Submit</button>
+      <button type="button" onclick={cancel}>Cancel</button>
+    </p>
+    <p class="small" role="status">{signature.trim() ? '' : 'Paste the signature first.'}</p>
   </form>
 {/if}

@@ -20,7 +20,8 @@ const coin = (a: Schemas['Activity']) => ({ ...a, symbol: a.symbol ?? '', decima
       </tr>
     </thead>
     <tbody>
-      {#each rows as a (a.id)}
+      <!-- One transaction can pay several addresses, so IDs are not unique. -->
+      {#each rows as a, i (i)}
         <tr>
           <td>{when(a.time)}</td>
           <td>

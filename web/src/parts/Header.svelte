@@ -1,10 +1,11 @@
 <script lang="ts">
-import { read } from 'coffer-sdk'
+import type { Coffer } from 'coffer-sdk'
 import { net, silent } from '../lib/cluster.svelte.ts'
 import { bare, short, thousands } from '../lib/format.ts'
 import { route } from '../lib/route.svelte.ts'
 import { wallet } from '../lib/wallet.svelte.ts'
 import { failure } from '../lib/words.ts'
+import WalletIcon from './WalletIcon.svelte'
 
 const pages = [
   ['', 'Borrow', ['loan', 'sign']],
@@ -19,21 +20,28 @@ const log = $derived(net.logIndex ? ` · #${thousands(String(net.logIndex))}` : 
 let query = $state('')
 let answer = $state('')
 let open = $state(false)
+/** A query that was submitted and waits for the page to connect. */
+let pending = $state('')
 
-async function find(e: Event) {
+function submit(e: Event) {
   e.preventDefault()
-  const [c, q] = [net.client, query.trim()]
-  if (!c || !q) return
+  pending = query.trim()
+  answer = pending && 'Searching…'
+}
+
+$effect(() => {
+  if (!net.client || !pending) return
+  void find(net.client, pending)
+  pending = ''
+})
+
+async function find(c: Coffer, q: string) {
   try {
-    const { finds } = await read(c, '/v1/search', { q })
-    const first = finds[0]
-    const account = first?.kind === 'account' ? first.id : first?.account
-    answer = ''
-    if (first?.kind === 'outflow') location.hash = `#/payout/${first.id}`
-    else if (account) location.hash = `#/account/${account}`
-    else if (first?.kind === 'member') location.hash = '#/committee'
-    else answer = 'No results found.'
-    if (!answer) open = false
+    const page = await (await import('../pages/more.ts')).search(c, q)
+    answer = page ? '' : 'No results found.'
+    if (!page) return
+    location.hash = page
+    open = false
   } catch (error) {
     answer = failure(error)
   }
@@ -52,7 +60,7 @@ async function find(e: Event) {
       <a href="#/{page}" aria-current={here(page, below) ? 'page' : undefined}>{name}</a>
     {/each}
   </nav>
-  <form class={['find', { open }]} onsubmit={find}>
+  <form class={['find', { open }]} onsubmit={submit}>
     <input type="search" aria-label="Search" placeholder="Address, loan or payout" bind:value={query}>
     {#if answer}
       <p class="small" role="status">{answer}</p>
@@ -61,7 +69,8 @@ async function find(e: Event) {
   <span class={['live small', { off: !net.heard || silent() }]}>
     {net.heard ? (silent() ? 'offline' : 'live') : 'connecting'}<span class="desk">{log}{net.node && ` · ${net.node}`}</span>
   </span>
-  <button type="button" class="seek small" onclick={() => (wallet.asking = true)}>
+  <button type="button" class="seek small" aria-haspopup="dialog" onclick={() => (wallet.asking = true)}>
+    <WalletIcon icon={wallet.current?.icon} />
     {wallet.current ? short(bare(wallet.current.signer)) : 'Connect wallet'}
   </button>
   <button

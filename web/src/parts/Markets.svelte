@@ -1,63 +1,10 @@
 <script lang="ts">
+// The table of markets is below the first screen, so its code is loaded afterwards.
 import type { Pool } from 'coffer-sdk'
-import { net } from '../lib/cluster.svelte.ts'
-import { percent, price, rough, span, ticker, usd } from '../lib/format.ts'
-import { path, type Rates, rates } from '../lib/rates.ts'
-import { refusal } from '../lib/words.ts'
-import Coin from './Coin.svelte'
 
 const { pools }: { pools: Pool[] } = $props()
-const free = (p: Pool) => (p.borrowHeadroom !== undefined && Number(p.borrowHeadroom) < Number(p.cash) ? p.borrowHeadroom : p.cash)
-let past = $state.raw<Rates>()
-$effect(() => {
-  if (net.client) void rates(net.client).then(r => (past = r))
-})
-const line = (p: Pool) => {
-  const values = [...(past?.of[p.id] ?? []).map(x => Number(x.borrowApy)), Number(p.borrowApy)]
-  return values.length > 2 ? path(values, 90, 18, Math.max(...values)) : ''
-}
-const blocked = (p: Pool) => p.blocks.find(b => b.operation === 'borrow')
 </script>
 
-<section class="part">
-  <header>
-    <h2>Markets</h2>
-    <small>Current variable rates</small>
-  </header>
-  <table>
-    <thead>
-      <tr>
-        <th>Asset</th>
-        <th class="n desk">Price</th>
-        <th class="n">Available to borrow</th>
-        <th class="n">Borrow APY{past && pools.some(line) ? ` (last ${past.over})` : ''}</th>
-      </tr>
-    </thead>
-    <tbody>
-      {#each pools as p (p.id)}
-        <tr>
-          <th><Coin symbol={ticker(p)} chain={p.chain} /></th>
-          <td class={['n desk', { old: p.price?.stale }]}>
-            {p.price ? price(p.price.low) : '–'}{#if p.price?.stale}
-              <small>{span(p.price.ageSeconds * 1000)} old</small>
-            {/if}
-          </td>
-          <td class="n">
-            {#if blocked(p)}
-              Unavailable<small>{Number(p.cash) > 0 ? refusal(blocked(p)?.code ?? '') : 'The pool has no liquidity.'}</small>
-            {:else}
-              {rough(free(p), p)}{#if p.price}
-                <small>{usd((Number(free(p)) * Number(p.price.low)).toFixed(8))}</small>
-              {/if}
-            {/if}
-          </td>
-          <td class="n">
-            <strong>{percent(p.borrowApy, 'up')}</strong>{#if line(p)}
-              <svg class="spark" viewBox="0 -3 90 24" preserveAspectRatio="none" aria-hidden="true"><path d={line(p)} /></svg>
-            {/if}
-          </td>
-        </tr>
-      {/each}
-    </tbody>
-  </table>
-</section>
+{#await import('../pages/more.ts') then more}
+  <more.MarketTable {pools} />
+{/await}

@@ -1,79 +1,120 @@
 <script lang="ts">
 // Coins that leave an account: withdrawn, borrowed or claimed. The whole text comes next, on the page that signs.
-import type { Pool } from 'coffer-sdk'
+import { type Ask, type Pool, toUnits } from 'coffer-sdk'
 import { net } from '../lib/cluster.svelte.ts'
-import { amount, bare, editable, exact, mistyped, short, ticker, typed } from '../lib/format.ts'
-import { ownAddress, sign, wallet } from '../lib/wallet.svelte.ts'
+import { discard, draft } from '../lib/draft.svelte.ts'
+import { amount, bare, cleaned, editable, exact, misread, mistyped, short, ticker, typed } from '../lib/format.ts'
+import { livePayee, walletAddress } from '../lib/payee.svelte.ts'
+import { liveQuote } from '../lib/quote.svelte.ts'
+import { sign, wallet } from '../lib/wallet.svelte.ts'
 import { chainName } from '../lib/words.ts'
+import Address from './Address.svelte'
+import Quoted from './Quoted.svelte'
+import Submit from './Submit.svelte'
 
 const { action, account, pool, most }: { action: 'Withdraw' | 'Borrow' | 'Claim'; account: string; pool: Pool; most: string } = $props()
 
 const key = $props.id()
-let much = $state('')
-let to = $state('')
-$effect(() => {
-  if (!to && wallet.current?.test) to = ownAddress(net.client?.assets[pool.id]?.caip2 ?? '')
+const verb = $derived(action.toLowerCase())
+const name = $derived(`${action}/${account}/${pool.id}`)
+const form = $derived(draft(name, { much: '', to: undefined as string | undefined }))
+const asset = $derived(net.client?.assets[pool.id])
+
+/** The field shows the maximum as a number that follows the interest, but the request says "max", which leaves no dust. */
+const all = $derived(cleaned(form.much).toLowerCase() === 'max')
+const wanted = $derived(action === 'Claim' ? undefined : all ? 'max' : typed(form.much, pool))
+const units = $derived(toUnits(all ? most : (wanted ?? '0'), pool.decimals))
+const tooMuch = $derived(units > toUnits(most, pool.decimals))
+const problem = $derived.by(() => {
+  if (all) return units === 0n ? `You cannot ${verb} any ${ticker(pool)} now.` : ''
+  return mistyped(form.much, pool) || (tooMuch ? `This is more than you can ${verb} now.` : '')
 })
-const wanted = $derived(typed(much, pool.decimals))
-const problem = $derived(mistyped(much, pool.decimals))
-const tooMuch = $derived(wanted !== undefined && Number(wanted) > Number(most))
-const ready = $derived(
-  (action === 'Claim' || (wanted !== undefined && Number(wanted) > 0 && !tooMuch)) && to.trim() !== '' && wallet.current !== undefined,
-)
+const hasAmount = $derived(action === 'Claim' || (units > 0n && !problem))
+
+const to = $derived(form.to ?? walletAddress(asset))
+const payee = livePayee(() => ({ text: to, asset, amount: wanted }))
+
+const ask = $derived.by((): Ask | undefined => {
+  const signer = wallet.current?.signer
+  if (!signer || !hasAmount || !payee.address) return undefined
+  const common = { signer, account, pool: pool.id, to: payee.address }
+  return action === 'Claim' ? { action, ...common } : { action, ...common, amount: wanted ?? '0' }
+})
+const quote = liveQuote(() => ask)
+/** The node's rejection stands beside the address if it concerns the address, and otherwise beside the amount. */
+const aboutPayee = $derived(quote.value?.prepared.preview.code.startsWith('DESTINATION_'))
+const amountProblem = $derived(problem || (aboutPayee ? '' : quote.rejection))
+
+const why = $derived.by(() => {
+  if (!hasAmount) return problem ? 'Correct the amount to continue.' : `Enter the amount to ${verb}.`
+  if (!payee.address) return payee.problem ? 'Correct the address to continue.' : 'Enter the address that receives the payout.'
+  return quote.rejection && 'This request would be rejected, for the reason shown above.'
+})
 
 function next(e: Event) {
   e.preventDefault()
-  const signer = wallet.current?.signer
-  if (!signer || (action !== 'Claim' && wanted === undefined)) return
-  const all = much === editable(most, pool) && most !== '0'
-  // The SDK determines the maximum, so the message to sign can name a different amount than the field.
+  if (!ask) return
   const what =
     action === 'Claim' ? `your suspended ${ticker(pool)}` : all ? `the maximum amount of ${ticker(pool)}` : exact(wanted ?? '0', pool)
-  const common = { signer, account, pool: pool.id, to }
+  const submitted = name
   sign({
-    ask: action === 'Claim' ? { action, ...common } : { action, ...common, amount: all ? 'max' : (wanted ?? '0') },
-    says: `${action.toLowerCase()} ${what} and send it to ${short(bare(to.split('?')[0] ?? to))}`,
-    next: (_, outflow) => (outflow ? `#/payout/${outflow}` : '#/account'),
+    ask,
+    says: `${verb} ${what} and send it to ${short(bare(payee.address))}`,
+    next(_, outflow) {
+      discard(submitted)
+      discard('panels')
+      return outflow ? `#/payout/${outflow}` : '#/account'
+    },
   })
 }
 </script>
 
 <form onsubmit={next}>
-  {#if action !== 'Claim'}
-    <div class="field">
-      <label for="{key}-much">Amount to {action.toLowerCase()}</label>
+  <div class="field">
+    {#if action !== 'Claim'}
+      <label for="{key}-much">Amount to {verb}</label>
       <div class="sum">
         <input
           id="{key}-much"
           inputmode="decimal"
           autocomplete="off"
-          bind:value={much}
-          aria-invalid={tooMuch || problem !== ''}
+          bind:value={() => (all ? editable(most, pool) : form.much), text => (form.much = text)}
+          aria-invalid={amountProblem !== ''}
           aria-describedby="{key}-why"
         >
-        <button type="button" class="bare" onclick={() => (much = editable(most, pool))}>Max</button>
+        <button type="button" class="bare" onclick={() => (form.much = 'max')}>Max</button>
       </div>
       <p class="under small"><span>{ticker(pool)} on {chainName(pool.chain)}</span><span>Available: {amount(most, pool)}</span></p>
-      <div id="{key}-why" aria-live="polite">
-        {#if problem}
-          <div class="says"><p>{problem}</p></div>
-        {:else if tooMuch}
-          <div class="says"><p>This is more than you can {action.toLowerCase()} now.</p></div>
-          <button type="button" onclick={() => (much = editable(most, pool))}>Use {amount(most, pool)}</button>
-        {/if}
-      </div>
+    {/if}
+    <div id="{key}-why" aria-live="polite">
+      {#if amountProblem || misread(form.much)}
+        <p class="says">{amountProblem || misread(form.much)}</p>
+      {/if}
+      {#if tooMuch && Number(most) > 0}
+        <button type="button" onclick={() => (form.much = 'max')}>Use {amount(most, pool)}</button>
+      {/if}
     </div>
-  {/if}
-  <div class="field">
-    <label for="{key}-to">Your address on {chainName(pool.chain)}</label>
-    <input id="{key}-to" class="mono" autocomplete="off" spellcheck="false" bind:value={to}>
-    {#if pool.chain === 'sol' || pool.chain === 'icp'}
-      <p class="under small">A payout cannot carry a memo or destination tag. Do not use an exchange address that needs one.</p>
+  </div>
+  <Address
+    label="Your address on {chainName(pool.chain)}"
+    bind:value={() => to, text => (form.to = text)}
+    payee={aboutPayee ? { ...payee, problem: quote.rejection } : payee}
+    note={pool.chain === 'sol' || pool.chain === 'icp'
+      ? 'A payout cannot carry a memo or destination tag. Do not use an exchange address that needs one.'
+      : ''}
+  />
+  <div aria-live="polite">
+    {#if ask && !quote.rejection}
+      <Quoted {quote} />
     {/if}
   </div>
-  <p class="does">
-    <button type="submit" class="main" disabled={!ready}>
-      Review {action === 'Withdraw' ? 'withdrawal' : action === 'Borrow' ? 'loan' : 'claim'}
-    </button>
-  </p>
+  <div class="submit">
+    <Submit label="Review {action === 'Withdraw' ? 'withdrawal' : action === 'Borrow' ? 'loan' : 'claim'}" {why} />
+  </div>
 </form>
+
+<style>
+.submit {
+  margin-top: var(--s3);
+}
+</style>

@@ -2,22 +2,35 @@
 // Who may sign for an account, and where its coins may go. Each change is a text that one of its wallets signs.
 import type { Ask } from 'coffer-sdk'
 import { net } from '../lib/cluster.svelte.ts'
+import { discard, draft } from '../lib/draft.svelte.ts'
 import { bare, short, when } from '../lib/format.ts'
+import { livePayee } from '../lib/payee.svelte.ts'
 import type { Schemas, Wallet } from '../lib/types.ts'
 import { sign, wallet } from '../lib/wallet.svelte.ts'
 import { chainName, failure } from '../lib/words.ts'
+import Address from './Address.svelte'
 
 const { account, own }: { account: Schemas['Account']; own: boolean } = $props()
 
 const chains = $derived([...new Map(Object.values(net.client?.assets ?? {}).map(a => [a.caip2, a.chain]))])
 const list = $derived(account.payoutList)
 const signer = $derived(wallet.current?.signer ?? '')
-let chosen = $state('')
+const name = $derived(`payout list/${account.id}`)
+const form = $derived(draft(name, { chosen: '', to: '' }))
 /** How addresses of a chain begin, where that tells them apart. */
-const begins: Record<string, RegExp> = { eth: /^0x/, btc: /^(bc|tb|bcrt)1/ }
-const looks = $derived(chains.find(([, name]) => begins[name]?.test(to.trim()))?.[0])
-const chain = $derived(chosen || looks || chains[0]?.[0] || '')
-let to = $state('')
+const begins: Record<string, RegExp> = {
+  eth: /^(0x|ethereum:|eip155:)/i,
+  btc: /^((bc|tb|bcrt)1|bitcoin:|bip122:)/i,
+  sol: /^solana:/i,
+  icp: /^(icp:|\w{5}-)/i,
+}
+const looks = $derived(chains.find(([, name]) => begins[name]?.test(form.to.trim()))?.[0])
+const chain = $derived(form.chosen || looks || chains[0]?.[0] || '')
+const asset = $derived.by(() => {
+  const onChain = Object.values(net.client?.assets ?? {}).filter(a => a.caip2 === chain)
+  return onChain.find(a => !a.token) ?? onChain[0]
+})
+const payee = livePayee(() => ({ text: form.to, asset }))
 let failed = $state<unknown>()
 
 const on = (caip10: string) => {
@@ -39,8 +52,16 @@ function link() {
 
 function add(e: Event) {
   e.preventDefault()
-  const payee = to.includes(':') ? to : `${chain}:${to.trim()}`
-  ask({ action: 'Add payout address', signer, to: payee }, `add ${on(payee)} to the payout list, after a delay`)
+  const [to, submitted] = [payee.address, name]
+  if (!to) return
+  sign({
+    ask: { action: 'Add payout address', signer, account: account.id, to },
+    says: `add ${on(to)} to the payout list, after a delay`,
+    next() {
+      discard(submitted)
+      return '#/account'
+    },
+  })
 }
 </script>
 
@@ -112,20 +133,17 @@ function add(e: Event) {
 {/if}
 {#if own}
   <form onsubmit={add}>
-    <div class="field">
-      <label for="payee">Add an address to the payout list</label>
-      <input id="payee" class="mono" autocomplete="off" spellcheck="false" bind:value={to}>
-    </div>
+    <Address label="Add an address to the payout list" bind:value={form.to} {payee} note={form.to ? '' : 'Enter an address to add it.'} />
     <div class="field">
       <label for="payee-chain">Network</label>
-      <select id="payee-chain" bind:value={() => chain, c => (chosen = c)}>
+      <select id="payee-chain" bind:value={() => chain, c => (form.chosen = c)}>
         {#each chains as [caip2, name] (caip2)}
           <option value={caip2}>{chainName(name)}</option>
         {/each}
       </select>
     </div>
     <p class="does">
-      <button type="submit" disabled={!to.trim()}>Add</button>
+      <button type="submit" disabled={!payee.address}>Add</button>
       <button
         type="button"
         onclick={() =>

@@ -1,15 +1,19 @@
 <script lang="ts">
 // Where coins are to be sent. The address is derived here, from the pinned keys; a node that names another one gets nothing shown.
-import { type Coffer, CofferError } from 'coffer-sdk'
-import { untrack } from 'svelte'
-import { net } from '../lib/cluster.svelte.ts'
+import { type Coffer, CofferError, read } from 'coffer-sdk'
+import { type Snippet, untrack } from 'svelte'
+import { live, net } from '../lib/cluster.svelte.ts'
 import { coins, exact, when } from '../lib/format.ts'
+import { groups } from '../lib/groups.ts'
 import { send, testnet } from '../lib/testnet.svelte.ts'
 import type { Schemas } from '../lib/types.ts'
+import { senderOn } from '../lib/wallet.svelte.ts'
 import { chainName, failure, refusal } from '../lib/words.ts'
 import Copy from './Copy.svelte'
 import DepositWarning from './DepositWarning.svelte'
 import Qr from './Qr.svelte'
+import Send from './Send.svelte'
+import TheftCover from './TheftCover.svelte'
 
 const {
   c,
@@ -22,6 +26,7 @@ const {
   least,
   fee,
   gift = '1',
+  outcome,
 }: {
   c: Coffer
   account: string
@@ -36,17 +41,30 @@ const {
   fee?: string | undefined
   /** Test coins that are sent where no amount is asked for. */
   gift?: string
+  /** Shows what sending an amount would do. It follows the amount that the user enters for their wallet. */
+  outcome?: Snippet<[amount: string]>
 } = $props()
 
 const asset = $derived(c.assets[pool])
 const asked = $derived(quote?.amount ?? named)
 /** What is on its way suffices. */
 const covered = $derived(asked !== undefined && Number(asked) === 0)
-const amount = $derived(covered ? undefined : asked)
+const requested = $derived(covered ? undefined : asked)
+/** A key rotation changes every address, also on a page that is already open. */
+const keys = live(['cluster'], c => read(c, '/v1/keys'))
+const generation = $derived(keys.value?.notices.at(-1)?.generation ?? 1)
 // Props come anew with each snapshot. The address is computed again only for another one: the button in focus would be gone.
-const wanted = $derived(`${account} ${pool} ${purpose}`)
+const wanted = $derived(`${account} ${pool} ${purpose} ${generation}`)
+/** The user enters an amount for their wallet, so the requested one is not shown beside it. Another address resets this. */
+let custom = $derived.by(() => {
+  void wanted
+  return false
+})
+const amount = $derived(custom && asset && senderOn(asset.caip2) ? undefined : requested)
+let repinned = $state(0)
 const shown = $derived.by(() => {
   void wanted
+  void repinned
   return untrack(() => load(c, account, pool, purpose))
 })
 let sent = $state('')
@@ -67,7 +85,10 @@ async function patiently<T>(ask: () => Promise<T>): Promise<T> {
 async function load(c: Coffer, account: string, pool: string, purpose: 'supply' | 'repay') {
   const { depositAddress, qr } = await import('../lib/keys.ts')
   const { address, taproot, icrc1 } = await patiently(() => depositAddress(c, { account, asset: pool, purpose }))
-  return { address: taproot ?? address, icrc1, qr }
+  // The address and its asset travel together, so that a wallet never gets one of them from an earlier slip.
+  const asset = c.assets[pool]
+  const to = asset && { account, asset, purpose, address: icrc1 ?? taproot ?? address }
+  return { address: taproot ?? address, icrc1, qr, to }
 }
 
 /** What wallets read. Never a link that names a token: some have paid the token's contract. */
@@ -84,9 +105,6 @@ async function faucet(address: string) {
   }
   busy = false
 }
-
-const groups = (address: string) =>
-  address.startsWith('0x') ? ['0x', ...(address.slice(2).match(/.{1,4}/g) ?? [])] : (address.match(/.{1,4}/g) ?? [])
 </script>
 
 {#if asset}
@@ -95,7 +113,7 @@ const groups = (address: string) =>
       <p class="out">Deriving the deposit address</p>
       <i class="ghost a"></i>
     </div>
-  {:then { address, icrc1, qr }}
+  {:then { address, icrc1, qr, to }}
     {#if quote && Number(quote.incoming) > 0}
       <p class="says" role="status">
         A deposit of {coins(quote.incoming, asset)} is pending.
@@ -105,51 +123,79 @@ const groups = (address: string) =>
     {#if quote?.blocked && !covered}
       <p class="risk" role="alert">A deposit of this amount may not be credited now. {refusal(quote.blocked)}</p>
     {/if}
-    <div class="slip">
-      <Qr text={link(icrc1 ?? address)} by={qr} />
-      <dl>
-        {#if amount}
-          <dt>{label}</dt>
-          <dd class="big anywhere">{exact(amount, asset)}</dd>
-        {/if}
-        <dt>Send to this address on {chainName(asset.chain)}</dt>
-        <dd class={['address', { hex: address.startsWith('0x') }]} data-address={icrc1 ?? address}>
-          {#each groups(icrc1 ?? address) as part, i (i)}
-            <span>{part}</span>
-          {/each}
-        </dd>
-        {#if icrc1}
-          <dt>Account ID, for sending from an exchange</dt>
-          <dd><code>{address}</code> <Copy text={address} /></dd>
-        {/if}
-        <dd class="does">
-          <Copy main={!testnet.token} text={icrc1 ?? address} what="Copy address" />
-          {#if amount}
-            <Copy text={amount} what="Copy amount" />
-          {/if}
-          {#if testnet.token}
-            <button type="button" class="main" disabled={busy} onclick={() => faucet(address)}>Send test coins</button>
-          {/if}
-        </dd>
-      </dl>
-    </div>
-    <p class="small" aria-live="polite">{sent}</p>
-    <p class="small">
-      {#if quote && !covered}
-        The amount includes fees and is valid until {when(quote.validUntil)}. You keep any excess.
-      {/if}
-      {#if least}
-        The minimum deposit for the next hour is {exact(least, asset)}.
-      {/if}
-      {#if fee && Number(fee) > 0}
-        A network fee of about {coins(fee, asset, 'up')} is deducted.
-      {/if}
-      <DepositWarning {asset} />
-      {#if !net.pinned}
-        A single node served this page. Before you send real funds, check that another operator’s node shows the same address.
-      {/if}
-    </p>
+    {#if purpose === 'supply'}
+      <TheftCover />
+    {/if}
+    {#if to}
+      {#key to}
+        <Send
+          {account}
+          {to}
+          amount={requested}
+          least={least ?? quote?.minimum}
+          covered={covered && Number(quote?.incoming) > 0}
+          {outcome}
+          bind:custom
+        >
+          <div class="slip">
+            <Qr text={link(icrc1 ?? address)} by={qr} />
+            <dl>
+              {#if amount}
+                <dt>{label}</dt>
+                <dd class="big anywhere">{exact(amount, asset)}</dd>
+              {/if}
+              <dt>Send to this address on {chainName(asset.chain)}</dt>
+              <dd class={['address', { hex: address.startsWith('0x'), hyphenated: icrc1 }]} data-address={icrc1 ?? address}>
+                {#each groups(icrc1 ?? address) as part, i (i)}
+                  <span>{part}</span>
+                {/each}
+              </dd>
+              {#if icrc1}
+                <dt>Account ID, for sending from an exchange</dt>
+                <dd><code>{address}</code> <Copy text={address} /></dd>
+              {/if}
+              <dd class="does">
+                <Copy main={!testnet.token} text={icrc1 ?? address} what="Copy address" />
+                {#if amount}
+                  <Copy text={amount} what="Copy amount" />
+                {/if}
+                {#if testnet.token}
+                  <button type="button" class="main" disabled={busy} onclick={() => faucet(address)}>Send test coins</button>
+                {/if}
+              </dd>
+            </dl>
+          </div>
+          <p class="small" aria-live="polite">{sent}</p>
+          <p class="small">
+            {#if quote && amount}
+              The amount includes fees and is valid until {when(quote.validUntil)}. You keep any excess.
+            {/if}
+            {#if least}
+              The minimum deposit for the next hour is {exact(least, asset)}.
+            {/if}
+            {#if fee && Number(fee) > 0}
+              A network fee of about {coins(fee, asset, 'up')} is deducted.
+            {/if}
+            <DepositWarning {asset} />
+            {#if !net.pinned}
+              A single node served this page. Before you send real funds, check that another operator’s node shows the same address.
+            {/if}
+          </p>
+        </Send>
+      {/key}
+    {/if}
   {:catch error}
     <p class="risk" role="alert">{failure(error)} Do not send anything.</p>
+    {#if error?.code === 'KEYS_UNCONFIRMED'}
+      {#await import('./Repin.svelte') then m}
+        <m.default {c} onaccepted={() => repinned++} />
+      {/await}
+    {/if}
   {/await}
 {/if}
+
+<style>
+.hyphenated {
+  column-gap: 0;
+}
+</style>

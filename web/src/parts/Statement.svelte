@@ -3,19 +3,19 @@
 import { type Coffer, statement } from 'coffer-sdk'
 import { failure } from '../lib/words.ts'
 
-const { c, id }: { c: Coffer; id: string } = $props()
+const { c, id, label = 'Download statement (CSV)' }: { c: Coffer; id: string; label?: string } = $props()
 
 async function download() {
   const link = document.createElement('a')
-  link.href = URL.createObjectURL(new Blob([await statement(c, id)], { type: 'text/csv' }))
   link.download = `coffer-${id}.csv`
+  link.href = URL.createObjectURL(new Blob([await statement(c, id)], { type: 'text/csv' }))
   link.click()
   URL.revokeObjectURL(link.href)
 }
 let asked = $state<Promise<void>>()
 </script>
 
-<p class="does"><button type="button" onclick={() => (asked = download())}>Download statement (CSV)</button></p>
+<p class="does"><button type="button" onclick={() => (asked = download())}>{label}</button></p>
 {#await asked}
   <p class="small" role="status">Preparing the statement</p>
 {:catch error}

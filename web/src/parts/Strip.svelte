@@ -31,7 +31,7 @@ async function act(what: string, done: Promise<unknown>) {
 <footer class="strip">
   <div class="wide">
     <b>Testnet</b>
-    <span>Wallet {wallet.current ? short(bare(wallet.current.signer)) : '…'}</span>
+    <span>Wallet {wallet.current ? short(bare(wallet.current.signer)) : 'not connected'}</span>
     <form
       onsubmit={e => {
         e.preventDefault()

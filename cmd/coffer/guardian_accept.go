@@ -1,0 +1,41 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address/typed"
+	"github.com/coffer-network/coffer/node/guardian"
+)
+
+func newGuardianAcceptCmd() *cobra.Command {
+	return guardianCmd(&cobra.Command{
+		Use: "accept ROOT", Short: "End a dispute by accepting a state root without the usual checks",
+		Long: `Makes the ledger state under ROOT this guardian's snapshot, from which claims are computed. Use it
+when "coffer guardian watch" reports a dispute or a gap in the log, or when the guardians need a
+common snapshot for an order. The watcher prints the roots, and it can keep running meanwhile.
+
+The command checks nothing but the members' signatures. First find out what caused the dispute,
+and compare the root with those of the other guardians. Evidence of a theft is kept as long as
+coins are missing.`,
+		Example: "  coffer guardian accept 5f6c… --dir ./g1",
+		Args:    args(cobra.ExactArgs(1)),
+	}, func(ctx context.Context, s *session, g *guardian.Guardian, a []string) error {
+		var root ledger.Hash
+		if err := root.UnmarshalText([]byte(strings.TrimPrefix(strings.ToLower(typed.Clean(a[0])), "0x"))); err != nil {
+			return usagef("ROOT %q: expected a state root of 64 hex digits, as coffer guardian watch prints it", a[0])
+		}
+		if err := g.Accept(ctx, root); err != nil {
+			return err
+		}
+		height := g.Books().Height
+		return s.show(map[string]any{"root": root, "height": height}, func(p *printer) {
+			p.row("accepted root", root.String())
+			p.row("height", fmt.Sprint(height))
+		})
+	})
+}

@@ -1,0 +1,78 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/coffer-network/coffer/node/api/client"
+)
+
+func newRepinCmd() *cobra.Command {
+	var pinFile string
+	cmd := clientCmd(&cobra.Command{
+		Use: "repin FINGERPRINT", Short: "Accept the cluster's new keys after a key rotation",
+		Long: `Pins the keys with this fingerprint, from which your deposit addresses are then derived. You need
+this command only if too few of the cluster's founding members have signed the new keys.
+
+Take the fingerprint from what several operators and guardians publish, never from the node that
+you use. A false fingerprint would send your deposits to an attacker. The wallet never returns to
+older keys.`,
+		Example: "  coffer wallet repin FINGERPRINT\n  coffer wallet repin FINGERPRINT --pin ./pin.json",
+		Args:    args(cobra.MinimumNArgs(1)),
+	}, true, func(ctx context.Context, s *session, a []string) error {
+		c, err := s.clientToRepin(pinFile)
+		if err != nil {
+			return err
+		}
+		if err := c.Repin(ctx, strings.Join(strings.Fields(strings.Join(a, " ")), "")); err != nil { // It may be published in groups.
+			return err
+		}
+		return s.show(c.Pin(), func(p *printer) { pinRows(p, c.Pin()) })
+	})
+	cmd.Flags().StringVar(&pinFile, "pin", "", "update this pin file of coffer web instead of the wallet")
+	cmd.MarkFlagsMutuallyExclusive("pin", "file")
+	return cmd
+}
+
+// clientToRepin returns a client that stores new keys in a pin file, or else in the wallet.
+func (s *session) clientToRepin(pinFile string) (*client.Client, error) {
+	if pinFile == "" {
+		_, c, err := s.wallet()
+		return c, err
+	}
+	pin, err := client.LoadPin(pinFile)
+	if err != nil {
+		return nil, err
+	}
+	c, err := s.client(pin)
+	if err != nil {
+		return nil, err
+	}
+	c.OnNewKeys(func(p *client.Pin) error { return p.Update(pinFile) })
+	return c, nil
+}
+
+func pinRows(p *printer, pin *client.Pin) {
+	p.row("cluster", pin.Cluster)
+	p.row("genesis", pin.Genesis)
+	for _, k := range pin.NewestKeys() {
+		p.row("key "+k.Key, fmt.Sprintf("%s %s", k.Scheme, k.MasterPub))
+	}
+	if pin.Rotated != nil {
+		p.row("key fingerprint", pin.Fingerprint())
+	}
+}
+
+// warnOfNewKeys prints err if it only says that the cluster's new keys are unconfirmed, and
+// returns any other error. It serves commands that are useful without a deposit address.
+func (s *session) warnOfNewKeys(err error) error {
+	if !errors.Is(err, client.ErrKeysUnconfirmed) {
+		return err
+	}
+	fmt.Fprintln(s.cmd.ErrOrStderr(), "coffer:", err)
+	return nil
+}

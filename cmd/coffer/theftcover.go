@@ -1,0 +1,64 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/address/typed"
+	"github.com/coffer-network/coffer/node/api/client"
+)
+
+const noGuardiansWarning = `Warning: this genesis names no guardians, so deposits are not insured against theft by the operators.
+To insure them, add --guardians KEY,KEY,KEY with the keys that "coffer guardian init" prints.`
+
+// theftCoverText says whether a running cluster's deposits are insured against theft.
+func theftCoverText(b *client.Bonds) string {
+	cover := bps(b.TheftCoverBps)
+	text := "not insured, because the cluster does not limit supply to what the bonds cover (now " + cover + ")"
+	switch {
+	case b.Insured:
+		text = "external bonds cover " + cover + " of deposits"
+	case b.TheftCoverBps < ledger.FullCoverBps:
+		text = "not insured, because external bonds cover only " + cover + " of deposits"
+	}
+	if b.CoverRoom != nil {
+		text += "; room for " + usd(*b.CoverRoom) + " of new supply"
+	}
+	return text
+}
+
+// genesisCoverText says whether a genesis insures deposits against theft.
+func genesisCoverText(g ledger.Genesis) string {
+	p := g.Params
+	switch {
+	case len(p.Guardians) == 0:
+		return "not insured, because there are no guardians"
+	case p.TheftCoverBps < ledger.FullCoverBps:
+		return fmt.Sprintf("not insured, because external bonds have to cover only %s of deposits", bps(p.TheftCoverBps))
+	case g.Version < 3:
+		return "not insured, because the cover limit is effective only from protocol version 3 on"
+	}
+	return fmt.Sprintf("supply is accepted only while external bonds cover %s of it", bps(p.TheftCoverBps))
+}
+
+// guardianKeys reads the public keys of guardians as people paste them, and sorts them.
+func guardianKeys(texts []string) (keys []string, err error) {
+	for i, text := range strings.Fields(strings.Join(texts, " ")) {
+		key := strings.TrimPrefix(strings.ToLower(typed.Clean(text)), "0x")
+		switch { // The key is not shown, because it could be a secret one.
+		case address.CheckBondKey(key) != nil:
+			return nil, fmt.Errorf(`key %d is invalid: expected the public key of 64 hex digits that "coffer guardian init" prints`, i+1)
+		case slices.Contains(keys, key):
+			return nil, fmt.Errorf("key %d is listed twice", i+1)
+		}
+		keys = append(keys, key)
+	}
+	if len(keys) == 0 || len(keys) > address.MaxGuardians {
+		return nil, fmt.Errorf("expected 1 to %d keys, but found %d", address.MaxGuardians, len(keys))
+	}
+	slices.Sort(keys)
+	return keys, nil
+}

@@ -1,0 +1,97 @@
+package main
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/coffer-network/coffer/node/api/client"
+)
+
+// testGuardians are points of the curve in ascending order.
+var testGuardians = []string{
+	"2f8bde4d1a07209355b4a7250a5c5128e88b84bddc619ab7cba8d569b240efe4",
+	"79be667ef9dcbbac55a06295ce870b07029bfcdb2dce28d959f2815b16f81798",
+	"c6047f9441ed7d6d3045406e95c07cd85c778e4b8cef3ca7abac09b95c709ee5",
+}
+
+func modelAndWarning(t *testing.T, flags ...string) (model, warning string) {
+	t.Helper()
+	var out, warned bytes.Buffer
+	root := newRootCmd()
+	root.SetOut(&out)
+	root.SetErr(&warned)
+	root.SetArgs(append([]string{"node", "genesis", "--networks", "signet,sepolia"}, flags...))
+	if err := root.ExecuteContext(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	return filled(out.String()), warned.String()
+}
+
+func genesisSummary(t *testing.T, text string) string {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "genesis.toml")
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	summary, err := genesisCmd(t, "--from", file, "--check")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return summary
+}
+
+func TestGenesisModelWithGuardians(t *testing.T) {
+	model, warning := modelAndWarning(t, "--guardians", strings.ToUpper(testGuardians[2])+", 0x"+testGuardians[0]+" "+testGuardians[1])
+	g, err := made(t, []byte(model))
+	if err != nil || warning != "" {
+		t.Fatalf("%v; warning %q", err, warning)
+	}
+	if p := g.Params; !slices.Equal(p.Guardians, testGuardians) || p.GuardianQuorum != 2 || p.TheftCoverBps != 12_500 || p.LossCoverBps != 500 || !p.DepositorVeto {
+		t.Errorf("%+v", p)
+	}
+	if summary := genesisSummary(t, model); strings.Contains(summary, "not insured") || !strings.Contains(summary, testGuardians[1]) {
+		t.Errorf("with a limit of 125%%:\n%s", summary)
+	}
+	if summary := genesisSummary(t, strings.Replace(model, "'125%'", "'99.99 %'", 1)); !strings.Contains(summary, "not insured") {
+		t.Errorf("with a limit below 100%%:\n%s", summary)
+	}
+}
+
+func TestGenesisModelWithoutGuardiansWarns(t *testing.T) {
+	model, warning := modelAndWarning(t)
+	if summary := genesisSummary(t, model); !strings.Contains(warning, "not insured") || !strings.Contains(summary, "not insured") || strings.Contains(model, "Guardian") {
+		t.Errorf("warning %q, summary:\n%s", warning, summary)
+	}
+}
+
+func TestGuardiansFlagMistakes(t *testing.T) {
+	key := testGuardians[0]
+	for cause, flags := range map[string][]string{
+		"key 2 is invalid":      {"--networks", "signet", "--guardians", key + ",KEY"},
+		"key 2 is listed twice": {"--networks", "signet", "--guardians", key + "," + key},
+		"but found 0":           {"--networks", "signet", "--guardians", ""},
+		"a Bitcoin network":     {"--networks", "sepolia", "--guardians", key},
+		"requires --networks":   {"--from", "genesis.toml", "--check", "--guardians", key},
+	} {
+		if out, err := genesisCmd(t, flags...); err == nil || !strings.Contains(err.Error(), cause) || out != "" {
+			t.Errorf("%q: %v, want %q", flags, err, cause)
+		}
+	}
+}
+
+func TestTheftCoverText(t *testing.T) {
+	room := "1000000000000"
+	for want, b := range map[string]client.Bonds{
+		"external bonds cover 130% of deposits; room for $10,000.00 of new supply":                  {TheftCoverBps: 13_000, Insured: true, CoverRoom: &room},
+		"not insured, because external bonds cover only 99.99% of deposits":                         {TheftCoverBps: 9_999},
+		"not insured, because the cluster does not limit supply to what the bonds cover (now 130%)": {TheftCoverBps: 13_000},
+	} {
+		if got := theftCoverText(&b); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

@@ -1,0 +1,193 @@
+package ledger
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/fixed"
+)
+
+// beginRecovery begins a disaster recovery and makes its new key shares.
+func (w *evmWorld) beginRecovery() {
+	(&seats{cluster: w.cluster}).quenched()
+	w.tick(6_000)
+	w.activateNext()
+	w.proveKeys()
+	w.refreshFees()
+	w.tick(1000)
+}
+
+// landLostPayouts has token payouts of the lost history confirm. The operators replace the tokens.
+func (w *evmWorld) landLostPayouts(vault string, count int) {
+	for range count {
+		w.steal(vault, evmToken, n(thousandUSDT))
+		w.add(vault, evmToken, n(thousandUSDT))
+	}
+	w.attestThefts()
+	for _, id := range w.s.OnHold.keys() {
+		w.agreed(ProposeLeaveHold, OutflowAct{Batch: id, Outcome: VoteRequeue, TxID: "lost", Fee: fixed.New(1_000_000 * gweiCore)})
+	}
+}
+
+// endRecovery lifts the halt. It fails if the recovery ends while the vault could still make a payout
+// that the lost history has signed.
+func (w *evmWorld) endRecovery(vault string, signedUpTo uint64) {
+	w.t.Helper()
+	w.unhalt()
+	w.until("the recovery is over", func() bool {
+		w.mine(Bitcoin, 6)
+		return !w.s.quenching()
+	})
+	if tokens, wei := w.holds(vault, evmToken), w.holds(vault, "eth"); w.nonces[vault] < signedUpTo && (!tokens.IsZero() || evmDust.Less(wei)) {
+		w.t.Errorf("the nonces %d to %d can still pay from %s USDT and %s wei", w.nonces[vault], signedUpTo-1, tokens, wei)
+	}
+}
+
+// A token that cannot move stays at the retired vault together with its gas. A payout of the lost
+// history would confirm as soon as the token is released, unless its nonce is used up.
+func TestRotationLeavesNoLostPayoutValid(t *testing.T) {
+	base := newEVMWorld(t)
+	hot := base.vault(address.RoleHot)
+	for _, c := range []struct {
+		name   string
+		landed uint64
+		play   func(w *evmWorld)
+	}{
+		{"halted from the start", 0, func(w *evmWorld) {
+			w.s.OutflowsHalt = "a precaution"
+			w.beginRecovery()
+			w.rekey()
+			w.steps(8)
+		}},
+		{"payouts land before the rotation", 6, func(w *evmWorld) {
+			w.beginRecovery()
+			w.landLostPayouts(hot, 6)
+			w.rekey()
+			w.steps(8)
+		}},
+		{"payouts land after the rotation", 6, func(w *evmWorld) {
+			w.beginRecovery()
+			w.mine(Bitcoin, 1) // Bitcoin's part is done first, so that it does not delay the end.
+			w.tick(1000)
+			w.mine(Bitcoin, 30)
+			w.rekey()
+			w.landLostPayouts(hot, 6)
+		}},
+		{"payouts land at nonces without a batch", maxHidden + 4, func(w *evmWorld) {
+			w.beginRecovery()
+			w.rekey()
+			w.landLostPayouts(hot, maxHidden+4)
+		}},
+	} {
+		for _, frozen := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s, frozen: %t", c.name, frozen), func(t *testing.T) {
+				w := base.copy(t)
+				w.frozen[hot] = frozen
+				c.play(w)
+				w.endRecovery(hot, base.nonces[hot]+c.landed+maxHidden)
+				w.frozen[hot] = false
+				w.until("everything has moved", w.moved)
+				w.wantRetiredVaultsEmpty()
+				w.wantExactBooks()
+			})
+		}
+	}
+}
+
+// No vote can add to the float of a retired vault, so the gas vault pays for the remaining nonces.
+func TestRecoverySendsGasToARetiredVault(t *testing.T) {
+	w := newEVMWorld(t)
+	hot := w.vault(address.RoleHot)
+	payout := w.withdraw("eth", "5000000000000000000")
+	w.until("the pool has no ether", func() bool { return w.state(payout) == Paid })
+	w.s.OutflowsHalt, w.frozen[hot] = "a precaution", true
+	w.beginRecovery()
+	w.rekey()
+	w.steal(hot, "eth", w.holds(hot, "eth"))
+	signedUpTo := w.nonces[hot] + maxHidden
+	w.steps(8)
+	w.endRecovery(hot, signedUpTo)
+}
+
+// The payouts that the first lost history has signed are still valid after a second disaster.
+func TestSecondDisasterKeepsTheFirstRecoverysVault(t *testing.T) {
+	base := newEVMWorld(t)
+	hot := base.vault(address.RoleHot)
+	for _, landed := range []int{0, 6} {
+		t.Run(fmt.Sprint("lost payouts: ", landed), func(t *testing.T) {
+			w := base.copy(t)
+			if landed == 0 { // The first recovery has not even noted its nonces.
+				w.s.OutflowsHalt = "a precaution"
+			}
+			w.beginRecovery()
+			w.landLostPayouts(hot, landed)
+			w.frozen[hot] = true
+			w.rekey()
+			w.steps(8)
+			w.beginRecovery()
+			w.endRecovery(hot, base.nonces[hot]+uint64(landed)+maxHidden)
+		})
+	}
+}
+
+// If the lost history has made the moves, the ledger does not know that the new vaults have gas.
+func TestRecoveryAfterLostMovesNeedsAVoteOnTheFloats(t *testing.T) {
+	w := newEVMWorld(t)
+	w.rekey()
+	lost := w.copy(t)
+	lost.until("everything has moved", lost.moved)
+	for _, v := range w.s.custody().AllRetiredVaults(Ethereum) {
+		for w.nonces[v.Address] < lost.nonces[v.Address] {
+			w.steal(v.Address, "eth", fixed.Int{})
+		}
+	}
+	w.balances = lost.balances
+	w.beginRecovery()
+	for range 20 {
+		w.mine(Bitcoin, 6)
+		w.step()
+		w.resumePayouts()
+	}
+	if !w.s.quenching() {
+		t.Fatal("the recovery has ended without a vote, so docs/recovery.md is outdated")
+	}
+	row := w.s.Solvency.at("eth")
+	w.agreed(ProposeGasFloat, OutflowAct{Address: w.vault(address.RoleHot), Amount: row.AtHot()})
+	w.agreed(ProposeGasFloat, OutflowAct{Address: w.vault(address.RoleGas), Amount: row.AtGas})
+	w.until("the recovery is over", func() bool { return !w.s.quenching() })
+	payout := w.withdraw(evmToken, thousandUSDT)
+	w.until("a payout is made", func() bool { return w.state(payout) == Paid })
+}
+
+// Lost payouts can take the gas of a retired vault after the transfers that use up its nonces have
+// been planned. The operators then have to send ether there.
+func TestRecoveryResumesWhenARetiredVaultGetsItsGasBack(t *testing.T) {
+	w := newEVMWorld(t)
+	hot := w.vault(address.RoleHot)
+	signedUpTo := w.nonces[hot] + maxHidden
+	w.s.OutflowsHalt, w.frozen[hot] = "a precaution", true
+	w.beginRecovery()
+	w.rekey()
+	w.steps(8)
+	w.unhalt()
+	for range 2 { // They revert, and still cost gas.
+		w.steal(hot, evmToken, fixed.Int{})
+	}
+	for range 15 {
+		w.mine(Bitcoin, 6)
+		w.step()
+		w.resumePayouts()
+	}
+	if !w.s.quenching() {
+		t.Fatal("the recovery has ended without help, so docs/recovery.md is outdated")
+	}
+	w.add(hot, "eth", n("10000000000000000"))
+	w.until("the recovery is over", func() bool {
+		w.resumePayouts()
+		return !w.s.quenching()
+	})
+	if w.nonces[hot] < signedUpTo {
+		t.Errorf("the vault has used %d of %d nonces", w.nonces[hot], signedUpTo)
+	}
+}

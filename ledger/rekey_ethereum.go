@@ -1,0 +1,53 @@
+package ledger
+
+import (
+	"slices"
+
+	"github.com/coffer-network/coffer/ledger/fixed"
+)
+
+// RetiredNonce reports whether a resource is a nonce of an Ethereum address under a retired key.
+// Members attest its foreign use even during a halt, because the moves must skip it.
+func (s *State) RetiredNonce(chain, resource string) bool {
+	_, _, retired := s.payouts().RetiredNonce(resource)
+	return retired && chain == Ethereum
+}
+
+// foreignNonce counts a foreign transaction of an Ethereum address under a retired key.
+func (x *execution) foreignNonce(m MemberID, f ForeignFact) Code {
+	s := x.s
+	sender, nonce, _ := s.payouts().RetiredNonce(f.Resource)
+	if nonce >= s.Senders.at(sender).Next && x.committee().CountFact(m, KindForeign, f, s.Epoch().Q()) {
+		x.payouts().SkipNonce(sender, nonce, f.Height, s.custody().Cause(CauseUnplanned, f.TxID, f.Resource))
+		x.hiddenAt(sender, nonce)
+	}
+	return OK
+}
+
+// awaitEtherSweep records ether that a retired address has received. A thief may take it, so it
+// is credited only when its sweep is final. received is all that the address has ever received.
+func (x *execution) awaitEtherSweep(in Inflow, received fixed.Int) {
+	s := x.s
+	from := s.Senders.at(in.Address).Receive(in.Fee)
+	from.Received, from.Uncredited = received, must(fixed.Add(from.Uncredited, in.Amount))
+	s.Senders.put(in.Address, from)
+	in.State = InflowWaiting
+	s.Inflows.put(in.ID, in)
+	if acc, ok := s.Accounts.get(in.Account); ok {
+		s.putActive(acc)
+	}
+	key := in.Address + "/" + in.Asset
+	s.Waiting.put(key, append(slices.Clone(s.Waiting.at(key)), in.ID))
+	s.payouts().SweepDue(key)
+	s.keepForDeposit(in)
+	x.emit(Event{Name: "inflow-waiting", Account: in.Account, Asset: in.Asset, Amount: in.Amount.String(), Note: in.ID})
+}
+
+// creditSweptEther credits the deposits of a final sweep that awaitEtherSweep has recorded.
+func (x *execution) creditSweptEther(o Outflow) {
+	for _, id := range o.Carries {
+		if in := x.s.Inflows.at(id); in.Incoming() {
+			x.credit(in)
+		}
+	}
+}

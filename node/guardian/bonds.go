@@ -1,0 +1,262 @@
+package guardian
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/chains/bitcoin"
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
+)
+
+const (
+	bondsFile = "bonds.json"
+	// dayBlocks is about a day of Bitcoin blocks. A follower also looks this far back for coins
+	// that arrived before their address was registered.
+	dayBlocks = 144
+	// lastingBlocks is for how long a bond must stay locked to count against the claims. Depositors
+	// then have 30 days to withdraw, as with the ledger's theft cover.
+	lastingBlocks = 30 * dayBlocks
+)
+
+// coin is an output that guardians can spend: a bond, or the remainder of an order.
+type coin struct {
+	Outpoint string            `json:"outpoint"`
+	Sats     uint64            `json:"sats"`
+	Height   uint64            `json:"height"`
+	Member   ledger.MemberID   `json:"member"`
+	Terms    address.BondTerms `json:"terms"`
+}
+
+func (c coin) isBond() bool { return c.Terms.Operator != "" }
+
+func (c coin) txid() string { return ledger.DepositTransaction(c.Outpoint) }
+
+// lockedAt reports whether only guardians can spend the coin in a block of that height.
+func (c coin) lockedAt(height uint64) bool {
+	return !c.isBond() || height < c.Height+address.BondBlocks
+}
+
+func sumSats(coins []coin) (sats uint64) {
+	for _, c := range coins {
+		sats += c.Sats
+	}
+	return sats
+}
+
+func sameGuardians(a, b address.BondTerms) bool {
+	return a.Quorum == b.Quorum && slices.Equal(a.Guardians, b.Guardians)
+}
+
+func currentGuardians(v *ledger.State) address.BondTerms {
+	return address.BondTerms{Guardians: v.Params.Guardians, Quorum: int(v.Params.GuardianQuorum)}
+}
+
+// bondAddress is an address of bonds, or the one at which a set of guardians keeps a remainder.
+type bondAddress struct {
+	Address string            `json:"address"`
+	From    uint64            `json:"from"`
+	Member  ledger.MemberID   `json:"member"`
+	Terms   address.BondTerms `json:"terms"`
+}
+
+// coinSpend is the confirmed transaction that spent a coin.
+type coinSpend struct {
+	TxID   string `json:"txid"`
+	Height uint64 `json:"height"`
+}
+
+// bondRecord is what the guardian's own Bitcoin node showed of the bonds at the last look. The
+// ledger's list is not enough, because thieves decide which coins the ledger still counts.
+type bondRecord struct {
+	Addresses []bondAddress        `json:"addresses"` // only appended to, because the cursor numbers them
+	Cursor    chains.Cursor        `json:"cursor"`
+	Height    uint64               `json:"height"`  // of the best block
+	FeeRate   uint64               `json:"feeRate"` // sat/kvB in recent blocks
+	Bonds     []coin               `json:"bonds"`   // spent ones too
+	Spends    map[string]coinSpend `json:"spends"`  // by outpoint
+}
+
+// unspent returns the bonds of one set of guardians that no block has spent.
+func (r *bondRecord) unspent(set address.BondTerms) []coin {
+	return slices.DeleteFunc(slices.Clone(r.Bonds), func(c coin) bool {
+		_, spent := r.Spends[c.Outpoint]
+		return spent || !sameGuardians(c.Terms, set)
+	})
+}
+
+// bondTotals is the value of the current guardians' unspent bonds, in satoshi.
+type bondTotals struct {
+	all     uint64
+	lasting uint64 // of those that no operator can take back within lastingBlocks
+}
+
+// bonds follows Bitcoin, and adds up the unspent bonds of the current guardians.
+func (g *Guardian) bonds(ctx context.Context) (sats bondTotals, err error) {
+	r, err := g.followBonds(ctx)
+	if err != nil {
+		return sats, err
+	}
+	for _, c := range r.unspent(currentGuardians(g.books)) {
+		if sats.all += c.Sats; c.lockedAt(r.Height + lastingBlocks) {
+			sats.lasting += c.Sats
+		}
+	}
+	return sats, nil
+}
+
+// knownBonds returns the record of the last look, and needs no chain node. A directory of release
+// 0.2.0 has no record until its next look, so the snapshot's bonds stand in for it.
+func (g *Guardian) knownBonds() (*bondRecord, error) {
+	r := &bondRecord{}
+	if err := readJSON(g.at(bondsFile), r); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	if r.Height == 0 {
+		r.Height, r.Bonds = bitcoinTip(g.books), nil
+		for outpoint, b := range g.books.External.All() {
+			v, _ := g.books.Vouchers.Get(b.Address)
+			r.Bonds = append(r.Bonds, coin{outpoint, b.Sats, b.Height, v.Member, v.Terms})
+		}
+	}
+	return r, nil
+}
+
+// followBonds reads Bitcoin up to its best block, and stores the result for offline signing.
+func (g *Guardian) followBonds(ctx context.Context) (*bondRecord, error) {
+	r, err := g.knownBonds()
+	if err != nil {
+		return nil, err
+	}
+	if err := r.register(g.books, g.latest()); err != nil || len(r.Addresses) == 0 {
+		return r, err
+	}
+	chain, err := g.bondFollower(r.firstHeight())
+	if err != nil {
+		return nil, err
+	}
+	watched := chains.Watch(nil)
+	for _, a := range r.Addresses {
+		watched.Add(a.Address, a.From)
+	}
+	// Nothing is reported as counted and every coin is of interest, so the follower forgets nothing.
+	view := chains.View{Watched: watched, Coin: func(string) bool { return true }}
+	for {
+		o, cursor, err := chain.Watch(ctx, view, r.Cursor)
+		if err != nil {
+			return nil, errors.Join(fmt.Errorf("follow the bonds: %w", err), g.saveBonds(r))
+		}
+		r.Cursor = cursor
+		if o.Behind == 0 && o.Again == 0 {
+			r.observe(o)
+			return r, g.saveBonds(r)
+		}
+	}
+}
+
+// bondFollower opens a Bitcoin adapter for the bonds alone, because an adapter caches the
+// addresses of one view.
+func (g *Guardian) bondFollower(start uint64) (chains.Chain, error) {
+	if c, ok := g.injected[ledger.Bitcoin]; ok {
+		return c, nil
+	}
+	p, _ := g.books.Chain(ledger.Bitcoin)
+	p.Start = max(p.Start, start)
+	return bitcoin.New(bitcoin.Config{Chain: p, URL: g.Bitcoin, Cookie: g.Cookie})
+}
+
+// saveBonds uses a temporary file of this process, because commands run beside the watcher.
+func (g *Guardian) saveBonds(r *bondRecord) error {
+	own := g.at(fmt.Sprintf("%s.%d", bondsFile, os.Getpid()))
+	if err := writeJSON(own, r); err != nil {
+		return err
+	}
+	return os.Rename(own, g.at(bondsFile))
+}
+
+// register adds the addresses that the replayed state names. Only the sound snapshot can move the
+// beginning of the search back, which restarts it.
+func (r *bondRecord) register(sound, replayed *ledger.State) error {
+	for at, v := range replayed.Vouchers.All() {
+		kept, err := addressOf(sound, v.Terms.Kept())
+		if err != nil {
+			return err
+		}
+		from := bitcoinTip(sound)
+		if w, ok := sound.Watched.Get(ledger.Bitcoin + "/" + at); ok {
+			from = w.From
+		}
+		for _, a := range []bondAddress{{at, from, v.Member, v.Terms}, {Address: kept, From: from, Terms: v.Terms.Kept()}} {
+			if r.find(a.Address) < 0 {
+				r.Addresses = append(r.Addresses, a)
+			}
+		}
+	}
+	for _, b := range sound.External.All() {
+		if i := r.find(b.Address); i >= 0 && b.Height+dayBlocks < r.Addresses[i].From {
+			r.Addresses[i].From, r.Cursor = b.Height, nil
+		}
+	}
+	return nil
+}
+
+func (r *bondRecord) find(at string) int {
+	return slices.IndexFunc(r.Addresses, func(a bondAddress) bool { return a.Address == at })
+}
+
+// firstHeight is the first block that can contain a bond.
+func (r *bondRecord) firstHeight() uint64 {
+	first := r.Addresses[0].From
+	for _, a := range r.Addresses {
+		first = min(first, a.From)
+	}
+	return first - min(first, dayBlocks)
+}
+
+func (r *bondRecord) observe(o chains.Observations) {
+	r.Height, r.Bonds, r.Spends = o.Head.Height, nil, map[string]coinSpend{}
+	if o.Fee != nil {
+		r.FeeRate = o.Fee.Rate
+	}
+	for _, in := range o.Inflows {
+		i := r.find(in.Fact.Address)
+		if sats, _ := in.Fact.Amount.Uint64(); i >= 0 && sats >= ledger.MinBondSats && r.Addresses[i].Terms.Operator != "" {
+			r.Bonds = append(r.Bonds, coin{in.Fact.ID, sats, in.Fact.Height, r.Addresses[i].Member, r.Addresses[i].Terms})
+		}
+	}
+	for _, s := range o.Spends {
+		r.Spends[s.Anchor] = coinSpend{s.TxID, s.Height}
+	}
+}
+
+func bitcoinTip(v *ledger.State) uint64 {
+	tip, _ := v.Tips.Get(ledger.Bitcoin)
+	return tip.Height
+}
+
+func bitcoinNetwork(v *ledger.State) (string, error) {
+	p, _ := v.Chain(ledger.Bitcoin)
+	return address.BitcoinNetwork(strings.TrimPrefix(p.CAIP2, address.NamespaceBitcoin+":"))
+}
+
+func addressOf(v *ledger.State, t address.BondTerms) (string, error) {
+	network, err := bitcoinNetwork(v)
+	if err != nil {
+		return "", err
+	}
+	return t.Address(network)
+}
+
+func scriptOf(v *ledger.State, to string) ([]byte, error) {
+	network, err := bitcoinNetwork(v)
+	if err != nil {
+		return nil, err
+	}
+	return address.ScriptOf(network, to)
+}

@@ -1,0 +1,274 @@
+package guardian
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"iter"
+	"maps"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/coffer-network/coffer/ledger"
+)
+
+const (
+	payoutsFile = "payouts.json"
+	// withholdFor limits how long an undecided payout delays compensation. Thieves can keep a
+	// payout undecided for ever, so the guardian's own clock ends the wait.
+	withholdFor = 30 * 24 * time.Hour
+	// lookSkewBlocks is how much earlier than an order's creator a signer may have seen a payout.
+	lookSkewBlocks = 6
+)
+
+// deduction is what an account's payouts after the closing snapshot take off its claim, in satoshi.
+type deduction struct {
+	paid    uint64 // payouts that arrived, less later deposits
+	current uint64 // the same, including the undecided payouts that are withheld
+	planned uint64 // all planned payouts, which is the most that any guardian can deduct
+}
+
+// payoutRecord is what the guardian's own chain nodes showed of the payouts that the snapshot has
+// not finished. The log cannot be trusted with their outcomes, because thieves attest them.
+type payoutRecord struct {
+	Paid  map[string]bool      `json:"paid"`  // by batchKey, for anchors whose spend is final
+	Since map[uint64]time.Time `json:"since"` // by payout: when this guardian first saw it planned
+
+	Deductions map[ledger.AccountID]deductionHistory `json:"deductions,omitempty"`
+}
+
+// deductionHistory is an account's current deduction at the last look, and how it has recently risen.
+type deductionHistory struct {
+	Sats  uint64            `json:"sats"`
+	Rises map[uint64]uint64 `json:"rises,omitempty"` // by Bitcoin height: the lowest value from which it rose
+}
+
+func batchKey(b ledger.Batch) string { return fmt.Sprintf("%d/%s", b.ID, b.Anchor) }
+
+// payBatchesSince lists the batches of the later state that were open or on hold in the earlier one,
+// or were planned after it.
+func payBatchesSince(earlier, later *ledger.State) iter.Seq[ledger.Batch] {
+	return func(yield func(ledger.Batch) bool) {
+		for id := range earlier.Live.All() {
+			if b, _ := later.Batches.Get(id); b.Kind == ledger.BatchPay && !yield(b) {
+				return
+			}
+		}
+		for id := range earlier.OnHold.All() {
+			if b, _ := later.Batches.Get(id); b.Kind == ledger.BatchPay && !yield(b) {
+				return
+			}
+		}
+		for _, b := range later.Batches.From(earlier.NextBatch) {
+			if b.Kind == ledger.BatchPay && !yield(b) {
+				return
+			}
+		}
+	}
+}
+
+func (g *Guardian) knownPayouts() (r payoutRecord, err error) {
+	if err = readJSON(g.at(payoutsFile), &r); errors.Is(err, fs.ErrNotExist) {
+		err = nil
+	}
+	return r, err
+}
+
+// recordPayouts stores the outcomes that the last look observed, for offline signing.
+func (g *Guardian) recordPayouts() error {
+	if g.books == nil {
+		return nil
+	}
+	old, err := g.knownPayouts()
+	if err != nil {
+		return err
+	}
+	observed := map[string]bool{}
+	for _, o := range g.observed {
+		for _, s := range o.Spends {
+			if s.Final && s.Outcome != ledger.OutcomeUnclear {
+				observed[batchKey(ledger.Batch{ID: s.Batch, Anchor: s.Anchor})] = s.Outcome == ledger.OutcomePaid
+			}
+		}
+	}
+	r := payoutRecord{Paid: map[string]bool{}, Since: map[uint64]time.Time{}, Deductions: old.Deductions}
+	for b := range payBatchesSince(g.books, g.latest()) {
+		key := batchKey(b)
+		if paid, ok := observed[key]; ok {
+			r.Paid[key] = paid
+		} else if paid, ok := old.Paid[key]; ok {
+			r.Paid[key] = paid
+		}
+		for _, id := range b.Outflows {
+			since, ok := old.Since[id]
+			if !ok {
+				since = time.Now().UTC()
+			}
+			r.Since[id] = since
+		}
+	}
+	if len(r.Since) == 0 && len(old.Since) == 0 {
+		return nil
+	}
+	if err := writeJSON(g.at(payoutsFile), r); err != nil {
+		return err
+	}
+	return g.recordRises()
+}
+
+// payoutStatus is ordered, because a payout that was in several batches has the highest of their results.
+type payoutStatus int
+
+const (
+	payoutUnpaid payoutStatus = iota
+	payoutWithheld
+	payoutPaid
+)
+
+// status returns what one batch did for one of its payouts. sound is the guardian's snapshot, whose
+// outcomes were compared with the chains before it was kept.
+func (r payoutRecord) status(sound *ledger.State, b ledger.Batch, payout uint64) payoutStatus {
+	checkedPayout, _ := sound.Outflows.Get(payout)
+	checkedBatch, _ := sound.Batches.Get(b.ID)
+	paid, final := r.Paid[batchKey(b)]
+	since, seen := r.Since[payout]
+	switch {
+	case paid || checkedPayout.State == ledger.Paid:
+		return payoutPaid
+	case final || checkedBatch.Done && checkedPayout.State != ledger.Hold || seen && time.Since(since) >= withholdFor:
+		return payoutUnpaid
+	}
+	return payoutWithheld
+}
+
+// deductions returns the deductions of the accounts that have payouts after the closing snapshot.
+func (g *Guardian) deductions(closing *ledger.State) (map[ledger.AccountID]deduction, error) {
+	record, err := g.knownPayouts()
+	if err != nil {
+		return nil, err
+	}
+	latest := g.latest()
+	statuses := map[uint64]payoutStatus{}
+	for b := range payBatchesSince(closing, latest) {
+		for _, id := range b.Outflows {
+			statuses[id] = max(statuses[id], record.status(g.books, b, id))
+		}
+	}
+	all := map[ledger.AccountID]deduction{}
+	for id, status := range statuses {
+		o, _ := latest.Outflows.Get(id)
+		if before, ok := closing.Outflows.Get(id); !ledger.ReducesClaim(o) || ok && !before.Reserves() {
+			continue
+		}
+		sats, d := closing.ClaimSats(o.Asset, o.Gross), all[o.Account]
+		d.planned += sats
+		if status >= payoutWithheld {
+			d.current += sats
+		}
+		if status == payoutPaid {
+			d.paid += sats
+		}
+		all[o.Account] = d
+	}
+	if len(all) == 0 {
+		return all, nil
+	}
+	for id, sats := range offsets(closing, latest) {
+		if d, ok := all[id]; ok {
+			d.paid, d.current = less(d.paid, sats), less(d.current, sats)
+			all[id] = d
+		}
+	}
+	return all, nil
+}
+
+// offsets returns what each account has paid in beyond its claim in the closing snapshot, in
+// satoshi. Whatever became suspense is left out, because its return is not deducted either.
+//
+// Deposits are taken from the log. Thieves gain nothing by inventing one, because they could as
+// well make it and steal it again, and it never raises a claim.
+func offsets(closing, latest *ledger.State) map[ledger.AccountID]uint64 {
+	in, out := closing.RepaidLoans(), map[ledger.AccountID]uint64{}
+	counted := func(d ledger.Inflow) bool {
+		return d.State == ledger.InflowCredited || d.State == ledger.InflowSuspense
+	}
+	for id, d := range latest.Inflows.All() {
+		if before, _ := closing.Inflows.Get(id); counted(d) && !counted(before) {
+			in[d.Account] += closing.ClaimSats(d.Asset, d.Amount)
+		}
+	}
+	addSuspense := func(sums map[ledger.AccountID]uint64, s *ledger.State) {
+		for key, e := range s.Suspense.All() {
+			id, asset, _ := strings.Cut(key, "/")
+			sums[id] += closing.ClaimSats(asset, e.Amount)
+		}
+		for id, o := range s.Outflows.All() {
+			if before, _ := closing.Outflows.Get(id); o.Kind == ledger.OutflowRefund && o.State != ledger.Refunded && before.State != ledger.Paid {
+				sums[o.Account] += closing.ClaimSats(o.Asset, o.Gross)
+			}
+		}
+	}
+	addSuspense(in, closing)
+	addSuspense(out, latest)
+	for id, sats := range out {
+		in[id] = less(in[id], sats)
+	}
+	return in
+}
+
+// recordRises notes which deductions have risen since the last look. It stores nothing before a theft.
+func (g *Guardian) recordRises() error {
+	if _, err := os.Stat(g.at(theftFile)); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	r, err := g.knownPayouts()
+	if err != nil {
+		return err
+	}
+	bonds, err := g.knownBonds()
+	if err != nil {
+		return err
+	}
+	now, err := g.deductions(g.books)
+	if err != nil {
+		return err
+	}
+	height, before := max(bonds.Height, g.observed[ledger.Bitcoin].Head.Height), r.Deductions
+	r.Deductions = map[ledger.AccountID]deductionHistory{}
+	for id, d := range now {
+		rises := before[id].Rises
+		if rises == nil {
+			rises = map[uint64]uint64{}
+		}
+		maps.DeleteFunc(rises, func(at, _ uint64) bool { return at+orderBlocks < height })
+		if lowest, ok := rises[height]; before[id].Sats < d.current && (!ok || before[id].Sats < lowest) {
+			rises[height] = before[id].Sats
+		}
+		r.Deductions[id] = deductionHistory{d.current, rises}
+	}
+	return writeJSON(g.at(payoutsFile), r)
+}
+
+// recentRises returns by how much each deduction may have risen after an order was created at a
+// Bitcoin height. Signers waive that part, or any claimant could invalidate every order with a small
+// withdrawal. The claimant could as well withdraw after the order is signed, and its settlement
+// books either payout as debt.
+func (g *Guardian) recentRises(o *Order) (map[ledger.AccountID]uint64, error) {
+	r, err := g.knownPayouts()
+	if err != nil {
+		return nil, err
+	}
+	risen := map[ledger.AccountID]uint64{}
+	for id, d := range r.Deductions {
+		for at, before := range d.Rises {
+			if at+lookSkewBlocks >= o.Height {
+				risen[id] = max(risen[id], less(d.Sats, before))
+			}
+		}
+		if o.Root != g.cert.Approval.Root { // The order's snapshot has slightly different prices.
+			risen[id] += risen[id] / 4
+		}
+	}
+	return risen, nil
+}

@@ -1,0 +1,86 @@
+package guardian
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/btcsuite/btcd/wire"
+
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
+)
+
+// NewRoll creates the order that renews a member's bonds, so that they count for another 60 days.
+// It also works after a theft, where it keeps bonds from opening during a dispute.
+func (g *Guardian) NewRoll(ctx context.Context, member ledger.MemberID) (*Order, []Payment, error) {
+	return g.newOrder(ctx, func(r *bondRecord, set address.BondTerms) (*Order, []Payment, error) {
+		coins := slices.DeleteFunc(r.unspent(set), func(c coin) bool { return c.Member != member })
+		if len(coins) == 0 {
+			return nil, nil, fmt.Errorf("%w: the member has no external bond", errNoBonds)
+		}
+		// With an opened coin in the order, the operator could prevent the renewal of the others.
+		if locked := slices.DeleteFunc(slices.Clone(coins), func(c coin) bool { return !c.lockedAt(r.Height + 1) }); len(locked) > 0 {
+			coins = locked
+		}
+		// The oldest coins open first. If there are too many, the next renewal takes the others.
+		slices.SortStableFunc(coins, func(a, b coin) int { return cmp.Compare(a.Height, b.Height) })
+		coins = coins[:min(len(coins), maxBondInputs)]
+		sortInputs(coins)
+		pays, err := g.renewals(coins, 0)
+		if err != nil {
+			return nil, nil, err
+		}
+		o := &Order{Why: Roll, Fee: proposedFee(g.books, r, virtualSize(coins, len(pays)))}
+		if pays, err = g.renewals(coins, o.Fee); err != nil {
+			return nil, nil, err
+		}
+		return o, pays, o.encode(g.books, coins, pays)
+	})
+}
+
+// checkRoll returns the coins that a renewal spends, and what it must pay.
+func (g *Guardian) checkRoll(o *Order, tx *wire.MsgTx, r *bondRecord) ([]coin, []Payment, error) {
+	var coins []coin
+	for _, name := range outpoints(tx) {
+		i := slices.IndexFunc(r.Bonds, func(c coin) bool { return c.Outpoint == name })
+		if _, spent := r.Spends[name]; i < 0 || spent {
+			return nil, nil, fmt.Errorf("coin %s was not an unspent bond at this guardian's last look", name)
+		}
+		coins = append(coins, r.Bonds[i])
+	}
+	pays, err := g.renewals(coins, o.Fee)
+	return coins, pays, err
+}
+
+// renewals pays the coins back to their own addresses. Each coin bears an equal part of the fee.
+func (g *Guardian) renewals(coins []coin, fee uint64) ([]Payment, error) {
+	renewed := map[string]uint64{}
+	unpaid := fee
+	for i, c := range coins {
+		if c.Member != coins[0].Member || !sameGuardians(c.Terms, coins[0].Terms) {
+			return nil, errors.New("a renewal must spend the bonds of one member and one set of guardians")
+		}
+		at, err := addressOf(g.books, c.Terms)
+		if err != nil {
+			return nil, err
+		}
+		share := unpaid / uint64(len(coins)-i)
+		renewed[at] += less(c.Sats, share)
+		unpaid -= share
+	}
+	if g.books.Epoch().Seat(coins[0].Member) < 0 {
+		return nil, errors.New("the bond belongs to a former member, and is not renewed so that its operator can take it back")
+	}
+	var pays []Payment
+	for _, at := range slices.Sorted(maps.Keys(renewed)) {
+		if renewed[at] < ledger.MinBondSats {
+			return nil, fmt.Errorf("after the fee, %s would hold less than the smallest bond of %d sats: send another bond to that address first", at, ledger.MinBondSats)
+		}
+		pays = append(pays, Payment{To: at, Sats: renewed[at]})
+	}
+	return pays, checkOrderFee(g.books, fee, virtualSize(coins, len(pays)))
+}

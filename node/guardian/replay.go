@@ -1,0 +1,261 @@
+package guardian
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/logarchive"
+	"github.com/coffer-network/coffer/node/venues"
+)
+
+// maxCandidates bounds the states that wait in memory for their checks.
+const maxCandidates = 16
+
+// replica is the guardian's own copy of the ledger, which it computes from the cluster's log.
+type replica struct {
+	// replayed is the frozen state after the newest certified log entry. It keeps advancing when
+	// the books do not, for example after a theft. It is nil if nothing is newer than the books.
+	replayed *ledger.State
+	// replayedRoot is not zero while replayed is a snapshot under this root, which has yet to be resumed.
+	replayedRoot ledger.Hash
+	// candidates are certified roots above the books, in ascending order.
+	candidates []snapshot
+	stored     ledger.Hash   // the root in replayedFile
+	first      *ledger.State // see checked
+
+	log        atomic.Pointer[logarchive.Store] // also read by the HTTP server
+	audit      audit
+	auditBytes []byte // the content of auditFile when this process last read or wrote it
+
+	sources []*venues.Venue
+	every   time.Duration    // between looks; zero unless Watch runs
+	clock   func() time.Time // nil except in tests
+}
+
+// snapshot is the state under a root, with the certificate that names the root.
+type snapshot struct {
+	state *ledger.State
+	cert  ledger.Certificate
+}
+
+func (s snapshot) root() ledger.Hash { return s.cert.Approval.Root }
+
+func (r *replica) now() time.Time {
+	if r.clock != nil {
+		return r.clock()
+	}
+	return time.Now()
+}
+
+func ledgerTime(s *ledger.State) time.Time { return time.UnixMilli(int64(s.Millis)).UTC() }
+
+// latest returns the newest state that the guardian has, or nil if it has none.
+func (g *Guardian) latest() *ledger.State {
+	if g.replayed != nil {
+		return g.replayed
+	}
+	return g.books
+}
+
+// checked returns the newest state whose facts need no more checks. Before there are books, that is
+// the state at which the replay began. The chains must keep showing everything that came later.
+func (g *Guardian) checked(v *ledger.State) (_ *ledger.State, err error) {
+	if g.books != nil {
+		return g.books, nil
+	}
+	if g.first == nil {
+		g.first, err = ledger.NewState(v.Genesis)
+	}
+	return g.first, err
+}
+
+// openReplica restores the books and the replayed state from the guardian's directory, without
+// changing it.
+func (g *Guardian) openReplica() error {
+	if err := g.openLog(); err != nil {
+		return err
+	}
+	g.replayed, g.replayedRoot, g.candidates, g.stored = nil, ledger.Hash{}, nil, ledger.Hash{}
+	if err := g.readAudit(); err != nil {
+		return err
+	}
+	books, err := g.readSnapshot(booksFile)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if g.books, g.cert = books.state, books.cert; g.books != nil { // A crash can leave the audit behind the books.
+		g.audit.Facts = slices.DeleteFunc(g.audit.Facts, func(f fact) bool { return f.Height <= g.books.Height })
+	} else {
+		first, _ := g.readSnapshot(hourFile) // Without one, the replay began at the genesis.
+		g.first = first.state
+	}
+	// This file only saves time, so the guardian does without it if it is missing or damaged.
+	if newer, err := g.readSnapshot(replayedFile); err == nil && (g.books == nil || newer.state.Height > g.books.Height) {
+		g.restartFrom(newer)
+		g.stored = newer.root()
+	}
+	for g.latest() != nil {
+		p, err := g.log.Load().Read(g.latest().Height + 1)
+		if err != nil {
+			break // The next look downloads whatever is missing.
+		}
+		step, err := g.replay(p)
+		if err != nil {
+			break
+		}
+		g.commit(step)
+	}
+	return nil
+}
+
+// restartFrom continues the replay at a snapshot.
+func (g *Guardian) restartFrom(s snapshot) {
+	g.replayed, g.replayedRoot = s.state.Frozen(), s.root()
+	g.addCandidate(s)
+}
+
+// step is a verified page with the results of its replay.
+type step struct {
+	page  logarchive.Page
+	state *ledger.State
+	notes notes
+}
+
+// before returns a private copy of the newest state, ready for the page that follows it.
+//
+// A snapshot does not contain its own head, so the page supplies it. Nothing rests on that value:
+// every result and every root is still computed from the snapshot.
+func (g *Guardian) before(p logarchive.Page) *ledger.State {
+	switch head := p.Entries[0].Header.Prev; {
+	case g.replayed == nil:
+		return g.books.Resume(g.cert.Approval.Root, head)
+	case g.replayedRoot != ledger.Hash{}:
+		return g.replayed.Resume(g.replayedRoot, head)
+	}
+	return g.replayed.View()
+}
+
+// replay verifies and executes the page that follows the newest state. It changes nothing.
+func (g *Guardian) replay(p logarchive.Page) (step, error) {
+	s := g.before(p)
+	if err := p.Verify(s); err != nil {
+		return step{}, err
+	}
+	var found notes
+	for _, e := range p.Entries {
+		counted := watchFact(s, e.Command)
+		r, err := e.Replay(s)
+		if err != nil {
+			return step{}, err
+		}
+		if s.Height > g.audit.Height {
+			found.add(s, r.Events, counted())
+		}
+	}
+	return step{page: p, state: s.Frozen(), notes: found}, nil
+}
+
+// commit makes a step's state the newest one.
+func (g *Guardian) commit(s step) {
+	g.replayed, g.replayedRoot = s.state, ledger.Hash{}
+	g.record(s.state, s.notes)
+	cert := s.page.Certificate
+	// After an activation, the certificate is from an epoch that the state under the root lacks.
+	if under, err := s.state.BooksUnder(cert); err == nil && under.Height == cert.Approval.RootHeight &&
+		cert.Verify(g.Genesis, under.Epoch()) == nil {
+		g.addCandidate(snapshot{under, cert})
+	}
+}
+
+// addCandidate remembers a root, or a certificate with more signatures for the newest one.
+func (g *Guardian) addCandidate(s snapshot) {
+	if g.books != nil && s.state.Height <= g.books.Height {
+		return
+	}
+	if n := len(g.candidates); n > 0 && g.candidates[n-1].root() == s.root() {
+		if len(s.cert.Signatures) <= len(g.candidates[n-1].cert.Signatures) {
+			return
+		}
+		g.candidates = g.candidates[:n-1]
+	} else if s.state.View().Check() != nil {
+		// False facts can lead to a state that could be stored but never read again.
+		g.audit.dispute(dispute{Height: s.state.Height, Reason: "the ledger's state has become inconsistent"})
+		return
+	}
+	if len(g.candidates) == maxCandidates { // The oldest stay, because their checks end first.
+		g.candidates = slices.Delete(g.candidates, maxCandidates/2, maxCandidates/2+1)
+	}
+	g.candidates = append(g.candidates, s)
+	g.audit.rememberRoot(s.cert)
+}
+
+// newestRoot returns the newest certified root that the guardian has. Its state is nil if there is none.
+func (g *Guardian) newestRoot() snapshot {
+	if n := len(g.candidates); n > 0 {
+		return g.candidates[n-1]
+	}
+	return snapshot{g.books, g.cert}
+}
+
+// booksAt returns the state under a root, which must be that of the books or of a recent ancestor.
+// It needs no network.
+func (g *Guardian) booksAt(root ledger.Hash) (*ledger.State, error) {
+	if g.books != nil {
+		if s := g.recompute(root, 0, g.books.Height); s != nil {
+			return s, nil
+		}
+	}
+	return nil, fmt.Errorf("state root %s is neither this guardian's snapshot nor a recent ancestor of it", root)
+}
+
+// recompute returns the state under a root that lies between two heights, or nil if the stored
+// snapshots and the stored log do not lead to it.
+func (g *Guardian) recompute(root ledger.Hash, lowest, highest uint64) *ledger.State {
+	for _, file := range []string{booksFile, hourFile, previousHourFile} {
+		base := snapshot{g.books, g.cert}
+		if file != booksFile {
+			base, _ = g.readSnapshot(file) // An unreadable base is like a missing one.
+		}
+		switch {
+		case base.state == nil || base.state.Height > highest:
+			continue
+		case base.root() == root:
+			return base.state
+		}
+		if s := g.replayTo(base, root, highest); s != nil {
+			return s
+		}
+		if highest = base.state.Height; highest <= lowest {
+			break
+		}
+	}
+	return nil
+}
+
+func (g *Guardian) replayTo(base snapshot, root ledger.Hash, highest uint64) *ledger.State {
+	var s *ledger.State
+	for height := base.state.Height; height < highest; height = s.Height {
+		p, err := g.storedPage(height + 1)
+		if err != nil {
+			return nil
+		}
+		if s == nil {
+			s = base.state.Resume(base.root(), p.Entries[0].Header.Prev)
+		}
+		for _, e := range p.Entries[:min(uint64(len(p.Entries)), highest-height)] {
+			if _, err := e.Replay(s); err != nil {
+				return nil
+			}
+			if s.RootHeight == s.Height && s.Root == root {
+				under, _ := s.BooksUnder(ledger.Certificate{Approval: ledger.Approval{Root: root}}) // It is the newest root.
+				return under
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,377 @@
+package guardian
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"math"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/node/plan"
+)
+
+const (
+	// readBudget limits how long one look reads one chain, so that a long backlog does not hold up
+	// the other chains and the log. The next look continues from the saved cursor.
+	readBudget = 5 * time.Minute
+	// A chain node may be a block or two behind the cluster's, and the balance of a token on ICP is
+	// known only once the next block exists. A look waits that long: retries times retryPause.
+	retries    = 6
+	retryPause = 300 * time.Millisecond
+	// payoutOverdue is for how long a payout may explain a shortage although the guardian's node shows
+	// no transaction for it. Otherwise thieves could take whatever depositors have asked to withdraw.
+	payoutOverdue = 30 * time.Minute
+)
+
+// loss is something that one look found missing. It may be explained by a later part of the log.
+type loss struct {
+	Theft
+	missing fixed.Int // of a shortage
+	// certain is the part of missing that overdue payouts cannot explain either. Only it raises a doubt.
+	certain fixed.Int
+	// persists means that an established shortage is still there at a block that the log has reached.
+	persists bool
+	// inconclusive says why the loss cannot become a theft as it stands. It is empty if it can.
+	inconclusive string
+}
+
+// survey is what one look learns from one chain.
+type survey struct {
+	chain      string
+	adapter    chains.Chain
+	cursorFile string
+	books      *ledger.State   // the sound snapshot
+	state      *ledger.State   // the newest replayed state
+	suspected  map[string]bool // coins that count as in custody although neither state has them
+	// established are the assets with a shortage that no later part of the log can explain.
+	established map[string]bool
+
+	read     bool // the chain was read to its tip, and seen is valid
+	seen     chains.Observations
+	weighed  map[string]bool // assets whose balance was compared
+	losses   []loss
+	problems []error // what could not be checked
+}
+
+// run reads the chain and finds its losses. It returns an error only if the cursor cannot be read or
+// saved. A failure of the chain node is one of the problems.
+func (s *survey) run(ctx context.Context) error {
+	cursor, err := os.ReadFile(s.cursorFile)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	view := s.view()
+	for try := 0; ; try++ {
+		s.weighed, s.losses, s.problems = map[string]bool{}, nil, nil
+		cursor, err = s.follow(ctx, view, cursor)
+		if s.read = err == nil; !s.read {
+			s.problems = append(s.problems, err)
+			break
+		}
+		if s.chain != ledger.Bitcoin {
+			s.findShortages(ctx, view, cursor)
+		}
+		if try == retries || !errors.Is(errors.Join(s.problems...), chains.ErrNoBalance) || !pause(ctx) {
+			break
+		}
+	}
+	if s.read {
+		s.findSpends(view)
+	}
+	if s.read && s.chain == ledger.Bitcoin { // On other chains, findShortages notices a node that is behind.
+		p, _ := s.state.Chain(s.chain)
+		if attested, _ := s.state.Tips.Get(s.chain); s.seen.Head.Height+p.Final < attested.Height {
+			s.problems = append(s.problems, fmt.Errorf("this guardian's %s node is behind the height that the members attested", s.chain))
+		}
+	}
+	if s.read && s.seen.Forked {
+		fork := fmt.Errorf("the chain %s reorganized beyond finality", s.chain)
+		s.problems = append(s.problems, fork)
+		for i := range s.losses {
+			s.losses[i].inconclusive = fork.Error()
+		}
+	}
+	return replace(s.cursorFile, cursor)
+}
+
+// pause waits before a retry, and returns false if the context ends first.
+func pause(ctx context.Context) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(retryPause):
+		return true
+	}
+}
+
+// view is what the replayed state watches, widened by everything that the snapshot has not settled.
+// The ledger forgets a stolen coin once members attest the theft, and the guardian must not.
+//
+// Adapters drop old events that the view no longer asks for, and thieves choose when they attest a
+// fact. The view therefore keeps every deposit that can still be reversed, and the spend of every
+// output that can still be counted.
+func (s *survey) view() chains.View {
+	view := plan.ChainView(s.state, s.chain)
+	view.Gas, view.Floats, view.Anchors = nil, nil, nil
+	reversible := map[string]bool{}
+	for _, in := range s.books.RecentInflows(s.chain) {
+		reversible[in.ID] = true
+	}
+	view.Counted = func(id string) bool { return s.books.Counted(id) && !reversible[id] }
+	if next := view.Sequence; s.chain == ledger.Ethereum {
+		view.Sequence = func(sender string) (uint64, bool) {
+			n, ours := next(sender)
+			if s.state.RetiredAt(s.chain, sender) { // The ledger skips a foreign nonce there.
+				before, _ := s.books.Senders.Get(sender)
+				n = min(n, before.Next)
+			}
+			return n, ours
+		}
+	}
+	if s.chain == ledger.Solana { // Otherwise the adapter takes any payment with a batch's number for the planned one.
+		view.Retired = func(string) bool { return true }
+	}
+	if view.Native != nil {
+		view.Native = s.books.NativeReceived
+	}
+	for id, b := range s.state.Batches.All() {
+		if b.Kind != ledger.BatchPay || b.Chain != s.chain {
+			continue
+		}
+		_, held := s.state.OnHold.Get(id)
+		if settled, _ := s.books.Batches.Get(id); held || !b.Done || !settled.Done {
+			view.Anchors = append(view.Anchors, chains.Anchor{Name: b.Anchor, Batch: id, Attempts: b.Attempts})
+		}
+	}
+	if followed := view.Coin; followed != nil {
+		inCustody := s.inCustody()
+		view.Coin = func(coin string) bool { return followed(coin) || inCustody(coin) || !s.books.Counted(coin) }
+	}
+	return view
+}
+
+// inCustody returns a test for the Bitcoin outputs that depositors own. These include the change of
+// payouts that are not final, and exclude external bonds and uncredited deposits at retired addresses.
+func (s *survey) inCustody() func(coin string) bool {
+	all := ledger.Check{Coins: math.MaxUint64}
+	before, now := s.books.Ours(all), s.state.Ours(all)
+	return func(coin string) bool { return before(coin) || now(coin) || s.suspected[coin] }
+}
+
+// follow reads the chain to its tip. It returns the newest cursor even if it fails.
+func (s *survey) follow(ctx context.Context, view chains.View, cursor chains.Cursor) (chains.Cursor, error) {
+	deadline, left, stalls := time.Now().Add(readBudget), uint64(math.MaxUint64), 0
+	for {
+		seen, next, err := s.adapter.Watch(ctx, view, cursor)
+		if err != nil {
+			return cursor, err
+		}
+		s.seen, cursor = seen, next
+		unread := seen.Behind + seen.Again
+		if unread == 0 {
+			return cursor, nil
+		}
+		stalled := unread >= left
+		if left = unread; stalled {
+			stalls++
+		}
+		if time.Now().After(deadline) || stalled && (stalls > retries || !pause(ctx)) {
+			return cursor, fmt.Errorf("the chain %s has not been read to its tip yet (blocks left: %d)", s.chain, unread)
+		}
+	}
+}
+
+// findShortages compares the balance of each pool on the chain with the replayed state.
+func (s *survey) findShortages(ctx context.Context, view chains.View, cursor chains.Cursor) {
+	for _, a := range s.state.Assets {
+		if _, pooled := s.state.Pools.Get(a.ID); a.Chain != s.chain || !pooled {
+			continue
+		}
+		tip := s.seen.Tip.Height
+		found, err := s.weigh(ctx, view, cursor, a, tip)
+		if errors.Is(err, chains.ErrNoBalance) && tip > 0 {
+			found, err = s.weigh(ctx, view, cursor, a, tip-1)
+		}
+		if err != nil {
+			s.problems = append(s.problems, err)
+			continue
+		}
+		if s.weighed[a.ID] = true; found.missing.IsZero() {
+			continue
+		}
+		if attested, _ := s.state.Tips.Get(s.chain); s.established[a.ID] {
+			earlier, err := s.weigh(ctx, view, cursor, a, attested.Height) // The node may have no balance that old.
+			found.persists = err == nil && !earlier.missing.IsZero()
+		}
+		s.losses = append(s.losses, found)
+	}
+}
+
+// weigh returns the shortage of an asset at a final block. Its amount is zero if nothing is missing.
+func (s *survey) weigh(ctx context.Context, view chains.View, cursor chains.Cursor, a ledger.AssetParam, height uint64) (loss, error) {
+	found := loss{Theft: Theft{Chain: s.chain, Asset: a.ID, Height: height}}
+	if a.Token != "" {
+		found.inconclusive = "the token's issuer can cause a shortage"
+	}
+	checks, ok := s.state.ChecksAt(a.ID, height)
+	if !ok {
+		return found, fmt.Errorf("%w: this guardian's %s node is behind the height that the members attested", chains.ErrNoBalance, s.chain)
+	}
+	sent := s.sentBy(height, s.established[a.ID])
+	possible := func(b ledger.Batch) bool { return !s.established[a.ID] || sent(b) }
+	sweeping := s.etherInSweeps(a, height)
+	for _, c := range checks {
+		c = including(c, sweeping)
+		if s.state.Shortage(a.ID, c, fixed.Int{}, fixed.Int{}, sent).IsZero() {
+			continue // Even empty addresses would lack nothing.
+		}
+		held, err := s.adapter.Custody(ctx, view, cursor, chains.Ask{Asset: a.ID, Height: height, At: c.At})
+		if err != nil {
+			return found, err
+		}
+		if missing := s.state.Shortage(a.ID, c, held.Amount, held.Waiting, sent); found.missing.Less(missing) {
+			found.missing, found.Missing, found.Block = missing, missing.String(), held.Block
+		}
+		if certain := s.state.Shortage(a.ID, c, held.Amount, held.Waiting, possible); found.certain.Less(certain) {
+			found.certain = certain
+		}
+	}
+	if found.certain.IsZero() {
+		found.inconclusive = cmp.Or(found.inconclusive, "overdue payouts could explain it, but this guardian's node shows no transaction for them")
+	}
+	return found, nil
+}
+
+// etherInSweeps returns the credited ether that each deposit address with an open sweep had received
+// up to a block. The ledger's checks leave these addresses out, and thieves can keep a sweep open.
+func (s *survey) etherInSweeps(a ledger.AssetParam, height uint64) map[string]fixed.Int {
+	if !a.IsNative() {
+		return nil
+	}
+	deposits := map[string][]string{}
+	for _, o := range s.state.Outflows.All() {
+		if o.Kind != ledger.OutflowSweep || o.Asset != a.ID {
+			continue
+		}
+		if from, _ := s.state.Senders.Get(o.From); from.Open > 0 && !from.Unswept.IsZero() {
+			deposits[o.From] = append(deposits[o.From], o.Carries...)
+		}
+	}
+	var c fixed.Calc
+	owed := map[string]fixed.Int{}
+	for at, carried := range deposits {
+		from, _ := s.state.Senders.Get(at)
+		waiting, _ := s.state.Waiting.Get(at + "/" + a.ID)
+		owed[at] = from.Unswept
+		for _, id := range slices.Concat(carried, waiting) {
+			if in, _ := s.state.Inflows.Get(id); in.Height > height {
+				owed[at] = c.Sub(owed[at], owed[at].Min(in.Amount))
+			}
+		}
+	}
+	return owed
+}
+
+// including adds to a check the deposit addresses that it lacks, with what they must hold. Every check
+// needs them, because what their sweeps have brought to the vault would make up for a theft there.
+func including(check ledger.Check, owed map[string]fixed.Int) ledger.Check {
+	var c fixed.Calc
+	for _, at := range slices.Sorted(maps.Keys(owed)) {
+		if !slices.Contains(check.At, at) {
+			check.At, check.Owed = append(slices.Clip(check.At), at), c.Add(check.Owed, owed[at])
+		}
+	}
+	return check
+}
+
+// sentBy returns a test for the batches that may have taken funds up to a block: those whose
+// transaction the guardian's node shows and, unless strict is set, those of recent payouts.
+func (s *survey) sentBy(height uint64, strict bool) func(ledger.Batch) bool {
+	shown := map[uint64]bool{}
+	for _, p := range s.seen.Spends {
+		if !p.Foreign && p.Height <= height && !slices.Contains([]ledger.Outcome{ledger.OutcomeSelf, ledger.OutcomeReverted, ledger.OutcomeExpired}, p.Outcome) {
+			shown[p.Batch] = true
+		}
+	}
+	return func(b ledger.Batch) bool {
+		o, _ := s.state.Outflows.Get(b.Outflows[0])
+		return shown[b.ID] || !strict && s.state.Millis < o.Created+uint64(payoutOverdue.Milliseconds())
+	}
+}
+
+// findSpends adds the transactions that the cluster's keys signed and the ledger never planned.
+func (s *survey) findSpends(view chains.View) {
+	foreign := slices.DeleteFunc(slices.Clone(s.seen.Spends), func(p chains.SeenSpend) bool { return !p.Foreign })
+	if len(foreign) == 0 {
+		return
+	}
+	isLoss := s.nonceIsLoss(view)
+	if s.chain == ledger.Bitcoin {
+		inCustody := s.inCustody()
+		foreign = slices.DeleteFunc(foreign, func(p chains.SeenSpend) bool { return !inCustody(p.Anchor) })
+		planned := s.plannedSpenders(foreign)
+		isLoss = func(p chains.SeenSpend) bool { return !planned[p.TxID] }
+	}
+	for _, p := range foreign {
+		if !isLoss(p) {
+			continue
+		}
+		found := loss{Theft: Theft{Chain: s.chain, Coin: p.Anchor, TxID: p.TxID, Height: p.Height, Block: p.Block}}
+		if !p.Final {
+			found.inconclusive = "the transaction is not final"
+		}
+		s.losses = append(s.losses, found)
+	}
+}
+
+// plannedSpenders returns the IDs of all Bitcoin transactions that the ledger ever planned with one
+// of these coins. The adapter knows only those of unsettled batches.
+func (s *survey) plannedSpenders(spends []chains.SeenSpend) map[string]bool {
+	if len(spends) == 0 {
+		return nil
+	}
+	spent, planned := map[string]bool{}, map[string]bool{}
+	for _, p := range spends {
+		spent[p.Anchor] = true
+	}
+	for _, state := range []*ledger.State{s.books, s.state} {
+		for _, b := range state.Batches.All() {
+			for _, a := range b.Attempts {
+				if a.Bitcoin == nil || !slices.ContainsFunc(a.Bitcoin.Inputs, func(in ledger.BitcoinIn) bool { return spent[in.Outpoint] }) {
+					continue
+				}
+				if u, err := s.adapter.Build(a); err == nil {
+					planned[u.TxID] = true
+				}
+			}
+		}
+	}
+	return planned
+}
+
+// nonceIsLoss returns the test for a foreign nonce or number. Retired keys are assumed to have
+// leaked, so their use is a loss only if something is missing, and the snapshot or the replayed state
+// still has funds under them.
+func (s *survey) nonceIsLoss(view chains.View) func(chains.SeenSpend) bool {
+	batches := map[string]int{}
+	for _, a := range view.Anchors {
+		batches[a.Name]++
+	}
+	short := len(s.losses) > 0
+	unmoved := short && slices.Contains(slices.Concat(s.books.Unmoved(), s.state.Unmoved()), s.chain)
+	return func(p chains.SeenSpend) bool {
+		sender, _, _ := strings.Cut(p.Anchor, ":")
+		robbed := unmoved || short && !s.books.RetiredAt(s.chain, sender)
+		// The adapter compares a transaction with only one batch of an anchor.
+		return batches[p.Anchor] < 2 && (robbed || !s.state.RetiredAt(s.chain, sender))
+	}
+}

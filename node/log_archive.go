@@ -1,0 +1,117 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/logarchive"
+)
+
+const (
+	// archiveEvery spreads a certificate of about 600 bytes over about 50 entries.
+	archiveEvery = 2 * time.Second
+	// archiveMarginMiB is how far above low_mib the archive begins to shrink, so that the next
+	// snapshot does not make the node reject its clients.
+	archiveMarginMiB = 256
+)
+
+// logArchive keeps the certified log for guardians. No failure of it stops the node.
+type logArchive struct {
+	dir  string
+	view func() *ledger.State
+	log  *slog.Logger
+
+	recorder logarchive.Recorder
+	store    atomic.Pointer[logarchive.Store] // nil until the directory could be read
+
+	// These belong to the goroutine of run.
+	certified uint64 // the newest certified height at the previous step
+	failing   bool
+}
+
+// certificates is what the archive needs of consensus.
+type certificates interface {
+	Certificate(minHeight uint64) (ledger.Certificate, bool)
+	StrongCertificate() (ledger.Certificate, bool)
+}
+
+// guarded reports whether guardians may be following s. Former guardians still can slash the bonds
+// that were locked for them, and would take honest payouts for theft if the log ended.
+func guarded(s *ledger.State) bool { return len(s.Params.Guardians) > 0 || s.Vouchers.Len() > 0 }
+
+// applied records an entry that led to s, and the epoch before it. A nil archive records nothing.
+func (a *logArchive) applied(s *ledger.State, e logarchive.Entry, epoch uint64) {
+	if a != nil && guarded(s) {
+		a.recorder.Applied(e, epoch)
+	}
+}
+
+func (a *logArchive) run(ctx context.Context, certs certificates, disk *room) {
+	tick := time.NewTicker(archiveEvery)
+	defer tick.Stop()
+	for {
+		a.report(a.step(certs, disk))
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+	}
+}
+
+// step stores the newly certified entries and prunes the archive.
+func (a *logArchive) step(certs certificates, disk *room) (err error) {
+	store := a.store.Load()
+	if store == nil {
+		if store, err = logarchive.Open(a.dir); err != nil {
+			return err
+		}
+		a.store.Store(store)
+	}
+	// The free space was measured before this step's write, so the size must be too.
+	budget := disk.archiveBudget(store.Status().Bytes)
+	if c, ok := certs.Certificate(0); ok {
+		// Guardians without chain nodes need strong certificates, but a slow member must not delay the log.
+		strong, ok := certs.StrongCertificate()
+		previous := a.certified
+		a.certified = c.Approval.Height
+		if ok && strong.Approval.Height > previous {
+			c = strong
+		}
+		err = a.recorder.Flush(store, c, a.view())
+	}
+	return errors.Join(err, store.Prune(budget))
+}
+
+func (a *logArchive) report(err error) {
+	switch {
+	case err != nil && !a.failing:
+		a.log.Error("cannot write the log archive: guardians cannot follow this node until that is fixed", slog.Any("err", err))
+	case err == nil && a.failing:
+		a.log.Info("the log archive works again")
+	}
+	a.failing = err != nil
+}
+
+// ReadEncoded implements api.LogArchive.
+func (a *logArchive) ReadEncoded(from uint64) ([]byte, error) {
+	store := a.store.Load()
+	switch {
+	case !guarded(a.view()) && (store == nil || store.Status().Last == 0):
+		return nil, logarchive.ErrNoLog
+	case store == nil:
+		return nil, logarchive.ErrBusy
+	}
+	return store.ReadEncoded(from)
+}
+
+// archiveBudget returns how many bytes the log archive may take, given that it takes used now.
+func (r *room) archiveBudget(used int64) int64 {
+	limits := r.limits.Load()
+	spare := int64(min(r.bytes.Load(), 1<<62)) - int64(limits.LowMiB+archiveMarginMiB)*mib
+	return min(int64(limits.LogMiB)*mib, used+spare)
+}

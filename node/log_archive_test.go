@@ -1,0 +1,158 @@
+package node
+
+import (
+	"crypto/sha256"
+	"errors"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/api"
+	"github.com/coffer-network/coffer/node/api/apitest"
+	"github.com/coffer-network/coffer/node/internal/logarchive"
+)
+
+type fixedCertificates struct{ newest, strong ledger.Certificate }
+
+func (c fixedCertificates) Certificate(uint64) (ledger.Certificate, bool) {
+	return c.newest, c.newest.Approval.Height > 0
+}
+
+func (c fixedCertificates) StrongCertificate() (ledger.Certificate, bool) {
+	return c.strong, c.strong.Approval.Height > 0
+}
+
+// archivingNode is a node's ledger, its archive and its public API.
+type archivingNode struct {
+	*app
+	t       *testing.T
+	cluster *cluster
+	disk    *room
+	url     string
+}
+
+func newArchivingNode(t *testing.T) *archivingNode {
+	t.Helper()
+	c, log := running(t), slog.New(slog.DiscardHandler)
+	a := &app{state: c.s.Frozen().View(), judges: newVerifier(1, prometheus.NewRegistry()), changed: make(chan struct{}), log: log}
+	t.Cleanup(a.judges.close)
+	a.publish()
+	a.archive = &logArchive{dir: filepath.Join(t.TempDir(), "archive"), log: log, view: func() *ledger.State { v, _ := a.now(); return v }}
+	server := httptest.NewServer(api.New(apitest.New(t), api.Config{Log: log, LogArchive: a.archive}))
+	t.Cleanup(server.Close)
+	disk := &room{}
+	disk.limit(DiskLimits{})
+	return &archivingNode{a, t, c, disk, server.URL}
+}
+
+// apply applies a command and returns a certificate for it by that many members.
+func (n *archivingNode) apply(command string, signers int) ledger.Certificate {
+	n.t.Helper()
+	if _, err := n.Apply([][]byte{[]byte(command)}); err != nil {
+		n.t.Fatal(err)
+	}
+	s := n.state
+	c := ledger.Certificate{Approval: ledger.Approval{Cluster: s.Cluster, Epoch: s.Epoch().Number, Height: s.Height, Head: s.Head}}
+	for _, k := range n.cluster.keys[:signers] {
+		c.Signatures = append(c.Signatures, ledger.SignApproval(k, c.Approval))
+	}
+	return c
+}
+
+func (n *archivingNode) fetch(certs fixedCertificates, from uint64) (logarchive.Page, error) {
+	n.t.Helper()
+	if err := n.archive.step(certs, n.disk); err != nil {
+		n.t.Fatal(err)
+	}
+	return logarchive.Fetch(n.t.Context(), http.DefaultClient, n.url, from)
+}
+
+func TestLogArchiveBeginsWhenGuardiansAreNamed(t *testing.T) {
+	n := newArchivingNode(t)
+	if _, err := n.fetch(fixedCertificates{newest: n.apply("before", 3)}, 1); !errors.Is(err, logarchive.ErrNoLog) {
+		t.Fatalf("without guardians: %v", err)
+	}
+	n.state.Params.Guardians = []string{"guardian"}
+	reader := n.state.Frozen().View()
+	from := reader.Height + 1
+	strike := signedStrike{Strike: ledger.Strike{Cluster: reader.Cluster, Height: from, Command: sha256.Sum256([]byte("struck"))}}
+	for _, k := range n.cluster.keys {
+		strike.sigs = append(strike.sigs, strike.Sign(k))
+	}
+	n.strikes = []signedStrike{strike}
+	n.apply("struck", 3)
+	certs := fixedCertificates{newest: n.apply("certified", 3)}
+	n.apply("uncertified", 0)
+
+	page, err := n.fetch(certs, from)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := page.Verify(reader); err != nil || len(page.Entries) != 2 {
+		t.Fatalf("%d entries, %v", len(page.Entries), err)
+	}
+	for _, e := range page.Entries {
+		if _, err := e.Replay(reader); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if _, err := n.fetch(certs, page.Last()+1); !errors.Is(err, logarchive.ErrNothingNew) {
+		t.Errorf("an uncertified entry: %v", err)
+	}
+	var pruned *logarchive.PrunedError
+	if _, err := n.fetch(certs, 1); !errors.As(err, &pruned) || pruned.Next != from {
+		t.Errorf("before the guardians were named: %v", err)
+	}
+}
+
+func TestLogArchivePrefersStrongCertificatesButDoesNotWaitForThem(t *testing.T) {
+	n := newArchivingNode(t)
+	n.state.Params.Guardians = []string{"guardian"}
+	from := n.state.Height + 1
+	first, second, third := n.apply("first", 4), n.apply("second", 4), n.apply("third", 3)
+	if p, err := n.fetch(fixedCertificates{newest: third, strong: first}, from); err != nil || len(p.Certificate.Signatures) != 4 {
+		t.Fatalf("%d signatures, %v", len(p.Certificate.Signatures), err)
+	}
+	if p, err := n.fetch(fixedCertificates{newest: third, strong: second}, from); err != nil || len(p.Entries) != 3 {
+		t.Fatalf("%d entries, %v", len(p.Entries), err)
+	}
+}
+
+func TestLogArchiveFailureDoesNotStopTheNode(t *testing.T) {
+	n := newArchivingNode(t)
+	n.state.Params.Guardians = []string{"guardian"}
+	from := n.state.Height + 1
+	if err := os.WriteFile(n.archive.dir, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if n.archive.step(fixedCertificates{newest: n.apply("first", 3)}, n.disk) == nil {
+		t.Fatal("the archive did not fail")
+	}
+	if _, err := logarchive.Fetch(t.Context(), http.DefaultClient, n.url, from); !errors.Is(err, logarchive.ErrBusy) {
+		t.Errorf("while the archive fails: %v", err)
+	}
+	certs := fixedCertificates{newest: n.apply("second", 3)}
+	if err := os.Remove(n.archive.dir); err != nil {
+		t.Fatal(err)
+	}
+	if p, err := n.fetch(certs, from); err != nil || len(p.Entries) != 2 {
+		t.Fatalf("after the repair: %d entries, %v", len(p.Entries), err)
+	}
+}
+
+func TestLogArchiveShrinksBeforeTheDiskIsLow(t *testing.T) {
+	disk := &room{}
+	disk.limit(DiskLimits{LowMiB: 1000, LogMiB: 500})
+	for freeMiB, wantMiB := range map[uint64]int64{100_000: 500, 1300: 444, 1100: 244} {
+		disk.bytes.Store(freeMiB * mib)
+		if got := disk.archiveBudget(400 * mib); got != wantMiB*mib {
+			t.Errorf("with %d MiB free, the budget is %d MiB, want %d", freeMiB, got/mib, wantMiB)
+		}
+	}
+}

@@ -1,0 +1,52 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/coffer-network/coffer/node/api"
+)
+
+var _ api.SolanaReader = (*backend)(nil)
+
+// walletReader is an adapter that reads what a user's wallet needs in order to send.
+type walletReader interface {
+	Blockhash(ctx context.Context) (string, error)
+	Balances(ctx context.Context, address string) (map[string]uint64, error)
+}
+
+// SolanaBlockhash implements api.SolanaReader.
+func (n *backend) SolanaBlockhash(ctx context.Context) (string, error) {
+	return askSolana(n, func(r walletReader) (string, error) { return r.Blockhash(ctx) })
+}
+
+// SolanaBalances implements api.SolanaReader.
+func (n *backend) SolanaBalances(ctx context.Context, address string) (map[string]uint64, error) {
+	return askSolana(n, func(r walletReader) (map[string]uint64, error) { return r.Balances(ctx, address) })
+}
+
+// askSolana asks the endpoints whose adapter is a walletReader in turn until one answers.
+func askSolana[T any](n *backend, ask func(walletReader) (T, error)) (answer T, err error) {
+	var adapters []any
+	n.setMu.RLock()
+	for _, own := range n.chains {
+		if several, ok := own.(*endpoints); ok {
+			for _, source := range slices.Concat(several.order()) {
+				adapters = append(adapters, source.adapter)
+			}
+		} else {
+			adapters = append(adapters, own)
+		}
+	}
+	n.setMu.RUnlock()
+	err = errors.New("the node has no Solana endpoint")
+	for _, a := range adapters {
+		if r, ok := a.(walletReader); ok {
+			if answer, err = ask(r); err == nil {
+				break
+			}
+		}
+	}
+	return answer, err
+}

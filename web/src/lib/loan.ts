@@ -1,0 +1,62 @@
+/** What the page of a simple loan shows, derived from what the nodes report. */
+import { type Coffer, health, type Pool, soldBelow } from 'coffer-sdk'
+import { healthOf } from './health.ts'
+import { deposits, type LoanView, loan } from './journey.ts'
+import { isDue } from './leftovers.ts'
+import { positionIn } from './position.ts'
+
+export type LoanPage = NonNullable<ReturnType<typeof loanPage>>
+
+/**
+ * Returns undefined for an account that is not a simple loan. `unseen` is the collateral that a connected wallet has sent and that no
+ * node has reported yet.
+ */
+export function loanPage(v: LoanView & { c: Coffer; pools: Pool[] }, unseen?: string) {
+  const l = v.account.loan
+  const give = v.pools.find(p => p.id === l?.collateralPool)
+  const take = v.pools.find(p => p.id === l?.pool)
+  if (!l || !give || !take) return undefined
+  const h = v.account.health
+  const owed = positionIn(v.account, take.id)?.owed ?? '0'
+  const kept = positionIn(v.account, give.id)?.supplied ?? '0'
+  const waits = l.phase === 'WAITING' && l.status !== 'expired'
+  const repaid = l.phase === 'GRANTED' && h.positions.every(p => Number(p.owed) === 0)
+  const returned = l.autoReturn?.collateral
+  // After a failed payout the owner withdraws, as in a loan without an automatic return.
+  const auto = returned?.state === 'FAILED' ? undefined : returned
+  const withdrawals = v.activities.filter(a => a.kind === 'withdraw' && a.pool === give.id && a.status !== 'failed')
+  // A withdrawal is the return of the collateral only if it was automatic or left nothing.
+  const back = auto?.outflow ? withdrawals.find(a => a.outflow === auto.outflow) : Number(kept) === 0 ? withdrawals[0] : undefined
+  // Until the loan is granted, the figures are those of its terms.
+  const pledge = waits ? l.collateral : kept
+  const collateral = [{ pool: give, amount: pledge }]
+  const debt = [{ pool: take, amount: waits ? l.amount : owed }]
+  const will = health(collateral, debt)
+  return {
+    ...v,
+    loan: l,
+    give,
+    take,
+    owed,
+    kept,
+    pledge,
+    waits,
+    repaid,
+    /** The terms hold, or will once the loan is granted. */
+    runs: waits || (l.phase === 'GRANTED' && !repaid),
+    paid: v.payout?.paid ?? false,
+    /** Collateral has been sent, whether or not it is enough. */
+    sent: deposits(v).length > 0 || Number(l.deposit?.incoming ?? 0) > 0,
+    /** What has yet to be sent, after the transfers that are on their way. */
+    missing: waits && Number(l.missing) > 0 ? l.missing : undefined,
+    worth: waits ? will.collateralValue : h.collateralValue,
+    ltvBps: waits ? will.ltvBps : h.ltvBps,
+    health: waits ? will.healthFactorShown : healthOf(h, v.pools),
+    sold: soldBelow(collateral, debt),
+    back,
+    auto,
+    returning: isDue(auto) || auto?.state === 'PENDING',
+    stops: loan(v, give, unseen),
+    unseen,
+  }
+}

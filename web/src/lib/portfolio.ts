@@ -1,0 +1,111 @@
+/** Sorts what a wallet has into the lists of the dashboard. Every balance and every unfinished transfer appears in one of them. */
+import { toDecimal, toUnits } from 'coffer-sdk'
+import { coins, exact } from './format.ts'
+import { healthOf } from './health.ts'
+import { isDue, type Leftover, leftovers } from './leftovers.ts'
+import { isOnItsWay, isStuck, positionIn } from './position.ts'
+import type { Pool, Schemas } from './types.ts'
+import { refusal } from './words.ts'
+
+type Account = Schemas['Account']
+
+export interface Holding {
+  account: Account
+  activities: Schemas['Activity'][]
+}
+
+const usdDecimals = 8
+const positive = (amount: string | undefined) => Number(amount ?? 0) > 0
+export const hasDebt = (account: Account) => account.health.positions.some(p => positive(p.owed))
+
+/** Values are in US dollars. `health` is the lowest health factor, because each account is liquidated separately. */
+export function totals(holdings: Holding[], pools: Pool[]) {
+  const positions = holdings.flatMap(h => h.account.health.positions)
+  const sum = (field: 'suppliedValue' | 'owedValue') => positions.reduce((n, p) => n + toUnits(p[field] || '0', usdDecimals), 0n)
+  const [supplied, owed] = [sum('suppliedValue'), sum('owedValue')]
+  const factors = holdings.flatMap(h => healthOf(h.account.health, pools) ?? [])
+  return {
+    supplied: toDecimal(supplied, usdDecimals),
+    owed: toDecimal(owed, usdDecimals),
+    net: toDecimal(supplied < owed ? owed - supplied : supplied - owed, usdDecimals),
+    negative: supplied < owed,
+    indebted: holdings.some(h => hasDebt(h.account)),
+    health: factors.sort((a, b) => Number(a) - Number(b))[0],
+    /** A price is missing, so the values may be incomplete. */
+    uncertain: holdings.some(h => h.account.health.unknown),
+  }
+}
+
+/** Coins that wait for their owner. */
+export interface Claimable extends Leftover {
+  account: Account
+}
+
+export function claimables({ account, activities }: Holding, pools: Pool[]): Claimable[] {
+  const { loan } = account
+  const rows = leftovers(account, activities, pools).filter(row => !row.outflow)
+  for (const pool of pools) {
+    const position = positionIn(account, pool.id)
+    if (!loan && position?.suspense) {
+      const { amount, reason, tooSmall } = position.suspense
+      const row = { id: `suspended ${pool.id}`, name: 'Suspended deposit', pool, amount, most: amount }
+      if (tooSmall) rows.push({ ...row, advice: 'It was not credited, and is too small to claim at the current network fee.' })
+      else rows.push({ ...row, advice: `It was not credited. ${refusal(reason)}`, action: 'Claim' })
+    }
+    const id = `supplied ${pool.id}`
+    const released = loan?.collateralPool === pool.id && loan.phase !== 'WAITING' && !hasDebt(account)
+    if (released && position && positive(position.supplied) && !rows.some(row => row.id === id)) {
+      const row = { id, name: 'Collateral', pool, amount: position.supplied, most: position.maxWithdraw }
+      if (loan.phase === 'OVER' || isDue(loan.autoReturn?.collateral)) rows.push({ ...row, advice: 'It will be returned automatically.' })
+      else rows.push({ ...row, advice: 'The loan is repaid, so you can withdraw it.', action: 'Withdraw' })
+    }
+  }
+  return rows.map(row => ({ ...row, id: `${account.id} ${row.id}`, account }))
+}
+
+const unfinished = ['action_required', 'processing', 'confirming']
+
+/** Deposits and payouts that are on their way. Suspended deposits are claimables, and a sweep is part of its deposit. */
+export function transfers({ activities }: Holding): Schemas['Activity'][] {
+  const sweeps = new Set(activities.flatMap(a => (a.inflow && a.outflow ? [`outflow:${a.outflow}`] : [])))
+  return activities.filter(
+    a =>
+      a.kind !== 'loan' &&
+      a.state !== 'SUSPENSE' &&
+      (unfinished.includes(a.status) || isOnItsWay(a) || isStuck(a)) &&
+      !a.paid &&
+      !sweeps.has(a.id),
+  )
+}
+
+export interface LoanSummary {
+  account: Account
+  /** The debt and the collateral, or the terms while there is no debt. */
+  title: string
+  state: string
+  /** The label of the link to the loan page. */
+  next: string
+  /** The loan has no debt and no balance, and expects no deposit. */
+  closed: boolean
+}
+
+export function summary(account: Account): LoanSummary | undefined {
+  const { loan, health } = account
+  if (!loan) return undefined
+  const coin = (pool: string) => positionIn(account, pool) ?? { symbol: pool, decimals: 8 }
+  const list = (field: 'owed' | 'supplied') =>
+    health.positions
+      .filter(p => positive(p[field]))
+      .map(p => coins(p[field], p, field === 'owed' ? 'up' : 'down'))
+      .join(' and ')
+  const title = `${coins(loan.amount, coin(loan.pool))} against ${coins(loan.collateral, coin(loan.collateralPool))}`
+  const terms = { account, title, next: 'View loan', closed: false }
+  if (hasDebt(account))
+    return { ...terms, title: `${list('owed')} against ${list('supplied') || 'no collateral'}`, state: 'Active', next: 'Repay or manage' }
+  if (loan.phase === 'WAITING' && positive(loan.missing))
+    return { ...terms, state: `Waiting for ${exact(loan.missing ?? '0', coin(loan.collateralPool))}`, next: 'Send collateral' }
+  if (loan.phase === 'WAITING') return { ...terms, state: 'Deposit pending' }
+  const ended = loan.phase === 'GRANTED' ? 'Repaid' : 'Expired'
+  const left = list('supplied') || (health.positions.some(p => p.suspense) ? 'a suspended deposit' : '')
+  return { ...terms, state: left ? `${ended}, with ${left} left` : ended, closed: !left }
+}

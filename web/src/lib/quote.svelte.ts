@@ -1,0 +1,74 @@
+/** What a request would do, according to a node, while the user is still filling in its form. */
+import type { Ask, Coffer } from 'coffer-sdk'
+import { Turns } from 'coffer-sdk/turns.ts'
+import { untrack } from 'svelte'
+import { net } from './cluster.svelte.ts'
+import type { Quote } from './quote.ts'
+import { refusal } from './words.ts'
+
+/**
+ * A client for texts that nobody signs. They reserve no nonce, and they leave unanswered requests to the signing page: the SDK warns
+ * only once that such a request was executed, and that warning must reach the user.
+ */
+const detached = (c: Coffer): Coffer => ({ ...c, link: { ...c.link, open: new Map(), turns: new Turns() } })
+
+/** Identifies the user's input. An offer's expiry follows the clock, so it is left out. */
+const inputOf = (ask: Ask | undefined) => ask && JSON.stringify({ ...ask, after: undefined, offerExpires: undefined })
+
+const debounceMillis = 300
+const retryMillis = 8000
+const renewMillis = 30_000
+
+export interface LiveQuote {
+  /** The quote for the current input. It is undefined until the node has answered. */
+  readonly value: Quote | undefined
+  /** Why the node would reject the request, as a sentence. Empty if it would not, or has not answered. */
+  readonly rejection: string
+  readonly failed: unknown
+}
+
+/** Keeps a quote for a form's request. Only a change of the input aborts a call. Call it while a component is created. */
+export function liveQuote(ask: () => Ask | undefined): LiveQuote {
+  const input = $derived(inputOf(ask()))
+  let last = $state.raw<{ input: string; value?: Quote; failed?: unknown }>()
+  const current = $derived(last?.input === input ? last : undefined)
+  $effect(() => {
+    const [of, c] = [input, net.client]
+    if (!of || !c) return
+    const stop = new AbortController()
+    const run = async () => {
+      const asked = untrack(ask)
+      if (!asked) return
+      if (document.hidden) {
+        timer = setTimeout(run, debounceMillis)
+        return
+      }
+      const result: { value?: Quote; failed?: unknown } = await import('./quote.ts')
+        .then(m => m.quote(detached(c), asked, stop.signal))
+        .then(
+          value => ({ value }),
+          (failed: unknown) => ({ failed }),
+        )
+      if (stop.signal.aborted) return
+      last = { input: of, ...result }
+      timer = setTimeout(run, result.value?.prepared.preview.code === 'OK' ? renewMillis : retryMillis)
+    }
+    let timer = setTimeout(run, debounceMillis)
+    return () => {
+      clearTimeout(timer)
+      stop.abort()
+    }
+  })
+  return {
+    get value() {
+      return current?.value
+    },
+    get rejection() {
+      const preview = current?.value?.prepared.preview
+      return preview && preview.code !== 'OK' ? refusal(preview.code, preview.accepted) : ''
+    },
+    get failed() {
+      return current?.failed
+    },
+  }
+}

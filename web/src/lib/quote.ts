@@ -1,0 +1,31 @@
+/** A node's quote for one request. Only a connected wallet needs it, so it is not in the first download. */
+import { type Ask, type Coffer, CofferError, type Pool, type Prepared, pools, prepare, toDecimal, toUnits } from 'coffer-sdk'
+
+export interface Quote {
+  prepared: Prepared
+  /** The maximum fee exceeds 5% of the amount. The user must accept it before signing. */
+  costly: boolean
+  /** The pools against which the node's health factors are checked. */
+  pools: Pool[]
+}
+
+/** Prepares a request like `prepare`, but reports a high fee instead of rejecting it. */
+export async function quote(c: Coffer, ask: Ask, signal: AbortSignal): Promise<Quote> {
+  const listed = pools(c)
+  const capped = (maxFee: string) => prepare(c, { ...ask, maxFee } as Ask, { signal })
+  const priced = async () => {
+    try {
+      return { prepared: await prepare(c, ask, { signal }), costly: false }
+    } catch (error) {
+      if (!(error instanceof CofferError) || error.code !== 'FEE_DOUBTFUL' || !error.found) throw error
+      const prepared = await capped(error.found)
+      const pool = (await listed).find(p => p.id === error.pool)
+      if (prepared.preview.code !== 'BELOW_MIN' || !pool?.payoutFee.fee) return { prepared, costly: true }
+      // The suggested maximum may leave nothing to pay out, although the current fee plus a tenth does.
+      const tight = await capped(toDecimal((toUnits(pool.payoutFee.fee, pool.decimals) * 11n) / 10n, pool.decimals))
+      return { prepared: tight.preview.code === 'OK' ? tight : prepared, costly: true }
+    }
+  }
+  const [result, all] = await Promise.all([priced(), listed])
+  return { ...result, pools: all }
+}

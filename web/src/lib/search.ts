@@ -1,0 +1,19 @@
+import { type Coffer, read } from 'coffer-sdk'
+import { confirmReading } from './confirm.ts'
+
+/** The page that shows the first result for a query, if there is one. */
+export async function search(c: Coffer, q: string): Promise<string | undefined> {
+  const page = await firstPage(c, q)
+  // An account's page leads to its deposit addresses, so one node must not be able to choose the account.
+  if (page?.startsWith('#/account/')) await confirmReading(c, 'this search result', page, node => firstPage(node, q))
+  return page
+}
+
+async function firstPage(c: Coffer, q: string): Promise<string | undefined> {
+  const [first] = (await read(c, '/v1/search', { q })).finds
+  if (first?.kind === 'outflow') return `#/payout/${first.id}`
+  // A wallet's dashboard shows its account and all of its loans.
+  const account = first?.kind === 'account' || first?.kind === 'wallet' ? first.id : (first?.wallet ?? first?.account)
+  if (account) return `#/account/${account}`
+  return first?.kind === 'member' ? '#/committee' : undefined
+}

@@ -1,0 +1,141 @@
+<script lang="ts">
+// One account in full: its positions, offers, activity and security settings.
+import { accountOf, type Coffer } from 'coffer-sdk'
+import { openPanels } from '../lib/draft.svelte.ts'
+import { bps, coins, percent, ticker, usd } from '../lib/format.ts'
+import { healthOf } from '../lib/health.ts'
+import { type Holding, hasDebt } from '../lib/portfolio.ts'
+import type { Pool } from '../lib/types.ts'
+import { sign, wallet } from '../lib/wallet.svelte.ts'
+import { choice } from '../lib/words.ts'
+import Coin from './Coin.svelte'
+import Happened from './Happened.svelte'
+import Manage from './Manage.svelte'
+import PositionForm, { type PositionAction } from './PositionForm.svelte'
+import Proof from './Proof.svelte'
+import Security from './Security.svelte'
+import Statement from './Statement.svelte'
+import Warnings from './Warnings.svelte'
+
+const { c, pools, holding }: { c: Coffer; pools: Pool[]; holding: Holding } = $props()
+
+const account = $derived(holding.account)
+const health = $derived(account.health)
+const signer = $derived(wallet.current?.signer ?? '')
+const own = $derived(account.controllers.includes(signer))
+const held = $derived(health.positions.filter(p => Number(p.supplied) > 0 || Number(p.owed) > 0))
+const borrowable = $derived(
+  pools.filter(pool => health.positions.some(p => p.pool === pool.id && Number(p.maxBorrow) > 0 && Number(p.supplied) === 0)),
+)
+const panel = $derived(`positions ${account.id}`)
+const doing = $derived(openPanels[panel]?.split(' ') as [PositionAction, pool: string] | undefined)
+const pool = $derived(pools.find(p => p.id === doing?.[1]))
+
+const back = () => '#/account'
+const reopen = () => sign({ ask: { action: 'Open account', signer }, says: 'open your account again', next: back })
+const repayFromSupply = (pool: string) =>
+  sign({
+    ask: { action: 'Repay from supply', signer, account: account.id, pool, amount: 'max' },
+    says: 'repay your debt from your supplied balance',
+    next: back,
+  })
+</script>
+
+{#snippet opener(action: PositionAction, pool: string, label: string)}
+  <button type="button" onclick={() => (openPanels[panel] = `${action} ${pool}`)}>{label}</button>
+{/snippet}
+
+<section class="part">
+  <header>
+    <h2>Positions</h2>
+    <small
+      >{health.healthFactorShown
+        ? `Health factor ${healthOf(health, pools)} · LTV ${bps(health.ltvBps ?? 0)} (max ${bps(health.maxLtvBps, 'down')})`
+        : ''}</small
+    >
+  </header>
+  <p class="small anywhere">Account {account.id}</p>
+  {#if account.controllers.length === 0}
+    <p class="says">This account received coins after it was removed. The wallet that opened it must open it again to move them.</p>
+    {#if signer && accountOf(c, signer) === account.id}
+      <p class="does"><button type="button" class="main" onclick={reopen}>Open the account again</button></p>
+    {/if}
+  {/if}
+  {#if held.length === 0}
+    <p>Nothing is supplied or borrowed yet.</p>
+    {#if own}
+      <a class="button main" href="#/earn">Supply</a>
+    {/if}
+  {:else}
+    <table class="tall">
+      <thead>
+        <tr>
+          <th>Asset</th>
+          <th class="n">Supplied</th>
+          <th class="n">Borrowed</th>
+          <th><span class="out">Actions</span></th>
+        </tr>
+      </thead>
+      <tbody>
+        {#each held as p (p.pool)}
+          <tr>
+            <th><Coin symbol={ticker(p)} chain={c.assets[p.pool]?.chain ?? ''} /></th>
+            <td class="n">
+              {coins(p.supplied, p)}
+              {#if Number(p.supplied) > 0}
+                <small>{usd(p.suppliedValue)} · {percent(p.supplyApy)} APY</small>
+              {/if}
+            </td>
+            <td class="n">
+              {coins(p.owed, p, 'up')}
+              {#if Number(p.owed) > 0}
+                <small>{usd(p.owedValue, 'up')} · {percent(p.borrowApy, 'up')} APY</small>
+              {/if}
+            </td>
+            <td class="n">
+              {#if own && Number(p.supplied) > 0}
+                {@render opener('Supply', p.pool, 'Supply more')}
+                {@render opener('Withdraw', p.pool, 'Withdraw')}
+              {/if}
+              {#if own && Number(p.owed) > 0 && Number(p.supplied) > 0}
+                <button type="button" onclick={() => repayFromSupply(p.pool)}>Repay from supply</button>
+              {/if}
+            </td>
+          </tr>
+        {/each}
+      </tbody>
+    </table>
+  {/if}
+  {#if own && Number(health.borrowableValue) > 0}
+    <p class="does">
+      {#each borrowable as p (p.id)}
+        {@render opener('Borrow', p.id, `Borrow ${choice(p, pools)}`)}
+      {/each}
+    </p>
+  {/if}
+  {#if own && doing && pool}
+    <PositionForm {c} {account} {pool} action={doing[0]} close={() => (openPanels[panel] = undefined)} />
+  {/if}
+  <Proof {c} id={account.id} />
+</section>
+<Manage {c} {account} activities={holding.activities} {pools} />
+{#if hasDebt(account)}
+  <Warnings {c} account={account.id} shown={healthOf(health, pools)} />
+{/if}
+<div class="two even">
+  <section class="part">
+    <h2>Activity</h2>
+    <Happened rows={holding.activities} />
+    <Statement {c} id={account.id} />
+  </section>
+  <section class="part">
+    <h2>Security</h2>
+    <Security {account} {own} />
+  </section>
+</div>
+
+<style>
+td button {
+  margin-block: 2px;
+}
+</style>

@@ -1,0 +1,34 @@
+<script lang="ts">
+// The state of a simple loan in one sentence.
+import { coins, exact, ticker } from '../lib/format.ts'
+import type { LoanPage } from '../lib/loan.ts'
+
+const { view }: { view: LoanPage } = $props()
+</script>
+
+<h1>
+  {#if view.missing && view.unseen}
+    Your <b>{coins(view.unseen, view.give)}</b> transfer is on its way.
+  {:else if view.missing}
+    {view.sent ? 'Send another' : 'Send'}
+    <b class="wrap anywhere">{exact(view.missing, view.give)}</b> to borrow
+    <b>{coins(view.loan.amount, view.take)}</b>.
+  {:else if view.waits}
+    Your <b>{coins(view.loan.collateral, view.give)}</b> deposit is pending. Your <b>{coins(view.loan.amount, view.take)}</b> loan is paid
+    next.
+  {:else if view.repaid && view.returning}
+    <b>Repaid.</b> Your {ticker(view.give)} will be returned automatically.
+  {:else if view.repaid && view.back}
+    <b>Repaid.</b> Your {ticker(view.give)} {view.back.paid ? 'has been returned' : 'is being returned'}.
+  {:else if view.repaid && (view.auto || Number(view.kept) === 0)}
+    <b>Repaid.</b> No {ticker(view.give)} is left to return.
+  {:else if view.repaid}
+    <b>Repaid.</b> You can withdraw your <b>{coins(view.kept, view.give)}</b>.
+  {:else if view.loan.phase === 'GRANTED' && !view.paid}
+    Your <b>{coins(view.loan.amount, view.take)}</b> loan is being paid out.
+  {:else if view.loan.phase === 'GRANTED'}
+    You owe <b>{coins(view.owed, view.take, 'up')}</b> against <b>{coins(view.kept, view.give)}</b> of collateral.
+  {:else}
+    This loan <b>has expired</b>. Any collateral that you sent {view.loan.phase === 'RETURNED' ? 'has been' : 'will be'} returned.
+  {/if}
+</h1>

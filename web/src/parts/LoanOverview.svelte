@@ -1,0 +1,82 @@
+<script lang="ts">
+// The figures of a loan that is being entered. They are estimates until a node has quoted it.
+import { type health, type Pool, type soldBelow, toDecimal, toUnits } from 'coffer-sdk'
+import { bps, coins, percent, ticker } from '../lib/format.ts'
+import { worse } from '../lib/health.ts'
+import type { LiveQuote } from '../lib/quote.svelte.ts'
+import { failure } from '../lib/words.ts'
+import Health from './Health.svelte'
+import Term from './Term.svelte'
+
+interface Props {
+  give: Pool
+  take: Pool
+  borrowed: string
+  estimate: ReturnType<typeof health>
+  sold: ReturnType<typeof soldBelow>
+  quote: LiveQuote
+}
+const { give, take, borrowed, estimate, sold, quote }: Props = $props()
+
+const told = $derived(quote.value?.prepared.preview)
+/** The node's fee for this loan, or until it answers the pool's usual one. */
+const fee = $derived(told?.fee ?? (take.payoutFee.unknown ? undefined : take.payoutFee.fee))
+const maxFee = $derived.by(() => {
+  const command = quote.value?.prepared.command
+  return command && 'maxFee' in command ? command.maxFee : undefined
+})
+function received(deducted = '0'): string {
+  const rest = toUnits(borrowed, take.decimals) - toUnits(deducted, take.decimals)
+  return coins(toDecimal(rest > 0n ? rest : 0n, take.decimals), take)
+}
+</script>
+
+<Health shown={worse(told?.after, estimate)} symbol={ticker(give)} today={give.price?.low ?? '0'} {sold} />
+<table>
+  <thead>
+    <tr>
+      <th><span class="out">Item</span></th>
+      <th class="n">Before</th>
+      <th class="n">After{told ? '' : ' (estimate)'}</th>
+    </tr>
+  </thead>
+  <tbody>
+    <tr>
+      <th>Debt</th>
+      <td class="n">0</td>
+      <td class="n"><strong>{coins(borrowed, take, 'up')}</strong></td>
+    </tr>
+    <tr>
+      <th><Term name="Loan to value" /><small>max {bps(give.ltvBps, 'down')}</small></th>
+      <td class="n">–</td>
+      <td class="n"><strong>{estimate.ltvBps === null ? '–' : bps(told?.after?.ltvBps ?? estimate.ltvBps)}</strong></td>
+    </tr>
+    <tr>
+      <th>Borrow APY <small>variable</small></th>
+      <td class="n">{percent(take.borrowApy, 'up')}</td>
+      <td class="n"><strong>{percent(told?.poolAfter?.borrowApy ?? take.borrowApy, 'up')}</strong></td>
+    </tr>
+    <tr>
+      <th>Liquidation penalty <small>of the liquidated debt</small></th>
+      <td class="n">–</td>
+      <td class="n"><strong>{bps(told?.liquidationPenaltyBps ?? give.bonusBps)}</strong></td>
+    </tr>
+    <tr>
+      <th>Network fee <small>{maxFee ? `at most ${coins(maxFee, take, 'up')}` : 'deducted from the loan'}</small></th>
+      <td class="n">–</td>
+      <td class="n"><strong>{fee ? coins(fee, take, 'up') : 'Unknown'}</strong></td>
+    </tr>
+    <tr>
+      <th>You receive <small>{maxFee ? `at least ${received(maxFee)}` : 'after the network fee'}</small></th>
+      <td class="n">–</td>
+      <td class="n"><strong>{received(fee)}</strong></td>
+    </tr>
+  </tbody>
+</table>
+<div aria-live="polite">
+  {#if quote.failed}
+    <p class="says">{failure(quote.failed)}</p>
+  {:else if quote.value?.costly}
+    <p class="says">The network fee can exceed 5% of this loan. You can accept it in the next step.</p>
+  {/if}
+</div>

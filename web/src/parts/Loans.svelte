@@ -1,0 +1,50 @@
+<script lang="ts">
+// The simple loans that are not closed, with the least healthy first.
+import { percent, price, short, ticker } from '../lib/format.ts'
+import { healthOf } from '../lib/health.ts'
+import { type Holding, summary } from '../lib/portfolio.ts'
+import type { Pool } from '../lib/types.ts'
+import Entry from './Entry.svelte'
+
+const { pools, holdings, title = 'Simple loans' }: { pools: Pool[]; holdings: Holding[]; title?: string } = $props()
+
+/** The same level as in the banner of the loan page. */
+const warnBelow = 1.2
+const rank = (health: string | null) => (health === null ? Number.MAX_VALUE : Number(health))
+const loans = $derived(
+  holdings
+    .flatMap(h => summary(h.account) ?? [])
+    .filter(loan => !loan.closed)
+    .map(loan => ({ ...loan, health: healthOf(loan.account.health, pools) }))
+    .sort((a, b) => rank(a.health) - rank(b.health)),
+)
+</script>
+
+{#if loans.length > 0}
+  <section class="part">
+    <h2>{title}</h2>
+    {#each loans as loan (loan.account.id)}
+      {const { id, health } = $derived(loan.account)}
+      {const collateral = $derived(health.positions.find(p => p.pool === loan.account.loan?.collateralPool))}
+      {const debt = $derived(health.positions.find(p => Number(p.owed) > 0))}
+      <Entry>
+        <p><strong>{loan.title}</strong></p>
+        <p class="small">
+          Loan {short(id)} · {loan.health ? `Health factor ${loan.health}` : loan.state}
+          {#if debt && collateral?.liquidationPrice}
+            · {ticker(collateral)} liquidation price {price(collateral.liquidationPrice, 'up')}
+          {/if}
+          {#if debt}
+            · {percent(debt.borrowApy, 'up')} APY
+          {/if}
+        </p>
+        {#if rank(loan.health) < warnBelow}
+          <p class="risk" role="alert">This loan is at risk of liquidation. Add collateral or repay part of the debt.</p>
+        {/if}
+        {#snippet action()}
+          <a class="button" href="#/loan/{id}">{loan.next}<span class="out">: loan {short(id)}</span></a>
+        {/snippet}
+      </Entry>
+    {/each}
+  </section>
+{/if}

@@ -1,0 +1,47 @@
+<script lang="ts">
+// The fee of a quoted request, and the health factor before and after it.
+import { net } from '../lib/cluster.svelte.ts'
+import { coins } from '../lib/format.ts'
+import { healthOf } from '../lib/health.ts'
+import type { Quote } from '../lib/quote.ts'
+import type { Schemas } from '../lib/types.ts'
+
+const { quote }: { quote: Quote } = $props()
+
+const command = $derived(quote.prepared.command)
+const preview = $derived(quote.prepared.preview)
+const payout = $derived.by(() => {
+  if (!('maxFee' in command)) return undefined
+  const asset = net.client?.assets[command.action === 'Liquidate' ? command.collateralPool : command.pool]
+  return asset && { asset, maxFee: command.maxFee }
+})
+const factor = (h: Schemas['Health'] | undefined) => (h?.unknown ? 'Unknown' : ((h && healthOf(h, quote.pools)) ?? 'No debt'))
+const before = $derived(factor(preview.before))
+const after = $derived(preview.after && factor(preview.after))
+</script>
+
+<dl class="rows">
+  <dt>Network fee</dt>
+  <dd>
+    {#if !payout}
+      None
+    {:else if preview.fee}
+      {coins(preview.fee, payout.asset, 'up')}<small>at most {coins(payout.maxFee, payout.asset, 'up')}</small>
+    {:else}
+      At most {coins(payout.maxFee, payout.asset, 'up')}
+    {/if}
+  </dd>
+  {#if payout && preview.net}
+    <dt>You receive</dt>
+    <dd>about {coins(preview.net, payout.asset)}</dd>
+  {/if}
+  <dt>Health factor</dt>
+  <dd>
+    {before}
+    {#if after && command.action === 'Repay with collateral'}
+      <small>It changes when the offer is filled.</small>
+    {:else if after && (after !== before || before !== 'No debt')}
+      <span aria-hidden="true">→</span><span class="out">before, and afterwards</span> <strong>{after}</strong>
+    {/if}
+  </dd>
+</dl>

@@ -1,0 +1,98 @@
+<script lang="ts">
+// Repays an account's debt in one pool with a transfer, in full or in part.
+import { type Coffer, type Pool, toUnits } from 'coffer-sdk'
+import { draft } from '../lib/draft.svelte.ts'
+import { bare, coins, exact, short, ticker } from '../lib/format.ts'
+import { pendingAmount } from '../lib/pending-amount.ts'
+import { credited, depositAmount, positionIn } from '../lib/position.ts'
+import type { Schemas } from '../lib/types.ts'
+import { refusal } from '../lib/words.ts'
+import DepositField from './DepositField.svelte'
+import Projection from './Projection.svelte'
+import Slip from './Slip.svelte'
+
+const {
+  c,
+  account,
+  activities,
+  pools,
+  pool,
+}: { c: Coffer; account: Schemas['Account']; activities: Schemas['Activity'][]; pools: Pool[]; pool: Pool } = $props()
+
+const key = $props.id()
+const form = $derived(draft(`repay ${account.id} ${pool.id}`, { inPart: false, much: '', known: '' }))
+const inPart = $derived(form.inPart)
+const deposits = $derived(activities.filter(a => a.kind === 'repay' && a.pool === pool.id))
+const much = $derived(pendingAmount(form, () => deposits))
+
+const position = $derived(positionIn(account, pool.id))
+/** Nodes of earlier releases give no quote. */
+const quote = $derived(position?.repayment)
+const full = $derived(position?.fullRepay ?? '0')
+const fee = $derived(quote?.fee ?? pool.depositFee ?? '0')
+const minimum = $derived(quote?.minimum ?? pool.minDeposit)
+const part = $derived(depositAmount(much.value, pool, minimum).amount)
+const tooMuch = $derived(inPart && part !== undefined && toUnits(part, pool.decimals) > toUnits(full, pool.decimals))
+const amount = $derived(inPart ? (tooMuch ? undefined : part) : full)
+const incoming = $derived(credited(quote?.incoming ?? '0', fee, pool.decimals))
+const returned = $derived(account.loan?.autoReturn?.overpayment)
+</script>
+
+{#snippet outcome(sent: string)}
+  <Projection health={account.health} {pools} changes={[{ pool: pool.id, owed: -incoming - credited(sent, fee, pool.decimals) }]}>
+    <dt>Deposit fee</dt>
+    <dd>
+      {#if Number(fee) > 0}
+        About {coins(fee, pool, 'up')}<small>{sent === full ? 'included in the amount' : 'deducted from the amount'}</small>
+      {:else}
+        {quote?.blocked ? 'Unknown' : 'None'}
+      {/if}
+    </dd>
+  </Projection>
+{/snippet}
+
+{#if Number(full) === 0 && !Number(quote?.incoming)}
+  <p class="says" role="status">The node cannot quote a repayment now. {quote?.blocked ? refusal(quote.blocked) : ''}</p>
+{:else if Number(full) === 0}
+  <p class="says" role="status">
+    Your repayment of {coins(quote?.incoming ?? '0', pool)} is on its way and covers the debt. <b>Do not send more.</b>
+  </p>
+{:else}
+  <fieldset>
+    <legend class="out">How much {ticker(pool)} to repay</legend>
+    <label class="option"><input type="radio" name={key} value={false} bind:group={form.inPart}> In full</label>
+    <label class="option"><input type="radio" name={key} value={true} bind:group={form.inPart}> In part</label>
+  </fieldset>
+  {#if inPart}
+    <DepositField label="Amount to repay" {pool} {minimum} {deposits} bind:value={much.value} />
+    {#if tooMuch}
+      <p class="says" role="status">This is more than the {exact(full, pool)} that clears the debt.</p>
+      <button type="button" onclick={() => (form.inPart = false)}>Repay in full</button>
+    {/if}
+  {/if}
+  {#if amount}
+    {#if inPart}
+      <Slip {c} account={account.id} pool={pool.id} purpose="repay" {amount} least={minimum} label="Amount to send" {outcome} />
+    {:else}
+      <Slip {c} account={account.id} pool={pool.id} purpose="repay" {amount} {quote} label="Amount to repay in full" {outcome} />
+      <p class="small">
+        The amount includes interest for the next hour. Any overpayment
+        {returned && returned.state !== 'FAILED'
+          ? `is returned to ${short(bare(returned.to))} if it covers the network fee`
+          : 'stays in the account, and you can withdraw it'}.{pool.chain === 'eth' ? ' You need some ETH for gas.' : ''}
+      </p>
+    {/if}
+  {/if}
+{/if}
+
+<style>
+fieldset {
+  display: flex;
+  gap: var(--s4);
+  padding: 0;
+  border: 0;
+}
+.option {
+  gap: var(--s2);
+}
+</style>

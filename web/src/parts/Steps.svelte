@@ -1,0 +1,37 @@
+<script lang="ts">
+// What happens after the borrow form is submitted.
+import type { Pool } from 'coffer-sdk'
+import { ticker } from '../lib/format.ts'
+import { usualWait } from '../lib/words.ts'
+
+const { give, take, returning }: { give: Pool; take: Pool; returning: boolean } = $props()
+</script>
+
+<section class="part desk">
+  <h2>What happens next</h2>
+  <ol class="line">
+    <li class="now">
+      <span>now</span>
+      <div><b>Review and sign the loan</b><small>Signing does not move any funds.</small></div>
+    </li>
+    <li class="next">
+      <span>then</span>
+      <div>Send your {ticker(give)}<small>It is supplied to the pool and earns interest.</small></div>
+    </li>
+    <li class="next">
+      <span></span>
+      <div>Your deposit is final after {usualWait(give.chain, give.chain === 'btc' ? 6 : 0)}</div>
+    </li>
+    <li class="next">
+      <span></span>
+      <div>Coffer sends your {ticker(take)}</div>
+    </li>
+    <li class="next">
+      <span>later</span>
+      <div>
+        Repay, and
+        {returning ? `your ${ticker(give)} is returned automatically` : `sign a request to withdraw your ${ticker(give)}`}
+      </div>
+    </li>
+  </ol>
+</section>

@@ -1,0 +1,46 @@
+<script lang="ts">
+// An account's deposits that are on their way, and those that cannot be credited as things stand.
+import type { Coffer } from 'coffer-sdk'
+import { coins, exact } from '../lib/format.ts'
+import { isOnItsWay, isStuck } from '../lib/position.ts'
+import { activity } from '../lib/states.ts'
+import type { Schemas } from '../lib/types.ts'
+import { sentence } from '../lib/words.ts'
+import Tx from './Tx.svelte'
+
+const { c, activities }: { c: Coffer; activities: Schemas['Activity'][] } = $props()
+
+const groups = $derived([
+  { heading: 'Transfers on their way', note: 'Do not send them again', rows: activities.filter(isOnItsWay) },
+  { heading: 'Transfers that are not credited', note: '', rows: activities.filter(isStuck) },
+])
+</script>
+
+{#each groups as { heading, note, rows } (heading)}
+  {#if rows.length > 0}
+    <section class="part">
+      <header>
+        <h2>{heading}</h2>
+        <small>{note}</small>
+      </header>
+      {#each rows as a (a.id)}
+        {const asset = $derived(c.assets[a.pool ?? ''])}
+        <div class="item">
+          <p>
+            <b>{asset ? coins(a.amount, asset) : 'A transfer'}</b>
+            to your {a.kind} address.
+            {#if asset && a.shortfall?.topUp}
+              It is too small to be credited alone. It is credited together with your next transfer to that address, which must be at least
+              {exact(a.shortfall.missing ?? '0', asset)}.
+            {:else}
+              {sentence(activity(a).state)}
+            {/if}
+          </p>
+          {#if asset && a.txid && a.state !== 'SEEN' && !a.txid.includes('@')}
+            <p class="small">Transaction <Tx chain={asset.caip2} token={asset.token} txid={a.txid} /></p>
+          {/if}
+        </div>
+      {/each}
+    </section>
+  {/if}
+{/each}

@@ -1,0 +1,35 @@
+import assert from 'node:assert/strict'
+import { type TestContext, test } from 'node:test'
+import type { Coffer } from 'coffer-sdk'
+import { Traffic } from 'coffer-sdk/traffic.ts'
+import { confirmReturnAddress } from '../src/lib/confirm.ts'
+import { search } from '../src/lib/search.ts'
+
+const [own, stranger] = ['ab'.repeat(16), 'cd'.repeat(16)]
+const unconfirmed = { code: 'NODES_DISAGREE' }
+
+/** A client whose nodes each give one answer to every call. A node without an answer is down. */
+function client(t: TestContext, ...answers: (object | undefined)[]): Coffer {
+  const nodes = answers.map((_, i) => `http://127.0.0.1:${7001 + i}`)
+  t.mock.method(globalThis, 'fetch', async (url: string) => {
+    const answer = answers[nodes.indexOf(new URL(url).origin)]
+    if (!answer) throw new Error('the node is down')
+    return Response.json(answer)
+  })
+  const vouched = new Map(nodes.map(node => [node, Promise.resolve()]))
+  return { nodes, assets: {}, link: { at: 0, seen: 0, vouched, traffic: new Traffic() } } as unknown as Coffer
+}
+
+test('one node cannot lead a search to the account of a stranger', async t => {
+  const finds = (id: string) => ({ finds: [{ kind: 'account', id, account: id }] })
+  await assert.rejects(search(client(t, finds(stranger), finds(own), finds(own)), own), unconfirmed)
+  await assert.rejects(search(client(t, finds(stranger), undefined), own), unconfirmed)
+  assert.equal(await search(client(t, finds(own), undefined, finds(stranger), finds(own)), own), `#/account/${own}`)
+  assert.equal(await search(client(t, finds(own)), own), `#/account/${own}`)
+})
+
+test('one node cannot replace the address to which collateral is withdrawn', async t => {
+  const loan = (refundTo: string) => ({ id: own, loan: { refundTo } })
+  await assert.rejects(confirmReturnAddress(client(t, loan('thief'), loan('owner'), loan('owner')), own, 'thief'), unconfirmed)
+  await confirmReturnAddress(client(t, loan('thief'), loan('owner'), loan('owner')), own, 'owner')
+})

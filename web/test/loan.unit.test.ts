@@ -1,0 +1,145 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { Pool } from 'coffer-sdk'
+import { loan } from '../src/lib/journey.ts'
+import { leftovers } from '../src/lib/leftovers.ts'
+import { loanPage } from '../src/lib/loan.ts'
+import { depositAmount, healthAfter, isOnItsWay, isStuck, sale } from '../src/lib/position.ts'
+import type { Schemas } from '../src/lib/types.ts'
+import { type Told, warnings } from '../src/lib/warnings.ts'
+
+const pool = (id: string, symbol: string, decimals: number, price: string, fee: string) =>
+  ({
+    id,
+    symbol,
+    decimals,
+    ltvBps: 7500,
+    liquidationThresholdBps: 8000,
+    minWithdraw: '0',
+    price: { low: price, high: price },
+    payoutFee: { fee },
+  }) as Pool
+const btc = pool('btc', 'BTC', 8, '50000', '0.00001')
+const usdt = pool('usdt.eth', 'USDT', 6, '1', '2')
+const pools = [btc, usdt]
+
+function account(terms: object, inBtc: object, inUsdt: object, healthFactor: string | null = null) {
+  const empty = { supplied: '0', collateral: '0', owed: '0', maxWithdraw: '0' }
+  const positions = [
+    { pool: 'btc', ...empty, ...inBtc },
+    { pool: 'usdt.eth', ...empty, ...inUsdt },
+  ]
+  const loan = { phase: 'GRANTED', collateral: '0.5', collateralPool: 'btc', amount: '10000', pool: 'usdt.eth', ...terms }
+  return { loan, health: { positions, healthFactor } } as Schemas['Account']
+}
+const activity = (fields: object) =>
+  ({ kind: 'supply', pool: 'btc', confirmations: 6, requiredConfirmations: 6, ...fields }) as Schemas['Activity']
+
+test('the health factor after an action keeps the margin of a suspect price', () => {
+  const after = (reported: string, owed: bigint) =>
+    healthAfter(account({}, { collateral: '0.5' }, { owed: '10000' }, reported).health, pools, [{ pool: usdt.id, owed }])
+  assert.equal(after('2', -5000_000000n), '4.00')
+  assert.equal(after('1.8', -5000_000000n), '3.60')
+  assert.equal(after('9', -5000_000000n), '4.00')
+  assert.equal(after('2', -10001_000000n), null)
+})
+
+test('a deposit below the minimum has no amount to send', () => {
+  assert.deepEqual(depositAmount('12.90', usdt, '12.9'), { amount: '12.9' })
+  for (const input of ['12.899999', '0', 'abc', '12,000']) {
+    const { amount, problem } = depositAmount(input, usdt, '12.9')
+    assert.equal(amount, undefined, input)
+    assert.ok(problem, input)
+  }
+})
+
+test('a sale of collateral includes the discount and is limited by the collateral', () => {
+  assert.deepEqual(sale(usdt, btc, 4950_000000n, 50_000_000n, 100n), {
+    price: 49500_000000n,
+    sold: 10_000_000n,
+    repaid: 4950_000000n,
+    cost: 100_000n,
+  })
+  assert.equal(sale(usdt, btc, 4950_000000n, 5_000_000n, 100n)?.repaid, 2475_000000n)
+  assert.equal(sale(usdt, { ...btc, price: null }, 1n, 1n, 100n), undefined)
+})
+
+test('an uncredited deposit is either on its way or stuck', () => {
+  for (const [fields, want] of [
+    [{ state: 'SEEN' }, 'on its way'],
+    [{ state: 'SWEEPING', kind: 'repay' }, 'on its way'],
+    [{ state: 'CREDITED', status: 'active', confirmations: 2 }, 'on its way'],
+    [{ state: 'WAITING', shortfall: { topUp: true } }, 'stuck'],
+    [{ state: 'SEEN', detail: 'the transfer will not be credited' }, 'stuck'],
+    [{ state: 'HELD' }, 'stuck'],
+    [{ state: 'SMALL', status: 'completed' }, ''],
+    [{ state: 'CREDITED', status: 'active' }, ''],
+  ] as const) {
+    const a = activity(fields)
+    assert.equal((isOnItsWay(a) ? 'on its way' : '') + (isStuck(a) ? 'stuck' : ''), want, JSON.stringify(fields))
+  }
+})
+
+test('overpayments and suspended deposits come with the way to get them back', () => {
+  const rows = (...args: Parameters<typeof account>) => leftovers(account(...args), [], pools).map(r => [r.name, r.amount, r.action])
+  assert.deepEqual(rows({}, { supplied: '0.5' }, { supplied: '100' }), [['Overpayment', '100', 'Withdraw']])
+  assert.deepEqual(rows({}, {}, { supplied: '1' }), [['Overpayment', '1', undefined]])
+  const autoReturn = (state: string) => ({ autoReturn: { overpayment: { pool: usdt.id, to: 'eip155:1:0xab', state } } })
+  assert.deepEqual(rows(autoReturn('WAITING'), {}, { supplied: '100' }), [['Overpayment', '100', undefined]])
+  assert.deepEqual(rows(autoReturn('FAILED'), {}, { supplied: '100' }), [['Overpayment', '100', 'Withdraw']])
+  const suspense = { amount: '0.0001', reason: 'BELOW_MIN' }
+  assert.deepEqual(rows({ phase: 'WAITING' }, { suspense }, {}), [['Suspended deposit', '0.0001', 'Claim']])
+  assert.deepEqual(rows({}, { suspense: { ...suspense, tooSmall: true } }, {}), [['Suspended deposit', '0.0001', undefined]])
+  assert.deepEqual(rows({ phase: 'RETURNED' }, { supplied: '0.5' }, {}), [['Remaining collateral', '0.5', 'Withdraw']])
+})
+
+test('collateral that is added later does not rewrite the timeline', () => {
+  const payout = { created: '2026-01-01T02:22:00Z', paid: true, attempts: [], steps: [], local: { running: [], signed: [], sent: [] } }
+  const stops = loan(
+    {
+      account: account({}, {}, {}),
+      activities: [activity({ time: '2026-01-01T02:25:00Z' }), activity({ time: '2026-01-01T02:20:00Z' })],
+      payout: { ...payout, ...usdt, gross: '10000', to: 'eip155:1:0xab' } as unknown as Schemas['OutflowDetail'],
+    },
+    btc,
+  )
+  assert.equal(stops[1]?.time, '2026-01-01T02:20:00Z')
+})
+
+test('an earlier partial withdrawal is not taken for the return of the collateral', () => {
+  const back = (supplied: string) =>
+    loanPage({
+      account: account({}, { supplied }, {}),
+      activities: [activity({ kind: 'withdraw', outflow: 7, paid: true })],
+      pools,
+    } as Parameters<typeof loanPage>[0])?.back?.outflow
+  assert.equal(back('0.4'), undefined)
+  assert.equal(back('0'), 7)
+})
+
+test('a loan asks for no collateral after its deadline', () => {
+  const missing = (status: string) =>
+    loanPage({
+      account: account({ phase: 'WAITING', status, missing: '0.5', until: 0 }, {}, {}),
+      activities: [],
+      pools,
+    } as unknown as Parameters<typeof loanPage>[0])?.missing
+  assert.equal(missing('action_required'), '0.5')
+  assert.equal(missing('expired'), undefined)
+})
+
+test('each warning is given once, and a wavering price does not repeat it', () => {
+  let told: Told = { level: 0, loss: '', suspended: false }
+  const observe = (factor: string | null, loss = '', suspended = false) => {
+    const next = warnings(told, { factor, loss, suspended })
+    told = next.told
+    return next.messages.join(' ')
+  }
+  assert.equal(observe('1.60'), '')
+  assert.match(observe('1.49'), /health factor is 1\.49/)
+  assert.equal(observe('1.51') + observe('1.49'), '')
+  assert.match(observe('0.99'), /can be liquidated now/)
+  assert.match(observe('1.10', 'liquidated:9'), /recovered to 1\.10.*was sold/)
+  assert.equal(observe('1.10', 'liquidated:9'), '')
+  assert.match(observe(null, '', true), /^A deposit was suspended/)
+})
