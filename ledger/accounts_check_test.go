@@ -97,7 +97,7 @@ func TestOversizedAccountLoadsUntilItIsConverted(t *testing.T) {
 		t.Errorf("the same account under rules 3: %v", err)
 	}
 
-	c.voteRules3()
+	c.voteRules(3)
 	c.restart()
 	if got := c.s.Accounts.at(a.ID).Refused; len(got) != payouts.MaxRefused || got[payouts.MaxRefused-1] != a.Refused[len(a.Refused)-1] {
 		t.Errorf("%d refused destinations are left, want the newest %d", len(got), payouts.MaxRefused)
@@ -127,7 +127,7 @@ func TestBondWithOnlyDebtLoadsAndIsWrittenOff(t *testing.T) {
 	}
 	c.restart()
 
-	c.voteRules3()
+	c.voteRules(3)
 	c.restart()
 	cmd := c.liquidate(saver, "max", "", "0")
 	cmd.Borrower, cmd.Pool, cmd.Amount = must(core.HexBytes16(bond)), "btc", c.s.Grammar().MaxAmount("btc")

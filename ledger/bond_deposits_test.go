@@ -60,7 +60,7 @@ func TestDepositsInBondGoToItsOwnerUnderRules3(t *testing.T) {
 		t.Errorf("a larger bond under rules 2: %s", code)
 	}
 
-	c.voteRules3()
+	c.voteRules(3)
 	c.restart()
 	if got, claimable := c.s.lending().SupplyShares(owner, "icp"), c.s.Suspense.at(owner+"/btc").Amount; got != supplied || claimable != suspended {
 		t.Errorf("the owner has %s and %s in suspense, want %s and %s", got, claimable, supplied, suspended)
@@ -86,7 +86,7 @@ func TestForwardedDepositStaysReversible(t *testing.T) {
 	c, bond, owner, _ := bondBeforeListing(t, 2)
 	f := c.inflowTo(bond, "btc", PurposeSupply, "1000000")
 	c.all(KindInflow, f)
-	c.voteRules3()
+	c.voteRules(3)
 	a := c.s.Accounts.at(owner)
 	if at := a.Position("btc"); at.Supply != n("1000000") || !c.s.lending().Collateral(a, at).IsZero() {
 		t.Fatalf("the owner has %s, of which %s is collateral before it is final", at.Supply, c.s.lending().Collateral(a, at))
@@ -100,7 +100,7 @@ func TestForwardedDepositStaysReversible(t *testing.T) {
 // The deposit went to an address that a bond got under rules 2, and was credited to its owner.
 func TestReturningDepositToBondAddressIsCreditedOnce(t *testing.T) {
 	c, bond, owner, rival := bondBeforeListing(t, 2)
-	c.voteRules3()
+	c.voteRules(3)
 	c.refreshFees()
 	w := ethWallet(8)
 	c.accepts(w, c.payout(address.ActionWithdraw, "usdt.eth", c.s.lending().SuppliedIn(owner, "usdt.eth").String(), payeeETH, "10000000"))

@@ -68,7 +68,7 @@ func TestBondsBearLosses(t *testing.T) {
 	c, lender, borrower, a, _ := bonded(t, "1000000", "")
 	other := ethWallet(10)
 	c.deposit(c.open(other), "usdt.eth", PurposeSupply, "2000000")
-	c.s.Params.Insurance = []AccountID{accountOf(c, other)} // as if it was named before protocol version 3
+	c.s.Params.Insurance = []AccountID{accountOf(c, other)} // as if it was named before protocol version 4
 	c.refresh()
 	c.accepts(lender, c.liquidate(borrower, "max", "", "0"))
 	if left := c.s.Pools.at("usdt.eth").Deficit; left.IsZero() || !left.Less(loss) {

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // What a pool loses, bonds in another coin take over as debt: depositors have lost nothing, and
@@ -27,7 +28,7 @@ func TestBondsInOtherCoinsTakeLossesOver(t *testing.T) {
 	if p := c.s.Pools.at("usdt.eth"); !p.Deficit.IsZero() || p.Frozen || !near(owes(), loss) {
 		t.Fatalf("deficit %s, frozen %v, the bond owes %s of a loss of %s", p.Deficit, p.Frozen, owes(), loss)
 	}
-	if n, _ := c.s.Market("btc"); (n.CoverBps > 100) != (c.s.Version >= 3) { // more than its treasury
+	if n, _ := c.s.Market("btc"); (n.CoverBps > 100) != c.s.Has(core.IndebtedBonds) { // more than its treasury
 		t.Errorf("under protocol version %d, a bond that owes covers %d", c.s.Version, n.CoverBps)
 	}
 	if code := (&execution{s: c.s.View()}).endBond(id, c.s.Bonds.at(id)); code != HasDebt {

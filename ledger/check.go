@@ -55,8 +55,8 @@ func (s *State) Check() error {
 	if err := s.checkIdle(); err != nil {
 		return err
 	}
-	if s.Converting != nil && s.Version < 3 {
-		return fmt.Errorf("accounts are being converted under protocol version %d", s.Version)
+	if err := s.checkConversion(); err != nil {
+		return err
 	}
 	if err := s.checkAdded(); err != nil {
 		return err

@@ -13,7 +13,7 @@ func (c *cluster) hasClaim(id AccountID) bool {
 }
 
 func TestDepositorVotedIntoInsuranceLosesNothing(t *testing.T) {
-	c, lender, borrower, _, _ := bonded(t, "1000000", "", underRules(3))
+	c, lender, borrower, _, _ := bonded(t, "1000000", "", underRules(4))
 	depositor := ethWallet(10)
 	id := c.open(depositor)
 	c.deposit(id, "usdt.eth", PurposeSupply, "20000000000")
@@ -37,10 +37,10 @@ func TestDepositorVotedIntoInsuranceLosesNothing(t *testing.T) {
 }
 
 func TestEarlierInsuranceAccountKeepsItsRole(t *testing.T) {
-	c, lender, borrower := lent(t, underRules(2), quick)
+	c, lender, borrower := lent(t, underRules(3), quick)
 	earlier, later := accountOf(c, lender), accountOf(c, borrower)
 	c.voted(setting1("", "insurance", earlier))
-	c.s.Version = 3
+	c.s.Version = 4
 	c.voted(setting1("", "insurance", earlier+","+later))
 	if c.hasClaim(earlier) || !c.hasClaim(later) {
 		t.Errorf("the earlier account has a claim: %v; the later one: %v", c.hasClaim(earlier), c.hasClaim(later))
@@ -77,7 +77,7 @@ func bondWithTinyDebt(t *testing.T, version uint64) (c *cluster, lender, borrowe
 }
 
 func TestBondWithTinyDebtStillPays(t *testing.T) {
-	for version, pays := range map[uint64]bool{2: false, 3: true} {
+	for version, pays := range map[uint64]bool{3: false, 4: true} {
 		c, lender, borrower, _ := bondWithTinyDebt(t, version)
 		if cover := c.s.CoverBps(); (cover > 2_000) != pays {
 			t.Errorf("protocol version %d: the first-loss cover is %d", version, cover)

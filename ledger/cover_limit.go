@@ -17,15 +17,15 @@ func (s *State) TheftCoverBps() uint64 { return s.theftCoverWith("", fixed.Int{}
 
 // theftCoverWith is TheftCoverBps after a further amount has been supplied to a pool.
 func (s *State) theftCoverWith(pool string, amount fixed.Int) uint64 {
-	if s.Version >= 3 && pool != "" && s.Prices.at(pool).High.IsZero() {
+	if s.Has(core.CoverLimit) && pool != "" && s.Prices.at(pool).High.IsZero() {
 		return 0 // Otherwise any amount would fit until the asset has its first price.
 	}
 	var c fixed.Calc
 	exposed, cover := s.exposure(&c, pool, amount), s.TheftCover()
-	if exposed.IsZero() && !cover.IsZero() && (s.Version < 3 || c.Err() == nil) {
+	if exposed.IsZero() && !cover.IsZero() && (!s.Has(core.CoverLimit) || c.Err() == nil) {
 		return core.MaxCoverBps
 	}
-	if s.Version >= 3 && c.Err() == nil && fixed.Product(exposed, fixed.New(core.MaxCoverBps)).Less(fixed.Product(cover, fixed.Bps)) {
+	if s.Has(core.CoverLimit) && c.Err() == nil && fixed.Product(exposed, fixed.New(core.MaxCoverBps)).Less(fixed.Product(cover, fixed.Bps)) {
 		return core.MaxCoverBps // For a dust amount, the ratio does not fit in 64 bits.
 	}
 	return min(lending.PartBps(&c, cover, exposed), core.MaxCoverBps)
@@ -34,13 +34,13 @@ func (s *State) theftCoverWith(pool string, amount fixed.Int) uint64 {
 // exposure is the value that the external bonds have to cover, in USD · 10⁸, after a further
 // amount has been supplied to a pool.
 //
-// From protocol version 3 on, it bounds the claims after a theft: all supply, the treasuries, and
+// From protocol version 4 on, it bounds the claims after a theft: all supply, the treasuries, and
 // the open withdrawals, which become supply again if they fail. A loan therefore frees no room,
 // and suspense, which has no claim, takes none. Earlier versions count the coins in custody.
 func (s *State) exposure(c *fixed.Calc, pool string, amount fixed.Int) (value fixed.Int) {
 	for id, p := range s.Pools.rw.Rows() {
 		var units fixed.Int
-		if s.Version < 3 {
+		if !s.Has(core.CoverLimit) {
 			units = c.Add(c.Add(p.Cash, p.Reserved), p.Suspended)
 		} else {
 			supplied := c.MulDivCeil(c.Add(p.SupplyShares, p.TreasuryShares), p.SupplyIndex, fixed.Ray)
@@ -82,5 +82,5 @@ func (s *State) CoverRoomIn(pool string) (units fixed.Int, limited bool) {
 // Insured reports whether the external bonds can pay every claim, and the cover limit keeps it so.
 // Without that limit, thieves could dilute the claims with a deposit just before their theft.
 func (s *State) Insured() bool {
-	return s.Version >= 3 && min(s.Params.TheftCoverBps, s.TheftCoverBps()) >= FullCoverBps
+	return s.Has(core.CoverLimit) && min(s.Params.TheftCoverBps, s.TheftCoverBps()) >= FullCoverBps
 }

@@ -39,7 +39,7 @@ func (c *cluster) wantFullCover() {
 }
 
 func TestCoverRoomIsExactlyWhatCanBeSupplied(t *testing.T) {
-	c, _, borrower := insured(t, 3)
+	c, _, borrower := insured(t, 4)
 	id, room := accountOf(c, borrower), c.coverRoom("btc")
 	if room.Less(fixed.New(19_900_000)) || fixed.New(20_000_000).Less(room) {
 		t.Fatalf("there is room for %s sat, want 10,000 USD", room)
@@ -60,7 +60,7 @@ func TestCoverRoomIsExactlyWhatCanBeSupplied(t *testing.T) {
 
 // Thieves could otherwise borrow the pool's cash and supply it again, any number of times.
 func TestBorrowingFreesNoCoverRoom(t *testing.T) {
-	for version, frees := range map[uint64]bool{2: true, 3: false} {
+	for version, frees := range map[uint64]bool{3: true, 4: false} {
 		c, _, borrower := insured(t, version)
 		c.accepts(borrower, c.borrowUSDT("30000000000"))
 		c.settle()
@@ -73,7 +73,7 @@ func TestBorrowingFreesNoCoverRoom(t *testing.T) {
 }
 
 func TestWithdrawalFreesCoverRoomOnlyWhenItIsPaid(t *testing.T) {
-	c, _, borrower := insured(t, 3)
+	c, _, borrower := insured(t, 4)
 	room := c.coverRoom("btc")
 	c.withdrawBTC(borrower, "40000000")
 	c.restart()
@@ -87,7 +87,7 @@ func TestWithdrawalFreesCoverRoomOnlyWhenItIsPaid(t *testing.T) {
 }
 
 func TestOverpaymentIsSubjectToTheCoverLimit(t *testing.T) {
-	for version, suspended := range map[uint64]bool{2: false, 3: true} {
+	for version, suspended := range map[uint64]bool{3: false, 4: true} {
 		c, _, borrower := insured(t, version)
 		id := accountOf(c, borrower)
 		c.accepts(borrower, c.borrowUSDT("100000000"))
@@ -100,7 +100,7 @@ func TestOverpaymentIsSubjectToTheCoverLimit(t *testing.T) {
 }
 
 func TestCanceledLoanThatWasRepaidIsSubjectToTheCoverLimit(t *testing.T) {
-	c, lender, _ := insured(t, 3)
+	c, lender, _ := insured(t, 4)
 	id, payout := accountOf(c, lender), c.s.NextOutflow
 	c.accepts(lender, c.payout(address.ActionBorrow, "btc", "90000000", payeeBTC(1), "10000"))
 	c.all(KindInflow, c.inflowTo(id, "btc", PurposeRepay, "90000000"))
@@ -114,7 +114,7 @@ func TestCanceledLoanThatWasRepaidIsSubjectToTheCoverLimit(t *testing.T) {
 }
 
 func TestAssetWithoutAPriceDoesNotFitUnderTheCoverLimit(t *testing.T) {
-	c, lender, _ := insured(t, 3)
+	c, lender, _ := insured(t, 4)
 	c.s.Prices.delete("usdt.eth")
 	if why, _ := c.s.lending().Supply(accountOf(c, lender), "usdt.eth", n("900000000000")); why != string(Uncovered) || !c.coverRoom("usdt.eth").IsZero() {
 		t.Errorf("suspended for %q, with room for %s", why, c.coverRoom("usdt.eth"))
@@ -123,7 +123,7 @@ func TestAssetWithoutAPriceDoesNotFitUnderTheCoverLimit(t *testing.T) {
 
 // The loan is saved, but the rest of a large deposit does not become a claim on the bonds.
 func TestRescueSuppliesOnlyWhatTheLoanNeedsBeyondTheCoverLimit(t *testing.T) {
-	c, _, borrower := insured(t, 3)
+	c, _, borrower := insured(t, 4)
 	id := accountOf(c, borrower)
 	c.accepts(borrower, c.borrowUSDT("37000000000"))
 	c.settle()
@@ -139,7 +139,7 @@ func TestRescueSuppliesOnlyWhatTheLoanNeedsBeyondTheCoverLimit(t *testing.T) {
 }
 
 func TestSimpleLoanNeedsCoverRoomForItsCollateral(t *testing.T) {
-	c, lender, _ := insured(t, 3)
+	c, lender, _ := insured(t, 4)
 	owner := btcWallet(50)
 	text := c.loanText(owner, 0)
 	if code := c.run(Command{Intent: owner.sign(text)}); code != Uncovered {
@@ -182,7 +182,7 @@ func TestLoweringTheCoverLimitWaitsAndCanBeVetoed(t *testing.T) {
 		delay     uint64
 		objection Code
 		decided   string
-	}{2: {5_000, NotAllowed, DecidedDone}, 3: {40_000, OK, DecidedVetoed}} {
+	}{3: {5_000, NotAllowed, DecidedDone}, 4: {40_000, OK, DecidedVetoed}} {
 		c, lender, _ := insured(t, version)
 		c.s.Params.LowerSeconds = 40
 		p := setting1("", "theft_cover_bps", "0")

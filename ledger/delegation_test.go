@@ -32,11 +32,11 @@ func TestDelegationNeedsVersionAndRootKey(t *testing.T) {
 		caip2, rootKey string
 		want           Code
 	}{
-		"version 3":                     {3, icpCAIP2, root, OK},
-		"version 2":                     {2, icpCAIP2, root, SchemeUnsupported},
-		"no root key":                   {3, icpCAIP2, "", SchemeUnsupported},
-		"another root key":              {3, icpCAIP2, iccerttest.Subnet.Hex(), BadSignature},
-		"a listed key for the main net": {3, address.ICPMainnet, root, BadSignature},
+		"version 4":                     {4, icpCAIP2, root, OK},
+		"version 3":                     {3, icpCAIP2, root, SchemeUnsupported},
+		"no root key":                   {4, icpCAIP2, "", SchemeUnsupported},
+		"another root key":              {4, icpCAIP2, iccerttest.Subnet.Hex(), BadSignature},
+		"a listed key for the main net": {4, address.ICPMainnet, root, BadSignature},
 	} {
 		c := running(t, withRootKey(tc.version, tc.caip2, tc.rootKey))
 		in := delegatedIntent(c, tc.caip2, iccerttest.NewSession(c.s.Time()+3600), address.Command{Action: address.ActionOpenAccount})
@@ -47,7 +47,7 @@ func TestDelegationNeedsVersionAndRootKey(t *testing.T) {
 }
 
 func TestDelegationEnds(t *testing.T) {
-	c := running(t, withRootKey(3, icpCAIP2, iccerttest.Root.Hex()))
+	c := running(t, withRootKey(4, icpCAIP2, iccerttest.Root.Hex()))
 	session := iccerttest.NewSession(c.s.Time() + 3600)
 	if code := c.run(Command{Intent: delegatedIntent(c, icpCAIP2, session, address.Command{Action: address.ActionOpenAccount})}); code != OK {
 		t.Fatal(code)
@@ -72,7 +72,7 @@ func TestDelegationEnds(t *testing.T) {
 
 // Guardians render a Redeem request that expires in ten years, which no session outlasts.
 func TestSessionRedeemsWithTheGuardiansMessage(t *testing.T) {
-	c := running(t, withRootKey(3, icpCAIP2, iccerttest.Root.Hex()))
+	c := running(t, withRootKey(4, icpCAIP2, iccerttest.Root.Hex()))
 	session := iccerttest.NewSession(c.s.Time() + 3600)
 	in := delegatedIntent(c, icpCAIP2, session, address.Command{Action: address.ActionOpenAccount})
 	if code := c.run(Command{Intent: in}); code != OK {

@@ -127,7 +127,7 @@ func (s *State) keepsQuenchedShares() bool {
 	if s.Quenched == nil {
 		return false
 	}
-	if s.Version < 3 { // Earlier versions have no rotation, and decide by the epoch alone.
+	if !s.Has(Rekey) { // Earlier versions have no rotation, and decide by the epoch alone.
 		return s.Epoch().Number == s.Quenched.Epoch
 	}
 	return slices.ContainsFunc(s.Infos.at(s.Epoch().Number).Keys, func(g Generation) bool { return g.Epoch <= s.Quenched.Epoch })

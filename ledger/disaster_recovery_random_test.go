@@ -136,7 +136,7 @@ func TestRandomRecoveriesOnEthereum(t *testing.T) {
 // On Bitcoin, a lost payout can spend any coin that existed at the time of a disaster. The recovery
 // ends, and by then all of them are spent.
 func TestRandomRecoveriesOnBitcoin(t *testing.T) {
-	needsRules3(t)
+	needsRules(t, Rekey.Since())
 	for seed := range uint64(12) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			w, r := newBitcoinWorld(t), rand.New(rand.NewPCG(seed, 2))

@@ -2,8 +2,8 @@ package ledger
 
 import "testing"
 
-// Protocol version 2 decides by the epoch's number whether the key shares are from before a disaster
-// recovery, and version 3 by the shares themselves. Without a key rotation both agree, because a
+// Protocol version 3 decides by the epoch's number whether the key shares are from before a disaster
+// recovery, and version 4 by the shares themselves. Without a key rotation both agree, because a
 // resharing replaces every key, and no rollback leads back into or past the recovery's epoch.
 func TestQuenchedSharesEndWithTheirEpochWithoutARotation(t *testing.T) {
 	prepare := func(c *seats) {
@@ -34,7 +34,7 @@ func TestQuenchedSharesEndWithTheirEpochWithoutARotation(t *testing.T) {
 	var walk func(from *seats, path string, depth int)
 	walk = func(from *seats, path string, depth int) {
 		want := from.s.Epoch().Number == from.s.Quenched.Epoch
-		for _, version := range []uint64{2, 3} {
+		for _, version := range []uint64{3, 4} {
 			s := from.s.View()
 			if s.Version = version; s.keepsQuenchedShares() != want {
 				t.Fatalf("after %s, version %d finds the old key shares: %t", path, version, !want)
@@ -51,7 +51,7 @@ func TestQuenchedSharesEndWithTheirEpochWithoutARotation(t *testing.T) {
 			walk(next, path+", "+step.name, depth-1)
 		}
 	}
-	c := seated(t, underRules(2))
+	c := seated(t, underRules(3))
 	c.quenched()
 	if walk(c, "recovery", 4); rollbacks == 0 {
 		t.Error("no sequence had a rollback")

@@ -41,7 +41,8 @@
 //	check.go              invariants
 //	containment.go        what halts after a panic
 //	strike.go             log entries that operators skip
-//	rules.go, rules3.go   protocol versions, and the conversion to version 3
+//	rules.go              protocol versions
+//	conversion.go         converting the state to a newer version; rules3.go has the steps to version 3
 //	snapshot.go           snapshots
 //	certified_state.go    the certified state that guardians keep
 //

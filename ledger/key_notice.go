@@ -11,20 +11,16 @@ import (
 // KindKeyNotice is the attestation that carries a KeyNoticeSig.
 const KindKeyNotice = core.KindKeyNotice
 
-type (
-	// KeyNotice announces the master public keys of one key generation to clients.
-	KeyNotice = address.KeyNotice
-	// KeyNoticeSig is a member's signature of the notice of the newest keys.
-	KeyNoticeSig = committee.KeyNoticeSig
-)
+// KeyNoticeSig is a member's signature of the notice of the newest keys.
+type KeyNoticeSig = committee.KeyNoticeSig
 
 // SignKeyNotice returns the body of a member's attestation of a notice.
-func SignKeyNotice(n KeyNotice, identity ed25519.PrivateKey) KeyNoticeSig {
+func SignKeyNotice(n address.KeyNotice, identity ed25519.PrivateKey) KeyNoticeSig {
 	return KeyNoticeSig{Generation: n.Generation, Sig: n.Sign(identity)}
 }
 
 // KeyNotice returns the notice of a key generation, or false if no such keys have been activated.
-func (s *State) KeyNotice(generation uint64) (KeyNotice, bool) {
+func (s *State) KeyNotice(generation uint64) (address.KeyNotice, bool) {
 	return s.committee().KeyNotice(generation)
 }
 
@@ -34,7 +30,7 @@ func (s *State) KeyNoticeSignatures(generation uint64) []MemberSig {
 }
 
 // AwaitsKeyNotice returns the notice of the newest keys if a current member has yet to sign it.
-func (s *State) AwaitsKeyNotice(m MemberID) (KeyNotice, bool) {
+func (s *State) AwaitsKeyNotice(m MemberID) (address.KeyNotice, bool) {
 	return s.committee().AwaitsKeyNotice(m)
 }
 

@@ -43,8 +43,8 @@ func TestMembersSignOnlyTheNoticeOfActivatedKeys(t *testing.T) {
 	if sigs := c.s.KeyNoticeSignatures(2); len(sigs) != 1 || !n.SignedBy(member, sigs[0].Sig) {
 		t.Errorf("the ledger holds the signatures %v", sigs)
 	}
-	c.s.Version = 2
+	c.s.Version = 3
 	if code := c.say(1, KindKeyNotice, SignKeyNotice(n, c.keys[1])); code != Malformed {
-		t.Errorf("under protocol version 2: %s", code)
+		t.Errorf("under protocol version 3: %s", code)
 	}
 }

@@ -215,7 +215,7 @@ func TestDepositUndoneUnderRules2IsCreditedOnce(t *testing.T) {
 	c.tick(1000)
 	c.undo(f)
 	c.pay(c.payment())
-	c.voteRules3()
+	c.voteRules(3)
 	c.mine(Bitcoin, core.ReversalWindow)
 	c.refresh()
 	c.accepts(second, c.writeOffOf(w, "btc"))

@@ -158,7 +158,7 @@ func (s *State) delayOf(c Change) uint64 {
 	v, _ := s.setting(c)
 	switch {
 	case c.Stepped() && v.Falls(c.Value), c.Name == core.SettingGuardians, c.Name == core.SettingGuardianQuorum,
-		s.Version >= 3 && c.Name == core.SettingTheftCover && v.Falls(c.Value):
+		s.Has(core.CoverLimit) && c.Name == core.SettingTheftCover && v.Falls(c.Value):
 		return s.Params.LowerSeconds * 1000
 	case c.Pool != "" && core.IsCap(c.Name) && v.Falls(c.Value),
 		c.Pool == "" && c.Name == core.SettingEIP712 && c.Value == "false":

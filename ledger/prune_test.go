@@ -59,13 +59,13 @@ func TestPruningLoanThatHoldsDust(t *testing.T) {
 			t.Fatal("rules 2 indexed the loan")
 		}
 		c.restart()
-		c.voteRules3()
+		c.voteRules(3)
 		settled(t, c)
 	})
 	t.Run("pruned under rules 3", func(t *testing.T) {
 		c := base.apart()
 		c.t = t
-		c.voteRules3()
+		c.voteRules(3)
 		c.later(73 * core.HourMillis)
 		settled(t, c)
 	})

@@ -7,11 +7,10 @@ import (
 
 // Names of a key rotation.
 const (
-	ProposeRekey      = core.ProposeRekey
-	ChangeRekey       = committee.ChangeRekey
-	NextRekey         = committee.NextRekey
-	OutflowMove       = core.OutflowMove
-	MaxKeyGenerations = committee.MaxKeyGenerations
+	ProposeRekey = core.ProposeRekey
+	ChangeRekey  = committee.ChangeRekey
+	NextRekey    = committee.NextRekey
+	OutflowMove  = core.OutflowMove
 )
 
 // Rotation is the state of the latest key rotation.

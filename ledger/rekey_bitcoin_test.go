@@ -365,7 +365,7 @@ func TestBitcoinMovesOnceWhenNodesRestartAtEveryStep(t *testing.T) {
 }
 
 func TestMovedFloatIsNotBookedAgain(t *testing.T) {
-	needsRules3(t)
+	needsRules(t, Rekey.Since())
 	c, _ := tiers(t, 0)
 	part := c.vaultCoin(address.RolePool, 1, "400000")
 	c.all(KindInflow, part)

@@ -39,7 +39,7 @@ type signedTx struct {
 // newBitcoinWorld has the pool's float in four coins, and the client's 3 BTC in three.
 func newBitcoinWorld(t *testing.T, change ...func(*Genesis)) *bitcoinWorld {
 	t.Helper()
-	needsRules3(t)
+	needsRules(t, Rekey.Since())
 	c, client := tiers(t, 4, append(change, func(g *Genesis) { g.Params.BoostSeconds = 30 })...)
 	w := &bitcoinWorld{
 		cluster: c, client: client, account: accountOf(c, client), rate: 2_000,

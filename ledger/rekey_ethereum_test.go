@@ -525,7 +525,7 @@ func evmStuckRetiredSweeps(t *testing.T, w *evmWorld) {
 }
 
 func TestEthereumFloatIsUnmovedUntilETHIsListed(t *testing.T) {
-	c := running(t, underRules(3), soon, func(g *Genesis) {
+	c := running(t, underRules(4), soon, func(g *Genesis) {
 		g.Assets = slices.DeleteFunc(slices.Clone(g.Assets), func(a AssetParam) bool { return a.ID == "eth" })
 	})
 	c.rekey()

@@ -36,7 +36,7 @@ type evmWorld struct {
 // newEVMWorld has a lender who has supplied 100,000 USDT and 5 ETH.
 func newEVMWorld(t *testing.T) *evmWorld {
 	t.Helper()
-	needsRules3(t)
+	needsRules(t, Rekey.Since())
 	w := &evmWorld{
 		cluster: newEthers(t, soon).cluster, lender: ethWallet(1),
 		balances: map[string]fixed.Int{}, history: map[uint64]map[string]fixed.Int{}, nonces: map[string]uint64{},

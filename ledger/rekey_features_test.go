@@ -98,7 +98,7 @@ func TestRekeyNumberedMovesDuringDisasterRecovery(t *testing.T) {
 func newUnlistedChains(t *testing.T) (*numberedChains, func(assets ...string)) {
 	t.Helper()
 	listed := newNumberedChains(t)
-	cluster, _, _ := lent(t, underRules(3), soon, func(g *Genesis) { g.Params.SetSeconds = 5 })
+	cluster, _, _ := lent(t, underRules(4), soon, func(g *Genesis) { g.Params.SetSeconds = 5 })
 	c := &numberedChains{
 		numbered: numbered{cluster, 1_000}, owner: ethWallet(7),
 		balances: map[purse]uint64{}, frozen: map[purse]bool{}, landed: map[uint64]FinalFact{}, executed: map[uint64]int{},
@@ -199,7 +199,7 @@ func TestRepaymentQuoteIgnoresWhatStaysAtARetiredAddress(t *testing.T) {
 }
 
 func TestSimpleLoanIsGrantedForCollateralSentToItsRetiredAddress(t *testing.T) {
-	c, _, _ := lent(t, underRules(3))
+	c, _, _ := lent(t, underRules(4))
 	id := c.openLoan(btcWallet(50), 0)
 	c.rekeyAccounts()
 	f := c.sendUnder(1, id, "btc", PurposeSupply, c.loan(id).Collateral)

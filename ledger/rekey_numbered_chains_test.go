@@ -37,7 +37,7 @@ type numberedChains struct {
 func newNumberedChains(t *testing.T) *numberedChains {
 	t.Helper()
 	c := &numberedChains{
-		numbered: onFourChains(t, underRules(3)), owner: ethWallet(7),
+		numbered: onFourChains(t, underRules(4)), owner: ethWallet(7),
 		balances: map[purse]uint64{}, frozen: map[purse]bool{}, landed: map[uint64]FinalFact{}, executed: map[uint64]int{},
 	}
 	c.broken = true // step runs Check

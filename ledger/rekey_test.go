@@ -33,8 +33,8 @@ func rekeyProposal(c *cluster) Proposal {
 	return seatProposal(ProposeRekey, Seats{Row: c.s.Epoch().Row()})
 }
 
-func TestRotationNeedsProtocolVersion3(t *testing.T) {
-	c := running(t, func(g *Genesis) { g.Version = 2 })
+func TestRotationNeedsProtocolVersion4(t *testing.T) {
+	c := running(t, func(g *Genesis) { g.Version = 3 })
 	if code := c.propose(0, rekeyProposal(c)); code != Malformed {
 		t.Errorf("%s, but release 0.2.0 answers %s", code, Malformed)
 	}

@@ -9,6 +9,20 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
+// Feature is a named change of the ledger's results, which applies from a protocol version on.
+type Feature = core.Feature
+
+// The features that callers outside the ledger ask for. internal/core/version.go lists all of them.
+const (
+	Rekey        = core.Rekey        // key rotation
+	ICDelegation = core.ICDelegation // requests that are signed with a delegation of Internet Identity
+	SettleVote   = core.SettleVote   // the vote that deducts what guardians have paid
+	CoverLimit   = core.CoverLimit   // the theft cover limit bounds every claim
+)
+
+// Has reports whether the protocol version in force has a feature.
+func (s *State) Has(f Feature) bool { return s.Version >= f.Since() }
+
 // RulesChange puts newer rules in force, or calls that off while it waits.
 type RulesChange struct {
 	Cluster Hash   `cbor:"1,keyasint"`
@@ -182,8 +196,6 @@ func (x *execution) renew() bool {
 	from := s.Version
 	s.Version, s.NewRules = s.NewRules.To, nil
 	x.emit(Event{Name: "rules", Amount: strconv.FormatUint(s.Version, 10)})
-	if from < 3 && s.Version >= 3 {
-		x.enterRules3()
-	}
+	x.convertFrom(from)
 	return true
 }

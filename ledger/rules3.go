@@ -1,29 +1,6 @@
 package ledger
 
-import (
-	"github.com/coffer-network/coffer/ledger/internal/core"
-	"github.com/coffer-network/coffer/ledger/internal/payouts"
-)
-
-// Conversion is the progress of the walk over all accounts that begins when rules
-// version 3 takes effect. The walk repairs what older rules could write, and Check
-// accepts those defects only in accounts that it has not reached.
-type Conversion struct {
-	From AccountID `cbor:"1,keyasint"` // the first account that is not converted yet
-}
-
-// conversionSlice is how many accounts are converted at one advance of ledger time.
-// Nearly all of them are only read, at about 2 µs each.
-const conversionSlice = 1000
-
-// enterRules3 converts a state of rules version 1 or 2, and is called once, when Version
-// has become 3 or higher. It runs outside the guard of a command, so every step that
-// could panic must be a task. Steps that concern every account belong in convertAccount.
-func (x *execution) enterRules3() {
-	x.s.Converting = &Conversion{From: core.Hex16([16]byte{})}
-	x.task("convert", (*execution).convertInflows)
-	x.task("convert", (*execution).convertAccounts)
-}
+import "github.com/coffer-network/coffer/ledger/internal/payouts"
 
 // convertInflows records what rules version 3 keeps about deposits that are undone or on
 // their way. It cannot go in slices, because a write-off or an eviction may follow at once.
@@ -39,27 +16,6 @@ func (x *execution) convertInflows() {
 			summed[key] = true
 			x.s.keepForDeposit(in)
 		}
-	}
-}
-
-// convertAccounts converts the next slice of accounts.
-func (x *execution) convertAccounts() {
-	s := x.s
-	ids := make([]AccountID, 0, conversionSlice)
-	var rest *Conversion
-	for id := range s.Accounts.From(s.Converting.From) {
-		if len(ids) == conversionSlice {
-			rest = &Conversion{From: id}
-			break
-		}
-		ids = append(ids, id)
-	}
-	s.Converting = rest
-	for _, id := range ids {
-		x.convertAccount(id)
-	}
-	if rest == nil {
-		x.emit(Event{Name: "accounts-converted"})
 	}
 }
 
@@ -82,6 +38,4 @@ func (x *execution) convertAccount(id AccountID) {
 }
 
 // converted reports whether the invariants of rules version 3 hold for an account.
-func (s *State) converted(id AccountID) bool {
-	return s.Version >= 3 && (s.Converting == nil || id < s.Converting.From)
-}
+func (s *State) converted(id AccountID) bool { return s.convertedTo(3, id) }

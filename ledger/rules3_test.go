@@ -34,18 +34,6 @@ func (c *cluster) restart() {
 	c.s = loaded
 }
 
-// voteRules3 returns after the command with which rules version 3 takes effect.
-func (c *cluster) voteRules3() {
-	c.t.Helper()
-	if code := c.decide(c.rulesChange(3, false)); code != OK {
-		c.t.Fatalf("vote for rules version 3: %s", code)
-	}
-	c.tick(c.s.NewRules.Due - c.s.Millis - 1)
-	for i, due := 0, c.s.NewRules.Due; c.s.Version < 3; i++ {
-		c.say(i, KindClock, Clock{Millis: due})
-	}
-}
-
 // failsUnderRules3 reports whether Check would reject the state if it were not converted.
 func (c *cluster) failsUnderRules3() bool {
 	v := c.s.View()
@@ -77,7 +65,7 @@ func TestConversionProceedsInSlices(t *testing.T) {
 			}
 			return count
 		}
-		c.voteRules3()
+		c.voteRules(3)
 		for _, want := range []int{conversionSlice, 2 * conversionSlice, accounts} {
 			c.restart()
 			if got := repaired(); got != want || (c.s.Converting == nil) != (want == accounts) {

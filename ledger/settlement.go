@@ -37,8 +37,8 @@ type (
 // MaySettle returns why an order cannot be settled now, or nil if it can.
 func (s *State) MaySettle(o Settlement) error {
 	switch {
-	case s.Version < 3:
-		return fmt.Errorf("settling an order requires protocol version 3, and this cluster runs version %d", s.Version)
+	case !s.Has(core.SettleVote):
+		return fmt.Errorf("settling an order requires protocol version %d, and this cluster runs version %d", core.SettleVote.Since(), s.Version)
 	case s.Vouchers.len() == 0 || s.settlementPrices(o)[custody.BtcAsset].IsZero():
 		return errors.New("settling an order requires a registered external bond, and a Bitcoin pool with a price")
 	case s.Settled.has(o.TxID):

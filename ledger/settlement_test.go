@@ -35,7 +35,7 @@ func (c *cluster) settled(p Proposal) {
 }
 
 func TestSettlementTakesSupplyOnceAtTheClosingPrices(t *testing.T) {
-	c, lender, _ := insured(t, 3)
+	c, lender, _ := insured(t, 4)
 	id := accountOf(c, lender)
 	c.deposit(id, "btc", PurposeSupply, "10000000")
 	c.voted(stop("", FlagHalt))
@@ -58,7 +58,7 @@ func TestSettlementTakesSupplyOnceAtTheClosingPrices(t *testing.T) {
 }
 
 func TestTwoProposalsForOneOrderSettleItOnce(t *testing.T) {
-	c, _, borrower := insured(t, 3)
+	c, _, borrower := insured(t, 4)
 	id := accountOf(c, borrower)
 	c.voted(stop("", FlagHalt))
 	first := settlement(1, Compensation{Account: id, Sats: 30_000_000})
@@ -75,7 +75,7 @@ func TestTwoProposalsForOneOrderSettleItOnce(t *testing.T) {
 
 // The depositor asked to withdraw, and then redeemed. The payout must not leave after the halt.
 func TestSettlementRefundsAQueuedWithdrawal(t *testing.T) {
-	c, _, borrower := insured(t, 3)
+	c, _, borrower := insured(t, 4)
 	id, payout := accountOf(c, borrower), c.withdrawBTC(borrower, "40000000")
 	c.voted(stop("", FlagHalt))
 	c.settled(settlement(1, Compensation{Account: id, Sats: 100_000_000}))
@@ -88,7 +88,7 @@ func TestSettlementRefundsAQueuedWithdrawal(t *testing.T) {
 }
 
 func TestSettlementBooksAShortfallAsDebt(t *testing.T) {
-	c, _, borrower := insured(t, 3)
+	c, _, borrower := insured(t, 4)
 	id, unknown := accountOf(c, borrower), strings.Repeat("f", 32)
 	c.withdrawBTC(borrower, "40000000")
 	c.settle()
@@ -101,7 +101,7 @@ func TestSettlementBooksAShortfallAsDebt(t *testing.T) {
 
 // Depositors who did not redeem must not bear a loss that the guardians have made good.
 func TestSettlementReducesTheDeficit(t *testing.T) {
-	c, _, borrower := insured(t, 3)
+	c, _, borrower := insured(t, 4)
 	saver := c.open(btcWallet(9))
 	stolen := c.deposit(saver, "btc", PurposeSupply, "10000000")
 	c.all(KindForeign, ForeignFact{Chain: Bitcoin, Resource: stolen.ID, TxID: "t", Height: c.s.Tips.at(Bitcoin).Height, Block: "b"})
@@ -115,7 +115,7 @@ func TestSettlementReducesTheDeficit(t *testing.T) {
 }
 
 func TestSettlementRejections(t *testing.T) {
-	c, lender, _ := insured(t, 3)
+	c, lender, _ := insured(t, 4)
 	pay := Compensation{Account: accountOf(c, lender), Sats: 1_000_000}
 	c.accepts(lender, c.lock(0, "usdt.eth", "1000000000"))
 	if code := c.propose(0, settlement(1, pay)); code != BadParam {
@@ -139,15 +139,15 @@ func TestSettlementRejections(t *testing.T) {
 			t.Errorf("%s: %s, want %s", name, code, tc.want)
 		}
 	}
-	old, _, _ := insured(t, 2)
+	old, _, _ := insured(t, 3)
 	old.voted(stop("", FlagHalt))
 	if code := old.propose(0, settlement(1, pay)); code != Malformed {
-		t.Errorf("under protocol version 2: %s", code)
+		t.Errorf("under protocol version 3: %s", code)
 	}
 }
 
 func TestLargestSettlementFitsInALogEntry(t *testing.T) {
-	c, _, _ := insured(t, 3)
+	c, _, _ := insured(t, 4)
 	c.voted(stop("", FlagHalt))
 	var payments []Compensation
 	for i := range MaxCompensations {

@@ -123,7 +123,7 @@ type State struct {
 	External table[string, ExternalBond] `cbor:"107,keyasint,omitzero"` // by outpoint
 	Faults   table[string, Fault]        `cbor:"108,keyasint,omitzero"` // by "member/epoch"
 
-	Converting *Conversion `cbor:"120,keyasint,omitempty"` // accounts are being converted to rules version 3 (rules3.go); replaced, never written to
+	Converting *Conversion `cbor:"120,keyasint,omitempty"` // accounts are being converted to a newer rules version (conversion.go); replaced, never written to
 
 	LoansDeferred table[string, AccountID]    `cbor:"121,keyasint,omitzero"` // simple loans that wait for their owners, by when they are due (loan_defer.go)
 	ReversalDebts table[string, ReversalDebt] `cbor:"122,keyasint,omitzero"` // by "account/asset" (lending/writeoff.go)

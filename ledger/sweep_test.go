@@ -11,11 +11,16 @@ import (
 	"pgregory.net/rapid"
 )
 
-// needsRules3 skips a test when the logs of earlier rules are being recorded.
 func needsRules3(t *testing.T) {
 	t.Helper()
-	if *rules < 3 {
-		t.Skip("this holds from rules version 3 on")
+	needsRules(t, 3)
+}
+
+// needsRules skips a test under earlier rules. A transcript wants its log entries all the same.
+func needsRules(t *testing.T, version uint64) {
+	t.Helper()
+	if *rules < version && !transcribing() {
+		t.Skipf("this holds from rules version %d on", version)
 	}
 }
 
@@ -75,7 +80,7 @@ func TestClusterHaltedByTinyDepositsRecovers(t *testing.T) {
 	}
 	c.say(2, KindFinal, final)
 	c.restart()
-	c.voteRules3()
+	c.voteRules(3)
 	if code := c.say(2, KindFinal, final); code != OK || c.s.Suspense.at(id+"/icp").Amount != n("90001") {
 		t.Fatalf("under rules 3: %s, credited %+v", code, c.s.Suspense.at(id+"/icp"))
 	}
@@ -140,7 +145,7 @@ func TestPauseOfATokenHoldsNoDeposit(t *testing.T) {
 			if c.rounds(8); c.s.Inflows.at(second.ID).State != InflowWaiting {
 				t.Fatal("rules 2 no longer block the address")
 			}
-			c.voteRules3()
+			c.voteRules(3)
 		}
 		c.rounds(8)
 		for _, f := range []InflowFact{first, second} {

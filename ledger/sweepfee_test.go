@@ -233,7 +233,7 @@ func TestSweepOfRules1IsRefuelled(t *testing.T) {
 	f := c.inflowTo(c.open(ethWallet(5)), "usdt.eth", PurposeSupply, "500000000")
 	c.all(KindInflow, f)
 	c.tick(1000)
-	c.voteRules3()
+	c.voteRules(3)
 	for range 12 {
 		c.refresh()
 		c.feeRate(Ethereum, 4*gweiCore, gweiCore)

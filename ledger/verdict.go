@@ -72,9 +72,9 @@ func (s *State) walletCheck(r Request, by address.CAIP10, scheme, signature stri
 
 // TakesScheme reports whether a wallet of the CAIP-2 namespace may sign requests
 // under the scheme. eip712 is off unless the parameters say otherwise (spec:
-// requests §2). ic-delegation needs protocol version 3 and a network whose root key is known.
+// requests §2). ic-delegation needs protocol version 4 and a network whose root key is known.
 func (s *State) TakesScheme(scheme, namespace string) bool {
-	if scheme == address.SchemeICDelegation && (s.Version < 3 || !s.knowsRootKey()) {
+	if scheme == address.SchemeICDelegation && (!s.Has(ICDelegation) || !s.knowsRootKey()) {
 		return false
 	}
 	return address.SchemeFits(scheme, namespace) && (scheme != address.SchemeEIP712 || s.Params.EIP712)

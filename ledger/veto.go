@@ -27,7 +27,7 @@ const maxObjections = 1000
 func (s *State) Vetoable(b Ballot) bool {
 	may := s.Params.DepositorVeto || slices.ContainsFunc(b.Proposal.Changes, func(c Change) bool {
 		// A higher cover limit is included, because another vote can make it a lower one while it waits.
-		return c.Name == core.SettingGuardians || c.Name == core.SettingGuardianQuorum || s.Version >= 3 && c.Name == core.SettingTheftCover
+		return c.Name == core.SettingGuardians || c.Name == core.SettingGuardianQuorum || s.Has(core.CoverLimit) && c.Name == core.SettingTheftCover
 	})
 	return may && b.Passed != 0 && !b.Stepping && s.Millis <= b.Passed+b.Delay/2
 }
@@ -112,6 +112,18 @@ func (s *State) ObjectedBps(b Ballot) uint64 {
 	return lending.PartBps(&c, against, total)
 }
 
+// recordVetoBaselines gives the ballots that are open when VetoBaseline takes effect the deposits of
+// that moment as their baseline.
+func (x *execution) recordVetoBaselines() {
+	s := x.s
+	total := s.depositorsTotal(new(fixed.Calc))
+	for _, key := range s.Ballots.keys() {
+		b := s.Ballots.at(key)
+		b.Deposits = total
+		s.Ballots.put(key, b)
+	}
+}
+
 // depositorsTotal is what all depositors have beyond what they owe, USD · 10⁸.
 func (s *State) depositorsTotal(c *fixed.Calc) fixed.Int {
 	var has, owes fixed.Int
@@ -120,7 +132,7 @@ func (s *State) depositorsTotal(c *fixed.Calc) fixed.Int {
 		for _, bond := range s.lending().BondsIn(id) {
 			shares = c.Sub(shares, s.lending().SupplyShares(bond, id))
 		}
-		if s.Version >= 3 { // BondsIn includes the bonds with debt.
+		if s.Has(core.IndebtedBonds) { // BondsIn includes the bonds with debt.
 			for bond := range s.Bonds.all() {
 				debt = c.Sub(debt, s.Accounts.at(bond).Position(id).Debt)
 			}

@@ -25,7 +25,7 @@ func TestEmptiedObjectionsKeepNobodyOut(t *testing.T) {
 
 // All depositors object to new guardians, and an operator deposits 3 BTC just before the decision.
 func TestLateDepositDoesNotOutvoteAVeto(t *testing.T) {
-	for version, want := range map[uint64]string{2: DecidedDone, 3: DecidedVetoed} {
+	for version, want := range map[uint64]string{3: DecidedDone, 4: DecidedVetoed} {
 		c, lender, borrower := lent(t, guarded, underRules(version), func(g *Genesis) { g.Params.LowerSeconds = 300 })
 		p := setting1("", "guardians", strings.Join(bondKeys[3:6], ","))
 		c.carried(p)

@@ -37,7 +37,7 @@ type Ballot struct {
 	Stepping bool       `cbor:"11,keyasint"` // at least one step was made
 
 	Objections []Objection `cbor:"12,keyasint,omitempty"` // of depositors (veto.go)
-	Deposits   fixed.Int   `cbor:"13,keyasint,omitzero"`  // the depositors' total when it was opened, USD · 10⁸; from protocol version 3 on
+	Deposits   fixed.Int   `cbor:"13,keyasint,omitzero"`  // the depositors' total when it was opened, USD · 10⁸; from protocol version 4 on
 }
 
 // Decided is a proposal that is over.
@@ -74,8 +74,8 @@ func (x *execution) vote(m MemberID, v Vote) Code {
 	if v.Proposal != nil && (v.Proposal.Add != nil || v.Proposal.Kind == ProposeWaive) && s.Version < 2 {
 		return Malformed // as to 6dae4d2, which does not read it
 	}
-	if v.Proposal != nil && v.Proposal.Settle != nil && s.Version < 3 {
-		return Malformed // as to aa717f2, which cannot decode it
+	if v.Proposal != nil && v.Proposal.Settle != nil && !s.Has(core.SettleVote) {
+		return Malformed // Earlier releases cannot decode it.
 	}
 	if !s.Epoch().Has(m) {
 		return NotAllowed
@@ -85,8 +85,11 @@ func (x *execution) vote(m MemberID, v Vote) Code {
 	if v.Proposal != nil && (v.Proposal.Hash() != v.Hash || !v.Proposal.WellFormed() || !open && !v.Yes) {
 		return Malformed
 	}
-	if v.Proposal != nil && (v.Proposal.Flag == FlagWithdrawOff || v.Proposal.Kind == ProposeRekey) && s.Version < 3 {
-		return Malformed // as to aa717f2, which does not know them
+	if v.Proposal != nil && v.Proposal.Flag == FlagWithdrawOff && s.Version < 3 {
+		return Malformed // as to aa717f2, which does not know this flag
+	}
+	if v.Proposal != nil && v.Proposal.Kind == ProposeRekey && !s.Has(core.Rekey) {
+		return Malformed // Earlier releases do not know this kind.
 	}
 	if !open {
 		if v.Proposal == nil {
@@ -99,7 +102,7 @@ func (x *execution) vote(m MemberID, v Vote) Code {
 			return code
 		}
 		b = Ballot{Proposal: *v.Proposal, By: m, Opened: s.Millis, Left: v.Proposal.Changes}
-		if s.Version >= 3 {
+		if s.Has(core.VetoBaseline) {
 			b.Deposits = s.depositorsTotal(new(fixed.Calc))
 		}
 		x.emit(Event{Name: "proposal", Note: key})

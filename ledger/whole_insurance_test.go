@@ -43,7 +43,7 @@ func (w *wholeWorld) fillCoverRoom() {
 	far := w.worth(asset, 1_000_000)
 	w.transfer(to, asset, pickOne(w, w.around(room.Min(far)), far))
 	const rounding = 10
-	if after := w.balance(id, asset); w.s.Version >= 3 && !rescuable && addCapped(addCapped(before, room), fixed.New(rounding)).Less(after) {
+	if after := w.balance(id, asset); w.s.Has(CoverLimit) && !rescuable && addCapped(addCapped(before, room), fixed.New(rounding)).Less(after) {
 		w.fail("a deposit exceeds the cover limit", "supply went from %s to %s with room for %s", before, after, room)
 	}
 }
@@ -73,7 +73,7 @@ func (w *wholeWorld) settleOrder() {
 }
 
 // checkInsurance verifies that an order is settled once, and that an account which a vote named
-// under protocol version 3 pays for a loss only by its own request.
+// under protocol version 4 pays for a loss only by its own request.
 func (w *wholeWorld) checkInsurance(r Result) {
 	for _, e := range r.Events {
 		switch {
@@ -81,7 +81,7 @@ func (w *wholeWorld) checkInsurance(r Result) {
 			w.fail("an order is settled twice", "%s", e.Note)
 		case e.Name == EventOrderSettled:
 			w.settledOrders = append(w.settledOrders, e.Note)
-		case e.Name == "covered" && e.Note == "" && w.s.Genesis.Version >= 3:
+		case e.Name == "covered" && e.Note == "" && w.s.Genesis.Version >= core.VoluntaryInsurance.Since():
 			w.fail("an account pays for a loss without its consent", "%+v", e)
 		}
 	}

@@ -291,7 +291,7 @@ func (w *wholeWorld) intent(u wholeUser, c address.Command) *Intent {
 		switch {
 		case wallet.Namespace == address.NamespaceBitcoin:
 			return address.SchemeBIP322
-		case wallet.Namespace == address.NamespaceICP && w.s.Version < 3 && !w.awkward(4):
+		case wallet.Namespace == address.NamespaceICP && !w.s.Has(ICDelegation) && !w.awkward(4):
 			return address.SchemeICEd25519
 		case wallet.Namespace == address.NamespaceICP:
 			return address.SchemeICDelegation
@@ -315,8 +315,8 @@ func (w *wholeWorld) ask(u wholeUser, c address.Command) Code {
 	w.trace[line] += ": " + string(code)
 	if code == OK && in.Scheme == address.SchemeICDelegation {
 		w.reached[delegationCovered] = true
-		if version < 3 {
-			panic("ic-delegation was accepted before protocol version 3")
+		if version < ICDelegation.Since() {
+			panic("ic-delegation was accepted before protocol version 4")
 		}
 	}
 	// A Redeem request is addressed to guardians, so the ledger's correct answer is a rejection.

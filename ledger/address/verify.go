@@ -20,7 +20,7 @@ const (
 	SchemeSolanaLedger = "solana-offchain-ledger"
 	SchemeICEd25519    = "ic-ed25519"
 	SchemeICSecp256k1  = "ic-secp256k1"
-	SchemeICDelegation = "ic-delegation" // from protocol version 3; see Delegated
+	SchemeICDelegation = "ic-delegation" // from protocol version 4; see Delegated
 )
 
 // Extras is what a scheme needs beside address, message and signature, as the

@@ -163,14 +163,20 @@ var versions = map[uint64]known{
 		},
 		upgrades: []uint64{1},
 	},
-	// Version 3 is open. Add what it introduces here; its logs are recorded when it is released.
 	3: {
 		codes: []ledger.Code{
 			ledger.UnknownOffer, ledger.OfferLimit, ledger.OfferExpiry, ledger.DiscountTooHigh, ledger.NotTriggered, ledger.PriceLimit, ledger.LowersHealth,
 		},
 		actions:  []string{address.ActionRepayWithCollateral, address.ActionCancelOffer, address.ActionFillOffer},
-		schemes:  []string{address.SchemeICDelegation},
 		upgrades: []uint64{1, 2},
+	},
+	// Version 4 is open. Add what it introduces here; its logs are recorded when it is released.
+	4: {
+		schemes:   []string{address.SchemeICDelegation},
+		kinds:     []ledger.Kind{ledger.KindKeyNotice},
+		proposals: []ledger.ProposalKind{ledger.ProposeRekey, ledger.ProposeSettle},
+		attempts:  []string{"btc move", "eth move", "sol move", "icp move"},
+		upgrades:  []uint64{1, 2, 3},
 	},
 }
 

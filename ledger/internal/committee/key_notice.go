@@ -54,7 +54,7 @@ func (s *State) AwaitsKeyNotice(m core.MemberID) (address.KeyNotice, bool) {
 // awaits it, and with BAD_SIGNATURE if it is not one of the ledger's own keys.
 func (x *Execution) SignKeyNotice(m core.MemberID, signed KeyNoticeSig) core.Code {
 	s := x.State
-	if s.Version < 3 {
+	if !s.Has(core.Rekey) {
 		return core.Malformed // as to older releases, which do not know the kind
 	}
 	n, awaited := s.AwaitsKeyNotice(m)

@@ -94,7 +94,7 @@ const KindEvidence Kind = 31
 // KindRecent is a block that the next transactions of a chain may name: fact, Q.
 const KindRecent Kind = 29
 
-// KindKeyNotice is a member's signature of the newest keys, from protocol version 3 on.
+// KindKeyNotice is a member's signature of the newest keys, from protocol version 4 on.
 const KindKeyNotice Kind = 38
 
 // SignatureCheck is one signature to judge, with everything its verdict depends

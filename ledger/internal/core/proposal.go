@@ -22,7 +22,7 @@ const (
 
 	ProposeWaive ProposalKind = 6 // what a member is charged with (ledger/equivocation.go)
 
-	ProposeSettle ProposalKind = 7 // deducts what guardians paid from the accounts; from protocol version 3 on
+	ProposeSettle ProposalKind = 7 // deducts what guardians paid from the accounts; from protocol version 4 on
 
 	ProposeAdmit    ProposalKind = 10 // a node that is to take a seat
 	ProposeReplace  ProposalKind = 11 // a node in the place of a member
@@ -30,7 +30,7 @@ const (
 	ProposeRefresh  ProposalKind = 13 // new KeyShares for the same members, or another row
 	ProposeAbort    ProposalKind = 14 // of the epoch that is being prepared
 	ProposeRollback ProposalKind = 15 // to the epoch before, soon after a flip
-	ProposeRekey    ProposalKind = 16 // new keys, to which all funds move; from protocol version 3 on
+	ProposeRekey    ProposalKind = 16 // new keys, to which all funds move; from protocol version 4 on
 )
 
 // Flag is something that votes stop. Set always means stopped.

@@ -11,15 +11,44 @@ import "fmt"
 //	   and what a sweep of the native coin leaves of its gas is no longer the pool's (payouts/ethereum_settle.go);
 //	   votes list chains and assets (ledger/listing.go); losses are borne by insurance accounts and
 //	   bonds before they are Deficit (lending/bond.go)
-//	3  open until a release contains it; CHANGELOG.md lists what it changes
+//	3  what release 67cac61 computes; CHANGELOG.md lists what it changes
+//	4  open until a release contains it: the features below
 //
-// Whatever changes one of these asks State.Version. An attempt keeps the rules that
+// Whatever changes one of these asks Has for a Feature. An attempt keeps the rules that
 // planned it until it is final: what reads its bytes back, or settles it, must not ask
 // for today's version. New fields of the state are left out while they are unused.
 const (
 	FirstRules  uint64 = 1
-	NewestRules uint64 = 3 // that this program knows; new clusters begin with it
+	NewestRules uint64 = 4 // that this program knows; new clusters begin with it
 )
+
+// Feature is a named change of the ledger's results. Its value is the first protocol version that
+// has it. Versions 2 and 3 predate the names, and their checks compare the version with a number.
+type Feature uint64
+
+// The features of protocol version 4.
+const (
+	// Rekey lets members vote for new keys, sign a notice of them, and move all funds to them.
+	Rekey Feature = 4
+	// ICDelegation accepts requests that are signed with a delegation of Internet Identity.
+	ICDelegation Feature = 4
+	// SettleVote lets members vote to deduct what guardians have paid from the accounts.
+	SettleVote Feature = 4
+	// CoverLimit makes the theft cover limit bound every claim, and lets depositors veto a lower limit.
+	CoverLimit Feature = 4
+	// IndebtedBonds makes a bond with debt pay losses and fines with the supply that it can spare.
+	IndebtedBonds Feature = 4
+	// VoluntaryInsurance makes an insurance account that a vote names pay only at its own request.
+	VoluntaryInsurance Feature = 4
+	// VetoBaseline measures a veto against the deposits at the opening of its ballot, if those are less.
+	VetoBaseline Feature = 4
+)
+
+// Since returns the first protocol version that has the feature.
+func (f Feature) Since() uint64 { return uint64(f) }
+
+// Has reports whether the protocol version in force has a feature.
+func (e *Env) Has(f Feature) bool { return e.Version >= f.Since() }
 
 // KnowsRules reports whether this program can apply commands under version v.
 func KnowsRules(v uint64) bool { return v >= FirstRules && v <= NewestRules }

@@ -115,7 +115,7 @@ func (x *Execution) Bear(pool string, loss fixed.Int) {
 	}
 	for _, id := range bonds {
 		own := s.SpareShares(id, pool)
-		if s.Version >= 3 { // A payment accrues interest, which changes what a bond with debt can spare.
+		if s.Has(core.IndebtedBonds) { // A payment accrues interest, which changes what a bond with debt can spare.
 			if own = own.Min(all); own.IsZero() {
 				continue
 			}
@@ -131,11 +131,11 @@ func (x *Execution) Bear(pool string, loss fixed.Int) {
 	x.TakeOver(pool, loss)
 }
 
-// BondsIn are the bonds that pay for what their own pool loses. Before protocol version 3, a bond
+// BondsIn are the bonds that pay for what their own pool loses. Before protocol version 4, a bond
 // with debt does not.
 func (s *State) BondsIn(pool string) (ids []core.AccountID) {
 	for id, b := range s.Bonds.All() {
-		if b.Pool == pool && (s.Version >= 3 || !s.Accounts.At(id).Indebted()) {
+		if b.Pool == pool && (s.Has(core.IndebtedBonds) || !s.Accounts.At(id).Indebted()) {
 			ids = append(ids, id)
 		}
 	}
@@ -143,7 +143,7 @@ func (s *State) BondsIn(pool string) (ids []core.AccountID) {
 }
 
 // SpareShares are the SupplyShares with which a bond or an insurance account pays for losses and
-// fines in a pool. With debt there are none, except that from protocol version 3 on a bond keeps
+// fines in a pool. With debt there are none, except that from protocol version 4 on a bond keeps
 // only what its debt needs at a health factor of 1. The last prices count however old they are,
 // because a loss that is not borne now falls on the depositors.
 func (s *State) SpareShares(id core.AccountID, pool string) fixed.Int {
@@ -152,7 +152,7 @@ func (s *State) SpareShares(id core.AccountID, pool string) fixed.Int {
 	if !a.Indebted() {
 		return shares
 	}
-	if s.Version < 3 || !s.Bonds.Has(id) {
+	if !s.Has(core.IndebtedBonds) || !s.Bonds.Has(id) {
 		return fixed.Int{}
 	}
 	h, code := s.WeighAccount(a, AsClosed)
@@ -168,7 +168,11 @@ func (s *State) SpareShares(id core.AccountID, pool string) fixed.Int {
 
 // pays covers a part of a pool's Deficit with an account's SpareShares, as far as they go.
 func (s *State) pays(id core.AccountID, pool string, part fixed.Int) fixed.Int {
-	has, err := fixed.MulDivFloor(s.SpareShares(id, pool), s.Pools.At(pool).SupplyIndex, fixed.Ray)
+	shares := s.SpareShares(id, pool)
+	if !s.Has(core.IndebtedBonds) { // CoverDeficit rejects an account with debt, but accrues interest first.
+		shares = s.SupplyShares(id, pool)
+	}
+	has, err := fixed.MulDivFloor(shares, s.Pools.At(pool).SupplyIndex, fixed.Ray)
 	if part = core.Lesser(part, has); err != nil || part.IsZero() {
 		return fixed.Int{}
 	}

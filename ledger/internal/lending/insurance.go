@@ -17,7 +17,7 @@ const InsuranceSeconds = 43_200
 func (s *State) MayCover(id core.AccountID) bool { return slices.Contains(s.Params.Insurance, id) }
 
 // Insures reports whether an account pays for losses without being asked, and therefore has no
-// claim after a theft. This holds only for accounts that were named before protocol version 3.
+// claim after a theft. This holds only for accounts that were named before protocol version 4.
 // Members can name any account, so a later vote takes nothing from its owner.
 func (s *State) Insures(id core.AccountID) bool {
 	return s.MayCover(id) && !slices.Contains(s.VoluntaryInsurers, id)
@@ -26,7 +26,7 @@ func (s *State) Insures(id core.AccountID) bool {
 // VoluntaryAmong returns those of a new list of insurance accounts that pay only by request.
 func (s *State) VoluntaryAmong(named []core.AccountID) (voluntary []core.AccountID) {
 	for _, id := range named {
-		if s.Version >= 3 && !s.Insures(id) {
+		if s.Has(core.VoluntaryInsurance) && !s.Insures(id) {
 			voluntary = append(voluntary, id)
 		}
 	}

@@ -431,7 +431,7 @@ func (s *State) CoverDeficit(id core.AccountID, pool string, amount fixed.Int) (
 		return covered, code
 	case p.Deficit.IsZero():
 		return covered, core.NoDeficit
-	case a.Indebted() && (s.Version < 3 || !s.Bonds.Has(id)): // A bond is asked only for its SpareShares.
+	case a.Indebted() && (!s.Has(core.IndebtedBonds) || !s.Bonds.Has(id)): // A bond is asked only for its SpareShares.
 		return covered, core.HasDebt
 	}
 	at := a.Position(pool)

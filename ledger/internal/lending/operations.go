@@ -98,7 +98,7 @@ func (s *State) supplyRefusal(at accounts.Position, p Pool, amount fixed.Int, le
 		why = core.SupplyCap
 	case !p.Param.SameAsset && !at.Debt.IsZero():
 		why = core.SameAsset
-	case (!left || s.Version >= 3) && s.coverRefuses(p, amount) != core.OK:
+	case (!left || s.Has(core.CoverLimit)) && s.coverRefuses(p, amount) != core.OK:
 		why = core.Uncovered
 	}
 	return why, core.OK
@@ -510,7 +510,7 @@ func (s *State) refund(o core.Outflow, spent fixed.Int, waive bool) (r refunded,
 		}
 		// The debt was repaid while the payout was open, so the excess is new supply. Without the
 		// limit, borrowing, repaying and canceling would multiply an account's supply.
-		if s.Version >= 3 && !excess.IsZero() && s.coverRefuses(p, excess) != core.OK {
+		if s.Has(core.CoverLimit) && !excess.IsZero() && s.coverRefuses(p, excess) != core.OK {
 			return r, s.Suspend(o.Account, o.Asset, excess, string(core.Uncovered))
 		}
 		r.Minted, code = s.Mint(o.Account, o.Asset, excess)

@@ -64,7 +64,7 @@ func (x *Execution) applySuspense(id core.AccountID, pool string, since uint64) 
 		// cases the loan gets only what it needs. Coins that were all used to reinstate debt are
 		// supplied even so, or they would count again with the next deposit.
 		supplied = c.Sub(entry.Amount, repaid)
-		if (p.Impaired.Open || s.coverRefuses(p, supplied) != core.OK) && !s.leftToReinstate(id, since) {
+		if (p.Impaired.Open || s.Has(core.CoverLimit) && s.coverRefuses(p, supplied) != core.OK) && !s.leftToReinstate(id, since) {
 			supplied = supplied.Min(s.missingCollateral(&c, id, pool))
 		}
 		if !supplied.IsZero() && !s.admitsSupply(p, supplied) {
@@ -115,7 +115,7 @@ func (s *State) Pledged(id core.AccountID, pool string) bool {
 // admitsSupply reports whether a pool's flags and limits let its supply grow by an amount.
 func (s *State) admitsSupply(p Pool, amount fixed.Int) bool {
 	why, code := s.supplyRefusal(accounts.Position{}, p, amount, true)
-	return code == core.OK && why == ""
+	return code == core.OK && why == "" && s.coverRefuses(p, amount) == core.OK
 }
 
 // limitBorrowingPower is called before an account receives supply that its pool would refuse. That

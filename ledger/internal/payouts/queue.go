@@ -100,7 +100,7 @@ func (x *Execution) planInTurn(t *queueTurn, o core.Outflow) {
 	s := x.State
 	ask, asked := s.Gas.Get(GasKey(o.ID))
 	switch first := s.Outflows.At(o.After); {
-	case o.After != 0 && first.State != core.Mined && first.State != core.Paid && first.State != core.Refunded:
+	case o.After != 0 && first.State != core.Mined && first.State != core.Paid && (first.State != core.Refunded || !s.Has(core.Rekey)):
 		return
 	case o.Boosted && o.Heir == "":
 		return // planBoosted pays these in rounds

@@ -1,0 +1,3 @@
+package ledger
+
+func transcribing() bool { return false }
