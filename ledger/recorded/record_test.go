@@ -29,7 +29,7 @@ const enough = 4
 
 // longest is where a path ends at the latest. What tests show only after hours of clocks
 // costs more room than all else together.
-const longest = 1_000
+const longest = 1_200
 
 // TestRecord writes the logs of a rules version: of what package ledger's tests tell their
 // clusters when these begin with it, and of a run of the simulator.
