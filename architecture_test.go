@@ -46,6 +46,8 @@ var rooms = []struct {
 	{"ledger/internal/custody", below("core", "batches", "committee"), "what the cluster holds does not depend on whom it is owed to", nil},
 	{"ledger/internal/lending", below("core", "accounts", "proofs"), "lending must not touch a batch, a coin or a key", nil},
 	{"ledger/internal/payouts", below("core", "accounts", "batches", "committee", "custody", "lending"), "rules that also concern loans or votes belong to package ledger", nil},
+	{"ledger/internal/transcript", nil, "it is copied into the source tree of a release", nil},
+	{"ledger/recorded/internal/replay", []string{"ledger", "ledger/internal/transcript"}, "it is built against the ledger of a release", nil},
 	{"ledger", []string{"ledger/fixed", "ledger/address", "ledger/internal/..."}, "a replica that asked another room would decide by something that is not in the log", nil},
 	{"consensus/raftlog", nil, "a log store stores bytes and must not know what they mean", nil},
 	{"consensus/raftbench", []string{"consensus/raftlog"}, "raft alone is measured without what is built on it", []string{"testnet"}},
@@ -188,6 +190,7 @@ var rules = map[string]func([]source) []violation{
 	"weakening":    noWeakening,
 	"chain names":  noChainNames,
 	"workers":      ownWorkers,
+	"versions":     namedVersions,
 }
 
 func TestArchitecture(t *testing.T) {
@@ -237,6 +240,9 @@ func TestArchitectureRulesFire(t *testing.T) {
 		rule, path, src string
 		hits            int
 	}{
+		{"versions", "ledger/x.go", `var s struct{ Version int }; var _ = s.Version >= 4`, 1},
+		{"versions", "node/x.go", `var s struct{ Version int }; var _ = s.Version > 3`, 1},
+		{"versions", "ledger/x.go", `var s struct{ Version int }; var _ = s.Version < 3`, 0},
 		{"own imports", "ledger/x.go", `import "~/chains"`, 1},
 		{"own imports", "ledger/x.go", `import "~/ledger/fixed"`, 0},
 		{"own imports", "ledger/x.go", `import "~/ledger/address/typed"`, 1},
@@ -538,6 +544,37 @@ func noWeakening(files []source) []violation {
 			if id, ok := n.(*ast.Ident); ok && slices.Contains(weakening, id.Name) {
 				vs = append(vs, violation{"weakening", f.at(n), "names " + id.Name,
 					"key shares without these proofs can be stolen by one traitor, and a global curve changes under running sessions (spec: signing §5)"})
+			}
+			return true
+		})
+	}
+	return vs
+}
+
+// namedVersions rejects a comparison with a number that tells version 4 or a later one from earlier ones.
+func namedVersions(files []source) []violation {
+	const lastUnnamed = 3
+	var vs []violation
+	for _, f := range files {
+		if f.test() || !covers("ledger/...", f.dir()) && !covers("node/...", f.dir()) {
+			continue
+		}
+		ast.Inspect(f.ast, func(n ast.Node) bool {
+			comparison, ok := n.(*ast.BinaryExpr)
+			if !ok {
+				return true
+			}
+			field, isField := comparison.X.(*ast.SelectorExpr)
+			number, isNumber := comparison.Y.(*ast.BasicLit)
+			if !isField || !isNumber || field.Sel.Name != "Version" {
+				return true
+			}
+			version, _ := strconv.Atoi(number.Value)
+			if comparison.Op == token.GTR || comparison.Op == token.LEQ {
+				version++
+			}
+			if version > lastUnnamed {
+				vs = append(vs, violation{"versions", f.at(n), "compares the version with " + number.Value, "name the change in ledger/internal/core/version.go, and ask Has for it"})
 			}
 			return true
 		})

@@ -38,7 +38,7 @@ func (c *numbered) sendICP(id AccountID, units string) {
 }
 
 func TestBondGetsNoDepositAddresses(t *testing.T) {
-	c, bond, owner, _ := bondBeforeListing(t, 3)
+	c, bond, owner, _ := bondBeforeListing(t, NewestRules)
 	for _, chain := range []string{ICP, Bitcoin} {
 		_, ofBond := c.s.AddressOf(bond, chain, PurposeSupply)
 		if _, ofOwner := c.s.AddressOf(owner, chain, PurposeSupply); ofBond || !ofOwner {

@@ -94,7 +94,7 @@ func TestBondWithTinyDebtStillPays(t *testing.T) {
 
 // A fine of the whole bond leaves what the debt needs, also when no price is fresh.
 func TestBondWithDebtPaysItsFine(t *testing.T) {
-	c, _, _, bond := bondWithTinyDebt(t, 3)
+	c, _, _, bond := bondWithTinyDebt(t, 4)
 	c.tick(130_000)
 	if code := c.say(3, KindEvidence, c.contradiction([]int{0, 1, 2}, []int{0, 1, 3})); code != OK {
 		t.Fatal(code)
@@ -103,5 +103,28 @@ func TestBondWithDebtPaysItsFine(t *testing.T) {
 	h, _ := c.s.Health(bond)
 	if left := c.s.lending().SuppliedIn(bond, "usdt.eth"); fixed.New(1_000_000).Less(left) || h.CollValue.Less(h.DebtValue) {
 		t.Errorf("%s is left for a debt worth %s", left, h.DebtValue)
+	}
+}
+
+// Before IndebtedBonds, an insurance account with debt pays nothing, but asking it accrues interest.
+// A network fee is a loss that arrives while the pools have not accrued, which the differential test
+// needs in order to compare that side effect.
+func TestInsurerWithDebtPaysNoNetworkFee(t *testing.T) {
+	c := seated(t)
+	operator, borrower := ethWallet(8), btcWallet(9)
+	insurer := c.open(borrower)
+	c.deposit(c.open(operator), "usdt.eth", PurposeSupply, "50000000000")
+	c.deposit(insurer, "btc", PurposeSupply, "100000000")
+	c.accepts(operator, c.lock(0, "usdt.eth", "40000000000"))
+	c.refresh()
+	c.accepts(borrower, c.borrowUSDT("1000000000"))
+	c.settle()
+	c.s.Params.Insurance = []AccountID{insurer}
+	shares := c.s.lending().SupplyShares(insurer, "btc")
+	c.quenched() // The cluster pays the fees for moving its coins.
+	c.refreshed()
+	c.settled()
+	if got := c.s.lending().SupplyShares(insurer, "btc"); got != shares || c.s.Pools.at("btc").FeeLosses.IsZero() {
+		t.Errorf("%s of %s shares are left after fees of %s", got, shares, c.s.Pools.at("btc").FeeLosses)
 	}
 }

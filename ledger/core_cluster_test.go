@@ -12,6 +12,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/payouts"
+	"github.com/coffer-network/coffer/ledger/internal/transcript"
 	"github.com/decred/dcrd/dcrec/secp256k1/v4"
 	"github.com/decred/dcrd/dcrec/secp256k1/v4/ecdsa"
 )
@@ -103,6 +104,7 @@ func newCluster(t testing.TB, change ...func(*Genesis)) *cluster {
 	for _, f := range change {
 		f(&g)
 	}
+	g.Version = initialRules(g.Version)
 	s, err := NewState(g)
 	if err != nil {
 		t.Fatal(err)
@@ -163,11 +165,11 @@ func (c *cluster) preview(text string) (*State, Code) {
 func (c *cluster) raw(b []byte) Code {
 	c.t.Helper()
 	before := c.s.Head
-	c.last = c.s.Execute(b)
+	c.last = transcribed(c.s, transcript.Entry{Command: b}, func() Result { return c.s.Execute(b) })
 	c.tape.add(before, b, c.s.Head)
 	c.log = append(c.log, b)
 	c.emitted = append(c.emitted, c.last.Events...)
-	if !c.broken {
+	if !c.broken && !transcribing() {
 		if err := c.s.Check(); err != nil {
 			c.t.Fatalf("after %s at height %d: %v", c.last.Code, c.s.Height, err)
 		}

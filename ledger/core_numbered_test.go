@@ -341,7 +341,7 @@ func TestQuenchOnNumberedChains(t *testing.T) {
 	for _, k := range c.keys[:3] {
 		cert.Signatures = append(cert.Signatures, SignApproval(k, cert.Approval))
 	}
-	if _, err := c.s.Quench(cert, nil); err != nil {
+	if err := recoverWith(c.s, cert, nil); err != nil {
 		t.Fatal(err)
 	}
 	if c.s.HaltOf("sol") == "" || c.s.HaltOf("icp") == "" || c.s.HaltOf("btc") != "" {

@@ -20,7 +20,7 @@ func (c *seats) quenched(gone ...MemberID) {
 	for _, k := range c.keys[:c.s.Epoch().Q()] {
 		cert.Signatures = append(cert.Signatures, SignApproval(k, cert.Approval))
 	}
-	if _, err := c.s.Quench(cert, gone); err != nil {
+	if err := recoverWith(c.s, cert, gone); err != nil {
 		c.t.Fatal(err)
 	}
 	if err := c.s.Check(); err != nil {

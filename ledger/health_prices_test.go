@@ -75,7 +75,7 @@ func TestUnreliableDustDoesNotPreventLiquidation(t *testing.T) {
 
 func TestStaleCollateralThatCouldDecideDelaysLiquidation(t *testing.T) {
 	// 2,000 ICP were worth 10,000 USD. At twice that, the borrower would be above HF 1.
-	c, lender, borrower := withICP(t, 3, "200000000000", "3000000000000")
+	c, lender, borrower := withICP(t, NewestRules, "200000000000", "3000000000000")
 	if risks := c.s.AtRisk("", 10); len(risks) != 1 || risks[0].Code != PriceStale {
 		t.Errorf("liquidators are shown %+v", risks)
 	}
@@ -83,7 +83,7 @@ func TestStaleCollateralThatCouldDecideDelaysLiquidation(t *testing.T) {
 		t.Errorf("a liquidation: %s", code)
 	}
 
-	c, lender, borrower = withICP(t, 3, "200000", "3000000000000")
+	c, lender, borrower = withICP(t, NewestRules, "200000", "3000000000000")
 	seizeICP := c.liquidate(borrower, "max", "", "0")
 	seizeICP.CollateralPool, seizeICP.MaxFee = "icp", c.s.Grammar().Amount("icp", "0")
 	if code := c.ask(lender, seizeICP); code != PriceStale {
@@ -140,7 +140,7 @@ func TestStaleDustDoesNotHoldUpLiquidatorsPayouts(t *testing.T) {
 
 // The borrower holds dust whose price has stopped, and borrows the most just before an accrual.
 func TestBorrowThatWaitsForStaleSupplyPaysInterest(t *testing.T) {
-	c, _, borrower := withICP(t, 3, "200000", "5000000000000")
+	c, _, borrower := withICP(t, NewestRules, "200000", "5000000000000")
 	id := accountOf(c.cluster, borrower)
 	c.later(90 * 24 * core.HourMillis) // The treasury earns something.
 	c.deposit(id, "btc", PurposeSupply, "100000000")

@@ -42,7 +42,7 @@ func TestDeficitLimitCannotBeBypassed(t *testing.T) {
 }
 
 func TestLiquidationCountsAgainstDeficitLimit(t *testing.T) {
-	c, runner, second, may := runOnDeficit(t, 3)
+	c, runner, second, may := runOnDeficit(t, NewestRules)
 	c.accepts(runner, c.liquidate(second, "4000000000", "", "0"))
 	want := must(fixed.Sub(may, n("4000000000")))
 	if got := c.s.MaxWithdraw(accountOf(c, runner), "usdt.eth"); got != want {

@@ -47,7 +47,7 @@ func TestWriteOffNeedsInsolvency(t *testing.T) {
 			c.s.Pools.put("btc", p)
 		}, NoCollateral},
 	} {
-		c, lender, borrower := dipped(t, tc.btc, underRules(3))
+		c, lender, borrower := dipped(t, tc.btc, underRules(NewestRules))
 		tc.before(c, accountOf(c, borrower))
 		shown := c.s.AtRisk("", 1)[0].BadDebt
 		code := c.ask(lender, alone(c, borrower))
@@ -95,7 +95,7 @@ func TestDebtWithoutCollateralIsWrittenOff(t *testing.T) {
 }
 
 func TestLiquidationThatRepaysNothingIsRefused(t *testing.T) {
-	c, loan, code := liquidateDust(t, 3)
+	c, loan, code := liquidateDust(t, NewestRules)
 	if code != NoCollateral || !c.s.lending().SupplyShares(loan, "eth").IsZero() {
 		t.Errorf("%s, and the empty account has %s wei", code, c.s.lending().SupplyShares(loan, "eth"))
 	}
@@ -114,7 +114,7 @@ func (c *cluster) holdsBTC(id AccountID) fixed.Int {
 
 // The deposit is undone while its withdrawal is still queued, so nothing has been lost yet.
 func TestWriteOffDoesNotReleaseQueuedWithdrawal(t *testing.T) {
-	c, _, _ := lent(t, underRules(3))
+	c, _, _ := lent(t, underRules(NewestRules))
 	w, second := btcWallet(9), ethWallet(10)
 	id := c.open(w)
 	c.open(second)
@@ -132,7 +132,7 @@ func TestWriteOffDoesNotReleaseQueuedWithdrawal(t *testing.T) {
 
 // Of a deposit that is undone, 0.49 BTC have left and 0.01 BTC are still queued.
 func TestWriteOffRefundsQueuedWithdrawal(t *testing.T) {
-	c, lender, _ := lent(t, underRules(3))
+	c, lender, _ := lent(t, underRules(NewestRules))
 	w := btcWallet(9)
 	id := c.open(w)
 	f := c.inflowTo(id, "btc", PurposeSupply, "50000000")
@@ -151,7 +151,7 @@ func TestWriteOffRefundsQueuedWithdrawal(t *testing.T) {
 }
 
 func TestSmallReversalDoesNotPostponeWriteOff(t *testing.T) {
-	c, liquidator, borrower := dipped(t, "3000000000000", underRules(3))
+	c, liquidator, borrower := dipped(t, "3000000000000", underRules(NewestRules))
 	c.s.lending().NoteReversalDebt(&fixed.Calc{}, accountOf(c, borrower), "usdt.eth", n("100000000"))
 	c.accepts(liquidator, c.liquidate(borrower, "max", "", "0"))
 	if owed := c.s.lending().OwedIn(accountOf(c, borrower), "usdt.eth"); !owed.IsZero() {
@@ -161,7 +161,7 @@ func TestSmallReversalDoesNotPostponeWriteOff(t *testing.T) {
 
 // Members stop accepting BTC as collateral. The borrower owes 20,000 USDT on 50,000 USD.
 func TestSupplyThatIsNoCollateralStillBacksDebt(t *testing.T) {
-	c, _, borrower := lent(t, underRules(3), quick)
+	c, _, borrower := lent(t, underRules(NewestRules), quick)
 	second := ethWallet(10)
 	c.open(second)
 	c.accepts(borrower, c.borrowUSDT("20000000000"))
@@ -182,7 +182,7 @@ func TestSupplyThatIsNoCollateralStillBacksDebt(t *testing.T) {
 
 // The deposit returns in the next block, so the pool has lost nothing.
 func TestBondsDoNotPayForOrdinaryReorganization(t *testing.T) {
-	c, _, operator := lent(t, underRules(3))
+	c, _, operator := lent(t, underRules(NewestRules))
 	c.accepts(operator, c.lock(0, "btc", "60000000"))
 	bond := c.s.BondID(c.s.Epoch().Members[0].ID, "btc")
 	w, stranger := btcWallet(9), ethWallet(10)

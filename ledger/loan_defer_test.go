@@ -26,7 +26,7 @@ func TestLoansWithDustTakeNoTurns(t *testing.T) {
 }
 
 func TestDeferredLoanResumes(t *testing.T) {
-	base, _, _ := lent(t, underRules(3))
+	base, _, _ := lent(t, underRules(NewestRules))
 	id := base.openLoan(btcWallet(50), 1)
 	base.deposit(id, "btc", PurposeSupply, "60000000")
 	if base.s.LoansDeferred.len() != 1 {

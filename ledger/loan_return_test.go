@@ -23,7 +23,7 @@ func withAutoReturn(a *address.Command) { a.AutoReturn, a.OverpaymentTo = true, 
 // grantReturning grants a loan, by default of 20,000 USDT against 1 BTC. Its payout is still open.
 func grantReturning(t *testing.T, terms ...func(*cluster, *address.Command)) returningLoan {
 	t.Helper()
-	c, lender, bitcoiner := lent(t, underRules(3), func(g *Genesis) { g.Params.DeviationBps = 10_000 })
+	c, lender, bitcoiner := lent(t, underRules(NewestRules), func(g *Genesis) { g.Params.DeviationBps = 10_000 })
 	r := returningLoan{cluster: c, owner: btcWallet(50), lender: lender, bitcoiner: bitcoiner}
 	text := c.loanText(r.owner, 0, func(a *address.Command) {
 		for _, change := range terms {
@@ -156,7 +156,7 @@ func TestOverpaymentReturns(t *testing.T) {
 }
 
 func TestLoanWithoutAutoReturnKeepsItsCollateral(t *testing.T) {
-	c, _, _ := lent(t, underRules(3))
+	c, _, _ := lent(t, underRules(NewestRules))
 	r := returningLoan{cluster: c, id: c.openLoan(btcWallet(50), 0)}
 	c.deposit(r.id, "btc", PurposeSupply, "100000000")
 	c.rounds(3)
@@ -321,7 +321,7 @@ func TestAutoReturnRejections(t *testing.T) {
 			t.Errorf("rules %d: %s, %v", version, code, err)
 		}
 	}
-	c, _, _ := lent(t, underRules(3))
+	c, _, _ := lent(t, underRules(NewestRules))
 	hot, _ := c.s.Vault(Ethereum, address.RoleHot)
 	for _, to := range []address.CAIP10{payee(hot.Address), btcWallet(1).id} {
 		text := c.loanText(btcWallet(50), 0, withAutoReturn, func(a *address.Command) { a.OverpaymentTo = to })

@@ -5,7 +5,7 @@ import "testing"
 // A loan received 0.6 of its 1 BTC. A stranger sends 600 sat to the same address.
 func TestDustDoesNotBlockReturnOfLoanCollateral(t *testing.T) {
 	for _, dust := range []string{"", "600"} {
-		c, _, _ := lent(t, underRules(3))
+		c, _, _ := lent(t, underRules(NewestRules))
 		id := c.openLoan(btcWallet(50), 1)
 		c.deposit(id, "btc", PurposeSupply, "60000000")
 		if dust != "" {
@@ -24,7 +24,7 @@ func TestDustDoesNotBlockReturnOfLoanCollateral(t *testing.T) {
 
 // A stranger sends a little of the borrowed asset to a loan before its collateral is final.
 func TestGiftDoesNotBlockSimpleLoan(t *testing.T) {
-	c, _, _ := lent(t, underRules(3))
+	c, _, _ := lent(t, underRules(NewestRules))
 	id := c.openLoan(btcWallet(50), 1)
 	c.deposit(id, "usdt.eth", PurposeSupply, "20000000")
 	c.deposit(id, "btc", PurposeSupply, "100000000")

@@ -45,10 +45,10 @@ func TestHeldCoinsProtectLoans(t *testing.T) {
 	}
 }
 
-// newProtectionWorld draws a world under rules version 3 in which all chains are listed.
+// newProtectionWorld draws a world under the newest rules in which all chains are listed.
 func newProtectionWorld(seed uint64) *wholeWorld {
 	for rng := rand.New(rand.NewPCG(seed, 0)); ; {
-		if w := newWholeWorld(rng, 3, wholeCoverage{}); len(w.s.Chains) == len(w.catalog.Chains) {
+		if w := newWholeWorld(rng, NewestRules, wholeCoverage{}); len(w.s.Chains) == len(w.catalog.Chains) {
 			w.careful, w.losses = true, true
 			return w
 		}

@@ -85,12 +85,12 @@ var openedLoans struct {
 	*failingLoans
 }
 
-// newFailingLoans returns a copy of the world that a seed shares with its neighbors. One in five begins under rules version 2.
+// newFailingLoans returns a copy of the world that a seed shares with its neighbors. Two in five begin under earlier rules.
 func newFailingLoans(seed uint64) *failingLoans {
 	if series := seed / runsPerWorld; openedLoans.failingLoans == nil || openedLoans.series != series {
 		l := &failingLoans{}
 		for rng := rand.New(rand.NewPCG(series, 0)); l.wholeWorld == nil || len(l.s.Chains) < len(l.catalog.Chains); {
-			l.wholeWorld = newWholeWorld(rng, 3-series%5/4, wholeCoverage{})
+			l.wholeWorld = newWholeWorld(rng, [...]uint64{NewestRules, NewestRules, NewestRules, 3, 2}[series%5], wholeCoverage{})
 		}
 		l.open()
 		openedLoans.series, openedLoans.failingLoans = series, l
@@ -127,8 +127,8 @@ func playFailingLoans(r wholeRun) (*wholeWorld, wholeFailure) {
 				continue
 			}
 			l.note("step %d", step)
-			if step > upgrade && l.s.Version < 3 && l.s.NewRules == nil {
-				l.decideRules(3, false)
+			if step > upgrade && l.s.Version < NewestRules && l.s.NewRules == nil {
+				l.decideRules(NewestRules, false)
 				l.pass(pickOne(l.wholeWorld, 1_000, l.s.Params.LowerSeconds*1000))
 			}
 			if step == 1 {

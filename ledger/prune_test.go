@@ -72,7 +72,7 @@ func TestPruningLoanThatHoldsDust(t *testing.T) {
 }
 
 func TestEmptyLoansKeepNobodyOut(t *testing.T) {
-	c, _, _ := lent(t, underRules(3))
+	c, _, _ := lent(t, underRules(NewestRules))
 	c.broken = true // Check would walk all of them after every command.
 	flooder, other := btcWallet(50), btcWallet(51)
 	oldest := c.openLoan(flooder, 1)
@@ -108,7 +108,7 @@ func TestEmptyLoansKeepNobodyOut(t *testing.T) {
 }
 
 func TestFundedLoansKeepNobodyOut(t *testing.T) {
-	c, _, _ := lent(t, underRules(3))
+	c, _, _ := lent(t, underRules(NewestRules))
 	for i := range MaxOpenLoans {
 		c.s.LoansReady.put(fmt.Sprintf("%032x", i), 1)
 	}
@@ -139,7 +139,7 @@ func TestFreeAccountsListFewPayees(t *testing.T) {
 
 // Requests that open nothing are not counted by the API's limit on openings.
 func TestFreeRequestsDoNotKeepAccountTableFull(t *testing.T) {
-	c, _, _ := lent(t, underRules(3))
+	c, _, _ := lent(t, underRules(NewestRules))
 	c.broken = true // Check would walk all of them after every command.
 	flooder := ethWallet(50)
 	model := c.open(flooder)
@@ -165,7 +165,7 @@ func TestFreeRequestsDoNotKeepAccountTableFull(t *testing.T) {
 
 // The collateral of the oldest loan has been counted, and waits for its sweep.
 func TestLoanWithCountedDepositIsNotEvicted(t *testing.T) {
-	c, _, _ := lent(t, underRules(3))
+	c, _, _ := lent(t, underRules(NewestRules))
 	c.broken = true // Check would walk all of them after every command.
 	victim, flooder, g := ethWallet(49), btcWallet(50), c.s.Grammar()
 	text := c.loanText(victim, 1, func(a *address.Command) {

@@ -85,6 +85,8 @@ type wholeRun struct {
 	// frozenRules, if it is set, keeps the run under these rules. Such a run only collects the
 	// defects that it reaches.
 	frozenRules uint64
+
+	extra []wholeOperation // operations beside those that the run draws
 }
 
 // play makes the run, and returns its trace and its failure, if any.
@@ -111,7 +113,7 @@ func (r wholeRun) play(reached wholeCoverage) (trace []string, failure wholeFail
 		trace = w.trace
 	}()
 
-	operations, pace := w.drawOperations(), pickOne(w, 2, 3, 6)
+	operations, pace := append(w.drawOperations(), r.extra...), pickOne(w, 2, 3, 6)
 	if r.frozenRules == 0 && version < NewestRules {
 		operations = append(operations, (*wholeWorld).changeRules, (*wholeWorld).changeRules)
 	}

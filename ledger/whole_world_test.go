@@ -12,6 +12,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/committee"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/transcript"
 	"github.com/decred/dcrd/dcrec/secp256k1/v4"
 )
 
@@ -59,7 +60,7 @@ type wholeUser struct {
 // the test's time, and have tests of their own.
 type wholeVerdicts struct{}
 
-const forgedSignature = "forged"
+const forgedSignature = transcript.Forged
 
 func (wholeVerdicts) Verdict(c SignatureCheck) bool { return c.Signature != forgedSignature }
 
@@ -81,6 +82,7 @@ var wholePrices = map[string]uint64{
 
 // newWholeWorld draws a genesis under the given rules.
 func newWholeWorld(rng *rand.Rand, version uint64, reached wholeCoverage) *wholeWorld {
+	version = initialRules(version)
 	w := &wholeWorld{
 		rng: rng, reached: reached, proposed: map[string]ProposalKind{},
 		heights: map[string]uint64{}, prices: map[string]uint64{}, feeScale: map[string]uint64{}, received: map[string]fixed.Int{},
@@ -205,7 +207,7 @@ func (w *wholeWorld) note(format string, args ...any) {
 // execute applies the bytes of one log entry.
 func (w *wholeWorld) execute(what string, raw []byte) Result {
 	version := w.s.Version
-	r := w.s.ExecuteWith(raw, wholeVerdicts{})
+	r := transcribed(w.s, transcript.Entry{Command: raw, Unsigned: true}, func() Result { return w.s.ExecuteWith(raw, wholeVerdicts{}) })
 	wholeObserver(w.s, r)
 	for _, e := range r.Events {
 		w.observe(version, e)

@@ -3,9 +3,10 @@
 // that were recorded for them: codes, events, transactions to sign, states and refusals.
 // Every later binary must produce the same results under that version.
 //
-// The package contains only tests. TestRecordedLogs replays the logs, and TestRecord
+// The package contains only tests and their replay program. TestRecordedLogs replays the logs, and TestRecord
 // records the logs of a new version. coverage_test.go lists what the logs of each version
-// must exercise.
+// must exercise. TestSameResultsAsRelease compares the ledger with that of the last release on
+// the log entries of today's tests, and TestVersionChecksAreNoticed measures what that catches.
 package recorded
 
 import (
@@ -20,7 +21,10 @@ import (
 )
 
 // released is the newest rules version that a release contains. Its logs stand for ever.
-const released = 2
+const released = 3
+
+// lastRelease is the commit of that release.
+const lastRelease = "67cac61eba96a08eda3dbcd46ff8b7b396b35081"
 
 // stateEvery is after how many commands the state is recorded too.
 const stateEvery = 100
