@@ -21,7 +21,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/guardian"
-	"github.com/coffer-network/coffer/testnet/thief"
+	"github.com/coffer-network/coffer/testnet/internal/thief"
 )
 
 // Insured is what the demo of a theft saw.

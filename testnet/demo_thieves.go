@@ -18,7 +18,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/guardian"
-	"github.com/coffer-network/coffer/testnet/thief"
+	"github.com/coffer-network/coffer/testnet/internal/thief"
 )
 
 // conspiracy is what m operators have when they put their disks together.
