@@ -31,9 +31,9 @@ func ChangePassphrase(dir string, old, new []byte, o Options) error {
 
 func replaceKeyFile(path string, fileKey, passphrase []byte, o Options) error {
 	next := path + ".new"
-	step := o.step
-	if step == nil {
-		step = func() {}
+	step := func() {}
+	if o.step != nil {
+		step = *o.step
 	}
 	step()
 	if err := os.Remove(next); err != nil && !errors.Is(err, fs.ErrNotExist) { // of a change that was cut short

@@ -73,6 +73,11 @@ type LocalChain struct {
 	Final   uint64    `json:"final"`                                                              // highest block that counts as final
 	Read    time.Time `json:"read"`
 	Failing string    `json:"failing,omitempty"` // the error of the last read, without the endpoint
+
+	// Chain is the name of the chain in the status of a node's backend. It is not sent over HTTP.
+	//
+	// Deprecated: Use Name.
+	Chain string `json:"-"`
 }
 
 // Chains are all of them.
