@@ -26,7 +26,7 @@ func Check(t *testing.T, area string, now Facts) {
 }
 
 // check reads each release's file of an area and reports its breaks, but for those
-// that corrected.txt explains.
+// that corrected.txt or superseded.txt explains.
 func check(t *testing.T, area, now string, compare func(old string) ([]Break, error)) {
 	t.Helper()
 	dir := home(t)
@@ -37,9 +37,13 @@ func check(t *testing.T, area, now string, compare func(old string) ([]Break, er
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no release is recorded in %s (%v)", dir, err)
 	}
-	list, err := os.ReadFile(filepath.Join(dir, "corrected.txt"))
-	if err != nil {
-		t.Fatal(err)
+	var list []byte
+	for _, name := range []string{"corrected.txt", "superseded.txt"} {
+		text, err := os.ReadFile(filepath.Join(dir, name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		list = append(append(list, text...), '\n')
 	}
 	explained, err := corrections(string(list), area)
 	if err != nil {
@@ -71,7 +75,7 @@ func check(t *testing.T, area, now string, compare func(old string) ([]Break, er
 		}
 	}
 	for key := range explained {
-		t.Errorf("node/released/corrected.txt: no longer needed: %s", key)
+		t.Errorf("no longer needed in corrected.txt or superseded.txt of node/released: %s", key)
 	}
 }
 

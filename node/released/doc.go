@@ -1,7 +1,7 @@
 // Package released checks that programs written against an earlier release keep working. For each
 // release, it keeps a record of the HTTP API's routes and fields, the binary's commands and flags,
-// the exported names of the Go client and the TypeScript SDK, and the keys of the configuration
-// files.
+// the exported names of every importable Go package and of the TypeScript SDK, and the keys of
+// the configuration files.
 //
 // Each package with such an interface has a test named TestReleased that compares the current
 // interface with the records. The test reports everything that was removed or changed, and it
@@ -12,7 +12,8 @@
 //	go test ./node ./node/api ./node/api/client ./node/released ./cmd/coffer -run TestReleased -record=RELEASE
 //
 // Never change an existing record. If something must change because the old behavior was wrong,
-// list it with the reason in corrected.txt.
+// list it with the reason in corrected.txt. Where two releases already contradict each other, the
+// later one wins, and superseded.txt lists what the earlier one loses.
 //
 // The package does not use oasdiff to compare OpenAPI documents. That dependency would upgrade
 // twenty modules, including those that nodes use for cryptography and configuration, and half of
