@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"math/big"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -59,15 +58,6 @@ type EthereumConfig struct {
 	Program string // from FindEthNode
 	Port    int
 	Every   time.Duration // time between blocks; 0: EthBlockEvery
-
-	// Command is a program that calls EthNodeMain, and its arguments. It replaces Program.
-	//
-	// Deprecated: Set Program.
-	Command []string
-	// Env is added to the minimal environment of the process.
-	//
-	// Deprecated: The program from FindEthNode needs no environment.
-	Env []string
 }
 
 // Ethereum is the running node, its faucet and the test token. Its methods may be called concurrently.
@@ -92,16 +82,12 @@ func StartEthereum(ctx context.Context, cfg EthereumConfig) (*Ethereum, error) {
 	if err != nil {
 		return nil, fmt.Errorf("start ethereum: %w", err)
 	}
-	var args []string
-	if len(cfg.Command) > 0 {
-		cfg.Program, args = cfg.Command[0], slices.Clone(cfg.Command[1:])
-	}
 	e.Proc, err = StartProc(ctx, ProcConfig{
-		Name: "ethereum", Path: cfg.Program, Env: cfg.Env, Dir: cfg.Dir, Ready: e.ready,
-		Args: append(args,
+		Name: "ethereum", Path: cfg.Program, Dir: cfg.Dir, Ready: e.ready,
+		Args: []string{
 			"--datadir", filepath.Join(cfg.Dir, "ethereum"), "--port", strconv.Itoa(cfg.Port),
 			"--chain-id", strconv.Itoa(EthChainID), "--block-every", cfg.Every.String(), "--fund", e.faucet.Hex(),
-		),
+		},
 	})
 	if err != nil {
 		e.client.Close()

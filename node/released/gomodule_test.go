@@ -297,7 +297,8 @@ var labelPattern = regexp.MustCompile(`<[\w/][\w/.-]*>`)
 func (api *goAPI) compare(record Facts) []Break {
 	translate := func(text string) string {
 		return labelPattern.ReplaceAllStringFunc(text, func(label string) string {
-			if now, ok := api.current[label]; ok {
+			// A label that is still in use stays, even if an aliased type has the same hidden name.
+			if now, ok := api.current[label]; ok && api.facts[label] == nil {
 				return now
 			}
 			return label
