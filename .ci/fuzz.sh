@@ -1,16 +1,14 @@
 #!/usr/bin/env bash
-# Parsers, codec and Apply against random input, briefly. `fuzz.sh build` only compiles for that.
+# Parsers, codec and Apply against random input, briefly.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 tmp=$(mktemp -d)
 trap 'rm -rf "$tmp"' EXIT
-mode=${1:-}
 
 # Why not go test -fuzz: it compiles the standard library once more, to be guided by its branches too.
 guided=('-gcflags=all=-d=libfuzzer -dwarf=false' -gcflags=std=-dwarf=false)
 
 fuzz() { # PACKAGE NAME=COUNT...
-	[ "$mode" != build ] || { go list "${guided[@]}" -export -test "$1" >/dev/null; return; }
 	local at=$tmp/${1//\//-}
 	go test "${guided[@]}" -c -o "$at.test" "$1"
 	for target in "${@:2}"; do

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Vets everything, and lints what is new since the last release with golangci-lint's usual set. Of a
-# file that was moved only what changed is new. `lint.sh install` only fetches the linter.
+# file that was moved only what changed is new. A missing linter is installed.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 version=2.12.2 since=6dae4d2
@@ -12,11 +12,10 @@ if ! lint=$(command -v golangci-lint); then
 		echo "golangci-lint is not here, and micromamba, which could install it, is not either"
 		[ -z "${CI:-}" ] || exit 1
 		echo "SKIPPED: nothing is linted"
-		[ "${1:-}" = install ] || go vet ./...
+		go vet ./...
 		exit 0
 	fi
 fi
-[ "${1:-}" != install ] || exit 0
 run() { "$lint" run --config .ci/golangci.yml --max-issues-per-linter 0 --max-same-issues 0 "$@" ./...; }
 run --new-from-rev "$since"
 # Why not go vet: it would read all packages that ours import once more, for eight times as long.

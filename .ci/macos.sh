@@ -2,7 +2,6 @@
 # Checks on Linux what can be checked of macOS.
 #
 #     macos.sh        tests the code for other systems, which the build tag nonlinux selects
-#     macos.sh build  only compiles those tests
 #     macos.sh cross  compiles every package and its tests for darwin/arm64
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -10,10 +9,9 @@ cd "$(dirname "$0")/.."
 whole="./consensus/raftlog ./node/secret ./testnet/internal/processes ./tss/child"
 partly="./node ./testnet" tests='^Test(Proc|Picked|Control|FreeDisk)'
 case ${1:-} in
-build) exec go list -tags nonlinux -export -test $whole $partly ./cmd/coffer ;;
 cross) GOOS=darwin GOARCH=arm64 exec go list -export -test ./... >/dev/null ;;
 "") ;;
-*) echo "usage: .ci/macos.sh [build|cross]" >&2 && exit 2 ;;
+*) echo "usage: .ci/macos.sh [cross]" >&2 && exit 2 ;;
 esac
 
 twins=$(git ls-files | sort -f | uniq -di)

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Looks for data races where things run concurrently. `race.sh build` only compiles for that.
+# Looks for data races where things run concurrently.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -19,9 +19,6 @@ done
 # testnet/sim is one goroutine, and so is node/released.
 others=$(go list ./node/... ./consensus/... ./chains/... | grep -v -e '/consensus$' -e '/released$' -e '/guardian$')
 
-if [ "${1:-}" = build ]; then
-	exec go list -race -export -test ./consensus ./tss/... $others ./node/guardian ./ledger ./ledger/address ./ledger/internal/lending >/dev/null
-fi
 bash .ci/race-bubbles.sh ./consensus
 go test -race -short -timeout 30m -exec "$plain" ./tss/... # alone: its sessions have deadlines
 go test -race -short -timeout 30m -exec "$plain" $others

@@ -1,7 +1,16 @@
 #!/usr/bin/env bash
-# Everything that must hold before a change of the app or the SDK lands: on a fresh machine with Go, Node.js 20.19 and git.
+# Checks the app and the SDK. It needs Go, Node.js 20.19 and git.
+#
+#     check.sh          runs everything
+#     check.sh --quick  runs the linters, types and unit tests, and only one journey on the testnet
+#
 # PICTURES=DIR keeps pictures of the journeys there. Seconds are those since the start.
 set -euo pipefail
+case $* in
+"") quick= ;;
+--quick) quick=yes ;;
+*) echo "usage: web/check.sh [--quick]" >&2 && exit 2 ;;
+esac
 cd "$(dirname "$0")/.."
 tmp=$(mktemp -d)
 installs=()
@@ -42,14 +51,26 @@ diff -rq "$tmp/dist" web/dist || fail "web/dist does not match its sources: run 
 changed=$(git ls-files --modified --deleted --others --exclude-standard package.json sdk/src/api.ts web/dist | sort -u)
 [ -z "$changed" ] || fail "these generated files differ from the committed ones: add them to the commit" "$changed"
 
-step "install the SDK as its README says"
-bash sdk/test/readme.sh install "$tmp/readme"
+if [ -n "$quick" ]; then
+	step "test the SDK without a testnet"
+	(cd sdk && COFFER_TESTNET= npm test -s)
+else
+	step "install the SDK as its README says"
+	bash sdk/test/readme.sh install "$tmp/readme"
+fi
 
 step "wait for the testnet"
 until link=$(grep -om1 'http://127.0.0.1:[0-9]*/#/?t=[0-9a-f]*' "$tmp/log"); do
 	kill -0 "$net" 2>/dev/null && [ "$SECONDS" -lt 480 ] || fail "the testnet did not start:" "$(cat "$tmp/log")"
 	sleep 1
 done
+
+if [ -n "$quick" ]; then
+	step "take a loan in a browser"
+	(cd web && ONLY=journey COFFER_APP=$link npm run -s browser)
+	step "all quick checks passed"
+	exit
+fi
 
 step "test the SDK and the programs of its README against the testnet"
 PATH=$tmp:$PATH bash sdk/test/readme.sh run "$tmp/readme" "$tmp/net" &

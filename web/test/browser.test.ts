@@ -7,17 +7,8 @@ import { type Ask, accountOf, type Coffer, prepare, read, submit, watch } from '
 import type { Page, Route } from 'playwright-core'
 import { button, cluster, command, heading, origin, picture, test, visit } from './browser.ts'
 import { ethereumKey, personalSign, wallets } from './wallets.ts'
-
-test('who knows no accounts clicks once, sees his loan paid, repays it and gets his coins back', async () => {
-  const { page, done } = await visit()
-  await button(page, 'Try it with test coins').click({ timeout: 60_000 })
-  await heading(page, /^You owe 12,000(\.\d+)? USDT/, 240_000)
-  assert.match((await page.title()).replaceAll('\u00a0', ' '), /^Paid: 12,000 USDT/)
-  await picture(page, 'loan')
-  await button(page, 'Send test coins').click()
-  await heading(page, /^Repaid\. Your BTC has been returned/, 240_000)
-  await done()
-})
+// The journey runs first, and supplies the USDT that the next test borrows.
+import './journey.ts'
 
 test('the form says what would be accepted, and a loan needs no mouse', async () => {
   const { page, done } = await visit()

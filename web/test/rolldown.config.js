@@ -8,6 +8,7 @@ const here = name => fileURLToPath(new URL(name, import.meta.url))
 // NAME.unit.test.ts and NAME.browser.ts are found by their names. ONLY=NAME runs one of them, and ONLY=app the two below.
 const input = { 'app.unit.test': here('unit.test.ts'), 'app.browser': here('browser.test.ts') }
 for (const file of readdirSync(here('.'))) if (/\.(unit\.test|browser)\.ts$/.test(file)) input[file.slice(0, -'.ts'.length)] = here(file)
+if (process.env.ONLY === 'journey') input['journey.browser'] = here('journey.ts')
 
 export default defineConfig({
   input,
