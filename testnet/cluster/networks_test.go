@@ -37,7 +37,7 @@ func TestNetworks(t *testing.T) {
 			defer rests()
 			t.Run(network.name, func(t *testing.T) {
 				if !unit.Supported && (network.name == "upgrade" || network.name == "stored") {
-					t.Skip("the test networks of releases 0.1.0 and 0.2.0 start only on Linux")
+					t.Skip("the tests of earlier releases' networks need Linux")
 				}
 				network.test(t, rests)
 			})

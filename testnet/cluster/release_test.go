@@ -28,10 +28,16 @@ type release struct {
 }
 
 var (
-	firstRelease = release{"6dae4d27e170005acb6036c48b298a0c32b60767", 1, "unknown snapshot format"}
+	releases = []release{
+		{"6dae4d27e170005acb6036c48b298a0c32b60767", 1, "unknown snapshot format"},
+		{"aa717f2b13b50d6326b94f45524d058ea6bb2f0c", 2, fmt.Sprint("needs a program that knows rules version ", ledger.NewestRules)},
+		{"67cac61eba96a08eda3dbcd46ff8b7b396b35081", 3, fmt.Sprintf("protocol version %d is required", ledger.NewestRules)},
+	}
+
+	firstRelease = releases[0]
 
 	// lastRelease is the one beside whose nodes this program's must run.
-	lastRelease = release{"aa717f2b13b50d6326b94f45524d058ea6bb2f0c", 2, fmt.Sprint("needs a program that knows rules version ", ledger.NewestRules)}
+	lastRelease = releases[len(releases)-1]
 )
 
 // released is the program of a release, built on first use from the repository's own history into the user's cache
@@ -94,9 +100,9 @@ func copyProgram(from, to string) error {
 }
 
 // TestReleasedClientWithTaproot: the first release's client derives P2WPKH addresses and refuses nodes that name others. Where
-// accounts have Taproot addresses besides, it goes on and shows what the cluster watches. So does the last release's.
+// accounts have Taproot addresses besides, it goes on and shows what the cluster watches. So do those of later releases.
 func TestReleasedClientWithTaproot(t *testing.T) {
-	for _, r := range []release{firstRelease, lastRelease} {
+	for _, r := range releases {
 		t.Run(r.commit[:7], func(t *testing.T) { showsWatchedAddresses(t, released(t, r)) })
 	}
 }

@@ -71,7 +71,6 @@ func rollingUpgrade(t *testing.T, rests func()) {
 	u.calm()
 
 	interrupt(t, u.net, c.dir)
-	c.trustLoopbackProxy()
 	u.opens(backup)
 	c.withstandsAGreedyClient()
 	rests() // for confirmations, votes' delays and a suspect price
