@@ -100,7 +100,10 @@ func depositedBy(t *testing.T, program string, start func(ctx context.Context, d
 	id := c.cli(3, "account")["id"].(string)
 	c.until("1 BTC credited", func() bool {
 		a, err := c.at[3].Account(ctx, id)
-		return err == nil && slices.ContainsFunc(a.Health.Positions, func(p client.Position) bool { return p.Pool == "btc" && p.Collateral == "100000000" })
+		return err == nil && slices.ContainsFunc(a.Health.Positions, func(p client.Position) bool {
+			// Shares round down in a stored network whose pool has earned interest.
+			return p.Pool == "btc" && (p.Collateral == "100000000" || p.Collateral == "99999999")
+		})
 	})
 	c.vaults0 = c.vaults(0)
 	c.step("1 BTC is deposited")

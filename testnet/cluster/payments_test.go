@@ -75,6 +75,7 @@ func (c *change) balanced(api int) {
 	c.paid(api)
 	books := payments{}
 	known := map[uint64]bool{}
+	accounts := map[string]bool{}
 	for id := uint64(1); ; id++ {
 		o, err := c.at[api].Outflow(c.ctx, id)
 		var none *client.Problem
@@ -88,7 +89,7 @@ func (c *change) balanced(api int) {
 			if !ledger.Numbered(o.Chain) { // left reads Bitcoin and Ethereum only
 				books.add(o.To, o.Net)
 			}
-			known[id] = true
+			known[id], accounts[o.Account] = true, true
 		}
 	}
 	for _, id := range c.asked {
@@ -96,7 +97,19 @@ func (c *change) balanced(api int) {
 			c.t.Errorf("payout %d is lost", id)
 		}
 	}
-	chains := c.left(api)
+	var deposits []string
+	for id := range accounts { // A stored network also pays from the coins of its earlier users.
+		a, err := c.at[api].Account(c.ctx, id)
+		if err != nil {
+			c.t.Fatal(err)
+		}
+		for _, at := range a.Addresses {
+			if at.Chain == ledger.Bitcoin {
+				deposits = append(deposits, at.Address, at.Taproot)
+			}
+		}
+	}
+	chains := c.left(api, deposits...)
 	for to, amounts := range books {
 		if !slices.Equal(chains[to], amounts) {
 			c.t.Errorf("%s was paid %v, the ledger says %v", to, chains[to], amounts)
@@ -113,8 +126,8 @@ func (c *change) balanced(api int) {
 	c.step("all payouts are on their chains, once")
 }
 
-// left reads from the chains what left the vaults and went to others.
-func (c *change) left(api int) payments {
+// left reads from the chains what left the vaults and the given deposit addresses, and went to others.
+func (c *change) left(api int, deposits ...string) payments {
 	c.t.Helper()
 	own, err := node.LoadConfig(c.home(1))
 	if err != nil {
@@ -126,7 +139,7 @@ func (c *change) left(api int) payments {
 	}
 	out := payments{}
 	for _, chain := range cl.Chains {
-		ours := []string{c.address}
+		ours := append([]string{c.address}, deposits...)
 		for _, v := range chain.Vaults {
 			ours = append(ours, v.Address, v.Taproot)
 			if common.IsHexAddress(v.Address) {

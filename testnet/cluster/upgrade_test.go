@@ -114,8 +114,10 @@ func (u *upgrade) supplyNumbered() {
 	if os.Getenv("CI") != "" || slices.ContainsFunc(u.vaults0, func(v string) bool { return strings.HasPrefix(v, ledger.Solana+"/") }) {
 		u.numbered = append(u.numbered, "sol")
 	}
+	// Outflow caps grow with custody, and a stored demo has drawn 4,000 ICP from its cap and left none.
+	amounts := map[string]string{"icp": "1000", "sol": "50"}
 	for _, pool := range u.numbered {
-		u.cli(0, "testnet", "faucet", pool, u.cli(1, "deposit-address", pool)["address"].(string), "50", "--dir", u.dir)
+		u.cli(0, "testnet", "faucet", pool, u.cli(1, "deposit-address", pool)["address"].(string), amounts[pool], "--dir", u.dir)
 	}
 	id := u.cli(2, "account")["id"].(string)
 	for _, pool := range u.numbered {
