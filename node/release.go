@@ -14,7 +14,7 @@ import (
 )
 
 // Version of this release.
-const Version = "0.3.0"
+const Version = "0.4.0"
 
 // Release is what a node says of its program, to operators and on each connection to
 // its peers.

@@ -44,7 +44,7 @@ func TestRepair_KeepsTheLog(t *testing.T) {
 	r := newRuin(t)
 	r.forks(0)
 	last := r.State.Height + 1
-	forged := ledger.Marshal(ledger.Command{Rules: &ledger.RulesDecision{Change: ledger.RulesChange{From: 3, To: 99, Text: "forged"}}})
+	forged := ledger.Marshal(ledger.Command{Rules: &ledger.RulesDecision{Change: ledger.RulesChange{From: ledger.NewestRules, To: 99, Text: "forged"}}})
 	r.stopped(0, func(n *recovery.StoppedNode) {
 		log, err := raftlog.Open(filepath.Join(r.dirs[0], "raft", "log"))
 		noError(t, err)

@@ -26,12 +26,12 @@ cluster.
 
 --no withdraws your vote. If the upgrade is already decided but not yet in effect, --no votes to
 cancel it.`,
-		Example: "  coffer vote rules 3 --dir ./n1\n  coffer vote rules 3 --no --text 'a fault was found' --dir ./n1",
+		Example: "  coffer vote rules 4 --dir ./n1\n  coffer vote rules 4 --no --text 'a fault was found' --dir ./n1",
 		Args:    args(cobra.ExactArgs(1)),
 	}, func(ctx context.Context, s *session, c *client.Control, a []string) error {
 		to, err := strconv.ParseUint(strings.TrimSpace(a[0]), 10, 32)
 		if err != nil || to == 0 {
-			return usagef("%q is not a protocol version: expected a number such as 3", a[0])
+			return usagef("%q is not a protocol version: expected a number such as 4", a[0])
 		}
 		r, err := c.VoteRules(ctx, client.RulesWord{To: to, Yes: !no, Text: text})
 		if err != nil {

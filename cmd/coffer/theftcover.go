@@ -14,6 +14,9 @@ import (
 const noGuardiansWarning = `Warning: this genesis names no guardians, so deposits are not insured against theft by the operators.
 To insure them, add --guardians KEY,KEY,KEY with the keys that "coffer guardian init" prints.`
 
+// weakCoverLimit explains why a cluster with enough bonds and a sufficient limit is still not insured.
+var weakCoverLimit = fmt.Sprintf("not insured, because the cover limit is effective only from protocol version %d on", ledger.CoverLimit.Since())
+
 // theftCoverText says whether a running cluster's deposits are insured against theft.
 func theftCoverText(b *client.Bonds) string {
 	cover := bps(b.TheftCoverBps)
@@ -23,6 +26,8 @@ func theftCoverText(b *client.Bonds) string {
 		text = "external bonds cover " + cover + " of deposits"
 	case b.TheftCoverBps < ledger.FullCoverBps:
 		text = "not insured, because external bonds cover only " + cover + " of deposits"
+	case b.CoverLimitBps >= ledger.FullCoverBps:
+		text = weakCoverLimit
 	}
 	if b.CoverRoom != nil {
 		text += "; room for " + usd(*b.CoverRoom) + " of new supply"
@@ -38,8 +43,8 @@ func genesisCoverText(g ledger.Genesis) string {
 		return "not insured, because there are no guardians"
 	case p.TheftCoverBps < ledger.FullCoverBps:
 		return fmt.Sprintf("not insured, because external bonds have to cover only %s of deposits", bps(p.TheftCoverBps))
-	case g.Version < 3:
-		return "not insured, because the cover limit is effective only from protocol version 3 on"
+	case g.Version < ledger.CoverLimit.Since():
+		return weakCoverLimit
 	}
 	return fmt.Sprintf("supply is accepted only while external bonds cover %s of it", bps(p.TheftCoverBps))
 }

@@ -2,12 +2,14 @@ package main
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
@@ -59,6 +61,10 @@ func TestGenesisModelWithGuardians(t *testing.T) {
 	if summary := genesisSummary(t, strings.Replace(model, "'125%'", "'99.99 %'", 1)); !strings.Contains(summary, "not insured") {
 		t.Errorf("with a limit below 100%%:\n%s", summary)
 	}
+	older := strings.Replace(model, fmt.Sprint("Version = ", ledger.NewestRules), "Version = 3", 1)
+	if summary := genesisSummary(t, older); !strings.Contains(summary, weakCoverLimit) {
+		t.Errorf("under protocol version 3:\n%s", summary)
+	}
 }
 
 func TestGenesisModelWithoutGuardiansWarns(t *testing.T) {
@@ -89,6 +95,7 @@ func TestTheftCoverText(t *testing.T) {
 		"external bonds cover 130% of deposits; room for $10,000.00 of new supply":                  {TheftCoverBps: 13_000, Insured: true, CoverRoom: &room},
 		"not insured, because external bonds cover only 99.99% of deposits":                         {TheftCoverBps: 9_999},
 		"not insured, because the cluster does not limit supply to what the bonds cover (now 130%)": {TheftCoverBps: 13_000},
+		"not insured, because the cover limit is effective only from protocol version 4 on":         {TheftCoverBps: 13_000, CoverLimitBps: 12_500},
 	} {
 		if got := theftCoverText(&b); got != want {
 			t.Errorf("got %q, want %q", got, want)

@@ -89,7 +89,7 @@ all.
   a lower cap                                      none
   a lower ltv or lt (liquidation threshold)        7 days, then the value falls by 100 bps a day
   guardians, guardian_quorum                       7 days
-  a lower theft_cover_bps                          7 days (2 days before protocol version 3)
+  a lower theft_cover_bps                          7 days (2 days before protocol version 4)
   anything else, such as higher caps and rates     2 days`,
 		Example: "  coffer vote param ltv=7400 lt=7900 --pool btc --text 'thin order books' --dir ./n1\n  coffer vote param price_max_age=90 --text 'rounds are reliable' --dir ./n1",
 		Args:    args(cobra.MinimumNArgs(1)),

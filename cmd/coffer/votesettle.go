@@ -24,7 +24,9 @@ ledger cannot see the order's transaction, so check on your own Bitcoin node tha
 All payouts must stay halted until the proposal takes effect. Pause the pools as well, so that
 nobody can move their supply to another account. The members must approve the proposal twice, at
 least a day apart, and it takes effect a day after the second vote. To vote for exactly the order
-that you have checked, run this command with your own copy and the same --text.`,
+that you have checked, run this command with your own copy and the same --text.
+
+The proposal requires protocol version 4.`,
 		Example: "  coffer vote settle order.json --text 'paid by the guardians' --dir ./n1",
 		Args:    args(cobra.ExactArgs(1)),
 	}, false, func(_ string, a []string) (client.Proposal, error) {

@@ -302,6 +302,7 @@ func (s *server) notLogged(v view, q ledger.Request, in ledger.Intent, refused l
 		if about = in.Scheme; v.TakesScheme(in.Scheme, q.Signer.Namespace) {
 			about = in.Co.Scheme
 		}
+		about = v.unsupported(about)
 	case ledger.Halted:
 		about = "the cluster has no keys yet"
 	case ledger.AccountExists, ledger.UnknownAccount:
@@ -318,6 +319,14 @@ func (s *server) notLogged(v view, q ledger.Request, in ledger.Intent, refused l
 	}
 	p.AsOf = v.Height
 	return s.withID(p, q.ID)
+}
+
+// unsupported names a scheme that the cluster rejects, with the cause if that is its protocol version.
+func (v view) unsupported(scheme string) string {
+	if scheme == address.SchemeICDelegation && !v.Has(ledger.ICDelegation) {
+		return v.requires(scheme, ledger.ICDelegation.Since())
+	}
+	return scheme
 }
 
 // getInput asks for one request.
@@ -524,13 +533,16 @@ func (s *server) renderRequest(ctx context.Context, in *renderInput) (*reply[cli
 	out := client.Text{Text: text, ID: q.ID.String(), PayeeWarnings: client.WarningsOf(c)}
 	if c.Action == address.ActionOpenAccount {
 		out.Notice = longerTexts
-		if address.SchemeFits(address.SchemeICEd25519, signer.Namespace) {
+		switch {
+		case v.TakesScheme(address.SchemeICDelegation, signer.Namespace):
 			out.Notice += ". " + sessionKeys
+		case address.SchemeFits(address.SchemeICEd25519, signer.Namespace):
+			out.Notice += ". " + noDelegations
 		}
 	}
 	if b.Scheme = typed.Scheme(b.Scheme); b.Scheme != "" {
 		if !v.TakesScheme(b.Scheme, signer.Namespace) {
-			return nil, s.problem(ledger.SchemeUnsupported, b.Scheme)
+			return nil, s.problem(ledger.SchemeUnsupported, v.unsupported(b.Scheme))
 		}
 		if b.Scheme == address.SchemeEIP712 {
 			data, ok := g.TypedData(signer, c)
@@ -564,6 +576,9 @@ const longerTexts = "the messages for borrowing and withdrawing are longer than 
 
 // sessionKeys is said to whoever would open an account with a key that he has for a day.
 const sessionKeys = "The principal of an Internet Identity exists only on the website where you signed in, so link a second wallet after your first deposit. Never open an account for a session key's own principal, because that key is lost when its session ends"
+
+// noDelegations replaces sessionKeys on a cluster that does not accept ic-delegation.
+const noDelegations = "Internet Identity and other delegated identities cannot sign requests on this cluster, and a session key is lost when its session ends. Sign with an identity's own key, or with a Bitcoin, Ethereum or Solana wallet"
 
 // sentence is an action as the texts write it: a capital at its beginning alone.
 func sentence(action string) string {

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/client"
@@ -18,6 +19,11 @@ func (v view) rules(st NodeStatus) client.Rules {
 		out.Decided = &client.NewRules{Version: w.To, Text: w.Text, From: at(w.Due)}
 	}
 	return out
+}
+
+// requires explains that something is unavailable until the cluster has adopted a protocol version.
+func (v view) requires(what string, version uint64) string {
+	return fmt.Sprintf("%s requires protocol version %d, and this cluster runs version %d", what, version, v.Version)
 }
 
 func (c control) voteRules(ctx context.Context, in *struct{ Body client.RulesWord }) (*reply[client.Rules], error) {

@@ -343,6 +343,9 @@ func (c control) proposal(p client.Proposal) (ledger.Proposal, string) {
 	if v := c.b.View(); flag == ledger.FlagWithdrawOff && v.Version < 3 {
 		return out, fmt.Sprintf("the flag withdraw-off requires protocol version 3, and this cluster runs version %d", v.Version)
 	}
+	if v := c.b.View(); kind == ledger.ProposeRekey && !v.Has(ledger.Rekey) {
+		return out, view{v}.requires("a key rotation", ledger.Rekey.Since())
+	}
 	if out.Act != nil {
 		if b, ok := c.b.View().Batches.Get(out.Act.Batch); ok {
 			out.Act.TxID = txID(b.Chain, out.Act.TxID)

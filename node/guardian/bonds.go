@@ -111,8 +111,8 @@ func (g *Guardian) bonds(ctx context.Context) (sats bondTotals, err error) {
 	return sats, nil
 }
 
-// knownBonds returns the record of the last look, and needs no chain node. A directory of release
-// 0.2.0 has no record until its next look, so the snapshot's bonds stand in for it.
+// knownBonds returns the record of the last look, and needs no chain node. A directory of a release
+// up to 0.3.0 has no record until its next look, so the snapshot's bonds stand in for it.
 func (g *Guardian) knownBonds() (*bondRecord, error) {
 	r := &bondRecord{}
 	if err := readJSON(g.at(bondsFile), r); err != nil && !errors.Is(err, fs.ErrNotExist) {

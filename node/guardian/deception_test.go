@@ -180,7 +180,7 @@ func TestALogWithoutCertifiedRootsRaisesAnAlarm(t *testing.T) {
 }
 
 func TestAnUpgradedClustersSnapshotIsNotTakenUnchecked(t *testing.T) {
-	c := newServedCluster(t, func(g *ledger.Genesis) { g.Version = 2 })
+	c := newServedCluster(t, func(g *ledger.Genesis) { g.Version = 3 })
 	c.funded()
 	c.State.Version = replayRules
 	forged := c.puppetSnapshot()

@@ -12,7 +12,8 @@ import (
 
 const (
 	// replayRules is the first protocol version under which every node serves the log to guardians.
-	replayRules = 3
+	// Release 0.3.0, which runs version 3, serves none.
+	replayRules = 4
 	// offerLasts is how long the snapshot beyond a gap stays the same, so that people can compare it.
 	offerLasts = 6 * time.Hour
 	// archiveLag is how far a node's log may trail its snapshot. It writes the archive every two seconds.

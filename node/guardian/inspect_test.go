@@ -310,7 +310,7 @@ func TestJudgementIsNotWithdrawn(t *testing.T) {
 	w.expectRefusal("")
 }
 
-// A file in the format of release 0.2.0 opens, but its time starts no notice period.
+// A file in the format of release 0.3.0 opens, but its time starts no notice period.
 func TestCopiedEvidenceIsNotBelieved(t *testing.T) {
 	w := newVigil(t)
 	copyIn := func() {

@@ -20,7 +20,7 @@ type Order struct {
 	Part     uint64          `json:"partSats,omitempty"` // how much of all claims the bonds cover
 	PSBT     string          `json:"psbt"`
 
-	// Renewals and the orders of release 0.2.0 have none of the following fields.
+	// Renewals and the orders of releases up to 0.3.0 have none of the following fields.
 
 	Root     ledger.Hash                 `json:"root,omitzero"`          // of the closing snapshot
 	Prices   map[string]fixed.Int        `json:"prices,omitempty"`       // in that snapshot, by asset, USD · 10⁸

@@ -87,7 +87,7 @@ func (g *Guardian) checkSeizure(k knownOrder, r *bondRecord, checked *checkedOrd
 	var e *estate
 	if k.committed() {
 		e, err = g.estateFor(k.Order, h, set)
-	} else { // Release 0.2.0 knew only the bonds in its snapshot.
+	} else { // Releases up to 0.3.0 knew only the bonds in their snapshot.
 		e, err = g.newEstate(h, set, ledger.Hash{}, func(c coin) bool { _, ok := g.books.External.Get(c.Outpoint); return ok })
 	}
 	if err != nil {

@@ -90,7 +90,7 @@ func (o *Order) Settlement() (Settlement, error) {
 	case len(o.Requests) == 0:
 		return Settlement{}, errors.New("the order pays no depositors and only takes bonds, so it needs no settlement")
 	case o.Root == ledger.Hash{}:
-		return Settlement{}, errors.New("the order was created by release 0.2.0, which did not record its payments by account")
+		return Settlement{}, errors.New("the order was created by release 0.3.0 or earlier, which did not record its payments by account")
 	case !o.commitsTo(packet.UnsignedTx):
 		return Settlement{}, errors.New("the payments in the order file differ from those of its transaction")
 	}

@@ -71,7 +71,7 @@ func TestStrippedOrderOfTheLastReleaseIsNotBelieved(t *testing.T) {
 	c.nothingToPay(2)
 }
 
-// Only the first slash waits for the notice period, and a renewal has the format of release 0.2.0.
+// Only the first slash waits for the notice period, and a renewal has the format of release 0.3.0.
 func TestRenewalCannotPassForTheFirstSlash(t *testing.T) {
 	c := newBondedCluster(t, wholeCoin)
 	who := c.supply(wholeCoin)
@@ -124,7 +124,7 @@ func (c *bondedCluster) replaceWallet(who claimant) {
 	}
 }
 
-// A request that release 0.2.0 paid can stop verifying, for example with an ICP session that has expired.
+// A request that release 0.3.0 paid can stop verifying, for example with an ICP session that has expired.
 func TestOrderOfTheLastReleaseCountsWhenARequestNoLongerVerifies(t *testing.T) {
 	c := newBondedCluster(t, wholeCoin)
 	who := c.supply(wholeCoin)

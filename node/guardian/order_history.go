@@ -105,7 +105,7 @@ func (h *orderHistory) genuine(p pastOrder) bool {
 	return slices.ContainsFunc(p.inputs, needsGuardians) || p.hasQuorum(h.books, p.inputs)
 }
 
-// accountsForOutputs reports whether a file of release 0.2.0 has a request for every output except the
+// accountsForOutputs reports whether a file of a release up to 0.3.0 has a request for every output except the
 // remainder. Without a commitment, the file could otherwise omit payments, or describe a renewal.
 func (h *orderHistory) accountsForOutputs(p pastOrder) bool {
 	renewals := h.renewals()
@@ -158,7 +158,7 @@ func (k knownOrder) requestedPayments(books *ledger.State) []Payment {
 }
 
 // payee returns the account and the address of one of the order's requests. A guardian who signed an
-// order of release 0.2.0 does not verify them again, because a wallet or a session may have ended since.
+// order of a release up to 0.3.0 does not verify them again, because a wallet or a session may have ended since.
 func (k knownOrder) payee(books *ledger.State, in ledger.Intent) (id ledger.AccountID, to string, err error) {
 	if !k.signed || k.committed() {
 		return books.Redeems(in)

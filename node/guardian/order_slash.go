@@ -166,7 +166,7 @@ func (e *estate) requestsOf(o *Order) ([]request, error) {
 	return requests, nil
 }
 
-// checkUncommittedSlash returns the outputs of a slash that release 0.2.0 created. Its formula is
+// checkUncommittedSlash returns the outputs of a slash that a release up to 0.3.0 created. Its formula is
 // not needed: the order is safe if nobody receives more than is due and the guardians keep the rest.
 func (e *estate) checkUncommittedSlash(k knownOrder) ([]Payment, error) {
 	requests, err := e.requestsOf(k.Order)

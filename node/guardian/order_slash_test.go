@@ -307,7 +307,7 @@ func TestUnknownOrderDelaysOtherGuardiansOnlyForAWeek(t *testing.T) {
 	c.received(victim, wholeCoin, 0)
 }
 
-// uncommitted returns a slash in the format of release 0.2.0.
+// uncommitted returns a slash in the format of release 0.3.0.
 func (c *bondedCluster) uncommitted(who claimant, sats uint64, inputs int) *Order {
 	c.t.Helper()
 	g := c.guardians[0]

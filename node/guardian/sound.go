@@ -64,6 +64,10 @@ func (g *Guardian) unsound(c snapshot) string {
 	if (len(g.Venues) == 0 || len(g.unwatched(s)) > 0) && !c.cert.Strong(s.Epoch()) {
 		return fmt.Sprintf("only %d members have approved the state root, which is too few for a guardian that skips checks", len(c.cert.Signatures))
 	}
+	// Releases up to 0.3.0 reject other books, both in the guardian's directory and in coffer redeem.
+	if s.Version < replayRules && !c.cert.Strong(s.Epoch()) {
+		return fmt.Sprintf("only %d members have approved the state root, which is too few before protocol version %d", len(c.cert.Signatures), replayRules)
+	}
 	if why := g.checkPrices(s); why != "" {
 		return why
 	}

@@ -20,7 +20,7 @@ type Theft struct {
 	Judged  string    `json:"judged,omitempty"` // why this guardian holds that the pool is lost
 	Found   time.Time `json:"found"`
 
-	// Releases up to 0.2.0 wrote the remaining fields. They are read, but never believed.
+	// Releases up to 0.3.0 wrote the remaining fields. They are read, but never believed.
 	Told bool           `json:"told,omitempty"`
 	Paid []uint64       `json:"paid,omitempty"`
 	Late []ledger.Claim `json:"late,omitempty"`

@@ -395,7 +395,7 @@ export async function confirmWatched(c: Coffer, id: string, isAddress: (named: S
   }
 }
 
-/** What one node lists for a wallet. Nodes of 0.1.0 and 0.2.0 list no loans. */
+/** What one node lists for a wallet. Nodes up to release 0.3.0 list no loans. */
 interface Listed {
   accounts: string[]
   loans?: string[]

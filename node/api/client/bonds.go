@@ -13,11 +13,11 @@ type Bonds struct {
 	CoverBps uint64 `json:"coverBps" doc:"The first-loss cover across all pools: the loss that treasuries, insurance accounts and bonds absorb ahead of depositors, in basis points of deposits."`
 
 	External       []ExternalBond `json:"external" doc:"Bitcoin that operators have locked outside the pools, to compensate depositors for theft by members."`
-	TheftCoverBps  uint64         `json:"theftCoverBps" doc:"The theft cover: the sum of the m smallest external bonds, in basis points of all supply and open withdrawals. Before protocol version 3, it is in basis points of the funds in custody."`
+	TheftCoverBps  uint64         `json:"theftCoverBps" doc:"The theft cover: the sum of the m smallest external bonds, in basis points of all supply and open withdrawals. Before protocol version 4, it is in basis points of the funds in custody."`
 	Guardians      []string       `json:"guardians" doc:"The x-only public keys of the guardians, who can slash external bonds. If the list is empty, external bonds are not available."`
 	GuardianQuorum uint64         `json:"guardianQuorum" doc:"The number of guardians needed to slash a bond."`
 
-	Insured       bool    `json:"insured,omitempty" doc:"True if both the theft cover and the cover limit are at least 100%, under protocol version 3 or later. Otherwise deposits are not insured against theft."`
+	Insured       bool    `json:"insured,omitempty" doc:"True if both the theft cover and the cover limit are at least 100%, under protocol version 4 or later. Otherwise deposits are not insured against theft."`
 	CoverLimitBps uint64  `json:"coverLimitBps,omitempty" doc:"The cover limit: the theft cover below which new deposits are suspended, in basis points. Absent if there is no limit."`
 	CoverRoom     *string `json:"coverRoomValue,omitempty" doc:"The value that can still be supplied to all pools together under the cover limit, in USD with 8 decimals. Absent if there is no limit."`
 
@@ -35,7 +35,7 @@ type Bond struct {
 	Decimals uint8      `json:"decimals"`
 	Amount   string     `json:"amount" doc:"The bond including earned interest, in base units."`
 	Opens    *time.Time `json:"opens,omitempty" doc:"The time from which the owner can release the bond. Absent while the member is on the committee."`
-	Owes     []BondDebt `json:"owes,omitempty" doc:"Losses that the bond has taken over from other pools. They are repaid by the member's bond in that asset or by a liquidator. Until then, the bond covers losses in its own pool only with what these debts do not need as collateral, and before protocol version 3 not at all."`
+	Owes     []BondDebt `json:"owes,omitempty" doc:"Losses that the bond has taken over from other pools. They are repaid by the member's bond in that asset or by a liquidator. Until then, the bond covers losses in its own pool only with what these debts do not need as collateral, and before protocol version 4 not at all."`
 }
 
 // BondDebt is what a bond owes in a pool.

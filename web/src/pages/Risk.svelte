@@ -83,7 +83,9 @@ const explained = $state<Record<number, ReturnType<typeof explain>>>({})
         <p>
           {#if v.external.length > 0}
             The theft cover is <strong>{bps(v.theftCoverBps, 'down')}</strong> of deposits.
-            {#if !v.insured}
+            {#if !v.insured && Math.min(v.theftCoverBps, v.coverLimitBps ?? 0) >= 10_000}
+              Deposits are <strong>not insured</strong>, because the cover limit is effective only from protocol version 4 on.
+            {:else if !v.insured}
               Deposits are <strong>not insured</strong>, because the cluster does not keep it at 100% or more.
             {/if}
           {:else}
