@@ -1303,7 +1303,7 @@ export interface components {
              * @description The time from which the owner can release the bond. Absent while the member is on the committee.
              */
             opens?: string;
-            /** @description Losses that the bond has taken over from other pools. They are repaid by the member's bond in that asset or by a liquidator. Until then, the bond covers losses in its own pool only with what these debts do not need as collateral, and before protocol version 3 not at all. */
+            /** @description Losses that the bond has taken over from other pools. They are repaid by the member's bond in that asset or by a liquidator. Until then, the bond covers losses in its own pool only with what these debts do not need as collateral, and before protocol version 4 not at all. */
             owes?: components["schemas"]["BondDebt"][];
             /** @description The ID of the account that locked the bond and receives what remains of it. */
             owner: string;
@@ -1356,11 +1356,11 @@ export interface components {
             guardianQuorum: number;
             /** @description The x-only public keys of the guardians, who can slash external bonds. If the list is empty, external bonds are not available. */
             guardians: string[];
-            /** @description True if both the theft cover and the cover limit are at least 100%, under protocol version 3 or later. Otherwise deposits are not insured against theft. */
+            /** @description True if both the theft cover and the cover limit are at least 100%, under protocol version 4 or later. Otherwise deposits are not insured against theft. */
             insured?: boolean;
             /**
              * Format: int64
-             * @description The theft cover: the sum of the m smallest external bonds, in basis points of all supply and open withdrawals. Before protocol version 3, it is in basis points of the funds in custody.
+             * @description The theft cover: the sum of the m smallest external bonds, in basis points of all supply and open withdrawals. Before protocol version 4, it is in basis points of the funds in custody.
              */
             theftCoverBps: number;
         };
@@ -3210,7 +3210,7 @@ export interface components {
              * @description The number of payouts of this asset that have no planned transaction yet.
              */
             queuedPayouts: number;
-            /** @description The parameters that determine the borrow APR from the utilization. Nodes of release 0.2.0 and earlier omit it. */
+            /** @description The parameters that determine the borrow APR from the utilization. Nodes of release 0.3.0 and earlier omit it. */
             rateModel?: components["schemas"]["RateModel"];
             /**
              * Format: int64
@@ -3327,7 +3327,7 @@ export interface components {
              * @description The number of payouts of this asset that have no planned transaction yet.
              */
             queuedPayouts: number;
-            /** @description The parameters that determine the borrow APR from the utilization. Nodes of release 0.2.0 and earlier omit it. */
+            /** @description The parameters that determine the borrow APR from the utilization. Nodes of release 0.3.0 and earlier omit it. */
             rateModel?: components["schemas"]["RateModel"];
             /**
              * Format: int64
@@ -3690,7 +3690,7 @@ export interface components {
              */
             height?: number;
             /**
-             * @description set changes parameters. stop and lift set and clear a flag. socialise spreads a pool's deficit over its depositors. resume ends a pause. waive cancels a member's penalty. settle deducts what guardians have paid from the depositors' accounts. leave-hold and cancel resolve a batch of payouts. top-up, gas-float and btc-float fund the vaults. book credits an unattributed balance to the treasury. admit, replace, evict, refresh, abort and rollback change the committee or its key shares. rekey replaces the keys. chain and asset list a new chain or asset.
+             * @description set changes parameters. stop and lift set and clear a flag. socialise spreads a pool's deficit over its depositors. resume ends a pause. waive cancels a member's penalty. settle deducts what guardians have paid from the depositors' accounts. leave-hold and cancel resolve a batch of payouts. top-up, gas-float and btc-float fund the vaults. book credits an unattributed balance to the treasury. admit, replace, evict, refresh, abort and rollback change the committee or its key shares. rekey replaces the keys. chain and asset list a new chain or asset. settle and rekey require protocol version 4.
              * @enum {string}
              */
             kind: "set" | "stop" | "lift" | "socialise" | "resume" | "waive" | "settle" | "leave-hold" | "cancel" | "top-up" | "gas-float" | "btc-float" | "book" | "admit" | "replace" | "evict" | "refresh" | "abort" | "rollback" | "rekey" | "chain" | "asset";
