@@ -408,7 +408,7 @@ func byHand(t *testing.T, ctx context.Context, dir string) (liquidated func()) {
 	}
 
 	// Then the price falls while she owes 15,100; somebody's bot, funded at the address
-	// that it names itself, takes collateral for half of that (HF is over 0.95).
+	// that it names itself, repays the 7,090 that restore the testnet's target health factor of 1.1.
 	payouts = append(payouts, at(2, "borrow", "15000", "usdt.eth", "--to", to, "--with", "p2tr", "--yes"))
 	if bob := env(command(ctx, "wallet", "new"), 0, "bob.json"); bob.Run() != nil {
 		t.Fatal(bob.err.String())
@@ -459,7 +459,7 @@ func byHand(t *testing.T, ctx context.Context, dir string) (liquidated func()) {
 		bot.stop()
 		c.SawWrite(done.LogIndex)
 		repaid, _ := strconv.ParseInt(done.Repaid, 10, 64)
-		if _, after := owed(id, "usdt.eth"); repaid < 7_500_000_000 || after > before-repaid+1_000_000 {
+		if _, after := owed(id, "usdt.eth"); repaid < 7_050_000_000 || repaid > 7_150_000_000 || after > before-repaid+1_000_000 {
 			t.Errorf("she owed %d, owes %d, after a liquidation of %s", before, after, done.Repaid)
 		}
 		if has, _ := owed(fund.Account, "btc"); has == 0 || strconv.FormatInt(has, 10) != done.Gained {
