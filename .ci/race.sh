@@ -17,12 +17,10 @@ for large in github.com/{coffer-network/coffer/node,ethereum,cockroachdb,gogo,go
 	GOFLAGS+=" '-gcflags=$large/...=-N -l -dwarf=false'"
 done
 # testnet/sim is one goroutine, and so is node/released.
-others=$(go list ./node/... ./consensus/... ./chains/... | grep -v -e '/consensus$' -e '/released$' -e '/guardian$')
+others=$(go list ./node/... ./consensus/... ./chains/... | grep -v -e '/consensus$' -e '/released$')
 
 bash .ci/race-bubbles.sh ./consensus
 go test -race -short -timeout 30m -exec "$plain" ./tss/... # alone: its sessions have deadlines
 go test -race -short -timeout 30m -exec "$plain" $others
-# These tests reach the guardian's goroutines. Its other tests only replay and compute, for minutes.
-go test -race -short -exec "$plain" -run 'TestSlowReaders|TestOneHonestNode|TestDepositorsAreServed|TestTheftIsFoundOnEveryChain' ./node/guardian
 # Readers share a view of the ledger. And in the only build with cgo libsecp256k1 agrees with what is without.
 go test -race -run 'TestReadersChangeNothing|TestWalletSignatureVectors|TestLendingVectors' ./ledger ./ledger/address ./ledger/internal/lending
