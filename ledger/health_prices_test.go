@@ -158,3 +158,34 @@ func TestBorrowThatWaitsForStaleSupplyPaysInterest(t *testing.T) {
 		t.Errorf("the borrow is %s, and the debt went from %s to %s shares", o.State, before, debt)
 	}
 }
+
+// Before version 3, a stale price counts as it is, so the account is still in its first dip.
+// Later versions give the borrower the benefit of the doubt, and wait for a price.
+func TestStalePriceDuringTheFirstDip(t *testing.T) {
+	c, lender, borrower := dipped(t, "4500000000000")
+	c.s.Params.LiquidationAge = 30
+	c.tick(45_000)
+	want := PriceStale
+	if c.s.Version < 3 {
+		want = Grace
+	}
+	if code := c.ask(lender, c.liquidate(borrower, "5000000000", "", "0")); code != want {
+		t.Errorf("version %d: %s, want %s", c.s.Version, code, want)
+	}
+}
+
+// No log entry gives a pool a grace period before version 3, but a stored one is checked before the prices.
+func TestStalePriceDuringAPoolsGracePeriod(t *testing.T) {
+	c, lender, borrower := dipped(t, "4300000000000")
+	p := c.s.Pools.at("btc")
+	p.LiqGraceUntil = c.s.Time() + 3600
+	c.s.Pools.put("btc", p)
+	c.tick(c.s.Params.LiquidationAge*1000 + 1000)
+	want := PriceStale
+	if c.s.Version < 3 {
+		want = Grace
+	}
+	if code := c.ask(lender, c.liquidate(borrower, "5000000000", "", "0")); code != want {
+		t.Errorf("version %d: %s, want %s", c.s.Version, code, want)
+	}
+}

@@ -49,6 +49,7 @@ var transcriber struct {
 	states  []*State     // after each entry
 	reached map[Hash]int // the index of the entry with a head
 	applied int          // entries, with the repeated ones
+	hashed  int          // bytes of the states that were hashed
 }
 
 // transcribed applies a log entry to a state, and adds it to the transcript if there is one.
@@ -67,11 +68,12 @@ func transcribed(s *State, e transcript.Entry, apply func() Result) Result {
 	if w.out == nil {
 		w.out, w.reached = gob.NewEncoder(must(os.Create(*transcriptFile))), map[Hash]int{}
 	}
-	// Property tests repeat their fixtures, and some tests wait for what older rules never do.
-	if w.applied++; w.applied > 4**transcriptLimit || len(w.states) == *transcriptLimit {
+	// Property tests repeat their fixtures, some tests wait for what older rules never do, and some have huge states.
+	if w.applied++; w.applied > 4**transcriptLimit || len(w.states) == *transcriptLimit || w.hashed > *transcriptLimit*100_000 {
 		os.Exit(1)
 	}
-	if _, repeated := w.reached[s.Head]; repeated {
+	// Two entries with the same head can still differ, if the test has changed the state directly.
+	if i, repeated := w.reached[s.Head]; repeated && sameState(w.states[i], s) {
 		return r
 	}
 	var known bool
@@ -84,8 +86,9 @@ func transcribed(s *State, e transcript.Entry, apply func() Result) Result {
 	e.Code, e.Head = string(r.Code), s.Head
 	notable := func(e Event) bool { return !strings.HasPrefix(e.Name, "price") }
 	if r.Request != nil || slices.ContainsFunc(r.Events, notable) || len(w.states)%32 == 0 {
-		hash := sha256.Sum256(snapshotBytes(s))
-		e.State = hash[:]
+		snapshot := snapshotBytes(s)
+		hash := sha256.Sum256(snapshot)
+		e.State, w.hashed = hash[:], w.hashed+len(snapshot)
 	}
 	w.reached[s.Head], w.states = len(w.states), append(w.states, s.View())
 	if err := w.out.Encode(e); err != nil {

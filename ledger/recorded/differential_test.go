@@ -50,7 +50,8 @@ func TestSameResultsAsRelease(t *testing.T) {
 	// Tests may fail under older rules, so only these figures show that they got anywhere.
 	least := map[string]int{}
 	for v := ledger.FirstRules; v <= released; v++ {
-		least[fmt.Sprint("entries under version ", v)] = 50_000
+		least[fmt.Sprint("scenario entries under version ", v)] = 20_000
+		least[fmt.Sprint("generated entries under version ", v)] = 1_000 * *wholeRuns
 		least[fmt.Sprint("recoveries under version ", v)] = 5
 		if v >= ledger.QuenchRules {
 			least[fmt.Sprint("recoveries completed under version ", v)] = 2
@@ -68,6 +69,7 @@ func TestSameResultsAsRelease(t *testing.T) {
 
 // job is one run of a test of package ledger, and the file with its log entries.
 type job struct {
+	kind string // "scenario" or "generated"
 	args []string
 	file string
 }
@@ -84,8 +86,9 @@ func transcribe(t *testing.T) []job {
 	run(t, "..", "go", "test", "-c", "-o", tests, ".")
 	var jobs []job
 	for v := ledger.FirstRules; v <= released; v++ {
-		add := func(name, test string, more ...string) {
+		add := func(kind, name, test string, more ...string) {
 			jobs = append(jobs, job{
+				kind: kind,
 				args: append([]string{"-test.run", "^" + test + "$", "-test.short", "-rules", fmt.Sprint(v), "-transcript.rules", fmt.Sprint(released)}, more...),
 				file: filepath.Join(dir, fmt.Sprintf("%d-%s.gob", v, name)),
 			})
@@ -93,11 +96,11 @@ func transcribe(t *testing.T) []job {
 		const generator = "TestTranscribeWholeLedger"
 		for _, test := range strings.Fields(run(t, "..", tests, "-test.list", "^Test")) {
 			if test != generator {
-				add(test, test)
+				add("scenario", test, test)
 			}
 		}
 		for seed := range *wholeRuns {
-			add(fmt.Sprint("whole-", seed), generator, "-transcript.seed", fmt.Sprint(seed), "-transcript.limit", "10000")
+			add("generated", fmt.Sprint("whole-", seed), generator, "-transcript.seed", fmt.Sprint(seed), "-transcript.limit", "10000")
 		}
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
@@ -158,6 +161,9 @@ func replayAll(t *testing.T, program string, jobs []job) map[string]int {
 			}
 			mu.Lock()
 			for what, n := range r.Counts {
+				if strings.HasPrefix(what, "entries ") {
+					what = j.kind + " " + what
+				}
 				counts[what] += n
 			}
 			mu.Unlock()

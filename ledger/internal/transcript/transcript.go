@@ -1,5 +1,5 @@
 // Package transcript defines what the tests of package ledger write for the differential test in
-// package recorded: every log entry that they apply, with the result of today's ledger.
+// package recorded: the log entries that their clusters apply, with the result of today's ledger.
 //
 // The package is copied into the source tree of a release, so it imports nothing.
 package transcript
