@@ -10,6 +10,7 @@ import (
 // Every lending action succeeds at least once and passes the audit. The first run lists Solana
 // and the Internet Computer by vote.
 func TestLending(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("a write-off needs a run of full length")
 	}
@@ -28,6 +29,7 @@ func TestLending(t *testing.T) {
 
 // Each mistake changes what the auditor is told of a command, and the auditor must object.
 func TestPlantedLendingMistakesAreFound(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		event  string
 		change func(*ledger.Event)

@@ -41,6 +41,7 @@ func few(n int) int {
 // or refunded at rest, every replica the same, and nobody blamed who is honest: seen
 // failing with a quorum of f in ledger.blame ("is blamed and honest").
 func TestSim(t *testing.T) {
+	t.Parallel()
 	configs := []Config{{Seed: fixedSeed, Steps: long(*steps)}}
 	for i := range uint64(few(*seeds)) {
 		configs = append(configs, Config{Seed: *first + i, Steps: long(*steps)})
@@ -106,6 +107,7 @@ func cover(t *testing.T, configs []Config, counts func(Totals) map[string]int) {
 // members die at any moment, coins move and a traitor lies: nothing is paid twice
 // or lost, no key changes, nobody lacks a share it needs, and all come to rest.
 func TestChurn(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("a minute and a half of committees")
 	}
@@ -231,6 +233,7 @@ func madeUp(m *member) []any {
 
 // Each mistake is planted and must be found; without it the same runs pass.
 func TestPlantedMistakesAreFound(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		mistakes
 		want   string
@@ -306,6 +309,7 @@ func TestVerifySpendIsWhatStopsThem(t *testing.T) {
 // sometimes more of it than there is; tokens succeed without paying, and the batch on
 // HOLD ends by a vote that traitors would have call it paid.
 func TestVotesAboutPayouts(t *testing.T) {
+	t.Parallel()
 	var all Totals
 	defer func() { t.Log(all) }()
 	runs := max(4, *seeds)
