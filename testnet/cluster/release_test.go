@@ -13,6 +13,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api"
@@ -52,6 +53,10 @@ func released(t *testing.T, r release) string {
 	path := filepath.Join(cache, "coffer", "coffer-"+r.commit[:7]+"-"+version, "coffer")
 	if _, err := os.Stat(path); err == nil {
 		return path
+	}
+	// The releases and the demo do not both fit into the ten minutes that `go test` allows by default.
+	if end, ok := t.Deadline(); ok && time.Until(end) < 10*time.Minute && os.Getenv("CI") == "" {
+		t.Skipf("release %s is not built yet, and building it needs more time: run this test once with -timeout 30m", r.commit[:7])
 	}
 	if out, err := exec.Command("git", "cat-file", "-e", r.commit+"^{commit}").CombinedOutput(); err != nil {
 		const why = "release %s cannot be built from this clone, which needs its whole history (git fetch --unshallow): %v %s"

@@ -3,6 +3,7 @@ package sim
 import (
 	"flag"
 	"maps"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
@@ -17,6 +18,12 @@ var (
 	first = flag.Uint64("seed", 1, "first seed of them")
 	steps = flag.Int("steps", 900, "steps of a run, before it comes to rest")
 )
+
+// The runs allocate much and keep little. Collecting less often keeps the package within the default timeout.
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(400)
+	m.Run()
+}
 
 // fixedSeed is the run that everybody has in common.
 const fixedSeed = 2026
