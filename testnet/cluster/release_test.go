@@ -54,8 +54,8 @@ func released(t *testing.T, r release) string {
 	if _, err := os.Stat(path); err == nil {
 		return path
 	}
-	// The releases and the demo do not both fit into the ten minutes that `go test` allows by default.
-	if end, ok := t.Deadline(); ok && time.Until(end) < 10*time.Minute && os.Getenv("CI") == "" {
+	// On two busy cores a build takes about three minutes, and the demo has used most of the default timeout.
+	if end, ok := t.Deadline(); ok && time.Until(end) < 5*time.Minute && os.Getenv("CI") == "" {
 		t.Skipf("release %s is not built yet, and building it needs more time: run this test once with -timeout 30m", r.commit[:7])
 	}
 	if out, err := exec.Command("git", "cat-file", "-e", r.commit+"^{commit}").CombinedOutput(); err != nil {
