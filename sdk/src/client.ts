@@ -72,7 +72,7 @@ export interface ConnectOptions {
 
 /** Checks who the nodes are, and reads how the cluster spells requests. */
 export async function connect(options: ConnectOptions): Promise<Coffer> {
-  const nodes = options.nodes.map(node => node.replace(/\/+$/, ''))
+  const nodes = [...new Set(options.nodes.map(node => node.replace(/\/+$/, '')))] // A node must not confirm itself.
   if (nodes.length === 0) throw new CofferError('MALFORMED', 'connect needs at least one node URL, such as http://127.0.0.1:7001')
   const { signal } = options
   const link: Link = {

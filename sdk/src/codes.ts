@@ -29,6 +29,9 @@ export function wordsOf(code: string): string {
   return (own as Record<string, string>)[code] ?? (words as Record<string, string>)[code] ?? `the node returned the error code ${code}`
 }
 
+/** What an error has beside its code and message. */
+type Details = Partial<Omit<Problem, 'code'>> & { node?: string; reason?: CofferError['reason']; cause?: unknown }
+
 /** Every refusal and failure. Compare `code`; `message` is for people. */
 export class CofferError extends Error {
   override name = 'CofferError'
@@ -47,12 +50,14 @@ export class CofferError extends Error {
   readonly node?: string
   /** Seconds that the node asks to be left alone. */
   readonly retryAfter?: number
+  /** Why a wallet's `connect` failed. Its `code` is less precise, because programs written for earlier releases compare it. */
+  readonly reason?: 'DECLINED' | 'NO_ADDRESS' | 'WRONG_NETWORK' | 'WALLET_ERROR'
 
-  constructor(code: Code, message?: string, more: Partial<Omit<Problem, 'code'>> & { node?: string; cause?: unknown } = {}) {
+  constructor(code: Code, message?: string, more: Details = {}) {
     super(message ?? wordsOf(code), more.cause === undefined ? undefined : { cause: more.cause })
     this.code = code
     this.retryable = more.retryable ?? code === 'NO_ANSWER'
-    for (const field of ['limit', 'found', 'accepted', 'pool', 'requestId', 'logIndex', 'node', 'retryAfter'] as const) {
+    for (const field of ['limit', 'found', 'accepted', 'pool', 'requestId', 'logIndex', 'node', 'retryAfter', 'reason'] as const) {
       const value = more[field]
       if (value !== undefined) Object.assign(this, { [field]: value })
     }

@@ -32,6 +32,11 @@ async function between(t: TestContext, lie?: Lie): Promise<{ cluster: Cluster; c
   return { cluster, liar, honest, c: await connect({ nodes: [liar, honest], pin }) }
 }
 
+test('a node that is listed twice counts once, so that it cannot confirm itself', async t => {
+  const { url } = await new Cluster().add(t)
+  assert.deepEqual((await connect({ nodes: [url, `${url}/`], pin })).nodes, [url])
+})
+
 const is = (code: Code) => (e: unknown) => e instanceof CofferError && e.code === code
 /** Changes what a node says where the path begins so. */
 const on =

@@ -78,6 +78,10 @@ export const nextChange = (wallet: Wallet): Promise<Wallet | undefined> =>
     })
   })
 
+/** Expects `connect` to fail with a code and a reason. The codes in the tests are those that release 0.3.0 gave in the same case. */
+export const connectFails = (found: Found, code: string, reason: CofferError['reason']): Promise<void> =>
+  assert.rejects(found.connect(), { name: 'CofferError', code, reason })
+
 export const fails = (call: Promise<unknown>, code: string, byUser = false): Promise<void> =>
   assert.rejects(call, e => {
     assert.ok(e instanceof CofferError, String(e))

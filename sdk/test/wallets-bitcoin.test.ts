@@ -6,7 +6,7 @@ import { type TestContext, test } from 'node:test'
 import * as leather from '@leather.io/rpc'
 import * as sats from '@sats-connect/core'
 import * as v from 'valibot'
-import { assetOn, fails, messageFor, nextChange, openPage, openWindow } from './page.js'
+import { assetOn, connectFails, fails, messageFor, nextChange, openPage, openWindow } from './page.js'
 
 const mainnet = 'bip122:000000000019d6689c085ae165831e93'
 const signet = 'bip122:00000008819873e925422c1ff0f99f7c'
@@ -82,6 +82,16 @@ test('UniSat never sends on Fractal, which has the addresses of Bitcoin', async 
   unisat.address = taproot
   await fails(wallet.send!(btc, deposit, 5000n), 'NOT_CONNECTED')
   assert.deepEqual(unisat.sent, [['BITCOIN_MAINNET', deposit, 5000]])
+})
+
+test('UniSat fails to connect with the codes of release 0.3.0', async t => {
+  const unisat = Object.assign(new UniSat(), { chain: 'BITCOIN_TESTNET', address: testSegwit, switches: false })
+  const found = await installed(t, 'UniSat', { unisat })
+  await connectFails(found, 'MALFORMED', 'WRONG_NETWORK')
+  Object.assign(unisat, { chain: 'BITCOIN_MAINNET', requestAccounts: async () => [] })
+  await connectFails(found, 'MALFORMED', 'NO_ADDRESS')
+  unisat.requestAccounts = () => Promise.reject({ code: 4001, message: 'User rejected the request.' })
+  await connectFails(found, 'NOT_SIGNED', 'DECLINED')
 })
 
 test('on regtest, a wallet on the main network signs but cannot send', async t => {
@@ -231,5 +241,5 @@ test('Phantom signs with its payment address, on its own network', async t => {
   const wallet = await (await installed(t, 'Phantom', { phantom: { bitcoin } })).connect()
   assert.equal(atob((await wallet.sign(messageFor(wallet))).signature), segwit + messageFor(wallet))
   assert.equal(wallet.send, undefined)
-  await fails((await installed(t, 'Phantom', { phantom: { bitcoin } }, signet)).connect(), 'MALFORMED')
+  await connectFails(await installed(t, 'Phantom', { phantom: { bitcoin } }, signet), 'MALFORMED', 'WRONG_NETWORK')
 })

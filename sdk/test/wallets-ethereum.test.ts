@@ -5,7 +5,7 @@ import { BaseProvider, eip6963AnnounceProvider } from '@metamask/providers'
 import { decodeFunctionData, encodeFunctionData, erc20Abi, type Hex, type RpcTransactionRequest, toHex, verifyMessage } from 'viem'
 import { generatePrivateKey, privateKeyToAccount } from 'viem/accounts'
 import { walletLinks } from '../src/wallets/index.js'
-import { assetOn, fails, messageFor, nextChange, openPage, openWindow } from './page.js'
+import { assetOn, connectFails, fails, messageFor, nextChange, openPage, openWindow } from './page.js'
 
 const chain = 'eip155:1'
 const eth = assetOn(chain, 'eth', 18)
@@ -178,8 +178,18 @@ test('errors name the step, and whether money may have moved', async t => {
   }
   provider.instead = { eth_requestAccounts: declined }
   await fails(found.connect(), 'NOT_SIGNED', true)
+  await connectFails(found, 'NOT_SIGNED', 'DECLINED')
   provider.instead = { eth_requestAccounts: { code: -32002, message: 'Already processing eth_requestAccounts.' } }
-  await fails(found.connect(), 'NOT_SIGNED')
+  await connectFails(found, 'NOT_SIGNED', 'WALLET_ERROR')
+})
+
+test('a wallet that shares no valid address fails as in release 0.3.0', async t => {
+  let accounts: string[] = []
+  openWindow({ ethereum: { request: async () => accounts } })
+  const found = await (await openPage(t, [eth])).find('Browser wallet')
+  await connectFails(found, 'MALFORMED', 'NO_ADDRESS')
+  accounts = ['0x12']
+  await connectFails(found, 'MALFORMED', 'WALLET_ERROR')
 })
 
 test('links into phone wallets keep the page and drop its credentials', () => {

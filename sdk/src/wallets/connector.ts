@@ -1,6 +1,6 @@
 import { payee } from '../address.js'
 import { type Asset, type Coffer, CofferError } from '../index.js'
-import { connecting, step } from './errors.js'
+import { connecting, noAddress, step } from './errors.js'
 import type { Found, Wallet } from './wallet.js'
 
 /** Reports the wallets of one family, and again whenever they change. Call the result to stop. */
@@ -54,7 +54,7 @@ export function foundOf(connector: Connector): Found {
     chain,
     async connect() {
       const wallet = await connecting(connector.connect)
-      if (!wallet) throw new CofferError('NOT_SIGNED', 'the wallet shared no address: unlock it and select an account')
+      if (!wallet) throw noAddress(chain)
       return complete(wallet)
     },
     resume: () => resume(connector.resume),

@@ -1,9 +1,6 @@
 import { CofferError } from '../codes.js'
 
-/**
- * Whether an error means that the user declined in the wallet. The error's code tells what they declined: NOT_SIGNED (a connection or a
- * signature), WRONG_NETWORK (a switch of network) or NOT_SENT.
- */
+/** Whether an error means that the user declined a connection, a signature, a switch of network or a transfer in the wallet. */
 export function cancelled(error: unknown): boolean {
   const { code, message } = fields(error instanceof CofferError ? error.cause : error)
   // 4001 is the code of EIP-1193, which most wallets of other chains use too. The rest can only be told by their message.
@@ -40,11 +37,20 @@ export async function step<T>(code: keyof typeof failures, run: () => Promise<T>
   }
 }
 
-/** Runs a wallet's `connect`, which fails with the codes that it has had since 0.2.0: NOT_SIGNED, or MALFORMED on another network. */
+/** Runs a wallet's `connect`. It fails with the codes of release 0.3.0, NOT_SIGNED and MALFORMED, and `reason` says more. */
 export const connecting = <T>(run: () => Promise<T>): Promise<T> =>
-  step('NOT_CONNECTED', run).catch(({ code, message, cause }: CofferError) => {
-    throw new CofferError(code === 'NOT_CONNECTED' ? 'NOT_SIGNED' : code === 'WRONG_NETWORK' ? 'MALFORMED' : code, message, { cause })
+  step('NOT_CONNECTED', run).catch((error: CofferError) => {
+    const { code, message, cause } = error
+    if (code === 'WRONG_NETWORK') throw new CofferError('MALFORMED', message, { cause, reason: code })
+    const reason = cancelled(error) ? 'DECLINED' : 'WALLET_ERROR'
+    throw new CofferError(code === 'MALFORMED' ? code : 'NOT_SIGNED', message, { cause, reason })
   })
+
+/** The error of a `connect` that got no address. Release 0.3.0 gave NOT_SIGNED on Solana, and MALFORMED on the other chains. */
+export function noAddress(chain: string): CofferError {
+  const code = chain.startsWith('solana:') ? 'NOT_SIGNED' : 'MALFORMED'
+  return new CofferError(code, 'the wallet shared no address: unlock it and select an account', { reason: 'NO_ADDRESS' })
+}
 
 /**
  * Runs the one call in which a wallet signs and broadcasts a transfer, and returns the transaction's ID. A wallet can fail after it has
