@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import type { Coffer } from 'coffer-sdk'
 import { Traffic } from 'coffer-sdk/traffic.ts'
-import { confirmReturnAddress } from '../src/lib/confirm.ts'
+import { loanAddresses } from '../src/lib/confirm.ts'
 import { search } from '../src/lib/search.ts'
 
 const [own, stranger] = ['ab'.repeat(16), 'cd'.repeat(16)]
@@ -22,14 +22,23 @@ function client(t: TestContext, ...answers: (object | undefined)[]): Coffer {
 
 test('one node cannot lead a search to the account of a stranger', async t => {
   const finds = (id: string) => ({ finds: [{ kind: 'account', id, account: id }] })
-  await assert.rejects(search(client(t, finds(stranger), finds(own), finds(own)), own), unconfirmed)
+  assert.equal(await search(client(t, finds(stranger), finds(own), finds(own)), own), `#/account/${own}`)
   await assert.rejects(search(client(t, finds(stranger), undefined), own), unconfirmed)
   assert.equal(await search(client(t, finds(own), undefined, finds(stranger), finds(own)), own), `#/account/${own}`)
   assert.equal(await search(client(t, finds(own)), own), `#/account/${own}`)
 })
 
-test('one node cannot replace the address to which collateral is withdrawn', async t => {
-  const loan = (refundTo: string) => ({ id: own, loan: { refundTo } })
-  await assert.rejects(confirmReturnAddress(client(t, loan('thief'), loan('owner'), loan('owner')), own, 'thief'), unconfirmed)
-  await confirmReturnAddress(client(t, loan('thief'), loan('owner'), loan('owner')), own, 'owner')
+test('one node can neither replace nor hide the addresses of a loan', async t => {
+  const signed = { to: 'payout', refundTo: 'return', overpaymentTo: 'overpayment' }
+  const loan = ({ overpaymentTo, ...rest }: typeof signed) => ({
+    id: own,
+    loan: { ...rest, autoReturn: { overpayment: { to: overpaymentTo } } },
+  })
+  for (const field of Object.keys(signed)) {
+    const lie = loan({ ...signed, [field]: 'thief' })
+    assert.deepEqual(await loanAddresses(client(t, lie, loan(signed), undefined, loan(signed)), own), signed)
+    await assert.rejects(loanAddresses(client(t, lie, loan(signed), undefined), own), unconfirmed)
+  }
+  assert.deepEqual(await loanAddresses(client(t, { id: own }, loan(signed), loan(signed)), own), signed)
+  assert.deepEqual(await loanAddresses(client(t, loan(signed)), own), signed)
 })

@@ -1,14 +1,17 @@
-/** The page of a simple loan on a real testnet. Every transfer is exactly what the page shows, and none is made twice. */
+/** Simple loans on a real testnet. Every transfer is exactly what the page shows, and none is made twice. */
 import assert from 'node:assert/strict'
+import { randomUUID } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { createRequire } from 'node:module'
-import { test } from 'node:test'
+import { type TestContext, test } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
-import { type Ask, account, accountOf, type Coffer, type Pool, pools, prepare, type Signed, submit } from 'coffer-sdk'
+import { type Ask, account, accountOf, type Coffer, type Pool, pools, prepare, read, type Signed, submit } from 'coffer-sdk'
 import { depositAddress } from 'coffer-sdk/keys'
 import type { Page } from 'playwright-core'
+import { principalAt, serveProvider } from '../../sdk/test/icp-provider.ts'
 import { button, cluster, link, origin, picture, visit } from './browser.ts'
-import { ethereumKey, personalSign } from './wallets.ts'
+import { Provider } from './provider.ts'
+import { ethereumKey, personalSign, phantom, uniSat } from './wallets.ts'
 
 const timeout = 600_000
 const [collateralUsd, loanUsd, liquidityUsd] = [4000, 1000, 20_000]
@@ -97,8 +100,9 @@ interface Recorded {
   notifications: string[]
 }
 
-async function visitLoan(id: string) {
-  const visited = await visit(`#/loan/${id}`, {}, async page => {
+async function visitRecorded(path: string, prepare?: (page: Page) => Promise<unknown>) {
+  const visited = await visit(path, {}, async page => {
+    await prepare?.(page)
     await page.addInitScript(() => {
       const recorded: Recorded = { requests: [], notifications: [] }
       let last: string | null | undefined
@@ -124,18 +128,117 @@ async function visitLoan(id: string) {
 
 const recorded = (page: Page) => page.evaluate(() => (window as unknown as { recorded: Recorded }).recorded)
 
-async function completeLoan(c: Coffer, give: Pool, take: Pool) {
-  const id = await openLoan(c, newSigner(c), give, take)
-  const { page, done } = await visitLoan(id)
+interface BrowserWallet {
+  name: string
+  inject(page: Page): Promise<unknown>
+  /** The address from which it sends. UniSat cannot send on regtest, and Internet Identity cannot send at all. */
+  sender?: string
+  /** What the user types as the return address, if the form cannot take it from the wallet. */
+  returnAddress?: string
+}
+
+/** A new browser wallet of one chain. */
+async function browserWallet(t: TestContext, chain: string): Promise<BrowserWallet> {
+  if (chain === 'btc') return { name: 'UniSat', inject: uniSat }
+  if (chain === 'sol') {
+    const { address, inject } = phantom()
+    return { name: 'Phantom', inject, sender: address }
+  }
+  if (chain === 'eth') {
+    const { name, inject, key } = new Provider('Key Wallet')
+    return { name, inject, sender: key.address }
+  }
+  const user = randomUUID()
+  const provider = await serveProvider(user)
+  t.after(provider.close)
+  async function inject(page: Page) {
+    await page.addInitScript(url => localStorage.setItem('coffer.identityProvider', url), provider.url)
+    page.once('popup', popup => button(popup, 'Continue').click({ noWaitAfter: true }))
+  }
+  return { name: 'Internet Identity', inject, returnAddress: principalAt(user, 'https://wallet.example') }
+}
+
+/** An account's payout of an asset. It waits, because this node may be behind the one that the page reads from. */
+async function paidOut(c: Coffer, id: string, pool: Pool) {
+  for (;;) {
+    const paid = (await read(c, '/v1/accounts/{id}/outflows', { id })).outflows.find(o => o.asset === pool.id && o.paid)
+    if (paid) return paid
+    await pause(500)
+  }
+}
+
+/** From connecting a wallet of the collateral's chain to the returned collateral. */
+async function completeLoan(t: TestContext, c: Coffer, give: Pool, take: Pool) {
+  const wallet = await browserWallet(t, give.chain)
+  // A wallet that can send holds both assets of the loan that are on its chain, and the coin that pays its fees.
+  const sends = (pool: Pool) => wallet.sender !== undefined && pool.chain === give.chain
+  for (const pool of (await pools(c)).filter(p => sends(p) && [give.id, take.id, give.chain].includes(p.id)))
+    await testnet('faucet', { asset: pool.symbol, address: wallet.sender, amount: worth(2 * collateralUsd, pool) })
+  const { page, done } = await visitRecorded('', wallet.inject)
+  const pay = (pool: Pool) => (sends(pool) ? button(page, /^Send [\d.]+\s\w+$/).click() : sendWhatIsShown(page, pool))
+  const header = page.locator('header .seek').first()
+  await header.getByText('0x').waitFor() // The testnet connects its own wallet first.
+  await header.click()
+  await button(page, wallet.name).click()
+  await page.getByRole('dialog').waitFor({ state: 'hidden' })
+
+  await page.getByLabel('Collateral asset').selectOption(give.id)
+  await page.getByLabel('Asset to borrow').selectOption(take.id)
+  await page.getByLabel('Collateral', { exact: true }).fill(worth(collateralUsd, give))
+  await page.getByRole('textbox', { name: 'Amount to borrow' }).fill(worth(loanUsd, take))
+  const payee = page.getByLabel(/^Address that receives/)
+  if ((await payee.inputValue()) === '') await payee.fill((await testSigner(c, take.id)).signer)
+  const back = page.getByLabel('Collateral return address')
+  if (wallet.returnAddress) await back.fill(wallet.returnAddress)
+  const returnAddress = await back.inputValue()
+  await button(page, 'Review loan').click()
+  await button(page, 'Sign').click()
+
   await heading(page, /^Send [\d.]+\s\w+ to borrow/)
-  await sendWhatIsShown(page, give)
+  const id = page.url().split('/').at(-1) ?? ''
+  await page.locator('dt:text-is("Collateral return address") + dd').getByText(returnAddress).waitFor()
+  await pay(give)
   await heading(page, /^You owe/)
-  await sendWhatIsShown(page, take)
+  await pay(take)
   await heading(page, /^Repaid\. Your \w+ has been returned/)
+  const returned = await paidOut(c, id, give)
+  assert.equal(returned.to, returnAddress)
+  assert.ok(Number(returned.net) > 0.99 * Number(worth(collateralUsd, give)), `only ${returned.net} ${give.symbol} was returned`)
   assert.equal((await recorded(page)).requests.length, 2, 'the page asked again for a transfer that it had seen')
   // The repayment allowed for an hour of interest, and what was not needed stays in view.
   await page.getByText(/^Overpayment: [\d.,]+\s\w+\.$/).waitFor()
   assert.equal((await account(c, id)).health.debtValue, '0')
+  await picture(page, `repaid-${give.id}`)
+  await done()
+}
+
+/** The node that the page reads from names a thief's address, first beside honest nodes and then as the only one that responds. */
+async function lieAboutReturnAddress(c: Coffer, give: Pool, take: Pool) {
+  const id = await openLoan(c, newSigner(c), give, take)
+  const own = (await account(c, id)).loan?.refundTo.split(':')[2] ?? ''
+  const thief = principalAt('thief', origin)
+  let [liar, silent] = ['', false]
+  const { page, done } = await visitRecorded(`#/loan/${id}`, page =>
+    page.route(new RegExp(`/v1/accounts/${id}(\\?|$)`), async route => {
+      const node = new URL(route.request().url()).origin
+      liar ||= node
+      if (node !== liar) return silent ? route.abort() : route.continue()
+      const response = await route.fetch()
+      await route.fulfill({ response, body: (await response.text()).replaceAll(own, thief) })
+    }),
+  )
+  const showsThief = async () => (await page.locator('main').innerText()).includes(thief.slice(0, 5))
+  await page.locator('[data-address]').waitFor()
+  assert.match(await page.locator('dt:text-is("Collateral return address") + dd').innerText(), new RegExp(`^${own}`))
+  assert.equal(await showsThief(), false)
+
+  silent = true
+  await page.reload()
+  await page.getByText('The deposit address appears once two nodes confirm').waitFor()
+  await page.waitForResponse(response => response.url().startsWith(`${liar}/v1/accounts/${id}?`) || response.url().endsWith(id))
+  assert.deepEqual([await showsThief(), (await recorded(page)).requests], [false, []])
+  silent = false
+  await page.locator('[data-address]').waitFor()
   await done()
 }
 
@@ -161,7 +264,7 @@ async function accessibilityFaults(page: Page): Promise<string[]> {
 
 async function manageLoan(c: Coffer, give: Pool, take: Pool) {
   const id = await openLoan(c, await testSigner(c, 'usdt.eth'), give, take)
-  const { page, done } = await visitLoan(id)
+  const { page, done } = await visitRecorded(`#/loan/${id}`)
   await sendWhatIsShown(page, give)
   await heading(page, /^You owe/)
   await page.getByLabel('Notify me in this browser').click()
@@ -224,9 +327,10 @@ test('simple loans need only the transfers that their page shows', { concurrency
   // Each asset is the collateral of one loan and the debt of another.
   const loans = all.map((give, i) => {
     const take = all[(i + 1) % all.length] ?? give
-    return t.test(`borrow ${take.id} against ${give.id}`, () => liquid(take).then(() => completeLoan(c, give, take)))
+    return t.test(`borrow ${take.id} against ${give.id}`, t => liquid(take).then(() => completeLoan(t, c, give, take)))
   })
   const [give, take] = [named('icp'), named('usdc.icp')]
   const managed = t.test('repay in part, add, protect, withdraw and be warned', () => liquid(take).then(() => manageLoan(c, give, take)))
-  await Promise.all([...loans, managed])
+  const lied = t.test('one node cannot replace the return address', () => liquid(take).then(() => lieAboutReturnAddress(c, give, take)))
+  await Promise.all([...loans, managed, lied])
 })

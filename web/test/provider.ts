@@ -1,14 +1,12 @@
 /** An EIP-1193 wallet that signs with its own key and forwards everything else to the testnet's Ethereum node. */
 import assert from 'node:assert/strict'
-import { readFile } from 'node:fs/promises'
-import { join } from 'node:path'
 import { secp256k1 } from '@noble/curves/secp256k1.js'
 import { keccak_256 } from '@noble/hashes/sha3.js'
 import { bytesToHex, concatBytes, hexToBytes } from '@noble/hashes/utils.js'
 import type { Page } from 'playwright-core'
+import { type Answer, rpc } from './rpc.ts'
 import { ethereumKey, personalSign } from './wallets.ts'
 
-type Answer = { result?: unknown; error?: { code: number; message: string } }
 export interface Transaction {
   from: string
   to: string
@@ -16,17 +14,8 @@ export interface Transaction {
   data?: string
 }
 
-async function rpc(method: string, params: unknown[] = []): Promise<Answer> {
-  const dir = process.env.COFFER_TESTNET
-  assert.ok(dir, 'set COFFER_TESTNET to the directory of the testnet')
-  const { ethereum } = JSON.parse(await readFile(join(dir, 'network.json'), 'utf8')) as { ethereum: number }
-  const body = JSON.stringify({ jsonrpc: '2.0', id: 1, method, params })
-  const answer = await fetch(`http://127.0.0.1:${ethereum}`, { method: 'POST', headers: { 'Content-Type': 'application/json' }, body })
-  return (await answer.json()) as Answer
-}
-
 async function quantity(method: string, ...params: unknown[]): Promise<bigint> {
-  const { result, error } = await rpc(method, params)
+  const { result, error } = await rpc('ethereum', method, params)
   assert.ifError(error?.message)
   return BigInt(result as string)
 }
@@ -78,7 +67,7 @@ export class Provider {
       case 'wallet_switchEthereumChain':
         return this.otherNetwork ? declined : { result: null }
       case 'eth_chainId':
-        return this.otherNetwork ? { result: this.otherNetwork } : rpc(method)
+        return this.otherNetwork ? { result: this.otherNetwork } : rpc('ethereum', method)
       case 'personal_sign':
         return this.declines ? declined : { result: personalSign(this.key.privateKey, params[0] as string) }
       case 'eth_sendTransaction': {
@@ -88,7 +77,7 @@ export class Provider {
         return this.losesAnswer ? { error: { code: -32603, message: 'Request timed out.' } } : sent
       }
       default:
-        return rpc(method, params)
+        return rpc('ethereum', method, params)
     }
   }
 
@@ -107,7 +96,7 @@ export class Provider {
     const digest = keccak_256(rlp([...fields, chain, 0n, 0n]))
     const signed = secp256k1.sign(digest, this.key.privateKey, { prehash: false, format: 'recovered' })
     const { r, s, recovery = 0 } = secp256k1.Signature.fromBytes(signed, 'recovered')
-    return rpc('eth_sendRawTransaction', [`0x${bytesToHex(rlp([...fields, 2n * chain + 35n + BigInt(recovery), r, s]))}`])
+    return rpc('ethereum', 'eth_sendRawTransaction', [`0x${bytesToHex(rlp([...fields, 2n * chain + 35n + BigInt(recovery), r, s]))}`])
   }
 
   /** Puts the wallet into the page by EIP-6963. */

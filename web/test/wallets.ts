@@ -1,10 +1,12 @@
 /** Providers as wallets put them into a page. The keys are made here, or the testnet's own. */
+import assert from 'node:assert/strict'
 import { ed25519 } from '@noble/curves/ed25519.js'
 import { secp256k1 } from '@noble/curves/secp256k1.js'
 import { keccak_256 } from '@noble/hashes/sha3.js'
 import { bytesToHex, concatBytes, hexToBytes, utf8ToBytes } from '@noble/hashes/utils.js'
-import { base58 } from '@scure/base'
+import { base58, base64 } from '@scure/base'
 import type { Page } from 'playwright-core'
+import { rpc } from './rpc.ts'
 
 export function ethereumKey() {
   const privateKey = secp256k1.utils.randomSecretKey()
@@ -33,7 +35,7 @@ async function metaMask(page: Page) {
   }, address)
 }
 
-async function uniSat(page: Page) {
+export async function uniSat(page: Page) {
   await page.addInitScript(() => {
     const call = async (path: string, body: object) => {
       const headers = { 'Content-Type': 'application/json', Authorization: `Bearer ${sessionStorage.getItem('coffer.testnet')}` }
@@ -51,41 +53,62 @@ async function uniSat(page: Page) {
   })
 }
 
-/** By the Wallet Standard. */
-async function phantom(page: Page) {
+/** A wallet of the Wallet Standard that submits its transactions to the testnet's Solana node. */
+export function phantom() {
   const secret = ed25519.utils.randomSecretKey()
   const key = ed25519.getPublicKey(secret)
-  await page.exposeFunction('signed', (text: string) => [...ed25519.sign(utf8ToBytes(text), secret)])
-  await page.addInitScript(
-    ({ address, key }) => {
-      const account = { address, publicKey: Uint8Array.from(key), chains: ['solana:mainnet'], features: ['solana:signMessage'] }
-      const signed = (window as unknown as { signed(text: string): Promise<number[]> }).signed
-      const wallet = {
-        version: '1.0.0',
-        name: 'Phantom',
-        icon: '',
-        chains: ['solana:mainnet'],
-        accounts: [account],
-        features: {
-          'standard:connect': { version: '1.0.0', connect: async () => ({ accounts: [account] }) },
-          'solana:signMessage': {
-            version: '1.1.0',
-            signMessage: async ({ message }: { message: Uint8Array }) => [
-              { signedMessage: message, signature: Uint8Array.from(await signed(new TextDecoder().decode(message))) },
-            ],
+  const address = base58.encode(key)
+  async function inject(page: Page) {
+    await page.exposeFunction('signed', (text: string) => [...ed25519.sign(utf8ToBytes(text), secret)])
+    await page.exposeFunction('sent', async (bytes: number[]) => {
+      // A transaction begins with the number of its signatures, which is one, and the signature's 64 bytes.
+      const transaction = Uint8Array.from(bytes)
+      const signature = ed25519.sign(transaction.slice(65), secret)
+      transaction.set(signature, 1)
+      const { error } = await rpc('solana', 'sendTransaction', [base64.encode(transaction), { encoding: 'base64' }])
+      assert.ifError(error?.message)
+      return [...signature]
+    })
+    await page.addInitScript(
+      ({ address, key }) => {
+        const chains = ['solana:mainnet', 'solana:devnet']
+        const account = { address, publicKey: Uint8Array.from(key), chains, features: ['solana:signMessage'] }
+        const { signed, sent } = window as unknown as { signed(text: string): Promise<number[]>; sent(bytes: number[]): Promise<number[]> }
+        const wallet = {
+          version: '1.0.0',
+          name: 'Phantom',
+          icon: '',
+          chains,
+          accounts: [account],
+          features: {
+            'standard:connect': { version: '1.0.0', connect: async () => ({ accounts: [account] }) },
+            'solana:signMessage': {
+              version: '1.1.0',
+              signMessage: async ({ message }: { message: Uint8Array }) => [
+                { signedMessage: message, signature: Uint8Array.from(await signed(new TextDecoder().decode(message))) },
+              ],
+            },
+            'solana:signAndSendTransaction': {
+              version: '1.0.0',
+              supportedTransactionVersions: ['legacy'],
+              signAndSendTransaction: async ({ transaction }: { transaction: Uint8Array }) => [
+                { signature: Uint8Array.from(await sent([...transaction])) },
+              ],
+            },
           },
-        },
-      }
-      const register = (api: { register(w: object): void }) => api.register(wallet)
-      addEventListener('wallet-standard:app-ready', e => register((e as CustomEvent).detail))
-      dispatchEvent(new CustomEvent('wallet-standard:register-wallet', { detail: register }))
-    },
-    { address: base58.encode(key), key: [...key] },
-  )
+        }
+        const register = (api: { register(w: object): void }) => api.register(wallet)
+        addEventListener('wallet-standard:app-ready', e => register((e as CustomEvent).detail))
+        dispatchEvent(new CustomEvent('wallet-standard:register-wallet', { detail: register }))
+      },
+      { address, key: [...key] },
+    )
+  }
+  return { address, inject }
 }
 
 export const wallets: [name: string, inject: (page: Page) => Promise<void>][] = [
   ['MetaMask', metaMask],
   ['UniSat', uniSat],
-  ['Phantom', phantom],
+  ['Phantom', page => phantom().inject(page)],
 ]

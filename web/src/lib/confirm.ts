@@ -2,17 +2,30 @@
 import { account, type Coffer, CofferError } from 'coffer-sdk'
 import { alone } from './alone.ts'
 
-/** Resolves as soon as `reading` gives the `expected` value on two nodes. A page that knows only one node has to trust it. */
-export async function confirmReading(c: Coffer, what: string, expected: string, reading: (c: Coffer) => Promise<string | undefined>) {
-  if (c.nodes.length === 1) return
-  let agreeing = 0
+/** The first result that `reading` gives on two nodes. A page that knows only one node has to trust it. */
+export async function agreed<T>(c: Coffer, what: string, reading: (c: Coffer) => Promise<T | undefined>): Promise<T> {
+  const seen = new Set<string>()
   const answers = c.nodes.map(async url => {
-    if ((await reading(alone(c, url))) !== expected || ++agreeing < 2) throw new Error('not confirmed')
+    const value = await reading(alone(c, url))
+    const text = JSON.stringify(value)
+    if (value !== undefined && (seen.has(text) || c.nodes.length === 1)) return value
+    seen.add(text)
+    throw new Error('not confirmed')
   })
-  await Promise.any(answers).catch(() => {
+  return Promise.any(answers).catch(() => {
     throw new CofferError('NODES_DISAGREE', `no second node confirmed ${what}: try again in a moment`)
   })
 }
 
-export const confirmReturnAddress = (c: Coffer, id: string, address: string) =>
-  confirmReading(c, 'the collateral return address', address, async node => (await account(node, id)).loan?.refundTo)
+/** Where a simple loan pays, in CAIP-10 form. The signed terms fix these addresses. */
+export interface LoanAddresses {
+  to: string
+  refundTo: string
+  overpaymentTo: string | undefined
+}
+
+export const loanAddresses = (c: Coffer, id: string): Promise<LoanAddresses> =>
+  agreed(c, 'the addresses of this loan', async node => {
+    const { loan } = await account(node, id)
+    return loan && { to: loan.to, refundTo: loan.refundTo, overpaymentTo: loan.autoReturn?.overpayment?.to }
+  })

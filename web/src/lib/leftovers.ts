@@ -1,6 +1,6 @@
 /** The coins of a simple loan's account that its owner could overlook, each with what to do about it. */
 import type { Pool } from 'coffer-sdk'
-import { bare, coins, short } from './format.ts'
+import { coins } from './format.ts'
 import { positionIn } from './position.ts'
 import type { Schemas } from './types.ts'
 import { refusal, sentence } from './words.ts'
@@ -31,12 +31,12 @@ export function leftovers(account: Schemas['Account'], activities: Schemas['Acti
     if (!position) continue
     const leg = [loan.autoReturn?.collateral, loan.autoReturn?.overpayment].find(r => r?.pool === pool.id)
     const isCollateral = pool.id === loan.collateralPool
-    const automatic = leg && isDue(leg) && `It will be returned to ${short(bare(leg.to))} automatically.`
+    const automatic = isDue(leg) && 'It will be returned automatically.'
     const waits = leg?.waits ? ` ${refusal(leg.waits)}` : ''
 
     const returned = !isCollateral && leg?.state !== 'FAILED' && activities.find(a => a.id === `outflow:${leg?.outflow}`)
     if (leg?.outflow && returned) {
-      const advice = `It ${returned.paid ? 'has been' : 'is being'} returned to ${short(bare(leg.to))}.`
+      const advice = `It ${returned.paid ? 'has been' : 'is being'} returned.`
       rows.push({ id: `returned ${pool.id}`, name: 'Overpayment', pool, amount: returned.amount, advice, most: '0', outflow: leg.outflow })
     }
 

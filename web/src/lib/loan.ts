@@ -1,5 +1,6 @@
 /** What the page of a simple loan shows, derived from what the nodes report. */
 import { type Coffer, health, type Pool, soldBelow } from 'coffer-sdk'
+import type { LoanAddresses } from './confirm.ts'
 import { healthOf } from './health.ts'
 import { deposits, type LoanView, loan } from './journey.ts'
 import { isDue } from './leftovers.ts'
@@ -9,9 +10,9 @@ export type LoanPage = NonNullable<ReturnType<typeof loanPage>>
 
 /**
  * Returns undefined for an account that is not a simple loan. `unseen` is the collateral that a connected wallet has sent and that no
- * node has reported yet.
+ * node has reported yet. `addresses` are undefined until two nodes agree on them, and the page shows no others.
  */
-export function loanPage(v: LoanView & { c: Coffer; pools: Pool[] }, unseen?: string) {
+export function loanPage(v: LoanView & { c: Coffer; pools: Pool[] }, unseen?: string, addresses?: LoanAddresses) {
   const l = v.account.loan
   const give = v.pools.find(p => p.id === l?.collateralPool)
   const take = v.pools.find(p => p.id === l?.pool)
@@ -34,7 +35,8 @@ export function loanPage(v: LoanView & { c: Coffer; pools: Pool[] }, unseen?: st
   const will = health(collateral, debt)
   return {
     ...v,
-    loan: l,
+    loan: l as Omit<typeof l, 'to' | 'refundTo'>,
+    addresses,
     give,
     take,
     owed,

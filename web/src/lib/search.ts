@@ -1,12 +1,11 @@
 import { type Coffer, read } from 'coffer-sdk'
-import { confirmReading } from './confirm.ts'
+import { agreed } from './confirm.ts'
 
 /** The page that shows the first result for a query, if there is one. */
 export async function search(c: Coffer, q: string): Promise<string | undefined> {
   const page = await firstPage(c, q)
   // An account's page leads to its deposit addresses, so one node must not be able to choose the account.
-  if (page?.startsWith('#/account/')) await confirmReading(c, 'this search result', page, node => firstPage(node, q))
-  return page
+  return page?.startsWith('#/account/') && c.nodes.length > 1 ? agreed(c, 'this search result', node => firstPage(node, q)) : page
 }
 
 async function firstPage(c: Coffer, q: string): Promise<string | undefined> {

@@ -1,6 +1,7 @@
 <script lang="ts">
 import { account, activities, pools as readPools } from 'coffer-sdk'
 import { live, net } from '../lib/cluster.svelte.ts'
+import { type LoanAddresses, loanAddresses } from '../lib/confirm.ts'
 import { bare, clock, coins, short, ticker, when } from '../lib/format.ts'
 import { deposits, title } from '../lib/journey.ts'
 import { loanPage } from '../lib/loan.ts'
@@ -32,6 +33,8 @@ const data = live([`account:${id}`, 'markets', 'sessions'], async c => {
   const all = [...(list.local ?? []), ...list.activities]
   return { c, account: a, activities: all, payout: payout?.o, why: payout?.w, left: payout?.left, pools }
 })
+let confirmed: LoanAddresses | undefined
+const addresses = live([], async c => (confirmed ??= await loanAddresses(c, id)))
 /** The collateral that a wallet has sent from this browser, until a node reports it. */
 const unseen = $derived.by(() => {
   const a = data.value?.account
@@ -40,7 +43,7 @@ const unseen = $derived.by(() => {
   const transfer = openTransfer({ account: a.id, asset, purpose: 'supply' }, Number.POSITIVE_INFINITY)
   return transfer?.txid ? transfer.amount : undefined
 })
-const view = $derived(data.value && loanPage(data.value, unseen))
+const view = $derived(data.value && loanPage(data.value, unseen, addresses.value))
 </script>
 
 <svelte:head
@@ -85,8 +88,16 @@ const view = $derived(data.value && loanPage(data.value, unseen))
                 <h2>{unseen ? 'Your transfer' : view.sent ? 'Send the remaining collateral' : 'Send your collateral'}</h2>
                 <small>Deadline: {when(view.loan.until)}</small>
               </header>
-              <Slip c={v.c} account={id} pool={view.give.id} purpose="supply" amount={view.missing} quote={view.loan.deposit} />
-              <p class="small">If the loan is not granted, your collateral is returned to {short(bare(view.loan.refundTo))}.</p>
+              {#if view.addresses}
+                {const quote = $derived(view.loan.deposit)}
+                {const note = $derived(
+                  quote ? `The amount includes fees until ${when(quote.validUntil)}. Any excess adds to your collateral.` : '',
+                )}
+                <Slip c={v.c} account={id} pool={view.give.id} purpose="supply" amount={view.missing} {quote} {note} />
+                <p class="small">If the loan is not granted, your collateral is returned to {short(bare(view.addresses.refundTo))}.</p>
+              {:else}
+                <p class="says" role="status">The deposit address appears once two nodes confirm where this loan pays.</p>
+              {/if}
             </section>
           {:else if view.loan.waits && view.loan.status !== 'confirming'}
             <section class="part">

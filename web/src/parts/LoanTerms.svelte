@@ -20,17 +20,30 @@ const { view }: { view: LoanPage } = $props()
       <dt><Term name="Loan to value" /></dt>
       <dd>{bps(view.ltvBps)}<small>max {bps(view.give.ltvBps, 'down')}</small></dd>
     {/if}
-    <dt>Payout address</dt>
-    <dd><code>{bare(view.loan.to)}</code></dd>
-    <dt>Collateral return address</dt>
-    <dd><code>{bare(view.loan.refundTo)}</code><small>{view.auto ? 'returned automatically after you repay' : ''}</small></dd>
-    {#if view.loan.autoReturn?.overpayment}
-      <dt>Overpayment address</dt>
-      <dd><code>{bare(view.loan.autoReturn.overpayment.to)}</code></dd>
-    {/if}
     {#if view.runs}
       <dt>Liquidation penalty</dt>
       <dd>{bps(view.give.bonusBps)}<small>of the liquidated debt</small></dd>
     {/if}
+    {#if view.addresses}
+      <dt>Payout address</dt>
+      <dd><code>{bare(view.addresses.to)}</code></dd>
+      <dt>Collateral return address</dt>
+      <dd>
+        <code>{bare(view.addresses.refundTo)}</code><small>{view.auto && view.runs ? 'returned automatically after you repay' : ''}</small>
+      </dd>
+      {#if view.addresses.overpaymentTo}
+        <dt>Overpayment address</dt>
+        <dd><code>{bare(view.addresses.overpaymentTo)}</code></dd>
+      {/if}
+    {/if}
   </dl>
+  <p class="small" role="status">
+    {#if !view.addresses}
+      The loan’s addresses appear once two nodes agree on them.
+    {:else if view.c.nodes.length === 1}
+      A single node reported these addresses. Compare them with your wallet.
+    {:else}
+      Two nodes confirmed these addresses.
+    {/if}
+  </p>
 </section>

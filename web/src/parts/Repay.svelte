@@ -2,7 +2,7 @@
 // Repays an account's debt in one pool with a transfer, in full or in part.
 import { type Coffer, type Pool, toUnits } from 'coffer-sdk'
 import { draft } from '../lib/draft.svelte.ts'
-import { bare, coins, exact, short, ticker } from '../lib/format.ts'
+import { coins, exact, ticker, when } from '../lib/format.ts'
 import { pendingAmount } from '../lib/pending-amount.ts'
 import { credited, depositAmount, positionIn } from '../lib/position.ts'
 import type { Schemas } from '../lib/types.ts'
@@ -35,7 +35,13 @@ const part = $derived(depositAmount(much.value, pool, minimum).amount)
 const tooMuch = $derived(inPart && part !== undefined && toUnits(part, pool.decimals) > toUnits(full, pool.decimals))
 const amount = $derived(inPart ? (tooMuch ? undefined : part) : full)
 const incoming = $derived(credited(quote?.incoming ?? '0', fee, pool.decimals))
-const returned = $derived(account.loan?.autoReturn?.overpayment)
+const note = $derived.by(() => {
+  const leg = account.loan?.autoReturn?.overpayment
+  const returned = leg?.pool === pool.id && leg.state !== 'FAILED'
+  const interest = `The amount includes interest ${quote ? `until ${when(quote.validUntil)}` : 'for the next hour'}.`
+  const excess = returned ? 'Any overpayment is returned to you if it covers the network fee.' : 'You can withdraw any overpayment.'
+  return `${interest} ${excess}${pool.chain === 'eth' && c.assets[pool.id]?.token ? ' You need some ETH for gas.' : ''}`
+})
 </script>
 
 {#snippet outcome(sent: string)}
@@ -74,13 +80,7 @@ const returned = $derived(account.loan?.autoReturn?.overpayment)
     {#if inPart}
       <Slip {c} account={account.id} pool={pool.id} purpose="repay" {amount} least={minimum} label="Amount to send" {outcome} />
     {:else}
-      <Slip {c} account={account.id} pool={pool.id} purpose="repay" {amount} {quote} label="Amount to repay in full" {outcome} />
-      <p class="small">
-        The amount includes interest for the next hour. Any overpayment
-        {returned && returned.state !== 'FAILED'
-          ? `is returned to ${short(bare(returned.to))} if it covers the network fee`
-          : 'stays in the account, and you can withdraw it'}.{pool.chain === 'eth' ? ' You need some ETH for gas.' : ''}
-      </p>
+      <Slip {c} account={account.id} pool={pool.id} purpose="repay" {amount} {quote} label="Amount to repay in full" {outcome} {note} />
     {/if}
   {/if}
 {/if}

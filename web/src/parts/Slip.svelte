@@ -3,7 +3,7 @@
 import { type Coffer, CofferError, read } from 'coffer-sdk'
 import { type Snippet, untrack } from 'svelte'
 import { live, net } from '../lib/cluster.svelte.ts'
-import { coins, exact, when } from '../lib/format.ts'
+import { coins, exact } from '../lib/format.ts'
 import { groups } from '../lib/groups.ts'
 import { send, testnet } from '../lib/testnet.svelte.ts'
 import type { Schemas } from '../lib/types.ts'
@@ -27,6 +27,7 @@ const {
   fee,
   gift = '1',
   outcome,
+  note,
 }: {
   c: Coffer
   account: string
@@ -43,6 +44,8 @@ const {
   gift?: string
   /** Shows what sending an amount would do. It follows the amount that the user enters for their wallet. */
   outcome?: Snippet<[amount: string]>
+  /** What the amount includes, how long it holds and what becomes of any excess. */
+  note?: string
 } = $props()
 
 const asset = $derived(c.assets[pool])
@@ -167,10 +170,9 @@ async function faucet(address: string) {
           </div>
           <p class="small" aria-live="polite">{sent}</p>
           <p class="small">
-            {#if quote && amount}
-              The amount includes fees and is valid until {when(quote.validUntil)}. You keep any excess.
-            {/if}
-            {#if least}
+            {#if amount}
+              {note}
+            {:else if least}
               The minimum deposit for the next hour is {exact(least, asset)}.
             {/if}
             {#if fee && Number(fee) > 0}
