@@ -1,0 +1,120 @@
+package client
+
+import (
+	"context"
+	"encoding/hex"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/address/typed"
+)
+
+const (
+	// maxLoanNonce is the number of nonces among which a node looks for a wallet's loans.
+	maxLoanNonce = 8192
+	// maxProbeGap is the number of consecutive unused nonces that ends the search on an older node.
+	maxProbeGap = 10
+	// probeEvery makes at most 40 requests a second; a node allows 50.
+	probeEvery = 25 * time.Millisecond
+)
+
+// LoansOf returns the account IDs of the simple loans that a wallet signed, in the order of their
+// nonces. Finished loans are included until the ledger prunes them. The wallet is a plain or
+// CAIP-10 address; any other text has no loans.
+//
+// Every ID is derived here from the cluster's name and the wallet, so a node can omit a loan but
+// cannot name another wallet's. The cluster's name is the pinned one if the client has a pin.
+func (c *Client) LoansOf(ctx context.Context, wallet string) (ids []string, err error) {
+	g, err := c.Grammar(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, signer := range typed.Addresses(wallet, slices.Concat(g.Chains, g.Wallets)...) {
+		own, err := c.loansOf(ctx, signer)
+		if err != nil {
+			return nil, err
+		}
+		ids = append(ids, own...)
+	}
+	return ids, nil
+}
+
+func (c *Client) loansOf(ctx context.Context, signer address.CAIP10) (ids []string, err error) {
+	listed, err := get[WalletAccounts](ctx, c, "/v1/wallets/"+url.PathEscape(signer.String()))
+	older := IsCode(err, "UNKNOWN_PATH")
+	if !older && (err != nil || len(listed.Loans) == 0) {
+		return nil, err
+	}
+	cl, err := c.Cluster(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if older {
+		return c.probeLoans(ctx, cl.Cluster, signer)
+	}
+	unchecked := map[string]bool{}
+	for _, id := range listed.Loans {
+		unchecked[id] = true
+	}
+	for nonce := uint64(0); nonce < maxLoanNonce && len(unchecked) > 0; nonce++ {
+		if id := loanID(cl.Cluster, signer, nonce); unchecked[id] {
+			ids = append(ids, id)
+			delete(unchecked, id)
+		}
+	}
+	return ids, nil
+}
+
+// probeLoans finds loans on a node that cannot list them, by trying ascending nonces.
+func (c *Client) probeLoans(ctx context.Context, cluster string, signer address.CAIP10) (ids []string, err error) {
+	pace := time.NewTicker(probeEvery)
+	defer pace.Stop()
+	for nonce, gap := uint64(0), 0; nonce < maxLoanNonce && gap < maxProbeGap; nonce++ {
+		<-pace.C
+		id := loanID(cluster, signer, nonce)
+		switch _, err := c.Account(ctx, id); {
+		case IsCode(err, "UNKNOWN_ACCOUNT"):
+			gap++
+		case err != nil:
+			return nil, err
+		default:
+			ids, gap = append(ids, id), 0
+		}
+	}
+	return ids, nil
+}
+
+func loanID(cluster string, signer address.CAIP10, nonce uint64) string {
+	id := address.LoanID(cluster, signer, nonce)
+	return hex.EncodeToString(id[:])
+}
+
+// HasDebt reports whether the account owes any asset.
+func (a *Account) HasDebt() bool {
+	return slices.ContainsFunc(a.Health.Positions, func(p Position) bool { return nonzero(p.Owed) })
+}
+
+// InUse reports whether the account waits for a simple loan's collateral, or has debt, supply,
+// suspended coins or a payout in progress. A simple loan is open while its account is in use.
+func (a *Account) InUse() bool {
+	return a.Loan != nil && a.Loan.Phase == "WAITING" && a.Loan.Status != "expired" || a.Outflows > 0 || a.HasDebt() ||
+		slices.ContainsFunc(a.Health.Positions, func(p Position) bool {
+			return nonzero(p.Supplied) && !a.returned(p.Pool) || p.Suspense != nil && nonzero(p.Suspense.Amount)
+		})
+}
+
+// returned reports whether the automatic return of an asset is complete, so that what remains is
+// not worth the fee of a payout. Nearly every repayment leaves such a remainder.
+func (a *Account) returned(pool string) bool {
+	if a.Loan == nil || a.Loan.AutoReturn == nil {
+		return false
+	}
+	return slices.ContainsFunc([]*Return{&a.Loan.AutoReturn.Collateral, a.Loan.AutoReturn.Overpayment}, func(r *Return) bool {
+		return r != nil && r.Pool == pool && r.State == ReturnComplete
+	})
+}
+
+func nonzero(units string) bool { return strings.Trim(units, "0") != "" }
