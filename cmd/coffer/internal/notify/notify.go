@@ -13,6 +13,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -36,6 +37,7 @@ const (
 type Config struct {
 	Nodes        []*client.Client
 	Accounts     []string // ids
+	Wallets      []string // addresses whose simple loans are watched too
 	Levels       client.Levels
 	Destinations []Destination
 	StateFile    string
@@ -59,6 +61,11 @@ func Run(ctx context.Context, c Config) error {
 	saved, err := loadState(c.StateFile)
 	if err != nil {
 		return err
+	}
+	for _, node := range saved.Nodes {
+		if node != nil && len(c.Wallets) == 0 {
+			node.Loans = nil // An earlier run with this state file may have watched a wallet.
+		}
 	}
 	c.interval = cmp.Or(c.interval, pollEvery)
 	names := nodeNames(c.Nodes)
@@ -105,6 +112,9 @@ func (n *notifier) update(change func(*tracker) []Message) {
 	for _, m := range messages {
 		if m.Account != "" {
 			m.Text += "\nAccount " + m.Account
+			if !slices.Contains(n.Accounts, m.Account) {
+				m.Text += "\nThis is a simple loan, so pass its account to coffer commands with --account."
+			}
 		}
 		n.Queued(m)
 		for name, wake := range n.pending {
@@ -168,9 +178,9 @@ func (n *notifier) deliver(ctx context.Context, d Destination) {
 func (n *notifier) follow(ctx context.Context, name string, node *client.Client) {
 	var stream sync.WaitGroup
 	defer stream.Wait()
-	early := make(chan struct{}, 1)
+	early, relisted := make(chan struct{}, 1), make(chan struct{}, 1)
 	for streaming, failing := false, false; ctx.Err() == nil; {
-		s, err := n.poll(ctx, node)
+		s, err := n.poll(ctx, name, node)
 		if err != nil && !failing {
 			n.fail(ctx, fmt.Errorf("%s: %w", name, err))
 		}
@@ -178,14 +188,19 @@ func (n *notifier) follow(ctx context.Context, name string, node *client.Client)
 		if s.market != nil {
 			start := !streaming
 			n.update(func(t *tracker) []Message {
-				if own := t.Nodes[name]; start && (own.Cursor == 0 || own.Cursor > s.height) {
+				own := t.Nodes[name]
+				if start && (own.Cursor == 0 || own.Cursor > s.height) {
 					own.Cursor = s.height // This is the first start, or the node has lost its log.
 				}
+				own.Listed = cmp.Or(own.Listed, own.Cursor)
 				return t.polled(name, s, time.Now())
 			})
 			if start {
 				streaming = true
-				stream.Go(func() { n.stream(ctx, name, node, early) })
+				stream.Go(func() { n.stream(ctx, name, node, early, relisted) })
+				if len(n.Wallets) > 0 {
+					stream.Go(func() { n.followLoans(ctx, name, node, func() { signal(relisted); signal(early) }) })
+				}
 			}
 		}
 		least := n.interval / 10 // however many health frames the node sends
@@ -195,7 +210,7 @@ func (n *notifier) follow(ctx context.Context, name string, node *client.Client)
 }
 
 // poll returns as much as the node answered, together with the first error.
-func (n *notifier) poll(ctx context.Context, node *client.Client) (s snapshot, err error) {
+func (n *notifier) poll(ctx context.Context, name string, node *client.Client) (s snapshot, err error) {
 	pools, err := within(ctx, node.Pools)
 	if err != nil {
 		return s, err
@@ -204,7 +219,10 @@ func (n *notifier) poll(ctx context.Context, node *client.Client) (s snapshot, e
 	for _, p := range pools.Pools {
 		s.market[p.ID] = p
 	}
-	for _, id := range n.Accounts {
+	n.mu.Lock()
+	watched := n.tracker.watched(name)
+	n.mu.Unlock()
+	for _, id := range watched {
 		a, err := within(ctx, func(ctx context.Context) (*client.Account, error) { return node.Account(ctx, id) })
 		switch {
 		case client.IsCode(err, "UNKNOWN_ACCOUNT"):
@@ -219,24 +237,41 @@ func (n *notifier) poll(ctx context.Context, node *client.Client) (s snapshot, e
 	return s, nil
 }
 
-// stream reads a node's events from its cursor on, and reconnects whatever goes wrong.
-func (n *notifier) stream(ctx context.Context, name string, node *client.Client, early chan struct{}) {
-	var topics []string
-	for _, id := range n.Accounts {
-		topics = append(topics, "account:"+id)
-	}
+// stream reads a node's events from its cursor on. It reconnects whatever goes wrong, and when
+// relisted signals that the node's watch list has changed.
+func (n *notifier) stream(ctx context.Context, name string, node *client.Client, early, relisted chan struct{}) {
 	for ctx.Err() == nil {
 		n.mu.Lock()
-		after := n.tracker.Nodes[name].Cursor
+		own, watched := n.tracker.Nodes[name], n.tracker.watched(name)
+		own.Cursor, own.replayAfter = min(own.Cursor, cmp.Or(own.replayAfter, own.Cursor)), 0
+		after := own.Cursor
 		n.mu.Unlock()
-		err := client.WatchLevels(ctx, []*client.Client{node}, topics, n.Levels, after, func(f client.Frame) error {
+		if len(watched) == 0 { // A stream needs a topic, and its beats show that the node works.
+			watched = []string{strings.Repeat("0", 32)}
+		}
+		var topics []string
+		for _, id := range watched {
+			topics = append(topics, "account:"+id)
+		}
+		current, cancel := context.WithCancel(ctx)
+		var listener sync.WaitGroup
+		listener.Go(func() {
+			select {
+			case <-relisted:
+				cancel()
+			case <-current.Done():
+			}
+		})
+		err := client.WatchLevels(current, []*client.Client{node}, topics, n.Levels, after, func(f client.Frame) error {
 			if f.Kind == client.FrameHealth {
 				signal(early)
 			}
 			return n.frame(name, f)
 		})
-		n.fail(ctx, fmt.Errorf("event stream of %s: %w", name, err))
-		wait(ctx, n.interval, nil)
+		n.fail(current, fmt.Errorf("event stream of %s: %w", name, err))
+		wait(current, n.interval, nil)
+		cancel()
+		listener.Wait()
 	}
 }
 

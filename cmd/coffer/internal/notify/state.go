@@ -30,7 +30,12 @@ type nodeState struct {
 	Height uint64                  `json:"height"` // of its last answer
 	Cursor uint64                  `json:"cursor"` // LogIndex through which its events were read
 	Levels map[string]client.Level `json:"levels"` // by account
+	// Loans are the simple loans that are watched on this node, and Listed is the cursor at which
+	// they were last looked up.
+	Loans  []string `json:"loans,omitempty"`
+	Listed uint64   `json:"listed,omitempty"`
 
+	replayAfter                  uint64 // If it is not 0, the next stream goes back to this cursor.
 	advanced, answered, streamed time.Time
 	stalePrices                  bool
 	market                       market

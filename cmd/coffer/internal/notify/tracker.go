@@ -61,7 +61,7 @@ type snapshot struct {
 // argument. One node suffices for a warning; a recovery needs all nodes that are current.
 type tracker struct {
 	state
-	nodes, accounts []string
+	nodes, accounts []string // The accounts are the configured ones, without the loans that nodes list.
 	levels          client.Levels
 	changed         time.Time              // since when coverage has differed from what the user was told
 	sent            map[string][]time.Time // for the hourly limits
@@ -74,21 +74,18 @@ func newTracker(saved state, nodes, accounts []string, levels client.Levels, now
 		Coverage: saved.Coverage, Outbox: map[string][]Message{},
 	}
 	maps.Copy(t.Seen, saved.Seen)
-	for _, id := range accounts {
-		t.Accounts[id] = &accountState{}
-		if old := saved.Accounts[id]; old != nil {
-			t.Accounts[id] = old
-		}
-	}
+	maps.Copy(t.Accounts, saved.Accounts)
 	for _, name := range nodes {
 		n := &nodeState{Levels: map[string]client.Level{}, readings: map[string]reading{}, advanced: now, answered: now, streamed: now}
 		if old := saved.Nodes[name]; old != nil {
-			n.Height, n.Cursor = old.Height, old.Cursor
+			n.Height, n.Cursor, n.Listed = old.Height, old.Cursor, old.Listed
 			maps.Copy(n.Levels, old.Levels)
-			maps.DeleteFunc(n.Levels, func(id string, _ client.Level) bool { return t.Accounts[id] == nil })
+			n.Loans = slices.DeleteFunc(slices.Clone(old.Loans), func(id string) bool { return slices.Contains(accounts, id) })
+			n.Loans = n.Loans[:min(len(n.Loans), MaxAccounts-len(accounts))]
 		}
 		t.Nodes[name] = n
 	}
+	t.syncAccounts()
 	return t
 }
 
@@ -103,7 +100,7 @@ func (t *tracker) polled(node string, s snapshot, now time.Time) (out []Message)
 	if s.complete {
 		n.answered = now
 	}
-	for _, id := range t.accounts {
+	for _, id := range t.watched(node) {
 		h, answered := s.accounts[id]
 		if !answered {
 			continue
@@ -201,7 +198,11 @@ func (t *tracker) once(node string, m Message, occasion string, now time.Time) [
 
 // limited applies the hourly limit to a node's message, and names the node in it.
 func (t *tracker) limited(node string, m Message, variant string, now time.Time) (Message, bool) {
-	left, ok := t.spend(strings.Join([]string{node, m.Account, m.Kind, variant}, " "), messagesPerHour, now)
+	subject := m.Account
+	if t.unconfirmed(node, subject) {
+		subject = "" // These loans share one limit, so that inventing loans does not raise it.
+	}
+	left, ok := t.spend(strings.Join([]string{node, subject, m.Kind, variant}, " "), messagesPerHour, now)
 	if left == 0 {
 		m.Text += "\nFurther messages of this kind may be skipped for an hour."
 	}
@@ -221,7 +222,7 @@ func (t *tracker) spend(key string, perHour int, now time.Time) (left int, ok bo
 // review returns the messages that depend on all nodes together. It is called periodically.
 func (t *tracker) review(now time.Time) (out []Message) {
 	maps.DeleteFunc(t.Seen, func(_ string, at time.Time) bool { return now.Sub(at) > rememberEvents })
-	for _, id := range t.accounts {
+	for _, id := range slices.Sorted(maps.Keys(t.Accounts)) {
 		out = append(out, t.reviewAccount(id, now)...)
 	}
 	c, details := t.coverage(now)
@@ -243,7 +244,7 @@ func (t *tracker) reviewAccount(id string, now time.Time) (out []Message) {
 	current, unknown := 0, 0
 	for _, name := range t.nodes {
 		n := t.Nodes[name]
-		if !n.current(now) {
+		if !n.current(now) || !slices.Contains(t.watched(name), id) {
 			continue
 		}
 		r, ok := n.readings[id]
@@ -267,7 +268,7 @@ func (t *tracker) reviewAccount(id string, now time.Time) (out []Message) {
 	told := t.Accounts[id]
 	if unknown < current {
 		told.Unknown = false
-	} else if !told.Unknown {
+	} else if !told.Unknown && slices.Contains(t.accounts, id) { // A loan that a node listed may have been pruned.
 		if _, told.Unknown = t.spend(id+" unknown", 1, now); told.Unknown {
 			out = append(out, unknownAccountMessage(id))
 		}
