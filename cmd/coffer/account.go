@@ -65,7 +65,7 @@ func newAccountCmd() *cobra.Command {
 		Use: "account", Short: "Show your account's controllers, deposit addresses and balances",
 		Example: "  coffer account open\n  coffer account\n  coffer account --with eth --json",
 		Args:    args(cobra.NoArgs),
-	}, true, func(ctx context.Context, s *session, _ []string) error {
+	}, true, w.namingLoans("account", func(ctx context.Context, s *session, _ []string) error {
 		c, id, err := w.look(ctx, s)
 		if err != nil {
 			return err
@@ -78,7 +78,7 @@ func newAccountCmd() *cobra.Command {
 			return err
 		}
 		return s.showAccount(ctx, c, a)
-	})
+	}))
 	w.flags(cmd)
 	cmd.AddCommand(newAccountOpenCmd(), newAccountLinkCmd(), newAccountUnlinkCmd())
 	return cmd
@@ -232,9 +232,11 @@ func newPositionCmd() *cobra.Command {
 	cmd := clientCmd(&cobra.Command{
 		SuggestFor: []string{"balance", "balances", "health", "portfolio"},
 		Use:        "position", Short: "Show your balances, health factor, limits and liquidation prices",
+		Long: `Shows the position of your account. Each simple loan has its own account, so the command also lists
+the open simple loans of all your wallet's keys on standard error, with the command that shows each.`,
 		Example: "  coffer position\n  coffer position --account 5f0c9a1e7b3d2c445f0c9a1e7b3d2c44 --json",
 		Args:    args(cobra.NoArgs),
-	}, true, func(ctx context.Context, s *session, _ []string) error {
+	}, true, w.namingLoans("position", func(ctx context.Context, s *session, _ []string) error {
 		c, id, err := w.look(ctx, s)
 		if err != nil {
 			return err
@@ -255,7 +257,7 @@ func newPositionCmd() *cobra.Command {
 			return err
 		}
 		return s.showNextStep(ctx, c, a, false)
-	})
+	}))
 	w.flags(cmd)
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the account has a deposit and its whole supply counts as collateral")
 	return cmd

@@ -23,7 +23,7 @@ In JSON, the status is action_required, processing, confirming, active, complete
 expired.`,
 		Example: "  coffer activities\n  coffer activities --account 5f0c9a1e7b3d2c445f0c9a1e7b3d2c44 --json",
 		Args:    args(cobra.NoArgs),
-	}, true, func(ctx context.Context, s *session, _ []string) error {
+	}, true, of.namingLoans("activities", func(ctx context.Context, s *session, _ []string) error {
 		c, id, err := s.accountOrOwn(ctx, of)
 		if err != nil {
 			return err
@@ -42,7 +42,7 @@ expired.`,
 			}
 			pageRows(p, l.Next, l.Since)
 		})
-	})
+	}))
 	of.flags(cmd)
 	cmd.Flags().StringVar(&cursor, "cursor", "", cursorUsage)
 	cmd.Flags().IntVar(&limit, "limit", 50, "maximum number of rows")

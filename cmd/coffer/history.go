@@ -32,7 +32,7 @@ including fees and interest, with a signed amount in whole coins and its value i
 amounts add up to the account's balances, where debt is negative.`,
 		Example: "  coffer history\n  coffer history --statement > statement.csv\n  coffer history --account 5f0c9a1e7b3d2c445f0c9a1e7b3d2c44 --csv > history.csv\n  coffer history --limit 10 --json",
 		Args:    args(cobra.NoArgs),
-	}, true, func(ctx context.Context, s *session, _ []string) error {
+	}, true, of.namingLoans("history", func(ctx context.Context, s *session, _ []string) error {
 		if asCSV && s.json {
 			return usagef("--csv and --json cannot be used together")
 		}
@@ -75,7 +75,7 @@ amounts add up to the account's balances, where debt is negative.`,
 			}
 			pageRows(p, h.Next, h.Since)
 		})
-	})
+	}))
 	cmd.Flags().BoolVar(&asCSV, "csv", false, "print CSV with amounts in base units")
 	cmd.Flags().BoolVar(&statement, "statement", false, "print CSV for spreadsheets and tax tools, with signed amounts in whole coins and USD values")
 	of.flags(cmd)
@@ -93,6 +93,8 @@ func (s *session) accountOrOwn(ctx context.Context, of who) (*client.Client, str
 		}
 		if id, err := s.accountNamed(ctx, c, account); err == nil {
 			account = id // else the node says what is wrong
+		} else if errors.Is(err, errOnlyLoans) {
+			return nil, "", err
 		}
 		return c, account, nil
 	}

@@ -141,8 +141,14 @@ func (s *session) accountNamed(ctx context.Context, c *client.Client, text strin
 	if why == nil {
 		return id, nil
 	}
-	if f, err := c.Search(ctx, text); err == nil && len(f.Finds) == 1 && f.Finds[0].Kind == "wallet" {
+	f, err := c.Search(ctx, text)
+	if err == nil && len(f.Finds) == 1 && f.Finds[0].Kind == "wallet" {
 		return f.Finds[0].Account, nil
+	}
+	if err == nil && (len(f.Finds) == 0 || f.Finds[0].Kind == "loan") {
+		if loans, _ := c.LoansOf(ctx, text); len(loans) > 0 {
+			why = errOnlyLoans
+		}
 	}
 	return "", &exitError{exitUsage, why}
 }

@@ -19,8 +19,12 @@ var plainWord = regexp.MustCompile(`^[\w./:@%+=,-]+$`)
 // loanCommand is a command for an account, with the flags by which this session chose its
 // node, wallet and key.
 func (s *session) loanCommand(account, words string) string {
-	line := "coffer " + words + " --account " + account
-	for _, name := range []string{"with", "file", "dir", "api"} {
+	return "coffer " + words + " --account " + account + s.chosenFlags("with", "file", "dir", "api")
+}
+
+// chosenFlags repeats those of the named flags that were passed, each after a space.
+func (s *session) chosenFlags(names ...string) (line string) {
+	for _, name := range names {
 		f := s.cmd.Flags().Lookup(name)
 		if f == nil || !f.Changed {
 			continue

@@ -19,8 +19,6 @@ import (
 	"github.com/spf13/cobra"
 )
 
-const simpleLoansNote = "A simple loan has its own account, which is watched only if you specify its ID"
-
 func newNotifyCmd() *cobra.Command {
 	config := notify.Config{Levels: client.DefaultLevels()}
 	var s session
@@ -33,7 +31,8 @@ func newNotifyCmd() *cobra.Command {
 loan is liquidated, a deposit is suspended, or the nodes stop providing current data.
 
 ACCOUNT is an account ID or a wallet address. The default is all accounts of your wallet file.
-` + simpleLoansNote + `.
+A wallet's simple loans are watched too, including those that you open later. At most 64 accounts
+are watched. If the loans do not all fit, those with debt come first, and you get a message.
 
 Pass --api for several nodes. The command follows them all and sends a warning from any of them.
 
@@ -62,16 +61,17 @@ Anybody who knows an ntfy topic can read it, so choose a long random one.`,
 			if config.Nodes, err = s.notifyNodes(apis); err != nil {
 				return err
 			}
-			if config.Accounts, err = s.notifyAccounts(cmd.Context(), config, append(a, named...)); err != nil {
+			identity, err := s.notifyTargets(cmd.Context(), &config, append(a, named...))
+			if err != nil {
 				return err
 			}
-			return s.runNotifier(cmd.Context(), config)
+			return s.runNotifier(cmd.Context(), config, identity)
 		},
 	}
 	f := cmd.Flags()
 	f.StringSliceVar(&apis, "api", nil, "URL of a node to follow; repeat for several nodes (default: all nodes of the testnet in --dir, or else $COFFER_API)")
 	f.StringVar(&s.dir, "dir", "", "directory of a running testnet")
-	f.StringVar(&s.file, "file", "", "wallet file whose accounts to watch (default: your usual wallet file, if no account is specified)")
+	f.StringVar(&s.file, "file", "", "wallet file whose accounts and simple loans to watch (default: your usual wallet file, if no account is specified)")
 	f.StringSliceVar(&named, "account", nil, "account ID or wallet address to watch, the same as ACCOUNT")
 	f.StringVar(&secretFile, "secret-file", "", "file with the destinations' URLs (default: the URLs in $COFFER_NOTIFY)")
 	f.StringVar(&config.StateFile, "state", "", "file that records which messages were sent (default: a file in your configuration directory)")
@@ -160,73 +160,73 @@ func (s *session) notifyNodes(apis []string) ([]*client.Client, error) {
 	return nodes, nil
 }
 
-// notifyAccounts returns the ids of the named accounts and of the wallet file's.
-func (s *session) notifyAccounts(ctx context.Context, config notify.Config, named []string) (ids []string, err error) {
+// notifyTargets sets the accounts and wallets to watch: the named ones, and the wallet file's. It
+// returns the names that identify the default state file. These are the accounts, as in earlier
+// releases, and the wallets that have no account. Simple loans are left out, as they come and go.
+func (s *session) notifyTargets(ctx context.Context, config *notify.Config, named []string) (identity []string, err error) {
 	if err := args(noDestinations)(s.cmd, named); err != nil {
 		return nil, err
 	}
-	byWallet := false
+	addWallet := func(unknown error, addresses ...string) error {
+		ids, err := config.AccountsOf(ctx, addresses...)
+		if err != nil {
+			return err
+		}
+		if len(ids) == 0 {
+			if config.HasNoLoans(ctx, addresses...) {
+				return unknown
+			}
+			identity = append(identity, addresses[0])
+		}
+		config.Accounts, config.Wallets = append(config.Accounts, ids...), append(config.Wallets, addresses...)
+		return nil
+	}
 	for _, text := range named {
 		if id, err := client.AccountID(text); err == nil {
-			ids = append(ids, id)
-			continue
-		}
-		found, err := config.AccountsOf(ctx, text)
-		switch {
-		case err != nil:
+			config.Accounts = append(config.Accounts, id)
+		} else if err := addWallet(usagef("%s is neither an account ID nor the address of a wallet that has an account or a simple loan", typed.Shown(text)), text); err != nil {
 			return nil, err
-		case len(found) == 0:
-			return nil, usagef("%s is neither an account ID nor the address of a wallet that has an account. %s", typed.Shown(text), simpleLoansNote)
 		}
-		ids, byWallet = append(ids, found...), true
 	}
 	if len(named) == 0 || s.file != "" {
-		own, err := s.walletAccounts(ctx, config)
+		name, addresses, err := s.walletAddresses()
 		if err != nil {
 			return nil, err
 		}
-		ids, byWallet = append(ids, own...), true
+		if err := addWallet(usagef("%s has no account and no simple loan", name), addresses...); err != nil {
+			return nil, err
+		}
 	}
-	if byWallet {
-		fmt.Fprintln(s.cmd.ErrOrStderr(), "coffer:", simpleLoansNote)
+	slices.Sort(config.Accounts)
+	if config.Accounts = slices.Compact(config.Accounts); len(config.Accounts) > notify.MaxAccounts {
+		return nil, usagef("%d accounts were specified, but at most %d can be watched", len(config.Accounts), notify.MaxAccounts)
 	}
-	slices.Sort(ids)
-	if ids = slices.Compact(ids); len(ids) > notify.MaxAccounts {
-		return nil, usagef("%d accounts were specified, but at most %d can be watched", len(ids), notify.MaxAccounts)
-	}
-	return ids, nil
+	slices.Sort(identity)
+	return append(identity, config.Accounts...), nil
 }
 
-// walletAccounts returns the accounts of all keys in the wallet file.
-func (s *session) walletAccounts(ctx context.Context, config notify.Config) ([]string, error) {
-	name, err := s.walletFile()
-	if err != nil {
-		return nil, err
+// walletAddresses returns the name of the wallet file and the addresses of all its keys.
+func (s *session) walletAddresses() (name string, addresses []string, err error) {
+	if name, err = s.walletFile(); err != nil {
+		return "", nil, err
 	}
 	wallet, err := client.LoadWallet(name)
 	if err != nil {
-		return nil, err
+		return "", nil, err
 	}
-	var addresses []string
-	for _, with := range client.SignerNames() {
-		if signer, err := wallet.Signer(with); err == nil {
-			addresses = append(addresses, signer.ID().String())
-		}
+	for _, key := range walletKeys(wallet) {
+		addresses = append(addresses, key.address)
 	}
-	ids, err := config.AccountsOf(ctx, addresses...)
-	if err == nil && len(ids) == 0 {
-		return nil, usagef("%s has no account. %s", name, simpleLoansNote)
-	}
-	return ids, err
+	return name, addresses, nil
 }
 
-func (s *session) runNotifier(ctx context.Context, config notify.Config) error {
+func (s *session) runNotifier(ctx context.Context, config notify.Config, identity []string) error {
 	if config.StateFile == "" {
 		dir, err := os.UserConfigDir()
 		if err != nil {
 			return usagef("cannot determine the default state file: pass --state FILE (%w)", err)
 		}
-		sum := sha256.Sum256([]byte(strings.Join(config.Accounts, ",")))
+		sum := sha256.Sum256([]byte(strings.Join(identity, ",")))
 		config.StateFile = filepath.Join(dir, "coffer", fmt.Sprintf("notify-%x.json", sum[:6]))
 	}
 	out, log := s.cmd.OutOrStdout(), s.cmd.ErrOrStderr()
@@ -237,7 +237,11 @@ func (s *session) runNotifier(ctx context.Context, config notify.Config) error {
 		}
 		fmt.Fprintf(out, "%s  %s\n%s\n\n", time.Now().UTC().Format(time.RFC3339), m.Title, m.Text)
 	}
-	fmt.Fprintf(log, "coffer: watching %s, with warnings below the health factors %s. The state file is %s\n", strings.Join(config.Accounts, ", "), config.Levels, config.StateFile)
+	watched := slices.Clone(config.Accounts)
+	if len(config.Wallets) > 0 {
+		watched = append(watched, "all simple loans of "+counting(len(config.Wallets), "wallet key"))
+	}
+	fmt.Fprintf(log, "coffer: watching %s, with warnings below the health factors %s. The state file is %s\n", strings.Join(watched, ", "), config.Levels, config.StateFile)
 	if len(config.Nodes) == 1 {
 		fmt.Fprintln(log, "coffer: warnings depend on a single node. Add more nodes with --api")
 	}

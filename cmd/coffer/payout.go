@@ -82,7 +82,12 @@ func newClaimCmd() *cobra.Command {
 	return cmd
 }
 
-func (o *payout) run(ctx context.Context, s *session, amount, assetName string) error {
+func (o *payout) run(ctx context.Context, s *session, amount, assetName string) (err error) {
+	defer func() {
+		if err != nil && o.action != address.ActionBorrow { // The coins may be in a simple loan.
+			o.nameLoans(s, "position", err)
+		}
+	}()
 	c, signer, account, err := o.signer(ctx, s)
 	if err != nil {
 		return err

@@ -2,7 +2,7 @@ package main
 
 import (
 	"context"
-	"fmt"
+	"errors"
 
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -12,6 +12,7 @@ import (
 
 // repayment says what ends a debt: coins, and no signature.
 type repayment struct {
+	Account string         `json:"account"`
 	Asset   string         `json:"asset"`
 	Owed    string         `json:"owed"`
 	Send    string         `json:"send"` // what was typed, or a little more than is owed, since interest goes on; what is left is supplied
@@ -28,12 +29,15 @@ func newRepayCmd() *cobra.Command {
 Without AMOUNT, it shows the amount that clears the debt. That amount includes interest and network
 fees, and takes into account repayments that are already on their way. Any surplus is supplied.
 
+If your account owes none of the asset, the command uses the wallet's simple loan that does. If
+several loans do, it lists them, and you choose one with --account.
+
 To repay from the account's own supply, use coffer repay-from-supply.`,
 		Example: "  coffer repay usdt.eth\n  coffer repay 100 usdt.eth\n  coffer repay btc --with eth --json",
 		Args:    args(cobra.RangeArgs(1, 2)),
-	}, true, func(ctx context.Context, s *session, a []string) error {
+	}, true, w.namingLoans("position", func(ctx context.Context, s *session, a []string) error {
 		c, id, err := w.look(ctx, s)
-		if err != nil {
+		if err != nil && !errors.Is(err, errOnlyLoans) {
 			return err
 		}
 		asset, err := c.AssetNamed(ctx, a[len(a)-1])
@@ -46,23 +50,24 @@ To repay from the account's own supply, use coffer repay-from-supply.`,
 				return err
 			}
 		}
-		acc, err := c.Account(ctx, id)
+		words := "repay " + asset.ID
+		if len(a) == 2 && plainWord.MatchString(a[0]) {
+			words = "repay " + a[0] + " " + asset.ID
+		}
+		acc, err := w.debtor(ctx, s, c, id, asset, words)
 		if err != nil {
 			return err
 		}
-		out := repayment{Asset: asset.ID}
+		out := repayment{Account: acc.ID, Asset: asset.ID}
 		for _, p := range acc.Health.Positions {
 			if p.Pool == asset.ID {
 				out.Owed, out.Send, out.Quote = p.Owed, p.FullRepay, p.Repayment
 			}
 		}
-		if out.Owed == "" || out.Owed == "0" {
-			return fmt.Errorf("the account owes no %s", asset.Symbol)
-		}
 		if part != typed.Max {
 			out.Send = s.partialRepayment(part, out.Quote, asset)
 		}
-		if out.Address, err = c.DepositAddress(ctx, id, asset, client.Repay); err != nil {
+		if out.Address, err = c.DepositAddress(ctx, acc.ID, asset, client.Repay); err != nil {
 			return err
 		}
 		defer s.showAfterRepayment(acc, out.Quote)
@@ -79,7 +84,7 @@ To repay from the account's own supply, use coffer repay-from-supply.`,
 			}
 			p.row("to", out.Address.Pay())
 		})
-	})
+	}))
 	w.flags(cmd)
 	return cmd
 }

@@ -16,6 +16,7 @@ import (
 type found struct {
 	Finds   []client.Find   `json:"finds"`
 	Account *client.Account `json:"account,omitempty"`
+	Loans   []string        `json:"loans,omitempty"` // the IDs of a wallet's open simple loans
 }
 
 func newShowCmd() *cobra.Command {
@@ -23,7 +24,8 @@ func newShowCmd() *cobra.Command {
 		Use: "show QUERY", Short: "Look up an account, deposit or payout without a wallet",
 		Long: `Finds what QUERY refers to, and shows the account that it belongs to. QUERY can be an account ID,
 an address, a wallet, a transaction ID, a request hash, a payout number or a member name. A Solana
-signature, an ICP block index or the URL of a block explorer page works too.
+signature, an ICP block index or the URL of a block explorer page works too. For a wallet, the
+command also lists its open simple loans.
 
 The command is read-only and signs nothing. It does not list the account's deposit addresses. Use
 "coffer deposit-address" for those, because it verifies them.`,
@@ -35,10 +37,11 @@ The command is read-only and signs nothing. It does not list the account's depos
 		if err != nil {
 			return err
 		}
-		if len(f.Finds) == 0 {
+		out := found{Finds: f.Finds}
+		defer out.addLoans(ctx, s, c, a[0])()
+		if f.Finds = out.Finds; len(f.Finds) == 0 {
 			return fmt.Errorf("%s: this node found no match%s", a[0], unknownHint(a[0]))
 		}
-		out := found{Finds: f.Finds}
 		if id := f.Finds[0].Account; id != "" {
 			if out.Account, err = c.Account(ctx, id); err != nil {
 				return err
