@@ -431,16 +431,26 @@ const maxLoanNonce = 8192
 export async function accountsOf(c: Coffer, signer: string, signal?: AbortSignal): Promise<WalletAccounts> {
   const wallet = signerOn(c.signers, signer)
   const own = accountOf(c, wallet)
-  const { accounts, loans } = await listed(c, wallet, path => ask(c, path, { signal }))
+  const [{ accounts }, loans] = await Promise.all([listed(c, wallet, path => ask(c, path, { signal })), loanIds(c, wallet, signal)])
   const linked = accounts.find(id => id !== own)
   if (linked) await confirmLink(c, wallet, linked, accounts.includes(own), signal)
-  const unchecked = new Set(loans)
+  return { accounts: [...accounts.filter(id => id === own), ...(linked ? [linked] : [])], loans }
+}
+
+/** The loans that any node lists, so that one node cannot hide a loan. It is undefined if no node can list them. */
+async function loanIds(c: Coffer, wallet: string, signal?: AbortSignal): Promise<string[] | undefined> {
+  const lists =
+    c.nodes.length === 1
+      ? [await listed(c, wallet, path => ask(c, path, { signal }))]
+      : await askAll(c, (node, end) => listed(c, wallet, path => fetchOnce(c.link, node, path, { signal: end })), signal)
+  if (!lists.some(list => list.loans)) return undefined
+  const unchecked = new Set(lists.flatMap(list => list.loans ?? []))
   const derived: string[] = []
   for (let nonce = 0; nonce < maxLoanNonce && unchecked.size > 0; nonce++) {
     const id = loanId(c.pin.cluster, wallet, BigInt(nonce))
     if (unchecked.delete(id)) derived.push(id)
   }
-  return { accounts: [...accounts.filter(id => id === own), ...(linked ? [linked] : [])], loans: loans && derived }
+  return derived
 }
 
 /** The nodes must also agree on whether the wallet has its own account, because hiding that one makes the linked one the default. */
@@ -469,7 +479,7 @@ const readsAtOnce = 20
 
 /** The simple loans of a wallet, in the order of their nonces. The ledger forgets a loan some time after it ends. */
 export async function loansOf(c: Coffer, signer: string): Promise<Answer<'/v1/accounts/{id}'>[]> {
-  const ids = (await accountsOf(c, signer)).loans
+  const ids = await loanIds(c, signerOn(c.signers, signer))
   if (!ids) return probeLoans(c, signer)
   const loans = []
   for (let i = 0; i < ids.length; i += readsAtOnce)
@@ -733,8 +743,11 @@ async function askAll<T>(c: Coffer, call: (node: string, end: AbortSignal) => Pr
  */
 async function nextNonce(c: Coffer, id: string, signal?: AbortSignal): Promise<bigint> {
   for (let tries = 0; ; tries++) {
-    const path = `/v1/accounts/${id}?minIndex=${c.link.seen}`
-    const answers = await askAll(c, (node, end) => fetchOnce<Schemas['Account']>(c.link, node, path, { signal: end }), signal)
+    const since = (index: number): Promise<Schemas['Account'][]> =>
+      askAll(c, (node, end) => fetchOnce(c.link, node, `/v1/accounts/${id}?minIndex=${index}`, { signal: end }), signal)
+    const answers = await since(c.link.seen)
+    // A node that reported a false log index would be the only one that answers for it.
+    if (answers.length === 1 && c.nodes.length > 1 && c.link.seen > 0) answers.push(...(await since(0)))
     const nonces = answers.map(a => BigInt(a.nextNonce))
     if (nonces.every(n => n === nonces[0])) return nonces[0]!
     if (tries === 4)

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import type { Coffer } from 'coffer-sdk'
 import { Traffic } from 'coffer-sdk/traffic.ts'
-import { loanAddresses } from '../src/lib/confirm.ts'
+import { agreedTerms } from '../src/lib/confirm.ts'
 import { search } from '../src/lib/search.ts'
 
 const [own, stranger] = ['ab'.repeat(16), 'cd'.repeat(16)]
@@ -28,17 +28,35 @@ test('one node cannot lead a search to the account of a stranger', async t => {
   assert.equal(await search(client(t, finds(own)), own), `#/account/${own}`)
 })
 
-test('one node can neither replace nor hide the addresses of a loan', async t => {
-  const signed = { to: 'payout', refundTo: 'return', overpaymentTo: 'overpayment' }
-  const loan = ({ overpaymentTo, ...rest }: typeof signed) => ({
-    id: own,
-    loan: { ...rest, autoReturn: { overpayment: { to: overpaymentTo } } },
-  })
+const signed = {
+  collateralPool: 'btc',
+  collateral: '1',
+  pool: 'eth',
+  amount: '2',
+  to: 'payout',
+  refundTo: 'return',
+  overpaymentTo: 'excess',
+}
+const loan = ({ overpaymentTo, ...rest }: typeof signed) => ({
+  id: own,
+  loan: { ...rest, autoReturn: { overpayment: { to: overpaymentTo } } },
+})
+
+test('one node can neither replace nor hide the terms of a loan', async t => {
   for (const field of Object.keys(signed)) {
-    const lie = loan({ ...signed, [field]: 'thief' })
-    assert.deepEqual(await loanAddresses(client(t, lie, loan(signed), undefined, loan(signed)), own), signed)
-    await assert.rejects(loanAddresses(client(t, lie, loan(signed), undefined), own), unconfirmed)
+    const lie = loan({ ...signed, [field]: '7' })
+    assert.deepEqual(await agreedTerms(client(t, lie, loan(signed), undefined, loan(signed)), own), signed)
+    await assert.rejects(agreedTerms(client(t, lie, loan(signed), undefined), own), unconfirmed)
   }
-  assert.deepEqual(await loanAddresses(client(t, { id: own }, loan(signed), loan(signed)), own), signed)
-  assert.deepEqual(await loanAddresses(client(t, loan(signed)), own), signed)
+  assert.deepEqual(await agreedTerms(client(t, { id: own }, loan(signed), loan(signed)), own), signed)
+  assert.deepEqual(await agreedTerms(client(t, loan(signed)), own), signed)
+})
+
+test('a false log index does not keep honest nodes from confirming the terms', async t => {
+  const c = client(t, loan(signed), loan(signed))
+  c.link.seen = 1e12
+  t.mock.method(globalThis, 'fetch', async (url: string) =>
+    url.includes('minIndex') ? Response.json({ code: 'TIMEOUT', retryable: true }, { status: 503 }) : Response.json(loan(signed)),
+  )
+  assert.deepEqual(await agreedTerms(c, own), signed)
 })

@@ -90,7 +90,8 @@ export function uniSat(provider: UniSat, { name, unisat: chain }: Network): Driv
     requireNetwork,
     async connect() {
       await connect()
-      await requireNetwork(true)
+      // A wallet that cannot name its network can still sign, and sending checks the network again.
+      await requireNetwork(true).catch(e => e instanceof CofferError && Promise.reject(e))
       return connect() // The address depends on the network.
     },
     ...(provider.getBalanceV2 && {

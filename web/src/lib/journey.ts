@@ -1,5 +1,5 @@
 /** The stops of journeys, from what the nodes say now. */
-import { bare, type Coin, coins, exact, short, when } from './format.ts'
+import { type Coin, coins, exact, when } from './format.ts'
 import { payoutState, waiting } from './states.ts'
 import type { Schemas } from './types.ts'
 import { usualWait } from './words.ts'
@@ -51,7 +51,7 @@ export function payout(o: Outflow, why?: Why, left: string[] = []): Stop[] {
       what: 'Paid',
       at: at === 3 ? 'done' : 'next',
       ...(at === 3 && { time: o.closed ?? mined ?? o.created }),
-      ...(at === 3 && { more: `${coins(o.net ?? o.gross, o)} to ${short(bare(o.to))}` }),
+      ...(at === 3 && { more: coins(o.net ?? o.gross, o) }),
     },
   ]
   if (at === 2 && o.requiredConfirmations > 1) Object.assign(stops[3] ?? {}, { blocks: [o.confirmations, o.requiredConfirmations] })

@@ -1,6 +1,6 @@
 /** What the page of a simple loan shows, derived from what the nodes report. */
 import { type Coffer, health, type Pool, soldBelow } from 'coffer-sdk'
-import type { LoanAddresses } from './confirm.ts'
+import { hasTerms, type LoanTerms } from './confirm.ts'
 import { healthOf } from './health.ts'
 import { deposits, type LoanView, loan } from './journey.ts'
 import { isDue } from './leftovers.ts'
@@ -10,9 +10,9 @@ export type LoanPage = NonNullable<ReturnType<typeof loanPage>>
 
 /**
  * Returns undefined for an account that is not a simple loan. `unseen` is the collateral that a connected wallet has sent and that no
- * node has reported yet. `addresses` are undefined until two nodes agree on them, and the page shows no others.
+ * node has reported yet. `terms` are those that two nodes agree on, and the page takes its addresses from nowhere else.
  */
-export function loanPage(v: LoanView & { c: Coffer; pools: Pool[] }, unseen?: string, addresses?: LoanAddresses) {
+export function loanPage(v: LoanView & { c: Coffer; pools: Pool[] }, unseen?: string, terms?: LoanTerms) {
   const l = v.account.loan
   const give = v.pools.find(p => p.id === l?.collateralPool)
   const take = v.pools.find(p => p.id === l?.pool)
@@ -36,7 +36,8 @@ export function loanPage(v: LoanView & { c: Coffer; pools: Pool[] }, unseen?: st
   return {
     ...v,
     loan: l as Omit<typeof l, 'to' | 'refundTo'>,
-    addresses,
+    /** It is undefined until two nodes have confirmed the terms that the page shows. */
+    addresses: terms && hasTerms(v.account, terms) ? terms : undefined,
     give,
     take,
     owed,

@@ -2,10 +2,10 @@
  * The latest transfer from a wallet to each account, by asset and purpose. It is stored before the wallet is asked, so that a double click, a reload and
  * another tab all find it and offer no second payment.
  */
-import { CofferError, toUnits } from 'coffer-sdk'
+import { type Coffer, CofferError, toUnits } from 'coffer-sdk'
 import type { Baseline, Destination } from './arrival.ts'
 import { store, stored } from './storage.ts'
-import type { Wallet } from './types.ts'
+import type { Schemas, Wallet } from './types.ts'
 import { failure } from './words.ts'
 
 export interface Transfer {
@@ -35,6 +35,12 @@ export function openTransfer(to: Omit<Destination, 'address'>, viewOpened: numbe
   void revision
   const transfer = stored<Transfer>(keyOf(to))
   return transfer?.seen !== undefined && transfer.seen < viewOpened ? undefined : transfer
+}
+
+/** The collateral of a simple loan that a wallet was asked to send from this browser, until a node reports it. */
+export function unseenCollateral(c: Coffer, { id, loan }: Schemas['Account']): Transfer | undefined {
+  const asset = c.assets[loan?.collateralPool ?? '']
+  return asset && openTransfer({ account: id, asset, purpose: 'supply' }, Number.POSITIVE_INFINITY)
 }
 
 export function record(to: Destination, transfer: Transfer | undefined) {

@@ -1,13 +1,14 @@
 <script lang="ts">
 import { account, activities, pools as readPools } from 'coffer-sdk'
+import { untrack } from 'svelte'
 import { live, net } from '../lib/cluster.svelte.ts'
-import { type LoanAddresses, loanAddresses } from '../lib/confirm.ts'
+import { agreedTerms, hasTerms, type LoanTerms as Terms } from '../lib/confirm.ts'
 import { bare, clock, coins, short, ticker, when } from '../lib/format.ts'
 import { deposits, title } from '../lib/journey.ts'
 import { loanPage } from '../lib/loan.ts'
 import { type Payout, readPayout } from '../lib/payout.ts'
 import { route } from '../lib/route.svelte.ts'
-import { openTransfer } from '../lib/transfers.svelte.ts'
+import { unseenCollateral } from '../lib/transfers.svelte.ts'
 import { chainName, refusal, usualWait } from '../lib/words.ts'
 import Fresh from '../parts/Fresh.svelte'
 import Health from '../parts/Health.svelte'
@@ -33,17 +34,20 @@ const data = live([`account:${id}`, 'markets', 'sessions'], async c => {
   const all = [...(list.local ?? []), ...list.activities]
   return { c, account: a, activities: all, payout: payout?.o, why: payout?.w, left: payout?.left, pools }
 })
-let confirmed: LoanAddresses | undefined
-const addresses = live([], async c => (confirmed ??= await loanAddresses(c, id)))
-/** The collateral that a wallet has sent from this browser, until a node reports it. */
-const unseen = $derived.by(() => {
-  const a = data.value?.account
-  const asset = data.value?.c.assets[a?.loan?.collateralPool ?? '']
-  if (!a || !asset) return undefined
-  const transfer = openTransfer({ account: a.id, asset, purpose: 'supply' }, Number.POSITIVE_INFINITY)
-  return transfer?.txid ? transfer.amount : undefined
+let confirmed: Terms | undefined
+const terms = live([], async c => (confirmed ??= await agreedTerms(c, id)))
+// The page leaves a node that contradicts the terms, and reads from the next one.
+$effect(() => {
+  if (!data.value || !terms.value || hasTerms(data.value.account, terms.value)) return
+  const { link, nodes } = data.value.c
+  untrack(() => {
+    link.at = (link.at + 1) % nodes.length
+    void data.refresh()
+  })
 })
-const view = $derived(data.value && loanPage(data.value, unseen, addresses.value))
+const transfer = $derived(data.value && unseenCollateral(data.value.c, data.value.account))
+const unseen = $derived(transfer?.txid ? transfer.amount : undefined)
+const view = $derived(data.value && loanPage(data.value, unseen, terms.value))
 </script>
 
 <svelte:head
@@ -65,7 +69,7 @@ const view = $derived(data.value && loanPage(data.value, unseen, addresses.value
       </section>
     {:else}
       <p class="ref">Loan {short(id)} · updated at {clock(data.at)} from {net.node}</p>
-      <LoanHeadline {view} />
+      <LoanHeadline {view} asked={transfer !== undefined} />
 
       <LowHealth account={id} shown={view.waits ? null : view.health} delay={v.account.health.liquidationDelay} />
 
@@ -73,7 +77,7 @@ const view = $derived(data.value && loanPage(data.value, unseen, addresses.value
         <section class="part">
           <header>
             <h2>Progress</h2>
-            <small>{view.waits ? `Terms valid until ${when(view.loan.until)}` : ''}</small>
+            <small>{view.waits && !view.missing ? `Terms valid until ${when(view.loan.until)}` : ''}</small>
           </header>
           <Line stops={view.stops} flat />
         </section>
@@ -85,18 +89,18 @@ const view = $derived(data.value && loanPage(data.value, unseen, addresses.value
           {#if view.missing}
             <section class="part">
               <header>
-                <h2>{unseen ? 'Your transfer' : view.sent ? 'Send the remaining collateral' : 'Send your collateral'}</h2>
+                <h2>{transfer ? 'Your transfer' : view.sent ? 'Send the remaining collateral' : 'Send your collateral'}</h2>
                 <small>Deadline: {when(view.loan.until)}</small>
               </header>
               {#if view.addresses}
                 {const quote = $derived(view.loan.deposit)}
                 {const note = $derived(
-                  quote ? `The amount includes fees until ${when(quote.validUntil)}. Any excess adds to your collateral.` : '',
+                  quote ? `The full amount includes fees until ${when(quote.validUntil)}. Any excess adds to your collateral.` : '',
                 )}
                 <Slip c={v.c} account={id} pool={view.give.id} purpose="supply" amount={view.missing} {quote} {note} />
                 <p class="small">If the loan is not granted, your collateral is returned to {short(bare(view.addresses.refundTo))}.</p>
               {:else}
-                <p class="says" role="status">The deposit address appears once two nodes confirm where this loan pays.</p>
+                <p class="says" role="status">The deposit address appears once two nodes confirm the terms of this loan.</p>
               {/if}
             </section>
           {:else if view.loan.waits && view.loan.status !== 'confirming'}

@@ -3,7 +3,7 @@
 import { CofferError, preview, submit } from 'coffer-sdk'
 import { untrack } from 'svelte'
 import { net } from '../lib/cluster.svelte.ts'
-import { bare, bps, coins, short, span } from '../lib/format.ts'
+import { bare, coins, short, span } from '../lib/format.ts'
 import { type Quote, quote } from '../lib/quote.ts'
 import { signing, wallet, walletOf } from '../lib/wallet.svelte.ts'
 import { failure, refusal, sentence } from '../lib/words.ts'
@@ -164,10 +164,6 @@ async function go() {
         {#if asked.also}
           <dt>Second wallet</dt>
           <dd>{asked.also.name}<small>{short(bare(asked.also.signer))}</small></dd>
-        {/if}
-        {#if prepared?.preview.liquidationPenaltyBps !== undefined}
-          <dt>Liquidation penalty</dt>
-          <dd>{bps(prepared.preview.liquidationPenaltyBps)}<small>of the liquidated debt</small></dd>
         {/if}
         <dt>Simulation</dt>
         <dd>

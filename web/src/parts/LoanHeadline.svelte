@@ -3,12 +3,15 @@
 import { coins, exact, ticker } from '../lib/format.ts'
 import type { LoanPage } from '../lib/loan.ts'
 
-const { view }: { view: LoanPage } = $props()
+/** `asked` means that a wallet was asked to send the collateral. */
+const { view, asked }: { view: LoanPage; asked: boolean } = $props()
 </script>
 
 <h1>
   {#if view.missing && view.unseen}
     Your <b>{coins(view.unseen, view.give)}</b> transfer is on its way.
+  {:else if view.missing && asked}
+    Check your <b>{ticker(view.give)} transfer</b> in your wallet.
   {:else if view.missing}
     {view.sent ? 'Send another' : 'Send'}
     <b class="wrap anywhere">{exact(view.missing, view.give)}</b> to borrow

@@ -10,8 +10,10 @@ const { view }: { view: LoanPage } = $props()
 <section class="part">
   <header><h2>Terms</h2></header>
   <dl class="rows">
-    <dt>Borrow APY</dt>
-    <dd>{percent(view.take.borrowApy, 'up')}<small>variable, no due date</small></dd>
+    {#if view.runs}
+      <dt>Borrow APY</dt>
+      <dd>{percent(view.take.borrowApy, 'up')}<small>variable, no due date</small></dd>
+    {/if}
     {#if Number(view.pledge) > 0}
       <dt><Term name="Collateral" /></dt>
       <dd>{coins(view.pledge, view.give)}<small>{usd(view.worth)}</small></dd>

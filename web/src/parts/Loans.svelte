@@ -1,8 +1,10 @@
 <script lang="ts">
 // The simple loans that are not closed, with the least healthy first.
+import { net } from '../lib/cluster.svelte.ts'
 import { percent, price, short, ticker } from '../lib/format.ts'
 import { healthOf } from '../lib/health.ts'
 import { type Holding, summary } from '../lib/portfolio.ts'
+import { unseenCollateral } from '../lib/transfers.svelte.ts'
 import type { Pool } from '../lib/types.ts'
 import Entry from './Entry.svelte'
 
@@ -11,10 +13,13 @@ const { pools, holdings, title = 'Simple loans' }: { pools: Pool[]; holdings: Ho
 /** The same level as in the banner of the loan page. */
 const warnBelow = 1.2
 const rank = (health: string | null) => (health === null ? Number.MAX_VALUE : Number(health))
+const isSent = (a: Holding['account']) =>
+  a.loan?.phase === 'WAITING' && Number(a.loan.missing) > 0 && net.client && unseenCollateral(net.client, a)
 const loans = $derived(
   holdings
     .flatMap(h => summary(h.account) ?? [])
     .filter(loan => !loan.closed)
+    .map(loan => (isSent(loan.account) ? { ...loan, state: 'Your transfer has not been seen yet', next: 'View loan' } : loan))
     .map(loan => ({ ...loan, health: healthOf(loan.account.health, pools) }))
     .sort((a, b) => rank(a.health) - rank(b.health)),
 )

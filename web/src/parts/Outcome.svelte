@@ -1,7 +1,7 @@
 <script lang="ts">
 // The fee of a quoted request, and the health factor before and after it.
 import { net } from '../lib/cluster.svelte.ts'
-import { coins } from '../lib/format.ts'
+import { bps, coins } from '../lib/format.ts'
 import { healthOf } from '../lib/health.ts'
 import type { Quote } from '../lib/quote.ts'
 import type { Schemas } from '../lib/types.ts'
@@ -44,4 +44,8 @@ const after = $derived(preview.after && factor(preview.after))
       <span aria-hidden="true">→</span><span class="out">before, and afterwards</span> <strong>{after}</strong>
     {/if}
   </dd>
+  {#if preview.liquidationPenaltyBps !== undefined}
+    <dt>Liquidation penalty</dt>
+    <dd>{bps(preview.liquidationPenaltyBps)}<small>of the liquidated debt</small></dd>
+  {/if}
 </dl>

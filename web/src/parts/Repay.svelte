@@ -38,8 +38,10 @@ const incoming = $derived(credited(quote?.incoming ?? '0', fee, pool.decimals))
 const note = $derived.by(() => {
   const leg = account.loan?.autoReturn?.overpayment
   const returned = leg?.pool === pool.id && leg.state !== 'FAILED'
-  const interest = `The amount includes interest ${quote ? `until ${when(quote.validUntil)}` : 'for the next hour'}.`
-  const excess = returned ? 'Any overpayment is returned to you if it covers the network fee.' : 'You can withdraw any overpayment.'
+  const interest = `The full amount includes interest ${quote ? `until ${when(quote.validUntil)}` : 'for the next hour'}.`
+  const excess = returned
+    ? 'Any overpayment goes to the loan’s overpayment address if it covers the network fee.'
+    : 'You can withdraw any overpayment.'
   return `${interest} ${excess}${pool.chain === 'eth' && c.assets[pool.id]?.token ? ' You need some ETH for gas.' : ''}`
 })
 </script>

@@ -33,11 +33,16 @@ let { account, to, amount, least, covered, custom = $bindable(), outcome, childr
 const opened = oldestReading()
 const form = $derived(draft(`send ${to.asset.id} ${to.address}`, { entered: '' }))
 const from = $derived(senderOn(to.asset.caip2))
-const transfer = $derived(openTransfer(to, opened))
-const needsDeposits = $derived(transfer ? !transfer.seen : from !== undefined)
+/** For this long after one node has seen a transfer, a node that lacks it is taken to be behind. */
+const lagMillis = 3_600_000
+const recent = $derived(openTransfer(to, opened - lagMillis))
+const needsDeposits = $derived(recent !== undefined || from !== undefined)
 // svelte-ignore state_referenced_locally
 const deposits = live([`account:${account}`], async c =>
   needsDeposits ? read(c, '/v1/accounts/{id}/inflows', { id: account }) : undefined,
+)
+const transfer = $derived(
+  openTransfer(to, opened) ?? (recent && deposits.value && !hasArrived(deposits.value, to, recent) ? recent : undefined),
 )
 $effect(() => {
   if (needsDeposits) void tick().then(() => deposits.refresh())

@@ -170,7 +170,7 @@ async function faucet(address: string) {
           </div>
           <p class="small" aria-live="polite">{sent}</p>
           <p class="small">
-            {#if amount}
+            {#if requested}
               {note}
             {:else if least}
               The minimum deposit for the next hour is {exact(least, asset)}.
