@@ -58,7 +58,6 @@ func openLoans(ctx context.Context, c *client.Client, keys ...walletKey) (loans 
 			case err != nil:
 				return loans, err
 			case a.InUse():
-				a.ID = id // Unlike the ID in the node's answer, this one was derived.
 				loans = append(loans, walletLoan{a, key.with})
 			}
 		}
@@ -181,7 +180,6 @@ func (w *who) debtor(ctx context.Context, s *session, c *client.Client, id strin
 		case err != nil:
 			return nil, err
 		case owes(a, asset):
-			a.ID = id // The repay address is derived from it, so it must not come from the node.
 			return a, nil
 		}
 	}

@@ -238,9 +238,17 @@ func (c *Client) AssetNamed(ctx context.Context, name string) (Asset, error) {
 	return found[0], nil
 }
 
-// Account reads an account.
+// Account reads an account. The result has the requested ID, whatever the node answers, because
+// callers derive deposit addresses from it.
 func (c *Client) Account(ctx context.Context, id string) (*Account, error) {
-	return get[Account](ctx, c, "/v1/accounts/"+url.PathEscape(id))
+	a, err := get[Account](ctx, c, "/v1/accounts/"+url.PathEscape(id))
+	if err != nil {
+		return nil, err
+	}
+	if requested, err := AccountID(id); err == nil {
+		a.ID = requested
+	}
+	return a, nil
 }
 
 // Proof reads an account's place under a certified root. It is not checked here.
