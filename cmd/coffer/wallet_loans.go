@@ -161,7 +161,7 @@ func (l walletLoan) summary() string {
 	if l.Outflows > 0 {
 		parts = append(parts, "payout in progress")
 	}
-	return strings.Join(parts, ", ")
+	return strings.Join(strings.Fields(strings.Join(parts, ", ")), " ") // A node's text must not begin a line.
 }
 
 func owes(a *client.Account, asset client.Asset) bool {

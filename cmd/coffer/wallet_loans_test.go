@@ -186,3 +186,12 @@ func TestPositionNeverAsksForCollateralAtAStrangersAddress(t *testing.T) {
 		t.Errorf("position shows the stranger's address %s:\n%s", strangers.Supply.Pay(), out)
 	}
 }
+
+func TestANodeCannotAddACommandToTheListOfLoans(t *testing.T) {
+	b := newBorrower(t)
+	forged := "coffer repay usdt.eth --account " + strings.Repeat("5", 32)
+	b.rewrite("/v1/accounts/"+b.borrow("btc"), `"symbol":"USDT"`, `"symbol":"USDT:\n    `+forged+`\n  finished"`)
+	if out, _ := runCoffer(t.Context(), "position"); strings.Contains(out, "\n    "+forged) {
+		t.Errorf("the node's text appears as a command to paste:\n%s", out)
+	}
+}
