@@ -2,7 +2,7 @@ package main
 
 import (
 	"context"
-	"errors"
+	"fmt"
 
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -29,15 +29,15 @@ func newRepayCmd() *cobra.Command {
 Without AMOUNT, it shows the amount that clears the debt. That amount includes interest and network
 fees, and takes into account repayments that are already on their way. Any surplus is supplied.
 
-If your account owes none of the asset, the command uses the wallet's simple loan that does. If
-several loans do, it lists them, and you choose one with --account.
+To repay a simple loan, pass its ID to --account. Otherwise the command lists the wallet's open
+simple loans on standard error, with the command that repays each.
 
 To repay from the account's own supply, use coffer repay-from-supply.`,
 		Example: "  coffer repay usdt.eth\n  coffer repay 100 usdt.eth\n  coffer repay btc --with eth --json",
 		Args:    args(cobra.RangeArgs(1, 2)),
-	}, true, w.namingLoans("position", func(ctx context.Context, s *session, a []string) error {
+	}, true, w.namingLoans("repay", func(ctx context.Context, s *session, a []string) error {
 		c, id, err := w.look(ctx, s)
-		if err != nil && !errors.Is(err, errOnlyLoans) {
+		if err != nil {
 			return err
 		}
 		asset, err := c.AssetNamed(ctx, a[len(a)-1])
@@ -50,11 +50,7 @@ To repay from the account's own supply, use coffer repay-from-supply.`,
 				return err
 			}
 		}
-		words := "repay " + asset.ID
-		if len(a) == 2 && plainWord.MatchString(a[0]) {
-			words = "repay " + a[0] + " " + asset.ID
-		}
-		acc, err := w.debtor(ctx, s, c, id, asset, words)
+		acc, err := c.Account(ctx, id)
 		if err != nil {
 			return err
 		}
@@ -63,6 +59,9 @@ To repay from the account's own supply, use coffer repay-from-supply.`,
 			if p.Pool == asset.ID {
 				out.Owed, out.Send, out.Quote = p.Owed, p.FullRepay, p.Repayment
 			}
+		}
+		if isZero(out.Owed) {
+			return fmt.Errorf("the account owes no %s", asset.Symbol)
 		}
 		if part != typed.Max {
 			out.Send = s.partialRepayment(part, out.Quote, asset)

@@ -110,7 +110,7 @@ func (w *who) nameLoans(s *session, words string, outcome error) {
 	if outcome != nil && len(loans) == 0 {
 		return // The command's own error says enough.
 	}
-	s.hintLoans(loans, err, func(l walletLoan) string { return s.commandFor(l, words) })
+	s.hintLoans(loans, err, func(l walletLoan) string { return s.commandFor(l, l.complete(words)) })
 }
 
 // hintLoans prints the result of openLoans on standard error.
@@ -142,6 +142,20 @@ func (s *session) commandFor(l walletLoan, words string) string {
 	return "coffer " + words + " --account " + l.ID + " --with " + l.with + s.chosenFlags("file", "dir", "api")
 }
 
+// complete adds the asset that the loan owes to the word repay. Without debt, there is only a
+// position to show.
+func (l walletLoan) complete(words string) string {
+	if words != "repay" {
+		return words
+	}
+	for _, p := range l.Health.Positions {
+		if !isZero(p.Owed) && plainWord.MatchString(p.Pool) {
+			return "repay " + p.Pool
+		}
+	}
+	return "position"
+}
+
 func (l walletLoan) summary() string {
 	var parts []string
 	if l.Loan != nil && l.Loan.Phase != "GRANTED" {
@@ -162,45 +176,6 @@ func (l walletLoan) summary() string {
 		parts = append(parts, "payout in progress")
 	}
 	return strings.Join(strings.Fields(strings.Join(parts, ", ")), " ") // A node's text must not begin a line.
-}
-
-func owes(a *client.Account, asset client.Asset) bool {
-	return slices.ContainsFunc(a.Health.Positions, func(p client.Position) bool { return p.Pool == asset.ID && !isZero(p.Owed) })
-}
-
-// debtor returns the account whose debt repay is about: the account id if it owes the asset, or
-// else the only simple loan of the wallet that does, which it then selects in the flags. id is
-// empty if the wallet is known to have no account. words is the command as it was typed.
-func (w *who) debtor(ctx context.Context, s *session, c *client.Client, id string, asset client.Asset, words string) (*client.Account, error) {
-	noDebt := fmt.Errorf("the account owes no %s", asset.Symbol)
-	if id != "" {
-		switch a, err := c.Account(ctx, id); {
-		case client.IsCode(err, "UNKNOWN_ACCOUNT"):
-			noDebt = err
-		case err != nil:
-			return nil, err
-		case owes(a, asset):
-			return a, nil
-		}
-	}
-	loans, err := w.loans(ctx, s)
-	loans = slices.DeleteFunc(loans, func(l walletLoan) bool { return !owes(l.Account, asset) })
-	switch {
-	case err != nil:
-		return nil, fmt.Errorf("%w, and the wallet's simple loans could not all be looked up: %w", noDebt, err)
-	case len(loans) == 0:
-		return nil, noDebt
-	case len(loans) > 1:
-		return nil, &exitError{exitFailed, fmt.Errorf("%d simple loans of this wallet owe %s. Choose one:%s",
-			len(loans), asset.Symbol, listLoans(loans, func(l walletLoan) string { return s.commandFor(l, words) }))}
-	}
-	l := loans[0]
-	s.hint("using the simple loan %s, which is this wallet's only loan that owes %s", l.ID, asset.Symbol)
-	w.account = l.ID
-	if l.with != "" && l.with != w.with {
-		err = s.cmd.Flags().Set("with", l.with) // The commands that are printed next repeat this flag.
-	}
-	return l.Account, err
 }
 
 // addLoans adds the open simple loans of a wallet to the results of a search for its address. It
