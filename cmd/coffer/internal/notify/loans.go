@@ -63,7 +63,7 @@ func loansOf(ctx context.Context, node *client.Client, wallets []string) (ids []
 }
 
 // followLoans keeps a node's watch list current, and calls changed after it has changed the list.
-// While lookups fail, the list stays as it is.
+// While lookups fail, the list stays as it is, and the node does not count as working.
 func (n *notifier) followLoans(ctx context.Context, name string, node *client.Client, changed func()) {
 	for failing := false; ctx.Err() == nil; wait(ctx, pollsPerLookup*n.interval, nil) {
 		n.mu.Lock()
@@ -73,7 +73,11 @@ func (n *notifier) followLoans(ctx context.Context, name string, node *client.Cl
 		if err != nil && !failing {
 			n.fail(ctx, fmt.Errorf("%s: look up simple loans: %w", name, err))
 		}
-		if failing = err != nil; failing {
+		failing = err != nil
+		n.mu.Lock()
+		n.tracker.Nodes[name].lookupFailed = failing
+		n.mu.Unlock()
+		if failing {
 			continue
 		}
 		n.update(func(t *tracker) []Message {

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 	"path/filepath"
 	"slices"
@@ -194,5 +195,47 @@ func TestInventedLoansShareOneMessageLimit(t *testing.T) {
 	s.listed("b", loans, 1)
 	if got := s.report("a", health("110")); len(got) != len(loans)-messagesPerHour {
 		t.Errorf("%d further messages once a second node lists the loans", len(got))
+	}
+}
+
+// serveExcept starts a node that fails with the code that problem returns for a path, if any.
+func (b *borrower) serveExcept(problem func(path string) (code string)) *client.Client {
+	h := api.New(b.Cluster, api.Config{History: b.History()})
+	return must(client.New(httpServer(b.t, func(w http.ResponseWriter, r *http.Request) {
+		if code := problem(r.URL.Path); code != "" {
+			w.WriteHeader(http.StatusNotFound)
+			_, _ = io.WriteString(w, `{"code":"`+code+`"}`)
+			return
+		}
+		h.ServeHTTP(w, r)
+	}).URL, nil))
+}
+
+// notifier returns a notifier for the wallet that has a single node, "a", and is not running.
+func (b *borrower) notifier() *notifier {
+	return &notifier{
+		Config:  Config{Wallets: []string{b.signer.ID().String()}, Queued: func(Message) {}, Failed: func(error) {}, interval: time.Millisecond},
+		tracker: newTracker(state{}, []string{"a"}, nil, client.DefaultLevels(), time.Now()),
+	}
+}
+
+func TestANodeThatCannotListLoansDoesNotCountAsWorking(t *testing.T) {
+	b := newBorrower(t)
+	b.fund(b.open(35_000))
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	var lookups atomic.Int32
+	n := b.notifier()
+	n.followLoans(ctx, "a", b.serveExcept(func(path string) string {
+		if !strings.HasPrefix(path, "/v1/wallets/") {
+			return ""
+		}
+		if lookups.Add(1) == 3 {
+			cancel()
+		}
+		return "INTERNAL"
+	}), func() {})
+	if c, details := n.tracker.coverage(time.Now()); c == covered {
+		t.Errorf("no loan is watched, but the borrower will not be told: %s", details)
 	}
 }

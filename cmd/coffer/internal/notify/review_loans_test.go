@@ -2,8 +2,6 @@ package notify
 
 import (
 	"context"
-	"io"
-	"net/http"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -11,51 +9,8 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/client"
 )
-
-// serveExcept starts a node that fails with the code that problem returns for a path, if any.
-func (b *borrower) serveExcept(problem func(path string) (code string)) *client.Client {
-	h := api.New(b.Cluster, api.Config{History: b.History()})
-	return must(client.New(httpServer(b.t, func(w http.ResponseWriter, r *http.Request) {
-		if code := problem(r.URL.Path); code != "" {
-			w.WriteHeader(http.StatusNotFound)
-			_, _ = io.WriteString(w, `{"code":"`+code+`"}`)
-			return
-		}
-		h.ServeHTTP(w, r)
-	}).URL, nil))
-}
-
-// notifier returns a notifier for the wallet that has a single node, "a", and is not running.
-func (b *borrower) notifier() *notifier {
-	return &notifier{
-		Config:  Config{Wallets: []string{b.signer.ID().String()}, Queued: func(Message) {}, Failed: func(error) {}, interval: time.Millisecond},
-		tracker: newTracker(state{}, []string{"a"}, nil, client.DefaultLevels(), time.Now()),
-	}
-}
-
-func TestANodeThatCannotListLoansDoesNotCountAsWorking(t *testing.T) {
-	b := newBorrower(t)
-	b.fund(b.open(35_000))
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	var lookups atomic.Int32
-	n := b.notifier()
-	n.followLoans(ctx, "a", b.serveExcept(func(path string) string {
-		if !strings.HasPrefix(path, "/v1/wallets/") {
-			return ""
-		}
-		if lookups.Add(1) == 3 {
-			cancel()
-		}
-		return "INTERNAL"
-	}), func() {})
-	if c, details := n.tracker.coverage(time.Now()); c == covered {
-		t.Errorf("no loan is watched, but the borrower will not be told: %s", details)
-	}
-}
 
 // An older node is probed only up to the first long gap, which pruning can open at any time.
 func TestAWatchedLoanWithDebtIsNotDropped(t *testing.T) {

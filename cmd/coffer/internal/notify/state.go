@@ -37,7 +37,7 @@ type nodeState struct {
 
 	replayAfter                  uint64 // If it is not 0, the next stream goes back to this cursor.
 	advanced, answered, streamed time.Time
-	stalePrices                  bool
+	stalePrices, lookupFailed    bool
 	market                       market
 	readings                     map[string]reading // by account
 }

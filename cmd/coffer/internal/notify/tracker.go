@@ -296,7 +296,7 @@ func (n *nodeState) current(now time.Time) bool {
 
 func (n *nodeState) coverage(now time.Time) coverage {
 	switch {
-	case now.Sub(n.answered) >= silentAfter || now.Sub(n.streamed) >= silentAfter:
+	case now.Sub(n.answered) >= silentAfter || now.Sub(n.streamed) >= silentAfter || n.lookupFailed:
 		return unreachable
 	case !n.current(now):
 		return stalled
