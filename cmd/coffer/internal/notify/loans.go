@@ -67,9 +67,9 @@ func loansOf(ctx context.Context, node *client.Client, wallets []string) (ids []
 func (n *notifier) followLoans(ctx context.Context, name string, node *client.Client, changed func()) {
 	for failing := false; ctx.Err() == nil; wait(ctx, pollsPerLookup*n.interval, nil) {
 		n.mu.Lock()
-		cursor := n.tracker.Nodes[name].Cursor
+		cursor, previous := n.tracker.Nodes[name].Cursor, n.tracker.Nodes[name].Loans
 		n.mu.Unlock()
-		ids, overflow, err := n.chooseLoans(ctx, node)
+		ids, overflow, err := n.chooseLoans(ctx, node, previous)
 		if err != nil && !failing {
 			n.fail(ctx, fmt.Errorf("%s: look up simple loans: %w", name, err))
 		}
@@ -95,10 +95,24 @@ func (n *notifier) followLoans(ctx context.Context, name string, node *client.Cl
 
 // chooseLoans returns the sorted IDs of the loans to watch on a node, and whether an open loan was
 // left out. Finished loans are watched too while there is room, because they can borrow again.
-func (n *notifier) chooseLoans(ctx context.Context, node *client.Client) (ids []string, overflow bool, err error) {
+// A previous loan stays while it has debt, because pruning can hide it from the search on an older node.
+func (n *notifier) chooseLoans(ctx context.Context, node *client.Client, previous []string) (ids []string, overflow bool, err error) {
 	if ids, err = loansOf(ctx, node, n.Wallets); err != nil {
 		return nil, false, err
 	}
+	for _, id := range previous {
+		if slices.Contains(ids, id) {
+			continue
+		}
+		a, err := n.readLoan(ctx, node, id)
+		if err != nil {
+			return nil, false, err
+		}
+		if a != nil && a.HasDebt() {
+			ids = append(ids, id)
+		}
+	}
+	slices.Sort(ids)
 	ids = slices.DeleteFunc(ids, func(id string) bool { return slices.Contains(n.Accounts, id) })
 	room := MaxAccounts - len(n.Accounts)
 	if len(ids) <= room {
@@ -106,9 +120,8 @@ func (n *notifier) chooseLoans(ctx context.Context, node *client.Client) (ids []
 	}
 	ranks := map[string]rank{}
 	for _, id := range ids {
-		wait(ctx, n.interval/readsPerPoll, nil)
-		a, err := within(ctx, func(ctx context.Context) (*client.Account, error) { return node.Account(ctx, id) })
-		if err != nil && !client.IsCode(err, "UNKNOWN_ACCOUNT") {
+		a, err := n.readLoan(ctx, node, id)
+		if err != nil {
 			return nil, false, err
 		}
 		ranks[id] = rankOf(a)
@@ -119,6 +132,16 @@ func (n *notifier) chooseLoans(ctx context.Context, node *client.Client) (ids []
 	overflow = ranks[ids[room]].class != finishedLoan
 	slices.Sort(ids[:room])
 	return ids[:room], overflow, nil
+}
+
+// readLoan reads a loan's account at a limited rate. It returns nil if the loan has been pruned.
+func (n *notifier) readLoan(ctx context.Context, node *client.Client, id string) (*client.Account, error) {
+	wait(ctx, n.interval/readsPerPoll, nil)
+	a, err := within(ctx, func(ctx context.Context) (*client.Account, error) { return node.Account(ctx, id) })
+	if client.IsCode(err, "UNKNOWN_ACCOUNT") {
+		return nil, nil
+	}
+	return a, err
 }
 
 // rank orders loans by their need to be watched, lowest first.

@@ -135,7 +135,7 @@ func TestLoansWithDebtComeFirst(t *testing.T) {
 	for room, want := range map[int][]string{0: nil, 1: {risky}, 2: {risky, safe}} {
 		n := notifier{Config: Config{Accounts: make([]string, MaxAccounts-room), Wallets: []string{b.signer.ID().String()}}}
 		slices.Sort(want)
-		if got, overflow, err := n.chooseLoans(context.Background(), b.node); err != nil || !overflow || !slices.Equal(got, want) {
+		if got, overflow, err := n.chooseLoans(context.Background(), b.node, nil); err != nil || !overflow || !slices.Equal(got, want) {
 			t.Errorf("room for %d: %v, want %v; overflow %t, %v", room, got, want, overflow, err)
 		}
 	}
@@ -237,5 +237,35 @@ func TestANodeThatCannotListLoansDoesNotCountAsWorking(t *testing.T) {
 	}), func() {})
 	if c, details := n.tracker.coverage(time.Now()); c == covered {
 		t.Errorf("no loan is watched, but the borrower will not be told: %s", details)
+	}
+}
+
+// An older node is probed only up to the first long gap, which pruning can open at any time.
+func TestAWatchedLoanWithDebtIsNotDropped(t *testing.T) {
+	b := newBorrower(t)
+	var earlier []string
+	for range 10 {
+		earlier = append(earlier, b.open(1_000))
+	}
+	id := b.fund(b.open(35_000))
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	var pruned atomic.Bool
+	n := b.notifier()
+	n.followLoans(ctx, "a", b.serveExcept(func(path string) string {
+		switch {
+		case strings.HasPrefix(path, "/v1/wallets/"):
+			return "UNKNOWN_PATH"
+		case pruned.Load() && slices.Contains(earlier, strings.TrimPrefix(path, "/v1/accounts/")):
+			return "UNKNOWN_ACCOUNT"
+		}
+		return ""
+	}), func() {
+		if pruned.Swap(true) {
+			cancel()
+		}
+	})
+	if got := n.tracker.watched("a"); !slices.Equal(got, []string{id}) {
+		t.Errorf("watching %v, want %s", got, id)
 	}
 }

@@ -1,46 +1,13 @@
 package notify
 
 import (
-	"context"
-	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/client"
 )
-
-// An older node is probed only up to the first long gap, which pruning can open at any time.
-func TestAWatchedLoanWithDebtIsNotDropped(t *testing.T) {
-	b := newBorrower(t)
-	var earlier []string
-	for range 10 {
-		earlier = append(earlier, b.open(1_000))
-	}
-	id := b.fund(b.open(35_000))
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	var pruned atomic.Bool
-	n := b.notifier()
-	n.followLoans(ctx, "a", b.serveExcept(func(path string) string {
-		switch {
-		case strings.HasPrefix(path, "/v1/wallets/"):
-			return "UNKNOWN_PATH"
-		case pruned.Load() && slices.Contains(earlier, strings.TrimPrefix(path, "/v1/accounts/")):
-			return "UNKNOWN_ACCOUNT"
-		}
-		return ""
-	}), func() {
-		if pruned.Swap(true) {
-			cancel()
-		}
-	})
-	if got := n.tracker.watched("a"); !slices.Equal(got, []string{id}) {
-		t.Errorf("watching %v, want %s", got, id)
-	}
-}
 
 // The notifier starts for a wallet that has only a simple loan.
 func TestAnAccountThatIsOpenedLaterIsWatched(t *testing.T) {
