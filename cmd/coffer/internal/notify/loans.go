@@ -100,6 +100,8 @@ func (n *notifier) chooseLoans(ctx context.Context, node *client.Client, previou
 	if ids, err = loansOf(ctx, node, n.Wallets); err != nil {
 		return nil, false, err
 	}
+	accounts, _ := search(ctx, []*client.Client{node}, n.Wallets) // They may have been opened since the start.
+	ids = append(ids, accounts...)
 	for _, id := range previous {
 		if slices.Contains(ids, id) {
 			continue
@@ -113,7 +115,7 @@ func (n *notifier) chooseLoans(ctx context.Context, node *client.Client, previou
 		}
 	}
 	slices.Sort(ids)
-	ids = slices.DeleteFunc(ids, func(id string) bool { return slices.Contains(n.Accounts, id) })
+	ids = slices.DeleteFunc(slices.Compact(ids), func(id string) bool { return slices.Contains(n.Accounts, id) })
 	room := MaxAccounts - len(n.Accounts)
 	if len(ids) <= room {
 		return ids, false, nil
