@@ -204,12 +204,19 @@ func (t *tracker) watched(node string) []string {
 	return slices.Concat(t.accounts, t.Nodes[node].Loans)
 }
 
-// unconfirmed reports whether an account is a loan that none of several other nodes lists, and
-// that the node may thus have invented.
-func (t *tracker) unconfirmed(node, id string) bool {
-	return len(t.nodes) > 1 && !slices.ContainsFunc(t.nodes, func(other string) bool {
-		return other != node && slices.Contains(t.watched(other), id)
-	})
+// unconfirmed reports whether an account is a loan that other nodes could confirm but do not list,
+// and that the node may thus have invented.
+func (t *tracker) unconfirmed(node, id string, now time.Time) (doubted bool) {
+	for name, other := range t.Nodes {
+		if name == node {
+			continue
+		}
+		if slices.Contains(t.watched(name), id) {
+			return false
+		}
+		doubted = doubted || other.current(now) && !other.lookupFailed
+	}
+	return doubted
 }
 
 func tooManyLoansMessage() Message {

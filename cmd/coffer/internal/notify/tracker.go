@@ -199,7 +199,7 @@ func (t *tracker) once(node string, m Message, occasion string, now time.Time) [
 // limited applies the hourly limit to a node's message, and names the node in it.
 func (t *tracker) limited(node string, m Message, variant string, now time.Time) (Message, bool) {
 	subject := m.Account
-	if t.unconfirmed(node, subject) {
+	if t.unconfirmed(node, subject, now) {
 		subject = "" // These loans share one limit, so that inventing loans does not raise it.
 	}
 	left, ok := t.spend(strings.Join([]string{node, subject, m.Kind, variant}, " "), messagesPerHour, now)
