@@ -63,17 +63,21 @@ func loansOf(ctx context.Context, node *client.Client, wallets []string) (ids []
 }
 
 // followLoans keeps a node's watch list current, and calls changed after it has changed the list.
-// While lookups fail, the list stays as it is.
+// While lookups fail, the list stays as it is, and the node does not count as working.
 func (n *notifier) followLoans(ctx context.Context, name string, node *client.Client, changed func()) {
 	for failing := false; ctx.Err() == nil; wait(ctx, pollsPerLookup*n.interval, nil) {
 		n.mu.Lock()
-		cursor := n.tracker.Nodes[name].Cursor
+		cursor, previous := n.tracker.Nodes[name].Cursor, n.tracker.Nodes[name].Loans
 		n.mu.Unlock()
-		ids, overflow, err := n.chooseLoans(ctx, node)
+		ids, overflow, err := n.chooseLoans(ctx, node, previous)
 		if err != nil && !failing {
 			n.fail(ctx, fmt.Errorf("%s: look up simple loans: %w", name, err))
 		}
-		if failing = err != nil; failing {
+		failing = err != nil
+		n.mu.Lock()
+		n.tracker.Nodes[name].lookupFailed = failing
+		n.mu.Unlock()
+		if failing {
 			continue
 		}
 		n.update(func(t *tracker) []Message {
@@ -91,20 +95,35 @@ func (n *notifier) followLoans(ctx context.Context, name string, node *client.Cl
 
 // chooseLoans returns the sorted IDs of the loans to watch on a node, and whether an open loan was
 // left out. Finished loans are watched too while there is room, because they can borrow again.
-func (n *notifier) chooseLoans(ctx context.Context, node *client.Client) (ids []string, overflow bool, err error) {
+// A previous loan stays while it has debt, because pruning can hide it from the search on an older node.
+func (n *notifier) chooseLoans(ctx context.Context, node *client.Client, previous []string) (ids []string, overflow bool, err error) {
 	if ids, err = loansOf(ctx, node, n.Wallets); err != nil {
 		return nil, false, err
 	}
-	ids = slices.DeleteFunc(ids, func(id string) bool { return slices.Contains(n.Accounts, id) })
+	accounts, _ := search(ctx, []*client.Client{node}, n.Wallets) // They may have been opened since the start.
+	ids = append(ids, accounts...)
+	for _, id := range previous {
+		if slices.Contains(ids, id) {
+			continue
+		}
+		a, err := n.readLoan(ctx, node, id)
+		if err != nil {
+			return nil, false, err
+		}
+		if a != nil && a.HasDebt() {
+			ids = append(ids, id)
+		}
+	}
+	slices.Sort(ids)
+	ids = slices.DeleteFunc(slices.Compact(ids), func(id string) bool { return slices.Contains(n.Accounts, id) })
 	room := MaxAccounts - len(n.Accounts)
 	if len(ids) <= room {
 		return ids, false, nil
 	}
 	ranks := map[string]rank{}
 	for _, id := range ids {
-		wait(ctx, n.interval/readsPerPoll, nil)
-		a, err := within(ctx, func(ctx context.Context) (*client.Account, error) { return node.Account(ctx, id) })
-		if err != nil && !client.IsCode(err, "UNKNOWN_ACCOUNT") {
+		a, err := n.readLoan(ctx, node, id)
+		if err != nil {
 			return nil, false, err
 		}
 		ranks[id] = rankOf(a)
@@ -115,6 +134,16 @@ func (n *notifier) chooseLoans(ctx context.Context, node *client.Client) (ids []
 	overflow = ranks[ids[room]].class != finishedLoan
 	slices.Sort(ids[:room])
 	return ids[:room], overflow, nil
+}
+
+// readLoan reads a loan's account at a limited rate. It returns nil if the loan has been pruned.
+func (n *notifier) readLoan(ctx context.Context, node *client.Client, id string) (*client.Account, error) {
+	wait(ctx, n.interval/readsPerPoll, nil)
+	a, err := within(ctx, func(ctx context.Context) (*client.Account, error) { return node.Account(ctx, id) })
+	if client.IsCode(err, "UNKNOWN_ACCOUNT") {
+		return nil, nil
+	}
+	return a, err
 }
 
 // rank orders loans by their need to be watched, lowest first.
@@ -175,12 +204,19 @@ func (t *tracker) watched(node string) []string {
 	return slices.Concat(t.accounts, t.Nodes[node].Loans)
 }
 
-// unconfirmed reports whether an account is a loan that none of several other nodes lists, and
-// that the node may thus have invented.
-func (t *tracker) unconfirmed(node, id string) bool {
-	return len(t.nodes) > 1 && !slices.ContainsFunc(t.nodes, func(other string) bool {
-		return other != node && slices.Contains(t.watched(other), id)
-	})
+// unconfirmed reports whether an account is a loan that other nodes could confirm but do not list,
+// and that the node may thus have invented.
+func (t *tracker) unconfirmed(node, id string, now time.Time) (doubted bool) {
+	for name, other := range t.Nodes {
+		if name == node {
+			continue
+		}
+		if slices.Contains(t.watched(name), id) {
+			return false
+		}
+		doubted = doubted || other.current(now) && !other.lookupFailed
+	}
+	return doubted
 }
 
 func tooManyLoansMessage() Message {
