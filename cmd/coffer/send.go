@@ -237,6 +237,7 @@ func counted(ctx context.Context, c *client.Client, x client.Submission, account
 		return nil, fmt.Errorf("the node reports that the request has expired, but it is valid until %s: try another node", until.Format(time.TimeOnly))
 	}
 	if old, e := c.Request(ctx, client.TextID(x.Text), account, 0); e == nil && old.Phase == "applied" && old.Code == "OK" {
+		old.Account = account // As in SubmitText, it must not come from the node.
 		return old, nil
 	}
 	return nil, err

@@ -411,6 +411,9 @@ func (c *Client) SubmitText(ctx context.Context, s Submission, account string) (
 	pause := 50 * time.Millisecond // an election takes about a second
 	for {
 		r, err := c.Post(ctx, s)
+		if signed, malformed := AccountID(account); err == nil && malformed == nil {
+			r.Account = signed // Callers derive deposit addresses from it, so it must not come from the node.
+		}
 		if err == nil || !Retryable(err) {
 			return r, err
 		}
