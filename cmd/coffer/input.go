@@ -128,6 +128,9 @@ func (s *session) theirs(ctx context.Context, c *client.Client, wallet *client.W
 	if signs && slices.Contains(ids, own) {
 		id = own
 	}
+	if id != own { // A link cannot be derived, so a dishonest node could name its own account.
+		s.hint("the node reports that this wallet is linked to account %s. Send no coins unless you linked it to that account. Pass --account to choose the account yourself", id)
+	}
 	if len(ids) > 1 {
 		others := slices.DeleteFunc(slices.Clone(ids), func(x string) bool { return x == id })
 		fmt.Fprintf(s.cmd.ErrOrStderr(), "coffer: this wallet controls several accounts. Using %s. To select another, pass --account %s\n", id, strings.Join(others, " or --account "))
