@@ -119,7 +119,7 @@ func (s *session) hintLoans(loans []walletLoan, err error, command func(walletLo
 		s.hint("this wallet has %s. Each simple loan has its own account:%s", counting(len(loans), "open simple loan"), listLoans(loans, command))
 	}
 	if err != nil {
-		s.hint("the wallet's simple loans could not all be looked up: %v", err)
+		s.hint("the wallet's simple loans could not all be looked up: %s", oneLine(err.Error()))
 	}
 }
 
@@ -175,8 +175,11 @@ func (l walletLoan) summary() string {
 	if l.Outflows > 0 {
 		parts = append(parts, "payout in progress")
 	}
-	return strings.Join(strings.Fields(strings.Join(parts, ", ")), " ") // A node's text must not begin a line.
+	return oneLine(strings.Join(parts, ", "))
 }
+
+// oneLine keeps a node's text from beginning a line, where it could look like a command to paste.
+func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
 
 // addLoans adds the open simple loans of a wallet to the results of a search for its address. It
 // returns a function that names them on standard error.

@@ -244,3 +244,14 @@ func TestOpenLoanNeverShowsAStrangersAddresses(t *testing.T) {
 		t.Errorf("want the addresses of the signed loan, not of %s:\n%s", strangers, out)
 	}
 }
+
+func TestAnErrorCannotAddACommandToTheListOfLoans(t *testing.T) {
+	b := newBorrower(t)
+	b.openAccount()
+	forged := "coffer repay usdt.eth --account " + strings.Repeat("5", 32)
+	detail := "one was skipped\ncoffer: this wallet has 1 open simple loan. Each simple loan has its own account:\n  owes 10,000 USDT:\n    " + forged
+	b.answerWallets("", http.StatusBadRequest, map[string]any{"code": "INTERNAL", "detail": detail})
+	if out, _ := runCoffer(t.Context(), "position"); strings.Contains(out, "\n    "+forged) {
+		t.Errorf("the node's text appears as a command to paste:\n%s", out)
+	}
+}

@@ -53,6 +53,8 @@ interface Link {
   seen: number
   /** Signed texts of a signer that may still count, by id. */
   open: Map<string, { text: string; signed: Signed }>
+  /** The nonce that follows this program's last logged request, by account. */
+  nonces: Map<string, bigint>
   turns: Turns
   traffic: Traffic
   /** IDs of the assets that votes listed, while their description comes from a single node. */
@@ -80,6 +82,7 @@ export async function connect(options: ConnectOptions): Promise<Coffer> {
     at: 0,
     seen: 0,
     open: new Map(),
+    nonces: new Map(),
     turns: new Turns(),
     traffic: new Traffic(),
     unconfirmed: new Set(),
@@ -431,20 +434,15 @@ const maxLoanNonce = 8192
 export async function accountsOf(c: Coffer, signer: string, signal?: AbortSignal): Promise<WalletAccounts> {
   const wallet = signerOn(c.signers, signer)
   const own = accountOf(c, wallet)
-  const [{ accounts }, loans] = await Promise.all([listed(c, wallet, path => ask(c, path, { signal })), loanIds(c, wallet, signal)])
+  const { accounts, loans } = await listed(c, wallet, path => ask(c, path, { signal }))
   const linked = accounts.find(id => id !== own)
   if (linked) await confirmLink(c, wallet, linked, accounts.includes(own), signal)
-  return { accounts: [...accounts.filter(id => id === own), ...(linked ? [linked] : [])], loans }
+  return { accounts: [...accounts.filter(id => id === own), ...(linked ? [linked] : [])], loans: loans && derivable(c, wallet, loans) }
 }
 
-/** The loans that any node lists, so that one node cannot hide a loan. It is undefined if no node can list them. */
-async function loanIds(c: Coffer, wallet: string, signal?: AbortSignal): Promise<string[] | undefined> {
-  const lists =
-    c.nodes.length === 1
-      ? [await listed(c, wallet, path => ask(c, path, { signal }))]
-      : await askAll(c, (node, end) => listed(c, wallet, path => fetchOnce(c.link, node, path, { signal: end })), signal)
-  if (!lists.some(list => list.loans)) return undefined
-  const unchecked = new Set(lists.flatMap(list => list.loans ?? []))
+/** Those of the IDs that are loans of the wallet, in the order of their nonces. */
+function derivable(c: Coffer, wallet: string, ids: string[]): string[] {
+  const unchecked = new Set(ids)
   const derived: string[] = []
   for (let nonce = 0; nonce < maxLoanNonce && unchecked.size > 0; nonce++) {
     const id = loanId(c.pin.cluster, wallet, BigInt(nonce))
@@ -479,8 +477,10 @@ const readsAtOnce = 20
 
 /** The simple loans of a wallet, in the order of their nonces. The ledger forgets a loan some time after it ends. */
 export async function loansOf(c: Coffer, signer: string): Promise<Answer<'/v1/accounts/{id}'>[]> {
-  const ids = await loanIds(c, signerOn(c.signers, signer))
-  if (!ids) return probeLoans(c, signer)
+  const wallet = signerOn(c.signers, signer)
+  const list = await listed(c, wallet, path => ask(c, path))
+  if (!list.loans) return probeLoans(c, signer)
+  const ids = derivable(c, wallet, list.loans)
   const loans = []
   for (let i = 0; i < ids.length; i += readsAtOnce)
     loans.push(...(await Promise.all(ids.slice(i, i + readsAtOnce).map(id => found(account(c, id))))))
@@ -746,8 +746,9 @@ async function nextNonce(c: Coffer, id: string, signal?: AbortSignal): Promise<b
     const since = (index: number): Promise<Schemas['Account'][]> =>
       askAll(c, (node, end) => fetchOnce(c.link, node, `/v1/accounts/${id}?minIndex=${index}`, { signal: end }), signal)
     const answers = await since(c.link.seen)
-    // A node that reported a false log index would be the only one that answers for it.
-    if (answers.length === 1 && c.nodes.length > 1 && c.link.seen > 0) answers.push(...(await since(0)))
+    // A node that reported a false log index would be the only one that answers for it, so an unexpected nonce needs the others.
+    const unconfirmed = answers.length === 1 && BigInt(answers[0]!.nextNonce) !== c.link.nonces.get(id)
+    if (unconfirmed && c.nodes.length > 1 && c.link.seen > 0) answers.push(...(await since(0)))
     const nonces = answers.map(a => BigInt(a.nextNonce))
     if (nonces.every(n => n === nonces[0])) return nonces[0]!
     if (tries === 4)
@@ -794,6 +795,7 @@ export async function submit(
     c.link.turns.end(turn)
     c.link.open.delete(id)
     c.link.seen = Math.max(c.link.seen, done.logIndex ?? 0)
+    noteNonce(c, text)
     return done
   } catch (e) {
     const refused = e instanceof CofferError && !e.retryable && !waits(e)
@@ -803,9 +805,17 @@ export async function submit(
         turn.sent = false // the same text may be signed again
       else c.link.turns.end(turn) // used up, or free for the next
     } else c.link.open.set(id, { text, signed })
-    if (refused && e.logIndex) c.link.seen = Math.max(c.link.seen, e.logIndex)
+    if (refused && e.logIndex) {
+      c.link.seen = Math.max(c.link.seen, e.logIndex)
+      noteNonce(c, text)
+    }
     throw e
   }
+}
+
+function noteNonce(c: Coffer, text: string): void {
+  const [account, nonce] = [/\nAccount: (\w+)\n/, /\nNonce: (\d+)\n/].map(field => field.exec(text)?.[1])
+  if (account && nonce) c.link.nonces.set(account, BigInt(nonce) + 1n)
 }
 
 /** How long a signed text waits for one prepared before it that nobody submits. */

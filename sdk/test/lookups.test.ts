@@ -1,4 +1,4 @@
-// One node must not decide which loans a wallet has, or which nonce it signs.
+// Loans and nonces beside one node that lies, lags or is down.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { accountOf, connect, loanId, loansOf, prepare, submit } from '../src/index.js'
@@ -33,15 +33,6 @@ test("the last of four nodes cannot block a wallet's loans by denying its link",
   assert.deepEqual(ids(await loansOf(c, signer)), [loan])
 })
 
-test("the first of four nodes cannot hide a wallet's loan", async t => {
-  const cluster = new Cluster()
-  cluster.nonces.set(loan, 1n)
-  await cluster.add(t, lists([], []))
-  for (let i = 0; i < 3; i++) await cluster.add(t, lists([], [loan]))
-  const c = await connect({ nodes: cluster.nodes.map(n => n.url), pin })
-  assert.deepEqual(ids(await loansOf(c, signer)), [loan])
-})
-
 test('a node that reported a false log index cannot choose the next nonce', async t => {
   const cluster = new Cluster()
   await cluster.add(t, (path, answer) => {
@@ -61,4 +52,21 @@ test('a node that reported a false log index cannot choose the next nonce', asyn
     e => e.code,
   )
   assert.ok([1n, 'NODES_DISAGREE', 'NO_ANSWER'].includes(next), `the withdrawal has the nonce ${next}, and three honest nodes say 1`)
+})
+
+test('an honest node that is behind does not block the next request', async t => {
+  const cluster = new Cluster()
+  const own = accountOf(await connect({ nodes: [(await cluster.add(t)).url], pin }), signer)
+  cluster.nonces.set(own, 1n)
+  const stuck = cluster.height
+  await cluster.add(t, (path, answer, to) => {
+    if (Number(new URLSearchParams(path.split('?')[1]).get('minIndex')) > stuck)
+      return to.writeHead(503).end(JSON.stringify({ code: 'BEHIND', retryable: true }))
+    if (path.startsWith(`/v1/accounts/${own}`)) answer.nextNonce = 1
+    return false
+  })
+  const c = await connect({ nodes: cluster.nodes.map(n => n.url), pin })
+  const asked = { action: 'Withdraw', signer, pool: 'usdt.eth', amount: '100', to: signer, maxFee: '2' } as const
+  await submit(c, await prepare(c, asked), { scheme: 'eip191', signature: '00' })
+  assert.equal((await prepare(c, asked)).command.nonce, 2n)
 })

@@ -36,14 +36,11 @@ const data = live([`account:${id}`, 'markets', 'sessions'], async c => {
 })
 let confirmed: Terms | undefined
 const terms = live([], async c => (confirmed ??= await agreedTerms(c, id)))
-// The page leaves a node that contradicts the terms, and reads from the next one.
+// The page leaves a node that contradicts the terms, and takes its next reading from another.
 $effect(() => {
   if (!data.value || !terms.value || hasTerms(data.value.account, terms.value)) return
   const { link, nodes } = data.value.c
-  untrack(() => {
-    link.at = (link.at + 1) % nodes.length
-    void data.refresh()
-  })
+  link.at = (untrack(() => link.at) + 1) % nodes.length
 })
 const transfer = $derived(data.value && unseenCollateral(data.value.c, data.value.account))
 const unseen = $derived(transfer?.txid ? transfer.amount : undefined)

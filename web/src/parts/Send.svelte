@@ -42,7 +42,7 @@ const deposits = live([`account:${account}`], async c =>
   needsDeposits ? read(c, '/v1/accounts/{id}/inflows', { id: account }) : undefined,
 )
 const transfer = $derived(
-  openTransfer(to, opened) ?? (recent && deposits.value && !hasArrived(deposits.value, to, recent) ? recent : undefined),
+  openTransfer(to, opened) ?? (recent && deposits.value && hasArrived(deposits.value, to, recent) ? undefined : recent),
 )
 $effect(() => {
   if (needsDeposits) void tick().then(() => deposits.refresh())

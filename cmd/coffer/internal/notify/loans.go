@@ -95,13 +95,11 @@ func (n *notifier) followLoans(ctx context.Context, name string, node *client.Cl
 
 // chooseLoans returns the sorted IDs of the loans to watch on a node, and whether an open loan was
 // left out. Finished loans are watched too while there is room, because they can borrow again.
-// A previous loan stays while it has debt, because pruning can hide it from the search on an older node.
+// A previous loan stays while it is open, because pruning can hide it from the search on an older node.
 func (n *notifier) chooseLoans(ctx context.Context, node *client.Client, previous []string) (ids []string, overflow bool, err error) {
 	if ids, err = loansOf(ctx, node, n.Wallets); err != nil {
 		return nil, false, err
 	}
-	accounts, _ := search(ctx, []*client.Client{node}, n.Wallets) // They may have been opened since the start.
-	ids = append(ids, accounts...)
 	for _, id := range previous {
 		if slices.Contains(ids, id) {
 			continue
@@ -110,12 +108,12 @@ func (n *notifier) chooseLoans(ctx context.Context, node *client.Client, previou
 		if err != nil {
 			return nil, false, err
 		}
-		if a != nil && a.HasDebt() {
+		if a != nil && a.InUse() {
 			ids = append(ids, id)
 		}
 	}
 	slices.Sort(ids)
-	ids = slices.DeleteFunc(slices.Compact(ids), func(id string) bool { return slices.Contains(n.Accounts, id) })
+	ids = slices.DeleteFunc(ids, func(id string) bool { return slices.Contains(n.Accounts, id) })
 	room := MaxAccounts - len(n.Accounts)
 	if len(ids) <= room {
 		return ids, false, nil

@@ -270,23 +270,39 @@ func TestAWatchedLoanWithDebtIsNotDropped(t *testing.T) {
 	}
 }
 
-// The notifier starts for a wallet that has only a simple loan.
-func TestAnAccountThatIsOpenedLaterIsWatched(t *testing.T) {
+func TestAWaitingLoanIsNotDropped(t *testing.T) {
 	b := newBorrower(t)
-	b.open(1_000)
-	messages, _ := b.watch(100*time.Millisecond, nil, b.serve(nil))
-	id := must(b.node.Open(t.Context(), b.signer)).ID
-	b.Deposit(id, "btc", ledger.PurposeSupply, 100_000_000)
-	must(b.node.Borrow(t.Context(), b.signer, id, client.Payout{Pool: "usdt.eth", Amount: "35000000000", To: "0x71C7656EC7ab88b098defB751B7401B5f6d8976F"}))
-	b.Settle()
-	select {
-	case m := <-messages:
-		contains(t, m, "below 1.2\n", id)
-		if strings.Contains(m, "simple loan") {
-			t.Errorf("the account is called a simple loan:\n%s", m)
+	var earlier []string
+	for range 10 {
+		earlier = append(earlier, b.open(1_000))
+	}
+	id := b.open(35_000)
+	var pruned atomic.Bool
+	node := b.serveExcept(func(path string) string {
+		switch {
+		case strings.HasPrefix(path, "/v1/wallets/"):
+			return "UNKNOWN_PATH"
+		case pruned.Load() && slices.Contains(earlier, strings.TrimPrefix(path, "/v1/accounts/")):
+			return "UNKNOWN_ACCOUNT"
 		}
-	case <-time.After(10 * time.Second):
-		t.Error("no warning")
+		return ""
+	})
+	n := b.notifier()
+	var watched []string
+	lookUp := func() {
+		var err error
+		if watched, _, err = n.chooseLoans(t.Context(), node, watched); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if lookUp(); !slices.Contains(watched, id) {
+		t.Fatal("the loan was never watched")
+	}
+	pruned.Store(true)
+	lookUp()
+	b.fund(id)
+	if lookUp(); !slices.Contains(watched, id) {
+		t.Errorf("the loan has debt, but the watch list is %v", watched)
 	}
 }
 

@@ -37,7 +37,7 @@ const (
 type Config struct {
 	Nodes        []*client.Client
 	Accounts     []string // ids
-	Wallets      []string // addresses whose simple loans and new accounts are watched too
+	Wallets      []string // addresses whose simple loans are watched too
 	Levels       client.Levels
 	Destinations []Destination
 	StateFile    string
@@ -113,7 +113,7 @@ func (n *notifier) update(change func(*tracker) []Message) {
 		if m.Account != "" {
 			m.Text += "\nAccount " + m.Account
 			if !slices.Contains(n.Accounts, m.Account) {
-				m.Text += "\nPass this ID to coffer commands with --account."
+				m.Text += "\nThis is a simple loan, so pass its account to coffer commands with --account."
 			}
 		}
 		n.Queued(m)
