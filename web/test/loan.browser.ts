@@ -319,7 +319,8 @@ async function manageLoan(c: Coffer, give: Pool, take: Pool) {
   await done()
 }
 
-test('simple loans need only the transfers that their page shows', { concurrency: true, timeout }, async t => {
+// With more pages at once, two cores leave the nodes too little time for their ECDSA signatures.
+test('simple loans need only the transfers that their page shows', { concurrency: 3, timeout: 840_000 }, async t => {
   const c = await cluster()
   const all = await pools(c)
   const liquid = await provideLiquidity(c, all)
