@@ -53,7 +53,7 @@ interface Link {
   seen: number
   /** Signed texts of a signer that may still count, by id. */
   open: Map<string, { text: string; signed: Signed }>
-  /** The nonce that follows this program's last logged request, by account. */
+  /** The nonce that follows this program's last executed request, by account. */
   nonces: Map<string, bigint>
   turns: Turns
   traffic: Traffic
@@ -805,10 +805,7 @@ export async function submit(
         turn.sent = false // the same text may be signed again
       else c.link.turns.end(turn) // used up, or free for the next
     } else c.link.open.set(id, { text, signed })
-    if (refused && e.logIndex) {
-      c.link.seen = Math.max(c.link.seen, e.logIndex)
-      noteNonce(c, text)
-    }
+    if (refused && e.logIndex) c.link.seen = Math.max(c.link.seen, e.logIndex)
     throw e
   }
 }

@@ -1,7 +1,7 @@
 // Loans and nonces beside one node that lies, lags or is down.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { accountOf, connect, loanId, loansOf, prepare, submit } from '../src/index.js'
+import { accountId, accountOf, connect, loanId, loansOf, prepare, submit } from '../src/index.js'
 import { Cluster, type Lie, pin } from './mock.js'
 
 const signer = 'eip155:1337:0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf'
@@ -69,4 +69,29 @@ test('an honest node that is behind does not block the next request', async t =>
   const asked = { action: 'Withdraw', signer, pool: 'usdt.eth', amount: '100', to: signer, maxFee: '2' } as const
   await submit(c, await prepare(c, asked), { scheme: 'eip191', signature: '00' })
   assert.equal((await prepare(c, asked)).command.nonce, 2n)
+})
+
+test('after a rejection, one node cannot skip the nonce that the rejected request may still use', async t => {
+  const cluster = new Cluster()
+  cluster.nonces.set(accountId(pin.cluster, signer), 1n)
+  let rejected = false
+  const rejects: Lie = (path, _, to) => {
+    if (!path.startsWith('/v1/requests?')) return false
+    rejected = true
+    cluster.nonces.set(accountId(pin.cluster, signer), 1n)
+    return to.writeHead(422).end(JSON.stringify({ code: 'HEALTH_FACTOR', retryable: false, logIndex: 1e12 }))
+  }
+  await cluster.add(t, (path, answer, to) => {
+    if (rejected && answer?.nextNonce) answer.nextNonce = 2
+    return rejects(path, answer, to)
+  })
+  await cluster.add(t, (path, answer, to) =>
+    Number(new URLSearchParams(path.split('?')[1]).get('minIndex')) > cluster.height
+      ? to.writeHead(503).end(JSON.stringify({ code: 'BEHIND', retryable: true }))
+      : rejects(path, answer, to),
+  )
+  const c = await connect({ nodes: cluster.nodes.map(n => n.url), pin })
+  const asked = { action: 'Withdraw', signer, pool: 'usdt.eth', amount: '100', to: signer, maxFee: '2' } as const
+  await assert.rejects(submit(c, await prepare(c, asked), { scheme: 'eip191', signature: '00' }), { code: 'HEALTH_FACTOR' })
+  await assert.rejects(prepare(c, asked), { code: 'NODES_DISAGREE' })
 })
