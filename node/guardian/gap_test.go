@@ -81,7 +81,7 @@ func TestAnAbsenceExcusesNoLaterGap(t *testing.T) {
 	}
 }
 
-// A node serves a snapshot as soon as it is certified, but writes its archive only every two seconds.
+// A server can offer a snapshot as soon as it is certified, but an archive may need two writes to reach it.
 func TestASnapshotThatIsAheadOfTheArchiveIsNoGap(t *testing.T) {
 	c := newServedCluster(t)
 	g, _, _ := c.funded()
@@ -91,7 +91,7 @@ func TestASnapshotThatIsAheadOfTheArchiveIsNoGap(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		now := time.Now()
 		certified.CompareAndSwap(nil, &now)
-		if r.URL.Path == logarchive.Path && now.Sub(*certified.Load()) < 2*time.Second {
+		if r.URL.Path == logarchive.Path && now.Sub(*certified.Load()) < 4*time.Second {
 			w.WriteHeader(http.StatusNoContent)
 			return
 		}
