@@ -11,13 +11,9 @@ import (
 	"github.com/coffer-network/coffer/node/internal/logarchive"
 )
 
-const (
-	// archiveEvery spreads a certificate of about 600 bytes over about 50 entries.
-	archiveEvery = 2 * time.Second
-	// archiveMarginMiB is how far above low_mib the archive begins to shrink, so that the next
-	// snapshot does not make the node reject its clients.
-	archiveMarginMiB = 256
-)
+// archiveMarginMiB is how far above low_mib the archive begins to shrink, so that the next
+// snapshot does not make the node reject its clients.
+const archiveMarginMiB = 256
 
 // logArchive keeps the certified log for guardians. No failure of it stops the node.
 type logArchive struct {
@@ -51,7 +47,7 @@ func (a *logArchive) applied(s *ledger.State, e logarchive.Entry, epoch uint64) 
 }
 
 func (a *logArchive) run(ctx context.Context, certs certificates, disk *room) {
-	tick := time.NewTicker(archiveEvery)
+	tick := time.NewTicker(logarchive.FlushEvery)
 	defer tick.Stop()
 	for {
 		a.report(a.step(certs, disk))
@@ -76,6 +72,7 @@ func (a *logArchive) step(certs certificates, disk *room) (err error) {
 	budget := disk.archiveBudget(store.Status().Bytes)
 	if c, ok := certs.Certificate(0); ok {
 		// Guardians without chain nodes need strong certificates, but a slow member must not delay the log.
+		// A certified entry thus waits for at most two steps, which the guardian's archiveLag relies on.
 		strong, ok := certs.StrongCertificate()
 		previous := a.certified
 		a.certified = c.Approval.Height

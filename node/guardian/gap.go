@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/logarchive"
 )
 
 const (
@@ -16,8 +17,10 @@ const (
 	replayRules = 4
 	// offerLasts is how long the snapshot beyond a gap stays the same, so that people can compare it.
 	offerLasts = 6 * time.Hour
-	// archiveLag is how far a node's log may trail its snapshot. It writes the archive every two seconds.
-	archiveLag = 3 * time.Second
+	// archiveLag is how far an honest node's archive may trail a snapshot that any server offers. The
+	// node's next write may stop at an older strong certificate, and only the write after it covers
+	// everything that was certified. A third interval allows for the approvals' delivery and the disk.
+	archiveLag = 3 * logarchive.FlushEvery
 )
 
 // trusts reports whether a snapshot can be believed without its log: it is signed by more members

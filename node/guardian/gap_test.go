@@ -91,7 +91,7 @@ func TestASnapshotThatIsAheadOfTheArchiveIsNoGap(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		now := time.Now()
 		certified.CompareAndSwap(nil, &now)
-		if r.URL.Path == logarchive.Path && now.Sub(*certified.Load()) < 4*time.Second {
+		if r.URL.Path == logarchive.Path && now.Sub(*certified.Load()) < 2*logarchive.FlushEvery {
 			w.WriteHeader(http.StatusNoContent)
 			return
 		}

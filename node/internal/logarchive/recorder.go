@@ -3,9 +3,14 @@ package logarchive
 import (
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/coffer-network/coffer/ledger"
 )
+
+// FlushEvery is the time between two writes of a node's archive. It spreads a certificate of about
+// 600 bytes over about 50 entries. Guardians derive from it how long they wait for an archive.
+const FlushEvery = 2 * time.Second
 
 // A Recorder holds at most MaxLinks entries and this many bytes of commands. A node that applies
 // more without seeing a certificate drops the oldest, and its archive has a gap.
