@@ -16,8 +16,9 @@ import (
 	"github.com/coffer-network/coffer/node/secret"
 )
 
-// Limits of a download. Once one server has sent a trusted snapshot, the others have only
-// othersWithin, so that one that is slow on purpose delays nothing.
+// Limits of a download. Once one server has sent a trusted and current snapshot, the others have only
+// othersWithin, so that one that is slow on purpose delays nothing. An old snapshot does not count,
+// because any server can send one at once.
 const (
 	booksWithin  = 10 * time.Minute
 	othersWithin = 10 * time.Second
@@ -65,7 +66,7 @@ func (g *Guardian) download(ctx context.Context, wanted func(snapshot) bool) (be
 		}
 		answered = true
 		trusted := g.trusts(a.snapshot)
-		if (trusted || g.takesUnchecked()) && !hurried {
+		if (trusted || g.takesUnchecked()) && g.current(a.state) && !hurried {
 			hurried = true
 			defer time.AfterFunc(g.wait, cancel).Stop()
 		}

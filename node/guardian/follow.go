@@ -26,10 +26,11 @@ type progress struct {
 	gap        string
 }
 
-func (g *Guardian) upToDate() bool {
-	v := g.latest()
-	return v != nil && g.now().Sub(ledgerTime(v)) <= upToDateWithin
+func (g *Guardian) current(s *ledger.State) bool {
+	return s != nil && g.now().Sub(ledgerTime(s)) <= upToDateWithin
 }
+
+func (g *Guardian) upToDate() bool { return g.current(g.latest()) }
 
 // follow brings the replayed state up to date. Its errors are failures of the disk.
 func (g *Guardian) follow(ctx context.Context) (p progress, err error) {

@@ -96,6 +96,7 @@ func TestOneHonestNodeIsEnough(t *testing.T) {
 	silent := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
 	defer silent.Close()
 	g.Nodes, g.wait = []string{silent.URL, noise.URL, c.nodes.URL}, 10*time.Millisecond
+	g.clock = func() time.Time { return ledgerTime(c.View()) }
 	if news, err := g.newest(t.Context()); err != nil || news.state == nil {
 		t.Errorf("books %v, %v", news.state, err)
 	}
