@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/logarchive"
 )
 
 // serverWith returns the URL of a server of the cluster that has its own handler for one path.
@@ -37,4 +38,27 @@ func TestAnOldSnapshotDoesNotCutOffTheDownloadOfACurrentOne(t *testing.T) {
 		}),
 	}
 	c.advances(g)
+}
+
+// A page may end before its certificate, whose state root the guardian then does not have yet.
+func TestALongerPageWithoutARootDoesNotStopTheSnapshot(t *testing.T) {
+	c := newServedCluster(t)
+	g, _, _ := c.funded()
+	from := g.latest().Height + 1
+	c.minute()
+	root := c.State.Root
+	c.Tick(60_000) // The honest server has yet to archive these entries.
+	later := c.nextPage()
+	page, err := c.log.Read(from)
+	c.ok(err)
+	page.Entries, page.Certificate = append(page.Entries, later.Entries[0]), later.Certificate
+	for _, e := range later.Entries[1:] {
+		page.Links = append(page.Links, e.Header)
+	}
+	body, err := page.Encode()
+	c.ok(err)
+	g.Nodes = append(g.Nodes, c.serverWith(logarchive.Path, func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(body) }))
+	if r := c.look(g); r.Root != root || g.latest().Height != page.Last() {
+		t.Errorf("the snapshot is not the root that the honest server has certified: %+v", r)
+	}
 }
