@@ -61,7 +61,9 @@ func (g *Guardian) readLog(ctx context.Context) (p progress, err error) {
 		servers = nil
 		applied := false
 		for _, a := range answers {
-			if a.err == nil && !applied {
+			if a.err == nil && applied { // The longest page may have a certificate for a root beyond its end.
+				g.useCertificate(a.page.Certificate)
+			} else if a.err == nil {
 				var s step
 				if s, a.err = g.replay(a.page); a.err == nil {
 					if err := g.log.Load().Append(s.page); err != nil {

@@ -164,9 +164,13 @@ func (g *Guardian) replay(p logarchive.Page) (step, error) {
 func (g *Guardian) commit(s step) {
 	g.replayed, g.replayedRoot = s.state, ledger.Hash{}
 	g.record(s.state, s.notes)
-	cert := s.page.Certificate
+	g.useCertificate(s.page.Certificate)
+}
+
+// useCertificate makes the newest root of the replayed state a candidate, if the certificate names it.
+func (g *Guardian) useCertificate(cert ledger.Certificate) {
 	// After an activation, the certificate is from an epoch that the state under the root lacks.
-	if under, err := s.state.BooksUnder(cert); err == nil && under.Height == cert.Approval.RootHeight &&
+	if under, err := g.replayed.BooksUnder(cert); err == nil && under.Height == cert.Approval.RootHeight &&
 		cert.Verify(g.Genesis, under.Epoch()) == nil {
 		g.addCandidate(snapshot{under, cert})
 	}
