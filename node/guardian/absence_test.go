@@ -106,3 +106,46 @@ func TestAnAbsenceThatEndsLateInALookExcusesNoLaterGap(t *testing.T) {
 	c.quietMinute()
 	c.stops(g, "dispute: no server had the log")
 }
+
+// laggingChain is read through a node that has not reached the members' block yet.
+type laggingChain struct{ chains.Chain }
+
+func (c laggingChain) Watch(ctx context.Context, v chains.View, cursor chains.Cursor) (chains.Observations, chains.Cursor, error) {
+	o, next, err := c.Chain.Watch(ctx, v, cursor)
+	for i := range o.Spends {
+		o.Spends[i].Final = false
+	}
+	return o, next, err
+}
+
+func TestAnOutcomeThatIsUndecidedAtAnAbsenceNeedsNoHistory(t *testing.T) {
+	for name, leave := range map[string]func(*servedCluster, *Guardian){
+		"the chain node lagged at the last look": func(c *servedCluster, g *Guardian) {
+			g.injected[ledger.Bitcoin] = laggingChain{c.chains[ledger.Bitcoin]}
+			c.stops(g, "does not confirm the outcome")
+			c.skip(historyKept)
+			c.minute()
+		},
+		"the first look after the absence was killed": func(c *servedCluster, g *Guardian) {
+			c.skip(historyKept)
+			c.minute()
+			g.noteAbsence()
+			_, err := g.follow(c.t.Context())
+			c.ok(err)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newServedCluster(t)
+			g, w, _ := c.funded()
+			c.withdraw(w)
+			c.minute()
+			c.minute()
+			leave(c, g)
+			g = c.reopen(g)
+			g.injected[ledger.Bitcoin] = prunedChain{c.chains[ledger.Bitcoin]}
+			c.ok(g.openReplica()) // Open has replayed the stored log before the chains were injected.
+			c.minute()
+			c.advances(g)
+		})
+	}
+}
