@@ -176,6 +176,12 @@ func (n *notes) liquidatedBelow(height, earlier uint64) uint64 {
 	return earlier
 }
 
+// duringAbsence reports whether a fact of that time belongs to the last absence. That includes the
+// minutes before it, which the last look's log or chain nodes may not have reached.
+func (a *audit) duringAbsence(t time.Time) bool {
+	return t.After(a.Left.Add(-upToDateWithin)) && t.Before(a.Returned)
+}
+
 // record adds the notes of a replayed page to the audit.
 func (g *Guardian) record(s *ledger.State, n notes) {
 	a, unwatched := &g.audit, g.unwatched(s)
@@ -185,8 +191,7 @@ func (g *Guardian) record(s *ledger.State, n notes) {
 	}
 	for _, f := range n.facts {
 		if !slices.Contains(unwatched, f.Chain) {
-			absent := a.Away || f.Time.After(a.Left) && f.Time.Before(a.Returned)
-			f.Missed = absent && g.now().Sub(f.Time) > historyKept
+			f.Missed = (a.Away || a.duringAbsence(f.Time)) && g.now().Sub(f.Time) > historyKept
 			a.addFact(f, n.liquidatedBelow(f.Height, a.Liquidated))
 		}
 	}

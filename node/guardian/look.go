@@ -75,6 +75,9 @@ func (g *Guardian) noteAbsence() {
 		return
 	}
 	a.Left, a.Returned = a.LastLook, g.now() // Even an absence that excuses no gap lets chain nodes prune history.
+	for i, f := range a.Facts {
+		a.Facts[i].Missed = f.Missed || !f.Contradicted && a.duringAbsence(f.Time) && g.now().Sub(f.Time) > historyKept
+	}
 	if v := g.latest(); v != nil && !a.LastLook.IsZero() {
 		_, err := g.Theft()
 		if err == nil || a.LastLook.Sub(ledgerTime(v)) > upToDateWithin && absence < 24*time.Hour {
