@@ -62,3 +62,34 @@ func TestALongerPageWithoutARootDoesNotStopTheSnapshot(t *testing.T) {
 		t.Errorf("the snapshot is not the root that the honest server has certified: %+v", r)
 	}
 }
+
+// The log and the snapshot have separate limits, so a server can be too busy for only one of them.
+func TestALogThatAnHonestServerDeliversLateIsNoGap(t *testing.T) {
+	c := newServedCluster(t)
+	g, _, _ := c.funded()
+	g.every, g.Patience = time.Hour, Duration(24*time.Hour) // It keeps running.
+	withholding := c.serverWith(logarchive.Path, http.NotFound)
+	busy := c.serverWith(logarchive.Path, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) })
+	g.Nodes = []string{withholding, busy}
+	c.Tick(6 * 60_000)
+	c.minute()
+	c.stops(g, "no server ha")
+
+	g.Nodes = []string{withholding, c.url}
+	c.minute()
+	c.advances(g)
+}
+
+// The guardian must learn the payouts in a real gap before its patience ends.
+func TestAServerThatNeverAnswersDoesNotHideAGap(t *testing.T) {
+	c := newServedCluster(t)
+	g, w, _ := c.funded()
+	g.every, g.Patience = time.Hour, Duration(20*time.Minute) // It keeps running.
+	g.Nodes = append(g.Nodes, c.serverWith(logarchive.Path, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) }))
+	c.withdraw(w)
+	c.minute()
+	c.dropLog()
+	c.Tick(10 * 60_000)
+	c.minute()
+	c.stops(g, "dispute: no server had the log")
+}
