@@ -22,6 +22,7 @@ type progress struct {
 	advanced   bool  // the newest state changed
 	catchingUp bool  // more pages are on offer
 	served     bool  // some server had a page, or said that it has nothing newer
+	unanswered bool  // some server failed to say whether it has the log
 	problem    error // why nothing newer can be had, if no server gave a proper answer
 	gap        string
 }
@@ -91,7 +92,10 @@ func (g *Guardian) readLog(ctx context.Context) (p progress, err error) {
 
 // noteAnswer draws the consequences of one server's answer.
 func (g *Guardian) noteAnswer(a pageAnswer, applied bool, p *progress) {
-	var rules *ledger.RulesError
+	var (
+		rules  *ledger.RulesError
+		pruned *logarchive.PrunedError
+	)
 	switch {
 	case a.err == nil, errors.Is(a.err, logarchive.ErrNothingNew):
 		p.served = true
@@ -101,6 +105,8 @@ func (g *Guardian) noteAnswer(a pageAnswer, applied bool, p *progress) {
 	case applied:
 	case errors.As(a.err, &rules), errors.Is(a.err, logarchive.ErrDiverged):
 		g.audit.Stalled = a.err.Error()
+	case !errors.As(a.err, &pruned) && !errors.Is(a.err, logarchive.ErrNoLog):
+		p.unanswered = true
 	}
 	p.problem = errors.Join(p.problem, fmt.Errorf("%s: %w", secret.Host(a.server), a.err))
 }

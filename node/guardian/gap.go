@@ -107,14 +107,20 @@ func (g *Guardian) bridgeGap(ctx context.Context, p *progress) error {
 		g.audit.dispute(dispute{Height: s.state.Height, Reason: "the operators have performed a disaster recovery", Fork: true})
 	}
 	if !g.trusts(s) && (!g.takesUnchecked() || s.state.Version >= replayRules || !s.cert.Strong(s.state.Epoch())) {
-		return g.offer(s, p)
+		return g.offer(s, p, "too few members that this guardian knows have signed")
 	}
-	g.disputeChanges(g.latest(), s.state)
 	// An honest member approves whatever a quorum has attested, and the facts in a gap are never checked.
 	// Thieves could otherwise withhold the log whenever it suits them. They can also keep a guardian from
 	// catching up, so an absence excuses only a gap that began before its end.
-	if a := &g.audit; g.expectsLog() && (!a.Away || ledgerTime(g.latest()).After(a.Returned)) {
-		a.dispute(dispute{Height: s.state.Height, Reason: fmt.Sprintf(
+	unexcused := g.expectsLog() && (!g.audit.Away || ledgerTime(g.latest()).After(g.audit.Returned))
+	// Crossing such a gap advances no books, and only keeps its payouts from looking like theft. That
+	// can wait while a server may still deliver the log.
+	if unexcused && again.unanswered && g.now().Sub(ledgerTime(g.latest())) < time.Duration(g.Patience)/2 {
+		return g.offer(s, p, "this guardian is waiting for servers that have failed to answer before it continues at")
+	}
+	g.disputeChanges(g.latest(), s.state)
+	if unexcused {
+		g.audit.dispute(dispute{Height: s.state.Height, Reason: fmt.Sprintf(
 			"no server had the log from height %d to %d although this guardian was running, so its facts are unchecked", g.latest().Height+1, s.state.Height)})
 	}
 	p.advanced, p.problem = true, nil
@@ -137,8 +143,8 @@ func (g *Guardian) disputeChanges(before, after *ledger.State) {
 	}
 }
 
-// offer stores a snapshot that only Accept can adopt.
-func (g *Guardian) offer(s snapshot, p *progress) error {
+// offer stores a snapshot for Accept. The reason why the guardian does not adopt it precedes its root in the alarm.
+func (g *Guardian) offer(s snapshot, p *progress, reason string) error {
 	old, err := g.readSnapshot(offeredFile)
 	if info, statErr := os.Stat(g.at(offeredFile)); err == nil && statErr == nil &&
 		old.state.Height > g.latest().Height && time.Since(info.ModTime()) < offerLasts {
@@ -146,8 +152,8 @@ func (g *Guardian) offer(s snapshot, p *progress) error {
 	} else if err := g.writeSnapshot(offeredFile, s); err != nil {
 		return err
 	}
-	p.gap = fmt.Sprintf("no server has the log after height %d, and too few members that this guardian knows have signed state root %s at height %d",
-		g.latest().Height, s.root(), s.state.Height)
+	p.gap = fmt.Sprintf("no server has the log after height %d, and %s state root %s at height %d",
+		g.latest().Height, reason, s.root(), s.state.Height)
 	return nil
 }
 
