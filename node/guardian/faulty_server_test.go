@@ -3,6 +3,7 @@ package guardian
 import (
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 	"time"
 
@@ -92,4 +93,40 @@ func TestAServerThatNeverAnswersDoesNotHideAGap(t *testing.T) {
 	c.Tick(10 * 60_000)
 	c.minute()
 	c.stops(g, "dispute: no server had the log")
+}
+
+// Honest nodes of release 0.3.0 serve no log, and no snapshot while one member does not sign.
+func TestOneServerOfTheLogDoesNotBindAClusterOfProtocolVersion3(t *testing.T) {
+	start := func(t *testing.T) (*servedCluster, *Guardian, func()) {
+		c := newServedCluster(t, func(g *ledger.Genesis) { g.Version = 3 })
+		g, w, _ := c.funded()
+		g.every = time.Hour              // It keeps running.
+		c.set(func() { c.noLog = true }) // The only server of the log stops serving it.
+		return c, g, func() { c.withdraw(w) }
+	}
+	t.Run("the snapshot advances", func(t *testing.T) {
+		c, g, _ := start(t)
+		c.Tick(6 * 60_000)
+		c.minute()
+		if r := c.advances(g); !strings.Contains(r.Warning, "serves no log") {
+			t.Errorf("the warning is %q", r.Warning)
+		}
+	})
+	t.Run("a payout is no theft", func(t *testing.T) {
+		c, g, withdraw := start(t)
+		c.signers = c.Keys[:3]
+		withdraw()
+		c.Tick(6 * 60_000)
+		c.minute()
+		c.minute()
+		c.stops(g, "unproven")
+	})
+	t.Run("unknown members are not believed", func(t *testing.T) {
+		c, g, _ := start(t)
+		c.Tick(6 * 60_000)
+		c.minute()
+		forged := c.puppetSnapshot()
+		c.set(func() { c.snapshot = forged })
+		c.stops(g, "too few members that this guardian knows")
+	})
 }
