@@ -52,10 +52,11 @@ func (g *Guardian) takesUnchecked() bool {
 }
 
 // expectsLog reports whether the nodes must serve the log that follows the guardian's state: they have
-// served one before, or the state has guardians or bonds, for which every node keeps an archive.
+// served one before, or the state has guardians or bonds, for which every node keeps an archive. Below
+// replayRules, the only node that has served one may be faulty or gone.
 func (g *Guardian) expectsLog() bool {
 	v := g.latest()
-	return g.audit.HadLog || v.Height > 0 && v.Version >= replayRules && (len(v.Params.Guardians) > 0 || v.Vouchers.Len() > 0)
+	return v.Version >= replayRules && (g.audit.HadLog || v.Height > 0 && (len(v.Params.Guardians) > 0 || v.Vouchers.Len() > 0))
 }
 
 // start gives a new guardian its first state. A trusted snapshot is as safe here as across a gap, and
@@ -92,7 +93,7 @@ func (g *Guardian) bridgeGap(ctx context.Context, p *progress) error {
 	}
 	// An outage may have ended since the log was requested, and a replay cannot return from beyond a gap.
 	again, err := g.readLog(ctx)
-	if err == nil && again.served && !again.advanced && g.expectsLog() && g.trusts(s) {
+	if err == nil && again.served && !again.advanced && g.trusts(s) {
 		select {
 		case <-time.After(archiveLag):
 			again, err = g.readLog(ctx)

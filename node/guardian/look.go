@@ -136,8 +136,8 @@ func (g *Guardian) excuse(p progress) string {
 		return "this guardian is still replaying the log"
 	case a.Away:
 		return "the log is missing for a time in which this guardian was not running"
-	case g.takesUnchecked() && !g.upToDate():
-		return "the cluster serves no log, and its snapshots stop while any member is offline"
+	case g.latest().Version < replayRules && !g.upToDate():
+		return "the cluster may serve no log, and its snapshots stop while any member is offline"
 	}
 	return ""
 }
@@ -170,7 +170,7 @@ func (g *Guardian) alarm(p progress, found finding, waiting string) string {
 func (g *Guardian) warning() string {
 	var list []string
 	v := g.latest()
-	if g.takesUnchecked() {
+	if v.Version < replayRules && g.log.Load().Status().Last < v.Height {
 		list = append(list, "the cluster serves no log, so its snapshots are taken without a replay")
 	}
 	if names := g.unwatched(v); len(names) > 0 {
