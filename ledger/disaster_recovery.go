@@ -33,7 +33,7 @@ type Quenching struct {
 // SequenceEnd is up to where the sequences of an Ethereum vault are used up.
 type SequenceEnd struct {
 	Address string `cbor:"1,keyasint"`
-	End     uint64 `cbor:"2,keyasint"`
+	End     uint64 `cbor:"2,keyasint"` // 0: the recovery has finished with this retired vault
 }
 
 // QuenchRules is the first version that knows a Quench.
@@ -113,7 +113,7 @@ func (x *execution) quench(next Epoch, c Certificate) {
 	info := s.Infos.at(next.Number)
 	info.Proven = s.Height + 1
 	s.Infos.put(next.Number, info)
-	s.Quenched = &Quenching{Epoch: next.Number, Senders: s.retiredSequenceEnds()}
+	s.Quenched = &Quenching{Epoch: next.Number, Senders: s.inheritedSequenceEnds()}
 	x.payouts().LoseNumbers()
 	x.emit(Event{Name: "quenched", Note: next.MembersHash().String()})
 }
@@ -276,22 +276,13 @@ const maxHidden = payouts.MaxSenderInFlight
 // useSequencesUp consumes the sequences of the vaults that the other history may have
 // signed for, and reports whether all are.
 func (x *execution) useSequencesUp() bool {
-	q := *x.s.Quenched
-	q.Senders = x.s.sequenceEnds()
-	x.s.Quenched = &q
+	x.noteSequenceEnds()
 	done := !x.s.busyOn(Ethereum)
 	for _, end := range x.s.Quenched.Senders {
 		vault := x.s.Watched.at(Ethereum + "/" + end.Address)
-		if x.s.Retired(vault.Key) {
-			// The moves go first, and an empty vault can pay nobody. A token that stays behind could.
-			settled, empty := x.s.payouts().MovesSettled(end.Address)
-			if settled && empty {
-				continue
-			}
-			if !settled || !x.payouts().FuelNonces(end.Address, end.End) {
-				done = false
-				continue
-			}
+		if x.s.Retired(vault.Key) { // Its moves use up the nonces (payouts/ethereum_recovery.go).
+			done = done && end.End == 0
+			continue
 		}
 		for x.s.Senders.at(end.Address).Next < end.End {
 			done = false
@@ -303,50 +294,10 @@ func (x *execution) useSequencesUp() bool {
 	return done
 }
 
-// sequenceEnds returns Quenched.Senders, with an entry for each quenchedVault that has none yet.
-func (s *State) sequenceEnds() []SequenceEnd {
-	ends := slices.Clone(s.Quenched.Senders)
-	for _, role := range address.ChainOf(Ethereum).Vaults {
-		v, ok := s.quenchedVault(role)
-		if ok && !slices.ContainsFunc(ends, func(end SequenceEnd) bool { return end.Address == v.Address }) {
-			ends = append(ends, SequenceEnd{v.Address, s.Senders.at(v.Address).Next + maxHidden})
-		}
-	}
-	return ends
-}
-
-// retiredSequenceEnds returns the vaults of an unfinished disaster recovery that a key rotation has
-// retired. The next recovery inherits them, because by itself it covers only the newest vaults.
-func (s *State) retiredSequenceEnds() (ends []SequenceEnd) {
-	if !s.quenching() {
-		return nil
-	}
-	for _, end := range s.sequenceEnds() {
-		if s.RetiredAt(Ethereum, end.Address) {
-			ends = append(ends, end)
-		}
-	}
-	return ends
-}
-
-// quenchedVault returns the Ethereum vault that the other history paid from: the newest one at the
-// time of the Quench. A key rotation may have retired it since.
-func (s *State) quenchedVault(role string) (Watch, bool) {
-	vault, ok := s.Vault(Ethereum, role)
-	keys := s.Infos.at(s.Quenched.Epoch).Keys
-	for _, earlier := range slices.Backward(s.RetiredVaults(Ethereum, role)) {
-		if !slices.ContainsFunc(keys, func(g Generation) bool { return g.Key == vault.Key }) {
-			vault = earlier
-		}
-	}
-	return vault, ok
-}
-
 // useSequence plans a transaction that pays nobody, under the next sequence.
 func (x *execution) useSequence(vault Watch) Code {
 	s := x.s
 	c, _ := s.Chain(Ethereum)
-	native, _ := s.Native(Ethereum)
 	rate, ok := s.payouts().FreshRate(Ethereum)
 	if !ok {
 		return Halted
@@ -360,16 +311,7 @@ func (x *execution) useSequence(vault Watch) Code {
 	case from.Open >= payouts.MaxSenderInFlight:
 		return OutflowCap
 	}
-	tx := EthereumTx{
-		ChainID: must(payouts.ChainID(c)), From: vault.Address, Pub: vault.Pub, Path: vault.Path, Sequence: from.Next,
-		To: vault.Address, Gas: payouts.TransferGas, FeeCap: feeCap, Tip: min(rate.Tip, feeCap),
-	}
-	from.Next, from.Open = from.Next+1, from.Open+1
-	s.Senders.put(from.Address, from)
-	o := x.payouts().NewOutflow(Outflow{Kind: OutflowMerge, Asset: native.ID, To: vault.Address})
-	b := x.payouts().NewBatch(Ethereum, EthereumAnchor(tx.From, tx.Sequence), vault, []Outflow{o}, []fixed.Int{{}})
-	x.payouts().Move(s.Outflows.at(o.ID), Cancelling)
-	x.committee().OpenAttempt(b, Attempt{Kind: AttemptCancel, Ethereum: &tx})
+	x.payouts().PlanEmptyTransfer(vault, rate)
 	return OK
 }
 
@@ -382,28 +324,12 @@ func (x *execution) hidden(b Batch) {
 	}
 }
 
-// hiddenAt records that a foreign transaction used a sender's nonce. The lost history may have signed
-// maxHidden more after it, so the recovery has to use those up too.
-func (x *execution) hiddenAt(sender string, sequence uint64) {
-	if !x.s.quenching() {
-		return
-	}
-	q := *x.s.Quenched
-	q.Senders = slices.Clone(q.Senders)
-	for i, end := range q.Senders {
-		if sender == end.Address {
-			q.Senders[i].End = max(end.End, sequence+1+maxHidden)
-		}
-	}
-	x.s.Quenched = &q
-}
-
-// busyOn: a payment on a chain is under way, or on HOLD. Sweeps and moves of new deposits at
-// retired addresses do not count, because anybody can cause them.
+// busyOn: a payment on a chain is under way, or on HOLD. An evacuation of retired keys counts only
+// if it invalidates a lost payout, because anybody can cause the others.
 func (s *State) busyOn(chain string) bool {
 	for _, open := range []*table[uint64, uint64]{&s.Live, &s.OnHold} {
 		for id := range open.all() {
-			if b := s.Batches.at(id); b.Kind == BatchPay && b.Chain == chain && !s.sweepsRetiredAddress(b) && !s.movesLaterCoins(b) {
+			if b := s.Batches.at(id); b.Kind == BatchPay && b.Chain == chain && !s.evacuatesAtFreeNonce(b) && !s.movesLaterCoins(b) {
 				return true
 			}
 		}
@@ -419,26 +345,6 @@ func (s *State) movesLaterCoins(b Batch) bool {
 	}
 	earlier := func(in BitcoinIn) bool { return s.Coins.at(in.Outpoint).Height <= s.Quenched.Bitcoin }
 	return !slices.ContainsFunc(b.Newest().Bitcoin.Inputs, earlier)
-}
-
-// sweepsRetiredAddress reports whether a batch is the sweep of a retired Ethereum address, or the gas
-// for one, and uses no nonce that a disaster recovery has to use up. Anybody can keep such batches
-// open with new deposits, so the recovery must not wait for them.
-func (s *State) sweepsRetiredAddress(b Batch) bool {
-	if b.Chain != Ethereum || b.Held != 0 || !s.quenching() {
-		return false
-	}
-	tx := b.Newest().Ethereum
-	switch o := s.Outflows.at(b.Outflows[0]); o.Kind {
-	case OutflowSweep:
-		return s.RetiredAt(Ethereum, o.From)
-	case OutflowGas:
-		needed := func(end SequenceEnd) bool { return end.Address == tx.From && tx.Sequence < end.End }
-		to, _ := s.WatchedAt(Ethereum, o.To)
-		return to.Account != "" && s.Retired(to.Key) && !slices.ContainsFunc(s.Quenched.Senders, needed)
-	default:
-		return false
-	}
 }
 
 // comesBack: a coin at a vault's address that is not in the books may be the change of a
@@ -486,6 +392,8 @@ func (s *State) QuenchWaits() string {
 		return ""
 	case s.keepsQuenchedShares():
 		return "disaster recovery is in progress: payouts are waiting for new key shares, which requires all members to be online"
+	case s.AwaitedVaults() != nil:
+		return "disaster recovery is in progress: payouts are waiting until the retired Ethereum vault " + s.AwaitedVaults()[0].Address + " has used up its nonces, for which it needs gas"
 	}
 	return "disaster recovery is in progress: payouts are waiting until the cluster has moved its coins to its own addresses"
 }

@@ -75,7 +75,8 @@ func TestRandomRecoveriesOnEthereum(t *testing.T) {
 			step := func() {
 				w.mine(Bitcoin, 3)
 				w.step()
-				if i := slices.IndexFunc(lost, w.funded); i >= 0 && !w.s.quenching() {
+				valid := func(p lostPayout) bool { return p.nonce >= w.nonces[p.vault] }
+				if i := slices.IndexFunc(lost, valid); i >= 0 && !w.s.quenching() {
 					t.Fatalf("the recovery is over, and %+v can still confirm", lost[i])
 				}
 			}
@@ -126,6 +127,11 @@ func TestRandomRecoveriesOnEthereum(t *testing.T) {
 				}
 				w.finishKeyShares()
 				w.resumePayouts()
+				for _, end := range w.s.AwaitedVaults() { // A vault that was retired before its float arrived has no gas.
+					if left%8 == 1 && w.holds(end.Address, "eth").Less(evmDust) {
+						w.add(end.Address, "eth", n("10000000000000000"))
+					}
+				}
 				step()
 			}
 			step()

@@ -27,6 +27,7 @@ func TestRotationDuringAHaltedDisasterRecovery(t *testing.T) {
 				w.mine(Bitcoin, 6)
 				return !w.s.quenching()
 			})
+			w.until("everything has moved", w.moved)
 			w.wantRetiredVaultsEmpty()
 			payout := w.withdraw(evmToken, thousandUSDT)
 			w.until("a payout is made", func() bool { return w.state(payout) == Paid })

@@ -2,10 +2,12 @@ package ledger
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
 // beginRecovery begins a disaster recovery and makes its new key shares.
@@ -30,22 +32,37 @@ func (w *evmWorld) landLostPayouts(vault string, count int) {
 	}
 }
 
-// endRecovery lifts the halt. It fails if the recovery ends while the vault could still make a payout
-// that the lost history has signed.
+// endRecovery lifts the halt. It fails if the recovery ends while a payout that the lost history has
+// signed is still valid, because that would spend whatever arrives at the vault.
 func (w *evmWorld) endRecovery(vault string, signedUpTo uint64) {
 	w.t.Helper()
-	w.unhalt()
+	if w.s.OutflowsHalt != "" {
+		w.unhalt()
+	}
 	w.until("the recovery is over", func() bool {
 		w.mine(Bitcoin, 6)
 		return !w.s.quenching()
 	})
-	if tokens, wei := w.holds(vault, evmToken), w.holds(vault, "eth"); w.nonces[vault] < signedUpTo && (!tokens.IsZero() || evmDust.Less(wei)) {
-		w.t.Errorf("the nonces %d to %d can still pay from %s USDT and %s wei", w.nonces[vault], signedUpTo-1, tokens, wei)
+	if w.nonces[vault] < signedUpTo {
+		w.t.Errorf("the nonces %d to %d can still pay", w.nonces[vault], signedUpTo-1)
 	}
 }
 
-// A token that cannot move stays at the retired vault together with its gas. A payout of the lost
-// history would confirm as soon as the token is released, unless its nonce is used up.
+// wantRecoveryToWait makes the usual votes for a while, and fails if the recovery ends.
+func (w *evmWorld) wantRecoveryToWait() {
+	w.t.Helper()
+	for range 12 {
+		w.mine(Bitcoin, 6)
+		w.step()
+		w.resumePayouts()
+	}
+	if !w.s.quenching() {
+		w.t.Fatal("the recovery has ended without help")
+	}
+}
+
+// A payout of the lost history would confirm as soon as a frozen token is released or coins arrive at
+// the retired vault, unless its nonce is used up.
 func TestRotationLeavesNoLostPayoutValid(t *testing.T) {
 	base := newEVMWorld(t)
 	hot := base.vault(address.RoleHot)
@@ -95,19 +112,73 @@ func TestRotationLeavesNoLostPayoutValid(t *testing.T) {
 	}
 }
 
-// No vote can add to the float of a retired vault, so the gas vault pays for the remaining nonces.
-func TestRecoverySendsGasToARetiredVault(t *testing.T) {
-	w := newEVMWorld(t)
-	hot := w.vault(address.RoleHot)
+// emptiedVault returns a world whose recovery waits for a retired vault, from which a thief has
+// taken all ether, and the first nonce that the lost history cannot have signed.
+func emptiedVault(t *testing.T) (w *evmWorld, hot string, signedUpTo uint64) {
+	w = newEVMWorld(t)
+	hot = w.vault(address.RoleHot)
 	payout := w.withdraw("eth", "5000000000000000000")
 	w.until("the pool has no ether", func() bool { return w.state(payout) == Paid })
 	w.s.OutflowsHalt, w.frozen[hot] = "a precaution", true
 	w.beginRecovery()
 	w.rekey()
 	w.steal(hot, "eth", w.holds(hot, "eth"))
-	signedUpTo := w.nonces[hot] + maxHidden
-	w.steps(8)
-	w.endRecovery(hot, signedUpTo)
+	signedUpTo = w.nonces[hot] + maxHidden
+	w.wantRecoveryToWait()
+	if !w.holds(hot, "eth").IsZero() {
+		t.Errorf("the floats have sent %s wei for the thief to take", w.holds(hot, "eth"))
+	}
+	if !strings.Contains(w.s.QuenchWaits(), hot) {
+		t.Errorf("the status does not name the vault: %s", w.s.QuenchWaits())
+	}
+	return w, hot, signedUpTo
+}
+
+func TestRecoveryAtARetiredVaultWithoutGas(t *testing.T) {
+	base, hot, signedUpTo := emptiedVault(t)
+	t.Run("operators send gas", func(t *testing.T) {
+		w := base.copy(t)
+		w.add(hot, "eth", n("10000000000000000"))
+		w.endRecovery(hot, signedUpTo)
+		w.frozen[hot] = false
+		w.until("everything has moved", w.moved)
+		w.wantRetiredVaultsEmpty()
+		// The operators have also replaced the stolen float, at the newest vault.
+		w.agreed(ProposeGasFloat, OutflowAct{Address: w.vault(address.RoleHot), Amount: w.s.Solvency.at("eth").AtHot()})
+		w.wantExactBooks()
+	})
+	t.Run("a lost payout spends coins that are not in the books", func(t *testing.T) {
+		w := base.copy(t)
+		w.frozen[hot] = false
+		w.s.Senders.put(hot, w.s.Senders.at(hot).WithHolding(custody.Holding{Asset: evmToken}))
+		w.steal(hot, evmToken, n(thousandUSDT))
+		if w.attestThefts(); w.s.OutflowsHalt == "" {
+			t.Error("payouts are not halted, so nobody looks whether it has paid a user")
+		}
+	})
+	t.Run("members abandon it", func(t *testing.T) {
+		w := base.copy(t)
+		for _, other := range []string{w.vault(address.RoleHot), w.depositAddress(), payeeETH} {
+			if code := w.propose(0, act(ProposeAbandon, OutflowAct{Address: other})); code != BadParam {
+				t.Errorf("abandoning %s: %s", other, code)
+			}
+		}
+		w.agreed(ProposeAbandon, OutflowAct{Address: hot})
+		w.steal(hot, "eth", fixed.Int{}) // The thief cannot make the recovery wait again.
+		w.until("the recovery is over", func() bool {
+			w.mine(Bitcoin, 6)
+			w.resumePayouts()
+			return !w.s.quenching()
+		})
+		w.restart()
+	})
+}
+
+// Earlier releases reject the kind as unknown.
+func TestAbandonNeedsVersion4(t *testing.T) {
+	if code := seated(t, underRules(3)).propose(0, act(ProposeAbandon, OutflowAct{Address: payeeETH})); code != Malformed {
+		t.Error(code)
+	}
 }
 
 // The payouts that the first lost history has signed are still valid after a second disaster.
@@ -166,24 +237,15 @@ func TestRecoveryResumesWhenARetiredVaultGetsItsGasBack(t *testing.T) {
 	w := newEVMWorld(t)
 	hot := w.vault(address.RoleHot)
 	signedUpTo := w.nonces[hot] + maxHidden
-	w.s.OutflowsHalt, w.frozen[hot] = "a precaution", true
+	w.s.OutflowsHalt = "a precaution"
 	w.beginRecovery()
 	w.rekey()
-	w.steps(8)
-	w.unhalt()
-	for range 2 { // They revert, and still cost gas.
-		w.steal(hot, evmToken, fixed.Int{})
-	}
-	for range 15 {
-		w.mine(Bitcoin, 6)
-		w.step()
-		w.resumePayouts()
-	}
-	if !w.s.quenching() {
-		t.Fatal("the recovery has ended without help, so docs/recovery.md is outdated")
-	}
+	w.until("the transfers are planned", func() bool { return w.s.Senders.at(hot).Next >= signedUpTo })
+	w.steal(hot, "eth", w.holds(hot, "eth"))
+	w.wantRecoveryToWait()
 	w.add(hot, "eth", n("10000000000000000"))
 	w.until("the recovery is over", func() bool {
+		w.mine(Bitcoin, 6)
 		w.resumePayouts()
 		return !w.s.quenching()
 	})

@@ -57,6 +57,7 @@ func (s *State) Unmoved() []string { return s.payouts().Unmoved() }
 // addressNewKeys registers the vaults of new keys at once, and the accounts' addresses in slices.
 func (x *execution) addressNewKeys() {
 	s := x.s
+	x.noteSequenceEnds() // A disaster recovery needs the vaults that are being retired.
 	x.custody().WatchVaults(s.Chains)
 	x.payouts().RetireVaults()
 	s.payouts().DateRetiredVaults()

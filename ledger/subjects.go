@@ -228,6 +228,8 @@ func (h *payoutsHost) ForgetUnplanned(o Outflow) { (*State)(h).forgetUnplanned(o
 
 func (h *payoutsHost) Quenching() bool { return (*State)(h).quenching() }
 
+func (h *payoutsHost) SequenceEnd(sender string) uint64 { return (*State)(h).sequenceEnd(sender) }
+
 // executionHost implements core.Trier and payouts.ExecutionHost.
 type executionHost execution
 
@@ -236,6 +238,8 @@ func (h *executionHost) Try(f func() Code) Code {
 }
 
 func (h *executionHost) Hidden(b Batch) { (*execution)(h).hidden(b) }
+
+func (h *executionHost) ReleaseVault(vault string) { (*execution)(h).setSequenceEnd(vault, 0) }
 
 func (h *executionHost) Swept(o Outflow, paid bool, kept fixed.Int) {
 	(*execution)(h).swept(o, paid, kept)

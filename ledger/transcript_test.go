@@ -13,7 +13,6 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/coffer-network/coffer/ledger/internal/committee"
 	"github.com/coffer-network/coffer/ledger/internal/transcript"
 )
 
@@ -142,21 +141,5 @@ func TestTranscribeWholeLedger(t *testing.T) {
 	}
 	if _, failure := r.play(wholeCoverage{}); failure.kind != "" {
 		t.Errorf("seed %d: %s: %s", r.seed, failure.kind, failure.detail)
-	}
-}
-
-// recoverFromDisaster has the operators adopt the state as it is, and usually refresh the key shares.
-func (w *wholeWorld) recoverFromDisaster() {
-	next, err := w.s.AfterQuench(nil)
-	if err != nil {
-		return
-	}
-	cert := Certificate{Approval: w.s.QuenchApproval(next)}
-	for _, m := range committee.MemberIDs(w.s.Epoch()) {
-		cert.Signatures = append(cert.Signatures, SignApproval(wholeNodes[m], cert.Approval))
-	}
-	if recoverWith(w.s, cert, nil) == nil && !w.oneIn(4) {
-		w.pass(6_000)
-		w.finishEpoch()
 	}
 }

@@ -88,8 +88,8 @@ func (x *execution) vote(m MemberID, v Vote) Code {
 	if v.Proposal != nil && v.Proposal.Flag == FlagWithdrawOff && s.Version < 3 {
 		return Malformed // as to aa717f2, which does not know this flag
 	}
-	if v.Proposal != nil && v.Proposal.Kind == ProposeRekey && !s.Has(core.Rekey) {
-		return Malformed // Earlier releases do not know this kind.
+	if v.Proposal != nil && (v.Proposal.Kind == ProposeRekey || v.Proposal.Kind == ProposeAbandon) && !s.Has(core.Rekey) {
+		return Malformed // Earlier releases do not know these kinds.
 	}
 	if !open {
 		if v.Proposal == nil {

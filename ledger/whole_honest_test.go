@@ -58,7 +58,7 @@ func (w *wholeWorld) repair() {
 			continue
 		}
 		repairs := w.repairs()
-		if len(repairs) == 0 {
+		if len(repairs) == 0 && w.finishRecovery() {
 			return
 		}
 		for _, p := range repairs {
@@ -70,7 +70,7 @@ func (w *wholeWorld) repair() {
 	for _, p := range w.repairs() {
 		left = append(left, describeProposal(p))
 	}
-	w.fail("members cannot repair the cluster", "rules %d, %d ballots, still needed: %q", w.s.Version, w.s.Ballots.len(), left)
+	w.fail("members cannot repair the cluster", "rules %d, %d ballots, still needed: %q; %s", w.s.Version, w.s.Ballots.len(), left, w.s.QuenchWaits())
 }
 
 // repairs are the proposals that members still need.

@@ -77,7 +77,7 @@ func (w *wholeWorld) checkInvariants() {
 	}
 	for _, path := range custody.Vaults() {
 		vault, _ := w.s.Vault(path.Chain, path.Role)
-		if open := w.s.Senders.at(vault.Address).Open; open > 0 && !w.s.busyOn(path.Chain) && w.s.Genesis.Version >= repairedRules {
+		if open := w.s.Senders.at(vault.Address).Open; open > 0 && !w.s.quenching() && !w.s.busyOn(path.Chain) && w.s.Genesis.Version >= repairedRules {
 			w.fail("a vault has lost a slot", "%d transactions of the %s vault on %s count as open, and none is", open, path.Role, path.Chain)
 		}
 	}

@@ -54,7 +54,7 @@ var wholeTopics = [][]wholeOperation{
 	{ // the committee
 		(*wholeWorld).changeCommittee, (*wholeWorld).changeCommittee, (*wholeWorld).advanceEpoch, (*wholeWorld).abortEpoch,
 		(*wholeWorld).rollBack, (*wholeWorld).wipe, (*wholeWorld).drill, (*wholeWorld).giveUp,
-		(*wholeWorld).rotateKeys, (*wholeWorld).signKeyNotice,
+		(*wholeWorld).rotateKeys, (*wholeWorld).signKeyNotice, (*wholeWorld).rotateDuringRecovery,
 	},
 	{ // slow payments
 		onPayment((*wholeWorld).mine), onPayment((*wholeWorld).unmine), onPayment((*wholeWorld).leaveUnmined),

@@ -123,3 +123,19 @@ instead.`,
 		return client.Proposal{Kind: "book", Coin: a[0], Amount: a[1]}, nil
 	})
 }
+
+func newVoteAbandonCmd() *cobra.Command {
+	return proposeCmd(&cobra.Command{
+		Use: "abandon ADDRESS", Short: "Propose that a disaster recovery ends without a retired Ethereum vault",
+		Long: `A disaster recovery uses up the nonces with which a lost history may have signed payouts, even if
+a key rotation has retired their vault. A thief who has the retired key can prevent that by taking
+the vault's gas. This proposal lets the recovery end without those nonces.
+
+Vote for it only if somebody else has the key. A lost payout stays valid, and can spend any coins
+that lie at the vault or arrive there later. It needs protocol version 4.`,
+		Example: "  coffer vote abandon 0x71C7… --text 'a thief takes the gas' --dir ./n1",
+		Args:    args(cobra.ExactArgs(1)),
+	}, false, func(_ string, a []string) (client.Proposal, error) {
+		return client.Proposal{Kind: "abandon", Address: a[0]}, nil
+	})
+}

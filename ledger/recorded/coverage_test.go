@@ -174,7 +174,7 @@ var versions = map[uint64]known{
 	4: {
 		schemes:   []string{address.SchemeICDelegation},
 		kinds:     []ledger.Kind{ledger.KindKeyNotice},
-		proposals: []ledger.ProposalKind{ledger.ProposeRekey, ledger.ProposeSettle},
+		proposals: []ledger.ProposalKind{ledger.ProposeRekey, ledger.ProposeSettle, ledger.ProposeAbandon},
 		attempts:  []string{"btc move", "eth move", "sol move", "icp move"},
 		upgrades:  []uint64{1, 2, 3},
 	},

@@ -1,17 +1,12 @@
 package api_test
 
 import (
-	"bytes"
-	"encoding/json"
-	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
-	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/apitest"
 	"github.com/coffer-network/coffer/node/api/client"
 )
@@ -30,15 +25,11 @@ func serveMainnetWallets(t *testing.T, version uint64) *world {
 func TestProposalsOfVersion4NameTheirVersion(t *testing.T) {
 	w := serveMainnetWallets(t, 3)
 	order := client.Settlement{TxID: strings.Repeat("ab", 32), Payments: []client.Compensation{{Account: strings.Repeat("cd", 16), Sats: 1}}}
-	for _, p := range []client.Proposal{{Kind: "rekey", Text: "leak", Seats: &client.Seats{}}, {Kind: "settle", Text: "paid", Settle: &order}} {
+	for _, p := range []client.Proposal{
+		{Kind: "rekey", Text: "leak", Seats: &client.Seats{}}, {Kind: "settle", Text: "paid", Settle: &order}, {Kind: "abandon", Text: "theft", Address: "0x01"},
+	} {
 		height := w.View().Height
-		body, err := json.Marshal(client.Vote{Yes: true, Proposal: &p})
-		if err != nil {
-			t.Fatal(err)
-		}
-		r, answer := httptest.NewRequestWithContext(w.ctx, http.MethodPost, "http://localhost/vote", bytes.NewReader(body)), httptest.NewRecorder()
-		r.Header.Set("Content-Type", "application/json")
-		api.NewControl(w.Member(0), api.Config{}).ServeHTTP(answer, r)
+		answer := w.propose(t, p)
 		if !strings.Contains(answer.Body.String(), needsVersion4) || w.View().Height != height {
 			t.Errorf("%s: %d %s, with %d new log entries", p.Kind, answer.Code, answer.Body, w.View().Height-height)
 		}

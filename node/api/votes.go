@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -81,7 +82,7 @@ var (
 		ledger.ProposeSet: "set", ledger.ProposeStop: "stop", ledger.ProposeLift: "lift",
 		ledger.ProposeSocialise: "socialise", ledger.ProposeResume: "resume", ledger.ProposeWaive: "waive",
 		ledger.ProposeLeaveHold: "leave-hold", ledger.ProposeCancel: "cancel", ledger.ProposeTopUp: "top-up",
-		ledger.ProposeGasFloat: "gas-float", ledger.ProposeBTCFloat: "btc-float", ledger.ProposeBook: "book",
+		ledger.ProposeGasFloat: "gas-float", ledger.ProposeBTCFloat: "btc-float", ledger.ProposeBook: "book", ledger.ProposeAbandon: "abandon",
 		ledger.ProposeAdmit: "admit", ledger.ProposeReplace: "replace", ledger.ProposeEvict: "evict",
 		ledger.ProposeRefresh: "refresh", ledger.ProposeAbort: "abort", ledger.ProposeRollback: "rollback", ledger.ProposeRekey: "rekey",
 		ledger.ProposeChain: "chain", ledger.ProposeAsset: "asset", ledger.ProposeSettle: "settle",
@@ -172,6 +173,8 @@ func (v view) effects(p ledger.Proposal) []string {
 		return []string{fmt.Sprintf("%s: deficit %s → 0; the pool's depositors bear the loss", where, v.coins(p.Pool, pool.Deficit))}
 	case ledger.ProposeSettle:
 		return []string{settlementEffect(*p.Settle)}
+	case ledger.ProposeAbandon:
+		return []string{"the disaster recovery stops waiting for the retired vault " + p.Act.Address + "; lost payouts can still spend whatever lies or arrives there"}
 	case ledger.ProposeResume:
 		return []string{"payouts: paused → resumed"}
 	case ledger.ProposeWaive:
@@ -226,6 +229,24 @@ func (v view) actEffect(p ledger.Proposal) string {
 		return fmt.Sprintf("%s: %s of unattributed balance in the vaults is credited to the treasury", a.Asset, v.coins(a.Asset, a.Amount))
 	}
 	return fmt.Sprintf("btc: coin %s of %s is credited to the treasury once a quorum has attested it", a.Coin, bitcoin)
+}
+
+// awaitedVault returns the ledger's spelling of a vault that members can abandon, or else why they cannot.
+func (v view) awaitedVault(typed string) (vault, why string) {
+	if !v.Has(ledger.Rekey) {
+		return "", v.requires("abandoning a vault", ledger.Rekey.Since())
+	}
+	var awaited []string
+	for _, end := range v.AwaitedVaults() {
+		if strings.EqualFold(end.Address, strings.TrimSpace(typed)) {
+			return end.Address, ""
+		}
+		awaited = append(awaited, end.Address)
+	}
+	if awaited == nil {
+		return "", "no disaster recovery is waiting for a retired vault"
+	}
+	return "", "address: expected a retired vault for which the disaster recovery is waiting: " + strings.Join(awaited, " or ")
 }
 
 // Control.
@@ -345,6 +366,12 @@ func (c control) proposal(p client.Proposal) (ledger.Proposal, string) {
 	}
 	if v := c.b.View(); kind == ledger.ProposeRekey && !v.Has(ledger.Rekey) {
 		return out, view{v}.requires("a key rotation", ledger.Rekey.Since())
+	}
+	if kind == ledger.ProposeAbandon {
+		var why string
+		if out.Act.Address, why = (view{c.b.View()}).awaitedVault(p.Address); why != "" {
+			return out, why
+		}
 	}
 	if out.Act != nil {
 		if b, ok := c.b.View().Batches.Get(out.Act.Batch); ok {

@@ -195,6 +195,7 @@ const (
 	ProposeGasFloat  ProposalKind = 23 // books native coin that operators brought to a vault
 	ProposeBTCFloat  ProposalKind = 24 // books a coin that operators brought to the pool vault
 	ProposeBook      ProposalKind = 25 // books what strangers sent to a vault
+	ProposeAbandon   ProposalKind = 26 // gives up the nonces of a retired vault in a disaster recovery; from protocol version 4 on
 )
 
 // Outcomes that votes name.
@@ -217,12 +218,12 @@ type OutflowAct struct {
 	Height  uint64    `cbor:"7,keyasint"`  // LeaveHold, paid on Bitcoin by one of ours: its block
 	Amount  fixed.Int `cbor:"8,keyasint"`  // TopUp, GasFloat, BTCFloat, Book: base units
 	Coin    string    `cbor:"9,keyasint"`  // BTCFloat, Book: "txid:vout"
-	Address string    `cbor:"10,keyasint"` // GasFloat: the vault's
+	Address string    `cbor:"10,keyasint"` // GasFloat, Abandon: the vault's
 	Asset   string    `cbor:"11,keyasint"` // Book: of Ethereum
 }
 
 // ActsOn: the kind is one of this file's.
-func (k ProposalKind) ActsOn() bool { return k >= ProposeLeaveHold && k <= ProposeBook }
+func (k ProposalKind) ActsOn() bool { return k >= ProposeLeaveHold && k <= ProposeAbandon }
 
 // wellFormed: nothing is filled that the kind does not use.
 func (a OutflowAct) wellFormed(k ProposalKind) bool {
@@ -255,6 +256,8 @@ func (a OutflowAct) wellFormed(k ProposalKind) bool {
 			return false
 		}
 		bare.Amount, bare.Coin, bare.Asset = fixed.Int{}, "", ""
+	case ProposeAbandon:
+		return a.Address != "" && a == OutflowAct{Address: a.Address}
 	}
 	return bare == OutflowAct{} && (k <= ProposeCancel || !a.Amount.IsZero())
 }

@@ -57,26 +57,26 @@ func (x *Execution) foreignSpendAt(at string, height uint64, cause string) {
 	s := x.State
 	s.markRaced(core.Ethereum)
 	x.dropQueuedFunding()
-	inBooks := false
+	matters := s.awaited(at) // It may be a payout of a lost history.
 	if s.fromVault(at) {
 		for _, a := range s.Assets {
 			if a.Chain != core.Ethereum {
 				continue
 			}
 			held := !s.vaultBalance(at, a).IsZero()
-			inBooks = inBooks || held
+			matters = matters || held
 			if held || a.IsNative() && s.Senders.At(at).GasOpen > 0 { // Gas can be taken before it is final.
 				s.requestRecount(at, a.ID)
 			}
 		}
 	} else {
 		x.loseUncredited(at)
-		inBooks = !s.Senders.At(at).Unswept.IsZero()
+		matters = !s.Senders.At(at).Unswept.IsZero()
 	}
 	from := s.Senders.At(at)
 	from.Settled = max(from.Settled, height)
 	s.Senders.Put(at, from)
-	if inBooks && *s.OutflowsHalt == "" {
+	if matters && *s.OutflowsHalt == "" {
 		x.Halt(cause)
 	}
 }

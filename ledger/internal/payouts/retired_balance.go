@@ -80,7 +80,8 @@ func (s *State) VaultToRecount(a core.AssetParam, height uint64) string {
 }
 
 // Recount lowers the record of a retired vault to the balance that a check has found there. The
-// float bears a loss first. The pool's books do not change, so its loss remains a shortage.
+// float bears a loss first. The pool's books do not change, so its loss remains a shortage. More
+// ether than expected is booked only while a disaster recovery needs gas there.
 func (x *Execution) Recount(a core.AssetParam, c custody.Check, balance fixed.Int) {
 	s := x.State
 	if !s.vaultSettled(c.Vault, a, c.Height) {
@@ -90,6 +91,9 @@ func (x *Execution) Recount(a core.AssetParam, c custody.Check, balance fixed.In
 	lost, vault := minus(s.vaultBalance(c.Vault, a), balance), s.Senders.At(c.Vault)
 	if !lost.IsZero() {
 		x.Emit(core.Event{Name: "short", Asset: a.ID, Amount: lost.String(), Note: "missing at the retired vault " + c.Vault})
+	}
+	if a.Token == "" && s.awaited(c.Vault) {
+		vault = vault.Receive(minus(plus(balance, vault.Due), plus(vault.Holding(a.ID).Amount, vault.Float)))
 	}
 	if a.Token == "" {
 		vault.Float, lost = minus(vault.Float, lost), minus(lost, vault.Float)

@@ -88,6 +88,8 @@ type Host interface {
 	DryRun() *Execution
 	// Quenching reports whether a disaster recovery is in progress.
 	Quenching() bool
+	// SequenceEnd returns the first nonce of an Ethereum address that no disaster recovery has to use up.
+	SequenceEnd(sender string) uint64
 	// ComesBack reports whether a disaster recovery expects a coin to return to custody.
 	ComesBack(outpoint string) bool
 	// ForgetUnplanned limits how many payouts that were refunded without a plan are kept.
@@ -103,4 +105,6 @@ type ExecutionHost interface {
 	Swept(o core.Outflow, paid bool, kept fixed.Int)
 	// Hidden tells a disaster recovery that a transaction of the lost history took a batch's nonce.
 	Hidden(b batches.Batch)
+	// ReleaseVault tells a disaster recovery to stop waiting for the nonces of a retired vault.
+	ReleaseVault(vault string)
 }

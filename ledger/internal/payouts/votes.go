@@ -40,6 +40,11 @@ func (s *State) OutflowPossible(k core.ProposalKind, a core.OutflowAct) core.Cod
 			return core.BadParam // custody's own has nobody to be given back to
 		}
 		return core.OK
+	case core.ProposeAbandon:
+		if !s.awaited(a.Address) {
+			return core.BadParam
+		}
+		return core.OK
 	case core.ProposeTopUp:
 		return s.mayTopUp(a.Amount)
 	case core.ProposeGasFloat:
@@ -75,6 +80,8 @@ func (x *Execution) CarryOutAct(k core.ProposalKind, a core.OutflowAct) core.Cod
 		x.State.Batches.Put(b.ID, b)
 		x.event(b, "cancel-voted")
 		x.Again(b, true) // now, or as soon as it can be planned
+	case core.ProposeAbandon:
+		x.Host.ReleaseVault(a.Address)
 	case core.ProposeTopUp:
 		x.topUp(a.Amount)
 	case core.ProposeGasFloat:

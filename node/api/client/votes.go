@@ -22,7 +22,7 @@ type Setting struct {
 
 // Proposal is what members vote on.
 type Proposal struct {
-	Kind    string    `json:"kind" enum:"set,stop,lift,socialise,resume,waive,settle,leave-hold,cancel,top-up,gas-float,btc-float,book,admit,replace,evict,refresh,abort,rollback,rekey,chain,asset" doc:"set changes parameters. stop and lift set and clear a flag. socialise spreads a pool's deficit over its depositors. resume ends a pause. waive cancels a member's penalty. settle deducts what guardians have paid from the depositors' accounts. leave-hold and cancel resolve a batch of payouts. top-up, gas-float and btc-float fund the vaults. book credits an unattributed balance to the treasury. admit, replace, evict, refresh, abort and rollback change the committee or its key shares. rekey replaces the keys. chain and asset list a new chain or asset. settle and rekey require protocol version 4."`
+	Kind    string    `json:"kind" enum:"set,stop,lift,socialise,resume,waive,settle,leave-hold,cancel,top-up,gas-float,btc-float,book,abandon,admit,replace,evict,refresh,abort,rollback,rekey,chain,asset" doc:"set changes parameters. stop and lift set and clear a flag. socialise spreads a pool's deficit over its depositors. resume ends a pause. waive cancels a member's penalty. settle deducts what guardians have paid from the depositors' accounts. leave-hold and cancel resolve a batch of payouts. top-up, gas-float and btc-float fund the vaults. book credits an unattributed balance to the treasury. abandon lets a disaster recovery end without a retired vault. admit, replace, evict, refresh, abort and rollback change the committee or its key shares. rekey replaces the keys. chain and asset list a new chain or asset. settle, abandon and rekey require protocol version 4."`
 	Text    string    `json:"text" doc:"The public reason for the proposal. It is part of what the members vote on." maxLength:"280"`
 	Changes []Setting `json:"changes,omitempty" doc:"For set, the parameters to change." maxItems:"16"`
 	Pool    string    `json:"pool,omitempty" doc:"For stop, lift and socialise, the pool. If it is absent, stop and lift apply to the whole cluster."`
@@ -38,7 +38,7 @@ type Proposal struct {
 	Height  uint64 `json:"height,omitempty" doc:"For leave-hold with the outcome paid on Bitcoin, the block height of the planned transaction."`
 	Amount  string `json:"amount,omitempty" doc:"For top-up, gas-float, btc-float and book, the amount, in base units."`
 	Coin    string `json:"coin,omitempty" doc:"For btc-float and book, the coin, as txid:vout."`
-	Address string `json:"address,omitempty" doc:"For gas-float, the vault's address."`
+	Address string `json:"address,omitempty" doc:"For gas-float and abandon, the vault's address."`
 	Asset   string `json:"asset,omitempty" doc:"For book on a chain other than Bitcoin, the asset. It takes the place of coin."`
 
 	Seats *Seats `json:"seats,omitempty" doc:"For admit, replace, evict, refresh, abort, rollback and rekey, the committee change."`

@@ -1,0 +1,92 @@
+package ledger
+
+import (
+	"slices"
+
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+)
+
+// Quenching.Senders lists the Ethereum vaults from which a lost history may have signed payouts,
+// with the nonces that a disaster recovery has to use up. A key rotation does not change the list.
+
+// ProposeAbandon lets a disaster recovery end without using up the nonces of a retired vault.
+const ProposeAbandon = core.ProposeAbandon
+
+// noteSequenceEnds lists the newest vaults, unless the disaster recovery in progress has its list.
+func (x *execution) noteSequenceEnds() {
+	if s := x.s; s.quenching() && s.Quenched.Senders == nil {
+		q := *s.Quenched
+		q.Senders = s.newestSequenceEnds()
+		s.Quenched = &q
+	}
+}
+
+func (s *State) newestSequenceEnds() (ends []SequenceEnd) {
+	for _, role := range address.ChainOf(Ethereum).Vaults {
+		if v, ok := s.Vault(Ethereum, role); ok {
+			ends = append(ends, SequenceEnd{v.Address, s.Senders.at(v.Address).Next + maxHidden})
+		}
+	}
+	return ends
+}
+
+// inheritedSequenceEnds returns the list of a recovery that interrupts another one. It returns nil
+// if that one waits for no retired vault, because the newest vaults are then listed as usual.
+func (s *State) inheritedSequenceEnds() []SequenceEnd {
+	if retired := s.AwaitedVaults(); retired != nil {
+		return append(retired, s.newestSequenceEnds()...)
+	}
+	return nil
+}
+
+// AwaitedVaults returns the retired vaults whose nonces a disaster recovery has yet to use up.
+func (s *State) AwaitedVaults() (ends []SequenceEnd) {
+	if !s.quenching() {
+		return nil
+	}
+	for _, end := range s.Quenched.Senders {
+		if end.End != 0 && s.RetiredAt(Ethereum, end.Address) {
+			ends = append(ends, end)
+		}
+	}
+	return ends
+}
+
+// sequenceEnd returns the first nonce of a sender that no disaster recovery has to use up.
+func (s *State) sequenceEnd(sender string) uint64 {
+	if s.quenching() {
+		for _, end := range s.Quenched.Senders {
+			if end.Address == sender {
+				return end.End
+			}
+		}
+	}
+	return 0
+}
+
+// setSequenceEnd changes the entry of a listed vault.
+func (x *execution) setSequenceEnd(vault string, end uint64) {
+	q := *x.s.Quenched
+	q.Senders = slices.Clone(q.Senders)
+	q.Senders[slices.IndexFunc(q.Senders, func(e SequenceEnd) bool { return e.Address == vault })].End = end
+	x.s.Quenched = &q
+}
+
+// hiddenAt records that a foreign transaction used a sender's nonce. The lost history may have signed
+// maxHidden more after it, so the recovery has to use those up too.
+func (x *execution) hiddenAt(sender string, sequence uint64) {
+	if end := x.s.sequenceEnd(sender); end != 0 {
+		x.setSequenceEnd(sender, max(end, sequence+1+maxHidden))
+	}
+}
+
+// evacuatesAtFreeNonce reports whether a batch on Ethereum only takes funds away from retired keys,
+// with a nonce that a disaster recovery does not have to use up.
+func (s *State) evacuatesAtFreeNonce(b Batch) bool {
+	if b.Chain != Ethereum || b.Held != 0 || !s.quenching() || !s.Evacuates(b) {
+		return false
+	}
+	tx := b.Newest().Ethereum
+	return tx.Sequence >= s.sequenceEnd(tx.From)
+}
