@@ -143,7 +143,7 @@ func TestRecoveryAtARetiredVaultWithoutGas(t *testing.T) {
 		w.frozen[hot] = false
 		w.until("everything has moved", w.moved)
 		w.wantRetiredVaultsEmpty()
-		// The operators have also replaced the stolen float, at the newest vault.
+		w.steps(2) // The operators have also replaced the stolen float, at the newest vault.
 		w.agreed(ProposeGasFloat, OutflowAct{Address: w.vault(address.RoleHot), Amount: w.s.Solvency.at("eth").AtHot()})
 		w.wantExactBooks()
 	})

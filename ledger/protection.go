@@ -121,7 +121,7 @@ func (s *State) delayOfLoan(a Account, queued *lending.QueuedPayouts) (why Delay
 		return "", 0 // A write-off is never postponed.
 	}
 	until = s.Millis + MaxDelayMillis - used
-	if s.curable(a, legs, queued) {
+	if s.curable(a, legs, queued) || s.softenedByRetiredDeposit(a, legs, queued) {
 		return DelayDeposit, until
 	}
 	if b.Supply.Less(b.Debt) {
@@ -158,8 +158,12 @@ func (x *execution) protect(id AccountID, queued *lending.QueuedPayouts) {
 	}
 	a := s.Accounts.at(id)
 	legs, code := s.lending().Legs(a, lending.Generous)
-	if code == OK && !healthy(legs) && s.curable(a, legs, queued) {
-		x.rescue(id, queued)
+	if code == OK && !healthy(legs) {
+		if s.curable(a, legs, queued) {
+			x.rescue(id, queued)
+		} else if s.Has(CoverLimit) {
+			x.pledgeUncovered(id)
+		}
 		a = s.Accounts.at(id)
 		legs, _ = s.lending().Legs(a, lending.Generous)
 	}

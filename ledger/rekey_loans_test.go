@@ -82,8 +82,14 @@ func TestCollateralAtARetiredAddressLimitsALiquidation(t *testing.T) {
 			c.refreshFees()
 		}
 		after, code := c.largestLiquidation(lender, id)
+		if code == Grace { // The liquidation waits for the move, but no longer.
+			c.rounds(8)
+			c.mine(Bitcoin, 6)
+			c.btcAt(btcLow)
+			after, code = c.largestLiquidation(lender, id)
+		}
 		if code != OK {
-			return 0
+			t.Fatalf("generation %d: the liquidation is rejected with %s", generation, code)
 		}
 		return unitsOf(c.s.lending().SuppliedIn(id, "btc")) - unitsOf(after.lending().SuppliedIn(id, "btc"))
 	}
@@ -177,7 +183,8 @@ func TestDepositAtARetiredAddressProtectsALoanAfterItsSweepHasExpired(t *testing
 	}
 }
 
-// For 90 minutes, no transaction of the cluster reaches its chain. Each deposit is worth about 15 USD.
+// For 40 minutes, no transaction of the cluster reaches its chain. That must not raise the minimum of
+// the next sweep, or a longer outage would strand the deposits.
 func TestDepositAtARetiredAddressIsCreditedAfterAnOutage(t *testing.T) {
 	c := newNumberedChains(t)
 	c.rekey()
@@ -187,14 +194,24 @@ func TestDepositAtARetiredAddressIsCreditedAfterAnOutage(t *testing.T) {
 	for i, units := range []uint64{300_000_000, 100_000_000, 15_000_000, 15_000_000} {
 		deposits = append(deposits, c.depositUnder(1, numberedAssets[i], units))
 	}
-	for end := c.s.Millis + 90*60_000; c.s.Millis < end; {
+	for end := c.s.Millis + 40*60_000; c.s.Millis < end; {
 		c.step()
 	}
 	c.deliver()
-	c.rest()
 	for _, f := range deposits {
-		if least, _ := c.s.SweepLeast(f.Address, f.Asset); !c.credited(f) {
-			t.Errorf("%s %s are stranded after %d expired sweeps; the next one needs %s", f.Amount, f.Asset, c.s.Inflows.at(f.ID).Reverts, least)
+		if in := c.s.Inflows.at(f.ID); in.Reverts != 0 {
+			t.Errorf("%d expired sweeps of %s count as reverted", in.Reverts, f.Asset)
+		}
+		c.untilCredited(f)
+	}
+}
+
+// untilCredited allows for the longest pause after an expired sweep.
+func (c *numberedChains) untilCredited(f InflowFact) {
+	c.t.Helper()
+	for end := c.s.Millis + 75*60_000; !c.credited(f); c.step() {
+		if c.s.Millis > end {
+			c.t.Fatalf("the deposit is stranded: %+v", c.s.Inflows.at(f.ID))
 		}
 	}
 }
@@ -202,17 +219,29 @@ func TestDepositAtARetiredAddressIsCreditedAfterAnOutage(t *testing.T) {
 // On the other chains, a deposit waits until it is worth SweepMultiple times the fee of its sweep.
 func TestFeeSpikeDoesNotConsumeADepositAtARetiredBitcoinAddress(t *testing.T) {
 	const sats = 30_000
-	w := newBitcoinWorld(t, func(g *Genesis) { g.Chains[0].MaxRate = 200_000 })
-	w.rotate()
-	w.drain()
-	w.rate = 200_000
-	w.plan(1000)
-	f := w.receive(w.supplyAddresses()[0], sats)
-	w.blocks(14)
-	w.rate = 2_000
-	w.drain()
-	if in := w.s.Inflows.at(f.ID); in.Incoming() || fixed.New(sats/w.s.Params.SweepMultiple).Less(in.Fee) {
-		t.Errorf("a deposit of %d sat has paid %s sat for its move; still uncredited: %v", sats, in.Fee, in.Incoming())
+	for _, planned := range []bool{false, true} {
+		t.Run(fmt.Sprint("the move is planned before the spike: ", planned), func(t *testing.T) {
+			w := newBitcoinWorld(t, func(g *Genesis) { g.Chains[0].MaxRate = 200_000 })
+			w.rotate()
+			w.drain()
+			f := w.receive(w.supplyAddresses()[0], sats)
+			if planned {
+				w.mine(Bitcoin, 6)
+				if w.plan(1000); len(w.payments()) != 1 {
+					t.Fatalf("%d moves are open", len(w.payments()))
+				}
+			}
+			w.rate = 200_000
+			w.plan(1000)
+			w.mine(Bitcoin, 14)
+			w.plan(1000)
+			w.plan(1000)
+			w.rate = 2_000
+			w.drain()
+			if in := w.s.Inflows.at(f.ID); in.Incoming() || fixed.New(sats/w.s.Params.SweepMultiple).Less(in.Fee) {
+				t.Errorf("a deposit of %d sat has paid %s sat for its move; still uncredited: %v", sats, in.Fee, in.Incoming())
+			}
+		})
 	}
 }
 
@@ -252,6 +281,22 @@ func TestSimpleLoanIsFundedAfterARotation(t *testing.T) {
 					t.Errorf("%d payouts are paid; loan %+v", paid, l)
 				}
 			})
+		}
+	}
+}
+
+// Dust must not buy a borrower time, whether or not one liquidation can close all of the debt.
+func TestDustAtARetiredAddressDelaysNoLiquidation(t *testing.T) {
+	for _, price := range []string{btcLow, "4550000000000"} {
+		c, lender, borrower := rotatedLoan(t)
+		id := accountOf(c, borrower)
+		c.sendUnder(1, id, "btc", PurposeSupply, n("50000"))
+		c.btcAt(price)
+		for range 6 {
+			c.refreshFees()
+		}
+		if _, code := c.largestLiquidation(lender, id); code != OK || len(c.s.incomingFor(id)) != 1 {
+			t.Errorf("at a price of %s, with %d deposits on their way: %s", price, len(c.s.incomingFor(id)), code)
 		}
 	}
 }

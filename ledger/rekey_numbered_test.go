@@ -311,14 +311,16 @@ func TestRekeyNumberedStolenFeeReserveIsNotRefilled(t *testing.T) {
 	c.rest()
 	c.balances[c.firstVault("sol")] = 0
 	f := c.depositUnder(1, "usdc.sol", 2_000_000)
-	c.until("the sweep is given up", func() bool {
-		least, _ := c.s.SweepLeast(f.Address, f.Asset)
-		return f.Amount.Less(least)
-	})
-	c.rest()
-	if c.refills() != 0 || c.credited(f) {
-		t.Errorf("%d refills; credited: %v", c.refills(), c.credited(f))
+	first := c.s.NextOutflow
+	for end := c.s.Millis + 20*60_000; c.s.Millis < end; {
+		c.step()
 	}
+	if sweeps := c.s.NextOutflow - first; c.refills() != 0 || c.credited(f) || sweeps != 1 {
+		t.Errorf("%d refills and %d sweeps; credited: %v", c.refills(), sweeps, c.credited(f))
+	}
+	c.balances[c.firstVault("sol")] = 10_000_000 // The operators replace the reserve.
+	c.untilCredited(f)
+	c.rest()
 	c.wantBooks(nil)
 }
 

@@ -105,10 +105,28 @@ func (s *State) heldFor(c *fixed.Calc, a Account, queued *lending.QueuedPayouts)
 	return held
 }
 
-// curable reports whether an account with these legs would be healthy if all of its supply were
-// final, and everything that is held for it repaid debt in the same asset or was supplied. Held
-// coins count at their last price, without the benefit of the doubt that supply gets.
+// curable reports whether an account with these legs would be healthy withHeldFunds.
 func (s *State) curable(a Account, legs []lending.Leg, queued *lending.QueuedPayouts) bool {
+	cured, ok := s.withHeldFunds(a, legs, queued)
+	return ok && healthy(cured)
+}
+
+// softenedByRetiredDeposit reports whether an account has a deposit at a retired address, and its held
+// funds would spare it a liquidation of all its debt. Bitcoin or ether at its newest address would
+// have counted already, so a key rotation must not make the liquidation larger.
+func (s *State) softenedByRetiredDeposit(a Account, legs []lending.Leg, queued *lending.QueuedPayouts) bool {
+	retired := func(in Inflow) bool { return s.RetiredAt(in.Chain, in.Address) }
+	if s.KeyGeneration() < 2 || !lending.Critical(legs) || !slices.ContainsFunc(s.incomingFor(a.ID), retired) {
+		return false
+	}
+	cured, ok := s.withHeldFunds(a, legs, queued)
+	return ok && !lending.Critical(cured)
+}
+
+// withHeldFunds returns an account's legs as if all of its supply were final, and everything that
+// is held for it repaid debt in the same asset or was supplied. Held coins count at their last
+// price, without the benefit of the doubt that supply gets.
+func (s *State) withHeldFunds(a Account, legs []lending.Leg, queued *lending.QueuedPayouts) (_ []lending.Leg, ok bool) {
 	var c fixed.Calc
 	held := s.heldFor(&c, a, queued)
 	cured := slices.Clone(legs)
@@ -127,12 +145,12 @@ func (s *State) curable(a Account, legs []lending.Leg, queued *lending.QueuedPay
 		}
 		l, err := s.lending().Leg(a, Position{Pool: pool}, s.Prices.at(pool), lending.AsClosed)
 		if err != nil {
-			return false
+			return nil, false
 		}
 		l.Collateral = held[pool]
 		cured = append(cured, l)
 	}
-	return c.Err() == nil && healthy(cured)
+	return cured, c.Err() == nil
 }
 
 // rescue applies what it can to a loan, and stops as soon as the account is healthy: first the
@@ -155,6 +173,18 @@ func (x *execution) rescue(id AccountID, queued *lending.QueuedPayouts) {
 	for _, at := range s.Accounts.at(id).Positions {
 		if !at.Supply.IsZero() && !at.Debt.IsZero() && s.lending().NetsSupply(at.Pool) && needed() {
 			x.try(func(x *execution) Code { return x.repayOwnDebt(id, at.Pool, fixed.Int{}, true) })
+		}
+	}
+}
+
+// pledgeUncovered applies to an unhealthy account the deposits that only the cover limit has
+// suspended, even if they do not cure it. Other depositors can fill that limit, and must not be able
+// to make a liquidation larger.
+func (x *execution) pledgeUncovered(id AccountID) {
+	s := x.s
+	for _, pool := range storage.KeysBelow(&s.Suspense.rw, id+"/", s.Pools.Len()) {
+		if s.Suspense.at(id+"/"+pool).Reason == string(Uncovered) {
+			x.lending().Pledge(id, pool, s.Millis)
 		}
 	}
 }

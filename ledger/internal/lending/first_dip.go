@@ -52,6 +52,13 @@ func (s *State) graced(a accounts.Account, h Health) bool {
 	return false
 }
 
+// Critical reports whether the health factor of these legs is so low that there is no first-dip
+// grace, and that one liquidation may close all of the debt.
+func Critical(legs []Leg) bool {
+	h, err := weigh(legs)
+	return err != nil || h.HF != nil && !closeFactorHF.Less(*h.HF)
+}
+
 // AtRisk is an account that was below HF 1 at the last evaluation, as it stands
 // at ledger time.
 type AtRisk struct {

@@ -17,13 +17,22 @@ import (
 // needs one signature, so together they cost less than one full move of coins.
 const maxDepositMoves = 64
 
+// depositWorthMoving reports whether a deposit is worth SweepMultiple times the fee of its move, as
+// on the other chains, so that a spike of fees does not consume it. A disaster recovery moves
+// whatever pays its fee, because a lost payout could spend it.
+func (s *State) depositWorthMoving(deposit custody.Coin, rate uint64) bool {
+	coins := []custody.Coin{deposit}
+	multiple, _ := s.sweepMultiple().Uint64()
+	return s.worthMoving(coins, rate) && (s.Host.Quenching() || deposit.Sats/multiple >= s.moveFee(coins, rate))
+}
+
 // moveDeposits plans the moves of the largest final deposits up to a height.
 func (x *Execution) moveDeposits(rate, until uint64) {
 	s := x.State
 	var due []core.Inflow
 	unconfirmed := 0
 	for in := range s.Inflows.UncreditedCoins() {
-		if unconfirmed == maxDepositMoves || !s.worthMoving([]custody.Coin{s.depositCoin(in)}, rate) {
+		if unconfirmed == maxDepositMoves || !s.depositWorthMoving(s.depositCoin(in), rate) {
 			break
 		}
 		switch {
@@ -47,7 +56,7 @@ func (x *Execution) moveDeposits(rate, until uint64) {
 // at the last agreed fee rate.
 func (s *State) DepositsUnmoved(until uint64) bool {
 	for in := range s.Inflows.UncreditedCoins() {
-		if !s.worthMoving([]custody.Coin{s.depositCoin(in)}, s.Rates.At(core.Bitcoin).Rate) {
+		if !s.depositWorthMoving(s.depositCoin(in), s.Rates.At(core.Bitcoin).Rate) {
 			break
 		}
 		if in.State == core.InflowWaiting && in.Height <= until {

@@ -106,7 +106,11 @@ func (x *Execution) replaceBitcoin(b batches.Batch, kind batches.AttemptKind) (*
 		return nil, core.Halted // the anchor is not ours to spend: facts will say why
 	}
 	var spare []custody.Coin
-	if !s.movesDeposit(b) {
+	if s.movesDeposit(b) {
+		if deposit, _ := s.inputCoin(b.Anchor); !s.depositWorthMoving(deposit, rate) {
+			return nil, core.NoLiquidity // The earlier transaction confirms when fees have fallen.
+		}
+	} else {
 		spare = slices.DeleteFunc(s.spareCoins(s.Custody.OfPool(vault.Address), committee.KeyGenerationOf(b.Key)), func(k custody.Coin) bool {
 			return retired && slices.ContainsFunc(tx.Inputs, func(in batches.BitcoinIn) bool { return in.Outpoint == k.Outpoint })
 		})

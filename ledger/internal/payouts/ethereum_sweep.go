@@ -26,6 +26,10 @@ func (ethereumPlanner) settleSweep(x *Execution, o core.Outflow, f FinalFact, _ 
 	if !paid {
 		x.Move(o, core.Refunded)
 	}
+	if f.Outcome == OutcomeSelf && s.Custody.RetiredAt(core.Ethereum, o.From) {
+		s.Uncarry(o, false) // A key rotation has cancelled the sweep, which says nothing about its deposits.
+		return
+	}
 	var kept fixed.Int
 	if f.Kept != nil {
 		kept = *f.Kept

@@ -96,8 +96,22 @@ func (numberedPlanner) settleSweep(x *Execution, o core.Outflow, f FinalFact, co
 	if x.State.Senders.Has(o.From) && !o.Fee.IsZero() { // nothing stayed there
 		x.State.Senders.Delete(o.From)
 	}
-	// No estimate shows that a thief has emptied the fee reserve of a retired vault, so such a sweep
-	// counts as reverted even if it cost nothing. Otherwise it would be repeated for ever.
-	a, _ := x.State.Asset(o.Asset)
-	x.State.Uncarry(o, x.State.Version >= 3 && !cost.IsZero() || byFloat(a, o) && x.State.evacuates(o))
+	if a, _ := x.State.Asset(o.Asset); byFloat(a, o) && x.State.evacuates(o) {
+		from := x.State.Senders.At(o.From)
+		from.Swept = x.State.Millis
+		x.State.Senders.Put(o.From, from)
+	}
+	x.State.Uncarry(o, x.State.Version >= 3 && !cost.IsZero())
+}
+
+// maxSweepPauseMillis bounds pausesAfterExpiry.
+const maxSweepPauseMillis = core.HourMillis
+
+// pausesAfterExpiry reports whether the deposits at a retired address wait after an expired sweep,
+// for as long as they had waited before it ended. No estimate shows that a thief has emptied the fee
+// reserve of the retired vault, so its sweeps would otherwise be repeated without a break.
+func (s *State) pausesAfterExpiry(at string, ids []string) bool {
+	ended := s.Senders.At(at).Swept
+	waited := ended - min(ended, s.Inflows.Row(ids[0]).Millis)
+	return s.Millis < ended+min(waited, maxSweepPauseMillis)
 }

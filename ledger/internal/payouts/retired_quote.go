@@ -11,7 +11,7 @@ import (
 func (s *State) RetiredDepositFee(a core.AssetParam, at string, amount fixed.Int) (fee fixed.Int, moves bool) {
 	if a.Chain == core.Bitcoin {
 		coins, rate := []custody.Coin{s.Custody.NewCoin("", at, Sats(amount), 0)}, s.Rates.At(core.Bitcoin).Rate
-		return fixed.New(s.moveFee(coins, rate)), s.worthMoving(coins, rate)
+		return fixed.New(s.moveFee(coins, rate)), s.depositWorthMoving(coins[0], rate)
 	}
 	cost, code := s.ExpectedSweepCost(a, at)
 	least, _ := s.SweepLeast(at, a.ID)

@@ -222,6 +222,9 @@ func (x *Execution) lookAtDeposits(t *sweepTurn, key string) bool {
 	}
 	ask := s.Gas.At(key)
 	ids, rest := s.selectDeposits(key, ask.Failures)
+	if a.Numbered() && s.pausesAfterExpiry(at, ids) {
+		return true
+	}
 	total := s.Sum(ids)
 	cost, code := s.ExpectedSweepCost(a, at)
 	if code != core.OK {
