@@ -3658,7 +3658,7 @@ export interface components {
         Proposal: {
             /** @description For chain and asset, what to list. */
             add?: components["schemas"]["Addition"];
-            /** @description For gas-float, the vault's address. */
+            /** @description For gas-float and abandon, the vault's address. */
             address?: string;
             /** @description For top-up, gas-float, btc-float and book, the amount, in base units. */
             amount?: string;
@@ -3690,10 +3690,10 @@ export interface components {
              */
             height?: number;
             /**
-             * @description set changes parameters. stop and lift set and clear a flag. socialise spreads a pool's deficit over its depositors. resume ends a pause. waive cancels a member's penalty. settle deducts what guardians have paid from the depositors' accounts. leave-hold and cancel resolve a batch of payouts. top-up, gas-float and btc-float fund the vaults. book credits an unattributed balance to the treasury. admit, replace, evict, refresh, abort and rollback change the committee or its key shares. rekey replaces the keys. chain and asset list a new chain or asset. settle and rekey require protocol version 4.
+             * @description set changes parameters. stop and lift set and clear a flag. socialise spreads a pool's deficit over its depositors. resume ends a pause. waive cancels a member's penalty. settle deducts what guardians have paid from the depositors' accounts. leave-hold and cancel resolve a batch of payouts. top-up, gas-float and btc-float fund the vaults. book credits an unattributed balance to the treasury. abandon lets a disaster recovery end without a retired vault. admit, replace, evict, refresh, abort and rollback change the committee or its key shares. rekey replaces the keys. chain and asset list a new chain or asset. settle, abandon and rekey require protocol version 4.
              * @enum {string}
              */
-            kind: "set" | "stop" | "lift" | "socialise" | "resume" | "waive" | "settle" | "leave-hold" | "cancel" | "top-up" | "gas-float" | "btc-float" | "book" | "admit" | "replace" | "evict" | "refresh" | "abort" | "rollback" | "rekey" | "chain" | "asset";
+            kind: "set" | "stop" | "lift" | "socialise" | "resume" | "waive" | "settle" | "leave-hold" | "cancel" | "top-up" | "gas-float" | "btc-float" | "book" | "abandon" | "admit" | "replace" | "evict" | "refresh" | "abort" | "rollback" | "rekey" | "chain" | "asset";
             /** @description For leave-hold: paid, refund, requeue or resume. For cancel: refund or requeue. */
             outcome?: string;
             /**
