@@ -130,3 +130,20 @@ func TestOneServerOfTheLogDoesNotBindAClusterOfProtocolVersion3(t *testing.T) {
 		c.stops(g, "too few members that this guardian knows")
 	})
 }
+
+// People accept the root that an alarm names, so it must not present a forged one as trusted.
+func TestAWaitingGuardianDoesNotNameAForgedRoot(t *testing.T) {
+	c := newServedCluster(t)
+	g, _, _ := c.funded()
+	g.every, g.Patience = time.Hour, Duration(24*time.Hour) // It keeps running.
+	g.Nodes = []string{c.serverWith(logarchive.Path, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) })}
+	c.Tick(6 * 60_000)
+	c.minute()
+	forged := c.puppetSnapshot()
+	c.set(func() { c.snapshot = forged })
+	c.stops(g, "too few members that this guardian knows")
+	c.minute()
+	if r := c.stops(g, "waiting for servers"); !strings.Contains(r.Alarm, c.State.Root.String()) {
+		t.Errorf("the forged root is %s, and the alarm is %q", forged.root(), r.Alarm)
+	}
+}
