@@ -145,10 +145,11 @@ func (g *Guardian) disputeChanges(before, after *ledger.State) {
 }
 
 // offer stores a snapshot for Accept. The reason why the guardian does not adopt it precedes its root in the alarm.
+// An earlier offer stays only if it is as trusted as s, because the reason must be true of it too.
 func (g *Guardian) offer(s snapshot, p *progress, reason string) error {
 	old, err := g.readSnapshot(offeredFile)
 	if info, statErr := os.Stat(g.at(offeredFile)); err == nil && statErr == nil &&
-		old.state.Height > g.latest().Height && time.Since(info.ModTime()) < offerLasts {
+		old.state.Height > g.latest().Height && time.Since(info.ModTime()) < offerLasts && g.trusts(old) == g.trusts(s) {
 		s = old
 	} else if err := g.writeSnapshot(offeredFile, s); err != nil {
 		return err
