@@ -101,6 +101,9 @@ browser.`,
 			}
 			return nil
 		}
+		if every <= 0 {
+			return usagef("--every must be positive, for example 1m")
+		}
 		var l net.Listener
 		if listen != "" {
 			var err error

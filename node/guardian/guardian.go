@@ -73,6 +73,7 @@ type Guardian struct {
 	books *ledger.State // kept; nil: none yet
 	cert  ledger.Certificate
 	replica
+	desk claimDesk
 
 	injected    map[string]chains.Chain        // adapters that tests supply, by chain
 	connections map[string]connection          // by chain

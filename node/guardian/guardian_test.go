@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -117,8 +116,7 @@ func TestDepositorsAreServed(t *testing.T) {
 	c.convene()
 	g := c.guardians[0]
 	c.nodes.Close()
-	var mu sync.Mutex
-	srv := httptest.NewServer(g.handler(&mu))
+	srv := httptest.NewServer(g.handler())
 	defer srv.Close()
 	if _, err := Books(t.Context(), srv.URL, ledger.Hash{1}); err == nil {
 		t.Error("books of another cluster are taken")

@@ -46,6 +46,8 @@ func (g *Guardian) Look(ctx context.Context) (r Report, err error) {
 		return r, err
 	}
 	defer unlock()
+	g.publish() // Another process may have accepted a root.
+	defer g.publish()
 	g.noteAbsence()
 	p, found, err := g.followAndInspect(ctx)
 	if err == nil && found.verdict == verdictSound {

@@ -8,7 +8,6 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -434,7 +433,7 @@ func TestAWithheldLogFromAnotherGuardianWithdrawsTheEvidence(t *testing.T) {
 	}
 	c.set(func() { c.time = ledgerTime(c.State) })
 
-	server := httptest.NewServer(other.handler(new(sync.Mutex)))
+	server := httptest.NewServer(other.handler())
 	defer server.Close()
 	g.Nodes = append(g.Nodes, server.URL)
 	c.advances(g)

@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
@@ -24,15 +25,14 @@ import (
 	"github.com/coffer-network/coffer/node/internal/logarchive"
 )
 
-// Watch looks every so often until ctx ends, and tells what it finds. Meanwhile it serves on
-// l, unless that is nil, what depositors need once the cluster is gone: the books, and where to
-// leave a request. It also serves the log to other guardians.
+// Watch makes looks until ctx ends, reports each to tell, and pauses for every after each. Meanwhile
+// it serves on l, unless that is nil, what depositors need once the cluster is gone: the books, and
+// where to leave a request. It also serves the log to other guardians. No request waits for a look.
 func (g *Guardian) Watch(ctx context.Context, every time.Duration, l net.Listener, tell func(Report, error)) error {
 	g.every = every
-	var mu sync.Mutex // one at a time has the folder
 	if l != nil {
 		s := &http.Server{
-			Handler: g.handler(&mu), ReadTimeout: 10 * time.Second, WriteTimeout: booksWithin, MaxHeaderBytes: 8 << 10,
+			Handler: g.handler(), ReadTimeout: 10 * time.Second, WriteTimeout: booksWithin, MaxHeaderBytes: 8 << 10,
 			ConnState: admission.ShareConnections(localProxy),
 		}
 		stopped := make(chan error, 1)
@@ -42,18 +42,14 @@ func (g *Guardian) Watch(ctx context.Context, every time.Duration, l net.Listene
 			<-stopped
 		}()
 	}
-	tick := time.NewTicker(every)
-	defer tick.Stop()
 	for {
-		mu.Lock()
 		r, err := g.Look(ctx)
-		mu.Unlock()
 		if ctx.Err() != nil {
 			return nil
 		}
 		tell(r, err)
 		select {
-		case <-tick.C:
+		case <-time.After(every): // Even after a long look, other commands must get the directory.
 		case <-ctx.Done():
 			return nil
 		}
@@ -71,7 +67,7 @@ const maxRequest = 8 << 10
 // localProxy is trusted to name its callers. That gives nothing away: callers on this machine have no limits otherwise.
 var localProxy = admission.Proxies{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")}
 
-// The classes of limit. Requests take the lock on the folder, which is their total share of the processors.
+// The classes of limit. Requests run one at a time, which is their total share of the processors.
 var (
 	classPage    = &admission.Class{Name: "pages"}
 	classRequest = &admission.Class{Name: "requests", PerCaller: 16, Total: 256}
@@ -80,7 +76,24 @@ var (
 	}
 )
 
-func (g *Guardian) handler(mu *sync.Mutex) http.Handler {
+// claimDesk answers depositors. It has its own copy of the states, because a look changes those of
+// the guardian, and silent servers can make a look last for many minutes.
+type claimDesk struct {
+	mu   sync.Mutex               // held for one request, which may read and replace a file in redeemDir
+	view atomic.Pointer[Guardian] // has only the directory and frozen states
+}
+
+// publish gives the desk the guardian's present states. Only the goroutine that looks may call it.
+func (g *Guardian) publish() {
+	view := &Guardian{dir: g.dir}
+	if g.books != nil {
+		view.books, view.replayed = g.books.Frozen(), g.replayed
+	}
+	g.desk.view.Store(view)
+}
+
+func (g *Guardian) handler() http.Handler {
+	g.publish()
 	gate := admission.NewGate(localProxy, func(w http.ResponseWriter, r *admission.Refusal) {
 		w.Header().Set("Retry-After", strconv.Itoa(int(r.After.Seconds())))
 		http.Error(w, r.Error(), r.Status())
@@ -97,7 +110,9 @@ func (g *Guardian) handler(mu *sync.Mutex) http.Handler {
 		_, _ = w.Write(page) // who asked is gone
 	})
 	route("GET /text", classRequest, func(w http.ResponseWriter, r *http.Request) {
-		text, err := locked(r.Context(), mu, func() (string, error) { return g.textFor(r.FormValue("wallet"), r.FormValue("to")) })
+		text, err := atDesk(r.Context(), &g.desk, func(view *Guardian) (string, error) {
+			return view.textFor(r.FormValue("wallet"), r.FormValue("to"))
+		})
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusBadRequest)
 			return
@@ -112,7 +127,7 @@ func (g *Guardian) handler(mu *sync.Mutex) http.Handler {
 		}
 		in.Scheme = typed.Scheme(in.Scheme)
 		in.Signature = typed.Signature(in.Scheme, in.Signature)
-		p, err := locked(r.Context(), mu, func() (Payment, error) { return g.TakeRequest(in) })
+		p, err := atDesk(r.Context(), &g.desk, func(view *Guardian) (Payment, error) { return view.TakeRequest(in) })
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusUnprocessableEntity)
 			return
@@ -123,12 +138,12 @@ func (g *Guardian) handler(mu *sync.Mutex) http.Handler {
 	return gate.Handler(mux)
 }
 
-// locked runs f with the lock on the folder. The answer is written afterwards, so that a slow
-// reader cannot keep the guardian from watching.
-func locked[T any](ctx context.Context, mu *sync.Mutex, f func() (T, error)) (T, error) {
-	admission.Lock(ctx, mu)
-	defer mu.Unlock()
-	return f()
+// atDesk runs f with the desk's lock. The answer is written afterwards, so that a slow reader cannot
+// hold up other depositors.
+func atDesk[T any](ctx context.Context, d *claimDesk, f func(view *Guardian) (T, error)) (T, error) {
+	admission.Lock(ctx, &d.mu)
+	defer d.mu.Unlock()
+	return f(d.view.Load())
 }
 
 // textFor is Text for what a person typed.

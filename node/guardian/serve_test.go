@@ -24,9 +24,8 @@ func TestSlowReadersHoldUpNeitherDepositorsNorTheGuardian(t *testing.T) {
 	c := newCourt(t)
 	c.depositor("btc", 100_000_000)
 	c.convene()
-	var folder sync.Mutex
 	var all sync.WaitGroup
-	h, end := c.guardians[0].handler(&folder), make(chan struct{})
+	h, end := c.guardians[0].handler(), make(chan struct{})
 	defer all.Wait()
 	defer close(end)
 	stall := func(from, path string) int {
@@ -44,7 +43,7 @@ func TestSlowReadersHoldUpNeitherDepositorsNorTheGuardian(t *testing.T) {
 			t.Errorf("books for %s: status %d, want %d", from, got, want)
 		}
 	}
-	if stall("192.0.2.1", "/text"); !folder.TryLock() {
-		t.Error("a reader who stalls holds the lock on the folder")
+	if stall("192.0.2.1", "/text"); !c.guardians[0].desk.mu.TryLock() {
+		t.Error("a reader who stalls holds the lock that other depositors need")
 	}
 }

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/coffer-network/coffer/node/plan/plantest"
 )
 
 // watch runs a watcher until the test ends, and returns its URL.
@@ -54,6 +56,24 @@ func TestSilentServersHoldUpNeitherClaimsNorOrders(t *testing.T) {
 	c.guardians[0], err = Open(watcher.dir) // as each command does
 	c.ok(err)
 	c.execute(c.newSlash(0), 0, 1)
+}
+
+func TestClaimsFollowTheWatchersSnapshot(t *testing.T) {
+	c := newServedCluster(t)
+	g := c.guardian()
+	handler := g.handler()
+	text := func() int {
+		w, answer := plantest.WalletOf(t, 1).ID.Address, httptest.NewRecorder()
+		handler.ServeHTTP(answer, httptest.NewRequest(http.MethodGet, "/text?wallet="+w+"&to="+w, nil))
+		return answer.Code
+	}
+	if status := text(); status != http.StatusBadRequest {
+		t.Errorf("status %d without a snapshot", status)
+	}
+	c.advances(g)
+	if status := text(); status != http.StatusOK {
+		t.Errorf("status %d with a snapshot", status)
+	}
 }
 
 // silentNetwork never answers.
