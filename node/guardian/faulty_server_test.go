@@ -147,3 +147,24 @@ func TestAWaitingGuardianDoesNotNameAForgedRoot(t *testing.T) {
 		t.Errorf("the forged root is %s, and the alarm is %q", forged.root(), r.Alarm)
 	}
 }
+
+// The guardian's own state still has version 3 if the members withhold the log just before the upgrade.
+func TestAGapThatEndsInProtocolVersion4IsADispute(t *testing.T) {
+	c := newServedCluster(t, func(g *ledger.Genesis) { g.Version, g.Params.SetSeconds = 3, 120 })
+	g, _, account := c.funded()
+	g.every, g.Patience = time.Hour, Duration(24*time.Hour) // It keeps running.
+	upgrade := &ledger.RulesDecision{Change: ledger.RulesChange{
+		Cluster: c.State.Cluster, Epoch: c.State.Epoch().Number, From: 3, To: replayRules, Text: "a new release",
+	}}
+	for _, key := range c.Keys[:3] {
+		upgrade.Votes = append(upgrade.Votes, upgrade.Change.Vote(key, c.State.Millis+ledger.RulesVoteMillis))
+	}
+	c.Run(ledger.Command{Rules: upgrade})
+	c.set(func() { c.noLog = true })
+	if c.Tick(6 * 60_000); c.State.Version != replayRules {
+		t.Fatalf("the cluster runs protocol version %d", c.State.Version)
+	}
+	c.Some(3, ledger.KindInflow, c.Inflow(account, "btc", oneBitcoin, "b"))
+	c.quietMinute()
+	c.stops(g, "dispute: no server had the log")
+}
