@@ -113,7 +113,8 @@ func (g *Guardian) bridgeGap(ctx context.Context, p *progress) error {
 	// An honest member approves whatever a quorum has attested, and the facts in a gap are never checked.
 	// Thieves could otherwise withhold the log whenever it suits them. They can also keep a guardian from
 	// catching up, so an absence excuses only a gap that began before its end.
-	unexcused := g.expectsLog() && (!g.audit.Away || ledgerTime(g.latest()).After(g.audit.Returned))
+	expected := g.expectsLog() || g.audit.HadLog && s.state.Version >= replayRules // The upgrade may lie in the gap.
+	unexcused := expected && (!g.audit.Away || ledgerTime(g.latest()).After(g.audit.Returned))
 	// Crossing such a gap advances no books, and only keeps its payouts from looking like theft. That
 	// can wait while a server may still deliver the log.
 	if unexcused && again.unanswered && g.now().Sub(ledgerTime(g.latest())) < time.Duration(g.Patience)/2 {
