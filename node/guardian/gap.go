@@ -113,7 +113,8 @@ func (g *Guardian) bridgeGap(ctx context.Context, p *progress) error {
 	// An honest member approves whatever a quorum has attested, and the facts in a gap are never checked.
 	// Thieves could otherwise withhold the log whenever it suits them. They can also keep a guardian from
 	// catching up, so an absence excuses only a gap that began before its end.
-	unexcused := g.expectsLog() && (!g.audit.Away || ledgerTime(g.latest()).After(g.audit.Returned))
+	expected := g.expectsLog() || g.audit.HadLog && s.state.Version >= replayRules // The upgrade may lie in the gap.
+	unexcused := expected && (!g.audit.Away || ledgerTime(g.latest()).After(g.audit.Returned))
 	// Crossing such a gap advances no books, and only keeps its payouts from looking like theft. That
 	// can wait while a server may still deliver the log.
 	if unexcused && again.unanswered && g.now().Sub(ledgerTime(g.latest())) < time.Duration(g.Patience)/2 {
@@ -145,10 +146,11 @@ func (g *Guardian) disputeChanges(before, after *ledger.State) {
 }
 
 // offer stores a snapshot for Accept. The reason why the guardian does not adopt it precedes its root in the alarm.
+// An earlier offer stays only if it is as trusted as s, because the reason must be true of it too.
 func (g *Guardian) offer(s snapshot, p *progress, reason string) error {
 	old, err := g.readSnapshot(offeredFile)
 	if info, statErr := os.Stat(g.at(offeredFile)); err == nil && statErr == nil &&
-		old.state.Height > g.latest().Height && time.Since(info.ModTime()) < offerLasts {
+		old.state.Height > g.latest().Height && time.Since(info.ModTime()) < offerLasts && g.trusts(old) == g.trusts(s) {
 		s = old
 	} else if err := g.writeSnapshot(offeredFile, s); err != nil {
 		return err
