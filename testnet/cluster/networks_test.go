@@ -27,6 +27,7 @@ func TestNetworks(t *testing.T) {
 		{"upgrade", rollingUpgrade},
 		{"stored", storedByTheFirstRelease},
 		{"rekey", rekey},
+		{"overlap", rotationDuringRecovery},
 		{"theft", theft},
 		{"tutorial", tutorial},
 		{"manual", manualLeadsToTheFirstLoan},

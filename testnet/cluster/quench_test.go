@@ -103,40 +103,7 @@ func (c *change) quench() {
 	}
 	c.step("two disks are dead, and a third is not what it was")
 
-	var files, signatures []string
-	quench := func(i int, doc any, more ...string) {
-		t.Helper()
-		c.run(doc, nil, append([]string{"node", "quench", "--dir", home(i), "--passphrase-file", pass}, more...)...)
-	}
-	for i := 1; i <= 4; i++ {
-		file := filepath.Join(c.dir, fmt.Sprint("node-", i, ".seat"))
-		quench(i, &struct{}{}, "--out", file)
-		files = append(files, file)
-	}
-	given := func() (args []string) {
-		for _, s := range signatures {
-			args = append(args, "--signature", s)
-		}
-		return args
-	}
-	for i := 1; i <= 3; i++ { // node-3 has nothing to compare with, and signs after the others
-		var signed struct{ Signature string }
-		quench(i, &signed, slices.Concat(files, []string{"--sign"}, given())...)
-		signatures = append(signatures, signed.Signature)
-	}
-	heads := map[string]bool{}
-	for i := 1; i <= 4; i++ {
-		var begun struct{ Head string }
-		quench(i, &begun, slices.Concat(files, given())...)
-		heads[begun.Head] = true
-	}
-	if len(heads) != 1 {
-		t.Fatalf("the nodes go on from %v", heads)
-	}
-	for i := 1; i <= 4; i++ {
-		c.back(i)
-	}
-	c.step("all have begun anew")
+	c.recoverFromDisaster()
 
 	// Payouts wait for new key shares, and until all coins are spent to the vault. The payment
 	// that landed shows as one that nobody planned: operators look, and say that it goes on.
@@ -176,6 +143,45 @@ func (c *change) quench() {
 	if len(paid[landed]) != 1 || len(paid[withheld]) != 0 {
 		t.Errorf("paid %v and %v", paid[landed], paid[withheld])
 	}
+}
+
+// recoverFromDisaster runs the manual's commands on four stopped nodes, and starts them.
+func (c *change) recoverFromDisaster() {
+	t, home, pass := c.t, c.home, filepath.Join(c.dir, "passphrase")
+	var files, signatures []string
+	quench := func(i int, doc any, more ...string) {
+		t.Helper()
+		c.run(doc, nil, append([]string{"node", "quench", "--dir", home(i), "--passphrase-file", pass}, more...)...)
+	}
+	for i := 1; i <= 4; i++ {
+		file := filepath.Join(c.dir, fmt.Sprint("node-", i, ".seat"))
+		quench(i, &struct{}{}, "--out", file)
+		files = append(files, file)
+	}
+	given := func() (args []string) {
+		for _, s := range signatures {
+			args = append(args, "--signature", s)
+		}
+		return args
+	}
+	for i := 1; i <= 3; i++ { // node-3 has nothing to compare with, and signs after the others
+		var signed struct{ Signature string }
+		quench(i, &signed, slices.Concat(files, []string{"--sign"}, given())...)
+		signatures = append(signatures, signed.Signature)
+	}
+	heads := map[string]bool{}
+	for i := 1; i <= 4; i++ {
+		var begun struct{ Head string }
+		quench(i, &begun, slices.Concat(files, given())...)
+		heads[begun.Head] = true
+	}
+	if len(heads) != 1 {
+		t.Fatalf("the nodes go on from %v", heads)
+	}
+	for i := 1; i <= 4; i++ {
+		c.back(i)
+	}
+	c.step("all have begun anew")
 }
 
 // copy copies a stopped node's directory, but for sockets.
