@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
 // These tests have a large depositor take all the room under the cover limit while a loan is open.
@@ -100,6 +101,35 @@ func TestSuspendedCollateralLimitsALiquidationLikeSuppliedCollateral(t *testing.
 		if dip, seized := outcome(c); dip != wantDip || seized > wantSeized+wantSeized/100 {
 			t.Errorf("with a full cover limit, the first dip is answered with %s and %d sat are seized; with room, %s and %d sat",
 				dip, seized, wantDip, wantSeized)
+		}
+	})
+}
+
+// A suspended balance has one reason, which is that of the latest deposit. Anybody can send dust to
+// a borrower's address.
+func TestDustDoesNotHideCollateralThatTheCoverLimitSuspended(t *testing.T) {
+	coveredLoans(t, func(t *testing.T, c *cluster, lender wallet, id AccountID) {
+		c.fillCoverLimit()
+		c.deposit(id, "btc", PurposeSupply, "6000000")
+		outcome := func(c *cluster) (firstDip Code, seized fixed.Int) {
+			c.btcAt(btcLow)
+			_, firstDip = c.largestLiquidation(lender, id)
+			for range 6 {
+				c.refreshFees()
+			}
+			after, code := c.largestLiquidation(lender, id)
+			if code != OK {
+				t.Fatalf("the liquidation is rejected with %s", code)
+			}
+			return firstDip, must(fixed.Sub(c.s.lending().SuppliedIn(id, "btc"), after.lending().SuppliedIn(id, "btc")))
+		}
+		wantDip, wantSeized := outcome(c.apart())
+		dust := must(fixed.Sub(c.s.Pools.at("btc").Param.MinSupply, fixed.New(1)))
+		c.deposit(id, "btc", PurposeSupply, dust.String())
+		reason := c.s.Suspense.at(id + "/btc").Reason
+		if dip, seized := outcome(c); dip != wantDip || unitsOf(seized) > unitsOf(wantSeized)+unitsOf(wantSeized)/100 {
+			t.Errorf("after a gift of %s sat (reason %s), the first dip is answered with %s and %s sat are seized; without it, %s and %s sat",
+				dust, reason, dip, seized, wantDip, wantSeized)
 		}
 	})
 }

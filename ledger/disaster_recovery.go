@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -113,7 +114,7 @@ func (x *execution) quench(next Epoch, c Certificate) {
 	info := s.Infos.at(next.Number)
 	info.Proven = s.Height + 1
 	s.Infos.put(next.Number, info)
-	s.Quenched = &Quenching{Epoch: next.Number, Senders: s.inheritedSequenceEnds()}
+	s.Quenched = &Quenching{Epoch: next.Number, Senders: s.sequenceEndsWithRetired()}
 	x.payouts().LoseNumbers()
 	x.emit(Event{Name: "quenched", Note: next.MembersHash().String()})
 }
@@ -200,6 +201,9 @@ func (x *execution) moveDuringRecovery() {
 	if r, _ := s.Rotation(); !r.Proven {
 		return
 	}
+	if s.custody().BrokenChain(Ethereum) == "" {
+		x.chainTask(Ethereum, "quench", (*execution).useUpRetiredNonces)
+	}
 	for _, c := range s.Chains {
 		if (Numbered(c.Name) || x.s.OutflowsHalt != "") && x.s.custody().BrokenChain(c.Name) == "" {
 			x.chainTask(c.Name, "rekey", func(x *execution) { x.payouts().PlanMoves(c.Name) })
@@ -277,12 +281,11 @@ const maxHidden = payouts.MaxSenderInFlight
 // signed for, and reports whether all are.
 func (x *execution) useSequencesUp() bool {
 	x.noteSequenceEnds()
-	done := !x.s.busyOn(Ethereum)
+	done := !x.s.busyOn(Ethereum) && x.s.AwaitedVaults() == nil
 	for _, end := range x.s.Quenched.Senders {
 		vault := x.s.Watched.at(Ethereum + "/" + end.Address)
-		if x.s.Retired(vault.Key) { // Its moves use up the nonces (payouts/ethereum_recovery.go).
-			done = done && end.End == 0
-			continue
+		if x.s.Retired(vault.Key) {
+			continue // useUpRetiredNonces does this, also during a halt.
 		}
 		for x.s.Senders.at(end.Address).Next < end.End {
 			done = false
@@ -393,7 +396,11 @@ func (s *State) QuenchWaits() string {
 	case s.keepsQuenchedShares():
 		return "disaster recovery is in progress: payouts are waiting for new key shares, which requires all members to be online"
 	case s.AwaitedVaults() != nil:
-		return "disaster recovery is in progress: payouts are waiting until the retired Ethereum vault " + s.AwaitedVaults()[0].Address + " has used up its nonces, for which it needs gas"
+		var vaults []string
+		for _, end := range s.AwaitedVaults() {
+			vaults = append(vaults, end.Address)
+		}
+		return "disaster recovery is in progress: payouts are waiting until these retired Ethereum vaults have used up their nonces, for which they need gas: " + strings.Join(vaults, ", ")
 	}
 	return "disaster recovery is in progress: payouts are waiting until the cluster has moved its coins to its own addresses"
 }

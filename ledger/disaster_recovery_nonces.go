@@ -31,13 +31,21 @@ func (s *State) newestSequenceEnds() (ends []SequenceEnd) {
 	return ends
 }
 
-// inheritedSequenceEnds returns the list of a recovery that interrupts another one. It returns nil
-// if that one waits for no retired vault, because the newest vaults are then listed as usual.
-func (s *State) inheritedSequenceEnds() []SequenceEnd {
-	if retired := s.AwaitedVaults(); retired != nil {
-		return append(retired, s.newestSequenceEnds()...)
+// sequenceEndsWithRetired returns the list of a recovery that begins now, if it needs retired vaults:
+// those that the recovery before it still waits for, and the hot vault of an unfinished key rotation,
+// which the lost history may lack. Otherwise it returns nil, and the newest vaults are listed as usual.
+func (s *State) sequenceEndsWithRetired() []SequenceEnd {
+	ends := s.AwaitedVaults()
+	retired := s.RetiredVaults(Ethereum, address.RoleHot)
+	if r, _ := s.Rotation(); len(retired) > 0 && r.Moved == 0 {
+		if hot := retired[len(retired)-1].Address; s.sequenceEnd(hot) == 0 {
+			ends = append(ends, SequenceEnd{hot, s.Senders.at(hot).Next + maxHidden})
+		}
 	}
-	return nil
+	if ends == nil {
+		return nil
+	}
+	return append(ends, s.newestSequenceEnds()...)
 }
 
 // AwaitedVaults returns the retired vaults whose nonces a disaster recovery has yet to use up.
@@ -46,7 +54,7 @@ func (s *State) AwaitedVaults() (ends []SequenceEnd) {
 		return nil
 	}
 	for _, end := range s.Quenched.Senders {
-		if end.End != 0 && s.RetiredAt(Ethereum, end.Address) {
+		if s.sequenceEnd(end.Address) != 0 && s.RetiredAt(Ethereum, end.Address) {
 			ends = append(ends, end)
 		}
 	}
@@ -55,7 +63,7 @@ func (s *State) AwaitedVaults() (ends []SequenceEnd) {
 
 // sequenceEnd returns the first nonce of a sender that no disaster recovery has to use up.
 func (s *State) sequenceEnd(sender string) uint64 {
-	if s.quenching() {
+	if s.quenching() && !s.Senders.at(sender).Abandoned {
 		for _, end := range s.Quenched.Senders {
 			if end.Address == sender {
 				return end.End
@@ -63,6 +71,16 @@ func (s *State) sequenceEnd(sender string) uint64 {
 		}
 	}
 	return 0
+}
+
+// useUpRetiredNonces continues with the AwaitedVaults. Once a vault is finished, a thief's
+// transactions no longer extend its entry.
+func (x *execution) useUpRetiredNonces() {
+	for _, end := range x.s.AwaitedVaults() {
+		if x.payouts().UseUpNonces(end.Address, end.End) {
+			x.setSequenceEnd(end.Address, 0)
+		}
+	}
 }
 
 // setSequenceEnd changes the entry of a listed vault.

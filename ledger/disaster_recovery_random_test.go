@@ -121,14 +121,14 @@ func TestRandomRecoveriesOnEthereum(t *testing.T) {
 					step()
 				}
 			}
-			for left := 40; w.s.quenching(); left-- {
+			for left := 80; w.s.quenching(); left-- {
 				if left == 0 {
 					t.Fatalf("the recovery does not end: %+v, halts %q and %q", w.s.Quenched, w.s.OutflowsHalt, w.s.custody().HaltOf("eth"))
 				}
 				w.finishKeyShares()
 				w.resumePayouts()
-				for _, end := range w.s.AwaitedVaults() { // A vault that was retired before its float arrived has no gas.
-					if left%8 == 1 && w.holds(end.Address, "eth").Less(evmDust) {
+				for _, end := range w.s.AwaitedVaults() { // Its ether may have moved before the disaster, or never have arrived.
+					if w.holds(end.Address, "eth").Less(evmDust) {
 						w.add(end.Address, "eth", n("10000000000000000"))
 					}
 				}

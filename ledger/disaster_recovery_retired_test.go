@@ -51,7 +51,7 @@ func (w *evmWorld) endRecovery(vault string, signedUpTo uint64) {
 // wantRecoveryToWait makes the usual votes for a while, and fails if the recovery ends.
 func (w *evmWorld) wantRecoveryToWait() {
 	w.t.Helper()
-	for range 12 {
+	for range maxHidden + 8 {
 		w.mine(Bitcoin, 6)
 		w.step()
 		w.resumePayouts()
@@ -138,13 +138,11 @@ func TestRecoveryAtARetiredVaultWithoutGas(t *testing.T) {
 	base, hot, signedUpTo := emptiedVault(t)
 	t.Run("operators send gas", func(t *testing.T) {
 		w := base.copy(t)
-		w.add(hot, "eth", n("10000000000000000"))
+		w.add(hot, "eth", evmDust)
 		w.endRecovery(hot, signedUpTo)
 		w.frozen[hot] = false
 		w.until("everything has moved", w.moved)
 		w.wantRetiredVaultsEmpty()
-		w.steps(2) // The operators have also replaced the stolen float, at the newest vault.
-		w.agreed(ProposeGasFloat, OutflowAct{Address: w.vault(address.RoleHot), Amount: w.s.Solvency.at("eth").AtHot()})
 		w.wantExactBooks()
 	})
 	t.Run("a lost payout spends coins that are not in the books", func(t *testing.T) {
@@ -215,7 +213,10 @@ func TestRecoveryAfterLostMovesNeedsAVoteOnTheFloats(t *testing.T) {
 	}
 	w.balances = lost.balances
 	w.beginRecovery()
-	for range 20 {
+	for _, v := range w.s.custody().AllRetiredVaults(Ethereum) {
+		w.add(v.Address, "eth", evmDust) // for the empty transfers
+	}
+	for range 30 {
 		w.mine(Bitcoin, 6)
 		w.step()
 		w.resumePayouts()
@@ -240,7 +241,7 @@ func TestRecoveryResumesWhenARetiredVaultGetsItsGasBack(t *testing.T) {
 	w.s.OutflowsHalt = "a precaution"
 	w.beginRecovery()
 	w.rekey()
-	w.until("the transfers are planned", func() bool { return w.s.Senders.at(hot).Next >= signedUpTo })
+	w.until("half of the nonces are used", func() bool { return w.nonces[hot] >= signedUpTo-maxHidden/2 })
 	w.steal(hot, "eth", w.holds(hot, "eth"))
 	w.wantRecoveryToWait()
 	w.add(hot, "eth", n("10000000000000000"))

@@ -272,7 +272,7 @@ func (w *evmWorld) steps(count int) {
 // until makes steps, at least one, until a condition holds.
 func (w *evmWorld) until(what string, holds func() bool) {
 	w.t.Helper()
-	for range 25 {
+	for range 40 {
 		if w.step(); holds() {
 			return
 		}

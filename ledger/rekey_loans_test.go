@@ -300,3 +300,32 @@ func TestDustAtARetiredAddressDelaysNoLiquidation(t *testing.T) {
 		}
 	}
 }
+
+// The suspended balance would raise the health factor to 0.985, which delays nothing. The dust is
+// never worth its move, so it stays on its way.
+func TestDustAtARetiredAddressDoesNotTurnSuspenseIntoADelay(t *testing.T) {
+	c, lender, borrower := rotatedLoan(t)
+	id := accountOf(c, borrower)
+	c.voted(stop("btc", FlagFrozen))
+	c.deposit(id, "btc", PurposeSupply, "6000000")
+	c.mine(Bitcoin, 6)
+	outcome := func(c *cluster) Code {
+		c.btcAt(btcLow)
+		for range 6 {
+			c.refreshFees()
+		}
+		c.rounds(8)
+		c.btcAt(btcLow)
+		_, code := c.largestLiquidation(lender, id)
+		return code
+	}
+	if code := outcome(c.apart()); code != OK {
+		t.Fatalf("without dust: %s", code)
+	}
+	c.sendUnder(1, id, "btc", PurposeSupply, n("1000"))
+	c.mine(Bitcoin, 6)
+	if code := outcome(c); code != OK {
+		why, until := c.s.LiquidationDelay(id)
+		t.Errorf("1,000 sat have the liquidation rejected with %s (%s), for %d more minutes", code, why, (until-c.s.Millis)/60_000)
+	}
+}

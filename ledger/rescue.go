@@ -69,7 +69,7 @@ func (s *State) incomingFor(id AccountID) []Inflow {
 // heldFor is what Coffer holds for an account outside its positions, by pool: suspense, payouts that
 // have not left, and deposits on their way less the fee of their sweep. A deposit does not count
 // while the token refuses to move it. One that screening refused is never attested.
-func (s *State) heldFor(c *fixed.Calc, a Account, queued *lending.QueuedPayouts) map[string]fixed.Int {
+func (s *State) heldFor(c *fixed.Calc, a Account, incoming []Inflow, queued *lending.QueuedPayouts) map[string]fixed.Int {
 	held := map[string]fixed.Int{}
 	for _, pool := range storage.KeysBelow(&s.Suspense.rw, a.ID+"/", s.Pools.Len()) {
 		held[pool] = s.Suspense.at(a.ID + "/" + pool).Amount
@@ -83,7 +83,7 @@ func (s *State) heldFor(c *fixed.Calc, a Account, queued *lending.QueuedPayouts)
 	}
 	var sweeps []sweep
 	carried := map[sweep]fixed.Int{}
-	for _, in := range s.incomingFor(a.ID) {
+	for _, in := range incoming {
 		if in.State == InflowSweeping || !in.Doubtful && in.Reverts == 0 {
 			key := sweep{in.Outflow, in.Address, in.Asset}
 			if _, known := carried[key]; !known {
@@ -107,28 +107,32 @@ func (s *State) heldFor(c *fixed.Calc, a Account, queued *lending.QueuedPayouts)
 
 // curable reports whether an account with these legs would be healthy withHeldFunds.
 func (s *State) curable(a Account, legs []lending.Leg, queued *lending.QueuedPayouts) bool {
-	cured, ok := s.withHeldFunds(a, legs, queued)
+	cured, ok := s.withHeldFunds(a, legs, s.incomingFor(a.ID), queued)
 	return ok && healthy(cured)
 }
 
-// softenedByRetiredDeposit reports whether an account has a deposit at a retired address, and its held
-// funds would spare it a liquidation of all its debt. Bitcoin or ether at its newest address would
-// have counted already, so a key rotation must not make the liquidation larger.
+// softenedByRetiredDeposit reports whether an account's deposits at retired addresses are what would
+// spare it a liquidation of all its debt. Bitcoin or ether at its newest address would have counted
+// already, so a key rotation must not make the liquidation larger.
 func (s *State) softenedByRetiredDeposit(a Account, legs []lending.Leg, queued *lending.QueuedPayouts) bool {
-	retired := func(in Inflow) bool { return s.RetiredAt(in.Chain, in.Address) }
-	if s.KeyGeneration() < 2 || !lending.Critical(legs) || !slices.ContainsFunc(s.incomingFor(a.ID), retired) {
+	if s.KeyGeneration() < 2 {
 		return false
 	}
-	cured, ok := s.withHeldFunds(a, legs, queued)
-	return ok && !lending.Critical(cured)
+	critical := func(incoming []Inflow) bool {
+		cured, ok := s.withHeldFunds(a, legs, incoming, queued)
+		return !ok || lending.Critical(cured)
+	}
+	all := s.incomingFor(a.ID)
+	others := slices.DeleteFunc(slices.Clone(all), func(in Inflow) bool { return s.RetiredAt(in.Chain, in.Address) })
+	return len(others) < len(all) && critical(others) && !critical(all)
 }
 
 // withHeldFunds returns an account's legs as if all of its supply were final, and everything that
 // is held for it repaid debt in the same asset or was supplied. Held coins count at their last
 // price, without the benefit of the doubt that supply gets.
-func (s *State) withHeldFunds(a Account, legs []lending.Leg, queued *lending.QueuedPayouts) (_ []lending.Leg, ok bool) {
+func (s *State) withHeldFunds(a Account, legs []lending.Leg, incoming []Inflow, queued *lending.QueuedPayouts) (_ []lending.Leg, ok bool) {
 	var c fixed.Calc
-	held := s.heldFor(&c, a, queued)
+	held := s.heldFor(&c, a, incoming, queued)
 	cured := slices.Clone(legs)
 	for i := range cured {
 		l := &cured[i]

@@ -239,8 +239,6 @@ func (h *executionHost) Try(f func() Code) Code {
 
 func (h *executionHost) Hidden(b Batch) { (*execution)(h).hidden(b) }
 
-func (h *executionHost) ReleaseVault(vault string) { (*execution)(h).setSequenceEnd(vault, 0) }
-
 func (h *executionHost) Swept(o Outflow, paid bool, kept fixed.Int) {
 	(*execution)(h).swept(o, paid, kept)
 }

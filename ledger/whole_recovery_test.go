@@ -33,14 +33,11 @@ func (w *wholeWorld) rotateDuringRecovery() {
 }
 
 // finishRecovery lets a disaster recovery run until it has ended or members have to vote, and
-// reports whether it has ended. Nobody sends gas to a retired vault, so members abandon those that wait.
+// reports whether it has ended.
 func (w *wholeWorld) finishRecovery() bool {
 	const rounds = 10
 	for round := 0; w.s.quenching(); round++ {
 		if round == rounds {
-			for _, end := range w.s.AwaitedVaults() {
-				w.decideAct(ProposeAbandon, OutflowAct{Address: end.Address})
-			}
 			return false
 		}
 		w.advanceEpoch()

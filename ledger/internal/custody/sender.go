@@ -35,6 +35,7 @@ type Sender struct {
 	Closed     bool       `cbor:"201,keyasint,omitempty"` // a gas vault that funds no more sweeps
 	Raced      bool       `cbor:"202,keyasint,omitempty"` // of a vault: someone else has signed with its key
 	Uncredited fixed.Int  `cbor:"203,keyasint,omitzero"`  // of Received, the wei that are credited when their sweep is final
+	Abandoned  bool       `cbor:"204,keyasint,omitempty"` // of a vault: members have voted that a thief has its key
 }
 
 // Senders has no row for an account's address before it first does something:

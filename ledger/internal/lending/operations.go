@@ -134,6 +134,9 @@ func (s *State) Suspend(id core.AccountID, asset string, amount fixed.Int, reaso
 	if c.Err() != nil {
 		return core.Arith
 	}
+	if s.Has(core.CoverLimit) && s.Suspense.At(key).Reason == string(core.Uncovered) {
+		reason = string(core.Uncovered) // It protects a loan (ledger/rescue.go), and anybody can add dust.
+	}
 	s.Suspense.Put(key, Suspended{Amount: sum, Reason: reason})
 	s.Pools.Put(asset, p)
 	return core.OK

@@ -10,43 +10,42 @@ import (
 
 // A key rotation can retire a vault whose nonces a disaster recovery has yet to use up (spec:
 // outflows §11.5). A lost payout stays valid when the vault is empty, and would spend whatever
-// arrives there later. The nonces are therefore used up in any case: after the vault's tokens have
-// moved, and before its ether does, which pays for the gas.
+// arrives there later. The nonces are therefore used up in any case, before the vault's ether moves.
 //
 // The two procedures do not take turns instead, because a thief with the old key can keep a recovery
 // from ending, and only the rotation saves the remaining funds. For the same reason the floats send
-// no gas to such a vault, and members can vote to abandon its nonces.
+// no gas for these transfers, and members can vote to abandon the vault.
+//
+// The transfers are planned one at a time, whatever gas the books have there. One that cannot be
+// mined waits for whoever sends ether, and holds up nothing but the recovery.
 
 // awaited reports whether a disaster recovery waits for the nonces of a retired vault.
 func (s *State) awaited(vault string) bool {
 	return s.Host.SequenceEnd(vault) != 0 && s.Custody.RetiredAt(core.Ethereum, vault)
 }
 
-// useUpNonces plans the transfers that a disaster recovery needs from a retired vault without open
-// transactions. It reports whether none is needed any more.
-func (x *Execution) useUpNonces(vault custody.Watch) bool {
+// UseUpNonces plans the next empty transfer of a retired vault, if one is due. It reports whether
+// all nonces below end are finally used.
+func (x *Execution) UseUpNonces(vault string, end uint64) bool {
 	s := x.State
-	if !s.awaited(vault.Address) {
-		return true
-	}
-	next, end := s.Senders.At(vault.Address).Next, s.Host.SequenceEnd(vault.Address)
-	if next >= end {
-		x.Host.ReleaseVault(vault.Address)
-		return true
-	}
-	native, _ := s.Native(core.Ethereum)
-	rate, _ := s.FreshRate(core.Ethereum)
-	wei, code := s.gasCost(core.Ethereum, (end-next)*TransferGas)
-	switch {
-	case code != core.OK:
-	case s.vaultBalance(vault.Address, native).Less(wei):
-		s.requestRecount(vault.Address, native.ID) // It books the ether that operators send there.
-	default:
-		for range end - next {
-			x.PlanEmptyTransfer(vault, rate)
+	final, mined := true, true
+	for id := range s.Live.All() {
+		if b := s.Batches.Row(id); b.Chain == core.Ethereum && b.Newest().Ethereum.From == vault {
+			final, mined = final && b.Newest().Ethereum.Sequence >= end, mined && b.Spent != nil
 		}
 	}
+	if s.Senders.At(vault).Next >= end {
+		return final
+	}
+	if rate, ok := s.FreshRate(core.Ethereum); ok && mined && !s.aboveMaxRate(core.Ethereum) {
+		x.PlanEmptyTransfer(s.Watched.At(core.Ethereum+"/"+vault), rate)
+	}
 	return false
+}
+
+// isEmptyTransfer reports whether a batch only uses up a nonce.
+func (s *State) isEmptyTransfer(b batches.Batch) bool {
+	return b.Chain == core.Ethereum && s.Outflows.Row(b.Outflows[0]).Kind == core.OutflowMerge
 }
 
 // PlanEmptyTransfer plans a transaction that pays nobody, with a vault's next nonce.

@@ -74,12 +74,11 @@ func (x *Execution) queueMoves(moves queuedMoves, w custody.Watch) {
 			s.requestRecount(w.Address, a.ID) // The token is frozen, or the vault has less than the books say.
 		}
 	}
-	etherReady = etherReady && (w.Path.Role != address.RoleGas || vault.Closed) && x.useUpNonces(w)
 	if !listed {
 		return // The float can move only as an asset.
 	}
 	var wei fixed.Int
-	if etherReady {
+	if etherReady && !s.awaited(w.Address) && (w.Path.Role != address.RoleGas || vault.Closed) {
 		if wei = s.movableEther(w.Address); wei.IsZero() {
 			to, _ := s.Custody.Vault(w.Chain, w.Path.Role)
 			s.floatBuysEther(w.Address, to.Address)

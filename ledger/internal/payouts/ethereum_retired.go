@@ -76,7 +76,7 @@ func (x *Execution) foreignSpendAt(at string, height uint64, cause string) {
 	from := s.Senders.At(at)
 	from.Settled = max(from.Settled, height)
 	s.Senders.Put(at, from)
-	if matters && *s.OutflowsHalt == "" {
+	if matters && !from.Abandoned && *s.OutflowsHalt == "" {
 		x.Halt(cause)
 	}
 }

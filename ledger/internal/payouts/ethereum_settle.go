@@ -82,6 +82,9 @@ func (x *Execution) nativeSpent(o core.Outflow, from custody.Sender, value, fee 
 		if o.OwnCoin(a) {
 			return from // out of the pool's coin: its book bears the gas (see settle)
 		}
+		if o.Kind == core.OutflowMerge && s.Custody.RetiredAt(core.Ethereum, from.Address) {
+			used = used.Min(s.vaultBalance(from.Address, a)) // Ether that is not in the books has paid the rest.
+		}
 		return from.Spend(used)
 	}
 	from.Spent, from.Settled = storage.Must(fixed.Add(from.Spent, used)), max(from.Settled, height)

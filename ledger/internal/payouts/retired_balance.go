@@ -45,10 +45,11 @@ func (s *State) vaultSettled(vault string, a core.AssetParam, height uint64) boo
 
 // changesBalance reports whether a batch can change what a retired vault holds of an asset. On a
 // numbered chain, later deposits or a stopped token can keep some batch open indefinitely, and
-// that must not delay the recount of another asset.
+// that must not delay the recount of another asset. An empty transfer can lack gas indefinitely, and
+// its fee does not matter.
 func (s *State) changesBalance(b batches.Batch, vault string, a core.AssetParam) bool {
 	from, to := s.retiredVaultsOf(b)
-	if from != vault && to != vault {
+	if from != vault && to != vault || s.isEmptyTransfer(b) {
 		return false
 	}
 	o := s.Outflows.At(b.Outflows[0])
@@ -80,8 +81,7 @@ func (s *State) VaultToRecount(a core.AssetParam, height uint64) string {
 }
 
 // Recount lowers the record of a retired vault to the balance that a check has found there. The
-// float bears a loss first. The pool's books do not change, so its loss remains a shortage. More
-// ether than expected is booked only while a disaster recovery needs gas there.
+// float bears a loss first. The pool's books do not change, so its loss remains a shortage.
 func (x *Execution) Recount(a core.AssetParam, c custody.Check, balance fixed.Int) {
 	s := x.State
 	if !s.vaultSettled(c.Vault, a, c.Height) {
@@ -91,9 +91,6 @@ func (x *Execution) Recount(a core.AssetParam, c custody.Check, balance fixed.In
 	lost, vault := minus(s.vaultBalance(c.Vault, a), balance), s.Senders.At(c.Vault)
 	if !lost.IsZero() {
 		x.Emit(core.Event{Name: "short", Asset: a.ID, Amount: lost.String(), Note: "missing at the retired vault " + c.Vault})
-	}
-	if a.Token == "" && s.awaited(c.Vault) {
-		vault = vault.Receive(minus(plus(balance, vault.Due), plus(vault.Holding(a.ID).Amount, vault.Float)))
 	}
 	if a.Token == "" {
 		vault.Float, lost = minus(vault.Float, lost), minus(lost, vault.Float)

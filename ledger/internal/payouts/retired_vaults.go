@@ -173,10 +173,12 @@ func (s *State) trackHoldings(b batches.Batch, f FinalFact) func() {
 	}
 }
 
-// vaultBusy reports whether an open batch can change the balance of a retired vault.
+// vaultBusy reports whether an open batch can change the balance of a retired vault by more than the
+// fee of an empty transfer.
 func (s *State) vaultBusy(vault string) bool {
 	for id := range s.Live.All() {
-		if from, to := s.retiredVaultsOf(s.Batches.At(id)); from == vault || to == vault {
+		b := s.Batches.At(id)
+		if from, to := s.retiredVaultsOf(b); (from == vault || to == vault) && !s.isEmptyTransfer(b) {
 			return true
 		}
 	}

@@ -105,6 +105,4 @@ type ExecutionHost interface {
 	Swept(o core.Outflow, paid bool, kept fixed.Int)
 	// Hidden tells a disaster recovery that a transaction of the lost history took a batch's nonce.
 	Hidden(b batches.Batch)
-	// ReleaseVault tells a disaster recovery to stop waiting for the nonces of a retired vault.
-	ReleaseVault(vault string)
 }

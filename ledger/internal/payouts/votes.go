@@ -81,7 +81,9 @@ func (x *Execution) CarryOutAct(k core.ProposalKind, a core.OutflowAct) core.Cod
 		x.event(b, "cancel-voted")
 		x.Again(b, true) // now, or as soon as it can be planned
 	case core.ProposeAbandon:
-		x.Host.ReleaseVault(a.Address)
+		vault := x.State.Senders.At(a.Address)
+		vault.Abandoned = true
+		x.State.Senders.Put(a.Address, vault)
 	case core.ProposeTopUp:
 		x.topUp(a.Amount)
 	case core.ProposeGasFloat:

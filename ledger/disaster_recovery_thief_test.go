@@ -1,7 +1,6 @@
 package ledger
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -45,21 +44,24 @@ func TestThiefCannotHaltPayoutsAfterTheVaultIsAbandoned(t *testing.T) {
 	}
 }
 
-// The tokens have reached the new vault. The thief takes the ether once the empty transfers are
-// planned, and the members follow docs/recovery.md.
+// The tokens have reached the new vault. The thief takes the ether during the empty
+// transfers, and the members follow docs/recovery.md.
 func TestPayoutsResumeAfterAVaultWithOpenTransfersIsAbandoned(t *testing.T) {
 	w := newEVMWorld(t)
 	hot := w.vault(address.RoleHot)
-	end := w.nonces[hot] + maxHidden
+	half := w.nonces[hot] + maxHidden/2
 	w.s.OutflowsHalt = "a precaution"
 	w.beginRecovery()
 	w.rekey()
-	w.until("the transfers are planned", func() bool { return w.s.Senders.at(hot).Next >= end })
+	w.until("half of the nonces are used", func() bool { return w.nonces[hot] >= half })
 	w.steal(hot, "eth", w.holds(hot, "eth"))
 	w.wantRecoveryToWait()
 	w.agreed(ProposeAbandon, OutflowAct{Address: hot})
 	if !w.operate(25, w.recovered) {
 		t.Fatal("the recovery has not ended")
+	}
+	if w.until("the rotation is complete", w.moved); w.s.Senders.at(hot).Open == 0 {
+		t.Fatal("no transfer of the abandoned vault is open")
 	}
 	newest := w.vault(address.RoleHot)
 	w.add(newest, "eth", n("20000000000000000000")) // This replaces the loss, and leaves a new float.
@@ -74,7 +76,7 @@ func TestPayoutsResumeAfterAVaultWithOpenTransfersIsAbandoned(t *testing.T) {
 	}
 }
 
-// The hot vault asks for its balance in every tick, and each reconciliation reads only one vault.
+// The empty transfer of the hot vault cannot be mined, and each reconciliation reads only one vault.
 func TestVaultWithoutGasDoesNotBlockTheRecountOfAnother(t *testing.T) {
 	w := newEVMWorld(t)
 	hot, gas := w.vault(address.RoleHot), w.vault(address.RoleGas)
@@ -134,98 +136,6 @@ func TestRecoveryThatBeginsDuringARotationUsesUpTheOldNonces(t *testing.T) {
 	w.endRecovery(hot, signedUpTo)
 }
 
-// A suspended balance has one reason, which is that of the latest deposit. Anybody can send dust to
-// a borrower's address.
-func TestDustDoesNotHideCollateralThatTheCoverLimitSuspended(t *testing.T) {
-	coveredLoans(t, func(t *testing.T, c *cluster, lender wallet, id AccountID) {
-		c.fillCoverLimit()
-		c.deposit(id, "btc", PurposeSupply, "6000000")
-		outcome := func(c *cluster) (firstDip Code, seized fixed.Int) {
-			c.btcAt(btcLow)
-			_, firstDip = c.largestLiquidation(lender, id)
-			for range 6 {
-				c.refreshFees()
-			}
-			after, code := c.largestLiquidation(lender, id)
-			if code != OK {
-				t.Fatalf("the liquidation is rejected with %s", code)
-			}
-			return firstDip, must(fixed.Sub(c.s.lending().SuppliedIn(id, "btc"), after.lending().SuppliedIn(id, "btc")))
-		}
-		wantDip, wantSeized := outcome(c.apart())
-		dust := must(fixed.Sub(c.s.Pools.at("btc").Param.MinSupply, fixed.New(1)))
-		c.deposit(id, "btc", PurposeSupply, dust.String())
-		reason := c.s.Suspense.at(id + "/btc").Reason
-		if dip, seized := outcome(c); dip != wantDip || unitsOf(seized) > unitsOf(wantSeized)+unitsOf(wantSeized)/100 {
-			t.Errorf("after a gift of %s sat (reason %s), the first dip is answered with %s and %s sat are seized; without it, %s and %s sat",
-				dust, reason, dip, seized, wantDip, wantSeized)
-		}
-	})
-}
-
-// The suspended balance would raise the health factor to 0.985, which delays nothing. The dust is
-// never worth its move, so it stays on its way.
-func TestDustAtARetiredAddressDoesNotTurnSuspenseIntoADelay(t *testing.T) {
-	c, lender, borrower := rotatedLoan(t)
-	id := accountOf(c, borrower)
-	c.voted(stop("btc", FlagFrozen))
-	c.deposit(id, "btc", PurposeSupply, "6000000")
-	c.mine(Bitcoin, 6)
-	outcome := func(c *cluster) Code {
-		c.btcAt(btcLow)
-		for range 6 {
-			c.refreshFees()
-		}
-		c.rounds(8)
-		c.btcAt(btcLow)
-		_, code := c.largestLiquidation(lender, id)
-		return code
-	}
-	if code := outcome(c.apart()); code != OK {
-		t.Fatalf("without dust: %s", code)
-	}
-	c.sendUnder(1, id, "btc", PurposeSupply, n("1000"))
-	c.mine(Bitcoin, 6)
-	if code := outcome(c); code != OK {
-		why, until := c.s.LiquidationDelay(id)
-		t.Errorf("1,000 sat have the liquidation rejected with %s (%s), for %d more minutes", code, why, (until-c.s.Millis)/60_000)
-	}
-}
-
-// The float can pay for the empty transfers, except while the base fee is briefly twice as high.
-func TestRecoveryWithoutListedETHSurvivesAFeeSpike(t *testing.T) {
-	for _, spike := range []bool{false, true} {
-		t.Run(fmt.Sprint("spike: ", spike), func(t *testing.T) {
-			w := &evmWorld{cluster: running(t, underRules(4), soon, func(g *Genesis) {
-				g.Assets = slices.DeleteFunc(slices.Clone(g.Assets), func(a AssetParam) bool { return a.ID == "eth" })
-			})}
-			hot := w.vault(address.RoleHot)
-			from := w.s.Senders.at(hot)
-			from.Float = n("1200000000000000")
-			w.s.Senders.put(hot, from)
-			w.s.OutflowsHalt = "a precaution"
-			w.beginRecovery()
-			w.voteRekey()
-			w.tick(1000)
-			w.activateNext()
-			if w.refreshFees(); spike {
-				w.tick(60_000)
-				w.all(KindFee, []FeeReport{{Chain: Bitcoin, Rate: 2_000}, {Chain: Ethereum, Rate: 2 * gweiCore, Tip: gweiCore}})
-			}
-			w.proveKeys()
-			w.tick(1000)
-			for range 10 {
-				w.refreshFees()
-				w.tick(60_000)
-			}
-			if from = w.s.Senders.at(hot); from.Next < maxHidden {
-				t.Errorf("%d of %d transfers are planned after the spike; the vault waits for %+v", from.Next, maxHidden, from.Holdings)
-			}
-			w.restart()
-		})
-	}
-}
-
 // The state is encoded and loaded after every block of a recovery that a rotation overlaps.
 func TestOverlapOfRecoveryAndRotationSurvivesRestarts(t *testing.T) {
 	w := newEVMWorld(t)
@@ -236,7 +146,31 @@ func TestOverlapOfRecoveryAndRotationSurvivesRestarts(t *testing.T) {
 		event()
 		w.restart()
 	}
-	if !w.operate(40, func() bool { w.restart(); return w.recovered() }) || w.nonces[hot] < signedUpTo {
+	for _, v := range w.s.custody().AllRetiredVaults(Ethereum) {
+		w.add(v.Address, "eth", evmDust) // No float has reached the vaults of the second keys.
+	}
+	if !w.operate(60, func() bool { w.restart(); return w.recovered() }) || w.nonces[hot] < signedUpTo {
 		t.Errorf("%d of %d nonces are used; status: %q", w.nonces[hot], signedUpTo, w.s.QuenchWaits())
 	}
+}
+
+// No reconciliation reads the balance of ether that is not an asset.
+func TestRecoveryUsesUpNoncesWithoutListedETH(t *testing.T) {
+	w := &evmWorld{cluster: running(t, underRules(4), soon, func(g *Genesis) {
+		g.Assets = slices.DeleteFunc(slices.Clone(g.Assets), func(a AssetParam) bool { return a.ID == "eth" })
+	})}
+	w.s.OutflowsHalt = "a precaution"
+	w.beginRecovery()
+	w.rekey()
+	for range maxHidden + 1 {
+		w.refreshFees()
+		w.tick(1000)
+		for _, b := range w.payments() {
+			w.all(KindFinal, w.finalFact(b, OutcomeSelf))
+		}
+	}
+	if w.tick(1000); w.s.AwaitedVaults() != nil {
+		t.Errorf("the recovery waits for %+v", w.s.AwaitedVaults())
+	}
+	w.restart()
 }
