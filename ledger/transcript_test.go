@@ -116,7 +116,9 @@ func recoverWith(s *State, cert Certificate, gone []MemberID) (err error) {
 		e.Gone = append(e.Gone, m)
 	}
 	transcribed(s, e, func() (r Result) {
-		r, err = s.Quench(cert, gone)
+		if r, err = s.Quench(cert, gone); err == nil {
+			wholeObserver(s, r)
+		}
 		return r
 	})
 	return err
