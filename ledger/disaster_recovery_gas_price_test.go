@@ -1,0 +1,181 @@
+package ledger
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/payouts"
+)
+
+// stepAt is step at a base fee, in gwei. The chain mines no transaction whose fee cap is lower.
+func (w *evmWorld) stepAt(baseGwei uint64) {
+	w.signAll()
+	height := w.s.Tips.at(Ethereum).Height + 1
+	var finals []FinalFact
+	for _, b := range w.payments() {
+		for _, a := range slices.Backward(w.signed[b.ID]) {
+			if a.Ethereum.FeeCap < baseGwei*gweiCore {
+				continue
+			}
+			if f, mined := w.execute(b, a); mined {
+				f.Height = height
+				finals = append(finals, f)
+				w.some(3, KindSpent, SpentFact{Batch: b.ID, Body: f.Body, Height: height, Block: f.Block})
+			}
+		}
+	}
+	w.history[height] = map[string]fixed.Int{}
+	for key, amount := range w.balances {
+		w.history[height][key] = amount
+	}
+	w.mine(Ethereum, 1)
+	for _, f := range finals {
+		w.some(3, KindFinal, f)
+	}
+	w.attestThefts()
+	w.all(KindFee, []FeeReport{{Chain: Bitcoin, Rate: 2_000}, {Chain: Ethereum, Rate: baseGwei * gweiCore, Tip: gweiCore}})
+	w.refresh()
+	w.tick(50_000)
+	w.attestBalances()
+}
+
+func (w *evmWorld) recoversAt(baseGwei uint64, steps int) bool {
+	for range steps {
+		w.mine(Bitcoin, 6)
+		w.stepAt(baseGwei)
+		if w.resumePayouts(); w.recovered() {
+			return true
+		}
+	}
+	return false
+}
+
+func (w *evmWorld) openFeeCaps(vault string) (gwei []uint64) {
+	for _, b := range w.payments() {
+		if tx := b.Newest().Ethereum; tx.From == vault {
+			gwei = append(gwei, tx.FeeCap/gweiCore)
+		}
+	}
+	return gwei
+}
+
+// The base fee rises while an empty transfer lacks gas. The operators send far more than the manual asks for.
+func TestEmptyTransferFollowsARisingGasPrice(t *testing.T) {
+	base, hot, _ := emptiedVault(t)
+	for name, gwei := range map[string]uint64{"unchanged": 1, "risen": 5} {
+		t.Run(name, func(t *testing.T) {
+			w := base.copy(t)
+			w.recoversAt(gwei, 3)
+			w.add(hot, "eth", n("1000000000000000000"))
+			if !w.recoversAt(gwei, 150) {
+				t.Errorf("the vault holds %s wei, but its transfer offers %v gwei at a base fee of %d; status: %s",
+					w.holds(hot, "eth"), w.openFeeCaps(hot), gwei, w.s.QuenchWaits())
+			}
+		})
+	}
+}
+
+// The transfer is planned during a spike. The operators send what the manual asks for after it.
+func TestEmptyTransferFollowsAFallingGasPrice(t *testing.T) {
+	w, hot, _ := emptiedVault(t)
+	w.recoversAt(40, 3)
+	w.steal(hot, "eth", fixed.Int{})
+	w.recoversAt(40, 3)
+	w.recoversAt(1, 10)
+	w.add(hot, "eth", fixed.New(maxHidden*payouts.TransferGas*2*2*gweiCore))
+	before := w.nonces[hot]
+	if !w.recoversAt(1, 100) {
+		t.Errorf("%d nonces were used; the vault holds %s wei, and its transfer offers %v gwei", w.nonces[hot]-before, w.holds(hot, "eth"), w.openFeeCaps(hot))
+	}
+}
+
+// Neither rotation is complete, so the exception in docs/recovery.md does not apply.
+func TestRecoveryAfterTwoUnfinishedRotationsUsesUpTheOldestNonces(t *testing.T) {
+	w := newEVMWorld(t)
+	hot := w.vault(address.RoleHot)
+	signedUpTo := w.nonces[hot] + maxHidden
+	w.rekey()
+	w.rekey()
+	w.beginRecovery()
+	for _, v := range w.s.custody().AllRetiredVaults(Ethereum) {
+		w.add(v.Address, "eth", evmDust)
+	}
+	if !w.operate(60, w.recovered) {
+		t.Fatal(w.s.QuenchWaits())
+	}
+	if w.nonces[hot] < signedUpTo {
+		t.Errorf("the recovery has ended, but the nonces %d to %d can still pay", w.nonces[hot], signedUpTo-1)
+	}
+}
+
+// Lost payouts have spent the float of the hot vault, and none of the pool's ether. A recount can
+// then read the vault between the block of an empty transfer and the fact that it is final.
+func TestRecountDuringAnEmptyTransferLosesNoEther(t *testing.T) {
+	base := newEVMWorld(t)
+	hot := base.vault(address.RoleHot)
+	for _, offset := range []uint64{1, 10_000, 20_000, 30_000, 40_000, 50_000} {
+		w := base.copy(t)
+		w.s.OutflowsHalt = "a precaution"
+		w.beginRecovery()
+		w.rekey()
+		w.steal(hot, "eth", must(fixed.Sub(w.s.Senders.at(hot).Float, evmDust)))
+		w.attestThefts()
+		w.tick(offset)
+		w.steps(50)
+		if row := w.s.Solvency.at("eth"); row.Halt != "" || !row.Newest.Missing().IsZero() || !row.Unattributed.IsZero() {
+			t.Errorf("offset %d ms: %s wei are missing and %s are unattributed; halt: %q", offset, row.Newest.Missing(), row.Unattributed, row.Halt)
+		}
+	}
+}
+
+// Nothing is stolen, so no recount may report a loss.
+func TestEmptyTransfersAreNotReportedAsALoss(t *testing.T) {
+	base := newEVMWorld(t)
+	hot := base.vault(address.RoleHot)
+	for _, offset := range []uint64{1, 10_000, 20_000, 30_000, 40_000, 50_000} {
+		w := base.copy(t)
+		w.s.OutflowsHalt = "a precaution"
+		w.beginRecovery()
+		w.rekey()
+		w.tick(offset)
+		for range 14 {
+			w.step()
+			from := w.s.Senders.at(hot)
+			if booked := must(fixed.Add(from.Float, from.Holding("eth").Amount)); booked != w.holds(hot, "eth") {
+				t.Errorf("offset %d ms: the vault holds %s wei, and the books have %s", offset, w.holds(hot, "eth"), booked)
+				break
+			}
+		}
+	}
+}
+
+// Nothing is stolen. Each reconciliation arrives before the fact that the transfer in its block is final.
+func TestEmptyTransfersDoNotHaltEther(t *testing.T) {
+	base := newEVMWorld(t)
+	for _, offset := range []uint64{1, 10_000, 20_000, 30_000, 40_000, 50_000} {
+		w := base.copy(t)
+		w.s.OutflowsHalt = "a precaution"
+		w.beginRecovery()
+		w.rekey()
+		w.tick(offset)
+		if w.steps(30); w.s.Solvency.at("eth").Halt != "" {
+			t.Errorf("offset %d ms: %s", offset, w.s.Solvency.at("eth").Halt)
+		}
+	}
+}
+
+// The members abandon a vault whose transfer is too cheap. The token has the next nonce.
+func TestTokenLeavesAnAbandonedVaultAfterTheGasPriceHasRisen(t *testing.T) {
+	w, hot, _ := emptiedVault(t)
+	w.recoversAt(5, 3)
+	w.agreed(ProposeAbandon, OutflowAct{Address: hot})
+	w.frozen[hot] = false
+	for range 100 {
+		w.recoversAt(5, 1)
+	}
+	if !w.holds(hot, evmToken).IsZero() {
+		t.Errorf("the vault still holds %s USDT; its transactions offer %v gwei", w.holds(hot, evmToken), w.openFeeCaps(hot))
+	}
+}
