@@ -179,3 +179,20 @@ func TestTokenLeavesAnAbandonedVaultAfterTheGasPriceHasRisen(t *testing.T) {
 		t.Errorf("the vault still holds %s USDT; its transactions offer %v gwei", w.holds(hot, evmToken), w.openFeeCaps(hot))
 	}
 }
+
+// The recovery begins under protocol version 3, with and without its list of nonces.
+func TestRecoveryUsesUpNoncesAcrossTheVoteForVersion4(t *testing.T) {
+	for _, halt := range []string{"", "a precaution"} {
+		w := &evmWorld{cluster: running(t, underRules(3), soon)}
+		hot := w.vault(address.RoleHot)
+		signedUpTo := w.s.Senders.at(hot).Next + maxHidden
+		w.s.OutflowsHalt = halt
+		w.beginRecovery()
+		w.voteRules(4)
+		w.tick(1000)
+		w.rekey()
+		if !slices.Contains(w.s.AwaitedVaults(), SequenceEnd{hot, signedUpTo}) {
+			t.Errorf("halt %q: the recovery waits for %+v", halt, w.s.AwaitedVaults())
+		}
+	}
+}
