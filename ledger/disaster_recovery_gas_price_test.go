@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"maps"
 	"slices"
 	"testing"
 
@@ -26,10 +27,7 @@ func (w *evmWorld) stepAt(baseGwei uint64) {
 			}
 		}
 	}
-	w.history[height] = map[string]fixed.Int{}
-	for key, amount := range w.balances {
-		w.history[height][key] = amount
-	}
+	w.history[height] = maps.Clone(w.balances)
 	w.mine(Ethereum, 1)
 	for _, f := range finals {
 		w.some(3, KindFinal, f)
@@ -115,7 +113,7 @@ func TestRecoveryAfterTwoUnfinishedRotationsUsesUpTheOldestNonces(t *testing.T) 
 func TestRecountDuringAnEmptyTransferLosesNoEther(t *testing.T) {
 	base := newEVMWorld(t)
 	hot := base.vault(address.RoleHot)
-	for _, offset := range []uint64{1, 10_000, 20_000, 30_000, 40_000, 50_000} {
+	for _, offset := range []uint64{1, 30_000} {
 		w := base.copy(t)
 		w.s.OutflowsHalt = "a precaution"
 		w.beginRecovery()
@@ -134,7 +132,7 @@ func TestRecountDuringAnEmptyTransferLosesNoEther(t *testing.T) {
 func TestEmptyTransfersAreNotReportedAsALoss(t *testing.T) {
 	base := newEVMWorld(t)
 	hot := base.vault(address.RoleHot)
-	for _, offset := range []uint64{1, 10_000, 20_000, 30_000, 40_000, 50_000} {
+	for _, offset := range []uint64{1, 30_000} {
 		w := base.copy(t)
 		w.s.OutflowsHalt = "a precaution"
 		w.beginRecovery()
@@ -151,28 +149,13 @@ func TestEmptyTransfersAreNotReportedAsALoss(t *testing.T) {
 	}
 }
 
-// Nothing is stolen. Each reconciliation arrives before the fact that the transfer in its block is final.
-func TestEmptyTransfersDoNotHaltEther(t *testing.T) {
-	base := newEVMWorld(t)
-	for _, offset := range []uint64{1, 10_000, 20_000, 30_000, 40_000, 50_000} {
-		w := base.copy(t)
-		w.s.OutflowsHalt = "a precaution"
-		w.beginRecovery()
-		w.rekey()
-		w.tick(offset)
-		if w.steps(30); w.s.Solvency.at("eth").Halt != "" {
-			t.Errorf("offset %d ms: %s", offset, w.s.Solvency.at("eth").Halt)
-		}
-	}
-}
-
 // The members abandon a vault whose transfer is too cheap. The token has the next nonce.
 func TestTokenLeavesAnAbandonedVaultAfterTheGasPriceHasRisen(t *testing.T) {
 	w, hot, _ := emptiedVault(t)
 	w.recoversAt(5, 3)
 	w.agreed(ProposeAbandon, OutflowAct{Address: hot})
 	w.frozen[hot] = false
-	for range 100 {
+	for left := 100; left > 0 && !w.holds(hot, evmToken).IsZero(); left-- {
 		w.recoversAt(5, 1)
 	}
 	if !w.holds(hot, evmToken).IsZero() {

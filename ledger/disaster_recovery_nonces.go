@@ -32,14 +32,15 @@ func (s *State) newestSequenceEnds() (ends []SequenceEnd) {
 }
 
 // sequenceEndsWithRetired returns the list of a recovery that begins now, if it needs retired vaults:
-// those that the recovery before it still waits for, and the hot vault of an unfinished key rotation,
+// those that the recovery before it still waits for, and the hot vaults of unfinished key rotations,
 // which the lost history may lack. Otherwise it returns nil, and the newest vaults are listed as usual.
 func (s *State) sequenceEndsWithRetired() []SequenceEnd {
 	ends := s.AwaitedVaults()
-	retired := s.RetiredVaults(Ethereum, address.RoleHot)
-	if r, _ := s.Rotation(); len(retired) > 0 && r.Moved == 0 {
-		if hot := retired[len(retired)-1].Address; s.sequenceEnd(hot) == 0 {
-			ends = append(ends, SequenceEnd{hot, s.Senders.at(hot).Next + maxHidden})
+	exposed := s.Infos.at(s.committee().ExposedEpochs()[0].Number).Keys
+	oldest := uint64(len(exposed) / 2) // A generation has one key for each curve.
+	for _, hot := range s.RetiredVaults(Ethereum, address.RoleHot) {
+		if KeyGenerationOf(hot.Key) >= oldest && s.sequenceEnd(hot.Address) == 0 {
+			ends = append(ends, SequenceEnd{hot.Address, s.Senders.at(hot.Address).Next + maxHidden})
 		}
 	}
 	if ends == nil {

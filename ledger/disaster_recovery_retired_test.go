@@ -143,6 +143,10 @@ func TestRecoveryAtARetiredVaultWithoutGas(t *testing.T) {
 		w.frozen[hot] = false
 		w.until("everything has moved", w.moved)
 		w.wantRetiredVaultsEmpty()
+		w.steps(2)
+		if extra := w.s.Solvency.at("eth").AtHot(); !extra.IsZero() { // The operators have replaced a fee that the float bore.
+			w.agreed(ProposeGasFloat, OutflowAct{Address: w.vault(address.RoleHot), Amount: extra})
+		}
 		w.wantExactBooks()
 	})
 	t.Run("a lost payout spends coins that are not in the books", func(t *testing.T) {

@@ -17,7 +17,7 @@ import (
 // no gas for these transfers, and members can vote to abandon the vault.
 //
 // The transfers are planned one at a time, whatever gas the books have there. One that cannot be
-// mined waits for whoever sends ether, and holds up nothing but the recovery.
+// mined waits for whoever sends ether. In the books, each is a batch like any other.
 
 // awaited reports whether a disaster recovery waits for the nonces of a retired vault.
 func (s *State) awaited(vault string) bool {
@@ -28,7 +28,7 @@ func (s *State) awaited(vault string) bool {
 // all nonces below end are finally used.
 func (x *Execution) UseUpNonces(vault string, end uint64) bool {
 	s := x.State
-	final, mined := true, true
+	final, mined := len(s.undecided(vault)) == 0, true
 	for id := range s.Live.All() {
 		if b := s.Batches.Row(id); b.Chain == core.Ethereum && b.Newest().Ethereum.From == vault {
 			final, mined = final && b.Newest().Ethereum.Sequence >= end, mined && b.Spent != nil
@@ -37,15 +37,25 @@ func (x *Execution) UseUpNonces(vault string, end uint64) bool {
 	if s.Senders.At(vault).Next >= end {
 		return final
 	}
-	if rate, ok := s.FreshRate(core.Ethereum); ok && mined && !s.aboveMaxRate(core.Ethereum) {
+	native, _ := s.Native(core.Ethereum)
+	if !mined || s.Senders.At(vault).Holding(native.ID).Recount { // An open transfer would delay the recount.
+		return false
+	}
+	if rate, ok := s.FreshRate(core.Ethereum); ok && !s.aboveMaxRate(core.Ethereum) {
 		x.PlanEmptyTransfer(s.Watched.At(core.Ethereum+"/"+vault), rate)
 	}
 	return false
 }
 
-// isEmptyTransfer reports whether a batch only uses up a nonce.
-func (s *State) isEmptyTransfer(b batches.Batch) bool {
-	return b.Chain == core.Ethereum && s.Outflows.Row(b.Outflows[0]).Kind == core.OutflowMerge
+// retiredTransfer reports whether a batch only uses up a nonce of a retired vault.
+func (s *State) retiredTransfer(b batches.Batch) bool {
+	return b.Chain == core.Ethereum && s.Outflows.Row(b.Outflows[0]).Kind == core.OutflowMerge && s.Custody.Retired(b.Key)
+}
+
+// abandonedTransfer reports whether a batch is an empty transfer of an abandoned vault. It may lack
+// gas for ever, so nothing waits for it.
+func (s *State) abandonedTransfer(b batches.Batch) bool {
+	return s.retiredTransfer(b) && s.Senders.At(b.Newest().Ethereum.From).Abandoned
 }
 
 // PlanEmptyTransfer plans a transaction that pays nobody, with a vault's next nonce.

@@ -67,7 +67,8 @@ func (s *State) replaceEthereum(b batches.Batch, kind batches.AttemptKind) (next
 	}
 	tx.FeeCap, tx.Tip = feeCap, tip
 	cost := storage.Must(fixed.Add(storage.Must(fixed.Mul(fixed.New(tx.Gas), fixed.New(feeCap))), tx.Value))
-	if have := s.has(b, tx.From); have.Less(cost) {
+	outpriced := s.retiredTransfer(b) && capMax < today.Tip+today.Rate // Ether that is not in the books may pay for it.
+	if have := s.has(b, tx.From); have.Less(cost) && !outpriced {
 		return nil, storage.Must(fixed.Sub(cost, have)), core.NoLiquidity
 	}
 	return &tx, short, core.OK

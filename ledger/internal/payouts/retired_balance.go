@@ -45,11 +45,10 @@ func (s *State) vaultSettled(vault string, a core.AssetParam, height uint64) boo
 
 // changesBalance reports whether a batch can change what a retired vault holds of an asset. On a
 // numbered chain, later deposits or a stopped token can keep some batch open indefinitely, and
-// that must not delay the recount of another asset. An empty transfer can lack gas indefinitely, and
-// its fee does not matter.
+// that must not delay the recount of another asset.
 func (s *State) changesBalance(b batches.Batch, vault string, a core.AssetParam) bool {
 	from, to := s.retiredVaultsOf(b)
-	if from != vault && to != vault || s.isEmptyTransfer(b) {
+	if from != vault && to != vault || s.abandonedTransfer(b) {
 		return false
 	}
 	o := s.Outflows.At(b.Outflows[0])

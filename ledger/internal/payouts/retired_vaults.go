@@ -173,12 +173,11 @@ func (s *State) trackHoldings(b batches.Batch, f FinalFact) func() {
 	}
 }
 
-// vaultBusy reports whether an open batch can change the balance of a retired vault by more than the
-// fee of an empty transfer.
+// vaultBusy reports whether an open batch can change the balance of a retired vault.
 func (s *State) vaultBusy(vault string) bool {
 	for id := range s.Live.All() {
 		b := s.Batches.At(id)
-		if from, to := s.retiredVaultsOf(b); (from == vault || to == vault) && !s.isEmptyTransfer(b) {
+		if from, to := s.retiredVaultsOf(b); (from == vault || to == vault) && !s.abandonedTransfer(b) {
 			return true
 		}
 	}
