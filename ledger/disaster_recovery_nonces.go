@@ -36,6 +36,9 @@ func (s *State) newestSequenceEnds() (ends []SequenceEnd) {
 // which the lost history may lack. Otherwise it returns nil, and the newest vaults are listed as usual.
 func (s *State) sequenceEndsWithRetired() []SequenceEnd {
 	ends := s.AwaitedVaults()
+	for i, end := range ends { // The lost history may have finished that recovery, and paid afterwards.
+		ends[i].End = max(end.End, s.Senders.at(end.Address).Next+maxHidden)
+	}
 	exposed := s.Infos.at(s.committee().ExposedEpochs()[0].Number).Keys
 	oldest := uint64(len(exposed) / 2) // A generation has one key for each curve.
 	for _, hot := range s.RetiredVaults(Ethereum, address.RoleHot) {

@@ -132,8 +132,8 @@ a key rotation has retired their vault. A thief who has the retired key can prev
 the vault's gas. This proposal lets the recovery end without those nonces.
 
 Vote for it only if somebody else has the key. A lost payout stays valid, and can spend any coins
-that lie at the vault or arrive there later. Transactions of the vault that Coffer did not plan no
-longer halt payouts. The proposal needs protocol version 4.`,
+that the vault holds or receives later. Transactions of the vault that Coffer did not plan do not
+halt payouts after this vote. The proposal needs protocol version 4.`,
 		Example: "  coffer vote abandon 0x71C7… --text 'a thief takes the gas' --dir ./n1",
 		Args:    args(cobra.ExactArgs(1)),
 	}, false, func(_ string, a []string) (client.Proposal, error) {

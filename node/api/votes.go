@@ -174,7 +174,7 @@ func (v view) effects(p ledger.Proposal) []string {
 	case ledger.ProposeSettle:
 		return []string{settlementEffect(*p.Settle)}
 	case ledger.ProposeAbandon:
-		return []string{"the disaster recovery stops waiting for the retired vault " + p.Act.Address + "; lost payouts can still spend whatever lies or arrives there"}
+		return []string{"the disaster recovery stops waiting for the retired vault " + p.Act.Address + "; lost payouts can still spend its present and future balance"}
 	case ledger.ProposeResume:
 		return []string{"payouts: paused → resumed"}
 	case ledger.ProposeWaive:

@@ -16,8 +16,8 @@ import (
 // from ending, and only the rotation saves the remaining funds. For the same reason the floats send
 // no gas for these transfers, and members can vote to abandon the vault.
 //
-// The transfers are planned one at a time, whatever gas the books have there. One that cannot be
-// mined waits for whoever sends ether. In the books, each is a batch like any other.
+// The transfers are planned one at a time, whatever balance the ledger records for the vault. A
+// transfer that lacks gas waits until somebody sends ether. Its fee is booked like that of any batch.
 
 // awaited reports whether a disaster recovery waits for the nonces of a retired vault.
 func (s *State) awaited(vault string) bool {

@@ -51,6 +51,9 @@ func (s *State) changesBalance(b batches.Batch, vault string, a core.AssetParam)
 	if from != vault && to != vault || s.abandonedTransfer(b) {
 		return false
 	}
+	if s.retiredTransfer(b) {
+		return a.Token == ""
+	}
 	o := s.Outflows.At(b.Outflows[0])
 	return !a.Numbered() || paysFees(a) || o.Asset == a.ID && (o.Kind != core.OutflowSweep || to == vault)
 }

@@ -1,0 +1,117 @@
+package ledger
+
+import (
+	"testing"
+
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/fixed"
+)
+
+// Two histories share the empty transfers of a first recovery. The lost one ends that recovery and
+// signs payouts with the following nonces. The other rotates the keys, and a second recovery chooses it.
+func TestSecondRecoveryExtendsTheRangeOfAnAwaitedVault(t *testing.T) {
+	w := newEVMWorld(t)
+	hot := w.vault(address.RoleHot)
+	signedUpTo := w.nonces[hot] + 2*maxHidden
+	w.beginRecovery()
+	w.signAll()
+	w.rekey()
+	w.beginRecovery()
+	if !w.operate(80, w.recovered) {
+		t.Fatal(w.s.QuenchWaits())
+	}
+	if w.nonces[hot] < signedUpTo {
+		t.Errorf("the recovery has ended, but the nonces %d to %d can still pay", w.nonces[hot], signedUpTo-1)
+	}
+}
+
+// abandonedWithOpenTransfers returns a world whose hot vault was retired after its empty transfers had
+// been planned. A thief has taken a part of its float, and the members have abandoned it.
+func abandonedWithOpenTransfers(t *testing.T) (w *evmWorld, hot string) {
+	w = newEVMWorld(t)
+	hot = w.vault(address.RoleHot)
+	w.beginRecovery()
+	w.signAll()
+	w.rekey()
+	for range 3 {
+		w.steal(hot, "eth", fixed.Int{})
+	}
+	w.steal(hot, "eth", must(fixed.Sub(w.holds(hot, "eth").Min(w.s.Senders.at(hot).Float), n("20000000000000000"))))
+	w.attestThefts()
+	w.agreed(ProposeAbandon, OutflowAct{Address: hot})
+	return w, hot
+}
+
+// The transfers have earlier nonces than the move of the ether, and take their fees first.
+func TestEtherLeavesAnAbandonedVaultWithOpenTransfers(t *testing.T) {
+	w := newEVMWorld(t)
+	hot := w.vault(address.RoleHot)
+	w.beginRecovery()
+	w.signAll()
+	w.frozen[hot] = true
+	w.rekey()
+	w.steal(hot, "eth", fixed.Int{})
+	w.attestThefts()
+	w.agreed(ProposeAbandon, OutflowAct{Address: hot})
+	mine := w.choose
+	w.choose = func(count int) int { return count }
+	w.steps(8)
+	w.choose, w.frozen[hot] = mine, false
+	if !w.operate(60, w.moved) {
+		for _, b := range w.payments() {
+			tx := b.Newest().Ethereum
+			t.Logf("nonce %d of %s sends %s wei", tx.Sequence, tx.From, tx.Value)
+		}
+		t.Errorf("the rotation does not end: the vault holds %s wei and %s USDT", w.holds(hot, "eth"), w.holds(hot, evmToken))
+	}
+}
+
+// A reconciliation reads the vault between the block of its transfers and the facts that they are final.
+func TestTransfersOfAnAbandonedVaultAreChargedOnce(t *testing.T) {
+	base, hot := abandonedWithOpenTransfers(t)
+	for _, offset := range []uint64{1, 30_000} {
+		for delay := range 3 {
+			w := base.copy(t)
+			w.tick(offset)
+			w.choose = func(count int) int { return count }
+			w.steps(delay)
+			w.choose = base.choose
+			w.operate(25, func() bool { return false })
+			if row := w.s.Solvency.at("eth"); row.Halt != "" || !row.Newest.Missing().IsZero() || evmDust.Less(w.holds(hot, "eth")) {
+				t.Errorf("offset %d ms, delay %d: %s wei are missing, and the vault holds %s; halt: %q", offset, delay, row.Newest.Missing(), w.holds(hot, "eth"), row.Halt)
+			}
+		}
+	}
+}
+
+// The books place more tokens at the vault than it has, so only a recount lets the rest move.
+func TestTokensDoNotWaitForAllEmptyTransfers(t *testing.T) {
+	w := newEVMWorld(t)
+	hot := w.vault(address.RoleHot)
+	w.s.OutflowsHalt = "a precaution"
+	w.beginRecovery()
+	w.take(hot, evmToken, n(thousandUSDT)) // The issuer seizes them, which uses no nonce.
+	first := w.nonces[hot]
+	w.rekey()
+	w.until("the tokens have moved", func() bool { return w.holds(hot, evmToken).IsZero() })
+	if used := w.nonces[hot] - first; used > maxHidden {
+		t.Errorf("the tokens moved only with transaction %d", used)
+	}
+}
+
+func TestRecoverySkipsTheVaultOfACompletedRotation(t *testing.T) {
+	w := newEVMWorld(t)
+	w.rekey()
+	w.until("the rotation is complete", func() bool { r, _ := w.s.Rotation(); return r.Moved != 0 })
+	second := w.vault(address.RoleHot)
+	w.rekey()
+	w.beginRecovery()
+	if ends := w.s.AwaitedVaults(); len(ends) != 1 || ends[0].Address != second {
+		t.Errorf("the recovery waits for %+v", ends)
+	}
+	if !w.operate(60, w.recovered) {
+		t.Fatal(w.s.QuenchWaits())
+	}
+	w.until("everything has moved", w.moved)
+	w.wantExactBooks()
+}
