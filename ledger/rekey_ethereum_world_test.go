@@ -147,7 +147,7 @@ func (w *evmWorld) signAll() {
 			pays = []Payment{{Asset: "eth", To: tx.To, Amount: tx.Value}}
 		}
 		known := slices.ContainsFunc(w.signed[b.ID], func(old Attempt) bool { return old.Body == a.Body })
-		if !known && w.s.VerifySpend(b.ID, a.K, []string{b.Anchor}, pays) == nil && w.s.Unproven(b) == "" {
+		if !known && !w.s.Superseded(a) && w.s.VerifySpend(b.ID, a.K, []string{b.Anchor}, pays) == nil && w.s.Unproven(b) == "" {
 			w.signed[b.ID] = append(slices.Clone(w.signed[b.ID]), a)
 		}
 	}

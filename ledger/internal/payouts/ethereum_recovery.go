@@ -24,12 +24,22 @@ func (s *State) awaited(vault string) bool {
 	return s.Host.SequenceEnd(vault) != 0 && s.Custody.RetiredAt(core.Ethereum, vault)
 }
 
+// holdsUpRecovery reports whether a batch pays from an awaited vault and offers less than the base fee.
+// Its cancel can follow the gas price, whereas the batch is limited by its fee budget and by the books.
+func (s *State) holdsUpRecovery(b batches.Batch) bool {
+	tx := b.Newest().Ethereum
+	return s.awaited(tx.From) && !b.Newest().Cancels() && tx.FeeCap < s.Rates.At(core.Ethereum).Rate
+}
+
 // UseUpNonces plans the next empty transfer of a retired vault, if one is due. It reports whether
 // all nonces below end are finally used.
 func (x *Execution) UseUpNonces(vault string, end uint64) bool {
 	s := x.State
-	final, mined := len(s.undecided(vault)) == 0, true
+	final, mined, incoming := len(s.undecided(vault)) == 0, true, false
 	for id := range s.Live.All() {
+		if from, to := s.retiredVaultsOf(s.Batches.At(id)); to == vault && from != vault {
+			incoming = true
+		}
 		if b := s.Batches.Row(id); b.Chain == core.Ethereum && b.Newest().Ethereum.From == vault {
 			final, mined = final && b.Newest().Ethereum.Sequence >= end, mined && b.Spent != nil
 		}
@@ -38,7 +48,8 @@ func (x *Execution) UseUpNonces(vault string, end uint64) bool {
 		return final
 	}
 	native, _ := s.Native(core.Ethereum)
-	if !mined || s.Senders.At(vault).Holding(native.ID).Recount { // An open transfer would delay the recount.
+	// An open transfer would delay a recount, unless the recount waits for an incoming batch anyway.
+	if !mined || s.Senders.At(vault).Holding(native.ID).Recount && !incoming {
 		return false
 	}
 	if rate, ok := s.FreshRate(core.Ethereum); ok && !s.aboveMaxRate(core.Ethereum) {

@@ -16,6 +16,9 @@ const (
 func (ethereumPlanner) again(x *Execution, b batches.Batch, over bool) {
 	s := x.State
 	due := !b.Full(false) && s.Millis >= b.Planned+BumpMillis
+	if due && s.holdsUpRecovery(b) && x.Replace(b, batches.AttemptCancel) {
+		return
+	}
 	// A gap in a sequence holds up every later one (spec: outflows §4.2).
 	if waits := x.retryOrReplace(b, over, due); waits && s.Millis > b.Newest().Deadline+s.Params.AttemptMillis {
 		x.Replace(b, batches.AttemptCancel)
@@ -67,8 +70,9 @@ func (s *State) replaceEthereum(b batches.Batch, kind batches.AttemptKind) (next
 	}
 	tx.FeeCap, tx.Tip = feeCap, tip
 	cost := storage.Must(fixed.Add(storage.Must(fixed.Mul(fixed.New(tx.Gas), fixed.New(feeCap))), tx.Value))
-	outpriced := s.retiredTransfer(b) && capMax < today.Tip+today.Rate // Ether that is not in the books may pay for it.
-	if have := s.has(b, tx.From); have.Less(cost) && !outpriced {
+	// Ether that is not in the books may pay for a retired vault's first cancel, and for keeping it at the market price.
+	needed := evacuates && s.fromVault(tx.From) && (!b.Newest().Cancels() || capMax < today.Tip+today.Rate)
+	if have := s.has(b, tx.From); have.Less(cost) && !needed {
 		return nil, storage.Must(fixed.Sub(cost, have)), core.NoLiquidity
 	}
 	return &tx, short, core.OK

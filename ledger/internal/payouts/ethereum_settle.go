@@ -82,8 +82,9 @@ func (x *Execution) nativeSpent(o core.Outflow, from custody.Sender, value, fee 
 		if o.OwnCoin(a) {
 			return from // out of the pool's coin: its book bears the gas (see settle)
 		}
-		if o.Kind == core.OutflowMerge && s.Custody.RetiredAt(core.Ethereum, from.Address) {
-			used = used.Min(s.vaultBalance(from.Address, a)) // Ether that is not in the books has paid the rest.
+		if s.Custody.RetiredAt(core.Ethereum, from.Address) {
+			native, _ := s.Native(core.Ethereum)
+			used = used.Min(s.vaultBalance(from.Address, native)) // Ether that is not in the books has paid the rest.
 		}
 		return from.Spend(used)
 	}
