@@ -5,6 +5,7 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/tss"
 	"github.com/coffer-network/coffer/tss/keystore"
@@ -32,6 +33,44 @@ func TestFundsMoveOnlyToAKeyThatTheSignerHolds(t *testing.T) {
 		if checkDestination(keys, c.s, b) == nil {
 			t.Errorf("a signer with %s would move the funds", name)
 		}
+	}
+}
+
+// emptyPicture is an observer whose chains show nothing.
+type emptyPicture struct{ observing }
+
+func (emptyPicture) picture(string) chains.Observations { return chains.Observations{} }
+
+// A coin that the ledger considers free is gone. That stops a payout, but not the rescue of other coins.
+func TestFenceChecksOnlyTheInputsOfAMove(t *testing.T) {
+	c, payout := paying(t)
+	var account ledger.AccountID
+	for account = range c.s.Accounts.All() {
+		c.All(ledger.KindInflow, c.Inflow(account, "btc", "90000000", "block-2"))
+	}
+	c.mined()
+	c.Rekey()
+	c.Tick(1000)
+	move := c.Payment()
+	c.All(ledger.KindInflow, c.Inflow(account, "btc", "80000000", "block-3"))
+	c.mined()
+	free := freeResources(c.s, ledger.Bitcoin)
+	if !c.s.Evacuates(move) || c.s.Evacuates(payout) || len(free) != 1 {
+		t.Fatalf("batch %d is no move, batch %d is one, or the free coins are %v", move.ID, payout.ID, free)
+	}
+	w := newSigner(c.be(0, new(member)), signerNeeds{observer: emptyPicture{}})
+	check := func(b ledger.Batch, gone string) error {
+		w.chains[ledger.Bitcoin] = &consuming{gone: []string{gone}}
+		return w.checkFence(t.Context(), c.s, b, []string{b.Anchor})
+	}
+	if err := check(payout, free[0]); !errors.Is(err, ErrFence) {
+		t.Errorf("a payout beside a missing coin: %v", err)
+	}
+	if err := check(move, free[0]); err != nil {
+		t.Errorf("a move beside a missing coin: %v", err)
+	}
+	if err := check(move, move.Anchor); !errors.Is(err, ErrFence) {
+		t.Errorf("a move of a missing coin: %v", err)
 	}
 }
 
