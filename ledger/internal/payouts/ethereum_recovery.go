@@ -24,11 +24,15 @@ func (s *State) awaited(vault string) bool {
 	return s.Host.SequenceEnd(vault) != 0 && s.Custody.RetiredAt(core.Ethereum, vault)
 }
 
-// holdsUpRecovery reports whether a batch pays from an awaited vault and offers less than the base fee.
-// Its cancel can follow the gas price, whereas the batch is limited by its fee budget and by the books.
+// holdsUpRecovery reports whether a batch of an awaited vault would stay below the base fee even after
+// a bump. A bump is limited by the fee budget and by the books, but a cancel follows the gas price.
 func (s *State) holdsUpRecovery(b batches.Batch) bool {
-	tx := b.Newest().Ethereum
-	return s.awaited(tx.From) && !b.Newest().Cancels() && tx.FeeCap < s.Rates.At(core.Ethereum).Rate
+	tx, base := b.Newest().Ethereum, s.Rates.At(core.Ethereum).Rate
+	if !s.awaited(tx.From) || b.Newest().Cancels() || tx.FeeCap >= base {
+		return false
+	}
+	bumped, _, code := s.replaceEthereum(b, batches.AttemptBump)
+	return code != core.OK || bumped.FeeCap < base
 }
 
 // UseUpNonces plans the next empty transfer of a retired vault, if one is due. It reports whether

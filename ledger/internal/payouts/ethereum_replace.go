@@ -70,8 +70,9 @@ func (s *State) replaceEthereum(b batches.Batch, kind batches.AttemptKind) (next
 	}
 	tx.FeeCap, tx.Tip = feeCap, tip
 	cost := storage.Must(fixed.Add(storage.Must(fixed.Mul(fixed.New(tx.Gas), fixed.New(feeCap))), tx.Value))
-	// Ether that is not in the books may pay for a retired vault's first cancel, and for keeping it at the market price.
-	needed := evacuates && s.fromVault(tx.From) && (!b.Newest().Cancels() || capMax < today.Tip+today.Rate)
+	// During a recovery, ether that is not in the books may pay for a retired vault's first cancel, and for
+	// keeping it at the market price. Otherwise nobody sends ether, and a cancel never becomes cheaper.
+	needed := evacuates && (s.awaited(tx.From) || s.Senders.At(tx.From).Abandoned) && (!b.Newest().Cancels() || capMax < today.Tip+today.Rate)
 	if have := s.has(b, tx.From); have.Less(cost) && !needed {
 		return nil, storage.Must(fixed.Sub(cost, have)), core.NoLiquidity
 	}

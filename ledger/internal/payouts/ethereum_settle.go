@@ -72,6 +72,16 @@ func (x *Execution) gasFinal(o core.Outflow, height uint64) {
 	x.State.Senders.Put(o.To, to)
 }
 
+// etherArriving returns the ether that mined batches have paid to a vault. It is booked once they are final.
+func (s *State) etherArriving(vault string) (wei fixed.Int) {
+	for id := range s.Live.All() {
+		if a, mined := s.Batches.At(id).BodySpent(); mined && a.Ethereum != nil && a.Ethereum.To == vault {
+			wei = plus(wei, a.Ethereum.Value)
+		}
+	}
+	return wei
+}
+
 // nativeSpent books what a final transaction took of the native coin at its sender:
 // fee, and value if it paid.
 func (x *Execution) nativeSpent(o core.Outflow, from custody.Sender, value, fee fixed.Int, height uint64) custody.Sender {
@@ -84,7 +94,8 @@ func (x *Execution) nativeSpent(o core.Outflow, from custody.Sender, value, fee 
 		}
 		if s.Custody.RetiredAt(core.Ethereum, from.Address) {
 			native, _ := s.Native(core.Ethereum)
-			used = used.Min(s.vaultBalance(from.Address, native)) // Ether that is not in the books has paid the rest.
+			have := plus(s.vaultBalance(from.Address, native), s.etherArriving(from.Address))
+			used = used.Min(have) // Ether that is not in the books has paid the rest.
 		}
 		return from.Spend(used)
 	}

@@ -1,0 +1,112 @@
+package ledger
+
+import (
+	"maps"
+	"slices"
+	"testing"
+
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/fixed"
+)
+
+// The keys are rotated during a short spike of the gas price, without a recovery or a thief. The float
+// covers every transaction at the usual price, so the rotation has to end when that price is back.
+func TestRotationEndsAfterAGasSpike(t *testing.T) {
+	base, hot := lowFloatWorld(t, 250_000)
+	base.planTokenPayouts(1)
+	for name, gwei := range map[string]uint64{"no spike": 1, "spike": 9} {
+		t.Run(name, func(t *testing.T) {
+			w := base.copy(t)
+			w.voteRekey()
+			w.tick(1000)
+			w.activateNext()
+			w.feeRate(Ethereum, gwei*gweiCore, gweiCore)
+			w.proveKeys()
+			w.tick(1000)
+			for range 60 {
+				if w.stepAt(1); w.moved() {
+					return
+				}
+			}
+			w.logOpenBatches()
+			t.Errorf("the rotation does not end: the vault holds %s wei and %s USDT", w.holds(hot, "eth"), w.holds(hot, evmToken))
+		})
+	}
+}
+
+// A sweep brings ether to a retired vault that lacks gas, and that ether pays the fee of an empty
+// transfer. The books must not depend on which of the two is attested as final first.
+func TestFeePaidFromAnIncomingSweepIsBooked(t *testing.T) {
+	base, hot := lowFloatWorld(t, 0)
+	deposit := base.depositAddress()
+	from := func(w *evmWorld, sender string) int {
+		return slices.IndexFunc(w.payments(), func(b Batch) bool { return b.Newest().Ethereum.From == sender })
+	}
+	base.receive(deposit, "eth", oneEther)
+	base.until("the sweep is planned", func() bool { return from(base, deposit) >= 0 })
+	base.signAll()
+	base.beginRecovery()
+	base.rekey()
+	base.refreshFees()
+	base.tick(1000)
+	for name, reversed := range map[string]bool{"in the order of mining": false, "the fee first": true} {
+		t.Run(name, func(t *testing.T) {
+			w := base.copy(t)
+			w.signAll()
+			height := w.s.Tips.at(Ethereum).Height + 1
+			var finals []FinalFact
+			for _, sender := range []string{deposit, hot} {
+				b := w.payments()[from(w, sender)]
+				f, mined := w.execute(b, w.signed[b.ID][0])
+				if !mined {
+					t.Fatalf("the transaction of %s cannot be mined", sender)
+				}
+				f.Height = height
+				finals = append(finals, f)
+				w.some(3, KindSpent, SpentFact{Batch: b.ID, Body: f.Body, Height: height, Block: f.Block})
+			}
+			w.history[height] = maps.Clone(w.balances)
+			w.mine(Ethereum, 1)
+			if reversed {
+				slices.Reverse(finals)
+			}
+			for _, f := range finals {
+				w.some(3, KindFinal, f)
+			}
+			vault := w.s.Senders.at(hot)
+			if booked := must(fixed.Sub(must(fixed.Add(vault.Holding("eth").Amount, vault.Float)), vault.Due)); booked != w.holds(hot, "eth") {
+				t.Errorf("the vault holds %s wei, and the books have %s", w.holds(hot, "eth"), booked)
+			}
+			w.steps(30)
+			if row := w.s.Solvency.at("eth"); row.Halt != "" || !row.Newest.Missing().IsZero() {
+				t.Errorf("ETH has a shortage; halt: %q", row.Halt)
+			}
+		})
+	}
+}
+
+// The base fee passes the fee cap of a token move. The vault has ample gas and a bump is within the
+// budget, so the tokens need not wait for a cancellation to become final while a thief may have the key.
+func TestAffordableMoveAtAnAwaitedVaultIsBumped(t *testing.T) {
+	w := newEVMWorld(t)
+	hot := w.vault(address.RoleHot)
+	w.s.OutflowsHalt = "a precaution"
+	w.beginRecovery()
+	w.rekey()
+	var move uint64
+	w.until("the move is planned", func() bool {
+		for _, b := range w.payments() {
+			if tx := b.Newest().Ethereum; tx.From == hot && len(tx.Data) > 0 {
+				move = b.Outflows[0]
+			}
+		}
+		return move != 0
+	})
+	w.feeRate(Ethereum, 4*gweiCore, gweiCore)
+	for range 12 {
+		w.stepAt(4)
+	}
+	if w.paid[move] != 1 {
+		t.Errorf("the move is %s; the vault holds %s wei and %s USDT", w.state(move), w.holds(hot, "eth"), w.holds(hot, evmToken))
+	}
+}
