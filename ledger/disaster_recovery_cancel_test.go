@@ -39,11 +39,8 @@ func TestRotationEndsAfterAGasSpike(t *testing.T) {
 func TestFeePaidFromAnIncomingSweepIsBooked(t *testing.T) {
 	base, hot := lowFloatWorld(t, 0)
 	deposit := base.depositAddress()
-	from := func(w *evmWorld, sender string) int {
-		return slices.IndexFunc(w.payments(), func(b Batch) bool { return b.Newest().Ethereum.From == sender })
-	}
 	base.receive(deposit, "eth", oneEther)
-	base.until("the sweep is planned", func() bool { return from(base, deposit) >= 0 })
+	base.until("the sweep is planned", func() bool { return base.batchFrom(deposit) >= 0 })
 	base.signAll()
 	base.beginRecovery()
 	base.rekey()
@@ -56,7 +53,7 @@ func TestFeePaidFromAnIncomingSweepIsBooked(t *testing.T) {
 			height := w.s.Tips.at(Ethereum).Height + 1
 			var finals []FinalFact
 			for _, sender := range []string{deposit, hot} {
-				b := w.payments()[from(w, sender)]
+				b := w.payments()[w.batchFrom(sender)]
 				f, mined := w.execute(b, w.signed[b.ID][0])
 				if !mined {
 					t.Fatalf("the transaction of %s cannot be mined", sender)
@@ -108,5 +105,73 @@ func TestAffordableMoveAtAnAwaitedVaultIsBumped(t *testing.T) {
 	}
 	if w.paid[move] != 1 {
 		t.Errorf("the move is %s; the vault holds %s wei and %s USDT", w.state(move), w.holds(hot, "eth"), w.holds(hot, evmToken))
+	}
+}
+
+func (w *evmWorld) batchFrom(sender string) int {
+	return slices.IndexFunc(w.payments(), func(b Batch) bool { return b.Newest().Ethereum.From == sender })
+}
+
+// drainedBesideASweep returns a world in which a foreign transaction has taken the ether of an
+// awaited vault. A sweep into that vault is open, and its cancellation confirms in the next block.
+func drainedBesideASweep(t *testing.T) (w *evmWorld, hot string) {
+	w = newEVMWorld(t)
+	hot = w.vault(address.RoleHot)
+	payout := w.withdraw("eth", "5000000000000000000")
+	w.until("the pool has no ether", func() bool { return w.state(payout) == Paid })
+	deposit := w.depositAddress()
+	w.receive(deposit, evmToken, thousandUSDT)
+	w.until("the sweep is planned", func() bool { return w.batchFrom(deposit) >= 0 })
+	w.add(deposit, "eth", evmDust)
+	w.s.OutflowsHalt = "a precaution"
+	w.beginRecovery()
+	w.rekey()
+	w.steal(hot, "eth", w.holds(hot, "eth"))
+	w.attestThefts()
+	w.tick(1000)
+	return w, hot
+}
+
+// The gas price is constant, so an empty transfer that lacks gas has no reason to become dearer.
+func TestEmptyTransferIsNotBumpedWithMissingEther(t *testing.T) {
+	w, hot := drainedBesideASweep(t)
+	w.frozen[hot] = true
+	w.operate(140, w.recovered) // about the two hours after which the operators look
+	for _, b := range w.payments() {
+		if tx := b.Newest().Ethereum; tx.From == hot && tx.FeeCap > 6*gweiCore {
+			t.Errorf("the transfer offers %d wei per gas with a tip of %d, in body %d", tx.FeeCap, tx.Tip, b.Bodies())
+		}
+	}
+}
+
+// The keys are rotated during a recovery and a spike of the gas price. An unsigned payout is open, and
+// the float covers its cancellation at the usual price. Nobody sends ether to an abandoned vault.
+func TestRotationEndsAfterAGasSpikeAtAnAbandonedVault(t *testing.T) {
+	base, hot := lowFloatWorld(t, 250_000)
+	base.planTokenPayouts(1)
+	base.s.OutflowsHalt = "a precaution"
+	base.beginRecovery()
+	base.voteRekey()
+	base.tick(1000)
+	base.activateNext()
+	base.feeRate(Ethereum, 9*gweiCore, gweiCore)
+	base.proveKeys()
+	base.tick(1000)
+	for name, blocks := range map[string]int{"a short spike": 1, "a long spike": 12} {
+		t.Run(name, func(t *testing.T) {
+			w := base.copy(t)
+			for range blocks {
+				w.stepAt(9)
+			}
+			w.feeRate(Ethereum, gweiCore, gweiCore)
+			w.agreed(ProposeAbandon, OutflowAct{Address: hot})
+			for range 80 {
+				if w.recoversAt(1, 1); w.moved() {
+					return
+				}
+			}
+			w.logOpenBatches()
+			t.Errorf("the vault holds %s wei and %s USDT; status: %q", w.holds(hot, "eth"), w.holds(hot, evmToken), w.s.QuenchWaits())
+		})
 	}
 }

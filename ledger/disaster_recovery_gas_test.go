@@ -103,9 +103,9 @@ func TestMoveAtAnAwaitedVaultFollowsARisingGasPrice(t *testing.T) {
 	}
 }
 
-// A sweep into the old hot vault stays open, and a lost payout causes a recount of that vault. The vault
-// has gas, and the recovery waits for no other evacuation (spec: outflows §11.5).
-func TestOpenSweepDoesNotStopTheEmptyTransfers(t *testing.T) {
+// A lost payout causes a recount of the old hot vault, which waits for an open sweep into that vault. If a
+// thief keeps the sweep open, members can abandon the vault (spec: outflows §11.5).
+func TestOpenSweepDoesNotStopARecoveryForEver(t *testing.T) {
 	base := newEVMWorld(t)
 	hot, deposit := base.vault(address.RoleHot), base.depositAddress()
 	base.receive(deposit, evmToken, "100000000000")
@@ -121,6 +121,9 @@ func TestOpenSweepDoesNotStopTheEmptyTransfers(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := base.copy(t)
 			w.nonces[deposit] += hiddenNonces
+			if hiddenNonces > 0 && !w.operate(20, w.recovered) {
+				w.agreed(ProposeAbandon, OutflowAct{Address: hot})
+			}
 			if !w.operate(80, w.recovered) {
 				w.logOpenBatches()
 				t.Errorf("the vault holds %s wei and %s USDT; it waits for a recount: %t; status: %s",

@@ -39,11 +39,8 @@ func (s *State) holdsUpRecovery(b batches.Batch) bool {
 // all nonces below end are finally used.
 func (x *Execution) UseUpNonces(vault string, end uint64) bool {
 	s := x.State
-	final, mined, incoming := len(s.undecided(vault)) == 0, true, false
+	final, mined := len(s.undecided(vault)) == 0, true
 	for id := range s.Live.All() {
-		if from, to := s.retiredVaultsOf(s.Batches.At(id)); to == vault && from != vault {
-			incoming = true
-		}
 		if b := s.Batches.Row(id); b.Chain == core.Ethereum && b.Newest().Ethereum.From == vault {
 			final, mined = final && b.Newest().Ethereum.Sequence >= end, mined && b.Spent != nil
 		}
@@ -52,8 +49,7 @@ func (x *Execution) UseUpNonces(vault string, end uint64) bool {
 		return final
 	}
 	native, _ := s.Native(core.Ethereum)
-	// An open transfer would delay a recount, unless the recount waits for an incoming batch anyway.
-	if !mined || s.Senders.At(vault).Holding(native.ID).Recount && !incoming {
+	if !mined || s.Senders.At(vault).Holding(native.ID).Recount { // An open transfer would delay the recount.
 		return false
 	}
 	if rate, ok := s.FreshRate(core.Ethereum); ok && !s.aboveMaxRate(core.Ethereum) {

@@ -70,11 +70,17 @@ func (s *State) replaceEthereum(b batches.Batch, kind batches.AttemptKind) (next
 	}
 	tx.FeeCap, tx.Tip = feeCap, tip
 	cost := storage.Must(fixed.Add(storage.Must(fixed.Mul(fixed.New(tx.Gas), fixed.New(feeCap))), tx.Value))
-	// During a recovery, ether that is not in the books may pay for a retired vault's first cancel, and for
-	// keeping it at the market price. Otherwise nobody sends ether, and a cancel never becomes cheaper.
-	needed := evacuates && (s.awaited(tx.From) || s.Senders.At(tx.From).Abandoned) && (!b.Newest().Cancels() || capMax < today.Tip+today.Rate)
-	if have := s.has(b, tx.From); have.Less(cost) && !needed {
-		return nil, storage.Must(fixed.Sub(cost, have)), core.NoLiquidity
+	if have := s.has(b, tx.From); have.Less(cost) {
+		// For a recovery, ether that is not in the books may pay for a cancel. A cancel never becomes
+		// cheaper, so the first one only outbids the payment, and later ones only follow the gas price.
+		recovers := evacuates && (s.awaited(tx.From) || s.Senders.At(tx.From).Abandoned)
+		if !recovers || b.Newest().Cancels() && capMax >= today.Tip+today.Rate {
+			return nil, storage.Must(fixed.Sub(cost, have)), core.NoLiquidity
+		}
+		if !b.Newest().Cancels() {
+			tx.FeeCap = min(feeCap, (capMax*110+99)/100)
+			tx.Tip = min(tip, tx.FeeCap)
+		}
 	}
 	return &tx, short, core.OK
 }
