@@ -130,7 +130,7 @@ func (d *rotation) leak(ctx context.Context, s *Step) (err error) {
 		d.pools += usd
 	}
 	s.what = fmt.Sprintf("The disks of %d nodes are copied. Their key shares now control the pools, which hold %s.", d.M, readableDollars(d.pools))
-	return d.until(ctx, func(st *client.Status) bool { return st.Ready && !st.CatchingUp })
+	return d.until(ctx, takesRequests)
 }
 
 // exposed asks the chains what the thieves' keys control, in dollars by asset.

@@ -438,13 +438,20 @@ func (n *Network) becomeReady(ctx context.Context) error {
 	err = n.fundFloats(ctx)
 	if err == nil {
 		// Ledger time first: after days of rest a request would be over by the time it is ordered.
-		err = n.until(ctx, func(st *client.Status) bool { return st.Ready && !st.CatchingUp && len(st.Prices) >= 3 })
+		err = n.until(ctx, func(st *client.Status) bool { return takesRequests(st) && len(st.Prices) >= 3 })
 	}
 	if err == nil {
 		err = n.untilFloats(ctx)
 	}
 	task.End(err)
 	return err
+}
+
+// takesRequests reports whether a request that is prepared now can be executed. A resumed ledger
+// reports that it is catching up only after enough members have attested their clocks, so the
+// times are compared as well.
+func takesRequests(st *client.Status) bool {
+	return st.Ready && !st.CatchingUp && st.Now.Sub(st.LedgerTime) < time.Minute
 }
 
 // until waits for every node's status; a node that dies ends the wait.
