@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"github.com/coffer-network/coffer/internal/atomicfile"
 	"github.com/coffer-network/coffer/ledger"
 )
 
@@ -200,7 +201,7 @@ func (c *Consensus) accuse(one, other ledger.Approval, first, second ledger.Memb
 	}}
 	err := os.MkdirAll(filepath.Dir(path), 0o700)
 	if err == nil {
-		err = os.WriteFile(path, ledger.Marshal(d), 0o600)
+		err = atomicfile.Write(path, ledger.Marshal(d))
 	}
 	c.log.Error("a member approved two conflicting histories: report it with coffer evidence submit FILE",
 		"member", first.Member.String(), "height", one.Height, "file", path, "error", err)

@@ -13,6 +13,7 @@ import (
 	"sort"
 	"sync"
 
+	"github.com/coffer-network/coffer/internal/atomicfile"
 	"github.com/coffer-network/coffer/ledger"
 )
 
@@ -372,7 +373,7 @@ func (c *chain) trim(height, worth uint64) error {
 	if err := replace(); err != nil {
 		return err
 	}
-	return syncDir(filepath.Dir(c.path))
+	return atomicfile.SyncDir(filepath.Dir(c.path))
 }
 
 // walk reads the records from+1 … to, checks that each follows the one before,

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/coffer-network/coffer/internal/atomicfile"
 	"github.com/coffer-network/coffer/ledger"
 )
 
@@ -185,8 +186,5 @@ func (s *snapshots) lowerTerm(f snapshotFile) error {
 	if _, err := s.verify(to.Name()); err != nil {
 		return err
 	}
-	if err := os.Rename(to.Name(), s.path(f.id)); err != nil {
-		return err
-	}
-	return syncDir(s.dir)
+	return atomicfile.Rename(to.Name(), s.path(f.id))
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/coffer-network/coffer/internal/atomicfile"
 	"github.com/coffer-network/coffer/ledger"
 )
 
@@ -329,7 +330,7 @@ func (s *snapshots) dropUnproven() error {
 		}
 		s.list = slices.Delete(s.list, 0, 1)
 	}
-	return syncDir(s.dir)
+	return atomicfile.SyncDir(s.dir)
 }
 
 func (s *snapshots) remove(id string) error {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/coffer-network/coffer/internal/atomicfile"
 	"github.com/coffer-network/coffer/ledger"
 )
 
@@ -308,10 +309,7 @@ func (k *sink) finish() error {
 			return err
 		}
 	}
-	if err := os.Rename(k.file.Name(), k.store.path(k.id)); err != nil {
-		return err
-	}
-	return syncDir(k.store.dir)
+	return atomicfile.Rename(k.file.Name(), k.store.path(k.id))
 }
 
 // Cancel drops the snapshot.

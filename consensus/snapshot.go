@@ -416,12 +416,3 @@ func (s *snapshots) add(f snapshotFile) {
 		s.list = slices.Delete(s.list, i, i+1)
 	}
 }
-
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	defer d.Close()
-	return d.Sync()
-}

@@ -364,7 +364,7 @@ func (n *Network) writeGenesis(ctx context.Context, s saved, ids []ledger.Member
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(n.Dir, networkFile), append(b, '\n'), 0o600)
+	return writeFile(filepath.Join(n.Dir, networkFile), append(b, '\n'))
 }
 
 func (n *Network) startNodes(ctx context.Context, s saved) error {

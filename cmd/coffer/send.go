@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/atomicfile"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/api/client"
 )
@@ -156,16 +157,7 @@ func (f sentFile) write(list []sentRequest) error {
 	if err != nil {
 		return err
 	}
-	next := string(f) + ".new"
-	file, err := os.OpenFile(next, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = file.Write(append(b, '\n'))
-	if err := errors.Join(err, file.Sync(), file.Close()); err != nil {
-		return err
-	}
-	return os.Rename(next, string(f))
+	return atomicfile.Write(string(f), append(b, '\n'))
 }
 
 func (f sentFile) keep(x sentRequest) error {

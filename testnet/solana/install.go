@@ -18,6 +18,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+
+	"github.com/coffer-network/coffer/internal/atomicfile"
 )
 
 var (
@@ -59,15 +61,10 @@ func Command(ctx context.Context) (node, script string, err error) {
 	if _, err := os.Stat(script); err == nil {
 		return node, script, nil
 	}
-	f, err := os.CreateTemp(dir, "new-")
-	if err != nil {
+	if err := atomicfile.Write(script, []byte(program)); err != nil {
 		return "", "", fmt.Errorf("install the Solana node: %w", err)
 	}
-	_, err = f.WriteString(program)
-	if err = errors.Join(err, f.Close()); err == nil {
-		err = os.Rename(f.Name(), script)
-	}
-	return node, script, err
+	return node, script, nil
 }
 
 func short(text string) string {

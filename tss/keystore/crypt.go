@@ -13,6 +13,8 @@ import (
 	"github.com/fxamacker/cbor/v2"
 	"golang.org/x/crypto/chacha20poly1305"
 	"golang.org/x/crypto/scrypt"
+
+	"github.com/coffer-network/coffer/internal/atomicfile"
 )
 
 const (
@@ -133,7 +135,7 @@ func writeFileSync(path string, b []byte) error {
 	if err != nil {
 		return err
 	}
-	return syncDir(filepath.Dir(path))
+	return atomicfile.SyncDir(filepath.Dir(path))
 }
 
 // recordAD is what a record's encryption is bound to (spec: signing §11): kind,

@@ -7,6 +7,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/coffer-network/coffer/internal/atomicfile"
 )
 
 // Each KeyShare has a random data key, wrapped by the file key, in a file of its
@@ -70,10 +72,10 @@ func (k *Keystore) createSecretFile(path string, sealed []byte) error {
 	if err := writeFileSync(path+".new", sealed); err != nil {
 		return err
 	}
-	if err := os.Rename(path+".new", path); err != nil {
+	if err := atomicfile.Rename(path+".new", path); err != nil {
 		return err
 	}
-	return errors.Join(syncDir(filepath.Dir(path)), syncDir(k.dir))
+	return atomicfile.SyncDir(k.dir)
 }
 
 func (k *Keystore) destroyDataKey(id ShareID) error { return shred(k.dataKeyPath(id)) }
@@ -103,14 +105,5 @@ func shred(path string) error {
 	if err := os.Remove(path); err != nil {
 		return err
 	}
-	return syncDir(filepath.Dir(path))
-}
-
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	defer d.Close()
-	return d.Sync()
+	return atomicfile.SyncDir(filepath.Dir(path))
 }

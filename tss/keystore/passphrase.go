@@ -6,6 +6,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/coffer-network/coffer/internal/atomicfile"
 )
 
 // ChangePassphrase wraps the file key of the keystore in dir under another passphrase. One
@@ -58,5 +60,5 @@ func replaceKeyFile(path string, fileKey, passphrase []byte, o Options) error {
 		return err
 	}
 	step()
-	return syncDir(filepath.Dir(path))
+	return atomicfile.SyncDir(filepath.Dir(path))
 }

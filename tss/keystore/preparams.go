@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 
 	"github.com/dgraph-io/badger/v4"
+
+	"github.com/coffer-network/coffer/internal/atomicfile"
 )
 
 // A set of pre-parameters becomes the Paillier secret of a KeyShare, so no copy of it may
@@ -101,10 +103,7 @@ func (k *Keystore) takePreParamsFile() ([]byte, error) {
 	// The rename takes the set out of the pool in one step. After a crash, Open shreds the file.
 	path := k.preParamsPath(sets[0])
 	taken := path + ".taken"
-	if err := os.Rename(path, taken); err != nil {
-		return nil, err
-	}
-	if err := syncDir(filepath.Dir(path)); err != nil {
+	if err := atomicfile.Rename(path, taken); err != nil {
 		return nil, err
 	}
 	sealed, readErr := os.ReadFile(taken)

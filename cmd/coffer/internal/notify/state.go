@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/atomicfile"
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
@@ -70,16 +71,8 @@ func (s *state) save(file string) error {
 	if err == nil {
 		err = os.MkdirAll(filepath.Dir(file), 0o700)
 	}
-	var next *os.File
 	if err == nil {
-		next, err = os.OpenFile(file+".tmp", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	}
-	if err == nil {
-		_, err = next.Write(append(b, '\n'))
-		err = errors.Join(err, next.Sync(), next.Close())
-	}
-	if err == nil {
-		err = os.Rename(next.Name(), file)
+		err = atomicfile.Write(file, append(b, '\n'))
 	}
 	if err != nil {
 		return fmt.Errorf("save the state: %w", err)
