@@ -141,7 +141,10 @@ type View struct {
 	// ledger has counted (Ethereum); nil: nobody asks.
 	Native  func(address string, height uint64, balance fixed.Int) (received fixed.Int, word ledger.NativeWord)
 	Counted func(inflow string) bool // the ledger has this inflow: it need not be shown for ever; nil: none
-	Gas     map[string]ledger.GasAsk // transactions to be estimated; on numbered chains To is the payee and Data the token's name
+	// Obsolete reports whether the ledger can never count an inflow, such as a sweep that arrives at
+	// a vault, so that it need not be shown for ever either; nil: none is.
+	Obsolete func(ledger.InflowFact) bool
+	Gas      map[string]ledger.GasAsk // transactions to be estimated; on numbered chains To is the payee and Data the token's name
 	// Uncertified is how many of the newest numbers of Watched no certificate is known to cover.
 	// A rewind can give those to other addresses.
 	Uncertified uint64
@@ -232,6 +235,10 @@ type Observations struct {
 	Fee     *ledger.FeeReport // nil: no opinion, for instance while behind
 	Floats  []ledger.FloatFact
 	Ignored []Ignored
+
+	// Unreadable are the tokens whose own ledger could not be read in this step (ICP). The picture
+	// lacks their deposits and new spends, so it neither contradicts a fact about them nor allows a payout.
+	Unreadable []string
 
 	// Descendants is what the node's memory pool has built upon unconfirmed attempts,
 	// fees in base units by batch (Bitcoin). A batch that is not in it: nothing is known.

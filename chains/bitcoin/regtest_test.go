@@ -26,7 +26,7 @@ import (
 const (
 	faucetCoin  = 1_000_000 // sat
 	faucetFee   = 1_000
-	faucetCoins = 120
+	faucetCoins = 160
 )
 
 // regtest is a real node and a faucet, as a chaintest.World.

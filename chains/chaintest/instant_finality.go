@@ -19,6 +19,7 @@ func RunAtOnce(t *testing.T, w Numbered) {
 	t.Run("Fault60_LateAddress", func(t *testing.T) { late(t, w) })
 	t.Run("Spend", func(t *testing.T) { spendsAtOnce(t, w) })
 	t.Run("Cursor", func(t *testing.T) { cursor(t, w) })
+	isolation(t, w)
 	t.Run("Together", func(t *testing.T) { Together(t, w) })
 }
 

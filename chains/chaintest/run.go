@@ -202,6 +202,7 @@ func Run(t *testing.T, w World) {
 	t.Run("Fault10_Reorg", func(t *testing.T) { reorg(t, w) })
 	t.Run("Foreign", func(t *testing.T) { foreign(t, w) })
 	t.Run("Cursor", func(t *testing.T) { cursor(t, w) })
+	isolation(t, w)
 	t.Run("Together", func(t *testing.T) { Together(t, w) })
 	if g, ok := w.(Giver); ok {
 		t.Run("Native", func(t *testing.T) { natives(t, w, g) })
@@ -218,6 +219,7 @@ func RunNumbered(t *testing.T, w Numbered) {
 	t.Run("Fault60_LateAddress", func(t *testing.T) { late(t, w) })
 	t.Run("Spend", func(t *testing.T) { spends(t, w) })
 	t.Run("Cursor", func(t *testing.T) { cursor(t, w) })
+	isolation(t, w)
 	t.Run("Together", func(t *testing.T) { Together(t, w) })
 }
 

@@ -120,15 +120,17 @@ type rich struct {
 //	return(0, to)
 var balancesCode = common.FromHex("602760005b388210600e576000f35b60148282600c013980513181526020019060140190600456")
 
-// balancesAtOnce stay far below what nodes let such a call cost.
-const balancesAtOnce = 250
+// balancesAtOnce cost 2.4 million gas, or 13.4 million under the Glamsterdam rules. Some providers
+// allow a call less, so a refused group is halved, down to fewestBalances.
+const balancesAtOnce, fewestBalances = 250, 16
 
 // balances of the native coin at a block of the best chain: many in one question, or one by
 // one where a node runs no code without a contract.
 func (c *Chain) balances(ctx context.Context, owners []string, block string) ([]fixed.Int, error) {
 	at := map[string]any{"blockHash": block, "requireCanonical": true}
 	var out []fixed.Int
-	for group := range slices.Chunk(owners, balancesAtOnce) {
+	for size := balancesAtOnce; len(out) < len(owners); {
+		group := owners[len(out):min(len(out)+size, len(owners))]
 		code := slices.Clone(balancesCode)
 		for _, owner := range group {
 			code = append(code, common.HexToAddress(owner).Bytes()...)
@@ -138,7 +140,12 @@ func (c *Chain) balances(ctx context.Context, owners []string, block string) ([]
 		if err != nil && !tooMuch(err) {
 			return nil, transport(err)
 		}
+		if err != nil && len(group) > fewestBalances {
+			size = (len(group) + 1) / 2
+			continue
+		}
 		if err != nil || len(words) != 32*len(group) {
+			group = owners[len(out):]
 			if words, err = c.oneByOne(ctx, group, at); err != nil {
 				return nil, err
 			}

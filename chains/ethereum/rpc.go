@@ -136,14 +136,15 @@ func asRPC(err error) bool {
 }
 
 // limited: it is not the question that is refused, but how much was asked. Codes are those of
-// EIP-1474 and go-ethereum, and of providers that answer so with status 200.
+// EIP-1474 and go-ethereum, and of providers that answer so with status 200. Two of them count only
+// with go-ethereum's messages: Nethermind reports missing state as -32002, and Reth a failed call as -32003.
 func limited(err error) bool {
 	var e rpc.Error
 	if !errors.As(err, &e) {
 		return false
 	}
-	switch e.ErrorCode() {
-	case -32002, -32003, -32005:
+	switch code, text := e.ErrorCode(), e.Error(); {
+	case code == -32002 && strings.Contains(text, "request timed out"), code == -32003 && strings.Contains(text, "response too large"), code == -32005:
 		return true
 	}
 	return rateLimited(err)

@@ -11,6 +11,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -288,6 +289,15 @@ func (w *world) Deposit(t *testing.T) ledger.InflowFact {
 	return ledger.InflowFact{
 		Chain: "eth", ID: w.give(t, w.usdt, addr, 7_000_000) + ":0", Address: addr, Asset: "usdt.eth", Amount: fixed.New(7_000_000),
 	}
+}
+
+// BreakToken lists a precompile as a token, so that every call of it halts the EVM.
+func (w *world) BreakToken(t *testing.T) ledger.GasAsk {
+	listed, broken := w.cfg.Assets, address.EthereumAddress(common.BytesToAddress([]byte{9}))
+	w.cfg.Assets = append(slices.Clone(listed), ledger.AssetParam{ID: "broken.eth", Chain: "eth", Token: broken})
+	t.Cleanup(func() { w.cfg.Assets = listed })
+	from := w.address(t, w.faucet)
+	return ledger.GasAsk{From: from, To: broken, Data: call(t, from, 1)}
 }
 
 func (w *world) Batch(t *testing.T) chaintest.Batch {

@@ -1,7 +1,9 @@
 package icp_test
 
 import (
+	"net/http"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/coffer-network/coffer/chains"
@@ -65,3 +67,15 @@ func (c *contract) Mine(t *testing.T, n int) {
 }
 
 func (c *contract) Finalize(*testing.T) {}
+
+// BreakToken answers as a gateway does while the token's subnet is upgraded.
+func (c *contract) BreakToken(t *testing.T) ledger.GasAsk {
+	c.setSpoil(func(out http.ResponseWriter, r *http.Request) bool {
+		if strings.Contains(r.URL.Path, token) {
+			http.Error(out, "error: no_healthy_nodes", http.StatusServiceUnavailable)
+		}
+		return strings.Contains(r.URL.Path, token)
+	})
+	t.Cleanup(func() { c.setSpoil(nil) })
+	return ledger.GasAsk{Chain: ledger.ICP, From: vault, To: vault, Data: []byte(token), Value: fixed.New(1)}
+}

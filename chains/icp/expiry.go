@@ -12,6 +12,10 @@ import (
 // drift is how much older than its transfer's time a block can be: ledgers take one minute.
 const drift = 2 * time.Minute
 
+// expiryMargin is how long after its expiry a call may still pay. The expiry limits only when a call
+// starts. The ledgers that Coffer supports transfer in that same step, so this is a precaution.
+const expiryMargin = time.Minute
+
 // prove looks through all blocks of the time in which an anchor can have been used, once the network
 // certified that its newest envelope is dead. Why not go by what the follower saw: it may have read a
 // block before it knew whose account pays there, or have begun above it, and what is called unpaid is
@@ -23,7 +27,7 @@ func (c *Chain) prove(ctx context.Context, src *source) (dead []chains.SeenSpend
 	next := &search{due: map[string]uint64{}, rest: src.tip, since: src.tip.time}
 	for _, a := range src.view.Anchors {
 		p := newest(a).Numbered
-		if _, seen := src.state.Spends[a.Name]; seen || src.tip.time <= p.Expiry*1_000_000 {
+		if _, seen := src.state.Spends[a.Name]; seen || src.tip.time <= p.Expiry*1_000_000+uint64(expiryMargin) {
 			continue
 		}
 		if c.proven(a.Name, p.Expiry) {

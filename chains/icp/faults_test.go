@@ -80,7 +80,7 @@ func TestFault43_FeeChangesBeforeTheCallRuns(t *testing.T) {
 	if err := e.Broadcast(context.Background(), raw); !errors.Is(err, chains.ErrTooCheap) {
 		t.Fatalf("too low a fee: %v", err)
 	}
-	w.pass(4*time.Minute - 2*time.Millisecond)
+	w.pass(5*time.Minute - 2*time.Millisecond) // the envelope's life, and the margin after it
 	if s, ok := e.spend(t, anchor(one).Name); ok {
 		t.Fatalf("to the last moment a copy may run: %+v", s)
 	}

@@ -16,7 +16,7 @@ import (
 // fees are what the ledgers ask for the transfers that are about to be planned; 0 where a payee
 // cannot be paid there: whoever makes a coin burns what he is sent, and only the ICP ledger knows
 // account identifiers.
-func (c *Chain) fees(ctx context.Context, v chains.View) ([]ledger.GasReport, error) {
+func (c *Chain) fees(ctx context.Context, v chains.View, unreadable []string) ([]ledger.GasReport, error) {
 	known := map[string]terms{} // by canister
 	var out []ledger.GasReport
 	for _, of := range slices.Sorted(maps.Keys(v.Gas)) {
@@ -36,8 +36,11 @@ func (c *Chain) fees(ctx context.Context, v chains.View) ([]ledger.GasReport, er
 		}
 		t, ok := known[string(canister)]
 		if !ok {
+			if slices.Contains(unreadable, string(canister)) {
+				continue
+			}
 			t, err = c.terms(ctx, canister)
-			if errors.Is(err, errStopped) {
+			if errors.Is(err, errStopped) || c.concernsOnlyToken(ctx, canister, err) {
 				continue // asked again with the next step
 			}
 			if err != nil {
@@ -50,7 +53,7 @@ func (c *Chain) fees(ctx context.Context, v chains.View) ([]ledger.GasReport, er
 		}
 		if v.IsRetired(ask.From) {
 			lacks, err := c.book(canister).lacks(ctx, ask)
-			if errors.Is(err, errStopped) {
+			if errors.Is(err, errStopped) || c.concernsOnlyToken(ctx, canister, err) {
 				continue
 			}
 			if err != nil {
@@ -77,7 +80,7 @@ func (b *book) lacks(ctx context.Context, ask ledger.GasAsk) (bool, error) {
 
 // Estimate is the fee of a payment now, in units of what is paid; 0: its ledger knows no such payee.
 func (c *Chain) Estimate(ctx context.Context, ask ledger.GasAsk) (uint64, error) {
-	told, err := c.fees(ctx, chains.View{Gas: map[string]ledger.GasAsk{"": ask}})
+	told, err := c.fees(ctx, chains.View{Gas: map[string]ledger.GasAsk{"": ask}}, nil)
 	if err == nil && len(told) == 0 {
 		err = errStopped
 	}

@@ -3,7 +3,6 @@ package icp_test
 import (
 	"bytes"
 	"context"
-	"errors"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -156,7 +155,7 @@ func TestBlockOfOtherTypes(t *testing.T) {
 	}
 	w.rewrite(t, w.Node, "icrc3_get_blocks", hide)
 	o, _, err := e.Watch(context.Background(), e.view, e.cursor)
-	if !errors.Is(err, chains.ErrEndpoint) || hidden == 0 {
+	if err != nil || len(o.Unreadable) != 1 || len(o.Spends) > 0 || hidden == 0 {
 		t.Errorf("%v, %+v; hidden %d", err, o.Spends, hidden)
 	}
 	w.setSpoil(nil)

@@ -120,6 +120,9 @@ func (s *source) place(ctx context.Context, b block) (string, error) {
 	if s.native {
 		return b.hash, nil
 	}
+	if b.time > s.icp.tip.time+uint64(tokenLead) {
+		return "", fmt.Errorf("%w: block %d is dated in the future", chains.ErrEndpoint, b.height)
+	}
 	if b.time >= s.icp.tip.time {
 		return "", errEarly
 	}

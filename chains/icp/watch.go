@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/chains/internal/follow"
@@ -61,15 +62,27 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 		clear(c.placed)
 	}()
 	exhausted := c.at.Budget(stepRequests)
+	steps, errs := make([]*source, len(at.Books)), make([]error, len(at.Books))
+	for i := range steps {
+		if steps[i], err = c.begin(v, &at.Books[i]); err != nil {
+			return o, nil, fmt.Errorf("%s: %w", address.Principal(at.Books[i].Canister), err)
+		}
+	}
+	soon, cancel := context.WithTimeout(ctx, tokenTimeout)
+	defer cancel()
+	var tokens sync.WaitGroup
+	for i := 1; i < len(steps); i++ {
+		tokens.Go(func() { errs[i] = steps[i].askTip(soon) })
+	}
+	tokens.Wait()
 	// ICP's ledger is asked last, since blocks of others are told by its heights.
-	steps := make([]*source, len(at.Books))
-	var stopped []chains.Ignored
-	for i := len(steps) - 1; i >= 0; i-- {
-		canister := address.Principal(at.Books[i].Canister)
-		if steps[i], err = c.begin(ctx, v, &at.Books[i]); i > 0 && errors.Is(err, errStopped) {
-			stopped = append(stopped, chains.Ignored{TxID: canister, Reason: "deposits of this token cannot be detected: " + errStopped.Error()})
+	errs[0] = steps[0].askTip(ctx)
+	var unreadable []string // canisters
+	for i, err := range errs {
+		if id := steps[i].id; c.concernsOnlyToken(ctx, id, err) {
+			steps[i], unreadable = nil, append(unreadable, string(id))
 		} else if err != nil {
-			return o, nil, fmt.Errorf("%s: %w", canister, err)
+			return o, nil, fmt.Errorf("%s: %w", address.Principal(id), err)
 		}
 	}
 	for _, s := range steps {
@@ -82,6 +95,10 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 			o.Behind++
 			continue
 		}
+		if c.concernsOnlyToken(ctx, s.id, err) {
+			unreadable = append(unreadable, string(s.id))
+			continue
+		}
 		if err != nil {
 			return o, nil, fmt.Errorf("%s: %w", address.Principal(s.id), err)
 		}
@@ -89,12 +106,17 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 			o = more
 			continue
 		}
+		if _, read := s.lastReading(); !read {
+			_, _ = s.recent(ctx) // Consumed needs one reading before the token fails. The next step tries again.
+		}
 		o.Behind, o.Again = o.Behind+more.Behind, o.Again+more.Again
 		o.Inflows, o.Spends = append(o.Inflows, more.Inflows...), append(o.Spends, more.Spends...)
 	}
-	o.Ignored = append(o.Ignored, stopped...)
+	if err := c.reportUnreadable(&o, v, at, unreadable); err != nil {
+		return o, nil, err
+	}
 	c.forget(v)
-	if o.Gas, err = c.fees(ctx, v); err != nil {
+	if o.Gas, err = c.fees(ctx, v, unreadable); err != nil {
 		return o, nil, fmt.Errorf("fees: %w", err)
 	}
 	if o.Behind == 0 {
@@ -148,29 +170,14 @@ func (c *Chain) Rescan(cur chains.Cursor, height uint64) (chains.Cursor, error) 
 	return ledger.Marshal(p), nil
 }
 
-// begin loads what was read of a ledger, and asks for its newest state.
-func (c *Chain) begin(ctx context.Context, v chains.View, r *read) (*source, error) {
+// begin loads what was read of a ledger.
+func (c *Chain) begin(v chains.View, r *read) (*source, error) {
 	s := &source{book: c.book(r.Canister), sender: c.senderOf(v, c.assets[string(r.Canister)]), view: v, read: r}
 	if s.native {
 		s.start = c.param.Start
 	}
 	var err error
 	if s.state, err = follow.Load(r.State, c.param.CAIP2, s.start); err != nil {
-		return nil, err
-	}
-	err = retryLagging(ctx, func() (err error) {
-		s.tip, s.some, err = s.lookOnce(ctx, s.state.Next-min(s.state.Next, 1), atOnce)
-		switch started := len(s.state.Blocks) > 0; {
-		case err != nil:
-			return err
-		case s.tip.length == 0 && (s.native || started):
-			return fmt.Errorf("%w: it has no blocks", chains.ErrBehind)
-		case started && !r.Unsure && s.tip.length < s.state.Next:
-			return fmt.Errorf("%w: it has %d blocks, but this node has read %d", chains.ErrBehind, s.tip.length, s.state.Next)
-		}
-		return nil
-	})
-	if err != nil {
 		return nil, err
 	}
 	s.view.Anchors = nil
@@ -181,6 +188,22 @@ func (c *Chain) begin(ctx context.Context, v chains.View, r *read) (*source, err
 		}
 	}
 	return s, nil
+}
+
+// askTip asks a ledger for its newest state.
+func (s *source) askTip(ctx context.Context) error {
+	return retryLagging(ctx, func() (err error) {
+		s.tip, s.some, err = s.lookOnce(ctx, s.state.Next-min(s.state.Next, 1), atOnce)
+		switch started := len(s.state.Blocks) > 0; {
+		case err != nil:
+			return err
+		case s.tip.length == 0 && (s.native || started):
+			return fmt.Errorf("%w: it has no blocks", chains.ErrBehind)
+		case started && !s.read.Unsure && s.tip.length < s.state.Next:
+			return fmt.Errorf("%w: it has %d blocks, but this node has read %d", chains.ErrBehind, s.tip.length, s.state.Next)
+		}
+		return nil
+	})
 }
 
 // startOf is the first block of another ledger than ICP's that the cluster has to do with: its height at
@@ -264,12 +287,17 @@ func (c *Chain) follow(ctx context.Context, src *source) (o chains.Observations,
 	if o, err = c.observe(src, behind); err != nil {
 		return o, err
 	}
-	o.Spends = append(o.Spends, dead...)
-	for i := range o.Spends {
-		o.Spends[i].Anchor = src.anchor(o.Spends[i].Anchor)
-	}
+	o.Spends = src.named(append(o.Spends, dead...))
 	r.keep(s.Cursor(), behind > 0)
 	return o, nil
+}
+
+// named gives spends the ledger's names for what they used up.
+func (s *source) named(spends []chains.SeenSpend) []chains.SeenSpend {
+	for i := range spends {
+		spends[i].Anchor = s.anchor(spends[i].Anchor)
+	}
+	return spends
 }
 
 // keep takes a newer state.

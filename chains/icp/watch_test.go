@@ -171,6 +171,9 @@ func TestEndpointLies(t *testing.T) {
 
 	var old *httptest.ResponseRecorder
 	w.setSpoil(func(out http.ResponseWriter, r *http.Request) bool {
+		if old == nil && !asksFor(r, "query_encoded_blocks") {
+			return false
+		}
 		if old == nil {
 			old = httptest.NewRecorder()
 			w.Node.ServeHTTP(old, r)
@@ -178,9 +181,7 @@ func TestEndpointLies(t *testing.T) {
 		_, _ = out.Write(old.Body.Bytes())
 		return true
 	})
-	if _, _, err := e.Watch(context.Background(), e.view, e.cursor); err == nil {
-		t.Error("one answer to all questions")
-	}
+	e.look(t) // The first answer of ICP's ledger is recorded.
 	w.pass(3 * time.Minute)
 	step("a state of three minutes ago", chains.ErrBehind)
 	w.setSpoil(func(out http.ResponseWriter, _ *http.Request) bool {

@@ -3,6 +3,7 @@ package solana
 import (
 	"crypto/ed25519"
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/coffer-network/coffer/chains"
@@ -47,3 +48,11 @@ func (c *contract) Deposit(t *testing.T) ledger.InflowFact {
 
 func (c *contract) Mine(_ *testing.T, n int) { c.mine(n) }
 func (c *contract) Finalize(*testing.T)      { c.final() }
+
+// BreakToken lists a mint that does not exist.
+func (c *contract) BreakToken(t *testing.T) ledger.GasAsk {
+	listed, mint := c.cfg.Assets, addressOf(t.Name())
+	c.cfg.Assets = append(slices.Clone(listed), ledger.AssetParam{ID: "broken.sol", Chain: ledger.Solana, Token: mint, Decimals: 6})
+	t.Cleanup(func() { c.cfg.Assets = listed })
+	return ledger.GasAsk{Chain: ledger.Solana, From: signerOf(c.hot).Address, To: addressOf("payee"), Data: []byte(mint), Value: fixed.New(1)}
+}

@@ -1,6 +1,7 @@
 package solana
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/base64"
@@ -22,9 +23,8 @@ import (
 const (
 	// A finalized block is about 13 seconds old, and a blockhash expires after about a minute.
 	lateBlock, stalledBlock = 45 * time.Second, 2 * time.Minute
-	// slotTime is nominal. advisedHistory lets a node that was down for a day find every deposit.
-	slotTime       = 400 * time.Millisecond
-	advisedHistory = uint64(24 * time.Hour / slotTime)
+	// advisedHistory lets a node that was down for a day find every deposit.
+	advisedHistory = 24 * time.Hour
 	// sampledTransactions is how many recent transactions a diagnosis decodes.
 	sampledTransactions = 8
 	// codeInvalidParams is Agave's response to bytes that it cannot decode as a transaction.
@@ -100,18 +100,26 @@ func (c *Chain) probeBlocks(ctx context.Context) (spot, error) {
 }
 
 func (c *Chain) probeSync(ctx context.Context, head spot, now time.Time) chains.Finding {
+	made, err := c.blockTime(ctx, head.Slot)
+	if err != nil {
+		return probe.Warn(err, probe.Replace, "the endpoint does not report the time of its newest block")
+	}
+	return probe.Age("finalized block", made, now, lateBlock, stalledBlock)
+}
+
+func (c *Chain) blockTime(ctx context.Context, slot uint64) (time.Time, error) {
 	var b struct {
 		Time *int64 `json:"blockTime"`
 	}
-	err := c.node.call(ctx, &b, "getBlock", head.Slot, options(0, map[string]any{"transactionDetails": "none", "rewards": false, "maxSupportedTransactionVersion": 1}))
+	err := c.node.call(ctx, &b, "getBlock", slot, options(0, map[string]any{"transactionDetails": "none", "rewards": false, "maxSupportedTransactionVersion": 1}))
 	if err != nil || b.Time == nil {
-		return probe.Warn(err, probe.Replace, "the endpoint does not report the time of its newest block")
+		return time.Time{}, cmp.Or(err, errors.New("getBlock: the block has no time"))
 	}
-	return probe.Age("finalized block", time.Unix(*b.Time, 0), now, lateBlock, stalledBlock)
+	return time.Unix(*b.Time, 0), nil
 }
 
 func (c *Chain) probeHistory(ctx context.Context, cur chains.Cursor, head spot) chains.Finding {
-	const advice = "Raise the chain node's --limit-ledger-size, or use an endpoint with long-term storage."
+	const advice = "Raise the chain node's --limit-blockstore-size (--limit-ledger-size before Agave 4.3), or use an endpoint with long-term storage."
 	var first uint64
 	if err := c.node.call(ctx, &first, "getFirstAvailableBlock"); err != nil {
 		return probe.Result(err, "")
@@ -127,9 +135,15 @@ func (c *Chain) probeHistory(ctx context.Context, cur chains.Cursor, head spot) 
 		return probe.Fail(nil, "Use an endpoint with long-term storage until the node has caught up, or it may miss deposits.",
 			"too little history: the node stopped at slot %d, but the endpoint's history begins at %d", s.head().Slot, first)
 	}
-	if kept := head.Slot - min(first, head.Slot); first > 1 && kept < advisedHistory {
-		return probe.Warn(nil, advice, "keeps only about %s of history, so a longer outage of the node can hide deposits",
-			(time.Duration(kept) * slotTime).Round(time.Second))
+	if first > 1 { // Slots have no fixed duration, so only the times of blocks tell how much is kept.
+		oldest, err1 := c.blockTime(ctx, first)
+		newest, err2 := c.blockTime(ctx, head.Slot)
+		if err := errors.Join(err1, err2); err != nil {
+			return probe.Warn(err, "Run the check again, because the oldest block may just have been pruned.", "cannot tell how much history the endpoint keeps")
+		}
+		if kept := newest.Sub(oldest); kept < advisedHistory {
+			return probe.Warn(nil, advice, "keeps only about %s of history, so a longer outage of the node can hide deposits", kept)
+		}
 	}
 	return probe.Pass("has the blocks since slot %d", first)
 }

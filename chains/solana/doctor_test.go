@@ -2,6 +2,7 @@ package solana
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -58,7 +59,11 @@ func TestDiagnose(t *testing.T) {
 	probetest.Expect(t, all, "rate limit", chains.Warning, "")
 	probetest.Expect(t, all, "history", chains.Failed, "the node stopped at slot")
 	cursor = nil
-	probetest.Expect(t, diagnose(), "history", chains.Warning, "keeps only about 4m")
+	all = diagnose()
+	probetest.Expect(t, all, "history", chains.Warning, "keeps only about")
+	if strings.Contains(fmt.Sprint(all), "about 4m") { // These slots were made much faster than one in 400 ms.
+		t.Errorf("the history is measured in slots: %v", all)
+	}
 	w.ask(new(any), "node_configure", map[string]int{"keep": 50})
 	now = now.Add(24 * time.Hour)
 	all = diagnose()

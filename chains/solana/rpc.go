@@ -54,6 +54,7 @@ const (
 	codeCleanedUp   = -32001 // the block has been pruned
 	codeNoHistory   = -32011 // the node keeps no transaction history
 	codeNoStorage   = -32019 // its long-term storage is unreachable
+	codeNoBefore    = -32020 // it does not know the signature at which a page of history is to begin
 	codeRateLimit   = -32429 // used by providers, beside the code 429
 	codeNoMethod    = -32601
 	codeInternal    = -32603
@@ -67,7 +68,7 @@ var errPruned = errors.New("the chain node lacks that part of the history")
 func (c *client) call(ctx context.Context, out any, method string, params ...any) error {
 	err := patiently(ctx, func() (bool, error) {
 		err := c.ask(ctx, out, method, append([]any{}, params...))
-		return !refusedWith(err, codeContextSlot, codeNoBlock, codeNoBlockYet), err
+		return !refusedWith(err, codeContextSlot, codeNoBlock, codeNoBlockYet, codeNoBefore), err
 	})
 	if err := c.Hide(err); err != nil {
 		return fmt.Errorf("%s: %w", method, err)
@@ -115,7 +116,7 @@ func (c *client) ask(ctx context.Context, out any, method string, params []any) 
 		return fmt.Errorf("%w: status %d", chains.ErrTransport, resp.StatusCode)
 	}
 	switch e := answer.Error; {
-	case e != nil && (e.Code == codeUnhealthy || e.Code == codeContextSlot):
+	case e != nil && (e.Code == codeUnhealthy || e.Code == codeContextSlot || e.Code == codeNoBefore):
 		return fmt.Errorf("%w: %w", chains.ErrBehind, e)
 	case e != nil && (e.Code == http.StatusTooManyRequests || e.Code == codeRateLimit || resp.StatusCode >= http.StatusBadGateway):
 		return fmt.Errorf("%w: %w", chains.ErrTransport, e)

@@ -3,6 +3,7 @@ package venues
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 )
@@ -28,6 +29,14 @@ func kraken(base string) *Venue {
 				asked = append(asked, pairs[s].asked)
 			}
 			return base + "/0/public/Ticker?pair=" + strings.Join(asked, ",")
+		},
+		throttled: func(body []byte) bool {
+			var a struct {
+				Error []string `json:"error"`
+			}
+			return json.Unmarshal(body, &a) == nil && slices.ContainsFunc(a.Error, func(e string) bool {
+				return strings.Contains(e, "Rate limit exceeded") || strings.Contains(e, "Too many requests") || strings.HasPrefix(e, "EService:Throttled")
+			})
 		},
 		parse: func(symbol string, body []byte) (ticker, error) {
 			var a struct {

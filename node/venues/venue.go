@@ -62,6 +62,9 @@ type Venue struct {
 	url    func(symbol string) (string, bool)               // false: not listed
 	parse  func(symbol string, body []byte) (ticker, error) // of an answer 200
 
+	// throttled reports whether the body of an answer 200 announces a rate limit; nil: none does.
+	throttled func(body []byte) bool
+
 	secrets redact.Secrets // in the URL of a price server
 
 	// Of a venue that limits its callers, one answer is about all symbols.
@@ -265,6 +268,9 @@ func (v *Venue) get(ctx context.Context, u string, now time.Time) (a answer) {
 	}
 	if len(a.body) > maxBody {
 		return answer{err: fmt.Errorf("the response exceeds %d bytes", maxBody)}
+	}
+	if v.throttled != nil && v.throttled(a.body) {
+		a.pause = defaultPause
 	}
 	if a.date, err = http.ParseTime(res.Header.Get("Date")); err != nil {
 		a.date = now

@@ -303,7 +303,8 @@ const methods = {
   getSignaturesForAddress: (address, { before, until, limit = settings.signatures } = {}) => {
     if (limit < 1 || limit > settings.signatures) throw refuse(-32602, `Invalid limit; max ${settings.signatures}`)
     let ids = (chain.touched.get(address) ?? []).filter(id => has(chain.txs.get(id).slot)).reverse()
-    if (before) ids = ids.includes(before) ? ids.slice(ids.indexOf(before) + 1) : [] // an unknown signature is no error
+    if (before && !ids.includes(before)) throw refuse(-32020, `Transaction ${before} not found`)
+    if (before) ids = ids.slice(ids.indexOf(before) + 1)
     if (until && ids.includes(until)) ids = ids.slice(0, ids.indexOf(until))
     return ids.slice(0, limit).map(signature => {
       const { slot, err, time, memo = null } = chain.txs.get(signature)

@@ -593,7 +593,7 @@ func (s *State) Prune(v chains.View, keep uint64, open func(Spend) bool) {
 		if _, watched := v.Watched.From(f.Address); !watched {
 			return true
 		}
-		return old(f.Height) && v.Counted != nil && v.Counted(id)
+		return old(f.Height) && (v.Counted != nil && v.Counted(id) || v.Obsolete != nil && v.Obsolete(f))
 	})
 	maps.DeleteFunc(s.Spends, func(_ string, p Spend) bool { return old(p.Height) && !open(p) })
 	s.Coins.prune(head.Height, s.low())

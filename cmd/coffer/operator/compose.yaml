@@ -62,6 +62,9 @@ services:
       GF_ANALYTICS_CHECK_FOR_UPDATES: "false"
       GF_ANALYTICS_CHECK_FOR_PLUGIN_UPDATES: "false"
       GF_NEWS_NEWS_FEED_ENABLED: "false"
+      # Grafana would otherwise download and run the newest plugins at every start.
+      GF_PLUGINS_PREINSTALL_DISABLED: "true"
+      GF_PLUGINS_PREINSTALL_AUTO_UPDATE: "false"
     volumes:
       - ./grafana-datasources.yml:/etc/grafana/provisioning/datasources/coffer.yml:ro
       - ./grafana-dashboards.yml:/etc/grafana/provisioning/dashboards/coffer.yml:ro

@@ -1,0 +1,150 @@
+package icp_test
+
+import (
+	"errors"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/testnet/icpnode"
+)
+
+// A token lives on another subnet than ICP. While that subnet is upgraded or stalled, the
+// gateway answers 503 for it, or its replicas repeat their last certificate. ICP must go on.
+func TestTokenSubnetDoesNotStopICP(t *testing.T) {
+	for _, fault := range []string{"no healthy nodes", "stalled", "canister not found"} {
+		t.Run(fault, func(t *testing.T) {
+			w := newWorld(t)
+			w.fund(t, icpnode.Token, payee, 1)
+			w.pass(5 * time.Second)
+			e := w.eye(t)
+			var lastTip []byte
+			w.setSpoil(func(out http.ResponseWriter, r *http.Request) bool {
+				if !asksFor(r, "icrc3_get_tip_certificate") {
+					return false
+				}
+				lastTip = recorded(w.Node, r)
+				_, _ = out.Write(lastTip)
+				return true
+			})
+			before := len(e.look(t).Inflows)
+			w.setSpoil(func(out http.ResponseWriter, r *http.Request) bool {
+				switch {
+				case !strings.Contains(r.URL.Path, token):
+					return false
+				case fault == "stalled":
+					_, _ = out.Write(lastTip)
+				case fault == "no healthy nodes":
+					http.Error(out, "error: no_healthy_nodes", http.StatusServiceUnavailable)
+				default:
+					http.Error(out, "error: canister_not_found", http.StatusBadRequest)
+				}
+				return true
+			})
+			w.fund(t, icpnode.ICP, vault, 5_0000_0000)
+			w.pass(3 * time.Minute)
+			if o, _, err := e.Watch(t.Context(), e.view, e.cursor); err != nil || len(o.Inflows) != before+1 || len(o.Unreadable) != 1 {
+				t.Errorf("%d deposits after %d, unreadable: %v, %v", len(o.Inflows), before, o.Unreadable, err)
+			}
+			if _, err := e.Consumed(t.Context(), []string{ledger.NumberedAnchor(vault, 1)}); err != nil {
+				t.Errorf("payout numbers cannot be checked: %v", err)
+			}
+			if _, ok := errors.AsType[*chains.AssetError](e.VerifyTokens(t.Context())); !ok {
+				t.Error("the token could be listed")
+			}
+			w.setSpoil(nil)
+			w.fund(t, icpnode.Token, vault, 7)
+			w.pass(5 * time.Second)
+			if o := e.look(t); len(o.Inflows) != before+2 || len(o.Unreadable) > 0 {
+				t.Errorf("afterwards, %d deposits after %d, unreadable: %v", len(o.Inflows), before, o.Unreadable)
+			}
+			if err := e.VerifyTokens(t.Context()); err != nil {
+				t.Errorf("afterwards, the token cannot be listed: %v", err)
+			}
+		})
+	}
+}
+
+// The follower needs only the token's newest blocks, but the check before signing reads the last thousand.
+func TestTokenArchiveDoesNotStopICPPayouts(t *testing.T) {
+	w := newWorld(t)
+	for range 5 {
+		w.fund(t, icpnode.Token, payee, 1)
+	}
+	w.pass(5 * time.Second)
+	e := w.eye(t)
+	e.look(t)
+	if err := w.Archive(icpnode.Token, 2); err != nil {
+		t.Fatal(err)
+	}
+	w.setSpoil(func(out http.ResponseWriter, r *http.Request) bool {
+		if strings.Contains(r.URL.Path, token) || !asksFor(r, "icrc3_get_blocks") {
+			return false
+		}
+		http.Error(out, "error: no_healthy_nodes", http.StatusServiceUnavailable)
+		return true
+	})
+	number := []string{ledger.NumberedAnchor(vault, 1)}
+	for step := range 3 {
+		w.pass(time.Minute)
+		o := e.look(t)
+		if _, err := e.Consumed(t.Context(), number); err != nil {
+			t.Errorf("step %d (unreadable: %v): no payout of ICP can be signed: %v", step, o.Unreadable, err)
+		}
+	}
+}
+
+// A node signs nothing on a chain while Behind is above zero.
+func TestTokenBlockFromTheFutureDoesNotStopICP(t *testing.T) {
+	w := newWorld(t)
+	w.fund(t, icpnode.Token, payee, 1)
+	w.pass(5 * time.Second)
+	e := w.eye(t)
+	e.look(t)
+	w.Ahead(time.Hour)
+	w.fund(t, icpnode.Token, vault, 1)
+	w.pass(10 * time.Minute)
+	o, _, err := e.Watch(t.Context(), e.view, e.cursor)
+	if err != nil || o.Behind > 0 || o.Fee == nil {
+		t.Errorf("ten minutes later: behind %d, fee %v, unreadable %v, %v", o.Behind, o.Fee, o.Unreadable, err)
+	}
+}
+
+// A failed step gives no picture, so it must not change what Consumed leaves out.
+func TestFailedStepDoesNotHideAUsedNumber(t *testing.T) {
+	w := newWorld(t)
+	w.fund(t, icpnode.Token, vault, 100_0000_0000)
+	w.pass(5 * time.Second)
+	e := w.eye(t)
+	if o := e.look(t); len(o.Unreadable) > 0 {
+		t.Fatal("setup")
+	}
+	a := w.plan(1, 0, func(p *ledger.NumberedTx) { p.Token, p.Amount = token, fixed.New(1000) })
+	if err := e.Broadcast(t.Context(), finished(t, e.Chain, a)); err != nil {
+		t.Fatal(err)
+	}
+	w.pass(5 * time.Second)
+	number := []string{ledger.NumberedAnchor(vault, 1)}
+	if gone, err := e.Consumed(t.Context(), number); len(gone) != 1 {
+		t.Fatalf("setup: %v, %v", gone, err)
+	}
+	w.setSpoil(func(out http.ResponseWriter, r *http.Request) bool {
+		if !strings.Contains(r.URL.Path, token) && !asksFor(r, "icrc1_fee") {
+			return false
+		}
+		http.Error(out, "error: no_healthy_nodes", http.StatusServiceUnavailable)
+		return true
+	})
+	e.view.Gas = map[string]ledger.GasAsk{"x": {Chain: param.Name, From: vault, To: payee}}
+	if _, _, err := e.Watch(t.Context(), e.view, e.cursor); err == nil {
+		t.Fatal("setup: the step did not fail")
+	}
+	w.setSpoil(nil)
+	if gone, err := e.Consumed(t.Context(), number); err == nil && len(gone) == 0 {
+		t.Error("the used number passes as unused, and the last picture names no unreadable token")
+	}
+}
