@@ -129,6 +129,9 @@ func (x *execution) clock(m MemberID, c Clock) Code {
 		clocks = append(clocks, s.Seats.at(mm.ID.String()).Millis)
 	}
 	raw := ledgerClock(clocks, s.Millis, e.N(), e.F, e.C(), e.Q())
+	if s.Has(core.BoundedClocks) {
+		raw = min(raw, s.clockLimit(clocks))
+	}
 	step := max(core.MinStepMillis, (max(raw, s.Millis)-s.Millis)/16)
 	if e.Number == 0 { // nothing accrues before the first keys
 		step = core.MaxClockMillis
@@ -150,6 +153,19 @@ func ledgerClock(clocks []uint64, now uint64, n, f, c, q int) uint64 {
 	ahead := max(now+core.MaxAheadMillis, far)
 	k := min(c+(n-c+1)/2, n-f) // counted from 1, ascending
 	return min(sorted[k-1], ahead)
+}
+
+// clockLimit is how far the members' clocks support ledger time. Unless Q of them agree, each counts
+// only up to MaxAheadMillis after the ledger time at which it was attested. A member that stops while
+// its clock is ahead could otherwise combine with any later wrong clock, and time never decreases.
+func (s *State) clockLimit(clocks []uint64) uint64 {
+	e := s.Epoch()
+	bounded := make([]uint64, len(clocks))
+	for i, m := range e.Members {
+		bounded[i] = min(clocks[i], s.Seats.at(m.ID.String()).Heard+core.MaxAheadMillis)
+	}
+	far := slices.Sorted(slices.Values(clocks))[e.N()-e.Q()]
+	return max(far, ledgerClock(bounded, s.Millis, e.N(), e.F, e.C(), e.Q()))
 }
 
 // prices takes a member's reports. Those that cannot count are dropped one by

@@ -231,3 +231,26 @@ func TestKeygenWaitsForAll(t *testing.T) {
 		t.Fatal("no keygen is planned")
 	}
 }
+
+// One member stops while its clock is eight hours ahead. Much later, another's clock has the same error.
+func TestClockOfASilentMemberIsBounded(t *testing.T) {
+	const hours = 8 * 3_600_000
+	for _, version := range []uint64{3, 4} {
+		c := running(t, underRules(version))
+		now := c.s.Millis
+		c.say(3, KindClock, Clock{Millis: now + hours})
+		for second := range 150 {
+			now += 1000
+			for m := range 3 {
+				clock := Clock{Millis: now}
+				if m == 2 && second >= 120 {
+					clock.Millis += hours
+				}
+				c.say(m, KindClock, clock)
+			}
+		}
+		if ahead := c.s.Millis - now; (ahead == 0 && !c.s.Catching) != c.s.Has(core.BoundedClocks) {
+			t.Errorf("protocol version %d: ledger time is %d ms ahead", c.s.Version, ahead)
+		}
+	}
+}

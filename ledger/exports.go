@@ -607,6 +607,7 @@ const (
 	BoostLimit        = payouts.BoostLimit
 	MaxReports        = payouts.MaxReports
 	MaxGas            = payouts.MaxGas
+	WantedBlocks      = payouts.WantedBlocks
 	RecentEvery       = payouts.RecentEvery
 	OutcomeExpired    = payouts.OutcomeExpired
 	DefaultCapHourBps = payouts.DefaultCapHourBps

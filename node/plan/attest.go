@@ -61,7 +61,8 @@ func Attestations(v *ledger.State, w World) []Statement {
 		if busy(v) || v.Next != nil || v.Epoch().Number == 0 || w.Clock > v.Millis+clockLagMillis {
 			every = clockBusyMillis
 		}
-		if w.Clock >= seat.Millis+every {
+		// A recorded clock in the future is replaced at once, or it would count until that time comes.
+		if w.Clock >= seat.Millis+every || seat.Millis > w.Clock+clockLagMillis {
 			say(ledger.KindClock, ledger.Clock{Millis: w.Clock})
 		}
 	}

@@ -65,7 +65,8 @@ func TestPlanClock(t *testing.T) {
 	seat, _ = busy.State.Seats.Get(plantest.IDOf(busy.Keys[0]).String())
 	expect(t, "busy, after 499", busy.plan(World{Clock: seat.Millis + 499}))
 	expect(t, "busy, after 500", busy.plan(World{Clock: seat.Millis + 500}), ledger.KindClock)
-	expect(t, "busy, behind", busy.plan(World{Clock: seat.Millis - 10_000}))
+	expect(t, "set back a little", busy.plan(World{Clock: seat.Millis - 2_000}))
+	expect(t, "set back", busy.plan(World{Clock: seat.Millis - 2_001}), ledger.KindClock)
 
 	// Who is admitted says it once it has the log and a state that others vouch for: the
 	// word gives it its seat. Planted: neither was asked of a newcomer.

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
@@ -19,7 +20,23 @@ const (
 	planTolerance = 60 * time.Second
 	// maxVerdicts bounds what is saved with each promise.
 	maxVerdicts = 1024
+
+	// A member whose clock differs from ledger time by more than clockTolerance withholds its
+	// approval (spec: consensus §7). It includes the rest between the clocks of an idle cluster.
+	clockTolerance = 2*time.Second + ClockIdleMillis*time.Millisecond
+	// clockCatchUp takes its place while ledger time catches up.
+	clockCatchUp = 10 * time.Second
 )
+
+// CheckClock returns an error if a member's clock is too far from ledger time for an approval.
+// Before the cluster has keys, nothing can be paid and ledger time may be old, so any clock passes.
+func CheckClock(v *ledger.State, now time.Time) error {
+	d := now.Sub(time.UnixMilli(int64(v.Millis)))
+	if v.Epoch().Number == 0 || d.Abs() <= clockTolerance || v.Catching && d >= -clockCatchUp {
+		return nil
+	}
+	return fmt.Errorf("this node's clock differs from ledger time by %s", d.Round(time.Millisecond))
+}
 
 // Judge decides, for every open attempt that a head at height covers and
 // no earlier approval did, whether it was planned at about the time it got

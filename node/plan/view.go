@@ -13,9 +13,10 @@ import (
 // ChainView is what the ledger wants to be looked at on one chain.
 func ChainView(v *ledger.State, chain string) chains.View {
 	view := chains.View{
-		Watched: watched{v, chain + "/"},
-		Counted: v.Counted,
-		Retired: func(a string) bool { return v.RetiredAt(chain, a) },
+		Watched:  watched{v, chain + "/"},
+		Counted:  v.Counted,
+		Obsolete: func(f ledger.InflowFact) bool { return Obsolete(v, f) },
+		Retired:  func(a string) bool { return v.RetiredAt(chain, a) },
 	}
 	for id := range v.Live.All() {
 		if b, ok := v.Batches.Get(id); ok && b.Kind == ledger.BatchPay && b.Chain == chain {
@@ -52,6 +53,17 @@ func ChainView(v *ledger.State, chain string) chains.View {
 		}
 	}
 	return view
+}
+
+// Obsolete reports whether an arrival is at a vault and can never be counted. On Bitcoin, a vote or a
+// disaster recovery can let in a recent coin, and the operators' float can be of any age.
+func Obsolete(v *ledger.State, f ledger.InflowFact) bool {
+	w, _ := v.Watched.Get(f.Chain + "/" + f.Address)
+	if w.Purpose != ledger.PurposeVault || f.Chain != ledger.Bitcoin {
+		return w.Purpose == ledger.PurposeVault
+	}
+	tip, _ := v.Tips.Get(f.Chain)
+	return f.Height+ledger.WantedBlocks < tip.Height && !v.FloatWanted(w)
 }
 
 // retiredVaults returns the addresses of a chain's vaults under retired keys.

@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/plan/plantest"
 )
 
@@ -47,5 +49,31 @@ func TestWatchedView(t *testing.T) {
 	}
 	if eth := names(ledger.Ethereum); len(after)+len(eth) != total {
 		t.Errorf("%d and %d addresses by number, %d by name", len(after), len(eth), total)
+	}
+}
+
+// The ledger never counts a sweep or change, so a follower must be told when it may forget them.
+func TestArrivalsAtVaultsBecomeObsolete(t *testing.T) {
+	c := plantest.Running(t, func(g *ledger.Genesis) { g.Chains[0].Float = fixed.New(100_000_000) })
+	account := c.Open(plantest.WalletOf(t, 7))
+	const tip = 5_000
+	c.All(ledger.KindHeight, []ledger.HeightReport{{Chain: ledger.Bitcoin, Height: tip, Hash: "b"}})
+	vault := func(chain, role string) ledger.Watch { w, _ := c.State.Vault(chain, role); return w }
+	deposit, _ := c.State.AddressOf(account, ledger.Ethereum, ledger.PurposeSupply)
+	for name, tc := range map[string]struct {
+		at     ledger.Watch
+		height uint64
+		want   bool
+	}{
+		"a sweep":                       {vault(ledger.Ethereum, address.RoleHot), 1, true},
+		"a deposit":                     {deposit, 1, false},
+		"old change":                    {vault(ledger.Bitcoin, address.RoleMinter), tip - ledger.WantedBlocks - 1, true},
+		"a coin that a vote can let in": {vault(ledger.Bitcoin, address.RoleMinter), tip - ledger.WantedBlocks, false},
+		"the float that is awaited":     {vault(ledger.Bitcoin, address.RolePool), 1, false},
+	} {
+		f := ledger.InflowFact{Chain: tc.at.Chain, Address: tc.at.Address, Height: tc.height}
+		if got := ChainView(c.State, f.Chain).Obsolete(f); got != tc.want || f.Address == "" {
+			t.Errorf("%s at %q: obsolete is %t", name, f.Address, got)
+		}
 	}
 }

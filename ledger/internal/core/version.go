@@ -42,6 +42,8 @@ const (
 	VoluntaryInsurance Feature = 4
 	// VetoBaseline measures a veto against the deposits at the opening of its ballot, if those are less.
 	VetoBaseline Feature = 4
+	// BoundedClocks keeps the last clock of a silent member from advancing ledger time indefinitely.
+	BoundedClocks Feature = 4
 )
 
 // Since returns the first protocol version that has the feature.

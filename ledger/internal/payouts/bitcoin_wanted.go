@@ -18,7 +18,7 @@ type WantedCoin struct {
 const (
 	// A coin that a vote lets in is at most so many blocks old, and our own outputs
 	// at vaults are remembered for twice as long, so that none of them is let in again.
-	wantedBlocks = 1_008
+	WantedBlocks = 1_008
 	vaultBlocks  = 2_016
 
 	wantedMillis = 604_800_000 // until a coin that never came is forgotten
@@ -67,7 +67,7 @@ func (x *Execution) WantedCoin(m core.MemberID, w custody.Watch, f custody.Inflo
 		want.Sats = n
 	}
 	pool := w.Path.Role == address.RolePool
-	if n != want.Sats || want.Float && !pool || f.Height+wantedBlocks < s.Tips.At(core.Bitcoin).Height || s.KnownCoin(f.ID) {
+	if n != want.Sats || want.Float && !pool || f.Height+WantedBlocks < s.Tips.At(core.Bitcoin).Height || s.KnownCoin(f.ID) {
 		return core.NotAllowed
 	}
 	if !x.committee().CountFact(m, core.KindInflow, f, s.Committee.Epoch().Q()) {
