@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -109,7 +110,6 @@ type grievances struct {
 	waiting map[ledger.Hash]*forwarded
 	heard   map[ledger.MemberID]Complaint // the last of each member, by author
 	came    map[ledger.MemberID]time.Time // when that was
-	first   map[ledger.MemberID]time.Time // of a leader: when its standing complaints began
 	shunned map[ledger.MemberID]*shunning
 
 	lag, stall watch
@@ -153,7 +153,7 @@ func (w *watch) blame(many int) bool {
 func newGrievances() *grievances {
 	return &grievances{
 		waiting: map[ledger.Hash]*forwarded{}, heard: map[ledger.MemberID]Complaint{}, came: map[ledger.MemberID]time.Time{},
-		first: map[ledger.MemberID]time.Time{}, shunned: map[ledger.MemberID]*shunning{},
+		shunned: map[ledger.MemberID]*shunning{},
 	}
 }
 
@@ -163,6 +163,10 @@ func enough(e ledger.Epoch) int { return max(2, e.F+1) }
 
 // maxShunned members at a time (spec: consensus §6.5).
 func maxShunned(e ledger.Epoch) int { return max(1, e.F) }
+
+// needsShunned reports whether a quorum has enough complaints only with those of its shunned members.
+// Elsewhere these do not count, because a shunned member could help to displace its own shun.
+func needsShunned(e ledger.Epoch) bool { return min(e.Q(), e.N()-1)-maxShunned(e) < enough(e) }
 
 // sent notes a command that is about to be forwarded.
 func (g *grievances) sent(tx []byte, leader ledger.MemberID, now time.Time) {
@@ -295,7 +299,7 @@ func (c *Consensus) grievance(leader ledger.MemberID, now time.Time) Reason {
 		return ""
 	}
 	switch many := maxShunned(at.Epoch); {
-	case c.lags(at, leader, now) && g.lag.blame(many):
+	case c.lags(at, leader) && g.lag.blame(many):
 		return ReasonLag
 	case c.stalls(at, leader) && g.stall.blame(many):
 		return ReasonStalled
@@ -310,9 +314,9 @@ func (c *Consensus) behind() bool {
 }
 
 // lags: ledger time lags the own clock, has for a while, and does not catch up.
-func (c *Consensus) lags(at applied, leader ledger.MemberID, now time.Time) bool {
+func (c *Consensus) lags(at applied, leader ledger.MemberID) bool {
 	w := &c.grieve.lag
-	lag := now.UnixMilli() - int64(at.Millis)
+	lag := c.cfg.Clock().UnixMilli() - int64(at.Millis)
 	if at.Millis == 0 || lag <= lagLimit.Milliseconds() {
 		w.clear()
 		return false
@@ -362,7 +366,7 @@ func (c *Consensus) quorumAlive(e ledger.Epoch) bool {
 }
 
 func (c *Consensus) say(leader ledger.MemberID, reason Reason, now time.Time) {
-	x := Complaint{Cluster: c.cfg.Cluster, Leader: leader, Term: c.raft.CurrentTerm(), Reason: reason, Millis: uint64(now.UnixMilli())}
+	x := Complaint{Cluster: c.cfg.Cluster, Leader: leader, Term: c.raft.CurrentTerm(), Reason: reason, Millis: uint64(c.cfg.Clock().UnixMilli())}
 	s := signedComplaint{x, c.cfg.SignComplaint(x)}
 	c.grieve.add(s, now)
 	c.cfg.Gossip.Broadcast(GossipComplaint, ledger.Marshal(s))
@@ -396,8 +400,8 @@ func (c *Consensus) HandleComplaint(from ledger.MemberID, body []byte) error {
 		return errOtherEpoch
 	case !at.Epoch.Has(x.Leader) || x.Leader == from || !slices.Contains(reasons, x.Reason):
 		return fmt.Errorf("%w: of %s for %q", errComplaint, x.Leader, x.Reason)
-	case age(x, now).Abs() > complaintLife:
-		return fmt.Errorf("%w: %s old by this clock", errComplaint, age(x, now))
+	case age(x, c.cfg.Clock()).Abs() > complaintLife:
+		return fmt.Errorf("%w: %s old by this clock", errComplaint, age(x, c.cfg.Clock()))
 	}
 	c.grieve.add(s, now)
 	return nil
@@ -411,15 +415,12 @@ func (g *grievances) due(from ledger.MemberID, now time.Time) bool {
 	return now.Sub(g.came[from]) >= complaintGap
 }
 
-// add takes the place of the author's earlier complaint, unless it is older.
+// add takes the place of the author's earlier complaint. A complaint ages from its arrival, because
+// a clock that was wrong when it was signed would keep it standing.
 func (g *grievances) add(s signedComplaint, now time.Time) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	from := s.Signature.Member
-	if s.Complaint.Millis <= g.heard[from].Millis {
-		return
-	}
-	g.heard[from], g.came[from] = s.Complaint, now
+	g.heard[s.Signature.Member], g.came[s.Signature.Member] = s.Complaint, now
 }
 
 // judge shuns whom enough members complain of, and at once, beside these, whom a proof
@@ -428,77 +429,95 @@ func (g *grievances) add(s signedComplaint, now time.Time) {
 func (c *Consensus) judge(now time.Time) {
 	e := c.now().Epoch
 	convicted := c.witness.convicted(e)
-	g := c.grieve
-	g.mu.Lock()
-	about := map[ledger.MemberID]int{}
-	why := map[ledger.MemberID]Reason{}
-	for from, x := range g.heard {
-		switch {
-		case !e.Has(from) || age(x, now) > complaintLife:
-			delete(g.heard, from)
-		default:
-			about[x.Leader]++
-			why[x.Leader] = x.Reason
-		}
-	}
-	active := 0
-	for m, s := range g.shunned {
-		if now.Before(s.until) {
-			if s.reason != ReasonEquivocated {
-				active++
-			}
-		} else if now.Sub(s.begun[len(s.begun)-1]) > shunMemory {
-			delete(g.shunned, m)
-		}
-	}
-	for m := range g.first {
-		if about[m] == 0 {
-			delete(g.first, m)
-		}
-	}
-	var accused []ledger.MemberID
-	for m, n := range about {
-		if g.first[m].IsZero() {
-			g.first[m] = now
-		}
-		if s := g.shunned[m]; n >= enough(e) && e.Has(m) && (s == nil || !now.Before(s.until)) {
-			accused = append(accused, m)
-		}
-	}
-	// The earliest complained of come first; the same order on all that heard the same.
-	slices.SortFunc(accused, func(a, b ledger.MemberID) int {
-		if d := g.first[a].Compare(g.first[b]); d != 0 {
-			return d
-		}
-		return slices.Compare(a[:], b[:])
-	})
-	news := map[ledger.MemberID]Reason{}
-	for _, m := range convicted { // for as long as it holds a seat: again each time that it ends
-		if s := g.shunned[m]; m != c.cfg.Self && (s == nil || !now.Before(s.until) || s.reason != ReasonEquivocated) {
-			g.shun(m, ReasonEquivocated, now)
-			news[m] = ReasonEquivocated
-		}
-	}
-	for _, m := range accused {
-		if _, done := news[m]; !done && active < maxShunned(e) && m != c.cfg.Self {
-			active++
-			g.shun(m, why[m], now)
-			news[m] = why[m]
-		}
-	}
-	g.mu.Unlock()
+	leader, _ := c.Leader()
+	news := c.grieve.judge(e, c.cfg.Self, leader, convicted, now)
 	for m, reason := range news {
+		if m == c.cfg.Self {
+			c.log.Error("members have complained about this node as leader, so it is giving up leadership", "reason", string(reason))
+			c.spawn(func() { _ = c.Transfer(c.ctx) }) // who does not is shunned
+			continue
+		}
 		c.log.Error("rejecting the current leader", "leader", m.String(), "reason", string(reason))
-		c.layer.cut(m)
+		if reason == ReasonEquivocated || !c.fence.downloads.comesFrom(m) { // The fence refuses its requests anyway.
+			c.layer.cut(m)
+		}
 	}
 	if slices.Contains(convicted, c.cfg.Self) && c.raft.State() == raft.Leader {
 		c.log.Error("this node's key signed two entries for one log position, so it is giving up leadership: check whether another machine runs with the same key")
 		c.spawn(func() { _ = c.Transfer(c.ctx) })
 	}
-	if slices.Contains(accused, c.cfg.Self) {
-		c.log.Error("members have complained about this node as leader, so it is giving up leadership", "reason", string(why[c.cfg.Self]))
-		c.spawn(func() { _ = c.Transfer(c.ctx) }) // who does not is shunned
+}
+
+// judge returns the members that are shunned from now on, and this node if the others will shun it.
+func (g *grievances) judge(e ledger.Epoch, self, leader ledger.MemberID, convicted []ledger.MemberID, now time.Time) map[ledger.MemberID]Reason {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	maps.DeleteFunc(g.heard, func(from ledger.MemberID, _ Complaint) bool { return !e.Has(from) || g.expired(from, now) })
+	maps.DeleteFunc(g.shunned, func(_ ledger.MemberID, s *shunning) bool {
+		return !now.Before(s.until) && now.Sub(s.last()) > shunMemory
+	})
+	news := map[ledger.MemberID]Reason{}
+	for _, m := range convicted { // for as long as it holds a seat: again each time that it ends
+		if s := g.shunned[m]; m != self && (s == nil || !now.Before(s.until) || s.reason != ReasonEquivocated) {
+			g.shun(m, ReasonEquivocated, now)
+			news[m] = ReasonEquivocated
+		}
 	}
+	var candidates []ledger.MemberID
+	for _, m := range e.Members {
+		if m.ID != leader {
+			candidates = append(candidates, m.ID)
+		}
+	}
+	for _, m := range append(candidates, leader) { // The leader comes last, so that no other displaces it.
+		var about []Complaint
+		for from, x := range g.heard {
+			if x.Leader == m && (needsShunned(e) || !g.isShunned(from, now)) {
+				about = append(about, x)
+			}
+		}
+		if len(about) < enough(e) || !e.Has(m) || g.isShunned(m, now) {
+			continue
+		}
+		g.makeRoom(maxShunned(e), now)
+		if news[m] = about[0].Reason; m == self {
+			g.settle(m)
+		} else {
+			g.shun(m, news[m], now)
+		}
+	}
+	return news
+}
+
+func (g *grievances) isShunned(m ledger.MemberID, now time.Time) bool {
+	s := g.shunned[m]
+	return s != nil && now.Before(s.until)
+}
+
+func (g *grievances) expired(from ledger.MemberID, now time.Time) bool {
+	return now.Sub(g.came[from]) > complaintLife
+}
+
+// makeRoom ends the oldest shuns that rest on complaints, until fewer than limit remain. An honest
+// member complains only about its current leader, whose fault matters more than an earlier leader's.
+func (g *grievances) makeRoom(limit int, now time.Time) {
+	var active []*shunning
+	for _, s := range g.shunned {
+		if now.Before(s.until) && s.reason != ReasonEquivocated {
+			active = append(active, s)
+		}
+	}
+	slices.SortFunc(active, func(a, b *shunning) int { return a.last().Compare(b.last()) })
+	for ; len(active) >= limit; active = active[1:] {
+		active[0].until = now
+	}
+}
+
+func (s *shunning) last() time.Time { return s.begun[len(s.begun)-1] }
+
+// settle drops the complaints about a member once they have had their effect.
+func (g *grievances) settle(m ledger.MemberID) {
+	maps.DeleteFunc(g.heard, func(_ ledger.MemberID, x Complaint) bool { return x.Leader == m })
 }
 
 func (g *grievances) shun(m ledger.MemberID, why Reason, now time.Time) {
@@ -510,19 +529,14 @@ func (g *grievances) shun(m ledger.MemberID, why Reason, now time.Time) {
 	s.begun = slices.DeleteFunc(s.begun, func(t time.Time) bool { return now.Sub(t) > shunMemory })
 	s.reason, s.until = why, now.Add(shunFor<<min(len(s.begun), maxDoublings))
 	s.begun = append(s.begun, now)
-	for from, x := range g.heard { // they have had their effect
-		if x.Leader == m {
-			delete(g.heard, from)
-		}
-	}
+	g.settle(m)
 }
 
 // shuns reports whether what m sends over raft is refused now.
 func (c *Consensus) shuns(m ledger.MemberID) bool {
 	c.grieve.mu.Lock()
 	defer c.grieve.mu.Unlock()
-	s := c.grieve.shunned[m]
-	return s != nil && time.Now().Before(s.until)
+	return c.grieve.isShunned(m, time.Now())
 }
 
 // shunsOnComplaints reports whether m is shunned without a proof against it.
@@ -552,7 +566,7 @@ func (g *grievances) alarms(now time.Time) (xs []HeardComplaint, ss []Shunned) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for m, x := range g.heard {
-		if age(x, now) <= complaintLife {
+		if !g.expired(m, now) {
 			xs = append(xs, HeardComplaint{m, x})
 		}
 	}

@@ -303,7 +303,7 @@ func TestHandleComplaint(t *testing.T) {
 	})
 }
 
-// f members at most are shunned at a time; whoever is accused meanwhile waits.
+// f members at most are shunned at a time, and the newest rejection displaces the oldest.
 func TestShunIsBounded(t *testing.T) {
 	virtual(t, 4, Settings{}, func(t *testing.T, c *cluster) {
 		c.start(c.members...)
@@ -321,16 +321,18 @@ func TestShunIsBounded(t *testing.T) {
 		}
 		accuse(o[0])
 		time.Sleep(2 * time.Second)
+		if !m.shuns(o[0].id) {
+			t.Error("the first accused member is not shunned")
+		}
 		accuse(o[1])
 		time.Sleep(2 * time.Second)
-		if !m.shuns(o[0].id) || m.shuns(o[1].id) {
-			t.Errorf("shunned: %v %v", m.shuns(o[0].id), m.shuns(o[1].id))
+		if !m.shuns(o[0].id) {
+			t.Error("the complaint of a shunned member helped to end its shun")
 		}
-		time.Sleep(shunFor - 5*time.Second)
-		accuse(o[1])
-		time.Sleep(3 * time.Second)
+		m.say(o[1].id, ReasonStalled, time.Now())
+		time.Sleep(2 * time.Second)
 		if m.shuns(o[0].id) || !m.shuns(o[1].id) {
-			t.Errorf("later: %v %v", m.shuns(o[0].id), m.shuns(o[1].id))
+			t.Errorf("shunned: %v %v", m.shuns(o[0].id), m.shuns(o[1].id))
 		}
 		// A node is no judge in its own case: it hands over.
 		for _, from := range o {
@@ -340,8 +342,8 @@ func TestShunIsBounded(t *testing.T) {
 			}
 		}
 		c.eventually("it hands over", func() bool { return !m.Leading() })
-		if m.shuns(m.id) {
-			t.Error("it shuns itself")
+		if shunned := m.Status().Shunned; len(shunned) > 0 { // The others have lifted their rejection too.
+			t.Errorf("after its handover, the node shuns %+v", shunned)
 		}
 	})
 }
@@ -439,4 +441,24 @@ func TestNoComplaintOfAVoidDecision(t *testing.T) {
 			t.Error("the leader leads no more")
 		}
 	})
+}
+
+// In a committee of three, the first leader's disk hung and has recovered. Now its successor's hangs.
+func TestSecondLeaderOfThreeIsRejected(t *testing.T) {
+	self, first, second := ledger.MemberID{1}, ledger.MemberID{2}, ledger.MemberID{3}
+	for f := range 2 {
+		e := ledger.Epoch{F: f, M: 2, Members: []ledger.Member{{ID: self}, {ID: first}, {ID: second}}}
+		g, now := newGrievances(), time.Now()
+		for _, leader := range []ledger.MemberID{first, second} {
+			for _, m := range e.Members {
+				if m.ID != leader {
+					g.add(signedComplaint{Complaint{Leader: leader, Reason: ReasonCensored}, ledger.MemberSig{Member: m.ID}}, now)
+				}
+			}
+			if g.judge(e, self, leader, nil, now)[leader] == "" {
+				t.Errorf("f = %d: all other members complain about leader %d, but it is not rejected", f, leader[0])
+			}
+			now = now.Add(time.Minute)
+		}
+	}
 }

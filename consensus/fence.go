@@ -9,6 +9,7 @@ import (
 	"iter"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -37,10 +38,15 @@ type fence struct {
 	terms      terms
 	rejections pacer
 	snapshots  pacer
-	downloads  sync.Map      // members whose snapshot is being downloaded
-	again      chan raft.RPC // their requests, once it has arrived
-	offered    offer
+	unsent     sync.Map // followers to which the last transfer of a snapshot failed, by raft.ServerID
+	diverged   sync.Map // by raft.ServerID: the term, and the end of its log, at which resume failed
 	warn       rate.Sometimes
+
+	offered      offer
+	downloads    downloads
+	declined     sync.Map      // by ledger.MemberID: the index of its last snapshot that was not needed
+	again        chan raft.RPC // the request of a download that is complete
+	installsFrom atomic.Value  // ledger.MemberID: the sender of the last snapshot that raft was given
 }
 
 var (
@@ -116,6 +122,13 @@ func (f *fence) AppendEntries(id raft.ServerID, target raft.ServerAddress, args 
 	if err := f.mayHave(id); err != nil {
 		return err
 	}
+	if err := f.sendEntries(id, target, args, resp); err != nil || resp.Success || resp.Term > args.Term {
+		return err
+	}
+	return f.resume(id, target, args, resp)
+}
+
+func (f *fence) sendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	args, err := f.signed(args)
 	if err != nil {
 		return err
@@ -177,11 +190,15 @@ func (f *fence) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, arg
 	if err := f.mayHave(id); err != nil {
 		return err
 	}
+	if _, failed := f.unsent.Load(id); failed {
+		return f.reprobe(id, target, args, resp)
+	}
 	if err := f.pace(&f.snapshots, id); err != nil {
 		return err
 	}
 	f.c.guard.behind.sends(id, args.LastLogIndex, args.Size)
 	if err := f.Transport.InstallSnapshot(id, target, args, resp, data); err != nil {
+		f.unsent.Store(id, true)
 		return err
 	}
 	return f.believe(id, args.Term, resp.Term)
@@ -209,7 +226,8 @@ func (f *fence) pump() {
 		case rpc := <-f.Transport.Consumer():
 			f.handle(rpc)
 		case rpc := <-f.again:
-			f.handle(rpc)
+			f.awaitRaft()
+			f.install(rpc, rpc.Command.(*raft.InstallSnapshotRequest))
 		case <-f.done:
 			return
 		}

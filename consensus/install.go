@@ -1,11 +1,8 @@
 package consensus
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"slices"
 	"time"
 
@@ -21,21 +18,25 @@ import (
 // maxSnapshot leaves as much room for the headers as for the state.
 const maxSnapshot = 2 * maxBody
 
-var (
-	errDownloading    = errors.New("a snapshot from this member is already being downloaded")
-	errLongerLog      = errors.New("this node's log reaches beyond the snapshot")
-	errApplying       = errors.New("this node is still applying its own log")
-	errPremature      = errors.New("this node is not far enough behind to need a snapshot")
-	errUncorroborated = errors.New("too few other members have a log that reaches the snapshot")
-)
+// smallSnapshot is a size that the slowest supported link carries in a few seconds.
+const smallSnapshot = 4 << 20
 
-// downloaded is the stream of a snapshot that has arrived in full.
-type downloaded struct{ *os.File }
+var (
+	errLongerLog = errors.New("this node's log reaches beyond the snapshot")
+	errUnneeded  = errors.New("this node does not need the snapshot")
+	errApplying  = errors.New("this node is still applying its own log")
+	errPremature = errors.New("this node is not far enough behind to need a snapshot")
+)
 
 // install handles an InstallSnapshotRequest. It sees each twice, before and after the download.
 func (f *fence) install(rpc raft.RPC, cmd *raft.InstallSnapshotRequest) {
-	if cmd.Term < f.c.raft.CurrentTerm() {
-		go f.hold(rpc) // Close, which ends the stream, does not wait for it
+	d, complete := rpc.Reader.(downloaded)
+	if complete && f.lastIndex() != d.ownIndex {
+		f.refuse(rpc, errOvertaken)
+		return
+	}
+	if !complete && cmd.Term < f.c.raft.CurrentTerm() {
+		go f.decline(rpc, cmd) // Close, which ends the stream, does not wait for it
 		return
 	}
 	// A leader that missed the answer sends the same snapshot again, which is no conflict.
@@ -44,7 +45,7 @@ func (f *fence) install(rpc raft.RPC, cmd *raft.InstallSnapshotRequest) {
 	}
 	var own raft.Log
 	if f.logs.GetLog(cmd.LastLogIndex, &own) == nil && own.Term == cmd.LastLogTerm || cmd.LastLogIndex <= f.c.now().index {
-		go f.hold(rpc)
+		go f.decline(rpc, cmd)
 		return
 	}
 	err := f.inspectSnapshot(cmd)
@@ -60,14 +61,35 @@ func (f *fence) install(rpc raft.RPC, cmd *raft.InstallSnapshotRequest) {
 		f.refuse(rpc, err)
 		return
 	}
-	if _, ok := rpc.Reader.(downloaded); !ok {
+	if !complete {
 		go f.download(rpc, cmd)
 		return
 	}
+	if term := f.c.raft.CurrentTerm(); cmd.Term < term || !f.terms.follows(d.from, cmd.Term) || f.c.shuns(d.from) {
+		// Raft would ignore a request of an earlier term, and follow the member that a request names.
+		anonymous := *cmd
+		anonymous.RPCHeader, anonymous.Leader, anonymous.Term = bareHeader, nil, max(term, cmd.Term)
+		cmd, rpc.Command = &anonymous, &anonymous
+	}
+	f.installsFrom.Store(d.from)
 	if f.c.disputed.Load() {
 		f.replay(cmd.RPCHeader, cmd.Term)
 	}
 	f.pass(rpc)
+}
+
+// decline answers a snapshot that this node does not need. Reading a large one to its end would
+// hold up the sender's log, so it is refused, and the sender then asks where this node's log ends.
+// Earlier releases send it again instead, until it is accepted.
+func (f *fence) decline(rpc raft.RPC, cmd *raft.InstallSnapshotRequest) {
+	if _, complete := rpc.Reader.(downloaded); !complete && cmd.Size > smallSnapshot {
+		from, _ := memberOf(raft.ServerID(cmd.ID)) // checked by admit
+		if last, _ := f.declined.Swap(from, cmd.LastLogIndex); last != cmd.LastLogIndex {
+			f.refuse(rpc, errUnneeded)
+			return
+		}
+	}
+	f.hold(rpc)
 }
 
 // offer is the first attempt to send a snapshot to a node that is only a little behind.
@@ -98,78 +120,6 @@ func (f *fence) premature(cmd *raft.InstallSnapshotRequest) bool {
 func (c *Consensus) nothingToLose() bool {
 	promise := c.Promise()
 	return promise.Height == 0 || c.fence.lastIndex() < promise.Index
-}
-
-// download copies the stream to a file before raft gets the request. Raft reads a snapshot in its
-// main loop, where a slow sender would keep it from doing anything else.
-func (f *fence) download(rpc raft.RPC, cmd *raft.InstallSnapshotRequest) {
-	from, _ := memberOf(raft.ServerID(cmd.ID)) // checked by admit
-	if _, busy := f.downloads.LoadOrStore(from, true); busy {
-		f.refuse(rpc, errDownloading)
-		return
-	}
-	answer := make(chan raft.RPCResponse, 1)
-	err := f.withFile(from, cmd, rpc.Reader, func(file *os.File) error {
-		select {
-		case f.again <- raft.RPC{Command: cmd, Reader: downloaded{file}, RespChan: answer}:
-		case <-f.done:
-			return ErrClosed
-		}
-		select {
-		case r := <-answer:
-			answer <- r
-			return nil
-		case <-f.done:
-			return ErrClosed
-		}
-	})
-	f.downloads.Delete(from)
-	if err != nil {
-		f.refuse(rpc, fmt.Errorf("download snapshot: %w", err))
-		return
-	}
-	rpc.RespChan <- <-answer
-}
-
-// withFile calls use with a file that holds the stream. The download ends early if the sender
-// no longer leads or the disk is nearly full.
-func (f *fence) withFile(from ledger.MemberID, cmd *raft.InstallSnapshotRequest, r io.Reader, use func(*os.File) error) error {
-	file, err := os.CreateTemp(f.c.snaps.dir, "download-*.tmp")
-	if err != nil {
-		return err
-	}
-	defer file.Close()
-	if err := os.Remove(file.Name()); err != nil { // it lives as long as it is open
-		return err
-	}
-	for left := cmd.Size; left > 0; left -= min(left, downloadStep) {
-		if !f.terms.follows(from, cmd.Term) || f.c.shuns(from) {
-			return errNotLeader
-		}
-		if err := f.c.roomForSnapshot(); err != nil {
-			return err
-		}
-		if _, err := io.CopyN(file, r, min(left, downloadStep)); err != nil {
-			return err
-		}
-	}
-	if _, err := file.Seek(0, io.SeekStart); err != nil {
-		return err
-	}
-	return use(file)
-}
-
-const downloadStep = 256 << 10
-
-// roomForSnapshot keeps another member's snapshot from filling the disk, which would end the node.
-func (c *Consensus) roomForSnapshot() error {
-	if c.cfg.Room == nil {
-		return nil
-	}
-	if o, ok := errors.AsType[*Overload](c.cfg.Room(false)); ok && o.Limit == LimitDisk {
-		return o
-	}
-	return nil
 }
 
 // stillApplying reports whether committed commands wait to be applied. A snapshot is compared
@@ -206,75 +156,4 @@ func (c *Consensus) keepsVoters(encoded []byte, epochs []ledger.Epoch) error {
 		}
 	}
 	return nil
-}
-
-// question asks a member whether a position, and a configuration if one is given, agree with its own log.
-type question struct {
-	At            position `cbor:"1,keyasint"`
-	Configuration []byte   `cbor:"2,keyasint,omitempty"` // in raft's encoding
-}
-
-// corroborate asks the members of the snapshot's epoch about its position and its configuration,
-// which no head covers.
-// Besides the leader, f of them must have a log that reaches it and does not contradict it. One of
-// these is honest, and keeps the history even if the snapshot turns out to be false.
-//
-// A node that has nothing to lose does not ask: it may not be able to reach the members yet.
-func (c *Consensus) corroborate(q question, e ledger.Epoch) error {
-	if e.F == 0 || !e.Has(c.cfg.Self) || c.nothingToLose() {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(c.ctx, transportTimeout)
-	defer cancel()
-	leader, _ := c.Leader()
-	answers, asked := make(chan bool, e.N()), 0
-	for _, m := range e.Members {
-		if m.ID != c.cfg.Self && m.ID != leader && c.spawn(func() {
-			index, err := c.askPosition(ctx, m.ID, ledger.Marshal(q))
-			answers <- err == nil && index >= q.At.Index
-		}) {
-			asked++
-		}
-	}
-	for agreed := 0; asked > 0; asked-- {
-		if <-answers {
-			if agreed++; agreed == e.F {
-				return nil
-			}
-		}
-	}
-	return fmt.Errorf("%w at index %d", errUncorroborated, q.At.Index)
-}
-
-// answerPosition answers opPosition. Without a body it asks for the applied index. With one it
-// asks for corroboration; earlier releases ignore the body and answer with the applied index.
-func (c *Consensus) answerPosition(body []byte) (index uint64, err error) {
-	if len(body) == 0 {
-		return c.now().index, nil
-	}
-	var q question
-	if err := ledger.Unmarshal(body, &q); err != nil {
-		return 0, fmt.Errorf("%w: %w", ErrRefused, err)
-	}
-	if c.unproven.Load() != 0 || c.locate(q.At) == offHistory || q.Configuration != nil && !c.knowsServers(q.Configuration) {
-		return 0, nil
-	}
-	return c.fence.lastIndex(), nil
-}
-
-// knowsServers reports whether every server of a configuration is in this node's own, now or in a
-// kept snapshot, and has a vote only if it has one there. A leader with other servers could lack a
-// majority, and its followers would refuse the configurations that remove them one at a time.
-func (c *Consensus) knowsServers(encoded []byte) bool {
-	conf, err := decodeConfiguration(encoded)
-	known := slices.Clone(c.raft.GetConfiguration().Configuration().Servers)
-	kept, _ := c.snaps.List() // it reads no file
-	for _, meta := range kept {
-		known = append(known, meta.Configuration.Servers...)
-	}
-	return err == nil && !slices.ContainsFunc(conf.Servers, func(s raft.Server) bool {
-		return !slices.ContainsFunc(known, func(k raft.Server) bool {
-			return k.ID == s.ID && (k.Suffrage == raft.Voter || s.Suffrage != raft.Voter)
-		})
-	})
 }

@@ -92,8 +92,8 @@ func TestLargeEntriesOverASlowLink(t *testing.T) {
 func TestLeaseGrowsWithHeartbeat(t *testing.T) {
 	for beat, want := range map[time.Duration]time.Duration{
 		300 * time.Millisecond: 300 * time.Millisecond,
-		0:                      500 * time.Millisecond,
-		5 * time.Second:        2500 * time.Millisecond,
+		0:                      time.Second,
+		5 * time.Second:        5 * time.Second,
 	} {
 		if got := (Settings{HeartbeatTimeout: beat}).orDefault().LeaderLeaseTimeout; got != want {
 			t.Errorf("heartbeats within %s: lease of %s, want %s", beat, got, want)

@@ -244,15 +244,25 @@ func (c *Consensus) follow() {
 	tick := time.NewTicker(followEvery)
 	defer tick.Stop()
 	near := map[ledger.MemberID]time.Time{} // since when a non-voter is close behind
+	fit := time.Now()                       // when this node last had room, or did not lead
 	for c.next(tick) {
 		if !c.Leading() {
 			clear(near)
+			fit = time.Now()
 			continue
 		}
 		at, conf := c.now(), c.raft.GetConfiguration().Configuration()
 		c.measure(conf, near)
 		if !at.Epoch.Has(c.cfg.Self) {
-			c.stepAside(at, conf)
+			// Its peers will close their gates to it (spec: consensus §8).
+			c.handOver(at.Epoch, conf, "this node is not a member", func(ledger.MemberID) bool { return true })
+			continue
+		}
+		if err := c.room(); err == nil {
+			fit = time.Now()
+		} else if time.Since(fit) >= unfitFor {
+			c.handOver(at.Epoch, conf, err.Error(), c.hasRoom)
+			fit = time.Now()
 			continue
 		}
 		caughtUp := func(m ledger.MemberID) bool {
@@ -311,7 +321,12 @@ func (c *Consensus) position(m ledger.MemberID) (index uint64, err error) {
 }
 
 func (c *Consensus) askPosition(ctx context.Context, m ledger.MemberID, body []byte) (index uint64, err error) {
-	b, err := c.cfg.Forwarder.Forward(ctx, m, ledger.Marshal(request{Op: opPosition, Tx: body}))
+	return c.askMember(ctx, m, request{Op: opPosition, Tx: body})
+}
+
+// askMember sends a request that any member answers with an index of its log.
+func (c *Consensus) askMember(ctx context.Context, m ledger.MemberID, req request) (index uint64, err error) {
+	b, err := c.cfg.Forwarder.Forward(ctx, m, ledger.Marshal(req))
 	if err != nil {
 		return 0, err
 	}
@@ -323,22 +338,6 @@ func (c *Consensus) askPosition(ctx context.Context, m ledger.MemberID, body []b
 		return 0, errors.New(r.Text)
 	}
 	return r.Height, nil
-}
-
-// stepAside hands leadership to a member: this node holds no seat any more, and
-// its peers close their gates to it (spec: consensus §8).
-func (c *Consensus) stepAside(at applied, conf raft.Configuration) {
-	for _, s := range conf.Servers {
-		m, err := memberOf(s.ID)
-		if err != nil || s.Suffrage != raft.Voter || !at.Epoch.Has(m) || c.cfg.Alive != nil && !c.cfg.Alive(m) {
-			continue
-		}
-		if err := c.raft.LeadershipTransferToServer(s.ID, s.Address).Error(); err != nil {
-			c.log.Warn("this node is not a member but could not transfer leadership", "to", s.ID, "reason", err)
-			continue
-		}
-		return
-	}
 }
 
 // Server is one entry of raft's configuration as this node knows it.

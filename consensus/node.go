@@ -198,6 +198,10 @@ type Config struct {
 	SignComplaint func(Complaint) ledger.MemberSig
 	Alive         func(ledger.MemberID) bool
 
+	// Clock is the wall clock that is compared with ledger time and with the clocks of other
+	// members. Nil means time.Now. Durations are never measured with it.
+	Clock func() time.Time
+
 	Settings Settings // zero fields take DefaultSettings
 	Logger   *slog.Logger
 
@@ -222,7 +226,7 @@ type Settings struct {
 var DefaultSettings = Settings{
 	HeartbeatTimeout:   time.Second,
 	ElectionTimeout:    time.Second,
-	LeaderLeaseTimeout: 500 * time.Millisecond,
+	LeaderLeaseTimeout: time.Second,
 	CommitTimeout:      50 * time.Millisecond, // commits are told at once (teller)
 	SnapshotThreshold:  16384,
 	SnapshotInterval:   30 * time.Second,
@@ -235,9 +239,9 @@ func (s Settings) orDefault() Settings {
 	d := DefaultSettings
 	pick(&s.HeartbeatTimeout, d.HeartbeatTimeout)
 	pick(&s.ElectionTimeout, max(d.ElectionTimeout, s.HeartbeatTimeout))
-	// Heartbeats come ten times in their timeout: a lease that did not grow with it would end at
-	// half a second of a busy disk.
-	pick(&s.LeaderLeaseTimeout, max(min(d.LeaderLeaseTimeout, s.HeartbeatTimeout), s.HeartbeatTimeout/2))
+	// Raft allows no longer lease. No read relies on it, and a shorter one ends whenever a packet to
+	// a needed follower is retransmitted.
+	pick(&s.LeaderLeaseTimeout, s.HeartbeatTimeout)
 	pick(&s.CommitTimeout, d.CommitTimeout)
 	pick(&s.SnapshotThreshold, d.SnapshotThreshold)
 	pick(&s.SnapshotInterval, d.SnapshotInterval)
@@ -292,6 +296,8 @@ type Consensus struct {
 	witness  *witness
 	doubts   doubts
 	layer    *layer // nil: Config.Transport
+
+	configurations loggedConfigurations
 
 	applying  atomic.Int64  // when the entry under way began, Unix ns; 0: none
 	readyTerm atomic.Uint64 // the term in which this leader's Barrier came through
@@ -368,6 +374,9 @@ func New(cfg Config) (*Consensus, error) {
 // still is a Consensus that does nothing yet.
 func still(cfg Config) *Consensus {
 	cfg.Settings = cfg.Settings.orDefault()
+	if cfg.Clock == nil {
+		cfg.Clock = time.Now
+	}
 	ctx, cancel := context.WithCancel(context.Background())
 	return &Consensus{
 		cfg: cfg, log: cfg.Logger, ctx: ctx, cancel: cancel,

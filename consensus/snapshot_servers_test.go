@@ -53,3 +53,23 @@ func TestStrangersInASnapshotStopNobody(t *testing.T) {
 		s.mustPay("after the faulty member stopped", 3*recoverWithin)
 	})
 }
+
+// Only the leader takes a snapshot while a node is admitted, and that node is dropped again.
+func TestSnapshotThatNamesADroppedNodeIsAccepted(t *testing.T) {
+	virtual(t, 4, Settings{SnapshotThreshold: 1 << 20, TrailingLogs: 20}, func(t *testing.T, c *cluster) {
+		s := newSiege(t, c)
+		leader, away := s.leader(), s.follower()
+		s.stop(away)
+		s.sleep(time.Minute)
+		s.newMember(4)
+		s.submit(leader, "admit 4")
+		s.sleep(10 * time.Second)
+		s.eventually("a snapshot", func() bool { return leader.raft.Snapshot().Error() == nil })
+		dropped := s.submit(leader, "drop 4")
+		s.sleep(10 * time.Second)
+		s.start(away)
+		if s.sleep(time.Minute); away.Height() < dropped.Height {
+			t.Errorf("the member is at height %d of %d", away.Height(), leader.Height())
+		}
+	})
+}

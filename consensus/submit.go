@@ -334,6 +334,8 @@ const (
 	opPosition uint8 = 3
 	// opSubmitAll is opSubmit for several commands of clients; the answer lists a reply for each.
 	opSubmitAll uint8 = 4
+	// opRoom asks for the applied index of a node whose disk would let it lead.
+	opRoom uint8 = 5
 
 	// MaxForward bounds a request; a reply is far smaller.
 	MaxForward = MaxCommand + 64
@@ -456,6 +458,8 @@ func (c *Consensus) HandleForward(ctx context.Context, from ledger.MemberID, b [
 	case req.Op == opPosition:
 		index, err := c.answerPosition(req.Tx)
 		return replyOf(Receipt{Height: index}, err)
+	case req.Op == opRoom:
+		return replyOf(Receipt{Height: c.now().index}, c.room())
 	case req.Op == opRead:
 		h, err := c.leaderIndex(ctx)
 		return replyOf(Receipt{Height: h}, err)

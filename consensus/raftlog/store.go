@@ -12,6 +12,8 @@ import (
 	"github.com/dgraph-io/badger/v4/options"
 	"github.com/dgraph-io/badger/v4/y"
 	"github.com/hashicorp/raft"
+
+	"github.com/coffer-network/coffer/internal/mishap"
 )
 
 var (
@@ -335,6 +337,7 @@ func (s *Store) write(n int, step func(t *badger.Txn, i int) error) (err error) 
 		}
 		s.pages.small()
 		s.syncs.begins(time.Now())
+		mishap.DelaySync()
 		err := s.sync()
 		s.syncs.ends(time.Now())
 		if err != nil {
