@@ -35,6 +35,8 @@ var rooms = []struct {
 	{"ledger/address/typed", []string{"ledger/address"}, "what people type is made canonical before the ledger sees it: the ledger asks nobody what was meant", nil},
 	{"internal/iccert", nil, "the ledger and the chain adapter verify certificates alike, so it knows neither", nil},
 	{"internal/iccert/iccerttest", []string{"internal/iccert"}, "what issues test signatures must not share the ledger's reading of them", nil},
+	{"internal/atomicfile", nil, "what replaces files knows nothing of their contents", nil},
+	{"internal/mishap", nil, "what injects faults into a node knows nothing of it", []string{"consensus/raftlog", "node", "testnet/chaos", "cmd"}},
 	{"internal/redact", nil, "what removes secrets from a text knows nothing of what they open", nil},
 	{"internal/userfile", []string{"ledger/address/typed"}, "what reads people's files knows nothing of what they configure", nil},
 	{"ledger/internal/storage", nil, "tables store values without knowing what they mean", nil},
@@ -49,7 +51,7 @@ var rooms = []struct {
 	{"ledger/internal/transcript", nil, "it is copied into the source tree of a release", nil},
 	{"ledger/recorded/internal/replay", []string{"ledger", "ledger/internal/transcript"}, "it is built against the ledger of a release", nil},
 	{"ledger", []string{"ledger/fixed", "ledger/address", "ledger/internal/..."}, "a replica that asked another room would decide by something that is not in the log", nil},
-	{"consensus/raftlog", nil, "a log store stores bytes and must not know what they mean", nil},
+	{"consensus/raftlog", []string{"internal/mishap"}, "a log store stores bytes and must not know what they mean", nil},
 	{"consensus/raftbench", []string{"consensus/raftlog"}, "raft alone is measured without what is built on it", []string{"testnet"}},
 	{"consensus/malice", nil, "a leader that lies rewrites raft's requests and knows nothing above them", []string{"consensus", "node", "testnet/traitor"}},
 	{"consensus", []string{"ledger/...", "consensus/..."}, "ordering must not know chains, KeyShares or transports, so that raft can be replaced", nil},
@@ -82,18 +84,18 @@ var rooms = []struct {
 	{"node/alert", []string{"ledger/...", "node/history", "node/loopback", "node/secret"}, "what posts to addresses outside must not be able to reach KeyShares, peers or the log", nil},
 	{"node/internal/adapters", []string{"chains/...", "ledger"}, "nodes and guardians open a chain with the same code, so it depends on neither", nil},
 	{"node/guardian", []string{"chains", "chains/bitcoin", "internal/userfile", "ledger/...", "node/internal/adapters", "node/internal/admission", "node/internal/logarchive", "node/plan", "node/secret", "node/venues"}, "whoever judges the members has nothing of theirs but their books", []string{"cmd", "testnet"}},
-	{"node/plan", []string{"chains", "ledger/..."}, "a plan asks nobody: whoever plans alike, a simulated member too, needs no node", []string{"node", "testnet"}},
+	{"node/plan", []string{"chains", "ledger/..."}, "a plan asks nobody: whoever plans alike, a simulated member too, needs no node", []string{"node", "testnet", "consensus/internal/accidents"}},
 	{"node/api", []string{"internal/userfile", "ledger/...", "node/api/...", "node/history", "node/internal/admission", "node/internal/localsocket", "node/internal/logarchive", "node/loopback", "node/secret", "sdk"}, "the API declares the small interfaces it needs, so that it can be tested without a cluster", nil},
 	{"sdk", nil, "what builders read is one text, wherever they find it", []string{"node"}},
 	{"web", nil, "what a page may load and reach is decided in one place, which knows no node", []string{"node", "testnet", "cmd"}},
-	{"node", []string{"node/...", "consensus/...", "tss/...", "chains/...", "internal/redact", "ledger/...", "web"}, "composition: every room meets here and nowhere else", []string{"node", "cmd", "testnet"}},
-	{"testnet", []string{"testnet/...", "node/...", "consensus/...", "tss/...", "chains/...", "ledger/...", "web"}, "tools for trying things must never be under what runs in earnest", []string{"cmd", "testnet", "ledger/recorded"}},
+	{"node", []string{"node/...", "consensus/...", "tss/...", "chains/...", "internal/mishap", "internal/redact", "ledger/...", "web"}, "composition: every room meets here and nowhere else", []string{"node", "cmd", "testnet"}},
+	{"testnet", []string{"testnet/...", "node/...", "consensus/...", "tss/...", "chains/...", "internal/mishap", "ledger/...", "web"}, "tools for trying things must never be under what runs in earnest", []string{"cmd", "testnet", "ledger/recorded"}},
 	{"testnet/ethnode", nil, "it is built from its one file and our go.mod, where nothing else of ours is", nil},
 	{"testnet/icpnode", []string{"chains/icp/wire", "ledger/address"}, "a network that knew its clients would prove them right", []string{"testnet", "cmd", "chains", "node"}},
 	{"testnet/solana", nil, "a chain's node serves the tests of its adapter, and knows none", []string{"testnet", "cmd", "chains", "node"}},
 	{"testnet/unit", nil, "what confines a process serves the tests of whoever runs processes, and knows none", []string{"testnet", "cmd", "node", "tss"}},
 	{"testnet/rpcproxy", nil, "a node that misbehaves serves the tests of every adapter, and knows none", []string{"testnet", "cmd", "chains", "node"}},
-	{"cmd", []string{"cmd/...", "internal/userfile", "testnet/...", "node/...", "tss/...", "ledger/...", "web"}, "flags, config and exit codes, no logic", []string{"cmd"}},
+	{"cmd", []string{"cmd/...", "internal/mishap", "internal/userfile", "testnet/...", "node/...", "tss/...", "ledger/...", "web"}, "flags, config and exit codes, no logic", []string{"cmd"}},
 }
 
 // below lists what a subject of the ledger may import: the leaves, and the named subjects.
@@ -113,7 +115,7 @@ var libraries = []struct {
 	tests  []string
 	why    string
 }{
-	{"github.com/hashicorp/raft", []string{"consensus", "consensus/malice", "consensus/raftbench", "consensus/raftlog", "node/p2p"}, nil, "the engine below the log can change only while nobody else sees its types (spec: consensus §11)"},
+	{"github.com/hashicorp/raft", []string{"consensus", "consensus/malice", "consensus/raftbench", "consensus/raftlog", "node/p2p"}, []string{"consensus/internal/accidents"}, "the engine below the log can change only while nobody else sees its types (spec: consensus §11)"},
 	{"github.com/libp2p/go-libp2p", []string{"node/p2p"}, nil, "one host, one allow-list"},
 	{"github.com/bnb-chain/tss-lib/v2/ecdsa/keygen", []string{"tss", "tss/preparams", "tss/tsstest", "node", "testnet"}, nil, "pre-parameters pass from their maker to the keystore through the node, and through the benchmark"},
 	{"github.com/bnb-chain/tss-lib", []string{"tss", "tss/preparams", "tss/tsstest"}, nil, "nothing reaches the library around the guard"},
@@ -353,6 +355,9 @@ func ownImports(files []source) []violation {
 		r := rooms[i]
 		for _, imp := range f.ast.Imports {
 			ours, ok := strings.CutPrefix(importPath(imp), module)
+			if ours == "internal/atomicfile" && !covers("ledger/...", f.dir()) { // Every package that may write files uses it.
+				continue
+			}
 			if ok && ours != f.dir() && !slices.ContainsFunc(r.may, func(m string) bool { return covers(m, ours) }) {
 				vs = append(vs, violation{"own imports", f.at(imp), r.dir + " imports " + ours, r.why})
 			}

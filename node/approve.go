@@ -6,15 +6,9 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/consensus"
+	"github.com/coffer-network/coffer/internal/mishap"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/plan"
-)
-
-const (
-	// clockTolerance: a member whose clock differs more from ledger time
-	// withholds approval, ten seconds while time catches up (spec: consensus §7).
-	clockTolerance = 2 * time.Second
-	clockCatchUp   = 10 * time.Second
 )
 
 // approver judges what others decided before this member stands for it: the plans by its
@@ -43,26 +37,17 @@ func newApprover(m *member, learner func() (bool, string), promises consensus.Pr
 
 // mayApprove is asked before every approval; what it returns is on disk before
 // the approval leaves.
-//
-// While there are no keys nothing can be paid, and ledger time starts where
-// genesis says, which may be long ago: the clock is not compared then.
 func (n *approver) mayApprove(a ledger.Approval) ([]byte, error) {
 	if is, _ := n.learner(); is {
 		return nil, errLearner
 	}
-	return n.mayApproveAt(a, time.Now())
+	return n.mayApproveAt(a, mishap.Now())
 }
 
 func (n *approver) mayApproveAt(a ledger.Approval, now time.Time) ([]byte, error) {
 	v, _ := n.app.now()
-	if v.Epoch().Number > 0 {
-		tolerance := clockTolerance + plan.ClockIdleMillis*time.Millisecond // an idle cluster's time rests between clocks
-		if v.Catching {
-			tolerance = max(tolerance, clockCatchUp)
-		}
-		if d := now.Sub(time.UnixMilli(int64(v.Millis))); d < -tolerance || d > tolerance && !v.Catching {
-			return nil, fmt.Errorf("this node's clock differs from ledger time by %s", d.Round(time.Millisecond))
-		}
+	if err := plan.CheckClock(v, now); err != nil {
+		return nil, err
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()

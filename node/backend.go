@@ -7,13 +7,13 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/coffer-network/coffer/consensus"
+	"github.com/coffer-network/coffer/internal/atomicfile"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/client"
@@ -374,7 +374,7 @@ func operatorToken(dir string) (string, error) {
 	var b [16]byte
 	rand.Read(b[:])
 	t := hex.EncodeToString(b[:])
-	if err := os.WriteFile(filepath.Join(dir, "operator-token"), []byte(t+"\n"), 0o600); err != nil {
+	if err := atomicfile.Write(filepath.Join(dir, "operator-token"), []byte(t+"\n")); err != nil {
 		return "", fmt.Errorf("write operator token: %w", err)
 	}
 	return t, nil

@@ -13,6 +13,7 @@ import (
 
 	"filippo.io/age"
 
+	"github.com/coffer-network/coffer/internal/atomicfile"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/internal/datadir"
@@ -130,7 +131,7 @@ func (b *backups) sealTo(recipient, proof string) error {
 	b.mu.Lock()
 	b.sealed = coveredBy(h, ledger.Hash{}, "")
 	b.mu.Unlock()
-	return writeFile(filepath.Join(b.cfg.Dir, sealedFile), out)
+	return atomicfile.Write(filepath.Join(b.cfg.Dir, sealedFile), out)
 }
 
 // seal packs the backup of a node that runs; all as keybackup.Seal.

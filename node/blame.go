@@ -14,6 +14,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/atomicfile"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/tss"
 )
@@ -90,7 +91,7 @@ func (a *accuser) keepEvidence(envelope []byte) error {
 	if len(have) >= maxEvidence {
 		return fmt.Errorf("%d evidence files are already in %s: move them elsewhere", len(have), dir)
 	}
-	return os.WriteFile(path, envelope, 0o600)
+	return atomicfile.Write(path, envelope)
 }
 
 // blameList lists the members that spoilt sessions here, worst first, for

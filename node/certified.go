@@ -1,6 +1,9 @@
 package node
 
-import "github.com/coffer-network/coffer/ledger"
+import (
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/plan"
+)
 
 // certifiedView trails the applied ledger with a state that a certificate covers, which no rewind
 // takes back (spec: consensus §6.8). It belongs to one goroutine.
@@ -32,6 +35,12 @@ func (c *certifiedView) advance(n *member) {
 func (c *certifiedView) counted(v *ledger.State) func(inflow string) bool {
 	last := c.last
 	return func(inflow string) bool { return last != nil && last.Counted(inflow) && v.Counted(inflow) }
+}
+
+// obsolete is like counted, for arrivals that no state from the certified one on can count.
+func (c *certifiedView) obsolete(v *ledger.State) func(ledger.InflowFact) bool {
+	last := c.last
+	return func(f ledger.InflowFact) bool { return last != nil && plan.Obsolete(last, f) && plan.Obsolete(v, f) }
 }
 
 // uncertifiedAddresses is how many addresses v has registered beyond the certified state.

@@ -10,10 +10,12 @@ import (
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/apitest"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/plan/plantest"
 )
 
 // forgettingChain notes whether a follower would have been allowed to forget one deposit.
@@ -97,4 +99,62 @@ func TestDepositIsRememberedUntilItsCreditIsCertified(t *testing.T) {
 			}
 		})
 	}
+}
+
+// After a start the ledger stands at its snapshot. A follower that is shown that state forgets the
+// old spends of coins that the ledger has not replayed yet.
+func TestChainIsNotReadBeforeTheLedgerIsReplayed(t *testing.T) {
+	c := plantest.Running(t)
+	snapshot := c.State.Frozen()
+	deposit := c.Inflow(c.Open(plantest.WalletOf(t, 1)), "btc", "100000000", "block")
+	c.All(ledger.KindInflow, deposit)
+	synctest.Test(t, func(t *testing.T) {
+		chain, a := &forgettingChain{deposit: deposit.ID}, &app{state: c.State, view: snapshot, changed: make(chan struct{})}
+		o := newObserver(&member{app: a, log: quietLog, proof: &lateProof{}, cfg: Config{Dir: t.TempDir()},
+			chains: map[string]chains.Chain{ledger.Bitcoin: chain}}, nil)
+		o.approved = func() uint64 { return c.State.Height }
+		go o.follow(t.Context(), ledger.Bitcoin)
+		if time.Sleep(time.Minute); chain.uncertified.Load() != 0 {
+			t.Fatal("the chain was read against the snapshot")
+		}
+		a.publish()
+		if time.Sleep(time.Second); chain.uncertified.Load() == 0 {
+			t.Error("the chain is not read after the replay")
+		}
+	})
+}
+
+type obsoleteChain struct {
+	chains.Chain
+	arrival ledger.InflowFact
+	forgot  atomic.Bool
+}
+
+func (c *obsoleteChain) Watch(_ context.Context, v chains.View, _ chains.Cursor) (chains.Observations, chains.Cursor, error) {
+	if v.Obsolete != nil && v.Obsolete(c.arrival) {
+		c.forgot.Store(true)
+	}
+	return chains.Observations{}, nil, chains.ErrTransport
+}
+
+// A rewind can take back the entry that booked the float. The member must then attest it again.
+func TestFloatIsRememberedUntilItsBookingIsCertified(t *testing.T) {
+	c := plantest.Running(t, func(g *ledger.Genesis) { g.Chains[0].Float = fixed.New(100_000_000) })
+	c.All(ledger.KindHeight, []ledger.HeightReport{{Chain: ledger.Bitcoin, Height: 5_000, Hash: "b"}})
+	pool, _ := c.State.Vault(ledger.Bitcoin, address.RolePool)
+	float := ledger.InflowFact{Chain: ledger.Bitcoin, ID: ledger.Hash{1}.String() + ":0", Address: pool.Address, Asset: "btc",
+		Amount: fixed.New(100_000_000), Height: 3_000, Block: ledger.Hash{2}.String()}
+	c.Some(3, ledger.KindInflow, float)
+	if c.State.FloatWanted(pool) {
+		t.Fatal("setup: the float is not booked")
+	}
+	synctest.Test(t, func(t *testing.T) {
+		chain := &obsoleteChain{arrival: float}
+		o := newObserver(&member{app: &app{view: c.State.Frozen()}, log: quietLog, proof: &lateProof{}, cfg: Config{Dir: t.TempDir()},
+			chains: map[string]chains.Chain{ledger.Bitcoin: chain}}, nil)
+		go o.follow(t.Context(), ledger.Bitcoin)
+		if time.Sleep(time.Minute); chain.forgot.Load() {
+			t.Error("the float was forgotten without a certificate")
+		}
+	})
 }

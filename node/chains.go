@@ -90,5 +90,8 @@ func (c Config) Reach(ctx context.Context, g ledger.Genesis) ([]Reached, error) 
 	return out, nil
 }
 
-// verifiesTokens reports whether the chain's adapter checks its tokens when it reaches an endpoint.
-func verifiesTokens(chain string) bool { return chain == ledger.Solana }
+// verifiesTokens reports whether the chain's adapter can check a token before it is listed.
+func verifiesTokens(chain string) bool { return chain == ledger.Solana || chain == ledger.ICP }
+
+// tokenVerifier is an adapter whose Reach does not check its tokens.
+type tokenVerifier interface{ VerifyTokens(context.Context) error }

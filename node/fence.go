@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
@@ -85,6 +86,20 @@ func checkUnspent(ctx context.Context, name string, c chains.Chain, resources []
 	}
 	if len(gone) > 0 {
 		return fmt.Errorf("%w: %s and %d more", ErrFence, gone[0], len(gone)-1)
+	}
+	return nil
+}
+
+// checkView fails if this node cannot see whether the batch's coins or number have been used.
+func (w *signer) checkView(v *ledger.State, b ledger.Batch) error {
+	if why := w.observer.blind(b.Chain); why != "" {
+		return fmt.Errorf("this node's view of chain %s is not current: %s", b.Chain, why)
+	}
+	unreadable := w.observer.picture(b.Chain).Unreadable
+	for _, id := range b.Outflows {
+		if o, _ := v.Outflows.Get(id); slices.Contains(unreadable, o.Asset) {
+			return fmt.Errorf("this node cannot read the transactions of %s", o.Asset)
+		}
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/coffer-network/coffer/internal/atomicfile"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/tss/keystore"
@@ -44,7 +45,7 @@ func initWith(dir string, passphrase []byte, o keystore.Options) (ledger.MemberI
 	if err := ks.Put(datadir.IdentityName, key.Seed()); err != nil {
 		return id, fmt.Errorf("store identity: %w", err)
 	}
-	return id, os.WriteFile(filepath.Join(dir, datadir.IdentityFile), []byte(id.String()+"\n"), 0o600)
+	return id, atomicfile.Write(filepath.Join(dir, datadir.IdentityFile), []byte(id.String()+"\n"))
 }
 
 // ChangePassphrase changes the passphrase of the keystore in dir, while the node runs too. A

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/atomicfile"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/genesischeck"
@@ -84,7 +85,7 @@ func (n *settings) list(v *ledger.State) error {
 	}
 	n.reloading.Lock()
 	defer n.reloading.Unlock()
-	if err := writeFile(n.cfg.listedFile(), ledger.Marshal(listed{v.Cluster, v.Chains, v.Assets})); err != nil {
+	if err := atomicfile.Write(n.cfg.listedFile(), ledger.Marshal(listed{v.Cluster, v.Chains, v.Assets})); err != nil {
 		return err
 	}
 	all, err := n.config().openChains(v.Genesis)
@@ -141,6 +142,9 @@ func (c Config) usable(ctx context.Context, p ledger.ChainParam, assets ...ledge
 		chain, err := newChain(x, p, assets)
 		if err == nil {
 			err = chain.Reach(ctx)
+		}
+		if v, ok := chain.(tokenVerifier); ok && err == nil {
+			err = v.VerifyTokens(ctx)
 		}
 		if err != nil {
 			return fmt.Errorf("endpoint %s of chain %s is not usable: %s", secret.Host(x.URL), x.Name, failing(err))

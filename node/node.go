@@ -22,6 +22,7 @@ import (
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/consensus"
 	"github.com/coffer-network/coffer/consensus/raftlog"
+	"github.com/coffer-network/coffer/internal/mishap"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/history"
@@ -219,12 +220,13 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 		SignComplaint: func(x consensus.Complaint) ledger.MemberSig { return consensus.SignComplaint(n.key, x) },
 		Alive:         func(m ledger.MemberID) bool { return n.peers.Alive(p2p.ID(m)) },
 		MayVote:       func() bool { is, _ := n.restored.learner(); return !is }, Knows: n.programs.know,
-		Settings: cfg.settings(), Logger: n.log,
+		Clock: mishap.Now, Settings: cfg.settings(), Logger: n.log,
 	}))
 	if err != nil {
 		return nil, err
 	}
 	n.cons, n.proof = cons, cons
+	n.observer.approved = func() uint64 { return cons.Promise().Height }
 	n.voice = &voice{member: &n.member, key: n.key, keys: n.keys, cons: cons}
 	if err := n.voice.load(); err != nil {
 		return nil, err
@@ -451,7 +453,7 @@ func (n *Node) facts(v *ledger.State) plan.World {
 		Ready: n.backups.reportable(n.keeper.ready()), Wiped: n.keeper.destroyed(),
 	}
 	if n.keeper.canMake() {
-		w.Clock = uint64(time.Now().UnixMilli())
+		w.Clock = uint64(mishap.Now().UnixMilli())
 	}
 	if len(v.Changes) > 0 { // ready for a session that makes key shares
 		have, err := n.keys.PreParams()

@@ -9,10 +9,12 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/internal/atomicfile"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/api"
@@ -30,6 +32,9 @@ type observer struct {
 	scales scales
 	strays strays
 	hints  polling.Hints
+
+	// approved is the height of this node's persisted approval; nil: none.
+	approved func() uint64
 
 	mu      sync.Mutex
 	seen    map[string]chains.Observations
@@ -88,6 +93,9 @@ func (n *observer) follow(ctx context.Context, name string) {
 	if !ok {
 		return
 	}
+	if !n.awaitReplay(ctx) {
+		return
+	}
 	file := filepath.Join(n.cfg.Dir, "cursor-"+name)
 	cursor, err := os.ReadFile(file)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
@@ -112,7 +120,7 @@ func (n *observer) follow(ctx context.Context, name string) {
 		if err := n.strays.save(); err != nil { // before the cursor passes their blocks
 			n.log.Warn("cannot save the record of unlisted tokens", slog.Any("err", err))
 		}
-		if err := writeFile(file, cursor); err != nil {
+		if err := atomicfile.Write(file, cursor); err != nil {
 			n.log.Warn("cannot save the chain cursor", slog.String("chain", name), slog.Any("err", err))
 		}
 	}
@@ -133,6 +141,7 @@ func (n *observer) follow(ctx context.Context, name string) {
 			view := plan.ChainView(v, name)
 			certified.advance(n.member)
 			view.Counted, view.Uncertified = certified.counted(v), certified.uncertifiedAddresses(v)
+			view.Obsolete = certified.obsolete(v)
 			newest := newestAsk(view.Gas)
 			var wanted bool
 			view.Focus, wanted = poll.plan(v)
@@ -182,6 +191,18 @@ func (n *observer) follow(ctx context.Context, name string) {
 			}
 		}
 	}
+}
+
+// awaitReplay waits until the ledger has reached the persisted approval, and reports false if ctx ends
+// first. After a start the ledger stands at its snapshot, and a follower forgets old spends of coins
+// and nonces that the ledger does not know.
+func (n *observer) awaitReplay(ctx context.Context) bool {
+	for n.approved != nil && n.View().Height < n.approved() {
+		if !sleep(ctx, observeEvery/5) {
+			return false
+		}
+	}
+	return true
 }
 
 // newestAsk is the ledger time of the newest of them; 0: there is none.
@@ -256,6 +277,9 @@ func (n *observer) noteChain(name string, height uint64, o chains.Observations, 
 	if o.Polling != nil {
 		n.reportUnexplained(name, o.Polling)
 	}
+	if len(o.Unreadable) > 0 && !slices.Equal(o.Unreadable, n.seen[name].Unreadable) {
+		n.log.Warn("cannot read the ledgers of some tokens, so their deposits and payouts wait", slog.String("chain", name), slog.Any("assets", o.Unreadable))
+	}
 	n.status[name] = st
 	n.seen[name], n.seenAt[name] = o, height
 	n.strays.note(name, o.Ignored, time.Now())
@@ -309,15 +333,6 @@ func failing(err error) string {
 		}
 	}
 	return "the chain cannot be read"
-}
-
-// writeFile replaces a file in one step.
-func writeFile(path string, b []byte) error {
-	tmp := path + ".tmp"
-	if err := os.WriteFile(tmp, b, 0o600); err != nil {
-		return err
-	}
-	return os.Rename(tmp, path)
 }
 
 // forget drops what a chain showed, as over a restart: until it is read anew, nothing is

@@ -30,8 +30,8 @@ type signer struct {
 	mu       sync.Mutex
 	failedAt map[plan.AttemptKey]time.Time
 
-	fenceMu sync.Mutex        // held while a chain is compared with the ledger
-	fences  map[string]*Fence // by chain; under fenceMu
+	fenceMu sync.Mutex // held while Bitcoin is compared with the ledger
+	coins   Fence      // under fenceMu
 }
 
 // signerNeeds are who a signer works with.
@@ -68,7 +68,7 @@ type accusing interface {
 }
 
 func newSigner(m *member, needs signerNeeds) *signer {
-	return &signer{member: m, signerNeeds: needs, failedAt: map[plan.AttemptKey]time.Time{}, fences: map[string]*Fence{}}
+	return &signer{member: m, signerNeeds: needs, failedAt: map[plan.AttemptKey]time.Time{}}
 }
 
 // run keeps one goroutine per job and ends those that the ledger no longer
@@ -220,8 +220,8 @@ func (w *signer) signAttempt(ctx context.Context, j plan.Job, log *slog.Logger) 
 		return &refusal{checkTransaction, err}
 	}
 	if j.Batch.Kind == ledger.BatchPay {
-		if why := w.observer.blind(j.Batch.Chain); why != "" {
-			return &refusal{checkChain, fmt.Errorf("refusing to sign: this node's view of chain %s is not current: %s", j.Batch.Chain, why)}
+		if err := w.checkView(v, j.Batch); err != nil {
+			return &refusal{checkChain, fmt.Errorf("refusing to sign: %w", err)}
 		}
 		// Others' approvals can make the certificate before this member approves.
 		timely, known := w.approver.verdict(j.Key())
@@ -280,16 +280,15 @@ func (w *signer) inputs(v *ledger.State, j plan.Job) (inputs []chains.ToSign, sp
 	return u.Inputs, spends, nil
 }
 
-// checkFence asks one chain at a time, for whichever job comes.
+// checkFence compares a chain with the ledger.
 func (w *signer) checkFence(ctx context.Context, v *ledger.State, b ledger.Batch, spends []string) error {
 	chain := b.Chain
 	picture := w.observer.picture(chain)
-	w.fenceMu.Lock()
-	defer w.fenceMu.Unlock()
-	f := w.fences[chain]
-	if f == nil {
-		f = new(Fence)
-		w.fences[chain] = f
+	f := new(Fence)
+	if chain == ledger.Bitcoin { // Elsewhere a fence remembers nothing, so a slow endpoint holds up no other job.
+		w.fenceMu.Lock()
+		defer w.fenceMu.Unlock()
+		f = &w.coins
 	}
 	c, ok := w.chain(chain)
 	if !ok {
@@ -304,9 +303,11 @@ func (w *signer) checkFence(ctx context.Context, v *ledger.State, b ledger.Batch
 
 // forgetFence has a chain compared anew with the ledger, when another endpoint shows it.
 func (w *signer) forgetFence(chain string) {
-	w.fenceMu.Lock()
-	defer w.fenceMu.Unlock()
-	delete(w.fences, chain)
+	if chain == ledger.Bitcoin {
+		w.fenceMu.Lock()
+		defer w.fenceMu.Unlock()
+		w.coins = Fence{}
+	}
 }
 
 // signed reports whether all signatures of a session are here.

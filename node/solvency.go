@@ -34,7 +34,7 @@ func (n *approver) weigh(ctx context.Context, v *ledger.State, name string, chai
 		n.mu.Lock()
 		done := n.balances[asset].Asked == k.Asked
 		n.mu.Unlock()
-		if done || plan.Forked(v, name, o, k.Height) {
+		if done || plan.Forked(v, name, o, k.Height) || slices.Contains(o.Unreadable, asset) {
 			continue
 		}
 		ctx, cancel := context.WithTimeout(ctx, custodyTimeout)

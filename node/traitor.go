@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/coffer-network/coffer/internal/mishap"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/node/plan"
@@ -24,7 +25,7 @@ type Traitor interface {
 }
 
 // worthless are the chains that hold nothing of value, as testnets have them.
-var worthless = []string{"bip122:0f9188f13cb7b2c71f2a335e3a4fc328", "eip155:1337", "solana:EtWTRABZaYq6iMfeYKouRu166VU2xqa1", "icp:test"}
+var worthless = mishap.TestChains
 
 var errNoTraitor = errors.New("a Byzantine node can run only in the chaos test")
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/internal/atomicfile"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api"
 )
@@ -92,7 +93,7 @@ func (r *strays) save() error {
 	}
 	b, err := json.Marshal(list)
 	if err == nil {
-		err = writeFile(r.file, b)
+		err = atomicfile.Write(r.file, b)
 	}
 	r.unsaved = err != nil
 	return err

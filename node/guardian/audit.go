@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/atomicfile"
 	"github.com/coffer-network/coffer/internal/userfile"
 	"github.com/coffer-network/coffer/ledger"
 )
@@ -98,7 +99,7 @@ func (g *Guardian) writeAudit() error {
 	if err != nil {
 		return err
 	}
-	if err := replace(g.at(auditFile), b); err != nil {
+	if err := atomicfile.Write(g.at(auditFile), b); err != nil {
 		return err
 	}
 	g.auditBytes = b

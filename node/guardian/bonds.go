@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"slices"
 	"strings"
 
@@ -171,13 +170,8 @@ func (g *Guardian) bondFollower(start uint64) (chains.Chain, error) {
 	return bitcoin.New(bitcoin.Config{Chain: p, URL: g.Bitcoin, Cookie: g.Cookie})
 }
 
-// saveBonds uses a temporary file of this process, because commands run beside the watcher.
 func (g *Guardian) saveBonds(r *bondRecord) error {
-	own := g.at(fmt.Sprintf("%s.%d", bondsFile, os.Getpid()))
-	if err := writeJSON(own, r); err != nil {
-		return err
-	}
-	return os.Rename(own, g.at(bondsFile))
+	return writeJSON(g.at(bondsFile), r)
 }
 
 // register adds the addresses that the replayed state names. Only the sound snapshot can move the

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/atomicfile"
 	"github.com/coffer-network/coffer/ledger"
 )
 
@@ -64,7 +65,7 @@ func (g *Guardian) writeEvidence(t Theft, now time.Time) (*Theft, error) {
 	if err := writeJSON(g.at(noticeFile), n); err != nil {
 		return nil, err
 	}
-	return &t, replace(g.at(theftFile), evidence.Bytes())
+	return &t, atomicfile.Write(g.at(theftFile), evidence.Bytes())
 }
 
 // withdrawEvidence sets the evidence aside and ends its notice period.
@@ -72,7 +73,7 @@ func (g *Guardian) withdrawEvidence() error {
 	if err := os.Remove(g.at(noticeFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	return os.Rename(g.at(theftFile), g.at(withdrawnFile))
+	return atomicfile.Rename(g.at(theftFile), g.at(withdrawnFile))
 }
 
 // sealEvidence keeps the evidence, and with it the closing snapshot, for good. It is called when the

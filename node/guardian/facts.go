@@ -204,6 +204,9 @@ func (g *Guardian) checkFacts(ctx context.Context, v *ledger.State) {
 }
 
 func (g *Guardian) compareFact(ctx context.Context, v *ledger.State, f fact, p *picture) comparison {
+	if slices.Contains(p.Unreadable, f.asset(v)) {
+		return undecided
+	}
 	if f.Outcome != nil {
 		return compareOutcome(v, f, p)
 	}
@@ -227,6 +230,20 @@ func (g *Guardian) compareFact(ctx context.Context, v *ledger.State, f fact, p *
 		return contradicted
 	}
 	return confirmed
+}
+
+// asset is what a deposit or a payout is in. It is empty for a reversal, which only Bitcoin has.
+func (f fact) asset(v *ledger.State) string {
+	if f.Deposit != nil {
+		return f.Deposit.Asset
+	}
+	if f.Outcome != nil {
+		if b, _ := v.Batches.Get(f.Outcome.Batch); len(b.Outflows) > 0 {
+			o, _ := v.Outflows.Get(b.Outflows[0])
+			return o.Asset
+		}
+	}
+	return ""
 }
 
 func compareOutcome(v *ledger.State, f fact, p *picture) comparison {

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/atomicfile"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -479,7 +480,7 @@ func TestClustersWithoutALog(t *testing.T) {
 			g := c.guardian()
 			var file bytes.Buffer // Release 0.3.0 left only the settings and this file.
 			c.ok(ledger.WriteBooks(&file, c.snapshot.state, c.snapshot.cert))
-			c.ok(replace(g.at(booksFile), file.Bytes()))
+			c.ok(atomicfile.Write(g.at(booksFile), file.Bytes()))
 			g = c.reopen(g)
 			c.minute()
 			if r := c.advances(g); !strings.Contains(r.Warning, "serves no log") {

@@ -14,6 +14,7 @@ import (
 	"github.com/btcsuite/btcd/btcec/v2"
 	"github.com/btcsuite/btcd/btcec/v2/schnorr"
 
+	"github.com/coffer-network/coffer/internal/atomicfile"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -197,7 +198,7 @@ func (c *bondedCluster) snapshot(guardians ...*Guardian) {
 	var file bytes.Buffer
 	c.ok(ledger.WriteBooks(&file, books, cert))
 	for _, g := range guardians {
-		c.ok(replace(g.at(booksFile), file.Bytes()))
+		c.ok(atomicfile.Write(g.at(booksFile), file.Bytes()))
 		g.books, g.cert, g.replayed = books, cert, nil
 	}
 	c.chain.mine(less(bitcoinTip(books), c.chain.height()))

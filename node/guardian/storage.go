@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/atomicfile"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/logarchive"
 )
@@ -105,7 +106,7 @@ func (g *Guardian) writeSnapshot(name string, s snapshot) error {
 	if err := ledger.WriteBooks(&b, s.state, s.cert); err != nil {
 		return err
 	}
-	return replace(g.at(name), b.Bytes())
+	return atomicfile.Write(g.at(name), b.Bytes())
 }
 
 // keep makes a snapshot the books.

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/internal/atomicfile"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/plan"
@@ -100,7 +101,7 @@ func (s *survey) run(ctx context.Context) error {
 			s.losses[i].inconclusive = fork.Error()
 		}
 	}
-	return replace(s.cursorFile, cursor)
+	return atomicfile.Write(s.cursorFile, cursor)
 }
 
 // pause waits before a retry, and returns false if the context ends first.
@@ -127,6 +128,7 @@ func (s *survey) view() chains.View {
 		reversible[in.ID] = true
 	}
 	view.Counted = func(id string) bool { return s.books.Counted(id) && !reversible[id] }
+	view.Obsolete = plan.ChainView(s.books, s.chain).Obsolete // The replayed state may have counted what is not checked yet.
 	if next := view.Sequence; s.chain == ledger.Ethereum {
 		view.Sequence = func(sender string) (uint64, bool) {
 			n, ours := next(sender)
@@ -194,6 +196,10 @@ func (s *survey) follow(ctx context.Context, view chains.View, cursor chains.Cur
 func (s *survey) findShortages(ctx context.Context, view chains.View, cursor chains.Cursor) {
 	for _, a := range s.state.Assets {
 		if _, pooled := s.state.Pools.Get(a.ID); a.Chain != s.chain || !pooled {
+			continue
+		}
+		if slices.Contains(s.seen.Unreadable, a.ID) {
+			s.problems = append(s.problems, fmt.Errorf("the transactions of %s cannot be read", a.ID))
 			continue
 		}
 		tip := s.seen.Tip.Height

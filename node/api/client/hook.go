@@ -19,6 +19,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/atomicfile"
 	"github.com/coffer-network/coffer/node/loopback"
 	"github.com/coffer-network/coffer/node/secret"
 )
@@ -291,15 +292,7 @@ func (st *hookState) save(file string, through uint64, place int) error {
 	if err != nil {
 		return fmt.Errorf("encode webhook state: %w", err)
 	}
-	next, err := os.OpenFile(file+".tmp", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err == nil {
-		_, err = next.Write(append(b, '\n'))
-		err = errors.Join(err, next.Sync(), next.Close()) // or a lost line of power leaves an empty file
-	}
-	if err == nil {
-		err = os.Rename(next.Name(), file)
-	}
-	if err != nil {
+	if err := atomicfile.Write(file, append(b, '\n')); err != nil {
 		return fmt.Errorf("save webhook state: %w", err)
 	}
 	return nil

@@ -1,13 +1,14 @@
 package client
 
 import (
-	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/coffer-network/coffer/internal/atomicfile"
 )
 
 // saveJSON writes v to a new file that only its owner may read, and creates the file's directory
@@ -29,7 +30,7 @@ func saveJSON(file string, v any, valueName, fileName string, exists error) erro
 		return fmt.Errorf("write %s: %w", valueName, err)
 	}
 	_, err = f.Write(append(b, '\n'))
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
+	if err := errors.Join(err, f.Sync(), f.Close(), atomicfile.SyncDir(filepath.Dir(file))); err != nil {
 		return fmt.Errorf("write %s %s: %w", valueName, file, err)
 	}
 	return nil
@@ -38,16 +39,14 @@ func saveJSON(file string, v any, valueName, fileName string, exists error) erro
 // replaceJSON replaces a file with one that holds v. After a crash the file has either its old or
 // its new content, which matters because a wallet holds keys.
 func replaceJSON(file string, v any) error {
-	target, err := filepath.EvalSymlinks(file)
-	if err != nil {
-		return fmt.Errorf("update %s: %w", file, err)
+	b, err := json.MarshalIndent(v, "", "  ")
+	if err == nil {
+		_, err = os.Stat(file)
 	}
-	next := target + "." + rand.Text()
-	if err = saveJSON(next, v, "the new content", "it", fs.ErrExist); err == nil {
-		err = os.Rename(next, target)
+	if err == nil {
+		err = atomicfile.Write(file, append(b, '\n'))
 	}
 	if err != nil {
-		_ = os.Remove(next) // It may not have been created.
 		return fmt.Errorf("update %s: %w", file, err)
 	}
 	return nil

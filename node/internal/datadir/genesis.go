@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/coffer-network/coffer/internal/atomicfile"
 	"github.com/coffer-network/coffer/ledger"
 )
 
@@ -32,5 +33,5 @@ func SaveGenesis(dir string, g ledger.Genesis) error {
 	if err := g.Validate(); err != nil {
 		return fmt.Errorf("genesis: %w", err)
 	}
-	return os.WriteFile(filepath.Join(dir, GenesisFile), ledger.Marshal(g), 0o600)
+	return atomicfile.Write(filepath.Join(dir, GenesisFile), ledger.Marshal(g))
 }

@@ -18,6 +18,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/coffer-network/coffer/internal/atomicfile"
 )
 
 // File is in the node's directory and has one Failure on each line, as JSON. The node only appends
@@ -164,12 +166,12 @@ func (l *Log) Sets() []Set {
 // or "" if there was none.
 func (l *Log) Clear(now time.Time) (string, error) {
 	aside := l.path + ".cleared-" + now.UTC().Format("20060102T150405.000")
-	if err := os.Rename(l.path, aside); errors.Is(err, fs.ErrNotExist) {
+	if err := atomicfile.Rename(l.path, aside); errors.Is(err, fs.ErrNotExist) {
 		return "", nil
 	} else if err != nil {
 		return "", err
 	}
-	return aside, l.syncDir()
+	return aside, nil
 }
 
 func (l *Log) write(f Failure) error {
@@ -183,15 +185,7 @@ func (l *Log) write(f Failure) error {
 	}
 	// The leading newline ends a line that a crash cut short.
 	_, err = fmt.Fprintf(file, "\n%s", line)
-	return errors.Join(err, file.Sync(), file.Close(), l.syncDir())
-}
-
-func (l *Log) syncDir() error {
-	dir, err := os.Open(filepath.Dir(l.path))
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
+	return errors.Join(err, file.Sync(), file.Close(), atomicfile.SyncDir(filepath.Dir(l.path)))
 }
 
 // reload reads the file if it has changed.

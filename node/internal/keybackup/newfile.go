@@ -6,7 +6,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"syscall"
+
+	"github.com/coffer-network/coffer/internal/atomicfile"
 )
 
 // MayWrite returns an error that wraps os.ErrExist unless path is free.
@@ -59,7 +60,7 @@ func WriteCheckedFile(path string, b []byte, check func(path string) error) erro
 	if err := place(f.Name(), path); err != nil {
 		return fmt.Errorf("write backup: %w", err)
 	}
-	return syncFolder(filepath.Dir(path))
+	return atomicfile.SyncDir(filepath.Dir(path))
 }
 
 // place gives a whole file its name, unless somebody else has made one of that name.
@@ -75,19 +76,6 @@ func place(from, path string) error {
 	}
 	if err := errors.Join(f.Close(), os.Rename(from, path)); err != nil {
 		return errors.Join(err, os.Remove(path))
-	}
-	return nil
-}
-
-// syncFolder makes a new name last, where the file system can be asked to.
-func syncFolder(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	defer d.Close()
-	if err := d.Sync(); err != nil && !errors.Is(err, syscall.EINVAL) && !errors.Is(err, errors.ErrUnsupported) {
-		return err
 	}
 	return nil
 }

@@ -55,9 +55,6 @@ func TestNewFileOnAStickOrShare(t *testing.T) {
 	if left, err := os.ReadDir(filepath.Dir(file)); err != nil || len(left) != 1 {
 		t.Errorf("left behind: %v, %v", left, err)
 	}
-	if err := syncFolder("/proc/self"); err != nil { // which has no sync at all
-		t.Errorf("a folder that cannot be synced: %v", err)
-	}
 }
 
 // What cannot be read again as it was written gets no name, and leaves nothing.

@@ -11,6 +11,7 @@ import (
 
 	"filippo.io/age"
 
+	"github.com/coffer-network/coffer/internal/atomicfile"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/tss/keystore"
@@ -82,12 +83,12 @@ func Restore(path string, o RestoreOptions, by ...age.Identity) (BackupHeader, e
 	if err := datadir.SaveGenesis(o.Dir, g); err != nil {
 		return h, fmt.Errorf("restore: %w", err)
 	}
-	if err := os.WriteFile(filepath.Join(o.Dir, "node.toml"), c.Config, 0o600); err != nil {
+	if err := atomicfile.Write(filepath.Join(o.Dir, "node.toml"), c.Config); err != nil {
 		return h, fmt.Errorf("restore: %w", err)
 	}
 	// Last: a directory without it is no node, so a restore cut short is not
 	// started by mistake.
-	return h, os.WriteFile(filepath.Join(o.Dir, datadir.IdentityFile), []byte(h.Node.String()+"\n"), 0o600)
+	return h, atomicfile.Write(filepath.Join(o.Dir, datadir.IdentityFile), []byte(h.Node.String()+"\n"))
 }
 
 // mayRestore says whether the world allows it (spec: committee §11).

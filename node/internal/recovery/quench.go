@@ -13,6 +13,7 @@ import (
 
 	"github.com/coffer-network/coffer/consensus"
 	"github.com/coffer-network/coffer/consensus/raftlog"
+	"github.com/coffer-network/coffer/internal/atomicfile"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
@@ -299,14 +300,7 @@ func (q *Quench) Begin(sigs []ledger.MemberSig) (head ledger.Hash, aside string,
 	if err := os.Rename(at, aside); err != nil {
 		return head, "", err
 	}
-	if err := os.Rename(at+".new", at); err != nil {
-		return head, aside, err
-	}
-	dir, err := os.Open(q.node.dir)
-	if err != nil {
-		return head, aside, err
-	}
-	if err := errors.Join(dir.Sync(), dir.Close()); err != nil {
+	if err := atomicfile.Rename(at+".new", at); err != nil {
 		return head, aside, err
 	}
 	return res.Header.Head(), aside, q.node.Keys.Put(QuenchName, ledger.Marshal(QuenchNote{Signed: &q.Approval, Term: term}))
