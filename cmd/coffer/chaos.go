@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/mishap"
 	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/testnet"
 	"github.com/coffer-network/coffer/testnet/chaos"
@@ -29,8 +30,10 @@ leadership transfer, a network partition, a full disk and false attestations. Wi
 privileges, faults that need them are skipped and the reason is reported.
 
 One member also sends hostile Raft and signing messages, unless the run is shorter than 64
-seconds. --fault selects the kinds of faults. The leader is always killed between them, to show
-that elections and restarts still work.
+seconds. Runs of at least ten minutes add clock steps, slow disks, slow and lossy links, and
+resharing of the keys during other faults. They do not change the machine's own clock.
+--fault selects the kinds of faults. The leader is always killed between them, to show that
+elections and restarts still work.
 
 After the run, the command checks the chains and the state of every node:
 
@@ -78,7 +81,28 @@ exact timing depends on the machine.`,
 	f.IntVar(&c.RaftMillis, "raft-millis", 300, "Raft heartbeat and election timeout of the nodes, in milliseconds")
 	f.BoolVar(&c.Untimed, "untimed", false, "report timings without checking them, for a busy machine")
 	f.BoolVar(&asJSON, "json", false, "print the report as one JSON document on the last line")
-	cmd.AddCommand(newTraitorCmd())
+	cmd.AddCommand(newTraitorCmd(), newTroubledNodeCmd())
+	return cmd
+}
+
+// newTroubledNodeCmd runs an honest node whose clock and disk a chaos run controls.
+func newTroubledNodeCmd() *cobra.Command {
+	var file string
+	cmd := newNodeStartCmd(nil)
+	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
+		g, err := node.LoadGenesis(cmd.Flag("dir").Value.String())
+		if err != nil {
+			return err
+		}
+		var chains []string
+		for _, c := range g.Chains {
+			chains = append(chains, c.CAIP2)
+		}
+		return mishap.Follow(cmd.Context(), file, chains)
+	}
+	cmd.Use, cmd.Short, cmd.Hidden = "node", "Run a node with a wrong clock or a slow disk on a test network", true
+	cmd.Long, cmd.Example = cmd.Short, "  coffer chaos node --dir ./n1 --trouble ./trouble.json"
+	cmd.Flags().StringVar(&file, "trouble", "", "file that sets the clock's offset and the disk's delay")
 	return cmd
 }
 

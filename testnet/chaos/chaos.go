@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -16,6 +17,7 @@ import (
 	"time"
 
 	"github.com/anishathalye/porcupine"
+	"github.com/coffer-network/coffer/internal/mishap"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/node/api/client"
@@ -44,6 +46,7 @@ const (
 	payoutLimit    = 180 * time.Second       // for the last payout to be final
 	backSoon       = time.Second             // for the last node to follow again, before the next fault is its own
 	startSoon      = 4500 * time.Millisecond // since the last fault; a node that is not up by then is killed while it starts
+	sickRepeats    = 3                       // further faults for one node before the run waits for it; a long log takes longer to replay than faults are apart
 	startTries     = 2                       // how often that may happen in a row
 	misbehaveLimit = 40 * time.Second        // for a hostile member to get its chance: four rounds of payouts, each signed by three of four
 	headEvery      = 250 * time.Millisecond
@@ -68,6 +71,9 @@ type chaosRun struct {
 	misbehaved map[string]bool        // hostile kinds that the member really carried out
 	sick       int                    // node of the last fault; -1: none yet
 	expected   map[*testnet.Proc]bool // processes that a full disk may end
+
+	troubled   bool   // the nodes' clocks and disks follow a file
+	firstEpoch uint64 // in force when the load began
 }
 
 // Run tries a cluster of four nodes, of whom one may fail or lie at a time, on real chains. An error is the run's; what
@@ -146,6 +152,16 @@ func (r *chaosRun) breach(format string, a ...any) {
 }
 
 func (r *chaosRun) try(ctx context.Context, rep *Report, kinds []string) (err error) {
+	if slices.Contains(kinds, faultClockStep) || slices.Contains(kinds, faultSlowDisk) {
+		if err := r.prepareTrouble(ctx); err != nil {
+			return err
+		}
+	}
+	st, err := r.net.Nodes[0].Client.Status(ctx)
+	if err != nil {
+		return err
+	}
+	r.firstEpoch = st.Epoch
 	if r.load, err = newChaosLoad(ctx, r.net); err != nil {
 		return err
 	}
@@ -205,6 +221,9 @@ func (r *chaosRun) try(ctx context.Context, rep *Report, kinds []string) (err er
 	}
 	took := time.Since(r.begun)
 	r.say("%6.1fs the load has ended; waiting for the cluster to settle", took.Seconds())
+	if slices.Contains(kinds, faultReshare) {
+		r.settleCommittee(ctx)
+	}
 	r.rest(ctx)
 	endWatch()
 	watch.Wait()
@@ -276,7 +295,7 @@ func (r *chaosRun) progress() {
 // inject carries out the plan. At most F nodes are faulty at once: while the last one is not back, it is the one hit, and
 // what only another node can have changes places with a later fault then.
 func (r *chaosRun) inject(ctx context.Context, plan []fault) (err error) {
-	done := map[string]bool{}
+	done, repeats := map[string]bool{}, 0
 	for k := range plan {
 		if done[plan[k].Kind] && time.Since(r.begun) > r.Duration {
 			continue // late, and this kind had its turn
@@ -285,7 +304,12 @@ func (r *chaosRun) inject(ctx context.Context, plan []fault) (err error) {
 			return ctx.Err()
 		}
 		i := r.target(ctx, plan[k])
-		if r.sick >= 0 && r.sick != i {
+		if repeats++; r.sick >= 0 && repeats > sickRepeats {
+			if i, err = r.afterSick(ctx, plan[k]); err != nil {
+				return err
+			}
+			repeats = 0
+		} else if r.sick >= 0 && r.sick != i {
 			last := r.faults[len(r.faults)-1].begun
 			soon, cancel := context.WithDeadline(within(ctx, backSoon), last.Add(startSoon))
 			// An error is that it is not back in time, which the next lines ask again.
@@ -299,6 +323,9 @@ func (r *chaosRun) inject(ctx context.Context, plan []fault) (err error) {
 				}
 			}
 		}
+		if i != r.sick {
+			repeats = 0
+		}
 		r.sick, done[plan[k].Kind] = i, true
 		if err := r.hit(ctx, plan[k], i); err != nil {
 			return err
@@ -309,11 +336,18 @@ func (r *chaosRun) inject(ctx context.Context, plan []fault) (err error) {
 
 // afterSick waits until the node hit last is back, however slow the machine, and says whom f hits then.
 func (r *chaosRun) afterSick(ctx context.Context, f fault) (i int, err error) {
-	err = testnet.Poll(within(ctx, restLimit), func() (bool, error) { return r.back(ctx, r.sick), nil })
-	if err != nil {
-		return 0, fmt.Errorf("%s did not return within %s: %w", r.net.Nodes[r.sick].Name, restLimit, err)
+	np := r.net.Nodes[r.sick]
+	for lag := uint64(math.MaxUint64); ; {
+		if err = testnet.Poll(within(ctx, restLimit), func() (bool, error) { return r.back(ctx, r.sick), nil }); err == nil {
+			return r.target(ctx, f), nil
+		}
+		// A replay of a long log takes longer. The node fails if it does not gain on the others.
+		before := lag
+		if lag = r.lag(ctx, r.sick); lag >= before {
+			return 0, fmt.Errorf("%s did not gain on the other nodes for %s: %w", np.Name, restLimit, err)
+		}
+		r.say("%6.1fs %s is %d entries behind", time.Since(r.begun).Seconds(), np.Name, lag)
 	}
-	return r.target(ctx, f), nil
 }
 
 func within(ctx context.Context, d time.Duration) context.Context {
@@ -383,21 +417,22 @@ func (r *chaosRun) back(ctx context.Context, i int) bool {
 	ctx, cancel := context.WithTimeout(ctx, attemptTime)
 	defer cancel()
 	own, err := r.net.Nodes[i].Client.Status(ctx)
-	if err != nil || own.Leader == "" {
-		return false
+	return err == nil && own.Leader != "" && r.lag(ctx, i) <= 16
+}
+
+// lag is how many log entries node i is behind another node, or math.MaxUint64 if one does not answer.
+func (r *chaosRun) lag(ctx context.Context, i int) uint64 {
+	ctx, cancel := context.WithTimeout(ctx, attemptTime)
+	defer cancel()
+	other, err := r.net.Nodes[(i+1)%chaosNodes].Client.Cluster(ctx)
+	if err != nil {
+		return math.MaxUint64
 	}
-	for j, np := range r.net.Nodes {
-		if j == i {
-			continue
-		}
-		other, err := np.Client.Cluster(ctx)
-		if err != nil {
-			return false
-		}
-		mine, err := r.net.Nodes[i].Client.Cluster(ctx)
-		return err == nil && mine.LogIndex+16 >= other.LogIndex
+	own, err := r.net.Nodes[i].Client.Cluster(ctx)
+	if err != nil {
+		return math.MaxUint64
 	}
-	return false
+	return other.LogIndex - min(own.LogIndex, other.LogIndex)
 }
 
 func (r *chaosRun) hit(ctx context.Context, f fault, i int) error {
@@ -408,6 +443,9 @@ func (r *chaosRun) hit(ctx context.Context, f fault, i int) error {
 	p := np.Proc()
 	var err error
 	start := func(as ...string) error {
+		if len(as) == 0 {
+			as = r.honestCommand(i)
+		}
 		for tries := 0; ; tries++ {
 			soon, cancel := ctx, context.CancelFunc(func() {})
 			if tries < startTries {
@@ -449,6 +487,14 @@ func (r *chaosRun) hit(ctx context.Context, f fault, i int) error {
 			wait()
 			err = r.place.cut(i, false)
 		}
+	case faultClockStep:
+		err = r.trouble(i, mishap.Trouble{ClockOffset: clockSteps[f.Target%len(clockSteps)]}, wait)
+	case faultSlowDisk:
+		err = r.trouble(i, mishap.Trouble{SyncDelay: slowSync}, wait)
+	case faultBadLink:
+		err = r.place.degrade(i, wait)
+	case faultReshare:
+		r.reshare(ctx, i)
 	case faultDiskFull:
 		r.expected[p] = true
 		err = r.place.fill()

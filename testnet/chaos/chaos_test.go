@@ -63,6 +63,7 @@ func TestKindsAreSelectedOrFollowFromTheDuration(t *testing.T) {
 		err      string
 	}{
 		"a long run":       {duration: 2 * time.Minute, want: defaultKinds()},
+		"ten minutes":      {duration: 10 * time.Minute, want: slices.Concat(defaultKinds(), accidentKinds)},
 		"the shortest run": {duration: 36 * time.Second, want: basicKinds, skipped: len(defaultKinds()) - len(basicKinds)},
 		"too short":        {duration: 35 * time.Second, err: "at least 36s"},
 		"one kind, twice":  {selected: []string{"false-joins", "false-joins"}, duration: 12 * time.Second, want: []string{"false-joins"}},

@@ -19,18 +19,29 @@ const (
 	faultPartition = "partition" // cut off from its peers, not from clients and chains
 	faultDiskFull  = "disk-full" // nothing left on its file system
 	faultTraitor   = "traitor"   // started again as one that lies, then killed
+
+	faultClockStep = "clock-step" // its clock is wrong, and then right again
+	faultSlowDisk  = "slow-disk"  // the leader's log syncs slowly
+	faultBadLink   = "bad-link"   // its link to its peers is slow and loses frames
+	faultReshare   = "reshare"    // the members vote for new key shares, which they make during the next faults
 )
+
+// accidentKinds take several seconds each, and a resharing takes minutes. Only runs of at least
+// accidentsFrom try them without being told to.
+var accidentKinds = []string{faultClockStep, faultSlowDisk, faultBadLink, faultReshare}
+
+const accidentsFrom = 10 * time.Minute
 
 // basicKinds fit into the shortest run. Each traitor.Misbehaviours is a further kind: the node is
 // started again as one that does this, and then killed.
 var basicKinds = []string{faultKill, faultStop, faultRestart, faultHandover, faultPartition, faultDiskFull, faultTraitor}
 
 // Kinds lists every kind of fault.
-func Kinds() []string { return slices.Concat(basicKinds, traitor.Misbehaviours()) }
+func Kinds() []string { return slices.Concat(basicKinds, traitor.Misbehaviours(), accidentKinds) }
 
-// defaultKinds leaves out the one kind after which heads differ for a while.
+// defaultKinds leaves out the accidents, and the one kind after which heads differ for a while.
 func defaultKinds() []string {
-	return slices.DeleteFunc(Kinds(), func(k string) bool { return k == traitor.FalseCommit })
+	return slices.DeleteFunc(Kinds(), func(k string) bool { return k == traitor.FalseCommit || slices.Contains(accidentKinds, k) })
 }
 
 func hostile(kind string) bool { return slices.Contains(traitor.Misbehaviours(), kind) }
@@ -46,6 +57,8 @@ func chooseKinds(selected []string, d time.Duration, skipped map[string]string) 
 	}
 	switch {
 	case len(kinds) > 0:
+	case d >= accidentsFrom:
+		kinds = slices.Concat(defaultKinds(), accidentKinds)
 	case d >= shortest(defaultKinds()):
 		kinds = defaultKinds()
 	default:
@@ -80,7 +93,7 @@ func planFaults(seed uint64, d time.Duration, kinds []string, nodes int) []fault
 	deck := func() []fault {
 		fs := []fault{{Kind: faultKill, Leader: true}}
 		for _, k := range kinds {
-			fs = append(fs, fault{Kind: k, Leader: k == faultHandover || k == faultStop && r.IntN(2) == 0})
+			fs = append(fs, fault{Kind: k, Leader: k == faultHandover || k == faultSlowDisk || k == faultReshare || (k == faultStop || k == faultBadLink) && r.IntN(2) == 0})
 		}
 		r.Shuffle(len(fs), func(i, j int) { fs[i], fs[j] = fs[j], fs[i] })
 		return fs
@@ -96,6 +109,10 @@ func planFaults(seed uint64, d time.Duration, kinds []string, nodes int) []fault
 		f.For = time.Second + time.Duration(r.Int64N(int64(time.Second)))
 		if f.Kind == faultTraitor || hostile(f.Kind) {
 			f.For = 2 * time.Second // blocks of both chains come meanwhile, to lie about
+		}
+		if f.Kind == faultSlowDisk || f.Kind == faultBadLink {
+			f.For += 2 * faultEvery // long enough for a leader to hand over
+			at += 2 * faultEvery
 		}
 		plan = append(plan, f)
 	}
@@ -116,7 +133,13 @@ func postpone(plan []fault) bool {
 
 // shortest is how long a run must be for every kind to come once.
 func shortest(kinds []string) time.Duration {
-	return time.Duration(len(kinds)+2) * faultEvery
+	turns := len(kinds) + 2
+	for _, k := range kinds {
+		if k == faultSlowDisk || k == faultBadLink {
+			turns += 2
+		}
+	}
+	return time.Duration(turns) * faultEvery
 }
 
 // permitted returns those of the kinds that are not missing on this machine.

@@ -45,11 +45,12 @@ func newChaosPlace(dir string, nodes int, missing map[string]string) *chaosPlace
 	c.tag = fmt.Sprintf("cf%x", b)
 	if os.Geteuid() != 0 {
 		missing[faultPartition], missing[faultDiskFull] = "needs root, for network namespaces", "needs root, to mount a small file system"
+		missing[faultBadLink] = missing[faultPartition]
 		return c
 	}
 	c.Forward = c.outlets
 	if err := c.networks(nodes, b[0]); err != nil {
-		missing[faultPartition] = err.Error()
+		missing[faultPartition], missing[faultBadLink] = err.Error(), err.Error()
 		c.noNetworks()
 		c.Placement = testnet.Placement{}
 	}
