@@ -237,7 +237,7 @@ type Observations struct {
 	Ignored []Ignored
 
 	// Unreadable are the tokens whose own ledger could not be read in this step (ICP). The picture
-	// lacks their deposits and new spends, so it neither contradicts a fact about them nor allows a payout.
+	// lacks their deposits and spends, so it neither contradicts a fact about them nor allows a payout.
 	Unreadable []string
 
 	// Descendants is what the node's memory pool has built upon unconfirmed attempts,

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"net/http/httptrace"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
@@ -66,6 +68,11 @@ func brokenToken(t *testing.T, w Numbered) {
 	}
 	e := &eye{chain: w.Adapter(t)}
 	e.look(t, "the head", always)
+	if clock, ok := w.(interface{ Pass(time.Duration) }); ok { // ICP first makes sure that the ledger is current.
+		e.view.Sequence = func(string) (uint64, bool) { return math.MaxUint32, true }
+		clock.Pass(10 * time.Minute)
+		e.look(t, "the head", always)
+	}
 	e.view.Gas = map[string]ledger.GasAsk{"broken": tokens.BreakToken(t)}
 	deposit := w.Deposit(t)
 	e.watch(map[string]uint64{deposit.Address: 0})

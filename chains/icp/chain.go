@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/coffer-network/coffer/chains/internal/endpoint"
@@ -44,6 +45,9 @@ type Chain struct {
 	certifiedAt map[string]uint64       // time of the newest verified certificate in ns, by canister
 	searches    map[string]*search      // unfinished searches for expired payouts, by canister
 	placed      map[uint64]follow.Block // results of source.before since the last successful step
+
+	firstTip atomic.Uint64 // time of the first tip of ICP's ledger that was read, in ns
+	current  atomic.Bool   // A step has shown that the ledger is current, and nothing has contradicted it since.
 
 	progress follow.Progress
 }

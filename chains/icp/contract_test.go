@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/chains/chaintest"
@@ -79,3 +80,5 @@ func (c *contract) BreakToken(t *testing.T) ledger.GasAsk {
 	t.Cleanup(func() { c.setSpoil(nil) })
 	return ledger.GasAsk{Chain: ledger.ICP, From: vault, To: vault, Data: []byte(token), Value: fixed.New(1)}
 }
+
+func (c *contract) Pass(d time.Duration) { c.pass(d) }

@@ -3,6 +3,7 @@ package icp_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -155,7 +156,7 @@ func TestBlockOfOtherTypes(t *testing.T) {
 	}
 	w.rewrite(t, w.Node, "icrc3_get_blocks", hide)
 	o, _, err := e.Watch(context.Background(), e.view, e.cursor)
-	if err != nil || len(o.Unreadable) != 1 || len(o.Spends) > 0 || hidden == 0 {
+	if !errors.Is(err, chains.ErrEndpoint) || hidden == 0 {
 		t.Errorf("%v, %+v; hidden %d", err, o.Spends, hidden)
 	}
 	w.setSpoil(nil)

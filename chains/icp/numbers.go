@@ -1,7 +1,6 @@
 package icp
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,7 +8,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
@@ -37,57 +35,40 @@ func (c *Chain) Consumed(ctx context.Context, resources []string) (gone []string
 		}
 		keys[i] = paidBy(from.ID, number)
 	}
-	// All ledgers are asked, because an outdated node can give a payout the number of another asset's.
-	books := slices.Sorted(maps.Keys(c.assets))
-	spent, errs := make([]map[string]uint64, len(books)), make([]error, len(books))
-	var wg sync.WaitGroup
-	for i, canister := range books {
-		wg.Go(func() { spent[i], errs[i] = c.book([]byte(canister)).recentOrLast(ctx) })
-	}
-	wg.Wait()
-	if err := cmp.Or(ctx.Err(), cmp.Or(errs...)); err != nil {
-		return nil, fmt.Errorf("check payout numbers on %s: %w", c.name, err)
+	used := map[string]bool{}
+	for _, canister := range slices.Sorted(maps.Keys(c.assets)) {
+		b := c.book([]byte(canister))
+		soon, cancel := b.bound(ctx)
+		spent, err := b.recent(soon)
+		cancel()
+		if errors.Is(err, errStopped) && !b.native || c.concernsOnlyToken(ctx, b.id, err) {
+			continue
+		}
+		if err != nil {
+			return nil, fmt.Errorf("check payout numbers on %s: %w", c.name, err)
+		}
+		for _, k := range keys {
+			if _, ok := spent[k]; ok {
+				used[k] = true
+				c.current.Store(false)
+			}
+		}
 	}
 	for i, k := range keys {
-		if slices.ContainsFunc(spent, func(numbers map[string]uint64) bool { _, used := numbers[k]; return used }) {
+		if used[k] {
 			gone = append(gone, resources[i])
 		}
 	}
 	return gone, nil
 }
 
-// recentOrLast is recent, but falls back on the last reading of a token that fails. A node becomes
-// outdated only by a restart, so any reading since the start shows the payments that it has forgotten.
-// Without one, only a canister that is stopped is left out.
-func (b *book) recentOrLast(ctx context.Context) (map[string]uint64, error) {
-	if b.native {
-		return b.recent(ctx)
-	}
-	last, read := b.lastReading()
-	if read {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, tokenTimeout)
-		defer cancel()
-	}
-	spent, err := b.recent(ctx)
-	if err != nil && (read || errors.Is(err, errStopped)) {
-		return last.spent, nil
-	}
-	return spent, err
-}
-
-func (b *book) lastReading() (recent, bool) {
-	b.c.mu.Lock()
-	defer b.c.mu.Unlock()
-	last, read := b.c.recent[string(b.id)]
-	return last, read
-}
-
 // recent reads what is new since it was last asked.
 func (b *book) recent(ctx context.Context) (map[string]uint64, error) {
-	known, read := b.lastReading()
+	b.c.mu.Lock()
+	known := b.c.recent[string(b.id)]
+	b.c.mu.Unlock()
 	t, _, err := b.look(ctx, 0, 0)
-	if err != nil || read && t.hash == known.tip.hash {
+	if err != nil || t.hash == known.tip.hash {
 		return known.spent, err
 	}
 	spent := make(map[string]uint64, len(known.spent))

@@ -15,18 +15,15 @@ import (
 
 func inToken(p *ledger.NumberedTx) { p.Token, p.Amount = token, fixed.New(1000) }
 
-// passesFence repeats node.Fence.Check for a ledger whose next number is next.
-func (e *eye) passesFence(t *testing.T, picture chains.Observations, asset string, number, next uint64) bool {
+// age lets a follower run for long enough to see whether its ledger is current.
+func (w *world) age(t *testing.T, e *eye) {
 	t.Helper()
-	var free []string
-	for n := range uint64(100) {
-		free = append(free, ledger.NumberedAnchor(vault, next+n))
+	if e.view.Sequence == nil {
+		e.view.Sequence = func(string) (uint64, bool) { return 1, true }
 	}
-	if slices.Contains(picture.Unreadable, asset) || slices.ContainsFunc(picture.Spends, func(s chains.SeenSpend) bool { return slices.Contains(free, s.Anchor) }) {
-		return false
-	}
-	gone, err := e.Consumed(t.Context(), append(free, ledger.NumberedAnchor(vault, number)))
-	return err == nil && len(gone) == 0
+	e.look(t)
+	w.pass(8 * time.Minute)
+	e.look(t)
 }
 
 func (w *world) failToken() {
@@ -41,7 +38,7 @@ func (w *world) failToken() {
 
 // Two queued payouts were paid. An outdated ledger plans them again, in the other order.
 func TestOutdatedLedgerDoesNotRepeatPayoutsUnderSwappedNumbers(t *testing.T) {
-	for _, fails := range []string{"never", "before the start", "after the first step"} {
+	for _, fails := range []string{"never", "before the start", "after the first step", "after eight minutes"} {
 		t.Run("the token fails "+fails, func(t *testing.T) {
 			w := newWorld(t)
 			w.fund(t, icpnode.Token, vault, 100_0000_0000)
@@ -57,15 +54,17 @@ func TestOutdatedLedgerDoesNotRepeatPayoutsUnderSwappedNumbers(t *testing.T) {
 			again := map[string]ledger.Attempt{"icp": w.plan(1, 0, nil), "ckx": w.plan(2, 0, inToken)}
 			e := w.eye(t, anchor(again["icp"]), anchor(again["ckx"]))
 			e.view.Sequence = func(string) (uint64, bool) { return 3, true }
-			if fails != "before the start" {
+			switch fails {
+			case "after the first step":
 				e.look(t)
+			case "after eight minutes":
+				w.age(t, e)
 			}
 			if fails != "never" {
 				w.failToken()
 			}
-			picture := e.look(t)
 			for asset, a := range again {
-				if e.passesFence(t, picture, asset, a.Numbered.Number, 3) {
+				if e.signsICP(t, a.Numbered.Number, 3) {
 					t.Errorf("the payout of %s passes under number %d, which the vault has already used", asset, a.Numbered.Number)
 				}
 			}
@@ -85,12 +84,162 @@ func TestFenceStaysShutWhileATokenFails(t *testing.T) {
 	w.pass(5 * time.Second)
 	e := w.eye(t, anchor(w.plan(1, 0, nil)))
 	e.view.Sequence = func(string) (uint64, bool) { return 2, true }
-	picture := e.look(t)
-	if e.passesFence(t, picture, "icp", 1, 2) {
+	if w.age(t, e); e.signsICP(t, 1, 2) {
 		t.Fatal("setup: the fence is open")
 	}
 	w.failToken()
-	if picture = e.look(t); len(picture.Spends) != 1 || e.passesFence(t, picture, "icp", 1, 2) {
-		t.Errorf("the node had proof that its ledger is outdated, and now sees %+v", picture.Spends)
+	if e.signsICP(t, 1, 2) {
+		t.Error("the node had proof that its ledger is outdated, and signs after the token fails")
 	}
+}
+
+// signsICP takes a few steps, and reports whether the signer would then pay ICP under a number.
+func (e *eye) signsICP(t *testing.T, number, next uint64) bool {
+	t.Helper()
+	var o chains.Observations
+	var err error
+	for range 3 {
+		o, e.cursor, err = e.Watch(t.Context(), e.view, e.cursor)
+	}
+	if err != nil || o.Behind > 0 {
+		return false
+	}
+	var free []string
+	for n := range uint64(100) {
+		free = append(free, ledger.NumberedAnchor(vault, next+n))
+	}
+	if slices.ContainsFunc(o.Spends, func(s chains.SeenSpend) bool { return slices.Contains(free, s.Anchor) }) {
+		return false
+	}
+	gone, err := e.Consumed(t.Context(), append(free, ledger.NumberedAnchor(vault, number)))
+	return err == nil && len(gone) == 0
+}
+
+// outdatedEye belongs to a ledger that has planned a payout of ICP under number 1, and gives next next.
+func (w *world) outdatedEye(t *testing.T, next uint64) (*eye, ledger.Attempt) {
+	again := w.plan(1, 0, nil)
+	e := w.eye(t, anchor(again))
+	e.view.Sequence = func(string) (uint64, bool) { return next, true }
+	return e, again
+}
+
+func (w *world) spoilTokenArchive(answer func(http.ResponseWriter)) {
+	w.setSpoil(func(out http.ResponseWriter, r *http.Request) bool {
+		if strings.Contains(r.URL.Path, token) || !asksFor(r, "icrc3_get_blocks") {
+			return false
+		}
+		answer(out)
+		return true
+	})
+}
+
+func noHealthyNodes(out http.ResponseWriter) {
+	http.Error(out, "error: no_healthy_nodes", http.StatusServiceUnavailable)
+}
+
+func (w *world) refusesRepeat(t *testing.T, e *eye, again ledger.Attempt, next uint64) {
+	t.Helper()
+	if !e.signsICP(t, 1, next) {
+		return
+	}
+	before := w.holds(t, vault)
+	e.send(t, again)
+	w.pass(5 * time.Second)
+	t.Errorf("the fence lets a paid payout be repeated: the vault goes from %s to %s", before, w.holds(t, vault))
+}
+
+// The token's ledger runs. Only its archive is stopped, and the node has never read the token.
+func TestStoppedArchiveDoesNotOpenTheFence(t *testing.T) {
+	w := newWorld(t)
+	w.fund(t, icpnode.Token, vault, 100_0000_0000)
+	w.pass(5 * time.Second)
+	w.eye(t).send(t, w.plan(1, 0, inToken))
+	w.eye(t).send(t, w.plan(2, 0, nil))
+	w.pass(10 * time.Minute)
+	if err := w.Archive(icpnode.Token, 1); err != nil { // The payout itself is not archived.
+		t.Fatal(err)
+	}
+	w.spoilTokenArchive(func(out http.ResponseWriter) {
+		_, _ = out.Write(ledger.Marshal(map[string]any{"status": "rejected", "reject_code": 5, "error_code": "IC0508", "reject_message": "stopped"}))
+	})
+	e, again := w.outdatedEye(t, 3)
+	w.refusesRepeat(t, e, again, 3)
+}
+
+// The forgotten token payouts are older than the last thousand blocks, so only the follower can find them.
+func TestTokenThatWasNeverFollowedKeepsTheFenceShut(t *testing.T) {
+	for _, archive := range []string{"answers", "fails"} {
+		t.Run("the archive "+archive, func(t *testing.T) {
+			w := newWorld(t)
+			w.fund(t, icpnode.Token, vault, 100_0000_0000)
+			w.pass(5 * time.Second)
+			for i, change := range []func(*ledger.NumberedTx){inToken, nil, inToken} {
+				w.eye(t).send(t, w.plan(uint64(i+1), 0, change))
+			}
+			for range 1600 {
+				w.fund(t, icpnode.Token, payee, 1)
+			}
+			w.pass(10 * time.Minute)
+			if err := w.Archive(icpnode.Token, 1550); err != nil {
+				t.Fatal(err)
+			}
+			if archive == "fails" {
+				w.spoilTokenArchive(noHealthyNodes)
+			}
+			e, again := w.outdatedEye(t, 3)
+			w.refusesRepeat(t, e, again, 3)
+		})
+	}
+}
+
+// An envelope from before the restart is executed after the first step. The follower reads its block.
+func TestLastReadingIncludesWhatTheFollowerRead(t *testing.T) {
+	for _, fails := range []string{"never", "later"} {
+		t.Run("the token fails "+fails, func(t *testing.T) {
+			w := newWorld(t)
+			w.fund(t, icpnode.Token, vault, 100_0000_0000)
+			w.pass(5 * time.Second)
+			underWay := w.plan(1, 0, inToken)
+			w.eye(t).send(t, w.plan(2, 0, nil))
+			w.pass(time.Minute)
+			e, again := w.outdatedEye(t, 3)
+			e.look(t)
+			w.eye(t).send(t, underWay)
+			w.pass(5 * time.Second)
+			e.look(t)
+			if fails == "later" {
+				w.failToken()
+			}
+			w.refusesRepeat(t, e, again, 3)
+		})
+	}
+}
+
+// The first reading comes from a replica that lags by a minute, which the adapter accepts.
+func TestFirstReadingFromALaggingReplica(t *testing.T) {
+	w := newWorld(t)
+	w.fund(t, icpnode.Token, vault, 100_0000_0000)
+	w.pass(5 * time.Second)
+	var old []byte
+	w.setSpoil(func(out http.ResponseWriter, r *http.Request) bool {
+		if !asksFor(r, "icrc3_get_tip_certificate") {
+			return false
+		}
+		if old == nil {
+			old = recorded(w.Node, r)
+		}
+		_, _ = out.Write(old)
+		return true
+	})
+	w.eye(t).look(t)
+	w.eye(t).send(t, w.plan(1, 0, inToken))
+	w.eye(t).send(t, w.plan(2, 0, nil))
+	w.pass(time.Minute)
+	w.eye(t).look(t)
+	e := w.eye(t) // the restart
+	e.look(t)
+	w.pass(10 * time.Minute) // The replica's certificate is too old from here on.
+	again := w.plan(1, 0, nil)
+	e.view.Anchors, e.view.Sequence = []chains.Anchor{anchor(again)}, func(string) (uint64, bool) { return 3, true }
+	w.refusesRepeat(t, e, again, 3)
 }

@@ -2,7 +2,6 @@ package icp
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -12,42 +11,56 @@ import (
 )
 
 // Each token has its own canister, often on another subnet than ICP's. That subnet can be upgraded
-// or stall, and the canister can stop or misbehave. None of this may hold up the other assets.
+// or stall, and the canister can stop or misbehave. This should not hold up the other assets.
+//
+// But all assets share one sequence of payment numbers, so a token's blocks can be the only sign
+// that this node restarted from old data and would repeat a payout of another asset. A token's
+// failure is therefore excused only while the ledger is known to be current, or if it is stopped.
 
 const (
-	// tokenTimeout bounds how long tokens that do not answer delay a step.
+	// settleTime covers the life of an envelope that was signed before the start, expiryMargin, and
+	// the two minutes by which the first certificate may be old.
+	settleTime = 7 * time.Minute
+	// tokenTimeout bounds the wait for a token whose failure would be excused.
 	tokenTimeout = 10 * time.Second
 	// tokenLead is how far a token's block may be dated after ICP's certified time before the token
-	// counts as unreadable. Until then the whole chain counts as behind.
+	// counts as failing. Until then the whole chain counts as behind.
 	tokenLead = 30 * time.Second
 )
 
-// concernsOnlyToken reports whether a step goes on after an error about a canister. If the endpoint
-// itself has failed, the requests about ICP's ledger fail too.
-func (c *Chain) concernsOnlyToken(ctx context.Context, canister []byte, err error) bool {
-	return err != nil && !c.isNative(canister) && ctx.Err() == nil && !errors.Is(err, chains.ErrCursor)
+// showsCurrent reports whether a step proves that no payment from before the start bears a number
+// that the ledger has given to an open batch, or will give: it has read every canister to a tip
+// after settleTime, no batch is open, and no block bears a number that is still to be given.
+func (c *Chain) showsCurrent(v chains.View, o chains.Observations, steps []*source) bool {
+	settled := c.firstTip.Load() + uint64(settleTime)
+	return v.Sequence != nil && len(v.Anchors) == 0 && o.Behind == 0 && o.Again == 0 && len(o.Unreadable) == 0 && !showsForeign(o) &&
+		!slices.ContainsFunc(steps, func(s *source) bool { return s.tip.time < settled })
 }
 
-// reportUnreadable adds the canisters that a step could not read to its picture. Their certified
-// spends stay in it, because one of them may show that the ledger is outdated.
-func (c *Chain) reportUnreadable(o *chains.Observations, v chains.View, at position, canisters []string) error {
-	for _, r := range at.Books {
-		if !slices.Contains(canisters, string(r.Canister)) {
-			continue
-		}
-		src, err := c.begin(v, &r)
-		if err != nil {
-			return err
-		}
-		last, err := c.observe(src, 1)
-		if err != nil {
-			return err
-		}
-		o.Spends = append(o.Spends, src.named(last.Spends)...)
-		o.Unreadable = append(o.Unreadable, c.assets[string(r.Canister)])
-		o.Ignored = append(o.Ignored, chains.Ignored{TxID: address.Principal(r.Canister), Reason: "deposits of this token cannot be detected: " + errStopped.Error()})
+func showsForeign(o chains.Observations) bool {
+	return slices.ContainsFunc(o.Spends, func(s chains.SeenSpend) bool { return s.Foreign })
+}
+
+// bound limits the wait for a token whose failure would be excused.
+func (b *book) bound(ctx context.Context) (context.Context, context.CancelFunc) {
+	if b.native || !b.c.current.Load() {
+		return ctx, func() {}
 	}
-	return nil
+	return context.WithTimeout(ctx, tokenTimeout)
+}
+
+// concernsOnlyToken reports whether a call goes on after an error about a canister. If the endpoint
+// itself has failed, the requests about ICP's ledger fail too.
+func (c *Chain) concernsOnlyToken(ctx context.Context, canister []byte, err error) bool {
+	return err != nil && !c.isNative(canister) && c.current.Load() && ctx.Err() == nil
+}
+
+// reportUnreadable adds the canisters that a step could not read to its picture.
+func (c *Chain) reportUnreadable(o *chains.Observations, canisters []string) {
+	for _, id := range canisters {
+		o.Unreadable = append(o.Unreadable, c.assets[id])
+		o.Ignored = append(o.Ignored, chains.Ignored{TxID: address.Principal([]byte(id)), Reason: "deposits of this token cannot be detected: " + errStopped.Error()})
+	}
 }
 
 // VerifyTokens returns a *chains.AssetError unless each token's canister serves certified blocks and

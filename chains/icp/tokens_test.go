@@ -9,7 +9,6 @@ import (
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/testnet/icpnode"
 )
 
@@ -22,6 +21,7 @@ func TestTokenSubnetDoesNotStopICP(t *testing.T) {
 			w.fund(t, icpnode.Token, payee, 1)
 			w.pass(5 * time.Second)
 			e := w.eye(t)
+			w.age(t, e)
 			var lastTip []byte
 			w.setSpoil(func(out http.ResponseWriter, r *http.Request) bool {
 				if !asksFor(r, "icrc3_get_tip_certificate") {
@@ -77,7 +77,7 @@ func TestTokenArchiveDoesNotStopICPPayouts(t *testing.T) {
 	}
 	w.pass(5 * time.Second)
 	e := w.eye(t)
-	e.look(t)
+	w.age(t, e)
 	if err := w.Archive(icpnode.Token, 2); err != nil {
 		t.Fatal(err)
 	}
@@ -104,47 +104,12 @@ func TestTokenBlockFromTheFutureDoesNotStopICP(t *testing.T) {
 	w.fund(t, icpnode.Token, payee, 1)
 	w.pass(5 * time.Second)
 	e := w.eye(t)
-	e.look(t)
+	w.age(t, e)
 	w.Ahead(time.Hour)
 	w.fund(t, icpnode.Token, vault, 1)
 	w.pass(10 * time.Minute)
 	o, _, err := e.Watch(t.Context(), e.view, e.cursor)
 	if err != nil || o.Behind > 0 || o.Fee == nil {
 		t.Errorf("ten minutes later: behind %d, fee %v, unreadable %v, %v", o.Behind, o.Fee, o.Unreadable, err)
-	}
-}
-
-// A failed step gives no picture, so it must not change what Consumed leaves out.
-func TestFailedStepDoesNotHideAUsedNumber(t *testing.T) {
-	w := newWorld(t)
-	w.fund(t, icpnode.Token, vault, 100_0000_0000)
-	w.pass(5 * time.Second)
-	e := w.eye(t)
-	if o := e.look(t); len(o.Unreadable) > 0 {
-		t.Fatal("setup")
-	}
-	a := w.plan(1, 0, func(p *ledger.NumberedTx) { p.Token, p.Amount = token, fixed.New(1000) })
-	if err := e.Broadcast(t.Context(), finished(t, e.Chain, a)); err != nil {
-		t.Fatal(err)
-	}
-	w.pass(5 * time.Second)
-	number := []string{ledger.NumberedAnchor(vault, 1)}
-	if gone, err := e.Consumed(t.Context(), number); len(gone) != 1 {
-		t.Fatalf("setup: %v, %v", gone, err)
-	}
-	w.setSpoil(func(out http.ResponseWriter, r *http.Request) bool {
-		if !strings.Contains(r.URL.Path, token) && !asksFor(r, "icrc1_fee") {
-			return false
-		}
-		http.Error(out, "error: no_healthy_nodes", http.StatusServiceUnavailable)
-		return true
-	})
-	e.view.Gas = map[string]ledger.GasAsk{"x": {Chain: param.Name, From: vault, To: payee}}
-	if _, _, err := e.Watch(t.Context(), e.view, e.cursor); err == nil {
-		t.Fatal("setup: the step did not fail")
-	}
-	w.setSpoil(nil)
-	if gone, err := e.Consumed(t.Context(), number); err == nil && len(gone) == 0 {
-		t.Error("the used number passes as unused, and the last picture names no unreadable token")
 	}
 }

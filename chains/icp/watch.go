@@ -68,18 +68,18 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 			return o, nil, fmt.Errorf("%s: %w", address.Principal(at.Books[i].Canister), err)
 		}
 	}
-	soon, cancel := context.WithTimeout(ctx, tokenTimeout)
-	defer cancel()
 	var tokens sync.WaitGroup
 	for i := 1; i < len(steps); i++ {
-		tokens.Go(func() { errs[i] = steps[i].askTip(soon) })
+		tokens.Go(func() { errs[i] = steps[i].askTip(ctx) })
 	}
 	tokens.Wait()
 	// ICP's ledger is asked last, since blocks of others are told by its heights.
-	errs[0] = steps[0].askTip(ctx)
+	if errs[0] = steps[0].askTip(ctx); errs[0] == nil {
+		c.firstTip.CompareAndSwap(0, steps[0].tip.time)
+	}
 	var unreadable []string // canisters
 	for i, err := range errs {
-		if id := steps[i].id; c.concernsOnlyToken(ctx, id, err) {
+		if id := steps[i].id; i > 0 && errors.Is(err, errStopped) || c.concernsOnlyToken(ctx, id, err) {
 			steps[i], unreadable = nil, append(unreadable, string(id))
 		} else if err != nil {
 			return o, nil, fmt.Errorf("%s: %w", address.Principal(id), err)
@@ -102,18 +102,19 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 		if err != nil {
 			return o, nil, fmt.Errorf("%s: %w", address.Principal(s.id), err)
 		}
+		if showsForeign(more) {
+			c.current.Store(false)
+		}
 		if s.native {
 			o = more
 			continue
 		}
-		if _, read := s.lastReading(); !read {
-			_, _ = s.recent(ctx) // Consumed needs one reading before the token fails. The next step tries again.
-		}
 		o.Behind, o.Again = o.Behind+more.Behind, o.Again+more.Again
 		o.Inflows, o.Spends = append(o.Inflows, more.Inflows...), append(o.Spends, more.Spends...)
 	}
-	if err := c.reportUnreadable(&o, v, at, unreadable); err != nil {
-		return o, nil, err
+	c.reportUnreadable(&o, unreadable)
+	if c.showsCurrent(v, o, steps) {
+		c.current.Store(true)
 	}
 	c.forget(v)
 	if o.Gas, err = c.fees(ctx, v, unreadable); err != nil {
@@ -192,6 +193,8 @@ func (c *Chain) begin(v chains.View, r *read) (*source, error) {
 
 // askTip asks a ledger for its newest state.
 func (s *source) askTip(ctx context.Context) error {
+	ctx, cancel := s.bound(ctx)
+	defer cancel()
 	return retryLagging(ctx, func() (err error) {
 		s.tip, s.some, err = s.lookOnce(ctx, s.state.Next-min(s.state.Next, 1), atOnce)
 		switch started := len(s.state.Blocks) > 0; {
@@ -287,17 +290,12 @@ func (c *Chain) follow(ctx context.Context, src *source) (o chains.Observations,
 	if o, err = c.observe(src, behind); err != nil {
 		return o, err
 	}
-	o.Spends = src.named(append(o.Spends, dead...))
+	o.Spends = append(o.Spends, dead...)
+	for i := range o.Spends {
+		o.Spends[i].Anchor = src.anchor(o.Spends[i].Anchor)
+	}
 	r.keep(s.Cursor(), behind > 0)
 	return o, nil
-}
-
-// named gives spends the ledger's names for what they used up.
-func (s *source) named(spends []chains.SeenSpend) []chains.SeenSpend {
-	for i := range spends {
-		spends[i].Anchor = s.anchor(spends[i].Anchor)
-	}
-	return spends
 }
 
 // keep takes a newer state.
