@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"net/http/httptrace"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -69,6 +70,8 @@ func brokenToken(t *testing.T, w Numbered) {
 	e := &eye{chain: w.Adapter(t)}
 	e.look(t, "the head", always)
 	if clock, ok := w.(interface{ Pass(time.Duration) }); ok { // ICP first makes sure that the ledger is current.
+		sender, _, _ := strings.Cut(w.Batch(t).Anchor.Name, ":")
+		e.view.Vaults = []string{sender}
 		e.view.Sequence = func(string) (uint64, bool) { return math.MaxUint32, true }
 		clock.Pass(10 * time.Minute)
 		e.look(t, "the head", always)

@@ -46,8 +46,8 @@ type Chain struct {
 	searches    map[string]*search      // unfinished searches for expired payouts, by canister
 	placed      map[uint64]follow.Block // results of source.before since the last successful step
 
-	firstTip atomic.Uint64 // time of the first tip of ICP's ledger that was read, in ns
-	current  atomic.Bool   // A step has shown that the ledger is current, and nothing has contradicted it since.
+	firstTip   atomic.Uint64            // time of the first tip of ICP's ledger that was read, in ns
+	currentFor atomic.Pointer[[]string] // the vaults for which a step has shown the ledger to be current
 
 	progress follow.Progress
 }

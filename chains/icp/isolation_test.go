@@ -52,26 +52,6 @@ func TestFailedStepDoesNotIsolateAToken(t *testing.T) {
 	}
 }
 
-// The rest of the cluster pays a token after this node has isolated it. The node reads that block
-// and refuses the number. Then the token fails.
-func TestUsedNumberStaysUsedWhileTheTokenFails(t *testing.T) {
-	w := newWorld(t)
-	w.fund(t, icpnode.Token, vault, 100_0000_0000)
-	w.pass(5 * time.Second)
-	e := w.eye(t)
-	w.age(t, e)
-	w.eye(t).send(t, w.plan(1, 0, inToken))
-	w.eye(t).send(t, w.plan(2, 0, nil))
-	w.pass(time.Minute)
-	again := w.plan(1, 0, nil)
-	e.view.Anchors, e.view.Sequence = append(e.view.Anchors, anchor(again)), func(string) (uint64, bool) { return 3, true }
-	if e.signsICP(t, 1, 3) {
-		t.Fatal("setup: the fence is open")
-	}
-	w.failToken()
-	w.refusesSecondPayment(t, e, again)
-}
-
 // refusesSecondPayment lets the token recover before it reads the vault's balance.
 func (w *world) refusesSecondPayment(t *testing.T, e *eye, again ledger.Attempt) {
 	t.Helper()

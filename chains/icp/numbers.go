@@ -50,7 +50,6 @@ func (c *Chain) Consumed(ctx context.Context, resources []string) (gone []string
 		for _, k := range keys {
 			if _, ok := spent[k]; ok {
 				used[k] = true
-				c.current.Store(false)
 			}
 		}
 	}

@@ -4,9 +4,11 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/chains/internal/follow"
 	"github.com/coffer-network/coffer/ledger/address"
 )
 
@@ -31,19 +33,46 @@ const (
 // showsCurrent reports whether a step proves that no payment from before the start bears a number
 // that the ledger has given to an open batch, or will give: it has read every canister to a tip
 // after settleTime, no batch is open, and no block bears a number that is still to be given.
-func (c *Chain) showsCurrent(v chains.View, o chains.Observations, steps []*source) bool {
+func (c *Chain) showsCurrent(ctx context.Context, v chains.View, o chains.Observations, steps []*source) bool {
 	settled := c.firstTip.Load() + uint64(settleTime)
-	return v.Sequence != nil && len(v.Anchors) == 0 && o.Behind == 0 && o.Again == 0 && len(o.Unreadable) == 0 && !showsForeign(o) &&
-		!slices.ContainsFunc(steps, func(s *source) bool { return s.tip.time < settled })
+	if !steps[0].current.gives || len(v.Anchors) > 0 || o.Behind > 0 || o.Again > 0 || len(o.Unreadable) > 0 ||
+		slices.ContainsFunc(steps, func(s *source) bool { return s.tip.time < settled || s.holdsUnplanned() }) {
+		return false
+	}
+	// The cursor can be newer than the ledger, so the blocks that Consumed reads are checked too.
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	for _, s := range steps {
+		spent, err := s.recent(ctx)
+		if err != nil {
+			return false // The next step tries again.
+		}
+		for resource := range spent {
+			if account, _, _ := strings.Cut(resource, ":"); s.vaults[account].gives && s.unplanned(follow.Spend{Resource: resource}) {
+				return false
+			}
+		}
+	}
+	return true
 }
 
-func showsForeign(o chains.Observations) bool {
-	return slices.ContainsFunc(o.Spends, func(s chains.SeenSpend) bool { return s.Foreign })
+// recheck forgets that the ledger is current if the vaults have changed, or if the cursor, which
+// all endpoints share, holds an unplanned payment of a token. ICP's own ledger is never left out.
+func (c *Chain) recheck(v chains.View, steps []*source) {
+	if vaults := c.currentFor.Load(); vaults != nil && (!slices.Equal(*vaults, v.Vaults) || slices.ContainsFunc(steps[1:], (*source).holdsUnplanned)) {
+		c.currentFor.Store(nil)
+	}
+}
+
+func (c *Chain) isCurrent() bool { return c.currentFor.Load() != nil }
+
+func (s *source) holdsUnplanned() bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(s.state.Spends)), s.unplanned)
 }
 
 // bound limits the wait for a token whose failure would be excused.
 func (b *book) bound(ctx context.Context) (context.Context, context.CancelFunc) {
-	if b.native || !b.c.current.Load() {
+	if b.native || !b.c.isCurrent() {
 		return ctx, func() {}
 	}
 	return context.WithTimeout(ctx, tokenTimeout)
@@ -52,7 +81,7 @@ func (b *book) bound(ctx context.Context) (context.Context, context.CancelFunc) 
 // concernsOnlyToken reports whether a call goes on after an error about a canister. If the endpoint
 // itself has failed, the requests about ICP's ledger fail too.
 func (c *Chain) concernsOnlyToken(ctx context.Context, canister []byte, err error) bool {
-	return err != nil && !c.isNative(canister) && c.current.Load() && ctx.Err() == nil
+	return err != nil && !c.isNative(canister) && c.isCurrent() && ctx.Err() == nil
 }
 
 // reportUnreadable adds the canisters that a step could not read to its picture.

@@ -68,6 +68,7 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 			return o, nil, fmt.Errorf("%s: %w", address.Principal(at.Books[i].Canister), err)
 		}
 	}
+	c.recheck(v, steps)
 	var tokens sync.WaitGroup
 	for i := 1; i < len(steps); i++ {
 		tokens.Go(func() { errs[i] = steps[i].askTip(ctx) })
@@ -102,9 +103,6 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 		if err != nil {
 			return o, nil, fmt.Errorf("%s: %w", address.Principal(s.id), err)
 		}
-		if showsForeign(more) {
-			c.current.Store(false)
-		}
 		if s.native {
 			o = more
 			continue
@@ -113,8 +111,8 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 		o.Inflows, o.Spends = append(o.Inflows, more.Inflows...), append(o.Spends, more.Spends...)
 	}
 	c.reportUnreadable(&o, unreadable)
-	if c.showsCurrent(v, o, steps) {
-		c.current.Store(true)
+	if !c.isCurrent() && c.showsCurrent(ctx, v, o, steps) {
+		c.currentFor.Store(&v.Vaults)
 	}
 	c.forget(v)
 	if o.Gas, err = c.fees(ctx, v, unreadable); err != nil {
