@@ -30,7 +30,7 @@ const (
 	tokenLead = 30 * time.Second
 )
 
-// showsCurrent reports whether a step proves that no payment from before the start bears a number
+// showsCurrent reports whether a step proves that no payout from before the start bears a number
 // that the ledger has given to an open batch, or will give: it has read every canister to a tip
 // after settleTime, no batch is open, and no block bears a number that is still to be given.
 func (c *Chain) showsCurrent(ctx context.Context, v chains.View, o chains.Observations, steps []*source) bool {
