@@ -21,7 +21,7 @@ import (
 // download open. The contents do not depend on who leads: they are checked and corroborated.
 
 // Downloads from several members would share the link, so one has priority and slows the others
-// down. None is refused or ended for another, which a faulty member could exploit.
+// down. Priority never ends a download, because a faulty member could exploit that.
 const (
 	// fastDownload is the rate, in bytes per second, at which a download with priority keeps the link
 	// to itself. It is a quarter of the 10 Mbit/s that operators must provide, so that a download

@@ -61,7 +61,7 @@ func brokenEndpoint(t *testing.T, w Numbered) {
 	}
 }
 
-// brokenToken checks that deposits and payouts of other assets go on while one token fails.
+// brokenToken checks that deposits and payouts of other assets continue while one token fails.
 func brokenToken(t *testing.T, w Numbered) {
 	tokens, ok := w.(Tokens)
 	if !ok {

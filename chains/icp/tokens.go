@@ -78,7 +78,7 @@ func (b *book) bound(ctx context.Context) (context.Context, context.CancelFunc) 
 	return context.WithTimeout(ctx, tokenTimeout)
 }
 
-// concernsOnlyToken reports whether a call goes on after an error about a canister. If the endpoint
+// concernsOnlyToken reports whether a call continues after an error about a canister. If the endpoint
 // itself has failed, the requests about ICP's ledger fail too.
 func (c *Chain) concernsOnlyToken(ctx context.Context, canister []byte, err error) bool {
 	return err != nil && !c.isNative(canister) && c.isCurrent() && ctx.Err() == nil

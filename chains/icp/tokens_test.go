@@ -13,7 +13,7 @@ import (
 )
 
 // A token lives on another subnet than ICP. While that subnet is upgraded or stalled, the
-// gateway answers 503 for it, or its replicas repeat their last certificate. ICP must go on.
+// gateway answers 503 for it, or its replicas repeat their last certificate. ICP must continue.
 func TestTokenSubnetDoesNotStopICP(t *testing.T) {
 	for _, fault := range []string{"no healthy nodes", "stalled", "canister not found"} {
 		t.Run(fault, func(t *testing.T) {
