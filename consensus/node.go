@@ -402,6 +402,7 @@ func (c *Consensus) openFiles() (err error) {
 	}
 	c.guard = &guardedLog{Store: c.cfg.Log, c: c}
 	c.guard.bars.stored.Store(c.snaps.barred)
+	c.guard.bars.rules = c.now().Rules
 	return nil
 }
 

@@ -35,7 +35,9 @@ type bars struct {
 	mu     sync.Mutex    // held while such a command is stored, and while a bar is raised or removed
 	stored atomic.Uint64 // rules that an entry decides on which is not applied here yet; 0: none
 
-	applied *View // the previous state, or nil; only the goroutine that applies uses it
+	// Only the goroutine that applies uses these.
+	rules   uint64 // the version that the previous state needed
+	applied *View  // the previous state, or nil before the first entry or snapshot
 }
 
 const (
@@ -130,8 +132,8 @@ func (g *guardedLog) raiseBar(rules uint64) error {
 // one that v has just applied, and those behind index whose voters v has just made known.
 func (g *guardedLog) raiseLateBars(v View, index uint64) error {
 	before := g.bars.applied
-	g.bars.applied = &v
-	decided := before != nil && v.Rules > max(before.Rules, ledger.FirstRules)
+	decided := v.Rules > max(g.bars.rules, ledger.FirstRules)
+	g.bars.applied, g.bars.rules = &v, v.Rules
 	newVoters := g.Store != nil && (before == nil || newestEpoch(v) != newestEpoch(*before)) // Replay may have no store
 	if !decided && !newVoters {
 		return nil

@@ -167,3 +167,18 @@ func TestRules_ForgedDecisionsHaveABoundedCost(t *testing.T) {
 		t.Errorf("barred from version 2: %t, from version 9: %t", m.barred(2), m.barred(9))
 	}
 }
+
+// A follower that is behind stores two decisions at once, and applies the older one first of all.
+func TestRules_FirstAppliedEntryRaisesItsBar(t *testing.T) {
+	c := newCluster(t, 4)
+	m := c.members[0]
+	c.alone(m)
+	entries := []*raft.Log{batch(1, c.decision(2, "new")), batch(2, c.decision(3, "refused"))}
+	c.store(m, entries...)
+	for _, l := range entries {
+		c.applyEntry(m, l)
+	}
+	if !m.barred(2) || m.barred(3) {
+		t.Errorf("barred from version 2: %t, from version 3: %t", m.barred(2), m.barred(3))
+	}
+}
