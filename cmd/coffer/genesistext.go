@@ -124,6 +124,7 @@ func badParams(p ledger.Params) error {
 var ratioKeys = []string{
 	"base", "opt", "s1", "s2", "rf", "ltv", "lt", "bonus", "liqfee", "caphourbps", "capdaybps",
 	"deviationbps", "twapalertbps", "loanslippagebps", "freezedeficitbps", "insurancebps", "theftcoverbps", "losscoverbps",
+	"floatdiscountbps",
 }
 
 // isRatio: also as votes name a parameter, cap_hour_bps.

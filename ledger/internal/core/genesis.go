@@ -95,6 +95,10 @@ type Params struct {
 	// pool (ledger/protection.go), from rules version 3 on. 0: two hours.
 	OutageGraceSeconds uint64 `cbor:"70,keyasint,omitempty" toml:",omitempty"`
 
+	// FloatDiscountBps is the discount at which the tokens that users paid for gas are sold to refill
+	// the floats (payouts/float_offer.go), from protocol version 4 on.
+	FloatDiscountBps uint64 `cbor:"71,keyasint,omitempty" toml:",omitempty"`
+
 	// External bonds (ledger/external_bond.go), from rules version 2 on. 0: no limit.
 	Guardians      []string `cbor:"60,keyasint,omitempty" toml:",omitempty"` // x-only keys, ascending, that can slash them
 	GuardianQuorum uint64   `cbor:"61,keyasint,omitempty" toml:",omitempty"` // so many together
@@ -181,6 +185,11 @@ type PoolParam struct {
 	CapDayBps     uint64    `cbor:"21,keyasint"` // and in a day
 	CapHour       fixed.Int `cbor:"22,keyasint"` // base units that may leave in an hour at most; 0: no amount
 	CapDay        fixed.Int `cbor:"23,keyasint"`
+
+	// The floors are base units that may leave even if the share of custody is less. They need
+	// protocol version 4. CapHour and CapDay take precedence.
+	CapHourFloor fixed.Int `cbor:"24,keyasint,omitzero" toml:",omitempty"`
+	CapDayFloor  fixed.Int `cbor:"25,keyasint,omitzero" toml:",omitempty"`
 }
 
 // Gains reports whether next is the listed chain c, with Taproot addresses besides.

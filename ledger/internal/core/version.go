@@ -44,6 +44,19 @@ const (
 	VetoBaseline Feature = 4
 	// BoundedClocks keeps the last clock of a silent member from advancing ledger time indefinitely.
 	BoundedClocks Feature = 4
+	// CapFloors gives outflow caps a floor, lets small payouts pass those that wait for a cap, keeps
+	// the latter from expiring, and returns a simple loan's collateral in parts.
+	CapFloors Feature = 4
+	// MarketFees lets members vote on a chain's fee limits, and makes Ethereum's fees follow a gas spike.
+	MarketFees Feature = 4
+	// FloatRefills sells the tokens that users paid for gas, and adds the proceeds to the floats.
+	FloatRefills Feature = 4
+	// TreasuryVote records each treasury's income and expenses, and lets members vote to pay out the net income.
+	TreasuryVote Feature = 4
+	// NettedBorrow makes a borrow use up the account's own supply of the asset, instead of being rejected for it.
+	NettedBorrow Feature = 4
+	// ReturningSupply applies the supply cap to payouts that can come back as supply.
+	ReturningSupply Feature = 4
 )
 
 // Since returns the first protocol version that has the feature.

@@ -62,16 +62,16 @@ func (p Pool) custodyOf() fixed.Int {
 	return v
 }
 
-// Capacity is a share of custody, at most an amount, at least one minimum
-// withdrawal. 0: there is no cap.
-func (p Pool) Capacity(bps uint64, most fixed.Int, divisor uint64) fixed.Int {
+// Capacity is a share of custody, raised to a floor and then limited to an amount. It is at least
+// one minimum withdrawal. 0: there is no cap.
+func (p Pool) Capacity(bps uint64, floor, most fixed.Int, divisor uint64) fixed.Int {
 	if bps == 0 && most.IsZero() {
 		return fixed.Int{}
 	}
 	v := fixed.Max
 	if bps != 0 {
 		if part, err := fixed.MulDivFloor(p.custodyOf(), fixed.New(bps), fixed.Bps); err == nil {
-			v = part
+			v = part.Max(floor)
 		}
 	}
 	if !most.IsZero() {

@@ -81,7 +81,7 @@ func (s *State) Capacities(asset string) (hour, day fixed.Int) {
 		return hour, day
 	}
 	d := s.CapDivisor()
-	return p.Capacity(p.Param.CapHourBps, p.Param.CapHour, d), p.Capacity(p.Param.CapDayBps, p.Param.CapDay, d)
+	return p.Capacity(p.Param.CapHourBps, p.Param.CapHourFloor, p.Param.CapHour, d), p.Capacity(p.Param.CapDayBps, p.Param.CapDayFloor, p.Param.CapDay, d)
 }
 
 // refill gives back what has refilled in dt ms. Exact: what is less than a base
