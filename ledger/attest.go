@@ -308,15 +308,14 @@ func (x *execution) closeFee(chain string) {
 	}
 	slices.Sort(rates)
 	slices.Sort(tips)
-	rate := min(max(rates[len(rates)/2], p.MinRate), p.MaxRate) // even count: the upper middle
-	tip := min(max(tips[len(tips)/2], p.MinTip), p.MaxRate)
+	rate, tip := s.limitRates(p, rates[len(rates)/2], tips[len(tips)/2]) // even count: the upper middle
 	old, had := s.Rates.get(chain)
 	n := FeeRate{Rate: rate, Tip: tip, Millis: s.Millis, BaseRate: rate, BaseTip: tip, BaseMillis: s.Millis}
 	if had {
 		n.BaseRate, n.BaseTip, n.BaseMillis = old.BaseRate, old.BaseTip, old.BaseMillis
 		n.Rate = min(max(rate, n.BaseRate/2, p.MinRate), 2*n.BaseRate)
 		n.Tip = min(max(tip, n.BaseTip/2, p.MinTip), 2*max(n.BaseTip, 1))
-		if s.Millis-n.BaseMillis >= feeWindowMillis {
+		if s.Millis-n.BaseMillis >= s.feeWindow(chain) {
 			n.BaseRate, n.BaseTip, n.BaseMillis = old.Rate, old.Tip, s.Millis // not the new one, or it could double twice at once
 		}
 	}

@@ -114,6 +114,8 @@ func (x *execution) operate(r Request) Code {
 		return x.cancelOffer(r)
 	case address.ActionFillOffer:
 		return x.fillOffer(r)
+	case address.ActionRefillFloat:
+		return x.refillFloat(r)
 	case address.ActionCoverDeficit:
 		return x.cover(r)
 	case address.ActionLockBond:

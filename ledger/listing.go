@@ -18,6 +18,8 @@ type Added struct {
 	Unaddressed []Unaddressed `cbor:"3,keyasint"` // chains on which not every account has its addresses yet
 
 	Taproot bool `cbor:"4,keyasint,omitempty"` // Bitcoin was listed again, with further addresses
+
+	Fees []core.FeeLimits `cbor:"5,keyasint,omitempty"` // of the chains whose limits a vote has changed, by chain
 }
 
 // Unaddressed are the accounts without addresses on a chain: those from From on that
@@ -43,6 +45,9 @@ func (s *State) MayAdd(a Addition) error {
 	}
 	if a.Chain != nil {
 		return s.mayAddChain(*a.Chain)
+	}
+	if a.Pool.HasFloors() && !s.Has(core.CapFloors) {
+		return fmt.Errorf("the floors of outflow caps need protocol version %d, but version %d is active", core.CapFloors.Since(), s.Version)
 	}
 	l := s.Listing
 	if _, ok := l.Chain(a.Asset.Chain); !ok {
@@ -197,5 +202,6 @@ func (s *State) list() {
 		for i := range s.Chains { // of a list of its own
 			s.Chains[i].Taproot = s.Chains[i].Taproot || s.Added.Taproot && s.Chains[i].Name == Bitcoin
 		}
+		s.Added.votedFeeLimits(s.Chains)
 	}
 }

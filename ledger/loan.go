@@ -3,6 +3,7 @@ package ledger
 import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
@@ -52,6 +53,8 @@ type Loan struct {
 	Due uint64 `cbor:"15,keyasint,omitempty"` // ledger time, ms, of the next look while it is deferred (loan_defer.go); 0: it is not
 
 	Fees fixed.Int `cbor:"20,keyasint,omitzero"` // deducted from deposits of the collateral; they count towards Collateral
+
+	Part uint64 `cbor:"21,keyasint,omitempty"` // the newest payout of collateral that goes back in parts; 0: none
 
 	Return AutoReturn `cbor:"170,keyasint,omitzero"` // what goes back after repayment (loan_return.go)
 }
@@ -142,7 +145,20 @@ func (x *execution) tryTerms(id AccountID, l Loan) (Loan, Code) {
 	}
 	l.LTV, l.RefundFee = ltv, fee
 	to := must(address.SplitCAIP10(l.RefundTo))
-	return l, s.payouts().Affordable(Outflow{Asset: l.CollateralPool, To: to.Address, Gross: l.Collateral, MaxFee: l.RefundFee})
+	back := Outflow{Asset: l.CollateralPool, To: to.Address, Gross: s.returnablePart(l.CollateralPool, l.Collateral), MaxFee: l.RefundFee}
+	if back.Gross != l.Collateral {
+		back.MaxFee = back.MaxFee.Min(halfOf(back.Gross))
+	}
+	return l, s.payouts().Affordable(back)
+}
+
+// returnablePart is how much of an expired loan's collateral one payout gives back. From protocol
+// version 4 on, collateral above the hourly cap goes back in parts.
+func (s *State) returnablePart(pool string, held fixed.Int) fixed.Int {
+	if hour, _ := s.Capacities(pool); s.Has(core.CapFloors) && !hour.IsZero() {
+		return held.Min(hour)
+	}
+	return held
 }
 
 // open reports whether the loan is neither granted nor returned.
@@ -268,6 +284,12 @@ func (x *execution) grantLoan(id AccountID, l Loan) Code {
 // claim. Once sent, it is not sent again if the payment fails: never an
 // automatic second payment (spec: lending §11.4).
 func (x *execution) returnLoan(id AccountID, l Loan) Code {
+	if last, kept := x.s.Outflows.get(l.Part); l.Part != 0 && last.State != Paid {
+		if kept && last.State != Refunded {
+			return OutflowCap // one part at a time
+		}
+		return x.endReturn(id, l)
+	}
 	to := must(address.SplitCAIP10(l.RefundTo))
 	x.s.lending().Sync()
 	pool := x.s.Pools.at(l.CollateralPool)
@@ -283,19 +305,29 @@ func (x *execution) returnLoan(id AccountID, l Loan) Code {
 		if part.held.IsZero() {
 			continue
 		}
-		code := x.try(func(x *execution) Code {
-			_, code := x.payouts().PayOut(payouts.Payment{
-				Kind: part.kind, Account: id, Pool: l.CollateralPool, Max: true, MaxFee: l.RefundFee.Min(halfOf(part.held)), To: to,
-			})
+		p := payouts.Payment{Kind: part.kind, Account: id, Pool: l.CollateralPool, To: to, Amount: x.s.returnablePart(l.CollateralPool, part.held)}
+		p.Max, p.MaxFee = p.Amount == part.held, l.RefundFee.Min(halfOf(p.Amount))
+		var o Outflow
+		code := x.try(func(x *execution) (code Code) {
+			o, code = x.payouts().PayOut(p)
 			return code
 		})
+		if code == OK && !p.Max {
+			l.Part, l.Code = o.ID, OutflowCap
+			x.s.Loans.put(id, l)
+			return OK
+		}
 		// Anybody can send dust, so the fee of the smaller part does not hold back the larger one.
 		dust := x.s.Version >= 3 && code == FeeTooHigh && part.held.Less(supplied.Max(suspended))
 		if code != OK && code != BelowMin && !dust {
 			return code
 		}
 	}
-	l.Phase, l.Code = LoanReturned, ""
+	return x.endReturn(id, l)
+}
+
+func (x *execution) endReturn(id AccountID, l Loan) Code {
+	l.Phase, l.Code, l.Part = LoanReturned, "", 0
 	x.s.Loans.put(id, l)
 	x.s.LoansReady.delete(id)
 	x.emit(Event{Name: "loan-returned", Account: id, Asset: l.CollateralPool})

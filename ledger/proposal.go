@@ -1,6 +1,8 @@
 package ledger
 
 import (
+	"slices"
+
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
@@ -18,6 +20,11 @@ func (s *State) possible(p Proposal) Code {
 			if n.Validate() != nil {
 				return BadParam
 			}
+		}
+		return OK
+	case ProposeTreasury:
+		if s.MayPayFromTreasury(p.Pool, p.Grants) != nil {
+			return BadParam
 		}
 		return OK
 	case ProposeStop, ProposeLift:
@@ -70,6 +77,9 @@ func (s *State) possible(p Proposal) Code {
 func (s *State) changed(changes []Change) (pools []PoolParam, all Params, code Code) {
 	all = s.Params
 	for _, c := range changes {
+		if c.OfChain() && s.Has(core.MarketFees) {
+			continue
+		}
 		rows := all.Settings()
 		if c.Pool != "" {
 			if !s.Pools.has(c.Pool) {
@@ -81,14 +91,11 @@ func (s *State) changed(changes []Change) (pools []PoolParam, all Params, code C
 			rows = pools[len(pools)-1].Settings()
 		}
 		v, ok := core.SettingNamed(rows, c.Name)
-		if s.Version < 2 && c.Guards() || s.Version < 3 && c.Name == core.SettingOutageGrace {
-			ok = false
-		}
-		if !ok || v.Text() == c.Value || !v.Set(c.Value) {
+		if !ok || s.Version < c.Since() || v.Text() == c.Value || !v.Set(c.Value) {
 			return nil, all, BadParam
 		}
 	}
-	if all.Validate() != nil {
+	if all.Validate() != nil || s.MaySetFeeLimits(changes) != nil {
 		return nil, all, BadParam
 	}
 	return pools, all, OK
@@ -99,6 +106,11 @@ func (s *State) setting(c Change) (core.Param, bool) {
 	if c.Pool == "" {
 		p := s.Params
 		return core.SettingNamed(p.Settings(), c.Name)
+	}
+	if c.OfChain() {
+		chain, _ := s.Chain(c.Pool)
+		limits := chain.FeeLimits()
+		return core.SettingNamed(limits.Settings(), c.Name)
 	}
 	p := s.Pools.at(c.Pool).Param
 	return core.SettingNamed(p.Settings(), c.Name)
@@ -141,7 +153,7 @@ func (s *State) Terms(p Proposal) Terms {
 		return Terms{Quorum: e.Q(), DelayMillis: t.SocialiseSeconds * 1000, Twice: true}
 	case ProposeResume, ProposeWaive, ProposeAdmit, ProposeReplace, ProposeEvict, ProposeRefresh, ProposeAbort, ProposeRollback, ProposeRekey:
 		return Terms{Quorum: e.Q()}
-	case ProposeChain, ProposeAsset:
+	case ProposeChain, ProposeAsset, ProposeTreasury:
 		return Terms{Quorum: e.Q(), DelayMillis: t.SetSeconds * 1000}
 	}
 	if p.Kind.ActsOn() {
@@ -160,12 +172,15 @@ func (s *State) delayOf(c Change) uint64 {
 	case c.Stepped() && v.Falls(c.Value), c.Name == core.SettingGuardians, c.Name == core.SettingGuardianQuorum,
 		s.Has(core.CoverLimit) && c.Name == core.SettingTheftCover && v.Falls(c.Value):
 		return s.Params.LowerSeconds * 1000
-	case c.Pool != "" && core.IsCap(c.Name) && v.Falls(c.Value),
+	case c.Pool != "" && (core.IsCap(c.Name) || c.IsFloor()) && v.Falls(c.Value),
 		c.Pool == "" && c.Name == core.SettingEIP712 && c.Value == "false":
 		return 0
 	}
 	return s.Params.SetSeconds * 1000
 }
+
+// ballotRetryMillis is how often a due ballot is tried again while it waits for a price or a transaction.
+const ballotRetryMillis = 60_000
 
 // carryOut does what a proposal says, at the moment it takes effect, and
 // validates it again: the ledger has changed since the vote. TIMELOCK with a
@@ -181,6 +196,10 @@ func (x *execution) carryOut(b Ballot) (left []Change, next uint64, code Code) {
 	}
 	if p.Kind.ActsOn() {
 		return nil, 0, x.payouts().CarryOutAct(p.Kind, *p.Act)
+	}
+	if p.Kind == ProposeTreasury {
+		next, code = x.carryOutTreasury(b)
+		return nil, next, code
 	}
 	if p.Add != nil {
 		next, code = x.carryOutAddition(*p.Add)
@@ -262,6 +281,13 @@ func (x *execution) carryOutChanges(b Ballot) (left []Change, next uint64, code 
 	if code != OK {
 		return nil, 0, code
 	}
+	limits, _ := s.changedFeeLimits(now) // changed has checked them
+	if slices.ContainsFunc(limits, s.paysAbove) {
+		return nil, s.Millis + ballotRetryMillis, Timelock
+	}
+	for _, l := range limits {
+		s.setFeeLimits(l)
+	}
 	s.lending().Sync() // at the old parameters
 	s.VoluntaryInsurers = s.lending().VoluntaryAmong(all.Insurance)
 	s.Params = all
@@ -283,6 +309,12 @@ func (s *State) Settings() []Setting {
 	for id, pool := range s.Pools.All() {
 		for _, v := range pool.Param.Settings() {
 			out = append(out, Setting{Pool: id, Name: v.Name, Value: v.Text()})
+		}
+	}
+	for _, c := range s.Chains {
+		limits := c.FeeLimits()
+		for _, v := range limits.Settings() {
+			out = append(out, Setting{Pool: c.Name, Name: v.Name, Value: v.Text()})
 		}
 	}
 	return out

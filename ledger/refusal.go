@@ -69,7 +69,7 @@ func (s *State) refusalNumbers(r Request, code Code) (limit, found string) {
 	case SupplyCap: // of a simple loan: an inflow is not refused
 		coll, _ := fixed.Parse(c.Collateral.Units)
 		m, _ := s.Market(c.CollateralPool)
-		return s.Pools.at(c.CollateralPool).Param.SupplyCap.String(), lending.SumText(m.Supplied, coll)
+		return s.Pools.at(c.CollateralPool).Param.SupplyCap.String(), lending.SumText(m.Capped, coll)
 	case SameAsset:
 		return pool.Param.SameAssetDust.String(), s.lending().SuppliedIn(account, c.Pool).String()
 	case InsufficientBalance:

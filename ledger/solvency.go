@@ -178,6 +178,9 @@ func (s *State) beyondBooks(a AssetParam, c Check, f BalanceFact) (hot, gas fixe
 			if !ok || !from.Booked {
 				return hot, gas // the genesis float arrives, or is there and not booked
 			}
+			if from.Settled > c.Height && s.Has(core.FloatRefills) {
+				return hot, gas // The books have a refill at the gas vault that was still at the hot one then.
+			}
 			if role == address.RoleGas {
 				float, due = from.Float, from.Due
 			}
@@ -199,8 +202,12 @@ func (s *State) beyondBooks(a AssetParam, c Check, f BalanceFact) (hot, gas fixe
 			if b.Kind != BatchPay {
 				continue
 			}
-			if o := s.Outflows.at(b.Outflows[0]); o.Kind == OutflowSweep && o.Asset == a.ID {
+			switch o := s.Outflows.at(b.Outflows[0]); {
+			case o.Asset != a.ID:
+			case o.Kind == OutflowSweep:
 				owed = calc.Add(owed, o.Gross) // it may have arrived
+			case o.RefillsGasVault():
+				float = calc.Add(float, o.Gross)
 			}
 		}
 	}

@@ -115,6 +115,8 @@ func (h *lendingHost) KeepUnfinal(c *fixed.Calc, id, pool string, shares fixed.I
 
 func (h *lendingHost) ReservedIn(pool string) fixed.Wide { return (*State)(h).reservedIn(pool) }
 
+func (h *lendingHost) WithdrawalsIn(pool string) fixed.Wide { return h.Outflows.rw.Withdrawals(pool) }
+
 func (h *lendingHost) Scratch(id AccountID) *lending.State { return (*State)(h).scratch(id).lending() }
 
 func (h *lendingHost) Synced(id AccountID) *lending.State { return (*State)(h).synced(id).lending() }

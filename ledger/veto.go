@@ -11,7 +11,8 @@ import (
 
 // Depositors' voice: those with more than half of all that is lent, less what they owe, stop a
 // decision while it waits for its delay (spec: committee §9). Members choose whether they have
-// it, but about guardians, who stand between members and depositors, they always do.
+// it, but about guardians, who stand between members and depositors, and about payments from a
+// treasury, they always do.
 
 // Objection is an account's no. It counts with what the account had then, or has in the end
 // if that is less, so that coins moved about count once.
@@ -25,7 +26,7 @@ const maxObjections = 1000
 
 // Vetoable reports whether depositors may object to a ballot now.
 func (s *State) Vetoable(b Ballot) bool {
-	may := s.Params.DepositorVeto || slices.ContainsFunc(b.Proposal.Changes, func(c Change) bool {
+	may := s.Params.DepositorVeto || b.Proposal.Kind == ProposeTreasury || slices.ContainsFunc(b.Proposal.Changes, func(c Change) bool {
 		// A higher cover limit is included, because another vote can make it a lower one while it waits.
 		return c.Name == core.SettingGuardians || c.Name == core.SettingGuardianQuorum || s.Has(core.CoverLimit) && c.Name == core.SettingTheftCover
 	})

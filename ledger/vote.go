@@ -77,6 +77,9 @@ func (x *execution) vote(m MemberID, v Vote) Code {
 	if v.Proposal != nil && v.Proposal.Settle != nil && !s.Has(core.SettleVote) {
 		return Malformed // Earlier releases cannot decode it.
 	}
+	if p := v.Proposal; p != nil && (len(p.Grants) > 0 && !s.Has(core.TreasuryVote) || p.Add != nil && p.Add.Pool != nil && p.Add.Pool.HasFloors() && !s.Has(core.CapFloors)) {
+		return Malformed // Earlier releases cannot decode it.
+	}
 	if !s.Epoch().Has(m) {
 		return NotAllowed
 	}

@@ -125,6 +125,7 @@ const (
 	ActionRepayWithCollateral = "Repay with collateral"
 	ActionCancelOffer         = "Cancel offer"
 	ActionFillOffer           = "Fill offer"
+	ActionRefillFloat         = "Refill float"
 	ActionCancel              = "Cancel"
 )
 
@@ -181,6 +182,7 @@ func actions() []action {
 		{name: ActionRepayWithCollateral, fields: append([]field{amountOrMax, pool, collateralPool}, offerFields()...), check: checkOffer, since: 3},
 		{name: ActionCancelOffer, fields: []field{offer}, since: 3},
 		{name: ActionFillOffer, fields: []field{amountOrMax, pool, collateralPool, borrower, offer}, since: 3},
+		{name: ActionRefillFloat, fields: []field{amountOrMax, pool}, since: 4},
 		{name: ActionCancel},
 	}
 }

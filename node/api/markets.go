@@ -147,7 +147,7 @@ func (v view) limits(out *client.Pool, m ledger.MarketView) {
 		left := minus(limit, used).String()
 		return &left
 	}
-	out.SupplyRoom, out.BorrowRoom = room(par.SupplyCap, m.Supplied), room(par.BorrowCap, m.Borrowed)
+	out.SupplyRoom, out.BorrowRoom = room(par.SupplyCap, m.Capped), room(par.BorrowCap, m.Borrowed)
 	out.ClearingRate = fixed.Ray.String()
 	if r, err := fixed.MulDivFloor(fixed.Ray, fixed.New(par.Base+par.S1+par.S2), fixed.Bps); err == nil {
 		out.ClearingRate = r.String()
@@ -174,8 +174,8 @@ func (v view) limits(out *client.Pool, m ledger.MarketView) {
 		block("supply", ledger.Paused, "", "")
 	case p.Frozen:
 		block("supply", ledger.Frozen, "", "")
-	case out.SupplyRoom != nil && !m.Supplied.Less(par.SupplyCap):
-		block("supply", ledger.SupplyCap, par.SupplyCap.String(), m.Supplied.String())
+	case out.SupplyRoom != nil && !m.Capped.Less(par.SupplyCap):
+		block("supply", ledger.SupplyCap, par.SupplyCap.String(), m.Capped.String())
 	case coverLimited && coverRoom.Less(par.MinSupply.Max(fixed.New(1))):
 		block("supply", ledger.Uncovered, strconv.FormatUint(v.Params.TheftCoverBps, 10), strconv.FormatUint(v.TheftCoverBps(), 10))
 	}

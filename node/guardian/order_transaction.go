@@ -34,13 +34,14 @@ func feeAt(rate, size uint64) uint64 { return (size*rate + 999) / 1000 }
 
 // proposedFee uses the higher of the snapshot's fee rate and that of recent blocks.
 func proposedFee(books *ledger.State, r *bondRecord, size uint64) uint64 {
-	p, _ := books.Chain(ledger.Bitcoin)
+	p, _ := books.ChainAsListed(ledger.Bitcoin)
 	agreed, _ := books.Rates.Get(ledger.Bitcoin)
 	return feeAt(min(max(agreed.Rate, r.FeeRate, p.MinRate), p.MaxRate), size)
 }
 
+// checkOrderFee ignores votes on the fee limits, so that members cannot burn their bonds as fees.
 func checkOrderFee(books *ledger.State, fee, size uint64) error {
-	p, _ := books.Chain(ledger.Bitcoin)
+	p, _ := books.ChainAsListed(ledger.Bitcoin)
 	if limit := feeAt(p.MaxRate, size); fee > limit {
 		return fmt.Errorf("the fee of %d sats is above the limit of %d sats for an order of this size", fee, limit)
 	}

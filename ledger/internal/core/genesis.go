@@ -192,6 +192,9 @@ type PoolParam struct {
 	CapDayFloor  fixed.Int `cbor:"25,keyasint,omitzero" toml:",omitempty"`
 }
 
+// HasFloors reports whether an outflow cap of the pool has a floor.
+func (p PoolParam) HasFloors() bool { return !p.CapHourFloor.IsZero() || !p.CapDayFloor.IsZero() }
+
 // Gains reports whether next is the listed chain c, with Taproot addresses besides.
 func (c ChainParam) Gains(next ChainParam) bool {
 	was := c.Taproot

@@ -82,6 +82,12 @@ func (g Genesis) Validate() error {
 	if g.Version < 3 && g.Params.OutageGraceSeconds != 0 {
 		return errors.New("the grace period after an outage needs protocol version 3")
 	}
+	if g.Version < CapFloors.Since() && slices.ContainsFunc(g.Pools, PoolParam.HasFloors) {
+		return errors.New("the floors of outflow caps (CapHourFloor, CapDayFloor) need protocol version 4")
+	}
+	if g.Version < FloatRefills.Since() && g.Params.FloatDiscountBps != 0 {
+		return errors.New("the discount that refills the floats (FloatDiscountBps) needs protocol version 4")
+	}
 	return g.Params.Validate()
 }
 
@@ -162,6 +168,8 @@ func (p Params) Validate() error {
 		return fmt.Errorf("the price deviation limit (DeviationBps) is %d bps, but must be between 1 and %d", p.DeviationBps, BpsScale)
 	case p.TWAPAlertBps > BpsScale:
 		return fmt.Errorf("the price alert threshold (TWAPAlertBps) is %d bps, but must be at most %d", p.TWAPAlertBps, BpsScale)
+	case p.FloatDiscountBps > maxFloatDiscountBps:
+		return fmt.Errorf("the discount that refills the floats (FloatDiscountBps) is %d bps, but must be at most %d", p.FloatDiscountBps, maxFloatDiscountBps)
 	case p.MinCoin > 100_000_000:
 		return fmt.Errorf("the minimum coin size (MinCoin) is %d sats, but must be at most 1 BTC", p.MinCoin)
 	case p.BlameSeconds < MinBlameSeconds || p.BlameSeconds > MaxBlameSeconds:
@@ -171,6 +179,9 @@ func (p Params) Validate() error {
 	}
 	return p.validatePolicy()
 }
+
+// maxFloatDiscountBps limits the surcharge on a user's gas to a tenth.
+const maxFloatDiscountBps = 500
 
 // Bounds of BlameSeconds: below ten minutes a traitor would be in the next
 // committee but one, and a week is as long as operators take to vote.

@@ -96,7 +96,12 @@ type Outflow struct {
 
 	Charge fixed.Int `cbor:"25,keyasint,omitzero"`  // sweep: what its deposits pay for the float's expense (payouts/sweep_fee.go)
 	Stall  Stall     `cbor:"26,keyasint,omitempty"` // why it was passed over in the queue (payouts/queue.go)
+
+	Waited uint64 `cbor:"27,keyasint,omitempty"` // ledger time when it last waited only for a cap, ms (payouts/caps_wait.go)
 }
+
+// RefillsGasVault reports whether an outflow brings ether from the hot vault to the gas vault.
+func (o Outflow) RefillsGasVault() bool { return o.Kind == OutflowGas && o.From != "" }
 
 // The payout queue from rules version 3 on (spec: outflows R-11). Each chain is planned on its
 // own and each asset has its own limits, so that trouble with one does not reach the others.

@@ -24,6 +24,8 @@ const (
 
 	ProposeSettle ProposalKind = 7 // deducts what guardians paid from the accounts; from protocol version 4 on
 
+	ProposeTreasury ProposalKind = 8 // pays income of a pool's treasury to accounts; from protocol version 4 on
+
 	ProposeAdmit    ProposalKind = 10 // a node that is to take a seat
 	ProposeReplace  ProposalKind = 11 // a node in the place of a member
 	ProposeEvict    ProposalKind = 12 // a member, or an admitted node, goes
@@ -65,6 +67,7 @@ type Proposal struct {
 	Add     *Addition    `cbor:"30,keyasint,omitempty"` // of those that list something (ledger/listing.go)
 
 	Settle *Settlement `cbor:"40,keyasint,omitempty"` // of Settle
+	Grants []Grant     `cbor:"41,keyasint,omitempty"` // of Treasury, whose pool is in Pool
 }
 
 // Change gives one parameter another value, in its one spelling: decimal digits
@@ -122,6 +125,11 @@ func (p Proposal) WellFormed() bool {
 			return false
 		}
 		bare.Settle = nil
+	case ProposeTreasury:
+		if !wellFormedGrants(p.Grants) {
+			return false
+		}
+		bare.Pool, bare.Grants = "", nil
 	case ProposeResume:
 	case ProposeWaive:
 		if p.Halt == "" {
@@ -144,13 +152,33 @@ func (p Proposal) WellFormed() bool {
 		}
 		bare.Act = nil
 	}
-	return bare.Act == nil && bare.Add == nil && bare.Settle == nil && len(bare.Changes) == 0 && bare.Pool == "" && bare.Flag == 0 && bare.Halt == "" && bare.Seats == nil
+	return bare.Act == nil && bare.Add == nil && bare.Settle == nil && len(bare.Grants) == 0 && len(bare.Changes) == 0 && bare.Pool == "" && bare.Flag == 0 && bare.Halt == "" && bare.Seats == nil
 }
 
 // Guards: what has to do with external bonds and coverage, and came with the second rules.
 func (c Change) Guards() bool {
 	return c.Pool == "" && slices.Contains([]string{SettingGuardians, SettingGuardianQuorum, SettingTheftCover, SettingLossCover, SettingDepositorVeto}, c.Name)
 }
+
+// Since returns the first protocol version in which a vote can make the change.
+func (c Change) Since() uint64 {
+	switch {
+	case c.Guards():
+		return 2
+	case c.Name == SettingOutageGrace:
+		return 3
+	case c.IsFloor():
+		return CapFloors.Since()
+	case c.Name == settingFloatDiscount:
+		return FloatRefills.Since()
+	case c.OfChain():
+		return MarketFees.Since()
+	}
+	return FirstRules
+}
+
+// IsFloor reports whether a change is about the floor of an outflow cap.
+func (c Change) IsFloor() bool { return c.Name == settingCapHourFloor || c.Name == settingCapDayFloor }
 
 // Stepped: what borrowers stand on, which must not fall under them at once.
 func (c Change) Stepped() bool {

@@ -22,6 +22,7 @@ func (p *PoolParam) Settings() []Param {
 		{SettingSupplyCap, &p.SupplyCap}, {settingBorrowCap, &p.BorrowCap},
 		{"same_asset", &p.SameAsset}, {"same_asset_dust", &p.SameAssetDust},
 		{settingCapHourBps, &p.CapHourBps}, {settingCapDayBps, &p.CapDayBps}, {settingCapHour, &p.CapHour}, {settingCapDay, &p.CapDay},
+		{settingCapHourFloor, &p.CapHourFloor}, {settingCapDayFloor, &p.CapDayFloor},
 		{"min_supply", &p.MinSupply}, {"min_borrow", &p.MinBorrow}, {"min_withdraw", &p.MinWithdraw},
 	}
 }
@@ -45,7 +46,7 @@ func (p *Params) Settings() []Param {
 		{"boost_seconds", &p.BoostSeconds}, {"blame_seconds", &p.BlameSeconds}, {"reshare_seconds", &p.ReshareSeconds}, {"try_seconds", &p.TrySeconds},
 		{"insurance_bps", &p.InsuranceBps}, {"insurance", &p.Insurance},
 		{SettingGuardians, &p.Guardians}, {SettingGuardianQuorum, &p.GuardianQuorum}, {SettingTheftCover, &p.TheftCoverBps}, {SettingLossCover, &p.LossCoverBps},
-		{SettingDepositorVeto, &p.DepositorVeto}, {SettingOutageGrace, &p.OutageGraceSeconds},
+		{SettingDepositorVeto, &p.DepositorVeto}, {SettingOutageGrace, &p.OutageGraceSeconds}, {settingFloatDiscount, &p.FloatDiscountBps},
 	}
 }
 
@@ -69,6 +70,10 @@ const (
 	settingCapDayBps  = "cap_day_bps"
 	settingCapHour    = "cap_hour"
 	settingCapDay     = "cap_day"
+
+	settingCapHourFloor  = "cap_hour_floor"
+	settingCapDayFloor   = "cap_day_floor"
+	settingFloatDiscount = "float_discount_bps"
 )
 
 // IsCap: a bound of which 0 means none, so 0 is the highest there is.

@@ -90,11 +90,11 @@ func (f Sender) IsSettled(height uint64) bool {
 // its own, so that sweeps never hold up clients; a sweep leaves its deposit
 // address.
 func (s *State) SenderOf(o core.Outflow) (Watch, bool) {
-	switch o.Kind {
-	case core.OutflowSweep, core.OutflowMove:
+	switch {
+	case o.Kind == core.OutflowSweep, o.Kind == core.OutflowMove, o.RefillsGasVault():
 		w, ok := s.Watched.Get(core.Ethereum + "/" + o.From)
 		return w, ok
-	case core.OutflowGas:
+	case o.Kind == core.OutflowGas:
 		return s.GasVaultFor(o.To)
 	}
 	return s.Vault(core.Ethereum, address.RoleHot)

@@ -64,6 +64,7 @@ func (x *Execution) SweepInsurance() {
 		p.SupplyShares = c.Add(p.SupplyShares, part)
 		p.TreasuryShares = c.Sub(p.TreasuryShares, part)
 		p.Uninsured = fixed.Int{}
+		s.recordShares(&p.Treasury.Insured, part, &p)
 		if code := s.Store(&c, a, at, p); code != core.OK {
 			panic("insurance sweep: " + string(code))
 		}

@@ -87,7 +87,9 @@ func (s *State) Sync() {
 	}
 	for _, id := range s.Pools.Keys() {
 		if p := s.Pools.At(id); p.LastSync < now {
-			s.Pools.Put(id, p.accrue(now))
+			accrued := p.accrue(now)
+			s.recordShares(&accrued.Treasury.Interest, excessOver(accrued.TreasuryShares, p.TreasuryShares), &accrued)
+			s.Pools.Put(id, accrued)
 		}
 	}
 }

@@ -332,6 +332,7 @@ func (s *State) SettleClaims(l *Liquidation, actor core.AccountID, debtor accoun
 	gets.Supply = c.Add(gets.Supply, l.SharesToActor)
 	p.SupplyShares = c.Sub(p.SupplyShares, treasury)
 	p.TreasuryShares = c.Add(p.TreasuryShares, treasury)
+	s.recordShares(&p.Treasury.Fees, treasury, &p)
 	s.Accounts.Put(debtor.ID, noteHeld(debtor, p, has.Supply).WithPosition(has))
 	return s.Store(&c, liquidator, gets, p)
 }
@@ -404,6 +405,7 @@ func (s *State) writeOff(id core.AccountID) (lost []BadDebt, code core.Code) {
 		p.DebtShares = c.Sub(p.DebtShares, shares)
 		p.TreasuryShares = c.Sub(p.TreasuryShares, burn)
 		p.Deficit = c.Add(p.Deficit, c.Sub(left, covered))
+		s.Record(&p.Treasury.Losses, left)
 		at.Debt = c.Sub(at.Debt, shares)
 		s.noteReinstatable(&c, id, at.Pool, s.noteWrittenOff(&c, id, at.Pool, left))
 		if code := s.Store(&c, s.Accounts.At(id), at, p); code != core.OK {

@@ -59,7 +59,7 @@ type sale struct {
 // The sale has its prices with TIMELOCK, NOT_TRIGGERED and PRICE_LIMIT as well.
 func (s *State) SaleOf(a accounts.Account, o Offer) (z sale, code core.Code) {
 	z = sale{s: s, offer: o, Borrower: a}
-	if code := s.tradable(o.Pool, o.CollateralPool); code != core.OK {
+	if code := s.Tradable(o.Pool, o.CollateralPool); code != core.OK {
 		return z, code
 	}
 	if z.Before, code = s.WeighAccount(a, Generous); code != core.OK {
@@ -94,10 +94,10 @@ func (s *State) SaleOf(a accounts.Account, o Offer) (z sale, code core.Code) {
 	return z, core.OK
 }
 
-// tradable says why the supply of two pools cannot be exchanged now. A fill is a way out of
+// Tradable says why the supply of two pools cannot be exchanged now. A fill is a way out of
 // both pools, so what stops withdrawals from one of them stops it too. Prices must be as
 // fresh as for a loan, because a discount covers less of a price move than a bonus does.
-func (s *State) tradable(pools ...string) core.Code {
+func (s *State) Tradable(pools ...string) core.Code {
 	for _, id := range pools {
 		switch p := s.Pools.Row(id); {
 		case p.Paused:

@@ -4,6 +4,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/accounts"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
 // The operations of lending (spec: lending §6), below prelude and policy. Each
@@ -85,6 +86,7 @@ func (s *State) supplyRefusal(at accounts.Position, p Pool, amount fixed.Int, le
 	var c fixed.Calc
 	minted := c.MulDivFloor(amount, fixed.Ray, p.SupplyIndex)
 	total := c.MulDivFloor(c.Add(c.Add(p.SupplyShares, p.TreasuryShares), minted), p.SupplyIndex, fixed.Ray)
+	total = c.Add(total, s.ReturningSupply(p.Param.Asset))
 	switch {
 	case c.Err() != nil:
 		return "", core.Arith
@@ -102,6 +104,15 @@ func (s *State) supplyRefusal(at accounts.Position, p Pool, amount fixed.Int, le
 		why = core.Uncovered
 	}
 	return why, core.OK
+}
+
+// ReturningSupply is what counts toward a pool's supply cap besides its supply: from protocol version 4
+// on, the open withdrawals, which become supply again if they are canceled or fail.
+func (s *State) ReturningSupply(pool string) fixed.Int {
+	if !s.Has(core.ReturningSupply) {
+		return fixed.Int{}
+	}
+	return storage.Must(s.Host.WithdrawalsIn(pool).Int()) // It is a part of the pool's Reserved.
 }
 
 // coverRefuses is COVERAGE if bonds would not cover enough of the pool with the amount added.
@@ -327,11 +338,11 @@ func (s *State) BorrowBeside(id core.AccountID, pool string, amount fixed.Int, o
 	p = s.Pools.At(pool)
 	at := a.Position(pool)
 	var c fixed.Calc
-	own := c.MulDivFloor(at.Supply, p.SupplyIndex, fixed.Ray)
+	sameAsset := !ownSupply && p.barsOwnSupply(&c, at)
 	mint := c.MulDivCeil(amount, fixed.Ray, p.BorrowIndex)
 	total := c.MulDivCeil(c.Add(p.DebtShares, mint), p.BorrowIndex, fixed.Ray)
 	switch {
-	case !ownSupply && !p.Param.SameAsset && !at.Supply.IsZero() && !own.Less(p.Param.SameAssetDust):
+	case sameAsset && !s.Has(core.NettedBorrow):
 		return minted, core.SameAsset
 	case p.Cash.Less(amount):
 		return minted, core.NoLiquidity
@@ -350,16 +361,47 @@ func (s *State) BorrowBeside(id core.AccountID, pool string, amount fixed.Int, o
 	if code := s.Store(&c, a, at, p); code != core.OK {
 		return minted, code
 	}
-	code = s.PassGates(s.Accounts.At(id), s.Params.PriceMaxAge, func(h Health) core.Code {
-		if h.SumLTV.IsZero() {
-			return core.NoCollateral
+	a = s.Accounts.At(id)
+	if sameAsset { // Other collateral must carry the whole loan, so a borrow is no way around the checks of a withdrawal.
+		at.Supply = fixed.Int{}
+		a = a.WithPosition(at)
+	}
+	code = s.PassGates(a, s.Params.PriceMaxAge, func(h Health) core.Code {
+		switch {
+		case !h.SumLTV.IsZero():
+			return h.Gate()
+		case sameAsset:
+			return core.SameAsset
 		}
-		return h.Gate()
+		return core.NoCollateral
 	})
 	if code != core.OK {
 		return minted, code
 	}
 	return mint, s.Host.BackedWithoutBrokenChains(id)
+}
+
+// barsOwnSupply reports whether a position has supply that the pool does not allow beside a debt.
+func (p Pool) barsOwnSupply(c *fixed.Calc, at accounts.Position) bool {
+	own := c.MulDivFloor(at.Supply, p.SupplyIndex, fixed.Ray)
+	return !p.Param.SameAsset && !at.Supply.IsZero() && !own.Less(p.Param.SameAssetDust)
+}
+
+// NetOwnSupply follows a borrow, and repays it with such supply. The supply may be the excess of a
+// repayment or a stranger's gift, so it must not stand in the way of a loan. If it cannot be used,
+// it stays beside the debt.
+func (x *Execution) NetOwnSupply(id core.AccountID, pool string) {
+	s := x.State
+	if !s.Has(core.NettedBorrow) || !s.Pools.At(pool).barsOwnSupply(new(fixed.Calc), s.Accounts.At(id).Position(pool)) {
+		return
+	}
+	x.try(func(x *Execution) core.Code {
+		paid, code := x.State.RepayFromSupply(id, pool, fixed.Int{}, true)
+		if code == core.OK {
+			x.Emit(core.Event{Name: "repaid-from-supply", Account: id, Asset: pool, Amount: paid.String()})
+		}
+		return code
+	})
 }
 
 // RepayFromSupply pays debt with the account's own supply of the same pool
@@ -516,10 +558,19 @@ func (s *State) refund(o core.Outflow, spent fixed.Int, waive bool) (r refunded,
 		if s.Has(core.CoverLimit) && !excess.IsZero() && s.coverRefuses(p, excess) != core.OK {
 			return r, s.Suspend(o.Account, o.Asset, excess, string(core.Uncovered))
 		}
+		if s.Has(core.ReturningSupply) && s.exceedsSupplyCap(p, excess) {
+			return r, s.Suspend(o.Account, o.Asset, excess, string(core.SupplyCap))
+		}
 		r.Minted, code = s.Mint(o.Account, o.Asset, excess)
 		return r, code
 	}
 	return r, core.UnknownOutflow // custody's own outflows reserve nothing
+}
+
+// exceedsSupplyCap reports whether a further amount would take a pool beyond its supply cap.
+func (s *State) exceedsSupplyCap(p Pool, amount fixed.Int) bool {
+	supplied := sharesWorth(saturatingSum(p.SupplyShares, p.TreasuryShares), &p)
+	return !p.Param.SupplyCap.IsZero() && p.Param.SupplyCap.Less(saturatingSum(supplied, s.ReturningSupply(p.Param.Asset), amount))
 }
 
 // waive burns exactly the DebtShares that the borrow minted, and TreasuryShares
@@ -546,6 +597,7 @@ func (s *State) waive(o core.Outflow, back fixed.Int) (r refunded, done bool, co
 	p.DebtShares = c.Sub(p.DebtShares, o.Minted)
 	p.TreasuryShares = c.Sub(p.TreasuryShares, burn)
 	p.Cash = c.Add(p.Cash, back)
+	s.Record(&p.Treasury.Losses, need)
 	return refunded{Burnt: o.Minted, Waived: need}, true, s.Store(&c, a, at, p)
 }
 

@@ -43,6 +43,8 @@ type Pool struct {
 
 	WithdrawOff bool `cbor:"40,keyasint,omitempty"` // withdrawals are stopped until a vote (FlagWithdrawOff)
 	WasStopped  bool `cbor:"41,keyasint,omitempty"` // paused or halted at the last tick, from rules version 3 on (ledger/protection.go)
+
+	Treasury Treasury `cbor:"42,keyasint,omitzero"` // from protocol version 4 on
 }
 
 // Suspended is what an account may claim of one asset.

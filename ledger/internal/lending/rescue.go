@@ -144,7 +144,7 @@ func (x *Execution) ReleaseRescued() {
 			s.EndReinstatement(id)
 		}
 		// A withdrawal that is not paid yet can come back as supply, so it makes no room below the cap.
-		if ids := storage.KeysBelow(s.Ceilings, pool+"/", maxReleased); len(ids) > 0 && s.admitsSupply(s.Pools.At(pool), s.Pools.Row(pool).Reserved) {
+		if ids := storage.KeysBelow(s.Ceilings, pool+"/", maxReleased); len(ids) > 0 && s.admitsSupply(s.Pools.At(pool), excessOver(s.Pools.Row(pool).Reserved, s.ReturningSupply(pool))) {
 			for _, id := range ids {
 				s.Ceilings.Delete(pool + "/" + id)
 			}

@@ -62,6 +62,8 @@ type Host interface {
 	BackedWithoutBrokenChains(id core.AccountID) core.Code
 	// ReservedIn returns the sum of a pool's open payouts.
 	ReservedIn(pool string) fixed.Wide
+	// WithdrawalsIn returns the sum of a pool's open withdrawals.
+	WithdrawalsIn(pool string) fixed.Wide
 	// TheftCoverWith returns the cover by external bonds, in bps, after a further deposit.
 	TheftCoverWith(pool string, amount fixed.Int) uint64
 

@@ -261,6 +261,7 @@ func (s *State) FullRepay(id core.AccountID, pool string, secondsAhead uint64) (
 type MarketView struct {
 	Pool        Pool       // as synced: parameters, cash, shares, indices, rates, flags
 	Supplied    fixed.Int  // claims of suppliers and treasury, rounded down
+	Capped      fixed.Int  // what counts toward the supply cap: Supplied and ReturningSupply
 	Borrowed    fixed.Int  // rounded up
 	Utilisation fixed.Int  // RAY
 	SupplyAPY   fixed.Int  // RAY
@@ -291,6 +292,7 @@ func (s *State) Market(pool string) (MarketView, core.Code) {
 		BorrowAPY:   c.Int(yearlyYield(p.BorrowRate, AccrualSeconds)),
 		Price:       v.Prices.At(pool),
 	}
+	m.Capped = c.Add(m.Supplied, s.ReturningSupply(pool))
 	m.CoverBps = PartBps(&c, m.Covers, m.Bears)
 	if c.Err() != nil {
 		return MarketView{}, core.Arith

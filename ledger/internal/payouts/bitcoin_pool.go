@@ -305,7 +305,7 @@ func (x *Execution) boostedNow(pending []core.Outflow) []core.Outflow {
 	var now []core.Outflow
 	for _, o := range pending {
 		if first != 0 && o.ID > first {
-			t.blocked = []string{o.Asset}
+			t.block(o.Asset, first)
 		}
 		payable := func() bool {
 			fee, _, code := v.Quote(o.Asset, o.To, o.Gross)
@@ -327,7 +327,7 @@ func (x *Execution) boostedNow(pending []core.Outflow) []core.Outflow {
 	slices.SortFunc(now, func(a, b core.Outflow) int { return cmp.Compare(a.ID, b.ID) })
 	for _, o := range pending {
 		if _, let := slices.BinarySearchFunc(now, o.ID, func(n core.Outflow, id uint64) int { return cmp.Compare(n.ID, id) }); !let {
-			x.State.stall(o.ID, core.StallCaps)
+			x.State.waitedForCap(o.ID)
 		}
 	}
 	return now

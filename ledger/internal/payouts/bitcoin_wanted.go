@@ -2,7 +2,6 @@ package payouts
 
 import (
 	"github.com/coffer-network/coffer/ledger/address"
-	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
@@ -86,7 +85,7 @@ func (x *Execution) WantedCoin(m core.MemberID, w custody.Watch, f custody.Inflo
 			s.Two.Gained += n
 		}
 		s.Lending.Sync()
-		x.BookFee(custody.BtcAsset, f.Amount, fixed.Int{})
+		x.bookWindfall(custody.BtcAsset, f.Amount)
 		s.Lending.RefreshRates()
 	}
 	x.Emit(core.Event{Name: name, Asset: custody.BtcAsset, Amount: f.Amount.String(), Note: f.ID})

@@ -81,7 +81,14 @@ func (s *State) Capacities(asset string) (hour, day fixed.Int) {
 		return hour, day
 	}
 	d := s.CapDivisor()
-	return p.Capacity(p.Param.CapHourBps, p.Param.CapHourFloor, p.Param.CapHour, d), p.Capacity(p.Param.CapDayBps, p.Param.CapDayFloor, p.Param.CapDay, d)
+	daily := func(divisor uint64) fixed.Int {
+		return p.Capacity(p.Param.CapDayBps, p.Param.CapDayFloor, p.Param.CapDay, divisor)
+	}
+	day, floor := daily(d), p.Param.CapHourFloor
+	if !floor.IsZero() && !day.IsZero() { // A full daily bucket lets one payout of any size pass.
+		floor = floor.Min(daily(1))
+	}
+	return p.Capacity(p.Param.CapHourBps, floor, p.Param.CapHour, d), day
 }
 
 // refill gives back what has refilled in dt ms. Exact: what is less than a base

@@ -12,13 +12,30 @@ import (
 const capShare = 4
 
 // capTurn is one look at the queue, oldest first. What waits for a bucket keeps
-// its place, so nobody younger passes it; what waits for a reason of its own
+// its place, so nobody younger passes it (but see passes); what waits for a reason of its own
 // holds up nobody; who has had his quarter comes after the others.
 type capTurn struct {
-	blocked []string       // assets of which something waits for a bucket
-	later   []core.Outflow // of accounts that have had their quarter, oldest first
-	unsure  []string       // assets of which something waits for members to say what gas it needs
+	blocked map[string]*bucketWait // by asset: the oldest payout that waits for a bucket
+	later   []core.Outflow         // of accounts that have had their quarter, oldest first
+	unsure  []string               // assets of which something waits for members to say what gas it needs
 	had     map[string]hadOf
+}
+
+// bucketWait is a payout that waits for a bucket.
+type bucketWait struct {
+	outflow   uint64
+	counted   bool
+	allowance fixed.Int // what may still pass it, once counted
+}
+
+// block makes the younger payouts of an asset wait for this one, unless they wait for an older one.
+func (t *capTurn) block(asset string, outflow uint64) {
+	if t.blocked == nil {
+		t.blocked = map[string]*bucketWait{}
+	}
+	if t.blocked[asset] == nil {
+		t.blocked[asset] = &bucketWait{outflow: outflow}
+	}
 }
 
 // hadOf is what one account has had of an asset within the hour and the day.
@@ -77,16 +94,16 @@ func (t *capTurn) next(s *State, o core.Outflow, could func() bool) bool {
 	if o.Account == "" {
 		return true
 	}
-	if slices.Contains(t.blocked, o.Asset) {
+	if t.blocked[o.Asset] != nil && !t.passes(s, o) {
 		return false
 	}
 	if slices.ContainsFunc(t.later, func(l core.Outflow) bool { return l.Asset == o.Asset && l.Account == o.Account }) {
 		t.later = append(t.later, o) // behind its account's other ones
 		return false
 	}
-	if !s.CapsLet(o) {
+	if !s.CapsLet(o) && t.mayBlock(s, o) {
 		if could() {
-			t.blocked = append(t.blocked, o.Asset)
+			t.block(o.Asset, o.ID)
 		}
 		return false
 	}
@@ -99,10 +116,20 @@ func (t *capTurn) next(s *State, o core.Outflow, could func() bool) bool {
 	return true
 }
 
+// mayBlock reports whether younger payouts wait while this one waits for a bucket. From protocol
+// version 4 on, they do not wait for an account that has had its share.
+func (t *capTurn) mayBlock(s *State, o core.Outflow) bool {
+	return !s.Has(core.CapFloors) || t.share(s, o)
+}
+
 // planned notes a payout that the turn let through and that was planned.
 func (t *capTurn) planned(o core.Outflow) {
-	if o.Account != "" {
-		t.took(o.Asset, o.Account, o.Gross, true)
+	if o.Account == "" {
+		return
+	}
+	t.took(o.Asset, o.Account, o.Gross, true)
+	if wait := t.blocked[o.Asset]; wait != nil {
+		wait.allowance = minus(wait.allowance, o.Gross)
 	}
 }
 
@@ -113,7 +140,7 @@ func (t *capTurn) rest(s *State) []core.Outflow {
 	return slices.DeleteFunc(slices.Clone(t.later), func(o core.Outflow) bool {
 		// Payouts that are requested and cancelled in turn could keep an estimate open for ever.
 		patient := s.Version < 3 || s.Millis-o.Created <= estimatePatienceMillis
-		if slices.Contains(t.blocked, o.Asset) || patient && slices.Contains(t.unsure, o.Asset) {
+		if t.blocked[o.Asset] != nil || patient && slices.Contains(t.unsure, o.Asset) {
 			return true
 		}
 		oldest := t.later[slices.IndexFunc(t.later, func(l core.Outflow) bool { return l.Asset == o.Asset })]
@@ -139,9 +166,10 @@ func (x *Execution) would(f func(*Execution) core.Code) bool { return f(x.Host.T
 // waitsForCap is the oldest standard outflow of an asset that waits for nothing
 // but a bucket; 0: none does.
 func (x *Execution) waitsForCap(asset string) uint64 {
+	var t capTurn
 	for _, id := range x.State.Queue.Keys() {
 		o := x.State.Outflows.At(id)
-		if o.Asset != asset || o.Account == "" || o.Boosted && o.Heir == "" || x.State.PlanGates(o) != core.OK || x.State.CapsLet(o) {
+		if o.Asset != asset || o.Account == "" || o.Boosted && o.Heir == "" || x.State.PlanGates(o) != core.OK || x.State.CapsLet(o) || !t.mayBlock(x.State, o) {
 			continue
 		}
 		if x.would(func(x *Execution) core.Code { return x.plan(o) }) {

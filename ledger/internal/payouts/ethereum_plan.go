@@ -70,7 +70,7 @@ func (ethereumPlanner) plan(x *Execution, o core.Outflow, a core.AssetParam) cor
 		}
 	default:
 		var code core.Code
-		if fee, code = s.FeeIn(a, storage.Must(fixed.Mul(fixed.New(gas), fixed.New(feeCap)))); code != core.OK {
+		if fee, code = s.FeeIn(a, storage.Must(fixed.Mul(fixed.New(s.chargedGas(a, gas)), fixed.New(feeCap)))); code != core.OK {
 			return code
 		}
 		if o.MaxFee.Less(fee) || !fee.Less(o.Gross) {
@@ -123,6 +123,16 @@ func (ethereumPlanner) plan(x *Execution, o core.Outflow, a core.AssetParam) cor
 	return core.OK
 }
 
+// chargedGas is the part of a payout's gas limit that its owner pays for. From protocol version 4 on, a
+// token pays for the estimate without its room: the fee cap is twice the base fee, which is margin
+// enough for the float. Ether pays its own gas, and must cover the whole limit.
+func (s *State) chargedGas(a core.AssetParam, limit uint64) uint64 {
+	if a.Token == "" || !s.Has(core.MarketFees) {
+		return limit
+	}
+	return limit - limit/5
+}
+
 // ethereumSlot reports whether a vault on Ethereum may have one more transaction in flight, and
 // returns the most that its open transactions take from its float. From rules version 3 on a
 // transaction gives up its slot when it is mined, not a quarter of an hour later when it is final.
@@ -152,6 +162,9 @@ func (ethereumPlanner) planFailed(x *Execution, _ *queueTurn, o core.Outflow, co
 	if o.Kind == core.OutflowMove && code == core.NoLiquidity {
 		a, _ := x.State.Asset(o.Asset)
 		x.fuelMove(o, a)
+		return true
+	}
+	if x.State.Has(core.MarketFees) && x.releaseAddress(o, code) {
 		return true
 	}
 	if code != core.FeeTooHigh {

@@ -222,7 +222,7 @@ func (x *Execution) abandonMove(o core.Outflow) {
 	x.Move(o, core.Refunded)
 	s.addHolding(o.From, o.Asset, fixed.Int{}, o.Gross)
 	s.Lending.Sync()
-	x.BookFee(o.Asset, fixed.Int{}, o.Gross)
+	x.bookLoss(o.Asset, o.Gross)
 	s.Lending.RefreshRates()
 }
 

@@ -111,10 +111,7 @@ func (x *Execution) dropQueuedFunding() {
 	s := x.State
 	for _, id := range s.Queued(core.Ethereum) {
 		if o := s.Outflows.At(id); o.Kind == core.OutflowGas && !s.fromVault(o.To) && s.unfunded(core.Ethereum, o.To) {
-			to := s.Senders.At(o.To)
-			to.GasOpen--
-			s.Senders.Put(o.To, to)
-			s.sweepEnded(x.Move(o, core.Refunded))
+			x.dropGas(o)
 		}
 	}
 }

@@ -204,6 +204,29 @@ func (x *Execution) refuelSweep(o core.Outflow, a core.AssetParam) {
 	x.withdrawSweep(o)
 }
 
+// releaseAddress withdraws a sweep that cannot start, together with its queued gas transfer, because
+// ether at its address is not counted meanwhile. It does so at once above MaxRate, and after a while
+// if the float has no gas for it. It reports whether it did.
+func (x *Execution) releaseAddress(o core.Outflow, code core.Code) bool {
+	s := x.State
+	spike := code == core.FeeTooHigh && s.aboveMaxRate(core.Ethereum)
+	switch {
+	case o.Kind == core.OutflowSweep && spike:
+		x.withdrawSweep(o)
+		return true
+	case o.Kind != core.OutflowGas || !spike && (code != core.NoLiquidity || s.Millis < o.Created+BumpMillis):
+		return false
+	}
+	for _, id := range s.Queued(core.Ethereum) {
+		if sweep := s.Outflows.At(id); sweep.Kind == core.OutflowSweep && sweep.After == o.ID {
+			x.dropGas(o)
+			x.withdrawSweep(sweep)
+			return true
+		}
+	}
+	return false
+}
+
 // withdrawSweep takes a sweep out of the queue, and has its deposits wait again.
 func (x *Execution) withdrawSweep(o core.Outflow) {
 	s := x.State

@@ -14,7 +14,7 @@ func (s *State) FreshRate(chain string) (core.FeeRate, bool) {
 }
 
 // FeeIn turns an amount of a chain's native asset into base units of a, at
-// ledger prices, rounded up.
+// ledger prices, rounded up. A token pays a surcharge (float_offer.go).
 func (s *State) FeeIn(a core.AssetParam, native fixed.Int) (fixed.Int, core.Code) {
 	n, _ := s.Native(a.Chain)
 	if n.ID == a.ID {
@@ -27,7 +27,7 @@ func (s *State) FeeIn(a core.AssetParam, native fixed.Int) (fixed.Int, core.Code
 	}
 	var c fixed.Calc
 	usd := c.MulDivCeil(native, pn.High, c.Pow10(n.Decimals))
-	v := c.MulDivCeil(usd, c.Pow10(a.Decimals), pa.Low)
+	v := s.withSurcharge(&c, c.MulDivCeil(usd, c.Pow10(a.Decimals), pa.Low))
 	if c.Err() != nil {
 		return fixed.Int{}, core.Arith
 	}
@@ -70,13 +70,31 @@ func (s *State) QuoteGas(asset string, need uint64) (fee, suggested fixed.Int, c
 	if a.Numbered() {
 		return s.quoteNumbered(a, need)
 	}
-	return s.quoteGas(a, WithRoom(need))
+	return s.quoteGas(a, s.chargedGas(a, WithRoom(need)))
 }
 
 // BookFee gives the pool the client's fee less what the chain took in the
 // pool's asset: a gain mints TreasuryShares, a loss burns them, and beyond them
 // it is Deficit (spec: outflows §7).
 func (x *Execution) BookFee(pool string, fee, taken fixed.Int) {
+	x.State.recordFee(pool, fee, taken)
+	x.bookTreasury(pool, fee, taken)
+}
+
+// bookWindfall gives a treasury coins that are not its income, and that no vote can pay out.
+func (x *Execution) bookWindfall(pool string, amount fixed.Int) {
+	x.bookTreasury(pool, amount, fixed.Int{})
+}
+
+// bookLoss has a treasury bear coins that are lost.
+func (x *Execution) bookLoss(pool string, amount fixed.Int) {
+	p := x.State.Pools.At(pool)
+	x.State.Lending.Record(&p.Treasury.Losses, amount)
+	x.State.Pools.Put(pool, p)
+	x.bookTreasury(pool, fixed.Int{}, amount)
+}
+
+func (x *Execution) bookTreasury(pool string, fee, taken fixed.Int) {
 	s := x.State
 	p := s.Pools.At(pool)
 	var c fixed.Calc

@@ -182,7 +182,7 @@ func (x *Execution) settleHeld(b batches.Batch, o core.Outflow, a core.OutflowAc
 			s.Two.Fronted += Sats(o.Gross)
 			s.Two.Gained += Sats(o.Gross)
 		}
-		x.BookFee(o.Asset, won, fixed.Int{})
+		x.bookWindfall(o.Asset, won)
 	case core.VoteRefund:
 		x.Refund(x.Move(o, core.UnpaidProven), fixed.Int{}, false)
 	default:

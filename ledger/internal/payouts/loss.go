@@ -57,6 +57,6 @@ func (x *Execution) Lose(k custody.Coin, height uint64) {
 		s.Two.Lost += k.Sats
 	}
 	s.Lending.Sync()
-	x.BookFee(custody.BtcAsset, fixed.Int{}, fixed.New(k.Sats))
+	x.bookLoss(custody.BtcAsset, fixed.New(k.Sats))
 	s.Lending.RefreshRates()
 }

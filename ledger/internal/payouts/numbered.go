@@ -108,6 +108,10 @@ func (s *State) affords(vault custody.Watch, o core.Outflow, cost uint64) bool {
 	if o.Kind == core.OutflowGas {
 		need = plus(need, o.Gross)
 	}
+	token, _ := s.Asset(o.Asset)
+	if _, sold := s.floatCoin(token); sold {
+		need = plus(need, s.keptFromTokens(vault.Chain))
+	}
 	return !s.Senders.At(vault.Address).Float.Less(need)
 }
 

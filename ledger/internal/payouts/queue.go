@@ -76,7 +76,12 @@ func (s *State) inPlanOrder(ids []uint64) []uint64 {
 }
 
 // PlanPayouts plans the queued outflows of a chain.
-func (x *Execution) PlanPayouts(chain string) { x.planQueued(x.State.Queued(chain)) }
+func (x *Execution) PlanPayouts(chain string) {
+	if chain == core.Ethereum && x.State.Has(core.FloatRefills) {
+		x.refillGasVault()
+	}
+	x.planQueued(x.State.Queued(chain))
+}
 
 func (x *Execution) planQueued(ids []uint64) {
 	if len(ids) == 0 {
@@ -84,7 +89,9 @@ func (x *Execution) planQueued(ids []uint64) {
 	}
 	t := queueTurn{slots: x.State.estimateSlots(true), failed: map[string]int{}, sample: uint64(len(ids)/maxFailedPlans + 1)}
 	for _, id := range x.State.inPlanOrder(ids) {
-		x.planInTurn(&t, x.State.Outflows.At(id))
+		if o := x.State.Outflows.At(id); o.State == core.Queued || !x.State.Has(core.MarketFees) { // A sweep is withdrawn with its gas.
+			x.planInTurn(&t, o)
+		}
 	}
 	for _, o := range t.rest(x.State) {
 		if o = x.State.Outflows.At(o.ID); x.State.CapsLet(o) {
@@ -92,7 +99,7 @@ func (x *Execution) planQueued(ids []uint64) {
 		}
 	}
 	for _, o := range t.later {
-		x.State.stall(o.ID, core.StallCaps)
+		x.State.waitedForCap(o.ID)
 	}
 }
 
@@ -123,8 +130,8 @@ func (x *Execution) planInTurn(t *queueTurn, o core.Outflow) {
 		return
 	}
 	if !t.next(s, o, func() bool { return x.planOrRequest(t, o, false) == core.OK }) {
-		if slices.Contains(t.blocked, o.Asset) {
-			s.stall(o.ID, core.StallCaps)
+		if t.blocked[o.Asset] != nil {
+			s.waitedForCap(o.ID)
 		}
 		return
 	}
@@ -200,10 +207,9 @@ func (x *Execution) trimQueue(added core.Outflow) core.Code {
 
 // Expire gives back those of the queued outflows that were never planned within their time.
 func (x *Execution) Expire(queued []uint64) {
-	limit := x.State.Params.QueueSeconds * 1000
 	for _, id := range queued {
 		o := x.State.Outflows.At(id)
-		if o.Account != "" && (o.Binding == 0 || x.State.refusedByToken(o)) && x.State.Millis-o.Created > limit {
+		if o.Account != "" && (o.Binding == 0 || x.State.refusedByToken(o)) && x.State.Millis > x.State.RefundDue(o) {
 			x.Refund(o, fixed.Int{}, o.Stall != 0)
 		}
 	}

@@ -62,6 +62,8 @@ func (x *Execution) settle(b batches.Batch, o core.Outflow, a batches.Attempt, f
 		if !paid { // The planner's settle has booked it, and planMoves makes the next one.
 			x.Move(o, core.Refunded)
 		}
+	case o.RefillsGasVault() && !paid:
+		x.dropGas(o)
 	case o.Kind == core.OutflowGas:
 		if paid {
 			x.gasFinal(o, s.heightOf(f))
@@ -134,7 +136,9 @@ func (x *Execution) giveBack(o core.Outflow, cost, taken fixed.Int) {
 	if code != core.OK {
 		spent = o.MaxFee
 	}
-	x.Refund(o, core.Lesser(spent, o.MaxFee), true)
+	spent = core.Lesser(spent, o.MaxFee)
+	x.Refund(o, spent, true)
+	x.State.recordFee(o.Asset, spent, fixed.Int{})
 	x.BookFee(o.Asset, fixed.Int{}, taken)
 	x.State.Lending.RefreshRates()
 }

@@ -220,6 +220,9 @@ func (x *Execution) lookAtDeposits(t *sweepTurn, key string) bool {
 	if from := s.Senders.At(at); !s.Waiting.Has(key) || from.Open > 0 || a.IsNative() && from.GasOpen > 0 {
 		return true // an address on Ethereum has one sweep at a time, and is due again when that is final
 	}
+	if a.Chain == core.Ethereum && s.Has(core.MarketFees) && s.aboveMaxRate(a.Chain) {
+		return false // A sweep that cannot be planned would keep ether at its address from being counted.
+	}
 	ask := s.Gas.At(key)
 	ids, rest := s.selectDeposits(key, ask.Failures)
 	if a.Numbered() && s.pausesAfterExpiry(at, ids) {
@@ -264,6 +267,9 @@ func (x *Execution) lookAtDeposits(t *sweepTurn, key string) bool {
 		return true
 	}
 	committed := storage.Must(fixed.Add(t.committed, cost.float))
+	if a.Token == "" && s.Has(core.FloatRefills) {
+		committed = cost.float // It repays the float, and must not wait behind token sweeps that lack it.
+	}
 	if s.sweepFloatOf(a.Chain, at).Less(committed) {
 		return false
 	}

@@ -13,7 +13,8 @@ import (
 // cost, after which no repayment on that chain could be credited.
 //
 // The charge for a native coin stays in the float. The charge for a token goes to the pool's
-// treasury, like the fee of a token payout, and operators refill the float by a vote.
+// treasury, like the fee of a token payout. From protocol version 4 on, it is sold to refill the
+// float (float_offer.go).
 
 // sweepCost is what the sweep of an address costs at the present fee rate and prices.
 type sweepCost struct {
@@ -138,6 +139,7 @@ func (s *State) SweepLacksFloat(at, asset string) (native string, have, need fix
 // takesFromSweepFloat is what an open outflow is expected to take from that float.
 func (s *State) takesFromSweepFloat(o core.Outflow, a core.AssetParam) fixed.Int {
 	switch {
+	case o.RefillsGasVault():
 	case o.Kind == core.OutflowGas && a.Numbered():
 		return o.Gross
 	case o.Kind == core.OutflowGas:

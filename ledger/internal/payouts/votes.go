@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger/address"
-	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/batches"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/custody"
@@ -97,7 +96,7 @@ func (x *Execution) CarryOutAct(k core.ProposalKind, a core.OutflowAct) core.Cod
 			hot, _ := x.State.Custody.Vault(core.Ethereum, address.RoleHot)
 			x.State.takeUnattributed(a.Asset, hot.Address, a.Amount)
 			x.State.Lending.Sync()
-			x.BookFee(a.Asset, a.Amount, fixed.Int{})
+			x.bookWindfall(a.Asset, a.Amount)
 			x.State.Lending.RefreshRates()
 			x.Emit(core.Event{Name: "coin-booked", Asset: a.Asset, Amount: a.Amount.String()})
 			break

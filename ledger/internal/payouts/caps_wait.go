@@ -1,0 +1,118 @@
+package payouts
+
+import (
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/storage"
+)
+
+// passingAllowance is how much may pass, within an hour, the oldest payout that waits for a bucket.
+// It is a quarter of what the slower bucket refills in that time, so that payout keeps the rest.
+func (s *State) passingAllowance(asset string) fixed.Int {
+	refill, day := s.Capacities(asset)
+	if hourly := storage.Must(fixed.DivFloor(day, fixed.New(core.DayMillis/core.HourMillis))); refill.IsZero() || !day.IsZero() && hourly.Less(refill) {
+		refill = hourly
+	}
+	return storage.Must(fixed.DivFloor(refill, fixed.New(capShare)))
+}
+
+// passes reports whether a payout is small enough to pass the one that its asset waits for.
+func (t *capTurn) passes(s *State, o core.Outflow) bool {
+	wait := t.blocked[o.Asset]
+	if !s.Has(core.CapFloors) {
+		return false
+	}
+	if !wait.counted {
+		wait.counted, wait.allowance = true, s.passingAllowance(o.Asset)
+		for key, d := range s.Draws.From(DrawKey(o.Asset, s.Millis+1-min(core.HourMillis, s.Millis), 0)) {
+			if key >= DrawKey(o.Asset, s.Millis+1, 0) {
+				break
+			}
+			if d.Outflow > wait.outflow {
+				wait.allowance = minus(wait.allowance, d.Gross)
+			}
+		}
+	}
+	return !wait.allowance.Less(o.Gross) && s.CapsLet(o)
+}
+
+// capWaitSteps is how often within QueueSeconds a payout that waits for a cap is written to say so.
+const capWaitSteps = 8
+
+// waitedForCap records that a queued payout was passed over for a cap. If its Max fee would have been
+// enough, the time until its refund begins again.
+func (s *State) waitedForCap(id uint64) {
+	s.stall(id, core.StallCaps)
+	o := s.Outflows.At(id)
+	if !s.Has(core.CapFloors) || o.State != core.Queued || s.Millis-max(o.Created, o.Waited) < s.Params.QueueSeconds*1000/capWaitSteps {
+		return
+	}
+	if fee, _, code := s.Quote(o.Asset, o.To, o.Gross); code == core.OK && !o.MaxFee.Less(fee) {
+		o.Waited = s.Millis
+		s.Outflows.Put(id, o)
+	}
+}
+
+// RefundDue is the ledger time after which a queued payout is refunded unless it waits for a cap.
+func (s *State) RefundDue(o core.Outflow) uint64 {
+	return max(o.Created, o.Waited) + s.Params.QueueSeconds*1000
+}
+
+// ExpectedAfterCaps is the ledger time at which both buckets will have refilled for a queued payout
+// and those that go before it, or 0 if they have room now. It is an estimate: it assumes the present
+// capacities, and no further requests.
+func (s *State) ExpectedAfterCaps(o core.Outflow) uint64 {
+	if o.Account == "" || o.State != core.Queued {
+		return 0
+	}
+	hour, day := s.Caps(o.Asset)
+	ahead := s.aheadOf(o)
+	wait := max(hour.refillMillis(ahead, o.Gross, core.HourMillis), day.refillMillis(ahead, o.Gross, core.DayMillis))
+	if wait == 0 {
+		return 0
+	}
+	return s.Millis + wait
+}
+
+// aheadOf is the sum of the queued payouts that draw on the buckets before o does.
+func (s *State) aheadOf(o core.Outflow) fixed.Int {
+	var t capTurn
+	var older, inShare, small fixed.Int
+	allowance := s.passingAllowance(o.Asset)
+	for id := range s.Queue.All() {
+		if id >= o.ID {
+			break
+		}
+		other := s.Outflows.Row(id)
+		if other.Asset != o.Asset || other.Account == "" || other.Stall == core.StallTerms {
+			continue
+		}
+		if older = plus(older, other.Gross); t.share(s, *other) {
+			t.planned(*other)
+			if inShare = plus(inShare, other.Gross); !allowance.Less(other.Gross) {
+				small = plus(small, other.Gross)
+			}
+		}
+	}
+	switch {
+	case !t.share(s, o):
+		return older
+	case s.Has(core.CapFloors) && !allowance.Less(plus(small, o.Gross)):
+		return small
+	}
+	return inShare
+}
+
+// refillMillis is the time until a bucket lets a payout pass after another amount has been drawn.
+func (c Cap) refillMillis(ahead, gross fixed.Int, window uint64) uint64 {
+	if c.Capacity.IsZero() {
+		return 0
+	}
+	var calc fixed.Calc
+	need := minus(calc.Add(calc.Add(c.Drawn, ahead), gross.Min(c.Capacity)), c.Capacity)
+	millis, fits := calc.MulDivCeil(need, fixed.New(window), c.Capacity).Uint64()
+	if calc.Err() != nil || !fits {
+		return core.MaxClockMillis
+	}
+	return min(millis, core.MaxClockMillis)
+}

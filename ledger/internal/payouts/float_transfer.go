@@ -1,0 +1,48 @@
+package payouts
+
+import (
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/storage"
+)
+
+// refillGasVault sends ether from the hot vault's float to the gas vault once that has less than half
+// as much. The hot vault pays for the transfer, so an empty gas vault can be refilled.
+//
+// The transfer is planned at once or not at all. It never waits in the queue, where a key rotation
+// or a gas spike would make its addresses or its amount wrong.
+func (x *Execution) refillGasVault() {
+	s := x.State
+	ether, listed := s.Native(core.Ethereum)
+	from, _ := s.Custody.Vault(core.Ethereum, address.RoleHot)
+	to, _ := s.Custody.Vault(core.Ethereum, address.RoleGas)
+	hot, gas := s.Senders.At(from.Address), s.Senders.At(to.Address)
+	// An account that has sent a transaction exists, so a plain transfer's gas is enough to pay it.
+	if !listed || gas.Next == 0 || gas.GasOpen > 0 {
+		return
+	}
+	hotCommitted, _ := s.ethereumSlot(hot)
+	gasCommitted, _ := s.ethereumSlot(gas)
+	spare, left := minus(hot.Float, hotCommitted), minus(gas.Float, gasCommitted)
+	chain, _ := s.Chain(core.Ethereum)
+	wei := storage.Must(fixed.DivFloor(minus(spare, left), fixed.New(2))).Min(minus(chain.Float, left))
+	least, code := s.gasCost(core.Ethereum, 2*TransferGas)
+	if code != core.OK || wei.Less(least) || !plus(left, left).Less(spare) {
+		return
+	}
+	x.try(func(x *Execution) core.Code {
+		gas.GasOpen++
+		x.State.Senders.Put(to.Address, gas)
+		return x.plan(x.NewOutflow(core.Outflow{Kind: core.OutflowGas, Asset: ether.ID, Gross: wei, From: from.Address, To: to.Address, Gas: TransferGas}))
+	})
+}
+
+// dropGas gives up a gas transfer that is queued or proven unpaid.
+func (x *Execution) dropGas(o core.Outflow) {
+	s := x.State
+	to := s.Senders.At(o.To)
+	to.GasOpen--
+	s.Senders.Put(o.To, to)
+	s.sweepEnded(x.Move(o, core.Refunded))
+}
