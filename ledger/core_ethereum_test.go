@@ -7,6 +7,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
@@ -48,8 +49,9 @@ func TestEthereumPlan(t *testing.T) {
 	if !bytes.Equal(tx.Data, want) || !tx.Value.IsZero() {
 		t.Errorf("data %x, want %x", tx.Data, want)
 	}
-	// 100,000 gas at 2·base + tip = 3 gwei, ETH at 2,500: 0.75 USDT.
-	if tx.FeeCap != 3*gweiCore || tx.Gas != 100_000 || o.Fee != n("750000") || o.Net != n("999250000") {
+	// 100,000 gas at 2·base + tip = 3 gwei, ETH at 2,500: 0.75 USDT. Version 4 charges the estimate of 80,000.
+	fee := map[bool]fixed.Int{false: n("750000"), true: n("600000")}[c.s.Has(core.MarketFees)]
+	if tx.FeeCap != 3*gweiCore || tx.Gas != 100_000 || o.Fee != fee || o.Net != lessOrZero(n("1000000000"), fee) {
 		t.Errorf("fee cap %d, fee %s, net %s", tx.FeeCap, o.Fee, o.Net)
 	}
 	for i := range uint64(3) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
@@ -50,8 +51,8 @@ func TestGasIsWhatTheChainSays(t *testing.T) {
 	if got := b.Newest().Ethereum.Gas; got != 200_000 {
 		t.Errorf("gas limit %d, want 160,000 and a quarter", got)
 	}
-	// At 3 gwei and 2,500 USD: 200,000 gas are 1.5 USDT.
-	if got := c.s.Outflows.at(o).Fee; got != n("1500000") {
+	// At 3 gwei and 2,500 USD: 200,000 gas are 1.5 USDT. Version 4 charges the estimate alone.
+	if got := c.s.Outflows.at(o).Fee; got != n(map[bool]string{false: "1500000", true: "1200000"}[c.s.Has(core.MarketFees)]) {
 		t.Errorf("fee %s", got)
 	}
 	if c.s.Gas.len() != 0 {

@@ -118,7 +118,7 @@ func TestOutflowCapWaitsInOrder(t *testing.T) {
 	a := c.leave(ws[0], 6_000)
 	c.tick(1_000)
 	b := c.leave(ws[1], 5_000)
-	small := c.leave(ws[2], 100)
+	small := c.leave(ws[2], 2_600) // It fits, but is above the allowance for passing.
 	c.tick(1_000)
 	if c.state(a) != Planned || c.state(b) != Queued {
 		t.Fatalf("outflows are %s and %s", c.state(a), c.state(b))
@@ -145,7 +145,7 @@ func TestOutflowCapWaitsInOrder(t *testing.T) {
 	if c.state(small) != Queued {
 		t.Error("the bucket is empty, and a payout was planned")
 	}
-	c.live(60_000)
+	c.live(960_000)
 	if c.state(small) != Planned {
 		t.Errorf("the small one is %s", c.state(small))
 	}
@@ -243,7 +243,8 @@ func TestOutflowCapShrinks(t *testing.T) {
 	c.s.Pools.put("usdt.eth", p)
 	c.s.Params.QueueSeconds = 600
 	c.live(700_000)
-	if c.state(next) != Refunded || !before.Less(c.s.lending().SupplyShares(accountOf(c, ws[1]), "usdt.eth")) {
+	refunded := c.state(next) == Refunded && before.Less(c.s.lending().SupplyShares(accountOf(c, ws[1]), "usdt.eth"))
+	if refunded == c.s.Has(core.CapFloors) { // From version 4 on, it waits as long as it takes.
 		t.Errorf("after its time it is %s", c.state(next))
 	}
 }

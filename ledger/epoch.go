@@ -75,6 +75,14 @@ func (s *State) WhyNot(p Proposal) string {
 			return err.Error()
 		}
 	}
+	if p.Kind == ProposeTreasury && p.WellFormed() {
+		if err := s.MayPayFromTreasury(p.Pool, p.Grants); err != nil {
+			return err.Error()
+		}
+	}
+	if err := s.MaySetFeeLimits(p.Changes); err != nil {
+		return err.Error()
+	}
 	if p.Seats == nil || !p.WellFormed() {
 		return ""
 	}

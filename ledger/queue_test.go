@@ -111,7 +111,8 @@ func TestInterestOfAnUnpaidBorrow(t *testing.T) {
 		"the token refuses it":    {func(c *cluster) { c.gas = func(GasAsk) uint64 { return 0 } }, false},
 		"the asset is halted":     {func(c *cluster) { c.s.custody().SetHalt("usdt.eth", "vote: test") }, true},
 		"members do not estimate": {func(c *cluster) { c.estimating = true }, true},
-		"it waits for a cap": {func(c *cluster) {
+		"it waits for a cap under version 3": {func(c *cluster) {
+			c.s.Version = 3
 			p := c.s.Pools.at("usdt.eth")
 			p.Param.CapDay = n("1000000")
 			c.s.Pools.put("usdt.eth", p)

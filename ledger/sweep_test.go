@@ -315,6 +315,9 @@ func TestEmptyFloatQueuesNoSweep(t *testing.T) {
 	vault := c.s.Senders.at(gas.Address)
 	vault.Float = fixed.New(500_000 * gweiCore) // one sweep needs 363,000 gwei
 	c.s.Senders.put(gas.Address, vault)
+	hot := c.s.Senders.at(c.hot().Address)
+	hot.Float = fixed.Int{} // Otherwise it refills the gas vault.
+	c.s.Senders.put(hot.Address, hot)
 	var at string
 	for i := range 3 {
 		f := c.inflowTo(c.open(ethWallet(20+i)), "usdt.eth", PurposeSupply, "500000000")

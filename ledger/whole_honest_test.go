@@ -129,6 +129,11 @@ func (w *wholeWorld) usualSettings() (all []Proposal) {
 			all = append(all, p)
 		}
 	}
+	for _, chain := range w.s.Chains {
+		if p := w.usualFeeLimits(chain); len(p.Changes) > 0 {
+			all = append(all, p)
+		}
+	}
 	return all
 }
 

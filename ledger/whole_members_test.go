@@ -36,6 +36,8 @@ func describeProposal(p Proposal) string {
 		return fmt.Sprintf("%+v", *p.Act)
 	case p.Settle != nil:
 		return fmt.Sprintf("%+v", *p.Settle)
+	case p.Grants != nil:
+		return fmt.Sprintf("pool %s, %+v", p.Pool, p.Grants)
 	case p.Seats != nil:
 		return fmt.Sprintf("out %.6s, row %v, epoch %d", p.Seats.Out, p.Seats.Row, p.Seats.Epoch)
 	case p.Add != nil && p.Add.Chain != nil:
@@ -92,7 +94,7 @@ func (w *wholeWorld) changeSetting() {
 		v.Value = w.user().id
 	case v.Name == core.SettingLT || v.Name == core.SettingLTV: // they fall in steps, each of which takes time
 		v.Value = decimal(number + pickOne[uint64](w, 0, 99, 100, 149, 151, 250) - 250 + 50)
-	case core.IsCap(v.Name) && w.oneIn(2):
+	case (core.IsCap(v.Name) || (Change{Name: v.Name}).IsFloor()) && w.oneIn(2):
 		v.Value = w.amount(pool).String()
 	case err == nil:
 		v.Value = decimal(pickOne(w, 0, 1, number-1, number+1, number/2, number*2, core.BpsScale))

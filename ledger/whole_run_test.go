@@ -51,6 +51,10 @@ var wholeTopics = [][]wholeOperation{
 		(*wholeWorld).pause, (*wholeWorld).resume, (*wholeWorld).voteAgain, (*wholeWorld).object,
 		(*wholeWorld).topUp, (*wholeWorld).refillFloat, (*wholeWorld).bookCoins, (*wholeWorld).list,
 	},
+	{ // treasuries and floats
+		(*wholeWorld).buyForFloat, (*wholeWorld).buyForFloat, (*wholeWorld).payFromTreasury, (*wholeWorld).changeFeeLimit,
+		(*wholeWorld).moveFees, (*wholeWorld).borrow, (*wholeWorld).liquidate,
+	},
 	{ // the committee
 		(*wholeWorld).changeCommittee, (*wholeWorld).changeCommittee, (*wholeWorld).advanceEpoch, (*wholeWorld).abortEpoch,
 		(*wholeWorld).rollBack, (*wholeWorld).wipe, (*wholeWorld).drill, (*wholeWorld).giveUp,

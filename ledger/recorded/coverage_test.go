@@ -172,9 +172,10 @@ var versions = map[uint64]known{
 	},
 	// Version 4 is open. Add what it introduces here; its logs are recorded when it is released.
 	4: {
+		actions:   []string{address.ActionRefillFloat},
 		schemes:   []string{address.SchemeICDelegation},
 		kinds:     []ledger.Kind{ledger.KindKeyNotice},
-		proposals: []ledger.ProposalKind{ledger.ProposeRekey, ledger.ProposeSettle, ledger.ProposeAbandon},
+		proposals: []ledger.ProposalKind{ledger.ProposeRekey, ledger.ProposeSettle, ledger.ProposeAbandon, ledger.ProposeTreasury},
 		attempts:  []string{"btc move", "eth move", "sol move", "icp move"},
 		upgrades:  []uint64{1, 2, 3},
 	},

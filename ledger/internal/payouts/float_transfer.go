@@ -7,6 +7,9 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
+// refillSeconds is the time between two comparisons of the floats, which walk all open transactions.
+const refillSeconds = 60
+
 // refillGasVault sends ether from the hot vault's float to the gas vault once that has less than half
 // as much. The hot vault pays for the transfer, so an empty gas vault can be refilled.
 //

@@ -77,7 +77,7 @@ func (s *State) inPlanOrder(ids []uint64) []uint64 {
 
 // PlanPayouts plans the queued outflows of a chain.
 func (x *Execution) PlanPayouts(chain string) {
-	if chain == core.Ethereum && x.State.Has(core.FloatRefills) {
+	if chain == core.Ethereum && x.State.Has(core.FloatRefills) && x.Every("refill", refillSeconds) {
 		x.refillGasVault()
 	}
 	x.planQueued(x.State.Queued(chain))
