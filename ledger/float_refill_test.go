@@ -9,7 +9,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
-var floatTransfers = flag.Int("floats.transfers", 2_000, "deposits and payouts in TestFloatsNeedNoOperator; .ci/run makes 10,000")
+var floatTransfers = flag.Int("floats.transfers", 2_400, "deposits and payouts in TestFloatsNeedNoOperator; .ci/run makes 10,000")
 
 // floatsOf is what a chain's floats hold together, in coins.
 func (m *market) floatsOf(chain string) (sum float64) {

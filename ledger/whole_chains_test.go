@@ -342,8 +342,22 @@ func (w *wholeWorld) reportBalance(asset, role string, surplus, shortfall fixed.
 			f.AtGas = must(fixed.Add(f.AtGas, surplus))
 		}
 	}
+	if vault := w.s.Senders.at(row.Open.Vault); row.Open.Vault != "" { // A recount reads this vault instead.
+		if f.AtGas = vault.Holding(asset).Amount; a.Token == "" {
+			f.AtGas = must(fixed.Add(f.AtGas, vault.Float))
+		}
+	}
 	f.Amount = lessOrZero(f.Amount, shortfall)
 	w.attest(KindBalance, f)
+}
+
+// recountRetiredVaults makes the reconciliations for which the moves of a retired vault wait.
+func (w *wholeWorld) recountRetiredVaults() {
+	for _, a := range w.s.Assets {
+		if w.s.payouts().VaultToRecount(a, w.s.Tips.at(a.Chain).Height) != "" {
+			w.reportBalance(a.ID, address.RoleHot, fixed.Int{}, fixed.Int{})
+		}
+	}
 }
 
 // The operations below are what chains and markets do out of the ordinary.

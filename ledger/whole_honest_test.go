@@ -219,6 +219,7 @@ func (w *wholeWorld) within(what string, missing func() string) {
 			w.fail("an honest "+what+" does not complete", "after %d s: %s", (w.s.Millis-began)/1000, missing())
 		}
 		w.advanceEpoch()
+		w.recountRetiredVaults()
 		w.progress(min(round*10_000, 60_000))
 	}
 	w.checkState()
