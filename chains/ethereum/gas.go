@@ -14,9 +14,9 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// estimates has the node say what gas the transactions need that the ledger is about to
+// currentEstimates has the node say what gas the transactions need that the ledger is about to
 // plan. What it cannot tell is left out, and asked again in the next step.
-func (c *Chain) estimates(ctx context.Context, asks map[string]ledger.GasAsk) ([]ledger.GasReport, error) {
+func (c *Chain) currentEstimates(ctx context.Context, asks map[string]ledger.GasAsk) ([]ledger.GasReport, error) {
 	if len(asks) == 0 {
 		return nil, nil
 	}
@@ -41,8 +41,8 @@ func (c *Chain) estimates(ctx context.Context, asks map[string]ledger.GasAsk) ([
 	return out, nil
 }
 
-// Estimate is what gas a payment needs now; 0: it would fail.
-func (c *Chain) Estimate(ctx context.Context, ask ledger.GasAsk) (uint64, error) {
+// currentEstimate is what gas a payment needs now; 0: it would fail.
+func (c *Chain) currentEstimate(ctx context.Context, ask ledger.GasAsk) (uint64, error) {
 	var need hexutil.Uint64
 	e := estimate(ask, &need)
 	err := c.rpc.CallContext(ctx, &need, e.Method, e.Args...)

@@ -39,9 +39,6 @@ const (
 	// maxAnswer bounds what a node can make us hold: the events that 200 million gas pay for, in
 	// hexadecimal, and more.
 	maxAnswer = 64 << 20
-
-	// minTip is the least priority fee attested, in wei.
-	minTip = 1_000_000_000
 )
 
 // Config is a member's own node and what the ledger lists on the chain.
@@ -68,6 +65,7 @@ type Chain struct {
 	rich    atomic.Pointer[rich]
 	small   atomic.Pointer[map[string]chains.Seen] // by address, as each was met last
 	last    atomic.Pointer[executed]
+	vaults  atomic.Pointer[[]string] // of the latest view
 
 	progress follow.Progress
 
@@ -169,6 +167,7 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 	if o.Fee, err = c.fee(ctx, s, behind); err != nil {
 		return o, nil, fmt.Errorf("fee: %w", err)
 	}
+	c.vaults.Store(&v.Vaults)
 	if o.Gas, err = c.estimates(ctx, v.Gas); err != nil {
 		return o, nil, fmt.Errorf("gas: %w", err)
 	}
@@ -349,7 +348,7 @@ func (c *Chain) fee(ctx context.Context, s *follow.State, behind uint64) (*ledge
 	if !w.tip.ToInt().IsUint64() {
 		return nil, fmt.Errorf("%w: tip %s", chains.ErrEndpoint, w.tip.ToInt())
 	}
-	return &ledger.FeeReport{Chain: c.name, Rate: head.Rate, Tip: max(minTip, w.tip.ToInt().Uint64())}, nil
+	return &ledger.FeeReport{Chain: c.name, Rate: head.Rate, Tip: w.tip.ToInt().Uint64()}, nil
 }
 
 // floats asks at the finalized height, so that all members say the same. A node
