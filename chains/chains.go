@@ -154,6 +154,9 @@ type View struct {
 	// Emptied reports whether an address is a retired vault at which the ledger has nothing of an
 	// asset (ICP); nil: there is none.
 	Emptied func(vault, asset string) bool
+	// MinRate is the chain's lowest fee rate now, which a vote can change (Bitcoin); 0: the one that
+	// the adapter was configured with.
+	MinRate uint64
 }
 
 // IsRetired reports whether an address is under a retired key. Somebody else may hold that key,

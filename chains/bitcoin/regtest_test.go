@@ -276,6 +276,7 @@ func TestRegtest(t *testing.T) { eachBackend(t, testRegtest) }
 func testRegtest(t *testing.T, w *regtest) {
 	chaintest.Run(t, w)
 	t.Run("Fee", w.testFee)
+	t.Run("VotedMinRate", w.testVotedMinRate)
 	if w.name == "bitcoind" { // btcd relays no packages
 		t.Run("PackageDeposit", w.testPackageDeposit)
 	}
@@ -307,6 +308,22 @@ func testRegtest(t *testing.T, w *regtest) {
 			t.Errorf("regtest node for mainnet: %v", err)
 		}
 	})
+}
+
+// Empty blocks count as the ledger's current MinRate, also after a vote has lowered it.
+func (w *regtest) testVotedMinRate(t *testing.T) {
+	c := w.chain(t)
+	w.Mine(t, feeBlocks)
+	var o chains.Observations
+	var err error
+	for cur, more := chains.Cursor(nil), true; more; more = o.Behind > 0 {
+		if o, cur, err = c.Watch(t.Context(), chains.View{MinRate: 200}, cur); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if o.Fee == nil || o.Fee.Rate != 200 {
+		t.Errorf("fee report %+v, want a rate of 200", o.Fee)
+	}
 }
 
 // What the plan calls fee is what the chain took.

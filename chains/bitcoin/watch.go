@@ -53,6 +53,7 @@ type Chain struct {
 	rpc     *client
 	known   atomic.Bool // the node is of this network
 	best    atomic.Pointer[best]
+	minRate atomic.Uint64 // of the latest view
 
 	poolMu    sync.Mutex
 	poolAsked time.Time
@@ -99,6 +100,7 @@ func testnet4() *chaincfg.Params {
 
 // Watch implements chains.Chain.
 func (c *Chain) Watch(ctx context.Context, v chains.View, cur chains.Cursor) (chains.Observations, chains.Cursor, error) {
+	c.minRate.Store(v.MinRate)
 	o, next, err := c.watch(ctx, v, cur)
 	if err != nil {
 		return chains.Observations{}, cur, fmt.Errorf("watch %s: %w", c.name, err)
@@ -196,7 +198,7 @@ func (c *Chain) fee(s *follow.State, behind uint64) *ledger.FeeReport {
 	}
 	var rates []uint64
 	for _, b := range s.Blocks[len(s.Blocks)-feeBlocks:] {
-		rate := c.param.MinRate
+		rate := cmp.Or(c.minRate.Load(), c.param.MinRate)
 		if b.Full {
 			rate = max(rate, b.Rate)
 		}

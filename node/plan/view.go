@@ -24,6 +24,9 @@ func ChainView(v *ledger.State, chain string) chains.View {
 		}
 	}
 	view.Gas = Estimates(v, chain)
+	if listed, ok := v.Chain(chain); ok {
+		view.MinRate = listed.MinRate
+	}
 	c := address.ChainOf(chain)
 	for _, role := range c.Vaults {
 		if w, ok := v.Vault(chain, role); ok {
