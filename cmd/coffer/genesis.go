@@ -161,7 +161,7 @@ func describeEpoch(out io.Writer, g ledger.Genesis) {
 	}
 	for _, p := range g.Pools { // in percent: whoever wrote 75 for 75 % sees it here
 		fmt.Fprintf(out, "ratios   %s: LTV limit %s, liquidation threshold %s\n", p.Asset, bps(p.LTV), bps(p.LT))
-		fmt.Fprintf(out, "caps     %s: payouts may take %s per hour and %s per day%s\n", p.Asset, capOf(p.CapHourBps, p.CapHour.String()), capOf(p.CapDayBps, p.CapDay.String()), halfGone(p))
+		describeCaps(out, g, p)
 	}
 	if target := g.Params.TargetHF; !target.IsZero() {
 		fmt.Fprintf(out, "target   a liquidation repays only enough to restore a health factor of %s\n", ledger.DisplayHF(&target))
@@ -193,22 +193,6 @@ func networkOf(c ledger.ChainParam) string {
 	return name + " (" + c.CAIP2 + ")"
 }
 
-// halfGone is the least time in which the caps let half of custody leave. A bucket is full at
-// first, and refills evenly.
-func halfGone(p ledger.PoolParam) string {
-	const half = 5_000
-	seconds := uint64(0)
-	for _, c := range []struct{ bps, window uint64 }{{p.CapHourBps, 3_600}, {p.CapDayBps, 86_400}} {
-		if c.bps > 0 && c.bps < half {
-			seconds = max(seconds, (half-c.bps)*c.window/c.bps)
-		}
-	}
-	if seconds == 0 {
-		return ""
-	}
-	return "\n         paying out half of custody takes at least " + span(seconds)
-}
-
 // span is a time in the largest unit that does not hide much of it.
 func span(seconds uint64) string {
 	for _, u := range []struct {
@@ -223,18 +207,4 @@ func span(seconds uint64) string {
 		return "1 second"
 	}
 	return fmt.Sprintf("%d seconds", seconds)
-}
-
-// capOf is an outflow cap in words.
-func capOf(points uint64, most string) string {
-	share := bps(points) + " of custody"
-	switch {
-	case points == 0 && most == "0":
-		return "any amount"
-	case points == 0:
-		return human(most, 0, "base units")
-	case most == "0":
-		return share
-	}
-	return share + " (at most " + human(most, 0, "base units") + ")"
 }

@@ -77,7 +77,7 @@ func TestGenesisModels(t *testing.T) {
 		checkNewSettingsSuffice(t, g)
 		want := ledger.DefaultParams()
 		want.TargetHF = fixed.MustParse("1100000000000000000")
-		want.OutageGraceSeconds = 7_200
+		want.OutageGraceSeconds, want.FloatDiscountBps = 7_200, 100
 		if fmt.Sprintf("%+v", g.Params) != fmt.Sprintf("%+v", want) {
 			t.Errorf("%s: parameters\n%+v, want those of the specifications\n%+v", networks, g.Params, want)
 		}
@@ -132,7 +132,10 @@ func TestGenesisCheckSaysHowFastMoneyLeaves(t *testing.T) {
 	}
 	for _, want := range []string{
 		"btc: payouts may take " + bps(500) + " of custody per hour and " + bps(2_000) + " of custody per day\n",
-		"paying out half of custody takes at least 36 hours",
+		"floors: 1.20 BTC per hour and 1.20 BTC per day",
+		"in 24 hours, up to 120,000.00 USDT can leave a small pool",
+		"in 24 hours, at most 2.00 BTC can leave a pool that holds its supply cap of 2.00 BTC",
+		"paying out half of custody takes at least 36 hours once the shares exceed the floors",
 		"fee rate from " + human("1500", 0, "") + " to " + human("200000", 0, "sat/kvB"),
 		"take effect 2 days after the vote, lower ratios after 7 days",
 		"chain    btc on signet",

@@ -1,6 +1,7 @@
 package genesischeck
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -11,7 +12,7 @@ import (
 // vote of one member. The ledger must not apply it, because it has to replay earlier votes.
 func CheckAddition(s *ledger.State, a ledger.Addition) error {
 	if a.Chain != nil {
-		return checkAddedChain(s.Chains, *a.Chain)
+		return checkAddedChain(s.Chains, *a.Chain, s.Version)
 	}
 	for _, c := range possibleChains(s, a.Asset.Chain) {
 		if err := checkAsset(*a.Asset, c); err != nil {
@@ -21,11 +22,11 @@ func CheckAddition(s *ledger.State, a ledger.Addition) error {
 	return nil
 }
 
-func checkAddedChain(listed []ledger.ChainParam, c ledger.ChainParam) error {
+func checkAddedChain(listed []ledger.ChainParam, c ledger.ChainParam, version uint64) error {
 	if slices.ContainsFunc(listed, func(old ledger.ChainParam) bool { return old.Name == c.Name }) {
 		return nil // A vote for Taproot addresses has to repeat the listed values, whatever they are.
 	}
-	if err := checkChain(c, ledger.Listing{}); err != nil {
+	if err := cmp.Or(checkChain(c, ledger.Listing{}), checkSolanaRent(c, version)); err != nil {
 		return fmt.Errorf("chain %s: %w", c.Name, err)
 	}
 	if checkNetworkMix(listed) != nil {

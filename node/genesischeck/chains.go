@@ -67,6 +67,19 @@ func checkNetworkMix(chains []ledger.ChainParam) error {
 		chains[main].Name, chains[other].Name, address.NetworkName(chains[other].CAIP2))
 }
 
+// leastSolanaMaxRate is more than twice the highest rent of a marker account, 897,840 lamports.
+const leastSolanaMaxRate = 2_000_000
+
+// checkSolanaRent rejects a MaxRate that would cut the rent of a marker account. Members attest the
+// rent as the tip, which the ledger limits to MaxRate before protocol version 4.
+func checkSolanaRent(c ledger.ChainParam, version uint64) error {
+	const rentExemptSince = 4
+	if c.Name != ledger.Solana || version >= rentExemptSince || c.MaxRate >= leastSolanaMaxRate {
+		return nil
+	}
+	return fmt.Errorf("MaxRate is %d, but must be at least %d before protocol version %d: it also limits the rent that each transfer pays, so every sweep and payout would fail", c.MaxRate, leastSolanaMaxRate, rentExemptSince)
+}
+
 func checkChain(c ledger.ChainParam, listing ledger.Listing) error {
 	_, public := publicNetwork(c)
 	_, hasNative := listing.Native(c.Name)

@@ -7,6 +7,7 @@
 package genesischeck
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -38,7 +39,7 @@ func Check(g ledger.Genesis, now time.Time) error {
 	}
 	errs = append(errs, checkNetworkMix(g.Chains))
 	for _, c := range g.Chains {
-		if err := checkChain(c, g.Listing()); err != nil {
+		if err := cmp.Or(checkChain(c, g.Listing()), checkSolanaRent(c, g.Version)); err != nil {
 			errs = append(errs, fmt.Errorf("chain %s: %w", c.Name, err))
 		}
 	}
