@@ -89,6 +89,9 @@ func (n *Network) Demo(ctx context.Context, say io.Writer) (Result, error) {
 }
 
 func (d *demo) run(ctx context.Context) error {
+	if err := d.checkCaps(ctx); err != nil {
+		return err
+	}
 	if err := d.openAccounts(ctx); err != nil {
 		return err
 	}

@@ -27,16 +27,17 @@ const (
 	solPool  = "sol"
 	usdcPool = "usdc.sol"
 
-	depositedICP = 4_000 * oneICP // $20,000
-	depositedSOL = 100 * oneSOL   // $15,000
-	lentBTC      = oneBTC / 5     // $10,000
+	depositedICP = 4_000 * oneICP    // $20,000
+	depositedSOL = 100 * oneSOL      // $15,000
+	suppliedBTC  = oneBTC / 2        // With Alice's collateral, this stays below the model's supply cap of 2 BTC.
+	lentBTC      = 15 * oneBTC / 100 // $7,500, within the model's LTV limit of 45% for ICP
 	lentUSDC     = 6_000 * usdt
 )
 
 // further begins these loans and returns the steps that show them.
 func (d *demo) further(ctx context.Context) (steps []demoStep, err error) {
 	if d.ICP != nil {
-		if _, err := d.fundBitcoin(ctx, d.lender); err != nil {
+		if err := d.fund(ctx, d.lender, btcPool, suppliedBTC); err != nil {
 			return nil, fmt.Errorf("lend Bitcoin: %w", err)
 		}
 		l := &icpLoan{demo: d}
@@ -77,6 +78,10 @@ func (d *demo) fund(ctx context.Context, p *person, pool string, units uint64) e
 	}
 	at, err := p.address(ctx, pool, "supply")
 	if err != nil {
+		return err
+	}
+	if a.Chain == ledger.Bitcoin {
+		_, err := d.Bitcoin.Fund(ctx, at, int64(units))
 		return err
 	}
 	if a.Chain == ledger.Ethereum {

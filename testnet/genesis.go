@@ -44,11 +44,7 @@ func genesisOf(o Options, members []ledger.Member, bitcoinHeight, ethereumHeight
 	if p.Guardians = o.Guardians; len(p.Guardians) > 0 {
 		p.GuardianQuorum, p.TheftCoverBps = uint64(len(p.Guardians)/2+1), theftCoverBps
 	}
-	// A vote's effect should be seen before the coffee is cold; in earnest users
-	// need days to leave.
-	p.BoostSeconds, p.OutageGraceSeconds = 10, 20
-	p.AdmitSeconds, p.SeatSeconds, p.RollbackSeconds = 5, 30, 90
-	p.LiftSeconds, p.SetSeconds, p.LowerSeconds, p.StepSeconds, p.SocialiseSeconds, p.ProposalSeconds = 5, 10, 20, 10, 10, 3_600
+	shortenDelays(&p)
 	usdt := pool("usdt.eth", 200, 9200, 700, 30_000, 1000, 6500, 7400)
 	usdt.MinSupply, usdt.MinBorrow, usdt.MinWithdraw = fixed.New(1_000_000), fixed.New(1_000_000), fixed.New(1_000_000)
 	btc := pool("btc", 0, 4500, 400, 30_000, 2000, 7500, 8000)
@@ -78,6 +74,14 @@ func genesisOf(o Options, members []ledger.Member, bitcoinHeight, ethereumHeight
 	}
 	slices.SortFunc(g.Pools, func(a, b ledger.PoolParam) int { return cmp.Compare(a.Asset, b.Asset) })
 	return g
+}
+
+// shortenDelays makes the effect of a vote visible within seconds. On a real cluster, users need
+// days to leave.
+func shortenDelays(p *ledger.Params) {
+	p.BoostSeconds, p.OutageGraceSeconds = 10, 20
+	p.AdmitSeconds, p.SeatSeconds, p.RollbackSeconds = 5, 30, 90
+	p.LiftSeconds, p.SetSeconds, p.LowerSeconds, p.StepSeconds, p.SocialiseSeconds, p.ProposalSeconds = 5, 10, 20, 10, 10, 3_600
 }
 
 // genesisWallets: Solana's devnet, and Internet Computer identities of a test.

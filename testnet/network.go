@@ -20,6 +20,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/ethereum/go-ethereum/common"
@@ -40,6 +41,10 @@ type Options struct {
 
 	// Init makes a node's directory; nil: node.InitDrawn.
 	Init func(dir string, passphrase []byte) (ledger.MemberID, error)
+
+	// Model gives a new network its rates, ratios, caps, minimums, floats and fee limits. It must
+	// list all four chains. nil: the relaxed settings.
+	Model *ledger.Genesis
 
 	Place Placement // where nodes run; zero: on loopback
 }
@@ -87,6 +92,7 @@ type saved struct {
 	API         []string `json:"api"` // base URLs, for clients
 	Solana      int      `json:"solana,omitempty"`
 	ICP         int      `json:"icp,omitempty"`
+	Model       bool     `json:"model,omitempty"` // created with Options.Model
 }
 
 const (
@@ -324,22 +330,19 @@ func (n *Network) startChains(ctx context.Context, with programs, s saved) error
 }
 
 func (n *Network) writeGenesis(ctx context.Context, s saved, ids []ledger.MemberID) error {
-	btc, err := n.Bitcoin.RPC().Height(ctx)
+	on, err := n.localChains(ctx)
 	if err != nil {
-		return fmt.Errorf("read Bitcoin's height: %w", err)
-	}
-	eth, err := n.Ethereum.Client().BlockNumber(ctx)
-	if err != nil {
-		return fmt.Errorf("read Ethereum's height: %w", err)
+		return err
 	}
 	members := make([]ledger.Member, len(ids))
 	for i, id := range ids {
 		members[i] = ledger.Member{ID: id, Name: NodeName(i), Operator: "operator-" + strconv.Itoa(i+1), Addr: peerAddr(n.Place.host(i), s.Peers[i])}
 	}
-	g := genesisOf(n.Options, members, uint64(btc), eth, n.Ethereum.Token().Hex(), time.Now())
-	if err := n.listFurther(ctx, &g); err != nil {
+	g, err := NewGenesis(n.Options, members, on, time.Now())
+	if err != nil {
 		return err
 	}
+	s.Model = n.Model != nil
 	for i := range ids {
 		if err := node.SaveGenesis(n.nodeDir(i), g); err != nil {
 			return err
@@ -595,7 +598,7 @@ func (n *Network) fundFloats(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	want, _ := new(big.Int).SetString(floatWei, 10)
+	want := new(big.Int).SetBytes(n.float(ledger.Ethereum).Bytes())
 	for _, c := range cl.Chains {
 		for _, v := range c.Vaults {
 			if c.Name == ledger.Bitcoin && v.Role == address.RolePool {
@@ -627,6 +630,12 @@ func (n *Network) fundFloats(ctx context.Context) error {
 	return nil
 }
 
+// float returns the amount that the genesis expects in each of a chain's floats, in base units.
+func (n *Network) float(chain string) fixed.Int {
+	c, _ := n.Genesis.Listing().Chain(chain)
+	return c.Float
+}
+
 // poolFunded marks a network whose pool vault was sent its float.
 const poolFunded = "pool-funded"
 
@@ -634,11 +643,12 @@ const poolFunded = "pool-funded"
 // confirmations: boosted payouts do.
 func (n *Network) fundPool(ctx context.Context, to string) error {
 	mark := filepath.Join(n.Dir, poolFunded)
-	if _, err := os.Stat(mark); err == nil {
+	sats, _ := n.float(ledger.Bitcoin).Uint64()
+	if _, err := os.Stat(mark); err == nil || sats == 0 {
 		return nil
 	}
 	for range poolCoins {
-		if _, err := n.Bitcoin.Fund(ctx, to, poolCoinSats); err != nil {
+		if _, err := n.Bitcoin.Fund(ctx, to, int64(sats/poolCoins)); err != nil {
 			return fmt.Errorf("fund the pool vault: %w", err)
 		}
 	}

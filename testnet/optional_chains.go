@@ -75,26 +75,22 @@ func (n *Network) findPrograms(ctx context.Context, fresh, resumesSolana bool) (
 }
 
 // listFurther adds to a genesis the further chains that run, with their assets and pools.
-func (n *Network) listFurther(ctx context.Context, g *ledger.Genesis) error {
+func listFurther(g *ledger.Genesis, on LocalChains) {
 	var assets []ledger.AssetParam
-	if n.ICP != nil {
-		g.Chains = append(g.Chains, ledger.ChainParam{Name: ledger.ICP, CAIP2: "icp:test", MinRate: 1, MaxRate: 1, RootKey: hex.EncodeToString(n.ICP.RootKey())})
+	if on.ICPRootKey != nil {
+		g.Chains = append(g.Chains, ledger.ChainParam{Name: ledger.ICP, CAIP2: "icp:test", MinRate: 1, MaxRate: 1, RootKey: hex.EncodeToString(on.ICPRootKey)})
 		assets = append(assets,
 			ledger.AssetParam{ID: "icp", Symbol: "ICP", Decimals: 8, Chain: ledger.ICP, Gas: icpFee},
 			ledger.AssetParam{ID: "usdc.icp", Symbol: "USDC", Decimals: 6, Chain: ledger.ICP, Token: icpnode.USDC, Gas: icpFee, Stable: true},
 		)
 	}
-	if n.Solana != nil {
-		var height uint64
-		if err := solana.Call(ctx, n.Solana.URL, &height, "getBlockHeight"); err != nil {
-			return fmt.Errorf("read Solana's height: %w", err)
-		}
+	if on.SolanaUSDC != "" {
 		g.Chains = append(g.Chains, ledger.ChainParam{
-			Name: ledger.Solana, CAIP2: "solana:EtWTRABZaYq6iMfeYKouRu166VU2xqa1", Start: height, MinRate: 1, MaxRate: 10_000_000, MinTip: 1, Float: fixed.New(solanaFloat),
+			Name: ledger.Solana, CAIP2: "solana:EtWTRABZaYq6iMfeYKouRu166VU2xqa1", Start: on.SolanaHeight, MinRate: 1, MaxRate: 10_000_000, MinTip: 1, Float: fixed.New(solanaFloat),
 		})
 		assets = append(assets,
 			ledger.AssetParam{ID: "sol", Symbol: "SOL", Decimals: 9, Chain: ledger.Solana},
-			ledger.AssetParam{ID: "usdc.sol", Symbol: "USDC", Decimals: 6, Chain: ledger.Solana, Token: n.Solana.Mint, Stable: true},
+			ledger.AssetParam{ID: "usdc.sol", Symbol: "USDC", Decimals: 6, Chain: ledger.Solana, Token: on.SolanaUSDC, Stable: true},
 		)
 	}
 	for _, a := range assets {
@@ -109,7 +105,28 @@ func (n *Network) listFurther(ctx context.Context, g *ledger.Genesis) error {
 	g.Wallets = slices.DeleteFunc(g.Wallets, func(id string) bool {
 		return slices.ContainsFunc(g.Chains, func(c ledger.ChainParam) bool { return c.CAIP2 == id })
 	})
-	return nil
+}
+
+// localChains reads from the running chain nodes what a new genesis needs.
+func (n *Network) localChains(ctx context.Context) (on LocalChains, err error) {
+	btc, err := n.Bitcoin.RPC().Height(ctx)
+	if err != nil {
+		return on, fmt.Errorf("read Bitcoin's height: %w", err)
+	}
+	on.BitcoinHeight, on.USDT = uint64(btc), n.Ethereum.Token().Hex()
+	if on.EthereumHeight, err = n.Ethereum.Client().BlockNumber(ctx); err != nil {
+		return on, fmt.Errorf("read Ethereum's height: %w", err)
+	}
+	if n.ICP != nil {
+		on.ICPRootKey = n.ICP.RootKey()
+	}
+	if n.Solana != nil {
+		on.SolanaUSDC = n.Solana.Mint
+		if err := solana.Call(ctx, n.Solana.URL, &on.SolanaHeight, "getBlockHeight"); err != nil {
+			return on, fmt.Errorf("read Solana's height: %w", err)
+		}
+	}
+	return on, nil
 }
 
 // fundSolana sends the vault its float, once.
@@ -118,7 +135,11 @@ func (n *Network) fundSolana(ctx context.Context, to string) error {
 	if _, err := os.Stat(mark); err == nil {
 		return nil
 	}
-	if err := n.Solana.Fund(ctx, "", to, solanaFloat); err != nil {
+	lamports, _ := n.float(ledger.Solana).Uint64()
+	if lamports == 0 { // The chain was added by a vote.
+		lamports = solanaFloat
+	}
+	if err := n.Solana.Fund(ctx, "", to, lamports); err != nil {
 		return err
 	}
 	return os.WriteFile(mark, nil, 0o600)

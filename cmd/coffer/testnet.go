@@ -22,6 +22,7 @@ import (
 func newTestnetCmd() *cobra.Command {
 	var o testnet.Options
 	var demo demoFlag
+	var settings settingsFlag
 	var asJSON bool
 	cmd := &cobra.Command{
 		Use: "testnet", Short: "Run a local test network with real chain nodes",
@@ -33,11 +34,17 @@ until the cluster is ready to lend.
 Ctrl-C stops everything and keeps the data directory. Pass the same --dir to resume the network.
 While it runs, you can stop and restart single nodes with the "stop" and "start" subcommands.
 
+With --settings model, a new network takes its rates, ratios, caps, minimums, floats and fee limits
+from the genesis that "coffer node genesis" writes for main networks. Its delays are shorter, and
+Bitcoin has an LTV limit of 75% and a liquidation threshold of 80%. With --settings relaxed, it has
+very high outflow caps, large floats and no supply caps, which suits benchmarks and scripts.
+
 --demo makes loans across these chains, from deposit to withdrawal, and exits with code 0 only if
 every step was confirmed on the chains. With --demo=insurance, three of four operators steal all
 funds, and guardians pay the depositors from the operators' bonds. With --demo=rekey, the cluster
 moves all funds to new keys while a loan is running.`,
 		Example: `  coffer testnet
+  coffer testnet --settings model
   coffer testnet --demo --json
   coffer testnet --dir ./net --nodes 4 --threshold 3 --traitors 1`,
 		Args: args(cobra.NoArgs),
@@ -54,6 +61,9 @@ moves all funds to new keys while a loan is running.`,
 				if o.Dir, err = os.MkdirTemp("", "coffer-testnet-"); err != nil {
 					return err
 				}
+			}
+			if o.Model, err = settings.model(o.Dir, demo); err != nil {
+				return err
 			}
 			for i, c := range o.Chains {
 				o.Chains[i] = strings.ToLower(typed.Clean(c))
@@ -115,6 +125,7 @@ moves all funds to new keys while a loan is running.`,
 	f.BoolVar(&o.NoFaultTolerance, "no-fault-tolerance", false, "allow a threshold equal to the number of nodes")
 	f.IntVar(&o.APIPort, "api-port", 0, "API port of the first node; the others use the following ports (default: any free ports)")
 	f.StringSliceVar(&o.Chains, "chains", nil, "chains of a new network: btc,eth and optionally sol and icp (default: all four, or all but sol without Node.js)")
+	f.Var(&settings, "settings", "settings of a new network: model or relaxed (default: model for the lending demo, otherwise relaxed)")
 	f.Var(&demo, "demo", "run the lending demo and exit; --demo=insurance shows a theft, and --demo=rekey a key rotation")
 	f.Lookup("demo").NoOptDefVal = "true"
 	f.BoolVar(&asJSON, "json", false, "with --demo, print the result as one JSON document on the last line")
@@ -126,6 +137,7 @@ moves all funds to new keys while a loan is running.`,
 type demoFlag string
 
 const (
+	demoLending   demoFlag = "lending"
 	demoInsurance demoFlag = "insurance"
 	demoRekey     demoFlag = "rekey"
 )
@@ -142,7 +154,7 @@ func (d *demoFlag) Set(text string) error {
 		return errors.New("expected --demo, --demo=insurance or --demo=rekey")
 	}
 	if *d = ""; on {
-		*d = "lending"
+		*d = demoLending
 	}
 	return nil
 }
