@@ -33,7 +33,7 @@ fi
 
 step "start a testnet in the background"
 go build -o "$tmp/coffer" ./cmd/coffer
-"$tmp/coffer" testnet --dir "$tmp/net" >"$tmp/log" 2>&1 &
+"$tmp/coffer" testnet --settings model --dir "$tmp/net" >"$tmp/log" 2>&1 &
 net=$!
 
 step "install packages"

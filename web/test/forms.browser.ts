@@ -19,6 +19,14 @@ async function explained(page: Page, label: string, cause: RegExp) {
   assert.equal(await field.getAttribute('aria-invalid'), 'true')
 }
 
+/** Makes the nodes suggest this Max fee for USDT, in base units, whatever gas costs on the testnet. */
+const suggestMaxFee = (page: Page, suggestedMaxFee: string) =>
+  page.route('**/v1/pools/usdt.eth?*', async route => {
+    const answer = await route.fetch()
+    const pool = await answer.json()
+    await route.fulfill({ response: answer, json: { ...pool, payoutFee: { ...pool.payoutFee, suggestedMaxFee } } })
+  })
+
 test('the borrow form explains its errors and keeps its input', options, async () => {
   const { page, done } = await visit()
   await amount(page).fill('1.000,50', { timeout: 60_000 })
@@ -64,11 +72,7 @@ test('a slow preview is shown, and a high fee must be accepted before signing', 
     // The test must not depend on the pool's liquidity. It submits nothing.
     await route.fulfill({ response: answer, json: { ...(await answer.json()), code: 'OK' } })
   })
-  await page.route('**/v1/pools/usdt.eth?*', async route => {
-    const answer = await route.fetch()
-    const pool = await answer.json()
-    await route.fulfill({ response: answer, json: { ...pool, payoutFee: { ...pool.payoutFee, suggestedMaxFee: '30000000' } } })
-  })
+  await suggestMaxFee(page, '30000000')
   await amount(page).fill('200', { timeout: 60_000 })
   await page.getByText(/^at least 170\sUSDT/).waitFor()
   await button(page, 'Review loan').click()
@@ -101,7 +105,8 @@ test('a small amount can be withdrawn to the connected wallet, and Max signs max
   await page.getByRole('link', { name: 'Back' }).click()
   const much = page.getByLabel('Amount to withdraw')
   assert.ok(Number(await much.inputValue()) > 9000)
-  await much.fill('20 USDT')
+  await suggestMaxFee(page, '5000000')
+  await much.fill('60 USDT') // The smallest withdrawal is 50 USDT.
   await page.getByText('The network fee can exceed 5% of this amount.').waitFor()
   await button(page, 'Review withdrawal').click()
   await page.getByRole('checkbox', { name: /^I accept a network fee/ }).check()

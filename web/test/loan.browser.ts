@@ -307,7 +307,9 @@ async function manageLoan(c: Coffer, give: Pool, take: Pool) {
   await picture(page, 'loan-protect')
 
   await button(page, 'Withdraw collateral').click()
-  await page.getByLabel('Amount to withdraw').fill((Number(worth(collateralUsd, give)) * 0.92).toFixed(4))
+  // What remains gives a health factor of 1.35, which is within the LTV limit and low enough for a warning.
+  const remainingUsd = (1.35 * 0.8 * loanUsd) / (give.liquidationThresholdBps / 10_000)
+  await page.getByLabel('Amount to withdraw').fill(((1.25 * collateralUsd - remainingUsd) / Number(give.price?.low)).toFixed(4))
   const [, withdrawn] = await projection(page)
   assert.ok(withdrawn < 1.5, `the health factor would be ${withdrawn}`)
   await button(page, 'Review withdrawal').click()
