@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -62,6 +63,7 @@ func TestGenesisModelWithGuardians(t *testing.T) {
 		t.Errorf("with a limit below 100%%:\n%s", summary)
 	}
 	older := strings.Replace(model, fmt.Sprint("Version = ", ledger.NewestRules), "Version = 3", 1)
+	older = regexp.MustCompile(`(?m)^(Cap\w+Floor|FloatDiscountBps) = .*$`).ReplaceAllString(older, "") // These need version 4.
 	if summary := genesisSummary(t, older); !strings.Contains(summary, weakCoverLimit) {
 		t.Errorf("under protocol version 3:\n%s", summary)
 	}
