@@ -43,7 +43,7 @@ test('a wallet deposits, borrows, sees it paid, and repays', { skip, timeout: 1_
   const id = accountOf(c, wallet.signer)
   const supply = await depositAddress(c, { account: accountOf(c, lender.signer), asset: 'usdt.eth', purpose: 'supply' })
   await faucet('USDT', supply.address, '30000')
-  await faucet('BTC', (await depositAddress(c, { account: id, asset: 'btc', purpose: 'supply' })).address, '1')
+  await faucet('BTC', (await depositAddress(c, { account: id, asset: 'btc', purpose: 'supply' })).address, '0.2')
   const inUSDT = (a: Awaited<ReturnType<typeof account>>) => a.health.positions.find(p => p.pool === 'usdt.eth')!
   await until(c, id, a => toUnits(inUSDT(a).maxBorrow, 6) >= toUnits('4000.5', 6))
   t.diagnostic('the deposit counts as collateral')
@@ -52,7 +52,7 @@ test('a wallet deposits, borrows, sees it paid, and repays', { skip, timeout: 1_
   const p = await prepare(c, asked)
   assert.match(p.text, /Amount: 4000\.500000 USDT/)
   assert.equal(p.preview.code, 'OK')
-  const second = await prepare(c, { ...asked, amount: '10', maxFee: '6' }) // two at once
+  const second = await prepare(c, { ...asked, amount: '50', maxFee: '6' }) // two at once
   const r = await submit(c, p, await wallet.sign(p.text))
   const also = await submit(c, second, await wallet.sign(second.text))
   for (const outflow of [r.outflow!, also.outflow!]) {
@@ -65,7 +65,7 @@ test('a wallet deposits, borrows, sees it paid, and repays', { skip, timeout: 1_
   }
   t.diagnostic('both payouts are paid')
   const owed = inUSDT(await account(c, id))
-  assert.ok(toUnits(owed.owed, 6) >= toUnits('4010.5', 6))
+  assert.ok(toUnits(owed.owed, 6) >= toUnits('4050.5', 6))
   await faucet('USDT', (await depositAddress(c, { account: id, asset: 'usdt.eth', purpose: 'repay' })).address, owed.fullRepay!)
   await until(c, id, a => inUSDT(a).owed === '0')
 })
