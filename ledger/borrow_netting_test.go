@@ -58,3 +58,65 @@ func TestOwnSupplyDoesNotBackABorrowOfIt(t *testing.T) {
 		t.Errorf("with $50 of other collateral: %s", code)
 	}
 }
+
+// A lender with a little other collateral takes out supply in slices that each leave no debt.
+func TestBorrowIsNoWayAroundStoppedWithdrawals(t *testing.T) {
+	m := newMarket(t)
+	u := m.user(usdtPool, 30_000)
+	m.send(u, "eth", 1)
+	m.run(40 * marketMinute)
+	p := m.s.Pools.at(usdtPool)
+	p.WithdrawOff = true
+	m.s.Pools.put(usdtPool, p)
+	if code := m.request(u, m.payout(address.ActionWithdraw, usdtPool, 2_500)); code != Halted {
+		t.Fatalf("setup: a withdrawal is %s", code)
+	}
+	had, paid := m.has(u, usdtPool), 0
+	var loans []uint64
+	for range 11 {
+		if m.request(u, m.payout(address.ActionBorrow, usdtPool, 2_500)) == OK {
+			loans = append(loans, m.s.NextOutflow-1)
+		}
+	}
+	m.run(marketHour)
+	for _, id := range loans {
+		if m.state(id) == Paid {
+			paid += 2_500
+		}
+	}
+	if now := m.has(u, usdtPool); now < had-1 {
+		t.Errorf("withdrawals are stopped, but 1 ETH of collateral took out %d USDT: the supply fell from %.0f to %.0f, and the debt is %s",
+			paid, had, now, m.s.lending().OwedIn(u.id, usdtPool))
+	}
+}
+
+// The borrow uses up the account's supply. Canceling it must give that supply back.
+func TestCanceledBorrowRestoresTheSupplyThatItUsed(t *testing.T) {
+	m := newMarket(t)
+	u, _ := m.user(usdtPool, 10_000), m.user(usdtPool, 189_999)
+	m.send(u, "eth", 10)
+	m.run(40 * marketMinute)
+	had := m.has(u, usdtPool)
+	m.take(m.funded("eth", 1), address.ActionBorrow, usdtPool, 100)
+	p := m.s.Pools.at(usdtPool) // Interest and fees take a full pool beyond its cap.
+	p.Param.SupplyCap = n("199990000000")
+	m.s.Pools.put(usdtPool, p)
+	id := m.take(u, address.ActionBorrow, usdtPool, 10_000)
+	m.ok(m.request(u, address.Command{Action: address.ActionCancelOutflow, Outflow: id}))
+	if now := m.has(u, usdtPool); now < had-1 {
+		t.Errorf("the supply was %.0f USDT and is %.0f; %.0f are in suspense", had, now, m.coins(usdtPool, m.s.Suspense.at(u.id+"/"+usdtPool).Amount))
+	}
+}
+
+func TestNettedBorrowThatTheClusterFailsToPayCostsNoInterest(t *testing.T) {
+	c, _, w := lent(t)
+	id := accountOf(c, w)
+	c.s.lending().Supply(id, usdtPool, n("1000000"))
+	loan := c.s.NextOutflow
+	c.accepts(w, c.borrowUSDT("1000000000"))
+	c.s.custody().SetHalt(usdtPool, "vote: test")
+	c.wait(c.s.Params.QueueSeconds)
+	if left := c.s.lending().SuppliedIn(id, usdtPool); c.state(loan) != Refunded || c.s.Accounts.at(id).Indebted() || left.Less(n("999999")) {
+		t.Errorf("the loan is %s, and the account has %+v", c.state(loan), c.s.Accounts.at(id).Positions)
+	}
+}

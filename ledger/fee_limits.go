@@ -31,6 +31,10 @@ func (s *State) changedFeeLimits(changes []Change) (all []core.FeeLimits, err er
 		if err := all[len(all)-1].Change(c); err != nil {
 			return nil, err
 		}
+		// With a smaller size, the floats would run down while the fees for their gas became payable.
+		if first, _ := s.ChainAsListed(c.Pool); all[len(all)-1].Float.Less(first.Float) {
+			return nil, fmt.Errorf("%s of chain %s must be at least %s, with which the chain was listed", core.SettingFloat, c.Pool, first.Float)
+		}
 	}
 	for _, l := range all {
 		if err := l.Check(); err != nil {

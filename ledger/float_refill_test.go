@@ -157,3 +157,29 @@ func TestFloatSaleHasItsPriceAndItsChecks(t *testing.T) {
 	}
 	refused("a second time", buyer, usdtPool, UnknownOffer, func(*State) {})
 }
+
+// The gas vault is empty and the hot vault's float is full, as after a sale of a float offer.
+func TestEmptyGasVaultIsRefilledAfterARotation(t *testing.T) {
+	base := newEVMWorld(t)
+	for name, rotates := range map[string]bool{"without a rotation": false, "with one": true} {
+		t.Run(name, func(t *testing.T) {
+			w := base.copy(t)
+			gas := w.vault(address.RoleGas)
+			float := w.s.Senders.at(gas).Float
+			w.take(gas, "eth", float)
+			w.s.Senders.put(gas, w.s.Senders.at(gas).Spend(float))
+			if rotates {
+				w.s.OutflowsHalt = "HALT: a test" // as it precedes a rotation after a theft
+				w.rekey()
+				w.until("everything has moved", func() bool { return w.moved() && w.idle() })
+				w.s.OutflowsHalt = ""
+			}
+			at := w.depositAddress()
+			w.receive(at, evmToken, thousandUSDT)
+			if w.steps(20); !w.holds(at, evmToken).IsZero() {
+				t.Errorf("the deposit is not swept; the hot vault's float is %s wei, and the gas vault's %s",
+					w.s.Senders.at(w.vault(address.RoleHot)).Float, w.s.Senders.at(w.vault(address.RoleGas)).Float)
+			}
+		})
+	}
+}

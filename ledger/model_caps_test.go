@@ -96,7 +96,7 @@ func TestPayoutThatWaitsForACapIsPaidWhenExpected(t *testing.T) {
 			fee, _, _ := m.s.Quote(usdtPool, payeeETH, fixed.Int{})
 			tooCheap.MaxFee = m.s.Grammar().Amount(usdtPool, fee.String())
 			m.ok(m.request(cheap, tooCheap))
-			m.gwei = 4
+			m.gwei = 8
 
 			m.until(5*marketHour, func() bool {
 				if streams && m.round%marketMinute == 0 {
@@ -206,4 +206,39 @@ func TestCanceledPayoutsDoNotExceedTheSupplyCap(t *testing.T) {
 			t.Errorf("the account supplies %s sat, and has %s in suspense", supplied, aside)
 		}
 	})
+}
+
+// The Max fee covers what the payout is charged one and a half times, at all times.
+func TestPayoutThatWaitsOnlyForACapIsNotRefunded(t *testing.T) {
+	m := newMarket(t, capsOnly(50_000, 50_000), func(g *Genesis) { g.Params.QueueSeconds = 3_600 })
+	first, second := m.user(usdtPool, 51_000), m.funded(usdtPool, 10_000)
+	m.take(first, address.ActionWithdraw, usdtPool, 50_000)
+	charged, _, _ := m.s.QuoteGas(usdtPool, tokenTransferGas+tokenTransferGas/64)
+	cmd := m.payout(address.ActionWithdraw, usdtPool, 3_000)
+	maxFee := must(fixed.Add(charged, charged))
+	cmd.MaxFee = m.s.Grammar().Amount(usdtPool, maxFee.String())
+	m.ok(m.request(second, cmd))
+	id := m.s.NextOutflow - 1
+	m.gwei = 1.2
+	m.run(50 * marketMinute)
+	wait := m.s.WaitsForPlan(m.s.Outflows.at(id))
+	charged, _, _ = m.s.QuoteGas(usdtPool, tokenTransferGas+tokenTransferGas/64)
+	if !m.paidWithin(marketHour, id) {
+		t.Errorf("the payout is %s; its Max fee is %s, its fee %s, and apart from the cap it waited for %s", m.state(id), maxFee, charged, wait.Code)
+	}
+}
+
+// Both accounts have had their quarter of the daily bucket.
+func TestAccountBeyondItsQuarterHoldsUpNobody(t *testing.T) {
+	m := newMarket(t, capsOnly(50_000, 50_000))
+	whale, other := m.user(usdtPool, 100_000), m.funded(usdtPool, 20_000)
+	m.take(whale, address.ActionWithdraw, usdtPool, 20_000)
+	m.take(other, address.ActionWithdraw, usdtPool, 13_000)
+	m.run(marketMinute)
+	m.take(whale, address.ActionWithdraw, usdtPool, 50_000)
+	small := m.take(other, address.ActionWithdraw, usdtPool, 100)
+	if !m.paidWithin(marketHour, small) {
+		_, day := m.s.payouts().Caps(usdtPool)
+		t.Errorf("100 USDT are %s after an hour, with %.0f USDT of room in the daily bucket", m.state(small), m.coins(usdtPool, lessOrZero(day.Capacity, day.Drawn)))
+	}
 }

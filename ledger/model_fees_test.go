@@ -33,8 +33,8 @@ func TestModelMovesFundsAt500Gwei(t *testing.T) {
 	caught := m.user(usdtPool, 10_000)
 	m.run(2)
 	m.gwei, m.tip = 500, 2
-	early := m.take(lender, address.ActionWithdraw, usdtPool, 100)
-	if !m.paidWithin(45*marketMinute, early) || !m.until(30*marketMinute, func() bool { return m.has(caught, usdtPool) > 9_000 }) {
+	early := m.take(lender, address.ActionWithdraw, usdtPool, 2_000)
+	if !m.paidWithin(marketHour, early) || !m.until(30*marketMinute, func() bool { return m.has(caught, usdtPool) > 9_000 }) {
 		t.Fatalf("the payout is %s, and %g USDT of the deposit are credited", m.state(early), m.has(caught, usdtPool))
 	}
 
@@ -110,7 +110,7 @@ func TestVoteChangesFeeLimitsWithinBounds(t *testing.T) {
 	for _, refused := range []Change{
 		{Pool: Ethereum, Name: "max_rate", Value: "20000000000001"}, {Pool: Ethereum, Name: "min_rate", Value: "0"},
 		{Pool: Ethereum, Name: "min_tip", Value: "5000000001"}, {Pool: Ethereum, Name: "float", Value: fixed.Max.String()},
-		{Pool: Bitcoin, Name: "min_tip", Value: "2"}, {Pool: Bitcoin, Name: "float", Value: "2"}, {Pool: ICP, Name: "max_rate", Value: "2"},
+		{Pool: Ethereum, Name: "float", Value: "1"}, {Pool: Bitcoin, Name: "min_tip", Value: "2"}, {Pool: Bitcoin, Name: "float", Value: "2"}, {Pool: ICP, Name: "max_rate", Value: "2"},
 		{Pool: usdtPool, Name: "max_rate", Value: "30000000000"}, {Name: "max_rate", Value: "30000000000"},
 	} {
 		if code := c.propose(0, setting1(refused.Pool, refused.Name, refused.Value)); code != BadParam {
@@ -119,7 +119,7 @@ func TestVoteChangesFeeLimitsWithinBounds(t *testing.T) {
 	}
 	listed, _ := c.s.Chain(Ethereum)
 	c.carried(Proposal{Kind: ProposeSet, Text: "x", Changes: []Change{
-		{Pool: Bitcoin, Name: "rf", Value: "7"}, {Pool: Ethereum, Name: "float", Value: "7"},
+		{Pool: Bitcoin, Name: "rf", Value: "7"}, {Pool: Ethereum, Name: "float", Value: "70000000000000000000"},
 		{Pool: Ethereum, Name: "max_rate", Value: "900000000000"}, {Pool: Ethereum, Name: "min_rate", Value: "5000000000"},
 		{Pool: Solana, Name: "min_tip", Value: "9"},
 	}})
@@ -130,7 +130,7 @@ func TestVoteChangesFeeLimitsWithinBounds(t *testing.T) {
 	c.restart()
 	eth, _ := c.s.Chain(Ethereum)
 	sol, _ := c.s.Chain(Solana)
-	if eth.MaxRate != 900*gweiCore || eth.MinRate != 5*gweiCore || eth.Float != n("7") || sol.MinTip != 9 || c.s.Pools.at("btc").Param.RF != 7 ||
+	if eth.MaxRate != 900*gweiCore || eth.MinRate != 5*gweiCore || eth.Float != n("70000000000000000000") || sol.MinTip != 9 || c.s.Pools.at("btc").Param.RF != 7 ||
 		c.s.Rates.at(Ethereum).Rate != eth.MinRate {
 		t.Errorf("after it: %+v, %+v, agreed rate %+v", eth, sol, c.s.Rates.at(Ethereum))
 	}
@@ -151,5 +151,51 @@ func TestLowerMaxRateWaitsForDearerTransactions(t *testing.T) {
 	c.tick(ballotRetryMillis)
 	if now, _ := c.s.Chain(Bitcoin); now.MaxRate != 20_000 || c.s.Rates.at(Bitcoin).Rate > now.MaxRate {
 		t.Errorf("after the payout: %+v, agreed rate %+v", now, c.s.Rates.at(Bitcoin))
+	}
+}
+
+// spike has payouts planned at 0.08 gwei, and canceled at 500. They are paid when the base fee returns.
+func (m *market) spike(u marketUser, asset string, payouts int, coins float64) {
+	m.t.Helper()
+	var ids []uint64
+	for range payouts {
+		ids = append(ids, m.take(u, address.ActionWithdraw, asset, coins))
+	}
+	m.gwei, m.tip = 500, 2
+	m.run(45 * marketMinute)
+	m.gwei, m.tip = 0.08, 0.01
+	for _, id := range ids {
+		if !m.paidWithin(marketHour, id) || m.s.Outflows.at(id).Binding != 1 {
+			m.t.Fatalf("after the spike: %+v", m.s.Outflows.at(id))
+		}
+	}
+}
+
+func TestGasSpikesDoNotEndTokenPayouts(t *testing.T) {
+	m := newMarket(t)
+	m.gwei, m.weighsEther = 0.08, true
+	buyer, lender := m.funded("eth", 20), m.funded(usdtPool, 50_000)
+	for range 2 {
+		m.spike(lender, usdtPool, 16, 100)
+		m.refill(buyer, usdtPool)
+	}
+	if hot := m.vault(Ethereum, address.RoleHot); !hot.Due.IsZero() {
+		t.Errorf("the bumps spent %g ETH of the depositors beyond the float", m.coins("eth", hot.Due))
+	}
+	id := m.take(lender, address.ActionWithdraw, usdtPool, 100)
+	if !m.until(2*marketHour, func() bool { m.refill(buyer, usdtPool); return m.state(id) == Paid }) {
+		t.Errorf("at 0.08 gwei and with a willing buyer, a payout is %s; the gas vault has %g ETH, and the offers are %+v",
+			m.state(id), m.coins("eth", m.vault(Ethereum, address.RoleGas).Float), m.s.FloatOffers())
+	}
+}
+
+func TestGasSpikeDoesNotFreezeTheEtherPool(t *testing.T) {
+	m := newMarket(t)
+	m.gwei = 0.08
+	lender, small := m.funded("eth", 20), m.funded("eth", 0.2)
+	m.spike(small, "eth", 16, 0.01)
+	if p := m.s.Pools.at("eth"); !p.Deficit.IsZero() || p.Frozen {
+		t.Errorf("16 payouts of 0.01 ETH left a deficit of %g ETH; frozen: %v; the other lender's withdrawal of 19.99 ETH: %s",
+			m.coins("eth", p.Deficit), p.Frozen, m.request(lender, m.payout(address.ActionWithdraw, "eth", 19.99)))
 	}
 }

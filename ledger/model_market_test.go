@@ -255,7 +255,9 @@ func (m *market) mineBlocks() {
 			continue
 		}
 		spent, final := m.spentFact(b), m.finalFact(b, OutcomePaid)
-		spent.Body, final.Body = b.Newest().Body, b.Newest().Body
+		if spent.Body, final.Body = b.Newest().Body, b.Newest().Body; b.Newest().Cancels() {
+			final.Outcome = OutcomeSelf
+		}
 		switch tx := b.Newest().Ethereum; {
 		case tx != nil && (stuck[tx.From] || float64(tx.FeeCap) < m.gwei*gweiCore):
 			stuck[tx.From] = true

@@ -45,6 +45,8 @@ func (s *State) TreasuryBlocked(pool string) error {
 		return fmt.Errorf("there is no pool %.40q", pool)
 	case !p.Deficit.IsZero() || !p.Missing.IsZero():
 		return errors.New("the pool has a deficit")
+	case address.ChainOf(p.Chain).Float && !s.hotSender(p.Chain).Due.IsZero():
+		return errors.New("the chain's float has a deficit")
 	case s.OutflowsHalt != "" || s.HaltOf(pool) != "" || s.quenching() || p.Paused || p.WithdrawOff:
 		return errors.New("the pool's payouts are halted")
 	}
@@ -55,6 +57,11 @@ func (s *State) TreasuryBlocked(pool string) error {
 		return fmt.Errorf("the pool's loans exceed their collateral by %s, which is more than the reserve of %s", s.written(pool, t.Shortfall), s.written(pool, t.Reserve))
 	}
 	return nil
+}
+
+func (s *State) hotSender(chain string) Sender {
+	vault, _ := s.Vault(chain, address.RoleHot)
+	return s.Senders.at(vault.Address)
 }
 
 // MayPayFromTreasury says why a treasury cannot pay these grants now, or returns nil.

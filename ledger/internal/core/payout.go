@@ -98,6 +98,16 @@ type Outflow struct {
 	Stall  Stall     `cbor:"26,keyasint,omitempty"` // why it was passed over in the queue (payouts/queue.go)
 
 	Waited uint64 `cbor:"27,keyasint,omitempty"` // ledger time when it last waited only for a cap, ms (payouts/caps_wait.go)
+
+	Netted fixed.Int `cbor:"28,keyasint,omitzero"` // borrow: the part of Gross that the account's own supply paid for
+}
+
+// FromSupply is the part of an outflow that was taken from supply, and becomes supply again if it fails.
+func (o Outflow) FromSupply() fixed.Int {
+	if o.Kind == OutflowWithdraw {
+		return o.Gross
+	}
+	return o.Netted
 }
 
 // RefillsGasVault reports whether an outflow brings ether from the hot vault to the gas vault.

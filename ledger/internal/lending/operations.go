@@ -342,7 +342,7 @@ func (s *State) BorrowBeside(id core.AccountID, pool string, amount fixed.Int, o
 	mint := c.MulDivCeil(amount, fixed.Ray, p.BorrowIndex)
 	total := c.MulDivCeil(c.Add(p.DebtShares, mint), p.BorrowIndex, fixed.Ray)
 	switch {
-	case sameAsset && !s.Has(core.NettedBorrow):
+	case sameAsset && (!s.Has(core.NettedBorrow) || p.StopsNetting(sharesWorth(at.Supply, &p))):
 		return minted, core.SameAsset
 	case p.Cash.Less(amount):
 		return minted, core.NoLiquidity
@@ -387,21 +387,31 @@ func (p Pool) barsOwnSupply(c *fixed.Calc, at accounts.Position) bool {
 	return !p.Param.SameAsset && !at.Supply.IsZero() && !own.Less(p.Param.SameAssetDust)
 }
 
-// NetOwnSupply follows a borrow, and repays it with such supply. The supply may be the excess of a
-// repayment or a stranger's gift, so it must not stand in the way of a loan. If it cannot be used,
-// it stays beside the debt.
-func (x *Execution) NetOwnSupply(id core.AccountID, pool string) {
+// StopsNetting reports whether a stop of withdrawals applies to a borrow that uses this much supply.
+// Repeated, such borrows would withdraw any balance with the same small collateral.
+func (p *Pool) StopsNetting(supply fixed.Int) bool {
+	return p.WithdrawOff && !supply.Less(p.Param.MinWithdraw)
+}
+
+// NetOwnSupply repays a new borrow with supply that its pool does not allow beside a debt, and returns
+// the borrow as it is then. The supply may be the excess of a repayment or a stranger's gift, so it
+// must not stand in the way of a loan. If it cannot be used, it stays beside the debt.
+func (x *Execution) NetOwnSupply(o core.Outflow) core.Outflow {
 	s := x.State
-	if !s.Has(core.NettedBorrow) || !s.Pools.At(pool).barsOwnSupply(new(fixed.Calc), s.Accounts.At(id).Position(pool)) {
-		return
+	before := s.Accounts.At(o.Account).Position(o.Asset)
+	if !s.Has(core.NettedBorrow) || !s.Pools.At(o.Asset).barsOwnSupply(new(fixed.Calc), before) {
+		return o
 	}
 	x.try(func(x *Execution) core.Code {
-		paid, code := x.State.RepayFromSupply(id, pool, fixed.Int{}, true)
+		paid, code := s.RepayFromSupply(o.Account, o.Asset, fixed.Int{}, true)
 		if code == core.OK {
-			x.Emit(core.Event{Name: "repaid-from-supply", Account: id, Asset: pool, Amount: paid.String()})
+			burnt := excessOver(before.Debt, s.Accounts.At(o.Account).Position(o.Asset).Debt)
+			o.Netted, o.Minted = paid.Min(o.Gross), excessOver(o.Minted, burnt)
+			x.Emit(core.Event{Name: "repaid-from-supply", Account: o.Account, Asset: o.Asset, Amount: paid.String()})
 		}
 		return code
 	})
+	return o
 }
 
 // RepayFromSupply pays debt with the account's own supply of the same pool
@@ -539,8 +549,12 @@ func (s *State) refund(o core.Outflow, spent fixed.Int, waive bool) (r refunded,
 		}
 		return r, code
 	case core.OutflowBorrow:
-		if waive {
-			if r, done, code := s.waive(o, back); done || code != core.OK {
+		if netted := o.Netted.Min(back); waive {
+			r, done, code := s.waive(o, excessOver(back, netted))
+			if done && code == core.OK && !netted.IsZero() {
+				r.Minted, code = s.Mint(o.Account, o.Asset, netted)
+			}
+			if done || code != core.OK {
 				return r, code
 			}
 		}
@@ -553,12 +567,18 @@ func (s *State) refund(o core.Outflow, spent fixed.Int, waive bool) (r refunded,
 		if err != nil {
 			return r, core.Arith
 		}
+		if netted := o.Netted.Min(excess); !netted.IsZero() { // It was the account's supply before.
+			if r.Minted, code = s.Mint(o.Account, o.Asset, netted); code != core.OK || netted == excess {
+				return r, code
+			}
+			excess = excessOver(excess, netted)
+		}
 		// The debt was repaid while the payout was open, so the excess is new supply. Without the
 		// limit, borrowing, repaying and canceling would multiply an account's supply.
 		if s.Has(core.CoverLimit) && !excess.IsZero() && s.coverRefuses(p, excess) != core.OK {
 			return r, s.Suspend(o.Account, o.Asset, excess, string(core.Uncovered))
 		}
-		if s.Has(core.ReturningSupply) && s.exceedsSupplyCap(p, excess) {
+		if s.Has(core.ReturningSupply) && !excess.IsZero() && s.exceedsSupplyCap(p, excess) {
 			return r, s.Suspend(o.Account, o.Asset, excess, string(core.SupplyCap))
 		}
 		r.Minted, code = s.Mint(o.Account, o.Asset, excess)

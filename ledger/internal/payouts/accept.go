@@ -94,7 +94,9 @@ func (x *Execution) PayOut(p Payment) (core.Outflow, core.Code) {
 	}
 	o = x.NewOutflow(o) // before the rates: its id is older than a freeze that it brings about
 	if p.Kind == core.OutflowBorrow && !p.BesideSupply {
-		x.lending().NetOwnSupply(p.Account, p.Pool)
+		if o = x.lending().NetOwnSupply(o); !o.Netted.IsZero() {
+			s.Outflows.Put(o.ID, o)
+		}
 	}
 	s.Lending.RefreshRates()
 	return o, x.trimQueue(o)

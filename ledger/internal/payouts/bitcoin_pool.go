@@ -302,16 +302,16 @@ func (x *Execution) boostedNow(pending []core.Outflow) []core.Outflow {
 	t := capTurn{}
 	first := x.waitsForCap(custody.BtcAsset)
 	v := x.State.Host.View() // draws are tried on it
+	payable := func(o core.Outflow) bool {
+		fee, _, code := v.Quote(o.Asset, o.To, o.Gross)
+		return code == core.OK && !o.MaxFee.Less(fee)
+	}
 	var now []core.Outflow
 	for _, o := range pending {
 		if first != 0 && o.ID > first {
 			t.block(o.Asset, first)
 		}
-		payable := func() bool {
-			fee, _, code := v.Quote(o.Asset, o.To, o.Gross)
-			return code == core.OK && !o.MaxFee.Less(fee)
-		}
-		if t.next(v, o, payable) {
+		if t.next(v, o, func() bool { return payable(o) }) {
 			now = append(now, o)
 			v.Draw(o)
 			t.planned(o)
@@ -327,7 +327,7 @@ func (x *Execution) boostedNow(pending []core.Outflow) []core.Outflow {
 	slices.SortFunc(now, func(a, b core.Outflow) int { return cmp.Compare(a.ID, b.ID) })
 	for _, o := range pending {
 		if _, let := slices.BinarySearchFunc(now, o.ID, func(n core.Outflow, id uint64) int { return cmp.Compare(n.ID, id) }); !let {
-			x.State.waitedForCap(o.ID)
+			x.State.waitedForCap(o.ID, payable)
 		}
 	}
 	return now

@@ -36,20 +36,36 @@ func (t *capTurn) passes(s *State, o core.Outflow) bool {
 	return !wait.allowance.Less(o.Gross) && s.CapsLet(o)
 }
 
+// passed counts a payout toward the allowance, if one waits for its asset.
+func (t *capTurn) passed(o core.Outflow) {
+	if wait := t.blocked[o.Asset]; wait != nil {
+		wait.allowance = minus(wait.allowance, o.Gross)
+	}
+}
+
 // capWaitSteps is how often within QueueSeconds a payout that waits for a cap is written to say so.
 const capWaitSteps = 8
 
-// waitedForCap records that a queued payout was passed over for a cap. If its Max fee would have been
-// enough, the time until its refund begins again.
-func (s *State) waitedForCap(id uint64) {
+// waitedForCap records that a queued payout was passed over for a cap. If it is payable on its own
+// terms, the time until its refund begins again.
+func (s *State) waitedForCap(id uint64, payable func(core.Outflow) bool) {
 	s.stall(id, core.StallCaps)
 	o := s.Outflows.At(id)
-	if !s.Has(core.CapFloors) || o.State != core.Queued || s.Millis-max(o.Created, o.Waited) < s.Params.QueueSeconds*1000/capWaitSteps {
-		return
-	}
-	if fee, _, code := s.Quote(o.Asset, o.To, o.Gross); code == core.OK && !o.MaxFee.Less(fee) {
+	if s.Has(core.CapFloors) && o.State == core.Queued && s.Millis-max(o.Created, o.Waited) >= s.Params.QueueSeconds*1000/capWaitSteps && payable(o) {
 		o.Waited = s.Millis
 		s.Outflows.Put(id, o)
+	}
+}
+
+// payableOnItsTerms returns the test of waitedForCap for a pass over the queue.
+func (x *Execution) payableOnItsTerms(t *queueTurn) func(core.Outflow) bool {
+	return func(o core.Outflow) bool {
+		code := x.Host.Trial().plan(o)
+		if code == core.FeeTooHigh || code == core.BelowMin {
+			t.failed[o.Asset]++
+			return false
+		}
+		return true
 	}
 }
 

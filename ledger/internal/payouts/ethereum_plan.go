@@ -140,7 +140,6 @@ func (s *State) ethereumSlot(vault custody.Sender) (committed fixed.Int, free bo
 	if s.Version < 3 || vault.Open == 0 {
 		return committed, vault.Open < MaxSenderInFlight
 	}
-	native, _ := s.Native(core.Ethereum)
 	unmined := 0
 	for id := range s.Live.All() {
 		b := s.Batches.Row(id)
@@ -150,9 +149,7 @@ func (s *State) ethereumSlot(vault custody.Sender) (committed fixed.Int, free bo
 		if b.Spent == nil {
 			unmined++
 		}
-		if o := s.Outflows.Row(b.Outflows[0]); o.Asset != native.ID || o.Account == "" { // ether for a client pays its own gas
-			committed = storage.Must(fixed.Add(committed, s.MostTaken(*b, native)))
-		}
+		committed = plus(committed, s.takesFromFloat(*b))
 	}
 	return committed, unmined < MaxSenderInFlight && vault.Open < maxEthereumOpen
 }

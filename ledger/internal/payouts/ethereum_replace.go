@@ -16,7 +16,7 @@ const (
 func (ethereumPlanner) again(x *Execution, b batches.Batch, over bool) {
 	s := x.State
 	due := !b.Full(false) && s.Millis >= b.Planned+BumpMillis
-	if due && s.holdsUpRecovery(b) && x.Replace(b, batches.AttemptCancel) {
+	if due && (s.holdsUpRecovery(b) || s.pricedOut(b)) && x.Replace(b, batches.AttemptCancel) {
 		return
 	}
 	// A gap in a sequence holds up every later one (spec: outflows §4.2).
@@ -46,9 +46,9 @@ func (s *State) replaceEthereum(b batches.Batch, kind batches.AttemptKind) (next
 	}
 	tip := max(today.Tip, (tipMax*110+99)/100, tipMax+1)
 	feeCap := max(tip+2*today.Rate, (capMax*110+99)/100, capMax+1)
-	most := min(c.MaxRate, MaxFeeMultiple*b.Attempts[0].Ethereum.FeeCap)
-	if s.followsMarket(b) {
-		most = max(most, min(c.MaxRate, today.Tip+2*today.Rate))
+	most := min(c.MaxRate, usualCeiling(b))
+	if market := min(c.MaxRate, today.Tip+2*today.Rate); market > most && s.followsMarket(b, kind, market) {
+		most = market
 	}
 	evacuates := kind == batches.AttemptCancel && s.Custody.Retired(b.Key)
 	if evacuates {
@@ -86,19 +86,6 @@ func (s *State) replaceEthereum(b batches.Batch, kind batches.AttemptKind) (next
 		}
 	}
 	return &tx, short, core.OK
-}
-
-// followsMarket reports whether a batch is bumped to the agreed rate even beyond MaxFeeMultiple. A
-// vault's transaction holds up all later ones. A sweep holds up only its address, so the float pays
-// for it only if the deposit is worth the fee or its owner may need a top-up counted.
-func (s *State) followsMarket(b batches.Batch) bool {
-	o := s.Outflows.At(b.Outflows[0])
-	if !s.Has(core.MarketFees) || o.Kind != core.OutflowSweep {
-		return s.Has(core.MarketFees)
-	}
-	a, _ := s.Asset(o.Asset)
-	least, code := s.worthCarrying(a, b.Attempts[0].Ethereum.Gas)
-	return code == core.OK && !o.Gross.Less(least) || s.Accounts.At(s.Watched.At(core.Ethereum+"/"+o.From).Account).Indebted()
 }
 
 // has is what a sender may put into a transaction of a batch, wei: its float, and

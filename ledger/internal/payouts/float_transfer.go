@@ -10,6 +10,10 @@ import (
 // refillSeconds is the time between two comparisons of the floats, which walk all open transactions.
 const refillSeconds = 60
 
+// newAccountGas is enough for a transfer that creates its recipient's account, which some forks charge
+// for. A vault that has never sent a transaction may not exist yet.
+const newAccountGas = 300_000
+
 // refillGasVault sends ether from the hot vault's float to the gas vault once that has less than half
 // as much. The hot vault pays for the transfer, so an empty gas vault can be refilled.
 //
@@ -21,23 +25,29 @@ func (x *Execution) refillGasVault() {
 	from, _ := s.Custody.Vault(core.Ethereum, address.RoleHot)
 	to, _ := s.Custody.Vault(core.Ethereum, address.RoleGas)
 	hot, gas := s.Senders.At(from.Address), s.Senders.At(to.Address)
-	// An account that has sent a transaction exists, so a plain transfer's gas is enough to pay it.
-	if !listed || gas.Next == 0 || gas.GasOpen > 0 {
+	if !listed || !gas.Booked || gas.GasOpen > 0 {
 		return
+	}
+	limit := uint64(TransferGas)
+	if gas.Next == 0 {
+		limit = newAccountGas
 	}
 	hotCommitted, _ := s.ethereumSlot(hot)
 	gasCommitted, _ := s.ethereumSlot(gas)
 	spare, left := minus(hot.Float, hotCommitted), minus(gas.Float, gasCommitted)
+	for _, w := range s.Custody.RetiredVaults(core.Ethereum, address.RoleGas) {
+		left = plus(left, s.Senders.At(w.Address).Float) // It is about to move.
+	}
 	chain, _ := s.Chain(core.Ethereum)
 	wei := storage.Must(fixed.DivFloor(minus(spare, left), fixed.New(2))).Min(minus(chain.Float, left))
-	least, code := s.gasCost(core.Ethereum, 2*TransferGas)
+	least, code := s.gasCost(core.Ethereum, 2*limit)
 	if code != core.OK || wei.Less(least) || !plus(left, left).Less(spare) {
 		return
 	}
 	x.try(func(x *Execution) core.Code {
 		gas.GasOpen++
 		x.State.Senders.Put(to.Address, gas)
-		return x.plan(x.NewOutflow(core.Outflow{Kind: core.OutflowGas, Asset: ether.ID, Gross: wei, From: from.Address, To: to.Address, Gas: TransferGas}))
+		return x.plan(x.NewOutflow(core.Outflow{Kind: core.OutflowGas, Asset: ether.ID, Gross: wei, From: from.Address, To: to.Address, Gas: limit}))
 	})
 }
 

@@ -32,7 +32,7 @@ func (s *State) PlanGates(o core.Outflow) core.Code {
 	if s.Pools.At(o.Asset).Paused {
 		return core.Paused
 	}
-	if o.Kind == core.OutflowWithdraw && s.Pools.Row(o.Asset).WithdrawOff {
+	if p := s.Pools.Row(o.Asset); o.Kind == core.OutflowWithdraw && p.WithdrawOff || !o.Netted.IsZero() && p.StopsNetting(o.Netted) {
 		return core.Halted
 	}
 	if o.Kind == core.OutflowRefund {

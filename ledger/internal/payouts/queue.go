@@ -99,7 +99,7 @@ func (x *Execution) planQueued(ids []uint64) {
 		}
 	}
 	for _, o := range t.later {
-		x.State.waitedForCap(o.ID)
+		x.State.waitedForCap(o.ID, x.payableOnItsTerms(&t))
 	}
 }
 
@@ -131,7 +131,7 @@ func (x *Execution) planInTurn(t *queueTurn, o core.Outflow) {
 	}
 	if !t.next(s, o, func() bool { return x.planOrRequest(t, o, false) == core.OK }) {
 		if t.blocked[o.Asset] != nil {
-			s.waitedForCap(o.ID)
+			s.waitedForCap(o.ID, x.payableOnItsTerms(t))
 		}
 		return
 	}

@@ -55,7 +55,7 @@ func (x *Execution) settle(b batches.Batch, o core.Outflow, a batches.Attempt, f
 	}
 	asset, _ := s.Asset(o.Asset)
 	if o.OwnCoin(asset) || o.Account != "" && asset.PaysItself() {
-		taken = cost
+		taken = s.chargeSpikeToFloat(b, a.Ethereum, cost)
 	}
 	switch {
 	case o.Kind == core.OutflowMove && b.Chain != core.Bitcoin, o.Kind == core.OutflowGas && core.Numbered(b.Chain):

@@ -30,9 +30,7 @@ func (t *Outflows) count(o core.Outflow, apply func(sum, gross fixed.Wide) (fixe
 	}
 	r := t.reserve(o.Asset)
 	r.amount = storage.Must(apply(r.amount, o.Gross.Wide()))
-	if o.Kind == core.OutflowWithdraw {
-		r.withdrawals = storage.Must(apply(r.withdrawals, o.Gross.Wide()))
-	}
+	r.withdrawals = storage.Must(apply(r.withdrawals, o.FromSupply().Wide()))
 }
 
 func (t *Outflows) Put(id uint64, o core.Outflow) {
