@@ -66,6 +66,8 @@ export interface Fields {
   }
   'Cancel offer': { offer: number }
   'Fill offer': { amount: string; pool: string; collateralPool: string; borrower: string; offer: number }
+  /** Buys tokens of `pool` from its float offer, with the account's supply of the chain's native coin. From protocol version 4 on. */
+  'Refill float': { amount: string; pool: string }
   Cancel: object
 }
 
@@ -143,6 +145,7 @@ const lines: Record<Action, readonly Line[]> = {
   ],
   'Cancel offer': [offer],
   'Fill offer': [amount, pool, collateralPool, ['Borrower', 'borrower', 'account'], offer],
+  'Refill float': [amount, pool],
   Cancel: [],
 }
 
