@@ -235,6 +235,8 @@ func (v view) toldActivity(r history.Record, e history.Entry) (client.Activity, 
 		if e.Event.Note == "repay" {
 			x.Detail = "a suspended deposit repaid debt to protect the loan"
 		}
+	case ledger.EventTreasuryPaid, ledger.EventFloatRefilled, ledger.EventTokensBought:
+		x.ID, x.Kind = e.Event.Name+":"+height, e.Event.Name
 	case "repaid-from-supply":
 		x.ID, x.Kind = kindRepaid+":"+height, kindRepaid
 	case "credited":

@@ -55,6 +55,9 @@ func addition(v *ledger.State, kind ledger.ProposalKind, p client.Proposal) (*le
 		if err := reread(p.Add.Pool, out.Pool); err != nil {
 			return nil, "pool: " + err.Error()
 		}
+		if out.Pool.HasFloors() && v.Version < floorsSince { // Earlier releases cannot decode them.
+			return nil, view{v}.requires("a pool with CapHourFloor or CapDayFloor", floorsSince)
+		}
 	}
 	switch {
 	case kind == ledger.ProposeChain && (out.Chain == nil || out.Asset != nil || out.Pool != nil):
@@ -118,7 +121,8 @@ func additionEffects(a ledger.Addition) []string {
 	}
 	lent := fmt.Sprintf("pool %s: LTV limit %s, liquidation threshold %s, liquidation bonus %s, supply cap %s, borrow cap %s",
 		t.ID, percent(p.LTV), percent(p.LT), percent(p.Bonus-min(p.Bonus, 10_000)), limit(p.SupplyCap), limit(p.BorrowCap))
-	return []string{fmt.Sprintf("asset %s: %s on chain %s, %s, %d decimals", t.ID, t.Symbol, t.Chain, coin, t.Decimals), lent}
+	lines := []string{fmt.Sprintf("asset %s: %s on chain %s, %s, %d decimals", t.ID, t.Symbol, t.Chain, coin, t.Decimals), lent}
+	return append(lines, floorEffects(*t, *p)...)
 }
 
 // ready has the operator's yes wait until his node can follow what it lists.

@@ -132,7 +132,7 @@ var advice = map[ledger.Code]string{
 	ledger.ExpiryTooFar:        "the request expires too far in the future: create it again with an earlier expiry",
 	ledger.BorrowDisabled:      "borrowing is currently disabled",
 	ledger.BelowMin:            "the amount is below the minimum, or does not cover the fee",
-	ledger.SameAsset:           "the account has supplied this asset: withdraw it instead of borrowing it",
+	ledger.SameAsset:           "the account's supply of an asset cannot back a loan of the same asset: withdraw it instead, or borrow against other collateral. Before protocol version 4, any supply of the asset prevents the loan",
 	ledger.NoLiquidity:         "the pool does not have enough liquidity: request less, or wait for deposits or repayments",
 	ledger.BorrowCap:           "the pool's borrow cap would be exceeded: request less",
 	ledger.SupplyCap:           "the pool's supply cap would be exceeded",

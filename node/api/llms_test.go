@@ -40,7 +40,7 @@ func TestThePageForProgramsIsTrue(t *testing.T) {
 			t.Errorf("scheme %q is missing", s)
 		}
 	}
-	calls := regexp.MustCompile(`(GET|POST) (/v1/[a-z/]*)(\{[a-z]+\})?`).FindAllStringSubmatch(string(b), -1)
+	calls := regexp.MustCompile(`(GET|POST) (/v1/[a-z/-]*)(\{[a-z]+\})?`).FindAllStringSubmatch(string(b), -1)
 	if len(calls) < 5 {
 		t.Errorf("%d calls", len(calls))
 	}

@@ -19,7 +19,7 @@ func (v view) needs() []client.Need {
 	if len(v.keys()) == 0 {
 		return v.needsForKeys()
 	}
-	out := append(v.needsFloats(), v.needsFollowers()...)
+	out := slices.Concat(v.needsFloats(), v.needsBuyers(), v.needsFollowers())
 	for _, p := range v.Pools.All() {
 		if !p.PaidOut.IsZero() || !p.DebtShares.IsZero() {
 			return out

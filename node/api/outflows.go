@@ -303,8 +303,9 @@ func (s *server) waits(_ context.Context, v view, in *outflowInput) (*client.Why
 	switch {
 	case o.State == ledger.Queued || !bound || len(b.Attempts) == 0:
 		s.whyQueued(v, o, wait)
-		if o.Account != "" {
-			out.Next = &client.Next{What: "a refund if no transaction has been planned", At: at(o.Created + v.Params.QueueSeconds*1000)}
+		out.ExpectedAfterCaps = atOrNil(v.ExpectedAfterCaps(o))
+		if o.Account != "" && !v.keptForCap(out.WaitingFor) {
+			out.Next = &client.Next{What: "a refund if no transaction has been planned", At: at(v.RefundDue(o))}
 		}
 	case o.State == ledger.Mined && b.Spent != nil:
 		c, _ := v.Chain(b.Chain)
@@ -327,11 +328,11 @@ func (s *server) whyQueued(v view, o ledger.Outflow, wait func(client.Waiting)) 
 	}
 	if o.Boosted {
 		every := v.Params.BoostSeconds
-		wait(client.Waiting{What: "round of boosted payouts", Need: at((v.Time()/every + 1) * every * 1000).Format(time.RFC3339)})
+		wait(client.Waiting{What: waitBoostedRound, Need: at((v.Time()/every + 1) * every * 1000).Format(time.RFC3339)})
 	}
-	w, capped := v.WaitsForCap(o)
+	w, capped := v.capWaiting(o)
 	if capped {
-		wait(v.capWaiting(o.Asset, w))
+		wait(w)
 	}
 	fee, _, code := v.quote(o.Asset, o.To, o.Gross)
 	switch {
@@ -360,7 +361,11 @@ func (v view) planWaiting(o ledger.Outflow) client.Waiting {
 	case w.Code != ledger.NoLiquidity:
 		return client.Waiting{What: "condition", Have: advice[w.Code] + " (" + string(w.Code) + ")"}
 	case w.Asset != o.Asset:
-		return client.Waiting{What: "gas float", Have: v.coins(w.Asset, w.Have) + " in the hot vault", Need: v.coins(w.Asset, w.Need)}
+		need := v.coins(w.Asset, w.Need)
+		if v.unfilledOffers(w.Asset) != "" {
+			need += ", " + v.floatSource(w.Asset)
+		}
+		return client.Waiting{What: "gas float", Have: v.coins(w.Asset, w.Have) + " in the hot vault", Need: need}
 	case !w.Unswept.IsZero():
 		return client.Waiting{
 			What: "coins", Have: v.coins(w.Asset, w.Have) + " in the hot vault, and " + v.coins(w.Asset, w.Unswept) + " at deposit addresses, waiting to be swept",
@@ -414,17 +419,4 @@ func (s *server) whyPlanned(v view, b ledger.Batch, out *client.Why, wait func(c
 		}
 	}
 	wait(client.Waiting{What: "signature", Have: "this node is not in a signing session for this payout", Need: fmt.Sprintf("%d of %d members", a.M, len(a.Roster))})
-}
-
-// capWaiting says which outflow cap a queued payout waits for, and until when, as
-// far as nobody else draws on it before.
-func (v view) capWaiting(asset string, w ledger.CapWait) client.Waiting {
-	drawn, most := v.coins(asset, w.Drawn), v.coins(asset, w.Capacity)
-	window := map[string]string{"hour": "hourly", "day": "daily"}[w.Window]
-	if w.Share {
-		return client.Waiting{What: "outflow cap", Have: fmt.Sprintf("the account has used %s of the %s cap of %s", drawn, window, most), Need: "a share of at most 25% while other accounts are waiting"}
-	}
-	return client.Waiting{
-		What: "outflow cap", Have: fmt.Sprintf("%s of the %s cap of %s is in use", drawn, window, most), Need: "more capacity, expected by " + at(w.Until).Format(time.RFC3339),
-	}
 }

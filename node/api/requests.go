@@ -624,6 +624,9 @@ func (s *server) previewRequest(ctx context.Context, in *previewInput) (*reply[c
 		h := after.health(acc)
 		out.After, out.Offer = &h, after.previewedOffer(c.Command)
 		out.LiquidationPenalty = after.liquidationPenalty(acc)
+		if c.Action == address.ActionBorrow {
+			out.RepaidFromSupply = unlessZero(minus(v.supplied(account, c.Pool), after.supplied(account, c.Pool)))
+		}
 	}
 	if out.PoolBefore = v.figures(c.Pool); out.PoolBefore != nil {
 		out.Pool = c.Pool
@@ -632,12 +635,23 @@ func (s *server) previewRequest(ctx context.Context, in *previewInput) (*reply[c
 		}
 	}
 	if o, ok := after.newest(v); ok {
-		out.Gross = o.Gross.String()
+		out.Gross, out.ExpectedAfterCaps = o.Gross.String(), atOrNil(after.ExpectedAfterCaps(o))
 		if fee, _, code := s.quoteFor(ctx, v, o.Asset, o.To, o.Gross); code == ledger.OK {
 			out.Fee, out.Net = fee.String(), minus(o.Gross, fee).String()
 		}
 	}
 	return &reply[client.Preview]{out}, nil
+}
+
+// supplied is an account's supply in a pool at ledger time.
+func (v view) supplied(account ledger.AccountID, pool string) fixed.Int {
+	positions, _ := v.PositionOf(account)
+	for _, p := range positions {
+		if p.Pool == pool {
+			return p.Supplied
+		}
+	}
+	return fixed.Int{}
 }
 
 // refusal is a problem with the numbers that are known for it.
@@ -658,7 +672,7 @@ func (s *server) refusal(v view, q ledger.Request, x ledger.RefusalRecord, about
 
 // wouldAccept says what would be accepted instead of c, as far as numbers decided.
 func (v view) wouldAccept(c *address.Command, x ledger.RefusalRecord) string {
-	if x.Limit == "" && x.Found == "" {
+	if x.Limit == "" && x.Found == "" || c.Action == address.ActionRefillFloat {
 		return ""
 	}
 	code := x.Code
@@ -674,7 +688,8 @@ func (v view) wouldAccept(c *address.Command, x ledger.RefusalRecord) string {
 	if words == advice[code] {
 		return ""
 	}
-	if code == ledger.HealthFactor || code == ledger.MaxLTV { // a ratio: say the amount as well
+	// Neither a ratio nor the cap is an amount that this account can request.
+	if code == ledger.HealthFactor || code == ledger.MaxLTV || x.Code == ledger.OutflowCap && exceedsHourlyCap(x.Limit, x.Found) {
 		most := fixed.Int{}
 		switch c.Action {
 		case address.ActionBorrow:
@@ -702,6 +717,9 @@ func (v view) lacksCash(c *address.Command, x ledger.RefusalRecord) bool {
 func (v view) because(c *address.Command, x ledger.RefusalRecord) string {
 	if v.lacksCash(c, x) {
 		return advice[ledger.NoLiquidity]
+	}
+	if c.Action == address.ActionRefillFloat {
+		return refillAdvice(x.Code)
 	}
 	if isOfferAction(c.Action) {
 		return offerAdvice(x.Code)

@@ -52,6 +52,7 @@ var routeClasses = map[string]*admission.Class{
 	"GET /v1/assets":                    classRead,
 	"GET /v1/chains":                    classRead,
 	"GET /v1/cluster":                   classRead,
+	"GET /v1/float-offers":              classRead,
 	"GET /v1/genesis":                   classRead,
 	"GET /v1/inflows/{id}":              classRead,
 	"GET /v1/inflows/{id}/why":          classRead,
@@ -79,6 +80,7 @@ var routeClasses = map[string]*admission.Class{
 	"GET /v1/pools":                    classScan,
 	"GET /v1/pools/{id}/history":       classScan,
 	"GET /v1/status":                   classScan,
+	"GET /v1/treasury":                 classScan,
 	"GET /v1/votes":                    classScan,
 	"GET /v1/wallets/{wallet}":         classScan,
 

@@ -84,6 +84,8 @@ func New(b Backend, cfg Config) http.Handler {
 	s.whys(api)
 	s.outflows(api)
 	s.markets(api)
+	s.treasury(api)
+	route(s, api, "get-float-offers", "/v1/float-offers", "List the tokens that are for sale to refill the floats", s.floatOfferList)
 	s.liquidations(api)
 	s.bonds(api)
 	s.books(api)

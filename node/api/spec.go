@@ -158,7 +158,7 @@ var actions = []string{
 	address.ActionClaim, address.ActionCoverDeficit, address.ActionOpenLoan, address.ActionCancelOutflow, address.ActionLinkWallet,
 	address.ActionUnlinkWallet, address.ActionAddPayoutAddress, address.ActionRemovePayoutAddress, address.ActionRequirePayoutList,
 	address.ActionLockBond, address.ActionReleaseBond, address.ActionObject, address.ActionRedeem, address.ActionCancel,
-	address.ActionRepayWithCollateral, address.ActionCancelOffer, address.ActionFillOffer,
+	address.ActionRepayWithCollateral, address.ActionCancelOffer, address.ActionFillOffer, address.ActionRefillFloat,
 }
 
 var statusWords = []string{actionRequired, processing, confirming, active, completed, failed, expired}
@@ -194,7 +194,7 @@ var vocabulary = func() map[string][]string {
 		}
 	}
 	add(codes, `Problem.code Request.code Result.code RequestWhy.code LedgerFrame.code HistoryRow.code Preview.code Block.code
-		AtRiskAccount.code Decided.code Loan.waits Return.waits Claims.reason Credit.reason Activity.reason Health.unknown FeeQuote.unknown`)
+		AtRiskAccount.code Decided.code Loan.waits Return.waits FloatOffer.code Claims.reason Credit.reason Activity.reason Health.unknown FeeQuote.unknown`)
 	add(actions, `LedgerFrame.action RenderRequest.action RequestWhy.action`)
 	add(address.Schemes(), `Signed.scheme Submission.scheme RenderRequest.scheme Cluster.schemes`)
 	add(statusWords, `Request.status Outflow.status OutflowDetail.status Inflow.status InflowDetail.status InflowWhy.status Loan.status Sighting.status`)

@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -85,7 +86,7 @@ var (
 		ledger.ProposeGasFloat: "gas-float", ledger.ProposeBTCFloat: "btc-float", ledger.ProposeBook: "book", ledger.ProposeAbandon: "abandon",
 		ledger.ProposeAdmit: "admit", ledger.ProposeReplace: "replace", ledger.ProposeEvict: "evict",
 		ledger.ProposeRefresh: "refresh", ledger.ProposeAbort: "abort", ledger.ProposeRollback: "rollback", ledger.ProposeRekey: "rekey",
-		ledger.ProposeChain: "chain", ledger.ProposeAsset: "asset", ledger.ProposeSettle: "settle",
+		ledger.ProposeChain: "chain", ledger.ProposeAsset: "asset", ledger.ProposeSettle: "settle", ledger.ProposeTreasury: "treasury",
 	}
 	flagWords = map[ledger.Flag]string{
 		ledger.FlagPaused: "paused", ledger.FlagFrozen: "frozen", ledger.FlagBorrowOff: "borrow-off", ledger.FlagHalt: "halt",
@@ -122,6 +123,9 @@ func (v view) proposal(p ledger.Proposal) client.Proposal {
 		out.Add = additionSaid(*p.Add)
 	}
 	out.Settle = settlementShown(p.Settle)
+	for _, g := range p.Grants {
+		out.Grants = append(out.Grants, client.Grant{Account: g.Account, Amount: g.Amount.String()})
+	}
 	return out
 }
 
@@ -173,6 +177,8 @@ func (v view) effects(p ledger.Proposal) []string {
 		return []string{fmt.Sprintf("%s: deficit %s → 0; the pool's depositors bear the loss", where, v.coins(p.Pool, pool.Deficit))}
 	case ledger.ProposeSettle:
 		return []string{settlementEffect(*p.Settle)}
+	case ledger.ProposeTreasury:
+		return v.treasuryEffects(p)
 	case ledger.ProposeAbandon:
 		return []string{"the disaster recovery stops waiting for the retired vault " + p.Act.Address + "; lost payouts can still spend its present and future balance"}
 	case ledger.ProposeResume:
@@ -196,7 +202,9 @@ func (v view) effects(p ledger.Proposal) []string {
 			old = now[i].Value
 		}
 		of := "cluster"
-		if c.Pool != "" {
+		if c.OfChain() {
+			of = "chain " + c.Pool
+		} else if c.Pool != "" {
 			of = "pool " + c.Pool
 		}
 		out = append(out, fmt.Sprintf("%s: %s %s → %s", of, c.Name, old, c.Value))
@@ -281,6 +289,7 @@ type Controller interface {
 func NewControl(b Controller, cfg Config) http.Handler {
 	s, mux, api := build(b, cfg, "Coffer node control")
 	s.votes(api)
+	s.treasury(api) // "coffer vote treasury" needs the decimals of a pool.
 	c := control{s, b, new(sync.Mutex)}
 	post := func(id, path, summary string) huma.Operation {
 		return huma.Operation{
@@ -330,6 +339,11 @@ func (c control) vote(ctx context.Context, in *struct{ Body client.Vote }) (*sai
 		}
 		if why != "" {
 			return nil, c.problem(ledger.Malformed, why)
+		}
+		if err := (view{c.b.View()}).mayPropose(l); err != nil {
+			p := c.problem(ledger.BadParam, "")
+			p.Detail = err.Error()
+			return nil, p
 		}
 		v.Hash, v.Proposal = l.Hash(), &l
 	}
@@ -385,7 +399,24 @@ func (c control) proposal(p client.Proposal) (ledger.Proposal, string) {
 	if why == "" {
 		out.Settle, why = view{c.b.View()}.settlement(kind, p.Settle)
 	}
+	if why == "" {
+		out.Grants, why = readGrants(kind, p.Grants)
+	}
 	return out, why
+}
+
+// mayPropose gives the reasons that the ledger would report only as BAD_PARAM. It also keeps a
+// proposal out of the log while the cluster runs a protocol version that does not know it.
+func (v view) mayPropose(p ledger.Proposal) error {
+	if p.Kind == ledger.ProposeTreasury {
+		return v.MayPayFromTreasury(p.Pool, p.Grants)
+	}
+	for _, c := range p.Changes {
+		if v.Version < c.Since() {
+			return errors.New(v.requires("changing "+c.Name, c.Since()))
+		}
+	}
+	return v.MaySetFeeLimits(p.Changes)
 }
 
 func (c control) pause(ctx context.Context, in *struct{ Body client.Pause }) (*said, error) {

@@ -83,6 +83,8 @@ func (s *server) tell(v view, old history.Record, out *client.RequestWhy) {
 	out.Limit, out.Found = x.Limit, x.Found
 	out.Accepted = accepted(old.Code, out)
 	switch old.Action {
+	case address.ActionRefillFloat:
+		out.Detail = refillAdvice(old.Code)
 	case address.ActionBorrow:
 		out.MostNow = v.BorrowLimit(old.Account, old.Pool).Amount.String()
 	case address.ActionWithdraw:
@@ -105,6 +107,9 @@ const largest = "the largest possible amount is "
 // accepted says in a sentence what would have been accepted when a request was refused, in
 // the log's numbers. Where those do not say it, advice does.
 func accepted(code ledger.Code, w *client.RequestWhy) string {
+	if w.Action == address.ActionRefillFloat {
+		return refillAdvice(code)
+	}
 	if words := acceptedOffer(code, w); words != "" {
 		return words
 	}
@@ -146,10 +151,12 @@ func accepted(code ledger.Code, w *client.RequestWhy) string {
 		}
 		return "the maximum fee must be at least " + amount(w.Found)
 	case ledger.OutflowCap:
-		if w.Limit != strconv.Itoa(ledger.MaxAccountOpen) {
+		if exceedsHourlyCap(w.Limit, w.Found) {
 			return "the hourly outflow cap limits a payout to " + amount(w.Limit)
 		}
-		return fmt.Sprintf("an account can have at most %s pending payouts, and this account had %s", w.Limit, w.Found)
+		if w.Limit == strconv.Itoa(ledger.MaxAccountOpen) {
+			return fmt.Sprintf("an account can have at most %s pending payouts, and this account had %s", w.Limit, w.Found)
+		}
 	case ledger.PriceStale:
 		return fmt.Sprintf("prices must be at most %s seconds old, and the oldest was %s seconds old", w.Limit, w.Found)
 	case ledger.Grace:
@@ -162,7 +169,7 @@ func accepted(code ledger.Code, w *client.RequestWhy) string {
 	case ledger.NotClosing:
 		return fmt.Sprintf("below a health factor of %s, a liquidation must clear the debt or the collateral, and the health factor was %s", shown(w.Limit), shown(w.Found))
 	case ledger.SameAsset:
-		return fmt.Sprintf("to borrow this asset, the account's supply of it must be less than %s, and it was %s", amount(w.Limit), amount(w.Found))
+		return fmt.Sprintf("the account's supply of this asset was %s, which you can withdraw instead", amount(w.Found))
 	case ledger.HasDebt:
 		return "the account's debt was " + usdOf(w.Found, dollarsUp)
 	case ledger.PriceSuspect:
@@ -471,7 +478,7 @@ func (s *server) whyWaiting(v view, f foundInflow, out *client.InflowWhy, wait f
 		wait("condition", advice[ledger.GasUnknown]+" ("+string(ledger.GasUnknown)+")", "")
 	}
 	if native, have, need, short := v.SweepLacksFloat(f.Address, f.Asset); short {
-		wait("gas float", v.coins(native, have), v.coins(native, need)+", which the operators must provide")
+		wait("gas float", v.coins(native, have), v.coins(native, need)+", "+v.floatSource(native))
 	}
 	if sender, ok := v.Senders.Get(f.Address); ok && sender.Open > 0 {
 		wait("prior outflow", "an earlier sweep from this address is still pending", "")

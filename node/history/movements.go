@@ -110,8 +110,10 @@ func (a *attribution) event(i int, e Entry) bool {
 			a.spread(i, negated(amount), Supplied)
 			a.spread(i, amount, Debt)
 		}
-	case "covered", "bond-locked", ledger.EventClaimSettled:
+	case "covered", "bond-locked", ledger.EventClaimSettled, ledger.EventFloatRefilled:
 		a.spread(i, negated(amount), Supplied)
+	case ledger.EventTreasuryPaid, ledger.EventTokensBought:
+		a.spread(i, amount, Supplied)
 	case "bond-released", "bond-deposit-forwarded":
 		a.spread(i, amount, Suspense, Supplied)
 	case ledger.EventSuspenseApplied:

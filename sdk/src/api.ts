@@ -324,6 +324,23 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/float-offers": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** List the tokens that are for sale to refill the floats */
+        get: operations["get-float-offers"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/genesis": {
         parameters: {
             query?: never;
@@ -820,6 +837,23 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/treasury": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Get the balance, income and costs of each pool's treasury, and the float offers */
+        get: operations["get-treasury"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/votes": {
         parameters: {
             query?: never;
@@ -941,10 +975,10 @@ export interface components {
             /** @description The deposit ID, such as txid:vout on Bitcoin. */
             inflow?: string;
             /**
-             * @description The type of the operation. liquidated means that this account was liquidated, and liquidates that it was the liquidator.
+             * @description The type of the operation. liquidated means that this account was liquidated, and liquidates that it was the liquidator. A Refill float request has two entries: float-refilled for the coins paid, and tokens-bought for the tokens received.
              * @enum {string}
              */
-            kind: "supply" | "repay" | "borrow" | "withdraw" | "claim" | "repay-from-supply" | "liquidated" | "liquidates" | "loan" | "other" | "repay-with-collateral" | "fill-offer" | "suspense-applied";
+            kind: "supply" | "repay" | "borrow" | "withdraw" | "claim" | "repay-from-supply" | "liquidated" | "liquidates" | "loan" | "other" | "repay-with-collateral" | "fill-offer" | "suspense-applied" | "treasury-paid" | "float-refilled" | "tokens-bought";
             /**
              * Format: int64
              * @description The liquidation's ID, which is its log index.
@@ -1906,6 +1940,37 @@ export interface components {
             /** @description The search results, best match first. */
             finds: components["schemas"]["Find"][];
         };
+        FloatOffer: {
+            /** @description The amount for sale, in base units of the token. */
+            amount: string;
+            /**
+             * @description OK, or the rejection that every Refill float request would get now.
+             * @enum {string}
+             */
+            code: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            /** @description The pool of the chain's native coin. The buyer pays with their supply in this pool. */
+            coinPool: string;
+            /** @description The price of the whole amount, in base units of the native coin. */
+            cost: string;
+            /** @description If the offer cannot be filled now, the reason. */
+            detail?: string;
+            /**
+             * Format: int64
+             * @description The discount on the oracle price, in basis points.
+             */
+            discountBps: number;
+            /** @description The pool of the token that is for sale. */
+            pool: string;
+        };
+        FloatOffers: {
+            /**
+             * Format: int64
+             * @description The log index of the state that this response shows.
+             */
+            asOf: number;
+            /** @description The tokens that are for sale to refill a float, by pool. */
+            offers: components["schemas"]["FloatOffer"][];
+        };
         GenesisFile: {
             /**
              * Format: int64
@@ -1918,6 +1983,12 @@ export interface components {
             peers: components["schemas"]["Newcomer"][];
             /** @description The hash of the genesis, which identifies the cluster. */
             sha256: string;
+        };
+        Grant: {
+            /** @description The ID of the account that receives the amount as supply. */
+            account: string;
+            /** @description The amount, in base units. */
+            amount: string;
         };
         Health: {
             /** @description The value that the account can still borrow, in USD with 8 decimals. */
@@ -2323,7 +2394,7 @@ export interface components {
              * @description The request's action, as it appears on the first line of the signed message.
              * @enum {string}
              */
-            action?: "Open account" | "Borrow" | "Withdraw" | "Repay from supply" | "Liquidate" | "Claim" | "Cover deficit" | "Open loan" | "Cancel outflow" | "Link wallet" | "Unlink wallet" | "Add payout address" | "Remove payout address" | "Require payout list" | "Lock bond" | "Release bond" | "Object" | "Redeem" | "Cancel" | "Repay with collateral" | "Cancel offer" | "Fill offer";
+            action?: "Open account" | "Borrow" | "Withdraw" | "Repay from supply" | "Liquidate" | "Claim" | "Cover deficit" | "Open loan" | "Cancel outflow" | "Link wallet" | "Unlink wallet" | "Add payout address" | "Remove payout address" | "Require payout list" | "Lock bond" | "Release bond" | "Object" | "Redeem" | "Cancel" | "Repay with collateral" | "Cancel offer" | "Fill offer" | "Refill float";
             /**
              * @description The request's result: OK or a rejection code.
              * @enum {string}
@@ -2599,7 +2670,7 @@ export interface components {
              * @description The type of prerequisite that is missing.
              * @enum {string}
              */
-            kind: "member" | "keys" | "float" | "chain" | "price" | "vote" | "deposit";
+            kind: "member" | "keys" | "float" | "chain" | "price" | "vote" | "deposit" | "float-offer";
             /** @description A description of what is needed and how to provide it. */
             what: string;
         };
@@ -3478,6 +3549,11 @@ export interface components {
             code: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /** @description If the request would be rejected, the reason. */
             detail?: string;
+            /**
+             * Format: date-time
+             * @description The time at which the outflow caps are expected to let the payout pass. It is an estimate, and is absent if the payout does not have to wait for a cap.
+             */
+            expectedAfterCaps?: string;
             /** @description The current fee quote, in base units. */
             fee?: string;
             /** @description The value that was compared with limit, in the same unit. */
@@ -3506,6 +3582,8 @@ export interface components {
             /** @description The pool's liquidity, utilization and rates after the request. */
             poolAfter?: components["schemas"]["PoolFigures"];
             poolBefore?: components["schemas"]["PoolFigures"];
+            /** @description For Borrow, the account's own supply of the asset that would repay debt immediately, in base units. */
+            repaidFromSupply?: string;
         };
         PreviewRequest: {
             /** @description The request message, exactly as it is signed. */
@@ -3682,6 +3760,8 @@ export interface components {
             fee?: string;
             /** @description For stop and lift, the flag: paused, frozen, borrow-off, withdraw-off or halt. */
             flag?: string;
+            /** @description For treasury, the accounts to pay. */
+            grants?: components["schemas"]["Grant"][];
             /** @description For lifting a halt, the cause of the halt. For waive, the member whose penalty is waived. */
             halt?: string;
             /**
@@ -3690,10 +3770,10 @@ export interface components {
              */
             height?: number;
             /**
-             * @description set changes parameters. stop and lift set and clear a flag. socialise spreads a pool's deficit over its depositors. resume ends a pause. waive cancels a member's penalty. settle deducts what guardians have paid from the depositors' accounts. leave-hold and cancel resolve a batch of payouts. top-up, gas-float and btc-float fund the vaults. book credits an unattributed balance to the treasury. abandon lets a disaster recovery end without a retired vault. admit, replace, evict, refresh, abort and rollback change the committee or its key shares. rekey replaces the keys. chain and asset list a new chain or asset. settle, abandon and rekey require protocol version 4.
+             * @description set changes parameters. stop and lift set and clear a flag. socialise spreads a pool's deficit over its depositors. resume ends a pause. waive cancels a member's penalty. settle deducts what guardians have paid from the depositors' accounts. leave-hold and cancel resolve a batch of payouts. top-up, gas-float and btc-float fund the vaults. book credits an unattributed balance to the treasury. abandon lets a disaster recovery end without a retired vault. admit, replace, evict, refresh, abort and rollback change the committee or its key shares. rekey replaces the keys. chain and asset list a new chain or asset. treasury pays accounts from a pool's treasury. settle, abandon, rekey and treasury require protocol version 4.
              * @enum {string}
              */
-            kind: "set" | "stop" | "lift" | "socialise" | "resume" | "waive" | "settle" | "leave-hold" | "cancel" | "top-up" | "gas-float" | "btc-float" | "book" | "abandon" | "admit" | "replace" | "evict" | "refresh" | "abort" | "rollback" | "rekey" | "chain" | "asset";
+            kind: "set" | "stop" | "lift" | "socialise" | "resume" | "waive" | "settle" | "leave-hold" | "cancel" | "top-up" | "gas-float" | "btc-float" | "book" | "abandon" | "admit" | "replace" | "evict" | "refresh" | "abort" | "rollback" | "rekey" | "chain" | "asset" | "treasury";
             /** @description For leave-hold: paid, refund, requeue or resume. For cancel: refund or requeue. */
             outcome?: string;
             /**
@@ -3701,7 +3781,7 @@ export interface components {
              * @description For leave-hold, one payout of the batch. 0 means all of them.
              */
             outflow?: number;
-            /** @description For stop, lift and socialise, the pool. If it is absent, stop and lift apply to the whole cluster. */
+            /** @description For stop, lift, socialise and treasury, the pool. If it is absent, stop and lift apply to the whole cluster. */
             pool?: string;
             /** @description For admit, replace, evict, refresh, abort, rollback and rekey, the committee change. */
             seats?: components["schemas"]["Seats"];
@@ -3742,7 +3822,7 @@ export interface components {
              * @example Borrow
              * @enum {string}
              */
-            action: "Open account" | "Borrow" | "Withdraw" | "Repay from supply" | "Liquidate" | "Claim" | "Cover deficit" | "Open loan" | "Cancel outflow" | "Link wallet" | "Unlink wallet" | "Add payout address" | "Remove payout address" | "Require payout list" | "Lock bond" | "Release bond" | "Object" | "Redeem" | "Cancel" | "Repay with collateral" | "Cancel offer" | "Fill offer";
+            action: "Open account" | "Borrow" | "Withdraw" | "Repay from supply" | "Liquidate" | "Claim" | "Cover deficit" | "Open loan" | "Cancel outflow" | "Link wallet" | "Unlink wallet" | "Add payout address" | "Remove payout address" | "Require payout list" | "Lock bond" | "Release bond" | "Object" | "Redeem" | "Cancel" | "Repay with collateral" | "Cancel offer" | "Fill offer" | "Refill float";
             /** @description The amount in base units, or max. */
             amount?: string;
             /** @description For Open loan, return the collateral to refundTo once the debt is repaid. Requires protocol version 3. */
@@ -3874,7 +3954,7 @@ export interface components {
              * @description The request's action. Absent if this node has only the stored result.
              * @enum {string}
              */
-            action?: "Open account" | "Borrow" | "Withdraw" | "Repay from supply" | "Liquidate" | "Claim" | "Cover deficit" | "Open loan" | "Cancel outflow" | "Link wallet" | "Unlink wallet" | "Add payout address" | "Remove payout address" | "Require payout list" | "Lock bond" | "Release bond" | "Object" | "Redeem" | "Cancel" | "Repay with collateral" | "Cancel offer" | "Fill offer";
+            action?: "Open account" | "Borrow" | "Withdraw" | "Repay from supply" | "Liquidate" | "Claim" | "Cover deficit" | "Open loan" | "Cancel outflow" | "Link wallet" | "Unlink wallet" | "Add payout address" | "Remove payout address" | "Require payout list" | "Lock bond" | "Release bond" | "Object" | "Redeem" | "Cancel" | "Repay with collateral" | "Cancel offer" | "Fill offer" | "Refill float";
             /** @description The requested amount in base units, or max. */
             amount?: string;
             /**
@@ -4178,7 +4258,7 @@ export interface components {
         Setting: {
             /** @description The parameter's name. */
             name: string;
-            /** @description The pool that the parameter belongs to. Absent for a parameter of the whole cluster. */
+            /** @description The pool that the parameter belongs to. For min_rate, max_rate, min_tip and float, it is the name of a chain. Absent for a parameter of the whole cluster. */
             pool?: string;
             /** @description The parameter's value, such as an integer, true or false. */
             value: string;
@@ -4520,6 +4600,50 @@ export interface components {
              */
             validUntil: string;
         };
+        Treasuries: {
+            /**
+             * Format: int64
+             * @description The log index of the state that this response shows.
+             */
+            asOf: number;
+            /** @description The tokens that are for sale to refill a float, by pool. */
+            floatOffers: components["schemas"]["FloatOffer"][];
+            /** @description The treasury of each pool. */
+            pools: components["schemas"]["Treasury"][];
+        };
+        Treasury: {
+            /** @description A sentence that says why the treasury can pay nothing now. */
+            blocked?: string;
+            /**
+             * Format: int32
+             * @description The asset's number of decimals. One whole coin is 10^decimals base units.
+             */
+            decimals: number;
+            /** @description The total of the network fees that users have paid and of the liquidation fees, in base units. */
+            feeIncome: string;
+            /** @description The amount that a payment must leave in the treasury, in base units. */
+            firstLossReserve: string;
+            /** @description The total of the network fees that the treasury has paid or has set aside for a float, in base units. */
+            gasCosts: string;
+            /** @description The part of gasCosts that is not sold yet, in base units. */
+            heldForFloat: string;
+            /** @description The total that has moved to the insurance account, in base units. */
+            insuranceShare: string;
+            /** @description The total that the treasury has received as its share of interest, in base units. */
+            interestIncome: string;
+            /** @description The total of bad debt, lost coins and waived interest, in base units. */
+            losses: string;
+            /** @description The total that treasury votes have paid to accounts, in base units. */
+            paidByVotes: string;
+            /** @description The most that a treasury vote can pay unless blocked is set, in base units. */
+            payable: string;
+            /** @description The pool ID, which equals the ID of its asset. */
+            pool: string;
+            /** @description The asset's symbol, for display. */
+            symbol: string;
+            /** @description The treasury's balance, in base units. It includes heldForFloat, and amounts that never become payable, such as fines. */
+            treasuryBalance: string;
+        };
         Votes: {
             /**
              * Format: int64
@@ -4578,6 +4702,11 @@ export interface components {
              * @description The attempt's number, starting at 0.
              */
             attempt?: number;
+            /**
+             * Format: date-time
+             * @description The time at which the outflow caps are expected to let the payout pass. It is an estimate, and is absent if the payout does not have to wait for a cap.
+             */
+            expectedAfterCaps?: string;
             next?: components["schemas"]["Next"];
             /**
              * Format: int64
@@ -5995,6 +6124,88 @@ export interface operations {
             };
             /** @description Bad Request */
             400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too Many Requests */
+            429: {
+                headers: {
+                    /** @description The number of calls allowed in a burst. */
+                    "RateLimit-Limit"?: number;
+                    /** @description The number of calls that remain in the current burst. */
+                    "RateLimit-Remaining"?: number;
+                    /** @description The number of seconds until the full burst is available again. */
+                    "RateLimit-Reset"?: number;
+                    /** @description The number of seconds to wait before you try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal Server Error */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Service Unavailable */
+            503: {
+                headers: {
+                    /** @description The number of seconds to wait before you try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    "get-float-offers": {
+        parameters: {
+            query?: {
+                /** @description Wait until this node has applied this log index. */
+                minIndex?: number;
+                /** @description The maximum time to wait, up to 30s. */
+                wait?: string;
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
+                consistency?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["FloatOffers"];
+                };
+            };
+            /** @description Bad Request */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not Found */
+            404: {
                 headers: {
                     [name: string]: unknown;
                 };
@@ -8447,6 +8658,88 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["Status"];
+                };
+            };
+            /** @description Bad Request */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not Found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too Many Requests */
+            429: {
+                headers: {
+                    /** @description The number of calls allowed in a burst. */
+                    "RateLimit-Limit"?: number;
+                    /** @description The number of calls that remain in the current burst. */
+                    "RateLimit-Remaining"?: number;
+                    /** @description The number of seconds until the full burst is available again. */
+                    "RateLimit-Reset"?: number;
+                    /** @description The number of seconds to wait before you try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal Server Error */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Service Unavailable */
+            503: {
+                headers: {
+                    /** @description The number of seconds to wait before you try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    "get-treasury": {
+        parameters: {
+            query?: {
+                /** @description Wait until this node has applied this log index. */
+                minIndex?: number;
+                /** @description The maximum time to wait, up to 30s. */
+                wait?: string;
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
+                consistency?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Treasuries"];
                 };
             };
             /** @description Bad Request */

@@ -437,6 +437,9 @@ func (c *Cluster) Deposit(account, asset string, purpose ledger.Purpose, units u
 	c.blocks++
 	txid := fmt.Sprintf("%064x:0", c.blocks)
 	c.mu.Unlock()
+	if a.IsNative() { // Ether is attested as the balance of an address, so units is all that it has received.
+		txid = ledger.NativeID(w.Address, tip.Height)
+	}
 	c.Say(ledger.KindInflow, ledger.InflowFact{
 		Chain: a.Chain, ID: txid, Address: w.Address, Asset: asset, Amount: fixed.New(units), Height: tip.Height, Block: "block",
 	})

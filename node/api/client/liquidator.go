@@ -59,6 +59,9 @@ type Liquidator struct {
 	// MinDiscountBps is the smallest discount at which an offer is filled. A fill spends the supply
 	// that liquidations need, and leaves the filler with the risk of the collateral's price.
 	MinDiscountBps uint64
+	// OnRefill makes the liquidator fill float offers with the account's supply of the chain's coin,
+	// and is told of each fill. The tokens that it buys stay supplied. nil: they are not filled.
+	OnRefill func(Refilled)
 
 	offerCursor string // where the next round continues in the list of offers
 
@@ -94,10 +97,16 @@ type Skipped struct {
 	Code     string `json:"code"`
 	Detail   string `json:"detail,omitempty"`
 	Offer    uint64 `json:"offer,omitempty"` // the borrower's offer that is not filled; 0: a liquidation
+
+	// FloatOffer is the pool whose float offer is not filled. Borrower is empty then.
+	FloatOffer string `json:"floatOffer,omitempty"`
 }
 
 // key names what is left alone: the borrower's liquidation, or one of their offers.
 func (s Skipped) key() string {
+	if s.FloatOffer != "" {
+		return "float/" + s.FloatOffer
+	}
 	if s.Offer == 0 {
 		return s.Borrower
 	}
@@ -162,6 +171,9 @@ func (l *Liquidator) Round(ctx context.Context, took func(Liquidated), skipped f
 	}
 	if l.cursor = page.Next; failed == nil {
 		failed = r.fillListed(ctx, skipped)
+	}
+	if failed == nil {
+		failed = r.refillFloats(ctx, skipped)
 	}
 	if l.cursor == "" && l.offerCursor == "" || len(l.now) > maxRemembered { // who was not met any more is forgotten
 		l.said, l.now = l.now, nil

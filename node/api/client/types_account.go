@@ -266,7 +266,7 @@ type Activities struct {
 // Activity is one operation with the word for how far it came.
 type Activity struct {
 	ID            string    `json:"id" doc:"A stable ID that consists of the type and the ID of the underlying object." example:"outflow:17"`
-	Kind          string    `json:"kind" enum:"supply,repay,borrow,withdraw,claim,repay-from-supply,liquidated,liquidates,loan,other,repay-with-collateral,fill-offer,suspense-applied" doc:"The type of the operation. liquidated means that this account was liquidated, and liquidates that it was the liquidator."`
+	Kind          string    `json:"kind" enum:"supply,repay,borrow,withdraw,claim,repay-from-supply,liquidated,liquidates,loan,other,repay-with-collateral,fill-offer,suspense-applied,treasury-paid,float-refilled,tokens-bought" doc:"The type of the operation. liquidated means that this account was liquidated, and liquidates that it was the liquidator. A Refill float request has two entries: float-refilled for the coins paid, and tokens-bought for the tokens received."`
 	Status        string    `json:"status" enum:"action_required,processing,confirming,active,completed,failed,expired" doc:"The status from the point of view of the account owner."`
 	State         string    `json:"state,omitempty" doc:"The state of the underlying deposit, payout or loan, if there is one."`
 	Paid          bool      `json:"paid" doc:"True once the operation's payout has reached its destination and is final."`

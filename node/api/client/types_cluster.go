@@ -177,7 +177,7 @@ type Status struct {
 
 // Need is something that a new cluster lacks.
 type Need struct {
-	Kind    string `json:"kind" enum:"member,keys,float,chain,price,vote,deposit" doc:"The type of prerequisite that is missing."`
+	Kind    string `json:"kind" enum:"member,keys,float,chain,price,vote,deposit,float-offer" doc:"The type of prerequisite that is missing."`
 	What    string `json:"what" doc:"A description of what is needed and how to provide it."`
 	Asset   string `json:"asset,omitempty" doc:"For a float, the asset to send."`
 	Amount  string `json:"amount,omitempty" doc:"For a float, the amount to send, in base units."`

@@ -127,6 +127,8 @@ type Why struct {
 	Waits      []Waiting `json:"waitingFor"`
 	Passed     []string  `json:"passedOver,omitempty" doc:"The members that are placed last among the attempt's signers because of proven misbehavior."`
 	Next       *Next     `json:"next,omitempty"`
+
+	ExpectedAfterCaps *time.Time `json:"expectedAfterCaps,omitempty" doc:"The time at which the outflow caps are expected to let the payout pass. It is an estimate, and is absent if the payout does not have to wait for a cap."`
 }
 
 // Waiting is one thing waited for.

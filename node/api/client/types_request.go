@@ -99,6 +99,9 @@ type Preview struct {
 	Before *Health `json:"before,omitempty"`
 	After  *Health `json:"after,omitempty" doc:"The account's health after the request. For Open loan, it assumes that the collateral has arrived and the loan has been granted."`
 
+	ExpectedAfterCaps *time.Time `json:"expectedAfterCaps,omitempty" doc:"The time at which the outflow caps are expected to let the payout pass. It is an estimate, and is absent if the payout does not have to wait for a cap."`
+	RepaidFromSupply  string     `json:"repaidFromSupply,omitempty" doc:"For Borrow, the account's own supply of the asset that would repay debt immediately, in base units."`
+
 	LiquidationPenalty *uint64 `json:"liquidationPenaltyBps,omitempty" doc:"The collateral that a liquidation takes beyond the debt that it repays, in basis points of that debt: 500 is 5%. This is the largest value among the account's collateral assets. Absent if there is no debt."`
 
 	Loan *Loan `json:"loan,omitempty" doc:"The terms that Open loan would set."`

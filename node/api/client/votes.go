@@ -15,17 +15,17 @@ import (
 // Setting is a parameter's value, or the value that a proposal gives it. Names
 // and units: coffer votes --settings.
 type Setting struct {
-	Pool  string `json:"pool,omitempty" doc:"The pool that the parameter belongs to. Absent for a parameter of the whole cluster."`
+	Pool  string `json:"pool,omitempty" doc:"The pool that the parameter belongs to. For min_rate, max_rate, min_tip and float, it is the name of a chain. Absent for a parameter of the whole cluster."`
 	Name  string `json:"name" doc:"The parameter's name."`
 	Value string `json:"value" doc:"The parameter's value, such as an integer, true or false."`
 }
 
 // Proposal is what members vote on.
 type Proposal struct {
-	Kind    string    `json:"kind" enum:"set,stop,lift,socialise,resume,waive,settle,leave-hold,cancel,top-up,gas-float,btc-float,book,abandon,admit,replace,evict,refresh,abort,rollback,rekey,chain,asset" doc:"set changes parameters. stop and lift set and clear a flag. socialise spreads a pool's deficit over its depositors. resume ends a pause. waive cancels a member's penalty. settle deducts what guardians have paid from the depositors' accounts. leave-hold and cancel resolve a batch of payouts. top-up, gas-float and btc-float fund the vaults. book credits an unattributed balance to the treasury. abandon lets a disaster recovery end without a retired vault. admit, replace, evict, refresh, abort and rollback change the committee or its key shares. rekey replaces the keys. chain and asset list a new chain or asset. settle, abandon and rekey require protocol version 4."`
+	Kind    string    `json:"kind" enum:"set,stop,lift,socialise,resume,waive,settle,leave-hold,cancel,top-up,gas-float,btc-float,book,abandon,admit,replace,evict,refresh,abort,rollback,rekey,chain,asset,treasury" doc:"set changes parameters. stop and lift set and clear a flag. socialise spreads a pool's deficit over its depositors. resume ends a pause. waive cancels a member's penalty. settle deducts what guardians have paid from the depositors' accounts. leave-hold and cancel resolve a batch of payouts. top-up, gas-float and btc-float fund the vaults. book credits an unattributed balance to the treasury. abandon lets a disaster recovery end without a retired vault. admit, replace, evict, refresh, abort and rollback change the committee or its key shares. rekey replaces the keys. chain and asset list a new chain or asset. treasury pays accounts from a pool's treasury. settle, abandon, rekey and treasury require protocol version 4."`
 	Text    string    `json:"text" doc:"The public reason for the proposal. It is part of what the members vote on." maxLength:"280"`
 	Changes []Setting `json:"changes,omitempty" doc:"For set, the parameters to change." maxItems:"16"`
-	Pool    string    `json:"pool,omitempty" doc:"For stop, lift and socialise, the pool. If it is absent, stop and lift apply to the whole cluster."`
+	Pool    string    `json:"pool,omitempty" doc:"For stop, lift, socialise and treasury, the pool. If it is absent, stop and lift apply to the whole cluster."`
 	Flag    string    `json:"flag,omitempty" doc:"For stop and lift, the flag: paused, frozen, borrow-off, withdraw-off or halt."`
 	Halt    string    `json:"halt,omitempty" doc:"For lifting a halt, the cause of the halt. For waive, the member whose penalty is waived."`
 
@@ -46,6 +46,8 @@ type Proposal struct {
 	Add *Addition `json:"add,omitempty" doc:"For chain and asset, what to list."`
 
 	Settle *Settlement `json:"settle,omitempty" doc:"For settle, the guardians' order."`
+
+	Grants []Grant `json:"grants,omitempty" doc:"For treasury, the accounts to pay." maxItems:"16"`
 }
 
 // Addition is a chain, or an asset with its pool, by the keys that a genesis.toml has.
