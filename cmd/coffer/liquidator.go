@@ -25,13 +25,19 @@ unless --withdraw-to gives an address for that asset.
 
 Before it liquidates a borrower, the bot fills their offers to repay with collateral if the
 discount is at least --min-discount and the profit is at least --least. Collateral bought this way
-stays in the account, even with --withdraw-to. Use --no-offers to turn this off.
+stays in the account, even with --withdraw-to.
+
+The bot also fills float offers, with the same two limits. These sell the tokens that users paid for
+gas at a discount, and the proceeds refill the cluster's floats. The bot pays with your account's
+supply of ETH or SOL, and the tokens stay in the account. It skips a pool that has a deficit.
+
+Use --no-offers to fill neither kind of offer.
 
 The bot runs until you interrupt it. If the node does not respond, it reports the error and keeps
 trying. It reports a skipped borrower once, and again if the reason changes.
 
 With --json, each line of standard output is one event: watching, fund, liquidated, filled,
-skipped, error or stopped.`
+refilled, skipped, error or stopped.`
 
 // botEvent is one line of the liquidator. Kind says which of the rest is there.
 type botEvent struct {
@@ -43,6 +49,7 @@ type botEvent struct {
 	Addresses  []botAddress       `json:"addresses,omitempty"` // fund
 	Liquidated *client.Liquidated `json:"liquidated,omitempty"`
 	Filled     *client.Filled     `json:"filled,omitempty"`
+	Refilled   *client.Refilled   `json:"refilled,omitempty"`
 	Skipped    *client.Skipped    `json:"skipped,omitempty"`
 	Error      string             `json:"error,omitempty"`
 }
@@ -113,6 +120,7 @@ func newLiquidatorCmd() *cobra.Command {
 		}
 		if !noOffers {
 			b.OnFill = func(f client.Filled) { b.say(botEvent{Event: "filled", Filled: &f}) }
+			b.OnRefill = func(r client.Refilled) { b.say(botEvent{Event: "refilled", Refilled: &r}) }
 		}
 		return b.run()
 	})
@@ -287,7 +295,7 @@ func (b *bot) words(e botEvent) string {
 		for _, x := range e.Addresses {
 			s += "\n  " + x.Asset + "  " + x.Address
 		}
-		return s
+		return s + "\nTo fill float offers, also send the native coin of the token's chain (ETH or SOL)."
 	case "liquidated":
 		l := e.Liquidated
 		if l.WrittenOff != "" {
@@ -304,8 +312,14 @@ func (b *bot) words(e botEvent) string {
 	case "filled":
 		f := e.Filled
 		return fmt.Sprintf("filled offer %d of %s: repaid %s, received %s, profit %s", f.Offer, f.Borrower, cost(f.Debt, f.Repaid), amount(f.Collateral, f.Gained), usd(f.Profit))
+	case "refilled":
+		r := e.Refilled
+		return fmt.Sprintf("filled the float offer of %s: paid %s, received %s, profit %s", r.Pool, cost(r.CoinPool, r.Paid), amount(r.Pool, r.Bought), usd(r.Profit))
 	case "skipped":
 		what := e.Skipped.Borrower
+		if e.Skipped.FloatOffer != "" {
+			what = "the float offer of " + e.Skipped.FloatOffer
+		}
 		if e.Skipped.Offer != 0 {
 			what = fmt.Sprintf("offer %d of %s", e.Skipped.Offer, what)
 		}

@@ -155,7 +155,7 @@ Environment:
 	group("Lending and borrowing", newWalletCmd(), newAccountCmd(), newDepositAddressCmd(),
 		newBorrowCmd(), newWithdrawCmd(), newClaimCmd(), newRepayCmd(), newRepayFromSupplyCmd(), newRepayWithCollateralCmd(), newCancelOfferCmd(), newOpenLoanCmd(), newCancelCmd(), newPayoutListCmd(), newObjectCmd())
 	group("Liquidation", newLiquidateCmd(), newLiquidatorCmd(), newCoverDeficitCmd())
-	group("Queries and monitoring", newPositionCmd(), newMarketsCmd(), newOutflowCmd(), newInflowCmd(), newRequestCmd(), newExplainCmd(), newStatusCmd(),
+	group("Queries and monitoring", newPositionCmd(), newMarketsCmd(), newTreasuryCmd(), newOutflowCmd(), newInflowCmd(), newRequestCmd(), newExplainCmd(), newStatusCmd(),
 		newActivitiesCmd(), newHistoryCmd(), newWatchCmd(), newShowCmd(), newProofCmd(), newVerifyProofCmd(), newWebCmd(), newHookCmd(), newNotifyCmd())
 	group("Node operation", newNodeCmd(), newVotesCmd(), newVoteCmd(), newPauseCmd(), newResumeCmd(), newWeighCmd(), newDrilledCmd(), newKeyCmd(), newBondCmd())
 	group("Theft insurance", newGuardianCmd(), newEvidenceCmd(), newRedeemCmd())

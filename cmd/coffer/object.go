@@ -21,8 +21,9 @@ func newObjectCmd() *cobra.Command {
 its delay to end. Your vote is weighted by the value of your supply minus your debt. The proposal
 is vetoed if the votes against it exceed half of that value across all depositors.
 
-You can vote during the first half of the delay. Proposals that change the guardians can always be
-vetoed. Other proposals can be vetoed only if the cluster has enabled depositor_veto.
+You can vote during the first half of the delay. Proposals that change the guardians or pay from a
+treasury can always be vetoed. Other proposals can be vetoed only if the cluster has enabled
+depositor_veto.
 
 Run coffer votes to list the proposals. The first few digits of HASH are enough.`,
 		Example: "  coffer veto 3b1f0c52",

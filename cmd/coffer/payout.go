@@ -47,6 +47,7 @@ func newBorrowCmd() *cobra.Command {
 	cmd := clientCmd(&cobra.Command{
 		Use: "borrow AMOUNT|max ASSET", Short: "Borrow an asset against your collateral",
 		Long: "Borrows ASSET against the assets that your account has supplied, and pays it to the address in --to.\n" +
+			"From protocol version 4 on, any supply of ASSET in your account then repays the new debt.\n" +
 			"The amount max borrows as much as is possible now." + payoutHelp,
 		Example: "  coffer borrow 15000 usdt.eth --to 0x71C7656EC7ab88b098defB751B7401B5f6d8976F\n  coffer borrow 0.1 btc --to bcrt1q… --with eth --yes --json",
 		Args:    args(cobra.ExactArgs(2)),
@@ -201,6 +202,12 @@ func (s *session) showPreview(p *client.Preview, a client.Asset) {
 	if p.Fee != "" {
 		s.previewLine("Current fee", humanUp(p.Fee, a.Decimals, a.Symbol))
 		s.previewLine("You receive", human(p.Net, a.Decimals, a.Symbol))
+	}
+	if p.ExpectedAfterCaps != nil {
+		s.previewLine("Payout expected", "around "+p.ExpectedAfterCaps.Format(time.RFC3339)+", because of the outflow cap")
+	}
+	if p.RepaidFromSupply != "" {
+		s.previewLine("From your supply", human(p.RepaidFromSupply, a.Decimals, a.Symbol)+" repays debt immediately")
 	}
 	switch {
 	case p.After == nil:

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
@@ -47,12 +48,16 @@ in these help texts are the defaults, and a cluster's genesis can set others.
 		Args:    args(cobra.NoArgs),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(newVoteParamCmd(), newVoteFlagCmd(), newVoteSocialiseCmd(), newVoteSettleCmd(), newVoteSchemeCmd(),
+	cmd.AddCommand(newVoteParamCmd(), newVoteFlagCmd(), newVoteSocialiseCmd(), newVoteSettleCmd(), newVoteTreasuryCmd(), newVoteSchemeCmd(),
 		newVoteHaltCmd(), newVoteUnhaltCmd(), newVoteResumeCmd(), newVoteWaiveCmd(),
 		newVoteAdmitCmd(), newVoteReplaceCmd(), newVoteEvictCmd(), newVoteRefreshCmd(), newVoteRekeyCmd(), newVoteAbortCmd(), newVoteRollbackCmd(),
 		newVoteHoldCmd(), newVoteCancelCmd(), newVoteTopUpCmd(), newVoteFloatCmd(), newVoteBookCmd(), newVoteAbandonCmd(), newVoteRulesCmd(), newVoteChainCmd(), newVoteAssetCmd(), newVoteYesCmd(true), newVoteYesCmd(false))
 	return cmd
 }
+
+const reasonUsage = "public reason, which becomes part of the proposal"
+
+var errNoReason = usagef("--text is required: give the public reason for the proposal")
 
 // proposeCmd is a command that brings a proposal: read makes it of flags and
 // arguments.
@@ -64,12 +69,12 @@ func proposeCmd(cmd *cobra.Command, pooled bool, read func(pool string, args []s
 			return err
 		}
 		if text == "" {
-			return usagef("--text is required: give the public reason for the proposal")
+			return errNoReason
 		}
 		p.Text = text
 		return s.showSaid(c.Propose(ctx, p))
 	})
-	cmd.Flags().StringVar(&text, "text", "", "public reason, which becomes part of the proposal")
+	cmd.Flags().StringVar(&text, "text", "", reasonUsage)
 	if pooled {
 		cmd.Flags().StringVar(&pool, "pool", "", "pool that the proposal applies to (default: the whole cluster)")
 	}
@@ -77,21 +82,30 @@ func proposeCmd(cmd *cobra.Command, pooled bool, read func(pool string, args []s
 }
 
 func newVoteParamCmd() *cobra.Command {
-	return proposeCmd(&cobra.Command{
+	var chain string
+	cmd := proposeCmd(&cobra.Command{
 		Use: "param NAME=VALUE...", Short: "Propose to change one or more parameters",
-		Long: `Proposes new values for parameters of one pool (--pool) or of the whole cluster. Give the values
-in basis points, base units or seconds, as "coffer votes --settings" shows them. You can also
-write a ratio as a percentage, such as ltv=74%.
+		Long: `Proposes new values for parameters of one pool (--pool), of one chain (--chain) or of the whole
+cluster. Give the values in basis points, base units or seconds, as "coffer votes --settings" shows
+them. You can also write a ratio as a percentage, such as ltv=74%.
+
+A chain has these parameters, which require protocol version 4. Bitcoin has only the first two.
+
+  min_rate, max_rate  the lowest and highest fee rate: satoshis per 1,000 virtual bytes on Bitcoin,
+                      wei per gas on Ethereum, and micro-lamports per compute unit on Solana
+  min_tip             the lowest tip in wei per gas on Ethereum, or rent in lamports on Solana
+  float               the size to which fees refill each gas float, in wei or lamports
 
 The delay depends on the change. If a proposal has several changes, the longest delay applies to
 all.
 
   a lower cap                                      none
+  a lower cap_hour_floor or cap_day_floor          none
   a lower ltv or lt (liquidation threshold)        7 days, then the value falls by 100 bps a day
   guardians, guardian_quorum                       7 days
   a lower theft_cover_bps                          7 days (2 days before protocol version 4)
   anything else, such as higher caps and rates     2 days`,
-		Example: "  coffer vote param ltv=7400 lt=7900 --pool btc --text 'thin order books' --dir ./n1\n  coffer vote param price_max_age=90 --text 'rounds are reliable' --dir ./n1",
+		Example: "  coffer vote param ltv=7400 lt=7900 --pool btc --text 'thin order books' --dir ./n1\n  coffer vote param price_max_age=90 --text 'rounds are reliable' --dir ./n1\n  coffer vote param max_rate=1000000000000 --chain eth --text 'allow 1,000 gwei' --dir ./n1",
 		Args:    args(cobra.MinimumNArgs(1)),
 	}, true, func(pool string, a []string) (client.Proposal, error) {
 		p := client.Proposal{Kind: "set"}
@@ -107,10 +121,25 @@ all.
 				}
 				value = strconv.FormatUint(points, 10)
 			}
-			p.Changes = append(p.Changes, client.Setting{Pool: pool, Name: name, Value: value})
+			switch ofChain := isChainSetting(name); {
+			case chain != "" && pool != "":
+				return p, usagef("--chain and --pool cannot be combined: make two proposals")
+			case chain != "" && !ofChain: // A pool can have the same name as its chain.
+				return p, usagef("%q is not a parameter of a chain: expected min_rate, max_rate, min_tip or float", name)
+			case chain == "" && ofChain:
+				return p, usagef("%s is a parameter of a chain: name the chain with --chain", name)
+			}
+			p.Changes = append(p.Changes, client.Setting{Pool: cmp.Or(pool, strings.ToLower(typed.Clean(chain))), Name: name, Value: value})
 		}
 		return p, nil
 	})
+	cmd.Flags().StringVar(&chain, "chain", "", "chain that the proposal applies to, such as eth")
+	return cmd
+}
+
+// isChainSetting reports whether a parameter belongs to a chain.
+func isChainSetting(name string) bool {
+	return ledger.Change{Pool: ledger.Ethereum, Name: name}.OfChain()
 }
 
 func newVoteFlagCmd() *cobra.Command {
@@ -302,6 +331,9 @@ func newVotesCmd() *cobra.Command {
 func settingRows(p *printer, v *client.Votes) {
 	p.row("POOL", "PARAMETER", "VALUE")
 	for _, x := range v.Settings {
+		if isChainSetting(x.Name) {
+			x.Pool = "chain " + x.Pool
+		}
 		p.row(orDash(x.Pool), x.Name, orDash(x.Value))
 	}
 }

@@ -47,7 +47,8 @@ func newVoteAssetCmd() *cobra.Command {
 selects one. The proposal takes effect two days after it passes, but not before its chain has been
 added.
 
-A node rejects its operator's vote unless enough of its price venues list the asset.` + listingForm,
+A node rejects its operator's vote unless enough of its price venues list the asset. A pool with
+CapHourFloor or CapDayFloor requires protocol version 4.` + listingForm,
 		Example: "  coffer vote asset icp.toml --text 'ICP as collateral' --dir ./n1\n  coffer vote asset tokens.toml usdc.eth --text 'requested by users' --dir ./n1",
 		Args:    args(cobra.RangeArgs(1, 2)),
 	}, false, func(_ string, a []string) (p client.Proposal, err error) {
@@ -85,6 +86,11 @@ func keysOf[T ledger.ChainParam | ledger.AssetParam | ledger.PoolParam](from T) 
 	}
 	if err != nil {
 		panic(fmt.Sprintf("%T: %v", from, err))
+	}
+	for _, floor := range []string{"CapHourFloor", "CapDayFloor"} {
+		if keys[floor] == "0" { // Nodes of earlier releases reject keys that they do not know.
+			delete(keys, floor)
+		}
 	}
 	return keys
 }

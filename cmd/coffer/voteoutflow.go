@@ -88,7 +88,10 @@ coin must be less than a week old.
 
 To refill a gas float, send ETH or SOL to the vault's address, then name that address and the
 amount in wei or lamports. Wait until "coffer status" shows the coins as unattributed, which means
-that the members have seen them in a final block. An earlier vote is rejected with NOT_ARRIVED.`,
+that the members have seen them in a final block. An earlier vote is rejected with NOT_ARRIVED.
+
+From protocol version 4 on, fees refill the gas floats as long as someone fills the float offers.
+Before you send coins, check "coffer treasury" for unfilled offers, which "coffer liquidator" fills.`,
 		Example: "  coffer vote float btc 3b1f…:0 5000000 --text 'float for May' --dir ./n1\n  coffer vote float gas 0x71C7… 1000000000000000000 --text 'gas for May' --dir ./n1",
 		Args:    args(cobra.ExactArgs(3)),
 	}, false, func(_ string, a []string) (client.Proposal, error) {
