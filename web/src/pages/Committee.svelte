@@ -3,7 +3,7 @@
 import { type Coffer, read, why } from 'coffer-sdk'
 import { untrack } from 'svelte'
 import { alone, live, net } from '../lib/cluster.svelte.ts'
-import { coins, span, thousands, when } from '../lib/format.ts'
+import { bps, coins, span, thousands, when } from '../lib/format.ts'
 import { waiting } from '../lib/states.ts'
 import type { Schemas } from '../lib/types.ts'
 import { chainName, count, plain } from '../lib/words.ts'
@@ -12,6 +12,7 @@ import Floats from '../parts/Floats.svelte'
 import Fresh from '../parts/Fresh.svelte'
 import Icon from '../parts/Icon.svelte'
 import Prices from '../parts/Prices.svelte'
+import Treasuries from '../parts/Treasuries.svelte'
 
 type Status = Schemas['Status']
 interface Node {
@@ -248,7 +249,17 @@ const what = (b: Schemas['Ballot']) => b.effects.join('; ') || `Proposal of type
                 ? ` · takes effect ${when(b.effective)}`
                 : ''}
             </p>
-            {#if hash(b)}
+            {#if b.objectUntil}
+              <p class="small">
+                Depositors can veto this until {when(b.objectUntil)}. Owners of {bps(b.objectedBps, 'down')} of deposits have objected, and
+                more than half stops it.
+              </p>
+            {:else if b.proposal.kind === 'treasury' && !b.effective}
+              <p class="small">Depositors can veto this payment after it has passed.</p>
+            {/if}
+            {#if hash(b) && b.objectUntil}
+              <p class="command"><code>coffer veto {hash(b)}</code><Copy text="coffer veto {hash(b)}" /></p>
+            {:else if hash(b)}
               <p class="command"><code>coffer vote yes {hash(b)}</code><Copy text="coffer vote yes {hash(b)}" /></p>
             {/if}
           </article>
@@ -259,6 +270,7 @@ const what = (b: Schemas['Ballot']) => b.effects.join('; ') || `Proposal of type
     </Fresh>
   </section>
 </div>
+<Treasuries />
 {#if best}
   <Floats status={best} />
   <div class="two even"><Prices status={best} nodes={rows.flatMap(r => (r.up && r.status ? [r.status] : []))} /></div>

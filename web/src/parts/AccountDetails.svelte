@@ -24,9 +24,7 @@ const health = $derived(account.health)
 const signer = $derived(wallet.current?.signer ?? '')
 const own = $derived(account.controllers.includes(signer))
 const held = $derived(health.positions.filter(p => Number(p.supplied) > 0 || Number(p.owed) > 0))
-const borrowable = $derived(
-  pools.filter(pool => health.positions.some(p => p.pool === pool.id && Number(p.maxBorrow) > 0 && Number(p.supplied) === 0)),
-)
+const borrowable = $derived(pools.filter(pool => health.positions.some(p => p.pool === pool.id && Number(p.maxBorrow) > 0)))
 const panel = $derived(`positions ${account.id}`)
 const doing = $derived(openPanels[panel]?.split(' ') as [PositionAction, pool: string] | undefined)
 const pool = $derived(pools.find(p => p.id === doing?.[1]))

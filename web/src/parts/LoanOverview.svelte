@@ -1,7 +1,7 @@
 <script lang="ts">
 // The figures of a loan that is being entered. They are estimates until a node has quoted it.
 import { type health, type Pool, type soldBelow, toDecimal, toUnits } from 'coffer-sdk'
-import { bps, coins, percent, ticker } from '../lib/format.ts'
+import { bps, coins, percent, ticker, when } from '../lib/format.ts'
 import { worse } from '../lib/health.ts'
 import type { LiveQuote } from '../lib/quote.svelte.ts'
 import { failure } from '../lib/words.ts'
@@ -78,5 +78,8 @@ function received(deducted = '0'): string {
     <p class="says">{failure(quote.failed)}</p>
   {:else if quote.value?.costly}
     <p class="says">The network fee can exceed 5% of this loan. You can accept it in the next step.</p>
+  {/if}
+  {#if told?.expectedAfterCaps}
+    <p class="says">The outflow cap would delay this payout until around {when(told.expectedAfterCaps)}.</p>
   {/if}
 </div>

@@ -1,7 +1,7 @@
 <script lang="ts">
 // The fee of a quoted request, and the health factor before and after it.
 import { net } from '../lib/cluster.svelte.ts'
-import { bps, coins } from '../lib/format.ts'
+import { bps, coins, when } from '../lib/format.ts'
 import { healthOf } from '../lib/health.ts'
 import type { Quote } from '../lib/quote.ts'
 import type { Schemas } from '../lib/types.ts'
@@ -34,6 +34,14 @@ const after = $derived(preview.after && factor(preview.after))
   {#if payout && preview.net}
     <dt>You receive</dt>
     <dd>about {coins(preview.net, payout.asset)}</dd>
+  {/if}
+  {#if preview.expectedAfterCaps}
+    <dt>Payout expected</dt>
+    <dd>around {when(preview.expectedAfterCaps)}<small>delayed by the outflow cap</small></dd>
+  {/if}
+  {#if payout && preview.repaidFromSupply}
+    <dt>From your supply</dt>
+    <dd>{coins(preview.repaidFromSupply, payout.asset)}<small>repays debt immediately</small></dd>
   {/if}
   <dt>Health factor</dt>
   <dd>
