@@ -484,6 +484,7 @@ type botEvent struct {
 	Addresses  []botAddress
 	Error      string
 	Liquidated client.Liquidated
+	Refilled   client.Refilled
 	Skipped    client.Skipped
 }
 
