@@ -48,7 +48,7 @@ selects one. The proposal takes effect two days after it passes, but not before 
 added.
 
 A node rejects its operator's vote unless enough of its price venues list the asset. A pool with
-CapHourFloor or CapDayFloor requires protocol version 4.` + listingForm,
+floors for its outflow caps requires protocol version 4.` + listingForm,
 		Example: "  coffer vote asset icp.toml --text 'ICP as collateral' --dir ./n1\n  coffer vote asset tokens.toml usdc.eth --text 'requested by users' --dir ./n1",
 		Args:    args(cobra.RangeArgs(1, 2)),
 	}, false, func(_ string, a []string) (p client.Proposal, err error) {
