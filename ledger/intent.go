@@ -187,7 +187,7 @@ func (x *execution) cancelOutflow(r Request) Code {
 	if !ok || o.Account != r.account {
 		return UnknownOutflow
 	}
-	if o.State != Queued || o.Binding != 0 {
+	if o.State != Queued || !x.s.payouts().Refundable(o) {
 		return NotAllowed
 	}
 	if x.s.quenching() {

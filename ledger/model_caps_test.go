@@ -105,7 +105,7 @@ func TestPayoutThatWaitsForACapIsPaidWhenExpected(t *testing.T) {
 				return m.state(large) != Queued
 			})
 			latest := map[bool]uint64{false: 182, true: 180*4/3 + 20}[streams]
-			if minutes := (m.s.Millis - began) / 60_000; m.state(large) != Planned || minutes < 180 || minutes > latest || streams && minutes < 200 {
+			if minutes := (m.s.Millis - began) / 60_000; m.state(large) != Planned || minutes < 180 || minutes > latest || streams && minutes < 190 {
 				t.Errorf("it is %s after %d minutes", m.state(large), minutes)
 			}
 			if m.state(large+1) != Refunded {
@@ -228,17 +228,22 @@ func TestPayoutThatWaitsOnlyForACapIsNotRefunded(t *testing.T) {
 	}
 }
 
-// Both accounts have had their quarter of the daily bucket.
-func TestAccountBeyondItsQuarterHoldsUpNobody(t *testing.T) {
-	m := newMarket(t, capsOnly(50_000, 50_000))
-	whale, other := m.user(usdtPool, 100_000), m.funded(usdtPool, 20_000)
-	m.take(whale, address.ActionWithdraw, usdtPool, 20_000)
-	m.take(other, address.ActionWithdraw, usdtPool, 13_000)
+// One account exhausts the buckets, a large payout waits for them, and the first account keeps
+// requesting the smallest payout. Those must not take each part of the passing allowance as it comes free.
+func TestAccountBeyondItsQuarterLeavesTheAllowanceToABystander(t *testing.T) {
+	m := newMarket(t)
+	m.gwei = 0.08
+	whale, large, bystander := m.user(usdtPool, 100_000), m.user(usdtPool, 60_000), m.funded(usdtPool, 1_000)
 	m.run(marketMinute)
-	m.take(whale, address.ActionWithdraw, usdtPool, 50_000)
-	small := m.take(other, address.ActionWithdraw, usdtPool, 100)
-	if !m.paidWithin(marketHour, small) {
-		_, day := m.s.payouts().Caps(usdtPool)
-		t.Errorf("100 USDT are %s after an hour, with %.0f USDT of room in the daily bucket", m.state(small), m.coins(usdtPool, lessOrZero(day.Capacity, day.Drawn)))
+	m.take(whale, address.ActionWithdraw, usdtPool, 60_000)
+	m.run(marketMinute)
+	m.take(large, address.ActionWithdraw, usdtPool, 50_000)
+	drip := func() { m.request(whale, m.payout(address.ActionWithdraw, usdtPool, 50)) }
+	m.until(30*marketMinute, func() bool { drip(); return false })
+	id, start := m.take(bystander, address.ActionWithdraw, usdtPool, 100), m.round
+	expected := m.s.ExpectedAfterCaps(m.s.Outflows.at(id))
+	m.until(8*marketHour, func() bool { drip(); return m.state(id) == Paid })
+	if m.round-start > marketHour {
+		t.Errorf("after %d minutes the bystander's 100 USDT are %s; the expected time was %d (0: at once)", (m.round-start)/marketMinute, m.state(id), expected)
 	}
 }

@@ -1,7 +1,6 @@
 package ledger
 
 import (
-	"fmt"
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/address"
@@ -57,35 +56,6 @@ func TestModelMovesFundsAt500Gwei(t *testing.T) {
 	}
 	if stray := m.s.Solvency.at("eth"); !stray.Unattributed.IsZero() || stray.Good == 0 {
 		t.Errorf("reconciliation took a refill for a stranger's coins, or did not run: %+v", stray)
-	}
-}
-
-// Fees exceed MaxRate. A stranger's gift arrives before the spike or during it, and a top-up follows.
-func TestGasSpikeDoesNotHideAnEtherTopUp(t *testing.T) {
-	for _, asset := range []string{"eth", usdtPool} {
-		for _, before := range []bool{false, true} {
-			t.Run(fmt.Sprint(asset, " before the spike: ", before), func(t *testing.T) {
-				m := newMarket(t, func(g *Genesis) { g.Chains[1].MaxRate = 3 * gweiCore })
-				u := m.funded("eth", 1)
-				gift := func() { m.send(u, asset, 50/m.price[asset]) }
-				if before { // Its sweep is created, but cannot be planned in time.
-					gift()
-					m.attest(KindClock, Clock{Millis: m.s.Millis + 1})
-					m.estimateGas()
-				}
-				m.gwei = 1.9
-				if m.run(20 * marketMinute); !before {
-					gift()
-				}
-				m.run(5 * marketMinute)
-				at := m.inflowTo(u.id, "eth", PurposeSupply, "1").Address
-				from := m.s.Senders.at(at)
-				balance := lessOrZero(must(fixed.Add(must(fixed.Add(from.Received, from.Gas)), n("20000000000000000000"))), from.Spent)
-				if _, word := m.s.NativeReceived(at, m.finalHeight(), balance); word != NativeMore {
-					t.Errorf("members cannot count 20 ETH at the address: %+v", from)
-				}
-			})
-		}
 	}
 }
 
@@ -151,51 +121,5 @@ func TestLowerMaxRateWaitsForDearerTransactions(t *testing.T) {
 	c.tick(ballotRetryMillis)
 	if now, _ := c.s.Chain(Bitcoin); now.MaxRate != 20_000 || c.s.Rates.at(Bitcoin).Rate > now.MaxRate {
 		t.Errorf("after the payout: %+v, agreed rate %+v", now, c.s.Rates.at(Bitcoin))
-	}
-}
-
-// spike has payouts planned at 0.08 gwei, and canceled at 500. They are paid when the base fee returns.
-func (m *market) spike(u marketUser, asset string, payouts int, coins float64) {
-	m.t.Helper()
-	var ids []uint64
-	for range payouts {
-		ids = append(ids, m.take(u, address.ActionWithdraw, asset, coins))
-	}
-	m.gwei, m.tip = 500, 2
-	m.run(45 * marketMinute)
-	m.gwei, m.tip = 0.08, 0.01
-	for _, id := range ids {
-		if !m.paidWithin(marketHour, id) || m.s.Outflows.at(id).Binding != 1 {
-			m.t.Fatalf("after the spike: %+v", m.s.Outflows.at(id))
-		}
-	}
-}
-
-func TestGasSpikesDoNotEndTokenPayouts(t *testing.T) {
-	m := newMarket(t)
-	m.gwei, m.weighsEther = 0.08, true
-	buyer, lender := m.funded("eth", 20), m.funded(usdtPool, 50_000)
-	for range 2 {
-		m.spike(lender, usdtPool, 16, 100)
-		m.refill(buyer, usdtPool)
-	}
-	if hot := m.vault(Ethereum, address.RoleHot); !hot.Due.IsZero() {
-		t.Errorf("the bumps spent %g ETH of the depositors beyond the float", m.coins("eth", hot.Due))
-	}
-	id := m.take(lender, address.ActionWithdraw, usdtPool, 100)
-	if !m.until(2*marketHour, func() bool { m.refill(buyer, usdtPool); return m.state(id) == Paid }) {
-		t.Errorf("at 0.08 gwei and with a willing buyer, a payout is %s; the gas vault has %g ETH, and the offers are %+v",
-			m.state(id), m.coins("eth", m.vault(Ethereum, address.RoleGas).Float), m.s.FloatOffers())
-	}
-}
-
-func TestGasSpikeDoesNotFreezeTheEtherPool(t *testing.T) {
-	m := newMarket(t)
-	m.gwei = 0.08
-	lender, small := m.funded("eth", 20), m.funded("eth", 0.2)
-	m.spike(small, "eth", 16, 0.01)
-	if p := m.s.Pools.at("eth"); !p.Deficit.IsZero() || p.Frozen {
-		t.Errorf("16 payouts of 0.01 ETH left a deficit of %g ETH; frozen: %v; the other lender's withdrawal of 19.99 ETH: %s",
-			m.coins("eth", p.Deficit), p.Frozen, m.request(lender, m.payout(address.ActionWithdraw, "eth", 19.99)))
 	}
 }

@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"encoding/json"
+	"slices"
 	"strconv"
 
 	"github.com/coffer-network/coffer/ledger/address"
@@ -36,6 +37,9 @@ func (s *State) refusalNumbers(r Request, code Code) (limit, found string) {
 	c, amount := r.Command, s.lending().Asked(r.Command)
 	account, pool := core.Hex16(c.Account), s.Pools.at(c.Pool)
 	acc := s.Accounts.at(account)
+	if c.Action == address.ActionRefillFloat && slices.Contains([]Code{BelowMin, NoLiquidity, InsufficientBalance, DeficitLimit, HealthFactor, MaxLTV}, code) {
+		return "", "" // These are about the coin that pays, which the request does not name.
+	}
 	switch code {
 	case WrongCluster:
 		return s.ClusterName(), c.Cluster

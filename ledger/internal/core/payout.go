@@ -97,7 +97,7 @@ type Outflow struct {
 	Charge fixed.Int `cbor:"25,keyasint,omitzero"`  // sweep: what its deposits pay for the float's expense (payouts/sweep_fee.go)
 	Stall  Stall     `cbor:"26,keyasint,omitempty"` // why it was passed over in the queue (payouts/queue.go)
 
-	Waited uint64 `cbor:"27,keyasint,omitempty"` // ledger time when it last waited only for a cap, ms (payouts/caps_wait.go)
+	Waited uint64 `cbor:"27,keyasint,omitempty"` // ledger time when it was queued again, or last waited only for a cap, ms (payouts/caps_wait.go)
 
 	Netted fixed.Int `cbor:"28,keyasint,omitzero"` // borrow: the part of Gross that the account's own supply paid for
 }

@@ -183,7 +183,7 @@ func (s *State) Caps(asset string) (hour, day Cap) {
 // CapsLet reports whether both buckets let a payout be planned now.
 func (s *State) CapsLet(o core.Outflow) bool {
 	hour, day := s.Caps(o.Asset)
-	return o.Account == "" || hour.lets(o.Gross) && day.lets(o.Gross)
+	return o.Account == "" || s.keepsDraw(o) || hour.lets(o.Gross) && day.lets(o.Gross)
 }
 
 // DrawnBetween sums the gross of payouts of an asset planned from ledger time
@@ -207,7 +207,7 @@ func (s *State) DrawnBetween(asset string, from, to uint64, account core.Account
 
 // Draw books that a payout to a client is planned, and returns it with the time.
 func (s *State) Draw(o core.Outflow) core.Outflow {
-	if o.Account == "" {
+	if o.Account == "" || s.keepsDraw(o) {
 		return o
 	}
 	hour, day := s.Caps(o.Asset)

@@ -94,6 +94,10 @@ func (t *capTurn) next(s *State, o core.Outflow, could func() bool) bool {
 	if o.Account == "" {
 		return true
 	}
+	if s.keepsDraw(o) {
+		t.count(s, o.Asset)
+		return true
+	}
 	if t.blocked[o.Asset] != nil && !t.passes(s, o) {
 		return false
 	}
@@ -128,33 +132,22 @@ func (t *capTurn) planned(o core.Outflow) {
 		return
 	}
 	t.took(o.Asset, o.Account, o.Gross, true)
-	t.passed(o)
+	if wait := t.blocked[o.Asset]; wait != nil {
+		wait.allowance = minus(wait.allowance, o.Gross)
+	}
 }
 
 // rest are those who have had their quarter and for whom nobody else waits. From rules version
 // 3 on, if several such accounts wait, the oldest payout goes whenever the bucket is full: they
 // share all that refills, and the bucket itself is left for accounts that come later.
 func (t *capTurn) rest(s *State) []core.Outflow {
-	var among capTurn
 	return slices.DeleteFunc(slices.Clone(t.later), func(o core.Outflow) bool {
 		// Payouts that are requested and cancelled in turn could keep an estimate open for ever.
 		patient := s.Version < 3 || s.Millis-o.Created <= estimatePatienceMillis
-		if patient && slices.Contains(t.unsure, o.Asset) {
+		if t.blocked[o.Asset] != nil || patient && slices.Contains(t.unsure, o.Asset) {
 			return true
 		}
 		oldest := t.later[slices.IndexFunc(t.later, func(l core.Outflow) bool { return l.Asset == o.Asset })]
-		behind := t // Small payouts pass whichever waits: a blocked one, or else the oldest of these.
-		if t.blocked[o.Asset] == nil {
-			behind = &among
-			among.block(o.Asset, oldest.ID)
-		}
-		if o.ID != behind.blocked[o.Asset].outflow && behind.passes(s, o) {
-			behind.passed(o)
-			return false
-		}
-		if t.blocked[o.Asset] != nil {
-			return true
-		}
 		if s.Version >= 3 && o.ID == oldest.ID && s.bucketFull(o.Asset) {
 			return false
 		}

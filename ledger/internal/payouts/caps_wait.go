@@ -33,14 +33,21 @@ func (t *capTurn) passes(s *State, o core.Outflow) bool {
 			}
 		}
 	}
-	return !wait.allowance.Less(o.Gross) && s.CapsLet(o)
+	return !wait.allowance.Less(o.Gross) && t.small(s, o) && s.CapsLet(o)
 }
 
-// passed counts a payout toward the allowance, if one waits for its asset.
-func (t *capTurn) passed(o core.Outflow) {
-	if wait := t.blocked[o.Asset]; wait != nil {
-		wait.allowance = minus(wait.allowance, o.Gross)
-	}
+// small reports whether an account takes at most half of the allowance within an hour with this payout,
+// so that one account cannot take all of it.
+func (t *capTurn) small(s *State, o core.Outflow) bool {
+	t.count(s, o.Asset)
+	taken := plus(t.had[o.Asset+"/"+o.Account].hour, o.Gross)
+	return !storage.Must(fixed.DivFloor(s.passingAllowance(o.Asset), fixed.New(2))).Less(taken)
+}
+
+// keepsDraw reports whether a payout that is queued again has drawn on the buckets already. Its earlier
+// plan paid nothing, so from protocol version 4 on it does not draw twice.
+func (s *State) keepsDraw(o core.Outflow) bool {
+	return o.Binding != 0 && s.Has(core.CapFloors) && s.Draws.Has(DrawKey(o.Asset, o.Drew, o.ID))
 }
 
 // capWaitSteps is how often within QueueSeconds a payout that waits for a cap is written to say so.
@@ -78,7 +85,7 @@ func (s *State) RefundDue(o core.Outflow) uint64 {
 // and those that go before it, or 0 if they have room now. It is an estimate: it assumes the present
 // capacities, and no further requests.
 func (s *State) ExpectedAfterCaps(o core.Outflow) uint64 {
-	if o.Account == "" || o.State != core.Queued {
+	if o.Account == "" || o.State != core.Queued || s.keepsDraw(o) {
 		return 0
 	}
 	hour, day := s.Caps(o.Asset)
@@ -104,16 +111,16 @@ func (s *State) aheadOf(o core.Outflow) fixed.Int {
 			continue
 		}
 		if older = plus(older, other.Gross); t.share(s, *other) {
-			t.planned(*other)
-			if inShare = plus(inShare, other.Gross); !allowance.Less(other.Gross) {
+			if inShare = plus(inShare, other.Gross); t.small(s, *other) {
 				small = plus(small, other.Gross)
 			}
+			t.planned(*other)
 		}
 	}
 	switch {
 	case !t.share(s, o):
 		return older
-	case s.Has(core.CapFloors) && !allowance.Less(plus(small, o.Gross)):
+	case s.Has(core.CapFloors) && t.small(s, o) && !allowance.Less(plus(small, o.Gross)):
 		return small
 	}
 	return inShare

@@ -161,14 +161,14 @@ func (ethereumPlanner) planFailed(x *Execution, _ *queueTurn, o core.Outflow, co
 		x.fuelMove(o, a)
 		return true
 	}
-	if x.State.Has(core.MarketFees) && x.releaseAddress(o, code) {
-		return true
-	}
 	if code != core.FeeTooHigh {
 		return false
 	}
 	switch a, _ := x.State.Asset(o.Asset); {
 	case x.State.aboveMaxRate(a.Chain):
+		if x.State.Has(core.MarketFees) {
+			x.releaseAddress(o)
+		}
 		return true // Nothing is planned on the chain, whatever its owner signed.
 	case o.Kind == core.OutflowSweep:
 		x.refuelSweep(o, a)

@@ -46,10 +46,7 @@ func (s *State) replaceEthereum(b batches.Batch, kind batches.AttemptKind) (next
 	}
 	tip := max(today.Tip, (tipMax*110+99)/100, tipMax+1)
 	feeCap := max(tip+2*today.Rate, (capMax*110+99)/100, capMax+1)
-	most := min(c.MaxRate, usualCeiling(b))
-	if market := min(c.MaxRate, today.Tip+2*today.Rate); market > most && s.followsMarket(b, kind, market) {
-		most = market
-	}
+	most := min(c.MaxRate, s.feeCeiling(b, kind, min(c.MaxRate, today.Tip+2*today.Rate)))
 	evacuates := kind == batches.AttemptCancel && s.Custody.Retired(b.Key)
 	if evacuates {
 		most = c.MaxRate // The moves have later nonces, and wait for this one.
@@ -73,6 +70,9 @@ func (s *State) replaceEthereum(b batches.Batch, kind batches.AttemptKind) (next
 	}
 	tx.FeeCap, tx.Tip = feeCap, tip
 	cost := storage.Must(fixed.Add(storage.Must(fixed.Mul(fixed.New(tx.Gas), fixed.New(feeCap))), tx.Value))
+	if kind != batches.AttemptCancel && feeCap > capMax && !s.mayBump(b, feeCap, cost) {
+		return nil, short, core.FeeTooHigh
+	}
 	if have := s.has(b, tx.From); have.Less(cost) {
 		// For a recovery, ether that is not in the books may pay for a cancel. A cancel never becomes
 		// cheaper, so the first one only outbids the payment, and later ones only follow the gas price.

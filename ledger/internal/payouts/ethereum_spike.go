@@ -7,72 +7,125 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// A gas spike can leave a transaction underpriced even at MaxFeeMultiple, and it then holds up all later
-// ones of its sender. From protocol version 4 on, its nonce is used up at the market price. Nobody was
-// charged for that, so the ledger takes the cheapest way, and only as far as the float can pay:
+// A fee is fixed when its transaction is planned, and gas can rise before that is mined. From protocol
+// version 4 on, two rules apply under the newest keys:
 //
-//   - A user's payout is canceled, and planned again at a fee that its Max fee allows.
-//   - A vault's own transfer is bumped, which costs no more than canceling it.
-//   - A sweep is bumped if its deposit is worth the new fee, or if its owner may need a top-up counted.
+//  1. The float pays what the fee does not cover, so a vault replaces a transaction only if its float
+//     can pay for all of its open ones.
+//  2. A transaction that no bump can get mined holds up all later ones, so its nonce is used up at the
+//     market price in the cheapest way. That is a cancel, except for a plain transfer of gas.
 
-// usualCeiling is the highest fee cap of a batch outside a spike.
-func usualCeiling(b batches.Batch) uint64 { return MaxFeeMultiple * b.Attempts[0].Ethereum.FeeCap }
+// leastCeiling lets bumps carry a transaction that was planned at a fraction of a gwei through an
+// ordinary busy hour. At this fee cap, 16 token payouts cost about 0.01 ETH.
+const leastCeiling = 15_000_000_000
 
 func gasAt(gas, price uint64) fixed.Int {
 	return storage.Must(fixed.Mul(fixed.New(gas), fixed.New(price)))
 }
 
-// pricedOut reports whether a user's payout is to be canceled because no bump could get it mined.
-func (s *State) pricedOut(b batches.Batch) bool {
-	rate, fresh := s.FreshRate(core.Ethereum)
-	return fresh && s.Outflows.Row(b.Outflows[0]).Account != "" && rate.Rate > usualCeiling(b) && !s.aboveMaxRate(core.Ethereum) &&
-		s.followsMarket(b, batches.AttemptCancel, rate.Tip+2*rate.Rate)
+func (s *State) floatPaysRise(b batches.Batch) bool {
+	return s.Has(core.MarketFees) && b.Chain == core.Ethereum && !s.Custody.Retired(b.Key)
 }
 
-// followsMarket reports whether the next attempt of a batch may have a fee cap above its usualCeiling.
-func (s *State) followsMarket(b batches.Batch, kind batches.AttemptKind, feeCap uint64) bool {
-	o, tx := s.Outflows.At(b.Outflows[0]), b.Newest().Ethereum
+// feeCeiling is the highest fee cap that the next attempt of a batch may have, apart from MaxRate.
+func (s *State) feeCeiling(b batches.Batch, kind batches.AttemptKind, market uint64) uint64 {
+	ceiling := MaxFeeMultiple * b.Attempts[0].Ethereum.FeeCap
+	if !s.floatPaysRise(b) {
+		return ceiling
+	}
+	ceiling = max(ceiling, leastCeiling)
+	o, follows := s.Outflows.At(b.Outflows[0]), false
 	switch {
-	case !s.Has(core.MarketFees) || s.Custody.Retired(b.Key), o.Account != "" && kind != batches.AttemptCancel:
-		return false
-	case o.Kind == core.OutflowSweep:
+	case market <= ceiling:
+	case o.Kind == core.OutflowSweep: // It holds up only its own address.
 		a, _ := s.Asset(o.Asset)
-		least, code := s.worthCarrying(a, tx.Gas)
-		return code == core.OK && !o.Gross.Less(least) || s.Accounts.At(s.Watched.At(core.Ethereum+"/"+o.From).Account).Indebted()
+		least, code := s.worthCarrying(a, b.Newest().Ethereum.Gas)
+		follows = code == core.OK && !o.Gross.Less(least)
+	case kind == batches.AttemptCancel:
+		follows = s.floatCovers(b, gasAt(TransferGas, market))
+	default:
+		follows = fundsSweep(o)
 	}
-	cost := plus(gasAt(tx.Gas, feeCap), tx.Value)
-	if kind == batches.AttemptCancel {
-		cost = gasAt(TransferGas, feeCap)
+	if follows {
+		return market
 	}
-	vault := s.Senders.At(tx.From)
+	return ceiling
+}
+
+// mayBump reports whether a batch may pay a higher fee cap, at which it costs so much. A sweep needs a gas
+// transfer at the market price for that, which is wasted if the sweep still cannot be mined.
+func (s *State) mayBump(b batches.Batch, feeCap uint64, cost fixed.Int) bool {
+	switch {
+	case !s.floatPaysRise(b):
+		return true
+	case !s.fromVault(b.Newest().Ethereum.From):
+		return feeCap >= s.Rates.At(core.Ethereum).Rate
+	}
+	return s.floatCovers(b, minus(cost, s.ownFunds(b)))
+}
+
+func fundsSweep(o core.Outflow) bool { return o.Kind == core.OutflowGas && !o.RefillsGasVault() }
+
+// pricedOut reports whether a batch is to be canceled because only a cancel can get its nonce used.
+func (s *State) pricedOut(b batches.Batch) bool {
+	o, base := s.Outflows.At(b.Outflows[0]), s.Rates.At(core.Ethereum).Rate
+	if !s.floatPaysRise(b) || o.Account == "" && !o.RefillsGasVault() || b.Newest().Cancels() || b.Newest().Ethereum.FeeCap >= base {
+		return false
+	}
+	if bumped, _, code := s.replaceEthereum(b, batches.AttemptBump); code == core.OK && bumped.FeeCap >= base {
+		return false
+	}
+	cancel, _, code := s.replaceEthereum(b, batches.AttemptCancel)
+	return code == core.OK && cancel.FeeCap >= base && s.floatCovers(b, gasAt(cancel.Gas, cancel.FeeCap))
+}
+
+// floatCovers reports whether a vault's float can pay an amount for a batch beside its other open ones.
+func (s *State) floatCovers(b batches.Batch, wei fixed.Int) bool {
+	vault := s.Senders.At(b.Newest().Ethereum.From)
 	committed, _ := s.ethereumSlot(vault)
-	return !vault.Float.Less(plus(minus(committed, s.takesFromFloat(b)), cost))
+	return !vault.Float.Less(plus(minus(committed, s.takesFromFloat(b)), wei))
+}
+
+// ownFunds is what pays for a vault's batch before the float does: the amount of a user's payout of ether.
+func (s *State) ownFunds(b batches.Batch) fixed.Int {
+	o := s.Outflows.Row(b.Outflows[0])
+	if a, _ := s.Asset(o.Asset); o.OwnCoin(a) {
+		return o.Gross
+	}
+	return fixed.Int{}
 }
 
 // takesFromFloat is the most that a vault's open batch takes from its float.
 func (s *State) takesFromFloat(b batches.Batch) fixed.Int {
 	ether, _ := s.Native(core.Ethereum)
-	if o := s.Outflows.Row(b.Outflows[0]); o.Asset != ether.ID || o.Account == "" {
+	own, tx := s.ownFunds(b), b.Newest().Ethereum
+	switch {
+	case own.IsZero():
 		return s.MostTaken(b, ether)
-	}
-	if tx := b.Newest().Ethereum; s.floatPaysSpike(b, tx) {
+	case !s.floatPaysRise(b):
+		return fixed.Int{}
+	case b.Newest().Cancels():
 		return gasAt(tx.Gas, tx.FeeCap)
 	}
-	return fixed.Int{} // Ether for a user pays its own gas.
+	return minus(s.MostTaken(b, ether), own)
 }
 
-func (s *State) floatPaysSpike(b batches.Batch, tx *batches.EthereumTx) bool {
-	return s.Has(core.MarketFees) && tx != nil && tx.FeeCap > usualCeiling(b) && !s.Custody.Retired(b.Key)
-}
-
-// chargeSpikeToFloat has the hot vault's float pay for a payout of ether that was canceled in a spike,
-// and returns what is left for the pool. A young pool's treasury could not pay, and the pool would freeze.
-func (s *State) chargeSpikeToFloat(b batches.Batch, tx *batches.EthereumTx, cost fixed.Int) fixed.Int {
-	if !s.floatPaysSpike(b, tx) {
+// afterFloat has the float pay what a final payout of ether has cost beyond the user's part, and returns
+// what is left for the pool. A young pool's treasury could not pay for a spike, and the pool would freeze.
+func (s *State) afterFloat(b batches.Batch, cost, users fixed.Int) fixed.Int {
+	if !s.floatPaysRise(b) || b.Cancel != "" || !users.Less(cost) {
 		return cost
 	}
-	vault := s.Senders.At(tx.From)
-	part := cost.Min(vault.Float)
+	vault := s.Senders.At(b.Newest().Ethereum.From)
+	part := minus(cost, users).Min(vault.Float)
 	s.Senders.Put(vault.Address, vault.Spend(part))
 	return minus(cost, part)
+}
+
+// Refundable reports whether a queued payout may be given back on request or after its time. One that was
+// planned before is proven unpaid. On Ethereum a spike may have put it there, with a Max fee that will
+// never be enough again.
+func (s *State) Refundable(o core.Outflow) bool {
+	a, _ := s.Asset(o.Asset)
+	return o.Binding == 0 || s.Has(core.MarketFees) && a.Chain == core.Ethereum && *s.OutflowsHalt == ""
 }

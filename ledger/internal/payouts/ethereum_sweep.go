@@ -204,27 +204,26 @@ func (x *Execution) refuelSweep(o core.Outflow, a core.AssetParam) {
 	x.withdrawSweep(o)
 }
 
-// releaseAddress withdraws a sweep that cannot start, together with its queued gas transfer, because
-// ether at its address is not counted meanwhile. It does so at once above MaxRate, and after a while
-// if the float has no gas for it. It reports whether it did.
-func (x *Execution) releaseAddress(o core.Outflow, code core.Code) bool {
+// releaseAddress withdraws a sweep, or a queued gas transfer together with its sweep. Above MaxRate they
+// cannot start, and ether at their address is not counted meanwhile. A large sweep that has received
+// its gas stays, because its charge for that gas would be lost.
+func (x *Execution) releaseAddress(o core.Outflow) {
 	s := x.State
-	spike := code == core.FeeTooHigh && s.aboveMaxRate(core.Ethereum)
-	switch {
-	case o.Kind == core.OutflowSweep && spike:
-		x.withdrawSweep(o)
-		return true
-	case o.Kind != core.OutflowGas || !spike && (code != core.NoLiquidity || s.Millis < o.Created+BumpMillis):
-		return false
+	if o.Kind == core.OutflowSweep {
+		a, _ := s.Asset(o.Asset)
+		if least, _ := s.worthCarrying(a, o.Gas); o.After == 0 || o.Gross.Less(least) {
+			x.withdrawSweep(o)
+		}
+	}
+	if o.Kind != core.OutflowGas || o.Gas == 0 { // Only a sweep's first transfer has a gas limit.
+		return
 	}
 	for _, id := range s.Queued(core.Ethereum) {
 		if sweep := s.Outflows.At(id); sweep.Kind == core.OutflowSweep && sweep.After == o.ID {
 			x.dropGas(o)
 			x.withdrawSweep(sweep)
-			return true
 		}
 	}
-	return false
 }
 
 // withdrawSweep takes a sweep out of the queue, and has its deposits wait again.

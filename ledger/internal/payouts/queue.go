@@ -209,7 +209,7 @@ func (x *Execution) trimQueue(added core.Outflow) core.Code {
 func (x *Execution) Expire(queued []uint64) {
 	for _, id := range queued {
 		o := x.State.Outflows.At(id)
-		if o.Account != "" && (o.Binding == 0 || x.State.refusedByToken(o)) && x.State.Millis > x.State.RefundDue(o) {
+		if o.Account != "" && (x.State.Refundable(o) || x.State.refusedByToken(o)) && x.State.Millis > x.State.RefundDue(o) {
 			x.Refund(o, fixed.Int{}, o.Stall != 0)
 		}
 	}

@@ -56,6 +56,9 @@ func (x *Execution) Move(o core.Outflow, to core.OutflowState) core.Outflow {
 	switch to {
 	case core.Queued:
 		o.Binding, o.Batch = o.Binding+1, 0
+		if o.Account != "" && s.Has(core.MarketFees) {
+			o.Waited = s.Millis
+		}
 		s.Queue.Put(o.ID, o.Created)
 	case core.Paid, core.Refunded:
 		o.Closed = s.Millis
