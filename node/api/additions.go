@@ -55,8 +55,8 @@ func addition(v *ledger.State, kind ledger.ProposalKind, p client.Proposal) (*le
 		if err := reread(p.Add.Pool, out.Pool); err != nil {
 			return nil, "pool: " + err.Error()
 		}
-		if out.Pool.HasFloors() && v.Version < floorsSince { // Earlier releases cannot decode them.
-			return nil, view{v}.requires("a pool with CapHourFloor or CapDayFloor", floorsSince)
+		if out.Pool.HasFloors() && v.Version < ledger.CapFloors.Since() { // Earlier releases cannot decode them.
+			return nil, view{v}.requires("a pool with CapHourFloor or CapDayFloor", ledger.CapFloors.Since())
 		}
 	}
 	switch {

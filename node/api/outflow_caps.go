@@ -47,11 +47,8 @@ func (v view) capWaiting(o ledger.Outflow) (client.Waiting, bool) {
 func (v view) keptForCap(waits []client.Waiting) bool {
 	isCap := func(w client.Waiting) bool { return w.What == waitOutflowCap }
 	isOther := func(w client.Waiting) bool { return !isCap(w) && w.What != waitBoostedRound }
-	return v.Version >= floorsSince && slices.ContainsFunc(waits, isCap) && !slices.ContainsFunc(waits, isOther)
+	return v.Has(ledger.CapFloors) && slices.ContainsFunc(waits, isCap) && !slices.ContainsFunc(waits, isOther)
 }
-
-// floorsSince is the protocol version that introduces the floors of outflow caps.
-var floorsSince = ledger.Change{Name: "cap_hour_floor"}.Since()
 
 // exceedsHourlyCap reports whether the numbers of an OUTFLOW_CAP rejection are about the amount. The
 // other causes are too many pending payouts of the account, and a full queue.
