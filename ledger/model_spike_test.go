@@ -114,19 +114,6 @@ func TestPricedOutPayoutIsRefundedInTime(t *testing.T) {
 	}
 }
 
-// The canceled attempt paid nobody, and has drawn most of the daily bucket.
-func TestPricedOutPayoutDoesNotWaitForItsOwnDraw(t *testing.T) {
-	m := newMarket(t)
-	m.gwei = 0.08
-	u := m.funded(usdtPool, 100_000)
-	id := m.take(u, address.ActionWithdraw, usdtPool, 50_000)
-	m.gwei, m.tip = 500, 2
-	if !m.paidWithin(3*marketHour, id) {
-		o := m.s.Outflows.at(id)
-		t.Errorf("after three hours the pool's only payout is %s, and expected in %.1f more hours", o.State, float64(m.s.ExpectedAfterCaps(o)-m.s.Millis)/3.6e6)
-	}
-}
-
 // The gas has reached the address when fees pass MaxRate.
 func TestDelayedSweepStillPaysForItsGas(t *testing.T) {
 	m := newMarket(t)
@@ -220,7 +207,7 @@ func TestGasSpikeDoesNotHideAnEtherTopUp(t *testing.T) {
 			t.Run(fmt.Sprint(asset, " before the spike: ", before), func(t *testing.T) {
 				m := newMarket(t, func(g *Genesis) { g.Chains[1].MaxRate = 3 * gweiCore })
 				u := m.funded("eth", 1)
-				gift := func() { m.send(u, asset, 50/m.price[asset]) }
+				gift := func() { m.send(u, asset, map[string]float64{"eth": 0.005, usdtPool: 9}[asset]) }
 				if before { // Its sweep is created, but cannot be planned in time.
 					gift()
 					m.attest(KindClock, Clock{Millis: m.s.Millis + 1})
@@ -239,5 +226,126 @@ func TestGasSpikeDoesNotHideAnEtherTopUp(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+func (m *market) quorumVotes(p Proposal) {
+	p.Text = "test"
+	m.attest(KindVote, Vote{Hash: p.Hash(), Yes: true, Proposal: &p})
+}
+
+// parked returns a withdrawal that a spike has canceled, and whose Max fee is too low for the 2 gwei after it.
+func (m *market) parked(u marketUser, coins float64) uint64 {
+	cmd := m.payout(address.ActionWithdraw, usdtPool, coins)
+	cmd.MaxFee = m.s.Grammar().Amount(usdtPool, "300000")
+	m.ok(m.request(u, cmd))
+	id := m.s.NextOutflow - 1
+	m.gwei = 500
+	m.run(45 * marketMinute)
+	m.gwei = 2
+	m.run(30 * marketMinute)
+	if o := m.s.Outflows.at(id); o.State != Queued || o.Binding != 1 {
+		m.t.Fatalf("setup: %+v", o)
+	}
+	return id
+}
+
+func TestLoweredCapAppliesToAPayoutThatIsQueuedAgain(t *testing.T) {
+	m := newMarket(t)
+	m.gwei = 0.08
+	u := m.funded(usdtPool, 100_000)
+	id := m.parked(u, 25_000)
+	m.quorumVotes(Proposal{Kind: ProposeSet, Changes: []Change{{Pool: usdtPool, Name: "cap_day", Value: "1000000000"}}})
+	m.run(marketMinute)
+	if _, daily := m.s.payouts().Capacities(usdtPool); m.coins(usdtPool, daily) != 1_000 {
+		t.Fatalf("setup: the daily cap is %s", daily)
+	}
+	if m.gwei = 0.08; m.paidWithin(marketHour, id) {
+		t.Error("25000 USDT were planned and paid after a vote lowered the daily cap to 1000")
+	}
+}
+
+func (m *market) etherPoolIsSound(lender marketUser) {
+	m.t.Helper()
+	if p := m.s.Pools.at("eth"); !p.Deficit.IsZero() || p.Frozen {
+		m.t.Errorf("deficit %g ETH, frozen %v, hot float %g ETH; the other lender's withdrawal of 9.99 ETH: %s", m.coins("eth", p.Deficit), p.Frozen,
+			m.coins("eth", m.vault(Ethereum, address.RoleHot).Float), m.request(lender, m.payout(address.ActionWithdraw, "eth", 9.99)))
+	}
+}
+
+// As in TestNinefoldSpikeDoesNotFreezeTheEtherPool, but the recipient's code rejects the bumped payments.
+func TestBumpedPayoutsThatRevertDoNotFreezeTheEtherPool(t *testing.T) {
+	m := newMarket(t)
+	m.gwei = 55
+	lender, small := m.funded("eth", 10), m.funded("eth", 1)
+	m.run(10 * marketMinute)
+	for range 16 {
+		cmd := m.payout(address.ActionWithdraw, "eth", 0.05)
+		cmd.MaxFee = m.s.Grammar().Amount("eth", m.units("eth", 0.003))
+		m.ok(m.request(small, cmd))
+	}
+	m.attest(KindClock, Clock{Millis: m.s.Millis + 1_000})
+	m.gwei = 500
+	m.step()
+	m.step()
+	open := m.payments()
+	if len(open) != 16 {
+		t.Fatalf("setup: %d payments", len(open))
+	}
+	for _, b := range open {
+		m.mined[b.ID] = true // This test mines them.
+	}
+	m.run(15 * marketMinute)
+	for _, b := range open {
+		b = m.s.Batches.at(b.ID)
+		tx := *b.Newest().Ethereum
+		if b.Newest().Cancels() || tx.FeeCap < 500*gweiCore {
+			t.Fatalf("setup: %+v", tx)
+		}
+		tx.Value = fixed.Int{}
+		final := m.finalFact(b, OutcomeReverted)
+		final.Body, final.Fee, final.Height = b.Newest().Body, m.executeOnEthereum(&tx), m.ethereumHeight()
+		m.attest(KindFinal, final)
+	}
+	m.run(20 * marketMinute)
+	m.etherPoolIsSound(lender)
+}
+
+// The members see stuck payouts, and vote to cancel them.
+func TestVotedCancelsInASpikeDoNotFreezeTheEtherPool(t *testing.T) {
+	m := newMarket(t)
+	m.gwei = 0.08
+	lender, small := m.funded("eth", 10), m.funded("eth", 0.2)
+	for range 16 {
+		m.take(small, address.ActionWithdraw, "eth", 0.01)
+	}
+	m.gwei, m.tip = 500, 2
+	m.run(5 * marketMinute)
+	for _, b := range m.payments() {
+		m.quorumVotes(Proposal{Kind: ProposeCancel, Act: &OutflowAct{Batch: b.ID, Outcome: "refund"}})
+	}
+	m.run(marketHour)
+	m.etherPoolIsSound(lender)
+}
+
+// Nobody signs for three hours at 0.02 gwei, so bumps use up the payment's transactions. Then gas rises.
+func TestPayoutWithoutBumpsLeftHoldsUpNobody(t *testing.T) {
+	m := newMarket(t)
+	m.gwei, m.tip = 0.02, 0.001
+	first, second := m.funded(usdtPool, 5_000), m.funded(usdtPool, 5_000)
+	id := m.take(first, address.ActionWithdraw, usdtPool, 1_000)
+	m.mined[m.s.NextBatch] = true
+	m.run(3*marketHour + 15*marketMinute)
+	batch := m.s.Outflows.at(id).Batch
+	if m.state(id) != Planned {
+		t.Fatalf("setup: %s", m.state(id))
+	}
+	m.gwei = 20
+	delete(m.mined, batch)
+	m.run(20 * marketMinute)
+	if later := m.take(second, address.ActionWithdraw, usdtPool, 1_000); !m.paidWithin(4*marketHour, later) {
+		b := m.s.Batches.at(batch)
+		t.Errorf("after four hours at 20 gwei a payout is %s, behind one with %d transactions, a fee cap of %d wei and no cancel",
+			m.state(later), b.Bodies(), b.Newest().Ethereum.FeeCap)
 	}
 }

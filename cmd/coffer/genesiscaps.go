@@ -65,7 +65,7 @@ func (c outflowCap) describe(amount func(fixed.Int) string) string {
 
 // capacity applies the ledger's rule to a pool that holds custody. Zero means that there is no cap.
 func (c outflowCap) capacity(p ledger.PoolParam, custody fixed.Int) fixed.Int {
-	return ledger.Pool{Param: p, Cash: custody}.Capacity(c.bps, c.floor, c.most, 1)
+	return ledger.Pool{Param: p, Cash: custody}.FlooredCapacity(c.bps, c.floor, c.most, 1)
 }
 
 // mostInADay returns the most that can leave in 24 hours while a pool holds custody. A bucket is

@@ -42,7 +42,7 @@ groups:
         expr: coffer_float_ratio < 0.25 or coffer_float_units == 0
         labels: {severity: page}
         annotations:
-          summary: "The float in the {{ $labels.vault }} vault on {{ $labels.chain }} is empty or below a quarter of its initial amount. Check coffer treasury for unfilled float offers."
+          summary: "The float in the {{ $labels.vault }} vault on {{ $labels.chain }} is empty or below a quarter of its initial amount, so check coffer treasury for unfilled float offers."
           runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#floatlow
       - alert: Insolvent
         expr: coffer_asset_halted == 1

@@ -152,6 +152,8 @@ func (s *fixture) Synced(id core.AccountID) *State {
 	return v
 }
 
+func (s *fixture) WithdrawalsIn(string) fixed.Wide { return fixed.Wide{} }
+
 func (s *fixture) ReservedIn(pool string) (sum fixed.Wide) {
 	for _, o := range s.Outflows.All() {
 		if o.Asset == pool && o.Reserves() {

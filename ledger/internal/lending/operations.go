@@ -375,6 +375,9 @@ func (s *State) BorrowBeside(id core.AccountID, pool string, amount fixed.Int, o
 		}
 		return core.NoCollateral
 	})
+	if code == core.OK && sameAsset {
+		code = s.Gates(id) // The whole account must be possible to value.
+	}
 	if code != core.OK {
 		return minted, code
 	}

@@ -64,9 +64,14 @@ func (p Pool) custodyOf() fixed.Int {
 	return v
 }
 
-// Capacity is a share of custody, raised to a floor and then limited to an amount. It is at least
-// one minimum withdrawal. 0: there is no cap.
-func (p Pool) Capacity(bps uint64, floor, most fixed.Int, divisor uint64) fixed.Int {
+// Capacity is FlooredCapacity without a floor.
+func (p Pool) Capacity(bps uint64, most fixed.Int, divisor uint64) fixed.Int {
+	return p.FlooredCapacity(bps, fixed.Int{}, most, divisor)
+}
+
+// FlooredCapacity is a share of custody, raised to a floor and then limited to an amount. It is at
+// least one minimum withdrawal. 0: there is no cap.
+func (p Pool) FlooredCapacity(bps uint64, floor, most fixed.Int, divisor uint64) fixed.Int {
 	if bps == 0 && most.IsZero() {
 		return fixed.Int{}
 	}

@@ -82,13 +82,13 @@ func (s *State) Capacities(asset string) (hour, day fixed.Int) {
 	}
 	d := s.CapDivisor()
 	daily := func(divisor uint64) fixed.Int {
-		return p.Capacity(p.Param.CapDayBps, p.Param.CapDayFloor, p.Param.CapDay, divisor)
+		return p.FlooredCapacity(p.Param.CapDayBps, p.Param.CapDayFloor, p.Param.CapDay, divisor)
 	}
 	day, floor := daily(d), p.Param.CapHourFloor
 	if !floor.IsZero() && !day.IsZero() { // A full daily bucket lets one payout of any size pass.
 		floor = floor.Min(daily(1))
 	}
-	return p.Capacity(p.Param.CapHourBps, floor, p.Param.CapHour, d), day
+	return p.FlooredCapacity(p.Param.CapHourBps, floor, p.Param.CapHour, d), day
 }
 
 // refill gives back what has refilled in dt ms. Exact: what is less than a base
@@ -183,7 +183,7 @@ func (s *State) Caps(asset string) (hour, day Cap) {
 // CapsLet reports whether both buckets let a payout be planned now.
 func (s *State) CapsLet(o core.Outflow) bool {
 	hour, day := s.Caps(o.Asset)
-	return o.Account == "" || s.keepsDraw(o) || hour.lets(o.Gross) && day.lets(o.Gross)
+	return o.Account == "" || hour.lets(o.Gross) && day.lets(o.Gross)
 }
 
 // DrawnBetween sums the gross of payouts of an asset planned from ledger time
@@ -207,7 +207,7 @@ func (s *State) DrawnBetween(asset string, from, to uint64, account core.Account
 
 // Draw books that a payout to a client is planned, and returns it with the time.
 func (s *State) Draw(o core.Outflow) core.Outflow {
-	if o.Account == "" || s.keepsDraw(o) {
+	if o.Account == "" {
 		return o
 	}
 	hour, day := s.Caps(o.Asset)

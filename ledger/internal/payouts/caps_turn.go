@@ -94,10 +94,6 @@ func (t *capTurn) next(s *State, o core.Outflow, could func() bool) bool {
 	if o.Account == "" {
 		return true
 	}
-	if s.keepsDraw(o) {
-		t.count(s, o.Asset)
-		return true
-	}
 	if t.blocked[o.Asset] != nil && !t.passes(s, o) {
 		return false
 	}

@@ -44,12 +44,6 @@ func (t *capTurn) small(s *State, o core.Outflow) bool {
 	return !storage.Must(fixed.DivFloor(s.passingAllowance(o.Asset), fixed.New(2))).Less(taken)
 }
 
-// keepsDraw reports whether a payout that is queued again has drawn on the buckets already. Its earlier
-// plan paid nothing, so from protocol version 4 on it does not draw twice.
-func (s *State) keepsDraw(o core.Outflow) bool {
-	return o.Binding != 0 && s.Has(core.CapFloors) && s.Draws.Has(DrawKey(o.Asset, o.Drew, o.ID))
-}
-
 // capWaitSteps is how often within QueueSeconds a payout that waits for a cap is written to say so.
 const capWaitSteps = 8
 
@@ -85,7 +79,7 @@ func (s *State) RefundDue(o core.Outflow) uint64 {
 // and those that go before it, or 0 if they have room now. It is an estimate: it assumes the present
 // capacities, and no further requests.
 func (s *State) ExpectedAfterCaps(o core.Outflow) uint64 {
-	if o.Account == "" || o.State != core.Queued || s.keepsDraw(o) {
+	if o.Account == "" || o.State != core.Queued {
 		return 0
 	}
 	hour, day := s.Caps(o.Asset)

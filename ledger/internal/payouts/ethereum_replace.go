@@ -15,8 +15,9 @@ const (
 
 func (ethereumPlanner) again(x *Execution, b batches.Batch, over bool) {
 	s := x.State
-	due := !b.Full(false) && s.Millis >= b.Planned+BumpMillis
-	if due && (s.holdsUpRecovery(b) || s.pricedOut(b)) && x.Replace(b, batches.AttemptCancel) {
+	late := s.Millis >= b.Planned+BumpMillis
+	due := late && !b.Full(false)
+	if (due && s.holdsUpRecovery(b) || late && s.pricedOut(b)) && x.Replace(b, batches.AttemptCancel) {
 		return
 	}
 	// A gap in a sequence holds up every later one (spec: outflows §4.2).

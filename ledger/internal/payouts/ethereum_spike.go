@@ -72,7 +72,7 @@ func (s *State) pricedOut(b batches.Batch) bool {
 	if !s.floatPaysRise(b) || o.Account == "" && !o.RefillsGasVault() || b.Newest().Cancels() || b.Newest().Ethereum.FeeCap >= base {
 		return false
 	}
-	if bumped, _, code := s.replaceEthereum(b, batches.AttemptBump); code == core.OK && bumped.FeeCap >= base {
+	if bumped, _, code := s.replaceEthereum(b, batches.AttemptBump); code == core.OK && bumped.FeeCap >= base && !b.Full(false) {
 		return false
 	}
 	cancel, _, code := s.replaceEthereum(b, batches.AttemptCancel)
@@ -112,9 +112,16 @@ func (s *State) takesFromFloat(b batches.Batch) fixed.Int {
 
 // afterFloat has the float pay what a final payout of ether has cost beyond the user's part, and returns
 // what is left for the pool. A young pool's treasury could not pay for a spike, and the pool would freeze.
-func (s *State) afterFloat(b batches.Batch, cost, users fixed.Int) fixed.Int {
-	if !s.floatPaysRise(b) || b.Cancel != "" || !users.Less(cost) {
+func (s *State) afterFloat(b batches.Batch, o core.Outflow, outcome Outcome, cost fixed.Int) fixed.Int {
+	if !s.floatPaysRise(b) {
 		return cost
+	}
+	var users fixed.Int
+	switch {
+	case outcome == OutcomePaid:
+		users = o.Fee
+	case outcome == OutcomeReverted, b.Cancel == "" && failsForGood(s.PlanGates(o)): // see giveBack
+		users = o.MaxFee
 	}
 	vault := s.Senders.At(b.Newest().Ethereum.From)
 	part := minus(cost, users).Min(vault.Float)

@@ -55,7 +55,7 @@ func (x *Execution) settle(b batches.Batch, o core.Outflow, a batches.Attempt, f
 	}
 	asset, _ := s.Asset(o.Asset)
 	if o.OwnCoin(asset) || o.Account != "" && asset.PaysItself() {
-		taken = cost
+		taken = s.afterFloat(b, o, f.Outcome, cost)
 	}
 	switch {
 	case o.Kind == core.OutflowMove && b.Chain != core.Bitcoin, o.Kind == core.OutflowGas && core.Numbered(b.Chain):
@@ -91,7 +91,7 @@ func (x *Execution) settle(b batches.Batch, o core.Outflow, a batches.Attempt, f
 		if code := s.Lending.OutflowDone(o.Asset, o.Gross); code != core.OK {
 			panic(fmt.Sprintf("payout %d done: %s", o.ID, code))
 		}
-		x.BookFee(o.Asset, o.Fee, s.afterFloat(b, taken, o.Fee))
+		x.BookFee(o.Asset, o.Fee, taken)
 		s.Lending.RefreshRates()
 	case f.Outcome == OutcomeReverted && s.Version >= 2 && s.isToken(o) && b.Cancel == "":
 		// The token's doing, not the recipient's, whose code never runs: members are asked
@@ -113,12 +113,12 @@ func (x *Execution) settle(b batches.Batch, o core.Outflow, a batches.Attempt, f
 		x.BookFee(o.Asset, fixed.Int{}, taken)
 		s.Lending.RefreshRates()
 	case b.Cancel == "" && failsForGood(s.PlanGates(o)):
-		x.giveBack(o, cost, s.afterFloat(b, taken, o.MaxFee))
+		x.giveBack(o, cost, taken)
 	default:
 		// Proven unpaid and still owed: another anchor, of which Bitcoin's is the heir
 		// of this one. What the cancel cost is the pool's, unless a float pays it.
 		o = x.Move(o, core.Queued)
-		x.BookFee(o.Asset, fixed.Int{}, s.afterFloat(b, taken, fixed.Int{}))
+		x.BookFee(o.Asset, fixed.Int{}, taken)
 		s.Lending.RefreshRates()
 	}
 }
