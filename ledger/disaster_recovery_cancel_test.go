@@ -134,6 +134,7 @@ func drainedBesideASweep(t *testing.T) (w *evmWorld, hot string) {
 
 // The gas price is constant, so an empty transfer that lacks gas has no reason to become dearer.
 func TestEmptyTransferIsNotBumpedWithMissingEther(t *testing.T) {
+	t.Parallel()
 	w, hot := drainedBesideASweep(t)
 	w.frozen[hot] = true
 	w.operate(140, w.recovered) // about the two hours after which the operators look

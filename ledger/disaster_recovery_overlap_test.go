@@ -68,6 +68,7 @@ func TestEtherLeavesAnAbandonedVaultWithOpenTransfers(t *testing.T) {
 
 // A reconciliation reads the vault between the block of its transfers and the facts that they are final.
 func TestTransfersOfAnAbandonedVaultAreChargedOnce(t *testing.T) {
+	t.Parallel()
 	base, hot := abandonedWithOpenTransfers(t)
 	for _, offset := range []uint64{1, 30_000} {
 		for delay := range 3 {

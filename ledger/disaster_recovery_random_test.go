@@ -56,6 +56,7 @@ func (w *evmWorld) resumePayouts() {
 // Disasters, rotations, halts, frozen tokens, fee changes and lost payouts come in any order. The
 // recovery ends once they stop, and then no lost payout can confirm.
 func TestRandomRecoveriesOnEthereum(t *testing.T) {
+	t.Parallel()
 	base := newEVMWorld(t)
 	for seed := range uint64(14) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

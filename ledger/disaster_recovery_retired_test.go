@@ -64,6 +64,7 @@ func (w *evmWorld) wantRecoveryToWait() {
 // A payout of the lost history would confirm as soon as a frozen token is released or coins arrive at
 // the retired vault, unless its nonce is used up.
 func TestRotationLeavesNoLostPayoutValid(t *testing.T) {
+	t.Parallel()
 	base := newEVMWorld(t)
 	hot := base.vault(address.RoleHot)
 	for _, c := range []struct {

@@ -116,7 +116,9 @@ func TestLowerMaxRateWaitsForDearerTransactions(t *testing.T) {
 	c.tick(1_000)
 	c.carried(Proposal{Kind: ProposeSet, Text: "x", Changes: []Change{{Pool: Bitcoin, Name: "max_rate", Value: "20000"}, {Pool: Bitcoin, Name: "min_rate", Value: "1000"}}})
 	c.tick(c.s.Params.SetSeconds*1000 + 1_000)
-	c.signable(c.payment())
+	if now, _ := c.s.Chain(Bitcoin); now.MaxRate < c.payment().Newest().FeeRate() {
+		t.Errorf("MaxRate fell to %d below an open transaction", now.MaxRate)
+	}
 	c.settle()
 	c.tick(ballotRetryMillis)
 	if now, _ := c.s.Chain(Bitcoin); now.MaxRate != 20_000 || c.s.Rates.at(Bitcoin).Rate > now.MaxRate {

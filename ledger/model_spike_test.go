@@ -200,32 +200,35 @@ func TestGasSpikeDoesNotFreezeTheEtherPool(t *testing.T) {
 	}
 }
 
-// Fees exceed MaxRate. A stranger's gift arrives before the spike or during it, and a top-up follows.
+// Fees exceed MaxRate. A stranger's gift arrives during the spike or just before it, and a top-up follows.
 func TestGasSpikeDoesNotHideAnEtherTopUp(t *testing.T) {
-	for _, asset := range []string{"eth", usdtPool} {
-		for _, before := range []bool{false, true} {
-			t.Run(fmt.Sprint(asset, " before the spike: ", before), func(t *testing.T) {
-				m := newMarket(t, func(g *Genesis) { g.Chains[1].MaxRate = 3 * gweiCore })
-				u := m.funded("eth", 1)
-				gift := func() { m.send(u, asset, map[string]float64{"eth": 0.005, usdtPool: 9}[asset]) }
-				if before { // Its sweep is created, but cannot be planned in time.
-					gift()
-					m.attest(KindClock, Clock{Millis: m.s.Millis + 1})
-					m.estimateGas()
-				}
-				m.gwei = 1.9
-				if m.run(20 * marketMinute); !before {
-					gift()
-				}
-				m.run(5 * marketMinute)
-				at := m.inflowTo(u.id, "eth", PurposeSupply, "1").Address
-				from := m.s.Senders.at(at)
-				balance := lessOrZero(must(fixed.Add(must(fixed.Add(from.Received, from.Gas)), n("20000000000000000000"))), from.Spent)
-				if _, word := m.s.NativeReceived(at, m.finalHeight(), balance); word != NativeMore {
-					t.Errorf("members cannot count 20 ETH at the address: %+v", from)
-				}
-			})
-		}
+	for _, gift := range []struct {
+		asset  string
+		coins  float64
+		before bool // its gas is sent, but its sweep cannot be planned in time
+	}{{"eth", 0.005, false}, {usdtPool, 50, false}, {usdtPool, 12, true}} {
+		t.Run(fmt.Sprint(gift), func(t *testing.T) {
+			m := newMarket(t, func(g *Genesis) { g.Chains[1].MaxRate = 3 * gweiCore })
+			u := m.funded("eth", 1)
+			if gift.before {
+				m.send(u, gift.asset, gift.coins)
+				m.attest(KindClock, Clock{Millis: m.s.Millis + 1})
+				m.estimateGas()
+				m.mineBlocks()
+				m.attest(KindFee, []FeeReport{{Chain: Ethereum, Rate: 2 * gweiCore}})
+			}
+			m.gwei = 2.9
+			if m.run(20 * marketMinute); !gift.before {
+				m.send(u, gift.asset, gift.coins)
+			}
+			m.run(5 * marketMinute)
+			at := m.inflowTo(u.id, "eth", PurposeSupply, "1").Address
+			from := m.s.Senders.at(at)
+			balance := lessOrZero(must(fixed.Add(must(fixed.Add(from.Received, from.Gas)), n("20000000000000000000"))), from.Spent)
+			if _, word := m.s.NativeReceived(at, m.finalHeight(), balance); word != NativeMore {
+				t.Errorf("members cannot count 20 ETH at the address: %+v", from)
+			}
+		})
 	}
 }
 

@@ -190,6 +190,7 @@ func (w payeeWorld) lostAddresses(t *rapid.T, asset string) (lost []string) {
 // For every asset and every way of naming a payee, the address of a key is paid and an address
 // that no user controls is not. Under rules version 2, the ledger tells nodes what to refuse.
 func TestPayoutsGoOnlyToControlledAddresses(t *testing.T) {
+	t.Parallel()
 	w := newPayeeWorld(t)
 	for _, asset := range w.s.Pools.rw.Keys() {
 		t.Run(asset, func(t *testing.T) {

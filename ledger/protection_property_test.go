@@ -31,6 +31,7 @@ var protectionObstacles = []struct {
 // address, and then lets the collateral fall. If the coins would cure the loan, it is not liquidated,
 // they cannot be taken back, and they end up in the loan. If they would not, it is liquidated.
 func TestHeldCoinsProtectLoans(t *testing.T) {
+	t.Parallel()
 	seed := firstWholeSeed()
 	for _, asset := range newProtectionWorld(seed).s.Pools.rw.Keys() {
 		for _, obstacle := range protectionObstacles {

@@ -150,6 +150,7 @@ func (c *cluster) fillQueue(id AccountID, stall Stall) {
 // A full queue keeps out only payouts of its own asset that are no larger than all in it, and
 // nobody at all if it is full of payouts that cannot be planned.
 func TestFullQueue(t *testing.T) {
+	t.Parallel()
 	needsRules3(t)
 	base, stranger, w := lent(t)
 	for stall, same := range map[Stall]Code{0: OutflowCap, StallTerms: OK} {

@@ -450,6 +450,7 @@ func TestDisasterRecoverySpendsRetiredBitcoin(t *testing.T) {
 // Keys rotate once or twice among payouts, deposits, halts and changing fees, and miners confirm any
 // transaction that was ever signed. In every other run a thief holds the retired keys.
 func TestBitcoinRotationAtRandomMoments(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(max(enough(12), 2)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 38))

@@ -14,6 +14,7 @@ import (
 const thousandUSDT = "1000000000"
 
 func TestEthereumRotation(t *testing.T) {
+	t.Parallel()
 	base := newEVMWorld(t)
 	for _, test := range []struct {
 		name string
@@ -539,6 +540,7 @@ func TestEthereumFloatIsUnmovedUntilETHIsListed(t *testing.T) {
 // Keys are rotated at random moments among payouts, deposits, halts, freezes, restarts and thefts.
 // The model fails the test if an outflow is paid twice, and the cluster if State.Check fails.
 func TestEthereumRotationAtRandom(t *testing.T) {
+	t.Parallel()
 	base := newEVMWorld(t)
 	for seed := range uint64(12) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

@@ -159,6 +159,7 @@ var numberedTopUps = map[string]uint64{"sol": 100_000_000_000, "usdc.sol": 15_00
 
 // The chain drops the first sweep's transactions, as it does when it is congested.
 func TestDepositAtARetiredAddressProtectsALoanAfterItsSweepHasExpired(t *testing.T) {
+	t.Parallel()
 	for _, asset := range numberedAssets {
 		t.Run(asset, func(t *testing.T) {
 			c := newNumberedLoan(t)
@@ -186,6 +187,7 @@ func TestDepositAtARetiredAddressProtectsALoanAfterItsSweepHasExpired(t *testing
 // For 40 minutes, no transaction of the cluster reaches its chain. That must not raise the minimum of
 // the next sweep, or a longer outage would strand the deposits.
 func TestDepositAtARetiredAddressIsCreditedAfterAnOutage(t *testing.T) {
+	t.Parallel()
 	c := newNumberedChains(t)
 	c.rekey()
 	c.rest()

@@ -199,6 +199,7 @@ func TestRekeyNumberedFeeReserveFollowsARisingFee(t *testing.T) {
 }
 
 func TestRekeyNumberedRaceIsLost(t *testing.T) {
+	t.Parallel()
 	for _, asset := range numberedAssets {
 		for _, planned := range []bool{false, true} {
 			t.Run(fmt.Sprint(asset, " planned ", planned), func(t *testing.T) {
@@ -356,6 +357,7 @@ func TestRekeyNumberedRefusesARetiredPrincipalAsPayee(t *testing.T) {
 
 // Keys are rotated at random moments among payouts, deposits, halts, lost transactions and a theft.
 func TestRekeyNumberedAtRandom(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(6) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			c, rng := newNumberedChains(t), rand.New(rand.NewPCG(seed, 38))

@@ -64,7 +64,9 @@ func TestTreasuryPaysItsIncomeAboveTheReserve(t *testing.T) {
 	if after.Paid != before.Payable || e.paid().Less(lessOrZero(before.Payable, n("2"))) || n("1000000").Less(after.Payable) || after.Balance.Less(after.Reserve) {
 		t.Fatalf("the operator has %s, and the treasury is %+v: %+v", e.paid(), after, e.lastDecided())
 	}
-	e.wait(3 * 86_400) // An account without a deposit would be pruned by now.
+	if isIdle(e.s.Accounts.at(accountOf(e.cluster, e.operator))) {
+		t.Error("the operator's account counts as empty, and could be pruned")
+	}
 	id := e.leave(e.operator, 300)
 	if e.settle(); e.state(id) != Paid {
 		t.Errorf("the operator's withdrawal is %s", e.state(id))

@@ -33,6 +33,7 @@ func firstWholeSeed() uint64 {
 // TestWholeLedger draws from every action, attestation and proposal on all chains. Nothing may
 // break, every state must load again, and honest users must be served in the end.
 func TestWholeLedger(t *testing.T) {
+	t.Parallel()
 	reached, failed := wholeCoverage{}, map[string]bool{}
 	play := func(r wholeRun) {
 		trace, failure := r.play(reached)
@@ -82,6 +83,7 @@ func TestWholeLedger(t *testing.T) {
 // defects that each need a sequence of several users' and members' commands, and the generator
 // must find them without a script.
 func TestWholeLedgerFindsKnownDefects(t *testing.T) {
+	t.Parallel()
 	reached, first := wholeCoverage{}, firstWholeSeed()
 	missing := []string{defectBondDeposit, defectLoanUnlisted, defectSweepBreaks}
 	for run := uint64(0); run < mostDefectRuns && len(missing) > 0; run++ {
