@@ -672,11 +672,12 @@ func (a *auditor) atRest() error {
 	return errors.Join(a.custody(ledger.Bitcoin, "btc"), a.custody(ledger.Ethereum, "usdt.eth"), a.floats(), a.coins(), a.vaults())
 }
 
-// awaitingCap counts the payouts that were cancelled and wait for an outflow cap. They must draw
-// on it a second time and never expire, so they may wait for hours (spec: outflows R-11).
+// awaitingCap counts the payouts that wait for an outflow cap and do not expire, so they may wait for
+// hours (spec: outflows R-11). Before protocol version 4, only those that were cancelled do so.
 func awaitingCap(st *ledger.State) (n int) {
 	for id := range st.Queue.All() {
-		if o, _ := st.Outflows.Get(id); o.Account != "" && o.Binding > 0 && !st.CapsLet(o) {
+		o, _ := st.Outflows.Get(id)
+		if o.Account != "" && o.Binding > 0 && !st.CapsLet(o) || st.Has(ledger.CapFloors) && st.ExpectedAfterCaps(o) != 0 {
 			n++
 		}
 	}
