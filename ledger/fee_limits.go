@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
@@ -78,14 +79,11 @@ func (s *State) setFeeLimits(l core.FeeLimits) {
 // limitRates brings a fee rate and a tip within a chain's limits.
 func (s *State) limitRates(c ChainParam, rate, tip uint64) (uint64, uint64) {
 	mostTip := c.MaxRate
-	if c.Name == Solana && s.Has(core.MarketFees) {
-		mostTip = maxSolanaRent // The tip is rent in lamports, and MaxRate is a price per compute unit.
+	if rent := address.ChainOf(c.Name).Rent; rent != 0 && s.Has(core.MarketFees) {
+		mostTip = rent // MaxRate is a price per compute unit, and says nothing about rent.
 	}
 	return min(max(rate, c.MinRate), c.MaxRate), min(max(tip, c.MinTip), mostTip)
 }
-
-// maxSolanaRent is more than twice the highest rent that a payment's marker has needed, 897,840 lamports.
-const maxSolanaRent = 2_000_000
 
 // feeWindow is the time in which a chain's agreed rate can at most double or halve. Ethereum's base
 // fee can double in 72 seconds. A slower rate would leave transactions underpriced for an hour when

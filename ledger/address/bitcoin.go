@@ -27,6 +27,8 @@ var bitcoin = Chain{
 	},
 	signer:  P2WPKH,
 	control: bitcoinControl,
+
+	FeeBounds: FeeBounds{MinRate: [2]uint64{1_000, 20_000}, MaxRate: [2]uint64{20_000, 2_000_000}},
 }
 
 // BitcoinDust is the smallest output we make, in satoshi (spec: outflows W11).

@@ -29,6 +29,9 @@ type Chain struct {
 	Keeps     uint64 // native base units that stay for good at an address that was swept
 	Units     uint64 // of computing that the dearest payment needs
 
+	Rent      uint64    // the tip is rent in native base units, and at most this; 0: it is a price like the rate
+	FeeBounds FeeBounds // zero: its fees are fixed
+
 	Cost func(price, tip uint64) uint64 // of a usual payment at the agreed rate; nil: the asset's Gas
 
 	network func(reference string) (string, error)           // its name for Verify
@@ -48,6 +51,11 @@ type Chain struct {
 	paid   func(pub []byte, subaccount [32]byte) string
 	native func(address string) bool
 }
+
+// FeeBounds are the lowest and highest values that a vote may give a chain's fee limits. Users pay the
+// minimums whatever the network charges, so those stay near the rates of a busy day. The maximum rate
+// stays high enough for such a day, and low enough to bound what a false fee report can burn.
+type FeeBounds struct{ MinRate, MinTip, MaxRate [2]uint64 }
 
 // chains: a further one has a row here, and Rules that no release contains yet.
 var chains = [...]Chain{bitcoin, ethereum, solana, icp}

@@ -25,6 +25,8 @@ var ethereum = Chain{
 		a, err := EthereumOf(pub)
 		return EthereumAddress(a), err
 	},
+
+	FeeBounds: FeeBounds{MinRate: [2]uint64{1, 5_000_000_000}, MinTip: [2]uint64{1, 5_000_000_000}, MaxRate: [2]uint64{20_000_000_000, 20_000_000_000_000}},
 }
 
 func keccak256(parts ...[]byte) (out [32]byte) {

@@ -23,6 +23,9 @@ var solana = Chain{
 		return err
 	},
 	signer: func(_ string, pub []byte) (string, error) { return SolanaAddress(pub), nil },
+
+	Rent:      2_000_000, // more than twice the highest rent that a marker has needed, 897,840 lamports
+	FeeBounds: FeeBounds{MinRate: [2]uint64{1, 100_000}, MinTip: [2]uint64{1, 1_000_000}, MaxRate: [2]uint64{100_000, 20_000_000}},
 }
 
 // SolanaAddress is the address of a public key of 32 bytes.

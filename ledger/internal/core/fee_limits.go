@@ -43,7 +43,7 @@ func (c ChainParam) WithFeeLimits(l FeeLimits) ChainParam {
 // Settings lists what votes can change. The Internet Computer has fixed fees. Bitcoin has no tip,
 // and its float is a set of coins that only its own votes add to.
 func (l *FeeLimits) Settings() []Param {
-	if _, votable := feeBounds[l.Chain]; !votable {
+	if address.ChainOf(l.Chain).FeeBounds == (address.FeeBounds{}) {
 		return nil
 	}
 	all := []Param{{SettingMinRate, &l.MinRate}, {SettingMaxRate, &l.MaxRate}}
@@ -51,17 +51,6 @@ func (l *FeeLimits) Settings() []Param {
 		all = append(all, Param{SettingMinTip, &l.MinTip}, Param{SettingFloat, &l.Float})
 	}
 	return all
-}
-
-const gwei = 1_000_000_000
-
-// feeBounds are the lowest and highest values that a vote may set. Users pay the minimums whatever
-// the network charges, so those stay near the rates of a busy day. The maximum rate stays high
-// enough for such a day, and low enough to bound what a false fee report can burn.
-var feeBounds = map[string]map[string][2]uint64{
-	Bitcoin:  {SettingMinRate: {1_000, 20_000}, SettingMaxRate: {20_000, 2_000_000}},
-	Ethereum: {SettingMinRate: {1, 5 * gwei}, SettingMinTip: {1, 5 * gwei}, SettingMaxRate: {20 * gwei, 20_000 * gwei}},
-	Solana:   {SettingMinRate: {1, 100_000}, SettingMinTip: {1, 1_000_000}, SettingMaxRate: {100_000, 20_000_000}},
 }
 
 // Change applies one change, or says why a vote cannot make it.
@@ -75,7 +64,8 @@ func (l *FeeLimits) Change(c Change) error {
 	case !v.Set(c.Value):
 		return fmt.Errorf("%s of chain %s must be a whole number", c.Name, l.Chain)
 	}
-	bounds := feeBounds[l.Chain][c.Name]
+	all := address.ChainOf(l.Chain).FeeBounds
+	bounds := map[string][2]uint64{SettingMinRate: all.MinRate, SettingMinTip: all.MinTip, SettingMaxRate: all.MaxRate}[c.Name]
 	if rate, isRate := v.To.(*uint64); isRate && (*rate < bounds[0] || *rate > bounds[1]) {
 		return fmt.Errorf("%s of chain %s must be between %d and %d", c.Name, l.Chain, bounds[0], bounds[1])
 	}
