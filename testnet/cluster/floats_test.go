@@ -95,18 +95,11 @@ func (n *floatNet) floats() *big.Int {
 	return sum
 }
 
-func TestFeesRefillTheFloat(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a whole network")
-	}
+func feesRefillTheFloat(t *testing.T, _ func()) {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
 	dir := filepath.Join(t.TempDir(), "net")
 	defer interrupt(t, up(t, ctx, binary, dir, "--chains", "btc,eth"), dir)
-	feesRefillTheFloat(t, ctx, dir)
-}
-
-func feesRefillTheFloat(t *testing.T, ctx context.Context, dir string) {
 	apis, err := testnet.APIs(dir)
 	if err != nil {
 		t.Fatal(err)

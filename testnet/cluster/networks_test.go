@@ -29,6 +29,7 @@ func TestNetworks(t *testing.T) {
 		{"rekey", rekey},
 		{"overlap", rotationDuringRecovery},
 		{"theft", theft},
+		{"floats", feesRefillTheFloat},
 		{"tutorial", tutorial},
 		{"manual", manualLeadsToTheFirstLoan},
 	} {
