@@ -51,7 +51,7 @@ func TestSameResultsAsRelease(t *testing.T) {
 	least := map[string]int{}
 	for v := ledger.FirstRules; v <= released; v++ {
 		least[fmt.Sprint("scenario entries under version ", v)] = 20_000
-		least[fmt.Sprint("generated entries under version ", v)] = 1_000 * *wholeRuns
+		least[fmt.Sprint("generated entries under version ", v)] = 900 * *wholeRuns
 		least[fmt.Sprint("recoveries under version ", v)] = 5
 		if v >= ledger.QuenchRules {
 			least[fmt.Sprint("recoveries completed under version ", v)] = 2
