@@ -21,7 +21,7 @@ import (
 
 var (
 	differential = flag.Bool("differential", false, "compare the ledger with that of the last release")
-	wholeRuns    = flag.Int("differential.runs", 30, "runs of the whole-ledger generator under each version")
+	wholeRuns    = flag.Int("differential.runs", 30, "thousands of generated entries to compare under each version; a run makes about one thousand")
 	transcripts  = flag.String("differential.dir", "", "directory that keeps the transcripts for later runs; delete it after changing the ledger")
 )
 
@@ -51,7 +51,7 @@ func TestSameResultsAsRelease(t *testing.T) {
 	least := map[string]int{}
 	for v := ledger.FirstRules; v <= released; v++ {
 		least[fmt.Sprint("scenario entries under version ", v)] = 20_000
-		least[fmt.Sprint("generated entries under version ", v)] = 900 * *wholeRuns
+		least[fmt.Sprint("generated entries under version ", v)] = 1_000 * *wholeRuns
 		least[fmt.Sprint("recoveries under version ", v)] = 5
 		if v >= ledger.QuenchRules {
 			least[fmt.Sprint("recoveries completed under version ", v)] = 2
@@ -99,7 +99,7 @@ func transcribe(t *testing.T) []job {
 				add("scenario", test, test)
 			}
 		}
-		for seed := range *wholeRuns {
+		for seed := range *wholeRuns + *wholeRuns/10 { // Runs vary in length, so a tenth more reach the minimum.
 			add("generated", fmt.Sprint("whole-", seed), generator, "-transcript.seed", fmt.Sprint(seed), "-transcript.limit", "10000")
 		}
 	}

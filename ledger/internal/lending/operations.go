@@ -396,9 +396,9 @@ func (p *Pool) StopsNetting(supply fixed.Int) bool {
 	return p.WithdrawOff && !supply.Less(p.Param.MinWithdraw)
 }
 
-// NetOwnSupply repays a new borrow with supply that its pool does not allow beside a debt, and returns
-// the borrow as it is then. The supply may be the excess of a repayment or a stranger's gift, so it
-// must not stand in the way of a loan. If it cannot be used, it stays beside the debt.
+// NetOwnSupply repays a new borrow with the account's own supply of the asset, and returns
+// the updated payout. The supply may be the excess of a repayment or a stranger's gift, so it
+// must not block a loan. If it cannot repay the debt, the account keeps both.
 func (x *Execution) NetOwnSupply(o core.Outflow) core.Outflow {
 	s := x.State
 	before := s.Accounts.At(o.Account).Position(o.Asset)
