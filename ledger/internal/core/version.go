@@ -57,6 +57,16 @@ const (
 	NettedBorrow Feature = 4
 	// ReturningSupply applies the supply cap to payouts that can come back as supply.
 	ReturningSupply Feature = 4
+	// BookedLosses books bad debt once no supply is left to seize, and charges it to the lenders of that moment.
+	BookedLosses Feature = 4
+	// FairDeficits counts a deficit net of later gains, charges it by the holdings at the freeze, and freezes no pool for a small one.
+	FairDeficits Feature = 4
+	// TimelyLiquidations lets a continuing move confirm a price jump, and ends outage grace before lenders would lose.
+	TimelyLiquidations Feature = 4
+	// UnfinalReversal stops counting a reversed deposit as supply that is not final.
+	UnfinalReversal Feature = 4
+	// SinglePayment requires an attested conflict before a vote pays a held payout again, and lets members record a lost history's payout.
+	SinglePayment Feature = 4
 )
 
 // Since returns the first protocol version that has the feature.
