@@ -204,7 +204,9 @@ func (x *execution) guarded(f func(*execution) Code, panicked func()) (code Code
 			code = Broken
 		}
 	}()
-	code = f(x)
+	if code = f(x); code == OK {
+		x.recoverChanged(&before.s)
+	}
 	x.scheduleReturns(&before.s)
 	if err := x.s.checkTouched(&before.s); err != nil {
 		panic(err)

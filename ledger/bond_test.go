@@ -44,8 +44,8 @@ func near(a, b fixed.Int) bool {
 func TestBondsBearLosses(t *testing.T) {
 	bare, lender, borrower, _, _ := bonded(t, "", "")
 	bare.accepts(lender, bare.liquidate(borrower, "max", "", "0"))
-	loss := bare.s.Pools.at("usdt.eth").Deficit
-	if loss.IsZero() || !bare.s.Pools.at("usdt.eth").Frozen {
+	loss := bare.lendersLoss()
+	if loss.IsZero() || bare.s.Pools.at("usdt.eth").Frozen == bare.s.Has(core.BookedLosses) {
 		t.Fatalf("deficit %s without bonds", loss)
 	}
 
@@ -56,7 +56,7 @@ func TestBondsBearLosses(t *testing.T) {
 	was := []fixed.Int{size(0), size(1)}
 	c.accepts(lender, c.liquidate(borrower, "max", "", "0"))
 	loss = c.lessFees(accountOf(c, ethWallet(8)), c.lessFees(accountOf(c, ethWallet(9)), loss.String()).String()) // the treasury pays first
-	if p := c.s.Pools.at("usdt.eth"); !p.Deficit.IsZero() || p.Frozen {
+	if p := c.s.Pools.at("usdt.eth"); !c.lendersLoss().IsZero() || p.Frozen {
 		t.Fatalf("deficit %s beside bonds, frozen %v", p.Deficit, p.Frozen)
 	}
 	paid := []fixed.Int{must(fixed.Sub(was[0], size(0))), must(fixed.Sub(was[1], size(1)))}
@@ -64,14 +64,14 @@ func TestBondsBearLosses(t *testing.T) {
 		t.Errorf("bonds of 1 : 3 paid %v of a loss of %s", paid, loss)
 	}
 
-	// Insurance accounts come first, and what is beyond all of it stays a deficit.
+	// Insurance accounts come first, and what is beyond all of it falls on the lenders.
 	c, lender, borrower, a, _ := bonded(t, "1000000", "")
 	other := ethWallet(10)
 	c.deposit(c.open(other), "usdt.eth", PurposeSupply, "2000000")
 	c.s.Params.Insurance = []AccountID{accountOf(c, other)} // as if it was named before protocol version 4
 	c.refresh()
 	c.accepts(lender, c.liquidate(borrower, "max", "", "0"))
-	if left := c.s.Pools.at("usdt.eth").Deficit; left.IsZero() || !left.Less(loss) {
+	if left := c.lendersLoss(); left.IsZero() || !left.Less(loss) {
 		t.Errorf("deficit %s of %s", left, loss)
 	}
 	if left := c.s.lending().SuppliedIn(accountOf(c, other), "usdt.eth"); fixed.New(1).Less(left) {

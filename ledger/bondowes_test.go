@@ -13,7 +13,7 @@ func TestBondsInOtherCoinsTakeLossesOver(t *testing.T) {
 	c, lender, borrower, _, _ := bonded(t, "", "")
 	bare := c.apart()
 	bare.accepts(lender, bare.liquidate(borrower, "max", "", "0"))
-	loss := bare.s.Pools.at("usdt.eth").Deficit
+	loss := bare.lendersLoss()
 
 	owner, m := btcWallet(8), c.s.Epoch().Members[0].ID
 	c.deposit(c.open(owner), "btc", PurposeSupply, "110000000")
@@ -25,7 +25,7 @@ func TestBondsInOtherCoinsTakeLossesOver(t *testing.T) {
 		p := c.s.Pools.at("usdt.eth")
 		return must(fixed.MulDivCeil(c.s.Accounts.at(id).Position("usdt.eth").Debt, p.BorrowIndex, fixed.Ray))
 	}
-	if p := c.s.Pools.at("usdt.eth"); !p.Deficit.IsZero() || p.Frozen || !near(owes(), loss) {
+	if p := c.s.Pools.at("usdt.eth"); !c.lendersLoss().IsZero() || p.Frozen || !near(owes(), loss) {
 		t.Fatalf("deficit %s, frozen %v, the bond owes %s of a loss of %s", p.Deficit, p.Frozen, owes(), loss)
 	}
 	if n, _ := c.s.Market("btc"); (n.CoverBps > 100) != c.s.Has(core.IndebtedBonds) { // more than its treasury
@@ -81,7 +81,7 @@ func TestBondsTakeNoMoreThanTheyBear(t *testing.T) {
 	if code != OK || h.HF == nil || must(fixed.Add(*h.HF, fixed.New(1e15))).Less(fixed.Wad) {
 		t.Errorf("the bond is at %v, %s", h.HF, code)
 	}
-	if p := c.s.Pools.at("usdt.eth"); p.Deficit.IsZero() || most.IsZero() {
-		t.Errorf("deficit %s beside a bond that bears %s", p.Deficit, most)
+	if loss := c.lendersLoss(); loss.IsZero() || most.IsZero() {
+		t.Errorf("lenders lose %s beside a bond that bears %s", loss, most)
 	}
 }

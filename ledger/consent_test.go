@@ -26,6 +26,10 @@ func TestDepositorVotedIntoInsuranceLosesNothing(t *testing.T) {
 		t.Errorf("the vote raised the first-loss cover from %d to %d", cover, got)
 	}
 	c.accepts(lender, c.liquidate(borrower, "max", "", "0"))
+	if c.lendersLoss().IsZero() {
+		t.Error("the account has paid for bad debt before the lenders")
+	}
+	c.loseCustody("usdt.eth", "8000000000")
 	deficit := c.s.Pools.at("usdt.eth").Deficit
 	if got := c.s.lending().SupplyShares(id, "usdt.eth"); got != shares || deficit.IsZero() || !c.hasClaim(id) {
 		t.Fatalf("%s of %s shares are left beside a deficit of %s; it has a claim: %v", got, shares, deficit, c.hasClaim(id))

@@ -134,7 +134,7 @@ func TestDeficitByCommands(t *testing.T) {
 	if code := c.ask(other, c.cover("usdt.eth", "1000000")); code != NoDeficit {
 		t.Errorf("no deficit: %s", code)
 	}
-	c.accepts(lender, c.liquidate(borrower, "max", "", "0"))
+	c.inheritDeficit(lender, borrower)
 	if p := c.s.Pools.at("usdt.eth"); p.Deficit.IsZero() || !p.Frozen {
 		t.Fatalf("deficit %s, frozen %v", p.Deficit, p.Frozen)
 	}
@@ -198,7 +198,7 @@ func TestIndebtedInsurance(t *testing.T) {
 	c.accepts(second, c.borrowUSDT("1000000000"))
 	c.voted(setting1("", "insurance", id))
 	c.refresh()
-	c.accepts(lender, c.liquidate(borrower, "max", "", "0"))
+	c.inheritDeficit(lender, borrower)
 	if code := c.ask(second, c.cover("usdt.eth", "1000000")); code != HasDebt {
 		t.Error(code)
 	}

@@ -307,7 +307,7 @@ func TestCoverDeficitRequest(t *testing.T) {
 	if code := c.ask(lender, cover("1000000")); code != NoDeficit {
 		t.Fatalf("without a deficit: %s", code)
 	}
-	c.accepts(lender, c.liquidate(borrower, "max", "", "0"))
+	c.inheritDeficit(lender, borrower)
 	e, _ := c.event(EventLiquidated)
 	if r, err := ParseLiquidation(e.Note); err != nil || len(r.BadDebt) != 1 || r.HFAfter != nil {
 		t.Fatalf("record %+v: %v", r, err)

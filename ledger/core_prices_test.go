@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // report is one member's price of btc for a round, observed now.
@@ -102,7 +103,7 @@ func TestSuspectPrices(t *testing.T) {
 		"down as well":                    {{15_000, "4749999999999", true, "a unit more"}},
 		"confirmed after a minute":        {{15_000, "4000000000000", true, "a fall"}, {30_000, "4000000000000", true, "30 s"}, {45_000, "4010000000000", false, "75 s, within 1 %"}},
 		"not confirmed while it moves":    {{15_000, "4000000000000", true, "a fall"}, {75_000, "4100000000000", true, "2.5 % further"}, {15_000, "4101000000000", true, "calm, and not what it jumped to"}, {15_000, "4040000000000", false, "exactly 1 % from that"}},
-		"not by small steps":              {{15_000, "4000000000000", true, "a fall"}, {75_000, "4040000000001", true, "a unit above 1 %"}, {15_000, "4060000000000", true, "0.5 % on"}, {15_000, "3959999999999", true, "a unit below"}, {15_000, "3960000000000", false, "1 % below"}},
+		"not by small steps":              {{15_000, "4000000000000", true, "a fall"}, {75_000, "4040000000001", true, "a unit above 1 %"}, {15_000, "4060000000000", true, "0.5 % on"}, {15_000, "3959999999999", *rules < core.TimelyLiquidations.Since(), "a unit below"}, {15_000, "3960000000000", false, "1 % below"}},
 		"a minute at least":               {{15_000, "4000000000000", true, "a fall"}, {59_999, "4000000000000", true, "a millisecond short"}, {15_000, "4000000000000", false, "75 s"}},
 		"a second jump is confirmed anew": {{15_000, "4000000000000", true, "a fall"}, {75_000, "5000000000000", true, "back"}, {45_000, "5000000000000", true, "45 s"}, {15_000, "5000000000000", false, "a minute after it came back"}},
 		"for ten minutes at most":         {{15_000, "4000000000000", true, "a fall"}, {300_000, "4400000000000", true, "moving"}, {285_000, "4000000000000", true, "still moving"}, {15_000, "4400000000000", false, "ten minutes"}},

@@ -410,8 +410,10 @@ func TestVoteSocialiseTwice(t *testing.T) {
 	const day = 86_400
 	c := young(t)
 	pool := c.s.Pools.at("btc")
-	pool.TreasuryShares, pool.Cash, pool.Credited, pool.Deficit = fixed.New(1000), fixed.New(900), fixed.New(900), fixed.New(100)
+	pool.SupplyShares, pool.Cash, pool.Credited, pool.Deficit = fixed.New(1000), fixed.New(900), fixed.New(900), fixed.New(100)
 	c.s.Pools.put("btc", pool)
+	lender := accountOf(c, ethWallet(1))
+	c.s.Accounts.put(lender, Account{ID: lender, Credited: true, Positions: []Position{{Pool: "btc", Supply: pool.SupplyShares}}})
 	p := Proposal{Kind: ProposeSocialise, Text: "x", Pool: "btc"}
 	key := p.Hash().String()
 	c.carried(p)

@@ -29,6 +29,9 @@ type Quenching struct {
 	Bitcoin uint64        `cbor:"3,keyasint,omitempty"` // every coin of ours up to this block is spent back; 0: not known yet
 	Senders []SequenceEnd `cbor:"4,keyasint,omitempty"`
 	Over    uint64        `cbor:"5,keyasint,omitempty"` // ledger time since when payouts go on, ms; 0: they wait
+
+	// LostSats is the Deficit from spent coins that insurers and bonds have not been asked to pay yet.
+	LostSats uint64 `cbor:"6,keyasint,omitempty"`
 }
 
 // SequenceEnd is up to where the sequences of an Ethereum vault are used up.
@@ -114,7 +117,7 @@ func (x *execution) quench(next Epoch, c Certificate) {
 	info := s.Infos.at(next.Number)
 	info.Proven = s.Height + 1
 	s.Infos.put(next.Number, info)
-	s.Quenched = &Quenching{Epoch: next.Number, Senders: s.sequenceEndsWithRetired()}
+	s.Quenched = &Quenching{Epoch: next.Number, Senders: s.sequenceEndsWithRetired(), LostSats: s.deferredLoss()}
 	x.payouts().LoseNumbers()
 	x.emit(Event{Name: "quenched", Note: next.MembersHash().String()})
 }
@@ -183,6 +186,7 @@ func (x *execution) spendBack() {
 		}
 	}
 	if done {
+		x.bearDeferredLoss()
 		q = *x.s.Quenched
 		q.Over = x.s.Millis
 		x.s.Quenched = &q

@@ -19,7 +19,7 @@ func runOnDeficit(t *testing.T, version uint64) (c *cluster, runner, second wall
 	c.accepts(second, c.borrowUSDT("26000000000"))
 	c.settle()
 	c.prices("3000000000000", "250000000000", "100000000")
-	c.accepts(liquidator, c.liquidate(borrower, "max", "", "0"))
+	c.inheritDeficit(liquidator, borrower)
 	may, limited := c.s.lending().MayWithdraw(c.s.Accounts.at(accountOf(c, runner)), c.s.Pools.at("usdt.eth"))
 	if !limited {
 		t.Fatal("the pool has no deficit limit")
@@ -29,7 +29,7 @@ func runOnDeficit(t *testing.T, version uint64) (c *cluster, runner, second wall
 
 // What is left after a lender has withdrawn up to the limit is their part of the loss.
 func TestDeficitLimitCannotBeBypassed(t *testing.T) {
-	for version, want := range map[uint64][2]Code{2: {OK, OK}, 3: {DeficitLimit, NoCollateral}} {
+	for version, want := range map[uint64][2]Code{2: {OK, OK}, 3: {DeficitLimit, NoCollateral}, 4: {DeficitLimit, NoCollateral}} {
 		c, runner, second, may := runOnDeficit(t, version)
 		c.accepts(runner, c.payout(address.ActionWithdraw, "usdt.eth", may.String(), payeeETH, "10000000"))
 		if code := c.apart().ask(runner, c.liquidate(second, "4000000000", "", "0")); code != want[0] {

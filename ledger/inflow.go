@@ -101,6 +101,7 @@ func (x *execution) creditPart(in Inflow, anySize bool) {
 	s := x.s
 	// One that was undone and is back pays what its undoing left owed, first of all.
 	repays := in.Purpose == PurposeRepay || in.State == InflowUndone
+	credited := s.expectDeposit(in)
 	repayment := x.lending().RecoverWrittenOff(in)
 	in.State = InflowCredited
 	s.Seen.delete(lending.SeenKey(in.Account, in.ID))
@@ -145,6 +146,7 @@ func (x *execution) creditPart(in Inflow, anySize bool) {
 	s.putActive(acc)
 	s.Inflows.put(in.ID, in)
 	x.emit(Event{Name: "credited", Account: in.Account, Asset: in.Asset, Amount: used.String(), Note: in.ID + " " + reason})
+	credited()
 	s.countFeeAsCollateral(in)
 	s.noteReturnDeposit(in)
 	x.depositCredited(in)

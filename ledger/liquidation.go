@@ -37,9 +37,7 @@ func (x *execution) liquidate(r Request) Code {
 		return code
 	}
 	if l.WriteOffOnly {
-		for _, b := range l.BadDebt {
-			x.emit(Event{Name: EventWrittenOff, Account: borrower, Asset: b.Pool, Amount: b.Debt.String(), Note: r.account})
-		}
+		x.emitWrittenOff(borrower, r.account, l.BadDebt)
 		x.lending().BearBadDebt(borrower, l.BadDebt)
 		return OK
 	}
@@ -51,6 +49,7 @@ func (x *execution) liquidate(r Request) Code {
 	a.Liquidated = s.Millis
 	s.Accounts.put(a.ID, a)
 	x.lending().BearBadDebt(borrower, l.BadDebt)
+	x.assessLiquidated(&rec)
 	if r.AutoWithdrawTo.Address != "" {
 		rec.Outflow = s.NextOutflow
 		if code := x.autoWithdraw(r, l); code != OK {
@@ -63,6 +62,21 @@ func (x *execution) liquidate(r Request) Code {
 		Amount: must(fixed.Sub(l.Seized, l.Fee)).String(), Note: fmt.Sprint(rec.ID),
 	})
 	return OK
+}
+
+// assessLiquidated books the loss that a liquidation has left. The record explains only what follows
+// from the borrower's positions, so the loss gets events of its own if held funds have changed them,
+// or if dust is left.
+func (x *execution) assessLiquidated(rec *LiquidationRecord) {
+	lost, applied := x.assess(rec.Borrower, &lending.QueuedPayouts{})
+	switch {
+	case applied || x.s.lending().HasFinalSupply(rec.Borrower):
+		x.emitWrittenOff(rec.Borrower, rec.Liquidator, lost)
+	case len(lost) > 0:
+		if rec.BadDebt = lost; !x.s.Accounts.at(rec.Borrower).Indebted() {
+			rec.HFAfter = nil
+		}
+	}
 }
 
 // autoWithdraw sends the collateral that a liquidation gained, as a Withdraw of
@@ -96,7 +110,7 @@ func (x *execution) autoWithdraw(r Request, l lending.Liquidation) Code {
 // while one of them may have been paid in a history that the ledger does not know.
 func (x *execution) refundBeforeWriteOff(r Request, amount fixed.Int) Code {
 	s, borrower := x.s, core.Hex16(r.Borrower)
-	if s.Version < 3 || s.Accounts.at(borrower).Outflows == 0 {
+	if s.Version < 3 || s.Has(core.BookedLosses) || s.Accounts.at(borrower).Outflows == 0 {
 		return OK
 	}
 	if l, code := s.View().lending().Liquidate(r.account, borrower, r.Pool, r.CollateralPool, amount); code != OK || len(l.BadDebt) == 0 {

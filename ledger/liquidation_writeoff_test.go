@@ -47,7 +47,7 @@ func TestWriteOffNeedsInsolvency(t *testing.T) {
 			c.s.Pools.put("btc", p)
 		}, NoCollateral},
 	} {
-		c, lender, borrower := dipped(t, tc.btc, underRules(NewestRules))
+		c, lender, borrower := dipped(t, tc.btc, underRules(3))
 		tc.before(c, accountOf(c, borrower))
 		shown := c.s.AtRisk("", 1)[0].BadDebt
 		code := c.ask(lender, alone(c, borrower))
@@ -95,9 +95,11 @@ func TestDebtWithoutCollateralIsWrittenOff(t *testing.T) {
 }
 
 func TestLiquidationThatRepaysNothingIsRefused(t *testing.T) {
-	c, loan, code := liquidateDust(t, NewestRules)
-	if code != NoCollateral || !c.s.lending().SupplyShares(loan, "eth").IsZero() {
-		t.Errorf("%s, and the empty account has %s wei", code, c.s.lending().SupplyShares(loan, "eth"))
+	for version, want := range map[uint64]Code{3: NoCollateral, 4: InsufficientBalance} { // From version 4 on it costs a base unit.
+		c, loan, code := liquidateDust(t, version)
+		if code != want || !c.s.lending().SupplyShares(loan, "eth").IsZero() {
+			t.Errorf("rules %d: %s, and the empty account has %s wei", version, code, c.s.lending().SupplyShares(loan, "eth"))
+		}
 	}
 }
 
@@ -132,7 +134,7 @@ func TestWriteOffDoesNotReleaseQueuedWithdrawal(t *testing.T) {
 
 // Of a deposit that is undone, 0.49 BTC have left and 0.01 BTC are still queued.
 func TestWriteOffRefundsQueuedWithdrawal(t *testing.T) {
-	c, lender, _ := lent(t, underRules(NewestRules))
+	c, lender, _ := lent(t, underRules(3))
 	w := btcWallet(9)
 	id := c.open(w)
 	f := c.inflowTo(id, "btc", PurposeSupply, "50000000")
@@ -151,7 +153,7 @@ func TestWriteOffRefundsQueuedWithdrawal(t *testing.T) {
 }
 
 func TestSmallReversalDoesNotPostponeWriteOff(t *testing.T) {
-	c, liquidator, borrower := dipped(t, "3000000000000", underRules(NewestRules))
+	c, liquidator, borrower := dipped(t, "3000000000000", underRules(3))
 	c.s.lending().NoteReversalDebt(&fixed.Calc{}, accountOf(c, borrower), "usdt.eth", n("100000000"))
 	c.accepts(liquidator, c.liquidate(borrower, "max", "", "0"))
 	if owed := c.s.lending().OwedIn(accountOf(c, borrower), "usdt.eth"); !owed.IsZero() {

@@ -211,7 +211,7 @@ func (x *execution) carryOut(b Ballot) (left []Change, next uint64, code Code) {
 	stop := p.Kind == ProposeStop
 	switch {
 	case p.Kind == ProposeSocialise:
-		code = x.lending().Socialise(p.Pool)
+		code = x.socialise(p.Pool)
 	case p.Kind == ProposeSettle:
 		code = x.settleOrder(*p.Settle)
 	case p.Kind == ProposeResume:

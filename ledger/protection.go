@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
@@ -23,6 +24,10 @@ const (
 	// graceShareBps is the part of an account's debt that a position must be worth for an outage of
 	// its asset to count. Otherwise dust of an unreliable asset would earn a grace period.
 	graceShareBps = 1_000
+
+	// graceMarginBps is what collateral must be worth during a grace period, relative to the debt plus
+	// its bonus. It leaves room for a jump of 6% and for the minute that confirms it, at 0.7% a round.
+	graceMarginBps = 11_000
 )
 
 // usedMillis is how much of its MaxDelayMillis a loan has used. Evaluations are 15 seconds
@@ -124,7 +129,7 @@ func (s *State) delayOfLoan(a Account, queued *lending.QueuedPayouts) (why Delay
 	if s.curable(a, legs, queued) || s.softenedByRetiredDeposit(a, legs, queued) {
 		return DelayDeposit, until
 	}
-	if b.Supply.Less(b.Debt) {
+	if !s.affordsGrace(legs, b) {
 		return "", 0 // Lenders would pay for a grace period.
 	}
 	if s.Millis < s.Delays.at(a.ID).EtherUntil || hidesEther(queued, s, a.ID) {
@@ -134,6 +139,20 @@ func (s *State) delayOfLoan(a Account, queued *lending.QueuedPayouts) (why Delay
 		return DelayOutage, min(until, end*1000)
 	}
 	return "", 0
+}
+
+// affordsGrace reports whether a loan has enough supply to wait for the end of a grace period.
+func (s *State) affordsGrace(legs []lending.Leg, b lending.Backing) bool {
+	if !s.Has(core.TimelyLiquidations) {
+		return !b.Supply.Less(b.Debt)
+	}
+	var c fixed.Calc
+	var repayable fixed.Int // what liquidators would repay for all of the supply
+	for i := range legs {
+		l := &legs[i]
+		repayable = c.Add(repayable, c.MulDivFloor(c.Int(l.CollValue(l.Supply)), fixed.Bps, fixed.New(s.Pools.rw.Row(l.Pool).Param.Bonus)))
+	}
+	return !repayable.Less(c.MulDivCeil(b.Debt, fixed.New(graceMarginBps), fixed.Bps))
 }
 
 // LiquidationDelay says why an unhealthy account cannot be liquidated now, and until when at the
@@ -150,7 +169,7 @@ func healthy(legs []lending.Leg) bool {
 }
 
 // protect evaluates an account that is unhealthy or was so at the last evaluation. It applies the
-// coins that would make it healthy, and keeps the record of its delay.
+// coins that would make it healthy, books its loss if that is due, and keeps the record of its delay.
 func (x *execution) protect(id AccountID, queued *lending.QueuedPayouts) {
 	s := x.s
 	if s.Version < 3 {
@@ -164,6 +183,8 @@ func (x *execution) protect(id AccountID, queued *lending.QueuedPayouts) {
 		} else if s.Has(CoverLimit) {
 			x.pledgeUncovered(id)
 		}
+		lost, _ := x.assess(id, queued)
+		x.emitWrittenOff(id, "", lost)
 		a = s.Accounts.at(id)
 		legs, _ = s.lending().Legs(a, lending.Generous)
 	}
@@ -208,5 +229,5 @@ func (s *State) checkProtection() error {
 			return fmt.Errorf("account %s: delay %+v at ledger time %d ms", id, d, s.Millis)
 		}
 	}
-	return nil
+	return s.lending().CheckRecoveries()
 }

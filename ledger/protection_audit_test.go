@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
@@ -139,6 +140,10 @@ func (a *loanAudit) follow(e Event, done *auditedCommand) {
 }
 
 func (a *loanAudit) noteWriteOff(pool string, amount fixed.Int) {
+	if a.s.Has(core.BookedLosses) { // A booking is final, and checkLosses follows its funds.
+		a.reached["booked"] = true
+		return
+	}
 	a.lost.add(pool, amount)
 	for _, c := range a.coins {
 		c.lost.add(pool, amount)

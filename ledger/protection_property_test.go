@@ -47,9 +47,11 @@ func TestHeldCoinsProtectLoans(t *testing.T) {
 }
 
 // newProtectionWorld draws a world under the newest rules in which all chains are listed.
-func newProtectionWorld(seed uint64) *wholeWorld {
+func newProtectionWorld(seed uint64) *wholeWorld { return protectionWorldUnder(NewestRules, seed) }
+
+func protectionWorldUnder(version, seed uint64) *wholeWorld {
 	for rng := rand.New(rand.NewPCG(seed, 0)); ; {
-		if w := newWholeWorld(rng, NewestRules, wholeCoverage{}); len(w.s.Chains) == len(w.catalog.Chains) {
+		if w := newWholeWorld(rng, version, wholeCoverage{}); len(w.s.Chains) == len(w.catalog.Chains) {
 			w.careful, w.losses = true, true
 			return w
 		}

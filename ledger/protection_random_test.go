@@ -37,7 +37,8 @@ func TestFailingLoans(t *testing.T) {
 		first = rand.Uint64N(1 << 40)
 	}
 	counts, runs := map[string]int{}, uint64(0)
-	goals := []string{"event " + EventDelayed, "event " + EventSuspenseApplied, "event rules", "written off after a delay", "reinstated", "delays used up"}
+	goals := []string{"event " + EventDelayed, "event " + EventSuspenseApplied, "event rules", "written off after a delay", "reinstated", "delays used up",
+		"booked", "event " + EventLossRecovered}
 	unreached := func(what string) bool { return counts[what] == 0 && *failingSeed == 0 }
 	for ; runs < least || time.Now().Before(deadline) || !t.Failed() && runs < mostWholeRuns && slices.ContainsFunc(goals, unreached); runs++ {
 		r := wholeRun{seed: first + runs}
@@ -121,7 +122,7 @@ func playFailingLoans(r wholeRun) (*wholeWorld, wholeFailure) {
 		}
 	}
 	return l.wholeWorld, l.failureOf(func() {
-		operations, upgrade := l.drawFailingOperations(), l.rng.IntN(failingSteps/2)
+		operations, upgrade := l.drawFailingOperations(), l.rng.IntN(failingSteps)
 		for step := 1; step <= failingSteps; step++ {
 			if l.rng = rand.New(rand.NewPCG(r.seed, uint64(step))); slices.Contains(r.skipped, step) {
 				continue

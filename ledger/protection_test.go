@@ -111,6 +111,7 @@ func (c *cluster) repayAll(borrower wallet) {
 
 func TestDelayNeverPostponesWriteOff(t *testing.T) {
 	c, lender, borrower, _ := haltedRepayment(t)
+	c.s.Version = 3 // Later versions book no debt that the repayment covers.
 	c.btcAt(btcUnderDebt)
 	c.wantLiquidation("while the repayment would cure the loan", Grace, lender, borrower)
 	c.btcAt("90000000000")

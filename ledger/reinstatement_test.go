@@ -25,7 +25,7 @@ func TestCoinsThatDelayedALiquidationPayItsWrittenOffDebt(t *testing.T) {
 		"collateral of a paused pool": {"icp", PurposeSupply, stop("icp", FlagPaused)},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newProtectionWorld(1)
+			w := protectionWorldUnder(3, 1)
 			if failure := w.failureOf(func() { w.playReinstatement(tc.asset, tc.purpose, tc.obstacle) }); failure.kind != "" {
 				t.Fatalf("%s: %s\n%s", failure.kind, failure.detail, strings.Join(w.trace, "\n"))
 			}
@@ -85,7 +85,18 @@ type failingLoan struct {
 
 func playFailingLoan(t *testing.T, debt, collateral string, play func(failingLoan)) {
 	t.Helper()
-	w := newProtectionWorld(1)
+	playFailingLoanUnder(t, NewestRules, debt, collateral, play)
+}
+
+// playWriteOff is playFailingLoan under protocol version 3, the only one that reinstates debt.
+func playWriteOff(t *testing.T, debt, collateral string, play func(failingLoan)) {
+	t.Helper()
+	playFailingLoanUnder(t, 3, debt, collateral, play)
+}
+
+func playFailingLoanUnder(t *testing.T, version uint64, debt, collateral string, play func(failingLoan)) {
+	t.Helper()
+	w := protectionWorldUnder(version, 1)
 	failure := w.failureOf(func() {
 		l := failingLoan{wholeWorld: w, debt: debt, collateral: collateral}
 		l.lender, l.borrower = w.lendAgainst(debt, collateral)
@@ -133,7 +144,7 @@ func (l failingLoan) wantDeficit(leastUSD, mostUSD uint64) {
 }
 
 func TestCoinsWithoutAPriceReinstateDebtOnce(t *testing.T) {
-	playFailingLoan(t, "usdc.sol", "btc", func(l failingLoan) {
+	playWriteOff(t, "usdc.sol", "btc", func(l failingLoan) {
 		l.carry(stop("", FlagHalt))
 		l.carry(stop("icp", FlagFrozen))
 		l.send("icp", 15_750) // They pay 15,000 USD after the liquidation bonus.
@@ -153,7 +164,7 @@ func TestCoinsWithoutAPriceReinstateDebtOnce(t *testing.T) {
 }
 
 func TestFurtherDepositDoesNotReleasePledgedCoinsFromWrittenOffDebt(t *testing.T) {
-	playFailingLoan(t, "usdc.sol", "eth", func(l failingLoan) {
+	playWriteOff(t, "usdc.sol", "eth", func(l failingLoan) {
 		l.carry(stop("btc", FlagPaused))
 		l.send("btc", 60_000)
 		l.settle()
@@ -167,7 +178,7 @@ func TestFurtherDepositDoesNotReleasePledgedCoinsFromWrittenOffDebt(t *testing.T
 }
 
 func TestMergedDepositsStillPayWrittenOffDebt(t *testing.T) {
-	playFailingLoan(t, "usdc.sol", "btc", func(l failingLoan) {
+	playWriteOff(t, "usdc.sol", "btc", func(l failingLoan) {
 		l.carry(stop("", FlagHalt))
 		for i := range uint64(payouts.MaxWaitingAtAddress) {
 			l.send("usdc.sol", 1_000+2*i)
@@ -185,7 +196,7 @@ func TestMergedDepositsStillPayWrittenOffDebt(t *testing.T) {
 
 // Dust that is never swept keeps the record of the write-off, but the pause must not make later deposits pay for it.
 func TestDepositAfterAWriteOffDoesNotPayForIt(t *testing.T) {
-	playFailingLoan(t, "usdc.sol", "eth", func(l failingLoan) {
+	playWriteOff(t, "usdc.sol", "eth", func(l failingLoan) {
 		to, _ := l.s.AddressOf(l.borrower.id, ICP, PurposeSupply)
 		l.transfer(to, "icp", n("1"))
 		l.writeOff()
@@ -201,7 +212,7 @@ func TestDepositAfterAWriteOffDoesNotPayForIt(t *testing.T) {
 
 // Supplied beside the debt, the coins would be liquidated for a bonus that lenders pay.
 func TestCoinsRepayTheDebtThatTheyReinstateInTheirOwnAsset(t *testing.T) {
-	playFailingLoan(t, "usdc.sol", "btc", func(l failingLoan) {
+	playWriteOff(t, "usdc.sol", "btc", func(l failingLoan) {
 		p := l.s.Pools.at(l.debt)
 		p.Param.SameAsset = true
 		l.s.Pools.put(l.debt, p)
@@ -219,7 +230,7 @@ func TestCoinsRepayTheDebtThatTheyReinstateInTheirOwnAsset(t *testing.T) {
 }
 
 func TestSmallReversalDoesNotPreventAReinstatement(t *testing.T) {
-	playFailingLoan(t, "btc", "eth", func(l failingLoan) {
+	playWriteOff(t, "btc", "eth", func(l failingLoan) {
 		to, _ := l.s.AddressOf(l.borrower.id, Bitcoin, PurposeRepay)
 		l.transferAs("undone:0", to, "btc", l.worth("btc", 100))
 		l.attest(KindReversed, ReversedFact{ID: "undone:0", Block: l.block(Bitcoin)})
@@ -235,7 +246,7 @@ func TestSmallReversalDoesNotPreventAReinstatement(t *testing.T) {
 func TestUndoneDepositPaysWrittenOffDebtWhenItConfirmsAgain(t *testing.T) {
 	for name, undoneFirst := range map[string]bool{"supplied, undone and written off": true, "pledged, written off and undone": false} {
 		t.Run(name, func(t *testing.T) {
-			playFailingLoan(t, "usdc.sol", "eth", func(l failingLoan) {
+			playWriteOff(t, "usdc.sol", "eth", func(l failingLoan) {
 				if !undoneFirst {
 					l.carry(stop("btc", FlagPaused))
 				}
@@ -264,7 +275,7 @@ func TestUndoneDepositPaysWrittenOffDebtWhenItConfirmsAgain(t *testing.T) {
 
 // Dust that is never swept keeps the record of the write-off until the deposit is back.
 func TestDepositThatConfirmsAgainReinstatesDebtOnce(t *testing.T) {
-	playFailingLoan(t, "usdc.sol", "eth", func(l failingLoan) {
+	playWriteOff(t, "usdc.sol", "eth", func(l failingLoan) {
 		dust, _ := l.s.AddressOf(l.borrower.id, ICP, PurposeSupply)
 		l.transfer(dust, "icp", n("1"))
 		l.carry(stop("btc", FlagPaused))
@@ -278,5 +289,20 @@ func TestDepositThatConfirmsAgainReinstatesDebtOnce(t *testing.T) {
 		l.attest(KindReversed, ReversedFact{ID: "undone:0", Block: l.block(Bitcoin)})
 		l.transferAs("undone:0", to, "btc", l.worth("btc", 31_500))
 		l.wantDeficit(10_000, 11_000)
+	})
+}
+
+func TestInheritedWriteOffIsStillReinstated(t *testing.T) {
+	playWriteOff(t, "usdc.sol", "btc", func(l failingLoan) {
+		l.carry(stop("", FlagHalt))
+		l.send(l.debt, 60_000)
+		l.writeOff()
+		l.decideRules(NewestRules, false)
+		if l.pass(l.s.Params.LowerSeconds * 1000); l.s.Version != NewestRules {
+			l.fail("the version is not in force", "%d", l.s.Version)
+		}
+		l.liftFlag(FlagHalt)
+		l.settle()
+		l.wantDeficit(0, 0)
 	})
 }

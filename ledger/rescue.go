@@ -77,6 +77,20 @@ func (s *State) heldFor(c *fixed.Calc, a Account, incoming []Inflow, queued *len
 	for _, o := range queuedOf(queued, s, a) {
 		held[o.Asset] = c.Add(held[o.Asset], o.Gross)
 	}
+	for _, d := range s.arriving(c, incoming) {
+		held[d.asset] = c.Add(held[d.asset], c.Sub(d.amount, d.fee.Min(d.amount)))
+	}
+	return held
+}
+
+// arrival is the deposits that one sweep will bring in.
+type arrival struct {
+	asset       string
+	amount, fee fixed.Int
+}
+
+// arriving groups uncredited deposits by their sweep, and leaves out those that the token refuses to move.
+func (s *State) arriving(c *fixed.Calc, incoming []Inflow) (all []arrival) {
 	type sweep struct {
 		outflow        uint64 // 0: not planned yet
 		address, asset string
@@ -93,16 +107,15 @@ func (s *State) heldFor(c *fixed.Calc, a Account, incoming []Inflow, queued *len
 		}
 	}
 	for _, key := range sweeps {
-		amount := carried[key]
 		fee, _ := s.DepositFee(key.address, key.asset) // Without a fee rate it is zero.
 		if o := s.Outflows.rw.Row(key.outflow); o != nil {
 			if fee = o.Charge; !o.Net.IsZero() {
 				fee = c.Add(fee, c.Sub(o.Gross, o.Net.Min(o.Gross)))
 			}
 		}
-		held[key.asset] = c.Add(held[key.asset], c.Sub(amount, fee.Min(amount)))
+		all = append(all, arrival{key.asset, carried[key], fee})
 	}
-	return held
+	return all
 }
 
 // curable reports whether an account with these legs would be healthy withHeldFunds.

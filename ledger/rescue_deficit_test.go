@@ -30,7 +30,7 @@ func (l failingLoan) failWithDeficitIn(asset string, usd ...uint64) {
 
 // A liquidation counts debt with a stale price at half its value. That must not decide what is released.
 func TestStaleDebtPriceDoesNotReleaseCoinsThatTheLoanNeeds(t *testing.T) {
-	playFailingLoan(t, "usdc.sol", "btc", func(l failingLoan) {
+	playWriteOff(t, "usdc.sol", "btc", func(l failingLoan) {
 		l.failWithDeficitIn("icp", 60_000)
 		l.unpriced[l.debt] = true
 		l.pass((l.s.Params.LiquidationAge + 1) * 1000)
@@ -46,7 +46,7 @@ func TestStaleDebtPriceDoesNotReleaseCoinsThatTheLoanNeeds(t *testing.T) {
 
 // Later collateral keeps the account healthy, so the health factor alone asks for none of the coins.
 func TestCoinsInAPoolWithADeficitReinstateDebtOnce(t *testing.T) {
-	playFailingLoan(t, "usdc.sol", "btc", func(l failingLoan) {
+	playWriteOff(t, "usdc.sol", "btc", func(l failingLoan) {
 		l.failWithDeficitIn("icp", 10_500, 10_500) // Each pays 10,000 USD after the liquidation bonus.
 		l.pass(1_000)
 		l.send("btc", 200_000)

@@ -147,6 +147,8 @@ type State struct {
 	VoluntaryInsurers []AccountID           `cbor:"180,keyasint,omitempty"` // insurance accounts that pay only by request (lending/insurance.go); replaced, never written to
 	Settled           table[string, uint64] `cbor:"181,keyasint,omitzero"`  // guardians' orders by transaction ID, with the ledger time of their settlement, ms (settlement.go)
 
+	Recoveries table[AccountID, Recovery] `cbor:"190,keyasint,omitzero"` // of accounts with funds in transit at a booking (lending/recovery.go)
+
 	Listing `cbor:"-"` // in force, from these two (list)
 
 	frozen bool // readers share it; nobody writes to it
@@ -220,6 +222,7 @@ func (s *State) share() {
 	s.Pledges.share()
 	s.Ceilings.share()
 	s.Reinstatable.share()
+	s.Recoveries.share()
 	s.Seen.share()
 	s.Linked.share()
 	s.Payouts.share()

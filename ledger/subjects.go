@@ -77,6 +77,7 @@ func (s *State) lendingPart() lending.State {
 		Pledges:       &s.Pledges.rw,
 		Ceilings:      &s.Ceilings.rw,
 		Reinstatable:  &s.Reinstatable.rw,
+		Recoveries:    &s.Recoveries.rw,
 		Offers:        &s.Offers.rw,
 		OfferCursor:   &s.OfferCursor,
 
@@ -221,6 +222,8 @@ func (x *execution) payouts() *payouts.Execution {
 type payoutsHost State
 
 func (h *payoutsHost) View() *payouts.State { return (*State)(h).View().payouts() }
+
+func (h *payoutsHost) DefersLoss(sats fixed.Int) bool { return (*State)(h).defersLoss(sats) }
 
 func (h *payoutsHost) ComesBack(outpoint string) bool { return (*State)(h).comesBack(outpoint) }
 

@@ -35,6 +35,9 @@ func (x *execution) tick() {
 			x.payouts().ForgetGas()
 		})
 	}
+	if beat && x.s.Recoveries.len() > 0 {
+		x.containedTask("recoveries", (*execution).recoverWaiting)
+	}
 	if beat && x.s.Version >= 3 {
 		x.containedTask("estimates", func(x *execution) {
 			x.s.payouts().RenewEstimates()

@@ -68,8 +68,11 @@ func wantedCoverage(t *testing.T) map[string]string {
 			wanted[rulesCovered(from, to)] = rulesCovered(from, to)
 		}
 	}
-	for _, name := range []string{"account-pruned", "epoch-dropped", "loan-returned", "rules-called-off"} {
+	for _, name := range []string{"account-pruned", "epoch-dropped", "loan-returned", "rules-called-off", EventBadDebtShared, EventLossRecovered} {
 		wanted["event "+name] = "event " + name
+	}
+	for _, name := range []string{reachedCoveredDebt, reachedLastSupply, reachedGradualFall} {
+		wanted[name] = name
 	}
 	return wanted
 }

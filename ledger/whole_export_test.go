@@ -25,7 +25,7 @@ func PlayReinstatement(t *testing.T, observe func(*State, Result)) (borrower Acc
 	was := wholeObserver
 	defer func() { wholeObserver = was }()
 	wholeObserver = observe
-	playFailingLoan(t, "usdc.sol", "btc", func(l failingLoan) {
+	playWriteOff(t, "usdc.sol", "btc", func(l failingLoan) {
 		borrower = l.borrower.id
 		l.carry(stop("", FlagHalt))
 		l.send(l.debt, 60_000)

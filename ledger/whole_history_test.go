@@ -20,7 +20,7 @@ func TestHistoryAddsUp(t *testing.T) {
 	const leastRuns, mostRuns = 12, 1_000
 	missing := strings.Fields(`btc eth icp sol usdc.icp usdc.sol usdt.eth credited outflow-state liquidated liquidates reversed
 		repaid-from-supply debt-written-off bond-locked interest accrued-interest pending-payout collateral-seized liquidation-payment
-		refund-adjustment socialised-loss claim-settled`)
+		refund-adjustment socialised-loss claim-settled loss-recovered`)
 	seen := map[string]int{}
 	run := uint64(0)
 	for ; !t.Failed() && (run < leastRuns || run < mostRuns && len(missing) > 0); run++ {
@@ -72,7 +72,7 @@ func (h *recordedRun) observe(s *ledger.State, r ledger.Result) {
 	if h.recorder == nil || s.Height%97 == 0 { // the end of a batch
 		h.recorder = history.NewRecorder(s.Frozen())
 	}
-	if !rec.Tracked && !slices.ContainsFunc(r.Events, func(e ledger.Event) bool { return e.Name == "socialised" }) {
+	if !rec.Tracked && !slices.ContainsFunc(r.Events, func(e ledger.Event) bool { return e.Name == "socialised" || e.Name == ledger.EventBadDebtShared }) {
 		rec = history.Record{Height: rec.Height} // A store in memory has room for few records.
 	}
 	h.whole.Applied(rec)

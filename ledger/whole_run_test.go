@@ -29,6 +29,9 @@ var wholeTopics = [][]wholeOperation{
 		(*wholeWorld).borrow, (*wholeWorld).openLoan, (*wholeWorld).fundLoan, (*wholeWorld).repay, (*wholeWorld).repayFromSupply,
 		(*wholeWorld).coverDeficit, (*wholeWorld).socialise, (*wholeWorld).openReturningLoan,
 	},
+	{ // bad debt
+		(*wholeWorld).defaultOnLoan, (*wholeWorld).defaultOnLoan, (*wholeWorld).fallGradually, (*wholeWorld).lockBond,
+	},
 	{ // offers to repay with collateral
 		(*wholeWorld).placeOffer, (*wholeWorld).fillOffer, (*wholeWorld).fillOffer, (*wholeWorld).cancelOffer,
 		(*wholeWorld).borrow, (*wholeWorld).movePrices,

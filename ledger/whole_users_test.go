@@ -345,7 +345,7 @@ func (w *wholeWorld) claim() {
 // poolInDeficit usually returns a pool that has a deficit.
 func (w *wholeWorld) poolInDeficit() string {
 	short := func(pool string) bool { return !w.s.Pools.at(pool).Deficit.IsZero() }
-	w.prepare(func() bool { return slices.ContainsFunc(w.assets, short) }, w.liquidate)
+	w.prepare(func() bool { return slices.ContainsFunc(w.assets, short) }, pickOne(w, w.liquidate, w.spendUnplanned))
 	return pickMostly(w, w.assets, short)
 }
 

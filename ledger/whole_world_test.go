@@ -3,6 +3,7 @@ package ledger
 import (
 	"crypto/ed25519"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -47,7 +48,8 @@ type wholeWorld struct {
 	tokenFee bool            // the ERC-20 token keeps a part of each transfer
 	losses   bool            // the market, a chain, the members or earlier rules may have caused a deficit
 
-	settledOrders []string // transaction IDs of the orders that were settled
+	settledOrders []string    // transaction IDs of the orders that were settled
+	defaulted     []AccountID // accounts whose loss was booked
 }
 
 // wholeUser is an account, or a simple loan, and the wallet that opened it.
@@ -206,13 +208,16 @@ func (w *wholeWorld) note(format string, args ...any) {
 
 // execute applies the bytes of one log entry.
 func (w *wholeWorld) execute(what string, raw []byte) Result {
-	version := w.s.Version
+	version, books, pools := w.s.Version, w.s.Has(core.BookedLosses), maps.Collect(w.s.Pools.All())
 	r := transcribed(w.s, transcript.Entry{Command: raw, Unsigned: true}, func() Result { return w.s.ExecuteWith(raw, wholeVerdicts{}) })
 	wholeObserver(w.s, r)
 	for _, e := range r.Events {
 		w.observe(version, e)
 	}
 	w.checkResult(what, version, r)
+	if books {
+		w.checkLosses(pools, r)
+	}
 	return r
 }
 

@@ -173,6 +173,7 @@ var eventLabels = labels{
 	"loan-over": "loan expired", "payee-added": "address listed", "payee-removed": "address unlisted",
 	"payout-list": "payout list set", "objection": "veto vote", "covered": "deficit covered", "insured": "insurance share",
 	"socialised": "loss socialized", "socialised-loss": "socialized loss", "bond-owes": "bond charged",
+	"bad-debt-shared": "bad debt charged to lenders", "loss-recovered": "taken for written-off debt",
 
 	"attempt": "payout attempt planned", "batch": "payout batch", "hold": "payout batch on hold", "halt": "payouts halted",
 	"paused": "payouts paused", "resumed": "payouts resumed", "signer-refuses": "member refused to sign",

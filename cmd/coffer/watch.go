@@ -169,7 +169,7 @@ func ledgerLines(data []byte, amount func(asset, units string) string) (lines []
 			name, kind, note, outflow = outflow+" "+payoutStates.of(note)+":", payoutKinds.of(kind), "", ""
 		case "loan-over":
 			note = reason(note)
-		case "socialised", ledger.EventOfferFilled:
+		case "socialised", ledger.EventBadDebtShared, ledger.EventOfferFilled:
 			note = "" // a supply index, and a record in JSON
 		case ledger.EventRefused:
 			var r ledger.RefusalRecord

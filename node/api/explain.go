@@ -307,7 +307,7 @@ func (v view) explainAfter(step stepper, r recorded, z ledger.Seizure) {
 			if g.Pool == b.Pool && !b.Shares.IsZero() {
 				part := c.MulDivCeil(b.Shares, g.BorrowIndex, fixed.Ray)
 				step("bad debt in "+b.Pool, part.String(), b.Debt.String(),
-					"of the remaining debt of %s, %s exceeds the value of the remaining collateral and is written off; the treasury covers %s of it",
+					"of the remaining debt of %s, %s exceeds the value of the remaining supply and funds in transit, and is written off; the treasury covers %s of it",
 					g.amount(g.debt), g.amount(part), g.amount(b.Covered))
 				left[i].Debt = c.Sub(left[i].Debt, b.Shares)
 			} else if g.Pool == b.Pool {

@@ -150,11 +150,11 @@ func (n *notes) add(s *ledger.State, events []ledger.Event, counted *fact) {
 	}
 	for _, e := range events {
 		switch e.Name {
-		case ledger.EventLiquidated, ledger.EventLiquidates, ledger.EventWrittenOff, ledger.EventOfferFilled:
+		case ledger.EventLiquidated, ledger.EventLiquidates, ledger.EventWrittenOff, ledger.EventLossRecovered, ledger.EventOfferFilled:
 			n.addLiquidation(s, e)
 		case "asset-listed":
 			disputed("the asset %s was listed", e.Asset)
-		case "socialised":
+		case "socialised": // Only a vote emits this. Bad debt follows from the prices that are checked above.
 			disputed("a loss of %s was spread over its depositors", e.Asset)
 		case "order-settled":
 			disputed("the members voted to settle a slash order")

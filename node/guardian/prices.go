@@ -54,7 +54,8 @@ func ledgerPrice(s *ledger.State, asset string) (priceRange, bool) {
 }
 
 // addLiquidation notes the price of an event's asset. For the borrower it adds those of all other
-// positions, because they decided whether the account could be liquidated.
+// positions, because they decided whether the account could be liquidated, and those of the funds in
+// transit, because they decided how much of its debt was booked as a loss.
 func (n *notes) addLiquidation(s *ledger.State, e ledger.Event) {
 	if k := len(n.liquidations); k == 0 || n.liquidations[k-1].Height != s.Height {
 		n.liquidations = append(n.liquidations, liquidation{Height: s.Height, Time: ledgerTime(s)})
@@ -64,6 +65,11 @@ func (n *notes) addLiquidation(s *ledger.State, e ledger.Event) {
 		borrower, _ := s.Accounts.Get(e.Account)
 		for _, p := range borrower.Positions {
 			assets = append(assets, p.Pool)
+		}
+	}
+	if recovery, ok := s.Recoveries.Get(e.Account); ok && (e.Name == ledger.EventLiquidated || e.Name == ledger.EventWrittenOff) {
+		for _, entry := range recovery.Entries {
+			assets = append(assets, entry.Pool)
 		}
 	}
 	for _, asset := range assets {

@@ -137,6 +137,12 @@ func (a *attribution) event(i int, e Entry) bool {
 		}
 	case ledger.EventWrittenOff:
 		a.spread(i, amount, Debt)
+	case ledger.EventLossRecovered:
+		from := Supplied
+		if e.Event.Note == ledger.RecoveredSuspense {
+			from = Suspense
+		}
+		a.spread(i, negated(amount), from)
 	case ledger.EventReinstated, ledger.EventClaimOverpaid:
 		a.spread(i, negated(amount), Debt)
 	case ledger.EventLiquidated:
@@ -248,7 +254,10 @@ func (a *attribution) remainder() {
 	for _, asset := range slices.Sorted(maps.Keys(a.left)) {
 		for b := range balanceCount {
 			m := Movement{Kind: KindRounding, Asset: asset, Balance: b, Amount: new(big.Int).Set(&a.left[asset][b])}
-			if m.Amount.Sign() != 0 && !a.isRounding(asset, m.Amount) {
+			shared := slices.ContainsFunc(a.record.Entries, func(e Entry) bool { return lowersIndex(e.Event.Name) && e.Event.Asset == asset })
+			if shared && b == Supplied { // Supply that moved before the index fell bears less of the loss, or more.
+				m.Kind = KindSocialisedLoss
+			} else if m.Amount.Sign() != 0 && !a.isRounding(asset, m.Amount) {
 				m.Kind, m.Outflow = a.cause(asset)
 			}
 			a.book(m)

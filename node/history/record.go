@@ -75,7 +75,7 @@ func Of(s *ledger.State, r ledger.Result) Record {
 // entryOf adds to an event what the state says about it.
 func entryOf(s *ledger.State, e ledger.Event) Entry {
 	out := Entry{Event: e}
-	if p, ok := s.Prices.Get(e.Asset); ok && (e.Account != "" || e.Name == eventSocialised) {
+	if p, ok := s.Prices.Get(e.Asset); ok && (e.Account != "" || lowersIndex(e.Name)) {
 		out.Low, out.High = p.Low.String(), p.High.String()
 	}
 	if o, ok := s.Outflows.Get(e.Outflow); ok && e.Outflow != 0 {
@@ -96,7 +96,7 @@ func entryOf(s *ledger.State, e ledger.Event) Entry {
 				out.DepositFee = in.Fee.String()
 			}
 		}
-	case eventSocialised:
+	case eventSocialised, ledger.EventBadDebtShared:
 		p, _ := s.Pools.Get(e.Asset)
 		out.PoolShares = new(big.Int).Add(number(p.SupplyShares.String()), number(p.TreasuryShares.String())).String()
 	}
@@ -147,7 +147,7 @@ func ByName(event string) Key           { return Key("n/" + event) }
 
 // rare are the events that are also found by name: too few to weigh, and asked
 // for as lists.
-var rare = map[string]bool{"liquidated": true, eventSocialised: true}
+var rare = map[string]bool{"liquidated": true}
 
 // keys are those of a record, each once.
 func (r Record) keys() []Key {
@@ -191,6 +191,9 @@ func (r Record) keys() []Key {
 		}
 		if rare[e.Event.Name] {
 			add(ByName(e.Event.Name))
+		}
+		if lowersIndex(e.Event.Name) { // One key finds both kinds of losses.
+			add(ByName(eventSocialised))
 		}
 	}
 	return out

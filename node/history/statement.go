@@ -12,9 +12,14 @@ import (
 
 const (
 	eventSocialised = "socialised"
-	// maxLosses bounds the socialised losses that a statement shows one by one. Each takes a vote.
+	// maxLosses bounds the socialised losses that a statement shows one by one. Older ones count as interest.
 	maxLosses = 1024
 )
+
+// lowersIndex reports whether an event is a loss that all lenders of a pool bear.
+func lowersIndex(event string) bool {
+	return event == eventSocialised || event == ledger.EventBadDebtShared
+}
 
 // Step is a record with the movements that it made in one account, oldest first.
 type Step struct {
@@ -153,7 +158,7 @@ func (w *walk) step(below uint64) (Step, bool, error) {
 		step.Movements = append(step.Movements, interest...)
 	}
 	for _, e := range r.Entries {
-		if e.Event.Name != eventSocialised {
+		if !lowersIndex(e.Event.Name) {
 			continue
 		}
 		last, _, err := w.lastChange(e.Event.Asset, r.Height)
@@ -161,7 +166,7 @@ func (w *walk) step(below uint64) (Step, bool, error) {
 			return Step{}, false, err
 		}
 		if loss := e.lossOf(last.After); loss.Sign() != 0 {
-			step.Movements = append(step.Movements, Movement{Kind: KindSocialisedLoss, Asset: e.Event.Asset, Amount: loss, Price: e.Low})
+			step.add(Movement{Kind: KindSocialisedLoss, Asset: e.Event.Asset, Amount: loss, Price: e.Low})
 		}
 	}
 	for _, m := range r.movements(w.account) {
@@ -170,16 +175,22 @@ func (w *walk) step(below uint64) (Step, bool, error) {
 	return step, true, nil
 }
 
-// add appends a movement. Rounding becomes part of the interest on the same balance, if there is any.
+// add appends a movement. Rounding becomes part of the interest on the same balance, if there is any,
+// and the parts of a pool's loss become one movement.
 func (s *Step) add(m Movement) {
 	i := slices.IndexFunc(s.Movements, func(x Movement) bool {
+		if m.Kind == KindSocialisedLoss {
+			return x.Kind == m.Kind && x.Asset == m.Asset
+		}
 		return m.Kind == KindRounding && x.Kind == KindInterest && x.Asset == m.Asset && x.Balance == m.Balance && x.Amount.CmpAbs(m.Amount) > 0
 	})
 	if i < 0 {
 		s.Movements = append(s.Movements, m)
 		return
 	}
-	s.Movements[i].Amount = new(big.Int).Add(s.Movements[i].Amount, m.Amount)
+	if s.Movements[i].Amount = new(big.Int).Add(s.Movements[i].Amount, m.Amount); s.Movements[i].Amount.Sign() == 0 {
+		s.Movements = slices.Delete(s.Movements, i, i+1)
+	}
 }
 
 // lastChange is the account's newest change in an asset below a LogIndex, with its own LogIndex.
@@ -202,7 +213,7 @@ func (w *walk) interest(kind string, now HoldingChange, below uint64) ([]Movemen
 		for _, e := range l.Entries {
 			// A loss in the command of a change counts as before it: the change has the lowered index.
 			inBetween := since < l.Height && (l.Height < below || l.Height == below && kind == KindInterest)
-			if inBetween && e.Event.Name == eventSocialised && e.Event.Asset == now.Asset {
+			if inBetween && lowersIndex(e.Event.Name) && e.Event.Asset == now.Asset {
 				grown.sub(Supplied, e.lossOf(last.After))
 			}
 		}

@@ -3,6 +3,7 @@ package custody
 import (
 	"fmt"
 	"iter"
+	"slices"
 
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/storage"
@@ -101,11 +102,14 @@ func (s *State) Incoming(id core.AccountID) []core.Inflow {
 
 // ExpectedBack returns an account's deposits that were undone and usually confirm again.
 func (s *State) ExpectedBack(id core.AccountID) []core.Inflow {
+	return slices.DeleteFunc(s.Undone(id), func(in core.Inflow) bool { return s.Tips.At(in.Chain).Height > in.Height+core.ReversalWindow })
+}
+
+// Undone returns an account's deposits that were undone and have not come back.
+func (s *State) Undone(id core.AccountID) []core.Inflow {
 	var all []core.Inflow
 	for _, inflow := range storage.KeysBelow(&s.Inflows.undone, id+"/", s.Inflows.undone.Len()) {
-		if in := s.Inflows.At(inflow); s.Tips.At(in.Chain).Height <= in.Height+core.ReversalWindow {
-			all = append(all, in)
-		}
+		all = append(all, s.Inflows.At(inflow))
 	}
 	return all
 }

@@ -42,7 +42,11 @@ func (s *State) BondID(m core.MemberID, pool string) core.AccountID {
 func (s *State) Lockable(id core.AccountID, pool string) fixed.Int {
 	a := s.Accounts.At(id)
 	at := a.Position(pool)
-	return storage.Must(fixed.Sub(at.Supply, core.Lesser(at.Supply, s.Unfinal(a, pool))))
+	kept := s.Unfinal(a, pool)
+	if p := s.Pools.At(pool); s.Has(core.FairDeficits) { // What a vote would charge for its withdrawals stays in the account.
+		kept = saturatingSum(kept, withdrawalsShare(a, p, p.Deficit, p.Impaired.Claims))
+	}
+	return excessOver(at.Supply, kept)
 }
 
 // LeastBond is the least that an account may lock in a pool for the member of the bond id:
@@ -92,10 +96,15 @@ func (s *State) MoveSupply(from, to core.AccountID, pool string, shares fixed.In
 // so where there are bonds they pay without being asked. What is left is Deficit (spec:
 // lending §9).
 func (x *Execution) Bear(pool string, loss fixed.Int) {
-	s := x.State
-	if loss.IsZero() || s.Bonds.Len() == 0 {
-		return
+	if !loss.IsZero() && x.State.Bonds.Len() > 0 {
+		x.TakeOver(pool, x.payInPool(pool, loss))
 	}
+}
+
+// payInPool has the automatic insurers and the pool's own bonds pay for a part of its Deficit, and
+// returns what is left of that part.
+func (x *Execution) payInPool(pool string, loss fixed.Int) fixed.Int {
+	s := x.State
 	var c fixed.Calc
 	bonds := s.BondsIn(pool)
 	var all fixed.Int
@@ -128,7 +137,7 @@ func (x *Execution) Bear(pool string, loss fixed.Int) {
 	if err := c.Err(); err != nil { // sums of what one pool holds
 		panic(fmt.Sprintf("bonds in pool %s: %v", pool, err))
 	}
-	x.TakeOver(pool, loss)
+	return loss
 }
 
 // BondsIn are the bonds that pay for what their own pool loses. Before protocol version 4, a bond

@@ -18,6 +18,10 @@ import (
 
 // TakeOver has bonds in other pools owe what is left of a pool's Deficit after a loss.
 func (x *Execution) TakeOver(pool string, loss fixed.Int) {
+	x.takeOver(pool, loss, x.State.MayTakeOver)
+}
+
+func (x *Execution) takeOver(pool string, loss fixed.Int, mayTakeOver func(id core.AccountID, pool string) fixed.Int) {
 	s := x.State
 	type bearer struct {
 		id   core.AccountID
@@ -27,7 +31,7 @@ func (x *Execution) TakeOver(pool string, loss fixed.Int) {
 	var bearers []bearer
 	var all fixed.Int
 	for id, b := range s.Bonds.All() {
-		if most := s.MayTakeOver(id, pool); b.Pool != pool && !most.IsZero() {
+		if most := mayTakeOver(id, pool); b.Pool != pool && !most.IsZero() {
 			bearers, all = append(bearers, bearer{id, most}), c.Add(all, most)
 		}
 	}
@@ -51,11 +55,15 @@ func (x *Execution) TakeOver(pool string, loss fixed.Int) {
 // MayTakeOver is the debt in a pool with which a bond is still at HF 1, by the worse
 // prices. Without fresh ones it is nothing.
 func (s *State) MayTakeOver(id core.AccountID, pool string) fixed.Int {
-	a := s.Accounts.At(id)
-	if s.Fresh(a, s.Params.PriceMaxAge, pool) != core.OK {
+	if s.Fresh(s.Accounts.At(id), s.Params.PriceMaxAge, pool) != core.OK {
 		return fixed.Int{}
 	}
-	legs, code := s.Legs(a, Cautious)
+	return s.roomForDebt(id, pool)
+}
+
+// roomForDebt is MayTakeOver at the last prices, however old they are.
+func (s *State) roomForDebt(id core.AccountID, pool string) fixed.Int {
+	legs, code := s.Legs(s.Accounts.At(id), Cautious)
 	if code != core.OK {
 		return fixed.Int{}
 	}

@@ -68,7 +68,7 @@ type AtRisk struct {
 	CollValue fixed.Int  // USD · 10⁸
 	Since     uint64     // ledger time of the evaluation that found it, ms
 	Code      core.Code  // why a liquidation would be refused now whatever its amount; OK: it would not
-	BadDebt   fixed.Int  // USD · 10⁸ that anybody may have written off now; always 0 before rules version 3
+	BadDebt   fixed.Int  // USD · 10⁸ that anybody may have written off now; only under rules version 3
 }
 
 // AtRisk returns the accounts in Dips after the given one, ascending, at most

@@ -36,6 +36,7 @@ type fixture struct {
 	Pledges       storage.Table[string, uint64]
 	Ceilings      storage.Table[string, fixed.Int]
 	Reinstatable  storage.Table[string, Reinstatable]
+	Recoveries    storage.Table[core.AccountID, Recovery]
 	Offers        storage.Table[string, Offer]
 	OfferCursor   string
 
@@ -54,7 +55,7 @@ func (s *fixture) state() *State {
 		Host: s, Prices: &s.Prices, Tips: &s.Tips, Pools: &s.Pools, Accounts: &s.Accounts, Suspense: &s.Suspense,
 		NextOutflow: &s.NextOutflow, BorrowOff: s.BorrowOff, Rounds: &s.Rounds, Dips: &s.Dips, Seen: &s.Seen,
 		Payouts: &s.Payouts, Bonds: &s.Bonds, ReversalDebts: &s.ReversalDebts, Delays: &s.Delays,
-		Pledges: &s.Pledges, Ceilings: &s.Ceilings, Reinstatable: &s.Reinstatable,
+		Pledges: &s.Pledges, Ceilings: &s.Ceilings, Reinstatable: &s.Reinstatable, Recoveries: &s.Recoveries,
 		Offers: &s.Offers, OfferCursor: &s.OfferCursor,
 	}
 }
@@ -68,7 +69,7 @@ func (s *fixture) execution() *Execution {
 func (s *fixture) share() {
 	for _, t := range []interface{ Share() }{
 		&s.Prices, &s.Tips, &s.Pools, &s.Accounts, &s.Suspense, &s.Rounds, &s.Dips, &s.Seen, &s.Payouts, &s.Bonds,
-		&s.ReversalDebts, &s.Delays, &s.Pledges, &s.Ceilings, &s.Reinstatable, &s.Offers, &s.Inflows, &s.Outflows,
+		&s.ReversalDebts, &s.Delays, &s.Pledges, &s.Ceilings, &s.Reinstatable, &s.Recoveries, &s.Offers, &s.Inflows, &s.Outflows,
 	} {
 		t.Share()
 	}

@@ -76,6 +76,11 @@ func (x *Execution) SweepInsurance() {
 // part of the Deficit (spec: lending §9). The caller refreshes the rates.
 func (x *Execution) Socialise(pool string) core.Code {
 	s := x.State
+	if s.Has(core.FairDeficits) && !s.Pools.At(pool).Deficit.IsZero() {
+		if code := x.chargeBeforeLenders(pool); code != core.OK || s.Pools.At(pool).Deficit.IsZero() {
+			return code
+		}
+	}
 	deficit := s.Pools.At(pool).Deficit
 	if code := s.Socialise(pool); code != core.OK {
 		return code

@@ -155,7 +155,9 @@ func (s *State) RefreshRates() (code core.Code) {
 		was := t.list[i].pool
 		p := *was
 		if !p.Missing.IsZero() || !p.Deficit.IsZero() {
-			p = p.SettleMissing().impair(bps, *s.NextOutflow)
+			if p = p.SettleMissing(); !s.negligibleDeficit(&p) {
+				p = p.impair(bps, *s.NextOutflow)
+			}
 		}
 		borrow, supply, err := p.rates()
 		if err == nil {

@@ -35,6 +35,10 @@ type SeizeRules struct {
 	Target  fixed.Int `json:"targetHf"`            // WAD; Target HF
 	Covered fixed.Int `json:"covered"`             // base units of the debt that repayments on their way protect
 	Closing bool      `json:"notClosing,omitzero"` // NOT_CLOSING
+
+	// AllSupply allows the seizure of supply whose threshold is 0, or that is worth less than one
+	// base unit of the debt. It is set from protocol version 4 on.
+	AllSupply bool `json:"allSupply,omitzero"`
 }
 
 // seize computes a liquidation of the debt leg against the collateral leg of
@@ -79,7 +83,7 @@ func seizeUpTo(legs []Leg, coll, debt int, requested fixed.Int, rules SeizeRules
 	if h.Healthy() {
 		return seizure{}, core.Healthy
 	}
-	if coll < 0 || legs[coll].Collateral.IsZero() || legs[coll].LT == 0 {
+	if coll < 0 || legs[coll].Collateral.IsZero() || legs[coll].LT == 0 && !rules.AllSupply {
 		return seizure{}, core.NoCollateral
 	}
 	if debt < 0 || legs[debt].Debt.IsZero() {
@@ -116,6 +120,9 @@ func seizeUpTo(legs []Leg, coll, debt int, requested fixed.Int, rules SeizeRules
 		r.Seized = cb
 		worth := c.Narrow(fixed.WideFloor(fixed.Product(cp, cb), du.Wide(), fixed.Product(dp, cu)))
 		r.Repaid = c.MulDivCeil(worth, fixed.Bps, bonus)
+		if rules.AllSupply && r.Repaid.IsZero() {
+			r.Repaid = fixed.New(1)
+		}
 	}
 	part := c.Sub(r.Seized, c.MulDivFloor(r.Seized, fixed.Bps, bonus))
 	r.Fee = c.MulDivCeil(part, fixed.New(rules.Fee), fixed.Bps)
@@ -241,10 +248,10 @@ func (s *State) Liquidate(actor, borrower core.AccountID, debtPool, collPool str
 	l.legs, l.coll, l.debt = legs, coll, debt
 	l.rules = SeizeRules{
 		Bonus: cp.Param.Bonus, Fee: cp.Param.LiqFee, Target: s.Params.TargetHF, Closing: s.Params.NotClosing,
-		Covered: s.OnTheWay(borrower, debtPool),
+		Covered: s.OnTheWay(borrower, debtPool), AllSupply: s.Has(core.BookedLosses),
 	}
 	l.seizure, code = seize(legs, coll, debt, amount, l.rules)
-	if s.Version >= 3 && (code == core.NoCollateral || code == core.OK && l.Repaid.IsZero()) {
+	if s.Version >= 3 && !s.Has(core.BookedLosses) && (code == core.NoCollateral || code == core.OK && l.Repaid.IsZero()) {
 		return s.writeOffAlone(borrower, debtPool)
 	}
 	if code != core.OK {
@@ -256,7 +263,9 @@ func (s *State) Liquidate(actor, borrower core.AccountID, debtPool, collPool str
 	if code := s.ActorGates(actor); code != core.OK {
 		return l, code
 	}
-	l.BadDebt, code = s.writeOff(borrower)
+	if !s.Has(core.BookedLosses) { // From then on the caller books the loss, after it has applied the borrower's held funds.
+		l.BadDebt, code = s.writeOff(borrower)
+	}
 	return l, code
 }
 

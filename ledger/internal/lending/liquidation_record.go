@@ -192,16 +192,24 @@ func (r LiquidationRecord) after(legs []Leg, coll, debt int, z Seizure) (*fixed.
 	for _, b := range r.BadDebt {
 		lost[b.Pool] = b
 	}
+	for _, l := range legs {
+		if r.Rules.AllSupply && len(lost) > 0 && !l.Collateral.IsZero() {
+			return nil, fmt.Errorf("bad debt is recorded for a borrower who still has collateral in %s", l.Pool)
+		}
+	}
 	backed, err := recordedBacking(legs, r.BadDebt)
 	for i, g := range left {
 		bad, ok := lost[g.Pool]
 		if !ok {
 			continue
 		}
-		if err != nil || backed.Debt.Less(backed.Supply) {
+		if err != nil || !r.Rules.AllSupply && backed.Debt.Less(backed.Supply) {
 			return nil, fmt.Errorf("bad debt of %s is recorded for a borrower whose supply exceeds the debt", g.Pool)
 		}
-		shares := backed.excess(&c, g.Debt)
+		shares := cmp.Or(bad.Shares, g.Debt) // The record does not list the funds in transit that cover the rest.
+		if !r.Rules.AllSupply {
+			shares = backed.excess(&c, g.Debt)
+		}
 		if amount := c.MulDivCeil(shares, g.BorrowIndex, fixed.Ray); bad.Debt != amount || shares != cmp.Or(bad.Shares, g.Debt) {
 			return nil, fmt.Errorf("bad debt of %s is %s, recorded %s", g.Pool, amount, bad.Debt)
 		}

@@ -18,6 +18,9 @@ const (
 // after the newest jump is within 1 % of it, and ten minutes after the first at
 // the latest, since a crash must not block liquidations for long.
 //
+// From protocol version 4 on, that round also ends it if it lies beyond the jump, or
+// beyond the price before the first one. Only a price between those two stays in doubt.
+//
 // Why not calm from round to round: a price that is led away in steps below 1 %
 // would end the suspicion that its own first step raised.
 func (s *State) Suspect(old, n core.Price) core.Price {
@@ -38,12 +41,14 @@ func (s *State) Suspect(old, n core.Price) core.Price {
 		return n
 	}
 	calm := !deviates(old.JumpLow, n.Low, suspectCalmBps) && !deviates(old.JumpHigh, n.High, suspectCalmBps)
-	if calm && s.Millis-old.JumpMillis >= suspectMinMillis {
+	if (calm || s.Has(core.TimelyLiquidations) && !between(n.Low, old.SusLow, old.JumpLow)) && s.Millis-old.JumpMillis >= suspectMinMillis {
 		return core.Price{Low: n.Low, High: n.High, Millis: n.Millis, Round: n.Round}
 	}
 	n.JumpMillis, n.JumpLow, n.JumpHigh = old.JumpMillis, old.JumpLow, old.JumpHigh
 	return n
 }
+
+func between(v, a, b fixed.Int) bool { return a.Min(b).Less(v) && v.Less(a.Max(b)) }
 
 // Suspected reports whether p is suspect now: no round need close for the ten
 // minutes to pass.

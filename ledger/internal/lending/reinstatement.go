@@ -11,6 +11,7 @@ import (
 // A write-off does not wait for a borrower's coins that are on their way or pledged, although they
 // may have delayed the liquidation. When they count, as much of the debt is reinstated as they can
 // pay. Otherwise the borrower would keep them while lenders bear the loss (spec: lending §8.5).
+// Only protocol version 3 makes such write-offs. A later version completes those that it has inherited.
 
 // EventReinstated is the name of the event of debt that was written off and is owed again.
 const EventReinstated = "debt-reinstated"

@@ -100,6 +100,10 @@ func (s *State) missingCollateral(c *fixed.Calc, id core.AccountID, pool string)
 	h, code := s.WeighAccount(a, AsClosed)
 	l := s.EmptyLeg(pool, AsClosed)
 	wanted := fixed.Product(h.DebtValue, fixed.New(core.BpsScale+100))
+	if code == core.OK && l.LT == 0 && s.Has(core.BookedLosses) && !s.HasSeizableSupply(a) {
+		// It raises no health factor, but a liquidator can take it for the debt.
+		return l.UnitsWorth(c, c.MulDivCeil(h.DebtValue, fixed.New(s.Pools.Row(pool).Param.Bonus), fixed.Bps))
+	}
 	if code != core.OK || l.LT == 0 || !h.SumLT.Less(wanted) {
 		return fixed.Int{}
 	}

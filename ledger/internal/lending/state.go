@@ -29,6 +29,7 @@ type State struct {
 	Pledges       *storage.Table[string, uint64]
 	Ceilings      *storage.Table[string, fixed.Int]
 	Reinstatable  *storage.Table[string, Reinstatable]
+	Recoveries    *storage.Table[core.AccountID, Recovery]
 	Offers        *storage.Table[string, Offer]
 	OfferCursor   *string
 

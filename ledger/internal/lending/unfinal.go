@@ -69,3 +69,22 @@ func (s *State) AddUnfinal(a accounts.Account, in core.Inflow, shares fixed.Int)
 	a.Unfinal = append(list, n)
 	return a
 }
+
+// WithoutReversed returns an account without the note that a reversed deposit left in its list, for as
+// many shares as the reversal took. Otherwise the note would count against supply that is final.
+func (s *State) WithoutReversed(a accounts.Account, in core.Inflow, shares fixed.Int) accounts.Account {
+	if !s.Has(core.UnfinalReversal) {
+		return a
+	}
+	var list []accounts.Unfinal
+	for _, u := range a.Unfinal {
+		if u.Pool == in.Asset && u.Height == in.Height {
+			u.Shares, shares = excessOver(u.Shares, shares), excessOver(shares, u.Shares)
+		}
+		if !u.Shares.IsZero() {
+			list = append(list, u)
+		}
+	}
+	a.Unfinal = list
+	return a
+}

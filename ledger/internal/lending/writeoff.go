@@ -8,6 +8,9 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
+// This file has the write-offs of protocol version 3, and completes those that a later version has
+// inherited. booking.go has today's rules.
+
 // EventWrittenOff is the name of the event of a write-off without a liquidation. Its
 // Account is the borrower, and its Asset and Amount are the debt that was written off.
 const EventWrittenOff = "debt-written-off"
@@ -46,7 +49,7 @@ func recordedBacking(legs []Leg, lost []BadDebt) (Backing, error) {
 // for a liquidation. While any supply is left, a position in a paused pool defers the
 // write-off, because a pause may mean that the pool's price is wrong.
 func (s *State) Insolvent(id core.AccountID, legs []Leg, b Backing) bool {
-	if s.awaitsReturn(id, legs, b) {
+	if s.Has(core.BookedLosses) || s.awaitsReturn(id, legs, b) {
 		return false
 	}
 	if b.Supply.IsZero() {
@@ -126,7 +129,7 @@ type ReversalDebt struct {
 
 // NoteReversalDebt records that a reversal made an account owe an amount.
 func (s *State) NoteReversalDebt(c *fixed.Calc, id core.AccountID, pool string, amount fixed.Int) {
-	if s.Version < 3 || amount.IsZero() {
+	if s.Version < 3 || s.Has(core.BookedLosses) || amount.IsZero() {
 		return
 	}
 	d := s.ReversalDebts.At(id + "/" + pool)

@@ -53,6 +53,9 @@ func (x *Execution) PayOut(p Payment) (core.Outflow, core.Code) {
 	if code := s.mayPay(p, pool); code != core.OK {
 		return o, code
 	}
+	if s.Lending.HoldsRecoverable(p.Account) {
+		return o, core.HasDebt
+	}
 	if a, _ := s.Asset(p.Pool); p.Refused || !a.Knows(p.To.Address) || s.RefusedDestination(p.Account, p.To) {
 		return o, core.DestinationRefused
 	}

@@ -78,7 +78,7 @@ func (s *State) QuoteGas(asset string, need uint64) (fee, suggested fixed.Int, c
 // it is Deficit (spec: outflows §7).
 func (x *Execution) BookFee(pool string, fee, taken fixed.Int) {
 	x.State.recordFee(pool, fee, taken)
-	x.bookTreasury(pool, fee, taken)
+	x.lending().Bear(pool, x.bookTreasury(pool, fee, taken))
 }
 
 // bookWindfall gives a treasury coins that are not its income, and that no vote can pay out.
@@ -88,17 +88,23 @@ func (x *Execution) bookWindfall(pool string, amount fixed.Int) {
 
 // bookLoss has a treasury bear coins that are lost.
 func (x *Execution) bookLoss(pool string, amount fixed.Int) {
+	x.lending().Bear(pool, x.chargeLoss(pool, amount))
+}
+
+// chargeLoss is bookLoss without the insurers and bonds. It returns what was added to the Deficit.
+func (x *Execution) chargeLoss(pool string, amount fixed.Int) fixed.Int {
 	p := x.State.Pools.At(pool)
 	x.State.Lending.Record(&p.Treasury.Losses, amount)
 	x.State.Pools.Put(pool, p)
-	x.bookTreasury(pool, fixed.Int{}, amount)
+	return x.bookTreasury(pool, fixed.Int{}, amount)
 }
 
-func (x *Execution) bookTreasury(pool string, fee, taken fixed.Int) {
+// bookTreasury returns the part of a loss that was added to the Deficit. From protocol version 4 on, a
+// gain reduces the Deficit first.
+func (x *Execution) bookTreasury(pool string, fee, taken fixed.Int) (rest fixed.Int) {
 	s := x.State
 	p := s.Pools.At(pool)
 	var c fixed.Calc
-	var rest fixed.Int
 	if taken.Less(fee) {
 		gain := c.Sub(fee, taken)
 		p.Cash, p.FeeGains = c.Add(p.Cash, gain), c.Add(p.FeeGains, gain)
@@ -119,5 +125,8 @@ func (x *Execution) bookTreasury(pool string, fee, taken fixed.Int) {
 		panic(fmt.Sprintf("book fee of pool %s: %v", pool, err))
 	}
 	s.Pools.Put(pool, p)
-	x.lending().Bear(pool, rest)
+	if taken.Less(fee) {
+		s.Lending.CoverFromTreasury(pool)
+	}
+	return rest
 }

@@ -29,6 +29,9 @@ func (s *State) PlanGates(o core.Outflow) core.Code {
 	if o.Account == "" {
 		return core.OK
 	}
+	if s.Lending.Recalls(o) {
+		return core.HealthFactor
+	}
 	if s.Pools.At(o.Asset).Paused {
 		return core.Paused
 	}

@@ -35,7 +35,7 @@ func (s *State) ClawBack(in core.Inflow) core.Code {
 	at.Debt, p.DebtShares = c.Add(at.Debt, owes), c.Add(p.DebtShares, owes)
 	s.Lending.NoteReversalDebt(&c, in.Account, in.Asset, c.Sub(left, part))
 	p.Missing, p.Credited = c.Add(p.Missing, left), c.Sub(p.Credited, left)
-	return s.Lending.Store(&c, a, at, p)
+	return s.Lending.Store(&c, s.Lending.WithoutReversed(a, in, c.MulDivCeil(left, fixed.Ray, p.SupplyIndex)), at, p)
 }
 
 // Halt stops every signature until a vote lifts it.
@@ -57,6 +57,9 @@ func (x *Execution) Lose(k custody.Coin, height uint64) {
 		s.Two.Lost += k.Sats
 	}
 	s.Lending.Sync()
-	x.bookLoss(custody.BtcAsset, fixed.New(k.Sats))
+	rest := x.chargeLoss(custody.BtcAsset, fixed.New(k.Sats))
+	if !s.Host.DefersLoss(rest) {
+		x.lending().Bear(custody.BtcAsset, rest)
+	}
 	s.Lending.RefreshRates()
 }

@@ -92,6 +92,8 @@ type Host interface {
 	SequenceEnd(sender string) uint64
 	// ComesBack reports whether a disaster recovery expects a coin to return to custody.
 	ComesBack(outpoint string) bool
+	// DefersLoss notes a new part of the Bitcoin pool's Deficit, and reports whether its cover waits for such coins.
+	DefersLoss(sats fixed.Int) bool
 	// ForgetUnplanned limits how many payouts that were refunded without a plan are kept.
 	ForgetUnplanned(o core.Outflow)
 }

@@ -79,6 +79,9 @@ func (x *Execution) Move(o core.Outflow, to core.OutflowState) core.Outflow {
 func (x *Execution) Refund(o core.Outflow, spent fixed.Int, own bool) {
 	s := x.State
 	s.Lending.Sync()
+	if r := s.Lending.Recoveries.Row(o.Account); r != nil && o.ID < r.NextOutflow {
+		defer s.Lending.ExpectArrival(o.Account, o.Asset)()
+	}
 	var code core.Code
 	if own {
 		code = s.Lending.OutflowRevert(o, spent)

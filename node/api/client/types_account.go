@@ -240,7 +240,7 @@ type AtRiskAccount struct {
 	Debt              string    `json:"debtValue"`
 	Since             time.Time `json:"since" doc:"The time at which the ledger first found the health factor below 1."`
 	Code              string    `json:"code" doc:"OK if the account can be liquidated now. Otherwise, the code that says why not, such as GRACE or PRICE_SUSPECT."`
-	BadDebt           string    `json:"badDebtValue,omitempty" doc:"The bad debt that can be written off now, in USD with 8 decimals. Anyone can trigger the write-off with a Liquidate request that names a collateral pool in which the account has nothing to seize."`
+	BadDebt           string    `json:"badDebtValue,omitempty" doc:"Only under protocol version 3: the bad debt that can be written off now, in USD with 8 decimals. Anyone can trigger the write-off with a Liquidate request that names a collateral pool in which the account has nothing to seize."`
 }
 
 // Proof is an account's place under a certified root, for coffer verify-proof.

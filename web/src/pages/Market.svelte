@@ -63,7 +63,7 @@ const operations = { supply: 'Supplying', withdraw: 'Withdrawing', borrow: 'Borr
         <p class="says">{operations[b.operation]} is unavailable. {refusal(b.code)}</p>
       {/each}
       {#if Number(pool.deficit) > 0}
-        <p class="says">This pool has a deficit: {coins(pool.deficit, pool, 'up')} of bad debt has not been covered yet.</p>
+        <p class="says">This pool has a deficit: {coins(pool.deficit, pool, 'up')} of losses has not been covered yet.</p>
       {/if}
       <div class="facts">
         {#each totals as [name, amount] (name)}

@@ -75,7 +75,7 @@ const explained = $state<Record<number, ReturnType<typeof explain>>>({})
         <h3>Bad debt</h3>
         <p>
           First-loss cover: <strong>{bps(v.coverBps, 'down')}</strong> of deposits. If a borrower’s collateral does not cover their debt,
-          the treasury, insurance accounts and operators’ bonds pay first.
+          the treasury, insurance accounts and operators’ bonds pay first. The pool’s depositors share the rest.
         </p>
       </article>
       <article class="item">

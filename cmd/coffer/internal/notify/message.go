@@ -191,6 +191,9 @@ func (m market) eventMessage(f client.LedgerFrame, e client.Event) (Message, boo
 	case e.Name == ledger.EventReinstated:
 		out.Title, out.Urgent = "written-off debt is owed again", true
 		out.Text = fmt.Sprintf("Coins that were on their way when your debt was written off have arrived, so you owe %s again.\n%s", amount, whatToDo)
+	case e.Name == ledger.EventLossRecovered:
+		out.Title = "funds were taken for written-off debt"
+		out.Text = fmt.Sprintf("Funds that were in transit when your debt was written off have arrived. %s of them went to the pool's reserve.", amount)
 	case e.Name == ledger.EventDelayed:
 		out.Title, out.Urgent = "liquidation delayed", true
 		switch e.Note {

@@ -1,0 +1,160 @@
+package ledger
+
+import (
+	"slices"
+
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/lending"
+	"github.com/coffer-network/coffer/ledger/internal/storage"
+)
+
+// This file finds an account's held funds and funds in transit for the booking of its bad debt
+// (docs/protocol/losses.md). Package lending does the accounting.
+
+type (
+	// Recovery is the record of an account that had funds in transit when its debt was assessed.
+	Recovery = lending.Recovery
+	// RecoveryEntry is one pool's part of a Recovery.
+	RecoveryEntry = lending.RecoveryEntry
+)
+
+// The events of a loss that lenders bear and of a recovery, and the notes of the latter.
+const (
+	EventBadDebtShared = lending.EventBadDebtShared
+	EventLossRecovered = lending.EventLossRecovered
+	RecoveredSupply    = lending.RecoveredSupply
+	RecoveredSuspense  = lending.RecoveredSuspense
+)
+
+// dueForAssessment reports whether an account has debt and no supply that a liquidator could take.
+func (s *State) dueForAssessment(id AccountID) bool {
+	a := s.Accounts.at(id)
+	return s.Has(core.BookedLosses) && a.Indebted() && !s.lending().HasSeizableSupply(a)
+}
+
+// assess applies the held funds of an account that is dueForAssessment, and books the debt that its
+// funds in transit do not cover. It reports whether the held funds changed the account's positions.
+func (x *execution) assess(id AccountID, queued *lending.QueuedPayouts) (lost []BadDebt, applied bool) {
+	s := x.s
+	if !s.dueForAssessment(id) {
+		return nil, false
+	}
+	s.lending().Sync()
+	before := s.Accounts.at(id)
+	for _, o := range queuedOf(queued, s, before) {
+		x.payouts().Refund(o, fixed.Int{}, true)
+	}
+	for _, pool := range storage.KeysBelow(&s.Suspense.rw, id+"/", s.Pools.Len()) {
+		if s.Accounts.at(id).Indebted() {
+			x.lending().Pledge(id, pool, s.Millis)
+		}
+	}
+	applied = !slices.Equal(before.Positions, s.Accounts.at(id).Positions)
+	if s.dueForAssessment(id) {
+		lost = x.lending().BookLoss(id, s.inTransit(id))
+	}
+	return lost, applied
+}
+
+func (x *execution) emitWrittenOff(borrower, requester AccountID, lost []BadDebt) {
+	for _, b := range lost {
+		x.emit(Event{Name: EventWrittenOff, Account: borrower, Asset: b.Pool, Amount: b.Debt.String(), Note: requester})
+	}
+}
+
+// inTransit adds up an account's funds in transit by pool, apart from its supply. Deposits count with
+// their fee, so that a gas spike books nothing, unless the fee would take all of them.
+func (s *State) inTransit(id AccountID) map[string]fixed.Int {
+	funds := map[string]fixed.Int{}
+	for _, d := range s.arriving(new(fixed.Calc), s.incomingFor(id)) {
+		if d.fee.Less(d.amount) {
+			funds[d.asset] = addCapped(funds[d.asset], d.amount)
+		}
+	}
+	for _, in := range s.custody().ExpectedBack(id) {
+		funds[in.Asset] = addCapped(funds[in.Asset], in.Amount)
+	}
+	for _, o := range s.openPayouts(id) {
+		funds[o.Asset] = addCapped(funds[o.Asset], o.Gross)
+	}
+	for _, pool := range storage.KeysBelow(&s.Suspense.rw, id+"/", s.Pools.Len()) {
+		funds[pool] = addCapped(funds[pool], s.Suspense.at(id+"/"+pool).Amount)
+	}
+	return funds
+}
+
+// openPayouts returns an account's payouts that are neither paid nor refunded.
+func (s *State) openPayouts(id AccountID) (open []Outflow) {
+	missing := s.Accounts.at(id).Outflows
+	add := func(outflow uint64) {
+		o := s.Outflows.rw.Row(outflow)
+		if o != nil && o.Account == id && o.Reserves() && !slices.ContainsFunc(open, func(known Outflow) bool { return known.ID == outflow }) {
+			open, missing = append(open, *o), missing-1
+		}
+	}
+	for _, batches := range []*table[uint64, uint64]{&s.Live, &s.OnHold} {
+		for batch := range batches.all() {
+			if missing == 0 {
+				return open
+			}
+			for _, outflow := range s.Batches.row(batch).Outflows {
+				add(outflow)
+			}
+		}
+	}
+	for outflow := range s.Queue.all() {
+		if missing == 0 {
+			break
+		}
+		add(outflow)
+	}
+	return open
+}
+
+// expectDeposit is called before a deposit is credited, and the function that it returns afterwards.
+// A deposit without a state is being attested now, so it was not in transit.
+func (s *State) expectDeposit(in Inflow) (credited func()) {
+	if r := s.Recoveries.row(in.Account); r != nil && in.State != 0 && in.Millis <= r.Millis {
+		return s.lending().ExpectArrival(in.Account, in.Asset)
+	}
+	return func() {}
+}
+
+// recoverChanged follows up the recoveries of the accounts that were written since an earlier state,
+// so that no later request finds recoverable funds in an account without debt.
+func (x *execution) recoverChanged(before *State) {
+	s := x.s
+	if s.Recoveries.len() == 0 {
+		return
+	}
+	for w := s.Accounts.rw.Written; w != nil && w != before.Accounts.rw.Written; w = w.Before {
+		if s.Recoveries.has(w.Id) {
+			x.recoverLoss(w.Id)
+		}
+	}
+}
+
+// recoverWaiting follows up the recoveries that may have waited for a reliable price.
+func (x *execution) recoverWaiting() {
+	for _, id := range x.s.Recoveries.keys() {
+		if x.s.lending().HoldsRecoverable(id) {
+			x.recoverLoss(id)
+		}
+	}
+}
+
+func (x *execution) recoverLoss(id AccountID) {
+	s := x.s
+	r := s.Recoveries.at(id)
+	awaited := slices.ContainsFunc(append(s.incomingFor(id), s.custody().Undone(id)...), func(in Inflow) bool { return in.Millis <= r.Millis }) ||
+		slices.ContainsFunc(s.openPayouts(id), func(o Outflow) bool { return o.ID < r.NextOutflow })
+	x.lending().Recover(id, awaited || s.dueForAssessment(id))
+}
+
+// movesFunds lists the requests that can take supply or a suspended balance out of an account other
+// than by a payout, which PayOut checks itself.
+var movesFunds = []string{
+	address.ActionLiquidate, address.ActionFillOffer, address.ActionRefillFloat, address.ActionCoverDeficit, address.ActionLockBond,
+}

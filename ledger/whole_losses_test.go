@@ -1,0 +1,322 @@
+package ledger
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/lending"
+)
+
+// This file is the laws of bad debt (docs/protocol/losses.md) in the whole-ledger test. The checks
+// read the tables themselves, and do not use the ledger's indexes of funds in transit.
+
+// What the runs must reach, so that no law holds only because its case never came up.
+const (
+	reachedCoveredDebt = "a booking that leaves covered debt"
+	reachedLastSupply  = "the seizure of an account's last supply"
+	reachedGradualFall = "a liquidation in a gradual fall"
+)
+
+// bookings lists the losses of an entry by borrower.
+func bookings(r Result) map[AccountID][]BadDebt {
+	all := map[AccountID][]BadDebt{}
+	for _, e := range r.Events {
+		switch e.Name {
+		case EventWrittenOff:
+			all[e.Account] = append(all[e.Account], BadDebt{Pool: e.Asset, Debt: n(e.Amount)})
+		case EventLiquidated:
+			if lost := must(ParseLiquidation(e.Note)).BadDebt; len(lost) > 0 {
+				all[e.Account] = append(all[e.Account], lost...)
+			}
+		}
+	}
+	return all
+}
+
+// checkLosses verifies the first three laws for one entry, given the pools before it.
+func (w *wholeWorld) checkLosses(before map[string]Pool, r Result) {
+	booked := bookings(r)
+	for _, id := range slices.Sorted(maps.Keys(booked)) {
+		w.checkBooking(id, booked[id])
+		w.defaulted = append(w.defaulted, id)
+		for _, bad := range booked[id] {
+			w.checkPayers(before[bad.Pool], bad, r)
+		}
+	}
+	for _, e := range r.Events {
+		switch e.Name {
+		case EventLiquidated:
+			if _, err := ExplainLiquidation(must(ParseLiquidation(e.Note))); err != nil {
+				w.fail("a liquidation cannot be explained", "%v", err)
+			}
+			w.checkNothingLeftToBook(e.Account)
+		case EventLossRecovered:
+			if !slices.Contains(w.defaulted, e.Account) || w.s.Accounts.at(e.Account).Indebted() {
+				w.fail("funds are recovered without a loss, or before the debt", "%+v", e)
+			}
+			if was, is := before[e.Asset], w.s.Pools.at(e.Asset); was.LastSync == is.LastSync && was.SupplyIndex.Less(is.SupplyIndex) {
+				w.fail("a recovery raises the index", "%+v", e)
+			}
+		case EventReinstated:
+			if w.s.Genesis.Version >= core.BookedLosses.Since() {
+				w.fail("a booking is not final", "%+v", e)
+			}
+		}
+	}
+	for id := range w.s.Recoveries.all() {
+		if !w.s.Accounts.at(id).Indebted() && w.s.lending().HoldsRecoverable(id) && w.reliablePrices() && r.Code == OK && w.s.Recoveries.at(id).Millis == w.s.Millis {
+			w.fail("recoverable funds stay with the borrower", "%s: %+v", id, w.s.Recoveries.at(id))
+		}
+	}
+}
+
+func (w *wholeWorld) reliablePrices() bool {
+	return !slices.ContainsFunc(w.s.Pools.rw.Keys(), func(pool string) bool { return !w.s.lending().Seizable(pool) })
+}
+
+func (w *wholeWorld) finalSupply(id AccountID, pool string) fixed.Int {
+	a := w.s.Accounts.at(id)
+	return must(fixed.MulDivFloor(w.s.lending().Collateral(a, a.Position(pool)), w.s.Pools.at(pool).SupplyIndex, fixed.Ray))
+}
+
+// hasCollateral reports whether an account has final supply, apart from what has no reliable price and
+// is worth at most an amount in USD · 10⁸.
+func (w *wholeWorld) hasCollateral(id AccountID, dust fixed.Int) bool {
+	return slices.ContainsFunc(w.s.Pools.rw.Keys(), func(pool string) bool {
+		supply := w.finalSupply(id, pool)
+		return !supply.IsZero() && (w.s.lending().Seizable(pool) || w.s.Pools.at(pool).Paused || dust.Less(w.usd(pool, supply)))
+	})
+}
+
+func (w *wholeWorld) usd(pool string, amount fixed.Int) fixed.Int {
+	l := w.s.lending().EmptyLeg(pool, lending.AsClosed)
+	return must(l.CollValue(amount))
+}
+
+// transitValue returns the value of an account's funds in transit: of those that must cover its debt,
+// and of all that may. The two differ by the deposits that may not be worth their sweep.
+func (w *wholeWorld) transitValue(id AccountID) (least, most fixed.Int) {
+	add := func(pool string, amount fixed.Int, certain bool) {
+		if most = addCapped(most, w.usd(pool, amount)); certain {
+			least = addCapped(least, w.usd(pool, amount))
+		}
+	}
+	for _, in := range w.s.Inflows.All() {
+		switch fee, _ := w.s.DepositFee(in.Address, in.Asset); {
+		case in.Account != id:
+		case in.Incoming():
+			add(in.Asset, in.Amount, !in.Doubtful && in.Reverts == 0 && in.Outflow == 0 && fee.Less(in.Amount) && !w.s.Bonds.has(id))
+		case in.State == InflowUndone && w.s.Tips.at(in.Chain).Height <= in.Height+72:
+			add(in.Asset, in.Amount, true)
+		}
+	}
+	for _, o := range w.s.Outflows.All() {
+		if o.Account == id && o.Reserves() {
+			add(o.Asset, o.Gross, true)
+		}
+	}
+	for _, pool := range w.s.Pools.rw.Keys() {
+		add(pool, addCapped(w.balance(id, pool), w.s.Suspense.at(id+"/"+pool).Amount), true)
+	}
+	return least, most
+}
+
+func (w *wholeWorld) debtValue(id AccountID) (value fixed.Int) {
+	for _, at := range w.s.Accounts.at(id).Positions {
+		l := w.s.lending().EmptyLeg(at.Pool, lending.AsClosed)
+		value = addCapped(value, must(l.DebtValue(w.s.lending().OwedIn(id, at.Pool))))
+	}
+	return value
+}
+
+// withSlack adds 0.2% and a cent, for the uncovered part that may wait and for rounding.
+func withSlack(usd fixed.Int) fixed.Int {
+	return addCapped(must(fixed.MulDivCeil(usd, fixed.New(10_020), fixed.Bps)), fixed.New(1_000_000))
+}
+
+// checkBooking is law 1: nothing is booked while collateral, held funds or funds in transit could pay it.
+func (w *wholeWorld) checkBooking(id AccountID, lost []BadDebt) {
+	owed := w.debtValue(id)
+	for _, bad := range lost {
+		owed = addCapped(owed, w.usd(bad.Pool, bad.Debt))
+	}
+	if w.hasCollateral(id, must(fixed.DivFloor(owed, fixed.New(100)))) {
+		w.fail("a loss is booked while collateral remains", "%s: %+v", id, w.s.Accounts.at(id).Positions)
+	}
+	if queued := queuedOf(&lending.QueuedPayouts{}, w.s, w.s.Accounts.at(id)); len(queued) > 0 {
+		w.fail("a loss is booked before a queued payout is refunded", "%+v", queued)
+	}
+	if least, _ := w.transitValue(id); withSlack(w.debtValue(id)).Less(least) {
+		w.fail("debt that funds in transit cover is booked", "%s owes %s and awaits %s", id, w.debtValue(id), least)
+	}
+	w.reached[reachedCoveredDebt] = w.reached[reachedCoveredDebt] || w.s.Accounts.at(id).Indebted()
+}
+
+// checkNothingLeftToBook is the rest of laws 1 and 2: once the last supply is seized, funds in transit
+// postpone only their own value, at the prices of their first assessment.
+func (w *wholeWorld) checkNothingLeftToBook(id AccountID) {
+	if w.hasCollateral(id, fixed.Int{}) {
+		return
+	}
+	w.reached[reachedLastSupply] = true
+	repriced := slices.ContainsFunc(w.s.Recoveries.at(id).Entries, func(e RecoveryEntry) bool {
+		p := w.s.Prices.at(e.Pool)
+		return !e.High.IsZero() && (p.Low != e.Low || p.High != e.High || p.Suspect != 0)
+	})
+	if _, most := w.transitValue(id); withSlack(most).Less(w.debtValue(id)) && (!repriced || most.IsZero()) {
+		w.fail("a loss is not booked with the last seizure", "%s owes %s and awaits %s", id, w.debtValue(id), most)
+	}
+}
+
+// checkPayers is law 2: lenders pay last, by the index, and nothing is left for a later deposit to bear.
+func (w *wholeWorld) checkPayers(before Pool, bad BadDebt, r Result) {
+	p := w.s.Pools.at(bad.Pool)
+	emptied := !must(fixed.MulDivFloor(before.SupplyIndex, fixed.New(1), fixed.New(500))).Less(p.SupplyIndex)
+	alone := r.Request != nil // Other entries may also settle payouts, whose fees can leave a deficit.
+	if p.SupplyIndex.IsZero() || alone && !emptied && !p.SupplyShares.IsZero() && (before.Deficit.Less(p.Deficit) || p.Frozen && !before.Frozen && before.Deficit.IsZero()) {
+		w.fail("bad debt is left in the pool", "deficit %s, index %s, frozen: %v", p.Deficit, p.SupplyIndex, p.Frozen)
+	}
+	if !alone || !slices.ContainsFunc(r.Events, func(e Event) bool { return e.Name == EventBadDebtShared && e.Asset == bad.Pool }) {
+		return
+	}
+	unpaid := p.TreasuryBalance()
+	for _, id := range w.s.lending().BondsIn(bad.Pool) {
+		if !w.s.Accounts.at(id).Indebted() {
+			unpaid = addCapped(unpaid, w.balance(id, bad.Pool))
+		}
+	}
+	if fixed.New(uint64(w.s.Bonds.len() + 1)).Less(unpaid) {
+		w.fail("lenders pay before the treasury or a bond", "%s of %s are left", unpaid, bad.Pool)
+	}
+}
+
+// newLoan has a new liquidator supply an asset, and a new borrower borrow as much of it as 3,000 USD of
+// another asset allow. It reports whether the cluster's state let that happen.
+func (w *wholeWorld) newLoan() (l failingLoan, ok bool) {
+	l = failingLoan{wholeWorld: w, debt: w.asset()}
+	if l.collateral, ok = pickWhere(w, w.assets, func(pool string) bool { return pool != l.debt }); !ok {
+		return l, false
+	}
+	w.losses = true
+	l.lender, _ = w.openAs(ethWallet(1_000 + int(w.next())).id)
+	l.borrower, _ = w.openAs(ethWallet(1_000 + int(w.next())).id)
+	w.supply(l.lender.id, l.debt, w.worth(l.debt, 20_000))
+	w.supply(l.borrower.id, l.collateral, w.worth(l.collateral, 3_000))
+	w.settle()
+	most := must(fixed.MulDivFloor(w.s.MaxBorrow(l.borrower.id, l.debt), fixed.New(999), fixed.New(1_000)))
+	if w.ask(l.borrower, w.plainPayout(address.ActionBorrow, l.debt, w.payable(l.debt, most), payeePlain)) != OK {
+		return l, false
+	}
+	w.users = append(w.users, l.lender, l.borrower)
+	return l, true
+}
+
+func (l failingLoan) seize(collateral string) Code {
+	return l.ask(l.lender, address.Command{
+		Action: address.ActionLiquidate, Borrower: must(core.HexBytes16(l.borrower.id)), Pool: l.debt, Amount: l.s.Grammar().MaxAmount(l.debt),
+		CollateralPool: collateral, MaxFee: l.units(collateral, fixed.Int{}),
+	})
+}
+
+func (l failingLoan) scalePrice(perMille uint64) {
+	l.prices[l.collateral] = max(l.prices[l.collateral]*perMille/1_000, 1)
+	l.pass(15_000)
+}
+
+// defaultOnLoan crashes the collateral of a new loan, often with funds in transit, and seizes every
+// supply. No supply is too small for that, and the booking changes the shares of no other lender.
+func (w *wholeWorld) defaultOnLoan() {
+	l, ok := w.newLoan()
+	if !ok {
+		return
+	}
+	usual := w.prices[l.collateral]
+	if !w.oneIn(4) { // Otherwise the loan itself is still in transit.
+		w.settle()
+	}
+	for range w.rng.IntN(3) {
+		asset := w.asset()
+		w.supply(l.borrower.id, asset, pickOne(w, w.amount(asset).Min(w.worth(asset, 500)).Max(fixed.New(1)), w.worth(asset, 300)))
+	}
+	if w.oneIn(3) {
+		w.settle()
+	}
+	l.scalePrice(pickOne[uint64](w, 400, 100))
+	w.pass(65_000)
+	l.seizeAll()
+	w.prices[l.collateral] = usual
+	if w.oneIn(2) { // The borrower repays the covered debt, so all of the funds remain.
+		owed, _ := w.s.FullRepay(l.borrower.id, l.debt, 3_600)
+		if to, ok := w.s.AddressOf(l.borrower.id, w.s.Pools.at(l.debt).Chain, PurposeRepay); ok && !owed.IsZero() {
+			w.transfer(to, l.debt, addCapped(owed, w.worth(l.debt, 50)))
+		}
+	}
+	w.pass(65_000)
+	w.settle()
+	l.seizeAll()
+}
+
+func (l failingLoan) seizeAll() {
+	for _, pool := range l.s.Pools.rw.Keys() {
+		if !l.s.Prices.has(pool) || l.finalSupply(l.borrower.id, pool).IsZero() {
+			continue
+		}
+		before := l.s.View()
+		code := l.seize(pool)
+		if !before.Has(core.BookedLosses) {
+			continue
+		}
+		if code == NoCollateral || code == Dust && l.s.Params.RepayGraceSec == 0 || code == Arith {
+			l.fail("supply cannot be seized", "%s %s: %s", l.finalSupply(l.borrower.id, pool), pool, code)
+		}
+		for _, u := range l.users {
+			if was := before.lending().SupplyShares(u.id, l.debt); u != l.lender && u != l.borrower && !l.s.lending().Insures(u.id) && was != l.s.lending().SupplyShares(u.id, l.debt) {
+				l.fail("a lender bears another share than the rest", "%s had %s shares", u.id, was)
+			}
+		}
+	}
+}
+
+// fallGradually is law 4. One false round liquidates nobody, and a jump of 6% that continues at 0.7% a
+// round causes no loss, even in the grace period after a halt.
+func (w *wholeWorld) fallGradually() {
+	l, ok := w.newLoan()
+	if p := w.s.Pools.at(l.collateral).Param; !ok || !w.s.Has(core.TimelyLiquidations) || p.LT*p.Bonus > 8_500*core.BpsScale {
+		return
+	}
+	w.settle()
+	w.pass(600_000)
+	usual := w.prices[l.collateral]
+	defer func() { w.prices[l.collateral] = usual }()
+	if w.unhealthy(l.borrower) || w.s.Params.DeviationBps > 500 || !w.reliablePrices() {
+		return
+	}
+	if l.scalePrice(500); l.seize(l.collateral) == OK {
+		w.fail("one false round liquidates", "%s", l.borrower.id)
+	}
+	w.prices[l.collateral] = usual
+	w.pass(15_000)
+	w.pass(65_000)
+	if w.oneIn(2) {
+		w.carry(stop("", FlagHalt))
+		l.liftFlag(FlagHalt)
+	}
+	for l.scalePrice(940); w.owes(l.borrower); l.scalePrice(993) {
+		switch l.seize(l.collateral) {
+		case Healthy, Grace, PriceSuspect:
+			if why, _ := w.s.LiquidationDelay(l.borrower.id); why == DelayDeposit || w.s.Prices.at(l.collateral).Low != fixed.New(w.prices[l.collateral]) {
+				return // The loan itself is still in transit, or the price feed has stopped.
+			}
+		case OK:
+			if w.reached[reachedGradualFall] = true; slices.Contains(w.defaulted, l.borrower.id) {
+				w.fail("a gradual fall causes a loss", "at %d of %d", w.prices[l.collateral], usual)
+			}
+			return
+		default:
+			return
+		}
+	}
+}
