@@ -54,7 +54,7 @@ type Liquidator struct {
 	WithdrawTo map[string]string // collateral pool to CAIP-10 where what is gained leaves to; others: it stays supplied
 
 	// OnFill makes the liquidator fill borrowers' offers to repay with collateral, and is told
-	// of each fill. What a fill buys stays supplied. nil: offers are not filled.
+	// of each fill. What a fill buys stays supplied, unless OnWithdraw is set. nil: offers are not filled.
 	OnFill func(Filled)
 	// MinDiscountBps is the smallest discount at which an offer is filled. A fill spends the supply
 	// that liquidations need, and leaves the filler with the risk of the collateral's price.
@@ -62,6 +62,17 @@ type Liquidator struct {
 	// OnRefill makes the liquidator fill float offers with the account's supply of the chain's coin,
 	// and is told of each fill. The tokens that it buys stay supplied. nil: they are not filled.
 	OnRefill func(Refilled)
+	// OnWithdraw makes the liquidator withdraw seized collateral that stayed supplied in a pool of
+	// WithdrawTo, and is told of each withdrawal. nil: only a liquidation itself withdraws.
+	OnWithdraw func(Withdrawn)
+	// Reserve is the supply that offers and float offers may not spend, in base units by pool.
+	// Liquidations may spend it.
+	Reserve map[string]*big.Int
+	// VenuePrice returns the current market price of a whole token in USD · 10⁸, or nil if it has
+	// none. It is called for every valuation. nil: trades are valued at the oracle's prices.
+	VenuePrice func(ctx context.Context, symbol string) *big.Int
+
+	backlogs map[string]*backlog // by pool
 
 	offerCursor string // where the next round continues in the list of offers
 
@@ -78,7 +89,7 @@ type Liquidated struct {
 	Collateral string `json:"collateral"`
 	Repaid     string `json:"repaid"`
 	Gained     string `json:"gained"`
-	Profit     string `json:"profit"` // USD · 10⁸ at the oracle's prices, less MaxFee
+	Profit     string `json:"profit"` // USD · 10⁸ at the venues' or else the oracle's prices, less MaxFee
 	Request    string `json:"request"`
 	LogIndex   uint64 `json:"logIndex"`
 	Outflow    uint64 `json:"outflow,omitempty"` // that withdraws what was gained
@@ -100,12 +111,17 @@ type Skipped struct {
 
 	// FloatOffer is the pool whose float offer is not filled. Borrower is empty then.
 	FloatOffer string `json:"floatOffer,omitempty"`
+	// Withdrawal is the pool from which seized collateral is not withdrawn yet. Borrower is empty then.
+	Withdrawal string `json:"withdrawal,omitempty"`
 }
 
 // key names what is left alone: the borrower's liquidation, or one of their offers.
 func (s Skipped) key() string {
 	if s.FloatOffer != "" {
 		return "float/" + s.FloatOffer
+	}
+	if s.Withdrawal != "" {
+		return "withdrawal/" + s.Withdrawal
 	}
 	if s.Offer == 0 {
 		return s.Borrower
@@ -117,6 +133,7 @@ func (s Skipped) key() string {
 type offer struct {
 	Liquidation
 	repaid, gained *big.Int // base units
+	held           *big.Int // the account's supply of the collateral before, in base units
 	profit         *big.Int // USD · 10⁸
 	unit           *big.Rat // value of a base unit of the collateral, USD · 10⁸
 	fresh          bool     // weighed since the last liquidation
@@ -129,6 +146,7 @@ type round struct {
 	cluster *Cluster
 	grammar *address.Grammar
 	pools   []Pool
+	cleared map[[2]string]bool // borrower and collateral pool of the liquidations below the minimum profit
 }
 
 // Round looks at up to 50 borrowers and liquidates, the most profitable first,
@@ -147,7 +165,7 @@ func (l *Liquidator) Round(ctx context.Context, took func(Liquidated), skipped f
 	if !slices.ContainsFunc(own.Health.Positions, func(p Position) bool { return number(p.Supplied).Sign() > 0 }) {
 		return ErrNothingSupplied
 	}
-	r := &round{Liquidator: l}
+	r := &round{Liquidator: l, cleared: map[[2]string]bool{}}
 	if r.grammar, err = l.Client.Grammar(ctx); err != nil {
 		return err
 	}
@@ -175,6 +193,7 @@ func (l *Liquidator) Round(ctx context.Context, took func(Liquidated), skipped f
 	if failed == nil {
 		failed = r.refillFloats(ctx, skipped)
 	}
+	failed = cmp.Or(failed, r.withdrawBacklogs(ctx, skipped))
 	if l.cursor == "" && l.offerCursor == "" || len(l.now) > maxRemembered { // who was not met any more is forgotten
 		l.said, l.now = l.now, nil
 	}
@@ -267,6 +286,9 @@ func (r *round) takeAll(ctx context.Context, offers []offer, took func(Liquidate
 			return err
 		}
 		took(done)
+		if o.profit.Cmp(r.least()) < 0 {
+			r.cleared[[2]string{o.Borrower, o.Collateral}] = true
+		}
 		delete(r.now, o.Borrower)
 		delete(r.said, o.Borrower)
 		for i := range offers { // his own too: he may have a second pair
@@ -308,7 +330,7 @@ func (r *round) weigh(ctx context.Context, borrower string) (found offer, code s
 	if err != nil {
 		return found, "", err
 	}
-	pairs, code := pairsOf(own.Health.Positions, his.Health.Positions)
+	pairs, code := pairsOf(own.Health.Positions, his.Health.Positions, r.booksLosses())
 	for _, p := range pairs {
 		o, refused, err := r.try(ctx, Liquidation{Borrower: borrower, Debt: p.debt.Pool, Collateral: p.coll.Pool, Amount: p.amount()})
 		if err == nil && refused == "DEFICIT_LIMIT" && o.limit.Sign() > 0 { // Only that much of the supply may be spent.
@@ -324,7 +346,7 @@ func (r *round) weigh(ctx context.Context, borrower string) (found offer, code s
 				return found, "", err
 			}
 		}
-		if refused == "OK" && o.profit.Cmp(r.least()) < 0 {
+		if refused == "OK" && o.profit.Cmp(r.least()) < 0 && !r.clears(his.Health.Positions, p, o) {
 			refused = SkipUnprofitable
 		}
 		switch {
@@ -361,7 +383,12 @@ func (r *round) try(ctx context.Context, ask Liquidation) (o offer, code string,
 	if err != nil || p.Code != "OK" {
 		return offer{limit: number(p.Limit)}, p.Code, err
 	}
-	return gainOf(p, ask), "OK", nil
+	o = gainOf(p, ask)
+	if !r.booksLosses() && o.repaid.Sign() == 0 && o.gained.Sign() == 0 { // It would be a write-off, on which writeOffAll decides.
+		return o, "NO_COLLATERAL", nil
+	}
+	o, _ = r.atVenuePrices(ctx, o)
+	return o, "OK", nil
 }
 
 // gainOf reads from an accepted preview what the account pays and gets.
@@ -371,7 +398,14 @@ func gainOf(p Preview, ask Liquidation) offer {
 	for _, x := range p.Before.Positions {
 		before[x.Pool] = x
 	}
-	for _, x := range p.After.Positions {
+	o.held = number(before[ask.Collateral].Supplied)
+	after := slices.Clone(p.After.Positions)
+	for _, x := range p.Before.Positions { // A position that is spent entirely may be missing afterward.
+		if !slices.ContainsFunc(after, func(y Position) bool { return y.Pool == x.Pool }) {
+			after = append(after, Position{Pool: x.Pool})
+		}
+	}
+	for _, x := range after {
 		moved := new(big.Int).Sub(number(x.Supplied), number(before[x.Pool].Supplied))
 		o.profit.Add(o.profit, number(x.SuppliedValue))
 		o.profit.Sub(o.profit, number(before[x.Pool].SuppliedValue))
@@ -426,42 +460,73 @@ func (r *round) previewCommand(ctx context.Context, cmd address.Command) (Previe
 
 // take signs and sends an offer, with the withdrawal of what it gains where that
 // is wanted, possible, and leaves the least asked for even at its largest fee.
-func (r *round) take(ctx context.Context, o offer) (done Liquidated, err error) {
-	done = Liquidated{
+// If the request fails with the withdrawal, it is sent again without.
+func (r *round) take(ctx context.Context, o offer) (Liquidated, error) {
+	done := Liquidated{
 		Borrower: o.Borrower, Debt: o.Debt, Collateral: o.Collateral, Repaid: o.repaid.String(), Gained: o.gained.String(),
 	}
-	ask, profit := o.Liquidation, o.profit
-	if to := r.WithdrawTo[o.Collateral]; to != "" {
-		quote := r.pool(o.Collateral).PayoutFee
-		with := ask
-		with.AutoWithdrawTo, with.MaxFee = to, quote.Suggested
-		if done.Kept = quote.Unknown; done.Kept == "" {
-			fee := new(big.Rat).Mul(o.unit, new(big.Rat).SetInt(number(quote.Suggested)))
-			net := new(big.Int).Sub(profit, ceil(fee))
-			p, err := r.preview(ctx, with)
-			switch {
-			case err != nil:
-				return done, err
-			case p.Code != "OK":
-				done.Kept = p.Code
-			case net.Cmp(r.least()) < 0:
-				done.Kept = SkipUnprofitable
-			default:
-				ask, profit, done.MaxFee = with, net, with.MaxFee
-			}
+	sent := o
+	if r.WithdrawTo[o.Collateral] != "" {
+		sent, done.Kept = r.withWithdrawal(ctx, o)
+	}
+	q, err := r.submitLiquidation(ctx, sent.Liquidation)
+	var unsettled *Unsettled
+	if err != nil && sent.AutoWithdrawTo != "" && !errors.As(err, &unsettled) {
+		// The preview tells a failure of the withdrawal from one of the liquidation itself.
+		if p, failed := r.preview(ctx, o.Liquidation); failed == nil && p.Code == "OK" {
+			sent, done.Kept = o, keptBy(err)
+			q, err = r.submitLiquidation(ctx, o.Liquidation)
 		}
 	}
-	done.Profit = profit.String()
-	a, err := r.Client.PrepareLiquidation(ctx, r.Signer.ID(), r.Account, ask)
 	if err != nil {
 		return done, err
 	}
-	q, err := r.Client.Submit(ctx, r.Signer, a)
-	if err != nil {
-		return done, err
-	}
+	r.recordSeizure(sent, q.Outflow)
+	done.Profit, done.MaxFee = sent.profit.String(), sent.MaxFee
 	done.Request, done.LogIndex, done.Outflow = q.ID, q.LogIndex, q.Outflow
 	return done, nil
+}
+
+// withWithdrawal attaches the withdrawal of the collateral to a liquidation, whose gained is then
+// only the part that stays supplied. If it cannot, it returns the liquidation unchanged with the reason.
+func (r *round) withWithdrawal(ctx context.Context, o offer) (_ offer, kept string) {
+	quote := r.pool(o.Collateral).PayoutFee
+	if quote.Unknown != "" {
+		return o, quote.Unknown
+	}
+	ask := o.Liquidation
+	ask.AutoWithdrawTo, ask.MaxFee = r.WithdrawTo[o.Collateral], quote.Suggested
+	fee := new(big.Rat).Mul(o.unit, new(big.Rat).SetInt(number(quote.Suggested)))
+	net := new(big.Int).Sub(o.profit, ceil(fee))
+	p, err := r.preview(ctx, ask)
+	switch {
+	case err != nil:
+		return o, keptBy(err)
+	case p.Code != "OK":
+		return o, p.Code
+	case net.Cmp(r.least()) < 0:
+		return o, SkipUnprofitable
+	}
+	with := gainOf(p, ask)
+	with.profit = net
+	return with, ""
+}
+
+// keptBy returns the code for an error that kept a withdrawal from being attached.
+func keptBy(err error) string {
+	var refused *Problem
+	if errors.As(err, &refused) {
+		return refused.Code
+	}
+	return SkipWithdrawalFailed
+}
+
+func (r *round) submitLiquidation(ctx context.Context, ask Liquidation) (*Request, error) {
+	a, err := r.Client.PrepareLiquidation(ctx, r.Signer.ID(), r.Account, ask)
+	if err != nil {
+		return nil, err
+	}
+	return r.Client.Submit(ctx, r.Signer, a)
 }
 
 // pair is a debt of the borrower that the account can repay, and a collateral.
@@ -470,8 +535,9 @@ type pair struct {
 }
 
 // pairsOf lists a borrower's pairs, the largest first. Without any, code says
-// what is missing; it is empty where he owes nothing.
-func pairsOf(own, his []Position) (pairs []pair, code string) {
+// what is missing; it is empty where he owes nothing. With allSupply, every
+// supply can be seized, and an insolvent borrower's smallest pairs are listed too.
+func pairsOf(own, his []Position, allSupply bool) (pairs []pair, code string) {
 	for _, d := range his {
 		if number(d.Owed).Sign() == 0 {
 			continue
@@ -483,7 +549,7 @@ func pairsOf(own, his []Position) (pairs []pair, code string) {
 		}
 		code = "NO_COLLATERAL"
 		for _, c := range his {
-			if number(c.Collateral).Sign() > 0 {
+			if number(c.Collateral).Sign() > 0 || allSupply && number(c.Supplied).Sign() > 0 {
 				pairs = append(pairs, pair{own[i], d, c})
 			}
 		}
@@ -492,6 +558,9 @@ func pairsOf(own, his []Position) (pairs []pair, code string) {
 		code = ""
 	}
 	slices.SortStableFunc(pairs, func(a, b pair) int { return b.size().Cmp(a.size()) })
+	if allSupply && insolvent(his) {
+		return pairs, code
+	}
 	return pairs[:min(len(pairs), maxPairs)], code
 }
 

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"math/big"
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger/address/typed"
@@ -19,7 +20,7 @@ type Refilled struct {
 	CoinPool string `json:"coinPool"`
 	Paid     string `json:"paid"`   // in the chain's coin
 	Bought   string `json:"bought"` // in the token
-	Profit   string `json:"profit"` // USD · 10⁸ at the oracle's prices
+	Profit   string `json:"profit"` // USD · 10⁸ at the venues' or else the oracle's prices
 	Request  string `json:"request"`
 	LogIndex uint64 `json:"logIndex"`
 }
@@ -64,15 +65,18 @@ func (r *round) refill(ctx context.Context, o FloatOffer) (done Refilled, why Sk
 	if why, err = r.ruleOut(ctx, o); err != nil || why.Code != "" {
 		return done, why, err
 	}
-	p, err := r.previewCommand(ctx, refillCommand(r.grammar, r.Signer.ID(), o.Pool, typed.Max))
-	if err != nil || p.Code != "OK" {
-		return done, Skipped{Code: p.Code, Detail: p.Detail}, err
+	units, gain, why, err := r.sizeRefill(ctx, o)
+	if err != nil || why.Code != "" {
+		return done, why, err
 	}
-	gain := gainOf(p, Liquidation{Debt: o.CoinPool, Collateral: o.Pool})
+	gain, priced := r.atVenuePrices(ctx, gain)
+	if !priced {
+		return done, Skipped{Code: SkipNoVenuePrice}, nil
+	}
 	if gain.profit.Cmp(r.least()) < 0 {
 		return done, Skipped{Code: SkipUnprofitable}, nil
 	}
-	a, err := r.Client.PrepareRefill(ctx, r.Signer.ID(), r.Account, o.Pool, typed.Max)
+	a, err := r.Client.PrepareRefill(ctx, r.Signer.ID(), r.Account, o.Pool, units)
 	if err != nil {
 		return done, why, err
 	}
@@ -80,10 +84,45 @@ func (r *round) refill(ctx context.Context, o FloatOffer) (done Refilled, why Sk
 	if err != nil {
 		return done, why, err
 	}
+	r.recordPayment(gain)
 	return Refilled{
 		Pool: o.Pool, CoinPool: o.CoinPool, Paid: gain.repaid.String(), Bought: gain.gained.String(), Profit: gain.profit.String(),
 		Request: q.ID, LogIndex: q.LogIndex,
 	}, why, nil
+}
+
+// sizeRefill returns the amount to request and its previewed result. A request limits the tokens
+// that are bought and not their cost, so 1% of the supply above a reserve is left for a price move.
+func (r *round) sizeRefill(ctx context.Context, o FloatOffer) (units string, gain offer, why Skipped, err error) {
+	gain, own, why, err := r.tryRefill(ctx, o, typed.Max)
+	if err != nil || why.Code != "" {
+		return "", gain, why, err
+	}
+	spendable, reserved := r.aboveReserve(own)
+	if !reserved {
+		return typed.Max, gain, why, nil
+	}
+	budget := proportion(spendable, big.NewInt(99), big.NewInt(100))
+	if budget.Cmp(gain.repaid) >= 0 {
+		return gain.gained.String(), gain, why, nil
+	}
+	tokens := proportion(gain.gained, budget, gain.repaid)
+	if tokens.Sign() > 0 {
+		gain, _, why, err = r.tryRefill(ctx, o, tokens.String())
+	}
+	if tokens.Sign() == 0 || why.Code == "BELOW_MIN" {
+		why = Skipped{Code: SkipReserve}
+	}
+	return tokens.String(), gain, why, err
+}
+
+// tryRefill previews a fill. own is the account's position in the chain's coin before it.
+func (r *round) tryRefill(ctx context.Context, o FloatOffer, units string) (gain offer, own Position, why Skipped, err error) {
+	p, err := r.previewCommand(ctx, refillCommand(r.grammar, r.Signer.ID(), o.Pool, units))
+	if err != nil || p.Code != "OK" {
+		return gain, own, Skipped{Code: p.Code, Detail: p.Detail}, err
+	}
+	return gainOf(p, Liquidation{Debt: o.CoinPool, Collateral: o.Pool}), positionIn(p.Before.Positions, o.CoinPool), why, nil
 }
 
 // ruleOut returns a reason for skipping an offer that is known without a preview.

@@ -16,7 +16,7 @@ type Filled struct {
 	Collateral string `json:"collateral"`
 	Repaid     string `json:"repaid"`
 	Gained     string `json:"gained"`
-	Profit     string `json:"profit"` // USD · 10⁸ at the oracle's prices
+	Profit     string `json:"profit"` // USD · 10⁸ at the venues' or else the oracle's prices
 	Request    string `json:"request"`
 	LogIndex   uint64 `json:"logIndex"`
 }
@@ -99,13 +99,19 @@ func (r *round) fill(ctx context.Context, o Offer, own []Position) (done Filled,
 	if i < 0 || number(own[i].Collateral).Sign() == 0 { // Only final supply can fill an offer.
 		return done, SkipNoSupply, nil
 	}
-	if o.DiscountBps < r.MinDiscountBps || r.fillProfit(o, number(o.SoldValue), number(o.RepaidValue)).Cmp(r.least()) < 0 {
+	// With venues, the listed values do not decide the profit.
+	if o.DiscountBps < r.MinDiscountBps || r.VenuePrice == nil && r.fillProfit(o, number(o.SoldValue), number(o.RepaidValue)).Cmp(r.least()) < 0 {
 		return done, SkipUnprofitable, nil
 	}
-	units := o.affordable(number(own[i].Collateral))
+	spendable, _ := r.aboveReserve(own[i])
+	if spendable.Sign() == 0 {
+		return done, SkipReserve, nil
+	}
+	spendable = lesser(spendable, number(own[i].Collateral))
+	units := o.affordable(spendable)
 	gain, code, err := r.tryFill(ctx, o, units)
 	if err == nil && code == "DEFICIT_LIMIT" && gain.limit.Sign() > 0 { // Only that much of the supply may be spent.
-		units = o.affordable(gain.limit)
+		units = o.affordable(lesser(spendable, gain.limit))
 		gain, code, err = r.tryFill(ctx, o, units)
 	}
 	if err != nil || code != "OK" {
@@ -124,6 +130,7 @@ func (r *round) fill(ctx context.Context, o Offer, own []Position) (done Filled,
 	if err != nil {
 		return done, "", err
 	}
+	r.recordSeizure(gain, 0)
 	return Filled{
 		Borrower: o.Account, Offer: o.ID, Debt: o.Pool, Collateral: o.CollateralPool, Repaid: gain.repaid.String(), Gained: gain.gained.String(),
 		Profit: profit.String(), Request: q.ID, LogIndex: q.LogIndex,
@@ -158,5 +165,9 @@ func (r *round) tryFill(ctx context.Context, o Offer, units string) (offer, stri
 	if err != nil || p.Code != "OK" {
 		return offer{limit: number(p.Limit)}, p.Code, err
 	}
-	return gainOf(p, Liquidation{Borrower: o.Account, Debt: o.Pool, Collateral: o.CollateralPool}), "OK", nil
+	gain, priced := r.atVenuePrices(ctx, gainOf(p, Liquidation{Borrower: o.Account, Debt: o.Pool, Collateral: o.CollateralPool}))
+	if !priced {
+		return gain, SkipNoVenuePrice, nil
+	}
+	return gain, "OK", nil
 }

@@ -11,8 +11,13 @@ import (
 // write-off costs a place in the log.
 var leastWriteOff = big.NewInt(100_000_000)
 
+// maxKeptSupply is 1 USD. A write-off is permanent, so a borrower who kept more supply would profit
+// from a brief fall in its price. Such supply has to be liquidated first.
+var maxKeptSupply = big.NewInt(100_000_000)
+
 // writeOffAll has the bad debt of the borrowers written off whom no offer liquidates. It
-// gains nothing, but it keeps other lenders from withdrawing ahead of the loss.
+// gains nothing, but it keeps other lenders from withdrawing ahead of the loss. Only clusters
+// below lossBookingRules report such debt.
 func (r *round) writeOffAll(ctx context.Context, list []AtRiskAccount, offers []offer, took func(Liquidated), skipped func(Skipped)) error {
 	for _, a := range list {
 		_, resting := r.resting[a.ID]
@@ -26,7 +31,7 @@ func (r *round) writeOffAll(ctx context.Context, list []AtRiskAccount, offers []
 		if !ok {
 			continue
 		}
-		done, err := r.submitWriteOff(ctx, ask)
+		done, err := r.submitLiquidation(ctx, ask)
 		var refused *Problem
 		switch {
 		case errors.As(err, &refused) && refused.LogIndex != 0:
@@ -51,6 +56,9 @@ func (r *round) writeOffRequest(ctx context.Context, borrower string) (ask Liqui
 		return ask, false, err
 	}
 	positions := account.Health.Positions
+	if supply, _ := totals(positions); supply.Cmp(maxKeptSupply) > 0 {
+		return ask, false, nil
+	}
 	empty := slices.IndexFunc(r.pools, func(pool Pool) bool {
 		return !slices.ContainsFunc(positions, func(p Position) bool { return p.Pool == pool.ID && number(p.Collateral).Sign() > 0 })
 	})
@@ -67,12 +75,4 @@ func (r *round) writeOffRequest(ctx context.Context, borrower string) (ask Liqui
 		}
 	}
 	return ask, false, nil
-}
-
-func (r *round) submitWriteOff(ctx context.Context, ask Liquidation) (*Request, error) {
-	a, err := r.Client.PrepareLiquidation(ctx, r.Signer.ID(), r.Account, ask)
-	if err != nil {
-		return nil, err
-	}
-	return r.Client.Submit(ctx, r.Signer, a)
 }

@@ -1,27 +1,62 @@
 package client_test
 
 import (
+	"math/big"
 	"testing"
 
+	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/api/apitest"
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
-// The liquidator supplies nothing of the borrowed asset, so it cannot take the collateral
-// of 500 USD. It has the rest of the debt written off, once.
-func TestLiquidatorHasBadDebtWrittenOff(t *testing.T) {
-	h := newHunt(t, apitest.NewWithKeys(t))
+func version3(g *ledger.Genesis) { g.Version = 3 }
+
+// The liquidator cannot take the collateral of 500 USD. A write-off would leave it to the
+// borrower, who would owe only 500 USDT after the price has recovered.
+func TestLiquidatorDoesNotForgiveDebtThatHasCollateral(t *testing.T) {
+	h := newHunt(t, apitest.NewWithKeys(t, version3))
 	h.lend(100_000)
 	h.feed("btc", 1_000_000)
 	id := h.borrower(30_000, map[string]uint64{"btc": 100_000_000})
 	h.fall(500)
 	h.believed()
+	if list, err := h.bot.Client.AtRisk(h.ctx, "", 1); err != nil || list.Accounts[0].BadDebt == "" {
+		t.Fatalf("the ledger offers no write-off: %+v, %v", list, err)
+	}
+	if took, _ := h.round(); len(took) != 0 || h.owed(id) < 30_000_000_000 {
+		t.Errorf("%+v; the borrower owes %d", took, h.owed(id))
+	}
+}
+
+// Under version 3, a liquidation of supply with a threshold of 0 is accepted as a write-off.
+func TestLiquidatorDoesNotForgiveDebtByALiquidationWithoutProfit(t *testing.T) {
+	h := newHunt(t, apitest.NewWithKeys(t, version3, withETHPool(0)))
+	h.lend(100_000)
+	h.feed("usdt.eth", 10_000_000)
+	id := h.borrower(30_000, map[string]uint64{"btc": 100_000_000, "eth": 1_000_000_000_000_000_000})
+	h.bot.Least = new(big.Int)
+	h.fall(500)
+	h.believed()
+	if took, _ := h.round(); len(took) != 0 || h.owed(id) < 30_000_000_000 {
+		t.Errorf("%+v; the borrower owes %d", took, h.owed(id))
+	}
+}
+
+// The liquidator supplies nothing of the borrowed asset, so it cannot take the collateral
+// of 1 USD. It has the rest of the debt written off, once.
+func TestLiquidatorHasBadDebtWrittenOff(t *testing.T) {
+	h := newHunt(t, apitest.NewWithKeys(t, version3))
+	h.lend(100_000)
+	h.feed("btc", 1_000_000)
+	id := h.borrower(30_000, map[string]uint64{"btc": 100_000_000})
+	h.fall(1)
+	h.believed()
 	took, _ := h.round()
-	if len(took) != 1 || took[0].WrittenOff == "" || !near(h.owed(id), 500_000_000, 1_000) {
+	if len(took) != 1 || took[0].WrittenOff == "" || !near(h.owed(id), 1_000_000, 1_000) {
 		t.Fatalf("%+v; the borrower owes %d", took, h.owed(id))
 	}
-	h.fall(500) // Interest makes new bad debt, which is not worth a request.
+	h.fall(1) // Interest makes new bad debt, which is not worth a request.
 	if took, _ := h.round(); len(took) != 0 {
 		t.Errorf("in the next round: %+v", took)
 	}

@@ -1,0 +1,35 @@
+package client
+
+import (
+	"fmt"
+	"testing"
+)
+
+func TestPairsIncludeAllSupplyOfAnInsolventBorrower(t *testing.T) {
+	own := []Position{{Pool: "usdt", Supplied: "1000000"}}
+	borrower := []Position{
+		{Pool: "usdt", Owed: "1000000", OwedValue: "1000000"},
+		{Pool: "worthless", Supplied: "1", Collateral: "1", SuppliedValue: "0"},
+		{Pool: "no collateral", Supplied: "500", Collateral: "0", SuppliedValue: "500"},
+	}
+	for i := range maxPairs {
+		borrower = append(borrower, Position{Pool: fmt.Sprint(i), Supplied: "1000", Collateral: "1000", SuppliedValue: "1000"})
+	}
+	if pairs, _ := pairsOf(own, borrower, true); len(pairs) != maxPairs+2 {
+		t.Errorf("%d pairs, want one for each of the %d supplies", len(pairs), maxPairs+2)
+	}
+	if pairs, _ := pairsOf(own, borrower[:3], false); len(pairs) != 1 {
+		t.Errorf("below version 4: %+v", pairs)
+	}
+}
+
+// The ledger drops a position that is empty, and the preview then no longer lists it.
+func TestGainCountsAPositionThatIsSpentEntirely(t *testing.T) {
+	o := gainOf(Preview{
+		Before: &Health{Positions: []Position{{Pool: "usdt", Supplied: "100", SuppliedValue: "100"}}},
+		After:  &Health{Positions: []Position{{Pool: "btc", Supplied: "1", SuppliedValue: "105"}}},
+	}, Liquidation{Debt: "usdt", Collateral: "btc"})
+	if o.repaid.Int64() != 100 || o.profit.Int64() != 5 {
+		t.Errorf("repaid %s for a profit of %s", o.repaid, o.profit)
+	}
+}
