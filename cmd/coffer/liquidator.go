@@ -13,31 +13,43 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/venues"
 	"github.com/spf13/cobra"
 )
 
-const liquidatorHelp = `Watches for borrowers whose health factor is below 1 and liquidates them, the most profitable first
-at oracle prices. It signs requests without asking for confirmation.
+const liquidatorHelp = `Watches for borrowers whose health factor is below 1 and liquidates them, the most profitable first.
+It signs requests without asking for confirmation.
 
 The bot repays debt from your account's supply, so fund it first: send the borrowed assets, such as
-USDT, to the addresses that --fund shows. The collateral that it receives stays in the account,
-unless --withdraw-to gives an address for that asset.
+USDT, to the addresses that --fund shows.
+
+Profit is valued at oracle prices, which can be 15 minutes old. With --venues, it is valued at the
+median of the venues' current prices. If no venue has a price for an asset, the bot warns you, uses
+the oracle price for liquidations, and skips offers with that asset.
 
 Before it liquidates a borrower, the bot fills their offers to repay with collateral if the
-discount is at least --min-discount and the profit is at least --least. Collateral bought this way
-stays in the account, even with --withdraw-to.
+discount is at least --min-discount and the profit is at least --least.
 
 The bot also fills float offers, with the same two limits. These sell the tokens that users paid for
 gas at a discount, and the proceeds refill the cluster's floats. The bot pays with your account's
 supply of ETH or SOL, and the tokens stay in the account. It skips a pool that has a deficit.
 
-Use --no-offers to fill neither kind of offer.
+Use --reserve to keep part of your supply for liquidations, or --no-offers to fill neither kind of
+offer.
+
+Collateral from liquidations and borrowers' offers stays in the account, unless --withdraw-to gives
+an address for that asset. What cannot leave at once is withdrawn later, in parts, whenever the
+maximum fee is at most 1% of the amount. The bot never withdraws your other supply. A restart forgets
+what was still to be withdrawn, so the bot reports that amount when it stops.
+
+From protocol version 4 on, the bot takes an insolvent borrower's last collateral (below $1,000)
+regardless of --least if it loses at most a cent, because the loss is not booked until then.
 
 The bot runs until you interrupt it. If the node does not respond, it reports the error and keeps
 trying. It reports a skipped borrower once, and again if the reason changes.
 
 With --json, each line of standard output is one event: watching, fund, liquidated, filled,
-refilled, skipped, error or stopped.`
+refilled, withdrawn, unwithdrawn, skipped, warning, error or stopped.`
 
 // botEvent is one line of the liquidator. Kind says which of the rest is there.
 type botEvent struct {
@@ -52,6 +64,10 @@ type botEvent struct {
 	Refilled   *client.Refilled   `json:"refilled,omitempty"`
 	Skipped    *client.Skipped    `json:"skipped,omitempty"`
 	Error      string             `json:"error,omitempty"`
+
+	Withdrawn   *client.Withdrawn `json:"withdrawn,omitempty"`
+	Unwithdrawn []botSupply       `json:"unwithdrawn,omitempty"` // seized collateral that the bot leaves supplied when it stops
+	Warning     string            `json:"warning,omitempty"`
 }
 
 // botSupply is what one pool holds for the account, in base units.
@@ -75,6 +91,9 @@ type bot struct {
 	to     []string // --withdraw-to
 	assets map[string]client.Asset
 
+	reserves []string // --reserve
+	venues   []*venues.Venue
+
 	watching bool   // said so, and the last round was good
 	unfed    bool   // said where to supply
 	failed   string // error last said; "": the last round was good
@@ -87,9 +106,10 @@ func newLiquidatorCmd() *cobra.Command {
 	var fund, noOffers bool
 	var minDiscount string
 	var least string
+	var sources []string
 	cmd := clientCmd(&cobra.Command{
 		Use: "liquidator", Short: "Run a bot that liquidates unhealthy loans and fills offers", Long: liquidatorHelp,
-		Example: "  coffer liquidator --fund --file bot.json\n  coffer liquidator --file bot.json --least 5 --json\n  coffer liquidator --file bot.json --withdraw-to btc=bcrt1q… --every 2s",
+		Example: "  coffer liquidator --fund --file bot.json\n  coffer liquidator --file bot.json --least 5 --json\n  coffer liquidator --file bot.json --withdraw-to btc=bcrt1q… --every 2s\n  coffer liquidator --file bot.json --venues kraken,coinbase,bitstamp --reserve usdt.eth=20000",
 		Args:    args(cobra.NoArgs),
 	}, true, func(ctx context.Context, s *session, _ []string) error {
 		b.session = s
@@ -105,6 +125,14 @@ func newLiquidatorCmd() *cobra.Command {
 			if asset, to, ok := strings.Cut(x, "="); !ok || asset == "" || to == "" {
 				return usagef("--withdraw-to %q: must have the form ASSET=ADDRESS", x)
 			}
+		}
+		for _, x := range b.reserves {
+			if asset, amount, ok := strings.Cut(x, "="); !ok || asset == "" || amount == "" {
+				return usagef("--reserve %q: must have the form ASSET=AMOUNT", x)
+			}
+		}
+		if b.venues, err = openVenues(sources); err != nil {
+			return err
 		}
 		if b.Client, b.Signer, b.Account, err = w.signer(ctx, s); err != nil {
 			return err
@@ -122,6 +150,7 @@ func newLiquidatorCmd() *cobra.Command {
 			b.OnFill = func(f client.Filled) { b.say(botEvent{Event: "filled", Filled: &f}) }
 			b.OnRefill = func(r client.Refilled) { b.say(botEvent{Event: "refilled", Refilled: &r}) }
 		}
+		b.OnWithdraw = func(w client.Withdrawn) { b.say(botEvent{Event: "withdrawn", Withdrawn: &w}) }
 		return b.run()
 	})
 	f := cmd.Flags()
@@ -132,7 +161,9 @@ func newLiquidatorCmd() *cobra.Command {
 	f.StringVar(&minDiscount, "min-discount", "0.5%", "minimum discount at which to fill an offer")
 	f.BoolVar(&noOffers, "no-offers", false, "only liquidate, and do not fill offers")
 	f.StringVar(&least, "least", "0.01", "minimum profit of a liquidation or a fill, in USD")
-	f.StringArrayVar(&b.to, "withdraw-to", nil, "withdraw collateral from liquidations immediately, given as ASSET=ADDRESS; repeat for each asset")
+	f.StringArrayVar(&b.to, "withdraw-to", nil, "withdraw collateral from liquidations and offers, given as ASSET=ADDRESS; repeat for each asset")
+	f.StringArrayVar(&b.reserves, "reserve", nil, "supply that only liquidations may spend, given as ASSET=AMOUNT; repeat for each asset (default: none)")
+	f.StringSliceVar(&sources, "venues", nil, "price sources for valuing profit: names of exchanges, URLs of price servers with {asset} for the symbol, or @FILE")
 	f.Lookup("timeout").Usage = "maximum duration of one round"
 	return cmd
 }
@@ -145,6 +176,9 @@ func (b *bot) run() error {
 		ctx, cancel := context.WithTimeout(base, b.timeout)
 		err := b.round(ctx)
 		cancel()
+		if base.Err() != nil || b.once || hopeless(err) {
+			b.sayUnwithdrawn()
+		}
 		switch {
 		case b.lost != nil:
 			return b.lost
@@ -170,6 +204,17 @@ func (b *bot) run() error {
 		case <-base.Done():
 		case <-time.After(b.every):
 		}
+	}
+}
+
+// sayUnwithdrawn reports the seized collateral that the next run will not know of.
+func (b *bot) sayUnwithdrawn() {
+	e, amounts := botEvent{Event: "unwithdrawn", Account: b.Account}, b.AwaitingWithdrawal()
+	for _, pool := range slices.Sorted(maps.Keys(amounts)) {
+		e.Unwithdrawn = append(e.Unwithdrawn, botSupply{pool, amounts[pool]})
+	}
+	if len(amounts) > 0 {
+		b.say(e)
 	}
 }
 
@@ -244,8 +289,37 @@ func (b *bot) learn(ctx context.Context) error {
 			return err
 		}
 	}
+	if b.Reserve, err = b.readReserves(ctx); err != nil {
+		return err
+	}
+	if len(b.venues) > 0 {
+		b.VenuePrice = newVenuePrices(b.venues, assets, func(text string) { b.say(botEvent{Event: "warning", Warning: text}) }).price
+	}
 	b.WithdrawTo, b.assets = to, assets
 	return nil
+}
+
+// readReserves converts the values of --reserve to base units by pool.
+func (b *bot) readReserves(ctx context.Context) (map[string]*big.Int, error) {
+	reserves := map[string]*big.Int{}
+	for _, x := range b.reserves {
+		name, amount, _ := strings.Cut(x, "=")
+		asset, err := b.Client.AssetNamed(ctx, name)
+		switch {
+		case err != nil:
+			return nil, usagef("--reserve %s: %w", x, err)
+		case !asset.Pool:
+			return nil, usagef("--reserve %s: %s has no pool", x, asset.ID)
+		case reserves[asset.ID] != nil:
+			return nil, usagef("--reserve %s: %s is specified twice", x, asset.ID)
+		}
+		n, err := unitsOf("--reserve", amount, asset)
+		if err != nil {
+			return nil, err
+		}
+		reserves[asset.ID], _ = new(big.Int).SetString(n, 10)
+	}
+	return reserves, nil
 }
 
 // fund says where to supply what the account repays debt with.
@@ -306,7 +380,7 @@ func (b *bot) words(e botEvent) string {
 			s += fmt.Sprintf(". Payout %d withdraws the collateral for a fee of at most %s", l.Outflow, cost(l.Collateral, l.MaxFee))
 		}
 		if l.Kept != "" {
-			s += ". The collateral was not withdrawn because " + reason(l.Kept)
+			s += ". The collateral was not withdrawn because " + skipReason(l.Kept)
 		}
 		return s
 	case "filled":
@@ -315,20 +389,52 @@ func (b *bot) words(e botEvent) string {
 	case "refilled":
 		r := e.Refilled
 		return fmt.Sprintf("filled the float offer of %s: paid %s, received %s, profit %s", r.Pool, cost(r.CoinPool, r.Paid), amount(r.Pool, r.Bought), usd(r.Profit))
+	case "withdrawn":
+		w := e.Withdrawn
+		return fmt.Sprintf("payout %d withdraws %s of seized collateral for a fee of at most %s, and %s remains to be withdrawn",
+			w.Outflow, amount(w.Pool, w.Amount), cost(w.Pool, w.MaxFee), amount(w.Pool, w.Remaining))
+	case "unwithdrawn":
+		left := make([]string, len(e.Unwithdrawn))
+		for i, x := range e.Unwithdrawn {
+			left[i] = exact(x.Amount, b.assets[x.Pool].Decimals, b.assets[x.Pool].Symbol)
+		}
+		return "seized collateral that stays supplied: " + strings.Join(left, ", ") + ". The next run will not withdraw it, so use coffer withdraw"
 	case "skipped":
-		what := e.Skipped.Borrower
-		if e.Skipped.FloatOffer != "" {
-			what = "the float offer of " + e.Skipped.FloatOffer
-		}
-		if e.Skipped.Offer != 0 {
-			what = fmt.Sprintf("offer %d of %s", e.Skipped.Offer, what)
-		}
-		if e.Skipped.Detail != "" {
-			return "skipped " + what + ": " + e.Skipped.Detail + " (" + e.Skipped.Code + ")"
-		}
-		return "skipped " + what + ": " + reason(e.Skipped.Code)
+		return skippedWords(e.Skipped)
+	case "warning":
+		return e.Warning
 	case "error":
 		return e.Error
 	}
 	return e.Event
+}
+
+func skippedWords(s *client.Skipped) string {
+	what := s.Borrower
+	switch {
+	case s.FloatOffer != "":
+		what = "the float offer of " + s.FloatOffer
+	case s.Withdrawal != "":
+		what = "the withdrawal of " + s.Withdrawal + " for now"
+	case s.Offer != 0:
+		what = fmt.Sprintf("offer %d of %s", s.Offer, what)
+	}
+	if s.Detail != "" {
+		return "skipped " + what + ": " + s.Detail + " (" + s.Code + ")"
+	}
+	return "skipped " + what + ": " + skipReason(s.Code)
+}
+
+// skipTexts explain the codes that are the liquidator's own.
+var skipTexts = map[string]string{
+	client.SkipNoVenuePrice:     "no venue has a price for one of its assets",
+	client.SkipReserve:          "the remaining supply is reserved for liquidations",
+	client.SkipWithdrawalFailed: "the withdrawal could not be prepared",
+}
+
+func skipReason(code string) string {
+	if text, ok := skipTexts[code]; ok {
+		return text + " (" + code + ")"
+	}
+	return reason(code)
 }

@@ -1,0 +1,129 @@
+package main
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/api/client"
+)
+
+// mockVenue is a price server on the loopback interface, with a key in its URL.
+type mockVenue struct {
+	url      string
+	down     atomic.Bool
+	requests atomic.Int32
+}
+
+func newMockVenue(t *testing.T, btc string) *mockVenue {
+	t.Helper()
+	v := &mockVenue{}
+	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		v.requests.Add(1)
+		if v.down.Load() {
+			panic(http.ErrAbortHandler)
+		}
+		symbol := path.Base(r.URL.Path)
+		fmt.Fprintf(w, `{"asset":%q,"price":%q,"time":%q}`, symbol, map[string]string{"BTC": btc, "USDT": "1"}[symbol], time.Now().Format(time.RFC3339))
+	}))
+	t.Cleanup(srv.Close)
+	v.url = srv.URL + "/hunter2hunter2/{asset}"
+	return v
+}
+
+func TestVenuePriceIsTheMedianOfACurrentReading(t *testing.T) {
+	mocks := []*mockVenue{newMockVenue(t, "90000"), newMockVenue(t, "1"), newMockVenue(t, "40000")}
+	sources, err := openVenues([]string{mocks[0].url, mocks[1].url, mocks[2].url})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var warnings []string
+	p := newVenuePrices(sources, map[string]client.Asset{"btc": {Symbol: "BTC", Pool: true}}, func(s string) { warnings = append(warnings, s) })
+	for range 2 {
+		if got := p.price(t.Context(), "BTC"); got.String() != "4000000000000" || mocks[0].requests.Load() != 1 {
+			t.Fatalf("price %s after %d requests", got, mocks[0].requests.Load())
+		}
+	}
+	for _, v := range mocks {
+		v.down.Store(true)
+	}
+	for range 2 {
+		p.read = p.read.Add(-2 * venueReadingAge)
+		if got := p.price(t.Context(), "BTC"); got != nil {
+			t.Errorf("price %s while no venue responds", got)
+		}
+	}
+	if len(warnings) != 1 || !strings.Contains(warnings[0], "no venue price for BTC") || strings.Contains(warnings[0], "hunter2") {
+		t.Errorf("warnings %q", warnings)
+	}
+}
+
+func TestLiquidatorCommandWithVenuesAndWithdrawals(t *testing.T) {
+	c := newPayeeCLI(t)
+	c.Deposit(c.account, "usdt.eth", ledger.PurposeSupply, 100_000_000_000)
+	alice := " --file " + filepath.Join(t.TempDir(), "alice.json")
+	c.succeeds("wallet new" + alice)
+	c.succeeds("account open" + alice)
+	for id := range c.View().Accounts.All() {
+		if id != c.account {
+			c.Deposit(id, "btc", ledger.PurposeSupply, 100_000_000)
+		}
+	}
+	c.succeeds("borrow 35000 usdt.eth --yes --to 0x71C7656EC7ab88b098defB751B7401B5f6d8976F" + alice)
+	c.Settle()
+	c.succeeds("repay-with-collateral 1000 usdt.eth --sell btc --yes" + alice)
+	expect := func(flags string, texts ...string) {
+		t.Helper()
+		out, _ := c.succeeds("liquidator --once " + flags)
+		for _, text := range texts {
+			if !strings.Contains(out, text) || strings.Contains(out, "hunter2") {
+				t.Errorf("%s: want %q in:\n%s", flags, text, out)
+			}
+		}
+	}
+	low, down := newMockVenue(t, "39000"), newMockVenue(t, "39000")
+	down.down.Store(true)
+	file := filepath.Join(t.TempDir(), "venue")
+	if err := os.WriteFile(file, []byte(low.url+"\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	const withdraw = " --withdraw-to btc=bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080"
+	expect("--reserve usdt.eth=100,000.00", "reserved for liquidations (RESERVE)")
+	expect("--venues @"+file, "UNPROFITABLE")
+	expect("--json --venues "+down.url, `"event":"warning"`, `"code":"NO_VENUE_PRICE"`)
+	expect("--reserve usdt.eth=99500"+withdraw, "filled offer", "BTC of seized collateral for a fee of at most")
+
+	c.Settle()
+	c.Stop("btc", ledger.FlagWithdrawOff)
+	c.Tick(15 * time.Second)
+	c.Prices(map[string]uint64{"btc": 41_000, "eth": 2_500, "usdt.eth": 1})
+	c.Tick(601 * time.Second)
+	c.Say(ledger.KindFee, []ledger.FeeReport{{Chain: "btc", Rate: 1_000}})
+	expect("--no-offers --venues "+low.url+","+down.url, "UNPROFITABLE")
+	expect("--no-offers --venues "+down.url+withdraw,
+		"liquidations use its oracle price", "liquidated", "skipped the withdrawal of btc for now", "seized collateral that stays supplied: 0.88")
+}
+
+func TestLiquidatorCommandRejectsWrongVenuesAndReserves(t *testing.T) {
+	c := newPayeeCLI(t)
+	for flags, cause := range map[string]string{
+		"--venues nowhere":                "unknown venue",
+		"--venues ftp://127.0.0.1/prices": "must use https",
+		"--venues http://127.0.0.1:1/{asset},http://127.0.0.1:1/{asset}": "specified twice",
+		"--reserve 5000":                  "ASSET=AMOUNT",
+		"--reserve doge=1":                "expected one of",
+		"--reserve eth=1":                 "has no pool",
+		"--reserve btc=lots":              "expected a number",
+		"--reserve btc=1 --reserve BTC=2": "specified twice",
+	} {
+		c.fails("liquidator --once "+flags, cause)
+	}
+}
