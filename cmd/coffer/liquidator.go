@@ -39,8 +39,8 @@ offer.
 
 Collateral from liquidations and borrowers' offers stays in the account, unless --withdraw-to gives
 an address for that asset. What cannot leave at once is withdrawn later, in parts, whenever the
-maximum fee is at most 1% of the amount. The bot never withdraws your other supply. A restart forgets
-what was still to be withdrawn, so the bot reports that amount when it stops.
+maximum fee is at most 1% of the amount. The bot never withdraws your other supply. A restart
+forgets what was still to be withdrawn, so the bot reports that amount when it stops.
 
 From protocol version 4 on, the bot takes an insolvent borrower's last collateral (below $1,000)
 regardless of --least if it loses at most a cent, because the loss is not booked until then.
