@@ -162,7 +162,9 @@ func newVoteSocialiseCmd() *cobra.Command {
 	return proposeCmd(&cobra.Command{
 		Use: "socialise POOL", Short: "Propose that a pool's suppliers bear its deficit",
 		Long: `The members must approve this proposal twice, at least a day apart. A day after the second vote,
-the deficit is deducted from all suppliers of the pool in proportion to their supply.`,
+the pool's treasury pays what it can, and the rest is deducted from all suppliers in proportion to
+their supply, including what they have withdrawn since the deficit froze the pool. Before protocol
+version 4, the treasury and withdrawals get no such treatment, and bad debt needs this vote too.`,
 		Example: "  coffer vote socialise btc --text 'nothing else is left' --dir ./n1",
 		Args:    args(cobra.ExactArgs(1)),
 	}, false, func(_ string, a []string) (client.Proposal, error) {

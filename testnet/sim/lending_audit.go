@@ -151,7 +151,7 @@ func (a *auditor) liquidated(o *observed, events []ledger.Event) error {
 		if pool == o.Pool {
 			want = minus(want, rat(z.repaid))
 		}
-		if got := a.gained(o, o.account, pool); !near(got, want) {
+		if got := a.gained(o, o.account, pool); !near(got, minus(want, a.shareOfLoss(o.account, pool, events))) {
 			return fmt.Errorf("the liquidator's balance of %s changed by %s, want %s", pool, got.RatString(), want.RatString())
 		}
 	}
@@ -159,6 +159,20 @@ func (a *auditor) liquidated(o *observed, events []ledger.Event) error {
 		a.s.rep.Liquidations++
 	}
 	return a.borrowerBooked(o, borrower, z)
+}
+
+// shareOfLoss is an account's part of the bad debt that a command charged to a pool's lenders.
+func (a *auditor) shareOfLoss(id ledger.AccountID, pool string, events []ledger.Event) *big.Rat {
+	share := new(big.Rat)
+	p, _ := a.s.reference.Pools.Get(pool)
+	account, _ := a.s.reference.Accounts.Get(id)
+	for _, e := range events {
+		if e.Name == ledger.EventBadDebtShared && e.Asset == pool {
+			part := new(big.Rat).Quo(rat(account.Position(pool).Supply), rat(add(p.SupplyShares, p.TreasuryShares)))
+			share.Add(share, part.Mul(part, rat(fixed.MustParse(e.Amount))))
+		}
+	}
+	return share
 }
 
 // unhealthy reports whether an account's health factor is below 1, allowing for rounding.
