@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/custody"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
@@ -42,6 +43,8 @@ func (x *execution) lockBond(r Request) Code {
 		return NotAllowed
 	case p.Paused:
 		return Paused
+	case p.Impaired.Open && s.Has(core.FairDeficits): // The balance beyond the deficit limit has to pay for withdrawals.
+		return DeficitLimit
 	}
 	shares, err := fixed.MulDivCeil(amount, fixed.Ray, p.SupplyIndex)
 	if err != nil {

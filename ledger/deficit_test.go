@@ -42,13 +42,13 @@ func TestFirstToWithdrawBearsAnEqualPartOfADeficit(t *testing.T) {
 	runner, half := c.lenderOf(8, 100_000), c.lenderOf(9, 100_000)
 	c.refresh()
 	c.loseCustody("usdt.eth", "30000000000")
+	if code := c.ask(runner, c.lock(0, "usdt.eth", "5000000000")); code != DeficitLimit {
+		t.Errorf("the runner hides their share in a bond: %s", code)
+	}
 	ran := c.withdrawMostUSDT(runner)
 	c.refresh()
 	c.accepts(half, c.payout(address.ActionWithdraw, "usdt.eth", "50000000000", payeeETH, "10000000"))
 	c.settle()
-	if code := c.ask(runner, c.lock(0, "usdt.eth", "5000000000")); code != InsufficientBalance {
-		t.Errorf("the runner hides the rest in a bond: %s", code)
-	}
 	c.socialised("usdt.eth")
 	wantAbout(t, "the runner", ran+c.usdtOf(runner), 90_000)
 	wantAbout(t, "the lender who withdrew half", 50_000+c.usdtOf(half), 90_000)

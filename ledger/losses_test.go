@@ -445,3 +445,69 @@ func TestReorganizedTopUpLeavesFinalCollateralAlone(t *testing.T) {
 		t.Errorf("the collateral went from %s to %s", before.CollValue, after.CollValue)
 	}
 }
+
+// The debt of a reversed deposit is booked, and its owner takes a new loan before it returns.
+func TestNewLoanCannotTakeARecovery(t *testing.T) {
+	c, _, other := lent(t, underRules(NewestRules))
+	c.deposit(accountOf(c, other), "btc", PurposeSupply, "100000000")
+	w := btcWallet(9)
+	id := c.open(w)
+	f := c.inflowTo(id, "btc", PurposeSupply, "50000000")
+	c.all(KindInflow, f)
+	c.withdrawBTC(w, "50000000")
+	c.tick(1_000)
+	c.undo(f)
+	c.pay(c.payment())
+	c.mine(Bitcoin, core.ReversalWindow)
+	c.btcAt(btcSound)
+	if c.s.Accounts.at(id).Indebted() {
+		t.Fatal("the debt is not booked")
+	}
+	c.deposit(id, "usdt.eth", PurposeSupply, "50000000000")
+	c.live(3_600_000)
+	c.refresh()
+	borrow := c.payout(address.ActionBorrow, "btc", "50000000", payeeBTC(1), "10000")
+	if code := c.ask(w, borrow); code != HasDebt {
+		t.Errorf("a loan that the deposit would repay: %s", code)
+	}
+	f.Height, f.Block = c.s.Tips.at(Bitcoin).Height, "block-3"
+	c.all(KindInflow, f)
+	c.accepts(w, borrow)
+}
+
+// A pause may mean that the price is wrong, so nobody can seize supply at it.
+func TestRecoveryWaitsForAPausedPool(t *testing.T) {
+	c, _, borrower, b := withdrawing(t, "10000000")
+	for range 5 {
+		c.btcAt("10000000000000") // The loss of 5,429 USDT is worth 5,429,000 sat.
+	}
+	c.confirmCancellation(b)
+	c.carried(stop("btc", FlagPaused))
+	for range 5 {
+		c.btcAt("1000000000000")
+	}
+	if !c.s.Pools.at("btc").Paused {
+		t.Fatal("the pool is not paused")
+	}
+	c.repayOnEthereum(borrower, "3010000000")
+	if has := c.holdsBTC(accountOf(c, borrower)); has.Less(n("4500000")) {
+		t.Errorf("the borrower keeps %s sat", has)
+	}
+}
+
+// A reversed deposit that does not return keeps the record of an assessment while the loan recovers.
+func TestOldAssessmentDoesNotPriceALaterOne(t *testing.T) {
+	c, lender, borrower := dipped(t, btcSound, underRules(NewestRules))
+	id := accountOf(c, borrower)
+	f := c.inflowTo(id, "btc", PurposeSupply, "50000000")
+	c.all(KindInflow, f)
+	c.undo(f)
+	c.btcAt("1000000000000")
+	c.accepts(lender, c.liquidate(borrower, "max", "", "0")) // 5,000 USDT are covered.
+	c.deposit(id, "btc", PurposeSupply, "100000000")
+	c.deposit(id, "btc", PurposeSupply, "10000")
+	before := c.bookedUSDT()
+	c.btcAt("100000000000")
+	c.accepts(lender, c.liquidate(borrower, "max", "", "0"))
+	wantAbout(t, "the second loss", c.bookedUSDT()-before, 5_000-952-500)
+}

@@ -89,6 +89,9 @@ func (s *State) refusalNumbers(r Request, code Code) (limit, found string) {
 		}
 		return s.lending().SuppliedIn(account, c.Pool).String(), amount.String()
 	case DeficitLimit:
+		if c.Action == address.ActionLockBond {
+			return "0", amount.String()
+		}
 		v := s.synced(account)
 		left, _ := v.lending().MayWithdraw(v.Accounts.at(account), v.Pools.at(c.Pool))
 		return left.String(), amount.String()

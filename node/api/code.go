@@ -145,7 +145,7 @@ var advice = map[ledger.Code]string{
 	ledger.NoDebt:              "the account has no debt in this pool",
 	ledger.Dust:                "the remainder would be too small: use the full amount",
 	ledger.NoDeficit:           "the pool has no deficit to cover",
-	ledger.HasDebt:             "the account still has debt: repay it first",
+	ledger.HasDebt:             "the account still has debt, or funds that have to pay for its written-off debt: repay any debt first",
 	ledger.Insolvent:           "the operation would leave the pool unable to pay its depositors",
 	ledger.Arith:               "the calculation is out of range: try a different amount",
 	ledger.Grace:               "the borrower cannot be liquidated yet, because the loan has only just become unhealthy, a deposit is on its way, or the grace period after an outage has not ended: try again later",

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/danielgtaylor/huma/v2"
 )
@@ -52,4 +53,12 @@ func (s *server) atRisk(_ context.Context, v view, in *atRiskInput) (*client.AtR
 		out.Accounts = append(out.Accounts, a)
 	}
 	return out, nil
+}
+
+// badDebtShare is what a position has lost to a fall of the supply index between two states.
+func badDebtShare(before, after view, at ledger.Position) fixed.Int {
+	was, _ := before.Market(at.Pool)
+	is, _ := after.Market(at.Pool)
+	lost, _ := fixed.MulDivFloor(at.Supply, minus(was.Pool.SupplyIndex, is.Pool.SupplyIndex), fixed.Ray) // It is a part of a balance, so it fits.
+	return lost
 }

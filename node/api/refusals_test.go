@@ -478,7 +478,7 @@ func refusedToLiquidate(t *testing.T, reached map[ledger.Code]bool) {
 }
 
 func refusedByADeficit(t *testing.T, reached map[ledger.Code]bool) {
-	s := newScene(t, reached, apitest.NewWithKeys(t))
+	s := newScene(t, reached, apitest.NewWithKeys(t, func(g *ledger.Genesis) { g.Version = 3 })) // Later, bad debt leaves no deficit.
 	btc, eth, p2tr := s.wallet.SignerBTC(), s.wallet.SignerETH(), s.wallet.SignerP2TR()
 	id, lender := s.account(btc, "btc", 100_000_000), s.account(eth, "usdt.eth", 100_000_000_000)
 	insurer := s.account(p2tr, "btc", 1_000_000_000)

@@ -624,6 +624,9 @@ func (s *server) previewRequest(ctx context.Context, in *previewInput) (*reply[c
 		h := after.health(acc)
 		out.After, out.Offer = &h, after.previewedOffer(c.Command)
 		out.LiquidationPenalty = after.liquidationPenalty(acc)
+		if c.Action == address.ActionLiquidate {
+			out.BadDebtShare = unlessZero(badDebtShare(v, after, acc.Position(c.Pool)))
+		}
 		if c.Action == address.ActionBorrow {
 			out.RepaidFromSupply = unlessZero(minus(v.supplied(account, c.Pool), after.supplied(account, c.Pool)))
 		}

@@ -42,11 +42,7 @@ func (s *State) BondID(m core.MemberID, pool string) core.AccountID {
 func (s *State) Lockable(id core.AccountID, pool string) fixed.Int {
 	a := s.Accounts.At(id)
 	at := a.Position(pool)
-	kept := s.Unfinal(a, pool)
-	if p := s.Pools.At(pool); s.Has(core.FairDeficits) { // What a vote would charge for its withdrawals stays in the account.
-		kept = saturatingSum(kept, withdrawalsShare(a, p, p.Deficit, p.Impaired.Claims))
-	}
-	return excessOver(at.Supply, kept)
+	return storage.Must(fixed.Sub(at.Supply, core.Lesser(at.Supply, s.Unfinal(a, pool))))
 }
 
 // LeastBond is the least that an account may lock in a pool for the member of the bond id:

@@ -159,6 +159,7 @@ func (x *Execution) writeOffShares(c *fixed.Calc, id core.AccountID, bad *BadDeb
 func (p *Pool) burnTreasury(c *fixed.Calc, most fixed.Int) fixed.Int {
 	paid := most.Min(p.TreasuryBalance())
 	p.TreasuryShares = excessOver(p.TreasuryShares, c.MulDivCeil(paid, fixed.Ray, p.SupplyIndex))
+	p.Uninsured = p.Uninsured.Min(p.TreasuryShares) // Otherwise a later recovery would be swept as insurance.
 	return paid
 }
 

@@ -46,9 +46,6 @@ func (s *State) CoverFromTreasury(pool string) {
 func withdrawalsShare(a accounts.Account, p Pool, deficit, claims fixed.Int) fixed.Int {
 	shares := a.Position(p.Param.Asset).Supply
 	withdrawn := HeldIn(a, p).Withdrawn
-	if !p.Impaired.Open || withdrawn.IsZero() {
-		return fixed.Int{}
-	}
 	var c fixed.Calc
 	share := c.MulDivCeil(c.MulDivFloor(withdrawn, deficit, excessOver(claims, deficit)), fixed.Ray, p.SupplyIndex)
 	if c.Err() != nil {

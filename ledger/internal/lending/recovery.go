@@ -109,6 +109,10 @@ func (s *State) HoldsRecoverable(id core.AccountID) bool {
 	return r != nil && r.hasLoss() && slices.ContainsFunc(r.Entries, func(e RecoveryEntry) bool { return !e.Arrived.IsZero() })
 }
 
+// AwaitsRecovery reports whether funds may still arrive for a booked loss of an account. It must not
+// borrow meanwhile, because they would repay the new loan instead.
+func (s *State) AwaitsRecovery(id core.AccountID) bool { return s.Recoveries.At(id).hasLoss() }
+
 // Recalls reports whether a payout should come back, because it covers debt or a booked loss.
 func (s *State) Recalls(o core.Outflow) bool {
 	r := s.Recoveries.Row(o.Account)
@@ -122,6 +126,11 @@ func (x *Execution) Recover(id core.AccountID, awaited bool) {
 	s := x.State
 	r, indebted := s.recoveryOf(id), s.Accounts.At(id).Indebted()
 	s.noteHoldings(id, &r)
+	if h, code := s.WeighAccount(s.Accounts.At(id), AsClosed); code == core.OK && h.Healthy() {
+		for i := range r.Entries { // The next assessment is a first one again.
+			r.Entries[i].Low, r.Entries[i].High = fixed.Int{}, fixed.Int{}
+		}
+	}
 	if s.Recoveries.Put(id, r); !indebted && s.HoldsRecoverable(id) {
 		s.Sync()
 		r = s.recoveryOf(id)
@@ -135,7 +144,7 @@ func (x *Execution) Recover(id core.AccountID, awaited bool) {
 }
 
 // collect moves the arrived funds to the treasuries, up to the loss: first those in the lost asset
-// itself, and then the others if their prices are reliable.
+// itself, and then the others if a liquidation could rely on their prices.
 func (x *Execution) collect(id core.AccountID, r *Recovery) {
 	s := x.State
 	var c fixed.Calc
@@ -148,7 +157,7 @@ func (x *Execution) collect(id core.AccountID, r *Recovery) {
 	for i := range r.Entries {
 		for j := range r.Entries {
 			funds, loss := &r.Entries[i], &r.Entries[j]
-			if funds.Arrived.IsZero() || loss.Lost.IsZero() || s.liquidationPriceCode(funds.Pool, loss.Pool) != core.OK {
+			if funds.Arrived.IsZero() || loss.Lost.IsZero() || !s.Seizable(funds.Pool) || !s.Seizable(loss.Pool) {
 				continue
 			}
 			from, to := s.EmptyLeg(funds.Pool, AsClosed), s.EmptyLeg(loss.Pool, AsClosed)

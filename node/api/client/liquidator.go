@@ -391,7 +391,8 @@ func (r *round) try(ctx context.Context, ask Liquidation) (o offer, code string,
 	return o, "OK", nil
 }
 
-// gainOf reads from an accepted preview what the account pays and gets.
+// gainOf reads from an accepted preview what the account pays and gets. Its share of the bad debt that
+// the request books is left out, because it would bear that share whoever liquidates.
 func gainOf(p Preview, ask Liquidation) offer {
 	o := offer{Liquidation: ask, fresh: true, repaid: new(big.Int), gained: new(big.Int), profit: new(big.Int), unit: new(big.Rat)}
 	before := map[string]Position{}
@@ -406,6 +407,13 @@ func gainOf(p Preview, ask Liquidation) offer {
 		}
 	}
 	for _, x := range after {
+		if x.Pool != ask.Debt && x.Pool != ask.Collateral {
+			continue
+		}
+		if left := number(x.Supplied); x.Pool == ask.Debt && left.Sign() > 0 {
+			whole := new(big.Int).Add(left, number(p.BadDebtShare))
+			x.Supplied, x.SuppliedValue = whole.String(), proportion(number(x.SuppliedValue), whole, left).String()
+		}
 		moved := new(big.Int).Sub(number(x.Supplied), number(before[x.Pool].Supplied))
 		o.profit.Add(o.profit, number(x.SuppliedValue))
 		o.profit.Sub(o.profit, number(before[x.Pool].SuppliedValue))

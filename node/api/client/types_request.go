@@ -102,6 +102,8 @@ type Preview struct {
 	ExpectedAfterCaps *time.Time `json:"expectedAfterCaps,omitempty" doc:"The time at which the outflow caps are expected to let the payout pass. It is an estimate, and is absent if the payout does not have to wait for a cap."`
 	RepaidFromSupply  string     `json:"repaidFromSupply,omitempty" doc:"For Borrow, the account's own supply of the asset that would repay debt immediately, in base units."`
 
+	BadDebtShare string `json:"badDebtShare,omitempty" doc:"For Liquidate, the account's own share, as a lender, of the bad debt that the request would book in the pool that it repays, in base units. The balance in after is net of it."`
+
 	LiquidationPenalty *uint64 `json:"liquidationPenaltyBps,omitempty" doc:"The collateral that a liquidation takes beyond the debt that it repays, in basis points of that debt: 500 is 5%. This is the largest value among the account's collateral assets. Absent if there is no debt."`
 
 	Loan *Loan `json:"loan,omitempty" doc:"The terms that Open loan would set."`
