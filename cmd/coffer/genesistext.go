@@ -25,8 +25,13 @@ func readGenesis(path string) (ledger.Genesis, error) { return readEntries(path,
 // readEntries is readGenesis for a file that need not have Params: some entries of the
 // lists, as a vote brings them.
 func readEntries(path string, whole bool) (ledger.Genesis, error) {
+	return readEditedEntries(path, whole, ratios)
+}
+
+// readEditedEntries is readEntries with a function that rewrites the text before it is decoded.
+func readEditedEntries(path string, whole bool, edit func([]byte) ([]byte, error)) (ledger.Genesis, error) {
 	var g ledger.Genesis
-	if err := node.ReadTOML(path, &g, ratios); err != nil {
+	if err := node.ReadTOML(path, &g, edit); err != nil {
 		return g, fmt.Errorf("genesis: %w", err)
 	}
 	if reflect.ValueOf(g).IsZero() {

@@ -159,7 +159,7 @@ Environment:
 		newActivitiesCmd(), newHistoryCmd(), newWatchCmd(), newShowCmd(), newProofCmd(), newVerifyProofCmd(), newWebCmd(), newHookCmd(), newNotifyCmd())
 	group("Node operation", newNodeCmd(), newVotesCmd(), newVoteCmd(), newPauseCmd(), newResumeCmd(), newWeighCmd(), newDrilledCmd(), newKeyCmd(), newBondCmd())
 	group("Theft insurance", newGuardianCmd(), newEvidenceCmd(), newRedeemCmd())
-	group("Testing and benchmarks", newTestnetCmd(), newBenchCmd(), newChaosCmd())
+	group("Testing and benchmarks", newTestnetCmd(), newStressCmd(), newBenchCmd(), newChaosCmd())
 	root.AddCommand(newVersionCmd(), newCompletionCmd())
 	secondsToo(root)
 	addPayeeFlags(root, root)

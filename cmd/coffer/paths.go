@@ -15,6 +15,7 @@ import (
 var pathFlags = map[string]bool{
 	"dir": true, "file": true, "new-file": true, "out": true, "verify": true, "from": true, "backup": true, "config": true, "pin": true, "state": true, "secret-file": true,
 	"passphrase-file": true, "new-passphrase-file": true, "backup-passphrase-file": true, "identity-file": true,
+	"genesis": true, "gas": true, "html": true,
 }
 
 // pathVariables are the environment variables that do.
