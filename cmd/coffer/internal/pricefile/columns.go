@@ -56,17 +56,21 @@ func findColumns(t *table) (columns, error) {
 	cols := findTime(names, first.cells)
 	for _, r := range t.preamble {
 		// A damaged first row must not pass for a title.
-		if len(r.cells) >= len(first.cells) && !strings.HasPrefix(r.cells[0], "#") && (looksLikeTime(r.cells[cols.date]) || looksLikeNumber(r.cells[len(first.cells)-1])) {
+		hasTime := cols.date < len(r.cells) && looksLikeTime(r.cells[cols.date])
+		endsInNumber := len(r.cells) == len(first.cells) && looksLikeNumber(r.cells[len(r.cells)-1])
+		if (hasTime || endsInNumber) && !strings.HasPrefix(r.cells[0], "#") {
 			return cols, fmt.Errorf("line %d: expected a time and a price, but found %s", r.line, typed.Shown(strings.Join(r.cells, " ")))
 		}
 	}
 
+	// Several rows are examined, so that one damaged cell does not hide its column.
+	sample := t.records[:min(len(t.records), 20)]
 	var candidates []int // the columns that may hold a price
 	for i, name := range names {
-		numeric := i < len(first.cells) && looksLikeNumber(first.cells[i])
+		numeric := slices.ContainsFunc(sample, func(r record) bool { return i < len(r.cells) && looksLikeNumber(r.cells[i]) })
 		isTime := i == cols.date || i == cols.clock || hasWord(name, timeWords...)
-		known := hasWord(name, priceWords...) || hasWord(name, slices.Concat(candleWords[:]...)...)
-		if !isTime && !hasWord(name, otherWords...) && (numeric && (i > cols.date || name != "") || known && (numeric || i >= len(first.cells) || first.cells[i] == "")) {
+		isRowNumber := i < cols.date && name == "" && cols.date < len(names)-1
+		if numeric && !isTime && !isRowNumber && !hasWord(name, otherWords...) {
 			candidates = append(candidates, i)
 		}
 	}
@@ -104,13 +108,15 @@ func findTime(names, cells []string) columns {
 		switch {
 		case !looksLikeTime(cell):
 			continue
+		case !hasWord(names[i], timeWords...) && serialDay.MatchString(cell): // It may be a price.
 		case !hasWord(names[i], timeWords...):
-		case hasWord(names[i], "close", "end", "high", "low"):
 			rank = 1
-		case unixTime.MatchString(cell):
-			rank = 3
-		default:
+		case hasWord(names[i], "close", "end", "high", "low"):
 			rank = 2
+		case unixTime.MatchString(cell):
+			rank = 4
+		default:
+			rank = 3
 		}
 		if rank > best {
 			cols.date, best = i, rank

@@ -137,9 +137,8 @@ func split(text []byte, separator rune, limit int) (records []record, err error)
 
 // hasPrice reports whether a record has a time, and a number in another cell.
 func (r record) hasPrice() bool {
-	at := slices.IndexFunc(r.cells, looksLikeTime)
 	for i, cell := range r.cells {
-		if at >= 0 && i != at && looksLikeNumber(cell) {
+		if looksLikeTime(cell) && (slices.ContainsFunc(r.cells[:i], looksLikeNumber) || slices.ContainsFunc(r.cells[i+1:], looksLikeNumber)) {
 			return !strings.HasPrefix(r.cells[0], "#")
 		}
 	}
@@ -162,13 +161,15 @@ func (t *table) dropNotes() {
 	t.records = slices.DeleteFunc(t.records, func(r record) bool {
 		return strings.HasPrefix(r.cells[0], "#") || header != nil && slices.Equal(r.cells, header.cells)
 	})
-	for {
-		last := t.records[len(t.records)-1]
-		if slices.ContainsFunc(last.cells, looksLikeTime) || strings.ContainsAny(last.cells[0][:min(1, len(last.cells[0]))], "0123456789") {
-			return
-		}
+	for len(t.records) > 1 && t.records[len(t.records)-1].isFooter() {
 		t.records = t.records[:len(t.records)-1]
 	}
+}
+
+// isFooter reports whether a record is a remark or a summary, as opposed to a damaged row.
+func (r record) isFooter() bool {
+	return !slices.ContainsFunc(r.cells, looksLikeTime) &&
+		(!slices.ContainsFunc(r.cells, looksLikeNumber) || hasWord(r.cells[0], "total", "totals", "sum", "average", "mean"))
 }
 
 // checkWidths rejects rows that lack a column, and rows whose numbers were split at a comma.

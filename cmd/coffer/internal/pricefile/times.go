@@ -30,7 +30,8 @@ var (
 
 	clockOnly    = regexp.MustCompile(`(?i)^` + clockPattern + `$`)
 	dateAndClock = regexp.MustCompile(`(?i)^(.*?)(?:(?:t|,?\pZ+(?:at )?)` + clockPattern + `)?$`)
-	compactDate  = regexp.MustCompile(`^(20\d\d)([01]\d)([0-3]\d)(?:[T ]?([0-2]\d)([0-5]\d)([0-5]\d)Z?)?$`)
+	compactDate  = regexp.MustCompile(`^(20\d\d)([01]\d)([0-3]\d)($|[T ])`)
+	compactTime  = regexp.MustCompile(`^(20\d{6})[T ]?([0-2]\d)([0-5]\d)([0-5]\d)Z?$`)
 	datePart     = regexp.MustCompile(`\pL+|\d+`)
 	dateLetters  = regexp.MustCompile(`^[\pL\d\pZ,./-]+$`)
 )
@@ -126,9 +127,7 @@ func parseTime(cell string, order dateOrder) (time.Time, error) {
 		days, _ := strconv.ParseFloat(strings.Replace(cell, ",", ".", 1), 64) // The pattern admits only numbers.
 		return time.Date(1899, time.December, 30, 0, 0, 0, 0, time.UTC).Add(time.Duration(math.Round(days*86_400)) * time.Second), nil
 	}
-	if m := compactDate.FindStringSubmatch(cell); m != nil {
-		cell = fmt.Sprintf("%s-%s-%s %02s:%02s:%02s", m[1], m[2], m[3], m[4], m[5], m[6])
-	}
+	cell = compactDate.ReplaceAllString(compactTime.ReplaceAllString(cell, "$1 $2:$3:$4"), "$1-$2-$3$4")
 	m := dateAndClock.FindStringSubmatch(cell)
 	if m == nil {
 		return time.Time{}, errNoTime

@@ -22,6 +22,9 @@ type cluster struct {
 	users    int
 	onEvent  func(ledger.Event)
 
+	// hashing computes heads and state roots, as a node does. Only the key generation needs them.
+	hashing bool
+
 	// err is the first failure. Later entries are dropped, so callers need to check it only once a round.
 	err error
 }
@@ -39,7 +42,9 @@ func newCluster(g ledger.Genesis, keys []ed25519.PrivateKey) (*cluster, error) {
 		return nil, err
 	}
 	c := &cluster{state: state, keys: keys, quorum: max(g.Epoch.Q(), 2*g.Epoch.F+1), onEvent: func(ledger.Event) {}}
+	c.hashing = true
 	c.generateKeys()
+	c.hashing = false
 	return c, c.err
 }
 
@@ -54,7 +59,12 @@ func (c *cluster) execute(command ledger.Command) ledger.Code {
 	if c.err != nil {
 		return ledger.Broken
 	}
-	result := c.state.ExecuteWith(ledger.Marshal(command), trusted{})
+	var result ledger.Result
+	if c.hashing {
+		result = c.state.ExecuteWith(ledger.Marshal(command), trusted{})
+	} else {
+		result = c.state.Simulate(command, trusted{})
+	}
 	if len(result.Panics) > 0 {
 		c.fail("a log entry triggered a bug in Coffer: %s", result.Panics[0])
 	}

@@ -74,6 +74,11 @@ func Run(ctx context.Context, cfg Config) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
+	return r.complete(ctx, cfg)
+}
+
+// complete opens the book and plays all rounds.
+func (r *run) complete(ctx context.Context, cfg Config) (*Result, error) {
 	if err := r.openBook(ctx); err != nil {
 		return nil, fmt.Errorf("open the book of loans: %w", err)
 	}
