@@ -31,7 +31,7 @@ func plain(cell string) bool {
 
 // bare removes a currency or unit, and the spaces or apostrophes between groups of digits.
 func bare(cell string) string {
-	if plain(cell) {
+	if strings.Trim(cell, "0123456789.,") == "" {
 		return cell
 	}
 	if cell = unitAround.ReplaceAllString(cell, ""); !spacedGroups.MatchString(cell) {

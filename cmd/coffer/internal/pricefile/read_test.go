@@ -145,6 +145,7 @@ func TestErrorsNameTheFileLineAndCause(t *testing.T) {
 		"time,price\n1724590740,\n" + header[11:] + "1724590860,1\n": "line 2: expected a time and a price",
 		"1724590740,oops\n" + header[11:]:                            "line 1: expected a time and a price",
 		"t,o,h,l,c\n1724590800,n/a,9,9,9\n1724590860,9,9,9,9\n":      `line 2, column 2: the price "n/a" is not a number`,
+		header + "1724590860,9,\"low\n1724590920,9\n":                "line 3, column 3: a quotation mark is not closed",
 		"1.72459E+12,1\n1.72459E+12,2\n":                             "a spreadsheet has rounded",
 		"05/08/2024 10:00,1\n05/08/2024 11:00,2\n":                   "may start with the day or the month",
 		"1724590800;1,234\n1724590860;1,200\n":                       "may have decimals or a thousands separator",

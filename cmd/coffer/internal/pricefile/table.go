@@ -19,6 +19,9 @@ const (
 
 	// maxLineBytes limits a line, and so the number of cells in it.
 	maxLineBytes = 4 << 10
+
+	// maxCells limits the memory for a file with many short cells.
+	maxCells = 20 * maxRows
 )
 
 // separators are tried in this order. Commas and spaces also occur inside numbers and dates.
@@ -113,7 +116,7 @@ func readTable(data []byte) (*table, error) {
 func split(text []byte, separator rune, limit int) (records []record, err error) {
 	reader := csv.NewReader(bytes.NewReader(text))
 	reader.Comma, reader.FieldsPerRecord, reader.LazyQuotes, reader.TrimLeadingSpace = separator, -1, true, separator != '\t'
-	for len(records) < limit {
+	for total := 0; len(records) < limit; {
 		cells, err := reader.Read()
 		if errors.Is(err, io.EOF) {
 			break
@@ -122,7 +125,13 @@ func split(text []byte, separator rune, limit int) (records []record, err error)
 			return records, err
 		}
 		line, _ := reader.FieldPos(0)
+		if total += len(cells); total > maxCells {
+			return records, fmt.Errorf("line %d: the file exceeds the limit of %d cells: delete the columns or days that you do not need", line, maxCells)
+		}
 		for i, cell := range cells {
+			if _, rest, _ := strings.Cut(cell, "\n"); strings.ContainsRune(rest, separator) && len(records) > 0 {
+				return records, fmt.Errorf("line %d, column %d: a quotation mark is not closed", line, i+1)
+			}
 			cells[i] = typed.Clean(strings.TrimPrefix(cell, "=")) // Some exports write ="1.5" to keep a cell as text.
 		}
 		for len(cells) > 0 && cells[len(cells)-1] == "" {

@@ -79,8 +79,9 @@ func readTimes(t *table, cols columns, rows []row) error {
 		return r.cells[cols.date]
 	}
 	readAll := func(order dateOrder) (times []time.Time, err error) {
+		parser := timeParser{order: order, parts: map[string]time.Time{}}
 		for _, r := range t.records {
-			at, err := parseTime(cell(r), order)
+			at, err := parser.parse(cell(r))
 			if err != nil {
 				return times, fmt.Errorf("line %d, column %d: %s %w", r.line, cols.date+1, typed.Shown(cell(r)), err)
 			}
@@ -103,6 +104,36 @@ func readTimes(t *table, cols columns, rows []row) error {
 		rows[i].time, rows[i].line = at, t.records[i].line
 	}
 	return err
+}
+
+// timeParser remembers dates and times of day. A long file repeats both, and parsing them is slow.
+type timeParser struct {
+	order dateOrder
+	parts map[string]time.Time
+}
+
+func (p timeParser) parse(cell string) (time.Time, error) {
+	if beforeColon, _, hasClock := strings.Cut(cell, ":"); hasClock {
+		date := strings.TrimRight(beforeColon, "0123456789")
+		midnight, dateOK := p.part(date + "00:00")
+		clock, clockOK := p.part("1970-01-01 " + cell[len(date):])
+		if dateOK && clockOK {
+			return midnight.Add(clock.Sub(time.Unix(0, 0))), nil
+		}
+	}
+	return parseTime(cell, p.order)
+}
+
+func (p timeParser) part(text string) (time.Time, bool) {
+	at, known := p.parts[text]
+	if !known {
+		var err error
+		if at, err = parseTime(text, p.order); err != nil {
+			return at, false
+		}
+		p.parts[text] = at
+	}
+	return at, true
 }
 
 func extent(times []time.Time) time.Duration {

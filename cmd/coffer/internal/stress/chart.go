@@ -70,6 +70,11 @@ func newChart(title, unit string, timeline []sample, measures ...measure) chart 
 		for _, s := range extremes(timeline, m) {
 			fmt.Fprintf(&points, "%.1f,%.1f ", plotWidth*s.elapsed.Minutes()/total, y(m.value(s)))
 		}
+		// Equal lines would hide each other, so they share one entry of the legend.
+		if same := slices.IndexFunc(c.Lines, func(l chartLine) bool { return l.Points == points.String() }); same >= 0 {
+			c.Lines[same].Name += ", " + m.name
+			continue
+		}
 		c.Lines = append(c.Lines, chartLine{Name: m.name, Points: points.String(), Color: i % chartColors})
 	}
 	return c

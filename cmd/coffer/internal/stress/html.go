@@ -31,7 +31,7 @@ func (r *Result) charts() []chart {
 		newChart("Losses", "Percent of the initial debt", r.timeline,
 			measure{"Borrowers' losses", ofDebt(func(s sample) float64 { return s.borrowerLoss })},
 			measure{"Bad debt", ofDebt(func(s sample) float64 { return s.badDebt })}),
-		newChart("Liquidation capacity", "Percent of the initial debt. Shading marks the minutes without liquidations.", r.timeline,
+		newChart("Liquidation capacity", "Percent of the initial debt. Shaded: no liquidations.", r.timeline,
 			measure{"Liquidator's funds", ofDebt(func(s sample) float64 { return s.funds })},
 			measure{"Debt of unhealthy loans", ofDebt(func(s sample) float64 { return s.unhealthyDebt })}).shaded(r.timeline),
 		newChart("Unpaid withdrawals", "USD", r.timeline,
