@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"strconv"
 	"strings"
 	"time"
@@ -65,6 +66,8 @@ code is 0 even if there is bad debt.`,
 			if err := flags.readFiles(cmd, &cfg); err != nil {
 				return err
 			}
+			// The heap is small and short-lived, so the default setting would collect it far too often.
+			defer debug.SetGCPercent(debug.SetGCPercent(400))
 			progress := newStressProgress(cmd.ErrOrStderr())
 			cfg.Progress = progress.show
 			result, err := stress.Run(cmd.Context(), cfg)

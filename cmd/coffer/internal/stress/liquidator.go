@@ -1,6 +1,7 @@
 package stress
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger"
@@ -69,7 +70,8 @@ type liquidator struct {
 	marketPrice map[string]float64 // USD, by asset
 	hedges      map[string]hedge   // by asset
 	rejected    map[*loan]rejection
-	rejections  int // in this round
+	rejections  int             // in this round
+	causes      map[string]bool // of the last search
 }
 
 func newLiquidator(r *run) *liquidator {
@@ -85,6 +87,10 @@ func newLiquidator(r *run) *liquidator {
 
 // act is one round. It returns the causes for which unhealthy loans were left.
 func (q *liquidator) act() map[string]bool {
+	// Without funds, the slow search for unhealthy loans can only update the causes, so it runs once a minute.
+	if q.causes[causeCapital] && q.round%minuteRounds != 0 && q.fundsUSD() < smallestFillUSD {
+		return maps.Clone(q.causes)
+	}
 	q.rejections = 0
 	unhealthy := q.state.AtRisk("", len(q.loans))
 	slices.SortStableFunc(unhealthy, func(a, b ledger.AtRisk) int { return b.DebtValue.Cmp(a.DebtValue) })
@@ -111,7 +117,8 @@ func (q *liquidator) act() map[string]bool {
 		}
 		q.withdrawals.send()
 	}
-	return causes
+	q.causes = causes
+	return maps.Clone(causes)
 }
 
 // fundsUSD returns the supply with which the liquidator can repay debt, less a margin for rounding.
