@@ -157,6 +157,8 @@ type View struct {
 	// MinRate is the chain's lowest fee rate now, which a vote can change (Bitcoin); 0: the one that
 	// the adapter was configured with.
 	MinRate uint64
+	// Reversed are the anchors for which the adapter looks for a conflict (Bitcoin).
+	Reversed []ledger.ReversedAnchor
 }
 
 // IsRetired reports whether an address is under a retired key. Somebody else may hold that key,
@@ -250,6 +252,11 @@ type Observations struct {
 	Gas []ledger.GasReport // what the node estimated; of numbered chains what a payment costs beside its amount, base units of the native asset
 
 	Recent *ledger.RecentFact // newest block that transactions may name (Solana); nil: none is known
+
+	// Conflicts are the final transactions that make anchors of View.Reversed impossible. ConflictError
+	// says why the search for one cannot continue, which does not affect the other observations.
+	Conflicts     []ledger.ConflictFact
+	ConflictError error
 
 	Polling *Polling // nil: the adapter reads blocks, and ignores View.Focus
 }

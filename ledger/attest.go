@@ -59,6 +59,8 @@ func (x *execution) say(a *Attestation) Code {
 		return handle(a, x.payouts().FeeAbsurd)
 	case KindReversed:
 		return handle(a, x.reversed)
+	case KindConflict:
+		return handle(a, x.payouts().Conflict)
 	case KindDeepFork:
 		return handle(a, x.deepFork)
 	case KindForeign:

@@ -28,7 +28,10 @@ func (s *State) Check() error {
 		if o.State != Paid && o.State != Refunded && o.Account != "" {
 			open[o.Account]++
 		}
-		if o.State != Queued && o.State != Refunded {
+		if o.Recorded && (o.State != Paid || o.Batch != 0) {
+			return fmt.Errorf("payout %d: recorded as paid, but %s in batch %d", id, o.State, o.Batch)
+		}
+		if o.State != Queued && o.State != Refunded && !o.Recorded {
 			b, ok := s.Batches.get(o.Batch)
 			if !ok || !slices.Contains(b.Outflows, id) {
 				return fmt.Errorf("payout %d: %s in batch %d, which does not pay it", id, o.State, o.Batch)

@@ -277,6 +277,7 @@ func TestFault54_DeadCreator(t *testing.T) {
 		t.Fatalf("outflow %s", c.s.Outflows.at(o.ID).State)
 	}
 	supply := c.s.lending().SuppliedIn(id, "btc")
+	c.all(KindConflict, c.conflictFact(b, "killer"))
 	if d := c.agreed(ProposeLeaveHold, OutflowAct{Batch: b.ID, Outcome: VoteRequeue, TxID: "killer"}); d.How != DecidedDone {
 		t.Fatalf("%+v", d)
 	}

@@ -118,6 +118,7 @@ func (x *execution) quench(next Epoch, c Certificate) {
 	info.Proven = s.Height + 1
 	s.Infos.put(next.Number, info)
 	s.Quenched = &Quenching{Epoch: next.Number, Senders: s.sequenceEndsWithRetired(), LostSats: s.deferredLoss()}
+	s.followLostHistory()
 	x.payouts().LoseNumbers()
 	x.emit(Event{Name: "quenched", Note: next.MembersHash().String()})
 }

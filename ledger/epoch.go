@@ -83,6 +83,9 @@ func (s *State) WhyNot(p Proposal) string {
 	if err := s.MaySetFeeLimits(p.Changes); err != nil {
 		return err.Error()
 	}
+	if err := s.WhyNotAct(p); err != nil {
+		return err.Error()
+	}
 	if p.Seats == nil || !p.WellFormed() {
 		return ""
 	}

@@ -193,7 +193,7 @@ func (x *execution) cancelOutflow(r Request) Code {
 	if o.State != Queued || !x.s.payouts().Refundable(o) {
 		return NotAllowed
 	}
-	if x.s.quenching() {
+	if x.s.quenching() || x.s.InDoubt(o) {
 		return Halted // it may have been paid
 	}
 	x.payouts().Refund(o, fixed.Int{}, true)

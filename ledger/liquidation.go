@@ -121,7 +121,7 @@ func (x *execution) refundBeforeWriteOff(r Request, amount fixed.Int) Code {
 		if o.Account != borrower || o.Kind == OutflowRefund {
 			continue
 		}
-		if s.quenching() || s.OutflowsHalt != "" && o.Binding != 0 {
+		if s.quenching() || s.InDoubt(*o) || s.OutflowsHalt != "" && o.Binding != 0 {
 			return Halted
 		}
 		x.payouts().Refund(*o, fixed.Int{}, true)

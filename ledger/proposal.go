@@ -43,6 +43,11 @@ func (s *State) possible(p Proposal) Code {
 			return BadParam
 		}
 		return OK
+	case ProposeDebit:
+		if s.MayDebit(*p.Act) != nil {
+			return BadParam
+		}
+		return OK
 	case ProposeWaive:
 		if s.Faults.at(p.Halt).Due == 0 {
 			return BadParam
@@ -149,7 +154,7 @@ func (s *State) Terms(p Proposal) Terms {
 		return Terms{Quorum: e.FactQuorum}
 	case ProposeLift:
 		return Terms{Quorum: e.Q(), DelayMillis: t.LiftSeconds * 1000}
-	case ProposeSocialise, ProposeSettle:
+	case ProposeSocialise, ProposeSettle, ProposeDebit:
 		return Terms{Quorum: e.Q(), DelayMillis: t.SocialiseSeconds * 1000, Twice: true}
 	case ProposeResume, ProposeWaive, ProposeAdmit, ProposeReplace, ProposeEvict, ProposeRefresh, ProposeAbort, ProposeRollback, ProposeRekey:
 		return Terms{Quorum: e.Q()}
@@ -194,7 +199,7 @@ func (x *execution) carryOut(b Ballot) (left []Change, next uint64, code Code) {
 		code := x.committee().CarryOutSeats(p)
 		return nil, s.Millis, code
 	}
-	if p.Kind.ActsOn() {
+	if p.Kind.ActsOn() && p.Kind != ProposeDebit {
 		return nil, 0, x.payouts().CarryOutAct(p.Kind, *p.Act)
 	}
 	if p.Kind == ProposeTreasury {
@@ -214,6 +219,8 @@ func (x *execution) carryOut(b Ballot) (left []Change, next uint64, code Code) {
 		code = x.socialise(p.Pool)
 	case p.Kind == ProposeSettle:
 		code = x.settleOrder(*p.Settle)
+	case p.Kind == ProposeDebit:
+		code = x.debit(*p.Act)
 	case p.Kind == ProposeResume:
 		s.payouts().Resume()
 	case p.Kind == ProposeWaive:

@@ -32,7 +32,7 @@ func (x *execution) reversed(m MemberID, f ReversedFact) Code {
 		return OK
 	}
 	if in.Chain == Bitcoin && in.State == InflowSweeping { // It is the anchor of its move, which may be signed already.
-		x.payouts().Hold(s.Batches.at(s.Outflows.at(in.Outflow).Batch), HeldUndone, in.Height, s.custody().Cause(CauseAnchorUndone, f.ID))
+		x.payouts().HoldReversed(s.Batches.at(s.Outflows.at(in.Outflow).Batch), in.Height, f.Block)
 		return OK
 	}
 	k, held := s.Coins.get(f.ID)
@@ -41,7 +41,7 @@ func (x *execution) reversed(m MemberID, f ReversedFact) Code {
 		return OK
 	}
 	if b, ok := s.Batches.get(k.Batch); ok && b.Anchor == f.ID {
-		x.payouts().Hold(b, HeldUndone, in.Height, s.custody().Cause(CauseAnchorUndone, f.ID))
+		x.payouts().HoldReversed(b, in.Height, f.Block)
 		return OK
 	}
 	defer x.payouts().Moves(in.Chain, in.Height)()
@@ -99,6 +99,9 @@ func (x *execution) foreign(m MemberID, f ForeignFact) Code {
 		}
 		return OK
 	}
+	if b, a, own := s.payouts().OwnSpend(f.Resource, f.TxID); own && f.Chain == Bitcoin {
+		return x.heldBatchConfirmed(m, f, b, a)
+	}
 	k, held := s.Coins.get(f.Resource)
 	held = held && k.State != CoinSpent                                                               // whose spend is known
 	if f.Chain == Bitcoin && !held || f.Chain != Bitcoin && (s.OutflowsHalt != "" || s.quenching()) { // then each sequence has a batch that says so
@@ -110,7 +113,9 @@ func (x *execution) foreign(m MemberID, f ForeignFact) Code {
 	x.payouts().Halt(s.custody().Cause(CauseUnplanned, f.TxID, f.Resource))
 	if held {
 		// A batch that is held for a fork can neither resume nor be paid without its anchor.
-		if b, ok := s.Batches.get(k.Batch); ok && b.Anchor == f.Resource && (!b.Done || s.Version >= 3 && b.Held == HeldFork) {
+		// The same holds if its anchor was reversed and has come back.
+		if b, ok := s.Batches.get(k.Batch); ok && b.Anchor == f.Resource &&
+			(!b.Done || s.Version >= 3 && b.Held == HeldFork || s.Has(core.SinglePayment) && b.Held == HeldUndone) {
 			x.payouts().Hold(b, HeldForeign, f.Height, s.custody().Cause(CauseAnchorConsumed, f.TxID))
 		}
 		defer x.payouts().Moves(f.Chain, f.Height)()

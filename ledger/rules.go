@@ -19,6 +19,8 @@ const (
 	SettleVote   = core.SettleVote   // the vote that deducts what guardians have paid
 	CapFloors    = core.CapFloors    // floors of the outflow caps, and no refund for waiting for a cap
 	CoverLimit   = core.CoverLimit   // the theft cover limit bounds every claim
+
+	SinglePayment = core.SinglePayment // attested conflicts, and the votes that record a lost history's payouts
 )
 
 // Has reports whether the protocol version in force has a feature.

@@ -149,6 +149,9 @@ type State struct {
 
 	Recoveries table[AccountID, Recovery] `cbor:"190,keyasint,omitzero"` // of accounts with funds in transit at a booking (lending/recovery.go)
 
+	LostHistory *LostHistory          `cbor:"195,keyasint,omitempty"` // while a lost history's payouts can be recorded (lost_payouts.go); replaced, never written to
+	Debited     table[string, uint64] `cbor:"196,keyasint,omitzero"`  // "asset/transaction/account" of payouts whose requests were lost, with the ledger time of the debit, ms
+
 	Listing `cbor:"-"` // in force, from these two (list)
 
 	frozen bool // readers share it; nobody writes to it
@@ -249,6 +252,7 @@ func (s *State) share() {
 	s.External.share()
 	s.Faults.share()
 	s.Settled.share()
+	s.Debited.share()
 	s.SweepsDue.share()
 	s.SweepGas.share()
 	s.FreeRefunds.share()

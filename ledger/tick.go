@@ -56,6 +56,7 @@ func (x *execution) tick() {
 	if beat && x.s.Faults.len() > 0 {
 		x.task("faults", (*execution).dueFaults)
 	}
+	x.s.followLostHistory()
 	x.dueBallots() // whatever else stands still: a vote lifts it
 	if x.s.Added != nil && len(x.s.Added.Unaddressed) > 0 {
 		x.task("addresses", (*execution).addressAccounts)

@@ -80,6 +80,9 @@ func (x *execution) vote(m MemberID, v Vote) Code {
 	if p := v.Proposal; p != nil && (len(p.Grants) > 0 && !s.Has(core.TreasuryVote) || p.Add != nil && p.Add.Pool != nil && p.Add.Pool.HasFloors() && !s.Has(core.CapFloors)) {
 		return Malformed // Earlier releases cannot decode it.
 	}
+	if p := v.Proposal; p != nil && p.Act != nil && p.Act.Account != "" && !s.Has(core.SinglePayment) {
+		return Malformed // Earlier releases cannot decode it.
+	}
 	if !s.Epoch().Has(m) {
 		return NotAllowed
 	}
@@ -93,6 +96,9 @@ func (x *execution) vote(m MemberID, v Vote) Code {
 	}
 	if v.Proposal != nil && (v.Proposal.Kind == ProposeRekey || v.Proposal.Kind == ProposeAbandon) && !s.Has(core.Rekey) {
 		return Malformed // Earlier releases do not know these kinds.
+	}
+	if v.Proposal != nil && v.Proposal.RecordsPayout() && !s.Has(core.SinglePayment) {
+		return Malformed // Earlier releases require a batch.
 	}
 	if !open {
 		if v.Proposal == nil {

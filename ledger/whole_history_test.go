@@ -20,7 +20,7 @@ func TestHistoryAddsUp(t *testing.T) {
 	const leastRuns, mostRuns = 12, 1_000
 	missing := strings.Fields(`btc eth icp sol usdc.icp usdc.sol usdt.eth credited outflow-state liquidated liquidates reversed
 		repaid-from-supply debt-written-off bond-locked interest accrued-interest pending-payout collateral-seized liquidation-payment
-		refund-adjustment socialised-loss claim-settled loss-recovered`)
+		refund-adjustment socialised-loss claim-settled loss-recovered payout-debited`)
 	seen := map[string]int{}
 	run := uint64(0)
 	for ; !t.Failed() && (run < leastRuns || run < mostRuns && len(missing) > 0); run++ {

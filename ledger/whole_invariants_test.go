@@ -41,6 +41,7 @@ func (w *wholeWorld) violate(version uint64, kind, format string, args ...any) {
 func (w *wholeWorld) checkResult(what string, version uint64, r Result) {
 	w.checkInsurance(r)
 	w.checkTreasuryPayment(r)
+	w.checkSinglePayment(r)
 	if r.Code != Broken && len(r.Panics) == 0 && !slices.ContainsFunc(r.Events, func(e Event) bool { return e.Name == "broken" }) {
 		return
 	}

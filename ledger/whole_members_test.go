@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"slices"
@@ -198,7 +199,7 @@ func (w *wholeWorld) holdExits(b Batch) (all []Proposal) {
 	}
 	txid := w.txID()
 	if a.Bitcoin != nil && b.Held != HeldForeign {
-		txid = a.Bitcoin.TxID()
+		txid = cmp.Or(b.Conflict(), a.Bitcoin.TxID())
 	}
 	for _, act := range []OutflowAct{
 		{Outcome: VoteResume}, {Outcome: VoteRefund, TxID: txid, Fee: fee}, {Outcome: VoteRequeue, TxID: txid, Fee: fee},

@@ -72,6 +72,10 @@ var wholeTopics = [][]wholeOperation{
 		onPayment((*wholeWorld).contradict), (*wholeWorld).spendUnplanned, (*wholeWorld).reorganise, (*wholeWorld).checkCustody,
 		(*wholeWorld).toggleOutage, (*wholeWorld).toggleToken, (*wholeWorld).togglePriceFeed, (*wholeWorld).leaveHold,
 	},
+	{ // payouts that could be paid twice
+		(*wholeWorld).reverseAnchor, (*wholeWorld).resolveReversal, (*wholeWorld).leaveHold, (*wholeWorld).recordLostPayout,
+		(*wholeWorld).recordLostPayout, (*wholeWorld).cancelOutflow,
+	},
 	{ // gaps in time
 		(*wholeWorld).waitForDeadline, (*wholeWorld).stall,
 	},

@@ -124,6 +124,8 @@ func (n *observer) follow(ctx context.Context, name string) {
 			n.log.Warn("cannot save the chain cursor", slog.String("chain", name), slog.Any("err", err))
 		}
 	}
+	const conflictWarnEvery = 10 * time.Minute // about once per Bitcoin block
+	var conflictWarned time.Time
 	tick := time.NewTicker(observeEvery)
 	defer tick.Stop()
 	for {
@@ -159,6 +161,10 @@ func (n *observer) follow(ctx context.Context, name string) {
 				if last, seen = o, err == nil; seen {
 					cursor = next
 					poll.done(o)
+					if o.ConflictError != nil && time.Since(conflictWarned) > conflictWarnEvery {
+						conflictWarned = time.Now()
+						n.log.Warn("cannot search for a conflict with a reversed deposit", slog.String("chain", name), slog.Any("err", o.ConflictError))
+					}
 					if again != (o.Again > 0) {
 						again = o.Again > 0
 						n.log.Info("rescan progress", slog.String("chain", name), slog.Uint64("left", o.Again))

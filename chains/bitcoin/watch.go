@@ -59,6 +59,8 @@ type Chain struct {
 	poolAsked time.Time
 	pool      map[uint64]uint64 // of Observations.Descendants, never written to
 	ours      programs
+
+	searches conflictSearches
 }
 
 // New returns the adapter for one of Bitcoin's networks; it talks to nobody yet.
@@ -135,6 +137,7 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (ch
 	o.Fee = c.fee(s, behind)
 	if behind == 0 {
 		o.Descendants = c.descendants(ctx, v, s.Spends)
+		o.Conflicts, o.ConflictError = c.conflicts(ctx, v.Reversed, s)
 	}
 	o.Spends, err = s.Match(v, c.payload, c.conclude, coin)
 	if err != nil {

@@ -51,7 +51,7 @@ in these help texts are the defaults, and a cluster's genesis can set others.
 	cmd.AddCommand(newVoteParamCmd(), newVoteFlagCmd(), newVoteSocialiseCmd(), newVoteSettleCmd(), newVoteTreasuryCmd(), newVoteSchemeCmd(),
 		newVoteHaltCmd(), newVoteUnhaltCmd(), newVoteResumeCmd(), newVoteWaiveCmd(),
 		newVoteAdmitCmd(), newVoteReplaceCmd(), newVoteEvictCmd(), newVoteRefreshCmd(), newVoteRekeyCmd(), newVoteAbortCmd(), newVoteRollbackCmd(),
-		newVoteHoldCmd(), newVoteCancelCmd(), newVoteTopUpCmd(), newVoteFloatCmd(), newVoteBookCmd(), newVoteAbandonCmd(), newVoteRulesCmd(), newVoteChainCmd(), newVoteAssetCmd(), newVoteYesCmd(true), newVoteYesCmd(false))
+		newVoteHoldCmd(), newVoteCancelCmd(), newVoteTopUpCmd(), newVoteFloatCmd(), newVoteBookCmd(), newVoteAbandonCmd(), newVoteDebitCmd(), newVoteRulesCmd(), newVoteChainCmd(), newVoteAssetCmd(), newVoteYesCmd(true), newVoteYesCmd(false))
 	return cmd
 }
 

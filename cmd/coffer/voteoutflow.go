@@ -25,16 +25,28 @@ decision takes effect after an hour.
   resume    The outcome is unknown. The batch continues with its current anchor.
 
 The anchor is the coin or nonce that every attempt of the batch consumes. The ledger rejects
-an outcome that does not fit the reason for the hold, but it does not check --txid. Vote refund or
-requeue only if a final transaction has made the batch impossible. Otherwise it can be paid twice.`,
-		Example: "  coffer vote leave-hold 17 requeue --txid 9f2c… --text 'see the incident report' --dir ./n1",
-		Args:    args(cobra.ExactArgs(2)),
+an outcome that does not fit the reason for the hold.
+
+If the anchor is a deposit that a reorganization removed, refund and requeue need a final transaction
+that conflicts with the deposit. From protocol version 4 on, the members attest that transaction,
+and the ledger accepts no other --txid. In all other cases the ledger does not check --txid. Vote
+refund or requeue only if no transaction has made the payouts, and none still can. Otherwise they
+are paid twice.
+
+After a disaster recovery, a payout that the lost history made can still be QUEUED. To record it,
+give 0 as the batch, with the outcome paid, --outflow and --txid. This needs protocol version 4.`,
+		Example: "  coffer vote leave-hold 17 requeue --txid 9f2c… --text 'see the incident report' --dir ./n1\n" +
+			"  coffer vote leave-hold 0 paid --outflow 412 --txid 9f2c… --text 'paid by the lost history' --dir ./n1",
+		Args: args(cobra.ExactArgs(2)),
 	}, false, func(_ string, a []string) (client.Proposal, error) {
 		p.Kind, p.Outcome = "leave-hold", a[1]
+		if a[0] == "0" && p.Outflow != 0 {
+			return p, nil
+		}
 		return batchOf(p, a[0])
 	})
 	f := cmd.Flags()
-	f.Uint64Var(&p.Outflow, "outflow", 0, "apply the outcome only to this payout of the batch")
+	f.Uint64Var(&p.Outflow, "outflow", 0, "apply the outcome only to this payout of the batch; with batch 0, the queued payout")
 	f.StringVar(&p.TxID, "txid", "", "ID of the transaction that decides the outcome")
 	f.Uint64Var(&p.Body, "body", 0, "for paid, which of the batch's transactions paid: 0 is the first, and each replacement adds 1")
 	f.Uint64Var(&p.Height, "height", 0, "for paid on Bitcoin, the height of the block that contains the transaction")

@@ -174,8 +174,8 @@ var versions = map[uint64]known{
 	4: {
 		actions:   []string{address.ActionRefillFloat},
 		schemes:   []string{address.SchemeICDelegation},
-		kinds:     []ledger.Kind{ledger.KindKeyNotice},
-		proposals: []ledger.ProposalKind{ledger.ProposeRekey, ledger.ProposeSettle, ledger.ProposeAbandon, ledger.ProposeTreasury},
+		kinds:     []ledger.Kind{ledger.KindKeyNotice, ledger.KindConflict},
+		proposals: []ledger.ProposalKind{ledger.ProposeRekey, ledger.ProposeSettle, ledger.ProposeAbandon, ledger.ProposeTreasury, ledger.ProposeDebit},
 		attempts:  []string{"btc move", "eth move", "sol move", "icp move"},
 		upgrades:  []uint64{1, 2, 3},
 	},

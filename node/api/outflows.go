@@ -304,7 +304,7 @@ func (s *server) waits(_ context.Context, v view, in *outflowInput) (*client.Why
 	case o.State == ledger.Queued || !bound || len(b.Attempts) == 0:
 		s.whyQueued(v, o, wait)
 		out.ExpectedAfterCaps = atOrNil(v.ExpectedAfterCaps(o))
-		if o.Account != "" && !v.keptForCap(out.WaitingFor) {
+		if o.Account != "" && !v.keptForCap(out.WaitingFor) && !v.InDoubt(o) {
 			out.Next = &client.Next{What: "a refund if no transaction has been planned", At: at(v.RefundDue(o))}
 		}
 	case o.State == ledger.Mined && b.Spent != nil:
@@ -320,6 +320,10 @@ func (s *server) waits(_ context.Context, v view, in *outflowInput) (*client.Why
 func (s *server) whyQueued(v view, o ledger.Outflow, wait func(client.Waiting)) {
 	if before, ok := v.Outflows.Get(o.After); ok && before.State != ledger.Paid {
 		wait(client.Waiting{What: "prior outflow", Have: fmt.Sprintf("payout %d is not paid yet", before.ID)})
+		return
+	}
+	if v.InDoubt(o) || v.AwaitsDebit(o.Account) {
+		wait(client.Waiting{What: "condition", Have: "the operators are checking which payouts were made before the disaster recovery"})
 		return
 	}
 	if o.Boosted && !v.Two.Booked {

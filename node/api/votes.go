@@ -84,6 +84,7 @@ var (
 		ledger.ProposeSocialise: "socialise", ledger.ProposeResume: "resume", ledger.ProposeWaive: "waive",
 		ledger.ProposeLeaveHold: "leave-hold", ledger.ProposeCancel: "cancel", ledger.ProposeTopUp: "top-up",
 		ledger.ProposeGasFloat: "gas-float", ledger.ProposeBTCFloat: "btc-float", ledger.ProposeBook: "book", ledger.ProposeAbandon: "abandon",
+		ledger.ProposeDebit: "debit",
 		ledger.ProposeAdmit: "admit", ledger.ProposeReplace: "replace", ledger.ProposeEvict: "evict",
 		ledger.ProposeRefresh: "refresh", ledger.ProposeAbort: "abort", ledger.ProposeRollback: "rollback", ledger.ProposeRekey: "rekey",
 		ledger.ProposeChain: "chain", ledger.ProposeAsset: "asset", ledger.ProposeSettle: "settle", ledger.ProposeTreasury: "treasury",
@@ -114,7 +115,7 @@ func (v view) proposal(p ledger.Proposal) client.Proposal {
 	if a := p.Act; a != nil {
 		out.Batch, out.Outflow, out.Outcome, out.Body, out.TxID, out.Height = a.Batch, a.Outflow, a.Outcome, a.Body, a.TxID, a.Height
 		out.Fee, out.Amount, out.Coin, out.Address = unlessZero(a.Fee), unlessZero(a.Amount), a.Coin, a.Address
-		out.Asset = a.Asset
+		out.Asset, out.Account = a.Asset, a.Account
 	}
 	if p.Seats != nil {
 		out.Seats = v.seatsSaid(*p.Seats)
@@ -141,6 +142,7 @@ func unlessZero(v fixed.Int) string {
 func act(kind ledger.ProposalKind, p client.Proposal) (*ledger.OutflowAct, bool) {
 	a := &ledger.OutflowAct{
 		Batch: p.Batch, Outflow: p.Outflow, Outcome: p.Outcome, Body: p.Body, TxID: p.TxID, Height: p.Height, Coin: p.Coin, Address: p.Address, Asset: p.Asset,
+		Account: p.Account,
 	}
 	for _, x := range []struct {
 		text string
@@ -163,6 +165,9 @@ func act(kind ledger.ProposalKind, p client.Proposal) (*ledger.OutflowAct, bool)
 
 // effects says what a proposal changes, old → new as of now.
 func (v view) effects(p ledger.Proposal) []string {
+	if recordsLostPayout(p) {
+		return []string{v.lostPayoutEffect(p)}
+	}
 	where := "all pools"
 	if p.Pool != "" {
 		where = "pool " + p.Pool
@@ -384,6 +389,14 @@ func (c control) proposal(p client.Proposal) (ledger.Proposal, string) {
 	if kind == ledger.ProposeAbandon {
 		var why string
 		if out.Act.Address, why = (view{c.b.View()}).awaitedVault(p.Address); why != "" {
+			return out, why
+		}
+	}
+	if p.Account != "" && kind != ledger.ProposeDebit {
+		return out, "the field account is allowed only for the kind debit"
+	}
+	if recordsLostPayout(out) {
+		if why := (view{c.b.View()}).lostPayout(out); why != "" {
 			return out, why
 		}
 	}

@@ -158,6 +158,10 @@ func (n *notes) add(s *ledger.State, events []ledger.Event, counted *fact) {
 			disputed("a loss of %s was spread over its depositors", e.Asset)
 		case "order-settled":
 			disputed("the members voted to settle a slash order")
+		case ledger.EventPayoutRecorded:
+			disputed("the members voted that a lost history made payout %d", e.Outflow)
+		case ledger.EventPayoutDebited:
+			disputed("the members voted to debit account %s for a payout of a lost history", e.Account)
 		case "batch":
 			// Such a vote changes the books by what it says about a chain, and no fact records that.
 			if outcome, voted := strings.CutPrefix(e.Note, "hold-left "); voted && outcome != ledger.VoteResume {

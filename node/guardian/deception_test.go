@@ -341,6 +341,7 @@ func TestAVoteThatEndsAHoldIsDisputed(t *testing.T) {
 	c.withdraw(w)
 	b := c.awaitBatch("btc", "")
 	c.All(ledger.KindReversed, ledger.ReversedFact{ID: in.ID, Block: in.Block})
+	c.All(ledger.KindConflict, ledger.ConflictFact{Batch: b.ID, TxID: "t", Height: in.Height, Block: "other"})
 	c.vote(ledger.Proposal{Kind: ledger.ProposeLeaveHold, Text: "its anchor is gone", Act: &ledger.OutflowAct{Batch: b.ID, Outcome: ledger.VoteRefund, TxID: "t"}})
 	c.quietMinute()
 	if c.State.Counted(in.ID) {

@@ -310,7 +310,10 @@ func TestVotesThatMoveClaimsAreDisputed(t *testing.T) {
 		t.Errorf("these disputes outlast the accepted root: %v", g.audit.Disputes)
 	}
 
-	for _, event := range []ledger.Event{{Name: "socialised"}, {Name: "order-settled"}, {Name: "batch", Note: "hold-left " + ledger.VotePaid}} {
+	for _, event := range []ledger.Event{
+		{Name: "socialised"}, {Name: "order-settled"}, {Name: "batch", Note: "hold-left " + ledger.VotePaid},
+		{Name: ledger.EventPayoutRecorded}, {Name: ledger.EventPayoutDebited},
+	} {
 		var n notes
 		if n.add(c.State, []ledger.Event{event}, nil); len(n.disputes) != 1 {
 			t.Errorf("the event %s raises %d disputes", event.Name, len(n.disputes))

@@ -135,6 +135,8 @@ func (a *attribution) event(i int, e Entry) bool {
 			a.book(Movement{Kind: e.Event.Name, Asset: f.DebtPool, Amount: negated(number(f.Repaid.String()))})
 			a.spread(i, amount, Supplied)
 		}
+	case ledger.EventPayoutDebited:
+		a.spread(i, negated(amount), Suspense, Supplied, Debt)
 	case ledger.EventWrittenOff:
 		a.spread(i, amount, Debt)
 	case ledger.EventLossRecovered:

@@ -264,7 +264,7 @@ func planFacts(v *ledger.State, c ledger.ChainParam, o chains.Observations, w Wo
 	mined := map[uint64]bool{}
 	for _, s := range o.Spends {
 		b, ok := v.Batches.Get(s.Batch)
-		if s.Batch == 0 && s.Foreign && s.Final && w.CaughtUp && ours(v, c.Name, s.Anchor) {
+		if s.Batch == 0 && s.Foreign && s.Final && w.CaughtUp && ours(v, c.Name, s.Anchor) && !v.KnowsSpend(s.Anchor, s.TxID) {
 			say(ledger.KindForeign, ledger.ForeignFact{Chain: c.Name, Resource: s.Anchor, TxID: s.TxID, Height: s.Height, Block: s.Block})
 		}
 		if s.Batch == 0 || !ok || b.Done {
@@ -309,6 +309,11 @@ func planFacts(v *ledger.State, c ledger.ChainParam, o chains.Observations, w Wo
 	for _, r := range v.RecentInflows(c.Name) {
 		if !shown[r.ID] && o.Behind == 0 && o.Left(r.Height, r.Block) {
 			say(ledger.KindReversed, ledger.ReversedFact{ID: r.ID, Block: r.Block})
+		}
+	}
+	for _, f := range o.Conflicts {
+		if v.AwaitsConflict(f.Batch) {
+			say(ledger.KindConflict, f)
 		}
 	}
 	if r := o.Recent; r != nil {

@@ -39,7 +39,7 @@ func ChainView(v *ledger.State, chain string) chains.View {
 	view.Vaults = append(view.Vaults, retiredVaults(v, chain)...)
 	switch {
 	case chain == ledger.Bitcoin:
-		view.Coin = v.Follows
+		view.Coin, view.Reversed = v.Follows, v.ReversedAnchors()
 	case c.Numbered:
 		vaults := map[string]ledger.Sender{}
 		for _, w := range slices.Concat(v.VaultsOf(chain, address.RoleHot), v.RetiredVaults(chain, address.RoleHot)) {

@@ -3734,17 +3734,19 @@ export interface components {
             rootHeight: number;
         };
         Proposal: {
+            /** @description For debit, the ID of the account. */
+            account?: string;
             /** @description For chain and asset, what to list. */
             add?: components["schemas"]["Addition"];
             /** @description For gas-float and abandon, the vault's address. */
             address?: string;
-            /** @description For top-up, gas-float, btc-float and book, the amount, in base units. */
+            /** @description For top-up, gas-float, btc-float, book and debit, the amount, in base units. */
             amount?: string;
-            /** @description For book on a chain other than Bitcoin, the asset. It takes the place of coin. */
+            /** @description For book on a chain other than Bitcoin, the asset. It takes the place of coin. For debit, the asset that was paid. */
             asset?: string;
             /**
              * Format: int64
-             * @description For leave-hold and cancel, the batch number.
+             * @description For leave-hold and cancel, the batch number. From protocol version 4 on, leave-hold without a batch records that a history which was lost in a disaster paid the queued payout in outflow.
              */
             batch?: number;
             /**
@@ -3770,15 +3772,15 @@ export interface components {
              */
             height?: number;
             /**
-             * @description set changes parameters. stop and lift set and clear a flag. socialise spreads a pool's deficit over its depositors. resume ends a pause. waive cancels a member's penalty. settle deducts what guardians have paid from the depositors' accounts. leave-hold and cancel resolve a batch of payouts. top-up, gas-float and btc-float fund the vaults. book credits an unattributed balance to the treasury. abandon lets a disaster recovery end without a retired vault. admit, replace, evict, refresh, abort and rollback change the committee or its key shares. rekey replaces the keys. chain and asset list a new chain or asset. treasury pays accounts from a pool's treasury. settle, abandon, rekey and treasury require protocol version 4.
+             * @description set changes parameters. stop and lift set and clear a flag. socialise spreads a pool's deficit over its depositors. resume ends a pause. waive cancels a member's penalty. settle deducts what guardians have paid from the depositors' accounts. leave-hold and cancel resolve a batch of payouts. top-up, gas-float and btc-float fund the vaults. book credits an unattributed balance to the treasury. abandon lets a disaster recovery end without a retired vault. debit charges an account for a payout whose request was lost in a disaster. admit, replace, evict, refresh, abort and rollback change the committee or its key shares. rekey replaces the keys. chain and asset list a new chain or asset. treasury pays accounts from a pool's treasury. settle, abandon, debit, rekey and treasury require protocol version 4.
              * @enum {string}
              */
-            kind: "set" | "stop" | "lift" | "socialise" | "resume" | "waive" | "settle" | "leave-hold" | "cancel" | "top-up" | "gas-float" | "btc-float" | "book" | "abandon" | "admit" | "replace" | "evict" | "refresh" | "abort" | "rollback" | "rekey" | "chain" | "asset" | "treasury";
+            kind: "set" | "stop" | "lift" | "socialise" | "resume" | "waive" | "settle" | "leave-hold" | "cancel" | "top-up" | "gas-float" | "btc-float" | "book" | "abandon" | "debit" | "admit" | "replace" | "evict" | "refresh" | "abort" | "rollback" | "rekey" | "chain" | "asset" | "treasury";
             /** @description For leave-hold: paid, refund, requeue or resume. For cancel: refund or requeue. */
             outcome?: string;
             /**
              * Format: int64
-             * @description For leave-hold, one payout of the batch. 0 means all of them.
+             * @description For leave-hold, one payout of the batch. 0 means all of them. Without a batch, the queued payout.
              */
             outflow?: number;
             /** @description For stop, lift, socialise and treasury, the pool. If it is absent, stop and lift apply to the whole cluster. */
@@ -3789,7 +3791,7 @@ export interface components {
             settle?: components["schemas"]["Settlement"];
             /** @description The public reason for the proposal. It is part of what the members vote on. */
             text: string;
-            /** @description For leave-hold, the transaction that made the payout, consumed its anchor, or invalidated the transaction that created the anchor. */
+            /** @description For leave-hold, the transaction that made the payout, consumed its anchor, or invalidated the transaction that created the anchor. For debit, the transaction that made the payout. */
             txid?: string;
         };
         RateModel: {

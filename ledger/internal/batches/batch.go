@@ -37,6 +37,9 @@ type Batch struct {
 	Freed    bool      `cbor:"16,keyasint"` // of Held: its anchor was booked as gone
 	Cancel   string    `cbor:"17,keyasint"` // a vote cancels it; what becomes of its outflows: VoteRefund or VoteRequeue
 	Stuck    uint64    `cbor:"13,keyasint"` // ledger time since when a bump would exceed the cap, ms; 0: it would not
+
+	Reversal  *Reversal `cbor:"195,keyasint,omitempty"` // Bitcoin: its anchor left the chain; from protocol version 4 on
+	Confirmed *Spend    `cbor:"196,keyasint,omitempty"` // Bitcoin: its transaction that became final while it was on HOLD; likewise
 }
 
 // Spend is an attested spend of a batch's anchor.

@@ -55,7 +55,7 @@ func (x *Execution) planTry(i int, kind batches.BatchKind, a batches.Attempt) {
 	s := x.State
 	k, e := (*s.Next).Keys[i], (*s.Next).Epoch
 	b, ok := s.Batches.Get(k.Batch)
-	if !ok {
+	if !ok || k.Batch == 0 && s.Has(core.DroppedRollback) { // Earlier versions may have left an empty batch 0.
 		b = batches.Batch{ID: *s.NextBatch, Kind: kind, Key: k.Key}
 		*s.NextBatch++
 	}

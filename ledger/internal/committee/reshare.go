@@ -139,7 +139,9 @@ func (x *Execution) DropNext(how string) {
 	n := *s.Next
 	d := Dropped{Epoch: n.Epoch.Number, Kind: n.Change.Kind, How: how, Millis: s.Millis}
 	for _, k := range n.Keys {
-		s.CloseBatch(k.Batch)
+		if k.Batch != 0 || !s.Has(core.DroppedRollback) { // A rollback has no batch.
+			s.CloseBatch(k.Batch)
+		}
 		for _, t := range k.Tests {
 			s.CloseBatch(t)
 		}

@@ -146,3 +146,6 @@ func (c SignatureCheck) Key() Hash {
 	}
 	return sha256.Sum256(binary.BigEndian.AppendUint64(b, uint64(c.Expires)))
 }
+
+// KindConflict is a ConflictFact, from protocol version 4 on: fact, Q.
+const KindConflict Kind = 39

@@ -100,6 +100,8 @@ type Outflow struct {
 	Waited uint64 `cbor:"27,keyasint,omitempty"` // ledger time when it was queued again, or last waited only for a cap, ms (payouts/caps_wait.go)
 
 	Netted fixed.Int `cbor:"28,keyasint,omitzero"` // borrow: the part of Gross that the account's own supply paid for
+
+	Recorded bool `cbor:"195,keyasint,omitempty"` // a vote has recorded that a lost history paid it, so it has no batch
 }
 
 // FromSupply is the part of an outflow that was taken from supply, and becomes supply again if it fails.

@@ -224,6 +224,7 @@ const (
 	ProposeBTCFloat  ProposalKind = 24 // books a coin that operators brought to the pool vault
 	ProposeBook      ProposalKind = 25 // books what strangers sent to a vault
 	ProposeAbandon   ProposalKind = 26 // gives up the nonces of a retired vault in a disaster recovery; from protocol version 4 on
+	ProposeDebit     ProposalKind = 27 // charges an account for a payout whose request was lost in a disaster; from protocol version 4 on
 )
 
 // Outcomes that votes name.
@@ -247,11 +248,19 @@ type OutflowAct struct {
 	Amount  fixed.Int `cbor:"8,keyasint"`  // TopUp, GasFloat, BTCFloat, Book: base units
 	Coin    string    `cbor:"9,keyasint"`  // BTCFloat, Book: "txid:vout"
 	Address string    `cbor:"10,keyasint"` // GasFloat, Abandon: the vault's
-	Asset   string    `cbor:"11,keyasint"` // Book: of Ethereum
+	Asset   string    `cbor:"11,keyasint"` // Book: of Ethereum; Debit
+
+	Account AccountID `cbor:"12,keyasint,omitempty"` // Debit, which also has TxID, Amount and Asset
+}
+
+// RecordsPayout reports whether a proposal says that a lost history has made a queued payout. That is a
+// LeaveHold without a batch, from protocol version 4 on.
+func (p Proposal) RecordsPayout() bool {
+	return p.Kind == ProposeLeaveHold && p.Act != nil && p.Act.Batch == 0
 }
 
 // ActsOn: the kind is one of this file's.
-func (k ProposalKind) ActsOn() bool { return k >= ProposeLeaveHold && k <= ProposeAbandon }
+func (k ProposalKind) ActsOn() bool { return k >= ProposeLeaveHold && k <= ProposeDebit }
 
 // wellFormed: nothing is filled that the kind does not use.
 func (a OutflowAct) wellFormed(k ProposalKind) bool {
@@ -261,7 +270,10 @@ func (a OutflowAct) wellFormed(k ProposalKind) bool {
 	bare := a
 	switch k {
 	case ProposeLeaveHold:
-		if a.Batch == 0 || (a.TxID == "") != (a.Outcome == VoteResume) || !slices.Contains([]string{VotePaid, VoteRefund, VoteRequeue, VoteResume}, a.Outcome) {
+		if a.Batch == 0 {
+			return a.Outflow != 0 && a.TxID != "" && a == OutflowAct{Outflow: a.Outflow, Outcome: VotePaid, TxID: a.TxID}
+		}
+		if (a.TxID == "") != (a.Outcome == VoteResume) || !slices.Contains([]string{VotePaid, VoteRefund, VoteRequeue, VoteResume}, a.Outcome) {
 			return false
 		}
 		bare.Batch, bare.Outflow, bare.Outcome, bare.TxID, bare.Fee = 0, 0, "", "", fixed.Int{}
@@ -286,6 +298,11 @@ func (a OutflowAct) wellFormed(k ProposalKind) bool {
 		bare.Amount, bare.Coin, bare.Asset = fixed.Int{}, "", ""
 	case ProposeAbandon:
 		return a.Address != "" && a == OutflowAct{Address: a.Address}
+	case ProposeDebit:
+		if !isLowerHex(a.Account, 16) || a.Asset == "" || a.TxID == "" {
+			return false
+		}
+		bare.Account, bare.Asset, bare.Amount, bare.TxID = "", "", fixed.Int{}, ""
 	}
 	return bare == OutflowAct{} && (k <= ProposeCancel || !a.Amount.IsZero())
 }

@@ -32,6 +32,8 @@ const (
 	Rekey Feature = 4
 	// ICDelegation accepts requests that are signed with a delegation of Internet Identity.
 	ICDelegation Feature = 4
+	// DroppedRollback lets key shares be made after a disaster recovery has dropped a rollback.
+	DroppedRollback Feature = 4
 	// SettleVote lets members vote to deduct what guardians have paid from the accounts.
 	SettleVote Feature = 4
 	// CoverLimit makes the theft cover limit bound every claim, and lets depositors veto a lower limit.

@@ -131,7 +131,7 @@ func (x *Execution) moveHeirs(rate uint64) {
 		o := s.Outflows.At(id)
 		switch heir := []custody.Coin{s.Coins.At(o.Heir)}; {
 		case o.Heir == "" || !s.Custody.RetiredCoin(heir[0]):
-		case s.worthMoving(heir, rate):
+		case s.worthMoving(heir, rate) && !s.Host.InDoubt(o):
 			x.openEvacuation(o, heir, rate)
 		default:
 			x.FreeHeir(id)

@@ -152,7 +152,7 @@ func (x *Execution) WouldFail(of string) {
 	s := x.State
 	if id, payout := OutflowOfAsk(of); payout {
 		o := s.Outflows.At(id)
-		if a, _ := s.Asset(o.Asset); o.State == core.Queued && o.Account != "" && (o.OwnCoin(a) || a.Numbered()) {
+		if a, _ := s.Asset(o.Asset); o.State == core.Queued && o.Account != "" && (o.OwnCoin(a) || a.Numbered()) && !s.Host.InDoubt(o) {
 			x.avoid(o)
 			x.Refund(o, fixed.Int{}, true)
 		}

@@ -11,6 +11,9 @@ import (
 // it later, with hindsight, at the old price (spec: outflows R-12). What cannot
 // be evaluated waits; what fails before any plan is refunded.
 func (x *Execution) refused(o core.Outflow) bool {
+	if x.State.Host.InDoubt(o) || x.State.Host.AwaitsDebit(o.Account) {
+		return true
+	}
 	code := x.State.PlanGates(o)
 	if failsForGood(code) {
 		x.Refund(o, fixed.Int{}, true) // QUEUED: never planned, or proven unpaid

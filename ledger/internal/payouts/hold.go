@@ -15,7 +15,7 @@ func (x *Execution) Hold(b batches.Batch, cause batches.HoldCause, height uint64
 		x.LoseDeposit(b.Anchor)
 		return
 	}
-	b.Held, b.HeldAt = cause, height
+	b.Held, b.HeldAt, b.Confirmed = cause, height, nil
 	x.State.Batches.Put(b.ID, b)
 	for _, id := range b.Outflows {
 		if o := x.State.Outflows.At(id); o.State != core.Paid && o.State != core.Refunded && o.State != core.Hold {
@@ -51,6 +51,9 @@ func (s *State) mayLeaveHold(a core.OutflowAct) (b batches.Batch, ids []uint64, 
 	if !ok || b.Kind != batches.BatchPay || b.Held == 0 {
 		return b, nil, core.BadParam
 	}
+	if s.Has(core.SinglePayment) && b.Held == batches.HeldUndone && !b.Freed && !s.holdsAnchor(b) {
+		b.Held = batches.HeldForeign // An earlier version booked a spend of the anchor, and kept the cause.
+	}
 	for _, id := range b.Outflows {
 		if o := s.Outflows.At(id); o.State == core.Hold && o.Batch == b.ID && (a.Outflow == 0 || a.Outflow == id) {
 			ids = append(ids, id)
@@ -64,6 +67,8 @@ func (s *State) mayLeaveHold(a core.OutflowAct) (b batches.Batch, ids []uint64, 
 		return b, nil, core.UnknownOutflow
 	case b.Chain != core.Ethereum && !a.Fee.IsZero(), !ours && (a.Body != 0 || a.Height != 0):
 		return b, nil, core.Malformed
+	case s.Contradiction(b, a) != nil:
+		return b, nil, core.NotAllowed
 	case a.Outcome == core.VoteResume:
 		if b.Held == batches.HeldForeign || b.Held == batches.HeldUnclear || !whole || b.Freed || !s.holdsAnchor(b) {
 			return b, nil, core.NotAllowed
@@ -123,7 +128,10 @@ func (x *Execution) leaveHold(a core.OutflowAct) core.Code {
 // resumeBatch lets a batch go on as it was, under the anchor that it has.
 func (x *Execution) resumeBatch(b batches.Batch) {
 	s := x.State
-	b.Done, b.Held = false, 0
+	if b.Held == batches.HeldUndone && s.Has(core.SinglePayment) { // The hold may be from an earlier version.
+		b.Reversal = &batches.Reversal{Block: b.ReversedBlock()}
+	}
+	b.Done, b.Held, b.Confirmed = false, 0, nil
 	s.Batches.Put(b.ID, b)
 	s.Live.Put(b.ID, b.Newest().Height)
 	to := core.Planned

@@ -198,7 +198,7 @@ func (x *Execution) trimQueue(added core.Outflow) core.Code {
 	switch {
 	case count <= MaxOpenOutflows:
 		return core.OK
-	case victim.ID == added.ID || s.Host.Quenching(): // after a disaster recovery a queued payout may have been paid
+	case victim.ID == added.ID || s.Host.Quenching() || s.Host.InDoubt(*victim): // after a disaster recovery a queued payout may have been paid
 		return core.OutflowCap
 	}
 	x.Refund(*victim, fixed.Int{}, victim.Stall != 0)
@@ -209,7 +209,7 @@ func (x *Execution) trimQueue(added core.Outflow) core.Code {
 func (x *Execution) Expire(queued []uint64) {
 	for _, id := range queued {
 		o := x.State.Outflows.At(id)
-		if o.Account != "" && (x.State.Refundable(o) || x.State.refusedByToken(o)) && x.State.Millis > x.State.RefundDue(o) {
+		if o.Account != "" && (x.State.Refundable(o) || x.State.refusedByToken(o)) && x.State.Millis > x.State.RefundDue(o) && !x.State.Host.InDoubt(o) {
 			x.Refund(o, fixed.Int{}, o.Stall != 0)
 		}
 	}

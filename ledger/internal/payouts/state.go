@@ -96,6 +96,12 @@ type Host interface {
 	DefersLoss(sats fixed.Int) bool
 	// ForgetUnplanned limits how many payouts that were refunded without a plan are kept.
 	ForgetUnplanned(o core.Outflow)
+	// InDoubt reports whether members may yet record that a lost history has made a queued payout.
+	InDoubt(o core.Outflow) bool
+	// AwaitsDebit reports whether the payouts of an account wait for a vote to debit it.
+	AwaitsDebit(id core.AccountID) bool
+	// MayRecordPaid returns why a queued payout cannot be recorded as paid, or nil if it can.
+	MayRecordPaid(a core.OutflowAct) error
 }
 
 // ExecutionHost carries out the consequences of a payout for other subjects.

@@ -12,7 +12,7 @@ import (
 // outflowArrows are the arrows of the picture; every change of state goes
 // through one of them.
 var outflowArrows = map[core.OutflowState][]core.OutflowState{
-	core.Queued:       {core.Planned, core.Refunded, core.Hold},
+	core.Queued:       {core.Planned, core.Refunded, core.Hold, core.Paid}, // Paid: by vote, after a disaster recovery
 	core.Planned:      {core.Mined, core.Cancelling, core.Paid, core.UnpaidProven, core.Hold},
 	core.Mined:        {core.Planned, core.Cancelling, core.Paid, core.UnpaidProven, core.Hold},
 	core.Cancelling:   {core.Mined, core.Paid, core.UnpaidProven, core.Hold},
@@ -51,6 +51,9 @@ func (x *Execution) Move(o core.Outflow, to core.OutflowState) core.Outflow {
 		panic(fmt.Sprintf("payout %d: invalid state transition from %s to %s", o.ID, o.State, to))
 	}
 	s := x.State
+	if to != core.Paid && s.Host.InDoubt(o) {
+		panic(fmt.Sprintf("payout %d: a lost history may have made it, so it cannot become %s", o.ID, to))
+	}
 	o.State = to
 	s.Queue.Delete(o.ID)
 	switch to {

@@ -25,6 +25,9 @@ func (s *State) OutflowTerms(k core.ProposalKind) core.Terms {
 func (s *State) OutflowPossible(k core.ProposalKind, a core.OutflowAct) core.Code {
 	switch k {
 	case core.ProposeLeaveHold:
+		if a.Batch == 0 {
+			return s.mayRecordPaid(a)
+		}
 		_, _, code := s.mayLeaveHold(a)
 		return code
 	case core.ProposeCancel:
@@ -72,6 +75,9 @@ func (x *Execution) CarryOutAct(k core.ProposalKind, a core.OutflowAct) core.Cod
 	}
 	switch k {
 	case core.ProposeLeaveHold:
+		if a.Batch == 0 {
+			return x.recordPaid(a)
+		}
 		return x.leaveHold(a)
 	case core.ProposeCancel:
 		b := x.State.Batches.At(a.Batch)

@@ -22,24 +22,25 @@ type Setting struct {
 
 // Proposal is what members vote on.
 type Proposal struct {
-	Kind    string    `json:"kind" enum:"set,stop,lift,socialise,resume,waive,settle,leave-hold,cancel,top-up,gas-float,btc-float,book,abandon,admit,replace,evict,refresh,abort,rollback,rekey,chain,asset,treasury" doc:"set changes parameters. stop and lift set and clear a flag. socialise spreads a pool's deficit over its depositors. resume ends a pause. waive cancels a member's penalty. settle deducts what guardians have paid from the depositors' accounts. leave-hold and cancel resolve a batch of payouts. top-up, gas-float and btc-float fund the vaults. book credits an unattributed balance to the treasury. abandon lets a disaster recovery end without a retired vault. admit, replace, evict, refresh, abort and rollback change the committee or its key shares. rekey replaces the keys. chain and asset list a new chain or asset. treasury pays accounts from a pool's treasury. settle, abandon, rekey and treasury require protocol version 4."`
+	Kind    string    `json:"kind" enum:"set,stop,lift,socialise,resume,waive,settle,leave-hold,cancel,top-up,gas-float,btc-float,book,abandon,debit,admit,replace,evict,refresh,abort,rollback,rekey,chain,asset,treasury" doc:"set changes parameters. stop and lift set and clear a flag. socialise spreads a pool's deficit over its depositors. resume ends a pause. waive cancels a member's penalty. settle deducts what guardians have paid from the depositors' accounts. leave-hold and cancel resolve a batch of payouts. top-up, gas-float and btc-float fund the vaults. book credits an unattributed balance to the treasury. abandon lets a disaster recovery end without a retired vault. debit charges an account for a payout whose request was lost in a disaster. admit, replace, evict, refresh, abort and rollback change the committee or its key shares. rekey replaces the keys. chain and asset list a new chain or asset. treasury pays accounts from a pool's treasury. settle, abandon, debit, rekey and treasury require protocol version 4."`
 	Text    string    `json:"text" doc:"The public reason for the proposal. It is part of what the members vote on." maxLength:"280"`
 	Changes []Setting `json:"changes,omitempty" doc:"For set, the parameters to change." maxItems:"16"`
 	Pool    string    `json:"pool,omitempty" doc:"For stop, lift, socialise and treasury, the pool. If it is absent, stop and lift apply to the whole cluster."`
 	Flag    string    `json:"flag,omitempty" doc:"For stop and lift, the flag: paused, frozen, borrow-off, withdraw-off or halt."`
 	Halt    string    `json:"halt,omitempty" doc:"For lifting a halt, the cause of the halt. For waive, the member whose penalty is waived."`
 
-	Batch   uint64 `json:"batch,omitempty" doc:"For leave-hold and cancel, the batch number."`
-	Outflow uint64 `json:"outflow,omitempty" doc:"For leave-hold, one payout of the batch. 0 means all of them."`
+	Batch   uint64 `json:"batch,omitempty" doc:"For leave-hold and cancel, the batch number. From protocol version 4 on, leave-hold without a batch records that a history which was lost in a disaster paid the queued payout in outflow."`
+	Outflow uint64 `json:"outflow,omitempty" doc:"For leave-hold, one payout of the batch. 0 means all of them. Without a batch, the queued payout."`
 	Outcome string `json:"outcome,omitempty" doc:"For leave-hold: paid, refund, requeue or resume. For cancel: refund or requeue."`
 	Body    uint64 `json:"body,omitempty" doc:"For leave-hold with the outcome paid, which of the batch's planned transactions made the payout."`
-	TxID    string `json:"txid,omitempty" doc:"For leave-hold, the transaction that made the payout, consumed its anchor, or invalidated the transaction that created the anchor."`
+	TxID    string `json:"txid,omitempty" doc:"For leave-hold, the transaction that made the payout, consumed its anchor, or invalidated the transaction that created the anchor. For debit, the transaction that made the payout."`
 	Fee     string `json:"fee,omitempty" doc:"For leave-hold on Ethereum, the fee that the cluster's sending address paid, in wei."`
 	Height  uint64 `json:"height,omitempty" doc:"For leave-hold with the outcome paid on Bitcoin, the block height of the planned transaction."`
-	Amount  string `json:"amount,omitempty" doc:"For top-up, gas-float, btc-float and book, the amount, in base units."`
+	Amount  string `json:"amount,omitempty" doc:"For top-up, gas-float, btc-float, book and debit, the amount, in base units."`
 	Coin    string `json:"coin,omitempty" doc:"For btc-float and book, the coin, as txid:vout."`
 	Address string `json:"address,omitempty" doc:"For gas-float and abandon, the vault's address."`
-	Asset   string `json:"asset,omitempty" doc:"For book on a chain other than Bitcoin, the asset. It takes the place of coin."`
+	Asset   string `json:"asset,omitempty" doc:"For book on a chain other than Bitcoin, the asset. It takes the place of coin. For debit, the asset that was paid."`
+	Account string `json:"account,omitempty" doc:"For debit, the ID of the account."`
 
 	Seats *Seats `json:"seats,omitempty" doc:"For admit, replace, evict, refresh, abort, rollback and rekey, the committee change."`
 
