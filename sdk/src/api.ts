@@ -1117,7 +1117,7 @@ export interface components {
             next?: string;
         };
         AtRiskAccount: {
-            /** @description The bad debt that can be written off now, in USD with 8 decimals. Anyone can trigger the write-off with a Liquidate request that names a collateral pool in which the account has nothing to seize. */
+            /** @description Only under protocol version 3: the bad debt that can be written off now, in USD with 8 decimals. Anyone can trigger the write-off with a Liquidate request that names a collateral pool in which the account has nothing to seize. */
             badDebtValue?: string;
             /**
              * @description OK if the account can be liquidated now. Otherwise, the code that says why not, such as GRACE or PRICE_SUSPECT.
@@ -3233,7 +3233,7 @@ export interface components {
              * @description The asset's number of decimals. One whole coin is 10^decimals base units.
              */
             decimals: number;
-            /** @description The bad debt that has not been covered yet, in base units. */
+            /** @description The loss that has not been covered yet, in base units. From protocol version 4, bad debt is charged at once, so this is mainly a loss of custody. */
             deficit: string;
             /** @description The expected fee for moving a deposit from a new address to the vault, in base units. It is deducted from the deposit. Absent without a current fee rate and prices. */
             depositFee?: string;
@@ -3350,7 +3350,7 @@ export interface components {
              * @description The asset's number of decimals. One whole coin is 10^decimals base units.
              */
             decimals: number;
-            /** @description The bad debt that has not been covered yet, in base units. */
+            /** @description The loss that has not been covered yet, in base units. From protocol version 4, bad debt is charged at once, so this is mainly a loss of custody. */
             deficit: string;
             /** @description The expected fee for moving a deposit from a new address to the vault, in base units. It is deducted from the deposit. Absent without a current fee rate and prices. */
             depositFee?: string;
@@ -3541,6 +3541,8 @@ export interface components {
              * @description The log index of the state that this response shows.
              */
             asOf: number;
+            /** @description For Liquidate, the account's own share, as a lender, of the bad debt that the request would book in the pool that it repays, in base units. The balance in after is net of it. */
+            badDebtShare?: string;
             before?: components["schemas"]["Health"];
             /**
              * @description OK, or the rejection code.
