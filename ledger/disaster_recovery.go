@@ -29,9 +29,6 @@ type Quenching struct {
 	Bitcoin uint64        `cbor:"3,keyasint,omitempty"` // every coin of ours up to this block is spent back; 0: not known yet
 	Senders []SequenceEnd `cbor:"4,keyasint,omitempty"`
 	Over    uint64        `cbor:"5,keyasint,omitempty"` // ledger time since when payouts go on, ms; 0: they wait
-
-	// LostSats is the Deficit from spent coins that insurers and bonds have not been asked to pay yet.
-	LostSats uint64 `cbor:"6,keyasint,omitempty"`
 }
 
 // SequenceEnd is up to where the sequences of an Ethereum vault are used up.
@@ -117,7 +114,7 @@ func (x *execution) quench(next Epoch, c Certificate) {
 	info := s.Infos.at(next.Number)
 	info.Proven = s.Height + 1
 	s.Infos.put(next.Number, info)
-	s.Quenched = &Quenching{Epoch: next.Number, Senders: s.sequenceEndsWithRetired(), LostSats: s.deferredLoss()}
+	s.Quenched = &Quenching{Epoch: next.Number, Senders: s.sequenceEndsWithRetired()}
 	s.followLostHistory()
 	x.payouts().LoseNumbers()
 	x.emit(Event{Name: "quenched", Note: next.MembersHash().String()})
@@ -187,7 +184,6 @@ func (x *execution) spendBack() {
 		}
 	}
 	if done {
-		x.bearDeferredLoss()
 		q = *x.s.Quenched
 		q.Over = x.s.Millis
 		x.s.Quenched = &q
@@ -329,6 +325,9 @@ func (x *execution) hidden(b Batch) {
 	if b.Chain == Ethereum {
 		tx := b.Newest().Ethereum
 		x.hiddenAt(tx.From, tx.Sequence)
+		if x.s.LostHistory != nil {
+			x.s.changeLostHistory(func(h *LostHistory) { h.UsedNonces = true })
+		}
 	}
 }
 

@@ -2,52 +2,74 @@ package ledger
 
 import (
 	"github.com/coffer-network/coffer/ledger/fixed"
-	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
-// A payout of a lost history shows as the loss of a whole coin, and its change arrives separately.
-// From protocol version 4 on, insurers and bonds therefore pay only when the disaster recovery ends,
-// or before lenders do, and only what is still missing then.
+// A payout of a lost history shows as the loss of a whole coin. Its change arrives separately, and a
+// vote records the payout itself. The loss is therefore counted only when the disaster recovery and
+// those votes have ended, or before lenders would bear it.
 
-// defersLoss notes a new part of the Bitcoin pool's Deficit, and reports whether its cover waits.
-func (s *State) defersLoss(sats fixed.Int) bool {
-	n, fits := sats.Uint64()
-	if !s.Has(core.FairDeficits) || !s.quenching() || !fits {
+// OpenLoss is the Bitcoin pool's loss from a lost history that is not counted yet, in satoshi.
+type OpenLoss struct {
+	Spent     fixed.Int `cbor:"1,keyasint"` // coins that are gone
+	Uncovered fixed.Int `cbor:"2,keyasint"` // the part of Spent that the treasury could not pay
+	Regained  fixed.Int `cbor:"3,keyasint"` // change, and payouts that votes have recorded
+}
+
+// changeOpenLoss applies a change to the open loss, and reports whether there is one.
+func (s *State) changeOpenLoss(change func(*OpenLoss)) bool {
+	if s.LostHistory == nil || !s.quenching() && s.LostHistory.Loss.Spent.IsZero() {
 		return false
 	}
-	q := *s.Quenched
-	q.LostSats += n
-	s.Quenched = &q
+	s.changeLostHistory(func(h *LostHistory) { change(&h.Loss) })
 	return true
 }
 
-func (s *State) deferredLoss() uint64 {
-	if s.Quenched == nil {
-		return 0
-	}
-	return s.Quenched.LostSats
+func (h *payoutsHost) DefersLoss(spent, uncovered fixed.Int) bool {
+	return (*State)(h).changeOpenLoss(func(l *OpenLoss) {
+		l.Spent, l.Uncovered = addCapped(l.Spent, spent), addCapped(l.Uncovered, uncovered)
+	})
 }
 
-// bearDeferredLoss has insurers and bonds pay what is left of the deferred loss.
-func (x *execution) bearDeferredLoss() {
+func (h *payoutsHost) NoteRegained(sats fixed.Int) {
+	(*State)(h).changeOpenLoss(func(l *OpenLoss) { l.Regained = addCapped(l.Regained, sats) })
+}
+
+// openLossIsDue reports whether the open loss can no longer shrink.
+func (s *State) openLossIsDue() bool {
+	if s.LostHistory == nil || s.LostHistory.Loss == (OpenLoss{}) || s.quenching() {
+		return false
+	}
+	for _, b := range s.Ballots.all() {
+		p := b.Proposal
+		if s.supported(b) && (p.Kind == ProposeDebit && p.Act.Asset == custody.BtcAsset || p.RecordsPayout() && s.Outflows.at(p.Act.Outflow).Asset == custody.BtcAsset) {
+			return false
+		}
+	}
+	return true
+}
+
+// countOpenLoss takes what was regained out of the treasury's statement, and has insurers and bonds
+// pay what is still missing.
+func (x *execution) countOpenLoss() {
 	s := x.s
-	lost := s.deferredLoss()
-	if lost == 0 {
+	loss := s.LostHistory.Loss
+	s.changeLostHistory(func(h *LostHistory) { h.Loss = OpenLoss{} })
+	p, listed := s.Pools.get(custody.BtcAsset)
+	if !listed {
 		return
 	}
-	q := *s.Quenched
-	q.LostSats = 0
-	s.Quenched = &q
+	p.Treasury.Losses = must(fixed.Sub(p.Treasury.Losses, p.Treasury.Losses.Min(loss.Spent).Min(loss.Regained)))
+	s.Pools.put(custody.BtcAsset, p)
 	s.lending().Sync()
-	x.lending().Bear(custody.BtcAsset, fixed.New(lost).Min(s.Pools.at(custody.BtcAsset).Deficit))
+	x.lending().Bear(custody.BtcAsset, loss.Uncovered.Min(p.Deficit))
 	s.lending().RefreshRates()
 }
 
 // socialise carries out the vote that charges a pool's Deficit to its lenders.
 func (x *execution) socialise(pool string) Code {
-	if pool == custody.BtcAsset && x.s.deferredLoss() > 0 {
-		if x.bearDeferredLoss(); x.s.Pools.at(pool).Deficit.IsZero() {
+	if pool == custody.BtcAsset && x.s.LostHistory != nil {
+		if x.countOpenLoss(); x.s.Pools.at(pool).Deficit.IsZero() {
 			return OK
 		}
 	}

@@ -90,8 +90,8 @@ func (x *execution) storeResult(r Request, code Code, outflow uint64) {
 
 // operate is the business of a request, after its nonce is used up.
 func (x *execution) operate(r Request) Code {
-	if x.s.Recoveries.has(r.account) && slices.Contains(movesFunds, r.Action) && x.s.lending().HoldsRecoverable(r.account) {
-		return HasDebt
+	if code := x.s.mayMoveFunds(r); code != OK {
+		return code
 	}
 	switch r.Action {
 	case address.ActionOpenAccount:

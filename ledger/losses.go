@@ -153,8 +153,17 @@ func (x *execution) recoverLoss(id AccountID) {
 	x.lending().Recover(id, awaited || s.dueForAssessment(id))
 }
 
-// movesFunds lists the requests that can take supply or a suspended balance out of an account other
-// than by a payout, which PayOut checks itself.
-var movesFunds = []string{
-	address.ActionLiquidate, address.ActionFillOffer, address.ActionRefillFloat, address.ActionCoverDeficit, address.ActionLockBond,
+// mayMoveFunds rejects the requests that take supply out of an account other than by a payout, while a
+// loss, a debit or a reversed deposit may have a claim on it. Payouts have checks of their own.
+func (s *State) mayMoveFunds(r Request) Code {
+	switch r.Action {
+	case address.ActionLiquidate, address.ActionFillOffer, address.ActionRefillFloat, address.ActionCoverDeficit, address.ActionLockBond:
+		if s.lending().HoldsRecoverable(r.account) {
+			return HasDebt
+		}
+		if s.AwaitsDebit(r.account) || slices.Contains(s.payouts().ReversedDepositors(), r.account) {
+			return Halted
+		}
+	}
+	return OK
 }

@@ -6,7 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/lending"
 	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
@@ -35,6 +37,9 @@ type LostHistory struct {
 	Epoch       uint64 `cbor:"1,keyasint"`           // that the disaster recovery put in force
 	NextOutflow uint64 `cbor:"2,keyasint"`           // the lost history may have made any payout with a lower ID
 	Ended       uint64 `cbor:"3,keyasint,omitempty"` // ledger time when the recovery ended, ms; 0: it has not
+
+	Loss       OpenLoss `cbor:"4,keyasint,omitzero"`
+	UsedNonces bool     `cbor:"5,keyasint,omitempty"` // it has made a transaction on Ethereum, so a vault may hold less than its record says
 }
 
 // followLostHistory begins the period with a disaster recovery, or when a cluster upgrades during one.
@@ -44,14 +49,24 @@ func (s *State) followLostHistory() {
 	switch {
 	case !s.Has(core.SinglePayment):
 	case q != nil && (h == nil || h.Epoch != q.Epoch):
-		s.LostHistory = &LostHistory{Epoch: q.Epoch, NextOutflow: s.NextOutflow, Ended: q.Over}
+		s.changeLostHistory(func(h *LostHistory) { h.Epoch, h.NextOutflow, h.Ended = q.Epoch, s.NextOutflow, q.Over })
 	case q != nil && h.Ended != q.Over:
-		s.LostHistory = &LostHistory{Epoch: h.Epoch, NextOutflow: h.NextOutflow, Ended: q.Over}
-	case q == nil && h != nil && s.Millis > h.Ended+lostPayoutDays*core.DayMillis:
+		s.changeLostHistory(func(h *LostHistory) { h.Ended = q.Over })
+	case q == nil && h != nil && h.Loss == (OpenLoss{}) && s.Millis > h.Ended+lostPayoutDays*core.DayMillis:
 		if !slices.ContainsFunc(s.Assets, func(a AssetParam) bool { return s.haltedFor(a.ID) }) {
 			s.LostHistory = nil
 		}
 	}
+}
+
+// changeLostHistory replaces the record with a changed copy, or with a new one.
+func (s *State) changeLostHistory(change func(*LostHistory)) {
+	var h LostHistory
+	if s.LostHistory != nil {
+		h = *s.LostHistory
+	}
+	change(&h)
+	s.LostHistory = &h
 }
 
 func (s *State) haltedFor(asset string) bool { return s.OutflowsHalt != "" || s.HaltOf(asset) != "" }
@@ -61,6 +76,12 @@ func (s *State) mayBeLost(o Outflow) bool {
 	return s.LostHistory != nil && o.ID < s.LostHistory.NextOutflow && o.State == Queued && o.Account != ""
 }
 
+// supported reports whether more than f members have voted for a ballot, so that it may hold up
+// payouts. A single member must not be able to.
+func (s *State) supported(b Ballot) bool {
+	return b.Passed != 0 || b.First != 0 || len(b.Yes) > s.Epoch().F
+}
+
 // InDoubt reports whether a queued payout must be neither planned nor refunded, because members may
 // yet record that a lost history has made it.
 func (s *State) InDoubt(o Outflow) bool {
@@ -68,21 +89,20 @@ func (s *State) InDoubt(o Outflow) bool {
 		return false
 	}
 	for _, b := range s.Ballots.all() {
-		if b.Proposal.RecordsPayout() && b.Proposal.Act.Outflow == o.ID {
+		if b.Proposal.RecordsPayout() && b.Proposal.Act.Outflow == o.ID && s.supported(b) {
 			return true
 		}
 	}
 	return s.quenching() || s.haltedFor(o.Asset)
 }
 
-// AwaitsDebit reports whether the payouts of an account wait for a vote to debit it. The vote needs the
-// support of more than f members, so that a single one cannot block an account.
+// AwaitsDebit reports whether the payouts of an account wait for a vote to debit it.
 func (s *State) AwaitsDebit(id AccountID) bool {
 	if s.LostHistory == nil {
 		return false
 	}
 	for _, b := range s.Ballots.all() {
-		if b.Proposal.Kind == ProposeDebit && b.Proposal.Act.Account == id && (b.First != 0 || len(b.Yes) > s.Epoch().F) {
+		if b.Proposal.Kind == ProposeDebit && b.Proposal.Act.Account == id && s.supported(b) {
 			return true
 		}
 	}
@@ -161,7 +181,14 @@ func debitKey(asset, txid string, account AccountID) string {
 // debit carries out a ProposeDebit that is possible.
 func (x *execution) debit(a OutflowAct) Code {
 	x.s.Debited.put(debitKey(a.Asset, a.TxID, a.Account), x.s.Millis)
-	return x.payouts().Debit(a)
+	for _, o := range queuedOf(&lending.QueuedPayouts{}, x.s, x.s.Accounts.at(a.Account)) { // They may have spent the same balance again.
+		x.payouts().Refund(o, fixed.Int{}, true)
+	}
+	if code := x.payouts().Debit(a); code != OK {
+		return code
+	}
+	x.protect(a.Account, &lending.QueuedPayouts{}) // Otherwise a claim could leave before the next evaluation.
+	return OK
 }
 
 // WhyNotAct explains why a vote on the outcome of a payout is impossible. It returns nil if the vote is
@@ -177,6 +204,10 @@ func (s *State) WhyNotAct(p Proposal) error {
 		return s.payouts().Contradiction(s.Batches.at(p.Act.Batch), *p.Act)
 	}
 	return nil
+}
+
+func (h *payoutsHost) LostHistoryUsedNonces() bool {
+	return h.LostHistory != nil && h.LostHistory.UsedNonces
 }
 
 func (h *payoutsHost) InDoubt(o Outflow) bool { return (*State)(h).InDoubt(o) }

@@ -89,12 +89,13 @@ func TestQueuedPayoutOfALostHistoryIsPaidOnce(t *testing.T) {
 	}
 }
 
-// A vote that is still open when the recovery ends keeps its payout from being planned, canceled or
-// expired. The payout goes on when the vote is withdrawn.
+// A vote of f+1 members that is still open when the recovery ends keeps its payout from being planned, canceled or
+// expired. The payout goes on when one of them withdraws.
 func TestPayoutWaitsForTheVoteOnIt(t *testing.T) {
 	c := withLostWithdrawal(t, func(g *Genesis) { g.Params.QueueSeconds = 3_600 })
 	p := act(ProposeLeaveHold, recordPaid(c.payout))
 	c.propose(0, p)
+	c.yes(1, p)
 	c.endRecovery()
 	c.cluster.wait(7_200)
 	cancel := address.Command{Action: address.ActionCancelOutflow, Outflow: c.payout.ID}

@@ -223,8 +223,6 @@ type payoutsHost State
 
 func (h *payoutsHost) View() *payouts.State { return (*State)(h).View().payouts() }
 
-func (h *payoutsHost) DefersLoss(sats fixed.Int) bool { return (*State)(h).defersLoss(sats) }
-
 func (h *payoutsHost) ComesBack(outpoint string) bool { return (*State)(h).comesBack(outpoint) }
 
 func (h *payoutsHost) DryRun() *payouts.Execution { return (*State)(h).dryRun().payouts() }

@@ -41,6 +41,7 @@ func (w *wholeWorld) finishRecovery() bool {
 			return false
 		}
 		w.advanceEpoch()
+		w.recountRetiredVaults() // Members attest balances every minute, and a raced vault waits for that.
 		w.progress(15_000)
 	}
 	if until := w.s.VoidUntil(false); until > w.s.Millis {

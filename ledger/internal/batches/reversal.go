@@ -5,6 +5,7 @@ package batches
 type Reversal struct {
 	Block    string `cbor:"1,keyasint,omitempty"` // hash of that block; empty if it left before protocol version 4
 	Conflict string `cbor:"2,keyasint,omitempty"` // ID of the final transaction that makes the deposit impossible
+	Height   uint64 `cbor:"3,keyasint,omitempty"` // of that block
 }
 
 // Conflict returns the ID of the attested transaction that makes the anchor impossible, or "".
@@ -21,4 +22,12 @@ func (b Batch) ReversedBlock() string {
 		return ""
 	}
 	return b.Reversal.Block
+}
+
+// ReversedHeight returns the height of that block.
+func (b Batch) ReversedHeight() uint64 {
+	if b.Reversal == nil {
+		return b.HeldAt
+	}
+	return b.Reversal.Height
 }

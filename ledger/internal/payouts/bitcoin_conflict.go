@@ -3,9 +3,11 @@ package payouts
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/coffer-network/coffer/ledger/internal/batches"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
 // A batch on hold has signed transactions that anybody can broadcast. If its anchor is a deposit that
@@ -34,7 +36,7 @@ type ReversedAnchor struct {
 // HoldReversed puts a batch on hold because its anchor has left the chain with a block.
 func (x *Execution) HoldReversed(b batches.Batch, height uint64, block string) {
 	if x.State.Has(core.SinglePayment) {
-		b.Reversal = &batches.Reversal{Block: block}
+		b.Reversal = &batches.Reversal{Block: block, Height: height}
 	}
 	x.Hold(b, batches.HeldUndone, height, x.State.Custody.Cause(core.CauseAnchorUndone, b.Anchor))
 }
@@ -57,10 +59,28 @@ func (s *State) ReversedAnchors() (all []ReversedAnchor) {
 	for _, id := range slices.Concat(s.OnHold.Keys(), s.Live.Keys()) {
 		if s.AwaitsConflict(id) {
 			b := s.Batches.At(id)
-			all = append(all, ReversedAnchor{Batch: id, Outpoint: b.Anchor, Height: b.HeldAt, Block: b.ReversedBlock()})
+			all = append(all, ReversedAnchor{Batch: id, Outpoint: b.Anchor, Height: b.ReversedHeight(), Block: b.ReversedBlock()})
 		}
 	}
 	return all
+}
+
+// ReversedDepositors returns the accounts that are still credited with a reversed deposit, because it
+// anchors a batch that has not ended. Their queued payouts wait until it has.
+func (s *State) ReversedDepositors() (ids []core.AccountID) {
+	if !s.Has(core.SinglePayment) {
+		return nil
+	}
+	for _, open := range []*storage.Table[uint64, uint64]{s.OnHold, s.Live} {
+		for id := range open.All() {
+			if b := s.Batches.Row(id); !b.Freed && (b.Reversal != nil || b.Held == batches.HeldUndone) {
+				if in := s.Inflows.At(b.Anchor); in.State == core.InflowCredited || in.State == core.InflowSuspense {
+					ids = append(ids, in.Account)
+				}
+			}
+		}
+	}
+	return ids
 }
 
 // Conflict counts a member's attestation of a conflict. At the quorum, the batch records it, and
@@ -74,7 +94,7 @@ func (x *Execution) Conflict(m core.MemberID, f ConflictFact) core.Code {
 		return core.OK
 	}
 	b := s.Batches.At(f.Batch)
-	b.Reversal, b.Confirmed = &batches.Reversal{Block: b.ReversedBlock(), Conflict: f.TxID}, nil
+	b.Reversal, b.Confirmed = &batches.Reversal{Block: b.ReversedBlock(), Height: b.ReversedHeight(), Conflict: f.TxID}, nil
 	s.Batches.Put(b.ID, b)
 	if !b.Done {
 		x.Hold(b, batches.HeldUndone, b.HeldAt, s.Custody.Cause(core.CauseAnchorUndone, b.Anchor))
@@ -103,7 +123,7 @@ func (s *State) OwnSpend(outpoint, txid string) (batches.Batch, batches.Attempt,
 func (x *Execution) ConfirmHeld(b batches.Batch, spend batches.Spend) {
 	b.Confirmed = &spend
 	if b.Reversal != nil {
-		b.Reversal = &batches.Reversal{Block: b.Reversal.Block}
+		b.Reversal = &batches.Reversal{Block: b.Reversal.Block, Height: b.Reversal.Height}
 	}
 	x.State.Batches.Put(b.ID, b)
 	x.event(b, "confirmed")
@@ -112,10 +132,18 @@ func (x *Execution) ConfirmHeld(b batches.Batch, spend batches.Spend) {
 // Contradiction returns how a leave-hold vote contradicts what a quorum has attested about the batch,
 // or nil if it does not.
 func (s *State) Contradiction(b batches.Batch, a core.OutflowAct) error {
-	if !s.Has(core.SinglePayment) || b.Held == batches.HeldForeign {
+	unpaid := a.Outcome == core.VoteRefund || a.Outcome == core.VoteRequeue
+	pays := func(t batches.Attempt) bool {
+		return t.Bitcoin != nil && !t.Cancels() && strings.EqualFold(t.Bitcoin.TxID(), a.TxID)
+	}
+	switch {
+	case !s.Has(core.SinglePayment):
+		return nil
+	case unpaid && slices.ContainsFunc(b.Attempts, pays):
+		return fmt.Errorf("transaction %s makes the payouts of batch %d: vote paid", a.TxID, b.ID)
+	case b.Held == batches.HeldForeign:
 		return nil
 	}
-	unpaid := a.Outcome == core.VoteRefund || a.Outcome == core.VoteRequeue
 	paysUsers := slices.ContainsFunc(b.Outflows, func(id uint64) bool { return s.Outflows.At(id).Account != "" })
 	switch conflict := b.Conflict(); {
 	case b.Confirmed != nil:

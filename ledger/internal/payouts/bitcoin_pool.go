@@ -136,8 +136,9 @@ func (x *Execution) PlanBoosted() {
 		return
 	}
 	var pending []core.Outflow
+	reversed := x.State.ReversedDepositors()
 	for _, id := range x.State.Queue.Keys() {
-		if o := x.State.Outflows.At(id); o.Boosted && o.Heir == "" && !x.refused(o) {
+		if o := x.State.Outflows.At(id); o.Boosted && o.Heir == "" && !x.refused(o) && !slices.Contains(reversed, o.Account) {
 			pending = append(pending, x.State.Outflows.At(id))
 		}
 	}

@@ -93,7 +93,7 @@ func (s *State) RecountEarlierThefts() {
 	missing := row.Newest.Missing()
 	short := row.Newest.Unsure.Less(missing) || row.Halt != "" && !missing.IsZero() // A halt can be a mere precaution.
 	for _, w := range s.Custody.AllRetiredVaults(core.Ethereum) {
-		vault, suspect := s.Senders.At(w.Address), short
+		vault, suspect := s.Senders.At(w.Address), short || s.Host.LostHistoryUsedNonces()
 		for id := range s.OnHold.All() {
 			if b := s.Batches.At(id); b.Chain == core.Ethereum && b.Held == batches.HeldForeign && b.Newest().Ethereum.From == w.Address {
 				vault.Settled, suspect = max(vault.Settled, b.HeldAt), true

@@ -5,6 +5,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
 // FreshRate is a chain's agreed fee rate, unless too few members said it lately.
@@ -84,6 +85,9 @@ func (x *Execution) BookFee(pool string, fee, taken fixed.Int) {
 // bookWindfall gives a treasury coins that are not its income, and that no vote can pay out.
 func (x *Execution) bookWindfall(pool string, amount fixed.Int) {
 	x.bookTreasury(pool, amount, fixed.Int{})
+	if pool == custody.BtcAsset {
+		x.State.Host.NoteRegained(amount)
+	}
 }
 
 // bookLoss has a treasury bear coins that are lost.

@@ -129,7 +129,7 @@ func (x *Execution) leaveHold(a core.OutflowAct) core.Code {
 func (x *Execution) resumeBatch(b batches.Batch) {
 	s := x.State
 	if b.Held == batches.HeldUndone && s.Has(core.SinglePayment) { // The hold may be from an earlier version.
-		b.Reversal = &batches.Reversal{Block: b.ReversedBlock()}
+		b.Reversal = &batches.Reversal{Block: b.ReversedBlock(), Height: b.ReversedHeight()}
 	}
 	b.Done, b.Held, b.Confirmed = false, 0, nil
 	s.Batches.Put(b.ID, b)

@@ -58,7 +58,7 @@ func (x *Execution) Lose(k custody.Coin, height uint64) {
 	}
 	s.Lending.Sync()
 	rest := x.chargeLoss(custody.BtcAsset, fixed.New(k.Sats))
-	if !s.Host.DefersLoss(rest) {
+	if !s.Host.DefersLoss(fixed.New(k.Sats), rest) {
 		x.lending().Bear(custody.BtcAsset, rest)
 	}
 	s.Lending.RefreshRates()

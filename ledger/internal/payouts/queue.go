@@ -22,9 +22,10 @@ const (
 // queueTurn is one pass over the queue of a chain.
 type queueTurn struct {
 	capTurn
-	slots  estimateSlots
-	failed map[string]int // plans that failed, by asset
-	sample uint64         // beyond maxFailedPlans, one payout in so many is tried
+	reversed []core.AccountID // ReversedDepositors
+	slots    estimateSlots
+	failed   map[string]int // plans that failed, by asset
+	sample   uint64         // beyond maxFailedPlans, one payout in so many is tried
 }
 
 // keepPlace lets no younger payout of the asset pass a client's payout in this turn.
@@ -87,7 +88,7 @@ func (x *Execution) planQueued(ids []uint64) {
 	if len(ids) == 0 {
 		return
 	}
-	t := queueTurn{slots: x.State.estimateSlots(true), failed: map[string]int{}, sample: uint64(len(ids)/maxFailedPlans + 1)}
+	t := queueTurn{reversed: x.State.ReversedDepositors(), slots: x.State.estimateSlots(true), failed: map[string]int{}, sample: uint64(len(ids)/maxFailedPlans + 1)}
 	for _, id := range x.State.inPlanOrder(ids) {
 		if o := x.State.Outflows.At(id); o.State == core.Queued || !x.State.Has(core.MarketFees) { // A sweep is withdrawn with its gas.
 			x.planInTurn(&t, o)
@@ -113,7 +114,7 @@ func (x *Execution) planInTurn(t *queueTurn, o core.Outflow) {
 		return // planBoosted pays these in rounds
 	case t.failed[o.Asset] >= maxFailedPlans && (binary.BigEndian.Uint64(s.Head[:])+o.ID)%t.sample != 0:
 		return
-	case o.Account != "" && x.refused(o):
+	case o.Account != "" && (x.refused(o) || slices.Contains(t.reversed, o.Account)):
 		return
 	case ask.Fails:
 		s.stall(o.ID, core.StallTerms)

@@ -92,8 +92,13 @@ type Host interface {
 	SequenceEnd(sender string) uint64
 	// ComesBack reports whether a disaster recovery expects a coin to return to custody.
 	ComesBack(outpoint string) bool
-	// DefersLoss notes a new part of the Bitcoin pool's Deficit, and reports whether its cover waits for such coins.
-	DefersLoss(sats fixed.Int) bool
+	// DefersLoss notes a spent coin and the part of it that became Deficit, and reports whether its cover
+	// waits for what a disaster recovery may regain.
+	DefersLoss(spent, uncovered fixed.Int) bool
+	// NoteRegained notes bitcoin that reduces such a loss.
+	NoteRegained(sats fixed.Int)
+	// LostHistoryUsedNonces reports whether a recent disaster recovery has met a lost transaction on Ethereum.
+	LostHistoryUsedNonces() bool
 	// ForgetUnplanned limits how many payouts that were refunded without a plan are kept.
 	ForgetUnplanned(o core.Outflow)
 	// InDoubt reports whether members may yet record that a lost history has made a queued payout.

@@ -58,9 +58,13 @@ func newBook(cfg Config, borrowed *asset, collateral assetList) (*book, error) {
 	}
 	// Each attempt lends 5% less, so the last one lends a thousandth.
 	const attempts = 135
+	const maxRaise = 1.1 // Small loans are raised to the pool's minimum, which must not replace the given debt.
 	b := &book{borrowed: borrowed, collateral: collateral}
 	for range attempts {
 		b.draw(cfg, total)
+		if cfg.Debt != 0 && b.debt > cfg.Debt*maxRaise {
+			return nil, fmt.Errorf("%d loans of at least the minimum size would owe %s %s: raise --debt or lower --loans", cfg.Loans, grouped(b.debt), borrowed.Symbol)
+		}
 		exceeded := b.exceededCap()
 		if exceeded == "" {
 			return b, nil
