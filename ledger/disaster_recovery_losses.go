@@ -6,8 +6,8 @@ import (
 )
 
 // A payout of a lost history shows as the loss of a whole coin. Its change arrives separately, and a
-// vote records the payout itself. The loss is therefore counted only when the disaster recovery and
-// those votes have ended, or before lenders would bear it.
+// vote records the payout itself. The loss is therefore counted only when the disaster recovery has ended,
+// less what those votes would regain, or before lenders would bear it.
 
 // OpenLoss is the Bitcoin pool's loss from a lost history that is not counted yet, in satoshi.
 type OpenLoss struct {
@@ -35,41 +35,47 @@ func (h *payoutsHost) NoteRegained(sats fixed.Int) {
 	(*State)(h).changeOpenLoss(func(l *OpenLoss) { l.Regained = addCapped(l.Regained, sats) })
 }
 
-// openLossIsDue reports whether the open loss can no longer shrink.
-func (s *State) openLossIsDue() bool {
-	if s.LostHistory == nil || s.LostHistory.Loss == (OpenLoss{}) || s.quenching() {
-		return false
-	}
+// expectedBack is the bitcoin that pending votes on a lost history's payouts would regain.
+func (s *State) expectedBack() (sats fixed.Int) {
 	for _, b := range s.Ballots.all() {
-		p := b.Proposal
-		if s.supported(b) && (p.Kind == ProposeDebit && p.Act.Asset == custody.BtcAsset || p.RecordsPayout() && s.Outflows.at(p.Act.Outflow).Asset == custody.BtcAsset) {
-			return false
+		switch p := b.Proposal; {
+		case !s.supported(b):
+		case p.Kind == ProposeDebit && p.Act.Asset == custody.BtcAsset:
+			sats = addCapped(sats, p.Act.Amount)
+		case p.RecordsPayout() && s.Outflows.at(p.Act.Outflow).Asset == custody.BtcAsset:
+			sats = addCapped(sats, s.Outflows.at(p.Act.Outflow).Gross)
 		}
 	}
-	return true
+	return sats
 }
 
-// countOpenLoss takes what was regained out of the treasury's statement, and has insurers and bonds
-// pay what is still missing.
-func (x *execution) countOpenLoss() {
+// countOpenLoss has insurers and bonds pay what is missing beyond an amount that is still expected.
+// Once that is zero, it closes the loss and takes what was regained out of the treasury's statement.
+func (x *execution) countOpenLoss(expected fixed.Int) {
 	s := x.s
-	loss := s.LostHistory.Loss
-	s.changeLostHistory(func(h *LostHistory) { h.Loss = OpenLoss{} })
-	p, listed := s.Pools.get(custody.BtcAsset)
-	if !listed {
-		return
+	loss, p := s.LostHistory.Loss, s.Pools.at(custody.BtcAsset)
+	due := must(fixed.Sub(loss.Uncovered.Min(p.Deficit), expected.Min(loss.Uncovered).Min(p.Deficit)))
+	if loss.Uncovered = must(fixed.Sub(loss.Uncovered, due)); expected.IsZero() {
+		p.Treasury.Losses = must(fixed.Sub(p.Treasury.Losses, p.Treasury.Losses.Min(loss.Spent).Min(loss.Regained)))
+		s.Pools.put(custody.BtcAsset, p)
+		loss = OpenLoss{}
+	} else {
+		loss.Uncovered = loss.Uncovered.Min(expected)
 	}
-	p.Treasury.Losses = must(fixed.Sub(p.Treasury.Losses, p.Treasury.Losses.Min(loss.Spent).Min(loss.Regained)))
-	s.Pools.put(custody.BtcAsset, p)
-	s.lending().Sync()
-	x.lending().Bear(custody.BtcAsset, loss.Uncovered.Min(p.Deficit))
-	s.lending().RefreshRates()
+	s.changeLostHistory(func(h *LostHistory) { h.Loss = loss })
+	if !due.IsZero() {
+		s.lending().Sync()
+		x.lending().Bear(custody.BtcAsset, due)
+		s.lending().RefreshRates()
+	}
 }
+
+func (s *State) hasOpenLoss() bool { return s.LostHistory != nil && s.LostHistory.Loss != OpenLoss{} }
 
 // socialise carries out the vote that charges a pool's Deficit to its lenders.
 func (x *execution) socialise(pool string) Code {
-	if pool == custody.BtcAsset && x.s.LostHistory != nil {
-		if x.countOpenLoss(); x.s.Pools.at(pool).Deficit.IsZero() {
+	if pool == custody.BtcAsset && x.s.hasOpenLoss() {
+		if x.countOpenLoss(fixed.Int{}); x.s.Pools.at(pool).Deficit.IsZero() {
 			return OK
 		}
 	}

@@ -161,9 +161,14 @@ func (s *State) mayMoveFunds(r Request) Code {
 		if s.lending().HoldsRecoverable(r.account) {
 			return HasDebt
 		}
-		if s.AwaitsDebit(r.account) || slices.Contains(s.payouts().ReversedDepositors(), r.account) {
+		if s.mayLoseBalance(r.account) || r.Action == address.ActionFillOffer && s.mayLoseBalance(core.Hex16(r.Borrower)) {
 			return Halted
 		}
 	}
 	return OK
+}
+
+// mayLoseBalance reports whether a debit or a reversed deposit is about to be charged to an account.
+func (s *State) mayLoseBalance(id AccountID) bool {
+	return s.AwaitsDebit(id) || slices.Contains(s.payouts().ReversedDepositors(), id)
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
-	"github.com/coffer-network/coffer/ledger/internal/lending"
 	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
@@ -181,14 +180,12 @@ func debitKey(asset, txid string, account AccountID) string {
 // debit carries out a ProposeDebit that is possible.
 func (x *execution) debit(a OutflowAct) Code {
 	x.s.Debited.put(debitKey(a.Asset, a.TxID, a.Account), x.s.Millis)
-	for _, o := range queuedOf(&lending.QueuedPayouts{}, x.s, x.s.Accounts.at(a.Account)) { // They may have spent the same balance again.
-		x.payouts().Refund(o, fixed.Int{}, true)
+	for _, o := range x.s.openPayouts(a.Account) {
+		if o.State == Queued && !x.s.InDoubt(o) { // It may have spent the same balance again.
+			x.payouts().Refund(o, fixed.Int{}, true)
+		}
 	}
-	if code := x.payouts().Debit(a); code != OK {
-		return code
-	}
-	x.protect(a.Account, &lending.QueuedPayouts{}) // Otherwise a claim could leave before the next evaluation.
-	return OK
+	return x.payouts().Debit(a)
 }
 
 // WhyNotAct explains why a vote on the outcome of a payout is impossible. It returns nil if the vote is

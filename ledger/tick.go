@@ -58,8 +58,8 @@ func (x *execution) tick() {
 	}
 	x.s.followLostHistory()
 	x.dueBallots() // whatever else stands still: a vote lifts it
-	if x.s.openLossIsDue() {
-		x.task("lost coins", (*execution).countOpenLoss)
+	if x.s.hasOpenLoss() && !x.s.quenching() {
+		x.task("lost coins", func(x *execution) { x.countOpenLoss(x.s.expectedBack()) })
 	}
 	if x.s.Added != nil && len(x.s.Added.Unaddressed) > 0 {
 		x.task("addresses", (*execution).addressAccounts)

@@ -39,10 +39,11 @@ func (w *wholeWorld) fillCoverRoom() {
 	if !ok || !limited {
 		return
 	}
-	before, rescuable := w.balance(id, asset), w.s.Dips.has(id) || w.s.Delays.has(id) || w.s.Reinstatable.len() > 0
+	shares, rescuable := w.s.lending().SupplyShares(id, asset), w.s.Dips.has(id) || w.s.Delays.has(id) || w.s.Reinstatable.len() > 0
 	far := w.worth(asset, 1_000_000)
 	w.transfer(to, asset, pickOne(w, w.around(room.Min(far)), far))
 	const rounding = 10
+	before := must(fixed.MulDivFloor(shares, w.s.Pools.at(asset).SupplyIndex, fixed.Ray)) // The deposit also accrues interest.
 	if after := w.balance(id, asset); w.s.Has(CoverLimit) && !rescuable && addCapped(addCapped(before, room), fixed.New(rounding)).Less(after) {
 		w.fail("a deposit exceeds the cover limit", "supply went from %s to %s with room for %s", before, after, room)
 	}

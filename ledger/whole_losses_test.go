@@ -244,11 +244,14 @@ func (w *wholeWorld) defaultOnLoan() {
 	if w.oneIn(3) {
 		w.settle()
 	}
+	if !w.oneIn(4) { // Collateral in transit can remain once the covered debt is repaid.
+		w.supply(l.borrower.id, l.collateral, w.worth(l.collateral, 300))
+	}
 	l.scalePrice(pickOne[uint64](w, 400, 100))
 	w.pass(65_000)
 	l.seizeAll()
 	w.prices[l.collateral] = usual
-	if w.oneIn(2) { // The borrower repays the covered debt, so all of the funds remain.
+	if !w.oneIn(4) { // The borrower repays the covered debt, so all of the funds remain.
 		owed, _ := w.s.FullRepay(l.borrower.id, l.debt, 3_600)
 		if to, ok := w.s.AddressOf(l.borrower.id, w.s.Pools.at(l.debt).Chain, PurposeRepay); ok && !owed.IsZero() {
 			w.transfer(to, l.debt, addCapped(owed, w.worth(l.debt, 50)))
@@ -256,6 +259,7 @@ func (w *wholeWorld) defaultOnLoan() {
 	}
 	w.pass(65_000)
 	w.settle()
+	w.pass(65_000)
 	l.seizeAll()
 }
 
@@ -304,7 +308,8 @@ func (w *wholeWorld) fallGradually() {
 		w.carry(stop("", FlagHalt))
 		l.liftFlag(FlagHalt)
 	}
-	for l.scalePrice(940); w.owes(l.borrower); l.scalePrice(993) {
+	l.scalePrice(940)
+	for range 60 { // A loan that a cap has kept small may never become unhealthy.
 		switch l.seize(l.collateral) {
 		case Healthy, Grace, PriceSuspect:
 			if why, _ := w.s.LiquidationDelay(l.borrower.id); why == DelayDeposit || w.s.Prices.at(l.collateral).Low != fixed.New(w.prices[l.collateral]) {
@@ -318,5 +323,6 @@ func (w *wholeWorld) fallGradually() {
 		default:
 			return
 		}
+		l.scalePrice(993)
 	}
 }

@@ -73,7 +73,7 @@ var wholeTopics = [][]wholeOperation{
 		(*wholeWorld).toggleOutage, (*wholeWorld).toggleToken, (*wholeWorld).togglePriceFeed, (*wholeWorld).leaveHold,
 	},
 	{ // payouts that could be paid twice
-		(*wholeWorld).reverseAnchor, (*wholeWorld).resolveReversal, (*wholeWorld).leaveHold, (*wholeWorld).recordLostPayout,
+		(*wholeWorld).reverseAnchor, (*wholeWorld).resolveReversal, (*wholeWorld).resolveReversal, (*wholeWorld).leaveHold, (*wholeWorld).recordLostPayout,
 		(*wholeWorld).recordLostPayout, (*wholeWorld).cancelOutflow,
 	},
 	{ // gaps in time

@@ -1,8 +1,7 @@
 package ledger
 
 import (
-	"slices"
-
+	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/custody"
@@ -12,16 +11,15 @@ import (
 
 // reverseAnchor removes the deposit under a new Bitcoin payout, and may have members vote on it.
 func (w *wholeWorld) reverseAnchor() {
-	if !slices.Contains(w.assets, custody.BtcAsset) {
-		return
-	}
 	recent := func() (RecentInflow, bool) {
 		return pickWhere(w, w.s.RecentInflows(Bitcoin), func(r RecentInflow) bool {
 			return w.s.Batches.at(w.s.Coins.at(r.ID).Batch).Anchor == r.ID
 		})
 	}
 	if _, ok := recent(); !ok {
-		w.withdraw()
+		u, sats := w.user(), fixed.New(2*BoostLimit+w.rng.Uint64N(1_000_000_000))
+		w.supply(u.id, custody.BtcAsset, sats)
+		w.ask(u, w.plainPayout(address.ActionWithdraw, custody.BtcAsset, w.payable(custody.BtcAsset, lessOrZero(sats, fixed.New(10_000))), payeePlain))
 		w.pass(1_000)
 	}
 	if r, ok := recent(); ok {
@@ -85,7 +83,7 @@ func (w *wholeWorld) checkSinglePayment(r Result) {
 		}
 	}
 	for _, b := range w.s.Ballots.all() {
-		if b.Proposal.RecordsPayout() {
+		if b.Proposal.RecordsPayout() && w.s.supported(b) {
 			if o := w.s.Outflows.at(b.Proposal.Act.Outflow); o.State != Queued && !o.Recorded {
 				w.fail("a payout did not wait for the vote on it", "%+v", o)
 			}

@@ -171,7 +171,7 @@ func (a *attribution) deposit(i int, e Entry) bool {
 	case "credited":
 		switch {
 		case e.Event.Note != e.Inflow+" ": // a reason follows
-			a.spread(i, amount, Debt, Suspense)
+			a.spread(i, amount, Suspense, Debt, Suspense)
 		case e.Kind == "repay" && !a.record.Tracked:
 			a.spread(i, amount, Debt)
 		default:

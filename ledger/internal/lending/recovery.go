@@ -113,8 +113,23 @@ func (s *State) HoldsRecoverable(id core.AccountID) bool {
 // borrow meanwhile, because they would repay the new loan instead.
 func (s *State) AwaitsRecovery(id core.AccountID) bool { return s.Recoveries.At(id).hasLoss() }
 
+// BarsClaims reports whether an account owes more than all of its supply is worth, even at generous
+// prices. Its suspended balances must then stay, whatever caused the debt, or lenders would pay for them.
+func (s *State) BarsClaims(id core.AccountID) bool {
+	a := s.Accounts.At(id)
+	if !s.Has(core.BookedLosses) || !a.Indebted() {
+		return false
+	}
+	legs, code := s.Legs(a, Generous)
+	b, err := BackingOf(legs)
+	return code == core.OK && err == nil && b.Supply.Less(b.Debt)
+}
+
 // Recalls reports whether a payout should come back, because it covers debt or a booked loss.
 func (s *State) Recalls(o core.Outflow) bool {
+	if o.Kind == core.OutflowRefund && s.BarsClaims(o.Account) {
+		return true
+	}
 	r := s.Recoveries.Row(o.Account)
 	return r != nil && o.ID < r.NextOutflow && (r.hasLoss() || !s.HasSeizableSupply(s.Accounts.At(o.Account)))
 }

@@ -53,7 +53,8 @@ func (x *Execution) PayOut(p Payment) (core.Outflow, core.Code) {
 	if code := s.mayPay(p, pool); code != core.OK {
 		return o, code
 	}
-	if s.Lending.HoldsRecoverable(p.Account) || p.Kind == core.OutflowBorrow && s.Lending.AwaitsRecovery(p.Account) {
+	if s.Lending.HoldsRecoverable(p.Account) || p.Kind == core.OutflowBorrow && s.Lending.AwaitsRecovery(p.Account) ||
+		p.Kind == core.OutflowRefund && s.Lending.BarsClaims(p.Account) {
 		return o, core.HasDebt
 	}
 	if a, _ := s.Asset(p.Pool); p.Refused || !a.Knows(p.To.Address) || s.RefusedDestination(p.Account, p.To) {
