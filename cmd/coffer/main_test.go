@@ -41,6 +41,7 @@ func TestMain(m *testing.M) {
 //	held-drill NAME FILE  m operators sign with their backups, and print what coffer node drill does
 //	settle                pay what is queued
 //	insure                $ACCOUNT may cover deficits, as a vote would say
+//	lose-coin             a stranger spends one of the cluster's Bitcoin outputs below 10 BTC
 //	price BTC-USD SECONDS BTC falls or rises, ETH and USDT stay; then time passes, and fee rates are fresh
 //	tick SECONDS          time passes
 //	eip712 on|off         requests may be signed so, as a vote would say
@@ -135,6 +136,15 @@ func TestScripts(t *testing.T) {
 			},
 			"insure": func(ts *testscript.TestScript, _ bool, _ []string) {
 				ts.Value("cluster").(*apitest.Cluster).Insure(ts.Getenv("ACCOUNT"))
+			},
+			"lose-coin": func(ts *testscript.TestScript, _ bool, _ []string) {
+				c := ts.Value("cluster").(*apitest.Cluster)
+				for outpoint, coin := range c.View().Coins.All() {
+					if coin.Sats < 1_000_000_000 {
+						c.Say(ledger.KindForeign, ledger.ForeignFact{Chain: ledger.Bitcoin, Resource: outpoint, TxID: "theft", Height: coin.Height, Block: "b"})
+						break
+					}
+				}
 			},
 			"settle": func(ts *testscript.TestScript, _ bool, _ []string) { ts.Value("cluster").(*apitest.Cluster).Settle() },
 			"price": func(ts *testscript.TestScript, _ bool, a []string) {

@@ -20,7 +20,7 @@ the second vote. The account's payouts wait from the moment that more than f mem
 An account can be debited once for each transaction, until 30 days after the end of the recovery.
 The proposal needs protocol version 4. If the ledger still has the payout as QUEUED, use
 "coffer vote leave-hold 0 paid" instead.`,
-		Example: "  coffer vote debit 5c1e… btc 10000000 --txid 9f2c… --text 'withdrawn in the lost history' --dir ./n1",
+		Example: "  coffer vote debit 5c1e… btc 10000000 --txid 9f2c… --text 'a lost withdrawal' --dir ./n1",
 		Args:    args(cobra.ExactArgs(3)),
 	}, false, func(_ string, a []string) (client.Proposal, error) {
 		if txid == "" {

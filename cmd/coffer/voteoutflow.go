@@ -27,16 +27,16 @@ decision takes effect after an hour.
 The anchor is the coin or nonce that every attempt of the batch consumes. The ledger rejects
 an outcome that does not fit the reason for the hold.
 
-If the anchor is a deposit that a reorganization removed, refund and requeue need a final transaction
-that conflicts with the deposit. From protocol version 4 on, the members attest that transaction,
-and the ledger accepts no other --txid. In all other cases the ledger does not check --txid. Vote
-refund or requeue only if no transaction has made the payouts, and none still can. Otherwise they
-are paid twice.
+If the anchor is a deposit that a reorganization removed, refund and requeue need a final
+transaction that conflicts with the deposit. From protocol version 4 on, the members attest that
+transaction, and the ledger accepts no other --txid. In all other cases the ledger does not check
+--txid. Vote refund or requeue only if no transaction has made the payouts, and none still can.
+Otherwise they are paid twice.
 
 After a disaster recovery, a payout that the lost history made can still be QUEUED. To record it,
 give 0 as the batch, with the outcome paid, --outflow and --txid. This needs protocol version 4.`,
 		Example: "  coffer vote leave-hold 17 requeue --txid 9f2c… --text 'see the incident report' --dir ./n1\n" +
-			"  coffer vote leave-hold 0 paid --outflow 412 --txid 9f2c… --text 'paid by the lost history' --dir ./n1",
+			"  coffer vote leave-hold 0 paid --outflow 412 --txid 9f2c… --text 'paid before' --dir ./n1",
 		Args: args(cobra.ExactArgs(2)),
 	}, false, func(_ string, a []string) (client.Proposal, error) {
 		p.Kind, p.Outcome = "leave-hold", a[1]
