@@ -35,6 +35,9 @@ func (c *Chain) Diagnose(ctx context.Context, cur chains.Cursor, now time.Time) 
 	}) {
 		r.Check("sync", func() chains.Finding { return c.probeSync(ctx, newest, now) })
 		r.Check("history", func() chains.Finding {
+			if err := c.rpc.call(ctx, new([]struct{}), "getchaintips"); err != nil { // The search for a conflict starts at a stale branch.
+				return probe.Result(err, "")
+			}
 			return probe.History(c.param, cur, best, "Use a chain node that has not pruned this block.", func(height uint64) error {
 				_, err := c.Read(ctx, height, height, new(follow.State).Want(chains.View{}))
 				return err
