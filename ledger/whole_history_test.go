@@ -21,6 +21,9 @@ func TestHistoryAddsUp(t *testing.T) {
 	missing := strings.Fields(`btc eth icp sol usdc.icp usdc.sol usdt.eth credited outflow-state liquidated liquidates reversed
 		repaid-from-supply debt-written-off bond-locked interest accrued-interest pending-payout collateral-seized liquidation-payment
 		refund-adjustment socialised-loss claim-settled loss-recovered payout-debited`)
+	if !ledger.ReachesWholeGoals() {
+		missing = nil
+	}
 	seen := map[string]int{}
 	run := uint64(0)
 	for ; !t.Failed() && (run < leastRuns || run < mostRuns && len(missing) > 0); run++ {

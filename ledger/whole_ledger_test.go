@@ -24,6 +24,11 @@ const (
 	mostDefectRuns = 5_000
 )
 
+// ReachesWholeGoals reports whether the whole-ledger tests go on until they have reached their goals.
+// .ci/run has them do so in a step of its own, because the package would otherwise exceed the ten
+// minutes that go test allows by default.
+func ReachesWholeGoals() bool { return os.Getenv("WHOLE_GOALS") != "" }
+
 // firstWholeSeed is fixed unless RAPID_SEED selects another series.
 func firstWholeSeed() uint64 {
 	series, _ := strconv.ParseUint(os.Getenv("RAPID_SEED"), 10, 64)
@@ -56,6 +61,9 @@ func TestWholeLedger(t *testing.T) {
 	}
 
 	wanted := wantedCoverage(t)
+	if !ReachesWholeGoals() {
+		clear(wanted)
+	}
 	missing := func() (names []string) {
 		for key, name := range wanted {
 			if !reached[key] {
@@ -83,6 +91,9 @@ func TestWholeLedger(t *testing.T) {
 // defects that each need a sequence of several users' and members' commands, and the generator
 // must find them without a script.
 func TestWholeLedgerFindsKnownDefects(t *testing.T) {
+	if !ReachesWholeGoals() {
+		t.Skip("set WHOLE_GOALS=1, as .ci/run does")
+	}
 	t.Parallel()
 	reached, first := wholeCoverage{}, firstWholeSeed()
 	missing := []string{defectBondDeposit, defectLoanUnlisted, defectSweepBreaks}
