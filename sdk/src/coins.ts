@@ -37,7 +37,7 @@ const coins = new Map<string, readonly string[]>([
   ).map(f => [f, ['pool', 'asset', 'id']] as [string, string[]]),
   ...words('minPrice salePrice').map(f => [f, ['pool']] as [string, string[]]),
   ...words('treasuryBalance interestIncome feeIncome gasCosts losses insuranceShare').map(f => [f, ['pool']] as [string, string[]]),
-  ...words('paidByVotes heldForFloat firstLossReserve payable repaidFromSupply').map(f => [f, ['pool']] as [string, string[]]),
+  ...words('paidByVotes heldForFloat firstLossReserve payable repaidFromSupply badDebtShare').map(f => [f, ['pool']] as [string, string[]]),
   ['cost', ['coinPool']],
   ['sold', ['collateralPool']],
   ...words('repaid requested').map(f => [f, ['debtPool']] as [string, string[]]),
