@@ -90,7 +90,7 @@ func TestQueuedPayoutOfALostHistoryIsPaidOnce(t *testing.T) {
 }
 
 // A vote of f+1 members that is still open when the recovery ends keeps its payout from being planned, canceled or
-// expired. The payout goes on when one of them withdraws.
+// expired. The payout continues when one of them withdraws.
 func TestPayoutWaitsForTheVoteOnIt(t *testing.T) {
 	c := withLostWithdrawal(t, func(g *Genesis) { g.Params.QueueSeconds = 3_600 })
 	p := act(ProposeLeaveHold, recordPaid(c.payout))

@@ -24,7 +24,7 @@ const (
 	mostDefectRuns = 5_000
 )
 
-// ReachesWholeGoals reports whether the whole-ledger tests go on until they have reached their goals.
+// ReachesWholeGoals reports whether the whole-ledger tests continue until they have reached their goals.
 // .ci/run has them do so in a step of its own, because the package would otherwise exceed the ten
 // minutes that go test allows by default.
 func ReachesWholeGoals() bool { return os.Getenv("WHOLE_GOALS") != "" }

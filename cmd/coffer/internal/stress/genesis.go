@@ -24,7 +24,7 @@ const (
 	walletChain = "eip155:1"
 
 	// modelSupplyCapUSD is what most supply caps of the model genesis are worth at the reference
-	// prices. It stands in for a missing cap, and gives a price to an unknown token.
+	// prices. It replaces a missing cap, and gives a price to an unknown token.
 	modelSupplyCapUSD = 200_000
 )
 
