@@ -153,3 +153,17 @@ func (c *cluster) lendersLoss() fixed.Int {
 	}
 	return c.s.Pools.at("usdt.eth").Deficit
 }
+
+// A loaded state rates every pool anew, so a running one must not skip a pool whose price has changed.
+func TestSmallDeficitFreezesAPoolAsSoonAsItsPriceRises(t *testing.T) {
+	c := running(t, underRules(NewestRules))
+	c.deposit(c.open(btcWallet(2)), "btc", PurposeSupply, "2000000")
+	c.refresh()
+	c.loseCustody("btc", "190000") // 95 USD
+	price, before := c.s.Prices.at("btc"), c.s.Pools.at("btc").Frozen
+	price.High = n("6000000000000")
+	c.s.Prices.put("btc", price)
+	if c.s.lending().RefreshRates(); before || !c.s.Pools.at("btc").Frozen {
+		t.Errorf("frozen at 95 USD: %v, at 114 USD: %v", before, c.s.Pools.at("btc").Frozen)
+	}
+}

@@ -169,7 +169,9 @@ func (s *State) RefreshRates() (code core.Code) {
 			t.Put(t.list[i].id, p)
 		}
 		t.part()
-		t.list[i].rated = err == nil
+		// Whether a small Deficit freezes the pool also depends on its price, so such a pool is never
+		// skipped. Otherwise a replica that has just loaded a snapshot could freeze it before the others.
+		t.list[i].rated = err == nil && (p.Deficit.IsZero() || !s.negligibleDeficit(&p))
 	}
 	t.bps = bps
 	return code
