@@ -122,7 +122,7 @@ func TestBondWithOnlyDebtLoadsAndIsWrittenOff(t *testing.T) {
 	c.s.Coins.put(outpoint, coin)
 	c.accepts(lender, c.lock(0, "usdt.eth", "1000000"))
 	bond := c.s.BondID(member, "usdt.eth")
-	if a := c.s.Accounts.at(bond); !c.s.lending().SupplyShares(bond, "usdt.eth").IsZero() || !a.Indebted() {
+	if a := c.s.Accounts.at(bond); !lendingOf(c.s).SupplyShares(bond, "usdt.eth").IsZero() || !a.Indebted() {
 		t.Fatalf("the bond has %+v", a.Positions)
 	}
 	c.restart()

@@ -74,7 +74,7 @@ func accountsRoot(s *State) Hash {
 	for id, a := range s.Accounts.All() {
 		rows[accounts.Key(id)] = accounts.Pack(nil, a)
 	}
-	for key := range s.Suspense.all() {
+	for key := range s.Suspense.All() {
 		if k := accounts.Key(strings.Split(key, "/")[0]); rows[k] == nil {
 			rows[k] = []byte{}
 		}
@@ -87,7 +87,7 @@ func accountsRoot(s *State) Hash {
 				add(n, p.Pool, units(p.Supply), new(big.Int))
 			}
 		}
-		for k, e := range s.Suspense.all() {
+		for k, e := range s.Suspense.All() {
 			if id, pool, _ := strings.Cut(k, "/"); accounts.Key(id) == key {
 				add(n, pool, new(big.Int), units(e.Amount))
 			}
@@ -113,7 +113,7 @@ func rootOf(t testing.TB, s *State) Hash {
 	accounts := accountsRoot(s)
 	other := s.View()
 	other.Accounts, other.Watched = Accounts{}, Watches{s.Watched.rw.Bare()}
-	rest, owed := sha256.Sum256(Marshal(other)), sha256.Sum256(Marshal(s.lending().Liabilities()))
+	rest, owed := sha256.Sum256(Marshal(other)), sha256.Sum256(Marshal(lendingOf(s).Liabilities()))
 	return sha256.Sum256(slices.Concat([]byte("coffer/root/2"), accounts[:], owed[:], rest[:]))
 }
 
@@ -151,7 +151,7 @@ func TestAccountsRoot(t *testing.T) {
 				case "claim":
 					s.Suspense.delete(id + "/btc")
 				case "find": // marks are under no root
-					s.lending().Unhealthy()
+					lendingOf(s).Unhealthy()
 				}
 			}
 			got := s.root()

@@ -17,7 +17,7 @@ func TestReadersKeepNothing(t *testing.T) {
 	x := &execution{s: s.View(), verdicts: computed{}}
 	if code := x.guard("preview", func(x *execution) Code {
 		return x.try(func(x *execution) Code {
-			_, code := x.s.lending().Supply(ids[0], "btc", fixed.New(1000))
+			_, code := lendingOf(x.s).Supply(ids[0], "btc", fixed.New(1000))
 			if kept := unpacked(x.s); kept != 1 {
 				t.Errorf("a command keeps %d accounts of one", kept)
 			}

@@ -51,18 +51,20 @@ func (s *State) Execute(raw []byte) Result { return s.ExecuteWith(raw, computed{
 // ExecuteWith is Execute with verdicts on signatures from v. Whatever v knows
 // beforehand, the result and the state are the same.
 func (s *State) ExecuteWith(raw []byte, v Verdicts) Result {
-	return s.execute(raw, &execution{s: s, verdicts: v})
+	return (&execution{s: s, verdicts: v}).execute(raw)
 }
 
-func (s *State) execute(raw []byte, x *execution) Result {
+func (x *execution) execute(raw []byte) Result {
+	s := x.s
 	opening, root := s.Opening, s.Time()/core.RootSeconds
 	code := x.run(raw)
-	return s.close(x, raw, code, opening == nil && s.Opening != nil, s.Version >= 2 && s.Time()/core.RootSeconds > root)
+	return x.close(raw, code, opening == nil && s.Opening != nil, s.Version >= 2 && s.Time()/core.RootSeconds > root)
 }
 
 // close ends a command that came to code, and which may have opened an epoch or come
 // to the time of a root: the head covers what it left.
-func (s *State) close(x *execution, raw []byte, code Code, opened, due bool) Result {
+func (x *execution) close(raw []byte, code Code, opened, due bool) Result {
+	s := x.s
 	renewed := x.renew()
 	s.Accounts.rw.Fold()
 	s.Height++
@@ -92,7 +94,7 @@ func (s *State) close(x *execution, raw []byte, code Code, opened, due bool) Res
 func (s *State) root() Hash {
 	other := *s
 	other.Accounts, other.Watched = Accounts{}, Watches{s.Watched.rw.Bare()}
-	c := s.lending().Commit(sha256.Sum256(Marshal(&other)))
+	c := lendingOf(s).Commit(sha256.Sum256(Marshal(&other)))
 	c.State = s.Frozen()
 	s.Accounts.rw.Keep(c)
 	return c.Root
@@ -151,7 +153,7 @@ func (x *execution) keep(m *moment) { x.s.Accounts.rw.End(&m.accounts) }
 func (x *execution) trial() *execution { return &execution{s: x.s.View(), verdicts: x.verdicts} }
 
 // dryRun is a trial outside of any command.
-func (s *State) dryRun() *execution { return &execution{s: s.View(), verdicts: computed{}} }
+func dryRun(s *State) *execution { return &execution{s: s.View(), verdicts: computed{}} }
 
 func (x *execution) emit(e Event) { x.events = append(x.events, e) }
 

@@ -17,7 +17,7 @@ func (x *execution) attestation(a *Attestation) Code {
 	if a.Cluster != s.Cluster {
 		return WrongCluster
 	}
-	if !s.committee().MayAttest(a.Member, a.Kind) {
+	if !committeeOf(s).MayAttest(a.Member, a.Kind) {
 		return NotAllowed
 	}
 	if !x.verdicts.Verdict(a.SignatureCheck()) {
@@ -206,8 +206,8 @@ func (x *execution) prices(m MemberID, reports []PriceReport) Code {
 		closed = x.closeRound(r.Asset, r.Round) || closed
 	}
 	if closed { // spec: lending §6.7, price
-		s.lending().Sync()
-		s.lending().RefreshRates()
+		lendingOf(s).Sync()
+		lendingOf(s).RefreshRates()
 		x.noteDips()
 	}
 	return code
@@ -246,13 +246,13 @@ func (x *execution) closeRound(asset string, round uint64) bool {
 		n.High = n.Low
 	}
 	if had {
-		n = s.lending().Suspect(old, n)
+		n = lendingOf(s).Suspect(old, n)
 		if s.Millis-old.Millis > s.Params.LiquidationAge*1000 {
 			s.extendGrace(asset)
 		}
 	}
 	past := s.Rounds.at(asset).Past
-	n = s.lending().Alert(old, n, past)
+	n = lendingOf(s).Alert(old, n, past)
 	s.Prices.put(asset, n)
 	s.Rounds.put(asset, Rounds{Reports: used, Past: lending.KeepRound(past, n)})
 	x.emit(Event{Name: "price", Asset: asset, Amount: n.Low.String(), Note: n.High.String()})

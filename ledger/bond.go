@@ -29,7 +29,7 @@ func (s *State) BondOpens(m MemberID) uint64 {
 // the account locked before.
 func (x *execution) lockBond(r Request) Code {
 	s, m := x.s, MemberID(r.Member)
-	s.lending().Sync()
+	lendingOf(s).Sync()
 	p, ok := s.Pools.get(r.Pool)
 	if !ok {
 		return UnknownPool
@@ -52,20 +52,20 @@ func (x *execution) lockBond(r Request) Code {
 	}
 	id := s.BondID(m, r.Pool)
 	old, held := s.Bonds.get(id)
-	switch least := s.lending().LeastBond(r.account, id, p); {
+	switch least := lendingOf(s).LeastBond(r.account, id, p); {
 	case amount.Less(least) || shares.IsZero():
 		return BelowMin
-	case s.lending().Lockable(r.account, r.Pool).Less(shares):
+	case lendingOf(s).Lockable(r.account, r.Pool).Less(shares):
 		return InsufficientBalance
 	case held && old.Owner != r.account:
 		if code := x.endBond(id, old); code != OK {
 			return code
 		}
 	}
-	if code := s.lending().MoveSupply(r.account, id, r.Pool, shares); code != OK {
+	if code := lendingOf(s).MoveSupply(r.account, id, r.Pool, shares); code != OK {
 		return code
 	}
-	if code := s.lending().Gates(r.account); code != OK {
+	if code := lendingOf(s).Gates(r.account); code != OK {
 		return code
 	}
 	if code := s.backedWithoutBrokenChains(r.account); code != OK {
@@ -76,8 +76,8 @@ func (x *execution) lockBond(r Request) Code {
 	if code := x.lending().PayOwed(m, r.Pool); code != OK {
 		return code
 	}
-	s.lending().DropEmpty(id)
-	s.lending().RefreshRates()
+	lendingOf(s).DropEmpty(id)
+	lendingOf(s).RefreshRates()
 	x.emit(Event{Name: "bond-locked", Account: r.account, Asset: r.Pool, Amount: amount.String(), Note: m.String()})
 	return OK
 }
@@ -96,11 +96,11 @@ func (x *execution) releaseBond(r Request) Code {
 	if opens := s.BondOpens(m); opens == 0 || s.Millis < opens {
 		return Timelock
 	}
-	s.lending().Sync()
+	lendingOf(s).Sync()
 	if code := x.endBond(id, b); code != OK {
 		return code
 	}
-	s.lending().RefreshRates()
+	lendingOf(s).RefreshRates()
 	return OK
 }
 
@@ -110,14 +110,14 @@ func (x *execution) endBond(id AccountID, b Bond) Code {
 		return HasDebt
 	}
 	x.forwardDeposits(id, b)
-	shares := s.lending().SupplyShares(id, b.Pool)
-	if code := s.lending().MoveSupply(id, b.Owner, b.Pool, shares); code != OK {
+	shares := lendingOf(s).SupplyShares(id, b.Pool)
+	if code := lendingOf(s).MoveSupply(id, b.Owner, b.Pool, shares); code != OK {
 		return code
 	}
 	if s.Version >= 3 {
 		s.forwardReversible(id, b, b.Pool, true)
 	}
-	s.lending().DropBond(id)
+	lendingOf(s).DropBond(id)
 	left, err := fixed.MulDivFloor(shares, s.Pools.at(b.Pool).SupplyIndex, fixed.Ray)
 	if err != nil {
 		return Arith
@@ -154,9 +154,9 @@ func (x *execution) forwardDeposits(id AccountID, b Bond) {
 			s.Suspense.put(b.Owner+"/"+pool, e)
 		}
 		code := OK
-		if shares := s.lending().SupplyShares(id, pool); pool != b.Pool && !shares.IsZero() {
+		if shares := lendingOf(s).SupplyShares(id, pool); pool != b.Pool && !shares.IsZero() {
 			amount = c.Add(amount, c.MulDivFloor(shares, s.Pools.at(pool).SupplyIndex, fixed.Ray))
-			code = s.lending().MoveSupply(id, b.Owner, pool, shares)
+			code = lendingOf(s).MoveSupply(id, b.Owner, pool, shares)
 		}
 		if code != OK || c.Err() != nil { // Both accounts together hold no more than the pool.
 			panic(fmt.Sprintf("forward %s of bond %s: %s, %v", pool, id, code, c.Err()))
@@ -172,7 +172,7 @@ func (x *execution) forwardDeposits(id AccountID, b Bond) {
 // reorganization can still undo: they are no collateral until they are final, and a
 // reversal takes them back from the owner. Without withSupply, only suspense was forwarded.
 func (s *State) forwardReversible(id AccountID, b Bond, pool string, withSupply bool) {
-	for key := range s.Recent.all() {
+	for key := range s.Recent.All() {
 		_, _, inflow := custody.SplitRecent(key)
 		if in := s.Inflows.at(inflow); in.Account == id && in.Asset == pool && (withSupply || in.State == InflowSuspense) {
 			in.Account = b.Owner
@@ -184,10 +184,10 @@ func (s *State) forwardReversible(id AccountID, b Bond, pool string, withSupply 
 	if !slices.ContainsFunc(bond.Unfinal, forwarded) {
 		return
 	}
-	owner, _, _ := s.lending().Book(b.Owner, pool)
+	owner, _, _ := lendingOf(s).Book(b.Owner, pool)
 	for _, u := range bond.Unfinal {
 		if forwarded(u) {
-			owner = s.lending().AddUnfinal(owner, Inflow{Asset: pool, Chain: u.Chain, Height: u.Height}, u.Shares)
+			owner = lendingOf(s).AddUnfinal(owner, Inflow{Asset: pool, Chain: u.Chain, Height: u.Height}, u.Shares)
 		}
 	}
 	bond.Unfinal = slices.DeleteFunc(slices.Clone(bond.Unfinal), forwarded)

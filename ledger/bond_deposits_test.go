@@ -51,7 +51,7 @@ func TestDepositsInBondGoToItsOwnerUnderRules3(t *testing.T) {
 	c, bond, owner, rival := bondBeforeListing(t, 2)
 	c.sendICP(bond, "200000")
 	c.all(KindInflow, c.inflowTo(bond, "btc", PurposeSupply, "5000")) // below the minimum, so it goes to suspense
-	supplied, suspended := c.s.lending().SupplyShares(bond, "icp"), c.s.Suspense.at(bond+"/btc").Amount
+	supplied, suspended := lendingOf(c.s).SupplyShares(bond, "icp"), c.s.Suspense.at(bond+"/btc").Amount
 	if supplied.IsZero() || suspended.IsZero() || !c.failsUnderRules3() {
 		t.Fatalf("under rules 2 the bond holds %s and has %s in suspense", supplied, suspended)
 	}
@@ -62,11 +62,11 @@ func TestDepositsInBondGoToItsOwnerUnderRules3(t *testing.T) {
 
 	c.voteRules(3)
 	c.restart()
-	if got, claimable := c.s.lending().SupplyShares(owner, "icp"), c.s.Suspense.at(owner+"/btc").Amount; got != supplied || claimable != suspended {
+	if got, claimable := lendingOf(c.s).SupplyShares(owner, "icp"), c.s.Suspense.at(owner+"/btc").Amount; got != supplied || claimable != suspended {
 		t.Errorf("the owner has %s and %s in suspense, want %s and %s", got, claimable, supplied, suspended)
 	}
 	c.sendICP(bond, "200000")
-	if got := c.s.lending().SupplyShares(owner, "icp"); got != must(fixed.Add(supplied, supplied)) {
+	if got := lendingOf(c.s).SupplyShares(owner, "icp"); got != must(fixed.Add(supplied, supplied)) {
 		t.Errorf("after a further deposit to the bond's address the owner has %s", got)
 	}
 	c.accepts(rival, c.lock(0, "usdt.eth", "2000000"))
@@ -77,7 +77,7 @@ func TestBondReplacedBeforeItsConversion(t *testing.T) {
 	c.sendICP(bond, "200000")
 	c.s.Version, c.s.Converting = 3, &Conversion{From: bond}
 	c.accepts(rival, c.lock(0, "usdt.eth", "2000000"))
-	if c.s.lending().SupplyShares(owner, "icp").IsZero() {
+	if lendingOf(c.s).SupplyShares(owner, "icp").IsZero() {
 		t.Error("the previous owner lost the deposit")
 	}
 }
@@ -88,11 +88,11 @@ func TestForwardedDepositStaysReversible(t *testing.T) {
 	c.all(KindInflow, f)
 	c.voteRules(3)
 	a := c.s.Accounts.at(owner)
-	if at := a.Position("btc"); at.Supply != n("1000000") || !c.s.lending().Collateral(a, at).IsZero() {
-		t.Fatalf("the owner has %s, of which %s is collateral before it is final", at.Supply, c.s.lending().Collateral(a, at))
+	if at := a.Position("btc"); at.Supply != n("1000000") || !lendingOf(c.s).Collateral(a, at).IsZero() {
+		t.Fatalf("the owner has %s, of which %s is collateral before it is final", at.Supply, lendingOf(c.s).Collateral(a, at))
 	}
 	c.undo(f)
-	if !c.s.lending().SupplyShares(owner, "btc").IsZero() || c.s.Accounts.at(bond).Indebted() {
+	if !lendingOf(c.s).SupplyShares(owner, "btc").IsZero() || c.s.Accounts.at(bond).Indebted() {
 		t.Errorf("after the reversal the owner has %+v and the bond %+v", c.s.Accounts.at(owner).Positions, c.s.Accounts.at(bond).Positions)
 	}
 }
@@ -103,7 +103,7 @@ func TestReturningDepositToBondAddressIsCreditedOnce(t *testing.T) {
 	c.voteRules(3)
 	c.refreshFees()
 	w := ethWallet(8)
-	c.accepts(w, c.payout(address.ActionWithdraw, "usdt.eth", c.s.lending().SuppliedIn(owner, "usdt.eth").String(), payeeETH, "10000000"))
+	c.accepts(w, c.payout(address.ActionWithdraw, "usdt.eth", lendingOf(c.s).SuppliedIn(owner, "usdt.eth").String(), payeeETH, "10000000"))
 	c.settle()
 	f := c.inflowTo(bond, "btc", PurposeSupply, "50000000")
 	c.all(KindInflow, f)
@@ -134,11 +134,11 @@ func TestDepositInReplacedBondStaysReversible(t *testing.T) {
 	c.all(KindInflow, f)
 	c.accepts(owner, c.lock(0, "btc", "1000000"))
 	c.accepts(rival, c.lock(0, "btc", "5000000"))
-	if got := c.s.lending().Unfinal(c.s.Accounts.at(accountOf(c, owner)), "btc"); got != n("1000000") {
+	if got := lendingOf(c.s).Unfinal(c.s.Accounts.at(accountOf(c, owner)), "btc"); got != n("1000000") {
 		t.Errorf("%s of the owner's supply is not final", got)
 	}
 	c.undo(f)
-	if got := c.s.lending().SuppliedIn(bond, "btc"); got != n("5000000") {
+	if got := lendingOf(c.s).SuppliedIn(bond, "btc"); got != n("5000000") {
 		t.Errorf("after the reversal the new bond has %s", got)
 	}
 }

@@ -51,7 +51,7 @@ func TestBondsBearLosses(t *testing.T) {
 
 	c, lender, borrower, _, _ := bonded(t, "10000000000", "30000000000")
 	size := func(i int) fixed.Int {
-		return c.s.lending().SuppliedIn(c.s.BondID(c.s.Epoch().Members[i].ID, "usdt.eth"), "usdt.eth")
+		return lendingOf(c.s).SuppliedIn(c.s.BondID(c.s.Epoch().Members[i].ID, "usdt.eth"), "usdt.eth")
 	}
 	was := []fixed.Int{size(0), size(1)}
 	c.accepts(lender, c.liquidate(borrower, "max", "", "0"))
@@ -74,7 +74,7 @@ func TestBondsBearLosses(t *testing.T) {
 	if left := c.lendersLoss(); left.IsZero() || !left.Less(loss) {
 		t.Errorf("deficit %s of %s", left, loss)
 	}
-	if left := c.s.lending().SuppliedIn(accountOf(c, other), "usdt.eth"); fixed.New(1).Less(left) {
+	if left := lendingOf(c.s).SuppliedIn(accountOf(c, other), "usdt.eth"); fixed.New(1).Less(left) {
 		t.Errorf("the insurance has %s left", left)
 	}
 	if c.s.Bonds.len() != 0 {
@@ -111,9 +111,9 @@ func TestBondRequests(t *testing.T) {
 			t.Errorf("%s: %s, want %s", name, code, tc.code)
 		}
 	}
-	had := c.s.lending().SuppliedIn(accountOf(c, lender), "usdt.eth")
+	had := lendingOf(c.s).SuppliedIn(accountOf(c, lender), "usdt.eth")
 	c.accepts(other, c.lock(0, "usdt.eth", "4000000000"))
-	if got := must(fixed.Sub(c.s.lending().SuppliedIn(accountOf(c, lender), "usdt.eth"), had)); got.Less(fixed.New(2_999_999_990)) {
+	if got := must(fixed.Sub(lendingOf(c.s).SuppliedIn(accountOf(c, lender), "usdt.eth"), had)); got.Less(fixed.New(2_999_999_990)) {
 		t.Errorf("who was outdone got %s back", got)
 	}
 	if b := c.s.Bonds.at(c.s.BondID(m, "usdt.eth")); c.s.Bonds.len() != 1 || b.Owner != accountOf(c, other) {
@@ -129,10 +129,10 @@ func TestBondRequests(t *testing.T) {
 func TestBondOfAnUnfinalDeposit(t *testing.T) {
 	c, _, borrower := lent(t, quick)
 	id := accountOf(c, borrower)
-	had := c.s.lending().SuppliedIn(id, "btc")
+	had := lendingOf(c.s).SuppliedIn(id, "btc")
 	f := c.inflowTo(id, "btc", PurposeSupply, "50000000")
 	c.all(KindInflow, f)
-	if !had.Less(c.s.lending().SuppliedIn(id, "btc")) {
+	if !had.Less(lendingOf(c.s).SuppliedIn(id, "btc")) {
 		t.Fatal("the deposit is not credited")
 	}
 	if code := c.apart().ask(borrower, c.lock(0, "btc", "120000000")); code != InsufficientBalance {
@@ -146,7 +146,7 @@ func TestBondOfAnUnfinalDeposit(t *testing.T) {
 func TestBondGoesBack(t *testing.T) {
 	c, lender, _ := lent(t, quick)
 	owner, m := accountOf(c, lender), c.s.Epoch().Members[3].ID
-	had := c.s.lending().SuppliedIn(owner, "usdt.eth")
+	had := lendingOf(c.s).SuppliedIn(owner, "usdt.eth")
 	c.accepts(lender, c.lock(3, "usdt.eth", "2000000000"))
 	next := c.s.Epoch()
 	next.Number, next.Members = next.Number+1, next.Members[:3]
@@ -157,7 +157,7 @@ func TestBondGoesBack(t *testing.T) {
 		s.Millis += after * 86_400_000
 		cmd := c.release(m, "usdt.eth")
 		code := (&execution{s: s}).releaseBond(Request{Command: &cmd, account: by})
-		if back := s.lending().SuppliedIn(owner, "usdt.eth"); (code == OK) == back.Less(had) {
+		if back := lendingOf(s).SuppliedIn(owner, "usdt.eth"); (code == OK) == back.Less(had) {
 			t.Errorf("after %d days %s, and the owner has %s of %s", after, code, back, had)
 		}
 		return code
@@ -207,14 +207,14 @@ func TestBondsKeepTheBooks(t *testing.T) {
 		held := func() (sum fixed.Int) { // less what bonds owe
 			var owes fixed.Int
 			for id, a := range c.s.Accounts.All() {
-				sum = must(fixed.Add(sum, c.s.lending().SuppliedIn(id, "usdt.eth")))
+				sum = must(fixed.Add(sum, lendingOf(c.s).SuppliedIn(id, "usdt.eth")))
 				owes = must(fixed.Add(owes, must(fixed.MulDivCeil(a.Position("usdt.eth").Debt, c.s.Pools.at("usdt.eth").BorrowIndex, fixed.Ray))))
 			}
 			return must(fixed.Sub(sum, owes))
 		}
 		for range 60 {
 			c.refresh()
-			c.s.lending().Sync()
+			lendingOf(c.s).Sync()
 			before, lost := held(), fixed.Int{}
 			m := c.s.Epoch().Members[r.IntN(3)].ID
 			switch r.IntN(4) {
@@ -230,7 +230,7 @@ func TestBondsKeepTheBooks(t *testing.T) {
 				lost = fixed.New(1 + r.Uint64N(20_000_000_000))
 				x.payouts().BookFee("usdt.eth", fixed.Int{}, lost)
 			case 3:
-				for id, b := range c.s.Bonds.all() {
+				for id, b := range c.s.Bonds.All() {
 					if b.Member == m {
 						_ = x.try(func(x *execution) Code { return x.endBond(id, b) })
 					}

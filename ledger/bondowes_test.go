@@ -46,14 +46,14 @@ func TestBondsInOtherCoinsTakeLossesOver(t *testing.T) {
 	if h, code := w.s.Health(id); code != OK || h.HF == nil || !h.HF.Less(fixed.Wad) {
 		t.Fatalf("health of the bond: %+v %s", h, code)
 	}
-	if _, code := w.s.lending().Liquidate(accountOf(w, lender), id, "usdt.eth", "btc", fixed.Max); code != OK {
+	if _, code := lendingOf(w.s).Liquidate(accountOf(w, lender), id, "usdt.eth", "btc", fixed.Max); code != OK {
 		t.Errorf("liquidation: %s", code)
 	}
 
 	other := ethWallet(9)
 	c.deposit(c.open(other), "usdt.eth", PurposeSupply, "50000000000")
 	c.accepts(other, c.lock(0, "usdt.eth", "40000000000"))
-	left := c.s.lending().SuppliedIn(c.s.BondID(m, "usdt.eth"), "usdt.eth")
+	left := lendingOf(c.s).SuppliedIn(c.s.BondID(m, "usdt.eth"), "usdt.eth")
 	if !owes().IsZero() || !near(left, must(fixed.Sub(fixed.New(40_000_000_000), loss))) {
 		t.Errorf("the bond owes %s, and the one that paid has %s left", owes(), left)
 	}
@@ -72,10 +72,10 @@ func TestBondsTakeNoMoreThanTheyBear(t *testing.T) {
 	c.refresh()
 	old := c.apart()
 	old.s.Millis += 121_000
-	if most := old.s.lending().MayTakeOver(id, "usdt.eth"); !most.IsZero() {
+	if most := lendingOf(old.s).MayTakeOver(id, "usdt.eth"); !most.IsZero() {
 		t.Errorf("by old prices it bears %s", most)
 	}
-	most := c.s.lending().MayTakeOver(id, "usdt.eth")
+	most := lendingOf(c.s).MayTakeOver(id, "usdt.eth")
 	c.accepts(lender, c.liquidate(borrower, "max", "", "0"))
 	h, code := c.s.Health(id)
 	if code != OK || h.HF == nil || must(fixed.Add(*h.HF, fixed.New(1e15))).Less(fixed.Wad) {

@@ -13,12 +13,12 @@ func TestQuotedRepaymentDoesNotBlockTheNextLoan(t *testing.T) {
 	c.settle()
 	c.deposit(id, "btc", PurposeRepay, c.s.QuoteRepayment(id, "btc", nil).Send.String())
 	c.refreshFees()
-	excess := c.s.lending().SuppliedIn(id, "btc")
+	excess := lendingOf(c.s).SuppliedIn(id, "btc")
 	if excess.IsZero() {
 		t.Fatal("setup: the quote left no excess")
 	}
 	c.accepts(w, borrow)
-	if owed, left := c.s.lending().OwedIn(id, "btc"), c.s.lending().SuppliedIn(id, "btc"); !left.IsZero() || !owed.Less(n("500000")) {
+	if owed, left := lendingOf(c.s).OwedIn(id, "btc"), lendingOf(c.s).SuppliedIn(id, "btc"); !left.IsZero() || !owed.Less(n("500000")) {
 		t.Errorf("with an excess of %s sat, the account owes %s and supplies %s", excess, owed, left)
 	}
 }
@@ -31,17 +31,17 @@ func TestGiftDoesNotBlockALoan(t *testing.T) {
 		c, _, w := lent(t)
 		id := accountOf(c, w)
 		most := c.s.MaxBorrow(id, usdtPool)
-		c.s.lending().Supply(id, usdtPool, n(gift))
+		lendingOf(c.s).Supply(id, usdtPool, n(gift))
 		if now := c.s.MaxBorrow(id, usdtPool); now != most {
 			t.Errorf("a gift of %s changes the largest loan from %s to %s", gift, most, now)
 		}
 		loan := c.s.NextOutflow
 		c.accepts(w, c.borrowUSDT("1000000000"))
-		if owed, left := c.s.lending().OwedIn(id, usdtPool), c.s.lending().SuppliedIn(id, usdtPool); owed != n(want.owed) || left != n(want.supplied) {
+		if owed, left := lendingOf(c.s).OwedIn(id, usdtPool), lendingOf(c.s).SuppliedIn(id, usdtPool); owed != n(want.owed) || left != n(want.supplied) {
 			t.Errorf("with a gift of %s, the account owes %s and supplies %s", gift, owed, left)
 		}
 		c.accepts(w, address.Command{Action: address.ActionCancelOutflow, Outflow: loan})
-		if owed, left := c.s.lending().OwedIn(id, usdtPool), c.s.lending().SuppliedIn(id, usdtPool); !owed.IsZero() || left != n(gift) {
+		if owed, left := lendingOf(c.s).OwedIn(id, usdtPool), lendingOf(c.s).SuppliedIn(id, usdtPool); !owed.IsZero() || left != n(gift) {
 			t.Errorf("after canceling the loan, the account owes %s and supplies %s of a gift of %s", owed, left, gift)
 		}
 	}
@@ -86,7 +86,7 @@ func TestBorrowIsNoWayAroundStoppedWithdrawals(t *testing.T) {
 	}
 	if now := m.has(u, usdtPool); now < had-1 {
 		t.Errorf("withdrawals are stopped, but 1 ETH of collateral took out %d USDT: the supply fell from %.0f to %.0f, and the debt is %s",
-			paid, had, now, m.s.lending().OwedIn(u.id, usdtPool))
+			paid, had, now, lendingOf(m.s).OwedIn(u.id, usdtPool))
 	}
 }
 
@@ -111,12 +111,12 @@ func TestCanceledBorrowRestoresTheSupplyThatItUsed(t *testing.T) {
 func TestNettedBorrowThatTheClusterFailsToPayCostsNoInterest(t *testing.T) {
 	c, _, w := lent(t)
 	id := accountOf(c, w)
-	c.s.lending().Supply(id, usdtPool, n("1000000"))
+	lendingOf(c.s).Supply(id, usdtPool, n("1000000"))
 	loan := c.s.NextOutflow
 	c.accepts(w, c.borrowUSDT("1000000000"))
-	c.s.custody().SetHalt(usdtPool, "vote: test")
+	custodyOf(c.s).SetHalt(usdtPool, "vote: test")
 	c.wait(c.s.Params.QueueSeconds)
-	if left := c.s.lending().SuppliedIn(id, usdtPool); c.state(loan) != Refunded || c.s.Accounts.at(id).Indebted() || left.Less(n("999999")) {
+	if left := lendingOf(c.s).SuppliedIn(id, usdtPool); c.state(loan) != Refunded || c.s.Accounts.at(id).Indebted() || left.Less(n("999999")) {
 		t.Errorf("the loan is %s, and the account has %+v", c.state(loan), c.s.Accounts.at(id).Positions)
 	}
 }

@@ -90,12 +90,12 @@ func (s *State) Claims(paid ...uint64) (list []Claim, err error) {
 	}
 	repaid := s.repaidLoans(&c, paid)
 	for id, a := range s.Accounts.All() {
-		if s.Bonds.has(id) || s.lending().Insures(id) {
+		if s.Bonds.has(id) || lendingOf(s).Insures(id) {
 			continue
 		}
 		// Dust of an asset that has no price yet must not keep guardians from paying anybody.
 		a.Positions = slices.DeleteFunc(slices.Clone(a.Positions), func(at Position) bool { return at.Debt.IsZero() && !s.Prices.has(at.Pool) })
-		legs, code := s.lending().Legs(a, lending.AsClosed)
+		legs, code := lendingOf(s).Legs(a, lending.AsClosed)
 		if code != OK {
 			return nil, fmt.Errorf("account %s cannot be valued: %s", id, code)
 		}

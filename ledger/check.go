@@ -46,7 +46,7 @@ func (s *State) Check() error {
 	if err := s.checkIndexes(); err != nil {
 		return err
 	}
-	if err := s.lending().CheckRounds(); err != nil {
+	if err := lendingOf(s).CheckRounds(); err != nil {
 		return err
 	}
 	if err := s.checkWallets(); err != nil {
@@ -64,35 +64,35 @@ func (s *State) Check() error {
 	if err := s.checkAdded(); err != nil {
 		return err
 	}
-	if !s.payouts().CheckVotes() {
+	if !payoutsOf(s).CheckVotes() {
 		return fmt.Errorf("coins wanted by vote: %d, or one that is there", s.Wanted.len())
 	}
-	if err := s.payouts().CheckCaps(); err != nil {
+	if err := payoutsOf(s).CheckCaps(); err != nil {
 		return err
 	}
 	if err := s.checkSolvency(); err != nil {
 		return err
 	}
-	if err := s.payouts().CheckNative(); err != nil {
+	if err := payoutsOf(s).CheckNative(); err != nil {
 		return err
 	}
-	if err := s.payouts().CheckDescendants(); err != nil {
+	if err := payoutsOf(s).CheckDescendants(); err != nil {
 		return err
 	}
-	if err := s.payouts().CheckTiers(); err != nil {
+	if err := payoutsOf(s).CheckTiers(); err != nil {
 		return err
 	}
-	if err := s.committee().CheckBlamed(); err != nil {
+	if err := committeeOf(s).CheckBlamed(); err != nil {
 		return err
 	}
-	if err := errors.Join(s.lending().CheckBonds(), s.checkExternal(), s.checkProtection(), s.lending().CheckOffers()); err != nil {
+	if err := errors.Join(lendingOf(s).CheckBonds(), s.checkExternal(), s.checkProtection(), lendingOf(s).CheckOffers()); err != nil {
 		return err
 	}
-	if err := s.committee().CheckCommittee(); err != nil {
+	if err := committeeOf(s).CheckCommittee(); err != nil {
 		return fmt.Errorf("committee: %w", err)
 	}
 	anchors := map[string]uint64{}
-	for id, b := range s.Batches.all() {
+	for id, b := range s.Batches.All() {
 		if b.Done == s.Live.has(id) {
 			return fmt.Errorf("batch %d: done %v, live %v", id, b.Done, s.Live.has(id))
 		}
@@ -112,12 +112,12 @@ func (s *State) Check() error {
 			return fmt.Errorf("payout %d: %s, its heir %s is of %d in state %d", id, o.State, o.Heir, k.Heir, k.State)
 		}
 	}
-	for to, n := range s.Mapped.all() {
+	for to, n := range s.Mapped.All() {
 		if s.MappedTo.at(n) != to || s.Mapped.len() != s.MappedTo.len() || n == 0 || n > uint64(s.MappedTo.len()) {
 			return fmt.Errorf("address %s has number %d, which is of %q", to, n, s.MappedTo.at(n))
 		}
 	}
-	for p, c := range s.Coins.all() {
+	for p, c := range s.Coins.All() {
 		if (c.State == CoinHeir) != (c.Heir != 0) || c.Heir != 0 && s.Outflows.at(c.Heir).Heir != p {
 			return fmt.Errorf("coin %s: state %d, heir of payout %d", p, c.State, c.Heir)
 		}
@@ -127,7 +127,7 @@ func (s *State) Check() error {
 		if (c.State == CoinFrozen) != (c.Batch != 0) {
 			return fmt.Errorf("coin %s: state %d, batch %d", p, c.State, c.Batch)
 		}
-		if b, ok := s.Batches.get(c.Batch); c.Batch != 0 && (!ok || b.Done && !s.payouts().Held(b)) {
+		if b, ok := s.Batches.get(c.Batch); c.Batch != 0 && (!ok || b.Done && !payoutsOf(s).Held(b)) {
 			return fmt.Errorf("coin %s: frozen by batch %d, which is done", p, c.Batch)
 		}
 	}
@@ -197,7 +197,7 @@ func (s *State) checkWallets() error {
 	if linked != s.Linked.len() {
 		return fmt.Errorf("%d wallets are linked, %d in the index", linked, s.Linked.len())
 	}
-	for id, p := range s.Payouts.all() {
+	for id, p := range s.Payouts.All() {
 		if !s.Accounts.has(id) || len(p.Payees) > payouts.MaxPayees || !p.Required && (p.Off != 0 || len(p.Payees) == 0) {
 			return fmt.Errorf("account %s: payout list %+v", id, p)
 		}
@@ -213,12 +213,12 @@ func (s *State) checkWallets() error {
 // checkLoans: every loan has its account, and those that hold coins and are not
 // settled are looked at.
 func (s *State) checkLoans() error {
-	for id, l := range s.Loans.all() {
+	for id, l := range s.Loans.All() {
 		if err := s.checkLoan(id, l); err != nil {
 			return err
 		}
 	}
-	for id := range s.LoansReady.all() {
+	for id := range s.LoansReady.All() {
 		if !s.Loans.has(id) {
 			return fmt.Errorf("account %s is scheduled for a loan check but has no loan", id)
 		}
@@ -249,7 +249,7 @@ func (s *State) checkLoan(id AccountID, l Loan) error {
 
 // checkIndexes: what the tick walks names nothing that is not there.
 func (s *State) checkIndexes() error {
-	for id := range s.Queue.all() {
+	for id := range s.Queue.All() {
 		if s.Outflows.at(id).State != Queued {
 			return fmt.Errorf("queue: payout %d is %s", id, s.Outflows.at(id).State)
 		}
@@ -257,12 +257,12 @@ func (s *State) checkIndexes() error {
 	if err := s.Watched.rw.Check(); err != nil {
 		return err
 	}
-	for id := range s.Live.all() {
+	for id := range s.Live.All() {
 		if b, ok := s.Batches.get(id); !ok || b.Done {
 			return fmt.Errorf("live: batch %d is not open", id)
 		}
 	}
-	for key, ids := range s.Waiting.all() {
+	for key, ids := range s.Waiting.All() {
 		for _, id := range ids {
 			in, ok := s.Inflows.get(id)
 			a, _ := s.Asset(in.Asset)
@@ -289,13 +289,13 @@ func (s *State) checkTouched(before *State) error {
 	var room [16]string
 	moved := room[:0]
 	moved = s.Outflows.rw.ReservedSince(&before.Outflows.rw, moved)
-	if err := s.lending().CheckChangedPools(&before.Pools.rw, &before.Accounts.rw, moved); err != nil {
+	if err := lendingOf(s).CheckChangedPools(&before.Pools.rw, &before.Accounts.rw, moved); err != nil {
 		return err
 	}
 	return s.checkWritten(before)
 }
 
-func (s *State) checkLending() error { return s.lending().CheckBalances(s.Outflows.All()) }
+func (s *State) checkLending() error { return lendingOf(s).CheckBalances(s.Outflows.All()) }
 
 // reservedIn is the sum of the open payouts of a pool.
 func (s *State) reservedIn(pool string) fixed.Wide { return s.Outflows.rw.Reserves(pool) }
@@ -327,7 +327,7 @@ func (s *State) checkAccount(id AccountID) error {
 	}
 	err := s.checkLists(a)
 	if b, ok := s.Bonds.get(id); ok {
-		err = errors.Join(err, s.lending().CheckBond(id, b))
+		err = errors.Join(err, lendingOf(s).CheckBond(id, b))
 	}
 	if l, ok := s.Loans.get(id); ok {
 		err = errors.Join(err, s.checkLoan(id, l))

@@ -17,15 +17,15 @@ type (
 
 // ReversedAnchors returns the anchors for which members look for a conflict. It is empty before
 // protocol version 4.
-func (s *State) ReversedAnchors() []ReversedAnchor { return s.payouts().ReversedAnchors() }
+func (s *State) ReversedAnchors() []ReversedAnchor { return payoutsOf(s).ReversedAnchors() }
 
 // AwaitsConflict reports whether the ledger would count a conflict for a batch.
-func (s *State) AwaitsConflict(batch uint64) bool { return s.payouts().AwaitsConflict(batch) }
+func (s *State) AwaitsConflict(batch uint64) bool { return payoutsOf(s).AwaitsConflict(batch) }
 
 // KnowsSpend reports whether the ledger needs no ForeignFact about a coin and a transaction, because
 // that transaction is of a batch that is open or is already known to have confirmed.
 func (s *State) KnowsSpend(outpoint, txid string) bool {
-	b, a, own := s.payouts().OwnSpend(outpoint, txid)
+	b, a, own := payoutsOf(s).OwnSpend(outpoint, txid)
 	return own && (!b.Done || b.Confirmed != nil && b.Confirmed.Body == a.Body)
 }
 

@@ -17,7 +17,7 @@ func TestDepositorVotedIntoInsuranceLosesNothing(t *testing.T) {
 	depositor := ethWallet(10)
 	id := c.open(depositor)
 	c.deposit(id, "usdt.eth", PurposeSupply, "20000000000")
-	shares, cover := c.s.lending().SupplyShares(id, "usdt.eth"), c.s.CoverBps()
+	shares, cover := lendingOf(c.s).SupplyShares(id, "usdt.eth"), c.s.CoverBps()
 	c.voted(setting1("", "insurance", id))
 	c.voted(setting1("", "insurance_bps", "0")) // A later vote does not change the account's role.
 	c.restart()
@@ -31,7 +31,7 @@ func TestDepositorVotedIntoInsuranceLosesNothing(t *testing.T) {
 	}
 	c.loseCustody("usdt.eth", "8000000000")
 	deficit := c.s.Pools.at("usdt.eth").Deficit
-	if got := c.s.lending().SupplyShares(id, "usdt.eth"); got != shares || deficit.IsZero() || !c.hasClaim(id) {
+	if got := lendingOf(c.s).SupplyShares(id, "usdt.eth"); got != shares || deficit.IsZero() || !c.hasClaim(id) {
 		t.Fatalf("%s of %s shares are left beside a deficit of %s; it has a claim: %v", got, shares, deficit, c.hasClaim(id))
 	}
 	c.accepts(depositor, c.cover("usdt.eth", deficit.String()))
@@ -105,7 +105,7 @@ func TestBondWithDebtPaysItsFine(t *testing.T) {
 	}
 	c.tick(30_000)
 	h, _ := c.s.Health(bond)
-	if left := c.s.lending().SuppliedIn(bond, "usdt.eth"); fixed.New(1_000_000).Less(left) || h.CollValue.Less(h.DebtValue) {
+	if left := lendingOf(c.s).SuppliedIn(bond, "usdt.eth"); fixed.New(1_000_000).Less(left) || h.CollValue.Less(h.DebtValue) {
 		t.Errorf("%s is left for a debt worth %s", left, h.DebtValue)
 	}
 }
@@ -124,11 +124,11 @@ func TestInsurerWithDebtPaysNoNetworkFee(t *testing.T) {
 	c.accepts(borrower, c.borrowUSDT("1000000000"))
 	c.settle()
 	c.s.Params.Insurance = []AccountID{insurer}
-	shares := c.s.lending().SupplyShares(insurer, "btc")
+	shares := lendingOf(c.s).SupplyShares(insurer, "btc")
 	c.quenched() // The cluster pays the fees for moving its coins.
 	c.refreshed()
 	c.settled()
-	if got := c.s.lending().SupplyShares(insurer, "btc"); got != shares || c.s.Pools.at("btc").FeeLosses.IsZero() {
+	if got := lendingOf(c.s).SupplyShares(insurer, "btc"); got != shares || c.s.Pools.at("btc").FeeLosses.IsZero() {
 		t.Errorf("%s of %s shares are left after fees of %s", got, shares, c.s.Pools.at("btc").FeeLosses)
 	}
 }

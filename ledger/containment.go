@@ -35,7 +35,7 @@ func (s *State) checkRestored() (err error) {
 		}
 	}()
 	for id, p := range s.Pools.rw.Rows() {
-		err = errors.Join(err, s.lending().CheckBook(p), s.lending().CheckSums(id, p))
+		err = errors.Join(err, lendingOf(s).CheckBook(p), lendingOf(s).CheckSums(id, p))
 	}
 	if err != nil || s.Millis < s.Panics.Checked+fullCheckMillis {
 		return err
@@ -164,14 +164,14 @@ func (x *execution) chainPanicked(chain, what string) {
 		return
 	}
 	what += " of chain " + chain
-	if !x.contain(what) || s.custody().BrokenChain(chain) != "" {
+	if !x.contain(what) || custodyOf(s).BrokenChain(chain) != "" {
 		return
 	}
 	why := string(Broken) + ": " + what
 	if earlier := s.HaltCause(holder); earlier != "" {
 		why += "; before that: " + earlier
 	}
-	s.custody().SetHalt(holder, why)
+	custodyOf(s).SetHalt(holder, why)
 }
 
 // backedWithoutBrokenChains returns HALTED if an account's debt is only covered when collateral
@@ -184,12 +184,12 @@ func (s *State) backedWithoutBrokenChains(id AccountID) Code {
 	if !a.Indebted() {
 		return OK
 	}
-	legs, code := s.lending().Legs(s.lending().WithoutStaleSupply(a, s.Params.PriceMaxAge), lending.Cautious)
+	legs, code := lendingOf(s).Legs(lendingOf(s).WithoutStaleSupply(a, s.Params.PriceMaxAge), lending.Cautious)
 	if code != OK {
 		return code
 	}
 	for i, l := range legs {
-		if s.custody().BrokenChain(s.Pools.at(l.Pool).Chain) != "" {
+		if custodyOf(s).BrokenChain(s.Pools.at(l.Pool).Chain) != "" {
 			legs[i].LT, legs[i].LTV = 0, 0
 		}
 	}
@@ -204,7 +204,7 @@ func (x *execution) chainTask(chain, name string, f func(*execution)) {
 	switch {
 	case x.s.Version < 3:
 		x.task(name, f)
-	case x.s.custody().BrokenChain(chain) == "":
+	case custodyOf(x.s).BrokenChain(chain) == "":
 		x.guarded(succeeds(f), func() { x.chainPanicked(chain, name) })
 	}
 }
@@ -227,7 +227,7 @@ func succeeds(f func(*execution)) func(*execution) Code {
 // in force. Rules version 2 cannot split a fee over some sets of tiny deposits. A node keeps
 // such a fact back until version 3 is in force, so that only those deposits wait.
 func (s *State) FinalBreaks(f FinalFact) bool {
-	b, a, ok := s.payouts().BatchOf(f.Batch, f.Body)
+	b, a, ok := payoutsOf(s).BatchOf(f.Batch, f.Body)
 	if s.Version != 2 || !ok || f.Outcome != OutcomePaid || s.Outflows.at(b.Outflows[0]).Kind != OutflowSweep {
 		return false
 	}

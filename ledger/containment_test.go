@@ -99,7 +99,7 @@ func TestPanicOnABadStateHaltsAllPayouts(t *testing.T) {
 			c.nothingIsHalted()
 		}
 		tc.spoil(c.s)
-		if code := c.ask(lender, c.payout(address.ActionWithdraw, "usdt.eth", "1000000000", payeeETH, "10000000")); code != Broken || !c.s.custody().Broken() {
+		if code := c.ask(lender, c.payout(address.ActionWithdraw, "usdt.eth", "1000000000", payeeETH, "10000000")); code != Broken || !custodyOf(c.s).Broken() {
 			t.Errorf("%s: %s, halt %q", name, code, c.s.OutflowsHalt)
 		}
 	}
@@ -182,8 +182,8 @@ func TestPanicInAFactHaltsOnlyItsChain(t *testing.T) {
 		t.Errorf("a bond that leaves the loan to the halted chain's assets: %s", code)
 	}
 	spent, id := c.s.View(), accountOf(c.cluster, both)
-	if code := spent.lending().MoveSupply(id, accountOf(c.cluster, w), "btc", n("50000000")); code != OK || spent.lending().ActorGates(id) != Halted {
-		t.Errorf("a liquidator who leaves the loan to the halted chain's assets: %s, %s", code, spent.lending().ActorGates(id))
+	if code := lendingOf(spent).MoveSupply(id, accountOf(c.cluster, w), "btc", n("50000000")); code != OK || lendingOf(spent).ActorGates(id) != Halted {
+		t.Errorf("a liquidator who leaves the loan to the halted chain's assets: %s, %s", code, lendingOf(spent).ActorGates(id))
 	}
 	if c.time(1000); c.state(o) != Planned {
 		t.Errorf("a loan against Bitcoin is %s", c.state(o))
@@ -263,7 +263,7 @@ func TestScopeOfAPanicInAnAttestation(t *testing.T) {
 	} {
 		s := base.s.View()
 		s.ExecuteWith(Marshal(Command{Attestation: NewAttestation(base.keys[0], s.Cluster, 1<<40, tc.kind, tc.body)}), panickingVerdicts{})
-		if s.custody().Broken() != (tc.chain == "") {
+		if custodyOf(s).Broken() != (tc.chain == "") {
 			t.Errorf("%s: all payouts: %q", name, s.OutflowsHalt)
 		}
 		for _, a := range s.Assets {

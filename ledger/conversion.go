@@ -84,7 +84,7 @@ func (x *execution) convertAccounts() {
 		}
 		ids = append(ids, id)
 	}
-	row := conversions[slices.IndexFunc(conversions, walk.follows)]
+	row := conversions[slices.IndexFunc(conversions, followedBy(&walk))]
 	for _, id := range ids {
 		row.account(x, id)
 	}
@@ -94,7 +94,9 @@ func (x *execution) convertAccounts() {
 }
 
 // follows reports whether a row of the table is the one that the walk applies.
-func (c *Conversion) follows(row conversion) bool { return row.to == c.version() && row.account != nil }
+func followedBy(c *Conversion) func(conversion) bool {
+	return func(row conversion) bool { return row.to == c.version() && row.account != nil }
+}
 
 // convertedTo reports whether a version is in force, and its walk has passed an account.
 func (s *State) convertedTo(version uint64, id AccountID) bool {
@@ -104,7 +106,7 @@ func (s *State) convertedTo(version uint64, id AccountID) bool {
 
 func (s *State) checkConversion() error {
 	c := s.Converting
-	if c != nil && (c.version() > s.Version || c.To == firstWalk || !slices.ContainsFunc(conversions, c.follows)) {
+	if c != nil && (c.version() > s.Version || c.To == firstWalk || !slices.ContainsFunc(conversions, followedBy(c))) {
 		return fmt.Errorf("accounts are being converted to version %d under protocol version %d", c.version(), s.Version)
 	}
 	return nil

@@ -141,7 +141,7 @@ func TestFactCountsAtQuorumOnce(t *testing.T) {
 		if code := c.say(tc.member, KindInflow, f); code != tc.code {
 			t.Fatalf("word %d: %s, want %s", i, code, tc.code)
 		}
-		if got := c.s.lending().SupplyShares(id, "btc"); got.String() != tc.shares {
+		if got := lendingOf(c.s).SupplyShares(id, "btc"); got.String() != tc.shares {
 			t.Fatalf("after word %d: %s shares, want %s", i, got, tc.shares)
 		}
 	}
@@ -188,7 +188,7 @@ func TestFault48_SplitOverTwoTips(t *testing.T) {
 	if code := c.say(0, KindInflow, b); code != DuplicateInflow {
 		t.Errorf("the other story: %s", code)
 	}
-	if got := c.s.lending().SupplyShares(id, "btc"); got != n("100000000") {
+	if got := lendingOf(c.s).SupplyShares(id, "btc"); got != n("100000000") {
 		t.Errorf("credited %s", got)
 	}
 }
@@ -206,7 +206,7 @@ func TestFault13_InflowMinedAgain(t *testing.T) {
 			t.Errorf("member %d: %s", i, code)
 		}
 	}
-	if got := c.s.lending().SupplyShares(id, "btc"); got != n("100000000") {
+	if got := lendingOf(c.s).SupplyShares(id, "btc"); got != n("100000000") {
 		t.Errorf("credited %s", got)
 	}
 }
@@ -257,7 +257,7 @@ func TestOpenTalliesAreBounded(t *testing.T) {
 			t.Fatal(code)
 		}
 	}
-	if c.s.lending().SupplyShares(id, "btc").IsZero() {
+	if lendingOf(c.s).SupplyShares(id, "btc").IsZero() {
 		t.Error("an honest fact was lost in the flood")
 	}
 }

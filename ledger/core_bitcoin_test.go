@@ -344,11 +344,11 @@ func TestFault29_SmallDeposits(t *testing.T) {
 		t.Errorf("dust %+v", in)
 	}
 	small := c.inflowTo(id, "btc", PurposeSupply, "5099")
-	shares := c.s.lending().SupplyShares(id, "btc")
+	shares := lendingOf(c.s).SupplyShares(id, "btc")
 	c.all(KindInflow, small)
 	c.mine(Bitcoin, 12)
 	in := c.s.Inflows.at(small.ID)
-	if in.State != InflowSuspense || in.Reason != string(BelowMin) || c.s.lending().SupplyShares(id, "btc") != shares {
+	if in.State != InflowSuspense || in.Reason != string(BelowMin) || lendingOf(c.s).SupplyShares(id, "btc") != shares {
 		t.Fatalf("small deposit %+v", in)
 	}
 	if e := c.s.Suspense.at(id + "/btc"); e.Amount != n("5099") || e.Reason != string(BelowMin) {

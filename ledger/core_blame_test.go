@@ -16,7 +16,7 @@ func word(culprit MemberID, b Batch, session byte) Blame {
 // firstTurns counts how often m stands in turn 0 of the next batches.
 func (c *cluster) firstTurns(m MemberID, batches uint64) (n int) {
 	for i := range batches {
-		a := Attempt{M: c.s.Epoch().M, Roster: c.s.committee().Roster(c.s.Epoch(), c.s.NextBatch+i, 0)}
+		a := Attempt{M: c.s.Epoch().M, Roster: committeeOf(c.s).Roster(c.s.Epoch(), c.s.NextBatch+i, 0)}
 		if len(a.Roster) != c.s.Epoch().N() {
 			c.t.Fatalf("a roster of %d", len(a.Roster))
 		}
@@ -98,7 +98,7 @@ func TestBlamedMemberComesLast(t *testing.T) {
 			}
 		}
 	}
-	if r := c.s.committee().Roster(c.s.Epoch(), 99, 0); r[3] != culprit || r[2] != idOf(c.keys[quiet]) {
+	if r := committeeOf(c.s).Roster(c.s.Epoch(), 99, 0); r[3] != culprit || r[2] != idOf(c.keys[quiet]) {
 		t.Errorf("with one absent the roster is %v", r)
 	}
 
@@ -205,11 +205,11 @@ func TestBlameRefusals(t *testing.T) {
 	now := c.s.Batches.at(b.ID)
 	x := &execution{s: c.s.View()}
 	x.s.Millis = now.Newest().Millis + committee.MaxBlameMillis
-	if code := x.s.committee().BlameCode(word(culprit, now, 4)); code != OK {
+	if code := committeeOf(x.s).BlameCode(word(culprit, now, 4)); code != OK {
 		t.Errorf("two hours after its plan: %s", code)
 	}
 	x.s.Millis++
-	if code := x.s.committee().BlameCode(word(culprit, now, 4)); code != Expired {
+	if code := committeeOf(x.s).BlameCode(word(culprit, now, 4)); code != Expired {
 		t.Errorf("later: %s", code)
 	}
 }

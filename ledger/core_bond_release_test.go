@@ -9,7 +9,7 @@ func TestBondIsReleasedAfterEviction(t *testing.T) {
 	owner, target := btcWallet(2), c.members()[3]
 	id := c.open(owner)
 	c.deposit(id, "btc", PurposeSupply, "100000000")
-	supplied := c.s.lending().SupplyShares(id, "btc")
+	supplied := lendingOf(c.s).SupplyShares(id, "btc")
 	c.accepts(owner, c.lock(3, "btc", "40000000"))
 
 	others := c.members(target)
@@ -26,7 +26,7 @@ func TestBondIsReleasedAfterEviction(t *testing.T) {
 		c.some(3, KindClock, Clock{Millis: opens})
 	}
 	c.accepts(owner, c.release(target, "btc"))
-	if got := c.s.lending().SupplyShares(id, "btc"); got != supplied || c.s.Bonds.len() != 0 {
+	if got := lendingOf(c.s).SupplyShares(id, "btc"); got != supplied || c.s.Bonds.len() != 0 {
 		t.Errorf("the owner has %s shares, want %s; %d bonds are left", got, supplied, c.s.Bonds.len())
 	}
 }

@@ -515,7 +515,7 @@ func lent(t testing.TB, change ...func(*Genesis)) (c *cluster, lender, borrower 
 	l, b := c.open(lender), c.open(borrower)
 	c.deposit(l, "usdt.eth", PurposeSupply, "100000000000")
 	c.deposit(b, "btc", PurposeSupply, "100000000")
-	if c.s.lending().SupplyShares(l, "usdt.eth").IsZero() || c.s.lending().SupplyShares(b, "btc").IsZero() {
+	if lendingOf(c.s).SupplyShares(l, "usdt.eth").IsZero() || lendingOf(c.s).SupplyShares(b, "btc").IsZero() {
 		t.Fatal("the deposits were not credited")
 	}
 	c.refresh()

@@ -16,7 +16,7 @@ type blockchain map[string]uint64
 // chainOf is a chain that has what the ledger has.
 func (c *cluster) chainOf() blockchain {
 	on := blockchain{}
-	for p, k := range c.s.Coins.all() {
+	for p, k := range c.s.Coins.All() {
 		on[p] = k.Sats
 	}
 	return on
@@ -174,12 +174,12 @@ func TestSolvencyOfOwnChange(t *testing.T) {
 	x.payouts().Hold(c.s.Batches.at(b.ID), HeldFork, spent.Height, "a test")
 	good("on HOLD")
 	robbed("on HOLD, and its change is gone")
-	for name := range c.s.payouts().OpenOutputs() { // payouts too; seen failing with custody's own outputs alone
-		if !c.s.payouts().KnownCoin(name) {
+	for name := range payoutsOf(c.s).OpenOutputs() { // payouts too; seen failing with custody's own outputs alone
+		if !payoutsOf(c.s).KnownCoin(name) {
 			t.Errorf("a vote may book %s of what is on HOLD", name)
 		}
 	}
-	if n := len(c.s.payouts().OpenOutputs()); n < len(tx.Outputs) || !c.s.payouts().KnownCoin(change) || !c.s.payouts().KnownCoin(custody.Outpoint(tx.TxID(), 0)) {
+	if n := len(payoutsOf(c.s).OpenOutputs()); n < len(tx.Outputs) || !payoutsOf(c.s).KnownCoin(change) || !payoutsOf(c.s).KnownCoin(custody.Outpoint(tx.TxID(), 0)) {
 		t.Errorf("a vote may book an output of what is on HOLD: %d are known", n)
 	}
 

@@ -35,8 +35,8 @@ func TestDrill(t *testing.T) {
 	}
 	refused := func(what string, want Code, d Drill) {
 		t.Helper()
-		before := c.s.committee().Drills()
-		if code := c.by(ms[0], KindDrill, d); code != want || !slices.Equal(before, c.s.committee().Drills()) {
+		before := committeeOf(c.s).Drills()
+		if code := c.by(ms[0], KindDrill, d); code != want || !slices.Equal(before, committeeOf(c.s).Drills()) {
 			t.Errorf("%s: %s, want %s", what, code, want)
 		}
 	}

@@ -80,7 +80,7 @@ func (c *seats) wait(ms uint64, without ...MemberID) {
 			}
 		}
 		for _, m := range all {
-			if !slices.Contains(without, m) && c.s.committee().MayAttest(m, KindClock) {
+			if !slices.Contains(without, m) && committeeOf(c.s).MayAttest(m, KindClock) {
 				if code := c.by(m, KindClock, at); code != OK {
 					c.t.Fatalf("clock of %s: %s", c.name(m), code)
 				}
@@ -293,7 +293,7 @@ func TestJoin(t *testing.T) {
 	if len(c.payments()) != 2 {
 		t.Fatalf("%d payments after the flip", len(c.payments()))
 	}
-	if c.s.payouts().CapDivisor() != 4 {
+	if payoutsOf(c.s).CapDivisor() != 4 {
 		t.Error("outflow caps are whole in quarantine")
 	}
 	c.proveTests()
@@ -301,7 +301,7 @@ func TestJoin(t *testing.T) {
 		t.Errorf("proven at %d, height %d", info.Proven, c.s.Height)
 	}
 	c.wait(130_000)
-	if c.s.QuarantineUntil() != 0 || c.s.payouts().CapDivisor() != 1 || len(c.s.Changes) != 0 {
+	if c.s.QuarantineUntil() != 0 || payoutsOf(c.s).CapDivisor() != 1 || len(c.s.Changes) != 0 {
 		t.Errorf("quarantine until %d, now %d", c.s.QuarantineUntil(), c.s.Millis)
 	}
 }

@@ -197,7 +197,7 @@ func TestFault58_FeeRisesAboveMaxFee(t *testing.T) {
 	rise()
 	dear := c.s.NextOutflow
 	c.accepts(lender, c.payout(address.ActionWithdraw, "usdt.eth", "100000000", payeeETH, "10000000"))
-	shares := c.s.lending().SupplyShares(accountOf(c, lender), "usdt.eth")
+	shares := lendingOf(c.s).SupplyShares(accountOf(c, lender), "usdt.eth")
 	c.tick(1000)
 	if a, b := c.s.Outflows.at(cheap).State, c.s.Outflows.at(dear).State; a != Queued || b != Planned {
 		t.Fatalf("the cheap one is %s, the one behind it %s", a, b)
@@ -214,7 +214,7 @@ func TestFault58_FeeRisesAboveMaxFee(t *testing.T) {
 	if got := c.s.Outflows.at(cheap).State; got != Refunded {
 		t.Errorf("after 24 h it is %s", got)
 	}
-	if got := c.s.lending().SupplyShares(accountOf(c, lender), "usdt.eth"); !shares.Less(got) {
+	if got := lendingOf(c.s).SupplyShares(accountOf(c, lender), "usdt.eth"); !shares.Less(got) {
 		t.Error("the supply did not come back")
 	}
 }
@@ -293,7 +293,7 @@ func TestSweep(t *testing.T) {
 	id := c.open(w)
 	f := c.inflowTo(id, "usdt.eth", PurposeSupply, "500000000")
 	c.all(KindInflow, f)
-	credited := func() bool { return !c.s.lending().SupplyShares(id, "usdt.eth").IsZero() }
+	credited := func() bool { return !lendingOf(c.s).SupplyShares(id, "usdt.eth").IsZero() }
 	if in := c.s.Inflows.at(f.ID); in.State != InflowWaiting || credited() {
 		t.Fatalf("inflow %+v", in)
 	}
@@ -330,7 +330,7 @@ func TestSweep(t *testing.T) {
 		t.Fatal("two sweeps of one address at once")
 	}
 	c.some(3, KindFinal, c.finalFact(sweep, OutcomePaid))
-	if got := c.s.lending().SupplyShares(id, "usdt.eth"); got != c.lessFees(id, "500000000") {
+	if got := lendingOf(c.s).SupplyShares(id, "usdt.eth"); got != c.lessFees(id, "500000000") {
 		t.Fatalf("credited %s", got)
 	}
 	if in := c.s.Inflows.at(f.ID); in.State != InflowCredited {
@@ -340,7 +340,7 @@ func TestSweep(t *testing.T) {
 		c.tick(1000)
 		c.pay(c.payment())
 	}
-	if got := c.s.lending().SupplyShares(id, "usdt.eth"); got != c.lessFees(id, "1200000000") {
+	if got := lendingOf(c.s).SupplyShares(id, "usdt.eth"); got != c.lessFees(id, "1200000000") {
 		t.Errorf("with the second deposit %s", got)
 	}
 	if in := c.s.Inflows.at(later.ID); in.State != InflowCredited {
@@ -359,7 +359,7 @@ func TestSweepReverted(t *testing.T) {
 	c.tick(1000)
 	sweep := c.payment()
 	c.some(3, KindFinal, c.finalFact(sweep, OutcomeReverted))
-	if in := c.s.Inflows.at(f.ID); in.State != InflowWaiting || in.Outflow != 0 || !c.s.lending().SupplyShares(id, "usdt.eth").IsZero() {
+	if in := c.s.Inflows.at(f.ID); in.State != InflowWaiting || in.Outflow != 0 || !lendingOf(c.s).SupplyShares(id, "usdt.eth").IsZero() {
 		t.Fatalf("inflow %+v", in)
 	}
 	for range 2 { // gas for what the revert took, then the sweep
@@ -371,7 +371,7 @@ func TestSweepReverted(t *testing.T) {
 			c.pay(b)
 		}
 	}
-	if got := c.s.lending().SupplyShares(id, "usdt.eth"); got != c.lessFees(id, "500000000") {
+	if got := lendingOf(c.s).SupplyShares(id, "usdt.eth"); got != c.lessFees(id, "500000000") {
 		t.Errorf("credited %s", got)
 	}
 }
@@ -394,7 +394,7 @@ func TestSweepWaitsForMore(t *testing.T) {
 		c.pay(c.payment())
 	}
 	// 0.9 USDT alone is below min_supply: claimable, never lost.
-	if got := c.s.lending().SupplyShares(id, "usdt.eth"); got != n("7000000") {
+	if got := lendingOf(c.s).SupplyShares(id, "usdt.eth"); got != n("7000000") {
 		t.Errorf("credited %s", got)
 	}
 	if e := c.s.Suspense.at(id + "/usdt.eth"); e.Amount != n("900000") || e.Reason != string(BelowMin) {

@@ -96,7 +96,7 @@ func TestFault18_NothingIsBuiltOnUnconfirmedChange(t *testing.T) {
 		if got := c.s.Outflows.at(next.ID); got.State != Queued {
 			t.Fatalf("%s the second payout is %s in %+v", when, got.State, c.batchOf(next.ID).Newest().Bitcoin)
 		}
-		for _, k := range c.s.Coins.all() {
+		for _, k := range c.s.Coins.All() {
 			if k.Outpoint != b.Anchor {
 				t.Fatalf("%s there is a coin %+v", when, k)
 			}
@@ -251,7 +251,7 @@ func TestFault29_TenThousandDepositsOfOneSat(t *testing.T) {
 	c, w := tiers(t, 0)
 	id := accountOf(c, w)
 	f := c.inflowTo(id, "btc", PurposeSupply, "1")
-	coins, shares, cash := c.s.Coins.len(), c.s.lending().SupplyShares(id, "btc"), c.s.Pools.at("btc").Cash
+	coins, shares, cash := c.s.Coins.len(), lendingOf(c.s).SupplyShares(id, "btc"), c.s.Pools.at("btc").Cash
 	for i := range 10_000 {
 		f.ID = custody.Outpoint(fmt.Sprintf("%064x", i), 0)
 		for m := range 3 { // through Apply, without fold and checks: it is the bounds that are looked at
@@ -263,7 +263,7 @@ func TestFault29_TenThousandDepositsOfOneSat(t *testing.T) {
 	}
 	c.mine(Bitcoin, 12)
 	c.tick(1000)
-	if c.s.Coins.len() != coins || c.s.lending().SupplyShares(id, "btc") != shares || c.s.Pools.at("btc").Cash != cash || c.s.Suspense.len() != 0 {
+	if c.s.Coins.len() != coins || lendingOf(c.s).SupplyShares(id, "btc") != shares || c.s.Pools.at("btc").Cash != cash || c.s.Suspense.len() != 0 {
 		t.Errorf("%d coins, were %d; %d in suspense", c.s.Coins.len(), coins, c.s.Suspense.len())
 	}
 	if c.s.Tally.len() != 0 || c.s.Seen.len() != 0 || c.s.Queue.len() != 0 || len(c.payments()) != 0 {

@@ -20,7 +20,7 @@ func TestFeeLossBeyondCash(t *testing.T) {
 	if !p.Cash.IsZero() || !p.TreasuryShares.IsZero() || p.Deficit != fixed.New(260) {
 		t.Errorf("cash %s, treasury %s, deficit %s", p.Cash, p.TreasuryShares, p.Deficit)
 	}
-	if err := x.s.lending().CheckBook(&p); err != nil {
+	if err := lendingOf(x.s).CheckBook(&p); err != nil {
 		t.Error(err)
 	}
 }
@@ -39,7 +39,7 @@ func TestFeeLossCoveredByTreasury(t *testing.T) {
 	p := x.s.Pools.at("btc")
 	take := must(fixed.Add(p.Cash, fixed.New(1_000))) // a little more than there is
 	n, _ := take.Uint64()
-	for at, k := range x.s.Coins.all() { // a coin pays it
+	for at, k := range x.s.Coins.All() { // a coin pays it
 		if k.Sats > n && k.State == CoinAvailable && k.Address != pool.Address {
 			k.Sats -= n
 			x.s.Coins.put(at, k)
@@ -47,7 +47,7 @@ func TestFeeLossCoveredByTreasury(t *testing.T) {
 		}
 	}
 	x.payouts().BookFee("btc", fixed.Int{}, take)
-	x.s.lending().RefreshRates()
+	lendingOf(x.s).RefreshRates()
 	c.s.Accounts.rw.Fold()
 	p = c.s.Pools.at("btc")
 	if p.Missing != fixed.New(1_000) {

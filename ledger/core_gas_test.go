@@ -149,13 +149,13 @@ func TestRecipientThatTakesNoEther(t *testing.T) {
 	e.counts(at)
 	e.tick(1000)
 	e.lands(e.payment(), OutcomePaid)
-	before, o := e.s.lending().SupplyShares(id, "eth"), e.s.NextOutflow
+	before, o := lendingOf(e.s).SupplyShares(id, "eth"), e.s.NextOutflow
 	e.gas = func(GasAsk) uint64 { return 0 }
 	withdraw := e.payout(address.ActionWithdraw, "eth", "100000000000000000", payeeETH, "10000000000000000")
 	e.accepts(w, withdraw)
 	e.tick(1000)
-	if got := e.s.Outflows.at(o); got.State != Refunded || len(e.payments()) != 0 || e.s.lending().SupplyShares(id, "eth").Less(before) {
-		t.Errorf("outflow %+v, shares %s, were %s", got, e.s.lending().SupplyShares(id, "eth"), before)
+	if got := e.s.Outflows.at(o); got.State != Refunded || len(e.payments()) != 0 || lendingOf(e.s).SupplyShares(id, "eth").Less(before) {
+		t.Errorf("outflow %+v, shares %s, were %s", got, lendingOf(e.s).SupplyShares(id, "eth"), before)
 	}
 	if code := e.ask(w, withdraw); code != DestinationRefused {
 		t.Errorf("again: %s", code)
@@ -197,7 +197,7 @@ func TestGasForANewAddress(t *testing.T) {
 	}
 	f.Kept = &kept
 	c.some(3, KindFinal, f)
-	if got := c.s.lending().SupplyShares(id, "usdt.eth"); got != n("495000000") {
+	if got := lendingOf(c.s).SupplyShares(id, "usdt.eth"); got != n("495000000") {
 		t.Errorf("credited %s", got)
 	}
 }

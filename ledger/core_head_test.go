@@ -187,7 +187,7 @@ func TestDecodeStateRefuses(t *testing.T) {
 			p.SupplyShares = n("1")
 			s.Pools.put("btc", p)
 		},
-		"an outflow not queued": func(s *State) { s.Queue = table[uint64, uint64]{} },
+		"an outflow not queued": func(s *State) { s.Queue = numberByNumber{} },
 	} {
 		v := c.s.View()
 		spoil(v)

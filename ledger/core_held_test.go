@@ -33,7 +33,7 @@ func TestPhantomDepositIsHeld(t *testing.T) {
 			c.all(KindFinal, c.finalFact(b, OutcomeReverted))
 		}
 	}
-	if got := c.s.Inflows.at(real.ID).State; got != InflowCredited || c.s.lending().SupplyShares(id, "usdt.eth") != n("700000000") {
+	if got := c.s.Inflows.at(real.ID).State; got != InflowCredited || lendingOf(c.s).SupplyShares(id, "usdt.eth") != n("700000000") {
 		t.Errorf("the real deposit is in state %d", got)
 	}
 	if got := c.s.Inflows.at(phantom.ID); got.State != InflowHeld || got.Reverts != 2 {

@@ -102,7 +102,7 @@ func TestTestDigests(t *testing.T) {
 		c.all(KindShareReady, c.shareReady(key))
 	}
 	seen := map[Hash]bool{}
-	for _, b := range c.s.Batches.all() {
+	for _, b := range c.s.Batches.All() {
 		if b.Kind == BatchTest {
 			if b.Digest == (Hash{}) || seen[b.Digest] {
 				t.Errorf("digest %s again", b.Digest)
@@ -389,7 +389,7 @@ func TestRoster(t *testing.T) {
 	}
 	want := committee.MemberIDs(e)
 	slices.SortFunc(want, func(a, b MemberID) int { return strings.Compare(rank(a), rank(b)) })
-	if got := c.s.committee().Roster(e, batch, attempt); !slices.Equal(got, want) {
+	if got := committeeOf(c.s).Roster(e, batch, attempt); !slices.Equal(got, want) {
 		t.Fatalf("roster %v, want %v", got, want)
 	}
 	// The first by rank falls silent for longer than PresenceMillis.
@@ -401,7 +401,7 @@ func TestRoster(t *testing.T) {
 			}
 		}
 	}
-	got := c.s.committee().Roster(e, batch, attempt)
+	got := committeeOf(c.s).Roster(e, batch, attempt)
 	if got[3] != silent {
 		t.Errorf("the silent member stands at %d", slices.Index(got, silent))
 	}

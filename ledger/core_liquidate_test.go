@@ -226,7 +226,7 @@ func TestAutoWithdrawAboveTheHourlyCapacity(t *testing.T) {
 	}
 	seized, _ := c.event(EventLiquidates)
 	p = c.s.Pools.at("btc")
-	left := must(fixed.MulDivFloor(c.s.lending().SupplyShares(accountOf(c, lender), "btc"), p.SupplyIndex, fixed.Ray))
+	left := must(fixed.MulDivFloor(lendingOf(c.s).SupplyShares(accountOf(c, lender), "btc"), p.SupplyIndex, fixed.Ray))
 	gone := must(fixed.Sub(n(seized.Amount), left))
 	if gone.Less(fixed.New(999_998)) || fixed.New(1_000_002).Less(gone) {
 		t.Errorf("of %s seized %s is left", seized.Amount, left)
@@ -362,7 +362,7 @@ func TestInsuranceSweep(t *testing.T) {
 	}
 	s := sweep(func(*State) {})
 	q, want := s.Pools.at("usdt.eth"), must(fixed.MulDivFloor(earned, fixed.New(2_000), fixed.Bps))
-	if got := s.lending().SupplyShares(id, "usdt.eth"); got != want || must(fixed.Sub(p.TreasuryShares, want)) != q.TreasuryShares || !q.Uninsured.IsZero() {
+	if got := lendingOf(s).SupplyShares(id, "usdt.eth"); got != want || must(fixed.Sub(p.TreasuryShares, want)) != q.TreasuryShares || !q.Uninsured.IsZero() {
 		t.Errorf("swept %s, want %s; treasury %s; uninsured %s", got, want, q.TreasuryShares, q.Uninsured)
 	}
 	if must(fixed.Add(p.SupplyShares, p.TreasuryShares)) != must(fixed.Add(q.SupplyShares, q.TreasuryShares)) || p.SupplyIndex != q.SupplyIndex {
@@ -389,8 +389,8 @@ func TestInsuranceSweep(t *testing.T) {
 	c.s.Millis = (mark+1)*lending.InsuranceSeconds*1000 - 1000
 	c.s.LastTick = c.s.Time() / lending.AccrualSeconds
 	c.tick(2000)
-	if c.s.LastInsured != mark+1 || c.s.lending().SupplyShares(id, "usdt.eth").IsZero() {
-		t.Errorf("mark %d, want %d; %s held", c.s.LastInsured, mark+1, c.s.lending().SupplyShares(id, "usdt.eth"))
+	if c.s.LastInsured != mark+1 || lendingOf(c.s).SupplyShares(id, "usdt.eth").IsZero() {
+		t.Errorf("mark %d, want %d; %s held", c.s.LastInsured, mark+1, lendingOf(c.s).SupplyShares(id, "usdt.eth"))
 	}
 }
 
@@ -411,7 +411,7 @@ func TestRepayGrace(t *testing.T) {
 		t.Fatal("a window below quorum")
 	}
 	c.some(3, KindRepaySeen, seen)
-	if got := c.s.lending().OnTheWay(id, "usdt.eth"); got != n("20000000000") {
+	if got := lendingOf(c.s).OnTheWay(id, "usdt.eth"); got != n("20000000000") {
 		t.Fatalf("%s on the way", got)
 	}
 	if code := c.say(3, KindRepaySeen, seen); code != DuplicateInflow {
@@ -491,7 +491,7 @@ func TestRepayGrace(t *testing.T) {
 	if code := done.say(0, KindRepaySeen, seen); code != DuplicateInflow {
 		t.Errorf("after the credit: %s", code)
 	}
-	old := view(func(c *cluster) { c.s.Millis += 1_800_000 + lending.SeenKeptMillis + 1; c.s.lending().ForgetSeen() })
+	old := view(func(c *cluster) { c.s.Millis += 1_800_000 + lending.SeenKeptMillis + 1; lendingOf(c.s).ForgetSeen() })
 	if old.s.Seen.len() != 0 {
 		t.Error("kept for ever")
 	}
@@ -511,13 +511,13 @@ func TestRepayGrace(t *testing.T) {
 		many.ID = hex.EncodeToString(seedOf("seen", i)) + ":0"
 		c.some(3, KindRepaySeen, many)
 	}
-	if got := len(c.s.lending().SeenRepayments(id)); got != lending.MaxSeenOfAccount {
+	if got := len(lendingOf(c.s).SeenRepayments(id)); got != lending.MaxSeenOfAccount {
 		t.Errorf("%d windows of one account", got)
 	}
 }
 
 // fullDebt is what an account owes of USDT at this moment.
 func (s *State) fullDebt(id AccountID) (fixed.Int, error) {
-	s.lending().Sync()
+	lendingOf(s).Sync()
 	return fixed.MulDivCeil(s.Accounts.at(id).Position("usdt.eth").Debt, s.Pools.at("usdt.eth").BorrowIndex, fixed.Ray)
 }

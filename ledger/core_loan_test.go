@@ -146,7 +146,7 @@ func TestLoanRefundFails(t *testing.T) {
 	c.send(id, "50000000")
 	c.mine(Bitcoin, 12)
 	c.wait(601)
-	for p, k := range c.s.Coins.all() { // so that the refund cannot be planned
+	for p, k := range c.s.Coins.All() { // so that the refund cannot be planned
 		k.Height = 1 << 30
 		c.s.Coins.put(p, k)
 	}
@@ -164,7 +164,7 @@ func TestLoanRefundFails(t *testing.T) {
 	}
 	c.beat()
 	c.beat()
-	if l := c.loan(id); c.s.NextOutflow != open || l.Phase != LoanReturned || c.s.lending().SupplyShares(id, "btc").IsZero() {
+	if l := c.loan(id); c.s.NextOutflow != open || l.Phase != LoanReturned || lendingOf(c.s).SupplyShares(id, "btc").IsZero() {
 		t.Errorf("%+v, next outflow %d, want %d", l, c.s.NextOutflow, open)
 	}
 }

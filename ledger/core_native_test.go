@@ -130,7 +130,7 @@ func TestNativeDeposit(t *testing.T) {
 		t.Fatal("two words are enough")
 	}
 	e.all(KindInflow, f)
-	supplied := func() fixed.Int { return e.s.lending().SupplyShares(id, "eth") }
+	supplied := func() fixed.Int { return lendingOf(e.s).SupplyShares(id, "eth") }
 	if supplied() != e.lessFees(id, oneEther) {
 		t.Fatalf("credited %s", supplied())
 	}
@@ -237,8 +237,8 @@ func TestNativeBesideTokens(t *testing.T) {
 	e.tick(1000)
 	e.lands(e.payment(), OutcomePaid)
 	f := e.counts(addr)
-	if f.Amount != n(oneEther) || e.s.lending().SupplyShares(id, "eth") != must(fixed.Sub(n(oneEther), e.s.Inflows.at(f.ID).Fee)) {
-		t.Fatalf("received %s, credited %s", f.Amount, e.s.lending().SupplyShares(id, "eth"))
+	if f.Amount != n(oneEther) || lendingOf(e.s).SupplyShares(id, "eth") != must(fixed.Sub(n(oneEther), e.s.Inflows.at(f.ID).Fee)) {
+		t.Fatalf("received %s, credited %s", f.Amount, lendingOf(e.s).SupplyShares(id, "eth"))
 	}
 	e.exact(addr)
 	e.tick(1000)
@@ -322,12 +322,12 @@ func TestNativeRevertAndBump(t *testing.T) {
 	e.exact(addr)
 	e.refresh()
 	e.feeRate(Ethereum, gweiCore, gweiCore)
-	held := e.s.lending().SupplyShares(id, "eth")
+	held := lendingOf(e.s).SupplyShares(id, "eth")
 	e.accepts(w, e.payout(address.ActionWithdraw, "eth", "400000000000000000", payeeETH, "1000000000000000"))
 	e.tick(1000)
 	e.lands(e.payment(), OutcomeReverted)
 	e.exact(addr)
-	if lost := must(fixed.Sub(held, e.s.lending().SupplyShares(id, "eth"))); lost != fixed.New(50_000*gweiCore) {
+	if lost := must(fixed.Sub(held, lendingOf(e.s).SupplyShares(id, "eth"))); lost != fixed.New(50_000*gweiCore) {
 		t.Errorf("the client lost %s, want the gas", lost)
 	}
 }
@@ -371,7 +371,7 @@ func TestNativeSolvency(t *testing.T) {
 	addr := e.at(e.open(ethWallet(5)), PurposeSupply)
 	e.give(addr, oneEther)
 	e.counts(addr)
-	e.s.custody().SetHalt("eth", "so that no sweep is planned")
+	custodyOf(e.s).SetHalt("eth", "so that no sweep is planned")
 	credited := e.lessFees(accountOf(e.cluster, ethWallet(5)), oneEther)
 	for units, missing := range map[string]string{must(fixed.Add(n("20000000000000000000"), credited)).String(): "0", "20000000000000000000": credited.String()} {
 		k := e.asked("eth")
@@ -442,12 +442,12 @@ func TestNativeBorrow(t *testing.T) {
 	if got := owed(); !got.IsZero() {
 		t.Errorf("owes %s", got)
 	}
-	if got := e.s.lending().SuppliedIn(id, "eth"); got.Less(e.lessFees(id, "99999000000000000")) || !got.Less(n("100000000000000000")) {
+	if got := lendingOf(e.s).SuppliedIn(id, "eth"); got.Less(e.lessFees(id, "99999000000000000")) || !got.Less(n("100000000000000000")) {
 		t.Errorf("supplied %s, want what was beyond 0.9 and its interest", got)
 	}
 	settle()
 	e.exact(supply, repay)
-	have := e.s.lending().SuppliedIn(id, "eth")
+	have := lendingOf(e.s).SuppliedIn(id, "eth")
 	e.refresh()
 	if code := e.ask(borrower, e.payout(address.ActionWithdraw, "eth", have.String(), payeeETH, "1000000000000000")); code != OK {
 		t.Fatalf("the excess is not to be had: %s", code)

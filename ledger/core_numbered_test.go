@@ -236,7 +236,7 @@ func TestNumberedPaymentThatNeverLands(t *testing.T) {
 	c := onFourChains(t)
 	w := ethWallet(7)
 	id := c.supplied(w, "sol", "20000000000", markerFor+10_000)
-	before := c.s.lending().SupplyShares(id, "sol")
+	before := lendingOf(c.s).SupplyShares(id, "sol")
 	o := c.withdraws(w, "sol", "10000000000", payeeSOL, "4000000")
 	seen := map[string]bool{}
 	for range payouts.MaxReverts + 2 {
@@ -254,7 +254,7 @@ func TestNumberedPaymentThatNeverLands(t *testing.T) {
 	if got := c.s.Outflows.at(o.ID); got.State != Refunded || len(seen) != payouts.MaxReverts+1 {
 		t.Errorf("%s after %d numbers", got.State, len(seen))
 	}
-	if after := c.s.lending().SupplyShares(id, "sol"); after.Less(before) {
+	if after := lendingOf(c.s).SupplyShares(id, "sol"); after.Less(before) {
 		t.Errorf("%s shares, had %s", after, before)
 	}
 }
@@ -311,7 +311,7 @@ func TestNumberedPaymentIsLeaving(t *testing.T) {
 	if k == nil {
 		t.Fatal("no balance is asked for")
 	}
-	books, _ := c.s.payouts().Liabilities(must(c.asset("sol")))
+	books, _ := payoutsOf(c.s).Liabilities(must(c.asset("sol")))
 	left := must(fixed.Sub(books, must(fixed.Add(o.Net, fixed.New(markerFor+10_000)))))
 	c.some(3, KindBalance, BalanceFact{Asset: "sol", Asked: k.Asked, Height: k.Height, Block: "x", Amount: left})
 	if got := c.s.Solvency.at("sol"); got.Newest.Asked != k.Asked || got.Good != k.Asked || got.Halt != "" {
@@ -465,8 +465,8 @@ func TestTokenBesideICP(t *testing.T) {
 		t.Fatalf("%+v", tx)
 	}
 	for asset, want := range map[string]string{"icp": "0", "usdc.icp": "1000000000"} {
-		if a, _ := c.s.Asset(asset); c.s.payouts().MostTaken(b, a) != n(want) {
-			t.Errorf("it takes %s of %s", c.s.payouts().MostTaken(b, a), asset)
+		if a, _ := c.s.Asset(asset); payoutsOf(c.s).MostTaken(b, a) != n(want) {
+			t.Errorf("it takes %s of %s", payoutsOf(c.s).MostTaken(b, a), asset)
 		}
 	}
 	c.lands(b, tokenFee)
@@ -483,7 +483,7 @@ func TestTokenBesideICP(t *testing.T) {
 	}
 
 	// A token pays its fee itself.
-	c.s.custody().SetHalt("icp", "coins are missing")
+	custodyOf(c.s).SetHalt("icp", "coins are missing")
 	if c.s.HaltOf("usdc.icp") != "" || c.s.HaltOf("icp") == "" {
 		t.Errorf("halted: ICP %q, the token %q", c.s.HaltOf("icp"), c.s.HaltOf("usdc.icp"))
 	}

@@ -32,7 +32,7 @@ func capped(t testing.TB, lenders int, change ...func(*PoolParam)) (c *cluster, 
 		w := ethWallet(50 + i)
 		id := c.open(w)
 		c.deposit(id, "usdt.eth", PurposeSupply, "25000000000")
-		if c.s.lending().SupplyShares(id, "usdt.eth").IsZero() {
+		if lendingOf(c.s).SupplyShares(id, "usdt.eth").IsZero() {
 			t.Fatal("a deposit was not credited")
 		}
 		ws = append(ws, w)
@@ -228,7 +228,7 @@ func TestOutflowCapShrinks(t *testing.T) {
 	if c.state(big) != Planned {
 		t.Fatalf("the large one is %s", c.state(big))
 	}
-	if hour, _ := c.s.payouts().Caps("usdt.eth"); hour.Drawn != n("9000000000") {
+	if hour, _ := payoutsOf(c.s).Caps("usdt.eth"); hour.Drawn != n("9000000000") {
 		t.Errorf("%s drawn", hour.Drawn)
 	}
 	next := c.leave(ws[1], 1_000)
@@ -237,13 +237,13 @@ func TestOutflowCapShrinks(t *testing.T) {
 	if !waits || w.Until-c.s.Outflows.at(big).Drew != 3_600_000 { // 5,000 of them
 		t.Errorf("waits %v until %d ms after the draw", waits, w.Until-c.s.Outflows.at(big).Drew)
 	}
-	before := c.s.lending().SupplyShares(accountOf(c, ws[1]), "usdt.eth")
+	before := lendingOf(c.s).SupplyShares(accountOf(c, ws[1]), "usdt.eth")
 	p = c.s.Pools.at("usdt.eth")
 	p.Param.CapHourBps, p.Param.CapHour, p.Param.CapDay = 0, n("1000000"), n("1000000") // one USDT an hour: it waits for months
 	c.s.Pools.put("usdt.eth", p)
 	c.s.Params.QueueSeconds = 600
 	c.live(700_000)
-	refunded := c.state(next) == Refunded && before.Less(c.s.lending().SupplyShares(accountOf(c, ws[1]), "usdt.eth"))
+	refunded := c.state(next) == Refunded && before.Less(lendingOf(c.s).SupplyShares(accountOf(c, ws[1]), "usdt.eth"))
 	if refunded == c.s.Has(core.CapFloors) { // From version 4 on, it waits as long as it takes.
 		t.Errorf("after its time it is %s", c.state(next))
 	}
@@ -361,7 +361,7 @@ func TestOutflowCapModel(t *testing.T) {
 			}
 			x := &execution{s: s}
 			x.payouts().RefillCaps()
-			hour, day := s.payouts().Caps("x")
+			hour, day := payoutsOf(s).Caps("x")
 			for i, c := range []Cap{hour, day} {
 				got, _ := c.Drawn.Uint64()
 				diff := new(big.Rat).Sub(new(big.Rat).SetUint64(got), drawn[i])
@@ -399,7 +399,7 @@ func TestOutflowCapModel(t *testing.T) {
 				}
 			}
 			if s.CapsLet(o) {
-				o = s.payouts().Draw(o)
+				o = payoutsOf(s).Draw(o)
 				o.State, o.Batch = Planned, id
 				s.Outflows.put(id, o)
 				s.Batches.put(id, Batch{ID: id, Kind: BatchPay, Outflows: []uint64{id}, Attempts: []Attempt{{}}})
@@ -436,7 +436,7 @@ func TestOutflowCapRemembersItsPeak(t *testing.T) {
 			if !s.CapsLet(o) {
 				t.Fatalf("rules %d: the buckets are not full before payout %d", version, id)
 			}
-			o = s.payouts().Draw(o)
+			o = payoutsOf(s).Draw(o)
 			o.State, o.Batch = Planned, id
 			s.Outflows.put(id, o)
 			s.Batches.put(id, Batch{ID: id, Kind: BatchPay, Outflows: []uint64{id}, Attempts: []Attempt{{}}})

@@ -70,7 +70,7 @@ func TestLeaveHoldForeign(t *testing.T) {
 	for _, how := range []string{VotePaid, VoteRefund, VoteRequeue} {
 		t.Run(how, func(t *testing.T) {
 			c, w, o, b := foreignHold(t)
-			shares := c.s.lending().SupplyShares(accountOf(c, w), "btc")
+			shares := lendingOf(c.s).SupplyShares(accountOf(c, w), "btc")
 			if d := c.agreed(ProposeLeaveHold, OutflowAct{Batch: b.ID, Outcome: how, TxID: "thief"}); d.How != DecidedDone {
 				t.Fatalf("%+v", d)
 			}
@@ -84,7 +84,7 @@ func TestLeaveHoldForeign(t *testing.T) {
 					t.Errorf("outflow %s, reserved %s", got.State, c.s.Pools.at("btc").Reserved)
 				}
 			case VoteRefund:
-				if got.State != Refunded || !shares.Less(c.s.lending().SupplyShares(accountOf(c, w), "btc")) {
+				if got.State != Refunded || !shares.Less(lendingOf(c.s).SupplyShares(accountOf(c, w), "btc")) {
 					t.Errorf("outflow %s", got.State)
 				}
 			case VoteRequeue:
@@ -276,12 +276,12 @@ func TestFault54_DeadCreator(t *testing.T) {
 	if c.s.Outflows.at(o.ID).State != Hold || c.s.Batches.at(b.ID).Held != HeldUndone {
 		t.Fatalf("outflow %s", c.s.Outflows.at(o.ID).State)
 	}
-	supply := c.s.lending().SuppliedIn(id, "btc")
+	supply := lendingOf(c.s).SuppliedIn(id, "btc")
 	c.all(KindConflict, c.conflictFact(b, "killer"))
 	if d := c.agreed(ProposeLeaveHold, OutflowAct{Batch: b.ID, Outcome: VoteRequeue, TxID: "killer"}); d.How != DecidedDone {
 		t.Fatalf("%+v", d)
 	}
-	if got := c.s.Inflows.at(in.ID).State; got != InflowUndone || !c.s.lending().SuppliedIn(id, "btc").Less(supply) {
+	if got := c.s.Inflows.at(in.ID).State; got != InflowUndone || !lendingOf(c.s).SuppliedIn(id, "btc").Less(supply) {
 		t.Errorf("the deposit is still credited: state %d", got)
 	}
 	if got := c.s.Outflows.at(o.ID); got.State != Queued || got.Heir != "" {
@@ -317,7 +317,7 @@ func TestFault54_DeadCreator(t *testing.T) {
 func TestVoteCancel(t *testing.T) {
 	for _, how := range []string{VoteRefund, VoteRequeue, "paid first"} {
 		c, w, o, b := planned(t)
-		shares := c.s.lending().SupplyShares(accountOf(c, w), "btc")
+		shares := lendingOf(c.s).SupplyShares(accountOf(c, w), "btc")
 		outcome := how
 		if how == "paid first" {
 			outcome = VoteRefund
@@ -343,7 +343,7 @@ func TestVoteCancel(t *testing.T) {
 		c.all(KindFinal, c.finalFact(now, OutcomeSelf))
 		got := c.s.Outflows.at(o.ID)
 		switch {
-		case how == VoteRefund && (got.State != Refunded || !shares.Less(c.s.lending().SupplyShares(accountOf(c, w), "btc"))):
+		case how == VoteRefund && (got.State != Refunded || !shares.Less(lendingOf(c.s).SupplyShares(accountOf(c, w), "btc"))):
 			t.Errorf("%s: outflow %s", how, got.State)
 		case how == VoteRequeue && (got.State != Queued || got.Heir == ""):
 			t.Errorf("%s: outflow %+v", how, got)
@@ -487,7 +487,7 @@ func TestVoteCoins(t *testing.T) {
 	final.TxID = tx.TxID()
 	c.all(KindFinal, final)
 	c.s.Coins.delete(change) // as if it were spent again
-	if !c.s.payouts().KnownCoin(change) {
+	if !payoutsOf(c.s).KnownCoin(change) {
 		t.Error("our own change of before is not known any more")
 	}
 }

@@ -37,7 +37,7 @@ func (c *cluster) given(pool string, amount fixed.Int) {
 	p := c.s.Pools.at(pool)
 	p.Credited = must(fixed.Add(p.Credited, amount))
 	c.s.Pools.put(pool, p)
-	c.s.lending().RefreshRates()
+	lendingOf(c.s).RefreshRates()
 	if pool == "btc" {
 		giveCoin(c.s, payouts.Sats(amount))
 	}
@@ -80,7 +80,7 @@ func TestPayoutList(t *testing.T) {
 		t.Fatalf("after the delay: %s", code)
 	}
 	// Each way out asks the list.
-	c.s.lending().Suspend(id, "btc", fixed.New(50_000), "PAUSED")
+	lendingOf(c.s).Suspend(id, "btc", fixed.New(50_000), "PAUSED")
 	c.given("btc", fixed.New(50_000))
 	for _, cmd := range []address.Command{
 		c.payout(address.ActionWithdraw, "btc", "100000", payeeBTC(1), "10000"),
@@ -218,7 +218,7 @@ func TestRepayFromSupply(t *testing.T) {
 	c.tick(1000)
 	c.pay(c.payment())
 	// Supply beside the debt: what a repayment had too much, or a refund.
-	c.s.lending().Mint(id, "usdt.eth", fixed.New(5_000_000_000))
+	lendingOf(c.s).Mint(id, "usdt.eth", fixed.New(5_000_000_000))
 	c.given("usdt.eth", fixed.New(5_000_000_000))
 	c.wait(30 * 86_400)
 	request := func(units string) address.Command {
@@ -263,7 +263,7 @@ func TestRepayFromSupply(t *testing.T) {
 		t.Errorf("without supply: %s", code)
 	}
 	// More supply than debt: the debt ends, the rest stays, nothing is lost to it.
-	c.s.lending().Mint(id, "usdt.eth", fixed.New(50_000_000_000))
+	lendingOf(c.s).Mint(id, "usdt.eth", fixed.New(50_000_000_000))
 	c.given("usdt.eth", fixed.New(50_000_000_000))
 	c.accepts(borrower, request("50000000000"))
 	at = c.s.Accounts.at(id).Position("usdt.eth")
@@ -306,7 +306,7 @@ func TestRepayFromSupplyKeepsHealth(t *testing.T) {
 	c.accepts(borrower, c.borrowUSDT("30000000000"))
 	c.tick(1000)
 	c.pay(c.payment())
-	c.s.lending().Mint(id, "usdt.eth", fixed.New(7_777_777_777))
+	lendingOf(c.s).Mint(id, "usdt.eth", fixed.New(7_777_777_777))
 	c.given("usdt.eth", fixed.New(7_777_777_777))
 	c.wait(86_400 * 77)
 	for _, units := range []uint64{1_000_000, 1_000_003, 77_777_777, 5_000_000_000} {
@@ -318,7 +318,7 @@ func TestRepayFromSupplyKeepsHealth(t *testing.T) {
 			if code != OK {
 				t.Fatal(code)
 			}
-			if _, code := v.s.lending().RepayFromSupply(id, "usdt.eth", fixed.New(units), false); code != OK {
+			if _, code := lendingOf(v.s).RepayFromSupply(id, "usdt.eth", fixed.New(units), false); code != OK {
 				t.Fatalf("%d: %s", units, code)
 			}
 			after, code := v.s.Health(id)
@@ -340,7 +340,7 @@ func TestRepayFromSupplyOfAnImpairedPool(t *testing.T) {
 	c.accepts(borrower, c.borrowUSDT("20000000000"))
 	c.tick(1000)
 	c.pay(c.payment())
-	c.s.lending().Mint(id, "usdt.eth", fixed.New(5_000_000_000))
+	lendingOf(c.s).Mint(id, "usdt.eth", fixed.New(5_000_000_000))
 	c.given("usdt.eth", fixed.New(5_000_000_000))
 	p := c.s.Pools.at("usdt.eth")
 	p.Deficit, p.FeeLosses, p.Cash = p.Cash, must(fixed.Add(p.FeeLosses, p.Cash)), fixed.Int{}

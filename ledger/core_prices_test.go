@@ -192,14 +192,14 @@ func TestFault15_AbsurdFees(t *testing.T) {
 	if at() != was {
 		t.Error("two members made a rate")
 	}
-	if _, ok := c.s.payouts().FreshRate(Ethereum); ok {
+	if _, ok := payoutsOf(c.s).FreshRate(Ethereum); ok {
 		t.Error("an old rate counts as fresh")
 	}
 	if _, _, code := c.s.Quote("usdt.eth", payeeETH, n("1000000000")); code != Halted {
 		t.Errorf("a quote without a rate: %s", code)
 	}
 	c.fee(2, 2*gweiCore, gweiCore)
-	if _, ok := c.s.payouts().FreshRate(Ethereum); !ok {
+	if _, ok := payoutsOf(c.s).FreshRate(Ethereum); !ok {
 		t.Error("three members make no rate")
 	}
 }

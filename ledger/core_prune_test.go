@@ -59,14 +59,14 @@ func TestPruning(t *testing.T) {
 	// A late deposit is found, and credited to the id.
 	c.all(KindFee, []FeeReport{{Chain: Bitcoin, Rate: 2_000}, {Chain: Ethereum, Rate: gweiCore, Tip: gweiCore}})
 	c.deposit(id, "btc", PurposeSupply, "100000000")
-	if c.s.lending().SupplyShares(id, "btc").IsZero() {
+	if lendingOf(c.s).SupplyShares(id, "btc").IsZero() {
 		t.Fatal("the late deposit is not the account's")
 	}
 	if code := c.ask(w, address.Command{Action: address.ActionCancel}); code != SignerNotLinked {
 		t.Errorf("before it is open again: %s", code)
 	}
 	c.later(pruneMillis + 60_000)
-	if c.s.lending().SupplyShares(id, "btc").IsZero() {
+	if lendingOf(c.s).SupplyShares(id, "btc").IsZero() {
 		t.Fatal("coins without a wallet were dropped")
 	}
 	if code := c.openAgain(w); code != OK {
@@ -190,7 +190,7 @@ func TestPrunedLoans(t *testing.T) {
 func TestIdleLimit(t *testing.T) {
 	c, _, borrower := lent(t)
 	c.broken = true // Check walks all of them
-	fill := func(in *table[string, AccountID], key func(AccountID) string) {
+	fill := func(in *accountByName, key func(AccountID) string) {
 		for i := 0; in.len() < maxIdle; i++ {
 			id := fmt.Sprintf("%032x", i)
 			c.s.Accounts.put(id, Account{ID: id, Wallets: []string{"w"}, Nonce: 1, Opened: c.s.Millis, Active: c.s.Millis})
@@ -259,18 +259,18 @@ func TestNoValueIsPruned(t *testing.T) {
 			s := c.s
 			switch what := rapid.SampledFrom([]string{"nothing", "nothing", "supply", "suspense", "outflow", "late"}).Draw(r, "holds"); what {
 			case "supply": // without credit, as if something else had given it
-				if _, code := s.lending().Supply(id, "btc", n("100000")); code != OK {
+				if _, code := lendingOf(s).Supply(id, "btc", n("100000")); code != OK {
 					r.Fatal(code)
 				}
 				giveCoin(s, 100_000)
-				c.s.lending().RefreshRates()
+				lendingOf(c.s).RefreshRates()
 				holds[id] = what
 			case "suspense":
-				s.lending().Suspend(id, "btc", fixed.New(50_000), "PAUSED")
+				lendingOf(s).Suspend(id, "btc", fixed.New(50_000), "PAUSED")
 				c.given("btc", fixed.New(50_000))
 				holds[id] = what
 			case "outflow":
-				s.lending().Supply(id, "btc", n("200000"))
+				lendingOf(s).Supply(id, "btc", n("200000"))
 				giveCoin(s, 200_000)
 				x := &execution{s: s}
 				if _, code := x.payouts().PayOut(payouts.Payment{Kind: OutflowWithdraw, Account: id, Pool: "btc", Max: true, MaxFee: fixed.New(20_000), To: must(address.SplitCAIP10(btcCAIP2 + ":" + payeeBTC(1)))}); code != OK {

@@ -34,7 +34,7 @@ func TestRegressionFarClockIsPresence(t *testing.T) {
 	}
 	liar := idOf(c.keys[3])
 	for k := range uint64(16) {
-		if got := slices.Index(c.s.committee().Roster(c.s.Epoch(), 77, k), liar); got != 3 {
+		if got := slices.Index(committeeOf(c.s).Roster(c.s.Epoch(), 77, k), liar); got != 3 {
 			t.Fatalf("silent for a minute after one absurd clock, it stands at %d of 0 to 3", got)
 		}
 	}

@@ -208,7 +208,7 @@ func TestFault59_GatesFailAfterThePlan(t *testing.T) {
 	}
 	// Final while the gates fail: refunded, less what it cost.
 	price("4000000000000")
-	before, pool := c.s.lending().SupplyShares(id, "btc"), c.s.Pools.at("btc")
+	before, pool := lendingOf(c.s).SupplyShares(id, "btc"), c.s.Pools.at("btc")
 	for i := range 4 {
 		if code := c.say(i, KindFinal, c.finalFact(now, OutcomePaid)); code != Malformed {
 			t.Fatalf("a cancel said to pay: %s", code)
@@ -219,7 +219,7 @@ func TestFault59_GatesFailAfterThePlan(t *testing.T) {
 	if got.State != Refunded || got.Heir != "" {
 		t.Fatalf("outflow %+v", got)
 	}
-	if !before.Less(c.s.lending().SupplyShares(id, "btc")) {
+	if !before.Less(lendingOf(c.s).SupplyShares(id, "btc")) {
 		t.Error("the supply did not come back")
 	}
 	if loss := must(fixed.Sub(c.s.Pools.at("btc").FeeLosses, pool.FeeLosses)); loss != fixed.New(a.Bitcoin.Fee) {
@@ -232,7 +232,7 @@ func TestFault59_GatesFailAfterThePlan(t *testing.T) {
 func (c *cluster) backed() {
 	c.t.Helper()
 	var coins uint64
-	for _, k := range c.s.Coins.all() {
+	for _, k := range c.s.Coins.All() {
 		if k.State != CoinSpent {
 			coins += k.Sats
 		}

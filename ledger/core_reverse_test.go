@@ -34,14 +34,14 @@ func (c *cluster) undo(f InflowFact) {
 func TestFault12_CreditedDepositIsUndone(t *testing.T) {
 	c, w, f := deposited(t, PurposeSupply)
 	id := accountOf(c, w)
-	had := c.s.lending().SupplyShares(id, "btc")
+	had := lendingOf(c.s).SupplyShares(id, "btc")
 	c.some(2, KindReversed, ReversedFact{ID: f.ID, Block: f.Block})
 	c.all(KindReversed, ReversedFact{ID: f.ID, Block: "another"})
-	if c.s.lending().SupplyShares(id, "btc") != had || !c.s.Coins.has(f.ID) {
+	if lendingOf(c.s).SupplyShares(id, "btc") != had || !c.s.Coins.has(f.ID) {
 		t.Fatal("taken back without a quorum")
 	}
 	c.undo(f)
-	if got := c.s.lending().SupplyShares(id, "btc"); got != n("100000000") || c.s.Coins.has(f.ID) || c.s.Counted(f.ID) || c.s.Inflows.at(f.ID).State != InflowUndone {
+	if got := lendingOf(c.s).SupplyShares(id, "btc"); got != n("100000000") || c.s.Coins.has(f.ID) || c.s.Counted(f.ID) || c.s.Inflows.at(f.ID).State != InflowUndone {
 		t.Fatalf("shares %s, coin %v", got, c.s.Coins.at(f.ID))
 	}
 	if p := c.s.Pools.at("btc"); !p.Deficit.IsZero() {
@@ -59,7 +59,7 @@ func TestFault12_CreditedDepositIsUndone(t *testing.T) {
 	again := f
 	again.Block, again.Height = "block-again", c.s.Tips.at(Bitcoin).Height
 	c.all(KindInflow, again)
-	if got := c.s.lending().SupplyShares(id, "btc"); got != n("150000000") {
+	if got := lendingOf(c.s).SupplyShares(id, "btc"); got != n("150000000") {
 		t.Errorf("shares after it came again: %s", got)
 	}
 	for i := range 4 {
@@ -126,10 +126,10 @@ func TestUndoneSuspense(t *testing.T) {
 	if c.s.Suspense.at(id+"/btc").Amount != n("3000") {
 		t.Fatalf("suspense %+v", c.s.Suspense.at(id+"/btc"))
 	}
-	had := c.s.lending().SupplyShares(id, "btc")
+	had := lendingOf(c.s).SupplyShares(id, "btc")
 	c.undo(f)
-	if c.s.Suspense.has(id+"/btc") || c.s.lending().SupplyShares(id, "btc") != had {
-		t.Errorf("suspense %+v, shares %s", c.s.Suspense.at(id+"/btc"), c.s.lending().SupplyShares(id, "btc"))
+	if c.s.Suspense.has(id+"/btc") || lendingOf(c.s).SupplyShares(id, "btc") != had {
+		t.Errorf("suspense %+v, shares %s", c.s.Suspense.at(id+"/btc"), lendingOf(c.s).SupplyShares(id, "btc"))
 	}
 	c.backed()
 }
@@ -173,7 +173,7 @@ func TestFault28_UnknownSpendOfOurCoin(t *testing.T) {
 	c, w, _ := deposited(t, PurposeSupply)
 	_ = w
 	var coin Coin
-	for _, k := range c.s.Coins.all() {
+	for _, k := range c.s.Coins.All() {
 		if k.Sats == 50_000_000 {
 			coin = k
 		}

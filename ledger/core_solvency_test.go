@@ -53,7 +53,7 @@ func TestSolvencyIsAskedForEachMinute(t *testing.T) {
 		if open := c.s.Solvency.at(asset).Open; open == nil || open.Height != c.s.Tips.at(chain).Height || open.Asked != k.Asked {
 			t.Fatalf("%s: asked for %+v", asset, open)
 		}
-		if c.s.custody().UnprovenAsset(asset) == "" {
+		if custodyOf(c.s).UnprovenAsset(asset) == "" {
 			t.Errorf("%s: proven before any word", asset)
 		}
 	}
@@ -81,8 +81,8 @@ func TestSolvencyIsAskedForEachMinute(t *testing.T) {
 	}
 	c.say(3, KindBalance, good)
 	row := c.s.Solvency.at("btc")
-	if row.Open != nil || row.Good != k.Asked || row.Newest.Amount != good.Amount || row.Newest.Books != good.Amount || c.s.custody().UnprovenAsset("btc") != "" {
-		t.Fatalf("after Q words: %+v, %s", row, c.s.custody().UnprovenAsset("btc"))
+	if row.Open != nil || row.Good != k.Asked || row.Newest.Amount != good.Amount || row.Newest.Books != good.Amount || custodyOf(c.s).UnprovenAsset("btc") != "" {
+		t.Fatalf("after Q words: %+v, %s", row, custodyOf(c.s).UnprovenAsset("btc"))
 	}
 	again, err := DecodeState(Marshal(c.s))
 	if err != nil || string(Marshal(again)) != string(Marshal(c.s)) {
@@ -90,11 +90,11 @@ func TestSolvencyIsAskedForEachMinute(t *testing.T) {
 	}
 	// Ten minutes are ledger time from when it was asked for.
 	c.tick(k.Asked + SolvencySeconds*1000 - c.s.Millis)
-	if why := c.s.custody().UnprovenAsset("btc"); why != "" {
+	if why := custodyOf(c.s).UnprovenAsset("btc"); why != "" {
 		t.Errorf("after ten minutes: %s", why)
 	}
 	c.tick(1000)
-	if why := c.s.custody().UnprovenAsset("btc"); !strings.Contains(why, "601 s old, but the limit is 600") {
+	if why := custodyOf(c.s).UnprovenAsset("btc"); !strings.Contains(why, "601 s old, but the limit is 600") {
 		t.Errorf("older than ten minutes: %q", why)
 	}
 }
@@ -160,7 +160,7 @@ func TestSolvencyBreachHaltsTheAsset(t *testing.T) {
 		t.Error("planned while halted")
 	}
 	c.deposit(id, "btc", PurposeRepay, "200000")
-	if got := c.s.lending().SupplyShares(id, "btc"); got != n("90200000") {
+	if got := lendingOf(c.s).SupplyShares(id, "btc"); got != n("90200000") {
 		t.Errorf("a deposit is not recorded: %s", got)
 	}
 	c.feeRate(Ethereum, gweiCore, gweiCore)
@@ -193,7 +193,7 @@ func TestSolvencyBreachHaltsTheAsset(t *testing.T) {
 		t.Error("proven right after the lift")
 	}
 	c.counts("btc", c.asked("btc"), "100200000")
-	if why := c.s.custody().UnprovenAsset("btc"); why != "" {
+	if why := custodyOf(c.s).UnprovenAsset("btc"); why != "" {
 		t.Errorf("after a good balance: %s", why)
 	}
 	if c.s.Outflows.at(o.ID).State != Planned {
@@ -213,8 +213,8 @@ func TestSolvencyHaltStopsEveryPlan(t *testing.T) {
 	free := c.s.View()
 	for _, s := range []*State{c.s, free} {
 		if c.s = s; s != free {
-			s.custody().SetHalt("btc", "a test")
-			s.custody().SetHalt("usdt.eth", "a test")
+			custodyOf(s).SetHalt("btc", "a test")
+			custodyOf(s).SetHalt("usdt.eth", "a test")
 		}
 		c.round()
 		c.feeRate(Ethereum, gweiCore, gweiCore)
@@ -588,7 +588,7 @@ func TestSolvencyInvariants(t *testing.T) {
 // in leaving ("halted for what is on HOLD").
 func TestSolvencyOfAHold(t *testing.T) {
 	c, _, _, b := foreignHold(t)
-	taken := c.s.payouts().Taken(b.Newest(), must2(c.s.Asset("btc")))
+	taken := payoutsOf(c.s).Taken(b.Newest(), must2(c.s.Asset("btc")))
 	books := c.s.Books("btc")
 	left := must(fixed.Sub(books, taken))
 	k := c.asked("btc")
@@ -662,7 +662,7 @@ func TestSolvencyBalanceWanted(t *testing.T) {
 	c.counts("btc", *row().Open, "100000000")
 	c.tick(11_000)
 	wanted("good", false)
-	c.s.custody().SetHalt("btc", "a test")
+	custodyOf(c.s).SetHalt("btc", "a test")
 	wanted("of a halted asset", false)
 }
 
@@ -713,7 +713,7 @@ func TestSolvencyOfASweepsGas(t *testing.T) {
 	in := c.inflowTo(accountOf(c, w), "usdt.eth", PurposeSupply, "600000000")
 	at := Attempt{Ethereum: &EthereumTx{From: in.Address, To: c.hot().Address, Gas: 21_000, FeeCap: 3, Value: n("7")}}
 	for asset, want := range map[string]string{"eth": "63000", "usdt.eth": "0"} {
-		if got := c.s.payouts().Taken(at, must2(c.s.Asset(asset))); got != n(want) {
+		if got := payoutsOf(c.s).Taken(at, must2(c.s.Asset(asset))); got != n(want) {
 			t.Errorf("takes %s of %s, want %s", got, asset, want)
 		}
 	}

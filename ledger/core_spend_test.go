@@ -59,7 +59,7 @@ func TestVerifySpend(t *testing.T) {
 	c, btc, eth := spending(t)
 	vault, _ := c.s.Vault(Bitcoin, address.RoleMinter)
 	spare := ""
-	for p, k := range c.s.Coins.all() {
+	for p, k := range c.s.Coins.All() {
 		if k.State == CoinAvailable {
 			spare = p
 		}

@@ -92,13 +92,13 @@ func (c *cluster) bothKinds(id AccountID) {
 // depositsAtBoth: who pays to either address of an account is credited.
 func (c *cluster) depositsAtBoth(id AccountID) {
 	c.t.Helper()
-	supplied := c.s.lending().SupplyShares(id, "btc")
+	supplied := lendingOf(c.s).SupplyShares(id, "btc")
 	f := c.inflowTo(id, "btc", PurposeSupply, "100000000")
 	for i, w := range c.s.AddressesOf(id, Bitcoin, PurposeSupply) {
 		f.ID, f.Address = strings.Repeat("0e", 32)+":"+strconv.Itoa(i), w.Address
 		c.all(KindInflow, f)
 	}
-	if got := c.s.lending().SupplyShares(id, "btc"); got.Less(must(fixed.Add(supplied, n("199999999")))) {
+	if got := lendingOf(c.s).SupplyShares(id, "btc"); got.Less(must(fixed.Add(supplied, n("199999999")))) {
 		c.t.Errorf("two deposits took the supply from %s to %s", supplied, got)
 	}
 	c.mine(Bitcoin, 12)
@@ -221,7 +221,7 @@ func TestVoteBringsTaproot(t *testing.T) {
 	for _, role := range []string{address.RoleMinter, address.RolePool} {
 		a, _ := c.s.Vault(Bitcoin, role)
 		b, _ := restored.Vault(Bitcoin, role)
-		if a.Address != b.Address || !slices.Equal(c.s.payouts().SpareCoins(a.Address), restored.payouts().SpareCoins(b.Address)) {
+		if a.Address != b.Address || !slices.Equal(payoutsOf(c.s).SpareCoins(a.Address), payoutsOf(restored).SpareCoins(b.Address)) {
 			t.Errorf("a replica that began with a snapshot has other coins of %s", role)
 		}
 	}

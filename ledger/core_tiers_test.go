@@ -138,7 +138,7 @@ func TestFault21_BurnOnce(t *testing.T) {
 	}
 	pool, _ := c.s.Vault(Bitcoin, address.RolePool)
 	sum := func() (n uint64) {
-		for _, k := range c.s.Coins.all() {
+		for _, k := range c.s.Coins.All() {
 			if k.Address == pool.Address {
 				n += k.Sats
 			}
@@ -435,11 +435,11 @@ func TestDeadAttemptIsNotOutbid(t *testing.T) {
 	b.Attempts = slices.Clone(b.Attempts)
 	b.Attempts[0].Bitcoin = &tx
 	c.s.Batches.put(b.ID, b)
-	if c.s.payouts().Dead(tx) {
+	if payoutsOf(c.s).Dead(tx) {
 		t.Fatal("dead while its input is there")
 	}
 	c.pay(old) // takes e
-	if !c.s.payouts().Dead(tx) {
+	if !payoutsOf(c.s).Dead(tx) {
 		t.Fatal("not dead")
 	}
 	c.feeRate(Bitcoin, 2_000, 0)
@@ -584,13 +584,13 @@ func TestCleanupAsksTheGates(t *testing.T) {
 func TestMergeAnchorAndCancel(t *testing.T) {
 	c, _ := tiers(t, 4)
 	minter, _ := c.s.Vault(Bitcoin, address.RoleMinter)
-	coins := c.s.payouts().SpareCoins(minter.Address)
+	coins := payoutsOf(c.s).SpareCoins(minter.Address)
 	lent := coins[0]
 	lent.State = CoinReusable
 	c.s.Coins.put(lent.Outpoint, lent)
 	x := &execution{s: c.s}
 	if code := x.try(func(x *execution) Code {
-		return x.payouts().PlanMerge(minter, x.s.payouts().SpareCoins(minter.Address))
+		return x.payouts().PlanMerge(minter, payoutsOf(x.s).SpareCoins(minter.Address))
 	}); code != OK {
 		t.Fatal(code)
 	}
@@ -609,7 +609,7 @@ func TestMergeAnchorAndCancel(t *testing.T) {
 	if got := c.s.Outflows.at(b.Outflows[0]); got.State != Refunded || got.Heir != "" {
 		t.Errorf("merge %+v", got)
 	}
-	for p, k := range c.s.Coins.all() {
+	for p, k := range c.s.Coins.All() {
 		if k.State != CoinAvailable {
 			t.Errorf("coin %s is in state %d", p, k.State)
 		}

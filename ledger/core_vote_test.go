@@ -358,7 +358,7 @@ func TestVoteSyncsAtTheOldParameters(t *testing.T) {
 	after := c.s.Pools.at("usdt.eth")
 	unchanged := c.s.View()
 	unchanged.Pools.put("usdt.eth", before)
-	unchanged.lending().Sync()
+	lendingOf(unchanged).Sync()
 	want := unchanged.Pools.at("usdt.eth")
 	if after.BorrowIndex != want.BorrowIndex || after.Param.Base != 5000 || !before.BorrowRate.Less(after.BorrowRate) {
 		t.Errorf("index %s, want %s; rate %s after %s", after.BorrowIndex, want.BorrowIndex, after.BorrowRate, before.BorrowRate)

@@ -94,7 +94,7 @@ func TestSuspendedCollateralLimitsALiquidationLikeSuppliedCollateral(t *testing.
 			if code != OK {
 				t.Fatalf("the liquidation is rejected with %s", code)
 			}
-			return firstDip, unitsOf(c.s.lending().SuppliedIn(id, "btc")) - unitsOf(after.lending().SuppliedIn(id, "btc"))
+			return firstDip, unitsOf(lendingOf(c.s).SuppliedIn(id, "btc")) - unitsOf(lendingOf(after).SuppliedIn(id, "btc"))
 		}
 		wantDip, wantSeized := outcome(c.apart())
 		c.fillCoverLimit()
@@ -121,7 +121,7 @@ func TestDustDoesNotHideCollateralThatTheCoverLimitSuspended(t *testing.T) {
 			if code != OK {
 				t.Fatalf("the liquidation is rejected with %s", code)
 			}
-			return firstDip, must(fixed.Sub(c.s.lending().SuppliedIn(id, "btc"), after.lending().SuppliedIn(id, "btc")))
+			return firstDip, must(fixed.Sub(lendingOf(c.s).SuppliedIn(id, "btc"), lendingOf(after).SuppliedIn(id, "btc")))
 		}
 		wantDip, wantSeized := outcome(c.apart())
 		dust := must(fixed.Sub(c.s.Pools.at("btc").Param.MinSupply, fixed.New(1)))

@@ -66,7 +66,7 @@ func TestBorrowingFreesNoCoverRoom(t *testing.T) {
 		c.settle()
 		id := c.open(ethWallet(7))
 		c.deposit(id, "usdt.eth", PurposeSupply, "30000000000")
-		if supplied := !c.s.lending().SupplyShares(id, "usdt.eth").IsZero(); supplied != frees {
+		if supplied := !lendingOf(c.s).SupplyShares(id, "usdt.eth").IsZero(); supplied != frees {
 			t.Errorf("protocol version %d: the borrowed coins are supplied: %v", version, supplied)
 		}
 	}
@@ -116,7 +116,7 @@ func TestCanceledLoanThatWasRepaidIsSubjectToTheCoverLimit(t *testing.T) {
 func TestAssetWithoutAPriceDoesNotFitUnderTheCoverLimit(t *testing.T) {
 	c, lender, _ := insured(t, 4)
 	c.s.Prices.delete("usdt.eth")
-	if why, _ := c.s.lending().Supply(accountOf(c, lender), "usdt.eth", n("900000000000")); why != string(Uncovered) || !c.coverRoom("usdt.eth").IsZero() {
+	if why, _ := lendingOf(c.s).Supply(accountOf(c, lender), "usdt.eth", n("900000000000")); why != string(Uncovered) || !c.coverRoom("usdt.eth").IsZero() {
 		t.Errorf("suspended for %q, with room for %s", why, c.coverRoom("usdt.eth"))
 	}
 }

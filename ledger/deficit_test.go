@@ -10,9 +10,9 @@ import (
 // loseCustody has a pool lose an amount as it would to a network fee.
 func (c *cluster) loseCustody(pool, units string) {
 	x := &execution{s: c.s}
-	c.s.lending().Sync()
+	lendingOf(c.s).Sync()
 	x.payouts().BookFee(pool, fixed.Int{}, n(units))
-	c.s.lending().RefreshRates()
+	lendingOf(c.s).RefreshRates()
 }
 
 // socialised passes both votes. The cluster needs soon.
@@ -163,7 +163,7 @@ func TestSmallDeficitFreezesAPoolAsSoonAsItsPriceRises(t *testing.T) {
 	price, before := c.s.Prices.at("btc"), c.s.Pools.at("btc").Frozen
 	price.High = n("6000000000000")
 	c.s.Prices.put("btc", price)
-	if c.s.lending().RefreshRates(); before || !c.s.Pools.at("btc").Frozen {
+	if lendingOf(c.s).RefreshRates(); before || !c.s.Pools.at("btc").Frozen {
 		t.Errorf("frozen at 95 USD: %v, at 114 USD: %v", before, c.s.Pools.at("btc").Frozen)
 	}
 }

@@ -77,9 +77,9 @@ func (s *State) depositTermsAt(a AssetParam, at string, purpose Purpose) (now, w
 		return now, now, OK
 	}
 	now.eachAlone = s.Version < 3 && !a.IsNative()
-	cost, code := s.payouts().ExpectedSweepCost(a, at)
+	cost, code := payoutsOf(s).ExpectedSweepCost(a, at)
 	if code == OK { // An earlier sweep may use up the gas that the address holds.
-		cost, code = s.payouts().SweepCostOf(a, Sender{Received: s.Senders.at(at).Received}, cost.Gas, cost.FundingGas)
+		cost, code = payoutsOf(s).SweepCostOf(a, Sender{Received: s.Senders.at(at).Received}, cost.Gas, cost.FundingGas)
 	}
 	if code == OK {
 		now.swept, code = s.SweepLeast(at, a.ID)
@@ -179,7 +179,7 @@ func (s *State) addRetiredDeposits(p *pendingDeposits, a AssetParam, deposits []
 		for _, in := range group {
 			amounts, sum = append(amounts, in.Amount), addCapped(sum, in.Amount)
 		}
-		fee, moves := s.payouts().RetiredDepositFee(a, first.Address, sum)
+		fee, moves := payoutsOf(s).RetiredDepositFee(a, first.Address, sum)
 		if !moves && first.State == InflowWaiting {
 			continue
 		}
@@ -342,10 +342,10 @@ func (s *State) QuoteLoanCollateral(id AccountID, sighted []Sighted) DepositQuot
 		goal = depositGoal{gross: goal.net}
 	}
 	goalNow := goal
-	collateral, debt := v.lending().EmptyLeg(l.CollateralPool, lending.Cautious), v.lending().EmptyLeg(l.Pool, lending.Cautious)
+	collateral, debt := lendingOf(v).EmptyLeg(l.CollateralPool, lending.Cautious), lendingOf(v).EmptyLeg(l.Pool, lending.Cautious)
 	var c fixed.Calc
 	// Shares are rounded against the account twice on each side, by less than one share each time.
-	held := c.MulDivFloor(v.lending().SupplyShares(id, l.CollateralPool), p.SupplyIndex, fixed.Ray)
+	held := c.MulDivFloor(lendingOf(v).SupplyShares(id, l.CollateralPool), p.SupplyIndex, fixed.Ray)
 	value := c.Int(debt.DebtValue(c.Add(l.Amount, c.MulDivCeil(fixed.New(1), v.Pools.at(l.Pool).BorrowIndex, fixed.Ray))))
 	needed := collateral.UnitsWorth(&c, c.MulDivCeil(value, fixed.Bps, fixed.New(min(collateral.LTV, l.LTV+s.Params.LoanSlippageBps))))
 	if c.Err() == nil && held.Less(needed) { // The calculation fails without a price.
@@ -365,12 +365,12 @@ func (s *State) QuoteTopUp(id AccountID, pool string, targetBps uint64, sighted 
 	v := s.synced(id)
 	a, p := v.Accounts.at(id), v.Pools.at(pool)
 	a.Unfinal = nil
-	legs, code := v.lending().Legs(a, lending.AsClosed)
+	legs, code := lendingOf(v).Legs(a, lending.AsClosed)
 	if code != OK {
 		return DepositQuote{}, false
 	}
 	var c fixed.Calc
-	collateral := v.lending().EmptyLeg(pool, lending.AsClosed)
+	collateral := lendingOf(v).EmptyLeg(pool, lending.AsClosed)
 	missing := func() fixed.Int {
 		h, err := lending.SumUp(legs)
 		target := fixed.Product(h.DebtValue, fixed.New(targetBps))
@@ -397,7 +397,7 @@ func (s *State) quoteSupply(id AccountID, pool string, goalNow, goal depositGoal
 	if q.Code == OK && !q.Send.IsZero() {
 		var reason string
 		amount := subFloored(addCapped(q.Send, q.Incoming), q.Fee).Max(s.leastSupply(pool))
-		if reason, q.Code = s.scratch(id).View().lending().Supply(id, pool, amount); reason != "" {
+		if reason, q.Code = lendingOf(s.scratch(id).View()).Supply(id, pool, amount); reason != "" {
 			q.Code = Code(reason)
 		}
 	}

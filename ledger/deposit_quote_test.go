@@ -207,7 +207,7 @@ func TestQuotedRepaymentEndsTheDebtInEveryAsset(t *testing.T) {
 func TestQuotedCollateralGrantsTheLoanInEveryAsset(t *testing.T) {
 	forEveryAsset(t, quoteRuns, func(q quoteTrial) {
 		collateral := q.worth(q.asset, pickOne[uint64](q.wholeWorld, 100, 2_000))
-		leg := q.s.lending().EmptyLeg(q.asset, lending.AsClosed)
+		leg := lendingOf(q.s).EmptyLeg(q.asset, lending.AsClosed)
 		usd, _ := must(fixed.MulDivFloor(must(leg.CollValue(collateral)), fixed.New(leg.LTV), fixed.New(core.BpsScale*1e8))).Uint64()
 		amount := subFloored(q.worth(q.other, usd/pickOne[uint64](q.wholeWorld, 1, 1, 2)), fixed.New(3)) // often at the limit
 		terms := q.plainPayout(address.ActionBorrow, q.other, amount, payeePlain)

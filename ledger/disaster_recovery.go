@@ -88,7 +88,7 @@ func (s *State) Quench(c Certificate, gone []MemberID) (Result, error) {
 	if code != OK {
 		return Result{}, fmt.Errorf("disaster recovery cannot be applied to this ledger state (%s)", code)
 	}
-	return s.close(x, Marshal([]any{"coffer/quench/1", c, gone}), code, false, false), nil
+	return x.close(Marshal([]any{"coffer/quench/1", c, gone}), code, false, false), nil
 }
 
 func (x *execution) quench(next Epoch, c Certificate) {
@@ -196,17 +196,17 @@ func (x *execution) spendBack() {
 // Bitcoin and Ethereum.
 func (x *execution) moveDuringRecovery() {
 	s := x.s
-	if !s.quenching() || s.keepsQuenchedShares() || s.Catching || s.custody().Broken() {
+	if !s.quenching() || s.keepsQuenchedShares() || s.Catching || custodyOf(s).Broken() {
 		return
 	}
 	if r, _ := s.Rotation(); !r.Proven {
 		return
 	}
-	if s.custody().BrokenChain(Ethereum) == "" {
+	if custodyOf(s).BrokenChain(Ethereum) == "" {
 		x.chainTask(Ethereum, "quench", (*execution).useUpRetiredNonces)
 	}
 	for _, c := range s.Chains {
-		if (Numbered(c.Name) || x.s.OutflowsHalt != "") && x.s.custody().BrokenChain(c.Name) == "" {
+		if (Numbered(c.Name) || x.s.OutflowsHalt != "") && custodyOf(x.s).BrokenChain(c.Name) == "" {
 			x.chainTask(c.Name, "rekey", func(x *execution) { x.payouts().PlanMoves(c.Name) })
 		}
 	}
@@ -245,25 +245,25 @@ func (x *execution) spendCoinsBack(c ChainParam) bool {
 	left := false
 	if s.KeyGeneration() > 1 { // Coins under retired keys are spent by their moves.
 		x.payouts().EvacuateBitcoin(until)
-		left = s.payouts().BitcoinUnmoved(until) || s.payouts().DepositsUnmoved(until)
+		left = payoutsOf(s).BitcoinUnmoved(until) || payoutsOf(s).DepositsUnmoved(until)
 	}
 	for _, role := range []string{address.RoleMinter, address.RolePool} {
 		vault, ok := s.Vault(Bitcoin, role)
 		if !ok {
 			continue
 		}
-		old := slices.DeleteFunc(x.s.payouts().SpareCoins(vault.Address), func(k Coin) bool { return k.Height > until })
+		old := slices.DeleteFunc(payoutsOf(x.s).SpareCoins(vault.Address), func(k Coin) bool { return k.Height > until })
 		for part := range slices.Chunk(old, payouts.MaxInputs-2) {
-			if !slices.ContainsFunc(part, x.s.payouts().Anchors) { // any of today's will do
-				coins := x.s.payouts().SpareCoins(vault.Address)
-				if i := slices.IndexFunc(coins, x.s.payouts().Anchors); i >= 0 {
+			if !slices.ContainsFunc(part, payoutsOf(x.s).Anchors) { // any of today's will do
+				coins := payoutsOf(x.s).SpareCoins(vault.Address)
+				if i := slices.IndexFunc(coins, payoutsOf(x.s).Anchors); i >= 0 {
 					part = append(slices.Clone(part), coins[i])
 				}
 			}
 			code := x.try(func(x *execution) Code { return x.payouts().PlanMerge(vault, part) })
 			if code == BelowMin { // too little alone: with the largest of today's
-				coins := x.s.payouts().SpareCoins(vault.Address)
-				if i := slices.IndexFunc(coins, func(k Coin) bool { return x.s.payouts().Anchors(k) && !slices.Contains(part, k) }); i >= 0 {
+				coins := payoutsOf(x.s).SpareCoins(vault.Address)
+				if i := slices.IndexFunc(coins, func(k Coin) bool { return payoutsOf(x.s).Anchors(k) && !slices.Contains(part, k) }); i >= 0 {
 					code = x.try(func(x *execution) Code { return x.payouts().PlanMerge(vault, append(slices.Clone(part), coins[i])) })
 				}
 			}
@@ -302,7 +302,7 @@ func (x *execution) useSequencesUp() bool {
 func (x *execution) useSequence(vault Watch) Code {
 	s := x.s
 	c, _ := s.Chain(Ethereum)
-	rate, ok := s.payouts().FreshRate(Ethereum)
+	rate, ok := payoutsOf(s).FreshRate(Ethereum)
 	if !ok {
 		return Halted
 	}
@@ -334,8 +334,8 @@ func (x *execution) hidden(b Batch) {
 // busyOn: a payment on a chain is under way, or on HOLD. An evacuation of retired keys counts only
 // if it invalidates a lost payout, because anybody can cause the others.
 func (s *State) busyOn(chain string) bool {
-	for _, open := range []*table[uint64, uint64]{&s.Live, &s.OnHold} {
-		for id := range open.all() {
+	for _, open := range []*numberByNumber{&s.Live, &s.OnHold} {
+		for id := range open.All() {
 			if b := s.Batches.at(id); b.Kind == BatchPay && b.Chain == chain && !s.evacuatesAtFreeNonce(b) && !s.movesLaterCoins(b) {
 				return true
 			}
@@ -358,12 +358,12 @@ func (s *State) movesLaterCoins(b Batch) bool {
 // payment of the other history. It is booked, whoever it is from.
 func (s *State) comesBack(outpoint string) bool {
 	c, _ := s.Chain(Bitcoin)
-	return s.quenching() && (s.Two.Booked || c.Float.IsZero()) && !s.payouts().KnownCoin(outpoint)
+	return s.quenching() && (s.Two.Booked || c.Float.IsZero()) && !payoutsOf(s).KnownCoin(outpoint)
 }
 
 // hearing: a fact of a kind that an honest member said waits for others.
 func (s *State) hearing(k Kind) bool {
-	for _, t := range s.Tally.all() {
+	for _, t := range s.Tally.All() {
 		if t.Kind == k && len(t.Members) > s.Epoch().F {
 			return true
 		}

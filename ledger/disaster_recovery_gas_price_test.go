@@ -97,7 +97,7 @@ func TestRecoveryAfterTwoUnfinishedRotationsUsesUpTheOldestNonces(t *testing.T) 
 	w.rekey()
 	w.rekey()
 	w.beginRecovery()
-	for _, v := range w.s.custody().AllRetiredVaults(Ethereum) {
+	for _, v := range custodyOf(w.s).AllRetiredVaults(Ethereum) {
 		w.add(v.Address, "eth", evmDust)
 	}
 	if !w.operate(60, w.recovered) {

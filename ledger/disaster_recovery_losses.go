@@ -37,7 +37,7 @@ func (h *payoutsHost) NoteRegained(sats fixed.Int) {
 
 // expectedBack is the bitcoin that pending votes on a lost history's payouts would regain.
 func (s *State) expectedBack() (sats fixed.Int) {
-	for _, b := range s.Ballots.all() {
+	for _, b := range s.Ballots.All() {
 		switch p := b.Proposal; {
 		case !s.supported(b):
 		case p.Kind == ProposeDebit && p.Act.Asset == custody.BtcAsset:
@@ -64,9 +64,9 @@ func (x *execution) countOpenLoss(expected fixed.Int) {
 	}
 	s.changeLostHistory(func(h *LostHistory) { h.Loss = loss })
 	if !due.IsZero() {
-		s.lending().Sync()
+		lendingOf(s).Sync()
 		x.lending().Bear(custody.BtcAsset, due)
-		s.lending().RefreshRates()
+		lendingOf(s).RefreshRates()
 	}
 }
 

@@ -39,7 +39,7 @@ func (s *State) sequenceEndsWithRetired() []SequenceEnd {
 	for i, end := range ends { // The lost history may have finished that recovery, and paid afterwards.
 		ends[i].End = max(end.End, s.Senders.at(end.Address).Next+maxHidden)
 	}
-	exposed := s.Infos.at(s.committee().ExposedEpochs()[0].Number).Keys
+	exposed := s.Infos.at(committeeOf(s).ExposedEpochs()[0].Number).Keys
 	oldest := uint64(len(exposed) / 2) // A generation has one key for each curve.
 	for _, hot := range s.RetiredVaults(Ethereum, address.RoleHot) {
 		if KeyGenerationOf(hot.Key) >= oldest && s.sequenceEnd(hot.Address) == 0 {

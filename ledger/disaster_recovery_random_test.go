@@ -124,7 +124,7 @@ func TestRandomRecoveriesOnEthereum(t *testing.T) {
 			}
 			for left := 80; w.s.quenching(); left-- {
 				if left == 0 {
-					t.Fatalf("the recovery does not end: %+v, halts %q and %q", w.s.Quenched, w.s.OutflowsHalt, w.s.custody().HaltOf("eth"))
+					t.Fatalf("the recovery does not end: %+v, halts %q and %q", w.s.Quenched, w.s.OutflowsHalt, custodyOf(w.s).HaltOf("eth"))
 				}
 				w.finishKeyShares()
 				w.resumePayouts()
@@ -217,7 +217,7 @@ func (w *bitcoinWorld) skipEthereum() {
 	q := *w.s.Quenched
 	q.Senders = nil
 	for _, role := range address.ChainOf(Ethereum).Vaults {
-		for _, vault := range append(w.s.RetiredVaults(Ethereum, role), w.s.custody().VaultsOf(Ethereum, role)...) {
+		for _, vault := range append(w.s.RetiredVaults(Ethereum, role), custodyOf(w.s).VaultsOf(Ethereum, role)...) {
 			q.Senders = append(q.Senders, SequenceEnd{Address: vault.Address})
 		}
 	}

@@ -211,14 +211,14 @@ func TestRecoveryAfterLostMovesNeedsAVoteOnTheFloats(t *testing.T) {
 	w.rekey()
 	lost := w.copy(t)
 	lost.until("everything has moved", lost.moved)
-	for _, v := range w.s.custody().AllRetiredVaults(Ethereum) {
+	for _, v := range custodyOf(w.s).AllRetiredVaults(Ethereum) {
 		for w.nonces[v.Address] < lost.nonces[v.Address] {
 			w.steal(v.Address, "eth", fixed.Int{})
 		}
 	}
 	w.balances = lost.balances
 	w.beginRecovery()
-	for _, v := range w.s.custody().AllRetiredVaults(Ethereum) {
+	for _, v := range custodyOf(w.s).AllRetiredVaults(Ethereum) {
 		w.add(v.Address, "eth", evmDust) // for the empty transfers
 	}
 	for range 30 {

@@ -143,11 +143,11 @@ func TestQuenchMeetsHiddenPayments(t *testing.T) {
 	c.refresh()
 	c.quenched()
 	c.refreshed()
-	if c.counts("btc", c.asked("btc"), "140000000"); c.s.custody().UnprovenAsset("btc") != "" {
-		t.Fatalf("before anything is missing: %s", c.s.custody().UnprovenAsset("btc"))
+	if c.counts("btc", c.asked("btc"), "140000000"); custodyOf(c.s).UnprovenAsset("btc") != "" {
+		t.Fatalf("before anything is missing: %s", custodyOf(c.s).UnprovenAsset("btc"))
 	}
 	// Its balance may be heard of before its spend: no second halt comes of that, and nobody signs.
-	if row := c.counts("btc", c.asked("btc"), "50000000"); row.Halt != "" || row.Short == 0 || c.s.custody().UnprovenAsset("btc") == "" {
+	if row := c.counts("btc", c.asked("btc"), "50000000"); row.Halt != "" || row.Short == 0 || custodyOf(c.s).UnprovenAsset("btc") == "" {
 		t.Errorf("a balance without the hidden payment: %+v", row)
 	}
 	c.all(KindForeign, ForeignFact{Chain: Bitcoin, Resource: f.ID, TxID: "hidden", Height: c.s.Tips.at(Bitcoin).Height, Block: "b"})

@@ -146,7 +146,7 @@ func TestOverlapOfRecoveryAndRotationSurvivesRestarts(t *testing.T) {
 		event()
 		w.restart()
 	}
-	for _, v := range w.s.custody().AllRetiredVaults(Ethereum) {
+	for _, v := range custodyOf(w.s).AllRetiredVaults(Ethereum) {
 		w.add(v.Address, "eth", evmDust) // No float has reached the vaults of the second keys.
 	}
 	if !w.operate(60, func() bool { w.restart(); return w.recovered() }) || w.nonces[hot] < signedUpTo {

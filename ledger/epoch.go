@@ -89,7 +89,7 @@ func (s *State) WhyNot(p Proposal) string {
 	if p.Seats == nil || !p.WellFormed() {
 		return ""
 	}
-	if r := s.committee().PossibleSeats(p); r != nil {
+	if r := committeeOf(s).PossibleSeats(p); r != nil {
 		return r.Why
 	}
 	return ""
@@ -118,7 +118,7 @@ func (s *State) Seating() []Seating {
 	var out []Seating
 	for _, m := range e.Members {
 		at := Seating{Member: m, State: SeatActive, Epoch: e.Number}
-		if s.committee().Goes(m.ID) {
+		if committeeOf(s).Goes(m.ID) {
 			at.State = SeatLeaving
 		}
 		if s.Quarantined(m.ID) {
@@ -144,7 +144,7 @@ func (s *State) Seating() []Seating {
 			add(Seating{Member: *c.In, State: SeatAdmitted, Until: c.From})
 		}
 	}
-	for _, b := range s.Ballots.all() {
+	for _, b := range s.Ballots.All() {
 		if c := b.Proposal.Seats; c != nil && c.In != nil && b.Passed == 0 {
 			add(Seating{Member: *c.In, State: SeatCandidate, Until: b.Opened + s.Params.ProposalSeconds*1000})
 		}

@@ -58,7 +58,7 @@ func (x *execution) evidence(_ MemberID, d Contradiction) Code {
 	if s.Version < 2 {
 		return Malformed // as to 6dae4d2, which does not know it
 	}
-	e, ok := s.committee().EpochNumber(d.Told[0].Approval.Epoch)
+	e, ok := committeeOf(s).EpochNumber(d.Told[0].Approval.Epoch)
 	if !ok {
 		return BadParam
 	}
@@ -89,32 +89,32 @@ func (x *execution) dueFaults() {
 			continue
 		}
 		member, _, _ := strings.Cut(key, "/")
-		for id, b := range s.Bonds.all() {
-			if b.Member.String() == member && (!s.Accounts.at(id).Indebted() || !s.lending().SpareShares(id, b.Pool).IsZero()) {
+		for id, b := range s.Bonds.All() {
+			if b.Member.String() == member && (!s.Accounts.at(id).Indebted() || !lendingOf(s).SpareShares(id, b.Pool).IsZero()) {
 				x.fine(id, b, f.Whole)
 			}
 		}
 		f.Due = 0
 		s.Faults.put(key, f)
 	}
-	s.lending().RefreshRates()
+	lendingOf(s).RefreshRates()
 }
 
 func (x *execution) fine(id AccountID, b Bond, whole bool) {
 	s := x.s
-	a, p, _ := s.lending().Book(id, b.Pool)
+	a, p, _ := lendingOf(s).Book(id, b.Pool)
 	at := a.Position(b.Pool)
 	var c fixed.Calc
 	part := at.Supply
 	if !whole {
 		part = c.MulDivCeil(part, fixed.New(faultBps), fixed.Bps)
 	}
-	part = part.Min(s.lending().SpareShares(id, b.Pool))
+	part = part.Min(lendingOf(s).SpareShares(id, b.Pool))
 	at.Supply, p.SupplyShares, p.TreasuryShares = c.Sub(at.Supply, part), c.Sub(p.SupplyShares, part), c.Add(p.TreasuryShares, part)
 	amount := c.MulDivFloor(part, p.SupplyIndex, fixed.Ray)
-	if code := s.lending().Store(&c, a, at, p); code != OK {
+	if code := lendingOf(s).Store(&c, a, at, p); code != OK {
 		panic("fine of bond " + id + ": " + string(code))
 	}
-	s.lending().DropEmpty(id)
+	lendingOf(s).DropEmpty(id)
 	x.emit(Event{Name: "bond-fined", Account: b.Owner, Asset: b.Pool, Amount: amount.String(), Note: b.Member.String()})
 }

@@ -33,7 +33,7 @@ func TestContradictionsCostBonds(t *testing.T) {
 	m := SignApproval(c.keys[0], Approval{}).Member
 	seat := c.s.Epoch().Seat(m)
 	c.accepts(lender, c.lock(seat, "usdt.eth", "20000000000"))
-	left := func(c *cluster) fixed.Int { return c.s.lending().SuppliedIn(c.s.BondID(m, "usdt.eth"), "usdt.eth") }
+	left := func(c *cluster) fixed.Int { return lendingOf(c.s).SuppliedIn(c.s.BondID(m, "usdt.eth"), "usdt.eth") }
 	wait := func(c *cluster) { c.tick(c.s.Params.SetSeconds*1500 + 15_000) }
 
 	one := c.apart()
@@ -211,7 +211,7 @@ func TestHonestMembersLoseNothing(t *testing.T) {
 		}
 	}
 	honest := SignApproval(c.keys[0], Approval{}).Member
-	for key := range s.Faults.all() {
+	for key := range s.Faults.All() {
 		if strings.HasPrefix(key, honest.String()) {
 			t.Errorf("charged with %s", key)
 		}

@@ -413,32 +413,32 @@ const (
 	MaxDrillName      = committee.MaxDrillName
 )
 
-func (s *State) Epoch() Epoch                     { return s.committee().Epoch() }
+func (s *State) Epoch() Epoch                     { return committeeOf(s).Epoch() }
 func VerifyMessage(pub, message, sig []byte) bool { return committee.VerifyMessage(pub, message, sig) }
 func VerifyKey(curve string, pub []byte, digest Hash, sig []byte) bool {
 	return committee.VerifyKey(curve, pub, digest, sig)
 }
-func (s *State) LeaveRow(m MemberID) Row                   { return s.committee().LeaveRow(m) }
-func (s *State) Quarantined(m MemberID) bool               { return s.committee().Quarantined(m) }
-func (s *State) QuarantineUntil() (until uint64)           { return s.committee().QuarantineUntil() }
-func (s *State) WaitsFor(c SeatChange) []MemberID          { return s.committee().WaitsFor(c) }
-func (s *State) WhyWaits(c SeatChange) string              { return s.committee().WhyWaits(c) }
-func (s *State) Followers() []Member                       { return s.committee().Followers() }
-func (s *State) Evicted(m MemberID) bool                   { return s.committee().Evicted(m) }
-func (s *State) MaySay(m MemberID, k Kind) bool            { return s.committee().MaySay(m, k) }
-func (s *State) AwaitsBlame(m MemberID, f Blame) bool      { return s.committee().AwaitsBlame(m, f) }
-func (s *State) LastUntil(m MemberID) uint64               { return s.committee().LastUntil(m) }
-func (s *State) PassedOver(a Attempt) []MemberID           { return s.committee().PassedOver(a) }
-func (s *State) WhyKeep(g Generation) string               { return s.committee().WhyKeep(g) }
-func (s *State) AwaitsWiped(m MemberID, g Generation) bool { return s.committee().AwaitsWiped(m, g) }
-func (s *State) HasWiped(m MemberID, g Generation) bool    { return s.committee().HasWiped(m, g) }
+func (s *State) LeaveRow(m MemberID) Row                   { return committeeOf(s).LeaveRow(m) }
+func (s *State) Quarantined(m MemberID) bool               { return committeeOf(s).Quarantined(m) }
+func (s *State) QuarantineUntil() (until uint64)           { return committeeOf(s).QuarantineUntil() }
+func (s *State) WaitsFor(c SeatChange) []MemberID          { return committeeOf(s).WaitsFor(c) }
+func (s *State) WhyWaits(c SeatChange) string              { return committeeOf(s).WhyWaits(c) }
+func (s *State) Followers() []Member                       { return committeeOf(s).Followers() }
+func (s *State) Evicted(m MemberID) bool                   { return committeeOf(s).Evicted(m) }
+func (s *State) MaySay(m MemberID, k Kind) bool            { return committeeOf(s).MaySay(m, k) }
+func (s *State) AwaitsBlame(m MemberID, f Blame) bool      { return committeeOf(s).AwaitsBlame(m, f) }
+func (s *State) LastUntil(m MemberID) uint64               { return committeeOf(s).LastUntil(m) }
+func (s *State) PassedOver(a Attempt) []MemberID           { return committeeOf(s).PassedOver(a) }
+func (s *State) WhyKeep(g Generation) string               { return committeeOf(s).WhyKeep(g) }
+func (s *State) AwaitsWiped(m MemberID, g Generation) bool { return committeeOf(s).AwaitsWiped(m, g) }
+func (s *State) HasWiped(m MemberID, g Generation) bool    { return committeeOf(s).HasWiped(m, g) }
 func DrillName(name string) bool                           { return committee.DrillName(name) }
 func DrillMessage(cluster Hash, key string, epoch uint64, name string) Hash {
 	return committee.DrillMessage(cluster, key, epoch, name)
 }
-func (s *State) Drilled() (millis uint64, ok bool) { return s.committee().Drilled() }
+func (s *State) Drilled() (millis uint64, ok bool) { return committeeOf(s).Drilled() }
 func (s *State) Heard(m MemberID, kind Kind, body any) bool {
-	return s.committee().Heard(m, kind, body)
+	return committeeOf(s).Heard(m, kind, body)
 }
 
 // Package custody.
@@ -474,22 +474,22 @@ const (
 	SolvencySeconds = custody.SolvencySeconds
 )
 
-func (s *State) Incoming(id AccountID) []Inflow { return s.custody().Incoming(id) }
+func (s *State) Incoming(id AccountID) []Inflow { return custodyOf(s).Incoming(id) }
 func (s *State) WatchedAt(chain, text string) (Watch, bool) {
-	return s.custody().WatchedAt(chain, text)
+	return custodyOf(s).WatchedAt(chain, text)
 }
 func NativeID(addr string, height uint64) string           { return custody.NativeID(addr, height) }
-func (s *State) Vault(chain, role string) (Watch, bool)    { return s.custody().Vault(chain, role) }
-func (s *State) VaultsOf(chain, role string) (all []Watch) { return s.custody().VaultsOf(chain, role) }
+func (s *State) Vault(chain, role string) (Watch, bool)    { return custodyOf(s).Vault(chain, role) }
+func (s *State) VaultsOf(chain, role string) (all []Watch) { return custodyOf(s).VaultsOf(chain, role) }
 func (s *State) AddressOf(id, chain string, purpose Purpose) (Watch, bool) {
-	return s.custody().AddressOf(id, chain, purpose)
+	return custodyOf(s).AddressOf(id, chain, purpose)
 }
 func (s *State) AddressesOf(id, chain string, purpose Purpose) (all []Watch) {
-	return s.custody().AddressesOf(id, chain, purpose)
+	return custodyOf(s).AddressesOf(id, chain, purpose)
 }
-func (s *State) HaltOf(asset string) string                { return s.custody().HaltOf(asset) }
-func (s *State) HaltCause(asset string) string             { return s.custody().HaltCause(asset) }
-func (s *State) RecentInflows(chain string) []RecentInflow { return s.custody().RecentInflows(chain) }
+func (s *State) HaltOf(asset string) string                { return custodyOf(s).HaltOf(asset) }
+func (s *State) HaltCause(asset string) string             { return custodyOf(s).HaltCause(asset) }
+func (s *State) RecentInflows(chain string) []RecentInflow { return custodyOf(s).RecentInflows(chain) }
 
 // Package lending.
 
@@ -546,30 +546,30 @@ var ErrExplained = lending.ErrExplained
 
 func ParseLiquidation(note string) (LiquidationRecord, error) { return lending.ParseLiquidation(note) }
 func ExplainLiquidation(r LiquidationRecord) (Seizure, error) { return lending.ExplainLiquidation(r) }
-func (s *State) Health(id AccountID) (Health, Code)           { return s.lending().Health(id) }
+func (s *State) Health(id AccountID) (Health, Code)           { return lendingOf(s).Health(id) }
 func (s *State) PositionOf(id AccountID) ([]PositionView, HealthView) {
-	return s.lending().PositionOf(id)
+	return lendingOf(s).PositionOf(id)
 }
-func (s *State) MaxBorrow(id, pool string) fixed.Int   { return s.lending().MaxBorrow(id, pool) }
-func (s *State) MaxWithdraw(id, pool string) fixed.Int { return s.lending().MaxWithdraw(id, pool) }
+func (s *State) MaxBorrow(id, pool string) fixed.Int   { return lendingOf(s).MaxBorrow(id, pool) }
+func (s *State) MaxWithdraw(id, pool string) fixed.Int { return lendingOf(s).MaxWithdraw(id, pool) }
 func (s *State) FullRepay(id, pool string, secondsAhead uint64) (fixed.Int, Code) {
-	return s.lending().FullRepay(id, pool, secondsAhead)
+	return lendingOf(s).FullRepay(id, pool, secondsAhead)
 }
-func (s *State) Market(pool string) (MarketView, Code) { return s.lending().Market(pool) }
+func (s *State) Market(pool string) (MarketView, Code) { return lendingOf(s).Market(pool) }
 func DisplayHF(hf *fixed.Int) string                   { return lending.DisplayHF(hf) }
 func (s *State) MaxRepayFromSupply(id, pool string) fixed.Int {
-	return s.lending().MaxRepayFromSupply(id, pool)
+	return lendingOf(s).MaxRepayFromSupply(id, pool)
 }
-func (s *State) BondID(m MemberID, pool string) AccountID   { return s.lending().BondID(m, pool) }
-func (s *State) CoverBps() uint64                           { return s.lending().CoverBps() }
-func (s *State) AtRisk(after AccountID, limit int) []AtRisk { return s.lending().AtRisk(after, limit) }
-func (s *State) Pledged(id, pool string) bool               { return s.lending().Pledged(id, pool) }
+func (s *State) BondID(m MemberID, pool string) AccountID   { return lendingOf(s).BondID(m, pool) }
+func (s *State) CoverBps() uint64                           { return lendingOf(s).CoverBps() }
+func (s *State) AtRisk(after AccountID, limit int) []AtRisk { return lendingOf(s).AtRisk(after, limit) }
+func (s *State) Pledged(id, pool string) bool               { return lendingOf(s).Pledged(id, pool) }
 func ParseOfferFill(note string) (OfferFill, error)         { return lending.ParseOfferFill(note) }
-func (s *State) OffersOf(id AccountID) (list []OfferView)   { return s.lending().OffersOf(id) }
+func (s *State) OffersOf(id AccountID) (list []OfferView)   { return lendingOf(s).OffersOf(id) }
 func (s *State) FillableOffers(cursor string, limit int) (list []OfferView, next string) {
-	return s.lending().FillableOffers(cursor, limit)
+	return lendingOf(s).FillableOffers(cursor, limit)
 }
-func (s *State) Suspected(p Price) bool { return s.lending().Suspected(p) }
+func (s *State) Suspected(p Price) bool { return lendingOf(s).Suspected(p) }
 
 // Package payouts.
 
@@ -616,55 +616,57 @@ const (
 )
 
 func (s *State) Quote(asset, to string, gross fixed.Int) (fee fixed.Int, suggested fixed.Int, code Code) {
-	return s.payouts().Quote(asset, to, gross)
+	return payoutsOf(s).Quote(asset, to, gross)
 }
 func (s *State) QuoteGas(asset string, need uint64) (fee fixed.Int, suggested fixed.Int, code Code) {
-	return s.payouts().QuoteGas(asset, need)
+	return payoutsOf(s).QuoteGas(asset, need)
 }
-func (s *State) WaitsForPlan(o Outflow) (w PlanWait) { return s.payouts().WaitsForPlan(o) }
-func (s *State) FloatWanted(w Watch) bool            { return s.payouts().FloatWanted(w) }
+func (s *State) WaitsForPlan(o Outflow) (w PlanWait) { return payoutsOf(s).WaitsForPlan(o) }
+func (s *State) FloatWanted(w Watch) bool            { return payoutsOf(s).FloatWanted(w) }
 func (s *State) WantsDescendants(m MemberID, d Descendants) bool {
-	return s.payouts().WantsDescendants(m, d)
+	return payoutsOf(s).WantsDescendants(m, d)
 }
-func (s *State) GasAsks() map[string]GasAsk          { return s.payouts().GasAsks() }
-func (s *State) WantsGas(m MemberID, of string) bool { return s.payouts().WantsGas(m, of) }
+func (s *State) GasAsks() map[string]GasAsk          { return payoutsOf(s).GasAsks() }
+func (s *State) WantsGas(m MemberID, of string) bool { return payoutsOf(s).WantsGas(m, of) }
 func (s *State) PayoutCall(asset, to string, gross fixed.Int) (GasAsk, bool) {
-	return s.payouts().PayoutCall(asset, to, gross)
+	return payoutsOf(s).PayoutCall(asset, to, gross)
 }
-func (s *State) FreeAnchors(chain string) (names []string) { return s.payouts().FreeAnchors(chain) }
+func (s *State) FreeAnchors(chain string) (names []string) { return payoutsOf(s).FreeAnchors(chain) }
 func (s *State) Capacities(asset string) (hour fixed.Int, day fixed.Int) {
-	return s.payouts().Capacities(asset)
+	return payoutsOf(s).Capacities(asset)
 }
-func (s *State) CapsLet(o Outflow) bool { return s.payouts().CapsLet(o) }
+func (s *State) CapsLet(o Outflow) bool { return payoutsOf(s).CapsLet(o) }
 func (s *State) DrawnBetween(asset string, from, to uint64, account AccountID) (sum fixed.Int) {
-	return s.payouts().DrawnBetween(asset, from, to, account)
+	return payoutsOf(s).DrawnBetween(asset, from, to, account)
 }
-func (s *State) WaitsForCap(o Outflow) (w CapWait, waits bool) { return s.payouts().WaitsForCap(o) }
-func (s *State) CapsKept(batch uint64) error                   { return s.payouts().CapsKept(batch) }
-func (s *State) FloatAsset(vault string) (AssetParam, bool)    { return s.payouts().FloatAsset(vault) }
-func (s *State) Wants(outpoint string) bool                    { return s.payouts().Wants(outpoint) }
-func (s *State) Holds(b Batch) bool                            { return s.payouts().Holds(b) }
+func (s *State) WaitsForCap(o Outflow) (w CapWait, waits bool) { return payoutsOf(s).WaitsForCap(o) }
+func (s *State) CapsKept(batch uint64) error                   { return payoutsOf(s).CapsKept(batch) }
+func (s *State) FloatAsset(vault string) (AssetParam, bool)    { return payoutsOf(s).FloatAsset(vault) }
+func (s *State) Wants(outpoint string) bool                    { return payoutsOf(s).Wants(outpoint) }
+func (s *State) Holds(b Batch) bool                            { return payoutsOf(s).Holds(b) }
 func (s *State) FeeIsAbsurd(chain string, a Attempt, r FeeReport) bool {
-	return s.payouts().FeeIsAbsurd(chain, a, r)
+	return payoutsOf(s).FeeIsAbsurd(chain, a, r)
 }
 func (s *State) VerifySpend(batch, k uint64, spends []string, pays []Payment) error {
-	return s.payouts().VerifySpend(batch, k, spends, pays)
+	return payoutsOf(s).VerifySpend(batch, k, spends, pays)
 }
-func (s *State) SweepsPending() bool { return s.payouts().SweepsPending() }
+func (s *State) SweepsPending() bool { return payoutsOf(s).SweepsPending() }
 func (s *State) SweepLeast(address, asset string) (fixed.Int, Code) {
-	return s.payouts().SweepLeast(address, asset)
+	return payoutsOf(s).SweepLeast(address, asset)
 }
 func (s *State) SweepLacksFloat(at, asset string) (native string, have fixed.Int, need fixed.Int, short bool) {
-	return s.payouts().SweepLacksFloat(at, asset)
+	return payoutsOf(s).SweepLacksFloat(at, asset)
 }
 func (s *State) DepositFee(at, asset string) (fixed.Int, Code) {
-	return s.payouts().DepositFee(at, asset)
+	return payoutsOf(s).DepositFee(at, asset)
 }
 func (s *State) NativeReceived(addr string, height uint64, balance fixed.Int) (fixed.Int, NativeWord) {
-	return s.payouts().NativeReceived(addr, height, balance)
+	return payoutsOf(s).NativeReceived(addr, height, balance)
 }
-func (s *State) PausedBy() (by MemberID, until uint64, paused bool) { return s.payouts().PausedBy() }
-func (s *State) Stopped() string                                    { return s.payouts().Stopped() }
-func (s *State) Uncontrolled(to address.CAIP10) string              { return s.payouts().Uncontrolled(to) }
-func (s *State) TooSmallToClaim(id, asset string) bool              { return s.payouts().TooSmallToClaim(id, asset) }
-func (s *State) Ours(c Check) func(outpoint string) bool            { return s.payouts().Ours(c) }
+func (s *State) PausedBy() (by MemberID, until uint64, paused bool) { return payoutsOf(s).PausedBy() }
+func (s *State) Stopped() string                                    { return payoutsOf(s).Stopped() }
+func (s *State) Uncontrolled(to address.CAIP10) string              { return payoutsOf(s).Uncontrolled(to) }
+func (s *State) TooSmallToClaim(id, asset string) bool {
+	return payoutsOf(s).TooSmallToClaim(id, asset)
+}
+func (s *State) Ours(c Check) func(outpoint string) bool { return payoutsOf(s).Ours(c) }

@@ -57,7 +57,7 @@ func (x *execution) bondKey(m MemberID, k BondKey) Code {
 		return OK
 	}
 	own := 0
-	for _, v := range s.Vouchers.all() {
+	for _, v := range s.Vouchers.All() {
 		if v.Member == m {
 			own++
 		}
@@ -66,7 +66,7 @@ func (x *execution) bondKey(m MemberID, k BondKey) Code {
 		return Limit
 	}
 	s.Vouchers.put(at, Vouched{Member: m, Terms: t})
-	s.custody().Watch(Watch{Chain: Bitcoin, Address: at, Purpose: PurposeBond, From: s.Tips.at(Bitcoin).Height})
+	custodyOf(s).Watch(Watch{Chain: Bitcoin, Address: at, Purpose: PurposeBond, From: s.Tips.at(Bitcoin).Height})
 	x.emit(Event{Name: "bond-key", Note: at})
 	return OK
 }
@@ -125,13 +125,13 @@ func (s *State) TheftCover() fixed.Int {
 		return fixed.Int{}
 	}
 	of := map[MemberID]uint64{}
-	for _, b := range s.External.all() {
+	for _, b := range s.External.All() {
 		if s.BondCounts(b) > 0 {
 			of[s.Vouchers.at(b.Address).Member] += b.Sats
 		}
 	}
 	least := ^uint64(0)
-	for _, e := range s.committee().ExposedEpochs() {
+	for _, e := range committeeOf(s).ExposedEpochs() {
 		var sats []uint64
 		for _, m := range e.Members {
 			sats = append(sats, of[m.ID])
@@ -153,7 +153,7 @@ func (s *State) TheftCover() fixed.Int {
 
 // checkExternal: every coin lies at an address of a member.
 func (s *State) checkExternal() error {
-	for id, b := range s.External.all() {
+	for id, b := range s.External.All() {
 		if !s.Vouchers.has(b.Address) || b.Sats < minBondSats {
 			return fmt.Errorf("external bond %s: %+v", id, b)
 		}

@@ -29,7 +29,7 @@ func (c *cluster) vouch(i int, sats uint64) InflowFact {
 		c.t.Fatalf("key of member %d: %s", i, code)
 	}
 	at := ""
-	for a, v := range c.s.Vouchers.all() {
+	for a, v := range c.s.Vouchers.All() {
 		if v.Member == c.s.Epoch().Members[i].ID {
 			at = a
 		}
@@ -103,7 +103,7 @@ func TestFirstDepositIsCovered(t *testing.T) {
 		c.vouch(i, 100_000_000)
 	}
 	c.deposit(id, "btc", PurposeSupply, "100000001")
-	if c.s.lending().SuppliedIn(id, "btc").IsZero() {
+	if lendingOf(c.s).SuppliedIn(id, "btc").IsZero() {
 		t.Error("the first deposit is not taken, although bonds cover it")
 	}
 }
@@ -150,9 +150,9 @@ func TestCoverageLimits(t *testing.T) {
 	loss.refresh()
 
 	id := accountOf(theft, lender)
-	had := theft.s.lending().SuppliedIn(id, "usdt.eth")
+	had := lendingOf(theft.s).SuppliedIn(id, "usdt.eth")
 	theft.deposit(id, "usdt.eth", PurposeSupply, "1000000000")
-	if s := theft.s.Suspense.at(id + "/usdt.eth"); s.Reason != string(Uncovered) || had.Less(theft.s.lending().SuppliedIn(id, "usdt.eth")) {
+	if s := theft.s.Suspense.at(id + "/usdt.eth"); s.Reason != string(Uncovered) || had.Less(lendingOf(theft.s).SuppliedIn(id, "usdt.eth")) {
 		t.Errorf("supply without cover: %+v", s)
 	}
 	theft.accepts(borrower, theft.borrowUSDT("1000000000"))
@@ -160,7 +160,7 @@ func TestCoverageLimits(t *testing.T) {
 		theft.vouch(i, 1_000_000_000)
 	}
 	theft.deposit(id, "usdt.eth", PurposeSupply, "1000000000")
-	if !had.Less(theft.s.lending().SuppliedIn(id, "usdt.eth")) {
+	if !had.Less(lendingOf(theft.s).SuppliedIn(id, "usdt.eth")) {
 		t.Error("covered supply is not taken")
 	}
 

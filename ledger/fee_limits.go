@@ -51,7 +51,7 @@ func (s *State) paysAbove(l core.FeeLimits) bool {
 	if old, _ := s.Chain(l.Chain); l.MaxRate >= old.MaxRate || Numbered(l.Chain) {
 		return false
 	}
-	for id := range s.Live.all() {
+	for id := range s.Live.All() {
 		if b := s.Batches.row(id); b.Kind == BatchPay && b.Chain == l.Chain && b.Newest().FeeRate() > l.MaxRate {
 			return true
 		}

@@ -53,7 +53,7 @@ func TestFloatsNeedNoOperator(t *testing.T) {
 		}
 		waiting := open[:0]
 		for _, d := range open {
-			if m.s.lending().SupplyShares(d.user.id, d.asset).IsZero() {
+			if lendingOf(m.s).SupplyShares(d.user.id, d.asset).IsZero() {
 				waiting = append(waiting, d)
 				continue
 			}
@@ -149,10 +149,10 @@ func TestFloatSaleHasItsPriceAndItsChecks(t *testing.T) {
 		s.Pools.put("eth", p)
 	})
 
-	float, books, supplied := m.vault(Ethereum, address.RoleHot).Float, m.s.Books("eth"), m.s.lending().SuppliedIn(buyer.id, "eth")
+	float, books, supplied := m.vault(Ethereum, address.RoleHot).Float, m.s.Books("eth"), lendingOf(m.s).SuppliedIn(buyer.id, "eth")
 	m.ok(m.refill(buyer, usdtPool))
 	if m.vault(Ethereum, address.RoleHot).Float != must(fixed.Add(float, o.Cost)) || m.s.Books("eth") != books ||
-		m.s.lending().SuppliedIn(buyer.id, "eth") != must(fixed.Sub(supplied, o.Cost)) || m.s.lending().SuppliedIn(buyer.id, usdtPool) != o.Amount {
+		lendingOf(m.s).SuppliedIn(buyer.id, "eth") != must(fixed.Sub(supplied, o.Cost)) || lendingOf(m.s).SuppliedIn(buyer.id, usdtPool) != o.Amount {
 		t.Errorf("after the sale of %+v, the buyer has %+v and the vault %+v", o, m.s.Accounts.at(buyer.id).Positions, m.vault(Ethereum, address.RoleHot))
 	}
 	refused("a second time", buyer, usdtPool, UnknownOffer, func(*State) {})

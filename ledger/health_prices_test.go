@@ -133,7 +133,7 @@ func TestStaleDustDoesNotHoldUpLiquidatorsPayouts(t *testing.T) {
 		o := c.withdrawBTC(liquidator, "50000000")
 		c.tick(2_000)
 		if o = c.s.Outflows.at(o.ID); o.State == Queued {
-			t.Errorf("dust %v: the withdrawal is not planned: %s", dust, c.s.payouts().PlanGates(o))
+			t.Errorf("dust %v: the withdrawal is not planned: %s", dust, payoutsOf(c.s).PlanGates(o))
 		}
 	}
 }

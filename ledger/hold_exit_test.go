@@ -19,7 +19,7 @@ func TestForkHoldEndsAfterUnplannedSpend(t *testing.T) {
 	c.some(3, KindForeign, ForeignFact{Chain: Bitcoin, Resource: b.Anchor, TxID: "unplanned", Height: c.s.Tips.at(Bitcoin).Height, Block: "other"})
 
 	refund := OutflowAct{Batch: b.ID, Outcome: VoteRefund, TxID: "unplanned"}
-	if code := c.s.payouts().OutflowPossible(ProposeLeaveHold, refund); code != OK {
+	if code := payoutsOf(c.s).OutflowPossible(ProposeLeaveHold, refund); code != OK {
 		t.Fatalf("a vote to refund the payout is rejected with %s", code)
 	}
 	c.voted(Proposal{Kind: ProposeLeaveHold, Text: "its anchor is gone", Act: &refund})

@@ -20,7 +20,7 @@ func runOnDeficit(t *testing.T, version uint64) (c *cluster, runner, second wall
 	c.settle()
 	c.prices("3000000000000", "250000000000", "100000000")
 	c.inheritDeficit(liquidator, borrower)
-	may, limited := c.s.lending().MayWithdraw(c.s.Accounts.at(accountOf(c, runner)), c.s.Pools.at("usdt.eth"))
+	may, limited := lendingOf(c.s).MayWithdraw(c.s.Accounts.at(accountOf(c, runner)), c.s.Pools.at("usdt.eth"))
 	if !limited {
 		t.Fatal("the pool has no deficit limit")
 	}

@@ -68,7 +68,7 @@ func (x *execution) inflow(m MemberID, f InflowFact) Code {
 		if s.Coins.at(f.ID).State == CoinSpent {
 			s.Coins.delete(f.ID) // it is back, and what spends it is final
 		} else {
-			s.custody().CoinIn(f, sats)
+			custodyOf(s).CoinIn(f, sats)
 		}
 		x.credit(in)
 	default:
@@ -86,7 +86,7 @@ func (x *execution) awaitSweep(in Inflow) {
 		s.putActive(acc) // is not dropped while its coins are on their way
 	}
 	if in.Chain != Bitcoin { // Each coin is moved by itself (payouts/bitcoin_rekey_deposits.go).
-		s.payouts().Wait(in.Address+"/"+in.Asset, in.ID)
+		payoutsOf(s).Wait(in.Address+"/"+in.Asset, in.ID)
 	}
 	s.keepForDeposit(in)
 	x.emit(Event{Name: "inflow-waiting", Account: in.Account, Asset: in.Asset, Amount: in.Amount.String(), Note: in.ID})
@@ -107,21 +107,21 @@ func (x *execution) creditPart(in Inflow, anySize bool) {
 	s.Seen.delete(lending.SeenKey(in.Account, in.ID))
 	in.Account = s.beneficiary(in.Account)
 	reinstated := x.lending().ReinstateAtPar(in.Account, in.Asset, repayment, in.Millis)
-	if !repays && (!reinstated.IsZero() || s.lending().RepaysInstead(in, anySize)) {
+	if !repays && (!reinstated.IsZero() || lendingOf(s).RepaysInstead(in, anySize)) {
 		repays, in.Purpose = true, PurposeRepay
 	}
-	before, suspended := s.lending().SupplyShares(in.Account, in.Asset), s.Pools.at(in.Asset).Suspended
+	before, suspended := lendingOf(s).SupplyShares(in.Account, in.Asset), s.Pools.at(in.Asset).Suspended
 	var reason string
 	left := in.Amount
 	if repays {
 		reason = x.lend(func(s *State) (why string, code Code) {
-			left, why, code = s.lending().Repay(in.Account, in.Asset, repayment)
+			left, why, code = lendingOf(s).Repay(in.Account, in.Asset, repayment)
 			return why, code
 		})
 	} else {
 		reason = x.lend(func(s *State) (string, Code) {
-			s.lending().Sync()
-			return s.lending().CreditSupply(in.Account, in.Asset, in.Amount, anySize)
+			lendingOf(s).Sync()
+			return lendingOf(s).CreditSupply(in.Account, in.Asset, in.Amount, anySize)
 		})
 	}
 	s = x.s
@@ -140,8 +140,8 @@ func (x *execution) creditPart(in Inflow, anySize bool) {
 	}
 	acc := s.Accounts.at(in.Account)
 	acc.Credited = true
-	if got := s.lending().SupplyShares(in.Account, in.Asset); before.Less(got) {
-		acc = s.lending().AddUnfinal(acc, in, must(fixed.Sub(got, before)))
+	if got := lendingOf(s).SupplyShares(in.Account, in.Asset); before.Less(got) {
+		acc = lendingOf(s).AddUnfinal(acc, in, must(fixed.Sub(got, before)))
 	}
 	s.putActive(acc)
 	s.Inflows.put(in.ID, in)
@@ -160,7 +160,7 @@ func (x *execution) lend(f func(*State) (string, Code)) string {
 	if code != OK {
 		panic("booking a deposit: " + string(code))
 	}
-	x.s.lending().RefreshRates()
+	lendingOf(x.s).RefreshRates()
 	return reason
 }
 
@@ -216,7 +216,7 @@ func (s *State) seenBy(chain string) uint64 {
 func (x *execution) swept(o Outflow, paid bool, kept fixed.Int) {
 	if a, _ := x.s.Asset(o.Asset); a.IsNative() {
 		if !paid {
-			x.s.payouts().Uncarry(o, true)
+			payoutsOf(x.s).Uncarry(o, true)
 			return
 		}
 		x.creditSweptEther(o)
@@ -255,7 +255,7 @@ func (x *execution) swept(o Outflow, paid bool, kept fixed.Int) {
 			continue
 		}
 		x.s.Inflows.put(id, in)
-		x.s.payouts().Wait(in.Address+"/"+in.Asset, id)
+		payoutsOf(x.s).Wait(in.Address+"/"+in.Asset, id)
 	}
 }
 
@@ -274,14 +274,14 @@ func (x *execution) nativeInflow(m MemberID, w Watch, f InflowFact) Code {
 		return Halted
 	}
 	more := must(fixed.Sub(f.Amount, from.Received))
-	if !s.payouts().WorthSweep(more, from) {
+	if !payoutsOf(s).WorthSweep(more, from) {
 		return BelowMin
 	}
 	if !x.committee().CountFact(m, KindInflow, f, s.Epoch().Q()) {
 		return OK
 	}
 	defer x.payouts().Moves(f.Chain, f.Height)()
-	charge := s.payouts().NativeCharge(from)
+	charge := payoutsOf(s).NativeCharge(from)
 	more, from = must(fixed.Sub(more, charge)), from.Receive(charge)
 	in := Inflow{
 		ID: f.ID, Chain: f.Chain, Asset: f.Asset, Address: f.Address, Account: w.Account,
@@ -298,7 +298,7 @@ func (x *execution) nativeInflow(m MemberID, w Watch, f InflowFact) Code {
 	s.Pools.put(f.Asset, p)
 	key := f.Address + "/" + f.Asset
 	s.Waiting.put(key, append(slices.Clone(s.Waiting.at(key)), f.ID))
-	s.payouts().SweepDue(key)
+	payoutsOf(s).SweepDue(key)
 	x.credit(in)
 	return OK
 }
@@ -332,7 +332,7 @@ func (x *execution) repaySeen(m MemberID, f RepaySeenFact) Code {
 	if in, ok := s.Inflows.get(f.ID); ok && in.State != InflowWaiting && in.State != InflowSweeping || s.Seen.has(key) {
 		return DuplicateInflow
 	}
-	if !x.committee().CountFact(m, KindRepaySeen, f, s.Epoch().FactQuorum) || s.Seen.len() >= lending.MaxSeen || len(s.lending().SeenRepayments(w.Account)) >= lending.MaxSeenOfAccount {
+	if !x.committee().CountFact(m, KindRepaySeen, f, s.Epoch().FactQuorum) || s.Seen.len() >= lending.MaxSeen || len(lendingOf(s).SeenRepayments(w.Account)) >= lending.MaxSeenOfAccount {
 		return OK
 	}
 	s.Seen.put(key, SeenRepay{Asset: f.Asset, Amount: f.Amount, Until: s.Millis + s.Params.RepayGraceSec*1000})

@@ -174,11 +174,11 @@ func (x *execution) repayFromSupply(r Request) Code {
 }
 
 func (x *execution) repayOwnDebt(id AccountID, pool string, amount fixed.Int, all bool) Code {
-	paid, code := x.s.lending().RepayFromSupply(id, pool, amount, all)
+	paid, code := lendingOf(x.s).RepayFromSupply(id, pool, amount, all)
 	if code != OK {
 		return code
 	}
-	x.s.lending().RefreshRates()
+	lendingOf(x.s).RefreshRates()
 	x.emit(Event{Name: "repaid-from-supply", Account: id, Asset: pool, Amount: paid.String()})
 	return OK
 }
@@ -190,7 +190,7 @@ func (x *execution) cancelOutflow(r Request) Code {
 	if !ok || o.Account != r.account {
 		return UnknownOutflow
 	}
-	if o.State != Queued || !x.s.payouts().Refundable(o) {
+	if o.State != Queued || !payoutsOf(x.s).Refundable(o) {
 		return NotAllowed
 	}
 	if x.s.quenching() || x.s.InDoubt(o) {

@@ -21,17 +21,17 @@ func SignKeyNotice(n address.KeyNotice, identity ed25519.PrivateKey) KeyNoticeSi
 
 // KeyNotice returns the notice of a key generation, or false if no such keys have been activated.
 func (s *State) KeyNotice(generation uint64) (address.KeyNotice, bool) {
-	return s.committee().KeyNotice(generation)
+	return committeeOf(s).KeyNotice(generation)
 }
 
 // KeyNoticeSignatures returns the members' signatures of a generation's notice.
 func (s *State) KeyNoticeSignatures(generation uint64) []MemberSig {
-	return s.committee().KeyNoticeSignatures(generation)
+	return committeeOf(s).KeyNoticeSignatures(generation)
 }
 
 // AwaitsKeyNotice returns the notice of the newest keys if a current member has yet to sign it.
 func (s *State) AwaitsKeyNotice(m MemberID) (address.KeyNotice, bool) {
-	return s.committee().AwaitsKeyNotice(m)
+	return committeeOf(s).AwaitsKeyNotice(m)
 }
 
 // KeyFingerprint returns the fingerprint of the newest keys, or "" if there are no keys.

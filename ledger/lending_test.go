@@ -50,7 +50,7 @@ func want(t *testing.T, s *State, code Code, op func(*State) Code) {
 		t.Fatalf("code %s, want %s", got, code)
 	}
 	if code == OK {
-		w.lending().RefreshRates()
+		lendingOf(w).RefreshRates()
 		*s = *w
 	}
 	if err := s.checkLending(); err != nil {
@@ -61,7 +61,7 @@ func want(t *testing.T, s *State, code Code, op func(*State) Code) {
 func supplied(t *testing.T, s *State, who, pool, amount string) {
 	t.Helper()
 	want(t, s, OK, func(s *State) Code {
-		reason, code := s.lending().Supply(who, pool, n(amount))
+		reason, code := lendingOf(s).Supply(who, pool, n(amount))
 		if reason != "" {
 			t.Fatalf("suspended: %s", reason)
 		}
@@ -72,7 +72,7 @@ func supplied(t *testing.T, s *State, who, pool, amount string) {
 // borrows runs borrow and creates the outflow, as the command does.
 func borrows(who, pool, amount string) func(*State) Code {
 	return func(s *State) Code {
-		minted, code := s.lending().Borrow(who, pool, n(amount))
+		minted, code := lendingOf(s).Borrow(who, pool, n(amount))
 		open(s, Outflow{Kind: OutflowBorrow, Account: who, Asset: pool, Gross: n(amount), Minted: minted})
 		return code
 	}
@@ -80,7 +80,7 @@ func borrows(who, pool, amount string) func(*State) Code {
 
 func withdraws(who, pool, amount string) func(*State) Code {
 	return func(s *State) Code {
-		gross, code := s.lending().Withdraw(who, pool, n(amount), false)
+		gross, code := lendingOf(s).Withdraw(who, pool, n(amount), false)
 		open(s, Outflow{Kind: OutflowWithdraw, Account: who, Asset: pool, Gross: gross})
 		return code
 	}

@@ -30,9 +30,9 @@ func (x *execution) liquidate(r Request) Code {
 	}
 	borrower := core.Hex16(r.Borrower)
 	before := x.s.View()
-	before.lending().Sync()
+	lendingOf(before).Sync()
 	s := x.s
-	l, code := s.lending().Liquidate(r.account, borrower, r.Pool, r.CollateralPool, amount)
+	l, code := lendingOf(s).Liquidate(r.account, borrower, r.Pool, r.CollateralPool, amount)
 	if code != OK {
 		return code
 	}
@@ -41,7 +41,7 @@ func (x *execution) liquidate(r Request) Code {
 		x.lending().BearBadDebt(borrower, l.BadDebt)
 		return OK
 	}
-	rec, code := l.Record(before.lending(), s.lending(), r.account, borrower, r.Pool, r.CollateralPool, amount)
+	rec, code := l.Record(lendingOf(before), lendingOf(s), r.account, borrower, r.Pool, r.CollateralPool, amount)
 	if code != OK {
 		return code
 	}
@@ -70,7 +70,7 @@ func (x *execution) liquidate(r Request) Code {
 func (x *execution) assessLiquidated(rec *LiquidationRecord) {
 	lost, applied := x.assess(rec.Borrower, &lending.QueuedPayouts{})
 	switch {
-	case applied || x.s.lending().HasFinalSupply(rec.Borrower):
+	case applied || lendingOf(x.s).HasFinalSupply(rec.Borrower):
 		x.emitWrittenOff(rec.Borrower, rec.Liquidator, lost)
 	case len(lost) > 0:
 		if rec.BadDebt = lost; !x.s.Accounts.at(rec.Borrower).Indebted() {
@@ -113,7 +113,7 @@ func (x *execution) refundBeforeWriteOff(r Request, amount fixed.Int) Code {
 	if s.Version < 3 || s.Has(core.BookedLosses) || s.Accounts.at(borrower).Outflows == 0 {
 		return OK
 	}
-	if l, code := s.View().lending().Liquidate(r.account, borrower, r.Pool, r.CollateralPool, amount); code != OK || len(l.BadDebt) == 0 {
+	if l, code := lendingOf(s.View()).Liquidate(r.account, borrower, r.Pool, r.CollateralPool, amount); code != OK || len(l.BadDebt) == 0 {
 		return OK
 	}
 	for _, id := range s.Queue.keys() {
@@ -136,7 +136,7 @@ func (x *execution) cover(r Request) Code {
 	if !s.Pools.has(r.Pool) {
 		return UnknownPool
 	}
-	if !s.lending().MayCover(r.account) {
+	if !lendingOf(s).MayCover(r.account) {
 		return NotAllowed
 	}
 	amount, err := fixed.Parse(r.Amount.Units)
@@ -146,11 +146,11 @@ func (x *execution) cover(r Request) Code {
 	if amount.IsZero() {
 		return BelowMin
 	}
-	covered, code := s.lending().CoverDeficit(r.account, r.Pool, amount)
+	covered, code := lendingOf(s).CoverDeficit(r.account, r.Pool, amount)
 	if code != OK {
 		return code
 	}
-	s.lending().RefreshRates()
+	lendingOf(s).RefreshRates()
 	x.emit(Event{Name: "covered", Account: r.account, Asset: r.Pool, Amount: covered.String(), Note: address.ActionCoverDeficit})
 	return OK
 }

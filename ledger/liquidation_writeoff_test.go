@@ -18,7 +18,7 @@ func TestUnfinalDustDoesNotPostponeWriteOff(t *testing.T) {
 		c.refresh()
 		c.accepts(liquidator, c.liquidate(borrower, "max", "", "0"))
 		c.explainedLiquidation()
-		if owed := c.s.lending().OwedIn(id, "usdt.eth"); version >= 3 && !near(owed, n("3000000")) {
+		if owed := lendingOf(c.s).OwedIn(id, "usdt.eth"); version >= 3 && !near(owed, n("3000000")) {
 			t.Errorf("the borrower owes %s on a deposit of 3 USD", owed)
 		}
 		if code := c.ask(runner, c.payout(address.ActionWithdraw, "usdt.eth", c.lessFees(accountOf(c, runner), "50000000000").String(), payeeETH, "10000000")); code != want {
@@ -87,7 +87,7 @@ func TestDebtWithoutCollateralIsWrittenOff(t *testing.T) {
 		// The deposit confirms after all. Its owner has had it once already.
 		f.Height, f.Block = c.s.Tips.at(Bitcoin).Height, "block-3"
 		c.all(KindInflow, f)
-		has := must(fixed.Add(c.s.lending().SuppliedIn(id, "btc"), c.s.Suspense.at(id+"/btc").Amount))
+		has := must(fixed.Add(lendingOf(c.s).SuppliedIn(id, "btc"), c.s.Suspense.at(id+"/btc").Amount))
 		if p := c.s.Pools.at("btc"); !has.IsZero() || !near(p.Deficit, fixed.Int{}) || c.s.ReversalDebts.len() != 0 {
 			t.Errorf("after the deposit came back its owner has %s, and the deficit is %s", has, p.Deficit)
 		}
@@ -97,8 +97,8 @@ func TestDebtWithoutCollateralIsWrittenOff(t *testing.T) {
 func TestLiquidationThatRepaysNothingIsRefused(t *testing.T) {
 	for version, want := range map[uint64]Code{3: NoCollateral, 4: InsufficientBalance} { // From version 4 on it costs a base unit.
 		c, loan, code := liquidateDust(t, version)
-		if code != want || !c.s.lending().SupplyShares(loan, "eth").IsZero() {
-			t.Errorf("rules %d: %s, and the empty account has %s wei", version, code, c.s.lending().SupplyShares(loan, "eth"))
+		if code != want || !lendingOf(c.s).SupplyShares(loan, "eth").IsZero() {
+			t.Errorf("rules %d: %s, and the empty account has %s wei", version, code, lendingOf(c.s).SupplyShares(loan, "eth"))
 		}
 	}
 }
@@ -111,7 +111,7 @@ func (c *cluster) writeOffOf(borrower wallet, pool string) address.Command {
 }
 
 func (c *cluster) holdsBTC(id AccountID) fixed.Int {
-	return must(fixed.Add(c.s.lending().SuppliedIn(id, "btc"), c.s.Suspense.at(id+"/btc").Amount))
+	return must(fixed.Add(lendingOf(c.s).SuppliedIn(id, "btc"), c.s.Suspense.at(id+"/btc").Amount))
 }
 
 // The deposit is undone while its withdrawal is still queued, so nothing has been lost yet.
@@ -154,9 +154,9 @@ func TestWriteOffRefundsQueuedWithdrawal(t *testing.T) {
 
 func TestSmallReversalDoesNotPostponeWriteOff(t *testing.T) {
 	c, liquidator, borrower := dipped(t, "3000000000000", underRules(3))
-	c.s.lending().NoteReversalDebt(&fixed.Calc{}, accountOf(c, borrower), "usdt.eth", n("100000000"))
+	lendingOf(c.s).NoteReversalDebt(&fixed.Calc{}, accountOf(c, borrower), "usdt.eth", n("100000000"))
 	c.accepts(liquidator, c.liquidate(borrower, "max", "", "0"))
-	if owed := c.s.lending().OwedIn(accountOf(c, borrower), "usdt.eth"); !owed.IsZero() {
+	if owed := lendingOf(c.s).OwedIn(accountOf(c, borrower), "usdt.eth"); !owed.IsZero() {
 		t.Errorf("the borrower still owes %s", owed)
 	}
 }
@@ -200,7 +200,7 @@ func TestBondsDoNotPayForOrdinaryReorganization(t *testing.T) {
 	}
 	f.Height, f.Block = c.s.Tips.at(Bitcoin).Height, "block-3"
 	c.all(KindInflow, f)
-	if left := c.s.lending().SuppliedIn(bond, "btc"); !near(left, n("60000000")) {
+	if left := lendingOf(c.s).SuppliedIn(bond, "btc"); !near(left, n("60000000")) {
 		t.Errorf("the bond has %s of 60000000, and the treasury has %s", left, c.s.Pools.at("btc").TreasuryShares)
 	}
 }

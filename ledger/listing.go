@@ -58,7 +58,7 @@ func (s *State) MayAdd(a Addition) error {
 
 // proposedChains are those about which members vote, or which wait for their time.
 func (s *State) proposedChains() (all []ChainParam) {
-	for _, b := range s.Ballots.all() {
+	for _, b := range s.Ballots.All() {
 		if b.Proposal.Kind == ProposeChain {
 			all = append(all, *b.Proposal.Add.Chain)
 		}
@@ -130,7 +130,7 @@ func (x *execution) carryOutAddition(a Addition) (next uint64, code Code) {
 	s.list()
 	s.Pools.put(a.Asset.ID, lending.NewPool(*a.Pool, *a.Asset, s.Time()))
 	x.emit(Event{Name: "asset-listed", Asset: a.Asset.ID})
-	return 0, s.lending().RefreshRates()
+	return 0, lendingOf(s).RefreshRates()
 }
 
 // addressAccounts registers the addresses of a slice of the accounts that are older than

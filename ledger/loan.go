@@ -84,10 +84,10 @@ func (x *execution) openLoan(r Request) Code {
 	if !s.Pools.has(r.CollateralPool) || !s.Pools.has(r.Pool) {
 		return UnknownPool
 	}
-	if a, _ := s.Asset(r.CollateralPool); r.refused || !a.Knows(r.RefundTo.Address) || s.payouts().RefusedDestination(r.account, r.RefundTo) {
+	if a, _ := s.Asset(r.CollateralPool); r.refused || !a.Knows(r.RefundTo.Address) || payoutsOf(s).RefusedDestination(r.account, r.RefundTo) {
 		return DestinationRefused
 	}
-	if a, _ := s.Asset(r.Pool); r.OverpaymentTo != (address.CAIP10{}) && (!a.Knows(r.OverpaymentTo.Address) || s.payouts().RefusedDestination(r.account, r.OverpaymentTo)) {
+	if a, _ := s.Asset(r.Pool); r.OverpaymentTo != (address.CAIP10{}) && (!a.Knows(r.OverpaymentTo.Address) || payoutsOf(s).RefusedDestination(r.account, r.OverpaymentTo)) {
 		return DestinationRefused
 	}
 	var c fixed.Calc
@@ -120,7 +120,7 @@ func (x *execution) openLoan(r Request) Code {
 // and fills in what follows from the prices of this moment.
 func (x *execution) tryTerms(id AccountID, l Loan) (Loan, Code) {
 	s := x.s
-	if reason, code := s.lending().Supply(id, l.CollateralPool, l.Collateral); code != OK {
+	if reason, code := lendingOf(s).Supply(id, l.CollateralPool, l.Collateral); code != OK {
 		return l, code
 	} else if reason != "" {
 		return l, Code(reason)
@@ -129,7 +129,7 @@ func (x *execution) tryTerms(id AccountID, l Loan) (Loan, Code) {
 		return l, code
 	}
 	s = x.s
-	h, code := s.lending().WeighAccount(s.Accounts.at(id), lending.Cautious)
+	h, code := lendingOf(s).WeighAccount(s.Accounts.at(id), lending.Cautious)
 	if code != OK {
 		return l, code
 	}
@@ -149,7 +149,7 @@ func (x *execution) tryTerms(id AccountID, l Loan) (Loan, Code) {
 	if back.Gross != l.Collateral {
 		back.MaxFee = back.MaxFee.Min(halfOf(back.Gross))
 	}
-	return l, s.payouts().Affordable(back)
+	return l, payoutsOf(s).Affordable(back)
 }
 
 // returnablePart is how much of an expired loan's collateral one payout gives back. From protocol
@@ -247,11 +247,11 @@ func (x *execution) advanceLoan(id AccountID) {
 // or not final yet.
 func (x *execution) grantLoan(id AccountID, l Loan) Code {
 	s := x.s
-	s.lending().Sync()
+	lendingOf(s).Sync()
 	acc := s.Accounts.at(id)
 	var c fixed.Calc
 	need := l.needs(&c, s.Pools.at(l.CollateralPool))
-	have := c.Add(s.lending().Collateral(acc, acc.Position(l.CollateralPool)), fixed.New(loanRounding))
+	have := c.Add(lendingOf(s).Collateral(acc, acc.Position(l.CollateralPool)), fixed.New(loanRounding))
 	if c.Err() != nil {
 		return Arith
 	}
@@ -263,7 +263,7 @@ func (x *execution) grantLoan(id AccountID, l Loan) Code {
 		return code
 	}
 	s = x.s
-	code = s.lending().PassGates(s.Accounts.at(id), s.Params.PriceMaxAge, func(h Health) Code {
+	code = lendingOf(s).PassGates(s.Accounts.at(id), s.Params.PriceMaxAge, func(h Health) Code {
 		if fixed.Product(h.CollValue, fixed.New(l.LTV+s.Params.LoanSlippageBps)).Less(h.Debt()) {
 			return MaxLTV
 		}
@@ -291,9 +291,9 @@ func (x *execution) returnLoan(id AccountID, l Loan) Code {
 		return x.endReturn(id, l)
 	}
 	to := must(address.SplitCAIP10(l.RefundTo))
-	x.s.lending().Sync()
+	lendingOf(x.s).Sync()
 	pool := x.s.Pools.at(l.CollateralPool)
-	supplied, err := fixed.MulDivFloor(x.s.lending().SupplyShares(id, l.CollateralPool), pool.SupplyIndex, fixed.Ray)
+	supplied, err := fixed.MulDivFloor(lendingOf(x.s).SupplyShares(id, l.CollateralPool), pool.SupplyIndex, fixed.Ray)
 	if err != nil {
 		return Arith
 	}

@@ -63,7 +63,7 @@ func (x *execution) lookAtDeferredLoans() {
 
 // checkDeferredLoans verifies that LoansDeferred names only loans that are deferred.
 func (s *State) checkDeferredLoans() error {
-	for key, id := range s.LoansDeferred.all() {
+	for key, id := range s.LoansDeferred.All() {
 		if l := s.Loans.at(id); l.Due == 0 || key != idleKey(l.Due, id) || s.Version < 3 {
 			return fmt.Errorf("loan %s is deferred as %s, and due at %d", id, key, l.Due)
 		}

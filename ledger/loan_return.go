@@ -99,7 +99,7 @@ func (s *State) noteReturnDeposit(in Inflow) {
 }
 
 func (s *State) bitcoinPending(height uint64) bool {
-	return height != 0 && s.lending().Pending(Unfinal{Chain: Bitcoin, Height: height})
+	return height != 0 && lendingOf(s).Pending(Unfinal{Chain: Bitcoin, Height: height})
 }
 
 // scheduleReturns follows every command and task. For each account written since before, it
@@ -161,7 +161,7 @@ func (x *execution) attemptReturns() {
 // attemptReturn pays what each leg can pay now, and cancels the retry unless a leg is blocked.
 func (x *execution) attemptReturn(id AccountID) {
 	s := x.s
-	s.lending().Sync()
+	lendingOf(s).Sync()
 	l, due := s.Loans.at(id), uint64(0)
 	for _, leg := range l.returnLegs() {
 		switch {
@@ -233,7 +233,7 @@ func (x *execution) returnLeg(id AccountID, leg returnTerms, depositHeight uint6
 
 // heldForReturn is what an account holds of an asset, in base units.
 func (s *State) heldForReturn(id AccountID, pool string) (supplied, suspended fixed.Int) {
-	supplied = must(fixed.MulDivFloor(s.lending().SupplyShares(id, pool), s.Pools.at(pool).SupplyIndex, fixed.Ray))
+	supplied = must(fixed.MulDivFloor(lendingOf(s).SupplyShares(id, pool), s.Pools.at(pool).SupplyIndex, fixed.Ray))
 	return supplied, s.Suspense.at(id + "/" + pool).Amount
 }
 
@@ -250,10 +250,10 @@ func (s *State) returnableSupply(p payouts.Payment, supplied fixed.Int) (fixed.I
 		}
 	}
 	shares := a.Position(p.Pool).Supply
-	final := must(fixed.Sub(shares, s.lending().Unfinal(a, p.Pool).Min(shares)))
+	final := must(fixed.Sub(shares, lendingOf(s).Unfinal(a, p.Pool).Min(shares)))
 	limit(must(fixed.MulDivFloor(final, pool.SupplyIndex, fixed.Ray)), notFinal)
 	limit(pool.Cash, NoLiquidity)
-	if left, limited := s.lending().MayWithdraw(a, pool); limited {
+	if left, limited := lendingOf(s).MayWithdraw(a, pool); limited {
 		limit(left, DeficitLimit)
 	}
 	if hour, _ := s.Capacities(p.Pool); !hour.IsZero() {
@@ -345,7 +345,7 @@ func (s *State) checkReturn(id AccountID, l Loan) error {
 
 // checkReturnIndex verifies that LoanReturns names only scheduled attempts.
 func (s *State) checkReturnIndex() error {
-	for key, id := range s.LoanReturns.all() {
+	for key, id := range s.LoanReturns.All() {
 		if due := s.Loans.at(id).Return.Due; due == 0 || key != idleKey(due, id) {
 			return fmt.Errorf("the return of loan %s is scheduled as %s, and due at %d", id, key, due)
 		}

@@ -130,7 +130,7 @@ func TestCollateralReturnsHoweverTheDebtEnds(t *testing.T) {
 			r.restart()
 			r.rounds(5)
 			r.expect(ReturnComplete, "", 1)
-			if o := r.returned("btc")[0]; o.State != Paid || o.To != payeeBTC(7) || !r.s.lending().SupplyShares(r.id, "btc").IsZero() {
+			if o := r.returned("btc")[0]; o.State != Paid || o.To != payeeBTC(7) || !lendingOf(r.s).SupplyShares(r.id, "btc").IsZero() {
 				t.Errorf("payout %+v, positions %+v", o, r.s.Accounts.at(r.id).Positions)
 			}
 			if r.s.LoanReturns.len() != 0 {
@@ -276,7 +276,7 @@ func TestReturnWaitsForWhatBlocksAPayout(t *testing.T) {
 
 // withoutSpendableCoins keeps Bitcoin payouts in the queue.
 func (r returningLoan) withoutSpendableCoins() {
-	for at, coin := range r.s.Coins.all() {
+	for at, coin := range r.s.Coins.All() {
 		coin.Height = 1 << 30
 		r.s.Coins.put(at, coin)
 	}
@@ -307,7 +307,7 @@ func TestRefundedLoanPayoutIsNoOverpayment(t *testing.T) {
 	r.asks(address.Command{Action: address.ActionCancelOutflow, Outflow: r.loan(r.id).Outflow})
 	r.rounds(3)
 	r.expect(ReturnComplete, "", 1)
-	if v := r.s.Returns(r.id)[1]; v.State != ReturnFailed || len(r.returned("btc")) != 0 || r.s.lending().SupplyShares(r.id, "btc").Less(fixed.New(10_000_000)) {
+	if v := r.s.Returns(r.id)[1]; v.State != ReturnFailed || len(r.returned("btc")) != 0 || lendingOf(r.s).SupplyShares(r.id, "btc").Less(fixed.New(10_000_000)) {
 		t.Errorf("%+v, payouts %+v", v, r.returned("btc"))
 	}
 }

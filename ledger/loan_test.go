@@ -17,7 +17,7 @@ func TestDustDoesNotBlockReturnOfLoanCollateral(t *testing.T) {
 			c.tick(60_000)
 		}
 		if l := c.loan(id); l.Phase != LoanReturned {
-			t.Errorf("dust %q: an hour after its window the loan is %s (%s) and holds %s", dust, l.Phase, l.Code, c.s.lending().SuppliedIn(id, "btc"))
+			t.Errorf("dust %q: an hour after its window the loan is %s (%s) and holds %s", dust, l.Phase, l.Code, lendingOf(c.s).SuppliedIn(id, "btc"))
 		}
 	}
 }

@@ -31,7 +31,7 @@ const (
 // dueForAssessment reports whether an account has debt and no supply that a liquidator could take.
 func (s *State) dueForAssessment(id AccountID) bool {
 	a := s.Accounts.at(id)
-	return s.Has(core.BookedLosses) && a.Indebted() && !s.lending().HasSeizableSupply(a)
+	return s.Has(core.BookedLosses) && a.Indebted() && !lendingOf(s).HasSeizableSupply(a)
 }
 
 // assess applies the held funds of an account that is dueForAssessment, and books the debt that its
@@ -41,12 +41,12 @@ func (x *execution) assess(id AccountID, queued *lending.QueuedPayouts) (lost []
 	if !s.dueForAssessment(id) {
 		return nil, false
 	}
-	s.lending().Sync()
+	lendingOf(s).Sync()
 	before := s.Accounts.at(id)
 	for _, o := range queuedOf(queued, s, before) {
 		x.payouts().Refund(o, fixed.Int{}, true)
 	}
-	for _, pool := range storage.KeysBelow(&s.Suspense.rw, id+"/", s.Pools.Len()) {
+	for _, pool := range storage.KeysBelow(suspendedByNameRows(&s.Suspense), id+"/", s.Pools.Len()) {
 		if s.Accounts.at(id).Indebted() {
 			x.lending().Pledge(id, pool, s.Millis)
 		}
@@ -73,13 +73,13 @@ func (s *State) inTransit(id AccountID) map[string]fixed.Int {
 			funds[d.asset] = addCapped(funds[d.asset], d.amount)
 		}
 	}
-	for _, in := range s.custody().ExpectedBack(id) {
+	for _, in := range custodyOf(s).ExpectedBack(id) {
 		funds[in.Asset] = addCapped(funds[in.Asset], in.Amount)
 	}
 	for _, o := range s.openPayouts(id) {
 		funds[o.Asset] = addCapped(funds[o.Asset], o.Gross)
 	}
-	for _, pool := range storage.KeysBelow(&s.Suspense.rw, id+"/", s.Pools.Len()) {
+	for _, pool := range storage.KeysBelow(suspendedByNameRows(&s.Suspense), id+"/", s.Pools.Len()) {
 		funds[pool] = addCapped(funds[pool], s.Suspense.at(id+"/"+pool).Amount)
 	}
 	return funds
@@ -94,8 +94,8 @@ func (s *State) openPayouts(id AccountID) (open []Outflow) {
 			open, missing = append(open, *o), missing-1
 		}
 	}
-	for _, batches := range []*table[uint64, uint64]{&s.Live, &s.OnHold} {
-		for batch := range batches.all() {
+	for _, batches := range []*numberByNumber{&s.Live, &s.OnHold} {
+		for batch := range batches.All() {
 			if missing == 0 {
 				return open
 			}
@@ -104,7 +104,7 @@ func (s *State) openPayouts(id AccountID) (open []Outflow) {
 			}
 		}
 	}
-	for outflow := range s.Queue.all() {
+	for outflow := range s.Queue.All() {
 		if missing == 0 {
 			break
 		}
@@ -117,7 +117,7 @@ func (s *State) openPayouts(id AccountID) (open []Outflow) {
 // A deposit without a state is being attested now, so it was not in transit.
 func (s *State) expectDeposit(in Inflow) (credited func()) {
 	if r := s.Recoveries.row(in.Account); r != nil && in.State != 0 && in.Millis <= r.Millis {
-		return s.lending().ExpectArrival(in.Account, in.Asset)
+		return lendingOf(s).ExpectArrival(in.Account, in.Asset)
 	}
 	return func() {}
 }
@@ -139,7 +139,7 @@ func (x *execution) recoverChanged(before *State) {
 // recoverWaiting follows up the recoveries that may have waited for a reliable price.
 func (x *execution) recoverWaiting() {
 	for _, id := range x.s.Recoveries.keys() {
-		if x.s.lending().HoldsRecoverable(id) {
+		if lendingOf(x.s).HoldsRecoverable(id) {
 			x.recoverLoss(id)
 		}
 	}
@@ -148,7 +148,7 @@ func (x *execution) recoverWaiting() {
 func (x *execution) recoverLoss(id AccountID) {
 	s := x.s
 	r := s.Recoveries.at(id)
-	awaited := slices.ContainsFunc(append(s.incomingFor(id), s.custody().Undone(id)...), func(in Inflow) bool { return in.Millis <= r.Millis }) ||
+	awaited := slices.ContainsFunc(append(s.incomingFor(id), custodyOf(s).Undone(id)...), func(in Inflow) bool { return in.Millis <= r.Millis }) ||
 		slices.ContainsFunc(s.openPayouts(id), func(o Outflow) bool { return o.ID < r.NextOutflow })
 	x.lending().Recover(id, awaited || s.dueForAssessment(id))
 }
@@ -158,7 +158,7 @@ func (x *execution) recoverLoss(id AccountID) {
 func (s *State) mayMoveFunds(r Request) Code {
 	switch r.Action {
 	case address.ActionLiquidate, address.ActionFillOffer, address.ActionRefillFloat, address.ActionCoverDeficit, address.ActionLockBond:
-		if s.lending().HoldsRecoverable(r.account) {
+		if lendingOf(s).HoldsRecoverable(r.account) {
 			return HasDebt
 		}
 		if s.mayLoseBalance(r.account) || r.Action == address.ActionFillOffer && s.mayLoseBalance(core.Hex16(r.Borrower)) {
@@ -170,5 +170,5 @@ func (s *State) mayMoveFunds(r Request) Code {
 
 // mayLoseBalance reports whether a debit or a reversed deposit is about to be charged to an account.
 func (s *State) mayLoseBalance(id AccountID) bool {
-	return s.AwaitsDebit(id) || slices.Contains(s.payouts().ReversedDepositors(), id)
+	return s.AwaitsDebit(id) || slices.Contains(payoutsOf(s).ReversedDepositors(), id)
 }

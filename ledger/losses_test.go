@@ -22,11 +22,11 @@ func wholeUSDT(units fixed.Int) int {
 }
 
 func (c *cluster) usdtOf(w wallet) int {
-	return wholeUSDT(c.s.lending().SuppliedIn(accountOf(c, w), "usdt.eth"))
+	return wholeUSDT(lendingOf(c.s).SuppliedIn(accountOf(c, w), "usdt.eth"))
 }
 
 func (c *cluster) usdtOwed(w wallet) int {
-	return wholeUSDT(c.s.lending().OwedIn(accountOf(c, w), "usdt.eth"))
+	return wholeUSDT(lendingOf(c.s).OwedIn(accountOf(c, w), "usdt.eth"))
 }
 
 // bookedUSDT is all that the pool has lost.
@@ -103,7 +103,7 @@ func TestOrderOfThoseWhoPayForBadDebt(t *testing.T) {
 			}
 			c.btcAt(btcCrashed)
 			c.accepts(lender, c.liquidate(borrower, "max", "", "0"))
-			bond := c.s.lending().SuppliedIn(c.s.BondID(c.s.Epoch().Members[0].ID, "usdt.eth"), "usdt.eth")
+			bond := lendingOf(c.s).SuppliedIn(c.s.BondID(c.s.Epoch().Members[0].ID, "usdt.eth"), "usdt.eth")
 			wantAbout(t, "the insurer", c.usdtOf(insurer), tc.insurer-tc.insurerPays)
 			wantAbout(t, "the bond", wholeUSDT(bond), tc.bond-tc.bondPays)
 			wantAbout(t, "the lender", c.usdtOf(lender), 100_000-28_571-tc.lendersPay)
@@ -185,7 +185,7 @@ func (c *cluster) mintSupply(id AccountID, pool string, amount fixed.Int) {
 	p := c.s.Pools.at(pool)
 	p.Credited = must(fixed.Add(p.Credited, amount))
 	c.s.Pools.put(pool, p)
-	if _, code := c.s.lending().Mint(id, pool, amount); code != OK {
+	if _, code := lendingOf(c.s).Mint(id, pool, amount); code != OK {
 		c.t.Fatal(code)
 	}
 }
@@ -424,7 +424,7 @@ func TestJumpIsConfirmedByTheRoundsAfterIt(t *testing.T) {
 		price := 50_000 * 100_000_000 * tc.jump / 1_000
 		for round := range 5 {
 			c.btcAt(decimal(price))
-			if suspect := c.s.lending().Suspected(c.s.Prices.at("btc")); suspect != (round < 4 || tc.suspect) {
+			if suspect := lendingOf(c.s).Suspected(c.s.Prices.at("btc")); suspect != (round < 4 || tc.suspect) {
 				t.Errorf("%s: suspect %d s after the jump: %v", name, 15*round, suspect)
 			}
 			price = price * tc.step / 1_000

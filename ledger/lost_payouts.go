@@ -87,7 +87,7 @@ func (s *State) InDoubt(o Outflow) bool {
 	if !s.mayBeLost(o) {
 		return false
 	}
-	for _, b := range s.Ballots.all() {
+	for _, b := range s.Ballots.All() {
 		if b.Proposal.RecordsPayout() && b.Proposal.Act.Outflow == o.ID && s.supported(b) {
 			return true
 		}
@@ -100,7 +100,7 @@ func (s *State) AwaitsDebit(id AccountID) bool {
 	if s.LostHistory == nil {
 		return false
 	}
-	for _, b := range s.Ballots.all() {
+	for _, b := range s.Ballots.All() {
 		if b.Proposal.Kind == ProposeDebit && b.Proposal.Act.Account == id && s.supported(b) {
 			return true
 		}
@@ -198,7 +198,7 @@ func (s *State) WhyNotAct(p Proposal) error {
 	case p.RecordsPayout():
 		return s.MayRecordPaid(*p.Act)
 	case p.Kind == ProposeLeaveHold && s.OnHold.has(p.Act.Batch):
-		return s.payouts().Contradiction(s.Batches.at(p.Act.Batch), *p.Act)
+		return payoutsOf(s).Contradiction(s.Batches.at(p.Act.Batch), *p.Act)
 	}
 	return nil
 }

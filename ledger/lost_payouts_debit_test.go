@@ -89,13 +89,13 @@ func TestBondCannotHideCollateralFromADebit(t *testing.T) {
 	c.refresh()
 	p := act(ProposeDebit, OutflowAct{Account: id, Asset: "usdt.eth", Amount: n("30000000000"), TxID: "lost"})
 	c.carried(p)
-	code := c.ask(w, c.lock(0, "btc", c.s.lending().SuppliedIn(id, "btc").String()))
+	code := c.ask(w, c.lock(0, "btc", lendingOf(c.s).SuppliedIn(id, "btc").String()))
 	c.secondVote(p)
 	c.refresh()
 	bond := c.s.BondID(c.s.Epoch().Members[0].ID, "btc")
 	if c.bookedUSDT() > 0 {
 		t.Errorf("the lock got %s; %d USDT are booked, and the insurer has %d of 40000; the borrower owes %d and owns a bond of %s sat that owes %s",
-			code, c.bookedUSDT(), c.usdtOf(insurer), c.usdtOwed(w), c.s.lending().SuppliedIn(bond, "btc"), c.s.lending().OwedIn(bond, "usdt.eth"))
+			code, c.bookedUSDT(), c.usdtOf(insurer), c.usdtOwed(w), lendingOf(c.s).SuppliedIn(bond, "btc"), lendingOf(c.s).OwedIn(bond, "usdt.eth"))
 	}
 }
 
@@ -115,7 +115,7 @@ func TestBondsDoNotPayForAPayoutThatIsDebited(t *testing.T) {
 	c.unhalt()
 	c.endRecovery()
 	c.secondVote(p)
-	bond := c.s.lending().SuppliedIn(c.s.BondID(c.s.Epoch().Members[0].ID, "btc"), "btc")
+	bond := lendingOf(c.s).SuppliedIn(c.s.BondID(c.s.Epoch().Members[0].ID, "btc"), "btc")
 	if bond.Less(n("49900000")) {
 		t.Errorf("nothing is lost, but the bond has %s of 50000000 sat, and the treasury %s", bond, c.s.Pools.at("btc").TreasuryBalance())
 	}

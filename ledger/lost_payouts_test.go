@@ -177,7 +177,7 @@ func TestDebitForALostRequest(t *testing.T) {
 			c.lostTransaction()
 		}
 		c.restart()
-		if supply := c.s.lending().SuppliedIn(id, "btc").String(); supply != "120000000" || c.lostByPool() != 0 {
+		if supply := lendingOf(c.s).SuppliedIn(id, "btc").String(); supply != "120000000" || c.lostByPool() != 0 {
 			t.Errorf("vote first: %v: the account has %s, and the pool lost %d", voteFirst, supply, c.lostByPool())
 		}
 		debit.TxID, debit.Amount = "0xAB", fixed.New(1)

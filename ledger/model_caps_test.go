@@ -192,7 +192,7 @@ func TestCanceledPayoutsDoNotExceedTheSupplyCap(t *testing.T) {
 		for _, o := range open {
 			c.ask(w, address.Command{Action: address.ActionCancelOutflow, Outflow: o})
 		}
-		if supplied := c.s.lending().SuppliedIn(id, "btc"); n("100000000").Less(supplied) {
+		if supplied := lendingOf(c.s).SuppliedIn(id, "btc"); n("100000000").Less(supplied) {
 			t.Errorf("the account supplies %s sat, and the cap is 1 BTC", supplied)
 		}
 	})
@@ -202,7 +202,7 @@ func TestCanceledPayoutsDoNotExceedTheSupplyCap(t *testing.T) {
 		c.accepts(lender, c.payout(address.ActionBorrow, "btc", "50000000", payeeBTC(1), "10000"))
 		c.all(KindInflow, c.inflowTo(id, "btc", PurposeRepay, "50000000"))
 		c.accepts(lender, address.Command{Action: address.ActionCancelOutflow, Outflow: loan})
-		if supplied, aside := c.s.lending().SuppliedIn(id, "btc"), c.s.Suspense.at(id+"/btc").Amount; !supplied.IsZero() || aside != n("50000000") {
+		if supplied, aside := lendingOf(c.s).SuppliedIn(id, "btc"), c.s.Suspense.at(id+"/btc").Amount; !supplied.IsZero() || aside != n("50000000") {
 			t.Errorf("the account supplies %s sat, and has %s in suspense", supplied, aside)
 		}
 	})

@@ -249,7 +249,7 @@ func (m *market) weighEther() {
 // mineBlocks confirms the newest transaction of each batch that a chain accepts.
 func (m *market) mineBlocks() {
 	stuck := map[string]bool{} // Ethereum senders with an underpriced transaction
-	for id := range m.s.Live.all() {
+	for id := range m.s.Live.All() {
 		b := m.s.Batches.at(id)
 		if b.Kind != BatchPay || m.mined[id] {
 			continue
@@ -307,7 +307,7 @@ func (m *market) units(asset string, coins float64) string {
 }
 
 func (m *market) has(u marketUser, asset string) float64 {
-	return m.coins(asset, m.s.lending().SuppliedIn(u.id, asset))
+	return m.coins(asset, lendingOf(m.s).SuppliedIn(u.id, asset))
 }
 
 // user opens an account and sends it a deposit.

@@ -260,7 +260,7 @@ func TestLoweredCapAppliesToAPayoutThatIsQueuedAgain(t *testing.T) {
 	id := m.parked(u, 25_000)
 	m.quorumVotes(Proposal{Kind: ProposeSet, Changes: []Change{{Pool: usdtPool, Name: "cap_day", Value: "1000000000"}}})
 	m.run(marketMinute)
-	if _, daily := m.s.payouts().Capacities(usdtPool); m.coins(usdtPool, daily) != 1_000 {
+	if _, daily := payoutsOf(m.s).Capacities(usdtPool); m.coins(usdtPool, daily) != 1_000 {
 		t.Fatalf("setup: the daily cap is %s", daily)
 	}
 	if m.gwei = 0.08; m.paidWithin(marketHour, id) {

@@ -38,7 +38,7 @@ func (x *execution) placeOffer(r Request) Code {
 		return NoDebt
 	case a.Position(o.CollateralPool).Supply.IsZero():
 		return NoCollateral
-	case len(s.lending().StoredOffers(o.Account)) >= MaxAccountOffers || s.Offers.len() >= MaxOffers || s.lending().CrowdedOut(o):
+	case len(lendingOf(s).StoredOffers(o.Account)) >= MaxAccountOffers || s.Offers.len() >= MaxOffers || lendingOf(s).CrowdedOut(o):
 		return OfferLimit
 	}
 	s.Offers.put(o.Key(), o)
@@ -47,7 +47,7 @@ func (x *execution) placeOffer(r Request) Code {
 }
 
 func (x *execution) cancelOffer(r Request) Code {
-	o, ok := x.s.lending().OpenOffer(r.account, r.Offer)
+	o, ok := lendingOf(x.s).OpenOffer(r.account, r.Offer)
 	if !ok {
 		return UnknownOffer
 	}
@@ -59,15 +59,15 @@ func (x *execution) cancelOffer(r Request) Code {
 // It settles as a liquidation does, but the treasury takes no fee and no debt is written off.
 func (x *execution) fillOffer(r Request) Code {
 	s, borrower := x.s, core.Hex16(r.Borrower)
-	o, ok := s.lending().OpenOffer(borrower, r.Offer)
+	o, ok := lendingOf(s).OpenOffer(borrower, r.Offer)
 	switch {
 	case !ok || o.Pool != r.Pool || o.CollateralPool != r.CollateralPool:
 		return UnknownOffer
 	case r.account == borrower:
 		return SelfLiquidation
 	}
-	s.lending().Sync()
-	z, code := s.lending().SaleOf(s.Accounts.at(borrower), o)
+	lendingOf(s).Sync()
+	z, code := lendingOf(s).SaleOf(s.Accounts.at(borrower), o)
 	if code != OK {
 		return code
 	}
@@ -75,17 +75,17 @@ func (x *execution) fillOffer(r Request) Code {
 	if code != OK {
 		return code
 	}
-	if s.lending().Lockable(r.account, o.Pool).Less(l.LiquidatorBurnt) {
+	if lendingOf(s).Lockable(r.account, o.Pool).Less(l.LiquidatorBurnt) {
 		return InsufficientBalance // A deposit that can still be undone must not buy another asset.
 	}
 	seller, err := lending.Withdrew(z.Borrower, s.Pools.at(o.CollateralPool), l.Seized) // It is sold at par, as in a withdrawal.
 	if err != nil {
 		return Arith
 	}
-	if code := s.lending().SettleClaims(&l, r.account, seller, z.Coll, z.Debt); code != OK {
+	if code := lendingOf(s).SettleClaims(&l, r.account, seller, z.Coll, z.Debt); code != OK {
 		return code
 	}
-	if code := s.lending().Gates(r.account); code != OK {
+	if code := lendingOf(s).Gates(r.account); code != OK {
 		return code
 	}
 	if code := s.backedWithoutBrokenChains(r.account); code != OK {
@@ -94,14 +94,14 @@ func (x *execution) fillOffer(r Request) Code {
 	if o.Left != fixed.Max {
 		o.Left = must(fixed.Sub(o.Left, l.Repaid))
 	}
-	after, code := s.lending().WeighAccount(s.Accounts.at(borrower), lending.Generous)
+	after, code := lendingOf(s).WeighAccount(s.Accounts.at(borrower), lending.Generous)
 	if code != OK {
 		return code
 	}
 	filler := s.Accounts.at(r.account)
 	filler.Liquidated = s.Millis
 	s.Accounts.put(filler.ID, filler)
-	s.lending().RefreshRates()
+	lendingOf(s).RefreshRates()
 	x.lending().RecordFill(o, OfferFill{
 		Offer: o.ID, Borrower: borrower, Filler: r.account, DebtPool: o.Pool, CollPool: o.CollateralPool,
 		Repaid: l.Repaid, Sold: l.Seized, HFBefore: z.Before.HF, HFAfter: after.HF,
@@ -153,11 +153,11 @@ func (s *State) offerNumbers(r Request, code Code) (limit, found string) {
 	case PriceLimit:
 		return v.MinPrice.String(), v.Price.String()
 	case InsufficientBalance:
-		if final, err := fixed.MulDivFloor(now.lending().Lockable(r.account, r.Pool), now.Pools.at(r.Pool).SupplyIndex, fixed.Ray); err == nil {
+		if final, err := fixed.MulDivFloor(lendingOf(now).Lockable(r.account, r.Pool), now.Pools.at(r.Pool).SupplyIndex, fixed.Ray); err == nil {
 			return final.String(), amount.String()
 		}
 	case DeficitLimit:
-		if left, _ := now.lending().MayWithdraw(now.Accounts.at(r.account), now.Pools.at(r.Pool)); v.Code == OK { // The limit is the filler's.
+		if left, _ := lendingOf(now).MayWithdraw(now.Accounts.at(r.account), now.Pools.at(r.Pool)); v.Code == OK { // The limit is the filler's.
 			return left.String(), amount.String()
 		}
 	}

@@ -124,8 +124,8 @@ func TestOfferIsFilledInParts(t *testing.T) {
 		t.Errorf("the rest: %+v", f)
 	}
 	c.ended(offer, "filled")
-	if c.s.lending().SuppliedIn(lender, "btc") != n("20000000") || c.s.lending().SuppliedIn(c.id, "btc") != n("80000000") || c.s.Pools.at("usdt.eth").Cash != cash {
-		t.Errorf("the filler has %s, the borrower %s", c.s.lending().SuppliedIn(lender, "btc"), c.s.lending().SuppliedIn(c.id, "btc"))
+	if lendingOf(c.s).SuppliedIn(lender, "btc") != n("20000000") || lendingOf(c.s).SuppliedIn(c.id, "btc") != n("80000000") || c.s.Pools.at("usdt.eth").Cash != cash {
+		t.Errorf("the filler has %s, the borrower %s", lendingOf(c.s).SuppliedIn(lender, "btc"), lendingOf(c.s).SuppliedIn(c.id, "btc"))
 	}
 	if c.s.Accounts.at(lender).Liquidated != c.s.Millis {
 		t.Error("the filler's payouts do not wait for fresh prices")
@@ -248,7 +248,7 @@ func TestFillIsRejected(t *testing.T) {
 		"unfinal collateral":   {func(c offerCluster) { c.markUnfinal(c.id, "btc") }, NoCollateral},
 		"unfinal payment":      {func(c offerCluster) { c.markUnfinal(lender, "usdt.eth") }, InsufficientBalance},
 		"a stale gift": {func(c offerCluster) {
-			c.s.lending().Mint(c.id, "eth", fixed.New(1))
+			lendingOf(c.s).Mint(c.id, "eth", fixed.New(1))
 			c.given("eth", fixed.New(1))
 			c.s.Prices.delete("eth")
 		}, OK},
@@ -267,7 +267,7 @@ func TestFillIsRejected(t *testing.T) {
 // markUnfinal makes all of an account's supply in a pool wait for Bitcoin blocks.
 func (c offerCluster) markUnfinal(id AccountID, pool string) {
 	in := Inflow{Asset: pool, Chain: Bitcoin, Height: c.s.Tips.at(Bitcoin).Height}
-	c.s.Accounts.put(id, c.s.lending().AddUnfinal(c.s.Accounts.at(id), in, c.s.lending().SupplyShares(id, pool)))
+	c.s.Accounts.put(id, lendingOf(c.s).AddUnfinal(c.s.Accounts.at(id), in, lendingOf(c.s).SupplyShares(id, pool)))
 }
 
 func TestFillHoldsTheFillerToTheirGates(t *testing.T) {
@@ -319,7 +319,7 @@ func TestFillCountsAgainstBothDeficitLimits(t *testing.T) {
 		c.changePool(pool, func(p *Pool) {
 			p.Deficit, p.FeeLosses, p.Cash = n(deficit), must(fixed.Add(p.FeeLosses, n(deficit))), must(fixed.Sub(p.Cash, n(deficit)))
 		})
-		c.s.lending().RefreshRates()
+		lendingOf(c.s).RefreshRates()
 		if !c.s.Pools.at(pool).Impaired.Open {
 			t.Fatalf("%s is not impaired", pool)
 		}
@@ -331,8 +331,8 @@ func TestFillCountsAgainstBothDeficitLimits(t *testing.T) {
 		return code
 	}
 	c := impair("btc", "80000000")
-	if code := apply(c, "max"); code != OK || c.s.lending().SuppliedIn(c.id, "btc") != n("80000000") {
-		t.Errorf("with 80%% of the collateral's pool lost: %s, the borrower keeps %s", code, c.s.lending().SuppliedIn(c.id, "btc"))
+	if code := apply(c, "max"); code != OK || lendingOf(c.s).SuppliedIn(c.id, "btc") != n("80000000") {
+		t.Errorf("with 80%% of the collateral's pool lost: %s, the borrower keeps %s", code, lendingOf(c.s).SuppliedIn(c.id, "btc"))
 	}
 	if code := apply(c, "max"); code != DeficitLimit {
 		t.Errorf("beyond the borrower's limit: %s", code)
@@ -363,8 +363,8 @@ func TestOffersEnd(t *testing.T) {
 
 	offer = c.place("max") // The next loan comes before the next sweep.
 	owed, _ := c.s.FullRepay(c.id, "usdt.eth", 0)
-	c.s.lending().Repay(c.id, "usdt.eth", owed)
-	c.s.lending().RefreshRates()
+	lendingOf(c.s).Repay(c.id, "usdt.eth", owed)
+	lendingOf(c.s).RefreshRates()
 	if open := c.s.OffersOf(c.id); len(open) != 0 {
 		t.Errorf("open without debt: %+v", open)
 	}
@@ -447,11 +447,11 @@ func brokenOfferTerm(before, after *State, o Offer) string {
 		d := new(big.Int).Sub(num(was), num(is))
 		return d.Add(d, big.NewInt(rounding))
 	}
-	owed, owes := before.lending().OwedIn(o.Account, o.Pool), after.lending().OwedIn(o.Account, o.Pool)
-	repaid, sold := fell(owed, owes, 2), fell(before.lending().SuppliedIn(o.Account, o.CollateralPool), after.lending().SuppliedIn(o.Account, o.CollateralPool), -2)
+	owed, owes := lendingOf(before).OwedIn(o.Account, o.Pool), lendingOf(after).OwedIn(o.Account, o.Pool)
+	repaid, sold := fell(owed, owes, 2), fell(lendingOf(before).SuppliedIn(o.Account, o.CollateralPool), lendingOf(after).SuppliedIn(o.Account, o.CollateralPool), -2)
 	debt, coll := before.Pools.at(o.Pool), before.Pools.at(o.CollateralPool)
 	debtCoin, collCoin := num(must(fixed.Pow10(debt.Decimals))), num(must(fixed.Pow10(coll.Decimals)))
-	low := before.lending().Quote(&coll, before.Prices.at(o.CollateralPool), lending.AsClosed).Empty.Low
+	low := lendingOf(before).Quote(&coll, before.Prices.at(o.CollateralPool), lending.AsClosed).Empty.Low
 	soldValue, repaidValue := mul(sold, num(low), debtCoin), mul(repaid, num(before.Prices.at(o.Pool).High), collCoin)
 	was, _ := before.Health(o.Account)
 	is, _ := after.Health(o.Account)

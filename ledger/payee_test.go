@@ -59,14 +59,14 @@ func newPayeeWorld(t *testing.T) payeeWorld {
 		w.victim[asset] = w.open(ethWallet(400 + i))
 	}
 	supply := func(id AccountID, asset string, usd uint64) {
-		if why, code := w.s.lending().Supply(id, asset, w.dollars(asset, usd)); why != "" || code != OK {
+		if why, code := lendingOf(w.s).Supply(id, asset, w.dollars(asset, usd)); why != "" || code != OK {
 			t.Fatalf("supply %s: %s %s", asset, why, code)
 		}
 	}
 	for _, asset := range assets {
 		id := accountOf(w.cluster, w.rich[asset])
 		supply(id, asset, 1_000_000)
-		w.s.lending().Suspend(id, asset, w.dollars(asset, 1_000), string(Frozen))
+		lendingOf(w.s).Suspend(id, asset, w.dollars(asset, 1_000), string(Frozen))
 		pool := w.s.Pools.at(asset)
 		pool.Credited = must(fixed.Add(pool.Credited, w.dollars(asset, 1_000)))
 		w.s.Pools.put(asset, pool)
@@ -82,7 +82,7 @@ func newPayeeWorld(t *testing.T) payeeWorld {
 			t.Fatalf("borrow against %s: %s", asset, code)
 		}
 		w.s.Queue.delete(o.ID) // A loan that is still queued would be refunded instead of liquidated.
-		half := must(fixed.MulDivFloor(w.s.lending().SupplyShares(id, asset), fixed.New(1), fixed.New(2)))
+		half := must(fixed.MulDivFloor(lendingOf(w.s).SupplyShares(id, asset), fixed.New(1), fixed.New(2)))
 		for holder, change := range map[AccountID]func(a, b fixed.Int) (fixed.Int, error){id: fixed.Sub, accountOf(w.cluster, w.rich[asset]): fixed.Add} {
 			a := w.s.Accounts.at(holder)
 			a.Positions = slices.Clone(a.Positions)
@@ -91,7 +91,7 @@ func newPayeeWorld(t *testing.T) payeeWorld {
 			w.s.Accounts.put(holder, a)
 		}
 	}
-	w.s.lending().RefreshRates()
+	lendingOf(w.s).RefreshRates()
 	return w
 }
 

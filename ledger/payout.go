@@ -14,7 +14,7 @@ import (
 // DESTINATION_REFUSED as for a payment, NOT_ALLOWED beyond 64.
 func (x *execution) addPayee(r Request) Code {
 	s, to := x.s, r.To.String()
-	if r.refused || s.payouts().RefusedDestination(r.account, r.To) {
+	if r.refused || payoutsOf(s).RefusedDestination(r.account, r.To) {
 		return DestinationRefused
 	}
 	p := s.Payouts.at(r.account)
@@ -26,7 +26,7 @@ func (x *execution) addPayee(r Request) Code {
 	}
 	p.Payees = append(slices.Clone(p.Payees), Payee{To: to, From: s.Millis + s.Params.PayoutDelaySeconds*1000})
 	slices.SortFunc(p.Payees, func(a, b Payee) int { return strings.Compare(a.To, b.To) })
-	s.payouts().PutPayouts(r.account, p)
+	payoutsOf(s).PutPayouts(r.account, p)
 	x.emit(Event{Name: "payee-added", Account: r.account, Note: to})
 	return OK
 }
@@ -41,7 +41,7 @@ func (x *execution) removePayee(r Request) Code {
 		return DestinationNotList
 	}
 	p.Payees = slices.Delete(slices.Clone(p.Payees), i, i+1)
-	s.payouts().PutPayouts(r.account, p)
+	payoutsOf(s).PutPayouts(r.account, p)
 	x.emit(Event{Name: "payee-removed", Account: r.account, Note: to})
 	return OK
 }
@@ -61,7 +61,7 @@ func (x *execution) requirePayees(r Request) Code {
 	case p.Off == 0:
 		p.Off, note = s.Millis+s.Params.PayoutDelaySeconds*1000, "no"
 	}
-	s.payouts().PutPayouts(r.account, p)
+	payoutsOf(s).PutPayouts(r.account, p)
 	x.emit(Event{Name: "payout-list", Account: r.account, Note: note})
 	return OK
 }
@@ -83,7 +83,7 @@ func (r Request) payment(kind OutflowKind) (payouts.Payment, Code) {
 
 // RefusesPayee reports whether the rules in force refuse one of a request's payees.
 func (s *State) RefusesPayee(r Request) bool {
-	return r.refused || slices.ContainsFunc(r.Payees(), func(to address.CAIP10) bool { return s.payouts().RefusedDestination(r.account, to) })
+	return r.refused || slices.ContainsFunc(r.Payees(), func(to address.CAIP10) bool { return payoutsOf(s).RefusedDestination(r.account, to) })
 }
 
 // forgetUnplanned notes a payout that was refunded, and if it was never planned, forgets the
@@ -103,7 +103,7 @@ func (s *State) forgetUnplanned(o Outflow) {
 // BorrowLimit is MaxBorrow within the hourly outflow cap.
 func (s *State) BorrowLimit(id AccountID, pool string) RequestLimit {
 	return s.payoutLimit(id, pool, s.MaxBorrow(id, pool), func(v *State, amount fixed.Int) Code {
-		_, code := v.lending().Borrow(id, pool, amount)
+		_, code := lendingOf(v).Borrow(id, pool, amount)
 		return code
 	})
 }
@@ -111,7 +111,7 @@ func (s *State) BorrowLimit(id AccountID, pool string) RequestLimit {
 // WithdrawLimit is MaxWithdraw within the hourly outflow cap.
 func (s *State) WithdrawLimit(id AccountID, pool string) RequestLimit {
 	return s.payoutLimit(id, pool, s.MaxWithdraw(id, pool), func(v *State, amount fixed.Int) Code {
-		_, code := v.lending().Withdraw(id, pool, amount, false)
+		_, code := lendingOf(v).Withdraw(id, pool, amount, false)
 		return code
 	})
 }
@@ -120,7 +120,7 @@ func (s *State) payoutLimit(id AccountID, pool string, most fixed.Int, try func(
 	if most.IsZero() {
 		return RequestLimit{By: OK}
 	}
-	if s.payouts().OverHour(pool, most) {
+	if payoutsOf(s).OverHour(pool, most) {
 		hour, _ := s.Capacities(pool)
 		return RequestLimit{Amount: hour, By: OutflowCap}
 	}

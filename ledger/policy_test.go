@@ -8,7 +8,7 @@ func TestPolicyOff(t *testing.T) {
 	s.Tips.put("btc", ChainTip{Height: 104})
 	supplied(t, s, "lender", "usdt.eth", "100000000000")
 	supplied(t, s, "alice", "btc", "100000000")
-	s.Accounts.put("alice", s.lending().AddUnfinal(s.Accounts.at("alice"), Inflow{Asset: "btc", Chain: "btc", Height: 100}, n("100000000")))
+	s.Accounts.put("alice", lendingOf(s).AddUnfinal(s.Accounts.at("alice"), Inflow{Asset: "btc", Chain: "btc", Height: 100}, n("100000000")))
 	want(t, s, NoCollateral, borrows("alice", "usdt.eth", "1000000"))
 	s.Params.UnfinalCounts = true
 	want(t, s, OK, borrows("alice", "usdt.eth", "1000000"))

@@ -72,7 +72,7 @@ func TestProof(t *testing.T) {
 			if x.Total != total {
 				t.Errorf("%s: total %s, the pool owes %s", x.Pool, x.Total, total)
 			}
-			if own := must(fixed.MulDivFloor(c.s.lending().SupplyShares(account, x.Pool), pool.SupplyIndex, fixed.Ray)); x.Supplied != own {
+			if own := must(fixed.MulDivFloor(lendingOf(c.s).SupplyShares(account, x.Pool), pool.SupplyIndex, fixed.Ray)); x.Supplied != own {
 				t.Errorf("%s: %s supplied, the ledger owes %s", x.Pool, x.Supplied, own)
 			}
 			if account == id && x.Suspended != want[x.Pool] {

@@ -37,7 +37,7 @@ func (s *State) possible(p Proposal) Code {
 		}
 		return OK
 	case ProposeSocialise:
-		return s.View().lending().Socialise(p.Pool)
+		return lendingOf(s.View()).Socialise(p.Pool)
 	case ProposeSettle:
 		if s.MaySettle(*p.Settle) != nil {
 			return BadParam
@@ -59,7 +59,7 @@ func (s *State) possible(p Proposal) Code {
 		}
 		return OK
 	case ProposeAdmit, ProposeReplace, ProposeEvict, ProposeRefresh, ProposeAbort, ProposeRollback, ProposeRekey:
-		if r := s.committee().PossibleSeats(p); r != nil {
+		if r := committeeOf(s).PossibleSeats(p); r != nil {
 			return r.Code
 		}
 		return OK
@@ -70,7 +70,7 @@ func (s *State) possible(p Proposal) Code {
 		return OK
 	}
 	if p.Kind.ActsOn() {
-		return s.payouts().OutflowPossible(p.Kind, *p.Act)
+		return payoutsOf(s).OutflowPossible(p.Kind, *p.Act)
 	}
 	return Malformed
 }
@@ -162,7 +162,7 @@ func (s *State) Terms(p Proposal) Terms {
 		return Terms{Quorum: e.Q(), DelayMillis: t.SetSeconds * 1000}
 	}
 	if p.Kind.ActsOn() {
-		return s.payouts().OutflowTerms(p.Kind)
+		return payoutsOf(s).OutflowTerms(p.Kind)
 	}
 	r := Terms{Quorum: e.Q()}
 	for _, c := range p.Changes {
@@ -222,31 +222,31 @@ func (x *execution) carryOut(b Ballot) (left []Change, next uint64, code Code) {
 	case p.Kind == ProposeDebit:
 		code = x.debit(*p.Act)
 	case p.Kind == ProposeResume:
-		s.payouts().Resume()
+		payoutsOf(s).Resume()
 	case p.Kind == ProposeWaive:
 		s.Faults.put(p.Halt, Fault{})
 	case p.Flag == FlagHalt && stop:
-		s.custody().SetHalt(p.Pool, "vote: "+p.Text)
+		custodyOf(s).SetHalt(p.Pool, "vote: "+p.Text)
 	case p.Flag == FlagHalt:
-		s.custody().SetHalt(p.Pool, "")
+		custodyOf(s).SetHalt(p.Pool, "")
 	case p.Pool == "":
 		s.BorrowOff = stop
 	case p.Flag == FlagPaused:
-		code = s.lending().SetPool(p.Pool, lending.PoolChange{Paused: &stop})
+		code = lendingOf(s).SetPool(p.Pool, lending.PoolChange{Paused: &stop})
 	case p.Flag == FlagWithdrawOff:
 		pool := s.Pools.at(p.Pool)
 		pool.WithdrawOff = stop
 		s.Pools.put(p.Pool, pool)
 	case p.Flag == FlagFrozen:
-		code = s.lending().SetPool(p.Pool, lending.PoolChange{Frozen: &stop})
+		code = lendingOf(s).SetPool(p.Pool, lending.PoolChange{Frozen: &stop})
 	default:
 		enabled := !stop
-		code = s.lending().SetPool(p.Pool, lending.PoolChange{BorrowEnabled: &enabled})
+		code = lendingOf(s).SetPool(p.Pool, lending.PoolChange{BorrowEnabled: &enabled})
 	}
 	if code != "" && code != OK {
 		return nil, 0, code
 	}
-	return nil, 0, s.lending().RefreshRates()
+	return nil, 0, lendingOf(s).RefreshRates()
 }
 
 // carryOutChanges makes the changes that are left, LTV and LiquidationThreshold
@@ -295,15 +295,15 @@ func (x *execution) carryOutChanges(b Ballot) (left []Change, next uint64, code 
 	for _, l := range limits {
 		s.setFeeLimits(l)
 	}
-	s.lending().Sync() // at the old parameters
-	s.VoluntaryInsurers = s.lending().VoluntaryAmong(all.Insurance)
+	lendingOf(s).Sync() // at the old parameters
+	s.VoluntaryInsurers = lendingOf(s).VoluntaryAmong(all.Insurance)
 	s.Params = all
 	for _, p := range pools {
-		if code := s.lending().SetPool(p.Asset, lending.PoolChange{Param: &p}); code != OK {
+		if code := lendingOf(s).SetPool(p.Asset, lending.PoolChange{Param: &p}); code != OK {
 			return nil, 0, code
 		}
 	}
-	return left, s.Millis + s.Params.StepSeconds*1000, s.lending().RefreshRates()
+	return left, s.Millis + s.Params.StepSeconds*1000, lendingOf(s).RefreshRates()
 }
 
 // Settings lists what Set proposals may change, with the values in force.

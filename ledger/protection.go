@@ -117,12 +117,12 @@ func (s *State) delayOfLoan(a Account, queued *lending.QueuedPayouts) (why Delay
 	if s.Version < 3 || used >= MaxDelayMillis {
 		return "", 0
 	}
-	legs, code := s.lending().Legs(a, lending.Generous)
+	legs, code := lendingOf(s).Legs(a, lending.Generous)
 	if code != OK || healthy(legs) {
 		return "", 0
 	}
 	b, err := lending.BackingOf(legs)
-	if err != nil || s.lending().Insolvent(a.ID, legs, b) {
+	if err != nil || lendingOf(s).Insolvent(a.ID, legs, b) {
 		return "", 0 // A write-off is never postponed.
 	}
 	until = s.Millis + MaxDelayMillis - used
@@ -176,7 +176,7 @@ func (x *execution) protect(id AccountID, queued *lending.QueuedPayouts) {
 		return
 	}
 	a := s.Accounts.at(id)
-	legs, code := s.lending().Legs(a, lending.Generous)
+	legs, code := lendingOf(s).Legs(a, lending.Generous)
 	if code == OK && !healthy(legs) {
 		if s.curable(a, legs, queued) {
 			x.rescue(id, queued)
@@ -186,7 +186,7 @@ func (x *execution) protect(id AccountID, queued *lending.QueuedPayouts) {
 		lost, _ := x.assess(id, queued)
 		x.emitWrittenOff(id, "", lost)
 		a = s.Accounts.at(id)
-		legs, _ = s.lending().Legs(a, lending.Generous)
+		legs, _ = lendingOf(s).Legs(a, lending.Generous)
 	}
 	was := s.Delays.at(id)
 	d := Delay{UsedMillis: s.usedMillis(was), PledgedAt: was.PledgedAt, EtherUntil: was.EtherUntil}
@@ -215,8 +215,8 @@ func (x *execution) protect(id AccountID, queued *lending.QueuedPayouts) {
 // they do not, a delay keeps nobody waiting, and is not counted.
 func (s *State) liquidationPossible(legs []lending.Leg) bool {
 	return !s.Catching &&
-		slices.ContainsFunc(legs, func(l lending.Leg) bool { return !l.Debt.IsZero() && s.lending().Seizable(l.Pool) }) &&
-		slices.ContainsFunc(legs, func(l lending.Leg) bool { return !l.Collateral.IsZero() && l.LT > 0 && s.lending().Seizable(l.Pool) })
+		slices.ContainsFunc(legs, func(l lending.Leg) bool { return !l.Debt.IsZero() && lendingOf(s).Seizable(l.Pool) }) &&
+		slices.ContainsFunc(legs, func(l lending.Leg) bool { return !l.Collateral.IsZero() && l.LT > 0 && lendingOf(s).Seizable(l.Pool) })
 }
 
 // checkProtection verifies the records of this file and of rescue.go.
@@ -224,10 +224,10 @@ func (s *State) checkProtection() error {
 	if n := s.Delays.len() + s.Pledges.len() + s.Ceilings.len() + s.Reinstatable.len(); n > 0 && s.Version < 3 {
 		return fmt.Errorf("%d records of protected loans under protocol version %d", n, s.Version)
 	}
-	for id, d := range s.Delays.all() {
+	for id, d := range s.Delays.All() {
 		if d.Since > s.Millis || d.Since != 0 && d.Reason == "" {
 			return fmt.Errorf("account %s: delay %+v at ledger time %d ms", id, d, s.Millis)
 		}
 	}
-	return s.lending().CheckRecoveries()
+	return lendingOf(s).CheckRecoveries()
 }

@@ -173,7 +173,7 @@ func (a *loanAudit) releaseUnpledged(r Result, done *auditedCommand) {
 		}
 		account := a.s.Accounts.at(a.id)
 		account.Unfinal = nil
-		if h, code := a.s.lending().WeighAccount(account, lending.AsClosed); code == OK && !h.Healthy() && a.usd(c.asset, c.amount) > auditToleranceUSD {
+		if h, code := lendingOf(a.s).WeighAccount(account, lending.AsClosed); code == OK && !h.Healthy() && a.usd(c.asset, c.amount) > auditToleranceUSD {
 			a.fail("coins that delayed a liquidation can be claimed from an unhealthy loan", "%s %s at HF %s: %+v", c.amount, c.asset, h.HF, r.Events)
 		}
 		done.released = append(done.released, a.takeSuspense(c.asset, c.amount)...)
@@ -195,12 +195,12 @@ func (a *loanAudit) noteDelay() {
 				amount = lessOrZero(amount, c.amount)
 			}
 		}
-		if !amount.IsZero() && !a.s.lending().Seizable(pool) {
+		if !amount.IsZero() && !lendingOf(a.s).Seizable(pool) {
 			a.coins = append(a.coins, &delayingCoins{asset: pool, amount: amount, lost: debts{}})
 		}
 	}
 	for _, r := range a.s.RecentInflows(Bitcoin) {
-		if in := a.s.Inflows.at(r.ID); in.Account == a.id && a.s.lending().Pending(Unfinal{Chain: Bitcoin, Height: in.Height}) {
+		if in := a.s.Inflows.at(r.ID); in.Account == a.id && lendingOf(a.s).Pending(Unfinal{Chain: Bitcoin, Height: in.Height}) {
 			a.unfinal[r.ID] = true
 		}
 	}

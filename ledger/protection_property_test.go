@@ -103,7 +103,7 @@ func (w *wholeWorld) playProtection(asset string, obstruct func(*wholeWorld, str
 	if w.oneIn(2) {
 		w.settle()
 	}
-	held := w.s.lending().SupplyShares(borrower.id, collateral)
+	held := lendingOf(w.s).SupplyShares(borrower.id, collateral)
 	w.prices[collateral] = fallen
 	w.pass(15_000)
 	w.pass(65_000)
@@ -149,8 +149,8 @@ func (w *wholeWorld) playProtection(asset string, obstruct func(*wholeWorld, str
 		}
 		return ""
 	})
-	if w.s.lending().SupplyShares(borrower.id, collateral).Less(held) {
-		w.fail("collateral is gone", "%s of %s shares are left", w.s.lending().SupplyShares(borrower.id, collateral), held)
+	if lendingOf(w.s).SupplyShares(borrower.id, collateral).Less(held) {
+		w.fail("collateral is gone", "%s of %s shares are left", lendingOf(w.s).SupplyShares(borrower.id, collateral), held)
 	}
 }
 

@@ -310,7 +310,7 @@ func (l *failingLoans) liquidateAll() {
 func (l *failingLoans) undo() {
 	u := l.user()
 	r, found := pickWhere(l.wholeWorld, l.s.RecentInflows(Bitcoin), func(r RecentInflow) bool {
-		return l.s.Inflows.at(r.ID).Account == u.id && l.s.lending().Pending(Unfinal{Chain: Bitcoin, Height: r.Height})
+		return l.s.Inflows.at(r.ID).Account == u.id && lendingOf(l.s).Pending(Unfinal{Chain: Bitcoin, Height: r.Height})
 	})
 	if found {
 		l.undone = append(l.undone, l.s.Inflows.at(r.ID))
@@ -387,10 +387,10 @@ func (l *failingLoans) refused(u wholeUser) bool {
 	positions := l.s.Accounts.at(u.id).Positions
 	return why != "" && slices.ContainsFunc(positions, func(debt Position) bool {
 		return !debt.Debt.IsZero() && slices.ContainsFunc(positions, func(collateral Position) bool {
-			if l.s.lending().Collateral(l.s.Accounts.at(u.id), collateral).IsZero() {
+			if lendingOf(l.s).Collateral(l.s.Accounts.at(u.id), collateral).IsZero() {
 				return false
 			}
-			_, code := l.s.View().lending().Liquidate(l.lender.id, u.id, debt.Pool, collateral.Pool, fixed.Max)
+			_, code := lendingOf(l.s.View()).Liquidate(l.lender.id, u.id, debt.Pool, collateral.Pool, fixed.Max)
 			return code == Grace
 		})
 	})

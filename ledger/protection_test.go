@@ -121,7 +121,7 @@ func TestDelayNeverPostponesWriteOff(t *testing.T) {
 func TestFrozenTokensProtectNothing(t *testing.T) {
 	c, lender, borrower, repayment := haltedRepayment(t)
 	c.wantLiquidation("while the tokens are expected", Grace, lender, borrower)
-	c.s.payouts().SweepEstimated(repayment.Address+"/usdt.eth", true)
+	payoutsOf(c.s).SweepEstimated(repayment.Address+"/usdt.eth", true)
 	c.wantLiquidation("after the token has refused to move them", OK, lender, borrower)
 }
 
@@ -169,7 +169,7 @@ func TestNoGracePeriodForTheAsking(t *testing.T) {
 			c.tick(30_000)
 		},
 		"dust of an asset that had an outage": func(c *cluster, id AccountID) {
-			if why, code := c.s.lending().Supply(id, "eth", n("20000000000000000")); why != "" || code != OK {
+			if why, code := lendingOf(c.s).Supply(id, "eth", n("20000000000000000")); why != "" || code != OK {
 				c.t.Fatalf("the dust was not supplied: %s %s", why, code)
 			}
 			c.s.extendGrace("eth")
@@ -288,7 +288,7 @@ func frozenStaleEther(t *testing.T, wei string) (c *cluster, lender, borrower wa
 	c, lender, borrower = dipped(t, btcLow, soon, etherPool)
 	c.voted(stop("eth", FlagFrozen))
 	c.runWithoutEther(1_000)
-	if why, code := c.s.lending().Supply(accountOf(c, borrower), "eth", n(wei)); why != string(Frozen) || code != OK {
+	if why, code := lendingOf(c.s).Supply(accountOf(c, borrower), "eth", n(wei)); why != string(Frozen) || code != OK {
 		t.Fatalf("the ether was not set aside: %s %s", why, code)
 	}
 	c.runWithoutEther(1)
@@ -328,18 +328,18 @@ func TestRescueLeavesUnneededCoinsOutOfAnImpairedPool(t *testing.T) {
 	p.Deficit, p.Cash = lost, must(fixed.Sub(p.Cash, lost))
 	p.FeeLosses = must(fixed.Add(p.FeeLosses, lost))
 	c.s.Pools.put("btc", p)
-	c.s.lending().RefreshRates()
-	c.s.lending().Supply(id, "btc", n("1000000000"))
+	lendingOf(c.s).RefreshRates()
+	lendingOf(c.s).Supply(id, "btc", n("1000000000"))
 	c.s.Millis += 15_000
 	c.s.Prices.put("btc", Price{Low: n(btcLow), High: n(btcLow), Millis: c.s.Millis})
-	c.s.lending().Sync()
+	lendingOf(c.s).Sync()
 	(&execution{s: c.s}).noteDips()
 	if h, _ := c.s.Health(id); !h.Healthy() {
 		t.Fatal("the loan was not rescued")
 	}
-	free, _ := c.s.lending().MayWithdraw(c.s.Accounts.at(id), c.s.Pools.at("btc"))
+	free, _ := lendingOf(c.s).MayWithdraw(c.s.Accounts.at(id), c.s.Pools.at("btc"))
 	if aside := c.s.Suspense.at(id + "/btc").Amount; aside.Less(n("900000000")) {
-		t.Fatalf("%s are left to claim; of %s supplied, %s can ever be withdrawn during the deficit", aside, c.s.lending().SuppliedIn(id, "btc"), free)
+		t.Fatalf("%s are left to claim; of %s supplied, %s can ever be withdrawn during the deficit", aside, lendingOf(c.s).SuppliedIn(id, "btc"), free)
 	}
 }
 

@@ -38,7 +38,7 @@ func isIdle(a Account) bool { return len(a.Wallets) > 0 && !a.Credited }
 
 // idleIn is the index of an account that is idle, and its key there: what comes
 // first goes first.
-func (s *State) idleIn(a Account) (*table[string, AccountID], string) {
+func (s *State) idleIn(a Account) (*accountByName, string) {
 	if l, ok := s.Loans.get(a.ID); ok {
 		return &s.IdleLoans, idleKey(l.Until, a.ID)
 	}
@@ -74,7 +74,7 @@ func (s *State) keepForDeposit(in Inflow) {
 		return
 	}
 	a := s.Accounts.at(in.Account)
-	if !isIdle(a) || in.Amount.Max(s.payouts().Sum(s.Waiting.at(in.Address+"/"+in.Asset))).Less(s.Pools.at(in.Asset).Param.MinSupply) {
+	if !isIdle(a) || in.Amount.Max(payoutsOf(s).Sum(s.Waiting.at(in.Address+"/"+in.Asset))).Less(s.Pools.at(in.Asset).Param.MinSupply) {
 		return
 	}
 	a.Credited = true
@@ -121,7 +121,7 @@ func (x *execution) makeLoanRoom() {
 
 // pruneIdle drops what has been idle for long enough.
 func (x *execution) pruneIdle() {
-	for _, in := range []*table[string, AccountID]{&x.s.Idle, &x.s.IdleLoans} {
+	for _, in := range []*accountByName{&x.s.Idle, &x.s.IdleLoans} {
 		for range maxPruned {
 			key, id, ok := in.first()
 			if !ok || idleKey(x.s.Millis-min(x.s.Millis, pruneMillis), "") <= key {

@@ -39,7 +39,7 @@ func liquidateDust(t *testing.T, version uint64) (c *cluster, loan AccountID, co
 
 func TestPruningLoanThatHoldsDust(t *testing.T) {
 	base, loan, code := liquidateDust(t, 2)
-	dust := base.s.lending().SupplyShares(loan, "eth")
+	dust := lendingOf(base.s).SupplyShares(loan, "eth")
 	if code != OK || dust.IsZero() {
 		t.Fatalf("the liquidation under rules 2: %s, gained %s wei", code, dust)
 	}
@@ -47,8 +47,8 @@ func TestPruningLoanThatHoldsDust(t *testing.T) {
 		t.Helper()
 		c.beat()
 		c.restart()
-		if c.loan(loan).Phase != LoanReturned || c.s.lending().SupplyShares(loan, "eth") != dust {
-			t.Errorf("the loan is %s and holds %s wei", c.loan(loan).Phase, c.s.lending().SupplyShares(loan, "eth"))
+		if c.loan(loan).Phase != LoanReturned || lendingOf(c.s).SupplyShares(loan, "eth") != dust {
+			t.Errorf("the loan is %s and holds %s wei", c.loan(loan).Phase, lendingOf(c.s).SupplyShares(loan, "eth"))
 		}
 	}
 	t.Run("pruned under rules 2", func(t *testing.T) {
@@ -194,6 +194,6 @@ func TestLoanWithCountedDepositIsNotEvicted(t *testing.T) {
 		c.settle()
 	}
 	if a := c.s.Accounts.at(id); !c.s.Loans.has(id) {
-		t.Errorf("the loan is gone; %s USDT lie in an account with %d wallets", c.s.lending().SuppliedIn(id, "usdt.eth"), len(a.Wallets))
+		t.Errorf("the loan is gone; %s USDT lie in an account with %d wallets", lendingOf(c.s).SuppliedIn(id, "usdt.eth"), len(a.Wallets))
 	}
 }

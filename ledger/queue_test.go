@@ -109,7 +109,7 @@ func TestInterestOfAnUnpaidBorrow(t *testing.T) {
 	}{
 		"its Max fee is too low":  {func(c *cluster) { c.gas = func(GasAsk) uint64 { return 1_500_000 } }, false},
 		"the token refuses it":    {func(c *cluster) { c.gas = func(GasAsk) uint64 { return 0 } }, false},
-		"the asset is halted":     {func(c *cluster) { c.s.custody().SetHalt("usdt.eth", "vote: test") }, true},
+		"the asset is halted":     {func(c *cluster) { custodyOf(c.s).SetHalt("usdt.eth", "vote: test") }, true},
 		"members do not estimate": {func(c *cluster) { c.estimating = true }, true},
 		"it waits for a cap under version 3": {func(c *cluster) {
 			c.s.Version = 3
@@ -138,7 +138,7 @@ func TestInterestOfAnUnpaidBorrow(t *testing.T) {
 func (c *cluster) fillQueue(id AccountID, stall Stall) {
 	x := &execution{s: c.s}
 	for c.s.Queue.len() < MaxOpenOutflows {
-		gross, code := c.s.lending().Withdraw(id, "usdt.eth", n("2000000"), false)
+		gross, code := lendingOf(c.s).Withdraw(id, "usdt.eth", n("2000000"), false)
 		if code != OK {
 			c.t.Fatal(code)
 		}
@@ -237,7 +237,7 @@ func TestCancelledPayoutsStarveNoAccountPastItsQuarter(t *testing.T) {
 		c.later(2 * core.HourMillis)
 		c.refreshFees()
 		c.estimating = true // members answer a second after they are asked
-		held := c.s.lending().SuppliedIn(accountOf(c, stranger), "usdt.eth")
+		held := lendingOf(c.s).SuppliedIn(accountOf(c, stranger), "usdt.eth")
 		honest, last := c.leave(ws[0], 1_500), uint64(0)
 		for range 120 {
 			if attacked {
@@ -262,7 +262,7 @@ func TestCancelledPayoutsStarveNoAccountPastItsQuarter(t *testing.T) {
 		}
 		if o := c.s.Outflows.at(honest); o.State == Queued {
 			t.Errorf("attacked %v: after two minutes the older payout is %s, although the caps let it (%v); the stranger had %s and has %s",
-				attacked, o.State, c.s.CapsLet(o), held, c.s.lending().SuppliedIn(accountOf(c, stranger), "usdt.eth"))
+				attacked, o.State, c.s.CapsLet(o), held, lendingOf(c.s).SuppliedIn(accountOf(c, stranger), "usdt.eth"))
 		}
 	}
 }

@@ -13,7 +13,7 @@ import "github.com/coffer-network/coffer/ledger/fixed"
 func (s *State) scratch(id AccountID) *State {
 	v := *s
 	v.frozen = false // what is tried on it is tried on copies, which must not write to its own tables
-	v.Pools, v.Accounts, v.Suspense = Pools{}, Accounts{}, table[string, Suspended]{}
+	v.Pools, v.Accounts, v.Suspense = Pools{}, Accounts{}, suspendedByName{}
 	for pool, p := range s.Pools.All() {
 		v.Pools.put(pool, p)
 	}
@@ -26,8 +26,8 @@ func (s *State) scratch(id AccountID) *State {
 // synced returns a scratch state at ledger time with current rates.
 func (s *State) synced(id AccountID) *State {
 	v := s.scratch(id)
-	v.lending().Sync()
-	v.lending().RefreshRates()
+	lendingOf(v).Sync()
+	lendingOf(v).RefreshRates()
 	return v
 }
 

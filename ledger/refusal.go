@@ -34,7 +34,7 @@ func (s *State) Refusal(r Request, code Code) RefusalRecord {
 // what was found against it. s is not changed: a refusal left nothing but the
 // Intent nonce, so the state after it is the one it was judged on.
 func (s *State) refusalNumbers(r Request, code Code) (limit, found string) {
-	c, amount := r.Command, s.lending().Asked(r.Command)
+	c, amount := r.Command, lendingOf(s).Asked(r.Command)
 	account, pool := core.Hex16(c.Account), s.Pools.at(c.Pool)
 	acc := s.Accounts.at(account)
 	if c.Action == address.ActionRefillFloat && slices.Contains([]Code{BelowMin, NoLiquidity, InsufficientBalance, DeficitLimit, HealthFactor, MaxLTV}, code) {
@@ -57,7 +57,7 @@ func (s *State) refusalNumbers(r Request, code Code) (limit, found string) {
 	case BadNonce:
 		return strconv.FormatUint(s.dueNonce(r), 10), strconv.FormatUint(c.Nonce, 10)
 	case BelowMin:
-		return s.lending().MinimumNumbers(c, amount)
+		return lendingOf(s).MinimumNumbers(c, amount)
 	case NoLiquidity:
 		return pool.Cash.String(), amount.String()
 	case Uncovered: // of a loan or its collateral: an inflow is not refused
@@ -75,28 +75,28 @@ func (s *State) refusalNumbers(r Request, code Code) (limit, found string) {
 		m, _ := s.Market(c.CollateralPool)
 		return s.Pools.at(c.CollateralPool).Param.SupplyCap.String(), lending.SumText(m.Capped, coll)
 	case SameAsset:
-		return pool.Param.SameAssetDust.String(), s.lending().SuppliedIn(account, c.Pool).String()
+		return pool.Param.SameAssetDust.String(), lendingOf(s).SuppliedIn(account, c.Pool).String()
 	case InsufficientBalance:
 		if c.Action == address.ActionClaim || c.Action == address.ActionLinkWallet {
 			return "1", "0" // something in suspense; one deposit credited
 		}
 		if v := s.synced(account); c.Action == address.ActionLockBond {
-			final, err := fixed.MulDivFloor(v.lending().Lockable(account, c.Pool), v.Pools.at(c.Pool).SupplyIndex, fixed.Ray)
+			final, err := fixed.MulDivFloor(lendingOf(v).Lockable(account, c.Pool), v.Pools.at(c.Pool).SupplyIndex, fixed.Ray)
 			if err != nil {
 				return "", amount.String()
 			}
 			return final.String(), amount.String()
 		}
-		return s.lending().SuppliedIn(account, c.Pool).String(), amount.String()
+		return lendingOf(s).SuppliedIn(account, c.Pool).String(), amount.String()
 	case DeficitLimit:
 		if c.Action == address.ActionLockBond {
 			return "0", amount.String()
 		}
 		v := s.synced(account)
-		left, _ := v.lending().MayWithdraw(v.Accounts.at(account), v.Pools.at(c.Pool))
+		left, _ := lendingOf(v).MayWithdraw(v.Accounts.at(account), v.Pools.at(c.Pool))
 		return left.String(), amount.String()
 	case HealthFactor, MaxLTV, NoCollateral:
-		return s.lending().GateNumbers(c, code, amount)
+		return lendingOf(s).GateNumbers(c, code, amount)
 	case Healthy:
 		if h, code := s.Health(core.Hex16(c.Borrower)); code == OK && h.HF != nil {
 			found = h.HF.String()
@@ -111,14 +111,14 @@ func (s *State) refusalNumbers(r Request, code Code) (limit, found string) {
 		}
 		return strconv.FormatUint(s.Params.FirstDipSeconds, 10), found
 	case Dust, NotClosing:
-		return s.lending().SeizureNumbers(c, code, amount)
+		return lendingOf(s).SeizureNumbers(c, code, amount)
 	case HasDebt:
 		if h, code := s.Health(account); code == OK {
 			found = h.DebtValue.String()
 		}
 		return "0", found
 	case PriceSuspect:
-		return strconv.FormatUint(s.Params.DeviationBps, 10), strconv.FormatUint(s.lending().Jumped(), 10)
+		return strconv.FormatUint(s.Params.DeviationBps, 10), strconv.FormatUint(lendingOf(s).Jumped(), 10)
 	case PriceStale:
 		limit = strconv.FormatUint(s.Params.PriceMaxAge, 10)
 		if c.Action == address.ActionLiquidate {
@@ -133,7 +133,7 @@ func (s *State) refusalNumbers(r Request, code Code) (limit, found string) {
 		return limit, strconv.FormatUint(oldest, 10)
 	case OutflowCap:
 		if acc.Outflows < MaxAccountOpen {
-			return s.payouts().CapNumbers(c, amount)
+			return payoutsOf(s).CapNumbers(c, amount)
 		}
 		return strconv.Itoa(MaxAccountOpen), strconv.FormatUint(acc.Outflows, 10)
 	case Limit:

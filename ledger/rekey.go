@@ -26,33 +26,33 @@ func KeyGenerationOf(id string) uint64 { return committee.KeyGenerationOf(id) }
 func CurveOf(id string) string { return committee.CurveOf(id) }
 
 // KeyGeneration returns the generation of the newest keys, or 0 if there are no keys.
-func (s *State) KeyGeneration() uint64 { return committee.NewestGeneration(&s.Keys.rw) }
+func (s *State) KeyGeneration() uint64 { return committee.NewestGeneration(keyByNameRows(&s.Keys)) }
 
 // Rotation returns the latest key rotation, or false if the cluster still has its first keys.
-func (s *State) Rotation() (Rotation, bool) { return s.committee().Rotation() }
+func (s *State) Rotation() (Rotation, bool) { return committeeOf(s).Rotation() }
 
 // Retired reports whether a key rotation has replaced the key with this ID.
-func (s *State) Retired(key string) bool { return s.custody().Retired(key) }
+func (s *State) Retired(key string) bool { return custodyOf(s).Retired(key) }
 
 // RetiredAt reports whether an address of the cluster is under a retired key.
-func (s *State) RetiredAt(chain, text string) bool { return s.custody().RetiredAt(chain, text) }
+func (s *State) RetiredAt(chain, text string) bool { return custodyOf(s).RetiredAt(chain, text) }
 
 // RetiredVaults returns the addresses that a vault has under retired keys, oldest first.
 func (s *State) RetiredVaults(chain, role string) []Watch {
-	return s.custody().RetiredVaults(chain, role)
+	return custodyOf(s).RetiredVaults(chain, role)
 }
 
 // AllAddressesOf is AddressesOf for every key generation, newest first.
 func (s *State) AllAddressesOf(id, chain string, purpose Purpose) []Watch {
-	return s.custody().AllAddressesOf(id, chain, purpose)
+	return custodyOf(s).AllAddressesOf(id, chain, purpose)
 }
 
 // Evacuates reports whether a batch only takes funds away from retired keys. Such a batch is
 // signed during a halt or pause.
-func (s *State) Evacuates(b Batch) bool { return s.KeyGeneration() > 1 && s.payouts().Evacuates(b) }
+func (s *State) Evacuates(b Batch) bool { return s.KeyGeneration() > 1 && payoutsOf(s).Evacuates(b) }
 
 // Unmoved returns the chains on which retired keys still control funds that are worth their fee.
-func (s *State) Unmoved() []string { return s.payouts().Unmoved() }
+func (s *State) Unmoved() []string { return payoutsOf(s).Unmoved() }
 
 // addressNewKeys registers the vaults of new keys at once, and the accounts' addresses in slices.
 func (x *execution) addressNewKeys() {
@@ -60,8 +60,8 @@ func (x *execution) addressNewKeys() {
 	x.noteSequenceEnds() // A disaster recovery needs the vaults that are being retired.
 	x.custody().WatchVaults(s.Chains)
 	x.payouts().RetireVaults()
-	s.payouts().DateRetiredVaults()
-	s.payouts().RecountEarlierThefts()
+	payoutsOf(s).DateRetiredVaults()
+	payoutsOf(s).RecountEarlierThefts()
 	if s.Accounts.Len() == 0 {
 		return
 	}
@@ -78,7 +78,7 @@ func (x *execution) addressNewKeys() {
 
 // rotateKeys moves funds away from retired keys, once the new keys have proven that they can sign.
 func (x *execution) rotateKeys() {
-	if x.s.KeyGeneration() < 2 || x.s.Catching || x.s.quenching() || x.s.custody().Broken() {
+	if x.s.KeyGeneration() < 2 || x.s.Catching || x.s.quenching() || custodyOf(x.s).Broken() {
 		return
 	}
 	r, _ := x.s.Rotation()
@@ -86,7 +86,7 @@ func (x *execution) rotateKeys() {
 		return
 	}
 	for _, c := range x.s.Chains {
-		if x.s.custody().BrokenChain(c.Name) == "" {
+		if custodyOf(x.s).BrokenChain(c.Name) == "" {
 			x.chainTask(c.Name, "rekey", func(x *execution) { x.payouts().PlanMoves(c.Name) })
 		}
 	}

@@ -32,7 +32,7 @@ func TestBitcoinMovesBothVaultsDuringHaltAndPause(t *testing.T) {
 	}
 	w.evacuated()
 	pool, _ := w.s.Vault(Bitcoin, address.RolePool)
-	if coins := w.s.payouts().SpareCoins(pool.Address); len(coins) != 1 || coins[0].Sats != testFloat-poolFee {
+	if coins := payoutsOf(w.s).SpareCoins(pool.Address); len(coins) != 1 || coins[0].Sats != testFloat-poolFee {
 		t.Errorf("the pool has %+v", coins)
 	}
 	if booked := w.s.Pools.at("btc").FeeLosses; booked != fixed.New(fees) {
@@ -440,7 +440,7 @@ func TestDisasterRecoverySpendsRetiredBitcoin(t *testing.T) {
 			t.Errorf("payouts resumed before move %d was final", o.ID)
 		}
 	}
-	for outpoint, k := range c.s.Coins.all() {
+	for outpoint, k := range c.s.Coins.All() {
 		if slices.Contains(before, outpoint) || c.s.RetiredAt(Bitcoin, k.Address) {
 			t.Errorf("coin %+v was not spent", k)
 		}

@@ -45,7 +45,7 @@ func newBitcoinWorld(t *testing.T, change ...func(*Genesis)) *bitcoinWorld {
 		cluster: c, client: client, account: accountOf(c, client), rate: 2_000,
 		unspent: c.chainOf(), address: map[string]string{}, stolen: map[string]uint64{}, confirmed: map[uint64]int{},
 	}
-	for outpoint, k := range c.s.Coins.all() {
+	for outpoint, k := range c.s.Coins.All() {
 		w.address[outpoint] = k.Address
 	}
 	return w
@@ -60,7 +60,7 @@ func (w *bitcoinWorld) height() uint64 { return w.s.Tips.at(Bitcoin).Height }
 
 // supplyAddresses returns the client's addresses under the first keys.
 func (w *bitcoinWorld) supplyAddresses() []Watch {
-	return w.s.custody().AddressesUnder(1, w.account, Bitcoin, PurposeSupply)
+	return custodyOf(w.s).AddressesUnder(1, w.account, Bitcoin, PurposeSupply)
 }
 
 // receive has a deposit in the newest block attested.
@@ -86,7 +86,7 @@ func (w *bitcoinWorld) retired() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(w.unspent)), func(p string) bool { return !w.s.RetiredAt(Bitcoin, w.address[p]) })
 }
 
-func (w *bitcoinWorld) supplied() fixed.Int { return w.s.lending().SupplyShares(w.account, "btc") }
+func (w *bitcoinWorld) supplied() fixed.Int { return lendingOf(w.s).SupplyShares(w.account, "btc") }
 
 func (w *bitcoinWorld) stopPayouts() {
 	w.t.Helper()
@@ -108,7 +108,7 @@ func (w *bitcoinWorld) plan(ms uint64) {
 		}
 		spends, pays := reads(w.cluster, b)
 		if err := w.s.VerifySpend(b.ID, a.K, spends, pays); err != nil {
-			if w.s.Evacuates(b) && w.s.payouts().Holds(b) {
+			if w.s.Evacuates(b) && payoutsOf(w.s).Holds(b) {
 				w.t.Fatalf("members do not sign an evacuation: %v", err)
 			}
 			continue
@@ -228,7 +228,7 @@ func (w *bitcoinWorld) evacuated(dust ...string) {
 	if left := w.retired(); !slices.Equal(left, dust) {
 		w.t.Errorf("retired keys control %v, want %v", left, dust)
 	}
-	if slices.Contains(w.s.Unmoved(), Bitcoin) || w.s.Panics.Count != 0 || w.s.custody().Broken() {
+	if slices.Contains(w.s.Unmoved(), Bitcoin) || w.s.Panics.Count != 0 || custodyOf(w.s).Broken() {
 		w.t.Errorf("unmoved on %v, %d panics, halt %q", w.s.Unmoved(), w.s.Panics.Count, w.s.OutflowsHalt)
 	}
 	counted := maps.Clone(w.unspent)

@@ -28,7 +28,7 @@ func TestTheftCoverCountsEarlierMembersUntilTheRotationIsComplete(t *testing.T) 
 	}
 	seat := slices.IndexFunc(c.s.Epoch().Members, func(m Member) bool { return m.ID == in.ID })
 	c.say(seat, KindBondKey, BondKey{Key: bondKeys[6]})
-	for at, v := range c.s.Vouchers.all() {
+	for at, v := range c.s.Vouchers.All() {
 		if f := c.inflowTo(id, "btc", PurposeSupply, "100000000"); v.Member == in.ID {
 			f.Address = at
 			c.all(KindInflow, f)

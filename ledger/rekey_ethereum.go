@@ -9,16 +9,16 @@ import (
 // RetiredNonce reports whether a resource is a nonce of an Ethereum address under a retired key.
 // Members attest its foreign use even during a halt, because the moves must skip it.
 func (s *State) RetiredNonce(chain, resource string) bool {
-	_, _, retired := s.payouts().RetiredNonce(resource)
+	_, _, retired := payoutsOf(s).RetiredNonce(resource)
 	return retired && chain == Ethereum
 }
 
 // foreignNonce counts a foreign transaction of an Ethereum address under a retired key.
 func (x *execution) foreignNonce(m MemberID, f ForeignFact) Code {
 	s := x.s
-	sender, nonce, _ := s.payouts().RetiredNonce(f.Resource)
+	sender, nonce, _ := payoutsOf(s).RetiredNonce(f.Resource)
 	if nonce >= s.Senders.at(sender).Next && x.committee().CountFact(m, KindForeign, f, s.Epoch().Q()) {
-		x.payouts().SkipNonce(sender, nonce, f.Height, s.custody().Cause(CauseUnplanned, f.TxID, f.Resource))
+		x.payouts().SkipNonce(sender, nonce, f.Height, custodyOf(s).Cause(CauseUnplanned, f.TxID, f.Resource))
 		x.hiddenAt(sender, nonce)
 	}
 	return OK
@@ -38,7 +38,7 @@ func (x *execution) awaitEtherSweep(in Inflow, received fixed.Int) {
 	}
 	key := in.Address + "/" + in.Asset
 	s.Waiting.put(key, append(slices.Clone(s.Waiting.at(key)), in.ID))
-	s.payouts().SweepDue(key)
+	payoutsOf(s).SweepDue(key)
 	s.keepForDeposit(in)
 	x.emit(Event{Name: "inflow-waiting", Account: in.Account, Asset: in.Asset, Amount: in.Amount.String(), Note: in.ID})
 }

@@ -92,7 +92,7 @@ func evmMovesDuringHalt(t *testing.T, w *evmWorld) {
 	payout := w.withdraw(evmToken, thousandUSDT)
 	w.tick(1000)
 	w.s.OutflowsHalt = "HALT: a test"
-	w.s.custody().SetHalt("eth", "a test")
+	custodyOf(w.s).SetHalt("eth", "a test")
 	w.some(1, KindPause, Pause{Seconds: 3600})
 	w.receive(old, evmToken, thousandUSDT)
 	w.receive(old, "eth", oneEther)
@@ -389,7 +389,7 @@ func evmHaltWithoutShortage(t *testing.T, w *evmWorld) {
 	f.Outcome, f.Height = OutcomeUnclear, w.s.Tips.at(Ethereum).Height+1
 	w.some(3, KindFinal, f)
 	w.steps(2)
-	w.s.custody().SetHalt("eth", "a precaution")
+	custodyOf(w.s).SetHalt("eth", "a precaution")
 	w.rekey()
 	w.until("the token has moved", func() bool { return !w.holds(w.vault(address.RoleHot), evmToken).IsZero() })
 }
@@ -586,7 +586,7 @@ func TestEthereumRotationAtRandom(t *testing.T) {
 func (w *evmWorld) randomAction(rng *rand.Rand, thief bool) uint64 {
 	addresses := slices.Concat(w.s.AllAddressesOf(w.account, Ethereum, PurposeSupply), w.s.AllAddressesOf(w.account, Ethereum, PurposeRepay))
 	at := addresses[rng.IntN(len(addresses))].Address
-	retired := w.s.custody().AllRetiredVaults(Ethereum)
+	retired := custodyOf(w.s).AllRetiredVaults(Ethereum)
 	switch action := rng.IntN(8); {
 	case action == 0:
 		return w.withdraw(evmToken, thousandUSDT)

@@ -220,8 +220,8 @@ func (w *evmWorld) step() {
 	w.refreshFees()
 	w.tick(20_000)
 	w.attestBalances()
-	if w.s.Panics.Count > 0 || w.s.custody().Broken() {
-		w.t.Fatalf("the ledger panicked: %q, %q", w.s.OutflowsHalt, w.s.custody().BrokenChain(Ethereum))
+	if w.s.Panics.Count > 0 || custodyOf(w.s).Broken() {
+		w.t.Fatalf("the ledger panicked: %q, %q", w.s.OutflowsHalt, custodyOf(w.s).BrokenChain(Ethereum))
 	}
 }
 
@@ -230,7 +230,7 @@ func (w *evmWorld) attestThefts() {
 		open := w.payments()
 		if i := slices.IndexFunc(open, func(b Batch) bool { return b.Anchor == f.Resource }); i >= 0 {
 			w.some(3, KindSpent, SpentFact{Batch: open[i].ID, Foreign: true, Height: f.Height, Block: f.Block})
-		} else if sender, nonce, retired := w.s.payouts().RetiredNonce(f.Resource); retired && nonce >= w.s.Senders.at(sender).Next {
+		} else if sender, nonce, retired := payoutsOf(w.s).RetiredNonce(f.Resource); retired && nonce >= w.s.Senders.at(sender).Next {
 			w.some(3, KindForeign, f)
 		}
 	}
@@ -249,7 +249,7 @@ func (w *evmWorld) attestBalances() {
 			f.AtGas = at(k.Vault)
 		}
 		waiting := slices.Clone(k.At)
-		for _, v := range w.s.custody().AllRetiredVaults(Ethereum) {
+		for _, v := range custodyOf(w.s).AllRetiredVaults(Ethereum) {
 			waiting = append(waiting, v.Address)
 		}
 		for _, owner := range waiting {
@@ -280,7 +280,7 @@ func (w *evmWorld) until(what string, holds func() bool) {
 	for id, o := range w.s.Outflows.All() {
 		w.t.Logf("outflow %d: %s of %s %s from %q to %s is %s", id, o.Kind, o.Gross, o.Asset, o.From, o.To, o.State)
 	}
-	w.t.Fatalf("it never happened that %s; halts: %q, %q", what, w.s.OutflowsHalt, w.s.custody().HaltOf(evmToken))
+	w.t.Fatalf("it never happened that %s; halts: %q, %q", what, w.s.OutflowsHalt, custodyOf(w.s).HaltOf(evmToken))
 }
 
 func (w *evmWorld) idle() bool { return len(w.payments())+w.s.Queue.len()+w.s.Waiting.len() == 0 }
@@ -292,7 +292,7 @@ var evmDust = fixed.New(1_000_000 * gweiCore)
 
 func (w *evmWorld) wantRetiredVaultsEmpty() {
 	w.t.Helper()
-	for _, v := range w.s.custody().AllRetiredVaults(Ethereum) {
+	for _, v := range custodyOf(w.s).AllRetiredVaults(Ethereum) {
 		if tokens, wei := w.holds(v.Address, evmToken), w.holds(v.Address, "eth"); !tokens.IsZero() || evmDust.Less(wei) {
 			w.t.Errorf("the %s vault of %s still holds %s USDT and %s wei", v.Path.Role, v.Key, tokens, wei)
 		}
@@ -306,7 +306,7 @@ func (w *evmWorld) wantExactBooks() {
 	w.steps(2)
 	for _, asset := range []string{"eth", evmToken} {
 		a, _ := w.s.Asset(asset)
-		have, _ := w.s.payouts().RetiredBalance(a, w.s.Tips.at(Ethereum).Height)
+		have, _ := payoutsOf(w.s).RetiredBalance(a, w.s.Tips.at(Ethereum).Height)
 		have = must(fixed.Add(have, must(fixed.Add(w.holds(w.vault(address.RoleHot), asset), w.holds(w.vault(address.RoleGas), asset)))))
 		if row := w.s.Solvency.at(asset); have != w.s.Books(asset) || row.Halt != "" || row.Good == 0 || !row.Unattributed.IsZero() {
 			w.t.Errorf("the vaults hold %s %s and the books %s; solvency: %+v", have, asset, w.s.Books(asset), row)

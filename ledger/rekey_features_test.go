@@ -170,7 +170,7 @@ func TestSolanaFloatIsUnmovedUntilSOLIsListed(t *testing.T) {
 func (c *cluster) sendUnder(generation uint64, id AccountID, asset string, purpose Purpose, amount fixed.Int) InflowFact {
 	c.t.Helper()
 	f := c.inflowTo(id, asset, purpose, amount.String())
-	f.Address = c.s.custody().AddressesUnder(generation, id, f.Chain, purpose)[0].Address
+	f.Address = custodyOf(c.s).AddressesUnder(generation, id, f.Chain, purpose)[0].Address
 	c.all(KindInflow, f)
 	return f
 }

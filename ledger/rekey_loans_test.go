@@ -32,7 +32,7 @@ func (c *cluster) sendToRetired(id AccountID, asset string, purpose Purpose, uni
 	c.t.Helper()
 	c.mine(c.s.Pools.at(asset).Chain, 1)
 	f := c.inflowTo(id, asset, purpose, units)
-	f.Address = c.s.custody().AddressesUnder(1, id, f.Chain, purpose)[0].Address
+	f.Address = custodyOf(c.s).AddressesUnder(1, id, f.Chain, purpose)[0].Address
 	if asset == "eth" {
 		f.ID = NativeID(f.Address, f.Height)
 	}
@@ -91,7 +91,7 @@ func TestCollateralAtARetiredAddressLimitsALiquidation(t *testing.T) {
 		if code != OK {
 			t.Fatalf("generation %d: the liquidation is rejected with %s", generation, code)
 		}
-		return unitsOf(c.s.lending().SuppliedIn(id, "btc")) - unitsOf(after.lending().SuppliedIn(id, "btc"))
+		return unitsOf(lendingOf(c.s).SuppliedIn(id, "btc")) - unitsOf(lendingOf(after).SuppliedIn(id, "btc"))
 	}
 	if newest, retired := seized(c.apart(), 2), seized(c, 1); retired > newest+newest/100 {
 		t.Errorf("%d sat are seized after a deposit to the retired address, and %d after one to the newest", retired, newest)

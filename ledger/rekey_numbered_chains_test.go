@@ -105,7 +105,7 @@ func (c *numberedChains) feeTo(to purse) uint64 {
 // depositUnder sends to the account's supply address of a key generation.
 func (c *numberedChains) depositUnder(generation uint64, asset string, units uint64) InflowFact {
 	c.t.Helper()
-	w := c.s.custody().AddressesUnder(generation, c.account, c.chainOfAsset(asset), PurposeSupply)[0]
+	w := custodyOf(c.s).AddressesUnder(generation, c.account, c.chainOfAsset(asset), PurposeSupply)[0]
 	c.balances[purse{w.Address, asset}] += units
 	f := InflowFact{Chain: w.Chain, ID: fmt.Sprint("deposit-", c.s.Height), Address: w.Address, Asset: asset, Amount: fixed.New(units), Height: c.block, Block: "x"}
 	c.all(KindInflow, f)
@@ -128,7 +128,7 @@ func (c *numberedChains) execute(b Batch) {
 		return
 	}
 	for _, signer := range []Signer{tx.Payer, tx.Owner} {
-		if w, _ := c.s.custody().WatchedAt(b.Chain, signer.Address); w.Key != b.Key {
+		if w, _ := custodyOf(c.s).WatchedAt(b.Chain, signer.Address); w.Key != b.Key {
 			c.t.Fatalf("batch %d under %s needs a signature of %s", b.ID, b.Key, w.Key)
 		}
 	}
@@ -201,7 +201,7 @@ func (c *numberedChains) step() {
 	}
 	c.time(10_000)
 	c.reconcile()
-	if err := c.s.Check(); err != nil || c.s.Panics.Count > 0 || c.s.custody().Broken() {
+	if err := c.s.Check(); err != nil || c.s.Panics.Count > 0 || custodyOf(c.s).Broken() {
 		c.t.Fatalf("check: %v; panics: %d; halt: %q", err, c.s.Panics.Count, c.s.OutflowsHalt)
 	}
 }
@@ -214,7 +214,7 @@ func (c *numberedChains) until(what string, done func() bool) {
 		}
 		c.step()
 	}
-	for _, id := range slices.Concat(c.s.payouts().Queued(Solana), c.s.payouts().Queued(ICP)) {
+	for _, id := range slices.Concat(payoutsOf(c.s).Queued(Solana), payoutsOf(c.s).Queued(ICP)) {
 		c.t.Logf("queued: %+v", c.s.Outflows.at(id))
 	}
 	c.t.Fatalf("waited in vain until %s; %d batches are open", what, len(c.openBatches()))
@@ -229,7 +229,7 @@ func (c *numberedChains) rest() {
 	c.t.Helper()
 	c.step()
 	c.until("the chains are at rest", func() bool {
-		return c.moved() && len(c.openBatches())+len(c.s.payouts().Queued(Solana))+len(c.s.payouts().Queued(ICP)) == 0
+		return c.moved() && len(c.openBatches())+len(payoutsOf(c.s).Queued(Solana))+len(payoutsOf(c.s).Queued(ICP)) == 0
 	})
 }
 

@@ -350,7 +350,7 @@ func TestRekeyNumberedRefusesARetiredPrincipalAsPayee(t *testing.T) {
 	hot, _ := c.s.Vault(ICP, address.RoleHot)
 	c.rekey()
 	to := address.ICPAccountOf(must(address.ICPPrincipalOf(hot.Pub)), [32]byte{31: 99})
-	if !c.s.payouts().RefusedDestination(c.account, must(address.SplitCAIP10(icpCAIP2+":"+to.String()))) {
+	if !payoutsOf(c.s).RefusedDestination(c.account, must(address.SplitCAIP10(icpCAIP2+":"+to.String()))) {
 		t.Error("a payout to an account of the retired principal is accepted")
 	}
 }

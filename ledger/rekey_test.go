@@ -81,7 +81,7 @@ func TestRotationGoesFirstAndCannotBeRolledBack(t *testing.T) {
 	c.wait(1000)
 	c.activateNext() // the refresh
 	c.proveKeys()
-	for id, k := range c.s.Keys.all() {
+	for id, k := range c.s.Keys.All() {
 		if k.Epoch != c.s.Epoch().Number {
 			t.Errorf("%s was not reshared", id)
 		}
@@ -126,7 +126,7 @@ func TestNothingMovesBeforeTheNewKeysHaveSigned(t *testing.T) {
 	if c.wait(20_000); len(c.payments()) == 0 {
 		t.Error("nothing moves after the test signatures")
 	}
-	if r, _ := c.s.Rotation(); r.Moved != 0 || len(c.s.committee().ExposedEpochs()) != 2 {
+	if r, _ := c.s.Rotation(); r.Moved != 0 || len(committeeOf(c.s).ExposedEpochs()) != 2 {
 		t.Errorf("the rotation counts as complete while a move is open: %+v", r)
 	}
 }

@@ -47,7 +47,7 @@ func (b booking) run(s *State) Code {
 			if b.End == "refuse" {
 				return BadParam
 			}
-			return x.s.lending().RefreshRates()
+			return lendingOf(x.s).RefreshRates()
 		})
 	})
 	s.Accounts.rw.Fold()
@@ -60,19 +60,19 @@ func bookAll(x *execution, ops []bookingOp) {
 	for _, o := range ops {
 		switch o.Op {
 		case "supply":
-			if _, code := s.lending().Supply(o.Who, "btc", fixed.New(o.Units+5_100)); code == OK { // with the coin that it is
+			if _, code := lendingOf(s).Supply(o.Who, "btc", fixed.New(o.Units+5_100)); code == OK { // with the coin that it is
 				giveCoin(s, o.Units+5_100)
 			}
 		case "borrow":
-			if code := s.lending().Borrowable(s.Pools.at("usdt.eth"), fixed.New(o.Units+1_000_000)); code == OK {
+			if code := lendingOf(s).Borrowable(s.Pools.at("usdt.eth"), fixed.New(o.Units+1_000_000)); code == OK {
 				v := s.View()
-				if minted, code := v.lending().Borrow(o.Who, "usdt.eth", fixed.New(o.Units+1_000_000)); code == OK {
-					s.lending().Borrow(o.Who, "usdt.eth", fixed.New(o.Units+1_000_000))
+				if minted, code := lendingOf(v).Borrow(o.Who, "usdt.eth", fixed.New(o.Units+1_000_000)); code == OK {
+					lendingOf(s).Borrow(o.Who, "usdt.eth", fixed.New(o.Units+1_000_000))
 					x.payouts().NewOutflow(Outflow{Kind: OutflowBorrow, Account: o.Who, Asset: "usdt.eth", Gross: fixed.New(o.Units + 1_000_000), Minted: minted, To: payeeETH})
 				}
 			}
 		case "repay":
-			s.lending().Repay(o.Who, "usdt.eth", fixed.New(o.Units))
+			lendingOf(s).Repay(o.Who, "usdt.eth", fixed.New(o.Units))
 		case "touch":
 			if a, ok := s.Accounts.get(o.Who); ok {
 				a.Active += o.Units

@@ -263,5 +263,5 @@ func (s *State) ExecuteDecoded(raw []byte, d *Decoded, v Verdicts) Result {
 	if d.request != nil && d.request.grammar == s.Grammar() {
 		x.request, x.decoded = d.request, d
 	}
-	return s.execute(raw, x)
+	return x.execute(raw)
 }

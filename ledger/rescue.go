@@ -20,10 +20,10 @@ func hidesEther(q *lending.QueuedPayouts, s *State, id AccountID) bool {
 	if q.Unswept == nil {
 		q.Unswept = map[AccountID]bool{}
 		open, pausedUntil := s.Queue.keys(), uint64(0)
-		for _, p := range s.Pauses.all() {
+		for _, p := range s.Pauses.All() {
 			pausedUntil = max(pausedUntil, p.Until)
 		}
-		for batch := range s.Live.all() {
+		for batch := range s.Live.All() {
 			open = append(open, s.Batches.row(batch).Outflows...)
 		}
 		for _, outflow := range open {
@@ -43,7 +43,7 @@ func queuedOf(q *lending.QueuedPayouts, s *State, a Account) (all []Outflow) {
 	}
 	if q.ByAccount == nil {
 		q.ByAccount = map[AccountID][]uint64{}
-		for id := range s.Queue.all() {
+		for id := range s.Queue.All() {
 			if o := s.Outflows.rw.Row(id); o.Account != "" {
 				q.ByAccount[o.Account] = append(q.ByAccount[o.Account], id)
 			}
@@ -71,7 +71,7 @@ func (s *State) incomingFor(id AccountID) []Inflow {
 // while the token refuses to move it. One that screening refused is never attested.
 func (s *State) heldFor(c *fixed.Calc, a Account, incoming []Inflow, queued *lending.QueuedPayouts) map[string]fixed.Int {
 	held := map[string]fixed.Int{}
-	for _, pool := range storage.KeysBelow(&s.Suspense.rw, a.ID+"/", s.Pools.Len()) {
+	for _, pool := range storage.KeysBelow(suspendedByNameRows(&s.Suspense), a.ID+"/", s.Pools.Len()) {
 		held[pool] = s.Suspense.at(a.ID + "/" + pool).Amount
 	}
 	for _, o := range queuedOf(queued, s, a) {
@@ -151,7 +151,7 @@ func (s *State) withHeldFunds(a Account, legs []lending.Leg, incoming []Inflow, 
 		l := &cured[i]
 		repays := held[l.Pool].Min(l.Debt)
 		held[l.Pool], l.Debt, l.Collateral = c.Sub(held[l.Pool], repays), c.Sub(l.Debt, repays), l.Supply
-		if s.lending().NetsSupply(l.Pool) {
+		if lendingOf(s).NetsSupply(l.Pool) {
 			repays = l.Supply.Min(l.Debt)
 			l.Collateral, l.Debt = c.Sub(l.Supply, repays), c.Sub(l.Debt, repays)
 		}
@@ -160,7 +160,7 @@ func (s *State) withHeldFunds(a Account, legs []lending.Leg, incoming []Inflow, 
 		if held[pool].IsZero() {
 			continue
 		}
-		l, err := s.lending().Leg(a, Position{Pool: pool}, s.Prices.at(pool), lending.AsClosed)
+		l, err := lendingOf(s).Leg(a, Position{Pool: pool}, s.Prices.at(pool), lending.AsClosed)
 		if err != nil {
 			return nil, false
 		}
@@ -176,19 +176,19 @@ func (s *State) withHeldFunds(a Account, legs []lending.Leg, incoming []Inflow, 
 func (x *execution) rescue(id AccountID, queued *lending.QueuedPayouts) {
 	s := x.s
 	needed := func() bool {
-		legs, code := s.lending().Legs(s.Accounts.at(id), lending.Generous)
+		legs, code := lendingOf(s).Legs(s.Accounts.at(id), lending.Generous)
 		return code == OK && !healthy(legs)
 	}
 	for _, o := range queuedOf(queued, s, s.Accounts.at(id)) {
 		x.payouts().Refund(o, fixed.Int{}, true)
 	}
-	for _, pool := range storage.KeysBelow(&s.Suspense.rw, id+"/", s.Pools.Len()) {
+	for _, pool := range storage.KeysBelow(suspendedByNameRows(&s.Suspense), id+"/", s.Pools.Len()) {
 		if needed() {
 			x.lending().Pledge(id, pool, s.Millis)
 		}
 	}
 	for _, at := range s.Accounts.at(id).Positions {
-		if !at.Supply.IsZero() && !at.Debt.IsZero() && s.lending().NetsSupply(at.Pool) && needed() {
+		if !at.Supply.IsZero() && !at.Debt.IsZero() && lendingOf(s).NetsSupply(at.Pool) && needed() {
 			x.try(func(x *execution) Code { return x.repayOwnDebt(id, at.Pool, fixed.Int{}, true) })
 		}
 	}
@@ -199,7 +199,7 @@ func (x *execution) rescue(id AccountID, queued *lending.QueuedPayouts) {
 // to make a liquidation larger.
 func (x *execution) pledgeUncovered(id AccountID) {
 	s := x.s
-	for _, pool := range storage.KeysBelow(&s.Suspense.rw, id+"/", s.Pools.Len()) {
+	for _, pool := range storage.KeysBelow(suspendedByNameRows(&s.Suspense), id+"/", s.Pools.Len()) {
 		if s.Suspense.at(id+"/"+pool).Reason == string(Uncovered) {
 			x.lending().Pledge(id, pool, s.Millis)
 		}
@@ -217,10 +217,10 @@ func (s *State) keepUnfinal(c *fixed.Calc, id AccountID, pool string, shares fix
 		if name != p.Chain || shares.IsZero() {
 			return
 		}
-		if in := s.Inflows.at(inflow); in.Account == id && s.lending().Pending(Unfinal{Chain: in.Chain, Height: in.Height}) {
+		if in := s.Inflows.at(inflow); in.Account == id && lendingOf(s).Pending(Unfinal{Chain: in.Chain, Height: in.Height}) {
 			part := c.MulDivCeil(in.Amount, fixed.Ray, p.SupplyIndex).Min(shares)
 			shares = c.Sub(shares, part)
-			s.Accounts.put(id, s.lending().AddUnfinal(s.Accounts.at(id), in, part))
+			s.Accounts.put(id, lendingOf(s).AddUnfinal(s.Accounts.at(id), in, part))
 		}
 	}
 }
@@ -233,10 +233,10 @@ func (x *execution) depositCredited(in Inflow) {
 		return
 	}
 	protected := s.Accounts.at(in.Account).Indebted() && in.Millis <= s.Delays.at(in.Account).PledgedAt
-	if (protected || s.lending().OwesWrittenOff(in.Account, in.Millis)) && s.Suspense.has(in.Account+"/"+in.Asset) {
+	if (protected || lendingOf(s).OwesWrittenOff(in.Account, in.Millis)) && s.Suspense.has(in.Account+"/"+in.Asset) {
 		x.lending().Pledge(in.Account, in.Asset, in.Millis)
 	}
-	s.lending().EndReinstatement(in.Account)
+	lendingOf(s).EndReinstatement(in.Account)
 	if s.Dips.has(in.Account) && s.Accounts.at(in.Account).Indebted() {
 		x.protect(in.Account, &lending.QueuedPayouts{})
 	}
@@ -245,12 +245,12 @@ func (x *execution) depositCredited(in Inflow) {
 // awaitsCoins reports whether an account has pledged coins, or uncredited or undone deposits, that were
 // attested by a time.
 func (s *State) awaitsCoins(id AccountID, millis uint64) bool {
-	for _, in := range append(s.incomingFor(id), s.custody().ExpectedBack(id)...) {
+	for _, in := range append(s.incomingFor(id), custodyOf(s).ExpectedBack(id)...) {
 		if in.Millis <= millis {
 			return true
 		}
 	}
-	for _, pool := range storage.KeysBelow(&s.Suspense.rw, id+"/", s.Pools.Len()) {
+	for _, pool := range storage.KeysBelow(suspendedByNameRows(&s.Suspense), id+"/", s.Pools.Len()) {
 		if since, pledged := s.Pledges.get(pool + "/" + id); pledged && since <= millis {
 			return true
 		}

@@ -14,7 +14,7 @@ func TestRescuedBitcoinIsNoCollateralUntilItIsFinal(t *testing.T) {
 		l.liftFlag(FlagPaused)
 		l.pass(15_000)
 		id := l.borrower.id
-		if l.s.lending().SupplyShares(id, "btc").IsZero() {
+		if lendingOf(l.s).SupplyShares(id, "btc").IsZero() {
 			l.fail("the coins are not supplied", "%+v", l.s.Suspense.at(id+"/btc"))
 		}
 		if most := l.s.MaxBorrow(id, l.debt); !most.IsZero() {
@@ -48,7 +48,7 @@ func TestDepositToABondsAddressDoesNotProtectTheBond(t *testing.T) {
 	c.btcAt("1000000000000")
 	c.tick(120_000)
 	c.btcAt("1000000000000")
-	if _, code := c.s.View().lending().Liquidate(accountOf(c, lender), bond, "usdt.eth", "btc", fixed.Max); code != OK {
+	if _, code := lendingOf(c.s.View()).Liquidate(accountOf(c, lender), bond, "usdt.eth", "btc", fixed.Max); code != OK {
 		t.Errorf("a liquidation of the bond is answered with %s", code)
 	}
 }

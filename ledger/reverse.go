@@ -37,7 +37,7 @@ func (x *execution) reversed(m MemberID, f ReversedFact) Code {
 	}
 	k, held := s.Coins.get(f.ID)
 	if !held { // its spend is final, which rests on it
-		x.payouts().Halt(s.custody().Cause(CauseDepositUndone, f.ID))
+		x.payouts().Halt(custodyOf(s).Cause(CauseDepositUndone, f.ID))
 		return OK
 	}
 	if b, ok := s.Batches.get(k.Batch); ok && b.Anchor == f.ID {
@@ -45,17 +45,17 @@ func (x *execution) reversed(m MemberID, f ReversedFact) Code {
 		return OK
 	}
 	defer x.payouts().Moves(in.Chain, in.Height)()
-	s.custody().CoinGone(k, in.Height)
-	in.Millis = s.lending().UndoneMillis(in)
-	if code := s.payouts().ClawBack(in); code != OK {
+	custodyOf(s).CoinGone(k, in.Height)
+	in.Millis = lendingOf(s).UndoneMillis(in)
+	if code := payoutsOf(s).ClawBack(in); code != OK {
 		panic("claw back " + f.ID + ": " + string(code))
 	}
 	if s.Version >= 3 {
-		s.lending().DropEmpty(in.Account)
+		lendingOf(s).DropEmpty(in.Account)
 	}
 	in.State, in.Reason = InflowUndone, ""
 	s.Inflows.put(f.ID, in)
-	s.lending().RefreshRates()
+	lendingOf(s).RefreshRates()
 	x.emit(Event{Name: "reversed", Account: in.Account, Asset: in.Asset, Amount: in.Amount.String(), Note: f.ID})
 	return OK
 }
@@ -72,10 +72,10 @@ func (x *execution) deepFork(m MemberID, f DeepForkFact) Code {
 	}
 	for _, id := range s.Live.keys() {
 		if b := s.Batches.at(id); b.Kind == BatchPay && b.Chain == f.Chain && b.Spent != nil {
-			x.payouts().Hold(b, HeldFork, b.Spent.Height, s.custody().Cause(CauseForked, f.Chain))
+			x.payouts().Hold(b, HeldFork, b.Spent.Height, custodyOf(s).Cause(CauseForked, f.Chain))
 		}
 	}
-	x.payouts().Halt(s.custody().Cause(CauseForked, f.Chain))
+	x.payouts().Halt(custodyOf(s).Cause(CauseForked, f.Chain))
 	return OK
 }
 
@@ -99,7 +99,7 @@ func (x *execution) foreign(m MemberID, f ForeignFact) Code {
 		}
 		return OK
 	}
-	if b, a, own := s.payouts().OwnSpend(f.Resource, f.TxID); own && f.Chain == Bitcoin {
+	if b, a, own := payoutsOf(s).OwnSpend(f.Resource, f.TxID); own && f.Chain == Bitcoin {
 		return x.heldBatchConfirmed(m, f, b, a)
 	}
 	k, held := s.Coins.get(f.Resource)
@@ -110,13 +110,13 @@ func (x *execution) foreign(m MemberID, f ForeignFact) Code {
 	if !x.committee().CountFact(m, KindForeign, f, s.Epoch().Q()) {
 		return OK
 	}
-	x.payouts().Halt(s.custody().Cause(CauseUnplanned, f.TxID, f.Resource))
+	x.payouts().Halt(custodyOf(s).Cause(CauseUnplanned, f.TxID, f.Resource))
 	if held {
 		// A batch that is held for a fork can neither resume nor be paid without its anchor.
 		// The same holds if its anchor was reversed and has come back.
 		if b, ok := s.Batches.get(k.Batch); ok && b.Anchor == f.Resource &&
 			(!b.Done || s.Version >= 3 && b.Held == HeldFork || s.Has(core.SinglePayment) && b.Held == HeldUndone) {
-			x.payouts().Hold(b, HeldForeign, f.Height, s.custody().Cause(CauseAnchorConsumed, f.TxID))
+			x.payouts().Hold(b, HeldForeign, f.Height, custodyOf(s).Cause(CauseAnchorConsumed, f.TxID))
 		}
 		defer x.payouts().Moves(f.Chain, f.Height)()
 		x.payouts().Lose(k, f.Height)

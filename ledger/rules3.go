@@ -10,7 +10,7 @@ func (x *execution) convertInflows() {
 	for _, in := range x.s.Inflows.All() {
 		switch key := in.Address + "/" + in.Asset; {
 		case in.State == InflowUndone:
-			x.s.lending().NoteEarlierReversal(in)
+			lendingOf(x.s).NoteEarlierReversal(in)
 		case in.State != InflowWaiting && in.State != InflowSweeping:
 		case !summed[key] || !in.Amount.Less(x.s.Pools.rw.Row(in.Asset).Param.MinSupply):
 			summed[key] = true
@@ -33,7 +33,7 @@ func (x *execution) convertAccount(id AccountID) {
 	}
 	if b, ok := s.Bonds.get(id); ok {
 		x.forwardDeposits(id, b)
-		s.lending().DropEmpty(id)
+		lendingOf(s).DropEmpty(id)
 	}
 }
 

@@ -140,7 +140,7 @@ func scaleState(tb testing.TB, count int) (*State, []AccountID) {
 		p.Credited = must(fixed.Add(p.Cash, p.Reserved))
 		s.Pools.put(id, p)
 	}
-	if code := s.lending().RefreshRates(); code != OK {
+	if code := lendingOf(s).RefreshRates(); code != OK {
 		tb.Fatal(code)
 	}
 	if err := s.checkLending(); err != nil {
@@ -255,21 +255,21 @@ func BenchmarkScaleOperation(b *testing.B) {
 		run  func(s *State, who AccountID, i int) Code
 	}{
 		{"supply", func(s *State, who AccountID, i int) Code {
-			_, code := s.lending().Supply(who, pool(i), fixed.New(1000))
+			_, code := lendingOf(s).Supply(who, pool(i), fixed.New(1000))
 			return code
 		}},
 		{"repay", func(s *State, who AccountID, i int) Code {
-			_, _, code := s.lending().Repay(who, owesIn(s.Accounts.at(who)), fixed.New(1))
+			_, _, code := lendingOf(s).Repay(who, owesIn(s.Accounts.at(who)), fixed.New(1))
 			return code
 		}},
 		{"withdraw", func(s *State, who AccountID, i int) Code {
-			gross, code := s.lending().Withdraw(whale, pool(i), fixed.New(1), false)
+			gross, code := lendingOf(s).Withdraw(whale, pool(i), fixed.New(1), false)
 			open(s, Outflow{Kind: OutflowWithdraw, Account: whale, Asset: pool(i), Gross: gross})
 			return code
 		}},
 		{"borrow", func(s *State, who AccountID, i int) Code {
 			in := owesIn(s.Accounts.at(who))
-			minted, code := s.lending().Borrow(who, in, fixed.New(1))
+			minted, code := lendingOf(s).Borrow(who, in, fixed.New(1))
 			open(s, Outflow{Kind: OutflowBorrow, Account: who, Asset: in, Gross: fixed.New(1), Minted: minted})
 			return code
 		}},
@@ -283,7 +283,7 @@ func BenchmarkScaleOperation(b *testing.B) {
 						if code := op.run(x.s, ids[(i*7919)%len(ids)], i); code != OK {
 							return code
 						}
-						return x.s.lending().RefreshRates()
+						return lendingOf(x.s).RefreshRates()
 					})
 					if code != OK {
 						refused++

@@ -58,7 +58,7 @@ func (s *State) MaySettle(o Settlement) error {
 func (s *State) settlementPrices(o Settlement) map[string]fixed.Int {
 	prices := map[string]fixed.Int{}
 	for _, pool := range s.Pools.rw.Keys() {
-		prices[pool] = s.lending().EmptyLeg(pool, lending.AsClosed).Low
+		prices[pool] = lendingOf(s).EmptyLeg(pool, lending.AsClosed).Low
 	}
 	for _, p := range o.Prices {
 		if a, _ := s.Asset(p.Asset); s.Pools.has(p.Asset) {
@@ -74,7 +74,7 @@ func (s *State) settlementPrices(o Settlement) map[string]fixed.Int {
 // withdrawals and loans, which would otherwise be paid as soon as the halt is lifted.
 func (x *execution) settleOrder(o Settlement) Code {
 	s := x.s
-	s.lending().Sync()
+	lendingOf(s).Sync()
 	prices, queued := s.settlementPrices(o), &lending.QueuedPayouts{}
 	for _, p := range o.Payments {
 		for _, payout := range queuedOf(queued, s, s.Accounts.at(p.Account)) {

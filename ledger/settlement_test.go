@@ -40,11 +40,11 @@ func TestSettlementTakesSupplyOnceAtTheClosingPrices(t *testing.T) {
 	c.deposit(id, "btc", PurposeSupply, "10000000")
 	c.voted(stop("", FlagHalt))
 	c.prices("9000000000000", "250000000000", "100000000")
-	usdt, treasury := c.s.lending().SuppliedIn(id, "usdt.eth"), c.s.Pools.at("btc").TreasuryShares
+	usdt, treasury := lendingOf(c.s).SuppliedIn(id, "usdt.eth"), c.s.Pools.at("btc").TreasuryShares
 	half := settlement(1, Compensation{Account: id, Sats: 5_000_000 + must(strconv.ParseUint(usdt.String(), 10, 64))/1000})
 	c.settled(half)
-	left := c.s.lending().SuppliedIn(id, "usdt.eth")
-	if btc := c.s.lending().SuppliedIn(id, "btc"); !near(btc, fixed.New(5_000_000)) || !near(left, must(fixed.DivFloor(usdt, fixed.New(2)))) {
+	left := lendingOf(c.s).SuppliedIn(id, "usdt.eth")
+	if btc := lendingOf(c.s).SuppliedIn(id, "btc"); !near(btc, fixed.New(5_000_000)) || !near(left, must(fixed.DivFloor(usdt, fixed.New(2)))) {
 		t.Errorf("after half of the claim was paid, %s sat and %s of %s USDT are left", btc, left, usdt)
 	}
 	if got := c.s.Pools.at("btc").TreasuryShares; !near(got, addCapped(treasury, fixed.New(5_000_000))) {
@@ -68,7 +68,7 @@ func TestTwoProposalsForOneOrderSettleItOnce(t *testing.T) {
 	c.settled(first)
 	c.carried(second)
 	c.tick(6_000)
-	if left := c.s.lending().SuppliedIn(id, "btc"); c.lastDecided().How != DecidedRefused || !near(left, fixed.New(70_000_000)) {
+	if left := lendingOf(c.s).SuppliedIn(id, "btc"); c.lastDecided().How != DecidedRefused || !near(left, fixed.New(70_000_000)) {
 		t.Errorf("the second proposal is %s, and %s sat are left", c.lastDecided().How, left)
 	}
 }

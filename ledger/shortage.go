@@ -54,13 +54,13 @@ func (s *State) Shortage(asset string, c Check, amount, waiting fixed.Int, sent 
 		if b.Kind != BatchPay || b.Chain != a.Chain || !sent(b) {
 			continue
 		}
-		taken := s.payouts().MostTaken(b, a)
+		taken := payoutsOf(s).MostTaken(b, a)
 		if o := s.Outflows.at(b.Outflows[0]); a.Chain == Ethereum && o.Kind == core.OutflowMove && o.Asset == a.ID {
 			taken = excess(taken, o.Net) // It stays in custody. Other chains leave it out of MostTaken.
 		}
 		unsure = calc.Add(unsure, taken)
 	}
-	owed, _ := s.payouts().Liabilities(a)
+	owed, _ := payoutsOf(s).Liabilities(a)
 	floats := excess(owed, calc.Add(calc.Add(p.Cash, p.Reserved), p.Suspended))
 	held := excess(amount, excess(waiting, c.Owed))
 	return excess(excess(excess(books, floats), held), unsure)
@@ -73,7 +73,7 @@ func (s *State) PlannedSince(asset string, logHeight uint64) fixed.Int {
 	var most fixed.Int
 	for _, b := range s.Batches.All() {
 		if b.Kind == BatchPay && b.Chain == a.Chain && len(b.Attempts) > 0 && b.Newest().Height > logHeight {
-			most = must(fixed.Add(most, s.payouts().MostTaken(b, a)))
+			most = must(fixed.Add(most, payoutsOf(s).MostTaken(b, a)))
 		}
 	}
 	return most

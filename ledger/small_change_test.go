@@ -34,7 +34,7 @@ func TestSmallChangeCostsThePoolNothing(t *testing.T) {
 				t.Errorf("change %d: the user paid %s sat, and was quoted %s", change, fee, quoted)
 			}
 			var held uint64
-			for _, k := range c.s.Coins.all() {
+			for _, k := range c.s.Coins.All() {
 				if held += k.Sats; k.Sats < core.DustSats {
 					t.Errorf("change %d, other coin %v: an output of %d sat is not relayed", change, otherCoin, k.Sats)
 				}

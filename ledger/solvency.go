@@ -97,7 +97,7 @@ func (x *execution) compare(a AssetParam, c Check, f BalanceFact) {
 	b.Books, b.Unsure, gone = s.booksAt(a, c)
 	b.Leaving, unsure = s.leaving(a, c.Height)
 	b.Unsure = must(fixed.Add(b.Unsure, unsure))
-	if retired, known := s.payouts().RetiredBalance(a, c.Height); known {
+	if retired, known := payoutsOf(s).RetiredBalance(a, c.Height); known {
 		b.Beyond = must(fixed.Sub(f.Waiting, core.Lesser(must(fixed.Add(c.Owed, retired)), f.Waiting)))
 	}
 
@@ -152,7 +152,7 @@ func (x *execution) compare(a AssetParam, c Check, f BalanceFact) {
 
 // shortage says in numbers what is wrong.
 func (s *State) shortage(b Balance) string {
-	return s.custody().Cause(CauseShort, strconv.FormatUint(b.Height, 10), b.Amount.String(), b.Beyond.String(), b.Leaving.String(), b.Books.String(),
+	return custodyOf(s).Cause(CauseShort, strconv.FormatUint(b.Height, 10), b.Amount.String(), b.Beyond.String(), b.Leaving.String(), b.Books.String(),
 		b.Nobodys.String(), b.Missing().String(), core.Lesser(b.Missing(), b.Unsure).String())
 }
 
@@ -163,10 +163,10 @@ func (s *State) shortage(b Balance) string {
 // Why it may be held to ever after: nothing of ours takes from a vault what the books
 // do not have, and whatever they come to have of it (a float, a vote) is taken out.
 func (s *State) beyondBooks(a AssetParam, c Check, f BalanceFact) (hot, gas fixed.Int) {
-	if a.Chain != Ethereum && !s.payouts().Refillable(a) {
+	if a.Chain != Ethereum && !payoutsOf(s).Refillable(a) {
 		return hot, gas
 	}
-	retired, known := s.payouts().RetiredBalance(a, c.Height)
+	retired, known := payoutsOf(s).RetiredBalance(a, c.Height)
 	if !known || c.Vault != "" {
 		return hot, gas // A move may have arrived, or the gas vault's balance was not reported.
 	}
@@ -187,7 +187,7 @@ func (s *State) beyondBooks(a AssetParam, c Check, f BalanceFact) (hot, gas fixe
 		}
 	}
 	var calc fixed.Calc
-	owed, less := s.payouts().Liabilities(a)
+	owed, less := payoutsOf(s).Liabilities(a)
 	owed, less = calc.Sub(owed, float), calc.Add(calc.Sub(less, due), retired.Min(f.Waiting))
 	haveHot, haveGas := calc.Add(calc.Sub(calc.Sub(f.Amount, f.Waiting), f.AtGas), less), calc.Add(f.AtGas, due)
 	for key, m := range s.Moves.From(custody.MoveKey(a.ID, c.Height+1)) {
@@ -196,8 +196,8 @@ func (s *State) beyondBooks(a AssetParam, c Check, f BalanceFact) (hot, gas fixe
 		}
 		owed, float = calc.Add(owed, m.Out), calc.Add(float, m.Out) // of either; what came in above the block may have been below it
 	}
-	for _, open := range []*table[uint64, uint64]{&s.Live, &s.OnHold} {
-		for id := range open.all() {
+	for _, open := range []*numberByNumber{&s.Live, &s.OnHold} {
+		for id := range open.All() {
 			b := s.Batches.at(id)
 			if b.Kind != BatchPay {
 				continue
@@ -223,7 +223,7 @@ func (s *State) Books(asset string) fixed.Int {
 	if !ok {
 		return fixed.Int{}
 	}
-	owed, less := s.payouts().Liabilities(a)
+	owed, less := payoutsOf(s).Liabilities(a)
 	return must(fixed.Sub(owed, core.Lesser(owed, less)))
 }
 
@@ -233,7 +233,7 @@ func (s *State) Books(asset string) fixed.Int {
 // were looking. On Bitcoin nobody counts what came in meanwhile: it is left out. gone,
 // a part of unsure, are coins that left above it, which some or all do not count.
 func (s *State) booksAt(a AssetParam, c Check) (books, unsure, gone fixed.Int) {
-	owed, less := s.payouts().Liabilities(a)
+	owed, less := payoutsOf(s).Liabilities(a)
 	owed = must(fixed.Add(owed, c.Owed))
 	chain, _ := s.Chain(a.Chain)
 	for key, m := range s.Moves.From(custody.MoveKey(a.ID, 0)) {
@@ -264,24 +264,24 @@ func (s *State) booksAt(a AssetParam, c Check) (books, unsure, gone fixed.Int) {
 // already, and people decide what it came to: a second halt for the same coins
 // would say nothing, and would have to be lifted by a second vote.
 func (s *State) leaving(a AssetParam, height uint64) (sure, unsure fixed.Int) {
-	for id := range s.Live.all() {
+	for id := range s.Live.All() {
 		b := s.Batches.at(id)
 		if b.Kind != BatchPay || b.Chain != a.Chain {
 			continue
 		}
 		if body, ok := b.BodySpent(); ok && b.Chain == Bitcoin && b.Spent.Height <= height {
-			sure = must(fixed.Add(sure, s.payouts().Taken(body, a)))
+			sure = must(fixed.Add(sure, payoutsOf(s).Taken(body, a)))
 			continue
 		}
 		if Numbered(b.Chain) && b.Spent != nil && b.Spent.Height <= height { // nothing undoes it; what it cost is known a minute later
-			sure = must(fixed.Add(sure, s.payouts().MostTaken(b, a)))
+			sure = must(fixed.Add(sure, payoutsOf(s).MostTaken(b, a)))
 			continue
 		}
-		unsure = must(fixed.Add(unsure, s.payouts().MostTaken(b, a)))
+		unsure = must(fixed.Add(unsure, payoutsOf(s).MostTaken(b, a)))
 	}
-	for id := range s.OnHold.all() {
+	for id := range s.OnHold.All() {
 		if b := s.Batches.at(id); b.Chain == a.Chain {
-			sure = must(fixed.Add(sure, s.payouts().MostTaken(b, a)))
+			sure = must(fixed.Add(sure, payoutsOf(s).MostTaken(b, a)))
 		}
 	}
 	return sure, unsure
@@ -317,7 +317,7 @@ func (x *execution) askBalance(a AssetParam) {
 		s.Moves.delete(key)
 	}
 	row := s.Solvency.at(a.ID)
-	c := Check{Asked: s.Millis, Height: tip, Vault: s.payouts().VaultToRecount(a, tip)}
+	c := Check{Asked: s.Millis, Height: tip, Vault: payoutsOf(s).VaultToRecount(a, tip)}
 	if a.Chain == Bitcoin {
 		c.Coins = s.CoinsIn
 	}
@@ -372,7 +372,7 @@ func (s *State) waitingAt(a AssetParam, c *Check, last string) string {
 }
 
 // Halts is HaltOf for a batch: of any asset that it pays or pays with.
-func (s *State) Halts(b Batch) string { return s.payouts().HaltOfBatch(b) }
+func (s *State) Halts(b Batch) string { return payoutsOf(s).HaltOfBatch(b) }
 
 // Unproven says why no member may sign a batch of payments for want of solvency
 // (spec: committee S5): an asset is halted, or it has no good balance that was asked
@@ -381,13 +381,13 @@ func (s *State) Unproven(b Batch) string {
 	if s.Evacuates(b) {
 		return ""
 	}
-	if why := s.payouts().HaltOfBatch(b); why != "" {
+	if why := payoutsOf(s).HaltOfBatch(b); why != "" {
 		return "HALTED, " + why
 	}
 	for _, id := range b.Outflows {
 		a, _ := s.Asset(s.Outflows.at(id).Asset)
-		for _, asset := range s.custody().SpentWith(a) {
-			if why := s.custody().UnprovenAsset(asset); why != "" {
+		for _, asset := range custodyOf(s).SpentWith(a) {
+			if why := custodyOf(s).UnprovenAsset(asset); why != "" {
 				return asset + ": " + why
 			}
 		}
@@ -403,20 +403,20 @@ func (s *State) BalanceWanted(asset string) bool {
 	a, ok := s.Asset(asset)
 	row := s.Solvency.at(asset)
 	switch {
-	case !ok || s.Catching || s.Tips.at(a.Chain).Height == 0 || row.Halt != "" || s.custody().UnprovenAsset(asset) == "":
+	case !ok || s.Catching || s.Tips.at(a.Chain).Height == 0 || row.Halt != "" || custodyOf(s).UnprovenAsset(asset) == "":
 		return false
 	case s.Millis < row.Newest.Asked+askMillis:
 		return false
 	case row.Open != nil && (s.Millis < row.Open.Asked+askMillis || len(row.Open.Words) < s.Epoch().Q()):
 		return false
 	}
-	for id := range s.Live.all() {
+	for id := range s.Live.All() {
 		b := s.Batches.at(id)
 		if b.Kind != BatchPay || b.Spent != nil || b.Chain != a.Chain {
 			continue
 		}
 		for _, o := range b.Outflows {
-			if of, _ := s.Asset(s.Outflows.at(o).Asset); slices.Contains(s.custody().SpentWith(of), asset) {
+			if of, _ := s.Asset(s.Outflows.at(o).Asset); slices.Contains(custodyOf(s).SpentWith(of), asset) {
 				return true
 			}
 		}
@@ -438,7 +438,7 @@ func (s *State) Disputed(own BalanceFact) bool {
 // Asks are the balances that a member is still to be heard about, of one chain.
 func (s *State) Asks(m MemberID, chain string) map[string]Check {
 	out := map[string]Check{}
-	for id, row := range s.Solvency.all() {
+	for id, row := range s.Solvency.All() {
 		a, _ := s.Asset(id)
 		if row.Open == nil || a.Chain != chain || slices.ContainsFunc(row.Open.Words, func(w BalanceWord) bool { return w.Member == m }) {
 			continue
@@ -451,7 +451,7 @@ func (s *State) Asks(m MemberID, chain string) map[string]Check {
 // checkSolvency: rows are of assets, words of members and in order, and what is
 // halted has no good balance.
 func (s *State) checkSolvency() error {
-	for id, row := range s.Solvency.all() {
+	for id, row := range s.Solvency.All() {
 		if _, ok := s.Asset(id); !ok {
 			return fmt.Errorf("solvency record for the unknown asset %q", id)
 		}
@@ -472,8 +472,8 @@ func (s *State) checkSolvency() error {
 			}
 		}
 	}
-	for id := range s.OnHold.all() {
-		if b, ok := s.Batches.get(id); !ok || !s.payouts().Held(b) {
+	for id := range s.OnHold.All() {
+		if b, ok := s.Batches.get(id); !ok || !payoutsOf(s).Held(b) {
 			return fmt.Errorf("batch %d is listed as on HOLD", id)
 		}
 	}
@@ -482,7 +482,7 @@ func (s *State) checkSolvency() error {
 			return fmt.Errorf("payout %d is on HOLD, batch %d is not listed", id, o.Batch)
 		}
 	}
-	for key, m := range s.Moves.all() {
+	for key, m := range s.Moves.All() {
 		asset, height := custody.SplitMove(key)
 		if _, ok := s.Asset(asset); !ok || custody.MoveKey(asset, height) != key || m == (Move{}) {
 			return fmt.Errorf("move %q of %s in, %s out", key, m.In, m.Out)

@@ -4,7 +4,6 @@ import (
 	"errors"
 
 	"github.com/coffer-network/coffer/ledger/address"
-	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
 // State is the whole replicated ledger. Apply alone changes it; whoever else
@@ -22,88 +21,88 @@ type State struct {
 	RootHeight uint64 `cbor:"6,keyasint"` // last height that folded a root
 	Root       Hash   `cbor:"7,keyasint"`
 
-	Millis uint64                  `cbor:"8,keyasint"` // ledger time, Unix milliseconds
-	Raw    uint64                  `cbor:"9,keyasint"` // where ledger time is heading (spec: consensus §7)
-	Seats  table[string, Seat]     `cbor:"10,keyasint"`
-	Prices table[string, Price]    `cbor:"11,keyasint"` // by asset
-	Rates  table[string, FeeRate]  `cbor:"12,keyasint"` // by chain
-	Tips   table[string, ChainTip] `cbor:"13,keyasint"` // by chain
-	Tally  table[string, Tally]    `cbor:"14,keyasint"` // open facts, by hash of the fact
+	Millis uint64         `cbor:"8,keyasint"` // ledger time, Unix milliseconds
+	Raw    uint64         `cbor:"9,keyasint"` // where ledger time is heading (spec: consensus §7)
+	Seats  seatByName     `cbor:"10,keyasint"`
+	Prices priceByName    `cbor:"11,keyasint"` // by asset
+	Rates  feeRateByName  `cbor:"12,keyasint"` // by chain
+	Tips   chainTipByName `cbor:"13,keyasint"` // by chain
+	Tally  tallyByName    `cbor:"14,keyasint"` // open facts, by hash of the fact
 
-	Pools    Pools                    `cbor:"15,keyasint"` // by pool id, which is the asset id
-	Accounts Accounts                 `cbor:"16,keyasint"`
-	Suspense table[string, Suspended] `cbor:"17,keyasint"` // "account/asset"
-	Inflows  Inflows                  `cbor:"18,keyasint"` // counted ones, by id
-	Watched  Watches                  `cbor:"19,keyasint"` // "chain/address" of ours
+	Pools    Pools           `cbor:"15,keyasint"` // by pool id, which is the asset id
+	Accounts Accounts        `cbor:"16,keyasint"`
+	Suspense suspendedByName `cbor:"17,keyasint"` // "account/asset"
+	Inflows  Inflows         `cbor:"18,keyasint"` // counted ones, by id
+	Watched  Watches         `cbor:"19,keyasint"` // "chain/address" of ours
 
-	Outflows     Outflows             `cbor:"20,keyasint"`
-	Batches      table[uint64, Batch] `cbor:"21,keyasint"`
-	NextOutflow  uint64               `cbor:"22,keyasint"`
-	NextBatch    uint64               `cbor:"23,keyasint"`
-	Coins        table[string, Coin]  `cbor:"24,keyasint"` // Bitcoin outputs of ours, by outpoint
-	Senders      Senders              `cbor:"25,keyasint"` // Ethereum accounts of ours that sent or hold something, and the vaults, by address
-	OutflowsHalt string               `cbor:"26,keyasint"` // why nothing may be signed; empty: nothing halts it
+	Outflows     Outflows      `cbor:"20,keyasint"`
+	Batches      batchByNumber `cbor:"21,keyasint"`
+	NextOutflow  uint64        `cbor:"22,keyasint"`
+	NextBatch    uint64        `cbor:"23,keyasint"`
+	Coins        coinByName    `cbor:"24,keyasint"` // Bitcoin outputs of ours, by outpoint
+	Senders      Senders       `cbor:"25,keyasint"` // Ethereum accounts of ours that sent or hold something, and the vaults, by address
+	OutflowsHalt string        `cbor:"26,keyasint"` // why nothing may be signed; empty: nothing halts it
 
-	Keys    table[string, Key] `cbor:"27,keyasint"` // by key id
-	Epochs  []Epoch            `cbor:"28,keyasint"` // in force or past, ascending; the last is in force
-	Opening *Opening           `cbor:"29,keyasint"` // the next epoch between opening and flip
-	Next    *NextEpoch         `cbor:"30,keyasint"` // being prepared: keygen or resharing, test signatures
-	Flips   []Certificate      `cbor:"31,keyasint"` // one per epoch put in force, for ever
+	Keys    keyByName     `cbor:"27,keyasint"` // by key id
+	Epochs  []Epoch       `cbor:"28,keyasint"` // in force or past, ascending; the last is in force
+	Opening *Opening      `cbor:"29,keyasint"` // the next epoch between opening and flip
+	Next    *NextEpoch    `cbor:"30,keyasint"` // being prepared: keygen or resharing, test signatures
+	Flips   []Certificate `cbor:"31,keyasint"` // one per epoch put in force, for ever
 
-	Changes    []SeatChange              `cbor:"72,keyasint"` // of the committee: decided and not begun, oldest first
-	Quarantine table[string, uint64]     `cbor:"73,keyasint"` // members that took their seat lately, with the ledger time when their quarantine ends, ms
-	Infos      table[uint64, EpochInfo]  `cbor:"74,keyasint"` // by epoch number, from the first with keys
-	LastEpoch  uint64                    `cbor:"75,keyasint"` // highest epoch number ever planned: none is used twice
-	Wiped      table[string, []MemberID] `cbor:"76,keyasint"` // by generation of KeyShares: who said that it destroyed its own, sorted
-	Dropped    []Dropped                 `cbor:"77,keyasint"` // the last 16 epoch numbers that led to nothing, oldest first
-	Blamed     table[string, Culprit]    `cbor:"78,keyasint"` // members against whom something was proven (committee/blame.go)
+	Changes    []SeatChange      `cbor:"72,keyasint"` // of the committee: decided and not begun, oldest first
+	Quarantine numberByName      `cbor:"73,keyasint"` // members that took their seat lately, with the ledger time when their quarantine ends, ms
+	Infos      epochInfoByNumber `cbor:"74,keyasint"` // by epoch number, from the first with keys
+	LastEpoch  uint64            `cbor:"75,keyasint"` // highest epoch number ever planned: none is used twice
+	Wiped      membersByName     `cbor:"76,keyasint"` // by generation of KeyShares: who said that it destroyed its own, sorted
+	Dropped    []Dropped         `cbor:"77,keyasint"` // the last 16 epoch numbers that led to nothing, oldest first
+	Blamed     culpritByName     `cbor:"78,keyasint"` // members against whom something was proven (committee/blame.go)
 
 	LastTick  uint64 `cbor:"32,keyasint"` // the 15 s multiple of the last accrual
 	Catching  bool   `cbor:"33,keyasint"` // ledger time lags: no Intents, no plans
 	BorrowOff bool   `cbor:"34,keyasint"` // global BorrowDisabled flag
 
-	Queue   table[uint64, uint64]   `cbor:"35,keyasint"` // QUEUED outflows, with their ledger time: what the tick plans
-	Live    table[uint64, uint64]   `cbor:"36,keyasint"` // batches not done, with the LogIndex of their newest attempt
-	Waiting table[string, []string] `cbor:"37,keyasint"` // "address/asset": inflows to be swept, ascending ids
+	Queue   numberByNumber `cbor:"35,keyasint"` // QUEUED outflows, with their ledger time: what the tick plans
+	Live    numberByNumber `cbor:"36,keyasint"` // batches not done, with the LogIndex of their newest attempt
+	Waiting textsByName    `cbor:"37,keyasint"` // "address/asset": inflows to be swept, ascending ids
 
 	PlannedAt uint64 `cbor:"38,keyasint"` // last height that planned an attempt: to be approved at once
 
 	Params Params `cbor:"39,keyasint"` // in force: the genesis' until a vote changes them
 
-	Rounds      table[string, Rounds]    `cbor:"80,keyasint"` // what is kept of closed oracle rounds, by asset
-	LastInsured uint64                   `cbor:"50,keyasint"` // the insurance mark of the last sweep (see sweepInsurance)
-	Dips        table[AccountID, Dip]    `cbor:"51,keyasint"` // accounts below HF 1 at the last evaluation
-	Seen        table[string, SeenRepay] `cbor:"52,keyasint"` // repayments on their way, by inflow id
+	Rounds      roundsByName    `cbor:"80,keyasint"` // what is kept of closed oracle rounds, by asset
+	LastInsured uint64          `cbor:"50,keyasint"` // the insurance mark of the last sweep (see sweepInsurance)
+	Dips        dipByAccount    `cbor:"51,keyasint"` // accounts below HF 1 at the last evaluation
+	Seen        seenRepayByName `cbor:"52,keyasint"` // repayments on their way, by inflow id
 
-	Linked     table[string, AccountID]  `cbor:"40,keyasint"` // wallets beside an account's first one, CAIP-10
-	Payouts    table[AccountID, Payouts] `cbor:"41,keyasint"` // of accounts that said where coins may go
-	Loans      table[AccountID, Loan]    `cbor:"42,keyasint"` // simple loans
-	LoansReady table[AccountID, uint64]  `cbor:"43,keyasint"` // those that hold coins and are not settled, with the end of their window
+	Linked     accountByName    `cbor:"40,keyasint"` // wallets beside an account's first one, CAIP-10
+	Payouts    payoutsByAccount `cbor:"41,keyasint"` // of accounts that said where coins may go
+	Loans      loanByAccount    `cbor:"42,keyasint"` // simple loans
+	LoansReady numberByAccount  `cbor:"43,keyasint"` // those that hold coins and are not settled, with the end of their window
 
-	Idle      table[string, AccountID] `cbor:"44,keyasint"` // accounts never credited, by their last activity (prune.go)
-	IdleLoans table[string, AccountID] `cbor:"45,keyasint"` // simple loans never credited, by the end of their window
-	Two       BitcoinPool              `cbor:"91,keyasint"` // the book of the second tier of Bitcoin payouts
-	Marks     table[string, uint64]    `cbor:"92,keyasint"` // by task: the multiple of its interval at which it last ran
-	Mapped    table[string, uint64]    `cbor:"94,keyasint"` // Bitcoin addresses ever paid, by their number from 1 (spec: outflows S4)
-	MappedTo  table[uint64, string]    `cbor:"66,keyasint"` // the same the other way round
-	Recent    table[string, string]    `cbor:"93,keyasint"` // "chain/height/id" of counted deposits whose block may still be undone, with its hash
+	Idle      accountByName `cbor:"44,keyasint"` // accounts never credited, by their last activity (prune.go)
+	IdleLoans accountByName `cbor:"45,keyasint"` // simple loans never credited, by the end of their window
+	Two       BitcoinPool   `cbor:"91,keyasint"` // the book of the second tier of Bitcoin payouts
+	Marks     numberByName  `cbor:"92,keyasint"` // by task: the multiple of its interval at which it last ran
+	Mapped    numberByName  `cbor:"94,keyasint"` // Bitcoin addresses ever paid, by their number from 1 (spec: outflows S4)
+	MappedTo  textByNumber  `cbor:"66,keyasint"` // the same the other way round
+	Recent    textByName    `cbor:"93,keyasint"` // "chain/height/id" of counted deposits whose block may still be undone, with its hash
 
-	Ballots       table[string, Ballot]      `cbor:"60,keyasint"` // open proposals, by their hash
-	ParamsVersion uint64                     `cbor:"61,keyasint"` // grows with every vote that took effect
-	Pauses        table[string, MemberPause] `cbor:"62,keyasint"` // by member
-	Lowered       table[string, uint64]      `cbor:"63,keyasint"` // "pool/name": ledger time when it last fell by vote, ms
-	Decided       []Decided                  `cbor:"64,keyasint"` // the last 32 proposals that are over, oldest first
+	Ballots       ballotByName      `cbor:"60,keyasint"` // open proposals, by their hash
+	ParamsVersion uint64            `cbor:"61,keyasint"` // grows with every vote that took effect
+	Pauses        memberPauseByName `cbor:"62,keyasint"` // by member
+	Lowered       numberByName      `cbor:"63,keyasint"` // "pool/name": ledger time when it last fell by vote, ms
+	Decided       []Decided         `cbor:"64,keyasint"` // the last 32 proposals that are over, oldest first
 
-	Buckets  table[string, Buckets]  `cbor:"68,keyasint"` // by asset: what was drawn of its outflow caps
-	Draws    table[string, Draw]     `cbor:"69,keyasint"` // by asset, ledger time and id: payouts planned lately
-	Solvency table[string, Solvency] `cbor:"46,keyasint"` // by asset (solvency.go)
-	Moves    table[string, Move]     `cbor:"67,keyasint"` // "asset/height": what recent facts about that height did to the books
-	OnHold   table[uint64, uint64]   `cbor:"97,keyasint"` // batches with an outflow on HOLD, with the ledger time since when
+	Buckets  bucketsByName  `cbor:"68,keyasint"` // by asset: what was drawn of its outflow caps
+	Draws    drawByName     `cbor:"69,keyasint"` // by asset, ledger time and id: payouts planned lately
+	Solvency solvencyByName `cbor:"46,keyasint"` // by asset (solvency.go)
+	Moves    moveByName     `cbor:"67,keyasint"` // "asset/height": what recent facts about that height did to the books
+	OnHold   numberByNumber `cbor:"97,keyasint"` // batches with an outflow on HOLD, with the ledger time since when
 
-	Wanted     table[string, WantedCoin]       `cbor:"70,keyasint"` // coins that votes let in, by outpoint
-	Children   table[uint64, []DescendantWord] `cbor:"95,keyasint"` // by open Bitcoin batch: what members see built upon it (payouts/bitcoin_descendants.go)
-	VaultCoins table[string, uint64]           `cbor:"71,keyasint"` // our own outputs at vaults, with their height, for two weeks of blocks
-	CoinsIn    uint64                          `cbor:"79,keyasint"` // coins that ever came from outside: the last one's Number
+	Wanted     wantedCoinByName        `cbor:"70,keyasint"` // coins that votes let in, by outpoint
+	Children   descendantWordsByNumber `cbor:"95,keyasint"` // by open Bitcoin batch: what members see built upon it (payouts/bitcoin_descendants.go)
+	VaultCoins numberByName            `cbor:"71,keyasint"` // our own outputs at vaults, with their height, for two weeks of blocks
+	CoinsIn    uint64                  `cbor:"79,keyasint"` // coins that ever came from outside: the last one's Number
 
 	NewRules  *RulesWait `cbor:"98,keyasint,omitempty"`  // decided, not in force
 	RulesSeen uint64     `cbor:"99,keyasint,omitempty"`  // newest version ever decided (Needs); 0: none
@@ -111,46 +110,46 @@ type State struct {
 
 	Quenched *Quenching `cbor:"101,keyasint,omitempty"` // operators adopted this history by hand (disaster_recovery.go); nil: never, or long ago
 
-	Gas table[string, GasAsk] `cbor:"102,keyasint,omitzero"` // transactions to be estimated before they are planned (payouts/gas.go)
+	Gas gasAskByName `cbor:"102,keyasint,omitzero"` // transactions to be estimated before they are planned (payouts/gas.go)
 
-	Blocks table[string, RecentBlock] `cbor:"103,keyasint,omitzero"` // by chain: the newest that its transactions may name (payouts/numbered.go)
+	Blocks recentBlockByName `cbor:"103,keyasint,omitzero"` // by chain: the newest that its transactions may name (payouts/numbered.go)
 
 	Added *Added `cbor:"104,keyasint,omitempty"` // what votes listed beside the genesis (listing.go); replaced, never written to
 
-	Bonds table[AccountID, Bond] `cbor:"105,keyasint,omitzero"` // by the account that holds one
+	Bonds bondByAccount `cbor:"105,keyasint,omitzero"` // by the account that holds one
 
-	Vouchers table[string, Vouched]      `cbor:"106,keyasint,omitzero"` // by address: of external bonds
-	External table[string, ExternalBond] `cbor:"107,keyasint,omitzero"` // by outpoint
-	Faults   table[string, Fault]        `cbor:"108,keyasint,omitzero"` // by "member/epoch"
+	Vouchers vouchedByName      `cbor:"106,keyasint,omitzero"` // by address: of external bonds
+	External externalBondByName `cbor:"107,keyasint,omitzero"` // by outpoint
+	Faults   faultByName        `cbor:"108,keyasint,omitzero"` // by "member/epoch"
 
 	Converting *Conversion `cbor:"120,keyasint,omitempty"` // accounts are being converted to a newer rules version (conversion.go); replaced, never written to
 
-	LoansDeferred table[string, AccountID]    `cbor:"121,keyasint,omitzero"` // simple loans that wait for their owners, by when they are due (loan_defer.go)
-	ReversalDebts table[string, ReversalDebt] `cbor:"122,keyasint,omitzero"` // by "account/asset" (lending/writeoff.go)
+	LoansDeferred accountByName      `cbor:"121,keyasint,omitzero"` // simple loans that wait for their owners, by when they are due (loan_defer.go)
+	ReversalDebts reversalDebtByName `cbor:"122,keyasint,omitzero"` // by "account/asset" (lending/writeoff.go)
 
-	LoanReturns table[string, AccountID] `cbor:"170,keyasint,omitzero"` // repaid loans, by the next attempt to return their collateral (loan_return.go)
+	LoanReturns accountByName `cbor:"170,keyasint,omitzero"` // repaid loans, by the next attempt to return their collateral (loan_return.go)
 
-	Panics      Panics                `cbor:"140,keyasint,omitzero"`  // that did not halt all payouts (containment.go)
-	SweepsDue   table[string, string] `cbor:"141,keyasint,omitzero"`  // keys of Waiting that the tick looks at, by asset and size (payouts/sweep.go)
-	SweepCursor string                `cbor:"142,keyasint,omitempty"` // the key of Waiting at which the rotation continues
-	SweepGas    table[string, uint64] `cbor:"143,keyasint,omitzero"`  // by token: the gas last estimated for the sweep of a new address, with its funding
-	FreeRefunds table[uint64, uint64] `cbor:"144,keyasint,omitzero"`  // outflows that were refunded and never planned, in that order (payout.go)
+	Panics      Panics         `cbor:"140,keyasint,omitzero"`  // that did not halt all payouts (containment.go)
+	SweepsDue   textByName     `cbor:"141,keyasint,omitzero"`  // keys of Waiting that the tick looks at, by asset and size (payouts/sweep.go)
+	SweepCursor string         `cbor:"142,keyasint,omitempty"` // the key of Waiting at which the rotation continues
+	SweepGas    numberByName   `cbor:"143,keyasint,omitzero"`  // by token: the gas last estimated for the sweep of a new address, with its funding
+	FreeRefunds numberByNumber `cbor:"144,keyasint,omitzero"`  // outflows that were refunded and never planned, in that order (payout.go)
 
-	Delays       table[AccountID, Delay]     `cbor:"150,keyasint,omitzero"` // of loans whose liquidation was delayed (protection.go)
-	Pledges      table[string, uint64]       `cbor:"151,keyasint,omitzero"` // "pool/account": suspense that is committed to a loan, with the ledger time from which it is, ms (lending/rescue.go)
-	Ceilings     table[string, fixed.Int]    `cbor:"152,keyasint,omitzero"` // "pool/account": the most SupplyShares that count in the gates (lending/rescue.go)
-	Reinstatable table[string, Reinstatable] `cbor:"153,keyasint,omitzero"` // by "account/asset" (lending/reinstatement.go)
+	Delays       delayByAccount     `cbor:"150,keyasint,omitzero"` // of loans whose liquidation was delayed (protection.go)
+	Pledges      numberByName       `cbor:"151,keyasint,omitzero"` // "pool/account": suspense that is committed to a loan, with the ledger time from which it is, ms (lending/rescue.go)
+	Ceilings     amountByName       `cbor:"152,keyasint,omitzero"` // "pool/account": the most SupplyShares that count in the gates (lending/rescue.go)
+	Reinstatable reinstatableByName `cbor:"153,keyasint,omitzero"` // by "account/asset" (lending/reinstatement.go)
 
-	Offers      table[string, Offer] `cbor:"160,keyasint,omitzero"`  // to repay with collateral, by "account/number" (lending/offer.go)
-	OfferCursor string               `cbor:"161,keyasint,omitempty"` // the key of Offers at which the sweep continues
+	Offers      offerByName `cbor:"160,keyasint,omitzero"`  // to repay with collateral, by "account/number" (lending/offer.go)
+	OfferCursor string      `cbor:"161,keyasint,omitempty"` // the key of Offers at which the sweep continues
 
-	VoluntaryInsurers []AccountID           `cbor:"180,keyasint,omitempty"` // insurance accounts that pay only by request (lending/insurance.go); replaced, never written to
-	Settled           table[string, uint64] `cbor:"181,keyasint,omitzero"`  // guardians' orders by transaction ID, with the ledger time of their settlement, ms (settlement.go)
+	VoluntaryInsurers []AccountID  `cbor:"180,keyasint,omitempty"` // insurance accounts that pay only by request (lending/insurance.go); replaced, never written to
+	Settled           numberByName `cbor:"181,keyasint,omitzero"`  // guardians' orders by transaction ID, with the ledger time of their settlement, ms (settlement.go)
 
-	Recoveries table[AccountID, Recovery] `cbor:"190,keyasint,omitzero"` // of accounts with funds in transit at a booking (lending/recovery.go)
+	Recoveries recoveryByAccount `cbor:"190,keyasint,omitzero"` // of accounts with funds in transit at a booking (lending/recovery.go)
 
-	LostHistory *LostHistory          `cbor:"195,keyasint,omitempty"` // while a lost history's payouts can be recorded (lost_payouts.go); replaced, never written to
-	Debited     table[string, uint64] `cbor:"196,keyasint,omitzero"`  // "asset/transaction/account" of payouts whose requests were lost, with the ledger time of the debit, ms
+	LostHistory *LostHistory `cbor:"195,keyasint,omitempty"` // while a lost history's payouts can be recorded (lost_payouts.go); replaced, never written to
+	Debited     numberByName `cbor:"196,keyasint,omitzero"`  // "asset/transaction/account" of payouts whose requests were lost, with the ledger time of the debit, ms
 
 	Listing `cbor:"-"` // in force, from these two (list)
 
@@ -275,10 +274,10 @@ func (s *State) admit() error {
 		return errors.New("the ledger state does not match its genesis")
 	}
 	s.list()
-	s.custody().FindVaults()
+	custodyOf(s).FindVaults()
 	if err := s.Check(); err != nil {
 		return err
 	}
-	s.lending().MarkAll()
+	lendingOf(s).MarkAll()
 	return nil
 }

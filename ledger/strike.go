@@ -73,5 +73,5 @@ func (s *State) Strike(raw []byte) Result {
 		r, _ := s.Read(c.Intent.Text)
 		x.request = &r
 	}
-	return s.close(x, raw, x.breaks(s.custody().Cause(CauseStruck)), false, false)
+	return x.close(raw, x.breaks(custodyOf(s).Cause(CauseStruck)), false, false)
 }

@@ -12,6 +12,9 @@ import (
 // This file hands each subject its part of the state. A part has pointers to the fields that the
 // subject may change and copies of the values that it only reads, so callers must ask for it again
 // for every call. The accessors are inlined, which keeps most parts off the heap; see payoutsPart.
+//
+// No method of State may name a subject's State or an execution in its signature. Every package that
+// imports the ledger would then compile all methods of all tables again, which takes five seconds.
 
 func (s *State) env() core.Env {
 	return core.Env{
@@ -20,65 +23,65 @@ func (s *State) env() core.Env {
 	}
 }
 
-func (s *State) committee() *committee.State { v := s.committeePart(); return &v }
+func committeeOf(s *State) *committee.State { v := committeePartOf(s); return &v }
 
-func (s *State) committeePart() committee.State {
+func committeePartOf(s *State) committee.State {
 	return committee.State{
 		Env:        s.env(),
 		Head:       s.Head,
 		Raw:        s.Raw,
-		Seats:      &s.Seats.rw,
-		Tips:       &s.Tips.rw,
-		Tally:      &s.Tally.rw,
-		Batches:    &s.Batches.rw,
+		Seats:      seatByNameRows(&s.Seats),
+		Tips:       chainTipByNameRows(&s.Tips),
+		Tally:      tallyByNameRows(&s.Tally),
+		Batches:    batchByNumberRows(&s.Batches),
 		NextBatch:  &s.NextBatch,
-		Keys:       &s.Keys.rw,
+		Keys:       keyByNameRows(&s.Keys),
 		Epochs:     s.Epochs,
 		Opening:    &s.Opening,
 		Next:       &s.Next,
 		Flips:      s.Flips,
 		Changes:    &s.Changes,
-		Quarantine: &s.Quarantine.rw,
-		Infos:      &s.Infos.rw,
+		Quarantine: numberByNameRows(&s.Quarantine),
+		Infos:      epochInfoByNumberRows(&s.Infos),
 		LastEpoch:  &s.LastEpoch,
-		Wiped:      &s.Wiped.rw,
+		Wiped:      membersByNameRows(&s.Wiped),
 		Dropped:    &s.Dropped,
-		Blamed:     &s.Blamed.rw,
-		Live:       &s.Live.rw,
+		Blamed:     culpritByNameRows(&s.Blamed),
+		Live:       numberByNumberRows(&s.Live),
 		PlannedAt:  &s.PlannedAt,
-		Children:   &s.Children.rw,
+		Children:   descendantWordsByNumberRows(&s.Children),
 	}
 }
 
 func (x *execution) committee() *committee.Execution {
-	return &committee.Execution{Emitter: core.Emitter{Events: &x.events}, State: x.s.committee()}
+	return &committee.Execution{Emitter: core.Emitter{Events: &x.events}, State: committeeOf(x.s)}
 }
 
-func (s *State) lending() *lending.State { v := s.lendingPart(); return &v }
+func lendingOf(s *State) *lending.State { v := lendingPartOf(s); return &v }
 
-func (s *State) lendingPart() lending.State {
+func lendingPartOf(s *State) lending.State {
 	return lending.State{
 		Env:           s.env(),
 		Host:          (*lendingHost)(s),
-		Prices:        &s.Prices.rw,
-		Tips:          &s.Tips.rw,
+		Prices:        priceByNameRows(&s.Prices),
+		Tips:          chainTipByNameRows(&s.Tips),
 		Pools:         &s.Pools.rw,
 		Accounts:      &s.Accounts.rw,
-		Suspense:      &s.Suspense.rw,
+		Suspense:      suspendedByNameRows(&s.Suspense),
 		NextOutflow:   &s.NextOutflow,
 		BorrowOff:     s.BorrowOff,
-		Rounds:        &s.Rounds.rw,
-		Dips:          &s.Dips.rw,
-		Seen:          &s.Seen.rw,
-		Payouts:       &s.Payouts.rw,
-		Bonds:         &s.Bonds.rw,
-		ReversalDebts: &s.ReversalDebts.rw,
-		Delays:        &s.Delays.rw,
-		Pledges:       &s.Pledges.rw,
-		Ceilings:      &s.Ceilings.rw,
-		Reinstatable:  &s.Reinstatable.rw,
-		Recoveries:    &s.Recoveries.rw,
-		Offers:        &s.Offers.rw,
+		Rounds:        roundsByNameRows(&s.Rounds),
+		Dips:          dipByAccountRows(&s.Dips),
+		Seen:          seenRepayByNameRows(&s.Seen),
+		Payouts:       payoutsByAccountRows(&s.Payouts),
+		Bonds:         bondByAccountRows(&s.Bonds),
+		ReversalDebts: reversalDebtByNameRows(&s.ReversalDebts),
+		Delays:        delayByAccountRows(&s.Delays),
+		Pledges:       numberByNameRows(&s.Pledges),
+		Ceilings:      amountByNameRows(&s.Ceilings),
+		Reinstatable:  reinstatableByNameRows(&s.Reinstatable),
+		Recoveries:    recoveryByAccountRows(&s.Recoveries),
+		Offers:        offerByNameRows(&s.Offers),
 		OfferCursor:   &s.OfferCursor,
 
 		VoluntaryInsurers: s.VoluntaryInsurers,
@@ -86,7 +89,7 @@ func (s *State) lendingPart() lending.State {
 }
 
 func (x *execution) lending() *lending.Execution {
-	return &lending.Execution{Emitter: core.Emitter{Events: &x.events}, State: x.s.lending(), Trier: (*executionHost)(x)}
+	return &lending.Execution{Emitter: core.Emitter{Events: &x.events}, State: lendingOf(x.s), Trier: (*executionHost)(x)}
 }
 
 // lendingHost implements lending.Host without exporting its methods on State.
@@ -94,7 +97,7 @@ type lendingHost State
 
 func (h *lendingHost) HaltOf(asset string) string { return (*State)(h).HaltOf(asset) }
 
-func (h *lendingHost) View() *lending.State { return (*State)(h).View().lending() }
+func (h *lendingHost) View() *lending.State { return lendingOf((*State)(h).View()) }
 
 func (h *lendingHost) AwaitsCoins(id AccountID, millis uint64) bool {
 	return (*State)(h).awaitsCoins(id, millis)
@@ -118,29 +121,29 @@ func (h *lendingHost) ReservedIn(pool string) fixed.Wide { return (*State)(h).re
 
 func (h *lendingHost) WithdrawalsIn(pool string) fixed.Wide { return h.Outflows.rw.Withdrawals(pool) }
 
-func (h *lendingHost) Scratch(id AccountID) *lending.State { return (*State)(h).scratch(id).lending() }
+func (h *lendingHost) Scratch(id AccountID) *lending.State { return lendingOf((*State)(h).scratch(id)) }
 
-func (h *lendingHost) Synced(id AccountID) *lending.State { return (*State)(h).synced(id).lending() }
+func (h *lendingHost) Synced(id AccountID) *lending.State { return lendingOf((*State)(h).synced(id)) }
 
 func (h *lendingHost) TheftCoverWith(pool string, amount fixed.Int) uint64 {
 	return (*State)(h).theftCoverWith(pool, amount)
 }
 
-func (s *State) custody() *custody.State { v := s.custodyPart(); return &v }
+func custodyOf(s *State) *custody.State { v := custodyPartOf(s); return &v }
 
-func (s *State) custodyPart() custody.State {
+func custodyPartOf(s *State) custody.State {
 	return custody.State{
 		Env:          s.env(),
-		Tips:         &s.Tips.rw,
+		Tips:         chainTipByNameRows(&s.Tips),
 		Inflows:      &s.Inflows.rw,
 		Watched:      &s.Watched.rw,
-		Coins:        &s.Coins.rw,
+		Coins:        coinByNameRows(&s.Coins),
 		Senders:      &s.Senders.rw,
 		OutflowsHalt: &s.OutflowsHalt,
-		Keys:         &s.Keys.rw,
-		Recent:       &s.Recent.rw,
-		Solvency:     &s.Solvency.rw,
-		Moves:        &s.Moves.rw,
+		Keys:         keyByNameRows(&s.Keys),
+		Recent:       textByNameRows(&s.Recent),
+		Solvency:     solvencyByNameRows(&s.Solvency),
+		Moves:        moveByNameRows(&s.Moves),
 		CoinsIn:      &s.CoinsIn,
 		Panics:       &s.Panics,
 		VaultKeys:    &s.vaultKeys,
@@ -149,53 +152,53 @@ func (s *State) custodyPart() custody.State {
 }
 
 func (x *execution) custody() *custody.Execution {
-	return &custody.Execution{Emitter: core.Emitter{Events: &x.events}, State: x.s.custody()}
+	return &custody.Execution{Emitter: core.Emitter{Events: &x.events}, State: custodyOf(x.s)}
 }
 
-func (s *State) payouts() *payouts.State { v := s.payoutsPart(); return &v }
+func payoutsOf(s *State) *payouts.State { v := payoutsPartOf(s); return &v }
 
-func (s *State) payoutsPart() payouts.State {
+func payoutsPartOf(s *State) payouts.State {
 	return payouts.State{
 		Env:     s.env(),
 		Host:    (*payoutsHost)(s),
-		Lending: s.lendingPart(), Committee: s.committeePart(), Custody: s.custodyPart(),
+		Lending: lendingPartOf(s), Committee: committeePartOf(s), Custody: custodyPartOf(s),
 		Head:         s.Head,
-		Prices:       &s.Prices.rw,
-		Rates:        &s.Rates.rw,
-		Tips:         &s.Tips.rw,
+		Prices:       priceByNameRows(&s.Prices),
+		Rates:        feeRateByNameRows(&s.Rates),
+		Tips:         chainTipByNameRows(&s.Tips),
 		Pools:        &s.Pools.rw,
 		Accounts:     &s.Accounts.rw,
-		Suspense:     &s.Suspense.rw,
+		Suspense:     suspendedByNameRows(&s.Suspense),
 		Inflows:      &s.Inflows.rw,
 		Watched:      &s.Watched.rw,
 		Outflows:     &s.Outflows.rw,
-		Batches:      &s.Batches.rw,
+		Batches:      batchByNumberRows(&s.Batches),
 		NextOutflow:  &s.NextOutflow,
 		NextBatch:    &s.NextBatch,
-		Coins:        &s.Coins.rw,
+		Coins:        coinByNameRows(&s.Coins),
 		Senders:      &s.Senders.rw,
 		OutflowsHalt: &s.OutflowsHalt,
-		Queue:        &s.Queue.rw,
-		Live:         &s.Live.rw,
-		Waiting:      &s.Waiting.rw,
-		Payouts:      &s.Payouts.rw,
+		Queue:        numberByNumberRows(&s.Queue),
+		Live:         numberByNumberRows(&s.Live),
+		Waiting:      textsByNameRows(&s.Waiting),
+		Payouts:      payoutsByAccountRows(&s.Payouts),
 		Two:          &s.Two,
-		Marks:        &s.Marks.rw,
-		Mapped:       &s.Mapped.rw,
-		MappedTo:     &s.MappedTo.rw,
-		Pauses:       &s.Pauses.rw,
-		Buckets:      &s.Buckets.rw,
-		Draws:        &s.Draws.rw,
-		Solvency:     &s.Solvency.rw,
-		OnHold:       &s.OnHold.rw,
-		Wanted:       &s.Wanted.rw,
-		Children:     &s.Children.rw,
-		VaultCoins:   &s.VaultCoins.rw,
-		Gas:          &s.Gas.rw,
-		Blocks:       &s.Blocks.rw,
-		SweepsDue:    &s.SweepsDue.rw,
+		Marks:        numberByNameRows(&s.Marks),
+		Mapped:       numberByNameRows(&s.Mapped),
+		MappedTo:     textByNumberRows(&s.MappedTo),
+		Pauses:       memberPauseByNameRows(&s.Pauses),
+		Buckets:      bucketsByNameRows(&s.Buckets),
+		Draws:        drawByNameRows(&s.Draws),
+		Solvency:     solvencyByNameRows(&s.Solvency),
+		OnHold:       numberByNumberRows(&s.OnHold),
+		Wanted:       wantedCoinByNameRows(&s.Wanted),
+		Children:     descendantWordsByNumberRows(&s.Children),
+		VaultCoins:   numberByNameRows(&s.VaultCoins),
+		Gas:          gasAskByNameRows(&s.Gas),
+		Blocks:       recentBlockByNameRows(&s.Blocks),
+		SweepsDue:    textByNameRows(&s.SweepsDue),
 		SweepCursor:  &s.SweepCursor,
-		SweepGas:     &s.SweepGas.rw,
+		SweepGas:     numberByNameRows(&s.SweepGas),
 	}
 }
 
@@ -213,7 +216,7 @@ func (x *execution) payouts() *payouts.Execution {
 		x.payoutsPart = new(payoutsPart)
 	}
 	p := x.payoutsPart
-	p.state = x.s.payoutsPart()
+	p.state = payoutsPartOf(x.s)
 	p.execution = payouts.Execution{Emitter: core.Emitter{Events: &x.events}, State: &p.state, Host: (*executionHost)(x)}
 	return &p.execution
 }
@@ -221,11 +224,11 @@ func (x *execution) payouts() *payouts.Execution {
 // payoutsHost implements payouts.Host.
 type payoutsHost State
 
-func (h *payoutsHost) View() *payouts.State { return (*State)(h).View().payouts() }
+func (h *payoutsHost) View() *payouts.State { return payoutsOf((*State)(h).View()) }
 
 func (h *payoutsHost) ComesBack(outpoint string) bool { return (*State)(h).comesBack(outpoint) }
 
-func (h *payoutsHost) DryRun() *payouts.Execution { return (*State)(h).dryRun().payouts() }
+func (h *payoutsHost) DryRun() *payouts.Execution { return dryRun((*State)(h)).payouts() }
 
 func (h *payoutsHost) ForgetUnplanned(o Outflow) { (*State)(h).forgetUnplanned(o) }
 

@@ -105,7 +105,7 @@ func TestSweepFeeSplitIsExact(t *testing.T) {
 			x.s.Inflows.put(in.ID, in)
 			o.Carries = append(o.Carries, in.ID)
 		}
-		o.Gross = x.s.payouts().Sum(o.Carries)
+		o.Gross = payoutsOf(x.s).Sum(o.Carries)
 		gross, _ := o.Gross.Uint64()
 		fee := rapid.Uint64Range(0, gross).Draw(r, "fee")
 		x.swept(o, true, fixed.New(fee))
@@ -327,7 +327,7 @@ func TestEmptyFloatQueuesNoSweep(t *testing.T) {
 	if c.rounds(4); c.s.Waiting.len() != 2 || c.s.Queue.len() != 0 {
 		t.Fatalf("%d addresses wait, %d outflows are queued", c.s.Waiting.len(), c.s.Queue.len())
 	}
-	for key := range c.s.Waiting.all() {
+	for key := range c.s.Waiting.All() {
 		at = key[:len(at)]
 	}
 	if _, _, _, short := c.s.SweepLacksFloat(at, "usdt.eth"); !short {

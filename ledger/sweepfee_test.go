@@ -34,8 +34,8 @@ func TestTokenDepositPaysItsSweep(t *testing.T) {
 			t.Errorf("deposit %d: %s credited, fee %s, want %s", i, in.Amount, in.Fee, want)
 		}
 	}
-	if p := c.s.Pools.at("usdt.eth"); p.Cash != n("1000000000") || p.TreasuryShares != n("1190000") || c.s.lending().SuppliedIn(id, "usdt.eth") != n("998810000") {
-		t.Errorf("cash %s, treasury %s, supplied %s", p.Cash, p.TreasuryShares, c.s.lending().SuppliedIn(id, "usdt.eth"))
+	if p := c.s.Pools.at("usdt.eth"); p.Cash != n("1000000000") || p.TreasuryShares != n("1190000") || lendingOf(c.s).SuppliedIn(id, "usdt.eth") != n("998810000") {
+		t.Errorf("cash %s, treasury %s, supplied %s", p.Cash, p.TreasuryShares, lendingOf(c.s).SuppliedIn(id, "usdt.eth"))
 	}
 }
 
@@ -51,7 +51,7 @@ func TestSweepMinimumCoversTheWholeWay(t *testing.T) {
 		t.Fatalf("one below the minimum is in state %d", got)
 	}
 	c.deposit(id, "usdt.eth", PurposeSupply, "1")
-	if got := c.s.lending().SuppliedIn(id, "usdt.eth"); got != n("8167500") {
+	if got := lendingOf(c.s).SuppliedIn(id, "usdt.eth"); got != n("8167500") {
 		t.Errorf("at the minimum %s is supplied, want both deposits less the fee", got)
 	}
 }
@@ -80,7 +80,7 @@ func TestSmallDepositsDoNotDrainTheFloat(t *testing.T) {
 			}
 		}
 	}
-	float, gained := c.s.payouts().SweepFloat(Ethereum), c.s.Pools.at("usdt.eth").FeeGains
+	float, gained := payoutsOf(c.s).SweepFloat(Ethereum), c.s.Pools.at("usdt.eth").FeeGains
 	for i := range 130 {
 		units := "11250000"
 		if i >= 120 {
@@ -90,7 +90,7 @@ func TestSmallDepositsDoNotDrainTheFloat(t *testing.T) {
 	}
 	settle(8)
 	usdt, _ := c.s.Asset("usdt.eth")
-	spent, _ := c.s.payouts().FeeIn(usdt, must(fixed.Sub(float, c.s.payouts().SweepFloat(Ethereum))))
+	spent, _ := payoutsOf(c.s).FeeIn(usdt, must(fixed.Sub(float, payoutsOf(c.s).SweepFloat(Ethereum))))
 	if paid := must(fixed.Sub(c.s.Pools.at("usdt.eth").FeeGains, gained)); spent.IsZero() || paid.Less(spent) {
 		t.Errorf("the float spent %s in USDT, depositors paid %s", spent, paid)
 	}
@@ -126,10 +126,10 @@ func TestSolanaFloatIsRepaidAndRefilled(t *testing.T) {
 	needsRules3(t)
 	c := onFourChains(t)
 	hot, _ := c.s.Vault(Solana, address.RoleHot)
-	had := c.s.payouts().SweepFloat(Solana)
+	had := payoutsOf(c.s).SweepFloat(Solana)
 	c.supplied(ethWallet(7), "sol", "20000000", markerFor+10_000)
 	c.supplied(ethWallet(7), "sol", "6653200", markerFor+10_000)
-	if got := c.s.payouts().SweepFloat(Solana); got != had {
+	if got := payoutsOf(c.s).SweepFloat(Solana); got != had {
 		t.Errorf("deposits of SOL took the float from %s to %s", had, got)
 	}
 
@@ -147,7 +147,7 @@ func TestSolanaFloatIsRepaidAndRefilled(t *testing.T) {
 	weigh(fixed.New(6_000_000_000))
 	weigh(more) // a surplus that shrinks is no shortage
 	c.voted(refill)
-	if got := c.s.payouts().SweepFloat(Solana); got != must(fixed.Add(had, more)) {
+	if got := payoutsOf(c.s).SweepFloat(Solana); got != must(fixed.Add(had, more)) {
 		t.Errorf("the float holds %s", got)
 	}
 	for range 2 {

@@ -1,46 +1,19 @@
 package ledger
 
 import (
-	"cmp"
 	"iter"
 
 	"github.com/coffer-network/coffer/ledger/internal/custody"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 	"github.com/coffer-network/coffer/ledger/internal/payouts"
-	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
 // The tables of a State wrap those of the packages below. The wrappers export only the methods that
 // read, so that code outside this package cannot write to a state.
 
-// table is a storage.Table that only this package and its subjects can write to.
-type table[K cmp.Ordered, V any] struct{ rw storage.Table[K, V] }
-
-// Get returns the value of k.
-func (t *table[K, V]) Get(k K) (V, bool) { return t.rw.Get(k) }
-
-// All iterates in ascending order of keys.
-func (t *table[K, V]) All() iter.Seq2[K, V] { return t.rw.All() }
-
-// From iterates in ascending order, starting at the first key that is at least k.
-func (t *table[K, V]) From(k K) iter.Seq2[K, V] { return t.rw.From(k) }
-
-func (t *table[K, V]) Len() int                     { return t.rw.Len() }
-func (t table[K, V]) IsZero() bool                  { return t.rw.IsZero() }
-func (t table[K, V]) MarshalCBOR() ([]byte, error)  { return t.rw.MarshalCBOR() }
-func (t *table[K, V]) UnmarshalCBOR(b []byte) error { return t.rw.UnmarshalCBOR(b) }
-
-func (t *table[K, V]) get(k K) (V, bool)    { return t.rw.Get(k) }
-func (t *table[K, V]) row(k K) *V           { return t.rw.Row(k) }
-func (t *table[K, V]) at(k K) V             { return t.rw.At(k) }
-func (t *table[K, V]) has(k K) bool         { return t.rw.Has(k) }
-func (t *table[K, V]) first() (K, V, bool)  { return t.rw.First() }
-func (t *table[K, V]) all() iter.Seq2[K, V] { return t.rw.All() }
-func (t *table[K, V]) keys() []K            { return t.rw.Keys() }
-func (t *table[K, V]) len() int             { return t.rw.Len() }
-func (t *table[K, V]) put(k K, v V)         { t.rw.Put(k, v) }
-func (t *table[K, V]) delete(k K)           { t.rw.Delete(k) }
-func (t *table[K, V]) share()               { t.rw.Share() }
+// The plain tables, such as seatByName, are in tables_generated.go. To add one, list it in the generator.
+//
+//go:generate go run ../internal/tablegen
 
 // Accounts is the table of all accounts.
 type Accounts struct{ rw lending.Accounts }

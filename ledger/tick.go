@@ -25,11 +25,11 @@ func (x *execution) tick() {
 	if beat {
 		x.task("accrue", func(x *execution) {
 			x.s.LastTick = mark
-			x.s.lending().Sync()
-			x.s.lending().RefreshRates()
+			lendingOf(x.s).Sync()
+			lendingOf(x.s).RefreshRates()
 			x.noteDips()
-			x.s.lending().ForgetSeen()
-			x.s.custody().ForgetRecent()
+			lendingOf(x.s).ForgetSeen()
+			custodyOf(x.s).ForgetRecent()
 			x.payouts().RefillCaps()
 			x.payouts().ForgetWanted()
 			x.payouts().ForgetGas()
@@ -40,8 +40,8 @@ func (x *execution) tick() {
 	}
 	if beat && x.s.Version >= 3 {
 		x.containedTask("estimates", func(x *execution) {
-			x.s.payouts().RenewEstimates()
-			x.s.payouts().RotateSweeps()
+			payoutsOf(x.s).RenewEstimates()
+			payoutsOf(x.s).RotateSweeps()
 		})
 	}
 	if mark := x.s.Time() / lending.InsuranceSeconds; mark > x.s.LastInsured {
@@ -71,13 +71,13 @@ func (x *execution) tick() {
 	if s = x.s; s.Opening != nil {
 		return // an epoch is flipping: nothing is planned
 	}
-	if !s.custody().Broken() { // a halt of outflows is no reason to keep a traitor's seat
+	if !custodyOf(s).Broken() { // a halt of outflows is no reason to keep a traitor's seat
 		x.task("epoch", (*execution).planEpoch)
 	}
 	x.rotateKeys()
 	x.moveDuringRecovery()
 	if s = x.s; s.OutflowsHalt != "" {
-		if !s.custody().Broken() && !s.Catching {
+		if !custodyOf(s).Broken() && !s.Catching {
 			x.task("retry", (*execution).retryKeys)
 		}
 		return
@@ -96,7 +96,7 @@ func (x *execution) tick() {
 	if x.s.Epoch().Number == 0 {
 		return
 	}
-	x.eachChain("expire", func(x *execution) { x.payouts().Expire(x.s.Queue.keys()) }, func(x *execution, chain string) { x.payouts().Expire(x.s.payouts().Queued(chain)) })
+	x.eachChain("expire", func(x *execution) { x.payouts().Expire(x.s.Queue.keys()) }, func(x *execution, chain string) { x.payouts().Expire(payoutsOf(x.s).Queued(chain)) })
 	if beat {
 		x.task("loans", (*execution).lookAtLoans)
 		x.task("prune", func(x *execution) { x.containedTask("prune", (*execution).pruneIdle) })
@@ -144,7 +144,7 @@ func (x *execution) gaveUp(m MemberID, g GaveUp) Code {
 		return Malformed
 	}
 	a := b.Newest()
-	e, ok := s.committee().EpochNumber(a.Epoch)
+	e, ok := committeeOf(s).EpochNumber(a.Epoch)
 	if !ok { // key generation and first test signatures of the epoch being prepared
 		if s.Next == nil {
 			return OK
@@ -159,8 +159,8 @@ func (x *execution) gaveUp(m MemberID, g GaveUp) Code {
 	b.Attempts = slices.Clone(b.Attempts)
 	b.Attempts[len(b.Attempts)-1] = a
 	s.Batches.put(b.ID, b)
-	halted := s.OutflowsHalt != "" && (b.Kind == BatchPay && !s.Evacuates(b) || s.custody().Broken())
-	if (len(a.Gave) >= e.F+1 || s.committee().Lost(b)) && !halted && s.Opening == nil && !s.Catching {
+	halted := s.OutflowsHalt != "" && (b.Kind == BatchPay && !s.Evacuates(b) || custodyOf(s).Broken())
+	if (len(a.Gave) >= e.F+1 || committeeOf(s).Lost(b)) && !halted && s.Opening == nil && !s.Catching {
 		x.payouts().Again(b, true)
 	}
 	return OK
@@ -188,7 +188,7 @@ func (x *execution) bitcoinTasks() {
 		}
 	})
 	x.chainTask(Bitcoin, "consolidate", func(x *execution) {
-		if x.payouts().Every("consolidate", payouts.ConsolidateSeconds) && x.s.payouts().CheapToday() {
+		if x.payouts().Every("consolidate", payouts.ConsolidateSeconds) && payoutsOf(x.s).CheapToday() {
 			for _, role := range []string{address.RoleMinter, address.RolePool} {
 				x.payouts().Consolidate(role, payouts.ManyCoins)
 			}
@@ -201,7 +201,7 @@ func (x *execution) bitcoinTasks() {
 func (x *execution) retryKeys() {
 	for _, id := range x.s.Live.keys() {
 		if b := x.s.Batches.at(id); b.Kind != BatchPay && !b.Done {
-			x.payouts().Again(b, x.s.Millis > b.Newest().Deadline || x.s.committee().Lost(b))
+			x.payouts().Again(b, x.s.Millis > b.Newest().Deadline || committeeOf(x.s).Lost(b))
 		}
 	}
 }
@@ -257,7 +257,7 @@ func (x *execution) gas(m MemberID, reports []GasReport) Code {
 		}
 		s.Gas.put(r.Of, a)
 		if _, payout := payouts.OutflowOfAsk(r.Of); s.Version >= 3 && !payout && !a.Open() {
-			s.payouts().SweepEstimated(r.Of, a.Fails)
+			payoutsOf(s).SweepEstimated(r.Of, a.Fails)
 		} else if a.Fails {
 			x.payouts().WouldFail(r.Of)
 		}

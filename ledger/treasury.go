@@ -31,7 +31,7 @@ const (
 )
 
 // Treasury describes the treasury of a pool, which must exist.
-func (s *State) Treasury(pool string) TreasuryView { return s.lending().TreasuryOf(pool) }
+func (s *State) Treasury(pool string) TreasuryView { return lendingOf(s).TreasuryOf(pool) }
 
 var errLoansUnpriced = errors.New("the pool's loans cannot be valued, because a price is stale or suspect")
 
@@ -79,7 +79,7 @@ func (x *execution) carryOutTreasury(b Ballot) (next uint64, code Code) {
 	case err != nil:
 		return 0, BadParam
 	}
-	return 0, s.lending().RefreshRates()
+	return 0, lendingOf(s).RefreshRates()
 }
 
 // payFromTreasury credits the grants. An error may leave the state half changed.
@@ -98,7 +98,7 @@ func (x *execution) payFromTreasury(pool string, grants []Grant) error {
 	if payable := s.Treasury(pool).Payable; payable.Less(total) {
 		return fmt.Errorf("the treasury can pay at most %s now", s.written(pool, payable))
 	}
-	s.lending().Sync()
+	lendingOf(s).Sync()
 	for _, g := range grants {
 		if code := x.lending().PayFromTreasury(pool, g); code != OK {
 			return fmt.Errorf("account %s cannot be credited (%s)", g.Account, code)
@@ -121,7 +121,7 @@ func (s *State) written(pool string, amount fixed.Int) string {
 }
 
 // FloatOffers lists the tokens that are for sale to refill a float, by pool.
-func (s *State) FloatOffers() []FloatOffer { return s.synced("").payouts().FloatOffers() }
+func (s *State) FloatOffers() []FloatOffer { return payoutsOf(s.synced("")).FloatOffers() }
 
 // refillFloat buys tokens from a FloatOffer with the account's supply of the chain's coin.
 func (x *execution) refillFloat(r Request) Code {
@@ -130,7 +130,7 @@ func (x *execution) refillFloat(r Request) Code {
 
 // ExpectedAfterCaps is the ledger time at which the outflow caps are expected to let a queued payout
 // pass, or 0 if it does not have to wait for them.
-func (s *State) ExpectedAfterCaps(o Outflow) uint64 { return s.payouts().ExpectedAfterCaps(o) }
+func (s *State) ExpectedAfterCaps(o Outflow) uint64 { return payoutsOf(s).ExpectedAfterCaps(o) }
 
 // RefundDue is the ledger time after which a queued payout is refunded unless it waits for a cap.
-func (s *State) RefundDue(o Outflow) uint64 { return s.payouts().RefundDue(o) }
+func (s *State) RefundDue(o Outflow) uint64 { return payoutsOf(s).RefundDue(o) }

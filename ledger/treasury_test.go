@@ -42,13 +42,13 @@ func (e earning) wantRefusal(p Proposal, words string) {
 }
 
 func (e earning) paid() fixed.Int {
-	return e.s.lending().SuppliedIn(accountOf(e.cluster, e.operator), usdtPool)
+	return lendingOf(e.s).SuppliedIn(accountOf(e.cluster, e.operator), usdtPool)
 }
 
 func TestTreasuryPaysItsIncomeAboveTheReserve(t *testing.T) {
 	e := newEarning(t)
 	before := e.s.Treasury(usdtPool)
-	debt := e.s.lending().OwedIn(accountOf(e.cluster, e.borrower), usdtPool)
+	debt := lendingOf(e.s).OwedIn(accountOf(e.cluster, e.borrower), usdtPool)
 	if before.Reserve != must(fixed.MulDivCeil(debt, fixed.New(50), fixed.Bps)) || before.Payable.Less(n("300000000")) ||
 		before.Balance.Less(must(fixed.Add(before.Payable, before.Reserve))) {
 		t.Fatalf("with a debt of %s: %+v", debt, before)
@@ -77,7 +77,7 @@ func TestTreasuryPaysNoWindfalls(t *testing.T) {
 	e := newEarning(t)
 	before := e.s.Treasury(usdtPool)
 	x := &execution{s: e.s}
-	e.s.lending().Sync()
+	lendingOf(e.s).Sync()
 	// A settlement, a fine and a stranger's coins.
 	lender := accountOf(e.cluster, e.lender)
 	x.lending().SettleClaim(lender, "btc", n("1000000"), e.s.settlementPrices(Settlement{}))

@@ -28,7 +28,7 @@ func (s *State) SignatureChecks(d *Decoded) []SignatureCheck {
 	case d.Err != nil:
 	case d.request != nil:
 		return s.intentChecks(*d.request, d.Intent)
-	case a != nil && a.Cluster == s.Cluster && s.committee().MayAttest(a.Member, a.Kind):
+	case a != nil && a.Cluster == s.Cluster && committeeOf(s).MayAttest(a.Member, a.Kind):
 		return []SignatureCheck{a.SignatureCheck()}
 	}
 	return nil

@@ -78,7 +78,7 @@ func (s *State) leastObjection(list []Objection) Objection {
 // stake is what an account has in the pools beyond what it owes, USD · 10⁸.
 func (s *State) stake(id AccountID) (fixed.Int, Code) {
 	a := s.Accounts.at(id)
-	legs, code := s.lending().Legs(a, lending.AsClosed)
+	legs, code := lendingOf(s).Legs(a, lending.AsClosed)
 	if code != OK {
 		return fixed.Int{}, code
 	}
@@ -130,11 +130,11 @@ func (s *State) depositorsTotal(c *fixed.Calc) fixed.Int {
 	var has, owes fixed.Int
 	for id, p := range s.Pools.rw.Rows() {
 		shares, debt, unit, price := p.SupplyShares, p.DebtShares, c.Pow10(p.Decimals), s.Prices.at(id)
-		for _, bond := range s.lending().BondsIn(id) {
-			shares = c.Sub(shares, s.lending().SupplyShares(bond, id))
+		for _, bond := range lendingOf(s).BondsIn(id) {
+			shares = c.Sub(shares, lendingOf(s).SupplyShares(bond, id))
 		}
 		if s.Has(core.IndebtedBonds) { // BondsIn includes the bonds with debt.
-			for bond := range s.Bonds.all() {
+			for bond := range s.Bonds.All() {
 				debt = c.Sub(debt, s.Accounts.at(bond).Position(id).Debt)
 			}
 		}

@@ -138,7 +138,7 @@ func (x *execution) vote(m MemberID, v Vote) Code {
 // mayPropose bounds what is open at once.
 func (s *State) mayPropose(m MemberID) Code {
 	own := 0
-	for _, b := range s.Ballots.all() {
+	for _, b := range s.Ballots.All() {
 		if b.By == m && b.Passed == 0 {
 			own++
 		}

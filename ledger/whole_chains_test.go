@@ -260,7 +260,7 @@ func (w *wholeWorld) confirm(b Batch, final bool) {
 		if a = b.Newest(); w.oneIn(4) { // an older transaction wins the race
 			a = pickOne(w, b.Attempts...)
 		}
-		if a.Bitcoin != nil && !w.s.payouts().HoldsAll(b, a) {
+		if a.Bitcoin != nil && !payoutsOf(w.s).HoldsAll(b, a) {
 			return
 		}
 	}
@@ -354,7 +354,7 @@ func (w *wholeWorld) reportBalance(asset, role string, surplus, shortfall fixed.
 // recountRetiredVaults makes the reconciliations for which the moves of a retired vault wait.
 func (w *wholeWorld) recountRetiredVaults() {
 	for _, a := range w.s.Assets {
-		if w.s.payouts().VaultToRecount(a, w.s.Tips.at(a.Chain).Height) != "" {
+		if payoutsOf(w.s).VaultToRecount(a, w.s.Tips.at(a.Chain).Height) != "" {
 			w.reportBalance(a.ID, address.RoleHot, fixed.Int{}, fixed.Int{})
 		}
 	}
@@ -371,13 +371,13 @@ func (w *wholeWorld) chain() string {
 func (w *wholeWorld) waitForDeadline() {
 	s, p := w.s, w.s.Params
 	deadlines := []uint64{s.Millis + p.AttemptMillis, s.Millis + p.QueueSeconds*1000, s.Millis + pruneMillis + p.LoanWindowSeconds*1000}
-	for _, l := range s.Loans.all() {
+	for _, l := range s.Loans.All() {
 		deadlines = append(deadlines, l.Until, l.Until+pruneMillis)
 	}
-	for _, created := range s.Queue.all() {
+	for _, created := range s.Queue.All() {
 		deadlines = append(deadlines, created+p.QueueSeconds*1000)
 	}
-	for _, b := range s.Bonds.all() {
+	for _, b := range s.Bonds.All() {
 		deadlines = append(deadlines, s.BondOpens(b.Member))
 	}
 	deadline, _ := pickWhere(w, deadlines, func(at uint64) bool { return at > s.Millis+1 })

@@ -29,7 +29,7 @@ func rulesCovered(from, to uint64) string   { return fmt.Sprintf("rules %d to %d
 func tookEffect(before, after *State) bool {
 	withoutTallies := func(s *State) {
 		for _, key := range s.Tally.keys() {
-			s.committee().DropTally(key)
+			committeeOf(s).DropTally(key)
 		}
 	}
 	return frame(before, withoutTallies) != frame(after, withoutTallies)

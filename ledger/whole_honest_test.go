@@ -151,7 +151,7 @@ func (w *wholeWorld) serveHonestUsers() {
 	}
 	w.within("deposit", func() string {
 		for _, asset := range assets {
-			if a := w.s.Accounts.at(users[asset].id); w.s.lending().Collateral(a, a.Position(asset)).IsZero() {
+			if a := w.s.Accounts.at(users[asset].id); lendingOf(w.s).Collateral(a, a.Position(asset)).IsZero() {
 				return fmt.Sprintf("%s of %.6s is not credited", asset, users[asset].id)
 			}
 		}
@@ -197,7 +197,7 @@ func (w *wholeWorld) ampleDeposit(asset string) fixed.Int {
 	var c fixed.Calc
 	p := w.s.Pools.at(asset)
 	owed := c.Add(p.Reserved, p.Missing)
-	for _, l := range w.s.Loans.all() {
+	for _, l := range w.s.Loans.All() {
 		if l.Pool == asset && l.Phase == LoanWaiting {
 			owed = c.Add(owed, l.Amount)
 		}

@@ -39,7 +39,7 @@ func (w *wholeWorld) fillCoverRoom() {
 	if !ok || !limited {
 		return
 	}
-	shares, rescuable := w.s.lending().SupplyShares(id, asset), w.s.Dips.has(id) || w.s.Delays.has(id) || w.s.Reinstatable.len() > 0
+	shares, rescuable := lendingOf(w.s).SupplyShares(id, asset), w.s.Dips.has(id) || w.s.Delays.has(id) || w.s.Reinstatable.len() > 0
 	far := w.worth(asset, 1_000_000)
 	w.transfer(to, asset, pickOne(w, w.around(room.Min(far)), far))
 	const rounding = 10

@@ -59,12 +59,12 @@ func (w *wholeWorld) checkDefects() {
 	if s.Converting != nil {
 		return // the accounts are being repaired
 	}
-	for id, b := range s.Bonds.all() {
+	for id, b := range s.Bonds.All() {
 		if a := s.Accounts.at(id); slices.ContainsFunc(a.Positions, func(p Position) bool { return p.Pool != b.Pool && !p.Supply.IsZero() }) {
 			w.violate(s.Version, defectBondDeposit, "bond %+v: %+v", b, a.Positions)
 		}
 	}
-	for id, l := range s.Loans.all() {
+	for id, l := range s.Loans.All() {
 		if s.loanUnindexed(s.Accounts.at(id), l) {
 			w.violate(s.Version, defectLoanUnlisted, "loan %s: %+v", id, l)
 		}

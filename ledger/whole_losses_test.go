@@ -66,20 +66,20 @@ func (w *wholeWorld) checkLosses(before map[string]Pool, r Result) {
 			}
 		}
 	}
-	for id := range w.s.Recoveries.all() {
-		if !w.s.Accounts.at(id).Indebted() && w.s.lending().HoldsRecoverable(id) && w.reliablePrices() && r.Code == OK && w.s.Recoveries.at(id).Millis == w.s.Millis {
+	for id := range w.s.Recoveries.All() {
+		if !w.s.Accounts.at(id).Indebted() && lendingOf(w.s).HoldsRecoverable(id) && w.reliablePrices() && r.Code == OK && w.s.Recoveries.at(id).Millis == w.s.Millis {
 			w.fail("recoverable funds stay with the borrower", "%s: %+v", id, w.s.Recoveries.at(id))
 		}
 	}
 }
 
 func (w *wholeWorld) reliablePrices() bool {
-	return !slices.ContainsFunc(w.s.Pools.rw.Keys(), func(pool string) bool { return !w.s.lending().Seizable(pool) })
+	return !slices.ContainsFunc(w.s.Pools.rw.Keys(), func(pool string) bool { return !lendingOf(w.s).Seizable(pool) })
 }
 
 func (w *wholeWorld) finalSupply(id AccountID, pool string) fixed.Int {
 	a := w.s.Accounts.at(id)
-	return must(fixed.MulDivFloor(w.s.lending().Collateral(a, a.Position(pool)), w.s.Pools.at(pool).SupplyIndex, fixed.Ray))
+	return must(fixed.MulDivFloor(lendingOf(w.s).Collateral(a, a.Position(pool)), w.s.Pools.at(pool).SupplyIndex, fixed.Ray))
 }
 
 // hasCollateral reports whether an account has final supply, apart from what has no reliable price and
@@ -87,12 +87,12 @@ func (w *wholeWorld) finalSupply(id AccountID, pool string) fixed.Int {
 func (w *wholeWorld) hasCollateral(id AccountID, dust fixed.Int) bool {
 	return slices.ContainsFunc(w.s.Pools.rw.Keys(), func(pool string) bool {
 		supply := w.finalSupply(id, pool)
-		return !supply.IsZero() && (w.s.lending().Seizable(pool) || w.s.Pools.at(pool).Paused || dust.Less(w.usd(pool, supply)))
+		return !supply.IsZero() && (lendingOf(w.s).Seizable(pool) || w.s.Pools.at(pool).Paused || dust.Less(w.usd(pool, supply)))
 	})
 }
 
 func (w *wholeWorld) usd(pool string, amount fixed.Int) fixed.Int {
-	l := w.s.lending().EmptyLeg(pool, lending.AsClosed)
+	l := lendingOf(w.s).EmptyLeg(pool, lending.AsClosed)
 	return must(l.CollValue(amount))
 }
 
@@ -126,8 +126,8 @@ func (w *wholeWorld) transitValue(id AccountID) (least, most fixed.Int) {
 
 func (w *wholeWorld) debtValue(id AccountID) (value fixed.Int) {
 	for _, at := range w.s.Accounts.at(id).Positions {
-		l := w.s.lending().EmptyLeg(at.Pool, lending.AsClosed)
-		value = addCapped(value, must(l.DebtValue(w.s.lending().OwedIn(id, at.Pool))))
+		l := lendingOf(w.s).EmptyLeg(at.Pool, lending.AsClosed)
+		value = addCapped(value, must(l.DebtValue(lendingOf(w.s).OwedIn(id, at.Pool))))
 	}
 	return value
 }
@@ -183,7 +183,7 @@ func (w *wholeWorld) checkPayers(before Pool, bad BadDebt, r Result) {
 		return
 	}
 	unpaid := p.TreasuryBalance()
-	for _, id := range w.s.lending().BondsIn(bad.Pool) {
+	for _, id := range lendingOf(w.s).BondsIn(bad.Pool) {
 		if !w.s.Accounts.at(id).Indebted() {
 			unpaid = addCapped(unpaid, w.balance(id, bad.Pool))
 		}
@@ -277,7 +277,7 @@ func (l failingLoan) seizeAll() {
 			l.fail("supply cannot be seized", "%s %s: %s", l.finalSupply(l.borrower.id, pool), pool, code)
 		}
 		for _, u := range l.users {
-			if was := before.lending().SupplyShares(u.id, l.debt); u != l.lender && u != l.borrower && !l.s.lending().Insures(u.id) && was != l.s.lending().SupplyShares(u.id, l.debt) {
+			if was := lendingOf(before).SupplyShares(u.id, l.debt); u != l.lender && u != l.borrower && !lendingOf(l.s).Insures(u.id) && was != lendingOf(l.s).SupplyShares(u.id, l.debt) {
 				l.fail("a lender bears another share than the rest", "%s had %s shares", u.id, was)
 			}
 		}

@@ -205,7 +205,7 @@ func (w *wholeWorld) holdExits(b Batch) (all []Proposal) {
 		{Outcome: VoteResume}, {Outcome: VoteRefund, TxID: txid, Fee: fee}, {Outcome: VoteRequeue, TxID: txid, Fee: fee},
 		{Outcome: VotePaid, TxID: txid, Fee: fee}, {Outcome: VotePaid, TxID: txid, Fee: fee, Body: a.Body, Height: w.s.Tips.at(b.Chain).Height},
 	} {
-		if act.Batch = b.ID; w.s.payouts().OutflowPossible(ProposeLeaveHold, act) == OK {
+		if act.Batch = b.ID; payoutsOf(w.s).OutflowPossible(ProposeLeaveHold, act) == OK {
 			all = append(all, Proposal{Kind: ProposeLeaveHold, Act: &act})
 		}
 	}

@@ -12,7 +12,7 @@ import (
 
 func (w *wholeWorld) placeOffer() {
 	u, pool := w.debtor(w.owes)
-	collateral := pickMostly(w, w.s.Pools.rw.Keys(), func(id string) bool { return id != pool && !w.s.lending().SupplyShares(u.id, id).IsZero() })
+	collateral := pickMostly(w, w.s.Pools.rw.Keys(), func(id string) bool { return id != pool && !lendingOf(w.s).SupplyShares(u.id, id).IsZero() })
 	terms := address.OfferTerms{
 		DiscountBps: pickOne[uint64](w, 0, 1, 100, 100, 500), MinPrice: w.units(pool, fixed.Int{}),
 		Until: int64(w.s.Time() + pickOne[uint64](w, 20, 86_400, MaxOfferSeconds)),
@@ -26,7 +26,7 @@ func (w *wholeWorld) placeOffer() {
 	}
 	w.ask(u, address.Command{
 		Action: address.ActionRepayWithCollateral, Pool: pool, CollateralPool: collateral, Terms: terms,
-		Amount: w.unitsOrMax(pool, w.upTo(pool, w.s.lending().OwedIn(u.id, pool))),
+		Amount: w.unitsOrMax(pool, w.upTo(pool, lendingOf(w.s).OwedIn(u.id, pool))),
 	})
 }
 

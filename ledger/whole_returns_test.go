@@ -43,7 +43,7 @@ func (w *wholeWorld) repayLoan(id AccountID, extraUSD uint64) {
 
 // checkReturns verifies that the trigger has missed no change of a loan's account.
 func (w *wholeWorld) checkReturns() {
-	for id, l := range w.s.Loans.all() {
+	for id, l := range w.s.Loans.All() {
 		if !l.AutoReturns() || l.Phase != LoanGranted {
 			continue
 		}

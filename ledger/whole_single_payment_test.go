@@ -82,7 +82,7 @@ func (w *wholeWorld) checkSinglePayment(r Result) {
 			w.fail("a payout can be paid twice", "%s: %+v", e.Note, b)
 		}
 	}
-	for _, b := range w.s.Ballots.all() {
+	for _, b := range w.s.Ballots.All() {
 		if b.Proposal.RecordsPayout() && w.s.supported(b) {
 			if o := w.s.Outflows.at(b.Proposal.Act.Outflow); o.State != Queued && !o.Recorded {
 				w.fail("a payout did not wait for the vote on it", "%+v", o)

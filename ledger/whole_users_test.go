@@ -92,13 +92,13 @@ func (w *wholeWorld) asset() string { return pickOne(w, w.assets...) }
 func (w *wholeWorld) user() wholeUser { return pickOne(w, w.users...) }
 
 func (w *wholeWorld) balance(id AccountID, pool string) fixed.Int {
-	return must(fixed.MulDivFloor(w.s.lending().SupplyShares(id, pool), w.s.Pools.at(pool).SupplyIndex, fixed.Ray))
+	return must(fixed.MulDivFloor(lendingOf(w.s).SupplyShares(id, pool), w.s.Pools.at(pool).SupplyIndex, fixed.Ray))
 }
 
 // supplier usually returns a user together with a pool that they supply.
 func (w *wholeWorld) supplier() (wholeUser, string) {
 	supplies := func(u wholeUser) func(string) bool {
-		return func(pool string) bool { return !w.s.lending().SupplyShares(u.id, pool).IsZero() }
+		return func(pool string) bool { return !lendingOf(w.s).SupplyShares(u.id, pool).IsZero() }
 	}
 	u := pickMostly(w, w.users, func(u wholeUser) bool { return slices.ContainsFunc(w.assets, supplies(u)) })
 	return u, pickMostly(w, w.assets, supplies(u))
@@ -353,7 +353,7 @@ func (w *wholeWorld) coverDeficit() {
 	pool := w.poolInDeficit()
 	u := pickMostly(w, w.users, func(u wholeUser) bool { return !w.balance(u.id, pool).IsZero() && !w.s.Accounts.at(u.id).Indebted() })
 	deficit := w.s.Pools.at(pool).Deficit
-	if !deficit.IsZero() && !w.s.lending().MayCover(u.id) {
+	if !deficit.IsZero() && !lendingOf(w.s).MayCover(u.id) {
 		w.carry(setting1("", "insurance", u.id))
 	}
 	w.ask(u, address.Command{Action: address.ActionCoverDeficit, Pool: pool, Amount: w.units(pool, w.upTo(pool, deficit))})
@@ -428,7 +428,7 @@ func (w *wholeWorld) requirePayoutList() {
 func (w *wholeWorld) lockBond() {
 	u, pool := w.supplier()
 	m := pickOne(w, w.s.Epoch().Members[:2]...).ID
-	limit := pickOne(w, w.s.lending().LeastBond(u.id, w.s.BondID(m, pool), w.s.Pools.at(pool)), w.balance(u.id, pool))
+	limit := pickOne(w, lendingOf(w.s).LeastBond(u.id, w.s.BondID(m, pool), w.s.Pools.at(pool)), w.balance(u.id, pool))
 	w.ask(u, address.Command{Action: address.ActionLockBond, Pool: pool, Member: m, Amount: w.units(pool, w.upTo(pool, limit))})
 }
 

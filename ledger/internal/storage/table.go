@@ -20,6 +20,32 @@ import (
 // the nodes on its way and most values are larger than all their keys.
 type Table[K cmp.Ordered, V any] struct{ tree[K] }
 
+// Untyped is a Table without the methods that know the type of its values. A package that imports
+// an Untyped compiles only the functions that it calls, such as [Get]. A *Untyped converts to a *Table.
+type Untyped[K cmp.Ordered] struct{ tree[K] }
+
+// Get is [Table.Get] for a table whose values have the type V.
+func Get[V any, K cmp.Ordered](t *Untyped[K], k K) (v V, ok bool) {
+	if p := t.find(k); p != nil {
+		return *p.(*V), true
+	}
+	return v, false
+}
+
+// All is [Table.All] for a table whose values have the type V.
+func All[V any, K cmp.Ordered](t *Untyped[K]) iter.Seq2[K, V] {
+	return func(yield func(K, V) bool) {
+		t.scan(func(k K, p any) bool { return yield(k, *p.(*V)) })
+	}
+}
+
+// From is [Table.From] for a table whose values have the type V.
+func From[V any, K cmp.Ordered](t *Untyped[K], k K) iter.Seq2[K, V] {
+	return func(yield func(K, V) bool) {
+		t.ascend(k, func(k K, p any) bool { return yield(k, *p.(*V)) })
+	}
+}
+
 // tree is all of a table but the type of its values. Why not one type for both:
 // each package that names State compiles every method of its fifty tables anew,
 // and those of fifty B-trees took it longer than its own code.
