@@ -21,7 +21,7 @@ type peer struct {
 var (
 	etcdServer   = peer{tool{name: "etcd", pkg: "go.etcd.io/etcd/server/v3", expected: 90 * time.Second}, "testnet/etcd"}
 	etcdPut      = peer{tool{name: "etcd-put", pkg: "./put", expected: 15 * time.Second}, "testnet/etcd"}
-	rqliteServer = peer{tool{name: "rqlited", pkg: "github.com/rqlite/rqlite/v8/cmd/rqlited", cgo: true, expected: 4 * time.Minute}, "testnet/rqlite"}
+	rqliteServer = peer{tool{name: "rqlited", pkg: "github.com/rqlite/rqlite/v8/cmd/rqlited", cgo: "1", expected: 4 * time.Minute}, "testnet/rqlite"}
 )
 
 // build returns the program's path.

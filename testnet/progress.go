@@ -47,8 +47,8 @@ func NewProgress(w io.Writer) Progress {
 }
 
 const (
-	// lineEvery keeps a log of a piped run readable: a minute of work is six lines.
-	lineEvery = 10 * time.Second
+	// lineEvery keeps a log of a piped run readable: most tasks print only their start and end.
+	lineEvery = time.Minute
 	// drawEvery is what a terminal can show without flicker.
 	drawEvery = 200 * time.Millisecond
 	// finalMilli: a bar that follows the clock may not claim to be done before End does.
@@ -179,8 +179,6 @@ func (t *task) outlook(elapsed time.Duration, done int64) string {
 		return fmt.Sprintf(", %d of %d", done, t.size.Total)
 	case elapsed < t.size.Expected:
 		return ", about " + seconds(t.size.Expected-elapsed) + " left"
-	case t.size.Expected > 0:
-		return ", longer than the usual " + seconds(t.size.Expected)
 	}
 	return ""
 }

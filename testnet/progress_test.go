@@ -13,27 +13,28 @@ func TestProgressLines(t *testing.T) {
 		var out bytes.Buffer
 		p := NewProgress(&out)
 
-		build := p.Begin("build btcd", Size{Expected: 15 * time.Second})
-		time.Sleep(25 * time.Second)
+		build := p.Begin("build btcd", Size{Expected: 90 * time.Second})
+		time.Sleep(200 * time.Second)
 		synctest.Wait()
 		build.End(nil)
 		build.End(errors.New("counted once"))
 
 		keys := p.Begin("pre-params", Size{Total: 4})
 		keys.Add(1)
-		time.Sleep(12 * time.Second)
+		time.Sleep(72 * time.Second)
 		synctest.Wait()
 		keys.End(errors.New("no entropy"))
 
 		p.Begin("something", Size{}).End(nil)
 
-		want := `build btcd, about 15s left
-build btcd: 10s, about 5s left
-build btcd: 20s, longer than the usual 15s
-build btcd: done in 25s
+		want := `build btcd, about 1m30s left
+build btcd: 1m0s, about 30s left
+build btcd: 2m0s
+build btcd: 3m0s
+build btcd: done in 3m20s
 pre-params, 0 of 4
-pre-params: 10s, 1 of 4, about 30s left
-pre-params: failed after 12s
+pre-params: 1m0s, 1 of 4, about 3m0s left
+pre-params: failed after 1m12s
 something
 something: done in 0s
 `

@@ -21,7 +21,8 @@ type tool struct {
 	name     string
 	pkg      string
 	files    map[string]string // by path in the module: go.mod, go.sum, and source that is ours
-	cgo      bool              // needs a C compiler
+	cgo      string            // the value of CGO_ENABLED; empty: the user's
+	quick    bool              // the speed of the build matters more than that of the program
 	expected time.Duration     // what the first build takes on two cores with its modules downloaded
 }
 
@@ -54,7 +55,7 @@ func (t tool) build(ctx context.Context, progress Progress) (path string, err er
 			return "", fmt.Errorf("build %s: %w", t.name, err)
 		}
 	}
-	build := t.goCommand(ctx, module, "build", "-buildvcs=false", "-o", path+".new", t.pkg)
+	build := t.goCommand(ctx, module, slices.Concat([]string{"build", "-buildvcs=false", "-o", path + ".new"}, t.quickFlags(ctx, module), []string{t.pkg})...)
 	var output bytes.Buffer
 	build.Stdout, build.Stderr = &output, &output
 	if err := build.Run(); err != nil {
@@ -67,6 +68,18 @@ func (t tool) build(ctx context.Context, progress Progress) (path string, err er
 		return "", fmt.Errorf("install %s: %w", t.name, err)
 	}
 	return path, nil
+}
+
+// quickFlags returns the flags that compile a chain node without inlining or debug information,
+// which takes about half as long. They name only the packages that are not in Go's build cache,
+// because other flags for the rest would compile those again.
+func (t tool) quickFlags(ctx context.Context, module string) []string {
+	if !t.quick {
+		return nil
+	}
+	const uncached = `{{if and .Stale (not .Standard)}}-gcflags={{.ImportPath}}=-l -dwarf=false{{end}}`
+	list, _ := t.goCommand(ctx, module, "list", "-buildvcs=false", "-deps", "-f", uncached, t.pkg).Output() // The build reports any error.
+	return append(strings.FieldsFunc(string(list), func(r rune) bool { return r == '\n' }), "-ldflags=-s -w")
 }
 
 // cacheDir is named after everything the program is made of, so that a changed pin or toolchain builds anew.
@@ -97,8 +110,8 @@ func (t tool) goCommand(ctx context.Context, dir string, args ...string) *exec.C
 		}
 	}
 	cmd.Env = append(os.Environ(), "GOWORK=off", flags)
-	if t.cgo {
-		cmd.Env = append(cmd.Env, "CGO_ENABLED=1")
+	if t.cgo != "" {
+		cmd.Env = append(cmd.Env, "CGO_ENABLED="+t.cgo)
 	}
 	return cmd
 }
