@@ -66,7 +66,7 @@ type demo struct {
 
 	lender, borrower *person
 
-	accepted time.Time // when the last payout of the worked example was
+	accepted sync.Map // the time.Time at which payout accepted a request, by the ID of its outflow
 }
 
 // person is a wallet and its account at a follower.
@@ -95,11 +95,6 @@ func (d *demo) run(ctx context.Context) error {
 	if err := d.openAccounts(ctx); err != nil {
 		return err
 	}
-	to, err := freshEthereum()
-	if err != nil {
-		return err
-	}
-	// Both deposits are on their way at once: the chains' confirmations take their time.
 	supplied, err := d.fundToken(ctx, d.lender, "supply", 60_000*usdt)
 	if err != nil {
 		return fmt.Errorf("supply: %w", err)
@@ -108,42 +103,54 @@ func (d *demo) run(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("deposit: %w", err)
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	further, err := d.further(ctx)
+	carol, dave, err := d.fundOptionalChains(ctx)
 	if err != nil {
 		return err
 	}
-	steps := append([]demoStep{
-		{"supply", "eth", func(ctx context.Context, s *Step) error { return d.supply(ctx, s, supplied) }},
-		{"deposit", "btc", func(ctx context.Context, s *Step) error { return d.deposit(ctx, s, deposited) }},
-		{"borrow", "eth", func(ctx context.Context, s *Step) error { return d.borrow(ctx, s, to, 20_000*usdt, "2.00") }},
-		{"refused", "eth", func(ctx context.Context, s *Step) error { return d.refused(ctx, s, to, 25_000*usdt) }},
-		{"borrow-more", "eth", func(ctx context.Context, s *Step) error { return d.borrow(ctx, s, to, 15_000*usdt, "1.14") }},
-		{"kill", "eth", d.kill},
-		{"repay", "eth", d.repay},
-		{"withdraw", "btc", d.withdraw},
-	}, further...)
 	fmt.Fprintln(d.say)
-	paragraph(d.say, "", fmt.Sprintf("The cluster has %d nodes, of which %d must sign each payout. The demo checks every transaction on its chain.", len(d.Nodes), d.Genesis.Epoch.M))
+	paragraph(d.say, "", fmt.Sprintf("The cluster has %d nodes, of which %d must sign each payout. The loans below run side by side, "+
+		"and the demo checks every transaction on its chain.", len(d.Nodes), d.Genesis.Epoch.M))
 	fmt.Fprintln(d.say)
-	return d.carryOut(ctx, steps)
+
+	p := newSchedule(ctx)
+	firstArrived, secondArrived, repaid := make(milestone), make(milestone), make(milestone)
+	supply := p.add(demoStep{"supply", "eth", func(ctx context.Context, s *Step) error { return d.supply(ctx, s, supplied) }})
+	deposit := p.add(demoStep{"deposit", "btc", func(ctx context.Context, s *Step) error { return d.deposit(ctx, s, deposited) }})
+	p.add(demoStep{"borrow", "eth", d.borrow(20_000*usdt, "2.00", firstArrived)}, supply, deposit)
+	refused := p.add(demoStep{"refused", "eth", d.refused}, firstArrived)
+	p.add(demoStep{"borrow-more", "eth", d.borrow(15_000*usdt, "1.14", secondArrived)}, refused)
+	// A crash delays every signature that is under way, so it comes when the other steps only wait for blocks.
+	p.add(demoStep{"kill", "eth", d.kill}, repaid)
+	p.add(demoStep{"repay", "eth", func(ctx context.Context, s *Step) error {
+		err := d.repay(ctx, s)
+		if err == nil {
+			close(repaid)
+		}
+		return err
+	}}, secondArrived)
+	p.add(demoStep{"withdraw", "btc", d.withdraw}, repaid)
+	if carol != nil {
+		carol.schedule(p, deposit)
+	}
+	if dave != nil {
+		dave.schedule(p)
+	}
+	return p.finish(d.report)
 }
 
+// carryOut runs steps one after the other.
 func (d *demo) carryOut(ctx context.Context, steps []demoStep) error {
-	for _, st := range steps {
-		s := Step{Name: st.name, Chain: st.chain, Signers: []string{}}
-		start := time.Now()
-		if err := st.do(ctx, &s); err != nil {
-			return fmt.Errorf("%s: %w", st.name, err)
-		}
-		if s.Seconds == 0 { // else it went on beside others
-			s.Seconds = time.Since(start).Seconds()
-		}
-		d.result.Steps = append(d.result.Steps, s)
-		s.print(d.say, len(d.result.Steps))
+	p := newSchedule(ctx)
+	var previous []milestone
+	for _, step := range steps {
+		previous = []milestone{p.add(step, previous...)}
 	}
-	return nil
+	return p.finish(d.report)
+}
+
+func (d *demo) report(s Step) {
+	d.result.Steps = append(d.result.Steps, s)
+	s.print(d.say, len(d.result.Steps))
 }
 
 // openAccounts opens the accounts of the lender and the borrower.
@@ -353,41 +360,41 @@ func (p *person) position(ctx context.Context, pool string) (client.Position, er
 	return a.Health.Positions[i], nil
 }
 
-// borrow signs and posts a borrow and waits until exactly amount less the fee shown before signing is on the chain.
-func (d *demo) borrow(ctx context.Context, s *Step, to common.Address, amount int64, health string) error {
-	before, err := d.Ethereum.TokenBalance(ctx, to)
-	if err != nil {
-		return err
+// borrow returns a step that borrows to a new address and waits until exactly the amount less the
+// quoted fee is final there. It closes arrived when the coins are in a block.
+func (d *demo) borrow(amount int64, health string, arrived milestone) func(context.Context, *Step) error {
+	return func(ctx context.Context, s *Step) error {
+		to, err := freshEthereum()
+		if err != nil {
+			return err
+		}
+		o, err := d.payout(ctx, d.borrower, address.ActionBorrow, to, amount)
+		if err != nil {
+			return err
+		}
+		err = Poll(ctx, func() (bool, error) {
+			now, err := d.Ethereum.TokenBalance(ctx, to)
+			return err == nil && now.Sign() > 0, nil
+		})
+		if err != nil {
+			return fmt.Errorf("nothing arrived at %s: %w", to, err)
+		}
+		if d.result.FirstPayoutSeconds == 0 {
+			d.result.FirstPayoutSeconds = time.Since(d.Built).Seconds()
+		}
+		if err := d.showsHealth(ctx, health); err != nil {
+			return err
+		}
+		close(arrived)
+		if o, err = d.paid(ctx, o.ID); err != nil {
+			return err
+		}
+		if got, err := d.Ethereum.TokenBalance(ctx, to); err != nil || got.String() != o.Net {
+			return fmt.Errorf("%s units arrived at %s, but %s were owed (%w)", got, to, o.Net, err)
+		}
+		s.what = fmt.Sprintf("Alice borrows %s and receives %s. Her health factor is %s.", readable(amount, 6, "USDT"), readable(o.Net, 6, "USDT"), health)
+		return d.ethereumSigners(ctx, s, o)
 	}
-	o, err := d.payout(ctx, d.borrower, address.ActionBorrow, to, amount)
-	if err != nil {
-		return err
-	}
-	err = Poll(ctx, func() (bool, error) {
-		now, err := d.Ethereum.TokenBalance(ctx, to)
-		return err == nil && now.Cmp(before) > 0, nil
-	})
-	if err != nil {
-		return fmt.Errorf("nothing arrived at %s: %w", to, err)
-	}
-	if d.result.FirstPayoutSeconds == 0 {
-		d.result.FirstPayoutSeconds = time.Since(d.Built).Seconds()
-	}
-	if o, err = d.paid(ctx, o.ID); err != nil {
-		return err
-	}
-	after, err := d.Ethereum.TokenBalance(ctx, to)
-	if err != nil {
-		return err
-	}
-	if got := new(big.Int).Sub(after, before); got.String() != o.Net {
-		return fmt.Errorf("%s units arrived at %s, but %s were owed", got, to, o.Net)
-	}
-	if err := d.showsHealth(ctx, health); err != nil {
-		return err
-	}
-	s.what = fmt.Sprintf("Alice borrows %s and receives %s. Her health factor is %s.", readable(amount, 6, "USDT"), readable(o.Net, 6, "USDT"), health)
-	return d.ethereumSigners(ctx, s, o)
 }
 
 func (d *demo) showsHealth(ctx context.Context, want string) error {
@@ -422,7 +429,7 @@ func (d *demo) payout(ctx context.Context, p *person, action string, to common.A
 	if err != nil {
 		return nil, err
 	}
-	d.accepted = time.Now()
+	d.accepted.Store(req.Outflow, time.Now())
 	if req.Outflow == 0 {
 		return nil, fmt.Errorf("the request was accepted but created no payout (%s)", req.Code)
 	}
@@ -448,7 +455,8 @@ func (d *demo) payout(ctx context.Context, p *person, action string, to common.A
 // paid waits until an Ethereum outflow is final in the ledger, and looks at the chain: one transfer of exactly its
 // net amount.
 func (d *demo) paid(ctx context.Context, id uint64) (*client.OutflowDetail, error) {
-	o, err := d.final(ctx, ledger.Ethereum, id, d.accepted)
+	accepted, _ := d.accepted.LoadOrStore(id, time.Now())
+	o, err := d.final(ctx, ledger.Ethereum, id, accepted.(time.Time))
 	if err != nil {
 		return nil, err
 	}
@@ -480,16 +488,20 @@ func (d *demo) final(ctx context.Context, chain string, id uint64, accepted time
 }
 
 // refused asks for too much and checks that nothing changed but the Intent nonce.
-func (d *demo) refused(ctx context.Context, s *Step, to common.Address, amount int64) error {
+func (d *demo) refused(ctx context.Context, s *Step) error {
 	before, err := d.borrower.Account(ctx, d.borrower.account)
 	if err != nil {
 		return err
 	}
-	chain, err := d.Ethereum.TokenBalance(ctx, to)
+	earlier, err := d.borrower.Outflows(ctx, d.borrower.account)
 	if err != nil {
 		return err
 	}
-	_, err = d.borrower.Borrow(ctx, d.borrower.signer, d.borrower.account, client.Payout{Pool: usdtPool, Amount: fmt.Sprint(amount), To: to.Hex()})
+	to, err := freshEthereum()
+	if err != nil {
+		return err
+	}
+	_, err = d.borrower.Borrow(ctx, d.borrower.signer, d.borrower.account, client.Payout{Pool: usdtPool, Amount: fmt.Sprint(25_000 * usdt), To: to.Hex()})
 	if !client.IsCode(err, "HEALTH_FACTOR") {
 		return fmt.Errorf("expected the rejection HEALTH_FACTOR, got: %w", err)
 	}
@@ -500,11 +512,15 @@ func (d *demo) refused(ctx context.Context, s *Step, to common.Address, amount i
 	if after.NextNonce != before.NextNonce+1 {
 		return fmt.Errorf("the account's nonce went from %d to %d", before.NextNonce, after.NextNonce)
 	}
-	if after.Outflows != before.Outflows || deref(after.Health.HealthFactorShown) != deref(before.Health.HealthFactorShown) {
+	later, err := d.borrower.Outflows(ctx, d.borrower.account)
+	if err != nil {
+		return err
+	}
+	if len(later.Outflows) != len(earlier.Outflows) || deref(after.Health.HealthFactorShown) != deref(before.Health.HealthFactorShown) {
 		return errors.New("the rejected request changed more than the account's nonce")
 	}
-	if now, err := d.Ethereum.TokenBalance(ctx, to); err != nil || now.Cmp(chain) != 0 {
-		return fmt.Errorf("the rejected request moved coins: %s to %s (%w)", chain, now, err)
+	if now, err := d.Ethereum.TokenBalance(ctx, to); err != nil || now.Sign() != 0 {
+		return fmt.Errorf("the rejected request moved %s units (%w)", now, err)
 	}
 	s.what = "Alice asks for 25,000 USDT more. This is rejected, because her health factor would be 0.88."
 	return nil

@@ -17,7 +17,7 @@ import (
 )
 
 // What the demo shows after the worked example, where the network has the chains: native Bitcoin lent against ICP, and
-// dollars on Solana against SOL. Deposits, and what takes its time on Solana, are on their way meanwhile.
+// dollars on Solana against SOL.
 
 const (
 	oneICP = 100_000_000
@@ -34,32 +34,27 @@ const (
 	lentUSDC     = 6_000 * usdt
 )
 
-// further begins these loans and returns the steps that show them.
-func (d *demo) further(ctx context.Context) (steps []demoStep, err error) {
+// fundOptionalChains sends the deposits of these loans. A loan is nil if its chain does not run.
+func (d *demo) fundOptionalChains(ctx context.Context) (icp *icpLoan, sol *solLoan, err error) {
 	if d.ICP != nil {
 		if err := d.fund(ctx, d.lender, btcPool, suppliedBTC); err != nil {
-			return nil, fmt.Errorf("lend Bitcoin: %w", err)
+			return nil, nil, fmt.Errorf("lend Bitcoin: %w", err)
 		}
-		l := &icpLoan{demo: d}
-		if l.person, err = d.supplies(ctx, (*client.Wallet).SignerICP, icpPool, depositedICP); err != nil {
-			return nil, fmt.Errorf("supply ICP: %w", err)
+		icp = &icpLoan{demo: d}
+		if icp.person, err = d.supplies(ctx, (*client.Wallet).SignerICP, icpPool, depositedICP); err != nil {
+			return nil, nil, fmt.Errorf("supply ICP: %w", err)
 		}
-		steps = append(steps, demoStep{"supply-icp", ledger.ICP, l.supply}, demoStep{"borrow-btc", ledger.Bitcoin, l.borrow},
-			demoStep{"repay-btc", ledger.Bitcoin, l.repay}, demoStep{"withdraw-icp", ledger.ICP, l.withdraw})
 	}
 	if d.Solana != nil {
 		if err := d.fund(ctx, d.lender, usdcPool, 2*lentUSDC); err != nil {
-			return nil, fmt.Errorf("lend USDC: %w", err)
+			return nil, nil, fmt.Errorf("lend USDC: %w", err)
 		}
-		holder, err := d.supplies(ctx, (*client.Wallet).SignerSOL, solPool, depositedSOL)
-		if err != nil {
-			return nil, fmt.Errorf("supply SOL: %w", err)
+		sol = &solLoan{demo: d}
+		if sol.person, err = d.supplies(ctx, (*client.Wallet).SignerSOL, solPool, depositedSOL); err != nil {
+			return nil, nil, fmt.Errorf("supply SOL: %w", err)
 		}
-		l := &solLoan{demo: d, person: holder, done: make(chan error, 1)}
-		go func() { l.done <- l.run(ctx) }()
-		steps = append(steps, demoStep{"borrow-usdc", ledger.Solana, l.shown(&l.borrowed)}, demoStep{"withdraw-sol", ledger.Solana, l.shown(&l.withdrawn)})
 	}
-	return steps, nil
+	return icp, sol, nil
 }
 
 // supplies opens an account by a wallet of the coins' own chain, and sends coins to its address.
@@ -140,6 +135,14 @@ func standing(h client.Health, collateral string) (string, error) {
 type icpLoan struct {
 	*demo
 	*person
+}
+
+// schedule adds the loan's steps. It borrows once the pool has bitcoin.
+func (l *icpLoan) schedule(p *schedule, liquidity milestone) {
+	supplied := p.add(demoStep{"supply-icp", ledger.ICP, l.supply})
+	borrowed := p.add(demoStep{"borrow-btc", ledger.Bitcoin, l.borrow}, supplied, liquidity)
+	repaid := p.add(demoStep{"repay-btc", ledger.Bitcoin, l.repay}, borrowed)
+	p.add(demoStep{"withdraw-icp", ledger.ICP, l.withdraw}, repaid)
 }
 
 func (l *icpLoan) supply(ctx context.Context, s *Step) error {
@@ -239,26 +242,19 @@ func (l *icpLoan) withdraw(ctx context.Context, s *Step) error {
 	return l.signedBy(ctx, s, o, "")
 }
 
-// solLoan is dollars that somebody borrows on Solana who has SOL. It goes on beside the other steps.
+// solLoan is a loan of USDC on Solana against SOL.
 type solLoan struct {
 	*demo
 	*person
-	borrowed, withdrawn Step
-	done                chan error
+	wallet string // receives both payouts
 }
 
-// shown is a step of it for the table.
-func (l *solLoan) shown(of *Step) func(context.Context, *Step) error {
-	return func(_ context.Context, s *Step) error {
-		err := <-l.done
-		l.done <- err
-		of.Name, of.Chain = s.Name, s.Chain
-		*s = *of
-		return err
-	}
+func (l *solLoan) schedule(p *schedule) {
+	borrowed := p.add(demoStep{"borrow-usdc", ledger.Solana, l.borrow})
+	p.add(demoStep{"withdraw-sol", ledger.Solana, l.withdraw}, borrowed)
 }
 
-func (l *solLoan) run(ctx context.Context) error {
+func (l *solLoan) borrow(ctx context.Context, s *Step) error {
 	if _, err := l.credited(ctx, l.person, solPool, "supply", fmt.Sprint(depositedSOL)); err != nil {
 		return fmt.Errorf("SOL: %w", err)
 	}
@@ -270,16 +266,7 @@ func (l *solLoan) run(ctx context.Context) error {
 		return err
 	}
 	to := fresh.SignerSOL().ID().Address
-	if err := l.borrow(ctx, &l.borrowed, to); err != nil {
-		return fmt.Errorf("borrow USDC: %w", err)
-	}
-	if err := l.withdraw(ctx, &l.withdrawn, to); err != nil {
-		return fmt.Errorf("withdraw SOL: %w", err)
-	}
-	return nil
-}
-
-func (l *solLoan) borrow(ctx context.Context, s *Step, to string) error {
+	l.wallet = to
 	id, said, err := l.terms(ctx, l.person, usdcPool, solPool, to, lentUSDC)
 	if err != nil {
 		return err
@@ -299,7 +286,8 @@ func (l *solLoan) borrow(ctx context.Context, s *Step, to string) error {
 	return nil
 }
 
-func (l *solLoan) withdraw(ctx context.Context, s *Step, to string) error {
+func (l *solLoan) withdraw(ctx context.Context, s *Step) error {
+	to := l.wallet
 	req, err := l.Withdraw(ctx, l.signer, l.account, client.Payout{Pool: solPool, Amount: fmt.Sprint(oneSOL), To: to})
 	if err != nil {
 		return err
@@ -322,12 +310,10 @@ func (l *solLoan) withdraw(ctx context.Context, s *Step, to string) error {
 // paysSolana waits for a payout there, and finds its transaction, whose name is its signature: the ledger learns it a
 // minute later.
 func (l *solLoan) paysSolana(ctx context.Context, s *Step, id uint64) (*client.OutflowDetail, error) {
-	accepted := time.Now()
-	o, err := l.final(ctx, ledger.Solana, id, accepted)
+	o, err := l.final(ctx, ledger.Solana, id, time.Now())
 	if err != nil {
 		return nil, err
 	}
-	s.Seconds = time.Since(accepted).Seconds()
 	err = Poll(ctx, func() (bool, error) {
 		for _, x := range o.Local.Sent {
 			if t, err := l.transaction(ctx, x.TxID); err == nil && t != nil && t.Meta.Err == nil {

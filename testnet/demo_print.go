@@ -77,7 +77,7 @@ Try next:
 // printOutcome says how far the demo came, and reports whether it succeeded.
 func (r Result) printOutcome(w io.Writer) bool {
 	if !r.OK {
-		fmt.Fprintf(w, "\nThe demo failed at step %d, after %.0f s.\n", len(r.Steps)+1, r.TotalSeconds)
+		fmt.Fprintf(w, "\nThe demo failed before the end of step %d, after %.0f s.\n", len(r.Steps)+1, r.TotalSeconds)
 		return false
 	}
 	fmt.Fprintf(w, "\nAll %d steps passed in %.0f s, including %.0f s to start the network.\n", len(r.Steps), r.TotalSeconds, r.ReadySeconds)

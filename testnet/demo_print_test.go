@@ -41,7 +41,7 @@ func TestDemoPrintsEachStepOnceWithinItsColumns(t *testing.T) {
 func TestFailedDemoClaimsNothing(t *testing.T) {
 	var out strings.Builder
 	Result{Steps: make([]Step, 2)}.Print(&out)
-	if got := out.String(); !strings.Contains(got, "failed at step 3") || strings.Contains(got, "showed") {
+	if got := out.String(); !strings.Contains(got, "failed before the end of step 3") || strings.Contains(got, "showed") {
 		t.Errorf("a failed demo prints:\n%s", got)
 	}
 }
