@@ -102,7 +102,7 @@ func (s *State) forgetUnplanned(o Outflow) {
 
 // BorrowLimit is MaxBorrow within the hourly outflow cap.
 func (s *State) BorrowLimit(id AccountID, pool string) RequestLimit {
-	return s.payoutLimit(id, pool, s.MaxBorrow(id, pool), func(v *State, amount fixed.Int) Code {
+	return s.payoutLimit(id, pool, s.MaxBorrow(id, pool), s.Pools.at(pool).Param.MinBorrow, func(v *State, amount fixed.Int) Code {
 		_, code := lendingOf(v).Borrow(id, pool, amount)
 		return code
 	})
@@ -110,15 +110,15 @@ func (s *State) BorrowLimit(id AccountID, pool string) RequestLimit {
 
 // WithdrawLimit is MaxWithdraw within the hourly outflow cap.
 func (s *State) WithdrawLimit(id AccountID, pool string) RequestLimit {
-	return s.payoutLimit(id, pool, s.MaxWithdraw(id, pool), func(v *State, amount fixed.Int) Code {
+	return s.payoutLimit(id, pool, s.MaxWithdraw(id, pool), s.Pools.at(pool).Param.MinWithdraw, func(v *State, amount fixed.Int) Code {
 		_, code := lendingOf(v).Withdraw(id, pool, amount, false)
 		return code
 	})
 }
 
-func (s *State) payoutLimit(id AccountID, pool string, most fixed.Int, try func(*State, fixed.Int) Code) RequestLimit {
+func (s *State) payoutLimit(id AccountID, pool string, most, least fixed.Int, try func(*State, fixed.Int) Code) RequestLimit {
 	if most.IsZero() {
-		return RequestLimit{By: OK}
+		return RequestLimit{By: try(s.synced(id).View(), least.Max(fixed.New(1)))}
 	}
 	if payoutsOf(s).OverHour(pool, most) {
 		hour, _ := s.Capacities(pool)

@@ -169,6 +169,7 @@ func (v view) limits(out *client.Pool, m ledger.MarketView) {
 	price := v.price(out.ID)
 	leastBorrow, leastWithdraw := par.MinBorrow.Max(fixed.New(1)), par.MinWithdraw.Max(fixed.New(1))
 	coverRoom, coverLimited := v.CoverRoomIn(out.ID)
+	out.MaxDeposit = maxDeposit(m, coverRoom, coverLimited)
 	switch {
 	case p.Paused:
 		block("supply", ledger.Paused, "", "")
@@ -217,6 +218,25 @@ func (v view) limits(out *client.Pool, m ledger.MarketView) {
 	case out.BorrowRoom != nil && par.BorrowCap.Less(plus(m.Borrowed, leastBorrow)):
 		block("borrow", ledger.BorrowCap, par.BorrowCap.String(), m.Borrowed.String())
 	}
+}
+
+// maxDeposit is the room under the supply cap and the cover limit, or "" if neither applies. Interest
+// counts toward both while a deposit is on its way, so a day of it is deducted.
+func maxDeposit(m ledger.MarketView, coverRoom fixed.Int, coverLimited bool) string {
+	supplyCap := m.Pool.Param.SupplyCap
+	room := minus(supplyCap, m.Capped)
+	switch {
+	case coverLimited && (supplyCap.IsZero() || coverRoom.Less(room)):
+		room = coverRoom
+	case supplyCap.IsZero():
+		return ""
+	}
+	var c fixed.Calc
+	interest := c.MulDivCeil(m.Borrowed, m.Pool.BorrowRate, c.Mul(fixed.Ray, fixed.New(365)))
+	if c.Err() != nil {
+		return "0"
+	}
+	return minus(room, interest).String()
 }
 
 func (s *server) assets(_ context.Context, v view, _ *ReadInput) (*client.Assets, error) {

@@ -99,7 +99,8 @@ func (v view) healthFrame(id ledger.AccountID) (frame client.HealthFrame, health
 	frame.HealthFactor, frame.HealthFactorShown = &exact, &shown
 	for _, p := range positions {
 		if p.LiquidationPrice != nil {
-			frame.LiquidationPrices = append(frame.LiquidationPrices, client.LiquidationPrice{Pool: p.Pool, Price: p.LiquidationPrice.String()})
+			side := client.Position{Collateral: p.Collateral.String(), Owed: p.Owed.String()}.LiquidationSide()
+			frame.LiquidationPrices = append(frame.LiquidationPrices, client.LiquidationPrice{Pool: p.Pool, Price: p.LiquidationPrice.String(), Side: side})
 		}
 	}
 	healthFactor, ok = new(big.Int).SetString(exact, 10)

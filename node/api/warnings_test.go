@@ -56,6 +56,14 @@ func TestHealthFramesFollowTheLevel(t *testing.T) {
 	}
 }
 
+func TestHealthFramesNameTheSideOfLiquidationPrices(t *testing.T) {
+	w, id := debtor(t)
+	prices := api.HealthChanges("3", id)(w.View())[0].LiquidationPrices
+	if len(prices) != 2 || prices[0].Side != "below" || prices[1].Side != "above" {
+		t.Errorf("%+v", prices)
+	}
+}
+
 func TestHealthEvaluationsAreBoundedAndTakeTurns(t *testing.T) {
 	w, _ := debtor(t)
 	var ids []string

@@ -2502,6 +2502,11 @@ export interface components {
             liquidationPrice: string;
             /** @description The pool ID, which equals the ID of its asset. */
             pool: string;
+            /**
+             * @description Whether the account can be liquidated below or above this price. Absent if the asset is both collateral and debt.
+             * @enum {string}
+             */
+            side?: "below" | "above";
         };
         Loan: {
             /** @description The amount, in base units of the asset. */
@@ -3256,6 +3261,8 @@ export interface components {
              * @description The loan-to-value limit: the most that can be borrowed against this asset, in basis points of its value.
              */
             ltvBps: number;
+            /** @description The largest deposit that fits under the supply cap and the cover limit, in base units. It allows for a day of interest, but not for other deposits or a change in prices. A larger deposit may be suspended in full. Absent if neither limit applies. */
+            maxDeposit?: string;
             /** @description The smallest amount that one request can borrow, in base units. */
             minBorrow: string;
             /** @description The smallest first deposit that is credited even if network fees double, in base units. It covers minSupply and depositFee, and is large enough to be moved to the vault. */
@@ -3373,6 +3380,8 @@ export interface components {
              * @description The loan-to-value limit: the most that can be borrowed against this asset, in basis points of its value.
              */
             ltvBps: number;
+            /** @description The largest deposit that fits under the supply cap and the cover limit, in base units. It allows for a day of interest, but not for other deposits or a change in prices. A larger deposit may be suspended in full. Absent if neither limit applies. */
+            maxDeposit?: string;
             /** @description The smallest amount that one request can borrow, in base units. */
             minBorrow: string;
             /** @description The smallest first deposit that is credited even if network fees double, in base units. It covers minSupply and depositFee, and is large enough to be moved to the vault. */

@@ -32,7 +32,7 @@ const scales = new Map([
 const coins = new Map<string, readonly string[]>([
   ...words(
     `amount gross fee net maxFee suggestedMaxFee cash reserved supplied borrowed deficit supplyCap borrowCap minSupply minBorrow minWithdraw minDeposit depositFee
-		supplyHeadroom borrowHeadroom queuedAmount maxBorrow maxWithdraw fullRepay owed debt mostNow minimum capacity left leaving books unattributed
+		maxDeposit supplyHeadroom borrowHeadroom queuedAmount maxBorrow maxWithdraw fullRepay owed debt mostNow minimum capacity left leaving books unattributed
 		unattributedAtGas coveredByTreasury covers incoming maxRepayFromSupply suppliedChange owedChange suspenseChange`.replace(/\s+/g, ' '),
   ).map(f => [f, ['pool', 'asset', 'id']] as [string, string[]]),
   ...words('minPrice salePrice').map(f => [f, ['pool']] as [string, string[]]),

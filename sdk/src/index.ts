@@ -30,5 +30,6 @@ export {
 export { type Code, CofferError, wordsOf } from './codes.js'
 export type { Asset } from './coins.js'
 export * from './health.js'
+export { resolveMax } from './most.js'
 export * from './text.js'
 export * from './watch.js'

@@ -8,7 +8,8 @@ import (
 // RequestLimit is the largest amount that one request may name now.
 type RequestLimit struct {
 	Amount fixed.Int
-	// By is the code with which a larger amount is rejected. It is OK if Amount is zero.
+	// By is the code with which a larger amount is rejected. If Amount is zero, it is the code
+	// with which the pool's minimum is rejected.
 	By core.Code
 }
 

@@ -53,6 +53,18 @@ type Position struct {
 	TopUp              *TopUp        `json:"topUp,omitempty" doc:"What to send to the supply address to restore the health factor. Present if the health factor is below the target and the account has supplied this asset."`
 }
 
+// LiquidationSide says whether the account can be liquidated "below" or "above" LiquidationPrice.
+// It is empty if the asset is both collateral and debt.
+func (p Position) LiquidationSide() string {
+	switch {
+	case p.Owed == "0":
+		return "below"
+	case p.Collateral == "0":
+		return "above"
+	}
+	return ""
+}
+
 // Claims is what an account may claim of one asset.
 type Claims struct {
 	Amount string `json:"amount" doc:"The suspended amount that the account can claim, in base units."`

@@ -56,6 +56,8 @@ type Pool struct {
 
 	MinDepositUntil *time.Time `json:"minDepositValidUntil,omitempty" doc:"minDeposit is valid for a transfer sent by this time. If it is absent, the network fee is unknown and minDeposit does not include it."`
 
+	MaxDeposit string `json:"maxDeposit,omitempty" doc:"The largest deposit that fits under the supply cap and the cover limit, in base units. It allows for a day of interest, but not for other deposits or a change in prices. A larger deposit may be suspended in full. Absent if neither limit applies."`
+
 	MinBorrow     string   `json:"minBorrow"`
 	MinWithdraw   string   `json:"minWithdraw"`
 	Active        bool     `json:"active"`

@@ -125,6 +125,7 @@ type HealthFrame struct {
 type LiquidationPrice struct {
 	Pool  string `json:"pool"`
 	Price string `json:"liquidationPrice" doc:"The price at which the account can be liquidated if other prices stay the same, in USD with 8 decimals."`
+	Side  string `json:"side,omitempty" enum:"below,above" doc:"Whether the account can be liquidated below or above this price. Absent if the asset is both collateral and debt."`
 }
 
 // SetAsideReason returns the code for which an event put coins into suspense, or "" if it did

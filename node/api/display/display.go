@@ -20,6 +20,10 @@ const (
 	Up
 	// Unrounded shows every significant digit, for figures that the reader adds up or compares.
 	Unrounded
+	// Supplied is Down for a supplied balance. Converting a deposit to shares and back can lose a
+	// base unit or two, so a balance just below a round number is shown as that number. Do not use
+	// it for an amount that the reader may paste into a request.
+	Supplied
 )
 
 const (
@@ -28,11 +32,19 @@ const (
 	coinPlaces = 8
 	// usdDecimals is the scale of prices and values in the API.
 	usdDecimals = 8
+	// priceDigits keeps a rounded price within 0.1% of the exact one.
+	priceDigits = 4
+	// A supplied balance that is at most shareRounding base units below a multiple of roundUnits
+	// is shown as that multiple, unless it is dust of less than dustUnits.
+	shareRounding, roundUnits, dustUnits = 3, 100, 1_000
 )
 
 // Amount formats base units as whole coins, followed by the symbol if there is one. A dollar
 // stablecoin is shown in cents from one coin upwards. It returns false if units is not an integer.
 func Amount(units string, decimals uint8, symbol string, r Rounding) (string, bool) {
+	if r == Supplied {
+		units = beforeShareRounding(units)
+	}
 	places := coinPlaces
 	if strings.Contains(symbol, "USD") && len(strings.TrimLeft(units, "-0")) > int(decimals) {
 		places = centPlaces
@@ -44,10 +56,41 @@ func Amount(units string, decimals uint8, symbol string, r Rounding) (string, bo
 	return strings.TrimSpace(text + " " + symbol), true
 }
 
-// USD formats a price or value of the API in dollars and cents. It returns false if value is not
-// an integer.
-func USD(value string, r Rounding) (string, bool) {
-	text, ok := number(value, usdDecimals, centPlaces, r)
+func beforeShareRounding(units string) string {
+	n, ok := new(big.Int).SetString(units, 10)
+	if !ok || n.Cmp(big.NewInt(dustUnits)) < 0 {
+		return units
+	}
+	if missing := roundUnits - new(big.Int).Mod(n, big.NewInt(roundUnits)).Int64(); missing <= shareRounding {
+		return n.Add(n, big.NewInt(missing)).String()
+	}
+	return units
+}
+
+// USD formats a value of the API in dollars and cents. It returns false if value is not an integer.
+func USD(value string, r Rounding) (string, bool) { return dollars(value, centPlaces, r) }
+
+// Price is USD for the price of one coin. It keeps at least four significant digits.
+func Price(value string, r Rounding) (string, bool) {
+	wholeDigits := len(strings.TrimLeft(value, "-0")) - usdDecimals
+	return dollars(value, max(centPlaces, priceDigits-wholeDigits), r)
+}
+
+// LiquidationPrice is a Price that is rounded so that no liquidation begins before it is reached.
+// side says whether the account can be liquidated "below" or "above" it. If that is not known,
+// the price is not rounded.
+func LiquidationPrice(value, side string) (string, bool) {
+	switch side {
+	case "below":
+		return Price(value, Up)
+	case "above":
+		return Price(value, Down)
+	}
+	return Price(value, Unrounded)
+}
+
+func dollars(value string, places int, r Rounding) (string, bool) {
+	text, ok := number(value, usdDecimals, places, r)
 	if !ok {
 		return "", false
 	}
