@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
@@ -160,7 +159,7 @@ func (s *session) showAccount(ctx context.Context, c *client.Client, a *client.A
 			}
 		}
 		loanRows(p, a)
-		healthRows(p, a.Health)
+		positionRows(p, a.Health, poolsOrNone(ctx, c))
 	})
 }
 
@@ -172,7 +171,8 @@ func newDepositAddressCmd() *cobra.Command {
 		SuggestFor: []string{"supply", "lend", "receive", "address"},
 		Use:        "deposit-address ASSET", Short: "Show and verify the address for supplying or repaying an asset",
 		Long: `Shows the address to which you send ASSET. Coins sent to the supply address are supplied, and
-coins sent to the repay address repay debt. Neither needs a signed request.
+coins sent to the repay address repay debt. Neither needs a signed request. For the supply address,
+the command also prints the smallest and the largest deposit that the pool accepts now.
 
 The command derives the address from the master key pinned in your wallet and compares it with the
 address that the node reports. If they differ, it prints no address and exits with code 1. Do not
@@ -216,7 +216,7 @@ also the ICRC-1 form of the same account for wallets.`,
 			fmt.Fprintf(s.cmd.ErrOrStderr(), "For wallets that ask for a principal: %s\n", at.ICRC1)
 		}
 		if purpose == client.Supply && !s.json {
-			s.showMinimumDeposit(ctx, c, asset)
+			s.showDepositLimits(ctx, c, asset)
 		}
 		return s.show(at, func(p *printer) { p.row(at.Pay()) })
 	})
@@ -224,129 +224,4 @@ also the ICRC-1 form of the same account for wallets.`,
 	cmd.Flags().StringVar(&purpose, "purpose", client.Supply, "purpose of the deposit: supply or repay")
 	cmd.Flags().StringSliceVar(&also, "also", nil, "URLs of additional nodes that must report the same address")
 	return cmd
-}
-
-func newPositionCmd() *cobra.Command {
-	var w who
-	var wait bool
-	cmd := clientCmd(&cobra.Command{
-		SuggestFor: []string{"balance", "balances", "health", "portfolio"},
-		Use:        "position", Short: "Show your balances, health factor, limits and liquidation prices",
-		Long: `Shows the position of your account. Each simple loan has its own account, so the command also lists
-the open simple loans of all your wallet's keys on standard error, with the command that shows each.`,
-		Example: "  coffer position\n  coffer position --account 5f0c9a1e7b3d2c445f0c9a1e7b3d2c44 --json",
-		Args:    args(cobra.NoArgs),
-	}, true, w.namingLoans("position", func(ctx context.Context, s *session, _ []string) error {
-		c, id, err := w.look(ctx, s)
-		if err != nil {
-			return err
-		}
-		if _, err := c.Cluster(ctx); err != nil {
-			return err
-		}
-		if wait {
-			if err := s.untilCounted(ctx, c, id); err != nil {
-				return later(err)
-			}
-		}
-		a, err := c.Account(ctx, id)
-		if err != nil {
-			return err
-		}
-		if err := s.show(a.Health, func(p *printer) { loanRows(p, a); healthRows(p, a.Health); offerRows(p, a) }); err != nil {
-			return err
-		}
-		return s.showNextStep(ctx, c, a, false)
-	}))
-	w.flags(cmd)
-	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the account has a deposit and its whole supply counts as collateral")
-	return cmd
-}
-
-// untilCounted waits for deposits, and says how far they are.
-func (s *session) untilCounted(ctx context.Context, c *client.Client, id string) error {
-	for last := ""; ; {
-		a, err := c.Account(ctx, id)
-		if err != nil {
-			return err
-		}
-		supplied, counts := false, true
-		for _, p := range a.Health.Positions {
-			supplied = supplied || strings.Trim(p.Supplied, "0") != ""
-			counts = counts && p.Collateral == p.Supplied
-		}
-		at := "Waiting for a deposit."
-		switch {
-		case supplied && counts:
-			return nil
-		case supplied:
-			at = "The deposit is credited. It will count as collateral once its block is final."
-		}
-		if at != last {
-			last = at
-			s.note("%s", at)
-		}
-		select {
-		case <-time.After(time.Second):
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-}
-
-func healthRows(p *printer, h client.Health) {
-	hf := "∞ (no debt)"
-	switch {
-	case h.Unknown != "":
-		hf = "unknown: " + reason(h.Unknown)
-	case h.HealthFactorShown != nil:
-		hf = *h.HealthFactorShown
-	}
-	p.row("health factor", hf)
-	if h.LTV != nil {
-		p.row("LTV", fmt.Sprintf("%s (limit %s)", bps(*h.LTV), bps(h.MaxLTV)))
-	}
-	p.row("collateral", usd(h.Collateral))
-	p.row("debt", usdUp(h.Debt))
-	if h.Warning {
-		p.row("warning", "the LTV is at or above 80% of its limit")
-	}
-	if d := h.Delay; d != nil {
-		why := map[string]string{"deposit": "a pending deposit will make the loan healthy", "outage": "add collateral or repay during this grace period after an outage"}
-		p.row("liquidation", fmt.Sprintf("delayed until %s at the latest: %s", d.Until.Format(time.RFC3339), why[d.Reason]))
-	}
-	for _, x := range h.Positions {
-		show := func(label, units string, format func(string, uint8, string) string) {
-			if units != "" && strings.Trim(units, "0") != "" {
-				p.row("  "+x.Pool+" "+label, format(units, x.Decimals, x.Symbol))
-			}
-		}
-		show("supplied", x.Supplied, human)
-		if x.Collateral != x.Supplied {
-			show("counted as collateral", x.Collateral, human)
-		}
-		show("borrowed", x.Owed, humanUp)
-		if x.Repayment != nil {
-			quoteRows(p, "  "+x.Pool+" full repayment", "to clear the debt", x.Repayment, x.Decimals, x.Symbol)
-		} else {
-			show("full repayment", x.FullRepay, exact)
-		}
-		if t := x.TopUp; t != nil {
-			result := fmt.Sprintf("for health factor %d.%02d", t.TargetHF/10_000, t.TargetHF%10_000/100)
-			quoteRows(p, "  "+x.Pool+" top-up", result, &t.DepositQuote, x.Decimals, x.Symbol)
-		}
-		show("available to borrow", x.MaxBorrow, human)
-		show("available to withdraw", x.MaxWithdraw, human)
-		if x.LiquidationPrice != "" {
-			p.row("  "+x.Pool+" liquidation price", usd(x.LiquidationPrice))
-		}
-		if c := x.Suspense; c != nil && !isZero(c.Amount) {
-			label := "suspended, claimable"
-			if c.TooSmall {
-				label = "too small to claim"
-			}
-			show(label, c.Amount, human)
-			p.under("  suspended because " + reason(c.Reason))
-		}
-	}
 }

@@ -1,9 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"math/big"
 	"strings"
 	"time"
 
@@ -35,19 +37,54 @@ func quoteRows(p *printer, label, result string, q *client.DepositQuote, decimal
 	}
 }
 
-// showMinimumDeposit writes to standard error, so that a script gets only the address. The address
-// is of use without it, so a failure is not reported.
-func (s *session) showMinimumDeposit(ctx context.Context, c *client.Client, asset client.Asset) {
-	switch d, err := c.Pool(ctx, asset.ID); {
-	case err != nil:
-	case d.Paused || d.Frozen || d.SupplyRoom != nil && isZero(*d.SupplyRoom):
-		s.warn("The pool is paused, frozen or at its supply cap. A deposit would be suspended, not supplied.")
+// showDepositLimits writes to standard error, so that a script gets only the address. The address
+// is of use without the limits, so a failure is not reported.
+func (s *session) showDepositLimits(ctx context.Context, c *client.Client, asset client.Asset) {
+	d, err := c.Pool(ctx, asset.ID)
+	if err != nil {
+		return
+	}
+	if !isZero(d.Deficit) {
+		s.warn("This pool has %s. If it is not covered, lenders bear it.", deficitOf(d.Pool))
+	}
+	most := maxDeposit(d.Pool)
+	switch {
+	case d.Paused || d.Frozen:
+		s.warn("The pool is paused or frozen. A deposit would be suspended, not supplied.")
+		return
+	case most != "" && (isZero(most) || isLess(most, d.MinDeposit)):
+		s.warn("The pool is at its supply cap or cover limit. A deposit would be suspended, not supplied.")
+		return
 	case d.MinDepositUntil == nil:
 		s.warn("The node cannot quote the minimum deposit now. A small deposit may not be credited.")
 	default:
 		s.warn("Send at least %s in one transfer.\nThis minimum includes fees and is valid until %s.",
 			exact(d.MinDeposit, asset.Decimals, asset.Symbol), d.MinDepositUntil.Format(time.RFC3339))
 	}
+	if most != "" {
+		s.warn("Send at most %s, which is the room that the pool has left.\n"+
+			"A deposit that does not fit when it arrives is suspended in full, and claiming it costs a fee.",
+			exact(most, asset.Decimals, asset.Symbol))
+	}
+}
+
+// maxDeposit is the largest deposit that a pool has room for, or "" if there is no limit.
+func maxDeposit(pool client.Pool) string {
+	if pool.MaxDeposit == "" && pool.SupplyRoom != nil { // Nodes of earlier releases report only the cap.
+		return *pool.SupplyRoom
+	}
+	return pool.MaxDeposit
+}
+
+func deficitOf(pool client.Pool) string {
+	return "a deficit of " + humanUp(pool.Deficit, pool.Decimals, pool.Symbol)
+}
+
+// isLess compares two amounts in base units. It is false if either is not a number.
+func isLess(a, b string) bool {
+	x, okX := new(big.Int).SetString(a, 10)
+	y, okY := new(big.Int).SetString(b, 10)
+	return okX && okY && x.Cmp(y) < 0
 }
 
 var errCannotBorrow = errors.New("the account cannot borrow")
@@ -62,39 +99,43 @@ func (s *session) most(ctx context.Context, c *client.Client, action, account st
 	most := a.Health.ResolveMax(action, asset.ID)
 	switch {
 	case action == address.ActionBorrow && (most == "0" || most == typed.Max):
-		return "", fmt.Errorf("%w %s now: check its collateral with coffer position and the pool with coffer markets", errCannotBorrow, asset.Symbol)
+		return "", fmt.Errorf("%w %s now%s: check its collateral with coffer position and the pool with coffer markets",
+			errCannotBorrow, asset.Symbol, because(limitCode(a.Health, action, asset.ID)))
 	case most != typed.Max:
-		s.note("At most %s can be %s.", exact(most, asset.Decimals, asset.Symbol), limitedBy(a.Health, action, asset.ID))
+		done := map[string]string{address.ActionBorrow: "borrowed", address.ActionWithdraw: "withdrawn", address.ActionRepayFromSupply: "repaid"}[action]
+		s.note("At most %s can be %s now%s.", exact(most, asset.Decimals, asset.Symbol), done, because(limitCode(a.Health, action, asset.ID)))
 	}
 	return most, nil
 }
 
-// limitedBy completes the sentence that says why a request cannot name a larger amount.
-func limitedBy(h client.Health, action, pool string) string {
-	done, code := "repaid", "DEFICIT_LIMIT" // the only limit of a repayment from supply
+// limitCode is the code with which a request for more than the maximum is rejected. Nodes of
+// earlier releases may not name it.
+func limitCode(h client.Health, action, pool string) string {
 	for _, p := range h.Positions {
 		switch {
 		case p.Pool != pool:
 		case action == address.ActionBorrow:
-			done, code = "borrowed", p.MaxBorrowLimit
+			return p.MaxBorrowLimit
 		case action == address.ActionWithdraw:
-			done, code = "withdrawn", p.MaxWithdrawLimit
+			return p.MaxWithdrawLimit
 		}
 	}
-	switch code {
-	case "MAX_LTV", "HEALTH_FACTOR":
-		if action == address.ActionBorrow {
-			return done + " against the account's collateral"
-		}
-		return done + " while the account has debt"
-	case "NO_LIQUIDITY":
-		return done + " now, because the rest of the pool is lent out"
-	case "OUTFLOW_CAP":
-		return done + " in one request, because of the hourly outflow cap"
-	case "BORROW_CAP":
-		return done + " now, because of the pool's borrow cap"
-	case "DEFICIT_LIMIT":
-		return done + " while the pool has a deficit"
+	return "DEFICIT_LIMIT" // This is the only limit of a repayment from supply.
+}
+
+var limitReasons = map[string]string{
+	"MAX_LTV":       "the collateral must keep the debt within the loan-to-value limit",
+	"HEALTH_FACTOR": "the collateral must keep the health factor at or above 1",
+	"NO_LIQUIDITY":  "the pool has no more liquidity",
+	"OUTFLOW_CAP":   "the hourly outflow cap limits each request",
+	"BORROW_CAP":    "the pool's borrow cap leaves no more room",
+	"DEFICIT_LIMIT": "the pool's deficit limits each lender to their share of what is left",
+}
+
+// because is the clause that gives the reason for a limit, or "" if the reason is not known.
+func because(code string) string {
+	if code == "" {
+		return ""
 	}
-	return done + " now"
+	return ", because " + cmp.Or(limitReasons[code], reason(code))
 }

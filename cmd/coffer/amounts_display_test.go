@@ -45,6 +45,13 @@ func TestDollarsAndPercentages(t *testing.T) {
 		{bps(7500), "75%"}, {bps(10_000), "100%"}, {bps(4001), "40.01%"}, {bps(50), "0.5%"}, {bps(0), "0%"},
 		{percent("32" + strings.Repeat("0", 24)), "3.20%"}, {percent("1"), "<0.01%"}, {percent("0"), "0.00%"}, {percent(""), "–"},
 		{human("", 8, "BTC"), "–"},
+		{coinPrice("227272727"), "$2.272"}, {coinPrice("1234"), "$0.00001234"}, {coinPrice("5000012345678"), "$50,000.12"},
+		{coinPrice("99980001"), "$0.9998"}, {coinPrice("0"), "$0.00"}, {coinPrice(""), "–"}, {coinPriceUp("99999000"), "$1.00"},
+		{liquidationPrice("62500065", "below"), "$0.6251"}, {liquidationPrice("62509999", "above"), "$0.625"},
+		{liquidationPrice("62500065", ""), "$0.62500065"},
+		{humanSupplied("59999999", 8, "BTC"), "0.60 BTC"}, {humanSupplied("59999996", 8, "BTC"), "0.59999996 BTC"},
+		{humanSupplied("99999998", 6, "USDT"), "100.00 USDT"}, {humanSupplied("99", 8, "BTC"), "0.00000099 BTC"},
+		{humanSupplied("599999999999999999", 18, "ETH"), "0.60 ETH"},
 	} {
 		if tc[0] != tc[1] {
 			t.Errorf("%q, want %q", tc[0], tc[1])

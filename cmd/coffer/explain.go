@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
@@ -71,7 +72,7 @@ func (s *session) explainNamed(ctx context.Context, c *client.Client, name, acco
 			}
 			return s.outflowWhy(ctx, c, id)
 		}
-		if unknown != nil && x.Kind == "address" {
+		if paidByTransaction(name, x) {
 			return s.show(x, func(p *printer) { onItsWay(p, x) })
 		}
 		return usagef("%s matches a record of type %s, which has nothing to explain: use coffer show", typed.Shown(name), x.Kind)
@@ -83,6 +84,13 @@ func (s *session) explainNamed(ctx context.Context, c *client.Client, name, acco
 		return fmt.Errorf("%s: this node has no record of a deposit or payout with this transaction%s", name, unknownHint(name))
 	}
 	return usagef("%s is not a liquidation number, a request ID (64 hex digits), or the transaction of a deposit or payout", typed.Shown(name))
+}
+
+// paidByTransaction reports whether the query is the hash of a transaction that paid the address x.
+// An address on the Internet Computer has the same form as a hash.
+func paidByTransaction(query string, x client.Find) bool {
+	_, err := typed.Hex(query, sha256.Size)
+	return err == nil && x.Kind == "address" && x.Chain != address.ChainICP
 }
 
 // onItsWay: a transaction paid an address of ours, and is not counted yet.
@@ -99,10 +107,10 @@ func explainRows(p *printer, x *client.Explanation) {
 	for _, g := range x.Legs {
 		if !isZero(g.Collateral) {
 			p.row(g.Pool+" collateral", fmt.Sprintf("%s, worth %s at %s (liquidation threshold %s)",
-				unrounded(g.Collateral, g.Decimals, g.Symbol), usd(g.CollateralValue), usd(g.Low), bps(g.LT)))
+				unrounded(g.Collateral, g.Decimals, g.Symbol), usd(g.CollateralValue), coinPrice(g.Low), bps(g.LT)))
 		}
 		if !isZero(g.Debt) {
-			p.row(g.Pool+" debt", fmt.Sprintf("%s, worth %s at %s", unrounded(g.Debt, g.Decimals, g.Symbol), usdUp(g.DebtValue), usd(g.High)))
+			p.row(g.Pool+" debt", fmt.Sprintf("%s, worth %s at %s", unrounded(g.Debt, g.Decimals, g.Symbol), usdUp(g.DebtValue), coinPriceUp(g.High)))
 		}
 		p.row(g.Pool+" price", fmt.Sprintf("from round %d, closed at %s", g.Round, g.Closed.Format(time.RFC3339)))
 	}

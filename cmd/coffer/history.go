@@ -66,7 +66,7 @@ amounts add up to the account's balances, where debt is negative.`,
 				p.row(x.LogIndex, x.Time.Format(time.RFC3339), name, unrounded(x.Amount, x.Decimals, x.Symbol), orDash(payoutStates.of(x.State)))
 				price, fee := "", ""
 				if x.Price != "" {
-					price = "price " + usd(x.Price)
+					price = "price " + coinPrice(x.Price)
 				}
 				if x.Fee != "" {
 					fee = "fee " + unrounded(x.Fee, x.Decimals, x.Symbol)

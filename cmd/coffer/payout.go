@@ -246,7 +246,7 @@ func (s *session) showTerms(p *client.Preview) {
 		case x.Collateral == "0":
 			moves = "rises to"
 		}
-		sold = append(sold, x.Symbol+" "+moves+" "+usd(x.LiquidationPrice))
+		sold = append(sold, x.Symbol+" "+moves+" "+liquidationPrice(x.LiquidationPrice, x.LiquidationSide()))
 	}
 	if len(sold) > 0 {
 		s.previewLine("Liquidation price", strings.Join(sold, ", or "))

@@ -18,6 +18,7 @@ const terminalWidth = 80
 type printer struct {
 	w     io.Writer
 	lines []printed
+	apart bool // The next row begins a new block.
 }
 
 type printed struct {
@@ -29,11 +30,30 @@ func newPrinter(w io.Writer) *printer { return &printer{w: w} }
 
 // row prints cells; a last empty one would leave trailing spaces.
 func (p *printer) row(cells ...any) {
+	if p.apart {
+		p.lines, p.apart = append(p.lines, printed{cells: []string{""}}), false
+	}
 	parts := make([]string, len(cells))
 	for i, c := range cells {
 		parts[i] = fmt.Sprint(c)
 	}
 	p.lines = append(p.lines, printed{cells: parts})
+}
+
+// gap ends a block of aligned rows. It prints an empty line only between two rows.
+func (p *printer) gap() { p.apart = len(p.lines) > 0 }
+
+// remark prints a sentence under the row above, wrapped to the terminal's width.
+func (p *printer) remark(sentence string) {
+	line := ""
+	for _, word := range strings.Fields(sentence) {
+		if line != "" && utf8.RuneCountInString("  "+line+" "+word) > terminalWidth {
+			p.under(line)
+			line = ""
+		}
+		line = strings.TrimSpace(line + " " + word)
+	}
+	p.under(line)
 }
 
 // under says what has no room in the row above, such as ids, which are copied and so
@@ -95,6 +115,11 @@ func human(units string, decimals uint8, symbol string) string {
 	return readable(units, decimals, symbol, display.Down)
 }
 
+// humanSupplied is human for a supplied balance, which hides the rounding of shares.
+func humanSupplied(units string, decimals uint8, symbol string) string {
+	return readable(units, decimals, symbol, display.Supplied)
+}
+
 // humanUp is human for a debt or a fee, which is rounded up.
 func humanUp(units string, decimals uint8, symbol string) string {
 	return readable(units, decimals, symbol, display.Up)
@@ -130,6 +155,24 @@ func usd(value string) string {
 // usdUp is usd for a debt, which is rounded up.
 func usdUp(value string) string {
 	text, _ := display.USD(value, display.Up)
+	return orDash(text)
+}
+
+// coinPrice formats the price of one coin with at least four significant digits, rounded down.
+func coinPrice(value string) string {
+	text, _ := display.Price(value, display.Down)
+	return orDash(text)
+}
+
+// coinPriceUp is coinPrice for the price at which a debt is valued, which is rounded up.
+func coinPriceUp(value string) string {
+	text, _ := display.Price(value, display.Up)
+	return orDash(text)
+}
+
+// liquidationPrice rounds a price so that no liquidation begins before it is reached.
+func liquidationPrice(value, side string) string {
+	text, _ := display.LiquidationPrice(value, side)
 	return orDash(text)
 }
 

@@ -30,12 +30,12 @@ func newMarketsCmd() *cobra.Command {
 			for _, x := range pools.Pools {
 				price := "none yet"
 				if x.Price != nil {
-					price = usd(x.Price.Low)
+					price = coinPrice(x.Price.Low)
 					if x.Price.Stale {
 						price += " (stale)"
 					}
 				}
-				p.row(x.ID, price, human(x.Supplied, x.Decimals, x.Symbol), humanUp(x.Borrowed, x.Decimals, x.Symbol), percent(x.Utilisation))
+				p.row(x.ID, price, humanSupplied(x.Supplied, x.Decimals, x.Symbol), humanUp(x.Borrowed, x.Decimals, x.Symbol), percent(x.Utilisation))
 			}
 			p.row("")
 			p.row("POOL", "SUPPLY APY", "BORROW APY", "MAX LTV", "LIQ. THRESHOLD", "PAYOUT FEE")
@@ -46,7 +46,12 @@ func newMarketsCmd() *cobra.Command {
 				}
 				p.row(x.ID, percent(x.SupplyAPY), percent(x.BorrowAPY), bps(x.LTV), bps(x.LT), fee)
 			}
+			capTable(p, pools.Pools)
+			p.gap()
 			for _, x := range pools.Pools {
+				if !isZero(x.Deficit) {
+					p.row(x.ID, deficitOf(x)+", which lenders bear unless covered")
+				}
 				if x.CoverBps > 0 {
 					p.row(x.ID, "first-loss cover: "+bps(x.CoverBps)+" of deposits")
 				}
@@ -62,6 +67,27 @@ func newMarketsCmd() *cobra.Command {
 			}
 		})
 	})
+}
+
+// capTable lists the pools that limit deposits or loans, with the room that each limit leaves.
+func capTable(p *printer, pools []client.Pool) {
+	pools = slices.DeleteFunc(slices.Clone(pools), func(x client.Pool) bool { return maxDeposit(x) == "" && x.BorrowRoom == nil })
+	if len(pools) == 0 {
+		return
+	}
+	p.gap()
+	p.row("POOL", "SUPPLY CAP", "ROOM TO SUPPLY", "BORROW CAP", "ROOM TO BORROW")
+	for _, x := range pools {
+		amount := func(units string) string { return human(units, x.Decimals, x.Symbol) }
+		supplyCap, borrowCap, borrowRoom := "none", "none", "–"
+		if x.SupplyRoom != nil {
+			supplyCap = amount(x.SupplyCap)
+		}
+		if x.BorrowRoom != nil {
+			borrowCap, borrowRoom = amount(x.BorrowCap), amount(*x.BorrowRoom)
+		}
+		p.row(x.ID, supplyCap, amount(maxDeposit(x)), borrowCap, borrowRoom)
+	}
 }
 
 func newOutflowCmd() *cobra.Command {
@@ -220,6 +246,11 @@ func newStatusCmd() *cobra.Command {
 		assets, _ := c.Assets(ctx) // without them amounts are in base units
 		return s.show(st, func(p *printer) {
 			statusRows(p, st, assets)
+			for _, x := range poolsOrNone(ctx, c) {
+				if !isZero(x.Deficit) {
+					p.row("deficit "+x.ID, humanUp(x.Deficit, x.Decimals, x.Symbol))
+				}
+			}
 			if bonds, err := c.Bonds(ctx); err == nil { // Nodes of release 0.1.0 have no bonds.
 				p.row("theft cover", theftCoverText(bonds))
 			}
@@ -295,7 +326,7 @@ func statusRows(p *printer, st *client.Status, assets map[string]client.Asset) {
 	}
 	for _, id := range slices.Sorted(maps.Keys(st.Prices)) {
 		if x := st.Prices[id]; x != nil {
-			text := fmt.Sprintf("%s, %ds old", usd(x.Low), x.Age)
+			text := fmt.Sprintf("%s, %ds old", coinPrice(x.Low), x.Age)
 			if x.Stale {
 				text += ", stale"
 			}

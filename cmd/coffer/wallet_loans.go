@@ -166,7 +166,7 @@ func (l walletLoan) summary() string {
 			parts = append(parts, "owes "+humanUp(p.Owed, p.Decimals, p.Symbol))
 		}
 		if !isZero(p.Supplied) {
-			parts = append(parts, "holds "+human(p.Supplied, p.Decimals, p.Symbol))
+			parts = append(parts, "holds "+humanSupplied(p.Supplied, p.Decimals, p.Symbol))
 		}
 		if p.Suspense != nil && !isZero(p.Suspense.Amount) {
 			parts = append(parts, human(p.Suspense.Amount, p.Decimals, p.Symbol)+" suspended")

@@ -156,7 +156,7 @@ func ledgerLines(data []byte, amount func(asset, units string) string) (lines []
 		}
 		switch e.Name {
 		case "price", "price-alert", "price-report", "evidence-e1":
-			units, note = e.Asset+" "+usd(e.Amount), "" // the note has the same price again, or who read it where
+			units, note = e.Asset+" "+coinPrice(e.Amount), "" // the note has the same price again, or who read it where
 		case "liquidated":
 			note = fmt.Sprintf("for the calculation, run coffer explain %d", x.LogIndex) // the note is its record
 		case "insured":
@@ -211,7 +211,7 @@ func healthLines(data []byte) ([]string, error) {
 	}
 	lines = append(lines, fmt.Sprintf("  collateral %s, debt %s. Add collateral or repay to avoid liquidation.", usd(x.Collateral), usdUp(x.Debt)))
 	for _, p := range x.LiquidationPrices {
-		lines = append(lines, fmt.Sprintf("  liquidation price of %s: %s", p.Pool, usd(p.Price)))
+		lines = append(lines, fmt.Sprintf("  liquidation price of %s: %s", p.Pool, liquidationPrice(p.Price, p.Side)))
 	}
 	return lines, nil
 }

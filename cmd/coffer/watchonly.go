@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
@@ -53,9 +54,8 @@ The command is read-only and signs nothing. It does not list the account's depos
 			for _, x := range f.Finds {
 				several[x.Account] = true
 			}
-			_, hash := typed.Hex(a[0], sha256.Size)
 			for _, x := range f.Finds {
-				if hash == nil && x.Kind == "address" {
+				if paidByTransaction(a[0], x) {
 					onItsWay(p, x)
 					continue
 				}
@@ -73,7 +73,7 @@ The command is read-only and signs nothing. It does not list the account's depos
 				}
 			}
 			if out.Account != nil {
-				accountRows(p, out.Account)
+				accountRows(p, out.Account, poolsOrNone(ctx, c))
 			}
 		})
 	})
@@ -81,6 +81,9 @@ The command is read-only and signs nothing. It does not list the account's depos
 
 // unknownHint says how else something that was typed may be found.
 func unknownHint(q string) string {
+	if _, err := address.ParseICPAccount(q); err == nil {
+		return "; this address on the Internet Computer belongs to no account"
+	}
 	if _, err := typed.Hex(q, sha256.Size); err == nil {
 		return "; ETH sent through a contract cannot be found by its transaction, but coffer activities lists it by address and block"
 	}
@@ -98,34 +101,9 @@ func oneReference(cmd *cobra.Command, a []string) error {
 	return cobra.ExactArgs(1)(cmd, a)
 }
 
-func accountRows(p *printer, a *client.Account) {
+func accountRows(p *printer, a *client.Account, pools []client.Pool) {
 	p.row("account", a.ID)
-	hf := "no debt"
-	if a.Health.HealthFactorShown != nil {
-		hf = *a.Health.HealthFactorShown
-	}
-	p.row("health factor", hf)
-	if a.Health.LTV != nil {
-		p.row("LTV", fmt.Sprintf("%s (limit %s, liquidation threshold %s)", bps(*a.Health.LTV), bps(a.Health.MaxLTV), bps(a.Health.LiquidationLTV)))
-	}
-	if a.Health.Warning {
-		p.row("warning", "the LTV has reached 80% of the limit")
-	}
-	for _, x := range a.Health.Positions {
-		if x.Supplied != "0" {
-			p.row("supplied", human(x.Supplied, x.Decimals, x.Symbol))
-		}
-		if x.Owed != "0" {
-			p.row("borrowed", humanUp(x.Owed, x.Decimals, x.Symbol))
-		}
-		if x.LiquidationPrice != "" {
-			p.row("liquidation price", x.Symbol+" "+usd(x.LiquidationPrice))
-		}
-		if x.Suspense != nil && x.Suspense.TooSmall {
-			p.row("too small to claim", human(x.Suspense.Amount, x.Decimals, x.Symbol)+", suspended because "+reason(x.Suspense.Reason))
-		} else if x.Suspense != nil {
-			p.row("claimable", human(x.Suspense.Amount, x.Decimals, x.Symbol)+", suspended because "+reason(x.Suspense.Reason)+": run coffer claim "+x.Pool)
-		}
-	}
+	healthRows(p, a.Health)
 	p.row("open payouts", a.Outflows)
+	assetTable(p, a.Health, pools)
 }

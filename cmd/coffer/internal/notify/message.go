@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"math/big"
@@ -101,13 +102,13 @@ func (m market) figures(h client.Health) string {
 			continue
 		}
 		shown++
-		side, now := "beyond", price.Low
-		if p.Owed == "0" {
-			side = "below"
-		} else if p.Collateral == "0" {
-			side, now = "above", price.High
+		side := p.LiquidationSide()
+		limit, _ := display.LiquidationPrice(p.LiquidationPrice, side)
+		now, _ := display.Price(price.Low, display.Down)
+		if side == "above" {
+			now, _ = display.Price(price.High, display.Up)
 		}
-		text += fmt.Sprintf("\nThe loan can be liquidated when %s is %s %s (now %s).", m.symbol(p.Pool), side, dollars(p.LiquidationPrice, display.Down), dollars(now, display.Down))
+		text += fmt.Sprintf("\nThe loan can be liquidated when %s is %s %s (now %s).", m.symbol(p.Pool), cmp.Or(side, "beyond"), cmp.Or(limit, "$?"), cmp.Or(now, "$?"))
 	}
 	return text
 }

@@ -1,0 +1,111 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/coffer-network/coffer/ledger/address/typed"
+	"github.com/coffer-network/coffer/node/api/client"
+)
+
+// depositPoll is the pause between two looks at an account's deposits. Tests shorten it.
+var depositPoll = time.Second
+
+// newDepositPolls is how often --wait looks for a transfer that no node has seen yet. That gives a
+// chain with fast blocks the time to include one that was sent just before the command.
+const newDepositPolls = 10
+
+// awaitDeposit waits until the node knows the deposit of a transaction, and then for its credit.
+func (s *session) awaitDeposit(ctx context.Context, c *client.Client, account, transaction string) error {
+	s.note("Waiting for the transaction to appear.")
+	for {
+		f, err := c.Search(ctx, typed.Reference(transaction))
+		if err != nil {
+			return err
+		}
+		for _, x := range f.Finds {
+			switch {
+			case x.Account != account:
+			case x.Kind == "ignored":
+				return fmt.Errorf("the transfer will not be credited: %s", x.Detail)
+			case x.Kind == "inflow":
+				return s.awaitCollateral(ctx, c, account, 0)
+			}
+		}
+		if err := pauseBetweenPolls(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+// awaitCollateral waits until the account has supply, all of it counts as collateral, and no deposit
+// is pending. If that is so from the start, it looks for a new deposit up to spare more times.
+func (s *session) awaitCollateral(ctx context.Context, c *client.Client, account string, spare int) error {
+	var said, newest string
+	for first := true; ; first = false {
+		// The deposits are read first, so that one that is credited meanwhile is in one of the answers.
+		deposits, err := c.Inflows(ctx, account)
+		if err != nil {
+			return err
+		}
+		a, err := c.Account(ctx, account)
+		if err != nil {
+			return err
+		}
+		if len(deposits.Inflows) > 0 && deposits.Inflows[0].ID != newest {
+			if newest = deposits.Inflows[0].ID; !first {
+				spare = 0
+			}
+		}
+		progress := depositProgress(a.Health, deposits)
+		deadline, limited := ctx.Deadline()
+		switch {
+		case progress != "":
+			spare = 0
+		case spare == 0:
+			return nil
+		case spare == 1 || limited && time.Until(deadline) < 3*depositPoll:
+			s.note("No new deposit has appeared. To wait for one, pass its transaction ID with --deposit.")
+			return nil
+		default:
+			spare--
+			progress = "No deposit is pending. Watching briefly for a new one."
+		}
+		if progress != said {
+			said = progress
+			s.note("%s", progress)
+		}
+		if err := pauseBetweenPolls(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+// depositProgress says what an account's collateral is waiting for, or "" if nothing is outstanding.
+// A deposit that will not be credited as things stand is not pending, because anybody can send one.
+func depositProgress(h client.Health, deposits *client.Inflows) string {
+	seen := func(x client.Sighting) bool { return x.Ignored == "" && x.Shortfall == nil }
+	attested := func(x client.Inflow) bool { return x.State == "SWEEPING" || x.State == "WAITING" && x.Shortfall == nil }
+	switch {
+	case slices.ContainsFunc(deposits.Local, seen) || slices.ContainsFunc(deposits.Inflows, attested):
+		return "A deposit has been seen. Waiting for it to be credited."
+	case slices.ContainsFunc(h.Positions, func(p client.Position) bool { return p.Collateral != p.Supplied }):
+		return "The deposit is credited. It will count as collateral once its block is final."
+	case slices.ContainsFunc(h.Positions, func(p client.Position) bool { return !isZero(p.Supplied) }):
+		return ""
+	case slices.ContainsFunc(deposits.Inflows, func(x client.Inflow) bool { return x.Status == "action_required" }):
+		return "Waiting for a deposit. An earlier one was not credited, and coffer activities says why."
+	}
+	return "Waiting for a deposit."
+}
+
+func pauseBetweenPolls(ctx context.Context) error {
+	select {
+	case <-time.After(depositPoll):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
