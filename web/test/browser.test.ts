@@ -42,7 +42,7 @@ test('the form says what would be accepted, and a loan needs no mouse', async ()
   await heading(page, /^You owe 15,000(\.\d+)? USDT/, 240_000)
   // This loan has no automatic return, so its owner signs again.
   await button(page, 'Send test coins').click()
-  await heading(page, /^Repaid\. You can withdraw your 0\.(5|4999999)/) // Shares round down once the pool has earned interest.
+  await heading(page, /^Repaid\. You can withdraw your 0\.5/)
   await button(page, 'Withdraw BTC').click()
   await heading(page, /^Review and sign: withdraw your BTC/)
   assert.match(await page.locator('pre.text').innerText(), /\nAction: Withdraw\nAmount: max BTC\n/)

@@ -1,5 +1,7 @@
 /** Numbers as people read them. Commas separate thousands, and U+00A0 keeps a unit on the line of its number. */
 
+import { toDecimal, toUnits } from 'coffer-sdk'
+
 export const nbsp = '\u00a0'
 
 /** The last digit shown is rounded to the reader's disadvantage: what he pays up, what he gets down. */
@@ -48,6 +50,18 @@ export function rough(text: string, of: Coin): string {
 }
 
 export const coins = (text: string, of: Coin, round: Round = 'down') => `${amount(text, of, round)}${nbsp}${ticker(of)}`
+
+/**
+ * A supplied balance for reading, as decimal text. Converting a deposit to shares and back can lose a base unit or two, so a balance
+ * just below a round number becomes that number. The command line follows the same rule.
+ */
+export function supplied(text: string, of: Coin): string {
+  const units = toUnits(text, of.decimals)
+  const missing = 100n - (units % 100n)
+  return units >= 1000n && missing <= 3n ? toDecimal(units + missing, of.decimals) : text
+}
+export const balance = (text: string, of: Coin) => coins(supplied(text, of), of)
+
 /** An amount that the user must send or sign: every digit, and no separators. */
 export const exact = (text: string, of: Coin) => `${text}${nbsp}${ticker(of)}`
 /** A value for an input field: rounded down like `amount`, but without separators. */
@@ -60,7 +74,13 @@ function figure(text: string, digits: number, round: Round, prefix = ''): string
 }
 
 export const usd = (text: string, round: Round = 'down') => figure(text, 2, round, '$')
-export const price = (text: string, round: Round = 'down') => figure(text, /^0\./.test(text) ? 4 : 2, round, '$')
+
+/** The price of one coin, with cents and at least four significant digits. Zeros after the cents are left out. */
+export function price(text: string, round: Round = 'down'): string {
+  const [whole = '', fraction = ''] = text.split('.')
+  const places = Number(whole) > 0 ? 4 - whole.length : 4 + fraction.search(/[1-9]/)
+  return `$${fixed(text, Math.max(places, 2), round).replace(/(\.\d\d+?)0+$/, '$1')}`
+}
 
 /** A part of one as per cent: "0.0518" is 5.18%. */
 export function percent(text: string, round: Round = 'down', digits = 2): string {

@@ -2,7 +2,7 @@
 import { untrack } from 'svelte'
 import { live, net } from '../lib/cluster.svelte.ts'
 import { draft } from '../lib/draft.svelte.ts'
-import { bps, coins, percent, rough, short, ticker } from '../lib/format.ts'
+import { balance, bps, coins, percent, rough, short, supplied, ticker } from '../lib/format.ts'
 import { idOf, readAccount } from '../lib/mine.svelte.ts'
 import { type Rates, rates } from '../lib/rates.ts'
 import { seen } from '../lib/route.svelte.ts'
@@ -16,6 +16,7 @@ import Happened from '../parts/Happened.svelte'
 import PayOut from '../parts/PayOut.svelte'
 import Proof from '../parts/Proof.svelte'
 import Slip from '../parts/Slip.svelte'
+import SupplyLimits from '../parts/SupplyLimits.svelte'
 
 const data = live(['markets'], async c => {
   const signer = wallet.current?.signer
@@ -64,7 +65,7 @@ function open() {
 <svelte:head><title>Earn · Coffer</title></svelte:head>
 
 {#if best}
-  <h1>Your <b>{coins(best.supplied, best)}</b> is earning <b>{percent(best.supplyApy)} APY</b>.</h1>
+  <h1>Your <b>{balance(best.supplied, best)}</b> is earning <b>{percent(best.supplyApy)} APY</b>.</h1>
 {:else}
   <h1>Supply assets and <b>earn interest</b>.</h1>
 {/if}
@@ -95,7 +96,7 @@ function open() {
             liquidated.
           </p>
         {:else}
-          <PayOut action="Withdraw" account={v.id} {pool} most={position?.maxWithdraw ?? '0'} />
+          <PayOut action="Withdraw" account={v.id} health={v.account.health} {pool} most={position?.maxWithdraw ?? '0'} />
           {#if pool.queuedPayouts > 0}
             <p class="small">
               The queue already holds {count(pool.queuedPayouts, 'payout')}, for a total of {coins(pool.queuedAmount, pool)}.
@@ -116,7 +117,7 @@ function open() {
               {#each positions as p (p.pool)}
                 <dt><Coin symbol={ticker(p)} chain={v.c.assets[p.pool]?.chain ?? ''} /></dt>
                 <dd class="position">
-                  <span>{coins(p.supplied, p)}<small>{percent(p.supplyApy)} APY</small></span>
+                  <span>{balance(p.supplied, p)}<small>{percent(p.supplyApy)} APY</small></span>
                   <button
                     type="button"
                     aria-label="Withdraw {ticker(p)} on {chainName(v.c.assets[p.pool]?.chain ?? '')}"
@@ -124,6 +125,7 @@ function open() {
                   >
                     Withdraw
                   </button>
+                  <SupplyLimits health={v.account.health} pool={v.pools.find(x => x.id === p.pool)} />
                 </dd>
               {/each}
             </dl>
@@ -169,8 +171,13 @@ function open() {
         <tbody>
           {#each v.pools as p (p.id)}
             <tr>
-              <th><Coin symbol={ticker(p)} chain={p.chain} /></th>
-              <td class="n desk">{rough(p.supplied, p)}</td>
+              <th>
+                <Coin symbol={ticker(p)} chain={p.chain} />
+                {#if Number(p.deficit) > 0}
+                  <small>Deficit: {coins(p.deficit, p, 'up')}</small>
+                {/if}
+              </th>
+              <td class="n desk">{rough(supplied(p.supplied, p), p)}</td>
               <td class="n desk">{percent(p.utilisation, 'down', 1)}</td>
               <td class="n roomy">{rough(p.cash, p)}</td>
               <td class="n roomy">{bps(p.coverBps, 'down')}</td>

@@ -2,7 +2,7 @@
 // One pool: its totals, rates, collateral parameters and limits.
 import type { Pool } from 'coffer-sdk'
 import { pools } from '../lib/cluster.svelte.ts'
-import { bps, coins, percent, price, rough, span, ticker } from '../lib/format.ts'
+import { bps, coins, percent, price, rough, span, supplied, ticker } from '../lib/format.ts'
 import { available, worth } from '../lib/markets.ts'
 import { route } from '../lib/route.svelte.ts'
 import { chainName, refusal } from '../lib/words.ts'
@@ -15,7 +15,7 @@ import RateHistory from '../parts/RateHistory.svelte'
 const all = pools()
 const pool = $derived(all.value?.find(p => p.id === route.id))
 const totals: [string, (p: Pool) => string][] = [
-  ['Total supplied', p => p.supplied],
+  ['Total supplied', p => supplied(p.supplied, p)],
   ['Total borrowed', p => p.borrowed],
   ['Liquidity for new loans', available],
 ]

@@ -2,7 +2,7 @@
 // One account in full: its positions, offers, activity and security settings.
 import { accountOf, type Coffer } from 'coffer-sdk'
 import { openPanels } from '../lib/draft.svelte.ts'
-import { bps, coins, percent, ticker, usd } from '../lib/format.ts'
+import { balance, bps, coins, percent, ticker, usd } from '../lib/format.ts'
 import { healthOf } from '../lib/health.ts'
 import { type Holding, hasDebt } from '../lib/portfolio.ts'
 import type { Pool } from '../lib/types.ts'
@@ -15,6 +15,7 @@ import PositionForm, { type PositionAction } from './PositionForm.svelte'
 import Proof from './Proof.svelte'
 import Security from './Security.svelte'
 import Statement from './Statement.svelte'
+import SupplyLimits from './SupplyLimits.svelte'
 import Warnings from './Warnings.svelte'
 
 const { c, pools, holding }: { c: Coffer; pools: Pool[]; holding: Holding } = $props()
@@ -79,9 +80,10 @@ const repayFromSupply = (pool: string) =>
           <tr>
             <th><Coin symbol={ticker(p)} chain={c.assets[p.pool]?.chain ?? ''} /></th>
             <td class="n">
-              {coins(p.supplied, p)}
+              {balance(p.supplied, p)}
               {#if Number(p.supplied) > 0}
                 <small>{usd(p.suppliedValue)} · {percent(p.supplyApy)} APY</small>
+                <SupplyLimits {health} pool={pools.find(x => x.id === p.pool)} />
               {/if}
             </td>
             <td class="n">

@@ -3,6 +3,7 @@
 import { type Coffer, type Pool, toUnits } from 'coffer-sdk'
 import { draft } from '../lib/draft.svelte.ts'
 import { coins, exact } from '../lib/format.ts'
+import { maxDeposit } from '../lib/limits.ts'
 import { pendingAmount } from '../lib/pending-amount.ts'
 import { credited, depositAmount, isOnItsWay, positionIn } from '../lib/position.ts'
 import type { Schemas } from '../lib/types.ts'
@@ -41,10 +42,10 @@ const target = $derived(Number(topUp?.amount) > 0 ? topUp : undefined)
 </script>
 
 {#snippet outcome(sent: string)}
-  {#if closed || Number(sent) > Number(pool.supplyHeadroom ?? sent)}
+  {#if closed || Number(sent) > Number(maxDeposit(pool) ?? sent)}
     <p class="risk" role="alert">
-      {closed ? 'The pool accepts no supply now' : 'This amount exceeds the pool’s supply cap'}, so the deposit may be suspended. Repay part
-      of the debt instead.
+      {closed ? 'The pool accepts no supply now' : 'This amount exceeds the room that the pool has left'}, so the deposit may be suspended.
+      Repay part of the debt instead.
     </p>
   {/if}
   <Projection health={account.health} {pools} changes={[{ pool: pool.id, collateral: pending + credited(sent, fee, pool.decimals) }]}>

@@ -33,7 +33,7 @@ const own = $derived(account.controllers.includes(wallet.current?.signer ?? ''))
             </button>
           </p>
           {#if opened === row.id && own}
-            <PayOut action={row.action} account={account.id} pool={row.pool} most={row.most} />
+            <PayOut action={row.action} account={account.id} health={account.health} pool={row.pool} most={row.most} />
           {:else if opened === row.id}
             <ConnectOwner controllers={account.controllers} />
           {/if}

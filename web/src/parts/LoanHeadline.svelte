@@ -1,6 +1,6 @@
 <script lang="ts">
 // The state of a simple loan in one sentence.
-import { coins, exact, ticker } from '../lib/format.ts'
+import { balance, coins, exact, ticker } from '../lib/format.ts'
 import type { LoanPage } from '../lib/loan.ts'
 
 /** `asked` means that a wallet was asked to send the collateral. */
@@ -26,11 +26,11 @@ const { view, asked }: { view: LoanPage; asked: boolean } = $props()
   {:else if view.repaid && (view.auto || Number(view.kept) === 0)}
     <b>Repaid.</b> No {ticker(view.give)} is left to return.
   {:else if view.repaid}
-    <b>Repaid.</b> You can withdraw your <b>{coins(view.kept, view.give)}</b>.
+    <b>Repaid.</b> You can withdraw your <b>{balance(view.kept, view.give)}</b>.
   {:else if view.loan.phase === 'GRANTED' && !view.paid}
     Your <b>{coins(view.loan.amount, view.take)}</b> loan is being paid out.
   {:else if view.loan.phase === 'GRANTED'}
-    You owe <b>{coins(view.owed, view.take, 'up')}</b> against <b>{coins(view.kept, view.give)}</b> of collateral.
+    You owe <b>{coins(view.owed, view.take, 'up')}</b> against <b>{balance(view.kept, view.give)}</b> of collateral.
   {:else}
     This loan <b>has expired</b>. Any collateral that you sent {view.loan.phase === 'RETURNED' ? 'has been' : 'will be'} returned.
   {/if}

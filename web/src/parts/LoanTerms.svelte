@@ -1,6 +1,6 @@
 <script lang="ts">
 // The terms of a simple loan and its current figures.
-import { bare, bps, coins, percent, usd } from '../lib/format.ts'
+import { balance, bare, bps, coins, percent, usd } from '../lib/format.ts'
 import type { LoanPage } from '../lib/loan.ts'
 import Term from './Term.svelte'
 
@@ -16,7 +16,7 @@ const { view }: { view: LoanPage } = $props()
     {/if}
     {#if Number(view.pledge) > 0}
       <dt><Term name="Collateral" /></dt>
-      <dd>{coins(view.pledge, view.give)}<small>{usd(view.worth)}</small></dd>
+      <dd>{(view.waits ? coins : balance)(view.pledge, view.give)}<small>{usd(view.worth)}</small></dd>
     {/if}
     {#if view.runs && view.ltvBps !== null}
       <dt><Term name="Loan to value" /></dt>

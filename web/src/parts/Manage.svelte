@@ -84,9 +84,21 @@ const collateral = $derived(collaterals.find(p => p.id === chosen.collateral) ??
       {:else if !own}
         <ConnectOwner controllers={account.controllers} />
       {:else if action === 'withdraw'}
-        <PayOut action="Withdraw" account={account.id} pool={collateral} most={positionIn(account, collateral.id)?.maxWithdraw ?? '0'} />
+        <PayOut
+          action="Withdraw"
+          account={account.id}
+          health={account.health}
+          pool={collateral}
+          most={positionIn(account, collateral.id)?.maxWithdraw ?? '0'}
+        />
       {:else if action === 'borrow'}
-        <PayOut action="Borrow" account={account.id} pool={debt} most={positionIn(account, debt.id)?.maxBorrow ?? '0'} />
+        <PayOut
+          action="Borrow"
+          account={account.id}
+          health={account.health}
+          pool={debt}
+          most={positionIn(account, debt.id)?.maxBorrow ?? '0'}
+        />
       {:else}
         <OfferForm {account} {pools} {debt} sold={collateral} standing={action === 'protect'} />
       {/if}

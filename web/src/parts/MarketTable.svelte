@@ -1,7 +1,7 @@
 <script lang="ts">
 import type { Pool } from 'coffer-sdk'
 import { net } from '../lib/cluster.svelte.ts'
-import { percent, price, rough, span, ticker } from '../lib/format.ts'
+import { coins, percent, price, rough, span, supplied, ticker } from '../lib/format.ts'
 import { available, worth } from '../lib/markets.ts'
 import { path, type Rates, rates } from '../lib/rates.ts'
 import { refusal } from '../lib/words.ts'
@@ -41,13 +41,16 @@ const blocked = (p: Pool) => p.blocks.find(b => b.operation === 'borrow')
         <tr>
           <th>
             <a href="#/market/{p.id}"><Coin symbol={ticker(p)} chain={p.chain} /></a>
+            {#if Number(p.deficit) > 0}
+              <small>Deficit: {coins(p.deficit, p, 'up')}</small>
+            {/if}
           </th>
           <td class={['n desk', { old: p.price?.stale }]}>
             {p.price ? price(p.price.low) : '–'}{#if p.price?.stale}
               <small>{span(p.price.ageSeconds * 1000)} old</small>
             {/if}
           </td>
-          <td class="n desk">{rough(p.supplied, p)}<small>{worth([p], x => x.supplied)}</small></td>
+          <td class="n desk">{rough(supplied(p.supplied, p), p)}<small>{worth([p], x => x.supplied)}</small></td>
           <td class="n desk">{rough(p.borrowed, p)}<small>{worth([p], x => x.borrowed)}</small></td>
           <td class="n">
             {#if blocked(p)}

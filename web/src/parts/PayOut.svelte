@@ -3,16 +3,25 @@
 import { type Ask, type Pool, toUnits } from 'coffer-sdk'
 import { net } from '../lib/cluster.svelte.ts'
 import { discard, draft } from '../lib/draft.svelte.ts'
-import { amount, bare, cleaned, editable, exact, misread, mistyped, short, ticker, typed } from '../lib/format.ts'
+import { amount, bare, cleaned, editable, exact, misread, mistyped, short, supplied, ticker, typed } from '../lib/format.ts'
+import { limitOf } from '../lib/limits.ts'
 import { livePayee, walletAddress } from '../lib/payee.svelte.ts'
 import { liveQuote } from '../lib/quote.svelte.ts'
+import type { Schemas } from '../lib/types.ts'
 import { sign, wallet } from '../lib/wallet.svelte.ts'
 import { chainName } from '../lib/words.ts'
 import Address from './Address.svelte'
 import Quoted from './Quoted.svelte'
 import Submit from './Submit.svelte'
 
-const { action, account, pool, most }: { action: 'Withdraw' | 'Borrow' | 'Claim'; account: string; pool: Pool; most: string } = $props()
+interface Props {
+  action: 'Withdraw' | 'Borrow' | 'Claim'
+  account: string
+  health: Schemas['Health']
+  pool: Pool
+  most: string
+}
+const { action, account, health, pool, most }: Props = $props()
 
 const key = $props.id()
 const verb = $derived(action.toLowerCase())
@@ -20,8 +29,16 @@ const name = $derived(`${action}/${account}/${pool.id}`)
 const form = $derived(draft(name, { much: '', to: undefined as string | undefined }))
 const asset = $derived(net.client?.assets[pool.id])
 
+const limit = $derived(action === 'Claim' ? undefined : limitOf(health, action, pool.id))
+const available = $derived(limit?.amount ?? supplied(most, pool))
+
 /** The field shows the maximum as a number that follows the interest, but the request says "max", which leaves no dust. */
-const all = $derived(cleaned(form.much).toLowerCase() === 'max')
+const max = $derived(cleaned(form.much).toLowerCase() === 'max')
+/** A balance can be shown a few base units too high. Entering the figure that is shown takes the whole balance. */
+const all = $derived.by(() => {
+  const entered = toUnits(typed(form.much, pool) ?? '0', pool.decimals)
+  return max || (entered > toUnits(most, pool.decimals) && entered <= toUnits(available, pool.decimals))
+})
 const wanted = $derived(action === 'Claim' ? undefined : all ? 'max' : typed(form.much, pool))
 const units = $derived(toUnits(all ? most : (wanted ?? '0'), pool.decimals))
 const tooMuch = $derived(units > toUnits(most, pool.decimals))
@@ -78,20 +95,23 @@ function next(e: Event) {
           id="{key}-much"
           inputmode="decimal"
           autocomplete="off"
-          bind:value={() => (all ? editable(most, pool) : form.much), text => (form.much = text)}
+          bind:value={() => (max ? editable(available, pool) : form.much), text => (form.much = text)}
           aria-invalid={amountProblem !== ''}
           aria-describedby="{key}-why"
         >
         <button type="button" class="bare" onclick={() => (form.much = 'max')}>Max</button>
       </div>
-      <p class="under small"><span>{ticker(pool)} on {chainName(pool.chain)}</span><span>Available: {amount(most, pool)}</span></p>
+      <p class="under small"><span>{ticker(pool)} on {chainName(pool.chain)}</span><span>Available: {amount(available, pool)}</span></p>
+      {#if limit?.why}
+        <p class="small">{limit.why}</p>
+      {/if}
     {/if}
     <div id="{key}-why" aria-live="polite">
       {#if amountProblem || misread(form.much)}
         <p class="says">{amountProblem || misread(form.much)}</p>
       {/if}
       {#if tooMuch && Number(most) > 0}
-        <button type="button" onclick={() => (form.much = 'max')}>Use {amount(most, pool)}</button>
+        <button type="button" onclick={() => (form.much = 'max')}>Use {amount(available, pool)}</button>
       {/if}
     </div>
   </div>

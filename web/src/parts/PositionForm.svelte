@@ -32,7 +32,13 @@ const position = $derived(account.health.positions.find(p => p.pool === pool.id)
       <button type="button" onclick={close}>Close</button>
     </header>
     {#if action === 'Borrow' || action === 'Withdraw' || action === 'Claim'}
-      <PayOut {action} account={account.id} {pool} most={(action === 'Borrow' ? position?.maxBorrow : position?.maxWithdraw) ?? '0'} />
+      <PayOut
+        {action}
+        account={account.id}
+        health={account.health}
+        {pool}
+        most={(action === 'Borrow' ? position?.maxBorrow : position?.maxWithdraw) ?? '0'}
+      />
     {:else if missing}
       <Slip {c} account={account.id} pool={pool.id} purpose={action === 'Repay' ? 'repay' : 'supply'} amount={missing} />
     {:else if action === 'Supply'}

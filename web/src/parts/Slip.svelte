@@ -11,6 +11,7 @@ import { senderOn } from '../lib/wallet.svelte.ts'
 import { chainName, failure, refusal } from '../lib/words.ts'
 import Copy from './Copy.svelte'
 import DepositWarning from './DepositWarning.svelte'
+import PoolRoom from './PoolRoom.svelte'
 import Qr from './Qr.svelte'
 import Send from './Send.svelte'
 import TheftCover from './TheftCover.svelte'
@@ -127,6 +128,7 @@ async function faucet(address: string) {
       <p class="risk" role="alert">A deposit of this amount may not be credited now. {refusal(quote.blocked)}</p>
     {/if}
     {#if purpose === 'supply'}
+      <PoolRoom id={pool} {amount} />
       <TheftCover />
     {/if}
     {#if to}

@@ -1,8 +1,8 @@
 <script lang="ts">
-// Whether a deposit is insured against theft, and how much the cover limit still admits.
+// Whether a deposit is insured against theft.
 import { read } from 'coffer-sdk'
 import { live } from '../lib/cluster.svelte.ts'
-import { bps, usd } from '../lib/format.ts'
+import { bps } from '../lib/format.ts'
 
 const bonds = live(['markets'], c => read(c, '/v1/bonds'))
 </script>
@@ -15,8 +15,5 @@ const bonds = live(['markets'], c => read(c, '/v1/bonds'))
       Your deposit is <strong>not insured</strong> against theft by the operators.
     {/if}
     The <a href="#/risk">theft cover</a> is {bps(bonds.value.theftCoverBps, 'down')}.
-    {#if bonds.value.coverRoomValue !== undefined}
-      There is room for {usd(bonds.value.coverRoomValue)} of new supply. A larger deposit is suspended, and you can claim it back.
-    {/if}
   </p>
 {/if}
