@@ -191,6 +191,10 @@ func (c *Control) faucet(ctx context.Context, req FaucetRequest) (answer faucetA
 		if !units.IsUint64() {
 			return answer, fmt.Errorf("%s %s is more than the faucet can send", req.Amount, req.Asset)
 		}
+		if n, ok := c.cfg.Further.(*Network); ok { // The released interface has no way to return the ID.
+			answer.TxID, err = n.send(ctx, req.Asset, req.Address, units.Uint64())
+			return answer, err
+		}
 		return answer, c.cfg.Further.Fund(ctx, req.Asset, req.Address, units.Uint64())
 	}
 	return answer, fmt.Errorf("the faucet has no %.20q: it gives BTC, ETH, USDT, SOL, USDC and ICP", req.Asset)

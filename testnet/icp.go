@@ -68,13 +68,20 @@ func (i *ICP) RootKey() []byte { return i.node.RootKey() }
 
 // Fund gives an account base units of ICP, or of the token whose ledger is named.
 func (i *ICP) Fund(token, account string, units uint64) error {
+	_, err := i.send(token, account, units)
+	return err
+}
+
+// send is Fund. It returns the transfer's ID, which consists of the ledger and the block index.
+func (i *ICP) send(token, account string, units uint64) (id string, err error) {
 	if token == "" {
 		token = icpnode.ICP
 	}
-	if _, err := i.node.Fund(token, account, units); err != nil {
-		return fmt.Errorf("fund %.80q: %w", account, err)
+	block, err := i.node.Fund(token, account, units)
+	if err != nil {
+		return "", fmt.Errorf("fund %.80q: %w", account, err)
 	}
-	return nil
+	return fmt.Sprintf("%s/%d", token, block), nil
 }
 
 // Moves are what the blocks of a token's ledger say, as the node has them.

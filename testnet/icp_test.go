@@ -52,3 +52,35 @@ func TestICP(t *testing.T) {
 		f.Close()
 	}
 }
+
+// The faucet names a transfer as a node names the deposit, so that coffer show finds it.
+func TestFaucetNamesAnICPTransfer(t *testing.T) {
+	ctx := t.Context()
+	n, err := StartICP(t.TempDir(), 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() {
+		if err := n.Stop(ctx); err != nil {
+			t.Error(err)
+		}
+	}()
+	to := address.ICPAccountOf([]byte{1, 2, 3}, [32]byte{}).ID
+	control := &Control{cfg: ControlConfig{Further: &Network{ICP: n}}}
+	sent, err := control.faucet(ctx, FaucetRequest{Asset: "ICP", Address: to, Amount: "1"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	c, err := icp.New(icp.Config{
+		Chain: ledger.ChainParam{Name: ledger.ICP, CAIP2: "icp:test"}, Assets: []ledger.AssetParam{{ID: "icp", Chain: ledger.ICP}},
+		URL: n.URL, RootKey: n.RootKey(),
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var start chains.Cursor
+	o, _, err := c.Watch(ctx, chains.View{Watched: chains.Watch(map[string]uint64{to: 0})}, start)
+	if err != nil || len(o.Inflows) != 1 || o.Inflows[0].Fact.ID != sent.TxID {
+		t.Errorf("the faucet names %q, and a node finds %+v (%v)", sent.TxID, o.Inflows, err)
+	}
+}

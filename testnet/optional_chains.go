@@ -147,17 +147,23 @@ func (n *Network) fundSolana(ctx context.Context, to string) error {
 
 // Fund sends what only some networks have: SOL, USDC or ICP.
 func (n *Network) Fund(ctx context.Context, asset, to string, units uint64) error {
+	_, err := n.send(ctx, asset, to, units)
+	return err
+}
+
+// send is Fund. It returns the ID by which the transfer can be looked up.
+func (n *Network) send(ctx context.Context, asset, to string, units uint64) (id string, err error) {
 	switch {
 	case asset == "ICP" && n.ICP != nil:
-		return n.ICP.Fund("", to, units)
+		return n.ICP.send("", to, units)
 	case asset == "SOL" && n.Solana != nil:
-		return n.Solana.Fund(ctx, "", to, units)
+		return n.Solana.send(ctx, "", to, units)
 	case asset == "USDC" && n.ICP != nil && onICP(to):
-		return n.ICP.Fund(icpnode.USDC, to, units)
+		return n.ICP.send(icpnode.USDC, to, units)
 	case asset == "USDC" && n.Solana != nil:
-		return n.Solana.Fund(ctx, n.Solana.Mint, to, units)
+		return n.Solana.send(ctx, n.Solana.Mint, to, units)
 	}
-	return errors.New("this network has no " + asset + ": its chains were fixed when it was created")
+	return "", errors.New("this network has no " + asset + ": its chains were fixed when it was created")
 }
 
 // onICP: USDC is on two chains, and an address on one of them.

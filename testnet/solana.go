@@ -49,33 +49,38 @@ func StartSolana(ctx context.Context, dir string, port int) (*Solana, error) {
 
 // Fund gives an address lamports, or base units of the token, and returns when they are in a block.
 func (s *Solana) Fund(ctx context.Context, mint, to string, units uint64) error {
+	_, err := s.send(ctx, mint, to, units)
+	return err
+}
+
+// send is Fund. It returns the transaction's signature.
+func (s *Solana) send(ctx context.Context, mint, to string, units uint64) (id string, err error) {
 	method := "requestAirdrop"
 	if mint != "" {
 		method = "faucet_token"
 	}
 	if mint != "" && mint != s.Mint {
-		return fmt.Errorf("the faucet has no token %.50q", mint)
+		return "", fmt.Errorf("the faucet has no token %.50q", mint)
 	}
-	var id string
 	if err := solana.Call(ctx, s.URL, &id, method, to, units); err != nil {
-		return fmt.Errorf("fund %.50q: %w", to, err)
+		return "", fmt.Errorf("fund %.50q: %w", to, err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, inclusionTimeout)
 	defer cancel()
 	for {
 		var known struct{ Value []*struct{ Err any } }
 		if err := solana.Call(ctx, s.URL, &known, "getSignatureStatuses", []string{id}); err != nil {
-			return fmt.Errorf("fund %.50q: %w", to, err)
+			return "", fmt.Errorf("fund %.50q: %w", to, err)
 		}
 		if len(known.Value) == 1 && known.Value[0] != nil {
 			if known.Value[0].Err != nil {
-				return fmt.Errorf("fund %.50q: %v", to, known.Value[0].Err)
+				return "", fmt.Errorf("fund %.50q: %v", to, known.Value[0].Err)
 			}
-			return nil
+			return id, nil
 		}
 		select {
 		case <-ctx.Done():
-			return errors.Join(fmt.Errorf("fund %.50q: transaction %s was not included in a block", to, id), ctx.Err())
+			return "", errors.Join(fmt.Errorf("fund %.50q: transaction %s was not included in a block", to, id), ctx.Err())
 		case <-time.After(inclusionPoll):
 		}
 	}
