@@ -1,7 +1,9 @@
 package notify
 
 import (
+	"cmp"
 	"context"
+	"crypto/tls"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -13,7 +15,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/ledger/address/typed"
-	// Shoutrrr saves us the URL formats, ntfy's protocol, and SMTP with TLS and authentication.
+	// Shoutrrr saves us the URL formats and ntfy's protocol.
 	// Only three of its services are imported, because its router would link all of them.
 	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/telegram"
 	"github.com/nicholas-fedor/shoutrrr/pkg/services/email/smtp"
@@ -34,10 +36,29 @@ const (
 	maxErrorLength = 300
 )
 
-// httpClient follows no redirect: it would turn a POST into a GET and lose the message.
-var httpClient = &http.Client{
-	Timeout:       sendTimeout,
-	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+var (
+	httpClient = &http.Client{Timeout: sendTimeout, Transport: noRedirects{http.DefaultTransport}}
+	// unverifiedClient serves ntfy URLs that turn certificate verification off.
+	unverifiedClient = &http.Client{Timeout: sendTimeout, Transport: noRedirects{&http.Transport{
+		TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true,
+	}}}
+)
+
+// noRedirects turns every 3xx response into an error. Following a redirect would turn a POST into
+// a GET without the message, and the library takes any status below 400 for success.
+type noRedirects struct{ http.RoundTripper }
+
+func (t noRedirects) RoundTrip(r *http.Request) (*http.Response, error) {
+	response, err := t.RoundTripper.RoundTrip(r)
+	if err != nil || response.StatusCode/100 != 3 {
+		return response, err
+	}
+	response.Body.Close()
+	target := ""
+	if to, err := response.Location(); err == nil { // Its path and query can contain secrets.
+		target = " to " + to.Scheme + "://" + to.Host
+	}
+	return nil, fmt.Errorf("the server answered with a redirect (%d)%s, which is not followed; put the final address in the URL", response.StatusCode, target)
 }
 
 // Destination is one place to which messages are sent.
@@ -121,8 +142,10 @@ func parseURL(text string) (*url.URL, error) {
 
 // Send delivers a message once. The error contains none of the destination's secrets.
 func (d Destination) Send(ctx context.Context, m Message) error {
-	// The library takes no context, and its SMTP client has no deadline once it is connected.
-	// Each attempt has its own service, so one that is abandoned here shares nothing.
+	attempt, cancel := context.WithTimeout(ctx, sendTimeout)
+	defer cancel()
+	// The library takes no context. Each attempt has its own service, so one that is abandoned
+	// here shares nothing.
 	done := make(chan error, 1)
 	go func() {
 		u := *d.url
@@ -132,20 +155,20 @@ func (d Destination) Send(ctx context.Context, m Message) error {
 		case telegram.Scheme:
 			done <- sendTelegram(&u, d.telegramAPI, m)
 		default:
-			done <- sendEmail(&u, m)
+			done <- sendEmail(attempt, &u, m)
 		}
 	}()
 	select {
 	case err := <-done:
-		if err != nil {
+		if err == nil {
+			return nil
+		}
+		if attempt.Err() == nil {
 			return fmt.Errorf("%s: %s", d, d.redact(err))
 		}
-		return nil
-	case <-time.After(sendTimeout):
-		return fmt.Errorf("%s: no response within %s", d, sendTimeout)
-	case <-ctx.Done():
-		return ctx.Err()
+	case <-attempt.Done():
 	}
+	return cmp.Or(ctx.Err(), fmt.Errorf("%s: no response within %s", d, sendTimeout))
 }
 
 func sendNtfy(u *url.URL, m Message) error {
@@ -153,21 +176,14 @@ func sendNtfy(u *url.URL, m Message) error {
 	if err := s.Initialize(u, nil); err != nil {
 		return err
 	}
-	if !s.Config.DisableTLSVerification {
-		s.SetHTTPClient(httpClient)
+	s.SetHTTPClient(httpClient)
+	if s.Config.DisableTLSVerification {
+		s.SetHTTPClient(unverifiedClient)
 	}
 	if m.Urgent {
 		s.Config.Priority = max(s.Config.Priority, ntfy.PriorityHigh)
 	}
 	return s.Send(m.Text, &types.Params{"title": m.Title})
-}
-
-func sendEmail(u *url.URL, m Message) error {
-	var s smtp.Service
-	if err := s.Initialize(u, nil); err != nil {
-		return err
-	}
-	return s.Send(m.Text, &types.Params{"subject": m.Title})
 }
 
 // sendTelegram does not call the service's Send, which in version 0.13.2 reports success when
@@ -208,7 +224,7 @@ func (d Destination) redact(err error) string {
 	for _, s := range []string{user, password, strings.Trim(d.url.Path, "/")} {
 		if s != "" {
 			quoted := strconv.Quote(s)
-			secrets = append(secrets, s, url.PathEscape(s), url.QueryEscape(s), quoted[1:len(quoted)-1])
+			secrets = append(secrets, s, encode([]byte(s)), url.PathEscape(s), url.QueryEscape(s), quoted[1:len(quoted)-1])
 		}
 	}
 	slices.SortFunc(secrets, func(a, b string) int { return len(b) - len(a) })

@@ -161,6 +161,32 @@ func TestFailedDeliveriesAreErrorsWithoutSecrets(t *testing.T) {
 	}
 }
 
+func TestARedirectIsAnErrorThatNamesIt(t *testing.T) {
+	target := httpServer(t, func(w http.ResponseWriter, _ *http.Request) {
+		t.Error("a redirect was followed")
+		io.WriteString(w, `{"ok":true}`)
+	})
+	for _, status := range []int{300, 301, 302, 303, 304, 307, 308} {
+		for _, body := range []string{`{"ok":true}`, "<html>"} {
+			moved := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				w.Header().Set("Location", target.URL+r.URL.Path)
+				w.WriteHeader(status)
+				io.WriteString(w, body)
+			})
+			plain, secure := httpServer(t, moved), httptest.NewTLSServer(moved)
+			t.Cleanup(secure.Close)
+			unverified := destination(t, "ntfy://"+secure.Listener.Addr().String()+"/"+hush+"?disabletlsverification=yes")
+			for _, d := range []Destination{ntfyAt(t, plain), telegramAt(t, plain), unverified} {
+				text := fmt.Sprint(d.Send(t.Context(), warning))
+				if strings.Contains(text, hush) {
+					t.Fatalf("%s: the error contains a secret", d)
+				}
+				contains(t, text, fmt.Sprintf("redirect (%d) to %s,", status, target.URL))
+			}
+		}
+	}
+}
+
 func TestBadDestinationsAreRejectedWithoutBeingQuoted(t *testing.T) {
 	for i, text := range []string{
 		"", "# X", "X", "https://127.0.0.1/X", "X://127.0.0.1", "ntfy://X", "ntfy:///X", "ntfy://127.0.0.1/t?X=X", "telegram://X@telegram?chats=1", "telegram://1:X@telegram",

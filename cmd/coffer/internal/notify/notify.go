@@ -27,10 +27,6 @@ const (
 	// pollEvery makes about 4 requests a second for MaxAccounts; a node allows 50.
 	pollEvery      = 15 * time.Second
 	requestTimeout = 10 * time.Second
-	// Failed deliveries are retried after 1, 2, 4, ... seconds, up to maxRetryPause.
-	maxRetryPause = 2 * time.Minute
-	// maxOutbox bounds the undelivered messages per destination. The oldest are dropped first.
-	maxOutbox = 100
 )
 
 // Config describes what to watch and whom to tell.
@@ -41,7 +37,7 @@ type Config struct {
 	Levels       client.Levels
 	Destinations []Destination
 	StateFile    string
-	// Queued is called for every new message, and Failed for every error that will be retried.
+	// Queued is called for every new message, and Failed for every error and every dropped message.
 	// They are never called concurrently.
 	Queued func(Message)
 	Failed func(error)
@@ -72,6 +68,13 @@ func Run(ctx context.Context, c Config) error {
 	n := &notifier{Config: c, tracker: newTracker(saved, names, c.Accounts, c.Levels, time.Now()), pending: map[string]chan struct{}{}}
 	for _, d := range c.Destinations {
 		n.tracker.Outbox[d.name], n.pending[d.name] = saved.Outbox[d.name], make(chan struct{}, 1)
+	}
+	for name, box := range saved.Outbox {
+		if n.pending[name] == nil {
+			for _, q := range box {
+				n.dropped(name, q, "this destination is no longer configured")
+			}
+		}
 	}
 	if err := n.tracker.save(c.StateFile); err != nil {
 		return err
@@ -118,12 +121,11 @@ func (n *notifier) update(change func(*tracker) []Message) {
 		}
 		n.Queued(m)
 		for name, wake := range n.pending {
-			queue := append(n.tracker.Outbox[name], m)
-			if len(queue) > maxOutbox {
-				queue = slices.Delete(queue, 1, 2) // The first is being sent.
-				n.Failed(fmt.Errorf("%s has %d undelivered messages; an old one was dropped", name, maxOutbox))
+			box := n.tracker.Outbox[name]
+			if old := box.add(m); old != nil {
+				n.dropped(name, old, fmt.Sprintf("%d other messages are waiting", maxOutbox))
 			}
-			n.tracker.Outbox[name] = queue
+			n.tracker.Outbox[name] = box
 			signal(wake)
 		}
 	}
@@ -147,30 +149,6 @@ func (n *notifier) fail(ctx context.Context, err error) {
 	defer n.mu.Unlock()
 	if ctx.Err() == nil {
 		n.Failed(err)
-	}
-}
-
-// deliver sends a destination's messages in order, each until it is accepted.
-func (n *notifier) deliver(ctx context.Context, d Destination) {
-	for pause := time.Second; ctx.Err() == nil; {
-		n.mu.Lock()
-		queue := slices.Clone(n.tracker.Outbox[d.name])
-		n.mu.Unlock()
-		if len(queue) == 0 {
-			wait(ctx, time.Hour, n.pending[d.name])
-			continue
-		}
-		if err := d.Send(ctx, queue[0]); err != nil {
-			n.fail(ctx, fmt.Errorf("%w; retrying in %s", err, pause))
-			wait(ctx, pause, nil)
-			pause = min(2*pause, maxRetryPause)
-			continue
-		}
-		pause = time.Second
-		n.mu.Lock()
-		n.tracker.Outbox[d.name] = n.tracker.Outbox[d.name][1:]
-		n.mu.Unlock()
-		n.save()
 	}
 }
 

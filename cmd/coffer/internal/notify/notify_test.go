@@ -29,6 +29,7 @@ func must[T any](v T, err error) T {
 type inbox struct {
 	Destination
 	broken   atomic.Bool
+	mendsAt  atomic.Value // the title of the message with which it works again
 	refused  chan struct{}
 	messages chan string
 }
@@ -36,6 +37,9 @@ type inbox struct {
 func newInbox(t *testing.T) *inbox {
 	in := &inbox{refused: make(chan struct{}, 1), messages: make(chan string, 100)}
 	in.Destination = ntfyAt(t, httpServer(t, func(w http.ResponseWriter, r *http.Request) {
+		if in.mendsAt.Load() == r.Header.Get("Title") {
+			in.broken.Store(false)
+		}
 		if in.broken.Load() {
 			w.WriteHeader(http.StatusBadGateway)
 			signal(in.refused)
@@ -121,7 +125,7 @@ func TestALoanIsFollowedThroughFailures(t *testing.T) {
 	}
 	defer start()()
 	receive(t, in.refused)
-	in.broken.Store(false)
+	in.mendsAt.Store("Coffer: health factor below 1")
 	contains(t, receive(t, in.messages), "below 1\n", "is 0.93.", "at risk of liquidation now")
 	contains(t, receive(t, in.messages), "was liquidated", "repaid 1,000.00 USDT", "You lost 0.0256")
 	c.Stop("btc", ledger.FlagFrozen)

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/coffer-network/coffer/internal/atomicfile"
@@ -22,7 +23,7 @@ type state struct {
 	// Coverage is what the user was last told about the nodes.
 	Coverage coverage `json:"coverage,omitempty"`
 	// Outbox holds the undelivered messages of each destination, oldest first.
-	Outbox map[string][]Message `json:"outbox"`
+	Outbox map[string]outbox `json:"outbox"`
 }
 
 // nodeState is one node's version of events. It is kept per node, so that nothing that one
@@ -61,6 +62,9 @@ func loadState(file string) (state, error) {
 	}
 	if err := json.Unmarshal(b, &s); err != nil {
 		return s, fmt.Errorf("%s is not a state file of coffer notify; remove it or choose another with --state: %w", file, err)
+	}
+	for name, box := range s.Outbox {
+		s.Outbox[name] = slices.DeleteFunc(box, func(q *queued) bool { return q == nil })
 	}
 	return s, nil
 }

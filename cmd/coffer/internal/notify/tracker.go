@@ -71,7 +71,7 @@ func newTracker(saved state, nodes, accounts []string, levels client.Levels, now
 	t := &tracker{nodes: nodes, accounts: accounts, levels: levels, sent: map[string][]time.Time{}}
 	t.state = state{
 		Nodes: map[string]*nodeState{}, Accounts: map[string]*accountState{}, Seen: map[string]time.Time{},
-		Coverage: saved.Coverage, Outbox: map[string][]Message{},
+		Coverage: saved.Coverage, Outbox: map[string]outbox{},
 	}
 	maps.Copy(t.Seen, saved.Seen)
 	maps.Copy(t.Accounts, saved.Accounts)
