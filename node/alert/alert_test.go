@@ -257,6 +257,27 @@ func TestFailingAndSlowEndpoints(t *testing.T) {
 	}
 }
 
+func TestAnAlertThatIsRetriedDoesNotDelayTheNext(t *testing.T) {
+	h := newHook(t, func(n int, w http.ResponseWriter) bool {
+		if n == 1 {
+			w.WriteHeader(http.StatusBadRequest)
+		}
+		return n > 1
+	})
+	e, _ := engine(t, apitest.NewWithKeys(t), Rule{Kind: HealthBelow, Account: "*", Threshold: "1", URL: h.URL})
+	e.cfg.pause = time.Hour
+	accounts := []string{"rejected", "second", "third"}
+	for _, account := range accounts {
+		e.push(e.rules[0], Alert{Account: account})
+	}
+	run(t, e)
+	for _, want := range accounts[1:] {
+		if got := h.wait().Account; got != want {
+			t.Errorf("the alert for %q arrived, want %q", got, want)
+		}
+	}
+}
+
 func TestRedirectsAreRefused(t *testing.T) {
 	c := apitest.NewWithKeys(t)
 	elsewhere := newHook(t, nil)
@@ -267,7 +288,7 @@ func TestRedirectsAreRefused(t *testing.T) {
 	})
 	e, _ := engine(t, c, Rule{Kind: PriceBelow, Asset: "btc", Threshold: "60000", URL: h.URL})
 	defer e.http.CloseIdleConnections()
-	if err := e.send(t.Context(), e.rules[0], Alert{ID: "1"}); err == nil || !strings.Contains(err.Error(), "redirects") {
+	if err := e.send(t.Context(), e.rules[0], Alert{ID: "1"}, func() {}); err == nil || !strings.Contains(err.Error(), "redirects") {
 		t.Error(err)
 	}
 	if len(elsewhere.got) != 0 {

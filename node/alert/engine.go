@@ -289,28 +289,36 @@ func (e *Engine) push(w *watch, a Alert) {
 	}
 }
 
-// deliver posts one rule's alerts, one after the other.
+// deliver posts one rule's alerts. The first attempts are made in order, but an alert that is being
+// retried does not delay the next one. maxPerHour bounds the retries that run side by side.
 func (e *Engine) deliver(ctx context.Context, w *watch) {
+	var senders sync.WaitGroup
+	defer senders.Wait()
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case a := <-w.queue:
-			err := e.send(ctx, w, a)
-			switch {
-			case ctx.Err() != nil:
-				return
-			case err != nil:
-				e.cfg.Count(w.Kind, "failed")
-				e.cfg.Log.Warn("cannot deliver a webhook alert", slog.String("kind", w.Kind), slog.String("id", a.ID), slog.Any("err", err))
-			default:
-				e.cfg.Count(w.Kind, "sent")
-			}
+			turn := make(chan struct{})
+			endTurn := sync.OnceFunc(func() { close(turn) })
+			senders.Go(func() {
+				defer endTurn()
+				switch err := e.send(ctx, w, a, endTurn); {
+				case ctx.Err() != nil:
+				case err != nil:
+					e.cfg.Count(w.Kind, "failed")
+					e.cfg.Log.Warn("cannot deliver a webhook alert", slog.String("kind", w.Kind), slog.String("id", a.ID), slog.Any("err", err))
+				default:
+					e.cfg.Count(w.Kind, "sent")
+				}
+			})
+			<-turn
 		}
 	}
 }
 
-func (e *Engine) send(ctx context.Context, w *watch, a Alert) error {
+// send posts an alert until it is accepted or its tries are used up. It calls retrying before each pause.
+func (e *Engine) send(ctx context.Context, w *watch, a Alert, retrying func()) error {
 	body, err := json.Marshal(a)
 	if err != nil {
 		return err
@@ -321,6 +329,7 @@ func (e *Engine) send(ctx context.Context, w *watch, a Alert) error {
 	pause := e.cfg.pause
 	for i := range tries {
 		if i > 0 {
+			retrying()
 			t := time.NewTimer(pause)
 			select {
 			case <-t.C:
