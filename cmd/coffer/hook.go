@@ -27,7 +27,7 @@ same webhook-id both times.
 
 An event of type "reset" means that earlier events were missed, so query the account or payout for
 its current state. An event of type "health" means that an account's health factor has fallen below
-one of the --levels, or has recovered.`,
+one of the --levels, or has recovered. It does not wait for other events that are being retried.`,
 		Example: `  coffer hook --api http://127.0.0.1:7001 --api http://127.0.0.1:7002 \
     --topics account:5f0c9a1e7b3d2c445f0c9a1e7b3d2c44 --to https://shop.example.org/coffer \
     --secret-file ./hook.secret --state ./hook.json

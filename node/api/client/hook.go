@@ -17,6 +17,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/coffer-network/coffer/internal/atomicfile"
@@ -27,6 +28,7 @@ import (
 // Hook posts each event of a stream to a program, one after the other, until it is taken:
 // also over restarts, since what was taken is kept in a file. Headers are those of Standard
 // Webhooks. An event has the same id each time, by which a program knows one that it has.
+// Health events are posted separately, so an event that is being retried does not delay them.
 //
 // Why not at the nodes: one that posts where strangers say reaches into its own network.
 type Hook struct {
@@ -36,7 +38,7 @@ type Hook struct {
 	Secret string // as its file has it
 	State  string // file, made at the first start
 	// Told is called for each post that was taken, with its id and body, and with an error
-	// where one will be tried again; nil: nobody listens.
+	// where one will be tried again; nil: nobody listens. It is never called concurrently.
 	Told func(id string, body []byte, err error)
 	// Levels are the warning levels of the accounts among the topics. Nil posts no health events.
 	Levels Levels
@@ -54,6 +56,17 @@ type hookState struct {
 	Place   int    `json:"place"`
 	// Levels are the warning levels that were posted last, by account.
 	Levels map[string]Level `json:"levels,omitempty"`
+}
+
+// hookRun is a running Hook. One goroutine posts the events, and alone changes the position and the
+// pause. Another posts the health events, and alone changes the levels.
+type hookRun struct {
+	Hook
+	key   []byte
+	pause time.Duration // before the event stream is opened again
+
+	mu    sync.Mutex // guards changes of the state, its file and calls of Told
+	state hookState
 }
 
 // HookEvent is the body of a post.
@@ -86,10 +99,28 @@ func (h Hook) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	pause := hookFirst
+	run := &hookRun{Hook: h, key: key, pause: hookFirst, state: st}
+	running, stop := context.WithCancelCause(ctx)
+	var workers sync.WaitGroup
+	if accounts := h.accountTopics(); len(accounts) > 0 && len(h.Levels) > 0 {
+		health := &healthQueue{changed: make(chan struct{}, 1), latest: map[string]HealthFrame{}}
+		workers.Go(func() { stop(WatchLevels(running, h.Nodes, accounts, h.Levels, 0, health.add)) })
+		workers.Go(func() { stop(run.postHealth(running, health)) })
+	}
+	err = run.postEvents(running)
+	stop(err)
+	workers.Wait()
+	if ctx.Err() != nil {
+		return err
+	}
+	return context.Cause(running)
+}
+
+// postEvents posts the events of the log in order.
+func (h *hookRun) postEvents(ctx context.Context) error {
 	nodes, lacking := slices.Clone(h.Nodes), 0
 	for {
-		err := WatchLevels(ctx, nodes, h.Topics, append(Levels{}, h.Levels...), st.Through, func(f Frame) error {
+		err := WatchLevels(ctx, nodes, h.Topics, Levels{}, h.state.Through, func(f Frame) error {
 			if f.Kind == FrameReset {
 				var x Reset
 				if err := json.Unmarshal(f.Data, &x); err != nil {
@@ -105,33 +136,31 @@ func (h Hook) Run(ctx context.Context) error {
 					return &again{fmt.Errorf("%s no longer has the requested events", f.Node)}
 				}
 			}
-			if err := h.frame(ctx, key, f, &st); err != nil {
+			if err := h.frame(ctx, f); err != nil {
 				return err
 			}
 			if f.Kind == FrameLedger || f.Kind == FrameReset {
 				lacking = 0
 			}
-			pause = hookFirst
 			return nil
 		})
 		var later *again
 		if !errors.As(err, &later) || ctx.Err() != nil {
 			return err
 		}
-		if err := sleep(ctx, pause); err != nil {
+		if err := sleep(ctx, h.pause); err != nil {
 			return err
 		}
-		pause = min(2*pause, hookPause) // and the stream begins again at what was not taken
+		h.pause = min(2*h.pause, hookPause) // and the stream begins again at what was not taken
 	}
 }
 
 // frame posts what a frame holds and was not taken yet.
-func (h Hook) frame(ctx context.Context, key []byte, f Frame, st *hookState) error {
+func (h *hookRun) frame(ctx context.Context, f Frame) error {
+	st := &h.state
 	var events []HookEvent
 	id := strconv.FormatUint(f.ID, 10) + "-"
 	switch f.Kind {
-	case FrameHealth:
-		return h.health(ctx, key, f, st)
 	case FrameLedger:
 		var x LedgerFrame
 		if err := json.Unmarshal(f.Data, &x); err != nil {
@@ -144,7 +173,7 @@ func (h Hook) frame(ctx context.Context, key []byte, f Frame, st *hookState) err
 			events = append(events, HookEvent{e.Name, x.Time, hookData{LogIndex: x.LogIndex, Request: x.Request, Event: e}})
 		}
 		if f.ID > st.Through+1 { // the one before is done, whatever becomes of this
-			if err := st.save(h.State, f.ID-1, 0); err != nil {
+			if err := h.advance(f.ID-1, 0); err != nil {
 				return err
 			}
 		}
@@ -155,62 +184,49 @@ func (h Hook) frame(ctx context.Context, key []byte, f Frame, st *hookState) err
 		}
 		id = "reset-" + strconv.FormatUint(x.AsOf, 10) + "-"
 		events = []HookEvent{{"reset", time.Now().UTC(), x}}
-		f.Through, st.Place = max(f.Through, x.AsOf), 0
+		f.Through = max(f.Through, x.AsOf)
+		if err := h.advance(st.Through, 0); err != nil {
+			return err
+		}
 	}
 	for i := st.Place; i < len(events); i++ {
-		if err := h.deliver(ctx, key, id+strconv.Itoa(i), events[i]); err != nil {
+		if err := h.deliver(ctx, id+strconv.Itoa(i), events[i], h.pause); err != nil {
 			return err
 		}
 		if f.Kind == FrameLedger {
-			if err := st.save(h.State, st.Through, i+1); err != nil {
+			if err := h.advance(st.Through, i+1); err != nil {
 				return err
 			}
 		}
 	}
 	if f.Through > st.Through {
-		return st.save(h.State, f.Through, 0)
+		return h.advance(f.Through, 0)
 	}
 	return nil
 }
 
-// health posts a warning level that differs from the one posted last. Every connection begins
-// with the current levels, so a change during a failed post or a restart is not lost.
-func (h Hook) health(ctx context.Context, key []byte, f Frame, st *hookState) error {
-	var x HealthFrame
-	if err := json.Unmarshal(f.Data, &x); err != nil {
-		return fmt.Errorf("invalid frame from %s: %w", f.Node, err)
-	}
-	if _, err := ParseAccount(x.Account); err != nil {
-		return fmt.Errorf("invalid frame from %s: %w", f.Node, err)
-	}
-	previous := st.Levels[x.Account]
-	switch {
-	case x.Level == previous:
+// advance saves a new position in the event stream. Only such progress shortens the pause again.
+func (h *hookRun) advance(through uint64, place int) error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if through == h.state.Through && place == h.state.Place {
 		return nil
-	case x.Level.Worse(previous):
-		x.Change = HealthFell
-	default:
-		x.Change = HealthRecovered
 	}
-	if err := h.deliver(ctx, key, fmt.Sprintf("health-%s-%d", x.Account, x.LogIndex), HookEvent{FrameHealth, x.Time, x}); err != nil {
-		return err
-	}
-	if st.Levels == nil {
-		st.Levels = map[string]Level{}
-	}
-	if st.Levels[x.Account] = x.Level; x.Level == 0 {
-		delete(st.Levels, x.Account)
-	}
-	return st.save(h.State, st.Through, st.Place)
+	h.state.Through, h.state.Place, h.pause = through, place, hookFirst
+	return h.state.save(h.State)
 }
 
-// deliver posts one event and reports the result to Told.
-func (h Hook) deliver(ctx context.Context, key []byte, id string, e HookEvent) error {
+// deliver posts one event and reports the result to Told, with the pause that follows a failure.
+func (h *hookRun) deliver(ctx context.Context, id string, e HookEvent, pause time.Duration) error {
 	body, err := json.Marshal(e)
 	if err != nil {
 		return err
 	}
-	err = h.post(ctx, key, id, body)
+	if err = h.post(ctx, h.key, id, body); err != nil {
+		err = fmt.Errorf("%w (next attempt in %s)", err, pause)
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
 	if h.Told != nil {
 		h.Told(id, body, err)
 	}
@@ -286,8 +302,7 @@ func loadHook(file string) (st hookState, err error) {
 }
 
 // save replaces the file in one step.
-func (st *hookState) save(file string, through uint64, place int) error {
-	st.Through, st.Place = through, place
+func (st *hookState) save(file string) error {
 	b, err := json.Marshal(st)
 	if err != nil {
 		return fmt.Errorf("encode webhook state: %w", err)
