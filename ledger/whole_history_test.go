@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/history"
@@ -31,6 +32,9 @@ func TestHistoryAddsUp(t *testing.T) {
 		h.whole, h.released = history.Open(history.Config{}), history.Open(history.Config{})
 		ledger.PlayWholeLedger(t, run, []uint64{0, 0, 2}[run%3], h.observe)
 		h.check()
+		if run%4 == 0 { // This check reads every history many times.
+			h.checkPeriods()
+		}
 		missing = slices.DeleteFunc(missing, func(word string) bool { return seen[word] > 0 })
 	}
 	t.Logf("%d runs: %v", run, seen)
@@ -112,6 +116,49 @@ func (h *recordedRun) check() {
 		h.read(h.released, v, id, statedEarlier.addStated)
 		if got, want := statedEarlier.texts(), stated.texts(); !maps.Equal(got, want) {
 			h.t.Errorf("run %d, height %d: earlier records of %s state %v, want %v", h.run, v.Height, id, got, want)
+		}
+	}
+}
+
+// checkPeriods divides every account's history into consecutive periods. Each must open with the
+// balances that the one before it left, and the last must end with the current ones.
+func (h *recordedRun) checkPeriods() {
+	v := h.state.Frozen()
+	for _, id := range slices.Sorted(maps.Keys(h.accounts)) {
+		var times []uint64
+		h.read(h.whole, v, id, func(step history.Step, _ history.Movement) { times = append(times, step.Millis) })
+		slices.Reverse(times)
+		times = slices.Compact(times)
+		cuts := []time.Time{{}}
+		for i := 1; i < len(times); i += 1 + len(times)/6 { // between two steps, and exactly at one
+			cuts = append(cuts, time.UnixMilli(int64(times[i-1]+times[i]+1)/2), time.UnixMilli(int64(times[i])))
+		}
+		cuts = append(cuts, time.Time{})
+		var balances sums
+		for i, from := range cuts[:len(cuts)-1] {
+			var opening sums
+			want := balances.texts()
+			period, err := h.whole.Period(h.t.Context(), v, id, from, cuts[i+1])
+			if err != nil {
+				h.t.Fatal(err)
+			}
+			err = period.Steps(h.t.Context(), func(step history.Step) bool {
+				for _, m := range step.Movements {
+					if key := fmt.Sprint(m.Asset, "/", m.Balance); m.Kind == history.KindOpeningBalance {
+						opening.add(key, m.Amount)
+					} else {
+						h.checkMovement(id, step, m)
+						balances.add(key, m.Amount)
+					}
+				}
+				return true
+			})
+			if got := opening.texts(); err != nil || !maps.Equal(got, want) {
+				h.t.Fatalf("run %d: period %d of %s opens with %v, want %v: %v", h.run, i, id, got, want, err)
+			}
+		}
+		if got, want := balances.texts(), balancesOf(v, id); !maps.Equal(got, want) {
+			h.t.Errorf("run %d: the periods of %s add up to %v, want %v", h.run, id, got, want)
 		}
 	}
 }

@@ -17,7 +17,7 @@ import (
 func newHistoryCmd() *cobra.Command {
 	var asCSV, statement bool
 	var of who
-	var cursor string
+	var cursor, from, to string
 	var limit int
 	cmd := clientCmd(&cobra.Command{
 		Use: "history", Short: "Show or export an account's history, with prices and fees",
@@ -29,19 +29,30 @@ it passed through, so add up only the rows whose "final" column is true.
 
 --statement exports a CSV file for spreadsheets and tax tools. It has one row for each movement,
 including fees and interest, with a signed amount in whole coins and its value in US dollars. The
-amounts add up to the account's balances, where debt is negative.`,
-		Example: "  coffer history\n  coffer history --statement > statement.csv\n  coffer history --account 5f0c9a1e7b3d2c445f0c9a1e7b3d2c44 --csv > history.csv\n  coffer history --limit 10 --json",
+amounts add up to the account's balances, where debt is negative.
+
+--from and --to limit the statement to a period, with its opening balances and its interest. Each
+takes a year, a month or a day in UTC, and both are included: --from 2024 --to 2024 is that year.
+For another time zone, give the times at which the period begins and ends, with their offset.`,
+		Example: "  coffer history\n  coffer history --statement > statement.csv\n  coffer history --statement --from 2024-04-06 --to 2025-04-05 > tax-year.csv\n  coffer history --account 5f0c9a1e7b3d2c445f0c9a1e7b3d2c44 --csv > history.csv\n  coffer history --limit 10 --json",
 		Args:    args(cobra.NoArgs),
 	}, true, of.namingLoans("history", func(ctx context.Context, s *session, _ []string) error {
 		if asCSV && s.json {
 			return usagef("--csv and --json cannot be used together")
 		}
 		if statement && (asCSV || s.json || cursor != "" || s.cmd.Flags().Changed("limit")) {
-			return usagef("--statement always exports the whole history as CSV, so it cannot be used with --csv, --json, --cursor or --limit")
+			return usagef("--statement always exports the whole history or period as CSV, so it cannot be used with --csv, --json, --cursor or --limit")
+		}
+		period, err := statementPeriod(s.cmd, statement, from, to)
+		if err != nil {
+			return err
 		}
 		c, id, err := s.accountOrOwn(ctx, of)
 		if err != nil {
 			return err
+		}
+		if period != (client.Period{}) {
+			return s.periodCSV(ctx, c, id, period)
 		}
 		if limit < 1 {
 			return usagef("--limit %d: must be at least 1 (to export all rows, use --csv without --limit)", limit)
@@ -78,6 +89,8 @@ amounts add up to the account's balances, where debt is negative.`,
 	}))
 	cmd.Flags().BoolVar(&asCSV, "csv", false, "print CSV with amounts in base units")
 	cmd.Flags().BoolVar(&statement, "statement", false, "print CSV for spreadsheets and tax tools, with signed amounts in whole coins and USD values")
+	cmd.Flags().StringVar(&from, "from", "", "first year, month or day of the statement, such as 2024, 2024-04 or 2024-04-06 (default: the start of the history)")
+	cmd.Flags().StringVar(&to, "to", "", "last year, month or day of the statement (default: now)")
 	of.flags(cmd)
 	cmd.Flags().StringVar(&cursor, "cursor", "", cursorUsage)
 	cmd.Flags().IntVar(&limit, "limit", 50, "maximum number of rows; --csv exports all rows unless this is set")
@@ -161,12 +174,49 @@ func (s *session) statementCSV(h *client.History) error {
 	if moved && !signed {
 		return errors.New("this node's release does not report balance changes: use a node with a newer release, or use --csv")
 	}
-	if h.Since > 1 {
-		fmt.Fprintf(s.cmd.ErrOrStderr(), "coffer: this node's history begins at log entry %d, so the statement may be incomplete. Another node may have a longer history\n", h.Since)
-	}
+	s.warnOfShortHistory(h)
 	lines := [][]string{client.StatementColumns}
 	for _, x := range h.Rows {
 		lines = append(lines, x.Statement()...)
+	}
+	return csv.NewWriter(s.cmd.OutOrStdout()).WriteAll(lines)
+}
+
+func (s *session) warnOfShortHistory(h *client.History) {
+	if h.Since > 1 {
+		fmt.Fprintf(s.cmd.ErrOrStderr(), "coffer: this node's history begins at log entry %d, so the statement may be incomplete. Another node may have a longer history\n", h.Since)
+	}
+}
+
+// statementPeriod reads --from and --to. It returns the zero period if neither was given.
+func statementPeriod(cmd *cobra.Command, statement bool, from, to string) (client.Period, error) {
+	for _, name := range []string{"from", "to"} {
+		switch flag := cmd.Flags().Lookup(name); {
+		case flag.Changed && !statement:
+			return client.Period{}, usagef("--%s selects the period of a statement: add --statement", name)
+		case flag.Changed && flag.Value.String() == "":
+			return client.Period{}, usagef("--%s is empty: give a date such as 2024-03-31, or leave the flag out", name)
+		}
+	}
+	period, err := client.ParsePeriod(from, to)
+	if err != nil {
+		return period, &exitError{exitUsage, err}
+	}
+	return period, nil
+}
+
+// periodCSV writes the statement of a period, which only the node can compute.
+func (s *session) periodCSV(ctx context.Context, c *client.Client, id string, period client.Period) error {
+	lines, err := c.Statement(ctx, id, period)
+	if err != nil {
+		return err
+	}
+	if period.From.IsZero() { // The node rejects a start that its history does not cover.
+		h, err := c.History(ctx, id, "", 1)
+		if err != nil {
+			return err
+		}
+		s.warnOfShortHistory(h)
 	}
 	return csv.NewWriter(s.cmd.OutOrStdout()).WriteAll(lines)
 }

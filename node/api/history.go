@@ -34,6 +34,9 @@ func (s *server) histories(api huma.API) {
 		}}},
 	}
 	huma.Register(api, op, func(ctx context.Context, in *historyInput) (*historyReply, error) {
+		if in.period {
+			return nil, s.answer(s.problem(ledger.Malformed, "the history does not take from or to: use /v1/accounts/ID/statement for a period"))
+		}
 		csv := wantsCSV(in.Accept)
 		v, h, err := s.accountHistory(ctx, in)
 		if err != nil {
@@ -53,7 +56,9 @@ func (s *server) histories(api huma.API) {
 		if in.whole {
 			out.Next, limit = "", 0
 		}
-		out.Body = func(ctx huma.Context) { s.export(ctx, v, in, limit, client.HistoryColumns, historyLines) }
+		out.Body = func(ctx huma.Context) {
+			s.export(ctx, in.ID, client.HistoryColumns, s.rowLines(v, in, limit, historyLines))
+		}
 		return out, nil
 	})
 }
@@ -65,12 +70,14 @@ type historyInput struct {
 	Limit  int    `query:"limit" minimum:"1" maximum:"200" default:"50"`
 	Accept string `header:"Accept" doc:"Set this to text/csv to receive CSV."`
 
-	whole bool // no limit was asked for
+	whole  bool // no limit was asked for
+	period bool // from or to was given
 }
 
 // Resolve notes what the library hides behind the default.
 func (in *historyInput) Resolve(ctx huma.Context) []error {
 	in.whole = ctx.Query("limit") == ""
+	in.period = ctx.Query("from") != "" || ctx.Query("to") != ""
 	return nil
 }
 

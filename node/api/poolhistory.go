@@ -21,7 +21,8 @@ const (
 type poolHistoryInput struct {
 	ReadInput
 	ID   string    `path:"id"`
-	From time.Time `query:"from" doc:"The start of the first interval. The default is 720 intervals ago, which is 30 days with a step of 1h." example:"2026-01-01T00:00:00Z"`
+	From time.Time `query:"from" doc:"The start of the first interval. The default is 720 intervals before to, which is 30 days with a step of 1h." example:"2026-01-01T00:00:00Z"`
+	To   time.Time `query:"to" doc:"The time before which the points end. The default is now." example:"2026-02-01T00:00:00Z"`
 	Step string    `query:"step" doc:"The interval between points, from 1m to 720h. The node keeps one point per minute for the last day, and one per hour before that." default:"1h" example:"24h"`
 }
 
@@ -34,14 +35,17 @@ func (s *server) poolHistory(_ context.Context, v view, in *poolHistoryInput) (*
 	if err != nil || step < time.Minute || step > maxStep {
 		return nil, s.problem(ledger.Malformed, "step "+typed.Shown(in.Step)+": expected a duration from 1m to 720h, such as 1h")
 	}
-	from := in.From
+	from, end := in.From, v.now()
+	if !in.To.IsZero() && in.To.Before(end) {
+		end = in.To
+	}
 	if from.IsZero() {
-		from = v.now().Add(-720 * step)
+		from = end.Add(-720 * step)
 	}
 	if first := at(v.Genesis.Millis); from.Before(first) {
 		from = first
 	}
-	if v.now().Sub(from)/step > maxPoints {
+	if end.Sub(from)/step > maxPoints {
 		return nil, s.problem(ledger.Malformed, fmt.Sprintf("from and step select more than %d points: use a longer step or a later start", maxPoints))
 	}
 	rs, err := s.history.Markets(uint64(from.UnixMilli()), uint64(step.Milliseconds()))
@@ -50,6 +54,9 @@ func (s *server) poolHistory(_ context.Context, v view, in *poolHistoryInput) (*
 	}
 	out := &client.PoolHistory{Since: s.history.Since(), Points: []client.PoolPoint{}}
 	for _, r := range rs {
+		if !in.To.IsZero() && !at(r.Millis).Before(in.To) {
+			break
+		}
 		if i := slices.IndexFunc(r.Markets, func(m history.Market) bool { return m.Pool == id }); i >= 0 {
 			m := r.Markets[i]
 			out.Points = append(out.Points, client.PoolPoint{

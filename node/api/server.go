@@ -186,7 +186,7 @@ func (s *server) newAPI(cfg Config, title string, gate *admission.Gate) (*routeT
 
 // exposed are the headers of answers that pages may read.
 var exposed = strings.Join([]string{
-	"Location", "Retry-After", "X-Next-Cursor", "X-As-Of", headerLimit, headerRemaining, headerReset,
+	"Location", "Retry-After", "X-Next-Cursor", "X-As-Of", "X-Period", headerLimit, headerRemaining, headerReset,
 }, ", ")
 
 // cors lets every page read, and send what headers it likes: there are no credentials to

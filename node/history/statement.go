@@ -5,6 +5,7 @@ import (
 	"maps"
 	"math/big"
 	"slices"
+	"time"
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/admission"
@@ -26,6 +27,11 @@ type Step struct {
 	Record
 	Movements []Movement
 	Current   bool // it is no record, but what has happened since the account's last movements
+
+	// Boundary marks the start or the end of a Period, which is no record either. Its interest is
+	// interpolated, and IndexDistance is the time to the nearest recorded index. If that is 0, it is exact.
+	Boundary      bool
+	IndexDistance time.Duration
 }
 
 // Statement calls yield with the steps of an account, newest first, until it returns false. The
@@ -41,11 +47,10 @@ func (s *Store) Statement(ctx context.Context, v *ledger.State, account ledger.A
 
 // statement also returns the opening balance, if it came that far.
 func (s *Store) statement(ctx context.Context, v *ledger.State, account ledger.AccountID, below uint64, yield func(Step) bool) ([]Movement, error) {
-	losses, err := s.Find(ByName(eventSocialised), 0, maxLosses)
+	w, err := s.newWalk(account)
 	if err != nil {
 		return nil, err
 	}
-	w := &walk{store: s, account: account, losses: losses, readers: map[Key]*reader{}, unexplained: tally{}}
 	var step Step
 	found := true
 	if below == 0 {
@@ -57,9 +62,7 @@ func (s *Store) statement(ctx context.Context, v *ledger.State, account ledger.A
 		return nil, err
 	}
 	for {
-		for _, m := range step.Movements {
-			w.unexplained.of(m.Asset).sub(m.Balance, m.Amount)
-		}
+		w.explain(step)
 		limit := step.Height
 		if step.Current {
 			limit++
@@ -95,7 +98,22 @@ type walk struct {
 	account     ledger.AccountID
 	losses      []Record // that socialised a loss, newest first
 	readers     map[Key]*reader
-	unexplained tally // the current balances, less the movements so far
+	unexplained tally       // the current balances, less the movements so far
+	boundaries  []*boundary // of a period, that the walk has not passed yet, newest first
+}
+
+func (s *Store) newWalk(account ledger.AccountID) (*walk, error) {
+	losses, err := s.Find(ByName(eventSocialised), 0, maxLosses)
+	if err != nil {
+		return nil, err
+	}
+	return &walk{store: s, account: account, losses: losses, readers: map[Key]*reader{}, unexplained: tally{}}, nil
+}
+
+func (w *walk) explain(step Step) {
+	for _, m := range step.Movements {
+		w.unexplained.of(m.Asset).sub(m.Balance, m.Amount)
+	}
 }
 
 func (w *walk) newest(k Key, below uint64) (Record, bool, error) {
@@ -110,15 +128,9 @@ func (w *walk) current(v *ledger.State) (Step, error) {
 	step := Step{Record: Record{Height: v.Height, Millis: v.Millis}, Current: true}
 	holdings := holdingsOf(v, w.account)
 	for _, asset := range slices.Sorted(maps.Keys(holdings)) {
-		p, _ := v.Pools.Get(asset)
-		if m, code := v.Market(asset); code == ledger.OK {
-			p = m.Pool // accrued until now
-		}
-		now := HoldingChange{
-			Asset: asset, Before: holdings[asset], SupplyIndex: p.SupplyIndex.String(), BorrowIndex: p.BorrowIndex.String(), Price: priceOf(v, asset),
-		}
+		now := currentValue(v, asset, holdings[asset])
 		w.unexplained[asset] = now.value(now.Before)
-		interest, err := w.interest(KindAccruedInterest, now, v.Height+1)
+		interest, err := w.interest(KindAccruedInterest, now, v.Height, v.Height+1)
 		if err != nil {
 			return Step{}, err
 		}
@@ -137,23 +149,46 @@ func (w *walk) current(v *ledger.State) (Step, error) {
 	return step, nil
 }
 
-// step is the newest one below a LogIndex: a record of the account, or one that socialised a loss.
+// currentValue returns a holding with the indexes and the price of the state v.
+func currentValue(v *ledger.State, asset string, h Holding) HoldingChange {
+	p, _ := v.Pools.Get(asset)
+	if m, code := v.Market(asset); code == ledger.OK {
+		p = m.Pool // accrued until now
+	}
+	return HoldingChange{Asset: asset, Before: h, SupplyIndex: p.SupplyIndex.String(), BorrowIndex: p.BorrowIndex.String(), Price: priceOf(v, asset)}
+}
+
+// step is the newest one below a LogIndex.
 func (w *walk) step(below uint64) (Step, bool, error) {
-	r, found, err := w.newest(ByAccount(w.account), below)
-	if err != nil || !found { // Without an earlier record, its share of a loss is unknown too.
+	r, found, err := w.next(below)
+	if err != nil || !found {
 		return Step{}, false, err
 	}
-	if i := slices.IndexFunc(w.losses, func(l Record) bool { return l.Height < below }); i >= 0 && w.losses[i].Height > r.Height {
-		r = w.losses[i]
+	step, err := w.stepOf(r)
+	return step, err == nil, err
+}
+
+// next is the record of the newest step below a LogIndex: one of the account, or one that socialised a loss.
+func (w *walk) next(below uint64) (Record, bool, error) {
+	r, found, err := w.newest(ByAccount(w.account), below)
+	if err != nil || !found && len(w.boundaries) == 0 { // Without an earlier holding, its share of a loss is unknown too.
+		return Record{}, false, err
 	}
+	if i := slices.IndexFunc(w.losses, func(l Record) bool { return l.Height < below }); i >= 0 && w.losses[i].Height > r.Height {
+		return w.losses[i], true, nil
+	}
+	return r, found, nil
+}
+
+func (w *walk) stepOf(r Record) (Step, error) {
 	step := Step{Record: r}
 	for _, h := range r.Holdings {
 		if h.Account != w.account {
 			continue
 		}
-		interest, err := w.interest(KindInterest, h, r.Height)
+		interest, err := w.interest(KindInterest, h, r.Height, r.Height)
 		if err != nil {
-			return Step{}, false, err
+			return Step{}, err
 		}
 		step.Movements = append(step.Movements, interest...)
 	}
@@ -163,7 +198,7 @@ func (w *walk) step(below uint64) (Step, bool, error) {
 		}
 		last, _, err := w.lastChange(e.Event.Asset, r.Height)
 		if err != nil {
-			return Step{}, false, err
+			return Step{}, err
 		}
 		if loss := e.lossOf(last.After); loss.Sign() != 0 {
 			step.add(Movement{Kind: KindSocialisedLoss, Asset: e.Event.Asset, Amount: loss, Price: e.Low})
@@ -172,7 +207,7 @@ func (w *walk) step(below uint64) (Step, bool, error) {
 	for _, m := range r.movements(w.account) {
 		step.add(m)
 	}
-	return step, true, nil
+	return step, nil
 }
 
 // add appends a movement. Rounding becomes part of the interest on the same balance, if there is any,
@@ -194,26 +229,30 @@ func (s *Step) add(m Movement) {
 }
 
 // lastChange is the account's newest change in an asset below a LogIndex, with its own LogIndex.
-// That is 0 if there is none.
+// A boundary counts as a change. If there is none, the change is zero.
 func (w *walk) lastChange(asset string, below uint64) (HoldingChange, uint64, error) {
 	r, _, err := w.newest(byHolding(w.account, asset), below)
+	for _, b := range w.boundaries {
+		if h, held := b.holdings[asset]; held && r.Height <= b.height && b.height < below {
+			return h, b.height, err
+		}
+	}
 	h, _ := r.holding(w.account, asset)
 	return h, r.Height, err
 }
 
 // interest is what the holding before a change has earned and cost since its last change below a
-// LogIndex. It is unknown if records are missing in between.
-func (w *walk) interest(kind string, now HoldingChange, below uint64) ([]Movement, error) {
+// LogIndex. The indexes of now include the losses through the LogIndex at. The interest is unknown
+// if records are missing in between.
+func (w *walk) interest(kind string, now HoldingChange, at, below uint64) ([]Movement, error) {
 	last, since, err := w.lastChange(now.Asset, below)
-	if err != nil || since == 0 || last.After != now.Before {
+	if err != nil || last.Asset == "" || last.After != now.Before {
 		return nil, err
 	}
 	grown := now.value(now.Before).minus(last.value(last.After))
 	for _, l := range w.losses {
 		for _, e := range l.Entries {
-			// A loss in the command of a change counts as before it: the change has the lowered index.
-			inBetween := since < l.Height && (l.Height < below || l.Height == below && kind == KindInterest)
-			if inBetween && lowersIndex(e.Event.Name) && e.Event.Asset == now.Asset {
+			if since < l.Height && l.Height <= at && lowersIndex(e.Event.Name) && e.Event.Asset == now.Asset {
 				grown.sub(Supplied, e.lossOf(last.After))
 			}
 		}

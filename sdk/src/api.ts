@@ -180,7 +180,7 @@ export interface paths {
         };
         /**
          * Download an account statement as CSV
-         * @description The statement is meant for spreadsheets and tax tools. It has one row for each balance change, newest first, with a signed amount in whole coins and its value in US dollars. The amounts add up to the account's balances. Debt is negative.
+         * @description The statement is meant for spreadsheets and tax tools. It has one row for each balance change, newest first, with a signed amount in whole coins and its value in US dollars. The amounts add up to the account's balances. Debt is negative. With `from` or `to`, it has the opening balances, movements and interest of that period. The status is 503 if this node's history does not cover the period.
          */
         get: operations["get-account-statement"];
         put?: never;
@@ -5540,6 +5540,10 @@ export interface operations {
                 wait?: string;
                 /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
                 consistency?: string;
+                /** @description The first year, month or day of the period in UTC, or the time at which it begins. The default is the start of the history. */
+                from?: string;
+                /** @description The last year, month or day of the period in UTC, or the time before which it ends. The default is now. */
+                to?: string;
             };
             header?: never;
             path: {
@@ -5556,6 +5560,7 @@ export interface operations {
                     "Content-Disposition"?: string;
                     "Content-Type"?: string;
                     "X-As-Of"?: number;
+                    "X-Period"?: string;
                     [name: string]: unknown;
                 };
                 content: {
@@ -7652,8 +7657,10 @@ export interface operations {
                 wait?: string;
                 /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
                 consistency?: string;
-                /** @description The start of the first interval. The default is 720 intervals ago, which is 30 days with a step of 1h. */
+                /** @description The start of the first interval. The default is 720 intervals before to, which is 30 days with a step of 1h. */
                 from?: string;
+                /** @description The time before which the points end. The default is now. */
+                to?: string;
                 /** @description The interval between points, from 1m to 720h. The node keeps one point per minute for the last day, and one per hour before that. */
                 step?: string;
             };

@@ -181,6 +181,8 @@ interface Call {
   patience?: number
   /** A successful answer is a CSV file, which is returned as text. */
   csv?: boolean
+  /** The CSV file must be limited to a period, which nodes of 0.3.0 ignore. */
+  period?: boolean
 }
 
 /** Nothing that a node answers is larger. */
@@ -191,7 +193,8 @@ export async function admitted(link: Link, node: string, post: boolean, signal?:
   for (let wait = link.traffic.admit(node, post); wait > 0; wait = link.traffic.admit(node, post)) await pause(wait, signal)
 }
 
-async function fetchOnce<T>(link: Link, node: string, path: string, { body, signal, patience = 10_000, csv }: Call): Promise<T> {
+async function fetchOnce<T>(link: Link, node: string, path: string, call: Call): Promise<T> {
+  const { body, signal, patience = 10_000, csv, period } = call
   await admitted(link, node, body !== undefined, signal)
   const late = AbortSignal.timeout(patience)
   const end = signal ? AbortSignal.any([signal, late]) : late
@@ -200,15 +203,20 @@ async function fetchOnce<T>(link: Link, node: string, path: string, { body, sign
     Object.assign(init, { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(body) })
   let answer: Response
   let out: unknown
+  let file: string | undefined
   try {
     answer = await fetch(node + path, init)
     link.traffic.observe(node, body !== undefined, answer)
     const whole = await bounded(answer, end)
-    if (csv && answer.ok && answer.headers.get('Content-Type')?.startsWith('text/csv')) return whole as T
-    out = answer.status === 429 ? rateLimited(answer, whole) : JSON.parse(whole)
+    if (csv && answer.ok && answer.headers.get('Content-Type')?.startsWith('text/csv')) file = whole
+    else out = answer.status === 429 ? rateLimited(answer, whole) : JSON.parse(whole)
   } catch (cause) {
     signal?.throwIfAborted()
     throw new CofferError('NO_ANSWER', `${node} did not respond`, { node, cause })
+  }
+  if (file !== undefined) {
+    if (!period || answer.headers.has('X-Period')) return file as T
+    throw new CofferError('UNAVAILABLE', `${node} runs a release that cannot limit a statement to a period`, { node, retryable: true })
   }
   if (answer.ok && !csv && typeof out === 'object' && out !== null) return out as T
   const problem = out as Partial<Schemas['Problem']> | null
@@ -507,9 +515,23 @@ export function activities(
   return read(c, '/v1/accounts/{id}/activities', { id, ...page })
 }
 
-/** An account's movements as a CSV file for people and tax tools: signed whole coins that add up to its balances, and values in USD. */
-export function statement(c: Coffer, id: string, signal?: AbortSignal): Promise<string> {
-  return ask(c, `/v1/accounts/${encodeURIComponent(id)}/statement?minIndex=${c.link.seen}`, { signal, patience: 60_000, csv: true })
+/**
+ * An account's movements as a CSV file for people and tax tools: signed whole coins that add up to its balances, and values in USD.
+ *
+ * `from` and `to` limit it to a period, with its opening balances and its interest. Each is a year, month or day in UTC, such as
+ * `'2024'` or `'2024-03-31'`, and both are included. A `Date` is an instant, so the period ends just before it. If no node's history
+ * covers the period, the error is UNAVAILABLE.
+ */
+export function statement(
+  c: Coffer,
+  id: string,
+  options: AbortSignal | { from?: string | Date | undefined; to?: string | Date | undefined; signal?: AbortSignal | undefined } = {},
+): Promise<string> {
+  const { from, to, signal } = 'aborted' in options ? { from: undefined, to: undefined, signal: options } : options
+  const query = new URLSearchParams({ minIndex: String(c.link.seen) })
+  for (const [name, date] of Object.entries({ from, to })) if (date) query.set(name, date instanceof Date ? date.toISOString() : date)
+  const call = { signal, patience: 60_000, csv: true, period: Boolean(from || to) }
+  return ask(c, `/v1/accounts/${encodeURIComponent(id)}/statement?${query}`, call)
 }
 
 /** What a payout waits for, or why a request was refused. */

@@ -146,6 +146,10 @@ func (c *Client) do(ctx context.Context, method, path string, body []byte, out a
 		p.Status = a.StatusCode
 		return a.StatusCode, p
 	}
+	if raw, ok := out.(*rawAnswer); ok {
+		raw.header, raw.body = a.Header, b
+		return a.StatusCode, nil
+	}
 	if err := json.Unmarshal(b, out); err != nil {
 		return a.StatusCode, fmt.Errorf("decode response from %s%s: %w", c.name, path, err)
 	}
