@@ -444,7 +444,9 @@ func (s *server) renderRequest(ctx context.Context, in *renderInput) (*reply[cli
 	} else {
 		c.Account = address.AccountID(v.ClusterName(), signer)
 	}
-	b.Amount = v.resolveMax(c, b.Amount)
+	if !b.FeeOnTop { // A fee cannot be added to max.
+		b.Amount = v.resolveMax(c, b.Amount)
+	}
 	g := v.Grammar()
 	for _, f := range []struct {
 		name, text, pool, units string
@@ -475,6 +477,9 @@ func (s *server) renderRequest(ctx context.Context, in *renderInput) (*reply[cli
 		if *f.at, err = typed.Address(f.text, signing...); err != nil {
 			return nil, s.problem(ledger.Malformed, f.name+": "+err.Error())
 		}
+	}
+	if err := s.addFee(ctx, v, c, &b); err != nil {
+		return nil, err
 	}
 	c.CollateralPool, c.Collateral = b.CollateralPool, g.Amount(b.CollateralPool, b.Collateral)
 	c.Outflow, c.On = b.Outflow, b.On
@@ -639,6 +644,7 @@ func (s *server) previewRequest(ctx context.Context, in *previewInput) (*reply[c
 	}
 	if o, ok := after.newest(v); ok {
 		out.Gross, out.ExpectedAfterCaps = o.Gross.String(), atOrNil(after.ExpectedAfterCaps(o))
+		out.MinNet = minus(o.Gross, o.MaxFee).String()
 		if fee, _, code := s.quoteFor(ctx, v, o.Asset, o.To, o.Gross); code == ledger.OK {
 			out.Fee, out.Net = fee.String(), minus(o.Gross, fee).String()
 		}

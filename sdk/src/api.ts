@@ -3580,6 +3580,8 @@ export interface components {
             liquidationPenaltyBps?: number;
             /** @description The terms that Open loan would set. */
             loan?: components["schemas"]["Loan"];
+            /** @description The least that the destination would receive if the fee rises before the payout is sent, in base units: gross minus the maximum fee. */
+            minNet?: string;
             /** @description The amount that the destination would receive, in base units: gross minus fee. */
             net?: string;
             /** @description The offer that Repay with collateral would place, with the result of filling it now. */
@@ -3858,6 +3860,8 @@ export interface components {
              * @description The request's expiry. The default is 5 minutes after the current ledger time.
              */
             expires?: string;
+            /** @description For Borrow, Withdraw and Open loan, add the maximum fee to the amount, so that the destination receives at least amount. It also receives the unused part of the maximum fee. A payment link with an amount implies this. */
+            feeOnTop?: boolean;
             /** @description The maximum fee, in base units. For Liquidate, it is in the collateral asset. The default is the node's suggestion. */
             maxFee?: string;
             /** @description For Repay with collateral, the least debt that one whole coin of collateral must repay, in base units. By default, there is no limit. */

@@ -38,6 +38,7 @@ const coins = new Map<string, readonly string[]>([
   ...words('minPrice salePrice').map(f => [f, ['pool']] as [string, string[]]),
   ...words('treasuryBalance interestIncome feeIncome gasCosts losses insuranceShare').map(f => [f, ['pool']] as [string, string[]]),
   ...words('paidByVotes heldForFloat firstLossReserve payable repaidFromSupply badDebtShare').map(f => [f, ['pool']] as [string, string[]]),
+  ['minNet', ['pool']],
   ['cost', ['coinPool']],
   ['sold', ['collateralPool']],
   ...words('repaid requested').map(f => [f, ['debtPool']] as [string, string[]]),

@@ -20,6 +20,16 @@ type Payee struct {
 	tokens string // the amount of that token, in whole tokens
 }
 
+// ErrLinkAmount is the error of a payment link with an amount, where the payout has no fixed amount.
+var ErrLinkAmount = errors.New("the payment link asks for an amount, but this payout is a whole balance minus the payout fee, which may be less: enter only the address")
+
+// NamesAmount reports whether text is a valid payment link for a chain (a CAIP-2 ID) that asks for
+// an amount. The payee expects that amount in full, so the payout fee must be added to it.
+func NamesAmount(text, chain string) bool {
+	p, err := ReadPayee(text, chain)
+	return err == nil && strings.Trim(p.Asks+p.tokens, "0.") != ""
+}
+
 // Fits says why what will be sent is lost there, or not what the link asks for. units are what
 // was typed, "max" among them, and "" where no amount was; native: of the chain's
 // own coin, and not of a token.
@@ -35,7 +45,7 @@ func (p Payee) Fits(units string, native bool, decimals uint8, symbol string) er
 		return fmt.Errorf("the payment link asks for the chain's native coin, not for %s: if you mean to pay that asset, enter only the address", symbol)
 	case units == "max" || units != p.Asks:
 		asked := address.Amount{Units: p.Asks, Decimals: decimals, Symbol: symbol}
-		return fmt.Errorf("the payment link asks for %s, but you entered a different amount: enter the link's amount, or enter only the address", asked)
+		return fmt.Errorf("the payment link asks for %s, but you entered a different amount: enter the link's amount, to which the fee is then added, or enter only the address", asked)
 	}
 	return nil
 }

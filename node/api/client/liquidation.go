@@ -60,6 +60,9 @@ func (l Liquidation) command(g *address.Grammar, signer address.CAIP10) (address
 		if cmd.AutoWithdrawTo, err = typed.Address(l.AutoWithdrawTo, coll.Chain); err != nil {
 			return cmd, fmt.Errorf("%w: %w", address.ErrDestination, err)
 		}
+		if typed.NamesAmount(l.AutoWithdrawTo, coll.Chain) {
+			return cmd, fmt.Errorf("%w: %w", address.ErrDestination, typed.ErrLinkAmount)
+		}
 		fee = l.MaxFee
 	}
 	cmd.MaxFee = g.Amount(l.Collateral, fee)

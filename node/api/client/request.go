@@ -38,6 +38,10 @@ type Payout struct {
 	Amount string // "max" for the most that is possible now; unused by Claim
 	To     string // CAIP-10, or an address of the pool's chain
 	MaxFee string // "": what the node suggests now
+
+	// FeeOnTop adds the maximum fee to Amount, so that To receives at least Amount. A payment link
+	// with an amount implies it. The default of MaxFee is then close to the current fee.
+	FeeOnTop bool
 }
 
 // AccountOf is the account that a signer opens in the cluster of this client.
@@ -109,9 +113,18 @@ func (c *Client) PreparePayout(ctx context.Context, action string, signer addres
 	if _, ok := g.Pools[p.Pool]; !ok {
 		return Action{}, fmt.Errorf("unknown pool %q", p.Pool)
 	}
-	to, refused := c.destination(ctx, p.To, p.Pool, p.Amount)
+	units := p.Amount
+	if action == address.ActionClaim {
+		units = ""
+	}
+	to, refused := c.destination(ctx, p.To, p.Pool, units)
 	if to == (address.CAIP10{}) {
 		return Action{}, refused
+	}
+	if p.FeeOnTop || typed.NamesAmount(p.To, to.Chain()) {
+		if p.Amount, p.MaxFee, err = c.addFee(ctx, action, p.Pool, to, p.Amount, p.MaxFee); err != nil {
+			return Action{}, err
+		}
 	}
 	if p.Amount, err = c.resolveMax(ctx, action, signer, account, p); err != nil {
 		return Action{}, err
@@ -158,6 +171,9 @@ func (c *Client) destination(ctx context.Context, to, pool, units string) (addre
 	p, err := typed.ReadPayee(to, a.CAIP2)
 	if err == nil {
 		err = p.FitsAsset(units, a.Token, a.Decimals, a.Symbol)
+	}
+	if err == nil && units == "" && typed.NamesAmount(to, a.CAIP2) {
+		err = typed.ErrLinkAmount
 	}
 	if err == nil {
 		return p.CAIP10, nil
@@ -221,6 +237,10 @@ type LoanTerms struct {
 
 	AutoReturn    bool   // the collateral goes to RefundTo once the debt is repaid (rules version 3)
 	OverpaymentTo string // with AutoReturn: CAIP-10, or an address of the pool's chain; "": it stays in the account
+
+	// FeeOnTop adds the maximum fee to Amount, so that To receives at least Amount. A payment link
+	// with an amount implies it.
+	FeeOnTop bool
 }
 
 // PrepareLoan prepares Open loan for the signer's next free loan.
@@ -234,6 +254,15 @@ func (c *Client) PrepareLoan(ctx context.Context, signer address.CAIP10, t LoanT
 			return Action{}, fmt.Errorf("unknown pool %q", pool)
 		}
 	}
+	to, refused := c.destination(ctx, t.To, t.Pool, t.Amount)
+	if to == (address.CAIP10{}) {
+		return Action{}, refused
+	}
+	if t.FeeOnTop || typed.NamesAmount(t.To, to.Chain()) {
+		if t.Amount, t.MaxFee, err = c.addFee(ctx, address.ActionOpenLoan, t.Pool, to, t.Amount, t.MaxFee); err != nil {
+			return Action{}, err
+		}
+	}
 	if t.MaxFee == "" {
 		quote, err := c.PayoutFee(ctx, t.Pool, t.To, t.Amount)
 		if err != nil {
@@ -242,14 +271,11 @@ func (c *Client) PrepareLoan(ctx context.Context, signer address.CAIP10, t LoanT
 		t.MaxFee = quote.Suggested
 	}
 	cmd := address.Command{
-		Action: address.ActionOpenLoan, Signer: signer,
+		Action: address.ActionOpenLoan, Signer: signer, To: to,
 		Collateral: g.Amount(t.CollateralPool, t.Collateral), CollateralPool: t.CollateralPool,
 		Amount: g.Amount(t.Pool, t.Amount), Pool: t.Pool, MaxFee: g.Amount(t.Pool, t.MaxFee),
 	}
-	var refused, back error
-	if cmd.To, refused = c.destination(ctx, t.To, t.Pool, t.Amount); cmd.To == (address.CAIP10{}) {
-		return Action{}, refused
-	}
+	var back error
 	if cmd.RefundTo, back = c.destination(ctx, t.RefundTo, t.CollateralPool, ""); cmd.RefundTo == (address.CAIP10{}) {
 		return Action{}, back
 	}

@@ -59,6 +59,8 @@ type RenderRequest struct {
 	Expires        time.Time `json:"expires,omitzero" doc:"The request's expiry. The default is 5 minutes after the current ledger time."`
 	Scheme         string    `json:"scheme,omitempty" doc:"The signature scheme that the signer will use. With eip712, the response includes typedData." example:"eip712"`
 
+	FeeOnTop bool `json:"feeOnTop,omitempty" doc:"For Borrow, Withdraw and Open loan, add the maximum fee to the amount, so that the destination receives at least amount. It also receives the unused part of the maximum fee. A payment link with an amount implies this."`
+
 	Offer        uint64    `json:"offer,omitempty" doc:"For Cancel offer and Fill offer, the offer's number."`
 	DiscountBps  uint64    `json:"discountBps,omitempty" doc:"For Repay with collateral, the discount on the oracle price, in basis points: 100 is 1%."`
 	MinPrice     string    `json:"minPrice,omitempty" doc:"For Repay with collateral, the least debt that one whole coin of collateral must repay, in base units. By default, there is no limit."`
@@ -98,6 +100,8 @@ type Preview struct {
 	Net    string  `json:"net,omitempty" doc:"The amount that the destination would receive, in base units: gross minus fee."`
 	Before *Health `json:"before,omitempty"`
 	After  *Health `json:"after,omitempty" doc:"The account's health after the request. For Open loan, it assumes that the collateral has arrived and the loan has been granted."`
+
+	MinNet string `json:"minNet,omitempty" doc:"The least that the destination would receive if the fee rises before the payout is sent, in base units: gross minus the maximum fee."`
 
 	ExpectedAfterCaps *time.Time `json:"expectedAfterCaps,omitempty" doc:"The time at which the outflow caps are expected to let the payout pass. It is an estimate, and is absent if the payout does not have to wait for a cap."`
 	RepaidFromSupply  string     `json:"repaidFromSupply,omitempty" doc:"For Borrow, the account's own supply of the asset that would repay debt immediately, in base units."`
