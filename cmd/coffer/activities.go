@@ -20,7 +20,7 @@ first. Each row shows the status, the confirmations and anything that you need t
 topping up a deposit that is below the minimum.
 
 In JSON, the status is action_required, processing, confirming, active, completed, failed or
-expired.`,
+expired. A credited deposit or repayment can remain active there.`,
 		Example: "  coffer activities\n  coffer activities --account 5f0c9a1e7b3d2c445f0c9a1e7b3d2c44 --json",
 		Args:    args(cobra.NoArgs),
 	}, true, of.namingLoans("activities", func(ctx context.Context, s *session, _ []string) error {
@@ -64,7 +64,7 @@ func pageRows(p *printer, next string, since uint64) {
 func activityRow(p *printer, x client.Activity) {
 	confirmations := "–"
 	if x.Required > 0 {
-		confirmations = fmt.Sprintf("%d/%d", x.Confirmations, x.Required)
+		confirmations = fmt.Sprintf("%d/%d", min(x.Confirmations, x.Required), x.Required)
 	}
 	reference := x.TxID
 	switch {
@@ -87,6 +87,18 @@ func activityRow(p *printer, x client.Activity) {
 			todo = fmt.Sprintf("each deposit must be at least %s (smaller ones are not added up): %s", exact(x.Shortfall.Minimum, decimals, symbol), todo)
 		}
 	}
-	p.row(x.Time.Format(time.RFC3339), eventLabel(x.Kind), unrounded(x.Amount, x.Decimals, x.Symbol), statuses.of(x.Status), confirmations)
+	p.row(x.Time.Format(time.RFC3339), eventLabel(x.Kind), unrounded(x.Amount, x.Decimals, x.Symbol), activityStatus(x), confirmations)
 	p.under(reference, todo)
+}
+
+// activityStatus names the status of an activity. The API calls a credited deposit or repayment
+// active, but nothing more happens to it once it is final.
+func activityStatus(x client.Activity) string {
+	switch {
+	case x.State != "CREDITED" || x.Status != "active":
+		return statuses.of(x.Status)
+	case x.Confirmations < x.Required:
+		return "confirming"
+	}
+	return "completed"
 }

@@ -26,8 +26,9 @@ func newRepayCmd() *cobra.Command {
 	cmd := clientCmd(&cobra.Command{
 		Use: "repay [AMOUNT] ASSET", Short: "Show how much to send, and where, to repay a debt",
 		Long: `You repay a debt by sending coins to the account's repay address, so this command signs nothing.
-Without AMOUNT, it shows the amount that clears the debt. That amount includes interest and network
-fees, and takes into account repayments that are already on their way. Any surplus is supplied.
+Without AMOUNT, it shows the amount that clears the debt, less any repayments that are already on
+their way. The amount allows for network fees, and for interest at the pool's highest rate during
+the hour in which you can send it and until it is credited. Any surplus is supplied.
 
 To repay a simple loan, pass its ID to --account. Otherwise the command lists the wallet's open
 simple loans on standard error, with the command that repays each.
@@ -80,6 +81,9 @@ To repay from the account's own supply, use coffer repay-from-supply.`,
 				p.row("send", send+" within an hour to clear the debt")
 			default:
 				quoteRows(p, "send", "to clear the debt", out.Quote, asset.Decimals, asset.Symbol)
+				if !onItsWayInFull(out.Quote) {
+					p.row("  interest", "included until the repayment is credited, at the pool's highest rate")
+				}
 			}
 			p.row("to", out.Address.Pay())
 		})
