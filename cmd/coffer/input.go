@@ -87,6 +87,9 @@ func payTo(flag, to string, a client.Asset, amount string) (string, error) {
 	if err == nil {
 		err = p.FitsAsset(amount, a.Token, a.Decimals, a.Symbol)
 	}
+	if err == nil && amount == "" && typed.NamesAmount(to, a.CAIP2) {
+		err = typed.ErrLinkAmount
+	}
 	if err != nil {
 		return "", usagef("%s: %w", flag, err)
 	}

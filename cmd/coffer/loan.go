@@ -23,7 +23,7 @@ type openedLoan struct {
 func newOpenLoanCmd() *cobra.Command {
 	var with, against, collateralAsset, to, maxFee string
 	var back loanAddresses
-	var yes bool
+	var yes, feeOnTop bool
 	cmd := clientCmd(&cobra.Command{
 		Use: "open-loan AMOUNT ASSET", Short: "Open a simple loan, which needs only one signature",
 		Long: `Opens a new account with the loan terms that you sign, and prints its collateral and repayment
@@ -36,7 +36,7 @@ late is refunded. To repay, send the amount that you owe to the repayment addres
 
 With --return-to, the collateral is returned to that address automatically once the debt is repaid,
 and any overpayment goes to --overpayment-to. With --refund-to instead, both stay in the account
-until you withdraw them.`,
+until you withdraw them.` + feeOnTopHelp,
 		Example: `  coffer open-loan 15000 usdt.eth --collateral 0.5 --collateral-asset btc \
     --to 0x71C7656EC7ab88b098defB751B7401B5f6d8976F --return-to bcrt1q…`,
 		Args: args(cobra.ExactArgs(2)),
@@ -67,6 +67,9 @@ until you withdraw them.`,
 		if t.To, err = payTo("--to", to, asset, t.Amount); err != nil {
 			return err
 		}
+		if t.FeeOnTop, err = s.putsFeeOnTop(feeOnTop, to, t.Amount, asset); err != nil {
+			return err
+		}
 		if err := back.read(&t, asset, collateral); err != nil {
 			return err
 		}
@@ -91,9 +94,9 @@ until you withdraw them.`,
 		}
 		r, err := s.send(ctx, c, signer, nil, action, preview, yes)
 		if err != nil {
-			return later(explain(err, asset))
+			return later(s.explainFeeOnTop(explain(err, asset), action.Command, asset))
 		}
-		ctx, cancel := context.WithTimeout(s.cmd.Context(), s.timeout) // The time spent reading the terms does not count.
+		ctx, cancel := s.startTimeout()
 		defer cancel()
 		acc, err := c.Account(ctx, r.Account)
 		if err != nil {
@@ -129,6 +132,7 @@ until you withdraw them.`,
 	f.StringVar(&back.overpaymentTo, "overpayment-to", "", "address that receives an overpayment, or none to keep it in the account; requires --return-to (default: the address in --to)")
 	f.StringVar(&back.refundTo, "refund-to", "", "address to which the collateral is refunded only if the loan is not granted; an alternative to --return-to")
 	f.StringVar(&maxFee, "max-fee", "", "maximum payout fee, in the borrowed asset (default: the node's suggestion)")
+	f.BoolVar(&feeOnTop, "fee-on-top", false, feeOnTopUsage)
 	f.BoolVar(&yes, "yes", false, yesUsage)
 	return cmd
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -58,6 +59,44 @@ func (s *session) checkPayee(c *client.Client, caip10 string) error {
 		return err
 	}
 	return s.checkPayees(c, &address.Command{To: to})
+}
+
+const feeOnTopUsage = "add the maximum fee to the amount, so that the payee receives at least AMOUNT"
+
+// feeOnTopHelp ends the help of the commands that have --fee-on-top.
+const feeOnTopHelp = `
+
+With --fee-on-top, or if --to is a payment link with an amount, the maximum fee is added to AMOUNT.
+The payee receives AMOUNT plus any part of the maximum fee that is not needed.`
+
+// putsFeeOnTop reports whether the fee is added to an amount, which the flag or a payment link in
+// --to can ask for. If so, it records the amount for the preview and for a repeated command.
+func (s *session) putsFeeOnTop(flag bool, to, units string, a client.Asset) (bool, error) {
+	if !flag && !typed.NamesAmount(to, a.CAIP2) {
+		return false, nil
+	}
+	if units == typed.Max {
+		return false, usagef("--fee-on-top: %w", client.ErrFeeOnTop)
+	}
+	s.payeeAmount = units
+	return true, nil
+}
+
+// showFeeOnTop explains why a request names more than the amount that was typed.
+func (s *session) showFeeOnTop(cmd address.Command, a client.Asset) {
+	if s.payeeAmount != "" {
+		s.previewLine("Payee receives", "at least "+unrounded(s.payeeAmount, a.Decimals, a.Symbol))
+		s.previewLine("Fee on top", unrounded(cmd.MaxFee.Units, a.Decimals, a.Symbol)+", of which the payee receives any unused part")
+	}
+}
+
+// explainFeeOnTop names the fee in the rejection of a request to whose amount it was added.
+func (s *session) explainFeeOnTop(err error, cmd address.Command, a client.Asset) error {
+	if _, rejected := errors.AsType[*client.Problem](err); !rejected || s.payeeAmount == "" {
+		return err
+	}
+	return fmt.Errorf("%w\nThe requested amount is %s for the payee plus a maximum fee of %s (see --max-fee)",
+		err, unrounded(s.payeeAmount, a.Decimals, a.Symbol), unrounded(cmd.MaxFee.Units, a.Decimals, a.Symbol))
 }
 
 // warn prints a line for people on standard error, where it does not disturb scripts.

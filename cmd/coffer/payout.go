@@ -25,6 +25,8 @@ type payout struct {
 	maxFee string
 	yes    bool
 	paid   bool
+
+	feeOnTop bool
 }
 
 func (o *payout) flags(cmd *cobra.Command) {
@@ -34,6 +36,11 @@ func (o *payout) flags(cmd *cobra.Command) {
 	f.StringVar(&o.maxFee, "max-fee", "", "maximum payout fee, in the asset that is paid out (default: the node's suggestion)")
 	f.BoolVar(&o.yes, "yes", false, yesUsage)
 	f.BoolVar(&o.paid, "until-paid", false, "wait until the payout is final on its chain (see --timeout)")
+	verboseFlag(cmd)
+	if o.action == address.ActionBorrow || o.action == address.ActionWithdraw {
+		f.BoolVar(&o.feeOnTop, "fee-on-top", false, feeOnTopUsage)
+		cmd.Long += feeOnTopHelp + " The default of\n--max-fee is then close to the current fee. If the fee rises above it, the payout waits."
+	}
 }
 
 // payoutHelp ends the help of borrow, withdraw and claim.
@@ -109,6 +116,9 @@ func (o *payout) run(ctx context.Context, s *session, amount, assetName string) 
 	if p.To, err = payTo("--to", o.to, asset, p.Amount); err != nil {
 		return err
 	}
+	if p.FeeOnTop, err = s.putsFeeOnTop(o.feeOnTop, o.to, p.Amount, asset); err != nil {
+		return err
+	}
 	if p.Amount == "max" {
 		if p.Amount, err = s.most(ctx, c, o.action, account, asset); errors.Is(err, errCannotBorrow) {
 			return o.settleOnly(ctx, s, c, signer, account, p, err)
@@ -148,8 +158,10 @@ func (o *payout) settleOnly(ctx context.Context, s *session, c *client.Client, s
 func (o *payout) ask(ctx context.Context, s *session, c *client.Client, signer client.Signer, action client.Action, paid, stated client.Asset) error {
 	r, err := s.send(ctx, c, signer, nil, action, s.quote(ctx, c, action, paid), o.yes)
 	if err != nil {
-		return later(explain(err, stated))
+		return later(s.explainFeeOnTop(explain(err, stated), action.Command, paid))
 	}
+	ctx, cancel := s.startTimeout()
+	defer cancel()
 	return o.result(ctx, s, c, r)
 }
 
@@ -169,7 +181,7 @@ func (o *payout) result(ctx context.Context, s *session, c *client.Client, r *cl
 	if err != nil {
 		return later(fmt.Errorf("%w\nThe request was accepted, so do not repeat it. Follow the payout with coffer outflow %d", err, r.Outflow))
 	}
-	if err := s.showOutflow(d); err != nil {
+	if err := s.showReceipt(d); err != nil {
 		return err
 	}
 	if !d.Paid && d.State != "PAID" { // of 0.1.0, which has no paid
@@ -183,6 +195,7 @@ func (s *session) quote(ctx context.Context, c *client.Client, a client.Action, 
 	return func() error {
 		preview, err := c.Preview(ctx, a)
 		if err == nil {
+			s.showFeeOnTop(a.Command, paid)
 			s.showPreview(preview, paid)
 		}
 		return err
@@ -201,6 +214,8 @@ func (s *session) showPreview(p *client.Preview, a client.Asset) {
 	}
 	if p.Fee != "" {
 		s.previewLine("Current fee", humanUp(p.Fee, a.Decimals, a.Symbol))
+	}
+	if p.Fee != "" && s.payeeAmount == "" {
 		s.previewLine("You receive", human(p.Net, a.Decimals, a.Symbol))
 	}
 	if p.ExpectedAfterCaps != nil {

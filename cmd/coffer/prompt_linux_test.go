@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -10,6 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
 )
 
@@ -34,6 +38,41 @@ func terminal(t *testing.T) (user, program *os.File) {
 	}
 	t.Cleanup(func() { program.Close() })
 	return user, program
+}
+
+// lateAnswer is the output of a command. It answers the prompt only after the command's first
+// timeout has ended.
+type lateAnswer struct {
+	paysWhenQueued
+	user       *os.File
+	endTimeout func()
+}
+
+func (a *lateAnswer) Write(text []byte) (int, error) {
+	if strings.Contains(string(text), "Sign and send?") {
+		a.endTimeout()
+		if _, err := a.user.WriteString("y\n"); err != nil {
+			return 0, err
+		}
+	}
+	return a.paysWhenQueued.Write(text)
+}
+
+func TestReadingAPromptDoesNotUseUpTheTimeout(t *testing.T) {
+	b := newBorrower(t)
+	b.Deposit(b.openAccount(), "usdt.eth", ledger.PurposeSupply, 1_000_000_000)
+	user, program := terminal(t)
+	timeout, endTimeout := context.WithCancel(t.Context())
+	defer endTimeout()
+	cmd, o := new(cobra.Command), &payout{action: address.ActionWithdraw}
+	o.flags(cmd)
+	o.to, o.paid = ethPayee, true
+	cmd.SetContext(t.Context())
+	cmd.SetIn(program)
+	cmd.SetOut(&lateAnswer{paysWhenQueued{b: b}, user, endTimeout})
+	if err := o.run(timeout, &session{cmd: cmd, timeout: time.Minute}, "100", "usdt.eth"); err != nil || timeout.Err() == nil {
+		t.Fatalf("the command ended with %v, and its first timeout with %v", err, timeout.Err())
+	}
 }
 
 // Who is asked something may press Ctrl-C, and whoever runs it may end it.

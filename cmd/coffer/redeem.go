@@ -66,6 +66,9 @@ func (s *session) redeem(ctx context.Context, w *client.Wallet, signer client.Si
 	}
 	chain, _ := books.Chain(ledger.Bitcoin)
 	payee, err := typed.Address(to, chain.CAIP2)
+	if typed.NamesAmount(to, chain.CAIP2) {
+		err = typed.ErrLinkAmount
+	}
 	if err != nil {
 		return usagef("--to: %w", err)
 	}

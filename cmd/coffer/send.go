@@ -23,6 +23,8 @@ import (
 // What was signed is on the disk before it leaves, beside the wallet, and stays there
 // until its result is known. After a lost connection the same command sends the same
 // text, which counts once; a new one would be a second loan.
+//
+// ctx may expire while the user reads the request, so a caller that goes on needs startTimeout.
 func (s *session) send(ctx context.Context, c *client.Client, signer, co client.Signer, a client.Action, quote func() error, yes bool) (*client.Request, error) {
 	name, err := s.walletFile()
 	if err != nil {
@@ -45,7 +47,7 @@ func (s *session) send(ctx context.Context, c *client.Client, signer, co client.
 	if err := s.confirm(yes); err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(s.cmd.Context(), s.timeout) // a person's time to read does not count
+	ctx, cancel := s.startTimeout()
 	defer cancel()
 	done, err := s.alone(ctx, name)
 	if err != nil {
@@ -59,7 +61,7 @@ func (s *session) send(ctx context.Context, c *client.Client, signer, co client.
 	if err != nil {
 		return nil, err
 	}
-	if err := sent.keep(sentRequest{x, s.typedMax}); err != nil {
+	if err := sent.keep(sentRequest{x, s.typedMax, s.payeeAmount}); err != nil {
 		return nil, fmt.Errorf("nothing was sent, because the signed request could not be saved next to the wallet file: %w", err)
 	}
 	r, err = c.SubmitText(ctx, x, hex.EncodeToString(a.Command.Account[:]))
@@ -129,6 +131,8 @@ type sentRequest struct {
 	client.Submission
 	// TypedMax says that the amount stands for max, which is another number once the request has counted.
 	TypedMax bool `json:"typedMax,omitempty"`
+	// PayeeAmount is the amount to which the fee was added. The sum changes with the fee quote.
+	PayeeAmount string `json:"payeeAmount,omitempty"`
 }
 
 func (f sentFile) read() ([]sentRequest, error) {
@@ -202,7 +206,7 @@ func (f sentFile) settle(ctx context.Context, s *session, c *client.Client, next
 		if err := f.forget(x.Text); err != nil {
 			return nil, err
 		}
-		if x.TypedMax && s.typedMax {
+		if x.TypedMax && s.typedMax || x.PayeeAmount != "" && x.PayeeAmount == s.payeeAmount {
 			old.Amount = next.Amount
 		}
 		switch {

@@ -24,7 +24,8 @@ type session struct {
 	json    bool
 	timeout time.Duration
 
-	typedMax bool // the user typed max, and the request may name a number for it
+	typedMax    bool   // the user typed max, and the request may name a number for it
+	payeeAmount string // with the fee on top, the base units that the payee must receive
 }
 
 // clientCmd gives cmd the flags of a client command and runs it with a session.
@@ -42,11 +43,17 @@ func clientCmd(cmd *cobra.Command, wallet bool, do func(ctx context.Context, s *
 		if s.timeout <= 0 {
 			return usagef("--timeout %s: must be greater than 0", s.timeout)
 		}
-		ctx, cancel := context.WithTimeout(cmd.Context(), s.timeout)
+		ctx, cancel := s.startTimeout()
 		defer cancel()
 		return do(ctx, s, a)
 	}
 	return cmd
+}
+
+// startTimeout returns a context that ends after --timeout. A command calls it again after every
+// prompt, so that the time that the user takes to answer does not count.
+func (s *session) startTimeout() (context.Context, context.CancelFunc) {
+	return context.WithTimeout(s.cmd.Context(), s.timeout)
 }
 
 // askCmd is a client command that needs no wallet: it asks the node.

@@ -1,0 +1,66 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/spf13/cobra"
+)
+
+// verboseFlag gives a command that prints a receipt the flag that adds the technical details.
+func verboseFlag(cmd *cobra.Command) {
+	cmd.Flags().Bool("verbose", false, "also show the payout's batch, anchor, attempts and signers")
+}
+
+// showReceipt shows a payout to its owner.
+func (s *session) showReceipt(o *client.OutflowDetail) error {
+	verbose, _ := s.cmd.Flags().GetBool("verbose") // A command without the flag prints the short form.
+	return s.show(o, func(p *printer) {
+		p.row("payout", o.ID)
+		p.row("state", payoutState(&o.Outflow))
+		p.row("type", payoutKinds.of(o.Kind))
+		p.row("to", o.To)
+		p.row("amount", unrounded(o.Gross, o.Decimals, o.Symbol))
+		p.row("max fee", unrounded(o.MaxFee, o.Decimals, o.Symbol))
+		p.row("fee", unrounded(o.Fee, o.Decimals, o.Symbol))
+		p.row("amount after fee", unrounded(o.Net, o.Decimals, o.Symbol))
+		if verbose {
+			signingRows(p, o)
+		}
+		tx := o.TxID
+		if n := len(o.Local.Sent); tx == "" && n > 0 {
+			tx = o.Local.Sent[n-1].TxID // The ledger records the ID only when the payout is settled.
+		}
+		p.row("transaction", orDash(tx))
+		if o.State == "MINED" && !o.Paid {
+			p.row("confirmations", fmt.Sprintf("%d of %d", min(o.Confirmations, o.Required), o.Required))
+		}
+	})
+}
+
+// payoutState names the state of a payout. Its status is added only if the owner has to act, because
+// the status of a paid loan describes the debt and not the payout.
+func payoutState(o *client.Outflow) string {
+	switch {
+	case o.Paid: // On Solana, this is true a minute before the state is PAID.
+		return payoutStates.of("PAID")
+	case o.Status == "action_required":
+		return withStatus(payoutStates.of(o.State), o.Status)
+	}
+	return payoutStates.of(o.State)
+}
+
+// signingRows show how the cluster planned and signed a payout.
+func signingRows(p *printer, o *client.OutflowDetail) {
+	if o.Batch != 0 {
+		p.row("batch", fmt.Sprintf("%d (anchor binding %d)", o.Batch, o.Binding))
+		p.row("anchor", o.Anchor)
+	}
+	for _, a := range o.Attempts {
+		p.row(fmt.Sprint("attempt ", a.Attempt), fmt.Sprintf("%s, assigned to %s", attemptKinds.of(a.Kind), strings.Join(a.Roster[:min(a.M, len(a.Roster))], ", ")))
+	}
+	for _, x := range o.Local.Signed {
+		p.row("signed", fmt.Sprintf("attempt %d, input %d, turn %d, by %s", x.Attempt, x.Input, x.Turn, strings.Join(x.Parties, ", ")))
+	}
+}
