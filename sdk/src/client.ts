@@ -6,7 +6,8 @@ import type { components, paths } from './api.js'
 import { decode, field, list, number, text } from './cbor.js'
 import { type Code, CofferError, wordsOf } from './codes.js'
 import { type Asset, inCoins } from './coins.js'
-import { linkedAddress } from './link.js'
+import { maxFeeOnTop } from './fee.js'
+import { noFixedAmount, readLink } from './link.js'
 import { resolveMax } from './most.js'
 import { signerOn, withScheme } from './signer.js'
 import { type Action, accountId, type Command, type Fields, type Grammar, loanId, render, textId } from './text.js'
@@ -555,6 +556,11 @@ export type Ask = { [A in Action]: { action: A } & Loose<Fields[A]> }[Action] & 
   account?: string
   /** A request of another program that is signed before this one and not applied yet. Of those prepared here it is known. */
   after?: Prepared
+  /**
+   * For Borrow, Withdraw and Open loan: adds the maximum fee to the amount, so that the recipient gets at least `amount`. They also get
+   * the part of the maximum fee that is not needed. A payment link with an amount implies this.
+   */
+  feeOnTop?: boolean
 }
 
 export interface Prepared {
@@ -628,7 +634,10 @@ const lifetime = 5 * 60_000
 
 /** Fields of the text from what was asked for: addresses spelled out, and a fee where none was said. */
 async function completed(c: Coffer, asked: Record<string, unknown>, owner: string, signal?: AbortSignal): Promise<Record<string, unknown>> {
-  const out = { ...asked }
+  const { feeOnTop, ...out } = asked
+  const action = asked.action as Action
+  const hasAmount = ['Borrow', 'Withdraw', 'Open loan'].includes(action)
+  let onTop = feeOnTop === true
   const chainOf = (pool: unknown): string | undefined => (typeof pool === 'string' ? poolOf(c, pool).chain : undefined)
   const pays = {
     to: asked.pool,
@@ -639,10 +648,14 @@ async function completed(c: Coffer, asked: Record<string, unknown>, owner: strin
   for (const field of ['newWallet', 'wallet']) if (typeof asked[field] === 'string') out[field] = signerOn(c.signers, asked[field])
   for (const [field, pool] of Object.entries(pays)) {
     if (typeof asked[field] !== 'string') continue
-    const [chain, amount] = [chainOf(pool), field === 'to' ? (asked.amount as string | undefined) : undefined]
-    out[field] = payee(linkedAddress(asked[field], c.assets[String(pool)], amount), chain)
+    const [chain, amount] = [chainOf(pool), field === 'to' && hasAmount ? (asked.amount as string | undefined) : undefined]
+    const { address, namesAmount } = readLink(asked[field], c.assets[String(pool)], amount)
+    if (namesAmount && amount === undefined) throw new CofferError('MALFORMED', noFixedAmount)
+    onTop ||= namesAmount
+    out[field] = payee(address, chain)
   }
-  const action = asked.action as Action
+  if (onTop && (!hasAmount || asked.amount === 'max'))
+    throw new CofferError('MALFORMED', 'the fee can be added only to a fixed amount that you borrow or withdraw')
   const pool = String(action === 'Liquidate' ? asked.collateralPool : asked.pool)
   const to = (action === 'Liquidate' ? out.autoWithdrawTo : out.to) as string | undefined
   if (asked.amount === 'max' && ['Borrow', 'Withdraw', 'Repay from supply'].includes(action)) {
@@ -651,7 +664,11 @@ async function completed(c: Coffer, asked: Record<string, unknown>, owner: strin
   }
   const payout = ['Borrow', 'Withdraw', 'Claim', 'Open loan', 'Liquidate'].includes(action)
   if (payout && out.maxFee === undefined)
-    out.maxFee = to ? await fee(c, action, pool, to, out.amount as string | undefined, owner, signal) : '0'
+    out.maxFee = to ? await fee(c, action, pool, to, out.amount as string | undefined, owner, onTop, signal) : '0'
+  if (onTop) {
+    const { decimals } = poolOf(c, pool)
+    out.amount = toDecimal(toUnits(String(out.amount), decimals) + toUnits(String(out.maxFee), decimals), decimals)
+  }
   return out
 }
 
@@ -670,6 +687,7 @@ async function fee(
   to: string,
   amount: string | undefined,
   owner: string,
+  onTop: boolean,
   signal?: AbortSignal,
 ): Promise<string> {
   const { decimals, symbol } = poolOf(c, pool)
@@ -678,13 +696,14 @@ async function fee(
     const at = (await read(c, '/v1/accounts/{id}', { id: owner }, signal)).health.positions.find(p => p.pool === pool)
     if (action !== 'Liquidate') paid = toUnits((action === 'Claim' ? at?.suspense?.amount : at?.supplied) ?? '0', decimals)
   } else if (action !== 'Liquidate') paid = toUnits(String(amount), decimals)
-  const query = new URLSearchParams({ to, ...(paid ? { amount: String(paid) } : {}) })
-  const quote = (await ask<Schemas['PoolDetail']>(c, `/v1/pools/${pool}?${query}`, { signal })).payoutFee
-  if (quote.unknown)
-    throw new CofferError(quote.unknown as Code, `the fee for a ${symbol} payout cannot be estimated now: ${wordsOf(quote.unknown)}`, {
-      pool,
-    })
-  const most = BigInt(quote.suggestedMaxFee)
+  const quote = async (to?: string, amount?: bigint): Promise<Schemas['FeeQuote']> => {
+    const query = new URLSearchParams({ ...(to && { to }), ...(amount ? { amount: String(amount) } : {}) })
+    const { payoutFee } = await ask<Schemas['PoolDetail']>(c, `/v1/pools/${pool}?${query}`, { signal })
+    const { unknown } = payoutFee
+    if (!unknown) return payoutFee
+    throw new CofferError(unknown as Code, `the fee for a ${symbol} payout cannot be estimated now: ${wordsOf(unknown)}`, { pool })
+  }
+  const most = onTop ? await maxFeeOnTop(action, to, paid ?? 0n, quote) : BigInt((await quote(to, paid)).suggestedMaxFee)
   if (paid !== undefined && most * 20n > paid) {
     const shown = toDecimal(most, decimals)
     throw new CofferError(

@@ -83,18 +83,27 @@ const schemes = {
  * is in whole coins or "max", and undefined where the request names none. Any other text is returned unchanged.
  */
 export function linkedAddress(typed: string, asset: Asset | undefined, amount?: string): string {
+  return readLink(typed, asset, amount).address
+}
+
+/** Why a link with an amount cannot receive a claim, a refund or seized collateral. */
+export const noFixedAmount =
+  'the payment link asks for an amount, but this payout is a balance minus the network fee: use the plain address'
+
+/** Like `linkedAddress`, and says whether the link names an amount. Its recipient expects all of that, so the fee must be added. */
+export function readLink(typed: string, asset: Asset | undefined, amount?: string): { address: string; namesAmount: boolean } {
   const [, scheme, target = '', query = ''] =
     /^(bitcoin|ethereum|solana):(?:\/\/)?([^?:]*|https?:[^?]*)(?:\?([^#]*).*)?$/is.exec(typed.trim()) ?? []
-  if (scheme === undefined) return typed
+  if (scheme === undefined) return { address: typed, namesAmount: false }
   const { network, namespace, coin, read } = schemes[scheme.toLowerCase() as keyof typeof schemes]
   if (!asset) return refuse(`does not specify a network: use a CAIP-10 ID such as ${namespace}…:ADDRESS`)
   if (!asset.caip2.startsWith(namespace)) refuse(`is for a payment on ${network}, but the address must be on ${asset.caip2}`)
   const { address, units, mint } = read(target, new URLSearchParams(query), asset)
-  if (units === undefined || amount === undefined) return address
+  if (units === undefined || amount === undefined) return { address, namesAmount: Boolean(units) }
   if (asset.token && !mint) refuse(`asks for ${coin}, not for ${asset.symbol}: use the plain address if you mean to send ${asset.symbol}`)
   if (amount === 'max' || units !== toUnits(amount, asset.decimals))
     refuse(
       `asks for ${toDecimal(units, asset.decimals)} ${asset.symbol}, but you entered a different amount: enter that amount, or use the plain address`,
     )
-  return address
+  return { address, namesAmount: true }
 }

@@ -52,6 +52,13 @@ test('an address is read as it is pasted', () => {
   assert.equal(readPayee('RYJL3-TYAAA-AAAAA-AAABA-CAI', ckusdc).address, 'icp:test:ryjl3-tyaaa-aaaaa-aaaba-cai')
 })
 
+test('a payment link with an amount puts the fee on top, and cannot receive a whole balance', () => {
+  const link = `ethereum:${hex}?value=1e18`
+  assert.deepEqual(readPayee(link, eth, '1'), { address: `eip155:1:${hex}`, problem: '', feeOnTop: true })
+  assert.match(readPayee(link, eth, undefined, true).problem, /minus the network fee/)
+  assert.equal(readPayee(`ethereum:${hex}`, eth, undefined, true).problem, '')
+})
+
 test('what is no address on the chain is explained, and a secret is not repeated', () => {
   for (const [text, asset, cause] of [
     [hex, btc, /^This is not an address on Bitcoin/],

@@ -22,12 +22,14 @@ export interface Payee {
   /** CAIP-10. It is empty if the field is blank or has a problem. */
   readonly address: string
   readonly problem: string
+  /** The field holds a payment link with an amount, so the fee must be added to that amount. */
+  readonly feeOnTop: boolean
 }
 
 /** Checks a field at once, and then asks a node, which also verifies checksums. Call it while a component is created. */
-export function livePayee(field: () => { text: string; asset: Asset | undefined; amount?: string | undefined }): Payee {
+export function livePayee(field: () => { text: string; asset: Asset | undefined; amount?: string | undefined; whole?: boolean }): Payee {
   const asset = $derived(field().asset)
-  const local = $derived(asset ? readPayee(field().text, asset, field().amount) : { address: '', problem: '' })
+  const local = $derived(asset ? readPayee(field().text, asset, field().amount, field().whole) : { address: '', problem: '' })
   const address = $derived(local.address)
   let rejected = $state.raw<{ address: string; asset: Asset; problem: string }>()
   $effect(() => {
@@ -58,6 +60,9 @@ export function livePayee(field: () => { text: string; asset: Asset | undefined;
     },
     get problem() {
       return problem
+    },
+    get feeOnTop() {
+      return 'feeOnTop' in local
     },
   }
 }

@@ -3,6 +3,7 @@ import type { Ask, Coffer } from 'coffer-sdk'
 import { Turns } from 'coffer-sdk/turns.ts'
 import { untrack } from 'svelte'
 import { net } from './cluster.svelte.ts'
+import { coins } from './format.ts'
 import type { Quote } from './quote.ts'
 import { refusal } from './words.ts'
 
@@ -14,6 +15,13 @@ const detached = (c: Coffer): Coffer => ({ ...c, link: { ...c.link, open: new Ma
 
 /** Identifies the user's input. An offer's expiry follows the clock, so it is left out. */
 const inputOf = (ask: Ask | undefined) => ask && JSON.stringify({ ...ask, after: undefined, offerExpires: undefined })
+
+/** Names the fee if it was added to the amount, because a rejection then refers to the sum. */
+function addedFee({ least, prepared: { command } }: Quote): string {
+  if (!least || !('maxFee' in command)) return ''
+  const asset = net.client?.assets[command.pool]
+  return asset ? ` A maximum fee of ${coins(command.maxFee, asset, 'up')} is added to your amount.` : ''
+}
 
 const debounceMillis = 300
 const retryMillis = 8000
@@ -64,8 +72,9 @@ export function liveQuote(ask: () => Ask | undefined): LiveQuote {
       return current?.value
     },
     get rejection() {
-      const preview = current?.value?.prepared.preview
-      return preview && preview.code !== 'OK' ? refusal(preview.code, preview.accepted) : ''
+      if (!current?.value) return ''
+      const { code, accepted } = current.value.prepared.preview
+      return code === 'OK' ? '' : refusal(code, accepted) + addedFee(current.value)
     },
     get failed() {
       return current?.failed

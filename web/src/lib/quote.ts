@@ -5,6 +5,8 @@ export interface Quote {
   prepared: Prepared
   /** The maximum fee exceeds 5% of the amount. The user must accept it before signing. */
   costly: boolean
+  /** With the fee on top, the amount that the user entered. The request is for this amount plus the maximum fee. */
+  least: string | undefined
   /** The pools against which the node's health factors are checked. */
   pools: Pool[]
 }
@@ -27,5 +29,5 @@ export async function quote(c: Coffer, ask: Ask, signal: AbortSignal): Promise<Q
     }
   }
   const [result, all] = await Promise.all([priced(), listed])
-  return { ...result, pools: all }
+  return { ...result, least: ask.feeOnTop && 'amount' in ask ? ask.amount : undefined, pools: all }
 }

@@ -29,7 +29,7 @@ const assetOf = (p: Pool | undefined) => p && net.client?.assets[p.id]
 const to = $derived(addresses[`to ${take?.chain}`] ?? walletAddress(assetOf(take)))
 const back = $derived(addresses[`back ${give?.chain}`] ?? walletAddress(assetOf(give)))
 const payee = livePayee(() => ({ text: to, asset: assetOf(take), amount: take && typed(form.want, take) }))
-const refundee = livePayee(() => ({ text: back, asset: assetOf(give) }))
+const refundee = livePayee(() => ({ text: back, asset: assetOf(give), whole: true }))
 
 const rules = live(['cluster'], async c => (await read(c, '/v1/cluster')).ledgerVersion)
 /** The automatic return exists from rules version 3 on. */
@@ -108,6 +108,7 @@ const ask = $derived(
         amount: f.borrowed,
         pool: take.id,
         to: payee.address,
+        feeOnTop: payee.feeOnTop,
         refundTo: refundee.address,
         ...(returning && { autoReturn: true, ...(form.returnOverpayment && { overpaymentTo: payee.address }) }),
       } as const)
@@ -133,7 +134,7 @@ function next() {
   if (!ask || !give || !take) return
   sign({
     ask,
-    says: `borrow ${exact(ask.amount, take)} against ${exact(ask.collateral, give)}`,
+    says: `borrow ${exact(ask.amount, take)}${ask.feeOnTop ? ' plus the fee' : ''} against ${exact(ask.collateral, give)}`,
     next(p) {
       discard('borrow')
       discard('borrow addresses')

@@ -21,12 +21,12 @@ const { give, take, borrowed, estimate, sold, quote }: Props = $props()
 const told = $derived(quote.value?.prepared.preview)
 /** The node's fee for this loan, or until it answers the pool's usual one. */
 const fee = $derived(told?.fee ?? (take.payoutFee.unknown ? undefined : take.payoutFee.fee))
-const maxFee = $derived.by(() => {
-  const command = quote.value?.prepared.command
-  return command && 'maxFee' in command ? command.maxFee : undefined
-})
+const command = $derived(quote.value?.prepared.command)
+const maxFee = $derived(command && 'maxFee' in command ? command.maxFee : undefined)
+/** For a payment link with an amount, the maximum fee is borrowed on top of what was entered. */
+const debt = $derived(command && 'amount' in command ? command.amount : borrowed)
 function received(deducted = '0'): string {
-  const rest = toUnits(borrowed, take.decimals) - toUnits(deducted, take.decimals)
+  const rest = toUnits(debt, take.decimals) - toUnits(deducted, take.decimals)
   return coins(toDecimal(rest > 0n ? rest : 0n, take.decimals), take)
 }
 </script>
@@ -44,7 +44,7 @@ function received(deducted = '0'): string {
     <tr>
       <th>Debt</th>
       <td class="n">0</td>
-      <td class="n"><strong>{coins(borrowed, take, 'up')}</strong></td>
+      <td class="n"><strong>{coins(debt, take, 'up')}</strong></td>
     </tr>
     <tr>
       <th><Term name="Loan to value" /><small>max {bps(give.ltvBps, 'down')}</small></th>

@@ -1,7 +1,7 @@
 <script lang="ts">
 // The fee of a quoted request, and the health factor before and after it.
 import { net } from '../lib/cluster.svelte.ts'
-import { bps, coins, when } from '../lib/format.ts'
+import { bps, coins, exact, when } from '../lib/format.ts'
 import { healthOf } from '../lib/health.ts'
 import type { Quote } from '../lib/quote.ts'
 import type { Schemas } from '../lib/types.ts'
@@ -32,8 +32,12 @@ const after = $derived(preview.after && factor(preview.after))
     {/if}
   </dd>
   {#if payout && preview.net}
-    <dt>You receive</dt>
-    <dd>about {coins(preview.net, payout.asset)}</dd>
+    <dt>{quote.least ? 'Recipient gets' : 'You receive'}</dt>
+    <dd>
+      {quote.least
+        ? `${exact(quote.least, payout.asset)} plus any unused part of the maximum fee`
+        : `about ${coins(preview.net, payout.asset)}`}
+    </dd>
   {/if}
   {#if preview.expectedAfterCaps}
     <dt>Payout expected</dt>

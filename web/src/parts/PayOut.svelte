@@ -26,7 +26,7 @@ const { action, account, health, pool, most }: Props = $props()
 const key = $props.id()
 const verb = $derived(action.toLowerCase())
 const name = $derived(`${action}/${account}/${pool.id}`)
-const form = $derived(draft(name, { much: '', to: undefined as string | undefined }))
+const form = $derived(draft(name, { much: '', to: undefined as string | undefined, feeOnTop: false as boolean }))
 const asset = $derived(net.client?.assets[pool.id])
 
 const limit = $derived(action === 'Claim' ? undefined : limitOf(health, action, pool.id))
@@ -49,13 +49,15 @@ const problem = $derived.by(() => {
 const hasAmount = $derived(action === 'Claim' || (units > 0n && !problem))
 
 const to = $derived(form.to ?? walletAddress(asset))
-const payee = livePayee(() => ({ text: to, asset, amount: wanted }))
+const payee = livePayee(() => ({ text: to, asset, amount: wanted, whole: action === 'Claim' }))
+const mayAddFee = $derived(action !== 'Claim' && !all)
+const feeOnTop = $derived(mayAddFee && (form.feeOnTop || payee.feeOnTop))
 
 const ask = $derived.by((): Ask | undefined => {
   const signer = wallet.current?.signer
   if (!signer || !hasAmount || !payee.address) return undefined
   const common = { signer, account, pool: pool.id, to: payee.address }
-  return action === 'Claim' ? { action, ...common } : { action, ...common, amount: wanted ?? '0' }
+  return action === 'Claim' ? { action, ...common } : { action, ...common, amount: wanted ?? '0', feeOnTop }
 })
 const quote = liveQuote(() => ask)
 /** The node's rejection stands beside the address if it concerns the address, and otherwise beside the amount. */
@@ -76,7 +78,7 @@ function next(e: Event) {
   const submitted = name
   sign({
     ask,
-    says: `${verb} ${what} and send it to ${short(bare(payee.address))}`,
+    says: `${verb} ${what}${feeOnTop ? ' plus the fee' : ''} and send it to ${short(bare(payee.address))}`,
     next(_, outflow) {
       discard(submitted)
       discard('panels')
@@ -123,6 +125,12 @@ function next(e: Event) {
       ? 'A payout cannot carry a memo or destination tag. Do not use an exchange address that needs one.'
       : ''}
   />
+  {#if mayAddFee}
+    <label class="option">
+      <input type="checkbox" disabled={payee.feeOnTop} bind:checked={() => feeOnTop, on => (form.feeOnTop = on)}>
+      Add the maximum fee on top of the amount
+    </label>
+  {/if}
   <div aria-live="polite">
     {#if ask && !quote.rejection}
       <Quoted {quote} />

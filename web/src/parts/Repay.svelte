@@ -38,7 +38,9 @@ const incoming = $derived(credited(quote?.incoming ?? '0', fee, pool.decimals))
 const note = $derived.by(() => {
   const leg = account.loan?.autoReturn?.overpayment
   const returned = leg?.pool === pool.id && leg.state !== 'FAILED'
-  const interest = `The full amount includes interest ${quote ? `until ${when(quote.validUntil)}` : 'for the next hour'}.`
+  const interest = quote
+    ? `The full amount allows for interest at the pool’s highest rate, and is valid until ${when(quote.validUntil)}.`
+    : 'The full amount includes interest for the next hour.'
   const excess = returned
     ? 'Any overpayment goes to the loan’s overpayment address if it covers the network fee.'
     : 'You can withdraw any overpayment.'
