@@ -27,6 +27,7 @@ type Result struct {
 	TotalSeconds       float64 `json:"total_seconds"`
 
 	FinalSeconds map[string]float64 `json:"final_seconds"` // from an accepted request to its final payout, by chain
+	SweepSeconds map[string]float64 `json:"sweep_seconds"` // ledger time from an attested deposit to the planning of its sweep, by asset
 }
 
 // Step is one line of the demo's table.
@@ -60,7 +61,7 @@ type demo struct {
 	*Network
 	say      io.Writer
 	result   *Result
-	mu       sync.Mutex // guards result.FinalSeconds
+	mu       sync.Mutex // guards the maps of result
 	leader   string
 	follower *client.Client
 
@@ -292,7 +293,27 @@ func (d *demo) credited(ctx context.Context, p *person, asset, purpose string, a
 		}
 		return count == 1 && (found.Status == "active" || found.Status == "completed"), nil
 	})
+	if err == nil && found.Sweep != 0 {
+		err = d.timeSweep(ctx, found)
+	}
 	return found, err
+}
+
+// timeSweep notes how long the first deposit of an asset waited for the planning of its sweep.
+func (d *demo) timeSweep(ctx context.Context, in client.Inflow) error {
+	o, err := d.follower.Outflow(ctx, in.Sweep)
+	if err != nil {
+		return fmt.Errorf("sweep %d: %w", in.Sweep, err)
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if _, known := d.result.SweepSeconds[in.Asset]; !known && len(o.Attempts) > 0 {
+		if d.result.SweepSeconds == nil {
+			d.result.SweepSeconds = map[string]float64{}
+		}
+		d.result.SweepSeconds[in.Asset] = o.Attempts[0].Planned.Sub(in.Counted).Seconds()
+	}
+	return nil
 }
 
 // sentAs is the amount of a deposit before its fee was deducted.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -93,7 +92,7 @@ func capTable(p *printer, pools []client.Pool) {
 func newOutflowCmd() *cobra.Command {
 	var why bool
 	cmd := clientCmd(&cobra.Command{
-		Use: "outflow ID", Short: "Show a payout's state, fee, signers and transaction",
+		Use: "outflow ID", Short: "Show a payout's state, fee and transaction",
 		Example: "  coffer outflow 17\n  coffer outflow 17 --why",
 		Args:    args(cobra.ExactArgs(1)),
 	}, false, func(ctx context.Context, s *session, a []string) error {
@@ -112,9 +111,10 @@ func newOutflowCmd() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return s.showOutflow(o)
+		return s.showReceipt(o)
 	})
 	cmd.Flags().BoolVar(&why, "why", false, "show what the payout is waiting for")
+	verboseFlag(cmd)
 	return cmd
 }
 
@@ -158,37 +158,6 @@ func waitingRows(p *printer, list []client.Waiting) {
 		}
 		p.row("waiting for", what)
 	}
-}
-
-func (s *session) showOutflow(o *client.OutflowDetail) error {
-	return s.show(o, func(p *printer) {
-		p.row("payout", o.ID)
-		p.row("state", withStatus(payoutStates.of(o.State), o.Status))
-		p.row("type", payoutKinds.of(o.Kind))
-		p.row("to", o.To)
-		p.row("amount", unrounded(o.Gross, o.Decimals, o.Symbol))
-		p.row("max fee", unrounded(o.MaxFee, o.Decimals, o.Symbol))
-		p.row("fee", unrounded(o.Fee, o.Decimals, o.Symbol))
-		p.row("amount after fee", unrounded(o.Net, o.Decimals, o.Symbol))
-		if o.Batch != 0 {
-			p.row("batch", fmt.Sprintf("%d (anchor binding %d)", o.Batch, o.Binding))
-			p.row("anchor", o.Anchor)
-		}
-		for _, a := range o.Attempts {
-			p.row("attempt "+strconv.FormatUint(a.Attempt, 10), fmt.Sprintf("%s, assigned to %s", attemptKinds.of(a.Kind), strings.Join(a.Roster[:min(a.M, len(a.Roster))], ", ")))
-		}
-		for _, x := range o.Local.Signed {
-			p.row("signed", fmt.Sprintf("attempt %d, input %d, turn %d, by %s", x.Attempt, x.Input, x.Turn, strings.Join(x.Parties, ", ")))
-		}
-		tx := o.TxID
-		if n := len(o.Local.Sent); tx == "" && n > 0 {
-			tx = o.Local.Sent[n-1].TxID // the ledger learns it when the books close
-		}
-		p.row("transaction", orDash(tx))
-		if o.State == "MINED" {
-			p.row("confirmations", fmt.Sprintf("%d of %d", o.Confirmations, o.Required))
-		}
-	})
 }
 
 func newRequestCmd() *cobra.Command {
