@@ -39,6 +39,7 @@ var rooms = []struct {
 	{"internal/mishap", nil, "what injects faults into a node knows nothing of it", []string{"consensus/raftlog", "node", "testnet/chaos", "cmd"}},
 	{"internal/redact", nil, "what removes secrets from a text knows nothing of what they open", nil},
 	{"internal/userfile", []string{"ledger/address/typed"}, "what reads people's files knows nothing of what they configure", nil},
+	{"internal/series", nil, "it tells tests how long to run", nil},
 	{"internal/tablegen", nil, "it writes source text", nil},
 	{"ledger/internal/storage", nil, "tables store values without knowing what they mean", nil},
 	{"ledger/internal/core", below(), "what all subjects share cannot depend on one of them", nil},

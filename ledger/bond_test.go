@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
@@ -192,7 +193,7 @@ func TestCover(t *testing.T) {
 
 // Nobody gains and no claim is lost, whatever is locked, lost and given back.
 func TestBondsKeepTheBooks(t *testing.T) {
-	for seed := range uint64(20) {
+	for seed := range series.Of[uint64](4, 20) {
 		r := rand.New(rand.NewPCG(seed, 20))
 		c, lender, _ := lent(t, quick)
 		c.t = t

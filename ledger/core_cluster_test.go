@@ -164,8 +164,13 @@ func (c *cluster) preview(text string) (*State, Code) {
 
 func (c *cluster) raw(b []byte) Code {
 	c.t.Helper()
+	return c.rawWith(b, computed{})
+}
+
+func (c *cluster) rawWith(b []byte, verdicts Verdicts) Code {
+	c.t.Helper()
 	before := c.s.Head
-	c.last = transcribed(c.s, transcript.Entry{Command: b}, func() Result { return c.s.Execute(b) })
+	c.last = transcribed(c.s, transcript.Entry{Command: b}, func() Result { return c.s.ExecuteWith(b, verdicts) })
 	c.tape.add(before, b, c.s.Head)
 	c.log = append(c.log, b)
 	c.emitted = append(c.emitted, c.last.Events...)
@@ -207,7 +212,16 @@ func (c *cluster) estimate(of string, ask GasAsk) {
 func (c *cluster) say(i int, kind Kind, body any) Code {
 	c.t.Helper()
 	c.seq++
-	return c.run(Command{Attestation: NewAttestation(c.keys[i], c.s.Cluster, c.seq, kind, body)})
+	a := NewAttestation(c.keys[i], c.s.Cluster, c.seq, kind, body)
+	return c.rawWith(Marshal(Command{Attestation: a}), ownSignature(a.Sig[:]))
+}
+
+// ownSignature accepts the signature that say has just made, and verifies any other. Verifying
+// those would take a fifth of the time of this package's tests.
+type ownSignature string
+
+func (own ownSignature) Verdict(c SignatureCheck) bool {
+	return c.Signature == string(own) || c.Verify()
 }
 
 // some has members 0 … count−1 attest body, each answered with OK.

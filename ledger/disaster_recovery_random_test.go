@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
@@ -58,7 +59,7 @@ func (w *evmWorld) resumePayouts() {
 func TestRandomRecoveriesOnEthereum(t *testing.T) {
 	t.Parallel()
 	base := newEVMWorld(t)
-	for seed := range uint64(14) {
+	for seed := range series.Of[uint64](3, 14) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			w, r := base.copy(t), rand.New(rand.NewPCG(seed, 1))
 			var lost []lostPayout
@@ -144,7 +145,7 @@ func TestRandomRecoveriesOnEthereum(t *testing.T) {
 // ends, and by then all of them are spent.
 func TestRandomRecoveriesOnBitcoin(t *testing.T) {
 	needsRules(t, Rekey.Since())
-	for seed := range uint64(12) {
+	for seed := range series.Of[uint64](4, 12) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			w, r := newBitcoinWorld(t), rand.New(rand.NewPCG(seed, 2))
 			w.random = r

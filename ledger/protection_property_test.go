@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
@@ -35,7 +36,7 @@ func TestHeldCoinsProtectLoans(t *testing.T) {
 	seed := firstWholeSeed()
 	for _, asset := range newProtectionWorld(seed).s.Pools.rw.Keys() {
 		for _, obstacle := range protectionObstacles {
-			for _, enough := range []bool{true, true, false} {
+			for _, enough := range series.Of([]bool{true, false}, []bool{true, true, false}) {
 				seed++
 				w := newProtectionWorld(seed)
 				if failure := w.failureOf(func() { w.playProtection(asset, obstacle.begin, enough) }); failure.kind != "" {

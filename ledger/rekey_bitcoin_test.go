@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/payouts"
@@ -451,7 +452,7 @@ func TestDisasterRecoverySpendsRetiredBitcoin(t *testing.T) {
 // transaction that was ever signed. In every other run a thief holds the retired keys.
 func TestBitcoinRotationAtRandomMoments(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(max(enough(12), 2)) {
+	for seed := range uint64(max(enough(series.Of(4, 12)), 2)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 38))
 			w := newBitcoinWorld(t, func(g *Genesis) { g.Chains[0].Taproot = r.IntN(2) == 0 })

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/payouts"
@@ -542,7 +543,7 @@ func TestEthereumFloatIsUnmovedUntilETHIsListed(t *testing.T) {
 func TestEthereumRotationAtRandom(t *testing.T) {
 	t.Parallel()
 	base := newEVMWorld(t)
-	for seed := range uint64(12) {
+	for seed := range series.Of[uint64](4, 12) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			w, rng := base.copy(t), rand.New(rand.NewPCG(seed, 38))
 			thief, rotateAt := seed%3 == 0, rng.IntN(5)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
@@ -358,7 +359,7 @@ func TestRekeyNumberedRefusesARetiredPrincipalAsPayee(t *testing.T) {
 // Keys are rotated at random moments among payouts, deposits, halts, lost transactions and a theft.
 func TestRekeyNumberedAtRandom(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(6) {
+	for seed := range series.Of[uint64](2, 6) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			c, rng := newNumberedChains(t), rand.New(rand.NewPCG(seed, 38))
 			c.withheld = func(Batch) bool { return rng.IntN(3) > 0 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/history"
 )
@@ -18,11 +19,12 @@ import (
 // an opening balance, and each must have a cause. It goes on until it has seen every asset and
 // every wanted kind of movement.
 func TestHistoryAddsUp(t *testing.T) {
-	const leastRuns, mostRuns = 12, 1_000
+	const mostRuns = 1_000
+	leastRuns := series.Of[uint64](4, 12)
 	missing := strings.Fields(`btc eth icp sol usdc.icp usdc.sol usdt.eth credited outflow-state liquidated liquidates reversed
 		repaid-from-supply debt-written-off bond-locked interest accrued-interest pending-payout collateral-seized liquidation-payment
 		refund-adjustment socialised-loss claim-settled loss-recovered payout-debited`)
-	if !ledger.ReachesWholeGoals() {
+	if !series.Long() {
 		missing = nil
 	}
 	seen := map[string]int{}

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/coffer-network/coffer/internal/series"
 )
 
 var (
@@ -19,20 +21,17 @@ var (
 // Both tests go on until they have reached their goals, so a change of the ledger that reshuffles
 // the runs changes only how long they take. The limits are many times what they usually need.
 const (
-	leastWholeRuns = 16
 	mostWholeRuns  = 1_000
 	mostDefectRuns = 5_000
 )
 
-// ReachesWholeGoals reports whether the whole-ledger tests continue until they have reached their goals.
-// .ci/run has them do so in a step of its own, because the package would otherwise exceed the ten
-// minutes that go test allows by default.
-func ReachesWholeGoals() bool { return os.Getenv("WHOLE_GOALS") != "" }
+// leastWholeRuns are made in any case. Only the long series continues until it has reached its goals.
+var leastWholeRuns = series.Of[uint64](6, 16)
 
 // firstWholeSeed is fixed unless RAPID_SEED selects another series.
 func firstWholeSeed() uint64 {
-	series, _ := strconv.ParseUint(os.Getenv("RAPID_SEED"), 10, 64)
-	return max(series, 1) * 1_000_000
+	chosen, _ := strconv.ParseUint(os.Getenv("RAPID_SEED"), 10, 64)
+	return max(chosen, 1) * 1_000_000
 }
 
 // TestWholeLedger draws from every action, attestation and proposal on all chains. Nothing may
@@ -61,7 +60,7 @@ func TestWholeLedger(t *testing.T) {
 	}
 
 	wanted := wantedCoverage(t)
-	if !ReachesWholeGoals() {
+	if !series.Long() {
 		clear(wanted)
 	}
 	missing := func() (names []string) {
@@ -91,8 +90,8 @@ func TestWholeLedger(t *testing.T) {
 // defects that each need a sequence of several users' and members' commands, and the generator
 // must find them without a script.
 func TestWholeLedgerFindsKnownDefects(t *testing.T) {
-	if !ReachesWholeGoals() {
-		t.Skip("set WHOLE_GOALS=1, as .ci/run does")
+	if !series.Long() {
+		t.Skip("set COFFER_LONG=1, as .ci/run does")
 	}
 	t.Parallel()
 	reached, first := wholeCoverage{}, firstWholeSeed()

@@ -12,6 +12,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/api/display"
 	"github.com/coffer-network/coffer/testnet/solana"
 	"github.com/ethereum/go-ethereum/common"
 )
@@ -117,18 +118,17 @@ func (d *demo) terms(ctx context.Context, p *person, pool, collateral, to string
 	return req.Outflow, said, nil
 }
 
-// standing is an account's LTV in whole percent and the price in cents at which a collateral is sold.
+// standing is an account's LTV in whole percent and the price at which a collateral is sold.
 func standing(h client.Health, collateral string) (string, error) {
 	i := slices.IndexFunc(h.Positions, func(x client.Position) bool { return x.Pool == collateral })
 	if h.LTV == nil || i < 0 {
 		return "", fmt.Errorf("no LTV, or no %s (%s)", collateral, h.Unknown)
 	}
-	price, ok := new(big.Int).SetString(h.Positions[i].LiquidationPrice, 10)
+	price, ok := display.LiquidationPrice(h.Positions[i].LiquidationPrice, h.Positions[i].LiquidationSide())
 	if !ok {
 		return "", fmt.Errorf("%s has no liquidation price", collateral)
 	}
-	cents := price.Div(price, big.NewInt(1_000_000)).Uint64()
-	return fmt.Sprintf("a loan-to-value ratio of %d%% and a liquidation price of $%d.%02d per %s", *h.LTV/100, cents/100, cents%100, h.Positions[i].Symbol), nil
+	return fmt.Sprintf("a loan-to-value ratio of %d%% and a liquidation price of %s per %s", *h.LTV/100, price, h.Positions[i].Symbol), nil
 }
 
 // icpLoan is Bitcoin that somebody borrows who has ICP.

@@ -32,6 +32,8 @@ func Chains() []string { return []string{ledger.Bitcoin, ledger.Ethereum, ledger
 // programs are the chain nodes that are programs of their own.
 type programs struct{ btcd, ethNode string }
 
+const firstRunNotice = "This first run also builds the chain nodes, which adds about two minutes on two cores."
+
 // findPrograms has the chain nodes' programs built and installed, all at once, where they are not yet. A new network
 // whose chains nobody chose goes without Solana where that cannot be had.
 func (n *Network) findPrograms(ctx context.Context, fresh, resumesSolana bool) (with programs, err error) {
@@ -45,13 +47,14 @@ func (n *Network) findPrograms(ctx context.Context, fresh, resumesSolana bool) (
 		n.Chains = Chains()
 	}
 	var noSolana error
+	building := &announcedProgress{Progress: n.Progress, line: firstRunNotice}
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() (err error) {
-		with.btcd, err = FindBTCD(ctx, n.Progress)
+		with.btcd, err = FindBTCD(ctx, building)
 		return err
 	})
 	g.Go(func() (err error) {
-		with.ethNode, err = FindEthNode(ctx, n.Progress)
+		with.ethNode, err = FindEthNode(ctx, building)
 		return err
 	})
 	g.Go(func() error {

@@ -1,14 +1,26 @@
 import { fileURLToPath } from 'node:url'
 import { svelte } from '@sveltejs/vite-plugin-svelte'
-import { defineConfig } from 'vite'
+import { defineConfig, type Plugin } from 'vite'
 
 // `npm run dev` shows the sources as they are, on the testnet whose link is in COFFER_APP.
 const app = new URL(process.env.COFFER_APP ?? 'http://127.0.0.1:7001').origin
 const served = ['/_/start.json', '/v1', '/wallet', '/sign', '/faucet', '/price', '/mine', '/stop', '/start']
 
+/** Removes code that the app never runs and that tree shaking cannot find. A test limits the size of the build. */
+const withoutUnusedCode: Plugin = {
+  name: 'without-unused-code',
+  apply: 'build',
+  transform(code, id) {
+    // Nothing is preloaded, so a dynamic import needs no helper.
+    if (id.endsWith('vite/preload-helper.js')) return 'export const __vitePreload = load => load()'
+    // The app draws QR codes itself, from the raw output.
+    if (id.endsWith('/qr/index.js')) return code.replace("if (output === 'raw')", 'if (true)')
+  },
+}
+
 export default defineConfig({
   base: '/_/',
-  plugins: [svelte()],
+  plugins: [svelte(), withoutUnusedCode],
   resolve: { alias: { 'coffer-sdk': fileURLToPath(new URL('../sdk/src', import.meta.url)) } },
   server: { host: '127.0.0.1', proxy: Object.fromEntries(served.map(path => [path, { target: app, changeOrigin: true }])) },
   build: {

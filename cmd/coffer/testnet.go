@@ -75,6 +75,9 @@ moves all funds to new keys while a loan is running.`,
 				}
 			}
 			o.Progress = testnet.NewProgress(cmd.ErrOrStderr())
+			if demo == demoLending {
+				o.Progress.Say("The demo takes about two minutes on two cores.")
+			}
 			o.Log = slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), &slog.HandlerOptions{Level: slog.LevelWarn}))
 			n, err := testnet.Start(cmd.Context(), o)
 			if err != nil {

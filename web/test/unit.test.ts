@@ -11,6 +11,7 @@ import { loan, payout, title } from '../src/lib/journey.ts'
 import { qr } from '../src/lib/qr.ts'
 import { path } from '../src/lib/rates.ts'
 import { activity, payoutState, waiting } from '../src/lib/states.ts'
+import { balance } from '../src/lib/supplied.ts'
 import { choice, failure, plain, refusal } from '../src/lib/words.ts'
 
 const nb = (text: string) => text.replaceAll(' ', '\u00a0')
@@ -41,10 +42,10 @@ test('amounts are rounded to the disadvantage of who reads them, and small chang
     [f.price('0.99999', 'up'), '$1.00'],
     [f.price('50000'), '$50,000.00'],
     [f.price('0'), '$0.00'],
-    [f.balance('0.59999999', btc), '0.6 BTC'],
-    [f.balance('0.59999996', btc), '0.59999996 BTC'],
-    [f.balance('0.00000099', btc), '0.00000099 BTC'],
-    [f.balance('99.999999', usdt), '100 USDT'],
+    [balance('0.59999999', btc), '0.6 BTC'],
+    [balance('0.59999996', btc), '0.59999996 BTC'],
+    [balance('0.00000099', btc), '0.00000099 BTC'],
+    [balance('99.999999', usdt), '100 USDT'],
     [f.percent('0.00001'), '<0.01%'],
     [f.exact('12000.318001', usdt), '12000.318001 USDT'],
     [f.editable('18750.318', usdt), '18750.31'],

@@ -1,7 +1,5 @@
 /** Numbers as people read them. Commas separate thousands, and U+00A0 keeps a unit on the line of its number. */
 
-import { toDecimal, toUnits } from 'coffer-sdk'
-
 export const nbsp = '\u00a0'
 
 /** The last digit shown is rounded to the reader's disadvantage: what he pays up, what he gets down. */
@@ -50,18 +48,6 @@ export function rough(text: string, of: Coin): string {
 }
 
 export const coins = (text: string, of: Coin, round: Round = 'down') => `${amount(text, of, round)}${nbsp}${ticker(of)}`
-
-/**
- * A supplied balance for reading, as decimal text. Converting a deposit to shares and back can lose a base unit or two, so a balance
- * just below a round number becomes that number. The command line follows the same rule.
- */
-export function supplied(text: string, of: Coin): string {
-  const units = toUnits(text, of.decimals)
-  const missing = 100n - (units % 100n)
-  return units >= 1000n && missing <= 3n ? toDecimal(units + missing, of.decimals) : text
-}
-export const balance = (text: string, of: Coin) => coins(supplied(text, of), of)
-
 /** An amount that the user must send or sign: every digit, and no separators. */
 export const exact = (text: string, of: Coin) => `${text}${nbsp}${ticker(of)}`
 /** A value for an input field: rounded down like `amount`, but without separators. */

@@ -2,7 +2,7 @@
 import { type Coin, coins, exact, when } from './format.ts'
 import { payoutState, waiting } from './states.ts'
 import type { Schemas } from './types.ts'
-import { usualWait } from './words.ts'
+import { usualWait } from './wait.ts'
 
 /** One stop of a journey. */
 export interface Stop {

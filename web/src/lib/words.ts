@@ -12,20 +12,10 @@ export const choice = (coin: Coin & { chain: string }, all: Coin[]) =>
     ? `${coin.symbol} (${coin.chain === 'icp' ? 'ICP' : chainName(coin.chain)})`
     : ticker(coin)
 
-/** Seconds between two blocks, where a wait is told in minutes. */
-const blockSeconds: Record<string, number> = { btc: 600, eth: 12, sol: 1, icp: 1 }
-
 /** A testnet makes its blocks by itself, and all of them at once. */
 export const pace = { quick: false }
 
 export const count = (n: number, noun: string) => `${n.toLocaleString('en-US')} ${noun}${n === 1 ? '' : 's'}`
-
-export function usualWait(chain: string, blocks: number): string {
-  if (pace.quick) return 'a few seconds'
-  if (blocks === 0) return chain === 'eth' ? 'about 13 minutes' : 'a few seconds'
-  const s = (blockSeconds[chain] ?? 60) * blocks
-  return s < 60 ? 'a few seconds' : `about ${s < 3600 ? count(Math.round(s / 60), 'minute') : count(Math.round(s / 3600), 'hour')}`
-}
 
 export const sentence = (text: string) => {
   // A node's URL keeps its lowercase letters.

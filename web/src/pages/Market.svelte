@@ -2,9 +2,10 @@
 // One pool: its totals, rates, collateral parameters and limits.
 import type { Pool } from 'coffer-sdk'
 import { pools } from '../lib/cluster.svelte.ts'
-import { bps, coins, percent, price, rough, span, supplied, ticker } from '../lib/format.ts'
+import { bps, coins, percent, price, rough, span, ticker } from '../lib/format.ts'
 import { available, worth } from '../lib/markets.ts'
 import { route } from '../lib/route.svelte.ts'
+import { supplied } from '../lib/supplied.ts'
 import { chainName, refusal } from '../lib/words.ts'
 import Fresh from '../parts/Fresh.svelte'
 import Icon from '../parts/Icon.svelte'

@@ -2,9 +2,10 @@
 // One account in full: its positions, offers, activity and security settings.
 import { accountOf, type Coffer } from 'coffer-sdk'
 import { openPanels } from '../lib/draft.svelte.ts'
-import { balance, bps, coins, percent, ticker, usd } from '../lib/format.ts'
+import { bps, coins, percent, ticker, usd } from '../lib/format.ts'
 import { healthOf } from '../lib/health.ts'
 import { type Holding, hasDebt } from '../lib/portfolio.ts'
+import { balance } from '../lib/supplied.ts'
 import type { Pool } from '../lib/types.ts'
 import { sign, wallet } from '../lib/wallet.svelte.ts'
 import { choice } from '../lib/words.ts'

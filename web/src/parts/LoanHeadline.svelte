@@ -1,7 +1,8 @@
 <script lang="ts">
 // The state of a simple loan in one sentence.
-import { balance, coins, exact, ticker } from '../lib/format.ts'
+import { coins, exact, ticker } from '../lib/format.ts'
 import type { LoanPage } from '../lib/loan.ts'
+import { balance } from '../lib/supplied.ts'
 
 /** `asked` means that a wallet was asked to send the collateral. */
 const { view, asked }: { view: LoanPage; asked: boolean } = $props()

@@ -1,7 +1,8 @@
 <script lang="ts">
 // The terms of a simple loan and its current figures.
-import { balance, bare, bps, coins, percent, usd } from '../lib/format.ts'
+import { bare, bps, coins, percent, usd } from '../lib/format.ts'
 import type { LoanPage } from '../lib/loan.ts'
+import { balance } from '../lib/supplied.ts'
 import Term from './Term.svelte'
 
 const { view }: { view: LoanPage } = $props()

@@ -1,9 +1,10 @@
 <script lang="ts">
 import type { Pool } from 'coffer-sdk'
 import { net } from '../lib/cluster.svelte.ts'
-import { coins, percent, price, rough, span, supplied, ticker } from '../lib/format.ts'
+import { coins, percent, price, rough, span, ticker } from '../lib/format.ts'
 import { available, worth } from '../lib/markets.ts'
 import { path, type Rates, rates } from '../lib/rates.ts'
+import { supplied } from '../lib/supplied.ts'
 import { refusal } from '../lib/words.ts'
 import Coin from './Coin.svelte'
 

@@ -3,7 +3,8 @@
 import { type Coffer, CofferError } from 'coffer-sdk'
 import { onDestroy } from 'svelte'
 import { net } from '../lib/cluster.svelte.ts'
-import { balance, thousands } from '../lib/format.ts'
+import { thousands } from '../lib/format.ts'
+import { balance } from '../lib/supplied.ts'
 import { count, failure } from '../lib/words.ts'
 
 const { c, id }: { c: Coffer; id: string } = $props()

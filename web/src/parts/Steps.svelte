@@ -2,7 +2,7 @@
 // What happens after the borrow form is submitted.
 import type { Pool } from 'coffer-sdk'
 import { ticker } from '../lib/format.ts'
-import { usualWait } from '../lib/words.ts'
+import { usualWait } from '../lib/wait.ts'
 
 const { give, take, returning }: { give: Pool; take: Pool; returning: boolean } = $props()
 </script>

@@ -1,0 +1,11 @@
+import { count, pace } from './words.ts'
+
+/** Seconds between two blocks, where a wait is told in minutes. */
+const blockSeconds: Record<string, number> = { btc: 600, eth: 12, sol: 1, icp: 1 }
+
+export function usualWait(chain: string, blocks: number): string {
+  if (pace.quick) return 'a few seconds'
+  if (blocks === 0) return chain === 'eth' ? 'about 13 minutes' : 'a few seconds'
+  const s = (blockSeconds[chain] ?? 60) * blocks
+  return s < 60 ? 'a few seconds' : `about ${s < 3600 ? count(Math.round(s / 60), 'minute') : count(Math.round(s / 3600), 'hour')}`
+}
