@@ -120,7 +120,7 @@ func (d *demo) run(ctx context.Context) error {
 	p.add(demoStep{"borrow", "eth", d.borrow(20_000*usdt, "2.00", firstArrived)}, supply, deposit)
 	refused := p.add(demoStep{"refused", "eth", d.refused}, firstArrived)
 	p.add(demoStep{"borrow-more", "eth", d.borrow(15_000*usdt, "1.14", secondArrived)}, refused)
-	// A crash delays every signature that is under way, so it comes when the other steps only wait for blocks.
+	// A crash delays every signature that is under way, so it comes after the slow ones on Ethereum.
 	p.add(demoStep{"kill", "eth", d.kill}, repaid)
 	p.add(demoStep{"repay", "eth", func(ctx context.Context, s *Step) error {
 		err := d.repay(ctx, s)
@@ -694,7 +694,8 @@ func (d *demo) withdraw(ctx context.Context, s *Step) error {
 	if err != nil {
 		return err
 	}
-	if fmt.Sprint(paid) != o.Net || o.Gross != fmt.Sprint(oneBTC) {
+	const mostInterest = 10 // Carol's loan earns Alice a satoshi in about seven minutes.
+	if gross, _ := strconv.Atoi(o.Gross); fmt.Sprint(paid) != o.Net || gross < oneBTC || gross > oneBTC+mostInterest {
 		return fmt.Errorf("transaction %s pays %d sats of %s, but %s were owed", o.TxID, paid, o.Gross, o.Net)
 	}
 	s.what = fmt.Sprintf("Alice withdraws her collateral and receives %s after the network fee.", readable(paid, 8, "BTC"))

@@ -67,7 +67,8 @@ until you withdraw them.` + feeOnTopHelp,
 		if t.To, err = payTo("--to", to, asset, t.Amount); err != nil {
 			return err
 		}
-		if t.FeeOnTop, err = s.putsFeeOnTop(feeOnTop, to, t.Amount, asset); err != nil {
+		t.FeeOnTop = feeOnTop
+		if err := s.noteFeeOnTop(feeOnTop, to, &t.To, t.Amount, asset); err != nil {
 			return err
 		}
 		if err := back.read(&t, asset, collateral); err != nil {

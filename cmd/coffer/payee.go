@@ -69,17 +69,19 @@ const feeOnTopHelp = `
 With --fee-on-top, or if --to is a payment link with an amount, the maximum fee is added to AMOUNT.
 The payee receives AMOUNT plus any part of the maximum fee that is not needed.`
 
-// putsFeeOnTop reports whether the fee is added to an amount, which the flag or a payment link in
-// --to can ask for. If so, it records the amount for the preview and for a repeated command.
-func (s *session) putsFeeOnTop(flag bool, to, units string, a client.Asset) (bool, error) {
-	if !flag && !typed.NamesAmount(to, a.CAIP2) {
-		return false, nil
+// noteFeeOnTop records the amount for the preview and for a repeated command, if the flag or a
+// payment link in --to puts the fee on top. Such a link replaces the payee, so that the client sees it.
+func (s *session) noteFeeOnTop(flag bool, to string, payee *string, units string, a client.Asset) error {
+	if typed.NamesAmount(to, a.CAIP2) {
+		*payee = to
+	} else if !flag {
+		return nil
 	}
 	if units == typed.Max {
-		return false, usagef("--fee-on-top: %w", client.ErrFeeOnTop)
+		return usagef("--fee-on-top: %w", client.ErrFeeOnTop)
 	}
 	s.payeeAmount = units
-	return true, nil
+	return nil
 }
 
 // showFeeOnTop explains why a request names more than the amount that was typed.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
@@ -116,8 +117,12 @@ func (o *payout) run(ctx context.Context, s *session, amount, assetName string) 
 	if p.To, err = payTo("--to", o.to, asset, p.Amount); err != nil {
 		return err
 	}
-	if p.FeeOnTop, err = s.putsFeeOnTop(o.feeOnTop, o.to, p.Amount, asset); err != nil {
+	p.FeeOnTop = o.feeOnTop
+	if err := s.noteFeeOnTop(o.feeOnTop, o.to, &p.To, p.Amount, asset); err != nil {
 		return err
+	}
+	if o.action == address.ActionWithdraw && s.payeeAmount == "" && p.Amount != typed.Max && isShownBalance(ctx, c, account, asset, p.Amount) {
+		p.Amount = typed.Max
 	}
 	if p.Amount == "max" {
 		if p.Amount, err = s.most(ctx, c, o.action, account, asset); errors.Is(err, errCannotBorrow) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/api/display"
 	"github.com/spf13/cobra"
 )
 
@@ -186,12 +187,21 @@ func withdrawable(h client.Health, x client.Position, pool client.Pool) (amount,
 		return "none", nothing + because(code) + "."
 	case isZero(x.MaxWithdraw):
 		return "none", nothing + because(x.MaxWithdrawLimit) + "."
-	case x.MaxWithdraw == pool.PayoutFee.Fee || isLess(x.MaxWithdraw, pool.PayoutFee.Fee):
+	case x.TooSmallToWithdraw || isLess(x.MaxWithdraw, pool.PayoutFee.Fee): // Earlier releases report only the fee.
 		return "none", nothing + ", because the amount would not cover the payout fee."
 	case x.MaxWithdraw == x.Supplied:
 		return "all (max)", ""
 	}
 	return human(h.ResolveMax(address.ActionWithdraw, x.Pool), x.Decimals, x.Symbol), "You cannot withdraw more" + because(x.MaxWithdrawLimit) + "."
+}
+
+// isShownBalance reports whether an amount exceeds a balance that can be withdrawn in full only
+// because the balance is shown rounded up.
+func isShownBalance(ctx context.Context, c *client.Client, account string, a client.Asset, units string) bool {
+	own, err := c.Account(ctx, account)
+	return err == nil && slices.ContainsFunc(own.Health.Positions, func(x client.Position) bool {
+		return x.Pool == a.ID && x.MaxWithdraw == x.Supplied && isLess(x.Supplied, units) && !isLess(display.BeforeShareRounding(x.Supplied), units)
+	})
 }
 
 func assetRemarks(p *printer, x client.Position, pool client.Pool) {

@@ -22,7 +22,7 @@ func (s *server) addFee(ctx context.Context, v view, c *address.Command, b *clie
 	if !b.FeeOnTop && (!link || b.Amount == "") { // A payout list takes only the address of a link.
 		return nil
 	}
-	amount, maxFee, err := client.AddFee(c.Action, c.To, b.Amount, b.MaxFee, func(to, units string) (client.FeeQuote, error) {
+	amount, maxFee, err := client.AddFee(c.Action, c.To, b.Amount, b.MaxFee, b.FeeOnTop, func(to, units string) (client.FeeQuote, error) {
 		gross, _ := fixed.Parse(units)
 		var q client.FeeQuote
 		if to == "" {

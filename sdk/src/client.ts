@@ -632,6 +632,18 @@ export async function preview(c: Coffer, p: Omit<Prepared, 'preview'>, options: 
 /** Half of what the ledger allows, so that a clock read a little late is still good. */
 const lifetime = 5 * 60_000
 
+/** Returns a function that quotes payouts of a pool. */
+function feeQuotes(c: Coffer, pool: string, signal?: AbortSignal) {
+  const { symbol } = poolOf(c, pool)
+  return async (to?: string, amount?: bigint): Promise<Schemas['FeeQuote']> => {
+    const query = new URLSearchParams({ ...(to && { to }), ...(amount ? { amount: String(amount) } : {}) })
+    const { payoutFee } = await ask<Schemas['PoolDetail']>(c, `/v1/pools/${pool}?${query}`, { signal })
+    const { unknown } = payoutFee
+    if (!unknown) return payoutFee
+    throw new CofferError(unknown as Code, `the fee for a ${symbol} payout cannot be estimated now: ${wordsOf(unknown)}`, { pool })
+  }
+}
+
 /** Fields of the text from what was asked for: addresses spelled out, and a fee where none was said. */
 async function completed(c: Coffer, asked: Record<string, unknown>, owner: string, signal?: AbortSignal): Promise<Record<string, unknown>> {
   const { feeOnTop, ...out } = asked
@@ -667,7 +679,14 @@ async function completed(c: Coffer, asked: Record<string, unknown>, owner: strin
     out.maxFee = to ? await fee(c, action, pool, to, out.amount as string | undefined, owner, onTop, signal) : '0'
   if (onTop) {
     const { decimals } = poolOf(c, pool)
-    out.amount = toDecimal(toUnits(String(out.amount), decimals) + toUnits(String(out.maxFee), decimals), decimals)
+    const net = toUnits(String(out.amount), decimals)
+    let most = toUnits(String(out.maxFee), decimals)
+    if (feeOnTop !== true && asked.maxFee !== undefined) {
+      // Only a link has put the fee on top, so the caller's maximum is a ceiling and not a gift to the recipient.
+      const usual = await maxFeeOnTop(action, String(to), net, feeQuotes(c, pool, signal))
+      if (usual < most) most = usual
+    }
+    Object.assign(out, { amount: toDecimal(net + most, decimals), maxFee: toDecimal(most, decimals) })
   }
   return out
 }
@@ -696,13 +715,7 @@ async function fee(
     const at = (await read(c, '/v1/accounts/{id}', { id: owner }, signal)).health.positions.find(p => p.pool === pool)
     if (action !== 'Liquidate') paid = toUnits((action === 'Claim' ? at?.suspense?.amount : at?.supplied) ?? '0', decimals)
   } else if (action !== 'Liquidate') paid = toUnits(String(amount), decimals)
-  const quote = async (to?: string, amount?: bigint): Promise<Schemas['FeeQuote']> => {
-    const query = new URLSearchParams({ ...(to && { to }), ...(amount ? { amount: String(amount) } : {}) })
-    const { payoutFee } = await ask<Schemas['PoolDetail']>(c, `/v1/pools/${pool}?${query}`, { signal })
-    const { unknown } = payoutFee
-    if (!unknown) return payoutFee
-    throw new CofferError(unknown as Code, `the fee for a ${symbol} payout cannot be estimated now: ${wordsOf(unknown)}`, { pool })
-  }
+  const quote = feeQuotes(c, pool, signal)
   const most = onTop ? await maxFeeOnTop(action, to, paid ?? 0n, quote) : BigInt((await quote(to, paid)).suggestedMaxFee)
   if (paid !== undefined && most * 20n > paid) {
     const shown = toDecimal(most, decimals)

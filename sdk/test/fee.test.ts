@@ -19,6 +19,7 @@ test('the fee is added on request, and for a payment link with an amount', async
     [{ ...usdt, feeOnTop: true }, '101.250000', '1.250000'],
     [{ ...usdt, feeOnTop: true, maxFee: '3' }, '103.000000', '3.000000'],
     [{ ...usdt, action: 'Borrow', pool: 'btc', amount: '1', to: link }, '1.01250000', '0.01250000'],
+    [{ ...usdt, action: 'Borrow', pool: 'btc', amount: '1', to: link, maxFee: '0.5' }, '1.01250000', '0.01250000'],
     [{ ...loan, to: link, refundTo: to }, '1.02000000', '0.02000000'],
   ] satisfies [Ask, string, string][]) {
     const { text } = await prepare(c, ask)

@@ -17,37 +17,52 @@ import (
 // ErrFeeOnTop is the error of a request that has no fixed amount to which a fee could be added.
 var ErrFeeOnTop = errors.New("the fee can be added only to a fixed amount that you borrow or withdraw, not to max or to a claim")
 
+// errSurplus refuses a default maximum fee of which the payee would receive much.
+var errSurplus = errors.New("the payee could receive over 5% more than the amount, as the unused part of the maximum fee: choose a maximum fee yourself")
+
 // AddFee returns the amount and the maximum fee of a request that pays at least units to a payee.
-// All amounts are in base units. If maxFee is empty, it is derived from quote, which works like
+// All amounts are in base units. The default maximum is derived from quote, which works like
 // Client.PayoutFee for the pool that pays.
-func AddFee(action string, to address.CAIP10, units, maxFee string, quote func(to, units string) (FeeQuote, error)) (amount, fee string, err error) {
+//
+// chosen says that the caller asked for the fee on top. If only a payment link implies it, maxFee
+// remains the ceiling that it is in other requests, and no more than the default is added.
+func AddFee(action string, to address.CAIP10, units, maxFee string, chosen bool, quote func(to, units string) (FeeQuote, error)) (amount, fee string, err error) {
 	net, err := fixed.Parse(units)
 	if err != nil || action != address.ActionBorrow && action != address.ActionWithdraw && action != address.ActionOpenLoan {
 		return "", "", ErrFeeOnTop
 	}
-	if maxFee == "" {
-		if maxFee, err = maxFeeOnTop(action, to, net, quote); err != nil {
+	most, err := fixed.Parse(maxFee)
+	if err != nil && maxFee != "" {
+		return "", "", fmt.Errorf("read the maximum fee: %w", err)
+	}
+	if maxFee == "" || !chosen {
+		current, usual, err := maxFeeOnTop(action, to, net, quote)
+		if err != nil {
 			return "", "", err
 		}
-	}
-	most, err := fixed.Parse(maxFee)
-	if err != nil {
-		return "", "", fmt.Errorf("read the maximum fee: %w", err)
+		var c fixed.Calc
+		if maxFee == "" && c.Add(current, c.MulDivFloor(net, fixed.New(1), fixed.New(20))).Less(usual) {
+			return "", "", fmt.Errorf("%w (the fee is %s base units, and the default maximum %s)", errSurplus, current, usual)
+		}
+		if maxFee == "" || usual.Less(most) {
+			most = usual
+		}
 	}
 	gross, err := fixed.Add(net, most)
 	if err != nil {
 		return "", "", fmt.Errorf("add the maximum fee to the amount: %w", err)
 	}
-	return gross.String(), maxFee, nil
+	return gross.String(), most.String(), nil
 }
 
-func maxFeeOnTop(action string, to address.CAIP10, net fixed.Int, quote func(to, units string) (FeeQuote, error)) (string, error) {
+// maxFeeOnTop returns the current fee and the default maximum.
+func maxFeeOnTop(action string, to address.CAIP10, net fixed.Int, quote func(to, units string) (FeeQuote, error)) (fee, most fixed.Int, err error) {
 	first, err := quote(to.Address, net.String())
 	if err != nil {
-		return "", err
+		return fee, most, err
 	}
 	var c fixed.Calc
-	fee := c.Int(fixed.Parse(first.Fee))
+	fee = c.Int(fixed.Parse(first.Fee))
 	// A quarter covers about two full Ethereum blocks, each of which raises the base fee by an eighth.
 	withMargin := func(fee fixed.Int) fixed.Int { return c.MulDivCeil(fee, fixed.New(5), fixed.New(4)) }
 	var second FeeQuote
@@ -56,23 +71,24 @@ func maxFeeOnTop(action string, to address.CAIP10, net fixed.Int, quote func(to,
 		withMargin = func(fee fixed.Int) fixed.Int { return fee }
 		second, err = quote("", "")
 	case action == address.ActionOpenLoan: // The payout may be a day away.
-		return first.Suggested, nil
+		most = c.Int(fixed.Parse(first.Suggested))
+		return fee, most, c.Err()
 	case to.Namespace == address.NamespaceBitcoin: // The larger amount may need another coin.
 		second, err = quote(to.Address, c.Add(net, withMargin(fee)).String())
 	default: // The ledger accepts no maximum below the usual fee, even if this payee costs less.
 		second, err = quote("", "")
 	}
 	if err != nil {
-		return "", err
+		return fee, most, err
 	}
-	most := withMargin(fee.Max(c.Int(fixed.Parse(second.Fee))))
+	most = withMargin(fee.Max(c.Int(fixed.Parse(second.Fee))))
 	if err := c.Err(); err != nil {
-		return "", fmt.Errorf("read the fee quote: %w", err)
+		return fee, most, fmt.Errorf("read the fee quote: %w", err)
 	}
-	return most.String(), nil
+	return fee, most, nil
 }
 
 // addFee is AddFee with the quotes of this client's node.
-func (c *Client) addFee(ctx context.Context, action, pool string, to address.CAIP10, units, maxFee string) (amount, fee string, err error) {
-	return AddFee(action, to, units, maxFee, func(to, units string) (FeeQuote, error) { return c.PayoutFee(ctx, pool, to, units) })
+func (c *Client) addFee(ctx context.Context, action, pool string, to address.CAIP10, units, maxFee string, chosen bool) (amount, fee string, err error) {
+	return AddFee(action, to, units, maxFee, chosen, func(to, units string) (FeeQuote, error) { return c.PayoutFee(ctx, pool, to, units) })
 }

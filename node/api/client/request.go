@@ -122,7 +122,7 @@ func (c *Client) PreparePayout(ctx context.Context, action string, signer addres
 		return Action{}, refused
 	}
 	if p.FeeOnTop || typed.NamesAmount(p.To, to.Chain()) {
-		if p.Amount, p.MaxFee, err = c.addFee(ctx, action, p.Pool, to, p.Amount, p.MaxFee); err != nil {
+		if p.Amount, p.MaxFee, err = c.addFee(ctx, action, p.Pool, to, p.Amount, p.MaxFee, p.FeeOnTop); err != nil {
 			return Action{}, err
 		}
 	}
@@ -259,7 +259,7 @@ func (c *Client) PrepareLoan(ctx context.Context, signer address.CAIP10, t LoanT
 		return Action{}, refused
 	}
 	if t.FeeOnTop || typed.NamesAmount(t.To, to.Chain()) {
-		if t.Amount, t.MaxFee, err = c.addFee(ctx, address.ActionOpenLoan, t.Pool, to, t.Amount, t.MaxFee); err != nil {
+		if t.Amount, t.MaxFee, err = c.addFee(ctx, address.ActionOpenLoan, t.Pool, to, t.Amount, t.MaxFee, t.FeeOnTop); err != nil {
 			return Action{}, err
 		}
 	}

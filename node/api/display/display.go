@@ -43,7 +43,7 @@ const (
 // stablecoin is shown in cents from one coin upwards. It returns false if units is not an integer.
 func Amount(units string, decimals uint8, symbol string, r Rounding) (string, bool) {
 	if r == Supplied {
-		units = beforeShareRounding(units)
+		units = BeforeShareRounding(units)
 	}
 	places := coinPlaces
 	if strings.Contains(symbol, "USD") && len(strings.TrimLeft(units, "-0")) > int(decimals) {
@@ -56,7 +56,8 @@ func Amount(units string, decimals uint8, symbol string, r Rounding) (string, bo
 	return strings.TrimSpace(text + " " + symbol), true
 }
 
-func beforeShareRounding(units string) string {
+// BeforeShareRounding returns the balance in base units that [Supplied] shows.
+func BeforeShareRounding(units string) string {
 	n, ok := new(big.Int).SetString(units, 10)
 	if !ok || n.Cmp(big.NewInt(dustUnits)) < 0 {
 		return units

@@ -38,7 +38,7 @@ const max = $derived(cleaned(form.much).toLowerCase() === 'max')
 /** A balance can be shown a few base units too high. Entering the figure that is shown takes the whole balance. */
 const all = $derived.by(() => {
   const entered = toUnits(typed(form.much, pool) ?? '0', pool.decimals)
-  return max || (entered > toUnits(most, pool.decimals) && entered <= toUnits(available, pool.decimals))
+  return max || (!form.feeOnTop && entered > toUnits(most, pool.decimals) && entered <= toUnits(available, pool.decimals))
 })
 const wanted = $derived(action === 'Claim' ? undefined : all ? 'max' : typed(form.much, pool))
 const units = $derived(toUnits(all ? most : (wanted ?? '0'), pool.decimals))

@@ -220,7 +220,10 @@ func (d Destination) redact(err error) string {
 	user := d.url.User.Username()
 	password, _ := d.url.User.Password()
 	encode := base64.StdEncoding.EncodeToString
-	secrets := []string{encode([]byte(user + ":" + password)), encode([]byte("\x00" + user + "\x00" + password))}
+	secrets := []string{
+		encode([]byte(user + ":" + password)), encode([]byte("\x00" + user + "\x00" + password)),
+		encode([]byte("user=" + user + "\x01auth=Bearer " + password + "\x01\x01")),
+	}
 	for _, s := range []string{user, password, strings.Trim(d.url.Path, "/")} {
 		if s != "" {
 			quoted := strconv.Quote(s)

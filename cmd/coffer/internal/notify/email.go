@@ -72,6 +72,10 @@ func openSession(conn net.Conn, config *email.Config) (*smtp.Client, error) {
 			return nil, fmt.Errorf("start TLS: %w", err)
 		}
 	}
+	// The other mechanisms that reveal a secret make this check themselves.
+	if _, encrypted := c.TLSConnectionState(); config.Auth == email.AuthTypes.OAuth2 && !encrypted && !loopback.Is(config.Host) {
+		return nil, errors.New("the connection is not encrypted, so the access token was not sent")
+	}
 	if config.Auth != email.AuthTypes.None {
 		_, mechanisms := c.Extension("AUTH")
 		if err := c.Auth(authentication(config, strings.Fields(strings.ToUpper(mechanisms)))); err != nil {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/coffer-network/coffer/ledger"
 )
 
 const (
@@ -13,22 +15,23 @@ const (
 	maxRetryPause = 2 * time.Minute
 	// maxOutbox bounds the undelivered messages per destination.
 	maxOutbox = 100
-	// maxFailures ends the retries of a message that failed while a newer one was accepted, after
-	// about an hour. Repeating a rejected message forever could get the sender blocked.
-	maxFailures = 36
+	// A message that still fails this long after a newer one was accepted is dropped. Repeating a
+	// rejected message forever could get the sender blocked.
+	giveUpAfter       = time.Hour
+	giveUpUrgentAfter = 24 * time.Hour
 )
 
 // queued is a message that a destination has not accepted yet.
 type queued struct {
 	Message
-	Failures  int  `json:"failures,omitempty"`
-	Overtaken bool `json:"overtaken,omitempty"` // A newer message has been delivered.
+	Failures  int       `json:"failures,omitempty"`
+	Overtaken time.Time `json:"overtakenAt,omitzero"` // when a newer message was first delivered
 }
 
 // outgoing returns the message as it is sent.
 func (q *queued) outgoing() Message {
 	m := q.Message
-	if q.Overtaken {
+	if !q.Overtaken.IsZero() {
 		m.Title += " (delayed)"
 		m.Text += "\nThis message was delayed, and newer messages were sent before it."
 	}
@@ -81,12 +84,13 @@ func (o outbox) next(failed []*queued) *queued {
 
 // delivered removes a message. It also drops older reports of a recovery that the message has made
 // obsolete, because they would look like the end of the new warning.
-func (o *outbox) delivered(sent *queued) (obsolete []*queued) {
+func (o *outbox) delivered(sent *queued, now time.Time) (obsolete []*queued) {
+	liquidation := sent.Kind == ledger.EventLiquidated || sent.Kind == ledger.EventDelayed
 	for _, q := range (*o)[:max(0, slices.Index(*o, sent))] {
-		if strings.HasSuffix(q.Kind, "-recovered") && q.Account == sent.Account && (sent.Urgent || strings.HasPrefix(q.Kind, sent.Kind)) {
+		if strings.HasSuffix(q.Kind, "-recovered") && q.Account == sent.Account && (strings.HasPrefix(q.Kind, sent.Kind) || q.Kind == "health-recovered" && liquidation) {
 			obsolete = append(obsolete, q)
-		} else if !q.Overtaken {
-			q.Overtaken, q.Failures = true, min(q.Failures, 1) // Earlier failures may have been an outage.
+		} else if q.Overtaken.IsZero() {
+			q.Overtaken, q.Failures = now, min(q.Failures, 1) // Earlier failures may have been an outage.
 		}
 	}
 	*o = slices.DeleteFunc(*o, func(q *queued) bool { return q == sent || slices.Contains(obsolete, q) })
@@ -94,8 +98,12 @@ func (o *outbox) delivered(sent *queued) (obsolete []*queued) {
 }
 
 // failed counts a failure, and reports whether the message was dropped for it.
-func (o *outbox) failed(q *queued) (dropped bool) {
-	if q.Failures++; !q.Overtaken || q.Failures < maxFailures {
+func (o *outbox) failed(q *queued, now time.Time) (dropped bool) {
+	patience := giveUpAfter
+	if q.Urgent {
+		patience = giveUpUrgentAfter
+	}
+	if q.Failures++; q.Overtaken.IsZero() || now.Sub(q.Overtaken) < patience {
 		return false
 	}
 	*o = slices.DeleteFunc(*o, func(other *queued) bool { return other == q })
@@ -142,10 +150,10 @@ func (n *notifier) record(d Destination, q *queued, err error) {
 	box := n.tracker.Outbox[d.name]
 	switch {
 	case err == nil:
-		for _, old := range box.delivered(q) {
+		for _, old := range box.delivered(q, time.Now()) {
 			n.dropped(d.name, old, "a newer message has made it obsolete")
 		}
-	case box.failed(q):
+	case box.failed(q, time.Now()):
 		n.dropped(d.name, q, fmt.Sprintf("it keeps failing (%v)", err))
 	default:
 		n.Failed(fmt.Errorf("%w; %q will be retried", err, q.Title))

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 // The state file is one of release 0.3.0, in which a rejected notice blocked a warning.
@@ -50,15 +51,15 @@ func outboxOf(titles string) (o outbox) {
 }
 
 // round makes the attempts between two pauses, and returns their titles.
-func (o *outbox) round(accepts func(title string) bool) string {
+func (o *outbox) round(now time.Time, accepts func(title string) bool) string {
 	var failed []*queued
 	var titles []string
 	for q := o.next(failed); q != nil; q = o.next(failed) {
 		if titles = append(titles, q.Title); accepts(q.Title) {
-			o.delivered(q)
+			o.delivered(q, now)
 			continue
 		}
-		o.failed(q)
+		o.failed(q, now)
 		failed = append(failed, q)
 	}
 	return strings.Join(titles, " ")
@@ -66,6 +67,7 @@ func (o *outbox) round(accepts func(title string) bool) string {
 
 func TestOrderOfAttempts(t *testing.T) {
 	up, down := func(string) bool { return true }, func(string) bool { return false }
+	now := time.Now()
 	rejectsX := func(title string) bool { return title[0] != 'x' }
 	check := func(what, got, want string) {
 		t.Helper()
@@ -74,23 +76,25 @@ func TestOrderOfAttempts(t *testing.T) {
 		}
 	}
 	o := outboxOf("a b! c d! e f!")
-	check("an outage begins", o.round(down), "a b! d! f! c")
-	check("it continues", o.round(down), "a b! e")
-	check("it ends", o.round(up), "a b! c d! e f!")
+	check("an outage begins", o.round(now, down), "a b! d! f! c")
+	check("it continues", o.round(now, down), "a b! e")
+	check("it ends", o.round(now, up), "a b! c d! e f!")
 
 	o = outboxOf("x1 x2! x3 x4! a b!")
-	check("rejected messages", o.round(rejectsX), "x1 x2! x4! b! x3")
-	check("the next round", o.round(rejectsX), "x1 x2! a x3")
-	for range 3 * maxFailures {
-		o.round(rejectsX)
+	check("rejected messages", o.round(now, rejectsX), "x1 x2! x4! b! x3")
+	check("the next round", o.round(now, rejectsX), "x1 x2! a x3")
+	for range 3 {
+		o.round(now.Add(2*giveUpAfter), rejectsX)
 	}
-	check("after many rejections", o.round(up), "")
+	check("warnings are kept longer", o.round(now, rejectsX), "x2! x4!")
+	o.round(now.Add(2*giveUpUrgentAfter), rejectsX)
+	check("after many rejections", o.round(now, up), "")
 
 	o = outboxOf("a! b")
-	for range 3 * maxFailures {
-		o.round(down)
+	for day := range 100 {
+		o.round(now.AddDate(0, 0, day), down)
 	}
-	check("after a long outage", o.round(up), "a! b")
+	check("after a long outage", o.round(now, up), "a! b")
 }
 
 func TestAFullOutboxKeepsWarnings(t *testing.T) {
@@ -106,7 +110,7 @@ func TestARecoveryIsNotSentAfterANewerWarning(t *testing.T) {
 		o.add(m)
 	}
 	all := slices.Clone(o)
-	if obsolete := o.delivered(all[2]); !slices.Equal(obsolete, all[:1]) || !slices.Equal(o, all[1:2]) {
+	if obsolete := o.delivered(all[2], time.Now()); !slices.Equal(obsolete, all[:1]) || !slices.Equal(o, all[1:2]) {
 		t.Errorf("%d obsolete, %d left", len(obsolete), len(o))
 	}
 }

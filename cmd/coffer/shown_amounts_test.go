@@ -12,7 +12,7 @@ import (
 )
 
 // Before the fee on top, --max-fee was only a ceiling, so a generous one cost nothing.
-func TestReview54GenerousMaxFeeIsNotGivenToTheLinksPayee(t *testing.T) {
+func TestGenerousMaxFeeIsNotGivenToTheLinksPayee(t *testing.T) {
 	c, _ := newLendingCLI(t)
 	c.Deposit(c.account, "btc", ledger.PurposeSupply, 100_000_000)
 	_, stderr, err := c.run("withdraw 0.002 btc --max-fee 0.001 --yes --json --to bitcoin:" + btcPayee + "?amount=0.002")
@@ -26,7 +26,7 @@ func TestReview54GenerousMaxFeeIsNotGivenToTheLinksPayee(t *testing.T) {
 }
 
 // The SDK rejects this loan with FEE_DOUBTFUL.
-func TestReview54LoanDoesNotOverpayALink(t *testing.T) {
+func TestLoanDoesNotOverpayALink(t *testing.T) {
 	c, _ := newLendingCLI(t)
 	c.Deposit(c.account, "btc", ledger.PurposeSupply, 100_000_000)
 	c.Say(ledger.KindFee, []ledger.FeeReport{{Chain: "btc", Rate: 2_000}})
@@ -43,7 +43,7 @@ func TestReview54LoanDoesNotOverpayALink(t *testing.T) {
 	}
 }
 
-func TestReview54ShownBalanceCanBeWithdrawn(t *testing.T) {
+func TestShownBalanceCanBeWithdrawn(t *testing.T) {
 	c, _ := newLendingCLI(t)
 	c.Deposit(c.account, "btc", ledger.PurposeSupply, 100_000_000)
 	c.succeeds("borrow 0.5 btc --with eth --to " + btcPayee)
@@ -56,7 +56,7 @@ func TestReview54ShownBalanceCanBeWithdrawn(t *testing.T) {
 	}
 }
 
-func TestReview54AllMaxCanBeWithdrawn(t *testing.T) {
+func TestAllMaxCanBeWithdrawn(t *testing.T) {
 	for _, left := range []int{300, 500, 1_000, 1_500} {
 		c, _ := newLendingCLI(t)
 		c.Deposit(c.account, "btc", ledger.PurposeSupply, 2_000_000)

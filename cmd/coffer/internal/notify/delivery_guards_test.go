@@ -35,7 +35,7 @@ func serveWithoutTLS(conn net.Conn) (heard string) {
 
 var encodedToken = base64.StdEncoding.EncodeToString([]byte("user=alice\x01auth=Bearer " + hush + "\x01\x01"))
 
-func TestReview54TokenIsNotSentInTheClear(t *testing.T) {
+func TestTokenIsNotSentInTheClear(t *testing.T) {
 	var s email.Service
 	if err := s.Initialize(must(url.Parse("smtp://alice:"+hush+"@mail.example.org:587/?from=a@example.org&to=b@example.org&auth=OAuth2")), nil); err != nil {
 		t.Fatal(err)
@@ -50,7 +50,7 @@ func TestReview54TokenIsNotSentInTheClear(t *testing.T) {
 	}
 }
 
-func TestReview54TokenIsNotInErrors(t *testing.T) {
+func TestTokenIsNotInErrors(t *testing.T) {
 	l := must((&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0"))
 	defer l.Close()
 	go func() {
@@ -66,7 +66,7 @@ func TestReview54TokenIsNotInErrors(t *testing.T) {
 
 // The manual drops a message only after about an hour of failures. Here the destination rejects a
 // warning once, accepts a notice, and is then down for a moment while more messages arrive.
-func TestReview54WarningSurvivesAShortOutage(t *testing.T) {
+func TestWarningSurvivesAShortOutage(t *testing.T) {
 	var posts atomic.Int64
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		if posts.Add(1) != 2 {
@@ -103,11 +103,11 @@ func TestReview54WarningSurvivesAShortOutage(t *testing.T) {
 	}
 }
 
-func TestReview54RecoveryIsNotDroppedForAnotherSubject(t *testing.T) {
+func TestRecoveryIsNotDroppedForAnotherSubject(t *testing.T) {
 	var o outbox
 	o.add(Message{Kind: "health-recovered", Account: "a"})
 	o.add(Message{Kind: "set-aside", Account: "a", Urgent: true})
-	if obsolete := o.delivered(o[1]); len(obsolete) > 0 {
+	if obsolete := o.delivered(o[1], time.Now()); len(obsolete) > 0 {
 		t.Errorf("a suspended deposit made %q obsolete", obsolete[0].Kind)
 	}
 }
