@@ -14,11 +14,12 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/coffer-network/coffer/consensus/raftlog"
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/ledger"
 )
 
 var (
-	hostileRuns = flag.Int("hostile.runs", 24, "runs of TestOneHostileMember")
+	hostileRuns = flag.Int("hostile.runs", series.Of(8, 24), "runs of TestOneHostileMember")
 	hostileSeed = flag.Uint64("hostile.seed", 1, "seed of its first run")
 )
 

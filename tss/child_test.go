@@ -21,6 +21,7 @@ import (
 	lib "github.com/bnb-chain/tss-lib/v2/tss"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/tss"
 	"github.com/coffer-network/coffer/tss/tsstest"
 )
@@ -188,7 +189,7 @@ func TestCrashOfAKeygenNamesTheSender(t *testing.T) {
 // session must clean up after itself. Without closing the outboxes it was seen not to
 // end within five minutes.
 func TestAbortedSessionsLeaveNothing(t *testing.T) {
-	count := 500
+	count := series.Of(100, 500)
 	if testing.Short() {
 		count = 40
 	}

@@ -76,6 +76,7 @@ type result struct {
 	Error_ any     `json:"error"`
 
 	Final map[string]float64 `json:"final_seconds"`
+	Sweep map[string]float64 `json:"sweep_seconds"`
 }
 
 // installed is the program as its package has it, where there is no Go and no checkout. Its folder is c.Dir.
@@ -196,6 +197,9 @@ func checkDemo(t *testing.T, out []byte, chains []string) {
 		if r.Final[chain] <= 0 {
 			t.Errorf("no seconds until a payout is final on %s: %v", chain, r.Final)
 		}
+	}
+	if _, timed := r.Sweep["usdt.eth"]; !timed {
+		t.Errorf("no seconds until the sweep of USDT is planned: %v", r.Sweep)
 	}
 	if !slices.Equal(names, want) {
 		t.Errorf("steps %v, want %v", names, want)

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/apitest"
@@ -53,10 +53,6 @@ func released(t *testing.T, r release) string {
 	path := filepath.Join(cache, "coffer", "coffer-"+r.commit[:7]+"-"+version, "coffer")
 	if _, err := os.Stat(path); err == nil {
 		return path
-	}
-	// On two busy cores a build takes about three minutes, and the demo has used most of the default timeout.
-	if end, ok := t.Deadline(); ok && time.Until(end) < 5*time.Minute && os.Getenv("CI") == "" {
-		t.Skipf("release %s is not built yet, and building it needs more time: run this test once with -timeout 30m", r.commit[:7])
 	}
 	if out, err := exec.Command("git", "cat-file", "-e", r.commit+"^{commit}").CombinedOutput(); err != nil {
 		const why = "release %s cannot be built from this clone, which needs its whole history (git fetch --unshallow): %v %s"
@@ -107,6 +103,9 @@ func copyProgram(from, to string) error {
 // TestReleasedClientWithTaproot: the first release's client derives P2WPKH addresses and refuses nodes that name others. Where
 // accounts have Taproot addresses besides, it goes on and shows what the cluster watches. So do those of later releases.
 func TestReleasedClientWithTaproot(t *testing.T) {
+	if !series.Long() {
+		t.Skip("builds every release, which takes several minutes: set COFFER_LONG=1 and -timeout 30m, as .ci/run does")
+	}
 	for _, r := range releases {
 		t.Run(r.commit[:7], func(t *testing.T) { showsWatchedAddresses(t, released(t, r)) })
 	}

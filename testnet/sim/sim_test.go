@@ -9,12 +9,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
 var (
-	seeds = flag.Int("seeds", 2, "random runs besides the fixed one")
+	seeds = flag.Int("seeds", series.Of(0, 2), "random runs besides the fixed one")
 	first = flag.Uint64("seed", 1, "first seed of them")
 	steps = flag.Int("steps", 900, "steps of a run, before it comes to rest")
 )
@@ -122,7 +123,7 @@ func TestChurn(t *testing.T) {
 	defer func() { t.Log(all) }()
 	for i := range max(*seeds/2, 1) {
 		start := time.Now()
-		r, err := Run(Config{Seed: *first + uint64(i), Steps: 2 * *steps, Churn: true})
+		r, err := Run(Config{Seed: *first + uint64(i), Steps: series.Of(1, 2) * *steps, Churn: true})
 		all.Add(r)
 		t.Log(r, r.Codes, time.Since(start).Round(time.Millisecond))
 		if err != nil {
@@ -136,11 +137,12 @@ func TestChurn(t *testing.T) {
 
 // A failure is only worth its seed if the seed gives it again.
 func TestSameSeedSameLog(t *testing.T) {
-	a, err := Run(Config{Seed: 7, Steps: long(300)})
+	steps := long(series.Of(150, 300))
+	a, err := Run(Config{Seed: 7, Steps: steps})
 	if err != nil {
 		t.Fatal(err)
 	}
-	b, err := Run(Config{Seed: 7, Steps: long(300)})
+	b, err := Run(Config{Seed: 7, Steps: steps})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -319,7 +321,7 @@ func TestVotesAboutPayouts(t *testing.T) {
 	t.Parallel()
 	var all Totals
 	defer func() { t.Log(all) }()
-	runs := max(4, *seeds)
+	runs := max(series.Of(1, 4), *seeds)
 	if testing.Short() {
 		runs = 1
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/plan/plantest"
 )
@@ -102,7 +103,7 @@ func committee(n, f int) func(*ledger.Genesis) {
 }
 
 func TestEachHangingLeaderIsReplaced(t *testing.T) {
-	for _, size := range [][2]int{{4, 1}, {5, 2}, {7, 2}} {
+	for _, size := range [][2]int{{4, 1}, {5, 2}, {7, 2}}[:series.Of(1, 3)] {
 		t.Run(fmt.Sprintf("n=%d,f=%d", size[0], size[1]), func(t *testing.T) {
 			simulate(t, 1, func(w *world) {
 				for range 4 {
@@ -150,7 +151,7 @@ func TestMemberIsReplacedWhileTheLeaderHangs(t *testing.T) {
 
 // The sender is paused just after the download began. Its successor's download must not share the link with it.
 func TestPauseDoesNotDoubleTheDownload(t *testing.T) {
-	for _, pause := range []time.Duration{8 * time.Second, 40 * time.Second} {
+	for _, pause := range []time.Duration{8 * time.Second, 40 * time.Second}[:series.Of(1, 2)] {
 		t.Run(pause.String(), func(t *testing.T) { pauseSender(t, pause) })
 	}
 }

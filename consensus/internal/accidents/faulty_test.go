@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/coffer-network/coffer/consensus"
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/ledger"
 )
 
@@ -52,7 +53,8 @@ func TestRejectedMemberDoesNotEndItsOwnRejection(t *testing.T) {
 
 // A faulty member offers a needed member one false snapshot after another. It does nothing else.
 func TestFalseDownloadsDoNotKeepOutTheSnapshot(t *testing.T) {
-	for name, offers := range map[string]int{"control with one offer": 1, "repeated": 1000} {
+	cases := series.Of(map[string]int{"repeated": 1000}, map[string]int{"control with one offer": 1, "repeated": 1000})
+	for name, offers := range cases {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, 1, func(w *world) {
 				away := w.follower()

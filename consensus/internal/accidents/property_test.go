@@ -8,11 +8,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/ledger"
 )
 
 var (
-	runs      = flag.Uint64("accidents.runs", 12, "runs of TestHonestClusterRecovers")
+	runs      = flag.Uint64("accidents.runs", series.Of[uint64](4, 12), "runs of TestHonestClusterRecovers")
 	firstSeed = flag.Uint64("accidents.seed", 1, "seed of its first run")
 )
 
