@@ -190,7 +190,7 @@ func TestPrunedLoans(t *testing.T) {
 func TestIdleLimit(t *testing.T) {
 	c, _, borrower := lent(t)
 	c.broken = true // Check walks all of them
-	fill := func(in *accountByName, key func(AccountID) string) {
+	fill := func(in *textByName, key func(AccountID) string) {
 		for i := 0; in.len() < maxIdle; i++ {
 			id := fmt.Sprintf("%032x", i)
 			c.s.Accounts.put(id, Account{ID: id, Wallets: []string{"w"}, Nonce: 1, Opened: c.s.Millis, Active: c.s.Millis})

@@ -669,7 +669,4 @@ func (s *State) Uncontrolled(to address.CAIP10) string              { return pay
 func (s *State) TooSmallToClaim(id, asset string) bool {
 	return payoutsOf(s).TooSmallToClaim(id, asset)
 }
-func (s *State) TooSmallToPay(asset string, gross fixed.Int) bool {
-	return payoutsOf(s).TooSmallToPay(asset, gross)
-}
 func (s *State) Ours(c Check) func(outpoint string) bool { return payoutsOf(s).Ours(c) }

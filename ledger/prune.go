@@ -38,7 +38,7 @@ func isIdle(a Account) bool { return len(a.Wallets) > 0 && !a.Credited }
 
 // idleIn is the index of an account that is idle, and its key there: what comes
 // first goes first.
-func (s *State) idleIn(a Account) (*accountByName, string) {
+func (s *State) idleIn(a Account) (*textByName, string) {
 	if l, ok := s.Loans.get(a.ID); ok {
 		return &s.IdleLoans, idleKey(l.Until, a.ID)
 	}
@@ -121,7 +121,7 @@ func (x *execution) makeLoanRoom() {
 
 // pruneIdle drops what has been idle for long enough.
 func (x *execution) pruneIdle() {
-	for _, in := range []*accountByName{&x.s.Idle, &x.s.IdleLoans} {
+	for _, in := range []*textByName{&x.s.Idle, &x.s.IdleLoans} {
 		for range maxPruned {
 			key, id, ok := in.first()
 			if !ok || idleKey(x.s.Millis-min(x.s.Millis, pruneMillis), "") <= key {

@@ -9,32 +9,6 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-type accountByName struct{ rows storage.Untyped[string] }
-
-func accountByNameRows(t *accountByName) *storage.Table[string, AccountID] {
-	return (*storage.Table[string, AccountID])(&t.rows)
-}
-
-func (t *accountByName) Get(k string) (AccountID, bool)    { return storage.Get[AccountID](&t.rows, k) }
-func (t *accountByName) All() iter.Seq2[string, AccountID] { return storage.All[AccountID](&t.rows) }
-func (t *accountByName) From(k string) iter.Seq2[string, AccountID] {
-	return storage.From[AccountID](&t.rows, k)
-}
-func (t *accountByName) Len() int                         { return t.rows.Len() }
-func (t accountByName) IsZero() bool                      { return t.rows.IsZero() }
-func (t accountByName) MarshalCBOR() ([]byte, error)      { return t.rows.MarshalCBOR() }
-func (t *accountByName) UnmarshalCBOR(b []byte) error     { return accountByNameRows(t).UnmarshalCBOR(b) }
-func (t *accountByName) row(k string) *AccountID          { return accountByNameRows(t).Row(k) }
-func (t *accountByName) get(k string) (AccountID, bool)   { return t.Get(k) }
-func (t *accountByName) at(k string) AccountID            { return accountByNameRows(t).At(k) }
-func (t *accountByName) has(k string) bool                { return t.rows.Has(k) }
-func (t *accountByName) first() (string, AccountID, bool) { return accountByNameRows(t).First() }
-func (t *accountByName) keys() []string                   { return t.rows.Keys() }
-func (t *accountByName) len() int                         { return t.rows.Len() }
-func (t *accountByName) put(k string, v AccountID)        { accountByNameRows(t).Put(k, v) }
-func (t *accountByName) delete(k string)                  { t.rows.Delete(k) }
-func (t *accountByName) share()                           { t.rows.Share() }
-
 type amountByName struct{ rows storage.Untyped[string] }
 
 func amountByNameRows(t *amountByName) *storage.Table[string, fixed.Int] {
@@ -634,34 +608,6 @@ func (t *moveByName) len() int                              { return t.rows.Len(
 func (t *moveByName) put(k string, v Move)                  { moveByNameRows(t).Put(k, v) }
 func (t *moveByName) delete(k string)                       { t.rows.Delete(k) }
 func (t *moveByName) share()                                { t.rows.Share() }
-
-type numberByAccount struct{ rows storage.Untyped[AccountID] }
-
-func numberByAccountRows(t *numberByAccount) *storage.Table[AccountID, uint64] {
-	return (*storage.Table[AccountID, uint64])(&t.rows)
-}
-
-func (t *numberByAccount) Get(k AccountID) (uint64, bool)    { return storage.Get[uint64](&t.rows, k) }
-func (t *numberByAccount) All() iter.Seq2[AccountID, uint64] { return storage.All[uint64](&t.rows) }
-func (t *numberByAccount) From(k AccountID) iter.Seq2[AccountID, uint64] {
-	return storage.From[uint64](&t.rows, k)
-}
-func (t *numberByAccount) Len() int                    { return t.rows.Len() }
-func (t numberByAccount) IsZero() bool                 { return t.rows.IsZero() }
-func (t numberByAccount) MarshalCBOR() ([]byte, error) { return t.rows.MarshalCBOR() }
-func (t *numberByAccount) UnmarshalCBOR(b []byte) error {
-	return numberByAccountRows(t).UnmarshalCBOR(b)
-}
-func (t *numberByAccount) row(k AccountID) *uint64          { return numberByAccountRows(t).Row(k) }
-func (t *numberByAccount) get(k AccountID) (uint64, bool)   { return t.Get(k) }
-func (t *numberByAccount) at(k AccountID) uint64            { return numberByAccountRows(t).At(k) }
-func (t *numberByAccount) has(k AccountID) bool             { return t.rows.Has(k) }
-func (t *numberByAccount) first() (AccountID, uint64, bool) { return numberByAccountRows(t).First() }
-func (t *numberByAccount) keys() []AccountID                { return t.rows.Keys() }
-func (t *numberByAccount) len() int                         { return t.rows.Len() }
-func (t *numberByAccount) put(k AccountID, v uint64)        { numberByAccountRows(t).Put(k, v) }
-func (t *numberByAccount) delete(k AccountID)               { t.rows.Delete(k) }
-func (t *numberByAccount) share()                           { t.rows.Share() }
 
 type numberByName struct{ rows storage.Untyped[string] }
 

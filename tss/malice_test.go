@@ -20,6 +20,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/anypb"
 
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/tss"
 	"github.com/coffer-network/coffer/tss/tsstest"
 )
@@ -193,7 +194,7 @@ func TestECDSASignLies(t *testing.T) {
 		r.Session = tss.SessionName(r)
 		convicts(t, nodes[2], blameOf(t, nodes, r, l), r)
 		// Whoever was lied to signs with another subset.
-		if done[l.check] {
+		if done[l.check] || i > 0 && !series.Long() {
 			continue
 		}
 		done[l.check] = true

@@ -52,7 +52,7 @@ func TestPaymentThatCouldFallShortIsRejected(t *testing.T) {
 	c := newPayeeCLI(t)
 	c.Deposit(c.account, "btc", ledger.PurposeSupply, 1_000_000)
 	link := "bitcoin:" + btcPayee + "?amount=0.01"
-	c.fails("withdraw 0.01 btc --max-fee 0.00001 --to "+link, "0.01 BTC for the payee plus a maximum fee of 0.00001 BTC")
+	c.fails("withdraw 0.01 btc --fee-on-top --max-fee 0.00001 --to "+link, "0.01 BTC for the payee plus a maximum fee of 0.00001 BTC")
 	c.fails("withdraw max btc --fee-on-top --to "+btcPayee, "only to a fixed amount")
 	loan := "open-loan 100 usdt.eth --collateral 0.01 --to " + ethPayee
 	for _, line := range []string{"claim btc --to ", loan + " --refund-to ", loan + " --return-to ", "liquidate max usdt.eth btc " + c.account + " --to "} {

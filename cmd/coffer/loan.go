@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
 )
@@ -67,11 +68,14 @@ until you withdraw them.` + feeOnTopHelp,
 		if t.To, err = payTo("--to", to, asset, t.Amount); err != nil {
 			return err
 		}
-		t.FeeOnTop = feeOnTop
-		if err := s.noteFeeOnTop(feeOnTop, to, &t.To, t.Amount, asset); err != nil {
-			return err
+		if typed.NamesAmount(to, asset.CAIP2) && back.returnTo != "" && back.overpaymentTo == "" {
+			back.overpaymentTo = "none" // The payee of an invoice is not the borrower.
 		}
 		if err := back.read(&t, asset, collateral); err != nil {
+			return err
+		}
+		t.FeeOnTop = feeOnTop
+		if err := s.noteFeeOnTop(feeOnTop, to, &t.To, t.Amount, asset); err != nil {
 			return err
 		}
 		if maxFee != "" {
@@ -84,7 +88,7 @@ until you withdraw them.` + feeOnTopHelp,
 			return fmt.Errorf("%w: use --refund-to instead of --return-to, and withdraw the collateral after you repay", err)
 		}
 		if err != nil {
-			return err
+			return explainLargeFee(err, asset)
 		}
 		preview := func() error {
 			defer s.showReturnTerms(t)

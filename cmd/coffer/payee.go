@@ -84,6 +84,16 @@ func (s *session) noteFeeOnTop(flag bool, to string, payee *string, units string
 	return nil
 }
 
+// explainLargeFee restates the refusal of a large fee on top in whole coins and with the flags.
+func explainLargeFee(err error, a client.Asset) error {
+	large, ok := errors.AsType[*client.LargeFeeError](err)
+	if !ok {
+		return err
+	}
+	return usagef("a maximum fee of %s would add more than 5%% to the payment, and the payee receives its unused part: to accept that, pass --fee-on-top and --max-fee",
+		exact(large.MaxFee, a.Decimals, a.Symbol))
+}
+
 // showFeeOnTop explains why a request names more than the amount that was typed.
 func (s *session) showFeeOnTop(cmd address.Command, a client.Asset) {
 	if s.payeeAmount != "" {

@@ -68,7 +68,7 @@ func TestPayeesAtTheCommandLine(t *testing.T) {
 	}
 	for _, line := range []string{
 		"withdraw 50 usdc.sol --max-fee 1 --yes --to " + offCurve,
-		"borrow 5. usdc.sol --max-fee 1 --yes --to solana:" + offCurve + "?amount=5&spl-token=" + apitest.USDCMint,
+		"borrow 5. usdc.sol --fee-on-top --max-fee 1 --yes --to solana:" + offCurve + "?amount=5&spl-token=" + apitest.USDCMint,
 		"claim icp --max-fee 1 --yes --to mxzaz-hqaaa-aaaar-qaada-cai",
 		"payout-list add --yes " + offCurve,
 		"liquidator --withdraw-to sol=" + offCurve,

@@ -12,7 +12,6 @@ import (
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
-	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
@@ -121,9 +120,6 @@ func (o *payout) run(ctx context.Context, s *session, amount, assetName string) 
 	if err := s.noteFeeOnTop(o.feeOnTop, o.to, &p.To, p.Amount, asset); err != nil {
 		return err
 	}
-	if o.action == address.ActionWithdraw && s.payeeAmount == "" && p.Amount != typed.Max && isShownBalance(ctx, c, account, asset, p.Amount) {
-		p.Amount = typed.Max
-	}
 	if p.Amount == "max" {
 		if p.Amount, err = s.most(ctx, c, o.action, account, asset); errors.Is(err, errCannotBorrow) {
 			return o.settleOnly(ctx, s, c, signer, account, p, err)
@@ -138,7 +134,7 @@ func (o *payout) run(ctx context.Context, s *session, amount, assetName string) 
 	}
 	action, err := c.PreparePayout(ctx, o.action, signer.ID(), account, p)
 	if err != nil {
-		return err
+		return explainLargeFee(err, asset)
 	}
 	return o.ask(ctx, s, c, signer, action, asset, asset)
 }

@@ -3,13 +3,13 @@ package main
 import (
 	"context"
 	"fmt"
+	"math/big"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/api/client"
-	"github.com/coffer-network/coffer/node/api/display"
 	"github.com/spf13/cobra"
 )
 
@@ -187,21 +187,21 @@ func withdrawable(h client.Health, x client.Position, pool client.Pool) (amount,
 		return "none", nothing + because(code) + "."
 	case isZero(x.MaxWithdraw):
 		return "none", nothing + because(x.MaxWithdrawLimit) + "."
-	case x.TooSmallToWithdraw || isLess(x.MaxWithdraw, pool.PayoutFee.Fee): // Earlier releases report only the fee.
+	case x.MaxWithdraw == pool.PayoutFee.Fee || isLess(x.MaxWithdraw, pool.PayoutFee.Fee):
 		return "none", nothing + ", because the amount would not cover the payout fee."
+	case isNearFee(x.MaxWithdraw, pool.PayoutFee):
+		return human(x.MaxWithdraw, x.Decimals, x.Symbol), "This amount is close to the payout fee. It may need a lower --max-fee, or be too small to pay."
 	case x.MaxWithdraw == x.Supplied:
 		return "all (max)", ""
 	}
 	return human(h.ResolveMax(address.ActionWithdraw, x.Pool), x.Decimals, x.Symbol), "You cannot withdraw more" + because(x.MaxWithdrawLimit) + "."
 }
 
-// isShownBalance reports whether an amount exceeds a balance that can be withdrawn in full only
-// because the balance is shown rounded up.
-func isShownBalance(ctx context.Context, c *client.Client, account string, a client.Asset, units string) bool {
-	own, err := c.Account(ctx, account)
-	return err == nil && slices.ContainsFunc(own.Health.Positions, func(x client.Position) bool {
-		return x.Pool == a.ID && x.MaxWithdraw == x.Supplied && isLess(x.Supplied, units) && !isLess(display.BeforeShareRounding(x.Supplied), units)
-	})
+// isNearFee reports whether an amount is below twice the suggested maximum fee. A payout must cover
+// its maximum fee and the smallest amount that its chain can pay.
+func isNearFee(units string, quote client.FeeQuote) bool {
+	suggested, ok := new(big.Int).SetString(quote.Suggested, 10)
+	return ok && isLess(units, suggested.Lsh(suggested, 1).String())
 }
 
 func assetRemarks(p *printer, x client.Position, pool client.Pool) {

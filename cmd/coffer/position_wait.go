@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
 )
@@ -31,13 +32,31 @@ func (s *session) awaitDeposit(ctx context.Context, c *client.Client, account, t
 			case x.Kind == "ignored":
 				return fmt.Errorf("the transfer will not be credited: %s", x.Detail)
 			case x.Kind == "inflow":
-				return s.awaitCollateral(ctx, c, account, 0)
+				if err := s.awaitCollateral(ctx, c, account, 0); err != nil {
+					return err
+				}
+				return checkCredited(ctx, c, account, x.ID)
 			}
 		}
 		if err := pauseBetweenPolls(ctx); err != nil {
 			return err
 		}
 	}
+}
+
+// checkCredited fails if a deposit that is no longer pending has not been credited. id names the
+// deposit or its transaction.
+func checkCredited(ctx context.Context, c *client.Client, account, id string) error {
+	deposits, err := c.Inflows(ctx, account)
+	if err != nil {
+		return err
+	}
+	for _, in := range deposits.Inflows {
+		if (in.ID == id || ledger.DepositTransaction(in.ID) == id) && in.State != "CREDITED" && in.MergedInto == "" {
+			return fmt.Errorf("the deposit has not been credited: see coffer explain %s", in.ID)
+		}
+	}
+	return nil
 }
 
 // awaitCollateral waits until the account has supply, all of it counts as collateral, and no deposit

@@ -43,7 +43,8 @@ func TestLoanDoesNotOverpayALink(t *testing.T) {
 	}
 }
 
-func TestShownBalanceCanBeWithdrawn(t *testing.T) {
+// The command never changes a typed amount, so it points to max instead.
+func TestBalanceThatIsShownRoundedUpIsWithdrawnWithMax(t *testing.T) {
 	c, _ := newLendingCLI(t)
 	c.Deposit(c.account, "btc", ledger.PurposeSupply, 100_000_000)
 	c.succeeds("borrow 0.5 btc --with eth --to " + btcPayee)
@@ -51,13 +52,12 @@ func TestShownBalanceCanBeWithdrawn(t *testing.T) {
 	c.Wait(10 * time.Minute)
 	c.Deposit(c.accountOf("account open --with p2tr"), "btc", ledger.PurposeSupply, 60_000_000)
 	c.prints("position --with p2tr", "btc 0.60 BTC all (max)")
-	if _, _, err := c.run("withdraw 0.60 btc --with p2tr --to " + btcPayee); err != nil {
-		t.Errorf("the balance that position shows is rejected: %v", err)
-	}
+	c.fails("withdraw 0.60 btc --with p2tr --to "+btcPayee, "max")
+	c.succeeds("withdraw max btc --with p2tr --to " + btcPayee)
 }
 
 func TestAllMaxCanBeWithdrawn(t *testing.T) {
-	for _, left := range []int{300, 500, 1_000, 1_500} {
+	for _, left := range []int{300, 500, 1_000, 1_500, 3_000} {
 		c, _ := newLendingCLI(t)
 		c.Deposit(c.account, "btc", ledger.PurposeSupply, 2_000_000)
 		c.succeeds(fmt.Sprintf("withdraw 0.0%d btc --to %s", 2_000_000-left, btcPayee))

@@ -13,7 +13,6 @@ import (
 )
 
 var tables = []struct{ Name, Key, Value string }{
-	{"accountByName", "string", "AccountID"},
 	{"amountByName", "string", "fixed.Int"},
 	{"ballotByName", "string", "Ballot"},
 	{"batchByNumber", "uint64", "Batch"},
@@ -36,7 +35,6 @@ var tables = []struct{ Name, Key, Value string }{
 	{"memberPauseByName", "string", "MemberPause"},
 	{"membersByName", "string", "[]MemberID"},
 	{"moveByName", "string", "Move"},
-	{"numberByAccount", "AccountID", "uint64"},
 	{"numberByName", "string", "uint64"},
 	{"numberByNumber", "uint64", "uint64"},
 	{"offerByName", "string", "Offer"},

@@ -31,9 +31,9 @@ func TestFeeOnTopForEveryAsset(t *testing.T) {
 	for _, p := range []client.Payout{
 		{Pool: "btc", Amount: "1000000", To: invoice},
 		{Pool: "eth", Amount: "1000000000000000000", To: "ethereum:" + payee + "?value=1e18"},
-		{Pool: "usdt.eth", Amount: "5000000", To: payee, FeeOnTop: true},
+		{Pool: "usdt.eth", Amount: "50000000", To: payee, FeeOnTop: true},
 		{Pool: "sol", Amount: "5000000000", To: "solana:" + solPayee + "?amount=5"},
-		{Pool: "usdc.sol", Amount: "5000000", To: "solana:" + solPayee + "?amount=5&spl-token=" + apitest.USDCMint},
+		{Pool: "usdc.sol", Amount: "50000000", To: "solana:" + solPayee + "?amount=50&spl-token=" + apitest.USDCMint},
 		{Pool: "icp", Amount: "500000000", To: principal, FeeOnTop: true},
 		{Pool: "usdc.icp", Amount: "5000000", To: principal, FeeOnTop: true},
 	} {
@@ -96,8 +96,8 @@ func TestFeeOnTopNeedsAFixedAmount(t *testing.T) {
 	for _, r := range []client.RenderRequest{
 		{Action: address.ActionClaim, Pool: "btc", To: invoice},
 		{Action: address.ActionBorrow, Pool: "usdt.eth", Amount: "max", To: payee, FeeOnTop: true},
-		{Action: address.ActionOpenLoan, Pool: "usdt.eth", Amount: "5000000", To: payee, CollateralPool: "btc", Collateral: "1000000", RefundTo: invoice},
-		{Action: address.ActionLiquidate, Pool: "usdt.eth", Amount: "5000000", CollateralPool: "btc", Borrower: account, AutoWithdrawTo: invoice},
+		{Action: address.ActionOpenLoan, Pool: "usdt.eth", Amount: "50000000", To: payee, CollateralPool: "btc", Collateral: "1000000", RefundTo: invoice},
+		{Action: address.ActionLiquidate, Pool: "usdt.eth", Amount: "50000000", CollateralPool: "btc", Borrower: account, AutoWithdrawTo: invoice},
 	} {
 		r.Signer = signer.String()
 		_, _, p := w.post("/v1/requests/render", r)

@@ -137,9 +137,6 @@ func (v view) position(id ledger.AccountID, at ledger.PositionView, sighted []le
 		p.LiquidationPrice = at.LiquidationPrice.String()
 	}
 	v.amounts(&p, id, at, sighted)
-	if most, err := fixed.Parse(p.MaxWithdraw); err == nil {
-		p.TooSmallToWithdraw = v.TooSmallToPay(at.Pool, most)
-	}
 	if m, code := v.Market(at.Pool); code == ledger.OK {
 		p.SupplyAPY, p.BorrowAPY = m.SupplyAPY.String(), m.BorrowAPY.String()
 	}

@@ -306,16 +306,51 @@ func (api *goAPI) compare(record Facts) []Break {
 	}
 	old, now := Facts{}, maps.Clone(api.facts)
 	for subject, names := range record {
+		if api.replacedGeneric(record, subject) {
+			continue // Its members are compared for each field that was an instance of it.
+		}
 		if members, ok := api.facts[translate(subject)]; ok {
 			now[subject] = members
 		}
 		for name, words := range names {
 			for _, word := range words {
-				old.Add(subject, name, translate(word))
+				word = translate(word)
+				instance := instancePattern.FindStringSubmatch(word)
+				if instance == nil || !api.replacedGeneric(record, instance[1]) {
+					old.Add(subject, name, word)
+					continue
+				}
+				// Other modules could not name the field's type, so any hidden type with the same members serves them.
+				members := subject + "." + name
+				for _, today := range now[subject][name] {
+					if label, ok := strings.CutPrefix(today, "field <hidden."); ok {
+						now[members] = api.facts["<hidden."+label]
+					}
+				}
+				if now[members] == nil {
+					delete(now, members)
+					old.Add(subject, name, word)
+					continue
+				}
+				arguments := strings.NewReplacer("T0", instance[2], "T1", instance[3], "[cmp.Ordered, interface{}]", "")
+				for member, words := range record[instance[1]] {
+					for _, word := range words {
+						old.Add(members, member, arguments.Replace(translate(word)))
+					}
+				}
 			}
 		}
 	}
 	return Compare(old, now)
+}
+
+// instancePattern matches a field whose type is a hidden generic type with two arguments.
+var instancePattern = regexp.MustCompile(`^field (<hidden\.\w+>)\[([^,]+), (.+)\]$`)
+
+// replacedGeneric reports whether a label is that of a hidden generic type which no longer exists.
+func (api *goAPI) replacedGeneric(record Facts, label string) bool {
+	return strings.HasPrefix(label, "<hidden.") && api.facts[label] == nil &&
+		slices.ContainsFunc(record[label]["(type)"], func(kind string) bool { return strings.HasPrefix(kind, "[") })
 }
 
 // TestGoBreaks shows which changes the comparison reports, for a package whose type T has

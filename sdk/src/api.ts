@@ -3537,8 +3537,6 @@ export interface components {
             suspense?: components["schemas"]["Claims"];
             /** @description The asset's symbol, for display. */
             symbol: string;
-            /** @description Whether maxWithdraw is too small for a payout with the suggested maximum fee. */
-            tooSmallToWithdraw?: boolean;
             /** @description What to send to the supply address to restore the health factor. Present if the health factor is below the target and the account has supplied this asset. */
             topUp?: components["schemas"]["TopUp"];
         };

@@ -685,6 +685,8 @@ async function completed(c: Coffer, asked: Record<string, unknown>, owner: strin
       // Only a link has put the fee on top, so the caller's maximum is a ceiling and not a gift to the recipient.
       const usual = await maxFeeOnTop(action, String(to), net, feeQuotes(c, pool, signal))
       if (usual < most) most = usual
+      if (most * 20n > net)
+        throw new CofferError('FEE_DOUBTFUL', 'the maximum fee would add more than 5% to the payment: pass feeOnTop to accept it', { pool })
     }
     Object.assign(out, { amount: toDecimal(net + most, decimals), maxFee: toDecimal(most, decimals) })
   }

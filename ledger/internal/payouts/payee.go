@@ -45,26 +45,15 @@ func (s *State) Uncontrolled(to address.CAIP10) string {
 // too little to send after the current fee. An unknown fee counts as zero.
 func (s *State) TooSmallToClaim(id core.AccountID, asset string) bool {
 	held := s.Suspense.At(id + "/" + asset).Amount
-	fee, _ := s.quoteWithoutPayee(asset, held)
-	return !held.IsZero() && !s.paysEnough(asset, held, fee)
-}
-
-// TooSmallToPay reports whether a payout with the suggested maximum fee would be rejected as too small.
-func (s *State) TooSmallToPay(asset string, gross fixed.Int) bool {
-	_, maxFee := s.quoteWithoutPayee(asset, gross)
-	return !gross.IsZero() && !s.paysEnough(asset, gross, maxFee)
-}
-
-// quoteWithoutPayee quotes a payout to the chain's first vault. An unknown fee is zero.
-func (s *State) quoteWithoutPayee(asset string, gross fixed.Int) (fee, maxFee fixed.Int) {
 	a, _ := s.Asset(asset)
+	var fee fixed.Int
 	if vaults := address.ChainOf(a.Chain).Vaults; len(vaults) > 0 {
-		vault, _ := s.Custody.Vault(a.Chain, vaults[0])
-		if fee, maxFee, code := s.Quote(asset, vault.Address, gross); code == core.OK {
-			return fee, maxFee
+		vault, _ := s.Custody.Vault(a.Chain, vaults[0]) // stands in for the payee, who is not known yet
+		if quoted, _, code := s.Quote(asset, vault.Address, held); code == core.OK {
+			fee = quoted
 		}
 	}
-	return fixed.Int{}, fixed.Int{}
+	return !held.IsZero() && !s.paysEnough(asset, held, fee)
 }
 
 // avoid has an account's destination refused for a day.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
@@ -17,15 +18,22 @@ import (
 // ErrFeeOnTop is the error of a request that has no fixed amount to which a fee could be added.
 var ErrFeeOnTop = errors.New("the fee can be added only to a fixed amount that you borrow or withdraw, not to max or to a claim")
 
-// errSurplus refuses a default maximum fee of which the payee would receive much.
-var errSurplus = errors.New("the payee could receive over 5% more than the amount, as the unused part of the maximum fee: choose a maximum fee yourself")
+// LargeFeeError refuses to add a maximum fee of over 5% that the caller has not chosen.
+type LargeFeeError struct {
+	MaxFee string // in base units
+}
+
+func (e *LargeFeeError) Error() string {
+	return "a maximum fee of " + e.MaxFee + " base units would add more than 5% to the payment: to accept it, ask for the fee on top and set the maximum fee"
+}
 
 // AddFee returns the amount and the maximum fee of a request that pays at least units to a payee.
 // All amounts are in base units. The default maximum is derived from quote, which works like
 // Client.PayoutFee for the pool that pays.
 //
-// chosen says that the caller asked for the fee on top. If only a payment link implies it, maxFee
-// remains the ceiling that it is in other requests, and no more than the default is added.
+// The payee can receive all that is added, so a maximum fee is added as it stands only if the caller
+// has chosen both it and the fee on top. Otherwise no more than the default is added, and no more
+// than 5% of the amount, because the default comes from a node.
 func AddFee(action string, to address.CAIP10, units, maxFee string, chosen bool, quote func(to, units string) (FeeQuote, error)) (amount, fee string, err error) {
 	net, err := fixed.Parse(units)
 	if err != nil || action != address.ActionBorrow && action != address.ActionWithdraw && action != address.ActionOpenLoan {
@@ -36,16 +44,17 @@ func AddFee(action string, to address.CAIP10, units, maxFee string, chosen bool,
 		return "", "", fmt.Errorf("read the maximum fee: %w", err)
 	}
 	if maxFee == "" || !chosen {
-		current, usual, err := maxFeeOnTop(action, to, net, quote)
-		if err != nil {
+		usual, err := maxFeeOnTop(action, to, net, quote)
+		if err != nil && maxFee != "" && !IsCode(err, string(ledger.DestinationRefused)) {
+			return "", "", errors.New("the fee for the payment link cannot be quoted now: try again, or ask for the fee on top to add your maximum fee in full")
+		} else if err != nil {
 			return "", "", err
-		}
-		var c fixed.Calc
-		if maxFee == "" && c.Add(current, c.MulDivFloor(net, fixed.New(1), fixed.New(20))).Less(usual) {
-			return "", "", fmt.Errorf("%w (the fee is %s base units, and the default maximum %s)", errSurplus, current, usual)
 		}
 		if maxFee == "" || usual.Less(most) {
 			most = usual
+		}
+		if limit, _ := fixed.DivFloor(net, fixed.New(20)); limit.Less(most) {
+			return "", "", &LargeFeeError{MaxFee: most.String()}
 		}
 	}
 	gross, err := fixed.Add(net, most)
@@ -55,14 +64,13 @@ func AddFee(action string, to address.CAIP10, units, maxFee string, chosen bool,
 	return gross.String(), most.String(), nil
 }
 
-// maxFeeOnTop returns the current fee and the default maximum.
-func maxFeeOnTop(action string, to address.CAIP10, net fixed.Int, quote func(to, units string) (FeeQuote, error)) (fee, most fixed.Int, err error) {
+func maxFeeOnTop(action string, to address.CAIP10, net fixed.Int, quote func(to, units string) (FeeQuote, error)) (most fixed.Int, err error) {
 	first, err := quote(to.Address, net.String())
 	if err != nil {
-		return fee, most, err
+		return most, err
 	}
 	var c fixed.Calc
-	fee = c.Int(fixed.Parse(first.Fee))
+	fee := c.Int(fixed.Parse(first.Fee))
 	// A quarter covers about two full Ethereum blocks, each of which raises the base fee by an eighth.
 	withMargin := func(fee fixed.Int) fixed.Int { return c.MulDivCeil(fee, fixed.New(5), fixed.New(4)) }
 	var second FeeQuote
@@ -72,20 +80,20 @@ func maxFeeOnTop(action string, to address.CAIP10, net fixed.Int, quote func(to,
 		second, err = quote("", "")
 	case action == address.ActionOpenLoan: // The payout may be a day away.
 		most = c.Int(fixed.Parse(first.Suggested))
-		return fee, most, c.Err()
+		return most, c.Err()
 	case to.Namespace == address.NamespaceBitcoin: // The larger amount may need another coin.
 		second, err = quote(to.Address, c.Add(net, withMargin(fee)).String())
 	default: // The ledger accepts no maximum below the usual fee, even if this payee costs less.
 		second, err = quote("", "")
 	}
 	if err != nil {
-		return fee, most, err
+		return most, err
 	}
 	most = withMargin(fee.Max(c.Int(fixed.Parse(second.Fee))))
 	if err := c.Err(); err != nil {
-		return fee, most, fmt.Errorf("read the fee quote: %w", err)
+		return most, fmt.Errorf("read the fee quote: %w", err)
 	}
-	return fee, most, nil
+	return most, nil
 }
 
 // addFee is AddFee with the quotes of this client's node.

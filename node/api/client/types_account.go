@@ -48,7 +48,6 @@ type Position struct {
 
 	MaxBorrowLimit     string        `json:"maxBorrowLimit,omitempty" doc:"The code with which an amount above maxBorrow is rejected."`
 	MaxWithdrawLimit   string        `json:"maxWithdrawLimit,omitempty" doc:"The code with which an amount above maxWithdraw is rejected."`
-	TooSmallToWithdraw bool          `json:"tooSmallToWithdraw,omitempty" doc:"Whether maxWithdraw is too small for a payout with the suggested maximum fee."`
 	MaxRepayFromSupply string        `json:"maxRepayFromSupply,omitempty" doc:"The largest amount that Repay from supply would repay now, in base units."`
 	Repayment          *DepositQuote `json:"repayment,omitempty" doc:"What to send to the repay address to repay the debt in full."`
 	TopUp              *TopUp        `json:"topUp,omitempty" doc:"What to send to the supply address to restore the health factor. Present if the health factor is below the target and the account has supplied this asset."`

@@ -43,7 +43,7 @@ const (
 // stablecoin is shown in cents from one coin upwards. It returns false if units is not an integer.
 func Amount(units string, decimals uint8, symbol string, r Rounding) (string, bool) {
 	if r == Supplied {
-		units = BeforeShareRounding(units)
+		units = beforeShareRounding(units)
 	}
 	places := coinPlaces
 	if strings.Contains(symbol, "USD") && len(strings.TrimLeft(units, "-0")) > int(decimals) {
@@ -56,8 +56,7 @@ func Amount(units string, decimals uint8, symbol string, r Rounding) (string, bo
 	return strings.TrimSpace(text + " " + symbol), true
 }
 
-// BeforeShareRounding returns the balance in base units that [Supplied] shows.
-func BeforeShareRounding(units string) string {
+func beforeShareRounding(units string) string {
 	n, ok := new(big.Int).SetString(units, 10)
 	if !ok || n.Cmp(big.NewInt(dustUnits)) < 0 {
 		return units

@@ -110,7 +110,7 @@ const ask = $derived(
         to: payee.address,
         feeOnTop: payee.feeOnTop,
         refundTo: refundee.address,
-        ...(returning && { autoReturn: true, ...(form.returnOverpayment && { overpaymentTo: payee.address }) }),
+        ...(returning && { autoReturn: true, ...(form.returnOverpayment && !payee.feeOnTop && { overpaymentTo: payee.address }) }),
       } as const)
     : undefined,
 )

@@ -40,7 +40,7 @@ const all = $derived.by(() => {
   const entered = toUnits(typed(form.much, pool) ?? '0', pool.decimals)
   return max || (!form.feeOnTop && entered > toUnits(most, pool.decimals) && entered <= toUnits(available, pool.decimals))
 })
-const wanted = $derived(action === 'Claim' ? undefined : all ? 'max' : typed(form.much, pool))
+const wanted = $derived(action === 'Claim' ? undefined : max ? 'max' : all ? most : typed(form.much, pool))
 const units = $derived(toUnits(all ? most : (wanted ?? '0'), pool.decimals))
 const tooMuch = $derived(units > toUnits(most, pool.decimals))
 const problem = $derived.by(() => {
@@ -75,7 +75,7 @@ function next(e: Event) {
   e.preventDefault()
   if (!ask) return
   const what =
-    action === 'Claim' ? `your suspended ${ticker(pool)}` : all ? `the maximum amount of ${ticker(pool)}` : exact(wanted ?? '0', pool)
+    action === 'Claim' ? `your suspended ${ticker(pool)}` : max ? `the maximum amount of ${ticker(pool)}` : exact(wanted ?? '0', pool)
   const submitted = name
   sign({
     ask,
