@@ -26,11 +26,11 @@ var (
 
 var (
 	bitcoinNode = tool{
-		name: "coffer-btcd", pkg: "github.com/btcsuite/btcd", quick: true, expected: time.Minute,
+		name: "coffer-btcd", pkg: "github.com/btcsuite/btcd", quick: true, expected: 30 * time.Second,
 		files: map[string]string{"go.mod": btcdMod, "go.sum": btcdSum},
 	}
 	ethereumNode = tool{
-		name: "coffer-ethnode", pkg: "./testnet/ethnode", quick: true, expected: 2 * time.Minute,
+		name: "coffer-ethnode", pkg: "./testnet/ethnode", quick: true, expected: 80 * time.Second,
 		cgo:   "0", // Pebble then takes its zstd from Go code, and a minute of compiling C is saved.
 		files: map[string]string{"go.mod": coffer.Mod, "go.sum": coffer.Sum, "testnet/ethnode/main.go": ethNodeSource},
 	}

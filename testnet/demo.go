@@ -27,7 +27,7 @@ type Result struct {
 	TotalSeconds       float64 `json:"total_seconds"`
 
 	FinalSeconds map[string]float64 `json:"final_seconds"` // from an accepted request to its final payout, by chain
-	SweepSeconds map[string]float64 `json:"sweep_seconds"` // ledger time from an attested deposit to the planning of its sweep, by asset
+	SweepSeconds map[string]float64 `json:"sweep_seconds"` // ledger time from an attested deposit to the planning of its sweep, by "asset/purpose"
 }
 
 // Step is one line of the demo's table.
@@ -299,7 +299,7 @@ func (d *demo) credited(ctx context.Context, p *person, asset, purpose string, a
 	return found, err
 }
 
-// timeSweep notes how long the first deposit of an asset waited for the planning of its sweep.
+// timeSweep notes how long a deposit waited for the planning of its sweep.
 func (d *demo) timeSweep(ctx context.Context, in client.Inflow) error {
 	o, err := d.follower.Outflow(ctx, in.Sweep)
 	if err != nil {
@@ -307,11 +307,11 @@ func (d *demo) timeSweep(ctx context.Context, in client.Inflow) error {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if _, known := d.result.SweepSeconds[in.Asset]; !known && len(o.Attempts) > 0 {
+	if len(o.Attempts) > 0 {
 		if d.result.SweepSeconds == nil {
 			d.result.SweepSeconds = map[string]float64{}
 		}
-		d.result.SweepSeconds[in.Asset] = o.Attempts[0].Planned.Sub(in.Counted).Seconds()
+		d.result.SweepSeconds[in.Asset+"/"+in.Purpose] = o.Attempts[0].Planned.Sub(in.Counted).Seconds()
 	}
 	return nil
 }

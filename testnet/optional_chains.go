@@ -32,7 +32,7 @@ func Chains() []string { return []string{ledger.Bitcoin, ledger.Ethereum, ledger
 // programs are the chain nodes that are programs of their own.
 type programs struct{ btcd, ethNode string }
 
-const firstRunNotice = "This first run also builds the chain nodes, which adds about two minutes on two cores."
+const firstRunNotice = "This first run also builds the chain nodes, which adds over a minute on two cores."
 
 // findPrograms has the chain nodes' programs built and installed, all at once, where they are not yet. A new network
 // whose chains nobody chose goes without Solana where that cannot be had.

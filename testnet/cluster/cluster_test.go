@@ -198,7 +198,7 @@ func checkDemo(t *testing.T, out []byte, chains []string) {
 			t.Errorf("no seconds until a payout is final on %s: %v", chain, r.Final)
 		}
 	}
-	if _, timed := r.Sweep["usdt.eth"]; !timed {
+	if _, timed := r.Sweep["usdt.eth/supply"]; !timed {
 		t.Errorf("no seconds until the sweep of USDT is planned: %v", r.Sweep)
 	}
 	if !slices.Equal(names, want) {
