@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
@@ -21,7 +22,6 @@ var (
 )
 
 const (
-	failingRuns  = 48
 	failingSteps = 16
 	runsPerWorld = 8
 )
@@ -29,7 +29,7 @@ const (
 // TestFailingLoans mixes everything that can happen to loans whose collateral falls while their
 // borrowers send coins. The ledger must stay sound, and loanAudit must find the coins accounted for.
 func TestFailingLoans(t *testing.T) {
-	first, least, deadline := firstWholeSeed(), uint64(failingRuns), time.Now().Add(*failingFor)
+	first, least, deadline := firstWholeSeed(), series.Of[uint64](16, 48), time.Now().Add(*failingFor)
 	switch {
 	case *failingSeed != 0:
 		first, least = *failingSeed, 1

@@ -74,18 +74,18 @@ type State struct {
 	Dips        dipByAccount    `cbor:"51,keyasint"` // accounts below HF 1 at the last evaluation
 	Seen        seenRepayByName `cbor:"52,keyasint"` // repayments on their way, by inflow id
 
-	Linked     textByName    `cbor:"40,keyasint"` // wallets beside an account's first one, CAIP-10
+	Linked     textByName       `cbor:"40,keyasint"` // wallets beside an account's first one, CAIP-10
 	Payouts    payoutsByAccount `cbor:"41,keyasint"` // of accounts that said where coins may go
 	Loans      loanByAccount    `cbor:"42,keyasint"` // simple loans
-	LoansReady numberByName  `cbor:"43,keyasint"` // those that hold coins and are not settled, with the end of their window
+	LoansReady numberByName     `cbor:"43,keyasint"` // those that hold coins and are not settled, with the end of their window
 
-	Idle      textByName `cbor:"44,keyasint"` // accounts never credited, by their last activity (prune.go)
-	IdleLoans textByName `cbor:"45,keyasint"` // simple loans never credited, by the end of their window
-	Two       BitcoinPool   `cbor:"91,keyasint"` // the book of the second tier of Bitcoin payouts
-	Marks     numberByName  `cbor:"92,keyasint"` // by task: the multiple of its interval at which it last ran
-	Mapped    numberByName  `cbor:"94,keyasint"` // Bitcoin addresses ever paid, by their number from 1 (spec: outflows S4)
-	MappedTo  textByNumber  `cbor:"66,keyasint"` // the same the other way round
-	Recent    textByName    `cbor:"93,keyasint"` // "chain/height/id" of counted deposits whose block may still be undone, with its hash
+	Idle      textByName   `cbor:"44,keyasint"` // accounts never credited, by their last activity (prune.go)
+	IdleLoans textByName   `cbor:"45,keyasint"` // simple loans never credited, by the end of their window
+	Two       BitcoinPool  `cbor:"91,keyasint"` // the book of the second tier of Bitcoin payouts
+	Marks     numberByName `cbor:"92,keyasint"` // by task: the multiple of its interval at which it last ran
+	Mapped    numberByName `cbor:"94,keyasint"` // Bitcoin addresses ever paid, by their number from 1 (spec: outflows S4)
+	MappedTo  textByNumber `cbor:"66,keyasint"` // the same the other way round
+	Recent    textByName   `cbor:"93,keyasint"` // "chain/height/id" of counted deposits whose block may still be undone, with its hash
 
 	Ballots       ballotByName      `cbor:"60,keyasint"` // open proposals, by their hash
 	ParamsVersion uint64            `cbor:"61,keyasint"` // grows with every vote that took effect
@@ -124,7 +124,7 @@ type State struct {
 
 	Converting *Conversion `cbor:"120,keyasint,omitempty"` // accounts are being converted to a newer rules version (conversion.go); replaced, never written to
 
-	LoansDeferred textByName      `cbor:"121,keyasint,omitzero"` // simple loans that wait for their owners, by when they are due (loan_defer.go)
+	LoansDeferred textByName         `cbor:"121,keyasint,omitzero"` // simple loans that wait for their owners, by when they are due (loan_defer.go)
 	ReversalDebts reversalDebtByName `cbor:"122,keyasint,omitzero"` // by "account/asset" (lending/writeoff.go)
 
 	LoanReturns textByName `cbor:"170,keyasint,omitzero"` // repaid loans, by the next attempt to return their collateral (loan_return.go)
