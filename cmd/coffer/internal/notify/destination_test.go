@@ -72,7 +72,7 @@ func emailAt(t *testing.T, authReply string) (Destination, <-chan string) {
 			case "AUTH":
 				reply = authReply + " " + line
 			case "DATA":
-				_ = c.PrintfLine("354 go on")
+				_ = c.PrintfLine("354 send the message")
 				body, _ := c.ReadDotBytes()
 				got.Write(body)
 				reply = "250 queued"

@@ -53,7 +53,7 @@ func (s mailServer) serve(conn net.Conn, secure *tls.Config) {
 		case verb == "EHLO":
 			reply = "250-localhost\r\n250 AUTH LOGIN XOAUTH2"
 		case verb == "STARTTLS" && s.encryption != "":
-			_ = c.PrintfLine("220 go on")
+			_ = c.PrintfLine("220 ready")
 			c, encrypted = textproto.NewConn(tls.Server(conn, secure)), true
 			line, _ = c.ReadLine()
 			continue
@@ -65,7 +65,7 @@ func (s mailServer) serve(conn net.Conn, secure *tls.Config) {
 				reply = "535 wrong: " + password
 			}
 		case verb == "DATA":
-			_ = c.PrintfLine("354 go on")
+			_ = c.PrintfLine("354 send the message")
 			body, _ := c.ReadDotBytes()
 			reply = s.verdict(string(body))
 		case verb == "QUIT" && s.atQuit == "hang up":
