@@ -93,7 +93,7 @@ func (x *execution) convertAccounts() {
 	}
 }
 
-// follows reports whether a row of the table is the one that the walk applies.
+// followedBy returns a function that reports whether a row of the table is the one that a walk applies.
 func followedBy(c *Conversion) func(conversion) bool {
 	return func(row conversion) bool { return row.to == c.version() && row.account != nil }
 }

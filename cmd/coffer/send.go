@@ -24,7 +24,7 @@ import (
 // until its result is known. After a lost connection the same command sends the same
 // text, which counts once; a new one would be a second loan.
 //
-// ctx may expire while the user reads the request, so a caller that goes on needs startTimeout.
+// ctx may expire while the user reads the request, so a caller must use startTimeout for later calls.
 func (s *session) send(ctx context.Context, c *client.Client, signer, co client.Signer, a client.Action, quote func() error, yes bool) (*client.Request, error) {
 	name, err := s.walletFile()
 	if err != nil {
