@@ -11,15 +11,6 @@ import (
 	"github.com/coffer-network/coffer/node/plan"
 )
 
-func hasMember(ms []ledger.MemberID, m ledger.MemberID) bool {
-	for _, x := range ms {
-		if x == m {
-			return true
-		}
-	}
-	return false
-}
-
 // attestor says for this member what the ledger has not heard from it.
 type attestor struct {
 	*member

@@ -301,7 +301,7 @@ func (n *backend) Signed(batch uint64) []api.SignedSession {
 	for _, a := range b.Attempts {
 		for i := range a.Signatures() {
 			s, ok := n.sigs.get(inputKey{batch, a.Body, i})
-			if !ok || !hasMember(s.Parties, n.self) {
+			if !ok || !slices.Contains(s.Parties, n.self) {
 				continue
 			}
 			if joined, err := n.keys.Joined(s.Session); err != nil || !joined {

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/signrules"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/p2p"
@@ -50,7 +51,7 @@ func signersOf(t *testing.T, c *cluster, b ledger.Batch, transportOf func(*signe
 		parties = append(parties, tss.PartyID(idOf(key)))
 	}
 	shares, err := tss.Deal(tss.Request{
-		Cluster: c.s.Cluster, Key: tssKey(k.ID), Epoch: k.Epoch, Try: k.Try, Parties: parties, M: c.s.Epoch().M,
+		Cluster: c.s.Cluster, Key: signrules.KeyID(k.ID), Epoch: k.Epoch, Try: k.Try, Parties: parties, M: c.s.Epoch().M,
 	}, tsstest.PreParams(4))
 	if err != nil {
 		t.Fatal(err)
@@ -255,7 +256,7 @@ func TestTraitorIsPassedOver(t *testing.T) {
 			continue
 		}
 		later++
-		if a := b.Newest(); hasMember(a.Committee(0), culprit) || !slices.Equal(c.s.PassedOver(a), []ledger.MemberID{culprit}) {
+		if a := b.Newest(); slices.Contains(a.Committee(0), culprit) || !slices.Equal(c.s.PassedOver(a), []ledger.MemberID{culprit}) {
 			t.Errorf("batch %d begins with the traitor", b.ID)
 		}
 	}
@@ -272,7 +273,7 @@ func TestTraitorIsPassedOver(t *testing.T) {
 func TestNobodyIsBlamedByAWord(t *testing.T) {
 	x := newSigners(t)
 	committee := x.b.Newest().Committee(0)
-	accuser := x.nodes[slices.IndexFunc(x.nodes, func(n *Node) bool { return !hasMember(committee, n.self) })]
+	accuser := x.nodes[slices.IndexFunc(x.nodes, func(n *Node) bool { return !slices.Contains(committee, n.self) })]
 	judge := x.node(committee[0])
 	innocent := x.node(committee[1])
 	var mu sync.Mutex

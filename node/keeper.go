@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/signrules"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/node/plan"
@@ -27,7 +28,7 @@ type keygenTask struct {
 func (t keygenTask) members() []ledger.MemberID {
 	all := slices.Clone(t.attempt.Roster)
 	for _, m := range t.attempt.Dealers {
-		if !hasMember(all, m) {
+		if !slices.Contains(all, m) {
 			all = append(all, m)
 		}
 	}
@@ -198,13 +199,13 @@ func (w *keeper) runKeygen(ctx context.Context, t keygenTask) {
 		return
 	}
 	req := tss.Request{
-		Cluster: v.Cluster, Kind: tss.Keygen, Key: tssKey(t.key.Key), Epoch: t.attempt.Epoch, Try: t.key.Try,
+		Cluster: v.Cluster, Kind: tss.Keygen, Key: signrules.KeyID(t.key.Key), Epoch: t.attempt.Epoch, Try: t.key.Try,
 		At: t.attempt.At, Batch: t.key.Batch, Attempt: t.attempt.K, M: t.attempt.M,
 	}
 	for _, m := range t.attempt.Roster {
 		req.Parties = append(req.Parties, tss.PartyID(m))
 	}
-	receives := hasMember(t.attempt.Roster, w.self)
+	receives := slices.Contains(t.attempt.Roster, w.self)
 	if t.from != nil {
 		req.Kind, req.From = tss.Reshare, *t.from
 	}

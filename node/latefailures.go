@@ -7,13 +7,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
+	"github.com/coffer-network/coffer/internal/signrules"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/node/internal/failedsets"
 	"github.com/coffer-network/coffer/node/plan"
 	"github.com/coffer-network/coffer/tss"
+	"github.com/prometheus/client_golang/prometheus"
 )
 
 // lateFailures is the node's tss.FailureLog. It counts only the sessions that this node was in,
@@ -70,19 +70,19 @@ func (w *lateFailures) Record(r tss.Request, f tss.LateFailure) {
 
 // Refuses reports whether the parties of an ECDSA session have failed too often.
 func (w *lateFailures) Refuses(r tss.Request) bool {
-	return w.sets.Standing(signerSetID(r.Key.ID, r.Epoch, r.Try, membersOf(r.Parties))) == failedsets.Refused
+	return w.sets.Standing(signerSetID(r.Key.ID, r.Epoch, r.Try, membersOf(r.Parties))) == signrules.Refused
 }
 
 // standings returns how this node now treats each committee for a task. FROST leaks nothing when
 // it fails, so every committee is trusted with it. A nil record trusts them all too.
-func (w *lateFailures) standings(j plan.Job, t task) func(committee []ledger.MemberID) failedsets.Standing {
+func (w *lateFailures) standings(j plan.Job, t task) func(committee []ledger.MemberID) signrules.Standing {
 	id := failedsets.ID{Key: j.Batch.Key, Epoch: j.Attempt.Epoch, Try: j.Attempt.Try}
 	distrusted := w != nil && !t[0].Taproot && slices.ContainsFunc(w.sets.Sets(), func(s failedsets.Set) bool {
-		return s.Standing != failedsets.Trusted && s.Key == id.Key && s.Epoch == id.Epoch
+		return s.Standing != signrules.Trusted && s.Key == id.Key && s.Epoch == id.Epoch
 	})
-	return func(committee []ledger.MemberID) failedsets.Standing {
+	return func(committee []ledger.MemberID) signrules.Standing {
 		if !distrusted { // the usual case, which saves a look at the file for each committee
-			return failedsets.Trusted
+			return signrules.Trusted
 		}
 		return w.sets.Standing(signerSetID(id.Key, id.Epoch, id.Try, committee))
 	}
@@ -101,7 +101,7 @@ func (w *lateFailures) sum(value func(failedsets.Set) int) float64 {
 }
 
 func (w *lateFailures) watch(r prometheus.Registerer) {
-	for _, standing := range []failedsets.Standing{failedsets.Avoided, failedsets.Refused} {
+	for _, standing := range []signrules.Standing{signrules.Avoided, signrules.Refused} {
 		r.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "coffer_signer_sets", Help: "Sets of signers that this node avoids or refuses after late failures of ECDSA sessions.",
 			ConstLabels: prometheus.Labels{"standing": string(standing)},

@@ -5,12 +5,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
+	"github.com/coffer-network/coffer/internal/signrules"
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node/internal/failedsets"
 	"github.com/coffer-network/coffer/node/plan"
 	"github.com/coffer-network/coffer/tss"
+	"github.com/prometheus/client_golang/prometheus"
 )
 
 // failingSet is a member with a payment to sign, and the request of its first turn.
@@ -32,7 +31,7 @@ func newFailingSet(t *testing.T) failingSet {
 	if f.lateFailures, err = newLateFailures(m, f.dir); err != nil {
 		t.Fatal(err)
 	}
-	f.req = tss.Request{Kind: tss.Sign, Key: tssKey(b.Key), Epoch: f.job.Attempt.Epoch, Try: f.job.Attempt.Try}
+	f.req = tss.Request{Kind: tss.Sign, Key: signrules.KeyID(b.Key), Epoch: f.job.Attempt.Epoch, Try: f.job.Attempt.Try}
 	for _, id := range committee {
 		f.req.Parties = append(f.req.Parties, tss.PartyID(id))
 	}
@@ -87,14 +86,14 @@ func TestLateFailuresRefuseOnlyTheirSet(t *testing.T) {
 		t.Error("not refused after three failures")
 	}
 	standing := f.standings(f.job, task{{}})
-	for turn, want := range []failedsets.Standing{failedsets.Refused, failedsets.Trusted, failedsets.Trusted, failedsets.Trusted} {
+	for turn, want := range []signrules.Standing{signrules.Refused, signrules.Trusted, signrules.Trusted, signrules.Trusted} {
 		if got := standing(f.job.Attempt.Committee(uint64(turn))); got != want {
 			t.Errorf("the committee of turn %d is %s, want %s", turn, got, want)
 		}
 	}
 	taproot := task{{}}
 	taproot[0].Taproot = true
-	if got := f.standings(f.job, taproot)(f.job.Attempt.Committee(0)); got != failedsets.Trusted {
+	if got := f.standings(f.job, taproot)(f.job.Attempt.Committee(0)); got != signrules.Trusted {
 		t.Errorf("for FROST the set is %s", got)
 	}
 	refreshed := f.req

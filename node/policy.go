@@ -136,20 +136,6 @@ func printable(text string) string {
 	return text[:min(len(text), 160)]
 }
 
-// suspectRefusers has a member not wait for those that said they will not sign.
-func (w *signer) suspectRefusers(j plan.Job, suspects map[ledger.MemberID]bool) {
-	v, _ := w.app.now()
-	b, ok := v.Batches.Get(j.Batch.ID)
-	if !ok || len(b.Attempts) == 0 || b.Newest().K != j.Attempt.K {
-		return
-	}
-	for _, r := range b.Newest().Refused {
-		if r.Member != w.self {
-			suspects[r.Member] = true
-		}
-	}
-}
-
 // Screening: an operator may have a service of his own asked before his node
 // attests a deposit and before it signs a payout (spec: outflows §6.5; §10, 50).
 // It fails closed: without an answer the deposit is not attested and the payout

@@ -41,12 +41,6 @@ func TestLocalLimits(t *testing.T) {
 	if said := refusals(); len(said) != 0 {
 		t.Errorf("said again: %+v", said)
 	}
-	suspects := map[ledger.MemberID]bool{}
-	other := &signer{member: approverOf(t, c, 1).member}
-	other.suspectRefusers(plan.Signing(c.s, other.self)[0], suspects)
-	if !suspects[n.self] || len(suspects) != 1 {
-		t.Errorf("others wait for it: %v", suspects)
-	}
 	n.cfg.Limits = []Limit{{"btc", "40000000", "40000000", "40000000"}, {"usdt.eth", "1", "1", "1"}}
 	if why := n.refuses(t.Context(), c.s, j); why != "" || len(n.refusals) != 0 {
 		t.Errorf("refused: %q, %v", why, n.refusals)

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/signrules"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/plan"
@@ -75,12 +76,6 @@ func (w *sessions) onJoin(j tss.JoinSeen) {
 	w.takeJoin(ledger.MemberID(j.From), j.Batch, j.Attempt, int(j.Input), uint64(j.Turn))
 }
 
-// call is a member's request to join a turn.
-type call struct {
-	from ledger.MemberID
-	turn uint64
-}
-
 // maxPendingCalls bounds the calls of one sender that a task has not looked at yet. A sender
 // repeats its Join every 100 ms while it waits, so a dropped call comes again.
 const maxPendingCalls = 8
@@ -92,15 +87,15 @@ type calls struct {
 	wake    chan struct{}
 
 	mu      sync.Mutex
-	pending []call
+	pending []signrules.Call
 }
 
-func (q *calls) put(c call) {
+func (q *calls) put(c signrules.Call) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	held := 0
 	for _, p := range q.pending {
-		if p.from == c.from {
+		if p.From == c.From {
 			held++
 		}
 	}
@@ -115,7 +110,7 @@ func (q *calls) put(c call) {
 }
 
 // take empties the queue.
-func (q *calls) take() []call {
+func (q *calls) take() []signrules.Call {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	taken := q.pending
@@ -150,14 +145,14 @@ func (w *sessions) takeJoin(from ledger.MemberID, batch, attempt uint64, input i
 	w.mu.Lock()
 	q := w.turns[turnKey{batch, attempt, input}]
 	w.mu.Unlock()
-	if q == nil || from == w.self || turn > q.attempt.LastTurn() {
+	if q == nil {
 		return
 	}
 	v, _ := w.app.now()
 	if b, ok := v.Batches.Get(batch); !ok || b.Done || b.Newest().K != attempt {
 		return
 	}
-	if c := q.attempt.Committee(turn); hasMember(c, from) && hasMember(c, w.self) {
-		q.put(call{from, turn})
+	if c := (signrules.Call{From: from, Turn: turn}); c.Valid(w.self, q.attempt) {
+		q.put(c)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/internal/signrules"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/node/plan"
@@ -398,7 +399,7 @@ func (w *signatures) verify(v *ledger.State, b ledger.Batch, a ledger.Attempt, s
 		if !ok {
 			return fmt.Errorf("batch %d: its key is not known to this node", b.ID)
 		}
-		if tss.Verify(tssKey(b.Key).Curve, pub, [32]byte{}, b.Digest[:], ss[0].Sig) != nil {
+		if tss.Verify(signrules.KeyID(b.Key).Curve, pub, [32]byte{}, b.Digest[:], ss[0].Sig) != nil {
 			return fmt.Errorf("batch %d: %w", b.ID, errBadSignature)
 		}
 		return nil

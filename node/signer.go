@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/internal/signrules"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/node/plan"
@@ -255,29 +256,10 @@ func (w *signer) signAttempt(ctx context.Context, j plan.Job, log *slog.Logger) 
 	return nil
 }
 
-// inputs builds the transaction from this node's own ledger, reads the bytes
-// back and asks VerifySpend: the only door to a session. spends are the resources
-// it consumes.
+// inputs returns what this node's own ledger and adapter say must be signed for a job.
 func (w *signer) inputs(v *ledger.State, j plan.Job) (inputs []chains.ToSign, spends []string, err error) {
-	if j.Batch.Kind == ledger.BatchTest {
-		return []chains.ToSign{{Digest: j.Batch.Digest}}, nil, nil
-	}
-	chain, ok := w.chain(j.Batch.Chain)
-	if !ok {
-		return nil, nil, fmt.Errorf("this node does not follow chain %q", j.Batch.Chain)
-	}
-	u, err := chain.Build(j.Attempt)
-	if err != nil {
-		return nil, nil, fmt.Errorf("build the transaction: %w", err)
-	}
-	spends, pays, err := chain.Reads(u)
-	if err != nil {
-		return nil, nil, fmt.Errorf("decode the built transaction: %w", err)
-	}
-	if err := v.VerifySpend(j.Batch.ID, j.Attempt.K, spends, pays); err != nil {
-		return nil, nil, fmt.Errorf("check the transaction against the ledger: %w", err)
-	}
-	return u.Inputs, spends, nil
+	chain, _ := w.chain(j.Batch.Chain)
+	return signrules.Inputs(v, chain, j.Batch, j.Attempt)
 }
 
 // checkFence compares a chain with the ledger.
@@ -322,32 +304,27 @@ func (w *signer) signed(j plan.Job, t task) bool {
 // and its culprit for themselves before they are called to the next turn.
 const turnPause = 100 * time.Millisecond
 
-// standbyLimit is how long a member waits for a committee without it: the longest that a session
-// takes under load, 4 × 30 s. Members of release aa717f2 can all end up waiting for each other.
-const standbyLimit = 2 * time.Minute
-
 // runTurns signs one task, or gives it up. It starts one turn at a time and joins beside it the
 // turns that other members call it to. A session ends only by its own result or by a valid
 // signature, never because of a call (spec: signing §3).
 func (w *signer) runTurns(ctx context.Context, j plan.Job, t task, log *slog.Logger) error {
 	calls := w.sessions.listenTurns(j, t.first())
 	defer w.sessions.unlistenTurns(j, t.first())
-	ts, begin := newTurns(w.self, j.Attempt), time.Now()
+	ts, begin := signrules.NewTurns(w.self, j.Attempt), time.Now()
 	results := make(chan sessionResult)
 	ctx, cancel := context.WithCancel(ctx)
 	defer func() {
 		cancel()
-		for len(ts.running) > 0 { // a culprit must not escape by ending the task
+		for ts.Running() > 0 { // a culprit must not escape by ending the task
 			_ = w.settle(j, t, ts, <-results, log) // the task has its outcome already
 		}
 	}()
-	join := func(c call) error {
-		committee := ts.set(c.turn).members
-		req, err := w.request(j, t, c.turn, committee)
+	join := func(c signrules.Call) error {
+		committee := ts.Committee(c.Turn)
+		req, err := w.request(j, t, c.Turn, committee)
 		if err != nil {
 			return err
 		}
-		ts.begin(c)
 		go func() {
 			sigs, err := w.runSession(ctx, committee, req)
 			results <- sessionResult{c, req, sigs, err}
@@ -360,42 +337,27 @@ func (w *signer) runTurns(ctx context.Context, j plan.Job, t task, log *slog.Log
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		w.assess(j, ts)
-		standing := w.failures.standings(j, t)
-		for i := range ts.sets {
-			ts.sets[i].standing = standing(ts.sets[i].members)
-		}
-		for _, c := range calls.take() {
-			if !ts.answers(c) {
-				continue
-			}
-			if err := join(c); err != nil {
-				return err
-			}
-		}
-		if !paused && ts.due() {
-			switch turn, ok := ts.choose(); {
-			case ok:
-				if err := join(call{w.self, turn}); err != nil {
-					return err
-				}
-			case len(ts.running) > 0: // those may still succeed, but must not delay the next attempt
-				w.sessions.giveUp(j.Batch.ID, j.Attempt.K)
-			default:
-				return fmt.Errorf("%w: no signing turn remains after %d failed turns", errGiveUp, ts.failed)
-			}
+		ts.Assess(w.View(), j.Batch.ID, func(m ledger.MemberID) bool { return w.peers.Alive(p2p.ID(m)) })
+		ts.Rank(w.failures.standings(j, t))
+		switch exhausted, err := ts.Step(calls.take(), paused, join); {
+		case err != nil:
+			return err
+		case exhausted && ts.Running() > 0: // Those may still succeed, but must not delay the next attempt.
+			w.sessions.giveUp(j.Batch.ID, j.Attempt.K)
+		case exhausted:
+			return fmt.Errorf("%w: no signing turn remains after %d failed turns", errGiveUp, ts.Failed())
 		}
 		select {
 		case <-ctx.Done():
 		case <-calls.wake:
 		case <-tick.C:
 			paused = false
-			ts.overdue = time.Since(begin) > standbyLimit
+			ts.Elapsed(time.Since(begin))
 		case r := <-results:
 			if err := w.settle(j, t, ts, r, log); err != nil || r.err == nil {
 				return err
 			}
-			if r.from == w.self && !errors.Is(r.err, tss.ErrJoined) {
+			if r.From == w.self && !errors.Is(r.err, tss.ErrJoined) {
 				paused = true
 				tick.Reset(turnPause)
 			}
@@ -404,37 +366,25 @@ func (w *signer) runTurns(ctx context.Context, j plan.Job, t task, log *slog.Log
 	return nil
 }
 
-// assess tells ts what the ledger and the heartbeats say about the roster now.
-func (w *signer) assess(j plan.Job, ts *turns) {
-	v, _ := w.app.now()
-	for _, m := range j.Attempt.Roster {
-		ts.unavailable[m] = !w.peers.Alive(m)
-		if v.LastUntil(m) != 0 {
-			ts.convicted[m] = true
-		}
-	}
-	w.suspectRefusers(j, ts.unavailable)
-}
-
 // sessionResult is how the session of one turn ended.
 type sessionResult struct {
-	call
+	signrules.Call
 	req  tss.Request
 	sigs []tss.Signature
 	err  error
 }
 
 // settle handles the result of every signing session. An error ends the task.
-func (w *signer) settle(j plan.Job, t task, ts *turns, r sessionResult, log *slog.Logger) error {
-	ts.end(r.turn)
+func (w *signer) settle(j plan.Job, t task, ts *signrules.Turns, r sessionResult, log *slog.Logger) error {
+	ts.End(r.Turn)
 	switch {
 	case r.err == nil:
-		w.sigs.keep(j, t, ts.set(r.turn).members, r.req, r.sigs)
+		w.sigs.keep(j, t, ts.Committee(r.Turn), r.req, r.sigs)
 	case errors.Is(r.err, context.Canceled): // the task is over
 	case errors.Is(r.err, tss.ErrJoined):
-		log.Info("this node joined the session before a restart, moving to the next turn", slog.Uint64("turn", r.turn))
+		log.Info("this node joined the session before a restart, moving to the next turn", slog.Uint64("turn", r.Turn))
 	case errors.Is(r.err, tss.ErrBusy):
-		ts.postpone(r.turn)
+		ts.Postpone(r.Turn)
 	case errors.Is(r.err, tss.ErrNoKeyShare):
 		return fmt.Errorf("%w: %w", errGiveUp, r.err)
 	default:
@@ -442,8 +392,8 @@ func (w *signer) settle(j plan.Job, t task, ts *turns, r sessionResult, log *slo
 		if errors.As(r.err, &blame) {
 			w.accuser.noteBlame(blame, r.req)
 		}
-		ts.fail(r.call, blame)
-		log.Info("signing turn failed, moving to the next turn", slog.Uint64("turn", r.turn), slog.Any("err", r.err))
+		ts.Fail(r.Call, blame)
+		log.Info("signing turn failed, moving to the next turn", slog.Uint64("turn", r.Turn), slog.Any("err", r.err))
 	}
 	return nil
 }
@@ -451,7 +401,7 @@ func (w *signer) settle(j plan.Job, t task, ts *turns, r sessionResult, log *slo
 func (w *signer) request(j plan.Job, t task, turn uint64, committee []ledger.MemberID) (tss.Request, error) {
 	v, _ := w.app.now()
 	r := tss.Request{
-		Cluster: v.Cluster, Kind: tss.Sign, Key: tssKey(j.Batch.Key), Epoch: j.Attempt.Epoch, Try: j.Attempt.Try,
+		Cluster: v.Cluster, Kind: tss.Sign, Key: signrules.KeyID(j.Batch.Key), Epoch: j.Attempt.Epoch, Try: j.Attempt.Try,
 		Staged: j.Batch.Kind == ledger.BatchTest, At: j.Attempt.At, Batch: j.Batch.ID, Attempt: j.Attempt.K,
 		Input: uint16(t.first()), Turn: uint16(turn),
 	}
@@ -484,13 +434,6 @@ func (w *signer) request(j plan.Job, t task, turn uint64, committee []ledger.Mem
 	}
 	r.Session = tss.SessionName(r)
 	return r, nil
-}
-
-func tssKey(id string) tss.KeyID {
-	if ledger.CurveOf(id) == ledger.CurveEd25519 {
-		return tss.KeyID{ID: id, Curve: tss.Ed25519}
-	}
-	return tss.KeyID{ID: id, Curve: tss.Secp256k1}
 }
 
 // runSession is one joined turn.

@@ -9,8 +9,8 @@ import (
 	"reflect"
 	"slices"
 	"testing"
-	"time"
 
+	"github.com/coffer-network/coffer/internal/signrules"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/p2p"
@@ -209,7 +209,7 @@ func TestTakeJoin(t *testing.T) {
 	a := b.Newest()
 	w := newSessions(c.be(0, new(member)))
 	j := plan.Signing(c.s, w.self)[0]
-	mine := func(turn uint64) bool { return hasMember(a.Committee(turn), w.self) }
+	mine := func(turn uint64) bool { return slices.Contains(a.Committee(turn), w.self) }
 	with, without := uint64(0), uint64(0)
 	for turn := range uint64(4) {
 		if mine(turn) {
@@ -228,7 +228,7 @@ func TestTakeJoin(t *testing.T) {
 	}
 	outside := func(turn uint64) ledger.MemberID {
 		for _, m := range a.Roster {
-			if !hasMember(a.Committee(turn), m) {
+			if !slices.Contains(a.Committee(turn), m) {
 				return m
 			}
 		}
@@ -252,7 +252,7 @@ func TestTakeJoin(t *testing.T) {
 		}
 	}
 	w.takeJoin(mate(with), b.ID, 0, 0, with)
-	if got := ch.take(); !slices.Equal(got, []call{{mate(with), with}}) {
+	if got := ch.take(); !slices.Equal(got, []signrules.Call{{From: mate(with), Turn: with}}) {
 		t.Errorf("calls %v, want one to turn %d", got, with)
 	}
 	for i := range uint64(100) { // a flood blocks nobody, and displaces no other member's call
@@ -269,7 +269,7 @@ func TestTakeJoin(t *testing.T) {
 	w.app.publish()
 	for turn := range uint64(4) {
 		next := c.Batch(b.ID).Newest().Committee(turn)
-		if hasMember(next, w.self) {
+		if slices.Contains(next, w.self) {
 			for _, m := range next {
 				w.takeJoin(m, b.ID, 0, 0, turn)
 			}
@@ -277,59 +277,5 @@ func TestTakeJoin(t *testing.T) {
 	}
 	if len(ch.take()) != 0 {
 		t.Error("a Join for an attempt that is over moved this node")
-	}
-}
-
-// A member starts the lowest turn that it has not joined and whose committee holds nobody
-// suspected or dead. Where none is left, it prefers a suspected member to a dead one.
-func TestPickTurn(t *testing.T) {
-	c, b := paying(t)
-	a := b.Newest()
-	alive := []int{0, 1, 2} // member 3 is never started
-	var hosts []*p2p.Host
-	var peers []p2p.Peer
-	for _, i := range alive {
-		h, err := p2p.New(p2p.Config{Key: c.keys[i], AliveAfter: time.Minute})
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { h.Close() })
-		hosts = append(hosts, h)
-		peers = append(peers, p2p.Peer{ID: h.ID(), Addr: h.Addr(), Role: p2p.Member})
-	}
-	for _, h := range hosts {
-		if err := h.SetPeers(append(slices.Clone(peers), p2p.Peer{ID: p2p.ID(idOf(c.keys[3])), Addr: "/ip4/127.0.0.1/tcp/1"})); err != nil {
-			t.Fatal(err)
-		}
-	}
-	deadline := time.Now().Add(20 * time.Second)
-	for !hosts[0].Alive(hosts[1].ID()) || !hosts[0].Alive(hosts[2].ID()) {
-		if time.Now().After(deadline) {
-			t.Fatal("the members never met")
-		}
-		time.Sleep(5 * time.Millisecond)
-	}
-	w := newSigner(c.be(0, new(member)), signerNeeds{peers: hosts[0]})
-	dead := idOf(c.keys[3])
-	clean := func(turn uint64) bool { return !hasMember(a.Committee(turn), dead) }
-	ts := newTurns(w.self, a)
-	w.assess(plan.Job{Batch: b, Attempt: a}, ts)
-	got, _ := ts.choose()
-	for turn := range got {
-		if clean(turn) {
-			t.Errorf("turn %d was passed over for %d", turn, got)
-		}
-	}
-	if !clean(got) {
-		t.Errorf("turn %d holds a dead member: %v", got, a.Committee(got))
-	}
-	ts.begin(call{w.self, got})
-	ts.end(got)
-	ts.fail(call{w.self, got}, &tss.Blame{Proven: true, Culprits: []tss.PartyID{tss.PartyID(idOf(c.keys[1])), tss.PartyID(w.self)}})
-	if next, ok := ts.choose(); !ok || next <= got || !clean(next) {
-		t.Errorf("after turn %d comes %d", got, next)
-	}
-	if ts.against(w.self) != 0 {
-		t.Error("the member suspects itself")
 	}
 }

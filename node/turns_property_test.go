@@ -170,7 +170,7 @@ func (x *signingWorld) play(ctx context.Context) (time.Duration, error) {
 	x.plan(ctx, 0)
 	x.begin, x.honest = time.Now(), map[ledger.MemberID]*honestSigner{}
 	for id, m := range x.members {
-		if !hasMember(x.faulty, id) {
+		if !slices.Contains(x.faulty, id) {
 			x.honest[id] = &honestSigner{member: m, world: x, notes: memoryNotes{}, blames: map[tss.PartyID]int{}}
 		}
 	}
@@ -335,7 +335,7 @@ func (x *signingWorld) faultyJoin(d *rand.Rand, from, to ledger.MemberID) tss.Jo
 	round := a.LastTurn() / ledger.TurnLimit
 	turn := oneOf(d, d.Uint64N(round), d.Uint64N(3*round), d.Uint64N(a.LastTurn()), a.LastTurn()-d.Uint64N(round))
 	if d.IntN(4) > 0 {
-		turn, _ = a.NextTurn(turn, func(c []ledger.MemberID) bool { return hasMember(c, from) && hasMember(c, to) })
+		turn, _ = a.NextTurn(turn, func(c []ledger.MemberID) bool { return slices.Contains(c, from) && slices.Contains(c, to) })
 	}
 	return tss.JoinSeen{
 		From: tss.PartyID(from), Session: tss.SessionID{byte(d.Uint32())}, Epoch: boundary(d, a.Epoch), Batch: boundary(d, j.Batch.ID),

@@ -28,8 +28,8 @@ func releasedTurns(ctx context.Context, w *signer, j plan.Job, t task) error {
 		case <-time.After(100 * time.Millisecond):
 		case <-calls.wake:
 			for _, c := range calls.take() {
-				if c.turn > turn {
-					return c.turn
+				if c.Turn > turn {
+					return c.Turn
 				}
 			}
 		}
@@ -41,7 +41,7 @@ func releasedTurns(ctx context.Context, w *signer, j plan.Job, t task) error {
 		}
 		turn, _ = j.Attempt.NextTurn(turn, func(c []ledger.MemberID) bool { return !slices.ContainsFunc(c, suspected) })
 		committee := j.Attempt.Committee(turn)
-		if !hasMember(committee, w.self) {
+		if !slices.Contains(committee, w.self) {
 			turn = wait(ctx, turn)
 			continue
 		}

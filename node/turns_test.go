@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/signrules"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/node/plan"
@@ -122,11 +123,11 @@ func TestJoinsDoNotEndHealthySessions(t *testing.T) {
 						mu.Lock()
 						r, ok := in[id]
 						mu.Unlock()
-						if !ok || hasMember(j.Attempt.Committee(uint64(r.Turn)), faulty) {
+						if !ok || slices.Contains(j.Attempt.Committee(uint64(r.Turn)), faulty) {
 							continue
 						}
 						turn := uint64(r.Turn) + 1
-						for !hasMember(j.Attempt.Committee(turn), id) {
+						for !slices.Contains(j.Attempt.Committee(turn), id) {
 							turn++
 						}
 						sent++
@@ -160,7 +161,7 @@ func TestCalledMemberJoinsTheNamedTurn(t *testing.T) {
 	j := plan.Job{Batch: b, Attempt: b.Newest()}
 	roster := j.Attempt.Roster
 	m := c.be(c.s.Epoch().Seat(roster[1]), new(member))
-	called, _ := j.Attempt.NextTurn(0, func(c []ledger.MemberID) bool { return !hasMember(c, roster[0]) })
+	called, _ := j.Attempt.NextTurn(0, func(c []ledger.MemberID) bool { return !slices.Contains(c, roster[0]) })
 	sig := c.made(b, 0, 0).Sig
 	synctest.Test(t, func(t *testing.T) {
 		var mu sync.Mutex
@@ -195,68 +196,6 @@ func TestCalledMemberJoinsTheNamedTurn(t *testing.T) {
 	})
 }
 
-// A member answers few calls of one sender at once, and none of a sender that is convicted or has
-// spoilt its own calls, unless no committee would be left without that sender.
-func TestCallsAreLimitedBySender(t *testing.T) {
-	_, b := paying(t, plantest.SevenOfTen)
-	a := b.Newest()
-	self, caller, other := a.Roster[0], a.Roster[1], a.Roster[2]
-	ts := newTurns(self, a)
-	ts.begin(call{caller, 0})
-	if ts.answers(call{other, 0}) || ts.answers(call{caller, 120}) {
-		t.Error("answered a turn twice, or one sender twice for one committee")
-	}
-	ts.begin(call{caller, 1})
-	if ts.answers(call{caller, 2}) || !ts.answers(call{other, 2}) {
-		t.Error("the limit on running sessions is not the sender's own")
-	}
-	for turn := range uint64(spoiltCalls) {
-		ts.end(turn)
-		ts.fail(call{caller, turn}, &tss.Blame{Culprits: []tss.PartyID{tss.PartyID(caller)}})
-		if got, want := ts.answers(call{caller, 2}), turn+1 < spoiltCalls; got != want {
-			t.Errorf("after %d spoilt calls: answered %v", turn+1, got)
-		}
-	}
-	ts.convicted[other] = true
-	if ts.answers(call{other, 2}) {
-		t.Error("answered a convicted member")
-	}
-	ts.unavailable[a.Roster[8]], ts.unavailable[a.Roster[9]] = true, true
-	if !ts.answers(call{caller, 2}) {
-		t.Error("ignored a member without whom no committee is left")
-	}
-}
-
-// A call to a cheaper committee is answered beyond the usual limit, but not without one.
-func TestCheaperCallsAreAnswered(t *testing.T) {
-	_, b := paying(t, plantest.SevenOfTen)
-	a := b.Newest()
-	ts := newTurns(a.Roster[0], a)
-	for turn := range uint64(maxCallsAtOnce + 1) {
-		ts.set(turn).failures = int64(maxCallsAtOnce - turn)
-		c := call{a.Roster[1], turn}
-		if got := ts.answers(c); got != (turn < maxCallsAtOnce) {
-			t.Errorf("with %d running sessions: answered %v", turn, got)
-		}
-		ts.begin(c)
-	}
-}
-
-// Who is absent from another member's turn may have declined the call, and is not suspected.
-func TestAbsenceCountsOnlyInOwnTurns(t *testing.T) {
-	_, b := paying(t)
-	a := b.Newest()
-	self, caller, other := a.Roster[0], a.Roster[1], a.Roster[2]
-	absent := &tss.Blame{Reason: tss.NotJoined, Culprits: []tss.PartyID{tss.PartyID(caller), tss.PartyID(other)}}
-	ts := newTurns(self, a)
-	if ts.fail(call{caller, 0}, absent); ts.against(caller) == 0 || ts.against(other) != 0 {
-		t.Errorf("after a call: %v", ts.suspicion)
-	}
-	if ts.fail(call{self, 4}, absent); ts.against(other) == 0 {
-		t.Errorf("after an own turn: %v", ts.suspicion)
-	}
-}
-
 // A member outside the first committee leaves the work to it, but not for ever.
 func TestStandbyEnds(t *testing.T) {
 	c, b := paying(t)
@@ -268,11 +207,11 @@ func TestStandbyEnds(t *testing.T) {
 			sigs: newSignatures(m, memoryNotes{}, nil), sessions: newSessions(m), peers: allAlive{},
 			tss: signFunc(func(context.Context, tss.Request) ([]tss.Signature, error) { return []tss.Signature{sig}, nil }),
 		})
-		ctx, stop := context.WithTimeout(t.Context(), standbyLimit+time.Second)
+		ctx, stop := context.WithTimeout(t.Context(), signrules.StandbyLimit+time.Second)
 		defer stop()
 		begin := time.Now()
 		ins, _, _ := w.inputs(c.s, j)
-		if err := w.runTurns(ctx, j, tasksOf(ins, 3)[0], w.log); err != nil || time.Since(begin) < standbyLimit {
+		if err := w.runTurns(ctx, j, tasksOf(ins, 3)[0], w.log); err != nil || time.Since(begin) < signrules.StandbyLimit {
 			t.Errorf("after %v: %v", time.Since(begin), err)
 		}
 	})

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/signrules"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/node/plan"
@@ -217,7 +218,7 @@ func (h *honestSigner) owesAnswer(w *signer, j tss.JoinSeen) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.up == w && listens && !signed && job.Attempt.K == j.Attempt && uint64(j.Turn) <= last &&
-		shared < callsAtOnce && h.blames[j.From] < spoiltCalls
+		shared < signrules.CallsAtOnce && h.blames[j.From] < signrules.SpoiltCalls
 }
 
 // newest returns the attempt that the ledger has planned now, and a context that ends with it.

@@ -1,6 +1,6 @@
 // Package sim simulates a whole cluster in one goroutine. It runs the real ledger, the real plans
-// of package plan and real approvals. The log, the chains, the signing sessions and the clients are
-// simulated, and a seed determines which faults occur.
+// of package plan, the node's choice of signing turns (package signrules) and real approvals. The log,
+// the chains, the signing sessions and the clients are simulated, and a seed determines which faults occur.
 //
 // Clients use BTC, ETH and an Ethereum token. Every second run adds SOL, a Solana token and ICP,
 // and in some runs the members list those chains by vote. Clients borrow up to their limits while

@@ -3,10 +3,11 @@ package sim
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
+	"time"
 
 	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/internal/signrules"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node"
@@ -42,12 +43,17 @@ type workKey struct {
 	input int
 }
 
-// work is where a member stands with one signature: spec signing §3.
+// work is a member's progress with one signature. Package signrules decides which turns it joins.
 type work struct {
-	turn    uint64
-	joined  int
-	suspect map[ledger.MemberID]bool
-	session *session
+	turns   *signrules.Turns
+	begun   int // step
+	running []joinedTurn
+}
+
+// joinedTurn is a session that a member has joined, with the call that made it join.
+type joinedTurn struct {
+	call    signrules.Call
+	session *session // nil if the member had joined it before a restart
 }
 
 // session is one turn of the signing protocol, as far as it can be seen from
@@ -63,7 +69,7 @@ type session struct {
 	fate   fate
 	failed bool
 	done   bool
-	blamed []ledger.MemberID
+	blame  *tss.Blame // nil if the failure names nobody
 }
 
 type fate uint8
@@ -114,8 +120,8 @@ func (m *member) sign() {
 	}
 }
 
-// signJob makes the checks of spec signing §2.1 in the order of package node. A
-// traitor makes none: it joins whatever it may.
+// signJob makes the checks of spec signing §2.1 in the order of the node's signer, and then takes
+// turns. A traitor makes no checks.
 func (m *member) signJob(b ledger.Batch, a ledger.Attempt) {
 	k := plan.AttemptKey{Batch: b.ID, Attempt: a.K}
 	at := inputKey{batch: b.ID, body: a.Body}
@@ -135,13 +141,13 @@ func (m *member) signJob(b ledger.Batch, a ledger.Attempt) {
 	timely, known := m.disk.verdicts[k]
 	switch {
 	case b.Kind != ledger.BatchPay || m.liar:
+	case plan.Unproven(m.state, b, m.weighed) != "" && !m.s.cfg.mistakes.unweighed:
+		m.s.rep.Unproven++
+		return
 	case !known:
 		return
 	case !timely:
 		m.giveUp(k)
-		return
-	case plan.Unproven(m.state, b, m.weighed) != "" && !m.s.cfg.mistakes.unweighed:
-		m.s.rep.Unproven++
 		return
 	}
 	if m.s.reached(pointCertified, m, b.ID) {
@@ -149,36 +155,34 @@ func (m *member) signJob(b ledger.Batch, a ledger.Attempt) {
 	}
 	w := m.work[workKey{k, at.input}]
 	if w == nil {
-		w = &work{suspect: map[ledger.MemberID]bool{}}
+		w = &work{turns: signrules.NewTurns(m.id, a), begun: m.s.step}
 		m.work[workKey{k, at.input}] = w
 	}
-	if ss := w.session; ss != nil {
-		switch called, ok := m.called(at, k, w.turn); {
-		case ok:
-			w.turn = called
-		case ss.failed || ss.done:
-			for _, id := range ss.blamed {
-				w.suspect[id] = id != m.id
-			}
-			w.turn++
-		default:
-			return
-		}
-		w.session = nil
-	}
-	if w.joined >= ledger.TurnLimit {
+	w.settle()
+	w.turns.Assess(m.state, b.ID, m.alive)
+	w.turns.Elapsed(time.Duration(m.s.step-w.begun) * stepMillis * time.Millisecond)
+	switch exhausted, err := w.turns.Step(m.calls(at, a), false, func(c signrules.Call) error { return m.join(w, c, b, a, at) }); {
+	case errors.Is(err, node.ErrFence): // The ledger is behind the chain, or the other way round.
+		m.s.rep.Fenced++
+		m.pausedAt[k] = m.s.step + pauseSteps
+	case err != nil && m.s.cfg.mistakes.build == nil && m.state.Holds(b): // A coin may be undone with its block.
+		m.s.fail("member %d, batch %d attempt %d: %w", m.i, b.ID, a.K, err)
+	case exhausted:
 		m.giveUp(k)
-		return
 	}
-	w.turn = m.pickTurn(a, w.turn, w.suspect)
-	committee := a.Committee(w.turn)
-	if !slices.Contains(committee, m.id) {
-		if called, ok := m.called(at, k, w.turn); ok {
-			w.turn = called
+}
+
+// settle reports the sessions that have ended. All of them failed for this member, which still lacks the signature.
+func (w *work) settle() {
+	w.running = slices.DeleteFunc(w.running, func(j joinedTurn) bool {
+		if j.session != nil && !j.session.failed && !j.session.done {
+			return false
 		}
-		return
-	}
-	m.join(w, b, a, at, committee)
+		if w.turns.End(j.call.Turn); j.session != nil {
+			w.turns.Fail(j.call, j.session.blame)
+		}
+		return true
+	})
 }
 
 // giveUp rests the attempt here and says so; the next try begins anew.
@@ -190,15 +194,6 @@ func (m *member) giveUp(k plan.AttemptKey) {
 	}
 }
 
-func (m *member) pickTurn(a ledger.Attempt, at uint64, suspect map[ledger.MemberID]bool) uint64 {
-	turn, _ := a.NextTurn(at, func(committee []ledger.MemberID) bool {
-		return !slices.ContainsFunc(committee, func(id ledger.MemberID) bool {
-			return id != m.id && (suspect[id] || !m.alive(id))
-		})
-	})
-	return turn
-}
-
 func (m *member) alive(id ledger.MemberID) bool {
 	o := m.s.member(id)
 	return o.up || m.s.step-o.downAt < silence
@@ -208,59 +203,63 @@ func (s *sim) member(id ledger.MemberID) *member {
 	return s.members[slices.IndexFunc(s.members, func(m *member) bool { return m.id == id })]
 }
 
-// called: somebody began a session of a later turn that this member is to join.
-func (m *member) called(at inputKey, k plan.AttemptKey, turn uint64) (uint64, bool) {
+// calls returns the Joins that the parties of open sessions send to this member while they wait.
+func (m *member) calls(at inputKey, a ledger.Attempt) (calls []signrules.Call) {
 	for _, ss := range m.s.open {
-		if ss.key == at && ss.req.Attempt == k.Attempt && ss.turn > turn && ss.turn <= 2*ledger.TurnLimit &&
-			slices.Contains(ss.req.Parties, tss.PartyID(m.id)) {
-			return ss.turn, true
+		if ss.key != at || ss.req.Attempt != a.K {
+			continue
+		}
+		for _, from := range ss.joined {
+			if c := (signrules.Call{From: from.id, Turn: ss.turn}); c.Valid(m.id, a) {
+				calls = append(calls, c)
+			}
 		}
 	}
-	return 0, false
+	return calls
 }
 
-func (m *member) join(w *work, b ledger.Batch, a ledger.Attempt, at inputKey, committee []ledger.MemberID) {
-	r, err := m.request(b, a, at, w.turn, committee)
-	if errors.Is(err, node.ErrFence) { // the ledger is behind the chain, or the other way round
-		m.s.rep.Fenced++
-		m.pausedAt[plan.AttemptKey{Batch: b.ID, Attempt: a.K}] = m.s.step + pauseSteps
-		return
-	}
+// join adds this member to the session of a turn, and opens that session if it is the first.
+func (m *member) join(w *work, c signrules.Call, b ledger.Batch, a ledger.Attempt, at inputKey) error {
+	r, err := m.request(b, a, at, c.Turn, w.turns.Committee(c.Turn))
 	if err != nil {
-		if m.s.cfg.mistakes.build == nil && m.state.Holds(b) { // a coin may be undone with its block
-			m.s.fail("member %d, batch %d attempt %d: %w", m.i, b.ID, a.K, err)
-		}
-		return
+		return err
 	}
 	if g := (ledger.Generation{Key: b.Key, Epoch: a.Epoch, Try: a.Try}); !m.disk.shares[g] {
 		m.s.fail("member %d is to sign batch %d with %s and does not hold it", m.i, b.ID, g)
-		return
 	}
-	w.joined++
-	if m.disk.joined[r.Session] {
-		w.turn++ // joined in an earlier life: never again
-		return
+	if m.disk.joined[r.Session] { // Package tss never joins a session twice, even after a restart.
+		w.running = append(w.running, joinedTurn{call: c})
+		return nil
 	}
 	m.disk.joined[r.Session] = true
 	ss := m.s.sessions[r.Session]
 	if ss == nil {
-		ss = &session{req: r, key: at, turn: w.turn, begun: m.s.step}
+		ss = &session{req: r, key: at, turn: c.Turn, begun: m.s.step}
 		m.s.sessions[r.Session] = ss
 		m.s.open = append(m.s.open, ss)
 		m.s.rep.Sessions++
 	}
-	w.session = ss
+	w.running = append(w.running, joinedTurn{c, ss})
 	if slices.Contains(ss.joined, m) {
 		m.s.fail("member %d joins session %x twice", m.i, r.Session[:4])
 	}
 	if !ss.failed && !ss.done {
 		ss.joined, ss.lives = append(ss.joined, m), append(ss.lives, m.life)
 	}
+	return nil
 }
 
 // request is what this member, by itself, believes is to be signed.
 func (m *member) request(b ledger.Batch, a ledger.Attempt, at inputKey, turn uint64, committee []ledger.MemberID) (tss.Request, error) {
-	in, spends, err := m.inputs(b, a)
+	in, spends, err := signrules.Inputs(m.state, m.s.chain(b.Chain), b, a)
+	if err != nil && m.s.cfg.mistakes.blind { // The planted mistake signs whatever can be built.
+		c := m.s.chain(b.Chain)
+		var u chains.Unsigned
+		if u, err = c.Build(a); err == nil {
+			in = u.Inputs
+			spends, _, err = c.Reads(u)
+		}
+	}
 	if err != nil {
 		return tss.Request{}, err
 	}
@@ -275,7 +274,7 @@ func (m *member) request(b ledger.Batch, a ledger.Attempt, at inputKey, turn uin
 		}
 	}
 	r := tss.Request{
-		Cluster: m.state.Cluster, Kind: tss.Sign, Key: keyOf(b.Key), Epoch: a.Epoch, Try: a.Try,
+		Cluster: m.state.Cluster, Kind: tss.Sign, Key: signrules.KeyID(b.Key), Epoch: a.Epoch, Try: a.Try,
 		Staged: b.Kind == ledger.BatchTest, At: a.At, Batch: b.ID, Attempt: a.K,
 		Input: uint16(at.input), Turn: uint16(turn), Digest: in[at.input].Digest[:],
 	}
@@ -304,34 +303,6 @@ func (m *member) request(b ledger.Batch, a ledger.Attempt, at inputKey, turn uin
 	return r, nil
 }
 
-// inputs builds the transaction from the member's own ledger, reads the bytes
-// back and asks VerifySpend.
-func (m *member) inputs(b ledger.Batch, a ledger.Attempt) (inputs []chains.ToSign, spends []string, err error) {
-	if b.Kind == ledger.BatchTest {
-		return []chains.ToSign{{Digest: b.Digest}}, nil, nil
-	}
-	c := m.s.chain(b.Chain)
-	u, err := c.Build(a)
-	if err != nil {
-		return nil, nil, err
-	}
-	spends, pays, err := c.Reads(u)
-	if err != nil {
-		return nil, nil, err
-	}
-	if err := m.state.VerifySpend(b.ID, a.K, spends, pays); err != nil && !m.s.cfg.mistakes.blind {
-		return nil, nil, fmt.Errorf("verify spend: %w", err)
-	}
-	return u.Inputs, spends, nil
-}
-
-func keyOf(id string) tss.KeyID {
-	if id == ledger.KeyEd255191 {
-		return tss.KeyID{ID: id, Curve: tss.Ed25519}
-	}
-	return tss.KeyID{ID: id, Curve: tss.Secp256k1}
-}
-
 // runSessions moves every session on by a step.
 func (s *sim) runSessions() {
 	s.open = slices.DeleteFunc(s.open, func(ss *session) bool {
@@ -341,13 +312,14 @@ func (s *sim) runSessions() {
 }
 
 func (s *sim) advance(ss *session) {
+	var culprits []tss.PartyID
 	for i, m := range ss.joined {
 		if !m.up || m.life != ss.lives[i] {
-			ss.blamed = append(ss.blamed, m.id)
+			culprits = append(culprits, tss.PartyID(m.id))
 		}
 	}
-	if len(ss.blamed) > 0 {
-		ss.failed = true
+	if len(culprits) > 0 {
+		ss.failed, ss.blame = true, &tss.Blame{Culprits: culprits, Reason: tss.Silent}
 		s.rep.Aborted++
 		return
 	}
@@ -355,10 +327,10 @@ func (s *sim) advance(ss *session) {
 		if s.step-ss.begun > joinSteps {
 			for _, p := range ss.req.Parties {
 				if !slices.ContainsFunc(ss.joined, func(m *member) bool { return m.id == ledger.MemberID(p) }) {
-					ss.blamed = append(ss.blamed, ledger.MemberID(p))
+					culprits = append(culprits, p)
 				}
 			}
-			ss.failed = true
+			ss.failed, ss.blame = true, &tss.Blame{Culprits: culprits, Reason: tss.NotJoined}
 			s.rep.Aborted++
 		}
 		return
@@ -396,7 +368,7 @@ func (s *sim) finish(ss *session) {
 		s.spoil(ss)
 		return
 	case ss.fate == fateDies && !s.rest:
-		ss.failed, ss.blamed = true, []ledger.MemberID{lucky.id}
+		ss.failed, ss.blame = true, &tss.Blame{Culprits: []tss.PartyID{tss.PartyID(lucky.id)}, Reason: tss.Silent}
 		s.rep.Aborted++
 		lucky.kill()
 		return
@@ -453,7 +425,7 @@ func (s *sim) signAgain(ss *session) {
 // shows it, and whoever it reaches judges it as package node does.
 func (s *sim) spoil(ss *session) {
 	liar := ss.joined[slices.IndexFunc(ss.joined, func(m *member) bool { return m.liar })]
-	ss.failed, ss.blamed = true, []ledger.MemberID{liar.id}
+	ss.failed, ss.blame = true, &tss.Blame{Culprits: []tss.PartyID{tss.PartyID(liar.id)}, Reason: tss.Malformed, Proven: true}
 	s.rep.Aborted++
 	s.rep.Spoilt++
 	if !slices.ContainsFunc(ss.joined, func(m *member) bool { return m.up && !m.liar }) {

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/internal/atomicfile"
+	"github.com/coffer-network/coffer/internal/signrules"
 )
 
 // File is in the node's directory and has one Failure on each line, as JSON. The node only appends
@@ -37,15 +38,6 @@ const (
 	interruptionsToRefuse = 6
 	// maxAbandoned is how many ECDSA sessions a node computes at once. One crash cannot exceed it.
 	maxAbandoned = 64
-)
-
-// Standing is how the node treats a set.
-type Standing string
-
-const (
-	Trusted Standing = "trusted"
-	Avoided Standing = "avoided" // used only if no trusted set is available
-	Refused Standing = "refused"
 )
 
 // ID names a set of signers with one generation of key shares.
@@ -74,14 +66,14 @@ type Failure struct {
 // Set sums up the failures of one set.
 type Set struct {
 	ID
-	Names         []string  `json:"names"`
-	Standing      Standing  `json:"standing"`
-	Rejected      int       `json:"rejected"`
-	Abandoned     int       `json:"abandoned"`
-	Interruptions int       `json:"interruptions"` // abandoned sessions that ran at the same time count once
-	Suspects      []string  `json:"suspects"`      // of the last failure, like Reason and Last
-	Reason        string    `json:"reason"`
-	Last          time.Time `json:"last"`
+	Names         []string           `json:"names"`
+	Standing      signrules.Standing `json:"standing"`
+	Rejected      int                `json:"rejected"`
+	Abandoned     int                `json:"abandoned"`
+	Interruptions int                `json:"interruptions"` // abandoned sessions that ran at the same time count once
+	Suspects      []string           `json:"suspects"`      // of the last failure, like Reason and Last
+	Reason        string             `json:"reason"`
+	Last          time.Time          `json:"last"`
 
 	interrupted time.Time // when the last interruption was first seen
 }
@@ -99,11 +91,11 @@ func (s *Set) add(f Failure) {
 	}
 	switch {
 	case s.Rejected >= rejectionsToRefuse || s.Interruptions >= interruptionsToRefuse || s.Abandoned > maxAbandoned:
-		s.Standing = Refused
+		s.Standing = signrules.Refused
 	case s.Rejected >= rejectionsToAvoid || s.Interruptions >= interruptionsToAvoid:
-		s.Standing = Avoided
+		s.Standing = signrules.Avoided
 	default:
-		s.Standing = Trusted
+		s.Standing = signrules.Trusted
 	}
 }
 
@@ -140,14 +132,14 @@ func (l *Log) Add(f Failure) (Set, error) {
 }
 
 // Standing returns how the node treats a set.
-func (l *Log) Standing(id ID) Standing {
+func (l *Log) Standing(id ID) signrules.Standing {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	_ = l.reload() // if the file cannot be read, the last counts stand
 	if s, ok := l.sets[id.key()]; ok {
 		return s.Standing
 	}
-	return Trusted
+	return signrules.Trusted
 }
 
 // Sets lists every set that has a failure, by key, generation and members.

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/coffer-network/coffer/internal/signrules"
 )
 
 var abx = ID{Key: "ecdsa-1", Epoch: 1, Try: 1, Members: []string{"a", "b", "x"}}
@@ -29,7 +31,7 @@ func fail(t *testing.T, l *Log, minute, n int, abandoned bool) {
 	}
 }
 
-func want(t *testing.T, l *Log, id ID, standing Standing) {
+func want(t *testing.T, l *Log, id ID, standing signrules.Standing) {
 	t.Helper()
 	if got := l.Standing(id); got != standing {
 		t.Errorf("%v is %s, want %s", id, got, standing)
@@ -38,19 +40,19 @@ func want(t *testing.T, l *Log, id ID, standing Standing) {
 
 func TestRejectionsAreCountedAcrossRestarts(t *testing.T) {
 	dir := t.TempDir()
-	for i, standing := range []Standing{Avoided, Avoided, Refused} {
+	for i, standing := range []signrules.Standing{signrules.Avoided, signrules.Avoided, signrules.Refused} {
 		fail(t, open(t, dir), i, 1, false)
 		want(t, open(t, dir), abx, standing)
 	}
 	l := open(t, dir)
-	want(t, l, ID{"ecdsa-1", 1, 1, []string{"x", "a", "b"}}, Refused)
-	want(t, l, ID{"ecdsa-1", 1, 1, []string{"a", "b", "c"}}, Trusted)
-	want(t, l, ID{"ecdsa-1", 2, 1, abx.Members}, Trusted) // after a refresh
+	want(t, l, ID{"ecdsa-1", 1, 1, []string{"x", "a", "b"}}, signrules.Refused)
+	want(t, l, ID{"ecdsa-1", 1, 1, []string{"a", "b", "c"}}, signrules.Trusted)
+	want(t, l, ID{"ecdsa-1", 2, 1, abx.Members}, signrules.Trusted) // after a refresh
 }
 
 func TestRepeatedSilenceIsRefused(t *testing.T) {
 	l := open(t, t.TempDir())
-	for i, standing := range []Standing{Trusted, Trusted, Avoided, Avoided, Avoided, Refused} {
+	for i, standing := range []signrules.Standing{signrules.Trusted, signrules.Trusted, signrules.Avoided, signrules.Avoided, signrules.Avoided, signrules.Refused} {
 		fail(t, l, i, 1, true)
 		want(t, l, abx, standing)
 	}
@@ -59,9 +61,9 @@ func TestRepeatedSilenceIsRefused(t *testing.T) {
 func TestOneCrashHasNoConsequence(t *testing.T) {
 	l := open(t, t.TempDir())
 	fail(t, l, 0, maxAbandoned, true)
-	want(t, l, abx, Trusted)
+	want(t, l, abx, signrules.Trusted)
 	fail(t, l, 1, 1, true) // running many sessions at once gains an attacker nothing more
-	want(t, l, abx, Refused)
+	want(t, l, abx, signrules.Refused)
 }
 
 func TestClearReachesARunningNode(t *testing.T) {
@@ -72,9 +74,9 @@ func TestClearReachesARunningNode(t *testing.T) {
 	if _, statErr := os.Stat(aside); err != nil || statErr != nil {
 		t.Fatal(err, statErr)
 	}
-	want(t, running, abx, Trusted)
+	want(t, running, abx, signrules.Trusted)
 	fail(t, running, 1, 1, false)
-	want(t, running, abx, Avoided)
+	want(t, running, abx, signrules.Avoided)
 }
 
 func TestTornLineHidesNoOtherFailure(t *testing.T) {
@@ -87,9 +89,9 @@ func TestTornLineHidesNoOtherFailure(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want(t, open(t, dir), abx, Avoided)
+	want(t, open(t, dir), abx, signrules.Avoided)
 	fail(t, open(t, dir), 1, 1, false)
-	want(t, open(t, dir), abx, Refused)
+	want(t, open(t, dir), abx, signrules.Refused)
 }
 
 func TestFailuresCountIfTheDiskFails(t *testing.T) {
@@ -99,5 +101,5 @@ func TestFailuresCountIfTheDiskFails(t *testing.T) {
 			t.Error("no error for a failure that was not written")
 		}
 	}
-	want(t, l, abx, Refused)
+	want(t, l, abx, signrules.Refused)
 }

@@ -1,13 +1,17 @@
-package node
+package signrules
 
 import (
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node/internal/failedsets"
 	"github.com/coffer-network/coffer/tss"
 )
+
+// StandbyLimit is how long a member waits for a committee without it: the longest that a session
+// takes under load, 4 × 30 s. Members of release aa717f2 can all end up waiting for each other.
+const StandbyLimit = 2 * time.Minute
 
 // The cost of a committee is the sum of what is held against it and its members. A member
 // starts the turn of the cheapest committee (spec: signing §3).
@@ -24,30 +28,55 @@ const (
 )
 
 const (
-	// callsAtOnce is how many running sessions one member may have called this node to. An
+	// CallsAtOnce is how many running sessions one member may have called this node to. An
 	// honest member's Joins also pass on the calls of a faulty one. With two, each of another
 	// committee, those cannot keep out its call to the honest committee at 3 of 4.
-	callsAtOnce = 2
+	CallsAtOnce = 2
 	// maxCallsAtOnce applies instead when the committee is cheaper than those of the running
 	// sessions. At 7 of 10, calls that were passed on would otherwise keep out the better ones.
-	maxCallsAtOnce = 2 * callsAtOnce
+	maxCallsAtOnce = 2 * CallsAtOnce
 	// deadlineWeight is how many failures a session counts for that was kept alive until its
 	// deadline: it took 30 s, and one that a party abandons takes 3 s.
 	deadlineWeight = 10
-	// spoiltCalls is how many sessions a suspected member may call and spoil before its calls
+	// SpoiltCalls is how many sessions a suspected member may call and spoil before its calls
 	// are ignored. A single one is no sign of malice: it may have waited in vain and left.
-	spoiltCalls = 2
+	SpoiltCalls = 2
 	// exploreEvery makes every third turn that a member starts disregard its suspicions, which a
 	// faulty member can steer by withholding a message from one honest party only.
 	exploreEvery = 3
 )
 
-// turns decides which sessions this member joins for one task. It does no I/O.
+// Call is a member's request to join a turn.
+type Call struct {
+	From ledger.MemberID
+	Turn uint64
+}
+
+// Valid reports whether the call concerns member self. The turn must be in the attempt's range, and
+// its committee must contain both the sender and self.
+func (c Call) Valid(self ledger.MemberID, a ledger.Attempt) bool {
+	if c.From == self || c.Turn > a.LastTurn() {
+		return false
+	}
+	committee := a.Committee(c.Turn)
+	return slices.Contains(committee, c.From) && slices.Contains(committee, self)
+}
+
+// Standing is how a member treats a committee after its ECDSA sessions have failed in a late round.
+type Standing string
+
+const (
+	Trusted Standing = "trusted"
+	Avoided Standing = "avoided" // used only if no trusted committee is available
+	Refused Standing = "refused"
+)
+
+// Turns decides which sessions this member joins for one task. It does no I/O.
 //
 // Progress rests on one rule: a call counts only if its sender is in the committee of the turn.
 // Faulty members therefore cannot use up or disturb the turns of an honest committee, and the
 // task is signed as soon as one honest member starts such a turn and the others answer.
-type turns struct {
+type Turns struct {
 	self    ledger.MemberID
 	attempt ledger.Attempt
 	sets    []signerSet // turn k belongs to sets[k % len(sets)]
@@ -69,11 +98,12 @@ type turns struct {
 type signerSet struct {
 	members  []ledger.MemberID
 	failures int64
-	standing failedsets.Standing // by late ECDSA failures, also of earlier tasks
+	standing Standing // by late ECDSA failures, also of earlier tasks
 }
 
-func newTurns(self ledger.MemberID, a ledger.Attempt) *turns {
-	t := &turns{
+// NewTurns returns the turns of member self for one task of an attempt.
+func NewTurns(self ledger.MemberID, a ledger.Attempt) *Turns {
+	t := &Turns{
 		self: self, attempt: a, unavailable: map[ledger.MemberID]bool{}, convicted: map[ledger.MemberID]bool{},
 		suspicion: map[ledger.MemberID]int64{}, spoilt: map[ledger.MemberID]int{},
 		joined: map[uint64]bool{}, running: map[uint64]ledger.MemberID{},
@@ -85,10 +115,73 @@ func newTurns(self ledger.MemberID, a ledger.Attempt) *turns {
 	return t
 }
 
-func (t *turns) set(turn uint64) *signerSet { return &t.sets[turn%uint64(len(t.sets))] }
+func (t *Turns) set(turn uint64) *signerSet { return &t.sets[turn%uint64(len(t.sets))] }
 
-// against is all that this member holds against m.
-func (t *turns) against(m ledger.MemberID) int64 {
+// Committee returns the signers of a turn.
+func (t *Turns) Committee(turn uint64) []ledger.MemberID { return t.set(turn).members }
+
+// Running returns the number of sessions that this member has joined and that have not ended.
+func (t *Turns) Running() int { return len(t.running) }
+
+// Failed returns the number of failed turns that this member started.
+func (t *Turns) Failed() int { return t.failed }
+
+// Assess updates what this member knows of the roster: who is reachable, whom the ledger has
+// convicted, and who has attested a refusal to sign this attempt of the batch.
+func (t *Turns) Assess(v *ledger.State, batch uint64, alive func(ledger.MemberID) bool) {
+	for _, m := range t.attempt.Roster {
+		t.unavailable[m] = !alive(m)
+		if v.LastUntil(m) != 0 {
+			t.convicted[m] = true
+		}
+	}
+	if b, ok := v.Batches.Get(batch); ok && len(b.Attempts) > 0 && b.Newest().K == t.attempt.K {
+		for _, r := range b.Newest().Refused {
+			t.unavailable[r.Member] = true
+		}
+	}
+}
+
+// Rank updates the standing of every committee. Without it, all are trusted.
+func (t *Turns) Rank(standing func(committee []ledger.MemberID) Standing) {
+	for i := range t.sets {
+		t.sets[i].standing = standing(t.sets[i].members)
+	}
+}
+
+// Elapsed sets how long this member has been working on the task.
+func (t *Turns) Elapsed(d time.Duration) { t.overdue = d > StandbyLimit }
+
+// Step calls join for each of the calls that this member answers, and then for a turn of its own if
+// one is due and the member is not pausing. The caller must report the end of each joined session
+// to End. Step reports exhausted if an own turn is due but none remains. It returns join's first error.
+func (t *Turns) Step(calls []Call, paused bool, join func(Call) error) (exhausted bool, err error) {
+	for _, c := range calls {
+		if !t.answers(c) {
+			continue
+		}
+		if err := join(c); err != nil {
+			return false, err
+		}
+		t.begin(c)
+	}
+	if paused || !t.due() {
+		return false, nil
+	}
+	turn, ok := t.choose()
+	if !ok {
+		return true, nil
+	}
+	own := Call{t.self, turn}
+	if err := join(own); err != nil {
+		return false, err
+	}
+	t.begin(own)
+	return false, nil
+}
+
+// against returns the cost that member m adds to a committee.
+func (t *Turns) against(m ledger.MemberID) int64 {
 	if m == t.self {
 		return 0
 	}
@@ -104,14 +197,14 @@ func (t *turns) against(m ledger.MemberID) int64 {
 
 // eligible reports whether this member would sign with a committee at all, in a turn of its own
 // or when it is called.
-func (t *turns) eligible(s *signerSet) bool {
-	return hasMember(s.members, t.self) && s.standing != failedsets.Refused
+func (t *Turns) eligible(s *signerSet) bool {
+	return slices.Contains(s.members, t.self) && s.standing != Refused
 }
 
 // cost ranks the committees for the next turn that this member starts.
-func (t *turns) cost(s *signerSet) int64 {
+func (t *Turns) cost(s *signerSet) int64 {
 	cost := s.failures * costFailure
-	if s.standing == failedsets.Avoided {
+	if s.standing == Avoided {
 		cost += costAvoided
 	}
 	for _, m := range s.members {
@@ -125,7 +218,7 @@ func (t *turns) cost(s *signerSet) int64 {
 
 // choose returns the next turn of the cheapest committee, the nearest among equals. It returns
 // false when this member has no turn left to start.
-func (t *turns) choose() (turn uint64, ok bool) {
+func (t *Turns) choose() (turn uint64, ok bool) {
 	if t.failed >= ledger.TurnLimit {
 		return 0, false
 	}
@@ -152,14 +245,14 @@ func (t *turns) choose() (turn uint64, ok bool) {
 
 // standsBy reports whether the first committee with nobody suspected does without this member.
 // Fewer than m members are faulty, so the first honest member of the roster never stands by.
-func (t *turns) standsBy() bool {
+func (t *Turns) standsBy() bool {
 	suspects := slices.DeleteFunc(slices.Clone(t.attempt.Roster), func(m ledger.MemberID) bool { return t.against(m) == 0 })
 	if len(t.attempt.Roster)-len(suspects) <= t.attempt.M {
 		return false
 	}
 	for _, s := range t.sets {
-		if !slices.ContainsFunc(suspects, func(m ledger.MemberID) bool { return hasMember(s.members, m) }) {
-			return !hasMember(s.members, t.self)
+		if !slices.ContainsFunc(suspects, func(m ledger.MemberID) bool { return slices.Contains(s.members, m) }) {
+			return !slices.Contains(s.members, t.self)
 		}
 	}
 	return false
@@ -167,7 +260,7 @@ func (t *turns) standsBy() bool {
 
 // due reports whether this member should start a turn now. It first waits for the sessions that
 // are running, which may well succeed, but not for later ones, or calls could delay it for ever.
-func (t *turns) due() bool {
+func (t *Turns) due() bool {
 	if !t.overdue && t.standsBy() || slices.Contains(slices.Collect(maps.Values(t.running)), t.self) {
 		t.awaited = nil
 		return false
@@ -179,14 +272,14 @@ func (t *turns) due() bool {
 }
 
 // answers reports whether this member joins the turn that it is called to.
-func (t *turns) answers(c call) bool {
-	s := t.set(c.turn)
-	if t.joined[c.turn] || !t.eligible(s) || t.ignores(c.from) {
+func (t *Turns) answers(c Call) bool {
+	s := t.set(c.Turn)
+	if t.joined[c.Turn] || !t.eligible(s) || t.ignores(c.From) {
 		return false
 	}
 	held, asCheap := 0, 0
 	for turn, caller := range t.running {
-		if caller != c.from {
+		if caller != c.From {
 			continue
 		}
 		if t.set(turn) == s {
@@ -196,13 +289,13 @@ func (t *turns) answers(c call) bool {
 			asCheap++
 		}
 	}
-	return asCheap < callsAtOnce && held < maxCallsAtOnce
+	return asCheap < CallsAtOnce && held < maxCallsAtOnce
 }
 
 // ignores reports whether the calls of m are ignored. Suspicion can fall on honest members, so
 // only the worst n−m are ever ignored: those who remain can always form a committee.
-func (t *turns) ignores(m ledger.MemberID) bool {
-	if !t.convicted[m] && t.spoilt[m] < spoiltCalls {
+func (t *Turns) ignores(m ledger.MemberID) bool {
+	if !t.convicted[m] && t.spoilt[m] < SpoiltCalls {
 		return false
 	}
 	better := 0
@@ -215,27 +308,27 @@ func (t *turns) ignores(m ledger.MemberID) bool {
 }
 
 // begin records that this member joins a turn.
-func (t *turns) begin(c call) {
-	t.running[c.turn] = c.from
-	t.joined[c.turn], t.highest = true, max(t.highest, c.turn)
-	if c.from == t.self {
+func (t *Turns) begin(c Call) {
+	t.running[c.Turn] = c.From
+	t.joined[c.Turn], t.highest = true, max(t.highest, c.Turn)
+	if c.From == t.self {
 		t.awaited = nil
 	}
 }
 
-// end records that the session of a turn is over.
-func (t *turns) end(turn uint64) {
+// End records that the session of a turn is over.
+func (t *Turns) End(turn uint64) {
 	delete(t.running, turn)
 	delete(t.awaited, turn)
 }
 
-// postpone makes a turn available again whose session could not begin.
-func (t *turns) postpone(turn uint64) { delete(t.joined, turn) }
+// Postpone makes a turn available again whose session could not begin.
+func (t *Turns) Postpone(turn uint64) { delete(t.joined, turn) }
 
-// fail records a failed session. blame is nil if the failure names nobody.
-func (t *turns) fail(c call, blame *tss.Blame) {
-	t.set(c.turn).failures++
-	if c.from == t.self {
+// Fail records a failed session. blame is nil if the failure names nobody.
+func (t *Turns) Fail(c Call, blame *tss.Blame) {
+	t.set(c.Turn).failures++
+	if c.From == t.self {
 		t.failed++
 	}
 	if blame == nil {
@@ -246,17 +339,17 @@ func (t *turns) fail(c call, blame *tss.Blame) {
 		cost *= deadlineWeight
 	}
 	// An honest member may decline another member's call, so there only the caller must show up.
-	declined := blame.Reason == tss.NotJoined && c.from != t.self
+	declined := blame.Reason == tss.NotJoined && c.From != t.self
 	for _, p := range blame.Culprits {
 		m := ledger.MemberID(p)
-		if m == t.self || declined && m != c.from {
+		if m == t.self || declined && m != c.From {
 			continue
 		}
 		t.suspicion[m] += cost / int64(len(blame.Culprits))
 		if blame.Proven {
 			t.convicted[m] = true
 		}
-		if m == c.from {
+		if m == c.From {
 			t.spoilt[m]++
 		}
 	}
