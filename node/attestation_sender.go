@@ -77,7 +77,7 @@ func (n *voice) say(ctx context.Context, s plan.Statement) (consensus.Receipt, e
 		return r, err
 	}
 	if r.Code != ledger.OK {
-		n.metrics.refused(string(r.Code))
+		n.metrics.AttestationRejected(string(r.Code))
 		n.log.Debug("the ledger rejected this node's attestation", slog.Int("kind", int(s.Kind)), slog.String("code", string(r.Code)))
 	}
 	return r, nil

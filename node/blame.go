@@ -62,7 +62,7 @@ func (a *accuser) noteBlame(err error, r tss.Request) {
 	}
 	a.mu.Unlock()
 	for _, c := range b.Culprits {
-		a.metrics.blame(a.name(ledger.MemberID(c)), strength, string(b.Reason))
+		a.metrics.Blame(a.name(ledger.MemberID(c)), strength, string(b.Reason))
 	}
 	for _, e := range b.Evidence {
 		if err := a.keepEvidence(e); err != nil {

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/coffer-network/coffer/node/internal/metrics"
 	"github.com/coffer-network/coffer/tss"
 	"github.com/prometheus/client_golang/prometheus"
 )
@@ -20,7 +21,7 @@ func TestBlameIsCountedAndEvidenceKept(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := &member{cfg: Config{Dir: t.TempDir()}, log: slog.New(slog.DiscardHandler), metrics: newMetrics(prometheus.NewRegistry()), app: app}
+	m := &member{cfg: Config{Dir: t.TempDir()}, log: slog.New(slog.DiscardHandler), metrics: metrics.New(prometheus.NewRegistry()), app: app}
 	n := newAccuser(m, nil, nil)
 	liar, slow := tss.PartyID{1}, tss.PartyID{2}
 	n.noteBlame(errors.New("no blame"), tss.Request{})

@@ -98,7 +98,7 @@ func (w *broadcaster) send(ctx context.Context, b ledger.Batch, a ledger.Attempt
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	err = chain.Broadcast(ctx, raw.Bytes)
-	w.metrics.broadcast(b.Chain, answerOf(err))
+	w.metrics.Broadcast(b.Chain, err)
 	if a.Body == b.Newest().Body { // an older one is refused because it was replaced
 		w.noteTooCheap(inputKey{batch: b.ID, body: a.Body}, errors.Is(err, chains.ErrTooCheap))
 	}
@@ -166,21 +166,4 @@ func (w *broadcaster) forget(v *ledger.State) {
 			delete(w.taken, id)
 		}
 	}
-}
-
-// broadcastAnswers are what answerOf says.
-var broadcastAnswers = []string{"known", "anchor spent", "too cheap", "not reached", "refused"}
-
-func answerOf(err error) string {
-	switch {
-	case err == nil:
-		return "known"
-	case errors.Is(err, chains.ErrAnchorSpent):
-		return "anchor spent"
-	case errors.Is(err, chains.ErrTooCheap):
-		return "too cheap"
-	case errors.Is(err, chains.ErrTransport):
-		return "not reached"
-	}
-	return "refused"
 }

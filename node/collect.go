@@ -397,11 +397,11 @@ func (f *figures) watch(ctx context.Context, m *member, leads func() (leader led
 		leader, known := leads()
 		v := m.View()
 		if f.look(v, leader, known, time.Now()) {
-			m.metrics.leaders.Inc()
+			m.metrics.LeaderChanged()
 		}
 		for _, other := range v.Epoch().Members {
 			if other.ID != m.self {
-				m.metrics.meet(other.Name)
+				m.metrics.BeginPeer(other.Name)
 			}
 		}
 		select {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/consensus"
+	"github.com/coffer-network/coffer/node/internal/metrics"
 	"github.com/coffer-network/coffer/tss"
 	"github.com/prometheus/client_golang/prometheus"
 )
@@ -15,12 +16,12 @@ import (
 // series before the first event").
 func TestCountersExistBeforeTheirFirstEvent(t *testing.T) {
 	r := prometheus.NewRegistry()
-	m := newMetrics(r)
-	watchConsensus(r, func() consensus.Status { return consensus.Status{} })
-	watchChildren(r, func() tss.Stats { return tss.Stats{} })
-	m.begin([]string{"btc", "eth"}, []string{"sign"})
-	m.asks("kraken")
-	m.meet("node-2")
+	m := metrics.New(r, signerChecks...)
+	metrics.WatchConsensus(r, func() consensus.Status { return consensus.Status{} })
+	metrics.WatchChildren(r, func() tss.Stats { return tss.Stats{} })
+	m.Begin([]string{"btc", "eth"}, []string{"sign"})
+	m.BeginVenue("kraken")
+	m.BeginPeer("node-2")
 	got, err := r.Gather()
 	if err != nil {
 		t.Fatal(err)

@@ -67,7 +67,7 @@ func (n *settings) followListed(ctx context.Context, follow func(chain string)) 
 		for _, name := range names {
 			if !followed[name] {
 				followed[name] = true
-				n.metrics.begin([]string{name}, nil)
+				n.metrics.Begin([]string{name}, nil)
 				follow(name)
 			}
 		}

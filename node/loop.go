@@ -41,7 +41,7 @@ func (p pace) supervise(ctx context.Context, m *member, name string, loop func(c
 		if p.or().watch(ctx, &lives, loop) {
 			return
 		}
-		m.metrics.loopRestarted(name)
+		m.metrics.LoopRestarted(name)
 		m.log.Error("worker loop stalled and is being restarted", slog.String("loop", name))
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coffer-network/coffer/node/internal/metrics"
 	"github.com/prometheus/client_golang/prometheus"
 )
 
@@ -18,7 +19,7 @@ func TestALoopThatStandsStillIsRestarted(t *testing.T) {
 	for name, deaf := range map[string]bool{"heeds": false, "deaf": true} {
 		t.Run(name, func(t *testing.T) {
 			reg := prometheus.NewRegistry()
-			m := &member{log: slog.New(slog.DiscardHandler), metrics: newMetrics(reg)}
+			m := &member{log: slog.New(slog.DiscardHandler), metrics: metrics.New(reg)}
 			impatient := pace{stall: 50 * time.Millisecond, look: 5 * time.Millisecond, farewell: 20 * time.Millisecond}
 			ctx, stop := context.WithCancel(t.Context())
 			var lives atomic.Int64

@@ -7,6 +7,7 @@ import (
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/metrics"
 )
 
 // member is what all workers of a node know: who it is, the ledger that it has applied, and
@@ -15,7 +16,7 @@ type member struct {
 	self    ledger.MemberID
 	log     *slog.Logger
 	app     *app
-	metrics *metrics
+	metrics *metrics.Counters
 	proof   proof
 
 	setMu     sync.RWMutex // over what a reload replaces: the live keys of cfg, chains, screening

@@ -16,9 +16,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
-
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/consensus"
 	"github.com/coffer-network/coffer/consensus/raftlog"
@@ -27,12 +24,15 @@ import (
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/history"
 	"github.com/coffer-network/coffer/node/internal/datadir"
+	"github.com/coffer-network/coffer/node/internal/metrics"
 	"github.com/coffer-network/coffer/node/internal/recovery"
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/node/plan"
 	"github.com/coffer-network/coffer/tss"
 	"github.com/coffer-network/coffer/tss/keystore"
 	"github.com/coffer-network/coffer/web"
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
 )
 
 // Kinds of requests between members (p2p.Request).
@@ -88,7 +88,7 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 		},
 		reg: prometheus.NewRegistry(),
 	}
-	n.metrics = newMetrics(n.reg)
+	n.metrics = metrics.New(n.reg, signerChecks...)
 	if n.liar, err = cfg.traitor(g); err != nil {
 		return nil, err
 	}
@@ -132,7 +132,7 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 		return nil, err
 	}
 	n.history = history.Open(history.Config{
-		Dir: filepath.Join(cfg.Dir, "history"), Cluster: n.app.state.Cluster, Log: n.log, Failed: n.metrics.historyFailed,
+		Dir: filepath.Join(cfg.Dir, "history"), Cluster: n.app.state.Cluster, Log: n.log, Failed: n.metrics.HistoryFailed,
 	}.Keep(cmp.Or(cfg.HistoryMiB, defaultHistoryMiB)))
 	n.app.history, n.app.log = n.history, n.log
 	n.app.archive = &logArchive{dir: filepath.Join(cfg.Dir, "log-archive"), view: n.View, log: n.log}
@@ -176,7 +176,7 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 	if err != nil {
 		return nil, err
 	}
-	watchChildren(n.reg, n.tss.Stats)
+	metrics.WatchChildren(n.reg, n.tss.Stats)
 	n.accuser = newAccuser(&n.member, n.tss, n.peers)
 	n.keeper = newKeeper(&n.member, keeperNeeds{keys: n.keys, sessions: n.sessions, tss: n.tss, accuser: n.accuser, backups: n.backups, restored: n.restored})
 	n.signer = newSigner(&n.member, signerNeeds{sigs: n.sigs, sessions: n.sessions, tss: n.tss, peers: n.peers, observer: n.observer, approver: n.approver, accuser: n.accuser, failures: failures, shares: n.keys})
@@ -256,7 +256,7 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 	})
 	n.peers.HandleGossip(gossipRules, n.rules.hear)
 	n.peers.HandleGossip(gossipHints, n.observer.hearHints)
-	watchConsensus(n.reg, n.cons.Status)
+	metrics.WatchConsensus(n.reg, n.cons.Status)
 	n.seats = &seats{member: &n.member, peers: n.peers, raft: cons}
 	n.stops = newStops(&n.member, n.started, n.peers, n.unable)
 	n.answerPeers()
@@ -302,7 +302,7 @@ func (n *Node) Run(ctx context.Context) error {
 	if _, ok := n.liar.(Saboteur); ok {
 		delete(loops, "broadcast")
 	}
-	n.metrics.begin(nil, slices.Collect(maps.Keys(loops)))
+	n.metrics.Begin(nil, slices.Collect(maps.Keys(loops)))
 	for name, loop := range loops {
 		work = append(work, func(ctx context.Context) { pace{}.supervise(ctx, &n.member, name, loop) })
 	}

@@ -293,7 +293,7 @@ func (n *observer) noteChain(name string, height uint64, o chains.Observations, 
 		if key := i.TxID + i.Address; !n.ignored[key] && len(n.ignored) < maxIgnored {
 			n.ignored[key] = true
 			n.log.Info("a transfer arrived but is not credited", slog.String("chain", name), slog.String("tx", i.TxID), slog.String("reason", i.Reason))
-			n.metrics.ignored(name) // not by reason: it names the stranger's token
+			n.metrics.Ignored(name) // not by reason: it names the stranger's token
 		}
 	}
 }

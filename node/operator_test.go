@@ -11,6 +11,7 @@ import (
 
 	"github.com/coffer-network/coffer/consensus"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/metrics"
 	"github.com/coffer-network/coffer/tss"
 	"github.com/prometheus/client_golang/prometheus"
 )
@@ -32,9 +33,9 @@ var fqName = regexp.MustCompile(`fqName: "([a-z_]+)".* variableLabels: {([a-z,]*
 func exported() map[string][]string {
 	names := map[string][]string{}
 	r := &catcher{Registerer: prometheus.NewRegistry()}
-	newMetrics(r)
-	watchConsensus(r, func() consensus.Status { return consensus.Status{} })
-	watchChildren(r, func() tss.Stats { return tss.Stats{} })
+	metrics.New(r, signerChecks...)
+	metrics.WatchConsensus(r, func() consensus.Status { return consensus.Status{} })
+	metrics.WatchChildren(r, func() tss.Stats { return tss.Stats{} })
 	new(lateFailures).watch(r)
 	v := newVerifier(1, r)
 	defer v.close()

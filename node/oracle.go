@@ -15,6 +15,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/node/internal/metrics"
 	"github.com/coffer-network/coffer/node/venues"
 )
 
@@ -82,7 +83,7 @@ func (n named) Name() string { return n.name }
 type feed struct {
 	venues  []venue
 	log     *slog.Logger
-	metrics *metrics
+	metrics *metrics.Counters
 	last    map[[2]string]fixed.Int // venue, symbol: its last good answer
 	health  *sourceHealth
 }
@@ -123,7 +124,7 @@ func (n *oracle) watch(ctx context.Context) {
 		symbols = append(symbols, a.Symbol)
 	}
 	for _, v := range vs {
-		n.metrics.asks(v.Name())
+		n.metrics.BeginVenue(v.Name())
 		v.Expect(symbols)
 	}
 	f := feed{vs, n.log, n.metrics, map[[2]string]fixed.Int{}, newSourceHealth(cfg)}
@@ -149,7 +150,7 @@ func (n *oracle) watch(ctx context.Context) {
 			n.mu.Lock()
 			n.prices[a.ID] = ledger.PriceReport{Asset: a.ID, Price: q.Price, Observed: v.Millis - min(age, v.Millis)}
 			n.mu.Unlock()
-			n.metrics.priced(a.ID, q.At)
+			n.metrics.Priced(a.ID, q.At)
 		}
 		if !sleep(ctx, oracleEvery+rand.N(oracleJitter)) {
 			return
@@ -188,7 +189,7 @@ func (f feed) median(ctx context.Context, symbol string, now time.Time) (venues.
 		case a.err != nil:
 			bad = errors.Join(bad, fmt.Errorf("%s: %w", a.venue, a.err))
 			if ctx.Err() == nil {
-				f.metrics.venueFailed(a.venue)
+				f.metrics.VenueFailed(a.venue)
 			}
 		default:
 			qs = append(qs, a.Quote)
@@ -205,7 +206,7 @@ func (f feed) median(ctx context.Context, symbol string, now time.Time) (venues.
 // note remembers a venue's answer. A jump from its last one is said and changes
 // nothing: whether a price may jump is the ledger's to judge, over all members.
 func (f feed) note(venue, symbol string, q venues.Quote) {
-	f.metrics.venueAnswered(venue, symbol, q.At)
+	f.metrics.VenueAnswered(venue, symbol, q.At)
 	key := [2]string{venue, symbol}
 	last, had := f.last[key]
 	f.last[key] = q.Price

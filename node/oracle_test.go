@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/node/internal/metrics"
 	"github.com/coffer-network/coffer/node/venues"
 	"github.com/prometheus/client_golang/prometheus"
 )
@@ -18,7 +19,7 @@ import (
 // testFeed asks a price server at each of the addresses.
 func testFeed(t *testing.T, client *http.Client, urls ...string) feed {
 	t.Helper()
-	f := feed{log: slog.New(slog.DiscardHandler), metrics: newMetrics(prometheus.NewRegistry()), last: map[[2]string]fixed.Int{}}
+	f := feed{log: slog.New(slog.DiscardHandler), metrics: metrics.New(prometheus.NewRegistry()), last: map[[2]string]fixed.Int{}}
 	f.health = newSourceHealth(Config{Prices: urls})
 	for _, u := range urls {
 		v, err := venues.Server(u, client)

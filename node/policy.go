@@ -119,7 +119,7 @@ func (n *approver) refuses(ctx context.Context, v *ledger.State, j plan.Job) str
 	why = printable(why)
 	if n.refusals[j.Key()].Reason != why {
 		n.log.Error("refusing to sign: an outflow cap, operator limit or screening check failed", slog.Uint64("batch", j.Batch.ID), slog.Uint64("attempt", j.Attempt.K), slog.String("why", why))
-		n.metrics.unsignedFor(check)
+		n.metrics.SigningRefused(check)
 	}
 	n.refusals[j.Key()] = ledger.Refusal{Batch: j.Batch.ID, Attempt: j.Attempt.K, Reason: why}
 	return why

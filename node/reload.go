@@ -207,7 +207,7 @@ func (n *settings) anew(ctx context.Context, what string, do func(context.Contex
 // newAlerts makes the engine of a file's rules.
 func (n *settings) newAlerts(cfg Config, g ledger.Genesis) (*alert.Engine, error) {
 	return alert.New(alert.Config{
-		Rules: cfg.Alerts, Listing: cfg.listing(g), Source: n.member, History: n.history, Log: n.log, Count: n.metrics.alert,
+		Rules: cfg.Alerts, Listing: cfg.listing(g), Source: n.member, History: n.history, Log: n.log, Count: n.metrics.Alert,
 		Live: func(v *ledger.State) bool { return time.Since(time.UnixMilli(int64(v.Millis))) < time.Minute },
 	})
 }

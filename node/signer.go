@@ -166,7 +166,7 @@ func (w *signer) runJob(ctx context.Context, j plan.Job) {
 	log.Warn("this node did not sign the attempt", slog.Any("err", err))
 	var refused *refusal
 	if errors.As(err, &refused) {
-		w.metrics.unsignedFor(refused.check)
+		w.metrics.SigningRefused(refused.check)
 	}
 	w.mu.Lock()
 	w.failedAt[j.Key()] = time.Now()
@@ -443,7 +443,7 @@ func (w *signer) runSession(ctx context.Context, committee []ledger.MemberID, r 
 	start := time.Now()
 	sigs, err := w.tss.SignEach(ctx, r)
 	if !errors.Is(err, context.Canceled) {
-		w.metrics.session(string(r.Key.Curve), err, time.Since(start))
+		w.metrics.Session(string(r.Key.Curve), err, time.Since(start))
 	}
 	return sigs, err
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/coffer-network/coffer/internal/signrules"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/node/internal/metrics"
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/node/plan"
 	"github.com/coffer-network/coffer/tss"
@@ -27,7 +28,7 @@ func (c *cluster) be(i int, m *member) *member {
 	a := &app{state: c.s, changed: make(chan struct{})}
 	a.publish()
 	m.self, m.app, m.chains = idOf(c.keys[i]), a, testChains(c.t, c.s.Genesis)
-	m.log, m.metrics = slog.New(slog.DiscardHandler), newMetrics(prometheus.NewRegistry())
+	m.log, m.metrics = slog.New(slog.DiscardHandler), metrics.New(prometheus.NewRegistry())
 	return m
 }
 

@@ -1,15 +1,19 @@
-package node
+// Package metrics contains the Prometheus counters that a node's workers increment, and the gauges of
+// consensus and of the signing processes. Package node computes the gauges of the ledger at each scrape.
+package metrics
 
 import (
+	"errors"
 	"time"
 
+	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/consensus"
 	"github.com/coffer-network/coffer/tss"
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// metrics are this node's own; the registerer is the caller's.
-type metrics struct {
+// Counters are the counters of one node. Each method records one event, and is safe for concurrent use.
+type Counters struct {
 	refusals   *prometheus.CounterVec
 	unsigned   *prometheus.CounterVec
 	sessions   *prometheus.CounterVec
@@ -26,8 +30,9 @@ type metrics struct {
 	blames     *prometheus.CounterVec
 }
 
-func newMetrics(r prometheus.Registerer) *metrics {
-	m := &metrics{
+// New registers the counters. signerChecks are the names under which the signer counts its refusals.
+func New(r prometheus.Registerer, signerChecks ...string) *Counters {
+	m := &Counters{
 		refusals: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "coffer_attestation_refusals_total", Help: "Attestations of this node that the ledger rejected, by code.",
 		}, []string{"code"}),
@@ -79,9 +84,9 @@ func newMetrics(r prometheus.Registerer) *metrics {
 	return m
 }
 
-// begin has counters be there, at 0, before they count anything: to Prometheus a counter that
-// appears at 1 has not increased, and the first event of each kind would wake nobody.
-func (m *metrics) begin(chains, loops []string) {
+// Begin creates the counters of chains and loops at zero. Prometheus does not see an increase in a
+// counter that first appears at 1, so the first event of each kind would otherwise raise no alert.
+func (m *Counters) Begin(chains, loops []string) {
 	for _, c := range chains {
 		for _, a := range broadcastAnswers {
 			m.broadcasts.WithLabelValues(c, a)
@@ -92,11 +97,11 @@ func (m *metrics) begin(chains, loops []string) {
 	}
 }
 
-// asks is begin for what is counted of a price venue.
-func (m *metrics) asks(venue string) { m.venueFails.WithLabelValues(venue) }
+// BeginVenue creates the counters of a price venue, as Begin does.
+func (m *Counters) BeginVenue(venue string) { m.venueFails.WithLabelValues(venue) }
 
-// meet is begin for what is counted of each other member.
-func (m *metrics) meet(peer string) {
+// BeginPeer creates the counters of another member, as Begin does.
+func (m *Counters) BeginPeer(peer string) {
 	for _, strength := range []string{"proven", "suspected"} {
 		for _, r := range tss.Reasons {
 			m.blames.WithLabelValues(peer, strength, string(r))
@@ -104,9 +109,8 @@ func (m *metrics) meet(peer string) {
 	}
 }
 
-// watchConsensus shows what an operator must be woken for: each of these is 0
-// while all is well.
-func watchConsensus(r prometheus.Registerer, status func() consensus.Status) {
+// WatchConsensus registers the gauges of consensus. Each is zero while the cluster is healthy.
+func WatchConsensus(r prometheus.Registerer, status func() consensus.Status) {
 	gauge := func(name, help string, value func(consensus.Status) float64) {
 		r.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 { return value(status()) }))
 	}
@@ -124,8 +128,8 @@ func watchConsensus(r prometheus.Registerer, status func() consensus.Status) {
 		func(s consensus.Status) float64 { return float64(s.SnapshotFailures) })
 }
 
-// watchChildren exports the child processes that sessions run in.
-func watchChildren(r prometheus.Registerer, stats func() tss.Stats) {
+// WatchChildren exports the child processes that sessions run in.
+func WatchChildren(r prometheus.Registerer, stats func() tss.Stats) {
 	r.MustRegister(
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "coffer_session_children", Help: "Child processes of signing sessions, idle ones included.",
@@ -139,27 +143,31 @@ func watchChildren(r prometheus.Registerer, stats func() tss.Stats) {
 	)
 }
 
-func (m *metrics) loopRestarted(loop string)      { m.loops.WithLabelValues(loop).Inc() }
-func (m *metrics) refused(code string)            { m.refusals.WithLabelValues(code).Inc() }
-func (m *metrics) unsignedFor(check string)       { m.unsigned.WithLabelValues(check).Inc() }
-func (m *metrics) historyFailed()                 { m.history.Inc() }
-func (m *metrics) alert(kind, outcome string)     { m.alerts.WithLabelValues(kind, outcome).Inc() }
-func (m *metrics) ignored(reason string)          { m.notCounted.WithLabelValues(reason).Inc() }
-func (m *metrics) broadcast(chain, answer string) { m.broadcasts.WithLabelValues(chain, answer).Inc() }
+func (m *Counters) LoopRestarted(loop string)       { m.loops.WithLabelValues(loop).Inc() }
+func (m *Counters) AttestationRejected(code string) { m.refusals.WithLabelValues(code).Inc() }
+func (m *Counters) SigningRefused(check string)     { m.unsigned.WithLabelValues(check).Inc() }
+func (m *Counters) HistoryFailed()                  { m.history.Inc() }
+func (m *Counters) Alert(kind, outcome string)      { m.alerts.WithLabelValues(kind, outcome).Inc() }
+func (m *Counters) Ignored(reason string)           { m.notCounted.WithLabelValues(reason).Inc() }
+func (m *Counters) LeaderChanged()                  { m.leaders.Inc() }
 
-func (m *metrics) venueFailed(venue string) { m.venueFails.WithLabelValues(venue).Inc() }
-func (m *metrics) venueAnswered(venue, symbol string, at time.Time) {
+func (m *Counters) Broadcast(chain string, err error) {
+	m.broadcasts.WithLabelValues(chain, answerOf(err)).Inc()
+}
+
+func (m *Counters) VenueFailed(venue string) { m.venueFails.WithLabelValues(venue).Inc() }
+func (m *Counters) VenueAnswered(venue, symbol string, at time.Time) {
 	m.venueTimes.WithLabelValues(venue, symbol).Set(float64(at.UnixMilli()) / 1000)
 }
-func (m *metrics) priced(asset string, at time.Time) {
+func (m *Counters) Priced(asset string, at time.Time) {
 	m.priceTimes.WithLabelValues(asset).Set(float64(at.UnixMilli()) / 1000)
 }
 
-func (m *metrics) blame(member, strength, reason string) {
+func (m *Counters) Blame(member, strength, reason string) {
 	m.blames.WithLabelValues(member, strength, reason).Inc()
 }
 
-func (m *metrics) session(curve string, err error, took time.Duration) {
+func (m *Counters) Session(curve string, err error, took time.Duration) {
 	outcome := "signed"
 	if err != nil {
 		outcome = "failed"
@@ -167,4 +175,21 @@ func (m *metrics) session(curve string, err error, took time.Duration) {
 		m.seconds.WithLabelValues(curve).Observe(took.Seconds())
 	}
 	m.sessions.WithLabelValues(curve, outcome).Inc()
+}
+
+// broadcastAnswers are the results of answerOf.
+var broadcastAnswers = []string{"known", "anchor spent", "too cheap", "not reached", "refused"}
+
+func answerOf(err error) string {
+	switch {
+	case err == nil:
+		return "known"
+	case errors.Is(err, chains.ErrAnchorSpent):
+		return "anchor spent"
+	case errors.Is(err, chains.ErrTooCheap):
+		return "too cheap"
+	case errors.Is(err, chains.ErrTransport):
+		return "not reached"
+	}
+	return "refused"
 }
