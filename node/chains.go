@@ -12,13 +12,13 @@ import (
 )
 
 // newChain connects one chain.
-func newChain(c ChainConfig, p ledger.ChainParam, assets []ledger.AssetParam) (adapter, error) {
+func newChain(c ChainConfig, p ledger.ChainParam, assets []ledger.AssetParam) (adapters.Adapter, error) {
 	return adapters.Open(adapters.Endpoint(c), p, assets)
 }
 
 // openChains connects those chains of a configuration that are listed; it talks to nobody yet.
 func (c Config) openChains(g ledger.Genesis) (map[string]chains.Chain, error) {
-	by, l := map[string][]adapter{}, c.listing(g)
+	by, l := map[string][]adapters.Adapter{}, c.listing(g)
 	for _, x := range c.Chains {
 		if unlisted(l, x.Name) {
 			continue
@@ -33,7 +33,7 @@ func (c Config) openChains(g ledger.Genesis) (map[string]chains.Chain, error) {
 	all := map[string]chains.Chain{}
 	for name, list := range by {
 		if all[name] = list[0]; len(list) > 1 {
-			all[name] = newEndpoints(list)
+			all[name] = adapters.Several(list)
 		}
 	}
 	return all, nil
@@ -82,7 +82,7 @@ func (c Config) Reach(ctx context.Context, g ledger.Genesis) ([]Reached, error) 
 				err = chain.Reach(ctx)
 			}
 			if err != nil {
-				out[i].Error = failing(err)
+				out[i].Error = adapters.Describe(err)
 			}
 		})
 	}

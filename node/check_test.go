@@ -146,3 +146,32 @@ func TestShownHidesSecrets(t *testing.T) {
 		t.Errorf("a URL that is none: %v", err)
 	}
 }
+
+// A chain that stands twice in node.toml has two endpoints, each with its own credentials, and
+// each is told apart by host and port.
+func TestTwoEndpointsInTheFile(t *testing.T) {
+	g, keys := testGenesis(testStart)
+	c := testConfig(datadirtest.Dir(t, keys[0], "p"))
+	c.Chains = append(c.Chains, ChainConfig{Name: ledger.Ethereum, URL: "http://127.0.0.1:2/hunter2", User: "u", Password: "hunter2"})
+	if err := c.Save(); err != nil {
+		t.Fatal(err)
+	}
+	c, err := LoadConfig(c.Dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	all, err := c.openChains(g)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if two, ok := all[ledger.Ethereum].(*adapters.Endpoints); !ok || len(two.all) != 2 {
+		t.Errorf("Ethereum is %T", all[ledger.Ethereum])
+	}
+	if _, several := all[ledger.Bitcoin].(*adapters.Endpoints); several {
+		t.Error("Bitcoin has one")
+	}
+	told, err := c.Reach(t.Context(), g)
+	if err != nil || len(told) != 3 || told[1].URL != "http://127.0.0.1:1" || told[2] != (Reached{Chain: ledger.Ethereum, URL: "http://127.0.0.1:2", Error: "the chain node is unreachable"}) {
+		t.Errorf("%+v, %v", told, err)
+	}
+}

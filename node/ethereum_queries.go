@@ -6,24 +6,15 @@ import (
 	"errors"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/adapters"
 )
 
 // What the API asks of this node's own Ethereum endpoint.
 
-// payees is an adapter that knows transactions of its chain's own coin.
-type payees interface {
-	PaidTo(ctx context.Context, txid string) (to string, height uint64, err error)
-}
-
-// estimator is one that knows what gas a payment needs now; 0: it would fail.
-type estimator interface {
-	Estimate(ctx context.Context, ask ledger.GasAsk) (uint64, error)
-}
-
 // PaidTo is whom a transaction of ether paid, and in which block.
 func (n *backend) PaidTo(ctx context.Context, txid string) (to string, height uint64, err error) {
 	own, _ := n.chain(ledger.Ethereum)
-	c, ok := own.(payees)
+	c, ok := own.(adapters.PayeeReader)
 	if !ok {
 		return "", 0, nil
 	}
@@ -33,7 +24,7 @@ func (n *backend) PaidTo(ctx context.Context, txid string) (to string, height ui
 // EstimateGas is what gas a payment needs now; 0: it would fail.
 func (n *backend) EstimateGas(ctx context.Context, ask ledger.GasAsk) (uint64, error) {
 	own, _ := n.chain(cmp.Or(ask.Chain, ledger.Ethereum))
-	c, ok := own.(estimator)
+	c, ok := own.(adapters.Estimator)
 	if !ok {
 		return 0, errors.New("no endpoint of the chain can estimate fees")
 	}

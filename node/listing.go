@@ -16,6 +16,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/genesischeck"
+	"github.com/coffer-network/coffer/node/internal/adapters"
 	"github.com/coffer-network/coffer/node/secret"
 	"github.com/coffer-network/coffer/node/venues"
 )
@@ -147,7 +148,7 @@ func (c Config) usable(ctx context.Context, p ledger.ChainParam, assets ...ledge
 			err = v.VerifyTokens(ctx)
 		}
 		if err != nil {
-			return fmt.Errorf("endpoint %s of chain %s is not usable: %s", secret.Host(x.URL), x.Name, failing(err))
+			return fmt.Errorf("endpoint %s of chain %s is not usable: %s", secret.Host(x.URL), x.Name, adapters.Describe(err))
 		}
 	}
 	return nil

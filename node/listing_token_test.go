@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/adapters"
 	"github.com/coffer-network/coffer/testnet/solana"
 )
 
@@ -29,7 +30,7 @@ func TestToken2022IsNotUsable(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if reason := failing(chain.Reach(t.Context())); !strings.Contains(reason, "Token-2022") {
+	if reason := adapters.Describe(chain.Reach(t.Context())); !strings.Contains(reason, "Token-2022") {
 		t.Errorf("the reason is %q", reason)
 	}
 }

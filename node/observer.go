@@ -19,6 +19,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/internal/adapters"
 	"github.com/coffer-network/coffer/node/internal/polling"
 	"github.com/coffer-network/coffer/node/plan"
 )
@@ -256,13 +257,13 @@ func (n *observer) noteChain(name string, height uint64, o chains.Observations, 
 	st := n.status[name]
 	st.Name = name
 	if err != nil {
-		if (errors.Is(err, chains.ErrBehind) || errors.Is(err, errAlone)) && time.Since(st.Read) < blindAfter {
+		if (errors.Is(err, chains.ErrBehind) || errors.Is(err, adapters.ErrUnconfirmed)) && time.Since(st.Read) < blindAfter {
 			return // endpoints, and nodes behind one address, have a new block one after the other
 		}
 		if st.Failing == "" && !errors.Is(err, context.Canceled) {
 			n.log.Warn("cannot read the chain", slog.String("chain", name), slog.Any("err", err))
 		}
-		st.Failing = failing(err)
+		st.Failing = adapters.Describe(err)
 		n.status[name] = st
 		return
 	}
@@ -324,22 +325,6 @@ func (n *observer) blind(chain string) string {
 
 // maxIgnored bounds what strangers can make this node remember.
 const maxIgnored = 10_000
-
-// failing is an error in words without the endpoint, which is the operator's.
-func failing(err error) string {
-	if other := new(chains.NetworkError); errors.As(err, &other) {
-		return other.Error()
-	}
-	if asset := new(chains.AssetError); errors.As(err, &asset) {
-		return asset.Error()
-	}
-	for _, e := range []error{errAlone, chains.ErrCredentials, chains.ErrTransport, chains.ErrBehind, chains.ErrDeepFork, chains.ErrEndpoint, chains.ErrPicture, chains.ErrCursor} {
-		if errors.Is(err, e) {
-			return e.Error()
-		}
-	}
-	return "the chain cannot be read"
-}
 
 // forget drops what a chain showed, as over a restart: until it is read anew, nothing is
 // signed on it.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/node/api"
+	"github.com/coffer-network/coffer/node/internal/adapters"
 )
 
 // Two operators' wishes are one walk, to the lower height, given out once.
@@ -52,15 +53,15 @@ func TestRescanIsTakenOnce(t *testing.T) {
 func TestEndpointsThatDiffer(t *testing.T) {
 	n := newObserver(&member{log: quietLog}, nil)
 	n.status["eth"] = api.ChainStatus{Read: time.Now()}
-	for _, err := range []error{errAlone, chains.ErrBehind} {
+	for _, err := range []error{adapters.ErrUnconfirmed, chains.ErrBehind} {
 		n.noteChain("eth", 1, chains.Observations{}, errors.Join(chains.ErrTransport, err))
 		if got := n.status["eth"].Failing; got != "" {
 			t.Errorf("at once: %q", got)
 		}
 	}
 	n.status["eth"] = api.ChainStatus{Read: time.Now().Add(-blindAfter)}
-	n.noteChain("eth", 1, chains.Observations{}, errors.Join(chains.ErrTransport, errAlone))
-	if got := n.blind("eth"); got != errAlone.Error() {
+	n.noteChain("eth", 1, chains.Observations{}, errors.Join(chains.ErrTransport, adapters.ErrUnconfirmed))
+	if got := n.blind("eth"); got != adapters.ErrUnconfirmed.Error() {
 		t.Errorf("after a minute: %q", got)
 	}
 }

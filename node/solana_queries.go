@@ -3,9 +3,10 @@ package node
 import (
 	"context"
 	"errors"
-	"slices"
 
+	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/node/api"
+	"github.com/coffer-network/coffer/node/internal/adapters"
 )
 
 var _ api.SolanaReader = (*backend)(nil)
@@ -28,20 +29,14 @@ func (n *backend) SolanaBalances(ctx context.Context, address string) (map[strin
 
 // askSolana asks the endpoints whose adapter is a walletReader in turn until one answers.
 func askSolana[T any](n *backend, ask func(walletReader) (T, error)) (answer T, err error) {
-	var adapters []any
+	var all []chains.Chain
 	n.setMu.RLock()
 	for _, own := range n.chains {
-		if several, ok := own.(*endpoints); ok {
-			for _, source := range slices.Concat(several.order()) {
-				adapters = append(adapters, source.adapter)
-			}
-		} else {
-			adapters = append(adapters, own)
-		}
+		all = append(all, adapters.Each(own)...)
 	}
 	n.setMu.RUnlock()
 	err = errors.New("the node has no Solana endpoint")
-	for _, a := range adapters {
+	for _, a := range all {
 		if r, ok := a.(walletReader); ok {
 			if answer, err = ask(r); err == nil {
 				break

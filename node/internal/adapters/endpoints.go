@@ -1,4 +1,4 @@
-package node
+package adapters
 
 import (
 	"context"
@@ -10,13 +10,9 @@ import (
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node/internal/adapters"
 )
 
-// adapter is a chain as one endpoint shows it.
-type adapter = adapters.Adapter
-
-// endpoints are several nodes of one chain. They are followed by turns, which shares the
+// Endpoints are several nodes of one chain. They are followed by turns, which shares the
 // questions out, and the next one is where one fails.
 //
 // What is guaranteed: a picture counts when another endpoint shows its newest block too, and
@@ -24,7 +20,7 @@ type adapter = adapters.Adapter
 // one that does neither; the member waits and says so. No say has who did not answer for
 // downAfter, says itself that it syncs, or lacks for standsAfter what others show and shows
 // nothing new: while that is all others, one is believed as if it were alone.
-type endpoints struct {
+type Endpoints struct {
 	chains.Chain // builds, reads and finishes, for which no endpoint is asked
 
 	mu   sync.Mutex
@@ -33,7 +29,7 @@ type endpoints struct {
 }
 
 type source struct {
-	adapter
+	Adapter
 	head    uint64
 	missing time.Time // since then it lacks what others show, and shows nothing new; zero: it does not
 	down    time.Time // since then it does not answer; zero: it does
@@ -57,19 +53,20 @@ const (
 	confirmWithin = 5 * time.Second
 )
 
-// errAlone: nothing is attested from a picture that counts for nothing.
-var errAlone = errors.New("no second endpoint of the chain confirms the first endpoint's view")
+// ErrUnconfirmed means that no second endpoint confirms a chain view. Nothing is attested from such a view.
+var ErrUnconfirmed = errors.New("no second endpoint of the chain confirms the first endpoint's view")
 
-func newEndpoints(list []adapter) *endpoints {
-	e := &endpoints{Chain: list[0]}
+// Several combines the adapters of one chain.
+func Several(list []Adapter) *Endpoints {
+	e := &Endpoints{Chain: list[0]}
 	for _, a := range list {
-		e.all = append(e.all, &source{adapter: a})
+		e.all = append(e.all, &source{Adapter: a})
 	}
 	return e
 }
 
 // order is in which the endpoints are asked now.
-func (e *endpoints) order() (good, bad []*source) {
+func (e *Endpoints) order() (good, bad []*source) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for i := range e.all {
@@ -83,7 +80,7 @@ func (e *endpoints) order() (good, bad []*source) {
 }
 
 // note keeps what an endpoint answered, and reports whether it has a say.
-func (e *endpoints) note(x *source, head uint64, has bool, err error) bool {
+func (e *Endpoints) note(x *source, head uint64, has bool, err error) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if err != nil && !errors.Is(err, chains.ErrBehind) {
@@ -103,7 +100,7 @@ func (e *endpoints) note(x *source, head uint64, has bool, err error) bool {
 }
 
 // Watch implements chains.Chain.
-func (e *endpoints) Watch(ctx context.Context, v chains.View, c chains.Cursor) (chains.Observations, chains.Cursor, error) {
+func (e *Endpoints) Watch(ctx context.Context, v chains.View, c chains.Cursor) (chains.Observations, chains.Cursor, error) {
 	e.mu.Lock()
 	e.turn++
 	e.mu.Unlock()
@@ -119,7 +116,7 @@ func (e *endpoints) Watch(ctx context.Context, v chains.View, c chains.Cursor) (
 			return o, next, nil
 		}
 		if err == nil {
-			err = fmt.Errorf("%w: block %d is %s", errAlone, o.Head.Height, o.Head.Hash)
+			err = fmt.Errorf("%w: block %d is %s", ErrUnconfirmed, o.Head.Height, o.Head.Hash)
 		}
 		failed = errors.Join(failed, err)
 	}
@@ -127,7 +124,7 @@ func (e *endpoints) Watch(ctx context.Context, v chains.View, c chains.Cursor) (
 }
 
 // agreed reports whether another endpoint shows the same, or none has a say.
-func (e *endpoints) agreed(ctx context.Context, by *source, v chains.View, o chains.Observations) bool {
+func (e *Endpoints) agreed(ctx context.Context, by *source, v chains.View, o chains.Observations) bool {
 	if o.Head.Hash == "" {
 		return true
 	}
@@ -149,7 +146,7 @@ func (e *endpoints) agreed(ctx context.Context, by *source, v chains.View, o cha
 }
 
 // same asks two endpoints that answer, and returns what both say.
-func same[T any](e *endpoints, equal func(a, b T) bool, ask func(*source) (T, error)) (answer T, err error) {
+func same[T any](e *Endpoints, equal func(a, b T) bool, ask func(*source) (T, error)) (answer T, err error) {
 	var failed error
 	answered := false
 	for _, x := range slices.Concat(e.order()) {
@@ -160,7 +157,7 @@ func same[T any](e *endpoints, equal func(a, b T) bool, ask func(*source) (T, er
 		case !answered:
 			answer, answered = next, true
 		case !equal(answer, next):
-			return answer, errAlone
+			return answer, ErrUnconfirmed
 		default:
 			return answer, nil
 		}
@@ -172,17 +169,17 @@ func same[T any](e *endpoints, equal func(a, b T) bool, ask func(*source) (T, er
 }
 
 // Custody implements chains.Chain.
-func (e *endpoints) Custody(ctx context.Context, v chains.View, c chains.Cursor, ask chains.Ask) (chains.Held, error) {
+func (e *Endpoints) Custody(ctx context.Context, v chains.View, c chains.Cursor, ask chains.Ask) (chains.Held, error) {
 	return same(e, func(a, b chains.Held) bool { return a == b }, func(x *source) (chains.Held, error) { return x.Custody(ctx, v, c, ask) })
 }
 
 // Consumed implements chains.Chain.
-func (e *endpoints) Consumed(ctx context.Context, resources []string) ([]string, error) {
+func (e *Endpoints) Consumed(ctx context.Context, resources []string) ([]string, error) {
 	return same(e, slices.Equal[[]string], func(x *source) ([]string, error) { return x.Consumed(ctx, resources) })
 }
 
 // Broadcast implements chains.Chain: all are told, and one that has it suffices.
-func (e *endpoints) Broadcast(ctx context.Context, raw []byte) error {
+func (e *Endpoints) Broadcast(ctx context.Context, raw []byte) error {
 	var refused, lost error
 	known := false
 	for _, x := range slices.Concat(e.order()) {
@@ -205,10 +202,10 @@ func (e *endpoints) Broadcast(ctx context.Context, raw []byte) error {
 }
 
 // Estimate is what the first endpoint says that can: members take the middle of many.
-func (e *endpoints) Estimate(ctx context.Context, ask ledger.GasAsk) (need uint64, err error) {
+func (e *Endpoints) Estimate(ctx context.Context, ask ledger.GasAsk) (need uint64, err error) {
 	err = errors.New("no endpoint of the chain can estimate fees")
 	for _, x := range slices.Concat(e.order()) {
-		if c, ok := x.adapter.(estimator); ok {
+		if c, ok := x.Adapter.(Estimator); ok {
 			if need, err = c.Estimate(ctx, ask); err == nil {
 				break
 			}
@@ -218,13 +215,51 @@ func (e *endpoints) Estimate(ctx context.Context, ask ledger.GasAsk) (need uint6
 }
 
 // PaidTo asks the endpoints one after the other.
-func (e *endpoints) PaidTo(ctx context.Context, txid string) (to string, height uint64, err error) {
+func (e *Endpoints) PaidTo(ctx context.Context, txid string) (to string, height uint64, err error) {
 	for _, x := range slices.Concat(e.order()) {
-		if c, ok := x.adapter.(payees); ok {
+		if c, ok := x.Adapter.(PayeeReader); ok {
 			if to, height, err = c.PaidTo(ctx, txid); err == nil && to != "" {
 				break
 			}
 		}
 	}
 	return to, height, err
+}
+
+// PayeeReader is an adapter that can look up whom a transaction of the chain's native coin paid.
+type PayeeReader interface {
+	PaidTo(ctx context.Context, txid string) (to string, height uint64, err error)
+}
+
+// Estimator is an adapter that can estimate the gas of a payment. Zero means that the payment would fail.
+type Estimator interface {
+	Estimate(ctx context.Context, ask ledger.GasAsk) (uint64, error)
+}
+
+// Describe returns a chain's error as a message that does not reveal the endpoint's address.
+func Describe(err error) string {
+	if other := new(chains.NetworkError); errors.As(err, &other) {
+		return other.Error()
+	}
+	if asset := new(chains.AssetError); errors.As(err, &asset) {
+		return asset.Error()
+	}
+	for _, e := range []error{ErrUnconfirmed, chains.ErrCredentials, chains.ErrTransport, chains.ErrBehind, chains.ErrDeepFork, chains.ErrEndpoint, chains.ErrPicture, chains.ErrCursor} {
+		if errors.Is(err, e) {
+			return e.Error()
+		}
+	}
+	return "the chain cannot be read"
+}
+
+// Each returns the adapters behind a chain, in the order in which they are asked now.
+func Each(c chains.Chain) (all []chains.Chain) {
+	several, ok := c.(*Endpoints)
+	if !ok {
+		return []chains.Chain{c}
+	}
+	for _, x := range slices.Concat(several.order()) {
+		all = append(all, x.Adapter)
+	}
+	return all
 }

@@ -1,4 +1,4 @@
-package node
+package adapters
 
 import (
 	"context"
@@ -12,12 +12,11 @@ import (
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
-	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
 )
 
 // rentedNode shows a chain of hashes, and none where it is down.
 type rentedNode struct {
-	adapter
+	Adapter
 	chain   []string
 	down    error
 	syncing bool
@@ -55,7 +54,7 @@ func (r *rentedNode) Broadcast(context.Context, []byte) error {
 func TestSeveralEndpoints(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := &rentedNode{chain: []string{"0"}}, &rentedNode{chain: []string{"0"}}
-		e := newEndpoints([]adapter{a, b})
+		e := Several([]Adapter{a, b})
 		var cur chains.Cursor
 		grow := func(branch string, of ...*rentedNode) {
 			for _, r := range of {
@@ -66,7 +65,7 @@ func TestSeveralEndpoints(t *testing.T) {
 			t.Helper()
 			for range 4 { // each is first in turn
 				o, next, err := e.Watch(t.Context(), chains.View{}, cur)
-				if want == "" && !errors.Is(err, errAlone) || want != "" && (err != nil || o.Head.Hash != want) {
+				if want == "" && !errors.Is(err, ErrUnconfirmed) || want != "" && (err != nil || o.Head.Hash != want) {
 					t.Fatalf("%s: %q, %v; want %q", what, o.Head.Hash, err, want)
 				}
 				cur = next
@@ -118,7 +117,7 @@ func TestSeveralEndpoints(t *testing.T) {
 		b.chain, b.syncing = append([]string{}, a.chain...), false
 
 		a.held, b.held = 7, 8
-		if _, err := e.Custody(t.Context(), chains.View{}, cur, chains.Ask{}); !errors.Is(err, errAlone) {
+		if _, err := e.Custody(t.Context(), chains.View{}, cur, chains.Ask{}); !errors.Is(err, ErrUnconfirmed) {
 			t.Errorf("two balances: %v", err)
 		}
 		a.down = chains.ErrNoBalance
@@ -129,33 +128,4 @@ func TestSeveralEndpoints(t *testing.T) {
 			t.Errorf("broadcast: %v, to %d and %d", err, a.sent, b.sent)
 		}
 	})
-}
-
-// A chain that stands twice in node.toml has two endpoints, each with its own credentials, and
-// each is told apart by host and port.
-func TestTwoEndpointsInTheFile(t *testing.T) {
-	g, keys := testGenesis(testStart)
-	c := testConfig(datadirtest.Dir(t, keys[0], "p"))
-	c.Chains = append(c.Chains, ChainConfig{Name: ledger.Ethereum, URL: "http://127.0.0.1:2/hunter2", User: "u", Password: "hunter2"})
-	if err := c.Save(); err != nil {
-		t.Fatal(err)
-	}
-	c, err := LoadConfig(c.Dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	all, err := c.openChains(g)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if two, ok := all[ledger.Ethereum].(*endpoints); !ok || len(two.all) != 2 {
-		t.Errorf("Ethereum is %T", all[ledger.Ethereum])
-	}
-	if _, several := all[ledger.Bitcoin].(*endpoints); several {
-		t.Error("Bitcoin has one")
-	}
-	told, err := c.Reach(t.Context(), g)
-	if err != nil || len(told) != 3 || told[1].URL != "http://127.0.0.1:1" || told[2] != (Reached{Chain: ledger.Ethereum, URL: "http://127.0.0.1:2", Error: "the chain node is unreachable"}) {
-		t.Errorf("%+v, %v", told, err)
-	}
 }
