@@ -78,7 +78,7 @@ func (n *attestor) world(ctx context.Context, v *ledger.State) plan.World {
 	w := n.facts(v)
 	w.Self, w.Said, w.Seen, w.CaughtUp, w.Vouched = n.self, n.voice.said, seen, caughtUp, n.cons.Vouched()
 	w.FeeEveryMillis = uint64(n.cfg.FeeEvery.or(defaultFeeEvery).Milliseconds())
-	w.Screened = n.screener().inflows()
+	w.Screened = n.screener().AllowedInflows()
 	if v.Opening != nil && v.Opening.Head != (ledger.Hash{}) {
 		if c, ok := n.cons.FlipCertificate(v.Opening.Height); ok {
 			w.Flip = &c

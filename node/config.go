@@ -18,6 +18,7 @@ import (
 	"github.com/coffer-network/coffer/node/history"
 	"github.com/coffer-network/coffer/node/home"
 	"github.com/coffer-network/coffer/node/internal/adapters"
+	"github.com/coffer-network/coffer/node/internal/policy"
 	"github.com/coffer-network/coffer/node/secret"
 	"github.com/coffer-network/coffer/web"
 	"github.com/pelletier/go-toml/v2"
@@ -52,8 +53,8 @@ type Config struct {
 
 	// What this node's operator adds to the ledger's rules; it can only be stricter
 	// (spec: committee §5).
-	Limits []Limit `toml:"limit,omitempty"`  // what this node signs at most
-	Screen string  `toml:"screen,omitempty"` // URL of the operator's screening service; empty: none
+	Limits []policy.Limit `toml:"limit,omitempty"`  // what this node signs at most
+	Screen string         `toml:"screen,omitempty"` // URL of the operator's screening service; empty: none
 
 	Strikes []StrikeConfig `toml:"strike,omitempty"` // commands that end every process (spec: consensus §1)
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
+	"github.com/coffer-network/coffer/node/internal/policy"
 )
 
 var icpParam = ledger.ChainParam{Name: ledger.ICP, CAIP2: "icp:test", MinRate: 1, MaxRate: 1}
@@ -70,7 +71,7 @@ func TestChainsThatVotesList(t *testing.T) {
 		t.Error("the wrong chains were opened anew")
 	}
 
-	c.Limits = []Limit{{Asset: "dai.eth", Day: "1"}}
+	c.Limits = []policy.Limit{{Asset: "dai.eth", Day: "1"}}
 	if err := c.Validate(g); err != nil {
 		t.Errorf("a limit on a listed asset: %v", err)
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/metrics"
+	"github.com/coffer-network/coffer/node/internal/policy"
 )
 
 // member is what all workers of a node know: who it is, the ledger that it has applied, and
@@ -22,7 +23,7 @@ type member struct {
 	setMu     sync.RWMutex // over what a reload replaces: the live keys of cfg, chains, screening
 	cfg       Config       // read what may change by config
 	chains    map[string]chains.Chain
-	screening *screening // nil: none
+	screening *policy.Screening // nil: none
 }
 
 // View is the applied ledger as of now.
@@ -50,7 +51,7 @@ func (n *member) chain(name string) (chains.Chain, bool) {
 	return c, ok
 }
 
-func (n *member) screener() *screening {
+func (n *member) screener() *policy.Screening {
 	n.setMu.RLock()
 	defer n.setMu.RUnlock()
 	return n.screening

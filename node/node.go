@@ -25,6 +25,7 @@ import (
 	"github.com/coffer-network/coffer/node/history"
 	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/node/internal/metrics"
+	"github.com/coffer-network/coffer/node/internal/policy"
 	"github.com/coffer-network/coffer/node/internal/recovery"
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/node/plan"
@@ -83,7 +84,7 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 	}
 	n := &Node{
 		backend: backend{
-			member:  member{log: log, cfg: cfg, chains: map[string]chains.Chain{}, screening: newScreening(cfg.Screen)},
+			member:  member{log: log, cfg: cfg, chains: map[string]chains.Chain{}, screening: policy.NewScreening(cfg.Screen)},
 			started: time.Now(),
 		},
 		reg: prometheus.NewRegistry(),

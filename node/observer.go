@@ -407,3 +407,32 @@ func short(v *ledger.State, f ledger.InflowFact) *client.Short {
 	sighted := []ledger.Sighted{{Asset: f.Asset, Purpose: w.Purpose, Amount: more}}
 	return api.TopUpShortfall(found, v.QuoteMinimumDeposit(w.Account, f.Asset, w.Purpose, sighted))
 }
+
+const (
+	screenEvery = 5 * time.Second
+	maxScreened = 256 // deposits in one round
+)
+
+// screen asks about the deposits that this node sees and the ledger has
+// not counted, again and again until they are let in.
+func (n *observer) screen(ctx context.Context) {
+	for sleep(ctx, screenEvery) {
+		by := n.screener()
+		if by == nil {
+			continue
+		}
+		v, _ := n.app.now()
+		n.mu.Lock()
+		var ask []ledger.InflowFact
+		for _, o := range n.seen {
+			for _, in := range o.Inflows {
+				f := in.Fact
+				if len(ask) < maxScreened && plan.IsDeposit(v, f) && !v.Counted(f.ID) {
+					ask = append(ask, f)
+				}
+			}
+		}
+		n.mu.Unlock()
+		by.AskInflows(ctx, ask)
+	}
+}

@@ -9,10 +9,10 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/policy"
 	"github.com/coffer-network/coffer/node/plan"
 )
 
@@ -23,8 +23,8 @@ func TestLocalLimits(t *testing.T) {
 	c, _ := paying(t)
 	n := approverOf(t, c, 0)
 	j := plan.Signing(c.s, n.self)[0]
-	for _, l := range []Limit{{"btc", "39999999", "", ""}, {"btc", "", "39999999", ""}, {"btc", "", "", "39999999"}} {
-		n.cfg.Limits = []Limit{l}
+	for _, l := range []policy.Limit{{Asset: "btc", Single: "39999999"}, {Asset: "btc", Hour: "39999999"}, {Asset: "btc", Day: "39999999"}} {
+		n.cfg.Limits = []policy.Limit{l}
 		why := n.refuses(t.Context(), c.s, j)
 		if !strings.Contains(why, "local limit: 40000000 btc") {
 			t.Errorf("signed with %v: %q", l, why)
@@ -41,14 +41,14 @@ func TestLocalLimits(t *testing.T) {
 	if said := refusals(); len(said) != 0 {
 		t.Errorf("said again: %+v", said)
 	}
-	n.cfg.Limits = []Limit{{"btc", "40000000", "40000000", "40000000"}, {"usdt.eth", "1", "1", "1"}}
+	n.cfg.Limits = []policy.Limit{{Asset: "btc", Single: "40000000", Hour: "40000000", Day: "40000000"}, {Asset: "usdt.eth", Single: "1", Hour: "1", Day: "1"}}
 	if why := n.refuses(t.Context(), c.s, j); why != "" || len(n.refusals) != 0 {
 		t.Errorf("refused: %q, %v", why, n.refusals)
 	}
 	for text, cfg := range map[string]Config{
-		"not listed":          {Limits: []Limit{{Asset: "doge", Hour: "1"}}},
-		"set at least one of": {Limits: []Limit{{Asset: "btc"}}},
-		`"one"`:               {Limits: []Limit{{Asset: "btc", Hour: "one"}}},
+		"not listed":          {Limits: []policy.Limit{{Asset: "doge", Hour: "1"}}},
+		"set at least one of": {Limits: []policy.Limit{{Asset: "btc"}}},
+		`"one"`:               {Limits: []policy.Limit{{Asset: "btc", Hour: "one"}}},
 		"a loopback address":  {Screen: "http://screen.example.org"},
 		"http or https":       {Screen: "ftp://127.0.0.1"},
 	} {
@@ -66,16 +66,17 @@ func TestFault50_ScreeningDown(t *testing.T) {
 	c, b := paying(t)
 	n := approverOf(t, c, 0)
 	j := plan.Signing(c.s, n.self)[0]
+	type question struct{ Direction, Address, Amount string }
 	var mu sync.Mutex // over both
 	mode := "down"
-	var asked []screened
+	var asked []question
 	set := func(m string) {
 		mu.Lock()
 		defer mu.Unlock()
 		mode = m
 	}
 	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		var q screened
+		var q question
 		if err := json.NewDecoder(r.Body).Decode(&q); err != nil {
 			t.Error(err)
 		}
@@ -87,7 +88,7 @@ func TestFault50_ScreeningDown(t *testing.T) {
 		case "down":
 			w.WriteHeader(http.StatusServiceUnavailable)
 		case "mute":
-			<-r.Context().Done() // until who asked gives up
+			<-r.Context().Done() // until the node gives up
 		case "deny":
 			_, _ = w.Write([]byte(`{"allow":false,"reason":"listed"}`))
 		case "allow":
@@ -95,14 +96,13 @@ func TestFault50_ScreeningDown(t *testing.T) {
 		}
 	}))
 	defer service.Close()
-	n.screening = newScreening(service.URL)
-	n.screening.client.Timeout = time.Second
+	n.screening = policy.NewScreening(service.URL)
 	holder := c.Open(walletOf(t, 5))
 	f := c.Inflow(holder, "btc", "70000000", "block-9")
 	attests := func() bool {
-		n.screening.letIn(context.Background(), []screened{{"in", f.Chain, f.Asset, f.Address, f.Amount.String(), f.ID}})
+		n.screening.AskInflows(context.Background(), []ledger.InflowFact{f})
 		o := chains.Observations{Inflows: []chains.Seen{{Fact: f, Depth: 100}}}
-		w := plan.World{Self: n.self, Seen: map[string]chains.Observations{"btc": o}, Screened: n.screening.inflows()}
+		w := plan.World{Self: n.self, Seen: map[string]chains.Observations{"btc": o}, Screened: n.screening.AllowedInflows()}
 		for _, s := range plan.Attestations(c.s, w) {
 			if s.Kind == ledger.KindInflow {
 				return true
@@ -144,7 +144,7 @@ func TestFault50_ScreeningDown(t *testing.T) {
 
 func attestsWithout(c *cluster, n *approver, f ledger.InflowFact) bool {
 	o := chains.Observations{Inflows: []chains.Seen{{Fact: f, Depth: 100}}}
-	for _, s := range plan.Attestations(c.s, plan.World{Self: n.self, Seen: map[string]chains.Observations{"btc": o}, Screened: n.screening.inflows()}) {
+	for _, s := range plan.Attestations(c.s, plan.World{Self: n.self, Seen: map[string]chains.Observations{"btc": o}, Screened: n.screening.AllowedInflows()}) {
 		if s.Kind == ledger.KindInflow {
 			return true
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/alert"
 	"github.com/coffer-network/coffer/node/history"
+	"github.com/coffer-network/coffer/node/internal/policy"
 )
 
 // A reload takes node.toml as a start would, whole or not at all:
@@ -130,7 +131,7 @@ func (n *settings) take(cfg Config, changed []string, all map[string]chains.Chai
 		}
 	}
 	if n.cfg.Screen != cfg.Screen {
-		n.screening = newScreening(cfg.Screen)
+		n.screening = policy.NewScreening(cfg.Screen)
 	}
 	n.chains, n.alerts, n.file = next, engine, cfg
 	to, from := reflect.ValueOf(&n.cfg).Elem(), reflect.ValueOf(cfg)

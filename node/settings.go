@@ -14,6 +14,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/alert"
 	"github.com/coffer-network/coffer/node/history"
+	"github.com/coffer-network/coffer/node/internal/policy"
 	"github.com/coffer-network/coffer/node/venues"
 	"github.com/pelletier/go-toml/v2"
 )
@@ -39,7 +40,7 @@ func example() Config {
 			{Name: ledger.Ethereum, URL: "http://127.0.0.1:8545"},
 		},
 		Venues: venues.Names(), Prices: []string{"https://prices.example.org/{asset}"},
-		Limits: []Limit{{Asset: "btc", Single: "10000000", Hour: "20000000", Day: "50000000"}}, Screen: "https://screen.example.org/",
+		Limits: []policy.Limit{{Asset: "btc", Single: "10000000", Hour: "20000000", Day: "50000000"}}, Screen: "https://screen.example.org/",
 		Strikes: []StrikeConfig{{Command: "HEIGHT:SHA256", Signatures: []string{"MEMBER:SIGNATURE"}}},
 		Alerts:  []alert.Rule{{Account: "*", Asset: "btc", Kind: "health-below", Threshold: "1.1", URL: "https://alerts.example.org/", Secret: "/etc/coffer-alerts"}},
 		Peers:   map[string]string{"MEMBER": "/ip4/10.0.0.2/tcp/7101"}, Checkpoints: []consensus.Checkpoint{{Height: 1}},

@@ -1,0 +1,151 @@
+package policy
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/secret"
+)
+
+// Screening: an operator may have a service of his own asked before his node
+// attests a deposit and before it signs a payout (spec: outflows §6.5; §10, 50).
+// It fails closed: without an answer the deposit is not attested and the payout
+// not signed by this node, and both are asked again. Off by default.
+//
+//	POST {"direction":"in"|"out","chain":…,"asset":…,"address":…,"amount":…,"id":…}
+//	200  {"allow":true} or {"allow":false,"reason":…}
+
+const (
+	screenTimeout = 5 * time.Second
+	// maxLetIn bounds the number of remembered verdicts.
+	maxLetIn = 100_000
+)
+
+// Screening is a client of the operator's screening service. A nil screening allows everything.
+type Screening struct {
+	url    string
+	client *http.Client
+
+	mu  sync.Mutex
+	in  map[string]bool // inflows that were let in
+	out map[string]bool // payouts, by outflow and binding
+}
+
+// NewScreening returns nil if url is empty.
+func NewScreening(url string) *Screening {
+	if url == "" {
+		return nil
+	}
+	return &Screening{url: url, client: &http.Client{Timeout: screenTimeout}, in: map[string]bool{}, out: map[string]bool{}}
+}
+
+type screened struct {
+	Direction string `json:"direction"`
+	Chain     string `json:"chain"`
+	Asset     string `json:"asset"`
+	Address   string `json:"address"`
+	Amount    string `json:"amount"` // base units
+	ID        string `json:"id"`
+}
+
+// ask returns why something is not let through; empty: it is.
+func (s *Screening) ask(ctx context.Context, q screened) string {
+	body, err := json.Marshal(q)
+	if err != nil {
+		return err.Error()
+	}
+	r, err := http.NewRequestWithContext(ctx, http.MethodPost, s.url, bytes.NewReader(body))
+	if err != nil {
+		return secret.Hide(err).Error()
+	}
+	r.Header.Set("Content-Type", "application/json")
+	resp, err := s.client.Do(r)
+	if err != nil {
+		return "screening does not answer" // the error may hold the URL, and that a password
+	}
+	defer resp.Body.Close()
+	var a struct {
+		Allow  bool   `json:"allow"`
+		Reason string `json:"reason"`
+	}
+	if resp.StatusCode != http.StatusOK {
+		return fmt.Sprintf("screening answers %d", resp.StatusCode)
+	}
+	if err := json.NewDecoder(io.LimitReader(resp.Body, 4096)).Decode(&a); err != nil {
+		return "screening answers what is no verdict"
+	}
+	if !a.Allow {
+		return "screening refuses: " + a.Reason
+	}
+	return ""
+}
+
+// AllowedInflows returns the IDs of the allowed deposits, or nil if nothing is screened.
+func (s *Screening) AllowedInflows() map[string]bool {
+	if s == nil {
+		return nil
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return maps.Clone(s.in)
+}
+
+// AskPayouts returns why the service does not allow one of a batch's payouts, or an empty string.
+func (s *Screening) AskPayouts(ctx context.Context, v *ledger.State, b ledger.Batch) string {
+	if s == nil {
+		return ""
+	}
+	for _, id := range b.Outflows {
+		o, _ := v.Outflows.Get(id)
+		key := fmt.Sprintf("%d/%d", id, o.Binding)
+		if o.Account == "" || s.letOut(key) {
+			continue
+		}
+		if why := s.ask(ctx, screened{"out", b.Chain, o.Asset, o.To, o.Gross.String(), fmt.Sprint(id)}); why != "" {
+			return why
+		}
+		s.mu.Lock()
+		remember(s.out, key)
+		s.mu.Unlock()
+	}
+	return ""
+}
+
+func (s *Screening) letOut(key string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.out[key]
+}
+
+// remember notes a verdict, and forgets all where there are too many: they are
+// asked for again.
+func remember(m map[string]bool, key string) {
+	if len(m) >= maxLetIn {
+		clear(m)
+	}
+	m[key] = true
+}
+
+// AskInflows asks about the deposits that the service has not allowed yet.
+func (s *Screening) AskInflows(ctx context.Context, deposits []ledger.InflowFact) {
+	for _, f := range deposits {
+		q := screened{"in", f.Chain, f.Asset, f.Address, f.Amount.String(), f.ID}
+		s.mu.Lock()
+		known := s.in[q.ID]
+		s.mu.Unlock()
+		if known || ctx.Err() != nil || s.ask(ctx, q) != "" {
+			continue
+		}
+		s.mu.Lock()
+		remember(s.in, q.ID)
+		s.mu.Unlock()
+	}
+}
