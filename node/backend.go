@@ -17,6 +17,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
@@ -309,7 +310,7 @@ func (n *backend) Signed(batch uint64) []api.SignedSession {
 			}
 			out = append(out, api.SignedSession{
 				Session: hex.EncodeToString(s.Session[:]), Attempt: s.Attempt, Input: s.Input, Turn: s.Turn,
-				Parties: n.names(s.Parties), Signature: hex.EncodeToString(s.Sig.Bytes()), TxID: n.txid(b, a),
+				Parties: worker.Names(n.View(), s.Parties), Signature: hex.EncodeToString(s.Sig.Bytes()), TxID: n.txid(b, a),
 				Finished: time.UnixMilli(int64(s.Millis)).UTC(),
 			})
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/tss"
 )
@@ -68,7 +69,7 @@ const (
 type accuser struct {
 	*member
 	court court
-	peers asker
+	peers worker.Asker
 
 	mu     sync.Mutex
 	blames map[ledger.MemberID]blamed
@@ -81,12 +82,7 @@ type court interface {
 	Judge(c tss.Case, known tss.Known) (tss.Verdict, error)
 }
 
-// asker puts a question to another member.
-type asker interface {
-	Request(ctx context.Context, to p2p.ID, kind byte, body []byte) ([]byte, error)
-}
-
-func newAccuser(m *member, court court, peers asker) *accuser {
+func newAccuser(m *member, court court, peers worker.Asker) *accuser {
 	return &accuser{
 		member: m, court: court, peers: peers,
 		blames: map[ledger.MemberID]blamed{}, cases: map[caseKey]*heldCase{}, judged: map[ledger.MemberID]time.Time{},
@@ -287,7 +283,7 @@ func (a *accuser) showCases(ctx context.Context, advanced func()) {
 			asking.Go(func() {
 				ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 				defer cancel()
-				if _, err := a.peers.Request(ctx, p2p.ID(x.to), requestCase, x.body); err != nil {
+				if _, err := a.peers.Request(ctx, p2p.ID(x.to), worker.RequestCase, x.body); err != nil {
 					return // again in a second
 				}
 				a.mu.Lock()

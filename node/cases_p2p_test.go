@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/tss"
 )
@@ -181,7 +182,7 @@ func TestHostileCases(t *testing.T) {
 	}
 	code := func(from *p2p.Host, body []byte) byte {
 		t.Helper()
-		_, err := from.Request(t.Context(), at, requestCase, body)
+		_, err := from.Request(t.Context(), at, worker.RequestCase, body)
 		remote, ok := errors.AsType[*p2p.RemoteError](err)
 		switch {
 		case err == nil:
@@ -208,10 +209,10 @@ func TestHostileCases(t *testing.T) {
 	}
 	await(t, "the follower connects", func() bool { return follower.Connected(at) && judge.peers.Connected(follower.ID()) })
 	await(t, "the stranger is refused", func() bool { return judge.peers.Refused(p2p.RefusedNotMember) > 0 })
-	if _, err := stranger.Request(t.Context(), at, requestCase, shown.Marshal()); err == nil {
+	if _, err := stranger.Request(t.Context(), at, worker.RequestCase, shown.Marshal()); err == nil {
 		t.Error("a stranger's case was taken")
 	}
-	if _, err := traitor.peers.Request(t.Context(), at, requestCase, make([]byte, p2p.MaxRequest+1)); !errors.Is(err, p2p.ErrTooLarge) {
+	if _, err := traitor.peers.Request(t.Context(), at, worker.RequestCase, make([]byte, p2p.MaxRequest+1)); !errors.Is(err, p2p.ErrTooLarge) {
 		t.Errorf("oversize: %v", err) // that the receiver refuses one too: TestOversizeRequestIsRefused in p2p
 	}
 
@@ -275,7 +276,7 @@ func TestHostileCases(t *testing.T) {
 	for range 4 {
 		wg.Go(func() {
 			for time.Since(begin) < 2*time.Second {
-				_, err := victim.peers.Request(t.Context(), at, requestCase, shown.Marshal())
+				_, err := victim.peers.Request(t.Context(), at, worker.RequestCase, shown.Marshal())
 				remote, ok := errors.AsType[*p2p.RemoteError](err)
 				switch {
 				case err == nil:

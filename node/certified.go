@@ -2,6 +2,7 @@ package node
 
 import (
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/plan"
 )
 
@@ -15,7 +16,7 @@ type certifiedView struct {
 // advance moves on to the pending state if that is certified by now.
 func (c *certifiedView) advance(n *member) {
 	if c.pending == nil {
-		v, _, ok := n.believed()
+		v, _, ok := worker.Proven(workerView{n})
 		if !ok {
 			return
 		}

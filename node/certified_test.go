@@ -15,6 +15,7 @@ import (
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/apitest"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/plan/plantest"
 )
 
@@ -37,7 +38,7 @@ func (c *forgettingChain) Watch(_ context.Context, v chains.View, _ chains.Curso
 
 // lateProof has a certificate for one head, once certified is set.
 type lateProof struct {
-	proof
+	worker.Proof
 	head      ledger.Hash
 	certified atomic.Bool
 }

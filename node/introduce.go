@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/p2p"
 )
 
@@ -83,7 +84,7 @@ func (n *seats) askAround(ctx context.Context) {
 	words := make(chan word, len(e.Members))
 	for _, m := range e.Members {
 		go func() {
-			b, err := n.peers.Request(ctx, p2p.ID(m.ID), requestSeats, nil)
+			b, err := n.peers.Request(ctx, p2p.ID(m.ID), worker.RequestSeats, nil)
 			w := word{by: m.ID}
 			w.ok = err == nil && ledger.Unmarshal(b, &w.l) == nil
 			words <- w

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/p2p"
 )
 
@@ -65,7 +66,7 @@ func TestStrandedNodeMeetsTheLeader(t *testing.T) {
 	for i := range nodes {
 		m := &member{self: ms[i].ID, log: slog.New(slog.DiscardHandler), app: &app{view: today, changed: make(chan struct{})}}
 		nodes[i] = stranded{&seats{member: m, peers: hosts[i]}, hosts[i]}
-		hosts[i].HandleRequest(requestSeats, nodes[i].tell)
+		hosts[i].HandleRequest(worker.RequestSeats, nodes[i].tell)
 	}
 	away, leader := nodes[0], nodes[4]
 	away.app.view = before

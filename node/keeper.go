@@ -12,6 +12,7 @@ import (
 	"github.com/coffer-network/coffer/internal/signrules"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/datadir"
+	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/plan"
 	"github.com/coffer-network/coffer/tss"
 	"github.com/coffer-network/coffer/tss/keystore"
@@ -120,7 +121,7 @@ func (w *keeper) run(ctx context.Context) {
 	active, noted := map[keystore.ShareID]bool{}, datadir.ReadInForce(w.keys).Epoch
 	wiper := w.newWiper()
 	for {
-		v, changed, ok := w.believed()
+		v, changed, ok := worker.Proven(workerView{w.member})
 		if !ok { // by a state that nobody has proved nothing is done that lasts
 			select {
 			case <-ctx.Done():
@@ -247,7 +248,7 @@ func (w *keeper) runKeygen(ctx context.Context, t keygenTask) {
 // as the view had it that began the task.
 func (w *keeper) stillPlanned(ctx context.Context, t keygenTask) (*ledger.State, keygenTask, bool) {
 	for {
-		v, _, ok := w.believed()
+		v, _, ok := worker.Proven(workerView{w.member})
 		if ok {
 			for _, now := range planKeygens(v, w.self) {
 				if a, b := now.attempt, t.attempt; now.key.Key == t.key.Key && now.key.Batch == t.key.Batch && a.Epoch == b.Epoch && a.K == b.K && a.At == b.At {
@@ -256,7 +257,7 @@ func (w *keeper) stillPlanned(ctx context.Context, t keygenTask) (*ledger.State,
 			}
 			return v, t, false
 		}
-		if !sleep(ctx, 20*time.Millisecond) {
+		if !worker.Sleep(ctx, 20*time.Millisecond) {
 			return v, t, false
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/datadir"
+	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
@@ -57,11 +58,11 @@ func TestBelieved(t *testing.T) {
 	lie, truth := &ledger.State{Height: 8}, &ledger.State{Height: 9}
 	n.show(lie)
 	n.proof = vouching(func() bool { return false })
-	if _, _, ok := n.believed(); ok {
+	if _, _, ok := worker.Proven(workerView{n}); ok {
 		t.Error("a state that is unproven is believed")
 	}
 	n.proof = vouching(func() bool { n.show(truth); return true })
-	if v, _, ok := n.believed(); !ok || v != truth {
+	if v, _, ok := worker.Proven(workerView{n}); !ok || v != truth {
 		t.Errorf("the lie of height %d is believed: %t", v.Height, ok)
 	}
 }

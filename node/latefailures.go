@@ -11,6 +11,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/node/internal/failedsets"
+	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/plan"
 	"github.com/coffer-network/coffer/tss"
 	"github.com/prometheus/client_golang/prometheus"
@@ -51,11 +52,11 @@ func signerSetID(key string, epoch, try uint64, members []ledger.MemberID) faile
 func (w *lateFailures) Record(r tss.Request, f tss.LateFailure) {
 	members := membersOf(r.Parties)
 	failure := failedsets.Failure{
-		ID: signerSetID(r.Key.ID, r.Epoch, r.Try, members), Names: w.names(members),
+		ID: signerSetID(r.Key.ID, r.Epoch, r.Try, members), Names: worker.Names(w.View(), members),
 		Abandoned: f.Abandoned, Begun: f.Begun.UTC(), Ended: time.Now().UTC(), Reason: f.Err.Error(),
 	}
 	if b := (*tss.Blame)(nil); errors.As(f.Err, &b) {
-		failure.Suspects, failure.Reason = w.names(membersOf(b.Culprits)), fmt.Sprintf("%s in round %d", b.Reason, b.Round)
+		failure.Suspects, failure.Reason = worker.Names(w.View(), membersOf(b.Culprits)), fmt.Sprintf("%s in round %d", b.Reason, b.Round)
 		if b.Check != "" {
 			failure.Reason += ", check " + b.Check
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/genesischeck"
 	"github.com/coffer-network/coffer/node/internal/adapters"
+	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/secret"
 	"github.com/coffer-network/coffer/node/venues"
 )
@@ -72,7 +73,7 @@ func (n *settings) followListed(ctx context.Context, follow func(chain string)) 
 				follow(name)
 			}
 		}
-		if !sleep(ctx, time.Second) {
+		if !worker.Sleep(ctx, time.Second) {
 			return
 		}
 	}

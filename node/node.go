@@ -27,6 +27,7 @@ import (
 	"github.com/coffer-network/coffer/node/internal/metrics"
 	"github.com/coffer-network/coffer/node/internal/policy"
 	"github.com/coffer-network/coffer/node/internal/recovery"
+	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/node/plan"
 	"github.com/coffer-network/coffer/tss"
@@ -34,17 +35,6 @@ import (
 	"github.com/coffer-network/coffer/web"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
-)
-
-// Kinds of requests between members (p2p.Request).
-const (
-	requestSubmit    byte = 1 // a command for the leader
-	requestSignature byte = 2 // a finished signature
-	requestCase      byte = 3 // evidence against a member
-	requestSeats     byte = 4 // who holds a seat today
-	requestStop      byte = 5 // may the asker stop
-
-	requestSignatures byte = 6 // all that one session made
 )
 
 // Node is one running member. It puts its workers together.
@@ -276,14 +266,14 @@ func (n *Node) hearSessions() {
 
 // answerPeers says who answers which request of another node.
 func (n *Node) answerPeers() {
-	n.peers.HandleRequest(requestSubmit, func(ctx context.Context, from p2p.ID, body []byte) ([]byte, error) {
+	n.peers.HandleRequest(worker.RequestSubmit, func(ctx context.Context, from p2p.ID, body []byte) ([]byte, error) {
 		return n.cons.HandleForward(ctx, ledger.MemberID(from), body), nil
 	})
-	n.peers.HandleRequest(requestSignature, n.sigs.take)
-	n.peers.HandleRequest(requestSignatures, n.sigs.takeSeveral)
-	n.peers.HandleRequest(requestCase, n.accuser.takeCase)
-	n.peers.HandleRequest(requestSeats, n.seats.tell)
-	n.peers.HandleRequest(requestStop, n.stops.hear)
+	n.peers.HandleRequest(worker.RequestSignature, n.sigs.take)
+	n.peers.HandleRequest(worker.RequestSignatures, n.sigs.takeSeveral)
+	n.peers.HandleRequest(worker.RequestCase, n.accuser.takeCase)
+	n.peers.HandleRequest(worker.RequestSeats, n.seats.tell)
+	n.peers.HandleRequest(worker.RequestStop, n.stops.hear)
 }
 
 func listen(addr string) (net.Listener, error) {
@@ -305,7 +295,7 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 	n.metrics.Begin(nil, slices.Collect(maps.Keys(loops)))
 	for name, loop := range loops {
-		work = append(work, func(ctx context.Context) { pace{}.supervise(ctx, &n.member, name, loop) })
+		work = append(work, func(ctx context.Context) { worker.Supervise(ctx, workerView{&n.member}, name, loop) })
 	}
 	if n.liar != nil {
 		n.log.Error("THIS NODE IS BYZANTINE: it lies and sends invalid messages as part of a test")
@@ -482,7 +472,7 @@ func raftAddress(m ledger.MemberID) string {
 type forwarder struct{ h *p2p.Host }
 
 func (f forwarder) Forward(ctx context.Context, leader ledger.MemberID, request []byte) ([]byte, error) {
-	b, err := f.h.Request(ctx, p2p.ID(leader), requestSubmit, request)
+	b, err := f.h.Request(ctx, p2p.ID(leader), worker.RequestSubmit, request)
 	if errors.Is(err, p2p.ErrBusy) { // other requests have filled the transport's window
 		return nil, &consensus.Overload{Limit: consensus.LimitForwarding}
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/internal/adapters"
 	"github.com/coffer-network/coffer/node/internal/polling"
+	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/plan"
 )
 
@@ -205,7 +206,7 @@ func (n *observer) follow(ctx context.Context, name string) {
 // and nonces that the ledger does not know.
 func (n *observer) awaitReplay(ctx context.Context) bool {
 	for n.approved != nil && n.View().Height < n.approved() {
-		if !sleep(ctx, observeEvery/5) {
+		if !worker.Sleep(ctx, observeEvery/5) {
 			return false
 		}
 	}
@@ -416,7 +417,7 @@ const (
 // screen asks about the deposits that this node sees and the ledger has
 // not counted, again and again until they are let in.
 func (n *observer) screen(ctx context.Context) {
-	for sleep(ctx, screenEvery) {
+	for worker.Sleep(ctx, screenEvery) {
 		by := n.screener()
 		if by == nil {
 			continue

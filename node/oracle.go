@@ -16,6 +16,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/internal/metrics"
+	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/venues"
 )
 
@@ -152,7 +153,7 @@ func (n *oracle) watch(ctx context.Context) {
 			n.mu.Unlock()
 			n.metrics.Priced(a.ID, q.At)
 		}
-		if !sleep(ctx, oracleEvery+rand.N(oracleJitter)) {
+		if !worker.Sleep(ctx, oracleEvery+rand.N(oracleJitter)) {
 			return
 		}
 	}

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"log/slog"
 	"net/url"
-	"strings"
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/internal/policy"
+	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/loopback"
 	"github.com/coffer-network/coffer/node/plan"
 	"github.com/coffer-network/coffer/node/secret"
@@ -70,22 +70,11 @@ func (n *approver) refuses(ctx context.Context, v *ledger.State, j plan.Job) str
 		delete(n.refusals, j.Key())
 		return ""
 	}
-	why = printable(why)
+	why = worker.Printable(why)
 	if n.refusals[j.Key()].Reason != why {
 		n.log.Error("refusing to sign: an outflow cap, operator limit or screening check failed", slog.Uint64("batch", j.Batch.ID), slog.Uint64("attempt", j.Attempt.K), slog.String("why", why))
 		n.metrics.SigningRefused(check)
 	}
 	n.refusals[j.Key()] = ledger.Refusal{Batch: j.Batch.ID, Attempt: j.Attempt.K, Reason: why}
 	return why
-}
-
-// printable is a text as the ledger takes it: what is not ASCII becomes "?".
-func printable(text string) string {
-	text = strings.Map(func(r rune) rune {
-		if r < ' ' || r > '~' {
-			return '?'
-		}
-		return r
-	}, text)
-	return text[:min(len(text), 160)]
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/polling"
+	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/node/plan"
 )
@@ -89,7 +90,7 @@ func (n *observer) reportUnexplained(chain string, p *chains.Polling) {
 }
 
 // announceHints tells the peers where this node expects deposits, until ctx ends.
-func (n *observer) announceHints(ctx context.Context, peers gossiper) {
+func (n *observer) announceHints(ctx context.Context, peers worker.Gossiper) {
 	tick := time.NewTicker(hintsEvery)
 	defer tick.Stop()
 	for {

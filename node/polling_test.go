@@ -13,6 +13,7 @@ import (
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/node/plan/plantest"
 )
@@ -51,7 +52,7 @@ func (noScales) weigh(context.Context, *ledger.State, string, chains.Chain, chai
 	return true
 }
 
-type unvouched struct{ proof }
+type unvouched struct{ worker.Proof }
 
 func (unvouched) Vouched() bool { return false }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/p2p"
 )
 
@@ -99,7 +100,7 @@ func (s *stops) may(ctx context.Context, others []ledger.MemberID, need func(abl
 		if until, taken, err = s.try(ctx, others, need); !taken {
 			return until, err
 		}
-		if !sleep(ctx, time.Duration(50+rand.IntN(400))*time.Millisecond) {
+		if !worker.Sleep(ctx, time.Duration(50+rand.IntN(400))*time.Millisecond) {
 			break
 		}
 	}
@@ -136,7 +137,7 @@ func (s *stops) try(ctx context.Context, others []ledger.MemberID, need func([]l
 			continue
 		}
 		taken = taken || a.Taken
-		why = append(why, s.name(others[i])+": "+printable(a.Why))
+		why = append(why, s.name(others[i])+": "+worker.Printable(a.Why))
 	}
 	missing := need(able)
 	if missing == 0 {
@@ -198,11 +199,11 @@ func (s *stops) mayRestart(ctx context.Context) (Leave, error) {
 	return Leave{until}, err
 }
 
-func newStops(m *member, started time.Time, peers asker, unable func() string) *stops {
+func newStops(m *member, started time.Time, peers worker.Asker, unable func() string) *stops {
 	return &stops{
 		member: m, started: started, unable: unable,
 		ask: func(ctx context.Context, to ledger.MemberID, q stopQuestion) (a stopAnswer, err error) {
-			b, err := peers.Request(ctx, p2p.ID(to), requestStop, ledger.Marshal(q))
+			b, err := peers.Request(ctx, p2p.ID(to), worker.RequestStop, ledger.Marshal(q))
 			if no, ok := errors.AsType[*p2p.RemoteError](err); ok && no.Code == p2p.CodeUnknownKind {
 				a.Why = "runs a release that does not support restart coordination"
 			}

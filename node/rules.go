@@ -14,6 +14,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/p2p"
 )
 
@@ -51,7 +52,7 @@ type rulesPoll struct {
 	*member
 	key      ed25519.PrivateKey
 	keys     notes
-	peers    gossiper
+	peers    worker.Gossiper
 	programs programs
 	submit   func(ctx context.Context, command []byte) (api.Outcome, error)
 
@@ -66,12 +67,7 @@ type notes interface {
 	Put(name string, value []byte) error
 }
 
-// gossiper tells all other members.
-type gossiper interface {
-	Broadcast(kind byte, body []byte) error
-}
-
-func newRulesPoll(m *member, key ed25519.PrivateKey, keys notes, peers gossiper, programs programs, submit func(context.Context, []byte) (api.Outcome, error)) (*rulesPoll, error) {
+func newRulesPoll(m *member, key ed25519.PrivateKey, keys notes, peers worker.Gossiper, programs programs, submit func(context.Context, []byte) (api.Outcome, error)) (*rulesPoll, error) {
 	r := &rulesPoll{member: m, key: key, keys: keys, peers: peers, programs: programs, submit: submit, words: map[ledger.MemberID]rulesWord{}}
 	b, err := keys.Get(keptRulesYes)
 	if err == nil && len(b) > 0 {

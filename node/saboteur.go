@@ -7,6 +7,7 @@ import (
 	"github.com/coffer-network/coffer/consensus"
 	"github.com/coffer-network/coffer/consensus/malice"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/tss"
 )
@@ -78,7 +79,7 @@ type discarding struct{ manyNotes }
 func (discarding) PutAll(map[string][]byte) error { return nil }
 
 // signaturePeers carries finished signatures.
-func signaturePeers(liar Traitor, peers asker) asker {
+func signaturePeers(liar Traitor, peers worker.Asker) worker.Asker {
 	if s, ok := liar.(Saboteur); ok {
 		return spoiling{peers, s}
 	}
@@ -86,7 +87,7 @@ func signaturePeers(liar Traitor, peers asker) asker {
 }
 
 type spoiling struct {
-	asker
+	worker.Asker
 	by Saboteur
 }
 
@@ -94,14 +95,14 @@ func (s spoiling) Request(ctx context.Context, to p2p.ID, kind byte, body []byte
 	var one signature
 	var several []signature
 	switch {
-	case kind == requestSignature && ledger.Unmarshal(body, &one) == nil:
+	case kind == worker.RequestSignature && ledger.Unmarshal(body, &one) == nil:
 		one.Sig = s.by.Spoil(one.Sig)
 		body = ledger.Marshal(one)
-	case kind == requestSignatures && ledger.Unmarshal(body, &several) == nil:
+	case kind == worker.RequestSignatures && ledger.Unmarshal(body, &several) == nil:
 		for i := range several {
 			several[i].Sig = s.by.Spoil(several[i].Sig)
 		}
 		body = ledger.Marshal(several)
 	}
-	return s.asker.Request(ctx, to, kind, body)
+	return s.Asker.Request(ctx, to, kind, body)
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/tss"
 )
@@ -29,8 +30,8 @@ func TestOnlyASaboteurSpoilsTheSignaturesThatItSends(t *testing.T) {
 	spoilt := made
 	spoilt.Sig.RecID = 1
 	for kind, x := range map[byte]struct{ made, spoilt any }{
-		requestSignature:  {made, spoilt},
-		requestSignatures: {[]signature{made, made}, []signature{spoilt, spoilt}},
+		worker.RequestSignature:  {made, spoilt},
+		worker.RequestSignatures: {[]signature{made, made}, []signature{spoilt, spoilt}},
 	} {
 		for liar, want := range map[Traitor]any{nil: x.made, struct{ Traitor }{}: x.made, flipsRecoveryID{}: x.spoilt} {
 			sent, err := signaturePeers(liar, echoPeer{}).Request(t.Context(), p2p.ID{}, kind, ledger.Marshal(x.made))

@@ -11,6 +11,7 @@ import (
 
 	"github.com/coffer-network/coffer/consensus"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/p2p"
 )
 
@@ -112,7 +113,7 @@ func (c Config) planPeers(v *ledger.State, today []ledger.Member, servers []cons
 type seats struct {
 	*member
 	peers interface {
-		asker
+		worker.Asker
 		SetPeers(peers []p2p.Peer) error
 	}
 	raft interface {

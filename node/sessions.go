@@ -10,6 +10,7 @@ import (
 	"github.com/coffer-network/coffer/internal/signrules"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api"
+	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/plan"
 	"github.com/coffer-network/coffer/tss"
 )
@@ -30,7 +31,7 @@ func newSessions(m *member) *sessions {
 }
 
 func (w *sessions) note(r tss.Request, committee []ledger.MemberID) {
-	names := w.names(committee)
+	names := worker.Names(w.View(), committee)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.begun[r.Session] = api.Session{

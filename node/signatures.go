@@ -14,6 +14,7 @@ import (
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/internal/signrules"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/node/plan"
 	"github.com/coffer-network/coffer/tss"
@@ -46,7 +47,7 @@ func (k inputKey) name() string { return fmt.Sprintf("signed/%d/%d/%d", k.batch,
 type signatures struct {
 	*member
 	keys  manyNotes
-	peers asker
+	peers worker.Asker
 
 	mu       sync.Mutex
 	sigs     map[inputKey]signature
@@ -76,7 +77,7 @@ type sharing struct {
 	sent time.Time
 }
 
-func newSignatures(m *member, keys manyNotes, peers asker) *signatures {
+func newSignatures(m *member, keys manyNotes, peers worker.Asker) *signatures {
 	return &signatures{
 		member: m, keys: keys, peers: peers,
 		sigs: map[inputKey]signature{}, unusable: map[inputKey]bool{}, unshared: map[origin]*sharing{},
@@ -303,9 +304,9 @@ func (w *signatures) share(ctx context.Context, advanced func()) {
 // release reads.
 func (x *sharing) message() (kind byte, body []byte) {
 	if len(x.made) == 1 {
-		return requestSignature, ledger.Marshal(x.made[0])
+		return worker.RequestSignature, ledger.Marshal(x.made[0])
 	}
-	return requestSignatures, ledger.Marshal(x.made)
+	return worker.RequestSignatures, ledger.Marshal(x.made)
 }
 
 // take verifies a signature that another member sent against what this

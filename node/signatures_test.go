@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/node/plan"
 	"github.com/coffer-network/coffer/tss"
@@ -65,7 +66,7 @@ type deaf struct {
 func (d *deaf) Request(_ context.Context, to p2p.ID, kind byte, _ []byte) ([]byte, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.asked[to]++; kind != requestSignature || d.asked[to] < 2 {
+	if d.asked[to]++; kind != worker.RequestSignature || d.asked[to] < 2 {
 		return nil, errors.New("not reached")
 	}
 	return nil, nil

@@ -12,6 +12,7 @@ import (
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/internal/signrules"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/node/plan"
 	"github.com/coffer-network/coffer/tss"
@@ -202,7 +203,7 @@ func (w *signer) signAttempt(ctx context.Context, j plan.Job, log *slog.Logger) 
 	if _, err := w.proof.WaitCertificate(ctx, j.Attempt.Height); err != nil {
 		return fmt.Errorf("wait for a certificate that covers height %d: %w", j.Attempt.Height, err)
 	}
-	v, _, vouched := w.believed()
+	v, _, vouched := worker.Proven(workerView{w.member})
 	b, ok := v.Batches.Get(j.Batch.ID)
 	if !vouched || !ok || b.Done || b.Newest().K != j.Attempt.K || b.Newest().At != j.Attempt.At {
 		return nil // another attempt by now, or another history
@@ -227,7 +228,7 @@ func (w *signer) signAttempt(ctx context.Context, j plan.Job, log *slog.Logger) 
 		// Others' approvals can make the certificate before this member approves.
 		timely, known := w.approver.verdict(j.Key())
 		for ; !known; timely, known = w.approver.verdict(j.Key()) {
-			if !sleep(ctx, 20*time.Millisecond) {
+			if !worker.Sleep(ctx, 20*time.Millisecond) {
 				return ctx.Err()
 			}
 		}
@@ -446,13 +447,4 @@ func (w *signer) runSession(ctx context.Context, committee []ledger.MemberID, r 
 		w.metrics.Session(string(r.Key.Curve), err, time.Since(start))
 	}
 	return sigs, err
-}
-
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
 }

@@ -11,15 +11,15 @@ import (
 	"time"
 
 	"github.com/btcsuite/btcd/btcec/v2/schnorr"
-	"github.com/decred/dcrd/dcrec/secp256k1/v4"
-
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/node/plan"
 	"github.com/coffer-network/coffer/node/plan/plantest"
 	"github.com/coffer-network/coffer/tss"
+	"github.com/decred/dcrd/dcrec/secp256k1/v4"
 )
 
 // payingTaproot has a withdrawal planned that spends three Taproot coins.
@@ -73,7 +73,7 @@ type hearing struct {
 func (h *hearing) Request(_ context.Context, to p2p.ID, kind byte, body []byte) ([]byte, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if kind != requestSignatures {
+	if kind != worker.RequestSignatures {
 		return nil, errors.New("not what is told of several")
 	}
 	h.told[ledger.MemberID(to)] = append(h.told[ledger.MemberID(to)], body)

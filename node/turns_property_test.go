@@ -16,6 +16,7 @@ import (
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/plan"
 	"github.com/coffer-network/coffer/node/plan/plantest"
 	"github.com/coffer-network/coffer/tss"
@@ -182,7 +183,7 @@ func (x *signingWorld) play(ctx context.Context) (time.Duration, error) {
 			late := upTo(oneOf(d, 50*time.Millisecond, 50*time.Millisecond, 3*time.Second))
 			if id == restarts {
 				h.live(ctx, late, upTo(8*time.Second))
-				sleep(ctx, upTo(3*time.Second))
+				worker.Sleep(ctx, upTo(3*time.Second))
 			}
 			h.live(ctx, late, time.Hour)
 		})
@@ -275,11 +276,11 @@ func (h *honestSigner) live(ctx context.Context, late, span time.Duration) {
 	go func() { defer close(shared); w.sigs.share(life, func() {}) }()
 	go func() {
 		defer close(signed)
-		for sleep(life, late); life.Err() == nil && !w.signed(x.jobs[0], x.task); {
+		for worker.Sleep(life, late); life.Err() == nil && !w.signed(x.jobs[0], x.task); {
 			h.work(life, w)
 		}
 	}()
-	sleep(ctx, span)
+	worker.Sleep(ctx, span)
 	h.setProcess(nil)
 	end()
 	<-shared
@@ -294,21 +295,21 @@ func (h *honestSigner) work(life context.Context, w *signer) {
 	defer cancel()
 	defer context.AfterFunc(ongoing, cancel)()
 	var err error
-	if sleep(ctx, x.latency(j.Attempt.Roster[0], h.self)); x.released[h.self] {
+	if worker.Sleep(ctx, x.latency(j.Attempt.Roster[0], h.self)); x.released[h.self] {
 		err = releasedTurns(ctx, w, j, x.task)
 	} else {
 		err = w.runTurns(ctx, j, x.task, w.log)
 	}
 	if errors.Is(err, errGiveUp) {
 		w.sessions.giveUp(j.Batch.ID, j.Attempt.K)
-		sleep(ctx, 5*time.Second)
+		worker.Sleep(ctx, 5*time.Second)
 	}
 }
 
 // misbehave sends Joins and signatures, each to some members and some of them twice.
 func (x *signingWorld) misbehave(ctx context.Context, self ledger.MemberID) {
 	d := x.dice("messages", self)
-	for x.pause > 0 && sleep(ctx, x.pause+time.Duration(d.IntN(1e6))) && !x.calm() {
+	for x.pause > 0 && worker.Sleep(ctx, x.pause+time.Duration(d.IntN(1e6))) && !x.calm() {
 		for _, to := range x.jobs[0].Attempt.Roster {
 			for range oneOf(d, 0, 1, 1, 2) {
 				x.sendJoin(to, x.faultyJoin(d, self, to))
@@ -367,8 +368,8 @@ func (x *signingWorld) faultySignatures(d *rand.Rand) (kind byte, body []byte) {
 			ss = append(ss, s)
 		}
 	}
-	if kind, body = requestSignatures, ledger.Marshal(ss); len(ss) > 0 && d.IntN(2) == 0 {
-		kind, body = requestSignature, ledger.Marshal(oneOf(d, ss...))
+	if kind, body = worker.RequestSignatures, ledger.Marshal(ss); len(ss) > 0 && d.IntN(2) == 0 {
+		kind, body = worker.RequestSignature, ledger.Marshal(oneOf(d, ss...))
 	}
 	if d.IntN(16) == 0 {
 		body = body[:d.IntN(len(body))]

@@ -11,6 +11,7 @@ import (
 
 	"github.com/coffer-network/coffer/internal/signrules"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/node/plan"
 	"github.com/coffer-network/coffer/node/plan/plantest"
@@ -96,11 +97,11 @@ func TestJoinsDoNotEndHealthySessions(t *testing.T) {
 									w.sessions.takeJoin(id, r.Batch, r.Attempt, 0, uint64(r.Turn))
 								}
 							}
-							if !sleep(ctx, 100*time.Millisecond) {
+							if !worker.Sleep(ctx, 100*time.Millisecond) {
 								return nil, ctx.Err()
 							}
 						}
-						if !sleep(ctx, 1600*time.Millisecond) {
+						if !worker.Sleep(ctx, 1600*time.Millisecond) {
 							return nil, ctx.Err()
 						}
 						if gone := absent(r); len(gone) > 0 {
@@ -118,7 +119,7 @@ func TestJoinsDoNotEndHealthySessions(t *testing.T) {
 			sent := 0
 			var all, other sync.WaitGroup
 			other.Go(func() {
-				for disturb && sleep(ctx, time.Second) {
+				for disturb && worker.Sleep(ctx, time.Second) {
 					for id, w := range ws {
 						mu.Lock()
 						r, ok := in[id]
@@ -182,7 +183,7 @@ func TestCalledMemberJoinsTheNamedTurn(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		var caller sync.WaitGroup
 		caller.Go(func() {
-			for sleep(ctx, 100*time.Millisecond) {
+			for worker.Sleep(ctx, 100*time.Millisecond) {
 				w.sessions.takeJoin(roster[2], b.ID, j.Attempt.K, 0, called)
 			}
 		})

@@ -12,6 +12,7 @@ import (
 
 	"github.com/coffer-network/coffer/internal/signrules"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/node/plan"
 	"github.com/coffer-network/coffer/tss"
@@ -127,7 +128,7 @@ func (h *honestSigner) Alive(m p2p.ID) bool {
 
 // Request delivers signatures.
 func (h *honestSigner) Request(ctx context.Context, to p2p.ID, kind byte, body []byte) ([]byte, error) {
-	if !sleep(ctx, h.world.latency(h.self, to)) {
+	if !worker.Sleep(ctx, h.world.latency(h.self, to)) {
 		return nil, ctx.Err()
 	}
 	return nil, h.world.deliver(ctx, h.self, to, kind, body)
@@ -141,7 +142,7 @@ func (x *signingWorld) deliver(ctx context.Context, from, to ledger.MemberID, ki
 	switch w := h.process(); {
 	case w == nil:
 		err = errors.New("down")
-	case kind == requestSignature:
+	case kind == worker.RequestSignature:
 		_, err = w.sigs.take(ctx, from, body)
 	default:
 		_, err = w.sigs.takeSeveral(ctx, from, body)
@@ -311,7 +312,7 @@ func oneOf[T any](d *rand.Rand, all ...T) T { return all[d.IntN(len(all))] }
 
 // blameAfter ends a party's session with a blame after a while.
 func blameAfter(ctx context.Context, d time.Duration, why tss.Reason, culprits ...ledger.MemberID) error {
-	if !sleep(ctx, d) {
+	if !worker.Sleep(ctx, d) {
 		return ctx.Err()
 	}
 	b := &tss.Blame{Reason: why, Proven: why == tss.Malformed}
@@ -345,7 +346,7 @@ func (p *mockParty) join(ctx context.Context) error {
 		for _, m := range missing {
 			p.sendJoin(m, tss.JoinSeen{From: tss.PartyID(p.self), Session: p.r.Session, Batch: p.r.Batch, Attempt: p.r.Attempt, Input: p.r.Input, Turn: p.r.Turn})
 		}
-		if !sleep(ctx, mockResend) {
+		if !worker.Sleep(ctx, mockResend) {
 			return ctx.Err()
 		}
 	}
@@ -356,7 +357,7 @@ func (p *mockParty) run(ctx context.Context) error {
 	if len(p.faulty) > 0 && p.conduct == liesProvably {
 		return blameAfter(ctx, mockResend, tss.Malformed, p.spoiler)
 	}
-	if !sleep(ctx, mockWork) {
+	if !worker.Sleep(ctx, mockWork) {
 		return ctx.Err()
 	}
 	p.mu.Lock()

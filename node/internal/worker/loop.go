@@ -1,4 +1,4 @@
-package node
+package worker
 
 import (
 	"context"
@@ -23,26 +23,23 @@ const (
 	loopFarewell = 5 * time.Second // that an ended loop gets before the next begins beside it
 )
 
-// pace says how patient supervise is; the zero value is in earnest.
+// pace contains the timeouts of Supervise, which tests shorten.
 type pace struct{ stall, look, farewell time.Duration }
 
-func (p pace) or() pace {
-	if p.stall == 0 {
-		return pace{loopStall, loopLook, loopFarewell}
-	}
-	return p
+// Supervise runs a loop until ctx ends, and restarts it whenever it has not called advanced for a minute.
+func Supervise(ctx context.Context, m Member, name string, loop func(ctx context.Context, advanced func())) {
+	pace{loopStall, loopLook, loopFarewell}.supervise(ctx, m, name, loop)
 }
 
-// supervise runs a loop until ctx ends, anew whenever it does not advance.
-func (p pace) supervise(ctx context.Context, m *member, name string, loop func(ctx context.Context, advanced func())) {
+func (p pace) supervise(ctx context.Context, m Member, name string, loop func(ctx context.Context, advanced func())) {
 	var lives sync.WaitGroup
 	defer lives.Wait()
 	for ctx.Err() == nil {
-		if p.or().watch(ctx, &lives, loop) {
+		if p.watch(ctx, &lives, loop) {
 			return
 		}
-		m.metrics.LoopRestarted(name)
-		m.log.Error("worker loop stalled and is being restarted", slog.String("loop", name))
+		m.Metrics().LoopRestarted(name)
+		m.Log().Error("worker loop stalled and is being restarted", slog.String("loop", name))
 	}
 }
 

@@ -1,4 +1,4 @@
-package node
+package worker
 
 import (
 	"context"
@@ -11,6 +11,15 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
+// counting is a member that has only counters.
+type counting struct {
+	Member
+	counters *metrics.Counters
+}
+
+func (c counting) Metrics() *metrics.Counters { return c.counters }
+func (counting) Log() *slog.Logger            { return slog.New(slog.DiscardHandler) }
+
 // Plants a loop that stands still in its first life, whether it heeds the end of
 // its context or not, and works in the second: it is restarted once and counted;
 // one that advances is left alone. Seen failing with a loop that is taken for
@@ -19,7 +28,7 @@ func TestALoopThatStandsStillIsRestarted(t *testing.T) {
 	for name, deaf := range map[string]bool{"heeds": false, "deaf": true} {
 		t.Run(name, func(t *testing.T) {
 			reg := prometheus.NewRegistry()
-			m := &member{log: slog.New(slog.DiscardHandler), metrics: metrics.New(reg)}
+			m := counting{counters: metrics.New(reg)}
 			impatient := pace{stall: 50 * time.Millisecond, look: 5 * time.Millisecond, farewell: 20 * time.Millisecond}
 			ctx, stop := context.WithCancel(t.Context())
 			var lives atomic.Int64

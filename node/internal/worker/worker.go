@@ -1,0 +1,96 @@
+// Package worker defines what all workers of a node share: the interface to their [Member], the kinds of
+// requests between members, and the supervision of their loops.
+package worker
+
+import (
+	"context"
+	"log/slog"
+	"strings"
+	"time"
+
+	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/metrics"
+)
+
+// Member is what a worker may ask of the node that runs it. All methods are safe for concurrent use.
+type Member interface {
+	Self() ledger.MemberID
+	Log() *slog.Logger
+	Metrics() *metrics.Counters
+	// View returns the applied ledger, which may be ahead of any certificate. It never changes afterwards.
+	View() *ledger.State
+	// Watch is like View, and also returns a channel that is closed when there is a newer state.
+	Watch() (*ledger.State, <-chan struct{})
+	// Chain returns the current adapter of a chain. A reload may replace it.
+	Chain(name string) (chains.Chain, bool)
+	Proof() Proof
+}
+
+// Proof is what consensus knows about this node's history. Package consensus documents the methods.
+type Proof interface {
+	WaitCertificate(ctx context.Context, minHeight uint64) (ledger.Certificate, error)
+	Vouched() bool
+	Certificate(minHeight uint64) (ledger.Certificate, bool)
+	Head(height uint64) (ledger.Hash, error)
+}
+
+// Proven returns the applied ledger, and false if it comes from a snapshot that is not verified yet.
+// A worker signs, reshares or wipes a key share only on a proven state.
+//
+// A certificate for the state's height is not enough. A dishonest leader can send a snapshot with
+// genuine headers and a forged body, and a later certificate then matches those headers too.
+func Proven(m Member) (v *ledger.State, changed <-chan struct{}, ok bool) {
+	for {
+		v, changed = m.Watch()
+		ok = m.Proof().Vouched() // Consensus marks a state as unproven before it publishes it.
+		if m.View() == v || !ok {
+			return v, changed, ok
+		}
+	}
+}
+
+// Name returns a member's name for messages.
+func Name(v *ledger.State, m ledger.MemberID) string {
+	for _, e := range []ledger.Epoch{v.Epoch(), v.Genesis.Epoch} {
+		if i := e.Seat(m); i >= 0 {
+			return e.Members[i].Name
+		}
+	}
+	for _, s := range v.Seating() {
+		if s.Member.ID == m {
+			return s.Member.Name
+		}
+	}
+	return m.String()[:8]
+}
+
+// Names applies Name to each member.
+func Names(v *ledger.State, ms []ledger.MemberID) []string {
+	out := make([]string, len(ms))
+	for i, m := range ms {
+		out[i] = Name(v, m)
+	}
+	return out
+}
+
+// Sleep waits for d, and returns false if ctx ends first.
+func Sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return true
+	}
+}
+
+// Printable returns text as the ledger accepts it: at most 160 bytes, with "?" for all but printable ASCII.
+func Printable(text string) string {
+	text = strings.Map(func(r rune) rune {
+		if r < ' ' || r > '~' {
+			return '?'
+		}
+		return r
+	}, text)
+	return text[:min(len(text), 160)]
+}
