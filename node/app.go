@@ -9,6 +9,7 @@ import (
 	"github.com/coffer-network/coffer/consensus"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/history"
+	"github.com/coffer-network/coffer/node/internal/config"
 	"github.com/coffer-network/coffer/node/internal/logarchive"
 )
 
@@ -18,7 +19,7 @@ type app struct {
 	judges  *verifier
 	history *history.Store   // told of every command; nil: nobody
 	told    []history.Record // last
-	strikes []signedStrike
+	strikes []config.SignedStrike
 	trail   *trail
 	archive *logArchive // nil in offline tools
 	log     *slog.Logger

@@ -10,9 +10,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/config"
+	"github.com/prometheus/client_golang/prometheus"
 )
 
 // What a snapshot wrote is adopted whole; another cluster's state, one byte more
@@ -88,7 +88,7 @@ func TestStruckCommand(t *testing.T) {
 		defer a.judges.close()
 		var unfinished string
 		var err, err1 error
-		a.strikes, err = cfg.strikes(c.s.Cluster)
+		a.strikes, err = config.Strikes(cfg, c.s.Cluster)
 		a.trail, unfinished, err1 = openTrail(name)
 		if err := errors.Join(err, err1); err != nil || unfinished != "" {
 			t.Fatalf("%q, %v", unfinished, err)
@@ -122,8 +122,8 @@ func TestStruckCommand(t *testing.T) {
 		t.Errorf("after a process that ended: %q, %v", unfinished, err)
 	}
 	tr.close()
-	for _, bad := range []StrikeConfig{{Command: "12"}, {Command: st.String(), Signatures: []string{"00:11"}}, {Command: st.String(), Signatures: make([]string, maxStrikeSignatures+1)}} {
-		if _, err := (Config{Strikes: []StrikeConfig{bad}}).strikes(c.s.Cluster); err == nil {
+	for _, bad := range []StrikeConfig{{Command: "12"}, {Command: st.String(), Signatures: []string{"00:11"}}, {Command: st.String(), Signatures: make([]string, config.MaxStrikeSignatures+1)}} {
+		if _, err := config.Strikes((Config{Strikes: []StrikeConfig{bad}}), c.s.Cluster); err == nil {
 			t.Errorf("%+v is read", bad)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/consensus"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/config"
 	"github.com/coffer-network/coffer/node/plan"
 )
 
@@ -77,8 +78,8 @@ func (n *attestor) world(ctx context.Context, v *ledger.State) plan.World {
 	caughtUp := inTouch(n.cons.Status()) && n.knowsForeign(ctx, seen, at)
 	w := n.facts(v)
 	w.Self, w.Said, w.Seen, w.CaughtUp, w.Vouched = n.self, n.voice.said, seen, caughtUp, n.cons.Vouched()
-	w.FeeEveryMillis = uint64(n.cfg.FeeEvery.or(defaultFeeEvery).Milliseconds())
-	w.Screened = n.screener().AllowedInflows()
+	w.FeeEveryMillis = uint64(time.Duration(config.WithDefaults(n.cfg).FeeEvery).Milliseconds())
+	w.Screened = n.settings.Screening().AllowedInflows()
 	if v.Opening != nil && v.Opening.Head != (ledger.Hash{}) {
 		if c, ok := n.cons.FlipCertificate(v.Opening.Height); ok {
 			w.Flip = &c

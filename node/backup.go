@@ -52,11 +52,11 @@ func Backup(dir, path string, passphrase []byte, to ...age.Recipient) (BackupHea
 		return BackupHeader{}, err
 	}
 	defer ks.Close()
-	config, err := os.ReadFile(filepath.Join(dir, "node.toml"))
+	file, err := os.ReadFile(filepath.Join(dir, "node.toml"))
 	if err != nil {
 		return BackupHeader{}, fmt.Errorf("read configuration: %w", err)
 	}
-	h, out, err := keybackup.Seal(ks, key, g, config, true, to)
+	h, out, err := keybackup.Seal(ks, key, g, file, true, to)
 	if err != nil {
 		return h, err
 	}

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"filippo.io/age"
-
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/config"
 	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/node/internal/keybackup"
 	"github.com/coffer-network/coffer/tss/keystore"
@@ -64,9 +64,10 @@ func coveredBy(h BackupHeader, to ledger.Hash, file string) covered {
 // backups makes a node's own ones, and knows what they hold.
 type backups struct {
 	*member
-	key   ed25519.PrivateKey
-	keys  *keystore.Keystore
-	aside aside // the loop's alone
+	target func() config.BackupTarget // as node.toml has it now
+	key    ed25519.PrivateKey
+	keys   *keystore.Keystore
+	aside  aside // the loop's alone
 
 	mu      sync.Mutex
 	folder  covered // by backup_to
@@ -77,8 +78,8 @@ type backups struct {
 }
 
 // newBackups reads what an earlier life noted.
-func newBackups(m *member, key ed25519.PrivateKey, keys *keystore.Keystore) *backups {
-	return &backups{member: m, key: key, keys: keys, folder: readCovered(keys, coveredByFolder), command: readCovered(keys, coveredByCommand)}
+func newBackups(m *member, target func() config.BackupTarget, key ed25519.PrivateKey, keys *keystore.Keystore) *backups {
+	return &backups{member: m, target: target, key: key, keys: keys, folder: readCovered(keys, coveredByFolder), command: readCovered(keys, coveredByCommand)}
 }
 
 // madeHere leaves out what came out of a backup, and so is in one.
@@ -97,10 +98,10 @@ func madeHere(ks *keystore.Keystore, ids []keystore.ShareID) (own []keystore.Sha
 
 // mayReport reports whether others may hear that a KeyShare is ready.
 func (b *backups) mayReport(r ledger.ShareReady) bool {
-	to := b.config().BackupTo
+	to := b.target()
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return !to.on() || b.folder.To == to.id() && slices.Contains(b.folder.Shares, keystore.ShareID{Key: r.Key, Epoch: r.Epoch, Try: r.Try})
+	return !to.On() || b.folder.To == to.ID() && slices.Contains(b.folder.Shares, keystore.ShareID{Key: r.Key, Epoch: r.Epoch, Try: r.Try})
 }
 
 // reportable are the KeyShares that others may hear are ready.
@@ -115,8 +116,8 @@ func (b *backups) reportable(ready []ledger.ShareReady) (rs []ledger.ShareReady)
 
 // mayWipe reports whether the KeyShares in force could come back without the old ones.
 func (b *backups) mayWipe() bool {
-	to := b.config().BackupTo
-	if !to.on() {
+	to := b.target()
+	if !to.On() {
 		return true
 	}
 	c, err := b.toCover()
@@ -125,7 +126,7 @@ func (b *backups) mayWipe() bool {
 	if err == nil && len(c.now) == 0 { // nothing here could come back: a member that left wipes what it had
 		return true
 	}
-	return err == nil && b.folder.To == to.id() && !slices.ContainsFunc(c.now, func(id keystore.ShareID) bool { return !slices.Contains(b.folder.Shares, id) })
+	return err == nil && b.folder.To == to.ID() && !slices.ContainsFunc(c.now, func(id keystore.ShareID) bool { return !slices.Contains(b.folder.Shares, id) })
 }
 
 // toCover are the KeyShares made here that belong into a backup.
@@ -170,9 +171,9 @@ func (b *backups) run(ctx context.Context) {
 	var tried, looked time.Time
 	var unseen error // why the newest file is not there, or cannot be looked at
 	for {
-		to := b.config().BackupTo
+		to := b.target()
 		wants, err := b.lookAtBackups(to)
-		if to.on() && !wants && err == nil {
+		if to.On() && !wants && err == nil {
 			if time.Since(looked) > backupGone {
 				looked = time.Now()
 				unseen = b.aside.do(ctx, func() error { _, err := os.Stat(filepath.Join(to.Folder, b.backupFile())); return err })
@@ -229,7 +230,7 @@ func (b *backups) words() string {
 }
 
 // lookAtBackups notes what is in no backup, and reports whether the folder wants a new one.
-func (b *backups) lookAtBackups(to BackupTo) (wants bool, err error) {
+func (b *backups) lookAtBackups(to config.BackupTarget) (wants bool, err error) {
 	c, err := b.toCover()
 	if err != nil {
 		return false, err
@@ -242,7 +243,7 @@ func (b *backups) lookAtBackups(to BackupTo) (wants bool, err error) {
 			b.lacking = append(b.lacking, id)
 		}
 	}
-	if !to.on() {
+	if !to.On() {
 		return false, nil
 	}
 	for _, id := range c.staged {
@@ -251,14 +252,14 @@ func (b *backups) lookAtBackups(to BackupTo) (wants bool, err error) {
 		}
 	}
 	// One more after each flip says which KeyShares are in force: a drill asks for those.
-	return len(c.all()) > 0 && (b.folder.To != to.id() || len(c.now) > 0 && b.folder.Epoch != c.epoch ||
+	return len(c.all()) > 0 && (b.folder.To != to.ID() || len(c.now) > 0 && b.folder.Epoch != c.epoch ||
 		slices.ContainsFunc(c.all(), func(id keystore.ShareID) bool { return !slices.Contains(b.folder.Asked, id) })), nil
 }
 
 // coverNow writes a backup into the folder, opens it with a key that nobody else ever has,
 // and notes what it holds.
-func (b *backups) coverNow(ctx context.Context, to BackupTo) error {
-	all, err := to.recipients()
+func (b *backups) coverNow(ctx context.Context, to config.BackupTarget) error {
+	all, err := to.PublicKeys()
 	if err != nil {
 		return err
 	}
@@ -274,7 +275,7 @@ func (b *backups) coverNow(ctx context.Context, to BackupTo) error {
 	if err != nil {
 		return err
 	}
-	name := backupName(b.self, h.Millis)
+	name := config.BackupName(b.self, h.Millis)
 	err = b.aside.do(ctx, func() error {
 		return keybackup.WriteCheckedFile(filepath.Join(to.Folder, name), out, func(path string) error {
 			_, err := VerifyBackup(path, once)
@@ -284,7 +285,7 @@ func (b *backups) coverNow(ctx context.Context, to BackupTo) error {
 	if err != nil {
 		return err
 	}
-	c := coveredBy(h, to.id(), name)
+	c := coveredBy(h, to.ID(), name)
 	c.Asked = wanted.all()
 	b.mu.Lock()
 	b.folder = c // first: a keystore that takes no note does not fill the folder
@@ -292,7 +293,7 @@ func (b *backups) coverNow(ctx context.Context, to BackupTo) error {
 	if err := noteCovered(b.keys, coveredByFolder, c); err != nil {
 		return err
 	}
-	if why := to.doubt(b.cfg.Dir, b.self); why != "" {
+	if why := to.Warning(b.cfg.Dir, b.self); why != "" {
 		b.log.Warn(why)
 	}
 	b.log.Info("backup written and verified", slog.String("file", filepath.Join(to.Folder, name)), slog.Uint64("epoch", h.Epoch), slog.Int("keyShares", len(c.Shares)))
@@ -331,7 +332,7 @@ func (a *aside) do(ctx context.Context, work func() error) error {
 	}
 }
 
-func (b *backups) noteBackupFailing(to BackupTo, err error) {
+func (b *backups) noteBackupFailing(to config.BackupTarget, err error) {
 	why := ""
 	if err != nil {
 		cause := err // its words alone: around them are names of files that are others with each try

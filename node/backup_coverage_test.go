@@ -13,8 +13,8 @@ import (
 	"testing/synctest"
 
 	"filippo.io/age"
-
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/config"
 	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/node/internal/keybackup"
 	"github.com/coffer-network/coffer/tss"
@@ -27,6 +27,7 @@ type saver struct {
 	*backups
 	t      *testing.T
 	d      deposit
+	to     config.BackupTarget
 	folder string
 	by     *age.X25519Identity
 	log    *bytes.Buffer
@@ -45,7 +46,7 @@ func newSaver(t *testing.T) *saver {
 		t.Fatal(err)
 	}
 	s := &saver{t: t, d: d, folder: filepath.Join(t.TempDir(), "stick"), by: by, log: new(bytes.Buffer)}
-	s.backups = newBackups(&member{self: idOf(key), cfg: testConfig(d.Dirs[0]), log: slog.New(slog.NewTextHandler(s.log, nil))}, key, ks)
+	s.backups = newBackups(&member{self: idOf(key), cfg: testConfig(d.Dirs[0]), log: slog.New(slog.NewTextHandler(s.log, nil))}, func() config.BackupTarget { return s.to }, key, ks)
 	return s
 }
 
@@ -71,14 +72,14 @@ func (s *saver) stage(epoch uint64) ledger.ShareReady {
 // look is one round of the worker.
 func (s *saver) look() error {
 	s.t.Helper()
-	wants, err := s.lookAtBackups(s.cfg.BackupTo)
+	wants, err := s.lookAtBackups(s.to)
 	if err != nil {
 		s.t.Fatal(err)
 	}
 	if wants {
-		err = s.coverNow(s.t.Context(), s.cfg.BackupTo)
-		s.noteBackupFailing(s.cfg.BackupTo, err)
-		if _, err := s.lookAtBackups(s.cfg.BackupTo); err != nil {
+		err = s.coverNow(s.t.Context(), s.to)
+		s.noteBackupFailing(s.to, err)
+		if _, err := s.lookAtBackups(s.to); err != nil {
 			s.t.Fatal(err)
 		}
 	}
@@ -135,7 +136,7 @@ func TestNodeMakesItsOwnBackups(t *testing.T) {
 		t.Errorf("%d key shares in force are in no backup, want the one", n)
 	}
 
-	s.cfg.BackupTo = BackupTo{Folder: s.folder, Recipients: []string{s.by.Recipient().String()}}
+	s.to = config.BackupTarget{Folder: s.folder, Recipients: []string{s.by.Recipient().String()}}
 	if err := s.look(); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("without the folder: %v", err)
 	}
@@ -165,7 +166,7 @@ func TestNodeMakesItsOwnBackups(t *testing.T) {
 	if _ = s.look(); s.newest(1).Epoch != 4 {
 		t.Error("one more file of the same")
 	}
-	if again := newBackups(s.member, s.key, s.keys); !again.mayReport(next) {
+	if again := newBackups(s.member, s.target, s.key, s.keys); !again.mayReport(next) {
 		t.Error("forgotten over a restart")
 	}
 
@@ -181,16 +182,16 @@ func TestNodeMakesItsOwnBackups(t *testing.T) {
 		t.Errorf("after the flip %+v", h)
 	}
 
-	if why := s.cfg.BackupTo.doubt(s.cfg.Dir, s.self); why != "" {
+	if why := s.to.Warning(s.cfg.Dir, s.self); why != "" {
 		t.Errorf("in doubt: %s", why)
 	}
-	if err := os.WriteFile(filepath.Join(s.folder, backupName(idOf(s.d.Keys[1]), 1)), nil, 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(s.folder, config.BackupName(idOf(s.d.Keys[1]), 1)), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if why := s.cfg.BackupTo.doubt(s.cfg.Dir, s.self); !strings.Contains(why, "1 other members") {
+	if why := s.to.Warning(s.cfg.Dir, s.self); !strings.Contains(why, "1 other members") {
 		t.Errorf("another member's backup beside: %q", why)
 	}
-	if err := os.Remove(filepath.Join(s.folder, backupName(idOf(s.d.Keys[1]), 1))); err != nil {
+	if err := os.Remove(filepath.Join(s.folder, config.BackupName(idOf(s.d.Keys[1]), 1))); err != nil {
 		t.Fatal(err)
 	}
 
@@ -198,7 +199,7 @@ func TestNodeMakesItsOwnBackups(t *testing.T) {
 	if s.by, _ = age.GenerateX25519Identity(); s.by == nil {
 		t.Fatal("no identity")
 	}
-	s.cfg.BackupTo.Recipients = []string{s.by.Recipient().String()}
+	s.to.Recipients = []string{s.by.Recipient().String()}
 	if err := s.look(); err != nil || s.newest(3).Epoch != 5 {
 		t.Error(err)
 	}
@@ -207,8 +208,8 @@ func TestNodeMakesItsOwnBackups(t *testing.T) {
 // The loop makes a file at once, and another for one that was taken away.
 func TestBackupThatWasTakenAway(t *testing.T) {
 	s := newSaver(t)
-	s.cfg.BackupTo = BackupTo{Folder: t.TempDir(), Recipients: []string{s.by.Recipient().String()}}
-	s.folder = s.cfg.BackupTo.Folder
+	s.to = config.BackupTarget{Folder: t.TempDir(), Recipients: []string{s.by.Recipient().String()}}
+	s.folder = s.to.Folder
 	before := ""
 	for range 2 {
 		ctx, stop := context.WithCancel(t.Context())
@@ -248,7 +249,7 @@ func TestBackupBeforeAnythingIsInForce(t *testing.T) {
 			t.Fatal(err)
 		}
 		next := s.stage(6)
-		s.cfg.BackupTo = BackupTo{Folder: s.folder, Recipients: []string{s.by.Recipient().String()}}
+		s.to = config.BackupTarget{Folder: s.folder, Recipients: []string{s.by.Recipient().String()}}
 		if err := s.look(); err != nil || !s.mayReport(next) {
 			t.Errorf("%s: %v, ready: %t", what, err, s.mayReport(next))
 			continue
@@ -267,28 +268,6 @@ func TestBackupBeforeAnythingIsInForce(t *testing.T) {
 		if _, err := Restore(file, o, s.by); err != nil {
 			t.Errorf("%s: %v", what, err)
 		}
-	}
-}
-
-func TestBackupToIsChecked(t *testing.T) {
-	secret, err := age.GenerateX25519Identity()
-	if err != nil {
-		t.Fatal(err)
-	}
-	public := secret.Recipient().String()
-	for want, b := range map[string]BackupTo{
-		"":                    {},
-		"absolute path":       {"backups", []string{public}},
-		"recipients is empty": {"/backups", nil},
-		"begin with":          {"/backups", []string{public, secret.String()}},
-	} {
-		err := b.validate()
-		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) || strings.Contains(errors.Join(err, errors.New("")).Error(), "SECRET") {
-			t.Errorf("want %q: %v", want, err)
-		}
-	}
-	if err := (BackupTo{"/backups", []string{public}}).validate(); err != nil {
-		t.Error(err)
 	}
 }
 

@@ -136,7 +136,7 @@ func (b *backups) sealTo(recipient, proof string) error {
 
 // seal packs the backup of a node that runs; all as keybackup.Seal.
 func (b *backups) seal(all bool, to ...age.Recipient) (BackupHeader, []byte, error) {
-	config, err := os.ReadFile(filepath.Join(b.cfg.Dir, "node.toml"))
+	file, err := os.ReadFile(filepath.Join(b.cfg.Dir, "node.toml"))
 	if err != nil {
 		return BackupHeader{}, nil, fmt.Errorf("read configuration: %w", err)
 	}
@@ -144,5 +144,5 @@ func (b *backups) seal(all bool, to ...age.Recipient) (BackupHeader, []byte, err
 	if err != nil {
 		return BackupHeader{}, nil, err
 	}
-	return keybackup.Seal(b.keys, b.key, g, config, all, to)
+	return keybackup.Seal(b.keys, b.key, g, file, all, to)
 }

@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"filippo.io/age"
-
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/apitest"
+	"github.com/coffer-network/coffer/node/internal/config"
 	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
 	"github.com/coffer-network/coffer/tss/keystore"
@@ -34,7 +34,7 @@ func TestBackupOfARunningNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer ks.Close()
-	n := newBackups(&member{cfg: testConfig(dir)}, key, ks)
+	n := newBackups(&member{cfg: testConfig(dir)}, nil, key, ks)
 	serve := func(h http.Handler) (stop func()) {
 		t.Helper()
 		l, err := listenControl(dir)
@@ -59,7 +59,7 @@ func TestBackupOfARunningNode(t *testing.T) {
 	if _, err := VerifyBackup(file, by); err != nil {
 		t.Error(err)
 	}
-	if _, err := n.lookAtBackups(BackupTo{}); err != nil || len(n.lacking) != 0 {
+	if _, err := n.lookAtBackups(config.BackupTarget{}); err != nil || len(n.lacking) != 0 {
 		t.Errorf("the node does not know of the backup: %v, %v", n.lacking, err)
 	}
 	if _, err := Backup(dir, file+"2", []byte("q"), to); !errors.Is(err, keystore.ErrPassphrase) {

@@ -30,109 +30,6 @@ func testConfig(dir string) Config {
 	}
 }
 
-// What is saved is read back, by its owner alone; a key that nobody knows is an
-// error that names it.
-func TestConfigFile(t *testing.T) {
-	dir := t.TempDir()
-	if _, err := LoadConfig(dir); !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("without a file: %v", err)
-	}
-	c := testConfig(dir)
-	if err := c.Save(); err != nil {
-		t.Fatal(err)
-	}
-	info, err := os.Stat(filepath.Join(dir, "node.toml"))
-	if err != nil || info.Mode().Perm() != 0o600 {
-		t.Errorf("mode %v, %v: it may hold a password", info.Mode(), err)
-	}
-	got, err := LoadConfig(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got.Dir != dir || got.API != c.API || got.FeeEvery != c.FeeEvery || len(got.Chains) != 2 || got.Chains[0] != c.Chains[0] || len(got.Prices) != 3 {
-		t.Errorf("read back %+v", got)
-	}
-	text, err := os.ReadFile(filepath.Join(dir, "node.toml"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if strings.Contains(string(text), "backup_to") { // who adds it would have it twice
-		t.Errorf("a setting that is none is written:\n%s", text)
-	}
-	for name, tc := range map[string]struct{ text, names string }{
-		"an unknown key":            {"colour = \"red\"\n" + string(text), "colour"},
-		"an unknown key of a chain": {string(text) + "\n[[chain]]\nname = \"btc\"\nurls = \"x\"\n", "urls"},
-		"the data directory":        {"Dir = \"/tmp\"\n" + string(text), "Dir"},
-		"a misspelt key":            {strings.Replace(string(text), "fee_every", "fee_evry", 1), "fee_evry"},
-		"no duration":               {strings.Replace(string(text), "5s", "often", 1), "(fee_every): expected a duration"},
-		"a negative duration":       {strings.Replace(string(text), "5s", "-5s", 1), "negative"},
-		"another type":              {strings.Replace(string(text), "api = ", "api = 7 # ", 1), "(api): expected text"},
-		"no TOML":                   {"{}", ""},
-		"a doubled key":             {string(text) + "\napi = \"127.0.0.1:1\"\n", ""},
-	} {
-		if err := os.WriteFile(filepath.Join(dir, "node.toml"), []byte(tc.text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := LoadConfig(dir); err == nil || !strings.Contains(err.Error(), tc.names) || !strings.Contains(err.Error(), "node.toml") {
-			t.Errorf("%s: %v", name, err)
-		}
-	}
-}
-
-func TestConfigValidate(t *testing.T) {
-	g, _ := testGenesis(testStart)
-	if err := testConfig("").Validate(g); err != nil {
-		t.Fatal(err)
-	}
-	for name, spoil := range map[string]func(*Config){
-		"a chain without endpoint":     func(c *Config) { c.Chains = c.Chains[:1] },
-		"an endpoint that is none":     func(c *Config) { c.Chains[0].URL = "localhost" },
-		"no endpoint":                  func(c *Config) { c.Chains[0].URL = "" },
-		"two venues":                   func(c *Config) { c.Prices = c.Prices[:2] },
-		"a venue named twice":          func(c *Config) { c.Venues = []string{"kraken", "kraken"} },
-		"a price server named twice":   func(c *Config) { c.Prices = append(c.Prices, c.Prices[0]) },
-		"an unknown venue":             func(c *Config) { c.Venues = []string{"mtgox"} },
-		"a price server in the clear":  func(c *Config) { c.Prices = append(c.Prices, "http://example.org/{asset}") },
-		"a price server by name":       func(c *Config) { c.Prices = append(c.Prices, "http://localhost/{asset}") },
-		"no API listener":              func(c *Config) { c.API = "" },
-		"an API listener without port": func(c *Config) { c.API = "127.0.0.1" },
-		"operators from anywhere":      func(c *Config) { c.Operator = "0.0.0.0:9000" },
-		"operators by another name":    func(c *Config) { c.Operator = "localhost.example.org:9000" },
-		"another protocol for Bitcoin": func(c *Config) { c.Chains[0].URL = "tcp://127.0.0.1:1" },
-		"a cookie beside a password":   func(c *Config) { c.Chains[0].Cookie = "/c" },
-		"a cookie for Ethereum":        func(c *Config) { c.Chains[1].Cookie = "/c" },
-		"a proxy by name":              func(c *Config) { c.Proxies = []string{"localhost"} },
-		"operators without port":       func(c *Config) { c.Operator = "127.0.0.1" },
-	} {
-		c := testConfig("")
-		if spoil(&c); c.Validate(g) == nil {
-			t.Errorf("%s: accepted", name)
-		}
-	}
-	c := testConfig("")
-	c.Prices, c.Venues = nil, []string{"coinbase", "kraken", "bitstamp"}
-	if err := c.Validate(g); err != nil {
-		t.Errorf("three public venues: %v", err)
-	}
-	usdc := g
-	usdc.Assets = append(slices.Clone(g.Assets), ledger.AssetParam{ID: "usdc.eth", Symbol: "USDC"})
-	if err := c.Validate(usdc); err == nil || !strings.Contains(err.Error(), "usdc.eth") || !strings.Contains(err.Error(), "gemini") {
-		t.Errorf("an asset that two of three venues list: %v", err)
-	}
-	c.Venues = example().Venues
-	for _, symbol := range []string{"ICP", "SOL", "USDC"} {
-		usdc.Assets = append(usdc.Assets, ledger.AssetParam{ID: symbol, Symbol: symbol})
-	}
-	if err := c.Validate(usdc); err != nil {
-		t.Errorf("the venues of a new node: %v", err)
-	}
-	c = testConfig("")
-	c.Operator = "127.0.0.1:9000"
-	if err := c.Validate(g); err != nil {
-		t.Errorf("operators on loopback: %v", err)
-	}
-}
-
 // A node that cannot open what it must not lose says why, and leaves nothing
 // behind: no port, no half-open store.
 func TestOpenRefusals(t *testing.T) {
@@ -300,5 +197,39 @@ func TestGenesisFile(t *testing.T) {
 	}
 	if err := SaveGenesis(dir, bad); err == nil {
 		t.Error("saved an invalid genesis")
+	}
+}
+
+// What Open refuses, the check refuses before it, and the other way round.
+func TestCheckSaysWhatTheStartSays(t *testing.T) {
+	g, keys := testGenesis(testStart)
+	dir := datadirtest.Dir(t, keys[0], "p")
+	stranger := datadirtest.Dir(t, ed25519.NewKeyFromSeed(seedOf("stranger", 0)), "p")
+	for name, spoil := range map[string]func(*Config, *ledger.Genesis){
+		"nothing":                        func(*Config, *ledger.Genesis) {},
+		"a listen address that is none":  func(c *Config, _ *ledger.Genesis) { c.Listen = "127.0.0.1:7105" },
+		"a port beyond the last":         func(c *Config, _ *ledger.Genesis) { c.API = "127.0.0.1:99999" },
+		"a web socket for Ethereum":      func(c *Config, _ *ledger.Genesis) { c.Chains[1].URL = "ws://127.0.0.1:1" },
+		"a web socket for Bitcoin":       func(c *Config, _ *ledger.Genesis) { c.Chains[0].URL = "ws://127.0.0.1:1" },
+		"a network nobody knows":         func(_ *Config, g *ledger.Genesis) { g.Chains[0].CAIP2 = "bip122:00000000000000000000000000000001" },
+		"a chain id in another spelling": func(_ *Config, g *ledger.Genesis) { g.Chains[1].CAIP2 = "eip155:0x539" },
+		"an identity without a seat":     func(c *Config, _ *ledger.Genesis) { c.Dir = stranger },
+	} {
+		c, of := testConfig(dir), g
+		of.Chains = slices.Clone(g.Chains)
+		spoil(&c, &of)
+		_, checked := c.Check(of)
+		n, started := Open(c, of, []byte("p"), quietLog)
+		if started == nil {
+			started = n.Close()
+		}
+		if (checked == nil) != (started == nil) || (checked == nil) != (name == "nothing") {
+			t.Errorf("%s: the check says %v, the start %v", name, checked, started)
+		}
+	}
+	c := testConfig(dir)
+	c.Listen, c.MetricsToken = "/ip4/127.0.0.1/tcp/7999", filepath.Join(dir, "none")
+	if notes, err := c.Check(g); err != nil || len(notes) != 2 || !strings.Contains(notes[0], "metrics_token_file") || !strings.Contains(notes[1], "4101") {
+		t.Errorf("another port than the genesis names, and no token: %q, %v", notes, err)
 	}
 }

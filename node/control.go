@@ -12,6 +12,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/internal/config"
 	"github.com/coffer-network/coffer/node/internal/localsocket"
 	"github.com/coffer-network/coffer/node/plan"
 )
@@ -68,4 +69,9 @@ func listenControl(dir string) (net.Listener, error) {
 		return nil, errors.Join(err, l.Close())
 	}
 	return l, nil
+}
+
+// Ready returns what this node lacks in order to vote for a new chain or asset, or nil.
+func (n *backend) Ready(ctx context.Context, a ledger.Addition) error {
+	return config.Ready(ctx, n.settings.Config(), n.View(), a)
 }

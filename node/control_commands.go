@@ -8,10 +8,12 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/url"
 	"path/filepath"
 	"strconv"
 
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/internal/config"
 	"github.com/coffer-network/coffer/node/internal/localsocket"
 )
 
@@ -22,7 +24,7 @@ import (
 type order func(*http.Request) (any, error)
 
 // controlled serves the control socket.
-func controlled(rest http.Handler, backups *backups, settings *settings, stops *stops, observer *observer) http.Handler {
+func controlled(rest http.Handler, backups *backups, settings *config.Live, stops *stops, observer *observer) http.Handler {
 	orders := map[string]order{
 		"/backed-up":   func(*http.Request) (any, error) { return struct{}{}, backups.backedUp() },
 		"/reload":      func(r *http.Request) (any, error) { return settings.Reload(r.Context()) },
@@ -94,4 +96,14 @@ func giveOrder(ctx context.Context, dir, path string, out any) error {
 		return fmt.Errorf("the node responded with %s", a.Status)
 	}
 	return errors.New(no.Why)
+}
+
+// Reload has the node that runs in dir take its node.toml anew.
+func Reload(ctx context.Context, dir string) (r Reloaded, err error) {
+	return r, giveOrder(ctx, dir, "/reload", &r)
+}
+
+// Rescan has the node that runs in dir read a chain's blocks once more, down to a height.
+func Rescan(ctx context.Context, dir, chain string, height uint64) error {
+	return giveOrder(ctx, dir, fmt.Sprintf("/rescan/%s/%d", url.PathEscape(chain), height), &struct{}{})
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/config"
 	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/tss/keystore"
@@ -23,7 +24,7 @@ func (c *cluster) keeper(i int) *keeper {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	return newKeeper(m, keeperNeeds{keys: ks, sessions: newSessions(m), backups: newBackups(m, c.keys[i], ks), restored: r})
+	return newKeeper(m, keeperNeeds{keys: ks, sessions: newSessions(m), backups: newBackups(m, func() config.BackupTarget { return config.BackupTarget{} }, c.keys[i], ks), restored: r})
 }
 
 // show has n's ledger stand at v from now on, as after a snapshot was taken over.

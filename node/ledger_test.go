@@ -7,6 +7,7 @@ import (
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/node/internal/adapters"
 	"github.com/coffer-network/coffer/node/plan/plantest"
 	"github.com/decred/dcrd/dcrec/secp256k1/v4"
 	"github.com/decred/dcrd/dcrec/secp256k1/v4/ecdsa"
@@ -77,7 +78,7 @@ func testChains(t testing.TB, g ledger.Genesis) map[string]chains.Chain {
 	t.Helper()
 	out := map[string]chains.Chain{}
 	for _, p := range g.Chains {
-		ch, err := newChain(ChainConfig{Name: p.Name, URL: "http://127.0.0.1:1"}, p, g.Assets)
+		ch, err := adapters.Open(adapters.Endpoint{Name: p.Name, URL: "http://127.0.0.1:1"}, p, g.Assets)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/config"
 	"github.com/coffer-network/coffer/node/internal/logarchive"
 )
 
@@ -109,6 +110,6 @@ func (a *logArchive) ReadEncoded(from uint64) ([]byte, error) {
 // archiveBudget returns how many bytes the log archive may take, given that it takes used now.
 func (r *room) archiveBudget(used int64) int64 {
 	limits := r.limits.Load()
-	spare := int64(min(r.bytes.Load(), 1<<62)) - int64(limits.LowMiB+archiveMarginMiB)*mib
-	return min(int64(limits.LogMiB)*mib, used+spare)
+	spare := int64(min(r.bytes.Load(), 1<<62)) - int64(limits.LowMiB+archiveMarginMiB)*config.MiB
+	return min(int64(limits.LogMiB)*config.MiB, used+spare)
 }

@@ -10,12 +10,12 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/apitest"
+	"github.com/coffer-network/coffer/node/internal/config"
 	"github.com/coffer-network/coffer/node/internal/logarchive"
+	"github.com/prometheus/client_golang/prometheus"
 )
 
 type fixedCertificates struct{ newest, strong ledger.Certificate }
@@ -81,11 +81,11 @@ func TestLogArchiveBeginsWhenGuardiansAreNamed(t *testing.T) {
 	n.state.Params.Guardians = []string{"guardian"}
 	reader := n.state.Frozen().View()
 	from := reader.Height + 1
-	strike := signedStrike{Strike: ledger.Strike{Cluster: reader.Cluster, Height: from, Command: sha256.Sum256([]byte("struck"))}}
+	strike := config.SignedStrike{Strike: ledger.Strike{Cluster: reader.Cluster, Height: from, Command: sha256.Sum256([]byte("struck"))}}
 	for _, k := range n.cluster.keys {
-		strike.sigs = append(strike.sigs, strike.Sign(k))
+		strike.Signatures = append(strike.Signatures, strike.Sign(k))
 	}
-	n.strikes = []signedStrike{strike}
+	n.strikes = []config.SignedStrike{strike}
 	n.apply("struck", 3)
 	certs := fixedCertificates{newest: n.apply("certified", 3)}
 	n.apply("uncertified", 0)
@@ -150,9 +150,9 @@ func TestLogArchiveShrinksBeforeTheDiskIsLow(t *testing.T) {
 	disk := &room{}
 	disk.limit(DiskLimits{LowMiB: 1000, LogMiB: 500})
 	for freeMiB, wantMiB := range map[uint64]int64{100_000: 500, 1300: 444, 1100: 244} {
-		disk.bytes.Store(freeMiB * mib)
-		if got := disk.archiveBudget(400 * mib); got != wantMiB*mib {
-			t.Errorf("with %d MiB free, the budget is %d MiB, want %d", freeMiB, got/mib, wantMiB)
+		disk.bytes.Store(freeMiB * config.MiB)
+		if got := disk.archiveBudget(400 * config.MiB); got != wantMiB*config.MiB {
+			t.Errorf("with %d MiB free, the budget is %d MiB, want %d", freeMiB, got/config.MiB, wantMiB)
 		}
 	}
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/history"
+	"github.com/coffer-network/coffer/node/internal/config"
 	"github.com/coffer-network/coffer/node/plan"
 	"github.com/prometheus/client_golang/prometheus"
 )
@@ -49,7 +50,7 @@ type delegate struct {
 
 	dir     string
 	entries malice.Log
-	strikes []signedStrike
+	strikes []config.SignedStrike
 }
 
 // memoryStore is a PromiseStore and MarkStore.
@@ -611,14 +612,14 @@ func TestErrorOfReleasePays(t *testing.T) {
 		}
 		cmd := c.Intent(w, borrow(c, "1000000000"))
 		st := ledger.Strike{Cluster: c.s.Cluster, Height: c.s.Height + 1, Command: sha256.Sum256(ledger.Marshal(cmd))}
-		error := signedStrike{Strike: st}
+		error := config.SignedStrike{Strike: st}
 		for _, k := range c.keys {
-			error.sigs = append(error.sigs, st.Sign(k))
+			error.Signatures = append(error.Signatures, st.Sign(k))
 		}
 		wrong := l.members[1:3]
 		for _, d := range wrong { // their program has the error from the start on
 			l.stop(d)
-			d.strikes = []signedStrike{error}
+			d.strikes = []config.SignedStrike{error}
 			l.start(d)
 			l.until("back", func() bool { return d.cons.Height() == c.s.Height })
 		}

@@ -2,12 +2,11 @@ package node
 
 import (
 	"log/slog"
-	"sync"
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/config"
 	"github.com/coffer-network/coffer/node/internal/metrics"
-	"github.com/coffer-network/coffer/node/internal/policy"
 	"github.com/coffer-network/coffer/node/internal/worker"
 )
 
@@ -20,34 +19,12 @@ type member struct {
 	metrics *metrics.Counters
 	proof   worker.Proof
 
-	setMu     sync.RWMutex // over what a reload replaces: the live keys of cfg, chains, screening
-	cfg       Config       // read what may change by config
-	chains    map[string]chains.Chain
-	screening *policy.Screening // nil: none
+	cfg      Config // as at the start, with the name from the genesis; a reload does not change it
+	settings *config.Live
 }
 
 // View is the applied ledger as of now.
 func (n *member) View() *ledger.State { v, _ := n.app.now(); return v }
-
-// config are the settings as they are now.
-func (n *member) config() Config {
-	n.setMu.RLock()
-	defer n.setMu.RUnlock()
-	return n.cfg
-}
-
-func (n *member) chain(name string) (chains.Chain, bool) {
-	n.setMu.RLock()
-	defer n.setMu.RUnlock()
-	c, ok := n.chains[name]
-	return c, ok
-}
-
-func (n *member) screener() *policy.Screening {
-	n.setMu.RLock()
-	defer n.setMu.RUnlock()
-	return n.screening
-}
 
 // name returns a member's name for messages.
 func (n *member) name(m ledger.MemberID) string { return worker.Name(n.View(), m) }
@@ -62,3 +39,8 @@ func (w workerView) Metrics() *metrics.Counters              { return w.metrics 
 func (w workerView) Watch() (*ledger.State, <-chan struct{}) { return w.app.now() }
 func (w workerView) Chain(name string) (chains.Chain, bool)  { return w.chain(name) }
 func (w workerView) Proof() worker.Proof                     { return w.proof }
+
+func (n *member) chain(name string) (chains.Chain, bool) {
+	c, ok := n.settings.Chains()[name]
+	return c, ok
+}

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"crypto/ed25519"
 	"errors"
@@ -16,16 +15,15 @@ import (
 	"sync"
 	"time"
 
-	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/consensus"
 	"github.com/coffer-network/coffer/consensus/raftlog"
 	"github.com/coffer-network/coffer/internal/mishap"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/history"
+	"github.com/coffer-network/coffer/node/internal/config"
 	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/node/internal/metrics"
-	"github.com/coffer-network/coffer/node/internal/policy"
 	"github.com/coffer-network/coffer/node/internal/recovery"
 	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/p2p"
@@ -54,7 +52,6 @@ type Node struct {
 
 	signer   *signer
 	attestor *attestor
-	settings *settings
 	seats    *seats
 	stops    *stops
 	figures  figures // what metrics need to have seen before
@@ -74,13 +71,14 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 	}
 	n := &Node{
 		backend: backend{
-			member:  member{log: log, cfg: cfg, chains: map[string]chains.Chain{}, screening: policy.NewScreening(cfg.Screen)},
+			member:  member{log: log, cfg: cfg},
 			started: time.Now(),
 		},
 		reg: prometheus.NewRegistry(),
 	}
+	tuned := config.WithDefaults(cfg)
 	n.metrics = metrics.New(n.reg, signerChecks...)
-	if n.liar, err = cfg.traitor(g); err != nil {
+	if n.liar, err = config.TraitorOf(cfg, g); err != nil {
 		return nil, err
 	}
 	defer func() {
@@ -110,11 +108,11 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 	if n.restored, err = newRestored(&n.member, n.keys); err != nil {
 		return nil, err
 	}
-	n.backups = newBackups(&n.member, n.key, n.keys)
+	n.backups = newBackups(&n.member, func() config.BackupTarget { return config.BackupTarget(n.settings.Config().BackupTo) }, n.key, n.keys)
 	n.self = ledger.MemberID(n.key.Public().(ed25519.PublicKey))
 	if seat := g.Epoch.Seat(n.self); seat >= 0 {
 		n.cfg.Name = g.Epoch.Members[seat].Name
-	} else if err := cfg.seatless(n.self); err != nil {
+	} else if err := config.CheckSeatless(cfg, n.self); err != nil {
 		return nil, err
 	}
 	n.log = log.With(slog.String("node", n.cfg.Name))
@@ -124,21 +122,22 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 	}
 	n.history = history.Open(history.Config{
 		Dir: filepath.Join(cfg.Dir, "history"), Cluster: n.app.state.Cluster, Log: n.log, Failed: n.metrics.HistoryFailed,
-	}.Keep(cmp.Or(cfg.HistoryMiB, defaultHistoryMiB)))
+	}.Keep(tuned.HistoryMiB))
 	n.app.history, n.app.log = n.history, n.log
 	n.app.archive = &logArchive{dir: filepath.Join(cfg.Dir, "log-archive"), view: n.View, log: n.log}
-	if n.app.strikes, err = cfg.strikes(n.app.state.Cluster); err != nil {
+	if n.app.strikes, err = config.Strikes(cfg, n.app.state.Cluster); err != nil {
 		return nil, err
 	}
-	if n.chains, err = cfg.openChains(g); err != nil {
+	users := config.Users{Member: workerView{&n.member}, History: n.history, LimitDisk: func(l DiskLimits) { n.room.limit(l) }}
+	if n.settings, err = config.NewLive(cfg, g, users); err != nil {
 		return nil, err
 	}
 	var genesis []ledger.MemberID
 	for _, m := range g.Epoch.Members {
 		genesis = append(genesis, m.ID)
 	}
-	peers := cfg.planPeers(n.app.state, nil, nil)
-	if n.peers, err = p2p.New(p2p.Config{Key: n.key, Listen: cfg.Listen, Peers: peers, AliveAfter: time.Duration(cfg.AliveAfter.or(defaultAliveAfter)), Agent: ThisRelease().agent(), Log: n.log}); err != nil {
+	peers := configuredPeers(cfg, n.app.state, nil, nil)
+	if n.peers, err = p2p.New(p2p.Config{Key: n.key, Listen: cfg.Listen, Peers: peers, AliveAfter: time.Duration(tuned.AliveAfter), Agent: ThisRelease().agent(), Log: n.log}); err != nil {
 		return nil, err
 	}
 	n.programs = programs{n.self, n.peers}
@@ -159,7 +158,7 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 	failures.watch(n.reg)
 	n.tss, err = tss.New(tss.Config{
 		Identity: n.key, Cluster: n.app.state.Cluster, Keystore: n.keys, Log: n.log, Failures: failures,
-		Transport: sessionTransport(n.liar, n.peers), OnJoin: n.sessions.onJoin, JoinWait: time.Duration(cfg.JoinWait.or(defaultJoinWait)), SilenceMin: time.Duration(cfg.Silence.or(defaultSilence)),
+		Transport: sessionTransport(n.liar, n.peers), OnJoin: n.sessions.onJoin, JoinWait: time.Duration(tuned.JoinWait), SilenceMin: time.Duration(tuned.Silence),
 		// In a second try every member has to make its pre-parameters first, some in
 		// 10 s and others in a minute where many share the cores.
 		KeygenJoinWait: 2 * time.Minute,
@@ -195,9 +194,7 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 	if err != nil {
 		return nil, err
 	}
-	if n.settings, err = newSettings(&n.member, cfg, g, n.history, n.room); err != nil {
-		return nil, err
-	}
+	raftTimeout := time.Duration(tuned.RaftMillis) * time.Millisecond
 	cons, err := consensus.New(infiltrated(n, consensus.Config{
 		Self: n.self, Cluster: n.app.state.Cluster, Genesis: genesis, Dir: filepath.Join(cfg.Dir, "raft"),
 		App: n.app, Log: n.raft, Stream: n.peers.Raft(),
@@ -211,7 +208,7 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 		SignComplaint: func(x consensus.Complaint) ledger.MemberSig { return consensus.SignComplaint(n.key, x) },
 		Alive:         func(m ledger.MemberID) bool { return n.peers.Alive(p2p.ID(m)) },
 		MayVote:       func() bool { is, _ := n.restored.learner(); return !is }, Knows: n.programs.know,
-		Clock: mishap.Now, Settings: cfg.settings(), Logger: n.log,
+		Clock: mishap.Now, Settings: consensus.Settings{HeartbeatTimeout: raftTimeout, ElectionTimeout: raftTimeout}, Logger: n.log,
 	}))
 	if err != nil {
 		return nil, err
@@ -303,9 +300,9 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 	work = append(work,
 		func(ctx context.Context) {
-			n.settings.followListed(ctx, func(name string) {
+			n.settings.FollowListed(ctx, func(name string) {
 				n.wg.Go(func() {
-					n.settings.anew(ctx, "chain "+name, func(ctx context.Context) {
+					n.settings.Restarting(ctx, "chain "+name, func(ctx context.Context) {
 						n.observer.forget(name)
 						n.signer.forgetFence(name)
 						n.observer.follow(ctx, name)
@@ -316,9 +313,9 @@ func (n *Node) Run(ctx context.Context) error {
 		func(ctx context.Context) { n.app.archive.run(ctx, n.cons, n.room) },
 		func(ctx context.Context) { n.observer.announceHints(ctx, n.peers) },
 		func(ctx context.Context) { n.figures.watch(ctx, &n.member, n.cons.Leader) },
-		func(ctx context.Context) { n.settings.anew(ctx, "venues", n.oracle.watch) },
+		func(ctx context.Context) { n.settings.Restarting(ctx, "venues", n.oracle.watch) },
 		func(ctx context.Context) {
-			n.settings.anew(ctx, "alerts", func(ctx context.Context) { n.settings.alerter().Run(ctx) })
+			n.settings.Restarting(ctx, "alerts", func(ctx context.Context) { n.settings.Alerts().Run(ctx) })
 		})
 	for _, w := range work {
 		n.wg.Add(1)
@@ -343,7 +340,7 @@ func (n *Node) Run(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		scraper, err := n.config().metricsToken()
+		scraper, err := config.MetricsToken(n.cfg)
 		if err != nil { // a member is not to be missing for want of its metrics
 			n.log.Error("cannot read the metrics token: only the operator token can access /metrics", slog.Any("err", err))
 		}
@@ -356,7 +353,7 @@ func (n *Node) Run(ctx context.Context) error {
 	select {
 	case <-ctx.Done():
 	case <-n.cons.Done():
-		err = recovery.WithRemedy(n.cons.Err(), n.config().Dir)
+		err = recovery.WithRemedy(n.cons.Err(), n.cfg.Dir)
 	}
 	stop, done := context.WithTimeout(context.Background(), 5*time.Second)
 	defer done()
@@ -391,7 +388,7 @@ func (n *Node) serve(l net.Listener, h http.Handler) *http.Server {
 // ReloadAt takes node.toml anew with each signal, until ctx ends. Who sent it reads in the
 // log what came of it.
 func (n *Node) ReloadAt(ctx context.Context, signals <-chan os.Signal) {
-	n.settings.reloadAt(ctx, signals)
+	n.settings.ReloadAt(ctx, signals)
 }
 
 // Close releases what Open took. Safe after a failed Open.

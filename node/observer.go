@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -221,11 +220,6 @@ func newestAsk(asks map[string]ledger.GasAsk) (millis uint64) {
 	return millis
 }
 
-// Rescan has the node that runs in dir read a chain's blocks once more, down to a height.
-func Rescan(ctx context.Context, dir, chain string, height uint64) error {
-	return giveOrder(ctx, dir, fmt.Sprintf("/rescan/%s/%d", url.PathEscape(chain), height), &struct{}{})
-}
-
 // rescan has this member look at a chain's blocks once more, down to a height,
 // for coins that arrived more than 144 blocks before their address was
 // registered, or that were missed. They count when a quorum of members says the
@@ -418,7 +412,7 @@ const (
 // not counted, again and again until they are let in.
 func (n *observer) screen(ctx context.Context) {
 	for worker.Sleep(ctx, screenEvery) {
-		by := n.screener()
+		by := n.settings.Screening()
 		if by == nil {
 			continue
 		}

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"maps"
 	"math/rand/v2"
-	"net/http"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -15,13 +14,13 @@ import (
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/node/internal/config"
 	"github.com/coffer-network/coffer/node/internal/metrics"
 	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/venues"
 )
 
 const (
-	minVenues = 3
 	// oracleEvery leaves a round of 15 s several chances. Up to a second is added by chance, or
 	// of two nodes behind one address always the same one would be asked to wait.
 	oracleEvery  = 3 * time.Second
@@ -30,59 +29,9 @@ const (
 	venueJumpBps = 500
 )
 
-// venue is one place that says what an asset costs in US dollars.
-type venue interface {
-	Name() string
-	Lists(symbol string) bool
-	Expect(symbols []string)
-	Quote(ctx context.Context, symbol string, now time.Time) (venues.Quote, error)
-}
-
-// openVenues are the configured ones: public ones first.
-func openVenues(c Config, client *http.Client) ([]venue, error) {
-	var vs []venue
-	known := map[string]bool{}
-	add := func(as string, v *venues.Venue, err error) error {
-		if err == nil && known[as] {
-			err = fmt.Errorf("venue %s is listed twice, so its price would count twice", v.Name())
-		}
-		if err == nil {
-			known[as] = true
-			vs = append(vs, v)
-		}
-		return err
-	}
-	for _, name := range c.Venues {
-		v, err := venues.Public(name, client)
-		if err := add(name, v, err); err != nil {
-			return nil, err
-		}
-	}
-	for i, u := range c.Prices {
-		v, err := venues.Server(u, client)
-		if err := add(u, v, err); err != nil {
-			return nil, fmt.Errorf("prices: %w", err)
-		}
-		for _, other := range vs[:len(vs)-1] {
-			if other.Name() == v.Name() {
-				vs[len(vs)-1] = named{v, fmt.Sprintf("%s #%d", v.Name(), i+1)}
-			}
-		}
-	}
-	return vs, nil
-}
-
-// named is one of several price servers of a host.
-type named struct {
-	venue
-	name string
-}
-
-func (n named) Name() string { return n.name }
-
 // feed is this node's own view of prices.
 type feed struct {
-	venues  []venue
+	venues  []config.Venue
 	log     *slog.Logger
 	metrics *metrics.Counters
 	last    map[[2]string]fixed.Int // venue, symbol: its last good answer
@@ -113,8 +62,8 @@ func (n *oracle) newest() map[string]ledger.PriceReport {
 func (n *oracle) watch(ctx context.Context) {
 	client := venues.Client()
 	defer client.CloseIdleConnections()
-	cfg := n.config()
-	vs, err := openVenues(cfg, client)
+	cfg := n.settings.Config()
+	vs, err := config.OpenVenues(cfg, client)
 	if err != nil { // Validate refused it before
 		n.log.Error("cannot set up the price venues", slog.Any("err", err))
 		return
@@ -197,8 +146,8 @@ func (f feed) median(ctx context.Context, symbol string, now time.Time) (venues.
 			f.note(a.venue, symbol, a.Quote)
 		}
 	}
-	if len(qs) < minVenues {
-		return venues.Quote{}, errors.Join(fmt.Errorf("only %d price venues responded, but %d are needed", len(qs), minVenues), bad)
+	if len(qs) < config.MinVenues {
+		return venues.Quote{}, errors.Join(fmt.Errorf("only %d price venues responded, but %d are needed", len(qs), config.MinVenues), bad)
 	}
 	slices.SortFunc(qs, func(a, b venues.Quote) int { return a.Price.Cmp(b.Price) })
 	return qs[(len(qs)-1)/2], nil

@@ -45,17 +45,6 @@ func TestLocalLimits(t *testing.T) {
 	if why := n.refuses(t.Context(), c.s, j); why != "" || len(n.refusals) != 0 {
 		t.Errorf("refused: %q, %v", why, n.refusals)
 	}
-	for text, cfg := range map[string]Config{
-		"not listed":          {Limits: []policy.Limit{{Asset: "doge", Hour: "1"}}},
-		"set at least one of": {Limits: []policy.Limit{{Asset: "btc"}}},
-		`"one"`:               {Limits: []policy.Limit{{Asset: "btc", Hour: "one"}}},
-		"a loopback address":  {Screen: "http://screen.example.org"},
-		"http or https":       {Screen: "ftp://127.0.0.1"},
-	} {
-		if err := cfg.validatePolicy(c.s.Listing); err == nil || !strings.Contains(err.Error(), text) {
-			t.Errorf("%+v: %v", cfg, err)
-		}
-	}
 }
 
 // Row 50 of the fault table: the screening is down. The deposit is not attested,

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/internal/config"
 	"github.com/coffer-network/coffer/node/venues"
 )
 
@@ -36,7 +37,7 @@ func TestPriceSourcesReportHealthWithoutAddresses(t *testing.T) {
 
 func TestPriceSourcesFollowTheLatestRequest(t *testing.T) {
 	c := Config{Venues: []string{"kraken"}, Prices: []string{"http://127.0.0.1:1/{asset}"}}
-	opened, err := openVenues(c, http.DefaultClient)
+	opened, err := config.OpenVenues(c, http.DefaultClient)
 	if err != nil || len(opened) != 2 || opened[0].Name() != "kraken" {
 		t.Fatalf("public venues must come first: %v (error: %v)", opened, err)
 	}

@@ -1,12 +1,10 @@
 package node
 
 import (
-	"cmp"
-
-	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/config"
 	"github.com/coffer-network/coffer/node/internal/recovery"
+	"github.com/prometheus/client_golang/prometheus"
 )
 
 // Package recovery defines and documents the types and errors of repairs and disaster recovery.
@@ -81,11 +79,11 @@ func openStopped(dir string, passphrase []byte) (*recovery.StoppedNode, error) {
 		if err != nil {
 			return recovery.Ledger{}, err
 		}
-		a.strikes, err = cfg.strikes(a.state.Cluster)
+		a.strikes, err = config.Strikes(cfg, a.state.Cluster)
 		return recovery.Ledger{App: a, State: func() *ledger.State { return a.state }, Publish: a.publish}, err
 	}
 	return recovery.Open(dir, passphrase, recovery.Config{
-		Genesis: g, Checkpoints: cfg.Checkpoints, HistoryMiB: cmp.Or(cfg.HistoryMiB, defaultHistoryMiB),
+		Genesis: g, Checkpoints: cfg.Checkpoints, HistoryMiB: config.WithDefaults(cfg).HistoryMiB,
 		RaftAddress: raftAddress, NewLedger: newLedger,
 	})
 }

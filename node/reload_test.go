@@ -99,7 +99,7 @@ func TestReload(t *testing.T) {
 		if r, err := Reload(ctx, dir); err == nil || !strings.Contains(err.Error(), tc.says) {
 			t.Errorf("taken: %s: %+v, %v", what, r, err)
 		}
-		if now := n.config(); len(now.Limits) != 0 || now.Prices[0] != cfg.Prices[0] {
+		if now := n.settings.Config(); len(now.Limits) != 0 || now.Prices[0] != cfg.Prices[0] {
 			t.Errorf("%s: something of a wrong file was taken: %+v", what, now)
 		}
 	}
@@ -110,7 +110,7 @@ func TestReload(t *testing.T) {
 	if err != nil || !slices.Equal(r.Changed, []string{"chain", "prices", "limit", "log_level"}) || len(r.Endpoints) != 2 || r.Endpoints[0].Error == "" {
 		t.Fatalf("%+v, %v", r, err)
 	}
-	now := n.config()
+	now := n.settings.Config()
 	if btc2, _ := n.chain("btc"); len(now.Limits) != 1 || now.Limits[0].Single != "5" || btc2 == btc {
 		t.Errorf("not taken: %+v", now)
 	}
@@ -128,23 +128,4 @@ func TestReload(t *testing.T) {
 	write(good)
 	hup <- syscall.SIGHUP
 	await(t, "the signal", func() bool { return !n.log.Enabled(ctx, slog.LevelDebug) })
-}
-
-func TestLogSettings(t *testing.T) {
-	c := Config{LogFormat: "json", LogLevel: "warn"}
-	var b bytes.Buffer
-	l := c.NewLog(&b, false)
-	l.Info("quiet")
-	l.Warn("loud", slog.Int("n", 1))
-	if !strings.HasPrefix(b.String(), "{") || strings.Contains(b.String(), "quiet") || !strings.Contains(b.String(), `"msg":"loud","n":1`) {
-		t.Errorf("%s", b.String())
-	}
-	if c := (Config{}); !c.NewLog(&b, true).Enabled(t.Context(), slog.LevelDebug) || c.Level != nil {
-		t.Error("debug is not for the whole life")
-	}
-	for _, c := range []Config{{LogFormat: "xml"}, {LogLevel: "loud"}} {
-		if c.validateLog() == nil {
-			t.Errorf("%+v is taken", c)
-		}
-	}
 }

@@ -8,53 +8,8 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/consensus"
-	"github.com/coffer-network/coffer/node/internal/logarchive"
+	"github.com/coffer-network/coffer/node/internal/config"
 )
-
-// DiskLimits are when this node's disk takes no more commands of clients (spec:
-// consensus §9). They can be low and not off: a node whose disk is full ends.
-type DiskLimits struct {
-	LowMiB  int      `toml:"low_mib"`           // free of the data directory; below, clients of this node are refused; default 2048
-	FullMiB int      `toml:"full_mib"`          // below, as leader it orders attestations only, whoever sends the rest; default 512
-	SyncP99 Duration `toml:"sync_p99"`          // of the raft log over ten seconds; above, as with both; default 200 ms, at most 10 s
-	LogMiB  int      `toml:"log_mib,omitempty"` // the most that the log archive for guardians may take; default 2048
-}
-
-const mib = 1 << 20
-
-func (l DiskLimits) orDefault() DiskLimits {
-	if l.LowMiB == 0 {
-		l.LowMiB = 2048
-	}
-	if l.FullMiB == 0 {
-		l.FullMiB = min(512, l.LowMiB)
-	}
-	if l.LogMiB == 0 {
-		l.LogMiB = logarchive.DefaultMiB
-	}
-	l.SyncP99 = Duration(l.SyncP99.or(200 * time.Millisecond))
-	return l
-}
-
-func (l DiskLimits) validate() error {
-	l = l.orDefault()
-	switch {
-	case l.FullMiB < 1 || l.LowMiB < l.FullMiB || l.LowMiB > mib: // a TiB
-		return fmt.Errorf("disk: low_mib is %d and full_mib is %d, but they must satisfy 1 ≤ full_mib ≤ low_mib ≤ %d", l.LowMiB, l.FullMiB, mib)
-	case l.SyncP99 < Duration(time.Millisecond) || l.SyncP99 > Duration(10*time.Second):
-		return fmt.Errorf("disk: sync_p99 is %s, but must be between 1ms and 10s", time.Duration(l.SyncP99))
-	case l.LogMiB < logarchive.MinMiB || l.LogMiB > mib:
-		return fmt.Errorf("disk: log_mib is %d, but must be between %d and %d", l.LogMiB, logarchive.MinMiB, mib)
-	}
-	return nil
-}
-
-// String says them in words, for --check.
-func (l DiskLimits) String() string {
-	l = l.orDefault()
-	return fmt.Sprintf("client requests are rejected below %d MiB of free space; as leader, the node accepts only attestations below %d MiB; both apply while 1%% of writes take more than %s",
-		l.LowMiB, l.FullMiB, time.Duration(l.SyncP99))
-}
 
 // room knows whether the disk takes more. It looks once a second; what is asked
 // of it between costs nothing.
@@ -80,7 +35,7 @@ func openRoom(limits DiskLimits, free func() (uint64, error), syncP99 func() tim
 	return r, nil
 }
 
-func (r *room) limit(l DiskLimits) { l = l.orDefault(); r.limits.Store(&l) }
+func (r *room) limit(l DiskLimits) { l = config.DiskDefaults(l); r.limits.Store(&l) }
 
 func (r *room) look() error {
 	r.slow.Store(int64(r.syncP99()))
@@ -116,7 +71,7 @@ func (r *room) admits(own bool) error {
 		least = limits.LowMiB
 	}
 	switch {
-	case r.bytes.Load() < uint64(least)*mib:
+	case r.bytes.Load() < uint64(least)*config.MiB:
 		return &consensus.Overload{Limit: consensus.LimitDisk}
 	case r.slow.Load() > int64(limits.SyncP99):
 		return &consensus.Overload{Limit: consensus.LimitSync}
@@ -126,13 +81,13 @@ func (r *room) admits(own bool) error {
 
 // daysLeft are those until this node refuses its clients for want of disk, as it fills now.
 func (r *room) daysLeft() (float64, bool) {
-	return r.trend.days(time.Now(), r.bytes.Load(), uint64(r.limits.Load().LowMiB)*mib)
+	return r.trend.days(time.Now(), r.bytes.Load(), uint64(r.limits.Load().LowMiB)*config.MiB)
 }
 
 // notReady says what clients are refused for here.
 func (r *room) notReady() (why []string) {
 	limits := r.limits.Load()
-	if free := r.bytes.Load() / mib; free < uint64(limits.LowMiB) {
+	if free := r.bytes.Load() / config.MiB; free < uint64(limits.LowMiB) {
 		why = append(why, fmt.Sprintf("only %d MiB of disk space are free: requests are rejected below %d MiB", free, limits.LowMiB))
 	}
 	if slow := time.Duration(r.slow.Load()); slow > time.Duration(limits.SyncP99) {

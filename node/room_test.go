@@ -22,6 +22,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/internal/config"
 	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
 )
 
@@ -34,7 +35,7 @@ type fakeDisk struct {
 
 func (f *fakeDisk) room(t testing.TB, limits DiskLimits) *room {
 	t.Helper()
-	r, err := openRoom(limits, func() (uint64, error) { return f.mib * mib, f.failing }, func() time.Duration { return f.sync }, slog.New(slog.DiscardHandler))
+	r, err := openRoom(limits, func() (uint64, error) { return f.mib * config.MiB, f.failing }, func() time.Duration { return f.sync }, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -90,7 +91,7 @@ func TestRoomFloors(t *testing.T) {
 	}
 	synctest.Test(t, func(t *testing.T) {
 		var free atomic.Uint64
-		free.Store(4096 * mib)
+		free.Store(4096 * config.MiB)
 		r, err := openRoom(DiskLimits{}, func() (uint64, error) { return free.Load(), nil }, func() time.Duration { return 0 }, r.log)
 		if err != nil {
 			t.Fatal(err)
@@ -99,7 +100,7 @@ func TestRoomFloors(t *testing.T) {
 		defer cancel()
 		go r.watch(ctx)
 		synctest.Wait()
-		free.Store(mib)
+		free.Store(config.MiB)
 		time.Sleep(1100 * time.Millisecond)
 		synctest.Wait()
 		if r.admits(true) == nil {
@@ -108,36 +109,12 @@ func TestRoomFloors(t *testing.T) {
 	})
 }
 
-func TestDiskLimits(t *testing.T) {
-	for _, l := range []DiskLimits{{}, {LowMiB: 1, FullMiB: 1}, {LowMiB: 100}, {LogMiB: 16}, {SyncP99: Duration(10 * time.Second)}} {
-		if err := l.validate(); err != nil {
-			t.Errorf("%+v: %v", l, err)
-		}
-	}
-	for _, l := range []DiskLimits{{LowMiB: -1}, {FullMiB: -1}, {LowMiB: 10, FullMiB: 11}, {FullMiB: 4096}, {LowMiB: mib + 1}, {LogMiB: 15}, {LogMiB: mib + 1}, {SyncP99: 1}, {SyncP99: Duration(11 * time.Second)}} {
-		g, _ := testGenesis(testStart)
-		c := testConfig("")
-		if c.Disk = l; c.Validate(g) == nil {
-			t.Errorf("%+v: accepted", l)
-		}
-	}
-	dir := t.TempDir()
-	c := testConfig(dir)
-	c.Disk = DiskLimits{LowMiB: 2, FullMiB: 1, SyncP99: Duration(5 * time.Second)}
-	if err := c.Save(); err != nil {
-		t.Fatal(err)
-	}
-	if got, err := LoadConfig(dir); err != nil || got.Disk != c.Disk || !strings.Contains(got.Disk.String(), "2 MiB") {
-		t.Errorf("read back %+v, %v", got.Disk, err)
-	}
-}
-
 // The probe on a real file system: what is written is no longer free, and a
 // directory that is not there has nothing. Others write there too, so it may take
 // more than one try. Seen failing with blocks for bytes ("fell by 16384").
 func TestFreeDisk(t *testing.T) {
 	dir := t.TempDir()
-	const size = 64 * mib
+	const size = 64 * config.MiB
 	var fell uint64
 	for range 5 {
 		before, err := FreeDisk(dir)
@@ -176,8 +153,8 @@ func TestOpenedOnAShortDisk(t *testing.T) {
 	g, keys := testGenesis(testStart)
 	dir := datadirtest.Dir(t, keys[0], testPassphrase)
 	c := testConfig(dir)
-	c.Disk = DiskLimits{LowMiB: mib, FullMiB: mib} // a TiB
-	if free, err := FreeDisk(dir); err != nil || free >= mib*mib {
+	c.Disk = DiskLimits{LowMiB: config.MiB, FullMiB: config.MiB} // a TiB
+	if free, err := FreeDisk(dir); err != nil || free >= config.MiB*config.MiB {
 		t.Skipf("%d bytes are free, %v", free, err)
 	}
 	n, err := Open(c, g, []byte(testPassphrase), slog.New(slog.DiscardHandler))

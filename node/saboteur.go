@@ -106,3 +106,18 @@ func (s spoiling) Request(ctx context.Context, to p2p.ID, kind byte, body []byte
 	}
 	return s.Asker.Request(ctx, to, kind, body)
 }
+
+// babble is what a traitor does beside the work of a node.
+func babble(n *Node) func(context.Context) {
+	return func(ctx context.Context) {
+		n.liar.Babble(ctx, n.peers, func() (others []p2p.ID) {
+			v, _ := n.app.now()
+			for _, m := range v.Epoch().Members {
+				if m.ID != n.self {
+					others = append(others, p2p.ID(m.ID))
+				}
+			}
+			return others
+		})
+	}
+}

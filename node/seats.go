@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/coffer-network/coffer/consensus"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/config"
 	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/p2p"
 )
@@ -61,7 +61,7 @@ func planPeers(v *ledger.State, listed map[string]string, today []ledger.Member,
 		}
 	}
 	for text := range listed {
-		if id, ok := memberID(text); ok && !seated[id] {
+		if id, ok := config.ParseMemberID(text); ok && !seated[id] {
 			add(ledger.Member{ID: id}, p2p.Member)
 		}
 	}
@@ -96,12 +96,12 @@ func planPeers(v *ledger.State, listed map[string]string, today []ledger.Member,
 	return out[:min(len(out), p2p.MaxPeers)]
 }
 
-// planPeers with what a node.toml says: while the ledger is behind its operator's checkpoint,
+// configuredPeers is planPeers with what a node.toml says: while the ledger is behind its operator's checkpoint,
 // who is listed holds a seat today.
-func (c Config) planPeers(v *ledger.State, today []ledger.Member, servers []consensus.Server) []p2p.Peer {
+func configuredPeers(c Config, v *ledger.State, today []ledger.Member, servers []consensus.Server) []p2p.Peer {
 	if slices.ContainsFunc(c.Checkpoints, func(p consensus.Checkpoint) bool { return p.Height > v.Height }) {
 		for text := range c.Peers {
-			if id, ok := memberID(text); ok {
+			if id, ok := config.ParseMemberID(text); ok {
 				today = append(today, ledger.Member{ID: id})
 			}
 		}
@@ -134,11 +134,7 @@ func (n *seats) plannedPeers(v *ledger.State, servers []consensus.Server) []p2p.
 	if v.Epoch().Number < n.introduced.epoch {
 		today = slices.Clone(n.introduced.members)
 	}
-	return n.config().planPeers(v, today, servers)
-}
-
-func memberID(text string) (id ledger.MemberID, ok bool) {
-	return id, id.UnmarshalText([]byte(strings.ToLower(text))) == nil
+	return configuredPeers(n.cfg, v, today, servers)
 }
 
 // follow keeps the allow-list of peers as the ledger has it.

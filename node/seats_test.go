@@ -96,7 +96,7 @@ func TestListedPeersAreHeardOnTheWay(t *testing.T) {
 				cfg.Checkpoints = []consensus.Checkpoint{{Height: 1}}
 			}
 			got, addr := none, ""
-			for _, p := range cfg.planPeers(&x.v, nil, nil) {
+			for _, p := range configuredPeers(cfg, &x.v, nil, nil) {
 				if p.ID == p2p.ID(it.ID) {
 					got, addr = p.Role, p.Addr
 				}

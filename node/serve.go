@@ -32,10 +32,7 @@ func Serve(ctx context.Context, n *Node, g ledger.Genesis, log *slog.Logger, rel
 }
 
 func (n *Node) reopen(g ledger.Genesis, log *slog.Logger) (*Node, error) {
-	cfg, keys, key := n.config(), n.keys, n.key
-	n.setMu.RLock()
-	cfg.Name = n.settings.file.Name // not the one from the genesis: reloads compare node.toml with cfg
-	n.setMu.RUnlock()
+	cfg, keys, key := n.settings.Config(), n.keys, n.key
 	if err := n.closeAllButKeys(); err != nil {
 		return nil, errors.Join(err, keys.Close())
 	}

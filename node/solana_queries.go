@@ -30,11 +30,9 @@ func (n *backend) SolanaBalances(ctx context.Context, address string) (map[strin
 // askSolana asks the endpoints whose adapter is a walletReader in turn until one answers.
 func askSolana[T any](n *backend, ask func(walletReader) (T, error)) (answer T, err error) {
 	var all []chains.Chain
-	n.setMu.RLock()
-	for _, own := range n.chains {
+	for _, own := range n.settings.Chains() {
 		all = append(all, adapters.Each(own)...)
 	}
-	n.setMu.RUnlock()
 	err = errors.New("the node has no Solana endpoint")
 	for _, a := range all {
 		if r, ok := a.(walletReader); ok {

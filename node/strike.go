@@ -15,55 +15,6 @@ import (
 	"github.com/coffer-network/coffer/node/internal/recovery"
 )
 
-// StrikeConfig is one [[strike]] of node.toml: a command that ends every process that
-// applies it, and the members who agreed to take it out (ledger.Strike).
-//
-// Why not a flag: each start needs it until a snapshot covers the height, and so does
-// every node that replays the log later.
-type StrikeConfig struct {
-	Command    string   `toml:"command"`    // HEIGHT:SHA256
-	Signatures []string `toml:"signatures"` // MEMBER:SIGNATURE, in hex, as coffer node strike prints them
-}
-
-// maxStrikes and maxStrikeSignatures are more than any cluster lives through, and than any
-// committee has members.
-const (
-	maxStrikes          = 64
-	maxStrikeSignatures = 64
-)
-
-// signedStrike is one that was read.
-type signedStrike struct {
-	ledger.Strike
-	sigs []ledger.MemberSig
-}
-
-func (c Config) strikes(cluster ledger.Hash) ([]signedStrike, error) {
-	if len(c.Strikes) > maxStrikes {
-		return nil, fmt.Errorf("%d [[strike]] entries are configured, but the limit is %d", len(c.Strikes), maxStrikes)
-	}
-	var out []signedStrike
-	for _, x := range c.Strikes {
-		st, err := ledger.ParseStrike(cluster, x.Command)
-		if err != nil {
-			return nil, fmt.Errorf("strike: %w", err)
-		}
-		if len(x.Signatures) > maxStrikeSignatures {
-			return nil, fmt.Errorf("strike %s has %d signatures, but the limit is %d", x.Command, len(x.Signatures), maxStrikeSignatures)
-		}
-		s := signedStrike{Strike: st}
-		for _, text := range x.Signatures {
-			m, err := recovery.ParseMemberSig(text)
-			if err != nil {
-				return nil, fmt.Errorf("strike %s: %w", x.Command, err)
-			}
-			s.sigs = append(s.sigs, m)
-		}
-		out = append(out, s)
-	}
-	return out, nil
-}
-
 // SignStrike signs with the identity key of the node in dir that its operator wants a
 // command struck out, and returns the line for node.toml's signatures. The node must not run.
 func SignStrike(dir string, passphrase []byte, command string) (string, error) {
@@ -94,12 +45,12 @@ func (a *app) struck(tx []byte) []ledger.MemberSig {
 		if !s.At(a.state, tx) {
 			continue
 		}
-		if err := s.Verify(a.state.Epoch(), s.sigs); err != nil {
+		if err := s.Verify(a.state.Epoch(), s.Signatures); err != nil {
 			a.log.Error("ignoring an invalid [[strike]] entry in node.toml", slog.Any("err", err))
 			continue
 		}
 		a.log.Warn("skipped a log entry, as the operators agreed", slog.String("command", s.String()))
-		return s.sigs
+		return s.Signatures
 	}
 	return nil
 }

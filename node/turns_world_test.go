@@ -12,6 +12,7 @@ import (
 
 	"github.com/coffer-network/coffer/internal/signrules"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/config"
 	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/node/plan"
@@ -340,7 +341,7 @@ func (p *mockParty) join(ctx context.Context) error {
 		switch {
 		case len(missing) == 0:
 			return nil
-		case waited >= defaultJoinWait:
+		case waited >= time.Duration(config.WithDefaults(Config{}).JoinWait):
 			return blameAfter(ctx, 0, tss.NotJoined, missing...)
 		}
 		for _, m := range missing {
@@ -367,7 +368,7 @@ func (p *mockParty) run(ctx context.Context) error {
 	p.mu.Unlock()
 	switch {
 	case len(gone) > 0:
-		return blameAfter(ctx, defaultSilence-mockWork, tss.Silent, gone...)
+		return blameAfter(ctx, time.Duration(config.WithDefaults(Config{}).Silence)-mockWork, tss.Silent, gone...)
 	case len(p.faulty) == 0:
 		return nil
 	case p.conduct == dawdles:
@@ -375,7 +376,7 @@ func (p *mockParty) run(ctx context.Context) error {
 	case p.conduct == spoilsUnnamed:
 		return blameAfter(ctx, 0, tss.Failed, slices.Concat(p.peers, p.faulty)...)
 	case (p.conduct == framesOne || p.conduct == joinsSome) && p.victim != p.self:
-		return blameAfter(ctx, defaultSilence, tss.Silent, p.victim)
+		return blameAfter(ctx, time.Duration(config.WithDefaults(Config{}).Silence), tss.Silent, p.victim)
 	}
-	return blameAfter(ctx, defaultSilence, tss.Silent, p.spoiler)
+	return blameAfter(ctx, time.Duration(config.WithDefaults(Config{}).Silence), tss.Silent, p.spoiler)
 }

@@ -2,15 +2,11 @@ package node
 
 import (
 	"context"
-	"encoding/hex"
-	"net/http/httptest"
-	"strings"
 	"sync"
 	"testing"
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/testnet/icpnode"
 )
 
 // partialPicture is an observer that cannot read one asset.
@@ -29,26 +25,6 @@ func TestOnlyPayoutsOfAnUnreadableAssetAreRefused(t *testing.T) {
 		if err := w.checkView(c.s, payout); (err != nil) != refused {
 			t.Errorf("a payout of btc while %s is unreadable: %v", asset, err)
 		}
-	}
-}
-
-func TestNoVoteForACanisterThatDoesNotAnswer(t *testing.T) {
-	replica, err := icpnode.New(icpnode.Config{Seed: []byte(t.Name())})
-	if err != nil {
-		t.Fatal(err)
-	}
-	server := httptest.NewServer(replica)
-	defer server.Close()
-	param := icpParam
-	param.RootKey = hex.EncodeToString(replica.RootKey())
-	c := Config{Chains: []ChainConfig{{Name: ledger.ICP, URL: server.URL}}}
-	token := ledger.AssetParam{ID: "ckx", Chain: ledger.ICP, Token: icpnode.Token, Decimals: 8}
-	if err := c.usable(t.Context(), param, token); err != nil {
-		t.Errorf("a token without transfers: %v", err)
-	}
-	token.Token = "ss2fx-dyaaa-aaaar-qacoq-cai"
-	if err := c.usable(t.Context(), param, token); err == nil || !strings.Contains(err.Error(), token.Token) {
-		t.Errorf("a canister that does not exist: %v", err)
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// Endpoints are several nodes of one chain. They are followed by turns, which shares the
+// endpoints are several nodes of one chain. They are followed by turns, which shares the
 // questions out, and the next one is where one fails.
 //
 // What is guaranteed: a picture counts when another endpoint shows its newest block too, and
@@ -20,7 +20,7 @@ import (
 // one that does neither; the member waits and says so. No say has who did not answer for
 // downAfter, says itself that it syncs, or lacks for standsAfter what others show and shows
 // nothing new: while that is all others, one is believed as if it were alone.
-type Endpoints struct {
+type endpoints struct {
 	chains.Chain // builds, reads and finishes, for which no endpoint is asked
 
 	mu   sync.Mutex
@@ -57,8 +57,8 @@ const (
 var ErrUnconfirmed = errors.New("no second endpoint of the chain confirms the first endpoint's view")
 
 // Several combines the adapters of one chain.
-func Several(list []Adapter) *Endpoints {
-	e := &Endpoints{Chain: list[0]}
+func Several(list []Adapter) chains.Chain {
+	e := &endpoints{Chain: list[0]}
 	for _, a := range list {
 		e.all = append(e.all, &source{Adapter: a})
 	}
@@ -66,7 +66,7 @@ func Several(list []Adapter) *Endpoints {
 }
 
 // order is in which the endpoints are asked now.
-func (e *Endpoints) order() (good, bad []*source) {
+func (e *endpoints) order() (good, bad []*source) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for i := range e.all {
@@ -80,7 +80,7 @@ func (e *Endpoints) order() (good, bad []*source) {
 }
 
 // note keeps what an endpoint answered, and reports whether it has a say.
-func (e *Endpoints) note(x *source, head uint64, has bool, err error) bool {
+func (e *endpoints) note(x *source, head uint64, has bool, err error) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if err != nil && !errors.Is(err, chains.ErrBehind) {
@@ -100,7 +100,7 @@ func (e *Endpoints) note(x *source, head uint64, has bool, err error) bool {
 }
 
 // Watch implements chains.Chain.
-func (e *Endpoints) Watch(ctx context.Context, v chains.View, c chains.Cursor) (chains.Observations, chains.Cursor, error) {
+func (e *endpoints) Watch(ctx context.Context, v chains.View, c chains.Cursor) (chains.Observations, chains.Cursor, error) {
 	e.mu.Lock()
 	e.turn++
 	e.mu.Unlock()
@@ -124,7 +124,7 @@ func (e *Endpoints) Watch(ctx context.Context, v chains.View, c chains.Cursor) (
 }
 
 // agreed reports whether another endpoint shows the same, or none has a say.
-func (e *Endpoints) agreed(ctx context.Context, by *source, v chains.View, o chains.Observations) bool {
+func (e *endpoints) agreed(ctx context.Context, by *source, v chains.View, o chains.Observations) bool {
 	if o.Head.Hash == "" {
 		return true
 	}
@@ -146,7 +146,7 @@ func (e *Endpoints) agreed(ctx context.Context, by *source, v chains.View, o cha
 }
 
 // same asks two endpoints that answer, and returns what both say.
-func same[T any](e *Endpoints, equal func(a, b T) bool, ask func(*source) (T, error)) (answer T, err error) {
+func same[T any](e *endpoints, equal func(a, b T) bool, ask func(*source) (T, error)) (answer T, err error) {
 	var failed error
 	answered := false
 	for _, x := range slices.Concat(e.order()) {
@@ -169,17 +169,17 @@ func same[T any](e *Endpoints, equal func(a, b T) bool, ask func(*source) (T, er
 }
 
 // Custody implements chains.Chain.
-func (e *Endpoints) Custody(ctx context.Context, v chains.View, c chains.Cursor, ask chains.Ask) (chains.Held, error) {
+func (e *endpoints) Custody(ctx context.Context, v chains.View, c chains.Cursor, ask chains.Ask) (chains.Held, error) {
 	return same(e, func(a, b chains.Held) bool { return a == b }, func(x *source) (chains.Held, error) { return x.Custody(ctx, v, c, ask) })
 }
 
 // Consumed implements chains.Chain.
-func (e *Endpoints) Consumed(ctx context.Context, resources []string) ([]string, error) {
+func (e *endpoints) Consumed(ctx context.Context, resources []string) ([]string, error) {
 	return same(e, slices.Equal[[]string], func(x *source) ([]string, error) { return x.Consumed(ctx, resources) })
 }
 
 // Broadcast implements chains.Chain: all are told, and one that has it suffices.
-func (e *Endpoints) Broadcast(ctx context.Context, raw []byte) error {
+func (e *endpoints) Broadcast(ctx context.Context, raw []byte) error {
 	var refused, lost error
 	known := false
 	for _, x := range slices.Concat(e.order()) {
@@ -202,7 +202,7 @@ func (e *Endpoints) Broadcast(ctx context.Context, raw []byte) error {
 }
 
 // Estimate is what the first endpoint says that can: members take the middle of many.
-func (e *Endpoints) Estimate(ctx context.Context, ask ledger.GasAsk) (need uint64, err error) {
+func (e *endpoints) Estimate(ctx context.Context, ask ledger.GasAsk) (need uint64, err error) {
 	err = errors.New("no endpoint of the chain can estimate fees")
 	for _, x := range slices.Concat(e.order()) {
 		if c, ok := x.Adapter.(Estimator); ok {
@@ -215,7 +215,7 @@ func (e *Endpoints) Estimate(ctx context.Context, ask ledger.GasAsk) (need uint6
 }
 
 // PaidTo asks the endpoints one after the other.
-func (e *Endpoints) PaidTo(ctx context.Context, txid string) (to string, height uint64, err error) {
+func (e *endpoints) PaidTo(ctx context.Context, txid string) (to string, height uint64, err error) {
 	for _, x := range slices.Concat(e.order()) {
 		if c, ok := x.Adapter.(PayeeReader); ok {
 			if to, height, err = c.PaidTo(ctx, txid); err == nil && to != "" {
@@ -254,7 +254,7 @@ func Describe(err error) string {
 
 // Each returns the adapters behind a chain, in the order in which they are asked now.
 func Each(c chains.Chain) (all []chains.Chain) {
-	several, ok := c.(*Endpoints)
+	several, ok := c.(*endpoints)
 	if !ok {
 		return []chains.Chain{c}
 	}

@@ -15,7 +15,7 @@ import (
 func TestLyingEndpointIsNotBelievedBetweenTwoBlocks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		honest, liar := &rentedNode{chain: []string{"0", "1"}}, &rentedNode{chain: []string{"0", "1"}}
-		e := Several([]Adapter{honest, liar})
+		e := Several([]Adapter{honest, liar}).(*endpoints)
 		var cur chains.Cursor
 		for began := time.Now(); time.Since(began) < 5*time.Hour; time.Sleep(10 * time.Second) {
 			o, next, err := e.Watch(t.Context(), chains.View{}, cur)

@@ -28,7 +28,7 @@ func (s steppingNode) Watch(ctx context.Context, v chains.View, c chains.Cursor)
 func TestLyingEndpointDoesNotOutlastOneThatGrows(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		honest, liar := &rentedNode{chain: []string{"0"}}, &rentedNode{chain: []string{"0"}}
-		e := Several([]Adapter{steppingNode{honest}, steppingNode{liar}})
+		e := Several([]Adapter{steppingNode{honest}, steppingNode{liar}}).(*endpoints)
 		var cur chains.Cursor
 		for began := time.Now(); time.Since(began) < 2*standsAfter; time.Sleep(time.Minute) {
 			honest.chain = append(honest.chain, fmt.Sprint(len(honest.chain)))

@@ -54,7 +54,7 @@ func (r *rentedNode) Broadcast(context.Context, []byte) error {
 func TestSeveralEndpoints(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := &rentedNode{chain: []string{"0"}}, &rentedNode{chain: []string{"0"}}
-		e := Several([]Adapter{a, b})
+		e := Several([]Adapter{a, b}).(*endpoints)
 		var cur chains.Cursor
 		grow := func(branch string, of ...*rentedNode) {
 			for _, r := range of {

@@ -1,4 +1,4 @@
-package node
+package config
 
 import (
 	"fmt"
@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
+	"github.com/coffer-network/coffer/node/plan/plantest"
 )
 
 func TestTOMLErrors(t *testing.T) {
@@ -53,7 +54,7 @@ func TestTOMLErrors(t *testing.T) {
 
 // A secret is pasted as the value of each key of the template in turn.
 func TestNoSettingRevealsASecret(t *testing.T) {
-	g, keys := testGenesis(testStart)
+	g, keys := plantest.Genesis(plantest.Start)
 	dir := datadirtest.Dir(t, keys[0], "p")
 	model, err := settingsModel()
 	if err != nil {
@@ -87,7 +88,7 @@ func TestNoSettingRevealsASecret(t *testing.T) {
 }
 
 func TestListenersNeedTheirOwnPorts(t *testing.T) {
-	g, _ := testGenesis(testStart)
+	g, _ := plantest.Genesis(plantest.Start)
 	for _, tc := range []struct{ listen, api, operator, want string }{
 		{"/ip4/127.0.0.1/tcp/7101", "127.0.0.1:7001", "127.0.0.1:7101", "operator and listen both use port 7101"},
 		{"/ip4/0.0.0.0/tcp/7101", "127.0.0.1:7101", "", "api and listen both use port 7101"},

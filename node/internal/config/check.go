@@ -1,4 +1,4 @@
-package node
+package config
 
 import (
 	"fmt"
@@ -17,28 +17,28 @@ func (c Config) Check(g ledger.Genesis) (notes []string, err error) {
 	if err := c.Validate(g); err != nil {
 		return nil, err
 	}
-	if _, err := c.openChains(g); err != nil {
+	if _, err := OpenChains(c, g); err != nil {
 		return nil, c.redact(err)
 	}
 	for member, addr := range c.Peers {
-		if _, ok := memberID(member); !ok || p2p.CheckAddr(addr) != nil {
+		if _, ok := ParseMemberID(member); !ok || p2p.CheckAddr(addr) != nil {
 			notes = append(notes, "peers: an entry is ignored, because it is not a member ID with an address such as /ip4/10.0.0.2/tcp/7101")
 			break
 		}
 	}
-	if _, err := c.metricsToken(); err != nil {
+	if _, err := MetricsToken(c); err != nil {
 		notes = append(notes, err.Error()+": the metrics token is disabled")
 	}
 	id, err := datadir.ReadIdentity(c.Dir)
 	if err != nil {
 		return nil, err
 	}
-	if why := c.BackupTo.doubt(c.Dir, id); why != "" {
+	if why := BackupTarget(c.BackupTo).Warning(c.Dir, id); why != "" {
 		notes = append(notes, why)
 	}
 	seat := g.Epoch.Seat(id)
 	if seat < 0 {
-		return notes, c.seatless(id)
+		return notes, CheckSeatless(c, id)
 	}
 	told := g.Epoch.Members[seat].Addr
 	if here, there := portOf(c.Listen), portOf(told); here != there && here != "0" {
@@ -47,8 +47,8 @@ func (c Config) Check(g ledger.Genesis) (notes []string, err error) {
 	return notes, nil
 }
 
-// seatless refuses a node that holds no seat in the genesis, and was not made to join later.
-func (c Config) seatless(id ledger.MemberID) error {
+// CheckSeatless refuses a node that holds no seat in the genesis, and was not made to join later.
+func CheckSeatless(c Config, id ledger.MemberID) error {
 	if c.Name != "" {
 		return nil
 	}
@@ -83,4 +83,8 @@ func (c Config) Shown() Config {
 		c.Alerts[i].URL = secret.Host(c.Alerts[i].URL)
 	}
 	return c
+}
+
+func ParseMemberID(text string) (id ledger.MemberID, ok bool) {
+	return id, id.UnmarshalText([]byte(strings.ToLower(text))) == nil
 }

@@ -1,4 +1,4 @@
-package node
+package config
 
 import (
 	"context"
@@ -16,8 +16,8 @@ func newChain(c ChainConfig, p ledger.ChainParam, assets []ledger.AssetParam) (a
 	return adapters.Open(adapters.Endpoint(c), p, assets)
 }
 
-// openChains connects those chains of a configuration that are listed; it talks to nobody yet.
-func (c Config) openChains(g ledger.Genesis) (map[string]chains.Chain, error) {
+// OpenChains connects those chains of a configuration that are listed; it talks to nobody yet.
+func OpenChains(c Config, g ledger.Genesis) (map[string]chains.Chain, error) {
 	by, l := map[string][]adapters.Adapter{}, c.listing(g)
 	for _, x := range c.Chains {
 		if unlisted(l, x.Name) {
@@ -63,7 +63,7 @@ const reachWithin = 3 * time.Second
 
 // Reach asks each endpoint which network it is of, all at once; in the order of node.toml.
 func (c Config) Reach(ctx context.Context, g ledger.Genesis) ([]Reached, error) {
-	if _, err := c.openChains(g); err != nil {
+	if _, err := OpenChains(c, g); err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, reachWithin)

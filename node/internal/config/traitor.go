@@ -1,4 +1,4 @@
-package node
+package config
 
 import (
 	"context"
@@ -29,8 +29,8 @@ var worthless = mishap.TestChains
 
 var errNoTraitor = errors.New("a Byzantine node can run only in the chaos test")
 
-// traitor is nil, nil for an honest node.
-func (c Config) traitor(g ledger.Genesis) (Traitor, error) {
+// TraitorOf is nil, nil for an honest node.
+func TraitorOf(c Config, g ledger.Genesis) (Traitor, error) {
 	if c.TraitorOf == "" {
 		return nil, nil
 	}
@@ -46,19 +46,4 @@ func (c Config) traitor(g ledger.Genesis) (Traitor, error) {
 		return nil, fmt.Errorf("%w: no Byzantine behavior is configured", errNoTraitor)
 	}
 	return c.Traitor, nil
-}
-
-// babble is what a traitor does beside the work of a node.
-func babble(n *Node) func(context.Context) {
-	return func(ctx context.Context) {
-		n.liar.Babble(ctx, n.peers, func() (others []p2p.ID) {
-			v, _ := n.app.now()
-			for _, m := range v.Epoch().Members {
-				if m.ID != n.self {
-					others = append(others, p2p.ID(m.ID))
-				}
-			}
-			return others
-		})
-	}
 }

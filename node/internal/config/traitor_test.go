@@ -1,4 +1,4 @@
-package node
+package config
 
 import (
 	"errors"
@@ -17,13 +17,13 @@ func TestNobodyIsATraitorByAccident(t *testing.T) {
 	earnest.Chains = []ledger.ChainParam{{Name: "btc", CAIP2: "bip122:000000000019d6689c085ae165831e93"}, {Name: "eth", CAIP2: worthless[1]}}
 	own, other := test.Hash(), earnest.Hash()
 	liar := struct{ Traitor }{}
-	if tr, err := (Config{Traitor: liar}).traitor(test); tr != nil || err != nil {
+	if tr, err := TraitorOf((Config{Traitor: liar}), test); tr != nil || err != nil {
 		t.Errorf("unasked: %v, %v", tr, err)
 	}
-	if tr, err := (Config{TraitorOf: own.String(), Traitor: liar}).traitor(test); tr == nil || err != nil {
+	if tr, err := TraitorOf((Config{TraitorOf: own.String(), Traitor: liar}), test); tr == nil || err != nil {
 		t.Errorf("of the test network: %v, %v", tr, err)
 	}
-	if tr, err := (Config{TraitorOf: own.String()}).traitor(test); tr != nil || !errors.Is(err, errNoTraitor) {
+	if tr, err := TraitorOf((Config{TraitorOf: own.String()}), test); tr != nil || !errors.Is(err, errNoTraitor) {
 		t.Errorf("with nobody to speak for it: %v, %v", tr, err)
 	}
 	for name, c := range map[string]struct {
@@ -34,7 +34,7 @@ func TestNobodyIsATraitorByAccident(t *testing.T) {
 		"a word":           {"yes", test},
 		"the main network": {other.String(), earnest},
 	} {
-		if tr, err := (Config{TraitorOf: c.of, Traitor: liar}).traitor(c.g); tr != nil || !errors.Is(err, errNoTraitor) {
+		if tr, err := TraitorOf((Config{TraitorOf: c.of, Traitor: liar}), c.g); tr != nil || !errors.Is(err, errNoTraitor) {
 			t.Errorf("%s: %v, %v", name, tr, err)
 		}
 	}
@@ -43,7 +43,7 @@ func TestNobodyIsATraitorByAccident(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(dir, "node.toml"), []byte(key+" = \""+own.String()+"\"\n"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if c, err := LoadConfig(dir); err == nil || !strings.Contains(err.Error(), "unknown key") || c.TraitorOf != "" || c.Traitor != nil {
+		if c, err := Load(dir); err == nil || !strings.Contains(err.Error(), "unknown key") || c.TraitorOf != "" || c.Traitor != nil {
 			t.Errorf("%s in node.toml: %v", key, err)
 		}
 	}

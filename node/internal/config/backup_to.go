@@ -1,4 +1,4 @@
-package node
+package config
 
 import (
 	"crypto/sha256"
@@ -20,10 +20,15 @@ type BackupTo struct {
 	Recipients []string `toml:"recipients"` // age public keys of the operator
 }
 
-func (b BackupTo) on() bool { return b.Folder != "" || len(b.Recipients) > 0 }
+// BackupTarget is BackupTo with the methods that the node uses. It is a separate type because package
+// node exports BackupTo.
+type BackupTarget BackupTo
 
-func (b BackupTo) validate() error {
-	if !b.on() {
+// On reports whether automatic backups are enabled.
+func (b BackupTarget) On() bool { return b.Folder != "" || len(b.Recipients) > 0 }
+
+func (b BackupTarget) validate() error {
+	if !b.On() {
 		return nil
 	}
 	if !filepath.IsAbs(b.Folder) {
@@ -32,13 +37,13 @@ func (b BackupTo) validate() error {
 	if len(b.Recipients) == 0 {
 		return errors.New("backup_to: recipients is empty: create a key with age-keygen, store it off this machine, and add its public key")
 	}
-	_, err := b.recipients()
+	_, err := b.PublicKeys()
 	return err
 }
 
-// doubt says what an operator may not mean.
-func (b BackupTo) doubt(dir string, self ledger.MemberID) string {
-	if !b.on() {
+// Warning returns a warning about a setting that is valid but probably unintended, or an empty string.
+func (b BackupTarget) Warning(dir string, self ledger.MemberID) string {
+	if !b.On() {
 		return ""
 	}
 	if own, err := filepath.Abs(dir); err == nil {
@@ -55,8 +60,8 @@ func (b BackupTo) doubt(dir string, self ledger.MemberID) string {
 	return ""
 }
 
-// backupName begins with whose backup it is, and then they sort by time.
-func backupName(self ledger.MemberID, millis uint64) string {
+// BackupName returns a backup's file name. The names of one member sort by time.
+func BackupName(self ledger.MemberID, millis uint64) string {
 	return fmt.Sprintf("%s%s%s", backupOf(self), time.UnixMilli(int64(millis)).UTC().Format("20060102T150405.000Z"), backupEnd)
 }
 
@@ -65,7 +70,7 @@ func backupOf(m ledger.MemberID) string { return "coffer-" + m.String()[:8] + "-
 const backupEnd = ".backup"
 
 // others are the members besides self whose backups lie in the folder.
-func (b BackupTo) others(self ledger.MemberID) int {
+func (b BackupTarget) others(self ledger.MemberID) int {
 	files, _ := os.ReadDir(b.Folder) // what cannot be read holds nobody's
 	found := map[string]bool{}
 	for _, f := range files {
@@ -77,7 +82,8 @@ func (b BackupTo) others(self ledger.MemberID) int {
 	return len(found)
 }
 
-func (b BackupTo) recipients() (to []age.Recipient, err error) {
+// PublicKeys parses the public keys.
+func (b BackupTarget) PublicKeys() (to []age.Recipient, err error) {
 	for _, text := range b.Recipients {
 		r, err := age.ParseX25519Recipient(text)
 		if err != nil { // whoever took the wrong line of the file wrote a secret there
@@ -88,7 +94,7 @@ func (b BackupTo) recipients() (to []age.Recipient, err error) {
 	return to, nil
 }
 
-// id is another for another folder or other recipients: both want a file of their own.
-func (b BackupTo) id() ledger.Hash {
+// ID changes with the folder and with the recipients, because either change needs a new backup.
+func (b BackupTarget) ID() ledger.Hash {
 	return sha256.Sum256(ledger.Marshal([]any{b.Folder, b.Recipients}))
 }

@@ -1,4 +1,4 @@
-package node
+package config
 
 import (
 	"os"
@@ -7,13 +7,15 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/coffer-network/coffer/node/plan/plantest"
 )
 
 // A new node.toml shows every key of the configuration with its default, in words. Who adds
 // a key has to add it to example and settingWords.
 func TestNewSettingsHaveEveryKey(t *testing.T) {
 	dir := t.TempDir()
-	if made, err := InitSettings(dir); err != nil || !made {
+	if made, err := Init(dir); err != nil || !made {
 		t.Fatal(made, err)
 	}
 	file := filepath.Join(dir, "node.toml")
@@ -21,11 +23,11 @@ func TestNewSettingsHaveEveryKey(t *testing.T) {
 	if err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("mode %v, %v: it will hold passwords", info.Mode(), err)
 	}
-	begin, err := LoadConfig(dir)
+	begin, err := Load(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	g, _ := testGenesis(testStart)
+	g, _ := plantest.Genesis(plantest.Start)
 	if err := begin.Validate(g); err != nil {
 		t.Errorf("what a new node begins with: %v", err)
 	}
@@ -40,7 +42,7 @@ func TestNewSettingsHaveEveryKey(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Setenv("HOME", "/home/us")
-	got, err := LoadConfig(dir)
+	got, err := Load(dir)
 	if err != nil {
 		t.Fatalf("%v\n%s", err, all)
 	}
@@ -72,7 +74,7 @@ func TestNewSettingsHaveEveryKey(t *testing.T) {
 	if err := os.WriteFile(file, []byte("api = 'x'\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if made, err := InitSettings(dir); err != nil || made {
+	if made, err := Init(dir); err != nil || made {
 		t.Errorf("a node.toml that was there: made %v, %v", made, err)
 	}
 	if b, err := os.ReadFile(file); err != nil || string(b) != "api = 'x'\n" {

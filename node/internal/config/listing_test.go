@@ -1,6 +1,8 @@
-package node
+package config
 
 import (
+	"encoding/hex"
+	"net/http/httptest"
 	"os"
 	"slices"
 	"strings"
@@ -9,6 +11,8 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
 	"github.com/coffer-network/coffer/node/internal/policy"
+	"github.com/coffer-network/coffer/node/plan/plantest"
+	"github.com/coffer-network/coffer/testnet/icpnode"
 )
 
 var icpParam = ledger.ChainParam{Name: ledger.ICP, CAIP2: "icp:test", MinRate: 1, MaxRate: 1}
@@ -16,13 +20,13 @@ var icpParam = ledger.ChainParam{Name: ledger.ICP, CAIP2: "icp:test", MinRate: 1
 // An endpoint may be there before its chain. From the moment when a vote lists it the chain
 // is open, at the next start too, which has no ledger yet; an asset more opens its chain anew.
 func TestChainsThatVotesList(t *testing.T) {
-	g, keys := testGenesis(testStart)
+	g, keys := plantest.Genesis(plantest.Start)
 	c := testConfig(datadirtest.Dir(t, keys[0], "p"))
 	c.Chains = append(c.Chains, ChainConfig{Name: ledger.ICP, URL: "http://127.0.0.1:2"})
 	if err := c.Validate(g); err != nil {
 		t.Fatal(err)
 	}
-	open, err := c.openChains(g)
+	open, err := OpenChains(c, g)
 	if err != nil || open[ledger.ICP] != nil || len(open) != 2 {
 		t.Fatalf("%v, %v", open, err)
 	}
@@ -32,11 +36,11 @@ func TestChainsThatVotesList(t *testing.T) {
 	}
 	bad := c
 	bad.Chains = append(slices.Clone(c.Chains), ChainConfig{Name: "near", URL: "http://127.0.0.1:2"})
-	if _, err := bad.openChains(g); err == nil || !strings.Contains(err.Error(), `"near" is not known`) {
+	if _, err := OpenChains(bad, g); err == nil || !strings.Contains(err.Error(), `"near" is not known`) {
 		t.Errorf("a chain that nobody knows: %v", err)
 	}
 
-	n := &settings{member: &member{cfg: c, chains: open}, lives: map[string]chan struct{}{}, file: c, listing: c.listing(g)}
+	n := &Live{cfg: c, chains: open, lives: map[string]chan struct{}{}, listing: c.listing(g)}
 	v, err := ledger.NewState(g)
 	if err != nil {
 		t.Fatal(err)
@@ -75,40 +79,39 @@ func TestChainsThatVotesList(t *testing.T) {
 	if err := c.Validate(g); err != nil {
 		t.Errorf("a limit on a listed asset: %v", err)
 	}
-	if open, err = c.openChains(g); err != nil || open[ledger.ICP] == nil {
+	if open, err = OpenChains(c, g); err != nil || open[ledger.ICP] == nil {
 		t.Errorf("at the next start: %v, %v", open, err)
 	}
 	other := g
 	other.Name = "another"
-	if open, err = c.openChains(other); err != nil || open[ledger.ICP] != nil {
+	if open, err = OpenChains(c, other); err != nil || open[ledger.ICP] != nil {
 		t.Errorf("in another cluster's directory: %v, %v", open, err)
 	}
 }
 
 // The operator's yes waits for his endpoint, and for price venues.
 func TestReadyForAVote(t *testing.T) {
-	g, keys := testGenesis(testStart)
+	g, keys := plantest.Genesis(plantest.Start)
 	c := testConfig(datadirtest.Dir(t, keys[0], "p"))
-	app, err := newApp(g, nil)
+	v, err := ledger.NewState(g)
 	if err != nil {
 		t.Fatal(err)
 	}
-	n := &backend{member: member{cfg: c, app: app}}
 	icpParam := icpParam
 	icpParam.RootKey = strings.Repeat("ab", 133)
-	if err := n.Ready(t.Context(), ledger.Addition{Chain: &icpParam}); err == nil || !strings.Contains(err.Error(), "no endpoint for chain icp") {
+	if err := Ready(t.Context(), c, v, ledger.Addition{Chain: &icpParam}); err == nil || !strings.Contains(err.Error(), "no endpoint for chain icp") {
 		t.Error(err)
 	}
-	n.cfg.Chains = append(n.cfg.Chains, ChainConfig{Name: ledger.ICP, URL: "http://u:hunter2@127.0.0.1:1"})
-	if err := n.Ready(t.Context(), ledger.Addition{Chain: &icpParam}); err == nil || !strings.Contains(err.Error(), "is unreachable") || strings.Contains(err.Error(), "hunter2") {
+	c.Chains = append(c.Chains, ChainConfig{Name: ledger.ICP, URL: "http://u:hunter2@127.0.0.1:1"})
+	if err := Ready(t.Context(), c, v, ledger.Addition{Chain: &icpParam}); err == nil || !strings.Contains(err.Error(), "is unreachable") || strings.Contains(err.Error(), "hunter2") {
 		t.Error(err)
 	}
 	asset := ledger.Addition{Asset: &ledger.AssetParam{ID: "icp", Symbol: "ICP", Decimals: 8, Chain: ledger.ICP, Gas: 10_000}, Pool: &ledger.PoolParam{}}
-	if err := n.Ready(t.Context(), asset); err != nil {
+	if err := Ready(t.Context(), c, v, asset); err != nil {
 		t.Error(err)
 	}
-	n.cfg.Prices = n.cfg.Prices[:2]
-	if err := n.Ready(t.Context(), asset); err == nil || !strings.Contains(err.Error(), "at least 3 are needed") {
+	c.Prices = c.Prices[:2]
+	if err := Ready(t.Context(), c, v, asset); err == nil || !strings.Contains(err.Error(), "at least 3 are needed") {
 		t.Error(err)
 	}
 }
@@ -143,15 +146,35 @@ func TestNoVoteForPermanentMistakes(t *testing.T) {
 		"another token's contract":             {main, usdc(6, tether), "is the contract of USDT"},
 		"six decimals for ICP":                 {main, asset(ledger.AssetParam{ID: "icp", Symbol: "ICP", Decimals: 6, Chain: ledger.ICP}), "Decimals = 8"},
 	} {
-		g, keys := testGenesis(testStart)
-		app, err := newApp(g, nil)
+		g, keys := plantest.Genesis(plantest.Start)
+		v, err := ledger.NewState(g)
 		if err != nil {
 			t.Fatal(err)
 		}
-		n := &backend{member: member{cfg: testConfig(datadirtest.Dir(t, keys[0], "p")), app: app}}
-		n.View().Chains = tc.listed
-		if err := n.Ready(t.Context(), tc.add); err == nil || !strings.Contains(err.Error(), tc.want) {
+		c := testConfig(datadirtest.Dir(t, keys[0], "p"))
+		v.Chains = tc.listed
+		if err := Ready(t.Context(), c, v, tc.add); err == nil || !strings.Contains(err.Error(), tc.want) {
 			t.Errorf("%s: got %v, want %q", name, err, tc.want)
 		}
+	}
+}
+
+func TestNoVoteForACanisterThatDoesNotAnswer(t *testing.T) {
+	replica, err := icpnode.New(icpnode.Config{Seed: []byte(t.Name())})
+	if err != nil {
+		t.Fatal(err)
+	}
+	server := httptest.NewServer(replica)
+	defer server.Close()
+	param := icpParam
+	param.RootKey = hex.EncodeToString(replica.RootKey())
+	c := Config{Chains: []ChainConfig{{Name: ledger.ICP, URL: server.URL}}}
+	token := ledger.AssetParam{ID: "ckx", Chain: ledger.ICP, Token: icpnode.Token, Decimals: 8}
+	if err := c.usable(t.Context(), param, token); err != nil {
+		t.Errorf("a token without transfers: %v", err)
+	}
+	token.Token = "ss2fx-dyaaa-aaaar-qacoq-cai"
+	if err := c.usable(t.Context(), param, token); err == nil || !strings.Contains(err.Error(), token.Token) {
+		t.Errorf("a canister that does not exist: %v", err)
 	}
 }

@@ -1,4 +1,4 @@
-package node
+package config
 
 import (
 	"context"
@@ -32,7 +32,7 @@ func (c Config) Diagnose(ctx context.Context, g ledger.Genesis) ([]Diagnosis, er
 	l, secrets := c.listing(g), c.secrets()
 	client := venues.Client()
 	defer client.CloseIdleConnections()
-	vs, err := openVenues(c, client)
+	vs, err := OpenVenues(c, client)
 	if err != nil {
 		return nil, err
 	}
@@ -71,7 +71,7 @@ func (c Config) diagnoseChain(ctx context.Context, x ChainConfig, l ledger.Listi
 
 // diagnosePrices asks for one round of prices as the oracle does. A venue that fails is a warning,
 // and an asset with too few prices is a failure.
-func diagnosePrices(ctx context.Context, vs []venue, assets []ledger.AssetParam) []chains.Finding {
+func diagnosePrices(ctx context.Context, vs []Venue, assets []ledger.AssetParam) []chains.Finding {
 	var symbols []string
 	for _, a := range assets {
 		symbols = append(symbols, a.Symbol)
@@ -90,8 +90,8 @@ func diagnosePrices(ctx context.Context, vs []venue, assets []ledger.AssetParam)
 				n++
 			}
 		}
-		f := chains.Finding{Check: symbol, Verdict: chains.Passed, Summary: fmt.Sprintf("quoted by %d of the venues; %d are needed", n, minVenues)}
-		if n < minVenues {
+		f := chains.Finding{Check: symbol, Verdict: chains.Passed, Summary: fmt.Sprintf("quoted by %d of the venues; %d are needed", n, MinVenues)}
+		if n < MinVenues {
 			f.Verdict, f.Advice = chains.Failed, "Fix the venues above, or add others under venues or prices in node.toml."
 		}
 		findings = append(findings, f)
@@ -100,7 +100,7 @@ func diagnosePrices(ctx context.Context, vs []venue, assets []ledger.AssetParam)
 }
 
 // diagnoseVenue returns the symbols for which the venue has a valid price.
-func diagnoseVenue(ctx context.Context, v venue, symbols []string) (quoted []string, f chains.Finding) {
+func diagnoseVenue(ctx context.Context, v Venue, symbols []string) (quoted []string, f chains.Finding) {
 	f = chains.Finding{Check: v.Name(), Verdict: chains.Passed, Summary: "lists none of the cluster's assets"}
 	v.Expect(symbols)
 	round := time.Now()

@@ -1,4 +1,4 @@
-package node
+package config
 
 import (
 	"os"
@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/node/alert"
+	"github.com/coffer-network/coffer/node/plan/plantest"
 	"golang.org/x/text/encoding/unicode"
 )
 
@@ -16,7 +17,7 @@ func loadText(t *testing.T, text []byte) (Config, error) {
 	if err := os.WriteFile(filepath.Join(dir, "node.toml"), text, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	return LoadConfig(dir)
+	return Load(dir)
 }
 
 func TestConfigAsEditorsSaveIt(t *testing.T) {
@@ -67,7 +68,7 @@ func TestConfigAsEditorsSaveIt(t *testing.T) {
 
 // localhost is this machine wherever only this machine may be named.
 func TestConfigTakesLocalhost(t *testing.T) {
-	g, _ := testGenesis(testStart)
+	g, _ := plantest.Genesis(plantest.Start)
 	secret := filepath.Join(t.TempDir(), "secret")
 	if err := os.WriteFile(secret, []byte(strings.Repeat("s", 32)), 0o600); err != nil {
 		t.Fatal(err)
@@ -79,7 +80,7 @@ func TestConfigTakesLocalhost(t *testing.T) {
 	if err := c.Save(); err != nil {
 		t.Fatal(err)
 	}
-	got, err := LoadConfig(c.Dir)
+	got, err := Load(c.Dir)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,7 +1,6 @@
-package node
+package config
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -9,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/coffer-network/coffer/internal/atomicfile"
@@ -19,7 +17,6 @@ import (
 	"github.com/coffer-network/coffer/node/internal/adapters"
 	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/secret"
-	"github.com/coffer-network/coffer/node/venues"
 )
 
 // Chains and assets that votes listed after the genesis. A node follows them from the
@@ -55,21 +52,21 @@ func unlisted(l ledger.Listing, chain string) bool {
 	return !ok && address.ChainOf(chain).Name != ""
 }
 
-// followListed has every chain followed that is in force and has an endpoint: those of the
+// FollowListed has every chain followed that is in force and has an endpoint: those of the
 // start, those that votes list, and those that a reload brings an endpoint for.
-func (n *settings) followListed(ctx context.Context, follow func(chain string)) {
+func (n *Live) FollowListed(ctx context.Context, follow func(chain string)) {
 	followed := map[string]bool{}
 	for {
-		if err := n.list(n.View()); err != nil {
-			n.log.Error("cannot follow a newly listed chain or asset, will retry", slog.Any("err", err))
+		if err := n.list(n.users.Member.View()); err != nil {
+			n.users.Member.Log().Error("cannot follow a newly listed chain or asset, will retry", slog.Any("err", err))
 		}
-		n.setMu.RLock()
+		n.mu.RLock()
 		names := slices.Sorted(maps.Keys(n.chains))
-		n.setMu.RUnlock()
+		n.mu.RUnlock()
 		for _, name := range names {
 			if !followed[name] {
 				followed[name] = true
-				n.metrics.Begin([]string{name}, nil)
+				n.users.Member.Metrics().Begin([]string{name}, nil)
 				follow(name)
 			}
 		}
@@ -81,7 +78,7 @@ func (n *settings) followListed(ctx context.Context, follow func(chain string)) 
 
 // list takes what votes have listed since the last look. A chain that gained an asset is
 // begun anew, as after a reload.
-func (n *settings) list(v *ledger.State) error {
+func (n *Live) list(v *ledger.State) error {
 	if v.Added == nil || len(v.Chains) == len(n.listing.Chains) && len(v.Assets) == len(n.listing.Assets) {
 		return nil // nothing is ever taken off
 	}
@@ -90,12 +87,12 @@ func (n *settings) list(v *ledger.State) error {
 	if err := atomicfile.Write(n.cfg.listedFile(), ledger.Marshal(listed{v.Cluster, v.Chains, v.Assets})); err != nil {
 		return err
 	}
-	all, err := n.config().openChains(v.Genesis)
+	all, err := OpenChains(n.cfg, v.Genesis)
 	if err != nil {
 		return err
 	}
-	n.setMu.Lock()
-	defer n.setMu.Unlock()
+	n.mu.Lock()
+	defer n.mu.Unlock()
 	next := maps.Clone(n.chains)
 	for name, chain := range all {
 		if next[name] == nil || !slices.Equal(assetsOn(n.listing, name), assetsOn(v.Listing, name)) {
@@ -114,17 +111,16 @@ func assetsOn(l ledger.Listing, chain string) []ledger.AssetParam {
 
 // Ready says what this node lacks for what members vote on; nil: nothing. Its operator's
 // yes waits for it, so a chain that is listed has Q members who read it.
-func (n *backend) Ready(ctx context.Context, a ledger.Addition) error {
-	if err := genesischeck.CheckAddition(n.View(), a); err != nil {
+func Ready(ctx context.Context, c Config, v *ledger.State, a ledger.Addition) error {
+	if err := genesischeck.CheckAddition(v, a); err != nil {
 		return err
 	}
-	c := n.config()
 	if a.Asset != nil {
 		if err := c.priced(*a.Asset); err != nil || !verifiesTokens(a.Asset.Chain) {
 			return err
 		}
 		// The ledger rejects an asset of an unlisted chain.
-		if p, ok := n.View().Listing.Chain(a.Asset.Chain); ok {
+		if p, ok := v.Listing.Chain(a.Asset.Chain); ok {
 			return c.usable(ctx, p, *a.Asset)
 		}
 		return nil
@@ -151,25 +147,6 @@ func (c Config) usable(ctx context.Context, p ledger.ChainParam, assets ...ledge
 		if err != nil {
 			return fmt.Errorf("endpoint %s of chain %s is not usable: %s", secret.Host(x.URL), x.Name, adapters.Describe(err))
 		}
-	}
-	return nil
-}
-
-// priced refuses an asset of which too few of this node's venues know the price.
-func (c Config) priced(a ledger.AssetParam) error {
-	vs, err := openVenues(c, nil)
-	if err != nil {
-		return err
-	}
-	n := 0
-	for _, v := range vs {
-		if v.Lists(a.Symbol) {
-			n++
-		}
-	}
-	if n < minVenues {
-		return fmt.Errorf("asset %s: only %d of the configured price venues list %s, but at least %d are needed; public venues that list it: %s",
-			a.ID, n, a.Symbol, minVenues, cmp.Or(strings.Join(venues.Listing(a.Symbol), ", "), "none"))
 	}
 	return nil
 }

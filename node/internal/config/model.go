@@ -1,6 +1,7 @@
-package node
+package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -19,15 +20,17 @@ import (
 	"github.com/pelletier/go-toml/v2"
 )
 
-// What holds where a key of node.toml is missing or 0.
-const (
-	defaultFeeEvery   = time.Minute
-	defaultAliveAfter = 750 * time.Millisecond
-	defaultJoinWait   = 700 * time.Millisecond
-	defaultSilence    = 3 * time.Second
-	defaultRaftMillis = 1000
-	defaultHistoryMiB = history.MaxSegments * history.SegmentBytes / mib
-)
+// WithDefaults returns c with the default for each timing and size that is missing or zero.
+func WithDefaults(c Config) Config {
+	c.FeeEvery = cmp.Or(c.FeeEvery, Duration(time.Minute))
+	c.AliveAfter = cmp.Or(c.AliveAfter, Duration(750*time.Millisecond))
+	c.JoinWait = cmp.Or(c.JoinWait, Duration(700*time.Millisecond))
+	c.Silence = cmp.Or(c.Silence, Duration(3*time.Second))
+	c.RaftMillis = cmp.Or(c.RaftMillis, 1000)
+	c.HistoryMiB = cmp.Or(c.HistoryMiB, history.MaxSegments*history.SegmentBytes/MiB)
+	c.Disk = DiskDefaults(c.Disk)
+	return c
+}
 
 // example has a value for every key: its default, or what one looks like.
 func example() Config {
@@ -44,17 +47,15 @@ func example() Config {
 		Strikes: []StrikeConfig{{Command: "HEIGHT:SHA256", Signatures: []string{"MEMBER:SIGNATURE"}}},
 		Alerts:  []alert.Rule{{Account: "*", Asset: "btc", Kind: "health-below", Threshold: "1.1", URL: "https://alerts.example.org/", Secret: "/etc/coffer-alerts"}},
 		Peers:   map[string]string{"MEMBER": "/ip4/10.0.0.2/tcp/7101"}, Checkpoints: []consensus.Checkpoint{{Height: 1}},
-		Disk: DiskLimits{}.orDefault(), HistoryMiB: defaultHistoryMiB, BackupTo: BackupTo{Folder: "/mnt/backups", Recipients: []string{"age1…"}},
+		BackupTo: BackupTo{Folder: "/mnt/backups", Recipients: []string{"age1…"}},
 		LogLevel: "info", LogFormat: "text",
-		FeeEvery: Duration(defaultFeeEvery), AliveAfter: Duration(defaultAliveAfter), JoinWait: Duration(defaultJoinWait), Silence: Duration(defaultSilence),
-		RaftMillis: defaultRaftMillis,
 	}
 	for _, chain := range address.Chains() {
 		if len(c.endpointsOf(chain.Name)) == 0 {
 			c.Chains = append(c.Chains, ChainConfig{Name: chain.Name, URL: "https://" + chain.Name + ".example.org"})
 		}
 	}
-	return c
+	return WithDefaults(c)
 }
 
 // begun are the keys with which a new node begins; of all others the model says what would
@@ -171,9 +172,9 @@ func settingsModel() ([]byte, error) {
 	return []byte(out.String()), nil
 }
 
-// InitSettings writes a commented node.toml into dir, for its owner alone. One that lies
+// Init writes a commented node.toml into dir, for its owner alone. One that lies
 // there stays, and made is false.
-func InitSettings(dir string) (made bool, err error) {
+func Init(dir string) (made bool, err error) {
 	b, err := settingsModel()
 	if err != nil {
 		return false, err

@@ -1,4 +1,4 @@
-package node
+package config
 
 import (
 	"flag"
@@ -18,7 +18,7 @@ var write = flag.Bool("write", false, "regenerate the node.toml in docs/config.m
 
 // docs/config.md shows the node.toml that `coffer node init` writes, with every key and default.
 func TestSettingsAreInTheManual(t *testing.T) {
-	const page = "../docs/config.md"
+	const page = "../../../docs/config.md"
 	b, err := os.ReadFile(page)
 	if err != nil {
 		t.Fatal(err)
@@ -37,7 +37,7 @@ func TestSettingsAreInTheManual(t *testing.T) {
 			t.Fatal(err)
 		}
 	case shown != string(model):
-		t.Error("the node.toml in docs/config.md differs from the one that coffer node init writes; run: go test ./node -run TestSettingsAreInTheManual -write")
+		t.Error("the node.toml in docs/config.md differs from the one that coffer node init writes; run: go test ./node/internal/config -run TestSettingsAreInTheManual -write")
 	}
 }
 
@@ -61,7 +61,7 @@ func TestPathsOfSettings(t *testing.T) {
 	if err := os.WriteFile(dir+"/node.toml", []byte(text.String()), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	c, err := LoadConfig(dir)
+	c, err := Load(dir)
 	if err != nil {
 		t.Fatal(err)
 	}

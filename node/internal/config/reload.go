@@ -1,4 +1,4 @@
-package node
+package config
 
 import (
 	"context"
@@ -16,7 +16,9 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/alert"
 	"github.com/coffer-network/coffer/node/history"
+	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/node/internal/policy"
+	"github.com/coffer-network/coffer/node/internal/worker"
 )
 
 // A reload takes node.toml as a start would, whole or not at all:
@@ -38,55 +40,87 @@ type Reloaded struct {
 	Notes     []string  `json:"notes"` // what the operator may not mean
 }
 
-// Reload has the node that runs in dir take its node.toml anew.
-func Reload(ctx context.Context, dir string) (r Reloaded, err error) {
-	return r, giveOrder(ctx, dir, "/reload", &r)
+// Users are the parts of a node that a Live configuration works with.
+type Users struct {
+	Member  worker.Member
+	History *history.Store
+	// LimitDisk is called with the disk limits after each reload.
+	LimitDisk func(DiskLimits)
 }
 
-// settings are those of a node's operator, as node.toml has them now, with who works by them.
-type settings struct {
-	*member
-	history *history.Store
-	room    *room
+// Live is the configuration of a running node, with the adapters, the screening client and the
+// alert engine that it describes. A reload replaces them in one step. It is safe for concurrent use.
+type Live struct {
+	users Users
 
-	reloading sync.Mutex               // held for a whole reload
-	lives     map[string]chan struct{} // closed when what a piece of work uses changes; under setMu
-	file      Config                   // as node.toml had it; under setMu
-	listing   ledger.Listing           // that chains were opened for; under reloading
-	alerts    *alert.Engine            // under setMu
+	reloading sync.Mutex     // held for a whole reload
+	listing   ledger.Listing // for which the chains were opened; guarded by reloading
+
+	mu        sync.RWMutex
+	cfg       Config
+	chains    map[string]chains.Chain
+	screening *policy.Screening
+	alerts    *alert.Engine
+	lives     map[string]chan struct{} // by setting: closed when it changes
 }
 
-func newSettings(m *member, file Config, g ledger.Genesis, history *history.Store, room *room) (n *settings, err error) {
-	n = &settings{member: m, history: history, room: room, lives: map[string]chan struct{}{}, file: file, listing: file.listing(g)}
-	n.alerts, err = n.newAlerts(file, g)
+// NewLive opens what a validated configuration describes, without contacting anything.
+func NewLive(c Config, g ledger.Genesis, users Users) (n *Live, err error) {
+	n = &Live{users: users, cfg: c, listing: c.listing(g), screening: policy.NewScreening(c.Screen), lives: map[string]chan struct{}{}}
+	if n.chains, err = OpenChains(c, g); err != nil {
+		return nil, err
+	}
+	n.alerts, err = n.newAlerts(c, g)
 	return n, err
 }
 
-func (n *settings) alerter() *alert.Engine {
-	n.setMu.RLock()
-	defer n.setMu.RUnlock()
+// Config returns the current settings.
+func (n *Live) Config() Config {
+	n.mu.RLock()
+	defer n.mu.RUnlock()
+	return n.cfg
+}
+
+// Chains returns the current adapters by the name of their chain. The caller must not modify the map.
+func (n *Live) Chains() map[string]chains.Chain {
+	n.mu.RLock()
+	defer n.mu.RUnlock()
+	return n.chains
+}
+
+// Screening returns the current screening client, which is nil if screening is disabled.
+func (n *Live) Screening() *policy.Screening {
+	n.mu.RLock()
+	defer n.mu.RUnlock()
+	return n.screening
+}
+
+// Alerts returns the current alert engine.
+func (n *Live) Alerts() *alert.Engine {
+	n.mu.RLock()
+	defer n.mu.RUnlock()
 	return n.alerts
 }
 
-// Reload takes node.toml anew.
-func (n *settings) Reload(ctx context.Context) (Reloaded, error) {
+// Reload reads node.toml again, and applies either all of its changes or none.
+func (n *Live) Reload(ctx context.Context) (Reloaded, error) {
 	n.reloading.Lock()
 	defer n.reloading.Unlock()
 	r, err := n.reload(ctx)
 	if err != nil {
-		n.log.Error("configuration reload failed, all settings are unchanged", slog.Any("err", err))
+		n.users.Member.Log().Error("configuration reload failed, all settings are unchanged", slog.Any("err", err))
 		return r, err
 	}
-	n.log.Info("configuration reloaded", slog.String("changed", strings.Join(r.Changed, " ")))
+	n.users.Member.Log().Info("configuration reloaded", slog.String("changed", strings.Join(r.Changed, " ")))
 	return r, nil
 }
 
-func (n *settings) reload(ctx context.Context) (r Reloaded, err error) {
-	cfg, err := LoadConfig(n.cfg.Dir)
+func (n *Live) reload(ctx context.Context) (r Reloaded, err error) {
+	cfg, err := Load(n.cfg.Dir)
 	if err != nil {
 		return r, err
 	}
-	g, err := LoadGenesis(n.cfg.Dir)
+	g, err := datadir.LoadGenesis(n.cfg.Dir)
 	if err != nil {
 		return r, err
 	}
@@ -94,11 +128,11 @@ func (n *settings) reload(ctx context.Context) (r Reloaded, err error) {
 	if err != nil {
 		return r, fmt.Errorf("configuration: %w", err)
 	}
-	r = Reloaded{Changed: changedKeys(n.file, cfg), Endpoints: []Reached{}, Notes: append([]string{}, notes...)}
+	r = Reloaded{Changed: changedKeys(n.cfg, cfg), Endpoints: []Reached{}, Notes: append([]string{}, notes...)}
 	if rest := slices.DeleteFunc(slices.Clone(r.Changed), func(key string) bool { return slices.Contains(live, key) }); len(rest) > 0 {
 		return r, fmt.Errorf("changing %s requires a restart, so none of the changes in the file were applied", strings.Join(rest, ", "))
 	}
-	all, err := cfg.openChains(g)
+	all, err := OpenChains(cfg, g)
 	if err != nil {
 		return r, err
 	}
@@ -118,9 +152,9 @@ func (n *settings) reload(ctx context.Context) (r Reloaded, err error) {
 }
 
 // take replaces in one step what a reload may, and has who works with it begin anew.
-func (n *settings) take(cfg Config, changed []string, all map[string]chains.Chain, engine *alert.Engine) {
-	n.setMu.Lock()
-	defer n.setMu.Unlock()
+func (n *Live) take(cfg Config, changed []string, all map[string]chains.Chain, engine *alert.Engine) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
 	next := map[string]chains.Chain{}
 	for name, c := range all {
 		next[name] = c
@@ -133,7 +167,7 @@ func (n *settings) take(cfg Config, changed []string, all map[string]chains.Chai
 	if n.cfg.Screen != cfg.Screen {
 		n.screening = policy.NewScreening(cfg.Screen)
 	}
-	n.chains, n.alerts, n.file = next, engine, cfg
+	n.chains, n.alerts = next, engine
 	to, from := reflect.ValueOf(&n.cfg).Elem(), reflect.ValueOf(cfg)
 	for i := range to.NumField() {
 		if key := tomlKey(to.Type().Field(i)); slices.Contains(changed, key) {
@@ -144,7 +178,7 @@ func (n *settings) take(cfg Config, changed []string, all map[string]chains.Chai
 			n.begin(key)
 		}
 	}
-	n.room.limit(cfg.Disk)
+	n.users.LimitDisk(cfg.Disk)
 	if n.cfg.Level != nil {
 		n.cfg.Level.Set(cfg.level())
 	}
@@ -171,25 +205,25 @@ func changedKeys(a, b Config) []string {
 	return keys
 }
 
-// begin ends the lives of work that use a setting; the caller holds setMu.
-func (n *settings) begin(what string) {
+// begin ends the lives of work that use a setting; the caller holds mu.
+func (n *Live) begin(what string) {
 	if c := n.lives[what]; c != nil {
 		close(c)
 		delete(n.lives, what)
 	}
 }
 
-// anew does work until ctx ends, and once more from the beginning after each reload that
+// Restarting does work until ctx ends, and once more from the beginning after each reload that
 // changes what it works with.
-func (n *settings) anew(ctx context.Context, what string, do func(context.Context)) {
+func (n *Live) Restarting(ctx context.Context, what string, do func(context.Context)) {
 	for ctx.Err() == nil {
-		n.setMu.Lock()
+		n.mu.Lock()
 		c := n.lives[what]
 		if c == nil {
 			c = make(chan struct{})
 			n.lives[what] = c
 		}
-		n.setMu.Unlock()
+		n.mu.Unlock()
 		life, end := context.WithCancel(ctx)
 		stop := make(chan struct{})
 		go func() {
@@ -206,16 +240,16 @@ func (n *settings) anew(ctx context.Context, what string, do func(context.Contex
 }
 
 // newAlerts makes the engine of a file's rules.
-func (n *settings) newAlerts(cfg Config, g ledger.Genesis) (*alert.Engine, error) {
+func (n *Live) newAlerts(cfg Config, g ledger.Genesis) (*alert.Engine, error) {
 	return alert.New(alert.Config{
-		Rules: cfg.Alerts, Listing: cfg.listing(g), Source: n.member, History: n.history, Log: n.log, Count: n.metrics.Alert,
+		Rules: cfg.Alerts, Listing: cfg.listing(g), Source: n.users.Member, History: n.users.History, Log: n.users.Member.Log(), Count: n.users.Member.Metrics().Alert,
 		Live: func(v *ledger.State) bool { return time.Since(time.UnixMilli(int64(v.Millis))) < time.Minute },
 	})
 }
 
-// reloadAt takes node.toml anew with each signal, until ctx ends. Who sent it reads in the
+// ReloadAt takes node.toml anew with each signal, until ctx ends. Who sent it reads in the
 // log what came of it.
-func (n *settings) reloadAt(ctx context.Context, signals <-chan os.Signal) {
+func (n *Live) ReloadAt(ctx context.Context, signals <-chan os.Signal) {
 	for {
 		select {
 		case <-ctx.Done():
