@@ -17,6 +17,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/internal/signing"
 	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/tss/keystore"
@@ -33,20 +34,20 @@ type backend struct {
 	keys   *keystore.Keystore
 	room   *room
 
-	sessions *sessions
-	sigs     *signatures
+	sessions *signing.Sessions
+	sigs     *signing.Signatures
 	keeper   *keeper
 	observer *observer
 	oracle   *oracle
-	approver *approver
+	approver *signing.Approver
 	voice    *voice
-	accuser  *accuser
+	accuser  *signing.Accuser
 	programs programs
 	rules    *rulesPoll
 	backups  *backups
 	restored *restored
 
-	broadcaster *broadcaster
+	broadcaster *signing.Broadcaster
 }
 
 var (
@@ -265,13 +266,13 @@ func (n *backend) alarms(st *api.NodeStatus, s consensus.Status) {
 			"file": n.cons.ProofFile(x.Leader)})
 	}
 	st.Operator["complaints"], st.Operator["shunned"], st.Operator["proofs"] = complaints, shunned, proofs
-	st.Operator["blamed"] = n.accuser.blameList()
+	st.Operator["blamed"] = n.accuser.Culprits()
 }
 
 // Sessions are the sessions this node has joined and not finished.
 func (n *backend) Sessions() []api.Session {
 	out := []api.Session{}
-	for id, s := range n.sessions.running() {
+	for id, s := range n.sessions.Running() {
 		if joined, err := n.keys.Joined(id); err == nil && joined {
 			s.Waiting = n.silent(s.Parties)
 			out = append(out, s)
@@ -301,7 +302,7 @@ func (n *backend) Signed(batch uint64) []api.SignedSession {
 	var out []api.SignedSession
 	for _, a := range b.Attempts {
 		for i := range a.Signatures() {
-			s, ok := n.sigs.get(inputKey{batch, a.Body, i})
+			s, ok := n.sigs.Held(batch, a.Body, i)
 			if !ok || !slices.Contains(s.Parties, n.self) {
 				continue
 			}
@@ -319,7 +320,7 @@ func (n *backend) Signed(batch uint64) []api.SignedSession {
 }
 
 // Sent are the transactions of a batch that the chain took from this node.
-func (n *backend) Sent(batch uint64) []client.SentTransaction { return n.broadcaster.sentOf(batch) }
+func (n *backend) Sent(batch uint64) []client.SentTransaction { return n.broadcaster.Sent(batch) }
 
 // txid is known before the chain has the transaction on Bitcoin alone.
 func (n *backend) txid(b ledger.Batch, a ledger.Attempt) string {

@@ -17,6 +17,7 @@ import (
 	"github.com/coffer-network/coffer/node/internal/config"
 	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/node/internal/keybackup"
+	"github.com/coffer-network/coffer/node/internal/worker/workertest"
 	"github.com/coffer-network/coffer/tss"
 	"github.com/coffer-network/coffer/tss/keystore"
 	"github.com/coffer-network/coffer/tss/tsstest"
@@ -89,7 +90,7 @@ func (s *saver) look() error {
 // wipes has the keeper's wiper destroy a KeyShare that nothing needs.
 func (s *saver) wipes() bool {
 	s.t.Helper()
-	proof := vouching(func() bool { return true })
+	proof := workertest.Vouching(func() bool { return true })
 	w := &wiper{keys: s.keys, log: quietLog, certificate: proof.Certificate, head: proof.Head, held: func() bool { return !s.mayWipe() }}
 	old := keystore.ShareID{Key: "old", Epoch: 1, Try: 1}
 	if _, state, err := s.keys.KeyShare(old); err != nil && state != keystore.Wiped {
@@ -215,7 +216,7 @@ func TestBackupThatWasTakenAway(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		done := make(chan struct{})
 		go func() { defer close(done); s.run(ctx) }()
-		await(t, "a backup", func() bool { return s.backupFile() != before })
+		workertest.Await(t, "a backup", func() bool { return s.backupFile() != before })
 		stop()
 		<-done
 		s.newest(1)

@@ -16,6 +16,7 @@ import (
 	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
 	"github.com/coffer-network/coffer/node/internal/keybackup"
+	"github.com/coffer-network/coffer/node/internal/signing"
 	"github.com/coffer-network/coffer/tss"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
@@ -130,11 +131,11 @@ func TestBackupWipeRestore(t *testing.T) {
 	if is, why := restored.learner(); !is || !strings.Contains(why, "backup of epoch 4") {
 		t.Errorf("status %q", why)
 	}
-	judge, err := newApprover(n, restored.learner, ks)
+	judge, err := signing.NewApprover(workerView{n}, nil, restored.learner, ks)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := judge.mayApprove(ledger.Approval{Height: 1}); !errors.Is(err, errLearner) {
+	if _, err := judge.MayApprove(ledger.Approval{Height: 1}); !errors.Is(err, signing.ErrLearner) {
 		t.Errorf("a learner approved: %v", err)
 	}
 

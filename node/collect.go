@@ -153,7 +153,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	for kind, age := range c.figures.ages(time.Now()) {
 		gauge(descTally, age.Seconds(), kind)
 	}
-	own := c.n.approver.weighed()
+	own := c.n.approver.Balances()
 	for _, a := range v.Assets {
 		gauge(descDisputed, one(v.Disputed(own[a.ID])), a.ID)
 	}

@@ -152,7 +152,7 @@ func TestMetricsOfFloats(t *testing.T) {
 	}
 	check("before the floats arrive", c.s, want)
 
-	c.floats()
+	c.FundFloats()
 	pool, _ := c.s.Vault(ledger.Bitcoin, address.RolePool)
 	for i, sats := range []uint64{2_000_000, 3_000_000} {
 		c.All(ledger.KindInflow, ledger.InflowFact{

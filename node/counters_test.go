@@ -7,6 +7,7 @@ import (
 
 	"github.com/coffer-network/coffer/consensus"
 	"github.com/coffer-network/coffer/node/internal/metrics"
+	"github.com/coffer-network/coffer/node/internal/signing"
 	"github.com/coffer-network/coffer/tss"
 	"github.com/prometheus/client_golang/prometheus"
 )
@@ -16,7 +17,7 @@ import (
 // series before the first event").
 func TestCountersExistBeforeTheirFirstEvent(t *testing.T) {
 	r := prometheus.NewRegistry()
-	m := metrics.New(r, signerChecks...)
+	m := metrics.New(r, signing.Checks...)
 	metrics.WatchConsensus(r, func() consensus.Status { return consensus.Status{} })
 	metrics.WatchChildren(r, func() tss.Stats { return tss.Stats{} })
 	m.Begin([]string{"btc", "eth"}, []string{"sign"})

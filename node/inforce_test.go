@@ -62,7 +62,7 @@ func TestWhatIsInForceIsNoted(t *testing.T) {
 	node.noteInForce(c.s)
 	is("the first epoch", 1, ids(1))
 	first := c.s.Frozen()
-	c.refresh()
+	c.Refresh()
 	node.noteInForce(c.s)
 	is("after a refresh", 2, ids(2))
 	c.rollBack()

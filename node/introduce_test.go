@@ -11,6 +11,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/worker"
+	"github.com/coffer-network/coffer/node/internal/worker/workertest"
 	"github.com/coffer-network/coffer/node/p2p"
 )
 
@@ -51,7 +52,7 @@ func TestStrandedNodeMeetsTheLeader(t *testing.T) {
 	ms := make([]ledger.Member, len(keys))
 	for i := range keys {
 		keys[i] = ed25519.NewKeyFromSeed(seedOf("introduce", i))
-		hosts[i] = hostOf(t, keys[i])
+		hosts[i] = workertest.Host(t, keys[i])
 		ms[i] = ledger.Member{ID: idOf(keys[i]), Addr: hosts[i].Addr()}
 	}
 	first := ledger.Epoch{Number: 1, F: 1, M: 3, FactQuorum: 3, Members: ms[:4]}
@@ -81,7 +82,7 @@ func TestStrandedNodeMeetsTheLeader(t *testing.T) {
 		follow(n)
 	}
 	for _, n := range nodes[1:] {
-		await(t, "they connect", func() bool { return n.host.Connected(p2p.ID(away.self)) && away.host.Connected(p2p.ID(n.self)) })
+		workertest.Await(t, "they connect", func() bool { return n.host.Connected(p2p.ID(away.self)) && away.host.Connected(p2p.ID(n.self)) })
 	}
 	arrived := make(chan string, 1)
 	go func() {
@@ -109,11 +110,11 @@ func TestStrandedNodeMeetsTheLeader(t *testing.T) {
 		defer c.Close()
 		_, _ = c.Write([]byte("entries"))
 	}
-	await(t, "an applicant's log is refused", func() bool { send(); return away.host.Refused(p2p.RefusedNotMember) > 0 })
+	workertest.Await(t, "an applicant's log is refused", func() bool { send(); return away.host.Refused(p2p.RefusedNotMember) > 0 })
 
 	away.askAround(t.Context())
 	follow(away)
-	await(t, "it learns who is a member, and takes the log", func() bool {
+	workertest.Await(t, "it learns who is a member, and takes the log", func() bool {
 		send()
 		select {
 		case text := <-arrived:

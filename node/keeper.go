@@ -12,6 +12,7 @@ import (
 	"github.com/coffer-network/coffer/internal/signrules"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/datadir"
+	"github.com/coffer-network/coffer/node/internal/signing"
 	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/plan"
 	"github.com/coffer-network/coffer/tss"
@@ -88,13 +89,13 @@ type keeper struct {
 // keeperNeeds are who a keeper works with.
 type keeperNeeds struct {
 	keys     *keystore.Keystore
-	sessions *sessions
+	sessions *signing.Sessions
 	tss      interface {
 		Keygen(context.Context, tss.Request) (tss.KeygenResult, error)
 		Reshare(context.Context, tss.Request) (tss.KeygenResult, error)
 		MakePreParams(context.Context) error
 	}
-	accuser accusing
+	accuser *signing.Accuser
 	backups interface {
 		// mayWipe reports whether the KeyShares in force could come back without the old ones.
 		mayWipe() bool
@@ -211,8 +212,8 @@ func (w *keeper) runKeygen(ctx context.Context, t keygenTask) {
 		req.Kind, req.From = tss.Reshare, *t.from
 	}
 	req.Session = tss.SessionName(req)
-	w.sessions.note(req, t.members())
-	defer w.sessions.drop(req.Session)
+	w.sessions.Note(req, t.members())
+	defer w.sessions.Drop(req.Session)
 	start := time.Now()
 	if req.Key.Curve == tss.Secp256k1 && receives {
 		if err := w.makePreParams(ctx, preParamsWanted(v, w.self)); err != nil { // an earlier try may have used the set
@@ -226,10 +227,10 @@ func (w *keeper) runKeygen(ctx context.Context, t keygenTask) {
 	}
 	res, err := run(ctx, req)
 	if err != nil {
-		w.accuser.noteBlame(err, req)
+		w.accuser.NoteBlame(err, req)
 		if ctx.Err() == nil {
 			log.Warn("key generation or resharing session failed, waiting for the next try", slog.Any("err", err))
-			w.sessions.giveUp(t.key.Batch, t.attempt.K)
+			w.sessions.GiveUp(t.key.Batch, t.attempt.K)
 		}
 		return
 	}

@@ -12,19 +12,21 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/config"
 	"github.com/coffer-network/coffer/node/internal/datadir"
+	"github.com/coffer-network/coffer/node/internal/signing"
 	"github.com/coffer-network/coffer/node/internal/worker"
+	"github.com/coffer-network/coffer/node/internal/worker/workertest"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
 // keeper is member i's.
 func (c *cluster) keeper(i int) *keeper {
 	c.t.Helper()
-	m, ks := c.be(i, new(member)), c.keystore(i)
+	m, ks := c.be(i, new(member)), workertest.Keystore(c.Cluster, i)
 	r, err := newRestored(m, ks)
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	return newKeeper(m, keeperNeeds{keys: ks, sessions: newSessions(m), backups: newBackups(m, func() config.BackupTarget { return config.BackupTarget{} }, c.keys[i], ks), restored: r})
+	return newKeeper(m, keeperNeeds{keys: ks, sessions: signing.NewSessions(workerView{m}), backups: newBackups(m, func() config.BackupTarget { return config.BackupTarget{} }, c.keys[i], ks), restored: r})
 }
 
 // show has n's ledger stand at v from now on, as after a snapshot was taken over.
@@ -36,21 +38,6 @@ func (n *member) show(v *ledger.State) {
 	n.app.changed = make(chan struct{})
 }
 
-// vouching is a proof of every history, but for what consensus says of the state held.
-type vouching func() bool
-
-func (f vouching) Vouched() bool { return f() }
-
-func (f vouching) WaitCertificate(context.Context, uint64) (ledger.Certificate, error) {
-	return ledger.Certificate{}, nil
-}
-
-func (f vouching) Certificate(height uint64) (ledger.Certificate, bool) {
-	return ledger.Certificate{Approval: ledger.Approval{Height: height, Head: ledger.Hash{1}}}, f()
-}
-
-func (f vouching) Head(uint64) (ledger.Hash, error) { return ledger.Hash{1}, nil }
-
 // A view is believed that consensus vouches for, and that is still there when it does.
 // Seen failing with vouched not asked ("unproven") and without the second look ("the
 // lie"): it was proved that another state is true.
@@ -58,11 +45,11 @@ func TestBelieved(t *testing.T) {
 	n := newCluster(t).be(0, new(member))
 	lie, truth := &ledger.State{Height: 8}, &ledger.State{Height: 9}
 	n.show(lie)
-	n.proof = vouching(func() bool { return false })
+	n.proof = workertest.Vouching(func() bool { return false })
 	if _, _, ok := worker.Proven(workerView{n}); ok {
 		t.Error("a state that is unproven is believed")
 	}
-	n.proof = vouching(func() bool { n.show(truth); return true })
+	n.proof = workertest.Vouching(func() bool { n.show(truth); return true })
 	if v, _, ok := worker.Proven(workerView{n}); !ok || v != truth {
 		t.Errorf("the lie of height %d is believed: %t", v.Height, ok)
 	}
@@ -74,7 +61,7 @@ func TestBelieved(t *testing.T) {
 // by", "run").
 func TestKeygenIsLookedUpAgain(t *testing.T) {
 	c := running(t)
-	c.proveTests()
+	c.ProveTests()
 	p := ledger.Proposal{Kind: ledger.ProposeRefresh, Text: "x", Seats: &ledger.Seats{Row: c.s.Epoch().Row()}}
 	for i := range 3 {
 		vote := ledger.Vote{Hash: p.Hash(), Yes: true}
@@ -95,7 +82,7 @@ func TestKeygenIsLookedUpAgain(t *testing.T) {
 	told.attempt.Dealers, told.attempt.Roster, told.attempt.M = slices.Clone(told.attempt.Roster), told.attempt.Roster[:2], 2
 
 	var asked atomic.Int32
-	w.proof = vouching(func() bool { return asked.Add(1) > 3 }) // proved a little later
+	w.proof = workertest.Vouching(func() bool { return asked.Add(1) > 3 }) // proved a little later
 	_, got, ok := w.stillPlanned(t.Context(), told)
 	if !ok || got.attempt.M != true0.attempt.M || !slices.Equal(got.attempt.Dealers, true0.attempt.Dealers) || !slices.Equal(got.attempt.Roster, true0.attempt.Roster) {
 		t.Errorf("dealt by %d to %d, %d to sign; %t", len(got.attempt.Dealers), len(got.attempt.Roster), got.attempt.M, ok)
@@ -119,7 +106,7 @@ func TestKeygenIsLookedUpAgain(t *testing.T) {
 	w.show(c.s.Frozen())
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	w.proof = vouching(func() bool { return false })
+	w.proof = workertest.Vouching(func() bool { return false })
 	if _, _, ok := w.stillPlanned(ctx, true0); ok {
 		t.Error("what is unproven is run when the node stops")
 	}
@@ -147,18 +134,18 @@ func TestKeeperWaitsForTheProof(t *testing.T) {
 	}
 	var proved atomic.Bool
 	var looks atomic.Int32
-	w.proof = vouching(func() bool { looks.Add(1); return proved.Load() })
+	w.proof = workertest.Vouching(func() bool { looks.Add(1); return proved.Load() })
 	ctx, stop := context.WithCancel(t.Context())
 	var wg sync.WaitGroup
 	wg.Go(func() { w.run(ctx) })
 	defer wg.Wait()
 	defer stop()
-	await(t, "the keeper looks", func() bool { w.show(v); return looks.Load() >= 3 })
+	workertest.Await(t, "the keeper looks", func() bool { w.show(v); return looks.Load() >= 3 })
 	if active() {
 		t.Error("activated by a state that nobody has proved")
 	}
 	proved.Store(true)
-	await(t, "the keeper activates", func() bool { w.show(v); return active() })
+	workertest.Await(t, "the keeper activates", func() bool { w.show(v); return active() })
 }
 
 // A lying leader's state lets go of the share that is in force, which a rollback left
@@ -183,12 +170,12 @@ func TestKeeperKeepsWhatALieLetsGo(t *testing.T) {
 	}
 	var proved atomic.Bool
 	var looks atomic.Int32
-	w.proof = vouching(func() bool { looks.Add(1); return proved.Load() })
+	w.proof = workertest.Vouching(func() bool { looks.Add(1); return proved.Load() })
 	w.show(&lie)
 	ctx, stop := context.WithCancel(t.Context())
 	var wg sync.WaitGroup
 	wg.Go(func() { w.run(ctx) })
-	await(t, "the keeper looks", func() bool { w.show(&lie); return looks.Load() >= 3 })
+	workertest.Await(t, "the keeper looks", func() bool { w.show(&lie); return looks.Load() >= 3 })
 	w.show(truth)
 	proved.Store(true)
 	time.Sleep(wipeEvery + time.Second) // to the look at which what it had noted would go
@@ -209,12 +196,12 @@ func TestKeeperMissesNothingOfPastEpochs(t *testing.T) {
 		t.Fatal(err)
 	}
 	var looks atomic.Int32
-	w.proof = vouching(func() bool { looks.Add(1); return true })
+	w.proof = workertest.Vouching(func() bool { looks.Add(1); return true })
 	v, _ := w.app.now()
 	ctx, stop := context.WithCancel(t.Context())
 	var wg sync.WaitGroup
 	wg.Go(func() { w.run(ctx) })
-	await(t, "the keeper looks", func() bool { w.show(v); return looks.Load() >= 3 })
+	workertest.Await(t, "the keeper looks", func() bool { w.show(v); return looks.Load() >= 3 })
 	stop()
 	wg.Wait()
 	if len(w.keyMissing) > 0 {

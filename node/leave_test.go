@@ -23,16 +23,16 @@ func TestWhoLeavesIsToldWhenToStop(t *testing.T) {
 	c.Say(3, ledger.KindLeave, ledger.Leave{Row: c.s.LeaveRow(gone)})
 	c.Tick(2_000)
 	for _, k := range c.s.Next.Keys {
-		c.next(ledger.KindShareReady, c.Ready(k))
+		c.AllNext(ledger.KindShareReady, c.Ready(k))
 	}
 	for _, k := range c.s.Next.Keys {
 		for _, id := range k.Tests {
-			c.next(ledger.KindTestSig, c.Test(id))
+			c.AllNext(ledger.KindTestSig, c.Test(id))
 		}
 	}
 	c.Say(0, ledger.KindFlip, c.Flip())
 	says("out", "keep it running until it has wiped them, which is not before 2023-11-14T22:1")
-	c.proveTests()
+	c.ProveTests()
 	c.Tick(60_000)
 	says("no way back", "keep it running")
 	for _, k := range []string{ledger.KeyECDSA1, ledger.KeyEd255191} {

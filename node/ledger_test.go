@@ -2,15 +2,13 @@ package node
 
 import (
 	"crypto/ed25519"
+	"log/slog"
 	"testing"
 
-	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/ledger/address"
-	"github.com/coffer-network/coffer/node/internal/adapters"
+	"github.com/coffer-network/coffer/node/internal/metrics"
 	"github.com/coffer-network/coffer/node/plan/plantest"
-	"github.com/decred/dcrd/dcrec/secp256k1/v4"
-	"github.com/decred/dcrd/dcrec/secp256k1/v4/ecdsa"
+	"github.com/prometheus/client_golang/prometheus"
 )
 
 const (
@@ -59,30 +57,12 @@ func paying(t testing.TB, change ...func(*ledger.Genesis)) (*cluster, ledger.Bat
 	return clusterOf(c), b
 }
 
-// child signs a digest with the key that a path derives.
-func (c *cluster) child(in chains.ToSign) (sig [64]byte, recID byte) {
-	c.t.Helper()
-	delta, err := address.Delta(address.KeyECDSA, ledger.KeyECDSA1, c.ECDSA.PubKey().SerializeCompressed(), in.Path)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	var d secp256k1.ModNScalar
-	d.SetBytes(&delta)
-	key := secp256k1.NewPrivateKey(d.Add(&c.ECDSA.Key))
-	compact := ecdsa.SignCompact(key, in.Digest[:], true)
-	return [64]byte(compact[1:]), (compact[0] - 31) & 1
-}
-
-// testChains are the real adapters, of which only the pure half is used here.
-func testChains(t testing.TB, g ledger.Genesis) map[string]chains.Chain {
-	t.Helper()
-	out := map[string]chains.Chain{}
-	for _, p := range g.Chains {
-		ch, err := adapters.Open(adapters.Endpoint{Name: p.Name, URL: "http://127.0.0.1:1"}, p, g.Assets)
-		if err != nil {
-			t.Fatal(err)
-		}
-		out[p.Name] = ch
-	}
-	return out
+// be makes m member i of the cluster, with nothing running: a view, and the pure half of
+// the chains.
+func (c *cluster) be(i int, m *member) *member {
+	a := &app{state: c.s, changed: make(chan struct{})}
+	a.publish()
+	m.self, m.app = idOf(c.keys[i]), a
+	m.log, m.metrics = slog.New(slog.DiscardHandler), metrics.New(prometheus.NewRegistry())
+	return m
 }

@@ -10,19 +10,22 @@ import (
 	"log/slog"
 	"path/filepath"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/consensus"
 	"github.com/coffer-network/coffer/consensus/malice"
+	"github.com/coffer-network/coffer/internal/signrules"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/history"
 	"github.com/coffer-network/coffer/node/internal/config"
+	"github.com/coffer-network/coffer/node/internal/signing"
+	"github.com/coffer-network/coffer/node/internal/worker/workertest"
 	"github.com/coffer-network/coffer/node/plan"
 	"github.com/prometheus/client_golang/prometheus"
 )
@@ -45,41 +48,13 @@ type delegate struct {
 	skew time.Duration // of its clock
 	liar *malice.Liar
 	live atomic.Pointer[consensus.Consensus] // nil: down
-	kept memoryStore
+	kept workertest.Promises
 	disk fakeDisk
 
+	chains  map[string]chains.Chain
 	dir     string
 	entries malice.Log
 	strikes []config.SignedStrike
-}
-
-// memoryStore is a PromiseStore and MarkStore.
-type memoryStore struct {
-	mu            sync.Mutex
-	promise, mark []byte
-}
-
-func (m *memoryStore) LastPromise() ([]byte, error) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.promise, nil
-}
-func (m *memoryStore) SavePromise(b []byte) error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.promise = b
-	return nil
-}
-func (m *memoryStore) LastRaftMark() ([]byte, error) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.mark, nil
-}
-func (m *memoryStore) SaveRaftMark(b []byte) error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.mark = b
-	return nil
 }
 
 // leagueWire is what one member says to the others.
@@ -144,7 +119,7 @@ func (l *league) start(d *delegate) {
 	a.log, a.strikes = d.log, d.strikes
 	a.history = history.Open(history.Config{Dir: filepath.Join(d.dir, "history"), Cluster: l.c.s.Cluster})
 	d.app = a
-	if d.approver, err = newApprover(&d.member, nil, &d.kept); err != nil {
+	if d.approver, err = signing.NewApprover(workerView{&d.member}, nil, nil, &d.kept); err != nil {
 		l.t.Fatal(err)
 	}
 	d.liar = l.net.Seat(d.self.String())
@@ -162,7 +137,7 @@ func (l *league) start(d *delegate) {
 		Address: ledger.MemberID.String, Transport: d.liar, Forwarder: w, Gossip: w, Promises: &d.kept, Mark: &d.kept, Room: d.room.admits,
 		Sign:       func(a ledger.Approval) ledger.MemberSig { return ledger.SignApproval(key, a) },
 		SignSlot:   func(s consensus.Slot) ledger.MemberSig { return consensus.SignSlot(key, s) },
-		MayApprove: func(a ledger.Approval) ([]byte, error) { return d.approver.mayApproveAt(a, time.Now().Add(d.skew)) },
+		MayApprove: func(a ledger.Approval) ([]byte, error) { return d.approver.MayApproveAt(a, time.Now().Add(d.skew)) },
 		Undone:     a.undone,
 		Logger:     d.log,
 	})
@@ -191,10 +166,10 @@ func play(t *testing.T, make func(t *testing.T, now func(*ledger.Genesis)) *clus
 		l := &league{t: t, c: c}
 		for i, key := range c.keys {
 			d := &delegate{i: i, dir: t.TempDir(), entries: malice.NewLog(), Node: &Node{
-				backend: backend{member: member{self: idOf(key), log: slog.New(slog.DiscardHandler), chains: testChains(t, c.s.Genesis)}}, key: key,
+				backend: backend{member: member{self: idOf(key), log: slog.New(slog.DiscardHandler)}}, key: key,
 			}}
 			d.disk.mib = 4096
-			d.signer = newSigner(&d.member, signerNeeds{})
+			d.chains = workertest.Chains(t, c.s.Genesis)
 			d.room = d.disk.room(t, DiskLimits{})
 			l.members = append(l.members, d)
 		}
@@ -265,10 +240,10 @@ func (d *delegate) joins(late bool) (out []string) {
 		if _, ok := d.cons.Certificate(j.Attempt.Height); !ok {
 			continue
 		}
-		if timely, known := d.approver.verdict(j.Key()); !late && (!known || !timely) {
+		if timely, known := d.approver.Verdict(j.Key()); !late && (!known || !timely) {
 			continue
 		}
-		ins, _, err := d.signer.inputs(v, j)
+		ins, _, err := signrules.Inputs(v, d.chains[j.Batch.Chain], j.Batch, j.Attempt)
 		if err != nil {
 			continue
 		}
@@ -299,10 +274,10 @@ func borrower(t *testing.T, now func(*ledger.Genesis)) *cluster {
 	c := running(t, now)
 	lender, holder := walletOf(t, lenderSeed), walletOf(t, holderSeed)
 	a, b := c.Open(lender), c.Open(holder)
-	c.floats()
+	c.FundFloats()
 	c.All(ledger.KindInflow, c.Inflow(a, "usdt.eth", "100000000000", "block-1"))
 	c.All(ledger.KindInflow, c.Inflow(b, "btc", "100000000", "block-1"))
-	c.mined()
+	c.Mine()
 	for range 4 { // gas for the sweep, the sweep
 		c.Tick(1000)
 		for _, b := range c.Live() {
@@ -315,41 +290,20 @@ func borrower(t *testing.T, now func(*ledger.Genesis)) *cluster {
 	return c
 }
 
-// floats are the genesis coins of the Ethereum vaults.
-func (c *cluster) floats() {
-	for _, role := range []string{address.RoleGas, address.RoleHot} {
-		w, ok := c.s.Vault(ledger.Ethereum, role)
-		if !ok {
-			c.t.Fatalf("no vault %s", role)
-		}
-		c.All(ledger.KindFloat, ledger.FloatFact{Chain: ledger.Ethereum, Address: w.Address, Amount: fixed.MustParse("10000000000000000000")})
-	}
-}
-
 func (c *cluster) prices(btc uint64) {
 	for asset, p := range map[string]uint64{"btc": btc, "eth": 2_500, "usdt.eth": 1} {
 		c.All(ledger.KindPrice, []ledger.PriceReport{{Asset: asset, Round: c.s.Time() / 15, Price: fixed.New(p * 100_000_000), Observed: c.s.Millis}})
 	}
 }
 
-func (c *cluster) height(chain string) uint64 {
-	tip, _ := c.s.Tips.Get(chain)
-	return tip.Height
-}
-
-func (c *cluster) mined() {
-	b, e := c.height(ledger.Bitcoin)+12, c.height(ledger.Ethereum)+12
-	c.All(ledger.KindHeight, []ledger.HeightReport{{Chain: ledger.Bitcoin, Height: b, Hash: "b"}, {Chain: ledger.Ethereum, Height: e, Hash: "e"}})
-}
-
 // paid has a batch's anchor spent and final.
 func (c *cluster) paid(b ledger.Batch) {
-	a, fee, at := b.Newest(), fixed.New(50_000*gwei), c.height(b.Chain)+1
+	a, fee, at := b.Newest(), fixed.New(50_000*gwei), c.Height(b.Chain)+1
 	if a.Bitcoin != nil {
 		fee = fixed.New(a.Bitcoin.Fee)
 	}
 	c.All(ledger.KindSpent, ledger.SpentFact{Batch: b.ID, Body: a.Body, Height: at, Block: "block-2"})
-	c.mined()
+	c.Mine()
 	c.Some(3, ledger.KindFinal, ledger.FinalFact{Batch: b.ID, Body: a.Body, Outcome: ledger.OutcomePaid, TxID: fmt.Sprintf("%064x", b.ID), Fee: fee, Height: at, Block: "block-2"})
 }
 

@@ -24,7 +24,9 @@ import (
 	"github.com/coffer-network/coffer/node/internal/config"
 	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/node/internal/metrics"
+	"github.com/coffer-network/coffer/node/internal/policy"
 	"github.com/coffer-network/coffer/node/internal/recovery"
+	"github.com/coffer-network/coffer/node/internal/signing"
 	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/node/plan"
@@ -50,7 +52,7 @@ type Node struct {
 	history          *history.Store
 	wg               sync.WaitGroup
 
-	signer   *signer
+	signer   *signing.Signer
 	attestor *attestor
 	seats    *seats
 	stops    *stops
@@ -76,8 +78,9 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 		},
 		reg: prometheus.NewRegistry(),
 	}
+	m := workerView{&n.member}
 	tuned := config.WithDefaults(cfg)
-	n.metrics = metrics.New(n.reg, signerChecks...)
+	n.metrics = metrics.New(n.reg, signing.Checks...)
 	if n.liar, err = config.TraitorOf(cfg, g); err != nil {
 		return nil, err
 	}
@@ -128,7 +131,7 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 	if n.app.strikes, err = config.Strikes(cfg, n.app.state.Cluster); err != nil {
 		return nil, err
 	}
-	users := config.Users{Member: workerView{&n.member}, History: n.history, LimitDisk: func(l DiskLimits) { n.room.limit(l) }}
+	users := config.Users{Member: m, History: n.history, LimitDisk: func(l DiskLimits) { n.room.limit(l) }}
 	if n.settings, err = config.NewLive(cfg, g, users); err != nil {
 		return nil, err
 	}
@@ -144,21 +147,22 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 	if n.rules, err = newRulesPoll(&n.member, n.key, n.keys, n.peers, n.programs, n.Submit); err != nil {
 		return nil, err
 	}
-	if n.approver, err = newApprover(&n.member, n.restored.learner, n.keys); err != nil {
+	rules := func() ([]policy.Limit, *policy.Screening) { return n.settings.Config().Limits, n.settings.Screening() }
+	if n.approver, err = signing.NewApprover(m, rules, n.restored.learner, n.keys); err != nil {
 		return nil, err
 	}
 	n.observer, n.oracle = newObserver(&n.member, n.approver), newOracle(&n.member)
-	n.sessions = newSessions(&n.member)
-	n.sigs = newSignatures(&n.member, signatureStore(n.liar, n.keys), signaturePeers(n.liar, n.peers))
-	n.broadcaster = newBroadcaster(&n.member, n.sigs)
-	failures, err := newLateFailures(&n.member, cfg.Dir)
+	n.sessions = signing.NewSessions(m)
+	n.sigs = signing.NewSignatures(m, signatureStore(n.liar, n.keys), signaturePeers(n.liar, n.peers))
+	n.broadcaster = signing.NewBroadcaster(m, n.sigs)
+	failures, err := signing.NewLateFailures(m, cfg.Dir)
 	if err != nil {
 		return nil, err
 	}
-	failures.watch(n.reg)
+	failures.Register(n.reg)
 	n.tss, err = tss.New(tss.Config{
 		Identity: n.key, Cluster: n.app.state.Cluster, Keystore: n.keys, Log: n.log, Failures: failures,
-		Transport: sessionTransport(n.liar, n.peers), OnJoin: n.sessions.onJoin, JoinWait: time.Duration(tuned.JoinWait), SilenceMin: time.Duration(tuned.Silence),
+		Transport: sessionTransport(n.liar, n.peers), OnJoin: n.sessions.OnJoin, JoinWait: time.Duration(tuned.JoinWait), SilenceMin: time.Duration(tuned.Silence),
 		// In a second try every member has to make its pre-parameters first, some in
 		// 10 s and others in a minute where many share the cores.
 		KeygenJoinWait: 2 * time.Minute,
@@ -167,10 +171,10 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 		return nil, err
 	}
 	metrics.WatchChildren(n.reg, n.tss.Stats)
-	n.accuser = newAccuser(&n.member, n.tss, n.peers)
+	n.accuser = signing.NewAccuser(m, cfg.Dir, n.tss, n.peers)
 	n.keeper = newKeeper(&n.member, keeperNeeds{keys: n.keys, sessions: n.sessions, tss: n.tss, accuser: n.accuser, backups: n.backups, restored: n.restored})
-	n.signer = newSigner(&n.member, signerNeeds{sigs: n.sigs, sessions: n.sessions, tss: n.tss, peers: n.peers, observer: n.observer, approver: n.approver, accuser: n.accuser, failures: failures, shares: n.keys})
-	n.hearSessions()
+	n.signer = signing.NewSigner(m, signing.Needs{Sigs: n.sigs, Sessions: n.sessions, Tss: n.tss, Peers: n.peers, Observer: n.observer, Approver: n.approver, Accuser: n.accuser, Failures: failures, Shares: n.keys})
+	signing.HearSessions(m, n.peers, n.tss)
 
 	if err := os.MkdirAll(filepath.Join(cfg.Dir, "raft"), 0o700); err != nil {
 		return nil, err
@@ -203,7 +207,7 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 		Forwarder:   forwarder{n.peers}, Gossip: gossip{n.peers},
 		Promises: n.keys, Mark: datadir.RaftMarks{Keys: n.keys}, Room: n.room.admits,
 		Sign:       func(a ledger.Approval) ledger.MemberSig { return ledger.SignApproval(n.key, a) },
-		MayApprove: n.approver.mayApprove, Arrived: n.app.arrived, Undone: n.app.undone,
+		MayApprove: n.approver.MayApprove, Arrived: n.app.arrived, Undone: n.app.undone,
 		SignSlot:      func(s consensus.Slot) ledger.MemberSig { return consensus.SignSlot(n.key, s) },
 		SignComplaint: func(x consensus.Complaint) ledger.MemberSig { return consensus.SignComplaint(n.key, x) },
 		Alive:         func(m ledger.MemberID) bool { return n.peers.Alive(p2p.ID(m)) },
@@ -251,24 +255,12 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 	return n, nil
 }
 
-// hearSessions hands what other parties send to tss.
-func (n *Node) hearSessions() {
-	n.peers.Handle(func(from p2p.ID, frame []byte) {
-		if err := n.tss.Receive(tss.PartyID(from), frame); err != nil {
-			n.log.Debug("rejected a peer's session message", slog.String("peer", n.name(ledger.MemberID(from))), slog.Any("err", err))
-		}
-	})
-	n.peers.OnDisconnect(func(from p2p.ID) { n.tss.Disconnected(tss.PartyID(from)) })
-}
-
 // answerPeers says who answers which request of another node.
 func (n *Node) answerPeers() {
 	n.peers.HandleRequest(worker.RequestSubmit, func(ctx context.Context, from p2p.ID, body []byte) ([]byte, error) {
 		return n.cons.HandleForward(ctx, ledger.MemberID(from), body), nil
 	})
-	n.peers.HandleRequest(worker.RequestSignature, n.sigs.take)
-	n.peers.HandleRequest(worker.RequestSignatures, n.sigs.takeSeveral)
-	n.peers.HandleRequest(worker.RequestCase, n.accuser.takeCase)
+	signing.AnswerPeers(n.peers, n.sigs, n.accuser)
 	n.peers.HandleRequest(worker.RequestSeats, n.seats.tell)
 	n.peers.HandleRequest(worker.RequestStop, n.stops.hear)
 }
@@ -286,7 +278,7 @@ func (n *Node) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	work := []func(context.Context){n.keeper.run, n.backups.run, n.keeper.prepare, n.observer.screen, n.seats.follow, n.seats.meet, n.room.watch, n.rules.run}
-	loops := map[string]func(context.Context, func()){"attest": n.attestor.run, "sign": n.signer.run, "broadcast": n.broadcaster.run, "share": n.sigs.share, "accuse": n.accuser.showCases}
+	loops := map[string]func(context.Context, func()){"attest": n.attestor.run, "sign": n.signer.Run, "broadcast": n.broadcaster.Run, "share": n.sigs.Share, "accuse": n.accuser.Run}
 	if _, ok := n.liar.(Saboteur); ok {
 		delete(loops, "broadcast")
 	}
@@ -304,7 +296,7 @@ func (n *Node) Run(ctx context.Context) error {
 				n.wg.Go(func() {
 					n.settings.Restarting(ctx, "chain "+name, func(ctx context.Context) {
 						n.observer.forget(name)
-						n.signer.forgetFence(name)
+						n.signer.ForgetFence(name)
 						n.observer.follow(ctx, name)
 					})
 				})
@@ -436,8 +428,8 @@ func (n *Node) closeAllButKeys() error {
 // facts are what the workers know that this member attests.
 func (n *Node) facts(v *ledger.State) plan.World {
 	w := plan.World{
-		Prices: n.oracle.newest(), Forked: n.observer.forked(), Balances: n.approver.weighed(), Refusals: n.approver.refused(v),
-		Tests: n.sigs.tests(v), GaveUp: n.sessions.givenUp(v), TooCheap: n.broadcaster.refused(), Blames: n.accuser.proven(),
+		Prices: n.oracle.newest(), Forked: n.observer.forked(), Balances: n.approver.Balances(), Refusals: n.approver.Refusals(v),
+		Tests: n.sigs.Tests(v), GaveUp: n.sessions.GivenUp(v), TooCheap: n.broadcaster.TooCheap(), Blames: n.accuser.Proven(),
 		Ready: n.backups.reportable(n.keeper.ready()), Wiped: n.keeper.destroyed(),
 	}
 	if n.keeper.canMake() {
@@ -451,12 +443,6 @@ func (n *Node) facts(v *ledger.State) plan.World {
 }
 
 // Adapters between rooms that do not know each other.
-
-type transport struct{ h *p2p.Host }
-
-func (t transport) Send(ctx context.Context, to tss.PartyID, frame []byte) error {
-	return t.h.Send(ctx, p2p.ID(to), frame)
-}
 
 func raftAddress(m ledger.MemberID) string {
 	a, err := p2p.RaftAddress(p2p.ID(m))

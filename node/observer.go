@@ -27,6 +27,9 @@ import (
 // observeEvery is how often a chain is looked after; chains.Pace says when its node is asked.
 const observeEvery = 500 * time.Millisecond
 
+// untoldFor is how long a node that did not tell a balance is not asked again.
+const untoldFor = 3 * time.Second
+
 // observer follows the chains and keeps the newest picture of each.
 type observer struct {
 	*member
@@ -47,7 +50,7 @@ type observer struct {
 
 // scales are shown each picture, to find out what addresses of ours hold there.
 type scales interface {
-	weigh(ctx context.Context, v *ledger.State, name string, chain chains.Chain, view chains.View, o chains.Observations, cursor chains.Cursor) (told bool)
+	Weigh(ctx context.Context, v *ledger.State, name string, chain chains.Chain, view chains.View, o chains.Observations, cursor chains.Cursor) (told bool)
 }
 
 func newObserver(m *member, s scales) *observer {
@@ -74,8 +77,8 @@ func (n *observer) forked() map[string]bool {
 	return out
 }
 
-// picture is what a chain showed last.
-func (n *observer) picture(chain string) chains.Observations {
+// Picture is what a chain showed last.
+func (n *observer) Picture(chain string) chains.Observations {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.seen[chain]
@@ -176,7 +179,7 @@ func (n *observer) follow(ctx context.Context, name string) {
 				}
 			}
 			if seen {
-				if time.Since(untold) > untoldFor && !n.scales.weigh(poll.metered(ctx), v, name, chain, view, last, cursor) {
+				if time.Since(untold) > untoldFor && !n.scales.Weigh(poll.metered(ctx), v, name, chain, view, last, cursor) {
 					untold = time.Now()
 				}
 				if last.Behind > 0 {
@@ -297,9 +300,9 @@ func (n *observer) noteChain(name string, height uint64, o chains.Observations, 
 // blindAfter is how long a member signs on without having read its chain.
 const blindAfter = time.Minute
 
-// blind says why this member must not sign on a chain now: what it cannot see
+// Blind says why this member must not sign on a chain now: what it cannot see
 // confirmed it may not sign again (spec: outflows R-3). Empty: nothing is wrong.
-func (n *observer) blind(chain string) string {
+func (n *observer) Blind(chain string) string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	st, o := n.status[chain], n.seen[chain]

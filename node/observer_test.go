@@ -61,7 +61,7 @@ func TestEndpointsThatDiffer(t *testing.T) {
 	}
 	n.status["eth"] = api.ChainStatus{Read: time.Now().Add(-blindAfter)}
 	n.noteChain("eth", 1, chains.Observations{}, errors.Join(chains.ErrTransport, adapters.ErrUnconfirmed))
-	if got := n.blind("eth"); got != adapters.ErrUnconfirmed.Error() {
+	if got := n.Blind("eth"); got != adapters.ErrUnconfirmed.Error() {
 		t.Errorf("after a minute: %q", got)
 	}
 }
@@ -84,7 +84,7 @@ func TestBlind(t *testing.T) {
 		"behind":           {status: api.ChainStatus{Read: now}, behind: 1, blind: true},
 	} {
 		n.status["btc"], n.seen["btc"] = c.status, chains.Observations{Behind: c.behind}
-		if why := n.blind("btc"); (why != "") != c.blind {
+		if why := n.Blind("btc"); (why != "") != c.blind {
 			t.Errorf("%s: %q", name, why)
 		}
 	}
@@ -95,11 +95,11 @@ func TestBlind(t *testing.T) {
 func TestForkedPicture(t *testing.T) {
 	n := newObserver(&member{log: quietLog}, nil)
 	n.noteChain("btc", 1, chains.Observations{Forked: true}, nil)
-	if n.blind("btc") == "" || !n.forked()["btc"] {
-		t.Errorf("blind for %q, forked: %v", n.blind("btc"), n.forked())
+	if n.Blind("btc") == "" || !n.forked()["btc"] {
+		t.Errorf("blind for %q, forked: %v", n.Blind("btc"), n.forked())
 	}
 	n.noteChain("btc", 2, chains.Observations{}, nil)
-	if n.blind("btc") != "" || n.forked()["btc"] {
-		t.Errorf("afterwards blind for %q, forked: %v", n.blind("btc"), n.forked())
+	if n.Blind("btc") != "" || n.forked()["btc"] {
+		t.Errorf("afterwards blind for %q, forked: %v", n.Blind("btc"), n.forked())
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/coffer-network/coffer/consensus"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/metrics"
+	"github.com/coffer-network/coffer/node/internal/signing"
 	"github.com/coffer-network/coffer/tss"
 	"github.com/prometheus/client_golang/prometheus"
 )
@@ -33,10 +34,10 @@ var fqName = regexp.MustCompile(`fqName: "([a-z_]+)".* variableLabels: {([a-z,]*
 func exported() map[string][]string {
 	names := map[string][]string{}
 	r := &catcher{Registerer: prometheus.NewRegistry()}
-	metrics.New(r, signerChecks...)
+	metrics.New(r, signing.Checks...)
 	metrics.WatchConsensus(r, func() consensus.Status { return consensus.Status{} })
 	metrics.WatchChildren(r, func() tss.Stats { return tss.Stats{} })
-	new(lateFailures).watch(r)
+	new(signing.lateFailures).Register(r)
 	v := newVerifier(1, r)
 	defer v.close()
 	for _, c := range append(r.all, collector{}) {
@@ -80,7 +81,7 @@ func TestAlertsAndRunbook(t *testing.T) {
 	}
 	for _, check := range regexp.MustCompile(`check=~?"([a-z|]+)"`).FindAllStringSubmatch(rules, -1) {
 		for _, c := range strings.Split(check[1], "|") {
-			if !slices.Contains(signerChecks, c) {
+			if !slices.Contains(signing.Checks, c) {
 				t.Errorf("no check %q", c)
 			}
 		}

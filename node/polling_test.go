@@ -48,7 +48,7 @@ func (h hintsTo) Broadcast(_ byte, body []byte) error {
 
 type noScales struct{}
 
-func (noScales) weigh(context.Context, *ledger.State, string, chains.Chain, chains.View, chains.Observations, chains.Cursor) bool {
+func (noScales) Weigh(context.Context, *ledger.State, string, chains.Chain, chains.View, chains.Observations, chains.Cursor) bool {
 	return true
 }
 
@@ -80,12 +80,12 @@ func TestHintsReachTheOtherMembers(t *testing.T) {
 			second, _ := join()
 			go first.announceHints(t.Context(), hintsTo{second})
 			time.Sleep(time.Minute + time.Millisecond)
-			if o := second.picture(ledger.Bitcoin); len(o.Inflows) != 0 || o.Head.Height > 100*13 {
+			if o := second.Picture(ledger.Bitcoin); len(o.Inflows) != 0 || o.Head.Height > 100*13 {
 				t.Errorf("%s: a minute at rest took %d steps and found %d deposits", name, o.Head.Height/100, len(o.Inflows))
 			}
 			cause(first, itsChain)
 			time.Sleep(6 * time.Second)
-			if len(second.picture(ledger.Bitcoin).Inflows) != 1 {
+			if len(second.Picture(ledger.Bitcoin).Inflows) != 1 {
 				t.Errorf("%s: the second member has not seen the deposit", name)
 			}
 		})
@@ -98,7 +98,7 @@ func TestPollingProblemsReachTheOperator(t *testing.T) {
 	n.noteChain("sol", 1, chains.Observations{Polling: &chains.Polling{
 		Unreachable: true, Unexplained: []chains.Unexplained{{Address: "somewhere", Asset: "sol", Balance: 7}},
 	}}, nil)
-	if !strings.Contains(log.String(), "address=somewhere asset=sol balance=7") || n.reads()["sol"].Failing == "" || n.blind("sol") != "" {
+	if !strings.Contains(log.String(), "address=somewhere asset=sol balance=7") || n.reads()["sol"].Failing == "" || n.Blind("sol") != "" {
 		t.Errorf("status %+v, log %s", n.reads()["sol"], &log)
 	}
 	if n.noteChain("sol", 1, chains.Observations{Polling: &chains.Polling{}}, nil); n.reads()["sol"].Failing != "" {

@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
+	"github.com/coffer-network/coffer/node/internal/worker/workertest"
 )
 
 // journal is a log that is read while it is written.
@@ -104,7 +105,7 @@ func TestReload(t *testing.T) {
 		}
 	}
 
-	await(t, "the node to run", func() bool { return strings.Contains(log.String(), "node started") })
+	workertest.Await(t, "the node to run", func() bool { return strings.Contains(log.String(), "node started") })
 	write("log_level = \"debug\"\n" + strings.Replace(good, "url = 'http://127.0.0.1:1'", "url = 'http://127.0.0.1:2'", 1))
 	r, err := Reload(ctx, dir)
 	if err != nil || !slices.Equal(r.Changed, []string{"chain", "prices", "limit", "log_level"}) || len(r.Endpoints) != 2 || r.Endpoints[0].Error == "" {
@@ -120,12 +121,12 @@ func TestReload(t *testing.T) {
 	if !n.log.Enabled(ctx, slog.LevelDebug) {
 		t.Error("the log's level stayed")
 	}
-	await(t, "the node asks the new server for prices", func() bool { return asked.Load() > 0 })
+	workertest.Await(t, "the node asks the new server for prices", func() bool { return asked.Load() > 0 })
 
 	// By signal: the log says what came of it.
 	hup := make(chan os.Signal, 1)
 	go n.ReloadAt(ctx, hup)
 	write(good)
 	hup <- syscall.SIGHUP
-	await(t, "the signal", func() bool { return !n.log.Enabled(ctx, slog.LevelDebug) })
+	workertest.Await(t, "the signal", func() bool { return !n.log.Enabled(ctx, slog.LevelDebug) })
 }

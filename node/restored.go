@@ -1,7 +1,6 @@
 package node
 
 import (
-	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -45,8 +44,6 @@ func (r *restored) beginAnew() {
 	defer r.mu.Unlock()
 	r.began = true
 }
-
-var errLearner = errors.New("this node was restored from a backup and does not approve or vote until the next resharing")
 
 // load reads the keystore's mark.
 func (r *restored) load() error {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/internal/worker/workertest"
 	"github.com/coffer-network/coffer/node/p2p"
 )
 
@@ -46,7 +47,7 @@ func TestOperatorsDecideOnRules(t *testing.T) {
 	a := &app{state: c.s, changed: make(chan struct{})}
 	a.publish()
 	h := &hall{old: true}
-	open := func(i int, keys memoryNotes) *rulesPoll {
+	open := func(i int, keys workertest.Notes) *rulesPoll {
 		t.Helper()
 		self := idOf(c.keys[i])
 		p, err := newRulesPoll(&member{self: self, app: a, log: quietLog, cfg: Config{Name: c.s.Epoch().Members[c.s.Epoch().Seat(self)].Name}},
@@ -56,9 +57,9 @@ func TestOperatorsDecideOnRules(t *testing.T) {
 		}
 		return p
 	}
-	first := memoryNotes{}
+	first := workertest.Notes{}
 	for i := range c.keys {
-		keys := memoryNotes{}
+		keys := workertest.Notes{}
 		if i == 0 {
 			keys = first
 		}

@@ -7,6 +7,7 @@ import (
 	"github.com/coffer-network/coffer/consensus"
 	"github.com/coffer-network/coffer/consensus/malice"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/signing"
 	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/tss"
@@ -49,9 +50,9 @@ func infiltrated(n *Node, cfg consensus.Config) consensus.Config {
 // sessionTransport carries the frames of signing sessions.
 func sessionTransport(liar Traitor, peers *p2p.Host) tss.Transport {
 	if s, ok := liar.(Saboteur); ok {
-		return withholding{transport{peers}, s}
+		return withholding{signing.Transport{Host: peers}, s}
 	}
-	return transport{peers}
+	return signing.Transport{Host: peers}
 }
 
 type withholding struct {
@@ -67,14 +68,14 @@ func (w withholding) Send(ctx context.Context, to tss.PartyID, frame []byte) err
 }
 
 // signatureStore keeps finished signatures over a restart.
-func signatureStore(liar Traitor, keys manyNotes) manyNotes {
+func signatureStore(liar Traitor, keys signing.Store) signing.Store {
 	if _, ok := liar.(Saboteur); ok {
 		return discarding{keys}
 	}
 	return keys
 }
 
-type discarding struct{ manyNotes }
+type discarding struct{ signing.Store }
 
 func (discarding) PutAll(map[string][]byte) error { return nil }
 
@@ -92,8 +93,8 @@ type spoiling struct {
 }
 
 func (s spoiling) Request(ctx context.Context, to p2p.ID, kind byte, body []byte) ([]byte, error) {
-	var one signature
-	var several []signature
+	var one signing.Signature
+	var several []signing.Signature
 	switch {
 	case kind == worker.RequestSignature && ledger.Unmarshal(body, &one) == nil:
 		one.Sig = s.by.Spoil(one.Sig)

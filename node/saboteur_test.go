@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/signing"
 	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/tss"
@@ -26,12 +27,12 @@ func (echoPeer) Request(_ context.Context, _ p2p.ID, _ byte, body []byte) ([]byt
 }
 
 func TestOnlyASaboteurSpoilsTheSignaturesThatItSends(t *testing.T) {
-	made := signature{Batch: 7, Sig: tss.Signature{R: [32]byte{1}}}
+	made := signing.Signature{Batch: 7, Sig: tss.Signature{R: [32]byte{1}}}
 	spoilt := made
 	spoilt.Sig.RecID = 1
 	for kind, x := range map[byte]struct{ made, spoilt any }{
 		worker.RequestSignature:  {made, spoilt},
-		worker.RequestSignatures: {[]signature{made, made}, []signature{spoilt, spoilt}},
+		worker.RequestSignatures: {[]signing.Signature{made, made}, []signing.Signature{spoilt, spoilt}},
 	} {
 		for liar, want := range map[Traitor]any{nil: x.made, struct{ Traitor }{}: x.made, flipsRecoveryID{}: x.spoilt} {
 			sent, err := signaturePeers(liar, echoPeer{}).Request(t.Context(), p2p.ID{}, kind, ledger.Marshal(x.made))

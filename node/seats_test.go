@@ -6,6 +6,7 @@ import (
 
 	"github.com/coffer-network/coffer/consensus"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/signing"
 	"github.com/coffer-network/coffer/node/p2p"
 )
 
@@ -122,12 +123,12 @@ func TestTheEvictedAreNoPeers(t *testing.T) {
 	if !in() {
 		t.Fatal("a member is no peer")
 	}
-	c.reseat(ledger.Proposal{Kind: ledger.ProposeEvict, Text: "evict", Seats: &ledger.Seats{Out: gone, Row: ledger.Row{N: 3, M: 2, FactQuorum: 2}}})
+	c.Reseat(ledger.Proposal{Kind: ledger.ProposeEvict, Text: "evict", Seats: &ledger.Seats{Out: gone, Row: ledger.Row{N: 3, M: 2, FactQuorum: 2}}})
 	for range 2 {
 		if e := c.s.Epoch(); e.Has(gone) || in() {
 			t.Fatalf("epoch %d: an evicted node is let in", e.Number)
 		}
-		c.refresh()
+		c.Refresh()
 	}
 }
 
@@ -140,11 +141,11 @@ func TestSignaturesReachTheNextEpoch(t *testing.T) {
 		Next:   &ledger.NextEpoch{Epoch: ledger.Epoch{Number: 2, Members: []ledger.Member{member(1), member(2), member(4)}}},
 	}
 	self := ledger.MemberID{1}
-	todo := receivers(v, self, ledger.Attempt{Epoch: 2, Roster: []ledger.MemberID{{1}, {2}}})
+	todo := signing.receivers(v, self, ledger.Attempt{Epoch: 2, Roster: []ledger.MemberID{{1}, {2}}})
 	if !todo[ledger.MemberID{4}] || !todo[ledger.MemberID{2}] || todo[ledger.MemberID{1}] {
 		t.Errorf("a test signature goes to %v", todo)
 	}
-	if todo := receivers(v, self, ledger.Attempt{Epoch: 1, Roster: []ledger.MemberID{{1}, {2}}}); todo[ledger.MemberID{4}] || !todo[ledger.MemberID{3}] {
+	if todo := signing.receivers(v, self, ledger.Attempt{Epoch: 1, Roster: []ledger.MemberID{{1}, {2}}}); todo[ledger.MemberID{4}] || !todo[ledger.MemberID{3}] {
 		t.Errorf("a payment's goes to %v", todo)
 	}
 }

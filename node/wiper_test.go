@@ -2,7 +2,6 @@ package node
 
 import (
 	"errors"
-	"fmt"
 	"log/slog"
 	"path/filepath"
 	"slices"
@@ -12,58 +11,6 @@ import (
 	"github.com/coffer-network/coffer/node/plan"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
-
-// refresh has the same members deal every key anew, up to the flip. The test
-// signatures with the activated KeyShares are not made.
-func (c *cluster) refresh() {
-	c.t.Helper()
-	c.reseat(ledger.Proposal{Kind: ledger.ProposeRefresh, Text: fmt.Sprint("after epoch ", c.s.Epoch().Number), Seats: &ledger.Seats{Row: c.s.Epoch().Row()}})
-}
-
-// reseat brings a proposal about members to the flip, by the votes and with the
-// certificate of the first three of the cluster.
-func (c *cluster) reseat(p ledger.Proposal) {
-	c.t.Helper()
-	c.Say(0, ledger.KindVote, ledger.Vote{Hash: p.Hash(), Yes: true, Proposal: &p})
-	for i := 1; c.s.Next == nil && i < 3; i++ {
-		if _, open := c.s.Ballots.Get(p.Hash().String()); open {
-			c.Say(i, ledger.KindVote, ledger.Vote{Hash: p.Hash(), Yes: true})
-		}
-	}
-	c.Tick(2_000)
-	for _, k := range c.s.Next.Keys {
-		c.next(ledger.KindShareReady, c.Ready(k))
-	}
-	for _, k := range c.s.Next.Keys {
-		for _, id := range k.Tests {
-			c.next(ledger.KindTestSig, c.Test(id))
-		}
-	}
-	if c.s.Opening == nil {
-		c.t.Fatal("the next epoch is not opened")
-	}
-	c.Say(0, ledger.KindFlip, c.Flip())
-}
-
-// next has every member of the next epoch say something.
-func (c *cluster) next(kind ledger.Kind, body any) {
-	c.t.Helper()
-	for i, k := range c.keys {
-		if n := c.s.Next; n != nil && n.Epoch.Has(idOf(k)) {
-			c.Say(i, kind, body)
-		}
-	}
-}
-
-// proveTests makes the test signatures that are open.
-func (c *cluster) proveTests() {
-	c.t.Helper()
-	for _, b := range c.Live() {
-		if b.Kind == ledger.BatchTest {
-			c.Say(0, ledger.KindTestSig, c.Test(b.ID))
-		}
-	}
-}
 
 // A KeyShare stays while a payment is open under it, while its successors have not
 // signed, while a vote may go back to it, and until a certificate covers the
@@ -143,14 +90,14 @@ func TestKeySharesAreWipedWhenNothingNeedsThem(t *testing.T) {
 	is("a dropped try", ecdsa(1, 9), keystore.Wiped)
 	is("in force", ecdsa(1, 1), keystore.Active)
 
-	c.refresh()
+	c.Refresh()
 	stage(ecdsa(2, 1), true)
 	settle()
 	is("another epoch is in force", ecdsa(1, 1), keystore.Retired)
 	c.Tick(70_000)
 	settle()
 	is("wiped before its successors have signed", ecdsa(1, 1), keystore.Retired)
-	c.proveTests()
+	c.ProveTests()
 	settle()
 	if b := c.Batch(payment.ID); b.Done || b.Newest().Epoch != 1 {
 		t.Fatalf("the payment is not open under epoch 1: %+v", b.Newest())

@@ -241,7 +241,7 @@ func TestTwoEndpointsInTheFile(t *testing.T) {
 	if len(adapters.Each(all[ledger.Ethereum])) != 2 {
 		t.Errorf("Ethereum is %T", all[ledger.Ethereum])
 	}
-	if _, several := all[ledger.Bitcoin].(*adapters.Endpoints); several {
+	if len(adapters.Each(all[ledger.Bitcoin])) != 1 {
 		t.Error("Bitcoin has one")
 	}
 	told, err := c.Reach(t.Context(), g)
@@ -315,7 +315,7 @@ func TestDiskLimits(t *testing.T) {
 	if err := c.Save(); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := LoadConfig(dir); err != nil || got.Disk != c.Disk || !strings.Contains(got.Disk.String(), "2 MiB") {
+	if got, err := Load(dir); err != nil || got.Disk != c.Disk || !strings.Contains(got.Disk.String(), "2 MiB") {
 		t.Errorf("read back %+v, %v", got.Disk, err)
 	}
 }

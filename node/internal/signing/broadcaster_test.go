@@ -1,0 +1,65 @@
+package signing
+
+import (
+	"context"
+	"testing"
+
+	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/node/internal/worker/workertest"
+	"github.com/coffer-network/coffer/node/plan/plantest"
+)
+
+// relay is a chain that takes transactions, or answers err.
+type relay struct {
+	chains.Chain
+	err  error
+	sent int
+}
+
+func (r *relay) Broadcast(context.Context, []byte) error {
+	r.sent++
+	return r.err
+}
+
+// A transaction is sent when all its signatures are here. That the own chain node finds it
+// too cheap is known until it takes it, or the batch is settled. Seen failing without forget
+// ("of a settled batch").
+func TestBroadcast(t *testing.T) {
+	c, b := plantest.Paying(t)
+	sigs := signaturesOf(c, 0)
+	chain := &relay{Chain: workertest.Of(sigs.Member).Chains[b.Chain]}
+	workertest.Of(sigs.Member).Chains[b.Chain] = chain
+	w := NewBroadcaster(sigs.Member, sigs)
+	if w.send(t.Context(), b, b.Newest()) || chain.sent != 0 {
+		t.Error("sent without its signature")
+	}
+	if err := sigs.add(made(c, b, 0, 0)); err != nil {
+		t.Fatal(err)
+	}
+	cheap := ledger.FeeAbsurd{Batch: b.ID, Body: b.Newest().Body}
+	for i, err := range []error{chains.ErrTooCheap, nil, chains.ErrTooCheap} {
+		chain.err = err
+		if !w.send(t.Context(), b, b.Newest()) || chain.sent != i+1 {
+			t.Fatalf("answer %v: sent %d times, want %d", err, chain.sent, i+1)
+		}
+		if got := w.TooCheap(); got[cheap] != (err != nil) {
+			t.Errorf("answer %v: too cheap are %v", err, got)
+		}
+	}
+	w.forget(c.State)
+	if !w.TooCheap()[cheap] {
+		t.Error("forgotten while the payment waits")
+	}
+	if took := w.Sent(b.ID); len(took) != 1 || took[0].TxID == "" || took[0].Time.IsZero() {
+		t.Errorf("taken once, by the second answer: %+v", took)
+	}
+	c.Some(3, ledger.KindFinal, ledger.FinalFact{Batch: b.ID, Outcome: ledger.OutcomePaid, TxID: "t", Fee: fixed.New(b.Newest().Bitcoin.Fee), Height: 213, Block: "x"})
+	if w.forget(c.State); len(w.TooCheap()) != 0 {
+		t.Errorf("of a settled batch: %v", w.TooCheap())
+	}
+	if took := w.Sent(b.ID); len(took) != 0 {
+		t.Errorf("of a settled batch: %+v", took)
+	}
+}

@@ -1,0 +1,46 @@
+package signing
+
+import (
+	"context"
+	"log/slog"
+
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/policy"
+	"github.com/coffer-network/coffer/node/internal/worker"
+	"github.com/coffer-network/coffer/node/plan"
+)
+
+// What a member checks beside the ledger's rules before it signs (spec: committee
+// §5): the outflow caps from the payouts themselves, its operator's own limits,
+// and its operator's screening. It refuses in the open, with the reason in the
+// log for everybody. None of it can make a payment; all of it can hold one up.
+
+// refuses says why this node does not sign an attempt that pays, and has it
+// attested; empty: it signs. A cancel pays nobody and is always signed.
+func (n *Approver) refuses(ctx context.Context, v *ledger.State, j plan.Job) string {
+	if j.Attempt.Cancels() {
+		return ""
+	}
+	check, why := "", ""
+	limits, screening := n.rules()
+	if err := v.CapsKept(j.Batch.ID); err != nil {
+		check, why = "caps", err.Error()
+	} else if why = policy.OverLimit(v, j.Batch, limits); why != "" {
+		check = "limit"
+	} else if why = screening.AskPayouts(ctx, v, j.Batch); why != "" {
+		check = "screening"
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if why == "" {
+		delete(n.refusals, j.Key())
+		return ""
+	}
+	why = worker.Printable(why)
+	if n.refusals[j.Key()].Reason != why {
+		n.Log().Error("refusing to sign: an outflow cap, operator limit or screening check failed", slog.Uint64("batch", j.Batch.ID), slog.Uint64("attempt", j.Attempt.K), slog.String("why", why))
+		n.Metrics().SigningRefused(check)
+	}
+	n.refusals[j.Key()] = ledger.Refusal{Batch: j.Batch.ID, Attempt: j.Attempt.K, Reason: why}
+	return why
+}

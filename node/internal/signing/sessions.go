@@ -1,0 +1,159 @@
+package signing
+
+import (
+	"encoding/hex"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/coffer-network/coffer/internal/signrules"
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/api"
+	"github.com/coffer-network/coffer/node/internal/worker"
+	"github.com/coffer-network/coffer/node/plan"
+	"github.com/coffer-network/coffer/tss"
+)
+
+// Sessions are those that this node has begun and not finished, the turns that others
+// call it to, and the attempts that it gave up.
+type Sessions struct {
+	worker.Member
+
+	mu     sync.Mutex
+	begun  map[tss.SessionID]api.Session
+	turns  map[turnKey]*calls
+	gaveUp map[plan.AttemptKey]ledger.GaveUp
+}
+
+func NewSessions(m worker.Member) *Sessions {
+	return &Sessions{Member: m, begun: map[tss.SessionID]api.Session{}, turns: map[turnKey]*calls{}, gaveUp: map[plan.AttemptKey]ledger.GaveUp{}}
+}
+
+func (w *Sessions) Note(r tss.Request, committee []ledger.MemberID) {
+	names := worker.Names(w.View(), committee)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.begun[r.Session] = api.Session{
+		Session: hex.EncodeToString(r.Session[:]), Batch: r.Batch, Attempt: r.Attempt, Input: uint64(r.Input), Turn: uint64(r.Turn),
+		Parties: names, Since: time.Now(),
+	}
+}
+
+func (w *Sessions) Drop(id tss.SessionID) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	delete(w.begun, id)
+}
+
+// Running are those begun and not finished.
+func (w *Sessions) Running() map[tss.SessionID]api.Session {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return maps.Clone(w.begun)
+}
+
+func (w *Sessions) GiveUp(batch, attempt uint64) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.gaveUp[plan.AttemptKey{Batch: batch, Attempt: attempt}] = ledger.GaveUp{Batch: batch, Attempt: attempt}
+}
+
+// GivenUp are the attempts that this node gave up, of batches that are not settled by v.
+func (w *Sessions) GivenUp(v *ledger.State) (out []ledger.GaveUp) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for k, g := range w.gaveUp {
+		if b, ok := v.Batches.Get(k.Batch); ok && b.Done {
+			delete(w.gaveUp, k)
+			continue
+		}
+		out = append(out, g)
+	}
+	return out
+}
+
+func (w *Sessions) OnJoin(j tss.JoinSeen) {
+	w.takeJoin(ledger.MemberID(j.From), j.Batch, j.Attempt, int(j.Input), uint64(j.Turn))
+}
+
+// maxPendingCalls bounds the calls of one sender that a task has not looked at yet. A sender
+// repeats its Join every 100 ms while it waits, so a dropped call comes again.
+const maxPendingCalls = 8
+
+// calls carries checked Joins to the task that they concern. Each sender has its own share of
+// the queue, so that a flood displaces nobody else's call.
+type calls struct {
+	attempt ledger.Attempt
+	wake    chan struct{}
+
+	mu      sync.Mutex
+	pending []signrules.Call
+}
+
+func (q *calls) put(c signrules.Call) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	held := 0
+	for _, p := range q.pending {
+		if p.From == c.From {
+			held++
+		}
+	}
+	if held == maxPendingCalls || slices.Contains(q.pending, c) {
+		return
+	}
+	q.pending = append(q.pending, c)
+	select {
+	case q.wake <- struct{}{}:
+	default:
+	}
+}
+
+// take empties the queue.
+func (q *calls) take() []signrules.Call {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	taken := q.pending
+	q.pending = nil
+	return taken
+}
+
+// listenTurns opens the queue of calls for the task that begins with input.
+func (w *Sessions) listenTurns(j plan.Job, input int) *calls {
+	q := &calls{attempt: j.Attempt, wake: make(chan struct{}, 1)}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.turns[turnKey{j.Batch.ID, j.Attempt.K, input}] = q
+	return q
+}
+
+func (w *Sessions) unlistenTurns(j plan.Job, input int) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	delete(w.turns, turnKey{j.Batch.ID, j.Attempt.K, input})
+}
+
+type turnKey struct {
+	batch, attempt uint64
+	input          int
+}
+
+// takeJoin is told that a member began a session this node did not. It is a call only if this
+// node is working on that task of the newest attempt, the turn is in range, and its committee
+// holds both members.
+func (w *Sessions) takeJoin(from ledger.MemberID, batch, attempt uint64, input int, turn uint64) {
+	w.mu.Lock()
+	q := w.turns[turnKey{batch, attempt, input}]
+	w.mu.Unlock()
+	if q == nil {
+		return
+	}
+	v := w.View()
+	if b, ok := v.Batches.Get(batch); !ok || b.Done || b.Newest().K != attempt {
+		return
+	}
+	if c := (signrules.Call{From: from, Turn: turn}); c.Valid(w.Self(), q.attempt) {
+		q.put(c)
+	}
+}

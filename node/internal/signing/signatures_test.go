@@ -1,0 +1,102 @@
+package signing
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/worker"
+	"github.com/coffer-network/coffer/node/internal/worker/workertest"
+	"github.com/coffer-network/coffer/node/p2p"
+	"github.com/coffer-network/coffer/node/plan"
+	"github.com/coffer-network/coffer/node/plan/plantest"
+	"github.com/coffer-network/coffer/tss"
+)
+
+// Plants a restart after a signature is stored and before it is told (spec: outflows
+// §2.4, C5).
+// What a node records of a signature, its parties above all, outlives the
+// node's memory and the signing room's own record of the same attempt.
+func TestCrashC05_SignatureRecordIsKept(t *testing.T) {
+	c := plantest.New(t)
+	ks := workertest.Keystore(c, 0)
+	w := NewSignatures(workertest.New(c, 0), ks, nil)
+	s := Signature{Batch: 7, Body: 0, Attempt: 0, Turn: 2, Parties: []ledger.MemberID{w.Self(), {9}}, Sig: tss.Signature{R: [32]byte{1}, S: [32]byte{2}}}
+	if err := ks.SaveSignature(s.Batch, s.Attempt, uint16(s.Input), []byte("the signing room's")); err != nil {
+		t.Fatal(err)
+	}
+	if err := w.add(s); err != nil {
+		t.Fatal(err)
+	}
+	clear(w.sigs) // the batch is settled, or the node restarted
+	got, ok := w.get(s.key())
+	if !ok || !slices.Equal(got.Parties, s.Parties) || got.Sig != s.Sig || got.Turn != s.Turn {
+		t.Errorf("kept %+v, %v; want %+v", got, ok, s)
+	}
+	other := s
+	other.Turn, other.Sig.R = 3, [32]byte{3}
+	if err := w.add(other); err != nil {
+		t.Fatal(err)
+	}
+	if got, _ := w.get(s.key()); got.Turn != s.Turn {
+		t.Error("a later signature of the same bytes took the first one's place")
+	}
+	if _, ok := w.get(inputKey{batch: 7, body: 1}); ok {
+		t.Error("another transaction of the batch has a signature nobody made")
+	}
+}
+
+// deaf are members that take a signature when they are asked for the second time.
+type deaf struct {
+	mu    sync.Mutex
+	asked map[ledger.MemberID]int
+}
+
+func (d *deaf) Request(_ context.Context, to p2p.ID, kind byte, _ []byte) ([]byte, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.asked[to]++; kind != worker.RequestSignature || d.asked[to] < 2 {
+		return nil, errors.New("not reached")
+	}
+	return nil, nil
+}
+
+// Every other member is sent a signature until it has taken it, and not again. What an
+// earlier life may not have told is told once more. Seen failing with nobody's answer noted
+// ("asked 11 times") and without resume ("asked 0 times").
+func TestSignaturesAreShared(t *testing.T) {
+	c, b := plantest.Paying(t)
+	self := workertest.New(c, 0)
+	s := made(c, b, 0, 0)
+	s.Parties = []ledger.MemberID{self.ID}
+	kept := workertest.Notes{}
+	for _, life := range []string{"that signed", "after a restart"} {
+		synctest.Test(t, func(t *testing.T) {
+			others := &deaf{asked: map[ledger.MemberID]int{}}
+			w := NewSignatures(self, kept, others)
+			if life == "that signed" {
+				w.keep(plan.Job{Batch: b, Attempt: b.Newest()}, task{{}}, s.Parties, tss.Request{Session: tss.SessionID(s.Session), Turn: uint16(s.Turn)}, []tss.Signature{s.Sig})
+			}
+			ctx, stop := context.WithCancel(t.Context())
+			done := make(chan struct{})
+			go func() { defer close(done); w.Share(ctx, func() {}) }()
+			time.Sleep(10 * time.Second)
+			stop()
+			<-done
+			for _, m := range c.State.Epoch().Members {
+				want := 2
+				if m.ID == self.ID {
+					want = 0
+				}
+				if others.asked[m.ID] != want {
+					t.Errorf("the life %s: %s was asked %d times, want %d", life, m.Name, others.asked[m.ID], want)
+				}
+			}
+		})
+	}
+}

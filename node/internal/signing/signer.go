@@ -1,0 +1,450 @@
+package signing
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/internal/signrules"
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/worker"
+	"github.com/coffer-network/coffer/node/p2p"
+	"github.com/coffer-network/coffer/node/plan"
+	"github.com/coffer-network/coffer/tss"
+)
+
+// inputKey names one signature: retries of the same bytes share it.
+type inputKey struct {
+	batch, body uint64
+	input       int
+}
+
+// Signer makes the signatures that the ledger plans, each in sessions with others of its roster.
+type Signer struct {
+	worker.Member
+	Needs
+
+	mu       sync.Mutex
+	failedAt map[plan.AttemptKey]time.Time
+
+	fenceMu sync.Mutex // held while Bitcoin is compared with the ledger
+	coins   Fence      // under fenceMu
+}
+
+// Needs are who a signer works with.
+type Needs struct {
+	Sigs     *Signatures
+	Sessions *Sessions
+	Tss      interface {
+		SignEach(context.Context, tss.Request) ([]tss.Signature, error)
+	}
+	Peers    interface{ Alive(p2p.ID) bool }
+	Observer Observer
+	Approver approving
+	Accuser  accusing
+	Failures *lateFailures
+	Shares   shareReader
+}
+
+// Observer is what a signer asks of who follows the chains.
+type Observer interface {
+	Picture(chain string) chains.Observations
+	Blind(chain string) string
+}
+
+// approving is what it asks of who judges for this member.
+type approving interface {
+	unproven(*ledger.State, ledger.Batch) string
+	refuses(context.Context, *ledger.State, plan.Job) string
+	Verdict(plan.AttemptKey) (timely, known bool)
+}
+
+// accusing takes note of who spoilt a session.
+type accusing interface {
+	NoteBlame(err error, r tss.Request)
+}
+
+func NewSigner(m worker.Member, needs Needs) *Signer {
+	return &Signer{Member: m, Needs: needs, failedAt: map[plan.AttemptKey]time.Time{}}
+}
+
+// Run keeps one goroutine per job and ends those that the ledger no longer
+// asks for.
+func (w *Signer) Run(ctx context.Context, advanced func()) {
+	var jobs sync.WaitGroup
+	defer jobs.Wait()
+	running := map[plan.AttemptKey]context.CancelFunc{}
+	defer func() {
+		for _, stop := range running {
+			stop()
+		}
+	}()
+	done := make(chan plan.AttemptKey, 64)
+	tick := time.NewTicker(time.Second)
+	defer tick.Stop()
+	for {
+		advanced()
+		v, changed := w.Watch()
+		wanted := map[plan.AttemptKey]bool{}
+		for _, j := range plan.Signing(v, w.Self()) {
+			k := j.Key()
+			wanted[k] = true
+			if _, ok := running[k]; ok || w.hasAll(v, j) || w.tooOften(k) {
+				continue
+			}
+			jctx, stop := context.WithCancel(ctx)
+			running[k] = stop
+			jobs.Go(func() {
+				w.runJob(jctx, j)
+				select {
+				case done <- k:
+				case <-ctx.Done():
+				}
+			})
+		}
+		for k, stop := range running {
+			if !wanted[k] {
+				stop()
+			}
+		}
+		w.forget(v)
+		select {
+		case <-ctx.Done():
+			return
+		case k := <-done:
+			running[k]()
+			delete(running, k)
+		case <-changed:
+		case <-tick.C:
+		}
+	}
+}
+
+// forget drops what was kept in memory for batches that are settled. Signatures
+// stay in the keystore.
+func (w *Signer) forget(v *ledger.State) {
+	done := func(id uint64) bool { b, ok := v.Batches.Get(id); return ok && b.Done }
+	w.Sigs.forget(done)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for k := range w.failedAt {
+		if done(k.Batch) {
+			delete(w.failedAt, k)
+		}
+	}
+}
+
+// tooOften paces an attempt that failed here: the next try comes with the next
+// attempt, or after a pause.
+func (w *Signer) tooOften(k plan.AttemptKey) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return time.Since(w.failedAt[k]) < 5*time.Second
+}
+
+func (w *Signer) hasAll(v *ledger.State, j plan.Job) bool {
+	for i := range j.Attempt.Signatures() {
+		if _, ok := w.Sigs.get(inputKey{j.Batch.ID, j.Attempt.Body, i}); !ok {
+			return false
+		}
+	}
+	return true
+}
+
+// runJob brings one attempt to its signatures, or gives it up. The order of the
+// checks is that of spec signing §2.1; nothing goes to tss around them.
+func (w *Signer) runJob(ctx context.Context, j plan.Job) {
+	log := w.Log().With(slog.Uint64("batch", j.Batch.ID), slog.Uint64("attempt", j.Attempt.K))
+	err := w.signAttempt(ctx, j, log)
+	if err == nil || ctx.Err() != nil {
+		return
+	}
+	log.Warn("this node did not sign the attempt", slog.Any("err", err))
+	var refused *refusal
+	if errors.As(err, &refused) {
+		w.Metrics().SigningRefused(refused.check)
+	}
+	w.mu.Lock()
+	w.failedAt[j.Key()] = time.Now()
+	w.mu.Unlock()
+	if errors.Is(err, errGiveUp) {
+		w.Sessions.GiveUp(j.Batch.ID, j.Attempt.K)
+	}
+}
+
+var errGiveUp = errors.New("attempt abandoned")
+
+// refusal is a check of this member that an attempt did not pass (spec: committee
+// §5). signerChecks are their names.
+type refusal struct {
+	check string
+	err   error
+}
+
+func (r *refusal) Error() string { return r.err.Error() }
+func (r *refusal) Unwrap() error { return r.err }
+
+const (
+	checkTransaction = "transaction" // S2, S4, S7: built, read back, verified against the ledger
+	checkTimely      = "timely"      // S3
+	checkChain       = "chain"       // the chain is not followed well enough (outflows R-3)
+	checkFence       = "fence"       // the chain is ahead of the ledger (outflows C10)
+	checkSolvency    = "solvency"    // S5: custody is not known to hold what is owed
+)
+
+var Checks = []string{checkTransaction, checkTimely, checkChain, checkFence, checkSolvency, "caps", "limit", "screening"}
+
+func (w *Signer) signAttempt(ctx context.Context, j plan.Job, log *slog.Logger) error {
+	if _, err := w.Proof().WaitCertificate(ctx, j.Attempt.Height); err != nil {
+		return fmt.Errorf("wait for a certificate that covers height %d: %w", j.Attempt.Height, err)
+	}
+	v, _, vouched := worker.Proven(w)
+	b, ok := v.Batches.Get(j.Batch.ID)
+	if !vouched || !ok || b.Done || b.Newest().K != j.Attempt.K || b.Newest().At != j.Attempt.At {
+		return nil // another attempt by now, or another history
+	}
+	j.Batch, j.Attempt = b, b.Newest() // of the ledger that the certificate covers, not of the one that began the job
+	if j.Batch.Kind == ledger.BatchPay {
+		if why := w.Approver.unproven(v, j.Batch); why != "" {
+			return &refusal{checkSolvency, fmt.Errorf("refusing to sign: solvency check failed: %s", why)}
+		}
+		if why := w.Approver.refuses(ctx, v, j); why != "" {
+			return fmt.Errorf("refusing to sign: %s", why)
+		}
+	}
+	inputs, spends, err := w.inputs(v, j)
+	if err != nil {
+		return &refusal{checkTransaction, err}
+	}
+	if j.Batch.Kind == ledger.BatchPay {
+		if err := w.checkView(v, j.Batch); err != nil {
+			return &refusal{checkChain, fmt.Errorf("refusing to sign: %w", err)}
+		}
+		// Others' approvals can make the certificate before this member approves.
+		timely, known := w.Approver.Verdict(j.Key())
+		for ; !known; timely, known = w.Approver.Verdict(j.Key()) {
+			if !worker.Sleep(ctx, 20*time.Millisecond) {
+				return ctx.Err()
+			}
+		}
+		if !timely {
+			return &refusal{checkTimely, fmt.Errorf("%w: its planning time differs too much from the time at which this node received it", errGiveUp)}
+		}
+		if v.Evacuates(j.Batch) {
+			if err := checkDestination(w.Shares, v, j.Batch); err != nil {
+				return &refusal{checkTransaction, err}
+			}
+		}
+		if err := w.checkFence(ctx, v, j.Batch, spends); err != nil {
+			return &refusal{checkFence, err}
+		}
+	}
+	// One session after the other per attempt: they contend for the same cores, and a
+	// failed turn of one says who is missing to all.
+	for _, t := range tasksOf(inputs, j.Attempt.M) {
+		if w.signed(j, t) {
+			continue
+		}
+		if err := w.runTurns(ctx, j, t, log.With(slog.Int("input", t.first()))); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// inputs returns what this node's own ledger and adapter say must be signed for a job.
+func (w *Signer) inputs(v *ledger.State, j plan.Job) (inputs []chains.ToSign, spends []string, err error) {
+	chain, _ := w.Chain(j.Batch.Chain)
+	return signrules.Inputs(v, chain, j.Batch, j.Attempt)
+}
+
+// checkFence compares a chain with the ledger.
+func (w *Signer) checkFence(ctx context.Context, v *ledger.State, b ledger.Batch, spends []string) error {
+	chain := b.Chain
+	picture := w.Observer.Picture(chain)
+	f := new(Fence)
+	if chain == ledger.Bitcoin { // Elsewhere a fence remembers nothing, so a slow endpoint holds up no other job.
+		w.fenceMu.Lock()
+		defer w.fenceMu.Unlock()
+		f = &w.coins
+	}
+	c, ok := w.Chain(chain)
+	if !ok {
+		return fmt.Errorf("this node does not follow chain %q", chain)
+	}
+	if v.Evacuates(b) {
+		// A thief may have taken other funds already, and a move pays nobody, so nobody twice.
+		return checkUnspent(ctx, chain, c, spends)
+	}
+	return f.Check(ctx, v, chain, c, spends, picture)
+}
+
+// ForgetFence has a chain compared anew with the ledger, when another endpoint shows it.
+func (w *Signer) ForgetFence(chain string) {
+	if chain == ledger.Bitcoin {
+		w.fenceMu.Lock()
+		defer w.fenceMu.Unlock()
+		w.coins = Fence{}
+	}
+}
+
+// signed reports whether all signatures of a session are here.
+func (w *Signer) signed(j plan.Job, t task) bool {
+	return !slices.ContainsFunc(t.keys(j.Batch.ID, j.Attempt.Body), func(k inputKey) bool {
+		_, ok := w.Sigs.get(k)
+		return !ok
+	})
+}
+
+// turnPause lies between two turns that a member starts. It lets the other parties see the failure
+// and its culprit for themselves before they are called to the next turn.
+const turnPause = 100 * time.Millisecond
+
+// runTurns signs one task, or gives it up. It starts one turn at a time and joins beside it the
+// turns that other members call it to. A session ends only by its own result or by a valid
+// signature, never because of a call (spec: signing §3).
+func (w *Signer) runTurns(ctx context.Context, j plan.Job, t task, log *slog.Logger) error {
+	calls := w.Sessions.listenTurns(j, t.first())
+	defer w.Sessions.unlistenTurns(j, t.first())
+	ts, begin := signrules.NewTurns(w.Self(), j.Attempt), time.Now()
+	results := make(chan sessionResult)
+	ctx, cancel := context.WithCancel(ctx)
+	defer func() {
+		cancel()
+		for ts.Running() > 0 { // a culprit must not escape by ending the task
+			_ = w.settle(j, t, ts, <-results, log) // the task has its outcome already
+		}
+	}()
+	join := func(c signrules.Call) error {
+		committee := ts.Committee(c.Turn)
+		req, err := w.request(j, t, c.Turn, committee)
+		if err != nil {
+			return err
+		}
+		go func() {
+			sigs, err := w.runSession(ctx, committee, req)
+			results <- sessionResult{c, req, sigs, err}
+		}()
+		return nil
+	}
+	tick := time.NewTicker(turnPause)
+	defer tick.Stop()
+	for paused := false; !w.signed(j, t); {
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		ts.Assess(w.View(), j.Batch.ID, func(m ledger.MemberID) bool { return w.Peers.Alive(p2p.ID(m)) })
+		ts.Rank(w.Failures.standings(j, t))
+		switch exhausted, err := ts.Step(calls.take(), paused, join); {
+		case err != nil:
+			return err
+		case exhausted && ts.Running() > 0: // Those may still succeed, but must not delay the next attempt.
+			w.Sessions.GiveUp(j.Batch.ID, j.Attempt.K)
+		case exhausted:
+			return fmt.Errorf("%w: no signing turn remains after %d failed turns", errGiveUp, ts.Failed())
+		}
+		select {
+		case <-ctx.Done():
+		case <-calls.wake:
+		case <-tick.C:
+			paused = false
+			ts.Elapsed(time.Since(begin))
+		case r := <-results:
+			if err := w.settle(j, t, ts, r, log); err != nil || r.err == nil {
+				return err
+			}
+			if r.From == w.Self() && !errors.Is(r.err, tss.ErrJoined) {
+				paused = true
+				tick.Reset(turnPause)
+			}
+		}
+	}
+	return nil
+}
+
+// sessionResult is how the session of one turn ended.
+type sessionResult struct {
+	signrules.Call
+	req  tss.Request
+	sigs []tss.Signature
+	err  error
+}
+
+// settle handles the result of every signing session. An error ends the task.
+func (w *Signer) settle(j plan.Job, t task, ts *signrules.Turns, r sessionResult, log *slog.Logger) error {
+	ts.End(r.Turn)
+	switch {
+	case r.err == nil:
+		w.Sigs.keep(j, t, ts.Committee(r.Turn), r.req, r.sigs)
+	case errors.Is(r.err, context.Canceled): // the task is over
+	case errors.Is(r.err, tss.ErrJoined):
+		log.Info("this node joined the session before a restart, moving to the next turn", slog.Uint64("turn", r.Turn))
+	case errors.Is(r.err, tss.ErrBusy):
+		ts.Postpone(r.Turn)
+	case errors.Is(r.err, tss.ErrNoKeyShare):
+		return fmt.Errorf("%w: %w", errGiveUp, r.err)
+	default:
+		var blame *tss.Blame
+		if errors.As(r.err, &blame) {
+			w.Accuser.NoteBlame(blame, r.req)
+		}
+		ts.Fail(r.Call, blame)
+		log.Info("signing turn failed, moving to the next turn", slog.Uint64("turn", r.Turn), slog.Any("err", r.err))
+	}
+	return nil
+}
+
+func (w *Signer) request(j plan.Job, t task, turn uint64, committee []ledger.MemberID) (tss.Request, error) {
+	v := w.View()
+	r := tss.Request{
+		Cluster: v.Cluster, Kind: tss.Sign, Key: signrules.KeyID(j.Batch.Key), Epoch: j.Attempt.Epoch, Try: j.Attempt.Try,
+		Staged: j.Batch.Kind == ledger.BatchTest, At: j.Attempt.At, Batch: j.Batch.ID, Attempt: j.Attempt.K,
+		Input: uint16(t.first()), Turn: uint16(turn),
+	}
+	for _, m := range committee {
+		r.Parties = append(r.Parties, tss.PartyID(m))
+	}
+	if j.Batch.Kind != ledger.BatchPay {
+		r.Digest = t[0].Signed()
+		r.Session = tss.SessionName(r)
+		return r, nil
+	}
+	k, ok := v.Keys.Get(j.Batch.Key)
+	if !ok {
+		return r, fmt.Errorf("key %s is not active", j.Batch.Key)
+	}
+	if r.Key.Curve == tss.Ed25519 || t[0].Taproot { // such payments began with rules that all who know them sign so
+		r.Kind = tss.Frost
+	}
+	if t[0].Taproot {
+		var err error
+		if r.Each, err = t.each(k); err != nil {
+			return r, err
+		}
+	} else {
+		child, err := derivedPub(k, t[0].ToSign)
+		if err != nil {
+			return r, err
+		}
+		r.Digest, r.Tweak = t[0].Signed(), child.Delta
+	}
+	r.Session = tss.SessionName(r)
+	return r, nil
+}
+
+// runSession is one joined turn.
+func (w *Signer) runSession(ctx context.Context, committee []ledger.MemberID, r tss.Request) ([]tss.Signature, error) {
+	w.Sessions.Note(r, committee)
+	defer w.Sessions.Drop(r.Session)
+	start := time.Now()
+	sigs, err := w.Tss.SignEach(ctx, r)
+	if !errors.Is(err, context.Canceled) {
+		w.Metrics().Session(string(r.Key.Curve), err, time.Since(start))
+	}
+	return sigs, err
+}

@@ -1,0 +1,83 @@
+package plantest
+
+import (
+	"fmt"
+
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/fixed"
+)
+
+// FundFloats attests the floats of the Ethereum vaults.
+func (c *Cluster) FundFloats() {
+	for _, role := range []string{address.RoleGas, address.RoleHot} {
+		w, ok := c.State.Vault(ledger.Ethereum, role)
+		if !ok {
+			c.T.Fatalf("no vault %s", role)
+		}
+		c.All(ledger.KindFloat, ledger.FloatFact{Chain: ledger.Ethereum, Address: w.Address, Amount: fixed.MustParse("10000000000000000000")})
+	}
+}
+
+// Height returns a chain's attested height.
+func (c *Cluster) Height(chain string) uint64 {
+	tip, _ := c.State.Tips.Get(chain)
+	return tip.Height
+}
+
+// Mine attests twelve more blocks of Bitcoin and Ethereum.
+func (c *Cluster) Mine() {
+	b, e := c.Height(ledger.Bitcoin)+12, c.Height(ledger.Ethereum)+12
+	c.All(ledger.KindHeight, []ledger.HeightReport{{Chain: ledger.Bitcoin, Height: b, Hash: "b"}, {Chain: ledger.Ethereum, Height: e, Hash: "e"}})
+}
+
+// Refresh reshares every key among the same members and activates the new epoch. It does not make
+// the test signatures that follow.
+func (c *Cluster) Refresh() {
+	c.T.Helper()
+	c.Reseat(ledger.Proposal{Kind: ledger.ProposeRefresh, Text: fmt.Sprint("after epoch ", c.State.Epoch().Number), Seats: &ledger.Seats{Row: c.State.Epoch().Row()}})
+}
+
+// Reseat passes a committee change with the votes of the first three members, and activates its epoch.
+func (c *Cluster) Reseat(p ledger.Proposal) {
+	c.T.Helper()
+	c.Say(0, ledger.KindVote, ledger.Vote{Hash: p.Hash(), Yes: true, Proposal: &p})
+	for i := 1; c.State.Next == nil && i < 3; i++ {
+		if _, open := c.State.Ballots.Get(p.Hash().String()); open {
+			c.Say(i, ledger.KindVote, ledger.Vote{Hash: p.Hash(), Yes: true})
+		}
+	}
+	c.Tick(2_000)
+	for _, k := range c.State.Next.Keys {
+		c.AllNext(ledger.KindShareReady, c.Ready(k))
+	}
+	for _, k := range c.State.Next.Keys {
+		for _, id := range k.Tests {
+			c.AllNext(ledger.KindTestSig, c.Test(id))
+		}
+	}
+	if c.State.Opening == nil {
+		c.T.Fatal("the next epoch is not opened")
+	}
+	c.Say(0, ledger.KindFlip, c.Flip())
+}
+
+// AllNext has every member of the next epoch attest body.
+func (c *Cluster) AllNext(kind ledger.Kind, body any) {
+	c.T.Helper()
+	for i, k := range c.Keys {
+		if n := c.State.Next; n != nil && n.Epoch.Has(IDOf(k)) {
+			c.Say(i, kind, body)
+		}
+	}
+}
+
+// ProveTests makes the test signatures that are open.
+func (c *Cluster) ProveTests() {
+	c.T.Helper()
+	for _, b := range c.Live() {
+		if b.Kind == ledger.BatchTest {
+			c.Say(0, ledger.KindTestSig, c.Test(b.ID))
+		}
+	}
+}
