@@ -17,6 +17,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/internal/observing"
 	"github.com/coffer-network/coffer/node/internal/signing"
 	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/p2p"
@@ -37,10 +38,10 @@ type backend struct {
 	sessions *signing.Sessions
 	sigs     *signing.Signatures
 	keeper   *keeper
-	observer *observer
-	oracle   *oracle
+	observer *observing.Observer
+	oracle   *observing.Oracle
 	approver *signing.Approver
-	voice    *voice
+	voice    *observing.Sender
 	accuser  *signing.Accuser
 	programs programs
 	rules    *rulesPoll
@@ -115,7 +116,7 @@ func (n *backend) Status() api.NodeStatus {
 			"equivocations": s.Equivocated, "dir": n.cfg.Dir, "forked": s.Forked, "unproven": s.Unproven,
 		},
 	}
-	st.Started, st.PriceSources = n.started, n.oracle.sources()
+	st.Started, st.PriceSources = n.started, n.oracle.Sources()
 	st.Heard, st.Gone = n.heard(v, st.Now)
 	switch votes := slices.ContainsFunc(n.cons.Servers(), func(s consensus.Server) bool { return s.Member == n.self && s.Votes }); {
 	case s.Leading:
@@ -131,7 +132,7 @@ func (n *backend) Status() api.NodeStatus {
 	} else {
 		st.NotReady = append(st.NotReady, "no leader")
 	}
-	if s.HasLeader && !inTouch(s) {
+	if s.HasLeader && !observing.InTouch(s) {
 		st.NotReady = append(st.NotReady, "no recent contact with the leader")
 	}
 	if lag := st.Commit - v.Height; lag > maxReadyLag {
@@ -170,7 +171,7 @@ func (n *backend) Status() api.NodeStatus {
 			st.Keys = append(st.Keys, k.ID)
 		}
 	}
-	reads := n.observer.reads()
+	reads := n.observer.Status()
 	for _, c := range v.Chains {
 		if cs, ok := reads[c.Name]; ok {
 			cs.Chain = c.Name //nolint:staticcheck // Programs of release 0.1.0 read it.
@@ -364,11 +365,16 @@ func headersTo(last, from uint64, header func(uint64) (ledger.Header, error)) (h
 // Sightings are what this node saw at an account's addresses and the ledger has
 // not counted.
 func (n *backend) Sightings(account ledger.AccountID) []api.Sighting {
-	return n.observer.sightings(account)
+	return n.observer.Sightings(account)
+}
+
+// AddressesShown implements api.AddressObserver.
+func (n *backend) AddressesShown(caller string, account ledger.AccountID) {
+	n.observer.AddressesShown(caller, account)
 }
 
 // SightingsOf are the sightings of one transaction or deposit id.
-func (n *backend) SightingsOf(id string) []api.Sighting { return n.observer.sightingsOf(id) }
+func (n *backend) SightingsOf(id string) []api.Sighting { return n.observer.SightingsOf(id) }
 
 // operatorToken makes the one-time token of the operators' listener, readable
 // by the node's owner alone.

@@ -147,7 +147,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 			gauge(descHeard, c.age(c.n.peers.LastHeard(p2p.ID(m.ID))), m.Name)
 		}
 	}
-	c.chainReads(v, c.n.observer.reads(), gauge)
+	c.chainReads(v, c.n.observer.Status(), gauge)
 	gauge(descHalted, one(st.Halted != ""), "node")
 	gauge(descRunning, float64(len(c.n.Sessions())))
 	for kind, age := range c.figures.ages(time.Now()) {

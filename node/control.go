@@ -21,7 +21,7 @@ var _ api.Controller = (*backend)(nil)
 
 // Say has a word of this member ordered and waits until this replica applied it.
 func (n *backend) Say(ctx context.Context, kind ledger.Kind, body any) (api.Outcome, error) {
-	r, err := n.voice.say(ctx, plan.Statement{Kind: kind, Body: body})
+	r, err := n.voice.Send(ctx, plan.Statement{Kind: kind, Body: body})
 	return n.outcome(r, err)
 }
 

@@ -24,7 +24,7 @@ import (
 type order func(*http.Request) (any, error)
 
 // controlled serves the control socket.
-func controlled(rest http.Handler, backups *backups, settings *config.Live, stops *stops, observer *observer) http.Handler {
+func controlled(rest http.Handler, backups *backups, settings *config.Live, stops *stops, rescan func(chain string, height uint64) error) http.Handler {
 	orders := map[string]order{
 		"/backed-up":   func(*http.Request) (any, error) { return struct{}{}, backups.backedUp() },
 		"/reload":      func(r *http.Request) (any, error) { return settings.Reload(r.Context()) },
@@ -34,7 +34,7 @@ func controlled(rest http.Handler, backups *backups, settings *config.Live, stop
 			if err != nil {
 				return nil, fmt.Errorf("height %q must be a block number", r.PathValue("height"))
 			}
-			return struct{}{}, observer.rescan(r.PathValue("chain"), height)
+			return struct{}{}, rescan(r.PathValue("chain"), height)
 		},
 	}
 	mux := http.NewServeMux()

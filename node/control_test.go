@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"log/slog"
 	"net"
 	"net/http"
@@ -11,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -236,5 +238,33 @@ func TestControlWaitsForALeader(t *testing.T) {
 	defer cancel()
 	if _, err := ctl.Resume(ctx); !client.IsCode(err, "NO_LEADER") {
 		t.Errorf("no leader at all: %v", err)
+	}
+}
+
+func TestRescanOverTheSocket(t *testing.T) {
+	var height atomic.Uint64
+	rescan := func(chain string, h uint64) error {
+		if chain != "btc" {
+			return errors.New("no chain " + chain)
+		}
+		height.Store(h)
+		return nil
+	}
+	dir := t.TempDir()
+	l, err := listenControl(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	srv := &http.Server{Handler: controlled(http.NotFoundHandler(), nil, nil, nil, rescan)}
+	go func() { _ = srv.Serve(l) }()
+	defer func() { _ = srv.Close() }()
+	if err := Rescan(t.Context(), dir, "doge", 5); err == nil || !strings.Contains(err.Error(), "doge") {
+		t.Errorf("an unknown chain: %v", err)
+	}
+	if err := Rescan(t.Context(), dir, "btc", 80); err != nil {
+		t.Fatal(err)
+	}
+	if h := height.Load(); h != 80 {
+		t.Errorf("over the socket: %d", h)
 	}
 }

@@ -107,4 +107,4 @@ func JudgePlans(v *ledger.State, height uint64, now time.Time, known map[Attempt
 // Rescan makes the node read a chain's blocks again, down to a height.
 //
 // Deprecated: Use the function Rescan, which also works from another process.
-func (n *Node) Rescan(chain string, height uint64) error { return n.observer.rescan(chain, height) }
+func (n *Node) Rescan(chain string, height uint64) error { return n.observer.Rescan(chain, height) }

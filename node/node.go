@@ -24,6 +24,7 @@ import (
 	"github.com/coffer-network/coffer/node/internal/config"
 	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/node/internal/metrics"
+	"github.com/coffer-network/coffer/node/internal/observing"
 	"github.com/coffer-network/coffer/node/internal/policy"
 	"github.com/coffer-network/coffer/node/internal/recovery"
 	"github.com/coffer-network/coffer/node/internal/signing"
@@ -53,7 +54,7 @@ type Node struct {
 	wg               sync.WaitGroup
 
 	signer   *signing.Signer
-	attestor *attestor
+	attestor *observing.Attestor
 	seats    *seats
 	stops    *stops
 	figures  figures // what metrics need to have seen before
@@ -151,7 +152,7 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 	if n.approver, err = signing.NewApprover(m, rules, n.restored.learner, n.keys); err != nil {
 		return nil, err
 	}
-	n.observer, n.oracle = newObserver(&n.member, n.approver), newOracle(&n.member)
+	n.observer, n.oracle = observing.NewObserver(m, cfg.Dir, n.approver), observing.NewOracle(m)
 	n.sessions = signing.NewSessions(m)
 	n.sigs = signing.NewSignatures(m, signatureStore(n.liar, n.keys), signaturePeers(n.liar, n.peers))
 	n.broadcaster = signing.NewBroadcaster(m, n.sigs)
@@ -218,13 +219,13 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 		return nil, err
 	}
 	n.cons, n.proof = cons, cons
-	n.observer.approved = func() uint64 { return cons.Promise().Height }
-	n.voice = &voice{member: &n.member, key: n.key, keys: n.keys, cons: cons}
-	if err := n.voice.load(); err != nil {
+	n.observer.Approved = func() uint64 { return cons.Promise().Height }
+	if n.voice, err = observing.NewSender(m, n.key, n.keys, cons); err != nil {
 		return nil, err
 	}
-	n.attestor = newAttestor(&n.member, n.voice, cons, n.restored.learner, n.observer, n.facts)
-	n.attestor.liar = n.liar
+	n.attestor = observing.NewAttestor(m, observing.Sources{
+		Sender: n.voice, Consensus: cons, Observer: n.observer, Facts: n.facts, Learner: n.restored.learner, Traitor: n.liar,
+	})
 	n.reg.MustRegister(collector{&n.backend, &n.figures})
 	n.peers.HandleGossip(consensus.GossipApproval, func(from p2p.ID, body []byte) {
 		if err := n.cons.HandleApproval(ledger.MemberID(from), body); err != nil {
@@ -247,7 +248,7 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 		}
 	})
 	n.peers.HandleGossip(gossipRules, n.rules.hear)
-	n.peers.HandleGossip(gossipHints, n.observer.hearHints)
+	n.peers.HandleGossip(observing.GossipHints, n.observer.HearHints)
 	metrics.WatchConsensus(n.reg, n.cons.Status)
 	n.seats = &seats{member: &n.member, peers: n.peers, raft: cons}
 	n.stops = newStops(&n.member, n.started, n.peers, n.unable)
@@ -277,8 +278,8 @@ func listen(addr string) (net.Listener, error) {
 func (n *Node) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	work := []func(context.Context){n.keeper.run, n.backups.run, n.keeper.prepare, n.observer.screen, n.seats.follow, n.seats.meet, n.room.watch, n.rules.run}
-	loops := map[string]func(context.Context, func()){"attest": n.attestor.run, "sign": n.signer.Run, "broadcast": n.broadcaster.Run, "share": n.sigs.Share, "accuse": n.accuser.Run}
+	work := []func(context.Context){n.keeper.run, n.backups.run, n.keeper.prepare, n.seats.follow, n.seats.meet, n.room.watch, n.rules.run}
+	loops := map[string]func(context.Context, func()){"attest": n.attestor.Run, "sign": n.signer.Run, "broadcast": n.broadcaster.Run, "share": n.sigs.Share, "accuse": n.accuser.Run}
 	if _, ok := n.liar.(Saboteur); ok {
 		delete(loops, "broadcast")
 	}
@@ -295,17 +296,20 @@ func (n *Node) Run(ctx context.Context) error {
 			n.settings.FollowListed(ctx, func(name string) {
 				n.wg.Go(func() {
 					n.settings.Restarting(ctx, "chain "+name, func(ctx context.Context) {
-						n.observer.forget(name)
+						n.observer.Forget(name)
 						n.signer.ForgetFence(name)
-						n.observer.follow(ctx, name)
+						n.observer.Follow(ctx, name)
 					})
 				})
 			})
 		},
+		func(ctx context.Context) { n.observer.Screen(ctx, n.settings.Screening) },
 		func(ctx context.Context) { n.app.archive.run(ctx, n.cons, n.room) },
-		func(ctx context.Context) { n.observer.announceHints(ctx, n.peers) },
+		func(ctx context.Context) { n.observer.AnnounceHints(ctx, n.peers) },
 		func(ctx context.Context) { n.figures.watch(ctx, &n.member, n.cons.Leader) },
-		func(ctx context.Context) { n.settings.Restarting(ctx, "venues", n.oracle.watch) },
+		func(ctx context.Context) {
+			n.settings.Restarting(ctx, "venues", func(ctx context.Context) { n.oracle.Run(ctx, n.settings.Config()) })
+		},
 		func(ctx context.Context) {
 			n.settings.Restarting(ctx, "alerts", func(ctx context.Context) { n.settings.Alerts().Run(ctx) })
 		})
@@ -339,7 +343,7 @@ func (n *Node) Run(ctx context.Context) error {
 		servers = append(servers, n.serve(n.operator, api.NewOperator(&n.backend, api.Config{Log: n.log, Version: Version},
 			api.Operator{Token: token, Hosts: n.cfg.OperatorHosts, Metrics: promhttp.HandlerFor(n.reg, promhttp.HandlerOpts{}), MetricsToken: scraper})))
 	}
-	servers = append(servers, n.serve(n.control, profiled(controlled(api.NewControl(&n.backend, api.Config{Log: n.log, Version: Version}), n.backups, n.settings, n.stops, n.observer))))
+	servers = append(servers, n.serve(n.control, profiled(controlled(api.NewControl(&n.backend, api.Config{Log: n.log, Version: Version}), n.backups, n.settings, n.stops, n.observer.Rescan))))
 	n.log.Info("node started", slog.String("name", n.cfg.Name), slog.String("api", n.public.Addr().String()), slog.String("peer", n.peers.Addr()))
 
 	select {
@@ -428,9 +432,10 @@ func (n *Node) closeAllButKeys() error {
 // facts are what the workers know that this member attests.
 func (n *Node) facts(v *ledger.State) plan.World {
 	w := plan.World{
-		Prices: n.oracle.newest(), Forked: n.observer.forked(), Balances: n.approver.Balances(), Refusals: n.approver.Refusals(v),
+		Prices: n.oracle.Prices(), Forked: n.observer.Forked(), Balances: n.approver.Balances(), Refusals: n.approver.Refusals(v),
 		Tests: n.sigs.Tests(v), GaveUp: n.sessions.GivenUp(v), TooCheap: n.broadcaster.TooCheap(), Blames: n.accuser.Proven(),
-		Ready: n.backups.reportable(n.keeper.ready()), Wiped: n.keeper.destroyed(),
+		Ready: n.backups.reportable(n.keeper.ready()), Wiped: n.keeper.destroyed(), Screened: n.settings.Screening().AllowedInflows(),
+		FeeEveryMillis: uint64(time.Duration(config.WithDefaults(n.cfg).FeeEvery).Milliseconds()),
 	}
 	if n.keeper.canMake() {
 		w.Clock = uint64(mishap.Now().UnixMilli())

@@ -37,7 +37,7 @@ func exported() map[string][]string {
 	metrics.New(r, signing.Checks...)
 	metrics.WatchConsensus(r, func() consensus.Status { return consensus.Status{} })
 	metrics.WatchChildren(r, func() tss.Stats { return tss.Stats{} })
-	new(signing.lateFailures).Register(r)
+	new(signing.LateFailures).Register(r)
 	v := newVerifier(1, r)
 	defer v.close()
 	for _, c := range append(r.all, collector{}) {

@@ -16,19 +16,19 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// lateFailures is the node's tss.FailureLog. It counts only the sessions that this node was in,
+// LateFailures is the node's tss.FailureLog. It counts only the sessions that this node was in,
 // and takes nobody's word: a member can affect only the sets that contain it.
-type lateFailures struct {
+type LateFailures struct {
 	worker.Member
 	sets *failedsets.Log
 }
 
-func NewLateFailures(m worker.Member, dir string) (*lateFailures, error) {
+func NewLateFailures(m worker.Member, dir string) (*LateFailures, error) {
 	sets, err := failedsets.Open(dir)
 	if err != nil {
 		return nil, fmt.Errorf("read the record of failed signing sessions: %w", err)
 	}
-	return &lateFailures{Member: m, sets: sets}, nil
+	return &LateFailures{Member: m, sets: sets}, nil
 }
 
 func membersOf(parties []tss.PartyID) []ledger.MemberID {
@@ -48,7 +48,7 @@ func signerSetID(key string, epoch, try uint64, members []ledger.MemberID) faile
 }
 
 // Record counts a failed session against its set of signers.
-func (w *lateFailures) Record(r tss.Request, f tss.LateFailure) {
+func (w *LateFailures) Record(r tss.Request, f tss.LateFailure) {
 	members := membersOf(r.Parties)
 	failure := failedsets.Failure{
 		ID: signerSetID(r.Key.ID, r.Epoch, r.Try, members), Names: worker.Names(w.View(), members),
@@ -69,13 +69,13 @@ func (w *lateFailures) Record(r tss.Request, f tss.LateFailure) {
 }
 
 // Refuses reports whether the parties of an ECDSA session have failed too often.
-func (w *lateFailures) Refuses(r tss.Request) bool {
+func (w *LateFailures) Refuses(r tss.Request) bool {
 	return w.sets.Standing(signerSetID(r.Key.ID, r.Epoch, r.Try, membersOf(r.Parties))) == signrules.Refused
 }
 
 // standings returns how this node now treats each committee for a task. FROST leaks nothing when
 // it fails, so every committee is trusted with it. A nil record trusts them all too.
-func (w *lateFailures) standings(j plan.Job, t task) func(committee []ledger.MemberID) signrules.Standing {
+func (w *LateFailures) standings(j plan.Job, t task) func(committee []ledger.MemberID) signrules.Standing {
 	id := failedsets.ID{Key: j.Batch.Key, Epoch: j.Attempt.Epoch, Try: j.Attempt.Try}
 	distrusted := w != nil && !t[0].Taproot && slices.ContainsFunc(w.sets.Sets(), func(s failedsets.Set) bool {
 		return s.Standing != signrules.Trusted && s.Key == id.Key && s.Epoch == id.Epoch
@@ -89,7 +89,7 @@ func (w *lateFailures) standings(j plan.Job, t task) func(committee []ledger.Mem
 }
 
 // sum adds up a value over the sets whose key shares have not been replaced.
-func (w *lateFailures) sum(value func(failedsets.Set) int) float64 {
+func (w *LateFailures) sum(value func(failedsets.Set) int) float64 {
 	v := w.View()
 	n := 0
 	for _, s := range w.sets.Sets() {
@@ -100,7 +100,7 @@ func (w *lateFailures) sum(value func(failedsets.Set) int) float64 {
 	return float64(n)
 }
 
-func (w *lateFailures) Register(r prometheus.Registerer) {
+func (w *LateFailures) Register(r prometheus.Registerer) {
 	for _, standing := range []signrules.Standing{signrules.Avoided, signrules.Refused} {
 		r.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "coffer_signer_sets", Help: "Sets of signers that this node avoids or refuses after late failures of ECDSA sessions.",

@@ -16,7 +16,7 @@ import (
 
 // failingSet is a member with a payment to sign, and the request of its first turn.
 type failingSet struct {
-	*lateFailures
+	*LateFailures
 	dir string
 	job plan.Job
 	req tss.Request
@@ -30,7 +30,7 @@ func newFailingSet(t *testing.T) failingSet {
 	committee := f.job.Attempt.Committee(0)
 	m.ID = committee[0]
 	var err error
-	if f.lateFailures, err = NewLateFailures(m, f.dir); err != nil {
+	if f.LateFailures, err = NewLateFailures(m, f.dir); err != nil {
 		t.Fatal(err)
 	}
 	f.req = tss.Request{Kind: tss.Sign, Key: signrules.KeyID(b.Key), Epoch: f.job.Attempt.Epoch, Try: f.job.Attempt.Try}
@@ -80,7 +80,7 @@ func TestLateFailuresRefuseOnlyTheirSet(t *testing.T) {
 	f.reject(f.req)
 	f.reject(f.req)
 	var err error
-	if f.lateFailures, err = NewLateFailures(f.Member, f.dir); err != nil { // a restart
+	if f.LateFailures, err = NewLateFailures(f.Member, f.dir); err != nil { // a restart
 		t.Fatal(err)
 	}
 	f.wantGauges(t, map[string]float64{"coffer_signer_sets refused": 1})

@@ -32,7 +32,7 @@ func TestSignerPrefersSetsThatHaveNotFailed(t *testing.T) {
 				var joined []bool // by session: whether it was of the set
 				var w *Signer
 				w = NewSigner(f.Member, Needs{
-					Sigs: NewSignatures(f.Member, workertest.Notes{}, nil), Sessions: NewSessions(f.Member), Peers: allAlive{}, Failures: f.lateFailures,
+					Sigs: NewSignatures(f.Member, workertest.Notes{}, nil), Sessions: NewSessions(f.Member), Peers: allAlive{}, Failures: f.LateFailures,
 					Tss: signFunc(func(_ context.Context, r tss.Request) ([]tss.Signature, error) {
 						joined = append(joined, slices.Equal(r.Parties, f.req.Parties))
 						if c.called {

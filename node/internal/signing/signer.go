@@ -47,7 +47,7 @@ type Needs struct {
 	Observer Observer
 	Approver approving
 	Accuser  accusing
-	Failures *lateFailures
+	Failures *LateFailures
 	Shares   shareReader
 }
 

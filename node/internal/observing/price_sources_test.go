@@ -1,4 +1,4 @@
-package node
+package observing
 
 import (
 	"context"
@@ -36,7 +36,7 @@ func TestPriceSourcesReportHealthWithoutAddresses(t *testing.T) {
 }
 
 func TestPriceSourcesFollowTheLatestRequest(t *testing.T) {
-	c := Config{Venues: []string{"kraken"}, Prices: []string{"http://127.0.0.1:1/{asset}"}}
+	c := config.Config{Venues: []string{"kraken"}, Prices: []string{"http://127.0.0.1:1/{asset}"}}
 	opened, err := config.OpenVenues(c, http.DefaultClient)
 	if err != nil || len(opened) != 2 || opened[0].Name() != "kraken" {
 		t.Fatalf("public venues must come first: %v (error: %v)", opened, err)

@@ -1,4 +1,4 @@
-package node
+package observing
 
 import (
 	"fmt"
@@ -11,6 +11,7 @@ import (
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/apitest"
+	"github.com/coffer-network/coffer/node/internal/worker/workertest"
 )
 
 func unlistedTransfer(to string, n int) chains.Ignored {
@@ -19,8 +20,8 @@ func unlistedTransfer(to string, n int) chains.Ignored {
 
 func TestUnlistedTokensOutlastTheFollowerAndARestart(t *testing.T) {
 	file, c := filepath.Join(t.TempDir(), straysFile), apitest.NewWithKeys(t)
-	start := func() *observer {
-		o := newObserver(&member{app: &app{view: c.View()}}, nil)
+	start := func() *Observer {
+		o := NewObserver(workertest.At(c.View()), "", nil)
 		if err := o.strays.open(file); err != nil {
 			t.Fatal(err)
 		}
@@ -29,7 +30,7 @@ func TestUnlistedTokensOutlastTheFollowerAndARestart(t *testing.T) {
 	before, transfer := start(), unlistedTransfer("alice", 1)
 	before.strays.note(ledger.Ethereum, []chains.Ignored{transfer, {TxID: "tx2", Address: "alice", Reason: "a passing failure"}}, time.Now())
 	before.noteChain(ledger.Ethereum, 1, chains.Observations{}, nil) // the follower has forgotten the block
-	want := before.sightingsOf("tx1")
+	want := before.SightingsOf("tx1")
 	if err := before.strays.save(); err != nil || len(want) != 1 || want[0].Token != "0x1" {
 		t.Fatalf("%+v, %v", want, err)
 	}

@@ -1,4 +1,4 @@
-package node
+package observing
 
 import (
 	"context"
@@ -67,10 +67,10 @@ func leaning(chain string, o chains.Observations) (keys []string) {
 }
 
 // knowsForeign asks foreignWatch for the pictures that this node has now.
-func (n *attestor) knowsForeign(ctx context.Context, seen map[string]chains.Observations, at map[string]uint64) bool {
+func (n *Attestor) knowsForeign(ctx context.Context, seen map[string]chains.Observations, at map[string]uint64) bool {
 	return n.foreign.known(seen, at, func() (uint64, error) {
 		ctx, cancel := context.WithTimeout(ctx, readIndexTime)
 		defer cancel()
-		return n.cons.ReadIndex(ctx)
+		return n.sources.Consensus.ReadIndex(ctx)
 	})
 }

@@ -1,42 +1,33 @@
-package node
+package observing
 
 import (
 	"errors"
-	"net/http"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/internal/adapters"
+	"github.com/coffer-network/coffer/node/internal/worker"
+	"github.com/coffer-network/coffer/node/internal/worker/workertest"
 )
+
+// observerOf returns an observer at state v that has an adapter for Bitcoin.
+func observerOf(t *testing.T, v *ledger.State, p worker.Proof, bitcoin chains.Chain, s scales) *Observer {
+	m := workertest.At(v)
+	m.Consensus, m.Chains = p, map[string]chains.Chain{ledger.Bitcoin: bitcoin}
+	return NewObserver(m, t.TempDir(), s)
+}
 
 // Two operators' wishes are one walk, to the lower height, given out once.
 func TestRescanIsTakenOnce(t *testing.T) {
-	n := newObserver(&member{chains: map[string]chains.Chain{"btc": nil}}, nil)
-	dir := t.TempDir()
-	l, err := listenControl(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	srv := &http.Server{Handler: controlled(http.NotFoundHandler(), nil, nil, nil, n)}
-	go func() { _ = srv.Serve(l) }()
-	defer func() { _ = srv.Close() }()
-	if err := Rescan(t.Context(), dir, "doge", 5); err == nil || !strings.Contains(err.Error(), "doge") {
-		t.Errorf("an unknown chain: %v", err)
-	}
-	if err := Rescan(t.Context(), dir, "btc", 80); err != nil {
-		t.Fatal(err)
-	}
-	if h, ok := n.takeRescan("btc"); !ok || h != 80 {
-		t.Errorf("over the socket: %d, %t", h, ok)
-	}
-	if err := n.rescan("doge", 5); err == nil {
+	n := observerOf(t, nil, nil, nil, nil)
+	if err := n.Rescan("doge", 5); err == nil {
 		t.Error("a chain that this node has not")
 	}
 	for _, h := range []uint64{70, 50, 60} {
-		if err := n.rescan("btc", h); err != nil {
+		if err := n.Rescan("btc", h); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -51,7 +42,7 @@ func TestRescanIsTakenOnce(t *testing.T) {
 // What passes is not told: endpoints have a new block one after the other. What lasts is, in
 // words for the operator.
 func TestEndpointsThatDiffer(t *testing.T) {
-	n := newObserver(&member{log: quietLog}, nil)
+	n := NewObserver(workertest.At(nil), "", nil)
 	n.status["eth"] = api.ChainStatus{Read: time.Now()}
 	for _, err := range []error{adapters.ErrUnconfirmed, chains.ErrBehind} {
 		n.noteChain("eth", 1, chains.Observations{}, errors.Join(chains.ErrTransport, err))
@@ -69,7 +60,7 @@ func TestEndpointsThatDiffer(t *testing.T) {
 // What a member cannot see confirmed it may not sign again (spec: outflows R-3).
 func TestBlind(t *testing.T) {
 	now := time.Now()
-	n := newObserver(new(member), nil)
+	n := NewObserver(workertest.At(nil), "", nil)
 	for name, c := range map[string]struct {
 		status api.ChainStatus
 		behind uint64
@@ -93,13 +84,13 @@ func TestBlind(t *testing.T) {
 // A picture whose chain left what was final is taken, and nothing is signed by it. Seen failing
 // with the picture taken as any.
 func TestForkedPicture(t *testing.T) {
-	n := newObserver(&member{log: quietLog}, nil)
+	n := NewObserver(workertest.At(nil), "", nil)
 	n.noteChain("btc", 1, chains.Observations{Forked: true}, nil)
-	if n.Blind("btc") == "" || !n.forked()["btc"] {
-		t.Errorf("blind for %q, forked: %v", n.Blind("btc"), n.forked())
+	if n.Blind("btc") == "" || !n.Forked()["btc"] {
+		t.Errorf("blind for %q, forked: %v", n.Blind("btc"), n.Forked())
 	}
 	n.noteChain("btc", 2, chains.Observations{}, nil)
-	if n.Blind("btc") != "" || n.forked()["btc"] {
-		t.Errorf("afterwards blind for %q, forked: %v", n.Blind("btc"), n.forked())
+	if n.Blind("btc") != "" || n.Forked()["btc"] {
+		t.Errorf("afterwards blind for %q, forked: %v", n.Blind("btc"), n.Forked())
 	}
 }

@@ -1,4 +1,4 @@
-package node
+package observing
 
 import (
 	"encoding/json"
@@ -180,8 +180,8 @@ func (r *strays) of(txid string) (out []api.Sighting) {
 	return out
 }
 
-// sightingsOf returns what this node saw of a transaction or deposit that the ledger has not counted.
-func (n *observer) sightingsOf(id string) []api.Sighting {
+// SightingsOf returns what this node saw of a transaction or deposit that the ledger has not counted.
+func (n *Observer) SightingsOf(id string) []api.Sighting {
 	v, out := n.View(), n.strays.of(id)
 	n.mu.Lock()
 	defer n.mu.Unlock()

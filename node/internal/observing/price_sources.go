@@ -1,4 +1,4 @@
-package node
+package observing
 
 import (
 	"errors"
@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/internal/config"
 	"github.com/coffer-network/coffer/node/venues"
 )
 
@@ -22,7 +23,7 @@ type sourceHealth struct {
 
 // newSourceHealth lists the sources in the order of openVenues. An operator's own price servers
 // are identified only by their position in the configuration.
-func newSourceHealth(c Config) *sourceHealth {
+func newSourceHealth(c config.Config) *sourceHealth {
 	h := &sourceHealth{names: slices.Clone(c.Venues)}
 	for i := range c.Prices {
 		h.names = append(h.names, fmt.Sprintf("price server %d", i+1))
@@ -61,8 +62,8 @@ func (h *sourceHealth) report() []client.PriceSource {
 	return out
 }
 
-// sources reports the health of the configured price sources. It is empty until the oracle runs.
-func (n *oracle) sources() []client.PriceSource {
+// Sources reports the health of the configured price sources. It is empty until the oracle runs.
+func (n *Oracle) Sources() []client.PriceSource {
 	if h := n.health.Load(); h != nil {
 		return h.report()
 	}

@@ -1,4 +1,4 @@
-package node
+package observing
 
 import (
 	"context"
@@ -38,49 +38,48 @@ type feed struct {
 	health  *sourceHealth
 }
 
-// oracle keeps the newest price of each asset that enough venues agree on.
-type oracle struct {
-	*member
+// Oracle keeps the newest price of each asset that enough venues agree on.
+type Oracle struct {
+	worker.Member
 	health atomic.Pointer[sourceHealth]
 
 	mu     sync.Mutex
 	prices map[string]ledger.PriceReport
 }
 
-func newOracle(m *member) *oracle {
-	return &oracle{member: m, prices: map[string]ledger.PriceReport{}}
+func NewOracle(m worker.Member) *Oracle {
+	return &Oracle{Member: m, prices: map[string]ledger.PriceReport{}}
 }
 
-func (n *oracle) newest() map[string]ledger.PriceReport {
+func (n *Oracle) Prices() map[string]ledger.PriceReport {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return maps.Clone(n.prices)
 }
 
-// watch asks every venue for every asset and keeps the median of those
+// Run asks every venue for every asset and keeps the median of those
 // that answered well: at least three, none older than a minute.
-func (n *oracle) watch(ctx context.Context) {
+func (n *Oracle) Run(ctx context.Context, cfg config.Config) {
 	client := venues.Client()
 	defer client.CloseIdleConnections()
-	cfg := n.settings.Config()
 	vs, err := config.OpenVenues(cfg, client)
 	if err != nil { // Validate refused it before
-		n.log.Error("cannot set up the price venues", slog.Any("err", err))
+		n.Log().Error("cannot set up the price venues", slog.Any("err", err))
 		return
 	}
 	var symbols []string
-	state, _ := n.app.now()
+	state := n.View()
 	for _, a := range state.Assets {
 		symbols = append(symbols, a.Symbol)
 	}
 	for _, v := range vs {
-		n.metrics.BeginVenue(v.Name())
+		n.Metrics().BeginVenue(v.Name())
 		v.Expect(symbols)
 	}
-	f := feed{vs, n.log, n.metrics, map[[2]string]fixed.Int{}, newSourceHealth(cfg)}
+	f := feed{vs, n.Log(), n.Metrics(), map[[2]string]fixed.Int{}, newSourceHealth(cfg)}
 	n.health.Store(f.health)
 	for {
-		v, _ := n.app.now()
+		v := n.View()
 		round := time.Now()
 		asked := map[string]venues.Quote{} // one question for the same coin on several chains
 		for _, a := range v.Assets {
@@ -88,7 +87,7 @@ func (n *oracle) watch(ctx context.Context) {
 			if !ok {
 				var err error
 				if q, err = f.median(ctx, a.Symbol, round); err != nil {
-					n.log.Debug("cannot determine a price", slog.String("asset", a.ID), slog.Any("err", err))
+					n.Log().Debug("cannot determine a price", slog.String("asset", a.ID), slog.Any("err", err))
 				}
 				asked[a.Symbol] = q // zero: tried
 			}
@@ -100,7 +99,7 @@ func (n *oracle) watch(ctx context.Context) {
 			n.mu.Lock()
 			n.prices[a.ID] = ledger.PriceReport{Asset: a.ID, Price: q.Price, Observed: v.Millis - min(age, v.Millis)}
 			n.mu.Unlock()
-			n.metrics.Priced(a.ID, q.At)
+			n.Metrics().Priced(a.ID, q.At)
 		}
 		if !worker.Sleep(ctx, oracleEvery+rand.N(oracleJitter)) {
 			return

@@ -1,4 +1,4 @@
-package node
+package observing
 
 import (
 	"bytes"
@@ -14,6 +14,7 @@ import (
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/worker"
+	"github.com/coffer-network/coffer/node/internal/worker/workertest"
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/node/plan/plantest"
 )
@@ -39,10 +40,10 @@ func (c *polledChain) Watch(_ context.Context, v chains.View, cur chains.Cursor)
 	return o, cur, nil
 }
 
-type hintsTo struct{ *observer }
+type hintsTo struct{ *Observer }
 
 func (h hintsTo) Broadcast(_ byte, body []byte) error {
-	h.hearHints(p2p.ID{1}, body)
+	h.HearHints(p2p.ID{1}, body)
 	return nil
 }
 
@@ -63,22 +64,20 @@ func TestHintsReachTheOtherMembers(t *testing.T) {
 	account := c.Open(plantest.WalletOf(t, 7))
 	c.Tick(uint64(31 * time.Minute / time.Millisecond))
 	deposit, state := c.Inflow(account, "btc", "100000", "block"), c.State.Frozen()
-	for name, cause := range map[string]func(*observer, *polledChain){
-		"shown": func(n *observer, _ *polledChain) { (&backend{observer: n}).AddressesShown("user", account) },
-		"found": func(_ *observer, c *polledChain) { c.mu.Lock(); c.found = true; c.mu.Unlock() },
+	for name, cause := range map[string]func(*Observer, *polledChain){
+		"shown": func(n *Observer, _ *polledChain) { n.AddressesShown("user", account) },
+		"found": func(_ *Observer, c *polledChain) { c.mu.Lock(); c.found = true; c.mu.Unlock() },
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			join := func() (*observer, *polledChain) {
+			join := func() (*Observer, *polledChain) {
 				chain := &polledChain{deposit: deposit}
-				n := newObserver(&member{
-					log: quietLog, app: &app{view: state}, proof: unvouched{}, cfg: Config{Dir: t.TempDir()}, chains: map[string]chains.Chain{ledger.Bitcoin: chain},
-				}, noScales{})
-				go n.follow(t.Context(), ledger.Bitcoin)
+				n := observerOf(t, state, unvouched{}, chain, noScales{})
+				go n.Follow(t.Context(), ledger.Bitcoin)
 				return n, chain
 			}
 			first, itsChain := join()
 			second, _ := join()
-			go first.announceHints(t.Context(), hintsTo{second})
+			go first.AnnounceHints(t.Context(), hintsTo{second})
 			time.Sleep(time.Minute + time.Millisecond)
 			if o := second.Picture(ledger.Bitcoin); len(o.Inflows) != 0 || o.Head.Height > 100*13 {
 				t.Errorf("%s: a minute at rest took %d steps and found %d deposits", name, o.Head.Height/100, len(o.Inflows))
@@ -94,14 +93,16 @@ func TestHintsReachTheOtherMembers(t *testing.T) {
 
 func TestPollingProblemsReachTheOperator(t *testing.T) {
 	var log bytes.Buffer
-	n := newObserver(&member{log: slog.New(slog.NewTextHandler(&log, nil))}, nil)
+	m := workertest.At(nil)
+	m.Logger = slog.New(slog.NewTextHandler(&log, nil))
+	n := NewObserver(m, "", nil)
 	n.noteChain("sol", 1, chains.Observations{Polling: &chains.Polling{
 		Unreachable: true, Unexplained: []chains.Unexplained{{Address: "somewhere", Asset: "sol", Balance: 7}},
 	}}, nil)
-	if !strings.Contains(log.String(), "address=somewhere asset=sol balance=7") || n.reads()["sol"].Failing == "" || n.Blind("sol") != "" {
-		t.Errorf("status %+v, log %s", n.reads()["sol"], &log)
+	if !strings.Contains(log.String(), "address=somewhere asset=sol balance=7") || n.Status()["sol"].Failing == "" || n.Blind("sol") != "" {
+		t.Errorf("status %+v, log %s", n.Status()["sol"], &log)
 	}
-	if n.noteChain("sol", 1, chains.Observations{Polling: &chains.Polling{}}, nil); n.reads()["sol"].Failing != "" {
+	if n.noteChain("sol", 1, chains.Observations{Polling: &chains.Polling{}}, nil); n.Status()["sol"].Failing != "" {
 		t.Error("the failure outlasts its cause")
 	}
 }

@@ -1,4 +1,4 @@
-package node
+package observing
 
 import (
 	"context"
@@ -19,6 +19,7 @@ import (
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/internal/adapters"
+	"github.com/coffer-network/coffer/node/internal/policy"
 	"github.com/coffer-network/coffer/node/internal/polling"
 	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/plan"
@@ -30,15 +31,16 @@ const observeEvery = 500 * time.Millisecond
 // untoldFor is how long a node that did not tell a balance is not asked again.
 const untoldFor = 3 * time.Second
 
-// observer follows the chains and keeps the newest picture of each.
-type observer struct {
-	*member
+// Observer follows the chains and keeps the newest picture of each.
+type Observer struct {
+	worker.Member
+	dir    string // the data directory
 	scales scales
 	strays strays
 	hints  polling.Hints
 
-	// approved is the height of this node's persisted approval; nil: none.
-	approved func() uint64
+	// Approved is the height of this node's persisted approval; nil: none.
+	Approved func() uint64
 
 	mu      sync.Mutex
 	seen    map[string]chains.Observations
@@ -53,60 +55,60 @@ type scales interface {
 	Weigh(ctx context.Context, v *ledger.State, name string, chain chains.Chain, view chains.View, o chains.Observations, cursor chains.Cursor) (told bool)
 }
 
-func newObserver(m *member, s scales) *observer {
-	return &observer{
-		member: m, scales: s, seen: map[string]chains.Observations{}, seenAt: map[string]uint64{}, status: map[string]api.ChainStatus{},
+func NewObserver(m worker.Member, dir string, s scales) *Observer {
+	return &Observer{
+		Member: m, dir: dir, scales: s, seen: map[string]chains.Observations{}, seenAt: map[string]uint64{}, status: map[string]api.ChainStatus{},
 		ignored: map[string]bool{}, rescans: map[string]uint64{},
 	}
 }
 
 // pictures are what the chains showed last, and the heights of the ledgers that they were
 // matched against.
-func (n *observer) pictures() (seen map[string]chains.Observations, at map[string]uint64) {
+func (n *Observer) pictures() (seen map[string]chains.Observations, at map[string]uint64) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return maps.Clone(n.seen), maps.Clone(n.seenAt)
 }
 
-// forked are the chains whose best branch left the final one.
-func (n *observer) forked() map[string]bool {
+// Forked are the chains whose best branch left the final one.
+func (n *Observer) Forked() map[string]bool {
 	out := map[string]bool{}
-	for chain, st := range n.reads() {
+	for chain, st := range n.Status() {
 		out[chain] = st.Failing == chains.ErrDeepFork.Error()
 	}
 	return out
 }
 
 // Picture is what a chain showed last.
-func (n *observer) Picture(chain string) chains.Observations {
+func (n *Observer) Picture(chain string) chains.Observations {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.seen[chain]
 }
 
-// reads says how each chain is read.
-func (n *observer) reads() map[string]api.ChainStatus {
+// Status says how each chain is read.
+func (n *Observer) Status() map[string]api.ChainStatus {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return maps.Clone(n.status)
 }
 
-// follow asks one chain's present endpoint until ctx ends.
-func (n *observer) follow(ctx context.Context, name string) {
-	chain, ok := n.chain(name)
+// Follow asks one chain's present endpoint until ctx ends.
+func (n *Observer) Follow(ctx context.Context, name string) {
+	chain, ok := n.Chain(name)
 	if !ok {
 		return
 	}
 	if !n.awaitReplay(ctx) {
 		return
 	}
-	file := filepath.Join(n.cfg.Dir, "cursor-"+name)
+	file := filepath.Join(n.dir, "cursor-"+name)
 	cursor, err := os.ReadFile(file)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
-		n.log.Warn("cannot read the saved chain cursor, rescanning the chain", slog.String("chain", name), slog.Any("err", err))
+		n.Log().Warn("cannot read the saved chain cursor, rescanning the chain", slog.String("chain", name), slog.Any("err", err))
 	}
-	if err := n.strays.open(filepath.Join(n.cfg.Dir, straysFile)); err != nil {
-		n.log.Warn("cannot read the record of unlisted tokens, starting with an empty one", slog.Any("err", err))
+	if err := n.strays.open(filepath.Join(n.dir, straysFile)); err != nil {
+		n.Log().Warn("cannot read the record of unlisted tokens, starting with an empty one", slog.Any("err", err))
 	}
 	var saved time.Time
 	var again bool       // blocks are being read again
@@ -122,10 +124,10 @@ func (n *observer) follow(ctx context.Context, name string) {
 	save := func() {
 		saved = time.Now()
 		if err := n.strays.save(); err != nil { // before the cursor passes their blocks
-			n.log.Warn("cannot save the record of unlisted tokens", slog.Any("err", err))
+			n.Log().Warn("cannot save the record of unlisted tokens", slog.Any("err", err))
 		}
 		if err := atomicfile.Write(file, cursor); err != nil {
-			n.log.Warn("cannot save the chain cursor", slog.String("chain", name), slog.Any("err", err))
+			n.Log().Warn("cannot save the chain cursor", slog.String("chain", name), slog.Any("err", err))
 		}
 	}
 	const conflictWarnEvery = 10 * time.Minute // about once per Bitcoin block
@@ -133,7 +135,7 @@ func (n *observer) follow(ctx context.Context, name string) {
 	tick := time.NewTicker(observeEvery)
 	defer tick.Stop()
 	for {
-		v, _ := n.app.now()
+		v := n.View()
 		if v.Epoch().Number > 0 { // before there are keys, no address is ours
 			if height, ok := n.takeRescan(name); ok {
 				// On disk at once: who asked is not asked again after a crash.
@@ -141,11 +143,11 @@ func (n *observer) follow(ctx context.Context, name string) {
 					cursor, due, rescanned = next, time.Time{}, true
 					save()
 				} else {
-					n.log.Warn("cannot start the rescan", slog.String("chain", name), slog.Any("err", err))
+					n.Log().Warn("cannot start the rescan", slog.String("chain", name), slog.Any("err", err))
 				}
 			}
 			view := plan.ChainView(v, name)
-			certified.advance(n.member)
+			certified.advance(n)
 			view.Counted, view.Uncertified = certified.counted(v), certified.uncertifiedAddresses(v)
 			view.Obsolete = certified.obsolete(v)
 			newest := newestAsk(view.Gas)
@@ -167,11 +169,11 @@ func (n *observer) follow(ctx context.Context, name string) {
 					poll.done(o)
 					if o.ConflictError != nil && time.Since(conflictWarned) > conflictWarnEvery {
 						conflictWarned = time.Now()
-						n.log.Warn("cannot search for a conflict with a reversed deposit", slog.String("chain", name), slog.Any("err", o.ConflictError))
+						n.Log().Warn("cannot search for a conflict with a reversed deposit", slog.String("chain", name), slog.Any("err", o.ConflictError))
 					}
 					if again != (o.Again > 0) {
 						again = o.Again > 0
-						n.log.Info("rescan progress", slog.String("chain", name), slog.Uint64("left", o.Again))
+						n.Log().Info("rescan progress", slog.String("chain", name), slog.Uint64("left", o.Again))
 					}
 					if time.Since(saved) > poll.saveEvery(cursor) {
 						save()
@@ -188,7 +190,7 @@ func (n *observer) follow(ctx context.Context, name string) {
 			}
 		}
 		for idle := true; idle; {
-			v, changed := n.app.now()
+			v, changed := n.Watch()
 			if newestAsk(plan.Estimates(v, name)) > asked {
 				break // a payout waits for it, whatever the pace
 			}
@@ -206,8 +208,8 @@ func (n *observer) follow(ctx context.Context, name string) {
 // awaitReplay waits until the ledger has reached the persisted approval, and reports false if ctx ends
 // first. After a start the ledger stands at its snapshot, and a follower forgets old spends of coins
 // and nonces that the ledger does not know.
-func (n *observer) awaitReplay(ctx context.Context) bool {
-	for n.approved != nil && n.View().Height < n.approved() {
+func (n *Observer) awaitReplay(ctx context.Context) bool {
+	for n.Approved != nil && n.View().Height < n.Approved() {
 		if !worker.Sleep(ctx, observeEvery/5) {
 			return false
 		}
@@ -223,12 +225,12 @@ func newestAsk(asks map[string]ledger.GasAsk) (millis uint64) {
 	return millis
 }
 
-// rescan has this member look at a chain's blocks once more, down to a height,
+// Rescan has this member look at a chain's blocks once more, down to a height,
 // for coins that arrived more than 144 blocks before their address was
 // registered, or that were missed. They count when a quorum of members says the
 // same: as many operators must ask for it.
-func (n *observer) rescan(chain string, height uint64) error {
-	if _, ok := n.chain(chain); !ok {
+func (n *Observer) Rescan(chain string, height uint64) error {
+	if _, ok := n.Chain(chain); !ok {
 		return fmt.Errorf("this node does not follow a chain named %q: use a chain name from node.toml", chain)
 	}
 	n.mu.Lock()
@@ -241,7 +243,7 @@ func (n *observer) rescan(chain string, height uint64) error {
 }
 
 // takeRescan is what rescan asked for on a chain, once.
-func (n *observer) takeRescan(chain string) (height uint64, ok bool) {
+func (n *Observer) takeRescan(chain string) (height uint64, ok bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	height, ok = n.rescans[chain]
@@ -249,7 +251,7 @@ func (n *observer) takeRescan(chain string) (height uint64, ok bool) {
 	return height, ok
 }
 
-func (n *observer) noteChain(name string, height uint64, o chains.Observations, err error) {
+func (n *Observer) noteChain(name string, height uint64, o chains.Observations, err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	st := n.status[name]
@@ -259,7 +261,7 @@ func (n *observer) noteChain(name string, height uint64, o chains.Observations, 
 			return // endpoints, and nodes behind one address, have a new block one after the other
 		}
 		if st.Failing == "" && !errors.Is(err, context.Canceled) {
-			n.log.Warn("cannot read the chain", slog.String("chain", name), slog.Any("err", err))
+			n.Log().Warn("cannot read the chain", slog.String("chain", name), slog.Any("err", err))
 		}
 		st.Failing = adapters.Describe(err)
 		n.status[name] = st
@@ -267,10 +269,10 @@ func (n *observer) noteChain(name string, height uint64, o chains.Observations, 
 	}
 	unreachable := o.Polling != nil && o.Polling.Unreachable
 	if unreachable && st.Failing == "" {
-		n.log.Warn("cannot read the history of a deposit address", slog.String("chain", name), slog.Any("err", chains.ErrTransport))
+		n.Log().Warn("cannot read the history of a deposit address", slog.String("chain", name), slog.Any("err", chains.ErrTransport))
 	}
 	if st.Failing != "" && !o.Forked && !unreachable {
-		n.log.Info("the chain is readable again", slog.String("chain", name))
+		n.Log().Info("the chain is readable again", slog.String("chain", name))
 	}
 	st.Failing, st.Height, st.Final, st.Read = "", o.Head.Height, o.Tip.Height, time.Now()
 	if unreachable {
@@ -283,7 +285,7 @@ func (n *observer) noteChain(name string, height uint64, o chains.Observations, 
 		n.reportUnexplained(name, o.Polling)
 	}
 	if len(o.Unreadable) > 0 && !slices.Equal(o.Unreadable, n.seen[name].Unreadable) {
-		n.log.Warn("cannot read the ledgers of some tokens, so their deposits and payouts wait", slog.String("chain", name), slog.Any("assets", o.Unreadable))
+		n.Log().Warn("cannot read the ledgers of some tokens, so their deposits and payouts wait", slog.String("chain", name), slog.Any("assets", o.Unreadable))
 	}
 	n.status[name] = st
 	n.seen[name], n.seenAt[name] = o, height
@@ -291,8 +293,8 @@ func (n *observer) noteChain(name string, height uint64, o chains.Observations, 
 	for _, i := range o.Ignored {
 		if key := i.TxID + i.Address; !n.ignored[key] && len(n.ignored) < maxIgnored {
 			n.ignored[key] = true
-			n.log.Info("a transfer arrived but is not credited", slog.String("chain", name), slog.String("tx", i.TxID), slog.String("reason", i.Reason))
-			n.metrics.Ignored(name) // not by reason: it names the stranger's token
+			n.Log().Info("a transfer arrived but is not credited", slog.String("chain", name), slog.String("tx", i.TxID), slog.String("reason", i.Reason))
+			n.Metrics().Ignored(name) // not by reason: it names the stranger's token
 		}
 	}
 }
@@ -302,7 +304,7 @@ const blindAfter = time.Minute
 
 // Blind says why this member must not sign on a chain now: what it cannot see
 // confirmed it may not sign again (spec: outflows R-3). Empty: nothing is wrong.
-func (n *observer) Blind(chain string) string {
+func (n *Observer) Blind(chain string) string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	st, o := n.status[chain], n.seen[chain]
@@ -324,9 +326,9 @@ func (n *observer) Blind(chain string) string {
 // maxIgnored bounds what strangers can make this node remember.
 const maxIgnored = 10_000
 
-// forget drops what a chain showed, as over a restart: until it is read anew, nothing is
+// Forget drops what a chain showed, as over a restart: until it is read anew, nothing is
 // signed on it.
-func (n *observer) forget(chain string) {
+func (n *Observer) Forget(chain string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	delete(n.seen, chain)
@@ -334,9 +336,9 @@ func (n *observer) forget(chain string) {
 	delete(n.status, chain)
 }
 
-// sightings are what this node saw at an account's addresses and the ledger has
+// Sightings are what this node saw at an account's addresses and the ledger has
 // not counted.
-func (n *observer) sightings(account ledger.AccountID) []api.Sighting {
+func (n *Observer) Sightings(account ledger.AccountID) []api.Sighting {
 	v := n.View()
 	ours := map[string]bool{}
 	for _, c := range v.Chains {
@@ -411,15 +413,15 @@ const (
 	maxScreened = 256 // deposits in one round
 )
 
-// screen asks about the deposits that this node sees and the ledger has
+// Screen asks about the deposits that this node sees and the ledger has
 // not counted, again and again until they are let in.
-func (n *observer) screen(ctx context.Context) {
+func (n *Observer) Screen(ctx context.Context, screening func() *policy.Screening) {
 	for worker.Sleep(ctx, screenEvery) {
-		by := n.settings.Screening()
+		by := screening()
 		if by == nil {
 			continue
 		}
-		v, _ := n.app.now()
+		v := n.View()
 		n.mu.Lock()
 		var ask []ledger.InflowFact
 		for _, o := range n.seen {

@@ -1,4 +1,4 @@
-package node
+package observing
 
 import (
 	"github.com/coffer-network/coffer/ledger"
@@ -14,18 +14,18 @@ type certifiedView struct {
 }
 
 // advance moves on to the pending state if that is certified by now.
-func (c *certifiedView) advance(n *member) {
+func (c *certifiedView) advance(n worker.Member) {
 	if c.pending == nil {
-		v, _, ok := worker.Proven(workerView{n})
+		v, _, ok := worker.Proven(n)
 		if !ok {
 			return
 		}
 		c.pending = v
 	}
-	if _, ok := n.proof.Certificate(c.pending.Height); !ok {
+	if _, ok := n.Proof().Certificate(c.pending.Height); !ok {
 		return
 	}
-	if head, err := n.proof.Head(c.pending.Height); err == nil && head == c.pending.Head {
+	if head, err := n.Proof().Head(c.pending.Height); err == nil && head == c.pending.Head {
 		c.last = c.pending
 	}
 	c.pending = nil

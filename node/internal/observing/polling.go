@@ -1,4 +1,4 @@
-package node
+package observing
 
 import (
 	"cmp"
@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// gossipHints is the kind of an announcement of polling.Hints. Releases up to 0.2.0 drop it.
-	gossipHints byte = 17
+	// GossipHints is the kind of an announcement of polling.Hints. Releases up to 0.2.0 drop it.
+	GossipHints byte = 17
 	hintsEvery       = 250 * time.Millisecond
 	// cursorBytesPerSecond bounds the disk writes for a table of balances: 5 MB are saved every five minutes.
 	cursorBytesPerSecond = 16 << 10
@@ -81,16 +81,16 @@ func uncounted(v *ledger.State, o chains.Observations) (accounts []ledger.Accoun
 }
 
 // reportUnexplained tells the operator of balances that the chain node's history does not explain.
-func (n *observer) reportUnexplained(chain string, p *chains.Polling) {
+func (n *Observer) reportUnexplained(chain string, p *chains.Polling) {
 	for _, x := range p.Unexplained {
-		n.log.Warn("a balance is older than the chain node's history and is taken as the starting point: "+
+		n.Log().Warn("a balance is older than the chain node's history and is taken as the starting point: "+
 			"if a deposit to this address is missing, rescan with an endpoint that has more history",
 			slog.String("chain", chain), slog.String("address", x.Address), slog.String("asset", x.Asset), slog.Uint64("balance", x.Balance))
 	}
 }
 
-// announceHints tells the peers where this node expects deposits, until ctx ends.
-func (n *observer) announceHints(ctx context.Context, peers worker.Gossiper) {
+// AnnounceHints tells the peers where this node expects deposits, until ctx ends.
+func (n *Observer) AnnounceHints(ctx context.Context, peers worker.Gossiper) {
 	tick := time.NewTicker(hintsEvery)
 	defer tick.Stop()
 	for {
@@ -100,20 +100,20 @@ func (n *observer) announceHints(ctx context.Context, peers worker.Gossiper) {
 		case <-tick.C:
 		}
 		if body := n.hints.Announcement(time.Now()); body != nil {
-			if err := peers.Broadcast(gossipHints, body); err != nil {
-				n.log.Debug("cannot announce the expected deposits", slog.Any("err", err))
+			if err := peers.Broadcast(GossipHints, body); err != nil {
+				n.Log().Debug("cannot announce the expected deposits", slog.Any("err", err))
 			}
 		}
 	}
 }
 
-func (n *observer) hearHints(from p2p.ID, body []byte) {
+func (n *Observer) HearHints(from p2p.ID, body []byte) {
 	if err := n.hints.Hear(time.Now(), ledger.MemberID(from), body); err != nil {
-		n.log.Debug("rejected a peer's expected deposits", slog.String("peer", n.name(ledger.MemberID(from))), slog.Any("err", err))
+		n.Log().Debug("rejected a peer's expected deposits", slog.String("peer", worker.Name(n.View(), ledger.MemberID(from))), slog.Any("err", err))
 	}
 }
 
-// AddressesShown implements api.AddressObserver.
-func (n *backend) AddressesShown(caller string, account ledger.AccountID) {
-	n.observer.hints.HandedOut(time.Now(), caller, account)
+// AddressesShown notes that the API has shown an account's deposit addresses to a caller.
+func (n *Observer) AddressesShown(caller string, account ledger.AccountID) {
+	n.hints.HandedOut(time.Now(), caller, account)
 }

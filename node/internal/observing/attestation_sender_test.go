@@ -1,4 +1,4 @@
-package node
+package observing
 
 import (
 	"crypto/ed25519"
@@ -9,25 +9,23 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
+	"github.com/coffer-network/coffer/node/internal/worker/workertest"
 	"github.com/coffer-network/coffer/node/plan"
+	"github.com/coffer-network/coffer/node/plan/plantest"
 )
 
 // What was signed is on disk: another life reads it.
 func TestSaidPricesOutliveTheProcess(t *testing.T) {
-	key := ed25519.NewKeyFromSeed(seedOf("member", 0))
-	dir := datadirtest.Dir(t, key, testPassphrase)
+	key := ed25519.NewKeyFromSeed(plantest.SeedOf("member", 0))
+	dir := datadirtest.Dir(t, key, "p")
 	quiet := slog.New(slog.DiscardHandler)
-	app, err := newApp(running(t).s.Genesis, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	open := func() *voice {
-		ks, _, err := datadir.OpenKeystore(dir, []byte(testPassphrase), quiet)
+	open := func() *Sender {
+		ks, _, err := datadir.OpenKeystore(dir, []byte("p"), quiet)
 		if err != nil {
 			t.Fatal(err)
 		}
-		n := &voice{member: &member{app: app}, keys: ks, key: key}
-		if err := n.load(); err != nil {
+		n, err := NewSender(workertest.At(nil), key, ks, nil)
+		if err != nil {
 			t.Fatal(err)
 		}
 		return n
@@ -55,7 +53,7 @@ func TestSaidPricesOutliveTheProcess(t *testing.T) {
 				t.Error("ordered without consensus: the test proves nothing")
 			}
 		}()
-		_, _ = n.say(t.Context(), plan.Statement{Kind: ledger.KindPrice, Body: []ledger.PriceReport{r}})
+		_, _ = n.Send(t.Context(), plan.Statement{Kind: ledger.KindPrice, Body: []ledger.PriceReport{r}})
 	}()
 	if err := n.keys.Close(); err != nil {
 		t.Fatal(err)

@@ -1,4 +1,4 @@
-package node
+package observing
 
 import (
 	"context"
@@ -16,6 +16,7 @@ import (
 	"github.com/coffer-network/coffer/node/api/apitest"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/internal/worker"
+	"github.com/coffer-network/coffer/node/internal/worker/workertest"
 	"github.com/coffer-network/coffer/node/plan/plantest"
 )
 
@@ -83,9 +84,8 @@ func TestDepositIsRememberedUntilItsCreditIsCertified(t *testing.T) {
 	for name, head := range map[string]ledger.Hash{"this history": v.Head, "another history": {9}} {
 		synctest.Test(t, func(t *testing.T) {
 			chain, p := &forgettingChain{deposit: deposit.ID}, &lateProof{head: head}
-			o := newObserver(&member{app: &app{view: v}, log: quietLog, proof: p, cfg: Config{Dir: t.TempDir()},
-				chains: map[string]chains.Chain{ledger.Bitcoin: chain}}, nil)
-			go o.follow(t.Context(), ledger.Bitcoin)
+			o := observerOf(t, v, p, chain, nil)
+			go o.Follow(t.Context(), ledger.Bitcoin)
 			time.Sleep(time.Minute)
 			if chain.forgot.Load() {
 				t.Fatal("the deposit was forgotten without a certificate")
@@ -110,15 +110,14 @@ func TestChainIsNotReadBeforeTheLedgerIsReplayed(t *testing.T) {
 	deposit := c.Inflow(c.Open(plantest.WalletOf(t, 1)), "btc", "100000000", "block")
 	c.All(ledger.KindInflow, deposit)
 	synctest.Test(t, func(t *testing.T) {
-		chain, a := &forgettingChain{deposit: deposit.ID}, &app{state: c.State, view: snapshot, changed: make(chan struct{})}
-		o := newObserver(&member{app: a, log: quietLog, proof: &lateProof{}, cfg: Config{Dir: t.TempDir()},
-			chains: map[string]chains.Chain{ledger.Bitcoin: chain}}, nil)
-		o.approved = func() uint64 { return c.State.Height }
-		go o.follow(t.Context(), ledger.Bitcoin)
+		chain := &forgettingChain{deposit: deposit.ID}
+		o := observerOf(t, snapshot, &lateProof{}, chain, nil)
+		o.Approved = func() uint64 { return c.State.Height }
+		go o.Follow(t.Context(), ledger.Bitcoin)
 		if time.Sleep(time.Minute); chain.uncertified.Load() != 0 {
 			t.Fatal("the chain was read against the snapshot")
 		}
-		a.publish()
+		workertest.Of(o.Member).Show(c.State.Frozen())
 		if time.Sleep(time.Second); chain.uncertified.Load() == 0 {
 			t.Error("the chain is not read after the replay")
 		}
@@ -151,9 +150,8 @@ func TestFloatIsRememberedUntilItsBookingIsCertified(t *testing.T) {
 	}
 	synctest.Test(t, func(t *testing.T) {
 		chain := &obsoleteChain{arrival: float}
-		o := newObserver(&member{app: &app{view: c.State.Frozen()}, log: quietLog, proof: &lateProof{}, cfg: Config{Dir: t.TempDir()},
-			chains: map[string]chains.Chain{ledger.Bitcoin: chain}}, nil)
-		go o.follow(t.Context(), ledger.Bitcoin)
+		o := observerOf(t, c.State.Frozen(), &lateProof{}, chain, nil)
+		go o.Follow(t.Context(), ledger.Bitcoin)
 		if time.Sleep(time.Minute); chain.forgot.Load() {
 			t.Error("the float was forgotten without a certificate")
 		}

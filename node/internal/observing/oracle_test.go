@@ -1,4 +1,4 @@
-package node
+package observing
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/node/internal/config"
 	"github.com/coffer-network/coffer/node/internal/metrics"
 	"github.com/coffer-network/coffer/node/venues"
 	"github.com/prometheus/client_golang/prometheus"
@@ -20,7 +21,7 @@ import (
 func testFeed(t *testing.T, client *http.Client, urls ...string) feed {
 	t.Helper()
 	f := feed{log: slog.New(slog.DiscardHandler), metrics: metrics.New(prometheus.NewRegistry()), last: map[[2]string]fixed.Int{}}
-	f.health = newSourceHealth(Config{Prices: urls})
+	f.health = newSourceHealth(config.Config{Prices: urls})
 	for _, u := range urls {
 		v, err := venues.Server(u, client)
 		if err != nil {

@@ -1,4 +1,4 @@
-package node
+package observing
 
 import (
 	"net/http/httptest"
@@ -11,6 +11,7 @@ import (
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/apitest"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/internal/worker/workertest"
 )
 
 // Of ether a member is shown all that an address ever received. Its owner sees what came
@@ -55,9 +56,9 @@ func TestSightingsOfEther(t *testing.T) {
 	c.Say(ledger.KindInflow, first.Fact)
 	c.Settle()
 	next := received(ether + 5)
-	o := newObserver(&member{app: &app{view: c.View()}}, nil)
+	o := NewObserver(workertest.At(c.View()), "", nil)
 	o.noteChain(ledger.Ethereum, 1, chains.Observations{Small: []chains.Seen{next}}, nil)
-	got := o.sightings(a.ID)
+	got := o.Sightings(a.ID)
 	if len(got) != 1 || got[0].Amount != "5" || got[0].Shortfall == nil || got[0].Shortfall.Found != "5" || !got[0].Shortfall.TopUp {
 		t.Fatalf("5 wei more: %+v", got)
 	}

@@ -1,4 +1,4 @@
-package node
+package observing
 
 import (
 	"context"
@@ -13,6 +13,7 @@ import (
 
 	"github.com/coffer-network/coffer/consensus"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/plan"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
@@ -21,22 +22,30 @@ import (
 // crash the next ones begin above all that may be under way.
 const seqBlock = 1024
 
-// voice signs what this member says, and has it ordered.
-type voice struct {
-	*member
+// Sender signs what this member says, and has it ordered.
+type Sender struct {
+	worker.Member
 	key  ed25519.PrivateKey
 	keys *keystore.Keystore
-	cons interface {
-		Submit(ctx context.Context, command []byte) (consensus.Receipt, error)
-	}
+	cons submitter
 
 	saying           sync.Mutex                    // held while a statement is numbered and ordered
 	seq, seqReserved uint64                        // under saying
 	said             map[string]ledger.PriceReport // the attestor's alone: own newest signed report, by asset
 }
 
-// load reads what an earlier life left in the keystore.
-func (n *voice) load() error {
+// submitter adds a command to the log.
+type submitter interface {
+	Submit(ctx context.Context, command []byte) (consensus.Receipt, error)
+}
+
+// NewSender reads the sequence number and the signed prices that the keystore holds.
+func NewSender(m worker.Member, key ed25519.PrivateKey, keys *keystore.Keystore, cons submitter) (*Sender, error) {
+	n := &Sender{Member: m, key: key, keys: keys, cons: cons}
+	return n, n.load()
+}
+
+func (n *Sender) load() error {
 	b, err := n.keys.Get("attestation-seq")
 	if err != nil {
 		return fmt.Errorf("read the attestation sequence number: %w", err)
@@ -50,13 +59,13 @@ func (n *voice) load() error {
 	return nil
 }
 
-// say has one statement ordered. One at a time: a number that is ordered after a
+// Send has one statement ordered. One at a time: a number that is ordered after a
 // higher one is refused.
-func (n *voice) say(ctx context.Context, s plan.Statement) (consensus.Receipt, error) {
+func (n *Sender) Send(ctx context.Context, s plan.Statement) (consensus.Receipt, error) {
 	n.saying.Lock()
 	defer n.saying.Unlock()
-	v, _ := n.app.now()
-	seat, _ := v.Seats.Get(n.self.String())
+	v := n.View()
+	seat, _ := v.Seats.Get(n.Self().String())
 	n.seq = max(n.seq, seat.Seq) + 1
 	if n.seq >= n.seqReserved {
 		n.seqReserved = n.seq + seqBlock
@@ -77,8 +86,8 @@ func (n *voice) say(ctx context.Context, s plan.Statement) (consensus.Receipt, e
 		return r, err
 	}
 	if r.Code != ledger.OK {
-		n.metrics.AttestationRejected(string(r.Code))
-		n.log.Debug("the ledger rejected this node's attestation", slog.Int("kind", int(s.Kind)), slog.String("code", string(r.Code)))
+		n.Metrics().AttestationRejected(string(r.Code))
+		n.Log().Debug("the ledger rejected this node's attestation", slog.Int("kind", int(s.Kind)), slog.String("code", string(r.Code)))
 	}
 	return r, nil
 }
@@ -87,7 +96,7 @@ func (n *voice) say(ctx context.Context, s plan.Statement) (consensus.Receipt, e
 const saidName = "attested-prices"
 
 // keepSaid has reports on disk before they are signed: one write a round.
-func (n *voice) keepSaid(rs []ledger.PriceReport) error {
+func (n *Sender) keepSaid(rs []ledger.PriceReport) error {
 	for _, r := range rs {
 		n.said[r.Asset] = r
 	}
@@ -99,7 +108,7 @@ func (n *voice) keepSaid(rs []ledger.PriceReport) error {
 }
 
 // loadSaid reads what an earlier life signed.
-func (n *voice) loadSaid() error {
+func (n *Sender) loadSaid() error {
 	n.said = map[string]ledger.PriceReport{}
 	b, err := n.keys.Get(saidName)
 	if err != nil || b == nil {

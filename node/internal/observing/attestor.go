@@ -1,0 +1,100 @@
+package observing
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/coffer-network/coffer/consensus"
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/config"
+	"github.com/coffer-network/coffer/node/internal/worker"
+	"github.com/coffer-network/coffer/node/plan"
+)
+
+// Attestor submits the attestations that the ledger has not received from this member yet.
+type Attestor struct {
+	worker.Member
+	sources Sources
+
+	foreign foreignWatch // used only by Run
+}
+
+// Sources are what an attestor takes its attestations from, and what it sends them with.
+type Sources struct {
+	Sender    *Sender
+	Consensus standing
+	Observer  *Observer
+	// Facts returns what the other workers know.
+	Facts func(*ledger.State) plan.World
+	// Learner reports whether the node was restored from a backup and may not sign yet.
+	Learner func() (is bool, why string)
+	Traitor config.Traitor // nil for an honest node
+}
+
+// NewAttestor returns an attestor that does nothing until it runs.
+func NewAttestor(m worker.Member, s Sources) *Attestor { return &Attestor{Member: m, sources: s} }
+
+// standing is what consensus says of where this node stands.
+type standing interface {
+	ReadIndex(ctx context.Context) (uint64, error)
+	FlipCertificate(height uint64) (ledger.Certificate, bool)
+	Status() consensus.Status
+	Vouched() bool
+}
+
+// Run is the dull loop: plan, sign, submit, in order, one at a time.
+func (n *Attestor) Run(ctx context.Context, advanced func()) {
+	tick := time.NewTicker(100 * time.Millisecond)
+	defer tick.Stop()
+	for {
+		advanced()
+		v := n.View()
+		w := n.world(ctx, v)
+		said := append(plan.Attestations(v, w), planKeyNotice(v, w, n.sources.Sender.key)...)
+		if n.sources.Traitor != nil {
+			said = n.sources.Traitor.Lies(said)
+		}
+		for _, s := range said {
+			advanced()
+			if _, err := n.sources.Sender.Send(ctx, s); err != nil {
+				if ctx.Err() == nil {
+					n.Log().Debug("attestation was not added to the log and will be retried", slog.Int("kind", int(s.Kind)), slog.Any("err", err))
+				}
+				break
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+	}
+}
+
+// world gathers what the plan needs besides the ledger.
+func (n *Attestor) world(ctx context.Context, v *ledger.State) plan.World {
+	seen, at := n.sources.Observer.pictures()
+	caughtUp := InTouch(n.sources.Consensus.Status()) && n.knowsForeign(ctx, seen, at)
+	w := n.sources.Facts(v)
+	w.Self, w.Said, w.Seen, w.CaughtUp, w.Vouched = n.Self(), n.sources.Sender.said, seen, caughtUp, n.sources.Consensus.Vouched()
+	if v.Opening != nil && v.Opening.Head != (ledger.Hash{}) {
+		if c, ok := n.sources.Consensus.FlipCertificate(v.Opening.Height); ok {
+			w.Flip = &c
+		}
+	}
+	// A learner signs nothing: unheard, it stands at the end of every roster. And
+	// it may have said another price for a round it forgot.
+	learner, _ := n.sources.Learner()
+	if learner {
+		w.Clock, w.Prices = 0, nil
+	}
+	w.Returns = w.Returns && learner
+	return w
+}
+
+// InTouch: this replica hears a leader. That it has applied what it was sent does not
+// follow; for what is foreign, foreignWatch asks.
+func InTouch(s consensus.Status) bool {
+	return s.Leading || s.HasLeader && time.Since(s.LastContact) < 2*time.Second
+}
