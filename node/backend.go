@@ -17,6 +17,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/internal/keeping"
 	"github.com/coffer-network/coffer/node/internal/observing"
 	"github.com/coffer-network/coffer/node/internal/signing"
 	"github.com/coffer-network/coffer/node/internal/worker"
@@ -37,7 +38,7 @@ type backend struct {
 
 	sessions *signing.Sessions
 	sigs     *signing.Signatures
-	keeper   *keeper
+	keeper   *keeping.Keeper
 	observer *observing.Observer
 	oracle   *observing.Oracle
 	approver *signing.Approver
@@ -45,8 +46,8 @@ type backend struct {
 	accuser  *signing.Accuser
 	programs programs
 	rules    *rulesPoll
-	backups  *backups
-	restored *restored
+	backups  *keeping.Backups
+	restored *keeping.Restored
 
 	broadcaster *signing.Broadcaster
 }
@@ -156,7 +157,7 @@ func (n *backend) Status() api.NodeStatus {
 		disk["daysLeft"], st.DiskDays = whole, &whole
 	}
 	st.Operator["disk"] = disk
-	if why := n.backups.words(); why != "" {
+	if why := n.backups.Advice(); why != "" {
 		st.Operator["backup"] = why
 		st.Care = append(st.Care, "backup: "+why)
 	}
@@ -165,7 +166,7 @@ func (n *backend) Status() api.NodeStatus {
 		st.PreParams = pp
 	}
 	for _, k := range v.Keys.All() {
-		if why := n.keeper.missing(k.ID); why != "" {
+		if why := n.keeper.Missing(k.ID); why != "" {
 			st.Halted = "key-missing: " + why
 		} else {
 			st.Keys = append(st.Keys, k.ID)
@@ -227,7 +228,7 @@ func planGone(v *ledger.State, now, started time.Time, last map[ledger.MemberID]
 
 // unable says why this node could not go on while another is away; empty: it could.
 func (n *backend) unable() string {
-	if is, why := n.restored.learner(); is {
+	if is, why := n.restored.Learner(); is {
 		return why
 	}
 	st := n.Status()

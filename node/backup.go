@@ -1,16 +1,23 @@
 package node
 
 import (
+	"bytes"
 	"context"
+	"encoding/hex"
+	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
+	"time"
 
 	"filippo.io/age"
-
-	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/internal/datadir"
+	"github.com/coffer-network/coffer/node/internal/keeping"
 	"github.com/coffer-network/coffer/node/internal/keybackup"
+	"github.com/coffer-network/coffer/node/internal/localsocket"
+	"github.com/coffer-network/coffer/tss/keystore"
 )
 
 // Package keybackup defines and documents the types and errors of backups, restores and drills.
@@ -63,7 +70,7 @@ func Backup(dir, path string, passphrase []byte, to ...age.Recipient) (BackupHea
 	if err := keybackup.WriteNewFile(path, out); err != nil {
 		return h, err
 	}
-	return h, noteCovered(ks, coveredByCommand, coveredBy(h, ledger.Hash{}, ""))
+	return h, keeping.NoteBackup(ks, h)
 }
 
 // ReadBackupHeader reads the unencrypted header of a backup without verifying it.
@@ -84,4 +91,79 @@ func Restore(path string, o RestoreOptions, by ...age.Identity) (BackupHeader, e
 // never opens the node's own keystore.
 func Drill(ctx context.Context, path string, o DrillOptions, by ...age.Identity) (DrillResult, error) {
 	return keybackup.Drill(ctx, path, o, by...)
+}
+
+// A keystore is open in one process. So the backup of a node that runs is made by itself:
+//
+//	command  knows the passphrase, proves that to the node, names a key made for this one backup
+//	node     seals the backup to that key, into its own directory
+//	command  seals it anew, to the operator's recipients, where he wants it
+//
+// Who can open the control socket and does not know the passphrase gets nothing, and the
+// passphrase never leaves the command.
+
+// backupWithin bounds what the command waits for.
+const backupWithin = time.Minute
+
+// ErrRunning: the node runs, and its program cannot make its own backup.
+var ErrRunning = errors.New("backup: the node is running: stop it first")
+
+// runs reports whether a node runs in dir.
+func runs(dir string) bool {
+	c, err := localsocket.Dial(context.Background(), filepath.Join(dir, client.ControlSocket))
+	if err != nil {
+		return false
+	}
+	return c.Close() == nil
+}
+
+// backupRunning has the node that runs in dir make its backup.
+func backupRunning(dir, path string, passphrase []byte, to []age.Recipient) (h BackupHeader, err error) {
+	once, err := age.GenerateX25519Identity()
+	if err != nil {
+		return h, err
+	}
+	id, err := datadir.ReadIdentity(dir)
+	if err != nil {
+		return h, err
+	}
+	recipient := once.Recipient().String()
+	proof, err := keystore.Prove(filepath.Join(dir, "keystore"), passphrase, id, []byte(recipient))
+	if err != nil {
+		return h, err
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), backupWithin)
+	defer cancel()
+	if err := client.NewControl(dir).Backup(ctx, recipient, hex.EncodeToString(proof)); err != nil {
+		if p, ok := errors.AsType[*client.Problem](err); ok && p.Status == 404 {
+			return h, ErrRunning
+		}
+		return h, fmt.Errorf("backup: the running node returned an error: %w", err)
+	}
+	sealed := filepath.Join(dir, keeping.SealedFile)
+	defer os.Remove(sealed)
+	h, header, body, err := keybackup.Split(sealed)
+	if err != nil {
+		return h, err
+	}
+	r, err := age.Decrypt(bytes.NewReader(body), once)
+	if err != nil { // it is of another command
+		return h, fmt.Errorf("backup: another backup was requested at the same time, try again: %w", err)
+	}
+	plain, err := io.ReadAll(io.LimitReader(r, keybackup.MaxBytes))
+	if err != nil {
+		return h, fmt.Errorf("%w: %w", ErrBackup, err)
+	}
+	defer clear(plain)
+	out, err := keybackup.Pack(header, plain, to)
+	if err != nil {
+		return h, err
+	}
+	if err := keybackup.WriteNewFile(path, out); err != nil {
+		return h, err
+	}
+	if err := giveOrder(ctx, dir, "/backed-up", new(struct{})); err != nil && !errors.Is(err, errOldNode) {
+		return h, fmt.Errorf("backup: the file was written, but the node could not be notified: %w", err)
+	}
+	return h, nil
 }

@@ -14,16 +14,18 @@ import (
 	"github.com/coffer-network/coffer/node/internal/config"
 	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
+	"github.com/coffer-network/coffer/node/internal/keeping"
+	"github.com/coffer-network/coffer/node/internal/worker/workertest"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
 // alive is a node that runs, as far as its control socket shows.
 type alive struct {
 	api.Controller
-	n *backups
+	n *keeping.Backups
 }
 
-func (a alive) Backup(recipient, proof string) error { return a.n.sealTo(recipient, proof) }
+func (a alive) Backup(recipient, proof string) error { return a.n.SealTo(recipient, proof) }
 
 // The node that runs makes its own backup, for who knows the passphrase and nobody else.
 func TestBackupOfARunningNode(t *testing.T) {
@@ -34,7 +36,7 @@ func TestBackupOfARunningNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer ks.Close()
-	n := newBackups(&member{cfg: testConfig(dir)}, nil, key, ks)
+	n := keeping.NewBackups(workertest.At(nil), dir, nil, key, ks)
 	serve := func(h http.Handler) (stop func()) {
 		t.Helper()
 		l, err := listenControl(dir)
@@ -59,8 +61,8 @@ func TestBackupOfARunningNode(t *testing.T) {
 	if _, err := VerifyBackup(file, by); err != nil {
 		t.Error(err)
 	}
-	if _, err := n.lookAtBackups(config.BackupTarget{}); err != nil || len(n.lacking) != 0 {
-		t.Errorf("the node does not know of the backup: %v, %v", n.lacking, err)
+	if _, err := n.Check(config.BackupTarget{}); err != nil || n.Missing() != 0 {
+		t.Errorf("the node does not know of the backup: %v, %v", n.Missing(), err)
 	}
 	if _, err := Backup(dir, file+"2", []byte("q"), to); !errors.Is(err, keystore.ErrPassphrase) {
 		t.Errorf("with another passphrase: %v", err)
@@ -74,11 +76,11 @@ func TestBackupOfARunningNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, proof := range []string{"", "00", fmt.Sprintf("%x", other)} {
-		if n.sealTo(thief.Recipient().String(), proof) == nil {
+		if n.SealTo(thief.Recipient().String(), proof) == nil {
 			t.Errorf("a backup without the passphrase, by %q", proof)
 		}
 	}
-	if _, err := os.Stat(filepath.Join(dir, sealedFile)); !errors.Is(err, os.ErrNotExist) {
+	if _, err := os.Stat(filepath.Join(dir, keeping.SealedFile)); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("left behind: %v", err)
 	}
 	stop()

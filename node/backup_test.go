@@ -15,8 +15,10 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
+	"github.com/coffer-network/coffer/node/internal/keeping"
 	"github.com/coffer-network/coffer/node/internal/keybackup"
 	"github.com/coffer-network/coffer/node/internal/signing"
+	"github.com/coffer-network/coffer/node/internal/worker/workertest"
 	"github.com/coffer-network/coffer/tss"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
@@ -119,19 +121,19 @@ func TestBackupWipeRestore(t *testing.T) {
 	}
 
 	// As a node: it approves nothing, does not attest its clock, and says why.
-	app, err := newApp(d.Genesis, nil)
+	v, err := ledger.NewState(d.Genesis)
 	if err != nil {
 		t.Fatal(err)
 	}
-	n := &member{app: app, log: quietLog}
-	restored, err := newRestored(n, ks)
+	n := workertest.At(v)
+	restored, err := keeping.NewRestored(n, ks)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if is, why := restored.learner(); !is || !strings.Contains(why, "backup of epoch 4") {
+	if is, why := restored.Learner(); !is || !strings.Contains(why, "backup of epoch 4") {
 		t.Errorf("status %q", why)
 	}
-	judge, err := signing.NewApprover(workerView{n}, nil, restored.learner, ks)
+	judge, err := signing.NewApprover(n, nil, restored.Learner, ks)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -198,10 +200,10 @@ func TestBackupWipeRestore(t *testing.T) {
 	if err := ks.EndRestored([]keystore.ShareID{made}); err != nil {
 		t.Fatal(err)
 	}
-	if err := restored.load(); err != nil {
+	if restored, err = keeping.NewRestored(n, ks); err != nil {
 		t.Fatal(err)
 	}
-	if is, why := restored.learner(); is {
+	if is, why := restored.Learner(); is {
 		t.Errorf("still a learner: %s", why)
 	}
 	r.Epoch, r.Staged, r.Batch = 6, false, 3
@@ -211,5 +213,24 @@ func TestBackupWipeRestore(t *testing.T) {
 	}
 	if _, err := Backup(dir, file+"3", []byte("q"), to); err == nil { // the directory is in use
 		t.Error("backed up a keystore that is open elsewhere")
+	}
+}
+
+// A node that does not hold what it would sign with makes no backup that looks
+// like one.
+func TestNoBackupOfWhatIsNotHeld(t *testing.T) {
+	d := newDeposit(t, false)
+	to, _ := datadirtest.CheapPassphrase(t, backupPass)
+	for what, f := range map[string]datadir.InForce{
+		"an epoch it has no share of": {Epoch: 5, Height: 9, Shares: []keystore.ShareID{{Key: sol.ID, Epoch: 5, Try: 1}}},
+		"no seat":                     {Epoch: 5, Height: 9},
+	} {
+		ks, _, err := datadir.OpenKeystore(d.Dirs[0], []byte("p"), nil)
+		if err := errors.Join(err, ks.Put(datadir.InForceName, ledger.Marshal(f)), ks.Close()); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := Backup(d.Dirs[0], filepath.Join(t.TempDir(), "b"), []byte("p"), to); !errors.Is(err, ErrNotHeld) {
+			t.Errorf("%s: %v", what, err)
+		}
 	}
 }

@@ -134,7 +134,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	gauge(descLeader, one(raft.HasLeader || raft.Leading))
 	gauge(descReady, one(len(st.NotReady) == 0))
 	gauge(descPre, float64(st.PreParams))
-	gauge(descBackup, float64(c.n.backups.missing()))
+	gauge(descBackup, float64(c.n.backups.Missing()))
 	gauge(descFree, float64(c.n.room.bytes.Load()))
 	if days, known := c.n.room.daysLeft(); known {
 		gauge(descDays, days)

@@ -32,12 +32,12 @@ func (n *backend) VoteRules(_ context.Context, in client.RulesWord) error {
 
 // KeyShares lists what this node's keystore holds, and with audit checks each anew.
 func (n *backend) KeyShares(ctx context.Context, audit bool) (client.KeyShares, error) {
-	return n.keeper.list(ctx, audit)
+	return n.keeper.List(ctx, audit)
 }
 
 // Backup seals this node's backup to a recipient, for a caller who knows the keystore's
 // passphrase.
-func (n *backend) Backup(recipient, proof string) error { return n.backups.sealTo(recipient, proof) }
+func (n *backend) Backup(recipient, proof string) error { return n.backups.SealTo(recipient, proof) }
 
 // listenControl listens on dir's control socket, which its owner alone can open
 // from the first moment: it is made in a directory that is his, given its mode,

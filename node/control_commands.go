@@ -14,6 +14,7 @@ import (
 
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/internal/config"
+	"github.com/coffer-network/coffer/node/internal/keeping"
 	"github.com/coffer-network/coffer/node/internal/localsocket"
 )
 
@@ -24,9 +25,9 @@ import (
 type order func(*http.Request) (any, error)
 
 // controlled serves the control socket.
-func controlled(rest http.Handler, backups *backups, settings *config.Live, stops *stops, rescan func(chain string, height uint64) error) http.Handler {
+func controlled(rest http.Handler, backups *keeping.Backups, settings *config.Live, stops *stops, rescan func(chain string, height uint64) error) http.Handler {
 	orders := map[string]order{
-		"/backed-up":   func(*http.Request) (any, error) { return struct{}{}, backups.backedUp() },
+		"/backed-up":   func(*http.Request) (any, error) { return struct{}{}, backups.BackedUp() },
 		"/reload":      func(r *http.Request) (any, error) { return settings.Reload(r.Context()) },
 		"/may-restart": func(r *http.Request) (any, error) { return stops.mayRestart(r.Context()) },
 		"/rescan/{chain}/{height}": func(r *http.Request) (any, error) {

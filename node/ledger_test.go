@@ -2,13 +2,10 @@ package node
 
 import (
 	"crypto/ed25519"
-	"log/slog"
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node/internal/metrics"
 	"github.com/coffer-network/coffer/node/plan/plantest"
-	"github.com/prometheus/client_golang/prometheus"
 )
 
 const (
@@ -55,14 +52,4 @@ func paying(t testing.TB, change ...func(*ledger.Genesis)) (*cluster, ledger.Bat
 	t.Helper()
 	c, b := plantest.Paying(t, change...)
 	return clusterOf(c), b
-}
-
-// be makes m member i of the cluster, with nothing running: a view, and the pure half of
-// the chains.
-func (c *cluster) be(i int, m *member) *member {
-	a := &app{state: c.s, changed: make(chan struct{})}
-	a.publish()
-	m.self, m.app = idOf(c.keys[i]), a
-	m.log, m.metrics = slog.New(slog.DiscardHandler), metrics.New(prometheus.NewRegistry())
-	return m
 }

@@ -24,6 +24,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/history"
 	"github.com/coffer-network/coffer/node/internal/config"
+	"github.com/coffer-network/coffer/node/internal/keeping"
 	"github.com/coffer-network/coffer/node/internal/signing"
 	"github.com/coffer-network/coffer/node/internal/worker/workertest"
 	"github.com/coffer-network/coffer/node/plan"
@@ -504,12 +505,12 @@ func TestTraitor_ShareReadyWithheld(t *testing.T) {
 		l.feed()
 		for _, d := range l.members[1:] {
 			v, _ := d.app.now()
-			if got := planActivations(v); len(got) != 0 {
+			if got := keeping.ActiveShares(v); len(got) != 0 {
 				l.t.Errorf("member %d would make %v active", d.i, got)
 			}
-			for _, task := range planKeygens(v, d.self) {
-				if task.key.Try != first[0].Try+1 {
-					l.t.Errorf("member %d generates try %d", d.i, task.key.Try)
+			for _, task := range plan.Keygens(v, d.self) {
+				if task.Key.Try != first[0].Try+1 {
+					l.t.Errorf("member %d generates try %d", d.i, task.Key.Try)
 				}
 			}
 		}
@@ -526,7 +527,7 @@ func TestTraitor_ShareReadyWithheld(t *testing.T) {
 		l.feed()
 		for _, d := range l.members[1:] {
 			v, _ := d.app.now()
-			got := planActivations(v)
+			got := keeping.ActiveShares(v)
 			if len(got) != 2 || v.Epoch().Number != 1 {
 				l.t.Fatalf("member %d: epoch %d, %v", d.i, v.Epoch().Number, got)
 			}

@@ -23,6 +23,7 @@ import (
 	"github.com/coffer-network/coffer/node/history"
 	"github.com/coffer-network/coffer/node/internal/config"
 	"github.com/coffer-network/coffer/node/internal/datadir"
+	"github.com/coffer-network/coffer/node/internal/keeping"
 	"github.com/coffer-network/coffer/node/internal/metrics"
 	"github.com/coffer-network/coffer/node/internal/observing"
 	"github.com/coffer-network/coffer/node/internal/policy"
@@ -109,10 +110,10 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 	if n.control, err = listenControl(cfg.Dir); err != nil {
 		return nil, fmt.Errorf("control socket: %w", err)
 	}
-	if n.restored, err = newRestored(&n.member, n.keys); err != nil {
+	if n.restored, err = keeping.NewRestored(m, n.keys); err != nil {
 		return nil, err
 	}
-	n.backups = newBackups(&n.member, func() config.BackupTarget { return config.BackupTarget(n.settings.Config().BackupTo) }, n.key, n.keys)
+	n.backups = keeping.NewBackups(m, cfg.Dir, func() config.BackupTarget { return config.BackupTarget(n.settings.Config().BackupTo) }, n.key, n.keys)
 	n.self = ledger.MemberID(n.key.Public().(ed25519.PublicKey))
 	if seat := g.Epoch.Seat(n.self); seat >= 0 {
 		n.cfg.Name = g.Epoch.Members[seat].Name
@@ -149,7 +150,7 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 		return nil, err
 	}
 	rules := func() ([]policy.Limit, *policy.Screening) { return n.settings.Config().Limits, n.settings.Screening() }
-	if n.approver, err = signing.NewApprover(m, rules, n.restored.learner, n.keys); err != nil {
+	if n.approver, err = signing.NewApprover(m, rules, n.restored.Learner, n.keys); err != nil {
 		return nil, err
 	}
 	n.observer, n.oracle = observing.NewObserver(m, cfg.Dir, n.approver), observing.NewOracle(m)
@@ -173,7 +174,7 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 	}
 	metrics.WatchChildren(n.reg, n.tss.Stats)
 	n.accuser = signing.NewAccuser(m, cfg.Dir, n.tss, n.peers)
-	n.keeper = newKeeper(&n.member, keeperNeeds{keys: n.keys, sessions: n.sessions, tss: n.tss, accuser: n.accuser, backups: n.backups, restored: n.restored})
+	n.keeper = keeping.NewKeeper(m, keeping.Needs{Keys: n.keys, Sessions: n.sessions, TSS: n.tss, Accuser: n.accuser, Backups: n.backups, Restored: n.restored})
 	n.signer = signing.NewSigner(m, signing.Needs{Sigs: n.sigs, Sessions: n.sessions, Tss: n.tss, Peers: n.peers, Observer: n.observer, Approver: n.approver, Accuser: n.accuser, Failures: failures, Shares: n.keys})
 	signing.HearSessions(m, n.peers, n.tss)
 
@@ -193,7 +194,7 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 	if began, err := recovery.Quenched(n.keys, n.raft); err != nil {
 		return nil, err
 	} else if began {
-		n.restored.beginAnew()
+		n.restored.Recovered()
 	}
 	n.room, err = openRoom(cfg.Disk, func() (uint64, error) { return FreeDisk(cfg.Dir) }, n.raft.SyncP99, n.log)
 	if err != nil {
@@ -212,7 +213,7 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 		SignSlot:      func(s consensus.Slot) ledger.MemberSig { return consensus.SignSlot(n.key, s) },
 		SignComplaint: func(x consensus.Complaint) ledger.MemberSig { return consensus.SignComplaint(n.key, x) },
 		Alive:         func(m ledger.MemberID) bool { return n.peers.Alive(p2p.ID(m)) },
-		MayVote:       func() bool { is, _ := n.restored.learner(); return !is }, Knows: n.programs.know,
+		MayVote:       func() bool { is, _ := n.restored.Learner(); return !is }, Knows: n.programs.know,
 		Clock: mishap.Now, Settings: consensus.Settings{HeartbeatTimeout: raftTimeout, ElectionTimeout: raftTimeout}, Logger: n.log,
 	}))
 	if err != nil {
@@ -224,7 +225,7 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 		return nil, err
 	}
 	n.attestor = observing.NewAttestor(m, observing.Sources{
-		Sender: n.voice, Consensus: cons, Observer: n.observer, Facts: n.facts, Learner: n.restored.learner, Traitor: n.liar,
+		Sender: n.voice, Consensus: cons, Observer: n.observer, Facts: n.facts, Learner: n.restored.Learner, Traitor: n.liar,
 	})
 	n.reg.MustRegister(collector{&n.backend, &n.figures})
 	n.peers.HandleGossip(consensus.GossipApproval, func(from p2p.ID, body []byte) {
@@ -278,7 +279,7 @@ func listen(addr string) (net.Listener, error) {
 func (n *Node) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	work := []func(context.Context){n.keeper.run, n.backups.run, n.keeper.prepare, n.seats.follow, n.seats.meet, n.room.watch, n.rules.run}
+	work := []func(context.Context){n.keeper.Run, n.backups.Run, n.keeper.Prepare, n.seats.follow, n.seats.meet, n.room.watch, n.rules.run}
 	loops := map[string]func(context.Context, func()){"attest": n.attestor.Run, "sign": n.signer.Run, "broadcast": n.broadcaster.Run, "share": n.sigs.Share, "accuse": n.accuser.Run}
 	if _, ok := n.liar.(Saboteur); ok {
 		delete(loops, "broadcast")
@@ -434,10 +435,10 @@ func (n *Node) facts(v *ledger.State) plan.World {
 	w := plan.World{
 		Prices: n.oracle.Prices(), Forked: n.observer.Forked(), Balances: n.approver.Balances(), Refusals: n.approver.Refusals(v),
 		Tests: n.sigs.Tests(v), GaveUp: n.sessions.GivenUp(v), TooCheap: n.broadcaster.TooCheap(), Blames: n.accuser.Proven(),
-		Ready: n.backups.reportable(n.keeper.ready()), Wiped: n.keeper.destroyed(), Screened: n.settings.Screening().AllowedInflows(),
+		Ready: n.backups.Reportable(n.keeper.Ready()), Wiped: n.keeper.Wiped(), Screened: n.settings.Screening().AllowedInflows(),
 		FeeEveryMillis: uint64(time.Duration(config.WithDefaults(n.cfg).FeeEvery).Milliseconds()),
 	}
-	if n.keeper.canMake() {
+	if n.keeper.Prepared() {
 		w.Clock = uint64(mishap.Now().UnixMilli())
 	}
 	if len(v.Changes) > 0 { // ready for a session that makes key shares

@@ -1,4 +1,4 @@
-package node
+package keeping
 
 import (
 	"context"
@@ -17,6 +17,7 @@ import (
 	"github.com/coffer-network/coffer/node/internal/config"
 	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/node/internal/keybackup"
+	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
@@ -57,13 +58,14 @@ func noteCovered(ks *keystore.Keystore, name string, c covered) error {
 	return nil
 }
 
-func coveredBy(h BackupHeader, to ledger.Hash, file string) covered {
+func coveredBy(h keybackup.BackupHeader, to ledger.Hash, file string) covered {
 	return covered{To: to, File: file, Epoch: h.Epoch, Millis: h.Millis, Shares: keybackup.ShareIDs(h)}
 }
 
-// backups makes a node's own ones, and knows what they hold.
-type backups struct {
-	*member
+// Backups makes a node's own ones, and knows what they hold.
+type Backups struct {
+	worker.Member
+	dir    string                     // the data directory
 	target func() config.BackupTarget // as node.toml has it now
 	key    ed25519.PrivateKey
 	keys   *keystore.Keystore
@@ -77,9 +79,9 @@ type backups struct {
 	sealed  covered            // what was handed to coffer node backup last
 }
 
-// newBackups reads what an earlier life noted.
-func newBackups(m *member, target func() config.BackupTarget, key ed25519.PrivateKey, keys *keystore.Keystore) *backups {
-	return &backups{member: m, target: target, key: key, keys: keys, folder: readCovered(keys, coveredByFolder), command: readCovered(keys, coveredByCommand)}
+// NewBackups reads what an earlier life noted.
+func NewBackups(m worker.Member, dir string, target func() config.BackupTarget, key ed25519.PrivateKey, keys *keystore.Keystore) *Backups {
+	return &Backups{Member: m, dir: dir, target: target, key: key, keys: keys, folder: readCovered(keys, coveredByFolder), command: readCovered(keys, coveredByCommand)}
 }
 
 // madeHere leaves out what came out of a backup, and so is in one.
@@ -97,15 +99,15 @@ func madeHere(ks *keystore.Keystore, ids []keystore.ShareID) (own []keystore.Sha
 }
 
 // mayReport reports whether others may hear that a KeyShare is ready.
-func (b *backups) mayReport(r ledger.ShareReady) bool {
+func (b *Backups) mayReport(r ledger.ShareReady) bool {
 	to := b.target()
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return !to.On() || b.folder.To == to.ID() && slices.Contains(b.folder.Shares, keystore.ShareID{Key: r.Key, Epoch: r.Epoch, Try: r.Try})
 }
 
-// reportable are the KeyShares that others may hear are ready.
-func (b *backups) reportable(ready []ledger.ShareReady) (rs []ledger.ShareReady) {
+// Reportable are the KeyShares that others may hear are ready.
+func (b *Backups) Reportable(ready []ledger.ShareReady) (rs []ledger.ShareReady) {
 	for _, r := range ready {
 		if b.mayReport(r) {
 			rs = append(rs, r)
@@ -115,7 +117,7 @@ func (b *backups) reportable(ready []ledger.ShareReady) (rs []ledger.ShareReady)
 }
 
 // mayWipe reports whether the KeyShares in force could come back without the old ones.
-func (b *backups) mayWipe() bool {
+func (b *Backups) mayWipe() bool {
 	to := b.target()
 	if !to.On() {
 		return true
@@ -138,7 +140,7 @@ type toCover struct {
 
 func (c toCover) all() []keystore.ShareID { return slices.Concat(c.now, c.staged) }
 
-func (b *backups) toCover() (c toCover, err error) {
+func (b *Backups) toCover() (c toCover, err error) {
 	states, err := b.keys.ShareStates()
 	if err != nil {
 		return c, err
@@ -164,15 +166,15 @@ const (
 	backupGone = time.Minute
 )
 
-// run keeps the folder in step with the keystore.
-func (b *backups) run(ctx context.Context) {
+// Run keeps the folder in step with the keystore.
+func (b *Backups) Run(ctx context.Context) {
 	tick := time.NewTicker(backupLook)
 	defer tick.Stop()
 	var tried, looked time.Time
 	var unseen error // why the newest file is not there, or cannot be looked at
 	for {
 		to := b.target()
-		wants, err := b.lookAtBackups(to)
+		wants, err := b.Check(to)
 		if to.On() && !wants && err == nil {
 			if time.Since(looked) > backupGone {
 				looked = time.Now()
@@ -200,20 +202,20 @@ func (b *backups) run(ctx context.Context) {
 	}
 }
 
-func (b *backups) backupFile() string {
+func (b *Backups) backupFile() string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.folder.File
 }
 
-func (b *backups) missing() int {
+func (b *Backups) Missing() int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return len(b.lacking)
 }
 
-// words say what an operator should do about backups; empty: nothing.
-func (b *backups) words() string {
+// Advice say what an operator should do about backups; empty: nothing.
+func (b *Backups) Advice() string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	newest := max(b.folder.Millis, b.command.Millis)
@@ -229,8 +231,8 @@ func (b *backups) words() string {
 		time.UnixMilli(int64(newest)).UTC().Format(time.DateOnly))
 }
 
-// lookAtBackups notes what is in no backup, and reports whether the folder wants a new one.
-func (b *backups) lookAtBackups(to config.BackupTarget) (wants bool, err error) {
+// Check notes what is in no backup, and reports whether the folder wants a new one.
+func (b *Backups) Check(to config.BackupTarget) (wants bool, err error) {
 	c, err := b.toCover()
 	if err != nil {
 		return false, err
@@ -258,7 +260,7 @@ func (b *backups) lookAtBackups(to config.BackupTarget) (wants bool, err error) 
 
 // coverNow writes a backup into the folder, opens it with a key that nobody else ever has,
 // and notes what it holds.
-func (b *backups) coverNow(ctx context.Context, to config.BackupTarget) error {
+func (b *Backups) coverNow(ctx context.Context, to config.BackupTarget) error {
 	all, err := to.PublicKeys()
 	if err != nil {
 		return err
@@ -275,10 +277,10 @@ func (b *backups) coverNow(ctx context.Context, to config.BackupTarget) error {
 	if err != nil {
 		return err
 	}
-	name := config.BackupName(b.self, h.Millis)
+	name := config.BackupName(b.Self(), h.Millis)
 	err = b.aside.do(ctx, func() error {
 		return keybackup.WriteCheckedFile(filepath.Join(to.Folder, name), out, func(path string) error {
-			_, err := VerifyBackup(path, once)
+			_, err := keybackup.VerifyBackup(path, once)
 			return err
 		})
 	})
@@ -293,10 +295,10 @@ func (b *backups) coverNow(ctx context.Context, to config.BackupTarget) error {
 	if err := noteCovered(b.keys, coveredByFolder, c); err != nil {
 		return err
 	}
-	if why := to.Warning(b.cfg.Dir, b.self); why != "" {
-		b.log.Warn(why)
+	if why := to.Warning(b.dir, b.Self()); why != "" {
+		b.Log().Warn(why)
 	}
-	b.log.Info("backup written and verified", slog.String("file", filepath.Join(to.Folder, name)), slog.Uint64("epoch", h.Epoch), slog.Int("keyShares", len(c.Shares)))
+	b.Log().Info("backup written and verified", slog.String("file", filepath.Join(to.Folder, name)), slog.Uint64("epoch", h.Epoch), slog.Int("keyShares", len(c.Shares)))
 	return nil
 }
 
@@ -332,7 +334,7 @@ func (a *aside) do(ctx context.Context, work func() error) error {
 	}
 }
 
-func (b *backups) noteBackupFailing(to config.BackupTarget, err error) {
+func (b *Backups) noteBackupFailing(to config.BackupTarget, err error) {
 	why := ""
 	if err != nil {
 		cause := err // its words alone: around them are names of files that are others with each try
@@ -348,9 +350,9 @@ func (b *backups) noteBackupFailing(to config.BackupTarget, err error) {
 	switch {
 	case why == was:
 	case why != "":
-		b.log.Error("cannot write a backup: until one succeeds, new key shares are not reported as ready and old ones are not wiped. "+
+		b.Log().Error("cannot write a backup: until one succeeds, new key shares are not reported as ready and old ones are not wiped. "+
 			"Make the directory writable, or set another one in backup_to and run coffer node reload", slog.String("folder", to.Folder), slog.Any("err", err))
 	default:
-		b.log.Info("automatic backups are working again", slog.String("folder", to.Folder))
+		b.Log().Info("automatic backups are working again", slog.String("folder", to.Folder))
 	}
 }

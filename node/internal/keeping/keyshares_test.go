@@ -1,4 +1,4 @@
-package node
+package keeping
 
 import (
 	"context"
@@ -9,6 +9,8 @@ import (
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/internal/worker/workertest"
+	"github.com/coffer-network/coffer/node/plan/plantest"
 	"github.com/coffer-network/coffer/tss"
 	"github.com/coffer-network/coffer/tss/keystore"
 	"github.com/coffer-network/coffer/tss/tsstest"
@@ -23,15 +25,15 @@ import (
 // shares taken for active ones ("missing []") and with retired ones taken for none,
 // though a rollback puts them in force again ("after a rollback").
 func TestKeyAudit(t *testing.T) {
-	young, c := newCluster(t), running(t) // the same genesis, without keys and with
-	self := idOf(c.keys[0])
+	young, c := plantest.New(t), plantest.Running(t) // the same genesis, without keys and with
+	self := plantest.IDOf(c.Keys[0])
 	var parties []tss.PartyID
-	for _, k := range c.keys {
-		parties = append(parties, tss.PartyID(idOf(k)))
+	for _, k := range c.Keys {
+		parties = append(parties, tss.PartyID(plantest.IDOf(k)))
 	}
 	deal := func(key string, curve tss.Curve, try uint64) map[tss.PartyID]keystore.KeyShare {
 		s, err := tss.Deal(tss.Request{
-			Cluster: c.s.Cluster, Key: tss.KeyID{ID: key, Curve: curve}, Epoch: 1, Try: try, Parties: parties, M: 3,
+			Cluster: c.State.Cluster, Key: tss.KeyID{ID: key, Curve: curve}, Epoch: 1, Try: try, Parties: parties, M: 3,
 		}, tsstest.PreParams(4))
 		if err != nil {
 			t.Fatal(err)
@@ -69,12 +71,12 @@ func TestKeyAudit(t *testing.T) {
 		s    *ledger.State
 		want string
 	}{
-		"its own":                         {own, young.s, client.KeyShareSound},
-		"another key than the ledger's":   {own, c.s, "differs from the ledger's"},
-		"another member's":                {foreign, young.s, "secret and public share"},
-		"damaged":                         {damaged, young.s, "key share"},
-		"one that is wiped":               {gone, young.s, "wiped"},
-		"one that the keystore never saw": {keystore.ShareID{Key: "x", Epoch: 1, Try: 1}, young.s, "cannot be read"},
+		"its own":                         {own, young.State, client.KeyShareSound},
+		"another key than the ledger's":   {own, c.State, "differs from the ledger's"},
+		"another member's":                {foreign, young.State, "secret and public share"},
+		"damaged":                         {damaged, young.State, "key share"},
+		"one that is wiped":               {gone, young.State, "wiped"},
+		"one that the keystore never saw": {keystore.ShareID{Key: "x", Epoch: 1, Try: 1}, young.State, "cannot be read"},
 	} {
 		if got := auditKeyShare(ks, tc.s, self, tc.id); !strings.Contains(got, tc.want) || got == client.KeyShareSound != (tc.want == client.KeyShareSound) {
 			t.Errorf("%s: %s, want %s", when, got, tc.want)
@@ -91,10 +93,10 @@ func TestKeyAudit(t *testing.T) {
 			retired[i].State = keystore.Retired
 		}
 	}
-	if list := listKeyShares(c.s, self, retired, ledger.MemberID.String); len(list.Missing) != 1 || !strings.HasPrefix(list.Missing[0], ledger.KeyEd255191) {
+	if list := listKeyShares(c.State, self, retired, ledger.MemberID.String); len(list.Missing) != 1 || !strings.HasPrefix(list.Missing[0], ledger.KeyEd255191) {
 		t.Errorf("after a rollback: missing %v", list.Missing)
 	}
-	list := listKeyShares(c.s, self, infos, func(m ledger.MemberID) string { return m.String()[:4] })
+	list := listKeyShares(c.State, self, infos, func(m ledger.MemberID) string { return m.String()[:4] })
 	if len(list.Shares) != 4 || len(list.Missing) != 1 || list.Missing[0] != (keystore.ShareID{Key: ledger.KeyEd255191, Epoch: 1, Try: 1}).String() {
 		t.Errorf("%d shares, missing %v", len(list.Shares), list.Missing)
 	}
@@ -105,8 +107,8 @@ func TestKeyAudit(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	w := newKeeper(&member{self: self, app: &app{view: c.s}}, keeperNeeds{keys: ks})
-	if _, err := w.list(ctx, true); err == nil {
+	w := NewKeeper(workertest.New(c, 0), Needs{Keys: ks})
+	if _, err := w.List(ctx, true); err == nil {
 		t.Error("an audit that nobody waits for goes on")
 	}
 }

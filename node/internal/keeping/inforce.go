@@ -1,4 +1,4 @@
-package node
+package keeping
 
 import (
 	"log/slog"
@@ -12,21 +12,21 @@ func planInForce(v *ledger.State, self ledger.MemberID) (datadir.InForce, bool) 
 	info, ok := v.Infos.Get(v.Epoch().Number)
 	f := datadir.InForce{Epoch: v.Epoch().Number, Height: info.Height}
 	if v.Epoch().Has(self) {
-		f.Shares = planActivations(v)
+		f.Shares = ActiveShares(v)
 	}
 	return f, ok && len(info.Keys) > 0
 }
 
 // noteInForce writes down what came into force, once an epoch. A replica that
 // replays its log passes through older ones, which its note outlives.
-func (w *keeper) noteInForce(v *ledger.State) {
-	f, ok := planInForce(v, w.self)
+func (w *Keeper) noteInForce(v *ledger.State) {
+	f, ok := planInForce(v, w.Self())
 	if !ok || f.Epoch <= w.noted {
 		return
 	}
-	if f.Epoch > datadir.ReadInForce(w.keys).Epoch {
-		if err := w.keys.Put(datadir.InForceName, ledger.Marshal(f)); err != nil {
-			w.log.Error("cannot record which key shares are active", slog.Uint64("epoch", f.Epoch), slog.Any("err", err))
+	if f.Epoch > datadir.ReadInForce(w.Keys).Epoch {
+		if err := w.Keys.Put(datadir.InForceName, ledger.Marshal(f)); err != nil {
+			w.Log().Error("cannot record which key shares are active", slog.Uint64("epoch", f.Epoch), slog.Any("err", err))
 			return
 		}
 	}

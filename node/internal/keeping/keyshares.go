@@ -1,4 +1,4 @@
-package node
+package keeping
 
 import (
 	"context"
@@ -7,19 +7,20 @@ import (
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/tss"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
-// list says what this node's keystore holds, and with audit checks each
+// List says what this node's keystore holds, and with audit checks each
 // KeyShare anew against its public commitments and the ledger.
-func (w *keeper) list(ctx context.Context, audit bool) (client.KeyShares, error) {
-	infos, err := w.keys.Shares()
+func (w *Keeper) List(ctx context.Context, audit bool) (client.KeyShares, error) {
+	infos, err := w.Keys.Shares()
 	if err != nil {
 		return client.KeyShares{}, err
 	}
 	v := w.View()
-	out := listKeyShares(v, w.self, infos, w.name)
+	out := listKeyShares(v, w.Self(), infos, func(m ledger.MemberID) string { return worker.Name(v, m) })
 	out.SetAsOf(v.Height)
 	if !audit {
 		return out, nil
@@ -29,7 +30,7 @@ func (w *keeper) list(ctx context.Context, audit bool) (client.KeyShares, error)
 			return out, err // an ECDSA share takes up to a second
 		}
 		if x := infos[i]; x.State != keystore.Wiped && x.Err == nil {
-			out.Shares[i].Audit = auditKeyShare(w.keys, v, w.self, x.ID)
+			out.Shares[i].Audit = auditKeyShare(w.Keys, v, w.Self(), x.ID)
 		}
 	}
 	return out, nil

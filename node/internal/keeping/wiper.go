@@ -1,4 +1,4 @@
-package node
+package keeping
 
 import (
 	"cmp"
@@ -37,8 +37,8 @@ type wiper struct {
 	looked  time.Time
 }
 
-func (w *keeper) newWiper() *wiper {
-	return &wiper{keys: w.keys, log: w.log, certificate: w.proof.Certificate, head: w.proof.Head, held: func() bool { return !w.backups.mayWipe() }}
+func (w *Keeper) newWiper() *wiper {
+	return &wiper{keys: w.Keys, log: w.Log(), certificate: w.Proof().Certificate, head: w.Proof().Head, held: func() bool { return !w.Backups.mayWipe() }}
 }
 
 type wipePlan struct {
@@ -53,7 +53,7 @@ const wipeEvery = 5 * time.Second
 // planRetirements says which active KeyShares the epoch in force does not use.
 // They go on signing what names them.
 func planRetirements(v *ledger.State, states map[keystore.ShareID]keystore.ShareState) []keystore.ShareID {
-	inForce := planActivations(v)
+	inForce := ActiveShares(v)
 	return datadir.SharesOf(states, func(id keystore.ShareID, s keystore.ShareState) bool {
 		return s == keystore.Active && id.Epoch < v.Epoch().Number && !slices.Contains(inForce, id)
 	})
@@ -135,14 +135,14 @@ func (w *wiper) wipe() error {
 }
 
 // wipeOld has the keeper's wiper look now and then.
-func (w *keeper) wipeOld(by *wiper, v *ledger.State) {
+func (w *Keeper) wipeOld(by *wiper, v *ledger.State) {
 	if time.Since(by.looked) < wipeEvery {
 		return
 	}
 	by.looked = time.Now()
 	wiped, err := by.look(v)
 	if err != nil {
-		w.log.Error("cannot wipe obsolete key shares", slog.Any("err", err))
+		w.Log().Error("cannot wipe obsolete key shares", slog.Any("err", err))
 		return
 	}
 	w.mu.Lock()

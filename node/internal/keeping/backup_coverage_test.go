@@ -1,4 +1,4 @@
-package node
+package keeping
 
 import (
 	"bytes"
@@ -16,8 +16,10 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/config"
 	"github.com/coffer-network/coffer/node/internal/datadir"
+	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
 	"github.com/coffer-network/coffer/node/internal/keybackup"
 	"github.com/coffer-network/coffer/node/internal/worker/workertest"
+	"github.com/coffer-network/coffer/node/plan/plantest"
 	"github.com/coffer-network/coffer/tss"
 	"github.com/coffer-network/coffer/tss/keystore"
 	"github.com/coffer-network/coffer/tss/tsstest"
@@ -25,9 +27,9 @@ import (
 
 // saver is the first node of a deposit, with the folder for its backups and what opens them.
 type saver struct {
-	*backups
+	*Backups
 	t      *testing.T
-	d      deposit
+	d      datadirtest.Operators
 	to     config.BackupTarget
 	folder string
 	by     *age.X25519Identity
@@ -36,7 +38,10 @@ type saver struct {
 
 func newSaver(t *testing.T) *saver {
 	t.Helper()
-	d := newDeposit(t, false)
+	d := datadirtest.NewOperators(t, false)
+	if err := (config.Config{Dir: d.Dirs[0]}).Save(); err != nil {
+		t.Fatal(err)
+	}
 	ks, key, err := datadir.OpenKeystore(d.Dirs[0], []byte("p"), nil)
 	if err != nil {
 		t.Fatal(err)
@@ -47,7 +52,9 @@ func newSaver(t *testing.T) *saver {
 		t.Fatal(err)
 	}
 	s := &saver{t: t, d: d, folder: filepath.Join(t.TempDir(), "stick"), by: by, log: new(bytes.Buffer)}
-	s.backups = newBackups(&member{self: idOf(key), cfg: testConfig(d.Dirs[0]), log: slog.New(slog.NewTextHandler(s.log, nil))}, func() config.BackupTarget { return s.to }, key, ks)
+	m := workertest.At(nil)
+	m.ID, m.Logger = plantest.IDOf(key), slog.New(slog.NewTextHandler(s.log, nil))
+	s.Backups = NewBackups(m, d.Dirs[0], func() config.BackupTarget { return s.to }, key, ks)
 	return s
 }
 
@@ -57,7 +64,7 @@ func (s *saver) stage(epoch uint64) ledger.ShareReady {
 	s.t.Helper()
 	var parties []tss.PartyID
 	for _, k := range s.d.Keys {
-		parties = append(parties, tss.PartyID(idOf(k)))
+		parties = append(parties, tss.PartyID(plantest.IDOf(k)))
 	}
 	key := tss.KeyID{ID: "other", Curve: tss.Ed25519}
 	all, err := tss.Deal(tss.Request{Cluster: s.d.Genesis.Hash(), Key: key, Epoch: epoch, Try: 1, Parties: parties, M: s.d.Genesis.Epoch.M}, tsstest.PreParams(4))
@@ -73,14 +80,14 @@ func (s *saver) stage(epoch uint64) ledger.ShareReady {
 // look is one round of the worker.
 func (s *saver) look() error {
 	s.t.Helper()
-	wants, err := s.lookAtBackups(s.to)
+	wants, err := s.Check(s.to)
 	if err != nil {
 		s.t.Fatal(err)
 	}
 	if wants {
 		err = s.coverNow(s.t.Context(), s.to)
 		s.noteBackupFailing(s.to, err)
-		if _, err := s.lookAtBackups(s.to); err != nil {
+		if _, err := s.Check(s.to); err != nil {
 			s.t.Fatal(err)
 		}
 	}
@@ -91,7 +98,7 @@ func (s *saver) look() error {
 func (s *saver) wipes() bool {
 	s.t.Helper()
 	proof := workertest.Vouching(func() bool { return true })
-	w := &wiper{keys: s.keys, log: quietLog, certificate: proof.Certificate, head: proof.Head, held: func() bool { return !s.mayWipe() }}
+	w := &wiper{keys: s.keys, log: slog.New(slog.DiscardHandler), certificate: proof.Certificate, head: proof.Head, held: func() bool { return !s.mayWipe() }}
 	old := keystore.ShareID{Key: "old", Epoch: 1, Try: 1}
 	if _, state, err := s.keys.KeyShare(old); err != nil && state != keystore.Wiped {
 		if err := s.keys.StageKeyShare(keystore.KeyShare{ID: old, Curve: "ed25519", M: 3, Pub: []byte{2}, Secret: []byte("s")}); err != nil {
@@ -107,7 +114,7 @@ func (s *saver) wipes() bool {
 }
 
 // newest is the last file by name, as the operator opens it.
-func (s *saver) newest(files int) BackupHeader {
+func (s *saver) newest(files int) keybackup.BackupHeader {
 	s.t.Helper()
 	all, err := filepath.Glob(filepath.Join(s.folder, "*"))
 	if err != nil || len(all) != files {
@@ -117,7 +124,7 @@ func (s *saver) newest(files int) BackupHeader {
 	if st, err := os.Stat(file); err != nil || st.Mode().Perm() != 0o600 {
 		s.t.Errorf("%s: mode %v, %v", file, st.Mode(), err)
 	}
-	h, err := VerifyBackup(file, s.by)
+	h, err := keybackup.VerifyBackup(file, s.by)
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -142,8 +149,8 @@ func TestNodeMakesItsOwnBackups(t *testing.T) {
 		t.Errorf("without the folder: %v", err)
 	}
 	ready := []ledger.ShareReady{next}
-	if len(s.reportable(ready)) != 0 || s.wipes() || len(s.lacking) != 2 {
-		t.Errorf("without the folder reported ready: %v, or wiped, %d lacking", s.reportable(ready), len(s.lacking))
+	if len(s.Reportable(ready)) != 0 || s.wipes() || len(s.lacking) != 2 {
+		t.Errorf("without the folder reported ready: %v, or wiped, %d lacking", s.Reportable(ready), len(s.lacking))
 	}
 	if _ = s.look(); strings.Count(s.log.String(), "cannot write a backup") != 1 {
 		t.Errorf("each try is told of:\n%s", s.log)
@@ -158,8 +165,8 @@ func TestNodeMakesItsOwnBackups(t *testing.T) {
 	if err := s.look(); err != nil {
 		t.Fatal(err)
 	}
-	if len(s.reportable(ready)) != 1 || !s.wipes() || len(s.lacking) != 0 || s.failing != "" {
-		t.Errorf("covered, and reported ready: %v, or not wiped, %d lacking, %q", s.reportable(ready), len(s.lacking), s.failing)
+	if len(s.Reportable(ready)) != 1 || !s.wipes() || len(s.lacking) != 0 || s.failing != "" {
+		t.Errorf("covered, and reported ready: %v, or not wiped, %d lacking, %q", s.Reportable(ready), len(s.lacking), s.failing)
 	}
 	if h := s.newest(1); h.Epoch != 4 || len(h.Keys) != 2 || !h.Keys[0].InForce || h.Keys[1].Epoch != 5 {
 		t.Errorf("%+v", h)
@@ -167,7 +174,7 @@ func TestNodeMakesItsOwnBackups(t *testing.T) {
 	if _ = s.look(); s.newest(1).Epoch != 4 {
 		t.Error("one more file of the same")
 	}
-	if again := newBackups(s.member, s.target, s.key, s.keys); !again.mayReport(next) {
+	if again := NewBackups(s.Member, s.dir, s.target, s.key, s.keys); !again.mayReport(next) {
 		t.Error("forgotten over a restart")
 	}
 
@@ -183,16 +190,16 @@ func TestNodeMakesItsOwnBackups(t *testing.T) {
 		t.Errorf("after the flip %+v", h)
 	}
 
-	if why := s.to.Warning(s.cfg.Dir, s.self); why != "" {
+	if why := s.to.Warning(s.dir, s.Self()); why != "" {
 		t.Errorf("in doubt: %s", why)
 	}
-	if err := os.WriteFile(filepath.Join(s.folder, config.BackupName(idOf(s.d.Keys[1]), 1)), nil, 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(s.folder, config.BackupName(plantest.IDOf(s.d.Keys[1]), 1)), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if why := s.to.Warning(s.cfg.Dir, s.self); !strings.Contains(why, "1 other members") {
+	if why := s.to.Warning(s.dir, s.Self()); !strings.Contains(why, "1 other members") {
 		t.Errorf("another member's backup beside: %q", why)
 	}
-	if err := os.Remove(filepath.Join(s.folder, config.BackupName(idOf(s.d.Keys[1]), 1))); err != nil {
+	if err := os.Remove(filepath.Join(s.folder, config.BackupName(plantest.IDOf(s.d.Keys[1]), 1))); err != nil {
 		t.Fatal(err)
 	}
 
@@ -215,7 +222,7 @@ func TestBackupThatWasTakenAway(t *testing.T) {
 	for range 2 {
 		ctx, stop := context.WithCancel(t.Context())
 		done := make(chan struct{})
-		go func() { defer close(done); s.run(ctx) }()
+		go func() { defer close(done); s.Run(ctx) }()
 		workertest.Await(t, "a backup", func() bool { return s.backupFile() != before })
 		stop()
 		<-done
@@ -239,10 +246,10 @@ func TestBackupBeforeAnythingIsInForce(t *testing.T) {
 			return s.keys.Put(datadir.InForceName, ledger.Marshal(datadir.InForce{Epoch: 4}))
 		},
 		"restored": func(s *saver) error {
-			return s.keys.MarkRestored(keystore.Restored{Epoch: 4, Shares: []keystore.ShareID{{Key: sol.ID, Epoch: 4, Try: 1}}})
+			return s.keys.MarkRestored(keystore.Restored{Epoch: 4, Shares: []keystore.ShareID{{Key: datadirtest.Ed25519Key.ID, Epoch: 4, Try: 1}}})
 		},
 		"lost": func(s *saver) error {
-			return s.keys.Put(datadir.InForceName, ledger.Marshal(datadir.InForce{Epoch: 4, Shares: []keystore.ShareID{{Key: sol.ID, Epoch: 4, Try: 2}}}))
+			return s.keys.Put(datadir.InForceName, ledger.Marshal(datadir.InForce{Epoch: 4, Shares: []keystore.ShareID{{Key: datadirtest.Ed25519Key.ID, Epoch: 4, Try: 2}}}))
 		},
 	} {
 		s := newSaver(t)
@@ -262,11 +269,11 @@ func TestBackupBeforeAnythingIsInForce(t *testing.T) {
 			t.Errorf("%s: another file", what)
 		}
 		file := filepath.Join(s.folder, s.backupFile())
-		if _, err := Drill(t.Context(), file, DrillOptions{Name: "x"}, s.by); err == nil || !strings.Contains(err.Error(), "before its key shares became active") {
+		if _, err := keybackup.Drill(t.Context(), file, keybackup.DrillOptions{Name: "x"}, s.by); err == nil || !strings.Contains(err.Error(), "before its key shares became active") {
 			t.Errorf("%s: a drill of it: %v", what, err)
 		}
-		o := keybackup.WithDrawnPassphrase(RestoreOptions{Dir: filepath.Join(t.TempDir(), "new"), Passphrase: []byte("q"), Witnesses: []Witness{{Cluster: s.d.Genesis.ClusterName(), Epoch: 6}}})
-		if _, err := Restore(file, o, s.by); err != nil {
+		o := keybackup.WithDrawnPassphrase(keybackup.RestoreOptions{Dir: filepath.Join(t.TempDir(), "new"), Passphrase: []byte("q"), Witnesses: []keybackup.Witness{{Cluster: s.d.Genesis.ClusterName(), Epoch: 6}}})
+		if _, err := keybackup.Restore(file, o, s.by); err != nil {
 			t.Errorf("%s: %v", what, err)
 		}
 	}

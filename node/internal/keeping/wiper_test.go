@@ -1,4 +1,4 @@
-package node
+package keeping
 
 import (
 	"errors"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/plan"
+	"github.com/coffer-network/coffer/node/plan/plantest"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
@@ -24,9 +25,9 @@ import (
 // another history"), with what was wiped kept in memory only ("after a crash: said
 // []"), with the states read before the wiping ("to be wiped again"), and with the share in force retired ("in force ... is retired").
 func TestKeySharesAreWipedWhenNothingNeedsThem(t *testing.T) {
-	c, payment := paying(t, func(g *ledger.Genesis) { g.Params.RollbackSeconds = 60 })
+	c, payment := plantest.Paying(t, func(g *ledger.Genesis) { g.Params.RollbackSeconds = 60 })
 	dir := filepath.Join(t.TempDir(), "keystore")
-	opts := keystore.Options{Node: idOf(c.keys[0]), Drawn: true}
+	opts := keystore.Options{Node: plantest.IDOf(c.Keys[0]), Drawn: true}
 	ks, err := keystore.Init(dir, []byte("p"), opts)
 	if err != nil {
 		t.Fatal(err)
@@ -63,8 +64,8 @@ func TestKeySharesAreWipedWhenNothingNeedsThem(t *testing.T) {
 	w := open()
 	look := func() []ledger.Generation {
 		t.Helper()
-		heads[c.s.Height] = c.s.Head
-		wiped, err := w.look(c.s)
+		heads[c.State.Height] = c.State.Head
+		wiped, err := w.look(c.State)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -78,12 +79,12 @@ func TestKeySharesAreWipedWhenNothingNeedsThem(t *testing.T) {
 			t.Fatalf("%s: %s is %s (%v), want %s", when, id, state, err, want)
 		}
 	}
-	settle := func() { look(); certified = c.s.Height; look(); look() }
+	settle := func() { look(); certified = c.State.Height; look(); look() }
 
 	look()
 	look()
 	is("wiped without a certificate", ecdsa(1, 9), keystore.Staged)
-	certified = c.s.Height - 1
+	certified = c.State.Height - 1
 	look()
 	is("wiped without a certificate", ecdsa(1, 9), keystore.Staged)
 	settle()
@@ -112,9 +113,9 @@ func TestKeySharesAreWipedWhenNothingNeedsThem(t *testing.T) {
 	}
 	certified = 0
 	look()
-	heads[c.s.Height] = ledger.Hash{66}
-	certified = c.s.Height
-	if _, err := w.look(c.s); err != nil { // what was pending is of a history that this node no longer holds
+	heads[c.State.Height] = ledger.Hash{66}
+	certified = c.State.Height
+	if _, err := w.look(c.State); err != nil { // what was pending is of a history that this node no longer holds
 		t.Fatal(err)
 	}
 	is("wiped by another history", ecdsa(1, 1), keystore.Retired)
@@ -123,7 +124,7 @@ func TestKeySharesAreWipedWhenNothingNeedsThem(t *testing.T) {
 	w = open() // a crash: what was pending is forgotten
 	look()
 	is("wiped without a certificate", ecdsa(1, 1), keystore.Retired)
-	certified = c.s.Height
+	certified = c.State.Height
 	wiped := look()
 	is("nothing needs it", ecdsa(1, 1), keystore.Wiped)
 	is("in force", ecdsa(2, 1), keystore.Active)
@@ -146,13 +147,13 @@ func TestKeySharesAreWipedWhenNothingNeedsThem(t *testing.T) {
 		t.Fatalf("after a crash: said %v, before %v", again, wiped)
 	}
 	said := 0
-	for _, s := range plan.Attestations(c.s, plan.World{Self: idOf(c.keys[0]), Wiped: wiped}) {
+	for _, s := range plan.Attestations(c.State, plan.World{Self: plantest.IDOf(c.Keys[0]), Wiped: wiped}) {
 		if s.Kind == ledger.KindWiped {
 			said++
 			c.Say(0, s.Kind, s.Body)
 		}
 	}
-	if g := generation(ecdsa(1, 1)); said != 1 || !c.s.HasWiped(idOf(c.keys[0]), g) {
-		t.Errorf("said %d times that %s is wiped; the ledger heard it: %v", said, g, c.s.HasWiped(idOf(c.keys[0]), g))
+	if g := generation(ecdsa(1, 1)); said != 1 || !c.State.HasWiped(plantest.IDOf(c.Keys[0]), g) {
+		t.Errorf("said %d times that %s is wiped; the ledger heard it: %v", said, g, c.State.HasWiped(plantest.IDOf(c.Keys[0]), g))
 	}
 }

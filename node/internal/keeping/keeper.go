@@ -1,4 +1,4 @@
-package node
+package keeping
 
 import (
 	"context"
@@ -59,9 +59,9 @@ func generationOf(v *ledger.State, t keygenTask) *tss.Generation {
 	return g
 }
 
-// planActivations says which staged KeyShares the epoch in force makes active, for
+// ActiveShares says which staged KeyShares the epoch in force makes active, for
 // its members.
-func planActivations(v *ledger.State) []keystore.ShareID {
+func ActiveShares(v *ledger.State) []keystore.ShareID {
 	var ids []keystore.ShareID
 	for _, k := range v.Keys.All() {
 		ids = append(ids, keystore.ShareID{Key: k.ID, Epoch: k.Epoch, Try: k.Try})
@@ -69,11 +69,11 @@ func planActivations(v *ledger.State) []keystore.ShareID {
 	return ids
 }
 
-// keeper makes the KeyShares that the ledger plans, keeps those it has in force, and destroys
+// Keeper makes the KeyShares that the ledger plans, keeps those it has in force, and destroys
 // those that nothing needs any more.
-type keeper struct {
-	*member
-	keeperNeeds
+type Keeper struct {
+	worker.Member
+	Needs
 
 	noted  uint64         // run's alone: newest epoch in its note of what is in force
 	making sync.Mutex     // held while pre-parameters are made
@@ -86,43 +86,43 @@ type keeper struct {
 	wiped       []ledger.Generation // KeyShares that this keystore has destroyed
 }
 
-// keeperNeeds are who a keeper works with.
-type keeperNeeds struct {
-	keys     *keystore.Keystore
-	sessions *signing.Sessions
-	tss      interface {
+// Needs are who a keeper works with.
+type Needs struct {
+	Keys     *keystore.Keystore
+	Sessions *signing.Sessions
+	TSS      interface {
 		Keygen(context.Context, tss.Request) (tss.KeygenResult, error)
 		Reshare(context.Context, tss.Request) (tss.KeygenResult, error)
 		MakePreParams(context.Context) error
 	}
-	accuser *signing.Accuser
-	backups interface {
+	Accuser *signing.Accuser
+	Backups interface {
 		// mayWipe reports whether the KeyShares in force could come back without the old ones.
 		mayWipe() bool
 	}
-	restored interface {
-		// learner reports whether the keystore was restored and has no KeyShares of its own yet.
-		learner() (is bool, why string)
+	Restored interface {
+		// Learner reports whether the keystore was restored and has no KeyShares of its own yet.
+		Learner() (is bool, why string)
 		// end has it be a full member again, if by now it has some in force.
 		end(*ledger.State)
 	}
 }
 
-func newKeeper(m *member, needs keeperNeeds) *keeper {
-	return &keeper{member: m, keeperNeeds: needs, keyMissing: map[string]string{}}
+func NewKeeper(m worker.Member, needs Needs) *Keeper {
+	return &Keeper{Member: m, Needs: needs, keyMissing: map[string]string{}}
 }
 
-// run makes the KeyShares the ledger plans and activates those it put in force.
-func (w *keeper) run(ctx context.Context) {
+// Run makes the KeyShares the ledger plans and activates those it put in force.
+func (w *Keeper) Run(ctx context.Context) {
 	defer w.work.Wait()
 	running := map[string]bool{}
 	done := make(chan string, 16)
 	tick := time.NewTicker(500 * time.Millisecond)
 	defer tick.Stop()
-	active, noted := map[keystore.ShareID]bool{}, datadir.ReadInForce(w.keys).Epoch
+	active, noted := map[keystore.ShareID]bool{}, datadir.ReadInForce(w.Keys).Epoch
 	wiper := w.newWiper()
 	for {
-		v, changed, ok := worker.Proven(workerView{w.member})
+		v, changed, ok := worker.Proven(w)
 		if !ok { // by a state that nobody has proved nothing is done that lasts
 			select {
 			case <-ctx.Done():
@@ -133,7 +133,7 @@ func (w *keeper) run(ctx context.Context) {
 			}
 			continue
 		}
-		for _, t := range planKeygens(v, w.self) {
+		for _, t := range planKeygens(v, w.Self()) {
 			name := fmt.Sprintf("%s/%d/%d", t.key.Key, t.attempt.Epoch, t.key.Try)
 			if running[name] {
 				continue
@@ -151,16 +151,16 @@ func (w *keeper) run(ctx context.Context) {
 			w.readyPreParams(ctx, int(v.KeyGeneration()))
 		}
 		passed := v.Epoch().Number < max(noted, w.noted) // by a log that is replayed: its KeyShares may be wiped
-		for _, id := range planActivations(v) {
-			if passed || active[id] || !v.Epoch().Has(w.self) {
+		for _, id := range ActiveShares(v) {
+			if passed || active[id] || !v.Epoch().Has(w.Self()) {
 				continue
 			}
-			switch err := w.keys.Activate(id); {
+			switch err := w.Keys.Activate(id); {
 			case err == nil:
 				active[id] = true
 				w.setKeyMissing(id.Key, "")
-				if old, err := w.keys.CameFromBackup(id); err != nil || old {
-					_, why := w.restored.learner()
+				if old, err := w.Keys.CameFromBackup(id); err != nil || old {
+					_, why := w.Restored.Learner()
 					w.setKeyMissing(id.Key, "the key share was restored from a backup and cannot sign; "+why)
 				}
 			default:
@@ -168,7 +168,7 @@ func (w *keeper) run(ctx context.Context) {
 			}
 		}
 		w.noteInForce(v)
-		w.restored.end(v)
+		w.Restored.end(v)
 		w.wipeOld(wiper, v)
 		select {
 		case <-ctx.Done():
@@ -183,17 +183,17 @@ func (w *keeper) run(ctx context.Context) {
 // runKeygen takes part in one try. What an earlier life of this process staged
 // for it is said again; a session joined before and not staged is lost, and
 // only the next try helps.
-func (w *keeper) runKeygen(ctx context.Context, t keygenTask) {
-	log := w.log.With(slog.String("key", t.key.Key), slog.Uint64("try", t.key.Try))
+func (w *Keeper) runKeygen(ctx context.Context, t keygenTask) {
+	log := w.Log().With(slog.String("key", t.key.Key), slog.Uint64("try", t.key.Try))
 	name := fmt.Sprintf("ready/%s/%d/%d", t.key.Key, t.attempt.Epoch, t.key.Try)
-	if b, err := w.keys.Get(name); err == nil && len(b) > 0 {
+	if b, err := w.Keys.Get(name); err == nil && len(b) > 0 {
 		var r ledger.ShareReady
 		if err := ledger.Unmarshal(b, &r); err == nil {
 			w.addReady(r)
 			return
 		}
 	}
-	if _, err := w.proof.WaitCertificate(ctx, t.attempt.Height); err != nil {
+	if _, err := w.Proof().WaitCertificate(ctx, t.attempt.Height); err != nil {
 		return
 	}
 	v, t, ok := w.stillPlanned(ctx, t)
@@ -207,30 +207,30 @@ func (w *keeper) runKeygen(ctx context.Context, t keygenTask) {
 	for _, m := range t.attempt.Roster {
 		req.Parties = append(req.Parties, tss.PartyID(m))
 	}
-	receives := slices.Contains(t.attempt.Roster, w.self)
+	receives := slices.Contains(t.attempt.Roster, w.Self())
 	if t.from != nil {
 		req.Kind, req.From = tss.Reshare, *t.from
 	}
 	req.Session = tss.SessionName(req)
-	w.sessions.Note(req, t.members())
-	defer w.sessions.Drop(req.Session)
+	w.Sessions.Note(req, t.members())
+	defer w.Sessions.Drop(req.Session)
 	start := time.Now()
 	if req.Key.Curve == tss.Secp256k1 && receives {
-		if err := w.makePreParams(ctx, preParamsWanted(v, w.self)); err != nil { // an earlier try may have used the set
+		if err := w.makePreParams(ctx, preParamsWanted(v, w.Self())); err != nil { // an earlier try may have used the set
 			log.Error("cannot generate pre-parameters", slog.Any("err", err))
 			return
 		}
 	}
-	run := w.tss.Keygen
+	run := w.TSS.Keygen
 	if t.from != nil {
-		run = w.tss.Reshare
+		run = w.TSS.Reshare
 	}
 	res, err := run(ctx, req)
 	if err != nil {
-		w.accuser.NoteBlame(err, req)
+		w.Accuser.NoteBlame(err, req)
 		if ctx.Err() == nil {
 			log.Warn("key generation or resharing session failed, waiting for the next try", slog.Any("err", err))
-			w.sessions.GiveUp(t.key.Batch, t.attempt.K)
+			w.Sessions.GiveUp(t.key.Batch, t.attempt.K)
 		}
 		return
 	}
@@ -238,7 +238,7 @@ func (w *keeper) runKeygen(ctx context.Context, t keygenTask) {
 		return
 	}
 	r := ledger.ShareReady{Key: t.key.Key, Epoch: t.attempt.Epoch, Try: t.key.Try, Pub: res.Pub, Transcript: ledger.Hash(res.TranscriptHash)}
-	if err := w.keys.Put(name, ledger.Marshal(r)); err != nil {
+	if err := w.Keys.Put(name, ledger.Marshal(r)); err != nil {
 		log.Error("cannot store the receipt for this node's new key share", slog.Any("err", err))
 	}
 	log.Info("key share staged", slog.String("pub", hex.EncodeToString(res.Pub)), slog.Duration("took", time.Since(start)))
@@ -247,11 +247,11 @@ func (w *keeper) runKeygen(ctx context.Context, t keygenTask) {
 
 // stillPlanned is the session as the ledger has it that a certificate covers by now, not
 // as the view had it that began the task.
-func (w *keeper) stillPlanned(ctx context.Context, t keygenTask) (*ledger.State, keygenTask, bool) {
+func (w *Keeper) stillPlanned(ctx context.Context, t keygenTask) (*ledger.State, keygenTask, bool) {
 	for {
-		v, _, ok := worker.Proven(workerView{w.member})
+		v, _, ok := worker.Proven(w)
 		if ok {
-			for _, now := range planKeygens(v, w.self) {
+			for _, now := range planKeygens(v, w.Self()) {
 				if a, b := now.attempt, t.attempt; now.key.Key == t.key.Key && now.key.Batch == t.key.Batch && a.Epoch == b.Epoch && a.K == b.K && a.At == b.At {
 					return v, now, true
 				}
@@ -264,17 +264,17 @@ func (w *keeper) stillPlanned(ctx context.Context, t keygenTask) (*ledger.State,
 	}
 }
 
-func (w *keeper) addReady(r ledger.ShareReady) {
+func (w *Keeper) addReady(r ledger.ShareReady) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.readyShares = append(w.readyShares, r)
 }
 
-func (w *keeper) setKeyMissing(key, why string) {
+func (w *Keeper) setKeyMissing(key, why string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.keyMissing[key] != why && why != "" {
-		w.log.Error("key share missing: this node cannot sign", slog.String("key", key), slog.String("why", why))
+		w.Log().Error("key share missing: this node cannot sign", slog.String("key", key), slog.String("why", why))
 	}
 	if why == "" {
 		delete(w.keyMissing, key)
@@ -283,17 +283,17 @@ func (w *keeper) setKeyMissing(key, why string) {
 	}
 }
 
-// prepare makes pre-parameters if the keystore has none. Until then this node
+// Prepare makes pre-parameters if the keystore has none. Until then this node
 // does not attest its clock, so that no keygen is planned it would be late for.
-func (w *keeper) prepare(ctx context.Context) {
+func (w *Keeper) Prepare(ctx context.Context) {
 	// Whoever holds KeyShares has been through its keygen, wherever replay stands.
-	if shares, err := w.keys.Shares(); err == nil && len(shares) > 0 {
+	if shares, err := w.Keys.Shares(); err == nil && len(shares) > 0 {
 		w.setPrepared()
 		return
 	}
 	if err := w.makePreParams(ctx, 1); err != nil {
 		if ctx.Err() == nil {
-			w.log.Error("cannot generate pre-parameters: this node cannot take part in key generation", slog.Any("err", err))
+			w.Log().Error("cannot generate pre-parameters: this node cannot take part in key generation", slog.Any("err", err))
 		}
 		return
 	}
@@ -313,67 +313,67 @@ func preParamsWanted(v *ledger.State, self ledger.MemberID) (sets int) {
 
 // readyPreParams has sets made in the background, unless enough lie ready or are
 // being made.
-func (w *keeper) readyPreParams(ctx context.Context, sets int) {
-	if have, err := w.keys.PreParams(); err != nil || have >= sets || !w.making.TryLock() {
+func (w *Keeper) readyPreParams(ctx context.Context, sets int) {
+	if have, err := w.Keys.PreParams(); err != nil || have >= sets || !w.making.TryLock() {
 		return
 	}
 	w.making.Unlock()
 	w.work.Go(func() {
 		if err := w.makePreParams(ctx, sets); err != nil && ctx.Err() == nil {
-			w.log.Error("cannot generate pre-parameters for the next key shares", slog.Any("err", err))
+			w.Log().Error("cannot generate pre-parameters for the next key shares", slog.Any("err", err))
 		}
 	})
 }
 
 // makePreParams fills the keystore's pool up to a number of sets. One that was
 // brought to a session is never used again.
-func (w *keeper) makePreParams(ctx context.Context, sets int) error {
+func (w *Keeper) makePreParams(ctx context.Context, sets int) error {
 	w.making.Lock()
 	defer w.making.Unlock()
-	have, err := w.keys.PreParams()
+	have, err := w.Keys.PreParams()
 	if err != nil || have >= sets {
 		return err
 	}
 	start := time.Now()
-	w.log.Info("generating pre-parameters")
+	w.Log().Info("generating pre-parameters")
 	for range sets - have {
-		if err := w.tss.MakePreParams(ctx); err != nil {
+		if err := w.TSS.MakePreParams(ctx); err != nil {
 			return err
 		}
 	}
-	w.log.Info("pre-parameters ready", slog.Duration("took", time.Since(start)))
+	w.Log().Info("pre-parameters ready", slog.Duration("took", time.Since(start)))
 	return nil
 }
 
-func (w *keeper) setPrepared() {
+func (w *Keeper) setPrepared() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.prepared = true
 }
 
-// ready are the KeyShares that were made here for an epoch to come.
-func (w *keeper) ready() []ledger.ShareReady {
+// Ready are the KeyShares that were made here for an epoch to come.
+func (w *Keeper) Ready() []ledger.ShareReady {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.readyShares
 }
 
-// canMake reports whether this node could take part in a key generation at once.
-func (w *keeper) canMake() bool {
+// Prepared reports whether this node could take part in a key generation at once.
+func (w *Keeper) Prepared() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.prepared
 }
 
-// missing says why this node cannot sign with a key; empty: it can.
-func (w *keeper) missing(key string) string {
+// Missing says why this node cannot sign with a key; empty: it can.
+func (w *Keeper) Missing(key string) string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.keyMissing[key]
 }
 
-// destroyed are the KeyShares that this keystore has destroyed.
-func (w *keeper) destroyed() []ledger.Generation {
+// Wiped are the KeyShares that this keystore has destroyed.
+func (w *Keeper) Wiped() []ledger.Generation {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.wiped

@@ -1,0 +1,71 @@
+package keeping
+
+import (
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"filippo.io/age"
+	"github.com/coffer-network/coffer/internal/atomicfile"
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/datadir"
+	"github.com/coffer-network/coffer/node/internal/keybackup"
+	"github.com/coffer-network/coffer/tss/keystore"
+)
+
+// SealedFile is what the node leaves for the command. One that nobody fetched is replaced
+// by the next; nobody has its key any more.
+const SealedFile = "backup.sealed"
+
+// BackedUp notes that the command has the backup that was sealed for it where its operator
+// wants it.
+func (b *Backups) BackedUp() error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if len(b.sealed.Shares) == 0 {
+		return errors.New("no backup was requested")
+	}
+	b.command = b.sealed
+	return noteCovered(b.keys, coveredByCommand, b.command)
+}
+
+// SealTo seals this node's backup to a recipient, into its own directory, for a caller who
+// knows the keystore's passphrase.
+func (b *Backups) SealTo(recipient, proof string) error {
+	said, err := hex.DecodeString(proof)
+	if err != nil || !b.keys.Proven([]byte(recipient), said) {
+		return errors.New("wrong keystore passphrase")
+	}
+	to, err := age.ParseX25519Recipient(recipient)
+	if err != nil {
+		return errors.New("the recipient must be an age public key")
+	}
+	h, out, err := b.seal(true, to)
+	if err != nil {
+		return err
+	}
+	b.mu.Lock()
+	b.sealed = coveredBy(h, ledger.Hash{}, "")
+	b.mu.Unlock()
+	return atomicfile.Write(filepath.Join(b.dir, SealedFile), out)
+}
+
+// seal packs the backup of a node that runs; all as keybackup.Seal.
+func (b *Backups) seal(all bool, to ...age.Recipient) (keybackup.BackupHeader, []byte, error) {
+	file, err := os.ReadFile(filepath.Join(b.dir, "node.toml"))
+	if err != nil {
+		return keybackup.BackupHeader{}, nil, fmt.Errorf("read configuration: %w", err)
+	}
+	g, err := datadir.LoadGenesis(b.dir)
+	if err != nil {
+		return keybackup.BackupHeader{}, nil, err
+	}
+	return keybackup.Seal(b.keys, b.key, g, file, all, to)
+}
+
+// NoteBackup records in a stopped node's keystore that the operator has made a backup by command.
+func NoteBackup(ks *keystore.Keystore, h keybackup.BackupHeader) error {
+	return noteCovered(ks, coveredByCommand, coveredBy(h, ledger.Hash{}, ""))
+}
