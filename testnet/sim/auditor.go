@@ -677,11 +677,26 @@ func (a *auditor) atRest() error {
 func awaitingCap(st *ledger.State) (n int) {
 	for id := range st.Queue.All() {
 		o, _ := st.Outflows.Get(id)
-		if o.Account != "" && o.Binding > 0 && !st.CapsLet(o) || st.Has(ledger.CapFloors) && st.ExpectedAfterCaps(o) != 0 {
+		if o.Account != "" && o.Binding > 0 && !st.CapsLet(o) || st.Has(ledger.CapFloors) && (st.ExpectedAfterCaps(o) != 0 || awaitsFullBucket(st, o)) {
 			n++
 		}
 	}
 	return n
+}
+
+// awaitsFullBucket reports whether a payout's account has had its share of the caps while another account
+// waits too. Such a payout is planned only when the bucket is full again, although the bucket has room for it.
+func awaitsFullBucket(st *ledger.State, o ledger.Outflow) bool {
+	w, _ := st.WaitsForCap(o)
+	if drawn, _ := st.Buckets.Get(o.Asset); !w.Share || drawn.Hour.Amount.IsZero() {
+		return false
+	}
+	for id := range st.Queue.All() {
+		if other, _ := st.Outflows.Get(id); other.Asset == o.Asset && other.Account != "" && other.Account != o.Account {
+			return true
+		}
+	}
+	return false
 }
 
 // received is what the ledger calls PAID to a destination, and what the chains show.
