@@ -82,6 +82,12 @@ var rooms = []struct {
 	{"node/internal/keybackup", []string{"ledger", "node/internal/datadir", "node/p2p", "tss", "tss/keystore"}, "a backup is verified, restored and drilled without a node or a log", nil},
 	{"node/internal/polling", []string{"chains", "ledger/..."}, "a schedule is tested with a virtual clock, so it knows no node and no adapter", nil},
 	{"node/internal/recovery", []string{"consensus", "consensus/raftlog", "ledger", "node/history", "node/internal/datadir", "tss/keystore"}, "recovery works on a stopped node, without a network", nil},
+	{"node/internal/metrics", []string{"chains", "consensus", "tss"}, "workers count their events here, so it knows no worker", nil},
+	{"node/internal/worker", []string{"chains", "ledger", "node/internal/metrics", "node/p2p"}, "all workers share it, so it knows none of them", nil},
+	{"node/internal/worker/workertest", []string{"chains", "ledger", "node/internal/adapters", "node/internal/metrics", "node/internal/worker", "node/p2p", "node/plan/plantest", "tss/keystore"}, "the tests of all workers use it, so it knows none of them", nil},
+	{"node/internal/policy", []string{"ledger/...", "node/secret"}, "an operator's own rules can delay a payment, but have no means to make one", nil},
+	{"node/internal/signing", []string{"chains", "consensus", "internal/mishap", "internal/signrules", "ledger/...", "node/api", "node/api/client", "node/internal/failedsets", "node/internal/policy", "node/internal/worker", "node/p2p", "node/plan", "tss", "tss/keystore"}, "the code that releases money sees neither the configuration nor the other workers", nil},
+	{"node/internal/observing", []string{"chains", "consensus", "ledger/...", "node/api", "node/api/client", "node/internal/adapters", "node/internal/config", "node/internal/metrics", "node/internal/policy", "node/internal/polling", "node/internal/worker", "node/p2p", "node/plan", "node/venues", "tss/keystore"}, "what reports the outside world cannot start a signing session", nil},
 	{"node/internal/tomlfile", []string{"internal/userfile", "ledger/address/typed"}, "what decodes a file knows nothing of what it configures", nil},
 	{"node/history", []string{"ledger", "node/internal/admission"}, "what remembers results can neither make nor ask for any", nil},
 	{"node/alert", []string{"ledger/...", "node/history", "node/loopback", "node/secret"}, "what posts to addresses outside must not be able to reach KeyShares, peers or the log", nil},
@@ -125,7 +131,7 @@ var libraries = []struct {
 	{"github.com/dgraph-io/badger", []string{"consensus/raftlog", "tss/keystore"}, []string{"consensus"}, "two stores with two promises about the disk"},
 	{"github.com/ethereum/go-ethereum", []string{"chains/ethereum", "testnet", "testnet/chaos", "testnet/ethnode"}, []string{"testnet/cluster"}, "its signature code differs with cgo, and it is slow to link: one adapter and the testnet's own node"},
 	{"github.com/holiman/uint256", []string{"ledger/fixed"}, []string{"chains/ethereum"}, "unchecked 256-bit arithmetic wraps"},
-	{"filippo.io/age", []string{"node", "node/internal/datadir/datadirtest", "node/internal/keybackup", "cmd/coffer"}, []string{"testnet/cluster"}, "backups alone: the keystore has its own form"},
+	{"filippo.io/age", []string{"node", "node/internal/datadir/datadirtest", "node/internal/config", "node/internal/keeping", "node/internal/keybackup", "cmd/coffer"}, []string{"testnet/cluster"}, "backups alone: the keystore has its own form"},
 	{"github.com/consensys/gnark-crypto", []string{"internal/iccert", "internal/iccert/iccerttest", "testnet/icpnode"}, nil, "one place verifies what the Internet Computer certified, and one makes it up"},
 	{"github.com/nicholas-fedor/shoutrrr", []string{"cmd/coffer/internal/notify"}, nil, "only the user's own command sends notifications: a node never calls an address that a client names"},
 	{"github.com/gagliardetto/solana-go", []string{"chains/solana"}, []string{"tss"}, "one adapter"},
@@ -313,7 +319,7 @@ func TestArchitectureRulesFire(t *testing.T) {
 		{"chain names", "ledger/x.go", `func f(chain string) bool { return chain == Solana }`, 1},
 		{"chain names", "node/plan/x.go", `func f(chain string) bool { return chain == ledger.ICP }`, 1},
 		{"chain names", "ledger/x_test.go", `func f(chain string) bool { return chain == Solana }`, 0},
-		{"chain names", "node/chains.go", `func f(chain string) bool { return chain == ledger.Solana }`, 0},
+		{"chain names", "node/internal/config/chains.go", `func f(chain string) bool { return chain == ledger.Solana }`, 0},
 		{"chain names", "ledger/internal/payouts/x.go", `func f(chain string) bool { return chain == core.Solana }`, 1},
 		{"own imports", "ledger/internal/lending/x.go", `import ("~/ledger/internal/payouts"; "~/ledger/internal/batches"; "~/ledger")`, 3},
 		{"own imports", "ledger/internal/payouts/x.go", `import "~/ledger/internal/lending"`, 0},
@@ -564,7 +570,7 @@ func namedVersions(files []source) []violation {
 	const lastUnnamed = 3
 	var vs []violation
 	for _, f := range files {
-		if f.test() || !covers("ledger/...", f.dir()) && !covers("node/...", f.dir()) {
+		if f.test() || !covers("ledger/...", f.dir()) && !covers("node/...", f.dir()) && f.dir() != "internal/signrules" {
 			continue
 		}
 		ast.Inspect(f.ast, func(n ast.Node) bool {
@@ -593,15 +599,16 @@ func namedVersions(files []source) []violation {
 // numbered are words for chains that are told apart by what they are like, and registers the
 // files that may name them.
 var (
-	numbered  = []string{"Solana", "ICP", "ChainSOL", "ChainICP", "NamespaceSolana", "NamespaceICP"}
-	registers = []string{"ledger/internal/core/genesis_check.go", "ledger/exports.go", "node/chains.go"}
+	numbered     = []string{"Solana", "ICP", "ChainSOL", "ChainICP", "NamespaceSolana", "NamespaceICP"}
+	chainNeutral = []string{"ledger", "node", "node/plan", "node/api", "internal/signrules", "node/internal/config", "node/internal/keeping", "node/internal/metrics", "node/internal/observing", "node/internal/policy", "node/internal/signing", "node/internal/worker"}
+	registers    = []string{"ledger/internal/core/genesis_check.go", "ledger/exports.go", "node/internal/config/chains.go"}
 )
 
 // noChainNames: the ledger and the node ask what a chain is like, not which one it is.
 func noChainNames(files []source) []violation {
 	var vs []violation
 	for _, f := range files {
-		if f.test() || slices.Contains(registers, f.path) || !slices.Contains([]string{"ledger", "node", "node/plan", "node/api"}, f.dir()) && !covers("ledger/internal/...", f.dir()) {
+		if f.test() || slices.Contains(registers, f.path) || !slices.Contains(chainNeutral, f.dir()) && !covers("ledger/internal/...", f.dir()) {
 			continue
 		}
 		ast.Inspect(f.ast, func(n ast.Node) bool {

@@ -138,8 +138,8 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 		return nil, err
 	}
 	var genesis []ledger.MemberID
-	for _, m := range g.Epoch.Members {
-		genesis = append(genesis, m.ID)
+	for _, founder := range g.Epoch.Members {
+		genesis = append(genesis, founder.ID)
 	}
 	peers := configuredPeers(cfg, n.app.state, nil, nil)
 	if n.peers, err = p2p.New(p2p.Config{Key: n.key, Listen: cfg.Listen, Peers: peers, AliveAfter: time.Duration(tuned.AliveAfter), Agent: ThisRelease().agent(), Log: n.log}); err != nil {
@@ -175,7 +175,7 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 	metrics.WatchChildren(n.reg, n.tss.Stats)
 	n.accuser = signing.NewAccuser(m, cfg.Dir, n.tss, n.peers)
 	n.keeper = keeping.NewKeeper(m, keeping.Needs{Keys: n.keys, Sessions: n.sessions, TSS: n.tss, Accuser: n.accuser, Backups: n.backups, Restored: n.restored})
-	n.signer = signing.NewSigner(m, signing.Needs{Sigs: n.sigs, Sessions: n.sessions, Tss: n.tss, Peers: n.peers, Observer: n.observer, Approver: n.approver, Accuser: n.accuser, Failures: failures, Shares: n.keys})
+	n.signer = signing.NewSigner(m, signing.Needs{Sigs: n.sigs, Sessions: n.sessions, TSS: n.tss, Peers: n.peers, Observer: n.observer, Approver: n.approver, Accuser: n.accuser, Failures: failures, Shares: n.keys})
 	signing.HearSessions(m, n.peers, n.tss)
 
 	if err := os.MkdirAll(filepath.Join(cfg.Dir, "raft"), 0o700); err != nil {

@@ -33,7 +33,7 @@ func TestSignerPrefersSetsThatHaveNotFailed(t *testing.T) {
 				var w *Signer
 				w = NewSigner(f.Member, Needs{
 					Sigs: NewSignatures(f.Member, workertest.Notes{}, nil), Sessions: NewSessions(f.Member), Peers: allAlive{}, Failures: f.LateFailures,
-					Tss: signFunc(func(_ context.Context, r tss.Request) ([]tss.Signature, error) {
+					TSS: signFunc(func(_ context.Context, r tss.Request) ([]tss.Signature, error) {
 						joined = append(joined, slices.Equal(r.Parties, f.req.Parties))
 						if c.called {
 							w.Sessions.takeJoin(membersOf(f.req.Parties)[1], f.job.Batch.ID, f.job.Attempt.K, 0, 0)

@@ -40,7 +40,7 @@ type Signer struct {
 type Needs struct {
 	Sigs     *Signatures
 	Sessions *Sessions
-	Tss      interface {
+	TSS      interface {
 		SignEach(context.Context, tss.Request) ([]tss.Signature, error)
 	}
 	Peers    interface{ Alive(p2p.ID) bool }
@@ -442,7 +442,7 @@ func (w *Signer) runSession(ctx context.Context, committee []ledger.MemberID, r 
 	w.Sessions.Note(r, committee)
 	defer w.Sessions.Drop(r.Session)
 	start := time.Now()
-	sigs, err := w.Tss.SignEach(ctx, r)
+	sigs, err := w.TSS.SignEach(ctx, r)
 	if !errors.Is(err, context.Canceled) {
 		w.Metrics().Session(string(r.Key.Curve), err, time.Since(start))
 	}

@@ -268,7 +268,7 @@ func (x *signingWorld) completes(held *Signatures) error {
 // live is one life of a member's process.
 func (h *honestSigner) live(ctx context.Context, late, span time.Duration) {
 	x := h.world
-	w := NewSigner(h.Member, Needs{Sigs: NewSignatures(h.Member, h, h), Sessions: NewSessions(h.Member), Tss: h, Peers: h, Accuser: h})
+	w := NewSigner(h.Member, Needs{Sigs: NewSignatures(h.Member, h, h), Sessions: NewSessions(h.Member), TSS: h, Peers: h, Accuser: h})
 	life, end := context.WithCancel(context.WithoutCancel(ctx))
 	h.setProcess(w)
 	shared, signed := make(chan struct{}), make(chan struct{})

@@ -60,7 +60,7 @@ func releasedTurns(ctx context.Context, w *Signer, j plan.Job, t task) error {
 				}
 			}
 		}()
-		sigs, err := w.Tss.SignEach(session, req)
+		sigs, err := w.TSS.SignEach(session, req)
 		cancel(nil)
 		<-watched
 		var blame *tss.Blame

@@ -78,7 +78,7 @@ func TestJoinsDoNotEndHealthySessions(t *testing.T) {
 			for id, m := range members {
 				ws[id] = NewSigner(m, Needs{
 					Sigs: NewSignatures(m, workertest.Notes{}, nil), Sessions: NewSessions(m), Peers: allAlive{}, Accuser: blames,
-					Tss: signFunc(func(ctx context.Context, r tss.Request) ([]tss.Signature, error) {
+					TSS: signFunc(func(ctx context.Context, r tss.Request) ([]tss.Signature, error) {
 						mu.Lock()
 						if _, ok := in[id]; !ok {
 							in[id] = r
@@ -170,7 +170,7 @@ func TestCalledMemberJoinsTheNamedTurn(t *testing.T) {
 		var joined []uint16
 		w := NewSigner(m, Needs{
 			Sigs: NewSignatures(m, workertest.Notes{}, nil), Sessions: NewSessions(m), Peers: allAlive{},
-			Tss: signFunc(func(ctx context.Context, r tss.Request) ([]tss.Signature, error) {
+			TSS: signFunc(func(ctx context.Context, r tss.Request) ([]tss.Signature, error) {
 				mu.Lock()
 				joined = append(joined, r.Turn)
 				mu.Unlock()
@@ -207,7 +207,7 @@ func TestStandbyEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := NewSigner(m, Needs{
 			Sigs: NewSignatures(m, workertest.Notes{}, nil), Sessions: NewSessions(m), Peers: allAlive{},
-			Tss: signFunc(func(context.Context, tss.Request) ([]tss.Signature, error) { return []tss.Signature{sig}, nil }),
+			TSS: signFunc(func(context.Context, tss.Request) ([]tss.Signature, error) { return []tss.Signature{sig}, nil }),
 		})
 		ctx, stop := context.WithTimeout(t.Context(), signrules.StandbyLimit+time.Second)
 		defer stop()
