@@ -8,15 +8,14 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
-// MaxPayees bounds an account's payout list: every payment looks through it.
+// MaxPayees limits an account's payout list, which every payout searches.
 const MaxPayees = 64
 
-// MaxIdlePayees is the bound, from rules version 3 on, until the account is credited. Such
+// MaxIdlePayees is the bound, from protocol version 3 on, until the account is credited. Such
 // accounts are free, and 200,000 full lists would exceed the 1 GiB of a snapshot frame.
 const MaxIdlePayees = 4
 
-// PutPayouts stores rules, and none where there are none, so that snapshots are
-// canonical.
+// PutPayouts stores an account's payout settings. It deletes empty settings, so that snapshots are canonical.
 func (s *State) PutPayouts(id core.AccountID, p accounts.Payouts) {
 	if !p.Required && len(p.Payees) == 0 {
 		s.Payouts.Delete(id)
@@ -25,24 +24,23 @@ func (s *State) PutPayouts(id core.AccountID, p accounts.Payouts) {
 	s.Payouts.Put(id, p)
 }
 
-// Payment is coins that are to leave for an account.
+// Payment describes a payout that is requested for an account.
 type Payment struct {
-	Kind    core.OutflowKind // OutflowBorrow, OutflowWithdraw or OutflowRefund, which takes the whole suspense
+	Kind    core.OutflowKind // OutflowBorrow, OutflowWithdraw, or OutflowRefund to claim suspended deposits
 	Account core.AccountID
 	Pool    string
 	Amount  fixed.Int
-	Max     bool // OutflowWithdraw: all there is
+	Max     bool // for OutflowWithdraw: withdraw the whole supply
 	MaxFee  fixed.Int
 	To      address.CAIP10
-	Refused bool // to is no address that can be paid, as Parse found
+	Refused bool // parsing found that To is not a payable address
 
-	BesideSupply bool // OutflowBorrow of a simple loan: from rules version 3 on, a gift of the asset is no SAME_ASSET
+	BesideSupply bool // for a simple loan: from protocol version 3 on, supply of the asset does not cause SAME_ASSET
 }
 
-// PayOut is the only way coins begin to leave for an account, whoever asks: a
-// request, a liquidation, a loan that gives back. First the flags and the
-// minimum, then where the coins go and whether there is room and fee enough,
-// then the operation (spec: lending §6.3–6.5, §8.4).
+// PayOut accepts and queues a payout. Every payout of an account starts here, whether it comes from a
+// request, a liquidation or a simple loan. It checks the pool's flags and minimum, then the destination,
+// the limits and the fee, and then applies the lending operation (spec: lending §6.3–6.5, §8.4).
 func (x *Execution) PayOut(p Payment) (core.Outflow, core.Code) {
 	s := x.State
 	o := core.Outflow{Kind: p.Kind, Account: p.Account, Asset: p.Pool, Gross: p.Amount, MaxFee: p.MaxFee, To: p.To.Address}
@@ -69,7 +67,7 @@ func (x *Execution) PayOut(p Payment) (core.Outflow, core.Code) {
 	if s.Accounts.At(p.Account).Outflows >= MaxAccountOpen {
 		return o, core.OutflowCap
 	}
-	known := p.Kind != core.OutflowRefund && !p.Max // else only the operation says how much it is
+	known := p.Kind != core.OutflowRefund && !p.Max // Otherwise the operation determines the amount.
 	if known {
 		if code := s.Affordable(o); code != core.OK {
 			return o, code
@@ -96,7 +94,7 @@ func (x *Execution) PayOut(p Payment) (core.Outflow, core.Code) {
 			return o, code
 		}
 	}
-	o = x.NewOutflow(o) // before the rates: its id is older than a freeze that it brings about
+	o = x.NewOutflow(o) // Its ID must precede any freeze that refreshing the rates causes.
 	if p.Kind == core.OutflowBorrow && !p.BesideSupply {
 		if o = x.lending().NetOwnSupply(o); !o.Netted.IsZero() {
 			s.Outflows.Put(o.ID, o)
@@ -106,7 +104,7 @@ func (x *Execution) PayOut(p Payment) (core.Outflow, core.Code) {
 	return o, x.trimQueue(o)
 }
 
-// mayPay are the operation's first checks, which come before the destination's.
+// mayPay runs the checks of the lending operation that precede those of the destination.
 func (s *State) mayPay(p Payment, pool lending.Pool) core.Code {
 	switch p.Kind {
 	case core.OutflowBorrow:
@@ -117,8 +115,8 @@ func (s *State) mayPay(p Payment, pool lending.Pool) core.Code {
 	return core.OK
 }
 
-// Affordable: the quote is within the most that the client pays, and what that
-// leaves is worth sending.
+// Affordable checks that a payout fits the hourly outflow cap, that the current fee is within its
+// Max fee, and that the amount left after the Max fee is worth sending.
 func (s *State) Affordable(o core.Outflow) core.Code {
 	if s.OverHour(o.Asset, o.Gross) {
 		return core.OutflowCap
@@ -135,7 +133,7 @@ func (s *State) Affordable(o core.Outflow) core.Code {
 	return core.OK
 }
 
-// paysEnough: what is left after the largest fee must be worth sending.
+// paysEnough reports whether the amount left after the Max fee is worth sending.
 func (s *State) paysEnough(asset string, gross, maxFee fixed.Int) bool {
 	left, err := fixed.Sub(gross, maxFee)
 	if err != nil || left.IsZero() {
@@ -145,7 +143,7 @@ func (s *State) paysEnough(asset string, gross, maxFee fixed.Int) bool {
 	return a.Token != "" || !left.Less(fixed.New(address.ChainOf(a.Chain).Least))
 }
 
-// Limits of what is open at once (spec: consensus §9, outflows §4.7).
+// Limits on the payouts and transactions that are open at once (spec: consensus §9, outflows §4.7).
 const (
 	MaxOpenOutflows   = 10_000
 	MaxAccountOpen    = 16

@@ -10,9 +10,9 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// OpenOutputs names every output of the transactions of ours that may be in a block and
-// are not final, of batches under way and of those on HOLD, and says whether it goes to
-// custody itself. Others pay whoever an outflow is owed to.
+// OpenOutputs returns every output of the Bitcoin transactions of open and held batches, which may
+// be in a block but are not final. An outpoint maps to true if it counts as custody, and to false
+// if it pays a user or moves an uncredited deposit.
 func (s *State) OpenOutputs() (ours map[string]bool) {
 	ours = map[string]bool{}
 	for _, open := range []*storage.Table[uint64, uint64]{s.Live, s.OnHold} {
@@ -23,7 +23,7 @@ func (s *State) OpenOutputs() (ours map[string]bool) {
 				}
 				txid := a.Bitcoin.TxID()
 				for i, o := range a.Bitcoin.Outputs {
-					paid := s.Outflows.At(o.Outflow) // The books get a deposit that is being moved only when that is final.
+					paid := s.Outflows.At(o.Outflow) // A moved deposit counts only when its move is final.
 					ours[custody.Outpoint(txid, i)] = paid.Account == "" && len(paid.Carries) == 0
 				}
 			}
@@ -32,12 +32,11 @@ func (s *State) OpenOutputs() (ours map[string]bool) {
 	return ours
 }
 
-// Ours says which coins a check of Bitcoin's balance counts: those that came from
-// outside and were counted when it was asked for, and our own outputs, final or not.
-// It tells for the state as it stands, and is made once for all coins of a balance.
+// Ours returns a predicate for the coins that a Bitcoin balance check counts: external coins that
+// the ledger had recorded when the check was opened, and the cluster's own outputs, final or not.
+// The predicate is built once for all coins of a balance, and is valid until the state changes.
 //
-// Why not whatever the ledger has by now: members look at different moments, and a
-// deposit that is counted in between would be in the words of some.
+// Later deposits are excluded because members read the chain at different moments, so only some would report them.
 func (s *State) Ours(c custody.Check) func(outpoint string) bool {
 	open := s.OpenOutputs()
 	return func(outpoint string) bool {
@@ -46,7 +45,7 @@ func (s *State) Ours(c custody.Check) func(outpoint string) bool {
 	}
 }
 
-// spendVB is what spending a coin at an address of ours costs later, vB.
+// spendVB returns the size, in vB, of an input that spends a coin at one of the cluster's addresses.
 func spendVB(addr string) uint64 {
 	if batches.IsTaproot(addr) {
 		return (batches.TaprootWeight + 3) / 4
@@ -54,14 +53,14 @@ func spendVB(addr string) uint64 {
 	return batches.KeyHashWeight / 4
 }
 
-// input is how a transaction spends a coin.
+// input returns the transaction input that spends a coin.
 func (s *State) input(k custody.Coin) batches.BitcoinIn {
 	w := s.Watched.At(core.Bitcoin + "/" + k.Address)
 	return batches.BitcoinIn{Outpoint: k.Outpoint, Sats: k.Sats, Pub: w.Pub, Path: w.Path, Taproot: batches.IsTaproot(k.Address)}
 }
 
-// Anchors reports whether a coin may be an anchor: final, and of no transaction
-// that may still confirm (spec: outflows U3, §3.7).
+// Anchors reports whether a coin may be an anchor: it is final, and no transaction that may still
+// confirm spends it (spec: outflows U3, §3.7).
 func (s *State) Anchors(k custody.Coin) bool {
 	return k.State != custody.CoinReusable && s.final(k.Height)
 }
@@ -72,8 +71,8 @@ func (s *State) final(height uint64) bool {
 	return height+c.Final-1 <= s.Tips.At(core.Bitcoin).Height
 }
 
-// SpareCoins are the confirmed coins of a vault that no batch holds, largest
-// first. They are all under the key of the given address.
+// SpareCoins returns a vault's confirmed coins that no batch reserves, largest first. They are all
+// under the key of the given address.
 func (s *State) SpareCoins(vault string) []custody.Coin {
 	return s.spareCoins(s.Custody.OfPool(vault), s.Custody.GenerationAt(vault))
 }
@@ -97,7 +96,7 @@ func largestFirst(a, b custody.Coin) int {
 	return cmp.Or(cmp.Compare(b.Sats, a.Sats), cmp.Compare(a.Outpoint, b.Outpoint))
 }
 
-// freeze has a batch hold the coins of one of its transactions.
+// freeze reserves the inputs of a transaction for its batch.
 func (x *Execution) freeze(tx batches.BitcoinTx, batch uint64) {
 	s := x.State
 	for _, in := range tx.Inputs {
@@ -108,8 +107,7 @@ func (x *Execution) freeze(tx batches.BitcoinTx, batch uint64) {
 	}
 }
 
-// FreeHeir makes the coin that was kept for an outflow spendable: the outflow
-// will not be paid.
+// FreeHeir releases the coin that was reserved as an outflow's next anchor, its heir, for general use.
 func (x *Execution) FreeHeir(id uint64) {
 	s := x.State
 	o := s.Outflows.At(id)

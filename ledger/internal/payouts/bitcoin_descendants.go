@@ -8,24 +8,21 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
-// What others build upon an unconfirmed transaction of ours must be outbid with it:
-// a node takes a replacement only if it pays more than all that it evicts, so a payee
-// could pin a batch with a fat child of his output. Each member says what it sees in
-// its own node's memory pool, and a bump counts the median (spec: outflows §3.2,
-// consensus §7).
+// A node accepts a replacement only if it pays more than all the transactions that it evicts, so a payee
+// could pin a batch with a large child transaction. Each member therefore reports the fees of the
+// descendants in its own mempool, and a fee bump adds the median (spec: outflows §3.2, consensus §7).
 
-// MaxDescendantSats is more than there will ever be.
+// MaxDescendantSats bounds a reported fee by the total supply of bitcoin.
 const MaxDescendantSats = 21_000_000 * 100_000_000
 
-// Descendants says what the descendants of a batch's unconfirmed transactions pay in
-// fees, sats, as one member's node has them. The newest word of a member counts.
+// Descendants is a member's report of the fees, in satoshis, that the descendants of a batch's
+// unconfirmed transactions pay in its mempool. Only a member's newest report counts.
 type Descendants struct {
 	Batch uint64 `cbor:"1,keyasint"`
 	Sats  uint64 `cbor:"2,keyasint"`
 }
 
-// Descendants takes a member's word about an open Bitcoin batch; about any other it
-// changes nothing.
+// Descendants records a member's report for an open Bitcoin batch, and ignores reports for other batches.
 func (x *Execution) Descendants(m core.MemberID, f Descendants) core.Code {
 	s := x.State
 	if f.Sats > MaxDescendantSats {
@@ -42,8 +39,8 @@ func (x *Execution) Descendants(m core.MemberID, f Descendants) core.Code {
 	return core.OK
 }
 
-// descendantFees is the median of fresh words of present members, the upper middle of
-// an even count; 0 with fewer than 2f+1 of them, so that f liars move nothing.
+// descendantFees returns the upper median of the current members' fresh reports. It returns 0 if
+// there are fewer than 2f+1, so that f Byzantine members cannot control the result.
 func (s *State) descendantFees(batch uint64) uint64 {
 	var sats []uint64
 	for _, w := range s.Children.At(batch) {
@@ -58,12 +55,11 @@ func (s *State) descendantFees(batch uint64) uint64 {
 	return sats[len(sats)/2]
 }
 
-// DescendantsEvery is the least time between two words of a member about a batch.
+// DescendantsEvery is the minimum interval between a member's reports for one batch.
 const DescendantsEvery = 10_000 // ms
 
-// WantsDescendants reports whether a member that sees this much should say so: it
-// said something else, or too long ago. Nothing is said of nothing before somebody
-// saw something, which is the usual case.
+// WantsDescendants reports whether a member should attest d, because its last report differs or is getting
+// old. Zero is not attested until some member has reported descendants, so most batches need no reports.
 func (s *State) WantsDescendants(m core.MemberID, d Descendants) bool {
 	b, ok := s.Batches.Get(d.Batch)
 	if !ok || b.Kind != batches.BatchPay || b.Chain != core.Bitcoin || b.Done || b.Spent != nil {
@@ -78,7 +74,7 @@ func (s *State) WantsDescendants(m core.MemberID, d Descendants) bool {
 	return age >= DescendantsEvery && words[i].Sats != d.Sats || age >= s.Params.FeeMaxAgeMillis/2
 }
 
-// CheckDescendants: words are about open batches, of each member one, in order.
+// CheckDescendants verifies that reports exist only for open Bitcoin batches, at most one per member, sorted.
 func (s *State) CheckDescendants() error {
 	for id, words := range s.Children.All() {
 		if b, ok := s.Batches.Get(id); !ok || b.Done || b.Chain != core.Bitcoin || len(words) == 0 {

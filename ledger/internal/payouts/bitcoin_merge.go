@@ -10,8 +10,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
-// Consolidate merges the smallest coins of a vault that has more than a number of
-// them into two.
+// Consolidate merges a vault's smallest coins into two if it has more than many spare coins.
 func (x *Execution) Consolidate(role string, many int) {
 	s := x.State
 	vault, ok := s.Custody.Vault(core.Bitcoin, role)
@@ -25,8 +24,8 @@ func (x *Execution) Consolidate(role string, many int) {
 	x.try(func(x *Execution) core.Code { return x.PlanMerge(vault, coins[max(0, len(coins)-MaxInputs):]) })
 }
 
-// PlanMerge spends coins of a vault to the vault: one half is an outflow of ours,
-// so that it is settled like every other, the other half is change.
+// PlanMerge plans a transaction that spends a vault's coins back to the vault. One half is an
+// internal outflow, so that it is settled like any other, and the other half is change.
 func (x *Execution) PlanMerge(vault custody.Watch, coins []custody.Coin) core.Code {
 	s := x.State
 	c, _ := s.Chain(core.Bitcoin)
@@ -38,7 +37,7 @@ func (x *Execution) PlanMerge(vault custody.Watch, coins []custody.Coin) core.Co
 	coins = slices.Clone(coins)
 	i := slices.IndexFunc(coins, s.Anchors)
 	if i < 0 {
-		return core.NoLiquidity // nothing that can anchor
+		return core.NoLiquidity // No coin can be the anchor.
 	}
 	coins[0], coins[i] = coins[i], coins[0]
 	slices.SortFunc(coins[1:], func(a, b custody.Coin) int { return strings.Compare(a.Outpoint, b.Outpoint) })
@@ -62,7 +61,7 @@ func (x *Execution) PlanMerge(vault custody.Watch, coins []custody.Coin) core.Co
 	return core.OK
 }
 
-// NoteRate keeps the agreed rate of each hour for a week.
+// NoteRate records the agreed fee rate once an hour, and keeps a week of records.
 func (x *Execution) NoteRate() {
 	r, ok := x.State.FreshRate(core.Bitcoin)
 	if !ok || !x.Every("rates", 3600) {
@@ -72,7 +71,7 @@ func (x *Execution) NoteRate() {
 	x.State.Two.Hourly = hours[max(0, len(hours)-rateHours):]
 }
 
-// CheapToday: the agreed rate is among the lowest quarter of a week's.
+// CheapToday reports whether the agreed fee rate is in the lowest quartile of the past week.
 func (s *State) CheapToday() bool {
 	r, ok := s.FreshRate(core.Bitcoin)
 	if !ok || len(s.Two.Hourly) == 0 {

@@ -16,26 +16,24 @@ import (
 
 const (
 	MaxInputs   = 100
-	maxNoChange = 5_000 // sats that may go to the fee rather than into change
+	maxNoChange = 5_000 // the most satoshis that may go to the fee instead of a change output
 )
 
 // coinWaitMillis is two rounds of six Bitcoin blocks. A payout that has lacked coins for
 // this long is no longer passed by younger ones while change is on its way back.
 const coinWaitMillis = 2 * core.HourMillis
 
-// recipient is one output to plan: what it takes from the account, and where it goes.
+// recipient is the destination and amount of an output to plan.
 type recipient struct {
 	To    string
-	Gross uint64 // sats, the client's part of the fee included
+	Gross uint64 // satoshis, including the user's share of the fee
 }
 
-// bitcoinPlan fixes the transaction that pays the payees: coins of the vault
-// largest first, the anchor among them with F confirmations; an heir is the
-// anchor of what it is kept for (spec: outflows B2, U2, U3). The fee is split
-// evenly over the payees, the remainder to the first; whatever of the coins is
-// neither paid nor fee comes back as change. From rules version 3 on, the minter
-// takes the smallest coin that suffices alone, and splits its change for the
-// payouts that are waiting.
+// bitcoinPlan builds the transaction that pays the recipients. It selects the vault's coins largest
+// first, and includes a final coin as the anchor. If heir is set, that coin is the anchor
+// (spec: outflows B2, U2, U3). The fee is split evenly among the recipients, with the remainder charged
+// to the first. The rest of the inputs returns as change. From protocol version 3 on, the minter prefers
+// the smallest coin that suffices alone, and splits its change for the payouts that are waiting.
 func (s *State) bitcoinPlan(vault custody.Watch, heir string, pays []recipient, waiting int) (tx batches.BitcoinTx, fees []fixed.Int, code core.Code) {
 	c, _ := s.Chain(core.Bitcoin)
 	rate, ok := s.FreshRate(core.Bitcoin)
@@ -81,7 +79,7 @@ func (s *State) bitcoinPlan(vault custody.Watch, heir string, pays []recipient, 
 		}
 		pick(k)
 	}
-	if !anchored { // enough coins; the smallest that can anchor joins them
+	if !anchored { // Add the smallest coin that can be the anchor.
 		for _, k := range slices.Backward(spare[len(picked):]) {
 			if anchors(k) {
 				pick(k)
@@ -96,7 +94,7 @@ func (s *State) bitcoinPlan(vault custody.Watch, heir string, pays []recipient, 
 	worthKeeping := func(change uint64) bool {
 		return change >= core.DustSats+kvb(spendVB(vault.Address)) || change > maxNoChange
 	}
-	// Change that goes to the miners is the pool's loss, and a client can choose it. From rules
+	// Change that goes to the miners is the pool's loss, and a client can choose it. From protocol
 	// version 3 on, one further coin makes it worth keeping: the smallest that does so alone,
 	// because the payees pay for every input and a stranger can deposit many tiny coins.
 	unpicked := func(k custody.Coin) bool { return !slices.Contains(picked, k) }
@@ -109,11 +107,11 @@ func (s *State) bitcoinPlan(vault custody.Watch, heir string, pays []recipient, 
 		}
 	}
 	if len(picked) > MaxInputs {
-		return tx, nil, core.OutflowCap // consolidate first
+		return tx, nil, core.OutflowCap // The coins must be consolidated first.
 	}
 	first := 0
 	if heir == "" {
-		first = slices.IndexFunc(picked, anchors) // the largest anchor first, then ledger order
+		first = slices.IndexFunc(picked, anchors) // The largest final coin is the anchor.
 	}
 	anchor := picked[first]
 	picked = append([]custody.Coin{anchor}, slices.Delete(slices.Clone(picked), first, first+1)...)
@@ -189,9 +187,8 @@ func (bitcoinPlanner) plan(x *Execution, o core.Outflow, _ core.AssetParam) core
 	return code
 }
 
-// planBitcoinBatch plans one transaction that pays the outflows, all of one vault
-// and, where they have one, of one heir. too lists those whose part of the fee is
-// more than they signed: then nothing is planned.
+// planBitcoinBatch plans one transaction for outflows that share a vault and, if they have one, an heir. If an
+// outflow's share of the fee exceeds its Max fee or leaves only dust, it is listed in too and nothing is planned.
 func (x *Execution) planBitcoinBatch(vault custody.Watch, os []core.Outflow) (too []uint64, code core.Code) {
 	s := x.State
 	pays := make([]recipient, len(os))
@@ -208,7 +205,7 @@ func (x *Execution) planBitcoinBatch(vault custody.Watch, os []core.Outflow) (to
 	}
 	for i, o := range os {
 		if o.MaxFee.Less(fees[i]) && o.Account != "" || tx.Outputs[i].Sats < core.DustSats {
-			too = append(too, o.ID) // it waits, others pass it
+			too = append(too, o.ID) // It waits, and other payouts pass it.
 		}
 		tx.Outputs[i].Outflow = o.ID
 	}
@@ -221,13 +218,13 @@ func (x *Execution) planBitcoinBatch(vault custody.Watch, os []core.Outflow) (to
 	return nil, core.OK
 }
 
-// changeParts is into how many outputs change is split: P must not be left with
-// one coin that is frozen for a whole block (spec: outflows U5).
+// changeParts returns the number of change outputs. The pool vault splits its change so that it is
+// not left with a single coin that is reserved for a whole block (spec: outflows U5).
 func changeParts(vault custody.Watch, change uint64, left int) uint64 {
 	if vault.Path.Role != address.RolePool || left >= plentyCoins {
 		return 1
 	}
-	const worthwhile = 2 * BoostLimit // a part that cannot pay a few payouts serves nobody
+	const worthwhile = 2 * BoostLimit // Each part must cover a few payouts.
 	return min(max(change/worthwhile, 1), ChangePartsMost)
 }
 
@@ -309,7 +306,7 @@ func (bitcoinPlanner) quote(s *State, a core.AssetParam, to string, gross fixed.
 	if !ok {
 		return fixed.Int{}, fixed.Int{}, core.Halted
 	}
-	vsize := batches.BitcoinVSize(1, 0, 34, batches.KeyHashScript) // before the coins are known: one input, change, the largest payee
+	vsize := batches.BitcoinVSize(1, 0, 34, batches.KeyHashScript) // one input, the largest payee and change
 	if c.Taproot {
 		vsize = batches.BitcoinVSize(1, 1, 34, batches.TaprootScript)
 	}

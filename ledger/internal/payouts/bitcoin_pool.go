@@ -12,57 +12,52 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
-// The two tiers of Bitcoin payouts (spec: outflows §6). Coins that clients
-// deposit lie with the minter M. What leaves in small amounts is fronted by the
-// pool P, out of the operators' own float, many payouts to a transaction; M owes
-// P what P fronted (Boost) and pays it back in one transaction (a recoup).
+// Bitcoin payouts have two tiers (spec: outflows §6). The minter vault M holds the users' deposits
+// and makes the standard payouts, which are those above 50,000 sat. The pool vault P advances the
+// smaller, boosted payouts from the operators' float, many in one transaction. M owes P what P has
+// advanced (Boost), and reimburses it in one transaction, called a recoup.
 //
-//	client ──deposit──► M ──standard payout, above 50,000 sat──► client
-//	                    │
-//	                    └──recoup of what was fronted──► P ──boosted payouts, many at once──► clients
-//
-// A chain without a float in the genesis has one tier: M pays everything.
+// If the genesis gives Bitcoin no float, there is only one tier, and M makes all payouts.
 
 const (
-	// BoostLimit is the largest boosted payout, sats (spec: outflows §6.2: exactly
-	// 50,000 is boosted), and what Boost must exceed to be paid back.
+	// BoostLimit is the largest boosted payout in satoshis, inclusive (spec: outflows §6.2). It is
+	// also the amount that Boost must exceed to be reimbursed.
 	BoostLimit = 50_000
 
-	BurnSeconds        = 60 // between two looks at Boost
+	BurnSeconds        = 60 // interval between checks of Boost
 	ConsolidateSeconds = 86_400
-	ReuseSeconds       = 43_200 // after which coins of a batch that does not confirm may serve others
+	ReuseSeconds       = 43_200 // until an unconfirmed batch's coins may be used by other batches
 
-	MaxBatchOutflows = 100 // outputs of one boosted batch
-	plentyCoins      = 32  // below it P's change is split (spec: outflows U5)
+	MaxBatchOutflows = 100 // payouts in one boosted batch
+	plentyCoins      = 32  // with fewer coins, P splits its change (spec: outflows U5)
 	ChangePartsMost  = 4
-	ManyCoins        = 200 // above it the smallest are merged (spec: outflows §6.5)
-	rateHours        = 168 // of agreed rates that tell whether today's is a low one
+	ManyCoins        = 200 // with more coins, the smallest are merged (spec: outflows §6.5)
+	rateHours        = 168 // hourly fee rates that CheapToday compares
 )
 
-// BitcoinPool is the book of P, in sats.
+// BitcoinPool holds the accounts of the pool vault P, in satoshis.
 type BitcoinPool struct {
-	Float   uint64   `cbor:"1,keyasint"` // the operators' coins that were booked as its capital
-	Booked  bool     `cbor:"2,keyasint"` // all that genesis promised has arrived: P may front
-	Boost   uint64   `cbor:"3,keyasint"` // debited from clients of boosted payouts, owed to P, not yet on its way
-	Over    uint64   `cbor:"4,keyasint"` // refunds of what was on its way already: deducted from what accrues next
-	Recoup  uint64   `cbor:"5,keyasint"` // on its way from M to P
+	Float   uint64   `cbor:"1,keyasint"` // the operators' coins that are booked as P's capital
+	Booked  bool     `cbor:"2,keyasint"` // the whole genesis float has arrived, so P may make payouts
+	Boost   uint64   `cbor:"3,keyasint"` // debited for boosted payouts and owed to P, but not yet in a recoup
+	Over    uint64   `cbor:"4,keyasint"` // overpaid after refunds or top-ups; deducted from what accrues next
+	Recoup  uint64   `cbor:"5,keyasint"` // in transit from M to P
 	Pending uint64   `cbor:"6,keyasint"` // boosted payouts that are neither paid nor refunded
-	Fronted uint64   `cbor:"7,keyasint"` // ever paid by P
-	Gained  uint64   `cbor:"8,keyasint"` // fees of its clients
-	Lost    uint64   `cbor:"9,keyasint"` // fees that chains took of its coins and of recoups
+	Fronted uint64   `cbor:"7,keyasint"` // total of the payouts that P has made
+	Gained  uint64   `cbor:"8,keyasint"` // fees that users paid for them
+	Lost    uint64   `cbor:"9,keyasint"` // network fees of P's transactions and of recoups, and lost coins
 	Hourly  []uint64 `cbor:"10,keyasint"`
 }
 
-// boosts reports whether an outflow is of the tier that P fronts.
+// boosts reports whether an outflow is a boosted payout, which P makes.
 func (s *State) boosts(o core.Outflow) bool {
 	c, _ := s.Chain(core.Bitcoin)
 	gross, small := o.Gross.Uint64()
 	return o.Asset == custody.BtcAsset && o.Account != "" && !c.Float.IsZero() && small && gross <= BoostLimit
 }
 
-// mapAddress gives a Bitcoin address its number: the same address the same one,
-// for ever, and no number to two (spec: outflows S4). to is canonical, so one
-// address has one spelling (S5).
+// mapAddress returns the unique, permanent number of a Bitcoin address, and assigns one if needed
+// (spec: outflows S4). The address must be in canonical form, so that it has only one spelling (S5).
 func (s *State) mapAddress(to string) uint64 {
 	if n, ok := s.Mapped.Get(to); ok {
 		return n
@@ -73,8 +68,7 @@ func (s *State) mapAddress(to string) uint64 {
 	return n
 }
 
-// accrueBoost notes a boosted payout that was accepted: its client was debited, so M
-// owes P what P will front.
+// accrueBoost records an accepted boosted payout. Its user has been debited, so M owes P the amount.
 func (x *Execution) accrueBoost(o core.Outflow) {
 	p, gross := x.State.Two, Sats(o.Gross)
 	settled := min(p.Over, gross)
@@ -100,9 +94,8 @@ func Sats(v fixed.Int) uint64 {
 	return n
 }
 
-// Every reports whether a task that runs at multiples of a number of seconds is
-// due, and moves its mark. One that is missed runs once, one that comes twice
-// not again.
+// Every reports whether a task that runs at multiples of an interval is due, and marks it as run. A
+// task runs at most once per interval, and only once after missed intervals.
 func (x *Execution) Every(task string, seconds uint64) bool {
 	mark := x.State.Time() / seconds
 	if mark <= x.State.Marks.At(task) {
@@ -112,9 +105,8 @@ func (x *Execution) Every(task string, seconds uint64) bool {
 	return true
 }
 
-// BurnBoost pays P back in one outflow from M as soon as it is worth one (spec:
-// outflows W8). The amount leaves Boost in the same step, so the task may run as
-// often as it likes.
+// BurnBoost queues a recoup from M to P once Boost exceeds BoostLimit (spec: outflows W8). It
+// clears Boost in the same step, so repeating it is harmless.
 func (x *Execution) BurnBoost() {
 	s := x.State
 	pool, ok := s.Custody.Vault(core.Bitcoin, address.RolePool)
@@ -127,9 +119,8 @@ func (x *Execution) BurnBoost() {
 	x.Emit(core.Event{Name: "boost-burnt", Asset: custody.BtcAsset, Amount: o.Gross.String(), Outflow: o.ID})
 }
 
-// PlanBoosted plans all pending boosted payouts, even a single one, oldest first
-// and at most a hundred to a transaction. What does not fit what P has, or costs
-// more than its client signed, waits and holds up nobody (spec: outflows W4–W9).
+// PlanBoosted plans all pending boosted payouts, oldest first and at most MaxBatchOutflows per transaction. A
+// payout that exceeds P's coins or its own Max fee waits without blocking others (spec: outflows W4–W9).
 func (x *Execution) PlanBoosted() {
 	pool, ok := x.State.Custody.Vault(core.Bitcoin, address.RolePool)
 	if !ok || !x.State.Two.Booked || x.State.Custody.HaltOf(custody.BtcAsset) != "" {
@@ -169,7 +160,7 @@ func (x *Execution) PlanBoosted() {
 				x.Consolidate(address.RolePool, MaxInputs)
 			}
 			if len(wait) == 0 {
-				return // no anchor, no rate, too many coins: all wait
+				return // There is no anchor or fee rate, or too many inputs, so all payouts wait.
 			}
 			for _, id := range wait {
 				x.State.stall(id, core.StallTerms)
@@ -183,11 +174,10 @@ func (x *Execution) PlanBoosted() {
 	}
 }
 
-// PoolFloat books the operators' coins at P's main address, up to what genesis
-// promised. Later coins there are our own change, or not for us to count.
+// PoolFloat books the operators' coins at P's main address until they reach the genesis float.
 //
-// Why only before P ever paid: its change goes to the same address, and the
-// ledger does not know the id of a transaction before it is final.
+// This is possible only before P's first payout, because its change goes to the same address and
+// the ledger does not learn a transaction's ID before it is final.
 func (x *Execution) PoolFloat(m core.MemberID, w custody.Watch, f custody.InflowFact) core.Code {
 	s := x.State
 	c, _ := s.Chain(core.Bitcoin)
@@ -213,15 +203,14 @@ func (x *Execution) PoolFloat(m core.MemberID, w custody.Watch, f custody.Inflow
 	return core.OK
 }
 
-// FloatWanted reports whether an address of ours waits for the float of P.
+// FloatWanted reports whether w is the address of P and still awaits the genesis float.
 func (s *State) FloatWanted(w custody.Watch) bool {
 	c, _ := s.Chain(core.Bitcoin)
 	return w.Chain == core.Bitcoin && w.Purpose == core.PurposeVault && w.Path.Role == address.RolePool && !c.Float.IsZero() && !s.Two.Booked &&
 		!s.Custody.Retired(w.Key)
 }
 
-// settleTier books what the end of an outflow means for P. cost is what the
-// chain took for it.
+// settleTier updates P's accounts when an outflow ends. cost is the outflow's share of the network fee.
 func (x *Execution) settleTier(o core.Outflow, b batches.Batch, paid bool, cost uint64) {
 	p := x.State.Two
 	if b.Vault == address.RolePool {
@@ -230,7 +219,7 @@ func (x *Execution) settleTier(o core.Outflow, b batches.Batch, paid bool, cost 
 	switch {
 	case o.Kind == core.OutflowRecoup && paid:
 		p.Recoup -= Sats(o.Gross)
-		p.Lost += Sats(o.Fee) // what a bump took beyond it came out of the minter's change
+		p.Lost += Sats(o.Fee) // The minter's change has paid for any fee bump.
 	case o.Boosted && paid:
 		p.Pending -= Sats(o.Gross)
 		p.Fronted += Sats(o.Gross)
@@ -238,8 +227,7 @@ func (x *Execution) settleTier(o core.Outflow, b batches.Batch, paid bool, cost 
 	}
 }
 
-// CheckTiers: the book of P, and that custody's coins are what is owed (spec:
-// outflows §6.2 I2, I3).
+// CheckTiers verifies P's accounts, and that the coins in custody equal what is owed (spec: outflows §6.2 I2, I3).
 func (s *State) CheckTiers() error {
 	if _, ok := s.Custody.Vault(core.Bitcoin, address.RolePool); !ok {
 		return nil
@@ -247,7 +235,7 @@ func (s *State) CheckTiers() error {
 	var all, ofP, spent uint64
 	for _, k := range s.Coins.All() {
 		if k.State == custody.CoinSpent {
-			spent += k.Sats // in what its transaction left us, and not owed to anybody yet
+			spent += k.Sats // Its value is in the outputs of its transaction, but is not credited yet.
 			continue
 		}
 		all += k.Sats
@@ -272,8 +260,8 @@ func (s *State) CheckTiers() error {
 	return nil
 }
 
-// mayTopUp: the minter advances coins to the pool vault out of what is neither
-// promised nor claimed, and not before operators' own float is there.
+// mayTopUp checks that the minter can advance an amount to the pool vault. The amount must exceed
+// BoostLimit and be covered by the pool's cash, and the operators' float must have arrived.
 func (s *State) mayTopUp(amount fixed.Int) core.Code {
 	p, ok := s.Pools.Get(custody.BtcAsset)
 	n, small := amount.Uint64()
@@ -286,8 +274,8 @@ func (s *State) mayTopUp(amount fixed.Int) core.Code {
 	return core.OK
 }
 
-// topUp is a recoup in advance: what P fronts next is paid back already (Over),
-// so clients' coins move between our own vaults and nobody is owed more.
+// topUp queues a recoup in advance and records it in Over, against P's next payouts. Coins move
+// only between the cluster's vaults, so no liability changes.
 func (x *Execution) topUp(amount fixed.Int) {
 	s := x.State
 	pool, _ := s.Custody.Vault(core.Bitcoin, address.RolePool)
@@ -297,12 +285,12 @@ func (x *Execution) topUp(amount fixed.Int) {
 	x.Emit(core.Event{Name: "top-up", Asset: custody.BtcAsset, Amount: amount.String(), Outflow: o.ID})
 }
 
-// boostedNow are those of a round's payouts that the buckets let through, oldest
-// first, none of them before a standard one that waits for a bucket.
+// boostedNow returns the pending payouts that the outflow caps allow, oldest first. A standard
+// payout that waits for a bucket keeps its place ahead of younger ones.
 func (x *Execution) boostedNow(pending []core.Outflow) []core.Outflow {
 	t := capTurn{}
 	first := x.waitsForCap(custody.BtcAsset)
-	v := x.State.Host.View() // draws are tried on it
+	v := x.State.Host.View() // Draws are simulated on this copy.
 	payable := func(o core.Outflow) bool {
 		fee, _, code := v.Quote(o.Asset, o.To, o.Gross)
 		return code == core.OK && !o.MaxFee.Less(fee)

@@ -79,8 +79,8 @@ func (s *State) evacuatesBitcoin(b batches.Batch) bool {
 	return s.Custody.Retired(b.Key) && (b.Newest().Cancels() || s.isBitcoinMove(b)) && !slices.ContainsFunc(b.Newest().Bitcoin.Outputs, elsewhere)
 }
 
-// redirect replaces the newest transaction of a batch with one that pays the newest vault. A payment
-// whose coins cannot pay for a cancel goes on as it is, and its change is moved later.
+// redirect replaces the newest transaction of a batch with one that pays the newest vault. A
+// payment whose coins cannot pay for a cancel continues unchanged, and its change is moved later.
 func (x *Execution) redirect(b batches.Batch) {
 	s := x.State
 	if s.isBitcoinMove(b) {
@@ -94,8 +94,8 @@ func (x *Execution) redirect(b batches.Batch) {
 	}
 }
 
-// releaseHeld lets the further inputs of a batch on HOLD move without waiting for the vote. What
-// becomes of a client's payout is still for the members to decide. A batch that is held for a fork
+// releaseHeld lets the further inputs of a batch on hold move without waiting for the vote. What
+// becomes of a user's payout is still for the members to decide. A batch that is held for a fork
 // keeps its coins, because its transaction has spent them on one of the branches.
 func (x *Execution) releaseHeld(b batches.Batch) {
 	s := x.State
@@ -147,7 +147,7 @@ func (x *Execution) moveCoins(rate uint64) {
 		return
 	}
 	// A transaction that may still confirm would consume the anchor of another batch, or hold up a
-	// move in the mempool. Only that of a batch on HOLD is not waited for.
+	// move in the mempool. Only that of a batch on hold is not waited for.
 	open, held := s.inputsOf(s.Live.Keys()), s.inputsOf(s.OnHold.Keys())
 	for _, coins := range groups {
 		coins = slices.DeleteFunc(coins, func(k custody.Coin) bool { return open[k.Outpoint] })

@@ -7,11 +7,11 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
-// A Bitcoin deposit to a retired address stays out of the books until it has reached the newest
-// vault. Otherwise whoever holds the old key could deposit, be credited, and take the coin back.
+// A Bitcoin deposit to a retired address is not credited until it has reached the newest vault.
+// Otherwise a holder of the old key could deposit, be credited, and take the coin back.
 //
-// Each such deposit is the only input of its move, so that its theft affects no other coin. It also
-// pays the fee of that move, because anybody could otherwise drain the treasury with small deposits.
+// Each such deposit is the only input of its move, so that its theft affects no other coin. It also pays
+// the fee of that move, because anybody could otherwise drain the treasury with small deposits.
 
 // maxDepositMoves bounds the unconfirmed moves of deposits that are larger than one that waits. Each
 // needs one signature, so together they cost less than one full move of coins.
@@ -70,7 +70,7 @@ func (s *State) depositCoin(in core.Inflow) custody.Coin {
 	return s.Custody.NewCoin(in.ID, in.Address, Sats(in.Amount), in.Height)
 }
 
-// inputCoin returns a coin in the books, or a deposit that is being moved as a coin frozen by its move.
+// inputCoin returns a recorded coin, or a deposit that is being moved as a coin frozen by its move.
 func (s *State) inputCoin(outpoint string) (custody.Coin, bool) {
 	if k, ok := s.Coins.Get(outpoint); ok {
 		return k, true
@@ -100,7 +100,7 @@ func (x *Execution) creditMoved(b batches.Batch, tx batches.BitcoinTx, f FinalFa
 }
 
 // LoseDeposit records that somebody else has spent an uncredited deposit, and closes its move if it
-// has one. The books never had the coin, so nothing halts.
+// has one. The ledger never counted the coin, so nothing halts.
 func (x *Execution) LoseDeposit(id string) {
 	s := x.State
 	in := s.Inflows.At(id)

@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// Bitcoin's cadence, in blocks without a spend of the anchor.
+	// The number of Bitcoin blocks without a spend of the anchor before the first and each later fee bump.
 	FirstBumpBlocks = 6
 	NextBumpBlocks  = 3
 	minRelayKvB     = 1_000 // sat/kvB that a replacement pays for its own size
@@ -25,8 +25,8 @@ func (bitcoinPlanner) again(x *Execution, b batches.Batch, over bool) {
 	x.retryOrReplace(b, over, x.State.bumpDue(b) || !x.State.Holds(b))
 }
 
-// bumpDue: Bitcoin's cadence has passed without a spend of the anchor. A batch
-// of 64 transactions only retries.
+// bumpDue reports whether enough blocks have passed without a spend of the anchor for a fee bump. A
+// batch that has reached its limit of transactions is only retried.
 func (s *State) bumpDue(b batches.Batch) bool {
 	if b.Full(false) {
 		return false
@@ -38,10 +38,8 @@ func (s *State) bumpDue(b batches.Batch) bool {
 	return s.Tips.At(b.Chain).Height >= b.Tip+wait
 }
 
-// Holds reports whether a batch holds everything that its newest transaction
-// spends. It does not when a further input was undone with its block, was spent,
-// or serves another batch by now: then nobody signs, and another transaction is
-// planned at once.
+// Holds reports whether every input of a batch's newest transaction is still available to it. An input is not if it was
+// reversed, spent or taken by another batch. Members then do not sign, and a replacement is planned at once.
 func (s *State) Holds(b batches.Batch) bool {
 	tx := b.Newest().Bitcoin
 	return tx == nil || !slices.ContainsFunc(tx.Inputs, func(in batches.BitcoinIn) bool {
@@ -55,10 +53,9 @@ func (bitcoinPlanner) replace(x *Execution, b batches.Batch, next *batches.Attem
 	return short, code
 }
 
-// replaceBitcoin makes the next transaction of a batch: the same anchor first,
-// every output of the batch as it was, the rest to the vault (spec: outflows
-// B1, B3, B7). The fee is what BIP-125 as both backends have it demands against
-// every attempt ever planned, whichever of them is in a mempool (§3.2).
+// replaceBitcoin builds the next transaction of a batch. It has the same anchor as its first input, keeps the
+// payments unless it is a cancel or a move, and returns the rest to the vault (spec: outflows B1, B3, B7). Its fee
+// satisfies BIP-125, as both backends apply it, against every earlier attempt that may be in a mempool (§3.2).
 func (x *Execution) replaceBitcoin(b batches.Batch, kind batches.AttemptKind) (*batches.BitcoinTx, core.Code) {
 	s := x.State
 	c, _ := s.Chain(core.Bitcoin)
@@ -74,14 +71,14 @@ func (x *Execution) replaceBitcoin(b batches.Batch, kind batches.AttemptKind) (*
 	var rateMax, feeMax uint64
 	for _, a := range b.Attempts {
 		if s.Dead(*a.Bitcoin) {
-			continue // no mempool holds it, and none has to be outbid
+			continue // It is in no mempool, so it need not be outbid.
 		}
 		rateMax, feeMax = max(rateMax, a.FeeRate()), max(feeMax, a.Bitcoin.Fee)
 	}
 	rate := max(today.Rate, min((rateMax*5+3)/4, c.MaxRate), rateMax+minRelayKvB)
-	least := feeMax + s.descendantFees(b.ID) // what is built upon an attempt goes with it
+	least := feeMax + s.descendantFees(b.ID) // Descendants are evicted too.
 	if kind == batches.AttemptReprice && today.Rate < rateMax {
-		rate, least = today.Rate, 0 // whichever of the two lands: it is one payment
+		rate, least = today.Rate, 0 // Only one of the two transactions can confirm.
 	}
 	if rate > c.MaxRate && retired && (!s.Evacuates(b) || !s.Holds(b)) {
 		rate, least = c.MaxRate, 0 // It cannot outbid the earlier attempts, but they may never be signed.
@@ -90,7 +87,7 @@ func (x *Execution) replaceBitcoin(b batches.Batch, kind batches.AttemptKind) (*
 		return nil, core.FeeTooHigh
 	}
 
-	// Whatever the batch still holds of the newest inputs, then further coins.
+	// Use the newest inputs that the batch still holds, and add further coins if needed.
 	tx := batches.BitcoinTx{LockTime: s.Tips.At(core.Bitcoin).Height, Rate: rate}
 	var sum uint64
 	add := func(k custody.Coin) {
@@ -103,7 +100,7 @@ func (x *Execution) replaceBitcoin(b batches.Batch, kind batches.AttemptKind) (*
 		}
 	}
 	if len(tx.Inputs) == 0 || tx.Inputs[0].Outpoint != b.Anchor {
-		return nil, core.Halted // the anchor is not ours to spend: facts will say why
+		return nil, core.Halted // The anchor is no longer spendable. An attestation will give the cause.
 	}
 	var spare []custody.Coin
 	if s.movesDeposit(b) {
@@ -140,9 +137,8 @@ func (x *Execution) replaceBitcoin(b batches.Batch, kind batches.AttemptKind) (*
 	return &tx, core.OK
 }
 
-// Dead: an input of a transaction is spent at finality by another, so it never
-// confirms and no node holds it. A deposit that was undone may come back, and with
-// it what spends it.
+// Dead reports whether a transaction can never confirm, because a final transaction has spent one of its inputs. A
+// reversed deposit does not count, since it may confirm again together with the transaction that spends it.
 func (s *State) Dead(tx batches.BitcoinTx) bool {
 	return slices.ContainsFunc(tx.Inputs, func(in batches.BitcoinIn) bool {
 		k, held := s.inputCoin(in.Outpoint)
@@ -150,7 +146,7 @@ func (s *State) Dead(tx batches.BitcoinTx) bool {
 	})
 }
 
-// outputs fills in what a replacement pays. NoLiquidity: the inputs do not reach.
+// outputs sets the outputs and fee of a replacement. It returns NoLiquidity if the inputs are insufficient.
 func (s *State) outputs(tx *batches.BitcoinTx, b batches.Batch, kind batches.AttemptKind, vault string, sum, rate, least uint64) core.Code {
 	fee := func() uint64 {
 		vsize := tx.VSize()
@@ -173,8 +169,8 @@ func (s *State) outputs(tx *batches.BitcoinTx, b batches.Batch, kind batches.Att
 		return core.OK
 	}
 	if kind == batches.AttemptCancel {
-		// Each outflow gets an heir of its own: one that is refunded frees its part,
-		// one that is paid again descends from it, and none waits for another (§3.4).
+		// Each outflow gets its own heir, so that none waits for another. A refund frees the heir,
+		// and a new payment spends it (§3.4).
 		tx.Outputs = nil
 		for _, id := range b.Outflows {
 			tx.Outputs = append(tx.Outputs, batches.BitcoinOut{Address: vault, Heir: id})
@@ -209,19 +205,18 @@ func (s *State) outputs(tx *batches.BitcoinTx, b batches.Batch, kind batches.Att
 	}
 	tx.Outputs = alone
 	if sum-paid-fee() > maxNoChange {
-		return core.NoLiquidity // too much to leave to the miners: another coin makes it change
+		return core.NoLiquidity // The excess is too large for a fee. Another coin will turn it into change.
 	}
 	tx.Fee = sum - paid
 	return core.OK
 }
 
-// ReuseCoins is the twelve-hour clean-up done soundly (spec: outflows §3.7): what
-// a batch has held for so long without being its anchor may serve others, whose
-// transactions then conflict with it; the anchor never moves, so nothing is paid
-// twice.
+// ReuseCoins lets other batches use the coins that a batch has reserved for twelve hours, except
+// its anchor (spec: outflows §3.7). Their transactions then conflict with the batch's. The anchor
+// is never released, so nothing is paid twice.
 func (x *Execution) ReuseCoins() {
 	if x.State.Custody.HaltOf(custody.BtcAsset) != "" {
-		return // it would plan a bump for each
+		return // Otherwise it would plan a fee bump for each batch.
 	}
 	for _, p := range x.State.Coins.Keys() {
 		k := x.State.Coins.At(p)
@@ -230,7 +225,7 @@ func (x *Execution) ReuseCoins() {
 		}
 		b := x.State.Batches.At(k.Batch)
 		if b.Done || b.Spent != nil {
-			continue // on HOLD, or about to be settled
+			continue // The batch is on hold or about to be settled.
 		}
 		if p == b.Anchor {
 			k.Frozen = x.State.Millis
@@ -238,8 +233,7 @@ func (x *Execution) ReuseCoins() {
 			k.State, k.Batch, k.Frozen = custody.CoinReusable, 0, 0
 		}
 		x.State.Coins.Put(p, k)
-		// A payment is planned only past its gates; what waits or fails there is
-		// again's to decide (spec: outflows R-12).
+		// A payment is bumped only if its gates pass. Again handles those that wait or fail (spec: outflows R-12).
 		if p == b.Anchor && (b.Newest().Cancels() || x.State.batchGates(b) == gatesOpen) {
 			x.Replace(b, batches.AttemptBump)
 		}

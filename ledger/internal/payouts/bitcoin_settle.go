@@ -8,12 +8,11 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
-// failsWith is always false: no transaction fails in a block, and none expires.
+// failsWith always returns false, because a Bitcoin transaction neither reverts nor expires.
 func (bitcoinPlanner) failsWith(Outcome) bool { return false }
 
-// settle burns the inputs of the transaction that confirmed, credits its
-// change and frees what only the other transactions of the batch would have
-// spent: they are dead, since they all consume the anchor.
+// settle removes the inputs of the confirmed transaction and records its change. It frees the coins that only
+// the batch's other transactions would have spent, which cannot confirm because they share the anchor.
 func (bitcoinPlanner) settle(x *Execution, b batches.Batch, a batches.Attempt, f FinalFact) {
 	s := x.State
 	s.describeMove(b, *a.Bitcoin)
@@ -37,8 +36,8 @@ func (bitcoinPlanner) settle(x *Execution, b batches.Batch, a batches.Attempt, f
 			s.Custody.CoinGone(k, f.Height)
 			continue
 		}
-		// A deposit that was undone and is back, beside the old transaction that spends
-		// it: it counts again later, and its coin never will.
+		// A reversed deposit has confirmed again, together with the old transaction that spends it.
+		// The deposit will be credited again, but its coin is already spent.
 		s.Coins.Put(in.Outpoint, custody.Coin{Outpoint: in.Outpoint, Sats: in.Sats, State: custody.CoinSpent})
 	}
 	for i, out := range a.Bitcoin.Outputs {
@@ -57,7 +56,7 @@ func (bitcoinPlanner) settle(x *Execution, b batches.Batch, a batches.Attempt, f
 	}
 }
 
-// release frees the batch's further inputs. Its anchor is a loss, or a deposit that never was.
+// release frees the batch's other inputs, and books its anchor as a loss or as a reversed deposit.
 func (bitcoinPlanner) release(x *Execution, b batches.Batch, _ core.OutflowAct) {
 	s := x.State
 	for _, p := range s.Coins.Keys() {
@@ -68,7 +67,7 @@ func (bitcoinPlanner) release(x *Execution, b batches.Batch, _ core.OutflowAct) 
 	}
 	k, held := s.Coins.Get(b.Anchor)
 	if !held || k.Batch != b.ID {
-		return // booked when the quorum said so
+		return // It was booked when a quorum attested the spend.
 	}
 	in, deposit := s.Inflows.Get(b.Anchor)
 	if b.Held != batches.HeldUndone || !deposit || in.State == core.InflowUndone {

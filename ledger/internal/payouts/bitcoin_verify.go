@@ -8,8 +8,8 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
-// verifyChange: whatever a Bitcoin transaction pays beyond its outflows goes to
-// the vault, at any of its addresses, and what it leaves to the miners is within bounds.
+// verifyChange checks that all outputs of a Bitcoin transaction other than its outflows go to an
+// address of the vault, and that its fee is within the limit.
 func (s *State) verifyChange(b batches.Batch, spends []string, pays, left []batches.Payment) error {
 	if _, ok := s.Custody.VaultOf(b); !ok {
 		return fmt.Errorf("batch %d has no vault", b.ID)

@@ -6,25 +6,24 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
-// WantedCoin is a coin that a vote lets in. It is counted when a quorum sees it
-// final at a vault's address.
+// WantedCoin is a coin that a vote has admitted. It is booked when a quorum attests that it is final at a vault.
 type WantedCoin struct {
 	Sats   uint64 `cbor:"1,keyasint"`
-	Float  bool   `cbor:"2,keyasint"` // capital of the pool vault; else it is the treasury's
-	Millis uint64 `cbor:"3,keyasint"` // ledger time of the vote's effect
+	Float  bool   `cbor:"2,keyasint"` // it becomes capital of the pool vault; otherwise it goes to the treasury
+	Millis uint64 `cbor:"3,keyasint"` // ledger time when the vote took effect
 }
 
 const (
-	// A coin that a vote lets in is at most so many blocks old, and our own outputs
-	// at vaults are remembered for twice as long, so that none of them is let in again.
+	// WantedBlocks is the maximum age of a coin that a vote admits. The cluster's own outputs at
+	// vaults are remembered for twice as long, so that none of them can be admitted again.
 	WantedBlocks = 1_008
 	vaultBlocks  = 2_016
 
-	wantedMillis = 604_800_000 // until a coin that never came is forgotten
+	wantedMillis = 604_800_000 // until an admitted coin that has not arrived is forgotten
 	maxWanted    = 64
 )
 
-// mayWant: a coin that could be ours already, or was, is never let in.
+// mayWant checks a vote to admit a coin. A coin that the cluster has, had or may yet create is rejected.
 func (s *State) mayWant(k core.ProposalKind, a core.OutflowAct) core.Code {
 	n, ok := a.Amount.Uint64()
 	if _, has := s.Pools.Get(custody.BtcAsset); !ok || !has || n < s.Params.MinCoin || k == core.ProposeBTCFloat && !s.Two.Booked {
@@ -39,8 +38,7 @@ func (s *State) mayWant(k core.ProposalKind, a core.OutflowAct) core.Code {
 	return core.OK
 }
 
-// KnownCoin: the ledger has, had, or may yet get a coin by its own transactions
-// or by a deposit.
+// KnownCoin reports whether the ledger has, had or may yet receive a coin as its own output or as a deposit.
 func (s *State) KnownCoin(coin string) bool {
 	if s.Coins.Has(coin) || s.VaultCoins.Has(coin) || s.Inflows.Has(coin) {
 		return true
@@ -49,15 +47,14 @@ func (s *State) KnownCoin(coin string) bool {
 	return open
 }
 
-// Wants reports whether a coin is let in that the ledger has not counted: by vote, or
-// after a Quench.
+// Wants reports whether a vote or a disaster recovery has admitted a coin that is not booked yet.
 func (s *State) Wants(outpoint string) bool {
 	return s.Wanted.Has(outpoint) || s.Host.ComesBack(outpoint)
 }
 
-// WantedCoin counts a coin at a vault's address that a vote let in: as capital of
-// the pool vault, or as the treasury's. NOT_ALLOWED: it is another amount, at
-// another vault, or too old to be told from our own.
+// WantedCoin counts an attestation of an admitted coin at a vault. At the quorum, it books the coin as
+// capital of the pool vault or gives it to the treasury. It returns NOT_ALLOWED if the amount or vault
+// is wrong, or if the coin is already known or too old to distinguish from the cluster's own outputs.
 func (x *Execution) WantedCoin(m core.MemberID, w custody.Watch, f custody.InflowFact) core.Code {
 	s := x.State
 	n, small := f.Amount.Uint64()
@@ -92,8 +89,7 @@ func (x *Execution) WantedCoin(m core.MemberID, w custody.Watch, f custody.Inflo
 	return core.OK
 }
 
-// ForgetWanted drops coins that never came, and our own outputs that are too old
-// to be taken for others'.
+// ForgetWanted drops admitted coins that never arrived, and records of own outputs that are too old to be admitted.
 func (x *Execution) ForgetWanted() {
 	s := x.State
 	for _, p := range s.Wanted.Keys() {
@@ -108,7 +104,7 @@ func (x *Execution) ForgetWanted() {
 	}
 }
 
-// CheckVotes: what votes want is not there yet.
+// CheckVotes reports whether the admitted coins are valid, within their limit, and not booked yet.
 func (s *State) CheckVotes() bool {
 	for p, w := range s.Wanted.All() {
 		if s.Coins.Has(p) || w.Sats == 0 || w.Float && !s.Two.Booked {

@@ -9,21 +9,20 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// DefaultCapHourBps and DefaultCapDayBps are the shares of custody that may leave
-// in an hour and a day where operators say nothing else.
+// DefaultCapHourBps and DefaultCapDayBps are the default shares of custody that may leave per hour and per day.
 const (
 	DefaultCapHourBps = 500
 	DefaultCapDayBps  = 2_000
 )
 
-// Drawn is what was taken out of a bucket and has not refilled, base units, with
-// the part of one that has, in units of 1/window.
+// Drawn is the part of a token bucket that has not refilled yet. Amount is in base units, and Rest
+// is the fraction of a base unit that has already refilled, in units of 1/window.
 type Drawn struct {
 	Amount fixed.Int `cbor:"1,keyasint"`
 	Rest   uint64    `cbor:"2,keyasint"`
 }
 
-// Buckets are the two of one asset.
+// Buckets holds the hourly and daily token buckets of an asset's outflow cap.
 type Buckets struct {
 	Hour   Drawn  `cbor:"1,keyasint"`
 	Day    Drawn  `cbor:"2,keyasint"`
@@ -33,22 +32,21 @@ type Buckets struct {
 	DayPeak  fixed.Int `cbor:"5,keyasint"`
 }
 
-// Draw is one payout that was planned: the last day's are kept, and those of
-// batches that are open. Signers judge plans by them, and so does an operator's
-// own limit.
+// Draw records a planned payout. Draws are kept for a day, or while their batch is open. Signers
+// check plans and the operator's own limit against them.
 type Draw struct {
 	Outflow uint64         `cbor:"1,keyasint"`
 	Account core.AccountID `cbor:"2,keyasint"`
 	Gross   fixed.Int      `cbor:"3,keyasint"`
-	Hour    Cap            `cbor:"4,keyasint"` // capacities and what was drawn before it
+	Hour    Cap            `cbor:"4,keyasint"` // the bucket before this draw
 	Day     Cap            `cbor:"5,keyasint"`
 }
 
-// Cap is a bucket at one moment, base units.
+// Cap is the state of a bucket at one moment, in base units.
 type Cap struct {
-	Capacity fixed.Int `cbor:"1,keyasint"` // 0: there is none
+	Capacity fixed.Int `cbor:"1,keyasint"` // 0 means no cap
 	Drawn    fixed.Int `cbor:"2,keyasint"`
-	Peak     fixed.Int `cbor:"3,keyasint"` // largest capacity since the draw before; at least Capacity
+	Peak     fixed.Int `cbor:"3,keyasint"` // largest capacity since the previous draw; at least Capacity
 }
 
 // lets reports whether a payout may be planned: level ≥ min(gross, capacity).
@@ -64,8 +62,8 @@ func DrawKey(asset string, millis, outflow uint64) string {
 	return fmt.Sprintf("%s/%016x/%016x", asset, millis, outflow)
 }
 
-// CapDivisor divides every capacity: by 4 while a member of the epoch in force is
-// in quarantine (spec: committee §3.4).
+// CapDivisor returns the divisor of every capacity: 4 while a member of the current epoch is in
+// quarantine, and otherwise 1 (spec: committee §3.4).
 func (s *State) CapDivisor() uint64 {
 	if s.Committee.QuarantineUntil() > 0 {
 		return 4
@@ -73,8 +71,7 @@ func (s *State) CapDivisor() uint64 {
 	return 1
 }
 
-// Capacities are what may leave of an asset in an hour and in a day, base units;
-// 0: there is no cap.
+// Capacities returns how many base units of an asset may leave per hour and per day. Zero means no cap.
 func (s *State) Capacities(asset string) (hour, day fixed.Int) {
 	p, ok := s.Pools.Get(asset)
 	if !ok {
@@ -91,8 +88,7 @@ func (s *State) Capacities(asset string) (hour, day fixed.Int) {
 	return p.FlooredCapacity(p.Param.CapHourBps, floor, p.Param.CapHour, d), day
 }
 
-// refill gives back what has refilled in dt ms. Exact: what is less than a base
-// unit is kept.
+// refill returns d after dt ms of refilling. It carries fractions of a base unit over, so nothing is lost to rounding.
 func (d Drawn) refill(capacity fixed.Int, dt, window uint64) Drawn {
 	if d.Amount.IsZero() || capacity.IsZero() {
 		return Drawn{}
@@ -108,7 +104,7 @@ func (d Drawn) refill(capacity fixed.Int, dt, window uint64) Drawn {
 	return Drawn{Amount: storage.Must(fixed.Sub(d.Amount, back)), Rest: left}
 }
 
-// buckets are those of an asset as of ledger time.
+// buckets returns an asset's buckets, refilled up to ledger time.
 func (s *State) buckets(asset string) Buckets {
 	b := s.Buckets.At(asset)
 	hour, day := s.Capacities(asset)
@@ -119,9 +115,8 @@ func (s *State) buckets(asset string) Buckets {
 	}
 }
 
-// RefillCaps moves every bucket on, at the capacities of now: custody moves, and
-// what refilled at the old ones stays refilled. It forgets draws that nothing
-// asks for any more.
+// RefillCaps refills every bucket at its current capacity and stores the result, so that a later
+// change of custody does not affect past refills. It also deletes draws that are no longer needed.
 func (x *Execution) RefillCaps() {
 	s := x.State
 	for _, asset := range s.Buckets.Keys() {
@@ -138,7 +133,7 @@ func (x *Execution) RefillCaps() {
 	}
 }
 
-// oldDraws are those of an asset that are more than a day old.
+// oldDraws returns the keys of an asset's draws that are more than a day old.
 func (s *State) oldDraws(asset string) (keys []string) {
 	for key := range s.Draws.From(DrawKey(asset, 0, 0)) {
 		if key >= DrawKey(asset, s.Millis-min(core.DayMillis, s.Millis), 0) {
@@ -157,8 +152,8 @@ func (s *State) putBuckets(asset string, b Buckets) {
 	s.Buckets.Put(asset, b)
 }
 
-// idle: buckets hold nothing that is asked for, neither an amount nor the peaks that signers
-// judge the next payout by while one before it is less than a day old. Rules 1 forgot those.
+// idle reports whether an asset's buckets can be deleted: nothing is drawn, and there is no draw within the
+// last day, after which signers would need the peaks. Protocol version 1 ignores the second condition.
 func (s *State) idle(asset string, b Buckets) bool {
 	if !b.Hour.Amount.IsZero() || !b.Day.Amount.IsZero() {
 		return false
@@ -171,7 +166,7 @@ func (s *State) idle(asset string, b Buckets) bool {
 	return true
 }
 
-// Caps are both buckets of an outflow's asset now.
+// Caps returns the current state of an asset's two buckets.
 func (s *State) Caps(asset string) (hour, day Cap) {
 	b := s.buckets(asset)
 	hour.Capacity, day.Capacity = s.Capacities(asset)
@@ -186,9 +181,8 @@ func (s *State) CapsLet(o core.Outflow) bool {
 	return o.Account == "" || hour.lets(o.Gross) && day.lets(o.Gross)
 }
 
-// DrawnBetween sums the gross of payouts of an asset planned from ledger time
-// from to ledger time to, both included, ms; of one account, or of all with
-// account empty. It knows a day.
+// DrawnBetween sums the gross amounts of an asset's payouts that were planned between two ledger times,
+// inclusive, in ms. An empty account selects all accounts. Only the last day's draws are complete.
 func (s *State) DrawnBetween(asset string, from, to uint64, account core.AccountID) (sum fixed.Int) {
 	var c fixed.Calc
 	for key, d := range s.Draws.From(DrawKey(asset, from, 0)) {
@@ -205,7 +199,7 @@ func (s *State) DrawnBetween(asset string, from, to uint64, account core.Account
 	return sum
 }
 
-// Draw books that a payout to a client is planned, and returns it with the time.
+// Draw charges a user's planned payout to the buckets, and returns it with the time of the draw.
 func (s *State) Draw(o core.Outflow) core.Outflow {
 	if o.Account == "" {
 		return o
@@ -233,15 +227,14 @@ func (s *State) Draw(o core.Outflow) core.Outflow {
 	return o
 }
 
-// OverHour: an amount that the hourly capacity would never let through at once
-// is refused before anything moves (spec: outflows R-11).
+// OverHour reports whether an amount exceeds the hourly capacity. Such a request is rejected (spec: outflows R-11).
 func (s *State) OverHour(asset string, gross fixed.Int) bool {
 	hour, _ := s.Capacities(asset)
 	return !hour.IsZero() && hour.Less(gross)
 }
 
-// CheckCaps: buckets are of pools and hold something, and every planned payout of
-// a client has its draw.
+// CheckCaps verifies that stored buckets belong to pools and are not idle, and that every planned
+// payout of a user has its draw.
 func (s *State) CheckCaps() error {
 	for asset, b := range s.Buckets.All() {
 		if !s.Pools.Has(asset) || s.idle(asset, b) || b.Millis > s.Millis || b.Hour.Rest >= core.HourMillis || b.Day.Rest >= core.DayMillis {
@@ -264,8 +257,7 @@ func (s *State) CheckCaps() error {
 	return nil
 }
 
-// CapNumbers are the hourly capacity that refused a request, and what it asked
-// for.
+// CapNumbers returns the hourly capacity and the requested amount, for the details of a rejection.
 func (s *State) CapNumbers(c *address.Command, amount fixed.Int) (limit, found string) {
 	asset := c.Pool
 	switch {

@@ -8,16 +8,16 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// An account takes at most this part of a bucket while others wait.
+// capShare limits an account to a quarter of each bucket while others wait.
 const capShare = 4
 
-// capTurn is one look at the queue, oldest first. What waits for a bucket keeps
-// its place, so nobody younger passes it (but see passes); what waits for a reason of its own
-// holds up nobody; who has had his quarter comes after the others.
+// capTurn applies the outflow caps during one pass over the queue, oldest first. A payout that
+// waits for a bucket keeps its place, so younger ones wait too (but see passes). A payout that
+// waits for another reason blocks none. Accounts that have used their share go last.
 type capTurn struct {
 	blocked map[string]*bucketWait // by asset: the oldest payout that waits for a bucket
-	later   []core.Outflow         // of accounts that have had their quarter, oldest first
-	unsure  []string               // assets of which something waits for members to say what gas it needs
+	later   []core.Outflow         // payouts of accounts that have used their share, oldest first
+	unsure  []string               // assets with a payout that keeps its place while it awaits an estimate or change
 	had     map[string]hadOf
 }
 
@@ -38,10 +38,10 @@ func (t *capTurn) block(asset string, outflow uint64) {
 	}
 }
 
-// hadOf is what one account has had of an asset within the hour and the day.
+// hadOf is how much of an asset one account has drawn within the last hour and day.
 type hadOf struct{ hour, day fixed.Int }
 
-// count reads what accounts have had of an asset, once a turn.
+// count sums each account's draws of an asset, once per turn.
 func (t *capTurn) count(s *State, asset string) {
 	if t.had == nil {
 		t.had = map[string]hadOf{}
@@ -71,8 +71,8 @@ func (t *capTurn) took(asset string, account core.AccountID, gross fixed.Int, la
 	t.had[asset+"/"+account] = h
 }
 
-// share: with this payout its account has had at most a quarter of each bucket
-// within its window, or it is its first one there.
+// share reports whether a payout keeps its account within a quarter of each bucket. An account's
+// first payout in a bucket's window always qualifies.
 func (t *capTurn) share(s *State, o core.Outflow) bool {
 	t.count(s, o.Asset)
 	hour, day := s.Capacities(o.Asset)
@@ -88,8 +88,8 @@ func shareOf(capacity, had, gross fixed.Int) bool {
 	return err == nil && !storage.Must(fixed.DivFloor(capacity, fixed.New(capShare))).Less(need)
 }
 
-// next says what to do with an outflow that is not refused by its gates: plan it,
-// or not now. could reports whether it would be planned if buckets let it.
+// next reports whether an outflow that has passed its gates may be planned now. could reports
+// whether its plan would succeed apart from the caps.
 func (t *capTurn) next(s *State, o core.Outflow, could func() bool) bool {
 	if o.Account == "" {
 		return true
@@ -98,7 +98,7 @@ func (t *capTurn) next(s *State, o core.Outflow, could func() bool) bool {
 		return false
 	}
 	if slices.ContainsFunc(t.later, func(l core.Outflow) bool { return l.Asset == o.Asset && l.Account == o.Account }) {
-		t.later = append(t.later, o) // behind its account's other ones
+		t.later = append(t.later, o) // It stays behind its account's earlier payouts.
 		return false
 	}
 	if !s.CapsLet(o) && t.mayBlock(s, o) {
@@ -122,7 +122,7 @@ func (t *capTurn) mayBlock(s *State, o core.Outflow) bool {
 	return !s.Has(core.CapFloors) || t.share(s, o)
 }
 
-// planned notes a payout that the turn let through and that was planned.
+// planned records that a payout was planned in this turn.
 func (t *capTurn) planned(o core.Outflow) {
 	if o.Account == "" {
 		return
@@ -133,12 +133,12 @@ func (t *capTurn) planned(o core.Outflow) {
 	}
 }
 
-// rest are those who have had their quarter and for whom nobody else waits. From rules version
-// 3 on, if several such accounts wait, the oldest payout goes whenever the bucket is full: they
-// share all that refills, and the bucket itself is left for accounts that come later.
+// rest returns the payouts of accounts that have used their share and for which no other account waits. From
+// protocol version 3 on, if several such accounts wait, the oldest payout is planned whenever the bucket is
+// full. They thus share the refill, and the bucket's content remains for accounts that come later.
 func (t *capTurn) rest(s *State) []core.Outflow {
 	return slices.DeleteFunc(slices.Clone(t.later), func(o core.Outflow) bool {
-		// Payouts that are requested and cancelled in turn could keep an estimate open for ever.
+		// Payouts that are requested and cancelled in turn could keep an estimate open forever.
 		patient := s.Version < 3 || s.Millis-o.Created <= estimatePatienceMillis
 		if t.blocked[o.Asset] != nil || patient && slices.Contains(t.unsure, o.Asset) {
 			return true
@@ -163,8 +163,7 @@ func (s *State) bucketFull(asset string) bool {
 // would reports whether f would plan something, and changes nothing.
 func (x *Execution) would(f func(*Execution) core.Code) bool { return f(x.Host.Trial()) == core.OK }
 
-// waitsForCap is the oldest standard outflow of an asset that waits for nothing
-// but a bucket; 0: none does.
+// waitsForCap returns the ID of an asset's oldest standard payout that waits only for a bucket, or 0.
 func (x *Execution) waitsForCap(asset string) uint64 {
 	var t capTurn
 	for _, id := range x.State.Queue.Keys() {

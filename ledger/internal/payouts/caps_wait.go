@@ -44,7 +44,7 @@ func (t *capTurn) small(s *State, o core.Outflow) bool {
 	return !storage.Must(fixed.DivFloor(s.passingAllowance(o.Asset), fixed.New(2))).Less(taken)
 }
 
-// capWaitSteps is how often within QueueSeconds a payout that waits for a cap is written to say so.
+// capWaitSteps is how often per QueueSeconds the waiting time of a payout is updated while it waits for a cap.
 const capWaitSteps = 8
 
 // waitedForCap records that a queued payout was passed over for a cap. If it is payable on its own

@@ -9,7 +9,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
-// How fee estimates are scheduled from rules version 3 on. Every asset has its own slots for
+// How fee estimates are scheduled from protocol version 3 on. Every asset has its own slots for
 // payouts and its own for sweeps. A request holds a slot only when it is made for the first
 // time, and only briefly. One that fails or gets no answer stays in the table and is repeated in
 // rotation, outside the slots, so that it cannot keep a newer one from being made.
@@ -73,7 +73,7 @@ func (s *State) RenewEstimates() {
 	for _, of := range s.Gas.Keys() {
 		switch a := s.Gas.At(of); {
 		case a.Asset == "" || !s.needsEstimate(of) || a.Gas != 0 && s.Millis-a.Millis > GasGoodMillis:
-			s.Gas.Delete(of) // one without an asset is of earlier rules, and is requested again
+			s.Gas.Delete(of) // A request without an asset is from an earlier version, and is made again.
 		case a.Gas == 0 && a.lapsed(s.Millis):
 			due = append(due, of)
 		}

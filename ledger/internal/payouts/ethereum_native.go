@@ -11,9 +11,8 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// NativeReceived is what a deposit address had received in all at a final height,
-// when its balance there was this. Every member that has applied what is final there
-// says the same.
+// NativeReceived returns the total ether that a deposit address had received by a final height, given its
+// balance at that height. All members that have applied the facts up to that height compute the same result.
 func (s *State) NativeReceived(addr string, height uint64, balance fixed.Int) (fixed.Int, custody.NativeWord) {
 	w := s.Watched.At(core.Ethereum + "/" + addr)
 	native, listed := s.Native(core.Ethereum)
@@ -39,8 +38,8 @@ func (s *State) NativeReceived(addr string, height uint64, balance fixed.Int) (f
 	return total, custody.NativeMore
 }
 
-// WorthSweep: what would lie at an address is worth as many sweeps as the parameters
-// say. Less waits there until more comes: nothing forgets it.
+// WorthSweep reports whether the ether at an address, plus more, is worth SweepMultiple times the
+// cost of a sweep. A smaller amount waits at the address until more arrives.
 func (s *State) WorthSweep(more fixed.Int, from custody.Sender) bool {
 	cost, code := s.gasCost(core.Ethereum, TransferGas)
 	if code != core.OK {
@@ -51,8 +50,8 @@ func (s *State) WorthSweep(more fixed.Int, from custody.Sender) bool {
 	return c.Err() == nil && !have.Less(least)
 }
 
-// nativeFree is the pool's native coin at the hot address that no transaction under
-// way may take: what the books have, less what is not swept yet.
+// nativeFree returns the pool's ether that the hot vault can pay out: the ledger's balance, less
+// what is not swept or moved yet and what open transactions may spend.
 func (s *State) nativeFree(a core.AssetParam) fixed.Int {
 	var c fixed.Calc
 	p, ok := s.Pools.Get(a.ID)
@@ -75,8 +74,8 @@ func (s *State) nativeFree(a core.AssetParam) fixed.Int {
 	return storage.Must(fixed.Sub(have, core.Lesser(have, gone)))
 }
 
-// CheckNative: the wei of every deposit address is accounted for, and a pool's
-// unswept coin is what lies at them.
+// CheckNative verifies that the wei of every deposit address is accounted for, and that the pool's
+// unswept amount equals the sum over those addresses.
 func (s *State) CheckNative() error {
 	unswept := map[string]fixed.Int{}
 	native, _ := s.Native(core.Ethereum)

@@ -18,7 +18,7 @@ import (
 const TransferGas = 21_000
 
 // maxEthereumOpen bounds the transactions of a vault on Ethereum that are not final. Only
-// maxSenderInFlight of them may be unmined, which is what nodes keep for one sender.
+// MaxSenderInFlight of them may be unmined, which is what nodes keep for one sender.
 const maxEthereumOpen = 256
 
 // erc20Transfer is the selector of transfer(address,uint256).
@@ -44,9 +44,9 @@ func (ethereumPlanner) plan(x *Execution, o core.Outflow, a core.AssetParam) cor
 	fee := fixed.Int{}
 	switch o.Kind {
 	case core.OutflowSweep:
-		if a.IsNative() { // out of the coin that it moves
+		if a.IsNative() { // The swept ether pays the fee.
 			fee = storage.Must(fixed.Mul(fixed.New(gas), fixed.New(feeCap)))
-			if s.Version >= 2 { // after the gas that earlier ones left there
+			if s.Version >= 2 { // Gas left over from earlier sweeps is used first.
 				fee = storage.Must(fixed.Sub(fee, core.Lesser(fee, sender.Float)))
 			}
 			if !fee.Less(o.Gross) {
@@ -54,7 +54,7 @@ func (ethereumPlanner) plan(x *Execution, o core.Outflow, a core.AssetParam) cor
 			}
 			break
 		}
-		// What was sent for gas bounds the price; it was exact when it was sent.
+		// The gas that was sent to the address limits the fee cap.
 		funded, _ := sender.Float.Uint64()
 		if feeCap = min(feeCap, funded/gas); feeCap < rate.Rate+1 {
 			return core.FeeTooHigh
@@ -81,7 +81,7 @@ func (ethereumPlanner) plan(x *Execution, o core.Outflow, a core.AssetParam) cor
 		cost, have := storage.Must(fixed.Mul(fixed.New(gas), fixed.New(feeCap))), sender.Float
 		switch {
 		case o.OwnCoin(a):
-			cost, have = o.Gross, s.nativeFree(a) // gross holds the gas
+			cost, have = o.Gross, s.nativeFree(a) // The gross amount includes the gas.
 		case o.Kind == core.OutflowMove:
 			native, _ := s.Native(core.Ethereum)
 			if have = s.vaultBalance(from.Address, native); a.Token == "" {
@@ -134,7 +134,7 @@ func (s *State) chargedGas(a core.AssetParam, limit uint64) uint64 {
 }
 
 // ethereumSlot reports whether a vault on Ethereum may have one more transaction in flight, and
-// returns the most that its open transactions take from its float. From rules version 3 on a
+// returns the most that its open transactions take from its float. From protocol version 3 on a
 // transaction gives up its slot when it is mined, not a quarter of an hour later when it is final.
 func (s *State) ethereumSlot(vault custody.Sender) (committed fixed.Int, free bool) {
 	if s.Version < 3 || vault.Open == 0 {
@@ -190,12 +190,12 @@ func (ethereumPlanner) shortage(s *State, o core.Outflow, a core.AssetParam) Pla
 	}
 	native, _ := s.Native(a.Chain)
 	from, _ := s.Custody.SenderOf(o)
-	need, _ := s.gasCost(a.Chain, max(a.Gas, TransferGas)) // there is a rate, or the plan had said so
+	need, _ := s.gasCost(a.Chain, max(a.Gas, TransferGas)) // Without a fee rate, the plan would have failed earlier.
 	return PlanWait{Code: core.NoLiquidity, Asset: native.ID, Have: s.Senders.At(from.Address).Float, Need: need}
 }
 
-// gasOf is the gas limit to plan an outflow with. False: members are to be asked, and
-// it is the least that any transaction needs.
+// gasOf returns the gas limit for an outflow's plan. If members have yet to estimate it, gasOf
+// returns false and the minimum that any transaction needs.
 func (s *State) gasOf(o core.Outflow, a core.AssetParam) (uint64, bool) {
 	switch {
 	case s.Version < 2 && a.Token != "":
@@ -216,7 +216,7 @@ func transferData(to [20]byte, amount fixed.Int) []byte {
 	return b
 }
 
-// transferred is the amount of a transfer(address,uint256) as transferData makes it.
+// transferred returns the amount in call data that transferData produced.
 func transferred(data []byte) fixed.Int {
 	const size = 4 + 64
 	if len(data) != size {
@@ -231,7 +231,7 @@ func ChainID(c core.ChainParam) (uint64, error) {
 	return id, err
 }
 
-// gasCost is gas at the present fee cap, in wei.
+// gasCost returns the cost of an amount of gas at the current fee cap, in wei.
 func (s *State) gasCost(chain string, gas uint64) (fixed.Int, core.Code) {
 	r, ok := s.FreshRate(chain)
 	if !ok {
@@ -256,8 +256,8 @@ func (ethereumPlanner) quote(s *State, a core.AssetParam, _ string, _ fixed.Int)
 	return fee, suggested, code
 }
 
-// unknownGas, with quoteRoom, lets a payment reach a new account or a contract wallet, where
-// nobody has estimated it.
+// unknownGas is the gas assumed without an estimate. With quoteRoom, it suffices to pay a new
+// account or a contract wallet.
 const unknownGas = 100_000
 
 func (s *State) quoteGas(a core.AssetParam, gas uint64) (fee, suggested fixed.Int, code core.Code) {

@@ -24,8 +24,8 @@ func (s *State) awaited(vault string) bool {
 	return s.Host.SequenceEnd(vault) != 0 && s.Custody.RetiredAt(core.Ethereum, vault)
 }
 
-// holdsUpRecovery reports whether a batch of an awaited vault would stay below the base fee even after
-// a bump. A bump is limited by the fee budget and by the books, but a cancel follows the gas price.
+// holdsUpRecovery reports whether a batch of an awaited vault would stay below the base fee even after a
+// bump. A bump is limited by the fee budget and the recorded balance, but a cancel follows the gas price.
 func (s *State) holdsUpRecovery(b batches.Batch) bool {
 	tx, base := b.Newest().Ethereum, s.Rates.At(core.Ethereum).Rate
 	if !s.awaited(tx.From) || b.Newest().Cancels() || tx.FeeCap >= base {
@@ -64,7 +64,7 @@ func (s *State) retiredTransfer(b batches.Batch) bool {
 }
 
 // abandonedTransfer reports whether a batch is an empty transfer of an abandoned vault. It may lack
-// gas for ever, so nothing waits for it.
+// gas forever, so nothing waits for it.
 func (s *State) abandonedTransfer(b batches.Batch) bool {
 	return s.retiredTransfer(b) && s.Senders.At(b.Newest().Ethereum.From).Abandoned
 }

@@ -12,9 +12,9 @@ import (
 )
 
 // After a key rotation, each retired hot vault moves its tokens and then the ether that paid for
-// their gas. The gas vault funds the sweeps of retired deposit addresses meanwhile, and moves
-// last. There is no script: every tick compares the queued moves with what the books have at each
-// vault, so a failed move, a late arrival and a second rotation all lead to the next move.
+// their gas. The gas vault funds the sweeps of retired deposit addresses meanwhile, and moves last.
+// There is no fixed sequence: every tick compares the queued moves with each vault's recorded
+// balance, so a failed move, a late arrival and a second rotation all lead to the next move.
 
 // moveFeeRoom is how many times its fee cap a move of ether leaves behind. A replacement cannot
 // lower the value, so this is all that it can pay. What is not used is written off.
@@ -57,7 +57,7 @@ func (x *Execution) queueMoves(moves queuedMoves, w custody.Watch) {
 	s := x.State
 	native, listed := s.Native(w.Chain)
 	vault := s.Senders.At(w.Address)
-	// After a foreign spend, a transaction that relies on the books could be impossible to mine.
+	// After a foreign spend, a transaction that relies on the recorded balance could be impossible to mine.
 	ready := !vault.Holding(native.ID).Recount
 	etherReady := ready && vault.GasOpen == 0 && !s.vaultBusy(w.Address) && len(s.undecided(w.Address)) == 0
 	for _, a := range s.Assets {
@@ -71,7 +71,7 @@ func (x *Execution) queueMoves(moves queuedMoves, w custody.Watch) {
 		if o, queued := x.queueMove(moves, w, a, amount); queued && !s.unmovable(o) {
 			etherReady = false
 		} else if queued {
-			s.requestRecount(w.Address, a.ID) // The token is frozen, or the vault has less than the books say.
+			s.requestRecount(w.Address, a.ID) // The token is frozen, or the vault holds less than is recorded.
 		}
 	}
 	if !listed {
@@ -117,7 +117,7 @@ func (s *State) unmovable(o core.Outflow) bool {
 	return asked && ask.Gas == 0 && !ask.awaited(s.Millis)
 }
 
-// undecided returns a vault's batches on HOLD whose own transaction may have been executed.
+// undecided returns a vault's batches on hold whose own transaction may have been executed.
 func (s *State) undecided(vault string) (held []batches.Batch) {
 	for id := range s.OnHold.All() {
 		if b := s.Batches.At(id); b.Chain == core.Ethereum && b.Held != batches.HeldForeign && b.Newest().Ethereum.From == vault {
@@ -250,8 +250,8 @@ func (x *Execution) settleMove(o core.Outflow, f FinalFact) {
 	}
 }
 
-// writeOffFloat takes the last ether of a retired vault out of the books, unless a token there
-// needs it as gas. A thief could otherwise halt payouts with every nonce of that vault.
+// writeOffFloat writes off the last ether of a retired vault, unless a token there needs it as gas.
+// A thief could otherwise halt payouts with every nonce of that vault.
 func (s *State) writeOffFloat(vault string) {
 	if from := s.Senders.At(vault); !from.Float.IsZero() && len(s.tokensAt(vault)) == 0 {
 		from.Float = fixed.Int{}

@@ -8,7 +8,8 @@ import (
 )
 
 const (
-	// Ethereum's: ledger time without a spend, and how far from the first plan.
+	// BumpMillis is the ledger time without a spend after which an Ethereum fee is bumped.
+	// MaxFeeMultiple limits the fee cap relative to the first attempt (see feeCeiling).
 	BumpMillis     = 180_000
 	MaxFeeMultiple = 5
 )
@@ -20,7 +21,7 @@ func (ethereumPlanner) again(x *Execution, b batches.Batch, over bool) {
 	if (due && s.holdsUpRecovery(b) || late && s.pricedOut(b)) && x.Replace(b, batches.AttemptCancel) {
 		return
 	}
-	// A gap in a sequence holds up every later one (spec: outflows §4.2).
+	// An unused nonce blocks every later one (spec: outflows §4.2).
 	if waits := x.retryOrReplace(b, over, due); waits && s.Millis > b.Newest().Deadline+s.Params.AttemptMillis {
 		x.Replace(b, batches.AttemptCancel)
 	}
@@ -31,9 +32,9 @@ func (ethereumPlanner) replace(x *Execution, b batches.Batch, next *batches.Atte
 	return short, code
 }
 
-// replaceEthereum makes the next transaction of a batch: the same sequence, both
-// fees at least a tenth above every attempt before it, which is what nodes ask
-// (spec: outflows §4.1). The pool's float bears it; the value never changes.
+// replaceEthereum builds the next transaction of a batch, with the same nonce. Its tip and fee cap
+// exceed those of every earlier attempt by at least 10%, as nodes require (spec: outflows §4.1).
+// The increase is not charged to the payee, whose amount never changes.
 func (s *State) replaceEthereum(b batches.Batch, kind batches.AttemptKind) (next *batches.EthereumTx, short fixed.Int, code core.Code) {
 	c, _ := s.Chain(core.Ethereum)
 	today, ok := s.FreshRate(core.Ethereum)
@@ -56,8 +57,8 @@ func (s *State) replaceEthereum(b batches.Batch, kind batches.AttemptKind) (next
 		feeCap = today.Tip + 2*today.Rate
 		tip = min(today.Tip, feeCap)
 	} else if feeCap > most {
-		// The market may be above what this payout may cost; a replacement that still
-		// outbids the attempts before it is worth having.
+		// The market price may exceed this payout's limit, but a replacement that outbids the
+		// earlier attempts is still useful.
 		feeCap = most
 		tip = min(tip, feeCap)
 		outbids := feeCap*100 >= capMax*110 && tip*100 >= tipMax*110 && feeCap > capMax && tip > tipMax
@@ -75,8 +76,8 @@ func (s *State) replaceEthereum(b batches.Batch, kind batches.AttemptKind) (next
 		return nil, short, core.FeeTooHigh
 	}
 	if have := s.has(b, tx.From); have.Less(cost) {
-		// For a recovery, ether that is not in the books may pay for a cancel. A cancel never becomes
-		// cheaper, so the first one only outbids the payment, and later ones only follow the gas price.
+		// For a recovery, unrecorded ether may pay for a cancel. A cancel never becomes cheaper, so
+		// the first one only outbids the payment, and later ones only follow the gas price.
 		recovers := evacuates && (s.awaited(tx.From) || s.Senders.At(tx.From).Abandoned)
 		if !recovers || b.Newest().Cancels() && capMax >= today.Tip+today.Rate {
 			return nil, storage.Must(fixed.Sub(cost, have)), core.NoLiquidity
@@ -89,8 +90,8 @@ func (s *State) replaceEthereum(b batches.Batch, kind batches.AttemptKind) (next
 	return &tx, short, core.OK
 }
 
-// has is what a sender may put into a transaction of a batch, wei: its float, and
-// where the batch moves the pool's own coin that too.
+// has returns the wei that a sender may spend on a batch's transaction: its float, plus the pool's
+// ether if the batch moves that.
 func (s *State) has(b batches.Batch, from string) fixed.Int {
 	o, sender := s.Outflows.At(b.Outflows[0]), s.Senders.At(from)
 	a, _ := s.Asset(o.Asset)
@@ -106,8 +107,8 @@ func (s *State) has(b batches.Batch, from string) fixed.Int {
 	return sender.Float
 }
 
-// moreGas sends a sweep's address what a dearer sweep costs: its gas was exact
-// when it was planned. One transfer at a time; the sweep waits for it.
+// moreGas sends a sweep's address the gas that a fee bump needs, since it was funded exactly for
+// the first attempt. Only one such transfer is open at a time, and the sweep waits for it.
 func (x *Execution) moreGas(b batches.Batch, wei fixed.Int) {
 	o := x.State.Outflows.At(b.Outflows[0])
 	if o.Kind != core.OutflowSweep || o.After != 0 && x.State.Outflows.At(o.After).State != core.Paid || x.State.unfunded(core.Ethereum, o.From) {

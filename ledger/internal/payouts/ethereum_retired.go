@@ -11,9 +11,9 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
-// Someone else may sign with a retired key. A nonce that they use does not show what they took,
-// so the ledger skips it, halts payouts if the books had anything at that address, and leaves it
-// to the solvency checks to measure the loss. The remaining funds keep moving.
+// Someone else may sign with a retired key. A nonce that they use does not show what they took, so
+// the ledger skips it, halts payouts if it records any funds at that address, and leaves it to the
+// solvency checks to measure the loss. The remaining funds keep moving.
 //
 // Ether that was credited before the rotation is the exception: if it is taken from its deposit
 // address, its sweep waits until the operators have sent the missing amount there.
@@ -116,8 +116,8 @@ func (x *Execution) dropQueuedFunding() {
 	}
 }
 
-// loseUncredited takes it that a foreign transaction has spent the gas and the uncredited ether
-// of a retired deposit address. Whatever is still there then shows as a new deposit.
+// loseUncredited assumes that a foreign transaction has spent the gas and the uncredited ether of a
+// retired deposit address. Any ether that is still there then appears as a new deposit.
 func (x *Execution) loseUncredited(at string) {
 	s := x.State
 	for _, id := range s.Queued(core.Ethereum) {

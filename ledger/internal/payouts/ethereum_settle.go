@@ -10,8 +10,7 @@ import (
 
 func (ethereumPlanner) failsWith(outcome Outcome) bool { return outcome == OutcomeReverted }
 
-// settle books what the final transaction took at its sender: gas from its
-// float, and of the native coin what it moved.
+// settle debits the sender of the final transaction with its gas and with the ether that it transferred.
 func (ethereumPlanner) settle(x *Execution, b batches.Batch, a batches.Attempt, f FinalFact) {
 	s := x.State
 	value := fixed.Int{}
@@ -37,7 +36,7 @@ func (p ethereumPlanner) release(x *Execution, b batches.Batch, act core.Outflow
 	}
 }
 
-// heightOf is a final fact's height. What a vote says has none: it is of the past.
+// heightOf returns the height of a final fact. A fact from a vote has none, so the attested height is used.
 func (s *State) heightOf(f FinalFact) uint64 {
 	if f.Height == 0 {
 		return s.Tips.At(core.Ethereum).Height
@@ -45,9 +44,8 @@ func (s *State) heightOf(f FinalFact) uint64 {
 	return f.Height
 }
 
-// gasArrived books gas for a sweep on its sender as soon as it is mined, and
-// takes it back when that block leaves the chain: a sweep that then lacks gas
-// waits in the mempool, which costs time and no money.
+// gasArrived credits a gas transfer to its deposit address as soon as it is mined, and reverses that if
+// its block is reorganized. A sweep that then lacks gas waits in the mempool, which costs only time.
 func (x *Execution) gasArrived(o core.Outflow, arrived bool) {
 	if a, _ := x.State.Asset(o.Asset); o.Kind != core.OutflowGas || a.Numbered() || x.State.fromVault(o.To) {
 		return
@@ -61,10 +59,10 @@ func (x *Execution) gasArrived(o core.Outflow, arrived bool) {
 	x.State.Senders.Put(o.To, to)
 }
 
-// gasFinal notes that gas has arrived for good.
+// gasFinal records that a gas transfer is final.
 func (x *Execution) gasFinal(o core.Outflow, height uint64) {
 	to := x.State.Senders.At(o.To)
-	if x.State.fromVault(o.To) { // A vault's float is in the books, which change only with final facts.
+	if x.State.fromVault(o.To) { // A vault's float counts as custody, which changes only with final facts.
 		to = to.Receive(o.Net)
 	}
 	to.GasOpen--
@@ -82,20 +80,19 @@ func (s *State) etherArriving(vault string) (wei fixed.Int) {
 	return wei
 }
 
-// nativeSpent books what a final transaction took of the native coin at its sender:
-// fee, and value if it paid.
+// nativeSpent debits a sender with the ether that a final transaction used: its fee, and its value if it succeeded.
 func (x *Execution) nativeSpent(o core.Outflow, from custody.Sender, value, fee fixed.Int, height uint64) custody.Sender {
 	s := x.State
 	used := storage.Must(fixed.Add(value, fee))
 	a, _ := s.Asset(o.Asset)
 	if s.fromVault(from.Address) {
 		if o.OwnCoin(a) {
-			return from // out of the pool's coin: its book bears the gas (see settle)
+			return from // The pool's ether pays the gas, which Execution.settle books.
 		}
 		if s.Custody.RetiredAt(core.Ethereum, from.Address) {
 			native, _ := s.Native(core.Ethereum)
 			have := plus(s.vaultBalance(from.Address, native), s.etherArriving(from.Address))
-			used = used.Min(have) // Ether that is not in the books has paid the rest.
+			used = used.Min(have) // Unrecorded ether has paid the rest.
 		}
 		return from.Spend(used)
 	}
@@ -106,8 +103,8 @@ func (x *Execution) nativeSpent(o core.Outflow, from custody.Sender, value, fee 
 	if !value.IsZero() && !from.Uncredited.IsZero() {
 		from = s.admitUncredited(o.Asset, from)
 	}
-	// Of what the pool loses here the value arrives at the hot address, and the rest
-	// the float there makes good. Beyond the pool's coin it is gas that was sent.
+	// The pool's unswept ether is used first: the value reaches the hot vault, whose float reimburses
+	// the fee. Any amount beyond the pool's ether comes from gas that was sent to the address.
 	took := core.Lesser(used, from.Unswept)
 	from.Unswept = storage.Must(fixed.Sub(from.Unswept, took))
 	from = from.Spend(storage.Must(fixed.Sub(used, took)))
@@ -115,8 +112,8 @@ func (x *Execution) nativeSpent(o core.Outflow, from custody.Sender, value, fee 
 	p.Unswept = storage.Must(fixed.Sub(p.Unswept, took))
 	s.Pools.Put(o.Asset, p)
 	float := s.Senders.At(o.To).Spend(storage.Must(fixed.Sub(took, value)))
-	// Gas that was paid for and not needed is too little for a sweep of its own, and while
-	// it is the pool's, whoever supplied all of a pool cannot withdraw it. The float buys it.
+	// Unused gas is too little for a sweep of its own. While it belongs to the pool, a sole
+	// supplier could not withdraw everything, so the float buys it.
 	if left := from.Unswept; s.Version >= 2 && !value.IsZero() && (!float.Float.Less(left) || s.Custody.RetiredAt(core.Ethereum, from.Address)) {
 		p = s.Pools.At(o.Asset)
 		p.Unswept = storage.Must(fixed.Sub(p.Unswept, left))

@@ -52,8 +52,8 @@ func (s *State) feeCeiling(b batches.Batch, kind batches.AttemptKind, market uin
 	return ceiling
 }
 
-// mayBump reports whether a batch may pay a higher fee cap, at which it costs so much. A sweep needs a gas
-// transfer at the market price for that, which is wasted if the sweep still cannot be mined.
+// mayBump reports whether a batch may pay a higher fee cap, at the given total cost. A sweep needs
+// a gas transfer at the market price for that, which is wasted if the sweep still cannot be mined.
 func (s *State) mayBump(b batches.Batch, feeCap uint64, cost fixed.Int) bool {
 	switch {
 	case !s.floatPaysRise(b):
@@ -129,9 +129,8 @@ func (s *State) afterFloat(b batches.Batch, o core.Outflow, outcome Outcome, cos
 	return minus(cost, part)
 }
 
-// Refundable reports whether a queued payout may be given back on request or after its time. One that was
-// planned before is proven unpaid. On Ethereum a spike may have put it there, with a Max fee that will
-// never be enough again.
+// Refundable reports whether a queued payout may be refunded on request or on expiry. One that was planned before
+// is proven unpaid. On Ethereum a gas spike may have requeued it, with a Max fee that will never be enough again.
 func (s *State) Refundable(o core.Outflow) bool {
 	a, _ := s.Asset(o.Asset)
 	return o.Binding == 0 || s.Has(core.MarketFees) && a.Chain == core.Ethereum && *s.OutflowsHalt == ""

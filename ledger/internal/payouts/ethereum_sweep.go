@@ -37,7 +37,7 @@ func (ethereumPlanner) settleSweep(x *Execution, o core.Outflow, f FinalFact, _ 
 	x.Host.Swept(o, paid, kept)
 }
 
-// planNativeSweep plans the way into the hot address for coin that is credited.
+// planNativeSweep queues the sweep of a deposit address's ether to the hot vault.
 func (x *Execution) planNativeSweep(key string, ids []string) core.Code {
 	s := x.State
 	first := s.Inflows.At(ids[0])
@@ -47,9 +47,9 @@ func (x *Execution) planNativeSweep(key string, ids []string) core.Code {
 	case s.Custody.HaltOf(first.Asset) != "" && !s.Custody.RetiredAt(core.Ethereum, first.Address) || !ok:
 		return core.Halted
 	case from.Open > 0 || from.GasOpen > 0:
-		return core.OutflowCap // one sweep of an address at a time
+		return core.OutflowCap // An address has one sweep at a time.
 	case !s.WorthSweep(fixed.Int{}, from) && (s.Version < 3 || !s.sweepPrepaid(from)):
-		return core.BelowMin // gas became dearer
+		return core.BelowMin // The gas price has risen.
 	}
 	gross := from.Unswept
 	if !from.Uncredited.IsZero() {
@@ -65,7 +65,7 @@ func (x *Execution) planNativeSweep(key string, ids []string) core.Code {
 	return core.OK
 }
 
-// sendGas has the gas address send a deposit address what a sweep costs. With a gas limit of 0
+// sendGas queues a transfer of gas to an address, and returns its outflow ID. If limit is 0,
 // members estimate the transfer first.
 func (x *Execution) sendGas(to string, wei fixed.Int, limit uint64) uint64 {
 	s := x.State
@@ -88,7 +88,7 @@ func (ethereumPlanner) planLegacySweep(x *Execution, a core.AssetParam, key stri
 		return core.Halted
 	}
 	if sender.Open > 0 {
-		return core.OutflowCap // one sweep of an address at a time
+		return core.OutflowCap // An address has one sweep at a time.
 	}
 	gas, known := a.Gas, true
 	if s.Version >= 2 {
@@ -102,7 +102,7 @@ func (ethereumPlanner) planLegacySweep(x *Execution, a core.AssetParam, key stri
 	if least, code := s.worthCarrying(a, gas); code != core.OK {
 		return code
 	} else if total.Less(least) {
-		return core.BelowMin // waits at its address until more arrives
+		return core.BelowMin // The deposits wait until more arrives.
 	}
 	hot, ok := s.Custody.Vault(core.Ethereum, "hot")
 	if !ok {
@@ -134,7 +134,7 @@ func (ethereumPlanner) legacySweepLeast(s *State, a core.AssetParam, _ string, g
 	return s.worthCarrying(a, gas)
 }
 
-// worthCarrying is the least of a token that is swept.
+// worthCarrying returns the smallest amount of a token that is swept.
 func (s *State) worthCarrying(a core.AssetParam, gas uint64) (fixed.Int, core.Code) {
 	cost, code := s.gasCost(core.Ethereum, gas)
 	if code != core.OK {

@@ -6,68 +6,66 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
-// SpentFact says that the anchor of a batch is spent in the best chain by the
-// payload of an attempt, or by something the ledger never planned (Foreign). It
-// names the transaction, not the attempt: retries of one share their bytes, and
-// members whose replicas differ by a retry must still say the same.
+// SpentFact attests that the anchor of a batch is spent in the best chain, either by one of its transactions
+// or by one that the ledger never planned (Foreign). It names the transaction instead of the attempt, because
+// retries share their bytes and members whose replicas differ by a retry must attest the same fact.
 type SpentFact struct {
 	Batch   uint64 `cbor:"1,keyasint"`
-	Body    uint64 `cbor:"2,keyasint"` // which of the batch's transactions
+	Body    uint64 `cbor:"2,keyasint"` // index of the transaction in the batch
 	Foreign bool   `cbor:"3,keyasint"`
 	Height  uint64 `cbor:"4,keyasint"`
 	Block   string `cbor:"5,keyasint"`
 }
 
-// UnminedFact says that a block left the best chain.
+// UnminedFact attests that the block that spent a batch's anchor has left the best chain.
 type UnminedFact struct {
 	Batch uint64 `cbor:"1,keyasint"`
 	Block string `cbor:"2,keyasint"`
 }
 
-// Outcome of an anchor's final spend.
+// Outcome is the result of the final transaction that spent an anchor.
 type Outcome uint8
 
 const (
 	OutcomePaid     Outcome = 1 // the outflows of the batch are paid
-	OutcomeSelf     Outcome = 2 // our own cancel
-	OutcomeReverted Outcome = 3 // executed and failed: sequence and gas are gone
-	OutcomeUnclear  Outcome = 4 // success without the expected effect: HOLD
+	OutcomeSelf     Outcome = 2 // the cluster's own cancel confirmed
+	OutcomeReverted Outcome = 3 // the transaction failed, but consumed its nonce and gas
+	OutcomeUnclear  Outcome = 4 // it succeeded without the expected effect, so the batch is put on hold
 )
 
-// FinalFact says how the anchor of a batch was finally spent.
+// FinalFact attests how the anchor of a batch was spent in a final block.
 type FinalFact struct {
 	Batch   uint64    `cbor:"1,keyasint"`
-	Body    uint64    `cbor:"2,keyasint"` // which of the batch's transactions
+	Body    uint64    `cbor:"2,keyasint"` // index of the transaction in the batch
 	Outcome Outcome   `cbor:"3,keyasint"`
 	TxID    string    `cbor:"4,keyasint"`
-	Fee     fixed.Int `cbor:"5,keyasint"` // what the chain took, base units of its native asset
+	Fee     fixed.Int `cbor:"5,keyasint"` // the network fee, in base units of the chain's native asset
 	Height  uint64    `cbor:"6,keyasint"`
 	Block   string    `cbor:"7,keyasint"`
 
-	Kept *fixed.Int `cbor:"8,keyasint,omitempty"` // of a sweep or move: what the token took of it for itself (rules 2)
+	Kept *fixed.Int `cbor:"8,keyasint,omitempty"` // the token's own fee on a sweep or move; from version 2 on
 }
 
-// FeeAbsurd says that a member's own estimate is more than threefold away from
-// what a transaction pays.
+// FeeAbsurd attests that a transaction's fee rate differs more than threefold from a member's own estimate.
 type FeeAbsurd struct {
 	Batch uint64 `cbor:"1,keyasint"`
-	Body  uint64 `cbor:"2,keyasint"` // which of the batch's transactions
+	Body  uint64 `cbor:"2,keyasint"` // index of the transaction in the batch
 }
 
-// BatchOf returns an open batch that facts may speak about.
+// BatchOf returns an open payment batch and the attempt with the given transaction.
 func (s *State) BatchOf(id, body uint64) (batches.Batch, batches.Attempt, bool) {
 	b, ok := s.Batches.Get(id)
 	if !ok || b.Kind != batches.BatchPay || b.Done {
 		return batches.Batch{}, batches.Attempt{}, false
 	}
-	if core.Numbered(b.Chain) { // whichever of its transactions it was
+	if core.Numbered(b.Chain) { // It does not matter which of its transactions is meant.
 		return b, b.Newest(), true
 	}
 	a, ok := b.Body(body)
 	return b, a, ok
 }
 
-// Spent: the anchor of a batch is spent in the best chain.
+// Spent counts an attestation that the anchor of a batch is spent in the best chain.
 func (x *Execution) Spent(m core.MemberID, f SpentFact) core.Code {
 	s := x.State
 	if len(f.Block) > core.MaxTextInFacts {
@@ -75,7 +73,7 @@ func (x *Execution) Spent(m core.MemberID, f SpentFact) core.Code {
 	}
 	b, a, ok := s.BatchOf(f.Batch, f.Body)
 	if !ok && !(f.Foreign && s.Live.Has(f.Batch)) || b.Spent != nil && !f.Foreign {
-		return core.OK // already settled, or known: after a fork, unmined comes first
+		return core.OK // The batch is settled or known to be spent. After a fork, Unmined must come first.
 	}
 	if !x.committee().CountFact(m, core.KindSpent, f, s.Committee.Epoch().Q()) {
 		return core.OK
@@ -95,7 +93,7 @@ func (x *Execution) Spent(m core.MemberID, f SpentFact) core.Code {
 	return core.OK
 }
 
-// Unmined: the block of an attested spend left the best chain before finality.
+// Unmined counts an attestation that the block of an attested spend has left the best chain before finality.
 func (x *Execution) Unmined(m core.MemberID, f UnminedFact) core.Code {
 	s := x.State
 	b, ok := s.Batches.Get(f.Batch)
@@ -120,8 +118,8 @@ func (x *Execution) Unmined(m core.MemberID, f UnminedFact) core.Code {
 	return core.OK
 }
 
-// Final: the anchor is spent beyond the finality depth. Only now does anything
-// become paid, unpaid, spendable or owed again.
+// Final counts an attestation that the spend of an anchor is final, and settles the batch at the
+// quorum. Only then do its payouts become paid or proven unpaid, and its change spendable.
 func (x *Execution) Final(m core.MemberID, f FinalFact) core.Code {
 	s := x.State
 	if len(f.TxID) > core.MaxTextInFacts || len(f.Block) > core.MaxTextInFacts {
@@ -134,7 +132,7 @@ func (x *Execution) Final(m core.MemberID, f FinalFact) core.Code {
 	switch f.Outcome {
 	case OutcomePaid, OutcomeUnclear:
 		if a.Cancels() {
-			return core.Malformed // it pays nobody
+			return core.Malformed // A cancel pays nobody.
 		}
 	case OutcomeSelf:
 		if !a.Cancels() {
@@ -145,7 +143,7 @@ func (x *Execution) Final(m core.MemberID, f FinalFact) core.Code {
 			return core.Malformed
 		}
 		if f.Outcome == OutcomeExpired && f.Body != a.Body {
-			return core.OK // another attempt was planned meanwhile, which may still pay
+			return core.OK // A later attempt has been planned, and may still pay.
 		}
 	default:
 		return core.Malformed

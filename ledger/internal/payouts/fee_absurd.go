@@ -7,13 +7,12 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
-// absurdFactor is how far a member's own estimate must be from a plan before
-// it says so.
+// absurdFactor is the factor by which a member's fee estimate must differ from a plan for the member to report it.
 const absurdFactor = 3
 
-// absurd: f+1 members, one of them honest, find the price of the newest
-// transaction absurd, and so does the agreed rate by now, which may not move as
-// fast as the market (spec: outflows §7).
+// absurd reports whether the newest transaction must be repriced: f+1 members, so at least one
+// honest one, have reported its fee as absurd, and the agreed rate, which may lag the market,
+// differs by a factor of 1.5 or more (spec: outflows §7).
 func (s *State) absurd(b batches.Batch) bool {
 	a := b.Newest()
 	e, ok := s.Committee.EpochNumber(a.Epoch)
@@ -31,13 +30,12 @@ func (s *State) absurd(b batches.Batch) bool {
 	return 3*is <= 2*was || 2*is >= 3*was
 }
 
-// FeeAbsurd: a member's own estimate is more than threefold away from what an
-// attempt pays.
+// FeeAbsurd records a member's report that the fee rate of a batch's newest attempt is absurd.
 func (x *Execution) FeeAbsurd(m core.MemberID, f FeeAbsurd) core.Code {
 	s := x.State
 	b, ok := s.Batches.Get(f.Batch)
 	if !ok || b.Kind != batches.BatchPay || b.Done || b.Spent != nil || b.Newest().Body != f.Body || core.Numbered(b.Chain) {
-		return core.OK // about a transaction that is no more the newest, or soon is not
+		return core.OK // The transaction is no longer the newest, or cannot be repriced.
 	}
 	a := b.Newest()
 	if e, ok := s.Committee.EpochNumber(a.Epoch); !ok || !e.Has(m) {
@@ -50,8 +48,8 @@ func (x *Execution) FeeAbsurd(m core.MemberID, f FeeAbsurd) core.Code {
 	return core.OK
 }
 
-// FeeIsAbsurd reports whether a member whose own estimate is r should say so of
-// an attempt: compared as the ledger compares, clamped alike.
+// FeeIsAbsurd reports whether a member whose own estimate is r should attest that an attempt's fee
+// is absurd. It clamps the estimate to the chain's limits, as the ledger does.
 func (s *State) FeeIsAbsurd(chain string, a batches.Attempt, r core.FeeReport) bool {
 	if core.Numbered(chain) {
 		return false

@@ -8,7 +8,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
-// FreshRate is a chain's agreed fee rate, unless too few members said it lately.
+// FreshRate returns a chain's agreed fee rate, and false if it is missing or stale.
 func (s *State) FreshRate(chain string) (core.FeeRate, bool) {
 	r, ok := s.Rates.Get(chain)
 	return r, ok && s.Millis-r.Millis <= s.Params.FeeMaxAgeMillis
@@ -35,7 +35,7 @@ func (s *State) FeeIn(a core.AssetParam, native fixed.Int) (fixed.Int, core.Code
 	return v, core.OK
 }
 
-// costIn is what a chain took for an outflow, in the outflow's asset.
+// costIn converts a network fee into base units of an outflow's asset.
 func (s *State) costIn(o core.Outflow, native fixed.Int) (fixed.Int, core.Code) {
 	a, _ := s.Asset(o.Asset)
 	return s.FeeIn(a, native)
@@ -46,14 +46,11 @@ func (s *State) freshPrice(asset string) (core.Price, bool) {
 	return p, ok && s.Millis-p.Millis <= s.Params.PriceMaxAge*1000
 }
 
-// quoteRoom: a payout goes out until the chain has become so many times dearer.
-//
-// Why not the chain's highest rate: where that is a hundred times today's, no small payout
-// would be worth more than its Max fee.
+// quoteRoom is the factor by which fees may rise before the suggested Max fee is too low. The chain's maximum rate
+// would not do: it can be a hundred times the current one, so the Max fee would exceed every small payout.
 const quoteRoom = 5
 
-// Quote is what an outflow of gross base units would cost now, and what a
-// client may safely sign as Max fee.
+// Quote returns the current fee for a payout of gross base units, and a Max fee that a user can safely sign.
 func (s *State) Quote(asset, to string, gross fixed.Int) (fee, suggested fixed.Int, code core.Code) {
 	a, ok := s.Asset(asset)
 	if !ok {
@@ -62,7 +59,7 @@ func (s *State) Quote(asset, to string, gross fixed.Int) (fee, suggested fixed.I
 	return plannerOf(a.Chain).quote(s, a, to, gross)
 }
 
-// QuoteGas is Quote for a payment of Ethereum that a node has estimated.
+// QuoteGas is Quote for a payout whose gas, or whole cost on a numbered chain, a node has estimated.
 func (s *State) QuoteGas(asset string, need uint64) (fee, suggested fixed.Int, code core.Code) {
 	a, ok := s.Asset(asset)
 	if !ok {
@@ -74,9 +71,8 @@ func (s *State) QuoteGas(asset string, need uint64) (fee, suggested fixed.Int, c
 	return s.quoteGas(a, s.chargedGas(a, WithRoom(need)))
 }
 
-// BookFee gives the pool the client's fee less what the chain took in the
-// pool's asset: a gain mints TreasuryShares, a loss burns them, and beyond them
-// it is Deficit (spec: outflows §7).
+// BookFee books the user's fee less the network fee taken, both in the pool's asset. A gain mints TreasuryShares and a
+// loss burns them. Insurers and bonds bear any further loss, and the rest becomes Deficit (spec: outflows §7).
 func (x *Execution) BookFee(pool string, fee, taken fixed.Int) {
 	x.State.recordFee(pool, fee, taken)
 	x.lending().Bear(pool, x.bookTreasury(pool, fee, taken))
@@ -90,7 +86,7 @@ func (x *Execution) bookWindfall(pool string, amount fixed.Int) {
 	}
 }
 
-// bookLoss has a treasury bear coins that are lost.
+// bookLoss charges lost coins to a pool's treasury, and then to insurers and bonds.
 func (x *Execution) bookLoss(pool string, amount fixed.Int) {
 	x.lending().Bear(pool, x.chargeLoss(pool, amount))
 }
@@ -115,8 +111,8 @@ func (x *Execution) bookTreasury(pool string, fee, taken fixed.Int) (rest fixed.
 		p.TreasuryShares = c.Add(p.TreasuryShares, c.MulDivFloor(gain, fixed.Ray, p.SupplyIndex))
 	} else if fee.Less(taken) {
 		loss := c.Sub(taken, fee)
-		// Cash may have been reserved for others since the plan. What it cannot bear is
-		// Missing until some comes; refusing the fact would halt everything.
+		// Cash may have been reserved for other payouts since the plan. The shortfall is Missing
+		// until more cash arrives, because rejecting the fact would halt everything.
 		p.Missing, p.FeeLosses = c.Add(p.Missing, loss), c.Add(p.FeeLosses, loss)
 		p = p.SettleMissing()
 		burn := core.Lesser(p.TreasuryShares, c.MulDivCeil(loss, fixed.Ray, p.SupplyIndex))

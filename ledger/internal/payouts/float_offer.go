@@ -168,7 +168,7 @@ func (x *Execution) RefillFloat(id core.AccountID, pool string, amount fixed.Int
 	available, supplied := s.coinsAtHotVault(coin), s.Lending.SuppliedIn(id, coin.ID)
 	if affordable {
 		least := s.Pools.At(coin.ID).Param.MinWithdraw
-		// Twice the minimum survives rounding, so that a buyer who lacks funds is told just that.
+		// Twice the minimum survives rounding, so that a buyer who lacks funds is rejected for that reason.
 		amount = amount.Min(s.saleAmount(token, coin, available.Min(supplied).Max(plus(least, least))))
 	}
 	cost, _ := s.saleCost(token, coin, amount) // at most that of the whole offer
@@ -191,8 +191,8 @@ func (x *Execution) RefillFloat(id core.AccountID, pool string, amount fixed.Int
 	return s.Lending.RefreshRates()
 }
 
-// reservedSweeps is how many of the dearest transactions a float on a numbered chain keeps back from
-// token transfers. It pays for the sweeps of its own coin too, and a buyer's deposit needs one.
+// reservedSweeps is how many of the most expensive transactions a float on a numbered chain keeps back
+// from token transfers. It pays for the sweeps of its own coin too, and a buyer's deposit needs one.
 const reservedSweeps = 4
 
 // keptFromTokens is what the float of a numbered chain must hold beyond the cost of a token transfer.

@@ -7,13 +7,12 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// arrived: members saw that much at the vault, beyond all that is booked. What a vote
-// books of an asset that has no coins with names is there, then, whatever the voters
-// believe: it would be missing otherwise, and halt the chain, or lie at the one vault
-// and be spent by the books of the other.
+// arrived checks that members have attested an unattributed balance of at least amount at a vault.
+// A vote on an account chain can thus book only funds that exist. Otherwise the shortage would halt
+// the chain, or one vault would spend funds that are at another.
 //
-// Why refused and not kept until it arrives: finality is a quarter of an hour, and a
-// promise that waits would be booked on whatever a stranger sends meanwhile.
+// The vote is rejected instead of deferred, because finality takes a quarter of an hour and a
+// deferred booking could claim whatever a stranger sends in that time.
 func (s *State) arrived(asset, vault string, amount fixed.Int) core.Code {
 	row := s.Solvency.At(asset)
 	there := row.AtHot()
@@ -49,7 +48,7 @@ func (s *State) isGas(vault string) bool {
 	return ok && gas.Address == vault
 }
 
-// takeUnattributed: what is booked is nobody's no longer.
+// takeUnattributed deducts a booked amount from a vault's unattributed balance.
 func (s *State) takeUnattributed(asset, vault string, amount fixed.Int) {
 	row := s.Solvency.At(asset)
 	if s.isGas(vault) {

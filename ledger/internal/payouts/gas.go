@@ -10,55 +10,53 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// Gas is what the chain says it costs, from rules version 2 on: before a transaction
-// is planned, members have their own nodes estimate it, and the plan takes the middle
-// of what 2f+1 of them say, with room.
-//
-// Why not a limit in the genesis: what a payment needs depends on who is paid (a new
-// account, a contract wallet, the first holder of a token) and on the chain's fork.
+// From protocol version 2 on, members estimate a transaction with their own chain nodes before it is planned. The
+// plan uses the median of 2f+1 estimates, plus a margin. A fixed limit in the genesis would not do, because the
+// gas depends on the payee (a new account, a contract wallet, a first holder of a token) and on the chain's fork.
 
 const (
-	TooMuch       = ^uint64(0) // what a transaction needs that would fail
-	MaxGasAsks    = 64         // open at once; the next ones come with the next tick
-	GasGoodMillis = 600_000    // for so long an estimate may be planned with
-	gasFailMillis = 60_000     // and what would fail is asked about anew after this
-	MaxGas        = 2_000_000  // of a transaction, more than any wallet's code takes; what needs more is not sent
-	MaxReverts    = 3          // of a token payout; then it is given back
+	TooMuch       = ^uint64(0) // the estimate of a transaction that would fail
+	MaxGasAsks    = 64         // requests open at once; further ones wait for a later tick
+	GasGoodMillis = 600_000    // how long an estimate can be used for a plan
+	gasFailMillis = 60_000     // until a failed or unanswered estimate is requested again
+	MaxGas        = 2_000_000  // more than any wallet needs; a transaction that needs more is not sent
+	MaxReverts    = 3          // failures of a payout after which it is refunded
 )
 
-// GasAsk is a transaction that is planned as soon as members have said what gas it
-// needs.
+// GasAsk is a request to the members to estimate a transaction before it is planned.
 type GasAsk struct {
-	Millis uint64    `cbor:"1,keyasint"` // ledger time when they were asked
+	Millis uint64    `cbor:"1,keyasint"` // ledger time of the request
 	From   string    `cbor:"2,keyasint"`
-	To     string    `cbor:"3,keyasint"` // of a token its contract
+	To     string    `cbor:"3,keyasint"` // for a token, its contract
 	Value  fixed.Int `cbor:"4,keyasint"`
 	Data   []byte    `cbor:"5,keyasint"`
 	Words  []GasWord `cbor:"6,keyasint"` // sorted by member
-	Gas    uint64    `cbor:"7,keyasint"` // agreed limit; 0: none yet
-	Fails  bool      `cbor:"8,keyasint"` // agreed: sent now, it would fail
+	Gas    uint64    `cbor:"7,keyasint"` // the agreed limit, or 0 if there is none yet
+	Fails  bool      `cbor:"8,keyasint"` // members agree that it would fail
 
-	Chain string `cbor:"9,keyasint,omitempty"` // a numbered one: To is the payee, Data the token's name, and Gas all that the payment costs; empty: Ethereum
+	// Chain is empty for Ethereum. On a numbered chain, To is the payee, Data is the token's name,
+	// and Gas is the whole cost of the payment.
+	Chain string `cbor:"9,keyasint,omitempty"`
 
-	// From rules version 3 on (estimates.go).
+	// From protocol version 3 on (estimates.go).
 	Asset    string `cbor:"10,keyasint,omitempty"` // whose slots it uses
 	Repeated bool   `cbor:"11,keyasint,omitempty"` // an earlier request failed or got no answer
 	Failures uint64 `cbor:"12,keyasint,omitempty"` // earlier requests that failed
 }
 
-// GasWord is one member's estimate; 0: the transaction would fail.
+// GasWord is one member's estimate. A Gas of 0 means that the transaction would fail.
 type GasWord struct {
 	Member core.MemberID `cbor:"1,keyasint"`
 	Gas    uint64        `cbor:"2,keyasint"`
 }
 
-// GasReport is what a member attests: an estimate by its own node.
+// GasReport is a member's attestation of an estimate by its own chain node.
 type GasReport struct {
 	Of  string `cbor:"1,keyasint"` // key of the GasAsk
-	Gas uint64 `cbor:"2,keyasint"` // 0: the transaction would fail
+	Gas uint64 `cbor:"2,keyasint"` // 0 if the transaction would fail
 }
 
-// Most is what no transaction needs.
+// Most returns the upper limit of an estimate for the request.
 func (a GasAsk) Most() uint64 {
 	if a.Chain == "" {
 		return MaxGas
@@ -68,7 +66,7 @@ func (a GasAsk) Most() uint64 {
 
 func (a GasAsk) Open() bool { return a.Gas == 0 && !a.Fails }
 
-// GasAsks are the transactions that members are to estimate now.
+// GasAsks returns the requests that members should estimate now, by key.
 func (s *State) GasAsks() map[string]GasAsk {
 	var out map[string]GasAsk
 	for of, a := range s.Gas.All() {
@@ -82,13 +80,14 @@ func (s *State) GasAsks() map[string]GasAsk {
 	return out
 }
 
-// WantsGas reports whether a member's estimate is still to be heard.
+// WantsGas reports whether an open request still lacks a member's estimate.
 func (s *State) WantsGas(m core.MemberID, of string) bool {
 	a, ok := s.Gas.Get(of)
 	return ok && a.Open() && !slices.ContainsFunc(a.Words, func(w GasWord) bool { return w.Member == m })
 }
 
-// GasKey names the ask of an outflow. That of deposits to be swept is the first one's id.
+// GasKey returns the key of the request to estimate an outflow. A sweep's request uses its key in
+// State.Waiting, or under protocol version 2 the ID of its first deposit.
 func GasKey(outflow uint64) string { return strconv.FormatUint(outflow, 10) }
 
 func (s *State) estimated(of string) (uint64, bool) {
@@ -98,15 +97,15 @@ func (s *State) estimated(of string) (uint64, bool) {
 	return TransferGas, false
 }
 
-// PayoutCall is the transaction that would pay somebody now, for who estimates it; false:
-// of another chain, or none of the first rules' business.
+// PayoutCall returns the transaction to estimate for a payout. It returns false for Bitcoin, for an
+// unknown asset or an invalid Ethereum address, and under protocol version 1.
 func (s *State) PayoutCall(asset, to string, gross fixed.Int) (GasAsk, bool) {
 	a, ok := s.Asset(asset)
 	from, has := s.Custody.Vault(a.Chain, address.RoleHot)
 	if _, err := address.ParseEthereum(to); !ok || !has || a.Chain == core.Bitcoin || s.Version < 2 || a.Chain == core.Ethereum && err != nil {
 		return GasAsk{}, false
 	}
-	return callOf(from.Address, to, a, gross.Max(fixed.New(1))), true // nothing makes no account and no holder
+	return callOf(from.Address, to, a, gross.Max(fixed.New(1))), true // Zero would create no account or holder.
 }
 
 // callOfOutflow is the transaction that members estimate for an outflow.
@@ -117,7 +116,7 @@ func (s *State) callOfOutflow(o core.Outflow) GasAsk {
 		from, _ = s.numberingVault(o, a.Chain)
 	}
 	if a.Numbered() && o.Kind == core.OutflowMove {
-		return callOf(from.PaidAt(), o.To, a, o.Gross) // in the form in which a token's ledger tells its balance
+		return callOf(from.PaidAt(), o.To, a, o.Gross) // A token's ledger reports balances only in this form.
 	}
 	if o.Kind == core.OutflowMove && a.IsNative() {
 		return callOf(from.Address, o.To, a, fixed.New(1)) // The amount changes with the fee rate; the gas does not.
@@ -135,8 +134,8 @@ func callOf(from, to string, a core.AssetParam, amount fixed.Int) GasAsk {
 	return GasAsk{From: from, To: a.Token, Data: transferData(storage.Must(address.ParseEthereum(to)), amount)}
 }
 
-// WithRoom is the limit for an estimate: the chain may ask for more by the time the
-// transaction is in a block, but not of a plain transfer.
+// WithRoom returns the gas limit for an estimate. It adds a quarter, because the transaction may
+// need more by the time it is mined. A plain transfer needs no margin.
 func WithRoom(gas uint64) uint64 {
 	if gas <= TransferGas {
 		return TransferGas
@@ -144,10 +143,9 @@ func WithRoom(gas uint64) uint64 {
 	return min(gas+gas/4, MaxGas)
 }
 
-// WouldFail is told of a transaction that is not sent, since it would fail. Ether that a
-// recipient's code refuses goes back at once, and costs nothing. A token that pauses, or
-// has somebody on its list, may take the payment later: it waits in the queue for as
-// long as any does. Deposits go on one by one, since one of them may not be there.
+// WouldFail handles a transaction that members estimate would fail. A payout of ether or on a numbered chain is
+// refunded at once, without a fee. An Ethereum token that is paused or blocks the payee may accept the payment
+// later, so its payout stays queued. The deposits of a sweep are then tried one by one, since one may be missing.
 func (x *Execution) WouldFail(of string) {
 	s := x.State
 	if id, payout := OutflowOfAsk(of); payout {
@@ -169,11 +167,11 @@ func (x *Execution) WouldFail(of string) {
 		in.Reverts = max(in.Reverts, 1)
 		s.Inflows.Put(id, in)
 	}
-	s.Waiting.Put(key, slices.Concat(ids[1:], rest, ids[:1])) // the first has been asked about
+	s.Waiting.Put(key, slices.Concat(ids[1:], rest, ids[:1])) // The first has been tried, so it goes last.
 }
 
-// refusedByToken reports whether a queued payout is one that its token would not take
-// now: then it may be given back even if it was planned before.
+// refusedByToken reports whether members estimate that a queued payout would fail. It may then be
+// refunded even if it was planned before.
 func (s *State) refusedByToken(o core.Outflow) bool {
 	a, ok := s.Gas.Get(GasKey(o.ID))
 	return ok && a.Fails

@@ -6,17 +6,16 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
-// refused evaluates the gates of an account that owes anew, at the moment of
-// the plan: whoever orders the log could otherwise hold a borrow back and enter
-// it later, with hindsight, at the old price (spec: outflows R-12). What cannot
-// be evaluated waits; what fails before any plan is refunded.
+// refused evaluates an account's gates again when its payout is planned, and reports whether the payout cannot
+// proceed. Otherwise the leader could delay a borrow and enter it later, with hindsight, at the old price
+// (spec: outflows R-12). A payout whose gates cannot be evaluated waits, and one that fails them is refunded.
 func (x *Execution) refused(o core.Outflow) bool {
 	if x.State.Host.InDoubt(o) || x.State.Host.AwaitsDebit(o.Account) {
 		return true
 	}
 	code := x.State.PlanGates(o)
 	if failsForGood(code) {
-		x.Refund(o, fixed.Int{}, true) // QUEUED: never planned, or proven unpaid
+		x.Refund(o, fixed.Int{}, true) // A queued payout was never planned, or is proven unpaid.
 	}
 	if code == core.PriceStale && x.State.Lending.NeedsStaleSupply(o.Account) {
 		x.State.stall(o.ID, core.StallCaps) // It may be an ordinary outage, so the payout keeps its rank.
@@ -24,10 +23,9 @@ func (x *Execution) refused(o core.Outflow) bool {
 	return code != core.OK
 }
 
-// PlanGates is what every plan of an outflow of an account evaluates anew (spec:
-// outflows R-12): PAUSED; of an account that owes, both gates; of one that
-// liquidated lately, that the prices of what it holds and is paid are fresh.
-// Custody's own outflows and claims from suspense depend on no price.
+// PlanGates runs the checks that every plan of an account's payout repeats (spec: outflows R-12). The pool
+// must not be paused, an account with debt must pass the health factor and LTV gates, and a recent liquidator
+// needs fresh prices. Internal outflows and claims of suspended deposits do not depend on any price.
 func (s *State) PlanGates(o core.Outflow) core.Code {
 	if o.Account == "" {
 		return core.OK
@@ -59,15 +57,14 @@ type gateState uint8
 
 const (
 	gatesOpen gateState = iota
-	gatesWait           // cannot be evaluated, or stopped: what is paid waits
-	gatesFail           // one of the outflows must not be paid any more
+	gatesWait           // the gates cannot be evaluated or payouts are stopped, so the batch waits
+	gatesFail           // one of the outflows must no longer be paid
 )
 
-// batchGates evaluates, for every outflow of a batch, what every plan that pays
-// it evaluates anew (spec: outflows R-12).
+// batchGates returns the worst result of PlanGates over the outflows of a batch (spec: outflows R-12).
 func (s *State) batchGates(b batches.Batch) gateState {
 	if b.Cancel != "" {
-		return gatesFail // by vote
+		return gatesFail // The batch is to be cancelled.
 	}
 	worst := gatesOpen
 	for _, id := range b.Outflows {
@@ -84,8 +81,7 @@ func (s *State) batchGates(b batches.Batch) gateState {
 	return worst
 }
 
-// failsForGood: the account has become too weak. Everything else is a matter of
-// waiting.
+// failsForGood reports whether a code means that the account lacks collateral. For other codes the payout waits.
 func failsForGood(c core.Code) bool {
 	return c == core.HealthFactor || c == core.MaxLTV || c == core.NoCollateral
 }

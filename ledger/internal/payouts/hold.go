@@ -9,7 +9,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
-// Hold stops everything about a batch: only a vote leaves it.
+// Hold puts a batch on hold and halts payouts. Only a vote ends the hold.
 func (x *Execution) Hold(b batches.Batch, cause batches.HoldCause, height uint64, why string) {
 	if cause == batches.HeldForeign && x.State.movesDeposit(b) {
 		x.LoseDeposit(b.Anchor)
@@ -29,23 +29,23 @@ func (x *Execution) Hold(b batches.Batch, cause batches.HoldCause, height uint64
 	if cause == batches.HeldForeign {
 		x.Host.Hidden(b)
 	}
-	halted := "" // everything
+	halted := "" // Halt all assets.
 	if o := x.State.Outflows.At(b.Outflows[0]); cause == batches.HeldUnclear && x.State.isToken(o) && x.State.Version >= 2 {
-		halted = o.Asset // its own trouble
+		halted = o.Asset // The problem concerns only this token.
 	}
 	x.State.Custody.SetHalt(halted, "HOLD: "+why)
 	x.Emit(core.Event{Name: "hold", Batch: b.ID, Note: why})
 }
 
-// Held: an outflow of the batch is on HOLD, so its coins stay where they are
-// until it leaves, whether or not the halt that came with it is lifted.
+// Held reports whether an outflow of the batch is on hold. The batch's coins stay reserved until
+// the hold ends, even if the halt that came with it is lifted.
 func (s *State) Held(b batches.Batch) bool {
 	return slices.ContainsFunc(b.Outflows, func(id uint64) bool { return s.Outflows.At(id).State == core.Hold })
 }
 
-// mayLeaveHold: what the cause allows. Refund and requeue need that the anchor is
-// gone for good, or the old transaction could still pay; resume that it may not
-// be. The anchor stays write-once whatever is voted (spec: outflows §1).
+// mayLeaveHold checks that the cause of a hold allows a vote's outcome. A refund or requeue
+// requires that the anchor is permanently gone, or the old transaction could still pay. Resuming
+// requires that it may still be spendable. No vote changes a batch's anchor (spec: outflows §1).
 func (s *State) mayLeaveHold(a core.OutflowAct) (b batches.Batch, ids []uint64, code core.Code) {
 	b, ok := s.Batches.Get(a.Batch)
 	if !ok || b.Kind != batches.BatchPay || b.Held == 0 {
@@ -59,7 +59,7 @@ func (s *State) mayLeaveHold(a core.OutflowAct) (b batches.Batch, ids []uint64, 
 			ids = append(ids, id)
 		}
 	}
-	ours := a.Outcome == core.VotePaid && b.Held != batches.HeldForeign // by a transaction that was planned
+	ours := a.Outcome == core.VotePaid && b.Held != batches.HeldForeign // paid by a planned transaction
 	whole := len(ids) == len(b.Outflows)
 	own := slices.ContainsFunc(ids, func(id uint64) bool { return s.Outflows.At(id).Account == "" })
 	switch {
@@ -79,9 +79,9 @@ func (s *State) mayLeaveHold(a core.OutflowAct) (b batches.Batch, ids []uint64, 
 			return b, nil, core.NotAllowed
 		}
 	case b.Held == batches.HeldFork:
-		return b, nil, core.NotAllowed // the chain has to say which branch is final: resume
+		return b, nil, core.NotAllowed // The batch must resume, so that the chain decides which branch is final.
 	case own && a.Outcome != core.VoteRequeue:
-		return b, nil, core.NotAllowed // custody's own is owed to itself
+		return b, nil, core.NotAllowed // An internal outflow can only be requeued.
 	}
 	return b, ids, core.OK
 }
@@ -94,8 +94,7 @@ func (x *Execution) leaveHold(a core.OutflowAct) core.Code {
 		return code
 	}
 	x.event(b, "hold-left "+a.Outcome)
-	// What it does to the books happened in a block long before: a balance of an
-	// earlier one is of the books without it.
+	// The change happened in an old block, so it must not be expected in the balance of a block before that one.
 	defer x.Moves(b.Chain, cmp.Or(a.Height, b.HeldAt))()
 	defer func() {
 		if !s.Held(b) {
@@ -125,7 +124,7 @@ func (x *Execution) leaveHold(a core.OutflowAct) core.Code {
 	return core.OK
 }
 
-// resumeBatch lets a batch go on as it was, under the anchor that it has.
+// resumeBatch reopens a held batch with its existing anchor and attempts.
 func (x *Execution) resumeBatch(b batches.Batch) {
 	s := x.State
 	if b.Held == batches.HeldUndone && s.Has(core.SinglePayment) { // The hold may be from an earlier version.
@@ -146,9 +145,8 @@ func (x *Execution) resumeBatch(b batches.Batch) {
 	}
 }
 
-// anchorGone books, once for a batch, that its anchor is consumed for good by
-// nothing of ours: every attempt is dead, what else they would have spent is free,
-// and the anchor is a loss, or a deposit that never was.
+// anchorGone records, once per batch, that no planned transaction can consume its anchor any more.
+// It frees the other inputs, and books the anchor as a loss or as a reversed deposit.
 func (x *Execution) anchorGone(b batches.Batch, a core.OutflowAct) {
 	s := x.State
 	if b.Freed {
@@ -164,7 +162,7 @@ func (x *Execution) settleHeld(b batches.Batch, o core.Outflow, a core.OutflowAc
 	s := x.State
 	o.TxID = a.TxID
 	s.Outflows.Put(o.ID, o)
-	if s.movesDeposit(b) { // The members have decided that the reversed deposit is gone for good.
+	if s.movesDeposit(b) { // The members have decided that the reversed deposit will not return.
 		x.LoseDeposit(b.Anchor)
 		return
 	}
@@ -174,8 +172,8 @@ func (x *Execution) settleHeld(b batches.Batch, o core.Outflow, a core.OutflowAc
 	}
 	switch a.Outcome {
 	case core.VotePaid:
-		// A transaction that was never planned paid what was owed. On Bitcoin its
-		// input was booked as lost, so what is not owed any more is that much won back.
+		// An unplanned transaction has made the payout. On Bitcoin its input was booked as lost, so
+		// the amount that is no longer owed reduces that loss.
 		x.Move(o, core.Paid)
 		s.Lending.Sync()
 		if code := s.Lending.OutflowDone(o.Asset, o.Gross); code != core.OK {

@@ -10,9 +10,8 @@ import (
 // How payouts, sweeps and estimates are scheduled under protocol versions 1 and 2. For later
 // versions, see queue.go, sweep.go and estimates.go.
 
-// PlanSweeps plans the way into the hot address for deposits that wait at their
-// own: one gas transfer where gas is missing, one token transfer. From rules version 3 on,
-// planDueSweeps takes its place.
+// PlanSweeps queues the sweeps of waiting deposits to the hot vault, each with a gas transfer if
+// its address lacks gas. From protocol version 3 on, PlanDueSweeps replaces it.
 func (x *Execution) PlanSweeps() {
 	room := x.State.gasRoom()
 	for _, key := range x.State.Waiting.Keys() {
@@ -33,10 +32,8 @@ func (x *Execution) planSweep(key string) core.Code {
 	return sweeperOf(a.Chain).planLegacySweep(x, a, key, ids, rest)
 }
 
-// nextSweep says which of the waiting deposits the next sweep carries: all, but
-// one that was in a reverted sweep goes alone, so that a deposit that is not
-// there (its block was reorganised away) holds up no other and burns gas twice
-// at most.
+// nextSweep selects the deposits for the next sweep. It takes all of them, except that one from a reverted sweep
+// goes alone. A deposit that a reorganization removed thus blocks no other, and wastes gas at most twice.
 func (s *State) nextSweep(ids []string) (now, later []string) {
 	if s.Inflows.At(ids[0]).Reverts > 0 {
 		return ids[:1:1], slices.Clone(ids[1:])
@@ -51,9 +48,8 @@ func (s *State) nextSweep(ids []string) (now, later []string) {
 	return now, later
 }
 
-// PlanQueue plans what is owed, oldest first, and passes over what cannot be
-// planned for a reason of its own (spec: outflows R-11). From rules version 3 on,
-// planPayouts takes its place.
+// PlanQueue plans the queued outflows, oldest first, and skips those that cannot be planned for a
+// reason of their own (spec: outflows R-11). From protocol version 3 on, PlanPayouts replaces it.
 func (x *Execution) PlanQueue() {
 	t, room := capTurn{}, x.State.gasRoom()
 	for _, id := range x.State.Queue.Keys() {
@@ -62,17 +58,17 @@ func (x *Execution) PlanQueue() {
 			continue
 		}
 		if o.Boosted && o.Heir == "" {
-			continue // in rounds, many at once
+			continue // PlanBoosted pays these in batches.
 		}
 		if o.Account != "" && x.refused(o) {
 			continue
 		}
 		if x.State.refusedByToken(o) {
-			continue // for a reason of its own: it holds up nobody
+			continue // It does not block other payouts.
 		}
 		if o.Account != "" && slices.Contains(t.unsure, o.Asset) {
 			if room > 0 {
-				x.tryPlan(o, &room) // members are asked about it too, and it passes nobody
+				x.tryPlan(o, &room) // It is estimated too, but does not pass older payouts.
 			}
 			continue
 		}
@@ -90,7 +86,7 @@ func (x *Execution) PlanQueue() {
 			t.planned(o)
 		}
 		if a, _ := x.State.Asset(o.Asset); code == core.OutflowCap && a.Chain == core.Bitcoin {
-			x.Consolidate(address.RoleMinter, MaxInputs) // it waits for fewer, larger coins (spec: outflows U6)
+			x.Consolidate(address.RoleMinter, MaxInputs) // Wait for larger coins (spec: outflows U6).
 		}
 	}
 	for _, o := range t.rest(x.State) {
@@ -100,8 +96,7 @@ func (x *Execution) PlanQueue() {
 	}
 }
 
-// planNow plans an outflow, or has members asked what gas it needs. room is for so many
-// further asks.
+// planNow plans an outflow, or requests its gas estimate. room counts the requests that may still be made.
 func (x *Execution) planNow(o core.Outflow, room *int) core.Code {
 	return x.asked(o, x.try(func(x *Execution) core.Code { return x.plan(o) }), room)
 }
@@ -119,7 +114,7 @@ func (x *Execution) asked(o core.Outflow, code core.Code, room *int) core.Code {
 	return code
 }
 
-// askGas has members estimate a payment of an asset.
+// askGas requests an estimate, unless the request exists or there is no room.
 func (x *Execution) askGas(of string, ask GasAsk, room *int) {
 	s := x.State
 	if s.Gas.Has(of) || *room <= 0 {
@@ -130,11 +125,11 @@ func (x *Execution) askGas(of string, ask GasAsk, room *int) {
 	s.Gas.Put(of, ask)
 }
 
-// gasRoom is how many transactions more members may be asked about now.
+// gasRoom returns how many more estimates may be requested now.
 func (s *State) gasRoom() int { return MaxGasAsks - len(s.GasAsks()) }
 
-// ForgetGas drops estimates that are too old to plan with, and what nobody answered. From
-// rules version 3 on, renewEstimates takes its place.
+// ForgetGas drops expired estimates, and requests that failed or got no answer. From protocol
+// version 3 on, RenewEstimates replaces it.
 func (x *Execution) ForgetGas() {
 	if x.State.Version >= 3 {
 		return

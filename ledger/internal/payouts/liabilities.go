@@ -11,10 +11,9 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// Liabilities is what the books of an asset have now and custody must hold: owed, which
-// is what its pool has in cash, reserved and suspended, and the operators' floats,
-// less what chains took and cash could not bear yet. They are apart because amounts
-// have no sign.
+// Liabilities returns what custody must hold of an asset, as owed − less, because amounts are
+// unsigned. owed is the pool's cash, reserved and suspended amounts, plus the operators' floats.
+// less is what is missing or unswept, plus fees that the floats could not bear yet.
 func (s *State) Liabilities(a core.AssetParam) (owed, less fixed.Int) {
 	var c fixed.Calc
 	if p, ok := s.Pools.Get(a.ID); ok {
@@ -35,8 +34,8 @@ func (s *State) Liabilities(a core.AssetParam) (owed, less fixed.Int) {
 	return owed, less
 }
 
-// Taken is what a transaction takes out of custody of an asset at most, its fee
-// included: exact on Bitcoin. What goes to a vault of ours stays.
+// Taken returns the most of an asset that a transaction takes out of custody, including its fee.
+// The amount is exact on Bitcoin, where outputs to the cluster's own vaults do not count.
 func (s *State) Taken(at batches.Attempt, a core.AssetParam) fixed.Int {
 	switch {
 	case at.Bitcoin != nil:
@@ -51,7 +50,7 @@ func (s *State) Taken(at batches.Attempt, a core.AssetParam) fixed.Int {
 		if !a.IsNative() {
 			return fixed.Int{}
 		}
-		// A sweep of native coins takes its gas out of them; others burn what we sent for it.
+		// A sweep of ether pays its gas from that ether. Other sweeps use gas that was sent for them.
 		return storage.Must(fixed.Mul(fixed.New(at.Ethereum.Gas), fixed.New(at.Ethereum.FeeCap)))
 	case at.Ethereum != nil && a.Token == "":
 		return storage.Must(fixed.Add(at.Ethereum.Value, storage.Must(fixed.Mul(fixed.New(at.Ethereum.Gas), fixed.New(at.Ethereum.FeeCap)))))
@@ -79,8 +78,8 @@ func (s *State) fromVault(addr string) bool {
 	})
 }
 
-// Moves notes what a fact about a block of a chain does to the books: it is called
-// when the fact has come to its quorum, and what it returns when that is done.
+// Moves records how a fact about a block changes the liabilities of its chain's assets. Call it
+// when the fact reaches its quorum, and call the returned function after the fact has been applied.
 func (x *Execution) Moves(chain string, height uint64) func() {
 	type book struct{ owed, less fixed.Int }
 	before := map[string]book{}

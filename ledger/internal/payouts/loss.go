@@ -6,8 +6,8 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
-// ClawBack takes an amount from an account that it was credited with and never
-// received.
+// ClawBack debits an account with a deposit that was credited and then reversed. It takes the
+// suspended balance first, then supply, and the rest becomes debt.
 func (s *State) ClawBack(in core.Inflow) core.Code {
 	s.Lending.Sync()
 	a, p, code := s.Lending.Book(in.Account, in.Asset)
@@ -17,7 +17,7 @@ func (s *State) ClawBack(in core.Inflow) core.Code {
 	key := in.Account + "/" + in.Asset
 	left := in.Amount
 	var c fixed.Calc
-	if in.State == core.InflowSuspense || s.Version >= 2 { // a repayment may have left a part there
+	if in.State == core.InflowSuspense || s.Version >= 2 { // A repayment may have left an excess suspended.
 		e := s.Suspense.At(key)
 		part := core.Lesser(left, e.Amount)
 		left, p.Suspended, p.Credited = c.Sub(left, part), c.Sub(p.Suspended, part), c.Sub(p.Credited, part)
@@ -44,7 +44,7 @@ func (x *Execution) Halt(why string) {
 	x.Emit(core.Event{Name: "halt", Note: why})
 }
 
-// Lose books a coin that is gone since the block of a height.
+// Lose books the loss of a coin that was spent at the given height.
 func (x *Execution) Lose(k custody.Coin, height uint64) {
 	s := x.State
 	if k.Heir != 0 {

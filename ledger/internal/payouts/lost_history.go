@@ -10,10 +10,10 @@ import (
 
 // Members vote to record the payouts that a lost history made (spec: outflows §2.3).
 //
-// On Bitcoin, the coins that such a payout spent are booked as a loss when a quorum attests the spend,
-// and its change as a gain. Recording the payout wins its amount back, so the votes and the facts can
-// come in any order. On the other chains no fact books anything. Custody is short by what the payout
-// took, and recording it removes that amount from the books.
+// On Bitcoin, the coins that such a payout spent are booked as a loss when a quorum attests the
+// spend, and its change as a gain. Recording the payout wins its amount back, so the votes and the
+// facts can come in any order. On the other chains no fact books anything. Custody is short by what
+// the payout took, and recording it removes that amount from the liabilities.
 
 // Events of a lost history's payouts.
 const (

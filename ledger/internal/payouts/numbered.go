@@ -9,30 +9,30 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// RecentFact says that a finalized block's hash is good for transactions.
+// RecentFact attests the hash of a finalized block that transactions may refer to.
 type RecentFact struct {
 	Chain  string `cbor:"1,keyasint"`
-	Height uint64 `cbor:"2,keyasint"` // in blocks, a multiple of RecentEvery
+	Height uint64 `cbor:"2,keyasint"` // block height, a multiple of RecentEvery
 	Hash   string `cbor:"3,keyasint"`
 }
 
-// RecentEvery: members name the same blocks.
+// RecentEvery is the interval between attested blocks, which makes members attest the same ones.
 const RecentEvery = 25
 
-// OutcomeExpired: every attempt is dead, and none of them paid.
+// OutcomeExpired means that every attempt has expired without paying.
 const OutcomeExpired Outcome = 5
 
 const (
-	recentMillis     = 10_000 // for which a block may be named after a quorum told of it
-	maxNumberedTries = 20     // then nothing more is signed, and the end of the last one decides
+	recentMillis     = 10_000 // how long transactions may refer to a block after a quorum attested it
+	maxNumberedTries = 20     // attempts of a batch; it ends when the last one pays or expires
 )
 
-// byFloat: the operators' coins pay what a transaction costs.
+// byFloat reports whether the operators' float pays the network fee of an outflow.
 func byFloat(a core.AssetParam, o core.Outflow) bool {
 	return address.ChainOf(a.Chain).Float && (o.Account == "" || !a.PaysItself())
 }
 
-// costOf is what a payment on a numbered chain costs, in the asset that is paid.
+// costOf converts the cost of a payment on a numbered chain into base units of the asset that is paid.
 func (s *State) costOf(a core.AssetParam, cost uint64) (fixed.Int, core.Code) {
 	if a.PaysItself() {
 		return fixed.New(cost), core.OK
@@ -59,7 +59,7 @@ func (s *State) numberedFee(o core.Outflow, a core.AssetParam) (cost uint64, fee
 	return cost, fee, code
 }
 
-// plan plans a payment, a sweep or a move. Members have said what it costs.
+// plan plans a payout, sweep or move, once members have estimated its cost.
 func (numberedPlanner) plan(x *Execution, o core.Outflow, a core.AssetParam) core.Code {
 	s := x.State
 	hot, ok := s.numberingVault(o, a.Chain)
@@ -78,7 +78,7 @@ func (numberedPlanner) plan(x *Execution, o core.Outflow, a core.AssetParam) cor
 	case !s.numberedSlotFree(o, sender):
 		return core.OutflowCap
 	case byFloat(a, o) && !s.affords(hot, o, cost):
-		return core.NoLiquidity // of the operators' float, which pays it
+		return core.NoLiquidity // The operators' float cannot pay the fee.
 	}
 	tx := batches.NumberedTx{Number: sender.Next, Amount: storage.Must(fixed.Sub(o.Gross, fee)), Created: s.Millis, Move: o.Kind == core.OutflowMove}
 	if !address.ChainOf(a.Chain).Float {
@@ -125,7 +125,7 @@ func (numberedPlanner) shortage(s *State, _ core.Outflow, a core.AssetParam) Pla
 	return PlanWait{Code: core.NoLiquidity, Asset: native.ID, Have: s.Senders.At(hot.Address).Float, Need: fixed.New(address.ChainOf(a.Chain).Most)}
 }
 
-// numberedTx makes the transaction of a number, amount, fee and time as it can be signed now.
+// numberedTx completes a transaction that has its number, amount, fee and creation time, so that it can be signed now.
 func (s *State) numberedTx(o core.Outflow, a core.AssetParam, hot custody.Watch, tx batches.NumberedTx) (next batches.Attempt, code core.Code) {
 	c, from := address.ChainOf(a.Chain), hot
 	if o.Kind == core.OutflowSweep {
@@ -143,15 +143,14 @@ func (s *State) numberedTx(o core.Outflow, a core.AssetParam, hot custody.Watch,
 	return next, core.OK
 }
 
-// signer is who signs for a vault, and is paid where it is: one may be watched by another name.
+// signer returns the signer of a watched address. Its Address receives payments, and may differ from w.Address.
 func (s *State) signer(w custody.Watch) batches.Signer {
 	c, _ := s.Chain(w.Chain)
 	return batches.Signer{Address: storage.Must(address.ChainOf(w.Chain).Signer(c.CAIP2, w.Pub)), Pub: w.Pub, Path: w.Path}
 }
 
-// again plans the next attempt of a numbered payment, whose last one had its time. Where
-// it must not be paid any more nothing is planned: the chain takes none of the old ones a
-// few minutes later, and members say so.
+// again plans the next attempt of a numbered payment after the last one's deadline. It plans nothing if
+// the payment must no longer be made. The old attempts then expire within minutes, which members attest.
 func (numberedPlanner) again(x *Execution, b batches.Batch, over bool) {
 	s, was := x.State, b.Newest()
 	if !over || was.K+1 >= maxNumberedTries || s.batchGates(b) != gatesOpen {
@@ -178,11 +177,11 @@ func (numberedPlanner) replace(*Execution, batches.Batch, *batches.Attempt) (fix
 	return fixed.Int{}, core.Halted
 }
 
-// RecentBlock is one that transactions may name.
+// RecentBlock is an attested block that transactions may refer to.
 type RecentBlock struct {
 	Height uint64 `cbor:"1,keyasint"`
 	Hash   string `cbor:"2,keyasint"`
-	Millis uint64 `cbor:"3,keyasint"` // ledger time when a quorum told of it
+	Millis uint64 `cbor:"3,keyasint"` // ledger time when a quorum attested it
 }
 
 func (x *Execution) Recent(m core.MemberID, f RecentFact) core.Code {
@@ -200,8 +199,8 @@ func (x *Execution) Recent(m core.MemberID, f RecentFact) core.Code {
 // failsWith excludes OutcomeReverted, because a transaction that fails does not use up its number.
 func (numberedPlanner) failsWith(outcome Outcome) bool { return outcome == OutcomeExpired }
 
-// settle books at the vault of a batch's key what the batch took of the operators' float, and what
-// it brought to another vault.
+// settle debits the vault of a batch's key with what the batch took from the float, and credits
+// what it sent to another vault.
 func (numberedPlanner) settle(x *Execution, b batches.Batch, _ batches.Attempt, f FinalFact) {
 	s := x.State
 	o := s.Outflows.At(b.Outflows[0])
@@ -242,7 +241,7 @@ func (numberedPlanner) quote(s *State, a core.AssetParam, _ string, _ fixed.Int)
 	return s.quoteNumbered(a, cost)
 }
 
-// quoteNumbered is Quote where no member has estimated the payment.
+// quoteNumbered returns the fee and the suggested Max fee for a payment that has the given cost.
 func (s *State) quoteNumbered(a core.AssetParam, cost uint64) (fee, suggested fixed.Int, code core.Code) {
 	if fee, code = s.costOf(a, cost); code != core.OK {
 		return fee, suggested, code
@@ -250,11 +249,11 @@ func (s *State) quoteNumbered(a core.AssetParam, cost uint64) (fee, suggested fi
 	return fee, storage.Must(fixed.Mul(fee, fixed.New(quoteRoom))), core.OK
 }
 
-// usualCost is the least that a payment costs.
+// usualCost returns the minimum cost of a payment on a numbered chain.
 func (s *State) usualCost(a core.AssetParam) (uint64, core.Code) {
 	cost := address.ChainOf(a.Chain).Cost
 	if cost == nil {
-		return a.Gas, core.OK // as the asset was listed
+		return a.Gas, core.OK // The cost is fixed in the asset's listing.
 	}
 	rate, ok := s.FreshRate(a.Chain)
 	if !ok {

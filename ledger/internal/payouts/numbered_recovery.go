@@ -6,11 +6,11 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
-// freeNumbers is how many of the next numbers a member finds unused before it signs: a
-// cluster put back to old data is told by the ones it gave since.
+// freeNumbers is how many of the next payment numbers a member checks to be unused before it signs.
+// This detects a cluster that was restored from old data.
 const freeNumbers = 100
 
-// FreeAnchors are the next anchors of a numbered chain's vault.
+// FreeAnchors returns the next anchors of a numbered chain's vault, which must be unused on the chain.
 func (s *State) FreeAnchors(chain string) (names []string) {
 	hot, ok := s.Custody.Vault(chain, address.RoleHot)
 	if !ok {
@@ -23,13 +23,12 @@ func (s *State) FreeAnchors(chain string) (names []string) {
 	return names
 }
 
-// LostNumbers is more than a history that was given up can have used.
+// LostNumbers exceeds the count of payment numbers that a lost history can have used.
 const LostNumbers = 100_000
 
-// LoseNumbers: on numbered chains nothing of the other history can be spent back, and what it
-// paid leaves no coin that is missing by name. Its numbers are passed over, what is signed and
-// withheld dies by itself, and each asset waits for a vote: people compare the vault's
-// transactions with the books first.
+// LoseNumbers skips the payment numbers that a lost history may have used, and halts every asset on a numbered
+// chain. On these chains a lost transaction cannot be invalidated and leaves no identifiable missing coin, but a
+// withheld one expires. Operators compare the vault's transactions with the ledger before they vote to resume.
 func (x *Execution) LoseNumbers() {
 	s := x.State
 	for _, a := range s.Assets {

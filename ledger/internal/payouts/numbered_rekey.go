@@ -13,15 +13,14 @@ import (
 
 // Key rotation on numbered chains.
 //
-// A batch is signed with one key, so whatever leaves a retired address is numbered and paid for
-// by the vault of the same key generation. Batches that were open at the activation get no further
+// A batch is signed with one key, so whatever leaves a retired address is numbered and paid for by
+// the vault of the same key generation. Batches that were open at the activation get no further
 // attempt; they pay or expire. Moves do not wait for them, but leave behind what they may take.
 //
-// On Solana the move of SOL also leaves the vault's rent and the fees of the token moves. It
-// does not wait for those either, so a frozen token cannot delay it. Once no SOL is worth
-// moving, the rest leaves the books and becomes the vault's fee reserve, Sender.Gas, which pays
-// for later sweeps. The newest vault refills it by an OutflowGas. The ledger lowers the reserve
-// only by the fees of its own batches, so a thief who empties it does not get it refilled.
+// On Solana the move of SOL also leaves the vault's rent and the fees of the token moves. It does not wait for those
+// either, so a frozen token cannot delay it. Once no SOL is worth moving, the rest is written off and becomes the
+// vault's fee reserve, Sender.Gas, which pays for later sweeps. The newest vault refills it by an OutflowGas. The
+// ledger lowers the reserve only by the fees of its own batches, so a thief who empties it does not get it refilled.
 
 // retiredTryMillis is for how long a batch under a retired key is retried. A transaction that has
 // lost a race must end soon, because the vault is recounted only while it has no open batch.
@@ -49,7 +48,7 @@ type retiredVault struct {
 	incoming []core.Outflow // queued or unsettled, and paid to it
 }
 
-// unsettled returns the batches of a chain that are open or on HOLD.
+// unsettled returns the batches of a chain that are open or on hold.
 func (s *State) unsettled(chain string) (all []batches.Batch) {
 	for _, id := range slices.Concat(s.Live.Keys(), s.OnHold.Keys()) {
 		if b := s.Batches.At(id); b.Kind == batches.BatchPay && b.Chain == chain {
@@ -82,8 +81,8 @@ func (s *State) retiredVault(w custody.Watch) retiredVault {
 	return v
 }
 
-// changing reports whether a transaction is under way that changes what the books have at the
-// vault. Later deposits never do, apart from their fees, so strangers cannot delay a rotation.
+// changing reports whether an open transaction changes the vault's recorded balance of an asset.
+// Later deposits never do, apart from their fees, so strangers cannot delay a rotation.
 func (v retiredVault) changing(asset string) bool {
 	return slices.ContainsFunc(v.sending, func(o core.Outflow) bool { return o.Asset == asset && o.Kind != core.OutflowSweep }) ||
 		slices.ContainsFunc(v.incoming, func(o core.Outflow) bool { return o.Asset == asset && o.Kind != core.OutflowGas })
@@ -146,7 +145,7 @@ func isMoveOf(asset string) func(core.Outflow) bool {
 }
 
 // queueNumberedMove keeps one move of an asset queued for as long as a retired vault has an amount
-// that is worth it, and then takes the rest out of the books.
+// that is worth it, and then writes off the rest.
 func (x *Execution) queueNumberedMove(v retiredVault, a core.AssetParam) {
 	s, w := x.State, v.Watch
 	if slices.ContainsFunc(v.sending, isMoveOf(a.ID)) {
@@ -206,15 +205,15 @@ func (s *State) requestRecount(vault string, assets ...string) {
 	s.Senders.Put(vault, from)
 }
 
-// holdsInBooks reports whether the books have anything of an asset at a retired vault.
+// holdsInBooks reports whether the ledger records any amount of an asset at a retired vault.
 func (s *State) holdsInBooks(w custody.Watch, a core.AssetParam) bool {
 	from := s.Senders.At(w.Address)
 	return !from.Holding(a.ID).Amount.IsZero() || paysFees(a) && !plus(from.Float, from.Due).IsZero()
 }
 
-// writeOff takes a remainder that is not worth a move out of the books. Otherwise the last payout
-// of the pool would wait for it, and its theft would cause a halt. Whoever pays for the move of
-// the asset bears the loss: the float on Solana, and the pool on ICP.
+// writeOff writes off a remainder that is not worth a move. Otherwise the last payout of the pool
+// would wait for it, and its theft would cause a halt. The payer of the asset's move bears the
+// loss: the float on Solana, and the pool on ICP.
 func (x *Execution) writeOff(w custody.Watch, a core.AssetParam) {
 	s := x.State
 	rest, pools := s.vaultBalance(w.Address, a), s.Senders.At(w.Address).Holding(a.ID).Amount
@@ -257,9 +256,9 @@ func (x *Execution) refillFeeReserve(v retiredVault) {
 	x.NewOutflow(core.Outflow{Kind: core.OutflowGas, Asset: native.ID, Gross: amount, To: s.signer(v.Watch).Address})
 }
 
-// spendAtRetired books lamports that have left a retired vault beside a pool's funds. What the books
-// have there is spent first. Whoever holds the key can raise a transaction's fee, so the reserve
-// is lowered by no more than what was planned.
+// spendAtRetired books lamports that have left a retired vault beside a pool's funds. The recorded
+// balance is spent first. Any holder of the key can raise a transaction's fee, so the reserve is
+// lowered by no more than what was planned.
 func (s *State) spendAtRetired(w custody.Watch, lamports fixed.Int, planned uint64) {
 	native, _ := s.Native(w.Chain)
 	booked := lamports.Min(s.vaultBalance(w.Address, native))

@@ -8,11 +8,9 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// planLegacySweep plans the way of deposits into the vault. What stays behind is not
-// credited: what an address has to keep, once, or what the chain takes of it.
-//
-// Why not at the pool's cost, as of Ethereum's: an address that holds nothing could be
-// opened a million times for nothing.
+// planLegacySweep queues the sweep of deposits to the vault. The depositor is not credited with the
+// chain's fee or with the minimum balance that an address must keep, which is deducted once. If the
+// pool paid for that, as it does on Ethereum, anybody could drain it by opening new addresses.
 func (numberedPlanner) planLegacySweep(x *Execution, a core.AssetParam, _ string, ids, rest []string) core.Code {
 	s := x.State
 	hot, ok := s.Custody.Vault(a.Chain, address.RoleHot)
@@ -27,7 +25,7 @@ func (numberedPlanner) planLegacySweep(x *Execution, a core.AssetParam, _ string
 	if least, code := s.worthCarryingNumbered(a, from, cost); code != core.OK {
 		return code
 	} else if total.Less(least) {
-		return core.BelowMin // waits at its address until more arrives
+		return core.BelowMin // The deposits wait until more arrives.
 	}
 	c, stays := address.ChainOf(a.Chain), fixed.Int{}
 	kept := s.Senders.At(from)
@@ -59,8 +57,8 @@ func (numberedPlanner) legacySweepLeast(s *State, a core.AssetParam, at string, 
 	return s.worthCarryingNumbered(a, at, cost)
 }
 
-// worthCarryingNumbered is the least that is swept from an address. Native coin at a new one leaves
-// there what the address needs to be.
+// worthCarryingNumbered returns the smallest amount that is swept from an address. For the native
+// coin at a new address, the cost includes the minimum balance that the address must keep.
 func (s *State) worthCarryingNumbered(a core.AssetParam, from string, cost uint64) (fixed.Int, core.Code) {
 	least, code := s.costOf(a, cost)
 	if code != core.OK {
@@ -93,7 +91,7 @@ func (numberedPlanner) settleSweep(x *Execution, o core.Outflow, f FinalFact, co
 		return
 	}
 	x.Move(o, core.Refunded)
-	if x.State.Senders.Has(o.From) && !o.Fee.IsZero() { // nothing stayed there
+	if x.State.Senders.Has(o.From) && !o.Fee.IsZero() { // Nothing was left at the address after all.
 		x.State.Senders.Delete(o.From)
 	}
 	if a, _ := x.State.Asset(o.Asset); byFloat(a, o) && x.State.evacuates(o) {

@@ -13,7 +13,7 @@ import (
 // Uncontrolled says why no user can spend coins that are paid to an address, as the end of the
 // sentence "The address is …". It is empty if nothing of the kind is known.
 //
-// From rules version 3 on, the ledger refuses such a payee. Under older rules the answer is
+// From protocol version 3 on, the ledger refuses such a payee. Under older rules the answer is
 // the same, and nodes use it to keep the request out of the log.
 func (s *State) Uncontrolled(to address.CAIP10) string {
 	if lost := to.Control().Lost; lost != "" {
@@ -48,7 +48,7 @@ func (s *State) TooSmallToClaim(id core.AccountID, asset string) bool {
 	a, _ := s.Asset(asset)
 	var fee fixed.Int
 	if vaults := address.ChainOf(a.Chain).Vaults; len(vaults) > 0 {
-		vault, _ := s.Custody.Vault(a.Chain, vaults[0]) // stands in for the payee, who is not known yet
+		vault, _ := s.Custody.Vault(a.Chain, vaults[0]) // The vault substitutes for the payee, who is not known yet.
 		if quoted, _, code := s.Quote(asset, vault.Address, held); code == core.OK {
 			fee = quoted
 		}
@@ -56,7 +56,7 @@ func (s *State) TooSmallToClaim(id core.AccountID, asset string) bool {
 	return !held.IsZero() && !s.paysEnough(asset, held, fee)
 }
 
-// avoid has an account's destination refused for a day.
+// avoid rejects the destination of a payout for its account for one day.
 func (x *Execution) avoid(o core.Outflow) {
 	s := x.State
 	acc := s.Accounts.At(o.Account)
@@ -68,7 +68,7 @@ func (x *Execution) avoid(o core.Outflow) {
 	s.Accounts.Put(acc.ID, acc)
 }
 
-// MaxRefused is how many refused destinations an account remembers from rules version 3
+// MaxRefused is how many refused destinations an account remembers from protocol version 3
 // on: one for each payout that it can have open.
 const MaxRefused = MaxAccountOpen
 
@@ -76,9 +76,9 @@ func NewestRefused(list []accounts.Refused) []accounts.Refused {
 	return list[max(len(list)-MaxRefused, 0):]
 }
 
-// RefusedDestination: an address of ours, a token's contract, or one that
-// reverted a payout of the account lately. From rules version 3 on, it is also any
-// address that no user controls.
+// RefusedDestination reports whether an account may not pay an address: one of the cluster's own, a
+// token's contract, or one that recently reverted a payout of the account. From protocol version 3
+// on, it also refuses any address that no user controls.
 func (s *State) RefusedDestination(id core.AccountID, to address.CAIP10) bool {
 	if s.Version >= 3 && s.Uncontrolled(to) != "" {
 		return true

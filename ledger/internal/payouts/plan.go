@@ -8,8 +8,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// NewBatch makes the batch that pays outflows under an anchor, and fixes their
-// fees.
+// NewBatch creates the batch that pays outflows with one anchor, sets their fees and marks them as planned.
 func (x *Execution) NewBatch(chain, anchor string, vault custody.Watch, os []core.Outflow, fees []fixed.Int) batches.Batch {
 	s := x.State
 	b := batches.Batch{ID: *s.NextBatch, Kind: batches.BatchPay, Chain: chain, Key: vault.Key, Anchor: anchor, Vault: vault.Path.Role}

@@ -34,7 +34,7 @@ type planner interface {
 	failsWith(outcome Outcome) bool
 	// settle books the final transaction of a batch at its sender.
 	settle(x *Execution, b batches.Batch, a batches.Attempt, f FinalFact)
-	// release frees what a batch on HOLD occupies, after a vote that its anchor is gone.
+	// release frees what a batch on hold occupies, after a vote that its anchor is gone.
 	release(x *Execution, b batches.Batch, act core.OutflowAct)
 }
 

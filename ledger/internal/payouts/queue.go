@@ -28,7 +28,7 @@ type queueTurn struct {
 	sample   uint64         // beyond maxFailedPlans, one payout in so many is tried
 }
 
-// keepPlace lets no younger payout of the asset pass a client's payout in this turn.
+// keepPlace lets no younger payout of the asset pass a user's payout in this turn.
 func (t *queueTurn) keepPlace(o core.Outflow) {
 	if o.Account != "" && o.Stall != core.StallTerms && !slices.Contains(t.unsure, o.Asset) {
 		t.unsure = append(t.unsure, o.Asset)
@@ -111,7 +111,7 @@ func (x *Execution) planInTurn(t *queueTurn, o core.Outflow) {
 	case o.After != 0 && first.State != core.Mined && first.State != core.Paid && (first.State != core.Refunded || !s.Has(core.Rekey)):
 		return
 	case o.Boosted && o.Heir == "":
-		return // planBoosted pays these in rounds
+		return // PlanBoosted pays these in batches.
 	case t.failed[o.Asset] >= maxFailedPlans && (binary.BigEndian.Uint64(s.Head[:])+o.ID)%t.sample != 0:
 		return
 	case o.Account != "" && (x.refused(o) || slices.Contains(t.reversed, o.Account)):
@@ -169,7 +169,7 @@ func (x *Execution) planOrRequest(t *queueTurn, o core.Outflow, keep bool) (code
 	return code
 }
 
-// stall records why a client's queued payout was passed over.
+// stall records why a user's queued payout was passed over.
 func (s *State) stall(id uint64, why core.Stall) {
 	if o := s.Outflows.At(id); s.Version >= 3 && o.Account != "" && o.State == core.Queued && o.Stall < why {
 		o.Stall = why
@@ -206,7 +206,7 @@ func (x *Execution) trimQueue(added core.Outflow) core.Code {
 	return core.OK
 }
 
-// Expire gives back those of the queued outflows that were never planned within their time.
+// Expire refunds the queued payouts that have waited beyond their deadline and can safely be refunded.
 func (x *Execution) Expire(queued []uint64) {
 	for _, id := range queued {
 		o := x.State.Outflows.At(id)

@@ -18,7 +18,7 @@ type mover interface {
 	// planMoves cancels the chain's open batches under retired keys and plans the next moves. It
 	// runs in every tick after a rotation, also during a halt or pause and after completion.
 	planMoves(x *Execution, chain string)
-	// unmoved reports whether the books hold anything worth its fee under a retired key.
+	// unmoved reports whether the ledger records funds under a retired key that are worth their fee.
 	unmoved(s *State, chain string) bool
 }
 

@@ -6,22 +6,20 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
-// What is planned for a batch after its first attempt. Every transaction of a
-// batch consumes its anchor, so at most one of them ever confirms, whatever is
-// signed and whoever sends it when; that is why any of these may be planned
-// while the ones before it may still be on their way (spec: outflows §1, §3.2).
+// This file plans the attempts of a batch after its first. Every transaction of a batch consumes its
+// anchor, so at most one of them confirms, regardless of which are signed and when they are broadcast. A
+// new attempt can therefore be planned while earlier ones are still pending (spec: outflows §1, §3.2).
 
-// RetryDue plans the next attempt of every batch whose anchor nobody has spent
-// and that needs one.
+// RetryDue plans the next attempt of every batch that needs one and whose anchor is unspent.
 func (x *Execution) RetryDue() {
 	for _, id := range x.State.Live.Keys() {
-		if b := x.State.Batches.At(id); b.Spent == nil && !b.Done { // one before it may have dropped the next epoch
+		if b := x.State.Batches.At(id); b.Spent == nil && !b.Done { // An earlier retry may have dropped the next epoch.
 			x.Again(b, x.State.Millis > b.Newest().Deadline || x.State.Committee.Lost(b))
 		}
 	}
 }
 
-// RetryPayments is retryDue for the payments of one chain.
+// RetryPayments is RetryDue for the payments of one chain.
 func (x *Execution) RetryPayments(chain string) {
 	for _, id := range x.State.Live.Keys() {
 		if b := x.State.Batches.Row(id); b.Kind == batches.BatchPay && b.Chain == chain && b.Spent == nil {
@@ -30,8 +28,8 @@ func (x *Execution) RetryPayments(chain string) {
 	}
 }
 
-// Again plans what a batch needs now. over: its newest attempt has had its time,
-// or too many of its signers gave it up.
+// Again plans the next attempt of a batch, if it needs one. over means that the newest attempt has
+// passed its deadline, or that too many of its signers have abandoned it.
 func (x *Execution) Again(b batches.Batch, over bool) {
 	if b.Kind != batches.BatchPay {
 		if over {
@@ -58,7 +56,7 @@ func (x *Execution) retryOrReplace(b batches.Batch, over, due bool) (waits bool)
 			if !x.Replace(b, batches.AttemptCancel) && over {
 				x.event(b, "cancel-waits")
 			}
-			return false // never again the payment: what cannot be cancelled yet waits
+			return false // The payment is never retried, even if it cannot be cancelled yet.
 		case gatesWait:
 			return true
 		}
@@ -72,8 +70,8 @@ func (x *Execution) retryOrReplace(b batches.Batch, over, due bool) (waits bool)
 	return false
 }
 
-// Replace plans another transaction for a batch, on its anchor. What a cancel
-// replaces is never paid by this batch again. It reports whether it could.
+// Replace plans another transaction on a batch's anchor, and reports whether it succeeded. After a
+// cancel, the batch never plans the payment again.
 func (x *Execution) Replace(b batches.Batch, kind batches.AttemptKind) bool {
 	if b.Full(kind == batches.AttemptCancel || x.State.isBitcoinMove(b)) { // A move may have to drop a stolen input.
 		return false
@@ -82,7 +80,7 @@ func (x *Execution) Replace(b batches.Batch, kind batches.AttemptKind) bool {
 	code := x.try(func(x *Execution) core.Code {
 		b := x.State.Batches.At(b.ID)
 		if b.Newest().Cancels() {
-			kind = batches.AttemptCancel // a cancel is replaced by a dearer cancel
+			kind = batches.AttemptCancel // A cancel is replaced only by a cancel with a higher fee.
 		}
 		next := batches.Attempt{K: b.Newest().K + 1, Kind: kind, Body: b.Bodies()}
 		var code core.Code

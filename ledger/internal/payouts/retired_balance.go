@@ -7,13 +7,12 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
-// Retired vaults in solvency checks. Members report their balances as part of
-// BalanceFact.Waiting, like those of deposit addresses: only as much counts as the books expect
-// there. A thief therefore cannot cause a halt by sending coins to a retired vault and taking
-// them back.
+// Solvency checks include the retired vaults. Members report their balances as part of BalanceFact.Waiting,
+// like those of deposit addresses, so only the amount that the ledger expects there counts. A thief therefore
+// cannot cause a halt by sending coins to a retired vault and taking them back.
 
-// RetiredBalance is what the books expect at the retired vaults of an asset's chain at a height.
-// It returns false if a transaction makes that uncertain.
+// RetiredBalance returns the amount of an asset that the ledger expects at the retired vaults at a
+// height. It returns false if a transaction makes that uncertain.
 func (s *State) RetiredBalance(a core.AssetParam, height uint64) (sum fixed.Int, known bool) {
 	if a.Chain == core.Bitcoin {
 		return sum, true
@@ -27,8 +26,8 @@ func (s *State) RetiredBalance(a core.AssetParam, height uint64) (sum fixed.Int,
 	return sum, true
 }
 
-// vaultSettled reports whether the books have every transaction of ours that changed a retired
-// vault's balance of an asset up to a height, and none above it.
+// vaultSettled reports whether the ledger has booked each of the cluster's transactions that
+// changed a retired vault's balance of an asset up to a height, and none above it.
 func (s *State) vaultSettled(vault string, a core.AssetParam, height uint64) bool {
 	for id := range s.OnHold.All() {
 		if b := s.Batches.At(id); b.Held != batches.HeldForeign && s.changesBalance(b, vault, a) {
@@ -83,7 +82,7 @@ func (s *State) VaultToRecount(a core.AssetParam, height uint64) string {
 }
 
 // Recount lowers the record of a retired vault to the balance that a check has found there. The
-// float bears a loss first. The pool's books do not change, so its loss remains a shortage.
+// float bears a loss first. The pool's balances do not change, so its loss remains a shortage.
 func (x *Execution) Recount(a core.AssetParam, c custody.Check, balance fixed.Int) {
 	s := x.State
 	if !s.vaultSettled(c.Vault, a, c.Height) {

@@ -11,11 +11,11 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// On account chains the books do not say where funds lie, because there is one hot vault. After
-// a key rotation there are several, so each retired vault records its part (custody.Holding).
-// Whatever the pools have beyond those parts is at the newest vault.
+// On account chains the ledger does not record where funds are, because there is one hot vault.
+// After a key rotation there are several, so each retired vault records its part (custody.Holding).
+// The rest of the pools' funds is at the newest vault.
 
-// RetireVaults starts that record when new keys are activated.
+// RetireVaults starts recording the holdings of the retired vaults when new keys are activated.
 func (x *Execution) RetireVaults() {
 	s := x.State
 	for _, of := range s.Gas.Keys() {
@@ -27,8 +27,8 @@ func (x *Execution) RetireVaults() {
 			continue
 		}
 		s.addHolding(retired[len(retired)-1].Address, a.ID, s.pooled(a), s.atRetiredVaults(a))
-		// Unattributed coins are not in the books, so they stay behind. An open check would mix
-		// attestations that take different addresses for the hot vault.
+		// Unattributed coins are not credited to anybody, so they stay behind. An open check would
+		// mix attestations that take different addresses for the hot vault.
 		row := s.Solvency.At(a.ID)
 		row.Open, row.Unattributed, row.AtGas = nil, fixed.Int{}, fixed.Int{}
 		s.Solvency.Put(a.ID, row)
@@ -100,7 +100,7 @@ func (s *State) atRetiredVaults(a core.AssetParam) (sum fixed.Int) {
 	return sum
 }
 
-// vaultBalance is what a retired vault holds of an asset according to the books, with its float.
+// vaultBalance returns a retired vault's recorded balance of an asset, including its float.
 func (s *State) vaultBalance(vault string, a core.AssetParam) fixed.Int {
 	from := s.Senders.At(vault)
 	if a.Token != "" {
@@ -184,8 +184,8 @@ func (s *State) vaultBusy(vault string) bool {
 	return false
 }
 
-// movedFunds returns how much of an asset the newest vault can pay out. It returns false if no
-// part of the pool lies at a retired vault, so that the pool's own limits apply.
+// movedFunds returns how much of an asset the newest vault can pay out. It returns false if no part
+// of the pool is at a retired vault, so that the pool's own limits apply.
 func (s *State) movedFunds(a core.AssetParam) (free fixed.Int, limited bool) {
 	behind := s.atRetiredVaults(a)
 	if behind.IsZero() {
@@ -204,7 +204,7 @@ func (s *State) movedFunds(a core.AssetParam) (free fixed.Int, limited bool) {
 	return free, true
 }
 
-// awaitsMove reports whether a client's payout needs funds that still lie at a retired vault.
+// awaitsMove reports whether a user's payout needs funds that are still at a retired vault.
 func (s *State) awaitsMove(o core.Outflow, a core.AssetParam) bool {
 	if o.Account == "" || a.Chain == core.Bitcoin {
 		return false

@@ -9,7 +9,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
-// SettleBatch closes the outflows of a batch by the transaction that is final.
+// SettleBatch settles the outflows of a batch according to its final transaction.
 func (x *Execution) SettleBatch(b batches.Batch, a batches.Attempt, f FinalFact) {
 	defer x.State.trackHoldings(b, f)()
 	plannerOf(b.Chain).settle(x, b, a, f)
@@ -19,8 +19,7 @@ func (x *Execution) SettleBatch(b batches.Batch, a batches.Attempt, f FinalFact)
 	}
 }
 
-// split divides what a transaction cost evenly over what it paid, the remainder
-// to the first (spec: outflows W7).
+// split divides a fee evenly into n parts, and adds the remainder to the first (spec: outflows W7).
 func split(v fixed.Int, n int) []fixed.Int {
 	var c fixed.Calc
 	part := c.MulDivFloor(v, fixed.New(1), fixed.New(uint64(n)))
@@ -32,8 +31,8 @@ func split(v fixed.Int, n int) []fixed.Int {
 	return parts
 }
 
-// settle closes one outflow of a batch whose anchor's final spend is known. cost
-// is its part of what the chain took, native.
+// settle settles one outflow of a batch whose final transaction is known. cost is the outflow's
+// share of the network fee, in the native asset.
 func (x *Execution) settle(b batches.Batch, o core.Outflow, a batches.Attempt, f FinalFact, cost fixed.Int) {
 	s := x.State
 	o.TxID = f.TxID
@@ -45,7 +44,7 @@ func (x *Execution) settle(b batches.Batch, o core.Outflow, a batches.Attempt, f
 	} else {
 		o = x.Move(o, core.UnpaidProven)
 	}
-	taken := fixed.Int{}                         // what the chain took in the outflow's own asset
+	taken := fixed.Int{}                         // the network fee that was paid in the outflow's own asset
 	if a.Bitcoin != nil && len(o.Carries) == 0 { // A deposit to a retired address pays for its own move.
 		taken = cost
 		x.settleTier(o, b, paid, Sats(cost))
@@ -68,22 +67,22 @@ func (x *Execution) settle(b batches.Batch, o core.Outflow, a batches.Attempt, f
 		if paid {
 			x.gasFinal(o, s.heightOf(f))
 		}
-		if paid != mined { // final before it was attested mined, or mined and failed
+		if paid != mined { // It became final before it was attested as mined, or was mined and failed.
 			x.gasArrived(o, paid)
 		}
 		if !paid {
 			x.Move(o, core.Queued)
 		}
-	case o.Kind == core.OutflowMerge && b.Chain == core.Ethereum: // a sequence that was to be used up
+	case o.Kind == core.OutflowMerge && b.Chain == core.Ethereum: // It only used up a nonce.
 		x.Move(o, core.Refunded)
 	case (o.Kind == core.OutflowMerge || o.Kind == core.OutflowMove) && !paid:
-		x.Move(o, core.Refunded) // it moved nothing; the next one takes other coins
+		x.Move(o, core.Refunded) // It moved nothing, and the next one selects its coins anew.
 		x.FreeHeir(o.ID)
 		x.BookFee(o.Asset, fixed.Int{}, taken)
 		s.Lending.RefreshRates()
 	case o.Kind == core.OutflowSweep:
 		sweeperOf(asset.Chain).settleSweep(x, o, f, cost)
-	case paid && o.Account == "": // from one vault of ours to another, at our own cost
+	case paid && o.Account == "": // The treasury pays for a transfer between vaults.
 		x.BookFee(o.Asset, fixed.Int{}, taken)
 		s.Lending.RefreshRates()
 	case paid:
@@ -94,8 +93,8 @@ func (x *Execution) settle(b batches.Batch, o core.Outflow, a batches.Attempt, f
 		x.BookFee(o.Asset, o.Fee, taken)
 		s.Lending.RefreshRates()
 	case f.Outcome == OutcomeReverted && s.Version >= 2 && s.isToken(o) && b.Cancel == "":
-		// The token's doing, not the recipient's, whose code never runs: members are asked
-		// anew whether it takes the payment. What was burnt is the float's.
+		// The token caused the revert, since the recipient's code never runs. The payout is
+		// estimated again, and the float bears the wasted gas.
 		if o.Binding < MaxReverts {
 			x.Move(o, core.Queued)
 		} else {
@@ -115,8 +114,8 @@ func (x *Execution) settle(b batches.Batch, o core.Outflow, a batches.Attempt, f
 	case b.Cancel == "" && failsForGood(s.PlanGates(o)):
 		x.giveBack(o, cost, taken)
 	default:
-		// Proven unpaid and still owed: another anchor, of which Bitcoin's is the heir
-		// of this one. What the cancel cost is the pool's, unless a float pays it.
+		// The payout is proven unpaid and still owed, so it is requeued for a new anchor, which on
+		// Bitcoin is its heir. The pool bears the cost of the cancel, unless a float pays it.
 		o = x.Move(o, core.Queued)
 		x.BookFee(o.Asset, fixed.Int{}, taken)
 		s.Lending.RefreshRates()
@@ -128,9 +127,9 @@ func (s *State) isToken(o core.Outflow) bool {
 	return a.Token != ""
 }
 
-// giveBack refunds what failed for a reason of the account's, which bears what
-// the chain took up to its Max fee; the rest is the pool's (spec: outflows §4.5,
-// lending §11.4). taken is what left custody in the outflow's own asset.
+// giveBack refunds a payout that failed through its account's fault. The account pays the network
+// fee up to its Max fee, and the pool pays the rest (spec: outflows §4.5, lending §11.4). taken is
+// the amount that left custody in the outflow's own asset.
 func (x *Execution) giveBack(o core.Outflow, cost, taken fixed.Int) {
 	spent, code := x.State.costIn(o, cost)
 	if code != core.OK {

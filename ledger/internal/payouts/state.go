@@ -16,7 +16,7 @@ type State struct {
 	core.Env
 	Host Host
 
-	// The subjects below this one.
+	// The packages that payouts depends on.
 	Lending   lending.State
 	Committee committee.State
 	Custody   custody.State

@@ -9,8 +9,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
-// outflowArrows are the arrows of the picture; every change of state goes
-// through one of them.
+// outflowArrows lists the permitted transitions between the states of an outflow.
 var outflowArrows = map[core.OutflowState][]core.OutflowState{
 	core.Queued:       {core.Planned, core.Refunded, core.Hold, core.Paid}, // Paid: by vote, after a disaster recovery
 	core.Planned:      {core.Mined, core.Cancelling, core.Paid, core.UnpaidProven, core.Hold},
@@ -20,7 +19,7 @@ var outflowArrows = map[core.OutflowState][]core.OutflowState{
 	core.Hold:         {core.Planned, core.Mined, core.Cancelling, core.Paid, core.UnpaidProven}, // by vote
 }
 
-// NewOutflow queues an outflow. The caller has moved what pays it.
+// NewOutflow assigns an ID to an outflow and queues it. The caller must already have reserved its funds.
 func (x *Execution) NewOutflow(o core.Outflow) core.Outflow {
 	s := x.State
 	o.ID, o.State, o.Created = *s.NextOutflow, core.Queued, s.Millis
@@ -28,7 +27,8 @@ func (x *Execution) NewOutflow(o core.Outflow) core.Outflow {
 		o.Net = o.Gross
 	}
 	*s.NextOutflow++
-	if o.Asset == custody.BtcAsset && o.Account != "" && s.Version < 3 { // later rules wait for the plan, which costs a fee
+	// Later versions assign the number only with the plan, which costs a fee.
+	if o.Asset == custody.BtcAsset && o.Account != "" && s.Version < 3 {
 		o.Mapped = s.mapAddress(o.To)
 	}
 	if o.Boosted = s.boosts(o); o.Boosted {
@@ -45,7 +45,7 @@ func (x *Execution) NewOutflow(o core.Outflow) core.Outflow {
 	return o
 }
 
-// Move takes an outflow along one arrow of the picture.
+// Move changes the state of an outflow. It panics if the transition is not permitted.
 func (x *Execution) Move(o core.Outflow, to core.OutflowState) core.Outflow {
 	if !slices.Contains(outflowArrows[o.State], to) {
 		panic(fmt.Sprintf("payout %d: invalid state transition from %s to %s", o.ID, o.State, to))
@@ -76,9 +76,8 @@ func (x *Execution) Move(o core.Outflow, to core.OutflowState) core.Outflow {
 	return o
 }
 
-// Refund gives an account back what an outflow did not pay. own: it failed for
-// a reason of the account's (its gates, its destination), so no interest is
-// waived and what the chain took is the account's (spec: lending §11.4).
+// Refund returns an unpaid outflow to its account. If own is set, the account's gates or destination caused
+// the failure, so no interest is waived and the account pays the network fee in spent (spec: lending §11.4).
 func (x *Execution) Refund(o core.Outflow, spent fixed.Int, own bool) {
 	s := x.State
 	s.Lending.Sync()

@@ -11,7 +11,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// How sweeps are scheduled from rules version 3 on (spec: outflows §8.7).
+// How sweeps are scheduled from protocol version 3 on (spec: outflows §8.7).
 //
 // State.Waiting holds every deposit that is not swept yet, including any amount of dust. The
 // tick does not walk it. It walks State.SweepsDue, which lists the addresses at which something
@@ -110,8 +110,8 @@ func (s *State) sweepCall(key string, failures uint64) GasAsk {
 	return callOf(at, hot.Address, a, s.Sum(ids))
 }
 
-// SweepEstimated is told that members have agreed on an estimate for a sweep. If the sweep would
-// fail, its deposits may not be there, so solvency checks no longer expect them.
+// SweepEstimated handles an agreed estimate for a sweep. If the sweep would fail, its deposits may
+// be missing, so solvency checks no longer expect them.
 func (s *State) SweepEstimated(of string, fails bool) {
 	if !fails {
 		s.SweepDue(strings.TrimSuffix(of, fundingSuffix))
@@ -134,7 +134,7 @@ type sweepTurn struct {
 }
 
 // newSweepTurn begins a pass over the retired addresses or over the others. Each kind has its own
-// slots, because whoever holds a retired key can keep its sweeps open for ever.
+// slots, because whoever holds a retired key can keep its sweeps open forever.
 func (s *State) newSweepTurn(a core.AssetParam, retired bool) *sweepTurn {
 	t := &sweepTurn{asset: a, slots: s.estimateSlots(false)}
 	count := func(id uint64) {

@@ -19,7 +19,7 @@ func (s *State) Wait(key string, ids ...string) {
 }
 
 // mergeSmallest adds the amounts of the smallest deposits to the next larger one, so that
-// maxWaitingAtAddress are left. Nothing is lost: they are credited with that deposit.
+// MaxWaitingAtAddress are left. Nothing is lost: they are credited with that deposit.
 func (s *State) mergeSmallest(ids []string) []string {
 	ids = s.largestFirst(ids)
 	into := s.Inflows.At(ids[MaxWaitingAtAddress-1])
@@ -60,7 +60,7 @@ func (s *State) selectDeposits(key string, failures uint64) (now, later []string
 	return others, one
 }
 
-// Sum is what deposits brought together.
+// Sum returns the total amount of the given deposits.
 func (s *State) Sum(ids []string) (total fixed.Int) {
 	for _, id := range ids {
 		total = storage.Must(fixed.Add(total, s.Inflows.At(id).Amount))
@@ -82,8 +82,8 @@ func (s *State) carry(o core.Outflow, rest []string) {
 	}
 }
 
-// Uncarry has the deposits of a sweep that moved nothing wait again. reverted says that the
-// float has paid for the attempt.
+// Uncarry returns the deposits of a failed sweep to the waiting list. reverted means that the float
+// has paid for the attempt.
 func (s *State) Uncarry(o core.Outflow, reverted bool) {
 	key := o.From + "/" + o.Asset
 	if a, _ := s.Asset(o.Asset); a.IsNative() { // ether is credited already, and never merged

@@ -8,7 +8,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// From rules version 3 on, depositors pay what their sweeps take from the operators' floats
+// From protocol version 3 on, depositors pay what their sweeps take from the operators' floats
 // (spec: outflows §8.7). Otherwise small deposits to new addresses would empty a float at no
 // cost, after which no repayment on that chain could be credited.
 //
@@ -99,7 +99,7 @@ func (s *State) SweepCostOf(a core.AssetParam, from custody.Sender, gas, funding
 	return cost, core.CodeOf(&c)
 }
 
-// sweepMultiple is how many times its cost an amount must be worth to be swept. From rules
+// sweepMultiple is how many times its cost an amount must be worth to be swept. From protocol
 // version 3 on it is at least two, so that something is left after the charge.
 func (s *State) sweepMultiple() fixed.Int {
 	if s.Version >= 3 {
@@ -182,9 +182,9 @@ func (s *State) DepositFee(at, asset string) (fixed.Int, core.Code) {
 	return storage.Must(fixed.Add(cost.Stays, cost.Charge)), core.OK
 }
 
-// SweepLeast is what has to lie at a deposit address before it is carried from there, at the
-// usual cost where members have not said another; "" is an address that holds nothing yet.
-// On Bitcoin coins stay where they are, and have to be worth their spending.
+// SweepLeast returns the amount that a deposit address must hold before it is swept, at the
+// members' estimate or else at the usual cost. The address "" stands for a new one. Bitcoin
+// deposits are not swept, so the result is the smallest coin that is worth spending.
 func (s *State) SweepLeast(address, asset string) (fixed.Int, core.Code) {
 	a, _ := s.Asset(asset)
 	p, swept := plannerOf(a.Chain).(sweeper)

@@ -9,12 +9,12 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// Outflows is the table of all outflows. It knows what the open ones reserve of
-// each asset, so that I5 is checked after every command without a walk.
+// Outflows is the table of all outflows. It keeps the total that open outflows reserve of each
+// asset, so that invariant I5 can be checked after every log entry without a scan.
 type Outflows struct {
 	storage.Table[uint64, core.Outflow]
 	reserved []reserve // ascending by asset
-	Own      bool      // nobody else sees its array
+	Own      bool      // no copy of the table shares the reserved slice
 }
 
 type reserve struct {
@@ -88,7 +88,7 @@ func (t *Outflows) ReservedSince(before *Outflows, assets []string) []string {
 	return assets
 }
 
-// Share is table.share.
+// Share prepares the table to be copied; see storage.Table.Share.
 func (t *Outflows) Share() {
 	t.Table.Share()
 	t.Own = false

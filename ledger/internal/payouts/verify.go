@@ -12,12 +12,10 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// VerifySpend refuses an unsigned transaction that pays an outflow without
-// consuming its anchor, pays anything the ledger does not owe, pays beyond an
-// outflow cap, or spends anything the batch does not hold. spends and pays are read from the bytes by
-// other code than the code that made them (chains.Chain's Reads), so a mistake
-// in the making is caught here. It is the only door to a signing session
-// (spec: outflows §1.1).
+// VerifySpend checks an unsigned transaction before any member signs it (spec: outflows §1.1). It rejects one that
+// does not consume the batch's anchor, pays anything that the ledger does not owe, exceeds an outflow cap, or
+// spends anything that the batch has not reserved. The caller decodes spends and pays from the transaction's bytes
+// with code that is independent of the builder (Reads of chains.Chain), so a bug in the builder is caught here.
 func (s *State) VerifySpend(batch, k uint64, spends []string, pays []batches.Payment) error {
 	b, ok := s.Batches.Get(batch)
 	switch {
@@ -62,7 +60,7 @@ func (s *State) VerifySpend(batch, k uint64, spends []string, pays []batches.Pay
 			return fmt.Errorf("batch %d: payout %d is not planned in this batch", batch, id)
 		}
 		if o.State == core.Cancelling {
-			continue // what it pays is left over below: nothing, but to ourselves
+			continue // A cancel makes no payment, so its outputs are checked below as change.
 		}
 		if o.Net.IsZero() || o.Gross.Less(o.Net) {
 			return fmt.Errorf("batch %d: payout %d of %s has the invalid net amount %s", batch, id, o.Gross, o.Net)
@@ -94,16 +92,13 @@ func (s *State) HaltOfBatch(b batches.Batch) string {
 	return ""
 }
 
-// CapsKept is what every signer asks before it signs what a batch pays (spec:
-// committee S4): that each of its payouts was drawn, that the buckets let it, and
-// that all that was planned of the asset in the hour and the day up to it is no
-// more than buckets can ever let through in that time: one that was full and what
-// refilled. The sums are made of the payouts themselves, by other code than the
-// buckets'.
+// CapsKept verifies the outflow caps before a signer signs a batch (spec: committee S4). Each payout must have a
+// draw that the buckets allowed. The asset's payouts in the hour and the day up to it must not exceed a full
+// bucket plus its refill. These sums are computed from the draws, independently of the buckets' own code.
 func (s *State) CapsKept(batch uint64) error {
 	b, ok := s.Batches.Get(batch)
 	if !ok || b.Newest().Cancels() {
-		return nil // nobody is paid
+		return nil // A cancel pays nobody.
 	}
 	for _, id := range b.Outflows {
 		o := s.Outflows.At(id)
@@ -130,10 +125,9 @@ func (s *State) CapsKept(batch uint64) error {
 	return nil
 }
 
-// window sums what was planned of an asset in the span that ends at a ledger
-// time, and the most that a bucket lets through in it: twice its largest
-// capacity, and what one payout may take beyond a capacity that shrank.
-// capped: there was a capacity all the time.
+// window sums an asset's draws in the span that ends at ledger time at. most is the upper bound for
+// that sum: twice the largest capacity, plus the excess of one payout over a capacity that has
+// shrunk. capped reports whether every draw was subject to a cap.
 func (s *State) window(asset string, at, span uint64, of func(Draw) Cap) (sum, most fixed.Wide, capped bool) {
 	largest, beyond := fixed.Int{}, fixed.Int{}
 	capped = true

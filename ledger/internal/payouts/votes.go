@@ -9,7 +9,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
-// OutflowTerms are those of spec committee §9.
+// OutflowTerms returns the quorum and delay of a proposal about outflows (spec: committee §9).
 func (s *State) OutflowTerms(k core.ProposalKind) core.Terms {
 	t := core.Terms{Quorum: s.Committee.Epoch().Q()}
 	switch k {
@@ -21,7 +21,7 @@ func (s *State) OutflowTerms(k core.ProposalKind) core.Terms {
 	return t
 }
 
-// OutflowPossible: the act could be carried out now.
+// OutflowPossible returns OK if a proposal about outflows could be carried out now.
 func (s *State) OutflowPossible(k core.ProposalKind, a core.OutflowAct) core.Code {
 	switch k {
 	case core.ProposeLeaveHold:
@@ -36,10 +36,10 @@ func (s *State) OutflowPossible(k core.ProposalKind, a core.OutflowAct) core.Cod
 			return core.BadParam
 		}
 		if b.Chain == core.Ethereum && s.Outflows.At(b.Outflows[0]).Account == "" {
-			return core.BadParam // gas and sweeps go to our own addresses, which can always be paid, and their gas is exact
+			return core.BadParam // Gas transfers and sweeps are funded exactly, and their payees never refuse them.
 		}
 		if a.Outcome == core.VoteRefund && slices.ContainsFunc(b.Outflows, func(id uint64) bool { return s.Outflows.At(id).Account == "" }) {
-			return core.BadParam // custody's own has nobody to be given back to
+			return core.BadParam // An internal outflow has no account to refund.
 		}
 		return core.OK
 	case core.ProposeAbandon:
@@ -62,13 +62,13 @@ func (s *State) OutflowPossible(k core.ProposalKind, a core.OutflowAct) core.Cod
 		if p, ok := s.Asset(a.Asset); !ok || p.Chain != core.Ethereum || !s.Pools.Has(a.Asset) {
 			return core.UnknownPool
 		}
-		hot, _ := s.Custody.Vault(core.Ethereum, address.RoleHot) // a pool pays from there alone
+		hot, _ := s.Custody.Vault(core.Ethereum, address.RoleHot) // A pool pays only from the hot vault.
 		return s.arrived(a.Asset, hot.Address, a.Amount)
 	}
 	return s.mayWant(k, a)
 }
 
-// CarryOutAct does what a vote about outflows says.
+// CarryOutAct executes an accepted proposal about outflows.
 func (x *Execution) CarryOutAct(k core.ProposalKind, a core.OutflowAct) core.Code {
 	if code := x.State.OutflowPossible(k, a); code != core.OK {
 		return code
@@ -84,7 +84,7 @@ func (x *Execution) CarryOutAct(k core.ProposalKind, a core.OutflowAct) core.Cod
 		b.Cancel = a.Outcome
 		x.State.Batches.Put(b.ID, b)
 		x.event(b, "cancel-voted")
-		x.Again(b, true) // now, or as soon as it can be planned
+		x.Again(b, true) // If the cancel cannot be planned now, a later tick plans it.
 	case core.ProposeAbandon:
 		vault := x.State.Senders.At(a.Address)
 		vault.Abandoned = true

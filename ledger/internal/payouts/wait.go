@@ -6,19 +6,19 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// PlanWait is what keeps a queued payout from being planned, the outflow caps and what it
-// comes after aside.
+// PlanWait is the reason why a queued payout cannot be planned, apart from outflow caps and the
+// outflow that it follows.
 type PlanWait struct {
-	Code core.Code // OK: nothing does, and the next tick plans it
+	Code core.Code // OK if nothing prevents the next tick from planning it
 
-	// Of NO_LIQUIDITY: what is short, and of a native coin how much more of it is credited
-	// and not at the hot address yet.
+	// For NO_LIQUIDITY: the asset that is short, the available and required amounts, and the amount
+	// that is credited but has not reached the hot vault.
 	Asset      string
 	Have, Need fixed.Int
 	Unswept    fixed.Int
 }
 
-// WaitsForPlan tries the plan of a queued payout on a copy.
+// WaitsForPlan returns why a queued payout cannot be planned, by trying its plan on a copy of the state.
 func (s *State) WaitsForPlan(o core.Outflow) (w PlanWait) {
 	if w.Code = s.PlanGates(o); w.Code == core.OK {
 		w.Code = s.Host.DryRun().plan(o)
@@ -40,11 +40,10 @@ type CapWait struct {
 	Capacity fixed.Int // base units
 	Drawn    fixed.Int // base units
 	Until    uint64    // ledger time, ms, when enough has refilled at the present capacity
-	Share    bool      // the account has had its quarter, and others wait
+	Share    bool      // the account has used its share, so other accounts go first
 }
 
-// WaitsForCap says which bucket a queued payout waits for, the one that takes
-// longest; false: none, as far as buckets go.
+// WaitsForCap returns the bucket that delays a queued payout longest, or false if the caps do not delay it.
 func (s *State) WaitsForCap(o core.Outflow) (w CapWait, waits bool) {
 	if o.Account == "" || o.State != core.Queued {
 		return w, false
