@@ -13,41 +13,39 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// Accounts is the table of all accounts, with the methods of table. What a
-// command touches stays unpacked beside the packed rows until a fold, so that a
-// command decodes and encodes an account once, however often it writes it, and
-// one that is taken back has built no page.
+// Accounts is the table of all accounts, with the methods of storage.Table. Accounts that a log
+// entry touches stay unpacked until the next Fold. An entry thus decodes and encodes an account
+// once, however often it writes it, and an entry that is rolled back builds no page.
 //
-// It also knows what all accounts together hold in each pool, so that I2 and I3
-// are checked after every command without walking anybody.
+// The table also keeps each pool's total shares, so that invariants I2 and I3 can be checked without a scan.
 type Accounts struct {
-	book *book // as of the last fold; nil: empty
-	mine bool  // nobody else sees book: it may be written in place
+	book *book // the state at the last Fold; nil if empty
+	mine bool  // no copy shares book, so it may be written in place
 
-	recent []change  // since the last fold, in order of the first touch
-	held   []*shares // of all accounts, ascending by pool; replaced, never written to
-	own    bool      // nobody else sees the arrays of recent and held
-	busy   bool      // in the middle of a command: nobody else reads it, so that get may write to recent
+	recent []change  // accounts touched since the last Fold, in order of first access
+	held   []*shares // totals of all accounts, ascending by pool; elements are replaced, never modified
+	own    bool      // no copy shares the arrays of recent and held
+	busy   bool      // a log entry is being applied and there is no other reader, so Get may write to recent
 	n      int
 
-	Written *write // by the current command, for checkWritten; nil between commands
+	Written *write // by the current log entry; nil between entries
 }
 
-// book is what a fold leaves behind: rows, and where the finder looks (risk.go).
+// book holds the packed rows and the risk index (risk.go).
 type book struct {
-	rows  storage.Rows // by accountKey: marks and packed account (appendRow)
-	risk  storage.Rows // all marks, by riskKey, with nothing behind them
-	fresh []string     // keys of accounts that wait to be weighed
-	unset bool         // no mark holds
+	rows  storage.Rows // marks and packed account, by accounts.Key
+	risk  storage.Rows // all marks, by riskKey, with empty values
+	fresh []string     // keys of the accounts that must be evaluated again
+	unset bool         // all marks are invalid
 
-	pools         []seen // what the marks rely on; replaced, never written to
-	unfinalCounts bool   // likewise
+	pools         []seen // the pool data that the marks assume; replaced, never modified
+	unfinalCounts bool   // another assumption of the marks
 
-	tree    *proofs.Tree       // of the last root; nil: none yet (proofs/tree.go)
+	tree    *proofs.Tree       // the tree of the last root, or nil (proofs/tree.go)
 	changed []uint16           // buckets that differ from tree
 	rooted  *proofs.Commitment // what the last root was computed from, for proofs
 
-	room []byte // for packing, of the one who may write to it
+	room []byte // buffer for packing, used by the book's owner
 }
 
 func (b *book) copy() *book {
@@ -58,37 +56,36 @@ func (b *book) copy() *book {
 	return &c
 }
 
-// change is an account that differs from its row, or was read by a command that
-// may write it next.
+// change is an unpacked account that differs from its row, or that a log entry has read and may write next.
 type change struct {
 	accounts.Account
 	gone bool
 	same bool // only read
 
-	key       string              // accountKey of its id
-	row       string              // what it differs from; empty: there is none
-	positions []accounts.Position // of row, as is unfinal
+	key       string              // accounts.Key of its ID
+	row       string              // the stored row, or empty if there is none
+	positions []accounts.Position // positions and unfinal are those of the stored row
 	unfinal   []accounts.Unfinal
 }
 
-// shares is what all accounts hold in a pool.
+// shares holds the total supply and debt shares of all accounts in a pool.
 type shares struct {
 	pool         string
 	supply, debt fixed.Wide
 }
 
-// maxRecent is how many changes are kept unpacked: they are searched one by one.
-// Beyond maxRead of them nothing is kept that is only read.
+// maxRecent limits the unpacked accounts, which are searched linearly. Accounts that are only read
+// are kept only while there are fewer than maxRead.
 const (
 	maxRecent = 64
 	maxRead   = 8
 )
 
-// Share is table.share. Copies share the book until one of them folds.
+// Share prepares the table to be copied, like storage.Table.Share. Copies share the book until one of them folds.
 func (t *Accounts) Share() { t.mine, t.own = false, false }
 
-// Begin makes t the table of one command, which leaves alone what it was: that
-// comes back if the command changes nothing, and end ends it otherwise.
+// Begin prepares t for one log entry and returns its previous value, which later writes do not
+// affect. The caller restores that value if the entry changes nothing, and otherwise calls End.
 func (t *Accounts) Begin() (was Accounts) {
 	was = *t
 	t.Share()
@@ -96,8 +93,7 @@ func (t *Accounts) Begin() (was Accounts) {
 	return was
 }
 
-// End makes t the owner again of what it still shares with what it was, which
-// nobody can see any more.
+// End gives t back the ownership of what it still shares with was, which must no longer be used.
 func (t *Accounts) End(was *Accounts) {
 	t.mine = t.mine || was.mine && t.book == was.book
 	if t.busy = was.busy; !t.busy {
@@ -105,7 +101,7 @@ func (t *Accounts) End(was *Accounts) {
 	}
 }
 
-// Detach makes a copy that was taken in the middle of a command safe for concurrent readers.
+// Detach makes a copy that was taken while a log entry was being applied safe for concurrent readers.
 func (t *Accounts) Detach() { t.busy = false }
 
 func (t *Accounts) touched(id core.AccountID) int {
@@ -141,14 +137,14 @@ func (t *Accounts) Get(id core.AccountID) (accounts.Account, bool) {
 	return a, true
 }
 
-// part gives the table arrays of its own.
+// part copies the arrays that the table shares with its copies.
 func (t *Accounts) part() {
 	if !t.own {
 		t.recent, t.held, t.own = slices.Clone(t.recent), slices.Clone(t.held), true
 	}
 }
 
-// At returns the account, or one without any field.
+// At returns the account, or the zero Account if it does not exist.
 func (t *Accounts) At(id core.AccountID) accounts.Account { a, _ := t.Get(id); return a }
 
 func (t *Accounts) Has(id core.AccountID) bool {
@@ -159,7 +155,7 @@ func (t *Accounts) Has(id core.AccountID) bool {
 	return ok
 }
 
-// Len is for readers of a view.
+// Len returns the number of accounts.
 func (t *Accounts) Len() int { return t.n }
 
 func (t *Accounts) Put(id core.AccountID, a accounts.Account) {
@@ -210,7 +206,7 @@ func (t *Accounts) change(id core.AccountID, c change) {
 	t.recent = append(t.recent, c)
 }
 
-// move books the difference of two lists of positions in held.
+// move applies the difference between two lists of positions to the totals in held.
 func (t *Accounts) move(old, now []accounts.Position) {
 	for _, at := range now {
 		was := accounts.Account{Positions: old}.Position(at.Pool)
@@ -231,7 +227,7 @@ func (t *Accounts) move(old, now []accounts.Position) {
 	}
 }
 
-// holding is a new entry of held, in the place of the one before.
+// holding replaces a pool's entry in held with a writable copy, and returns it.
 func (t *Accounts) holding(pool string) *shares {
 	i, found := slices.BinarySearchFunc(t.held, pool, func(h *shares, p string) int { return strings.Compare(h.pool, p) })
 	h := &shares{pool: pool}
@@ -253,7 +249,7 @@ func (t *Accounts) holds(pool string) (supply, debt fixed.Wide) {
 	return supply, debt
 }
 
-// writable is the book, with everything in it, for its owner to write to.
+// writable folds the table and returns a book that no copy shares.
 func (t *Accounts) writable() *book {
 	switch {
 	case t.book == nil:
@@ -266,8 +262,8 @@ func (t *Accounts) writable() *book {
 	return t.book
 }
 
-// Fold packs what was touched into the book. Nobody writes to the book while
-// something is touched (writable), so a row is what it was at the first touch.
+// Fold packs the touched accounts into the book. Every other write to the book folds first (see
+// writable), so a row is unchanged since its account was first touched.
 func (t *Accounts) Fold() {
 	if len(t.recent) == 0 {
 		return
@@ -309,10 +305,10 @@ func (t *Accounts) Fold() {
 	}
 }
 
-// Unmark says that no mark holds: a SupplyIndex fell.
+// Unmark invalidates all marks of the risk index, as is needed after a SupplyIndex has fallen.
 func (t *Accounts) Unmark() { t.writable().unset = true }
 
-// folded is t, or a copy of it, with nothing outside its book.
+// folded returns t, or a copy of it, with all changes packed into the book.
 func (t *Accounts) folded() *Accounts {
 	if len(t.recent) == 0 {
 		return t
@@ -323,7 +319,7 @@ func (t *Accounts) folded() *Accounts {
 	return &c
 }
 
-// All walks in ascending order of ids. The table must not change meanwhile.
+// All iterates over the accounts in ascending order of ID. The table must not change meanwhile.
 func (t *Accounts) All() iter.Seq2[core.AccountID, accounts.Account] {
 	return func(yield func(core.AccountID, accounts.Account) bool) {
 		f := t.folded()
@@ -340,7 +336,7 @@ func (t *Accounts) All() iter.Seq2[core.AccountID, accounts.Account] {
 	}
 }
 
-// From walks in ascending order beginning at the first id ≥ the given one.
+// From iterates in ascending order, beginning at the first ID that is not below id.
 func (t *Accounts) From(id core.AccountID) iter.Seq2[core.AccountID, accounts.Account] {
 	return func(yield func(core.AccountID, accounts.Account) bool) {
 		f := t.folded()
@@ -366,7 +362,7 @@ func (t *Accounts) Keys() []core.AccountID {
 	return ids
 }
 
-// PackedRows walks the accounts as they stand in a snapshot.
+// PackedRows iterates over the accounts in their snapshot encoding.
 func (t *Accounts) PackedRows() iter.Seq[storage.PackedRow] {
 	return func(yield func(storage.PackedRow) bool) {
 		f := t.folded()
@@ -390,8 +386,7 @@ func (t Accounts) MarshalCBOR() ([]byte, error) {
 	return storage.EncMode.Marshal(list)
 }
 
-// UnmarshalCBOR reads what MarshalCBOR wrote and refuses accounts that are not
-// packed in their one form, out of order or doubled.
+// UnmarshalCBOR reads what MarshalCBOR wrote. It rejects accounts that are not canonical, unsorted or duplicated.
 func (t *Accounts) UnmarshalCBOR(b []byte) error {
 	var list []storage.PackedRow
 	if err := storage.DecMode.Unmarshal(b, &list); err != nil {
@@ -442,15 +437,15 @@ func (l *accountLoading) Done() {
 	l.t.book, l.t.mine = &book{rows: l.rows.Done(), risk: storage.NewRows(), unset: true}, true
 }
 
-// write is one element of the list of accounts that the current command has written,
-// newest first. Elements never change, so copies of a state share them.
+// write is one element of the list of accounts that the current log entry has written, newest
+// first. Elements never change, so copies of a state share them.
 type write struct {
 	Id     core.AccountID
 	Before *write
 }
 
-// WrittenSince lists the accounts that the current command has written since an earlier copy of the
-// table, newest first. An account can occur more than once.
+// WrittenSince lists the accounts that the current log entry has written since an earlier copy of
+// the table, newest first. An account can occur more than once.
 func (t *Accounts) WrittenSince(before *Accounts) iter.Seq[core.AccountID] {
 	return func(yield func(core.AccountID) bool) {
 		last := core.AccountID("")
@@ -463,7 +458,7 @@ func (t *Accounts) WrittenSince(before *Accounts) iter.Seq[core.AccountID] {
 	}
 }
 
-// suspense is all suspense in the order of the tree's leaves.
+// suspense returns all suspended balances in the order of the tree's leaves.
 func (s *State) suspense() []proofs.Suspense {
 	list := make([]proofs.Suspense, 0, s.Suspense.Len())
 	for key, e := range s.Suspense.All() {
@@ -482,7 +477,7 @@ func (s *State) Commit(rest core.Hash) *proofs.Commitment {
 	return &proofs.Commitment{Root: proofs.RootHash(tree, totals, rest), Rows: rows, Tree: b.tree, Accounts: uint64(s.Accounts.n), Totals: totals, Rest: rest}
 }
 
-// Keep remembers the result of commit for proofs, in place of the previous one.
+// Keep stores the result of Commit for proofs, in place of the previous one.
 func (t *Accounts) Keep(r *proofs.Commitment) { t.book.rooted = r }
 
 // Under returns what was kept for a state root, or nil if that root is not the newest.
@@ -493,10 +488,10 @@ func (t *Accounts) Under(root core.Hash) *proofs.Commitment {
 	return t.book.rooted
 }
 
-// root is the accounts' part of S_i, with the suspense that is owed beside them.
+// root returns the accounts' part of the state root S_i, including their suspended balances.
 func (t *Accounts) root(susp []proofs.Suspense) core.Hash {
 	b := t.writable()
-	if b.tree == nil || len(b.changed) >= proofs.Buckets { // then some may not be there
+	if b.tree == nil || len(b.changed) >= proofs.Buckets { // A full list of changes may be incomplete.
 		b.tree = proofs.WholeTree(&b.rows, susp)
 	} else if at := proofs.ChangedSuspense(b.changed, b.tree.Suspended, susp); len(at) > 0 {
 		b.tree = proofs.NextTree(&b.rows, b.tree, at, susp)

@@ -11,24 +11,21 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// Bond is supply that pays for what its pool loses before any depositor does. Whoever
-// locked it for a member, its operator as a rule, gets back what is left 90 days after
-// that member lost its seat (spec: lending §9).
+// Bond is supply that bears its pool's losses before any depositor does. Its owner, usually the member's
+// operator, gets the remainder back 90 days after the member has left the committee (spec: lending §9).
 //
-// It lies in an account of its own, which earns as any other and which no wallet
-// controls, so that nobody withdraws it or borrows against it.
+// A bond is held in its own account, which earns interest and which no wallet controls, so nobody
+// can withdraw it or borrow against it.
 //
-// Why one for each member and pool, which a larger one replaces: anybody may lock one.
-// Were there as many as want to, dust would make losses slow to share, and were there
-// few, dust would keep operators out.
+// Anybody may lock a bond, so there is one per member and pool, which a larger one replaces. With no limit, dust
+// bonds would make losses slow to distribute. With a fixed number of slots, they would keep operators out.
 type Bond struct {
 	Owner  core.AccountID `cbor:"1,keyasint"`
 	Member core.MemberID  `cbor:"2,keyasint"`
 	Pool   string         `cbor:"3,keyasint"`
 }
 
-// BondMillis is how long a bond stays after its member lost the seat: what was done
-// until then may show later.
+// BondMillis is how long a bond stays locked after its member has left, because misconduct may be discovered later.
 const BondMillis = 90 * 86_400_000
 
 // BondID is the account of a member's bond in a pool.
@@ -37,16 +34,16 @@ func (s *State) BondID(m core.MemberID, pool string) core.AccountID {
 	return core.Hex16([16]byte(h[:16]))
 }
 
-// Lockable are the SupplyShares that an account may lock: those of final deposits. Were a
-// deposit undone after it was locked, the bond would hold coins that never came.
+// Lockable returns the SupplyShares that an account may lock as a bond. Deposits that are not final
+// are excluded, because their reversal would leave the bond unbacked.
 func (s *State) Lockable(id core.AccountID, pool string) fixed.Int {
 	a := s.Accounts.At(id)
 	at := a.Position(pool)
 	return storage.Must(fixed.Sub(at.Supply, core.Lesser(at.Supply, s.Unfinal(a, pool))))
 }
 
-// LeastBond is the least that an account may lock in a pool for the member of the bond id:
-// what a deposit must be, and more than there is of somebody else's.
+// LeastBond returns the smallest amount that account by may lock as bond id: the pool's minimum
+// supply, and more than the current bond if another account owns it.
 func (s *State) LeastBond(by, id core.AccountID, p Pool) fixed.Int {
 	least := core.Greater(p.Param.MinSupply, fixed.New(1))
 	if b, ok := s.Bonds.Get(id); ok && b.Owner != by {
@@ -61,7 +58,7 @@ func (s *State) DropBond(id core.AccountID) {
 	s.Accounts.Delete(id)
 }
 
-// DropEmpty ends a bond of which nothing is left, and nothing is owed.
+// DropEmpty deletes a bond that has neither supply nor debt.
 func (s *State) DropEmpty(id core.AccountID) {
 	if s.Bonds.Has(id) && len(s.Accounts.At(id).Positions) == 0 {
 		s.DropBond(id)
@@ -87,10 +84,9 @@ func (s *State) MoveSupply(from, to core.AccountID, pool string, shares fixed.In
 	return s.Store(&c, taker, at, p)
 }
 
-// Bear has bonds pay for what a pool just lost beyond its TreasuryShares: those in the
-// pool, each by its size, then the others (bond_debt.go). Insurance accounts come before them,
-// so where there are bonds they pay without being asked. What is left is Deficit (spec:
-// lending §9).
+// Bear charges a loss that exceeded a pool's treasury to the automatic insurers, then to the pool's
+// bonds in proportion to their size, and then to other bonds (bond_debt.go). The rest stays in the
+// Deficit. It does nothing if the cluster has no bonds (spec: lending §9).
 func (x *Execution) Bear(pool string, loss fixed.Int) {
 	if !loss.IsZero() && x.State.Bonds.Len() > 0 {
 		x.TakeOver(pool, x.payInPool(pool, loss))
@@ -130,7 +126,7 @@ func (x *Execution) payInPool(pool string, loss fixed.Int) fixed.Int {
 		pays(id, s.Bonds.At(id).Owner, "bond-paid", part)
 		s.DropEmpty(id)
 	}
-	if err := c.Err(); err != nil { // sums of what one pool holds
+	if err := c.Err(); err != nil { // These sums are bounded by the pool's totals.
 		panic(fmt.Sprintf("bonds in pool %s: %v", pool, err))
 	}
 	return loss
@@ -188,7 +184,7 @@ func (s *State) pays(id core.AccountID, pool string, part fixed.Int) fixed.Int {
 	return covered
 }
 
-// covers are the SpareShares of insurance accounts and bonds in a pool.
+// covers returns the total SpareShares of the insurance accounts and bonds in a pool.
 func (s *State) covers(pool string) fixed.Int {
 	var c fixed.Calc
 	var sum fixed.Int
@@ -203,8 +199,7 @@ func (s *State) covers(pool string) fixed.Int {
 	return sum
 }
 
-// CoverBps is how much of what depositors have in all pools is paid for before they lose
-// anything, by the prices of the coins.
+// CoverBps returns the first-loss cover of all pools as a share of the depositors' balances, by value.
 func (s *State) CoverBps() uint64 {
 	var c fixed.Calc
 	var covers, bears fixed.Int
@@ -226,7 +221,7 @@ func PartBps(c *fixed.Calc, part, of fixed.Int) uint64 {
 	return n
 }
 
-// CheckBonds: each bond supplies one pool, of an account that nobody controls.
+// CheckBonds verifies that each bond supplies only its own pool, from an account that no wallet controls.
 func (s *State) CheckBonds() error {
 	for id, b := range s.Bonds.All() {
 		if err := s.CheckBond(id, b); err != nil {
@@ -237,7 +232,7 @@ func (s *State) CheckBonds() error {
 }
 
 // CheckBond verifies one bond. A bond that has paid the debt of another one may have only
-// its own debt left. Rules version 2 also let deposits and their reversals reach a bond.
+// its own debt left. Protocol version 2 also let deposits and their reversals reach a bond.
 func (s *State) CheckBond(id core.AccountID, b Bond) error {
 	a, ok := s.Accounts.Get(id)
 	foreign := slices.ContainsFunc(a.Positions, func(at accounts.Position) bool { return at.Pool != b.Pool && !at.Supply.IsZero() })
@@ -247,11 +242,9 @@ func (s *State) CheckBond(id core.AccountID, b Bond) error {
 	return nil
 }
 
-// uncovered is COVERAGE where less than a vote asked for is covered: against theft, of what
-// lies there, for new supply; against bad debt for new loans.
-//
-// Why not both limits for both: supply is what bonds against bad debt are made of, and
-// would have to come in first.
+// uncovered returns Uncovered if the cover is below the limit that a vote has set. The theft cover
+// limits new supply, and the cover against bad debt limits new loans. The latter cannot limit
+// supply, because its bonds are themselves made of supply.
 func (s *State) uncovered(least uint64, covered func() uint64) core.Code {
 	if least > 0 && covered() < least {
 		return core.Uncovered

@@ -7,16 +7,15 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
-// What insurance and bonds of a pool leave of a loss, bonds in other coins take over as
-// debt, each as far as it could borrow. So no depositor loses anything while they suffice.
-// Such a debt is like any other: who locks the coin that is owed as a bond of the same
-// member pays it first, and else a liquidator does, for a part of the bond.
+// If a pool's insurance and bonds cannot cover a loss, bonds in other pools take the rest over as debt, each down
+// to a health factor of 1. Depositors lose nothing while these suffice. The debt is an ordinary one: a new bond of
+// the same member in the owed asset repays it first, and otherwise a liquidator does, for a part of the bond.
 //
-// Why not spread the loss first and give depositors parts of those bonds (spec: committee
-// §8): they would get coins that they did not lend, what everybody held at that moment
-// would have to be kept for ever, and an operator could not buy his bond free.
+// The alternative is to socialize the loss and give depositors parts of those bonds
+// (spec: committee §8). They would then receive assets that they did not lend, all balances at that
+// moment would have to be kept forever, and operators could not redeem their bonds.
 
-// TakeOver has bonds in other pools owe what is left of a pool's Deficit after a loss.
+// TakeOver converts the rest of a loss from a pool's Deficit into debt of the bonds in other pools.
 func (x *Execution) TakeOver(pool string, loss fixed.Int) {
 	x.takeOver(pool, loss, x.State.MayTakeOver)
 }
@@ -52,8 +51,8 @@ func (x *Execution) takeOver(pool string, loss fixed.Int, mayTakeOver func(id co
 	}
 }
 
-// MayTakeOver is the debt in a pool with which a bond is still at HF 1, by the worse
-// prices. Without fresh ones it is nothing.
+// MayTakeOver returns the further debt in a pool that leaves a bond at a health factor of 1, at
+// cautious prices. It returns zero if a price is stale.
 func (s *State) MayTakeOver(id core.AccountID, pool string) fixed.Int {
 	if s.Fresh(s.Accounts.At(id), s.Params.PriceMaxAge, pool) != core.OK {
 		return fixed.Int{}
@@ -82,7 +81,7 @@ func (s *State) roomForDebt(id core.AccountID, pool string) fixed.Int {
 	return most
 }
 
-// PayOwed pays what other bonds of the member owe in a pool with its new bond there.
+// PayOwed uses a member's new bond in a pool to repay what the member's other bonds owe to that pool.
 func (x *Execution) PayOwed(m core.MemberID, pool string) core.Code {
 	s, from := x.State, x.State.BondID(m, pool)
 	for id, b := range s.Bonds.All() {

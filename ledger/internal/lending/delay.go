@@ -8,13 +8,12 @@ type QueuedPayouts struct {
 	Unswept   map[core.AccountID]bool // see hidesEther
 }
 
-// From rules version 3 on, an unhealthy account is not liquidated while Coffer holds coins of its
-// own that would make it healthy, or while it has had no chance to send any (spec: lending §8.5).
+// From protocol version 3 on, an unhealthy account is not liquidated while Coffer holds coins of that
+// account that would make it healthy, or while it has had no chance to send any (spec: lending §8.5).
 //
-// Coins that can be applied to the loan are applied as soon as it needs them (rescue.go), which
-// ends the question. Only coins that cannot be applied yet delay a liquidation: deposits that wait
-// for a sweep or for finality, and coins that are set aside in a pool that is paused or has no
-// reliable price.
+// Coins that can be applied to the loan are applied as soon as it needs them (rescue.go). Only
+// coins that cannot be applied yet delay a liquidation: deposits that wait for a sweep or for
+// finality, and coins that are set aside in a pool that is paused or has no reliable price.
 
 // DelayReason says why the liquidation of an unhealthy account has to wait.
 type DelayReason string
@@ -27,9 +26,9 @@ const (
 
 // Delay is the record of the delays that a loan has had.
 type Delay struct {
-	UsedMillis uint64      `cbor:"1,keyasint"` // of MaxDelayMillis, until Since
-	Since      uint64      `cbor:"2,keyasint"` // ledger time, ms, from which the delay is not counted yet; 0: it costs nothing now
-	Reason     DelayReason `cbor:"3,keyasint"` // at the last evaluation; empty: it was not delayed
+	UsedMillis uint64      `cbor:"1,keyasint"` // the part of MaxDelayMillis that was used before Since
+	Since      uint64      `cbor:"2,keyasint"` // start of the uncounted delay, ms; 0 if none is accruing
+	Reason     DelayReason `cbor:"3,keyasint"` // at the last evaluation; empty if it was not delayed
 	PledgedAt  uint64      `cbor:"4,keyasint"` // ledger time, ms: deposits attested by then have protected the loan
 	EtherUntil uint64      `cbor:"5,keyasint"` // ledger time, ms, by which ether that was hidden (hidesEther) is counted
 }

@@ -9,11 +9,11 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// Dip is an account that was below HF 1 at the last evaluation: when ledger time
-// passed a 15 s mark, or a price round closed.
+// Dip records that an account's health factor was below 1 at the last evaluation. Accounts are
+// evaluated every 15 seconds of ledger time and when a price round closes.
 type Dip struct {
-	Since uint64 `cbor:"1,keyasint"` // ledger time of the evaluation that found it first, ms
-	Round uint64 `cbor:"2,keyasint"` // newest price round of its assets then
+	Since uint64 `cbor:"1,keyasint"` // ledger time of the evaluation that first found it, ms
+	Round uint64 `cbor:"2,keyasint"` // newest price round of its assets at that time
 }
 
 // newestRound is the newest closed round of the assets in an account's
@@ -25,12 +25,10 @@ func (s *State) newestRound(a accounts.Account) (round uint64) {
 	return round
 }
 
-// graced reports whether a liquidation must wait because the borrower has only
-// just fallen below HF 1: one bad round must not cost him his collateral. The
-// grace ends when every asset of his has closed a later round and 15 s passed,
-// or after FirstDipSeconds; at HF 0.95 and below there is none. One whom no
-// evaluation has found yet has his whole grace before him: the next is at most
-// 15 s away.
+// graced reports whether a liquidation must wait because the health factor has only just fallen below 1, so that one
+// bad price round cannot cost a borrower their collateral. The grace period ends once 15 seconds have passed and each
+// of the account's assets has closed a later round, or after FirstDipSeconds. There is none at a health factor of 0.95
+// or less. For an account that no evaluation has found yet, it starts at the next one, within 15 seconds.
 func (s *State) graced(a accounts.Account, h Health) bool {
 	limit := s.Params.FirstDipSeconds * 1000
 	if limit == 0 || h.Healthy() || h.HF == nil || !closeFactorHF.Less(*h.HF) {
@@ -59,20 +57,19 @@ func Critical(legs []Leg) bool {
 	return err != nil || h.HF != nil && !closeFactorHF.Less(*h.HF)
 }
 
-// AtRisk is an account that was below HF 1 at the last evaluation, as it stands
-// at ledger time.
+// AtRisk describes, at ledger time, an account whose health factor was below 1 at the last evaluation.
 type AtRisk struct {
 	Account   core.AccountID
-	HF        *fixed.Int // WAD; nil: debt-free since, or not to be weighed
+	HF        *fixed.Int // WAD; nil if the account has no debt now or cannot be valued
 	DebtValue fixed.Int  // USD · 10⁸
 	CollValue fixed.Int  // USD · 10⁸
 	Since     uint64     // ledger time of the evaluation that found it, ms
-	Code      core.Code  // why a liquidation would be refused now whatever its amount; OK: it would not
-	BadDebt   fixed.Int  // USD · 10⁸ that anybody may have written off now; only under rules version 3
+	Code      core.Code  // why a liquidation of any amount would be rejected now, or OK
+	BadDebt   fixed.Int  // debt that anybody may write off now, USD · 10⁸; from protocol version 3 on
 }
 
-// AtRisk returns the accounts in Dips after the given one, ascending, at most
-// limit of them, each weighed at ledger time by the functions of liquidate.
+// AtRisk returns at most limit accounts of Dips that follow the given one, in ascending order. Each
+// is evaluated at ledger time by the same code as a liquidation.
 func (s *State) AtRisk(after core.AccountID, limit int) []AtRisk {
 	v := s.Host.Synced("")
 	*v.Suspense = *s.Suspense

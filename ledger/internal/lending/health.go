@@ -6,16 +6,16 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
-// One USD in units of prices and values.
+// OneUSD is one US dollar in the unit of prices and values.
 var OneUSD = fixed.New(100_000_000)
 
-// Leg is one account's place in one pool, as balances in base units.
+// Leg is an account's position in one pool, as balances in base units.
 type Leg struct {
 	Pool       string
 	Decimals   uint8
-	Low, High  fixed.Int // USD · 10⁸ per whole token: for collateral, for debt
-	Supply     fixed.Int // all of it, rounded down
-	Collateral fixed.Int // the part that counts, rounded down
+	Low, High  fixed.Int // USD · 10⁸ per whole token; Low values collateral and High values debt
+	Supply     fixed.Int // the whole supply, rounded down
+	Collateral fixed.Int // the part that counts as collateral, rounded down
 	Debt       fixed.Int // rounded up
 	LT, LTV    uint64    // bps
 }
@@ -34,16 +34,16 @@ func (l *Leg) DebtValue(amount fixed.Int) (fixed.Int, error) {
 	return v, c.Err()
 }
 
-// Health is what an account's collateral and debt weigh (spec: lending §2).
+// Health is the valuation of an account's collateral and debt (spec: lending §2).
 type Health struct {
 	CollValue fixed.Int  // USD · 10⁸
 	DebtValue fixed.Int  // USD · 10⁸
 	SumLT     fixed.Wide // Σ v·LT
 	SumLTV    fixed.Wide // Σ v·LTV
-	HF        *fixed.Int // WAD, rounded down, for showing; nil: no debt
+	HF        *fixed.Int // WAD, rounded down, for display; nil without debt
 }
 
-// weigh adds up the legs.
+// weigh sums the legs and computes the health factor.
 func weigh(legs []Leg) (Health, error) {
 	h, err := SumUp(legs)
 	if err != nil || h.DebtValue.IsZero() {
@@ -55,13 +55,13 @@ func weigh(legs []Leg) (Health, error) {
 	}
 	shown, err := hf.Int()
 	if err != nil {
-		shown = fixed.Max // beyond any use; a number for showing refuses nothing
+		shown = fixed.Max // The value is only displayed, so an overflow must not reject anything.
 	}
 	h.HF = &shown
 	return h, nil
 }
 
-// SumUp is weigh without HF, which decides nothing.
+// SumUp is weigh without computing HF, which the gates do not need.
 func SumUp(legs []Leg) (Health, error) {
 	var (
 		c fixed.Calc
@@ -81,7 +81,7 @@ func SumUp(legs []Leg) (Health, error) {
 	return h, nil
 }
 
-// Debt is D·10⁴: what Σ v·LT and Σ v·LTV are compared with.
+// Debt returns D·10⁴, with which Σ v·LT and Σ v·LTV are compared.
 func (h Health) Debt() fixed.Wide { return fixed.Product(h.DebtValue, fixed.Bps) }
 
 // Healthy reports Σ v·LT ≥ D·10⁴, exactly: HF ≥ 1.
@@ -90,7 +90,7 @@ func (h Health) Healthy() bool { return !h.SumLT.Less(h.Debt()) }
 // WithinLTV reports Σ v·LTV ≥ D·10⁴, exactly.
 func (h Health) WithinLTV() bool { return !h.SumLTV.Less(h.Debt()) }
 
-// Gate is the code of the first gate that h fails. Without debt there is none.
+// Gate returns the code of the first check that h fails, health factor or LTV. Without debt it returns OK.
 func (h Health) Gate() core.Code {
 	switch {
 	case h.DebtValue.IsZero():
@@ -103,17 +103,17 @@ func (h Health) Gate() core.Code {
 	return core.OK
 }
 
-// pricing says which prices legs are weighed at.
+// pricing selects the prices at which legs are valued.
 type pricing uint8
 
 const (
-	AsClosed pricing = iota // of the newest closed round
-	Cautious                // while suspect, the worse of old and new (spec: lending §8.4)
-	Generous                // for liquidations: from rules version 3 on, an unreliable price favors the borrower
+	AsClosed pricing = iota // those of the newest closed round
+	Cautious                // for a suspect price, the worse of old and new (spec: lending §8.4)
+	Generous                // for liquidations: from protocol version 3 on, an unreliable price favors the borrower
 )
 
-// Legs returns the account's positions as balances at the pools' indices.
-// PRICE_STALE: an asset has no price at all; ages are fresh's to check.
+// Legs returns the account's positions as balances at the pools' indices. It returns PRICE_STALE if
+// an asset has no price at all. Fresh checks the age of prices.
 func (s *State) Legs(a accounts.Account, how pricing) ([]Leg, core.Code) {
 	legs := make([]Leg, 0, len(a.Positions))
 	for _, at := range a.Positions {
@@ -152,7 +152,7 @@ func (s *State) Leg(a accounts.Account, at accounts.Position, price core.Price, 
 	return l, err
 }
 
-// quote is what legs in one pool have in common.
+// quote holds the prices and indices that all legs in one pool share.
 type quote struct {
 	Empty                    Leg // without a position
 	supplyIndex, borrowIndex fixed.Int
@@ -179,7 +179,7 @@ func (s *State) Quote(p *Pool, price core.Price, how pricing) quote {
 	return q
 }
 
-// leg is a position at the quote.
+// leg values a position at the quote.
 func (q *quote) leg(s *State, a *accounts.Account, at accounts.Position) (Leg, error) {
 	l := q.Empty
 	var c fixed.Calc
@@ -192,11 +192,11 @@ func (q *quote) leg(s *State, a *accounts.Account, at accounts.Position) (Leg, e
 	return l, c.Err()
 }
 
-// collX and debtX are what a claim or a debt is worth in proportion to.
+// collX and debtX are proportional to the value of one supply share and one debt share.
 func (q *quote) collX() fixed.Wide { return fixed.Product(q.Empty.Low, q.supplyIndex) }
 func (q *quote) debtX() fixed.Wide { return fixed.Product(q.Empty.High, q.borrowIndex) }
 
-// WeighAccount is legs and weigh in one.
+// WeighAccount values an account's positions and returns its Health.
 func (s *State) WeighAccount(a accounts.Account, how pricing) (Health, core.Code) {
 	legs, code := s.Legs(a, how)
 	if code != core.OK {
@@ -209,8 +209,8 @@ func (s *State) WeighAccount(a accounts.Account, how pricing) (Health, core.Code
 	return h, core.OK
 }
 
-// Fresh answers PRICE_STALE unless the price of every asset that the account
-// supplies or owes, and of more, is at most maxAge seconds old.
+// Fresh returns PRICE_STALE unless the prices of the account's assets and of those in more are at
+// most maxAge seconds old.
 func (s *State) Fresh(a accounts.Account, maxAge uint64, more ...string) core.Code {
 	ok := func(asset string) bool {
 		p, has := s.Prices.Get(asset)
@@ -229,9 +229,8 @@ func (s *State) Fresh(a accounts.Account, maxAge uint64, more ...string) core.Co
 	return core.OK
 }
 
-// Gates evaluates both gates of an account at this moment, at indices as last
-// synced: OK, HEALTH_FACTOR, MAX_LTV, or PRICE_STALE when they cannot be
-// evaluated. An account without debt passes without a price.
+// Gates checks an account's health factor and LTV at the last synced indices. It returns OK, HEALTH_FACTOR,
+// MAX_LTV, or PRICE_STALE if they cannot be evaluated. An account without debt passes without a price.
 func (s *State) Gates(id core.AccountID) core.Code {
 	a := s.Accounts.At(id)
 	if !a.Indebted() {

@@ -7,10 +7,8 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
-// InsuranceSeconds: a part of the reserve-factor income goes to the insurance
-// account whenever ledger time passes a multiple of it. Half a day: the sum
-// moves at par, so nothing is lost by waiting, and each sweep is one more event
-// to read.
+// InsuranceSeconds is the interval at which a part of the reserve factor's income moves to the insurance account.
+// Half a day suffices: the shares move at par, so waiting loses nothing, and each sweep adds an event.
 const InsuranceSeconds = 43_200
 
 // MayCover reports whether an account may cover deficits by its own request.
@@ -33,12 +31,10 @@ func (s *State) VoluntaryAmong(named []core.AccountID) (voluntary []core.Account
 	return voluntary
 }
 
-// SweepInsurance moves InsuranceBps of the TreasuryShares that the reserve
-// factor earned since the last sweep to the insurance account (spec: lending
-// §9). Shares change hands at par: no value is made. Where it cannot be done the
-// income goes on counting: no such account opened yet, or it owes something, so
-// that it could not cover; the pool paused or frozen, or with a Deficit, which
-// TreasuryShares bear first.
+// SweepInsurance moves InsuranceBps of the TreasuryShares that the reserve factor has earned since
+// the last sweep to the first insurance account, at par (spec: lending §9). The income accumulates
+// instead while that account does not exist or has debt, which would keep it from covering losses,
+// and while the pool is paused, is frozen or has a Deficit, which the treasury bears first.
 func (x *Execution) SweepInsurance() {
 	s := x.State
 	if s.Params.InsuranceBps == 0 || len(s.Params.Insurance) == 0 {
@@ -72,8 +68,8 @@ func (x *Execution) SweepInsurance() {
 	}
 }
 
-// Socialise runs what a two-step vote decided: every claim in the pool bears its
-// part of the Deficit (spec: lending §9). The caller refreshes the rates.
+// Socialise executes the two-step vote that charges a pool's Deficit to all claims in the pool
+// (spec: lending §9). The caller refreshes the rates.
 func (x *Execution) Socialise(pool string) core.Code {
 	s := x.State
 	if s.Has(core.FairDeficits) && !s.Pools.At(pool).Deficit.IsZero() {

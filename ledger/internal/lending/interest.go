@@ -6,7 +6,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// NewPool opens the book of an asset at ledger time now, in seconds.
+// NewPool returns an empty pool for an asset at ledger time now, in seconds.
 func NewPool(p core.PoolParam, a core.AssetParam, now uint64) Pool {
 	return Pool{
 		Param: p, Chain: a.Chain, Decimals: a.Decimals,
@@ -16,18 +16,16 @@ func NewPool(p core.PoolParam, a core.AssetParam, now uint64) Pool {
 	}
 }
 
-// linearFactor is RAY + ⌊rate·dt/YEAR⌋: supply accrues linearly between
-// commands, so a supplier is never credited interest on interest that no
-// debtor was charged.
+// linearFactor returns RAY + ⌊rate·dt/YEAR⌋. Supply accrues linearly between syncs, so that
+// suppliers never earn compound interest that no borrower was charged.
 func linearFactor(rate fixed.Int, dt uint64) (fixed.Int, error) {
 	var c fixed.Calc
 	f := c.Add(fixed.Ray, c.MulDivFloor(rate, fixed.New(dt), Year))
 	return f, c.Err()
 }
 
-// compoundFactor is the three-term series of e^(rate·dt/YEAR), in RAY: the
-// first term up, the others half up. Its result is Wide because only its
-// product with an index must fit.
+// compoundFactor approximates e^(rate·dt/YEAR) by three terms of its series, in RAY. The first term is
+// rounded up and the others half up. The result is Wide because only its product with an index must fit.
 func compoundFactor(rate fixed.Int, dt uint64) (fixed.Wide, error) {
 	var c fixed.Calc
 	x := c.MulDivCeil(rate, fixed.New(dt), Year)
@@ -41,9 +39,8 @@ func compoundFactor(rate fixed.Int, dt uint64) (fixed.Wide, error) {
 	return f, c.Err()
 }
 
-// accrue brings the pool to ledger time now (spec: lending §4, Sync). When an
-// index or a claim would not fit, the pool is frozen and stays as it is: time
-// cannot be refused.
+// accrue returns the pool with interest accrued up to ledger time now (spec: lending §4, Sync). The passing of
+// time cannot be rejected, so if an index or a claim would overflow, the pool is frozen and accrues nothing.
 func (p Pool) accrue(now uint64) Pool {
 	if now <= p.LastSync {
 		return p
@@ -55,7 +52,7 @@ func (p Pool) accrue(now uint64) Pool {
 	grown := c.Int(linearFactor(p.SupplyRate, dt))
 	supplyIndex := c.MulDivFloor(grown, p.SupplyIndex, fixed.Ray)
 	borrowIndex := p.BorrowIndex
-	if !p.DebtShares.IsZero() { // an empty debt leaves its index alone, even at base > 0
+	if !p.DebtShares.IsZero() { // Without debt the index stays unchanged, even at a base rate above 0.
 		f := c.Wide(compoundFactor(p.BorrowRate, dt))
 		borrowIndex = c.Narrow(fixed.WideCeil(f, p.BorrowIndex.Wide(), fixed.Ray.Wide()))
 	}
@@ -71,10 +68,10 @@ func (p Pool) accrue(now uint64) Pool {
 	return p
 }
 
-// Sync brings all pools to ledger time, ascending.
+// Sync accrues the interest of all pools up to ledger time, in ascending order.
 func (s *State) Sync() {
 	now := s.Time()
-	behind := func() bool { // mostly none is: most commands come within a second of another
+	behind := func() bool { // Usually no pool is, because most log entries follow another within a second.
 		for _, p := range s.Pools.Rows() {
 			if p.LastSync < now {
 				return true
@@ -99,9 +96,9 @@ const yearSeconds = 31_536_000
 
 var Year = fixed.New(yearSeconds)
 
-var RayPerBps = storage.Must(fixed.DivFloor(fixed.Ray, fixed.Bps)) // without remainder
+var RayPerBps = storage.Must(fixed.DivFloor(fixed.Ray, fixed.Bps)) // exact
 
-// utilisation is what share of the liquidity is lent out, in RAY.
+// utilisation returns the share of the pool's liquidity that is lent out, in RAY.
 func (p *Pool) utilisation() (fixed.Int, error) {
 	var c fixed.Calc
 	debt := c.MulDivCeil(p.DebtShares, p.BorrowIndex, fixed.Ray)
@@ -112,8 +109,7 @@ func (p *Pool) utilisation() (fixed.Int, error) {
 	return u, c.Err()
 }
 
-// rates returns the yearly borrow and supply rate that follow from the book
-// (spec: lending §4). Deficit lowers only what suppliers get.
+// rates computes the pool's annual borrow and supply rates (spec: lending §4). A Deficit lowers only the supply rate.
 func (p *Pool) rates() (borrow, supply fixed.Int, err error) {
 	u, err := p.utilisation()
 	if err != nil {
@@ -138,13 +134,11 @@ func (p *Pool) rates() (borrow, supply fixed.Int, err error) {
 	return borrow, supply, c.Err()
 }
 
-// RefreshRates stores the rates that follow from the new state, and freezes a
-// pool whose Deficit has grown too large; the last step of every accepted
-// operation. A pool whose rates do not fit keeps its old ones and the answer is
-// ARITH.
+// RefreshRates recomputes the interest rates and freezes any pool whose Deficit has grown too large. It is the last
+// step of every accepted operation. If a pool's rates overflow, it keeps its old ones and the result is ARITH.
 //
-// A pool that nobody has written to since it was rated needs nothing: what is
-// stored follows from the pool and bps alone.
+// A pool that has not been written since the last refresh is skipped, because the result depends
+// only on the pool and on FreezeDeficitBps.
 func (s *State) RefreshRates() (code core.Code) {
 	code = core.OK
 	t, bps := s.Pools, s.Params.FreezeDeficitBps
@@ -177,8 +171,8 @@ func (s *State) RefreshRates() (code core.Code) {
 	return code
 }
 
-// yearlyYield turns a rate that compounds every interval seconds into what a
-// year yields. For showing only: it rounds half up throughout.
+// yearlyYield returns the APY of a rate that compounds every interval seconds. It rounds half up
+// throughout, and is for display only.
 func yearlyYield(rate fixed.Int, interval uint64) (fixed.Int, error) {
 	var c fixed.Calc
 	x := c.Add(fixed.Ray, c.MulDivHalfUp(rate, fixed.New(interval), Year))
@@ -195,6 +189,5 @@ func yearlyYield(rate fixed.Int, interval uint64) (fixed.Int, error) {
 	return y, c.Err()
 }
 
-// AccrualSeconds: the operation tick runs when ledger time passes a multiple of
-// this (spec: lending §4).
+// AccrualSeconds is the interval of ledger time at which the tick accrues interest (spec: lending §4).
 const AccrualSeconds = 15

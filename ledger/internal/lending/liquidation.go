@@ -6,12 +6,11 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
-// Constants of liquidation (spec: lending §13). A leftover below minLeftover
-// would not pay the next liquidator's trouble; positions below closeFully are
-// closed whole for the same reason.
+// Constants of liquidation (spec: lending §13). A remainder below minLeftover would not be worth a
+// further liquidation, and positions below closeFully may be closed in full for the same reason.
 var (
 	closeFactor   = fixed.New(5_000)                   // bps of the total debt value
-	closeFactorHF = fixed.New(950_000_000_000_000_000) // WAD; at or below it all may be closed
+	closeFactorHF = fixed.New(950_000_000_000_000_000) // WAD; at or below it, all debt may be repaid
 	closeFully    = fixed.New(2_000 * 100_000_000)     // USD · 10⁸
 	minLeftover   = fixed.New(1_000 * 100_000_000)     // USD · 10⁸
 )
@@ -19,33 +18,30 @@ var (
 // seizure is what one liquidation repays and takes, in base units.
 type seizure struct {
 	CloseFactor uint64    // bps
-	MaxDebt     fixed.Int // most that may be repaid
+	MaxDebt     fixed.Int // the most that may be repaid
 	Repaid      fixed.Int
 	Seized      fixed.Int // fee included
 	Fee         fixed.Int
-	HF          fixed.Int // before, WAD
+	HF          fixed.Int // before the liquidation, WAD
 }
 
-// SeizeRules is what one seizure depends on beside the legs and the amount. The
-// fields below the first two are the policy layer's (spec: lending §8.4); their
-// zero values are off.
+// SeizeRules holds the parameters of a seizure other than the legs and the amount. The fields after the
+// first two belong to the policy layer (spec: lending §8.4), and their zero values disable them.
 type SeizeRules struct {
 	Bonus   uint64    `json:"bonusBps"`            // of the collateral pool
 	Fee     uint64    `json:"feeBps"`              // of the collateral pool
 	Target  fixed.Int `json:"targetHf"`            // WAD; Target HF
-	Covered fixed.Int `json:"covered"`             // base units of the debt that repayments on their way protect
-	Closing bool      `json:"notClosing,omitzero"` // NOT_CLOSING
+	Covered fixed.Int `json:"covered"`             // base units of the debt that pending repayments protect
+	Closing bool      `json:"notClosing,omitzero"` // enables the rejection NOT_CLOSING
 
 	// AllSupply allows the seizure of supply whose threshold is 0, or that is worth less than one
 	// base unit of the debt. It is set from protocol version 4 on.
 	AllSupply bool `json:"allSupply,omitzero"`
 }
 
-// seize computes a liquidation of the debt leg against the collateral leg of
-// one account (spec: lending §8.2): HEALTHY, NO_COLLATERAL, NO_DEBT, GRACE, DUST,
-// NOT_CLOSING. Limits of the policy layer never make a liquidation impossible
-// that they only mean to make smaller: where their amount would leave dust, they
-// do not bind.
+// seize computes a liquidation of an account's debt leg against its collateral leg (spec: lending §8.2). It
+// can return HEALTHY, NO_COLLATERAL, NO_DEBT, GRACE, DUST or NOT_CLOSING. The target health factor only
+// reduces a liquidation and never prevents one: it is ignored if the reduced amount would leave dust.
 func seize(legs []Leg, coll, debt int, requested fixed.Int, rules SeizeRules) (seizure, core.Code) {
 	if rules.Target.IsZero() {
 		return seizeUpTo(legs, coll, debt, requested, rules)
@@ -131,7 +127,7 @@ func seizeUpTo(legs []Leg, coll, debt int, requested fixed.Int, rules SeizeRules
 		left := c.Int(deb.DebtValue(c.Sub(db, r.Repaid)))
 		rest := c.Int(col.CollValue(c.Sub(cb, r.Seized)))
 		if left.Less(minLeftover) || rest.Less(minLeftover) {
-			return r, core.Dust // with what it would have been
+			return r, core.Dust // r describes the rejected seizure.
 		}
 		if rules.Closing && h.below(fixed.New(col.LT*rules.Bonus)) {
 			return seizure{}, core.NotClosing
@@ -143,16 +139,14 @@ func seizeUpTo(legs []Leg, coll, debt int, requested fixed.Int, rules SeizeRules
 	return r, core.OK
 }
 
-// protects reports whether repayments on their way, worth value, keep their
-// amount of the debt from being liquidated. Not at HF below 0.95, and not where
-// the protected rest would be dust, or a small coin on its way would stop a
-// liquidation whole.
+// protects reports whether pending repayments of the given value exempt as much debt from liquidation. They do not
+// below a health factor of 0.95, or if their value is dust, since a tiny repayment could then block a liquidation.
 func (r SeizeRules) protects(value, hf fixed.Int) bool {
 	return !r.Covered.IsZero() && !value.Less(minLeftover) && !hf.Less(closeFactorHF)
 }
 
-// below reports HF < ratio/10⁸, exactly: Σ v·LT·10⁴ < D·ratio. With lt·bonus, the
-// region where a partial liquidation lowers HF. Beyond 512 bits it says so.
+// below reports whether HF < ratio/10⁸, exactly: Σ v·LT·10⁴ < D·ratio. With a ratio of LT·bonus, this is the
+// range in which a partial liquidation lowers HF. It returns false if the left side exceeds 512 bits.
 func (h Health) below(ratio fixed.Int) bool {
 	has, err := h.SumLT.Mul(fixed.Bps.Wide())
 	if err != nil {
@@ -161,11 +155,9 @@ func (h Health) below(ratio fixed.Int) bool {
 	return has.Less(fixed.Product(h.DebtValue, ratio))
 }
 
-// targetRepay is the least debt value to repay so that HF reaches target (WAD)
-// when one collateral is seized for it; 0 if it is there already, at most all
-// of the debt. ok is false where seizing lowers HF faster than repaying raises
-// it (spec: lending §8.4, Target HF). It advises liquidators; nothing enforces it
-// unless Params.TargetHF is set.
+// targetRepay returns the least debt value to repay so that HF reaches target (WAD) when one collateral is seized
+// for it. The result is 0 if HF is there already, and at most the whole debt. ok is false if seizing lowers HF
+// faster than repaying raises it (spec: lending §8.4, Target HF). It is enforced only if Params.TargetHF is set.
 func targetRepay(debtValue fixed.Int, sumLT fixed.Wide, ltBps, bonusBps uint64, target fixed.Int) (value fixed.Int, ok bool, err error) {
 	var c fixed.Calc
 	scale := c.Mul(fixed.Bps, fixed.Bps)
@@ -183,7 +175,7 @@ func targetRepay(debtValue fixed.Int, sumLT fixed.Wide, ltBps, bonusBps uint64, 
 	return value.Min(debtValue), true, c.Err()
 }
 
-// Liquidation is what liquidate did.
+// Liquidation is the result of Liquidate.
 type Liquidation struct {
 	seizure
 	LiquidatorBurnt fixed.Int // SupplyShares in the debt pool
@@ -193,7 +185,7 @@ type Liquidation struct {
 	BadDebt         []BadDebt // ascending by pool
 
 	rules      SeizeRules
-	legs       []Leg // of the borrower before, as weighed
+	legs       []Leg // the borrower's legs before the liquidation
 	coll, debt int   // their indices
 
 	WriteOffOnly bool // nothing was repaid or seized, and only BadDebt is filled
@@ -205,18 +197,17 @@ type BadDebt struct {
 	Debt    fixed.Int `json:"debt"`
 	Covered fixed.Int `json:"coveredByTreasury"`
 
-	Shares fixed.Int `json:"debtShares,omitzero"` // DebtShares that were written off if some are left; 0: all
+	Shares fixed.Int `json:"debtShares,omitzero"` // DebtShares that were written off, or 0 if all of them were
 }
 
-// Liquidate repays a borrower's debt out of the liquidator's supply and gives
-// him collateral in exchange, all in claims (spec: lending §6.6, §8.3). It
-// works at full utilisation, since no cash moves.
+// Liquidate repays a borrower's debt from the liquidator's supply, in exchange for the borrower's
+// collateral (spec: lending §6.6, §8.3). Only shares move and no cash, so it works at full utilization.
 func (s *State) Liquidate(actor, borrower core.AccountID, debtPool, collPool string, amount fixed.Int) (l Liquidation, code core.Code) {
 	debtor, ok := s.Accounts.Get(borrower)
 	if !ok {
 		return l, core.UnknownAccount
 	}
-	s.Sync() // the first of the checks that weigh; a refusal drops it
+	s.Sync() // The checks below value positions. A rejection rolls the sync back.
 	dp, okDebt := s.Pools.Get(debtPool)
 	cp, okColl := s.Pools.Get(collPool)
 	switch {
@@ -269,12 +260,11 @@ func (s *State) Liquidate(actor, borrower core.AccountID, debtPool, collPool str
 	return l, code
 }
 
-// spared is the first code of layer 2 and of the prices that keeps a borrower
-// from being liquidated, whoever asks and for however much: GRACE, PRICE_STALE,
-// PRICE_SUSPECT (spec: lending §6.6, steps 4 and 5).
+// spared returns the first reason why no liquidation of a borrower is possible, for any liquidator
+// and amount: GRACE, PRICE_STALE or PRICE_SUSPECT (spec: lending §6.6, steps 4 and 5).
 //
-// From rules version 3 on, only the prices of what is repaid and seized must be reliable,
-// if the borrower is below HF 1 even with generous values for the other positions.
+// From protocol version 3 on, only the prices of the repaid and seized assets must be reliable, if
+// the health factor is below 1 even with generous values for the other positions.
 func (s *State) spared(debtor accounts.Account, debtPool, collPool string, queued *QueuedPayouts) core.Code {
 	h, weighed := s.WeighAccount(debtor, Generous)
 	if weighed == core.OK && s.graced(debtor, h) {
@@ -346,9 +336,8 @@ func (s *State) SettleClaims(l *Liquidation, actor core.AccountID, debtor accoun
 	return s.Store(&c, liquidator, gets, p)
 }
 
-// convert turns the amounts of a seizure into claims (spec: lending §8.3): those
-// of the liquidator and the debtor in the debt pool, and of the collateral, all
-// that counts where all is seized.
+// convert turns the amounts of a seizure into shares (spec: lending §8.3). If the whole debt is
+// repaid or all collateral is seized, it uses all of the corresponding shares.
 func (l *Liquidation) convert(coll, debt Leg, counted, owed, debtSupplyIndex, debtBorrowIndex, collIndex fixed.Int) error {
 	var c fixed.Calc
 	l.LiquidatorBurnt = c.MulDivCeil(l.Repaid, fixed.Ray, debtSupplyIndex)
@@ -362,7 +351,7 @@ func (l *Liquidation) convert(coll, debt Leg, counted, owed, debtSupplyIndex, de
 	return c.Err()
 }
 
-// ActorGates holds a liquidator who owes something himself to his own gates.
+// ActorGates checks the gates of a liquidator who has debt of their own.
 func (s *State) ActorGates(id core.AccountID) core.Code {
 	a := s.Accounts.At(id)
 	if !a.Indebted() {
@@ -374,11 +363,10 @@ func (s *State) ActorGates(id core.AccountID) core.Code {
 	return s.Host.BackedWithoutBrokenChains(id)
 }
 
-// writeOff recognises the debt of an account whose collateral is worth nothing
-// any more: TreasuryShares bear it first, the rest is Deficit (spec: lending
-// §9). Supply that is not final yet counts here, or a deposit on its way would
-// be forgiven. From rules version 3 on, a little supply no longer prevents the
-// write-off of the debt that exceeds it (insolvent).
+// writeOff writes off the debt of an account whose collateral is worthless. The treasury bears it
+// first, and the rest becomes Deficit (spec: lending §9). Supply that is not final counts here, or
+// debt that a pending deposit covers would be forgiven. From protocol version 3 on, a small supply
+// no longer prevents the write-off of the debt that exceeds it (see Insolvent).
 func (s *State) writeOff(id core.AccountID) (lost []BadDebt, code core.Code) {
 	a := s.Accounts.At(id)
 	legs, code := s.Legs(a, Generous)
@@ -458,9 +446,8 @@ func (s *State) CoverDeficit(id core.AccountID, pool string, amount fixed.Int) (
 	return covered, s.Store(&c, a, at, p.mend(s.Params.FreezeDeficitBps))
 }
 
-// Socialise spreads a pool's Deficit over all who hold claims in it: the one
-// operation that lowers a SupplyIndex (spec: lending §9). The second term keeps
-// I1 exact where rounding the claims up would exceed the assets.
+// Socialise spreads a pool's Deficit over all claims in it by lowering the SupplyIndex (spec: lending §9). The index is
+// also bounded by assets/shares, which keeps invariant I1 exact where rounding claims up would exceed the assets.
 func (s *State) Socialise(pool string) core.Code {
 	s.Sync()
 	p, ok := s.Pools.Get(pool)

@@ -10,7 +10,7 @@ import (
 )
 
 // Offer is a borrower's signed offer to sell collateral for the repayment of debt, from
-// rules version 3 on. Anybody else may fill it (offer_fill.go). It locks nothing.
+// protocol version 3 on. Anybody else may fill it (offer_fill.go). It locks nothing.
 type Offer struct {
 	ID             uint64         `cbor:"1,keyasint"` // LogIndex of the request that placed it
 	Account        core.AccountID `cbor:"2,keyasint"`
@@ -19,7 +19,7 @@ type Offer struct {
 	Left           fixed.Int      `cbor:"5,keyasint"`  // debt that fills may still repay, base units; fixed.Max: no limit
 	DiscountBps    uint64         `cbor:"6,keyasint"`  // off the oracle price of the collateral
 	MinPrice       fixed.Int      `cbor:"7,keyasint"`  // base units of the debt per whole coin of collateral, after the discount
-	Trigger        uint64         `cbor:"8,keyasint"`  // health factor in hundredths below which it sells; 0: at any
+	Trigger        uint64         `cbor:"8,keyasint"`  // health factor in hundredths below which it sells; 0: always
 	Target         uint64         `cbor:"9,keyasint"`  // health factor in hundredths that no fill exceeds; 0: none
 	Until          uint64         `cbor:"10,keyasint"` // ledger time of its expiry, ms
 	Opens          uint64         `cbor:"11,keyasint"` // ledger time, ms, before which a payout list in force blocks fills
@@ -44,7 +44,7 @@ const (
 	leastCrowdedUSD = 100
 	// MaxOfferSeconds is the longest life of an offer, so that a forgotten one ends.
 	MaxOfferSeconds = 366 * 86_400
-	// OffersSwept is how many offers one 15 s beat examines: a full table takes 25 minutes.
+	// OffersSwept is how many offers one 15 s accrual examines. A full table takes 25 minutes.
 	OffersSwept = 1_000
 )
 

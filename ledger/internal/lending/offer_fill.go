@@ -25,7 +25,7 @@ type OfferFill struct {
 	Repaid   fixed.Int      `json:"repaid"`
 	Sold     fixed.Int      `json:"sold"`
 	HFBefore *fixed.Int     `json:"hfBefore"`
-	HFAfter  *fixed.Int     `json:"hfAfter"` // null: the borrower owes nothing any more
+	HFAfter  *fixed.Int     `json:"hfAfter"` // nil if the borrower has no debt left
 }
 
 // ParseOfferFill reads the Note of an EventOfferFilled.

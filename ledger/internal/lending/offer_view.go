@@ -7,7 +7,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
-// OffersScanned bounds the offers that one call of FillableOffers weighs, at some 10 µs each.
+// OffersScanned bounds the offers that one call of FillableOffers evaluates, at about 10 µs each.
 const OffersScanned = 2_000
 
 // OfferView is an open offer, with the largest fill that is possible at ledger time.
@@ -37,7 +37,7 @@ func (s *State) viewOffer(a accounts.Account, o Offer) OfferView {
 	if v.Code = code; code != core.OK && code != core.LowersHealth {
 		return v
 	}
-	h, _ := s.WeighAccount(after, Generous) // fill has weighed it
+	h, _ := s.WeighAccount(after, Generous) // Fill has already valued it.
 	v.Repaid, v.Sold, v.HFAfter = l.Repaid, l.Seized, h.HF
 	v.RepaidValue, v.SoldValue = c.Int(z.Debt.DebtValue(l.Repaid)), c.Int(z.Coll.CollValue(l.Seized))
 	return v

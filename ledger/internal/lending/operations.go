@@ -7,13 +7,11 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// The operations of lending (spec: lending §6), below prelude and policy. Each
-// does its checks in the order of its table, syncs where the table says, and
-// then changes claims and cash.
+// This file has the lending operations (spec: lending §6). Each runs its checks in the order of its
+// table in the specification, syncs where the table says, and then changes shares and cash.
 //
-// A code other than OK may leave s half changed: the caller runs the operation
-// where it can be taken back (execution.try). After OK the caller refreshes the
-// rates, once per command.
+// A code other than OK may leave s partly changed, so the caller must be able to roll the operation
+// back (see core.Trier). After OK the caller refreshes the rates, once per log entry.
 
 // Book returns an account, which need not exist yet, and a pool, which must.
 func (s *State) Book(id core.AccountID, pool string) (accounts.Account, Pool, core.Code) {
@@ -26,8 +24,8 @@ func (s *State) Book(id core.AccountID, pool string) (accounts.Account, Pool, co
 	return a, p, core.OK
 }
 
-// Store writes both back, a as it was before with at in place of its position,
-// and turns an error of arithmetic into its code.
+// Store writes a pool, and the account with at as its position in that pool. If c holds an
+// arithmetic error, it writes nothing and returns Arith.
 func (s *State) Store(c *fixed.Calc, a accounts.Account, at accounts.Position, p Pool) core.Code {
 	if c.Err() != nil {
 		return core.Arith
@@ -42,17 +40,15 @@ func (s *State) SupplyShares(id core.AccountID, pool string) fixed.Int {
 	return s.Accounts.At(id).Position(pool).Supply
 }
 
-// Supply credits an inflow (spec: lending §6.1). An arriving coin cannot be
-// refused: if it may not be supplied, all of it goes to suspense for the reason
-// that is returned.
+// Supply credits a deposit (spec: lending §6.1). A deposit that has arrived cannot be rejected, so
+// if the pool does not accept it, the whole amount is suspended for the reason that is returned.
 func (s *State) Supply(id core.AccountID, pool string, amount fixed.Int) (reason string, code core.Code) {
 	s.Sync()
 	return s.CreditSupply(id, pool, amount, false)
 }
 
-// CreditSupply supplies a deposit, or what is left of one that repaid debt: that is
-// supplied however small it is, since a claim may cost more (from rules version 2 on).
-// Less than a share of it stays with the pool.
+// CreditSupply supplies a deposit or, if left is set, the excess of a repayment. From protocol version 2 on, an
+// excess has no minimum, because claiming it could cost more. A remainder below one share stays with the pool.
 func (s *State) CreditSupply(id core.AccountID, pool string, amount fixed.Int, left bool) (reason string, code core.Code) {
 	left = left && s.Version >= 2
 	a, p, code := s.Book(id, pool)
@@ -120,7 +116,7 @@ func (s *State) coverRefuses(p Pool, amount fixed.Int) core.Code {
 	return s.uncovered(s.Params.TheftCoverBps, func() uint64 { return s.Host.TheftCoverWith(p.Param.Asset, amount) })
 }
 
-// RepaysInstead reports whether a deposit to a supply address repays debt. From rules version 3
+// RepaysInstead reports whether a deposit to a supply address repays debt. From protocol version 3
 // on it does if the account owes the asset and the deposit would otherwise be set aside.
 func (s *State) RepaysInstead(in core.Inflow, anySize bool) bool {
 	at := s.Accounts.At(in.Account).Position(in.Asset)
@@ -132,7 +128,7 @@ func (s *State) RepaysInstead(in core.Inflow, anySize bool) bool {
 	return why != ""
 }
 
-// Suspend puts an amount where only a claim of the account gets it out.
+// Suspend adds an amount to an account's suspended balance, which the account can claim.
 func (s *State) Suspend(id core.AccountID, asset string, amount fixed.Int, reason string) core.Code {
 	if amount.IsZero() {
 		return core.OK
@@ -153,9 +149,8 @@ func (s *State) Suspend(id core.AccountID, asset string, amount fixed.Int, reaso
 	return core.OK
 }
 
-// Repay books an inflow against the account's debt and supplies what is left
-// over (spec: lending §6.2). Neither pause nor freeze blocks it. The reason is why
-// left is in suspense.
+// Repay applies a deposit to the account's debt and supplies the excess, left (spec: lending §6.2).
+// Neither a pause nor a freeze blocks it. If the excess was suspended, reason says why.
 func (s *State) Repay(id core.AccountID, pool string, amount fixed.Int) (left fixed.Int, reason string, code core.Code) {
 	s.Sync()
 	_, paid, code := s.payDebt(id, pool, amount)
@@ -196,12 +191,12 @@ func (s *State) payDebt(id core.AccountID, pool string, amount fixed.Int) (burnt
 	return burnt, paid, s.Store(&c, a, at, p)
 }
 
-// claim takes the whole suspense entry of an account out (spec: lending §6.3).
+// claim reserves an account's whole suspended balance for a payout (spec: lending §6.3).
 func (s *State) claim(id core.AccountID, asset string) (amount fixed.Int, code core.Code) {
 	return s.ClaimUpTo(id, asset, fixed.Max)
 }
 
-// ClaimUpTo is claim of an amount at most; the rest stays claimable.
+// ClaimUpTo is claim limited to an amount. The rest remains claimable.
 func (s *State) ClaimUpTo(id core.AccountID, asset string, most fixed.Int) (amount fixed.Int, code core.Code) {
 	s.Sync()
 	p, ok := s.Pools.Get(asset)
@@ -233,9 +228,8 @@ func (s *State) ClaimUpTo(id core.AccountID, asset string, most fixed.Int) (amou
 	return amount, core.OK
 }
 
-// Withdraw burns SupplyShares and reserves their amount for an outflow of gross
-// (spec: lending §6.4). max takes all. Without debt no price is needed, so a
-// lender can leave while the oracle is out.
+// Withdraw burns SupplyShares and reserves their value, gross, for a payout (spec: lending §6.4). If max is set,
+// it withdraws everything. An account without debt needs no price, so lenders can leave during an oracle outage.
 func (s *State) Withdraw(id core.AccountID, pool string, amount fixed.Int, max bool) (gross fixed.Int, code core.Code) {
 	a, p, code := s.Book(id, pool)
 	if code != core.OK {
@@ -290,7 +284,7 @@ func (s *State) Withdraw(id core.AccountID, pool string, amount fixed.Int, max b
 	return amount, s.Host.BackedWithoutBrokenChains(id)
 }
 
-// Withdrawable are checks 2 and 3 of spec lending §6.4.
+// Withdrawable runs checks 2 and 3 of a withdrawal (spec: lending §6.4).
 func Withdrawable(p Pool, amount fixed.Int, max bool) core.Code {
 	switch {
 	case p.Paused:
@@ -301,7 +295,7 @@ func Withdrawable(p Pool, amount fixed.Int, max bool) core.Code {
 	return core.OK
 }
 
-// Borrowable are checks 2 to 4 of spec lending §6.5.
+// Borrowable runs checks 2 to 4 of a borrow (spec: lending §6.5).
 func (s *State) Borrowable(p Pool, amount fixed.Int) core.Code {
 	switch {
 	case p.Paused:
@@ -322,7 +316,7 @@ func (s *State) Borrow(id core.AccountID, pool string, amount fixed.Int) (minted
 	return s.BorrowBeside(id, pool, amount, false)
 }
 
-// BorrowBeside is borrow. With ownSupply, the account may supply the asset that it borrows.
+// BorrowBeside is Borrow, except that with ownSupply the account may have supply of the asset that it borrows.
 func (s *State) BorrowBeside(id core.AccountID, pool string, amount fixed.Int, ownSupply bool) (minted fixed.Int, code core.Code) {
 	a, p, code := s.Book(id, pool)
 	if code != core.OK {
@@ -417,15 +411,13 @@ func (x *Execution) NetOwnSupply(o core.Outflow) core.Outflow {
 	return o
 }
 
-// RepayFromSupply pays debt with the account's own supply of the same pool
-// (spec: lending F14): withdraw and repay in one, so cash stays as it is and
-// full utilisation does not stand in the way. max takes as much as debt and
-// supply allow; beyond the debt nothing is taken. No price is needed: an account
-// that passes its gates passes them still.
+// RepayFromSupply repays debt with the account's own supply in the same pool (spec: lending F14).
+// It combines a withdrawal and a repayment, so the cash is unchanged and it works at full
+// utilization. If max is set, it repays as much as possible, and it never takes more than the debt.
+// It needs no price, because it cannot make an account fail its gates.
 //
-// Codes, in this order: UNKNOWN_POOL; PAUSED and BELOW_MIN as for a withdrawal;
-// NO_DEBT; INSUFFICIENT_BALANCE; DEFICIT_LIMIT: it leaves the pool as a
-// withdrawal would.
+// It rejects, in this order, with UNKNOWN_POOL, PAUSED and BELOW_MIN as for a withdrawal, NO_DEBT,
+// INSUFFICIENT_BALANCE, and DEFICIT_LIMIT, since the supply leaves the pool as in a withdrawal.
 func (s *State) RepayFromSupply(id core.AccountID, pool string, amount fixed.Int, max bool) (paid fixed.Int, code core.Code) {
 	_, p, code := s.Book(id, pool)
 	if code != core.OK {
@@ -474,7 +466,7 @@ func (s *State) RepayFromSupply(id core.AccountID, pool string, amount fixed.Int
 		return paid, code
 	}
 	p = s.Pools.At(pool)
-	p.Cash = c.Sub(p.Cash, paid) // payDebt booked what never came in
+	p.Cash = c.Sub(p.Cash, paid) // payDebt added cash, but none has arrived.
 	s.Pools.Put(pool, p)
 	if c.Err() != nil {
 		return paid, core.Arith
@@ -499,32 +491,29 @@ func (s *State) OutflowDone(pool string, gross fixed.Int) core.Code {
 	return core.OK
 }
 
-// refunded is what a refund did.
+// refunded is the result of a refund.
 type refunded struct {
 	Burnt  fixed.Int // DebtShares
 	Waived fixed.Int // interest the treasury bore
 	Minted fixed.Int // SupplyShares
 }
 
-// OutflowFail gives back an outflow that we proved unpaid, or never planned
-// (spec: lending §11.4). A borrower owes no interest for money he never had, as
-// far as the treasury can bear it.
+// OutflowFail refunds a payout that is proven unpaid or was never planned (spec: lending §11.4). A
+// borrower's interest on the money that they never received is waived, if the treasury can pay it.
 func (s *State) OutflowFail(o core.Outflow) core.Code {
 	_, code := s.refund(o, fixed.Int{}, true)
 	return code
 }
 
-// OutflowRevert gives back an outflow that failed for a reason of the
-// account's: its destination, its gates, its own cancel. The account bears
-// spent, and no interest is waived.
+// OutflowRevert refunds a payout that failed because of the account's destination, gates or own
+// cancellation. The account bears spent, and no interest is waived.
 func (s *State) OutflowRevert(o core.Outflow, spent fixed.Int) core.Code {
 	_, code := s.refund(o, spent, false)
 	return code
 }
 
-// refund undoes what the acceptance of o did, less spent, which is booked like
-// the fee of a paid outflow: the native cost came from the gas float, so the
-// pool gains it as TreasuryShares (spec: outflows §7).
+// refund reverses the acceptance of o, less spent. That amount is booked like the fee of a paid
+// payout: the float has paid the network fee, so the treasury gains it (spec: outflows §7).
 func (s *State) refund(o core.Outflow, spent fixed.Int, waive bool) (r refunded, code core.Code) {
 	if o.State == core.Paid || o.State == core.Refunded {
 		return r, core.UnknownOutflow
@@ -587,7 +576,7 @@ func (s *State) refund(o core.Outflow, spent fixed.Int, waive bool) (r refunded,
 		r.Minted, code = s.Mint(o.Account, o.Asset, excess)
 		return r, code
 	}
-	return r, core.UnknownOutflow // custody's own outflows reserve nothing
+	return r, core.UnknownOutflow // Internal outflows reserve nothing.
 }
 
 // exceedsSupplyCap reports whether a further amount would take a pool beyond its supply cap.
@@ -596,8 +585,8 @@ func (s *State) exceedsSupplyCap(p Pool, amount fixed.Int) bool {
 	return !p.Param.SupplyCap.IsZero() && p.Param.SupplyCap.Less(saturatingSum(supplied, s.ReturningSupply(p.Param.Asset), amount))
 }
 
-// waive burns exactly the DebtShares that the borrow minted, and TreasuryShares
-// for the interest on them. done is false when either is not there any more.
+// waive burns exactly the DebtShares that a borrow minted, and TreasuryShares for their interest.
+// done is false if the account or the treasury has too few shares left.
 func (s *State) waive(o core.Outflow, back fixed.Int) (r refunded, done bool, code core.Code) {
 	a, p, code := s.Book(o.Account, o.Asset)
 	if code != core.OK {
@@ -624,7 +613,7 @@ func (s *State) waive(o core.Outflow, back fixed.Int) (r refunded, done bool, co
 	return refunded{Burnt: o.Minted, Waived: need}, true, s.Store(&c, a, at, p)
 }
 
-// Mint supplies an amount past caps and flags: it was the account's before.
+// Mint supplies an amount regardless of caps and flags, for funds that already belong to the account.
 func (s *State) Mint(id core.AccountID, pool string, amount fixed.Int) (minted fixed.Int, code core.Code) {
 	a, p, code := s.Book(id, pool)
 	if code != core.OK {
@@ -639,7 +628,7 @@ func (s *State) Mint(id core.AccountID, pool string, amount fixed.Int) (minted f
 	return minted, s.Store(&c, a, at, p)
 }
 
-// PoolChange is what a vote may change of a pool; nil fields stay.
+// PoolChange is a vote's change to a pool. Nil fields are left unchanged.
 type PoolChange struct {
 	Param         *core.PoolParam
 	Paused        *bool
@@ -647,8 +636,7 @@ type PoolChange struct {
 	BorrowEnabled *bool
 }
 
-// SetPool stores a change after a sync at the old parameters (spec: lending
-// §6.7).
+// SetPool accrues interest at the old parameters and then applies a change (spec: lending §6.7).
 func (s *State) SetPool(pool string, n PoolChange) core.Code {
 	p, ok := s.Pools.Get(pool)
 	if !ok {

@@ -13,16 +13,15 @@ const (
 	suspectCalmBps   = 100
 )
 
-// Suspect is the deviation rule: a jump of more than DeviationBps from one round
-// to the next makes a price suspect. It ends when a round at least a minute
-// after the newest jump is within 1 % of it, and ten minutes after the first at
-// the latest, since a crash must not block liquidations for long.
+// Suspect applies the deviation rule to a new price n. A jump of more than DeviationBps between two rounds
+// makes a price suspect. That ends when a round at least a minute after the newest jump is within 1% of it,
+// and at the latest ten minutes after the first jump, since a crash must not block liquidations for long.
 //
-// From protocol version 4 on, that round also ends it if it lies beyond the jump, or
-// beyond the price before the first one. Only a price between those two stays in doubt.
+// From protocol version 4 on, that round also ends it if it lies beyond the jump, or beyond the
+// price before the first one. Only a price between those two stays in doubt.
 //
-// Why not calm from round to round: a price that is led away in steps below 1 %
-// would end the suspicion that its own first step raised.
+// The comparison is with the jump and not with the previous round, because a price that is
+// manipulated further in steps below 1% would otherwise clear itself.
 func (s *State) Suspect(old, n core.Price) core.Price {
 	bps := s.Params.DeviationBps
 	jumped := deviates(old.Low, n.Low, bps) || deviates(old.High, n.High, bps)
@@ -50,8 +49,7 @@ func (s *State) Suspect(old, n core.Price) core.Price {
 
 func between(v, a, b fixed.Int) bool { return a.Min(b).Less(v) && v.Less(a.Max(b)) }
 
-// Suspected reports whether p is suspect now: no round need close for the ten
-// minutes to pass.
+// Suspected reports whether p is suspect now. The ten-minute limit applies even if no round has closed since.
 func (s *State) Suspected(p core.Price) bool {
 	return p.Suspect != 0 && s.Millis-p.Suspect < suspectMaxMillis
 }

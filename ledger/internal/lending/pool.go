@@ -6,14 +6,14 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// Pool is the lending book of one asset (spec: lending §3).
+// Pool is the lending state of one asset (spec: lending §3).
 type Pool struct {
 	Param          core.PoolParam `cbor:"1,keyasint"`
 	Chain          string         `cbor:"2,keyasint"`
 	Decimals       uint8          `cbor:"3,keyasint"`
-	Cash           fixed.Int      `cbor:"4,keyasint"` // liquidity by the books; native balances are never read
+	Cash           fixed.Int      `cbor:"4,keyasint"` // recorded liquidity; balances on the chain are never read
 	Reserved       fixed.Int      `cbor:"5,keyasint"` // pending outflows, refunds included
-	Deficit        fixed.Int      `cbor:"6,keyasint"` // recognised bad debt not yet covered
+	Deficit        fixed.Int      `cbor:"6,keyasint"` // losses that nobody has borne yet
 	SupplyShares   fixed.Int      `cbor:"7,keyasint"` // of users
 	TreasuryShares fixed.Int      `cbor:"8,keyasint"`
 	DebtShares     fixed.Int      `cbor:"9,keyasint"`
@@ -28,21 +28,21 @@ type Pool struct {
 	BorrowEnabled  bool           `cbor:"18,keyasint"`
 	LiqGraceUntil  uint64         `cbor:"19,keyasint"` // ledger time, s
 
-	// Where the asset's coins are, since genesis, so that I7 is exact:
-	// Credited + FeeGains + Missing = Cash + Reserved + Suspended + PaidOut + FeeLosses.
-	Credited  fixed.Int `cbor:"20,keyasint"` // inflows booked, suspense included, less those undone
-	PaidOut   fixed.Int `cbor:"21,keyasint"` // gross of paid outflows
-	FeeGains  fixed.Int `cbor:"22,keyasint"` // cash won because clients paid more fee than the chain took
-	FeeLosses fixed.Int `cbor:"23,keyasint"` // cash lost because the chain took more
-	Suspended fixed.Int `cbor:"24,keyasint"` // sum of the asset's suspense
+	// Totals since the genesis, which make invariant I7 exact: Credited + FeeGains + Missing = Cash
+	// + Reserved + Suspended + PaidOut + FeeLosses.
+	Credited  fixed.Int `cbor:"20,keyasint"` // credited and suspended deposits, less reversed ones
+	PaidOut   fixed.Int `cbor:"21,keyasint"` // gross amount of paid payouts
+	FeeGains  fixed.Int `cbor:"22,keyasint"` // users' fees in excess of the network fees
+	FeeLosses fixed.Int `cbor:"23,keyasint"` // network fees in excess of users' fees
+	Suspended fixed.Int `cbor:"24,keyasint"` // sum of the suspended balances
 
-	Impaired  Impairment `cbor:"25,keyasint"` // freeze on deficit
-	Missing   fixed.Int  `cbor:"27,keyasint"` // coins that a chain took and cash could not bear yet: taken from it as it comes (ledger/reverse.go)
-	Unswept   fixed.Int  `cbor:"28,keyasint"` // native coin of Ethereum: of the books, what lies at deposit addresses and cannot be paid out yet (payouts/ethereum_native.go)
+	Impaired  Impairment `cbor:"25,keyasint"` // the freeze that a deficit causes
+	Missing   fixed.Int  `cbor:"27,keyasint"` // lost coins that Cash has yet to bear (see SettleMissing)
+	Unswept   fixed.Int  `cbor:"28,keyasint"` // credited ether that is still at deposit addresses
 	Uninsured fixed.Int  `cbor:"26,keyasint"` // TreasuryShares from the reserve factor since the last insurance sweep
 
 	WithdrawOff bool `cbor:"40,keyasint,omitempty"` // withdrawals are stopped until a vote (FlagWithdrawOff)
-	WasStopped  bool `cbor:"41,keyasint,omitempty"` // paused or halted at the last tick, from rules version 3 on (ledger/protection.go)
+	WasStopped  bool `cbor:"41,keyasint,omitempty"` // paused or halted at the last tick (ledger/protection.go)
 
 	Treasury Treasury `cbor:"42,keyasint,omitzero"` // from protocol version 4 on
 }
@@ -53,8 +53,7 @@ type Suspended struct {
 	Reason string    `cbor:"2,keyasint"`
 }
 
-// custodyOf is what custody holds of an asset for clients, base units: what is
-// there to be paid out, to be claimed, and promised already.
+// custodyOf returns the base units that custody holds for the pool's users: cash, reserved and suspended amounts.
 func (p Pool) custodyOf() fixed.Int {
 	var c fixed.Calc
 	v := c.Add(c.Add(p.Cash, p.Reserved), p.Suspended)
@@ -69,8 +68,8 @@ func (p Pool) Capacity(bps uint64, most fixed.Int, divisor uint64) fixed.Int {
 	return p.FlooredCapacity(bps, fixed.Int{}, most, divisor)
 }
 
-// FlooredCapacity is a share of custody, raised to a floor and then limited to an amount. It is at
-// least one minimum withdrawal. 0: there is no cap.
+// FlooredCapacity returns a share of custody, raised to floor, limited to most and divided by
+// divisor. The result is at least one minimum withdrawal, or 0 if there is no cap.
 func (p Pool) FlooredCapacity(bps uint64, floor, most fixed.Int, divisor uint64) fixed.Int {
 	if bps == 0 && most.IsZero() {
 		return fixed.Int{}
@@ -88,10 +87,9 @@ func (p Pool) FlooredCapacity(bps uint64, floor, most fixed.Int, divisor uint64)
 	return v.Max(p.Param.MinWithdraw).Max(fixed.New(1))
 }
 
-// SettleMissing takes out of cash what a chain took, back or as a fee. What cash
-// cannot bear was promised to payouts meanwhile: who bears it is booked already,
-// as somebody's debt, treasury or deficit, and it is taken from the next cash that
-// comes, a refund of those payouts above all.
+// SettleMissing deducts Missing, the coins lost to reversals and fees, from the pool's cash as far as
+// possible. The rest had already been reserved for payouts. Its loss is booked as debt, against the treasury
+// or as Deficit, and it is deducted from the next cash that arrives, typically a refund of those payouts.
 func (p Pool) SettleMissing() Pool {
 	part := core.Lesser(p.Missing, p.Cash)
 	if part.IsZero() {

@@ -8,14 +8,13 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
-// EventRefused is the name of the event of an Intent that used up its nonce and
-// was then refused. Its Account is the one that asked, its Asset the pool, its
-// Note a RefusalRecord. The state keeps nothing of it but the stored result.
+// EventRefused is emitted for a request that consumed its nonce and was then rejected. Its Account is the
+// requester, its Asset the pool, and its Note a RefusalRecord. The state keeps only the request's stored result.
 const EventRefused = "refused"
 
-// RefusalRecord says why an Intent was refused: which bound, and what was found
-// against it in the state it was judged on. Amounts are base units, health
-// factors WAD, ratios bps, times seconds; empty where no number decides.
+// RefusalRecord explains a rejected request with the limit that applied and the value that was
+// found. Amounts are in base units, health factors in WAD, ratios in bps and times in seconds.
+// Limit and Found are empty if the rejection involves no number.
 type RefusalRecord struct {
 	ID     core.Hash `json:"id"` // of the request
 	Action string    `json:"action"`
@@ -25,9 +24,8 @@ type RefusalRecord struct {
 	Found  string    `json:"found,omitempty"`
 }
 
-// Asked is how much a command asked for; "max" is what it stood for: all that
-// the account supplies, no more of it than it owes where it repays its own debt,
-// and all that the borrower owes where a debt is liquidated.
+// Asked returns the amount of a request. It resolves "max" to the borrower's whole debt for a liquidation, to
+// the lesser of supply and debt for a repayment from supply, and otherwise to the account's whole supply.
 func (s *State) Asked(c *address.Command) fixed.Int {
 	if !c.Amount.Max {
 		amount, _ := fixed.Parse(c.Amount.Units)
@@ -43,8 +41,8 @@ func (s *State) Asked(c *address.Command) fixed.Int {
 	return s.SuppliedIn(account, c.Pool)
 }
 
-// MinimumNumbers are the least that a command could have asked for and what it
-// asked for. Beyond the pool's minimum it is what the largest fee must leave.
+// MinimumNumbers returns the minimum and the requested amount for a BELOW_MIN rejection. If the amount
+// meets the pool's minimum, the limit is the Max fee plus the least that must remain after it.
 func (s *State) MinimumNumbers(c *address.Command, amount fixed.Int) (limit, found string) {
 	pool, least := s.Pools.At(c.Pool).Param, fixed.New(1)
 	switch c.Action {
@@ -61,7 +59,7 @@ func (s *State) MinimumNumbers(c *address.Command, amount fixed.Int) (limit, fou
 			return min.String(), coll.String()
 		}
 	}
-	switch { // all there is has no least but what the fee must leave
+	switch { // A claim and "max" need only exceed the fee.
 	case c.Action == address.ActionClaim:
 		amount = s.Suspense.At(core.Hex16(c.Account) + "/" + c.Pool).Amount
 	case !c.Amount.Max && amount.Less(least):
@@ -75,9 +73,9 @@ func (s *State) MinimumNumbers(c *address.Command, amount fixed.Int) (limit, fou
 	return SumText(fee, keep), amount.String()
 }
 
-// SeizureNumbers are why a part of a debt may not be liquidated: the value that
-// must be left of both legs against the smaller that would be, or the health
-// factor below which a part lowers it against the borrower's.
+// SeizureNumbers explains a rejected partial liquidation. For DUST it returns the value that must
+// remain of both legs and the smaller remainder. For NOT_CLOSING it returns the health factor below
+// which a partial liquidation lowers it, and the borrower's.
 func (s *State) SeizureNumbers(c *address.Command, code core.Code, amount fixed.Int) (limit, found string) {
 	v := s.Host.Synced(core.Hex16(c.Borrower))
 	debtor := v.Accounts.At(core.Hex16(c.Borrower))
@@ -105,8 +103,7 @@ func (s *State) SeizureNumbers(c *address.Command, code core.Code, amount fixed.
 	return minLeftover.String(), left.Min(rest).String()
 }
 
-// Jumped is by how many bps of the price before the farthest suspect price
-// jumped, rounded down.
+// Jumped returns the largest jump among the suspect prices, in bps of the earlier price, rounded down.
 func (s *State) Jumped() (bps uint64) {
 	for asset := range s.Pools.All() {
 		p := s.Prices.At(asset)
@@ -125,8 +122,8 @@ func (s *State) Jumped() (bps uint64) {
 	return bps
 }
 
-// GateNumbers say where health would be if the command had been done: the WAD
-// health factor against 1, or the LTV in bps against its limit.
+// GateNumbers returns the limit and the value that the request would have led to: the health factor
+// in WAD, or the LTV in bps.
 func (s *State) GateNumbers(c *address.Command, code core.Code, amount fixed.Int) (limit, found string) {
 	h, ok := s.wouldBe(c, amount)
 	switch {
@@ -142,8 +139,7 @@ func (s *State) GateNumbers(c *address.Command, code core.Code, amount fixed.Int
 
 type wouldWeigh struct{ hf, ltv, maxLTV string }
 
-// wouldBe weighs the account as the refused command would have left it, at the
-// newest closed prices.
+// wouldBe values the account as the rejected request would have left it, at the newest closed prices.
 func (s *State) wouldBe(c *address.Command, amount fixed.Int) (wouldWeigh, bool) {
 	if c.Action == address.ActionOpenLoan {
 		return s.loanWouldBe(c, amount)
@@ -170,8 +166,7 @@ func (s *State) wouldBe(c *address.Command, amount fixed.Int) (wouldWeigh, bool)
 	return weighWould(&calc, coll, debt, lt, ltv)
 }
 
-// loanWouldBe weighs a simple loan with its collateral there: its account holds
-// nothing else.
+// loanWouldBe values a simple loan as if its collateral had arrived. Its account holds nothing else.
 func (s *State) loanWouldBe(c *address.Command, amount fixed.Int) (wouldWeigh, bool) {
 	units, _ := fixed.Parse(c.Collateral.Units)
 	pc, ok1 := s.Prices.Get(c.CollateralPool)

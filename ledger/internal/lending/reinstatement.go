@@ -8,10 +8,10 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// A write-off does not wait for a borrower's coins that are on their way or pledged, although they
-// may have delayed the liquidation. When they count, as much of the debt is reinstated as they can
-// pay. Otherwise the borrower would keep them while lenders bear the loss (spec: lending §8.5).
-// Only protocol version 3 makes such write-offs. A later version completes those that it has inherited.
+// A write-off does not wait for a borrower's coins that are in transit or pledged, although they may
+// have delayed the liquidation. When they are credited, as much of the debt is reinstated as they can
+// pay. Otherwise the borrower would keep them while lenders bear the loss (spec: lending §8.5). Only
+// protocol version 3 makes such write-offs. A later version completes those that it has inherited.
 
 // EventReinstated is the name of the event of debt that was written off and is owed again.
 const EventReinstated = "debt-reinstated"
@@ -22,7 +22,7 @@ type Reinstatable struct {
 	Millis uint64    `cbor:"2,keyasint"` // ledger time of the write-off: later deposits do not pay for it
 }
 
-// noteReinstatable records a write-off, apart from the debt of undone deposits, which recoverWrittenOff recovers.
+// noteReinstatable records a write-off, apart from the debt of reversed deposits, which RecoverWrittenOff recovers.
 func (s *State) noteReinstatable(c *fixed.Calc, id core.AccountID, pool string, amount fixed.Int) {
 	if key := id + "/" + pool; s.Version >= 3 && !amount.IsZero() && s.Host.AwaitsCoins(id, s.Millis) {
 		s.Reinstatable.Put(key, Reinstatable{Amount: c.Add(s.Reinstatable.At(key).Amount, amount), Millis: s.Millis})
@@ -36,7 +36,7 @@ func (s *State) OwesWrittenOff(id core.AccountID, since uint64) bool {
 	})
 }
 
-// leftToReinstate is owesWrittenOff without the write-offs that have just been reinstated in full.
+// leftToReinstate is OwesWrittenOff without the write-offs that have just been reinstated in full.
 func (s *State) leftToReinstate(id core.AccountID, since uint64) bool {
 	return slices.ContainsFunc(storage.KeysBelow(s.Reinstatable, id+"/", s.Pools.Len()), func(pool string) bool {
 		r := s.Reinstatable.At(id + "/" + pool)
@@ -44,8 +44,8 @@ func (s *State) leftToReinstate(id core.AccountID, since uint64) bool {
 	})
 }
 
-// ReinstateAtPar makes an account owe again what an amount of an asset can repay of the write-offs
-// in that asset since a time, and returns how much. The caller repays it.
+// ReinstateAtPar reinstates up to an amount of an account's debt in an asset that was written off
+// at or after since, and returns how much. The caller repays it.
 func (x *Execution) ReinstateAtPar(id core.AccountID, asset string, amount fixed.Int, since uint64) fixed.Int {
 	if !x.State.Reinstatable.Has(id + "/" + asset) {
 		return fixed.Int{}
@@ -56,8 +56,8 @@ func (x *Execution) ReinstateAtPar(id core.AccountID, asset string, amount fixed
 	return storage.Must(reinstated, c.Err()) // The pool held this debt before, so it fits.
 }
 
-// ReinstateByValue makes an account owe again what an amount of an asset can pay, at the price of a
-// liquidation, of the write-offs since a time. Coins count once, when they join the account's positions.
+// ReinstateByValue reinstates as much of the debt written off at or after since as an amount of an asset
+// can pay at the price of a liquidation. Coins count once, when they join the account's positions.
 func (x *Execution) ReinstateByValue(id core.AccountID, asset string, amount fixed.Int, since uint64) {
 	s := x.State
 	if !s.OwesWrittenOff(id, since) {
@@ -99,8 +99,8 @@ func (x *Execution) reinstateIn(c *fixed.Calc, id core.AccountID, pool string, m
 	return amount
 }
 
-// UndoneMillis is the time from which a deposit that is about to be undone answers for write-offs.
-// Coins that had joined the account's positions have counted for the earlier ones already.
+// UndoneMillis returns the time from which write-offs are charged to a deposit that is about to be
+// reversed. Coins that had joined the account's positions have already counted for the earlier ones.
 func (s *State) UndoneMillis(in core.Inflow) uint64 {
 	if s.OwesWrittenOff(in.Account, in.Millis) && !s.Suspense.Has(in.Account+"/"+in.Asset) {
 		return s.Millis

@@ -5,33 +5,30 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
-// SeenRepay is a repayment that a quorum saw with at least one confirmation and
-// that is not credited yet. It is evidence, not money: it never changes debt or
-// HF. While its window is open its amount of the debt is not liquidated (spec:
-// lending §8.4, repay grace; off unless Params.RepayGraceSec).
+// SeenRepay is a repayment that a quorum has seen with at least one confirmation, but that is not credited
+// yet. It never changes the debt or the health factor. While its grace window is open, it exempts its amount
+// of the debt from liquidation (spec: lending §8.4). Params.RepayGraceSec enables this.
 type SeenRepay struct {
 	Asset  string    `cbor:"1,keyasint"`
 	Amount fixed.Int `cbor:"2,keyasint"` // base units
 	Until  uint64    `cbor:"3,keyasint"` // ledger time when the window closes, ms
 }
 
-// RepaySeenFact says that a transaction with at least one confirmation pays a
-// repay address of ours. No block is named: a coin that moves to another block
-// is the same repayment, and opens no second window.
+// RepaySeenFact attests that a transaction with at least one confirmation pays a repay address. It
+// names no block, so a repayment that moves to another block opens no second window.
 type RepaySeenFact struct {
 	Chain   string    `cbor:"1,keyasint"`
-	ID      string    `cbor:"2,keyasint"` // as InflowFact's
+	ID      string    `cbor:"2,keyasint"` // as in InflowFact
 	Address string    `cbor:"3,keyasint"`
 	Asset   string    `cbor:"4,keyasint"`
 	Amount  fixed.Int `cbor:"5,keyasint"` // base units
 }
 
-// Limits of open windows: repayments sent in many small parts must not make a
-// list that every liquidation walks.
+// Limits on the grace windows, so that many small repayments cannot create a long list that every liquidation scans.
 const (
 	MaxSeen          = 10_000
 	MaxSeenOfAccount = 8
-	SeenKeptMillis   = 86_400_000 // an id is remembered for a day after its window, so that it opens one only
+	SeenKeptMillis   = 86_400_000 // how long an ID is kept after its window, so that it opens only one
 )
 
 func SeenKey(id core.AccountID, inflow string) string { return id + "/" + inflow }
@@ -48,7 +45,7 @@ func (s *State) SeenRepayments(id core.AccountID) (windows []SeenRepay) {
 	return windows
 }
 
-// OnTheWay is what open windows protect of an account's debt in a pool.
+// OnTheWay returns how much of an account's debt in a pool is protected by open grace windows.
 func (s *State) OnTheWay(id core.AccountID, pool string) fixed.Int {
 	var sum fixed.Int
 	if s.Params.RepayGraceSec == 0 {

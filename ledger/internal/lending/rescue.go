@@ -10,8 +10,7 @@ import (
 // This file applies the coins that Coffer holds for a borrower to a loan that needs them
 // (ledger/protection.go).
 
-// EventSuspenseApplied is the name of the event of coins that left suspense for a loan. Its Note is
-// "repay" or "supply".
+// EventSuspenseApplied is emitted when a suspended balance is applied to a loan. Its Note is "repay" or "supply".
 const EventSuspenseApplied = "suspense-applied"
 
 // maxReleased is how many pledges and ceilings of a pool are ended at one accrual.
@@ -29,10 +28,9 @@ func (s *State) NetsSupply(pool string) bool {
 	return !p.Paused && !p.Impaired.Open
 }
 
-// Pledge commits an account's suspense in a pool to its loan. It repays debt in that pool, and
-// the rest is supplied whatever the pool's freeze, cap or minimum says. While the pool's supply
-// cannot be seized, the rest waits, and cannot be claimed. The coins answer for the write-offs
-// since a time, or since their earlier pledge.
+// Pledge commits an account's suspended balance in a pool to its loan. It repays debt in that pool, and the rest is
+// supplied regardless of the pool's freeze, cap or minimum. While the pool's supply cannot be seized, the rest waits,
+// and cannot be claimed. The coins reinstate the write-offs since the given time, or since their earlier pledge.
 func (x *Execution) Pledge(id core.AccountID, pool string, since uint64) {
 	s := x.State
 	if earlier, ok := s.Pledges.Get(pool + "/" + id); ok {

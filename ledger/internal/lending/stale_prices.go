@@ -9,9 +9,9 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// Anybody can send dust of any asset to any account. From rules version 3 on, an
-// unreliable price therefore does not block an account as a whole. The position is valued
-// against whoever makes the request, who has to wait only if that decides the result.
+// Anybody can send dust of any asset to any account. From protocol version 3 on, an unreliable
+// price therefore does not block an account as a whole. The position is valued to the disadvantage
+// of the requester, who has to wait only if that decides the result.
 
 // priceDoubt is the factor by which a stale or suspect price may be wrong in the borrower's
 // favor when the account is liquidated. A borrower who wants to delay a liquidation with
@@ -64,7 +64,7 @@ func (s *State) WithoutStaleSupply(a accounts.Account, maxAge uint64) accounts.A
 	return a
 }
 
-// PassGates weighs an account for its gates and applies gate to the result. A failure is
+// PassGates values an account for its gates and applies gate to the result. A failure is
 // PRICE_STALE if collateral was left out, because the account may pass with it.
 func (s *State) PassGates(a accounts.Account, maxAge uint64, gate func(Health) core.Code) core.Code {
 	counted := s.WithoutStaleSupply(a, maxAge)

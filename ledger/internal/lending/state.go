@@ -68,7 +68,7 @@ type Host interface {
 	// TheftCoverWith returns the cover by external bonds, in bps, after a further deposit.
 	TheftCoverWith(pool string, amount fixed.Int) uint64
 
-	// AwaitsCoins reports whether deposits of an account are still on their way.
+	// AwaitsCoins reports whether deposits of an account are still in transit.
 	AwaitsCoins(id core.AccountID, millis uint64) bool
 	// DelayOfLoan returns why, and until when, an account's liquidation is delayed.
 	DelayOfLoan(a accounts.Account, queued *QueuedPayouts) (why DelayReason, until uint64)

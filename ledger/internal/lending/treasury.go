@@ -11,7 +11,7 @@ import (
 type Treasury struct {
 	Interest fixed.Int `cbor:"1,keyasint"` // the reserve factor's share
 	Fees     fixed.Int `cbor:"2,keyasint"` // network fees that users paid, and liquidation fees
-	Gas      fixed.Int `cbor:"3,keyasint"` // what chains took of the pool's asset, and what went to a float
+	Gas      fixed.Int `cbor:"3,keyasint"` // network fees in the pool's asset, and what went to a float
 	Losses   fixed.Int `cbor:"4,keyasint"` // bad debt, lost coins and waived interest, including losses that bonds or depositors paid
 	Insured  fixed.Int `cbor:"5,keyasint"` // moved to the insurance account
 	Paid     fixed.Int `cbor:"6,keyasint"` // moved to accounts by votes

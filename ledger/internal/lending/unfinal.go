@@ -9,20 +9,19 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// MaxUnfinal bounds an account's list of deposits that are not final. Beyond it
-// new ones join the newest of their pool, which is later at worst.
+// MaxUnfinal bounds an account's list of deposits that are not final. Further ones are merged with
+// the newest entry of their pool, which at worst makes them count later.
 const MaxUnfinal = 32
 
-// Pending reports whether u's block is below the depth F of its chain: F−1
-// blocks must stand on it. F = 0: only final blocks are attested at all.
+// Pending reports whether u's block has fewer confirmations than its chain's finality depth. A
+// depth of 0 means that only final blocks are attested.
 func (s *State) Pending(u accounts.Unfinal) bool {
 	c, ok := s.Chain(u.Chain)
 	return ok && c.Final > 0 && s.Tips.At(u.Chain).Height < u.Height+c.Final-1
 }
 
-// Unfinal returns the account's SupplyShares in a pool that are no collateral
-// yet. It may exceed what the account still holds: what leaves counts as final
-// first, which is against the actor.
+// Unfinal returns the account's SupplyShares in a pool that do not count as collateral yet. The result may
+// exceed the account's shares, because final shares are taken to leave first, to the account's disadvantage.
 func (s *State) Unfinal(a accounts.Account, pool string) fixed.Int {
 	var sum fixed.Int
 	for _, u := range a.Unfinal {
@@ -49,7 +48,7 @@ func (s *State) Collateral(a accounts.Account, p accounts.Position) fixed.Int {
 	return n
 }
 
-// AddUnfinal notes that shares came from in, and forgets what has become final.
+// AddUnfinal records that shares came from a deposit that may not be final, and drops the entries that now are.
 func (s *State) AddUnfinal(a accounts.Account, in core.Inflow, shares fixed.Int) accounts.Account {
 	n := accounts.Unfinal{Pool: in.Asset, Shares: shares, Chain: in.Chain, Height: in.Height}
 	list := slices.DeleteFunc(slices.Clone(a.Unfinal), func(u accounts.Unfinal) bool { return !s.Pending(u) })

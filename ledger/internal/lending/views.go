@@ -8,25 +8,25 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// PositionView is an account's place in one pool, in base units.
+// PositionView is an account's position in one pool, in base units.
 type PositionView struct {
 	Pool             string
 	Decimals         uint8
 	Supplied         fixed.Int  // rounded down
-	Collateral       fixed.Int  // the part of it that counts: final deposits
+	Collateral       fixed.Int  // the part from final deposits
 	Owed             fixed.Int  // rounded up
 	SuppliedValue    fixed.Int  // USD · 10⁸, at the lower price
 	OwedValue        fixed.Int  // USD · 10⁸, at the upper price
-	LiquidationPrice *fixed.Int // USD · 10⁸ per whole token; nil: no price of this asset alone liquidates
-	Priced           bool       // false: no price yet, values are 0
+	LiquidationPrice *fixed.Int // USD · 10⁸ per whole token; nil if this asset's price alone cannot decide
+	Priced           bool       // false if the asset has no price yet; the values are then 0
 }
 
-// HealthView is an account's health for showing; gates use exact fractions.
+// HealthView is an account's health for display. The gates use exact fractions instead.
 type HealthView struct {
-	Code           core.Code // OK, or PRICE_STALE: an asset has no price, nothing else is filled
+	Code           core.Code // unless it is OK, no other field is set; PRICE_STALE means a missing price
 	CollValue      fixed.Int
 	DebtValue      fixed.Int
-	Borrowable     fixed.Int  // USD · 10⁸ that max LTV leaves
+	Borrowable     fixed.Int  // USD · 10⁸ that remains under the LTV limit
 	HF             *fixed.Int // WAD; nil: no debt
 	LTV            *fixed.Int // bps, rounded up; nil: debt without collateral
 	MaxLTV         fixed.Int  // bps, mean weighted by collateral
@@ -35,7 +35,7 @@ type HealthView struct {
 	WithinLTV      bool
 }
 
-// View derives what is shown of h.
+// View derives the displayed figures from h.
 func (h Health) View() (HealthView, error) {
 	v := HealthView{
 		Code: core.OK, CollValue: h.CollValue, DebtValue: h.DebtValue, HF: h.HF,
@@ -58,7 +58,7 @@ func (h Health) View() (HealthView, error) {
 	return v, c.Err()
 }
 
-// Health weighs an account at ledger time and the newest closed prices.
+// Health values an account at ledger time and the newest closed prices.
 func (s *State) Health(id core.AccountID) (Health, core.Code) {
 	v := s.Host.Synced(id)
 	a, ok := v.Accounts.Get(id)
@@ -145,9 +145,9 @@ func with(legs []Leg, i int, change func(*Leg)) []Leg {
 	return n
 }
 
-// liquidationPrice is the price of one leg's asset at which the account becomes
-// liquidatable, the others' fixed: for collateral the highest such price, for
-// debt the lowest. nil when no price of it alone decides.
+// liquidationPrice returns the price of one leg's asset at which the account becomes liquidatable,
+// with other prices fixed: the highest such price for collateral, and the lowest for debt. It
+// returns nil if that price alone cannot decide.
 func liquidationPrice(legs []Leg, i int) *fixed.Int {
 	liquidatable := func(price fixed.Int) bool {
 		h, err := weigh(with(legs, i, func(l *Leg) { l.Low, l.High = price, price }))
@@ -160,7 +160,7 @@ func liquidationPrice(legs []Leg, i int) *fixed.Int {
 	switch {
 	case c.Err() != nil || gain == cost:
 		return nil
-	case cost.Less(gain): // falls into liquidation
+	case cost.Less(gain): // A falling price leads to liquidation.
 		if !liquidatable(fixed.Int{}) {
 			return nil
 		}
@@ -170,7 +170,7 @@ func liquidationPrice(legs []Leg, i int) *fixed.Int {
 	if liquidatable(fixed.Int{}) {
 		return nil
 	}
-	// Prices beyond what can be weighed count as liquidatable: debt only grows.
+	// Prices that overflow the valuation count as liquidatable, since they only raise the debt.
 	sound := func(price fixed.Int) bool {
 		h, err := weigh(with(legs, i, func(l *Leg) { l.Low, l.High = price, price }))
 		return err == nil && h.Healthy()
@@ -182,8 +182,7 @@ func liquidationPrice(legs []Leg, i int) *fixed.Int {
 	return &p
 }
 
-// MaxBorrow is the largest amount that borrow would accept now, 0 where it
-// would accept none. The fee comes out of it.
+// MaxBorrow returns the largest amount that Borrow would accept now, or 0. The payout's fee is deducted from it.
 func (s *State) MaxBorrow(id core.AccountID, pool string) fixed.Int {
 	v := s.Host.Synced(id)
 	accepts := func(x fixed.Int) bool {
@@ -193,8 +192,8 @@ func (s *State) MaxBorrow(id core.AccountID, pool string) fixed.Int {
 	return largestAccepted(v.Pools.At(pool).Cash, v.Pools.At(pool).Param.MinBorrow, accepts)
 }
 
-// MaxWithdraw is the largest amount that withdraw would accept now. When it is
-// all there is, withdraw with max leaves no dust behind.
+// MaxWithdraw returns the largest amount that Withdraw would accept now. If that is the whole
+// supply, withdrawing with max leaves no dust.
 func (s *State) MaxWithdraw(id core.AccountID, pool string) fixed.Int {
 	v := s.Host.Synced(id)
 	p := v.Pools.At(pool)
@@ -220,12 +219,11 @@ func largestAccepted(limit, least fixed.Int, accepts func(fixed.Int) bool) fixed
 	return largest(limit, func(x fixed.Int) bool { return x.Less(least) || accepts(x) })
 }
 
-// maxRepaySteps bounds how finely FullRepay looks ahead: an hour of ticks.
+// maxRepaySteps bounds the accruals that FullRepay simulates. It equals one hour of ticks.
 const maxRepaySteps = 240
 
-// FullRepay is what repays all an account owes in a pool when it is credited
-// secondsAhead from now, if nobody else moves the rates: it ticks as the ledger
-// will. What is paid beyond the debt becomes supply, so a payer may round up.
+// FullRepay returns the amount that repays an account's whole debt in a pool if it is credited secondsAhead from now.
+// It simulates the ledger's accruals, assuming no other activity. Any excess becomes supply, so a payer may round up.
 func (s *State) FullRepay(id core.AccountID, pool string, secondsAhead uint64) (fixed.Int, core.Code) {
 	a, p, code := s.Book(id, pool)
 	if code != core.OK {
@@ -236,7 +234,7 @@ func (s *State) FullRepay(id core.AccountID, pool string, secondsAhead uint64) (
 		return fixed.Int{}, core.NoDebt
 	}
 	v := s.Host.Scratch(id)
-	*v.Pools = Pools{} // no pool's interest depends on another's
+	*v.Pools = Pools{} // Pools accrue independently.
 	v.Pools.Put(pool, p)
 	step := max(AccrualSeconds, secondsAhead/maxRepaySteps+1)
 	for {
@@ -266,10 +264,10 @@ type MarketView struct {
 	Utilisation fixed.Int  // RAY
 	SupplyAPY   fixed.Int  // RAY
 	BorrowAPY   fixed.Int  // RAY
-	Price       core.Price // newest closed round; Millis 0: none yet
-	Covers      fixed.Int  // what pays for a loss before depositors do (State.covers)
-	Bears       fixed.Int  // what depositors have: claims of suppliers without those
-	CoverBps    uint64     // Covers as a part of Bears
+	Price       core.Price // newest closed round; Millis is 0 if there is none
+	Covers      fixed.Int  // the first-loss cover: treasury, insurance accounts and bonds
+	Bears       fixed.Int  // the depositors' supply, without that cover
+	CoverBps    uint64     // Covers as a share of Bears
 }
 
 // Market returns a pool's figures.
@@ -300,8 +298,8 @@ func (s *State) Market(pool string) (MarketView, core.Code) {
 	return m, core.OK
 }
 
-// DisplayHF is a health factor as people read it: two decimals, half up; below
-// 1 rounded down, so that 0.996 is never shown as 1.00 (spec: requests §6).
+// DisplayHF formats a health factor with two decimals, rounded half up. Below 1 it rounds down, so
+// that 0.996 is never shown as 1.00 (spec: requests §6).
 func DisplayHF(hf *fixed.Int) string {
 	if hf == nil {
 		return "∞"
@@ -328,7 +326,7 @@ func (s *State) EmptyLeg(pool string, how pricing) Leg {
 	return s.Quote(&p, s.Prices.At(pool), how).Empty
 }
 
-// UnitsWorth is the smallest amount whose collValue is at least value.
+// UnitsWorth returns the smallest amount whose CollValue is at least value.
 func (l *Leg) UnitsWorth(c *fixed.Calc, value fixed.Int) fixed.Int {
 	return c.MulDivCeil(value, c.Pow10(l.Decimals), l.Low)
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // This file has the write-offs of protocol version 3, and completes those that a later version has
-// inherited. booking.go has today's rules.
+// inherited. booking.go has the current rules.
 
 // EventWrittenOff is the name of the event of a write-off without a liquidation. Its
 // Account is the borrower, and its Asset and Amount are the debt that was written off.
@@ -30,7 +30,7 @@ func BackingOf(legs []Leg) (b Backing, err error) {
 	return b, c.Err()
 }
 
-// recordedBacking is the backing from which a recorded write-off follows. Before rules
+// recordedBacking is the backing from which a recorded write-off follows. Before protocol
 // version 3, debt was written off whole, and supply that was no collateral did not count.
 func recordedBacking(legs []Leg, lost []BadDebt) (Backing, error) {
 	if !slices.ContainsFunc(lost, func(b BadDebt) bool { return !b.Shares.IsZero() }) {
@@ -44,7 +44,7 @@ func recordedBacking(legs []Leg, lost []BadDebt) (Backing, error) {
 	return BackingOf(legs)
 }
 
-// Insolvent reports whether an account with these legs has debt to write off under rules
+// Insolvent reports whether an account with these legs has debt to write off under protocol
 // version 3: its debt exceeds its supply, and what can be seized now is too little to pay
 // for a liquidation. While any supply is left, a position in a paused pool defers the
 // write-off, because a pause may mean that the pool's price is wrong.
@@ -73,7 +73,7 @@ func (s *State) Insolvent(id core.AccountID, legs []Leg, b Backing) bool {
 }
 
 // awaitsReturn reports whether at least half of an account's shortfall comes from deposits
-// that were undone within reversalWindow blocks. They usually confirm again, and bonds that
+// that were reversed within reversalWindow blocks. They usually confirm again, and bonds that
 // had paid for them would not be repaid. A smaller reversal does not delay a real loss.
 func (s *State) awaitsReturn(id core.AccountID, legs []Leg, b Backing) bool {
 	var c fixed.Calc
@@ -96,8 +96,8 @@ func (b Backing) excess(c *fixed.Calc, shares fixed.Int) fixed.Int {
 	return c.Sub(shares, c.MulDivFloor(shares, b.Supply, b.Debt))
 }
 
-// writeOffAlone answers a request to liquidate that would repay nothing, because the
-// collateral pool holds nothing of value to seize. It only writes off bad debt.
+// writeOffAlone handles a liquidation that would repay nothing, because the collateral pool holds
+// nothing of value to seize. It only writes off bad debt.
 func (s *State) writeOffAlone(borrower core.AccountID, debtPool string) (Liquidation, core.Code) {
 	if s.Accounts.At(borrower).Position(debtPool).Debt.IsZero() {
 		return Liquidation{}, core.NoCollateral
@@ -118,7 +118,7 @@ func (x *Execution) BearBadDebt(borrower core.AccountID, lost []BadDebt) {
 	x.State.RefreshRates()
 }
 
-// ReversalDebt is debt that an account has because deposits were undone after it had spent
+// ReversalDebt is debt that an account has because deposits were reversed after it had spent
 // them. Such a deposit can confirm again, and must not be credited a second time if the
 // debt has been written off meanwhile. Amounts are base units.
 type ReversalDebt struct {
@@ -137,7 +137,7 @@ func (s *State) NoteReversalDebt(c *fixed.Calc, id core.AccountID, pool string, 
 	s.ReversalDebts.Put(id+"/"+pool, d)
 }
 
-// NoteEarlierReversal records the debt of a deposit that was undone before rules version 3.
+// NoteEarlierReversal records the debt of a deposit that was reversed before protocol version 3.
 // Those rules kept no record of it, so as much of the deposit counts as the account still owes.
 func (s *State) NoteEarlierReversal(in core.Inflow) {
 	var c fixed.Calc
