@@ -9,14 +9,15 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// Kind names what an attestation says (spec: consensus §7).
+// Kind is the type of an attestation (spec: consensus §7). The comment on each kind names its body,
+// and then the quorum or the aggregation by which it takes effect.
 type Kind uint8
 
 const (
-	KindClock       Kind = 1  // Clock: a rank of all seats
+	KindClock       Kind = 1  // Clock: an order statistic of all members' clocks
 	KindPrice       Kind = 2  // []PriceReport: median
 	KindFee         Kind = 3  // []FeeReport: median
-	KindHeight      Kind = 4  // HeightReport: fact, FactQuorum
+	KindHeight      Kind = 4  // []HeightReport: the FactQuorum-th largest
 	KindInflow      Kind = 5  // InflowFact: fact, Q
 	KindSpent       Kind = 6  // SpentFact: fact, Q
 	KindUnmined     Kind = 7  // UnminedFact: fact, Q
@@ -26,7 +27,7 @@ const (
 	KindFeeAbsurd   Kind = 11 // FeeAbsurd: f+1
 	KindShareReady  Kind = 12 // ShareReady: every member of the new epoch
 	KindTestSig     Kind = 13 // TestSig: every member of the new epoch
-	KindFlip        Kind = 14 // Certificate: itself
+	KindFlip        Kind = 14 // Certificate: self-verifying
 	KindRepaySeen   Kind = 15 // RepaySeenFact: fact, FactQuorum
 	KindReversed    Kind = 18 // ReversedFact: fact, Q
 	KindDeepFork    Kind = 19 // DeepForkFact: fact, Q
@@ -34,20 +35,20 @@ const (
 	KindDescendants Kind = 22 // Descendants: median
 	KindRefusal     Kind = 21 // Refusal: one member
 	KindBalance     Kind = 20 // BalanceFact: fact, Q
-	KindVote        Kind = 16 // Vote: as committee §9 says of its proposal
+	KindVote        Kind = 16 // Vote: the proposal's quorum (spec: committee §9)
 	KindPause       Kind = 17 // Pause: one member
-	KindLeave       Kind = 23 // Leave: the member itself
+	KindLeave       Kind = 23 // Leave: the leaving member
 	KindWiped       Kind = 27 // Wiped: every holder of an old generation
 	KindBlame       Kind = 26 // Blame: f+1
-	KindDrill       Kind = 25 // Drill: itself
+	KindDrill       Kind = 25 // Drill: self-verifying
 	KindGas         Kind = 28 // []GasReport: median
 )
 
-// Attestation is a member's signed word.
+// Attestation is a member's signed report of something outside the ledger.
 type Attestation struct {
 	Cluster Hash     `cbor:"1,keyasint"`
 	Member  MemberID `cbor:"2,keyasint"`
-	Seq     uint64   `cbor:"3,keyasint"` // from 1, strictly growing per seat
+	Seq     uint64   `cbor:"3,keyasint"` // starts at 1 and strictly increases for each member
 	Kind    Kind     `cbor:"4,keyasint"`
 	Body    []byte   `cbor:"5,keyasint"` // canonical CBOR of the kind's type
 	Sig     [64]byte `cbor:"6,keyasint"`
@@ -59,7 +60,7 @@ func (a Attestation) signed() []byte {
 	return storage.Marshal([]any{a.Cluster, a.Member, a.Seq, a.Kind, a.Body})
 }
 
-// NewAttestation signs body as key's member.
+// NewAttestation signs body with a member's identity key.
 func NewAttestation(key ed25519.PrivateKey, cluster Hash, seq uint64, kind Kind, body any) *Attestation {
 	a := &Attestation{
 		Cluster: cluster, Member: MemberID(key.Public().(ed25519.PublicKey)),
@@ -69,43 +70,41 @@ func NewAttestation(key ed25519.PrivateKey, cluster Hash, seq uint64, kind Kind,
 	return a
 }
 
-// SignatureCheck is the member's signature, to be judged.
+// SignatureCheck returns the check of the member's signature.
 func (a Attestation) SignatureCheck() SignatureCheck {
 	return SignatureCheck{
 		Scheme: schemeMember, Address: string(a.Member[:]), Message: append([]byte(AttestationDomain), a.signed()...), Signature: string(a.Sig[:]),
 	}
 }
 
-// An external bond is Bitcoin that an operator locked outside the pool, where no KeyShares
-// reach it: he alone can take it back, after 90 days, and guardians can at any time
-// (address.BondTerms). Members watch it on the chain; the ledger counts it and never
-// spends it (spec: committee §6).
+// An external bond is bitcoin that an operator has locked where the cluster's keys cannot spend it. The
+// operator can take it back after 90 days, and the guardians can spend it at any time (address.BondTerms).
+// Members watch it on the chain, and the ledger only counts it (spec: committee §6).
 
-// KindBondKey is an operator's key for his external bond: the member itself.
+// KindBondKey announces the key of a member's external bond. It needs only that member.
 const KindBondKey Kind = 30
 
-// The one fault of a member that costs money, since it proves itself: it approved two
-// histories that exclude each other. A promise is on disk before an approval leaves, so no
-// crash, clock or network makes an honest member do that (spec: committee §7).
+// Equivocation, the approval of two conflicting histories, is the only fault for which a member is
+// fined, because it is provable. An approval is persisted before it is sent, so no crash, clock or
+// network failure makes an honest member equivocate (spec: committee §7).
 
-// KindEvidence is a Contradiction: itself.
+// KindEvidence carries a Contradiction, which is self-verifying.
 const KindEvidence Kind = 31
 
-// KindRecent is a block that the next transactions of a chain may name: fact, Q.
+// KindRecent carries a block that a chain's next transactions may refer to. It needs Q members.
 const KindRecent Kind = 29
 
 // KindKeyNotice is a member's signature of the newest keys, from protocol version 4 on.
 const KindKeyNotice Kind = 38
 
-// SignatureCheck is one signature to judge, with everything its verdict depends
-// on: equal checks have equal verdicts, on every node and at any time, whatever
-// state the ledger is in (spec: requests §5).
+// SignatureCheck is a signature with everything that its verification depends on. Equal checks have
+// equal results on every node, at any time and in any state of the ledger (spec: requests §5).
 type SignatureCheck struct {
-	Scheme    string // of address.Schemes, or schemeMember
+	Scheme    string // one of address.Schemes, or schemeMember
 	Network   string
-	Address   string // of a member: its id's 32 bytes
+	Address   string // for a member, the 32 bytes of its ID
 	Message   []byte
-	Signature string // as on the wire of the scheme; of a member: 64 bytes
+	Signature string // in the scheme's wire format; for a member, 64 bytes
 	Extras    address.Extras
 
 	// The ledger sets these two for ic-delegation.
@@ -113,11 +112,11 @@ type SignatureCheck struct {
 	Expires int64  // of the request, in seconds
 }
 
-// schemeMember is a member's own signature, under a domain.
+// schemeMember is the scheme of a member's domain-separated signature.
 const schemeMember = "member"
 
-// Verify judges the signature: tens to hundreds of microseconds, and a few
-// milliseconds for ic-delegation.
+// Verify reports whether the signature is valid. It takes tens to hundreds of microseconds, and a
+// few milliseconds for ic-delegation.
 func (c SignatureCheck) Verify() bool {
 	if c.Scheme == schemeMember {
 		return len(c.Address) == len(MemberID{}) && len(c.Signature) == 64 &&
@@ -130,14 +129,13 @@ func (c SignatureCheck) Verify() bool {
 	return address.Verify(c.Scheme, c.Network, c.Address, c.Message, c.Signature, c.Extras)
 }
 
-// Key is what a verdict is kept under: a hash over all of c, each part with its
-// length, so that no two checks share one.
+// Key returns the cache key of the result. It hashes all fields of c with their lengths, so no two checks share a key.
 func (c SignatureCheck) Key() Hash {
 	format := ""
 	if c.Extras.Format != nil {
 		format = string([]byte{*c.Extras.Format})
 	}
-	b := make([]byte, 0, 1024) // mostly enough
+	b := make([]byte, 0, 1024) // usually enough
 	for _, part := range [...]string{c.Scheme, c.Network, c.Address, c.Signature, c.Extras.ApplicationDomain, format, c.RootKey} {
 		b = append(binary.BigEndian.AppendUint64(b, uint64(len(part))), part...)
 	}
@@ -147,5 +145,5 @@ func (c SignatureCheck) Key() Hash {
 	return sha256.Sum256(binary.BigEndian.AppendUint64(b, uint64(c.Expires)))
 }
 
-// KindConflict is a ConflictFact, from protocol version 4 on: fact, Q.
+// KindConflict carries a ConflictFact, from protocol version 4 on. It needs Q members.
 const KindConflict Kind = 39

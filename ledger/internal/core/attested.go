@@ -2,12 +2,12 @@ package core
 
 import "github.com/coffer-network/coffer/ledger/fixed"
 
-// Seat is what the ledger heard from one member.
+// Seat holds the latest attestations of one member.
 type Seat struct {
 	Seq     uint64         `cbor:"1,keyasint"` // highest attestation number
-	Millis  uint64         `cbor:"2,keyasint"` // last attested clock; 0: never
-	Heard   uint64         `cbor:"3,keyasint"` // ledger time of that
-	Raised  uint64         `cbor:"4,keyasint"` // open tallies first raised by it
+	Millis  uint64         `cbor:"2,keyasint"` // last attested clock, or 0 if there is none
+	Heard   uint64         `cbor:"3,keyasint"` // ledger time of that attestation
+	Raised  uint64         `cbor:"4,keyasint"` // open tallies that this member started
 	Reports []PriceReport  `cbor:"5,keyasint"` // newest per asset, sorted by asset
 	Fees    []FeeReport    `cbor:"6,keyasint"` // newest per chain, sorted by chain
 	Heights []HeightReport `cbor:"7,keyasint"` // newest per chain, sorted by chain
@@ -15,19 +15,19 @@ type Seat struct {
 
 // Price is a closed oracle round of one asset, USD · 10⁸ per whole token.
 type Price struct {
-	Low     fixed.Int `cbor:"1,keyasint"` // lower middle: what collateral is worth
-	High    fixed.Int `cbor:"2,keyasint"` // upper middle: what debt weighs
+	Low     fixed.Int `cbor:"1,keyasint"` // lower median, which values collateral
+	High    fixed.Int `cbor:"2,keyasint"` // upper median, which values debt
 	Millis  uint64    `cbor:"3,keyasint"` // ledger time when it closed
 	Round   uint64    `cbor:"4,keyasint"`
-	Suspect uint64    `cbor:"5,keyasint"` // ledger time since when; 0: not suspect (spec: lending §12.4)
+	Suspect uint64    `cbor:"5,keyasint"` // ledger time when it became suspect, or 0 (spec: lending §12.4)
 	SusLow  fixed.Int `cbor:"6,keyasint"` // the price before it became suspect
 	SusHigh fixed.Int `cbor:"7,keyasint"`
 
 	JumpMillis uint64    `cbor:"10,keyasint"` // ledger time of the newest jump while suspect
-	JumpLow    fixed.Int `cbor:"11,keyasint"` // what it jumped to: what a later round must confirm
+	JumpLow    fixed.Int `cbor:"11,keyasint"` // the price after that jump, which a later round must confirm
 	JumpHigh   fixed.Int `cbor:"12,keyasint"`
-	TWAP       fixed.Int `cbor:"13,keyasint"` // of the 30 minutes before it closed; 0: none yet (spec: lending §12.5)
-	Alert      uint64    `cbor:"14,keyasint"` // ledger time since when it is far from TWAP; 0: it is not
+	TWAP       fixed.Int `cbor:"13,keyasint"` // average of the previous 30 minutes, or 0 (spec: lending §12.5)
+	Alert      uint64    `cbor:"14,keyasint"` // ledger time since when it is far from TWAP, or 0
 }
 
 // FeeRate is the agreed price of a chain's block space. Bitcoin: Rate in
@@ -47,12 +47,12 @@ type ChainTip struct {
 	Millis uint64 `cbor:"2,keyasint"` // ledger time when it was reached
 }
 
-// PriceReport is one member's median of its venues for one oracle round.
+// PriceReport is one member's median over its price sources for one oracle round.
 type PriceReport struct {
 	Asset    string    `cbor:"1,keyasint"`
 	Round    uint64    `cbor:"2,keyasint"`
 	Price    fixed.Int `cbor:"3,keyasint"` // USD · 10⁸
-	Observed uint64    `cbor:"4,keyasint"` // ledger time, ms, not later than the member has seen
+	Observed uint64    `cbor:"4,keyasint"` // ledger time, ms, no later than the member has seen
 }
 
 // FeeReport is one member's estimate of a chain's fees.
@@ -70,8 +70,8 @@ type HeightReport struct {
 	Hash   string `cbor:"3,keyasint"`
 }
 
-// FromTWAP is how far low or high, whichever is farther, was from the average
-// when the round closed, in bps rounded up; ok is false without an average.
+// FromTWAP returns the larger distance of Low and High from the time-weighted average price, in bps
+// rounded up. ok is false if there is no average.
 func (p Price) FromTWAP() (bps uint64, ok bool) {
 	if p.TWAP.IsZero() {
 		return 0, false

@@ -7,19 +7,20 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
-// Purpose says what coins that arrive at an address of ours are for.
+// Purpose says how deposits to a watched address are used.
 type Purpose uint8
 
 const (
 	PurposeSupply Purpose = 1
 	PurposeRepay  Purpose = 2
 	PurposeVault  Purpose = 3 // a vault's own address: change, sweeps, floats
-	PurposeBond   Purpose = 4 // nothing of ours: an external bond
+	PurposeBond   Purpose = 4 // an external bond, which is not in custody
 )
 
 // Inflow is a deposit that a quorum attested.
 type Inflow struct {
-	ID      string      `cbor:"1,keyasint"` // Bitcoin "txid:vout"; Ethereum "txhash:logindex", of its native coin "address@height"
+	// ID is "txid:vout" on Bitcoin. On Ethereum it is "txhash:logindex", or "address@height" for ether.
+	ID      string      `cbor:"1,keyasint"`
 	Chain   string      `cbor:"2,keyasint"`
 	Asset   string      `cbor:"3,keyasint"`
 	Address string      `cbor:"4,keyasint"`
@@ -28,17 +29,17 @@ type Inflow struct {
 	Amount  fixed.Int   `cbor:"7,keyasint"`
 	Height  uint64      `cbor:"8,keyasint"` // of its block
 	State   InflowState `cbor:"9,keyasint"`
-	Outflow uint64      `cbor:"10,keyasint"` // the sweep that carries it; 0: none
-	Reason  string      `cbor:"11,keyasint"` // why it is in suspense
-	Millis  uint64      `cbor:"12,keyasint"` // ledger time when it counted
-	Reverts uint64      `cbor:"13,keyasint"` // sweeps that carried it and moved nothing
+	Outflow uint64      `cbor:"10,keyasint"` // the sweep that carries it, or 0
+	Reason  string      `cbor:"11,keyasint"` // why it is suspended
+	Millis  uint64      `cbor:"12,keyasint"` // ledger time when it reached its quorum
+	Reverts uint64      `cbor:"13,keyasint"` // failed sweeps that carried it
 
 	Fee        fixed.Int `cbor:"14,keyasint,omitzero"`  // deducted for its sweep; Amount is what was left
 	Doubtful   bool      `cbor:"15,keyasint,omitempty"` // the estimate of its sweep failed, so it may not be there
-	MergedInto string    `cbor:"16,keyasint,omitempty"` // of InflowSmall: the deposit that its amount was added to
+	MergedInto string    `cbor:"16,keyasint,omitempty"` // for InflowSmall: the deposit that its amount was added to
 }
 
-// InflowState is where a counted inflow stands.
+// InflowState is the state of an attested deposit.
 type InflowState uint8
 
 const (
@@ -46,9 +47,9 @@ const (
 	InflowSweeping InflowState = 2 // a sweep is planned for it
 	InflowCredited InflowState = 3
 	InflowSuspense InflowState = 4 // claimable
-	InflowSmall    InflowState = 5 // below min_coin: worth less than its spending
-	InflowUndone   InflowState = 7 // its block was undone, and what it gave taken back: it counts again if it comes back
-	InflowHeld     InflowState = 6 // its own sweep reverted twice: what was attested is not there; a vote decides
+	InflowSmall    InflowState = 5 // below min_coin, so it is not worth spending
+	InflowUndone   InflowState = 7 // reversed by a reorganization; it is credited again if it confirms again
+	InflowHeld     InflowState = 6 // its own sweep reverted twice, so the coins are missing; a vote decides
 	InflowLost     InflowState = 8 // somebody else spent it from a retired address before it was credited
 )
 

@@ -2,32 +2,32 @@ package core
 
 import "slices"
 
-// Member is one seat of an epoch.
+// Member describes one member of an epoch.
 type Member struct {
 	ID       MemberID `cbor:"1,keyasint"`
-	Name     string   `cbor:"2,keyasint"` // for people; unique in the epoch
-	Operator string   `cbor:"3,keyasint"` // who runs it; one seat per operator
+	Name     string   `cbor:"2,keyasint"` // display name; unique in the epoch
+	Operator string   `cbor:"3,keyasint"` // unique in the epoch
 	Addr     string   `cbor:"4,keyasint"` // first multiaddr, a hint
 }
 
-// Epoch is a member set and its generation of KeyShares (spec: consensus R7).
+// Epoch is a committee with one set of key shares (spec: consensus R7).
 type Epoch struct {
 	Number     uint64   `cbor:"1,keyasint"`
 	Members    []Member `cbor:"2,keyasint"` // sorted by ID
-	F          int      `cbor:"3,keyasint"` // traitors tolerated
-	M          int      `cbor:"4,keyasint"` // SigningThreshold: members needed for a signature
+	F          int      `cbor:"3,keyasint"` // Byzantine members that are tolerated
+	M          int      `cbor:"4,keyasint"` // the signing threshold
 	FactQuorum int      `cbor:"5,keyasint"`
 }
 
-// Row is what a change says of the epoch after it (spec: consensus §6.4).
+// Row is the size and thresholds of an epoch's committee (spec: consensus §6.4).
 type Row struct {
 	N          int `cbor:"1,keyasint"` // members
-	F          int `cbor:"2,keyasint"` // traitors tolerated
-	M          int `cbor:"3,keyasint"` // SigningThreshold
+	F          int `cbor:"2,keyasint"` // Byzantine members that are tolerated
+	M          int `cbor:"3,keyasint"` // the signing threshold
 	FactQuorum int `cbor:"4,keyasint"`
 }
 
-// Row is an epoch's own.
+// Row returns the epoch's size and thresholds.
 func (e Epoch) Row() Row { return Row{N: e.N(), F: e.F, M: e.M, FactQuorum: e.FactQuorum} }
 
 func (m Member) wellFormed() bool {

@@ -1,7 +1,7 @@
 package core
 
-// Event is one effect of a command. Effects are under the head (spec: consensus
-// R2), so they are the same on every replica.
+// Event is one effect of a log entry. The head covers all events (spec: consensus R2), so they are
+// the same on every replica.
 type Event struct {
 	Name    string    `cbor:"1,keyasint"`
 	Account AccountID `cbor:"2,keyasint"`

@@ -12,7 +12,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// The word of a chain in derivation paths, parameters and attestations.
+// The names of the chains in derivation paths, parameters and attestations.
 const (
 	Bitcoin  = address.ChainBTC
 	Ethereum = address.ChainETH
@@ -20,8 +20,7 @@ const (
 	ICP      = address.ChainICP
 )
 
-// Validate says what is wrong with a genesis. Everything a node later takes for
-// granted about it is checked here, once.
+// Validate returns an error if the genesis is invalid. It checks everything that a node later assumes about it.
 func (g Genesis) Validate() error {
 	if !KnowsRules(g.Version) {
 		return fmt.Errorf("the genesis uses protocol version %d, but this release supports versions %d to %d: install a newer release", g.Version, FirstRules, NewestRules)
@@ -91,7 +90,7 @@ func (g Genesis) Validate() error {
 	return g.Params.Validate()
 }
 
-// Validate says what is wrong with a chain's parameters under rules version v.
+// Validate returns an error if a chain's parameters are invalid under protocol version v.
 func (c ChainParam) Validate(v uint64) error {
 	if known := address.ChainOf(c.Name); known.Name == "" || v < known.Rules {
 		return fmt.Errorf("chain %q is not known to this release", c.Name)
@@ -111,7 +110,7 @@ func (c ChainParam) Validate(v uint64) error {
 	return nil
 }
 
-// validate says what is wrong with an asset's parameters, its chain apart.
+// validate checks an asset's parameters, except that its chain is listed.
 func (a AssetParam) validate() error {
 	if a.Decimals > 30 {
 		return fmt.Errorf("asset %s has %d decimals, but the limit is 30", a.ID, a.Decimals)
@@ -126,9 +125,9 @@ func (a AssetParam) validate() error {
 	return nil
 }
 
-// checkChallenge refuses what no signet has.
+// checkChallenge checks that a challenge is set only for a signet, and is well formed.
 func (c ChainParam) checkChallenge() error {
-	const most = 10_000 // bytes of a script
+	const most = 10_000 // maximum size of a script, in bytes
 	b, err := hex.DecodeString(c.Challenge)
 	signet, _ := address.BitcoinChain(address.Signet)
 	switch {
@@ -142,12 +141,11 @@ func (c ChainParam) checkChallenge() error {
 	return nil
 }
 
-// maxPeriod bounds every period among the parameters, in seconds: what a vote
-// could make longer for ever would never come. Sums of times stay far from
-// overflow.
+// maxPeriod bounds every period among the parameters, in seconds. It prevents a vote from
+// postponing something indefinitely, and keeps sums of times far from overflow.
 const maxPeriod = 30 * 86_400
 
-// Validate says which bound the parameters break.
+// Validate returns an error for the first parameter that is out of bounds.
 func (p Params) Validate() error {
 	for _, ms := range []uint64{p.PresenceMillis, p.AttemptMillis, p.FeeMaxAgeMillis} {
 		if ms == 0 || ms > maxPeriod*1000 {
@@ -183,8 +181,8 @@ func (p Params) Validate() error {
 // maxFloatDiscountBps limits the surcharge on a user's gas to a tenth.
 const maxFloatDiscountBps = 500
 
-// Bounds of BlameSeconds: below ten minutes a traitor would be in the next
-// committee but one, and a week is as long as operators take to vote.
+// Bounds of BlameSeconds. Below ten minutes, a Byzantine member would be back in the signing
+// committee after next. A week is enough for operators to vote.
 const (
 	MinBlameSeconds = 600
 	MaxBlameSeconds = 7 * 86_400
@@ -196,13 +194,13 @@ const (
 	maxFirstDipSeconds  = 60
 	maxRepayGraceSec    = 3_600
 	maxLiquidatorSec    = 7 * 86_400
-	maxTargetPercent    = 200 // of HF 1: beyond it a liquidation would close sound loans
+	maxTargetPercent    = 200 // percent of HF 1; a higher target would liquidate sound loans
 	maxInsuranceBps     = 10_000
 	MaxCoverBps         = 100_000
 	maxFreezeDeficitBps = 10_000
 )
 
-// validatePolicy says which bound a parameter of the policy layer breaks.
+// validatePolicy checks the bounds of the policy layer's parameters.
 func (p Params) validatePolicy() error {
 	most := storage.Must(fixed.MulDivFloor(fixed.Wad, fixed.New(maxTargetPercent), fixed.New(100)))
 	switch {
@@ -235,7 +233,7 @@ func (p Params) validatePolicy() error {
 	return nil
 }
 
-// Validate says which constraint a pool's parameters break.
+// Validate returns an error for the first constraint that a pool's parameters violate.
 func (p PoolParam) Validate() error {
 	switch {
 	case p.LTV > p.LT:
@@ -268,7 +266,7 @@ func (p PoolParam) Validate() error {
 	return nil
 }
 
-// validGuardians: none, or as many as can guard bonds.
+// validGuardians checks that there are either no guardians, or a valid set and quorum.
 func (p Params) validGuardians() error {
 	if len(p.Guardians) == 0 && p.GuardianQuorum == 0 {
 		return nil

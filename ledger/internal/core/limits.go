@@ -1,7 +1,7 @@
 package core
 
-// Bounds of pool parameters (spec: lending §3). maxSeizure is lt·bonus: below
-// 10⁴ by enough that a partial liquidation between HF 0.95 and 1 raises HF.
+// Bounds of pool parameters (spec: lending §3). maxSeizureBps bounds LT·bonus far enough below 10⁴
+// that a partial liquidation between a health factor of 0.95 and 1 raises it.
 const (
 	BpsScale      = 10_000
 	maxSeizureBps = 9_500
@@ -11,29 +11,23 @@ const (
 	maxReserveBps = 5_000
 )
 
-// Outflow caps (spec: committee §5 S4, outflows ). Whatever else goes
-// wrong, only so much of an asset leaves in an hour and in a day: two buckets for
-// each pool, which payouts to clients draw on when they are planned, and which
-// refill linearly in ledger time.
+// Outflow caps limit how much of an asset can leave custody per hour and per day, whatever else goes wrong
+// (spec: committee §5 S4, outflows ). Each pool has two token buckets, which refill linearly in
+// ledger time. Users' payouts draw on them when they are planned, and transfers between vaults do not.
 //
-//	accepted ≤ hourly capacity ──► waits in order ──level ≥ min(gross, capacity)──► planned, drawn
-//	                                  └─ 24 h ──► REFUNDED
+// A payout is accepted if it is at most the hourly capacity. It then waits in order until level ≥ min(gross, capacity),
+// or is refunded when it expires. The level may become negative, so every accepted payout eventually fits.
 //
-// The level may go negative, so every accepted payout fits some day. What custody
-// moves between its own vaults draws on nothing.
+// The state stores the drawn amount instead of the level. A capacity is a share of custody and
+// changes with it, and an unused bucket must be full at any capacity.
 //
-// Why what was drawn is kept, and not the level: a capacity is a share of custody
-// and moves with it; a bucket that nobody drew on is full at any capacity.
-//
-// Why nothing is given back when a payout is proven unpaid: a bucket bounds what
-// signatures can exist for, and the one that was planned had its part of it.
+// A payout that is proven unpaid gives nothing back, because a bucket bounds the amount for which signatures can exist.
 
 const (
 	HourMillis = 3_600_000
 	DayMillis  = 86_400_000
 
-	// maxCapBps is the largest share of custody that may be a capacity: a hundred
-	// times all there is, which is no cap in practice.
+	// maxCapBps is the largest capacity as a share of custody. At a hundred times custody, it is no cap in practice.
 	maxCapBps = 1_000_000
 )
 
@@ -41,41 +35,39 @@ const (
 // lasts until the account has no debt.
 const MaxDelayMillis = DayMillis
 
-const MaxStepBps = 100 // by which LTV and LiquidationThreshold may fall a day (spec: committee §9)
+const MaxStepBps = 100 // the most that LTV and the liquidation threshold may fall per day (spec: committee §9)
 
-// MaxAssets: what a member says of all of them fits in one attestation.
+// MaxAssets limits the listed assets, so that a member's reports on all of them fit in one attestation.
 const MaxAssets = MaxReports
 
 const MaxReports = 64
 
-const maxMemberText = 128 // bytes of an operator or an address; a name has a quarter
+const maxMemberText = 128 // bytes of an operator or an address; a name may have a quarter of that
 
 // Limits of one attestation (spec: consensus §9).
 const (
 	MaxOpenRaised  = 4096
-	MaxTextInFacts = 200 // ids, addresses, hashes: the longest is an outpoint
+	MaxTextInFacts = 200 // bytes of an ID, address or hash
 )
 
-// Clocks: ledger time is a rank of all seats' clocks (spec: consensus §7).
+// Ledger time is an order statistic of all members' clocks (spec: consensus §7).
 
 const (
-	MaxAheadMillis = 60_000 // a clock further ahead counts only as far as Q seats say so
+	MaxAheadMillis = 60_000 // a clock that is further ahead counts only as far as Q members confirm it
 	MinStepMillis  = 10_000
 	// MaxClockMillis keeps every sum of clocks far from overflow: the year 10889.
 	MaxClockMillis = 1 << 48
 )
 
-// What chains take back. Below finality a reorganisation is a matter of course;
-// what it undoes after the ledger counted it is taken back in the open (spec:
-// outflows §8.3). At or beyond finality nothing is taken back automatically:
-// signing stops until members have looked (§3.8).
+// A reorganization below the finality depth is routine, and the ledger reverses any deposit that it
+// removes (spec: outflows §8.3). At or beyond that depth nothing is reversed automatically, and
+// signing stops until the members have reviewed it (§3.8).
 
-// ReversalWindow is for how many blocks a credited deposit is compared with its
-// block: far beyond any depth at which one counts, and well inside what a
-// follower remembers.
+// ReversalWindow is for how many blocks a credited deposit is checked against its block. It far
+// exceeds any confirmation depth, and is well within the history that a chain follower keeps.
 const ReversalWindow = 72
 
-// MaxAccounts is the hard limit of spec consensus §9.
+// MaxAccounts is the hard limit on the number of accounts (spec: consensus §9).
 const MaxAccounts = 10_000_000
 
 const ReportMaxMillis = 60_000 // a report older than this never counts

@@ -9,20 +9,19 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 )
 
-// Listing is what a cluster deals in.
+// Listing holds the chains and assets that a cluster supports.
 type Listing struct {
 	Chains  []ChainParam // sorted by name
 	Assets  []AssetParam // sorted by id
-	Wallets []string     // of Genesis.Wallets those that are no chain of Chains
+	Wallets []string     // the chains of Genesis.Wallets that are not in Chains
 }
 
-// Listing is what the cluster begins with.
+// Listing returns the initial listing of the cluster.
 func (g Genesis) Listing() Listing {
 	return Listing{Chains: g.Chains, Assets: g.Assets, Wallets: g.Wallets}
 }
 
-// With is l and further chains and assets, in lists of their own. A chain may have stood
-// among those whose wallets sign alone.
+// With returns a copy of l with further chains and assets. It removes the added chains from Wallets.
 func (l Listing) With(chains []ChainParam, assets []AssetParam) Listing {
 	l.Chains = slices.Concat(l.Chains, chains)
 	l.Assets = slices.Concat(l.Assets, assets)
@@ -64,7 +63,7 @@ func (l Listing) Native(chain string) (AssetParam, bool) {
 	return AssetParam{}, false
 }
 
-// TokenAsset returns the asset of a token, as its chain names it.
+// TokenAsset returns the asset of a token, given its identifier on its chain.
 func (l Listing) TokenAsset(chain, token string) (AssetParam, bool) {
 	for _, a := range l.Assets {
 		if a.Chain == chain && a.Token == token && token != "" {
@@ -74,27 +73,27 @@ func (l Listing) TokenAsset(chain, token string) (AssetParam, bool) {
 	return AssetParam{}, false
 }
 
-// IsNative reports whether an asset is the coin that its chain's gas is paid in.
+// IsNative reports whether an asset is ether. It is false for the native coins of other chains.
 func (a AssetParam) IsNative() bool { return a.Chain == Ethereum && a.Token == "" }
 
 func (a AssetParam) Numbered() bool { return Numbered(a.Chain) }
 
-// Numbered reports whether a chain's payments carry numbers of their sender.
+// Numbered reports whether a chain's payments carry a number that their sender assigns, as on Solana and ICP.
 func Numbered(chain string) bool { return address.ChainOf(chain).Numbered }
 
-// PaysItself: the chain takes what a payment costs in the asset that is paid.
+// PaysItself reports whether an asset is on a numbered chain that charges a payment's fee in that same asset.
 func (a AssetParam) PaysItself() bool {
 	return a.Numbered() && (a.Token == "" || !address.ChainOf(a.Chain).Float)
 }
 
-// Knows reports whether an asset's ledger can have an account of this name.
+// Knows reports whether an asset can be sent to an address in this format.
 func (a AssetParam) Knows(to string) bool {
 	return a.Token == "" || address.ChainOf(a.Chain).TokensKnow(to)
 }
 
-// InflowDepth is the confirmations that a block's inflows of total base units
-// need before they count (spec: outflows §8.2). Deposits that are swept first
-// count at the sweep depth: their credit waits for the sweep's finality.
+// InflowDepth returns the confirmations that a block's deposits of total base units need before
+// they count (spec: outflows §8.2). Deposits that must be swept count at the sweep depth, and are
+// credited when the sweep is final.
 func (l Listing) InflowDepth(chain string, total uint64) uint64 {
 	c, _ := l.Chain(chain)
 	if chain != Bitcoin {
@@ -127,7 +126,7 @@ func (l Listing) MayAddAsset(a AssetParam, p PoolParam) error {
 	if err := a.validate(); err != nil {
 		return err
 	}
-	// How its amounts are written in requests.
+	// Check that requests can express the asset's amounts.
 	spelt := address.Grammar{Brand: "x", Chains: []string{chain.CAIP2}, Pools: map[string]address.Asset{a.ID: {Symbol: a.Symbol, Decimals: a.Decimals, Chain: chain.CAIP2}}}
 	if err := spelt.Validate(); err != nil {
 		return err

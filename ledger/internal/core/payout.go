@@ -7,7 +7,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
-// An outflow is one thing owed to the outside world:
+// OutflowState is the state of an outflow. The transitions are:
 //
 //	         Intent accepted (debt or supply moved, outflow created: one Apply)
 //	                  │
@@ -28,20 +28,20 @@ import (
 //
 //	any state but PAID, REFUNDED ──contradiction──► HOLD
 //
-// Signed and seen in a mempool are no states: what a node holds or sees
-// changes nothing. There is no way back from PLANNED to QUEUED without proof,
-// since a certificate may exist that the ledger cannot see (spec: outflows §2).
+// There are no states for signed or broadcast, because what one node holds or sees does not change
+// the ledger. An outflow returns from PLANNED to QUEUED only when it is proven unpaid, since
+// a certificate may exist that the ledger cannot see (spec: outflows §2).
 type OutflowState uint8
 
 const (
-	Queued       OutflowState = 1 // owed, never planned under this binding
+	Queued       OutflowState = 1 // owed, and waiting for a plan with a new anchor
 	Planned      OutflowState = 2 // the newest attempt may be signed and broadcast
 	Mined        OutflowState = 3 // the anchor is spent in the best chain, not final
-	Cancelling   OutflowState = 4 // the newest attempt spends the anchor back to us
+	Cancelling   OutflowState = 4 // the newest attempt spends the anchor back to the cluster
 	Paid         OutflowState = 5 // the anchor's final spend pays it
 	UnpaidProven OutflowState = 6 // the anchor's final spend does not pay it
-	Refunded     OutflowState = 7 // the account has it back
-	Hold         OutflowState = 8 // contradiction: nothing is signed, only a vote leaves it
+	Refunded     OutflowState = 7 // returned to the account
+	Hold         OutflowState = 8 // the chain contradicts its record; nothing is signed until a vote
 )
 
 func (s OutflowState) String() string {
@@ -54,42 +54,42 @@ type OutflowKind uint8
 const (
 	OutflowBorrow   OutflowKind = 1
 	OutflowWithdraw OutflowKind = 2
-	OutflowRefund   OutflowKind = 3 // a claim from suspense
-	OutflowSweep    OutflowKind = 4 // custody's own: a deposit address into the hot address
-	OutflowGas      OutflowKind = 5 // custody's own: gas for a sweep
-	OutflowRecoup   OutflowKind = 6 // custody's own: the minter pays the pool back what it fronted
-	OutflowMerge    OutflowKind = 7 // custody's own: many small coins of a vault into few
-	OutflowMove     OutflowKind = 8 // custody's own: funds under a retired key to a vault of the newest keys
+	OutflowRefund   OutflowKind = 3 // a claim of suspended deposits
+	OutflowSweep    OutflowKind = 4 // internal: from a deposit address to the hot vault
+	OutflowGas      OutflowKind = 5 // internal: gas for a sweep
+	OutflowRecoup   OutflowKind = 6 // internal: the minter reimburses the pool vault
+	OutflowMerge    OutflowKind = 7 // internal: consolidation of a vault's small coins
+	OutflowMove     OutflowKind = 8 // internal: from a retired key to a vault of the newest keys
 )
 
 func (k OutflowKind) String() string {
 	return [...]string{"", "borrow", "withdraw", "refund", "sweep", "gas", "recoup", "merge", "move"}[k]
 }
 
-// Outflow is one payment owed.
+// Outflow is a payout to a user, or an internal transfer between the cluster's addresses.
 type Outflow struct {
 	ID      uint64       `cbor:"1,keyasint"`
 	Kind    OutflowKind  `cbor:"2,keyasint"`
-	Account AccountID    `cbor:"3,keyasint"`  // empty for custody's own
+	Account AccountID    `cbor:"3,keyasint"`  // empty for an internal outflow
 	Asset   string       `cbor:"4,keyasint"`  // also the pool's id
 	Gross   fixed.Int    `cbor:"5,keyasint"`  // what the account was debited
-	MaxFee  fixed.Int    `cbor:"6,keyasint"`  // signed by the client, in the asset
+	MaxFee  fixed.Int    `cbor:"6,keyasint"`  // signed by the user, in the asset
 	Fee     fixed.Int    `cbor:"7,keyasint"`  // fixed when planned
-	Net     fixed.Int    `cbor:"8,keyasint"`  // Gross − Fee: what the chain sees
+	Net     fixed.Int    `cbor:"8,keyasint"`  // Gross − Fee, the amount that is transferred
 	To      string       `cbor:"9,keyasint"`  // canonical address on the asset's chain
 	Minted  fixed.Int    `cbor:"10,keyasint"` // DebtShares minted for a borrow
 	State   OutflowState `cbor:"11,keyasint"`
-	Batch   uint64       `cbor:"12,keyasint"` // that pays it; 0: none yet
-	Binding uint64       `cbor:"13,keyasint"` // counter of anchors given to it
+	Batch   uint64       `cbor:"12,keyasint"` // the batch that pays it, or 0
+	Binding uint64       `cbor:"13,keyasint"` // how often it was requeued for a new anchor
 	Created uint64       `cbor:"14,keyasint"` // ledger time, ms
 	Closed  uint64       `cbor:"15,keyasint"` // ledger time of PAID or REFUNDED, ms
 	TxID    string       `cbor:"16,keyasint"` // of the final spend
-	From    string       `cbor:"17,keyasint"` // sweep: the swept address; else empty
+	From    string       `cbor:"17,keyasint"` // the source of a sweep, move or gas vault refill
 	After   uint64       `cbor:"18,keyasint"` // outflow that must be MINED before this is planned (gas before sweep)
-	Carries []string     `cbor:"19,keyasint"` // sweep: ids of the inflows it brings in
-	Mapped  uint64       `cbor:"22,keyasint"` // Bitcoin: number of its address; 0: custody's own
-	Boosted bool         `cbor:"21,keyasint"` // Bitcoin: fronted by the pool, in a batch (see BitcoinPool)
-	Drew    uint64       `cbor:"23,keyasint"` // ledger time when it was last planned anew and drew on the caps; 0: never
+	Carries []string     `cbor:"19,keyasint"` // sweep: IDs of the deposits that it carries
+	Mapped  uint64       `cbor:"22,keyasint"` // Bitcoin: the number of its address; 0 if internal
+	Boosted bool         `cbor:"21,keyasint"` // Bitcoin: paid by the pool vault (see payouts.BitcoinPool)
+	Drew    uint64       `cbor:"23,keyasint"` // ledger time of its last draw on the caps, or 0
 	Heir    string       `cbor:"20,keyasint"` // Bitcoin, QUEUED again: the coin that must be its next anchor (spec: outflows §3.4)
 
 	Gas uint64 `cbor:"24,keyasint,omitempty"` // sweep of a token, and gas for it: the gas limit that was paid for
@@ -115,7 +115,7 @@ func (o Outflow) FromSupply() fixed.Int {
 // RefillsGasVault reports whether an outflow brings ether from the hot vault to the gas vault.
 func (o Outflow) RefillsGasVault() bool { return o.Kind == OutflowGas && o.From != "" }
 
-// The payout queue from rules version 3 on (spec: outflows R-11). Each chain is planned on its
+// The payout queue from protocol version 3 on (spec: outflows R-11). Each chain is planned on its
 // own and each asset has its own limits, so that trouble with one does not reach the others.
 
 // Stall records that a queued payout was passed over for a reason that its owner can avoid. If
@@ -128,16 +128,15 @@ const (
 	StallTerms Stall = 2 // its Max fee was too low, or a payment to its payee would fail
 )
 
-// MappedSubaccount is the place of an outflow in the minter's account book, 0x03
-// and the number of its address.
+// MappedSubaccount returns an outflow's subaccount of the minter, which is 0x03 and the number of
+// its address. It returns false if the outflow has no such number.
 func (o Outflow) MappedSubaccount() (address.Subaccount, bool) {
 	s := address.Subaccount{Kind: address.SubMapped}
 	binary.BigEndian.PutUint64(s.Number[8:], o.Mapped)
 	return s, o.Mapped != 0
 }
 
-// OwnCoin: an outflow of the pool's own native coin to a client, which pays its gas
-// out of the same coin.
+// OwnCoin reports whether an outflow is a user's payout of ether, which pays its gas from its own amount.
 func (o Outflow) OwnCoin(a AssetParam) bool { return a.IsNative() && o.Account != "" }
 
 // Reserves reports whether an outflow is a part of its pool's Reserved.

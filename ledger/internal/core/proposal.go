@@ -9,70 +9,68 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// ProposalKind says what a proposal would do. The list is closed: what is not
-// in it cannot be voted on. Members and keys get rows of their own.
+// ProposalKind is the action of a proposal. Only the listed kinds can be voted on.
 type ProposalKind uint8
 
 const (
-	ProposeSet       ProposalKind = 1 // Changes of parameters
+	ProposeSet       ProposalKind = 1 // changes parameters
 	ProposeStop      ProposalKind = 2 // sets a flag that stops something
-	ProposeLift      ProposalKind = 3 // takes such a flag off again
+	ProposeLift      ProposalKind = 3 // clears such a flag
 	ProposeSocialise ProposalKind = 4 // spreads a pool's Deficit over its suppliers
 	ProposeResume    ProposalKind = 5 // ends the pauses of single members
 
-	ProposeWaive ProposalKind = 6 // what a member is charged with (ledger/equivocation.go)
+	ProposeWaive ProposalKind = 6 // waives a member's fine (ledger/equivocation.go)
 
 	ProposeSettle ProposalKind = 7 // deducts what guardians paid from the accounts; from protocol version 4 on
 
 	ProposeTreasury ProposalKind = 8 // pays income of a pool's treasury to accounts; from protocol version 4 on
 
-	ProposeAdmit    ProposalKind = 10 // a node that is to take a seat
-	ProposeReplace  ProposalKind = 11 // a node in the place of a member
-	ProposeEvict    ProposalKind = 12 // a member, or an admitted node, goes
-	ProposeRefresh  ProposalKind = 13 // new KeyShares for the same members, or another row
-	ProposeAbort    ProposalKind = 14 // of the epoch that is being prepared
-	ProposeRollback ProposalKind = 15 // to the epoch before, soon after a flip
+	ProposeAdmit    ProposalKind = 10 // admits a node as a member
+	ProposeReplace  ProposalKind = 11 // replaces a member with a new node
+	ProposeEvict    ProposalKind = 12 // removes a member or an admitted node
+	ProposeRefresh  ProposalKind = 13 // reshares among the same members, optionally with new thresholds
+	ProposeAbort    ProposalKind = 14 // aborts the epoch that is being prepared
+	ProposeRollback ProposalKind = 15 // returns to the previous epoch, soon after an activation
 	ProposeRekey    ProposalKind = 16 // new keys, to which all funds move; from protocol version 4 on
 )
 
-// Flag is something that votes stop. Set always means stopped.
+// Flag is a stop that a vote can set or lift. A set flag always stops something.
 type Flag uint8
 
 const (
-	FlagPaused    Flag = 1 // of a pool: nothing but repay and claim
-	FlagFrozen    Flag = 2 // of a pool: no new supply, no new debt
-	FlagBorrowOff Flag = 3 // of a pool, or of all: no new debt
-	FlagHalt      Flag = 4 // all outflows, or those of an asset: nothing is planned or signed
+	FlagPaused    Flag = 1 // a pool accepts only repayments and claims
+	FlagFrozen    Flag = 2 // a pool accepts no new supply or debt
+	FlagBorrowOff Flag = 3 // one pool or all pools accept no new debt
+	FlagHalt      Flag = 4 // no payout, or none of one asset, is planned or signed
 
-	FlagWithdrawOff Flag = 5 // of a pool, from rules version 3 on: no withdrawals
+	FlagWithdrawOff Flag = 5 // a pool allows no withdrawals; from protocol version 3 on
 )
 
 // Limits of a proposal.
 const (
-	MaxChanges      = 16  // a pool's whole set
+	MaxChanges      = 16  // changes in one proposal
 	MaxProposalText = 280 // bytes: two lines on a screen
 )
 
-// Proposal is what members vote on. Its hash is what they sign, so the text is
-// part of it: the same change for another reason is another proposal.
+// Proposal is a change that members vote on. They sign its hash, which covers the text, so the same
+// change with another reason is a different proposal.
 type Proposal struct {
 	Kind    ProposalKind `cbor:"1,keyasint"`
-	Text    string       `cbor:"2,keyasint"`            // for the public: why
-	Changes []Change     `cbor:"3,keyasint"`            // of Set: sorted by pool and name, each once
-	Pool    string       `cbor:"4,keyasint"`            // of Stop, Lift, Socialise; empty: the whole cluster. Of FlagHalt: an asset
-	Flag    Flag         `cbor:"5,keyasint"`            // of Stop, Lift
-	Halt    string       `cbor:"6,keyasint"`            // of Lift of FlagHalt: the cause that it lifts, and no other. Of Waive: "member/epoch"
-	Seats   *Seats       `cbor:"10,keyasint,omitempty"` // of those about members
-	Act     *OutflowAct  `cbor:"20,keyasint,omitempty"` // of those about outflows and coins (payouts/votes.go)
-	Add     *Addition    `cbor:"30,keyasint,omitempty"` // of those that list something (ledger/listing.go)
+	Text    string       `cbor:"2,keyasint"`            // the public reason
+	Changes []Change     `cbor:"3,keyasint"`            // for Set: sorted by pool and name, without duplicates
+	Pool    string       `cbor:"4,keyasint"`            // for Stop, Lift, Socialise: the pool or asset; empty for all
+	Flag    Flag         `cbor:"5,keyasint"`            // for Stop, Lift
+	Halt    string       `cbor:"6,keyasint"`            // for Lift of FlagHalt: its cause; for Waive: "member/epoch"
+	Seats   *Seats       `cbor:"10,keyasint,omitempty"` // for proposals about members
+	Act     *OutflowAct  `cbor:"20,keyasint,omitempty"` // for proposals about outflows and coins (payouts/votes.go)
+	Add     *Addition    `cbor:"30,keyasint,omitempty"` // for proposals that list a chain or asset (ledger/listing.go)
 
-	Settle *Settlement `cbor:"40,keyasint,omitempty"` // of Settle
-	Grants []Grant     `cbor:"41,keyasint,omitempty"` // of Treasury, whose pool is in Pool
+	Settle *Settlement `cbor:"40,keyasint,omitempty"` // for Settle
+	Grants []Grant     `cbor:"41,keyasint,omitempty"` // for Treasury, whose pool is in Pool
 }
 
-// Change gives one parameter another value, in its one spelling: decimal digits
-// (bps, base units, seconds: as the parameter is kept), or true and false. Pool
-// is empty for those of the whole cluster.
+// Change sets one parameter. Value is canonical: true, false, or decimal digits in the parameter's
+// unit (bps, base units or seconds). Pool is empty for a parameter of the whole cluster.
 type Change struct {
 	Pool  string `cbor:"1,keyasint"`
 	Name  string `cbor:"2,keyasint"`
@@ -81,18 +79,18 @@ type Change struct {
 
 const proposalDomain = "coffer/proposal/1"
 
-// Hash names a proposal.
+// Hash returns the proposal's identifier.
 func (p Proposal) Hash() Hash {
 	return sha256.Sum256(append([]byte(proposalDomain), storage.Marshal(p)...))
 }
 
-// PublicText: what everybody reads beside a vote is there, and two lines at most.
+// PublicText reports whether t is a valid public reason: not empty, within MaxProposalText, and
+// without control characters.
 func PublicText(t string) bool {
 	return t != "" && len(t) <= MaxProposalText && !slices.ContainsFunc([]rune(t), func(r rune) bool { return r < ' ' || r == 0x7f })
 }
 
-// WellFormed: nothing is filled that the kind does not use, so that one
-// proposal has one hash.
+// WellFormed reports whether a proposal is valid and sets only the fields of its kind, so that it has only one hash.
 func (p Proposal) WellFormed() bool {
 	if !PublicText(p.Text) {
 		return false
@@ -155,7 +153,8 @@ func (p Proposal) WellFormed() bool {
 	return bare.Act == nil && bare.Add == nil && bare.Settle == nil && len(bare.Grants) == 0 && len(bare.Changes) == 0 && bare.Pool == "" && bare.Flag == 0 && bare.Halt == "" && bare.Seats == nil
 }
 
-// Guards: what has to do with external bonds and coverage, and came with the second rules.
+// Guards reports whether a change concerns the guardians, the cover limits or the depositors' veto,
+// which protocol version 2 introduced.
 func (c Change) Guards() bool {
 	return c.Pool == "" && slices.Contains([]string{SettingGuardians, SettingGuardianQuorum, SettingTheftCover, SettingLossCover, SettingDepositorVeto}, c.Name)
 }
@@ -180,16 +179,16 @@ func (c Change) Since() uint64 {
 // IsFloor reports whether a change is about the floor of an outflow cap.
 func (c Change) IsFloor() bool { return c.Name == settingCapHourFloor || c.Name == settingCapDayFloor }
 
-// Stepped: what borrowers stand on, which must not fall under them at once.
+// Stepped reports whether a change concerns a pool's LTV or liquidation threshold. Borrowers rely
+// on these, so they may fall only in steps.
 func (c Change) Stepped() bool {
 	return c.Pool != "" && (c.Name == SettingLTV || c.Name == SettingLT)
 }
 
-// What votes list beside the genesis, which never changes (from rules version 2 on):
-// a chain, then its assets, each with its pool. Nothing is ever taken off again; a
-// pool that should go is frozen.
+// The genesis never changes, but from protocol version 2 on, votes can list further chains, and
+// then their assets with a pool each. Nothing is ever delisted. An unwanted pool is frozen instead.
 
-// Kinds of proposals that list something. Others of the list are in proposal.go.
+// Kinds of proposals that list a chain or an asset.
 const (
 	ProposeChain ProposalKind = 30
 	ProposeAsset ProposalKind = 31 // with its pool
@@ -209,46 +208,44 @@ func (a Addition) wellFormed(k ProposalKind) bool {
 	return a.Chain == nil && a.Asset != nil && a.Pool != nil
 }
 
-// What members vote about outflows and about coins of their own (spec: committee
-// §9, outflows §2.2, §6.2, §7). None of it pays anybody: a payment is only ever
-// what a client is owed, planned by the tick, bound to an anchor. A vote says how
-// a contradiction is read, has an anchor spent back to us, or has a coin counted
-// that the chain's facts then must show.
+// Members can vote on outflows and on the operators' coins (spec: committee §9, outflows §2.2, §6.2, §7). None of these
+// votes pays anybody: a payout is always a debt to a user, planned by the tick and bound to an anchor. A vote resolves
+// a contradiction, spends an anchor back to the cluster, or admits a coin that members must then attest.
 
-// Kinds of proposals about outflows. Others of the list are in proposal.go.
+// Kinds of proposals about outflows.
 const (
-	ProposeLeaveHold ProposalKind = 20 // what a batch on HOLD came to
-	ProposeCancel    ProposalKind = 21 // spends a batch's anchor back to ourselves
+	ProposeLeaveHold ProposalKind = 20 // decides the outcome of a batch on hold
+	ProposeCancel    ProposalKind = 21 // spends a batch's anchor back to the cluster
 	ProposeTopUp     ProposalKind = 22 // the minter advances coins to the pool vault
 	ProposeGasFloat  ProposalKind = 23 // books native coin that operators brought to a vault
 	ProposeBTCFloat  ProposalKind = 24 // books a coin that operators brought to the pool vault
-	ProposeBook      ProposalKind = 25 // books what strangers sent to a vault
+	ProposeBook      ProposalKind = 25 // books coins that strangers sent to a vault
 	ProposeAbandon   ProposalKind = 26 // gives up the nonces of a retired vault in a disaster recovery; from protocol version 4 on
 	ProposeDebit     ProposalKind = 27 // charges an account for a payout whose request was lost in a disaster; from protocol version 4 on
 )
 
 // Outcomes that votes name.
 const (
-	VotePaid    = "paid"    // it was paid; TxID says by what
-	VoteRefund  = "refund"  // it was not and cannot be: the account has it back
-	VoteRequeue = "requeue" // it was not and cannot be under this anchor: it is owed
-	VoteResume  = "resume"  // nothing is known: it goes on under the same anchor
+	VotePaid    = "paid"    // it was paid by the transaction TxID
+	VoteRefund  = "refund"  // it can no longer be paid, and returns to the account
+	VoteRequeue = "requeue" // it cannot be paid with this anchor, and is queued again
+	VoteResume  = "resume"  // the outcome is open, so it continues with the same anchor
 )
 
-// OutflowAct is what a proposal about outflows or coins says. Fields that its
-// kind does not use are zero. Book names a coin on Bitcoin, elsewhere an asset.
+// OutflowAct is the content of a proposal about outflows or coins. Fields that its kind does not
+// use are zero. Book names a coin on Bitcoin, and an asset on Ethereum.
 type OutflowAct struct {
 	Batch   uint64    `cbor:"1,keyasint"`  // LeaveHold, Cancel
-	Outflow uint64    `cbor:"2,keyasint"`  // LeaveHold: one of the batch's; 0: all
-	Outcome string    `cbor:"3,keyasint"`  // LeaveHold; Cancel: refund or requeue, of what the cancel leaves unpaid
-	Body    uint64    `cbor:"4,keyasint"`  // LeaveHold, paid by one of ours: which transaction
-	TxID    string    `cbor:"5,keyasint"`  // LeaveHold: what paid it, or what consumed its anchor or killed the anchor's creator
-	Fee     fixed.Int `cbor:"6,keyasint"`  // LeaveHold on Ethereum: wei that the chain took of our sender
-	Height  uint64    `cbor:"7,keyasint"`  // LeaveHold, paid on Bitcoin by one of ours: its block
+	Outflow uint64    `cbor:"2,keyasint"`  // LeaveHold: one of the batch's outflows, or 0 for all
+	Outcome string    `cbor:"3,keyasint"`  // LeaveHold; Cancel: refund or requeue the unpaid outflows
+	Body    uint64    `cbor:"4,keyasint"`  // LeaveHold, paid as planned: the transaction's index
+	TxID    string    `cbor:"5,keyasint"`  // LeaveHold: the transaction that paid it or ruled out its anchor
+	Fee     fixed.Int `cbor:"6,keyasint"`  // LeaveHold on Ethereum: the sender's network fee, in wei
+	Height  uint64    `cbor:"7,keyasint"`  // LeaveHold, paid as planned on Bitcoin: its block
 	Amount  fixed.Int `cbor:"8,keyasint"`  // TopUp, GasFloat, BTCFloat, Book: base units
 	Coin    string    `cbor:"9,keyasint"`  // BTCFloat, Book: "txid:vout"
-	Address string    `cbor:"10,keyasint"` // GasFloat, Abandon: the vault's
-	Asset   string    `cbor:"11,keyasint"` // Book: of Ethereum; Debit
+	Address string    `cbor:"10,keyasint"` // GasFloat, Abandon: the vault
+	Asset   string    `cbor:"11,keyasint"` // Book on Ethereum; Debit
 
 	Account AccountID `cbor:"12,keyasint,omitempty"` // Debit, which also has TxID, Amount and Asset
 }
@@ -259,10 +256,10 @@ func (p Proposal) RecordsPayout() bool {
 	return p.Kind == ProposeLeaveHold && p.Act != nil && p.Act.Batch == 0
 }
 
-// ActsOn: the kind is one of this file's.
+// ActsOn reports whether proposals of this kind carry an OutflowAct.
 func (k ProposalKind) ActsOn() bool { return k >= ProposeLeaveHold && k <= ProposeDebit }
 
-// wellFormed: nothing is filled that the kind does not use.
+// wellFormed reports whether the act sets exactly the fields that its kind allows.
 func (a OutflowAct) wellFormed(k ProposalKind) bool {
 	if len(a.TxID) > MaxTextInFacts || len(a.Coin) > MaxTextInFacts || len(a.Address) > MaxTextInFacts || len(a.Asset) > MaxTextInFacts {
 		return false
@@ -307,17 +304,16 @@ func (a OutflowAct) wellFormed(k ProposalKind) bool {
 	return bare == OutflowAct{} && (k <= ProposeCancel || !a.Amount.IsZero())
 }
 
-// Seats is what a proposal about members says: who comes, who goes, and the row
-// after it.
+// Seats is the content of a proposal about members: who joins, who leaves, and the resulting thresholds.
 type Seats struct {
 	In     *Member  `cbor:"1,keyasint,omitempty"` // admit, replace
 	Out    MemberID `cbor:"2,keyasint"`           // evict, replace
 	Row    Row      `cbor:"3,keyasint"`           // all but abort
 	Urgent bool     `cbor:"4,keyasint"`           // replace: without the first quarantine
-	Epoch  uint64   `cbor:"5,keyasint"`           // abort: the number planned; rollback: the epoch to go back to
+	Epoch  uint64   `cbor:"5,keyasint"`           // abort: the planned epoch; rollback: the epoch to return to
 }
 
-// wellFormedSeats: nothing is filled that the kind does not use.
+// wellFormedSeats reports whether Seats sets exactly the fields that the kind allows.
 func (p Proposal) wellFormedSeats() bool {
 	c := p.Seats
 	if c == nil || c.In != nil && !c.In.wellFormed() {
@@ -344,6 +340,6 @@ func (p Proposal) wellFormedSeats() bool {
 // Terms are what a proposal needs before it takes effect.
 type Terms struct {
 	Quorum      int
-	DelayMillis uint64 // of ledger time between the last vote needed and the effect
+	DelayMillis uint64 // ledger time from the last required vote to the effect
 	Twice       bool   // the quorum is needed a second time, SocialiseSeconds after the first
 }

@@ -2,11 +2,10 @@ package core
 
 import "fmt"
 
-// The sentences of rules version 1. They are in effects and states of clusters that
-// began with it, under their heads, so nobody rewords them; who wants to tell
-// people something else says it where it is shown.
+// The messages of protocol version 1. They are part of the events and states of clusters that began with it,
+// and so of their heads, and must never be reworded. Better wording belongs in the code that displays them.
 
-// Sentence1 is a cause (custody/halt.go).
+// Sentence1 returns the message of protocol version 1 for the cause of a halt (custody/halt.go).
 func Sentence1(word string, about []string) string {
 	switch word {
 	case CauseForeignSpend:
@@ -44,7 +43,7 @@ func shortage1(about []string) string {
 		height, amount, more, leaving, books, theirs, missing, unsure)
 }
 
-// Why a change of the committee that was voted became void.
+// The reasons why an accepted committee change became void.
 const (
 	NotPrepared1    = "epoch %d is not being prepared"
 	OpenedAlready1  = "epoch %d was opened at height %d: its flip may be certified already"
@@ -75,20 +74,20 @@ const (
 	heldTwice1      = "member %q: name or operator %q held twice"
 )
 
-// A cause says why something halts or is on HOLD: a word and what it is about, in
-// the order given here. Whoever shows it finds the sentence.
-//
-// Why not sentences, as under rules version 1: they are under the head, so
-// programs that word one differently part.
+// A cause says why payouts are halted or a batch is on hold. It is a keyword followed by the arguments that
+// are listed here, and the code that displays it supplies the sentence. Causes are covered by the head, so
+// with sentences, as in protocol version 1, two programs that worded one differently would diverge.
 const (
-	CauseForeignSpend   = "foreign-spend"     // of an anchor
-	CauseNoPayment      = "no-payment"        // in a transaction of ours that succeeded
-	CauseAnchorUndone   = "anchor-undone"     // that anchor
-	CauseAnchorConsumed = "anchor-consumed"   // by that transaction
-	CauseDepositUndone  = "deposit-undone"    // that deposit; what spent it is final
-	CauseForked         = "forked"            // that chain, beyond finality
-	CauseUnplanned      = "unplanned-spend"   // by that transaction, of that coin or sequence
-	CauseStruck         = "struck"            // a command, by operators
-	CauseQuenched       = "quenched"          // payments of that chain in the history that was given up
-	CauseShort          = "short-of-its-book" // block, custody, of it not counted yet, leaving, books, nobody's, missing, of that perhaps under way
+	CauseForeignSpend   = "foreign-spend"   // the anchor
+	CauseNoPayment      = "no-payment"      // the transaction that succeeded without paying
+	CauseAnchorUndone   = "anchor-undone"   // the anchor
+	CauseAnchorConsumed = "anchor-consumed" // the consuming transaction
+	CauseDepositUndone  = "deposit-undone"  // the deposit, whose spend is final
+	CauseForked         = "forked"          // the chain that forked beyond finality
+	CauseUnplanned      = "unplanned-spend" // the transaction, and the coin or nonce that it spent
+	CauseStruck         = "struck"          // operators struck out a log entry
+	CauseQuenched       = "quenched"        // the chain on which a lost history may have paid
+	// The arguments are the height, the balance in custody, its part that is not counted yet, and
+	// the amounts that are leaving, owed, unattributed, missing, and possibly in transit.
+	CauseShort = "short-of-its-book"
 )

@@ -2,24 +2,22 @@ package core
 
 import "fmt"
 
-// A rules version is everything that an equal log must come to: codes, effects
-// and their texts, order, rounding, planned bytes, limits, and what is refused. Two
-// programs that know a version compute the same under it, for ever.
+// A protocol version determines every result of a log: codes, events and their texts, order, rounding,
+// planned bytes, limits and rejections. All programs that support a version compute the same under it.
 //
 //	1  what release 6dae4d2 computes
-//	2  what release aa717f2 computes: causes are typed (sentences1.go),
-//	   and what a sweep of the native coin leaves of its gas is no longer the pool's (payouts/ethereum_settle.go);
-//	   votes list chains and assets (ledger/listing.go); losses are borne by insurance accounts and
-//	   bonds before they are Deficit (lending/bond.go)
+//	2  what release aa717f2 computes: causes are typed (sentences1.go); the unused gas of a sweep of
+//	   ether no longer belongs to the pool (payouts/ethereum_settle.go); votes list chains and assets
+//	   (ledger/listing.go); insurance accounts and bonds bear losses first (lending/bond.go)
 //	3  what release 67cac61 computes; CHANGELOG.md lists what it changes
 //	4  open until a release contains it: the features below
 //
-// Whatever changes one of these asks Has for a Feature. An attempt keeps the rules that
-// planned it until it is final: what reads its bytes back, or settles it, must not ask
-// for today's version. New fields of the state are left out while they are unused.
+// Code that changes any of these results must check a Feature with Has. An attempt keeps the version
+// that planned it until it is final, so code that decodes or settles it must not check the current
+// version. New fields of the state are omitted from the encoding while they are unused.
 const (
 	FirstRules  uint64 = 1
-	NewestRules uint64 = 4 // that this program knows; new clusters begin with it
+	NewestRules uint64 = 4 // the newest version that this program supports; new clusters begin with it
 )
 
 // Feature is a named change of the ledger's results. Its value is the first protocol version that
@@ -77,10 +75,10 @@ func (f Feature) Since() uint64 { return uint64(f) }
 // Has reports whether the protocol version in force has a feature.
 func (e *Env) Has(f Feature) bool { return e.Version >= f.Since() }
 
-// KnowsRules reports whether this program can apply commands under version v.
+// KnowsRules reports whether this program can apply log entries under protocol version v.
 func KnowsRules(v uint64) bool { return v >= FirstRules && v <= NewestRules }
 
-// RulesError says that this program is too old for what it was given.
+// RulesError reports that the input needs a newer protocol version than this program supports.
 type RulesError struct{ Needs uint64 }
 
 func (e *RulesError) Error() string {
