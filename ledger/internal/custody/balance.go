@@ -9,39 +9,40 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// Solvency is what is known of one asset's custody.
+// Solvency is the state of one asset's reconciliation.
 type Solvency struct {
-	Open   *Check  `cbor:"1,keyasint"` // being attested; nil: nothing
-	Newest Balance `cbor:"2,keyasint"` // last that counted; the zero value: none did
-	Good   uint64  `cbor:"3,keyasint"` // when the newest good one was asked for, ledger time, ms; 0: none, or halted since
-	Short  uint64  `cbor:"4,keyasint"` // since when it is short by what may be under way, ledger time, ms; 0: it is not
-	Halt   string  `cbor:"5,keyasint"` // why nothing of the asset is planned or signed; empty: nothing halts it
-	Last   string  `cbor:"6,keyasint"` // the last "address/asset" of Waiting that was looked at: the next ones follow
+	Open   *Check  `cbor:"1,keyasint"` // the check that is being attested, or nil
+	Newest Balance `cbor:"2,keyasint"` // the last balance that reached its quorum
+	Good   uint64  `cbor:"3,keyasint"` // ledger time of the newest passed check, ms; 0: none since the last halt
+	Short  uint64  `cbor:"4,keyasint"` // ledger time since when funds in transit may explain a shortage, ms, or 0
+	Halt   string  `cbor:"5,keyasint"` // why the asset's payouts are halted, or empty
+	Last   string  `cbor:"6,keyasint"` // the "address/asset" of Waiting after which the next check continues
 
-	// Unattributed is what balances found at the vaults beyond the books, base units:
-	// strangers' coins, and what operators brought and no vote has booked. It is
-	// reserve of nobody. On Ethereum, where amounts alone tell it, what was there once
-	// must stay there (spec: lending I6); on Bitcoin coins have names, it is what the
-	// newest balance found, and nothing rests on it.
+	// Unattributed is what reconciliations have found at the vaults beyond the liabilities, in base
+	// units: strangers' coins, and operators' coins that no vote has booked. It backs nothing. On
+	// Ethereum, where only amounts can be compared, it must not decrease (spec: lending I6). On Bitcoin,
+	// where coins are checked individually, it is the newest result and nothing depends on it.
 	Unattributed fixed.Int `cbor:"7,keyasint"`
-	AtGas        fixed.Int `cbor:"8,keyasint"` // of Unattributed what lies at the gas address (Ethereum), the rest at the hot one
+	AtGas        fixed.Int `cbor:"8,keyasint"` // the part of Unattributed at Ethereum's gas vault
 }
 
-// Check is a balance that members are asked for.
+// Check is a request to the members to attest a balance.
 type Check struct {
-	Asked  uint64        `cbor:"1,keyasint"` // ledger time, ms: its name
-	Height uint64        `cbor:"2,keyasint"` // of the chain
-	At     []string      `cbor:"3,keyasint"` // deposit addresses to be looked at besides the vaults, sorted (Ethereum)
-	Owed   fixed.Int     `cbor:"4,keyasint"` // attested to wait at them at Height
-	Late   fixed.Int     `cbor:"5,keyasint"` // arrived at or below Height and was counted since: on Ethereum a member may have looked before it knew, on Bitcoin none counts it
-	Words  []BalanceWord `cbor:"6,keyasint"` // sorted by member
-	Coins  uint64        `cbor:"7,keyasint"` // number of the last coin that had come from outside by then (Bitcoin)
+	Asked  uint64    `cbor:"1,keyasint"` // ledger time, ms, which identifies the check
+	Height uint64    `cbor:"2,keyasint"` // of the chain
+	At     []string  `cbor:"3,keyasint"` // Ethereum deposit addresses to read besides the vaults, sorted
+	Owed   fixed.Int `cbor:"4,keyasint"` // the attested deposits that wait there at Height
+	// Late arrived at or below Height, but was booked after the check was opened. On Ethereum a
+	// member may have read the balance before it knew of it, and on Bitcoin no member counts it.
+	Late  fixed.Int     `cbor:"5,keyasint"`
+	Words []BalanceWord `cbor:"6,keyasint"` // sorted by member
+	Coins uint64        `cbor:"7,keyasint"` // number of the last external Bitcoin coin when the check was opened
 
 	// Vault is a retired vault whose balance members report as BalanceFact.AtGas, in place of the gas vault's.
 	Vault string `cbor:"200,keyasint,omitempty"`
 }
 
-// BalanceWord is what one member says. Its first word about a check stays.
+// BalanceWord is one member's report for a check. Only its first report counts.
 type BalanceWord struct {
 	Member  core.MemberID `cbor:"1,keyasint"`
 	Block   string        `cbor:"2,keyasint"`
@@ -52,41 +53,41 @@ type BalanceWord struct {
 	AtGas     fixed.Int `cbor:"6,keyasint"`
 }
 
-// As reports whether a fact says the same.
+// As reports whether a fact has the same content as the report.
 func (w BalanceWord) As(f BalanceFact) bool {
 	return w == f.By(w.Member)
 }
 
-// Balance is one that counted, with what it was compared with.
+// Balance is an attested balance, with the figures that it was compared with.
 type Balance struct {
 	Asked   uint64    `cbor:"1,keyasint"` // ledger time, ms
 	Height  uint64    `cbor:"2,keyasint"`
 	Block   string    `cbor:"3,keyasint"`
-	Amount  fixed.Int `cbor:"4,keyasint"` // base units at addresses of ours
-	Leaving fixed.Int `cbor:"5,keyasint"` // what transactions of ours took out of custody by then that the books still have
-	Books   fixed.Int `cbor:"6,keyasint"` // what the books had at Height
-	Unsure  fixed.Int `cbor:"7,keyasint"` // what may be missing or not, as facts about it are still under way
-	Beyond  fixed.Int `cbor:"8,keyasint"` // of Amount what lies at deposit addresses and is not counted: it makes up for nothing
-	Nobodys fixed.Int `cbor:"9,keyasint"` // what balances before it had found beyond the books
+	Amount  fixed.Int `cbor:"4,keyasint"` // base units at the cluster's addresses
+	Leaving fixed.Int `cbor:"5,keyasint"` // sent by then, but still among the liabilities
+	Books   fixed.Int `cbor:"6,keyasint"` // the liabilities at Height
+	Unsure  fixed.Int `cbor:"7,keyasint"` // may or may not be missing, because facts about it are pending
+	Beyond  fixed.Int `cbor:"8,keyasint"` // unattested part of Amount at deposit addresses, which offsets no shortage
+	Nobodys fixed.Int `cbor:"9,keyasint"` // the unattributed balance that earlier checks found
 }
 
-// Missing is how much is not there.
+// Missing returns the shortage of custody against the liabilities and the unattributed balance.
 func (b Balance) Missing() fixed.Int {
 	have := storage.Must(fixed.Add(storage.Must(fixed.Sub(b.Amount, core.Lesser(b.Beyond, b.Amount))), b.Leaving))
 	want := storage.Must(fixed.Add(b.Books, b.Nobodys))
 	return storage.Must(fixed.Sub(want, core.Lesser(have, want)))
 }
 
-// Move is what facts about blocks of one height did to the books of an asset.
+// Move is the change of an asset's liabilities by the facts about one block height.
 type Move struct {
 	In  fixed.Int `cbor:"1,keyasint"`
 	Out fixed.Int `cbor:"2,keyasint"`
 
-	Gone fixed.Int `cbor:"3,keyasint"` // coins that it took, whole (Bitcoin)
+	Gone fixed.Int `cbor:"3,keyasint"` // total of the Bitcoin coins that were spent there
 }
 
-// BalanceFact says what addresses of ours held of an asset at a block. Asked and
-// Height name the check; both 0 ask for one now.
+// BalanceFact attests what the cluster's addresses held of an asset at a block. Asked and Height
+// identify the check. If both are 0, the fact requests a new check.
 type BalanceFact struct {
 	Asset  string    `cbor:"1,keyasint"`
 	Asked  uint64    `cbor:"2,keyasint"`
@@ -94,21 +95,21 @@ type BalanceFact struct {
 	Block  string    `cbor:"4,keyasint"`
 	Amount fixed.Int `cbor:"5,keyasint"`
 
-	// Waiting is what of Amount lay at the deposit addresses that were asked about.
+	// Waiting is the part of Amount at the check's deposit addresses.
 	Waiting fixed.Int `cbor:"6,keyasint"`
 
-	// Strangers is what lay at vaults beside Amount (Bitcoin): coins that the ledger
-	// does not have and that no transaction of ours made.
+	// Strangers is what the Bitcoin vaults held besides Amount: coins that the ledger does not
+	// record and that none of the cluster's transactions created.
 	Strangers fixed.Int `cbor:"7,keyasint"`
 
-	AtGas fixed.Int `cbor:"8,keyasint"` // of Amount what lay at the gas address (Ethereum)
+	AtGas fixed.Int `cbor:"8,keyasint"` // the part of Amount at Ethereum's gas vault
 }
 
 func (f BalanceFact) By(m core.MemberID) BalanceWord {
 	return BalanceWord{m, f.Block, f.Amount, f.Waiting, f.Strangers, f.AtGas}
 }
 
-// Parts: what a fact says of parts of its amount fits it and its chain.
+// Parts reports whether the partial amounts of a fact are consistent with its Amount and its chain.
 func (f BalanceFact) Parts(chain string) bool {
 	var c fixed.Calc
 	apart := c.Add(f.Waiting, f.AtGas)
@@ -118,7 +119,7 @@ func (f BalanceFact) Parts(chain string) bool {
 	return c.Err() == nil && !f.Amount.Less(apart) && f.Strangers.IsZero()
 }
 
-// AtHot is what of Unattributed lies at the hot address.
+// AtHot returns the part of Unattributed that is at the hot vault.
 func (row Solvency) AtHot() fixed.Int { return storage.Must(fixed.Sub(row.Unattributed, row.AtGas)) }
 
 func (s *State) NoteMove(asset string, height uint64, in, out fixed.Int) {

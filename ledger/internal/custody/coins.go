@@ -9,17 +9,17 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// Coin is a Bitcoin output under the pool key.
+// Coin is a Bitcoin output in custody.
 type Coin struct {
 	Outpoint string    `cbor:"1,keyasint"` // "txid:vout"
 	Sats     uint64    `cbor:"2,keyasint"`
 	Address  string    `cbor:"3,keyasint"`
 	Height   uint64    `cbor:"4,keyasint"` // of its block; 0: unconfirmed change
 	State    CoinState `cbor:"5,keyasint"`
-	Batch    uint64    `cbor:"6,keyasint"` // that froze it
+	Batch    uint64    `cbor:"6,keyasint"` // the batch that froze it
 	Frozen   uint64    `cbor:"7,keyasint"` // ledger time when it was frozen
-	Heir     uint64    `cbor:"8,keyasint"` // CoinHeir: the outflow that is paid from it or not at all
-	Number   uint64    `cbor:"9,keyasint"` // the how-manieth that came from outside, from 1; 0: an output of a transaction of ours
+	Heir     uint64    `cbor:"8,keyasint"` // for CoinHeir: the outflow that must use it as its anchor
+	Number   uint64    `cbor:"9,keyasint"` // order of arrival from outside, from 1; 0 for the cluster's own outputs
 
 	Rotations uint64 `cbor:"10,keyasint,omitempty"` // key rotations before its key was made
 }
@@ -27,12 +27,12 @@ type Coin struct {
 // Generation returns the generation of the coin's key.
 func (k Coin) Generation() uint64 { return k.Rotations + 1 }
 
-// NewCoin returns an available coin at an address of ours, without entering it in the books.
+// NewCoin returns an available coin at one of the cluster's addresses, without storing it.
 func (s *State) NewCoin(outpoint, addr string, sats, height uint64) Coin {
 	return Coin{Outpoint: outpoint, Sats: sats, Address: addr, Height: height, State: CoinAvailable, Rotations: s.GenerationAt(addr) - 1}
 }
 
-// GenerationAt returns the key generation of a Bitcoin address of ours.
+// GenerationAt returns the key generation of one of the cluster's Bitcoin addresses.
 func (s *State) GenerationAt(addr string) uint64 {
 	if s.KeyGeneration() < 2 {
 		return 1
@@ -43,28 +43,28 @@ func (s *State) GenerationAt(addr string) uint64 {
 // RetiredCoin reports whether a key rotation has replaced the key of a coin.
 func (s *State) RetiredCoin(k Coin) bool { return k.Generation() < s.KeyGeneration() }
 
-// CoinState of spec outflows §6.2 I4.
+// CoinState is the state of a Coin (spec: outflows §6.2 I4).
 type CoinState uint8
 
 const (
 	CoinAvailable CoinState = 1
 	CoinFrozen    CoinState = 2
 	CoinSuspended CoinState = 3
-	CoinSpent     CoinState = 4 // by a final transaction of ours, before its deposit counts again; not in custody
-	CoinReusable  CoinState = 6 // of transactions that may still confirm, and never an anchor (spec: outflows §3.7)
+	CoinSpent     CoinState = 4 // a reversed deposit that the cluster spent before it was credited again
+	CoinReusable  CoinState = 6 // a pending transaction may spend it, so it is no anchor (spec: outflows §3.7)
 	CoinHeir      CoinState = 5 // kept as the next anchor of an outflow that was proven unpaid
 )
 
-// How coins of Bitcoin come and go, and which of them a balance counts. A coin has a
-// name, so what strangers send to our scripts is told from what the books have coin by
-// coin, and makes up for nothing that is gone:
+// Bitcoin coins are tracked individually, so coins that strangers send to the cluster's scripts cannot hide a loss.
 //
-//	from outside (a deposit, a float, what a vote lets in) ──Q──► Coins, numbered
-//	our own output ──planned──► known by its transaction's id ──final──► Coins, number 0
-//	anything else at our scripts: a stranger's, and in no balance
+//   - An external coin (a deposit, a float or an admitted coin) is numbered and enters Coins when Q members
+//     attest it.
+//   - The cluster's own output is known by its transaction ID once planned, and enters Coins with number 0
+//     when final.
+//   - Any other coin at those scripts is a stranger's, and no balance counts it.
 
-// CoinIn enters a coin that came from outside. A balance that was asked for before
-// does not count it: numbers tell, for every member alike (Check.Coins).
+// CoinIn records and numbers an external coin. By that number, all members leave it out of a check
+// that was opened earlier (Check.Coins).
 func (s *State) CoinIn(f InflowFact, sats uint64) {
 	*s.CoinsIn++
 	k := s.NewCoin(f.ID, f.Address, sats, f.Height)
@@ -72,8 +72,8 @@ func (s *State) CoinIn(f InflowFact, sats uint64) {
 	s.Coins.Put(f.ID, k)
 }
 
-// CoinGone takes a coin out that is gone for good since the block of a height. Below
-// that block it is unspent, and whoever has applied this does not count it.
+// CoinGone removes a coin that was finally spent at a height, and records its value there. The chain
+// shows it as unspent below that height, but members who have applied this no longer count it.
 func (s *State) CoinGone(k Coin, height uint64) {
 	s.Coins.Delete(k.Outpoint)
 	m := s.Moves.At(MoveKey(BtcAsset, height))
@@ -83,7 +83,7 @@ func (s *State) CoinGone(k Coin, height uint64) {
 
 func Outpoint(txid string, index int) string { return fmt.Sprintf("%s:%d", txid, index) }
 
-// InflowFact says that a transaction paid an address of ours.
+// InflowFact attests that a transaction paid one of the cluster's addresses.
 type InflowFact struct {
 	Chain   string    `cbor:"1,keyasint"`
 	ID      string    `cbor:"2,keyasint"`

@@ -10,7 +10,7 @@ import (
 )
 
 // Inflows is the table of all attested deposits. It indexes those that are not credited yet, and
-// those that were undone, by their account. The indexes follow from the rows, so they are in no
+// those that were reversed, by their account. The indexes follow from the rows, so they are in no
 // snapshot and no root.
 type Inflows struct {
 	storage.Table[string, core.Inflow]
@@ -100,12 +100,12 @@ func (s *State) Incoming(id core.AccountID) []core.Inflow {
 	return all
 }
 
-// ExpectedBack returns an account's deposits that were undone and usually confirm again.
+// ExpectedBack returns an account's deposits that were reversed and usually confirm again.
 func (s *State) ExpectedBack(id core.AccountID) []core.Inflow {
 	return slices.DeleteFunc(s.Undone(id), func(in core.Inflow) bool { return s.Tips.At(in.Chain).Height > in.Height+core.ReversalWindow })
 }
 
-// Undone returns an account's deposits that were undone and have not come back.
+// Undone returns an account's deposits that were reversed and have not come back.
 func (s *State) Undone(id core.AccountID) []core.Inflow {
 	var all []core.Inflow
 	for _, inflow := range storage.KeysBelow(&s.Inflows.undone, id+"/", s.Inflows.undone.Len()) {

@@ -8,13 +8,12 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
-// SolvencySeconds: without a good balance that was asked for within this time
-// nobody signs (spec: committee S5).
+// SolvencySeconds is the maximum age of the last successful reconciliation at which members still
+// sign (spec: committee S5).
 const SolvencySeconds = 600
 
-// HaltOf says why nothing of an asset may be planned or signed; empty: nothing
-// halts it. Where a transaction pays its fee in its chain's native asset, a halt of
-// that is one of every asset of the chain.
+// HaltOf returns why nothing of an asset may be planned or signed, or "". A halt of a chain's
+// native asset also halts the assets whose fees it pays.
 func (s *State) HaltOf(asset string) string {
 	a, _ := s.Asset(asset)
 	for _, id := range s.SpentWith(a) {
@@ -28,7 +27,7 @@ func (s *State) HaltOf(asset string) string {
 	return s.BrokenChain(a.Chain)
 }
 
-// SpentWith is an asset and what pays for its transactions.
+// SpentWith returns the ID of an asset, and that of the asset that pays its fees if it is another.
 func (s *State) SpentWith(a core.AssetParam) []string {
 	if n, ok := s.Native(a.Chain); ok && n.ID != a.ID && !a.PaysItself() {
 		return []string{a.ID, n.ID}
@@ -47,7 +46,7 @@ func (s *State) UnprovenAsset(asset string) string {
 	return ""
 }
 
-// HaltCause is why outflows, or those of one asset, are halted; empty: they are not.
+// HaltCause returns the cause of an asset's own halt, or of the global halt if asset is empty. It is "" without a halt.
 func (s *State) HaltCause(asset string) string {
 	if asset == "" {
 		return *s.OutflowsHalt
@@ -55,8 +54,8 @@ func (s *State) HaltCause(asset string) string {
 	return s.Solvency.At(asset).Halt
 }
 
-// SetHalt is what votes do. A lifted asset is signed for again once a balance that is
-// asked for afterwards covers its books.
+// SetHalt halts an asset, or all payouts if asset is empty. An empty why lifts the halt. Members
+// sign for the asset again only after a new reconciliation has succeeded.
 func (s *State) SetHalt(asset, why string) {
 	if asset == "" {
 		*s.OutflowsHalt = why
@@ -64,7 +63,7 @@ func (s *State) SetHalt(asset, why string) {
 	}
 	row := s.Solvency.At(asset)
 	if why == "" {
-		row.Unattributed, row.AtGas = fixed.Int{}, fixed.Int{} // people looked, and what is gone of it was nobody's
+		row.Unattributed, row.AtGas = fixed.Int{}, fixed.Int{} // Operators have reviewed any loss of it.
 	}
 	row.Halt, row.Good, row.Short = why, 0, 0
 	row.Open = nil
@@ -72,16 +71,16 @@ func (s *State) SetHalt(asset, why string) {
 }
 
 // A panic in the ledger is a bug in Coffer. The work that caused it is always rolled back.
-// Under rules versions 1 and 2 all payouts halt as well. From version 3 on, what stops depends
+// Under protocol versions 1 and 2 all payouts halt as well. From version 3 on, what stops depends
 // on what was being applied:
 //
-//	a client's request, a simple loan, pruning    nothing
+//	a user's request, a simple loan, pruning    nothing
 //	a liquidation                                 withdrawals from the pools that the borrower owes
 //	an ordinary fact or task of one chain         that chain, whose assets also back no new loan
 //	anything else                                 all payouts
 //
 // The last row covers reversals, forks, unplanned spends, balances, prices and accruals: if
-// one of them cannot be applied, the books no longer describe the world. All payouts also halt
+// one of them cannot be applied, the ledger no longer matches reality. All payouts also halt
 // whenever the restored state fails its checks.
 
 // Panics records the panics that did not halt all payouts, so that every node can page its
@@ -105,7 +104,7 @@ func (s *State) BrokenChain(chain string) string {
 	return ""
 }
 
-// Broken: the halt is a mistake of ours. What broke stays off until a vote.
+// Broken reports whether a bug has halted all payouts. The task that failed stays disabled until a vote.
 func (s *State) Broken() bool { return strings.HasPrefix(*s.OutflowsHalt, string(core.Broken)) }
 
 func (s *State) Cause(word string, about ...string) string {

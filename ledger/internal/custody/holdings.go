@@ -8,8 +8,8 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
-// Holding is the part of a pool's funds that still lies at a retired vault of an account chain.
-// The operators' float is not included; it is in Sender.Float.
+// Holding is the part of a pool's funds that is still at a retired vault of an account chain. The
+// operators' float is not included; it is in Sender.Float.
 type Holding struct {
 	Asset  string    `cbor:"1,keyasint"`
 	Amount fixed.Int `cbor:"2,keyasint"`

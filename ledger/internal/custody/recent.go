@@ -20,7 +20,7 @@ type RecentInflow struct {
 	Block  string
 }
 
-// RecentInflows are those of a chain, by height.
+// RecentInflows returns a chain's deposits that can still be reversed, by height.
 func (s *State) RecentInflows(chain string) []RecentInflow {
 	var out []RecentInflow
 	for key, block := range s.Recent.All() {
@@ -39,7 +39,7 @@ func SplitRecent(key string) (chain string, height uint64, id string) {
 	return chain, height, id
 }
 
-// ForgetRecent drops what no reorganisation below the window reaches any more.
+// ForgetRecent drops the deposits that are more than ReversalWindow blocks deep.
 func (s *State) ForgetRecent() {
 	for _, key := range s.Recent.Keys() {
 		chain, height, _ := SplitRecent(key)

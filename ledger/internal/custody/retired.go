@@ -13,7 +13,7 @@ func (s *State) Retired(key string) bool {
 	return s.KeyGeneration() > 1 && key != "" && committee.KeyGenerationOf(key) < s.KeyGeneration()
 }
 
-// RetiredAt reports whether an address of ours is under a retired key.
+// RetiredAt reports whether one of the cluster's addresses is under a retired key.
 func (s *State) RetiredAt(chain, text string) bool {
 	if s.KeyGeneration() < 2 {
 		return false

@@ -9,25 +9,25 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// Sender is an Ethereum account of ours. The ledger owns its sequence: it is
-// assigned at plan, strictly contiguous, never re-read from a node.
+// Sender is one of the cluster's addresses on an account chain. The ledger assigns its nonces
+// without gaps when it plans transactions, and never reads them from a chain node.
 type Sender struct {
 	Address string    `cbor:"1,keyasint"`
-	Next    uint64    `cbor:"2,keyasint"` // sequence of the next transaction
+	Next    uint64    `cbor:"2,keyasint"` // nonce of the next transaction
 	Open    uint64    `cbor:"3,keyasint"` // batches in flight
-	Float   fixed.Int `cbor:"4,keyasint"` // wei for gas: of a vault the operators', of a deposit address what was sent for its sweeps
+	Float   fixed.Int `cbor:"4,keyasint"` // funds for fees: a vault's float, or gas sent to a deposit address
 	Booked  bool      `cbor:"5,keyasint"` // the genesis float has arrived
-	Due     fixed.Int `cbor:"6,keyasint"` // wei spent beyond Float, until the facts that bring it are counted
+	Due     fixed.Int `cbor:"6,keyasint"` // spent beyond Float, until the facts that fund it are applied
 
 	// Deposit addresses only, in wei, since genesis (payouts/ethereum_native.go).
-	Received fixed.Int `cbor:"7,keyasint"`  // native deposits that counted
-	Unswept  fixed.Int `cbor:"8,keyasint"`  // of Received what is still there, the pool's
-	Gas      fixed.Int `cbor:"9,keyasint"`  // brought by final gas transfers of ours
+	Received fixed.Int `cbor:"7,keyasint"`  // ether deposits that were attested
+	Unswept  fixed.Int `cbor:"8,keyasint"`  // the pool's part of Received that is still there
+	Gas      fixed.Int `cbor:"9,keyasint"`  // received from the cluster's final gas transfers
 	Spent    fixed.Int `cbor:"10,keyasint"` // taken by its own final transactions, value and fee
-	Settled  uint64    `cbor:"11,keyasint"` // height of the newest of all these
+	Settled  uint64    `cbor:"11,keyasint"` // height of the newest change to these amounts
 	GasOpen  uint64    `cbor:"12,keyasint"` // gas transfers to it that are not final
 
-	Swept uint64 `cbor:"13,keyasint,omitempty"` // ledger time when its last sweep ended, ms (from rules version 3 on)
+	Swept uint64 `cbor:"13,keyasint,omitempty"` // ledger time when its last sweep ended, ms (from protocol version 3 on)
 
 	// These are used only under a retired key. At a retired vault, Settled is the height of the
 	// last transaction that changed its balance.
@@ -38,8 +38,8 @@ type Sender struct {
 	Abandoned  bool       `cbor:"204,keyasint,omitempty"` // of a vault: members have voted that a thief has its key
 }
 
-// Senders has no row for an account's address before it first does something:
-// there are two for every account.
+// Senders is the table of senders. A deposit address gets a row only when it is first used, because
+// every account has two of them.
 type Senders struct{ storage.Table[string, Sender] }
 
 func (t *Senders) At(address string) Sender {
@@ -48,47 +48,41 @@ func (t *Senders) At(address string) Sender {
 	return s
 }
 
-// The native coin of Ethereum as a pool's asset (spec: outflows §8.4). A deposit
-// address is credited with what it ever received, told from its balance at a final
-// height:
+// A deposit address is credited with all the ether that it has ever received, which follows from
+// its balance at a final height (spec: outflows §8.4):
 //
-//	received = balance + what its own transactions took − gas that we sent it
+//	received = balance + value and fees of its own transactions − gas that the cluster sent to it
 //
-// and the increase over what was counted before is the deposit. So a transfer out of
-// a contract, which leaves no log and is in no block's body, counts as any other, and
-// the same word twice counts once. It is final when it counts, so nothing undoes it.
+// The increase over the recorded total is the deposit. A transfer from a contract, which leaves no log
+// and is in no block's body, thus counts like any other, and a repeated attestation counts once. It is
+// final when it counts, so it is never reversed. Traces would not do: no block hash covers them, few
+// nodes offer them, and unlike a balance they can miss a way in which ether arrives.
 //
-// Why not traces of transactions: what a node says in a trace follows from no block
-// hash, few nodes offer them, and a balance cannot miss a way in which coins come.
-//
-// What is credited still lies at its own address (Unswept) and cannot be paid out
-// before a sweep has brought it to the hot address. The sweep's gas comes out of the
-// coin that it moves, and the hot address's float makes it good to the pool, as it
-// bears the gas of every other sweep (spec: outflows §7). From rules version 3 on the
-// deposit leaves that gas at the address, and the float bears only a later rise of fees.
+// Credited ether stays at its address (Unswept), and cannot be paid out until a sweep has moved it to
+// the hot vault. The sweep pays its gas from that ether, and the hot vault's float reimburses the pool,
+// as the floats bear the gas of every other sweep (spec: outflows §7). From protocol version 3 on, the
+// deposit leaves that gas at the address, and the float bears only a later rise in fees.
 
-// NativeID names the deposit that an address's balance at a final height shows.
+// NativeID returns the ID of the ether deposit that an address's balance shows at a final height.
 func NativeID(addr string, height uint64) string { return fmt.Sprintf("%s@%d", addr, height) }
 
-// NativeWord says what a member makes of a balance that it has read.
+// NativeWord is the conclusion that a member draws from the ether balance of a deposit address.
 type NativeWord uint8
 
 const (
-	NativeNothing NativeWord = iota // nothing is there that is worth a word
-	NativeLater                     // transactions of ours are under way: the balance tells nothing yet
-	NativeMore                      // more was received than is counted, and it is worth a sweep
-	NativeSmall                     // more was received, and waits at its address for the rest of a sweep's worth
+	NativeNothing NativeWord = iota // there is nothing new to attest
+	NativeLater                     // the cluster's transactions are pending, so the balance is inconclusive
+	NativeMore                      // more was received than is recorded, and it is worth a sweep
+	NativeSmall                     // more was received, but too little for a sweep
 )
 
-// IsSettled: nothing that we do with a deposit address is under way, and all that was
-// done had happened by the height.
+// IsSettled reports whether a deposit address has no open sweep or gas transfer, and none above the height.
 func (f Sender) IsSettled(height uint64) bool {
 	return f.Open == 0 && f.GasOpen == 0 && height >= f.Settled
 }
 
-// SenderOf: payouts leave the hot address, gas for sweeps a funding address of
-// its own, so that sweeps never hold up clients; a sweep leaves its deposit
-// address.
+// SenderOf returns the Ethereum address that sends an outflow. Payouts leave the hot vault, and gas for sweeps
+// leaves the gas vault, so that sweeps never delay users. Sweeps, moves and refills name their own source.
 func (s *State) SenderOf(o core.Outflow) (Watch, bool) {
 	switch {
 	case o.Kind == core.OutflowSweep, o.Kind == core.OutflowMove, o.RefillsGasVault():
@@ -113,9 +107,8 @@ func (s *State) GasVaultFor(to string) (Watch, bool) {
 	return s.Vault(core.Ethereum, address.RoleGas)
 }
 
-// Spend and receive keep Float − Due exact, in whatever order the facts about a
-// sender come in: a sweep may be final here before the gas it burnt is attested
-// mined again.
+// Spend debits the float. With Receive it keeps Float − Due exact in any order of facts, since a
+// sweep may become final before the transfer of its gas is attested as mined again.
 func (s Sender) Spend(wei fixed.Int) Sender {
 	paid := core.Lesser(wei, s.Float)
 	s.Float = storage.Must(fixed.Sub(s.Float, paid))

@@ -10,7 +10,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// Vaults are the paths of a chain's (spec: signing §4).
+// Vaults returns the derivation paths of the vaults of all chains (spec: signing §4).
 func Vaults() (all []address.Path) {
 	for _, c := range address.Chains() {
 		for _, role := range c.Vaults {
@@ -20,8 +20,8 @@ func Vaults() (all []address.Path) {
 	return all
 }
 
-// FindVaults notes where the vaults are watched: deriving an address takes longer
-// than most commands. Derived, in no snapshot.
+// FindVaults caches the addresses of the vaults, because deriving one takes longer than most log
+// entries. The cache is not part of a snapshot.
 func (s *State) FindVaults() {
 	*s.VaultKeys, *s.PoolAt = map[string][]string{}, nil
 	for _, p := range Vaults() {
@@ -41,17 +41,16 @@ func (s *State) FindVaults() {
 	}
 }
 
-// OfPool reports whether coins at an address of ours are the pool's. All others are the
-// minter's.
+// OfPool reports whether an address belongs to Bitcoin's pool vault. Coins at all other addresses are the minter's.
 func (s *State) OfPool(addr string) bool { return slices.Contains(*s.PoolAt, addr) }
 
-// IsVault reports whether an address is one of Bitcoin's vault of a role.
+// IsVault reports whether an address belongs to the Bitcoin vault with the given role.
 func (s *State) IsVault(role, addr string) bool {
 	w, ok := s.Watched.Get(core.Bitcoin + "/" + addr)
 	return ok && w.Purpose == core.PurposeVault && w.Path.Role == role
 }
 
-// WatchVaults registers the vaults on chains that had none, or not at all their addresses.
+// WatchVaults registers the addresses of the vaults on the given chains.
 func (x *Execution) WatchVaults(on []core.ChainParam) {
 	x.State.FindVaults()
 	for _, p := range Vaults() {
@@ -71,8 +70,8 @@ func (x *Execution) WatchVaults(on []core.ChainParam) {
 	}
 }
 
-// Watch registers an address of ours. Followers remember by its number how far
-// they have looked, so a number is never given twice.
+// Watch registers an address unless it is already registered. Chain followers track their progress
+// by its number, so a number is never reused.
 func (s *State) Watch(w Watch) {
 	if !s.Watched.Has(w.Chain + "/" + w.Address) {
 		s.Watched.Put(w)
@@ -105,9 +104,8 @@ func (x *Execution) WatchAccountOn(id core.AccountID, chain string) (before bool
 	return before
 }
 
-// derive gives the addresses of ours at a path under every key generation, oldest first. All of
-// them are credited for ever. A new account gets addresses under retired keys too, because a
-// client with an old pin derives those.
+// derive returns the addresses at a path under every key generation, oldest first. Deposits to all of them are always
+// credited. A new account gets addresses under retired keys too, because a client with an old pin derives those.
 func (s *State) derive(p address.Path) (all []Watch) {
 	for generation := uint64(1); generation <= max(s.KeyGeneration(), 1); generation++ {
 		all = append(all, s.deriveUnder(generation, p)...)
@@ -115,7 +113,8 @@ func (s *State) derive(p address.Path) (all []Watch) {
 	return all
 }
 
-// deriveUnder gives one address, and where the chain has Taproot the P2TR one after it.
+// deriveUnder returns the address at a path under one key generation, followed by the P2TR one if
+// the chain has Taproot.
 func (s *State) deriveUnder(generation uint64, p address.Path) []Watch {
 	param, _ := s.Chain(p.Chain)
 	c := address.ChainOf(p.Chain)
@@ -139,8 +138,8 @@ func BitcoinNetwork(c core.ChainParam) (string, error) {
 	return address.BitcoinNetwork(c.CAIP2[len("bip122:"):])
 }
 
-// Vault returns the vault of a role, once there are keys, at the address where its change goes: the
-// last of VaultsOf.
+// Vault returns the address at which the vault of a role receives change, which is the last of
+// VaultsOf. It returns false if there are no keys yet.
 func (s *State) Vault(chain, role string) (Watch, bool) {
 	keys := (*s.VaultKeys)[chain+"/"+role]
 	if len(keys) == 0 {
@@ -159,7 +158,7 @@ func (s *State) VaultsOf(chain, role string) (all []Watch) {
 	return all
 }
 
-// AddressOf returns an account's address on a chain for a purpose. AddressesOf has it first.
+// AddressOf returns an account's address on a chain for a purpose. It is the first of AddressesOf.
 func (s *State) AddressOf(id core.AccountID, chain string, purpose core.Purpose) (Watch, bool) {
 	all := s.AddressesOf(id, chain, purpose)
 	if len(all) == 0 {

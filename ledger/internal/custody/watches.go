@@ -16,19 +16,18 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// Watches are the addresses of ours, numbered as they were registered. None is
-// ever changed or taken off, so one running hash stands for all of them under
-// the root. Each account has two on every chain: rows are packed (storage/rows.go), and
-// addresses are their 20 bytes.
+// Watches is the table of watched addresses, numbered in the order of registration. None is ever
+// changed or removed, so one running hash represents them all in the state root. Each account has
+// two on every chain, so the rows are packed (storage/rows.go) and addresses are stored in binary.
 type Watches struct {
 	Rows   storage.Rows // by watchKey: packed watch
 	log    storage.Rows // by number, 4 bytes: watchKey
 	N      uint64
 	head   core.Hash // of all rows, in order of their numbers
-	shared bool      // somebody else may see the pages: see table
+	shared bool      // a copy may share the pages, as in storage.Table
 }
 
-// Share is table.share.
+// Share prepares the table to be copied, like storage.Table.Share.
 func (t *Watches) Share() { t.shared = true }
 
 // Put registers an address that is not registered yet.
@@ -64,7 +63,7 @@ func (t *Watches) Get(key string) (Watch, bool) {
 	return storage.Must(UnpackWatch(key, packed)), true
 }
 
-// At returns the watch, or one without any field.
+// At returns the watch, or the zero Watch if it does not exist.
 func (t *Watches) At(key string) Watch { w, _ := t.Get(key); return w }
 
 func (t *Watches) Has(key string) bool {
@@ -75,7 +74,7 @@ func (t *Watches) Has(key string) bool {
 	return ok
 }
 
-// Len is how many were registered: the next number.
+// Len returns the number of registered addresses, which is also the next number.
 func (t *Watches) Len() int { return int(t.N) }
 
 // Number returns the "chain/address" with a number.
@@ -87,7 +86,7 @@ func (t *Watches) Number(n uint64) (string, bool) {
 	return WatchName(key), ok
 }
 
-// All walks in the order of numbers.
+// All iterates in the order of registration.
 func (t *Watches) All() iter.Seq2[string, Watch] {
 	return func(yield func(string, Watch) bool) {
 		for r := range t.PackedRows() {
@@ -113,11 +112,10 @@ func (t *Watches) PackedRows() iter.Seq[storage.PackedRow] {
 	}
 }
 
-// Bare is t without its rows: what stands for them under a root, and before them
-// in a snapshot.
+// Bare returns t without its rows. That form represents them in the state root, and precedes them in a snapshot.
 func (t *Watches) Bare() Watches { return Watches{N: t.N, head: t.head} }
 
-// Load adds rows in the order of their numbers, each in its one form.
+// Load adds rows in the order of their numbers, and rejects any that is not canonical.
 func (t *Watches) Load(list []storage.PackedRow) error {
 	for _, r := range list {
 		key, packed := string(r.Key), string(r.Packed)
@@ -134,7 +132,7 @@ func (t *Watches) Load(list []storage.PackedRow) error {
 	return nil
 }
 
-// Check: all rows are there.
+// Check verifies that the table has all of its rows.
 func (t *Watches) Check() error {
 	if uint64(t.Rows.Count) != t.N || uint64(t.log.Count) != t.N {
 		return fmt.Errorf("%d addresses, %d numbers, %d were registered", t.Rows.Count, t.log.Count, t.N)
@@ -144,10 +142,10 @@ func (t *Watches) Check() error {
 
 var errWatch = errors.New("ledger: a packed address is invalid or duplicated")
 
-// maxWatch bounds a packed watch, in bytes: a path and a key among them.
+// maxWatch bounds the bytes of a packed watch, including its path and key.
 const maxWatch = 1024
 
-// Keys of Watches: the 20 or 32 bytes of the usual addresses, or the name itself.
+// The first byte of a key of Watches. It is followed by the 20 or 32 bytes of a common address, or by the name as text.
 const (
 	watchText     = '\x00'
 	watchEthereum = '\x01'
@@ -198,15 +196,15 @@ func WatchName(key string) string {
 	return key[1:]
 }
 
-// A packed watch is usualWatch and what its account and purpose do not say, or
-// otherWatch and its CBOR.
+// A packed watch is either usualWatch followed by the fields that its account and purpose do not
+// imply, or OtherWatch followed by its CBOR.
 const (
 	usualWatch = 1
 	OtherWatch = 2
 	pubBytes   = 33
 )
 
-// AccountPath is where an account's address on a chain is derived.
+// AccountPath returns the derivation path of an account's address on a chain.
 func AccountPath(id [16]byte, chain string, purpose core.Purpose) address.Path {
 	p := address.Path{Chain: chain, Role: address.ChainOf(chain).Deposit, Subaccount: address.DepositSubaccount(id)}
 	if purpose == core.PurposeRepay {
@@ -230,8 +228,8 @@ func packWatch(w Watch) []byte {
 	return binary.AppendUvarint(b, w.From)
 }
 
-// UnpackWatch reads what packWatch wrote, and a few forms more, which whoever
-// loads it finds by packing it again.
+// UnpackWatch reads what packWatch wrote. It also accepts some forms that are not canonical, which
+// Load detects by packing the result again.
 func UnpackWatch(name, packed string) (w Watch, err error) {
 	chain, addr, ok := strings.Cut(name, "/")
 	if !ok || packed == "" {
@@ -263,7 +261,7 @@ func UnpackWatch(name, packed string) (w Watch, err error) {
 	return w, nil
 }
 
-// watchesCBOR is the whole, or without rows what bare is.
+// watchesCBOR is the encoding of Watches. A bare table has no Rows.
 type watchesCBOR struct {
 	_    struct{} `cbor:",toarray"`
 	N    uint64
@@ -293,7 +291,7 @@ func (t *Watches) UnmarshalCBOR(b []byte) error {
 	return t.Fill(func(w *Watches) error { return w.Load(c.Rows) })
 }
 
-// Fill gives a bare table its rows.
+// Fill loads the rows of a bare table, and verifies them against its hash.
 func (t *Watches) Fill(load func(*Watches) error) error {
 	var w Watches
 	if err := load(&w); err != nil {
@@ -306,7 +304,7 @@ func (t *Watches) Fill(load func(*Watches) error) error {
 	return nil
 }
 
-// Watch is an address of ours that chain followers look for.
+// Watch is an address that chain followers watch for the cluster.
 type Watch struct {
 	Chain   string         `cbor:"1,keyasint"`
 	Address string         `cbor:"2,keyasint"` // canonical text of the chain
@@ -318,13 +316,13 @@ type Watch struct {
 	From    uint64         `cbor:"8,keyasint"` // chain height from which it is effective
 }
 
-// PaidAt is how an address of ours is paid in every asset: the one that it is watched by may be
-// the native coin's alone.
+// PaidAt returns the form of the address that can receive every asset of its chain. The watched
+// form may be valid only for the native coin.
 func (w Watch) PaidAt() string {
 	return address.ChainOf(w.Chain).PaidAt(w.Address, w.Pub, w.Path.Subaccount)
 }
 
-// WatchedAt is the address of ours that a text names, in whichever of its forms.
+// WatchedAt returns the watch of an address that is given in any of its forms.
 func (s *State) WatchedAt(chain, text string) (Watch, bool) {
 	return s.Watched.Get(chain + "/" + address.ChainOf(chain).Watched(text))
 }
