@@ -7,7 +7,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
-// OpenAttempt fills what every attempt has in common and puts it on the batch.
+// OpenAttempt fills in the fields that all attempts share, and appends the attempt to its batch.
 func (x *Execution) OpenAttempt(b batches.Batch, a batches.Attempt) {
 	s := x.State
 	e, try := s.signers(b.Key)
@@ -41,14 +41,12 @@ func (x *Execution) OpenAttempt(b batches.Batch, a batches.Attempt) {
 	x.Emit(core.Event{Name: "attempt", Batch: b.ID})
 }
 
-// Roster orders the members of an epoch for one attempt. Those whose clock the
-// ledger has not heard lately come behind the others, and behind them those
-// against whom something was proven (spec: signing §3, §10). Nobody is left out:
-// where m members are left with the last one, it signs.
+// Roster orders the members of an epoch for one attempt: present members first, then those without
+// a recent clock attestation, and last those who are blamed (spec: signing §3, §10). No member is
+// left out, so the last one signs if it is needed to reach m.
 //
-// Why the blamed behind the absent: members skip a turn with somebody they know
-// dead at no cost, and who came back meanwhile signs; a turn with the blamed one
-// is joined, and spoilt.
+// Blamed members follow absent ones because a turn with a member that is known to be offline is skipped at no
+// cost, and succeeds if it has returned. A turn with a blamed member is started, and may be sabotaged.
 func (s *State) Roster(e core.Epoch, batch, attempt uint64) []core.MemberID {
 	var present, absent, blamed []core.MemberID
 	for _, m := range batches.SortedByRank(e.Members, s.Head, batch, attempt) {
@@ -64,7 +62,7 @@ func (s *State) Roster(e core.Epoch, batch, attempt uint64) []core.MemberID {
 	return slices.Concat(present, absent, blamed)
 }
 
-// signers are the members and the try whose KeyShares of a key sign now.
+// signers returns the epoch and the try whose shares of a key sign now.
 func (s *State) signers(key string) (e core.Epoch, try uint64) {
 	k, ok := s.Keys.Get(key)
 	if !ok {
@@ -74,7 +72,7 @@ func (s *State) signers(key string) (e core.Epoch, try uint64) {
 	return e, k.Try
 }
 
-// Retry plans the same bytes again: the next committee, a longer deadline.
+// Retry plans the same bytes again, with another signing committee and a longer deadline.
 func (x *Execution) Retry(b batches.Batch) {
 	a := b.Newest()
 	switch b.Kind {
@@ -91,15 +89,15 @@ func (x *Execution) Retry(b batches.Batch) {
 	a.K, a.Kind, a.Gave, a.Refused = a.K+1, batches.AttemptRetry, nil, nil
 	a.Deadline = x.State.Millis + span
 	if b.Kind == batches.BatchPay {
-		e, try := x.State.signers(b.Key) // of an older epoch the attempt was, and its bytes stay
+		e, try := x.State.signers(b.Key) // The attempt may be from an older epoch. Its bytes are unchanged.
 		a.M, a.Epoch, a.Try = e.M, e.Number, try
 		a.Roster = last(x.State.Roster(e, b.ID, a.K), gave)
 	}
-	b.Attempts = slices.Clone(b.Attempts[:len(b.Attempts)-1]) // retries keep their bytes: only the newest is stored
+	b.Attempts = slices.Clone(b.Attempts[:len(b.Attempts)-1]) // Only the newest retry of a transaction is stored.
 	x.OpenAttempt(b, a)
 }
 
-// last moves those who gave up behind the others: they could not sign.
+// last moves the members who gave up to the end of a roster.
 func last(roster, gave []core.MemberID) []core.MemberID {
 	var first, end []core.MemberID
 	for _, m := range roster {
@@ -112,9 +110,9 @@ func last(roster, gave []core.MemberID) []core.MemberID {
 	return append(first, end...)
 }
 
-// Lost reports that one who is to hold a share of the resharing b has given up its newest
-// attempt and has said of none. Each tick asks too: the word may have come while ledger
-// time caught up and nothing was planned, and nobody says it twice.
+// Lost reports whether a member of the next epoch has given up the newest attempt of the resharing
+// b without reporting a share. Every tick checks this too, because the attestation may have arrived
+// while ledger time was catching up and nothing was planned, and members do not repeat it.
 func (s *State) Lost(b batches.Batch) bool {
 	if *s.Next == nil || !s.makesShares(b) {
 		return false
@@ -125,7 +123,7 @@ func (s *State) Lost(b batches.Batch) bool {
 	})
 }
 
-// NoteBlamed keeps whom members name when a session of the next epoch fails.
+// NoteBlamed records the members that were blamed for a failed session of the next epoch.
 func (x *Execution) NoteBlamed(b batches.Batch, blamed []core.MemberID) {
 	s := x.State
 	if *s.Next == nil || !s.makesShares(b) {
@@ -152,23 +150,22 @@ func (s *State) CloseBatch(id uint64) {
 	s.Children.Delete(id)
 }
 
-// GaveUp says that a member cannot sign an attempt any more.
+// GaveUp attests that a member can no longer sign an attempt.
 type GaveUp struct {
 	Batch   uint64          `cbor:"1,keyasint"`
 	Attempt uint64          `cbor:"2,keyasint"`
 	Blamed  []core.MemberID `cbor:"3,keyasint"` // sorted; a hint, never proof
 }
 
-// MaxRefusalText is the longest reason of a signer, bytes.
+// MaxRefusalText is the maximum length of a Refusal's reason, in bytes.
 const MaxRefusalText = 160
 
-// Refusal says that a member will not sign what an attempt pays, and why: its own
-// check of the outflow caps, a stricter limit of its operator, its screening
-// (spec: committee §5). It is no vote and changes no plan; the member comes last
-// in the rosters that follow, and everybody can read the reason.
+// Refusal attests that a member will not sign an attempt, and why: its own check of the outflow
+// caps, a stricter limit of its operator, or its screening (spec: committee §5). It is not a vote
+// and changes no plan. The member moves to the end of later rosters, and the reason is public.
 //
-// Why it does not bring the next attempt at once, as GaveUp does: a reason stays
-// what it is, and attempts would follow each other as fast as refusals.
+// Unlike GaveUp, it does not trigger the next attempt. The reason would still apply, so attempts
+// and refusals would alternate without a pause.
 type Refusal struct {
 	Batch   uint64 `cbor:"1,keyasint"`
 	Attempt uint64 `cbor:"2,keyasint"`
@@ -179,7 +176,7 @@ func (x *Execution) Refuses(m core.MemberID, f Refusal) core.Code {
 	s := x.State
 	b, ok := s.Batches.Get(f.Batch)
 	if !ok || b.Kind != batches.BatchPay || b.Done || b.Spent != nil || b.Newest().K != f.Attempt {
-		return core.OK // about an attempt that is no more
+		return core.OK // The attempt is no longer current.
 	}
 	if f.Reason == "" || len(f.Reason) > MaxRefusalText || slices.ContainsFunc([]byte(f.Reason), func(c byte) bool { return c < ' ' || c > '~' }) {
 		return core.Malformed

@@ -7,27 +7,26 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
-// How the committee changes (spec: committee §3). What is voted becomes a SeatChange
-// in a queue; a tick takes the first that can be done and plans the next epoch
-// with it. One epoch is prepared at a time:
+// An accepted change of the committee becomes a SeatChange in the queue Changes
+// (spec: committee §3). A tick takes the first that is possible and plans the next epoch, Next, for
+// it. When all members are ready, that epoch becomes the Opening, and a certificate activates it.
 //
-//	vote, leave ──► Changes ──tick──► Next ──all ready──► Opening ──flip──► in force
-//	                  ▲                │
-//	                  └── who came in ─┴─ abort, deadline, three tries: dropped, number used up
+// One epoch is prepared at a time. After an abort, its deadline or three failed tries, it is
+// dropped, its number is used up, and a joining node returns to the queue.
 //
-// A node that was admitted stands in the queue until its first quarantine is
-// over and its clock is heard; it holds nothing and nothing that it says counts.
+// An admitted node waits in the queue until its first quarantine is over and it attests its clock.
+// It holds no key shares, and its attestations count towards nothing.
 
-// ChangeKind says what a change does.
+// ChangeKind is the type of a committee change.
 type ChangeKind uint8
 
 const (
-	ChangeAdmit    ChangeKind = 1 // In takes a seat of its own
-	ChangeReplace  ChangeKind = 2 // In takes the seat of Out
-	ChangeEvict    ChangeKind = 3 // Out loses its seat and takes no part
-	ChangeLeave    ChangeKind = 4 // Out gives up its seat, by its own word
-	ChangeRefresh  ChangeKind = 5 // the same members, or the same with another row
-	ChangeRollback ChangeKind = 6 // back to the members and KeyShares of the epoch before
+	ChangeAdmit    ChangeKind = 1 // In joins as a further member
+	ChangeReplace  ChangeKind = 2 // In replaces Out
+	ChangeEvict    ChangeKind = 3 // Out is removed, and takes no part in the resharing
+	ChangeLeave    ChangeKind = 4 // Out leaves at its own request
+	ChangeRefresh  ChangeKind = 5 // the same members reshare, optionally with new thresholds
+	ChangeRollback ChangeKind = 6 // back to the members and key shares of the previous epoch
 	ChangeRekey    ChangeKind = 7 // the same members generate new keys
 )
 
@@ -38,13 +37,13 @@ func (k ChangeKind) String() string {
 	return [...]string{"admit", "replace", "evict", "leave", "refresh", "rollback", "rekey"}[k-1]
 }
 
-// Leave is a member's own word that it gives up its seat. It may lower n, and the
-// FactQuorum where n asks for it, but neither m nor f: those are for Q members.
+// Leave is a member's attestation that it leaves the committee. It lowers n, and the fact quorum if
+// that n requires it. Changing m or f needs a vote of Q members.
 type Leave struct {
 	Row core.Row `cbor:"1,keyasint"`
 }
 
-// SeatChange is a change of the committee that was decided and is not done.
+// SeatChange is a change of the committee that is decided but not completed.
 type SeatChange struct {
 	Kind   ChangeKind    `cbor:"1,keyasint"`
 	In     *core.Member  `cbor:"2,keyasint,omitempty"`
@@ -52,14 +51,13 @@ type SeatChange struct {
 	Row    core.Row      `cbor:"4,keyasint"`
 	Since  uint64        `cbor:"5,keyasint"` // ledger time when it was decided, ms
 	From   uint64        `cbor:"6,keyasint"` // ledger time when the first quarantine is over, ms
-	Failed uint64        `cbor:"7,keyasint"` // ledger time when its epoch was dropped, ms: it waits for another vote; 0: never
+	Failed uint64        `cbor:"7,keyasint"` // ledger time when its epoch was dropped, ms, or 0; a new vote retries it
 }
 
-// maxQueued changes that are not done. The committee has at most ten seats.
+// maxQueued limits the queue of changes. The committee has at most ten members.
 const maxQueued = 16
 
-// refusal is why a change is not possible, with the numbers that decided. Its
-// sentences are frozen (core/sentences1.go).
+// refusal is the reason why a change is impossible. Its messages must not change (core/sentences1.go).
 type refusal struct {
 	Code core.Code
 	Why  string
@@ -69,7 +67,7 @@ func refuse(code core.Code, format string, args ...any) *refusal {
 	return &refusal{code, fmt.Sprintf(format, args...)}
 }
 
-// seatChangeOf is what a proposal would put into the queue.
+// seatChangeOf returns the change that a proposal would queue.
 func seatChangeOf(p core.Proposal) SeatChange {
 	kinds := map[core.ProposalKind]ChangeKind{
 		core.ProposeAdmit: ChangeAdmit, core.ProposeReplace: ChangeReplace, core.ProposeEvict: ChangeEvict, core.ProposeRefresh: ChangeRefresh, core.ProposeRollback: ChangeRollback,
@@ -78,7 +76,7 @@ func seatChangeOf(p core.Proposal) SeatChange {
 	return SeatChange{Kind: kinds[p.Kind], In: p.Seats.In, Out: p.Seats.Out, Row: p.Seats.Row}
 }
 
-// PossibleSeats says what stands against a proposal about members.
+// PossibleSeats returns why a proposal about members cannot be carried out, or nil.
 func (s *State) PossibleSeats(p core.Proposal) *refusal {
 	switch p.Kind {
 	case core.ProposeAbort:
@@ -111,8 +109,8 @@ func (s *State) PossibleSeats(p core.Proposal) *refusal {
 	return s.possibleChange(seatChangeOf(p))
 }
 
-// mayAdmit: one newcomer at a time, from admission to the end of quarantine; a
-// dead node may be replaced at any time by as many votes (spec: committee §3.4).
+// mayAdmit allows one new member at a time, from its admission to the end of its quarantine. An
+// urgent replacement of a dead node is exempt (spec: committee §3.4).
 func (s *State) mayAdmit(c core.Seats) *refusal {
 	for _, other := range *s.Changes {
 		if other.In != nil && other.In.ID == c.In.ID {
@@ -135,7 +133,7 @@ func (s *State) mayAdmit(c core.Seats) *refusal {
 	return nil
 }
 
-// possibleChange judges the epoch that a change would lead to.
+// possibleChange validates the epoch that a change would lead to.
 func (s *State) possibleChange(c SeatChange) *refusal {
 	e := s.Epoch()
 	if e.Number == 0 {
@@ -169,8 +167,7 @@ func (s *State) possibleChange(c SeatChange) *refusal {
 	return nil
 }
 
-// holders are the members that may deal from the present KeyShares: not who is
-// evicted or replaced.
+// holders returns the members that may deal from the current key shares: all but one that is evicted or replaced.
 func (s *State) holders(c SeatChange) []core.MemberID {
 	return slices.DeleteFunc(MemberIDs(s.Epoch()), func(m core.MemberID) bool { return m == c.Out && c.Kind != ChangeLeave })
 }
@@ -190,11 +187,11 @@ func (s *State) after(c SeatChange) core.Epoch {
 	return next
 }
 
-// CarryOutSeats does what a vote about members decided.
+// CarryOutSeats executes an accepted proposal about members.
 func (x *Execution) CarryOutSeats(p core.Proposal) core.Code {
 	s := x.State
 	if *s.Opening != nil {
-		return core.Timelock // until the flip: nothing is planned, and who counts is about to change
+		return core.Timelock // Wait for the activation: nothing is planned before it, and the voters will change.
 	}
 	if r := s.PossibleSeats(p); r != nil {
 		return r.Code
@@ -220,8 +217,8 @@ func (x *Execution) CarryOutSeats(p core.Proposal) core.Code {
 	return core.OK
 }
 
-// Queue puts a change behind the others, in the place of one about the same
-// node. A node admitted again goes on with the quarantine that it began.
+// Queue appends a change to the queue, and removes any earlier one about the same node. A node that
+// is admitted again keeps the quarantine that it has begun.
 func (x *Execution) Queue(c SeatChange) {
 	s := x.State
 	list := slices.DeleteFunc(slices.Clone(*s.Changes), func(o SeatChange) bool {
@@ -239,15 +236,13 @@ func (x *Execution) Queue(c SeatChange) {
 	x.Emit(core.Event{Name: "change-" + c.Kind.String(), Note: note.String()})
 }
 
-// admitted is where in the queue a node waits for its seat, or -1.
+// admitted returns the index in the queue of the change that admits a node, or -1.
 func (s *State) admitted(id core.MemberID) int {
 	return slices.IndexFunc(*s.Changes, func(c SeatChange) bool { return c.In != nil && c.In.ID == id })
 }
 
-// Leave queues a member's own exit.
-//
-// Why not with any row: one member would set m and f for all. Where the rest of
-// the row cannot stay, the others vote to evict who wants to go.
+// Leave queues a member's own exit. It accepts only LeaveRow, or a single member could set m and f
+// for all. If those thresholds cannot stay, the others vote to evict the member instead.
 func (x *Execution) Leave(m core.MemberID, l Leave) core.Code {
 	s := x.State
 	e := s.Epoch()
@@ -269,19 +264,18 @@ func (x *Execution) Leave(m core.MemberID, l Leave) core.Code {
 	return core.OK
 }
 
-// LeaveRow is the only row with which m may leave by its own word.
+// LeaveRow returns the only thresholds with which m may leave without a vote.
 func (s *State) LeaveRow(m core.MemberID) core.Row {
 	e := s.Epoch()
 	left := s.after(SeatChange{Out: m, Row: e.Row()})
 	return core.Row{N: left.N(), F: e.F, M: e.M, FactQuorum: min(e.FactQuorum, left.N()-left.C())}
 }
 
-// Quarantined reports whether a member took its seat too lately to be trusted
-// with more than one signature's part (spec: committee §3.4).
+// Quarantined reports whether a member joined so recently that it may not sign together with
+// another such member (spec: committee §3.4).
 func (s *State) Quarantined(m core.MemberID) bool { return s.Quarantine.At(m.String()) > s.Millis }
 
-// QuarantineUntil is when the last quarantine ends, ledger time in ms; 0: nobody
-// is in quarantine.
+// QuarantineUntil returns the ledger time, in ms, at which the last quarantine ends, or 0 if no member is in one.
 func (s *State) QuarantineUntil() (until uint64) {
 	for _, u := range s.Quarantine.All() {
 		if u > s.Millis {
@@ -291,14 +285,14 @@ func (s *State) QuarantineUntil() (until uint64) {
 	return until
 }
 
-// present: the ledger heard the member's clock lately.
+// present reports whether a member has recently attested a plausible clock.
 func (s *State) present(m core.MemberID) bool {
 	seat := s.Seats.At(m.String())
 	return seat.Millis+s.Params.PresenceMillis >= s.Millis && seat.Millis <= s.Raw+core.MaxAheadMillis
 }
 
-// WaitsFor are the members without whom a queued change cannot be begun now: its
-// resharing needs all of the next epoch.
+// WaitsFor returns the absent members that keep a queued change from starting. Its resharing needs
+// all members of the next epoch.
 func (s *State) WaitsFor(c SeatChange) []core.MemberID {
 	var absent []core.MemberID
 	for _, m := range s.after(c).Members {
@@ -309,12 +303,11 @@ func (s *State) WaitsFor(c SeatChange) []core.MemberID {
 	return absent
 }
 
-// due says that a change can be begun now. One that needs a silent member waits
-// and lets others pass: a session without it would only use up the tries.
+// due reports whether a change can start now. One that needs an absent member waits and lets others
+// pass, because a session without that member would only use up the tries.
 func (s *State) due(c SeatChange) bool { return s.WhyWaits(c) == "" }
 
-// WhyWaits says why a queued change is not begun now, with the numbers that
-// decide; empty: the next tick may take it.
+// WhyWaits explains why a queued change cannot start now. It is empty if the next tick may start it.
 func (s *State) WhyWaits(c SeatChange) string {
 	present := slices.DeleteFunc(s.holders(c), func(m core.MemberID) bool { return !s.present(m) })
 	switch absent := s.WaitsFor(c); {
@@ -330,7 +323,7 @@ func (s *State) WhyWaits(c SeatChange) string {
 	return ""
 }
 
-// PlanChange begins the first change that can be done.
+// PlanChange starts the first queued change that is due.
 func (x *Execution) PlanChange() {
 	s := x.State
 	i := slices.IndexFunc(*s.Changes, s.due)

@@ -18,12 +18,12 @@ type Key struct {
 	ID    string `cbor:"1,keyasint"`
 	Curve string `cbor:"2,keyasint"` // "secp256k1" or "ed25519"
 	Pub   []byte `cbor:"3,keyasint"` // compressed; empty until generated
-	Epoch uint64 `cbor:"4,keyasint"` // whose KeyShares sign
+	Epoch uint64 `cbor:"4,keyasint"` // the epoch that made the key shares in use
 	Try   uint64 `cbor:"5,keyasint"` // attempt of the keygen or resharing that made them
 }
 
-// Opening is an epoch whose conditions are met and whose flip certificate is
-// not in the log yet. Nothing is planned meanwhile (spec: consensus R7).
+// Opening is an epoch that is ready, but whose activation certificate is not in the log yet.
+// Nothing is planned meanwhile (spec: consensus R7).
 type Opening struct {
 	Height uint64     `cbor:"1,keyasint"`
 	Head   core.Hash  `cbor:"2,keyasint"` // filled when the head of Height is known
@@ -31,27 +31,27 @@ type Opening struct {
 	Epoch  core.Epoch `cbor:"4,keyasint"`
 }
 
-// NextEpoch is the plan for new KeyShares.
+// NextEpoch is the epoch that is being prepared, with the progress of its key shares.
 type NextEpoch struct {
 	Epoch    core.Epoch  `cbor:"1,keyasint"`
 	Keys     []NextKey   `cbor:"2,keyasint"` // sorted by key id
 	Kind     NextKind    `cbor:"3,keyasint"`
 	Began    uint64      `cbor:"4,keyasint"`           // ledger time, ms
 	Deadline uint64      `cbor:"5,keyasint"`           // resharing: ledger time when it is dropped, ms
-	Change   *SeatChange `cbor:"6,keyasint,omitempty"` // what it is for; of a keygen nothing
+	Change   *SeatChange `cbor:"6,keyasint,omitempty"` // the change that it implements; nil for the first keys
 }
 
-// NextKey is what is known of one key's new generation.
+// NextKey is the progress of one key's new shares.
 type NextKey struct {
 	Key        string          `cbor:"1,keyasint"`
-	Batch      uint64          `cbor:"2,keyasint"` // of its sessions; attempt = try
+	Batch      uint64          `cbor:"2,keyasint"` // the batch of its sessions, with one attempt per try
 	Try        uint64          `cbor:"3,keyasint"`
 	Pub        []byte          `cbor:"4,keyasint"`
 	Transcript core.Hash       `cbor:"5,keyasint"`
-	Ready      []core.MemberID `cbor:"6,keyasint"` // ShareReady heard from, sorted
+	Ready      []core.MemberID `cbor:"6,keyasint"` // members that attested ShareReady, sorted
 	Tests      []uint64        `cbor:"7,keyasint"` // batches of its test signatures
 	Tested     []TestSeen      `cbor:"8,keyasint"`
-	Epoch      uint64          `cbor:"9,keyasint"`  // of the generation: this epoch's number, but of a rollback an older one
+	Epoch      uint64          `cbor:"9,keyasint"`  // this epoch's number, or for a rollback that of the older shares
 	Blamed     []core.MemberID `cbor:"10,keyasint"` // named by members that gave up a try, sorted
 }
 
@@ -74,8 +74,7 @@ func (s *State) EpochNumber(e uint64) (core.Epoch, bool) {
 	return core.Epoch{}, false
 }
 
-// ShareReady says that a member has staged its KeyShare, read it back and
-// decrypted it.
+// ShareReady attests that a member has stored its new key share, read it back and decrypted it.
 type ShareReady struct {
 	Key        string    `cbor:"1,keyasint"`
 	Epoch      uint64    `cbor:"2,keyasint"`
@@ -90,9 +89,8 @@ type TestSig struct {
 	Signature []byte `cbor:"2,keyasint"` // r‖s, or Ed25519's 64 bytes
 }
 
-// ShareReady counts members that hold a new KeyShare. Different transcripts or
-// public keys for one try mean that somebody told two stories: the try is
-// dropped and a fresh one planned.
+// ShareReady counts the members that hold a new key share. Different transcripts or public keys for
+// one try mean that a member has equivocated, so the try is dropped and a new one is planned.
 func (x *Execution) ShareReady(m core.MemberID, r ShareReady) core.Code {
 	s := x.State
 	if *s.Next == nil || *s.Opening != nil || (*s.Next).Kind == NextRollback || !(*s.Next).Epoch.Has(m) || r.Epoch != (*s.Next).Epoch.Number {
@@ -130,15 +128,15 @@ func (x *Execution) ShareReady(m core.MemberID, r ShareReady) core.Code {
 	return core.OK
 }
 
-// TestSig counts members that verified a test signature; it is verified here
-// too, so a member's word alone opens nothing.
+// TestSig counts the members that have verified a test signature. The ledger verifies it too, so
+// attestations alone cannot open an epoch.
 func (x *Execution) TestSig(m core.MemberID, t TestSig) core.Code {
 	s := x.State
 	b, ok := s.Batches.Get(t.Batch)
 	if !ok || b.Kind != batches.BatchTest || b.Done {
 		return core.OK
 	}
-	if slices.Contains(s.Infos.At(s.Epoch().Number).Tests, t.Batch) { // after the flip: one verified signature is the proof
+	if slices.Contains(s.Infos.At(s.Epoch().Number).Tests, t.Batch) { // Once active, one valid signature suffices.
 		k, ok := s.Keys.Get(b.Key)
 		if !ok || !VerifyKey(k.Curve, k.Pub, b.Digest, t.Signature) {
 			return core.BadSignature
@@ -169,7 +167,7 @@ func (x *Execution) TestSig(m core.MemberID, t TestSig) core.Code {
 	}
 	s.setNextKey(i, k)
 	if s.nextReady() {
-		*s.Opening = &Opening{Epoch: (*s.Next).Epoch} // Height, Head and Root when this command is folded
+		*s.Opening = &Opening{Epoch: (*s.Next).Epoch} // Height, Head and Root are set at the end of this log entry.
 		x.Emit(core.Event{Name: "epoch-opened"})
 	}
 	return core.OK

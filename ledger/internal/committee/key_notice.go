@@ -55,7 +55,7 @@ func (s *State) AwaitsKeyNotice(m core.MemberID) (address.KeyNotice, bool) {
 func (x *Execution) SignKeyNotice(m core.MemberID, signed KeyNoticeSig) core.Code {
 	s := x.State
 	if !s.Has(core.Rekey) {
-		return core.Malformed // as to older releases, which do not know the kind
+		return core.Malformed // Older releases do not know this kind.
 	}
 	n, awaited := s.AwaitsKeyNotice(m)
 	if !awaited || signed.Generation != n.Generation {

@@ -13,8 +13,8 @@ import (
 // computing on one core each it takes about one minute.
 const KeygenMillis = 600_000
 
-// PlanFirstEpoch begins the first epoch with keys as soon as every genesis member
-// has attested its clock (spec: signing §6).
+// PlanFirstEpoch starts the first key generation as soon as every genesis member has attested its
+// clock (spec: signing §6).
 func (x *Execution) PlanFirstEpoch() {
 	s := x.State
 	if *s.Next != nil {
@@ -48,9 +48,8 @@ func (x *Execution) nextTry(i int) {
 	x.planKeygen(i)
 }
 
-// planTry plans a key's next session by all members of the next epoch. What an
-// earlier try left behind is forgotten here; its staged KeyShares are wiped
-// under a certificate alone.
+// planTry plans a key's next session among all members of the next epoch. It discards the record of
+// the earlier try, whose staged key shares members wipe only once they hold a certificate.
 func (x *Execution) planTry(i int, kind batches.BatchKind, a batches.Attempt) {
 	s := x.State
 	k, e := (*s.Next).Keys[i], (*s.Next).Epoch
@@ -85,12 +84,12 @@ func (x *Execution) planTests(i int) {
 	s.setNextKey(i, k)
 }
 
-// PlanActiveTests plans them once more after the flip, with the activated
-// KeyShares: the proof that older generations may be wiped.
+// PlanActiveTests plans test signatures again after an activation, with the activated key shares.
+// They prove that older shares may be wiped.
 //
 // After a key rotation nothing is wiped, and all moves and payouts wait for these tests. Any m
 // members may therefore make them, and only the new keys are tested. Every member has already
-// signed with its new shares before the flip.
+// signed with its new shares before the activation.
 func (x *Execution) PlanActiveTests() {
 	e := x.State.Epoch()
 	info := x.State.Infos.At(e.Number)
@@ -117,8 +116,8 @@ func (x *Execution) planTest(g Generation, e core.Epoch, roster []core.MemberID)
 	return b.ID
 }
 
-// testRosters are committees of m that together hold every member, none of them
-// with two that are fresh: whoever is in quarantine signs with m−1 that are not.
+// testRosters returns signing committees of m members that together include every member. A fresh
+// member, one in quarantine, signs with m−1 that are not, if there are enough of those.
 func testRosters(e core.Epoch, fresh func(core.MemberID) bool) [][]core.MemberID {
 	var old, new []core.MemberID
 	for _, m := range e.Members {
@@ -139,7 +138,7 @@ func testRosters(e core.Epoch, fresh func(core.MemberID) bool) [][]core.MemberID
 		start := max(min(covered, len(old)-e.M), 0)
 		rs = append(rs, old[start:min(start+e.M, len(old))])
 	}
-	for i, r := range rs { // fewer than m−1 are old enough: only where all are fresh
+	for i, r := range rs { // Fill up the committees if too few members are out of quarantine.
 		rs[i] = slices.Clone(r)
 		for _, m := range MemberIDs(e) {
 			if len(rs[i]) < e.M {
@@ -165,7 +164,7 @@ func (s *State) setNextKey(i int, k NextKey) {
 	*s.Next = &n
 }
 
-// nextReady: every member holds every key and has attested every test.
+// nextReady reports whether every member of the next epoch holds every key and has attested every test.
 func (s *State) nextReady() bool {
 	for _, k := range (*s.Next).Keys {
 		if len(k.Ready) != (*s.Next).Epoch.N() || len(k.Tests) == 0 {

@@ -9,39 +9,38 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
-// The next epoch of a cluster that has keys: every key is reshared to its
-// members in sessions that the ledger plans like everything else. The public
-// keys stay, so every address stays (spec: signing §7).
+// A cluster that has keys prepares its next epoch by resharing every key to the new members, in sessions
+// that the ledger plans. The public keys, and so all addresses, stay the same (spec: signing §7).
 
-// NextKind says how the KeyShares of the next epoch come about.
+// NextKind says how the next epoch gets its key shares.
 type NextKind uint8
 
 const (
-	NextKeygen   NextKind = 0 // new keys: the first epoch with any
-	NextReshare  NextKind = 1 // the present keys, dealt anew
-	NextRollback NextKind = 2 // an older generation, as it lies in the keystores
+	NextKeygen   NextKind = 0 // the cluster's first keys
+	NextReshare  NextKind = 1 // new shares of the current keys
+	NextRollback NextKind = 2 // older shares that are still in the keystores
 	NextRekey    NextKind = 3 // the next generation of keys (rekey.go)
 )
 
-// MaxReshareTries of one key for one epoch number (spec: committee §3.2).
+// MaxReshareTries limits the tries of one key for one epoch number (spec: committee §3.2).
 const MaxReshareTries = 3
 
-// EpochInfo is what is kept of an epoch in force or past beside its members.
+// EpochInfo is the record of a current or past epoch, apart from its members.
 type EpochInfo struct {
 	Flipped uint64       `cbor:"1,keyasint"` // ledger time when it came into force, ms
-	Height  uint64       `cbor:"2,keyasint"` // of that command
+	Height  uint64       `cbor:"2,keyasint"` // height of the log entry that activated it
 	Kind    NextKind     `cbor:"3,keyasint"`
 	Evicted bool         `cbor:"4,keyasint"`           // the epoch before lost a member by eviction
-	Keys    []Generation `cbor:"5,keyasint"`           // KeyShares that it signs with, sorted by key
+	Keys    []Generation `cbor:"5,keyasint"`           // the key shares that it signs with, sorted by key
 	Tests   []uint64     `cbor:"6,keyasint"`           // batches of its test signatures that are not made yet
 	Proven  uint64       `cbor:"7,keyasint"`           // height at which all were made (PlanActiveTests); 0: not yet
-	Drills  []Drilled    `cbor:"8,keyasint"`           // told while it was in force, oldest first
+	Drills  []Drilled    `cbor:"8,keyasint"`           // recovery drills attested during it, oldest first
 	Moved   uint64       `cbor:"9,keyasint,omitempty"` // NextRekey: ledger time when the retired keys held nothing any more, ms
 
 	Notice []core.MemberSig `cbor:"10,keyasint,omitempty"` // NextRekey: the signatures of the new keys' KeyNotice
 }
 
-// Generation names KeyShares of one key: those that one session made.
+// Generation identifies the shares of one key that one session made.
 type Generation struct {
 	Key   string `cbor:"1,keyasint"`
 	Epoch uint64 `cbor:"2,keyasint"`
@@ -50,17 +49,17 @@ type Generation struct {
 
 func (g Generation) String() string { return fmt.Sprintf("%s/%d/%d", g.Key, g.Epoch, g.Try) }
 
-// Dropped is an epoch number that was used up and led to nothing.
+// Dropped records an epoch that was abandoned before its activation.
 type Dropped struct {
 	Epoch   uint64          `cbor:"1,keyasint"`
 	Kind    ChangeKind      `cbor:"2,keyasint"`
 	How     string          `cbor:"3,keyasint"`
 	Millis  uint64          `cbor:"4,keyasint"` // ledger time
-	Missing []core.MemberID `cbor:"5,keyasint"` // who was not ready for every key, sorted
-	Blamed  []core.MemberID `cbor:"6,keyasint"` // whom members named when they gave up, sorted: a hint, never proof
+	Missing []core.MemberID `cbor:"5,keyasint"` // members that were not ready for every key, sorted
+	Blamed  []core.MemberID `cbor:"6,keyasint"` // named by members that gave up, sorted; a hint, never proof
 }
 
-// Why an epoch number led to nothing.
+// The reasons why an epoch was dropped.
 const (
 	DroppedByVote     = "vote"
 	DroppedByDeadline = "deadline"
@@ -69,7 +68,7 @@ const (
 	DroppedByQuench   = "quench"
 )
 
-// maxDropped are kept, for whoever looks what went wrong.
+// maxDropped is how many dropped epochs are kept for diagnosis.
 const maxDropped = 16
 
 // planReshares begins the next epoch.
@@ -114,9 +113,8 @@ func (x *Execution) planReshare(i int) {
 	x.planTry(i, batches.BatchReshare, batches.Attempt{Deadline: deadline, Dealers: s.dealers(k.Batch, k.Try+1)})
 }
 
-// dealers are the m members that hold the present KeyShares and deal: not who is
-// to go by eviction or is replaced, those heard lately first, another order each
-// try.
+// dealers selects the m members that deal from the current key shares. It excludes a member that is
+// evicted or replaced, prefers present ones, and uses another order for each try.
 func (s *State) dealers(batch, try uint64) []core.MemberID {
 	holders := s.holders(*(*s.Next).Change)
 	ids := slices.DeleteFunc(s.Roster(s.Epoch(), batch, try), func(m core.MemberID) bool { return !slices.Contains(holders, m) })
@@ -125,15 +123,15 @@ func (s *State) dealers(batch, try uint64) []core.MemberID {
 	return ids
 }
 
-// LateReshare drops what is past its deadline.
+// LateReshare drops the next epoch if it has passed its deadline.
 func (x *Execution) LateReshare() {
 	if n := *x.State.Next; n != nil && n.Expires() && x.State.Millis >= n.Deadline {
 		x.DropNext(DroppedByDeadline)
 	}
 }
 
-// DropNext gives up the epoch that is being prepared. Its number is used up; who
-// was to come in stays admitted and waits for another vote.
+// DropNext abandons the epoch that is being prepared, and uses up its number. A joining node stays
+// admitted and waits for another vote.
 func (x *Execution) DropNext(how string) {
 	s := x.State
 	n := *s.Next
@@ -164,11 +162,9 @@ func (x *Execution) DropNext(how string) {
 	x.Emit(core.Event{Name: "epoch-dropped", Note: fmt.Sprintf("%d %s", d.Epoch, how)})
 }
 
-// mayRollBack: only soon after a flip by resharing, and not after an eviction,
-// since then nothing of the epoch before is wiped (spec: committee §4).
-//
-// Why the ledger does not ask for m failed sessions: turns never touch the log,
-// so Q members judge that.
+// mayRollBack allows a rollback only soon after a resharing that evicted nobody, while the previous
+// epoch's key shares are not wiped (spec: committee §4). The ledger cannot require m failed
+// sessions, because they never enter the log, so the Q voters judge that.
 func (s *State) mayRollBack(c core.Seats) *refusal {
 	n := len(s.Epochs)
 	if n < 3 {
@@ -198,11 +194,11 @@ func (s *State) mayRollBack(c core.Seats) *refusal {
 	return nil
 }
 
-// rollBack opens the next epoch number with the members and KeyShares of the
-// epoch before. It needs the flip certificate of the epoch in force as ever.
+// rollBack opens a new epoch number with the members and key shares of the previous epoch. As
+// always, the current epoch must certify the activation.
 //
-// Why no test signatures first: that generation signed before, and the new one
-// may be unable to sign at all. Nothing is wiped before they are made.
+// It needs no test signatures first: the old shares have signed before, and the new ones may be
+// unable to sign at all. Nothing is wiped until the tests after the activation are made.
 func (x *Execution) rollBack(to uint64) {
 	s := x.State
 	if *s.Next != nil {
@@ -221,13 +217,13 @@ func (x *Execution) rollBack(to uint64) {
 	x.Emit(core.Event{Name: "epoch-opened", Note: fmt.Sprintf("%d %s", next.Number, c.Kind)})
 }
 
-// Enter is what changes beside the keys when an epoch comes into force.
+// Enter updates everything except the keys when an epoch is activated.
 func (x *Execution) Enter(old core.Epoch, n *NextEpoch) {
 	s := x.State
 	e := n.Epoch
 	if old.Number != 0 {
 		before := s.Infos.At(old.Number)
-		for _, t := range before.Tests { // of KeyShares that no new attempt uses
+		for _, t := range before.Tests { // They test key shares that no new attempt uses.
 			s.CloseBatch(t)
 		}
 		before.Tests = nil
@@ -262,18 +258,16 @@ func (x *Execution) Enter(old core.Epoch, n *NextEpoch) {
 	s.dropTallies()
 }
 
-// dropTallies forgets every open tally when who counts and how many are needed
-// changes: members say again what the ledger has not heard from them.
-//
-// Why not count them again: a tally holds the hash of its fact, so one that a
-// lower quorum completes could not be carried out, and nobody would say it twice.
+// dropTallies deletes all open tallies when the members or quorums change, and members then attest
+// those facts again. A recount would not work: a tally holds only the hash of its fact, so one that
+// a lower quorum completes could not be applied, and no member would repeat it.
 func (s *State) dropTallies() {
 	for _, key := range s.Tally.Keys() {
 		s.DropTally(key)
 	}
 }
 
-// tested notes that an active test signature is made.
+// tested records that a test signature of the activated key shares has been made.
 func (x *Execution) tested(batch uint64) {
 	s := x.State
 	e := s.Epoch().Number

@@ -8,18 +8,18 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// Tally is a fact on its way to a quorum.
+// Tally counts the attestations of a fact that has not reached its quorum.
 type Tally struct {
 	Kind    core.Kind       `cbor:"1,keyasint"`
 	First   core.MemberID   `cbor:"2,keyasint"`
 	Members []core.MemberID `cbor:"3,keyasint"` // sorted
-	Height  uint64          `cbor:"4,keyasint"` // LogIndex when raised
+	Height  uint64          `cbor:"4,keyasint"` // LogIndex of its first attestation
 }
 
 // Facts.
 
-// CountFact counts m's word for a fact and reports whether it has just come to
-// quorum. Only current members count, whoever spoke before them.
+// CountFact counts m's attestation of a fact, and reports whether the fact has just reached its
+// quorum. Only the attestations of current members count.
 func (x *Execution) CountFact(m core.MemberID, kind core.Kind, body any, quorum int) bool {
 	s := x.State
 	e := s.Epoch()
@@ -72,8 +72,8 @@ func (s *State) DropTally(key string) {
 	s.Seats.Put(t.First.String(), seat)
 }
 
-// dropOldestTally makes room for a member that raised too many facts nobody
-// else saw. What was dropped may be raised again.
+// dropOldestTally makes room for a member that has started too many open tallies. The dropped fact
+// may be attested again.
 func (s *State) dropOldestTally(m core.MemberID) {
 	var oldest string
 	var height uint64
@@ -85,7 +85,7 @@ func (s *State) dropOldestTally(m core.MemberID) {
 	s.DropTally(oldest)
 }
 
-// Heard reports whether the ledger has m's word for a fact still being tallied.
+// Heard reports whether an open tally includes m's attestation of a fact.
 func (s *State) Heard(m core.MemberID, kind core.Kind, body any) bool {
 	t, ok := s.Tally.Get(factKey(kind, body))
 	return ok && slices.Contains(t.Members, m)

@@ -8,16 +8,14 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
-// Wiped says that a member has destroyed its KeyShare of a generation: it proves
-// intent, not erasure.
+// Wiped attests that a member has destroyed its key share of a generation. It proves intent, not erasure.
 type Wiped struct {
 	Generation Generation `cbor:"1,keyasint"`
 }
 
-// WhyKeep says why KeyShares of a generation, staged, active or retired, must not
-// be wiped under a certificate that covers this state's height; empty: they may
-// be. The certificate is the caller's to have: without one this state may be a
-// traitor leader's private branch (spec: signing §11).
+// WhyKeep returns why the key shares of a generation, staged, active or retired, must not be wiped,
+// or "" if they may. The caller must hold a certificate that covers this state's height. Without
+// one, the state may be a Byzantine leader's private branch (spec: signing §11).
 func (s *State) WhyKeep(g Generation) string {
 	if g.Epoch > *s.LastEpoch || g.Epoch == 0 || g.Try == 0 {
 		return fmt.Sprintf("epoch %d is not known yet: the latest epoch is %d", g.Epoch, *s.LastEpoch)
@@ -39,7 +37,7 @@ func (s *State) WhyKeep(g Generation) string {
 		}
 	}
 	if last < 0 {
-		return "" // staged, and its plan or its try was dropped
+		return "" // The shares were staged, and their epoch or try was dropped.
 	}
 	if last == len(s.Epochs)-1 {
 		return fmt.Sprintf("the active epoch %d signs with it", s.Epoch().Number)
@@ -64,7 +62,7 @@ func (s *State) WhyKeep(g Generation) string {
 	return ""
 }
 
-// generation is what k makes or takes.
+// generation returns the key shares that k makes, or restores in a rollback.
 func (k NextKey) generation(n *NextEpoch) Generation {
 	g := Generation{Key: k.Key, Epoch: k.Epoch, Try: k.Try}
 	if g.Epoch == 0 {
@@ -73,7 +71,7 @@ func (k NextKey) generation(n *NextEpoch) Generation {
 	return g
 }
 
-// Wiped notes that a member wiped a generation it held.
+// Wiped records that a member has wiped key shares that it held.
 func (x *Execution) Wiped(m core.MemberID, w Wiped) core.Code {
 	s := x.State
 	g := w.Generation
@@ -85,18 +83,17 @@ func (x *Execution) Wiped(m core.MemberID, w Wiped) core.Code {
 	return core.OK
 }
 
-// AwaitsWiped reports whether the ledger takes m's word that it wiped g, and has
-// not heard it.
+// AwaitsWiped reports whether the ledger would accept m's attestation that it wiped g, and has not received it.
 func (s *State) AwaitsWiped(m core.MemberID, g Generation) bool {
 	return s.holder(m, g) && !s.HasWiped(m, g) && s.WhyKeep(g) == ""
 }
 
-// holder: m was a member of an epoch that signed with g.
+// holder reports whether m was a member of an epoch that signed with g.
 func (s *State) holder(m core.MemberID, g Generation) bool {
 	return slices.ContainsFunc(s.Epochs, func(e core.Epoch) bool { return e.Has(m) && slices.Contains(s.Infos.At(e.Number).Keys, g) })
 }
 
-// HasWiped reports whether the ledger heard so.
+// HasWiped reports whether m has attested that it wiped g.
 func (s *State) HasWiped(m core.MemberID, g Generation) bool {
 	return slices.Contains(s.Wiped.At(g.String()), m)
 }
