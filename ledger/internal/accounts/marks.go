@@ -2,14 +2,14 @@ package accounts
 
 import "encoding/binary"
 
-// Mark is a pair and the rank of its T.
+// Mark is an account's entry in the risk index: a pair of pools and the rank of its threshold T (lending/risk.go).
 type Mark struct {
 	Pair uint16
 	Rank uint32
 }
 
-// Rows of accounts carry their marks before the packed account: their count,
-// with unmarked added while the account waits to be weighed, and the marks.
+// A row begins with the count of its marks, with the Unmarked bit set while the account awaits
+// evaluation. The marks and the packed account follow.
 const (
 	Unmarked  = 0x80
 	MarkBytes = 6
@@ -31,10 +31,10 @@ func (m Mark) Append(b []byte) []byte {
 	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint16(b, m.Pair), m.Rank)
 }
 
-// MarksHead is what comes before the packed account of a row.
+// MarksHead returns the part of a row before the packed account.
 func MarksHead(row string) string { return row[:len(row)-len(PackedOf(row))] }
 
-// UnmarkedHead is that of an account without a mark.
+// UnmarkedHead is the head of a row without marks.
 const UnmarkedHead = "\x00"
 
 // PackedOf is the packed account of a row.

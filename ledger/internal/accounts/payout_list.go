@@ -2,11 +2,10 @@ package accounts
 
 import "slices"
 
-// Payouts are an account's rules about where its coins may go (spec: requests
-// §4.3).
+// Payouts is an account's payout list and its settings (spec: requests §4.3).
 type Payouts struct {
 	Required bool    `cbor:"1,keyasint"` // only listed addresses are paid
-	Off      uint64  `cbor:"2,keyasint"` // ledger time, ms, from which Required ends; 0: no end is asked for
+	Off      uint64  `cbor:"2,keyasint"` // ledger time, ms, when Required ends; 0 if no end was requested
 	Payees   []Payee `cbor:"3,keyasint"` // sorted by To
 }
 

@@ -6,14 +6,14 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
-// BatchKind says what its sessions make.
+// BatchKind says what a batch's sessions produce.
 type BatchKind uint8
 
 const (
 	BatchPay     BatchKind = 1 // one transaction
 	BatchKeygen  BatchKind = 2 // a new key
-	BatchTest    BatchKind = 3 // a test signature of new KeyShares
-	BatchReshare BatchKind = 4 // new KeyShares of a key
+	BatchTest    BatchKind = 3 // a test signature with new key shares
+	BatchReshare BatchKind = 4 // new shares of a key
 )
 
 // Batch is the unit that becomes one transaction. All its attempts consume the
@@ -27,19 +27,19 @@ type Batch struct {
 	Anchor   string    `cbor:"6,keyasint"`  // Bitcoin "txid:vout"; Ethereum "address:sequence"; write-once
 	Attempts []Attempt `cbor:"7,keyasint"`  // distinct transactions, ascending; of retries only the newest
 	Spent    *Spend    `cbor:"8,keyasint"`  // how the anchor was last attested spent
-	Done     bool      `cbor:"9,keyasint"`  // final, or given up for good
-	Digest   core.Hash `cbor:"10,keyasint"` // BatchTest: what is signed
+	Done     bool      `cbor:"9,keyasint"`  // final or abandoned
+	Digest   core.Hash `cbor:"10,keyasint"` // BatchTest: the digest to sign
 	Tip      uint64    `cbor:"11,keyasint"` // attested height when the newest bytes were planned
 	Vault    string    `cbor:"14,keyasint"` // Bitcoin: role of the vault whose coins it spends
-	Planned  uint64    `cbor:"12,keyasint"` // ledger time of that, ms
-	Held     HoldCause `cbor:"15,keyasint"` // why it is, or was, on HOLD; 0: it never was, or goes on
-	HeldAt   uint64    `cbor:"18,keyasint"` // height of the block that Held is about
-	Freed    bool      `cbor:"16,keyasint"` // of Held: its anchor was booked as gone
-	Cancel   string    `cbor:"17,keyasint"` // a vote cancels it; what becomes of its outflows: VoteRefund or VoteRequeue
-	Stuck    uint64    `cbor:"13,keyasint"` // ledger time since when a bump would exceed the cap, ms; 0: it would not
+	Planned  uint64    `cbor:"12,keyasint"` // ledger time when the newest bytes were planned, ms
+	Held     HoldCause `cbor:"15,keyasint"` // why it is or was on hold; 0 if it never was, or has resumed
+	HeldAt   uint64    `cbor:"18,keyasint"` // height of the block that caused the hold
+	Freed    bool      `cbor:"16,keyasint"` // after a hold: its anchor was booked as gone
+	Cancel   string    `cbor:"17,keyasint"` // if it is to be cancelled: VoteRefund or VoteRequeue for its outflows
+	Stuck    uint64    `cbor:"13,keyasint"` // ledger time since when a bump would exceed the cap, ms, or 0
 
 	Reversal  *Reversal `cbor:"195,keyasint,omitempty"` // Bitcoin: its anchor left the chain; from protocol version 4 on
-	Confirmed *Spend    `cbor:"196,keyasint,omitempty"` // Bitcoin: its transaction that became final while it was on HOLD; likewise
+	Confirmed *Spend    `cbor:"196,keyasint,omitempty"` // Bitcoin: final spend during a hold; from version 4 on
 }
 
 // Spend is an attested spend of a batch's anchor.
@@ -49,22 +49,22 @@ type Spend struct {
 	Block  string `cbor:"3,keyasint"`
 }
 
-// AttemptKind says how an attempt came about.
+// AttemptKind is the reason for an attempt.
 type AttemptKind uint8
 
 const (
 	AttemptFirst   AttemptKind = 1
-	AttemptRetry   AttemptKind = 2 // same bytes, next committee
-	AttemptBump    AttemptKind = 3 // dearer, after the chain's cadence
-	AttemptReprice AttemptKind = 4 // at today's fee, which may be lower
-	AttemptCancel  AttemptKind = 5 // the anchor back to ourselves
+	AttemptRetry   AttemptKind = 2 // the same bytes with other signers
+	AttemptBump    AttemptKind = 3 // a higher fee, because it has not confirmed in time
+	AttemptReprice AttemptKind = 4 // the current fee, which may be lower
+	AttemptCancel  AttemptKind = 5 // spends the anchor back to the cluster
 )
 
 func (k AttemptKind) String() string {
 	return [...]string{"", "first", "retry", "bump", "reprice", "cancel"}[k]
 }
 
-// Attempt is one planned transaction with those who are to sign it.
+// Attempt is one planned transaction and the members who are to sign it.
 type Attempt struct {
 	K        uint64          `cbor:"1,keyasint"`
 	Kind     AttemptKind     `cbor:"2,keyasint"`
@@ -75,25 +75,25 @@ type Attempt struct {
 	Epoch    uint64          `cbor:"7,keyasint"`
 	M        int             `cbor:"8,keyasint"`
 	Roster   []core.MemberID `cbor:"9,keyasint"`            // order in which committees are formed
-	Gave     []core.MemberID `cbor:"10,keyasint"`           // who attested GaveUp
-	Try      uint64          `cbor:"11,keyasint"`           // KeyShare generation: (key, epoch, try)
-	Body     uint64          `cbor:"14,keyasint"`           // counts distinct transactions: a retry keeps it
-	Absurd   []core.MemberID `cbor:"15,keyasint"`           // who finds its fee absurd, sorted
-	Refused  []Refuser       `cbor:"16,keyasint"`           // who will not sign it, and why, sorted by member
-	Dealers  []core.MemberID `cbor:"17,keyasint,omitempty"` // BatchReshare: who deals from the present KeyShares, sorted
-	Fresh    []core.MemberID `cbor:"18,keyasint,omitempty"` // of the roster, who is in quarantine: no committee has two
+	Gave     []core.MemberID `cbor:"10,keyasint"`           // members that attested GaveUp
+	Try      uint64          `cbor:"11,keyasint"`           // identifies the key shares, with the key and Epoch
+	Body     uint64          `cbor:"14,keyasint"`           // index of its transaction; a retry keeps it
+	Absurd   []core.MemberID `cbor:"15,keyasint"`           // members that attested FeeAbsurd, sorted
+	Refused  []Refuser       `cbor:"16,keyasint"`           // members that refuse to sign it, sorted
+	Dealers  []core.MemberID `cbor:"17,keyasint,omitempty"` // BatchReshare: the members that deal, sorted
+	Fresh    []core.MemberID `cbor:"18,keyasint,omitempty"` // members in quarantine; no committee has two
 	Bitcoin  *BitcoinTx      `cbor:"12,keyasint"`
 	Ethereum *EthereumTx     `cbor:"13,keyasint"`
 	Numbered *NumberedTx     `cbor:"19,keyasint,omitempty"`
 }
 
-// HoldCause is why a batch went on HOLD: it decides which outcomes are possible.
+// HoldCause is why a batch was put on hold. It determines the outcomes that a vote may choose.
 type HoldCause uint8
 
 const (
 	HeldForeign HoldCause = 1 // a final transaction that was never planned consumed its anchor
-	HeldUnclear HoldCause = 2 // ours is final and succeeded, and does not show the payment
-	HeldUndone  HoldCause = 3 // what made its anchor left the chain
+	HeldUnclear HoldCause = 2 // its transaction is final and succeeded, but shows no payment
+	HeldUndone  HoldCause = 3 // the transaction that created its anchor left the chain
 	HeldFork    HoldCause = 4 // its chain forked beyond finality
 )
 
@@ -103,7 +103,7 @@ type Refuser struct {
 	Reason string        `cbor:"2,keyasint"`
 }
 
-// RefusedBy returns why a member refuses an attempt; empty: it does not.
+// RefusedBy returns why a member refuses an attempt, or "" if it does not.
 func (a Attempt) RefusedBy(m core.MemberID) string {
 	for _, r := range a.Refused {
 		if r.Member == m {
@@ -122,7 +122,7 @@ func (a Attempt) Refusers() []core.MemberID {
 	return ms
 }
 
-// DescendantWord is what the ledger keeps of it.
+// DescendantWord is a member's latest report of the fees that a batch's descendant transactions pay.
 type DescendantWord struct {
 	Member core.MemberID `cbor:"1,keyasint"`
 	Sats   uint64        `cbor:"2,keyasint"`
@@ -133,15 +133,15 @@ func (a Attempt) NumberedAnchor() string {
 	return NumberedAnchor(a.Numbered.Payer.Address, a.Numbered.Number)
 }
 
-// cancelBodies of the maxBodies are kept for a cancel and its bumps: what was bumped as
-// often as it may be must still be cancelled when its gates fail or a vote says so.
+// cancelBodies is how many of the MaxBodies are reserved for a cancel and its bumps. A batch that
+// has used up its bumps can thus still be cancelled when its gates fail or a vote says so.
 const cancelBodies = 8
 
-// MaxBodies bounds the distinct transactions of a batch; then the last is
-// retried for ever (spec: outflows §2.2).
+// MaxBodies bounds the distinct transactions of a batch. After that, the last is retried
+// indefinitely (spec: outflows §2.2).
 const MaxBodies = 64
 
-// FeeRate is what a transaction pays for its size: sat/kvB, or wei a gas.
+// FeeRate returns the transaction's fee rate: sat/kvB on Bitcoin, and the fee cap in wei per gas on Ethereum.
 func (a Attempt) FeeRate() uint64 {
 	if a.Bitcoin == nil {
 		return a.Ethereum.FeeCap
@@ -150,8 +150,8 @@ func (a Attempt) FeeRate() uint64 {
 	return max(a.Bitcoin.Rate, (a.Bitcoin.Fee*1000+vsize-1)/vsize)
 }
 
-// Cancels reports whether the transaction pays nobody and only consumes the
-// anchor. What it is follows from its content: a retry of a cancel is one too.
+// Cancels reports whether the transaction pays nobody and only consumes the anchor. It decides by
+// the content and not by Kind, so a retry of a cancel counts too.
 func (a Attempt) Cancels() bool {
 	switch {
 	case a.Bitcoin != nil:
@@ -165,7 +165,7 @@ func (a Attempt) Cancels() bool {
 // Bodies is how many distinct transactions were planned.
 func (b Batch) Bodies() uint64 { return b.Newest().Body + 1 }
 
-// Full: no further transaction may be planned, a cancel or one that is none.
+// Full reports whether the batch has reached its limit of transactions, which is higher for a cancel.
 func (b Batch) Full(cancel bool) bool {
 	if cancel || b.Newest().Cancels() {
 		return b.Bodies() >= MaxBodies
@@ -181,7 +181,7 @@ func (b Batch) BodySpent() (Attempt, bool) {
 	return b.Body(b.Spent.Body)
 }
 
-// Signatures is how many an attempt needs.
+// Signatures returns how many signatures an attempt needs.
 func (a Attempt) Signatures() int {
 	switch {
 	case a.Bitcoin != nil:

@@ -10,7 +10,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// BitcoinTx fixes a Bitcoin transaction to the byte (signatures apart).
+// BitcoinTx determines every byte of a Bitcoin transaction except its signatures.
 type BitcoinTx struct {
 	Inputs   []BitcoinIn  `cbor:"1,keyasint"` // anchor first
 	Outputs  []BitcoinOut `cbor:"2,keyasint"` // in outflow order, change last
@@ -19,13 +19,13 @@ type BitcoinTx struct {
 	Fee      uint64       `cbor:"5,keyasint"` // sats
 }
 
-// BitcoinIn is a coin of ours, at a P2WPKH or a P2TR address.
+// BitcoinIn is an input that spends one of the cluster's P2WPKH or P2TR coins.
 type BitcoinIn struct {
 	Outpoint string       `cbor:"1,keyasint"`
 	Sats     uint64       `cbor:"2,keyasint"`
 	Pub      []byte       `cbor:"3,keyasint"` // compressed child key
 	Path     address.Path `cbor:"4,keyasint"`
-	Taproot  bool         `cbor:"5,keyasint,omitempty"` // the output shows the key, which signs by BIP-340
+	Taproot  bool         `cbor:"5,keyasint,omitempty"` // a P2TR coin, which needs a BIP-340 signature
 }
 
 // BitcoinOut is one output. Outflow is 0 for change.
@@ -33,10 +33,10 @@ type BitcoinOut struct {
 	Address string `cbor:"1,keyasint"`
 	Sats    uint64 `cbor:"2,keyasint"`
 	Outflow uint64 `cbor:"3,keyasint"`
-	Heir    uint64 `cbor:"4,keyasint"` // of a cancel: the outflow whose next anchor this is
+	Heir    uint64 `cbor:"4,keyasint"` // in a cancel: the outflow whose next anchor this is
 }
 
-// EthereumTx fixes an EIP-1559 transaction.
+// EthereumTx determines an unsigned EIP-1559 transaction.
 type EthereumTx struct {
 	ChainID  uint64       `cbor:"1,keyasint"`
 	From     string       `cbor:"2,keyasint"`
@@ -51,58 +51,55 @@ type EthereumTx struct {
 	Tip      uint64       `cbor:"11,keyasint"` // wei
 }
 
-// Payment is what transaction bytes pay, as a chain adapter reads them.
+// Payment is a transfer that a chain adapter has decoded from a transaction's bytes.
 type Payment struct {
 	Asset  string
 	To     string
 	Amount fixed.Int
 }
 
-// Some chains, Solana and the Internet Computer among them, are paid on in numbered
-// transactions that live for minutes. The number is the sender's next one and the batch's
-// anchor: the chain takes one transaction of it at most (Solana by a marker, ICP by time and
-// memo). A retry has the same number and new bytes, since the old ones die: a batch keeps its
-// newest attempt alone, which outlives all before it (spec: outflows §5). What sets these
-// chains apart from each other stands in address.Chain.
+// Solana and the Internet Computer use numbered transactions, which expire within minutes. The sender's next
+// number is the batch's anchor, and the chain accepts at most one transaction for it: Solana by a marker, and
+// ICP by time and memo. A retry has the same number and new bytes. A batch keeps only its newest attempt,
+// which expires last (spec: outflows §5). address.Chain describes how these chains differ.
 
-// NumberedTx fixes a numbered payment. Adapters make one transaction of it, and leave out what
-// theirs does not say.
+// NumberedTx determines a numbered payment. Each chain adapter builds one transaction from the fields that it needs.
 type NumberedTx struct {
-	Payer  Signer    `cbor:"1,keyasint"` // whose number it is: the hot vault under the owner's key
+	Payer  Signer    `cbor:"1,keyasint"` // owns the number: the hot vault under the owner's key
 	Number uint64    `cbor:"2,keyasint"`
-	Owner  Signer    `cbor:"3,keyasint"` // whose coins move: the payer, or the deposit address that is swept
+	Owner  Signer    `cbor:"3,keyasint"` // owns the coins: the payer, or the deposit address that is swept
 	Token  string    `cbor:"4,keyasint"` // empty: the chain's native coin
 	To     string    `cbor:"5,keyasint"`
 	Amount fixed.Int `cbor:"6,keyasint"`
-	Fee    fixed.Int `cbor:"7,keyasint"` // beside the amount, where the chain takes it of the same asset
+	Fee    fixed.Int `cbor:"7,keyasint"` // in addition to Amount, if the chain charges it in the same asset
 
 	Decimals uint8  `cbor:"8,keyasint"`
-	Units    uint64 `cbor:"9,keyasint"`  // of computing, at most
-	Price    uint64 `cbor:"10,keyasint"` // of a unit, as agreed
-	Tip      uint64 `cbor:"11,keyasint"` // likewise; on Solana the lamports that keep the marker
+	Units    uint64 `cbor:"9,keyasint"`  // limit of compute units
+	Price    uint64 `cbor:"10,keyasint"` // agreed price per unit
+	Tip      uint64 `cbor:"11,keyasint"` // agreed tip; on Solana, the marker's rent in lamports
 
-	Block   string `cbor:"12,keyasint"` // recent one that it names
+	Block   string `cbor:"12,keyasint"` // the recent block that it refers to
 	Height  uint64 `cbor:"13,keyasint"` // of that block
 	Created uint64 `cbor:"14,keyasint"` // ms; no retry changes it
-	Expiry  uint64 `cbor:"15,keyasint"` // ms; beyond it the transaction is dead
+	Expiry  uint64 `cbor:"15,keyasint"` // ms; after it, the transaction cannot confirm
 
 	Move bool `cbor:"210,keyasint,omitempty"` // the payee is another vault, so the amount stays in custody
 }
 
-// Signer is a key of ours that signs.
+// Signer is one of the cluster's signing keys.
 type Signer struct {
 	Address string       `cbor:"1,keyasint"`
 	Pub     []byte       `cbor:"2,keyasint"` // 32 bytes
 	Path    address.Path `cbor:"3,keyasint"`
 }
 
-// swept reports whether a payment moves a deposit, and not what the vault has.
+// swept reports whether a payment moves a deposit instead of the vault's funds.
 func (tx NumberedTx) swept() bool { return tx.Owner.Path != tx.Payer.Path }
 
-// NumberedAnchor names what at most one transaction of a sender consumes.
+// NumberedAnchor returns the name of a sender's payment number, which at most one transaction consumes.
 func NumberedAnchor(sender string, number uint64) string { return EthereumAnchor(sender, number) }
 
-// Taken is what a transaction takes out of custody of an asset at most.
+// Taken returns the most of an asset that the transaction takes out of custody.
 func (tx NumberedTx) Taken(a core.AssetParam) (most fixed.Int) {
 	if c := address.ChainOf(a.Chain); c.Float && a.Token == "" {
 		most = fixed.New(c.Most)
@@ -141,20 +138,20 @@ func ScriptLen(to string) int {
 	return 34
 }
 
-// Weights of an input with its signature at its largest, of a P2WPKH and of a P2TR coin.
+// The weights of a P2WPKH and a P2TR input with the largest possible signature.
 const (
 	KeyHashWeight = 272
 	TaprootWeight = 230
 )
 
-// Lengths of the output scripts of our own addresses.
+// Lengths of the output scripts of the cluster's own addresses.
 const (
 	KeyHashScript = 22
 	TaprootScript = 34
 )
 
-// BitcoinVSize is the size of a transaction in vB, taproot being how many of its inputs are of
-// P2TR coins and all others of P2WPKH ones (spec: outflows §7).
+// BitcoinVSize returns the size of a transaction in vB. taproot of its inputs are P2TR, and the
+// others P2WPKH (spec: outflows §7).
 func BitcoinVSize(inputs, taproot int, scriptLens ...int) uint64 {
 	w := 42 + KeyHashWeight*(inputs-taproot) + TaprootWeight*taproot
 	for _, l := range scriptLens {

@@ -10,14 +10,11 @@ import (
 	"github.com/tidwall/btree"
 )
 
-// Table is a sorted map with copies in constant time: a copy shares all nodes
-// with the original and either side copies what it changes. That gives Apply
-// its way back (what was comes in the place of what is), readers their view, the
-// snapshot its frozen body and every iteration one order.
+// Table is a sorted copy-on-write map. A copy takes constant time and shares all nodes with the original
+// until either changes them. This gives Apply its rollback, readers their view, and snapshots a frozen state.
 //
-// A value put into a table is never changed in place again: a slice inside it
-// is replaced, not written to. The tree holds pointers, since a write copies
-// the nodes on its way and most values are larger than all their keys.
+// A stored value must never be changed in place: replace a slice inside it instead of writing to it. The tree
+// holds pointers, because a write copies the nodes on its path and most values are much larger than their keys.
 type Table[K cmp.Ordered, V any] struct{ tree[K] }
 
 // Untyped is a Table without the methods that know the type of its values. A package that imports
@@ -46,12 +43,11 @@ func From[V any, K cmp.Ordered](t *Untyped[K], k K) iter.Seq2[K, V] {
 	}
 }
 
-// tree is all of a table but the type of its values. Why not one type for both:
-// each package that names State compiles every method of its fifty tables anew,
-// and those of fifty B-trees took it longer than its own code.
+// tree is the part of a table that does not depend on the type of its values. Every package that names State compiles
+// all methods of its fifty tables again, and fifty kinds of B-tree took longer than the package's own code.
 type tree[K cmp.Ordered] struct {
-	m      *btree.Map[K, any] // of *V; nil: empty
-	shared bool               // somebody else may see the nodes: they are copied before a write
+	m      *btree.Map[K, any] // values are *V; nil if empty
+	shared bool               // a copy may share the nodes, so they are copied before a write
 }
 
 func (t *Table[K, V]) Get(k K) (v V, ok bool) {
@@ -61,10 +57,10 @@ func (t *Table[K, V]) Get(k K) (v V, ok bool) {
 	return v, false
 }
 
-// Row is the value of k, only to be read, or nil.
+// Row returns a read-only pointer to the value of k, or nil.
 func (t *Table[K, V]) Row(k K) *V {
 	if p := t.find(k); p != nil {
-		return p.(*V) // of another type it would be a fault, and no missing row
+		return p.(*V) // A value of another type is a bug, not a missing row.
 	}
 	return nil
 }
@@ -74,7 +70,7 @@ func (t *Table[K, V]) At(k K) V { v, _ := t.Get(k); return v }
 
 func (t *Table[K, V]) Put(k K, v V) { t.set(k, &v) }
 
-// All walks in ascending order of keys. The table must not change meanwhile.
+// All iterates in ascending order of keys. The table must not change meanwhile.
 func (t *Table[K, V]) All() iter.Seq2[K, V] {
 	return func(yield func(K, V) bool) {
 		t.scan(func(k K, p any) bool { return yield(k, *p.(*V)) })
@@ -90,15 +86,15 @@ func (t *Table[K, V]) First() (k K, v V, ok bool) {
 	return k, v, ok
 }
 
-// From walks in ascending order beginning at the first key ≥ k.
+// From iterates in ascending order, beginning at the first key ≥ k.
 func (t *Table[K, V]) From(k K) iter.Seq2[K, V] {
 	return func(yield func(K, V) bool) {
 		t.ascend(k, func(k K, p any) bool { return yield(k, *p.(*V)) })
 	}
 }
 
-// UnmarshalCBOR reads what MarshalCBOR wrote. Unmarshal of the whole compares
-// bytes afterwards, which catches rows in another order or doubled.
+// UnmarshalCBOR reads what MarshalCBOR wrote. Unmarshal then compares the encoding of the whole
+// value with its input, which detects unsorted and duplicate rows.
 func (t *Table[K, V]) UnmarshalCBOR(b []byte) error {
 	return t.unmarshal(b, func(b []byte) (K, any, []byte, error) {
 		var r Row[K, *V]
@@ -122,7 +118,7 @@ func (t *tree[K]) Has(k K) bool   { return t.find(k) != nil }
 func (t *tree[K]) set(k K, p any) { t.part(); t.m.Set(k, p) }
 func (t *tree[K]) Delete(k K)     { t.part(); t.m.Delete(k) }
 
-// IsZero has an empty table left out where its field says omitzero.
+// IsZero reports whether the table is empty, so that a field with omitzero is left out.
 func (t tree[K]) IsZero() bool { return t.Len() == 0 }
 
 func (t *tree[K]) Len() int {
@@ -132,24 +128,23 @@ func (t *tree[K]) Len() int {
 	return t.m.Len()
 }
 
-// Share marks the table, after which it may be copied by assignment: whichever
-// is written to parts from the others.
+// Share marks the table as shared, after which it may be copied by assignment. A write to any copy
+// leaves the others unchanged.
 func (t *tree[K]) Share() { t.shared = true }
 
-// part gives the table a tree of its own, which copies every node of another
-// before it writes to it.
+// part gives the table its own tree, which copies each shared node before it writes to it.
 func (t *tree[K]) part() {
 	switch {
 	case t.m == nil:
 		t.m = btree.NewMap[K, any](nodeDegree)
 	case t.shared:
-		m := *t.m // others may be doing the same: what is shared is only read
+		m := *t.m // Copy writes to its receiver, which other goroutines may be reading.
 		t.m = m.Copy()
 	}
 	t.shared = false
 }
 
-// nodeDegree keeps nodes small, since a command copies some of each table.
+// nodeDegree keeps nodes small, since every write copies some of them.
 const nodeDegree = 8
 
 func (t *tree[K]) scan(yield func(K, any) bool) {
@@ -195,8 +190,7 @@ func (t tree[K]) MarshalCBOR() ([]byte, error) {
 	return EncMode.Marshal(list)
 }
 
-// unmarshal reads row by row: a list is many times larger than the bytes that a
-// stranger needs to promise one.
+// unmarshal decodes row by row, so that a forged array length cannot cause a large allocation.
 func (t *tree[K]) unmarshal(b []byte, first func([]byte) (K, any, []byte, error)) error {
 	n, b, err := ArrayOf(b)
 	if err != nil {
