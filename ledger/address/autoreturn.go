@@ -2,7 +2,7 @@ package address
 
 import "slices"
 
-// From rules version 3 on, Open loan may have two more lines after Refund to:
+// From protocol version 3 on, Open loan may have two more lines after Refund to:
 //
 //	Auto-return: yes
 //	Overpayment to: <address, or none>
@@ -13,7 +13,7 @@ const (
 	autoReturnSince = 3
 )
 
-// autoReturnFields are those two lines; never written after init.
+// autoReturnFields are the two lines of an automatic return. The slice is never modified.
 var autoReturnFields = func() []field {
 	to := func(c *Command) *CAIP10 { return &c.OverpaymentTo }
 	return []field{

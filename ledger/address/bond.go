@@ -12,28 +12,28 @@ import (
 	"github.com/btcsuite/btcd/txscript"
 )
 
-// BondTerms are who may spend an external bond: a Taproot output without a key, whose
-// operator alone can take it after BondBlocks, and which guardians can take at any time.
-// Whoever counts it builds its script again from the keys. Keys are x-only, in hex.
+// BondTerms define who may spend an external bond. It is a Taproot output without a key path, which
+// the operator can spend after BondBlocks and the guardians at any time. Verifiers rebuild its
+// script from the keys, which are x-only and in hex.
 type BondTerms struct {
 	Operator  string
 	Guardians []string // ascending
-	Quorum    int      // of them
+	Quorum    int      // how many guardians must sign
 }
 
-// BondBlocks is for how long an operator cannot take his bond: 90 days of blocks, more than
-// a theft needs to be found and judged. BIP-68 allows 65,535.
+// BondBlocks is how long an operator cannot withdraw a bond: 90 days of blocks, which is enough to
+// detect and judge a theft. BIP-68 allows 65,535.
 const BondBlocks = 12_960
 
 // MaxGuardians keeps a slash within what every wallet can sign.
 const MaxGuardians = 15
 
-// noKey is BIP-341's point of which nobody knows the private key.
+// noKey is the point from BIP-341 whose private key nobody knows.
 const noKey = "50929b74c1a04954b78b4b6035e97a5e078a5a0f28ec96d547bfee9ace803ac0"
 
 var errGuardians = errors.New("guardians must be 1 to 15 distinct x-only keys in ascending order, and their quorum must be more than half of them")
 
-// CheckBondKey says why a text is no x-only key in its one spelling.
+// CheckBondKey returns an error unless key is a valid x-only public key in lowercase hex.
 func CheckBondKey(key string) error {
 	b, err := hex.DecodeString(key)
 	if err != nil || len(b) != schnorr.PubKeyBytesLen || hex.EncodeToString(b) != key {
@@ -45,7 +45,7 @@ func CheckBondKey(key string) error {
 	return nil
 }
 
-// CheckGuardians says why keys cannot guard bonds together.
+// CheckGuardians returns an error unless keys are valid, sorted and distinct, and quorum is a majority of them.
 func CheckGuardians(keys []string, quorum uint64) error {
 	n := len(keys)
 	if n == 0 || n > MaxGuardians || quorum > uint64(n) || 2*quorum <= uint64(n) || !slices.IsSorted(keys) || len(slices.Compact(slices.Clone(keys))) != n {
@@ -59,13 +59,13 @@ func CheckGuardians(keys []string, quorum uint64) error {
 	return nil
 }
 
-// Kept are the terms of what guardians have taken and not paid out yet: theirs alone.
+// Kept returns the terms for slashed coins that are not paid out yet, which only the guardians can spend.
 func (t BondTerms) Kept() BondTerms {
 	t.Operator = ""
 	return t
 }
 
-// Check says why these terms make no bond.
+// Check returns an error if the terms are not those of a valid bond.
 func (t BondTerms) Check() error {
 	if slices.Contains(t.Guardians, t.Operator) {
 		return errors.New("the operator is one of the guardians")
@@ -73,13 +73,14 @@ func (t BondTerms) Check() error {
 	return errors.Join(CheckBondKey(t.Operator), CheckGuardians(t.Guardians, uint64(t.Quorum)))
 }
 
-// Exit is the script by which the operator takes it back, Slash that of the guardians.
+// Exit returns the script with which the operator withdraws the bond.
 func (t BondTerms) Exit() []byte {
 	return script(txscript.NewScriptBuilder().AddData(keyBytes(t.Operator)).AddOp(txscript.OP_CHECKSIGVERIFY).
 		AddInt64(BondBlocks).AddOp(txscript.OP_CHECKSEQUENCEVERIFY))
 }
 
-// Slash wants a signature, or nothing, for each guardian, the last one's first.
+// Slash returns the guardians' script. Its witness has a signature or an empty item for each
+// guardian, in reverse order.
 func (t BondTerms) Slash() []byte {
 	b := txscript.NewScriptBuilder()
 	for i, g := range t.Guardians {
@@ -93,7 +94,7 @@ func (t BondTerms) Slash() []byte {
 	return script(b.AddInt64(int64(t.Quorum)).AddOp(txscript.OP_NUMEQUAL))
 }
 
-// Control is what a spend by one of the two scripts shows besides, and the leaf it names.
+// Control returns the control block and the leaf for a spend by one of the two scripts.
 func (t BondTerms) Control(script []byte) (control []byte, leaf txscript.TapLeaf, err error) {
 	tree, inner := t.tree()
 	for i, p := range tree.LeafMerkleProofs {
@@ -118,7 +119,7 @@ func (t BondTerms) tree() (*txscript.IndexedTapScriptTree, *btcec.PublicKey) {
 	return txscript.AssembleTaprootScriptTree(leaves...), inner
 }
 
-// Address is where the bond lies on a network. t is checked.
+// Address returns the bond's address on a network. The keys of t must be valid.
 func (t BondTerms) Address(network string) (string, error) {
 	n, err := bitcoinParams(network)
 	if err != nil {
@@ -129,7 +130,7 @@ func (t BondTerms) Address(network string) (string, error) {
 	return n.encode(program{kindP2TR, schnorr.SerializePubKey(txscript.ComputeTaprootOutputKey(inner, root[:]))})
 }
 
-// Descriptor is the output as wallets write it, without a checksum.
+// Descriptor returns the bond's output descriptor, without a checksum.
 func (t BondTerms) Descriptor() string {
 	slash := fmt.Sprintf("multi_a(%d,%s)", t.Quorum, strings.Join(t.Guardians, ","))
 	if t.Operator == "" {
@@ -146,7 +147,7 @@ func keyBytes(key string) []byte {
 	return b
 }
 
-// script is what a builder made of parts that always fit.
+// script returns the script of a builder whose parts are known to fit.
 func script(b *txscript.ScriptBuilder) []byte {
 	s, err := b.Script()
 	if err != nil {

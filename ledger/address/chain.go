@@ -6,48 +6,49 @@ import (
 	"strings"
 )
 
-// Chain says what a chain is like, so that nobody has to ask which one it is. Each has its
-// row in its own file.
+// Chain describes the properties of a chain, so that callers need not check which chain it is. Each
+// chain is defined in its own file.
 type Chain struct {
-	Name      string   // word of derivation paths, parameters and attestations
+	Name      string   // its name in derivation paths, parameters and attestations
 	Namespace string   // of its CAIP-2 ids
-	Rules     uint64   // version of the rules from which on it may be listed
-	Key       string   // what its keys sign with: KeyECDSA or KeyEd25519
+	Rules     uint64   // the first protocol version in which it may be listed
+	Key       string   // its signature scheme: KeyECDSA or KeyEd25519
 	Vaults    []string // roles of the vaults, in the order in which they are registered
 	Deposit   string   // role of accounts' addresses
-	Root      bool     // what its nodes say is certified by a key of the network
+	Root      bool     // a root key of the network certifies its nodes' responses
 
-	Float bool   // what a payment costs is taken of native coin that operators bring along; false: of the asset that is paid
+	Float bool   // the operators' float pays fees; otherwise the transferred asset does
 	Least uint64 // native base units that a payee must get
 
-	// Numbered: a payment carries the next number of the vault, and the chain takes one of each
-	// number. It lives for minutes; a retry is another transaction of the same number.
+	// Numbered means that a payment carries the vault's next number, and the chain accepts one payment
+	// per number. A transaction expires within minutes, and a retry is a new one with the same number.
 	Numbered  bool
-	TryMillis uint64 // then it is retried
+	TryMillis uint64 // time until a retry
 	Recent    bool   // transactions name a recent block
-	Most      uint64 // that a transaction takes beside the payment, at the very most
-	Keeps     uint64 // native base units that stay for good at an address that was swept
-	Units     uint64 // of computing that the dearest payment needs
+	Most      uint64 // upper bound of a transaction's cost, apart from the payment
+	Keeps     uint64 // native base units that stay permanently at a swept address
+	Units     uint64 // compute units that the most expensive payment needs
 
-	Rent      uint64    // the tip is rent in native base units, and at most this; 0: it is a price like the rate
-	FeeBounds FeeBounds // zero: its fees are fixed
+	Rent      uint64    // if not 0, the tip is rent in native base units, and at most this
+	FeeBounds FeeBounds // zero if its fees are fixed
 
-	Cost func(price, tip uint64) uint64 // of a usual payment at the agreed rate; nil: the asset's Gas
+	Cost func(price, tip uint64) uint64 // the cost of a typical payment; if nil, the asset's Gas
 
-	network func(reference string) (string, error)           // its name for Verify
-	check   func(network, address string) error              // the canonical spelling of who signs
-	payee   func(network, address string) (bool, error)      // likewise of who is paid, and whether those coins are lost; nil: who signs is paid
-	signer  func(network string, pub []byte) (string, error) // who signs with a key
+	network func(reference string) (string, error)           // the network's name for Verify
+	check   func(network, address string) error              // checks a signer's canonical address
+	payee   func(network, address string) (bool, error)      // checks a payee, and if its coins are lost; nil: as check
+	signer  func(network string, pub []byte) (string, error) // the signer's address for a key
 
 	control   func(network, address string) (c Control, valid bool) // see CAIP10.Control
 	sameOwner func(payee, other string) bool                        // nil: every address has its own owner
 	memos     bool                                                  // exchanges may identify deposits by a memo
 
-	// account names an account of a signer, where one key owns all accounts; nil: each address has its key.
+	// account returns the address of a subaccount, on a chain where one key owns all accounts. It
+	// is nil if each address has its own key.
 	account func(pub []byte, subaccount [32]byte) string
-	watched func(address string) string // what names an account that has several addresses
-	// paid names such an account as all assets of the chain know it, and native tells the addresses
-	// that its tokens do not know; nil: there is one form, and each asset knows it.
+	watched func(address string) string // the watched form of an account with several addresses
+	// paid returns the form of such an account that all assets of the chain accept, and native
+	// recognizes addresses that its tokens do not accept. Both are nil if addresses have only one form.
 	paid   func(pub []byte, subaccount [32]byte) string
 	native func(address string) bool
 }
@@ -57,13 +58,13 @@ type Chain struct {
 // stays high enough for such a day, and low enough to bound what a false fee report can burn.
 type FeeBounds struct{ MinRate, MinTip, MaxRate [2]uint64 }
 
-// chains: a further one has a row here, and Rules that no release contains yet.
+// chains lists the supported chains. A new one needs a Protocol version that no release contains yet.
 var chains = [...]Chain{bitcoin, ethereum, solana, icp}
 
-// Chains are all that are known, in the order in which vaults are registered.
+// Chains returns all supported chains, in the order in which their vaults are registered.
 func Chains() []Chain { return chains[:] }
 
-// ChainOf is the chain of a name. One that is not known has none.
+// ChainOf returns the chain with a name, or the zero Chain if the name is unknown.
 func ChainOf(name string) Chain {
 	for _, c := range chains {
 		if c.Name == name {
@@ -83,7 +84,7 @@ func (a CAIP10) of() (c Chain, network string, err error) {
 	return chains[i], network, err
 }
 
-// Signer is who signs with a key, on the network of a CAIP-2 id.
+// Signer returns the address of a public key on the network with a CAIP-2 ID.
 func (c Chain) Signer(caip2 string, pub []byte) (string, error) {
 	_, reference, _ := strings.Cut(caip2, ":")
 	network, err := c.network(reference)
@@ -93,7 +94,7 @@ func (c Chain) Signer(caip2 string, pub []byte) (string, error) {
 	return c.signer(network, pub)
 }
 
-// Watched is the address by which a payee is watched.
+// Watched returns the form of a payee's address under which it is watched.
 func (c Chain) Watched(payee string) string {
 	if c.watched == nil {
 		return payee
@@ -101,7 +102,7 @@ func (c Chain) Watched(payee string) string {
 	return c.watched(payee)
 }
 
-// PaidAt is how the account of a key that is watched at an address is paid in every asset.
+// PaidAt returns the form of a watched address that can receive every asset of the chain.
 func (c Chain) PaidAt(watched string, pub []byte, subaccount [32]byte) string {
 	if c.paid == nil {
 		return watched
@@ -112,10 +113,10 @@ func (c Chain) PaidAt(watched string, pub []byte, subaccount [32]byte) string {
 // TokensKnow reports whether the chain's tokens can be paid to an address.
 func (c Chain) TokensKnow(address string) bool { return c.native == nil || !c.native(address) }
 
-// CheckToken says whether an asset can be called so: by what signs for it, a contract or a mint.
+// CheckToken returns an error unless token is a valid address of a contract, mint or ledger on the chain.
 func (c Chain) CheckToken(token string) error { return c.check("", token) }
 
-// alone is the network of a chain whose networks Verify does not tell apart.
+// alone returns the network function of a chain whose networks Verify does not distinguish.
 func alone(name string) func(string) (string, error) {
 	return func(string) (string, error) { return name, nil }
 }

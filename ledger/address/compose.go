@@ -2,28 +2,28 @@ package address
 
 import "fmt"
 
-// lifetimeSeconds of a composed request: half of what the ledger allows, so that a
-// ledger time read a little late is still good (spec: requests §4.1).
+// lifetimeSeconds is the life of a composed request. It is half of what the ledger allows, which
+// tolerates a slightly outdated ledger time (spec: requests §4.1).
 const lifetimeSeconds = 5 * 60
 
 // maxLoans bounds the search for a loan without an account.
 const maxLoans = 10_000
 
-// Now is what the end of a request is made from: the cluster as of this moment.
+// Now is the current state of the cluster that Compose needs to complete a request.
 type Now struct {
 	Cluster string
 	Seconds int64 // ledger time, Unix
-	After   int64 // what expires by then is refused; 0: nothing is
-	// Nonce is the next one of an account; exists: there is such an account.
+	After   int64 // requests that expire by this time are rejected; 0 if none are
+	// Nonce returns an account's next nonce, and whether the account exists.
 	Nonce func(account [16]byte) (next uint64, exists bool, err error)
 }
 
-// Compose completes c and writes its text, as Render does: an error is one of now.Nonce,
-// and Parse says whether the text is a request.
+// Compose completes c and renders its text. It fails if now.Nonce does or the signer has too many
+// loans, and leaves validation to Parse.
 //
-// No Account is the one that the Signer opens, no Expires five minutes from now. Open loan
-// names the first of the Signer's loans, from c.Nonce on, that has no account: nonces that
-// count up from 0 let a wallet find its loans again from nothing.
+// Account defaults to the one that the Signer opens, and Expires to five minutes from now. Open
+// loan uses the first nonce from c.Nonce on whose loan has no account yet. Because these count up
+// from 0, a wallet can find its loans again without any records.
 func (g *Grammar) Compose(c *Command, now Now) (string, error) {
 	c.Cluster = now.Cluster
 	if c.Expires == 0 {

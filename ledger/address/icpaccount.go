@@ -12,19 +12,19 @@ import (
 	"strings"
 )
 
-// ICPAccount is who holds coins on the Internet Computer: a subaccount of a principal. Blocks
-// of the ICP ledger name accounts by identifier alone, other ledgers by their two parts.
+// ICPAccount is an account on the Internet Computer, which is a subaccount of a principal. The ICP
+// ledger's blocks name accounts by their identifier, and other ledgers by principal and subaccount.
 type ICPAccount struct {
-	Owner      []byte // principal; nil: nothing but the identifier is known
+	Owner      []byte // the principal, or nil if only the identifier is known
 	Subaccount [32]byte
 	ID         string // account identifier, 64 lower-case digits
 }
 
-// On the Internet Computer one principal owns all accounts and signs for them. It signs, and any
-// account is paid, which may be known by its identifier alone.
+// icp describes the Internet Computer, where one principal owns and signs for all of the cluster's accounts.
+// Signers are principals, and a payee can be any account, even one that is known only by its identifier.
 var icp = Chain{
 	Name: ChainICP, Namespace: NamespaceICP, Rules: 2, Key: KeyEd25519, Vaults: []string{RoleHot}, Deposit: RoleDeposit, Root: true,
-	Numbered: true, TryMillis: 240_000, // of the five minutes that the chain lets an envelope live
+	Numbered: true, TryMillis: 240_000, // The chain accepts an envelope for five minutes.
 	Most:    1 << 48,
 	network: alone(NetworkIC),
 	control: icpControl, sameOwner: icpSameOwner, memos: true,
@@ -56,13 +56,13 @@ var icp = Chain{
 	paid: func(pub []byte, subaccount [32]byte) string {
 		return ICPAccountOf(selfPrincipal(ICPKey(pub)), subaccount).String()
 	},
-	native: func(address string) bool { // 64 digits are the ICP ledger's
+	native: func(address string) bool { // Only the ICP ledger accepts a bare identifier.
 		a, err := ParseICPAccount(address)
 		return err == nil && a.Owner == nil
 	},
 }
 
-// ICPAccountOf is a principal's subaccount; zeros are its default account.
+// ICPAccountOf returns a principal's subaccount. The zero subaccount is its default account.
 func ICPAccountOf(owner []byte, subaccount [32]byte) ICPAccount {
 	h := sha256.New224()
 	h.Write([]byte("\x0Aaccount-id"))
@@ -73,8 +73,8 @@ func ICPAccountOf(owner []byte, subaccount [32]byte) ICPAccount {
 	return ICPAccount{Owner: owner, Subaccount: subaccount, ID: hex.EncodeToString(append(id, hash...))}
 }
 
-// String is the one spelling: a principal, principal-checksum.subaccount as in ICRC-1, or the
-// identifier where no more is known.
+// String returns the canonical form: a principal, principal-checksum.subaccount as in ICRC-1, or
+// the identifier if the owner is unknown.
 func (a ICPAccount) String() string {
 	if a.Owner == nil {
 		return a.ID
@@ -87,8 +87,8 @@ func (a ICPAccount) String() string {
 	return Principal(a.Owner) + "-" + strings.ToLower(base32.StdEncoding.WithPadding(base32.NoPadding).EncodeToString(sum)) + "." + digits
 }
 
-// ParseICPAccount reads each of the three forms. Identifiers may have upper-case digits, as some
-// exchanges show them; all else has one spelling.
+// ParseICPAccount parses any of the three forms of String. An identifier may have uppercase digits,
+// as some exchanges show it. The other forms must be canonical.
 func ParseICPAccount(s string) (ICPAccount, error) {
 	refused := fmt.Errorf("%w: Internet Computer account", ErrAddress)
 	if len(s) == 64 && !strings.ContainsAny(s, "-.") {
@@ -128,7 +128,9 @@ func ICPPrincipalOf(pub []byte) ([]byte, error) {
 	return selfPrincipal(ICPKey(pub)), nil
 }
 
-// ICPAccountAt is a subaccount of that principal.
+// ICPAccountAt returns a subaccount of the principal of an Ed25519 key.
+//
+// Deprecated: Use ICPPrincipalOf and ICPAccountOf.
 func ICPAccountAt(pub []byte, subaccount [32]byte) (ICPAccount, error) {
 	owner, err := ICPPrincipalOf(pub)
 	if err != nil {
@@ -152,8 +154,8 @@ func selfPrincipal(der []byte) []byte {
 	return append(h[:], selfAuthenticating)
 }
 
-// lostICP: nobody has the key of these principals, the management canister and the anonymous
-// one, whatever the subaccount.
+// lostICP reports whether an account belongs to the management canister or the anonymous principal,
+// for which nobody has a key.
 func lostICP(a ICPAccount) bool {
 	for _, owner := range [][]byte{{}, {0x04}} {
 		if a.Owner != nil && bytes.Equal(a.Owner, owner) || a.ID == ICPAccountOf(owner, [32]byte{}).ID {

@@ -2,13 +2,13 @@ package address
 
 import "strings"
 
-// Network is a public network, by the name that people type.
+// Network is a public network and its common name.
 type Network struct {
 	Name, CAIP2 string
-	Test        bool // its coins are worth nothing
+	Test        bool // it is a test network, whose coins have no value
 }
 
-// Networks are those that a cluster in earnest may be of.
+// Networks returns the public networks that a cluster can use.
 func Networks() []Network {
 	return []Network{
 		{"bitcoin", NamespaceBitcoin + ":000000000019d6689c085ae165831e93", false},
@@ -23,7 +23,7 @@ func Networks() []Network {
 	}
 }
 
-// NetworkName is what people call a chain; where it has no name, its CAIP-2 id.
+// NetworkName returns the common name of a chain, or its CAIP-2 ID if it has none.
 func NetworkName(caip2 string) string {
 	for _, n := range Networks() {
 		if n.CAIP2 == caip2 {

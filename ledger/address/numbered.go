@@ -1,6 +1,6 @@
 package address
 
-// Derive is the cluster's address at a path of a master key, on the network of a CAIP-2 id.
+// Derive returns the child key and the address at a path of a master key, on the network with a CAIP-2 ID.
 func (c Chain) Derive(caip2, keyID string, masterPub []byte, p Path) (child Child, at string, err error) {
 	by := p
 	if c.account != nil {

@@ -13,8 +13,8 @@ import (
 // Control is what an address itself reveals about who can spend the coins paid to it. The zero
 // value means that nothing speaks against it. Both texts complete the sentence "The address is …".
 //
-// From rules version 3 on, the ledger refuses an address that is Lost. What is Lost may therefore
-// change only with a new rules version. Doubt is advice to nodes and clients, and may change freely.
+// From protocol version 3 on, the ledger refuses an address that is Lost. What is Lost may therefore
+// change only with a new protocol version. Doubt is advice to nodes and clients, and may change freely.
 type Control struct {
 	Lost  string // nobody can spend the coins
 	Doubt string // only a program can spend them, and the address does not show whether one will
@@ -25,7 +25,7 @@ const (
 	systemContract = "a system contract of the chain"
 )
 
-// Control classifies a payee. It is stricter than CheckPayout, which is fixed by rules versions 1
+// Control classifies a payee. It is stricter than CheckPayout, which is fixed by protocol versions 1
 // and 2. A text that is not an address of a known chain has the zero Control.
 func (a CAIP10) Control() Control {
 	c, network, err := a.of()

@@ -7,8 +7,8 @@ import (
 	"github.com/decred/dcrd/dcrec/secp256k1/v4"
 )
 
-// Taproot is Bitcoin with P2TR addresses: one BIP-340 signature spends them, and no script does
-// (BIP-86).
+// Taproot returns the Bitcoin chain with P2TR addresses, which one BIP-340 signature spends and
+// which have no script path (BIP-86).
 func (c Chain) Taproot() Chain {
 	c.Key = KeyBIP340
 	c.signer = func(network string, pub []byte) (string, error) {
@@ -21,13 +21,13 @@ func (c Chain) Taproot() Chain {
 	return c
 }
 
-// DeriveTaproot gives the child of masterPub at p that signs for a P2TR output. With
+// DeriveTaproot returns the child of masterPub at p that signs for a P2TR output. With
 //
-//	P = masterPub + delta·G      the key that the output hides
-//	t = H(TapTweak, x(P))        what BIP-341 adds to it where there is no script
+//	P = masterPub + delta·G      the internal key
+//	t = H(TapTweak, x(P))        BIP-341's tweak for an output without scripts
 //
 // the output shows x(Q) of Q = P + t·G, for the P that has an even y. So Delta is delta + t, or
-// delta − t where P's y is odd, and Pub = masterPub + Delta·G is Q or −Q: their x is one.
+// delta − t where P's y is odd, and Pub = masterPub + Delta·G is Q or −Q: both have the same x.
 func DeriveTaproot(keyID string, masterPub []byte, p Path) (Child, error) {
 	var whole [32]byte
 	child, err := derive(KeyBIP340, keyID, masterPub, p, func(master []byte, delta [32]byte) ([]byte, error) {
@@ -51,7 +51,7 @@ func DeriveTaproot(keyID string, masterPub []byte, p Path) (Child, error) {
 	return child, nil
 }
 
-// tapTweak is what an output without scripts adds to a compressed key as it stands.
+// tapTweak returns the tweak of an output without scripts, negated if the compressed key's y is odd.
 func tapTweak(inner []byte) (t secp256k1.ModNScalar, err error) {
 	if t.SetByteSlice(chainhash.TaggedHash(chainhash.TagTapTweak, inner[1:])[:]) {
 		return t, errNoChild
@@ -62,7 +62,7 @@ func tapTweak(inner []byte) (t secp256k1.ModNScalar, err error) {
 	return t, nil
 }
 
-// TaprootScript is the output script that shows a child of DeriveTaproot.
+// TaprootScript returns the output script for a child key from DeriveTaproot.
 func TaprootScript(pub []byte) ([]byte, error) {
 	if len(pub) != secp256k1.PubKeyBytesLenCompressed {
 		return nil, fmt.Errorf("P2TR needs a key of 33 bytes, got %d", len(pub))

@@ -10,16 +10,14 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 )
 
-// Address reads an address on one of the chains (CAIP-2 ids; none: on any that is
-// known): bare or as CAIP-10, or a payment link that names a plain payee, in any
-// spelling that its chain allows.
+// Address parses an address on one of the chains, given as CAIP-2 IDs, or on any known chain if none is given. It
+// accepts a bare address, CAIP-10, or a payment link with a plain payee, in any spelling that the chain allows.
 func Address(text string, chains ...string) (address.CAIP10, error) {
 	p, err := ReadPayee(text, chains...)
 	return p.CAIP10, err
 }
 
-// Addresses are all that a bare address may stand for on the chains; a lookup may
-// try each, a payment may not.
+// Addresses returns every address that the text may mean on the chains. A lookup may try each, but a payment must not.
 func Addresses(text string, chains ...string) []address.CAIP10 {
 	if a, err := Address(text, chains...); err == nil {
 		return []address.CAIP10{a}
@@ -33,7 +31,7 @@ func Addresses(text string, chains ...string) []address.CAIP10 {
 	return out
 }
 
-// ReadPayee is Address with what a payment link asks for beside it.
+// ReadPayee is Address, and also returns what a payment link asks for.
 func ReadPayee(text string, chains ...string) (Payee, error) {
 	s := word(text)
 	switch {
@@ -55,7 +53,7 @@ func ReadPayee(text string, chains ...string) (Payee, error) {
 		a, err := bare(s, chains)
 		return Payee{CAIP10: a}, err
 	case scheme == "bitcoin" || scheme == "ethereum" || scheme == "solana" && isSolanaPay(rest):
-		// Blanks count in a link: a label may have them, and nothing reads it.
+		// The link's spaces have been removed. Only a label may have them, and it is ignored.
 		return link(scheme, strings.TrimPrefix(rest, "//"), chains)
 	}
 	reference, addr, ok := strings.Cut(rest, ":")
@@ -73,7 +71,7 @@ func ReadPayee(text string, chains ...string) (Payee, error) {
 	return Payee{CAIP10: a}, err
 }
 
-// takesICP: an account on the Internet Computer, which 64 hex digits can name, may be asked for.
+// takesICP reports whether chains include the Internet Computer, where 64 hex digits can name an account.
 func takesICP(chains []string) bool {
 	return slices.ContainsFunc(chains, func(c string) bool { return strings.HasPrefix(c, address.NamespaceICP+":") })
 }
@@ -105,8 +103,8 @@ func chainID(namespace, reference string) (string, error) {
 	return namespace + ":" + reference, nil
 }
 
-// bare reads an address without its chain. One that fits two of them, as an
-// Ethereum address does, needs the chain.
+// bare parses an address without its chain. It rejects one that is valid on several of the chains,
+// as an Ethereum address can be.
 func bare(s string, chains []string) (address.CAIP10, error) {
 	if len(chains) == 0 {
 		return address.CAIP10{}, fmt.Errorf("%s: specify the chain as well, such as eip155:1:0x…", Shown(s))
@@ -134,14 +132,13 @@ func bare(s string, chains []string) (address.CAIP10, error) {
 	return address.CAIP10{}, fmt.Errorf("%s is valid on several chains: write %s", Shown(s), orOf(all))
 }
 
-// looksOf: the chain whose error helps, where none takes the address.
+// looksOf reports whether s resembles an address of the chain. It selects the most helpful error if no chain accepts s.
 func looksOf(chain, s string) bool {
 	evm := bareHex(s) != s || isHex(s)
 	return strings.HasPrefix(chain, address.NamespaceEthereum+":") == evm
 }
 
-// onChain is the canonical spelling of an address on a chain. An error is
-// address.ErrAddress as well.
+// onChain returns the canonical form of an address on a chain. Its errors wrap address.ErrAddress.
 func onChain(chain, s string) (address.CAIP10, error) {
 	a, err := spell(chain, s)
 	if err != nil {
@@ -165,7 +162,7 @@ func spell(chain, s string) (address.CAIP10, error) {
 	case address.NamespaceEthereum:
 		return onEthereum(a)
 	case address.NamespaceICP:
-		if account, err := address.ParseICPAccount(s); err == nil { // who is paid may be more than who signs
+		if account, err := address.ParseICPAccount(s); err == nil { // A payee can be any account, not only a principal.
 			a.Address = account.String()
 			return a, nil
 		}
@@ -177,8 +174,7 @@ func spell(chain, s string) (address.CAIP10, error) {
 	return a, nil
 }
 
-// onEthereum completes an address whose letters are all small or all capitals:
-// such a one has no checksum. One that has it must fit.
+// onEthereum adds the checksum to an address that is all lowercase or all uppercase, and verifies that of any other.
 func onEthereum(a address.CAIP10) (address.CAIP10, error) {
 	digits := bareHex(a.Address)
 	switch {
@@ -203,15 +199,14 @@ func ethereum(digits string) string {
 	for i := range b {
 		n, err := strconv.ParseUint(digits[2*i:2*i+2], 16, 8)
 		if err != nil {
-			return "" // callers give hex
+			return "" // Callers pass only hex digits.
 		}
 		b[i] = byte(n)
 	}
 	return address.EthereumAddress(b)
 }
 
-// onBitcoin: bech32 may be written in capitals, as QR codes do, and never mixed;
-// base58 is exact.
+// onBitcoin normalizes a Bitcoin address. Bech32 may be uppercase, as in QR codes, but not mixed. Base58 must be exact.
 func onBitcoin(a address.CAIP10) (address.CAIP10, error) {
 	typed, lower := a.Address, strings.ToLower(a.Address)
 	network := a.Network()
@@ -241,13 +236,13 @@ func onBitcoin(a address.CAIP10) (address.CAIP10, error) {
 	return a, fmt.Errorf("%s is not a valid payout address on Bitcoin %s: a character is wrong or missing, so copy it again", Shown(typed), network)
 }
 
-// segwit: begins as Bitcoin's newer addresses do, in small letters or capitals.
+// segwit reports whether s begins like a SegWit address, in either case.
 func segwit(s string) bool {
 	s = strings.ToLower(s)
 	return strings.HasPrefix(s, "bc1") || strings.HasPrefix(s, "tb1") || strings.HasPrefix(s, "bcrt1")
 }
 
-// principal puts small letters and dashes where the Internet Computer has them.
+// principal returns a principal in lowercase, with a dash after every five characters.
 func principal(s string) string {
 	s = strings.ToLower(strings.ReplaceAll(s, "-", ""))
 	var groups []string

@@ -7,16 +7,16 @@ import (
 	"strings"
 )
 
-// Max is what stands for all there is.
+// Max is the amount that stands for the whole balance.
 const Max = "max"
 
-// IsMax reports whether all there is was asked for.
+// IsMax reports whether text asks for the whole balance.
 func IsMax(text string) bool { return strings.EqualFold(Clean(text), Max) }
 
-// unit is a name for a part of an asset, with the places that it can have.
+// unit is a denomination of an asset.
 type unit struct {
 	name   string
-	places uint8 // of the asset's, that one of this unit has
+	places uint8 // the decimals that an amount in this unit can have
 }
 
 // parts are smaller units that people write amounts in, by the asset's symbol.
@@ -25,9 +25,8 @@ var parts = map[string][]unit{
 	"ETH": {{"wei", 0}, {"gwei", 9}},
 }
 
-// Amount reads an amount of an asset in whole tokens and gives its base units. It
-// takes separators of thousands where they can be nothing else, a decimal comma
-// likewise, and the asset's symbol or id (also) beside the number.
+// Amount parses an amount in whole tokens and returns it in base units. It accepts thousands separators and a
+// decimal comma where they are unambiguous, and the asset's symbol or one of the names in also beside the number.
 func Amount(text string, decimals uint8, symbol string, also ...string) (string, error) {
 	number, name := split(Clean(text))
 	places := int(decimals)
@@ -70,7 +69,7 @@ func wantDigits(text string) error {
 	return fmt.Errorf("amount %s: expected a number such as 0.5", Shown(text))
 }
 
-// split takes a number and the unit beside it apart.
+// split separates a number from the unit beside it.
 func split(s string) (number, name string) {
 	const ofNumber = "0123456789.,'’_"
 	isNumber := func(r rune) bool { return strings.ContainsRune(ofNumber, r) || unseen(r) }
@@ -90,18 +89,18 @@ func split(s string) (number, name string) {
 	return s, ""
 }
 
-// namesMoney: a word or a sign that may stand for another asset. One letter may as
-// well stand for thousands.
+// namesMoney reports whether s is a word or sign that may name another asset. A single letter could
+// be a multiplier instead.
 func namesMoney(s string) bool {
 	letters := strings.Trim(strings.ToLower(s), "abcdefghijklmnopqrstuvwxyz.") == ""
 	return letters && len(s) > 1 || strings.Trim(s, "$€£¥") == ""
 }
 
-// decimal is a number as people group it, with digits and one point alone.
+// decimal removes the grouping from a number, and returns digits with at most one decimal point.
 func decimal(s string) (string, error) {
 	s = strings.Map(func(r rune) rune {
 		if r == '’' || r == '_' || unseen(r) {
-			return '\'' // all that only groups
+			return '\'' // These characters can only be group separators.
 		}
 		return r
 	}, s)
@@ -109,7 +108,7 @@ func decimal(s string) (string, error) {
 		return "", errNumber
 	}
 	points, commas := strings.Count(s, "."), strings.Count(s, ",")
-	mark, group := "", "'" // what ends the whole part, and what groups it
+	mark, group := "", "'" // the decimal mark and the group separator
 	switch {
 	case points > 0 && commas > 0:
 		if mark, group = ".", ","; strings.LastIndex(s, ",") > strings.LastIndex(s, ".") {
@@ -151,7 +150,7 @@ func decimal(s string) (string, error) {
 	return whole + "." + fraction, nil
 }
 
-// grouped: threes behind one to three, or as in India twos before the last three.
+// grouped reports whether g is a valid grouping of digits: in threes, or as in India in twos before the last three.
 func grouped(g []string) bool {
 	last := len(g) - 1
 	if len(g[0]) < 1 || len(g[0]) > 3 || len(g[last]) != 3 {

@@ -15,24 +15,23 @@ import (
 	"golang.org/x/crypto/sha3"
 )
 
-// Signed is a signature that does not hold, with what it was made for. Signature
-// is as Signature gave it.
+// Signed is a signature that failed verification, with what it was made for. Signature is the
+// result of the function Signature.
 type Signed struct {
 	Scheme    string
 	Signer    address.CAIP10
 	Text      string // the request
-	Message   []byte // what the scheme has signed: Text, but for eip712
-	Typed     []byte // what eip712 has signed; nil: not taken here
+	Message   []byte // the bytes that the scheme signs: Text, except for eip712
+	Typed     []byte // the bytes that eip712 signs, or nil if that scheme does not apply
 	Signature string
 	Extras    address.Extras
 }
 
-// LongText is from which length on small devices and their programs may refuse a
-// text, or sign a part of it.
+// LongText is the length above which hardware wallets and their software may refuse a message, or sign only part of it.
 const LongText = 300
 
-// Cause says why a signature does not hold, as far as it shows, and which setting
-// of the wallet helps. It never says that one holds.
+// Cause explains why a signature is invalid, as far as that can be determined, and which wallet
+// setting helps. It never reports a signature as valid.
 func (s Signed) Cause() string {
 	if strings.TrimSpace(s.Signature) == "" {
 		return "the signature is missing: paste the one that your wallet returned"
@@ -49,12 +48,12 @@ func (s Signed) Cause() string {
 	return why
 }
 
-// holds reports whether the signature is good under another scheme or message.
+// holds reports whether the signature is valid for a scheme and message.
 func (s Signed) holds(scheme string, message []byte) bool {
 	return address.VerifySigner(scheme, s.Signer, message, Signature(scheme, s.Signature), s.Extras)
 }
 
-// otherScheme: the signature is good, and declared as another kind.
+// otherScheme explains a signature that is valid under another scheme than the declared one.
 func (s Signed) otherScheme() string {
 	for _, scheme := range address.Schemes() {
 		message := []byte(s.Text)
@@ -68,7 +67,7 @@ func (s Signed) otherScheme() string {
 	return ""
 }
 
-// otherText: the wallet was given the text with something around it.
+// otherText explains a signature of an altered form of the text, such as one with other line endings.
 func (s Signed) otherText() string {
 	if s.Scheme == address.SchemeEIP712 {
 		return ""
@@ -94,7 +93,7 @@ func (s Signed) otherText() string {
 	return ""
 }
 
-// form looks at the signature's bytes.
+// form explains what is wrong with the signature's bytes.
 func (s Signed) form() string {
 	switch s.Scheme {
 	case address.SchemeEIP191, address.SchemeEIP712:
@@ -149,7 +148,7 @@ func (s Signed) digest() [32]byte {
 	return address.EIP191Digest(s.Message)
 }
 
-// compact is a 65-byte signature of "Bitcoin Signed Message" wallets.
+// compact reports whether b has the 65-byte form of a "Bitcoin Signed Message" signature.
 func compact(b []byte) bool { return len(b) == 65 && b[0] >= 27 && b[0] <= 42 }
 
 func (s Signed) bip137() string {
@@ -167,7 +166,7 @@ func (s Signed) bip137() string {
 	return s.byBitcoinKey(b)
 }
 
-// byBitcoinKey names whose compact signature it is.
+// byBitcoinKey explains a compact signature by the key that it recovers to.
 func (s Signed) byBitcoinKey(b []byte) string {
 	digest := address.BIP137Digest(s.Message)
 	key, _, err := ecdsa.RecoverCompact(append([]byte{27 + (b[0]-27)%4 + 4}, b[1:]...), digest[:])
@@ -180,14 +179,14 @@ func (s Signed) byBitcoinKey(b []byte) string {
 	return fmt.Sprintf("the signature was made by the signer's key, but in a form that Coffer does not accept (first byte %d): sign with BIP-322", b[0])
 }
 
-// notThisKey: a signature whose key is known, and is not the signer's.
+// notThisKey explains a signature by a known key that is not the signer's. It returns "" if the key is the signer's.
 func (s Signed) notThisKey(pub []byte, recovered bool) string {
 	own := addressesOf(s.Signer.Network(), pub)
 	if len(own) == 0 || slices.Contains(own, strings.ToLower(s.Signer.Address)) || slices.Contains(own, s.Signer.Address) {
 		return ""
 	}
 	why := fmt.Sprintf("the signature was made by the key of %s, but the signer is %s: select the signer's account in your wallet", own[0], s.Signer.Address)
-	if recovered { // from the text as well: of another text it would be another key
+	if recovered { // A recovered key also depends on the message.
 		why += "; if the first address is not yours, the wallet signed a different message, or a device signed only part of it"
 	}
 	return why
@@ -221,7 +220,7 @@ func (s Signed) bip322() string {
 	return ""
 }
 
-// addressesOf are the addresses that wallets make of a key, native SegWit first.
+// addressesOf returns the addresses that wallets derive from a key, native SegWit first.
 func addressesOf(network string, pub []byte) (out []string) {
 	if len(pub) != 33 {
 		return nil
@@ -255,7 +254,7 @@ func taproot(addr string) bool {
 	return strings.HasPrefix(addr, "bc1p") || strings.HasPrefix(addr, "tb1p") || strings.HasPrefix(addr, "bcrt1p")
 }
 
-// witness takes a simple BIP-322 signature of one or two short items apart.
+// witness parses a simple BIP-322 signature of one or two short items.
 func witness(b []byte) (items [][]byte, ok bool) {
 	if len(b) == 0 || b[0] < 1 || b[0] > 2 {
 		return nil, false
@@ -285,7 +284,7 @@ func (s Signed) solana() string {
 	return ""
 }
 
-// selfAuthenticating ends the principal that is the hash of a key.
+// selfAuthenticating is the last byte of a principal that is the hash of a key.
 const selfAuthenticating = 2
 
 func (s Signed) identity() string {

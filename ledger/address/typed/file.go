@@ -10,18 +10,18 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// File is a text file in TOML or JSON as its parser wants it: UTF8, and blanks that are
-// none to a parser, such as non-breaking ones, are plain where they stand outside quotes.
+// File prepares a TOML or JSON file for its parser. It converts the file with UTF8, and replaces
+// special spaces outside strings and comments, such as non-breaking ones, with plain spaces.
 func File(b []byte) ([]byte, error) {
 	b, err := UTF8(b)
 	return plainBlanks(b), err
 }
 
-// UTF8 is a text without a byte-order mark and in UTF-8, whatever the editor made of it.
-// Another code page is refused with its line.
+// UTF8 converts UTF-16 to UTF-8 and removes a byte-order mark. It rejects other encodings, and
+// names the offending line.
 func UTF8(b []byte) ([]byte, error) {
 	from := unicode.BOMOverride(transform.Nop)
-	if len(b) >= 2 && (b[0] == 0) != (b[1] == 0) { // UTF-16 without its mark: what we read begins with ASCII
+	if len(b) >= 2 && (b[0] == 0) != (b[1] == 0) { // This is UTF-16 without a mark, since these files begin with ASCII.
 		order := unicode.LittleEndian
 		if b[0] == 0 {
 			order = unicode.BigEndian
@@ -42,14 +42,14 @@ func UTF8(b []byte) ([]byte, error) {
 	return out, nil
 }
 
-// Marked reports whether a file begins with a byte-order mark or is UTF-16, which
-// a secret that is taken byte by byte must not be.
+// Marked reports whether a file begins with a byte-order mark or is UTF-16. A secret that is read
+// as raw bytes must be neither.
 func Marked(b []byte) bool {
 	return bytes.HasPrefix(b, []byte("\xef\xbb\xbf")) || bytes.HasPrefix(b, []byte("\xff\xfe")) || bytes.HasPrefix(b, []byte("\xfe\xff")) ||
 		len(b) >= 2 && (b[0] == 0) != (b[1] == 0)
 }
 
-// plainBlanks walks over TOML or JSON: strings and comments stay as they are.
+// plainBlanks replaces the special spaces in TOML or JSON, except in strings and comments.
 func plainBlanks(b []byte) []byte {
 	if !bytes.ContainsFunc(b, strangeBlank) {
 		return b
@@ -81,8 +81,8 @@ func plainBlanks(b []byte) []byte {
 
 func strangeBlank(r rune) bool { return r > 0x7f && unseen(r) }
 
-// quotedLength is how long the string is that b begins with. One that does not end
-// on its line ends there: its reader says what is wrong with it.
+// quotedLength returns the length of the string at the start of b. An unterminated string ends with
+// its line, and the parser reports it.
 func quotedLength(b []byte) int {
 	end, n := b[:1], 1
 	if triple := bytes.Repeat(end, 3); bytes.HasPrefix(b, triple) {
@@ -102,8 +102,8 @@ func quotedLength(b []byte) int {
 	return len(b)
 }
 
-// Odd names what is strange about a line that its reader refused, such as a
-// quotation mark that a word processor made; empty: nothing.
+// Odd describes an unusual character in a line that a parser rejected, such as a typographic
+// quotation mark. It returns "" if there is none.
 func Odd(b []byte, line int) string {
 	lines := strings.Split(string(b), "\n")
 	if line < 1 || line > len(lines) {

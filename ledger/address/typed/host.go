@@ -2,8 +2,8 @@ package typed
 
 import "strings"
 
-// Local writes the host localhost of a host:port or an http URL as 127.0.0.1, and leaves
-// all else as it is: the name may stand in a certificate.
+// Local replaces the host localhost with 127.0.0.1 in a host:port or an http URL. It leaves other
+// URLs unchanged, because a TLS certificate may be issued for the name.
 func Local(s string) string {
 	scheme, rest, isURL := strings.Cut(s, "://")
 	switch {

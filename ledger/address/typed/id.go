@@ -10,8 +10,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 )
 
-// Hex reads n bytes that name something: with or without 0x, in small letters or
-// capitals.
+// Hex parses an ID of n bytes in hex, with or without 0x, in either case.
 func Hex(text string, n int) ([]byte, error) {
 	s := bareHex(word(text))
 	if b, err := hex.DecodeString(s); err == nil && len(b) == n {
@@ -37,10 +36,9 @@ func Number(text, kind string) (uint64, error) {
 	return n, nil
 }
 
-// Names are the canonical spellings that a transaction or a deposit may have been
-// typed for: Bitcoin writes an id without 0x and Ethereum with it, and a deposit
-// adds :position or, as one of ether, is an address and @height. What is none of
-// these is given back clean.
+// Names returns the canonical IDs that a typed transaction or deposit may stand for. Bitcoin writes
+// an ID without 0x and Ethereum with it. A deposit adds :position, and an ether deposit is
+// address@height. Any other text is returned cleaned.
 func Names(text string) []string {
 	s := word(text)
 	if before, height, ok := strings.Cut(s, "@"); ok {
@@ -63,8 +61,7 @@ func Names(text string) []string {
 	return []string{digits + position, "0x" + digits + position}
 }
 
-// Scheme is the name of a way of signing in its one spelling, or text where there
-// is none such.
+// Scheme returns the canonical name of a signature scheme, or text if it names none.
 func Scheme(text string) string {
 	s := strings.NewReplacer("_", "-", " ", "-").Replace(strings.ToLower(Clean(text)))
 	for _, name := range address.Schemes() {

@@ -14,7 +14,7 @@ import (
 // Payee is an address to pay to, with what a payment link asks for.
 type Payee struct {
 	address.CAIP10
-	Asks string // base units of the chain's own coin; "": the link leaves it open
+	Asks string // the requested amount in base units of the native coin, or ""
 
 	mint   string // of the token that a Solana Pay link asks for
 	tokens string // the amount of that token, in whole tokens
@@ -30,9 +30,8 @@ func NamesAmount(text, chain string) bool {
 	return err == nil && strings.Trim(p.Asks+p.tokens, "0.") != ""
 }
 
-// Fits says why what will be sent is lost there, or not what the link asks for. units are what
-// was typed, "max" among them, and "" where no amount was; native: of the chain's
-// own coin, and not of a token.
+// Fits returns an error if the coins would be lost at the address, or if the payout differs from what the link
+// asks for. units is the typed amount, "max", or "" if there is none. native is true for the chain's own coin.
 func (p Payee) Fits(units string, native bool, decimals uint8, symbol string) error {
 	switch lost := p.Control().Lost; {
 	case lost != "":
@@ -50,9 +49,9 @@ func (p Payee) Fits(units string, native bool, decimals uint8, symbol string) er
 	return nil
 }
 
-// link reads a payment link: bitcoin:ADDRESS?amount=… (BIP-21), Solana Pay or
-// ethereum:ADDRESS@CHAIN?value=… (ERC-681). Only a plain payee is taken: in a link
-// that calls a contract the first address is the contract's, where coins are lost.
+// link parses a payment link: bitcoin:ADDRESS?amount=… (BIP-21), Solana Pay or
+// ethereum:ADDRESS@CHAIN?value=… (ERC-681). It accepts only a plain payee, because the first
+// address in a link that calls a contract is the contract's, where coins are lost.
 func link(scheme, rest string, chains []string) (Payee, error) {
 	target, query, _ := strings.Cut(rest, "?")
 	query, _, _ = strings.Cut(query, "#")
@@ -112,7 +111,7 @@ func bitcoinLink(target string, fields url.Values, chains []string) (Payee, erro
 	return p, nil
 }
 
-// harmless fields of an ethereum: link say how it is paid, not whom.
+// harmless lists the fields of an ethereum: link that affect neither the payee nor the amount.
 var harmless = []string{"gas", "gaslimit", "gasprice", "label", "message"}
 
 func ethereumLink(target string, fields url.Values, chains []string) (Payee, error) {
@@ -175,7 +174,7 @@ func wei(s string) (string, error) {
 
 var errNumber = errors.New("not a number")
 
-// plainUnits are the base units of a plain decimal with at most so many places.
+// plainUnits converts a plain decimal with at most places decimals to base units.
 func plainUnits(s string, places int) (string, error) {
 	whole, fraction, point := strings.Cut(s, ".")
 	if whole == "" || point && fraction == "" || len(s) > 64 || strings.Trim(whole+fraction, "0123456789") != "" {

@@ -10,9 +10,8 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 )
 
-// Secret says what a text is that opens a wallet and was pasted where something else
-// belongs; "" where it is none. 64 hex digits may be a transaction's id as well, so only
-// who wants an address asks about those (secretLike).
+// Secret describes a wallet secret that was pasted by mistake, or returns "" if the text is not one. It does not
+// report 64 hex digits, which may be a transaction ID, so callers that expect an address also check secretLike.
 func Secret(text string) string {
 	s := strings.TrimSpace(Clean(text))
 	if strings.Contains(s, "PRIVATE KEY-----") {
@@ -25,7 +24,7 @@ func Secret(text string) string {
 	if len(s) > 100 && len(s) < 120 && strings.HasPrefix(s[1:], "prv") && strings.ContainsRune("xyztuvXYZTUV", rune(s[0])) {
 		return "an extended private key"
 	}
-	if len(s) == 51 || len(s) == 52 { // of Bitcoin, as wallets export it
+	if len(s) == 51 || len(s) == 52 { // Bitcoin's wallet import format
 		if b, version, err := base58.CheckDecode(s); err == nil && (version == 0x80 || version == 0xef) && len(b) >= 32 {
 			return "a private key"
 		}
@@ -38,8 +37,8 @@ func Secret(text string) string {
 	return ""
 }
 
-// isPhrase: as many plain words as a wallet's backup has. Their list is not needed: no
-// command takes so many.
+// isPhrase reports whether words look like a recovery phrase. It needs no word list, because no
+// command takes so many words.
 func isPhrase(words []string) bool {
 	return slices.Contains([]int{12, 15, 18, 21, 24}, len(words)) && !slices.ContainsFunc(words, func(w string) bool {
 		return len(w) < 3 || len(w) > 8 || strings.Trim(strings.ToLower(w), "abcdefghijklmnopqrstuvwxyz") != ""

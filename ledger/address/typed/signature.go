@@ -10,10 +10,9 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 )
 
-// Signature is a wallet's signature in the one spelling that the ledger reads for
-// the scheme: hex or base64, wrapped, padded or url-safe, it says the same bytes.
-// EIP-2098's short form is written out. What cannot be read stays as it is, and
-// Cause says why.
+// Signature converts a wallet's signature to the canonical encoding of its scheme. It accepts hex
+// and base64, whether wrapped, padded or URL-safe, and expands EIP-2098's short form. Text that it
+// cannot decode is returned unchanged, and Signed.Cause explains why.
 func Signature(scheme, text string) string {
 	s := word(text)
 	switch scheme {
@@ -31,7 +30,7 @@ func Signature(scheme, text string) string {
 			break
 		}
 		if prefix == "" && scheme == address.SchemeBIP322 && isTransaction(b) {
-			prefix = "ful" // as wallets from before BIP-322 1.0 write it
+			prefix = "ful" // Wallets from before BIP-322 1.0 omit the prefix.
 		}
 		return prefix + base64.StdEncoding.EncodeToString(b)
 	case address.SchemeSolana, address.SchemeSolanaV0, address.SchemeSolanaV1, address.SchemeSolanaLedger:
@@ -49,9 +48,9 @@ func Signature(scheme, text string) string {
 	return text
 }
 
-// SignatureFor is Signature for an address. The first byte of a BIP-137 signature says
-// of which kind that is, and some wallets write the one of the oldest kind always; the
-// key that it proves is the same, and must be the address's all the same.
+// SignatureFor is Signature for a known address. The first byte of a BIP-137 signature gives the
+// address type, and some wallets always write that of the oldest type. SignatureFor corrects it,
+// and the recovered key must still match the address.
 func SignatureFor(scheme, addr, text string) string {
 	s := Signature(scheme, text)
 	if scheme != address.SchemeBIP137 || !segwit(addr) {
@@ -61,15 +60,15 @@ func SignatureFor(scheme, addr, text string) string {
 	if !ok || !compact(b) || b[0] > 30 {
 		return s
 	}
-	b[0] += 4 // of a compressed key, as those of such an address are
+	b[0] += 4 // SegWit addresses use compressed keys.
 	return base64.StdEncoding.EncodeToString(b)
 }
 
-// cut keeps the quadratic base58 decoder from long input.
+// cut truncates s, because base58 decoding takes quadratic time.
 func cut(s string) string { return s[:min(len(s), 128)] }
 
-// isTransaction: the full form of BIP-322 begins with version 0 or 2 in four
-// bytes, and the simple one with how many items follow, none of which is empty.
+// isTransaction reports whether b is in BIP-322's full form, which begins with version 0 or 2 in
+// four bytes. The simple form begins with a count of items, none of which is empty.
 func isTransaction(b []byte) bool {
 	return len(b) > 60 && (b[0] == 0 || b[0] == 2) && b[1] == 0 && b[2] == 0 && b[3] == 0
 }
@@ -88,7 +87,7 @@ func blob(s string) ([]byte, bool) {
 	return b, err == nil
 }
 
-// long writes EIP-2098's 64 bytes out as 65: the top bit of s says which v.
+// long expands a 64-byte EIP-2098 signature to 65 bytes. The top bit of s gives v.
 func long(b []byte) []byte {
 	if len(b) != 64 {
 		return b
@@ -98,7 +97,7 @@ func long(b []byte) []byte {
 	return out
 }
 
-// derEd25519 begins the DER form of an Ed25519 key, which some identities give bare.
+// derEd25519 is the DER prefix of an Ed25519 key, which some identities omit.
 var derEd25519 = []byte{0x30, 0x2a, 0x30, 0x05, 0x06, 0x03, 0x2b, 0x65, 0x70, 0x03, 0x21, 0x00}
 
 // PublicKey reads the DER public key of an Internet Computer identity.

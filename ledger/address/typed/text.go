@@ -10,21 +10,20 @@ import (
 // quotes are what editors, chats and spreadsheets put around a word.
 const quotes = "\"'`´“”„‟‘’‚‛«»‹›"
 
-// Clean takes off what comes with a word that is copied: blanks, line ends,
-// quotes and characters that nobody sees.
+// Clean trims what often surrounds copied text: spaces, line endings, quotes and invisible characters.
 func Clean(s string) string {
 	return strings.TrimFunc(s, func(r rune) bool { return unseen(r) || strings.ContainsRune(quotes, r) })
 }
 
-// unseen: blanks, controls, and marks without width, a byte-order mark among them.
+// unseen reports whether r is a space, a control character or a zero-width character, such as a byte-order mark.
 func unseen(r rune) bool {
 	return unicode.IsSpace(r) || unicode.IsControl(r) || unicode.Is(unicode.Cf, r)
 }
 
-// word is Clean for what has no blanks inside either: mails break long words, and
+// word is Clean for text without inner spaces, which it removes too. Email wraps long words, and
 // devices show addresses in groups of four.
 func word(s string) string {
-	s = Clean(strings.TrimRight(Clean(s), ".,;")) // of the sentence or row that it stood in
+	s = Clean(strings.TrimRight(Clean(s), ".,;")) // Drop the punctuation of the surrounding sentence or row.
 	return strings.Map(func(r rune) rune {
 		if unseen(r) {
 			return -1
@@ -36,9 +35,8 @@ func word(s string) string {
 // maxShown is how much of an input an error repeats.
 const maxShown = 100
 
-// Shown is an input as an error may repeat it: in quotes, short, and with its
-// control and invisible characters written out, so that it cannot move a cursor. A secret
-// is not repeated: errors are logged, and shown to others.
+// Shown formats an input for an error message: quoted, shortened, and with control and invisible characters
+// escaped, so that it cannot move a cursor. It hides secrets, because errors are logged and shown to others.
 func Shown(s string) string {
 	if what := Secret(s); what != "" {
 		return "(" + what + ", not shown)"
@@ -49,8 +47,7 @@ func Shown(s string) string {
 	return strconv.Quote(s)
 }
 
-// Printable is text for a terminal: control and invisible characters other than
-// line ends and tabs are written out.
+// Printable escapes control and invisible characters for a terminal, except newlines and tabs.
 func Printable(s string) string {
 	var b strings.Builder
 	for _, r := range s {
@@ -64,8 +61,8 @@ func Printable(s string) string {
 	return b.String()
 }
 
-// stranger names the first character that no address, id or number has, such as
-// a Cyrillic letter that looks like a Latin one; empty: there is none.
+// stranger describes the first non-ASCII character in s, such as a Cyrillic letter that looks like
+// a Latin one. It returns "" if there is none.
 func stranger(s string) string {
 	for _, r := range s {
 		if r > unicode.MaxASCII {
@@ -75,8 +72,8 @@ func stranger(s string) string {
 	return ""
 }
 
-// secretLike: 64 hex digits, with or without 0x. It may be a private key, so no
-// error repeats it.
+// secretLike reports whether s is 64 hex digits, with or without 0x. That may be a private key, so
+// the errors of ReadPayee do not repeat it.
 func secretLike(s string) bool {
 	s = bareHex(s)
 	return len(s) == 64 && isHex(s)
