@@ -61,6 +61,8 @@ func (a Bound) MulDown(b Bound) Bound {
 }
 
 // MulUp is at least a·b.
+//
+// Deprecated: The ledger does not use it, and it has no replacement.
 func (a Bound) MulUp(b Bound) Bound {
 	p, exact := a.mul(b)
 	return p.up(exact)
