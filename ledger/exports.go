@@ -30,16 +30,19 @@ func must[T any](v T, err error) T    { return storage.Must(v, err) }
 // Package core.
 
 type (
-	Code         = core.Code
-	Hash         = core.Hash
-	MemberID     = core.MemberID
-	Member       = core.Member
-	Epoch        = core.Epoch
-	Row          = core.Row
-	Header       = core.Header
-	Approval     = core.Approval
-	MemberSig    = core.MemberSig
-	Certificate  = core.Certificate
+	// Code is the result of a log entry: OK, or the reason for its rejection.
+	Code      = core.Code
+	Hash      = core.Hash
+	MemberID  = core.MemberID
+	Member    = core.Member
+	Epoch     = core.Epoch
+	Row       = core.Row
+	Header    = core.Header
+	Approval  = core.Approval
+	MemberSig = core.MemberSig
+	// Certificate is Q approvals of the same head.
+	Certificate = core.Certificate
+	// Genesis is the initial configuration of a cluster. Its hash identifies the cluster.
 	Genesis      = core.Genesis
 	ChainParam   = core.ChainParam
 	AssetParam   = core.AssetParam
@@ -157,16 +160,18 @@ func Numbered(chain string) bool                                { return core.Nu
 func KnowsRules(v uint64) bool                                  { return core.KnowsRules(v) }
 
 type (
-	Kind           = core.Kind
+	Kind = core.Kind
+	// Attestation is a member's signed report of something outside the ledger.
 	Attestation    = core.Attestation
 	SignatureCheck = core.SignatureCheck
 	ProposalKind   = core.ProposalKind
 	Flag           = core.Flag
-	Proposal       = core.Proposal
-	Change         = core.Change
-	Seats          = core.Seats
-	OutflowAct     = core.OutflowAct
-	Addition       = core.Addition
+	// Proposal is a change that members vote on.
+	Proposal   = core.Proposal
+	Change     = core.Change
+	Seats      = core.Seats
+	OutflowAct = core.OutflowAct
+	Addition   = core.Addition
 )
 
 const (
@@ -237,13 +242,15 @@ func NewAttestation(key ed25519.PrivateKey, cluster Hash, seq uint64, kind Kind,
 }
 
 type (
+	// Inflow is a deposit that a quorum has attested.
 	Inflow       = core.Inflow
 	InflowState  = core.InflowState
 	Purpose      = core.Purpose
 	OutflowState = core.OutflowState
 	OutflowKind  = core.OutflowKind
-	Outflow      = core.Outflow
-	Stall        = core.Stall
+	// Outflow is a payout to a user, or a transfer between the cluster's own addresses.
+	Outflow = core.Outflow
+	Stall   = core.Stall
 )
 
 const (
@@ -284,6 +291,7 @@ type Terms = core.Terms
 // Package accounts.
 
 type (
+	// Account holds a user's wallets, nonce and shares of the pools.
 	Account  = accounts.Account
 	Stored   = accounts.Stored
 	Position = accounts.Position
@@ -314,7 +322,8 @@ var ErrNotThere = proofs.ErrNotThere
 // Package batches.
 
 type (
-	BatchKind      = batches.BatchKind
+	BatchKind = batches.BatchKind
+	// Batch is a transaction, key ceremony or test signature that members are asked to make.
 	Batch          = batches.Batch
 	Spend          = batches.Spend
 	AttemptKind    = batches.AttemptKind
@@ -481,12 +490,16 @@ func (s *State) WatchedAt(chain, text string) (Watch, bool) {
 func NativeID(addr string, height uint64) string           { return custody.NativeID(addr, height) }
 func (s *State) Vault(chain, role string) (Watch, bool)    { return custodyOf(s).Vault(chain, role) }
 func (s *State) VaultsOf(chain, role string) (all []Watch) { return custodyOf(s).VaultsOf(chain, role) }
+
+// AddressOf returns an account's deposit address on a chain for a purpose.
 func (s *State) AddressOf(id, chain string, purpose Purpose) (Watch, bool) {
 	return custodyOf(s).AddressOf(id, chain, purpose)
 }
 func (s *State) AddressesOf(id, chain string, purpose Purpose) (all []Watch) {
 	return custodyOf(s).AddressesOf(id, chain, purpose)
 }
+
+// HaltOf returns why the payouts of an asset are halted, or "". Stopped covers halts of all payouts.
 func (s *State) HaltOf(asset string) string                { return custodyOf(s).HaltOf(asset) }
 func (s *State) HaltCause(asset string) string             { return custodyOf(s).HaltCause(asset) }
 func (s *State) RecentInflows(chain string) []RecentInflow { return custodyOf(s).RecentInflows(chain) }
@@ -494,6 +507,7 @@ func (s *State) RecentInflows(chain string) []RecentInflow { return custodyOf(s)
 // Package lending.
 
 type (
+	// Pool is the supply and debt of one asset, with its rates and limits.
 	Pool              = lending.Pool
 	Suspended         = lending.Suspended
 	Health            = lending.Health
@@ -546,7 +560,11 @@ var ErrExplained = lending.ErrExplained
 
 func ParseLiquidation(note string) (LiquidationRecord, error) { return lending.ParseLiquidation(note) }
 func ExplainLiquidation(r LiquidationRecord) (Seizure, error) { return lending.ExplainLiquidation(r) }
-func (s *State) Health(id AccountID) (Health, Code)           { return lendingOf(s).Health(id) }
+
+// Health values an account at ledger time and the newest prices.
+func (s *State) Health(id AccountID) (Health, Code) { return lendingOf(s).Health(id) }
+
+// PositionOf returns an account's positions, ascending by pool, and its health.
 func (s *State) PositionOf(id AccountID) ([]PositionView, HealthView) {
 	return lendingOf(s).PositionOf(id)
 }
@@ -555,6 +573,8 @@ func (s *State) MaxWithdraw(id, pool string) fixed.Int { return lendingOf(s).Max
 func (s *State) FullRepay(id, pool string, secondsAhead uint64) (fixed.Int, Code) {
 	return lendingOf(s).FullRepay(id, pool, secondsAhead)
 }
+
+// Market returns a pool's supply, debt, rates and price at ledger time.
 func (s *State) Market(pool string) (MarketView, Code) { return lendingOf(s).Market(pool) }
 func DisplayHF(hf *fixed.Int) string                   { return lending.DisplayHF(hf) }
 func (s *State) MaxRepayFromSupply(id, pool string) fixed.Int {
@@ -615,6 +635,7 @@ const (
 	MaxPauseSeconds   = payouts.MaxPauseSeconds
 )
 
+// Quote returns the current fee for a payout of gross base units, and a Max fee that is safe to sign.
 func (s *State) Quote(asset, to string, gross fixed.Int) (fee fixed.Int, suggested fixed.Int, code Code) {
 	return payoutsOf(s).Quote(asset, to, gross)
 }
@@ -647,6 +668,8 @@ func (s *State) Holds(b Batch) bool                            { return payoutsO
 func (s *State) FeeIsAbsurd(chain string, a Attempt, r FeeReport) bool {
 	return payoutsOf(s).FeeIsAbsurd(chain, a, r)
 }
+
+// VerifySpend checks before signing that a transaction spends and pays only what attempt k of a batch may.
 func (s *State) VerifySpend(batch, k uint64, spends []string, pays []Payment) error {
 	return payoutsOf(s).VerifySpend(batch, k, spends, pays)
 }
