@@ -10,8 +10,8 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
-// BondOpens is the ledger time, ms, from which a member's bonds can be had back; 0: it
-// holds a seat.
+// BondOpens returns the ledger time, in ms, from which a member's bonds can be released. It returns
+// 0 for a current member.
 func (s *State) BondOpens(m MemberID) uint64 {
 	for i := len(s.Epochs) - 1; i >= 0; i-- {
 		if !s.Epochs[i].Has(m) {
@@ -22,11 +22,10 @@ func (s *State) BondOpens(m MemberID) uint64 {
 		}
 		return s.Infos.at(s.Epochs[i+1].Number).Flipped + lending.BondMillis
 	}
-	return 1 // it never held one
+	return 1 // It was never a member.
 }
 
-// lockBond makes supply of the account the bond of a member, or adds it to the one that
-// the account locked before.
+// lockBond locks supply of the account as a member's bond, or adds it to the bond that the account locked before.
 func (x *execution) lockBond(r Request) Code {
 	s, m := x.s, MemberID(r.Member)
 	lendingOf(s).Sync()
@@ -82,7 +81,7 @@ func (x *execution) lockBond(r Request) Code {
 	return OK
 }
 
-// releaseBond gives the account back what is left of a bond that it locked.
+// releaseBond returns the remainder of a bond to the account that locked it.
 func (x *execution) releaseBond(r Request) Code {
 	s, m := x.s, MemberID(r.Member)
 	if !s.Pools.has(r.Pool) {
@@ -126,7 +125,7 @@ func (x *execution) endBond(id AccountID, b Bond) Code {
 	return OK
 }
 
-// From rules version 3 on, the account of a bond gets no deposit addresses. Those that it
+// From protocol version 3 on, the account of a bond gets no deposit addresses. Those that it
 // got under version 2 stay watched, and what is sent to them belongs to the bond's owner.
 
 // beneficiary is the account that is credited with a deposit to an address of id.
@@ -139,7 +138,7 @@ func (s *State) beneficiary(id AccountID) AccountID {
 
 // forwardDeposits gives a bond's owner everything in the bond's account that is not part
 // of the bond: supply in other pools, and coins in suspense. Such deposits were credited
-// under rules version 2, or while no bond was locked in the account.
+// under protocol version 2, or while no bond was locked in the account.
 func (x *execution) forwardDeposits(id AccountID, b Bond) {
 	s := x.s
 	if s.Version < 3 {
@@ -168,9 +167,9 @@ func (x *execution) forwardDeposits(id AccountID, b Bond) {
 	}
 }
 
-// forwardReversible makes the bond's owner answer for the forwarded deposits that a
-// reorganization can still undo: they are no collateral until they are final, and a
-// reversal takes them back from the owner. Without withSupply, only suspense was forwarded.
+// forwardReversible makes the bond's owner liable for the forwarded deposits that a reorganization
+// can still undo: they are not collateral until they are final, and a reversal takes them back from
+// the owner. Without withSupply, only suspended balances were forwarded.
 func (s *State) forwardReversible(id AccountID, b Bond, pool string, withSupply bool) {
 	for key := range s.Recent.All() {
 		_, _, inflow := custody.SplitRecent(key)

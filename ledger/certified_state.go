@@ -15,11 +15,11 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
-// The books of a cluster are its whole state under the last root. Whoever keeps them, with
-// approvals of more members than can sign together, can say what is owed to whom after
-// these members took everything and wrote what they liked: a guardian (spec: committee §8).
+// The "books" in this file's names are a snapshot of the whole state at its last root. A guardian keeps
+// one, with the approvals of more members than the signing threshold. It shows what each account is owed
+// even after a threshold of members has stolen the funds and falsified the ledger (spec: committee §8).
 
-// BooksUnder returns the state whose root a certificate names; ErrNoProof: it is not at hand.
+// BooksUnder returns the state whose root a certificate names, or ErrNoProof if that state is not available.
 func (s *State) BooksUnder(c Certificate) (*State, error) {
 	r := s.Accounts.rw.Under(c.Approval.Root)
 	if r == nil {
@@ -28,11 +28,11 @@ func (s *State) BooksUnder(c Certificate) (*State, error) {
 	return r.State.(*State), nil
 }
 
-// CheckBooks verifies that s, as it was read from elsewhere, has the root that more members of its
-// last epoch approved than the signing threshold, and that its epochs descend from the genesis.
+// CheckBooks verifies a state from an untrusted source. More members of its last epoch than the
+// signing threshold must have approved its root, and its epochs must descend from the genesis.
 //
-// That does not prove s honest. A quorum can certify an epoch of its own keys, so a guardian replays
-// the log or compares the signers with members that it knows.
+// That does not prove s honest. A quorum can certify an epoch of its own keys, so a guardian
+// replays the log or compares the signers with members that it knows.
 func (s *State) CheckBooks(genesis Hash, c Certificate) error {
 	if err := s.checkCertified(genesis, c); err != nil {
 		return err
@@ -64,7 +64,7 @@ func (s *State) checkCertified(genesis Hash, c Certificate) error {
 	return nil
 }
 
-// Claim is what an account has lost, if nothing of what the cluster held is left.
+// Claim is what an account loses if all coins in custody are gone.
 type Claim struct {
 	Account AccountID
 	Sats    uint64
@@ -178,8 +178,8 @@ func (s *State) claimValue(c *fixed.Calc, asset string, amount fixed.Int) fixed.
 // MinBondSats is the smallest coin that counts as an external bond.
 const MinBondSats = minBondSats
 
-// Redeems reads a request by which an account gives up its claim for coins at a Bitcoin
-// address, which guardians pay. Neither nonce nor expiry count: a claim is paid once.
+// Redeems verifies a request by which an account gives up its claim in exchange for a payment of the
+// guardians to a Bitcoin address. The nonce and expiry are ignored, because a claim is paid only once.
 func (s *State) Redeems(in Intent) (id AccountID, to string, err error) {
 	r, err := s.Read(in.Text)
 	switch {
@@ -203,8 +203,7 @@ func (s *State) Redeems(in Intent) (id AccountID, to string, err error) {
 	return r.account, r.To.Address, nil
 }
 
-// Unplanned is the spend that nobody planned for which all payouts halt: the transaction,
-// and the coin or sequence that it took.
+// Unplanned returns the transaction and the coin or nonce of the unplanned spend for which all payouts are halted.
 func (s *State) Unplanned() (txid, resource string, ok bool) {
 	words := strings.Fields(strings.TrimPrefix(s.OutflowsHalt, "HALT: "))
 	if len(words) != 3 || words[0] != CauseUnplanned {
@@ -213,7 +212,7 @@ func (s *State) Unplanned() (txid, resource string, ok bool) {
 	return words[1], words[2], true
 }
 
-// WriteBooks writes books with the certificate that names their root, for ReadBooks.
+// WriteBooks writes a snapshot and the certificate of its root, for ReadBooks.
 func WriteBooks(w io.Writer, s *State, c Certificate) error {
 	if err := writeFrame(w, Marshal(c)); err != nil {
 		return err
@@ -221,10 +220,10 @@ func WriteBooks(w io.Writer, s *State, c Certificate) error {
 	return s.Encode(w)
 }
 
-// maxCertificate bounds one of MaxMembers.
+// maxCertificate bounds the size of a certificate that MaxMembers have signed, in bytes.
 const maxCertificate = 4 << 10
 
-// ReadBooks reads and checks the books of the cluster with that genesis.
+// ReadBooks reads a certified snapshot of the cluster with the given genesis, and verifies it with CheckBooks.
 func ReadBooks(r io.Reader, genesis Hash) (s *State, c Certificate, err error) {
 	if s, c, err = readBooks(r); err != nil {
 		return nil, c, err
@@ -232,8 +231,8 @@ func ReadBooks(r io.Reader, genesis Hash) (s *State, c Certificate, err error) {
 	return s, c, s.CheckBooks(genesis, c)
 }
 
-// ReadCertifiedBooks is ReadBooks for a reader who has other grounds to trust the books, such as
-// having computed them. The approvals of a quorum suffice.
+// ReadCertifiedBooks is ReadBooks for a reader who has other grounds to trust the snapshot, such as
+// having computed it. The approvals of a quorum suffice.
 func ReadCertifiedBooks(r io.Reader, genesis Hash) (s *State, c Certificate, err error) {
 	if s, c, err = readBooks(r); err != nil {
 		return nil, c, err
@@ -256,12 +255,12 @@ func readBooks(r io.Reader) (s *State, c Certificate, err error) {
 	return s, c, err
 }
 
-// ErrNoProof: the state under the certificate's root is not at hand. A state
-// that was restored has it from the next root on.
+// ErrNoProof means that the state with the certificate's root is not available. After a restore
+// from a snapshot, proofs are available from the next root on.
 var ErrNoProof = errors.New("ledger: the certified state root is not available yet")
 
-// Prove makes the proof of an account under a certificate of this ledger's own
-// chain. Errors are ErrNoProof and ErrNotThere.
+// Prove returns the proof of an account under a certificate of this ledger's own history. It can
+// return ErrNoProof or ErrNotThere.
 func (s *State) Prove(id AccountID, c Certificate) (p AccountProof, err error) {
 	r := s.Accounts.rw.Under(c.Approval.Root)
 	if r == nil {

@@ -10,9 +10,9 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
-// fullCheckMillis is the least time between two runs of Check after a panic. Check takes
-// seconds for a million accounts, and a client who has found a panic can repeat it at will.
-// In between, only the books of the pools are checked, which takes microseconds.
+// fullCheckMillis is the minimum time between two runs of Check after a panic. Check takes seconds
+// for a million accounts, and a client who has found a panic can repeat it at will. In between,
+// only the pools' totals are checked, which takes microseconds.
 const fullCheckMillis = 600_000
 
 // contain records a panic whose work was rolled back. If the restored state fails its checks,
@@ -58,7 +58,7 @@ func (x *execution) commandPanicked(c Command) {
 	}
 }
 
-// requestPanicked rejects a client's request. Its nonce is consumed only if its signature was
+// requestPanicked rejects a user's request. Its nonce is consumed only if its signature was
 // verified before the panic; otherwise anybody could consume the nonces of any account.
 func (x *execution) requestPanicked() {
 	x.contain("request")
@@ -174,8 +174,8 @@ func (x *execution) chainPanicked(chain, what string) {
 	custodyOf(s).SetHalt(holder, why)
 }
 
-// backedWithoutBrokenChains returns HALTED if an account's debt is only covered when collateral
-// on a chain that a panic has halted is counted. The books of such a chain cannot be trusted.
+// backedWithoutBrokenChains returns HALTED if an account's debt is only covered when collateral on a
+// chain that a panic has halted is counted. The recorded balances of such a chain cannot be trusted.
 func (s *State) backedWithoutBrokenChains(id AccountID) Code {
 	if s.Panics.Count == 0 {
 		return OK
@@ -224,7 +224,7 @@ func succeeds(f func(*execution)) func(*execution) Code {
 }
 
 // FinalBreaks reports whether the final fact of a sweep would halt all payouts under the rules
-// in force. Rules version 2 cannot split a fee over some sets of tiny deposits. A node keeps
+// in force. Protocol version 2 cannot split a fee over some sets of tiny deposits. A node keeps
 // such a fact back until version 3 is in force, so that only those deposits wait.
 func (s *State) FinalBreaks(f FinalFact) bool {
 	b, a, ok := payoutsOf(s).BatchOf(f.Batch, f.Body)
@@ -236,11 +236,11 @@ func (s *State) FinalBreaks(f FinalFact) bool {
 }
 
 // shieldRefused is how many destinations may have refused an account's payouts within a
-// day before nodes stop its payout requests under rules versions 1 and 2. An account of
+// day before nodes stop its payout requests under protocol versions 1 and 2. An account of
 // that size takes 13 kB.
 const shieldRefused = 256
 
-// Shield says why a node should keep a request out of the log although rules version 1 or
+// Shield says why a node should keep a request out of the log although protocol version 1 or
 // 2 would apply it, and is empty otherwise. It is advice to the node, not a rule: the
 // ledger applies such a request if another node submits it.
 func (s *State) Shield(r Request) string {

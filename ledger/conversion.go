@@ -44,7 +44,7 @@ const conversionSlice = 1000
 // convertFrom starts the conversions of all versions above an earlier one, up to the version in
 // force. It runs outside the guard of a command, so every step must be a task.
 func (x *execution) convertFrom(earlier uint64) {
-	walking := x.s.Converting != nil // That walk goes on, and the later ones follow it.
+	walking := x.s.Converting != nil // That walk continues, and the later ones follow it.
 	if !walking {
 		x.s.Converting = x.s.walkAfter(earlier)
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // This file computes how much a user has to send to a deposit address so that a given amount is
-// credited. It only reads the state, and it models the deposits of every rules version.
+// credited. It only reads the state, and it models the deposits of every protocol version.
 
 const (
 	// quoteSeconds is how long the user has to send a quoted amount.
@@ -61,7 +61,7 @@ type depositGoal struct {
 type depositTerms struct {
 	fee       fixed.Int // deducted once for each sweep
 	swept     fixed.Int // deposits wait at the address until they add up to this
-	least     fixed.Int // a smaller credit goes to suspense
+	least     fixed.Int // a smaller credit is suspended
 	eachAlone bool      // least applies to each deposit, not to the whole sweep
 }
 
@@ -286,8 +286,8 @@ func addCapped(a, b fixed.Int) fixed.Int {
 
 func subFloored(a, b fixed.Int) fixed.Int { return must(fixed.Sub(a, a.Min(b))) }
 
-// This file states what each kind of deposit has to achieve. quoteDeposit turns that into the
-// amount to send. Values are at the current prices.
+// The following functions state what each kind of deposit has to achieve, and quoteDeposit turns
+// that into the amount to send. Values are at the current prices.
 
 // QuoteMinimumDeposit returns the smallest transfer that gets a deposit credited at an account's
 // address, together with what waits there. The account "" stands for a new one.

@@ -11,37 +11,40 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
-// The way back when too few members keep their promises (spec: consensus §6.6).
-// Operators adopt one history by hand. Another may have been certified that nobody
-// shows any more, with payments that landed, or that are signed and withheld:
+// Disaster recovery restarts a cluster after too many members have lost their persisted approvals
+// (spec: consensus §6.6). Operators choose one history manually. Another, lost history may have been
+// certified, with payouts that have confirmed or that are signed and withheld. The recovery has four steps:
 //
-//	Quench ──► new KeyShares ──► what the old ones may have signed for is spent
-//	           for everybody     to ourselves, each coin and each sequence ──► payouts
+//   - All members apply the operators' decision, Quench.
+//   - They make new key shares.
+//   - The cluster spends, to itself, every coin and nonce for which the old shares may have signed.
+//   - Payouts resume.
 //
-// A payment of the other history consumes something that was ours then. So once all of
-// that is consumed by transactions that this ledger planned, none can land any more, and
-// those that did show as foreign spends, which members look into (payouts/hold.go).
+// Every payout of the lost history consumes one of those coins or nonces. Once this ledger's
+// transactions have consumed them all, no such payout can confirm. Those that already have appear
+// as foreign spends, which members review (payouts/hold.go).
 
-// Quenching is how far that is.
+// Quenching is the progress of a disaster recovery.
 type Quenching struct {
-	Epoch   uint64        `cbor:"1,keyasint"`           // that the operators put in force: its KeyShares pay nobody
-	Void    uint64        `cbor:"2,keyasint,omitempty"` // ledger time, ms: requests signed by then may be of the other history; 0: time has to catch up
-	Bitcoin uint64        `cbor:"3,keyasint,omitempty"` // every coin of ours up to this block is spent back; 0: not known yet
+	Epoch uint64 `cbor:"1,keyasint"` // the epoch that operators chose; its shares sign no payouts
+	// Requests signed by Void, in ledger time, ms, may be in the lost history. It is 0 until time has caught up.
+	Void    uint64        `cbor:"2,keyasint,omitempty"`
+	Bitcoin uint64        `cbor:"3,keyasint,omitempty"` // coins up to this block are spent back; 0: not known yet
 	Senders []SequenceEnd `cbor:"4,keyasint,omitempty"`
-	Over    uint64        `cbor:"5,keyasint,omitempty"` // ledger time since when payouts go on, ms; 0: they wait
+	Over    uint64        `cbor:"5,keyasint,omitempty"` // ledger time when payouts resumed, ms; 0 while they wait
 }
 
-// SequenceEnd is up to where the sequences of an Ethereum vault are used up.
+// SequenceEnd gives the nonce below which all nonces of an Ethereum vault must be used up.
 type SequenceEnd struct {
 	Address string `cbor:"1,keyasint"`
 	End     uint64 `cbor:"2,keyasint"` // 0: the recovery has finished with this retired vault
 }
 
-// QuenchRules is the first version that knows a Quench.
+// QuenchRules is the first protocol version that supports disaster recovery.
 const QuenchRules = 2
 
-// AfterQuench is the epoch that a Quench puts in force: the members but those whose
-// seats are given up, in the row that stays possible.
+// AfterQuench returns the epoch that a disaster recovery puts in force: the current members without
+// those in gone, and a fact quorum that they can still reach.
 func (s *State) AfterQuench(gone []MemberID) (Epoch, error) {
 	next := s.Epoch()
 	if next.Number == 0 {
@@ -55,14 +58,13 @@ func (s *State) AfterQuench(gone []MemberID) (Epoch, error) {
 		next.Members = slices.DeleteFunc(next.Members, func(o Member) bool { return o.ID == m })
 	}
 	next.FactQuorum = min(next.FactQuorum, next.N()-next.C())
-	return next, next.Validate(true) // until a seat is filled again each signature may need all
+	return next, next.Validate(true) // Until a member is added, a signature may need all of them.
 }
 
-// QuenchApproval is what operators sign so that this very state goes on with an epoch.
+// QuenchApproval returns the approval that operators sign to continue from exactly this state with the epoch next.
 //
-// Why not a line of its own kind: it is what Q members sign when an epoch comes into
-// force, so newcomers and proofs follow it like every other. Seats that are given up count
-// as silent.
+// It has the form of an ordinary epoch activation by Q members, so new nodes and proofs verify it
+// like any other. Members that are given up count as not having signed.
 func (s *State) QuenchApproval(next Epoch) Approval {
 	return Approval{
 		Cluster: s.Cluster, Epoch: s.Epoch().Number, Height: s.Height, Head: s.Head,
@@ -70,8 +72,8 @@ func (s *State) QuenchApproval(next Epoch) Approval {
 	}
 }
 
-// Quench folds the operators' decision as the next command. It is no command of the log:
-// a new log begins behind it.
+// Quench applies the operators' decision at the next height. It is not an entry of the Raft log: a
+// new log begins after it.
 func (s *State) Quench(c Certificate, gone []MemberID) (Result, error) {
 	next, err := s.AfterQuench(gone)
 	if err != nil {
@@ -106,7 +108,7 @@ func (x *execution) quench(next Epoch, c Certificate) {
 	s.LastEpoch = next.Number
 	s.Epochs = append(slices.Clip(s.Epochs), next)
 	s.Flips = append(slices.Clip(s.Flips), c)
-	n := &NextEpoch{Epoch: next, Kind: NextRollback} // the KeyShares that are there
+	n := &NextEpoch{Epoch: next, Kind: NextRollback} // It keeps the existing key shares.
 	for _, g := range s.Infos.at(old.Number).Keys {
 		n.Keys = append(n.Keys, NextKey{Key: g.Key, Epoch: g.Epoch, Try: g.Try})
 	}
@@ -120,11 +122,11 @@ func (x *execution) quench(next Epoch, c Certificate) {
 	x.emit(Event{Name: "quenched", Note: next.MembersHash().String()})
 }
 
-// quenching: payouts wait for what follows a Quench.
+// quenching reports whether a disaster recovery is in progress, so that payouts wait.
 func (s *State) quenching() bool { return s.Quenched != nil && s.Quenched.Over == 0 }
 
-// keepsQuenchedShares reports whether a key still has its shares from before a Quench. A key
-// rotation that goes before the refresh begins a new epoch, but leaves the retired keys as they are.
+// keepsQuenchedShares reports whether a key still has its shares from before a disaster recovery. A key
+// rotation that precedes the refresh begins a new epoch, but leaves the retired keys as they are.
 func (s *State) keepsQuenchedShares() bool {
 	if s.Quenched == nil {
 		return false
@@ -135,12 +137,12 @@ func (s *State) keepsQuenchedShares() bool {
 	return slices.ContainsFunc(s.Infos.at(s.Epoch().Number).Keys, func(g Generation) bool { return g.Epoch <= s.Quenched.Epoch })
 }
 
-// Superseded: an attempt was planned before a Quench. Nobody signs it any more; what it
-// was for is planned anew.
+// Superseded reports whether an attempt was planned before the disaster recovery in progress.
+// Members no longer sign such an attempt, and its batch gets a new one.
 func (s *State) Superseded(a Attempt) bool { return s.quenching() && a.Epoch <= s.Quenched.Epoch }
 
-// followQuench has new KeyShares made as long as those in force are of before, and
-// forgets all of it when no request of before can be valid any more.
+// followQuench queues a refresh while the key shares predate the disaster recovery. It deletes the
+// record of the recovery once no request from before it can still be valid.
 func (x *execution) followQuench() {
 	s := x.s
 	if q := s.Quenched; q.Over != 0 && s.Millis > q.Void+(multisigExpirySeconds+s.Params.ExpirySeconds)*1000 {
@@ -153,7 +155,7 @@ func (x *execution) followQuench() {
 	x.committee().Queue(SeatChange{Kind: ChangeRefresh, Row: s.Epoch().Row(), Since: s.Millis, From: s.Millis})
 }
 
-// spendBack plans what comes before the first payout.
+// spendBack plans the transactions that must be final before payouts resume, and then ends the recovery.
 func (x *execution) spendBack() {
 	s := x.s
 	q := *s.Quenched
@@ -212,8 +214,8 @@ func (x *execution) moveDuringRecovery() {
 	}
 }
 
-// takeBack has a batch of before consume its anchor itself: the other history may have
-// given that up and paid otherwise. Gas and sweeps pay addresses of our own; they go on.
+// takeBack cancels a batch from before the recovery, because the lost history may have abandoned it and made its
+// payouts with another anchor. Gas transfers and sweeps on Ethereum pay the cluster's own addresses, so they continue.
 func (x *execution) takeBack(b Batch) {
 	if own := x.s.Outflows.at(b.Outflows[0]).Account == ""; b.Cancel == "" && !b.Newest().Cancels() && !(own && b.Chain == Ethereum) {
 		b.Cancel = VoteRequeue
@@ -222,22 +224,21 @@ func (x *execution) takeBack(b Batch) {
 	x.payouts().Again(b, true)
 }
 
-// spendCoinsBack spends every coin of before to the vault it lies in, and reports whether
-// all are and none can turn up any more. What is worth less than its way is left: nothing
-// worth more than that can be paid with it.
+// spendCoinsBack spends every coin from before the recovery back to its vault. It reports whether all are spent and no
+// more can appear. Coins that are worth less than their fee are left, since they cannot fund a larger payout.
 func (x *execution) spendCoinsBack(c ChainParam) bool {
 	s := x.s
 	tip := s.Tips.at(c.Name)
 	if s.Quenched.Bitcoin == 0 {
 		if tip.Millis <= s.Infos.at(s.Epoch().Number).Flipped {
-			return false // of a chain as nobody sees it today
+			return false // The attested height predates the current epoch.
 		}
 		q := *s.Quenched
 		q.Bitcoin = tip.Height
 		s.Quenched = &q
 	}
 	until := s.Quenched.Bitcoin
-	for _, p := range s.Coins.keys() { // the other history may have given up what it is kept for
+	for _, p := range s.Coins.keys() { // The lost history may have spent an heir on something else.
 		if k := s.Coins.at(p); k.State == CoinHeir && k.Height <= until {
 			x.payouts().FreeHeir(k.Heir)
 		}
@@ -254,14 +255,14 @@ func (x *execution) spendCoinsBack(c ChainParam) bool {
 		}
 		old := slices.DeleteFunc(payoutsOf(x.s).SpareCoins(vault.Address), func(k Coin) bool { return k.Height > until })
 		for part := range slices.Chunk(old, payouts.MaxInputs-2) {
-			if !slices.ContainsFunc(part, payoutsOf(x.s).Anchors) { // any of today's will do
+			if !slices.ContainsFunc(part, payoutsOf(x.s).Anchors) { // Any final coin can be the anchor.
 				coins := payoutsOf(x.s).SpareCoins(vault.Address)
 				if i := slices.IndexFunc(coins, payoutsOf(x.s).Anchors); i >= 0 {
 					part = append(slices.Clone(part), coins[i])
 				}
 			}
 			code := x.try(func(x *execution) Code { return x.payouts().PlanMerge(vault, part) })
-			if code == BelowMin { // too little alone: with the largest of today's
+			if code == BelowMin { // The coins are too small alone, so add the largest final one.
 				coins := payoutsOf(x.s).SpareCoins(vault.Address)
 				if i := slices.IndexFunc(coins, func(k Coin) bool { return payoutsOf(x.s).Anchors(k) && !slices.Contains(part, k) }); i >= 0 {
 					code = x.try(func(x *execution) Code { return x.payouts().PlanMerge(vault, append(slices.Clone(part), coins[i])) })
@@ -270,16 +271,16 @@ func (x *execution) spendCoinsBack(c ChainParam) bool {
 			left = left || code != BelowMin
 		}
 	}
-	// Deposits of the blocks up to there count as soon as a quorum saw them final. One that some
-	// members never attest, since their screening does not let it in, is not waited for for ever.
+	// Deposits up to that block count as soon as a quorum has seen them final. The wait is limited,
+	// because members whose screening rejects a deposit never attest it.
 	return !left && tip.Height >= until+2*c.Final && !x.s.busyOn(Bitcoin) && (!x.s.hearing(KindInflow) || tip.Height >= until+20*c.Final)
 }
 
-// maxHidden is how many sequences of a vault may be signed for beyond the chain's.
+// maxHidden is how many nonces beyond the chain's may have been signed for a vault.
 const maxHidden = payouts.MaxSenderInFlight
 
-// useSequencesUp consumes the sequences of the vaults that the other history may have
-// signed for, and reports whether all are.
+// useSequencesUp consumes the vaults' nonces for which the lost history may have signed, and
+// reports whether all are used.
 func (x *execution) useSequencesUp() bool {
 	x.noteSequenceEnds()
 	done := !x.s.busyOn(Ethereum) && x.s.AwaitedVaults() == nil
@@ -298,7 +299,7 @@ func (x *execution) useSequencesUp() bool {
 	return done
 }
 
-// useSequence plans a transaction that pays nobody, under the next sequence.
+// useSequence plans an empty transfer with a vault's next nonce.
 func (x *execution) useSequence(vault Watch) Code {
 	s := x.s
 	c, _ := s.Chain(Ethereum)
@@ -319,8 +320,7 @@ func (x *execution) useSequence(vault Watch) Code {
 	return OK
 }
 
-// hidden notes that somebody else's transaction consumed a sequence: as many behind it
-// may be signed for.
+// hidden records that a foreign transaction used a batch's nonce, so maxHidden later ones may be signed too.
 func (x *execution) hidden(b Batch) {
 	if b.Chain == Ethereum {
 		tx := b.Newest().Ethereum
@@ -331,8 +331,8 @@ func (x *execution) hidden(b Batch) {
 	}
 }
 
-// busyOn: a payment on a chain is under way, or on HOLD. An evacuation of retired keys counts only
-// if it invalidates a lost payout, because anybody can cause the others.
+// busyOn reports whether a payment on a chain is open or on hold. An evacuation of retired keys
+// counts only if it invalidates a lost payout, because anybody can cause the others.
 func (s *State) busyOn(chain string) bool {
 	for _, open := range []*numberByNumber{&s.Live, &s.OnHold} {
 		for id := range open.All() {
@@ -354,14 +354,14 @@ func (s *State) movesLaterCoins(b Batch) bool {
 	return !slices.ContainsFunc(b.Newest().Bitcoin.Inputs, earlier)
 }
 
-// comesBack: a coin at a vault's address that is not in the books may be the change of a
-// payment of the other history. It is booked, whoever it is from.
+// comesBack reports whether an unknown coin at a vault is booked during a disaster recovery. It may
+// be the change of a lost payout, so it is booked regardless of its origin.
 func (s *State) comesBack(outpoint string) bool {
 	c, _ := s.Chain(Bitcoin)
 	return s.quenching() && (s.Two.Booked || c.Float.IsZero()) && !payoutsOf(s).KnownCoin(outpoint)
 }
 
-// hearing: a fact of a kind that an honest member said waits for others.
+// hearing reports whether a fact of a kind has more than f attestations, so at least one honest one, and awaits more.
 func (s *State) hearing(k Kind) bool {
 	for _, t := range s.Tally.All() {
 		if t.Kind == k && len(t.Members) > s.Epoch().F {
@@ -371,15 +371,15 @@ func (s *State) hearing(k Kind) bool {
 	return false
 }
 
-// voids: a request may have been carried out in the other history, which nobody knows.
-// Whoever signs it anew looks at his balance first.
+// voids reports whether a request with this expiry may have been executed in the lost history. Its
+// owner should check their balance before they sign it again.
 func (s *State) voids(expires, longest uint64) bool {
 	q := s.Quenched
 	return q != nil && (q.Void == 0 || expires <= q.Void/1000+longest)
 }
 
-// VoidUntil is ledger time, ms: requests that expire by then are refused as LOST. 0: none is.
-// Those of several signers may live longer, and are refused for as much longer.
+// VoidUntil returns the ledger time, in ms, up to which expiring requests are rejected as LOST, or
+// 0 if none are. With several, it applies to requests with several signers, which may live longer.
 func (s *State) VoidUntil(several bool) uint64 {
 	longest := s.longestExpiry(several)
 	switch q := s.Quenched; {
@@ -392,7 +392,7 @@ func (s *State) VoidUntil(several bool) uint64 {
 	}
 }
 
-// QuenchWaits says what payouts wait for after a Quench; empty: they do not.
+// QuenchWaits describes what payouts wait for during a disaster recovery. It is empty otherwise.
 func (s *State) QuenchWaits() string {
 	switch {
 	case !s.quenching():

@@ -9,23 +9,23 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
-// Contradiction are two approvals of one height in one epoch with different heads, each
-// with whoever signed it.
+// Contradiction is evidence of equivocation: two approvals of different heads at one height in one
+// epoch, each with its signatures.
 type Contradiction struct {
 	Told [2]Certificate `cbor:"1,keyasint"`
 }
 
-// Fault is what a member is charged with.
+// Fault is the record of a member's equivocation.
 type Fault struct {
-	Due   uint64 `cbor:"1,keyasint"`           // ledger time when it costs a part of the member's bonds, ms; 0: over
-	Whole bool   `cbor:"2,keyasint,omitempty"` // both histories were certified: it costs all
+	Due   uint64 `cbor:"1,keyasint"`           // ledger time when the member's bonds are fined, ms; 0 if it is settled
+	Whole bool   `cbor:"2,keyasint,omitempty"` // both histories were certified, so the whole bond is forfeited
 }
 
-// faultBps of its bonds is what a member loses who contradicted itself.
+// faultBps is the share of its bonds that a member loses for equivocating.
 const faultBps = 500
 
-// Culprits are the members of e who signed both. Whole: each history had a quorum, so it was
-// no single one's mistake.
+// Culprits returns the members of e who signed both heads. whole reports whether each head had a
+// quorum, which no single member's mistake can cause.
 func (d Contradiction) Culprits(cluster Hash, e Epoch) (ms []MemberID, whole bool, err error) {
 	a, b := d.Told[0].Approval, d.Told[1].Approval
 	if a.Cluster != cluster || b.Cluster != cluster || a.Epoch != e.Number || b.Epoch != e.Number || a.Height != b.Height || a.Head == b.Head {
@@ -51,12 +51,12 @@ func faultKey(m MemberID, epoch uint64) string {
 	return m.String() + "/" + strconv.FormatUint(epoch, 10)
 }
 
-// evidence charges whoever contradicted himself, once an epoch. Until it is due members can
-// waive it: a mistake of the software is nobody's fault.
+// evidence records a fault for each member who equivocated, once per epoch. Members can waive it
+// until it is due, in case a software bug caused it.
 func (x *execution) evidence(_ MemberID, d Contradiction) Code {
 	s := x.s
 	if s.Version < 2 {
-		return Malformed // as to 6dae4d2, which does not know it
+		return Malformed // Protocol version 1 does not have this kind.
 	}
 	e, ok := committeeOf(s).EpochNumber(d.Told[0].Approval.Epoch)
 	if !ok {
@@ -64,7 +64,7 @@ func (x *execution) evidence(_ MemberID, d Contradiction) Code {
 	}
 	ms, whole, err := d.Culprits(s.Cluster, e)
 	if err != nil || slices.ContainsFunc(s.Flips, func(c Certificate) bool { return c.Approval == d.Told[0].Approval || c.Approval == d.Told[1].Approval }) {
-		return BadParam // what put an epoch in force, operators may have adopted by hand (disaster_recovery.go)
+		return BadParam // Operators may have chosen an epoch's activation manually (disaster_recovery.go).
 	}
 	code := DuplicateInflow
 	for _, m := range ms {
@@ -73,14 +73,15 @@ func (x *execution) evidence(_ MemberID, d Contradiction) Code {
 			continue
 		}
 		code = OK
-		s.Faults.put(key, Fault{Due: s.Millis + s.Params.SetSeconds*1500, Whole: whole}) // half as long again as users have to leave
+		// The delay is 1.5 times the period that users have to leave before a parameter change.
+		s.Faults.put(key, Fault{Due: s.Millis + s.Params.SetSeconds*1500, Whole: whole})
 		x.emit(Event{Name: "fault", Note: key})
 	}
 	return code
 }
 
-// dueFaults takes what faults cost from the bonds. It becomes the treasury's of the same
-// pool, which pays for losses before anybody else does.
+// dueFaults fines the bonds for the faults that are due. A fine goes to the treasury of the same
+// pool, which bears losses first.
 func (x *execution) dueFaults() {
 	s := x.s
 	for _, key := range s.Faults.keys() {

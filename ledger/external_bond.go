@@ -9,18 +9,18 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
-// BondKey is a member's word that what is locked under a key, in hex, is its own bond.
+// BondKey is a member's attestation that the coins locked under a key, given in hex, are its external bond.
 type BondKey struct {
 	Key string `cbor:"1,keyasint"`
 }
 
-// Vouched is an address of external bonds, by the guardians in force when it was made.
+// Vouched records the member of an external bond address, and its terms with the guardians at the time of its creation.
 type Vouched struct {
 	Member MemberID          `cbor:"1,keyasint"`
 	Terms  address.BondTerms `cbor:"2,keyasint"`
 }
 
-// ExternalBond is a coin at such an address.
+// ExternalBond is a coin at an external bond address.
 type ExternalBond struct {
 	Address string `cbor:"1,keyasint"`
 	Sats    uint64 `cbor:"2,keyasint"`
@@ -28,21 +28,19 @@ type ExternalBond struct {
 }
 
 const (
-	maxBondKeys = 8         // of one member
-	minBondSats = 1_000_000 // a stranger's dust would else fill the table
-	// lastBondBlocks before a bond opens it does not count any more, 30 days: who sees that can
-	// leave while a theft is still answered for.
+	maxBondKeys = 8         // per member
+	minBondSats = 1_000_000 // keeps a stranger's dust from filling the table
+	// lastBondBlocks is how long before its release a bond stops counting, about 30 days.
+	// Depositors can thus leave while a theft is still covered.
 	lastBondBlocks = 4_320
 )
 
-// bondKey has followers watch the address of a member's bonds.
-//
-// Why the first word about an address counts: another member could claim it later, but an
-// operator sends nothing there before his own word is in force.
+// bondKey starts watching the address of a member's external bonds. The first member to claim an address keeps it.
+// Another member could claim it too, so an operator funds it only after their own claim is in force.
 func (x *execution) bondKey(m MemberID, k BondKey) Code {
 	s := x.s
 	if s.Version < 2 {
-		return Malformed // as to 6dae4d2, which does not know it
+		return Malformed // Protocol version 1 does not have this kind.
 	}
 	t := address.BondTerms{Operator: k.Key, Guardians: s.Params.Guardians, Quorum: int(s.Params.GuardianQuorum)}
 	c, ok := s.Chain(Bitcoin)
@@ -71,7 +69,7 @@ func (x *execution) bondKey(m MemberID, k BondKey) Code {
 	return OK
 }
 
-// bondCoin counts a coin at a bond's address, which Q members saw become final.
+// bondCoin counts an attestation of a final coin at a bond address, and records the coin at the quorum.
 func (x *execution) bondCoin(m MemberID, f InflowFact) Code {
 	s := x.s
 	sats, ok := f.Amount.Uint64()
@@ -88,7 +86,7 @@ func (x *execution) bondCoin(m MemberID, f InflowFact) Code {
 	return OK
 }
 
-// bondSpent takes off what was taken back, renewed or slashed.
+// bondSpent removes a bond coin once a quorum has attested that it was withdrawn, renewed or slashed.
 func (x *execution) bondSpent(m MemberID, f ForeignFact) Code {
 	if s := x.s; x.committee().CountFact(m, KindForeign, f, s.Epoch().Q()) {
 		b := s.External.at(f.Resource)
@@ -98,15 +96,15 @@ func (x *execution) bondSpent(m MemberID, f ForeignFact) Code {
 	return OK
 }
 
-// IsBond reports whether a coin lies at an address of bonds and is worth counting.
+// IsBond reports whether a coin is at an external bond address and large enough to count.
 func (s *State) IsBond(f InflowFact) bool {
 	w, ok := s.Watched.get(f.Chain + "/" + f.Address)
 	sats, small := f.Amount.Uint64()
 	return ok && w.Purpose == PurposeBond && small && sats >= minBondSats
 }
 
-// BondCounts is how many more blocks an external bond counts; 0: it does not any more, or
-// other guardians are in force.
+// BondCounts returns for how many more blocks an external bond counts. It returns 0 if the bond is
+// too close to its release, or if the guardians have changed.
 func (s *State) BondCounts(b ExternalBond) uint64 {
 	t := s.Vouchers.at(b.Address).Terms
 	if uint64(t.Quorum) != s.Params.GuardianQuorum || !slices.Equal(t.Guardians, s.Params.Guardians) {
@@ -116,9 +114,9 @@ func (s *State) BondCounts(b ExternalBond) uint64 {
 	return end - min(end, s.Tips.at(Bitcoin).Height)
 }
 
-// TheftCover is what those members stand to lose at least who could take everything
-// together, USD · 10⁸: the sum of the m smallest external bonds. Old KeyShares sign for
-// ever, so the members of every epoch since the keys were made are asked, and the least counts.
+// TheftCover returns the least that m colluding members would forfeit by a theft, in USD · 10⁸: the
+// sum of the m smallest external bonds. Old key shares remain able to sign, so it takes the minimum
+// over all epochs since the keys were made.
 func (s *State) TheftCover() fixed.Int {
 	price := s.Prices.at(custody.BtcAsset).Low
 	if len(s.Epochs) < 2 || s.External.len() == 0 || price.IsZero() {
@@ -151,7 +149,7 @@ func (s *State) TheftCover() fixed.Int {
 	return worth
 }
 
-// checkExternal: every coin lies at an address of a member.
+// checkExternal verifies that every bond coin is at a member's address and meets the minimum.
 func (s *State) checkExternal() error {
 	for id, b := range s.External.All() {
 		if !s.Vouchers.has(b.Address) || b.Sats < minBondSats {

@@ -8,7 +8,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
-// MaySetFeeLimits says why the changes of chains among these cannot be made, or returns nil.
+// MaySetFeeLimits returns why the changes that concern chains cannot be made, or nil. It ignores the others.
 func (s *State) MaySetFeeLimits(changes []Change) error {
 	_, err := s.changedFeeLimits(changes)
 	return err

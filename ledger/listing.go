@@ -11,34 +11,33 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
-// Added is what votes have listed.
+// Added holds the changes that votes have made to the listing.
 type Added struct {
-	Chains      []ChainParam  `cbor:"1,keyasint"` // in the order in which they came into force, as Assets
+	Chains      []ChainParam  `cbor:"1,keyasint"` // in order of activation, like Assets
 	Assets      []AssetParam  `cbor:"2,keyasint"`
 	Unaddressed []Unaddressed `cbor:"3,keyasint"` // chains on which not every account has its addresses yet
 
-	Taproot bool `cbor:"4,keyasint,omitempty"` // Bitcoin was listed again, with further addresses
+	Taproot bool `cbor:"4,keyasint,omitempty"` // Bitcoin was listed again, to add Taproot addresses
 
 	Fees []core.FeeLimits `cbor:"5,keyasint,omitempty"` // of the chains whose limits a vote has changed, by chain
 }
 
-// Unaddressed are the accounts without addresses on a chain: those from From on that
-// were opened before the chain came into force.
+// Unaddressed marks the accounts that still lack addresses on a chain: those with an ID of at least
+// From that were opened before the chain was listed.
 type Unaddressed struct {
 	Chain string    `cbor:"1,keyasint"`
 	From  AccountID `cbor:"2,keyasint"`
 }
 
 const (
-	// addressSlice is for how many accounts addresses on a new chain are derived at one
-	// advance of ledger time: two each, some 60 µs an address, and four on Bitcoin.
+	// addressSlice is how many accounts get their addresses on a new chain at one advance of ledger
+	// time. Each gets two, or four on Bitcoin, at about 60 µs per address.
 	addressSlice = 100
 )
 
-// MayAdd says why a cannot be listed; nil: it can. What the genesis takes for granted
-// because operators wrote it together is checked here too: a chain whose addresses
-// cannot be derived would halt everything. An asset may be proposed while its chain is
-// still being voted on.
+// MayAdd returns why a cannot be listed, or nil if it can. It checks more than the genesis does,
+// which operators write together, because a chain whose addresses cannot be derived would halt
+// everything. An asset may be proposed while the vote on its chain is still open.
 func (s *State) MayAdd(a Addition) error {
 	if s.Version < 2 {
 		return fmt.Errorf("listing a chain or asset by vote needs protocol version 2 or later, but version %d is active", s.Version)
@@ -56,7 +55,7 @@ func (s *State) MayAdd(a Addition) error {
 	return l.MayAddAsset(*a.Asset, *a.Pool)
 }
 
-// proposedChains are those about which members vote, or which wait for their time.
+// proposedChains returns the chains of the proposals that are open or waiting for their delay.
 func (s *State) proposedChains() (all []ChainParam) {
 	for _, b := range s.Ballots.All() {
 		if b.Proposal.Kind == ProposeChain {
@@ -95,7 +94,8 @@ func (s *State) mayAddChain(c ChainParam) error {
 	return nil
 }
 
-// carryOutAddition lists what was voted. An asset waits for its chain: TIMELOCK until next.
+// carryOutAddition lists a chain or an asset. If the asset's chain is not listed yet, it returns
+// TIMELOCK and the time of the next attempt.
 func (x *execution) carryOutAddition(a Addition) (next uint64, code Code) {
 	s := x.s
 	if s.MayAdd(a) != nil {
@@ -116,7 +116,7 @@ func (x *execution) carryOutAddition(a Addition) (next uint64, code Code) {
 		}
 		s.Added = &added
 		s.list()
-		if s.Keys.has(KeyECDSA1) { // else the first epoch with keys registers all
+		if s.Keys.has(KeyECDSA1) { // Otherwise the first epoch with keys registers all vaults.
 			x.custody().WatchVaults([]ChainParam{*c})
 		}
 		x.emit(Event{Name: "chain-listed", Note: c.Name})
@@ -133,8 +133,8 @@ func (x *execution) carryOutAddition(a Addition) (next uint64, code Code) {
 	return 0, lendingOf(s).RefreshRates()
 }
 
-// addressAccounts registers the addresses of a slice of the accounts that are older than
-// a chain. Whoever is opened meanwhile has them at once.
+// addressAccounts registers the addresses on a new chain for the next slice of the older accounts.
+// Accounts that are opened meanwhile get theirs at once.
 func (x *execution) addressAccounts() {
 	s := x.s
 	added := *s.Added
@@ -160,13 +160,15 @@ func (x *execution) addressAccounts() {
 }
 
 // Addressless reports whether an account still waits for its addresses on a chain.
+//
+// Deprecated: Use AddressesOf, which returns the addresses that the account already has.
 func (s *State) Addressless(id AccountID, chain string) bool {
 	return s.Added != nil && slices.ContainsFunc(s.Added.Unaddressed, func(u Unaddressed) bool {
 		return u.Chain == chain && strings.Compare(u.From, id) <= 0
 	})
 }
 
-// checkAdded: what votes listed is there, and once.
+// checkAdded verifies that everything that votes have listed exists exactly once.
 func (s *State) checkAdded() error {
 	for i := 1; i < len(s.Chains); i++ {
 		if s.Chains[i-1].Name >= s.Chains[i].Name {
@@ -194,12 +196,12 @@ func (s *State) checkAdded() error {
 	return nil
 }
 
-// list works out the listing in force.
+// list computes the current listing from the genesis and the votes.
 func (s *State) list() {
 	s.Listing, s.grammar = s.Genesis.Listing(), nil
 	if s.Added != nil {
 		s.Listing = s.Listing.With(s.Added.Chains, s.Added.Assets)
-		for i := range s.Chains { // of a list of its own
+		for i := range s.Chains { // With has copied the slice.
 			s.Chains[i].Taproot = s.Chains[i].Taproot || s.Added.Taproot && s.Chains[i].Name == Bitcoin
 		}
 		s.Added.votedFeeLimits(s.Chains)

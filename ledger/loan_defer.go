@@ -2,16 +2,14 @@ package ledger
 
 import "fmt"
 
-// From rules version 3 on, a simple loan that waits for its owner leaves LoansReady and is
-// looked at once an hour, or when coins arrive. Loans that hold only dust then take no
-// turn from a loan that waits for a block or a price.
+// From protocol version 3 on, a simple loan that waits for its owner leaves LoansReady and is examined once an hour, or
+// when coins arrive. Loans that hold only dust then do not delay a loan that waits for a block or a price.
 
-// loanDeferMillis is long enough for 100,000 deferred loans to fit in the maxLoansLooked
-// looks of each 15 s beat.
+// loanDeferMillis is long enough to examine 100,000 deferred loans at maxLoansLooked per 15 s accrual.
 const loanDeferMillis = 3_600_000
 
-// waitsForOwner reports whether a look that failed with code will keep failing until the
-// loan's owner or a depositor acts, or for a long time.
+// waitsForOwner reports whether a check that failed with code will keep failing until the loan's
+// owner or a depositor acts, or for a long time.
 func (s *State) waitsForOwner(id AccountID, l Loan, code Code) bool {
 	switch {
 	case code == DestinationRefused || code == DestinationNotList:

@@ -8,7 +8,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
-// From rules version 3 on, a simple loan can ask for an automatic return: whenever the loan
+// From protocol version 3 on, a simple loan can ask for an automatic return: whenever the loan
 // has been granted and its account owes nothing, what the account holds of the collateral's
 // asset and of the borrowed asset is paid out without a further request.
 //
@@ -49,7 +49,7 @@ const (
 	notFinal = InsufficientBalance
 )
 
-// autoReturn is what an Open loan asks for.
+// autoReturn returns the automatic return that an Open loan request asks for.
 func (r Request) autoReturn() AutoReturn {
 	var ret AutoReturn
 	if !r.AutoReturn {
@@ -92,7 +92,7 @@ func (s *State) noteReturnDeposit(in Inflow) {
 		return
 	}
 	l.Return.DepositHeight = max(l.Return.DepositHeight, in.Height)
-	if !l.Return.Repaid { // as of before this command
+	if !l.Return.Repaid { // as of before this log entry
 		l.Return.RepaymentHeight = max(l.Return.RepaymentHeight, in.Height)
 	}
 	s.Loans.put(in.Account, l)
@@ -102,8 +102,8 @@ func (s *State) bitcoinPending(height uint64) bool {
 	return height != 0 && lendingOf(s).Pending(Unfinal{Chain: Bitcoin, Height: height})
 }
 
-// scheduleReturns follows every command and task. For each account written since before, it
-// schedules an attempt for the next beat if the loan is repaid, and cancels it otherwise.
+// scheduleReturns runs after every log entry and task. For each account written since before, it
+// schedules an attempt for the next accrual if the loan is repaid, and cancels it otherwise.
 func (x *execution) scheduleReturns(before *State) {
 	s := x.s
 	if s.Version < 3 {
@@ -166,7 +166,7 @@ func (x *execution) attemptReturn(id AccountID) {
 	for _, leg := range l.returnLegs() {
 		switch {
 		case leg.after != 0 && s.Outflows.at(leg.after).State != Paid:
-			leg.Code = OK // It has failed for good, or its settlement schedules the next attempt.
+			leg.Code = OK // It has failed permanently, or its settlement schedules the next attempt.
 		case s.bitcoinPending(l.Return.RepaymentHeight):
 			leg.Code = notFinal
 		default:

@@ -76,7 +76,7 @@ func (x *execution) fillOffer(r Request) Code {
 		return code
 	}
 	if lendingOf(s).Lockable(r.account, o.Pool).Less(l.LiquidatorBurnt) {
-		return InsufficientBalance // A deposit that can still be undone must not buy another asset.
+		return InsufficientBalance // A deposit that can still be reversed must not buy another asset.
 	}
 	seller, err := lending.Withdrew(z.Borrower, s.Pools.at(o.CollateralPool), l.Seized) // It is sold at par, as in a withdrawal.
 	if err != nil {

@@ -85,8 +85,8 @@ func (s *State) stopped(pool string) bool {
 	return s.Pools.rw.Row(pool).Paused || s.OutflowsHalt != "" || s.HaltOf(pool) != ""
 }
 
-// unobserved reports whether members have lost sight of a chain, and so of its deposits. Fee
-// rates show that, because members report them at fixed intervals, which blocks do not have.
+// unobserved reports whether members have stopped observing a chain, and so its deposits. Fee rates
+// show that, because members report them at fixed intervals, which blocks do not have.
 func (s *State) unobserved(chain string) bool {
 	r, ok := s.Rates.get(chain)
 	return ok && s.Millis-r.Millis > max(s.Params.FeeMaxAgeMillis, s.Params.LiquidationAge*1000)

@@ -1,7 +1,7 @@
 package ledger
 
-// Resume returns a copy of a snapshot that can execute the next command. A snapshot is the state
-// under a root. It contains neither that root nor the head of its height, because both depend on it.
+// Resume returns a copy of a snapshot that can execute the next log entry. A snapshot is the state that
+// a root covers. It contains neither that root nor the head of its height, because both depend on it.
 func (s *State) Resume(root, head Hash) *State {
 	v := s.View()
 	v.RootHeight, v.Root, v.Head = v.Height, root, head

@@ -9,21 +9,19 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
-// Request is a client's text, taken apart. It is the same whenever it is read: how
-// requests are spelled, the genesis says.
+// Request is a parsed request. Parsing depends only on the text and the cluster's grammar.
 type Request struct {
-	*address.Command      // nil: the text is none
+	*address.Command      // nil if the text is not a request
 	ID               Hash // RequestID of the text
 
 	text    string
-	grammar *address.Grammar // that it was read by
+	grammar *address.Grammar // the grammar that parsed it
 	account AccountID
-	refused bool // the destination, found while parsing
+	refused bool // parsing found that the destination is not payable
 }
 
-// Read takes a text apart. The errors are those of Grammar.Parse: with
-// address.ErrMalformed there is no Command; with address.ErrDestination there is one,
-// which is judged like any other.
+// Read parses the text of a request, and returns the errors of Grammar.Parse. With address.ErrMalformed
+// the Request has no Command. With address.ErrDestination it has one, which is processed like any other.
 func (s *State) Read(text string) (Request, error) {
 	g := s.Grammar()
 	c, err := g.Parse(text)
@@ -34,30 +32,29 @@ func (s *State) Read(text string) (Request, error) {
 	return r, err
 }
 
-// Message is what the wallet by signs for the request under a scheme; false where it
-// cannot.
+// Message returns the bytes that the wallet by signs for the request under a scheme, or false if it
+// cannot use the scheme.
 func (r Request) Message(scheme string, by address.CAIP10) ([]byte, bool) {
 	if scheme != address.SchemeEIP712 {
-		return []byte(r.text), address.SchemeFits(scheme, by.Namespace) // Parse takes no text but the one that Render gives
+		return []byte(r.text), address.SchemeFits(scheme, by.Namespace) // Parse accepts only rendered text.
 	}
 	return r.grammar.Message(scheme, by, r.Command)
 }
 
-// opens reports whether the request makes its account.
+// opens reports whether the request creates its account.
 func (r Request) opens() bool {
 	return r.Action == address.ActionOpenAccount || r.Action == address.ActionOpenLoan
 }
 
-// pays reports whether coins may leave by the request.
+// pays reports whether the request can lead to a payout.
 func (r Request) pays() bool {
 	return r.Action == address.ActionBorrow || r.Action == address.ActionWithdraw || r.Action == address.ActionClaim ||
 		r.Action == address.ActionOpenLoan || r.AutoWithdrawTo.Address != ""
 }
 
-// Judge says of in, whose text was read as r, what Apply would say now before it uses up
-// the nonce: it is the code that Apply runs. With the code OK the nonce would be used up,
-// whatever the request came to then. stored is what the text was answered before, nil:
-// nothing that is kept. s is not changed.
+// Judge runs the checks that Apply would run now on in, whose text was parsed as r, before it
+// consumes the nonce. OK means that the nonce would be consumed, whatever the operation's result.
+// stored is the result that is kept for the same text, or nil. Judge does not change s.
 func (s *State) Judge(r Request, in *Intent, v Verdicts) (refused RefusalRecord, stored *Stored) {
 	x := &execution{s: s, verdicts: v}
 	stored, code := x.prelude(r, in)
@@ -67,11 +64,11 @@ func (s *State) Judge(r Request, in *Intent, v Verdicts) (refused RefusalRecord,
 	return RefusalRecord{Code: OK}, stored
 }
 
-// Early reports whether the request's nonce is not due yet, and will be.
+// Early reports whether the request's nonce is higher than the account's next one.
 func (s *State) Early(r Request) bool { return !r.opens() && r.Nonce > s.dueNonce(r) }
 
-// prelude checks what comes before the nonce is used up. It changes nothing. What the
-// text was answered before counts only with the code OK.
+// prelude runs the checks that precede the consumption of the nonce, and changes nothing. The
+// stored result of the same text, which it returns, applies only with the code OK.
 func (x *execution) prelude(r Request, in *Intent) (*Stored, Code) {
 	s := x.s
 	if r.Command == nil {
@@ -83,7 +80,7 @@ func (x *execution) prelude(r Request, in *Intent) (*Stored, Code) {
 	link := r.Action == address.ActionLinkWallet
 	switch {
 	case in.Co != nil && !link:
-		return nil, Malformed // a second signature that nobody asks for is another spelling
+		return nil, Malformed // An unneeded second signature would be a second encoding of the request.
 	case !s.TakesScheme(in.Scheme, r.Signer.Namespace):
 		return nil, SchemeUnsupported
 	case in.Co != nil && !s.TakesScheme(in.Co.Scheme, r.NewWallet.Namespace):
@@ -94,7 +91,7 @@ func (x *execution) prelude(r Request, in *Intent) (*Stored, Code) {
 		return stored, CatchingUp
 	}
 	if s.Epoch().Number == 0 {
-		return stored, Halted // no keys yet: no address could be shown
+		return stored, Halted // Without keys, accounts could have no addresses.
 	}
 	if stored != nil {
 		return stored, OK
@@ -117,16 +114,16 @@ func (x *execution) prelude(r Request, in *Intent) (*Stored, Code) {
 	if link && !x.cosigned(r, in.Co) {
 		return nil, BadSignature
 	}
-	if r.Nonce != s.dueNonce(r) && r.Action != address.ActionOpenLoan { // whose nonce is part of the account's name
+	if r.Nonce != s.dueNonce(r) && r.Action != address.ActionOpenLoan { // A loan's nonce is part of its account ID.
 		return nil, BadNonce
 	}
 	if s.full(r) {
-		return nil, Limit // nonce unchanged: the same text may be sent again
+		return nil, Limit // The nonce is not consumed, so the same text may be sent again.
 	}
 	return nil, OK
 }
 
-// answered is what the text was answered before; nil: nothing that is kept.
+// answered returns the stored result of the same text, or nil.
 func (s *State) answered(r Request) *Stored {
 	acc := s.Accounts.at(r.account)
 	i := slices.IndexFunc(acc.Results, func(t Stored) bool { return t.Text == r.ID })
@@ -136,13 +133,12 @@ func (s *State) answered(r Request) *Stored {
 	return &acc.Results[i]
 }
 
-// mayAsk: the account is there, or is not where the request opens it, and the Signer
-// controls it.
+// mayAsk checks that the account exists and the signer controls it, or that the request may open it.
 func (s *State) mayAsk(r Request) Code {
 	acc, exists := s.Accounts.get(r.account)
 	open := r.opens()
 	switch {
-	case open && len(acc.Wallets) > 0: // one without a wallet holds coins that came after it was pruned
+	case open && len(acc.Wallets) > 0: // An account without a wallet only holds coins that arrived after its pruning.
 		return AccountExists
 	case s.OpensSecond(r.Command):
 		return AccountLinked
@@ -154,7 +150,7 @@ func (s *State) mayAsk(r Request) Code {
 	return OK
 }
 
-// dueNonce is the one that the request must carry.
+// dueNonce returns the nonce that the request must carry.
 func (s *State) dueNonce(r Request) uint64 {
 	if r.opens() {
 		return 0
@@ -162,8 +158,8 @@ func (s *State) dueNonce(r Request) uint64 {
 	return s.Accounts.at(r.account).Nonce
 }
 
-// full: there is no room for the account that the request opens, or for what it pays. From
-// rules version 3 on, trimQueue decides about payouts.
+// full reports whether there is no room for the account or the payout that the request creates.
+// From protocol version 3 on, trimQueue decides about payouts.
 func (s *State) full(r Request) bool {
 	return r.opens() && !s.room(r.Action == address.ActionOpenLoan) || r.pays() && s.Version < 3 && s.Queue.len()+s.Live.len() >= MaxOpenOutflows
 }
@@ -174,10 +170,10 @@ func (x *execution) cosigned(r Request, co *CoSignature) bool {
 	return co != nil && x.signedBy(r, r.NewWallet, co.Scheme, co.Signature, co.Extras)
 }
 
-// multisigExpirySeconds: people who sign together need longer.
+// multisigExpirySeconds is the longest life of a multisig request, whose signers need more time.
 const multisigExpirySeconds = 86_400
 
-// longestExpiry is for how many seconds a request may live, several: of several signers.
+// longestExpiry returns the longest life of a request in seconds. several selects that of a multisig request.
 func (s *State) longestExpiry(several bool) uint64 {
 	if several {
 		return multisigExpirySeconds
@@ -185,8 +181,8 @@ func (s *State) longestExpiry(several bool) uint64 {
 	return s.Params.ExpirySeconds
 }
 
-// Preview is what a request would do now, its signature, nonce and expiry aside:
-// the code, with its numbers, and the state that the operation would leave. s is not changed.
+// Preview simulates a request now, ignoring its signature, nonce and expiry. It returns the
+// resulting state, and the code with its details. It does not change s.
 func (s *State) Preview(r Request) (*State, RefusalRecord) {
 	if r.Command == nil {
 		return s, s.Refusal(r, Malformed)
@@ -210,8 +206,8 @@ func (s *State) Preview(r Request) (*State, RefusalRecord) {
 	return x.s, RefusalRecord{Code: OK}
 }
 
-// Granted is the state that a simple loan would leave if its collateral were there now, for
-// previews; s, which holds its terms, is not changed. false: they do not hold now.
+// Granted previews the state after a waiting simple loan is granted, as if its collateral had
+// arrived. It returns false if the loan's terms cannot be met now, and does not change s.
 func (s *State) Granted(id AccountID) (*State, bool) {
 	l, ok := s.Loans.get(id)
 	if !ok || l.Phase != LoanWaiting {
@@ -227,16 +223,15 @@ func (s *State) Granted(id AccountID) (*State, bool) {
 	return x.s, code == OK
 }
 
-// Decoded is the bytes of a command, taken apart once for all that a node does with them.
-// It is only to be read.
+// Decoded is a log entry that was decoded once for all of a node's uses. It must not be modified.
 type Decoded struct {
 	Command
-	Err error // why the bytes are no command
+	Err error // why the bytes are not a valid log entry
 
-	request *Request // of an Intent
+	request *Request // set for an Intent
 }
 
-// Decode takes the bytes of a command apart.
+// Decode decodes a log entry and parses its request, if it has one.
 func (s *State) Decode(raw []byte) (d *Decoded) {
 	d = &Decoded{}
 	if len(raw) > MaxCommand {
@@ -247,17 +242,15 @@ func (s *State) Decode(raw []byte) (d *Decoded) {
 		d.Err = errors.New("a log entry must be exactly one request, attestation or protocol version change")
 	}
 	if d.Err == nil && d.Intent != nil {
-		defer func() { _ = recover() }() // what breaks here breaks in Execute, where it is answered
+		defer func() { _ = recover() }() // The same panic recurs in Execute, which handles it.
 		r, _ := s.Read(d.Intent.Text)
 		d.request = &r
 	}
 	return d
 }
 
-// ExecuteDecoded is ExecuteWith for bytes that a state of this cluster took apart, at
-// whatever height.
-//
-// Why requests alone: of an attestation the state keeps parts, which are to be its own.
+// ExecuteDecoded is ExecuteWith for a log entry that a state of this cluster has decoded, at any height.
+// Only requests are reused. The state keeps parts of attestations, so it must decode its own copy.
 func (s *State) ExecuteDecoded(raw []byte, d *Decoded, v Verdicts) Result {
 	x := &execution{s: s, verdicts: v}
 	if d.request != nil && d.request.grammar == s.Grammar() {

@@ -36,7 +36,7 @@ func hidesEther(q *lending.QueuedPayouts, s *State, id AccountID) bool {
 	return q.Unswept[id]
 }
 
-// queuedOf returns those of an account that can be refunded now.
+// queuedOf returns the queued payouts of an account that can be refunded now.
 func queuedOf(q *lending.QueuedPayouts, s *State, a Account) (all []Outflow) {
 	if a.Outflows == 0 || s.quenching() { // After a disaster recovery a queued payout may have been paid.
 		return nil
@@ -66,9 +66,9 @@ func (s *State) incomingFor(id AccountID) []Inflow {
 	return s.Incoming(id)
 }
 
-// heldFor is what Coffer holds for an account outside its positions, by pool: suspense, payouts that
-// have not left, and deposits on their way less the fee of their sweep. A deposit does not count
-// while the token refuses to move it. One that screening refused is never attested.
+// heldFor returns what Coffer holds for an account outside its positions, by pool: suspended
+// balances, queued payouts, and deposits in transit less the fee of their sweep. A deposit does not
+// count while the token refuses to move it. One that screening refused is never attested.
 func (s *State) heldFor(c *fixed.Calc, a Account, incoming []Inflow, queued *lending.QueuedPayouts) map[string]fixed.Int {
 	held := map[string]fixed.Int{}
 	for _, pool := range storage.KeysBelow(suspendedByNameRows(&s.Suspense), a.ID+"/", s.Pools.Len()) {
@@ -242,8 +242,8 @@ func (x *execution) depositCredited(in Inflow) {
 	}
 }
 
-// awaitsCoins reports whether an account has pledged coins, or uncredited or undone deposits, that were
-// attested by a time.
+// awaitsCoins reports whether an account has pledged coins, or uncredited or reversed deposits,
+// that were attested by a time.
 func (s *State) awaitsCoins(id AccountID, millis uint64) bool {
 	for _, in := range append(s.incomingFor(id), custodyOf(s).ExpectedBack(id)...) {
 		if in.Millis <= millis {

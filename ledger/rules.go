@@ -26,43 +26,43 @@ const (
 // Has reports whether the protocol version in force has a feature.
 func (s *State) Has(f Feature) bool { return s.Version >= f.Since() }
 
-// RulesChange puts newer rules in force, or calls that off while it waits.
+// RulesChange upgrades the protocol version, or with Off cancels a pending upgrade.
 type RulesChange struct {
 	Cluster Hash   `cbor:"1,keyasint"`
-	Epoch   uint64 `cbor:"2,keyasint"` // in force when it is decided
-	From    uint64 `cbor:"3,keyasint"` // rules in force then
+	Epoch   uint64 `cbor:"2,keyasint"` // the epoch in force when it is decided
+	From    uint64 `cbor:"3,keyasint"` // the protocol version at that time
 	To      uint64 `cbor:"4,keyasint"`
 	Off     bool   `cbor:"5,keyasint"`
-	Text    string `cbor:"6,keyasint"` // for the public: why
+	Text    string `cbor:"6,keyasint"` // the public reason
 }
 
-// RulesVote is a member's yes. It holds for as long as his node may know that
-// everybody's program is ready, and is then signed anew.
+// RulesVote is a member's vote for a RulesChange. It expires quickly and is then signed again, because a
+// node knows only for a short time that all members run a release that supports the version.
 type RulesVote struct {
 	Member MemberID `cbor:"1,keyasint"`
 	Until  uint64   `cbor:"2,keyasint"` // ledger time, ms
 	Sig    [64]byte `cbor:"3,keyasint"`
 }
 
-// RulesVoteMillis is how long a RulesVote holds.
+// RulesVoteMillis is how long a RulesVote is valid.
 const RulesVoteMillis = 120_000
 
-// RulesDecision is the one command about a change of rules: it carries the votes
-// of Q members, or it is MALFORMED, as any is to 6dae4d2.
+// RulesDecision is the only log entry about a protocol upgrade. Unless it carries the votes of Q
+// members it is MALFORMED, which is also how release 6dae4d2 treats every such entry.
 //
-// Why not a proposal: the first one in the log would fork every node that does not
-// know it, before anybody could say whether all do.
+// It is not a proposal, because the first such proposal in the log would fork every node that does
+// not support it, before anybody could confirm that all do.
 type RulesDecision struct {
 	Change RulesChange `cbor:"1,keyasint"`
 	Votes  []RulesVote `cbor:"2,keyasint"` // sorted by member
 }
 
-// RulesWait is a change of rules that was decided and is not in force.
+// RulesWait is a protocol upgrade that is decided but not in force yet.
 type RulesWait struct {
 	To      uint64 `cbor:"1,keyasint"`
 	Text    string `cbor:"2,keyasint"`
 	Decided uint64 `cbor:"3,keyasint"` // ledger time, ms
-	Due     uint64 `cbor:"4,keyasint"` // in force at the first command from then on that finds no epoch on its way
+	Due     uint64 `cbor:"4,keyasint"` // ledger time from which it takes effect, once no epoch is being prepared
 }
 
 const rulesDomain = "coffer/rules/1"
@@ -81,7 +81,7 @@ func (s *State) TakesVote(c RulesChange, v RulesVote) bool {
 		v.Member.Verify(rulesDomain, c.signed(v.Until), v.Sig)
 }
 
-// MayChangeRules reports whether c can be decided now, votes apart.
+// MayChangeRules reports whether c can be decided now, given enough votes.
 func (s *State) MayChangeRules(c RulesChange) bool {
 	switch {
 	case c.Cluster != s.Cluster || c.Epoch != s.Epoch().Number || c.From != s.Version || !core.PublicText(c.Text):
@@ -92,7 +92,7 @@ func (s *State) MayChangeRules(c RulesChange) bool {
 	return s.NewRules == nil && c.To > s.Version
 }
 
-// Decides reports whether d changes the rules, or calls that off.
+// Decides reports whether d is a valid decision to upgrade, or to cancel an upgrade.
 func (s *State) Decides(d *RulesDecision) bool {
 	if !s.MayChangeRules(d.Change) || len(d.Votes) < s.Epoch().Q() || len(d.Votes) > s.Epoch().N() {
 		return false
@@ -105,16 +105,16 @@ func (s *State) Decides(d *RulesDecision) bool {
 	return true
 }
 
-// decisionPrefix begins every Command that is a RulesDecision: a map of one pair,
-// whose key is 3, and in it one of two, whose first key is 1.
+// decisionPrefix begins the CBOR of every Command that is a RulesDecision: a map with the single
+// key 3, whose value is a map of two entries with the first key 1.
 const decisionPrefix = "\xa1\x03\xa2\x01"
 
-// MayDecideRules reports, at the price of a search, whether commands encoded together
-// may hold a RulesDecision.
+// MayDecideRules reports whether a sequence of encoded log entries may contain a RulesDecision. It
+// only searches the bytes, so it can have false positives.
 func MayDecideRules(txs []byte) bool { return bytes.Contains(txs, []byte(decisionPrefix)) }
 
-// NewRulesIn returns the version that raw would put in force if it carries the
-// votes it needs; 0: it is another command.
+// NewRulesIn returns the protocol version that a log entry would put in force if its votes are
+// valid, or 0 for any other entry.
 func NewRulesIn(raw []byte) uint64 {
 	if d := DecisionIn(raw); d != nil {
 		return d.Change.To
@@ -122,8 +122,8 @@ func NewRulesIn(raw []byte) uint64 {
 	return 0
 }
 
-// DecisionIn decodes a command that would put new rules in force. It returns nil for any other
-// command, including one that calls a change off. The votes are not checked.
+// DecisionIn decodes a log entry that decides a protocol upgrade. It returns nil for any other
+// entry, including one that cancels an upgrade. The votes are not checked.
 func DecisionIn(raw []byte) *RulesDecision {
 	if len(raw) < len(decisionPrefix) || string(raw[:len(decisionPrefix)]) != decisionPrefix || len(raw) > MaxCommand {
 		return nil
@@ -152,8 +152,8 @@ func (d *RulesDecision) VotedBy(e Epoch, millis uint64) bool {
 	})
 }
 
-// Beyond is a *RulesError if raw, were it executed next, puts rules in force that
-// this program does not know.
+// Beyond returns a *RulesError if raw, as the next log entry, would decide a protocol version that
+// this program does not support.
 func (s *State) Beyond(raw []byte) error {
 	if to := NewRulesIn(raw); to <= NewestRules {
 		return nil
@@ -165,8 +165,8 @@ func (s *State) Beyond(raw []byte) error {
 	return &RulesError{Needs: c.Rules.Change.To}
 }
 
-// Needs is the newest version that was ever decided here: who does not know it
-// cannot replay the log, even if it was called off.
+// Needs returns the newest protocol version that the cluster has ever decided. A program that does
+// not support it cannot replay the log, even if the upgrade was cancelled.
 func (s *State) Needs() uint64 { return max(s.Version, s.RulesSeen) }
 
 func (x *execution) decideRules(d *RulesDecision) Code {
@@ -177,7 +177,7 @@ func (x *execution) decideRules(d *RulesDecision) Code {
 	e := Event{Amount: strconv.FormatUint(d.Change.To, 10), Note: d.Change.Text}
 	if d.Change.Off {
 		s.NewRules, e.Name = nil, "rules-called-off"
-		for _, v := range d.Votes { // nor may who kept the old votes bring them again
+		for _, v := range d.Votes { // The votes for the cancelled upgrade must not be replayed.
 			s.RulesOff = max(s.RulesOff, v.Until)
 		}
 		s.RulesOff = max(s.RulesOff, s.Millis+RulesVoteMillis)
@@ -189,8 +189,8 @@ func (x *execution) decideRules(d *RulesDecision) Code {
 	return OK
 }
 
-// renew puts decided rules in force at the end of a command, which was still
-// judged by the old ones, and reports whether it did.
+// renew activates a due protocol upgrade at the end of a log entry, which still ran under the old
+// version. It reports whether it did.
 func (x *execution) renew() bool {
 	s := x.s
 	if s.NewRules == nil || s.Millis < s.NewRules.Due || s.Next != nil || s.Opening != nil {

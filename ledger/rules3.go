@@ -2,9 +2,8 @@ package ledger
 
 import "github.com/coffer-network/coffer/ledger/internal/payouts"
 
-// convertInflows records what rules version 3 keeps about deposits that are undone or on
-// their way. It cannot go in slices, because a write-off or an eviction may follow at once.
-// Nearly all deposits are only read.
+// convertInflows records what protocol version 3 keeps about deposits that are reversed or in transit. It cannot
+// run in slices, because a write-off or an eviction may follow at once. Nearly all deposits are only read.
 func (x *execution) convertInflows() {
 	summed := map[string]bool{} // any amount of dust may wait at an address, and is added up once
 	for _, in := range x.s.Inflows.All() {
@@ -19,7 +18,7 @@ func (x *execution) convertInflows() {
 	}
 }
 
-// convertAccount establishes the invariants of rules version 3 for one account. It
+// convertAccount establishes the invariants of protocol version 3 for one account. It
 // changes nothing in an account that meets them.
 func (x *execution) convertAccount(id AccountID) {
 	s := x.s
@@ -37,5 +36,5 @@ func (x *execution) convertAccount(id AccountID) {
 	}
 }
 
-// converted reports whether the invariants of rules version 3 hold for an account.
+// converted reports whether the invariants of protocol version 3 hold for an account.
 func (s *State) converted(id AccountID) bool { return s.convertedTo(3, id) }

@@ -7,12 +7,12 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
-// The functions in this file let a guardian repeat the ledger's solvency check with its own chain
-// node. They only read the state. Bitcoin needs none of them, because its coins have names.
+// The functions in this file let a guardian repeat the ledger's solvency check with its own chain node.
+// They only read the state. Bitcoin needs none of them, because its coins can be checked individually.
 
 // ChecksAt returns the balance checks of an asset at a block. Together they name every deposit
 // address that holds funds of the asset. It returns false if the block is below the attested height
-// of the chain, because the ledger may have forgotten what its books held there.
+// of the chain, because the ledger may have forgotten its liabilities at that height.
 func (s *State) ChecksAt(asset string, height uint64) ([]Check, bool) {
 	a, ok := s.Asset(asset)
 	if !ok || height < s.Tips.at(a.Chain).Height {

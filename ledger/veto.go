@@ -9,19 +9,18 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
-// Depositors' voice: those with more than half of all that is lent, less what they owe, stop a
-// decision while it waits for its delay (spec: committee §9). Members choose whether they have
-// it, but about guardians, who stand between members and depositors, and about payments from a
-// treasury, they always do.
+// The depositors' veto lets those with more than half of all supply, net of debt, stop a decision
+// during its delay (spec: committee §9). Members choose whether to enable it. It always applies to
+// treasury payments and to changes of the guardians, who protect depositors from the members.
 
-// Objection is an account's no. It counts with what the account had then, or has in the end
-// if that is less, so that coins moved about count once.
+// Objection is an account's vote for a veto. It counts with the lesser of the account's stake then
+// and at the count, so that coins that are moved between accounts count once.
 type Objection struct {
 	Account AccountID `cbor:"1,keyasint"`
 	Value   fixed.Int `cbor:"2,keyasint"` // USD · 10⁸
 }
 
-// maxObjections of a ballot are kept: the largest.
+// maxObjections limits the objections that a ballot keeps. The largest are kept.
 const maxObjections = 1000
 
 // Vetoable reports whether depositors may object to a ballot now.
@@ -61,8 +60,8 @@ func (x *execution) object(r Request) Code {
 	return OK
 }
 
-// leastObjection is the one that gives way in a full list. From rules version 3 on it is
-// chosen by what each counts for now: otherwise the same coins, moved from account to
+// leastObjection returns the objection that a new one displaces from a full list. From protocol
+// version 3 on it is chosen by current weight. Otherwise the same coins, moved from account to
 // account, could fill the list with objections that count for nothing.
 func (s *State) leastObjection(list []Objection) Objection {
 	if s.Version >= 3 {
@@ -94,7 +93,7 @@ func (s *State) stake(id AccountID) (fixed.Int, Code) {
 	return has, OK
 }
 
-// ObjectedBps is how much of what all depositors have objects to a ballot. Bonds have no voice.
+// ObjectedBps returns the share of all depositors' stakes that objects to a ballot. Bonds do not count.
 func (s *State) ObjectedBps(b Ballot) uint64 {
 	if len(b.Objections) == 0 {
 		return 0
@@ -144,5 +143,5 @@ func (s *State) depositorsTotal(c *fixed.Calc) fixed.Int {
 	return c.Sub(has, core.Lesser(has, owes))
 }
 
-// vetoed: more than half of them do.
+// vetoed reports whether more than half of the depositors' stakes object to a ballot.
 func (s *State) vetoed(b Ballot) bool { return s.ObjectedBps(b) > core.BpsScale/2 }
