@@ -55,12 +55,12 @@ const focused = (page: Page) => page.evaluate(() => document.activeElement?.text
 
 async function press(page: Page, name: string) {
   await button(page, name).waitFor()
-  while (await button(page, name).isDisabled()) await page.waitForTimeout(200) // Tab goes past it
+  while (await button(page, name).isDisabled()) await page.waitForTimeout(200) // Tab skips disabled buttons.
   await reach(page, name)
   await page.keyboard.press('Enter')
 }
 
-/** Goes to a button by Tab, as one does without a mouse. */
+/** Moves the focus to a button with the Tab key. */
 async function reach(page: Page, name: string) {
   await button(page, name).waitFor()
   for (let i = 0; i < 80; i++) {
@@ -70,13 +70,13 @@ async function reach(page: Page, name: string) {
   assert.fail(`Tab does not lead to ${name}`)
 }
 
-/** Another of the wallets that the dialog offers signs from now on. */
+/** Connects another of the dialog's wallets as the signer. */
 async function connect(page: Page, name: string) {
   await page.locator('header .seek').first().click({ timeout: 30_000 })
   await button(page, name).click()
 }
 
-/** Opens the deposit of a coin on the page Earn, and the account where there is none. */
+/** Opens a coin's deposit panel on the Earn page, and first opens an account if there is none. */
 async function deposit(page: Page, coin: string) {
   await button(page, `Supply ${coin}`).click({ timeout: 60_000 })
   const sends = button(page, 'Send test coins')
@@ -88,7 +88,7 @@ async function deposit(page: Page, coin: string) {
   await button(page, `Supply ${coin}`).click({ timeout: 20_000 })
 }
 
-/** Coins that leave the account of whoever is connected, until the page of their payout is there. */
+/** Borrows or withdraws from the connected account, and waits for the payout's page. */
 async function payOut(page: Page, what: 'Borrow' | 'Withdraw', coin: string, much: string): Promise<string> {
   await page.goto(`${origin}/#/account`)
   const [symbol = '', chain] = coin.split(' on ')
@@ -115,7 +115,7 @@ test('who lends opens an account, sees his coins earn, and takes them out', asyn
   await done()
 })
 
-/** Begins with the first test and has wallets of its own: what takes long are the chains. */
+/** It starts with the first test and uses its own wallets, because waiting for the chains takes long. */
 const everyCoin = (async () => {
   const lender = await visit('#/earn')
   await connect(lender.page, 'Test wallet, Solana')
@@ -153,7 +153,7 @@ const everyCoin = (async () => {
   await borrower.done()
   await lender.done()
 })()
-everyCoin.catch(() => undefined) // its test says so
+everyCoin.catch(() => undefined) // Its test reports the error.
 test('every listed coin is deposited, all at once, and those of all chains are borrowed and withdrawn', () => everyCoin)
 
 test('an operator sees within two seconds that a node is gone, and the next payout is still paid', async () => {
@@ -176,7 +176,7 @@ test('an operator sees within two seconds that a node is gone, and the next payo
   await done()
 })
 
-/** Ends a node, and has it back once `then` is over. */
+/** Kills a node, and restarts it after `then` has finished. */
 async function without(node: string, then: () => Promise<void>) {
   await command('stop', { node, kill: true })
   try {
@@ -196,12 +196,12 @@ test('a member that dies while it signs is named, and the payout arrives', async
   const { page, done } = await visit()
   const paid = page.getByRole('heading', { level: 1, name: /USDT on Ethereum: Paid/ })
   const signed = page.getByText(/Being signed by node/).first()
-  // A signature may be done before its signer is dead: then there is nothing to see, and the next one is tried.
+  // A signature may complete before its signer is killed. The test then tries again with another payout.
   for (let tries = 1; ; tries++) {
     await payOut(page, 'Withdraw', 'USDT on Ethereum', '100')
     await signed.or(paid).first().waitFor({ timeout: 240_000 })
     const parties = (await signed.textContent({ timeout: 500 }).catch(() => ''))?.match(/node-\d/g) ?? []
-    // Another leader would be a delay of its own.
+    // Killing the leader would add the delay of an election.
     const { leader } = await read(c, '/v1/status')
     const node = parties.find(name => name !== leader)
     let named = false
@@ -238,7 +238,7 @@ test('where the node of a stream dies, another goes on, and no event is lost or 
   const dies = c.nodes[names.indexOf(node)] ?? ''
   const others = { ...c, nodes: c.nodes.filter(url => url !== dies), link: { ...c.link, at: 0 } }
 
-  /** What a stream says of the account, up to its fifth request. */
+  /** Returns a stream's events for the account, up to its fifth request. */
   const said = async (nodes: readonly string[]) => {
     const events: string[] = []
     const by = new Set<string>()
@@ -265,7 +265,7 @@ test('where the node of a stream dies, another goes on, and no event is lost or 
   await done()
 })
 
-/** One lie at a time, by every node that the page asks: its own checks are all that is left. */
+/** All nodes tell the same lie, one lie at a time, so only the page's own checks can detect it. */
 const lies: [what: string, path: string, lie: (answer: string) => string, at: string, said: RegExp][] = [
   [
     'a deposit address',
@@ -352,7 +352,7 @@ test('a refusal of what was carried out does not make anybody sign twice', async
   await remove.click({ timeout: 30_000 })
   await button(other, 'Sign').click({ timeout: 20_000 })
   await heading(other, /^You have/)
-  await page.waitForTimeout(9000) // in which the page would have asked for a new text
+  await page.waitForTimeout(9000) // By now the page would have prepared a new message.
   assert.ok(await doubt.isVisible(), 'the doubt was forgotten')
   assert.ok(await button(page, 'Sign').isDisabled(), 'it may be signed again')
   await end()

@@ -1,4 +1,4 @@
-/** One real testnet and a browser that trusts nothing: what a page must never do fails the test in which it did it. */
+/** A real testnet and a browser for tests. A test fails if its page does anything that a page must never do. */
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
 import { mkdir } from 'node:fs/promises'
@@ -19,13 +19,13 @@ function executable(): string {
 export const link = process.env.COFFER_APP ?? ''
 export const origin = link && new URL(link).origin
 
-/** The network, without a browser. */
+/** Connects to the testnet without a browser. */
 export async function cluster(): Promise<Coffer> {
   const start = (await (await fetch(`${origin}/_/start.json`)).json()) as { nodes: string[]; pin: Pin }
   return connect(start)
 }
 
-/** What the strip under a testnet's pages does, and the terminal too. */
+/** Runs one of the testnet's controls, as the page and the command line do. */
 export async function command(path: 'stop' | 'start' | 'mine', body: object) {
   const headers = { 'Content-Type': 'application/json', Authorization: `Bearer ${link.split('?t=')[1]}` }
   const answer = await fetch(`${origin}/${path}`, { method: 'POST', headers, body: JSON.stringify(body) })
@@ -52,7 +52,7 @@ const loopback = /^(https?:\/\/(127\.0\.0\.1|localhost)(:\d+)?\/|data:|blob:|abo
 
 export interface Visit {
   page: Page
-  /** Fails with what the page should not have done. */
+  /** Closes the page, and fails if it did anything forbidden. */
   done(): Promise<void>
 }
 
@@ -66,7 +66,7 @@ export async function visit(path = '', options: BrowserContextOptions = {}, prep
   })
   page.on('pageerror', e => wrong.push(`threw ${e}`))
   page.on('console', m => {
-    // Chromium writes this for each refusal and dead node.
+    // Chromium logs this for every rejected call and unreachable node.
     if (m.type() === 'error' && !m.text().startsWith('Failed to load resource')) wrong.push(`console: ${m.text()}`)
   })
   await page.addInitScript(() => {
@@ -78,14 +78,14 @@ export async function visit(path = '', options: BrowserContextOptions = {}, prep
   return {
     page,
     async done() {
-      await page.unrouteAll({ behavior: 'ignoreErrors' }) // a request that is being lied about ends with the page
+      await page.unrouteAll({ behavior: 'ignoreErrors' }) // An intercepted request may still be pending.
       await context.close()
       assert.deepEqual(wrong, [])
     },
   }
 }
 
-/** Pictures for the README, on a desk and on a phone, where PICTURES names a folder. */
+/** Takes desktop and phone screenshots for the README if PICTURES names a directory. */
 export async function picture(page: Page, name: string) {
   const dir = process.env.PICTURES
   if (!dir) return

@@ -1,4 +1,4 @@
-// Tests are TypeScript, and Node.js 20 runs none: they are bundled first, with the sources that they look at.
+// Node.js 20 cannot run TypeScript, so the tests are first bundled with the sources that they import.
 import { readdirSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { defineConfig } from 'rolldown'

@@ -1,4 +1,4 @@
-/** Providers as wallets put them into a page. The keys are made here, or the testnet's own. */
+/** Wallet providers to inject into a page. Their keys are generated here or belong to the testnet. */
 import assert from 'node:assert/strict'
 import { ed25519 } from '@noble/curves/ed25519.js'
 import { secp256k1 } from '@noble/curves/secp256k1.js'
@@ -14,7 +14,7 @@ export function ethereumKey() {
   return { privateKey, address: `0x${bytesToHex(keccak_256(point).slice(12))}` }
 }
 
-/** personal_sign, as wallets do it: 65 bytes, the recovery id last. */
+/** Signs as personal_sign does: 65 bytes, with the recovery ID last. */
 export function personalSign(privateKey: Uint8Array, hex: string): string {
   const text = hexToBytes(hex.slice(2))
   const digest = keccak_256(concatBytes(utf8ToBytes(`\x19Ethereum Signed Message:\n${text.length}`), text))
