@@ -15,7 +15,7 @@ void import('./pages/more.ts').then(m => {
   more = m
 })
 const own = (pages: Record<string, Component>) => (Object.hasOwn(pages, route.page) ? pages[route.page] : undefined)
-/** Undefined: it is still coming. */
+/** It is undefined while the page's code is loading. */
 const Page = $derived(route.page === '' ? Borrow : more && (own(more.pages) ?? more.Nothing))
 
 const manual = 'https://github.com/coffer-network/coffer/blob/main/docs'
@@ -25,7 +25,7 @@ void openTestWallet()
 const cluster = live(['cluster'], c => read(c, '/v1/cluster'))
 const stands = $derived(cluster.value && standstill(cluster.value))
 
-// After a change of page the heading has the focus, so a screen reader reads where one is.
+// After navigation the heading gets the focus, so that a screen reader announces the new page.
 let first = true
 $effect(() => {
   void `${route.page}/${route.id}`

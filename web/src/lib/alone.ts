@@ -1,4 +1,4 @@
 import type { Coffer } from 'coffer-sdk'
 
-/** The same cluster, but this one node is asked and no other. */
+/** Returns a client for the same cluster that calls only one node. */
 export const alone = (c: Coffer, url: string): Coffer => ({ ...c, nodes: [url], link: { ...c.link, at: 0 } })

@@ -1,6 +1,6 @@
 /**
- * What the page knows of the cluster. Each page takes snapshots with `live`; one stream for all of them says when something
- * changed, and then they are taken again. Numbers never come from events.
+ * The app's view of the cluster. Each page reads snapshots with `live`, and one shared event stream signals when to
+ * read them again. Figures are never taken from events.
  */
 import { type Coffer, CofferError, connect, type Pin, read, pools as readPools, watch } from 'coffer-sdk'
 import { onDestroy } from 'svelte'
@@ -15,21 +15,21 @@ interface Start {
   pin?: Pin
 }
 
-/** The page as a whole: which node speaks, and how fresh it is. */
+/** The connection's state: which node is in use, and how current it is. */
 export const net = $state({
   client: undefined as Coffer | undefined,
-  /** Why there is none. */
+  /** Why there is no client. */
   failed: undefined as unknown,
   logIndex: 0,
   url: '',
   node: '',
   leader: '',
-  /** When a frame came last. */
+  /** When the last frame arrived. */
   heard: 0,
-  /** A node that fell silent, and since when; another is asked instead. */
+  /** A node that went silent and was replaced, and when it was last heard. */
   left: undefined as { node: string; since: number } | undefined,
   now: Date.now(),
-  /** Who serves the page has no pin to give: what it says of keys is checked against nothing but the other nodes. */
+  /** Whether the page's server supplied a pin. Without one, its keys are checked only against the other nodes. */
   pinned: false,
   /** The pin that this browser stored on an earlier visit, if the nodes no longer match it. */
   stalePin: undefined as Pin | undefined,
@@ -39,7 +39,7 @@ setInterval(() => {
   net.now = Date.now()
 }, 1000)
 
-/** Three streams' worth of beats: after that the node counts as silent. */
+/** A node counts as silent after this time, which is more than two heartbeats. */
 const silence = 12_000
 export const silent = () => net.heard > 0 && net.now - net.heard > silence
 
@@ -101,9 +101,9 @@ export function resetPin() {
   location.reload()
 }
 
-/** One snapshot that stays fresh while its page is shown. */
+/** A snapshot that is refreshed while its page is shown. */
 export class Live<T> {
-  /** What was read last. It stays when a later reading fails, and the page shows its age. */
+  /** The last value read. It is kept if a later read fails, and the page shows its age. */
   value = $state.raw<T>()
   at = $state(0)
   failed = $state.raw<unknown>()
@@ -151,7 +151,7 @@ const shown = new Set<Live<unknown>>()
 /** When the reading of the oldest snapshot on the page began. The page's figures may miss anything that happened later. */
 export const oldestReading = () => Math.min(Date.now(), ...[...shown].map(l => l.began))
 
-/** To be called while a component is made. It ends with the component. */
+/** Creates a live snapshot. Call it while a component is created. It ends with the component. */
 export function live<T>(topics: string[], read: (c: Coffer) => Promise<T>): Live<T> {
   const l = new Live(topics, read)
   shown.add(l as Live<unknown>)
@@ -168,7 +168,7 @@ let stream: AbortController | undefined
 let followed = ''
 let soon = false
 
-/** Topics changed, perhaps: pages are made and destroyed in one go, so look once afterwards. */
+/** Restarts the stream if the topics changed. Navigation changes several at once, so the check is deferred. */
 function follow() {
   if (soon) return
   soon = true
@@ -208,7 +208,7 @@ async function listen(c: Coffer, topics: string[], signal: AbortSignal) {
   }
 }
 
-/** The stream comes from another node than before. */
+/** Records that the stream now comes from another node. */
 async function meet(c: Coffer, url: string) {
   if (net.url) net.left = { node: net.node, since: net.heard }
   net.url = url
@@ -230,7 +230,7 @@ function refreshAll() {
   }
 }
 
-// Interest grows and prices age without events; and where the stream is silent this goes on alone.
+// Interest accrues and prices age without events. The timer also keeps the page current while the stream is silent.
 setInterval(() => {
   if (!document.hidden) changed()
 }, 5000)

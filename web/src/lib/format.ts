@@ -2,7 +2,7 @@
 
 export const nbsp = '\u00a0'
 
-/** The last digit shown is rounded to the reader's disadvantage: what he pays up, what he gets down. */
+/** The last digit is rounded against the user: up for what they pay, and down for what they receive. */
 export type Round = 'up' | 'down'
 
 export const thousands = (digits: string) => digits.replace(/\B(?=(\d{3})+$)/g, ',')
@@ -28,7 +28,7 @@ export interface Coin {
 /** The symbol that wallets show. The ledger calls ckUSDC "USDC", because it is priced as USDC. */
 export const ticker = (of: Coin) => ([of.id, of.pool, of.asset].includes('usdc.icp') ? 'ckUSDC' : of.symbol)
 
-/** An amount without its symbol: `12,000`, `12,000.31`, `0.5`. Small change is never shown as nothing. */
+/** An amount without its symbol: `12,000`, `12,000.31`, `0.5`. A tiny amount is never shown as zero. */
 export function amount(text: string, of: Coin, round: Round = 'down'): string {
   const money = of.decimals <= 6
   const fraction = text.split('.')[1] ?? ''
@@ -36,11 +36,11 @@ export function amount(text: string, of: Coin, round: Round = 'down'): string {
   const out = fixed(text, Math.min(of.decimals, Math.max(money ? 2 : 8, first)), round)
   if (!out.includes('.')) return out
   const short = out.replace(/\.?0+$/, '')
-  // Dollars and cents, not dollars and dimes.
+  // Cents always have two digits.
   return money && /\.\d$/.test(short) ? `${short}0` : short
 }
 
-/** An amount beside others in a table: five digits, unless it is small change. */
+/** An amount for a table: five digits, unless it is below one coin. */
 export function rough(text: string, of: Coin): string {
   const [whole = '', fraction = ''] = text.split('.')
   const digits = Math.max(5 - whole.length, 0)
@@ -68,7 +68,7 @@ export function price(text: string, round: Round = 'down'): string {
   return `$${fixed(text, Math.max(places, 2), round).replace(/(\.\d\d+?)0+$/, '$1')}`
 }
 
-/** A part of one as per cent: "0.0518" is 5.18%. */
+/** A fraction as a percentage: "0.0518" is 5.18%. */
 export function percent(text: string, round: Round = 'down', digits = 2): string {
   const [whole = '0', fraction = ''] = text.split('.')
   const moved = `${whole}${fraction.slice(0, 2).padEnd(2, '0')}`.replace(/^(-?)0+(?=\d)/, '$1')
@@ -78,14 +78,14 @@ export function percent(text: string, round: Round = 'down', digits = 2): string
 /** Basis points: 7500 is 75%. */
 export const bps = (n: number | bigint, round: Round = 'up') => percent((Number(n) / 10_000).toFixed(4), round).replace('.00%', '%')
 
-/** A health factor of 18 decimals as the node shows it: half up, but below 1 cut off. 0.996 is never 1.00. */
+/** Formats a health factor in WAD as nodes do. It rounds half up, but down below 1, so 0.996 is not 1.00. */
 export function health(wad: bigint): string {
   const one = 10n ** 18n
   const cents = (wad < one ? wad : wad + one / 200n) / 10n ** 16n
   return `${thousands(String(cents / 100n))}.${String(cents % 100n).padStart(2, '0')}`
 }
 
-/** An address or id for lists. Where something is signed or paid it stands whole. */
+/** A shortened address or ID for lists. Pages on which the user signs or pays show it in full. */
 export const short = (text: string) => (text.length > 16 ? `${text.slice(0, 6)}…${text.slice(-4)}` : text)
 
 /** The last part of a CAIP-10 name: the address as its chain writes it. */
@@ -102,7 +102,7 @@ export function day(time: Time): string {
   const date = new Date(time)
   return dayFormat.format(date) + (date.getFullYear() === new Date().getFullYear() ? '' : ` ${date.getFullYear()}`)
 }
-/** The hour of what is of today, else the day. */
+/** The time of day, preceded by the date unless that is today. */
 export const when = (time: Time) =>
   new Date(time).toDateString() === new Date().toDateString() ? clock(time) : `${day(time)}, ${clock(time)}`
 

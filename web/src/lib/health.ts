@@ -1,10 +1,10 @@
-/** Health as nodes say it, but never better than the positions and prices that they name make it. */
+/** The health that nodes report, but never better than their own positions and prices imply. */
 import { type Estimate, type Holding, health, type Pool, toUnits } from 'coffer-sdk'
 import type { Schemas } from './types.ts'
 
 type Factor = Pick<Estimate, 'healthFactor' | 'healthFactorShown'>
 
-/** While a price is doubted, nodes weigh at a worse one, which they do not show. So theirs counts where it is lower. */
+/** While a price is suspect, nodes use a worse one that they do not show, so their factor counts if it is lower. */
 export function worse(told: Factor | undefined, own: Factor): string | null {
   const of = (f: Factor) => toUnits(f.healthFactor ?? '0', 18)
   return told && (own.healthFactor === null || (told.healthFactor !== null && of(told) < of(own)))

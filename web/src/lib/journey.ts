@@ -1,16 +1,16 @@
-/** The stops of journeys, from what the nodes say now. */
+/** The steps of a payout's or a loan's progress, derived from the nodes' current data. */
 import { type Coin, coins, exact, when } from './format.ts'
 import { payoutState, waiting } from './states.ts'
 import type { Schemas } from './types.ts'
 import { usualWait } from './wait.ts'
 
-/** One stop of a journey. */
+/** One step of the progress display. */
 export interface Stop {
   time?: string
   what: string
-  /** A second line: who, how long, why. */
+  /** A second line with details, such as the signers, the wait or the reason. */
   more?: string
-  /** Blocks that are there, of how many. */
+  /** The confirmations so far, and the number required. */
   blocks?: [number, number]
   at: 'done' | 'now' | 'next'
 }
@@ -20,7 +20,7 @@ type Why = Schemas['Why']
 
 const place = ['QUEUED', 'PLANNED', 'MINED', 'PAID']
 
-/** A payout, from what was asked to what arrived. On some chains a block is for good, and the books close later. */
+/** The steps of a payout. On some chains a block is final at once, and the ledger settles the payout later. */
 export function payout(o: Outflow, why?: Why, left: string[] = []): Stop[] {
   const at = o.paid ? 3 : place.indexOf(o.state)
   const signed = at >= 2
@@ -63,17 +63,17 @@ type Activity = Schemas['Activity']
 
 export interface LoanView {
   account: Account
-  /** Newest first, with what only one node saw before them. */
+  /** Newest first, preceded by those that only one node has seen. */
   activities: Activity[]
   payout?: Outflow | undefined
   why?: Why | undefined
   left?: string[] | undefined
 }
 
-/** What came in as collateral. */
+/** The deposits of a loan's collateral. */
 export const deposits = (v: LoanView) => v.activities.filter(a => a.kind === 'supply' && a.pool === v.account.loan?.collateralPool)
 
-/** A simple loan until its coins are with the borrower. */
+/** The steps of a simple loan until the borrower has received the coins. */
 export function loan(
   { account, activities, payout: o, why, left }: LoanView,
   collateral: Coin & { chain: string },

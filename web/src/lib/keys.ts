@@ -1,4 +1,4 @@
-/** What needs curves, and is loaded when an address, a proof or a wallet is asked for: it becomes keys.js. */
+/** The code that needs elliptic curves. It becomes keys.js, which is loaded for an address, a proof or a wallet. */
 export { depositAddress, proof, repin } from 'coffer-sdk/keys'
 export { paste, walletLinks, watchWallets } from 'coffer-sdk/wallets'
 export { qr } from './qr.ts'

@@ -1,4 +1,4 @@
-/** The account of whoever is connected, open or not, with all pools. */
+/** The connected wallet's account, which may not be open yet, and all pools. */
 import { account, accountOf, accountsOf, activities, type Coffer, CofferError, loansOf, pools, read } from 'coffer-sdk'
 import type { Live } from './cluster.svelte.ts'
 import type { Holding } from './portfolio.ts'
@@ -7,7 +7,7 @@ import type { Schemas } from './types.ts'
 export interface Mine {
   c: Coffer
   id: string
-  /** Undefined: nobody opened it yet. */
+  /** It is undefined until the account is opened. */
   account: Schemas['Account'] | undefined
   activities: Schemas['Activity'][]
   pools: Awaited<ReturnType<typeof pools>>

@@ -1,4 +1,4 @@
-/** A payout as the nodes see it. Of a signature know only those that take part, so where one does not, the others are asked. */
+/** Reads a payout. Only the participants know of a signing session, so the other nodes are asked too. */
 import { type Coffer, read } from 'coffer-sdk'
 import { alone } from './cluster.svelte.ts'
 import type { Schemas } from './types.ts'
@@ -6,7 +6,7 @@ import type { Schemas } from './types.ts'
 export interface Payout {
   o: Schemas['OutflowDetail']
   w: Schemas['Why']
-  /** Who took part in a signature that failed, and not in the next. */
+  /** The members who took part in a failed signing session but not in the next one. */
   left: string[]
 }
 

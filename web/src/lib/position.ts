@@ -63,7 +63,7 @@ export function isOnItsWay(a: Activity): boolean {
   return a.state === 'WAITING' || a.state === 'SWEEPING'
 }
 
-/** Whether a deposit will not be credited as things stand. Suspended deposits are shown with their balance instead. */
+/** Whether a deposit cannot currently be credited. Suspended deposits are shown with their balance instead. */
 export function isStuck(a: Activity): boolean {
   if (!isDeposit(a) || a.status === 'completed' || a.state === 'SUSPENSE' || isOnItsWay(a)) return false
   return ['SEEN', 'WAITING', 'SMALL', 'HELD', 'UNDONE', 'LOST'].includes(a.state ?? '')

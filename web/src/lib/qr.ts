@@ -1,6 +1,6 @@
 import encodeQR from 'qr'
 
-/** A QR code as the path of an SVG, one unit for each dot, with the length of a side. */
+/** A QR code as an SVG path with one unit per module, and the length of its side. */
 export function qr(text: string): { path: string; size: number } {
   const dots = encodeQR(text, 'raw', { border: 2, ecc: 'medium' })
   let path = ''

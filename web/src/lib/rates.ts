@@ -1,16 +1,16 @@
-/** How interest moved: what each pool's borrowers paid and its lenders earned, as a node remembers it. */
+/** The history of each pool's borrow and supply rates, as a node has recorded it. */
 import { type Coffer, read } from 'coffer-sdk'
 import type { Schemas } from './types.ts'
 
 export interface Rates {
-  /** "30 days", or what a younger cluster has. */
+  /** The period, such as "30 days". It is shorter for a young cluster. */
   over: string
   /** By pool, oldest first. */
   of: Record<string, Schemas['PoolPoint'][]>
 }
 
 const minute = 60_000
-/** A line has thirty points. One with less than a third of them is drawn from shorter steps. */
+/** A chart has thirty points. If less than a third of them exist, a shorter interval is used. */
 const points = 30
 const scales = [
   ['24h', 1440 * minute, 'days'],
@@ -32,13 +32,13 @@ async function load(c: Coffer): Promise<Rates> {
 
 let kept: { at: number; of: Promise<Rates | undefined> } | undefined
 
-/** Read once in a while: a line of days needs no more. Undefined: this node remembers nothing. */
+/** Returns the rates, cached for ten minutes. The result is undefined if the node has no history. */
 export function rates(c: Coffer): Promise<Rates | undefined> {
   if (!kept || Date.now() - kept.at > 10 * minute) kept = { at: Date.now(), of: load(c).catch(() => undefined) }
   return kept.of
 }
 
-/** Steps from left to right, as the path of an SVG: a rate holds until the next one. */
+/** An SVG path for a step chart, in which each rate holds until the next one. */
 export function path(values: number[], width: number, height: number, top: number): string {
   const y = (v: number) => Math.round((height - (top > 0 ? v / top : 0) * height) * 10) / 10
   const x = (i: number) => Math.round((i * width * 10) / values.length) / 10

@@ -13,5 +13,5 @@ export const route = $state(parseRoute(location.hash))
 
 addEventListener('hashchange', () => Object.assign(route, parseRoute(location.hash)))
 
-/** What a click opened is brought into sight. */
+/** Scrolls an element that has just opened into view. */
 export const seen = (opened: HTMLElement) => opened.scrollIntoView({ block: 'nearest' })

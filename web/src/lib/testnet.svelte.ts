@@ -1,6 +1,6 @@
 /**
- * The testnet's strip: a wallet, a faucet, prices, and nodes to stop. Only who has the link that `coffer testnet` printed gets
- * here; the page keeps its token for the tab and takes it out of the address. Nothing here exists on a real cluster.
+ * The testnet's controls: a wallet, a faucet, prices, and nodes to stop. They need the link that `coffer testnet`
+ * printed. The page keeps its token for the tab and removes it from the URL. A real cluster has none of this.
  */
 import { type Coffer, type Signed, toUnits } from 'coffer-sdk'
 import type { Wallet } from './types.ts'
@@ -35,7 +35,7 @@ export const setPrice = (asset: string, price: string) => command('/price', { as
 export const stopNode = (node: string) => command('/stop', { node, kill: true })
 export const startNode = (node: string) => command('/start', { node })
 
-/** The wallet.json of the testnet's directory: one wallet for each key. The terminal has the same accounts. */
+/** Returns one wallet for each key in the testnet's wallet.json. The command line uses the same accounts. */
 export async function testWallets(): Promise<Wallet[]> {
   const { signers } = await command<{ signers: { signer: string; scheme: Signed['scheme'] }[] }>('/wallet')
   return signers.map(({ signer, scheme }) => ({
@@ -47,7 +47,7 @@ export async function testWallets(): Promise<Wallet[]> {
   }))
 }
 
-/** Sends test coins where a page asked for some. */
+/** Sends test coins from the faucet to an address. */
 export async function send(c: Coffer, pool: string, address: string, amount: string) {
   const asset = c.assets[pool]
   if (!asset || toUnits(amount, asset.decimals) === 0n) throw new Error('There is nothing to send.')

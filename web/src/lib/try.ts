@@ -1,4 +1,4 @@
-/** One click on a testnet: a whole loan with test coins, by the same calls that everybody makes. */
+/** Runs a whole loan on a testnet with one click, through the same calls that a user would make. */
 import { type Ask, account, accountOf, type Coffer, CofferError, type Pool, pools, prepare, submit, toUnits } from 'coffer-sdk'
 import { ticker } from './format.ts'
 import { quote } from './quote.ts'
@@ -17,7 +17,7 @@ export interface Terms {
 
 const pause = (ms: number) => new Promise(done => setTimeout(done, ms))
 
-/** Gives the loan's account, and says on the way what it does. */
+/** Returns the loan's account, and reports each step to `say`. */
 export async function tryLoan(c: Coffer, t: Terms, say: (step: string) => void): Promise<string> {
   const signer = wallet.current
   if (!signer?.test) throw new Error('Connect the test wallet first.')

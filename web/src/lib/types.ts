@@ -1,7 +1,7 @@
 import type { components } from 'coffer-sdk/api.ts'
 import type { Wallet as Connector } from 'coffer-sdk/wallets'
 
-/** What a node answers, amounts as decimal text in whole coins. */
+/** The types of the nodes' responses. Amounts are decimal strings in whole coins. */
 export type Schemas = components['schemas']
 export type { Pool } from 'coffer-sdk'
 
@@ -11,6 +11,6 @@ export interface Wallet extends Connector {
   icon?: string | undefined
   /** It is outside the browser, and the user pastes its signatures in. */
   external?: boolean
-  /** Of the testnet: its coins come from the faucet. */
+  /** It is a testnet wallet, whose coins come from the faucet. */
   test?: boolean
 }

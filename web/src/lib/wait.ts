@@ -1,6 +1,6 @@
 import { count, pace } from './words.ts'
 
-/** Seconds between two blocks, where a wait is told in minutes. */
+/** The seconds between two blocks, for estimating waits. */
 const blockSeconds: Record<string, number> = { btc: 600, eth: 12, sol: 1, icp: 1 }
 
 export function usualWait(chain: string, blocks: number): string {

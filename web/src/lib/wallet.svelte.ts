@@ -1,4 +1,4 @@
-/** Who signs. A page asks for a signature only by `sign`, which shows the whole text first. */
+/** The connected wallets. Pages request a signature only through `sign`, which shows the whole message first. */
 import type { Ask, Prepared, Signed } from 'coffer-sdk'
 import { stored } from './storage.ts'
 import { testnet, testWallets } from './testnet.svelte.ts'
@@ -10,9 +10,9 @@ export const wallet = $state({
   senders: {} as Record<string, Wallet | undefined>,
   /** All keys of the test wallet. */
   test: [] as Wallet[],
-  /** The dialog that finds one is open: to connect it, for whoever takes it, or to send on a chain. */
+  /** Set while the wallet dialog is open: to connect a signer, to pass a wallet to a callback, or to send. */
   asking: false as boolean | ((found: Wallet) => void) | { chain: string },
-  /** A text that is being signed on another device, and what takes the signature that comes back. */
+  /** A message that is being signed on another device, and the callback for its signature. */
   elsewhere: undefined as
     | { text: string; scheme: Signed['scheme']; take(signed: Omit<Signed, 'scheme'>): void; stop(why: Error): void }
     | undefined,
@@ -28,7 +28,7 @@ export interface Choice {
 }
 export const choiceKey = (role: string) => `coffer.wallet.${role}`
 
-/** On a testnet a wallet is there from the start; Ethereum's key signs, and the others receive. */
+/** Connects the test wallet on a testnet. By default its Ethereum key signs, and the other keys only receive. */
 export async function openTestWallet() {
   while (testnet.token && wallet.test.length === 0) {
     wallet.test = await testWallets().catch(() => [])
@@ -42,22 +42,22 @@ export async function openTestWallet() {
 
 const on = (chain: string) => (w: Wallet | undefined) => w?.signer.startsWith(`${chain}:`)
 
-/** The connected wallet that can send on this chain, CAIP-2. */
+/** The connected wallet that can send on the chain with this CAIP-2 ID. */
 export const senderOn = (chain: string) => [wallet.senders[chain], wallet.current].filter(on(chain)).find(w => w?.send)
 
-/** An address of the test wallet on this chain, CAIP-2. */
+/** The test wallet's address on the chain with this CAIP-2 ID. */
 export const ownAddress = (chain: string) => wallet.test.find(w => w.signer.startsWith(`${chain}:`))?.signer.slice(chain.length + 1) ?? ''
 
-/** Whoever can sign for this address here. */
+/** The available wallet that can sign for this address. */
 export const walletOf = (signer: string) =>
   wallet.test.find(w => w.signer === signer) ?? (wallet.current?.signer === signer ? wallet.current : undefined)
 
-/** A request on its way to a signature. */
+/** A request that is waiting to be signed. */
 export interface Asked {
   ask: Ask
-  /** What it comes to, for people: "0.5 BTC as collateral for 12 000 USDT". */
+  /** A summary for the user, such as "0.5 BTC as collateral for 12,000 USDT". */
   says: string
-  /** A wallet that signs the same text: one that is being linked. */
+  /** A wallet that is being linked, and so signs the same message. */
   also?: Wallet
   /** Where to go once it is accepted. */
   next(prepared: Prepared, outflow: number | undefined): string

@@ -12,7 +12,7 @@ export const choice = (coin: Coin & { chain: string }, all: Coin[]) =>
     ? `${coin.symbol} (${coin.chain === 'icp' ? 'ICP' : chainName(coin.chain)})`
     : ticker(coin)
 
-/** A testnet makes its blocks by itself, and all of them at once. */
+/** Set on a testnet, which mines the required blocks automatically and all at once. */
 export const pace = { quick: false }
 
 export const count = (n: number, noun: string) => `${n.toLocaleString('en-US')} ${noun}${n === 1 ? '' : 's'}`
@@ -26,7 +26,7 @@ export const sentence = (text: string) => {
 const makingKeys = 'The members are generating the cluster’s keys. This takes a few minutes.'
 const borrowingOff = 'The members have voted to disable borrowing. You can still repay and withdraw.'
 
-/** What a refusal means for whoever reads it. */
+/** Explanations of rejection codes for users. */
 const refusals: Record<string, string> = {
   NO_LIQUIDITY: 'The pool does not have enough available liquidity.',
   MAX_LTV: 'This amount would exceed the loan-to-value limit of your collateral.',
@@ -53,7 +53,7 @@ export function refusal(code: string, accepted?: string): string {
   return accepted && accepted !== wordsOf(code) ? `${why} ${sentence(accepted)}` : why
 }
 
-/** What went wrong with a call, for people. */
+/** Describes a failed call to the user. */
 export function failure(error: unknown): string {
   if (error instanceof Error) {
     const code = (error as { code?: unknown }).code
@@ -62,7 +62,7 @@ export function failure(error: unknown): string {
   return sentence(String(error))
 }
 
-/** The line under the header: what holds everybody up. */
+/** The banner below the header, for conditions that affect all users. */
 export function standstill(c: Schemas['Cluster']): { text: string; risk?: boolean } | undefined {
   if (c.halted) return { text: `Payouts are halted: ${c.halted}. You can still repay.`, risk: true }
   if (c.keys.length === 0) return { text: makingKeys }
@@ -72,5 +72,5 @@ export function standstill(c: Schemas['Cluster']): { text: string; risk?: boolea
   return undefined
 }
 
-/** What others wrote, with control characters made visible: they could turn a line around. */
+/** Makes control characters in untrusted text visible, because they could reverse the direction of a line. */
 export const plain = (text: string) => text.replace(/[\p{Cc}\p{Cf}]/gu, c => `\\u${(c.codePointAt(0) ?? 0).toString(16).padStart(4, '0')}`)

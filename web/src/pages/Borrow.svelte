@@ -13,7 +13,7 @@ import Fresh from '../parts/Fresh.svelte'
 import Icon from '../parts/Icon.svelte'
 import Submit from '../parts/Submit.svelte'
 
-/** The parts beside and below the form, and the testnet's. */
+/** The parts beside and below the form, and those for the testnet. */
 const later = import('./extras.ts')
 
 const all = pools()
@@ -32,11 +32,11 @@ const payee = livePayee(() => ({ text: to, asset: assetOf(take), amount: take &&
 const refundee = livePayee(() => ({ text: back, asset: assetOf(give), whole: true }))
 
 const rules = live(['cluster'], async c => (await read(c, '/v1/cluster')).ledgerVersion)
-/** The automatic return exists from rules version 3 on. */
+/** The automatic return exists from protocol version 3 on. */
 const mayReturn = $derived((rules.value ?? 0) >= 3)
 const returning = $derived(mayReturn && form.autoReturn)
 
-/** About as much worth in another coin, in two digits: for 0.5 BTC 170 SOL. */
+/** Converts an amount to another coin with two significant digits, such as 0.5 BTC to 170 SOL. */
 function worthIn(text: string, from: Pool | undefined, to: Pool | undefined): string {
   const worth = Number((from && typed(text, from)) ?? 0) * Number(from?.price?.low ?? 0)
   const n = worth / Number(to?.price?.low ?? 0)
@@ -49,7 +49,7 @@ function choose(side: 'give' | 'take', id: string) {
     form[field] = worthIn(form[field], old, next)
     form[at] = next?.id ?? ''
   }
-  if (id === other?.id) set(side === 'give' ? 'take' : 'give', other, from) // they change places
+  if (id === other?.id) set(side === 'give' ? 'take' : 'give', other, from) // The two assets swap places.
   set(
     side,
     from,
@@ -57,7 +57,7 @@ function choose(side: 'give' | 'take', id: string) {
   )
 }
 
-/** All figures of the form. They are estimates until the node has looked at the very text. */
+/** All figures of the form. They are estimates until the node has previewed the actual message. */
 const f = $derived.by(() => {
   if (!give || !take) return undefined
   const collateral = typed(form.send, give) ?? '0'
@@ -69,7 +69,7 @@ const f = $derived.by(() => {
   const h = health(pledge, debt)
   const most = mostLoan(pledge, { ...take, cash: testnet.token ? '1000000000000' : take.cash })
   const high = toUnits(take.price?.high ?? '0', 8)
-  // Where the collateral would be sold at once: the end of the slider.
+  // The slider ends at the debt that could be liquidated at once.
   const end =
     high === 0n ? 0n : (toUnits(h.collateralValue, 8) * BigInt(h.liquidationLtvBps) * 10n ** BigInt(take.decimals)) / (10_000n * high)
   const units = toUnits(borrowed, take.decimals)
@@ -94,7 +94,7 @@ const f = $derived.by(() => {
 function slide(e: Event & { currentTarget: HTMLInputElement }) {
   if (!f || !take) return
   const n = (f.end * BigInt(e.currentTarget.value)) / 100n
-  const unit = 10n ** BigInt(Math.max(n.toString().length - 3, 0)) // three digits are enough to slide to
+  const unit = 10n ** BigInt(Math.max(n.toString().length - 3, 0)) // The slider rounds to three digits.
   form.want = editable(toDecimal((n / unit) * unit, take.decimals), take)
 }
 
@@ -116,7 +116,7 @@ const ask = $derived(
 )
 const quote = liveQuote(() => ask)
 const told = $derived(quote.value?.prepared.preview)
-/** One click on a testnet also lends what is missing. */
+/** On a testnet, the one-click loan also supplies the missing liquidity. */
 const lacks = $derived(testnet.token !== '' && take !== undefined && f !== undefined && toUnits(take.cash, take.decimals) < f.units)
 const rejection = $derived(f?.over || (lacks && /^(NO_LIQUIDITY|OUTFLOW_CAP)$/.test(told?.code ?? '')) ? '' : quote.rejection)
 

@@ -1,5 +1,5 @@
 <script lang="ts">
-// Is money at risk, do payouts flow, may one more node fail, what must an operator do. Every node is asked itself, each second.
+// The cluster's status: custody, payouts, fault tolerance and operators' tasks. Each node is polled once a second.
 import { type Coffer, read, why } from 'coffer-sdk'
 import { untrack } from 'svelte'
 import { alone, live, net } from '../lib/cluster.svelte.ts'
@@ -52,7 +52,7 @@ $effect(() => {
 })
 
 const answering = $derived(Object.values(nodes).filter(n => n.status && !n.silent))
-/** The view of the node that is furthest. */
+/** The status of the node that has applied the most entries. */
 const best = $derived(
   answering.map(n => n.status).reduce<Status | undefined>((a, b) => (a && b && a.applied >= b.applied ? a : b), undefined),
 )
@@ -62,7 +62,7 @@ const rows = $derived(
     .sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }))
     .map(m => {
       const node = Object.values(nodes).find(n => n.status?.member === m.id)
-      // Where fewer nodes are known than there are members, a member that was never asked is judged by what the others heard.
+      // If the page knows fewer nodes than there are members, it relies on the others' reports for the rest.
       const up = node ? !node.silent : asked >= (best?.n ?? 0) ? false : m.present
       const since = node?.silent || (m.lastHeard ? Date.parse(m.lastHeard) : 0)
       const release = node?.status?.version || best?.rules?.programs?.find(p => p.name === m.name)?.release
@@ -92,7 +92,7 @@ function chains(s: Status): string {
   return behind.join(', ') || 'up to date'
 }
 const names = (list: string[]) => (list.length > 1 ? `${list.slice(0, -1).join(', ')} and ${list.at(-1)}` : (list[0] ?? ''))
-/** Lines to copy hold checked ids alone. */
+/** Commands offered for copying contain only validated IDs. */
 const hash = (b: Schemas['Ballot']) => (/^[0-9a-f]{8,}$/.test(b.hash) ? b.hash.slice(0, 8) : '')
 const what = (b: Schemas['Ballot']) => b.effects.join('; ') || `Proposal of type “${b.proposal.kind}”`
 </script>

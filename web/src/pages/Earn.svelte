@@ -36,14 +36,14 @@ const best = $derived([...positions].sort((a, b) => Number(b.suppliedValue) - Nu
 const position = $derived(data.value?.account?.health.positions.find(p => p.pool === chosen))
 const blocked = $derived(pool?.blocks.find(b => b.operation === (doing === 'deposit' ? 'supply' : 'withdraw')))
 
-/** The coin whose interest is drawn. */
+/** The pool whose rates the chart shows. */
 const drawn = $derived(pool ?? data.value?.pools.find(p => p.id === best?.pool))
 let past = $state.raw<Rates>()
 $effect(() => {
   if (net.client) void rates(net.client).then(r => (past = r))
 })
 
-/** Test coins worth about 10 000 USD. */
+/** Test coins worth about 10,000 USD. */
 const gift = (p: Pool) => String(Number((10_000 / Number(p.price?.low || 1)).toPrecision(1)))
 
 function choose(id: string, what: 'deposit' | 'withdraw') {

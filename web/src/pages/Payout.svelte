@@ -19,7 +19,7 @@ const valid = /^\d{1,15}$/.test(route.id)
 const data = valid ? live([`outflow:${id}`, 'sessions'], c => readPayout(c, id)) : undefined
 const stops = $derived(data?.value ? payout(data.value.o, data.value.w, data.value.left) : [])
 const ended = (o: Schemas['OutflowDetail']) => o.paid || o.state === 'REFUNDED'
-/** What makes that at most one attempt can pay. */
+/** Why at most one attempt can pay, by chain. */
 const anchors: Record<string, string> = {
   btc: 'spends the same coin',
   eth: 'uses the same nonce',

@@ -1,5 +1,5 @@
 <script lang="ts">
-// The whole text, what it would do now, and the one button that signs it.
+// The signing page: the whole message, its preview, and the button that signs it.
 import { CofferError, preview, submit } from 'coffer-sdk'
 import { untrack } from 'svelte'
 import { net } from '../lib/cluster.svelte.ts'
@@ -14,11 +14,11 @@ const asked = signing.asked
 let quoted = $state.raw<Quote>()
 const prepared = $derived(quoted?.prepared)
 let checked = $state(0)
-/** Why there is no text to sign. */
+/** Why there is no message to sign. */
 let failed = $state.raw<unknown>()
-/** What went wrong with the one that was signed: it stays until the next is signed. */
+/** The error for the signed message. It is shown until the next one is signed. */
 let refused = $state.raw<unknown>()
-/** The request is carried out, or that is in doubt: whoever signed another text would ask twice. */
+/** The request was or may have been executed, so signing another message could repeat it. */
 let over = $state(false)
 const signer = $derived(asked && walletOf(asked.ask.signer))
 let since = $state(0)
@@ -51,15 +51,15 @@ const why = $derived.by(() => {
   return doubt && !consents ? 'Confirm that you control the address to continue.' : ''
 })
 
-/** A text with less time left is replaced by a new one: wallets and their owners take a while. */
+/** A message with less time left is replaced by a new one, because signing takes a while. */
 const enough = 2 * 60_000
 
-/** Of the text that is shown: one that is replaced, or left, keeps no other waiting. */
+/** Aborting it frees the nonce of the displayed message when that is replaced or the page is left. */
 let shown = new AbortController()
 
 const says = (error: unknown, ...codes: string[]) => error instanceof CofferError && codes.includes(error.code)
 
-// Only a text that would be accepted now may be signed. It is asked about again, and stays as long as it would be.
+// Only a message that would be accepted now may be signed. It is previewed repeatedly, and kept while that holds.
 let checking = false
 let left = false
 async function check() {
@@ -73,7 +73,7 @@ async function check() {
         : undefined
     if (left || since !== before) return
     if (now?.prepared.preview.code !== 'OK') {
-      checked = 0 // The old text gives up its nonce, so it must not be signed any more.
+      checked = 0 // The old message gives up its nonce, so it must not be signed any more.
       shown.abort()
       shown = new AbortController()
       now = await quote(net.client, asked.ask, shown.signal)

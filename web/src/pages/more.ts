@@ -1,4 +1,4 @@
-/** What the first sight does not need. It comes right after it, before the node that served it can be gone. */
+/** The code that the first screen does not need. It is loaded right afterwards, while the serving node is still up. */
 import Account from './Account.svelte'
 import Committee from './Committee.svelte'
 import Earn from './Earn.svelte'

@@ -1,5 +1,5 @@
 <script lang="ts">
-// What borrowers of a coin paid and its lenders earned.
+// A chart of a pool's past borrow and supply rates.
 import type { Pool } from 'coffer-sdk'
 import { day, percent, when } from '../lib/format.ts'
 import { path, type Rates } from '../lib/rates.ts'
@@ -8,12 +8,12 @@ const { pool, rates }: { pool: Pool; rates: Rates } = $props()
 const points = $derived(rates.of[pool.id] ?? [])
 const paid = $derived([...points.map(p => Number(p.borrowApy)), Number(pool.borrowApy)])
 const earned = $derived([...points.map(p => Number(p.supplyApy)), Number(pool.supplyApy)])
-/** Per cent between two lines of the grid: three of them hold all there was. */
+/** The percentage between two grid lines, chosen so that three intervals cover the highest rate. */
 const unit = $derived([0.1, 0.2, 0.5, 1, 2, 5, 10, 20, 50, 100].find(u => (3 * u) / 100 >= Math.max(...paid)) ?? 500)
 const top = $derived((3 * unit) / 100)
 const height = 15 // rem
 const at = (v: string) => height * (1 - Math.min(Number(v) / top, 1))
-/** Two labels never lie on each other. */
+/** The two labels must not overlap. */
 const low = $derived(Math.max(at(pool.supplyApy), 2.75))
 const high = $derived(Math.min(at(pool.borrowApy), low - 2.75))
 const first = $derived(points[0]?.time)

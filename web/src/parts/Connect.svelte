@@ -84,7 +84,7 @@ function closed() {
   if (!dialog.open) wallet.asking = false
 }
 
-/** Gives the wallet to whoever asked for it, or else its role. */
+/** Passes the wallet to the callback that asked for it, or else gives it its role. */
 function take(w: Wallet) {
   const asked = wallet.asking
   if (sendOn && !w.send) {

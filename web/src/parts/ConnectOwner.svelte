@@ -1,5 +1,5 @@
 <script lang="ts">
-// Stands in for an action that needs the signature of a wallet that is not connected.
+// Replaces an action that needs the signature of a wallet that is not connected.
 import { bare, short } from '../lib/format.ts'
 import { wallet } from '../lib/wallet.svelte.ts'
 

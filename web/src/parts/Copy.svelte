@@ -7,7 +7,7 @@ async function copy() {
     await navigator.clipboard.writeText(text)
     done = 'Copied'
   } catch {
-    done = 'Copy it manually' // a page without TLS has no clipboard
+    done = 'Copy it manually' // A page without TLS has no clipboard.
   }
   setTimeout(() => {
     done = ''

@@ -1,5 +1,5 @@
 <script lang="ts">
-// The text goes to another device, and its signature comes back by hand.
+// Shows a message to be signed on another device, and accepts the pasted signature.
 import { wallet } from '../lib/wallet.svelte.ts'
 import Copy from './Copy.svelte'
 

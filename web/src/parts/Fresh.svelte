@@ -1,5 +1,5 @@
 <script lang="ts" generics="T">
-// A snapshot in its three states: loading, failed, there. What is old stays, grey and with its age.
+// A snapshot while it loads, fails or is available. Outdated data stays visible in gray, with its age.
 import type { Snippet } from 'svelte'
 import { type Live, net } from '../lib/cluster.svelte.ts'
 import { seconds, span } from '../lib/format.ts'

@@ -1,5 +1,5 @@
 <script lang="ts">
-// Health, and the room between the price of today and the one at which collateral is sold.
+// The health factor, and the distance between the current price and the liquidation price.
 import { price } from '../lib/format.ts'
 import Term from './Term.svelte'
 

@@ -1,5 +1,5 @@
 <script lang="ts">
-// Coins that leave an account: withdrawn, borrowed or claimed. The whole text comes next, on the page that signs.
+// The form for a withdrawal, a loan or a claim. The signing page then shows the whole message.
 import { type Ask, type Pool, toUnits } from 'coffer-sdk'
 import { net } from '../lib/cluster.svelte.ts'
 import { discard, draft } from '../lib/draft.svelte.ts'
@@ -61,7 +61,7 @@ const ask = $derived.by((): Ask | undefined => {
   return action === 'Claim' ? { action, ...common } : { action, ...common, amount: wanted ?? '0', feeOnTop }
 })
 const quote = liveQuote(() => ask)
-/** The node's rejection stands beside the address if it concerns the address, and otherwise beside the amount. */
+/** The node's rejection appears beside the address if it concerns the address, and otherwise beside the amount. */
 const aboutPayee = $derived(quote.value?.prepared.preview.code.startsWith('DESTINATION_'))
 const amountProblem = $derived(problem || (aboutPayee ? '' : quote.rejection))
 

@@ -1,5 +1,5 @@
 <script lang="ts">
-// "Verify my balance." The proof is checked here, from the genesis' members on; no node is believed.
+// "Verify my balance." The browser verifies the proof from the genesis members on, and trusts no node.
 import { type Coffer, CofferError } from 'coffer-sdk'
 import { onDestroy } from 'svelte'
 import { net } from '../lib/cluster.svelte.ts'
@@ -12,7 +12,7 @@ let waits = $state(false)
 let gone = false
 onDestroy(() => (gone = true))
 
-/** Members sign the list of all accounts once a minute: who came since is asked about until he is on it. */
+/** Members sign the list of accounts once a minute, so a newer account is retried until the list includes it. */
 async function check() {
   const { proof } = await import('../lib/keys.ts')
   for (;;) {

@@ -1,5 +1,5 @@
 <script lang="ts">
-// A QR code, by the function that came with the keys.
+// A QR code. The encoder is passed in, because it is loaded later with keys.js.
 import type { qr } from '../lib/qr.ts'
 
 const { text, by }: { text: string; by: typeof qr } = $props()

@@ -1,5 +1,5 @@
 <script lang="ts">
-// Who may sign for an account, and where its coins may go. Each change is a text that one of its wallets signs.
+// An account's controllers and payout list. Each change is a request that one of its wallets signs.
 import type { Ask } from 'coffer-sdk'
 import { net } from '../lib/cluster.svelte.ts'
 import { discard, draft } from '../lib/draft.svelte.ts'
@@ -17,7 +17,7 @@ const list = $derived(account.payoutList)
 const signer = $derived(wallet.current?.signer ?? '')
 const name = $derived(`payout list/${account.id}`)
 const form = $derived(draft(name, { chosen: '', to: '' }))
-/** How addresses of a chain begin, where that tells them apart. */
+/** The prefixes by which an address's chain can be recognized. */
 const begins: Record<string, RegExp> = {
   eth: /^(0x|ethereum:|eip155:)/i,
   btc: /^((bc|tb|bcrt)1|bitcoin:|bip122:)/i,

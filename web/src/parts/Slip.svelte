@@ -1,5 +1,5 @@
 <script lang="ts">
-// Where coins are to be sent. The address is derived here, from the pinned keys; a node that names another one gets nothing shown.
+// A deposit address. It is derived from the pinned keys, and is not shown if a node reports another one.
 import { type Coffer, CofferError, read } from 'coffer-sdk'
 import { type Snippet, untrack } from 'svelte'
 import { live, net } from '../lib/cluster.svelte.ts'
@@ -41,7 +41,7 @@ const {
   least?: string | undefined
   /** What is expected to be deducted for moving the deposit into the vault. */
   fee?: string | undefined
-  /** Test coins that are sent where no amount is asked for. */
+  /** The amount of test coins to send if the page asks for no amount. */
   gift?: string
   /** Shows what sending an amount would do. It follows the amount that the user enters for their wallet. */
   outcome?: Snippet<[amount: string]>
@@ -51,13 +51,13 @@ const {
 
 const asset = $derived(c.assets[pool])
 const asked = $derived(quote?.amount ?? named)
-/** What is on its way suffices. */
+/** Pending deposits already cover the amount. */
 const covered = $derived(asked !== undefined && Number(asked) === 0)
 const requested = $derived(covered ? undefined : asked)
 /** A key rotation changes every address, also on a page that is already open. */
 const keys = live(['cluster'], c => read(c, '/v1/keys'))
 const generation = $derived(keys.value?.notices.at(-1)?.generation ?? 1)
-// Props come anew with each snapshot. The address is computed again only for another one: the button in focus would be gone.
+// Props change with each snapshot. The address is derived again only if this key changes, or the focus would be lost.
 const wanted = $derived(`${account} ${pool} ${purpose} ${generation}`)
 /** The user enters an amount for their wallet, so the requested one is not shown beside it. Another address resets this. */
 let custom = $derived.by(() => {
@@ -74,7 +74,7 @@ const shown = $derived.by(() => {
 let sent = $state('')
 let busy = $state(false)
 
-/** Silence is no lie: where nobody answers, the address is asked about again. */
+/** Retries while no node responds or the keys do not exist yet. */
 async function patiently<T>(ask: () => Promise<T>): Promise<T> {
   for (;;) {
     try {
@@ -95,7 +95,7 @@ async function load(c: Coffer, account: string, pool: string, purpose: 'supply' 
   return { address: taproot ?? address, icrc1, qr, to }
 }
 
-/** What wallets read. Never a link that names a token: some have paid the token's contract. */
+/** The text for wallets. It is never a link that names a token, because some wallets have paid the contract. */
 const link = (address: string) => (asset?.chain === 'btc' ? `bitcoin:${address}${amount ? `?amount=${amount}` : ''}` : address)
 
 async function faucet(address: string) {

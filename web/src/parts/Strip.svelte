@@ -1,5 +1,5 @@
 <script lang="ts">
-// Under every page of a testnet: its wallet, prices, and nodes to stop.
+// The controls below every page of a testnet: its wallet, prices, and nodes to stop.
 import { read } from 'coffer-sdk'
 import { live } from '../lib/cluster.svelte.ts'
 import { bare, mistyped, price, short, typed } from '../lib/format.ts'
@@ -13,7 +13,7 @@ let asset = $state('btc')
 let worth = $state('')
 let node = $state('node-4')
 let said = $state('')
-/** A price is a symbol's, on whatever chain it is. */
+/** A symbol has the same price on every chain. */
 const priced = $derived((assets.value?.assets ?? []).filter((a, i, all) => all.findIndex(b => b.symbol === a.symbol) === i))
 const chosen = $derived(assets.value?.assets.find(a => a.id === asset))
 

@@ -1,5 +1,5 @@
 <script lang="ts">
-// A word that opens its sentence at a click.
+// A term that shows its definition when clicked.
 const { name }: { name: keyof typeof terms } = $props()
 const terms = {
   'Health factor':

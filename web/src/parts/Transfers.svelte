@@ -1,5 +1,5 @@
 <script lang="ts">
-// An account's deposits that are on their way, and those that cannot be credited as things stand.
+// An account's pending deposits, and those that cannot currently be credited.
 import type { Coffer } from 'coffer-sdk'
 import { coins, exact } from '../lib/format.ts'
 import { isOnItsWay, isStuck } from '../lib/position.ts'
