@@ -23,33 +23,33 @@ import (
 //go:embed dist
 var built embed.FS
 
-// Built are the files of the app, index.html first of all.
+// Built returns the files of the built app, with index.html at the root.
 func Built() fs.FS {
 	dist, err := fs.Sub(built, "dist")
 	if err != nil {
-		panic(err) // the name is valid
+		panic(err) // The name is a valid constant.
 	}
 	return dist
 }
 
-// Start is what the app reads first.
+// Start is the configuration that the app loads first.
 type Start struct {
-	// Nodes are the nodes to talk to, and to go on at when one is silent.
+	// Nodes are the URLs of the nodes that the app uses. It fails over between them.
 	Nodes []string `json:"nodes"`
-	// Pin is what the app holds them to. Who serves a page at a node has none to give:
-	// the node would vouch for itself.
+	// Pin is the cluster identity against which the app checks the nodes. A node that serves the app gives
+	// none, because it would only vouch for itself.
 	Pin any `json:"pin,omitempty"`
 }
 
-// types are those of all files that a build writes. Not the system's table: with nosniff a
-// script of another type is none.
+// types maps the extensions of all built files to content types. The system's table is not used, because with
+// nosniff a browser rejects a script that has the wrong type.
 var types = map[string]string{
 	".html": "text/html; charset=utf-8", ".js": "text/javascript; charset=utf-8", ".css": "text/css; charset=utf-8",
 	".json": "application/json", ".svg": "image/svg+xml", ".png": "image/png", ".txt": "text/plain; charset=utf-8",
 }
 
-// Routes are the patterns under which a mux serves the app: its index at the root, all
-// else below /_/. What is not there stays its owner's to answer.
+// Routes returns the app's handlers by mux pattern: the index at the root, and all other files below /_/.
+// Other paths are left to the mux's owner.
 func Routes(files fs.FS, start Start) (map[string]http.Handler, error) {
 	policy, err := policyFor(start.Nodes)
 	if err != nil {
@@ -83,7 +83,7 @@ func Routes(files fs.FS, start Start) (map[string]http.Handler, error) {
 	})
 }
 
-// policyFor is the content policy of a page that talks to these nodes.
+// policyFor returns the Content Security Policy of a page that connects to these nodes.
 func policyFor(nodes []string) (string, error) {
 	connect := "'self'"
 	for _, node := range nodes {
@@ -97,8 +97,8 @@ func policyFor(nodes []string) (string, error) {
 		"; base-uri 'none'; form-action 'none'; frame-ancestors 'none'", nil
 }
 
-// Origin is that of a node's address, as a content policy can name it: an IPv6 address it
-// cannot, and whatever else ended a directive would add one.
+// Origin returns the origin of a node's URL for a Content Security Policy. It rejects IPv6 addresses, which a
+// policy cannot express, and characters that could inject a directive.
 func Origin(node string) (string, error) {
 	u, err := url.Parse(node)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.User != nil || u.RawQuery != "" || u.Fragment != "" || u.Hostname() == "" {
@@ -110,7 +110,7 @@ func Origin(node string) (string, error) {
 	return u.Scheme + "://" + u.Host, nil
 }
 
-// page serves one file, and nothing of it again while the browser's copy is this one.
+// page serves one file with an ETag, so that a browser with a current copy does not download it again.
 func page(name string, body []byte, policy string) http.Handler {
 	sum := sha256.Sum256(body)
 	tag := `"` + hex.EncodeToString(sum[:16]) + `"`
@@ -121,7 +121,7 @@ func page(name string, body []byte, policy string) http.Handler {
 		h.Set("X-Content-Type-Options", "nosniff")
 		h.Set("Referrer-Policy", "no-referrer")
 		h.Set("Cross-Origin-Opener-Policy", "same-origin-allow-popups") // Internet Identity answers through window.opener.
-		h.Set("Cache-Control", "no-cache")                              // names carry no hash: each load asks by the tag
+		h.Set("Cache-Control", "no-cache")                              // File names have no hash, so each load revalidates.
 		h.Set("ETag", tag)
 		http.ServeContent(w, r, name, time.Time{}, bytes.NewReader(body))
 	})

@@ -74,7 +74,7 @@ func TestWhatTheAppReadsFirst(t *testing.T) {
 	}
 }
 
-// A setting is no way to loosen the policy.
+// A node's address cannot be used to loosen the Content Security Policy.
 func TestAddressesThatNoPolicyCanName(t *testing.T) {
 	for _, node := range []string{
 		"", "node-1.example.org", "ftp://node-1.example.org", "https://", "https://a.example;script-src *", "https://a.example https://b.example",
