@@ -24,7 +24,7 @@ test('every number of the API that has a unit comes in whole coins, dollars and 
   for (const [type, schema] of Object.entries<{ properties?: Record<string, { type?: unknown; description?: string }> }>(
     document.components.schemas,
   )) {
-    if (type === 'RenderRequest') continue // asked of a node, never shown by one
+    if (type === 'RenderRequest') continue // It is only sent to nodes.
     for (const [name, p] of Object.entries(schema.properties ?? {})) {
       const unit = /base units|USD with|USD ·|WAD|RAY/.test(p.description ?? '') && [p.type].flat().includes('string')
       if (unit && !scaled(name)) left.push(`${type}.${name}: ${p.description}`)

@@ -21,7 +21,7 @@ import { depositAddress, deriveAddress, proof } from '../src/keys/index.js'
 import { Cluster, type Json, type Lie, pin, proven } from './mock.js'
 import { testWallet } from './wallet.js'
 
-// Of two nodes the one that is asked first tells one lie at a time. What each must not bring about is in the table of the specification.
+// The first of two nodes tells one lie at a time, and each test checks that the lie does no harm.
 const wallet = testWallet()
 const id = accountId(pin.cluster, wallet.signer)
 
@@ -38,7 +38,7 @@ test('a node that is listed twice counts once, so that it cannot confirm itself'
 })
 
 const is = (code: Code) => (e: unknown) => e instanceof CofferError && e.code === code
-/** Changes what a node says where the path begins so. */
+/** Changes a node's responses for the paths with this prefix. */
 const on =
   (start: string, change: (answer: Json) => void): Lie =>
   (path, answer) => {
@@ -191,7 +191,7 @@ test('a refusal of what is carried out: nobody signs a second text for it', asyn
     const p = await prepare(c, { action: 'Cancel', signer: wallet.signer })
     const done = submit(c, p, await wallet.sign(p.text))
     if (logIndex) await assert.rejects(done, is('NODES_DISAGREE'))
-    else assert.equal((await done).id, p.id) // the other node was asked the same
+    else assert.equal((await done).id, p.id) // The other node received the same request.
     assert.equal(cluster.nonces.get(id), 5n)
   }
 })
@@ -225,7 +225,7 @@ test('a proof', async t => {
 test("a wallet's loans are found from nothing, and reads come in whole coins", async t => {
   const { cluster, c } = await between(t)
   assert.deepEqual(await loansOf(c, wallet.signer), [])
-  const ids = [0n, 3n, 21n, 41n].map(n => loanId(pin.cluster, wallet.signer, n)) // those between are over and forgotten
+  const ids = [0n, 3n, 21n, 41n].map(n => loanId(pin.cluster, wallet.signer, n)) // The others were pruned.
   for (const loan of ids) cluster.nonces.set(loan, 1n)
   assert.deepEqual(
     (await loansOf(c, wallet.signer)).map(a => a.id),

@@ -20,34 +20,34 @@ export const pin = {
   keys: data('addresses.json').pin.keys,
   chains,
 }
-/** Whom the proof in testdata is about. */
+/** The account of the proof in testdata. */
 export const proven: string = field(decode(hexToBytes(proofs.proof)), 5) as string
 
-/** What one node says instead: it changes an answer in place, or takes the call. */
+/** Makes one node lie: it modifies a response in place, or handles the call itself. */
 export type Lie = (path: string, answer: Json, to: ServerResponse) => unknown
 
 export interface Node {
   url: string
   lie?: Lie
-  /** Ends it and its streams, as a crash does. */
+  /** Stops the node and its streams, as a crash does. */
   stop(): void
 }
 
-/** Servers on loopback that answer as the nodes of one cluster do, as far as the SDK asks. */
+/** Loopback servers that imitate the nodes of one cluster, for the calls that the SDK makes. */
 export class Cluster {
   height = 100
   nodes: Node[] = []
   /** The next nonce of each account. */
   nonces = new Map<string, bigint>()
-  /** Texts that were posted, in order, also those that were refused. */
+  /** The submitted messages in order, including rejected ones. */
   posted: string[] = []
-  /** What the ledger refuses, and uses the nonce up for. */
+  /** Returns a code for the messages that the ledger rejects. They still consume their nonce. */
   refuses = (_: string): string | undefined => undefined
   #results = new Map<string, { status: number; body: Json }>()
   #events: { id: number; name: string }[] = []
   #streams = new Map<ServerResponse, number>()
 
-  /** An event at a LogIndex of its own, which all streams get. */
+  /** Sends an event with a new log index to all streams. */
   happens(name: string): void {
     this.#events.push({ id: ++this.height, name })
     for (const [to, after] of this.#streams) this.#send(to, after)
@@ -116,7 +116,7 @@ export class Cluster {
     return ok({ id, nextNonce: Number(nonce), addresses, health: { positions: [] } })
   }
 
-  /** As the ledger does: a text counts once, and a refused one uses its nonce up if it was the one due. */
+  /** As in the ledger, a message is executed once, and a rejected one consumes its nonce if that was the next one. */
   #apply(text: string, signature: string): { status: number; body: Json } {
     this.posted.push(text)
     const before = this.#results.get(textId(text))

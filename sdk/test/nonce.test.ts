@@ -20,7 +20,7 @@ const refused = (code: string) => (e: unknown) => e instanceof CofferError && e.
 
 test('texts prepared at once are carried out, in whichever order they are submitted', async t => {
   const { cluster, c, due, send } = await opened(t)
-  let slow = true // an answer that the first waits for
+  let slow = true // The first request gets a slow response.
   cluster.nodes[0]!.lie = async path => {
     if (!path.startsWith('/v1/cluster?') || !slow) return
     slow = false
@@ -34,7 +34,7 @@ test('texts prepared at once are carried out, in whichever order they are submit
   assert.deepEqual(
     cluster.posted,
     some.map(p => p.text),
-  ) // none was posted before its time, where it would be refused
+  ) // None was submitted early, which would have been rejected.
 })
 
 test('a refused one uses its nonce, and those behind it are carried out', async t => {
@@ -52,7 +52,7 @@ test('a text that nobody will sign leaves no gap', async t => {
   const { cluster, c, due, send } = await opened(t)
   const typed = new AbortController()
   await prepare(c, { ...borrow, amount: '10' }, { signal: typed.signal })
-  typed.abort() // somebody goes on typing
+  typed.abort() // The user continues to type.
   cluster.nodes[0]!.lie = (path, answer) =>
     void (path.startsWith('/v1/requests/preview') && Object.assign(answer, { code: 'HEALTH_FACTOR' }))
   await prepare(c, { ...borrow, amount: '99999' })
@@ -68,7 +68,7 @@ test('one that was forgotten holds up the next for some seconds, and the account
   await prepare(c, { ...borrow, amount: '10' })
   const wanted = await prepare(c, { ...borrow, amount: '20' })
   await assert.rejects(send(wanted), refused('BAD_NONCE'))
-  assert.deepEqual(cluster.posted, []) // or it could count beside the one that takes its place
+  assert.deepEqual(cluster.posted, []) // Otherwise it could be executed as well as its replacement.
   await send(await prepare(c, { ...borrow, amount: '20' }))
   assert.equal(due(), 5n)
 })

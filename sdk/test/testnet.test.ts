@@ -6,7 +6,7 @@ import { account, accountOf, type Coffer, connect, prepare, submit, toUnits, wat
 import { depositAddress } from '../src/keys/index.js'
 import { testWallet } from './wallet.js'
 
-// Of a network that coffer testnet --chains btc,eth --dir DIR runs: COFFER_TESTNET=DIR npm test
+// These tests need a running `coffer testnet --chains btc,eth --dir DIR`. Run them with COFFER_TESTNET=DIR npm test.
 const dir = process.env.COFFER_TESTNET ?? ''
 const skip = existsSync(join(dir, 'testnet.json')) ? false : 'COFFER_TESTNET names no running testnet'
 const nodes: string[] = skip ? [] : JSON.parse(readFileSync(join(dir, 'network.json'), 'utf8')).api
@@ -21,7 +21,7 @@ async function faucet(asset: string, address: string, amount: string): Promise<v
   assert.ok(answer.ok, await answer.text())
 }
 
-/** Waits for an event of the account after which it is as wanted. */
+/** Waits for an event after which the account satisfies `wanted`. */
 async function until(c: Coffer, id: string, wanted: (a: Awaited<ReturnType<typeof account>>) => boolean): Promise<void> {
   const now = await account(c, id)
   if (wanted(now)) return
@@ -37,7 +37,7 @@ test('a wallet deposits, borrows, sees it paid, and repays', { skip, timeout: 1_
     assert.equal(p.preview.code, 'OK')
     const r = await submit(c, p, await w.sign(p.text))
     assert.equal(r.account, accountOf(c, w.signer))
-    assert.deepEqual((await submit(c, p, await w.sign(p.text))).logIndex, r.logIndex) // the same text is one request
+    assert.deepEqual((await submit(c, p, await w.sign(p.text))).logIndex, r.logIndex) // It is the same request.
   }
   t.diagnostic('both accounts are open')
   const id = accountOf(c, wallet.signer)

@@ -9,7 +9,7 @@ async function between(t: TestContext, ...lies: (Lie | undefined)[]): Promise<{ 
   return { cluster, c: await connect({ nodes: cluster.nodes.map(n => n.url), pin }) }
 }
 
-/** What a stream tells, until it told the last of these events. */
+/** Collects the names of a stream's events, up to `last`. */
 async function told(c: Coffer, after: number, last: string, at?: (name: string, frame: Frame) => unknown): Promise<string[]> {
   const out = []
   for await (const f of watch(c, ['markets'], { after })) {
