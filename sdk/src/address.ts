@@ -4,7 +4,7 @@ import { CofferError } from './codes.js'
 
 export { icpAccount, principalOf, principalText } from './principal.js'
 
-/** The one spelling of an Ethereum address (EIP-55) of its 40 digits. */
+/** Returns the checksummed Ethereum address (EIP-55) for 40 hex digits. */
 export function checksummed(digits: string): string {
   const small = digits.toLowerCase()
   const sum = bytesToHex(keccak_256(utf8ToBytes(small)))
@@ -15,7 +15,7 @@ const refuse = (typed: string, why: string): never => {
   throw new CofferError('MALFORMED', `${JSON.stringify(typed.slice(0, 100))} ${why}`)
 }
 
-/** An address as texts write it, CAIP-10: bare ones are taken to be on `chain`. */
+/** Normalizes an address to the CAIP-10 form that messages use. A plain address is placed on `chain`. */
 export function payee(typed: string, chain?: string): string {
   const clean = typed.replace(/[\s\u200b-\u200f\u2060\ufeff]/g, '')
   const parts = clean.split(':')
@@ -45,7 +45,7 @@ export function payee(typed: string, chain?: string): string {
   return `${on}:${segwit ? address.toLowerCase() : address}`
 }
 
-/** A signer as texts write it. */
+/** Normalizes a signer's CAIP-10 ID to the form that messages use. */
 export function signerOf(typed: string): string {
   return payee(typed)
 }

@@ -1,6 +1,6 @@
 import { CofferError } from './codes.js'
 
-/** Base units of a decimal number as people write it: "4000.5" of 6 decimals is 4000500000n. */
+/** Converts a decimal number to base units: "4000.5" with 6 decimals is 4000500000n. */
 export function toUnits(text: string, decimals: number): bigint {
   const [, whole = '', , fraction = ''] = /^(\d+)(\.(\d*))?$/.exec(text.trim()) ?? []
   const digits = fraction.replace(/0+$/, '')
@@ -14,7 +14,7 @@ export function toUnits(text: string, decimals: number): bigint {
   return BigInt(whole + digits.padEnd(decimals, '0'))
 }
 
-/** Base units as a decimal number, without zeros that say nothing; with `all`, as signed texts have it. */
+/** Formats base units as a decimal number. Trailing zeros are kept only with `all`, as signed messages require. */
 export function toDecimal(units: bigint | string, decimals: number, all = false): string {
   const n = BigInt(units)
   const digits = (n < 0n ? -n : n).toString().padStart(decimals + 1, '0')
@@ -24,7 +24,7 @@ export function toDecimal(units: bigint | string, decimals: number, all = false)
   return (n < 0n ? '-' : '') + shown
 }
 
-/** A health factor, in WAD, for people: two decimals, half up; below 1 cut off, so that 0.996 is not shown as healthy. */
+/** Formats a health factor in WAD with two decimals. It rounds half up, but down below 1, so 0.996 is not 1.00. */
 export function shownFactor(factor: bigint): string {
   const cent = 10n ** 16n
   const cents = factor < 10n ** 18n ? factor / cent : (factor + cent / 2n) / cent

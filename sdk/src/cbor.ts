@@ -1,4 +1,4 @@
-/** What deterministic CBOR holds as Coffer writes it: maps have integer keys or text ones. */
+/** A value in Coffer's deterministic CBOR. Map keys are integers or strings. */
 export type Cbor = bigint | string | Uint8Array | boolean | null | Cbor[] | Map<bigint | string, Cbor>
 
 const bad = (why: string): never => {
@@ -7,10 +7,10 @@ const bad = (why: string): never => {
 
 const written = new WeakMap<object, Uint8Array>()
 
-/** The bytes that a decoded struct or list was read from: what was hashed or signed. */
+/** Returns the bytes from which a struct or list was decoded, for checking hashes and signatures. */
 export const raw = (v: Cbor | undefined): Uint8Array => (typeof v === 'object' && v !== null && written.get(v)) || bad('expected a struct')
 
-/** Reads one value, and nothing may stand behind it. */
+/** Decodes one value, and rejects trailing bytes. */
 export function decode(bytes: Uint8Array, maxDepth = 32): Cbor {
   let at = 0
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
@@ -66,7 +66,7 @@ export function decode(bytes: Uint8Array, maxDepth = 32): Cbor {
   return out
 }
 
-/** Reads of decoded structs, whose fields have numbers. */
+/** Returns a field of a decoded struct by its number. */
 export const field = (of: Cbor | undefined, n: number): Cbor | undefined =>
   of instanceof Map ? of.get(BigInt(n)) : bad('expected a struct')
 export const list = (v: Cbor | undefined): Cbor[] => (Array.isArray(v) ? v : v === null || v === undefined ? [] : bad('expected an array'))

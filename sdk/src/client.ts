@@ -16,43 +16,43 @@ import { type Turn, Turns } from './turns.js'
 
 type Schemas = components['schemas']
 
-/** What to remember of a cluster: ship it with your program, or keep it after the first use. The files of `coffer wallet` hold the same. */
+/** A cluster's identity, also stored by `coffer wallet`. Ship it with your program, or save it after first use. */
 export interface Pin {
-  /** As request texts name it. */
+  /** The cluster's name in request messages. */
   cluster: string
   /** SHA-256 of the genesis, in hex. */
   genesis: string
-  /** Master public keys. Empty: the cluster had none yet, and they are taken at the next first use. */
+  /** Master public keys. If the cluster had none yet, the list is empty and the next `connect` fetches them. */
   keys: { key: string; scheme: string; masterPub: string }[]
-  /** CAIP-2 ids by the names that derivation paths use. */
+  /** CAIP-2 IDs, by the chain names that derivation paths use. */
   chains: Record<string, string>
-  /** Accounts had P2TR addresses besides when the cluster was first met. */
+  /** Whether accounts also had P2TR addresses when the pin was made. */
   taproot?: boolean
   /** The newest keys that the pin has accepted after a key rotation. They replace `keys` in the derivation of addresses. */
   rotated?: { generation: number; keys: Pin['keys'] }
 }
 
-/** A cluster that is talked to. Every function takes it first. */
+/** A connection to a cluster. It is the first argument of every function that calls a node. */
 export interface Coffer {
   readonly nodes: readonly string[]
   readonly pin: Pin
   readonly grammar: Grammar
-  /** By id. */
+  /** By asset ID. */
   readonly assets: Readonly<Record<string, Asset>>
-  /** CAIP-2 ids of the chains whose wallets may sign here. */
+  /** CAIP-2 IDs of the chains whose wallets may sign requests. */
   readonly signers: readonly string[]
   /** What the SDK keeps between calls. */
   readonly link: Link
 }
 
 interface Link {
-  /** Nodes that were found to be of the pinned cluster, or are being asked. */
+  /** The check that each node belongs to the pinned cluster, completed or in progress. */
   vouched: Map<string, Promise<void>>
-  /** The node that is asked first: the last that answered. */
+  /** The index of the node to try first, which is the last one that responded. */
   at: number
-  /** LogIndex of the newest write, which reads must show. */
+  /** The log index of the newest write, which later reads must include. */
   seen: number
-  /** Signed texts of a signer that may still count, by id. */
+  /** Signed messages that may still be executed, by ID. */
   open: Map<string, { text: string; signed: Signed }>
   /** The nonce that follows this program's last executed request, by account. */
   nonces: Map<string, bigint>
@@ -64,16 +64,16 @@ interface Link {
 }
 
 export interface ConnectOptions {
-  /** URLs of nodes. Name several: they are checked against each other, and one goes on where another ends. */
+  /** Node URLs. Give several, so that the SDK can check them against each other and fail over. */
   nodes: readonly string[]
-  /** Without it this is the first use: all nodes must answer and agree. Keep `pin` of the result. */
+  /** Omit it on first use, when all nodes must respond and agree. Then save the `pin` of the result. */
   pin?: Pin
   /** Called when the pin has advanced after a key rotation. Store it, so that no node can lead you back to the old keys. */
   onNewKeys?: (pin: Pin) => void
   signal?: AbortSignal
 }
 
-/** Checks who the nodes are, and reads how the cluster spells requests. */
+/** Verifies the nodes' cluster, and loads its assets and message format. */
 export async function connect(options: ConnectOptions): Promise<Coffer> {
   const nodes = [...new Set(options.nodes.map(node => node.replace(/\/+$/, '')))] // A node must not confirm itself.
   if (nodes.length === 0) throw new CofferError('MALFORMED', 'connect needs at least one node URL, such as http://127.0.0.1:7001')
@@ -114,7 +114,7 @@ function pinOf(cluster: Schemas['Cluster']): Pin {
   }
 }
 
-/** Refuses a node that names another cluster than the pinned one. */
+/** Throws if a node reports another cluster than the pinned one. */
 function compare(pin: Pin, named: Pin, node: string): void {
   const differ = (what: string): never => {
     throw new CofferError('PIN_MISMATCH', `${node} does not belong to the pinned cluster (its ${what} differs): do not use it`, { node })
@@ -133,7 +133,7 @@ function compare(pin: Pin, named: Pin, node: string): void {
   }
 }
 
-/** The genesis names the cluster by its hash: what it says of brand, chains and assets is nobody's word. */
+/** Reads the brand, chains and assets from the genesis, which is verified against the pinned hash. */
 async function genesis(c: Coffer, signal?: AbortSignal): Promise<Pick<Coffer, 'grammar' | 'assets' | 'signers'>> {
   const [answer, listed, cluster] = await Promise.all([
     ask<{ genesis: string }>(c, '/v1/genesis', { signal }),
@@ -154,11 +154,12 @@ async function genesis(c: Coffer, signal?: AbortSignal): Promise<Pick<Coffer, 'g
     const decimals = Number(number(field(a, 3)))
     assets[id] = { id, symbol, decimals, chain, caip2: chains.get(chain) ?? '', token, stable: field(a, 7) === true, pool: pools.has(id) }
   }
-  // What votes added since is a node's word. Why that is enough: texts name whole coins with their symbol and all decimals, so a lie
-  // gets a refusal and never another amount; and addresses come from the pinned keys. Transfers need more: see `confirmAsset`.
+  // Assets added by vote are described by one node. That is safe for requests: a message states the symbol
+  // and all decimals, so a false description causes a rejection and never another amount, and addresses come
+  // from the pinned keys. Transfers need more: see `confirmAsset`.
   for (const { id, symbol, decimals, chain, caip2, token = '', pool, stable } of listed.assets) {
     if (!assets[id]) c.link.unconfirmed.add(id)
-    assets[id] ??= { id, symbol, decimals, chain, caip2, token, stable: stable === true, pool } // nodes of 0.1.0 do not say it
+    assets[id] ??= { id, symbol, decimals, chain, caip2, token, stable: stable === true, pool } // 0.1.0 omits `stable`.
   }
   const spelled = Object.values(assets).filter(a => a.pool)
   // A wallet is placed on the first chain of its format, which decides its account. No node may put another before a pinned one.
@@ -174,19 +175,19 @@ async function genesis(c: Coffer, signal?: AbortSignal): Promise<Pick<Coffer, 'g
 }
 
 interface Call {
-  /** The `id` that the answer must have. */
+  /** The `id` that the response must have. */
   id?: string | undefined
   body?: unknown
   signal?: AbortSignal | undefined
-  /** How long one node may take, ms. */
+  /** The timeout for one node, in milliseconds. */
   patience?: number
-  /** A successful answer is a CSV file, which is returned as text. */
+  /** A successful response is a CSV file, which is returned as text. */
   csv?: boolean
   /** The CSV file must be limited to a period, which nodes of 0.3.0 ignore. */
   period?: boolean
 }
 
-/** Nothing that a node answers is larger. */
+/** The size limit of a response. */
 const maxAnswer = 16 << 20
 
 /** Waits until the node's rate limit allows another call. */
@@ -246,8 +247,8 @@ async function bounded(answer: Response, end: AbortSignal): Promise<string> {
 }
 
 /**
- * The text of an answer as it comes, until the signal. Not every browser can walk a body itself, and Node.js 20 forgets the signal that
- * `fetch` got once it collects garbage.
+ * Yields a response's text as it arrives, until the signal aborts. Not every browser can iterate over a body, and
+ * Node.js 20 loses the signal passed to `fetch` after a garbage collection.
  */
 export async function* pieces(answer: Response, signal: AbortSignal): AsyncGenerator<string> {
   const reader = answer.body?.getReader()
@@ -263,10 +264,10 @@ export async function* pieces(answer: Response, signal: AbortSignal): AsyncGener
   }
 }
 
-/** A node with more than that to carry out shows balances of the past: it has just started. */
+/** A node with more log entries than this left to apply has just started, and shows outdated balances. */
 const maxLag = 1000
 
-/** Resolves once a node was found to be of the pinned cluster, and to know today's ledger. */
+/** Resolves once a node is known to belong to the pinned cluster and to have caught up. */
 export function vouch(c: Coffer, node: string): Promise<void> {
   const before = c.link.vouched.get(node)
   if (before) return before
@@ -281,10 +282,10 @@ export function vouch(c: Coffer, node: string): Promise<void> {
   return now
 }
 
-/** A call that was shed is repeated once, if the node asks for no longer a wait than this. */
+/** A call that an overloaded node rejected is retried once, if the requested wait is no longer than this. */
 const maxRetrySeconds = 5
 
-/** Asks the nodes, and once more after the wait that an overloaded node names. */
+/** Calls the nodes, and retries once after the wait that an overloaded node requests. */
 async function ask<T>(c: Coffer, path: string, call: Call = {}): Promise<T> {
   try {
     return await askInTurn(c, path, call)
@@ -295,7 +296,7 @@ async function ask<T>(c: Coffer, path: string, call: Call = {}): Promise<T> {
   }
 }
 
-/** Asks the nodes in turn until one answers, or refuses for good. */
+/** Calls the nodes in turn until one responds or returns an error that is not retryable. */
 async function askInTurn<T>(c: Coffer, path: string, call: Call): Promise<T> {
   const from = c.link.at
   let last: unknown
@@ -329,8 +330,8 @@ type Part<G, K extends string> = G extends { parameters: { [k in K]?: infer Q } 
 export type Params<P extends Gets> = Part<Get<P>, 'path'> & Part<Get<P>, 'query'>
 
 /**
- * Any read of the API, typed by its path: `read(c, "/v1/outflows/{id}", { id: 17 })`. Amounts, values in USD and rates come as
- * decimal text, in whole coins, dollars and parts of one.
+ * Reads any API route, typed by its path: `read(c, "/v1/outflows/{id}", { id: 17 })`. Amounts, USD values and rates are
+ * returned as decimal strings: in whole coins, in dollars and as fractions.
  */
 export async function read<P extends Gets>(c: Coffer, path: P, params?: Params<P>, signal?: AbortSignal): Promise<Answer<P>> {
   const query = new URLSearchParams()
@@ -349,23 +350,23 @@ export async function read<P extends Gets>(c: Coffer, path: P, params?: Params<P
 
 export type Pool = Schemas['Pool'] & { stable: boolean }
 
-/** Listed assets with their prices. */
+/** Returns the listed assets with their prices. */
 export async function assets(c: Coffer): Promise<(Asset & { price: Schemas['Price'] | null })[]> {
   const priced = (await read(c, '/v1/assets')).assets
   return Object.values(c.assets).map(a => ({ ...a, price: priced.find(p => p.id === a.id)?.price ?? null }))
 }
 
-/** All pools: rates, what may be had, limits, prices, fees. */
+/** Returns all pools with their rates, liquidity, limits, prices and fees. */
 export async function pools(c: Coffer): Promise<Pool[]> {
   return (await read(c, '/v1/pools')).pools.map(pool => ({ ...pool, stable: c.assets[pool.id]?.stable ?? false }))
 }
 
-/** The account that a wallet opens here: computed, whether it is open or not. The signer is a plain address or CAIP-10. */
+/** Computes the ID of a wallet's own account, even if it is not open. The signer is a plain address or CAIP-10. */
 export function accountOf(c: Coffer, signer: string): string {
   return accountId(c.pin.cluster, signerOn(c.signers, signer))
 }
 
-/** Positions, health, next nonce. Its `addresses` are the node's word: pay only what `depositAddress` gives. */
+/** Returns positions, health and the next nonce. Its `addresses` are unverified, so use `depositAddress` to pay. */
 export function account(c: Coffer, id: string): Promise<Answer<'/v1/accounts/{id}'>> {
   return read(c, '/v1/accounts/{id}', { id })
 }
@@ -449,7 +450,7 @@ export async function accountsOf(c: Coffer, signer: string, signal?: AbortSignal
   return { accounts: [...accounts.filter(id => id === own), ...(linked ? [linked] : [])], loans: loans && derivable(c, wallet, loans) }
 }
 
-/** Those of the IDs that are loans of the wallet, in the order of their nonces. */
+/** Returns the IDs that belong to the wallet's loans, in the order of their nonces. */
 function derivable(c: Coffer, wallet: string, ids: string[]): string[] {
   const unchecked = new Set(ids)
   const derived: string[] = []
@@ -507,7 +508,7 @@ async function probeLoans(c: Coffer, signer: string): Promise<Answer<'/v1/accoun
   }
 }
 
-/** How far deposits, payouts and requests of an account came, newest first. */
+/** Returns the progress of an account's deposits, payouts and requests, newest first. */
 export function activities(
   c: Coffer,
   id: string,
@@ -535,7 +536,7 @@ export function statement(
   return ask(c, `/v1/accounts/${encodeURIComponent(id)}/statement?${query}`, call)
 }
 
-/** What a payout waits for, or why a request was refused. */
+/** Explains what a payout is waiting for, or why a request was rejected. */
 export function why(c: Coffer, of: { outflow: number }): Promise<Answer<'/v1/outflows/{id}/why'>>
 export function why(c: Coffer, of: { request: string }): Promise<Answer<'/v1/requests/{id}/why'>>
 export function why(c: Coffer, of: { outflow: number } | { request: string }): Promise<unknown> {
@@ -545,16 +546,16 @@ export function why(c: Coffer, of: { outflow: number } | { request: string }): P
 type Loose<F> = Omit<F, 'maxFee'> & ('maxFee' extends keyof F ? { maxFee?: string } : object)
 
 /**
- * What is asked for: an action with the words of its text. Amounts are decimal text in whole coins; payees may be plain addresses
- * on the chain that pays; without `maxFee` the node's suggestion is taken, if it is not doubtful. The amount 'max' is the most that
- * is possible now.
+ * A request to prepare: an action and the fields of its message. Amounts are decimal strings in whole coins, and 'max'
+ * is the most that is possible now. Recipients may be plain addresses on the payout's chain. Without `maxFee`, the
+ * node's suggestion is used unless it exceeds 5% of the amount.
  */
 export type Ask = { [A in Action]: { action: A } & Loose<Fields[A]> }[Action] & {
-  /** Who will sign: a plain address or a CAIP-10 ID. */
+  /** The signer, as a plain address or a CAIP-10 ID. */
   signer: string
   /** Default: the one that `findAccount` returns for the signer. */
   account?: string
-  /** A request of another program that is signed before this one and not applied yet. Of those prepared here it is known. */
+  /** Another program's request that precedes this one and is still pending. The SDK tracks its own requests. */
   after?: Prepared
   /**
    * For Borrow, Withdraw and Open loan: adds the maximum fee to the amount, so that the recipient gets at least `amount`. They also get
@@ -564,21 +565,21 @@ export type Ask = { [A in Action]: { action: A } & Loose<Fields[A]> }[Action] & 
 }
 
 export interface Prepared {
-  /** What to sign, to the letter. */
+  /** The exact message to sign. */
   text: string
-  /** SHA-256 of the text: the request's id. */
+  /** The request's ID, which is the SHA-256 of the message. */
   id: string
   command: Command
-  /** What it would do now. Sign only what has the code OK. */
+  /** What the request would do now. Sign only if the code is OK. */
   preview: Schemas['Preview']
 }
 
 export type Signed = Schemas['Signed']
 
 /**
- * Makes the text of a request, and asks a node what it would do. Several that are prepared before the first is submitted have
- * nonces that follow each other, and are carried out in that order. A text that nobody will sign holds up those behind it for
- * some seconds: abort the signal that it was prepared with, and its nonce is free at once, as it is where the preview refuses.
+ * Builds a request's message and gets a preview from a node. Requests prepared before the first is submitted get
+ * consecutive nonces, and are executed in that order. A message that is never signed delays later ones for some
+ * seconds. To free its nonce at once, abort the signal that you prepared it with. A rejected preview frees it too.
  */
 export async function prepare(c: Coffer, asked: Ask, options: { signal?: AbortSignal } = {}): Promise<Prepared> {
   const signer = signerOn(c.signers, asked.signer)
@@ -621,7 +622,7 @@ async function compose(c: Coffer, asked: Ask, signer: string, signal?: AbortSign
   }
 }
 
-/** Asks again what the very same text would do now. */
+/** Gets a new preview of the same message. */
 export async function preview(c: Coffer, p: Omit<Prepared, 'preview'>, options: { signal?: AbortSignal } = {}): Promise<Prepared> {
   const now = await ask<Schemas['Preview']>(c, '/v1/requests/preview', { body: { text: p.text }, signal: options.signal })
   const turn = c.link.turns.of(p.id)
@@ -629,7 +630,7 @@ export async function preview(c: Coffer, p: Omit<Prepared, 'preview'>, options: 
   return { ...p, preview: inCoins(c.assets, now) }
 }
 
-/** Half of what the ledger allows, so that a clock read a little late is still good. */
+/** A message's validity is half of what the ledger allows, which leaves a margin for a late clock reading. */
 const lifetime = 5 * 60_000
 
 /** Returns a function that quotes payouts of a pool. */
@@ -644,7 +645,7 @@ function feeQuotes(c: Coffer, pool: string, signal?: AbortSignal) {
   }
 }
 
-/** Fields of the text from what was asked for: addresses spelled out, and a fee where none was said. */
+/** Completes a request's fields: it normalizes addresses, and adds a maximum fee if none was given. */
 async function completed(c: Coffer, asked: Record<string, unknown>, owner: string, signal?: AbortSignal): Promise<Record<string, unknown>> {
   const { feeOnTop, ...out } = asked
   const action = asked.action as Action
@@ -700,7 +701,7 @@ function poolOf(c: Coffer, id: string): Grammar['pools'][string] {
   return pool
 }
 
-/** The suggested Max fee, unless it is above a twentieth of what is paid. */
+/** Returns the suggested maximum fee, and throws if it exceeds 5% of the amount. */
 async function fee(
   c: Coffer,
   action: Action,
@@ -712,7 +713,7 @@ async function fee(
   signal?: AbortSignal,
 ): Promise<string> {
   const { decimals, symbol } = poolOf(c, pool)
-  let paid: bigint | undefined // of what is seized nobody says how much it is
+  let paid: bigint | undefined // The amount that a liquidation seizes is not known.
   if (action === 'Claim' || amount === 'max') {
     const at = (await read(c, '/v1/accounts/{id}', { id: owner }, signal)).health.positions.find(p => p.pool === pool)
     if (action !== 'Liquidate') paid = toUnits((action === 'Claim' ? at?.suspense?.amount : at?.supplied) ?? '0', decimals)
@@ -733,7 +734,7 @@ async function fee(
   return toDecimal(most, decimals)
 }
 
-/** Account and nonce of a request, which nobody else here gets until it is known what became of it. */
+/** Reserves an account's nonce for a request until its outcome is known. */
 async function turnOf(
   c: Coffer,
   action: Action,
@@ -745,7 +746,7 @@ async function turnOf(
   const { turns } = c.link
   if (action === 'Open account') return { ...hold, account: accountOf(c, signer), nonce: 0n, behind: false, text: '', sent: false }
   if (action === 'Open loan') {
-    // The nonce is part of the account's name: each loan has its own, and none waits for another.
+    // A loan's account ID is derived from the nonce, so each loan has its own and none waits for another.
     for (let nonce = after?.command.action === action ? after.command.nonce + 1n : 0n; ; nonce++) {
       const loan = loanId(c.pin.cluster, signer, nonce)
       const known =
@@ -757,7 +758,7 @@ async function turnOf(
   return turns.take(id, due, after?.command.account === id ? after.command.nonce + 1n : due, hold)
 }
 
-/** undefined where a node knows nothing by that name. */
+/** Resolves to undefined if the node reports the `unknown` code. */
 async function found<T>(answer: Promise<T>, unknown: Code = 'UNKNOWN_ACCOUNT'): Promise<T | undefined> {
   try {
     return await answer
@@ -770,7 +771,7 @@ async function found<T>(answer: Promise<T>, unknown: Code = 'UNKNOWN_ACCOUNT'): 
 /** How long the other nodes may take once one has responded. */
 const stragglerMillis = 3000
 
-/** Asks every node at once, and returns the answers that came. Without any answer, it throws the most telling error. */
+/** Calls all nodes at once, and returns the responses. If there is none, it throws the most informative error. */
 async function askAll<T>(c: Coffer, call: (node: string, end: AbortSignal) => Promise<T>, signal?: AbortSignal): Promise<T[]> {
   const late = new AbortController()
   let timer: ReturnType<typeof setTimeout> | undefined
@@ -794,8 +795,8 @@ async function askAll<T>(c: Coffer, call: (node: string, end: AbortSignal) => Pr
 }
 
 /**
- * The next nonce, as all nodes that answer say it. Why not one node's word: with a nonce that is yet to come a liar keeps a text
- * that is refused today and counts tomorrow, beside the one that was signed in its place.
+ * Returns the next nonce, on which all responding nodes must agree. A single node could report a future nonce and keep
+ * the signed message, which is rejected now but could later be executed in addition to its replacement.
  */
 async function nextNonce(c: Coffer, id: string, signal?: AbortSignal): Promise<bigint> {
   for (let tries = 0; ; tries++) {
@@ -809,7 +810,7 @@ async function nextNonce(c: Coffer, id: string, signal?: AbortSignal): Promise<b
     if (nonces.every(n => n === nonces[0])) return nonces[0]!
     if (tries === 4)
       throw new CofferError('NODES_DISAGREE', `the nodes keep reporting different nonces for account ${id}: do not sign until they agree`)
-    await pause(300, signal) // one of them may be a moment behind
+    await pause(300, signal) // A node may be a moment behind.
   }
 }
 
@@ -829,11 +830,12 @@ export function pause(ms: number, signal?: AbortSignal): Promise<void> {
 }
 
 /**
- * Posts a signed text until it is known what became of it. It counts once, however often and wherever it is posted: after an
- * error with `retryable`, or after a reload, call it again with the same text and signature. A refusal is a CofferError.
+ * Submits a signed message until its outcome is known. It is executed at most once, however often and to whichever node
+ * it is sent. After an error with `retryable`, or after a reload, call this again with the same message and signature.
+ * A rejection throws a CofferError.
  *
- * If the preview has a `payeeDoubt`, show it to the user, and pass `allowDoubtfulPayee` only if they consent. Without it, nodes
- * refuse the request with DESTINATION_DOUBTFUL.
+ * If the preview has a `payeeDoubt`, show it to the user, and pass `allowDoubtfulPayee` only if they consent. Without
+ * it, nodes reject the request with DESTINATION_DOUBTFUL.
  */
 export async function submit(
   c: Coffer,
@@ -858,8 +860,8 @@ export async function submit(
     if (refused) {
       c.link.open.delete(id)
       if (turn && e.code === 'BAD_SIGNATURE')
-        turn.sent = false // the same text may be signed again
-      else c.link.turns.end(turn) // used up, or free for the next
+        turn.sent = false // The same message may be signed again.
+      else c.link.turns.end(turn) // The nonce is consumed, or free for the next request.
     } else c.link.open.set(id, { text, signed })
     if (refused && e.logIndex) c.link.seen = Math.max(c.link.seen, e.logIndex)
     throw e
@@ -871,12 +873,12 @@ function noteNonce(c: Coffer, text: string): void {
   if (account && nonce) c.link.nonces.set(account, BigInt(nonce) + 1n)
 }
 
-/** How long a signed text waits for one prepared before it that nobody submits. */
+/** How long a signed message waits for an earlier prepared one that has not been submitted. */
 const unsentWait = 10_000
 
 /**
- * Waits until those prepared before are through. Why not post it at once: it would be refused today and count tomorrow, perhaps
- * beside one that was signed in its place. What never left this program can be prepared anew without such a risk.
+ * Waits until the requests prepared earlier are done. A message sent too early is rejected now but could be executed
+ * later, perhaps in addition to its replacement. One that was never sent can be prepared again without that risk.
  */
 async function reached(c: Coffer, turn: Turn, { signal, patience = 60_000 }: { signal?: AbortSignal; patience?: number }): Promise<void> {
   turn.sent = true
@@ -900,12 +902,12 @@ async function reached(c: Coffer, turn: Turn, { signal, patience = 60_000 }: { s
   }
 }
 
-/** A text whose nonce is yet to come is refused today, and may count tomorrow. */
+/** Whether a message was rejected for a future nonce, so that it may still be executed later. */
 function waits(e: CofferError): boolean {
   return e.code === 'BAD_NONCE' && BigInt(e.found ?? 0) > BigInt(e.limit ?? 0)
 }
 
-/** How long a refusal waits for the word of nodes that do not answer at all. */
+/** How long to wait for unresponsive nodes to confirm a rejection. */
 const othersWait = 20_000
 
 /** Nodes of 0.1.0 and 0.2.0 refuse the field `allowDoubtfulPayee`, and ask for no consent, so they get the request without it. */
@@ -933,7 +935,7 @@ async function post(
   const until = Date.now() + patience
   let refusal: CofferError | undefined
   let refusedAt = 0
-  let heard = false // another node is up, and may yet carry it out
+  let heard = false // Another node is up, and may still execute the request.
   for (let i = 0, wait = 50; ; i++, wait = Math.min(2 * wait, 2000)) {
     const node = c.nodes[(c.link.at + i) % c.nodes.length]!
     let taken = false
@@ -956,7 +958,7 @@ async function post(
       last = e
     }
     if (!last.retryable && !waits(last)) {
-      // One node's refusal is no reason to sign anew: another must say the same of the very same text.
+      // Signing again is safe only after a second node has rejected the same message.
       if (c.nodes.length === 1 || (refusal && refusal.node !== node)) throw refusal ?? last
       if (!refusal) refusedAt = Date.now()
       refusal ??= last
@@ -973,7 +975,7 @@ async function post(
   }
 }
 
-/** Before anything new is signed it must be known what became of the old. */
+/** Resolves the signer's earlier requests with unknown outcomes, before anything new is signed. */
 async function settle(c: Coffer, signer: string, action: Action, signal?: AbortSignal): Promise<void> {
   for (const [id, { text, signed }] of c.link.open) {
     if (!text.includes(`\nSigner: ${signer}\n`)) continue
@@ -984,7 +986,7 @@ async function settle(c: Coffer, signer: string, action: Action, signal?: AbortS
       if (!c.link.open.has(id)) continue
       const until = /\nExpires: .*T(.*)Z$/.exec(text)?.[1]
       if (e instanceof CofferError && waits(e)) {
-        if (action === 'Cancel') continue // which uses up the nonce that is missing, and can do nothing twice
+        if (action === 'Cancel') continue // It consumes the missing nonce, and cannot repeat a payment.
         const way = 'submit a Cancel request to use the missing nonce and let it execute, or wait until it expires'
         throw new CofferError(
           'BAD_NONCE',

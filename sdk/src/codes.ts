@@ -3,7 +3,7 @@ import words from './codes.json' with { type: 'json' }
 
 type Problem = components['schemas']['Problem']
 
-/** What the SDK itself refuses with, beside the codes of nodes. */
+/** The SDK's own error codes, in addition to those of nodes. */
 const own = {
   NO_ANSWER: 'no node responded: you can safely retry the same call',
   NO_KEYS: "the members are still generating the cluster's keys: try again in a few minutes",
@@ -21,34 +21,34 @@ const own = {
   PROOF_INVALID: 'the proof is invalid',
 } as const
 
-/** Code of a refusal: those of nodes, and the SDK's own. */
+/** An error code of a node or of the SDK. */
 export type Code = Problem['code'] | keyof typeof own
 
-/** A sentence for a code, in English. */
+/** Returns an English explanation of a code. */
 export function wordsOf(code: string): string {
   return (own as Record<string, string>)[code] ?? (words as Record<string, string>)[code] ?? `the node returned the error code ${code}`
 }
 
-/** What an error has beside its code and message. */
+/** The fields of an error besides its code and message. */
 type Details = Partial<Omit<Problem, 'code'>> & { node?: string; reason?: CofferError['reason']; cause?: unknown }
 
-/** Every refusal and failure. Compare `code`; `message` is for people. */
+/** The error for every rejection and failure. Programs should compare `code`, because `message` is for display. */
 export class CofferError extends Error {
   override name = 'CofferError'
   readonly code: Code
-  /** The same call, with the same signed text, may be made again. */
+  /** Whether the same call may be repeated with the same signed message. */
   readonly retryable: boolean
-  /** The bound that was hit, and what was found against it, as the node says them. */
+  /** The limit that was exceeded and the value that was found, as the node reports them. */
   readonly limit?: string
   readonly found?: string
-  /** What would have been taken, in words and whole coins. */
+  /** A description, in whole coins, of what would have been accepted. */
   readonly accepted?: string
   readonly pool?: string
   readonly requestId?: string
-  /** Place in the log that applied the refused request; without it nothing was logged. */
+  /** The log index of the rejected request. It is absent if the request was not logged. */
   readonly logIndex?: number
   readonly node?: string
-  /** Seconds that the node asks to be left alone. */
+  /** The seconds that the node asks you to wait before retrying. */
   readonly retryAfter?: number
   /** Why a wallet's `connect` failed. Its `code` is less precise, because programs written for earlier releases compare it. */
   readonly reason?: 'DECLINED' | 'NO_ADDRESS' | 'WRONG_NETWORK' | 'WALLET_ERROR'

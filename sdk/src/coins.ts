@@ -1,6 +1,6 @@
 import { shownFactor, toDecimal } from './amount.js'
 
-/** An asset as the genesis names it. */
+/** A listed asset. */
 export interface Asset {
   id: string
   symbol: string
@@ -8,9 +8,9 @@ export interface Asset {
   /** Name of its chain, as in `pin.chains`. */
   chain: string
   caip2: string
-  /** Contract of the token; "": the chain's own coin. */
+  /** The token's contract, or "" for the chain's native coin. */
   token: string
-  /** As collateral worth 1 USD at most. */
+  /** Whether it is valued at no more than 1 USD as collateral. */
   stable: boolean
   /** Whether it can be supplied and borrowed. */
   pool: boolean
@@ -18,7 +18,7 @@ export interface Asset {
 
 const words = (text: string): string[] => text.split(' ')
 
-/** Decimals of fields that are no coins: USD, WAD and RAY. */
+/** Decimals of the fields that are not coin amounts: USD, WAD and RAY. */
 const scales = new Map([
   ...words(
     'low high twap price priceHigh liquidationPrice collateralValue debtValue badDebtValue borrowableValue suppliedValue owedValue',
@@ -28,7 +28,7 @@ const scales = new Map([
   ...words('utilisation supplyRate borrowRate supplyApy borrowApy clearingRate supplyIndex borrowIndex').map(f => [f, 27] as const),
 ])
 
-/** Coins, by the fields of the same object that name their asset: the first that is there. */
+/** Coin amounts, each with the sibling fields that may name its asset. The first one present is used. */
 const coins = new Map<string, readonly string[]>([
   ...words(
     `amount gross fee net maxFee suggestedMaxFee cash reserved supplied borrowed deficit supplyCap borrowCap minSupply minBorrow minWithdraw minDeposit depositFee
@@ -46,8 +46,8 @@ const coins = new Map<string, readonly string[]>([
 ])
 
 /**
- * The answer of a node with whole coins, dollars and rates as decimal text, where it has integers in base units, USD · 10⁸, WAD
- * and RAY. Decimals are those of the genesis. `limit` and `found` stay: what they count depends on the code.
+ * Converts a response's integers in base units, USD · 10⁸, WAD and RAY to decimal strings in whole coins, dollars and
+ * rates, with the decimals of `assets`. `limit` and `found` are not converted, because their unit depends on the code.
  */
 export function inCoins<T>(assets: Readonly<Record<string, Asset>>, answer: T): T {
   return convert(assets, answer, undefined) as T
@@ -67,18 +67,18 @@ function convert(assets: Readonly<Record<string, Asset>>, v: unknown, outer: num
   const out: Record<string, unknown> = {}
   for (const [name, x] of Object.entries(of)) {
     if (own && (name === 'decimals' || name === 'symbol')) {
-      out[name] = own[name] // the genesis says it, and a node is not asked
+      out[name] = own[name] // The client's own value replaces the node's.
       continue
     }
     const named = name === 'found' && 'minimum' in of ? ['pool'] : coins.get(name)
     const scale = scales.get(name) ?? (named && (decimals(named) ?? inner))
     out[name] = typeof x === 'string' && scale !== undefined && /^-?\d+$/.test(x) ? toDecimal(x, scale) : convert(assets, x, inner)
   }
-  // Whoever judges a node by the number must not show another one.
+  // The displayed factor is recomputed, so that a node cannot show another number than the one that is checked.
   if ('healthFactorShown' in of && /^\d+$/.test(String(of.healthFactor)))
     out.healthFactorShown = shownFactor(BigInt(String(of.healthFactor)))
   return out
 }
 
-/** Whether a field of answers is written anew. */
+/** Whether `inCoins` converts a field. */
 export const scaled = (field: string): boolean => scales.has(field) || coins.has(field)

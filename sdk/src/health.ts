@@ -11,13 +11,13 @@ export interface Estimate {
   /** USD */
   collateralValue: string
   debtValue: string
-  /** Exact; null without debt. Below 1 collateral may be sold. */
+  /** The exact value, or null without debt. Below 1, the account can be liquidated. */
   healthFactor: string | null
-  /** For people, as nodes show it: two decimals, and never 1.00 below 1. */
+  /** For display, as nodes format it: two decimals, and never 1.00 below 1. */
   healthFactorShown: string | null
-  /** null where there is debt and no collateral. */
+  /** It is null if there is debt but no collateral. */
   ltvBps: number | null
-  /** Limits for borrowing, and where selling begins, each weighed by the collateral. */
+  /** The LTV limit and the liquidation threshold, each weighted by collateral value. */
   maxLtvBps: number
   liquidationLtvBps: number
 }
@@ -34,7 +34,7 @@ interface Leg {
 const usd = 8
 const up = (a: bigint, b: bigint): bigint => (a + b - 1n) / b
 
-/** What a coin is worth as collateral: the lower price, of a dollar coin at most a dollar. */
+/** Returns a coin's price as collateral: the low price, capped at one dollar for a stablecoin. */
 function worth(pool: Pool): bigint {
   const low = toUnits(pool.price?.low ?? '0', usd)
   return pool.stable && low > 10n ** 8n ? 10n ** 8n : low
@@ -57,7 +57,7 @@ function owes(debt: readonly Holding[]): bigint {
 
 const sum = (legs: Leg[], of: (leg: Leg) => bigint): bigint => legs.reduce((n, leg) => n + of(leg), 0n)
 
-/** Health of collateral and debt at the pools' prices of now, computed as the ledger does. */
+/** Computes the health of collateral and debt at the pools' current prices, as the ledger does. */
 export function health(collateral: readonly Holding[], debt: readonly Holding[]): Estimate {
   const legs = weigh(collateral)
   const d = owes(debt)
@@ -74,7 +74,7 @@ export function health(collateral: readonly Holding[], debt: readonly Holding[])
   }
 }
 
-/** Most that a new loan of `pool` may be against this collateral: also what the pool has and its cap leaves. */
+/** Returns the largest new loan from `pool` against this collateral, within its liquidity and borrow cap. */
 export function mostLoan(collateral: readonly Holding[], pool: Pool): string {
   const high = toUnits(pool.price?.high ?? '0', usd)
   if (high === 0n) return '0'
@@ -88,8 +88,8 @@ export function mostLoan(collateral: readonly Holding[], pool: Pool): string {
 }
 
 /**
- * Where selling begins if the price of `collateral[of]` alone falls: that price, and by how many per mille, rounded so that it is not
- * shown better than it is. null: the others suffice, so this one alone cannot bring it about.
+ * Returns the liquidation price of `collateral[of]` if other prices stay the same, and the fall to it in thousandths,
+ * rounded conservatively. It returns null if the other collateral alone covers the debt.
  */
 export function soldBelow(
   collateral: readonly Holding[],

@@ -3,7 +3,7 @@ import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js'
 import { toDecimal, toUnits } from './amount.js'
 import { CofferError } from './codes.js'
 
-/** How an amount of a pool is written, and where the pool pays. */
+/** The format of a pool's amounts, and the chain of its payouts. */
 export interface PoolSpelling {
   symbol: string
   decimals: number
@@ -11,13 +11,13 @@ export interface PoolSpelling {
   chain: string
 }
 
-/** What the spelling of requests depends on. It comes from the genesis. */
+/** The parameters of the message format, which come from the genesis. */
 export interface Grammar {
   brand: string
   pools: Record<string, PoolSpelling>
 }
 
-/** Amounts are decimal text in whole coins, "max" where the action allows it; addresses are CAIP-10, as the text has them. */
+/** Amounts are decimal strings in whole coins, or "max" if the action allows it. Addresses are in CAIP-10 form. */
 export interface Fields {
   'Open account': object
   Borrow: { amount: string; pool: string; to: string; maxFee: string }
@@ -34,9 +34,9 @@ export interface Fields {
     to: string
     maxFee: string
     refundTo: string
-    /** The collateral goes to `refundTo` by itself once the debt is repaid. From rules version 3 on. */
+    /** Returns the collateral to `refundTo` automatically once the debt is repaid. From protocol version 3 on. */
     autoReturn?: boolean
-    /** With `autoReturn`: where an overpayment goes. Absent: it stays in the account. */
+    /** With `autoReturn`, the address for an overpayment. If it is absent, the overpayment stays in the account. */
     overpaymentTo?: string
   }
   'Cancel outflow': { outflow: number }
@@ -50,13 +50,13 @@ export interface Fields {
   Object: { proposal: string }
   Redeem: { to: string }
   'Repay with collateral': {
-    /** Most debt that all fills together repay; "max": no limit. */
+    /** The most debt that all fills together repay, or "max" for no limit. */
     amount: string
     pool: string
     collateralPool: string
-    /** Off the oracle price, in percent: "1.5". */
+    /** The discount on the oracle price in percent, such as "1.5". */
     discount: string
-    /** Least debt that one coin of the collateral must repay; "0": no limit. */
+    /** The least debt that one coin of the collateral must repay, or "0" for no limit. */
     minPrice: string
     /** With `targetHealthFactor`, makes the offer standing: it sells only below this health factor, such as "1.15". */
     triggerHealthFactor?: string
@@ -73,7 +73,7 @@ export interface Fields {
 
 export type Action = keyof Fields
 
-/** What every text ends with. */
+/** The fields with which every message ends. */
 export interface Tail {
   account: string
   /** CAIP-10 */
@@ -84,7 +84,7 @@ export interface Tail {
   expires: Date
 }
 
-/** A request, taken apart. */
+/** A parsed request. */
 export type Command = { [A in Action]: { action: A } & Fields[A] & Tail }[Action]
 
 type Kind = 'amount' | 'pool' | 'address' | 'account' | 'number' | 'yesno' | 'percent' | 'factor' | 'time'
@@ -160,7 +160,7 @@ const optional = ['autoWithdrawTo', 'overpaymentTo']
 
 const asks = ' asks you to authorise this request\n\nAction: '
 
-/** The text that a wallet shows and signs. */
+/** Returns the message that a wallet shows and signs. */
 export function render(g: Grammar, command: Command): string {
   const values = command as unknown as Record<string, string | number | boolean | undefined>
   if (values.overpaymentTo !== undefined && !values.autoReturn) throw new CofferError('MALFORMED', 'overpaymentTo requires autoReturn')
@@ -197,7 +197,7 @@ function time(value: unknown, field: string): string {
   return `${value.toISOString().slice(0, 19)}Z`
 }
 
-/** Reads exactly the texts that `render` writes; what it says of an address is what stands there, not that it is one. */
+/** Parses exactly the messages that `render` writes. It does not validate the addresses in them. */
 export function parse(g: Grammar, text: string): Command {
   const refuse = (why: string): never => {
     throw new CofferError('MALFORMED', `the message is not a valid ${g.brand} request: ${why}`)
@@ -233,7 +233,7 @@ export function parse(g: Grammar, text: string): Command {
   return command
 }
 
-/** A request's id: SHA-256 of its text. */
+/** Returns a request's ID, which is the SHA-256 of its message. */
 export function textId(text: string): string {
   return bytesToHex(sha256(utf8ToBytes(text)))
 }

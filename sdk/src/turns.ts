@@ -1,25 +1,25 @@
-/** A nonce that a prepared text holds until it is known what became of it, or until nobody can sign it any more. */
+/** A nonce reserved for a prepared message until its outcome is known or it can no longer be signed. */
 export interface Turn {
   account: string
   nonce: bigint
-  /** Others were prepared before it and not applied then. */
+  /** Whether earlier requests were still pending when it was prepared. */
   behind: boolean
-  /** Id of the text, once it is rendered. */
+  /** The message's ID, once it is rendered. */
   text: string
-  /** It was submitted. */
+  /** Whether it was submitted. */
   sent: boolean
-  /** When the text expires, by this machine's clock. */
+  /** When the message expires, by the local clock. */
   until: number
-  /** Aborted before the text was submitted: nobody will. */
+  /** If it aborts before the message is submitted, the nonce is released. */
   signal?: AbortSignal
 }
 
-/** Who comes when: an account's requests are applied in the order of their nonces, without a gap. */
+/** Assigns nonces. An account's requests are executed in the order of their nonces, without gaps. */
 export class Turns {
   #held: Turn[] = []
   #lines = new Map<string, Promise<unknown>>()
 
-  /** Runs one after the other for each signer, in the order of the calls. */
+  /** Runs the functions for each signer one at a time, in the order of the calls. */
   inLine<T>(signer: string, run: () => Promise<T>): Promise<T> {
     const next = (this.#lines.get(signer) ?? Promise.resolve()).then(run, run)
     this.#lines.set(signer, next)
@@ -31,7 +31,7 @@ export class Turns {
     return this.#held
   }
 
-  /** The first nonce from `from` on that no text of the account holds. `due` is the one that the ledger takes next. */
+  /** Reserves the account's first free nonce at or after `from`. `due` is the nonce that the ledger expects next. */
   take(account: string, due: bigint, from: bigint, hold: Pick<Turn, 'until' | 'signal'>): Turn {
     const taken = new Set(this.#live().flatMap(t => (t.account === account ? [t.nonce] : [])))
     let nonce = from
@@ -49,7 +49,7 @@ export class Turns {
     return this.#live().find(t => t.text === text)
   }
 
-  /** What must be through before this one. */
+  /** Returns the turns that must finish before this one. */
   before(turn: Turn): Turn[] {
     return this.#live().filter(t => t.account === turn.account && t.nonce < turn.nonce)
   }

@@ -8,26 +8,27 @@ type Schemas = components['schemas']
 /** One frame of a stream, with the node that sent it. */
 export type Frame = { node: string } & (
   | ({ kind: 'ledger' } & Schemas['LedgerFrame']) // all events of one LogIndex
-  | ({ kind: 'local' } & Schemas['LocalFrame']) // what this node alone sees: deposits without blocks, signing sessions
+  | ({ kind: 'local' } & Schemas['LocalFrame']) // local to this node: unconfirmed deposits and signing sessions
   | ({ kind: 'health' } & Schemas['HealthFrame']) // an account's health factor passed a warning level, or is already below one
   | ({ kind: 'beat' } & Schemas['Beat']) // the stream is alive
-  | ({ kind: 'reset' } & Schemas['Reset']) // events are missing: take snapshots again
+  | ({ kind: 'reset' } & Schemas['Reset']) // events were missed, so read the snapshots again
 )
 
-/** Two beats and some: a node that is silent for longer is left. */
+/** A node that is silent for this long, which is more than two heartbeats, is replaced by the next. */
 const silence = 12_000
 const maxFrame = 4 << 20
-/** A tab that nobody sees gives its line up after so long, and asks once a minute: browsers allow six to a host. */
+/** A hidden tab disconnects after this time and then connects once a minute, as browsers allow six per host. */
 const leave = 10_000
 const page = (globalThis as { document?: Document }).document
 
 /**
- * Follows topics, `account:ID`, `request:ID`, `outflow:N`, `markets`, `cluster`, `sessions`, until `signal` ends it or the loop is
- * left. Begin after a snapshot's `asOf`, or a request's `logIndex`; without `after` it begins now. Where a node ends, the next goes on;
- * no event is left out or given twice. Use one stream for all topics of a page: browsers open six connections to a host.
+ * Streams the topics `account:ID`, `request:ID`, `outflow:N`, `markets`, `cluster` and `sessions` until `signal` aborts
+ * or you leave the loop. Set `after` to a snapshot's `asOf` or a request's `logIndex`, or omit it to start now. If a
+ * node fails, the next one takes over without losing or repeating events. Use one stream for all topics of a page,
+ * because browsers open only six connections to a host.
  *
- * Accounts get `health` frames at the health factors 1.5, 1.2, 1.05 and 1. With `levels`, such as `['1.3', '1.1']`, they get them at
- * those instead, and each connection begins with one for every account. An empty list turns them off.
+ * Accounts get `health` frames at the health factors 1.5, 1.2, 1.05 and 1. With `levels`, such as `['1.3', '1.1']`,
+ * they get them at those instead, and each connection begins with one for every account. An empty list turns them off.
  */
 export async function* watch(
   c: Coffer,
@@ -66,10 +67,10 @@ export async function* watch(
       for await (const { id, event, data } of frames(answer, stop.signal)) {
         clearTimeout(quiet)
         quiet = setTimeout(end, silence)
-        if (event === 'ledger' && id <= after) continue // a node that repeats is not believed
+        if (event === 'ledger' && id <= after) continue // Repeated events are dropped.
         const frame = { ...inCoins(c.assets, JSON.parse(data)), kind: event, node } as Frame
         yield frame
-        // The id of a beat is what this stream has sent, not the height of now: nothing is lost by going on there.
+        // A heartbeat's ID is the stream's position rather than the current height, so resuming there loses nothing.
         after = Math.max(after, id, frame.kind === 'reset' ? frame.asOf : 0)
         wait = 100
       }

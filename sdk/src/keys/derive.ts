@@ -10,10 +10,10 @@ import { confirmAsset, confirmWatched } from '../client.js'
 import { type Coffer, CofferError, type Pin, read } from '../index.js'
 import { followKeys, pinnedGeneration } from './rotation.js'
 
-/** Coins sent to the one are supplied and earn; to the other they repay debt. */
+/** Coins sent to a supply address are supplied and earn interest. Coins sent to a repay address repay debt. */
 export type Purpose = 'supply' | 'repay'
 
-/** Which child of a master key is meant. */
+/** The derivation path of a child key. */
 export interface Path {
   chain: string
   role: string
@@ -28,16 +28,16 @@ export interface Derived {
   purpose: Purpose
   role: string
   address: string
-  /** The same account as wallets of the Internet Computer write it (ICRC-1); `address` is what exchanges want there for ICP. */
+  /** The same account in the ICRC-1 form that wallets use. Exchanges need `address` to send ICP. */
   icrc1?: string
-  /** On Bitcoin another address for the same, cheaper for the cluster to spend from: show it to people. */
+  /** On Bitcoin, an equivalent address from which the cluster can spend more cheaply. Prefer it for display. */
   taproot?: string
   key: string
   /** CBOR in hex */
   path: string
 }
 
-/** An account's address on a chain, from the pinned keys alone. */
+/** Derives an account's address on a chain from the pinned keys alone. */
 export function deriveAddress(pin: Pin, of: { account: string; chain: string; purpose: Purpose }): Derived {
   const { account, chain, purpose } = of
   const caip2 = pin.chains[chain]
@@ -69,8 +69,8 @@ export function deriveAddress(pin: Pin, of: { account: string; chain: string; pu
 const roles: Record<string, string> = { btc: 'minter', eth: 'deposit', sol: 'deposit', icp: 'deposit' }
 
 /**
- * Where to send coins for an account: derived here, and given only if the node names the same. An address is never taken from
- * a node, and one that differs is not even repeated. After a key rotation, it advances `c.pin` to the new keys.
+ * Returns an account's deposit address. It is derived locally, and returned only if the node reports the same one. A
+ * node's differing address is never used or quoted. After a key rotation, this advances `c.pin` to the new keys.
  */
 export async function depositAddress(c: Coffer, of: { account: string; asset: string; purpose: Purpose }): Promise<Derived> {
   const asset = Object.hasOwn(c.assets, of.asset) ? c.assets[of.asset] : undefined
@@ -82,8 +82,8 @@ export async function depositAddress(c: Coffer, of: { account: string; asset: st
   )
   if (!named) throw new CofferError('NO_KEYS', 'the account has no deposit address on this chain yet: try again in a moment')
   if (Number(String(named.key).split('-')[1]) > pinnedGeneration(c.pin)) await followKeys(c)
-  const pin = { ...c.pin, chains: { [asset.chain]: asset.caip2, ...c.pin.chains } } // a vote may have added the chain
-  // Where a vote brought Taproot addresses, an account has one after a while.
+  const pin = { ...c.pin, chains: { [asset.chain]: asset.caip2, ...c.pin.chains } } // A vote may have added the chain.
+  // After a vote enables Taproot addresses, it takes a while until each account has one.
   const own = deriveAddress(
     { ...pin, taproot: named.taproot !== undefined },
     { account: of.account, chain: asset.chain, purpose: of.purpose },
@@ -91,7 +91,7 @@ export async function depositAddress(c: Coffer, of: { account: string; asset: st
   const isOwn = (a: typeof named): boolean => Object.entries(own).every(([field, value]) => a[field as keyof typeof a] === value)
   if (!isOwn(named)) throw new CofferError('ADDRESS_MISMATCH')
   await confirmWatched(c, of.account, isOwn)
-  // Tokens of the Internet Computer know no account by its 64 digits.
+  // Tokens on the Internet Computer do not support 64-digit account identifiers.
   return asset.token && own.icrc1 ? { ...own, address: own.icrc1 } : own
 }
 
@@ -114,7 +114,7 @@ export function pathBytes(p: Path): Uint8Array {
   return concatBytes(head(array, 4), cborText(p.chain), cborText(p.role), cborBytes(p.subaccount), head(0, p.counter))
 }
 
-/** The child of a master key: master + delta·G. Where a hash gives no usable key, the counter is counted up. */
+/** Derives the child key master + delta·G. If a hash gives no usable key, the counter is incremented. */
 export function childOf(scheme: string, key: string, master: Uint8Array, path: Path): { delta: bigint; pub: Uint8Array; counter: bigint } {
   const { Point } = scheme === 'ed25519' ? ed25519 : secp256k1
   for (let counter = path.counter; counter < path.counter + 16n; counter++) {
@@ -156,7 +156,7 @@ export function p2wpkh(caip2: string, pub: Uint8Array): string {
   return bech32.encode(hrp, [0, ...bech32.toWords(ripemd160(sha256(pub)))])
 }
 
-/** The output shows the key with what BIP-341 adds where there is no script (BIP-86). */
+/** Returns the Taproot address of a key, with the BIP-341 tweak for an output without scripts (BIP-86). */
 export function p2tr(caip2: string, pub: Uint8Array): string {
   const hrp = hrps[caip2.replace('bip122:', '')]
   if (!hrp) throw new CofferError('MALFORMED', `${caip2} is not a supported Bitcoin network`)

@@ -9,17 +9,17 @@ import { head } from './derive.js'
 /** What a proof shows. */
 export interface Proven {
   account: string
-  /** LogIndex of the certified head, and of the state that it proves. */
+  /** The log index of the certified head. `rootHeight` is that of the state that it proves. */
   height: number
   rootHeight: number
   epoch: number
   signers: number
-  /** How many accounts there are. */
+  /** The number of accounts in the ledger. */
   accounts: number
   pools: { pool: string; supplied: string; suspended: string; total: string }[]
 }
 
-/** Fetches the proof that an account is counted among what the cluster owes, and checks it. */
+/** Fetches and verifies the proof that an account is included in the cluster's liabilities. */
 export async function proof(c: Coffer, account: string): Promise<Proven> {
   const { proof: hex } = await read(c, '/v1/accounts/{id}/proof', { id: account })
   const shown = verifyProof(c.pin.genesis, hex)
@@ -28,8 +28,8 @@ export async function proof(c: Coffer, account: string): Promise<Proven> {
 }
 
 /**
- * Checks everything from the genesis hash down to the account: members through each epoch, certificate, leaf, path and sums. It does
- * not show that no other account is hidden, nor what is on a chain.
+ * Verifies the chain from the genesis hash to the account: each epoch's members, the certificate, the leaf, the path
+ * and the sums. It does not prove that no other account is hidden, or that the coins are in custody.
  */
 export function verifyProof(genesis: string, hex: string): Proven {
   try {
@@ -96,7 +96,7 @@ function verify(genesis: string, p: Cbor): Proven {
   }
 }
 
-/** The approval of a certificate, once enough members of an epoch signed it. */
+/** Returns a certificate's approval, and throws unless a quorum of the epoch's members signed it. */
 function certified(genesis: string, certificate: Cbor | undefined, epoch: Cbor | undefined): Cbor | undefined {
   const approval = field(certificate, 1)
   const signatures = list(field(certificate, 2))
@@ -115,7 +115,7 @@ function certified(genesis: string, certificate: Cbor | undefined, epoch: Cbor |
   return approval
 }
 
-/** Of [number, members, N, F, C, M, Q, FactQuorum]. */
+/** Returns the hash of [number, members, N, F, C, M, Q, FactQuorum]. */
 function membersHash(epoch: Cbor): Uint8Array {
   const [n, f] = [BigInt(list(field(epoch, 2)).length), number(field(epoch, 3))]
   const rest = [n, f, (n - f - 1n) / 2n, number(field(epoch, 4)), (n + f) / 2n + 1n, number(field(epoch, 5))]
@@ -142,7 +142,7 @@ function owed(v: Cbor | undefined): Owed[] {
   return out
 }
 
-/** Computed from the account's own row, so that its sums are the account's. */
+/** Computes the leaf from the account's own row, which ties its sums to the account. */
 function leaf(account: string, packed: Uint8Array, waiting: Owed[]): Sum {
   if (!/^[0-9a-f]{32}$/.test(account)) refuse('its account ID is malformed')
   const held = packed.length > 0 ? positions(packed).filter(o => o.shares > 0n) : []
@@ -152,10 +152,10 @@ function leaf(account: string, packed: Uint8Array, waiting: Owed[]): Sum {
   return { hash: sha256(concatBytes(row, owedBytes(sums))), owed: sums }
 }
 
-/** Pools that rows write as one byte, by their place here: a closed list of the ledger. */
+/** The pools that rows encode as one byte, by position. The ledger's list is fixed. */
 const names = ['btc', 'eth', 'icp', 'sol', 'usdc.eth', 'usdt.eth', 'usdc.sol']
 
-/** What a row begins with: each pool, its supply and its debt in shares. */
+/** Reads the start of a row, which lists each pool with its supply and debt in shares. */
 function positions(row: Uint8Array): Owed[] {
   let at = 0
   const next = (): number => {
@@ -210,7 +210,7 @@ const big = (b: Uint8Array): bigint => (b.length > 0 ? BigInt(`0x${bytesToHex(b)
 const same = (a: Uint8Array, b: Uint8Array): boolean => bytesToHex(a) === bytesToHex(b)
 const uint64 = (n: bigint): Uint8Array => hexToBytes(n.toString(16).padStart(16, '0'))
 
-/** Big-endian, as short as can be. */
+/** Encodes a number in the fewest big-endian bytes. */
 function small(n: bigint): Uint8Array {
   const hex = n === 0n ? '' : n.toString(16)
   return hexToBytes(hex.padStart(hex.length + (hex.length % 2), '0'))

@@ -35,7 +35,7 @@ function message(pin: Pin, n: Notice): Uint8Array {
 
 interface Founders {
   members: Uint8Array[]
-  /** More than m, or all of them: whoever stole m backups holds m identity keys too. */
+  /** Requires more than m members, or all of them, because a thief with m backups also has m identity keys. */
   needed: number
 }
 

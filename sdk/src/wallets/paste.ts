@@ -3,8 +3,8 @@ import type { Signed } from '../index.js'
 import { type Wallet, walletOf } from './wallet.js'
 
 /**
- * A wallet elsewhere: a device, another machine, a terminal. `give` shows the text, to be signed to the letter and without a line end, and
- * resolves to what its user brings back. Signatures are cleaned of the blanks that come with copying.
+ * Creates a wallet for an external signer, such as a device or a terminal. `give` shows the message, which must be
+ * signed exactly and without a final newline, and resolves to the pasted signature. Whitespace is removed from it.
  */
 export function paste(signer: string, scheme: Signed['scheme'], give: (text: string) => Promise<string | Omit<Signed, 'scheme'>>): Wallet {
   return walletOf(signerOf(signer), scheme, async text => {

@@ -1,7 +1,7 @@
 import { type Asset, CofferError, type Signed } from '../index.js'
 import { step } from './errors.js'
 
-/** Who signs a text. `sign` refuses texts that name another signer. */
+/** A signer of messages. `sign` rejects a message that names another signer. */
 export interface Wallet {
   /** CAIP-10 */
   signer: string
@@ -27,12 +27,12 @@ export interface Balance {
   spendable: bigint
 }
 
-/** A wallet that this browser has. `connect` opens it and asks its user. */
+/** A wallet installed in this browser. `connect` opens it and asks its user. */
 export interface Found {
   name: string
-  /** data: URL, as the wallet gives it. */
+  /** A data: URL that the wallet supplies. */
   icon?: string
-  /** CAIP-2 id of the chain that its address will be on. */
+  /** The CAIP-2 ID of the chain of its address. */
   chain: string
   /** What the user must know before connecting. Show it beside the wallet. */
   notice?: string
@@ -41,7 +41,7 @@ export interface Found {
   resume?(): Promise<Wallet | undefined>
 }
 
-/** The wallet that a family's calls make: its signer is compared with the text before anything opens. */
+/** Builds a Wallet from a signing function. It checks the message's signer before it prompts the user. */
 export function walletOf(
   signer: string,
   scheme: Signed['scheme'],
@@ -52,7 +52,7 @@ export function walletOf(
     scheme,
     async sign(text) {
       const named = /\nSigner: (.*)\n/.exec(text)?.[1]
-      const linked = text.includes(`\nNew wallet: ${signer}\n`) // it signs too
+      const linked = text.includes(`\nNew wallet: ${signer}\n`) // A wallet that is being linked signs too.
       if (named !== signer && !linked)
         throw new CofferError('MALFORMED', `the message must be signed by ${named}, but the wallet's address is ${signer}`)
       return { scheme, ...(await asked(sign(text))) }
@@ -60,7 +60,7 @@ export function walletOf(
   }
 }
 
-/** What a wallet answers; whatever it throws, and silence from a closed one, is NOT_SIGNED. */
+/** Awaits a wallet's result, and reports any failure as NOT_SIGNED. */
 export function asked<T>(answer: Promise<T>): Promise<T> {
   return step('NOT_SIGNED', () => answer)
 }
