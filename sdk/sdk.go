@@ -4,7 +4,7 @@ package sdk
 
 import _ "embed"
 
-// LLMs says on one page how to talk to a cluster, for programs that write programs.
+// LLMs is a one-page guide to a cluster's API for code-generating tools.
 //
 //go:embed llms.txt
 var LLMs string
