@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// bitfinex is GET /v2/tickers?symbols=tBTCUSD,tETHUSD: one call for all assets, as it takes 90 a
-// minute from an address. Each answer is a list, of symbol, bid, its size, ask, its size, change,
-// relative change and last trade, with plain numbers (docs.bitfinex.com/reference/rest-public-tickers).
+// bitfinex uses GET /v2/tickers?symbols=tBTCUSD,tETHUSD. One call covers all assets, because Bitfinex allows
+// 90 a minute from one address. Each ticker is a list of the symbol, bid, bid size, ask, ask size, change,
+// relative change and last trade, as JSON numbers (docs.bitfinex.com/reference/rest-public-tickers).
 func bitfinex(base string) *Venue {
 	const bid, ask, last = 1, 3, 7
 	pairs := map[string]string{"BTC": "tBTCUSD", "ETH": "tETHUSD", "ICP": "tICPUSD", "SOL": "tSOLUSD", "USDC": "tUDCUSD", "USDT": "tUSTUSD"}
@@ -27,7 +27,7 @@ func bitfinex(base string) *Venue {
 			return base + "/v2/tickers?symbols=" + strings.Join(asked, ",")
 		},
 		parse: func(symbol string, body []byte) (ticker, error) {
-			var rows [][]json.RawMessage // as text: a float would not be exact
+			var rows [][]json.RawMessage // The numbers stay text, because a float would not be exact.
 			if err := json.Unmarshal(body, &rows); err != nil {
 				return ticker{}, fmt.Errorf("decode the response: %w", err)
 			}

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// cryptocom is Crypto.com Exchange: GET /exchange/v1/public/get-tickers?instrument_name=BTC_USD. It
-// answers with a list, which without a name would be one of all markets.
+// cryptocom uses Crypto.com Exchange's GET /exchange/v1/public/get-tickers?instrument_name=BTC_USD. The
+// response is a list, which would contain all markets if no name were given.
 func cryptocom(base string) *Venue {
 	pairs := map[string]string{"BTC": "BTC_USD", "ETH": "ETH_USD", "ICP": "ICP_USD", "SOL": "SOL_USD", "USDT": "USDT_USD"}
 	return &Venue{

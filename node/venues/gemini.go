@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// gemini is GET /v1/pubticker/btcusd (developer.gemini.com/trading/rest-api/market-data/get-ticker).
-// What it answers about is told by the day's volume, in both coins; the time there is that volume's,
-// which is counted every few minutes.
+// gemini uses GET /v1/pubticker/btcusd (developer.gemini.com/trading/rest-api/market-data/get-ticker). Only
+// the keys of the daily volume identify the market in the response. Its timestamp is not used, because it
+// belongs to that volume, which is updated only every few minutes.
 func gemini(base string) *Venue {
 	pairs := map[string]string{"BTC": "btcusd", "ETH": "ethusd", "SOL": "solusd", "USDC": "usdcusd"}
 	return &Venue{
@@ -20,7 +20,7 @@ func gemini(base string) *Venue {
 			return base + "/v1/pubticker/" + p, ok
 		},
 		parse: func(symbol string, body []byte) (ticker, error) {
-			var a struct { // numbers, in quotes or without
+			var a struct { // json.Number accepts quoted and unquoted numbers.
 				Last   json.Number                `json:"last"`
 				Bid    json.Number                `json:"bid"`
 				Ask    json.Number                `json:"ask"`
