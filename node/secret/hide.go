@@ -6,9 +6,8 @@ import (
 	"strings"
 )
 
-// Hide leaves of the address in a request's error scheme, host and port alone: rented ones have
-// what opens them in the rest. It changes err, which must be as the request returned it: what
-// wraps an error has its text already.
+// Hide reduces the URL in a request's error to its scheme, host and port, because providers put API keys in the rest.
+// It modifies err, which must not be wrapped yet, since a wrapping error has already copied its text.
 func Hide(err error) error {
 	var u *url.Error
 	if errors.As(err, &u) {
@@ -17,7 +16,7 @@ func Hide(err error) error {
 	return err
 }
 
-// Host is what may be shown of an address.
+// Host returns the scheme, host and port of a URL, which are safe to show.
 func Host(address string) string {
 	u, err := url.Parse(address)
 	// If a password contains / ? or #, the parser takes the credentials for the host.

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// Whatever becomes of a request, its error names the host and not what opens it.
+// However a request fails, its error names the host but no credentials.
 func TestHide(t *testing.T) {
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		http.Redirect(w, r, "/again"+r.URL.RequestURI(), http.StatusFound)

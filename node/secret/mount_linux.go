@@ -4,7 +4,7 @@ package secret
 
 import "golang.org/x/sys/unix"
 
-// readOnly reports whether the file lies where nobody here can change it, nor its mode.
+// readOnly reports whether the file is on a read-only mount, where neither its content nor its mode can be changed.
 func readOnly(path string) bool {
 	var at unix.Statfs_t
 	return unix.Statfs(path, &at) == nil && at.Flags&unix.ST_RDONLY != 0

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// apart gives a process mounts of its own; nil: this user may not.
+// apart returns the attributes that give a process its own mount namespace, or nil if this user may not create one.
 func apart() *syscall.SysProcAttr {
 	if os.Geteuid() != 0 {
 		return nil

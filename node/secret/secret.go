@@ -15,11 +15,11 @@ import (
 	"github.com/coffer-network/coffer/internal/userfile"
 )
 
-// Read returns what the file holds.
+// Read returns the contents of a file that only its owner may access.
 func Read(path string) ([]byte, error) { return read(path, 0o077) }
 
-// ReadShared takes a file that its group may read as well: of a secret between two
-// programs that run as two users.
+// ReadShared is like Read, but the file's group may read it too. It is for a secret that two programs share
+// while running as different users.
 func ReadShared(path string) ([]byte, error) { return read(path, 0o037) }
 
 func read(path string, others os.FileMode) ([]byte, error) {

@@ -18,7 +18,6 @@ func write(t *testing.T, path string, mode os.FileMode) {
 	}
 }
 
-// Seen failing with every file judged by its mode alone.
 func TestRead(t *testing.T) {
 	dir, credentials := t.TempDir(), t.TempDir()
 	t.Setenv("CREDENTIALS_DIRECTORY", credentials)
@@ -55,7 +54,7 @@ func TestRead(t *testing.T) {
 	if _, err := ReadShared(shared); err == nil {
 		t.Error("what everybody may read is taken as shared")
 	}
-	// Neither a link out of the credentials nor a neighbour's name is a credential.
+	// Neither a link that leaves the credentials directory nor a sibling with a similar name counts as a credential.
 	outside := filepath.Join(dir, "outside")
 	write(t, outside, 0o644)
 	if err := os.Symlink(outside, filepath.Join(credentials, "link")); err != nil {
@@ -69,8 +68,8 @@ func TestRead(t *testing.T) {
 	}
 }
 
-// A container's secret lies on a mount of its own, readable by all and changeable by nobody.
-// The mounts are made in a namespace that ends with the test.
+// A container's secret is on a separate mount that everybody can read and nobody can change. The test creates
+// its mounts in a namespace that ends with it.
 func TestReadOnlyMount(t *testing.T) {
 	if dir := os.Getenv("SECRET_TEST_MOUNT"); dir != "" {
 		mountAndRead(t, dir)
