@@ -13,7 +13,7 @@ import (
 
 var record = flag.String("record", "", "write down what programs rely on as this release's")
 
-// Check compares an area with what each release had of it.
+// Check compares the current facts of an area with the record of each release.
 func Check(t *testing.T, area string, now Facts) {
 	t.Helper()
 	if len(now) == 0 {
@@ -25,8 +25,8 @@ func Check(t *testing.T, area string, now Facts) {
 	})
 }
 
-// check reads each release's file of an area and reports its breaks, but for those
-// that corrected.txt or superseded.txt explains.
+// check reads each release's record of an area and reports the breaking changes, except those that
+// corrected.txt or superseded.txt explains.
 func check(t *testing.T, area, now string, compare func(old string) ([]Break, error)) {
 	t.Helper()
 	dir := home(t)
@@ -81,7 +81,7 @@ func check(t *testing.T, area, now string, compare func(old string) ([]Break, er
 
 func entry(release, area, what string) string { return release + " " + area + ": " + what }
 
-// corrections are the entries of one area, with their reasons.
+// corrections returns the entries of one area, with their reasons.
 func corrections(list, area string) (map[string]string, error) {
 	out := map[string]string{}
 	for line := range strings.Lines(list) {
@@ -102,7 +102,7 @@ func corrections(list, area string) (map[string]string, error) {
 	return out, nil
 }
 
-// write never changes a record: a release is what it was.
+// write stores a record. It fails rather than change an existing one.
 func write(t *testing.T, file, text string) {
 	t.Helper()
 	old, err := os.ReadFile(file)
@@ -120,7 +120,7 @@ func write(t *testing.T, file, text string) {
 	}
 }
 
-// home is this package's folder, whichever package is tested.
+// home returns this package's directory, whichever package is being tested.
 func home(t *testing.T) string {
 	t.Helper()
 	return filepath.Join(root(t), "node", "released")

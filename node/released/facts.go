@@ -8,23 +8,23 @@ import (
 	"strings"
 )
 
-// Facts are what programs may rely on: by subject (a route, a command, a type) and
-// name (a field, a flag) the words that are true of it. A word that a release had must
-// stay, unless it is a burden: of those none may come.
+// Facts describes what programs may rely on. It maps a subject (a route, a command or a type) and a name (a
+// field or a flag) to a list of properties, called words. A word that a release had must stay, unless it is a
+// burden. A burden may be removed but not added.
 type Facts map[string]map[string][]string
 
-// Burdens are what a program must cope with.
+// Burdens are the words that place a demand on programs.
 const (
 	Required   = "required"    // must be sent
-	OnlyListed = "only these"  // nothing but the quoted values may be sent
-	Absent     = "may lack"    // may be absent from an answer
-	Null       = "may be null" // in an answer
-	atMost     = "at most "    // and a number: what may be sent
-	atLeast    = "at least "   // likewise
-	separator  = " | "         // between words at rest
+	OnlyListed = "only these"  // only the quoted values may be sent
+	Absent     = "may lack"    // may be absent from a response
+	Null       = "may be null" // may be null in a response
+	atMost     = "at most "    // followed by an upper limit on what may be sent
+	atLeast    = "at least "   // followed by a lower limit
+	separator  = " | "         // separates the words in a record
 )
 
-// Add notes words about a name; what was noted before stays.
+// Add adds words to those that a name already has.
 func (f Facts) Add(subject, name string, words ...string) {
 	if f[subject] == nil {
 		f[subject] = map[string][]string{}
@@ -41,7 +41,7 @@ func (f Facts) Add(subject, name string, words ...string) {
 	f[subject][name] = have
 }
 
-// String is the form at rest: a subject a line, its names below it.
+// String returns the stored form: a line for each subject, followed by an indented line for each of its names.
 func (f Facts) String() string {
 	var b strings.Builder
 	for _, subject := range slices.Sorted(maps.Keys(f)) {
@@ -75,13 +75,13 @@ func parse(text string) (Facts, error) {
 	return f, nil
 }
 
-// Break is one thing that a program written against a release may trip over.
+// Break is a change that can break a program written against a release.
 type Break struct {
 	What string // subject and name
 	How  string
 }
 
-// Compare lists what was and is no more, or is otherwise.
+// Compare returns the breaking changes between old and now.
 func Compare(old, now Facts) []Break {
 	var bs []Break
 	for _, subject := range slices.Sorted(maps.Keys(old)) {
@@ -107,7 +107,7 @@ func Compare(old, now Facts) []Break {
 	return bs
 }
 
-// holds: no word is lost that helped, and none has come that burdens.
+// holds reports whether no guarantee was removed and no burden was added.
 func holds(was, is []string) bool {
 	for _, w := range was {
 		if !burden(w) && !slices.Contains(is, w) {
@@ -126,7 +126,7 @@ func burden(w string) bool {
 	return w == Required || w == OnlyListed || w == Absent || w == Null || strings.HasPrefix(w, atMost) || strings.HasPrefix(w, atLeast)
 }
 
-// wider: a limit of the same kind that lets through all that the old one did.
+// wider reports whether w is a limit of the same kind as old that allows everything that old allowed.
 func wider(w, old string) bool {
 	for _, kind := range []string{atMost, atLeast} {
 		a, ok := strings.CutPrefix(w, kind)

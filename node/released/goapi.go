@@ -20,8 +20,8 @@ import (
 
 const exported = packages.LoadTypes | packages.NeedExportFile
 
-// CheckGo compares the exported Go names of a package, and of those of ours that
-// its signatures name, with what each release had.
+// CheckGo compares the exported names of a Go package, and of the module's packages that its signatures refer
+// to, with the record of each release.
 func CheckGo(t *testing.T, dir string) {
 	t.Helper()
 	for todo, done := []string{module + dir}, map[string]bool{}; len(todo) > 0; {
@@ -65,11 +65,11 @@ func compareGo(t *testing.T, old, at string) ([]Break, error) {
 	return bs, nil
 }
 
-// imports of an outline, as it was written.
+// imports returns the import paths of an outline.
 func imports(text string) []string {
 	f, err := parser.ParseFile(token.NewFileSet(), "", text, parser.ImportsOnly)
 	if err != nil {
-		return nil // read says why
+		return nil // read reports the error.
 	}
 	var out []string
 	for _, i := range f.Imports {
@@ -79,7 +79,7 @@ func imports(text string) []string {
 	return out
 }
 
-// read makes a package of an outline, with today's imports.
+// read type-checks an outline against the current versions of its imports.
 func read(text string, now *types.Package, with []*packages.Package) (*types.Package, error) {
 	fset := token.NewFileSet()
 	f, err := parser.ParseFile(fset, "outline.go", text, parser.SkipObjectResolution)
@@ -99,7 +99,7 @@ func read(text string, now *types.Package, with []*packages.Package) (*types.Pac
 		IgnoreFuncBodies: true,
 		Error:            func(err error) { errs = append(errs, err) },
 	}
-	p, _ := conf.Check(now.Path(), fset, []*ast.File{f}, nil) // its first error is among errs
+	p, _ := conf.Check(now.Path(), fset, []*ast.File{f}, nil) // Its error is also in errs.
 	return p, errors.Join(errs...)
 }
 
@@ -107,8 +107,8 @@ type importer func(string) (*types.Package, error)
 
 func (i importer) Import(name string) (*types.Package, error) { return i(name) }
 
-// outline writes what a package exports as Go without bodies, and lists the
-// packages that it names. Why not export data: nobody could review it.
+// outline returns a package's exported declarations as Go source without bodies, and the packages that they
+// refer to. Unlike the compiler's export data, it can be reviewed.
 func outline(p *types.Package) (text string, names []string) {
 	o := outliner{p: p, imports: map[string]string{}, done: map[types.Object]bool{}}
 	for _, name := range p.Scope().Names() {
@@ -116,7 +116,7 @@ func outline(p *types.Package) (text string, names []string) {
 			o.object(ob)
 		}
 	}
-	for len(o.todo) > 0 { // what is not exported, and shows all the same
+	for len(o.todo) > 0 { // unexported types that appear in exported declarations
 		ob := o.todo[0]
 		o.todo = o.todo[1:]
 		o.object(ob)
@@ -168,8 +168,8 @@ func (o *outliner) object(ob types.Object) {
 	}
 }
 
-// underlying writes a field a line. Of those that are not exported only what shows
-// is kept: whether values can be compared.
+// underlying formats a type with one field per line. Of unexported fields it keeps only their visible effect,
+// which is whether values are comparable.
 func (o *outliner) underlying(t types.Type) string {
 	s, ok := t.(*types.Struct)
 	if !ok {
@@ -199,7 +199,7 @@ func (o *outliner) underlying(t types.Type) string {
 	return b.String()
 }
 
-// text writes a type.
+// text formats a type.
 func (o *outliner) text(t types.Type) string {
 	o.follow(t)
 	return types.TypeString(t, func(p *types.Package) string {
@@ -213,7 +213,7 @@ func (o *outliner) text(t types.Type) string {
 	})
 }
 
-// alias is a package's name, or one more where two packages have it.
+// alias returns a package's name, prefixed with its parent directory if the name is taken.
 func alias(p *types.Package, taken map[string]string) string {
 	for _, name := range taken {
 		if name == p.Name() {
@@ -223,7 +223,7 @@ func alias(p *types.Package, taken map[string]string) string {
 	return p.Name()
 }
 
-// follow has the types written too that are not exported and named by one that is.
+// follow queues the unexported types that t refers to, so that they are written too.
 func (o *outliner) follow(t types.Type) {
 	named := func(ob *types.TypeName) {
 		if ob.Pkg() == o.p && !ob.Exported() {

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// The part of an OpenAPI document that tells programs something.
+// The parts of an OpenAPI document that programs can rely on.
 type (
 	document struct {
 		Paths      map[string]map[string]operation
@@ -33,7 +33,7 @@ type (
 	media  struct{ Schema schema }
 	schema struct {
 		Ref                  string `json:"$ref"`
-		Type                 any    // a word, or several of which one is null
+		Type                 any    // a type name, or a list of names that includes null
 		Format               string
 		Enum                 []any
 		Default              any
@@ -48,8 +48,8 @@ type (
 	}
 )
 
-// OpenAPI adds the routes of a document, and each type as it is sent and as it is
-// answered: a field that may be left out is a freedom there and a burden here.
+// OpenAPI adds the routes and types of a document. It records each type separately for requests and for
+// responses, because an optional field is a guarantee in a request and a burden in a response.
 func (f Facts) OpenAPI(text []byte) error {
 	var d document
 	if err := json.Unmarshal(text, &d); err != nil {
@@ -90,7 +90,8 @@ func (w walker) operation(route string, op operation) {
 	for status, r := range op.Responses {
 		if !strings.HasPrefix(status, "2") {
 			for _, m := range r.Content {
-				w.words(m.Schema, false) // notes its type; which refusals a route knows is the ledger's business
+				// This records only the type, because the ledger determines a route's rejections.
+				w.words(m.Schema, false)
 			}
 			continue
 		}
@@ -104,7 +105,7 @@ func (w walker) operation(route string, op operation) {
 	}
 }
 
-// words tell a schema, and note the types that it names.
+// words describes a schema, and records the named types that it refers to.
 func (w walker) words(s schema, sent bool) []string {
 	if len(s.OneOf) > 0 && !orNull(s) {
 		var out []string
@@ -146,7 +147,7 @@ func (w walker) words(s schema, sent bool) []string {
 	return out
 }
 
-// orNull: a named type, or null.
+// orNull reports whether a schema is a choice between one type and null.
 func orNull(s schema) bool {
 	return len(s.OneOf) == 2 && len(s.OneOf[1].Enum) == 1 && s.OneOf[1].Enum[0] == nil
 }
@@ -186,7 +187,7 @@ func (w walker) typeOf(s schema, sent bool) (name string, null bool) {
 		name = "list of " + of(*s.Items)
 	case name == "object" && more != nil:
 		var values schema
-		b, _ := json.Marshal(more) // it was JSON
+		b, _ := json.Marshal(more) // It was decoded from JSON.
 		_ = json.Unmarshal(b, &values)
 		name = "map of " + of(values)
 	case s.Format != "":
@@ -195,7 +196,7 @@ func (w walker) typeOf(s schema, sent bool) (name string, null bool) {
 	return name, null
 }
 
-// component notes the fields of a named type, once for each way that it goes.
+// component records the fields of a named type, once for requests and once for responses.
 func (w walker) component(name string, sent bool) {
 	subject := "answered " + name
 	if sent {

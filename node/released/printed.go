@@ -9,29 +9,29 @@ import (
 	"strings"
 )
 
-// printed follows what a command hands to its JSON encoder back to where it was
-// made: maps have no type that would tell their keys.
+// printed traces the values that a command passes to its JSON encoder back to where they were built, because
+// the type of a map does not show its keys.
 type printed struct {
 	*Source
 	facts   Facts
 	subject string
-	calls   []*ast.CallExpr // within reach
+	calls   []*ast.CallExpr // the calls that the command can reach
 	seen    map[string]bool
 }
 
-// Commands are the places where a package makes cobra commands.
+// Commands holds the places where a package creates cobra commands.
 type Commands struct {
 	*Source
 	made []made
 }
 
 type made struct {
-	example string // or how it begins, where it is put together
+	example string // only its beginning if it is concatenated
 	whole   bool
-	from    ast.Node // all that the command runs is below
+	from    ast.Node // contains everything that the command runs
 }
 
-// Commands finds them by their examples: those are of one command alone.
+// Commands finds the package's commands. It identifies them by their examples, which are unique.
 func (s *Source) Commands() *Commands {
 	c := &Commands{Source: s}
 	for _, f := range s.pkg.Syntax {
@@ -72,8 +72,8 @@ func (s *Source) Commands() *Commands {
 	return c
 }
 
-// scope is the call that a command is handed to, such as clientCmd, with what it
-// runs; else the function that makes it.
+// scope returns the call to which a command is passed together with the function that it runs, or else the
+// function that creates the command.
 func scope(above []ast.Node) ast.Node {
 	at := len(above) - 2
 	if u, ok := above[at].(*ast.UnaryExpr); ok && u.Op == token.AND {
@@ -90,7 +90,7 @@ func scope(above []ast.Node) ast.Node {
 	return above[0]
 }
 
-// Printed adds the fields of what the command with this example prints as JSON.
+// Printed adds the JSON fields that the command with this example prints.
 func (c *Commands) Printed(f Facts, subject, example string) error {
 	var best *made
 	for i, m := range c.made {
@@ -107,7 +107,7 @@ func (c *Commands) Printed(f Facts, subject, example string) error {
 	return c.printedFrom(f, subject, best.from)
 }
 
-// PrintedBy adds what a function prints as JSON.
+// PrintedBy adds the JSON fields that a function prints.
 func (c *Commands) PrintedBy(f Facts, subject, function string) error {
 	d := c.decls[c.pkg.Types.Scope().Lookup(function)]
 	if d == nil {
@@ -133,8 +133,8 @@ func (c *Commands) printedFrom(f Facts, subject string, from ast.Node) error {
 	return nil
 }
 
-// reach gathers the calls below a node and in all of this package that it names. Other
-// commands are not entered: their makers take none to finish.
+// reach collects the calls below a node and in all functions of this package that it refers to. It skips the
+// constructors of other commands, which return a command without taking one.
 func (w *printed) reach(n ast.Node, done map[ast.Node]bool) {
 	if done[n] {
 		return
@@ -167,7 +167,7 @@ func makesCommand(f *types.Func) bool {
 	return is(s.Results()) && !is(s.Params())
 }
 
-// value notes an expression: by its type where that says all, else by how it was made.
+// value records an expression by its type if that determines its fields, and otherwise by how it was built.
 func (w *printed) value(e ast.Expr, path string) {
 	e = ast.Unparen(e)
 	t := w.pkg.TypesInfo.TypeOf(e)
@@ -200,7 +200,7 @@ func (w *printed) value(e ast.Expr, path string) {
 	w.facts.Add(w.subject, path, "anything")
 }
 
-// flows notes what a variable, a field or a parameter is given.
+// flows records the values assigned to a variable, a field or a parameter.
 func (w *printed) flows(o types.Object, path string) {
 	key := fmt.Sprint(path, " ", o.Pos())
 	if w.seen[key] {
@@ -230,7 +230,7 @@ func (w *printed) flows(o types.Object, path string) {
 	}
 }
 
-// result notes what a call gives.
+// result records the values that a call returns.
 func (w *printed) result(c *ast.CallExpr, path string) {
 	o := w.object(c.Fun)
 	if b, ok := o.(*types.Builtin); ok && b.Name() == "append" {
@@ -259,7 +259,7 @@ func (w *printed) typed(t types.Type, path string) {
 		s.note(t, path, nil)
 		return
 	}
-	// The document itself: a type of the client by name, others by their fields.
+	// At the top level, a type of the client package is recorded by name, and other types by their fields.
 	if p, ok := t.Underlying().(*types.Pointer); ok {
 		t = p.Elem()
 	}
@@ -270,7 +270,7 @@ func (w *printed) typed(t types.Type, path string) {
 	s.note(t, "document", nil)
 }
 
-// open: a type that leaves to the value what it holds.
+// open reports whether a type is an interface, or a map or slice of interfaces, whose content depends on the value.
 func open(t types.Type) bool {
 	switch u := t.Underlying().(type) {
 	case *types.Interface:

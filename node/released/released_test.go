@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// Each way to break a program is named, and what is new passes.
+// Each kind of breaking change is reported, and additions pass.
 func TestCompare(t *testing.T) {
 	old, err := parse(`GET /v1/x
 	answer 200 application/json = X
@@ -28,9 +28,9 @@ sent Y
 		t.Errorf("breaks of nothing: %v", bs)
 	}
 	for _, tc := range []struct {
-		change string // of the record's text: from, a line's end, to
+		change string // the part of the record that is replaced
 		with   string
-		want   string // "": passes
+		want   string // the reported break, or empty
 	}{
 		{"GET /v1/x\n", "GET /v2/x\n", "GET /v1/x is gone"},
 		{"\tquery after = integer | at most 200\n", "", "GET /v1/x: query after is gone"},
@@ -63,7 +63,7 @@ sent Y
 	}
 }
 
-// A type is a freedom where it is sent and a burden where it is answered.
+// An optional or nullable field is a guarantee in a request and a burden in a response.
 func TestOpenAPI(t *testing.T) {
 	f := Facts{}
 	err := f.OpenAPI([]byte(`{"paths":{"/x":{"post":{
@@ -113,8 +113,8 @@ func TestCorrections(t *testing.T) {
 	}
 }
 
-// The documents of commands are known without running them: maps by their keys,
-// wherever those are put in.
+// The JSON output of commands is derived without running them. Maps are described by their keys, wherever
+// those are set.
 func TestPrinted(t *testing.T) {
 	s := Load(t, "cmd/coffer")
 	f := Facts{}

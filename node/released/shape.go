@@ -8,8 +8,7 @@ import (
 	"strings"
 )
 
-// Type adds the fields of a type of this package as an encoding, json or toml, writes
-// or reads them.
+// Type adds the fields of one of the package's types as they appear in an encoding, which is "json" or "toml".
 func (s *Source) Type(f Facts, subject, name, encoding string) error {
 	t := s.named(name)
 	if t == nil {
@@ -19,7 +18,7 @@ func (s *Source) Type(f Facts, subject, name, encoding string) error {
 	return nil
 }
 
-// named is the type of this name, or, for FUNCTION.VARIABLE, the variable's.
+// named returns the type with this name or, for FUNCTION.VARIABLE, the type of that variable.
 func (s *Source) named(name string) types.Type {
 	if o := s.pkg.Types.Scope().Lookup(name); o != nil {
 		return o.Type()
@@ -38,14 +37,14 @@ func (s *Source) named(name string) types.Type {
 	return nil
 }
 
-// shape notes types as JSON or TOML has them.
+// shape records types as they appear in JSON or TOML.
 type shape struct {
 	facts    Facts
 	subject  string
-	encoding string // json or toml: whose tags count
+	encoding string // the struct tag to read: json or toml
 }
 
-// clientPath: its types are promised by name, so their fields are noted once.
+// clientPath is the client package. Its types are guaranteed by name, so their fields are recorded only once.
 const clientPath = module + "node/api/client"
 
 func (s shape) note(t types.Type, path string, inside []types.Type, words ...string) {
@@ -76,7 +75,7 @@ func (s shape) note(t types.Type, path string, inside []types.Type, words ...str
 			s.facts.Add(s.subject, path, append([]string{"client." + o.Name()}, words...)...)
 			subject := "client." + o.Name() + " in JSON"
 			if s.facts[subject] == nil {
-				s.facts[subject] = map[string][]string{} // begun: types may hold themselves
+				s.facts[subject] = map[string][]string{} // This ends the recursion for types that contain themselves.
 				shape{s.facts, subject, s.encoding}.fields(n.Underlying(), "", []types.Type{t})
 			}
 			return
@@ -150,7 +149,7 @@ func (s shape) fields(t types.Type, path string, inside []types.Type) {
 	}
 }
 
-// has: whether a type writes or reads itself as text or JSON.
+// has reports whether a type has a marshaling or unmarshaling method for a form, which is "Text" or "JSON".
 func (s shape) has(t types.Type, form string) bool {
 	for _, verb := range []string{"Marshal", "Unmarshal"} {
 		o, _, _ := types.LookupFieldOrMethod(t, true, nil, verb+form)

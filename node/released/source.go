@@ -13,21 +13,21 @@ import (
 
 const module = "github.com/coffer-network/coffer/"
 
-// Source is a package as it is written. What a program prints or reads is known
-// from there: an example of it would lack whatever happened to be empty.
+// Source is the parsed source of a package. What a program prints or reads is derived from its source,
+// because sample output would omit the fields that happen to be empty.
 type Source struct {
 	pkg   *packages.Package
 	decls map[types.Object]*ast.FuncDecl
-	flows map[types.Object][]flow // what variables and fields of no fixed type are given
+	flows map[types.Object][]flow // the values assigned to variables and fields
 }
 
-// flow is an expression given to a variable, or to what below says of it.
+// flow is an expression assigned to a variable, or to the map key that below names.
 type flow struct {
 	below string
 	value ast.Expr
 }
 
-// Load reads a package of ours by its folder.
+// Load parses the package in a directory of this module.
 func Load(t *testing.T, dir string) *Source {
 	t.Helper()
 	return newSource(load(t, packages.LoadSyntax, module+dir)[0])
@@ -89,7 +89,7 @@ func (s *Source) give(to, value ast.Expr) {
 	}
 }
 
-// object is the variable, field or function that an expression names.
+// object returns the variable, field or function that an expression names.
 func (s *Source) object(e ast.Expr) types.Object {
 	switch e := ast.Unparen(e).(type) {
 	case *ast.Ident:
@@ -100,8 +100,7 @@ func (s *Source) object(e ast.Expr) types.Object {
 	return nil
 }
 
-// Words are the constant texts that this package gives to a field, TYPE.FIELD, of its
-// own or of another package of ours.
+// Words returns the string constants that this package assigns to a field, TYPE.FIELD, of the package in dir.
 func (s *Source) Words(dir, field string) ([]string, error) {
 	f, err := s.field(dir, field)
 	if err != nil {
@@ -112,7 +111,7 @@ func (s *Source) Words(dir, field string) ([]string, error) {
 	return w.found, nil
 }
 
-// words follows constant texts to where they are written.
+// words traces assigned values back to string constants.
 type words struct {
 	*Source
 	found []string
@@ -137,7 +136,7 @@ func (w *words) read(e ast.Expr, more string) {
 	}
 	switch e := e.(type) {
 	case *ast.BinaryExpr:
-		w.read(e.X, "…") // a beginning that something is added to
+		w.read(e.X, "…") // the prefix of a concatenation
 	case *ast.CallExpr:
 		if d := w.decls[w.object(e.Fun)]; d != nil && !w.seen[d] {
 			w.seen[d] = true
@@ -152,7 +151,7 @@ func (w *words) read(e ast.Expr, more string) {
 	}
 }
 
-// returns are the first results of a function.
+// returns lists the first result of each return statement of a function.
 func returns(d *ast.FuncDecl) (out []ast.Expr) {
 	ast.Inspect(d.Body, func(n ast.Node) bool {
 		if r, ok := n.(*ast.ReturnStmt); ok && len(r.Results) > 0 {
@@ -164,8 +163,8 @@ func returns(d *ast.FuncDecl) (out []ast.Expr) {
 	return out
 }
 
-// Keys adds the fields of the map that this package gives to a field, TYPE.FIELD, of
-// another one of ours: an answer without a type.
+// Keys adds the keys of the map that this package assigns to a field, TYPE.FIELD, of the package in dir. It
+// describes responses that have no type.
 func (s *Source) Keys(f Facts, subject, dir, field string) error {
 	o, err := s.field(dir, field)
 	if err != nil {
@@ -193,7 +192,7 @@ func (s *Source) field(dir, field string) (types.Object, error) {
 	return nil, fmt.Errorf("no field %s in %s", field, dir)
 }
 
-// Constants lists the texts that the package exports by name.
+// Constants returns the values of the package's exported string constants.
 func (s *Source) Constants() (texts []string) {
 	for _, name := range s.pkg.Types.Scope().Names() {
 		if c, ok := s.pkg.Types.Scope().Lookup(name).(*types.Const); ok && c.Exported() && c.Val().Kind() == constant.String {
@@ -203,7 +202,7 @@ func (s *Source) Constants() (texts []string) {
 	return texts
 }
 
-// Environment lists the variables that the package reads.
+// Environment returns the environment variables that the package reads.
 func (s *Source) Environment() (names []string) {
 	for _, c := range s.allCalls() {
 		if f, ok := s.object(c.Fun).(*types.Func); ok && f.FullName() == "os.Getenv" {
