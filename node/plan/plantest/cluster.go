@@ -33,7 +33,7 @@ const (
 type Cluster struct {
 	T     testing.TB
 	State *ledger.State
-	Keys  []ed25519.PrivateKey // sorted by member id
+	Keys  []ed25519.PrivateKey // sorted by member ID
 	Log   [][]byte             // every command so far
 	Seq   uint64               // of the newest attestation
 	ECDSA *secp256k1.PrivateKey
@@ -78,7 +78,7 @@ func Genesis(start uint64) (ledger.Genesis, []ed25519.PrivateKey) {
 	}, keys
 }
 
-// epochOf is a first epoch of n members, with their keys in the same order.
+// epochOf returns a first epoch of n members, and their keys in the same order.
 func epochOf(n, f, m int) (ledger.Epoch, []ed25519.PrivateKey) {
 	var keys []ed25519.PrivateKey
 	for i := range n {
@@ -98,7 +98,7 @@ func epochOf(n, f, m int) (ledger.Epoch, []ed25519.PrivateKey) {
 // SevenOfTen changes a genesis to ten members, of whom seven sign and three may be faulty.
 func SevenOfTen(g *ledger.Genesis) { g.Epoch, _ = epochOf(10, 3, 7) }
 
-// New has applied nothing but its genesis.
+// New returns a cluster that has applied only its genesis.
 func New(t testing.TB, change ...func(*ledger.Genesis)) *Cluster {
 	t.Helper()
 	g, _ := Genesis(Start)
@@ -115,7 +115,7 @@ func New(t testing.TB, change ...func(*ledger.Genesis)) *Cluster {
 	}
 }
 
-// Opened is a cluster whose first epoch is opened and not in force.
+// Opened returns a cluster whose first epoch is opened but not activated.
 func Opened(t testing.TB, change ...func(*ledger.Genesis)) *Cluster {
 	t.Helper()
 	c := New(t, change...)
@@ -135,12 +135,12 @@ func Opened(t testing.TB, change ...func(*ledger.Genesis)) *Cluster {
 	return c
 }
 
-// Running is a cluster with keys in force, prices, fee rates and heights.
+// Running returns a cluster with active keys, prices, fee rates and heights.
 func Running(t testing.TB, change ...func(*ledger.Genesis)) *Cluster {
 	t.Helper()
 	c := Opened(t, change...)
 	c.Say(0, ledger.KindFlip, c.Flip())
-	for _, k := range c.Live() { // test signatures with the activated KeyShares
+	for _, k := range c.Live() { // test signatures with the activated key shares
 		c.Say(0, ledger.KindTestSig, c.Test(k.ID))
 	}
 	c.Tick(15_000)
@@ -190,7 +190,7 @@ func (c *Cluster) Tick(ms uint64) {
 		step := min(ms, 10_000)
 		at := ledger.Clock{Millis: c.State.Millis + step}
 		for i, k := range c.Keys {
-			if c.State.MaySay(IDOf(k), ledger.KindClock) { // who was evicted says nothing
+			if c.State.MaySay(IDOf(k), ledger.KindClock) { // An evicted member attests nothing.
 				c.Say(i, ledger.KindClock, at)
 			}
 		}
@@ -236,7 +236,7 @@ func (c *Cluster) Rekey() {
 	}
 }
 
-// Test is the test signature that a batch asks for.
+// Test returns the test signature that a batch requires.
 func (c *Cluster) Test(id uint64) ledger.TestSig {
 	b := c.Batch(id)
 	secp, edwards := c.secrets(b.Key)
@@ -267,7 +267,7 @@ func (c *Cluster) Batch(id uint64) ledger.Batch {
 	return b
 }
 
-// Live are the open batches, oldest first.
+// Live returns the open batches, oldest first.
 func (c *Cluster) Live() []ledger.Batch {
 	var bs []ledger.Batch
 	for id := range c.State.Live.All() {
@@ -276,7 +276,7 @@ func (c *Cluster) Live() []ledger.Batch {
 	return bs
 }
 
-// Payment is the newest open batch that pays.
+// Payment returns the newest open payment batch.
 func (c *Cluster) Payment() ledger.Batch {
 	c.T.Helper()
 	var last ledger.Batch
@@ -290,8 +290,6 @@ func (c *Cluster) Payment() ledger.Batch {
 	}
 	return last
 }
-
-// Clients.
 
 type Wallet struct {
 	Key *secp256k1.PrivateKey
@@ -319,7 +317,7 @@ func (c *Cluster) Ask(w Wallet, cmd address.Command) {
 	}
 }
 
-// Intent is what w signs now.
+// Intent returns cmd as a request that w has signed with the account's next nonce.
 func (c *Cluster) Intent(w Wallet, cmd address.Command) ledger.Command {
 	c.T.Helper()
 	cmd.Account = address.AccountID(c.State.Genesis.ClusterName(), w.ID)
@@ -340,7 +338,7 @@ func (c *Cluster) Open(w Wallet) ledger.AccountID {
 	return hex.EncodeToString(id[:])
 }
 
-// Inflow is the fact of a deposit; each is another transaction.
+// Inflow returns the fact of a deposit, each time with a new transaction ID.
 func (c *Cluster) Inflow(account ledger.AccountID, asset, units, block string) ledger.InflowFact {
 	c.T.Helper()
 	a, _ := c.State.Asset(asset)
@@ -355,7 +353,7 @@ func (c *Cluster) Inflow(account ledger.AccountID, asset, units, block string) l
 	}
 }
 
-// Paying is a running cluster with a withdrawal of 0.4 BTC planned.
+// Paying returns a running cluster and the batch of a planned withdrawal of 0.4 BTC.
 func Paying(t testing.TB, change ...func(*ledger.Genesis)) (*Cluster, ledger.Batch) {
 	t.Helper()
 	c := Running(t, change...)
@@ -371,7 +369,7 @@ func Paying(t testing.TB, change ...func(*ledger.Genesis)) (*Cluster, ledger.Bat
 	return c, c.Payment()
 }
 
-// AskNow is the balance of an asset that is asked for, after a member had one asked for.
+// AskNow has a member request a reconciliation of an asset, and returns the check that the ledger opens.
 func (c *Cluster) AskNow(asset string) ledger.Check {
 	c.T.Helper()
 	c.Tick(11_000)
@@ -383,7 +381,7 @@ func (c *Cluster) AskNow(asset string) ledger.Check {
 	return *row.Open
 }
 
-// Weighed has a quorum say what custody holds of an asset.
+// Weighed has a quorum attest the amount of an asset in custody.
 func (c *Cluster) Weighed(asset string, amount fixed.Int) ledger.BalanceFact {
 	c.T.Helper()
 	k := c.AskNow(asset)
