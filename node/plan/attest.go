@@ -8,54 +8,54 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// Statement is something this member wants to attest.
+// Statement is the content of an attestation that this member wants to make.
 type Statement struct {
 	Kind ledger.Kind
 	Body any
 }
 
-// World is what a member knows besides the ledger when it decides what to say.
+// World is what a member knows besides the ledger when it decides what to attest.
 type World struct {
 	Self           ledger.MemberID
-	Clock          uint64 // own clock, Unix ms; 0: not to be attested yet
+	Clock          uint64 // the member's clock in Unix ms; 0 if it must not be attested yet
 	Prices         map[string]ledger.PriceReport
-	Said           map[string]ledger.PriceReport  // own newest signed report, by asset, of this life or another
+	Said           map[string]ledger.PriceReport  // the newest signed report by asset, even from before a restart
 	Seen           map[string]chains.Observations // by chain
 	Ready          []ledger.ShareReady
 	Tests          []ledger.TestSig
 	GaveUp         []ledger.GaveUp
 	Refusals       []ledger.Refusal
-	Blames         []ledger.Blame            // what this member found proven against others
-	Screened       map[string]bool           // inflows that the operator's screening lets in; nil: there is none
-	TooCheap       map[ledger.FeeAbsurd]bool // newest transactions that the own chain node refused as too cheap
-	Forked         map[string]bool           // chains whose best branch left the final one
+	Blames         []ledger.Blame            // misbehavior of others that this member has proof of
+	Screened       map[string]bool           // deposits that passed the operator's screening; nil without screening
+	TooCheap       map[ledger.FeeAbsurd]bool // newest transactions that the member's chain node rejected as too cheap
+	Forked         map[string]bool           // chains whose best branch no longer contains a final block
 	Flip           *ledger.Certificate
-	Wiped          []ledger.Generation           // KeyShares that this member destroyed
-	Balances       map[string]ledger.BalanceFact // by asset: what this member found at the block last asked for
+	Wiped          []ledger.Generation           // key shares that this member has destroyed
+	Balances       map[string]ledger.BalanceFact // by asset, the balance found at the block last requested
 	FeeEveryMillis uint64
 	CaughtUp       bool
-	Vouched        bool // what this node holds is, others say, the state of the chain that its operator means
-	Returns        bool // restored from a backup, and ready to be dealt new KeyShares
+	Vouched        bool // other members confirm that this node's state is of the intended history
+	Returns        bool // restored from a backup, and ready to receive new key shares
 }
 
 const (
 	clockBusyMillis = 500
-	// ClockIdleMillis is how long an idle cluster's time may rest between clocks.
+	// ClockIdleMillis is the interval between a member's clock attestations in an idle cluster.
 	ClockIdleMillis = 5_000
 	clockLagMillis  = 2_000
-	// maxPerRound bounds what one round says: the rest is said in the next.
+	// maxPerRound limits the attestations of one round. The rest follow in the next.
 	maxPerRound = 64
 )
 
-// Attestations says what the ledger has not heard from this member. It is
-// pure: the same view and world give the same list.
+// Attestations returns the attestations of this member that the ledger still lacks. It is pure: the same
+// state and world give the same list.
 func Attestations(v *ledger.State, w World) []Statement {
 	var out []Statement
 	say := func(kind ledger.Kind, body any) { out = append(out, Statement{kind, body}) }
 	id := w.Self.String()
 	seat, _ := v.Seats.Get(id)
 
-	// A newcomer's clock says that it can be given its seat.
+	// A new member's clock attestation signals that it is ready to join.
 	if w.Clock != 0 && (v.Epoch().Has(w.Self) || w.CaughtUp && w.Vouched) && v.MaySay(w.Self, ledger.KindClock) {
 		every := uint64(ClockIdleMillis)
 		if busy(v) || v.Next != nil || v.Epoch().Number == 0 || w.Clock > v.Millis+clockLagMillis {
@@ -103,7 +103,7 @@ func Attestations(v *ledger.State, w World) []Statement {
 		}
 	}
 	if v.Epoch().Number == 0 || !v.Epoch().Has(w.Self) {
-		return out // nothing else counts before there are keys, or from who holds no seat
+		return out // Other attestations count only from members, and only once there are keys.
 	}
 	if rs := planPrices(v, seat, w); len(rs) > 0 {
 		say(ledger.KindPrice, rs)
@@ -161,13 +161,12 @@ func largestByTurns(v *ledger.State, self ledger.MemberID, deposits []ledger.Inf
 	return slices.Concat(turns[:]...)
 }
 
-// clockOfReturn is the clock that a restored member says so that new KeyShares are made
-// for it; 0: none. A change of the committee waits until all who will hold any are heard,
-// and to rosters the same word would say that it can sign. So it speaks only when nobody
-// else is waited for, and says a time so old that the ledger counts it as heard until
-// about the next tick, which begins the change, and no longer.
+// clockOfReturn returns the time that a restored member attests in order to receive new key shares, or 0 for
+// none. A committee change waits until all future share holders are present, but presence also tells signing
+// rosters that the member can sign. The member therefore attests only when the change waits for nobody else.
+// It uses a time so old that it counts as present only until about the next tick, which starts the change.
 //
-// Why not ask less of a change: under the first rules that is how it is, for ever.
+// The condition for a change cannot be relaxed instead, because the rules of protocol version 1 are permanent.
 func clockOfReturn(v *ledger.State, w World) uint64 {
 	if !w.Returns || !w.CaughtUp || !w.Vouched || v.Next != nil || v.Opening != nil {
 		return 0
@@ -176,7 +175,7 @@ func clockOfReturn(v *ledger.State, w World) uint64 {
 		if absent := v.WaitsFor(c); c.Failed != 0 || c.From > v.Millis || len(absent) != 1 || absent[0] != w.Self {
 			continue
 		}
-		heard := uint64(ClockIdleMillis) // within this others say their clocks, and time ticks
+		heard := uint64(ClockIdleMillis) // Within this time, others attest their clocks and the ledger ticks.
 		if busy(v) {
 			heard = clockBusyMillis
 		}
@@ -185,14 +184,13 @@ func clockOfReturn(v *ledger.State, w World) uint64 {
 	return 0
 }
 
-// returnSlackMillis is for a command to be ordered. A word that came too late is said again.
+// returnSlackMillis allows for the time that Raft needs to order an entry. A late attestation is repeated.
 const returnSlackMillis = 1_500
 
-// planAbsurd says which open batches pay a fee that is nowhere near what this
-// member's own node finds right (spec: outflows §7), or that it refused as too
-// cheap while the market asks for more. A broadcast's answer moves nothing by
-// itself: f+1 members must say so, and the ledger's own rate must have moved; then
-// the next transaction comes before its cadence (§3.5).
+// planAbsurd returns the open batches whose fee is far from the estimate of this member's chain node
+// (spec: outflows §7), or that the node rejected as too cheap while the market rate is higher. A rejected
+// broadcast changes nothing by itself. The next transaction is planned ahead of schedule only if f+1 members
+// attest it and the ledger's own rate has changed (§3.5).
 func planAbsurd(v *ledger.State, chain string, w World, own ledger.FeeReport) []ledger.FeeAbsurd {
 	var out []ledger.FeeAbsurd
 	for id := range v.Live.All() {
@@ -217,12 +215,12 @@ func below(a ledger.Attempt, own ledger.FeeReport) bool {
 	return a.Bitcoin != nil && a.Bitcoin.Rate < own.Rate
 }
 
-// planFacts compares one chain's picture with the ledger.
+// planFacts compares the member's view of one chain with the ledger, and returns what to attest.
 func planFacts(v *ledger.State, c ledger.ChainParam, o chains.Observations, w World) []Statement {
 	var out []Statement
 	say := func(kind ledger.Kind, body any) { out = append(out, Statement{kind, body}) }
 
-	totals := map[string]uint64{} // per block: many small deposits ride on one stale block
+	totals := map[string]uint64{} // by block, because one reorganization reverses all deposits in a block
 	for _, in := range o.Inflows {
 		if IsDeposit(v, in.Fact) {
 			n, _ := in.Fact.Amount.Uint64()
@@ -238,10 +236,10 @@ func planFacts(v *ledger.State, c ledger.ChainParam, o chains.Observations, w Wo
 			continue
 		}
 		if native, ok := v.Native(c.Name); ok && c.Name == ledger.Ethereum && in.Fact.Asset == native.ID && !w.CaughtUp {
-			continue // it is told with what this replica knows of its own transactions
+			continue // Its amount depends on the cluster's own transactions, which this replica may lack.
 		}
 		if w.Screened != nil && !w.Screened[in.Fact.ID] {
-			continue // withheld until its screening lets it in
+			continue // The deposit is withheld until it passes screening.
 		}
 		if in.Depth >= v.InflowDepth(c.Name, totals[in.Fact.Block]) {
 			say(ledger.KindInflow, in.Fact)
@@ -276,8 +274,8 @@ func planFacts(v *ledger.State, c ledger.ChainParam, o chains.Observations, w Wo
 			continue
 		}
 		if s.Foreign {
-			// Own bytes of an attempt this replica has not applied look foreign
-			// too: only a caught-up member says so, and not before finality.
+			// An attempt that this replica has not applied yet also looks foreign, so only a member that has
+			// caught up attests this, and only after finality.
 			if w.CaughtUp && s.Depth >= max(c.Final, 1) && s.Final {
 				say(ledger.KindSpent, ledger.SpentFact{Batch: b.ID, Foreign: true, Height: s.Height, Block: s.Block})
 			}
@@ -317,7 +315,7 @@ func planFacts(v *ledger.State, c ledger.ChainParam, o chains.Observations, w Wo
 		}
 	}
 	if r := o.Recent; r != nil {
-		// The one before it too: whoever was late would else have no word in common with others.
+		// Attest the previous block too, or a late member would have none in common with the others.
 		known, _ := v.Blocks.Get(c.Name)
 		before := ledger.RecentFact{Chain: r.Chain, Height: r.Height - min(r.Height, ledger.RecentEvery)}
 		before.Hash = o.Blocks[before.Height]
@@ -338,8 +336,8 @@ func planFacts(v *ledger.State, c ledger.ChainParam, o chains.Observations, w Wo
 	return out
 }
 
-// sayNumbered tells how a number was used: by whichever attempt, and never, once the newest
-// one is dead. Members find that at different heights, so none is named.
+// sayNumbered attests the outcome of a payout number: either some attempt used it, or the newest attempt has
+// expired. An expiry names no height, because members detect it at different heights.
 func sayNumbered(say func(ledger.Kind, any), v *ledger.State, b ledger.Batch, s chains.SeenSpend) {
 	final := ledger.FinalFact{Batch: b.ID, Outcome: s.Outcome, TxID: s.TxID, Fee: s.Fee, Height: s.Height, Block: s.Block}
 	switch {
@@ -354,8 +352,8 @@ func sayNumbered(say func(ledger.Kind, any), v *ledger.State, b ledger.Batch, s 
 	}
 }
 
-// finalFact is what is said of a final spend. The first rules cannot book what a token kept
-// for itself: under them such a payment is unclear, as it is to programs of 0.1.0.
+// finalFact returns the attestation for a final spend. Protocol version 1 cannot record a fee that a token
+// deducts from a transfer, so such a payment is unclear under it, as it is in release 0.1.0.
 func finalFact(v *ledger.State, b ledger.Batch, body uint64, s chains.SeenSpend) ledger.FinalFact {
 	f := ledger.FinalFact{
 		Batch: b.ID, Body: body, Outcome: s.Outcome, TxID: s.TxID, Fee: s.Fee, Height: s.Height, Block: s.Block,
@@ -371,15 +369,15 @@ func finalFact(v *ledger.State, b ledger.Batch, body uint64, s chains.SeenSpend)
 	return f
 }
 
-// IsDeposit: an amount of a pool's asset at an address that belongs to a client.
+// IsDeposit reports whether a transfer brings a pool's asset to an address that belongs to an account.
 func IsDeposit(v *ledger.State, f ledger.InflowFact) bool {
 	w, ok := v.Watched.Get(f.Chain + "/" + f.Address)
 	_, pool := v.Pools.Get(f.Asset)
 	return ok && pool && w.Account != ""
 }
 
-// ours: the ledger still holds what somebody else is seen to have consumed. Of a
-// sequence it is enough to say so once: everything stands still then.
+// ours reports whether the ledger still relies on a resource that a foreign transaction has consumed. One
+// report is enough for a sequence of nonces, because it halts all payouts.
 func ours(v *ledger.State, chain, resource string) bool {
 	if chain != ledger.Bitcoin {
 		return v.OutflowsHalt == "" || v.RetiredNonce(chain, resource)
@@ -387,8 +385,8 @@ func ours(v *ledger.State, chain, resource string) bool {
 	return v.Follows(resource)
 }
 
-// isFloat: a coin of the operators at the pool's own address, while the ledger
-// waits for the float that genesis promised.
+// isFloat reports whether a transfer is an uncounted coin at a vault that the ledger expects: the operators'
+// float from the genesis, or a coin that the ledger wants by its ID.
 func isFloat(v *ledger.State, f ledger.InflowFact) bool {
 	w, ok := v.Watched.Get(f.Chain + "/" + f.Address)
 	_, counted := v.Coins.Get(f.ID)
@@ -397,16 +395,16 @@ func isFloat(v *ledger.State, f ledger.InflowFact) bool {
 
 func bodyOf(b ledger.Batch, k uint64) (uint64, bool) {
 	for _, a := range b.Attempts {
-		if a.K >= k { // a retry replaced the attempt that the picture still names
+		if a.K >= k { // A retry may have replaced the attempt that the chain view names.
 			return a.Body, true
 		}
 	}
 	return 0, false
 }
 
-// planPrices says one word per asset and round. A word that was signed and not
-// heard is said again as it was, and none for an earlier round: a second one
-// would be evidence against this member (spec: committee §7, E1).
+// planPrices returns at most one report per asset and round. A report that was signed but not recorded is
+// repeated unchanged, and none is made for an earlier round, because a second, different report would be
+// evidence against this member (spec: committee §7, E1).
 func planPrices(v *ledger.State, seat ledger.Seat, w World) []ledger.PriceReport {
 	round := v.Time() / v.Params.RoundSeconds
 	var rs []ledger.PriceReport
@@ -475,11 +473,11 @@ func testHeard(v *ledger.State, self ledger.MemberID, t ledger.TestSig) bool {
 			}
 		}
 	}
-	return false // of the epoch in force: one word is enough
+	return false // For the current epoch, one attestation is enough.
 }
 
-// planBalances says what this member found and the ledger asks for, and has a
-// balance asked for that a payment waits for.
+// planBalances returns the balances that the ledger has requested and this member has found. It also requests
+// a reconciliation for each asset whose payouts wait for one.
 func planBalances(v *ledger.State, w World) []ledger.BalanceFact {
 	var out []ledger.BalanceFact
 	asks := map[string]ledger.Check{}

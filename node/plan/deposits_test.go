@@ -11,8 +11,8 @@ import (
 	"github.com/coffer-network/coffer/node/plan/plantest"
 )
 
-// More dust than a round carries has arrived first. The round still has a real deposit of the
-// same asset, the deposit of another chain, and what is said about a payout.
+// More dust deposits than fit into a round arrive first. The round still includes a real deposit of the same
+// asset, a deposit on another chain, and the attestation about a payout.
 func TestDustDelaysNoAttestation(t *testing.T) {
 	c, b := paying(t)
 	id := c.Open(plantest.WalletOf(t, plantest.LenderSeed))
@@ -34,7 +34,7 @@ func TestDustDelaysNoAttestation(t *testing.T) {
 	}
 }
 
-// Under rules version 2 the final fact of this sweep would halt all payouts, so members keep it back.
+// Under protocol version 2 the final fact of this sweep would halt all payouts, so members withhold it.
 func TestFinalFactThatWouldHaltIsKeptBack(t *testing.T) {
 	for version, says := range map[uint64]bool{2: false, 3: true} {
 		c := running(t, func(g *ledger.Genesis) { g.Version = version })

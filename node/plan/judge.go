@@ -7,7 +7,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// Verdict says whether a plan was timely for this member.
+// Verdict records whether an attempt was planned close enough to this member's clock.
 type Verdict struct {
 	Batch   uint64 `cbor:"1,keyasint"`
 	Attempt uint64 `cbor:"2,keyasint"`
@@ -15,14 +15,14 @@ type Verdict struct {
 }
 
 const (
-	// planTolerance bounds how far from its own clock a plan may be to be signed
-	// by this member (spec: consensus R5a).
+	// planTolerance is the largest difference between an attempt's planning time and a member's clock at
+	// which the member signs it (spec: consensus R5a).
 	planTolerance = 60 * time.Second
-	// maxVerdicts bounds what is saved with each promise.
+	// maxVerdicts limits the verdicts stored with each persisted approval.
 	maxVerdicts = 1024
 
-	// A member whose clock differs from ledger time by more than clockTolerance withholds its
-	// approval (spec: consensus §7). It includes the rest between the clocks of an idle cluster.
+	// A member whose clock differs from ledger time by more than clockTolerance withholds its approval
+	// (spec: consensus §7). It includes the interval between the clock attestations of an idle cluster.
 	clockTolerance = 2*time.Second + ClockIdleMillis*time.Millisecond
 	// clockCatchUp takes its place while ledger time catches up.
 	clockCatchUp = 10 * time.Second
@@ -38,10 +38,9 @@ func CheckClock(v *ledger.State, now time.Time) error {
 	return fmt.Errorf("this node's clock differs from ledger time by %s", d.Round(time.Millisecond))
 }
 
-// Judge decides, for every open attempt that a head at height covers and
-// no earlier approval did, whether it was planned at about the time it got
-// here. A leader that orders nothing for a while and then replays honest
-// attestations with a borrow inserted at an old price is caught by this alone.
+// Judge returns a verdict for each open attempt that is in known or covered by the head at height. An attempt without
+// an earlier verdict is timely if it was planned within planTolerance of now. This is the only check that catches a
+// leader that stalls the log and then replays honest attestations, with a borrow inserted at an old price.
 func Judge(v *ledger.State, height uint64, now time.Time, known map[AttemptKey]bool) []Verdict {
 	var vs []Verdict
 	for id := range v.Live.All() {

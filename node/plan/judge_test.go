@@ -38,14 +38,14 @@ func TestJudgePlans(t *testing.T) {
 			t.Errorf("%s: %+v, want %+v", name, got, tc.want)
 		}
 	}
-	// The next attempt is judged anew, whatever was said of the last.
+	// The next attempt gets its own verdict, whatever that of the previous one was.
 	c.Some(2, ledger.KindGaveUp, ledger.GaveUp{Batch: b.ID})
 	next := c.Payment().Newest()
 	now := time.UnixMilli(int64(next.Millis))
 	if got := Judge(c.State, next.Height, now, map[AttemptKey]bool{k: false}); !slices.Equal(got, []Verdict{{Batch: b.ID, Attempt: 1, Timely: true}}) {
 		t.Errorf("attempt 1: %+v", got)
 	}
-	// Settled batches and keys are not judged: nothing of them waits.
+	// Settled batches and test signatures get no verdict.
 	c.Some(3, ledger.KindFinal, ledger.FinalFact{Batch: b.ID, Outcome: ledger.OutcomePaid, TxID: "t", Fee: fixed.New(next.Bitcoin.Fee), Height: 213, Block: "x"})
 	if got := Judge(c.State, 1<<40, now, nil); len(got) != 0 {
 		t.Errorf("settled: %+v", got)

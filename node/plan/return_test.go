@@ -9,15 +9,14 @@ import (
 	"github.com/coffer-network/coffer/node/plan/plantest"
 )
 
-// A member restored from its backup is dealt new KeyShares after a vote: it says a clock
-// when the change waits for it alone, and rosters of payouts have it last all the same.
-// Both rules versions are asked, since clusters of the first stay with it until they vote.
-// Seen failing with the time of now said instead.
+// A member restored from a backup receives new key shares after a vote. It attests a clock when the change
+// waits only for it, and it still comes last in the rosters of payouts. The test covers the first and the
+// newest protocol version, because a cluster keeps its version until it votes.
 func TestRestoredMemberIsDealtIn(t *testing.T) {
 	for _, version := range []uint64{ledger.FirstRules, ledger.NewestRules} {
 		c := running(t, func(g *ledger.Genesis) { g.Version = version })
 		restored := plantest.IDOf(c.Keys[3])
-		tick := func(ms uint64) { // without it
+		tick := func(ms uint64) { // without the restored member
 			t.Helper()
 			for ; ms > 0; ms -= 500 {
 				at := c.State.Millis + 500
@@ -60,7 +59,7 @@ func TestRestoredMemberIsDealtIn(t *testing.T) {
 
 		tick(6_000)
 		g := c.State.Grammar()
-		for range 6 { // in whatever order the ranks come
+		for range 6 { // to cover different roster orders
 			c.Ask(borrower, address.Command{
 				Action: address.ActionWithdraw, Amount: g.Amount("btc", "1000000"), Pool: "btc", To: plantest.WalletOf(t, 99).ID, MaxFee: g.Amount("btc", "10000"),
 			})
@@ -82,8 +81,7 @@ func TestRestoredMemberIsDealtIn(t *testing.T) {
 	}
 }
 
-// While another member is missing too, a restored one's word would help nobody. Seen
-// failing with any number of absent members ("two are missing: says [1], want []").
+// A restored member attests no clock while another member is absent too, because the change could not begin.
 func TestRestoredMemberWaitsForOthers(t *testing.T) {
 	c := running(t)
 	tick := func(members int, ms uint64) {

@@ -10,10 +10,9 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 )
 
-// Forked: the branch that this member sees lacks a deposit, up to a height, that the
-// ledger has counted from another one. It is about to say so; until a quorum has, its
-// balance would be short by the deposit, and no less when the new branch has grown
-// beyond the depth at which one is final.
+// Forked reports whether this member's branch lacks, up to a height, a deposit that the ledger counted on
+// another branch. The member is about to attest that. Until a quorum has, its balance would be short by the
+// deposit, even after the new branch has become final.
 func Forked(v *ledger.State, chain string, o chains.Observations, height uint64) bool {
 	at := map[string]uint64{}
 	for _, in := range o.Inflows {
@@ -27,7 +26,7 @@ func Forked(v *ledger.State, chain string, o chains.Observations, height uint64)
 	return false
 }
 
-// AskOf is the question about an asset that a check puts to its chain.
+// AskOf returns the custody query for a reconciliation of an asset.
 func AskOf(v *ledger.State, chain, asset string, k ledger.Check) chains.Ask {
 	ask := chains.Ask{Asset: asset, Height: k.Height, At: k.At}
 	if chain == ledger.Bitcoin {
@@ -43,15 +42,15 @@ func AskOf(v *ledger.State, chain, asset string, k ledger.Check) chains.Ask {
 	return ask
 }
 
-// BalanceOf is what a member says of what its chain shows.
+// BalanceOf returns the attestation for the result of a custody query.
 func BalanceOf(asset string, k ledger.Check, h chains.Held) ledger.BalanceFact {
 	return ledger.BalanceFact{
 		Asset: asset, Asked: k.Asked, Height: k.Height, Block: h.Block, Amount: h.Amount, Waiting: h.Waiting, AtGas: h.Apart, Strangers: h.Strangers,
 	}
 }
 
-// Unproven says why a member that found these balances signs no payment of a batch
-// for want of solvency (spec: committee S5); empty: it may.
+// Unproven returns why a member that found these balances does not sign a batch for lack of proven solvency
+// (spec: committee S5), or "" if it may sign.
 func Unproven(v *ledger.State, b ledger.Batch, own map[string]ledger.BalanceFact) string {
 	if why := v.Unproven(b); why != "" {
 		return why
@@ -59,8 +58,8 @@ func Unproven(v *ledger.State, b ledger.Batch, own map[string]ledger.BalanceFact
 	return Disputed(v, own)
 }
 
-// Disputed says where this member's chain contradicts the balance that counted, so
-// that the books are not covered: it neither approves nor signs then (R3).
+// Disputed describes where this member's chain view contradicts the attested balance and does not cover what
+// the ledger owes, or returns "". The member then neither approves nor signs (R3).
 func Disputed(v *ledger.State, own map[string]ledger.BalanceFact) string {
 	for _, asset := range slices.Sorted(maps.Keys(own)) {
 		if f := own[asset]; v.Disputed(f) {

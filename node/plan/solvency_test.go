@@ -19,9 +19,8 @@ func (c cluster) balances(w World) (out []ledger.BalanceFact) {
 	return out
 }
 
-// A member says once what it found at the block that is asked about, and about no
-// other; it has a balance asked for that a payment waits for, and none besides.
-// Seen failing with what was found said for any check ("for another check").
+// A member attests its balance once, and only for the requested block. It requests a reconciliation only if a
+// payment waits for one.
 func TestPlanBalances(t *testing.T) {
 	c, _ := paying(t)
 	c.Tick(11_000)

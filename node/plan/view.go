@@ -10,7 +10,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 )
 
-// ChainView is what the ledger wants to be looked at on one chain.
+// ChainView returns what the ledger needs a follower to watch on one chain.
 func ChainView(v *ledger.State, chain string) chains.View {
 	view := chains.View{
 		Watched:  watched{v, chain + "/"},
@@ -79,7 +79,7 @@ func retiredVaults(v *ledger.State, chain string) (all []string) {
 	return all
 }
 
-// Estimates are the payments of a chain that wait for what members say they cost.
+// Estimates returns the payments on a chain that wait for the members' cost estimates.
 func Estimates(v *ledger.State, chain string) map[string]ledger.GasAsk {
 	asks := v.GasAsks()
 	maps.DeleteFunc(asks, func(_ string, a ledger.GasAsk) bool {
@@ -91,11 +91,10 @@ func Estimates(v *ledger.State, chain string) map[string]ledger.GasAsk {
 	return asks
 }
 
-// watched is a chain's addresses as the ledger has them. Nothing is copied: a
-// million of them cost as little as one.
+// watched exposes the ledger's addresses on one chain. It copies nothing, so its cost does not depend on their number.
 type watched struct {
 	v      *ledger.State
-	prefix string // chain and slash, as the keys begin
+	prefix string // the chain's name and a slash, with which the keys begin
 }
 
 func (w watched) Registered() uint64 { return uint64(w.v.Watched.Len()) }

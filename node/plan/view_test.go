@@ -9,8 +9,8 @@ import (
 	"github.com/coffer-network/coffer/node/plan/plantest"
 )
 
-// What the view says of addresses is what the ledger has, by number and by
-// name, and of one chain only; numbers stay when more are registered.
+// The view shows the ledger's addresses of one chain, by number and by name. Their numbers do not change when
+// more are registered.
 func TestWatchedView(t *testing.T) {
 	c := running(t)
 	names := func(chain string) (list []string) {

@@ -6,23 +6,21 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// Job is one signature that the newest attempt of an open batch needs and of
-// which a member is a possible party.
+// Job is the newest attempt of an open batch, which a member may have to sign.
 type Job struct {
 	Batch   ledger.Batch
 	Attempt ledger.Attempt
 }
 
-// Key names the job's attempt.
+// Key returns the key of the job's attempt.
 func (j Job) Key() AttemptKey { return AttemptKey{j.Batch.ID, j.Attempt.K} }
 
-// AttemptKey names an attempt.
+// AttemptKey identifies an attempt.
 type AttemptKey struct{ Batch, Attempt uint64 }
 
-// Signing says for which attempts self should hold or make signatures now:
-// batches that are open, whose anchor is not seen spent, and on whose roster
-// self stands. Oldest first. A pause and a halt stop payments, an asset's its own;
-// test signatures of an eviction that a halt is the reason for go on.
+// Signing returns the attempts that self should sign now, oldest first: those of open batches whose anchor is not known
+// to be spent and whose roster includes self. A pause or a halt stops all payments except evacuations, and an asset's
+// halt stops that asset's payments. Test signatures continue, because the eviction that follows a halt needs them.
 func Signing(v *ledger.State, self ledger.MemberID) []Job {
 	var jobs []Job
 	_, _, paused := v.PausedBy()
@@ -33,7 +31,7 @@ func Signing(v *ledger.State, self ledger.MemberID) []Job {
 			continue
 		}
 		if b.Kind == ledger.BatchPay && v.Halts(b) != "" {
-			continue // whoever signs it now stops
+			continue // This also ends signing sessions that are in progress.
 		}
 		a := b.Newest()
 		if !slices.Contains(a.Roster, self) || v.Superseded(a) {
@@ -44,14 +42,14 @@ func Signing(v *ledger.State, self ledger.MemberID) []Job {
 	return jobs
 }
 
-// KeygenTask is a key whose next generation a member is to make.
+// KeygenTask is a key whose next generation a member has to help create.
 type KeygenTask struct {
 	Key     ledger.NextKey
 	Attempt ledger.Attempt
 }
 
-// Keygens says which keygen sessions are planned with self among them and
-// not answered by it.
+// Keygens returns the planned key generation and resharing sessions in which self takes part, and for which
+// it has not yet attested its share.
 func Keygens(v *ledger.State, self ledger.MemberID) []KeygenTask {
 	if v.Next == nil || v.Opening != nil {
 		return nil
@@ -66,7 +64,7 @@ func Keygens(v *ledger.State, self ledger.MemberID) []KeygenTask {
 	return ts
 }
 
-// Broadcasts says which batches wait for their anchor to be spent.
+// Broadcasts returns the open payment batches whose anchor is not spent yet.
 func Broadcasts(v *ledger.State) []ledger.Batch {
 	var bs []ledger.Batch
 	for id := range v.Live.All() {

@@ -8,8 +8,8 @@ import (
 	"github.com/coffer-network/coffer/node/plan/plantest"
 )
 
-// Signatures are wanted of open batches whose anchor is not seen spent, by who
-// stands on the roster, and of nothing while outflows are halted.
+// A member signs the open batches whose anchor is not known to be spent and whose roster includes it. It
+// signs no payout while payouts are halted.
 func TestPlanSigning(t *testing.T) {
 	c := newCluster(t)
 	c.Tick(1000)
