@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// Is reports whether a host, as a configuration or a request spells it, is this machine:
-// localhost, or any loopback address. Another name may lead anywhere.
+// Is reports whether a host from a configuration or a request is localhost or a loopback address. It rejects
+// other names, because they may resolve to any address.
 func Is(host string) bool {
 	if strings.EqualFold(host, "localhost") {
 		return true

@@ -5,8 +5,8 @@ import (
 	"net/http"
 )
 
-// Named reports whether a request names this machine as its host. A page that reaches it by
-// a name of its own, which resolves here, does not (DNS rebinding).
+// Named reports whether a request's Host header is a loopback name. This excludes a web page that reaches the
+// server through its own domain by DNS rebinding.
 func Named(r *http.Request) bool {
 	host := r.Host
 	if h, _, err := net.SplitHostPort(host); err == nil {
@@ -15,7 +15,7 @@ func Named(r *http.Request) bool {
 	return Is(host)
 }
 
-// Only passes on the requests that name this machine.
+// Only passes on the requests for which Named is true, and rejects all others with status 403.
 func Only(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !Named(r) {
