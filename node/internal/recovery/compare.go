@@ -13,7 +13,7 @@ import (
 	"github.com/coffer-network/coffer/node/history"
 )
 
-// ownLedger is what this node holds, to be compared with the history that a quench adopts.
+// ownLedger is this node's history, which is compared with the one that a disaster recovery adopts.
 type ownLedger struct {
 	SeatHistory
 	replayed *consensus.Replayed
@@ -24,8 +24,8 @@ type ownLedger struct {
 
 func digestOf(s *ledger.State) ledger.Hash { return sha256.Sum256(ledger.Marshal(s)) }
 
-// replay plays the node's log into the empty directory dir, and samples its first state at or
-// above height. close must follow.
+// replay replays the node's log into the empty directory dir, and samples its first state at or above height.
+// The caller must call close.
 func (o *ownLedger) replay(n *StoppedNode, dir string, height uint64) error {
 	cfg, a, err := n.ledgerAt(dir, nil)
 	if err != nil {
@@ -59,8 +59,8 @@ func (o *ownLedger) close() {
 	}
 }
 
-// contradiction describes what a seat has applied or promised that the chosen history does not
-// hold. It is empty if there is nothing.
+// contradiction describes a head that a member has applied or approved and that the chosen history lacks. It
+// returns "" if there is none.
 func (q *Quench) contradiction(h SeatHistory) string {
 	holds := func(height uint64, head ledger.Hash) bool {
 		chosen, err := q.replayed.Head(height)
@@ -75,8 +75,8 @@ func (q *Quench) contradiction(h SeatHistory) string {
 	return fmt.Sprintf("%s has %s a head at height %d that is not in the history of %s", q.node.name(h.Self), what, height, q.node.name(q.Chosen.Self))
 }
 
-// contradictions lists those of all seats. This node counts with what it holds now, because its
-// file may be missing or older.
+// contradictions lists the contradictions of all members. It also checks this node's current data, because
+// this node's file may be missing or outdated.
 func (q *Quench) contradictions() (found []string, err error) {
 	own := q.contradiction(q.own.SeatHistory)
 	for _, h := range q.Seats {
@@ -101,8 +101,7 @@ func (q *Quench) contradictions() (found []string, err error) {
 	return found, nil
 }
 
-// partingHeight is the first height at which this node may have applied something else than the
-// chosen history holds.
+// partingHeight returns the first height at which this node's history may differ from the chosen one.
 func (q *Quench) partingHeight() uint64 {
 	if q.contradiction(q.own.SeatHistory) == "" {
 		return q.State.Height + 1
@@ -119,8 +118,8 @@ func (q *Quench) partingHeight() uint64 {
 	return 1
 }
 
-// cutRecords removes from the accounts' histories what the chosen history does not hold. The
-// node would otherwise serve those records, and skip the new ones of the same heights.
+// cutRecords removes the records of the accounts' histories that are not part of the chosen history. The node
+// would otherwise serve those records, and skip the new ones of the same heights.
 func (q *Quench) cutRecords() error {
 	records := history.Open(history.Config{Dir: filepath.Join(q.node.dir, "history"), Cluster: q.State.Cluster}.Keep(q.node.cfg.HistoryMiB))
 	records.Cut(q.parted)

@@ -8,15 +8,15 @@ import (
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
-// QuenchNote is the keystore's. A node whose operator signed a Quench does not run before it
-// has begun there; one that was restored takes part again since.
+// QuenchNote is the keystore's record of a disaster recovery. A node whose operator has signed a recovery
+// does not run until it has the new log. A node restored from a backup takes part again after that.
 type QuenchNote struct {
 	Signed *ledger.Approval `cbor:"1,keyasint,omitempty"`
-	Term   uint64           `cbor:"2,keyasint,omitempty"` // with which the new log begins; 0: there is none yet
-	Begun  bool             `cbor:"3,keyasint,omitempty"` // the node has started with it
+	Term   uint64           `cbor:"2,keyasint,omitempty"` // the first term of the new log; 0 until that log exists
+	Begun  bool             `cbor:"3,keyasint,omitempty"` // the node has started on the new log
 }
 
-// QuenchName is the keystore record that holds the note.
+// QuenchName is the name of the keystore record that holds the QuenchNote.
 const QuenchName = "quench"
 
 // ReadQuenchNote returns the zero value if the keystore has no note.
@@ -28,14 +28,14 @@ func ReadQuenchNote(keys *keystore.Keystore) (q QuenchNote, err error) {
 	return q, ledger.Unmarshal(b, &q)
 }
 
-// Quenched says whether this node began anew by a Quench: then a restored seat takes part
-// again, since nobody expects anything of it from before. An error says that it may not run.
+// Quenched reports whether this node has restarted from a disaster recovery. A restored member may then take
+// part again, because its earlier approvals no longer bind it. An error means that the node must not run.
 func Quenched(keys *keystore.Keystore, log *raftlog.Store) (bool, error) {
 	note, err := ReadQuenchNote(keys)
 	if err != nil || note.Begun || note == (QuenchNote{}) {
 		return note.Begun, err
 	}
-	term, err := log.GetUint64([]byte("CurrentTerm")) // raft's name for it
+	term, err := log.GetUint64([]byte("CurrentTerm")) // the key that Raft uses
 	if err != nil && err.Error() != "not found" {
 		return false, err
 	}

@@ -18,29 +18,29 @@ import (
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
-// The way back where too few members keep their promises (spec: consensus §6.6). Each seat
-// writes a file of what it holds; whoever reads all of them comes to one history; Q operators
-// sign it, and each node begins a new log there.
+// Disaster recovery restarts a cluster in which too few members still have their persisted approvals
+// (spec: consensus §6.6). Each member exports its history to a file, and everyone who reads all files chooses
+// the same history. Q operators sign it, and each node starts a new log at its end.
 //
-// Why no line in node.toml: a node that is restored later, from a backup with that file in it,
-// would begin there once more and forget what it promised since.
+// The recovery is not a setting in node.toml. A node restored later from a backup of that file would repeat
+// the recovery and forget the approvals that it has given since.
 
-// Quench is one history, chosen from the files of all seats, and how this node stands to it.
+// Quench is a disaster recovery: the history chosen from the members' files, and how it compares with this node's.
 type Quench struct {
 	Seats    []SeatHistory
 	Chosen   SeatHistory
-	State    *ledger.State // at its end
-	Next     ledger.Epoch  // in force from there on
+	State    *ledger.State // the state at the end of the chosen history
+	Next     ledger.Epoch  // the epoch that begins there
 	Approval ledger.Approval
-	Holders  []ledger.MemberID // of the KeyShares in force
-	Replayed bool              // this node verified the state by its own ledger, its promise or a checkpoint
+	Holders  []ledger.MemberID // the members who hold the current key shares
+	Replayed bool              // this node verified the state by its own ledger, its persisted approval or a checkpoint
 
-	// Overridden has a warning for each seat that contradicts a history which was chosen by name.
+	// Overridden has a warning for each member that contradicts a history which was chosen by name.
 	Overridden []string
 
 	gone     []ledger.MemberID
 	own      ownLedger
-	parted   uint64 // from this height on, this node's records may not be of the chosen history
+	parted   uint64 // from this height on, this node's records may differ from the chosen history
 	node     *StoppedNode
 	app      Ledger
 	log      *raftlog.Store
@@ -48,17 +48,17 @@ type Quench struct {
 }
 
 var (
-	// ErrHistories: no history holds all that the seats show.
+	// ErrHistories means that a member has applied or approved a head that the chosen history lacks.
 	ErrHistories = errors.New("the histories contradict each other")
-	// ErrSharesLost: fewer seats hold KeyShares than a signature needs.
+	// ErrSharesLost means that fewer members hold key shares than a signature needs.
 	ErrSharesLost = errors.New("too few key shares remain to recover the funds")
-	// ErrUnseen: this node cannot tell by itself whether the history is true.
+	// ErrUnseen means that this node cannot verify the history by itself.
 	ErrUnseen = errors.New("this node has no ledger to compare with")
 )
 
-// ReadQuench reads the files of all seats, on the stopped node. gone are names of
-// members whose seats are given up; of is whose history is taken even if others contradict it,
-// and "" is raft's choice. Close must follow.
+// ReadQuench reads the members' history files on the stopped node and chooses a history. gone names the
+// members to remove. of names the member whose history is adopted even if others contradict it; if it is
+// empty, the newest history by Raft term and index is chosen. The caller must call Close.
 func ReadQuench(n *StoppedNode, files, gone []string, of string) (_ *Quench, err error) {
 	q := &Quench{node: n}
 	defer func() {
@@ -106,7 +106,7 @@ func ReadQuench(n *StoppedNode, files, gone []string, of string) (_ *Quench, err
 	return q, q.weigh()
 }
 
-// replay plays the newest history into a directory of its own, and this node's beside it.
+// replay replays the chosen history and this node's own, each into a separate directory.
 func (q *Quench) replay(of string) error {
 	n := q.node
 	if len(q.Seats) == 0 {
@@ -179,7 +179,7 @@ func (q *Quench) replay(of string) error {
 	return nil
 }
 
-// weigh counts who holds the KeyShares that sign.
+// weigh checks that enough members hold the current key shares.
 func (q *Quench) weigh() error {
 	e := q.State.Epoch()
 	info, _ := q.State.Infos.Get(e.Number)
@@ -198,7 +198,7 @@ func (q *Quench) weigh() error {
 	return nil
 }
 
-// Name is a member's, of the epoch in force.
+// Name returns the name of a member, preferably from the current epoch.
 func (q *Quench) Name(m ledger.MemberID) string {
 	if e := q.State.Epoch(); e.Has(m) {
 		return e.Members[e.Seat(m)].Name
@@ -206,8 +206,8 @@ func (q *Quench) Name(m ledger.MemberID) string {
 	return q.node.name(m)
 }
 
-// Counts are the signatures, as Sign prints them, that are of this history and of members
-// who stay. One that is not is an error, so that nobody waits for it.
+// Counts parses and deduplicates signatures in the form that Sign returns. A signature for another history,
+// or from a member who does not remain, is an error, so that the operators do not rely on it.
 func (q *Quench) Counts(signatures []string) (sigs []ledger.MemberSig, err error) {
 	e := q.State.Epoch()
 	for _, text := range signatures {
@@ -224,8 +224,8 @@ func (q *Quench) Counts(signatures []string) (sigs []ledger.MemberSig, err error
 	return slices.CompactFunc(sigs, func(a, b ledger.MemberSig) bool { return a.Member == b.Member }), nil
 }
 
-// unfinishedNote returns the keystore's note, or an error if the node has run beyond the epoch
-// that this quench ends. Going back there would make it forget its promises.
+// unfinishedNote returns the keystore's QuenchNote, or an error if the node has run beyond the epoch that
+// this recovery ends. Going back there would make it forget its approvals.
 func (q *Quench) unfinishedNote() (QuenchNote, error) {
 	note, err := ReadQuenchNote(q.node.Keys)
 	if err != nil {
@@ -237,8 +237,8 @@ func (q *Quench) unfinishedNote() (QuenchNote, error) {
 	return note, nil
 }
 
-// Sign signs the history with this node's identity key. From then on the node runs nowhere
-// but there. One that has no ledger to compare with needs an honest member's signature before.
+// Sign signs the history with this node's identity key. From then on, the node runs only on that history. A node that
+// could not verify the history first needs the signatures of f+1 other members, of whom one is honest.
 func (q *Quench) Sign(others []ledger.MemberSig) (string, error) {
 	if f := q.State.Epoch().F; !q.Replayed && len(others) <= f {
 		return "", fmt.Errorf("%w: it can sign only after %d other members have signed, or with a recent checkpoint from your own records in node.toml", ErrUnseen, f+1)
@@ -256,8 +256,8 @@ func (q *Quench) Sign(others []ledger.MemberSig) (string, error) {
 	return FormatMemberSig(q.node.sign(q.Approval)), nil
 }
 
-// Begin has this node go on from the history, signed by Q members, at its next start. It
-// returns the head there, which is the same on every node, and where the old log was put.
+// Begin makes this node continue from the history, which Q members have signed, at its next start. It returns
+// the new head, which is the same on every node, and the path to which the old log was moved.
 func (q *Quench) Begin(sigs []ledger.MemberSig) (head ledger.Hash, aside string, err error) {
 	need := q.State.Epoch().Q()
 	if len(sigs) < need {
@@ -306,7 +306,7 @@ func (q *Quench) Begin(sigs []ledger.MemberSig) (head ledger.Hash, aside string,
 	return res.Header.Head(), aside, q.node.Keys.Put(QuenchName, ledger.Marshal(QuenchNote{Signed: &q.Approval, Term: term}))
 }
 
-// Close ends it. What was not begun leaves nothing.
+// Close releases the node and removes the new log unless Begin has installed it.
 func (q *Quench) Close() error {
 	var errs []error
 	if q.replayed != nil {
@@ -319,5 +319,5 @@ func (q *Quench) Close() error {
 	return errors.Join(errs...)
 }
 
-// Time is ledger time at the end of the history.
+// Time returns the ledger time at the end of the history.
 func (q *Quench) Time() time.Time { return time.UnixMilli(int64(q.State.Millis)).UTC() }

@@ -14,7 +14,7 @@ import (
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
-// ErrLogWhole: nothing is wrong with the log that is to be fetched again.
+// ErrLogWhole means that the log is intact and need not be fetched again.
 var ErrLogWhole = errors.New("this node's log is intact: start the node")
 
 // Refetch puts the log of the stopped node in dir aside, so that the node fetches it from the other
@@ -85,7 +85,8 @@ func logLoss(c consensus.Config) (loss, err error) {
 	}
 	log, err := raftlog.Open(filepath.Join(c.Dir, "log"))
 	if err != nil {
-		for _, cause := range []string{"directory lock", "permission denied", "no space left", "too many open files"} { // Badger wraps no error
+		// Badger does not wrap errors, so only their text identifies the cause.
+		for _, cause := range []string{"directory lock", "permission denied", "no space left", "too many open files"} {
 			if strings.Contains(err.Error(), cause) {
 				return nil, err
 			}

@@ -14,15 +14,15 @@ import (
 
 // Repairs is what Repair found and fixed. The zero value means that nothing was wrong.
 type Repairs struct {
-	Rules   uint64 // a rules version that nobody decided on, and that the node no longer requires
+	Rules   uint64 // a protocol version that was never voted for, and that the node no longer requires
 	Term    uint64 // the highest impossible raft term, now replaced
 	Refetch string // why the node will fetch its log from the other members
 	Aside   string // where the old log was put, if there was one
 }
 
-// Repair finds out why the stopped node cannot take part in consensus, and fixes it. The
-// node keeps its log unless that is lost, damaged or at a false position. It always keeps its
-// promise. An interrupted repair is completed by the next one.
+// Repair finds out why the stopped node cannot take part in consensus, and fixes it. The node keeps its log
+// unless that is lost, damaged or at a false position. It always keeps its persisted approval. An interrupted
+// repair is completed by the next one.
 func Repair(n *StoppedNode) (r Repairs, err error) {
 	defer n.Keys.Close()
 	if unused, err := n.neverRan(); unused || err != nil {

@@ -13,20 +13,20 @@ import (
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
-// SeatHistory is the file of one seat.
+// SeatHistory describes the history file of one member.
 type SeatHistory struct {
 	consensus.Holding
 	File string
 	seatAbout
 }
 
-// seatAbout is what a seat says beside its history.
+// seatAbout is the metadata that a member adds to its history.
 type seatAbout struct {
 	Shares   []keystore.ShareID `cbor:"1,keyasint"`
-	Restored bool               `cbor:"2,keyasint"` // from a backup: it has no ledger of its own
+	Restored bool               `cbor:"2,keyasint"` // restored from a backup, and so without a ledger of its own
 }
 
-// export writes what the node holds; nothing, where it has no log.
+// export writes the node's history, which is empty if it has no log.
 func (n *StoppedNode) export(w io.Writer) (h SeatHistory, err error) {
 	shares, err := n.Keys.Shares()
 	if err != nil {
@@ -57,8 +57,8 @@ func (n *StoppedNode) export(w io.Writer) (h SeatHistory, err error) {
 	return h, err
 }
 
-// WriteHistory writes to a new file what the stopped node holds of the log, and which
-// KeyShares. Nothing of it is secret among operators.
+// WriteHistory writes the stopped node's log and the IDs of its key shares to a new file. The file contains
+// nothing that must be kept secret from other operators.
 func WriteHistory(n *StoppedNode, file string) (h SeatHistory, err error) {
 	defer n.Keys.Close()
 	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)

@@ -46,7 +46,7 @@ func Open(dir string, passphrase []byte, cfg Config) (*StoppedNode, error) {
 	return &StoppedNode{keys, dir, cfg, self, func(a ledger.Approval) ledger.MemberSig { return ledger.SignApproval(key, a) }}, err
 }
 
-// ledgerAt is the configuration for a raft directory of this node, with a ledger at genesis.
+// ledgerAt returns the configuration for a raft directory of this node, and a ledger at genesis.
 func (n *StoppedNode) ledgerAt(dir string, log consensus.Store) (consensus.Config, Ledger, error) {
 	a, err := n.cfg.NewLedger()
 	if err != nil {
@@ -58,7 +58,7 @@ func (n *StoppedNode) ledgerAt(dir string, log consensus.Store) (consensus.Confi
 	}, a, nil
 }
 
-// name is a member's of the genesis, or the beginning of his id.
+// name returns a member's name in the genesis, or else the beginning of its ID.
 func (n *StoppedNode) name(m ledger.MemberID) string {
 	if i := n.cfg.Genesis.Epoch.Seat(m); i >= 0 {
 		return n.cfg.Genesis.Epoch.Members[i].Name
