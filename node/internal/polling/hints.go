@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// activeFor is for how long a deposit is expected after an account was used or read. It allows for
-	// a withdrawal from an exchange.
+	// activeFor is how long a deposit is expected after an account was used or read. It allows for a
+	// withdrawal from an exchange.
 	activeFor = 30 * time.Minute
 	// maxHints is how many accounts a node announces. Their 17 bytes each fit into one gossip frame.
 	maxHints = 200
@@ -109,7 +109,7 @@ func (h *Hints) own(now time.Time) []ledger.AccountID {
 	return interleave(maxHints, interleave(maxHints, read...), interleave(maxHints, sighted...))
 }
 
-// Announcement returns what the peers are to be told now; nil: they know it already.
+// Announcement returns the announcement to send to the peers now, or nil if they already have it.
 func (h *Hints) Announcement(now time.Time) []byte {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -127,7 +127,7 @@ func (h *Hints) Announcement(now time.Time) []byte {
 	return body
 }
 
-// Hear takes a peer's announcement.
+// Hear records a peer's announcement.
 func (h *Hints) Hear(now time.Time, from ledger.MemberID, body []byte) error {
 	var a announcement
 	if err := ledger.Unmarshal(body, &a); err != nil {

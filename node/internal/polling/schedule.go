@@ -19,7 +19,7 @@ const (
 	// restEvery is the time between steps when nothing is expected, and thriftyEvery that time when the
 	// allowance is used up. With the gossip of a hint, the latter must stay below 15 seconds.
 	restEvery, thriftyEvery = 5 * time.Second, 10 * time.Second
-	// quickFor is for how long after a sign of activity steps follow each other without a pause.
+	// quickFor is how long after a sign of activity steps follow each other without a pause.
 	quickFor = 5 * time.Minute
 
 	// The allowance pays for steps that come sooner than thriftyEvery. It grows by one request a second,
@@ -55,7 +55,7 @@ func activePlaces(accounts int) int { return 15 + accounts/200 }
 type Schedule struct {
 	hints *Hints
 
-	stepped   time.Time // the last step that succeeded
+	stepped   time.Time // the time of the last step that succeeded
 	allowance float64
 	requests  atomic.Int64 // not yet deducted from the allowance
 	backlog   bool         // the adapter has work left
