@@ -26,8 +26,8 @@ import (
 // Ed25519Key is the key that NewOperators always deals.
 var Ed25519Key = tss.KeyID{ID: ledger.KeyEd255191, Curve: tss.Ed25519}
 
-// Operators is four operators' directories with dealt KeyShares of epoch 4, some
-// joined sessions, and what every node has beside them.
+// Operators holds the data directories of four operators. Each has the genesis, dealt key shares of epoch 4
+// and a joined signing session.
 type Operators struct {
 	Genesis ledger.Genesis
 	Keys    []ed25519.PrivateKey
@@ -83,7 +83,7 @@ func NewOperators(t *testing.T, withECDSA bool) Operators {
 	return d
 }
 
-// CheapPassphrase is a passphrase whose guesses cost a test nothing.
+// CheapPassphrase returns an age recipient and identity for a passphrase, with a work factor low enough for tests.
 func CheapPassphrase(t *testing.T, pass string) (age.Recipient, age.Identity) {
 	t.Helper()
 	r, err := age.NewScryptRecipient(pass)
@@ -98,9 +98,8 @@ func CheapPassphrase(t *testing.T, pass string) (age.Recipient, age.Identity) {
 	return r, id
 }
 
-// Refresh has all four operators deal the key anew for epoch 5. Each keystore is
-// left as its ledger had it then: in that epoch, or 4, or 6, which is a rollback to
-// the key shares of 4.
+// Refresh has all four operators reshare the key for epoch 5. It leaves each keystore in the epoch given for
+// it: 4, 5, or 6, which is a rollback to the key shares of epoch 4.
 func (d Operators) Refresh(t *testing.T, epochs ...uint64) {
 	t.Helper()
 	var parties []tss.PartyID
@@ -153,7 +152,7 @@ func (d Operators) Refresh(t *testing.T, epochs ...uint64) {
 	}
 }
 
-// FreeAddr is a loopback multiaddr nobody listens at.
+// FreeAddr returns a loopback multiaddr on which nothing listens.
 func FreeAddr(t *testing.T) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -164,8 +163,7 @@ func FreeAddr(t *testing.T) string {
 	return fmt.Sprintf("/ip4/127.0.0.1/tcp/%d", l.Addr().(*net.TCPAddr).Port)
 }
 
-// Dir is the directory of a node whose keystore is CheapPassphrase to open. It mirrors
-// what Init writes.
+// Dir creates a node's directory with a keystore that is cheap to open. It mirrors what node.Init writes.
 func Dir(t *testing.T, key ed25519.PrivateKey, passphrase string) string {
 	t.Helper()
 	dir := t.TempDir()
