@@ -15,17 +15,17 @@ import (
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
-// A node's directory holds, beside node.toml and genesis.cbor:
+// Besides node.toml and genesis.cbor, a node's directory holds:
 //
-//	identity.pub  the member id in hex, which every keystore record is bound to
-//	keystore/     the identity key, KeyShares, promises, joined sessions; encrypted
-//	raft/         the log, the heads, the snapshots
+//	identity.pub  the member ID in hex, to which every keystore record is bound
+//	keystore/     the encrypted identity key, key shares, persisted approvals and joined sessions
+//	raft/         the log, the heads and the snapshots
 const (
 	IdentityFile = "identity.pub"
 	IdentityName = "identity"
 )
 
-// ReadIdentity reads the member id of the node in dir, which is no secret.
+// ReadIdentity reads the public member ID of the node in dir.
 func ReadIdentity(dir string) (id ledger.MemberID, err error) {
 	text, err := os.ReadFile(filepath.Join(dir, IdentityFile))
 	if err != nil {
@@ -48,7 +48,7 @@ func OpenKeystore(dir string, passphrase []byte, log *slog.Logger) (*keystore.Ke
 	if err != nil {
 		return nil, nil, err
 	}
-	debug.FreeOSMemory() // unwrapping took 256 MiB, once
+	debug.FreeOSMemory() // Deriving the keystore's key needed 256 MiB.
 	seed, err := ks.Get(IdentityName)
 	if err != nil || len(seed) != ed25519.SeedSize {
 		ks.Close()

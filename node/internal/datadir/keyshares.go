@@ -8,19 +8,18 @@ import (
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
-// InForce is this node's note of the KeyShares that the cluster signs with. It is
-// for whoever opens the keystore while no ledger runs: no record of a KeyShare
-// tells, since after a rollback the older ones sign again.
+// InForce records which key shares the cluster signs with, for tools that open the keystore without a running
+// ledger. The shares' own records cannot tell, because older shares sign again after a rollback.
 type InForce struct {
 	Epoch  uint64             `cbor:"1,keyasint"`
-	Height uint64             `cbor:"2,keyasint"` // of the ledger, where Epoch came into force
-	Shares []keystore.ShareID `cbor:"3,keyasint"` // this member's, one a key; none: it holds no seat in Epoch
+	Height uint64             `cbor:"2,keyasint"` // ledger height at which Epoch was activated
+	Shares []keystore.ShareID `cbor:"3,keyasint"` // this member's share of each key; empty if it is not in Epoch
 }
 
-// InForceName is the keystore record that holds the note.
+// InForceName is the name of the keystore record that holds InForce.
 const InForceName = "in-force"
 
-// ReadInForce returns the newest note; Epoch 0: there is none that can be read.
+// ReadInForce returns the stored record, or the zero value if it is missing or unreadable.
 func ReadInForce(ks *keystore.Keystore) (f InForce) {
 	if b, err := ks.Get(InForceName); err != nil || len(b) == 0 || ledger.Unmarshal(b, &f) != nil {
 		return InForce{}
@@ -28,16 +27,16 @@ func ReadInForce(ks *keystore.Keystore) (f InForce) {
 	return f
 }
 
-// NewestInForce guesses without a note: wrong after a rollback.
+// NewestInForce infers the record from the states of the key shares. The result is wrong after a rollback.
 func NewestInForce(states map[keystore.ShareID]keystore.ShareState) (f InForce) {
-	for _, id := range EverInForce(states) { // newer ones later
+	for _, id := range EverInForce(states) { // Newer shares come later.
 		f.Epoch = max(f.Epoch, id.Epoch)
 		f.Shares = append(slices.DeleteFunc(f.Shares, func(old keystore.ShareID) bool { return old.Key == id.Key }), id)
 	}
 	return f
 }
 
-// EverInForce are those of epochs that came into force, in order of key and epoch.
+// EverInForce returns the key shares of all epochs that were activated, sorted by key and epoch.
 func EverInForce(states map[keystore.ShareID]keystore.ShareState) []keystore.ShareID {
 	return SharesOf(states, func(_ keystore.ShareID, s keystore.ShareState) bool {
 		return s == keystore.Active || s == keystore.Retired
