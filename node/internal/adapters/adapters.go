@@ -17,7 +17,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// Adapter is a chain as one endpoint shows it.
+// Adapter is the adapter for one endpoint of a chain.
 type Adapter interface {
 	chains.Chain
 	// Reach checks that the endpoint answers and belongs to the right network.
@@ -36,7 +36,7 @@ type Endpoint struct {
 	Cookie   string // path of Bitcoin Core's cookie file
 }
 
-// Open returns the adapter for an endpoint without contacting it. A further chain is one case here.
+// Open returns the adapter for an endpoint without contacting it. To support another chain, add a case here.
 func Open(e Endpoint, p ledger.ChainParam, assets []ledger.AssetParam) (Adapter, error) {
 	at, err := e.resolve()
 	if err != nil {
