@@ -10,8 +10,8 @@ import (
 	"strings"
 )
 
-// Expand replaces ~ or ~name at the beginning of a path. What lies under a folder that is
-// literally called so, as release 0.1.0 made it, is used on, and hint is told; nil: nobody is.
+// Expand replaces ~ or ~name at the beginning of a path. If the path exists under a directory with that
+// literal name, as release 0.1.0 created it, Expand keeps using that path and tells hint, which may be nil.
 func Expand(path string, hint func(string)) (string, error) {
 	if !strings.HasPrefix(path, "~") {
 		return path, nil
