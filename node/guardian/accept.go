@@ -11,9 +11,9 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// Accept makes the state under a root the books without any check, and ends the disputes up to it.
-// The root can be a recent one of the guardian's own replay, or that of a snapshot that a server
-// offers beyond a gap in the log. Evidence of a theft stays until a look finds that no loss remains.
+// Accept makes the state under a root the guardian's snapshot without any check, and ends the disputes up to
+// it. The root can be a recent one of the guardian's own replay, or that of a snapshot that a server offers
+// beyond a gap in the log. Evidence of a theft stays until a look finds that no loss remains.
 func (g *Guardian) Accept(ctx context.Context, root ledger.Hash) error {
 	unlock, err := g.lock(ctx)
 	if err != nil {
@@ -31,7 +31,7 @@ func (g *Guardian) Accept(ctx context.Context, root ledger.Hash) error {
 	}
 	upTo := s.state.Height
 	if replayed {
-		// The newest root must be stored before the books can move back below it.
+		// The newest root must be stored before the guardian's snapshot can move back below it.
 		if newest := g.newestRoot(); len(g.candidates) == 0 && newest.state.Height > upTo {
 			g.candidates = []snapshot{newest}
 			if g.replayed == nil {

@@ -16,24 +16,24 @@ import (
 )
 
 const (
-	// maxOpenChecks bounds the facts and the liquidations that wait for their checks, and maxDisputes
-	// the disputes. Beyond them, one dispute stands for everything else.
+	// maxOpenChecks bounds the facts and the liquidations that wait for their checks, and maxDisputes the
+	// disputes. Beyond these limits, a single dispute represents the rest.
 	maxOpenChecks = 100_000
 	maxDisputes   = 64
-	// rootsBelow and rootsAbove bound the certificates kept for Accept, on either side of the books.
-	// There is about one root per minute.
+	// rootsBelow and rootsAbove bound the certificates kept for Accept, on either side of the guardian's
+	// snapshot. There is about one root per minute.
 	rootsBelow = 120
 	rootsAbove = 1440
 )
 
-// audit is the durable record of what keeps the books from advancing.
+// audit is the durable record of what keeps the guardian's snapshot from advancing.
 type audit struct {
 	Height       uint64        `json:"height"` // of the newest entry whose effects are recorded here
 	Facts        []fact        `json:"facts,omitempty"`
 	Liquidations []liquidation `json:"liquidations,omitempty"`
 	Liquidated   uint64        `json:"liquidated,omitempty"` // the height of the last liquidation
 	Disputes     []dispute     `json:"disputes,omitempty"`
-	PassedOver   []heightRange `json:"passedOver,omitempty"` // roots with a fact that was taken back unconfirmed
+	PassedOver   []heightRange `json:"passedOver,omitempty"` // roots with a fact reversed before its confirmation
 	Readings     []reading     `json:"readings,omitempty"`
 	WaitingSince time.Time     `json:"waitingSince,omitzero"` // since when no new root has passed the checks
 
@@ -56,7 +56,7 @@ type audit struct {
 	BaseHeights [2]uint64       `json:"baseHeights"`       // of previousHourFile and hourFile
 }
 
-// dispute keeps every root from its height on from becoming the books, until Accept ends it.
+// dispute keeps every root from its height on from becoming the guardian's snapshot, until Accept ends it.
 type dispute struct {
 	Height uint64 `json:"height"`
 	Reason string `json:"reason"`
@@ -163,7 +163,7 @@ func (n *notes) add(s *ledger.State, events []ledger.Event, counted *fact) {
 		case ledger.EventPayoutDebited:
 			disputed("the members voted to debit account %s for a payout of a lost history", e.Account)
 		case "batch":
-			// Such a vote changes the books by what it says about a chain, and no fact records that.
+			// Such a vote changes the ledger by what it says about a chain, and no fact records that.
 			if outcome, voted := strings.CutPrefix(e.Note, "hold-left "); voted && outcome != ledger.VoteResume {
 				disputed("the members voted for the outcome %q of held batch %d", outcome, e.Batch)
 			}
@@ -207,12 +207,12 @@ func (g *Guardian) record(s *ledger.State, n notes) {
 	for _, d := range n.disputes {
 		a.dispute(d)
 	}
-	if n := len(a.PassedOver); n > maxDisputes { // One range stands for all of them.
+	if n := len(a.PassedOver); n > maxDisputes { // Merge them into one range.
 		from := slices.MinFunc(a.PassedOver, func(x, y heightRange) int { return cmp.Compare(x.From, y.From) }).From
 		a.PassedOver = []heightRange{{from, a.PassedOver[n-1].Below}}
 	}
 	if len(a.Facts) > maxOpenChecks || len(a.Liquidations) > maxOpenChecks {
-		// The dispute stands for the checks that are dropped, and Accept can end it.
+		// The dispute replaces the checks that are dropped, and Accept can end it.
 		a.Facts, a.Liquidations = a.Facts[:min(len(a.Facts), maxOpenChecks)], a.Liquidations[:min(len(a.Liquidations), maxOpenChecks)]
 		a.dispute(dispute{Height: first, Reason: fmt.Sprintf("more than %d checks were open at height %d", maxOpenChecks, s.Height)})
 	}

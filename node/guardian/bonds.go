@@ -19,8 +19,8 @@ const (
 	// dayBlocks is about a day of Bitcoin blocks. A follower also looks this far back for coins
 	// that arrived before their address was registered.
 	dayBlocks = 144
-	// lastingBlocks is for how long a bond must stay locked to count against the claims. Depositors
-	// then have 30 days to withdraw, as with the ledger's theft cover.
+	// lastingBlocks is how long a bond must stay locked to count against the claims. Depositors then have 30
+	// days to withdraw, as with the ledger's theft cover.
 	lastingBlocks = 30 * dayBlocks
 )
 
@@ -110,8 +110,8 @@ func (g *Guardian) bonds(ctx context.Context) (sats bondTotals, err error) {
 	return sats, nil
 }
 
-// knownBonds returns the record of the last look, and needs no chain node. A directory of a release
-// up to 0.3.0 has no record until its next look, so the snapshot's bonds stand in for it.
+// knownBonds returns the record of the last look, and needs no chain node. A directory of a release up to
+// 0.3.0 has no record until its next look, so the snapshot's bonds are used instead.
 func (g *Guardian) knownBonds() (*bondRecord, error) {
 	r := &bondRecord{}
 	if err := readJSON(g.at(bondsFile), r); err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -23,7 +23,7 @@ func (c *servedCluster) quietMinute() {
 	c.publish()
 }
 
-// withEthereumFunds returns a guardian whose books hold swept deposits of ether and of a token.
+// withEthereumFunds returns a guardian whose snapshot has swept deposits of ether and of a token.
 func (c *servedCluster) withEthereumFunds() *Guardian {
 	c.t.Helper()
 	g, _, account := c.funded()
@@ -332,8 +332,8 @@ func TestALogThatWasWithheldForDaysIsConfirmedUnaided(t *testing.T) {
 	c.advances(g)
 }
 
-// No attestation that puts a batch on hold is compared with the chain, and the vote that ends the
-// hold changes the books.
+// No attestation that puts a batch on hold is compared with the chain, and the vote that ends the hold
+// changes the ledger.
 func TestAVoteThatEndsAHoldIsDisputed(t *testing.T) {
 	c := newServedCluster(t, func(g *ledger.Genesis) { g.Params.LiftSeconds = 1 })
 	g, w, _ := c.funded()

@@ -191,7 +191,7 @@ func (g *Guardian) Judge(why string) error {
 	return err
 }
 
-// Theft is what was found at any time.
+// Theft returns the theft recorded in the evidence file. The error wraps fs.ErrNotExist if there is none.
 func (g *Guardian) Theft() (*Theft, error) {
 	t, _, err := readEvidence(g.at(theftFile))
 	return t, err
@@ -210,7 +210,7 @@ func readEvidence(file string) (*Theft, []byte, error) {
 	return &t, books, nil
 }
 
-// CheckContradiction verifies a file by which a member is charged, and returns who that is.
+// CheckContradiction verifies a file with conflicting approvals, and returns the names of the members who signed both.
 func (g *Guardian) CheckContradiction(file string) (names []string, err error) {
 	b, err := os.ReadFile(file)
 	if err != nil {

@@ -154,7 +154,7 @@ const (
 	contradicted
 )
 
-// picture indexes the observations of one chain.
+// picture indexes the guardian's observations of one chain.
 type picture struct {
 	chains.Observations
 	inflows map[string]ledger.InflowFact
@@ -172,7 +172,7 @@ func newPicture(o chains.Observations) *picture {
 	return p
 }
 
-// missing judges a fact about a block that the picture does not show.
+// missing judges a fact about a block that the observations do not include.
 func (p *picture) missing(height uint64) comparison {
 	if height > p.Head.Height {
 		return undecided

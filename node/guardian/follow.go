@@ -43,7 +43,7 @@ func (g *Guardian) follow(ctx context.Context) (p progress, err error) {
 	if p, err = g.readLog(ctx); err != nil {
 		return p, err
 	}
-	// A server that says it has nothing newer is believed only as long as the state is current.
+	// A server's claim to have nothing newer is accepted only while the state is current.
 	if !p.advanced && (!g.upToDate() || !p.served && !g.expectsLog()) {
 		err = g.bridgeGap(ctx, &p)
 	}
@@ -90,7 +90,7 @@ func (g *Guardian) readLog(ctx context.Context) (p progress, err error) {
 	return p, nil
 }
 
-// noteAnswer draws the consequences of one server's answer.
+// noteAnswer records what follows from one server's response.
 func (g *Guardian) noteAnswer(a pageAnswer, applied bool, p *progress) {
 	var (
 		rules  *ledger.RulesError

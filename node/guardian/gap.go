@@ -23,9 +23,9 @@ const (
 	archiveLag = 3 * logarchive.FlushEvery
 )
 
-// trusts reports whether a snapshot can be believed without its log: it is signed by more members
-// than the signing threshold, or by all, of the genesis or of the last accepted root. Later epochs do
-// not count, because thieves can certify an epoch of their own keys.
+// trusts reports whether a snapshot can be trusted without its log: it is signed by more members than the
+// signing threshold, or by all, of the genesis or of the last accepted root. Later epochs do not count,
+// because thieves can certify an epoch of their own keys.
 func (g *Guardian) trusts(s snapshot) bool {
 	epochs := []ledger.Epoch{s.state.Genesis.Epoch}
 	if g.audit.Trusted != nil {
@@ -115,8 +115,8 @@ func (g *Guardian) bridgeGap(ctx context.Context, p *progress) error {
 	// catching up, so an absence excuses only a gap that began before its end.
 	expected := g.expectsLog() || g.audit.HadLog && s.state.Version >= replayRules // The upgrade may lie in the gap.
 	unexcused := expected && (!g.audit.Away || ledgerTime(g.latest()).After(g.audit.Returned))
-	// Crossing such a gap advances no books, and only keeps its payouts from looking like theft. That
-	// can wait while a server may still deliver the log.
+	// Crossing such a gap does not advance the guardian's snapshot, and only keeps the gap's payouts from
+	// looking like theft. That can wait while a server may still deliver the log.
 	if unexcused && again.unanswered && g.now().Sub(ledgerTime(g.latest())) < time.Duration(g.Patience)/2 {
 		return g.offer(s, p, "this guardian is waiting for servers that have failed to answer before it continues at")
 	}

@@ -14,12 +14,12 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// Settings are what a guardian's folder is made with.
+// Settings is the configuration stored in a guardian's directory.
 type Settings struct {
-	Genesis ledger.Hash `json:"genesis"` // of the cluster, from its operators
-	Nodes   []string    `json:"nodes"`   // APIs that books are read from; more than one, of several operators
-	Bitcoin string      `json:"bitcoin"` // URL of his own node
-	Cookie  string      `json:"cookie"`  // file with user:password for it, as Bitcoin Core writes one; "": none
+	Genesis ledger.Hash `json:"genesis"` // the cluster's genesis hash, obtained from its operators
+	Nodes   []string    `json:"nodes"`   // URLs of the cluster's APIs, preferably of several operators
+	Bitcoin string      `json:"bitcoin"` // URL of the guardian's own Bitcoin node
+	Cookie  string      `json:"cookie"`  // optional Bitcoin Core cookie file for that node
 	// Ethereum, Solana and ICP are the URLs of the guardian's own nodes of those chains. A chain
 	// without a URL is not checked.
 	Ethereum string `json:"ethereum,omitempty"`
@@ -28,28 +28,27 @@ type Settings struct {
 	// Venues are the sources of the guardian's own prices. Each is the name of an exchange, or the
 	// URL template of a price server. Without any, prices are not checked.
 	Venues []string `json:"venues,omitempty"`
-	// Patience is for how long a spend may go unexplained, and books may be missing, before
-	// that is an alarm.
+	// Patience is how long a loss may stay unexplained, or no newer snapshot be available, before that raises an alarm.
 	Patience Duration `json:"patience"`
-	// Notice is for how long he signs no slash after he found a theft: whoever has books that
-	// explain the spend can show them.
+	// Notice is how long the guardian waits after finding a theft before it signs a slash. In that time, the
+	// cluster can still deliver a log that explains the loss.
 	Notice Duration `json:"notice"`
 }
 
-// Duration is written as people do.
+// Duration is a time.Duration that is encoded as text.
 type Duration time.Duration
 
-// MarshalText writes "24h0m0s".
+// MarshalText returns the duration in the form "24h0m0s".
 func (d Duration) MarshalText() ([]byte, error) { return []byte(time.Duration(d).String()), nil }
 
-// UnmarshalText reads it.
+// UnmarshalText parses a duration as time.ParseDuration does.
 func (d *Duration) UnmarshalText(b []byte) error {
 	v, err := time.ParseDuration(string(b))
 	*d = Duration(v)
 	return err
 }
 
-// Names of the files in a guardian's folder.
+// Names of the files in a guardian's directory.
 const (
 	settingsFile  = "guardian.json"
 	booksFile     = "books"
@@ -63,14 +62,14 @@ const (
 	orderDir      = "orders"
 )
 
-// Guardian is an open folder.
+// Guardian is a guardian that runs on an open directory.
 type Guardian struct {
 	Settings
 	dir  string
 	http *http.Client
 	wait time.Duration // for the other nodes once one has answered
 
-	books *ledger.State // kept; nil: none yet
+	books *ledger.State // the guardian's snapshot; nil until it has one
 	cert  ledger.Certificate
 	replica
 	desk claimDesk
@@ -81,7 +80,7 @@ type Guardian struct {
 	inspected   inspection                     // of the last look
 }
 
-// Create makes a folder what a guardian watches by.
+// Create initializes a guardian's directory with the given settings and opens it.
 func Create(dir string, s Settings) (*Guardian, error) {
 	if err := s.check(); err != nil {
 		return nil, err
@@ -119,7 +118,7 @@ func Exists(dir string) bool {
 	return err == nil
 }
 
-// Open reads what is in a folder.
+// Open loads a guardian from its directory.
 func Open(dir string) (*Guardian, error) {
 	g := &Guardian{dir: dir, http: &http.Client{}, wait: othersWithin}
 	if err := userfile.ReadJSON(g.at(settingsFile), userfile.MaxSettings, &g.Settings); err != nil {
@@ -131,10 +130,10 @@ func Open(dir string) (*Guardian, error) {
 	return g, nil
 }
 
-// Books are those that are kept; nil: none yet.
+// Books returns the guardian's snapshot of the ledger, or nil if it has none yet.
 func (g *Guardian) Books() *ledger.State { return g.books }
 
-// Members are those of the kept books.
+// Members returns the members in the guardian's snapshot.
 func (g *Guardian) Members() []ledger.Member {
 	if g.books == nil {
 		return nil

@@ -14,7 +14,7 @@ import (
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
-// court is a cluster behind a node's real API, with one guardian.
+// court is a cluster behind a node's real API, with its guardians.
 type court struct {
 	*apitest.Cluster
 	t         *testing.T
@@ -35,7 +35,7 @@ func newCourt(t *testing.T) *court {
 	return c
 }
 
-// depositor supplies coins and returns who may claim them.
+// depositor supplies coins and returns the wallet that may claim them.
 func (c *court) depositor(asset string, units uint64) client.Signer {
 	c.t.Helper()
 	cl, err := client.New(c.nodes.URL, nil)
@@ -62,7 +62,7 @@ func (c *court) depositor(asset string, units uint64) client.Signer {
 	return w.SignerETH()
 }
 
-// convene gives all guardians the books, and has each hold that the pool is lost.
+// convene gives all guardians a snapshot, and has each record its own finding that the pool is lost.
 func (c *court) convene() {
 	c.t.Helper()
 	c.Tick(time.Minute)
@@ -85,7 +85,7 @@ const (
 	elsewhere = "bcrt1qrp33g0q5c5txsp9arysrx4k6zdkfs4nce4xj0gdcccefvpysxf3qzf4jry"
 )
 
-// Nodes that answer nonsense, or nothing for ever, keep nobody from the books of an honest one.
+// Nodes that send garbage or never respond do not keep a guardian from downloading an honest node's snapshot.
 func TestOneHonestNodeIsEnough(t *testing.T) {
 	c := newCourt(t)
 	c.Tick(time.Minute)
@@ -109,7 +109,7 @@ func TestOneHonestNodeIsEnough(t *testing.T) {
 	}
 }
 
-// A depositor gets the books and leaves his request without any node of the cluster.
+// A depositor downloads the snapshot and submits a request without any node of the cluster.
 func TestDepositorsAreServed(t *testing.T) {
 	c := newCourt(t)
 	who := c.depositor("btc", 100_000_000)

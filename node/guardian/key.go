@@ -14,8 +14,8 @@ import (
 	"github.com/coffer-network/coffer/node/secret"
 )
 
-// MakeKey makes a guardian's secret key in a folder that has none, and returns the public one.
-// A cluster's genesis may name it before there is anything to watch.
+// MakeKey generates a guardian's secret key unless the directory has one, and returns the public key. It
+// needs no settings, so that a genesis can name the key before the cluster exists.
 func MakeKey(dir string) (pub string, err error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return "", err
@@ -38,7 +38,7 @@ func MakeKey(dir string) (pub string, err error) {
 	return g.Key()
 }
 
-// Key is the public key by which others name this guardian: x-only, in hex.
+// Key returns the x-only public key, in hex, that identifies this guardian.
 func (g *Guardian) Key() (string, error) {
 	k, err := g.secret()
 	if err != nil {

@@ -18,16 +18,16 @@ const disputeAfter = 30 * time.Minute
 
 // Report is what a guardian knows after a look.
 type Report struct {
-	Height uint64    `json:"height"` // LogIndex of the books that are kept
-	Time   time.Time `json:"time"`   // of these books, by the ledger's clock
+	Height uint64    `json:"height"` // LogIndex of the guardian's snapshot
+	Time   time.Time `json:"time"`   // ledger time of that snapshot
 	Claims uint64    `json:"claimsSats"`
-	Bonds  uint64    `json:"bondsSats"`       // there on the chain, for these guardians
-	Theft  *Theft    `json:"theft,omitempty"` // proven
-	Alarm  string    `json:"alarm,omitempty"` // what is wrong; empty: nothing
+	Bonds  uint64    `json:"bondsSats"`       // unspent bonds of the current guardians
+	Theft  *Theft    `json:"theft,omitempty"` // set if a theft is proven
+	Alarm  string    `json:"alarm,omitempty"` // what is wrong, or empty
 
-	Root ledger.Hash `json:"root,omitzero"` // of the books
-	// NewestHeight and NewestRoot name the newest replayed root while it is ahead of the books, and
-	// Waiting says which check it has not passed.
+	Root ledger.Hash `json:"root,omitzero"` // of the guardian's snapshot
+	// NewestHeight and NewestRoot name the newest replayed root while it is ahead of the guardian's snapshot,
+	// and Waiting says which check it has not passed.
 	NewestHeight uint64      `json:"newestHeight,omitempty"`
 	NewestRoot   ledger.Hash `json:"newestRoot,omitzero"`
 	Waiting      string      `json:"waiting,omitempty"`
@@ -37,9 +37,9 @@ type Report struct {
 	KeyFingerprint string `json:"keyFingerprint,omitempty"`
 }
 
-// Look replays the cluster's new log entries, and compares the result with the guardian's own chain
-// nodes and prices. The newest root that passes all checks becomes the books. Findings are in the
-// report; an error means that the guardian has no state yet or cannot do its work.
+// Look replays the cluster's new log entries, and compares the result with the guardian's own chain nodes and
+// prices. The newest root that passes all checks becomes the guardian's snapshot. Findings are in the report;
+// an error means that the guardian has no state yet or cannot do its work.
 func (g *Guardian) Look(ctx context.Context) (r Report, err error) {
 	unlock, err := g.lock(ctx)
 	if err != nil {

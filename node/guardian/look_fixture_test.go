@@ -38,7 +38,7 @@ type servedCluster struct {
 
 	signers []ed25519.PrivateKey // who certifies new pages
 	oracle  map[string]uint64    // what the members report, in USD by asset
-	distort func(body any) any   // changes what the members attest about the chains; nil: nothing
+	distort func(body any) any   // if set, changes what the members attest about the chains
 	archive *ledger.State        // the state after the last archived entry
 	pending []logarchive.Entry
 
@@ -277,7 +277,7 @@ func (c *servedCluster) reopen(old *Guardian) *Guardian {
 	return g
 }
 
-// funded returns a guardian whose books hold a deposit of one bitcoin.
+// funded returns a guardian whose snapshot has a deposit of one bitcoin.
 func (c *servedCluster) funded() (*Guardian, plantest.Wallet, ledger.AccountID) {
 	c.t.Helper()
 	g := c.guardian()
@@ -299,7 +299,7 @@ func (c *servedCluster) look(g *Guardian) Report {
 	return r
 }
 
-// advances checks that one look makes the cluster's newest root the books, without an alarm.
+// advances checks that one look makes the cluster's newest root the guardian's snapshot, without an alarm.
 func (c *servedCluster) advances(g *Guardian) Report {
 	c.t.Helper()
 	r := c.look(g)
@@ -309,7 +309,7 @@ func (c *servedCluster) advances(g *Guardian) Report {
 	return r
 }
 
-// stops checks that a look keeps the books below the newest root, gives the reason and finds no theft.
+// stops checks that a look keeps the guardian's snapshot below the newest root, gives the reason and finds no theft.
 func (c *servedCluster) stops(g *Guardian, reason string) Report {
 	c.t.Helper()
 	r := c.look(g)

@@ -502,7 +502,7 @@ func TestClustersWithoutALog(t *testing.T) {
 // curveBasePoint serves as the x-only public key of a guardian.
 const curveBasePoint = "79be667ef9dcbbac55a06295ce870b07029bfcdb2dce28d959f2815b16f81798"
 
-// Release 0.3.0 reads a guardian's books with ledger.ReadBooks, which needs more than m approvals.
+// Release 0.3.0 reads a guardian's snapshot with ledger.ReadBooks, which needs more than m approvals.
 func TestBooksOfProtocolVersion3StayReadableForItsRelease(t *testing.T) {
 	c := newServedCluster(t, func(g *ledger.Genesis) { g.Version = 3 })
 	g := c.guardian()

@@ -32,7 +32,7 @@ type Order struct {
 	Earlier  []*Order                    `json:"earlier,omitempty"`      // the confirmed orders before this one
 }
 
-// What an order is for.
+// The purposes of an order.
 const (
 	Slash  = "slash"  // pays depositors from all bonds
 	Roll   = "roll"   // renews a bond at its own address

@@ -30,7 +30,7 @@ type estate struct {
 	history *orderHistory
 	set     address.BondTerms
 	root    ledger.Hash
-	books   *ledger.State // under root
+	books   *ledger.State // the state under root
 	claims  claimTable
 
 	inputs []coin

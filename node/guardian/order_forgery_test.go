@@ -8,9 +8,9 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 )
 
-// A dishonest guardian invents an earlier order that spends one thief's bond. The thief could confirm
-// it alone once that bond opens. Nobody would then believe it, and the remainder of its successor,
-// which holds all other bonds, would be unknown for ever.
+// A dishonest guardian invents an earlier order that spends one thief's bond. The thief could confirm it
+// alone once that bond opens. No guardian would then accept it as an order, and the remainder of its
+// successor, which holds all other bonds, would be unknown for ever.
 func TestUnconfirmedEarlierOrderOfBondsNeedsAQuorumOfSignatures(t *testing.T) {
 	c := newBondedCluster(t, wholeCoin)
 	victim, thief := c.supply(wholeCoin), c.supply(wholeCoin/10)

@@ -69,7 +69,7 @@ func (e *estate) unreturned(member ledger.MemberID) (map[string]uint64, error) {
 		if !c.isBond() || c.Member != member {
 			continue
 		}
-		key, err := hex.DecodeString("02" + c.Terms.Operator) // An x-only key stands for the point with an even y.
+		key, err := hex.DecodeString("02" + c.Terms.Operator) // An x-only key denotes the point with an even y.
 		if err != nil {
 			return nil, err
 		}

@@ -367,7 +367,8 @@ func TestNewestRequestOfAnAccountIsPaid(t *testing.T) {
 	c.received(who, wholeCoin, 0)
 }
 
-// Whoever files when, everybody receives the same share, and nothing that could pay a claim is left.
+// In whatever order the claims are filed, everybody receives the same share, and nothing that could pay a
+// claim is left.
 func TestRandomSlashesPayEqualShares(t *testing.T) {
 	for seed := range uint64(4) {
 		r := rand.New(rand.NewPCG(seed, 1))

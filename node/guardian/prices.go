@@ -69,7 +69,8 @@ func (n *notes) addLiquidation(s *ledger.State, e ledger.Event) {
 	}
 	if recovery, ok := s.Recoveries.Get(e.Account); ok && (e.Name == ledger.EventLiquidated || e.Name == ledger.EventWrittenOff) {
 		for _, entry := range recovery.Entries {
-			if p, _ := s.Prices.Get(entry.Pool); s.Millis-p.Millis <= s.Params.LiquidationAge*1000 { // A stale one is known to be wrong.
+			// A stale price is known to be wrong.
+			if p, _ := s.Prices.Get(entry.Pool); s.Millis-p.Millis <= s.Params.LiquidationAge*1000 {
 				assets = append(assets, entry.Pool)
 			}
 		}

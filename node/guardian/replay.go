@@ -18,12 +18,12 @@ const maxCandidates = 16
 
 // replica is the guardian's own copy of the ledger, which it computes from the cluster's log.
 type replica struct {
-	// replayed is the frozen state after the newest certified log entry. It keeps advancing when
-	// the books do not, for example after a theft. It is nil if nothing is newer than the books.
+	// replayed is the frozen state after the newest certified log entry. It keeps advancing when the guardian's
+	// snapshot does not, for example after a theft. It is nil if nothing is newer than that snapshot.
 	replayed *ledger.State
 	// replayedRoot is not zero while replayed is a snapshot under this root, which has yet to be resumed.
 	replayedRoot ledger.Hash
-	// candidates are certified roots above the books, in ascending order.
+	// candidates are certified roots above the guardian's snapshot, in ascending order.
 	candidates []snapshot
 	stored     ledger.Hash   // the root in replayedFile
 	first      *ledger.State // see checked
@@ -62,8 +62,8 @@ func (g *Guardian) latest() *ledger.State {
 	return g.books
 }
 
-// checked returns the newest state whose facts need no more checks. Before there are books, that is
-// the state at which the replay began. The chains must keep showing everything that came later.
+// checked returns the newest state whose facts need no more checks. Until the guardian has a snapshot, that
+// is the state at which the replay began. The chains must keep showing everything that came later.
 func (g *Guardian) checked(v *ledger.State) (_ *ledger.State, err error) {
 	if g.books != nil {
 		return g.books, nil
@@ -74,8 +74,7 @@ func (g *Guardian) checked(v *ledger.State) (_ *ledger.State, err error) {
 	return g.first, err
 }
 
-// openReplica restores the books and the replayed state from the guardian's directory, without
-// changing it.
+// openReplica restores the guardian's snapshot and the replayed state from its directory, without changing it.
 func (g *Guardian) openReplica() error {
 	if err := g.openLog(); err != nil {
 		return err
@@ -88,7 +87,7 @@ func (g *Guardian) openReplica() error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if g.books, g.cert = books.state, books.cert; g.books != nil { // A crash can leave the audit behind the books.
+	if g.books, g.cert = books.state, books.cert; g.books != nil { // A crash can leave the audit behind the snapshot.
 		g.audit.Facts = slices.DeleteFunc(g.audit.Facts, func(f fact) bool { return f.Height <= g.books.Height })
 	} else {
 		first, _ := g.readSnapshot(hourFile) // Without one, the replay began at the genesis.
@@ -206,8 +205,8 @@ func (g *Guardian) newestRoot() snapshot {
 	return snapshot{g.books, g.cert}
 }
 
-// booksAt returns the state under a root, which must be that of the books or of a recent ancestor.
-// It needs no network.
+// booksAt returns the state under a root, which must be that of the guardian's snapshot or of a recent
+// ancestor. It needs no network.
 func (g *Guardian) booksAt(root ledger.Hash) (*ledger.State, error) {
 	if g.books != nil {
 		if s := g.recompute(root, 0, g.books.Height); s != nil {

@@ -25,9 +25,9 @@ import (
 	"github.com/coffer-network/coffer/node/internal/logarchive"
 )
 
-// Watch makes looks until ctx ends, reports each to tell, and pauses for every after each. Meanwhile
-// it serves on l, unless that is nil, what depositors need once the cluster is gone: the books, and
-// where to leave a request. It also serves the log to other guardians. No request waits for a look.
+// Watch calls Look until ctx ends, passes each result to tell, and pauses for the duration every between calls. Unless
+// l is nil, it also serves what depositors need once the cluster is gone: the guardian's snapshot, and a route that
+// accepts claims. It serves the log to other guardians too. No request waits for a look.
 func (g *Guardian) Watch(ctx context.Context, every time.Duration, l net.Listener, tell func(Report, error)) error {
 	g.every = every
 	if l != nil {
@@ -38,7 +38,7 @@ func (g *Guardian) Watch(ctx context.Context, every time.Duration, l net.Listene
 		stopped := make(chan error, 1)
 		go func() { stopped <- s.Serve(admission.Bound(l)) }()
 		defer func() {
-			_ = s.Close() // whoever still reads finds that his books have no end
+			_ = s.Close() // This cuts off downloads that are in progress.
 			<-stopped
 		}()
 	}
@@ -56,18 +56,18 @@ func (g *Guardian) Watch(ctx context.Context, every time.Duration, l net.Listene
 	}
 }
 
-// page is for depositors whose wallet is in a browser.
+// page is the claim form for depositors who use a browser wallet.
 //
 //go:embed redeem.html
 var page []byte
 
-// maxRequest bounds what a depositor sends: his text has at most 1 KiB.
+// maxRequest limits the size of a depositor's request, whose text has at most 1 KiB.
 const maxRequest = 8 << 10
 
-// localProxy is trusted to name its callers. That gives nothing away: callers on this machine have no limits otherwise.
+// localProxy is trusted to name its callers. This adds no risk, because local callers have no limits anyway.
 var localProxy = admission.Proxies{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")}
 
-// The classes of limit. Requests run one at a time, which is their total share of the processors.
+// The admission classes. Requests run one at a time, which is their total share of the processors.
 var (
 	classPage    = &admission.Class{Name: "pages"}
 	classRequest = &admission.Class{Name: "requests", PerCaller: 16, Total: 256}
@@ -107,7 +107,7 @@ func (g *Guardian) handler() http.Handler {
 	route("GET /{$}", classPage, func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")
 		w.Header().Set("Content-Security-Policy", "default-src 'self' 'unsafe-inline'; frame-ancestors 'none'")
-		_, _ = w.Write(page) // who asked is gone
+		_, _ = w.Write(page) // A write fails only if the client has disconnected.
 	})
 	route("GET /text", classRequest, func(w http.ResponseWriter, r *http.Request) {
 		text, err := atDesk(r.Context(), &g.desk, func(view *Guardian) (string, error) {
@@ -133,7 +133,7 @@ func (g *Guardian) handler() http.Handler {
 			return
 		}
 		w.Header().Set("Content-Type", "application/json")
-		_ = json.NewEncoder(w).Encode(p) // who asked is gone: he finds it in the order
+		_ = json.NewEncoder(w).Encode(p) // The request is stored even if the client has disconnected.
 	})
 	return gate.Handler(mux)
 }
@@ -146,7 +146,7 @@ func atDesk[T any](ctx context.Context, d *claimDesk, f func(view *Guardian) (T,
 	return f(d.view.Load())
 }
 
-// textFor is Text for what a person typed.
+// textFor is Text for a wallet and an address as a user typed them.
 func (g *Guardian) textFor(wallet, to string) (string, error) {
 	if g.books == nil {
 		return "", errors.New("this guardian has no snapshot of the ledger yet")
@@ -167,8 +167,8 @@ func (g *Guardian) textFor(wallet, to string) (string, error) {
 	return Text(g.books, by, "", payee.Address)
 }
 
-// Books downloads the snapshot that a guardian or a node serves, and checks that a quorum of members
-// has certified it. That suffices to write a request, which the guardian checks against its own books.
+// Books downloads the snapshot that a guardian or a node serves, and checks that a quorum of members has
+// certified it. That suffices to write a request, which the guardian checks against its own snapshot.
 func Books(ctx context.Context, url string, genesis ledger.Hash) (*ledger.State, error) {
 	g := &Guardian{Settings: Settings{Genesis: genesis, Nodes: []string{url}}, http: &http.Client{}, wait: othersWithin}
 	s, err := g.newest(ctx)
@@ -185,12 +185,11 @@ type Signer interface {
 	Sign(text string) (string, error)
 }
 
-// requestYears is for how long a request says that it holds: the grammar wants an end, and a
-// claim has none.
+// requestYears is the validity of a request. The message format requires an expiry, although a claim has none.
 const requestYears = 10
 
-// Text is what a wallet signs so that an account is paid its claim at a Bitcoin address; "" is the
-// account that the wallet opened or was linked to.
+// Text returns the message that a wallet signs to have an account's claim paid to a Bitcoin address. An empty
+// id means the account to which the wallet is linked, or else the one that it opened.
 func Text(books *ledger.State, by address.CAIP10, id ledger.AccountID, to string) (string, error) {
 	if id == "" {
 		id, _ = books.Linked.Get(by.String())
@@ -213,7 +212,7 @@ func Text(books *ledger.State, by address.CAIP10, id ledger.AccountID, to string
 	}), nil
 }
 
-// payable reads a Bitcoin address, and refuses one that no user controls.
+// payable parses a Bitcoin address, and rejects one that no user controls.
 func payable(books *ledger.State, to string) (address.CAIP10, error) {
 	chain, _ := books.Chain(ledger.Bitcoin)
 	payee, err := address.SplitCAIP10(chain.CAIP2 + ":" + to)
@@ -226,20 +225,20 @@ func payable(books *ledger.State, to string) (address.CAIP10, error) {
 	return payee, nil
 }
 
-// Request signs such a text.
+// Request builds the message that Text returns and has the wallet sign it.
 func Request(books *ledger.State, by Signer, id ledger.AccountID, to string) (in ledger.Intent, err error) {
 	if in.Text, err = Text(books, by.ID(), id, to); err != nil {
 		return in, err
 	}
 	in.Scheme = by.Scheme()
-	if k, ok := by.(interface{ PublicKeyDER() []byte }); ok { // of the Internet Computer
+	if k, ok := by.(interface{ PublicKeyDER() []byte }); ok { // an Internet Computer wallet
 		in.Extras.PublicKeyDER = k.PublicKeyDER()
 	}
 	in.Signature, err = by.Sign(in.Text)
 	return in, err
 }
 
-// Ask leaves a request with a guardian.
+// Ask submits a signed request to the guardian at url.
 func Ask(ctx context.Context, url string, in ledger.Intent) (p Payment, err error) {
 	body, err := json.Marshal(in)
 	if err != nil {

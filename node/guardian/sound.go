@@ -14,11 +14,11 @@ import (
 // calls of Accept.
 const maxExcessBps = 50
 
-// advance makes the newest candidate that passes all checks the books. The caller has found no loss
-// on any chain since the candidates arrived. The result says why the newest root had to wait, if it did.
+// advance makes the newest candidate that passes all checks the guardian's snapshot. The caller has found no
+// loss on any chain since the candidates arrived. The result says why the newest root had to wait, if it did.
 //
-// Older candidates matter on a busy cluster, where the newest root often contains a fact that the
-// guardian's own chain node confirms only a little later.
+// Older candidates matter on a busy cluster, where the newest root often contains a fact that the guardian's
+// own chain node confirms only a little later.
 func (g *Guardian) advance() (waiting string, err error) {
 	if len(g.candidates) == 0 && g.books != nil && ledgerTime(g.latest()).Sub(ledgerTime(g.books)) > upToDateWithin {
 		waiting = "the log continues, but the members have certified no newer state root"
@@ -40,7 +40,7 @@ func (g *Guardian) advance() (waiting string, err error) {
 	return waiting, err
 }
 
-// unsound says why a root cannot become the books now, or returns "".
+// unsound says why a root cannot become the guardian's snapshot now, or returns "".
 func (g *Guardian) unsound(c snapshot) string {
 	s, a := c.state, &g.audit
 	for _, d := range a.Disputes {
@@ -64,7 +64,7 @@ func (g *Guardian) unsound(c snapshot) string {
 	if (len(g.Venues) == 0 || len(g.unwatched(s)) > 0) && !c.cert.Strong(s.Epoch()) {
 		return fmt.Sprintf("only %d members have approved the state root, which is too few for a guardian that skips checks", len(c.cert.Signatures))
 	}
-	// Releases up to 0.3.0 reject other books, both in the guardian's directory and in coffer redeem.
+	// Releases up to 0.3.0 reject other snapshots, both in the guardian's directory and in coffer redeem.
 	if s.Version < replayRules && !c.cert.Strong(s.Epoch()) {
 		return fmt.Sprintf("only %d members have approved the state root, which is too few before protocol version %d", len(c.cert.Signatures), replayRules)
 	}
@@ -75,10 +75,10 @@ func (g *Guardian) unsound(c snapshot) string {
 	if err != nil {
 		return err.Error()
 	}
-	if a.ExcessSats == nil { // The guardian began with a snapshot, and answers only for what came later.
+	if a.ExcessSats == nil { // The guardian began with a snapshot, and is responsible only for what came later.
 		a.ExcessSats = &excess
 		if g.books != nil {
-			*a.ExcessSats, _, _ = excessOfClaims(g.books) // Books that cannot be valued have no excess.
+			*a.ExcessSats, _, _ = excessOfClaims(g.books) // A snapshot that cannot be valued has no excess.
 			return g.unsound(c)
 		}
 	}

@@ -19,9 +19,9 @@ import (
 // Names of the files that belong to the replay.
 const (
 	logDir           = "log"
-	closingLogDir    = "log.closing"         // the log below books that have stopped advancing
-	replayedFile     = "replayed"            // the newest root, while it is ahead of the books
-	hourFile         = "books-hour"          // earlier books, from which recent roots are recomputed
+	closingLogDir    = "log.closing"         // the log below a snapshot that has stopped advancing
+	replayedFile     = "replayed"            // the newest root, while it is ahead of the guardian's snapshot
+	hourFile         = "books-hour"          // an earlier snapshot, from which recent roots are recomputed
 	previousHourFile = "books-previous-hour" // the predecessor of hourFile
 	offeredFile      = "books-offered"       // a snapshot from beyond a gap, which waits for Accept
 	auditFile        = "audit.json"
@@ -29,11 +29,10 @@ const (
 )
 
 const (
-	// baseInterval is the time between the two snapshots from which roots are recomputed. An order
-	// names a root at most ten minutes below the books. A day-old base would make each signer replay
-	// two million entries.
+	// baseInterval is the time between the two snapshots from which roots are recomputed. An order names a root at most
+	// ten minutes below the guardian's snapshot. A day-old base would make each signer replay two million entries.
 	baseInterval = time.Hour
-	// closingLag is how far the books may trail the replay before the log below them is set aside.
+	// closingLag is how far the guardian's snapshot may trail the replay before the log below it is set aside.
 	closingLag = 10 * time.Minute
 	lockPoll   = 50 * time.Millisecond
 )
@@ -109,7 +108,7 @@ func (g *Guardian) writeSnapshot(name string, s snapshot) error {
 	return atomicfile.Write(g.at(name), b.Bytes())
 }
 
-// keep makes a snapshot the books.
+// keep stores a snapshot as the guardian's snapshot.
 func (g *Guardian) keep(s snapshot) error {
 	if err := g.writeSnapshot(booksFile, s); err != nil {
 		return err
@@ -152,8 +151,8 @@ func (g *Guardian) saveReplica() error {
 	return g.log.Load().Prune(logarchive.DefaultMiB << 20)
 }
 
-// setAsideClosingLog protects the log below books that have stopped advancing from being pruned.
-// Orders can name an ancestor of those books for as long as claims are paid.
+// setAsideClosingLog protects the log from being pruned below a snapshot that has stopped advancing. Orders
+// can name an ancestor of that snapshot for as long as claims are paid.
 func (g *Guardian) setAsideClosingLog() error {
 	if g.books == nil {
 		return nil

@@ -28,8 +28,8 @@ const (
 	// known only once the next block exists. A look waits that long: retries times retryPause.
 	retries    = 6
 	retryPause = 300 * time.Millisecond
-	// payoutOverdue is for how long a payout may explain a shortage although the guardian's node shows
-	// no transaction for it. Otherwise thieves could take whatever depositors have asked to withdraw.
+	// payoutOverdue is how long a payout may explain a shortage although the guardian's node shows no
+	// transaction for it. Otherwise thieves could take whatever depositors have asked to withdraw.
 	payoutOverdue = 30 * time.Minute
 )
 
@@ -41,7 +41,7 @@ type loss struct {
 	certain fixed.Int
 	// persists means that an established shortage is still there at a block that the log has reached.
 	persists bool
-	// inconclusive says why the loss cannot become a theft as it stands. It is empty if it can.
+	// inconclusive says why the loss cannot count as a theft on the present evidence. It is empty if it can.
 	inconclusive string
 }
 

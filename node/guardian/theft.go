@@ -17,10 +17,10 @@ type Theft struct {
 	Missing string    `json:"missing,omitempty"` // of Asset, in base units
 	Height  uint64    `json:"height,omitempty"`
 	Block   string    `json:"block,omitempty"`
-	Judged  string    `json:"judged,omitempty"` // why this guardian holds that the pool is lost
+	Judged  string    `json:"judged,omitempty"` // why this guardian considers the pool lost
 	Found   time.Time `json:"found"`
 
-	// Releases up to 0.3.0 wrote the remaining fields. They are read, but never believed.
+	// Releases up to 0.3.0 wrote the remaining fields. They are read, but never trusted.
 	Told bool           `json:"told,omitempty"`
 	Paid []uint64       `json:"paid,omitempty"`
 	Late []ledger.Claim `json:"late,omitempty"`
