@@ -29,8 +29,8 @@ func Now() time.Time { return time.Now().Add(time.Duration(clockOffset.Load())) 
 // DelaySync is called with each sync of the Raft log.
 func DelaySync() { time.Sleep(time.Duration(syncDelay.Load())) }
 
-// Follow applies what a file says to this process until ctx ends. A missing file means no trouble.
-// It refuses a cluster with any chain that is not a test chain.
+// Follow applies the Trouble in a file to this process until ctx ends. A missing file means no trouble. It
+// refuses a cluster with any chain that is not a test chain.
 func Follow(ctx context.Context, file string, chains []string) error {
 	for _, c := range chains {
 		if !slices.Contains(TestChains, c) {
