@@ -50,12 +50,12 @@ type Session struct {
 	Expiration     uint64 // ns
 
 	Certifier Key       // signs the canister's data
-	Delegator Key       // vouches for Subnet; 0: the certificate has no subnet delegation
+	Delegator Key       // delegates to Subnet; 0 if the certificate has no subnet delegation
 	Range     [2][]byte // of the canisters that Subnet hosts
-	Type      string    // of Subnet; "": the delegation does not show it
+	Type      string    // of Subnet; empty if the delegation does not show it
 	Sharded   bool      // the range is under /canister_ranges
 	Target    []byte    // a canister to which the delegation is restricted
-	Leaf      []byte    // the value that stands for the signature
+	Leaf      []byte    // the value that represents the signature
 }
 
 // NewSession returns a valid session that ends at a time in seconds.
