@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// KeyPrefix begins the DER form of a subnet's key, of which 96 bytes follow.
+	// KeyPrefix is the prefix of a subnet's key in DER. The 96 bytes of the key follow it.
 	KeyPrefix = "\x30\x81\x82\x30\x1d\x06\x0d\x2b\x06\x01\x04\x01\x82\xdc\x7c\x05\x03\x01\x02\x01" +
 		"\x06\x0c\x2b\x06\x01\x04\x01\x82\xdc\x7c\x05\x03\x02\x01\x03\x61\x00"
 	// SignatureDomain is the domain of a subnet's BLS signatures.

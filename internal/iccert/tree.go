@@ -5,7 +5,7 @@ import (
 	"crypto/sha256"
 )
 
-// Tree is a hash tree: a fork, something under a label, a leaf, or the hash of what is not shown.
+// Tree is a node of a hash tree: a fork, a labeled subtree, a leaf, or the hash of a pruned subtree.
 type Tree struct {
 	kind        uint64
 	left, right *Tree
@@ -49,7 +49,7 @@ func ParseTree(v any) (n Tree, ok bool) {
 	return n, ok && (kind != treePruned || len(n.data) == sha256.Size)
 }
 
-// TreeHash is the hash of a tree's node of a kind: "fork", "labeled", "leaf" or "empty".
+// TreeHash returns the hash of a tree node of the given kind: "fork", "labeled", "leaf" or "empty".
 func TreeHash(kind string, parts ...[]byte) [32]byte {
 	domain := "ic-hashtree-" + kind
 	return sha256.Sum256(append(append([]byte{byte(len(domain))}, domain...), bytes.Join(parts, nil)...))
@@ -72,7 +72,7 @@ func (n *Tree) Hash() [32]byte {
 	return TreeHash("empty")
 }
 
-// at is the node under a path, nil where there is none to be seen.
+// at returns the node at a path, or nil if the tree does not show it.
 func (n *Tree) at(path ...[]byte) *Tree {
 	if len(path) == 0 {
 		return n
@@ -99,7 +99,7 @@ func (n *Tree) Leaf(path ...[]byte) []byte {
 	return nil
 }
 
-// under are the leaves one label below a path.
+// under returns the leaves one label below a path.
 func (n *Tree) under(path ...[]byte) [][]byte {
 	found := n.at(path...)
 	if found == nil {
