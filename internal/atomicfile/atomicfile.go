@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// abandonedAfter is the age from which a temporary file is taken for the remains of a crash.
+// abandonedAfter is the age at which a temporary file is assumed to be left over from a crash.
 const abandonedAfter = time.Hour
 
 // maxLinks ends a cycle of symbolic links.
