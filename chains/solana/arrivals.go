@@ -18,35 +18,35 @@ import (
 )
 
 const (
-	// amountAt is where a token account has its amount.
+	// amountAt is the offset of the amount in a token account.
 	amountAt, amountBytes = 64, 8
-	// stepTransactions bounds what one step reads of one account's history.
+	// stepTransactions limits the transactions that one step reads from one account's history.
 	stepTransactions = 64
-	// stepBudget is after how many requests for deposits a step leaves the rest of the backlog to the
-	// next step. The same step brings the estimates and the recent block, which payouts wait for.
+	// stepBudget is the number of requests for deposits after which a step leaves the rest of the backlog to
+	// the next step. The same step brings the estimates and the recent block, which payouts wait for.
 	stepBudget = 128
 	// stepTime ends the reading earlier on a slow endpoint, once stepLeast requests are made. A second
 	// endpoint can confirm a step only while its blockhash is valid, which is 30 seconds.
 	stepTime, stepLeast = 5 * time.Second, 16
-	// historyPatience is for how many slots, 10 to 20 minutes, a history must fail to explain a balance
-	// before it counts as pruned. Nodes write histories a few slots later than balances.
+	// historyPatience is the number of slots, 10 to 20 minutes, for which a history must fail to explain a
+	// balance before it counts as pruned. Nodes write histories a few slots later than balances.
 	historyPatience = 3_000
 	// maxFailureWait is the longest wait, in slots, before a history that failed is requested again.
 	maxFailureWait = 300
-	// unreachableAfter is after how many failures in a row the operator is told.
+	// unreachableAfter is the number of consecutive failures after which the operator is notified.
 	unreachableAfter = 4
-	// maxPages bounds the way down to it, a thousand transactions each: who would hide a deposit
-	// behind more pays for half a million signatures.
+	// maxPages limits the pages, of a thousand transactions each, that are listed for one history. To hide a
+	// deposit behind more, an attacker must pay for over 100,000 transactions.
 	maxPages = 100
 )
 
-// held is what an account had when its history was last read.
+// held is the balance of an account when its history was last read.
 type held struct {
 	Key    [32]byte `cbor:"1,keyasint"`
-	Slot   uint64   `cbor:"2,keyasint"` // up to which it was read
+	Slot   uint64   `cbor:"2,keyasint"` // the history was read up to this slot
 	Amount uint64   `cbor:"3,keyasint"`
-	// Look: read it again though the amount may be the same, since a payment of ours took some
-	// out while a deposit may have come in.
+	// Look means that the history must be read again even if the balance is unchanged, because a deposit may
+	// have offset one of the cluster's payments.
 	Look bool `cbor:"4,keyasint,omitempty"`
 
 	// The other fields exist only while the account is in the backlog.
@@ -83,13 +83,13 @@ func (h *held) gain() uint64 {
 
 func compareHeld(h held, key solana.PublicKey) int { return bytes.Compare(h.Key[:], key[:]) }
 
-// purse is where an address holds one asset.
+// purse is the account in which an address holds one asset.
 type purse struct {
-	owner, key, mint solana.PublicKey // mint zero: SOL, at the address itself
+	owner, key, mint solana.PublicKey // A zero mint means SOL, and key is then the owner.
 	asset            string
 }
 
-// purses are those of the assets that are listed, in a fixed order.
+// purses returns an owner's purses for all listed assets, in a fixed order.
 func (c *Chain) purses(owner solana.PublicKey) []purse {
 	var out []purse
 	if c.native != "" {
@@ -103,8 +103,8 @@ func (c *Chain) purses(owner solana.PublicKey) []purse {
 	return out
 }
 
-// tokenAccount remembers what the function of this name finds by trial: each step asks for the
-// accounts of hundreds of addresses of ours.
+// tokenAccount caches the results of the function of the same name, which derives an address by trial. Each
+// step needs the token accounts of hundreds of addresses.
 func (c *Chain) tokenAccount(owner, mint solana.PublicKey) (solana.PublicKey, bool) {
 	name := [2]solana.PublicKey{owner, mint}
 	if known, ok := c.accounts.Load(name); ok {
@@ -117,14 +117,14 @@ func (c *Chain) tokenAccount(owner, mint solana.PublicKey) (solana.PublicKey, bo
 	return key, err == nil
 }
 
-// An inflow's id is its transaction and the account where it arrived: a transaction may pay many.
+// inflowID joins the transaction and the receiving account, because one transaction can pay several accounts.
 func inflowID(txid string, key solana.PublicKey) string { return txid + "/" + key.String() }
 
 func cutID(id string, key solana.PublicKey) (txid string, ok bool) {
 	return strings.CutSuffix(id, "/"+key.String())
 }
 
-// reading is one step's look at histories.
+// reading is the state of one step while it reads histories.
 type reading struct {
 	c       *Chain
 	s       *state
@@ -219,9 +219,8 @@ func (r *reading) compare(p polled, now *account) {
 	h.Seen, h.Debtor = amount, h.Debtor || p.debtor
 }
 
-// arrived reads what happened at a purse since it was last read. The balance is remembered only
-// when the transactions explain it: nodes write histories later than state, and a transaction
-// that is missing today is there in the next step.
+// arrived reads a purse's transactions since it was last read. It records the balance only once they explain
+// it, because nodes write histories later than state, and a missing transaction may appear in the next step.
 func (r *reading) arrived(ctx context.Context, p purse, h *held) error {
 	before := r.requests
 	found, all, err := r.oldest(ctx, p.key, h.Slot, stepTransactions)
@@ -296,8 +295,8 @@ func (r *reading) deposit(ctx context.Context, p purse, m mention) (change uint6
 	return after - before, nil
 }
 
-// oldest returns about limit transactions of an account above a slot, oldest first, and whether
-// that is all. Its last slot is whole, so that the next step can begin above it.
+// oldest returns about limit transactions of an account above a slot, oldest first, and whether there are no
+// more. It never splits a slot, so that the next step can begin above the last one.
 func (r *reading) oldest(ctx context.Context, key solana.PublicKey, slot uint64, limit int) (found []mention, all bool, err error) {
 	found, err = r.since(ctx, key, slot)
 	if err != nil || len(found) <= limit {
@@ -310,8 +309,8 @@ func (r *reading) oldest(ctx context.Context, key solana.PublicKey, slot uint64,
 	return found[:end], end == len(found), nil
 }
 
-// since is what names an account above a slot and up to the head, oldest first. Of a long history
-// only the oldest part is kept.
+// since returns the transactions that name an account above a slot and up to the head, oldest first. It keeps
+// only the oldest part of a long history.
 func (r *reading) since(ctx context.Context, key solana.PublicKey, slot uint64) ([]mention, error) {
 	var found []mention
 	before := ""
@@ -337,7 +336,7 @@ func (r *reading) since(ctx context.Context, key solana.PublicKey, slot uint64) 
 			slices.Reverse(found)
 			return found, nil
 		}
-		// Whole slots are kept, and one newer transaction, which shows that they are not all.
+		// Keep whole slots, and one newer transaction to show that the list is incomplete.
 		cut := max(0, len(found)-2*historyAtOnce)
 		for cut > 0 && found[cut-1].Slot == found[cut].Slot {
 			cut--
@@ -348,7 +347,7 @@ func (r *reading) since(ctx context.Context, key solana.PublicKey, slot uint64) 
 	return nil, fmt.Errorf("%w: more than %d transactions", chains.ErrPicture, maxPages*historyAtOnce)
 }
 
-// add enters an inflow; twice is once.
+// add records a deposit unless it is already recorded.
 func (s *state) add(f ledger.InflowFact) {
 	i, there := slices.BinarySearchFunc(s.Inflows, f.ID, func(x ledger.InflowFact, id string) int { return strings.Compare(x.ID, id) })
 	if !there {

@@ -341,7 +341,7 @@ func largeCursor(accounts uint32) chains.Cursor {
 	return s.cursor()
 }
 
-// change stands for a step: it opens a cursor, settles new balances and encodes the result.
+// change simulates a step: it opens a cursor, settles new balances and encodes the result.
 func change(t testing.TB, c *Chain, cursor chains.Cursor, keys ...uint32) chains.Cursor {
 	s, err := c.load(cursor)
 	if err != nil {

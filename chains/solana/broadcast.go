@@ -14,8 +14,8 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// Broadcast implements chains.Chain. A refusal is classed by looking at the marker, since the
-// node may word it freely, and may have the transaction under another signature.
+// Broadcast implements chains.Chain. It classifies a rejection by the state of the marker account, because
+// the node's message has no fixed wording, and the chain may have the transaction under another signature.
 func (c *Chain) Broadcast(ctx context.Context, raw []byte) error {
 	tx, err := solana.TransactionFromBytes(raw)
 	if err != nil || len(tx.Signatures) == 0 {
@@ -38,13 +38,13 @@ func (c *Chain) Broadcast(ctx context.Context, raw []byte) error {
 	if err == nil {
 		return nil
 	}
-	if !errors.Is(err, chains.ErrTransport) { // a node that lags or talks nonsense: nobody knows whether it arrived
+	if !errors.Is(err, chains.ErrTransport) { // The node lags or its response is invalid, so the outcome is unknown.
 		err = fmt.Errorf("%w: %w", chains.ErrTransport, err)
 	}
 	return fmt.Errorf("broadcast %s on %s: %w", id, c.name, err)
 }
 
-// classify says why a node refused tx; nil: the chain has it.
+// classify returns the reason why the node rejected tx, or nil if the chain has already executed it.
 func (c *Chain) classify(ctx context.Context, tx *solana.Transaction, id string) (class, err error) {
 	message, err := tx.Message.MarshalBinary()
 	if err != nil {
@@ -52,7 +52,7 @@ func (c *Chain) classify(ctx context.Context, tx *solana.Transaction, id string)
 	}
 	o, err := parse(message)
 	if err != nil {
-		return chains.ErrRefused, nil // never one of ours
+		return chains.ErrRefused, nil // Coffer did not build this transaction.
 	}
 	paid, err := c.consumed(ctx, []string{ledger.NumberedAnchor(o.payer.String(), o.number)})
 	if err != nil {
@@ -70,20 +70,19 @@ func (c *Chain) classify(ctx context.Context, tx *solana.Transaction, id string)
 	}
 	good, err := c.good(ctx, o.block.String())
 	if err == nil && !good {
-		return chains.ErrAnchorSpent, nil // its block is too old, or not there yet: the next attempt names another
+		return chains.ErrAnchorSpent, nil // Its blockhash is expired or unknown. The next attempt uses another.
 	}
 	return chains.ErrRefused, err
 }
 
-// good reports whether transactions may name a block.
+// good reports whether a blockhash is valid for transactions.
 func (c *Chain) good(ctx context.Context, hash string) (bool, error) {
 	var answer inContext[bool]
 	err := c.node.call(ctx, &answer, "isBlockhashValid", hash, options(c.seen(), nil))
 	return answer.Value, err
 }
 
-// Consumed implements chains.Chain: a number is used up when its marker has data, and by nothing
-// else.
+// Consumed implements chains.Chain. A payout number is consumed if and only if its marker account has data.
 func (c *Chain) Consumed(ctx context.Context, resources []string) ([]string, error) {
 	gone, err := c.consumed(ctx, resources)
 	if err != nil {
@@ -114,7 +113,7 @@ func (c *Chain) consumed(ctx context.Context, resources []string) (gone []string
 	return gone, nil
 }
 
-// parseAnchor returns who pays, and the marker.
+// parseAnchor returns the payer and the marker account of an anchor.
 func parseAnchor(name string) (payer, marker solana.PublicKey, err error) {
 	sender, text, _ := strings.Cut(name, ":")
 	number, err := strconv.ParseUint(text, 10, 64)

@@ -13,27 +13,27 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 )
 
-// Config is a member's own node and what the ledger lists on the chain.
+// Config holds a member's endpoint, and the chain and assets that the ledger lists.
 type Config struct {
 	Chain  ledger.ChainParam // CAIP-2 names the genesis block
 	Assets []ledger.AssetParam
 	URL    string // HTTP
 
-	User, Password string // may stand in URL instead
+	User, Password string // may be given in URL instead
 }
 
-// Chain is Solana. It implements chains.Chain.
+// Chain is the adapter for Solana. It implements chains.Chain.
 type Chain struct {
 	name     string
 	param    ledger.ChainParam
-	native   string // asset id; empty: none is listed
+	native   string // asset ID of SOL, or empty if it is not listed
 	tokens   map[solana.PublicKey]listed
 	node     client
-	known    atomic.Bool                                // the node is of this chain
+	known    atomic.Bool                                // the node's network has been verified
 	last     atomic.Pointer[spot]                       // newest block of the last step of Watch
-	sure     atomic.Pointer[map[ledger.InflowFact]bool] // inflows that this node confirmed of the last picture
+	sure     atomic.Pointer[map[ledger.InflowFact]bool] // deposits that the last call of Confirms confirmed
 	prices   atomic.Pointer[prices]
-	accounts sync.Map // of tokens, by owner and mint: those of our addresses
+	accounts sync.Map // token accounts of the cluster's addresses, by owner and mint
 }
 
 // listed is a token of the classic Token program.
@@ -42,7 +42,7 @@ type listed struct {
 	decimals uint8
 }
 
-// New returns the adapter for a node reached by HTTP; it talks to nobody yet.
+// New returns the adapter for an HTTP endpoint, without contacting it.
 func New(cfg Config) (*Chain, error) {
 	if !strings.HasPrefix(cfg.Chain.CAIP2, address.NamespaceSolana+":") {
 		return nil, fmt.Errorf("solana: chain %.40q is not of namespace %s", cfg.Chain.CAIP2, address.NamespaceSolana)
@@ -72,7 +72,7 @@ func New(cfg Config) (*Chain, error) {
 	return c, nil
 }
 
-// seen is the slot of the newest block that Watch read.
+// seen returns the slot of the newest block that Watch has read.
 func (c *Chain) seen() uint64 {
 	if last := c.last.Load(); last != nil {
 		return last.Slot

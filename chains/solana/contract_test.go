@@ -14,7 +14,7 @@ import (
 
 func TestContract(t *testing.T) { chaintest.RunNumbered(t, &contract{world: open(t)}) }
 
-// contract is the world as the contract wants it.
+// contract adapts world to the contract tests.
 type contract struct {
 	*world
 	made int

@@ -88,7 +88,7 @@ func (b balances) search(key solana.PublicKey) (i int, there bool) {
 	return sort.Find(b.rows(), func(i int) int { return bytes.Compare(key[:], b[i*rowBytes:][:len(key)]) })
 }
 
-// held returns what is known of an account; false: it has never been seen to hold anything.
+// held returns what is known about an account, and false if it has never been seen to hold anything.
 func (s *state) held(key solana.PublicKey) (held, bool) {
 	if i, there := slices.BinarySearchFunc(s.Held, key, compareHeld); there {
 		return s.Held[i], true
@@ -111,7 +111,7 @@ func (s *state) enqueue(p purse) *held {
 	return h
 }
 
-// doubtUnswept has the history of every account that may have been swept read when it is next
+// doubtUnswept marks every account that may have been swept, so that its history is read when it is next
 // polled. A follower that missed a sweep would otherwise miss a later deposit of the same amount.
 func (s *state) doubtUnswept() {
 	unswept := func(h held) bool { return h.Amount != 0 && h.Amount != leastBalance }

@@ -124,8 +124,8 @@ func spending(v chains.View, address string) bool {
 	})
 }
 
-// still reports whether an amount of now is that of the block: the follower met it before, and
-// no other since. Nothing is known about an account that the follower has not met.
+// still reports whether the current amount was also the balance at a block: the follower recorded it by then
+// and has seen no change since. It returns false for an account that the follower has not seen.
 func (s *state) still(key solana.PublicKey, amount uint64, at spot) bool {
 	h, known := s.held(key)
 	return known && h.Amount == amount && !h.Look && h.Slot <= at.Slot

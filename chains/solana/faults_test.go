@@ -17,11 +17,10 @@ func base64Of(b []byte) string { return base64.StdEncoding.EncodeToString(b) }
 
 const sol = 1_000_000_000
 
-// final mines until every attempt that names the newest block is dead.
+// final mines until every attempt that uses the current blockhash has expired.
 func (w *world) final() { w.mine(life + 1) }
 
-// paid checks that somebody has an amount, and that the follower tells the payment with all that
-// the vault lost beside it.
+// paid checks that the recipient has the amount, and that the follower reports the payment with the vault's whole cost.
 func (w *world) paid(p *ledger.NumberedTx, before uint64) chains.SeenSpend {
 	w.t.Helper()
 	if got := fixed.New(w.has(p.To)); got != p.Amount {
@@ -34,7 +33,7 @@ func (w *world) paid(p *ledger.NumberedTx, before uint64) chains.SeenSpend {
 	return got
 }
 
-// Landed under one signature, known here under another: paid once, and no failure
+// A payment that lands under another signature than this member knows is paid once, and is not a failure
 // (spec: outflows §10, 38).
 func TestFault38_SignedTwice(t *testing.T) {
 	w := open(t)
@@ -62,12 +61,12 @@ func TestFault38_SignedTwice(t *testing.T) {
 	}
 }
 
-// Executed and failed: the marker has no data, and once every attempt is dead the number is proven
-// unpaid, with the fee that it cost (spec: outflows §10, 39).
+// A transaction that executes and fails leaves the marker without data. Once every attempt has expired, the
+// number is proven unpaid, and its fee is reported (spec: outflows §10, 39).
 func TestFault39_ExecutedAndFailed(t *testing.T) {
 	w := open(t)
 	before := w.has(signerOf(w.hot).Address)
-	p := w.attempt(addressOf(t.Name()), 1) // no account can live on one lamport
+	p := w.attempt(addressOf(t.Name()), 1) // One lamport is below the rent-exempt minimum.
 	raw := w.sign(p)
 	if err := w.chain.Broadcast(t.Context(), raw.Bytes); !errors.Is(err, chains.ErrRefused) {
 		t.Errorf("a node that tries it first: %v", err)
@@ -89,8 +88,8 @@ func TestFault39_ExecutedAndFailed(t *testing.T) {
 	}
 }
 
-// One payee cannot be paid: the others are, each once, since each has a number of its own
-// (spec: outflows §10, 40).
+// If one recipient cannot be paid, the others are still paid once each, because each payout has its own
+// number (spec: outflows §10, 40).
 func TestFault40_OnePayeeCannotBePaid(t *testing.T) {
 	w := open(t)
 	var all []*ledger.NumberedTx
@@ -108,8 +107,8 @@ func TestFault40_OnePayeeCannotBePaid(t *testing.T) {
 	}
 }
 
-// A node that lags says that nothing is there. It is asked for state at least as new as what was
-// seen, and believed in nothing else (spec: outflows §10, 41).
+// A lagging node shows no payment. The adapter requests state at least as new as what it has seen, and draws
+// no conclusion from older state (spec: outflows §10, 41).
 func TestFault41_NodeLags(t *testing.T) {
 	w := open(t)
 	p := w.attempt(addressOf(t.Name()), sol)
@@ -147,8 +146,8 @@ func TestFault41_NodeLags(t *testing.T) {
 	}
 }
 
-// The block that an attempt names dies before the signature is ready. The next attempt names
-// another one and has the same marker (spec: outflows §10, 61).
+// An attempt's blockhash expires before the signature is ready. The next attempt uses another blockhash and
+// the same marker (spec: outflows §10, 61).
 func TestFault61_BlockhashExpires(t *testing.T) {
 	w := open(t)
 	before := w.has(signerOf(w.hot).Address)
@@ -162,14 +161,14 @@ func TestFault61_BlockhashExpires(t *testing.T) {
 	w.broadcast(w.sign(p))
 	w.mine(1)
 	w.send(late)
-	next := w.again(p) // planned by who has not seen the payment
+	next := w.again(p) // planned by members who have not seen the payment
 	w.send(w.sign(next))
 	w.mine(1)
 	w.final()
 	w.paid(next, before)
 }
 
-// A stranger funds the marker, before and after the payment: nothing changes
+// Lamports that a third party sends to the marker, before or after the payment, change nothing
 // (spec: outflows §10, 62).
 func TestFault62_StrangerFundsTheMarker(t *testing.T) {
 	w := open(t)
@@ -196,8 +195,8 @@ func TestFault62_StrangerFundsTheMarker(t *testing.T) {
 	}
 }
 
-// Strangers name the marker again and again, and another payout of ours pays it. What the payment
-// cost is found all the same, in some steps, and is not final before.
+// Third parties name the marker in many transactions, and another of the cluster's payouts pays it. The
+// follower still finds the payment's cost within a few steps, and does not report it as final before then.
 func TestMarkerIsNamedOften(t *testing.T) {
 	w := open(t)
 	p := w.attempt(addressOf(t.Name()), sol)
@@ -226,8 +225,8 @@ func TestMarkerIsNamedOften(t *testing.T) {
 	}
 }
 
-// Everybody has forgotten the last payments: the numbers that come next are used up on the chain,
-// which the fence asks for before anybody signs (spec: outflows §10, 63).
+// All members have forgotten the last payments. The next numbers are already consumed on the chain, which
+// members check before they sign (spec: outflows §10, 63).
 func TestFault63_RestoredFromOldData(t *testing.T) {
 	w := open(t)
 	before := w.next
@@ -253,8 +252,7 @@ func TestFault63_RestoredFromOldData(t *testing.T) {
 	}
 }
 
-// An attempt that comes too late fails in a block and costs its fee, which is told with the
-// payment (spec: outflows §10, 65).
+// A late attempt fails in a block and costs its fee, which is reported with the payment (spec: outflows §10, 65).
 func TestFault65_LateAttemptFails(t *testing.T) {
 	w := open(t)
 	before := w.has(signerOf(w.hot).Address)
@@ -275,8 +273,8 @@ func TestFault65_LateAttemptFails(t *testing.T) {
 	}
 }
 
-// A stranger's lamport comes before a sweep, and a payee empties his account before he is paid:
-// both go through (spec: outflows §10, 66).
+// A sweep succeeds although a third party has just sent a lamport, and a payout succeeds although its
+// recipient has just emptied their account (spec: outflows §10, 66).
 func TestFault66_StrangersLamportBeforeASweep(t *testing.T) {
 	w := open(t)
 	deposit := keyOf(t.Name())

@@ -15,28 +15,28 @@ import (
 )
 
 const (
-	// leastBalance is what any account keeps, and the least that one is paid: rent has been lower
-	// since, and may come back to it (spec: outflows §5.1).
+	// leastBalance is the minimum balance of an account, and so the smallest payout. Rent has since been
+	// lowered, but may return to this value (spec: outflows §5.1).
 	leastBalance = 890_880
-	// leastPrice is the least attested, in micro-lamports a compute unit.
+	// leastPrice is the lowest price that a member attests, in micro-lamports per compute unit.
 	leastPrice = 1_000
-	// askedUnits is more than the dearest payment computes, which opens a token account.
+	// askedUnits exceeds the compute units of the most expensive payment, which creates a token account.
 	askedUnits = 80_000
-	// pricesEvery is in blocks.
+	// pricesEvery is the number of blocks between two queries of the prices.
 	pricesEvery = 300
-	// tokenBytes is what a token account has; its state stands at the end of the first part.
+	// tokenBytes is the size of a token account, and tokenState is the offset of its state.
 	tokenBytes, tokenState, initialized = 165, 108, 1
 )
 
-// prices are what the chain asks beside the payment, as of a block. They are asked for as often as
-// they are attested, once a minute.
+// prices are the priority fee and the rents at one block. They are queried as often as they are attested,
+// about once a minute.
 type prices struct {
 	height        uint64
 	unit          uint64 // micro-lamports
 	marker, token uint64 // rent
 }
 
-// costs reports the price of computing, and what each payment costs that is about to be planned.
+// costs reports the price of a compute unit and the cost of each payment that is about to be planned.
 func (c *Chain) costs(ctx context.Context, v chains.View, head spot, o *chains.Observations) error {
 	p := c.prices.Load()
 	if p == nil || head.Height-p.height >= pricesEvery {
@@ -50,7 +50,7 @@ func (c *Chain) costs(ctx context.Context, v chains.View, head spot, o *chains.O
 	for _, of := range slices.Sorted(maps.Keys(v.Gas)) {
 		lamports, err := c.cost(ctx, v, v.Gas[of], p, head)
 		if asRPC(err) {
-			continue // what it cannot tell is asked again
+			continue // The next step asks again.
 		}
 		if err != nil {
 			return err
@@ -73,7 +73,7 @@ func (c *Chain) ask(ctx context.Context, v chains.View, head spot) (*prices, err
 	var paid []struct {
 		Price uint64 `json:"prioritizationFee"`
 	}
-	// For whoever writes to the vaults, which nobody else does: elsewhere one pays for busy accounts.
+	// Ask for the fees of transactions that write to the vaults, because busy accounts elsewhere have higher fees.
 	if err := c.node.call(ctx, &paid, "getRecentPrioritizationFees", v.Vaults[:min(len(v.Vaults), 128)]); err != nil {
 		return nil, err
 	}
@@ -89,7 +89,7 @@ func (c *Chain) ask(ctx context.Context, v chains.View, head spot) (*prices, err
 	return p, nil
 }
 
-// Estimate is what a payout costs now beside its amount, in lamports; 0: it would fail.
+// Estimate returns the current cost of a payout in lamports, excluding its amount, or 0 if it would fail.
 func (c *Chain) Estimate(ctx context.Context, ask ledger.GasAsk) (uint64, error) {
 	head, p := c.last.Load(), c.prices.Load()
 	if head == nil || p == nil {
@@ -102,8 +102,8 @@ func (c *Chain) Estimate(ctx context.Context, ask ledger.GasAsk) (uint64, error)
 	return lamports, nil
 }
 
-// cost is how many lamports a payment takes beside its amount; 0: it would fail. A sweep is paid for
-// by a vault, and costs the same whichever that is. A vault pays for its own transfers to another one.
+// cost returns the lamports that a payment needs in addition to its amount, or 0 if it would fail. A vault
+// pays for a sweep, at the same cost for any vault. A vault also pays for its own transfers to another vault.
 func (c *Chain) cost(ctx context.Context, v chains.View, a ledger.GasAsk, p *prices, head spot) (uint64, error) {
 	sweep := slices.Contains(v.Vaults, a.To) && !slices.Contains(v.Vaults, a.From)
 	o := order{units: askedUnits, price: p.unit, marker: p.marker, block: solana.Hash(solana.MustPublicKeyFromBase58(head.Hash))}
@@ -116,7 +116,7 @@ func (c *Chain) cost(ctx context.Context, v chains.View, a ledger.GasAsk, p *pri
 		return 0, nil
 	}
 	if o.to, err = parseKey(a.To); err != nil {
-		return 0, nil // no account can have this name
+		return 0, nil // The address is invalid.
 	}
 	if o.payer = o.owner; sweep {
 		o.payer = o.to
@@ -156,7 +156,7 @@ func (c *Chain) cost(ctx context.Context, v chains.View, a ledger.GasAsk, p *pri
 	if err != nil {
 		return 0, nil
 	}
-	// The node says what signatures and priority cost: the price of a signature may change.
+	// The node computes the signature and priority fees, because the price of a signature may change.
 	var fee inContext[*uint64]
 	if err := c.node.call(ctx, &fee, "getFeeForMessage", base64.StdEncoding.EncodeToString(message), options(head.Slot, nil)); err != nil {
 		return 0, err
@@ -165,15 +165,15 @@ func (c *Chain) cost(ctx context.Context, v chains.View, a ledger.GasAsk, p *pri
 		return 0, fmt.Errorf("%w: the fee is missing or too large", chains.ErrEndpoint)
 	}
 	lamports += *fee.Value
-	// What a payout of SOL costs is taken from it. One lamport stands for an amount that nobody has
-	// named yet.
+	// The cost of a SOL payout is deducted from its amount. An amount of one lamport means that the real
+	// amount is not known yet.
 	if o.mint.IsZero() && !sweep && o.amount > 1 && o.amount < lamports+leastBalance {
 		return 0, nil
 	}
 	return lamports, nil
 }
 
-// opened: a token account is there. Lamports alone, which anybody can send, do not make one.
+// opened reports whether a token account exists. Lamports alone, which anyone can send, do not create one.
 func opened(a *account) bool { return a != nil && a.Owner != solana.SystemProgramID.String() }
 
 // canSend reports whether the owner of an order holds its amount, and can move it.
@@ -195,14 +195,14 @@ func (c *Chain) canSend(ctx context.Context, o order, head spot) (bool, error) {
 	return usable(has[0], o.owner, o.mint) && binary.LittleEndian.Uint64(has[0].data()[amountAt:]) >= o.amount, nil
 }
 
-// usable reports whether a token account is of this mint and this owner, and is not frozen.
+// usable reports whether a token account has this mint and this owner, and is not frozen.
 func usable(a *account, owner, mint solana.PublicKey) bool {
 	data := a.data()
 	return a.Owner == solana.TokenProgramID.String() && a.space() == tokenBytes && len(data) > tokenState &&
 		solana.PublicKeyFromBytes(data[:32]) == mint && solana.PublicKeyFromBytes(data[32:64]) == owner && data[tokenState] == initialized
 }
 
-// amountOf is what an account's state says that it holds of an asset.
+// amountOf returns an account's balance of a token, or of SOL if mint is zero.
 func amountOf(a *account, mint solana.PublicKey) uint64 {
 	switch data := a.data(); {
 	case a == nil:

@@ -19,8 +19,8 @@ import (
 	node "github.com/coffer-network/coffer/testnet/solana"
 )
 
-// url is of a node with the chain's real programs, on which blocks come only when a test asks;
-// missing says why there is none. All tests share it, each with keys of its own.
+// url is the address of a node that runs Solana's real programs and mines only on request. If there is none,
+// missing says why. All tests share the node, each with its own keys.
 var url, missing string
 
 func TestMain(m *testing.M) {
@@ -43,7 +43,7 @@ type world struct {
 	chain *Chain
 	cfg   Config
 	hot   ed25519.PrivateKey
-	next  uint64 // number
+	next  uint64 // the last payout number used
 }
 
 var worlds atomic.Uint64
@@ -70,7 +70,7 @@ func open(t *testing.T) *world {
 	return w
 }
 
-// adapter is one without memory, as after a restart.
+// adapter returns a new adapter, as after a restart.
 func (w *world) adapter() *Chain {
 	w.t.Helper()
 	c, err := New(w.cfg)
@@ -107,7 +107,7 @@ func (w *world) giveToken(to string, units uint64) (txid string) {
 
 func (w *world) mint() string { return w.cfg.Assets[1].Token }
 
-// has is what an account holds, lamports, whatever the adapter believes.
+// has returns an account's lamports, as the node reports them without the adapter.
 func (w *world) has(a string) (lamports uint64) {
 	w.t.Helper()
 	var answer inContext[uint64]
@@ -115,7 +115,7 @@ func (w *world) has(a string) (lamports uint64) {
 	return answer.Value
 }
 
-// attempt plans a payment of the vault on the newest block, with the next number.
+// attempt plans a payment from the vault with the newest blockhash and the next number.
 func (w *world) attempt(to string, lamports uint64) *ledger.NumberedTx {
 	w.t.Helper()
 	w.next++
@@ -124,7 +124,7 @@ func (w *world) attempt(to string, lamports uint64) *ledger.NumberedTx {
 	})
 }
 
-// again is the next attempt of the same payment.
+// again returns the next attempt of the same payment.
 func (w *world) again(p *ledger.NumberedTx) *ledger.NumberedTx {
 	w.t.Helper()
 	next := *p
@@ -152,7 +152,7 @@ func (w *world) sign(p *ledger.NumberedTx, keys ...ed25519.PrivateKey) chains.Ra
 	return raw
 }
 
-// signWith makes another signature for each nonce, as sessions do.
+// signWith returns a different signature for each nonce, as signing sessions do.
 func signWith(key ed25519.PrivateKey, message []byte, nonce byte) chains.Signature {
 	scalar := func(parts ...[]byte) *edwards25519.Scalar {
 		h := sha512.New()
@@ -170,7 +170,7 @@ func signWith(key ed25519.PrivateKey, message []byte, nonce byte) chains.Signatu
 	return chains.Signature{R: [32]byte(point), S: [32]byte(s.Bytes())}
 }
 
-// send gives a transaction to the node without a trial, as a node does that has another view.
+// send submits a transaction without preflight, as if a node with another view of the chain had accepted it.
 func (w *world) send(raw chains.Raw) {
 	w.t.Helper()
 	var id string
@@ -191,7 +191,7 @@ func anchorOf(batch uint64, p *ledger.NumberedTx) chains.Anchor {
 	}
 }
 
-// watch makes one step of a follower that begins anew, or goes on with a cursor.
+// watch runs one step of a follower, from a cursor if one is given.
 func (w *world) watch(v chains.View, cur *chains.Cursor) chains.Observations {
 	w.t.Helper()
 	if cur == nil {
@@ -205,7 +205,7 @@ func (w *world) watch(v chains.View, cur *chains.Cursor) chains.Observations {
 	return o
 }
 
-// outcome is what a follower says of one payment.
+// outcome returns what a new follower reports about one payment.
 func (w *world) outcome(p *ledger.NumberedTx) chains.SeenSpend {
 	w.t.Helper()
 	o := w.watch(chains.View{Anchors: []chains.Anchor{anchorOf(7, p)}}, nil)

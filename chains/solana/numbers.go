@@ -14,22 +14,21 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
-// life is how many finalized blocks above its own a transaction's blockhash is dead beyond
-// doubt: twice the chain's limit.
+// life is the number of finalized blocks after which a blockhash has certainly expired. It is twice the chain's limit.
 const life = 300
 
 // leastSlotMillis is the shortest slot time. It bounds how many blocks the chain adds in a period.
 const leastSlotMillis = 200
 
-// number is what the history of an open batch's marker told so far.
+// number is what has been read so far from the history of an open batch's marker account.
 type number struct {
 	Anchor string    `cbor:"1,keyasint"`
-	Slot   uint64    `cbor:"2,keyasint"` // up to which it was read
-	Whole  uint64    `cbor:"3,keyasint"` // height up to which all of it was
-	TxID   string    `cbor:"4,keyasint"` // that paid; empty: none is known
+	Slot   uint64    `cbor:"2,keyasint"` // the history was read up to this slot
+	Whole  uint64    `cbor:"3,keyasint"` // the history is complete up to this height
+	TxID   string    `cbor:"4,keyasint"` // the transaction that paid, or empty if none is known
 	Height uint64    `cbor:"5,keyasint"`
 	Block  string    `cbor:"6,keyasint"`
-	Cost   fixed.Int `cbor:"7,keyasint"` // lamports that the payer lost beside the payment
+	Cost   fixed.Int `cbor:"7,keyasint"` // lamports that the payer spent in addition to the payment
 
 	Read []string `cbor:"8,keyasint,omitempty"` // transactions above Slot that are accounted for already
 
@@ -38,15 +37,15 @@ type number struct {
 	// Forged says that somebody else has used the payer's retired key on the marker. They can
 	// create and remove it, so only its history tells whether the number was paid.
 	Forged bool `cbor:"10,keyasint,omitempty"`
-	// Late is the height above which a transaction of that key was disregarded; 0: none was.
+	// Late is the height above which a transaction of that key was disregarded, or 0 if none was.
 	Late uint64 `cbor:"11,keyasint,omitempty"`
 }
 
 // explains reports whether the history read so far agrees with the state of the marker.
 func (n *number) explains(marked bool) bool { return n.Forged || marked == (n.TxID != "") }
 
-// numbers tells of each anchor whether it was paid. Its marker's state alone says so; history only
-// tells by which transaction, and what all attempts cost.
+// numbers reports the outcome of each anchor. The state of the marker decides whether it was paid, unless the
+// marker is forged. The history supplies the transaction that paid and the cost of all attempts.
 func (r *reading) numbers(ctx context.Context, v chains.View, markers []*account) (out []chains.SeenSpend, err error) {
 	var unreachable bool // the endpoint failed after this step had made progress
 	for i, a := range v.Anchors {
@@ -57,7 +56,7 @@ func (r *reading) numbers(ctx context.Context, v chains.View, markers []*account
 		if newest.Numbered == nil {
 			return nil, fmt.Errorf("batch %d attempt %d: %w", a.Batch, newest.K, chains.ErrAttempt)
 		}
-		dead := newest.Numbered.Height + life // above it no attempt lives
+		dead := newest.Numbered.Height + life // No attempt can be executed above this height.
 		paid, over := markers[i].space() > 0, r.head.Height > dead
 		if !paid && !over {
 			continue
@@ -92,7 +91,7 @@ func (r *reading) numbers(ctx context.Context, v chains.View, markers []*account
 			if errors.Is(err, chains.ErrTransport) || ctx.Err() != nil {
 				return nil, fmt.Errorf("history of number %s: %w", a.Name, err)
 			}
-			if err != nil { // it is read again, and must not keep the rest from being seen
+			if err != nil { // The history is read again later, and must not block the other anchors.
 				r.ignored = append(r.ignored, chains.Ignored{Address: a.Name, Reason: "cannot read its history: " + err.Error()})
 				continue
 			}
@@ -101,7 +100,7 @@ func (r *reading) numbers(ctx context.Context, v chains.View, markers []*account
 			if paid && over {
 				r.ignored = append(r.ignored, chains.Ignored{Address: a.Name, Reason: "it is paid, but the payment has not been found in the chain node's history"})
 			}
-			continue // the node's history does not say yet what its state does
+			continue // The node's history has not caught up with its state.
 		}
 		paid = n.TxID != ""
 		seen := chains.SeenSpend{
@@ -129,11 +128,11 @@ func earliest(newest ledger.Attempt) uint64 {
 	return p.Height - min(blocks, p.Height)
 }
 
-// attempts reads on in a marker's history. What counts there is what is a payment of this number:
-// anybody may name the marker, and another payout of ours may even pay it.
+// attempts continues to read a marker's history. Only attempts of this payout number count, because anyone
+// can name the marker, and another of the cluster's payouts may even pay it.
 //
-// It fails if the node has pruned blocks that are unread and above the height from. The fees paid in
-// them would be missing from the cost. No attempt can be executed above the height dead.
+// It fails if the node has pruned blocks that are unread and above the height from. The fees paid in them
+// would be missing from the cost. No attempt can be executed above the height dead.
 func (r *reading) attempts(ctx context.Context, n *number, planned *ledger.NumberedTx, paid bool, from, dead uint64) error {
 	payer, marker, err := parseAnchor(n.Anchor)
 	if err != nil {
@@ -245,8 +244,8 @@ func (o order) carriesOut(planned *ledger.NumberedTx) bool {
 	return o.owner.String() == planned.Owner.Address && o.to.String() == planned.To && token == planned.Token && fixed.New(o.amount) == planned.Amount
 }
 
-// stir has the histories of those read again whose coins a payment moved: what came in beside it
-// may leave the balance as it was.
+// stir puts the purses of a payment's owner into the backlog, because a deposit may have offset the payment
+// and left the balance unchanged.
 func (r *reading) stir(p *ledger.NumberedTx) {
 	owner, err := parseKey(p.Owner.Address)
 	if err != nil {

@@ -18,8 +18,8 @@ const (
 	maxBacklog = 2_048
 )
 
-// looking is the accounts whose state one step queries: markers, the vaults whose floats are
-// reported, and then purses.
+// looking lists the accounts whose state one step queries: markers, the vaults whose floats are reported, and
+// then purses.
 type looking struct {
 	keys   []solana.PublicKey
 	purses []polled

@@ -20,7 +20,7 @@ func (w *world) pruneHistory() {
 	w.ask(new(uint64), "node_prune")
 }
 
-// pruneAndGoOn prunes, and adds the blocks that a follower needs for its next step.
+// pruneAndGoOn prunes the history, and adds the blocks that a follower needs for its next step.
 func (w *world) pruneAndGoOn() {
 	w.t.Helper()
 	w.mine(1)

@@ -21,22 +21,22 @@ import (
 )
 
 const (
-	// maxBytes is what one transaction may have, signatures included.
+	// maxBytes is the maximum size of a transaction, including its signatures.
 	maxBytes = 1232
-	// maxUnits is what one transaction may compute.
+	// maxUnits is the maximum number of compute units of a transaction.
 	maxUnits = 1_400_000
-	// maxMarker bounds what leaves beside the payment: twice the dearest rent of one byte so far.
+	// maxMarker limits the lamports sent to a marker account. It is about twice the highest rent so far for one byte.
 	maxMarker = 2_000_000
-	// markerBytes is what the marker of a paid number has, and no other.
+	// markerBytes is the size of the marker account of a paid number. An unpaid number's marker has no data.
 	markerBytes = 1
 )
 
-// order is what a transaction does, as far as its bytes say it.
+// order is the content of a transaction, as decoded from its bytes.
 type order struct {
 	payer, owner solana.PublicKey
 	number       uint64
-	mint         solana.PublicKey // zero: SOL
-	to           solana.PublicKey // of a token the owner of the account that is paid
+	mint         solana.PublicKey // zero for SOL
+	to           solana.PublicKey // for a token, the owner of the receiving account
 	amount       uint64
 	decimals     uint8
 	marker       uint64
@@ -79,7 +79,7 @@ func (c *Chain) build(p *ledger.NumberedTx) (u chains.Unsigned, err error) {
 		if o.mint, err = parseKey(p.Token); err != nil {
 			return u, fmt.Errorf("mint: %w", err)
 		}
-		o.decimals = p.Decimals // SOL's are in no transaction
+		o.decimals = p.Decimals // A transfer of SOL states no decimals.
 	}
 	block, err := parseKey(p.Block)
 	if err != nil {
@@ -108,8 +108,8 @@ func signer(s ledger.Signer) (solana.PublicKey, error) {
 	return key, nil
 }
 
-// check refuses what the chain would refuse, and what would let a number pay twice: a marker
-// without lamports is gone when its transaction ends (spec: outflows §5.1).
+// check rejects what the chain would reject, and what would let a number be paid twice: a marker without
+// lamports is deleted when its transaction ends (spec: outflows §5.1).
 func (o order) check() error {
 	switch {
 	case o.units == 0 || o.units > maxUnits:
@@ -126,7 +126,7 @@ func (o order) check() error {
 	return nil
 }
 
-// encode is the one encoding of an order: a legacy message, which every node and wallet reads.
+// encode returns the canonical encoding of an order. It is a legacy message, which every node and wallet can read.
 func (c *Chain) encode(o order) ([]byte, error) {
 	if err := o.check(); err != nil {
 		return nil, err
@@ -174,15 +174,15 @@ func (c *Chain) encode(o order) ([]byte, error) {
 	return message, nil
 }
 
-// transferChecked is the Token program's twelfth instruction. Why not solana-go's: its package
-// brings a client of its own along, which has no limit on what it reads.
+// transferChecked builds instruction 12 of the Token program. The builder in solana-go is not used, because
+// its package imports an RPC client that does not limit the size of responses.
 func transferChecked(o order, from, to solana.PublicKey) solana.Instruction {
 	return solana.NewInstruction(solana.TokenProgramID, solana.AccountMetaSlice{
 		solana.Meta(from).WRITE(), solana.Meta(o.mint), solana.Meta(to).WRITE(), solana.Meta(o.owner).SIGNER(),
 	}, append(binary.LittleEndian.AppendUint64([]byte{12}, o.amount), o.decimals))
 }
 
-// markerOf is the account in which a payer's transactions of one number allocate their byte.
+// markerOf returns the marker account, in which all of a payer's transactions with one number allocate a byte.
 func markerOf(payer solana.PublicKey, number string) (solana.PublicKey, error) {
 	return solana.CreateWithSeed(payer, number, solana.SystemProgramID)
 }
@@ -201,7 +201,7 @@ func (c *Chain) Reads(u chains.Unsigned) (spends []string, pays []ledger.Payment
 	return []string{ledger.NumberedAnchor(o.payer.String(), o.number)}, []ledger.Payment{{Asset: asset, To: o.to.String(), Amount: fixed.New(o.amount)}}, nil
 }
 
-// read says what the bytes do, and refuses them where that is not all that they do.
+// read decodes the order in an unsigned transaction, and rejects a transaction that does anything else.
 func (c *Chain) read(u chains.Unsigned) (o order, asset string, err error) {
 	if u.Chain != c.name {
 		return o, "", fmt.Errorf("the transaction is for chain %q, expected %q", u.Chain, c.name)
@@ -230,7 +230,7 @@ func (c *Chain) read(u chains.Unsigned) (o order, asset string, err error) {
 		switch {
 		case !bytes.Equal(in.Pub, signers[i][:]):
 			return o, "", fmt.Errorf("the signing key is not %s", signers[i])
-		case !bytes.Equal(in.Message, u.Bytes): // what is signed is the message: another one must never pass
+		case !bytes.Equal(in.Message, u.Bytes): // The message is what gets signed, so it must be these bytes.
 			return o, "", errors.New("the message to sign does not match the transaction")
 		case in.Digest != [32]byte{} || in.Sats != 0:
 			return o, "", errors.New("unexpected digest in addition to the message")
@@ -245,8 +245,8 @@ func (c *Chain) read(u chains.Unsigned) (o order, asset string, err error) {
 	return o, asset, nil
 }
 
-// parse takes the order out of a message. It looks at what tells it alone: that there is nothing
-// else shows when the order is encoded again.
+// parse extracts the order from a message. It reads only the order's fields. To rule out other content,
+// encode the order again and compare.
 func parse(message []byte) (o order, err error) {
 	if len(message) > maxBytes {
 		return o, fmt.Errorf("%d bytes", len(message))
@@ -293,7 +293,7 @@ func parse(message []byte) (o order, err error) {
 	return o, nil
 }
 
-// reader reads an instruction; what is not there is zero, and short.
+// reader decodes an instruction. Missing data reads as zero and sets short.
 type reader struct {
 	keys     []solana.PublicKey
 	accounts []uint16

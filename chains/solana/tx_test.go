@@ -44,7 +44,7 @@ func signerOf(key ed25519.PrivateKey) ledger.Signer {
 
 func addressOf(name string) string { return signerOf(keyOf(name)).Address }
 
-// sign makes the signatures of u as the sessions would, with the keys of these names.
+// sign signs u with the keys of these names, in place of the signing sessions.
 func sign(u chains.Unsigned, names ...string) (out []chains.Signature) {
 	for i, in := range u.Inputs {
 		sig := ed25519.Sign(keyOf(names[i%len(names)]), in.Message)
@@ -62,7 +62,7 @@ func offline(t testing.TB) *Chain {
 	return c
 }
 
-// payout is 0.5 SOL from the hot vault; sweep moves 25 USDC there.
+// payout pays 0.5 SOL from the hot vault, and sweep moves 25 USDC into it.
 func payout() *ledger.NumberedTx {
 	hot := signerOf(keyOf("hot"))
 	return &ledger.NumberedTx{
@@ -96,7 +96,7 @@ const (
 	goldenSweep  = "AgEFCn6qcpP0FXD0rAxiq/sPkoV0Gvi7oeBj8e/dw2b69IbU9ArILmWCn7ReqBWdv7VVH0HQ2uBTWY2Zkhbi+BVNPeNMwp2ww1M8cy4YRvBcNBb4AxqdXS46qmvTUwrjYjRQmGZ94xfpXEtmrsMnxIlbU1l0CAN1KIDgrkddb3IVuIZY9Nu2ZQrRAj4yr6pIIkWzeaHRxcHs5n97+slkP8pByygAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAMGRm/lIRcy/+ytunLDm+e8jOW7xfcSayxDmzpAAAAABt324ddloZPZy+FGzut5rBy0he1fWzeROoz1hX7/AKmMlyWPTiSJ8bs9ECkUjg2DC1oTmdr/EIQEjnvY2+n4Wcb6evO+2606PWXzaqvJdDGxu+TC0vbg5HymAgNFL11hSBGJha9ysd/3sO2ruzfb6jYjIzXMqDD/JzuR5qY69rQGBgAFAlDDAAAGAAkD6AMAAAAAAAAFAgACDAIAAADY/wkAAAAAAAUCAgBWCQAAAH6qcpP0FXD0rAxiq/sPkoV0Gvi7oeBj8e/dw2b69IbUAgAAAAAAAAAxNwEAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAIBgADAAkFBwEBBwQECQMBCgxAeH0BAAAAAAY="
 )
 
-// The bytes are fixed: members of different versions sign the same ones.
+// The encoding must not change, because members who run different releases must sign the same bytes.
 func TestGolden(t *testing.T) {
 	c := offline(t)
 	for _, g := range []struct {
@@ -159,8 +159,8 @@ func TestBuildRefuses(t *testing.T) {
 	}
 }
 
-// Bytes that could pay twice, or do more than pay once, are refused whoever made them. Each is
-// a whole transaction that the chain would execute.
+// Transactions that could pay twice, or that do more than one payment, are rejected whoever built them. Each
+// is a complete transaction that the chain would execute.
 func TestReadsRefuses(t *testing.T) {
 	c := offline(t)
 	hot, alice := solana.MustPublicKeyFromBase58(addressOf("hot")), solana.MustPublicKeyFromBase58(addressOf("alice"))
@@ -226,8 +226,8 @@ func unlisted(t *testing.T) chains.Unsigned {
 	return build(t, offline(t), p)
 }
 
-// What is built is read as it was planned; with any byte changed it is refused, since the
-// message to be signed is another then, and with both changed it is another payment or none.
+// A built transaction reads as it was planned. With any byte changed it is rejected, because it no longer
+// matches the message to sign. If that message is changed too, it reads as another payment or is rejected.
 func TestBuildAndRead(t *testing.T) {
 	c := offline(t)
 	rapid.Check(t, func(t *rapid.T) {

@@ -16,33 +16,33 @@ import (
 )
 
 const (
-	// window is how many blocks back custody can be asked about: two minutes, twice what a
-	// question waits for its answers.
+	// window is the age in blocks up to which Custody accepts a height. It is two minutes, twice as long as a
+	// reconciliation waits for the members' attestations.
 	window = 600
-	// stepAccounts is how many accounts of the round through all a step looks at if it has no focus.
+	// stepAccounts is the number of accounts of the rotation that a step without a focus queries.
 	stepAccounts = 400
-	// stepNumbers bounds how many addresses of all chains it looks through for them.
+	// stepNumbers limits the addresses, of all chains, that a step scans to find those accounts.
 	stepNumbers = 20_000
-	// maxEvents bounds the picture. Each is a transaction that somebody paid for.
+	// maxEvents limits the size of the chain view. Each event is a transaction for which somebody paid a fee.
 	maxEvents = 1 << 17
 )
 
-// state is the follower's memory. Encoded it is the cursor. Everything in it is final, so it
-// only grows, until the ledger has counted it.
+// state is the follower's state, which the cursor encodes. Everything in it is final, so an event is removed
+// only after the ledger has counted it.
 type state struct {
 	Chain   string              `cbor:"1,keyasint"` // CAIP-2, so that a cursor is not used for another chain
-	Blocks  []spot              `cbor:"2,keyasint"` // those that were Recent, and the newest read, by height
+	Blocks  []spot              `cbor:"2,keyasint"` // former values of Recent, and the newest block read, by height
 	Recent  spot                `cbor:"3,keyasint"`
 	Inflows []ledger.InflowFact `cbor:"4,keyasint"` // by id
 	Numbers []number            `cbor:"5,keyasint"` // of open batches, by anchor
 	Held    []held              `cbor:"6,keyasint"` // the backlog, and accounts that this step has read, by key
-	Next    uint64              `cbor:"7,keyasint"` // the view's address that is looked at next
-	Rescan  *uint64             `cbor:"8,keyasint"` // the round reads all histories from their beginning
+	Next    uint64              `cbor:"7,keyasint"` // the number of the next watched address in the rotation
+	Rescan  *uint64             `cbor:"8,keyasint"` // if set, the rotation reads all histories from their beginning
 
-	settled balances // accounts that ever had something; an entry of Held takes precedence
+	settled balances // accounts that ever had a balance; an entry of Held takes precedence
 }
 
-// head is the newest block read.
+// head returns the newest block read.
 func (s *state) head() spot {
 	if len(s.Blocks) == 0 {
 		return spot{}
@@ -50,7 +50,7 @@ func (s *state) head() spot {
 	return s.Blocks[len(s.Blocks)-1]
 }
 
-// note enters a block.
+// note records a block.
 func (s *state) note(b spot) {
 	i, there := slices.BinarySearchFunc(s.Blocks, b.Height, func(x spot, height uint64) int { return int(x.Height) - int(height) })
 	if !there {
@@ -81,7 +81,7 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 		return o, nil, err
 	}
 	keys := look.keys
-	if len(keys) == 0 { // the answer tells the newest slot all the same
+	if len(keys) == 0 { // Any query returns the newest slot.
 		keys = []solana.PublicKey{solana.SystemProgramID}
 	}
 	now, slot, err := c.node.accounts(ctx, keys, amountAt, amountBytes, s.head().Slot)
@@ -133,7 +133,7 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 		Backlog: len(s.due()), Unexplained: read.unexplained,
 		Unreachable: slices.ContainsFunc(s.backlog(), func(h *held) bool { return h.Unreachable && h.Failures >= unreachableAfter }),
 	}
-	o.Tip = o.Head // nothing but finalized blocks is read
+	o.Tip = o.Head // The adapter reads only finalized blocks.
 	o.Blocks = make(map[uint64]string, len(s.Blocks))
 	for _, b := range s.Blocks {
 		o.Blocks[b.Height] = b.Hash
@@ -174,8 +174,8 @@ func (s *state) prune(v chains.View, head spot) {
 	})
 }
 
-// recent finds the newest block that members name alike, and has the node confirm that
-// transactions may name it.
+// recent finds the newest block whose height is a multiple of ledger.RecentEvery, so that members attest the
+// same one. It records the block if the node confirms that its blockhash is valid.
 func (c *Chain) recent(ctx context.Context, s *state, head spot) error {
 	height := head.Height - head.Height%ledger.RecentEvery
 	if height == s.Recent.Height {
@@ -195,8 +195,8 @@ func (c *Chain) recent(ctx context.Context, s *state, head spot) error {
 		s.Recent = b
 		s.note(b)
 	}
-	// Members attest the block before it too, so that those whose steps are far apart have one in
-	// common. The step is of use without it.
+	// Members also attest the previous such block, so that those whose steps are far apart have one in
+	// common. The step succeeds even if it cannot be read.
 	if good.Value && skipped {
 		if before, err := c.node.below(ctx, b, height-ledger.RecentEvery); err == nil {
 			s.note(before)
@@ -205,8 +205,8 @@ func (c *Chain) recent(ctx context.Context, s *state, head spot) error {
 	return nil
 }
 
-// Rescan implements chains.Chain: histories are read whole once more. What arrived before its
-// address was registered is found without.
+// Rescan implements chains.Chain. It makes the follower read all histories again in full. A deposit that
+// arrived before its address was registered is found without a rescan.
 func (c *Chain) Rescan(cur chains.Cursor, height uint64) (chains.Cursor, error) {
 	s, err := c.load(cur)
 	if err != nil {
@@ -228,7 +228,7 @@ func (c *Chain) Reach(ctx context.Context) error {
 	return c.checkMints(ctx)
 }
 
-// checkNetwork asks the node which chain it is of, once.
+// checkNetwork verifies the node's network. It remembers a success.
 func (c *Chain) checkNetwork(ctx context.Context) error {
 	if c.known.Load() {
 		return nil
@@ -240,7 +240,7 @@ func (c *Chain) checkNetwork(ctx context.Context) error {
 	if _, err := parseKey(genesis); err != nil {
 		return fmt.Errorf("%w: genesis block %.50q", chains.ErrEndpoint, genesis)
 	}
-	// CAIP-2 names a chain by the first 32 letters of its genesis block's hash.
+	// CAIP-2 names a chain by the first 32 characters of its genesis hash.
 	if is := address.NamespaceSolana + ":" + genesis[:32]; is != c.param.CAIP2 {
 		return &chains.NetworkError{Is: address.NetworkName(is), Want: address.NetworkName(c.param.CAIP2)}
 	}
@@ -248,8 +248,8 @@ func (c *Chain) checkNetwork(ctx context.Context) error {
 	return nil
 }
 
-// Confirms reports whether this node shows what a picture by another one rests on: its newest
-// block, which transactions paid us, and which numbers are used up.
+// Confirms reports whether this node agrees with the basis of another node's observations: the newest block,
+// the deposits, and the consumed payout numbers.
 func (c *Chain) Confirms(ctx context.Context, v chains.View, o chains.Observations) (bool, error) {
 	if err := c.checkNetwork(ctx); err != nil {
 		return false, err
@@ -317,7 +317,7 @@ func (c *Chain) showsAll(ctx context.Context, inflows []chains.Seen) (bool, erro
 	return true, nil
 }
 
-// shows reports whether the node has an inflow as another one told it.
+// shows reports whether the node has a deposit exactly as another node reported it.
 func (c *Chain) shows(ctx context.Context, f ledger.InflowFact) (bool, error) {
 	owner, err := parseKey(f.Address)
 	if err != nil {

@@ -39,7 +39,7 @@ func sameAmounts(t *testing.T, what string, o chains.Observations, want map[stri
 	}
 }
 
-// SOL and tokens that arrive are told once each, however many come, in one block or over steps.
+// Each deposit of SOL or tokens is reported once, whether they arrive in one block or over several steps.
 func TestDeposits(t *testing.T) {
 	w := open(t)
 	ours, theirs := addressOf(t.Name()), addressOf(t.Name()+" theirs")
@@ -67,7 +67,7 @@ func TestDeposits(t *testing.T) {
 	sameAmounts(t, "counted", w.watch(v, &cursor), map[string]uint64{})
 	sameAmounts(t, "counted, and nothing new", w.watch(v, &cursor), map[string]uint64{})
 
-	// An operator has all looked at once more.
+	// An operator requests a rescan.
 	v.Counted = nil
 	next, err := w.chain.Rescan(cursor, 0)
 	if err != nil {
@@ -80,8 +80,7 @@ func TestDeposits(t *testing.T) {
 	}
 }
 
-// A sweep takes out what a second deposit brings in: the balance is the same, and the deposit is
-// found all the same.
+// A deposit is found even if a sweep removes the same amount and the balance stays unchanged.
 func TestDepositBesideASweep(t *testing.T) {
 	w := open(t)
 	key := keyOf(t.Name())
@@ -105,8 +104,7 @@ func TestDepositBesideASweep(t *testing.T) {
 	}
 }
 
-// What a program passes on is a deposit as well: here the lamports of a token account that its owner
-// closes.
+// A transfer made by a program is a deposit too. Here it is the lamports of a token account that its owner closes.
 func TestDepositByAProgram(t *testing.T) {
 	w := open(t)
 	stranger, ours := keyOf(t.Name()+" stranger"), addressOf(t.Name())
@@ -136,7 +134,7 @@ func TestDepositByAProgram(t *testing.T) {
 	sameAmounts(t, "closed", o, map[string]uint64{tx.Signatures[0].String() + "/" + ours: 1_488_440})
 }
 
-// Tokens are swept from an address that has no SOL: the vault pays.
+// The vault pays for sweeping tokens from an address that has no SOL.
 func TestTokenSweep(t *testing.T) {
 	w := open(t)
 	hot, key := signerOf(w.hot).Address, keyOf(t.Name())
@@ -158,8 +156,8 @@ func TestTokenSweep(t *testing.T) {
 	}
 }
 
-// A node writes its history later than its state, or tells only a part: what it shows is told, and
-// looked for again until it explains the balance.
+// A node's history lags behind its state or is incomplete. The follower reports what it shows, and reads it
+// again until it explains the balance.
 func TestHistoryLags(t *testing.T) {
 	w := open(t)
 	ours := addressOf(t.Name())
@@ -183,14 +181,14 @@ func TestHistoryLags(t *testing.T) {
 	sameAmounts(t, "it is there", w.watch(v, &cursor), map[string]uint64{first: sol, second: sol})
 }
 
-// More transactions than a step reads: the next steps read on, and none is lost or told twice.
+// A history longer than one step reads is continued in later steps, and no deposit is lost or reported twice.
 func TestLongHistory(t *testing.T) {
 	w := open(t)
 	ours := addressOf(t.Name())
 	want := map[string]uint64{}
 	for i := range stepTransactions + 6 {
 		want[w.give(ours, leastBalance+uint64(i))+"/"+ours] = leastBalance + uint64(i)
-		if i%5 == 0 { // so that the end of a step falls into a block
+		if i%5 == 0 { // A step then ends in the middle of a block.
 			w.mine(1)
 		}
 	}
@@ -206,8 +204,7 @@ func TestLongHistory(t *testing.T) {
 	}
 }
 
-// Members that look at other times name the same recent block, and it is one that transactions
-// may name.
+// Members that poll at different times report the same recent block, and its blockhash is valid for transactions.
 func TestRecent(t *testing.T) {
 	w := open(t)
 	height := w.mine(ledger.RecentEvery)
@@ -235,8 +232,8 @@ func TestRecent(t *testing.T) {
 	}
 }
 
-// A node takes a payment and it never lands. Nothing is concluded from that: it is sent again, any
-// number of times.
+// A node accepts a payment that never lands. The adapter concludes nothing from that, and the payment can be
+// resent any number of times.
 func TestTakenAndLost(t *testing.T) {
 	w := open(t)
 	proxy := rpcproxy.Start(w.cfg.URL)
@@ -262,7 +259,7 @@ func TestTakenAndLost(t *testing.T) {
 	}
 }
 
-// What a payment costs beside its amount is what it then takes; who cannot be paid is told so.
+// The estimated cost of a payment equals its real cost, and the estimate is 0 for a recipient that cannot be paid.
 func TestGas(t *testing.T) {
 	w := open(t)
 	hot := signerOf(w.hot).Address
@@ -321,7 +318,7 @@ func TestGas(t *testing.T) {
 	}
 }
 
-// What vaults and deposit addresses held at a block, whenever it is asked and by whom.
+// The custody balance at a block is the same whenever it is requested, and for every member.
 func TestCustody(t *testing.T) {
 	w := open(t)
 	hot, deposit := signerOf(w.hot).Address, addressOf(t.Name())
@@ -341,7 +338,7 @@ func TestCustody(t *testing.T) {
 	left := w.has(hot)
 	w.give(deposit, sol)
 	w.mine(40)
-	var late chains.Cursor // of a member that began later and watches nothing
+	var late chains.Cursor // of a member that started later and watches no address
 	w.watch(chains.View{}, &late)
 	for range 2 {
 		w.watch(v, &cursor)
@@ -375,8 +372,7 @@ func TestCustody(t *testing.T) {
 	}
 }
 
-// A node of another network is told apart, and a second endpoint confirms what the first one shows
-// or does not.
+// Reach rejects a node of another network, and Confirms accepts only observations that the second endpoint shares.
 func TestReachAndConfirms(t *testing.T) {
 	w := open(t)
 	if err := w.chain.Reach(t.Context()); err != nil {
@@ -417,8 +413,7 @@ func TestReachAndConfirms(t *testing.T) {
 	confirms("unpaid", false, func(o *chains.Observations) { o.Spends[0].Outcome = ledger.OutcomeExpired })
 }
 
-// A node that fails, or answers what cannot be, teaches nothing: the cursor stays, and no error
-// holds what opens a rented endpoint.
+// A failure or an impossible response leaves the cursor unchanged, and no error contains the endpoint's API key.
 func TestNodeMisbehaves(t *testing.T) {
 	w := open(t)
 	ours := addressOf(t.Name())
@@ -471,7 +466,7 @@ func TestNodeMisbehaves(t *testing.T) {
 	sameAmounts(t, "afterwards", w.watch(v, &cursor), map[string]uint64{txid + "/" + ours: sol})
 }
 
-// A step is few questions: rented endpoints count them.
+// A step makes few requests, because providers charge for them.
 func TestFewQuestions(t *testing.T) {
 	w := open(t)
 	list := chains.Watch(nil)
