@@ -17,7 +17,7 @@ import (
 	"github.com/coffer-network/coffer/chains"
 )
 
-// Proxy stands before a chain node, records the requests, and lets a test answer some of them itself.
+// Proxy forwards requests to a chain node, records them, and lets a test answer some of them itself.
 type Proxy struct {
 	URL string
 
