@@ -28,33 +28,34 @@ import (
 )
 
 const (
-	// patience is how long one question waits for its turn, in all tries.
+	// patience is the longest pause for which a request waits before one of its tries.
 	patience = 10 * time.Second
 	tries    = 4
 )
 
-// Address is where a node answers, and as whom it is asked.
+// Address is the URL of a chain node, with its credentials.
 type Address struct {
 	URL            string
 	User, Password string
-	Cookie         string // file with user:password, which Bitcoin Core writes anew at each start; "": none
+	Cookie         string // optional file with user:password, which Bitcoin Core rewrites at each start
 }
 
-// Endpoint is one address.
+// Endpoint is the HTTP client for one Address.
 type Endpoint struct {
-	URL    string       // scheme, host and port, by which Client knows it
-	Client *http.Client // asks nobody else
+	URL    string       // scheme, host and port, for use in requests through Client
+	Client *http.Client // sends every request to this endpoint
 
 	secrets   redact.Secrets
 	transport *transport
 	requests  atomic.Uint64 // sent so far, retries included
 }
 
-// New talks to nobody yet. Each question may take as long as timeout.
+// New returns an endpoint without contacting it. The timeout applies to each request.
 func New(a Address, timeout time.Duration) (*Endpoint, error) {
 	u, err := url.Parse(a.URL)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return nil, errors.New("the chain node's address must have the form http://host:port or https://host:port") // it is not quoted: it may hold a password
+		// The address is not quoted, because it may contain a password.
+		return nil, errors.New("the chain node's address must have the form http://host:port or https://host:port")
 	}
 	if u.User != nil && a.User == "" && a.Password == "" {
 		a.User = u.User.Username()
@@ -79,8 +80,8 @@ func (e *Endpoint) Budget(n uint64) (exhausted func() bool) {
 	return func() bool { return e.requests.Load() >= end }
 }
 
-// Hide takes out of an error's text what an endpoint repeated of its own address or of who
-// asked: some name the key that has had its day's share. Nor is it longer than people read.
+// Hide removes the endpoint's URL secrets and credentials from an error's text, and limits its length. Some
+// providers quote the API key that has exceeded its quota.
 func (e *Endpoint) Hide(err error) error {
 	if err == nil {
 		return nil
@@ -93,14 +94,14 @@ func (e *Endpoint) Hide(err error) error {
 	return secrets.Hide(err)
 }
 
-// transport gives a request the address and the credentials that the client does not know.
+// transport adds the full URL and the credentials to a request, so that the client never sees them.
 type transport struct {
 	to       *url.URL
 	as       Address
 	requests *atomic.Uint64
 
 	mu      sync.Mutex
-	until   time.Time // before it the endpoint wants no questions
+	until   time.Time // the end of the pause that the endpoint asked for
 	cookies [2]string // The current and the previous one, with which a request may still be in flight.
 }
 
@@ -120,7 +121,7 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 		}
 		q := r.Clone(r.Context())
 		q.URL, q.Host = t.to, t.to.Host
-		if len(r.URL.Path) > 1 { // of an interface that has a path for each question
+		if len(r.URL.Path) > 1 { // The API has a path for each kind of request.
 			q.URL = t.to.JoinPath(r.URL.Path)
 			q.URL.Path = "/" + strings.TrimPrefix(q.URL.Path, "/")
 		}
@@ -163,7 +164,7 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 }
 
-// rest notes for how long an endpoint wants no questions: as it says, or longer each time.
+// rest records a pause. It lasts as long as the Retry-After header says, or else doubles with each try.
 func (t *transport) rest(after string, try int) time.Duration {
 	pause := time.Second << (try - 1)
 	if seconds, err := strconv.ParseUint(after, 10, 20); err == nil {
@@ -179,7 +180,7 @@ func (t *transport) rest(after string, try int) time.Duration {
 	return pause
 }
 
-// turn waits until the endpoint takes questions; where that is long, it is an error at once.
+// turn waits for the end of the current pause. It fails at once if that would take longer than patience.
 func (t *transport) turn(ctx context.Context) error {
 	t.mu.Lock()
 	pause := time.Until(t.until)
@@ -200,7 +201,7 @@ func (t *transport) turn(ctx context.Context) error {
 	}
 }
 
-// credentials are read for each question: the node writes others when it starts again.
+// credentials reads the cookie file for every request, because the chain node replaces it when it restarts.
 func (t *transport) credentials() (user, password string, err error) {
 	if t.as.Cookie == "" {
 		return t.as.User, t.as.Password, nil

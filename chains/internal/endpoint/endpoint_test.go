@@ -32,8 +32,8 @@ func post(e *Endpoint) (status int, body string, err error) {
 	return resp.StatusCode, string(b), err
 }
 
-// A node is reached where it is and as whom it knows, and its address stays unsaid: the client
-// has nothing of it to put into an error.
+// Requests reach the full URL with the right credentials, but the client never sees either, and so cannot put
+// them into an error.
 func TestAddress(t *testing.T) {
 	echo := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		user, password, _ := r.BasicAuth()
@@ -63,7 +63,7 @@ func TestAddress(t *testing.T) {
 			{Address{URL: base, Cookie: cookie}, "/ __cookie__ first question"},
 			{Address{URL: base, Cookie: cookie}, "/ __cookie__ second question"},
 		} {
-			if x.a.Cookie != "" { // written anew at each start of the node
+			if x.a.Cookie != "" { // The node rewrites it at each start.
 				if err := os.WriteFile(cookie, []byte("__cookie__:"+strings.Fields(x.want)[2]+"\n"), 0o600); err != nil {
 					t.Fatal(err)
 				}
@@ -81,8 +81,7 @@ func TestAddress(t *testing.T) {
 	}
 }
 
-// Whatever goes wrong, no error holds more than scheme, host and port, even where the endpoint
-// repeats what it was asked by.
+// No error contains more of the URL than its scheme, host and port, even if the endpoint repeats the credentials.
 func TestErrorsHoldNoKey(t *testing.T) {
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		http.Redirect(w, r, "https://elsewhere.example"+r.URL.RequestURI(), http.StatusMovedPermanently)
@@ -109,7 +108,7 @@ func TestErrorsHoldNoKey(t *testing.T) {
 	}
 }
 
-// An endpoint that says for how long it was asked too much is asked again then, and not before.
+// A rate-limited request is retried after the time that the endpoint names, and not before.
 func TestPatience(t *testing.T) {
 	var calls []time.Time
 	var after string
@@ -146,7 +145,7 @@ func TestPatience(t *testing.T) {
 	}
 }
 
-// An interface with a path for each question has it below the address, where that has a path too.
+// A request's path is appended to the path of the endpoint's URL.
 func TestPathOfAQuestion(t *testing.T) {
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, r.URL.RequestURI()) }))
 	defer srv.Close()
