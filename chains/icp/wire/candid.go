@@ -26,7 +26,7 @@ type (
 	}
 )
 
-// Label is the number that stands for a field's name.
+// Label returns the Candid hash of a field name.
 func Label(name string) (h uint32) {
 	for _, c := range []byte(name) {
 		h = h*223 + uint32(c)
@@ -34,7 +34,7 @@ func Label(name string) (h uint32) {
 	return h
 }
 
-// Rec is a record with its fields by name.
+// Rec builds a record from named fields.
 func Rec(fields map[string]any) Record {
 	r := make(Record, len(fields))
 	for name, v := range fields {
@@ -43,13 +43,13 @@ func Rec(fields map[string]any) Record {
 	return r
 }
 
-// Case is a variant by name.
+// Case builds a variant from its name and value.
 func Case(name string, v any) Variant { return Variant{Label(name), v} }
 
-// Some is a present optional.
+// Some returns an optional that holds v.
 func Some(v any) Opt { return Opt{v} }
 
-// Get follows names into records, variants and optionals. nil: something else is there.
+// Get follows a path of names through records, variants and optionals. It returns nil if the path does not exist.
 func Get(v any, names ...string) any {
 	for _, name := range names {
 		if o, ok := v.(Opt); ok && len(o) == 1 {
@@ -102,8 +102,8 @@ const (
 
 var magic = []byte("DIDL")
 
-// kind is a value's type while it is encoded. Why not types that are declared: a subtype of what a
-// method takes is taken, so the narrowest type that values have among themselves is enough.
+// kind is the type that Encode infers for a value. Declared types are unnecessary: a method accepts any
+// subtype of its parameters, so the narrowest type that the values have in common is enough.
 type kind struct {
 	op     int
 	elem   *kind            // of opt and vec
@@ -176,7 +176,7 @@ func list(op int, values []any) (*kind, error) {
 	return k, nil
 }
 
-// join is the type that both values have.
+// join returns the narrowest type that includes both a and b.
 func join(a, b *kind) (_ *kind, err error) {
 	switch {
 	case a.op == opEmpty:
@@ -205,8 +205,8 @@ func join(a, b *kind) (_ *kind, err error) {
 	return k, nil
 }
 
-// Encode gives the bytes of arguments or results. It panics for a value that has none, which is
-// a mistake of ours.
+// Encode returns the Candid encoding of arguments or results. It panics if a value cannot be encoded, which
+// is a programming error.
 func Encode(values ...any) []byte {
 	var t typeTable
 	refs, body := AppendLEB(nil, uint64(len(values))), []byte(nil)
@@ -225,7 +225,7 @@ func Encode(values ...any) []byte {
 	return append(append(out, refs...), body...)
 }
 
-// typeTable are the composite types, each once.
+// typeTable lists each composite type once.
 type typeTable struct{ entries []string }
 
 func (t *typeTable) ref(k *kind) int {

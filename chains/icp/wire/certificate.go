@@ -7,29 +7,29 @@ import (
 	"github.com/coffer-network/coffer/internal/iccert"
 )
 
-// Certificate is a part of the network's state at a time, as a subnet signed it.
+// Certificate is a part of the network's state at one time, signed by a subnet.
 type Certificate struct {
 	Time uint64 // ns
 	tree iccert.Tree
 }
 
-// KeyPrefix begins the DER form of a subnet's key, of which 96 bytes follow.
+// KeyPrefix is the prefix of a subnet's key in DER. The 96 bytes of the key follow it.
 var KeyPrefix = []byte(iccert.KeyPrefix)
 
-// SignatureDomain and StateRoot make what a subnet signs of a tree's hash.
+// SignatureDomain is the domain of a subnet's signatures, and StateRoot precedes the tree's hash in the signed message.
 const (
 	SignatureDomain = iccert.SignatureDomain
 	StateRoot       = iccert.StateRoot
 )
 
-// Decoder reads what replicas answer. Their trees are as deep as their maps. Replicas write a
-// query reply as a map of indefinite length, to which the same limits of size and nesting apply.
+// Decoder decodes the responses of replicas, whose hash trees can be deeply nested. Replicas write a query
+// reply as a map of indefinite length, to which the same limits of size and nesting apply.
 var Decoder = iccert.Decoder
 
 var errCertificate = iccert.ErrRejected
 
-// Verify reads a certificate about a canister. The root subnet signs for itself; another shows
-// that the root gave it its key and the canister.
+// Verify parses and verifies a certificate about a canister. The root subnet signs with the root key. Any
+// other subnet must include the root's delegation for its key and for the canister.
 func Verify(b, root, canister []byte) (*Certificate, error) {
 	c, err := iccert.Parse(b, Decoder.Unmarshal)
 	if err != nil {
@@ -45,14 +45,14 @@ func Verify(b, root, canister []byte) (*Certificate, error) {
 	return &Certificate{Time: at, tree: c.Tree}, nil
 }
 
-// Leaf is what is at a path, nil where the certificate shows nothing.
+// Leaf returns the value at a path, or nil if the certificate does not show it.
 func (c *Certificate) Leaf(path ...[]byte) []byte { return c.tree.Leaf(path...) }
 
-// TreeHash is the hash of a tree's node of a kind: "fork", "labeled", "leaf" or "empty".
+// TreeHash returns the hash of a tree node of the given kind: "fork", "labeled", "leaf" or "empty".
 func TreeHash(kind string, parts ...[]byte) [32]byte { return iccert.TreeHash(kind, parts...) }
 
-// CertifiedTree reads a tree that a canister made itself, if it is the one whose hash the
-// certificate holds as the canister's data.
+// CertifiedTree parses a canister's own hash tree, verifies that its hash is the canister's certified data,
+// and returns a function that looks up its leaves.
 func (c *Certificate) CertifiedTree(b, canister []byte) (func(label string) []byte, error) {
 	var v any
 	if err := Decoder.Unmarshal(b, &v); err != nil {
@@ -68,7 +68,7 @@ func (c *Certificate) CertifiedTree(b, canister []byte) (func(label string) []by
 	return func(label string) []byte { return t.Leaf([]byte(label)) }, nil
 }
 
-// Data is what a canister had certified.
+// Data returns the certified data of a canister.
 func (c *Certificate) Data(canister []byte) []byte {
 	return c.Leaf([]byte("canister"), canister, []byte("certified_data"))
 }

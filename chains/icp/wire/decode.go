@@ -9,13 +9,13 @@ import (
 )
 
 const (
-	maxTypes = 512 // in a table; the largest ledger's answers have about fifty
-	maxDepth = 24  // a block is a value five deep
+	maxTypes = 512 // in a type table; the largest ledger's responses have about fifty
+	maxDepth = 24  // a block is nested five levels deep
 )
 
 var errCandid = errors.New("not Candid")
 
-// Decode reads arguments or results.
+// Decode decodes Candid arguments or results.
 func Decode(b []byte) (values []any, err error) {
 	d := &decoder{b: b, left: 4*len(b) + 64}
 	defer func() {
@@ -41,11 +41,11 @@ func Decode(b []byte) (values []any, err error) {
 	return values, nil
 }
 
-// decoder reads on in vain once something was bad, and says so at the end.
+// decoder reads Candid. After an error it sets bad and returns zero values, and Decode reports the error at the end.
 type decoder struct {
 	b     []byte
 	types []entry
-	left  int // values that may still be read: some take no bytes
+	left  int // values that may still be read, a limit needed because some take no bytes
 	bad   bool
 }
 
@@ -67,7 +67,7 @@ func (d *decoder) leb(signed bool) int64 {
 	return n.Int64()
 }
 
-// count reads how many follow.
+// count reads a length, which must not exceed most.
 func (d *decoder) count(most int) int {
 	n := d.leb(false)
 	if n > int64(most) {
@@ -222,7 +222,7 @@ func (d *decoder) primitive(op int) any {
 			return Principal(d.sized())
 		}
 	default:
-		if op >= opFloat64 && op <= opInt8 { // signed and floating numbers: nobody reads them
+		if op >= opFloat64 && op <= opInt8 { // Fixed-size signed integers and floats are skipped.
 			d.take([...]int{1, 2, 4, 8, 4, 8}[opInt8-op])
 			return nil
 		}

@@ -9,8 +9,8 @@ import (
 	"slices"
 )
 
-// Hash is the network's hash of structured data: of requests, whose id it is, and of blocks as
-// ICRC-3 has them. v is a []byte, a string, a uint64 or *big.Int, a []any, or a map[string]any of such.
+// Hash returns the Internet Computer's hash of structured data, which defines request IDs and ICRC-3 block
+// hashes. v is a []byte, a string, a uint64, a *big.Int, an Int, or a []any or map[string]any of such values.
 func Hash(v any) (h [32]byte, err error) {
 	switch x := v.(type) {
 	case []byte:
@@ -47,7 +47,7 @@ func Hash(v any) (h [32]byte, err error) {
 	return h, fmt.Errorf("no hash for %T", v)
 }
 
-// Block takes an ICRC-3 value out of its Candid form, to be hashed and read.
+// Block converts an ICRC-3 value from its Candid form to the plain form that Hash accepts.
 func Block(v any) (any, error) {
 	x, ok := v.(Variant)
 	if !ok {
@@ -85,7 +85,7 @@ func Block(v any) (any, error) {
 	return nil, errCandid
 }
 
-// Value is a block's Candid form.
+// Value converts a block to its Candid form.
 func Value(v any) Variant {
 	switch x := v.(type) {
 	case []byte:

@@ -23,7 +23,7 @@ func AppendNat(b []byte, n *big.Int) []byte {
 func appendSLEB(b []byte, n *big.Int) []byte {
 	n = new(big.Int).Set(n)
 	for {
-		low := byte(new(big.Int).And(n, big.NewInt(0x7f)).Uint64()) // two's complement, as And has it
+		low := byte(new(big.Int).And(n, big.NewInt(0x7f)).Uint64()) // And uses two's complement.
 		n.Rsh(n, 7)
 		if n.Sign() == 0 && low&0x40 == 0 || n.IsInt64() && n.Int64() == -1 && low&0x40 != 0 {
 			return append(b, low)
@@ -32,10 +32,10 @@ func appendSLEB(b []byte, n *big.Int) []byte {
 	}
 }
 
-// maxLEB bounds a number: tokens count in 256 bits at most.
+// maxLEB is the maximum length of a number in bytes. Token amounts have at most 256 bits.
 const maxLEB = 40
 
-// leb reads a number in LEB128, signed or not, and returns what is behind it.
+// leb decodes a signed or unsigned LEB128 number and returns the remaining bytes.
 func leb(b []byte, signed bool) (*big.Int, []byte, bool) {
 	n := new(big.Int)
 	for i := 0; i < len(b) && i < maxLEB; i++ {
@@ -51,7 +51,7 @@ func leb(b []byte, signed bool) (*big.Int, []byte, bool) {
 	return nil, nil, false
 }
 
-// ParseLEB reads bytes that are one number and nothing else.
+// ParseLEB decodes bytes that consist of exactly one unsigned LEB128 number.
 func ParseLEB(b []byte) (uint64, bool) {
 	n, rest, ok := leb(b, false)
 	if !ok || len(rest) > 0 || !n.IsUint64() {

@@ -43,7 +43,7 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-// The example of the network's interface specification.
+// The example is from the Internet Computer's interface specification.
 func TestHash(t *testing.T) {
 	h, err := Hash(map[string]any{
 		"request_type": "call", "sender": []byte{4}, "ingress_expiry": uint64(1685570400000000000),
@@ -57,11 +57,11 @@ func TestHash(t *testing.T) {
 	}
 }
 
-// No bytes make it panic, or cost more than a few times their length.
+// No input causes a panic, or costs more than a few times its length.
 func FuzzCandid(f *testing.F) {
 	f.Add(Encode("a", Some(uint64(1)), []any{Rec(map[string]any{"x": nil})}))
-	f.Add([]byte("DIDL\x01\x6c\x01\x00\x00\x01\x00"))                     // a record that holds itself
-	f.Add([]byte("DIDL\x01\x6d\x7f\x01\x00\xff\xff\xff\xff\xff\xff\x0f")) // very many nothings
+	f.Add([]byte("DIDL\x01\x6c\x01\x00\x00\x01\x00"))                     // a record that contains itself
+	f.Add([]byte("DIDL\x01\x6d\x7f\x01\x00\xff\xff\xff\xff\xff\xff\x0f")) // a huge vector of nulls
 	f.Fuzz(func(t *testing.T, b []byte) {
 		values, err := Decode(b)
 		if err != nil {
