@@ -16,7 +16,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
-// encodedBlocks reads blocks of the ICP ledger. Their hash is that of their bytes.
+// encodedBlocks decodes blocks of the ICP ledger. A block's hash is the hash of its bytes.
 func encodedBlocks(v any, first uint64) ([]block, error) {
 	list, _ := v.([]any)
 	out := make([]block, 0, len(list))
@@ -31,7 +31,7 @@ func encodedBlocks(v any, first uint64) ([]block, error) {
 	return out, nil
 }
 
-// message is a protocol buffer's fields. None of a block is repeated.
+// message holds the fields of a protocol buffer. Blocks have no repeated fields.
 type message map[protowire.Number]field
 
 type field struct {
@@ -64,13 +64,13 @@ func parseMessage(b []byte) (message, bool) {
 	return m, true
 }
 
-// in is the message in a field; an absent one is empty.
+// in returns the message nested in a field, which is empty if the field is absent.
 func (m message) in(n protowire.Number) message {
 	inner, _ := parseMessage(m[n].b)
 	return inner
 }
 
-// Fields of the ICP ledger's blocks. A wrapper has its value in the first.
+// Field numbers in the ICP ledger's blocks. A wrapper message has its value in field 1.
 const (
 	blockParent, blockTime, blockTx   = 1, 2, 3
 	txBurn, txMint, txSend            = 1, 2, 3
@@ -110,7 +110,7 @@ func encodedBlock(raw []byte) (b block, ok bool) {
 	return b, true
 }
 
-// identifier is an account's; old blocks leave out its checksum.
+// identifier returns an account identifier in hex. It adds the checksum, which old blocks omit.
 func identifier(b []byte) string {
 	if len(b) == 28 {
 		b = append(binary.BigEndian.AppendUint32(nil, crc32.ChecksumIEEE(b)), b...)
@@ -118,7 +118,7 @@ func identifier(b []byte) string {
 	return hex.EncodeToString(b)
 }
 
-// numberOf is a memo of ours.
+// numberOf returns the payout number in a memo, or unnumbered if the memo has another length than Coffer's.
 func numberOf(memo []byte) uint64 {
 	if len(memo) != 8 {
 		return unnumbered
@@ -126,11 +126,11 @@ func numberOf(memo []byte) uint64 {
 	return binary.BigEndian.Uint64(memo)
 }
 
-// valueBlock reads a block of ICRC-3. Its type says which standard made it; all that move coins name
-// their parts alike.
+// valueBlock decodes an ICRC-3 block. The block's type names the standard that defines it, and all types that
+// move coins use the same field names.
 //
-// What a part is must be looked at as well as what it says: the hash of a list is that of some
-// bytes too, so an endpoint can pass one for the other, and a payment would not be seen.
+// The type of each field must be checked as well as its value. A list has the same hash as a certain byte
+// string, so an endpoint could substitute one for the other and hide a payment.
 func valueBlock(v any, height uint64) (b block, err error) {
 	plain, err := wire.Block(v)
 	m, good := plain.(map[string]any)
@@ -158,7 +158,7 @@ func valueBlock(v any, height uint64) (b block, err error) {
 	return b, nil
 }
 
-// part is what a map has under a name; good turns false where it is of another type.
+// part returns a field of a map. It sets good to false if the field has another type than T.
 func part[T any](m map[string]any, name string, good *bool) T {
 	v, has := m[name]
 	t, is := v.(T)
@@ -175,7 +175,7 @@ func timeOf(m map[string]any, good *bool) uint64 {
 	return n.Uint64()
 }
 
-// holder is the identifier of an account in a block.
+// holder returns the identifier of an account in a block, or "" if the field is absent.
 func holder(tx map[string]any, name string, good *bool) string {
 	parts := part[[]any](tx, name, good)
 	if parts == nil {

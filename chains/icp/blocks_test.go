@@ -6,7 +6,7 @@ import (
 	"github.com/coffer-network/coffer/chains/icp/wire"
 )
 
-// An endpoint serves what it likes as a block.
+// An endpoint can serve arbitrary bytes as a block.
 func FuzzBlocks(f *testing.F) {
 	f.Add([]byte("\x0a\x22\x0a\x20"))
 	f.Add(wire.Encode(wire.Value(map[string]any{"phash": []byte{1}, "ts": uint64(1), "tx": map[string]any{"op": "xfer", "amt": uint64(1), "from": []any{[]byte{1}}, "to": []any{[]byte{1}, []byte{2}}}})))

@@ -13,16 +13,16 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
-// book is one ledger, as its blocks tell it.
+// book reads the blocks of one ledger canister.
 type book struct {
 	c      *Chain
 	id     []byte // canister
-	native bool   // the ICP ledger, whose blocks are of an older form than ICRC-3's
+	native bool   // the ICP ledger, whose block format is older than ICRC-3
 }
 
-// tip is a ledger's newest block as the network certified it, and when.
+// tip is a ledger's newest certified block, with the time of the certificate.
 type tip struct {
-	length uint64 // blocks; the last one is certified, how many are before it is counted from block to block
+	length uint64 // number of blocks; it is checked only by following the links from the certified hash
 	hash   string
 	time   uint64 // ns
 }
@@ -35,24 +35,24 @@ type block struct {
 	move
 }
 
-// move is what a block does to accounts, which it names by identifier. A mint has no from, a burn
-// no to, and an approval neither to nor amount.
+// move is the effect of a block on accounts, which it names by identifier. A mint has no from, a burn has no
+// to, and an approval has neither to nor amount.
 type move struct {
 	from, to    string
 	amount, fee fixed.Int
-	number      uint64 // unnumbered: it has none
+	number      uint64 // the payout number, or unnumbered
 	created     uint64 // ns
 }
 
-// unnumbered is never given out as a number.
+// unnumbered marks a block without a payout number. No payout has this number.
 const unnumbered = ^uint64(0)
 
-// identity is equal for a payment and for each copy of its plan.
+// identity returns a string that is equal for a payment and for every copy of its plan.
 func (m move) identity() string {
 	return fmt.Sprintf("%s:%s:%s:%s:%d:%d", m.from, m.to, m.amount, m.fee, m.number, m.created)
 }
 
-// atOnce is how many blocks are asked for in one question; a ledger may give less.
+// atOnce is the number of blocks requested in one query. A ledger may return fewer.
 const atOnce = 500
 
 // tokenPage is the most blocks that a token's ledger returns for one query.
@@ -110,8 +110,8 @@ func (b *book) queryTip(ctx context.Context, from, n uint64) (t tip, some []bloc
 	return t, nil, nil
 }
 
-// blocks reads some from a height on: at least one, at most n. Whoever asks checks that each is the
-// parent of the next: archives and endpoints can serve others.
+// blocks returns between 1 and n blocks, starting at a height. The caller must check that each is the parent
+// of the next, because archives and endpoints can serve false blocks.
 func (b *book) blocks(ctx context.Context, from, n uint64) ([]block, error) {
 	var found []block
 	err := retryLagging(ctx, func() (err error) {
@@ -158,7 +158,7 @@ func (b *book) ask(ctx context.Context, from, n uint64) ([]block, error) {
 	return nil, nil
 }
 
-// values asks for blocks of ICRC-3, and where the ledger has them no more the archive that it names.
+// values requests ICRC-3 blocks. If the ledger has archived them, it queries the archive that the ledger names.
 func (b *book) values(ctx context.Context, canister []byte, method string, ask []any, from uint64, archives bool) ([]block, error) {
 	v, err := b.c.query(ctx, canister, method, ask)
 	if err != nil {
@@ -186,7 +186,7 @@ func (b *book) values(ctx context.Context, canister []byte, method string, ask [
 	return b.values(ctx, at.Canister, at.Method, args, from, false)
 }
 
-// since is the first block that is not before a time, of so many.
+// since returns the height of the first block that is not older than a time, or length if no lower block qualifies.
 func (b *book) since(ctx context.Context, nanos, length uint64) (uint64, error) {
 	var failed error
 	height := sort.Search(int(length), func(h int) bool {
@@ -202,8 +202,8 @@ func (b *book) since(ctx context.Context, nanos, length uint64) (uint64, error) 
 	return uint64(height), failed
 }
 
-// back goes from a certified tip down, each block being the one that the block above names, until
-// seen says that it is enough.
+// back walks down from a certified tip until seen returns true. It verifies each block against the parent
+// hash in the block above it.
 func (b *book) back(ctx context.Context, t tip, seen func(block) (enough bool)) error {
 	want := t.hash
 	for end := t.length; end > 0; {

@@ -12,9 +12,9 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// Broadcast implements chains.Chain. The same envelope is the same request, which runs once and is
-// answered each time. Why not ask for a request's status: only its sender may, so each question
-// would cost a signature.
+// Broadcast implements chains.Chain. Resending an envelope repeats the same request, which executes once and
+// is answered every time. The adapter does not poll a request's status, because only the sender may read it,
+// so each poll would need a signature.
 func (c *Chain) Broadcast(ctx context.Context, raw []byte) error {
 	var e envelope
 	if err := ledger.Unmarshal(bytes.TrimPrefix(raw, cborTag), &e); err != nil {
@@ -53,8 +53,8 @@ func (c *Chain) send(ctx context.Context, call content, id [32]byte, raw []byte)
 	return fmt.Errorf("%w: unrecognized response", chains.ErrRefused)
 }
 
-// refusals are what both methods answer, and what that says. None proves that nothing was paid:
-// another envelope with the same arguments may have run, or run yet.
+// refusals maps the errors of both transfer methods to the adapter's errors. None of them proves that nothing
+// was paid, because another envelope with the same arguments may have been executed, or may still be.
 var refusals = map[string]error{
 	"Duplicate": chains.ErrAnchorSpent, "TxDuplicate": chains.ErrAnchorSpent,
 	"BadFee":            chains.ErrTooCheap,

@@ -15,21 +15,21 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 )
 
-// Native is the canister of the ICP ledger. Every network of the kind has it there.
+// Native is the canister ID of the ICP ledger, which is the same on every Internet Computer network.
 const Native = "ryjl3-tyaaa-aaaaa-aaaba-cai"
 
-// Config is a member's endpoint and what the ledger lists on the chain.
+// Config holds a member's endpoint, and the chain and assets that the ledger lists.
 type Config struct {
 	Chain  ledger.ChainParam
 	Assets []ledger.AssetParam
 	URL    string
 
-	User, Password string           // may stand in URL instead
-	RootKey        []byte           // DER; nil: the main network's
-	Now            func() time.Time // nil: the clock
+	User, Password string           // may be given in URL instead
+	RootKey        []byte           // DER; nil means the main network's key
+	Now            func() time.Time // nil means time.Now
 }
 
-// Chain is the Internet Computer. It implements chains.Chain.
+// Chain is the adapter for the Internet Computer. It implements chains.Chain.
 type Chain struct {
 	name   string
 	param  ledger.ChainParam
@@ -39,7 +39,7 @@ type Chain struct {
 	at     *endpoint.Endpoint
 
 	mu     sync.Mutex
-	dead   map[string]uint64 // anchors that are proven unpaid, with the end of their newest envelope
+	dead   map[string]uint64 // anchors proven unpaid, with the expiry of their newest envelope
 	recent map[string]recent // by canister
 
 	certifiedAt map[string]uint64       // time of the newest verified certificate in ns, by canister
@@ -52,7 +52,7 @@ type Chain struct {
 	progress follow.Progress
 }
 
-// New returns the adapter for a replica or a gateway to the network; it talks to nobody yet.
+// New returns the adapter for a replica or a gateway, without contacting it.
 func New(cfg Config) (*Chain, error) {
 	if !strings.HasPrefix(cfg.Chain.CAIP2, address.NamespaceICP+":") {
 		return nil, fmt.Errorf("icp: chain %.40q is not of namespace %s", cfg.Chain.CAIP2, address.NamespaceICP)
@@ -87,7 +87,8 @@ func New(cfg Config) (*Chain, error) {
 	return c, nil
 }
 
-// canister is where a token's ledger is; nothing names ICP's. nil: it is no canister's name.
+// canister returns the ledger canister of a token, or nil if the token is not a valid principal. The empty
+// token means ICP.
 func (c *Chain) canister(token string) []byte {
 	if token == "" {
 		token = Native

@@ -21,12 +21,12 @@ func TestContract(t *testing.T) {
 	chaintest.RunAtOnce(t, &contract{world: w})
 }
 
-// contract is the world as the contract wants it: nothing happens before there is a block for it. Each
-// has one transaction, so what waits is mined one by one.
+// contract adapts world to the contract tests, in which nothing happens until a block is mined. Each block
+// has one transaction, so pending ones are mined one at a time.
 type contract struct {
 	*world
 	made  uint64
-	waits []ledger.InflowFact // deposits
+	waits []ledger.InflowFact // pending deposits
 }
 
 func (c *contract) Adapter(t *testing.T) chains.Chain { return c.adapter(t) }

@@ -137,7 +137,7 @@ func TestOwnPayoutDoesNotEndATokensIsolation(t *testing.T) {
 	}
 }
 
-// refusesNumberOne sends a payout under number 1 if the fence lets it pass, and reports what it paid.
+// refusesNumberOne sends a payout under number 1 if the check before signing lets it pass, and reports what it paid.
 func (w *world) refusesNumberOne(t *testing.T, e *eye, again ledger.Attempt) {
 	t.Helper()
 	if !e.signsICP(t, 1, 2) {

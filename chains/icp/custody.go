@@ -18,11 +18,11 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
-// callsAtOnce: each is run by a whole subnet, which takes a second or two.
+// callsAtOnce is the number of concurrent balance calls. A whole subnet executes each, which takes a second or two.
 const callsAtOnce = 8
 
-// Custody implements chains.Chain: certified balances, less what blocks have moved since the one that
-// is asked about. Why not balances alone: no ledger tells one of the past.
+// Custody implements chains.Chain. No ledger canister reports past balances, so it reads the certified
+// current balances and undoes the transfers after the requested block.
 func (c *Chain) Custody(ctx context.Context, v chains.View, cur chains.Cursor, ask chains.Ask) (chains.Held, error) {
 	h, err := c.custody(ctx, v, cur, ask)
 	if errors.Is(err, chains.ErrBehind) {
@@ -52,7 +52,7 @@ func (c *Chain) custody(ctx context.Context, v chains.View, cur chains.Cursor, a
 		return h, err
 	}
 	later, since := func(k block) bool { return k.height > ask.Height }, uint64(0)
-	if !b.native { // what other ledgers did until ICP's next block is told by this one's height
+	if !b.native { // Token blocks up to the time of the next ICP block belong to this height.
 		next := slices.IndexFunc(s.Blocks, func(k follow.Block) bool { return k.Height == ask.Height+1 })
 		if next < 0 {
 			return h, fmt.Errorf("%w: the block after %d has not been read yet", chains.ErrNoBalance, ask.Height)
@@ -94,13 +94,13 @@ func (c *Chain) custody(ctx context.Context, v chains.View, cur chains.Cursor, a
 	return h, sum.Err()
 }
 
-// balances are what accounts held before the later blocks, all of which come after a time.
+// balances returns what the accounts held before the blocks that later selects, all of which are newer than since.
 func (b *book) balances(ctx context.Context, accounts map[string]address.ICPAccount, since uint64, later func(block) bool) (map[string]fixed.Int, error) {
 	before, _, err := b.look(ctx, 0, 0)
 	if err != nil {
 		return nil, err
 	}
-	if before.time <= since { // each subnet has a clock of its own
+	if before.time <= since { // Each subnet has its own clock.
 		return nil, fmt.Errorf("%w: the token's ledger has not reached the time of the next block", chains.ErrNoBalance)
 	}
 	out := make(map[string]fixed.Int, len(accounts))
@@ -155,7 +155,7 @@ func (b *book) balances(ctx context.Context, accounts map[string]address.ICPAcco
 // caller is Chain.ask, whose reply the subnet certifies, or Chain.query.
 type caller func(ctx context.Context, canister []byte, method string, args ...any) (any, error)
 
-// balance is what an account holds now.
+// balance returns the current balance of an account.
 func (b *book) balance(ctx context.Context, a address.ICPAccount, call caller) (fixed.Int, error) {
 	if !b.native {
 		if a.Owner == nil {

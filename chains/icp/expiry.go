@@ -9,17 +9,17 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// drift is how much older than its transfer's time a block can be: ledgers take one minute.
+// drift bounds how much earlier than its transfer's creation time a block can be dated. Ledgers allow one minute.
 const drift = 2 * time.Minute
 
 // expiryMargin is how long after its expiry a call may still pay. The expiry limits only when a call
 // starts. The ledgers that Coffer supports transfer in that same step, so this is a precaution.
 const expiryMargin = time.Minute
 
-// prove looks through all blocks of the time in which an anchor can have been used, once the network
-// certified that its newest envelope is dead. Why not go by what the follower saw: it may have read a
-// block before it knew whose account pays there, or have begun above it, and what is called unpaid is
-// paid again.
+// prove returns the anchors that have expired unpaid. Once the network has certified a time after the expiry
+// of an anchor's newest envelope, it searches all blocks of the period in which the anchor could have been
+// used. The follower's state is not enough: the follower may have read a block before it knew the paying
+// account, or started above that block, and a payout that is reported as unpaid is paid again.
 //
 // A search that needs more requests than the step has left, or that fails, continues in the next step.
 // Nothing is reported until it is complete.
@@ -58,7 +58,7 @@ func (c *Chain) prove(ctx context.Context, src *source) (dead []chains.SeenSpend
 	return dead, nil
 }
 
-// search is a walk back from a certified tip, in which the payments of expired anchors are looked for.
+// search is a walk back from a certified tip that looks for the payments of expired anchors.
 type search struct {
 	due   map[string]uint64 // expiry in ms by anchor; each is before the time of the tip
 	since uint64            // earliest creation time of their transfers, in ns
@@ -106,7 +106,7 @@ func (s *search) run(ctx context.Context, src *source) error {
 	return nil
 }
 
-// expired: every envelope is dead, and none left a block.
+// expired returns the outcome of an anchor whose envelopes have all expired without producing a block.
 func expired(a chains.Anchor) chains.SeenSpend {
 	return chains.SeenSpend{Anchor: a.Name, Batch: a.Batch, Attempt: newest(a).K, Final: true, Outcome: ledger.OutcomeExpired}
 }
@@ -118,7 +118,7 @@ func (c *Chain) proven(anchor string, expiry uint64) bool {
 	return ok && at == expiry
 }
 
-// forget drops what was proven of batches that are done.
+// forget drops the proofs of expiry for batches that are no longer open.
 func (c *Chain) forget(v chains.View) {
 	open := make(map[string]bool, len(v.Anchors))
 	for _, a := range v.Anchors {
@@ -131,7 +131,7 @@ func (c *Chain) forget(v chains.View) {
 	maps.DeleteFunc(c.dead, func(anchor string, _ uint64) bool { return !open[anchor] })
 }
 
-// newest is the attempt that outlives all others of its batch.
+// newest returns the last attempt of a batch, which expires after all others.
 func newest(a chains.Anchor) (t ledger.Attempt) {
 	if n := len(a.Attempts); n > 0 {
 		t = a.Attempts[n-1]

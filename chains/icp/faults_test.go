@@ -16,13 +16,13 @@ import (
 	"github.com/coffer-network/coffer/testnet/icpnode"
 )
 
-// "same envelope again; after expiry the blocks decide"
+// After a lost reply, the same envelope is sent again. After its expiry, the blocks decide the outcome.
 func TestFault42_ReplyLost(t *testing.T) {
 	w := newWorld(t)
 	one := w.plan(3, 0, nil)
 	e := w.eye(t, anchor(one))
 	raw := finished(t, e.Chain, one)
-	w.setSpoil(func(out http.ResponseWriter, r *http.Request) bool { // it runs, and nobody hears of it
+	w.setSpoil(func(out http.ResponseWriter, r *http.Request) bool { // The call executes, but its reply is lost.
 		if !strings.HasSuffix(r.URL.Path, "/call") {
 			return false
 		}
@@ -39,7 +39,7 @@ func TestFault42_ReplyLost(t *testing.T) {
 			t.Fatalf("again: %v", err)
 		}
 	}
-	// A retry, signed before anybody saw the block, has the same arguments and pays nothing.
+	// A retry that was signed before the block was seen has the same arguments, and pays nothing.
 	w.pass(time.Minute)
 	two := w.plan(3, 1, func(p *ledger.NumberedTx) { p.Created = one.Numbered.Created })
 	if err := e.Broadcast(context.Background(), finished(t, e.Chain, two)); !errors.Is(err, chains.ErrAnchorSpent) {
@@ -63,7 +63,7 @@ func TestFault42_ReplyLost(t *testing.T) {
 	}
 }
 
-// "BadFee; proof after expiry; new tuple; one block"
+// A call fails with BadFee and is proven unpaid after its expiry. A new transfer with the new fee then pays once.
 func TestFault43_FeeChangesBeforeTheCallRuns(t *testing.T) {
 	w := newWorld(t)
 	one := w.plan(3, 0, nil)
@@ -102,8 +102,8 @@ func TestFault43_FeeChangesBeforeTheCallRuns(t *testing.T) {
 	}
 }
 
-// "fence: nobody signs; nothing is paid again": a follower that was put back with its ledger sees the
-// payments that this ledger knows nothing of, and so does the network when it is asked.
+// A node that was restored from old data must not pay again. Both its follower and Consumed report the
+// payments that its ledger does not know.
 func TestFault63_OlderThanTheLastPayouts(t *testing.T) {
 	w := newWorld(t)
 	e := w.eye(t)
@@ -121,7 +121,7 @@ func TestFault63_OlderThanTheLastPayouts(t *testing.T) {
 		}
 		seen = append(seen, s.Anchor)
 	}
-	next := []string{ledger.NumberedAnchor(vault, 3), ledger.NumberedAnchor(vault, 4)} // as batches call them
+	next := []string{ledger.NumberedAnchor(vault, 3), ledger.NumberedAnchor(vault, 4)} // the batches' anchor names
 	if !slices.Equal(seen, next) {
 		t.Errorf("saw %v, want %v", seen, next)
 	}
@@ -131,7 +131,7 @@ func TestFault63_OlderThanTheLastPayouts(t *testing.T) {
 	}
 }
 
-// "the word is void": all attempts are dead only when the newest is.
+// A retry invalidates an earlier proof of expiry, because a batch has expired only when its newest attempt has.
 func TestFault64_RetryIsPlannedMeanwhile(t *testing.T) {
 	w := newWorld(t)
 	one := w.plan(3, 0, nil)

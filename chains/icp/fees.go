@@ -13,9 +13,9 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 )
 
-// fees are what the ledgers ask for the transfers that are about to be planned; 0 where a payee
-// cannot be paid there: whoever makes a coin burns what he is sent, and only the ICP ledger knows
-// account identifiers.
+// fees returns the fees of the transfers that are about to be planned. A fee is 0 if the transfer cannot be
+// made: a transfer to the minting account would burn the coins, only the ICP ledger supports account
+// identifiers, and a sender under a retired key may lack the funds.
 func (c *Chain) fees(ctx context.Context, v chains.View, unreadable []string) ([]ledger.GasReport, error) {
 	known := map[string]terms{} // by canister
 	var out []ledger.GasReport
@@ -26,7 +26,7 @@ func (c *Chain) fees(ctx context.Context, v chains.View, unreadable []string) ([
 		}
 		canister := c.canister(string(ask.Data))
 		to, err := address.ParseICPAccount(ask.To)
-		ours := false // of our own accounts the ledger knows the parts, whatever it calls them
+		ours := false // Coffer knows the principal and subaccount behind its own account identifiers.
 		if v.Watched != nil {
 			_, ours = v.Watched.From(to.ID)
 		}
@@ -41,7 +41,7 @@ func (c *Chain) fees(ctx context.Context, v chains.View, unreadable []string) ([
 			}
 			t, err = c.terms(ctx, canister)
 			if errors.Is(err, errStopped) || c.concernsOnlyToken(ctx, canister, err) {
-				continue // asked again with the next step
+				continue // The next step asks again.
 			}
 			if err != nil {
 				return nil, err
@@ -78,7 +78,7 @@ func (b *book) lacks(ctx context.Context, ask ledger.GasAsk) (bool, error) {
 	return has.Less(ask.Value), err
 }
 
-// Estimate is the fee of a payment now, in units of what is paid; 0: its ledger knows no such payee.
+// Estimate returns the current fee of a payment in base units of its asset, or 0 if the recipient cannot be paid.
 func (c *Chain) Estimate(ctx context.Context, ask ledger.GasAsk) (uint64, error) {
 	told, err := c.fees(ctx, chains.View{Gas: map[string]ledger.GasAsk{"": ask}}, nil)
 	if err == nil && len(told) == 0 {
@@ -90,7 +90,7 @@ func (c *Chain) Estimate(ctx context.Context, ask ledger.GasAsk) (uint64, error)
 	return told[0].Gas, nil
 }
 
-// terms are what a ledger takes for a transfer, and whose account makes its coins.
+// terms are a ledger's transfer fee and its minting account.
 type terms struct {
 	fee    uint64
 	minter string

@@ -17,7 +17,7 @@ import (
 	"github.com/coffer-network/coffer/testnet/icpnode"
 )
 
-// rewrite has an endpoint change what a node answers to a query.
+// rewrite makes the endpoint alter a node's reply to a query.
 func (w *world) rewrite(t *testing.T, node http.Handler, method string, change func(answer any) any) {
 	w.setSpoil(func(out http.ResponseWriter, r *http.Request) bool {
 		body, err := io.ReadAll(r.Body)
@@ -55,8 +55,8 @@ func (w *world) rewrite(t *testing.T, node http.Handler, method string, change f
 	})
 }
 
-// What is called unpaid is paid again: a follower that read a payment's block before it knew whose it
-// is finds it all the same when the payment's time is over.
+// A payout that is reported as unpaid is paid again. A follower that read a payment's block before it knew
+// the paying account must therefore still find the payment when it expires.
 func TestPaymentReadTooEarly(t *testing.T) {
 	w := newWorld(t)
 	one := w.plan(3, 0, nil)
@@ -79,8 +79,8 @@ func TestPaymentReadTooEarly(t *testing.T) {
 	}
 }
 
-// A ledger's tip that an endpoint keeps to itself is not that of an empty ledger: neither a payment nor a
-// balance is told by it, and payments of ICP go on.
+// A token whose tip the endpoint withholds must not look like an empty ledger. Neither its payments nor its
+// balances are reported, and ICP continues to work.
 func TestTipWithheld(t *testing.T) {
 	w := newWorld(t)
 	ctx := context.Background()
@@ -112,7 +112,8 @@ func TestTipWithheld(t *testing.T) {
 	}
 }
 
-// The hash of a list is that of some bytes too. An endpoint that writes one for the other hides who paid.
+// A list has the same hash as a certain byte string. An endpoint must not be able to hide the payer by
+// substituting one for the other.
 func TestBlockOfOtherTypes(t *testing.T) {
 	w := newWorld(t)
 	w.fund(t, icpnode.Token, vault, 1_0000_0000)
@@ -165,8 +166,8 @@ func TestBlockOfOtherTypes(t *testing.T) {
 	}
 }
 
-// Blocks that an endpoint made up for a follower that is far behind are shown to nobody, and given up
-// for the true ones.
+// Blocks that an endpoint fabricates for a follower that is far behind are never reported, and are replaced
+// by the true ones.
 func TestMadeUpBlocks(t *testing.T) {
 	w := newWorld(t)
 	forged, err := icpnode.New(icpnode.Config{Seed: []byte("forged"), Now: w.now})

@@ -13,17 +13,18 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 )
 
-// recentBlocks are looked through for used numbers. Older ones are in the follower's picture,
-// which shows what uses a number that the ledger has still to give.
+// recentBlocks is the number of blocks that are searched for used payout numbers. Older blocks are covered by
+// the follower's chain view, which shows any use of a number that the ledger has not assigned yet.
 const recentBlocks = 1000
 
-// recent are the numbers that a ledger's last blocks bear, by who paid.
+// recent holds the payout numbers in a ledger canister's last blocks, by paying account.
 type recent struct {
 	tip   tip
 	spent map[string]uint64 // height by account and number
 }
 
-// Consumed implements chains.Chain: the numbers that the vault's blocks bear, on any ledger.
+// Consumed implements chains.Chain. A number is consumed if a recent block of any listed ledger canister
+// shows a transfer from the vault with that number.
 func (c *Chain) Consumed(ctx context.Context, resources []string) (gone []string, err error) {
 	keys := make([]string, len(resources))
 	for i, name := range resources {
@@ -61,7 +62,7 @@ func (c *Chain) Consumed(ctx context.Context, resources []string) (gone []string
 	return gone, nil
 }
 
-// recent reads what is new since it was last asked.
+// recent returns the numbers used in the last blocks. It reads only the blocks added since the previous call.
 func (b *book) recent(ctx context.Context) (map[string]uint64, error) {
 	b.c.mu.Lock()
 	known := b.c.recent[string(b.id)]

@@ -115,7 +115,8 @@ func (e *eye) signsICP(t *testing.T, number, next uint64) bool {
 	return err == nil && len(gone) == 0
 }
 
-// outdatedEye belongs to a ledger that has planned a payout of ICP under number 1, and gives next next.
+// outdatedEye returns the follower of a ledger that has planned a payout of ICP under number 1, and whose
+// next number is next.
 func (w *world) outdatedEye(t *testing.T, next uint64) (*eye, ledger.Attempt) {
 	again := w.plan(1, 0, nil)
 	e := w.eye(t, anchor(again))

@@ -16,20 +16,20 @@ import (
 )
 
 const (
-	// callTimeout: a call is answered when it has run, or after about ten seconds without that.
+	// callTimeout bounds a request. A replica answers a call when it has been executed, or after about ten seconds.
 	callTimeout = 30 * time.Second
-	// maxAnswer is above what a replica can answer.
+	// maxAnswer exceeds the largest response that a replica can send.
 	maxAnswer = 4 << 20
-	// questionLife is how long a question may be under way; replicas take at most five minutes.
+	// questionLife is the time until an anonymous request expires. Replicas accept at most five minutes.
 	questionLife = 4 * time.Minute
-	// oldest is how long ago the network may have certified what an endpoint shows as its newest state.
+	// oldest is the maximum age of the certificate for an endpoint's newest state.
 	oldest = 2 * time.Minute
 )
 
-// anonymous asks what anybody may ask.
+// anonymous is the principal that sends unsigned requests.
 var anonymous = []byte{0x04}
 
-// response is what a replica answers, with what it is asked.
+// response is a replica's response. The request determines which fields are set.
 type response struct {
 	Status      string               `cbor:"status"`
 	Reply       struct{ Arg []byte } `cbor:"reply"`
@@ -47,14 +47,14 @@ func (r response) overloaded() bool {
 	return r.RejectCode == sysTransient && r.ErrorCode != outOfCycles
 }
 
-// errWaits: the replica took a call, and says nothing yet about its end.
+// errWaits means that the replica has accepted a call but has not reported its result yet.
 var errWaits = errors.New("the call was accepted but has not been executed yet")
 
-// errStopped: the canister answers no question, or shows no blocks that the network vouches for. A token's may
-// have run out of cycles, or be of another make, which must not hold up payments of ICP.
+// errStopped means that a canister rejects queries or certifies no blocks. A token's canister may be out of
+// cycles or implement another interface, which must not delay payouts of ICP.
 var errStopped = errors.New("the canister does not report its transactions")
 
-// post sends bytes to a path, or asks for the path where there are none.
+// post sends body to a path, or makes a GET request if body is nil.
 func (c *Chain) post(ctx context.Context, path string, body []byte) (r response, err error) {
 	method := http.MethodGet
 	if body != nil {
@@ -96,7 +96,7 @@ func (c *Chain) post(ctx context.Context, path string, body []byte) (r response,
 	return r, fmt.Errorf("%w: %w", chains.ErrTransport, err)
 }
 
-// question is an anonymous request.
+// question builds an anonymous request and its encoded envelope.
 func (c *Chain) question(kind string, canister []byte, method string, args []any) (content, []byte) {
 	q := content{
 		Type: kind, Canister: canister, Method: method, Arg: wire.Encode(args...), Sender: anonymous,
@@ -105,7 +105,7 @@ func (c *Chain) question(kind string, canister []byte, method string, args []any
 	return q, append(bytes.Clone(cborTag), ledger.Marshal(envelope{Content: q})...)
 }
 
-// query asks one replica, whose word it is.
+// query makes a query call. A single replica answers it, so the reply is not certified.
 func (c *Chain) query(ctx context.Context, canister []byte, method string, args ...any) (any, error) {
 	_, body := c.question("query", canister, method, args)
 	r, err := c.post(ctx, "/api/v3/canister/"+address.Principal(canister)+"/query", body)
@@ -122,7 +122,7 @@ func (c *Chain) query(ctx context.Context, canister []byte, method string, args 
 	return v, nil
 }
 
-// ask has the whole subnet answer, and certify what it says.
+// ask makes an update call, which the whole subnet executes and whose reply it certifies.
 func (c *Chain) ask(ctx context.Context, canister []byte, method string, args ...any) (any, error) {
 	q, body := c.question("call", canister, method, args)
 	id, err := q.id()
@@ -163,7 +163,7 @@ func (c *Chain) call(ctx context.Context, canister []byte, id [32]byte, body []b
 	return nil, fmt.Errorf("%w: %w", chains.ErrTransport, errWaits)
 }
 
-// certificate verifies that a canister's subnet said something, and lately.
+// certificate verifies that a certificate comes from the canister's subnet and is recent.
 func (c *Chain) certificate(b, canister []byte) (*wire.Certificate, error) {
 	cert, err := wire.Verify(b, c.root, canister)
 	if err != nil {
@@ -176,7 +176,7 @@ func (c *Chain) certificate(b, canister []byte) (*wire.Certificate, error) {
 	return cert, nil
 }
 
-// Reach asks the node for the key that vouches for its network.
+// Reach verifies that the endpoint reports the configured root key.
 func (c *Chain) Reach(ctx context.Context) error {
 	r, err := c.post(ctx, "/api/v2/status", nil)
 	if err != nil {
@@ -188,8 +188,8 @@ func (c *Chain) Reach(ctx context.Context) error {
 	return nil
 }
 
-// Confirms reports whether this node shows the newest block of a picture by another one. All else in it
-// follows from that block, or from what the network certified.
+// Confirms reports whether this endpoint has the newest block that another endpoint observed. All other
+// observations follow from that block or from certificates.
 func (c *Chain) Confirms(ctx context.Context, _ chains.View, o chains.Observations) (bool, error) {
 	if err := c.Reach(ctx); err != nil {
 		return false, err

@@ -14,7 +14,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 )
 
-// source is a ledger during one step.
+// source is the state of one ledger canister during one step.
 type source struct {
 	*book
 	sender
@@ -23,9 +23,9 @@ type source struct {
 	state  *follow.State
 	start  uint64 // first height of interest
 	tip    tip
-	some   []block // read with the tip
-	behind uint64  // blocks that are not read after the step
-	icp    *source // by whose heights the chain is told; itself on the ICP ledger
+	some   []block // blocks that came with the tip
+	behind uint64  // number of blocks still unread after the step
+	icp    *source // the ICP ledger's source, whose heights are the chain's heights; may be this one
 
 	exhausted func() bool // reports whether the step has used its budget of requests
 }
@@ -42,7 +42,7 @@ func (s *source) HashAt(ctx context.Context, height uint64) (string, error) {
 	return b[0].hash, nil
 }
 
-// from are blocks from a height on, of those that came with the tip if they are among them.
+// from returns up to n blocks starting at a height. It uses the blocks that came with the tip if possible.
 func (s *source) from(ctx context.Context, height, n uint64) ([]block, error) {
 	if len(s.some) > 0 && height >= s.some[0].height && height < s.some[0].height+uint64(len(s.some)) {
 		part := s.some[height-s.some[0].height:]
@@ -71,7 +71,7 @@ func (s *source) Read(ctx context.Context, from, to uint64, w follow.Want) ([]fo
 	return out, nil
 }
 
-// found is what a block has of ours.
+// found returns the deposits and spends of the cluster in a block.
 func (s *source) found(ctx context.Context, b block, w follow.Want) (f follow.Found, err error) {
 	f = follow.Found{Block: follow.Block{Height: b.height, Hash: b.hash, Nanos: b.time}, Parent: b.parent}
 	watched := func(id string) bool {
@@ -110,12 +110,12 @@ func spend(b block, place string) follow.Spend {
 	}
 }
 
-// errEarly: a block of another ledger is newer than what ICP's subnet has certified. Each subnet has a
-// clock of its own, so that is so for a moment after each such block.
+// errEarly means that a token's block is newer than the certified time of the ICP ledger's subnet. Each
+// subnet has its own clock, so this can happen briefly after any such block.
 var errEarly = errors.New("the ICP ledger has not reached the time of the block")
 
-// place is a block's hash, and of another ledger than ICP's the height and hash of ICP's last block
-// before its time: a chain has one height, and all members name the same.
+// place returns the hash of an ICP block. For a token's block, it returns the height and hash of the last ICP
+// block before it, because a chain has a single height on which all members must agree.
 func (s *source) place(ctx context.Context, b block) (string, error) {
 	if s.native {
 		return b.hash, nil
@@ -130,7 +130,7 @@ func (s *source) place(ctx context.Context, b block) (string, error) {
 	return strconv.FormatUint(at.Height, 10) + "/" + at.Hash, err
 }
 
-// told takes a place apart.
+// told returns the height and hash to report for a result of place.
 func (s *source) told(height uint64, place string) (uint64, string) {
 	of, hash, other := strings.Cut(place, "/")
 	if !other {
@@ -140,7 +140,7 @@ func (s *source) told(height uint64, place string) (uint64, string) {
 	return height, hash
 }
 
-// before is the last block before a time, or the first of all.
+// before returns the last block before a time, or the first block if there is none.
 func (s *source) before(ctx context.Context, nanos uint64) (follow.Block, error) {
 	known := s.state.Blocks
 	if i := sort.Search(len(known), func(i int) bool { return known[i].Nanos >= nanos }); i > 0 || known[0].Height == 0 {
@@ -167,27 +167,27 @@ func (s *source) before(ctx context.Context, nanos uint64) (follow.Block, error)
 	return at, nil
 }
 
-// paidBy names a number as blocks show it, who know accounts and no principals.
+// paidBy names a payout number by the paying account, because blocks contain accounts rather than principals.
 func paidBy(account string, number uint64) string {
 	return account + ":" + strconv.FormatUint(number, 10)
 }
 
-// sender is the cluster's principals, one for each key generation. All accounts of a principal pay
-// under the numbers of its vault.
+// sender holds the cluster's principals, one for each key generation. All accounts of a principal share the
+// payout numbers of its vault.
 type sender struct {
 	pays    map[string]bool      // identifiers of accounts that pay
-	anchors map[string]string    // their names by what blocks show of them
-	exact   map[string]string    // likewise the identity of each transfer that is planned under a retired key
-	vaults  map[string]numbering // by identifier, the vaults whose next number the view tells
+	anchors map[string]string    // anchor names, by paidBy
+	exact   map[string]string    // identities of the transfers planned under a retired key, by paidBy
+	vaults  map[string]numbering // vaults whose next number is in the view, by identifier
 	current numbering            // of the principal whose key is not retired
 	retired func(account string) bool
 }
 
 // numbering is the sequence of one principal's numbers.
 type numbering struct {
-	name  string // by which the ledger knows its next number
-	next  uint64 // number that the ledger gives next
-	gives bool   // it told so
+	name  string // the key of the sequence in the ledger
+	next  uint64 // the number that the ledger assigns next
+	gives bool   // the view has this sequence
 }
 
 // senderOf returns the sender as the ledger canister of an asset sees it.
@@ -222,7 +222,7 @@ func (c *Chain) senderOf(v chains.View, asset string) sender {
 	return s
 }
 
-// payer is the identifier of the account that a transfer leaves.
+// payer returns the identifier of the account from which a transfer is made.
 func payer(p *ledger.NumberedTx) string {
 	owner, err := address.ParsePrincipal(p.Payer.Address)
 	if err != nil {
@@ -248,7 +248,7 @@ func (s sender) imitates(resource, identity string) bool {
 	return ok && identity != planned
 }
 
-// unplanned: the number is still to be given, so whoever used it was not this ledger.
+// unplanned reports whether a spend uses a number that the ledger has not assigned yet, and so cannot have planned.
 func (s sender) unplanned(p follow.Spend) bool {
 	number, err := numberIn(p.Resource)
 	n := s.numberingOf(p.Resource)
@@ -260,7 +260,7 @@ func numberIn(resource string) (uint64, error) {
 	return strconv.ParseUint(number, 10, 64)
 }
 
-// anchor is the ledger's name for what a block used up.
+// anchor returns the ledger's name for the resource that a block consumed.
 func (s sender) anchor(resource string) string {
 	if name, ok := s.anchors[resource]; ok {
 		return name
@@ -272,7 +272,7 @@ func (s sender) anchor(resource string) string {
 	return ledger.NumberedAnchor(s.numberingOf(resource).name, number)
 }
 
-// identity is what the ledger planned as a block will say it.
+// identity returns the identity that the block of a planned transfer will have.
 func (c *Chain) identity(a ledger.Attempt) (string, error) {
 	if a.Numbered == nil {
 		return "", fmt.Errorf("%w: no transfer on the Internet Computer", chains.ErrAttempt)

@@ -84,7 +84,7 @@ func (c *Chain) concernsOnlyToken(ctx context.Context, canister []byte, err erro
 	return err != nil && !c.isNative(canister) && c.isCurrent() && ctx.Err() == nil
 }
 
-// reportUnreadable adds the canisters that a step could not read to its picture.
+// reportUnreadable adds the canisters that a step could not read to its observations.
 func (c *Chain) reportUnreadable(o *chains.Observations, canisters []string) {
 	for _, id := range canisters {
 		o.Unreadable = append(o.Unreadable, c.assets[id])

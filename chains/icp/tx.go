@@ -17,13 +17,13 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
-// requestDomain stands before a request's id in what its sender signs.
+// requestDomain precedes the request ID in the message that the sender signs.
 const requestDomain = "\x0aic-request"
 
-// cborTag says that CBOR follows, as replicas like to be told.
+// cborTag is the self-describing CBOR tag, which replicas expect before a request.
 var cborTag = []byte{0xd9, 0xd9, 0xf7}
 
-// content is a call as its sender signs it. There is no nonce: a retry shall be the same request.
+// content is the signed part of a call. It has no nonce, so that a retry is the same request.
 type content struct {
 	Type     string `cbor:"request_type"`
 	Canister []byte `cbor:"canister_id"`
@@ -46,7 +46,7 @@ func (c content) id() ([32]byte, error) {
 	})
 }
 
-// transfer is what a call's arguments say.
+// transfer holds the arguments of a transfer call.
 type transfer struct {
 	from    [32]byte // subaccount
 	to      address.ICPAccount
@@ -56,7 +56,7 @@ type transfer struct {
 	created uint64 // ns
 }
 
-// The ICP ledger's older method alone pays account identifiers.
+// Only the ICP ledger's older method can pay an account identifier.
 const (
 	methodToAccount    = "icrc1_transfer"
 	methodToIdentifier = "transfer"
@@ -129,7 +129,7 @@ func (c *Chain) build(p *ledger.NumberedTx) (chains.Unsigned, error) {
 	}, nil
 }
 
-// planned checks what the ledger planned and a block will say again.
+// planned validates a planned transaction and returns the transfer that its block will record.
 func (c *Chain) planned(p *ledger.NumberedTx) (t transfer, err error) {
 	if c.assets[string(c.canister(p.Token))] == "" {
 		return t, fmt.Errorf("ledger %.63q is not listed", p.Token)
@@ -144,7 +144,7 @@ func (c *Chain) planned(p *ledger.NumberedTx) (t transfer, err error) {
 	return t, c.allowed(t, c.canister(p.Token))
 }
 
-// allowed is what goes for plans and for bytes alike.
+// allowed makes the checks that apply both to planned and to decoded transfers.
 func (c *Chain) allowed(t transfer, canister []byte) error {
 	_, amount := t.amount.Uint64()
 	_, fee := t.fee.Uint64()
@@ -204,7 +204,7 @@ func (c *Chain) parse(u chains.Unsigned) (call content, t transfer, err error) {
 	if err != nil {
 		return call, t, err
 	}
-	// Whom the network believes to be asking is who signs, and what is signed is the id of these bytes.
+	// The signing key must belong to the sender, and the signed message must be the ID of this request.
 	id, err := call.id()
 	switch {
 	case err != nil:
@@ -217,7 +217,7 @@ func (c *Chain) parse(u chains.Unsigned) (call content, t transfer, err error) {
 	return call, t, nil
 }
 
-// parseArg reads the arguments of a transfer, each of which is there.
+// parseArg decodes the arguments of a transfer. All fields must be present.
 func parseArg(method string, arg []byte) (t transfer, err error) {
 	v, err := wire.DecodeOne(arg)
 	if err != nil {
@@ -272,7 +272,7 @@ func parseAccount(v any) (address.ICPAccount, bool) {
 	return address.ICPAccountOf(owner, subaccount), ok
 }
 
-// amountOf is a number of base units.
+// amountOf converts a Candid number to base units.
 func amountOf(v any) (fixed.Int, error) {
 	switch n := v.(type) {
 	case uint64:
@@ -283,7 +283,7 @@ func amountOf(v any) (fixed.Int, error) {
 	return fixed.Int{}, errors.New("no amount")
 }
 
-// Finish implements chains.Chain. The id of a request covers all but its signature.
+// Finish implements chains.Chain. The request ID covers the call's content but not its signature.
 func (c *Chain) Finish(u chains.Unsigned, sigs []chains.Signature) (chains.Raw, error) {
 	call, _, err := c.parse(u)
 	if err != nil {

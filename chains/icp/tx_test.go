@@ -59,7 +59,7 @@ func sign(u chains.Unsigned) []chains.Signature {
 	return out
 }
 
-// What each kind of payment signs and says. The ids and arguments were read with @icp-sdk/core.
+// The test fixes what each kind of payment signs. The IDs and arguments were checked with @icp-sdk/core.
 func TestBuild(t *testing.T) {
 	c := adapter()
 	for _, v := range []struct {
@@ -120,7 +120,7 @@ func TestBuildRefuses(t *testing.T) {
 	}
 }
 
-// Any bit, and any message or key beside the bytes: neither read nor finished.
+// Reads and Finish reject any changed bit, and any message or key that does not match the bytes.
 func TestReadsRefuses(t *testing.T) {
 	c := adapter()
 	u := must(c.Build(attempt()))
@@ -163,7 +163,7 @@ func TestReadsRefuses(t *testing.T) {
 	}
 }
 
-// Bytes whose own id is signed are refused as well if they say anything else than a plan can.
+// A call that no plan can produce is rejected even if the signed message is its correct request ID.
 func TestReadsRefusesOtherCalls(t *testing.T) {
 	c := adapter()
 	u := must(c.Build(attempt()))

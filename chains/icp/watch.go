@@ -15,7 +15,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 )
 
-// stepBlocks bounds a step; the main network makes as many in an hour or more.
+// stepBlocks limits the blocks of one step. The main network takes an hour or more to produce that many.
 const stepBlocks = 2000
 
 // stepRequests is the budget after which a step starts no further page of blocks on any ledger, apart
@@ -23,18 +23,18 @@ const stepBlocks = 2000
 // twice as many from an archive.
 const stepRequests = 100
 
-// position is where the follower stands on each ledger, ICP's first.
+// position is the follower's progress on each ledger canister. The ICP ledger comes first.
 type position struct {
 	Chain string `cbor:"1,keyasint"`
 	Books []read `cbor:"2,keyasint"`
 }
 
-// read is one ledger as far as it was read. Blocks can lead away from the truth before they meet the
-// certified tip, so what was last certified is kept until they do.
+// read is the progress on one ledger canister. Blocks may be false until they link to a certified tip, so the
+// last verified state is kept in Sure until they do.
 type read struct {
 	Canister []byte `cbor:"1,keyasint"`
 	State    []byte `cbor:"2,keyasint"`
-	Unsure   bool   `cbor:"3,keyasint"` // State has not met a tip yet, and goes back to Sure if it never does
+	Unsure   bool   `cbor:"3,keyasint"` // State has not reached a certified tip, and reverts to Sure if it proves false
 	Sure     []byte `cbor:"4,keyasint"`
 }
 
@@ -74,7 +74,7 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 		tokens.Go(func() { errs[i] = steps[i].askTip(ctx) })
 	}
 	tokens.Wait()
-	// ICP's ledger is asked last, since blocks of others are told by its heights.
+	// The ICP ledger is queried last, because the blocks of tokens are reported at its heights.
 	if errs[0] = steps[0].askTip(ctx); errs[0] == nil {
 		c.firstTip.CompareAndSwap(0, steps[0].tip.time)
 	}
@@ -119,12 +119,13 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 		return o, nil, fmt.Errorf("fees: %w", err)
 	}
 	if o.Behind == 0 {
-		o.Fee = &ledger.FeeReport{Chain: c.name, Rate: 1} // each ledger has its price, and Gas tells it
+		o.Fee = &ledger.FeeReport{Chain: c.name, Rate: 1} // Each ledger canister has its own fee, which Gas reports.
 	}
 	return o, ledger.Marshal(at), nil
 }
 
-// position reads a cursor; an empty one begins with the chain. Ledgers that are listed since are new.
+// position decodes a cursor and adds the ledger canisters listed since it was written. An empty cursor means
+// the start of the chain.
 func (c *Chain) position(cur chains.Cursor) (p position, err error) {
 	if len(cur) == 0 {
 		p = position{Chain: c.param.CAIP2, Books: []read{{Canister: c.canister("")}}}
@@ -142,7 +143,7 @@ func (c *Chain) position(cur chains.Cursor) (p position, err error) {
 	return p, nil
 }
 
-// Rescan implements chains.Chain. Of other ledgers as many blocks are read again as of ICP's.
+// Rescan implements chains.Chain. It rereads as many blocks of each token as of the ICP ledger.
 func (c *Chain) Rescan(cur chains.Cursor, height uint64) (chains.Cursor, error) {
 	p, err := c.position(cur)
 	if err != nil {
@@ -169,7 +170,7 @@ func (c *Chain) Rescan(cur chains.Cursor, height uint64) (chains.Cursor, error) 
 	return ledger.Marshal(p), nil
 }
 
-// begin loads what was read of a ledger.
+// begin loads the follower's state for one ledger canister.
 func (c *Chain) begin(v chains.View, r *read) (*source, error) {
 	s := &source{book: c.book(r.Canister), sender: c.senderOf(v, c.assets[string(r.Canister)]), view: v, read: r}
 	if s.native {
@@ -207,13 +208,12 @@ func (s *source) askTip(ctx context.Context) error {
 	})
 }
 
-// startOf is the first block of another ledger than ICP's that the cluster has to do with: its height at
-// the chain's start is nowhere written, and its time is.
+// startOf returns the first block of a token that concerns the cluster. The token's height at the chain's
+// start is not recorded, so it is found from the time of the start block. Starting near the tip instead would
+// miss payments that a restored ledger has forgotten.
 //
-// Why not begin near its tip: payments that a restored ledger has forgotten would not be seen.
-//
-// The ICP ledger must have been read up to its tip, so that its start block is known to exist. If the
-// token has had no block since then, the follower starts with its last one.
+// The ICP ledger must have been read up to its tip, so that its start block is known to exist. If the token
+// has had no block since then, the follower starts with its last one.
 func (c *Chain) startOf(ctx context.Context, s *source) (uint64, error) {
 	first, err := c.book(c.canister("")).blocks(ctx, c.param.Start, 1)
 	if err != nil {
@@ -222,8 +222,8 @@ func (c *Chain) startOf(ctx context.Context, s *source) (uint64, error) {
 	return s.since(ctx, first[0].time, s.tip.length-1)
 }
 
-// fromNow are the watched addresses on a ledger with heights of its own: one that is new is looked for
-// in the blocks before the present one.
+// fromNow adapts the watched addresses to a token's ledger, which has its own heights. The follower searches
+// for a new address in the blocks before the current one.
 type fromNow struct {
 	chains.Watched
 	height uint64
@@ -234,7 +234,7 @@ func (w fromNow) From(address string) (uint64, bool) {
 	return w.height, ok
 }
 
-// follow makes a step on one ledger.
+// follow runs one step on one ledger canister.
 func (c *Chain) follow(ctx context.Context, src *source) (o chains.Observations, err error) {
 	if src.tip.length == 0 {
 		return o, nil
@@ -260,7 +260,7 @@ func (c *Chain) follow(ctx context.Context, src *source) (o chains.Observations,
 		err = fmt.Errorf("%w: block %d is not the one that the network certified", chains.ErrDeepFork, head.Height)
 	}
 	if errors.Is(err, chains.ErrDeepFork) {
-		// The network has no forks: the endpoint made blocks up, now or before.
+		// The network has no forks, so the endpoint has fabricated blocks, in this step or an earlier one.
 		if !r.Unsure {
 			return o, fmt.Errorf("%w: %s", chains.ErrEndpoint, err.Error())
 		}
@@ -271,7 +271,7 @@ func (c *Chain) follow(ctx context.Context, src *source) (o chains.Observations,
 	if err != nil {
 		return o, err
 	}
-	if !some { // the chain's first height of interest is still to come
+	if !some { // The chain has not reached its start height yet.
 		src.behind = 1
 		return chains.Observations{Behind: 1}, nil
 	}
@@ -296,7 +296,7 @@ func (c *Chain) follow(ctx context.Context, src *source) (o chains.Observations,
 	return o, nil
 }
 
-// keep takes a newer state.
+// keep stores a newer state. If that state is unverified, it also retains the last verified one.
 func (r *read) keep(state []byte, unsure bool) {
 	switch {
 	case !unsure:
@@ -307,7 +307,7 @@ func (r *read) keep(state []byte, unsure bool) {
 	r.State, r.Unsure = state, unsure
 }
 
-// observe shows what is certified, and nothing else.
+// observe returns the observations from certified blocks only.
 func (c *Chain) observe(src *source, behind uint64) (o chains.Observations, err error) {
 	s, v := src.state, src.view
 	anchors := map[string]bool{}

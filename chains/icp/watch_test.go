@@ -21,14 +21,14 @@ import (
 
 var _ chains.Chain = (*icp.Chain)(nil)
 
-// deposit is an account of ours for client n.
+// deposit returns the deposit account of user n.
 func deposit(n byte) address.ICPAccount {
 	return address.ICPAccountOf(owner, address.DepositSubaccount([16]byte{n}))
 }
 
-// What reaches watched accounts is shown with its place on the ICP ledger, of a token too, whoever
-// pays and by whichever method; what reaches others is not. A follower that comes late to a long chain,
-// most of it in archives, sees the same.
+// Transfers to watched accounts are reported at their height on the ICP ledger, for tokens too, whatever
+// their sender and method. Transfers to other accounts are not. A follower that starts late on a long chain,
+// most of which is archived, reports the same.
 func TestInflows(t *testing.T) {
 	w := newWorld(t)
 	w.fund(t, icpnode.Token, vault, 1_0000_0000)
@@ -79,7 +79,7 @@ func TestInflows(t *testing.T) {
 	}
 	check("from the beginning", e.look(t))
 
-	for range 140 { // within the window in which the places are still known
+	for range 140 { // The blocks stay within the follower's window.
 		w.fund(t, icpnode.ICP, payee, 1)
 	}
 	for _, l := range []string{icpnode.ICP, icpnode.Token} {
@@ -105,11 +105,11 @@ func TestInflows(t *testing.T) {
 	}
 }
 
-// A token's ledger is older than the cluster, and has done much in the meantime. A follower without memory
-// begins where the chain does for it: what was paid and came in since is all seen.
+// A token's ledger is older than the cluster and has many blocks. A follower without a cursor begins at the
+// time of the chain's start, and sees all payments and deposits since then.
 func TestTokenLedgerOfLongStanding(t *testing.T) {
 	w := newWorld(t)
-	w.fund(t, icpnode.Token, deposit(1).String(), 3) // before the cluster was
+	w.fund(t, icpnode.Token, deposit(1).String(), 3) // before the chain's start
 	for range 200 {
 		w.fund(t, icpnode.Token, payee, 1)
 	}
@@ -144,7 +144,7 @@ func TestTokenLedgerOfLongStanding(t *testing.T) {
 	}
 }
 
-// No follower believes what the network did not certify, or certified long ago.
+// The follower rejects state that the network did not certify, or certified long ago.
 func TestEndpointLies(t *testing.T) {
 	w := newWorld(t)
 	forged, err := icpnode.New(icpnode.Config{Seed: []byte("another network"), Now: w.now})
@@ -209,7 +209,7 @@ func TestEndpointLies(t *testing.T) {
 	}
 }
 
-// Balances at a block, of both ledgers, stay what they were whatever comes later.
+// The balances at a block, on both ledgers, are not affected by later transfers.
 func TestCustody(t *testing.T) {
 	w := newWorld(t)
 	ctx := context.Background()
@@ -244,7 +244,7 @@ func TestCustody(t *testing.T) {
 	ask("icp", at+1, "9999989030", "30")
 	ask("icp", at+2, "9999989035", "35")
 	ask("ckx", at, "700000070", "70")
-	// A balance of a moment that the token's subnet has not come to may still change.
+	// A balance can still change until the token's subnet has reached the time in question.
 	w.Ahead(-time.Minute)
 	e.Chain = w.adapter(t) // The old adapter has seen the subnet at a later time.
 	if h, err := e.Custody(ctx, e.view, e.cursor, chains.Ask{Asset: "ckx", Height: at + 1}); !errors.Is(err, chains.ErrNoBalance) {
@@ -256,8 +256,8 @@ func TestCustody(t *testing.T) {
 	}
 }
 
-// Three assets share each account, and none is told for another: neither deposits nor balances, nor a payment
-// whose number is seen on another ledger than its own.
+// Three assets share each account and are never confused: not in deposits, not in balances, and not when a
+// payout's number appears on another ledger than its own.
 func TestTwoTokens(t *testing.T) {
 	w := newWorld(t)
 	ctx := context.Background()
@@ -306,7 +306,7 @@ func TestTwoTokens(t *testing.T) {
 	}
 }
 
-// What a transfer costs is the ledger's word, and nobody's coins are burnt.
+// Each ledger canister states its own fee, and no transfer goes to a minting account, which would burn the coins.
 func TestFees(t *testing.T) {
 	w := newWorld(t)
 	if err := w.SetFee(icpnode.Token, 77); err != nil {
@@ -375,7 +375,7 @@ func TestBroadcastRefused(t *testing.T) {
 	}
 }
 
-// A token whose ledger has stopped holds up nobody's ICP.
+// A token whose ledger has stopped does not delay ICP.
 func TestTokenStops(t *testing.T) {
 	w := newWorld(t)
 	e := w.eye(t)
@@ -410,8 +410,8 @@ func TestTokenStops(t *testing.T) {
 	}
 }
 
-// Subnets have clocks of their own. A token's block that ICP's has not come to is shown a moment later,
-// and holds up nothing where it is nobody's of ours.
+// Each subnet has its own clock. A token's block that is ahead of the ICP ledger's time is reported a moment
+// later, and delays nothing unless it concerns the cluster.
 func TestSubnetAhead(t *testing.T) {
 	w := newWorld(t)
 	w.Ahead(2 * time.Second)
@@ -432,7 +432,7 @@ func TestSubnetAhead(t *testing.T) {
 	}
 }
 
-// An endpoint that says the chain is empty, or shorter than it was, says nothing.
+// An endpoint that reports an empty chain, or a shorter one than before, causes an error.
 func TestChainWithoutBlocks(t *testing.T) {
 	w := newWorld(t)
 	w.fund(t, icpnode.Token, vault, 9)

@@ -21,14 +21,14 @@ var (
 	vaultID = address.ICPAccountOf(owner, [32]byte{}).ID
 )
 
-// world is a network whose time all but stands still until a test moves it.
+// world is a network whose clock barely advances unless a test moves it.
 type world struct {
 	*icpnode.Node
 	url string
 
 	mu    sync.Mutex
 	time  time.Time
-	spoil func(http.ResponseWriter, *http.Request) (done bool) // instead of an answer; nil: nothing is spoilt
+	spoil func(http.ResponseWriter, *http.Request) (done bool) // if set, it may replace the node's response
 	asked int
 }
 
@@ -49,7 +49,7 @@ func newWorld(t *testing.T) *world {
 func (w *world) now() time.Time {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.time = w.time.Add(1) // no two moments are one
+	w.time = w.time.Add(1) // Every reading is unique.
 	return w.time
 }
 
@@ -101,7 +101,7 @@ func (w *world) adapterFrom(t *testing.T, start uint64) *icp.Chain {
 	return c
 }
 
-// plan is attempt k of a payment under a number, as of now.
+// plan returns attempt k of a payment with a number, created now.
 func (w *world) plan(number, k uint64, change func(*ledger.NumberedTx)) ledger.Attempt {
 	a := attempt()
 	a.K, a.Numbered.Number, a.Numbered.Created, a.Numbered.Expiry = k, number, uint64(w.now().UnixMilli()), uint64(w.now().Add(4*time.Minute).UnixMilli())
@@ -128,7 +128,7 @@ func finished(t *testing.T, c *icp.Chain, a ledger.Attempt) []byte {
 	return raw.Bytes
 }
 
-// eye is a follower with its memory.
+// eye is a follower with its cursor and view.
 type eye struct {
 	*icp.Chain
 	cursor chains.Cursor
@@ -167,7 +167,7 @@ func (e *eye) spend(t *testing.T, name string) (chains.SeenSpend, bool) {
 	return chains.SeenSpend{}, false
 }
 
-// holds is what an account has on the ICP ledger.
+// holds returns an account's balance on the ICP ledger.
 func (w *world) holds(t *testing.T, account string) fixed.Int {
 	t.Helper()
 	e := w.eye(t)
