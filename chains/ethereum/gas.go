@@ -14,8 +14,8 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// currentEstimates has the node say what gas the transactions need that the ledger is about to
-// plan. What it cannot tell is left out, and asked again in the next step.
+// currentEstimates asks the chain node for the gas of the transactions that the ledger is about to plan. A
+// transaction that the node cannot estimate is omitted, and is requested again in the next step.
 func (c *Chain) currentEstimates(ctx context.Context, asks map[string]ledger.GasAsk) ([]ledger.GasReport, error) {
 	if len(asks) == 0 {
 		return nil, nil
@@ -41,7 +41,7 @@ func (c *Chain) currentEstimates(ctx context.Context, asks map[string]ledger.Gas
 	return out, nil
 }
 
-// currentEstimate is what gas a payment needs now; 0: it would fail.
+// currentEstimate returns the gas that a payment needs now, or 0 if it would fail.
 func (c *Chain) currentEstimate(ctx context.Context, ask ledger.GasAsk) (uint64, error) {
 	var need hexutil.Uint64
 	e := estimate(ask, &need)
@@ -80,9 +80,8 @@ func (c *Chain) fails(ctx context.Context, ask ledger.GasAsk, err error) bool {
 	return batch[1].Error.Error() == err.Error()
 }
 
-// reverts tells the answer that a transaction would fail from other refusals, such as that
-// the sender has too little at the node's height. geth, Erigon and Reth give it code 3,
-// others say it in words.
+// reverts reports whether an error says that the transaction would fail, as opposed to another rejection such as
+// insufficient funds at the node's height. geth, Erigon and Reth use code 3, and other clients only a message.
 func reverts(err error) bool {
 	var e rpc.Error
 	if !errors.As(err, &e) || rateLimited(err) {

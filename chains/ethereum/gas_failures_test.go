@@ -12,7 +12,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
-// However a payee's code fails, members say that the payment would fail.
+// Members report that a payment would fail, in whatever way the recipient's code fails.
 func TestEveryFailureOfAPayeeIsReported(t *testing.T) {
 	w := newWorld(t)
 	_, from := w.party(t)
@@ -21,7 +21,7 @@ func TestEveryFailureOfAPayeeIsReported(t *testing.T) {
 	c := w.chain(t)
 	for name, code := range map[string][3]byte{
 		"POP of an empty stack": {0x50, 0x00, 0x00},
-		"JUMP to nowhere":       {0x60, 0x00, 0x56}, // as old Solidity throws
+		"JUMP to nowhere":       {0x60, 0x00, 0x56}, // how old Solidity versions throw
 	} {
 		init := []byte{0x62, code[0], code[1], code[2], 0x60, 0x00, 0x52, 0x60, 0x03, 0x60, 0x1d, 0xf3} // returns these three bytes
 		w.send(t, w.faucet, w.sequence, nil, new(big.Int), init)

@@ -21,7 +21,7 @@ const troubledABI = `[{"name":"set","type":"function","inputs":[{"type":"bool"},
 	{"name":"list","type":"function","inputs":[{"type":"address"},{"type":"bool"}]},
 	{"name":"mint","type":"function","inputs":[{"type":"address"},{"type":"uint256"}]}]`
 
-// Glamsterdam, and the fork before it.
+// The test covers Glamsterdam and the fork before it.
 func TestGasByFork(t *testing.T) {
 	t.Run("Osaka", func(t *testing.T) { testGas(t, newWorld(t), 21_000) })
 	t.Run("Amsterdam", func(t *testing.T) {
@@ -30,10 +30,8 @@ func TestGasByFork(t *testing.T) {
 	})
 }
 
-// Payments with the gas that the node estimates, and a quarter of room, arrive: at new
-// accounts, at contract wallets, at the first holders of a token, and of a token that keeps
-// a part. What would fail is told before it is sent. Seen failing with 21,000 and 100,000
-// gas: reverted at the new account and the first holder of Amsterdam, at the wallet of both.
+// Payments succeed with the node's gas estimate plus a quarter: to new accounts, to contract wallets, to new holders of
+// a token, and with a token that deducts a fee. A payment that would fail is reported before it is sent.
 func testGas(t *testing.T, w *world, newAccount uint64) {
 	token := w.deploy(t, "TroubledToken")
 	wallet := w.deploy(t, "Wallet")
@@ -130,7 +128,7 @@ func testGas(t *testing.T, w *world, newAccount uint64) {
 	for i, s := range o.Spends {
 		want := ledger.OutcomePaid
 		if i == len(anchors)-1 {
-			want = ledger.OutcomeUnclear // a fiftieth is no fee
+			want = ledger.OutcomeUnclear // A fiftieth is too much to be a fee.
 		}
 		if s.Outcome != want || s.Kept != fixed.New(kept[i]) {
 			t.Errorf("payment %d: outcome %d, %s kept", i, s.Outcome, s.Kept)
@@ -141,7 +139,7 @@ func testGas(t *testing.T, w *world, newAccount uint64) {
 	}
 }
 
-// delegate is an account that runs a contract's code, by EIP-7702.
+// delegate returns an account that runs a contract's code through EIP-7702.
 func (w *world) delegate(t *testing.T, contract string) string {
 	t.Helper()
 	key, addr := w.party(t)

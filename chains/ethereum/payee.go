@@ -10,9 +10,9 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 )
 
-// PaidTo tells whom a transaction in a block paid the native coin, and at which height;
-// "" where the node knows none such. Deposits are found by balances, so people who look
-// for theirs by its transaction need this. What a contract passed on is not seen.
+// PaidTo returns the address to which a mined transaction paid the native coin, and the height of its block.
+// The address is empty if the chain node knows no such transaction. Transfers made by a contract are not
+// detected. Deposits are found from balances, so this call is needed to look one up by its transaction.
 func (c *Chain) PaidTo(ctx context.Context, txid string) (to string, height uint64, err error) {
 	var tx *struct {
 		To          *common.Address

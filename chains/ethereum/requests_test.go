@@ -24,12 +24,12 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
-// rented is an endpoint of a network with the main one's pace, which counts what it is asked.
+// rented is a hosted endpoint of a network with the main network's block time. It counts its requests.
 type rented struct {
 	now    time.Duration // since its first block
 	blocks []*types.Header
 	txs    types.Transactions
-	full   json.RawMessage // of every block
+	full   json.RawMessage // the transactions of every block
 	hashes json.RawMessage
 
 	requests, calls, bytes int
@@ -37,10 +37,10 @@ type rented struct {
 
 const (
 	slot   = 12 * time.Second
-	before = 200 // blocks that were there when the test began
+	before = 200 // blocks that exist when the test begins
 )
 
-// Requests do not depend on it; megabytes do, and the time that the test takes.
+// busy affects the bytes transferred and the test's duration, but not the number of requests.
 var busy = flag.Uint64("busy", 3, "transactions in a block of TestRequestsADay; the main network has 150")
 
 func newRented(t *testing.T, w *rented) *httptest.Server {
@@ -79,7 +79,7 @@ func (w *rented) header(height uint64) *types.Header {
 			Number: new(big.Int).SetUint64(n), Difficulty: new(big.Int), GasLimit: 60_000_000, GasUsed: 30_000_000, Time: n * 12, BaseFee: big.NewInt(gwei),
 			UncleHash: types.EmptyUncleHash, TxHash: types.DeriveSha(w.txs, trie.NewStackTrie(nil)), ReceiptHash: common.Hash{1}, Extra: []byte{},
 		}
-		for i := range h.Bloom { // as good as full on the main network
+		for i := range h.Bloom { // On the main network, nearly all bits are set.
 			h.Bloom[i] = 0xff
 		}
 		if n > 0 {
@@ -172,8 +172,7 @@ func (w *rented) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 	_, _ = rw.Write(text)
 }
 
-// A rented endpoint is paid by requests. Seen at the limits' tenfold while each look asked for
-// everything.
+// Providers charge by the request, so a day of following the chain must stay within a budget.
 func TestRequestsADay(t *testing.T) {
 	if testing.Short() {
 		t.Skip("checks the signatures of an hour's transactions")
@@ -190,7 +189,7 @@ func TestRequestsADay(t *testing.T) {
 		}
 		list := chains.Watch(nil)
 		var vaults []string
-		for n := range 2*accounts + 2 { // each has one address to supply and one to repay
+		for n := range 2*accounts + 2 { // Each account has a supply address and a repay address.
 			a := address.EthereumAddress([20]byte{9, byte(n >> 8), byte(n)})
 			if n < 2 {
 				vaults = append(vaults, a)

@@ -17,18 +17,18 @@ import (
 	"github.com/coffer-network/coffer/chains/internal/endpoint"
 )
 
-// caller is the member's endpoint. Its errors say nothing that opens it.
+// caller is the client of the member's endpoint. Its errors contain no credentials.
 type caller struct {
 	*rpc.Client
 	at *endpoint.Endpoint
 }
 
-// CallContext puts one question.
+// CallContext makes one call.
 func (n caller) CallContext(ctx context.Context, result any, method string, args ...any) error {
 	return n.at.Hide(n.Client.CallContext(ctx, &nonEmpty{result}, method, args...))
 }
 
-// BatchCallContext puts several in one request.
+// BatchCallContext makes several calls in one request.
 func (n caller) BatchCallContext(ctx context.Context, batch []rpc.BatchElem) error {
 	sent := slices.Clone(batch)
 	for i := range sent {
@@ -55,11 +55,11 @@ func (r *nonEmpty) UnmarshalJSON(b []byte) error {
 	return json.Unmarshal(b, r.into)
 }
 
-// lot is how many questions of a kind a node was found to answer at once.
+// lot tracks how many calls of one kind the chain node accepts in one request.
 type lot struct {
-	most int64 // and never more
+	most int64 // the upper limit
 	less atomic.Int64
-	all  bool // an answer that one question is refused counts as one about all: they ask for much
+	all  bool // the calls are expensive, so the rejection of one counts as a rejection of the request
 
 	throttled atomic.Bool // the last request was answered with HTTP 429
 }
@@ -67,9 +67,9 @@ type lot struct {
 // size is the number of calls that the next request may contain.
 func (l *lot) size() int64 { return max(l.most-l.less.Load(), 1) }
 
-// ask puts questions in as few requests as the node answers: it may bound their number, the
-// size of the answer or the time for it, and anybody can fill blocks to the limit. What is
-// refused to a single question stands in its Error.
+// ask sends the calls in as few requests as the chain node accepts. The node may limit the number of calls,
+// the size of the response or the execution time, and anyone can fill blocks to their limit. The rejection of
+// a single call is stored in its Error.
 func (n caller) ask(ctx context.Context, l *lot, questions []rpc.BatchElem) error {
 	for len(questions) > 0 {
 		size := min(int64(len(questions)), l.size())
@@ -95,14 +95,14 @@ func (n caller) ask(ctx context.Context, l *lot, questions []rpc.BatchElem) erro
 		l.less.Store(l.most - size/2)
 		var broken net.Error
 		if errors.As(err, &broken) || throttled {
-			return transport(err) // it took its time already: less is asked for with the next step
+			return transport(err) // The request has already taken its time. The next step asks for less.
 		}
 	}
 	return nil
 }
 
 func (n caller) some(ctx context.Context, part []rpc.BatchElem, all bool) error {
-	if q := &part[0]; len(part) == 1 { // some take no batch at all
+	if q := &part[0]; len(part) == 1 { // Some endpoints accept no batches.
 		if q.Error = n.CallContext(ctx, q.Result, q.Method, q.Args...); all || !tooMuch(q.Error) {
 			return q.Error
 		}
@@ -119,7 +119,7 @@ func (n caller) some(ctx context.Context, part []rpc.BatchElem, all bool) error 
 	return nil
 }
 
-// tooMuch: the same may be answered if less of it is asked for.
+// tooMuch reports whether a smaller request might succeed.
 func tooMuch(err error) bool {
 	var long *http.MaxBytesError
 	var answer rpc.HTTPError
@@ -129,15 +129,15 @@ func tooMuch(err error) bool {
 	return asRPC(err) || limited(err) || errors.As(err, &long) || errors.As(err, &answer) && answer.StatusCode != http.StatusUnauthorized && answer.StatusCode != http.StatusForbidden
 }
 
-// asRPC reports whether the node answered with a refusal, as against not at all.
+// asRPC reports whether the chain node rejected the call itself, as opposed to not answering or applying a limit.
 func asRPC(err error) bool {
 	var e rpc.Error
 	return errors.As(err, &e) && !limited(err)
 }
 
-// limited: it is not the question that is refused, but how much was asked. Codes are those of
-// EIP-1474 and go-ethereum, and of providers that answer so with status 200. Two of them count only
-// with go-ethereum's messages: Nethermind reports missing state as -32002, and Reth a failed call as -32003.
+// limited reports whether a request was rejected for its size or rate rather than its content. The codes come
+// from EIP-1474, go-ethereum, and providers that report limits with status 200. Two of them count only with
+// go-ethereum's messages: Nethermind reports missing state as -32002, and Reth a failed call as -32003.
 func limited(err error) bool {
 	var e rpc.Error
 	if !errors.As(err, &e) {
@@ -172,7 +172,7 @@ func rateLimited(err error) bool {
 	return strings.Contains(text, "rate limit") || strings.Contains(text, "too many requests")
 }
 
-// unknown: the node does not know the method, whatever it is asked about.
+// unknown reports whether the chain node does not implement the method.
 func unknown(err error) bool {
 	var e rpc.Error
 	return errors.As(err, &e) && e.ErrorCode() == -32601
@@ -189,7 +189,7 @@ func transport(err error) error {
 	return fmt.Errorf("%w: %w", chains.ErrTransport, err)
 }
 
-// limitedBody keeps a node from sending more than we are ready to hold.
+// limitedBody limits each response to maxAnswer bytes.
 type limitedBody struct{ http.RoundTripper }
 
 func (l limitedBody) RoundTrip(req *http.Request) (*http.Response, error) {
