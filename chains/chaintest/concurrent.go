@@ -8,8 +8,7 @@ import (
 	"github.com/coffer-network/coffer/chains"
 )
 
-// Together has several goroutines use one adapter, as those of a node do. Seen failing under
-// the race detector with a plain counter in Bitcoin's.
+// Together uses one adapter from several goroutines at once, as a node does. Run it with the race detector.
 func Together(t *testing.T, w Numbered) {
 	ctx, b, in := t.Context(), w.Batch(t), w.Deposit(t)
 	c := w.Adapter(t)

@@ -8,8 +8,8 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// RunAtOnce is what every chain must do that pays in numbered transactions and has no blocks that
-// are not final: all of RunNumbered, but that a payment's end is told with its first sight.
+// RunAtOnce runs the contract tests for a chain with numbered transactions and instant finality. It differs
+// from RunNumbered in that a payment's outcome must be reported as soon as the payment is seen.
 func RunAtOnce(t *testing.T, w Numbered) {
 	t.Run("Pure", func(t *testing.T) { pure(t, w) })
 	t.Run("SignaturesRefused", func(t *testing.T) { signatures(t, w) })
@@ -23,7 +23,7 @@ func RunAtOnce(t *testing.T, w Numbered) {
 	t.Run("Together", func(t *testing.T) { Together(t, w) })
 }
 
-// spendsAtOnce: a payment is final where it is seen, also after a restart.
+// spendsAtOnce checks that a payment is final as soon as it is seen, including after a restart.
 func spendsAtOnce(t *testing.T, w Numbered) {
 	b := w.Batch(t)
 	e := &eye{chain: w.Adapter(t), view: chains.View{Anchors: []chains.Anchor{b.Anchor}}}
