@@ -35,14 +35,14 @@ type conflictSearches struct {
 }
 
 type conflictSearch struct {
-	// The block that was reached last: during phase 1 the next stale one, then the last one read.
+	// The block that was reached last: the next stale block in phase 1, and the last block read in phase 2.
 	height uint64
 	hash   string
 	atFork bool // phase 1 is over
 
 	wanted    map[chainhash.Hash]bool          // the deposit's transaction and its ancestors
-	spenders  map[wire.OutPoint]chainhash.Hash // of the inputs of those in the stale branch
-	coinbases map[uint64]chainhash.Hash        // among those, by height
+	spenders  map[wire.OutPoint]chainhash.Hash // who spends each input of the wanted stale transactions
+	coinbases map[uint64]chainhash.Hash        // the coinbases among those transactions, by height
 	found     *ledger.ConflictFact
 }
 

@@ -14,7 +14,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 )
 
-// A genesis may name any public network, and each is told by its first block.
+// A genesis may name any public network, and each is identified by its first block.
 func TestNetworks(t *testing.T) {
 	for _, reference := range []string{
 		"000000000019d6689c085ae165831e93", "000000000933ea01ad0ee984209779ba", "00000000da84f2bafbbc53dee25a72ae",
@@ -34,7 +34,7 @@ func TestNetworks(t *testing.T) {
 	}
 }
 
-// All signets begin with one block: their challenge tells a node of another one.
+// All signets have the same first block, so only the challenge reveals a node of another signet.
 func TestSignetsAreToldApart(t *testing.T) {
 	const public = "512103ad5e0edad18cb1f0fc0d28a3d4f1f3e445640337489abb10404f2d1e086be430210359ef5021964fe22d6f8e05b2463c9540ce96883fe3b278760f048f5189f2e6c452ae"
 	signet, err := address.BitcoinChain(address.Signet)
@@ -43,7 +43,7 @@ func TestSignetsAreToldApart(t *testing.T) {
 	}
 	for _, x := range []struct{ genesis, node, refused string }{
 		{"", public, ""},
-		{"", "", ""}, // a node that does not say it, as those of release 6dae4d2's time
+		{"", "", ""}, // a node that does not report its challenge, as before Bitcoin Core 29
 		{"", "51", "but the genesis requires"},
 		{"51", "51", ""},
 		{"51", public, "but the genesis requires"},

@@ -12,13 +12,12 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
-// What nodes relay since Core 28 and 29: a transaction of version 3 that pays no fee, with an
-// output of nothing that its child spends for it. As a deposit it counts like any other, and
-// the output of nothing is none.
+// Since releases 28 and 29, Bitcoin Core relays a version 3 transaction without a fee if its child spends its
+// zero-value output and pays for both. It counts as a deposit like any other, and the zero-value output does not.
 func (w *regtest) testPackageDeposit(t *testing.T) {
 	_, addr := w.party(t)
 	own := w.script(t, w.address(t, w.key))
-	anchor := []byte{txscript.OP_1, 2, 0x4e, 0x73} // pay-to-anchor: anybody spends it
+	anchor := []byte{txscript.OP_1, 2, 0x4e, 0x73} // pay-to-anchor, which anyone can spend
 	coin := w.coins[0]
 	w.coins = w.coins[1:]
 
@@ -66,7 +65,7 @@ func (w *regtest) testPackageDeposit(t *testing.T) {
 	}
 }
 
-// sign signs one input by the faucet.
+// sign signs one input with the faucet's key.
 func (w *regtest) sign(t *testing.T, tx *wire.MsgTx, i int, spent map[wire.OutPoint]*wire.TxOut) {
 	t.Helper()
 	out := spent[tx.TxIn[i].PreviousOutPoint]

@@ -23,8 +23,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// rented is an endpoint with a block of a megabyte each ten minutes, which counts what it is
-// asked.
+// rented is a hosted endpoint that has a block of one megabyte every ten minutes, and counts its requests.
 type rented struct {
 	now    time.Duration
 	hashes []chainhash.Hash
@@ -36,7 +35,7 @@ type rented struct {
 
 const (
 	spacing = 10 * time.Minute
-	before  = 20 // blocks that were there when the test began
+	before  = 20 // blocks that exist when the test begins
 )
 
 func (w *rented) grow() {
@@ -104,8 +103,7 @@ func (w *rented) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 	_, _ = rw.Write(text)
 }
 
-// A rented endpoint is paid by requests. Seen at fifty times the limit while each look asked
-// three questions, twice a second.
+// Providers charge by the request, so a day of following the chain must stay within a budget.
 func TestRequestsADay(t *testing.T) {
 	if testing.Short() {
 		t.Skip("four hours of blocks")

@@ -12,8 +12,8 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 )
 
-// checkSignet asks which signet the node is of: their first blocks are the same, and the
-// challenge tells them apart (BIP 325).
+// checkSignet verifies that the chain node is on the cluster's signet. All signets have the same genesis
+// block, so only the challenge distinguishes them (BIP 325).
 func (c *Chain) checkSignet(ctx context.Context) error {
 	if c.network != address.Signet {
 		return nil

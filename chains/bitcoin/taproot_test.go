@@ -12,9 +12,9 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
-// testTaproot: a real node takes what spends coins of both kinds together, and the followers of a
-// chain find that nobody planned it: who saw it come, and who reads the blocks again and meets it
-// before the coins. Seen failing without the second look, and with coins asked for by their keys alone.
+// testTaproot checks that a real node accepts a transaction that spends P2TR and P2WPKH coins together, and
+// that followers report it as unplanned. One follower sees it arrive. The other reads the blocks again, and
+// meets the spend before the coins.
 func (w *regtest) testTaproot(t *testing.T) {
 	key, plain := w.party(t)
 	pub := key.PubKey().SerializeCompressed()
@@ -56,7 +56,7 @@ func (w *regtest) testTaproot(t *testing.T) {
 		t.Errorf("strangers' coins at our addresses: %+v, %v", h, err)
 	}
 
-	// Whoever has the key spends both.
+	// A holder of the key spends both coins.
 	p := &ledger.BitcoinTx{Fee: 2_000, LockTime: 1, Outputs: []ledger.BitcoinOut{{Address: w.address(t, w.key), Sats: 2*coin - 2_000}}}
 	for _, in := range o.Inflows {
 		p.Inputs = append(p.Inputs, ledger.BitcoinIn{Outpoint: in.Fact.ID, Sats: coin, Pub: pub, Taproot: in.Fact.Address == taproot})
@@ -88,7 +88,7 @@ func (w *regtest) testTaproot(t *testing.T) {
 	seen, cur := caughtUp(t, c, v, early)
 	alarmed("who saw it come", seen, cur)
 
-	// A follower that was told of the addresses when all had happened.
+	// This follower learns of the addresses only after the deposits and the spend.
 	late := v
 	late.Watched = chains.Watch(nil)
 	c = w.chain(t)
@@ -97,7 +97,7 @@ func (w *regtest) testTaproot(t *testing.T) {
 	alarmed("who came late", seen, cur)
 }
 
-// A P2TR output may begin like ours and be somebody else's.
+// Somebody else's P2TR output may begin with the same bytes as the cluster's.
 func TestTaprootThatBeginsLikeOurs(t *testing.T) {
 	c := offline(t)
 	key, _ := plan(t)
