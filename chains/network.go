@@ -2,8 +2,8 @@ package chains
 
 import "fmt"
 
-// NetworkError is an ErrEndpoint: the node is of another network than the cluster. Both
-// are in words, for the operator.
+// NetworkError is an ErrEndpoint that reports a chain node on a different network than the cluster's. Is and
+// Want describe the two networks to the operator.
 type NetworkError struct{ Is, Want string }
 
 func (e *NetworkError) Error() string {

@@ -4,17 +4,16 @@ import "time"
 
 const (
 	soonest = 500 * time.Millisecond
-	// latest is short beside ten minutes a block, and long beside a failure that passes.
+	// latest is the longest pause. It is short for a block time of ten minutes, and long for a transient failure.
 	latest = 15 * time.Second
 )
 
-// Pace says when a follower asks its node again: twice in the time that a block takes, as far
-// as the chain has shown, and less often while the node fails. Endpoints are paid, or limited,
-// by the question.
+// Pace decides when a follower polls its chain node again: twice per observed block time, and less often
+// while the node fails. Providers charge for requests or limit them.
 type Pace struct {
 	head  uint64
-	since time.Time     // when the head was new
-	block time.Duration // between blocks, the last ones counting most
+	since time.Time     // when the head last changed
+	block time.Duration // moving average of the time between blocks
 	fails time.Duration // the last pause after a failure
 }
 

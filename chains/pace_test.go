@@ -8,7 +8,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// A chain is asked about as often as it has something to tell, and not forgotten.
+// A follower polls about twice per block, within the shortest and the longest pause.
 func TestPace(t *testing.T) {
 	for block, want := range map[time.Duration]time.Duration{
 		250 * time.Millisecond: 500 * time.Millisecond, 2 * time.Second: time.Second, 12 * time.Second: 6 * time.Second, 10 * time.Minute: 15 * time.Second,
