@@ -5,6 +5,7 @@ package protocol
 
 import (
 	"bytes"
+	"maps"
 	"os"
 	"os/exec"
 	"regexp"
@@ -13,11 +14,17 @@ import (
 	"testing"
 )
 
+const pageNames = `lending|liquidation|outflows|deposits|requests|signing|consensus|committee|chains`
+
+// continuations names the page that holds some of another page's sections under their original numbers.
+// A citation of the first page also resolves in the second.
+var continuations = map[string]string{"lending": "liquidation", "outflows": "deposits"}
+
 var (
 	// "spec: outflows §3.1" and "spec outflows §10" begin a citation; what follows is read on by ref.
-	cite = regexp.MustCompile(`\bspecs?:? (lending|outflows|requests|signing|consensus|committee|chains)\b`)
+	cite = regexp.MustCompile(`\bspecs?:? (` + pageNames + `)\b`)
 	// One more reference of the same citation: another page, a section, a rule or a row of the section before.
-	ref = regexp.MustCompile(`^(?:[,;.]? (?:and )?|–)(?:(lending|outflows|requests|signing|consensus|committee|chains)\b|§?(\d+(?:\.\d+)*)\b|([A-Z]-?\d+[a-z]?)\b|(?:step|steps|fault|trap|row) (\d+)\b)`)
+	ref = regexp.MustCompile(`^(?:[,;.]? (?:and )?|–)(?:(` + pageNames + `)\b|§?(\d+(?:\.\d+)*)\b|([A-Z]-?\d+[a-z]?)\b|(?:step|steps|fault|trap|row) (\d+)\b)`)
 	// Where a page says it: "### 3.1 Title", "* **4.2 Gap.** …", "| **R3** | …", "* **R3 Approval.** …", "| 47 | …", "3. …".
 	heading = regexp.MustCompile(`^(?:#+ |[*-] \*\*)(\d+(?:\.\d+)*)\.? `)
 	rule    = regexp.MustCompile(`^(?:[*-] |\| ?)?\*{0,2}([A-Z]-?\d+[a-z]?)\b`)
@@ -68,13 +75,20 @@ func TestCitationsLeadSomewhere(t *testing.T) {
 						t.Errorf("%s cites a page that is not there: %v", name, err)
 					}
 					pages[page] = places(b)
+					if next, ok := continuations[page]; ok {
+						b, err := os.ReadFile(next + ".md")
+						if err != nil {
+							t.Fatal(err)
+						}
+						maps.Copy(pages[page], places(b))
+					}
 				}
 				if place != "" && !pages[page][place] {
 					t.Errorf("%s: %s.md has no %s (%s)", name, page, place, bytes.TrimSpace(text[at[0]:min(at[1]+40, len(text))]))
 				}
 			}
 			look("")
-			for {
+			for afterRow := false; ; {
 				m := ref.FindSubmatch(rest)
 				if m == nil {
 					break
@@ -90,7 +104,7 @@ func TestCitationsLeadSomewhere(t *testing.T) {
 					}
 					section = string(m[2])
 					look(section)
-				case m[2] != nil && strings.HasPrefix(all, "–"): // §6.3–6.5
+				case m[2] != nil && strings.HasPrefix(all, "–") && !afterRow: // §6.3–6.5, but not steps 1–8
 					look(string(m[2]))
 				case m[2] != nil:
 					look(section + ", " + string(m[2]))
@@ -99,7 +113,7 @@ func TestCitationsLeadSomewhere(t *testing.T) {
 				case section != "":
 					look(section + ", " + string(m[4]))
 				}
-				rest = rest[len(all):]
+				afterRow, rest = m[4] != nil, rest[len(all):]
 			}
 		next:
 		}
