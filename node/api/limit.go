@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -12,6 +13,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/internal/admission"
+	"golang.org/x/time/rate"
 )
 
 // Rates, of the kind "first a burst, then so many a second" (spec: consensus
@@ -36,45 +38,37 @@ const (
 
 // buckets are token buckets by key.
 type buckets struct {
-	perSecond, burst float64
+	perSecond float64
+	burst     int
 
 	mu    sync.Mutex
-	by    map[string]bucket
+	by    map[string]*rate.Limiter
 	swept time.Time // when full buckets were last forgotten
 }
 
-type bucket struct {
-	tokens float64
-	at     time.Time
-}
-
-func newBuckets(perSecond, burst float64) *buckets {
-	return &buckets{perSecond: perSecond, burst: burst, by: map[string]bucket{}}
+func newBuckets(perSecond float64, burst int) *buckets {
+	return &buckets{perSecond: perSecond, burst: burst, by: map[string]*rate.Limiter{}}
 }
 
 // take takes a token, or says when there will be one.
 func (b *buckets) take(key string, now time.Time) (after time.Duration, ok bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	x, known := b.by[key]
-	if !known && len(b.by) >= maxBuckets {
+	if b.by[key] == nil && len(b.by) >= maxBuckets {
 		b.sweep(now)
 		if len(b.by) >= maxBuckets {
 			key = "" // the strangers' own
-			x, known = b.by[key]
 		}
 	}
-	if !known {
-		x = bucket{b.burst, now}
-	}
-	x.tokens, x.at = b.filled(x, now), now
-	if x.tokens < 1 {
+	x := b.by[key]
+	if x == nil {
+		x = rate.NewLimiter(rate.Limit(b.perSecond), b.burst)
 		b.by[key] = x
-		return time.Duration((1 - x.tokens) / b.perSecond * float64(time.Second)), false
 	}
-	x.tokens--
-	b.by[key] = x
-	return 0, true
+	if x.AllowN(now, 1) {
+		return 0, true
+	}
+	return time.Duration((1 - x.TokensAt(now)) / b.perSecond * float64(time.Second)), false
 }
 
 // sweep forgets the buckets that are full. It runs once a second at most, or every call from
@@ -85,7 +79,7 @@ func (b *buckets) sweep(now time.Time) {
 	}
 	b.swept = now
 	for k, x := range b.by {
-		if b.filled(x, now) >= b.burst {
+		if x.TokensAt(now) >= float64(b.burst) {
 			delete(b.by, k)
 		}
 	}
@@ -95,16 +89,12 @@ func (b *buckets) sweep(now time.Time) {
 func (b *buckets) left(key string, now time.Time) (calls, seconds int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	x, known := b.by[key]
-	if !known {
-		x = b.by[""] // the strangers' own, or nobody's
+	x := cmp.Or(b.by[key], b.by[""]) // A key without a bucket of its own uses the shared one.
+	if x == nil {
+		return b.burst, 0
 	}
-	tokens := b.filled(x, now)
-	return int(tokens), int(math.Ceil((b.burst - tokens) / b.perSecond))
-}
-
-func (b *buckets) filled(x bucket, now time.Time) float64 {
-	return min(b.burst, x.tokens+b.perSecond*max(0, now.Sub(x.at).Seconds()))
+	tokens := x.TokensAt(now)
+	return int(tokens), int(math.Ceil((float64(b.burst) - tokens) / b.perSecond))
 }
 
 func hasLimits(ctx context.Context) bool { return admission.Caller(ctx) != "" }
@@ -157,7 +147,7 @@ func (s *server) limited(next http.Handler) http.Handler {
 // which is the narrowest.
 func (b *buckets) tell(h http.Header, who string, now time.Time) {
 	calls, seconds := b.left(who, now)
-	h.Set(headerLimit, strconv.Itoa(int(b.burst)))
+	h.Set(headerLimit, strconv.Itoa(b.burst))
 	h.Set(headerRemaining, strconv.Itoa(calls))
 	h.Set(headerReset, strconv.Itoa(seconds))
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
+	"golang.org/x/time/rate"
 )
 
 // gater lets in nobody but peers of the allow-list. A stranger can make us do
@@ -20,11 +21,11 @@ type gater struct {
 	refuse  func(Refusal, ...any)
 
 	mu        sync.Mutex
-	addresses map[netip.Prefix]*bucket
+	addresses map[netip.Prefix]*rate.Limiter
 }
 
 func newGater(allowed func(peer.ID) bool, refuse func(Refusal, ...any)) *gater {
-	return &gater{allowed: allowed, refuse: refuse, addresses: map[netip.Prefix]*bucket{}}
+	return &gater{allowed: allowed, refuse: refuse, addresses: map[netip.Prefix]*rate.Limiter{}}
 }
 
 func (g *gater) InterceptPeerDial(p peer.ID) bool {
@@ -72,17 +73,16 @@ func (g *gater) admit(m ma.Multiaddr, now time.Time) bool {
 		if len(g.addresses) >= maxAddressesSeen {
 			return false
 		}
-		fresh := newBucket(acceptRate, acceptBurst, now)
-		b = &fresh
+		b = rate.NewLimiter(acceptRate, acceptBurst)
 		g.addresses[prefix] = b
 	}
-	return b.take(now)
+	return b.AllowN(now, 1)
 }
 
 // forgetIdle drops the addresses that are as good as never seen.
 func (g *gater) forgetIdle(now time.Time) {
 	for p, b := range g.addresses {
-		if b.refill(now); b.tokens >= b.burst {
+		if b.TokensAt(now) >= acceptBurst {
 			delete(g.addresses, p)
 		}
 	}

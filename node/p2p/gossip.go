@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
+	"golang.org/x/time/rate"
 )
 
 // A gossip stream goes one way: frames of kind (1), length (2), body.
@@ -137,7 +138,7 @@ func (h *Host) gossipStream(l *link) error {
 	defer stop()
 	ticker := time.NewTicker(heartbeatEvery)
 	defer ticker.Stop()
-	tokens := newBucket(gossipSendRate, gossipSendBurst, time.Now())
+	tokens := rate.NewLimiter(gossipSendRate, gossipSendBurst)
 	if err := writeGossip(s, kindHeartbeat, nil); err != nil {
 		return err
 	}
@@ -152,12 +153,12 @@ func (h *Host) gossipStream(l *link) error {
 		case <-l.gossip.wake:
 		}
 		// Without a token the rest waits for the next tick, and only the newest of it.
-		for tokens.ready(time.Now()) {
+		for tokens.Tokens() >= 1 {
 			kind, body, ok := l.gossip.take()
 			if !ok {
 				break
 			}
-			tokens.tokens--
+			tokens.Allow()
 			if err := writeGossip(s, kind, body); err != nil {
 				l.gossip.putBack(kind, body)
 				return err
@@ -195,10 +196,8 @@ func (h *Host) readGossip(l *link, s network.Stream) error {
 	for {
 		// Over the rate we read on later. Nothing of an honest peer is dropped,
 		// and a flood stands in its own sender's window.
-		for !l.gossipRate.take(time.Now()) {
-			if err := sleep(l.ctx, l.gossipRate.wait()); err != nil {
-				return err
-			}
+		if err := l.gossipRate.Wait(l.ctx); err != nil {
+			return err
 		}
 		var header [gossipHeaderSize]byte
 		if _, err := io.ReadFull(s, header[:]); err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peerstore"
 	"github.com/libp2p/go-libp2p/core/protocol"
 	ma "github.com/multiformats/go-multiaddr"
+	"golang.org/x/time/rate"
 )
 
 // link is everything the host holds for one peer of the list. It lives as long
@@ -45,7 +46,7 @@ type link struct {
 	gossipIn inbound
 	// gossipRate belongs to the reader that holds gossipIn. It outlives the stream, or a peer
 	// would get a new burst with each stream that it opens.
-	gossipRate bucket
+	gossipRate *rate.Limiter
 }
 
 func newLink(ctx context.Context, pid peer.ID, p parsedPeer) *link {
@@ -60,7 +61,7 @@ func newLink(ctx context.Context, pid peer.ID, p parsedPeer) *link {
 		gossip:   newMailbox(),
 		gossiped: newMailbox(),
 
-		gossipRate: newBucket(gossipRate, gossipBurst, time.Now()),
+		gossipRate: rate.NewLimiter(gossipRate, gossipBurst),
 	}
 	l.rank.Store(int32(p.role))
 	// Names this queue to the receiver, which forgets the numbers of an older one.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
+	"golang.org/x/time/rate"
 )
 
 // rogue is a member with a libp2p host of its own making.
@@ -408,20 +409,17 @@ func TestGossipIsLatestOnly(t *testing.T) {
 }
 
 func TestGossipFloodIsSlowedDown(t *testing.T) {
-	tokens := newBucket(gossipRate, gossipBurst, time.Unix(0, 0))
+	tokens := rate.NewLimiter(gossipRate, gossipBurst)
 	now := time.Unix(0, 0)
 	taken := 0
 	for range 1000 { // a flood over ten seconds
 		now = now.Add(10 * time.Millisecond)
-		if tokens.take(now) {
+		if tokens.AllowN(now, 1) {
 			taken++
 		}
 	}
 	if want := gossipBurst + 10*gossipRate; taken > want+1 || taken < want-1 {
 		t.Fatalf("%d frames pass in ten seconds, want about %d", taken, want)
-	}
-	for !tokens.ready(now) {
-		now = now.Add(tokens.wait() + 1)
 	}
 
 	h, s, id := rogue(t)
