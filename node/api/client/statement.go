@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 	"unicode"
+
+	"github.com/coffer-network/coffer/node/api/display"
 )
 
 // StatementColumns are those of a statement: the history for people and tax tools.
@@ -63,7 +65,7 @@ func (x HistoryRow) statementLine(kind, balance string, amount *big.Int) []strin
 	const usdDecimals = 8
 	value, price := "", ""
 	if p := signed(x.Price); p.Sign() > 0 {
-		price = decimal(p, usdDecimals)
+		price = display.Exact(p, usdDecimals)
 		value = new(big.Rat).SetFrac(new(big.Int).Mul(amount, p), tenTo(int(x.Decimals)+usdDecimals)).FloatString(2)
 		value = strings.Replace(value, "-0.00", "0.00", 1)
 	}
@@ -73,7 +75,7 @@ func (x HistoryRow) statementLine(kind, balance string, amount *big.Int) []strin
 	}
 	txid := x.TxID[strings.LastIndex(x.TxID, "/")+1:] // On the Internet Computer, the block's index follows the ledger's id.
 	return []string{
-		x.Time.UTC().Format(time.RFC3339), textCell(kind), textCell(x.Symbol), decimal(amount, int(x.Decimals)), value, price,
+		x.Time.UTC().Format(time.RFC3339), textCell(kind), textCell(x.Symbol), display.Exact(amount, int(x.Decimals)), value, price,
 		balance, textCell(x.Pool), textCell(txid), strconv.FormatUint(x.LogIndex, 10), textCell(note),
 	}
 }
@@ -87,12 +89,6 @@ func signed(text string) *big.Int {
 }
 
 func tenTo(n int) *big.Int { return new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(n)), nil) }
-
-// decimal writes n / 10^decimals exactly, without trailing zeros.
-func decimal(n *big.Int, decimals int) string {
-	text := new(big.Rat).SetFrac(n, tenTo(decimals)).FloatString(decimals + 1)
-	return strings.TrimSuffix(strings.TrimRight(text, "0"), ".")
-}
 
 // textCell keeps a spreadsheet from evaluating text as a formula. Some spreadsheets also split
 // cells at a semicolon, a tab or a line end, so a formula must not follow one of these either.

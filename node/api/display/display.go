@@ -1,8 +1,9 @@
 // Package display formats numbers for people to read, with thousands separators and no more
 // decimal places than are useful. A nonzero number is never shown as zero.
 //
-// Every number has at least two decimal places, unless its unit has fewer. A number that is pasted
-// back into a command is therefore unambiguous, whereas "10,000" could also mean ten.
+// Except with [Exact], every number has at least two decimal places, unless its unit has fewer. A
+// number that is pasted back into a command is therefore unambiguous, whereas "10,000" could also
+// mean ten.
 package display
 
 import (
@@ -32,6 +33,7 @@ const (
 	coinPlaces = 8
 	// usdDecimals is the scale of prices and values in the API.
 	usdDecimals = 8
+	wadDecimals = 18
 	// priceDigits keeps a rounded price within 0.1% of the exact one.
 	priceDigits = 4
 	// A supplied balance that is at most shareRounding base units below a multiple of roundUnits
@@ -89,6 +91,29 @@ func LiquidationPrice(value, side string) (string, bool) {
 	return Price(value, Unrounded)
 }
 
+// HealthFactor formats a health factor, which is not negative, with two decimal places. It rounds
+// down, even to zero, so that the factor is never shown at a warning level that it is below.
+func HealthFactor(wad *big.Int) string {
+	whole, fraction := split(wad, wadDecimals)
+	return whole + "." + fraction[:centPlaces]
+}
+
+// Exact formats units/10^decimals for programs: unrounded, without separators or trailing zeros.
+func Exact(units *big.Int, decimals int) string {
+	whole, fraction := split(units, decimals)
+	if units.Sign() < 0 {
+		whole = "-" + whole
+	}
+	return strings.TrimSuffix(whole+"."+strings.TrimRight(fraction, "0"), ".")
+}
+
+// split returns the digits of |n|/10^decimals before and after the decimal point.
+func split(n *big.Int, decimals int) (whole, fraction string) {
+	digits := strings.TrimPrefix(n.String(), "-")
+	digits = strings.Repeat("0", max(0, decimals+1-len(digits))) + digits
+	return digits[:len(digits)-decimals], digits[len(digits)-decimals:]
+}
+
 func dollars(value string, places int, r Rounding) (string, bool) {
 	text, ok := number(value, usdDecimals, places, r)
 	if !ok {
@@ -120,9 +145,7 @@ func number(units string, decimals, places int, r Rounding) (string, bool) {
 			n, decimals = kept, places
 		}
 	}
-	digits := n.String()
-	digits = strings.Repeat("0", max(0, decimals+1-len(digits))) + digits
-	whole, fraction := digits[:len(digits)-decimals], digits[len(digits)-decimals:]
+	whole, fraction := split(n, decimals)
 	for i := len(whole) - 3; i > 0; i -= 3 {
 		whole = whole[:i] + "," + whole[i:]
 	}

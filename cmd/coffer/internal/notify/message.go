@@ -49,16 +49,6 @@ func number(text string) *big.Int {
 	return n
 }
 
-// decimal writes units/10^scale, rounded down to the given number of places.
-func decimal(units string, scale, places int) string {
-	if number(units) == nil {
-		return "?"
-	}
-	units = strings.Repeat("0", max(scale+1-len(units), 0)) + units
-	point := len(units) - scale
-	return units[:point] + "." + units[point:point+places]
-}
-
 func dollars(value string, r display.Rounding) string {
 	if number(value) == nil {
 		return "$?"
@@ -67,8 +57,12 @@ func dollars(value string, r display.Rounding) string {
 	return text
 }
 
-// factor writes a health factor rounded down, so that it is never shown at a level it is below.
-func factor(wad string) string { return decimal(wad, 18, 2) }
+func factor(wad string) string {
+	if n := number(wad); n != nil {
+		return display.HealthFactor(n)
+	}
+	return "?"
+}
 
 // market holds the pools by id.
 type market map[string]client.Pool
