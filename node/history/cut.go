@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/coffer-network/coffer/internal/atomicfile"
 	"github.com/coffer-network/coffer/ledger"
 )
 
@@ -30,7 +31,8 @@ func (s *Store) Cut(from uint64) {
 	s.pending = slices.DeleteFunc(slices.Clone(s.pending), func(q queued) bool { return q.Height >= from })
 	var err error
 	if s.cfg.Dir != "" {
-		if err = errors.Join(s.writeMark(s.last, s.since), s.cutFiles(from)); err != nil {
+		err = atomicfile.Write(s.markPath(), encodeMark(s.last, s.since))
+		if err = errors.Join(err, s.cutFiles(from)); err != nil {
 			for _, g := range s.segs {
 				g.remove()
 			}

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"github.com/coffer-network/coffer/internal/atomicfile"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/fxamacker/cbor/v2"
 )
@@ -217,7 +218,7 @@ func (s *segment) seal() {
 	}
 	b = binary.BigEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
 	name := s.indexPath()
-	if err := os.WriteFile(name, b, 0o600); err != nil {
+	if err := atomicfile.Write(name, b); err != nil {
 		os.Remove(name)
 		return
 	}

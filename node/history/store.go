@@ -166,10 +166,10 @@ func (s *Store) readMark() (last, since uint64) {
 	return binary.BigEndian.Uint64(b), binary.BigEndian.Uint64(b[8:])
 }
 
-func (s *Store) writeMark(last, since uint64) error {
+func encodeMark(last, since uint64) []byte {
 	b := binary.BigEndian.AppendUint64(nil, last)
 	b = binary.BigEndian.AppendUint64(b, since)
-	return os.WriteFile(s.markPath(), binary.BigEndian.AppendUint32(b, crc32.Checksum(b, castagnoli)), 0o600)
+	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
 
 // Applied tells of commands in the order of their LogIndex, those without
@@ -256,7 +256,9 @@ func (s *Store) flush() {
 		n, err = s.put(todo)
 	}
 	if err == nil {
-		err = s.writeMark(last, since)
+		// The mark is not synced, because it would then outlive the unsynced records that it covers
+		// and hide their loss. Its checksum detects a torn write.
+		err = os.WriteFile(s.markPath(), encodeMark(last, since), 0o600)
 	}
 	s.mu.Lock()
 	if s.dropped == dropped {
